@@ -50,7 +50,7 @@ func (p *Plan) Cleans(topic string) (c Compaction, ok bool) {
 	if t == nil {
 		t = &Topic{Name: topic, Config: map[string]string{"cleanup.policy": "compact"}}
 	}
-	if c.Backoff, ok = p.looksOften(t, "log.cleaner.backoff.ms"); !ok || !p.Cluster.compacts(*t) || p.Schedule.garbles() {
+	if c.Backoff, ok = p.looksOften(t, "log.cleaner.backoff.ms"); !ok || !p.Cluster.compacts(*t) || p.Schedule.has(Misdirected) { // which damages logs for good
 		return c, false
 	}
 	c.Lag = time.Duration(p.Cluster.millisSetting(*t, "min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", 0))
@@ -66,9 +66,6 @@ func (p *Plan) looksOften(t *Topic, key string) (every time.Duration, ok bool) {
 	every = time.Duration(ms) * time.Millisecond
 	return every, err == nil && every <= 5*time.Second && len(p.versions(*t)) == 1 && !p.Schedule.wrongClocks()
 }
-
-// garbles says whether a broker may read a log wrongly. It then takes the log for damaged, and compacts it no more until it is restarted.
-func (s Schedule) garbles() bool { return s.has(BitRot) || s.has(Misdirected) }
 
 // wrongClocks says whether a calendar may be wrong.
 func (s Schedule) wrongClocks() bool { return s.has(ClockStep) || s.has(ClockDrift) }

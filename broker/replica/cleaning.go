@@ -19,6 +19,9 @@ import (
 // cleanerFile remembers, in Kafka's format, how far logs are clean.
 const cleanerFile = "cleaner-offset-checkpoint"
 
+// cleanPauseMin and cleanPauseMax bound the pause after a round that could not read its log. The pause doubles with each such round in a row.
+const cleanPauseMin, cleanPauseMax = 100 * time.Millisecond, time.Hour
+
 // cleaning compacts the logs of compacted topics, the dirtiest first. Every replica cleans its own log. While there is no such
 // topic, no timer runs.
 type cleaning struct {
@@ -171,7 +174,7 @@ func (p *Partition) armCleaning() {
 func (p *Partition) considerCleaning(now time.Time) (plan cleaner.Plan, due, compacted bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.state != online || !p.settings.Log.Compacted || p.uncleanable {
+	if p.state != online || !p.settings.Log.Compacted {
 		return plan, false, false
 	}
 	policy := p.settings.Retention.Compaction
@@ -231,7 +234,7 @@ func (p *Partition) cleaned(log *commitlog.Log, plan cleaner.Plan, result cleane
 		err = fmt.Errorf("%w: nothing in %d to %d could be cleaned", record.ErrInvalid, plan.FirstDirty, plan.End)
 	case err == nil:
 		// A truncation may have made less clean meanwhile.
-		p.firstDirty = min(result.NextDirty, p.log.EndOffset())
+		p.firstDirty, p.cleanPause = min(result.NextDirty, p.log.EndOffset()), 0
 		logger.Info("log compacted", "partition", p.String(), "to", p.firstDirty, "keys", result.Keys, "recordsGone", result.RecordsGone,
 			"bytesBefore", result.BytesBefore, "bytesAfter", result.BytesAfter, "mapExhausted", result.MapExhausted)
 		return
@@ -244,7 +247,10 @@ func (p *Partition) cleaned(log *commitlog.Log, plan cleaner.Plan, result cleane
 		p.failedLog(log, err)
 		return
 	}
-	// A full disk passes, though not by being asked again at once. Batches that can't be read don't: the log is left alone until the next start.
-	p.uncleanable = !env.Passes(err)
+	// A full disk passes, though not by being asked again at once. A read that fails may pass or not: a damaged log is tried less and less often.
+	if !env.Passes(err) {
+		p.cleanPause = min(max(2*p.cleanPause, backoff, cleanPauseMin), cleanPauseMax)
+		backoff = p.cleanPause
+	}
 	p.cleanAgain = time.Now().Add(backoff)
 }

@@ -88,10 +88,11 @@ type Partition struct {
 	lagWatched bool
 	// firstDirty is how far the log is compacted.
 	firstDirty int64
-	// cleaning says that a cleaner has the log; uncleanable that it will not have it again.
-	cleaning, uncleanable bool
-	// cleanAgain is the earliest time of a round after one that failed.
+	// cleaning says that a cleaner has the log.
+	cleaning bool
+	// cleanAgain is the earliest time of a round after one that failed. cleanPause is the last pause after an unreadable log; 0 after a success.
 	cleanAgain time.Time
+	cleanPause time.Duration
 	// stopCleaning ends the round under way; nil before the first.
 	stopCleaning func()
 

@@ -363,6 +363,38 @@ func TestCleanerWaitsForRoom(t *testing.T) {
 	})
 }
 
+// A log that the cleaner can't read is tried less and less often, and is compacted when the disk is well again.
+func TestCleanerTriesUnreadableLogsAgain(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		c.compact()
+		c.create(topicID, 1)
+		cleaner := config.Defaults().Cleaner
+		cleaner.Backoff = time.Second
+		c.nodes[1].manager.SetCompaction(cleaner)
+		tries := 0
+		disk := c.nodes[1].disk
+		for i := range 60 {
+			c.write(fmt.Sprint("k", i%4), fmt.Sprint("v", i))
+		}
+		disk.SetHook(func(op memenv.Op) error {
+			if strings.HasSuffix(op.Name, ".log") && op.Kind == memenv.OpRead {
+				tries++
+				return errors.New("input/output error")
+			}
+			return nil
+		})
+		time.Sleep(2 * time.Minute)
+		if tries < 4 || tries > 10 {
+			t.Errorf("the log was read %d times in two minutes", tries)
+		}
+		disk.SetHook(nil)
+		time.Sleep(3 * time.Minute)
+		if _, n := c.table(1); n >= 30 {
+			t.Errorf("%d records are left of 60 when the disk is well again", n)
+		}
+	})
+}
+
 // TestKeylessRecordsAreRefused says which they are.
 func TestKeylessRecordsAreRefused(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {

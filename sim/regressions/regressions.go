@@ -226,6 +226,12 @@ var Bugs = []Bug{
 		Cause: "it died before it had noted how far it had compacted; nothing was left to compact of what it took for dirty, which counted as a log that can't be read",
 		Fixed: "cleaner: go on behind a part that is clean already",
 	},
+	{
+		Name:  "read-error-ends-compaction",
+		Seen:  "a node whose disk is well again never compacts its logs again",
+		Cause: "one read of the cleaner had failed, which counted as a log that is damaged for good",
+		Fixed: "replica: compact a log again after a read has failed",
+	},
 }
 
 // Plan reads the plan that shows the bug.
