@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"odradek/chaos"
+	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/check/answers"
 	"odradek/sim/clock"
@@ -22,6 +23,7 @@ func (r *run) build() error {
 	r.simulation = host.New(r.hostConfig())
 	r.answers = answers.New(answers.Config{
 		Ports: []uint16{brokerPort, internalPort}, Plan: &r.plan, View: r.view, Calm: r.calm, Report: r, Connected: r.simulation.Network().Connected,
+		Stored: r.stored,
 	})
 	r.target = faults.New(faults.Config{
 		Simulation: r.simulation, View: r.view, Dirs: r.plan.Cluster.LogDirs(guest.DataDir), Newer: r.options.Program, Older: r.options.Older, Fail: r.fail,
@@ -83,6 +85,13 @@ func (r *run) hostConfig() host.Config {
 	}
 	config.OnSend = r.sent
 	return config
+}
+
+// stored is called when a broker acknowledges a batch with acks=all.
+func (r *run) stored(at clock.Time, node string, p history.Partition, offset int64) {
+	if err := r.checks.Stored(at, node, p, offset); err != nil {
+		r.fail(err)
+	}
 }
 
 // sent is called with everything that machines write to connections.

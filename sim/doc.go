@@ -37,6 +37,7 @@
 //	metadata-forks          the metadata logs of two voters differ within a term, or anywhere at the end of the run
 //	minority-decides        the active controller acted on metadata that most voters lacked (plans that change voters)
 //	isr-lacks-acknowledged  a member of an ISR lacked a record that had been acknowledged by all of the ISR
+//	acknowledged-unsynced   with flush.messages=1, a leader acknowledged a batch that a power loss could still take from its disk
 //	eligible-after-loss     a node that may have lost records came back, and is still an eligible leader replica
 //	absent-in-isr           a node without a process was still in an ISR with others, five seconds after its session, and no fault acted on others
 //	replica-dropped-early   a partition's move took a replica away before those that it brought in were in sync

@@ -40,11 +40,18 @@ type Cluster struct {
 
 	copies copies
 	quorum quorum
+	// durable are the topics with flush.messages=1; toldUnsynced is set when one of their records was reported.
+	durable      map[string]bool
+	toldUnsynced bool
 }
 
 // NewCluster makes the check, with the exported fields of c.
 func NewCluster(c Cluster) *Cluster {
 	c.copies.batches, c.quorum.entries = map[batchKey]original{}, map[entryKey]original{}
+	c.durable = map[string]bool{}
+	for _, t := range c.Plan.Cluster.Topics {
+		c.durable[t.Name] = c.Plan.Cluster.Durable(t)
+	}
 	return &c
 }
 

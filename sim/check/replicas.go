@@ -155,17 +155,25 @@ func readFiles(d *disksim.Disk, dir, suffix string) (files []namedFile, err erro
 		if !strings.HasSuffix(entry.Name, suffix) {
 			continue
 		}
-		file, err := d.Open(dir+"/"+entry.Name, disksim.OpenFlags{})
+		content, err := readFile(d, dir, entry)
 		if err != nil {
-			return nil, err
-		}
-		content := make([]byte, entry.Info.Size)
-		_, err = file.ReadAt(content, 0)
-		file.Close()
-		if err != nil && err != io.EOF {
 			return nil, err
 		}
 		files = append(files, namedFile{entry.Name, content})
 	}
 	return files, nil
+}
+
+// readFile reads a file of a directory. The caller has turned the disk's faults off.
+func readFile(d *disksim.Disk, dir string, entry disksim.Entry) ([]byte, error) {
+	file, err := d.Open(dir+"/"+entry.Name, disksim.OpenFlags{})
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	content := make([]byte, entry.Info.Size)
+	if _, err = file.ReadAt(content, 0); err != nil && err != io.EOF {
+		return nil, err
+	}
+	return content, nil
 }

@@ -66,6 +66,35 @@ func syncRoot(t rapid.TB, d *disksim.Disk) {
 
 func fill(b byte, blocks int) []byte { return bytes.Repeat([]byte{b}, blocks*disksim.BlockSize) }
 
+// Synced is exactly what has been synced and not written over since, and a power loss leaves that.
+func TestSyncedSurvives(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d := newDisk(rapid.Uint64().Draw(t, "seed"), disksim.Params{Torn: true})
+		f := create(t, d, "a")
+		syncRoot(t, d)
+		var want int64
+		for i := range rapid.IntRange(1, 8).Draw(t, "writes") {
+			at := rapid.Int64Range(0, f.Info().Size).Draw(t, "at")
+			write(t, f, bytes.Repeat([]byte{byte(i + 1)}, rapid.IntRange(1, 3*disksim.BlockSize).Draw(t, "bytes")), at)
+			if want = min(want, at); rapid.Bool().Draw(t, "sync") {
+				if err := f.BeginSync(0).Complete(); err != nil {
+					t.Fatal(err)
+				}
+				want = f.Info().Size
+			}
+		}
+		if synced, err := d.Synced("a"); synced != want || err != nil {
+			t.Fatalf("%d bytes are synced, expected %d: %v", synced, want, err)
+		}
+		before := content(t, d, "a")[:want]
+		d.PowerLoss()
+		d.PowerOn()
+		if !bytes.HasPrefix(content(t, d, "a"), before) {
+			t.Fatalf("the first %d bytes have changed", want)
+		}
+	})
+}
+
 // What is written while a sync is under way isn't part of it, and a sync that ends late doesn't undo a later one.
 func TestSyncTakesWhatWasThereWhenItBegan(t *testing.T) {
 	lost, kept := 0, 0

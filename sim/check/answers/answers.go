@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/clock"
 	"odradek/sim/netsim"
@@ -35,6 +36,8 @@ type Config struct {
 	Report check.Reporter
 	// Connected says whether a connection is open at both of its ends, and can be used.
 	Connected func(client, server netsim.End) bool
+	// Stored is called when a node acknowledges a batch with acks=all, with the batch's first offset. It may be nil.
+	Stored func(at clock.Time, node string, p history.Partition, offset int64)
 }
 
 // Answers checks the answers of a run's brokers. Make one with [New].
@@ -135,6 +138,8 @@ func (a *Answers) answered(e *requests.Exchange, rest []byte) {
 	case *kmsg.MetadataResponse:
 		a.learn(e, resp)
 		a.epochs.metadata(e, resp)
+	case *kmsg.ProduceResponse:
+		a.produced(e, resp)
 	case *kmsg.FetchResponse:
 		a.offsets.fetched(e, resp)
 	case *kmsg.ListOffsetsResponse:

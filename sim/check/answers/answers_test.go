@@ -2,6 +2,7 @@ package answers
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/clock"
 	"odradek/sim/netsim"
@@ -602,4 +604,22 @@ func FuzzSent(f *testing.F) {
 		c.Sent(1, client, server, asked)
 		c.Sent(2, server, client, answer)
 	})
+}
+
+// Only what all in-sync replicas are said to have is passed on, whether the topic goes by its name or by its id.
+func TestAcknowledgementsArePassedOn(t *testing.T) {
+	c := newCluster(t)
+	var stored []string
+	c.Stored = func(_ clock.Time, node string, p history.Partition, offset int64) {
+		stored = append(stored, fmt.Sprint(node, " ", p, " ", offset))
+	}
+	c.metadata(1, 1, 0)
+	for i, each := range []struct{ version, acks, code int16 }{{9, -1, 0}, {13, -1, 0}, {13, 1, 0}, {13, -1, kerr.NotEnoughReplicas.Code}} {
+		part := kmsg.ProduceResponseTopicPartition{Partition: 1, BaseOffset: int64(i), ErrorCode: each.code}
+		c.exchange(2, float64(2+i), &kmsg.ProduceRequest{Version: each.version, Acks: each.acks},
+			&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", TopicID: topicT, Partitions: []kmsg.ProduceResponseTopicPartition{part}}}})
+	}
+	if want := []string{"node-2 t-1 0", "node-2 t-1 1"}; !slices.Equal(stored, want) {
+		t.Errorf("%q, expected %q", stored, want)
+	}
 }

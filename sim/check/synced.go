@@ -1,0 +1,69 @@
+package check
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+
+	"odradek/linearizability/history"
+	"odradek/sim/clock"
+	"odradek/sim/disksim"
+	"odradek/sim/guest"
+	"odradek/sim/host"
+)
+
+// Stored takes the moment at which a node acknowledges a batch with acks=all, by the batch's first offset. With flush.messages=1, the batch has to be synced
+// on the node's disk by then. Waiting for a power loss to show the opposite would take hundreds of seeds: the next sync hides it within milliseconds.
+// Errors are those of reading the disk.
+func (c *Cluster) Stored(now clock.Time, node string, p history.Partition, offset int64) error {
+	i := slices.IndexFunc(c.Brokers, func(n *host.Node) bool { return n.Name() == node })
+	if c.toldUnsynced || !c.durable[p.Topic] || i < 0 || slices.Contains(c.copies.doubtful, i+1) {
+		return nil
+	}
+	for _, dir := range c.Plan.Cluster.LogDirs(guest.DataDir) {
+		words, err := unsynced(c.Brokers[i].Disk(), dir+"/"+p.String(), offset)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", node, err)
+		}
+		if c.toldUnsynced = words != ""; c.toldUnsynced {
+			c.violate(now, "acknowledged-unsynced", fmt.Sprintf("%s acknowledged offset %d of %s, which has flush.messages=1: %s", node, offset, p, words))
+		}
+		break
+	}
+	return nil
+}
+
+// unsynced describes the batch of an offset in a log's directory if a power loss can take some of it.
+func unsynced(d *disksim.Disk, dir string, offset int64) (words string, err error) {
+	defer d.SetFaults(d.Faults())
+	d.SetFaults(disksim.Faults{})
+	entries, err := d.List(dir)
+	if err != nil {
+		return "", err
+	}
+	for _, entry := range slices.Backward(entries) {
+		digits, isSegment := strings.CutSuffix(entry.Name, ".log")
+		if base, err := strconv.ParseInt(digits, 10, 64); !isSegment || err != nil || base > offset {
+			continue
+		}
+		synced, err := d.Synced(dir + "/" + entry.Name)
+		if err != nil || synced == entry.Info.Size {
+			return "", err
+		}
+		content, err := readFile(d, dir, entry)
+		end := int64(0)
+		for base, batch := range batches(content) {
+			if end += int64(len(batch)); base == offset && end > synced {
+				return fmt.Sprintf("its batch ends at byte %d of %s, of which %d are synced", end, entry.Name, synced), nil
+			}
+		}
+		return "", err
+	}
+	return "", nil
+}
