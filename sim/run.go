@@ -193,7 +193,7 @@ func (r *run) took(o chaos.Outcome) {
 			r.checks.Doubt(o.Nodes)
 		}
 		if o.Fault.Kind.LosesUnsynced() {
-			r.view.Lost(o.Nodes)
+			r.view.Lost(slices.DeleteFunc(slices.Clone(o.Nodes), func(number int) bool { return r.target.Foreign(r.brokers[number-1]) })) // its own disk is elsewhere
 		}
 		controller, _ := r.view.Controller()
 		r.offices.Began(o.Fault, o.Nodes, controller)

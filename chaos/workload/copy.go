@@ -226,7 +226,9 @@ func FinalView(ctx context.Context, p *Process, cluster chaos.Cluster) error {
 		})
 	}
 	p.end(id, history.View, history.OK, history.Event{Runs: runs})
-	return nil
+	// Retention has gone on since the final read asked where the logs begin.
+	_, err = newReader(p, cluster, topics).findBounds(ctx)
+	return err
 }
 
 // stableEnds waits until no transaction is open, and says where the partitions end that are not empty.

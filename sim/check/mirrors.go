@@ -37,7 +37,7 @@ func (c *Cluster) unmirrored(now clock.Time, table *history.Table) error {
 			}
 			words := ""
 			if c.Plan.Compacts(m.From) {
-				words = differentTables(source, mirror)
+				words = differentTables(source, mirror, c.Plan.Trims(m.From))
 			} else {
 				words = differentMirror(source, mirror, c.Plan.Trims(m.From))
 			}
@@ -103,7 +103,10 @@ func sameBatch(original, copied []byte) bool {
 
 // differentTables compares compacted logs: the newest value of each key up to where the mirror ends. Either may have a deleted key again, of which the
 // other knows nothing any more.
-func differentTables(source, mirror replica) string {
+func differentTables(source, mirror replica, trimmed bool) string {
+	if trimmed && len(source.log) == 0 {
+		return "" // all of it was deleted, and nothing tells where it ends
+	}
 	original, err := readContents(source.log)
 	if err != nil {
 		return err.Error()
