@@ -59,11 +59,17 @@ const (
 var made struct {
 	once  sync.Once
 	table []row
+	rows  map[Kind]*row
 }
 
 // table is made when it is first asked for. The simulator's guest never asks, and doesn't have to hold all that the rows refer to.
 func table() []row {
-	made.once.Do(func() { made.table = kinds() })
+	made.once.Do(func() {
+		made.table, made.rows = kinds(), map[Kind]*row{}
+		for i := range made.table {
+			made.rows[made.table[i].kind] = &made.table[i]
+		}
+	})
 	return made.table
 }
 
@@ -117,12 +123,8 @@ func (k Kind) acts(on class) bool { r := k.row(); return r != nil && r.on == on 
 func (k Kind) has(any trait) bool { r := k.row(); return r != nil && r.traits&any != 0 }
 
 func (k Kind) row() *row {
-	for i, r := range table() {
-		if r.kind == k {
-			return &table()[i]
-		}
-	}
-	return nil
+	table()
+	return made.rows[k]
 }
 
 func joinKinds(kinds []Kind) string {

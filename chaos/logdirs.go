@@ -81,7 +81,7 @@ func addDirs(r *rand.Rand, p *Plan) {
 func addReplicaMoves(r *rand.Rand, p *Plan) {
 	for at := p.Phases.Calm; ; {
 		at += millis(between(r, 200, int(movesApart/time.Millisecond)))
-		if at > p.Phases.FaultsEnd() {
+		if at > p.Phases.FaultsEnd() || len(p.ReplicaMoves) >= replicaMovesMax {
 			return
 		}
 		t := p.Cluster.Topics[r.IntN(len(p.Cluster.Topics))]

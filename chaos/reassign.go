@@ -115,7 +115,7 @@ func reassign(r *rand.Rand, p *Plan, topics []Topic) {
 	at := p.Phases.Calm
 	for {
 		at += millis(between(r, 200, int(reassignApart/time.Millisecond)))
-		if at > p.Phases.FaultsEnd() {
+		if at > p.Phases.FaultsEnd() || len(p.Reassignments) >= reassignmentsMax {
 			return
 		}
 		t := topics[r.IntN(len(topics))]

@@ -123,7 +123,7 @@ func addRights(r *rand.Rand, p *Plan) {
 		change(from+millis(between(r, 200, 1500)), 0)
 		at = from + cutOff
 	}
-	for at += millis(between(r, 500, 5000)); at < end; at += millis(between(r, 500, 5000)) {
+	for at += millis(between(r, 500, 5000)); at < end && len(p.Rights) < rightsMax; at += millis(between(r, 500, 5000)) {
 		change(at, r.IntN(len(choices)))
 	}
 }

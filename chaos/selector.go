@@ -56,28 +56,28 @@ func (c choice) role() bool { return c.controller || c.topic != "" }
 
 func (s Selector) parse() (choice, error) {
 	form, rest, _ := strings.Cut(string(s), "/")
-	bad := fmt.Errorf("target %q: allowed are %s", string(s), selectorForms)
+	bad := func() error { return fmt.Errorf("target %q: allowed are %s", string(s), selectorForms) }
 	switch form {
 	case "all", "controller":
 		if string(s) != form {
-			return choice{}, bad
+			return choice{}, bad()
 		}
 		return choice{all: form == "all", controller: form == "controller"}, nil
 	case "node", "nodes":
 		ids, err := parseNodes(rest)
 		if err != nil || (form == "node" && len(ids) != 1) {
-			return choice{}, bad
+			return choice{}, bad()
 		}
 		return choice{nodes: ids}, nil
 	case "leader":
 		topic, number, ok := strings.Cut(rest, "/")
 		partition, err := strconv.Atoi(number)
 		if !ok || topic == "" || err != nil || partition < 0 {
-			return choice{}, bad
+			return choice{}, bad()
 		}
 		return choice{topic: topic, partition: partition}, nil
 	}
-	return choice{}, bad
+	return choice{}, bad()
 }
 
 // parseNodes reads "1,3": ascending, so that one set has one notation.
