@@ -110,6 +110,7 @@ func addTransactors(r *rand.Rand, p *Plan) {
 			Abandons: weighted(r, []choiceOf[float64]{{0.05, 50}, {0.2, 30}, {0.5, 20}}),
 			Away:     millis(weighted(r, []choiceOf[int]{{200, 30}, {2000, 30}, {8000, 30}, {60000, 10}})),
 			Renames:  weighted(r, []choiceOf[float64]{{0, 40}, {0.5, 40}, {1, 20}}),
+			Stalls:   weighted(r, []choiceOf[float64]{{0, 40}, {0.15, 60}}),
 		})
 	}
 	p.drawTransactionsTopic(r)

@@ -36,6 +36,8 @@ type Transactor struct {
 	Aborts     float64  `json:"aborts,omitempty"`     // share of the transactions that it aborts
 	Abandons   float64  `json:"abandons,omitempty"`   // share of the transactions during which its process ends
 	Away       Duration `json:"away,omitzero"`        // mean time until the next process begins
+	// Stalls is the share of the transactions amid which it stands still for longer than their time-out, and then goes on as if nothing had happened.
+	Stalls float64 `json:"stalls,omitempty"`
 	// Renames is the share of processes with a transactional id of their own: what the one before left open is ended by nobody else.
 	Renames float64 `json:"renames,omitempty"`
 }
@@ -149,8 +151,8 @@ func (t *Transactor) check(c *Cluster) error {
 		return fmt.Errorf("tombstones %v: allowed is a share from 0 to 1, and more than 0 only with keys", t.Tombstones)
 	case t.Pause <= 0 || t.Pause.D() > time.Minute || t.Away < 0 || t.Away.D() > runMax:
 		return fmt.Errorf("pause %s, away %s: allowed is a pause of more than 0 and at most 1m, and 0 to %s away", t.Pause, t.Away, runMax)
-	case !isShare(t.Aborts) || !isShare(t.Abandons) || !isShare(t.Renames):
-		return fmt.Errorf("aborts %v, abandons %v, renames %v: allowed are shares from 0 to 1", t.Aborts, t.Abandons, t.Renames)
+	case !isShare(t.Aborts) || !isShare(t.Abandons) || !isShare(t.Renames) || !isShare(t.Stalls):
+		return fmt.Errorf("aborts %v, abandons %v, renames %v, stalls %v: allowed are shares from 0 to 1", t.Aborts, t.Abandons, t.Renames, t.Stalls)
 	}
 	if err := c.checkTopics(t.Topics); err != nil {
 		return err

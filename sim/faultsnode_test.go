@@ -141,6 +141,9 @@ func TestBuggifyPointsFire(t *testing.T) {
 	topic := plan.Cluster.Topics[0].Config
 	topic["cleanup.policy"], topic["min.cleanable.dirty.ratio"], topic["internal.segment.bytes"] = "compact", "0.01", "2048"
 	plan.Cluster.Config["log.cleaner.backoff.ms"] = "300"
+	plan.Cluster.Config["transaction.state.log.num.partitions"] = "1"
+	plan.Side.Transactors = []chaos.Transactor{{Topics: []string{"t0"}, Records: 2, Keys: 5, Pause: seconds(0.05)}}
+	plan.Phases.Read = seconds(8)
 	plan.Cluster.Buggify = &chaos.Buggify{Points: chaos.BuggifyPoints, Share: 0.2}
 	o := observe(t, plan)
 	o.pass()

@@ -93,3 +93,23 @@ func TestSideClients(t *testing.T) {
 	}
 	t.Log(seen)
 }
+
+// A transactor that stands still beyond its time-out goes on with a transaction that its coordinator has aborted, and can't commit it.
+func TestTransactorStalls(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a stall takes several seconds")
+	}
+	plan := smallPlan()
+	plan.Phases = chaos.Phases{Calm: seconds(3), Faults: seconds(14), Heal: seconds(3), Read: seconds(8)}
+	plan.Cluster.Config["transaction.state.log.num.partitions"] = "1"
+	plan.Side.Transactors = []chaos.Transactor{{Topics: []string{"t0"}, Records: 3, Pause: seconds(0.2), Stalls: 1}}
+	o := observe(t, plan)
+	o.pass()
+	table, err := history.Collect(bytes.NewReader(o.written.Bytes()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if o.view.Reached["transaction-timed-out"] == 0 || len(table.Txns) == 0 || !table.Txns[0].Asked || table.Txns[0].Committed() {
+		t.Errorf("reached %v, transactions %+v", o.view.Reached, table.Txns)
+	}
+}

@@ -16,6 +16,9 @@ import (
 // transactBatchBytes is small enough for every segment, and for the memory that some brokers have.
 const transactBatchBytes = 1 << 11
 
+// stallOverMax is how much longer than the time-out of its transaction a transactor stands still at the most.
+const stallOverMax = 2 * time.Second
+
 // transact writes records in transactions until ctx ends. seed decides what becomes of each.
 func transact(ctx context.Context, p *Process, plan chaos.Transactor, seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 6))
@@ -49,7 +52,7 @@ func (t *transactor) live(ctx context.Context) (err error) {
 	}
 	defer t.client.Close()
 	for pause.For(ctx, time.Duration(t.random.ExpFloat64()*float64(t.plan.Pause))) {
-		if !t.transaction() {
+		if !t.transaction(ctx) {
 			return nil
 		}
 	}
@@ -57,7 +60,7 @@ func (t *transactor) live(ctx context.Context) (err error) {
 }
 
 // transaction is one transaction. It returns false when the process is at its end.
-func (t *transactor) transaction() bool {
+func (t *transactor) transaction(ctx context.Context) bool {
 	if err := t.client.BeginTransaction(); err != nil {
 		return false
 	}
@@ -65,6 +68,10 @@ func (t *transactor) transaction() bool {
 	t.txns++
 	failed := kgo.AbortingFirstErrPromise(t.client)
 	for range 1 + t.random.IntN(t.plan.Records) {
+		t.send(name, failed)
+	}
+	if t.plan.Stalls > 0 && t.random.Float64() < t.plan.Stalls && time.Until(t.until(ctx)) > memberSettles {
+		pause.For(ctx, copyTxnTimeout+time.Duration(t.random.Int64N(int64(stallOverMax))))
 		t.send(name, failed)
 	}
 	abandon, amid := t.random.Float64() < t.plan.Abandons, t.random.IntN(2) == 0

@@ -52,7 +52,7 @@ var allowed = map[string][]string{
 	"broker/txn":                  {"broker/config", "broker/coord", "broker/env/sometimes"},
 	"broker/txn/courier":          {"broker/env", "broker/metadata", "broker/wire"},
 	"broker/txn/enlist":           {"broker/coord", "broker/env", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire"},
-	"broker/txn/markers":          {"broker/env", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire", "broker/env/sometimes"},
+	"broker/txn/markers":          {"broker/env", "broker/env/buggify", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire", "broker/env/sometimes"},
 	"broker/api":                  {"broker/sasl", "broker/acl", "broker/commitlog", "broker/config", "broker/coord", "broker/group", "broker/group/assign", "broker/group/streams", "broker/loggers", "broker/metadata", "broker/metrics", "broker/quota", "broker/record", "broker/replica", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/wire", "broker/env/sometimes", "internal/mirror/placed"},
 	"broker/api/vectors":          {},
 	"broker/loggers":              {},

@@ -29,9 +29,11 @@ const (
 	LateSync Point = "late-sync"
 	// SlowCompaction: the cleaner rests in the middle of a log (Rest).
 	SlowCompaction Point = "slow-compaction"
+	// LateMarkers: a coordinator that has decided a transaction takes its time to send the markers (Rest).
+	LateMarkers Point = "late-markers"
 )
 
 // Points lists them all.
 func Points() []Point {
-	return []Point{RollEarly, RefuseAppend, ForsakeAppend, SipFetched, FetchLittle, SkipHeartbeat, LateMetadata, LateSync, SlowCompaction}
+	return []Point{RollEarly, RefuseAppend, ForsakeAppend, SipFetched, FetchLittle, SkipHeartbeat, LateMetadata, LateSync, SlowCompaction, LateMarkers}
 }

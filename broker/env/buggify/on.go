@@ -9,7 +9,9 @@ import (
 )
 
 // restMax is how long the broker rests at a point at the most.
-var restMax = map[Point]time.Duration{LateMetadata: 400 * time.Millisecond, LateSync: 2 * time.Second, SlowCompaction: 4 * time.Second}
+var restMax = map[Point]time.Duration{
+	LateMetadata: 400 * time.Millisecond, LateSync: 2 * time.Second, SlowCompaction: 4 * time.Second, LateMarkers: 3 * time.Second,
+}
 
 // seldom are points that a broker passes a few times a minute. Each fires at least in a quarter of these, or most runs would not see it.
 var seldom = map[Point]bool{SlowCompaction: true, LateMetadata: true}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/env"
+	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/broker/txn"
@@ -104,6 +105,7 @@ func (s *Sender) Send(e txn.Ending) {
 			s.cfg.Ended(e)
 			return
 		}
+		buggify.Rest(buggify.LateMarkers)
 		s.route(parcel{&delivery{ending: e, left: len(e.Partitions)}, e.Partitions, pauseMin})
 	})
 }
