@@ -35,6 +35,14 @@ func TestVoterIsFoundByNumberOrDirectory(t *testing.T) {
 	}
 }
 
+func TestAskedVotesAreShown(t *testing.T) {
+	one, two := quorumMember{ReplicaDirectoryID: [16]byte{1}}, quorumMember{ReplicaDirectoryID: [16]byte{2}}
+	asked := askedVotes{one.ReplicaDirectoryID: false, two.ReplicaDirectoryID: true}
+	if !asked.shownBy([]quorumMember{two}) || asked.shownBy([]quorumMember{one, two}) || asked.shownBy(nil) {
+		t.Error("only the second one is to vote")
+	}
+}
+
 func TestShowQuorum(t *testing.T) {
 	state := func(id int32, end int64) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
 		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LogEndOffset: end}

@@ -35,6 +35,20 @@ func awaited(format string, arguments ...any) error {
 type voters struct {
 	command *cobra.Command
 	client  *kgo.Client
+	asked   askedVotes
+}
+
+// askedVotes says, by directory, whether a member was asked to vote or not to.
+type askedVotes map[[16]byte]bool
+
+// shownBy says whether a list of voters is as asked for. A leader that was just replaced may still answer with an earlier one.
+func (asked askedVotes) shownBy(members []quorumMember) bool {
+	for directory, votes := range asked {
+		if votes != slices.ContainsFunc(members, func(m quorumMember) bool { return m.ReplicaDirectoryID == directory }) {
+			return false
+		}
+	}
+	return true
 }
 
 // votersCommand makes a command that changes the voters and ends with a line about the outcome. Every change can be interrupted and asked for again.
@@ -52,17 +66,18 @@ func votersCommand(command *cobra.Command, change func(voters) (outcome string, 
 			return err
 		}
 		defer client.Close()
-		v := voters{command, client}
+		v := voters{command, client, askedVotes{}}
 		outcome, err := change(v)
 		if err != nil {
 			return err
 		}
-		quorum, err := operate.DescribeQuorum(command.Context(), client)
-		if err != nil {
+		return v.until(func(quorum *quorumState) error {
+			if !v.asked.shownBy(quorum.CurrentVoters) {
+				return awaited("the change is made, and the quorum doesn't show it yet (%s)", votersSummary(quorum.CurrentVoters))
+			}
+			_, err := fmt.Fprintf(command.OutOrStdout(), "%s\n%s\n", votersSummary(quorum.CurrentVoters), outcome)
 			return err
-		}
-		_, err = fmt.Fprintf(command.OutOrStdout(), "%s\n%s\n", votersSummary(quorum.CurrentVoters), outcome)
-		return err
+		})
 	}
 	return command
 }
@@ -122,6 +137,7 @@ func (v voters) add(id int32) error {
 		}
 		req := kmsg.NewPtrAddRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = id, joined.ReplicaDirectoryID
+		v.asked[req.VoterDirectoryID] = true
 		resp, err := req.RequestWith(v.command.Context(), v.client)
 		if err != nil {
 			return err
@@ -147,7 +163,7 @@ func (v voters) remove(id int32, directory string) error {
 			}
 			return err
 		}
-		asked = true
+		asked, v.asked[req.VoterDirectoryID] = true, false
 		resp, err := req.RequestWith(v.command.Context(), v.client)
 		if err != nil {
 			return err
