@@ -32,11 +32,11 @@ func basePlan() Plan {
 
 var plans sync.Map // by seed
 
-// planOf draws a seed's plan once for all tests, as many look at the same hundreds. Tests that change a plan draw their own.
+// planOf draws a seed's plan without a focus, once for all tests, as many look at the same hundreds. Tests that change a plan draw their own.
 func planOf(seed uint64) Plan {
 	p, known := plans.Load(seed)
 	if !known {
-		p, _ = plans.LoadOrStore(seed, Draw(seed))
+		p, _ = plans.LoadOrStore(seed, DrawUnfocused(seed, RunDefault))
 	}
 	return p.(Plan)
 }
@@ -55,7 +55,7 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 	calm := 0
 	for seed := range uint64(400) {
 		p := planOf(seed)
-		if !reflect.DeepEqual(p, Draw(seed)) {
+		if !reflect.DeepEqual(p, DrawUnfocused(seed, RunDefault)) {
 			t.Fatalf("seed %d drawn twice differs", seed)
 		}
 		if err := p.Validate(); err != nil {
@@ -82,6 +82,16 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 	}
 	if calm < 4 || calm > 40 {
 		t.Errorf("%d of 400 seeds have no fault", calm)
+	}
+}
+
+// What operators do all through a run stays within a plan's limits, however long the run is.
+func TestLongPlansAreValid(t *testing.T) {
+	for seed := range uint64(16) {
+		p := DrawFor(seed, 10*time.Minute)
+		if err := p.Validate(); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
 	}
 }
 

@@ -38,7 +38,7 @@
 // Durations are written as in Go ("1.5s", "20ms"). Nodes are numbered from 1, as node.id is. Keys under "config" are
 // Kafka's, and the broker gets them unchanged; this package reads only those on which the plan's promises depend.
 //
-// "side" has clients with habits that the others don't have: "waiters", "transactors", "keepers", "strangers", "renewers" and "topic_changes". [SideClients] describes them, and
+// "side" has clients with habits that the others don't have: "waiters", "transactors", "keepers", "strangers", "renewers", "monitors" and "topic_changes". [SideClients] describes them, and
 // the fields of each.
 //
 // # Phases

@@ -25,7 +25,18 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // and rates for the others, since a little of everything finds less. Some families are scenes, several faults that
 // belong together. The plan stays within the durability limits: records that were acknowledged with acks=all may not be
 // lost, except in a topic that allows unclean elections.
-func DrawFor(seed uint64, total time.Duration) Plan { return drawPlan(seed, total, true) }
+//
+// Every third seed is about one subsystem of the broker instead, with the clients and faults that concern it.
+func DrawFor(seed uint64, total time.Duration) Plan {
+	if focus := focusOf(seed); focus != nil {
+		return focus.draw(seed, total)
+	}
+	return DrawUnfocused(seed, total)
+}
+
+// DrawUnfocused is DrawFor without a focus for any seed. It suits users' programs, real processes and explorations: a focus counts on the broker's buggify
+// points and probes, and kills no process.
+func DrawUnfocused(seed uint64, total time.Duration) Plan { return drawPlan(seed, total, true) }
 
 // DrawForOlder is DrawFor without what the broker of the first release can't do, or had bugs in: a listener for clients, authentication, ACLs, quotas
 // with little memory, batches of other client libraries, different settings on different nodes, full disks, log directories that change
@@ -180,12 +191,14 @@ func drawProducer(r *rand.Rand, topics []string, rate float64) Producer {
 		p.Idempotent = r.Float64() < 0.7
 	}
 	if r.IntN(4) == 0 {
-		// A client may find out one after the other that its connections to three nodes ended with a loss of power. It has to write again while
-		// the cluster heals.
-		p.Backoff = millis(between(r, 1000, backoffMax*5/8))
+		p.Backoff = slowRetry(r)
 	}
 	return p
 }
+
+// slowRetry draws a long retry.backoff.ms. A client may find out one after the other that its connections to three nodes ended with a loss of power, and
+// has to write again while the cluster heals.
+func slowRetry(r *rand.Rand) Duration { return millis(between(r, 1000, backoffMax*5/8)) }
 
 // valueBytes is small for most; some don't fit a block of the disk, so that a loss of power may tear them.
 func valueBytes(r *rand.Rand) int {
@@ -219,11 +232,17 @@ func (p *Plan) fitRecords() {
 // mirrorBytesMin is what a copier fetches at least where clients are throttled: each request may have to wait.
 const mirrorBytesMin = 1 << 13
 
-// fitMirrors has copiers fetch no more at once than the brokers take in a request, and enough where there are quotas.
+// fitMirrors has copiers fetch no more at once than the brokers take in a request, and enough where there are quotas. These grow by what copiers write
+// again: all clients of a user share that user's quota.
 func (p *Plan) fitMirrors() {
 	if len(p.Cluster.Quotas) > 0 {
 		for i := range p.Mirrors {
 			p.Mirrors[i].PartBytes = max(p.Mirrors[i].PartBytes, mirrorBytesMin)
+		}
+	}
+	for _, quota := range p.Cluster.Quotas {
+		for key := range quota.Limits {
+			quota.Limits[key] *= float64(1 + len(p.Mirrors))
 		}
 	}
 	if bytes, err := strconv.Atoi(p.Cluster.Config[requestMaxKey]); err == nil {

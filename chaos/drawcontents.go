@@ -26,7 +26,7 @@ func drawContents(p *Plan) {
 	}
 	d := &drawer{r: r, cluster: &p.Cluster}
 	for at := p.Phases.Calm; ; {
-		at += millis(between(r, 1000, 12_000))
+		at += max(millis(between(r, 1000, 12_000)), p.Phases.Faults/addedMax/2)
 		f := Fault{At: at, For: millis(between(r, 200, 5000)), Kind: contentKinds[r.IntN(len(contentKinds))], Target: Node(victim)}
 		if f.End() > p.Phases.FaultsEnd() {
 			return

@@ -13,6 +13,8 @@ var following = family{name: "following", on: 0.35, draw: (*drawer).follow}
 const (
 	// followingApart is the mean time between the moments from which such faults wait. Most wait in vain.
 	followingApart = 2 * time.Second
+	// addedMax is about how many faults of a family are added one by one to a long plan: each has the whole plan checked.
+	addedMax = 30
 	// waitMin is the shortest time for which one waits.
 	waitMin = Duration(time.Second)
 )
@@ -22,6 +24,9 @@ var followingKinds = []choiceOf[Kind]{
 	{Crash, 22}, {CrashAtPoint, 6}, {PowerLoss, 12}, {PowerAtPoint, 12}, {Isolate, 14}, {OneWay, 10}, {Pause, 10}, {HandOver, 14},
 }
 
+// sparingKinds are those of them that end no process.
+var sparingKinds = []choiceOf[Kind]{{Isolate, 14}, {OneWay, 10}, {Pause, 10}, {HandOver, 14}}
+
 // drawFollowing adds such faults to some of the seeds, each where it leaves every promise as it was.
 func drawFollowing(p *Plan) {
 	swarm := Stream(p.Seed, following.title())
@@ -29,7 +34,8 @@ func drawFollowing(p *Plan) {
 		return
 	}
 	d := p.drawer(Stream(p.Seed, "faults/"+following.title()))
-	for _, f := range d.events(following, p.Phases.Calm, followingApart, span(swarm, lengthMin, lengthMax)) {
+	apart := max(followingApart, p.Phases.Faults.D()/addedMax)
+	for _, f := range d.events(following, p.Phases.Calm, apart, span(swarm, lengthMin, lengthMax)) {
 		for _, target := range []Selector{f.Target, Node(d.lost)} { // only one node may lose its power in some clusters
 			f.Target = target
 			with := *p
@@ -44,8 +50,11 @@ func drawFollowing(p *Plan) {
 }
 
 // follow draws a fault that waits for a state, of any node or of one.
-func (d *drawer) follow() []Fault {
-	kind := weighted(d.r, followingKinds)
+func (d *drawer) follow() []Fault { return d.followWith(followingKinds) }
+
+// followWith is follow with one of some kinds.
+func (d *drawer) followWith(kinds []choiceOf[Kind]) []Fault {
+	kind := weighted(d.r, kinds)
 	target, params := kind.row().draw(d)
 	if params.Nth > 0 {
 		params.Nth = int64(between(d.r, 1, 4)) // soon, or the state is over

@@ -49,8 +49,7 @@ const (
 func drawLimits(p *Plan) {
 	r := Stream(p.Seed, "limits")
 	if r.Float64() < memorySeeds {
-		p.Cluster.Config[requestMaxKey] = strconv.Itoa(memoryDrawn)
-		p.Cluster.Config["queued.max.request.bytes"] = strconv.Itoa(memoryDrawn)
+		p.Cluster.limitMemory()
 	}
 	if r.Float64() >= quotaSeeds {
 		return
@@ -69,4 +68,10 @@ func drawLimits(p *Plan) {
 	levels[0].Limits["producer_byte_rate"] = math.Round(load * weighted(r, []choiceOf[float64]{{1.5, 50}, {2, 50}}))
 	r.Shuffle(len(levels), func(i, j int) { levels[i], levels[j] = levels[j], levels[i] })
 	p.Cluster.Quotas = slices.Clip(levels)
+}
+
+// limitMemory leaves brokers little memory for requests.
+func (c *Cluster) limitMemory() {
+	c.Config[requestMaxKey] = strconv.Itoa(memoryDrawn)
+	c.Config["queued.max.request.bytes"] = strconv.Itoa(memoryDrawn)
 }

@@ -55,6 +55,19 @@ func (d *drawer) slowReturn(faults []Fault) []Fault {
 	return append(faults, slow)
 }
 
+// outrun has leaders hand over a few times while followers lag by slow links. Each then cuts off what it has just written, amid all that it still does
+// with that.
+func (d *drawer) outrun() []Fault {
+	var out []Fault
+	at := d.at
+	for range between(d.r, 3, 6) {
+		at += millis(between(d.r, 500, 1200))
+		out = append(out, Fault{At: at, Kind: HandOver, Target: d.aLeader()})
+	}
+	lag := Delay{Distribution: "constant", Mean: millis(between(d.r, 20, 80))}
+	return append(out, Fault{At: d.at, For: at + millis(500) - d.at, Kind: SlowLink, Target: Everyone, Params: Params{Delay: &lag}})
+}
+
 // succession takes a leader away, and then its successor, before or soon after the replicas have come to agree with it.
 func (d *drawer) succession() []Fault {
 	leader := d.aLeader()

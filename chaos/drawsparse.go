@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// sparseSeeds is the share of seeds with faults within one moment only.
-	sparseSeeds = 0.35
+	// sparseSeeds is the share of plans without a focus that have faults within one moment only.
+	sparseSeeds = 0.2
 	// moment is how long that is: faults that belong together stay so.
 	moment = Duration(4 * time.Second)
 	// sparseRate is the share of the records that are left: a cluster that is well does twice as much in the same time, and each run should cost the same.

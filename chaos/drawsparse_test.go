@@ -2,7 +2,7 @@ package chaos
 
 import "testing"
 
-// About a third of the seeds have the faults of one moment only. Leaders are not replaced at their end: that would repair what the faults have broken.
+// About a fifth of the plans without a focus have the faults of one moment only. Leaders are not replaced at their end: that would repair what the faults have broken.
 func TestSomePlansAreSparse(t *testing.T) {
 	const seeds = 400
 	sparse, repaired := 0, 0
@@ -22,7 +22,7 @@ func TestSomePlansAreSparse(t *testing.T) {
 			repaired++
 		}
 	}
-	if sparse < seeds/4 || sparse > seeds*2/5 || repaired > sparse/4 {
+	if sparse < seeds/7 || sparse > seeds/4 || repaired > sparse/4 {
 		t.Errorf("%d of %d plans are sparse, and in %d of these all leaders are replaced", sparse, seeds, repaired)
 	}
 }

@@ -300,7 +300,7 @@ func kinds() []row {
 			params: []param{{name: "op", need: always, values: oneOf(Ops...)}, {name: "share", need: always, values: above(0.0, 1)}},
 			apply:  by(Disks.SetDisks), undo: by(Disks.MendDisks),
 			draw: func(d *drawer) (Selector, Params) {
-				return d.victim(), Params{Op: Ops[d.r.IntN(len(Ops))], Share: d.share(1, 10)}
+				return d.victim(), Params{Op: Ops[d.r.IntN(len(Ops))], Share: d.share(1, 6)}
 			},
 		},
 		{

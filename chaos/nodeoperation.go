@@ -97,15 +97,10 @@ func drawOperations(p *Plan) {
 	}
 	with := p.clone()
 	with.Reassignments, with.ReplicaMoves = nil, nil // which would undo each other
-	c := &with.Cluster
-	c.Nodes++
-	joined := c.Nodes
-	c.Config[balancerDelay] = strconv.Itoa(between(r, 1000, 4000))
+	c, joined := &with.Cluster, with.grow(r)
 	if r.IntN(3) == 0 {
 		c.Config[balancerEnabled] = "false"
 	}
-	with.Phases.Faults -= settling
-	with.Phases.Heal += settling
 	late := with.Phases.Calm + millis(between(r, 0, 8000))
 	if r.IntN(3) > 0 {
 		with.Schedule = append(with.Schedule, Fault{For: late, Kind: LateStart, Target: Node(joined)})
@@ -129,6 +124,15 @@ func drawOperations(p *Plan) {
 			return
 		}
 	}
+}
+
+// grow adds a node to the cluster and returns its number. The balancer begins soon, and has the time to end.
+func (p *Plan) grow(r *rand.Rand) (joined int) {
+	p.Cluster.Nodes++
+	p.Cluster.Config[balancerDelay] = strconv.Itoa(between(r, 1000, 4000))
+	p.Phases.Faults -= settling
+	p.Phases.Heal += settling
+	return p.Cluster.Nodes
 }
 
 // operate has an operator change the cluster from a moment on, soon after a node has joined.

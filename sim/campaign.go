@@ -17,7 +17,7 @@ import (
 type Campaign struct {
 	First, Last uint64 // seeds, both included
 	For         time.Duration
-	Draw        func(seed uint64, total time.Duration) chaos.Plan // when nil, chaos.DrawFor, or with Older chaos.DrawForOlder
+	Draw        func(seed uint64, total time.Duration) chaos.Plan // when nil, chaos.DrawFor; with Older DrawForOlder, with App DrawUnfocused
 	Jobs        int                                               // simulations that run in parallel
 	Program     *host.Program
 	Older       *host.Program // an earlier build that nodes run for a while; may be nil
@@ -45,6 +45,8 @@ func (c *Campaign) simulate(seed uint64, trace io.Writer) (*Result, error) {
 	switch {
 	case draw == nil && c.Older != nil:
 		draw = chaos.DrawForOlder
+	case draw == nil && c.App != nil:
+		draw = chaos.DrawUnfocused
 	case draw == nil:
 		draw = chaos.DrawFor
 	}

@@ -83,7 +83,7 @@ func (o *chaosOptions) plan() (chaos.Plan, error) {
 		return chaos.Plan{}, fmt.Errorf("--for %v: %v or more is allowed", o.length, chaos.RunMin)
 	}
 	for seed := o.seed; seed < o.seed+seedsTried; seed++ {
-		if plan := chaos.DrawFor(seed, o.length); o.nodes == 0 || plan.Cluster.Nodes == o.nodes {
+		if plan := chaos.DrawUnfocused(seed, o.length); o.nodes == 0 || plan.Cluster.Nodes == o.nodes {
 			return plan, nil
 		}
 	}

@@ -25,7 +25,7 @@ func TestChaosOnTarget(t *testing.T) {
 	succeed(t, "kept\n", "produce", "--bootstrap-server", bootstrap, "--topic", "t0")
 
 	var runs sync.WaitGroup
-	for _, seed := range []uint64{10, 117} { // draw groups, share groups, transactions, and topics of three replicas
+	for _, seed := range []uint64{10, 167} { // draw groups, share groups, transactions, and topics of three replicas
 		plan := chaos.Draw(seed)
 		if len(plan.Groups) == 0 || len(plan.Shares) == 0 || len(plan.Copiers) == 0 {
 			t.Errorf("seed %d doesn't draw clients of every kind any more: take another", seed)

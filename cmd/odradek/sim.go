@@ -203,6 +203,9 @@ func (o *simOptions) draw(seed uint64, total time.Duration) chaos.Plan {
 	if o.older != nil {
 		return chaos.DrawForOlder(seed, total)
 	}
+	if o.app.program != nil || o.explore > 0 {
+		return chaos.DrawUnfocused(seed, total)
+	}
 	return chaos.DrawFor(seed, total)
 }
 

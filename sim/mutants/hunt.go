@@ -128,7 +128,8 @@ func (h *Hunt) draw(ctx context.Context, v *variant, score *Score) {
 // explore tries the plans that an explorer decides.
 func (h *Hunt) explore(ctx context.Context, v *variant, score *Score) {
 	x := explore.Exploration{
-		First: h.First, Draw: h.plan, Universes: h.universes(), Jobs: max(1, h.Jobs/len(h.Mutants)), Program: v.program,
+		Draw:  func(seed uint64) chaos.Plan { return chaos.DrawUnfocused(seed, cmp.Or(h.For, chaos.RunDefault)) },
+		First: h.First, Universes: h.universes(), Jobs: max(1, h.Jobs/len(h.Mutants)), Program: v.program,
 		Done: func(o explore.Outcome) bool {
 			h.take(score, uint64(o.Universe.Number), o.Result, o.Err, nil)
 			return !score.Found

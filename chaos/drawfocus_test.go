@@ -1,0 +1,75 @@
+package chaos
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+)
+
+// A plan with a focus is valid at any length, promises all that a cluster can, and ends no process.
+func TestFocusedPlansAreValid(t *testing.T) {
+	for _, total := range []time.Duration{RunMin, RunDefault, 5 * time.Minute} {
+		for seed := uint64(0); seed < 400; seed += focusEvery {
+			p := DrawFor(seed, total)
+			if !reflect.DeepEqual(p, DrawFor(seed, total)) {
+				t.Fatalf("seed %d drawn twice differs", seed)
+			}
+			if err := p.Validate(); err != nil || p.Phases.End().D() != total {
+				t.Fatalf("seed %d for %s lasts %s: %v", seed, total, p.Phases.End(), err)
+			}
+			if promises := p.Promises(); !promises.Progress || len(promises.MayLoseAcksAll) > 0 {
+				t.Errorf("seed %d for %s promises %+v", seed, total, promises)
+			}
+			if i := slices.IndexFunc(p.Schedule, func(f Fault) bool { return f.Kind.TakesProcess() && f.Kind != LateStart }); i >= 0 {
+				t.Errorf("seed %d for %s has %v", seed, total, p.Schedule[i])
+			}
+		}
+	}
+}
+
+// The foci take turns, and each has its clients, its points, its faults, and faults that follow its states.
+func TestEachFocusHasWhatItIsAbout(t *testing.T) {
+	about := map[string]func(*Plan) bool{
+		"transactions": func(p *Plan) bool { return len(p.Copiers) > 0 && len(p.Side.Transactors) > 0 },
+		"groups":       func(p *Plan) bool { return p.Groups[0].Hang > 0 },
+		"syncs":        func(p *Plan) bool { return p.Cluster.allDurable() && p.Succession },
+		"shares":       func(p *Plan) bool { return p.Shares[0].Release > 0 },
+		"compaction":   func(p *Plan) bool { return p.Compacts("t0") && p.Cluster.Dirs > 1 },
+		"disks":        func(p *Plan) bool { return p.Cluster.Dirs < 2 },
+		"metadata":     func(p *Plan) bool { return len(p.Rights) > 0 && len(p.Reassignments) > 0 },
+		"growth":       func(p *Plan) bool { return p.Balances() && p.Schedule.has(LateStart) },
+		"limits":       func(p *Plan) bool { return len(p.Cluster.Quotas) > 0 },
+	}
+	const turns = 40
+	all := foci()
+	for i, f := range all {
+		seen, kinds := map[string]bool{}, map[Kind]int{}
+		for turn := range turns {
+			seed := uint64(focusEvery * (i + turn*len(all)))
+			p := Draw(seed)
+			if focusOf(seed).name != f.name || !about[f.name](&p) {
+				t.Fatalf("seed %d is not about %s:\n%s", seed, f.name, text(t, p))
+			}
+			for _, fault := range p.Schedule {
+				seen[fault.After.Probe] = true
+				kinds[fault.Kind]++
+			}
+			if p.Cluster.Buggify != nil {
+				for _, point := range p.Cluster.Buggify.Points {
+					seen[point] = true
+				}
+			}
+		}
+		for _, name := range slices.Concat(f.points, f.probes) {
+			if !seen[name] {
+				t.Errorf("%s: no plan has %s", f.name, name)
+			}
+		}
+		for _, fam := range f.families {
+			if fam.kind != "" && kinds[fam.kind] < turns/4 {
+				t.Errorf("%s: %s is drawn %d times", f.name, fam.kind, kinds[fam.kind])
+			}
+		}
+	}
+}
