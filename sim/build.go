@@ -43,7 +43,9 @@ func (r *run) build() error {
 	if len(r.plan.VoterChanges) > 0 {
 		voting = len(r.brokers)
 	}
-	r.checks = check.NewCluster(check.Cluster{Plan: &r.plan, Voters: voting, Brokers: r.brokers, View: r.view, Faults: r.target, Report: r, TransactionMax: r.answers.TransactionMax})
+	r.checks = check.NewCluster(check.Cluster{
+		Plan: &r.plan, Voters: voting, Brokers: r.brokers, View: r.view, Faults: r.target, Report: r, TransactionMax: r.answers.TransactionMax, LogStart: r.answers.LogStart,
+	})
 	r.view.Decided, r.view.Damaged, r.view.Mixed = r.checks.Decided, r.checks.Damaged, r.options.Older != nil
 	for _, own := range r.plan.Cluster.Own {
 		if own.From > 0 {

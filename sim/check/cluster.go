@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 	"odradek/sim/result"
@@ -37,6 +38,8 @@ type Cluster struct {
 	Report  Reporter
 	// TransactionMax is the longest time-out that a transactional producer has asked for.
 	TransactionMax func() time.Duration
+	// LogStart is the highest log start that a broker has told of a partition. If it is nil, that is 0.
+	LogStart func(history.Partition) int64
 
 	copies copies
 	quorum quorum
@@ -48,6 +51,9 @@ type Cluster struct {
 // NewCluster makes the check, with the exported fields of c.
 func NewCluster(c Cluster) *Cluster {
 	c.copies.batches, c.quorum.entries = map[batchKey]original{}, map[entryKey]original{}
+	if c.LogStart == nil {
+		c.LogStart = func(history.Partition) int64 { return 0 }
+	}
 	c.durable = map[string]bool{}
 	for _, t := range c.Plan.Cluster.Topics {
 		c.durable[t.Name] = c.Plan.Cluster.Durable(t)

@@ -130,11 +130,10 @@ func readContents(log []byte) (contents, error) {
 	return c, nil
 }
 
-// differentKeys compares the newest record of each key. A tombstone is as good as none. Where heads are dropped as well, what is
-// before the last of the logs' beginnings is left out; where deleted keys may come back one log may have a key of which the other knows nothing.
-func differentKeys(replicas []replica, trimmed, revives bool) string {
+// differentKeys compares the newest record of each key. A tombstone is as good as none. What is before start is left out, and where heads
+// are dropped as well, what is before the last of the logs' first batches. Where deleted keys may come back one log may have a key of which the other knows nothing.
+func differentKeys(replicas []replica, start int64, trimmed, revives bool) string {
 	var all []contents
-	start := int64(0)
 	for _, r := range replicas {
 		if trimmed && len(r.log) == 0 {
 			return "" // it begins at its end
@@ -144,10 +143,9 @@ func differentKeys(replicas []replica, trimmed, revives bool) string {
 			return fmt.Sprintf("the log of %s: %v", r.node, err)
 		}
 		all = append(all, c)
-		start = max(start, c.start)
-	}
-	if !trimmed {
-		start = 0
+		if trimmed {
+			start = max(start, c.start)
+		}
 	}
 	for i := 1; i < len(all); i++ {
 		if all[i].end != all[0].end {

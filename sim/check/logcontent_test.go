@@ -56,13 +56,17 @@ func TestCompactedReplicasAreComparedByKey(t *testing.T) {
 		{"all may be gone", nil, true, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			words := differentKeys([]replica{{"node-1", logOf(whole...)}, {"node-2", logOf(c.other...)}}, c.trimmed, false)
+			words := differentKeys([]replica{{"node-1", logOf(whole...)}, {"node-2", logOf(c.other...)}}, 0, c.trimmed, false)
 			if (words == "") != (c.words == "") || !strings.Contains(words, c.words) {
 				t.Errorf("%q, expected %q", words, c.words)
 			}
 		})
 	}
-	if words := differentKeys([]replica{{"node-1", logOf(whole...)[1:]}}, false, false); !strings.Contains(words, "no batch") {
+	lacksB := []replica{{"node-1", logOf(whole...)}, {"node-2", logOf(rec{0, "", ""}, rec{2, "a", "2"}, rec{5, "d", "1"})}}
+	if before, behind := differentKeys(lacksB, 2, false, false), differentKeys(lacksB, 1, false, false); before != "" || behind == "" {
+		t.Errorf("a record before the log start: %q; one at the log start: %q", before, behind)
+	}
+	if words := differentKeys([]replica{{"node-1", logOf(whole...)[1:]}}, 0, false, false); !strings.Contains(words, "no batch") {
 		t.Errorf("%q", words)
 	}
 }
@@ -70,7 +74,7 @@ func TestCompactedReplicasAreComparedByKey(t *testing.T) {
 func TestADeletedKeyMayComeBack(t *testing.T) {
 	deleted, revived := []rec{{1, "b", "1"}, {4, "d", "1"}}, []rec{{0, "c", "1"}, {1, "b", "1"}, {4, "d", "1"}}
 	for _, other := range [][]rec{revived, {{1, "b", "2"}, {4, "d", "1"}}} {
-		words := differentKeys([]replica{{"node-1", logOf(deleted...)}, {"node-2", logOf(other...)}}, false, true)
+		words := differentKeys([]replica{{"node-1", logOf(deleted...)}, {"node-2", logOf(other...)}}, 0, false, true)
 		if is := len(other) == len(deleted); (words != "") != is {
 			t.Errorf("%v: %q", other, words)
 		}
@@ -117,7 +121,7 @@ func TestAbortedRecordsAreNotCompared(t *testing.T) {
 		{"committed", commitMarker, false, slices.Concat(first, marker(2, commitMarker))},
 	} {
 		whole := slices.Concat(first, second, marker(2, c.kind))
-		if words := differentKeys([]replica{{"node-1", whole}, {"node-2", c.other}}, false, false); (words == "") != c.same {
+		if words := differentKeys([]replica{{"node-1", whole}, {"node-2", c.other}}, 0, false, false); (words == "") != c.same {
 			t.Errorf("%s: %q", c.name, words)
 		}
 	}

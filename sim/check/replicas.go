@@ -35,7 +35,8 @@ func (c *Cluster) differences(openSince time.Duration) error {
 		words := ""
 		switch {
 		case c.Plan.Compacts(p.Topic):
-			words = differentKeys(replicas, c.Plan.Trims(p.Topic), c.Plan.Revives(p.Topic))
+			// A segment may still hold records before the log start, which nobody reads and each cleaner treats in its own way.
+			words = differentKeys(replicas, c.LogStart(p), c.Plan.Trims(p.Topic), c.Plan.Revives(p.Topic))
 		case c.Plan.Trims(p.Topic):
 			words = differentBytes(fromCommonStart(replicas))
 		default:

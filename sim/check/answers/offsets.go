@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/linearizability/history"
 	"odradek/sim/requests"
 )
 
@@ -46,6 +47,16 @@ func newOffsets(a *Answers) offsets {
 		o.mayLose[topic] = true
 	}
 	return o
+}
+
+// LogStart returns the highest log start that any node has told of a partition; 0 if none has.
+func (a *Answers) LogStart(p history.Partition) (highest int64) {
+	for _, r := range a.offsets.reigns[place{a.ids[p.Topic], p.Index}] {
+		if n := len(r.start); n > 0 {
+			highest = max(highest, r.start[n-1].value)
+		}
+	}
+	return highest
 }
 
 // fetches notes the leader epochs with which a fetcher asks, in its session or in this request alone.
