@@ -35,7 +35,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 }
 
 // DrawUnfocused is DrawFor without a focus for any seed. It suits users' programs, real processes and explorations: a focus counts on the broker's buggify
-// points and probes, and kills no process.
+// points and probes, and hardly kills a process.
 func DrawUnfocused(seed uint64, total time.Duration) Plan { return drawPlan(seed, total, true) }
 
 // DrawForOlder is DrawFor without what the broker of the first release can't do, or had bugs in: a listener for clients, authentication, ACLs, quotas

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A plan with a focus is valid at any length, promises all that a cluster can, and ends no process.
+// A plan with a focus is valid at any length, promises all that a cluster can, and ends no process before its faults end.
 func TestFocusedPlansAreValid(t *testing.T) {
 	for _, total := range []time.Duration{RunMin, RunDefault, 5 * time.Minute} {
 		for seed := uint64(0); seed < 400; seed += focusEvery {
@@ -21,7 +21,7 @@ func TestFocusedPlansAreValid(t *testing.T) {
 			if promises := p.Promises(); !promises.Progress || len(promises.MayLoseAcksAll) > 0 {
 				t.Errorf("seed %d for %s promises %+v", seed, total, promises)
 			}
-			if i := slices.IndexFunc(p.Schedule, func(f Fault) bool { return f.Kind.TakesProcess() && f.Kind != LateStart }); i >= 0 {
+			if i := slices.IndexFunc(p.Schedule, func(f Fault) bool { return f.Kind.TakesProcess() && f.Kind != LateStart && f.End() < p.Phases.FaultsEnd() }); i >= 0 {
 				t.Errorf("seed %d for %s has %v", seed, total, p.Schedule[i])
 			}
 		}

@@ -113,12 +113,22 @@ func focusCompaction(r *rand.Rand, p *Plan) {
 	addDirs(r, p)
 }
 
-// focusDisks has logs that are read as well as written, on nodes of one directory: a node with several is restarted to get one back.
+// focusDisks has logs that are written, read and cut, on nodes of one directory: a node with several is restarted to get one back. In half of the plans
+// all nodes are killed when the faults end, which shows what they had in memory only.
 func focusDisks(r *rand.Rand, p *Plan) {
 	addRewind(r, p)
 	if r.IntN(2) == 0 {
 		addKeeping(r, p)
+		return
 	}
+	for i := range p.Cluster.Topics {
+		t := &p.Cluster.Topics[i]
+		t.Config["cleanup.policy"] = "delete"
+		p.Deleters = append(p.Deleters, Deleter{Topics: []string{t.Name}, Every: p.Phases.Faults * Duration(between(r, 6, 9)) / 10})
+	}
+	addKeeper(r, p)
+	down := millis(between(r, 100, 1000))
+	p.Schedule = Schedule{{At: p.Phases.FaultsEnd() - down, For: down, Kind: Crash, Target: Everyone}}
 }
 
 // focusMetadata has the metadata change all the time, and snapshots replace its log soon: a node that was cut off gets one of these.
