@@ -151,12 +151,13 @@ func focusGrowth(r *rand.Rand, p *Plan) {
 func focusLimits(r *rand.Rand, p *Plan) {
 	t := p.Cluster.alike(greedyTopic, 1)
 	producer := Producer{
-		Topics: []string{t.Name}, Acks: weighted(r, []choiceOf[string]{{"1", 70}, {"all", 30}}), BatchBytes: 1 << 9,
-		RecordsPerSecond: float64(between(r, 3, 10)), ValueBytes: between(r, 400, 5000), MaxInFlight: 5,
+		Topics: []string{t.Name}, Acks: weighted(r, []choiceOf[string]{{"1", 85}, {"all", 15}}), BatchBytes: 1 << 9,
+		RecordsPerSecond: float64(between(r, 3, 6)), ValueBytes: between(r, 400, 5000), MaxInFlight: 5,
 	}
 	producer.Idempotent = producer.Acks == "all"
-	// The quota lets the last record pass before the heal phase ends.
-	allowed := producer.RecordsPerSecond * float64(between(r, 3, 7)) / 10
+	// The quota lets the last record pass before the heal phase ends. Its windows are so many that it begins to throttle when the cluster has settled.
+	p.Cluster.Config["quota.window.num"] = strconv.Itoa(between(r, 20, 30))
+	allowed := producer.RecordsPerSecond * float64(between(r, 5, 7)) / 10
 	producer.Records = int(allowed * p.Phases.Faults.D().Seconds())
 	p.Cluster.Topics, p.Producers = append(p.Cluster.Topics, t), append(p.Producers, producer)
 	p.Cluster.Quotas = []Quota{{
