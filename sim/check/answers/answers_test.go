@@ -381,6 +381,12 @@ func TestProducersAreFencedBySuccessorsOnly(t *testing.T) {
 	c.ask(1, 30, beginning(newcomer)) // may have come
 	end(31, 3, fenced)
 	c.expect()
+	for i, commit := range []bool{false, true} { // only a commit says that the transaction was there
+		c = newCluster(t)
+		begin(1, newcomer, 0, 0)
+		c.exchange(1, 2, &kmsg.EndTxnRequest{Version: 5, TransactionalID: "a", ProducerID: 3, Commit: commit}, &kmsg.EndTxnResponse{ErrorCode: kerr.InvalidTxnState.Code})
+		c.expect([]string{"fenced-by-nobody"}[:i]...)
+	}
 }
 
 func TestOffsetsOfOpenTransactionsAreUnstable(t *testing.T) {

@@ -88,7 +88,7 @@ func (t *tenures) added(e *requests.Exchange, resp *kmsg.AddPartitionsToTxnRespo
 // answered takes what a coordinator answered to a producer that has, or had, a transactional id.
 func (t *tenures) answered(e *requests.Exchange, id string, producer int64, epoch, code int16) {
 	one := t.of[id]
-	if code != kerr.ProducerFenced.Code && code != kerr.InvalidProducerEpoch.Code || one == nil || one.by == nil || producer != one.producer || epoch != one.epoch {
+	if !fenced(e, code) || one == nil || one.by == nil || producer != one.producer || epoch != one.epoch {
 		return
 	}
 	claimed := slices.ContainsFunc(one.claims, func(claim *requests.Exchange) bool { return claim != e })
@@ -99,4 +99,13 @@ func (t *tenures) answered(e *requests.Exchange, id string, producer int64, epoc
 	t.violate("fenced-by-nobody", e.Answered, "%s refused the %s request of %s, which has had transactional id %s, with epoch %d of producer id %d, since %v: %v. Nobody else has asked for the id since",
 		e.Server.Host, kmsg.NameForKey(e.Key), e.Client.Host, id, epoch, producer, moment(one.by.Answered), kerr.ErrorForCode(code))
 	one.by = nil // reported once
+}
+
+// fenced says whether an answer tells a producer that its epoch is over. To a commit, that may come as INVALID_TXN_STATE: the coordinator takes the epoch
+// before the present one for that of a retry, and has aborted the transaction (KIP-890).
+func fenced(e *requests.Exchange, code int16) bool {
+	if end, ok := e.Kept.(*kmsg.EndTxnRequest); ok && end.Commit && code == kerr.InvalidTxnState.Code {
+		return true
+	}
+	return code == kerr.ProducerFenced.Code || code == kerr.InvalidProducerEpoch.Code
 }
