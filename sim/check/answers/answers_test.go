@@ -381,12 +381,18 @@ func TestProducersAreFencedBySuccessorsOnly(t *testing.T) {
 	c.ask(1, 30, beginning(newcomer)) // may have come
 	end(31, 3, fenced)
 	c.expect()
-	for i, commit := range []bool{false, true} { // only a commit says that the transaction was there
-		c = newCluster(t)
-		begin(1, newcomer, 0, 0)
-		c.exchange(1, 2, &kmsg.EndTxnRequest{Version: 5, TransactionalID: "a", ProducerID: 3, Commit: commit}, &kmsg.EndTxnResponse{ErrorCode: kerr.InvalidTxnState.Code})
-		c.expect([]string{"fenced-by-nobody"}[:i]...)
+	commit := func(at float64) {
+		c.exchange(1, at, &kmsg.EndTxnRequest{Version: 5, TransactionalID: "a", ProducerID: 3, Commit: true}, &kmsg.EndTxnResponse{ErrorCode: kerr.InvalidTxnState.Code})
 	}
+	c = newCluster(t)
+	begin(1, newcomer, 0, 0)
+	commit(2)
+	c.expect() // there was nothing to commit
+	c = newCluster(t)
+	begin(1, newcomer, 0, 0)
+	c.exchange(1, 2, &kmsg.AddOffsetsToTxnRequest{Version: 3, TransactionalID: "a", ProducerID: 3}, &kmsg.AddOffsetsToTxnResponse{})
+	commit(3)
+	c.expect("fenced-by-nobody")
 }
 
 func TestOffsetsOfOpenTransactionsAreUnstable(t *testing.T) {

@@ -25,6 +25,7 @@ type tenure struct {
 	epoch    int16
 	by       *requests.Exchange // that began it, or ended its last transaction
 	timeout  time.Duration
+	begun    bool // a broker has accepted offsets or partitions for its transaction
 	// claims are requests that may have given the id another epoch.
 	claims []*requests.Exchange
 }
@@ -69,7 +70,7 @@ func (t *tenures) begins(e *requests.Exchange, id string, producer int64, epoch 
 	if req, ok := e.Kept.(*kmsg.InitProducerIDRequest); ok {
 		one.timeout = time.Duration(req.TransactionTimeoutMillis) * time.Millisecond
 	}
-	one.by = e
+	one.by, one.begun = e, false
 	one.claims = slices.DeleteFunc(one.claims, func(claim *requests.Exchange) bool {
 		return claim == e || claim.Answered > 0 && claim.Answered < e.Sent
 	})
@@ -88,7 +89,10 @@ func (t *tenures) added(e *requests.Exchange, resp *kmsg.AddPartitionsToTxnRespo
 // answered takes what a coordinator answered to a producer that has, or had, a transactional id.
 func (t *tenures) answered(e *requests.Exchange, id string, producer int64, epoch, code int16) {
 	one := t.of[id]
-	if !fenced(e, code) || one == nil || one.by == nil || producer != one.producer || epoch != one.epoch {
+	if one == nil || one.by == nil || producer != one.producer || epoch != one.epoch {
+		return
+	}
+	if one.begun = one.begun || code == 0 && e.Key != int16(kmsg.InitProducerID); !one.fenced(e, code) {
 		return
 	}
 	claimed := slices.ContainsFunc(one.claims, func(claim *requests.Exchange) bool { return claim != e })
@@ -101,10 +105,10 @@ func (t *tenures) answered(e *requests.Exchange, id string, producer int64, epoc
 	one.by = nil // reported once
 }
 
-// fenced says whether an answer tells a producer that its epoch is over. To a commit, that may come as INVALID_TXN_STATE: the coordinator takes the epoch
-// before the present one for that of a retry, and has aborted the transaction (KIP-890).
-func fenced(e *requests.Exchange, code int16) bool {
-	if end, ok := e.Kept.(*kmsg.EndTxnRequest); ok && end.Commit && code == kerr.InvalidTxnState.Code {
+// fenced says whether an answer tells a producer that its epoch is over. To the commit of a transaction that has begun, that may come as INVALID_TXN_STATE:
+// the coordinator takes the epoch before the present one for that of a retry, and has aborted the transaction (KIP-890).
+func (one *tenure) fenced(e *requests.Exchange, code int16) bool {
+	if end, ok := e.Kept.(*kmsg.EndTxnRequest); ok && end.Commit && one.begun && code == kerr.InvalidTxnState.Code {
 		return true
 	}
 	return code == kerr.ProducerFenced.Code || code == kerr.InvalidProducerEpoch.Code

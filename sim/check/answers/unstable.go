@@ -57,6 +57,7 @@ func (u *unstable) takes(e *requests.Exchange, resp *kmsg.TxnOffsetCommitRespons
 				return
 			}
 			if part.ErrorCode == 0 && known {
+				tenure.begun = true
 				u.open[position{req.Group, place{id, part.Partition}}] = brought{transactional: req.TransactionalID, at: e.Answered, commit: all[0]}
 			}
 			all = all[1:]
