@@ -1,0 +1,30 @@
+// Command oracle replays drawn sequences of requests in a simulation, and compares the answers with those that were recorded from Apache Kafka. An app has
+// no disk, so its arguments are the name of the recording and its content in base64.
+package main
+
+import (
+	"context"
+	"encoding/base64"
+	"net"
+	"testing/fstest"
+
+	"odradek/broker/api/vectors"
+	"odradek/sim/app"
+)
+
+func main() { app.Main(run) }
+
+func run(ctx context.Context, a *app.App) error {
+	content, err := base64.StdEncoding.DecodeString(a.Args[1])
+	if err != nil {
+		return err
+	}
+	dial := func(ctx context.Context) (net.Conn, error) { return a.Dial(ctx, "tcp", a.Seeds[0]) }
+	report, err := vectors.RunDrawn(ctx, dial, fstest.MapFS{a.Args[0]: {Data: content}}, 1)
+	if err != nil {
+		return err
+	}
+	a.Always("the answers are Kafka's", len(report.Differences) == 0, report.Differences)
+	a.Always("thousands of answers are compared", report.Steps >= 3000, report.Steps)
+	return nil
+}
