@@ -21,7 +21,9 @@ func TestFocusedPlansAreValid(t *testing.T) {
 			if promises := p.Promises(); !promises.Progress || len(promises.MayLoseAcksAll) > 0 {
 				t.Errorf("seed %d for %s promises %+v", seed, total, promises)
 			}
-			if i := slices.IndexFunc(p.Schedule, func(f Fault) bool { return f.Kind.TakesProcess() && f.Kind != LateStart && f.End() < p.Phases.FaultsEnd() }); i >= 0 {
+			if i := slices.IndexFunc(p.Schedule, func(f Fault) bool {
+				return f.Kind.TakesProcess() && f.Kind != LateStart && f.End() < p.Phases.FaultsEnd()
+			}); i >= 0 {
 				t.Errorf("seed %d for %s has %v", seed, total, p.Schedule[i])
 			}
 		}
