@@ -7,7 +7,7 @@ import (
 )
 
 // A focus is a subsystem of the broker that a plan is about. A rare state takes the subsystem's clients, its buggify points and a fault that concerns it, and
-// other plans have each of these with a chance of its own: all three come together in one seed of a hundred.
+// other plans have each of these with a chance of its own: all three seldom come together.
 type focus struct {
 	name     string
 	add      func(*rand.Rand, *Plan) // its clients and settings

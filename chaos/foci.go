@@ -139,7 +139,7 @@ func focusMetadata(r *rand.Rand, p *Plan) {
 	addReassignments(r, p)
 }
 
-// focusGrowth has a node join at any time of the faults, which nobody but the brokers help to its replicas.
+// focusGrowth has a node join in the second half of the faults, which nobody but the brokers help to its replicas.
 func focusGrowth(r *rand.Rand, p *Plan) {
 	p.Cluster.Topics[0].Partitions = between(r, 2, 4)
 	joined := p.grow(r)
