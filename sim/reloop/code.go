@@ -5,6 +5,7 @@ import "encoding/binary"
 // Codes of instructions, as in the WebAssembly specification, 5.4, and of types.
 const (
 	opUnreachable   = 0x00
+	opNop           = 0x01
 	opBlock         = 0x02
 	opLoop          = 0x03
 	opIf            = 0x04
@@ -36,10 +37,11 @@ const (
 	opI32Ne         = 0x47
 	opI64Eqz        = 0x50
 	opI64Ne         = 0x52
-	opI32Add        = 0x6a
+	opI64LtS        = 0x53
+	opI64GeU        = 0x5a
 	opI32Sub        = 0x6b
-	opI64Add        = 0x7c
-	opI32WrapI64    = 0xa7
+	opI64And        = 0x83
+	opI64Or         = 0x84
 	opI64ExtendI32U = 0xad
 	opI64Extend32S  = 0xc4
 	opLong          = 0xfc // the first byte of two
@@ -74,7 +76,7 @@ var operations = func() (all [256]operation) {
 		first, last int
 		follows     follows
 	}{
-		{opUnreachable, 0x01, nothing}, {opBlock, opIf, oneNumber}, {opElse, opElse, nothing}, {opEnd, opEnd, nothing}, {opBr, opBrIf, oneNumber},
+		{opUnreachable, opNop, nothing}, {opBlock, opIf, oneNumber}, {opElse, opElse, nothing}, {opEnd, opEnd, nothing}, {opBr, opBrIf, oneNumber},
 		{opBrTable, opBrTable, targets}, {opReturn, opReturn, nothing}, {opCall, opCall, oneNumber}, {opCallIndirect, opCallIndirect, twoNumbers},
 		{opDrop, opSelect, nothing}, {opLocalGet, opGlobalSet, oneNumber}, {opI32Load, opI64Store32, twoNumbers}, {opMemorySize, opMemoryGrow, oneNumber},
 		{opI32Const, opI64Const, oneNumber}, {opF32Const, opF32Const, fourBytes}, {opF64Const, opF64Const, eightBytes}, {opI32Eqz, opI64Extend32S, nothing},

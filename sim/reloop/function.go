@@ -31,13 +31,19 @@ type function struct {
 	unwinds  bool   // there is the first block
 	resumes  bool   // it may be entered in the middle, after a call
 	segments []segment
+	forward  []shortcut // in the order of the code
+}
+
+// shortcut is a jump to a later segment, which the end of a block leads to as well.
+type shortcut struct {
+	from, upto int // the instructions of the jump
+	out        int // how many blocks out that one is
 }
 
 // segment is a piece of code that is entered only at its beginning, and has no blocks of its own.
 type segment struct {
 	from, upto int
 	jumps      []jump // in the order of the code
-	changes    []change
 }
 
 // jump is where control leaves a segment.
@@ -101,7 +107,7 @@ func parse(body []byte, final map[int]bool) *function {
 		}
 		f.segments = append(f.segments, s)
 	}
-	f.segments, f.resumes = append(f.segments, p.aside...), p.resumes
+	f.segments, f.resumes, f.forward = append(f.segments, p.aside...), p.resumes, p.forward
 	return f
 }
 
@@ -121,6 +127,7 @@ type parser struct {
 	// loop and unwind are how many blocks out the targets of jumps are from where a segment begins, or -1.
 	loop, unwind int
 	resumes      bool
+	forward      []shortcut
 }
 
 func (p *parser) next() bool {
@@ -156,9 +163,6 @@ func (p *parser) locals() (types []byte, ok bool) {
 
 // localsMax is how many a function may have: the number of one that is added has to fit into a byte.
 const localsMax = 0x7f
-
-// copySP is how the compiler learns where the stack is, at the beginning of a function and after each call.
-var copySP = []byte{opGlobalGet, 0, opLocalSet, 1}
 
 // targets are those of a br_table.
 func (p *parser) targets() (to []int) {
@@ -253,6 +257,9 @@ func (p *parser) jump(within int) (jump, bool) {
 		}
 		j.from = p.last[1]
 		j.to = p.table[min(number(p.code[j.from+1:]), len(p.table)-1)]
+		if out := p.loop - (p.count - j.to); out >= 0 {
+			p.forward = append(p.forward, shortcut{j.from, j.upto, within + out})
+		}
 		return j, true
 	}
 	return j, false

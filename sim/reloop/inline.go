@@ -10,7 +10,7 @@ import (
 // a fifth of all calls.
 type leaf struct {
 	locals []byte // the type of each
-	code   []byte // behind the declarations, and behind where it learns where the stack is
+	code   []byte // behind the declarations
 }
 
 // leafMax is how many bytes one may have: more would have other code be further apart.
@@ -25,10 +25,10 @@ func (m *module) leaves(bodies [][]byte) map[int]*leaf {
 		}
 		p := parser{code: body}
 		locals, ok := p.locals()
-		if !ok || !bytes.HasPrefix(body[p.at:], copySP) {
+		if !ok {
 			continue
 		}
-		rest := body[p.at+len(copySP):]
+		rest := body[p.at:]
 		if to := jumpsTo(rest); to >= 0 {
 			jumps[m.imported+i] = to
 			continue
@@ -53,21 +53,20 @@ func jumpsTo(code []byte) int {
 		return -1
 	}
 	to, n := binary.Uvarint(rest)
-	if n <= 0 || !bytes.HasPrefix(rest[n:], append(copySP, opReturn)) {
+	if n <= 0 || !bytes.HasPrefix(rest[n:], []byte{opReturn}) {
 		return -1
 	}
 	return int(to)
 }
 
-// append writes the leaf's code into a block, which is left when it returns. locals are what it has in place of its own, of which the second holds
-// its stack. unwinds says how many blocks out of that one the way leads when the goroutine is switched away. It returns nil if there is code that
-// can't stand there.
+// append writes the leaf's code into a block, which is left when it returns. locals are what it has in place of its own. unwinds says how many
+// blocks out of that one the way leads when the goroutine is switched away. It returns nil if there is code that can't stand there.
 func (l *leaf) append(out []byte, final map[int]bool, locals []byte, unwinds int) []byte {
 	depth := 0
 	for p := (parser{code: l.code}); ; {
-		if length := returning(p.code[p.at:]); length > 0 {
+		if bytes.HasPrefix(p.code[p.at:], returns) {
 			out = binary.AppendUvarint(append(out, opBr), uint64(depth))
-			p.at += length
+			p.at += len(returns)
 		}
 		if !p.next() {
 			return nil
@@ -98,7 +97,7 @@ func (l *leaf) append(out []byte, final map[int]bool, locals []byte, unwinds int
 				return append(binary.AppendUvarint(append(out, opBr), uint64(unwinds)), opEnd)
 			}
 		case opLong:
-			if p.code[p.from+1] >= memoryInit { // machine code calls for it, and saves registers on the way in and out of the function
+			if p.code[p.from+1] >= memoryInit { // machine code calls for it
 				return nil
 			}
 		case opLoop, opElse, opBrTable, opReturn, opCallIndirect:
@@ -108,19 +107,8 @@ func (l *leaf) append(out []byte, final map[int]bool, locals []byte, unwinds int
 	}
 }
 
-// returning is how long that is with which code begins, if it gives up the stack and returns. A caller of a leaf doesn't need the first.
-func returning(code []byte) int {
-	if !bytes.HasPrefix(code, []byte{opLocalGet, 1, opI32Const}) {
-		return 0
-	}
-	rest, ok := bytes.CutPrefix(code[2+instruction(code[2:]):], []byte{opI32Add})
-	rest, _ = bytes.CutPrefix(rest, []byte{opLocalTee, 1})
-	rest, returns := bytes.CutPrefix(rest, []byte{opGlobalSet, 0, opI32Const, 0, opReturn})
-	if !ok || !returns {
-		return 0
-	}
-	return len(code) - len(rest)
-}
+// returns is how a function does if its goroutine goes on.
+var returns = []byte{opI32Const, 0, opReturn}
 
 // inline writes the code of leaves into a function that was given its control flow back, in place of calls to them.
 func inline(body []byte, leaves map[int]*leaf, final map[int]bool) []byte {
@@ -146,7 +134,7 @@ func inline(body []byte, leaves map[int]*leaf, final map[int]bool) []byte {
 			return body
 		}
 		out = append(out, body[copied:zero]...)
-		out = append(out, opLocalGet, byte(own-1), opLocalSet, locals[1], opBlock, noResult) // the frame is where its stack begins
+		out = append(out, opBlock, noResult)
 		out = l.append(out, final, locals, p.number()+1)
 		copied = p.at
 	}

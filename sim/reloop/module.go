@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 
 	"odradek/sim/wasm"
@@ -48,6 +47,7 @@ type module struct {
 	first      int      // the place in the table of the first that isn't imported
 	bodies     [][]byte
 	final      map[int]bool // functions that never return
+	rare       map[int]bool // those, and others that are rarely called
 
 	entered [][]byte // second forms, for who enters in the middle
 	enters  []int    // for each body, which of them is its own; their number if none is
@@ -61,7 +61,7 @@ func (m *module) read(id byte, body wasm.Reader) bool {
 	switch id {
 	case wasm.SectionCustom:
 		if string(body.Take(body.Number())) == namesSection {
-			m.final = final(body)
+			m.final, m.rare = named(body, isFinal), named(body, isRare)
 		}
 		return true // whatever it is
 	case wasm.SectionType:
@@ -95,38 +95,6 @@ func (m *module) read(id byte, body wasm.Reader) bool {
 	return !body.Bad
 }
 
-const (
-	namesSection     = "name"
-	namesOfFunctions = 1
-)
-
-// final finds the functions that never return, by their names: those after whose call Go's compiler (package ssagen) ends a block with nothing to
-// follow, and those that always switch away.
-func final(names wasm.Reader) map[int]bool {
-	final := map[int]bool{}
-	for len(names.Left) > 0 {
-		id, functions := names.Byte(), wasm.Reader{Left: names.Take(names.Number())}
-		if id != namesOfFunctions {
-			continue
-		}
-		for range functions.Count() {
-			f, name := functions.Number(), string(functions.Take(functions.Number()))
-			if strings.HasPrefix(name, "runtime.goPanic") || slices.Contains(finalNames, name) {
-				final[f] = true
-			}
-		}
-	}
-	return final
-}
-
-var finalNames = []string{
-	"runtime.block", "runtime.gopanic", "runtime.throw", "runtime.throwinit", "runtime.panicwrap", "runtime.panicrangestate",
-	"runtime.panicmakeslicelen", "runtime.panicmakeslicecap", "runtime.panicunsafeslicelen", "runtime.panicunsafeslicenilptr",
-	"runtime.panicunsafestringlen", "runtime.panicunsafestringnilptr", "runtime.panicdivide", "runtime.panicshift",
-	"runtime.panicdottypeE", "runtime.panicdottypeI", "runtime.panicnildottype", "runtime.sigpanic",
-	"runtime.morestack", "runtime.morestack_noctxt",
-}
-
 // restructure writes all functions anew that it can.
 func (m *module) restructure() {
 	bodies, resumes := slices.Clone(m.bodies), make([]bool, len(m.bodies))
@@ -134,19 +102,17 @@ func (m *module) restructure() {
 		if m.types[m.imported+i] != goFunction {
 			return
 		}
-		f := parse(m.bodies[i], m.final)
-		if f == nil {
-			return
+		if f := parse(m.bodies[i], m.final); f != nil {
+			if body := f.structured(); body != nil {
+				bodies[i], resumes[i], m.bodies[i] = body, f.resumes, f.resumable()
+			}
 		}
-		f.calls(m.first + i)
-		if body := f.structured(); body != nil {
-			bodies[i], resumes[i] = body, f.resumes
-		}
+		bodies[i] = tidy(bodies[i], m.rare)
 	})
 	leaves := m.leaves(bodies)
 	m.each(func(i int) {
 		if resumes[i] {
-			bodies[i] = inline(bodies[i], leaves, m.final)
+			bodies[i], m.bodies[i] = inline(bodies[i], leaves, m.final), tidy(m.bodies[i], m.rare)
 		}
 	})
 	for i, body := range m.bodies {

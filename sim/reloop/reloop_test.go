@@ -16,18 +16,18 @@ import (
 	"odradek/sim/wasm"
 )
 
-// A program prints the same and ends the same whether its control flow was restructured or not.
+// A program that is restructured and compiled prints the same and ends the same as one that is interpreted as it is.
 func TestProgramDoesTheSame(t *testing.T) {
 	program := build(t)
 	changed := Program(program)
 	if len(changed) < len(program)*5/4 {
 		t.Errorf("%d bytes became %d: hardly a function was restructured", len(program), len(changed))
 	}
-	want, code := run(t, program)
+	want, code := run(t, program, wazero.NewRuntimeConfigInterpreter())
 	if code != 7 || !bytes.Contains(want, []byte("collections 180 brown")) {
 		t.Fatalf("the program ends with %d and prints\n%s", code, want)
 	}
-	if got, code := run(t, changed); !bytes.Equal(got, want) || code != 7 {
+	if got, code := run(t, changed, wazero.NewRuntimeConfig()); !bytes.Equal(got, want) || code != 7 {
 		t.Errorf("restructured, the program ends with %d and prints\n%s\nin place of\n%s", code, got, want)
 	}
 }
@@ -46,9 +46,9 @@ func build(t *testing.T) []byte {
 	return program
 }
 
-func run(t *testing.T, program []byte) (printed []byte, code uint32) {
+func run(t *testing.T, program []byte, engine wazero.RuntimeConfig) (printed []byte, code uint32) {
 	ctx := context.Background()
-	runtime := wazero.NewRuntime(ctx)
+	runtime := wazero.NewRuntimeWithConfig(ctx, engine)
 	defer runtime.Close(ctx)
 	wasi_snapshot_preview1.MustInstantiate(ctx, runtime)
 	var out bytes.Buffer

@@ -22,7 +22,7 @@ func (f *function) structured() []byte {
 		return nil
 	}
 	w := &writer{function: f, graph: g, out: make([]byte, 0, len(f.code))}
-	w.declare()
+	w.out = append(w.out, f.code[:f.begins]...)
 	if f.unwinds {
 		w.begin(opBlock, unwinding)
 	}
@@ -33,15 +33,6 @@ func (f *function) structured() []byte {
 		w.out = append(w.out, opI32Const, 1)
 	}
 	return append(w.out, opEnd)
-}
-
-// declare writes the declarations of locals, with one for where return addresses go, and finds the stack.
-func (w *writer) declare() {
-	groups, n := binary.Uvarint(w.code)
-	w.out = binary.AppendUvarint(w.out, groups+1)
-	w.out = append(w.out, w.code[n:w.begins-len(copySP)]...)
-	w.out = append(w.out, 1, typeI32)
-	w.out = append(w.out, copySP...)
 }
 
 func (w *writer) begin(op byte, leads int) {
@@ -74,16 +65,16 @@ func (w *writer) tree(s int) {
 }
 
 func (w *writer) segment(s int) {
-	at, changes := w.segments[s].from, w.segments[s].changes
+	at := w.segments[s].from
 	for _, j := range w.segments[s].jumps {
-		changes = w.copy(at, j.from, changes)
+		w.out = append(w.out, w.code[at:j.from]...)
 		at = j.upto
 		w.jump(s, j)
 		if !j.maybe {
 			return
 		}
 	}
-	w.copy(at, w.segments[s].upto, changes)
+	w.out = append(w.out, w.code[at:w.segments[s].upto]...)
 }
 
 func (w *writer) jump(from int, j jump) {
@@ -110,26 +101,12 @@ func (w *writer) distance(to int) uint64 {
 	panic("reloop: a way leads out of what dominates its end") // flow has made sure that none does
 }
 
-// copy writes code with its changes, and returns those that come after it.
-func (w *writer) copy(from, upto int, changes []change) []change {
-	for len(changes) > 0 && changes[0].upto <= upto {
-		w.out = append(w.out, w.code[from:changes[0].from]...)
-		w.change(changes[0])
-		from, changes = changes[0].upto, changes[1:]
+// resumable is the function's body for who enters it in the middle: as Go's compiler wrote it, but only jumps back go through the table.
+func (f *function) resumable() []byte {
+	out, at := make([]byte, 0, len(f.code)), 0
+	for _, s := range f.forward {
+		out = append(out, f.code[at:s.from]...)
+		out, at = binary.AppendUvarint(append(out, opBr), uint64(s.out)), s.upto
 	}
-	w.out = append(w.out, w.code[from:upto]...)
-	return changes
-}
-
-func (w *writer) change(c change) {
-	switch c.kind {
-	case leaveOut:
-	case pushReturn:
-		frame := byte(len(w.locals))
-		w.out = append(w.out, opLocalGet, 1, opI32Const, 8, opI32Sub, opLocalTee, frame, opGlobalSet, 0, opLocalGet, frame)
-		w.out = append(w.out, w.code[c.value:c.upto]...)
-	case giveUp:
-		w.out = appendConstant(append(w.out, opLocalGet, 1, opI32Const), c.value)
-		w.out = append(w.out, opI32Add, opGlobalSet, 0)
-	}
+	return append(out, f.code[at:]...)
 }

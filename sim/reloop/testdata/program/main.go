@@ -17,6 +17,7 @@ import (
 func main() {
 	loops()
 	numbers()
+	masks()
 	panics()
 	stacks()
 	atomics()
@@ -64,6 +65,19 @@ func numbers() {
 		}
 	}
 	fmt.Println("numbers", sum, small, math.MinInt64/divisor(-1), 17%divisor(-5), uint64(1)<<shift(63), -9>>shift(1))
+}
+
+// masks are compared with zero, which Go's compiler puts on the left.
+func masks() {
+	fmt.Println("masks", positive(3, 1), positive(2, 1), positive(-2, -4))
+}
+
+//go:noinline
+func positive(a, b int) string {
+	if a&b > 0 {
+		return "yes"
+	}
+	return "no"
 }
 
 //go:noinline
