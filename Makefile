@@ -142,6 +142,14 @@ vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL o
 race: ## run native tests under the race detector
 	go test -race -short -timeout 60m ./broker/... ./chaos/... ./linearizability/... ./cmd/...
 
+# The property test runs with bounds checks: the emulator needs memory for all address space that was ever reserved.
+arm64-test: build ## check simulations on arm64, emulated by qemu-aarch64: the machine code, and that SEED=1 has the same hash as here
+	GOARCH=arm64 $(GO) test -c -o bin/arm64/host.test ./sim/host
+	ulimit -v 8000000; qemu-aarch64 bin/arm64/host.test -test.run '^TestMachineCodeAsInterpreter$$'
+	GOARCH=arm64 $(GO_BUILD) -o bin/arm64/odradek ./cmd/odradek
+	@hash() { "$$@" sim --seed $(SEED) --guest bin/odradek.wasm | grep -o 'verdict=pass hash=[0-9a-f]*'; }; \
+	  here=$$(hash bin/odradek); there=$$(hash qemu-aarch64 bin/arm64/odradek); echo "here: $$here; on arm64: $$there"; [ "$$here" = "$$there" ]
+
 drawn: ## run property tests on new random draws (make test always uses the same): CHECKS=1000
 	RAPID_SEED=0 go test -count=1 -timeout 60m $$(go list -f '{{$$p := .ImportPath}}{{range .TestImports}}{{if eq . "odradek/internal/steady"}}{{$$p}}{{end}}{{end}}{{range .XTestImports}}{{if eq . "odradek/internal/steady"}}{{$$p}}{{end}}{{end}}' ./...) -rapid.checks=$(or $(CHECKS),1000)
 
