@@ -25,15 +25,14 @@ func (m module) changed(dir string) (map[string]string, error) {
 	return files, err
 }
 
-// parse reads modules with their changes. Each begins with a line "module: PATH". After a line "file: NAME" comes an edit (package edits), after
-// "new: NAME" a file's text between <<<< and >>>>. What stands between them is for people.
+// parse reads modules with their changes. Each begins with a line "module: PATH", which may be repeated. After a line "file: NAME" comes an edit
+// (package edits), after "new: NAME" a file's text between <<<< and >>>>. What stands between them is for people.
 func parse(text string) (modules []module, err error) {
 	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
 		kind, name, _ := strings.Cut(lines[i], ": ")
-		if kind == "module" {
+		if kind == "module" && (len(modules) == 0 || modules[len(modules)-1].path != name) {
 			modules = append(modules, module{path: name, added: map[string]string{}})
-			continue
 		}
 		if kind != "file" && kind != "new" {
 			continue

@@ -3,8 +3,8 @@
 //	go run ./sim/engine bin
 //	GOWORK=$PWD/bin/go.work go build ./cmd/odradek
 //
-// The Makefile does this. One module is wazero, the WebAssembly engine, on which simulations then run nearly twice as fast (changes.txt). The
-// others are lighter to build (lighter.txt). Without the copies, odradek does the same.
+// The Makefile does this. One module is wazero, the WebAssembly engine, on which simulations then run more than twice as fast (changes.txt,
+// pinned.txt, dense.txt). The others are lighter to build (lighter.txt). Without the copies, odradek does the same.
 package main
 
 import (
@@ -23,9 +23,15 @@ import (
 
 var (
 	//go:embed changes.txt
-	engineChanges string
+	basicChanges string
+	//go:embed pinned.txt
+	pinnedChanges string
+	//go:embed dense.txt
+	denseChanges string
 	//go:embed lighter.txt
 	lighterChanges string
+
+	engineChanges = basicChanges + pinnedChanges + denseChanges
 )
 
 func main() {

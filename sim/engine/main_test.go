@@ -51,7 +51,7 @@ func TestVersionStandsForAllThatMakesTheCode(t *testing.T) {
 }
 
 func TestParse(t *testing.T) {
-	text := "why\nmodule: example.org/m/v2\nfile: a.go\n<<<<\nold\n====\nnew\n>>>>\nnew: b/c.go\n<<<<\npackage b\n>>>>\n"
+	text := "why\nmodule: example.org/m/v2\nfile: a.go\n<<<<\nold\n====\nnew\n>>>>\nmodule: example.org/m/v2\nnew: b/c.go\n<<<<\npackage b\n>>>>\n"
 	modules, err := parse(text)
 	if err != nil || len(modules) != 1 {
 		t.Fatalf("%v, %v", modules, err)

@@ -36,6 +36,7 @@ func (p *Program) With(variable string) *Program {
 }
 
 // unchecked is the bit among an engine's core features that asks the engine of sim/engine for code without bounds checks. Any other ignores it.
+// It also promises what sim/engine/pinned.txt needs: memory never moves, and no host function reads a global or calls the guest.
 const unchecked api.CoreFeatures = 1 << 62
 
 // CompileOptions say how a guest is compiled.
