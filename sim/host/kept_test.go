@@ -41,3 +41,20 @@ func TestStructuredIsKept(t *testing.T) {
 	put(binary.LittleEndian.AppendUint32(other, checksum(other)))
 	read("other")
 }
+
+// A guest is compiled although its machine code can't be kept.
+func TestCacheThatCannotBeUsed(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	options := CompileOptions{CacheDir: filepath.Join(file, "below")}
+	program, err := Compile(t.Context(), []byte("\x00asm\x01\x00\x00\x00"), options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	program.Close()
+	if _, err := Compile(t.Context(), []byte("not a module"), options); err == nil {
+		t.Error("what is no module was compiled")
+	}
+}

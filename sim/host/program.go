@@ -41,8 +41,8 @@ const unchecked api.CoreFeatures = 1 << 62
 
 // CompileOptions say how a guest is compiled.
 type CompileOptions struct {
-	// CacheDir is a directory for this guest's machine code, so that it is compiled only once. Empty: the code is not
-	// kept.
+	// CacheDir is a directory for this guest's machine code, so that it is compiled only once. The code is not kept if
+	// this is empty, or if the directory can't be used.
 	CacheDir string
 	// Workers is how many threads compile; 0 is one.
 	Workers int
@@ -56,6 +56,15 @@ func Compile(ctx context.Context, wasm []byte, options CompileOptions) (*Program
 	if runtime.GOARCH != "amd64" && runtime.GOARCH != "arm64" {
 		return nil, fmt.Errorf("simulations run on amd64 and arm64, not on %s: %w", runtime.GOARCH, errors.ErrUnsupported)
 	}
+	p, err := compile(ctx, wasm, options)
+	if err != nil && options.CacheDir != "" && ctx.Err() == nil { // the disk may be full, or another process has removed the directory
+		options.CacheDir = ""
+		return compile(ctx, wasm, options)
+	}
+	return p, err
+}
+
+func compile(ctx context.Context, wasm []byte, options CompileOptions) (*Program, error) {
 	pages := uint32(1 << 14)
 	if options.MemoryLimitMiB > 0 {
 		pages = uint32(min(options.MemoryLimitMiB, 4096)) * 16
