@@ -224,8 +224,6 @@ func (d drawer) value(typ byte, depth int) []byte {
 			return []byte{opGlobalGet, 0, opExtend}
 		}
 		return []byte{opGlobalGet, 0}
-	case 8:
-		return slices.Concat(d.value(typ, 0), d.inFrame(append(d.value(typ, depth-1), d.oneOf(arithmetic[typ]))))
 	case 4:
 		return slices.Concat(d.value(typ, depth-1), d.value(typ, depth-1), []byte{d.oneOf(arithmetic[typ])})
 	case 5:
@@ -234,6 +232,8 @@ func (d drawer) value(typ byte, depth int) []byte {
 		return append(d.value(typ, depth-1), d.oneOf(unary[typ]))
 	case 7:
 		return slices.Concat(d.value(typ, depth-1), d.value(typ, depth-1), constant(typ, 1), []byte{or[typ], d.oneOf(divisions[typ])})
+	case 8:
+		return slices.Concat(d.value(typ, 0), d.inFrame(append(d.value(typ, depth-1), d.oneOf(arithmetic[typ]))))
 	}
 	if typ == i64 {
 		return append(d.value(i32, depth), d.oneOf([]byte{opExtend, opExtend, opExtendSigned}))

@@ -14,7 +14,7 @@ import (
 	_ "odradek/internal/steady"
 )
 
-// The machine code of a module computes what wazero's interpreter does, which none of the changes in sim/engine touch.
+// The machine code of a module computes what wazero's interpreter does, which has no part in the compiler that sim/engine changes.
 func TestMachineCodeAsInterpreter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		code := drawModule(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "module"), 0)))

@@ -26,10 +26,9 @@ import (
 // without the first block or the loop where nothing goes there. A jump sets local 0 and goes back to the loop.
 type function struct {
 	code     []byte
-	begins   int    // where the first block does
-	locals   []byte // the type of each
-	unwinds  bool   // there is the first block
-	resumes  bool   // it may be entered in the middle, after a call
+	begins   int  // where the first block does
+	unwinds  bool // there is the first block
+	resumes  bool // it may be entered in the middle, after a call
 	segments []segment
 	forward  []shortcut // in the order of the code
 }
@@ -64,8 +63,7 @@ const (
 func parse(body []byte, final map[int]bool) *function {
 	p := parser{code: body, final: final}
 	f := &function{code: body}
-	var ok bool
-	if f.locals, ok = p.locals(); !ok || !bytes.HasPrefix(p.code[p.at:], copySP) {
+	if _, ok := p.locals(); !ok || !bytes.HasPrefix(p.code[p.at:], copySP) {
 		return nil
 	}
 	p.at += len(copySP)

@@ -104,7 +104,10 @@ func (m *module) restructure() {
 		}
 		if f := parse(m.bodies[i], m.final); f != nil {
 			if body := f.structured(); body != nil {
-				bodies[i], resumes[i], m.bodies[i] = body, f.resumes, f.resumable()
+				bodies[i], resumes[i] = body, f.resumes
+			}
+			if resumes[i] {
+				m.bodies[i] = tidy(f.resumable(), m.rare)
 			}
 		}
 		bodies[i] = tidy(bodies[i], m.rare)
@@ -112,7 +115,7 @@ func (m *module) restructure() {
 	leaves := m.leaves(bodies)
 	m.each(func(i int) {
 		if resumes[i] {
-			bodies[i], m.bodies[i] = inline(bodies[i], leaves, m.final), tidy(m.bodies[i], m.rare)
+			bodies[i] = inline(bodies[i], leaves, m.final)
 		}
 	})
 	for i, body := range m.bodies {
