@@ -84,8 +84,13 @@ func RemoveDir(disk env.Disk, dir string) error {
 	if err != nil || doomed == "" {
 		return err
 	}
+	return RemoveDiscarded(disk, doomed)
+}
+
+// RemoveDiscarded deletes a log's directory that was renamed for its deletion, by the path that Log.Discard returned. Errors are the disk's.
+func RemoveDiscarded(disk env.Disk, dir string) error {
 	sometimes.Reached(sometimes.ReplicaHalfDeleted)
-	return removeDoomed(disk, doomed)
+	return removeDoomed(disk, dir)
 }
 
 // SetAside gives the directory of a log that is not open, or whatever has its name, durably a new name of the kind. It returns the new

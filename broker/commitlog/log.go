@@ -228,14 +228,27 @@ func (l *Log) shut() {
 
 // Delete closes the log and deletes its directory (see RemoveDir). Slices that are in use stay readable.
 func (l *Log) Delete() error {
+	discarded, err := l.Discard()
+	if err != nil || discarded == "" {
+		return err
+	}
+	return RemoveDiscarded(l.disk, discarded)
+}
+
+// Discard is the first half of Delete: it closes the log and durably renames its directory. It returns the new path, for RemoveDiscarded, which is
+// empty if there was no directory, and after an error. Errors: ErrClosed and the disk's; after the disk's, the directory may have either name.
+func (l *Log) Discard() (discarded string, err error) {
 	l.writer.Lock()
 	defer l.writer.Unlock()
 	if l.closed {
-		return fmt.Errorf("%w: %s", ErrClosed, l.dir)
+		return "", fmt.Errorf("%w: %s", ErrClosed, l.dir)
 	}
 	l.sealing.Wait()
 	l.turn.take()
 	defer l.turn.leave()
 	l.shut()
-	return RemoveDir(l.disk, l.dir)
+	if discarded, err = SetAside(l.disk, l.dir, DirDeleted); err != nil {
+		return "", err
+	}
+	return discarded, nil
 }

@@ -32,6 +32,26 @@ type asideLog struct {
 // ErrTwoCopies says that two data directories have a log of the same partition, and nothing tells which is the newer one.
 var ErrTwoCopies = errors.New("two copies of a partition")
 
+// dropNonLogs forgets the entries that only have a partition's name, such as the empty directory that a loss of power leaves of a new log. They must
+// not hide a log that is aside, in a failed directory, or in another one. Where there can't be any, the start is spared the look.
+func (m *Manager) dropNonLogs() {
+	elsewhere := len(m.futures)+len(m.strays) > 0 || slices.ContainsFunc(m.dirs, func(d *logDir) bool { return d.failed() != nil })
+	for name, logs := range m.found {
+		if elsewhere || len(logs) > 1 {
+			m.found[name] = slices.DeleteFunc(logs, func(log foundLog) bool { return !m.mayBeLog(log.home.path + "/" + name) })
+		}
+	}
+}
+
+// mayBeLog is false of what certainly names no topic and has no records.
+func (m *Manager) mayBeLog(dir string) bool {
+	if _, err := m.cfg.Disk.Stat(dir + "/" + metadataFile); err == nil {
+		return true
+	}
+	found, err := commitlog.LookInto(m.cfg.Disk, dir)
+	return err != nil || found.Used
+}
+
 // findAside reads of which partitions the stray and future logs of a directory are. Those that don't say it are left alone.
 func (m *Manager) findAside(d *logDir, names []string) {
 	for _, name := range names {
@@ -92,8 +112,7 @@ func (m *Manager) findCopies() error {
 				log.twice = other.twice
 				continue
 			}
-			outdated := Partition{manager: m, dir: older.home.path + "/" + name}
-			if err := outdated.setAside(commitlog.Contents{Log: true, Bytes: older.bytes}, "its data directory was missing for a while, and "+
+			if err := m.setAside(older.home.path+"/"+name, commitlog.Contents{Log: true, Bytes: older.bytes}, "its data directory was missing for a while, and "+
 				newer.home.path+" has a newer log of the partition"); err != nil {
 				return err
 			}
@@ -149,16 +168,16 @@ func (m *Manager) homeOf(p *Partition) *logDir {
 	if best == nil {
 		return lost
 	}
-	// A future log whose current one is gone is whole: see future. While a directory can't be looked at, which may have the current one, nothing
+	// A future log whose current one is gone takes its place: see swap.go. While a directory can't be looked at, which may have the current one, nothing
 	// is certain, and future logs stay as they are.
 	futures := m.futures[key]
 	if lost != nil || len(m.cfg.Missing) > 0 {
 		delete(m.futures, key)
 	} else if len(futures) > 0 {
 		at := largest(futures)
-		whole := futures[at]
-		p.promotes, m.futures[key] = whole.dir, slices.Delete(futures, at, at+1)
-		return whole.home
+		log := futures[at]
+		p.promotes, p.partial, m.futures[key] = log.dir, !m.former[key], slices.Delete(futures, at, at+1)
+		return log.home
 	}
 	if strays := m.strays[key]; len(strays) == 1 && strays[0].home.failed() == nil {
 		p.stray = strays[0].dir

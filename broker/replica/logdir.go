@@ -81,6 +81,11 @@ func (d *logDir) prepare() error {
 	if err := m.cfg.Disk.SyncDir(path.Dir(d.path)); err != nil {
 		return err
 	}
+	names, err := m.cfg.Disk.List(d.path)
+	if err != nil {
+		return err
+	}
+	m.findFormer(d, names)
 	if err := commitlog.RemoveDeleted(m.cfg.Disk, d.path); err != nil {
 		return fmt.Errorf("complete interrupted deletions of logs: %w", err)
 	}
@@ -91,10 +96,6 @@ func (d *logDir) prepare() error {
 	if err := m.cleaning.load(d); err != nil {
 		// Without the file every compacted log is cleaned from its start.
 		m.cfg.Logger.Warn("cleaner checkpoint unusable", "dir", d.path, "error", err)
-	}
-	names, err := m.cfg.Disk.List(d.path)
-	if err != nil {
-		return err
 	}
 	for _, name := range names {
 		if kind, _, _ := commitlog.ParseDirName(name); kind == commitlog.DirCurrent {

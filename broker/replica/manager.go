@@ -121,6 +121,8 @@ type Manager struct {
 	// preferred says, by name, where replicas that are not here yet are to be made; futures are moves to go on with.
 	preferred map[string]*logDir
 	futures   map[partitionKey][]asideLog
+	// former are the partitions of which the last process had begun to delete a log: see swap.go.
+	former map[partitionKey]bool
 	// settled says that the first complete image was acted on.
 	settled bool
 	// complete says that a complete image was applied: from then on changes are followed by deltas.
@@ -152,6 +154,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		twice:      make(map[string]bool),
 		takenAway:  make(map[partitionKey]bool),
 		preferred:  make(map[string]*logDir),
+		former:     make(map[partitionKey]bool),
 		futures:    make(map[partitionKey][]asideLog),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -170,6 +173,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		}
 		m.dirs = append(m.dirs, d)
 	}
+	m.dropNonLogs()
 	if err := m.findCopies(); err != nil {
 		return nil, err
 	}

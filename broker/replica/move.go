@@ -4,24 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/commitlog"
-	"odradek/broker/env"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/record"
 )
 
 // future is the log that is to take the place of a replica's log, in another directory (AlterReplicaLogDirs). It catches up beside
-// the current one, and replaces it under the partition's mutex when little is left to copy.
-//
-// The swap is of names: the current directory is renamed for its deletion, durably, before the future one gets its name. A node that
-// stops in between finds a future log alone, which then has all: it is given its name at the start. One that stops earlier
-// goes on copying.
+// the current one, and replaces it under the partition's mutex when little is left to copy (see swap.go).
 type future struct {
 	home *logDir
 	dir  string
@@ -32,12 +26,8 @@ type future struct {
 	end context.CancelFunc
 }
 
-const (
-	// swapBytes is how much is copied at most with the partition's mutex held.
-	swapBytes = 512 << 10
-	// nothingCut is a future's cut when there is none.
-	nothingCut = math.MaxInt64
-)
+// nothingCut is a future's cut when there is none.
+const nothingCut = math.MaxInt64
 
 // errMoved says that a move was ended: by another one, or as there is nothing to move any more.
 var errMoved = errors.New("the move was ended")
@@ -136,7 +126,10 @@ func (p *Partition) cutFuture(to int64) {
 // copyTo runs a move to its end.
 func (p *Partition) copyTo(f *future) {
 	logger := p.manager.cfg.Logger
-	err := p.openFuture(f)
+	err := p.awaitName(f)
+	if err == nil {
+		err = p.openFuture(f)
+	}
 	for err == nil {
 		var done bool
 		if err = p.manager.throttles.awaitMove(f.ctx); err != nil {
@@ -237,7 +230,9 @@ func (p *Partition) copySome(f *future) (done bool, err error) {
 	if err := f.log.Sync(f.log.EndOffset()); err != nil {
 		return false, err
 	}
-	return p.swap(f)
+	former, done, err := p.swap(f)
+	p.removeFormer(former)
+	return done, err
 }
 
 // copyBytes is how much is copied at a time: as much as a follower fetches of a partition (replica.fetch.max.bytes).
@@ -270,102 +265,4 @@ func copyPiece(from, to *commitlog.Log, size int) (int, error) {
 		err = fmt.Errorf("%w: copied to offset %d, not %d", record.ErrCorrupt, to.EndOffset(), slice.NextOffset())
 	}
 	return len(buf), err
-}
-
-// swap copies what is left and gives the future log the place of the current one. The disk is waited for with the partition's mutex
-// held, as in a truncation. done is false when there is more to copy than should be so.
-func (p *Partition) swap(f *future) (done bool, err error) {
-	p.mu.Lock()
-	if p.stopCleaning != nil {
-		p.stopCleaning()
-	}
-	p.mu.Unlock()
-	p.cleanTurn.Lock()
-	defer p.cleanTurn.Unlock()
-	p.mu.Lock()
-	defer p.unlock()
-	if p.future != f || p.state != online || f.ctx.Err() != nil {
-		return false, errMoved
-	}
-	if f.cut != nothingCut {
-		return false, nil
-	}
-	for left := swapBytes; f.log.EndOffset() < p.log.EndOffset(); {
-		n, err := copyPiece(p.log, f.log, swapBytes)
-		if left -= n; err != nil || left <= 0 {
-			return false, err
-		}
-	}
-	if err := p.finishCopy(f.log); err != nil {
-		return false, err
-	}
-	return true, p.replaceBy(f)
-}
-
-// finishCopy gives the copy what is not in the records, and closes it, durably. p.mu is held.
-func (p *Partition) finishCopy(log *commitlog.Log) error {
-	if epoch := p.log.LastEpoch(); epoch > log.LastEpoch() {
-		// It has no records yet, or it would have come with them.
-		if err := log.AssignEpoch(epoch, log.EndOffset()); err != nil {
-			return err
-		}
-	}
-	if err := log.AdvanceStart(p.log.StartOffset()); err != nil {
-		return err
-	}
-	return log.Close()
-}
-
-// replaceBy swaps the directories' names and opens the log in its new place. After an error the replica is lost, and recovers from
-// what there is. p.mu is held.
-func (p *Partition) replaceBy(f *future) error {
-	disk, before := p.manager.cfg.Disk, p.log
-	p.future = nil
-	p.manager.rehome(p, f.home)
-	p.promotes = f.dir
-	err := before.Delete()
-	var log *commitlog.Log
-	if err == nil {
-		sometimes.Reached(sometimes.ReplicaHalfMoved)
-		err = p.promote(disk)
-	}
-	if err == nil {
-		log, err = commitlog.Open(disk, p.dir, p.settings.Log, commitlog.Options{
-			Logger: p.manager.cfg.Logger, OnReadError: p.onReadError, Files: p.manager.cfg.OpenFiles,
-		})
-	}
-	if err != nil {
-		p.fail(err)
-		return err
-	}
-	p.log = log
-	p.manager.losses.tell(p, false) // where it is now
-	return nil
-}
-
-// promote gives a future log that is whole its name, if there is one to be given.
-func (p *Partition) promote(disk env.Disk) error {
-	if p.promotes == "" {
-		return nil
-	}
-	if err := disk.Rename(p.promotes, p.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	p.promotes = ""
-	return disk.SyncDir(p.home.path)
-}
-
-// rehome moves a partition to another directory. p.mu is held.
-func (m *Manager) rehome(p *Partition, to *logDir) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.latest[p.dir] == p {
-		delete(m.latest, p.dir)
-	}
-	if m.partitions[partitionKey{p.topicID, p.index}] == p {
-		p.home.hosted--
-		to.hosted++
-	}
-	p.home, p.dir = to, to.path+"/"+p.String()
-	m.latest[p.dir] = p
 }

@@ -111,7 +111,10 @@ func (p *Partition) openLog(cfg commitlog.Config, told bool, opts commitlog.Opti
 	if p.twice != nil {
 		return nil, p.twice
 	}
-	if err := p.promote(disk); err != nil {
+	if p.promotes != "" && p.partial && p.vouches(told) {
+		return nil, fmt.Errorf("the log is missing, and %s may be only a part of it: %w", p.promotes, errLost)
+	}
+	if err := p.promote(); err != nil {
 		return nil, err
 	}
 	belongs, err := p.claim(told, opts.Cut)
@@ -149,9 +152,8 @@ var errMissing = errors.New("no data directory has the log")
 // elected.
 func (p *Partition) begin(told bool) (belongs bool, err error) {
 	m := p.manager
-	counts, elsewhere := p.standing()
 	switch {
-	case p.expected && !told && m.cfg.Intact && counts:
+	case p.vouches(told):
 		return false, fmt.Errorf("%s is missing: %w", p.dir, errLost)
 	case p.stray != "":
 		if err := m.cfg.Disk.Rename(p.stray, p.dir); err != nil {
@@ -160,7 +162,7 @@ func (p *Partition) begin(told bool) (belongs bool, err error) {
 		m.cfg.Logger.Info("using a stray log again: the cluster's metadata has its topic", "was", p.stray, "dir", p.dir)
 		p.stray = ""
 		return true, p.home.root.sync()
-	case p.expected && !elsewhere && len(m.cfg.Missing) > 0:
+	case p.expected && len(m.cfg.Missing) > 0 && !p.hasOtherLeader():
 		return false, fmt.Errorf("%w, and a directory that this node used before is missing: %s. Add it to log.dirs and restart the node, or delete the topic",
 			errMissing, strings.Join(m.cfg.Missing, ", "))
 	}
@@ -170,12 +172,19 @@ func (p *Partition) begin(told bool) (belongs bool, err error) {
 	return false, nil
 }
 
-// standing says whether the controller counts on this replica's records, and whether another node leads.
-func (p *Partition) standing() (counts, elsewhere bool) {
+// vouches says that the controller counts on the records that this replica had before the node started.
+func (p *Partition) vouches(told bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	id := p.manager.cfg.NodeID
-	return slices.Contains(p.registration.ISR, id) || slices.Contains(p.registration.ELR, id), p.ledElsewhere()
+	cfg := &p.manager.cfg
+	return p.expected && !told && cfg.Intact && (slices.Contains(p.registration.ISR, cfg.NodeID) || slices.Contains(p.registration.ELR, cfg.NodeID))
+}
+
+// hasOtherLeader is ledElsewhere for callers that don't hold p.mu.
+func (p *Partition) hasOtherLeader() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.ledElsewhere()
 }
 
 func (p *Partition) onReadError(log *commitlog.Log, err error) { p.readFailed(log, err) }

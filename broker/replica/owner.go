@@ -106,7 +106,7 @@ func (p *Partition) claim(told, elsewhere bool) (belongs bool, err error) {
 	case err == nil && p.manager.takenAway[partitionKey{owner, p.index}]:
 		return false, commitlog.RemoveDir(disk, p.dir)
 	case err == nil && p.manager.image.Load().TopicsByID[owner] == nil:
-		return false, p.clear("its name is needed, and its topic id " + encodeID(owner) + " is not in the cluster's metadata")
+		return false, p.manager.clear(p.dir, "its name is needed, and its topic id "+encodeID(owner)+" is not in the cluster's metadata")
 	case err == nil:
 		err = fmt.Errorf("%w: topic id %s is another topic's", errPartitionMetadata, encodeID(owner))
 	}
@@ -117,7 +117,7 @@ func (p *Partition) claim(told, elsewhere bool) (belongs bool, err error) {
 	case lookErr != nil:
 		return false, lookErr
 	case !found.Used:
-		return false, p.clear("its name is needed for a partition")
+		return false, p.manager.clear(p.dir, reasonNameNeeded)
 	case !errors.Is(err, errPartitionMetadata) && !errors.Is(err, fs.ErrNotExist):
 		return false, err
 	}
@@ -125,7 +125,7 @@ func (p *Partition) claim(told, elsewhere bool) (belongs bool, err error) {
 		return false, errors.Join(err, errLost)
 	}
 	if elsewhere {
-		return false, p.clear(fmt.Sprintf("its topic is unknown (%v), and another node has the partition's records", err))
+		return false, p.manager.clear(p.dir, fmt.Sprintf("its topic is unknown (%v), and another node has the partition's records", err))
 	}
 	settled, settledErr := commitlog.Settled(disk, p.dir)
 	if settledErr != nil {
@@ -140,9 +140,12 @@ func (p *Partition) claim(told, elsewhere bool) (belongs bool, err error) {
 }
 
 // removeClosed removes the directory of a log that is not open. If it never was, another log may have the name: that one stays, as nobody
-// has given it up.
+// has given it up. A future log that waits for the name goes too.
 func (p *Partition) removeClosed() error {
 	disk := p.manager.cfg.Disk
+	if p.promotes != "" {
+		p.manager.removeFuture(p.promotes)
+	}
 	if p.log == nil && !p.judged {
 		owner, content, err := readOwner(disk, p.dir, p.topicID)
 		if (err != nil || owner != p.topicID) && !resembles(content, p.topicID) {

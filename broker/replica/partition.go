@@ -97,9 +97,10 @@ type Partition struct {
 	stopCleaning func()
 
 	// future is the log that is to take the place of log, if the replica is being moved; promotes is the directory of one that
-	// is whole and has not got its name yet.
+	// has taken it and has not got its name yet. partial says that this one may lack records.
 	future   *future
 	promotes string
+	partial  bool
 
 	// cleanTurn is held while the log is cleaned, without mu.
 	cleanTurn sync.Mutex

@@ -86,8 +86,7 @@ func (m *Manager) sortOut() (doomed []*Partition) {
 // sortOutFutures does the same with future logs whose partitions this node doesn't have. It returns how many were set aside.
 func (m *Manager) sortOutFutures() (kept int) {
 	for _, log := range m.unusedFutures() {
-		p := Partition{manager: m, dir: log.dir}
-		if err := p.setAside(commitlog.Contents{Log: true, Bytes: log.bytes}, reasonUnknown); err != nil {
+		if err := m.setAside(log.dir, commitlog.Contents{Log: true, Bytes: log.bytes}, reasonUnknown); err != nil {
 			m.cfg.Logger.Error("renaming an unused future log failed", "dir", log.dir, "error", err)
 			continue
 		}
@@ -129,8 +128,11 @@ func (m *Manager) take(p *Partition) bool {
 	return true
 }
 
-// reasonUnknown is why most strays are kept.
-const reasonUnknown = "the cluster's metadata does not assign it to this node"
+// Why most strays are kept.
+const (
+	reasonUnknown    = "the cluster's metadata does not assign it to this node"
+	reasonNameNeeded = "its name is needed for a partition"
+)
 
 // judge decides on an entry that has a partition's name and is not in use: whether it is to be removed, or was set aside as a stray log.
 func (p *Partition) judge() (remove, stray bool) {
@@ -152,16 +154,16 @@ func (p *Partition) judge() (remove, stray bool) {
 	if !found.Used && !found.Foreign {
 		return true, false // nothing was ever written to it
 	}
-	err = p.setAside(found, reasonUnknown)
+	err = p.manager.setAside(p.dir, found, reasonUnknown)
 	if err != nil {
 		logger.Error("renaming an unused log failed", "dir", p.dir, "error", err)
 	}
 	return false, err == nil
 }
 
-// setAside renames what has the name of the partition's directory, and says so in the log.
-func (p *Partition) setAside(found commitlog.Contents, reason string) error {
-	aside, err := commitlog.SetAside(p.manager.cfg.Disk, p.dir, commitlog.DirStray)
+// setAside renames what has the name of a partition's directory, and says so in the log.
+func (m *Manager) setAside(dir string, found commitlog.Contents, reason string) error {
+	aside, err := commitlog.SetAside(m.cfg.Disk, dir, commitlog.DirStray)
 	if err != nil || aside == "" {
 		return err
 	}
@@ -169,22 +171,22 @@ func (p *Partition) setAside(found commitlog.Contents, reason string) error {
 	if !found.Log {
 		what = "folder or file"
 	}
-	p.manager.cfg.Logger.Warn(fmt.Sprintf("renamed a %s and kept it, because %s; delete the directory if you don't need it", what, reason),
-		"was", p.dir, "dir", aside, "bytes", found.Bytes)
+	m.cfg.Logger.Warn(fmt.Sprintf("renamed a %s and kept it, because %s; delete the directory if you don't need it", what, reason),
+		"was", dir, "dir", aside, "bytes", found.Bytes)
 	return nil
 }
 
-// clear makes room for this partition's log where something else has its directory's name. A log without records is removed, anything
+// clear makes room for a partition's log where something else has its directory's name. A log without records is removed, anything
 // else set aside.
-func (p *Partition) clear(reason string) error {
-	found, err := commitlog.LookInto(p.manager.cfg.Disk, p.dir)
+func (m *Manager) clear(dir, reason string) error {
+	found, err := commitlog.LookInto(m.cfg.Disk, dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
 		return err
 	case found.Used || found.Foreign:
-		return p.setAside(found, reason)
+		return m.setAside(dir, found, reason)
 	}
-	return commitlog.RemoveDir(p.manager.cfg.Disk, p.dir)
+	return commitlog.RemoveDir(m.cfg.Disk, dir)
 }
