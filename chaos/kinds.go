@@ -218,7 +218,7 @@ func kinds() []row {
 		},
 		{
 			kind: ForeignFiles, on: onProcess,
-			doc:   "kill the process and put a folder, a file and a log into its log directories that are not the broker's and have to stay",
+			doc:   "kill the process and put a folder, a file and a log into its log directories that are not the broker's and have to stay, and folders with the names of partitions",
 			apply: by(Disks.PlantFiles), undo: by(Processes.Start),
 		},
 		{

@@ -84,6 +84,7 @@
 //	reassignment-not-ended  a partition's move to other nodes has not gone on for eight seconds
 //	voters-differ     other nodes vote in the metadata quorum than are to, or one votes twice
 //	metadata-behind   a broker does not know metadata that another one reported three seconds earlier
+//	counts-after-loss  a replica whose log was deleted never left the ISR and the eligible leader replicas
 //	replica-twice     a node has a replica in two of its log directories
 //	move-not-ended    a move between log directories has not finished
 //	not-compacted     a compacted log has been dirtier than min.cleanable.dirty.ratio for longer than a compaction takes

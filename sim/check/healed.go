@@ -45,6 +45,7 @@ func (c *Cluster) Healed(now clock.Time, table *history.Table, stuck string) err
 	for _, words := range c.View.behind(time.Duration(end)-settleTime, append(left, c.Plan.Removed()...)) {
 		c.violate(now, "metadata-behind", words)
 	}
+	c.View.checkVanished(now)
 	c.empty(now)
 	if err := c.judgeQuorum(now); err != nil {
 		return err

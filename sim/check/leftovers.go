@@ -47,8 +47,8 @@ func (c *Cluster) leftovers(now clock.Time, table *history.Table) error {
 				if !ok || !known || now.Sub(newest.at) < deletionTime {
 					continue
 				}
-				if files, err := n.Disk().List(dir + "/" + entry.Name); err == nil && len(files) == 0 {
-					continue // the node ended before there was a log in it, and takes it for somebody's own
+				if !isLog(n.Disk(), dir+"/"+entry.Name) {
+					continue
 				}
 				if doomed || !slices.Contains(newest.line.Replicas, int32(i+1)) {
 					c.violate(now, "not-deleted", fmt.Sprintf("%s still has %s/%s, and %s is on %v since %v", n.Name(), dir, entry.Name, p, newest.line.Replicas, newest.at.Sub(0)))

@@ -5,12 +5,22 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/sim/disksim"
 	"odradek/sim/guest"
 	"odradek/sim/result"
 )
 
 // futureSuffix ends the name of a log that is to take another's place in another directory.
 const futureSuffix = "-future"
+
+// isLog says that a directory has a file of a log: of a segment, a checkpoint, or the one that names its topic. Brokers leave others alone, also the
+// empty one of a log whose first files a loss of power took.
+func isLog(d *disksim.Disk, dir string) bool {
+	files, _ := d.List(dir) // a file has none
+	return slices.ContainsFunc(files, func(f disksim.Entry) bool {
+		return strings.HasPrefix(f.Name, "0") || strings.HasSuffix(f.Name, "-checkpoint") || f.Name == "partition.metadata"
+	})
+}
 
 // misplaced reports partitions that a node has in several of its log directories, and unfinished moves between them.
 func (c *Cluster) misplaced() error {
@@ -26,7 +36,10 @@ func (c *Cluster) misplaced() error {
 				return fmt.Errorf("%s: %s: %w", n.Name(), dir, err)
 			}
 			for _, entry := range entries {
-				if in[entry.Name] = append(in[entry.Name], dir); strings.HasSuffix(entry.Name, futureSuffix) {
+				if isLog(n.Disk(), dir+"/"+entry.Name) {
+					in[entry.Name] = append(in[entry.Name], dir)
+				}
+				if strings.HasSuffix(entry.Name, futureSuffix) {
 					c.Report.Violate(result.Violation{Kind: "move-not-ended", Words: fmt.Sprintf("%s still has %s/%s", n.Name(), dir, entry.Name)})
 				}
 			}

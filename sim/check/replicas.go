@@ -89,11 +89,11 @@ func differAt(a, b []byte) int {
 	return min(len(a), len(b))
 }
 
-// ReadLog reads a partition's log from the first of a node's log directories that has it; the log is empty if none has.
+// ReadLog reads a partition's log from the first of a node's log directories that has some of it; the log is empty if none has.
 func ReadLog(d *disksim.Disk, dirs []string, partition string) ([]byte, error) {
 	for _, dir := range dirs {
 		log, err := readLog(d, dir+"/"+partition)
-		if !errors.Is(err, fs.ErrNotExist) {
+		if len(log) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return log, err
 		}
 	}

@@ -33,8 +33,8 @@ func (c *Cluster) Stored(now clock.Time, node string, p history.Partition, offse
 		}
 		if c.toldUnsynced = words != ""; c.toldUnsynced {
 			c.violate(now, "acknowledged-unsynced", fmt.Sprintf("%s acknowledged offset %d of %s, which has flush.messages=1: %s", node, offset, p, words))
+			break
 		}
-		break
 	}
 	return nil
 }

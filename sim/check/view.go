@@ -31,6 +31,7 @@ type View struct {
 	processes  map[string]int        // how many processes of a node have served
 	learned    map[nodeKey]account   // the first report by a node of the leader epoch that it reported last
 	tellers    []string              // the nodes that have reported a partition, in the order of their first report
+	vanished   []vanishedLog
 	controller int
 	incarnations
 	eligible
@@ -360,6 +361,15 @@ func (v *View) Partitions(topic string) (n int) {
 
 // Controller is the active controller that was reported last.
 func (v *View) Controller() (node int, known bool) { return v.controller, v.controller > 0 }
+
+// PartitionNames are the names that the directories of the reported partitions have, sorted by topic and index.
+func (v *View) PartitionNames() []string {
+	names := make([]string, len(v.order))
+	for i, p := range v.order {
+		names[i] = p.String()
+	}
+	return names
+}
 
 // IsPartition says whether a directory has the name of a reported partition.
 func (v *View) IsPartition(name string) bool {

@@ -78,12 +78,34 @@ func (t *Target) plant(n *host.Node) {
 					return err
 				}
 			}
+			if err := t.takeNames(d, dir); err != nil {
+				return err
+			}
 			if err := t.keepEntries(d, dir); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+}
+
+// takeNames puts a folder under the name of each partition that a log directory lacks, so that it is in the way of a replica that comes there. Every
+// other one is empty, and the broker may remove it.
+func (t *Target) takeNames(d *disksim.Disk, dir string) (err error) {
+	for i, name := range t.View.PartitionNames() {
+		if _, missing := d.Stat(path.Join(dir, name)); missing == nil {
+			continue
+		}
+		if i%2 == 0 {
+			err = d.Mkdir(path.Join(dir, name))
+		} else {
+			err = t.plantFile(d, dir, name+"/notes.txt")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *Target) plantFile(d *disksim.Disk, dir, name string) error {
@@ -141,6 +163,7 @@ func (t *Target) deleteLog(n *host.Node) {
 		if err != nil {
 			return err
 		}
+		t.View.Vanished(t.number(n), path.Base(largest))
 		return t.keepEntries(d, path.Dir(largest))
 	})
 }

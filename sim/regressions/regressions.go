@@ -232,6 +232,20 @@ var Bugs = []Bug{
 		Cause: "one read of the cleaner had failed, which counted as a log that is damaged for good",
 		Fixed: "replica: compact a log again after a read has failed",
 	},
+	{
+		Name: "log-vanishes-in-a-move",
+		Seen: "acknowledged records are gone, and others have their offsets",
+		Cause: "a log was deleted while its node was down, in the middle of a move to another directory; the part that had been copied was taken for the whole, " +
+			"and its replica was elected",
+		Fixed: "replica: lose no log at the end of a move between directories",
+	},
+	{
+		Name: "move-onto-a-taken-name",
+		Seen: "a replica that was moved to another log directory stays offline, and is empty after the next start",
+		Cause: "an empty directory had the partition's name there, as a loss of power can leave one; the log was deleted before its copy failed to get that name, " +
+			"and the next start removed the copy",
+		Fixed: "replica: lose no log at the end of a move between directories",
+	},
 }
 
 // Plan reads the plan that shows the bug.
