@@ -93,7 +93,8 @@ func aclCommand() *cobra.Command {
 				return nil
 			}
 		}
-		return patienceOf(command).run(command, client, nil, func(out io.Writer) error {
+		patience := patienceOf(command)
+		err = patience.run(command, client, nil, func(out io.Writer) error {
 			switch {
 			case o.add:
 				return addACLs(command.Context(), client, out, wanted)
@@ -102,6 +103,10 @@ func aclCommand() *cobra.Command {
 			}
 			return listACLs(command.Context(), client, out, filters)
 		})
+		if err == nil && !o.list {
+			patience.everywhere(command.Context(), client, hasACLs(filters, o.add))
+		}
+		return err
 	}
 	return command
 }
@@ -310,23 +315,47 @@ func removeACLs(ctx context.Context, client *kgo.Client, out io.Writer, filters 
 
 func listACLs(ctx context.Context, client *kgo.Client, out io.Writer, filters []kmsg.DeleteACLsRequestFilter) error {
 	for _, f := range filters {
-		req := kmsg.NewPtrDescribeACLsRequest()
-		req.ResourceType, req.ResourcePatternType, req.ResourceName = f.ResourceType, f.ResourcePatternType, f.ResourceName
-		req.Principal, req.Host, req.Operation, req.PermissionType = f.Principal, f.Host, f.Operation, f.PermissionType
-		resp, err := req.RequestWith(ctx, client)
-		if err == nil {
-			err = withMessage(kerr.ErrorForCode(resp.ErrorCode), text(resp.ErrorMessage))
-		}
+		lines, err := describeACLs(ctx, client, f)
 		if err != nil {
 			return err
 		}
-		for _, r := range resp.Resources {
-			for _, a := range r.ACLs {
-				fmt.Fprintln(out, aclLine(r.ResourceType, r.ResourcePatternType, r.ResourceName, a.PermissionType, a.Principal, a.Operation, a.Host))
-			}
+		for _, line := range lines {
+			fmt.Fprintln(out, line)
 		}
 	}
 	return nil
+}
+
+// hasACLs checks that each filter matches some ACL, or, if they are not wanted, that none does.
+func hasACLs(filters []kmsg.DeleteACLsRequestFilter, wanted bool) changeCheck {
+	return func(ctx context.Context, broker kmsg.Requestor) (bool, error) {
+		for _, f := range filters {
+			if lines, err := describeACLs(ctx, broker, f); err != nil || len(lines) > 0 != wanted {
+				return false, err
+			}
+		}
+		return true, nil
+	}
+}
+
+// describeACLs asks a client or one broker for the ACLs that a filter matches, a line for each.
+func describeACLs(ctx context.Context, asked kmsg.Requestor, f kmsg.DeleteACLsRequestFilter) (lines []string, err error) {
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType, req.ResourcePatternType, req.ResourceName = f.ResourceType, f.ResourcePatternType, f.ResourceName
+	req.Principal, req.Host, req.Operation, req.PermissionType = f.Principal, f.Host, f.Operation, f.PermissionType
+	resp, err := req.RequestWith(ctx, asked)
+	if err == nil {
+		err = withMessage(kerr.ErrorForCode(resp.ErrorCode), text(resp.ErrorMessage))
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range resp.Resources {
+		for _, a := range r.ACLs {
+			lines = append(lines, aclLine(r.ResourceType, r.ResourcePatternType, r.ResourceName, a.PermissionType, a.Principal, a.Operation, a.Host))
+		}
+	}
+	return lines, nil
 }
 
 // aclLine is an ACL as it is listed: "topic orders: allow User:alice write from *".

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
 )
@@ -89,7 +90,8 @@ func (o *userOptions) run(command *cobra.Command, client *kgo.Client) (err error
 			return err
 		}
 	}
-	return patienceOf(command).run(command, client, nil, func(out io.Writer) error {
+	patience := patienceOf(command)
+	err = patience.run(command, client, nil, func(out io.Writer) error {
 		switch {
 		case o.add:
 			return addUsers(command.Context(), admin, out, wanted)
@@ -98,6 +100,49 @@ func (o *userOptions) run(command *cobra.Command, client *kgo.Client) (err error
 		}
 		return o.show(command.Context(), admin, out)
 	})
+	switch {
+	case err == nil && o.add:
+		patience.everywhere(command.Context(), client, hasUsers(wanted))
+	case err == nil && o.remove:
+		patience.everywhere(command.Context(), client, o.isDeleted)
+	}
+	return err
+}
+
+// hasUsers checks that each user has a credential of its mechanism. Brokers tell nothing by which a new password differs from the old one.
+func hasUsers(users []config.User) changeCheck {
+	return func(ctx context.Context, broker kmsg.Requestor) (bool, error) {
+		for _, u := range users {
+			if has, err := hasCredential(ctx, broker, u.Name, u.Mechanism); !has {
+				return false, err
+			}
+		}
+		return true, nil
+	}
+}
+
+// isDeleted is the changeCheck of --delete.
+func (o *userOptions) isDeleted(ctx context.Context, broker kmsg.Requestor) (bool, error) {
+	has, err := hasCredential(ctx, broker, o.name, o.mechanisms...)
+	return !has && err == nil, err
+}
+
+// hasCredential asks one broker whether a user has a credential of one of the mechanisms; without mechanisms, of any.
+func hasCredential(ctx context.Context, broker kmsg.Requestor, name string, mechanisms ...string) (bool, error) {
+	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	req.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: name}}
+	resp, err := req.RequestWith(ctx, broker)
+	if err != nil {
+		return false, err
+	}
+	for _, user := range resp.Results {
+		for _, c := range user.CredentialInfos {
+			if len(mechanisms) == 0 || slices.ContainsFunc(mechanisms, func(m string) bool { return int8(scramMechanisms[m]) == c.Mechanism }) {
+				return true, nil
+			}
+		}
+	}
+	return false, kerr.ErrorForCode(resp.ErrorCode)
 }
 
 func (o *userOptions) check() error {
