@@ -53,16 +53,20 @@ type member struct {
 	until    time.Time // of the last life
 	client   *kgo.Client
 	seat     seat
-	misread  bool // ends the life
+	spoiled  bool // its positions can't be trusted, which ends the life
 
 	mu    sync.Mutex
 	owned map[place]int64 // and the operation that says so
+	// owner is the member id under which it got the oldest of these.
+	owner string
 	// due is how far the member is in what it owns, where that is not known to be committed.
 	due map[place]kgo.EpochOffset
 }
 
 // seat is a member's place in its group.
 type seat interface {
+	// memberID is the member's id by now.
+	memberID() string
 	// generation is the member's, as it is to name it.
 	generation() int32
 	// send commits, in a generation. The error is the coordinator's answer if that is the same for each partition.
@@ -71,6 +75,11 @@ type seat interface {
 
 // librarySeat is the place that the library keeps.
 type librarySeat struct{ client *kgo.Client }
+
+func (s librarySeat) memberID() string {
+	id, _ := s.client.GroupMetadata()
+	return id
+}
 
 func (s librarySeat) generation() int32 {
 	_, generation := s.client.GroupMetadata()
@@ -110,7 +119,8 @@ func (m *member) live(ctx context.Context) (err error) {
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchMaxWait(groupMaxWait),
 		kgo.OnPartitionsAssigned(func(_ context.Context, client *kgo.Client, given map[string][]int32) {
-			m.given(librarySeat{client}.generation(), given)
+			seat := librarySeat{client}
+			m.given(seat.memberID(), seat.generation(), given)
 		}),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, taken map[string][]int32) { m.taken(taken) }),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, taken map[string][]int32) { m.taken(taken) }),
@@ -119,10 +129,10 @@ func (m *member) live(ctx context.Context) (err error) {
 		return err
 	}
 	m.seat = librarySeat{m.client}
-	for ctx.Err() == nil && !m.misread {
+	for ctx.Err() == nil && !m.spoiled {
 		m.poll(ctx)
 	}
-	if m.plan.Static && !m.misread && time.Until(m.until) > memberSettles && m.random.Float64() < m.plan.Vanish {
+	if m.plan.Static && !m.spoiled && time.Until(m.until) > memberSettles && m.random.Float64() < m.plan.Vanish {
 		m.random = rand.New(rand.NewPCG(m.random.Uint64(), 4)) // its own from here on
 		go m.linger()
 		return nil
@@ -135,7 +145,7 @@ func (m *member) live(ctx context.Context) (err error) {
 func (m *member) linger() {
 	ctx, cancel := context.WithTimeout(context.Background(), m.plan.Session.D())
 	defer cancel()
-	for ctx.Err() == nil && !m.misread {
+	for ctx.Err() == nil && !m.spoiled {
 		m.poll(ctx)
 	}
 	m.line.cut()
@@ -185,9 +195,12 @@ func places(partitions map[string][]int32) (all []place) {
 }
 
 // given is told of partitions that the member has now. Where it starts in them is for the library to find out.
-func (m *member) given(generation int32, partitions map[string][]int32) {
+func (m *member) given(memberID string, generation int32, partitions map[string][]int32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if len(m.owned) == 0 {
+		m.owner = memberID
+	}
 	for _, at := range places(partitions) {
 		m.owned[at] = m.invoke(history.Event{Op: history.Own, Group: m.plan.Name, Generation: generation, Topic: at.topic, Partition: at.partition})
 	}
@@ -237,7 +250,7 @@ func (m *member) poll(ctx context.Context) {
 	due := maps.Clone(m.due)
 	m.mu.Unlock()
 	m.end(id, history.Poll, history.OK, history.Event{Runs: runs})
-	m.misread = misread(limited, fetches)
+	m.spoiled = misread(limited, fetches)
 	switch {
 	case m.plan.Pause == 0:
 	case time.Until(m.until) > memberSettles:
@@ -264,9 +277,22 @@ func (m *member) hang(ctx context.Context, share float64) {
 	}
 }
 
-// commit commits and waits for the answer.
+// replaced says that the library has joined under another id, and kept the partitions. It does so, and tells nobody, when a coordinator answers a join
+// with UNKNOWN_MEMBER_ID. Others may have read on meanwhile, and a coordinator of classic groups takes any offset from a member of its generation.
+func (m *member) replaced() bool {
+	id := m.seat.memberID()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return id != m.owner
+}
+
+// commit commits and waits for the answer. A member that was replaced ends its life instead.
 func (m *member) commit(due map[place]kgo.EpochOffset) {
 	event := history.Event{Op: history.Commit, Group: m.plan.Name, Generation: m.seat.generation(), Positions: []history.Position{}}
+	if m.replaced() { // after the generation was read: a later join shows as another generation
+		m.spoiled = true
+		return
+	}
 	offsets := map[string]map[int32]kgo.EpochOffset{}
 	for _, at := range slices.SortedFunc(maps.Keys(due), place.compare) {
 		event.Positions = append(event.Positions, history.Position{Topic: at.topic, Partition: at.partition, Offset: due[at].Offset})

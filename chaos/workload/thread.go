@@ -45,7 +45,7 @@ func (t *thread) live(ctx context.Context) (err error) {
 	beating, stop := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { t.beat(beating) })
-	for ctx.Err() == nil && !t.misread {
+	for ctx.Err() == nil && !t.spoiled {
 		t.change(ctx)
 		if len(t.runs) == 0 {
 			pause.For(ctx, retryBackoffMin)
@@ -160,7 +160,7 @@ func (t *thread) change(ctx context.Context) {
 		}
 	}
 	if len(come) > 0 {
-		t.given(epoch, byTopic(come))
+		t.given(t.id, epoch, byTopic(come))
 		t.client.AddConsumePartitions(starts)
 	}
 	t.mu.Lock()
@@ -214,6 +214,8 @@ func (t *thread) committed(ctx context.Context, epoch int32, places []place) (ma
 	}
 	return starts, nil
 }
+
+func (t *thread) memberID() string { return t.id }
 
 // generation implements seat: it is the thread's epoch, or 0 while it runs what it got before it was put out.
 func (t *thread) generation() int32 {
