@@ -3,6 +3,7 @@ package commitlog
 import (
 	"bytes"
 	"errors"
+	"strings"
 	"testing"
 
 	"odradek/broker/env"
@@ -323,6 +324,27 @@ func TestFullDiskRefusesAndHeals(t *testing.T) {
 	got := readAll(t, again, 2_000, 1<<20)
 	if !bytes.HasSuffix(want, got) || again.EndOffset() != l.EndOffset() {
 		t.Errorf("recovered to %d of %d", again.EndOffset(), l.EndOffset())
+	}
+}
+
+// A segment that a full disk has kept from being sealed is sealed without a further append. Until then it can't be compacted.
+func TestQuietLogIsSealedLate(t *testing.T) {
+	l, disk := newLog(t, func(c *Config) { c.SegmentBytes = 2_000 })
+	disk.SetHook(func(op memenv.Op) error {
+		if op.Kind == memenv.OpOpen && strings.HasSuffix(op.Name, indexSuffix) {
+			return env.ErrNoSpace
+		}
+		return nil
+	})
+	for len(l.Segments()) < 2 {
+		appendBatch(t, l, 10, 0)
+	}
+	if l.Segments()[0].Settled {
+		t.Fatal("sealed on a full disk")
+	}
+	disk.SetHook(nil)
+	if dropped, err := l.DropHead(); dropped != 0 || err != nil || !l.Segments()[0].Settled {
+		t.Errorf("%d dropped, %v: %+v", dropped, err, l.Segments())
 	}
 }
 

@@ -47,7 +47,7 @@ func (l *Log) Segments() []SegmentInfo {
 
 // DropHead removes the segments that lie wholly before the start offset, and returns how many. When all records do, the active
 // segment is closed first, and goes by a later call, once it is settled. Files stay for file.delete.delay.ms; readers keep
-// what they have open.
+// what they have open. Segments that a full disk has kept from being settled are tried again, also if none is to be removed.
 func (l *Log) DropHead() (dropped int, err error) {
 	l.writer.Lock()
 	if err := l.usable(); err != nil {
@@ -60,7 +60,7 @@ func (l *Log) DropHead() (dropped int, err error) {
 			return 0, err
 		}
 	}
-	if s := l.segments[0]; s == l.active() || s.nextOffset > l.startOffset {
+	if s := l.segments[0]; !l.sealLate.Load() && (s == l.active() || s.nextOffset > l.startOffset) {
 		l.writer.Unlock()
 		return 0, nil
 	}
@@ -81,10 +81,11 @@ func (l *Log) DropHead() (dropped int, err error) {
 // the producers stays true. Segments that a full disk has kept from being settled are tried again first. The caller holds
 // writer and the turn.
 func (l *Log) cutHead() ([]*segment, error) {
-	if l.sealLate {
+	if l.sealLate.Load() {
 		if err := l.seal(); err != nil {
 			return nil, err
 		}
+		l.sealLate.Store(false)
 	}
 	n := 0
 	for n < len(l.segments)-1 && l.segments[n].nextOffset <= l.startOffset && l.segments[n].durable() {

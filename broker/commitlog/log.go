@@ -44,7 +44,7 @@ type Log struct {
 	recovery     recoveryPoint // as it is on the disk; in the turn only
 	pointed      bool          // there is a recovery point on the disk; in the turn only
 	parentSynced bool          // the entry of dir is durable; in the turn only
-	sealLate     bool          // sealing has failed and is to be tried again; in the turn only
+	sealLate     atomic.Bool   // sealing has failed and is to be tried again; changed in the turn only
 
 	mu          sync.RWMutex
 	closed      bool

@@ -39,7 +39,7 @@ func (l *Log) sealInTurn() error {
 		return err
 	}
 	err := l.seal()
-	l.sealLate = err != nil
+	l.sealLate.Store(err != nil)
 	return err
 }
 

@@ -246,6 +246,12 @@ var Bugs = []Bug{
 			"and the next start removed the copy",
 		Fixed: "replica: lose no log at the end of a move between directories",
 	},
+	{
+		Name:  "quiet-log-never-sealed",
+		Seen:  "a log is not compacted, though its disk has room again",
+		Cause: "the disk was full, without a reserve, when a segment was sealed; only the next segment or a deletion tried that again, and neither came",
+		Fixed: "commitlog: seal what a full disk kept from it, also in a quiet log",
+	},
 }
 
 // Plan reads the plan that shows the bug.
