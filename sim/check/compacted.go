@@ -23,8 +23,9 @@ func (c *Cluster) uncompacted(now clock.Time, node string, d *disksim.Disk, dir 
 	patience := policy.Lag + policy.Backoff + c.TransactionMax() + compactionTime
 	owner := map[string]string{} // the segments by their keys
 	size, dirty, first := 0, 0, ""
-	for _, s := range segments[:len(segments)-1] {
-		if newest := newestRecord(s.content); newest < 0 || now.Sub(0)-newest < patience {
+	for i, s := range segments[:len(segments)-1] {
+		_, closer, _, _ := cut(segments[i+1].content) // a segment can't be compacted before this batch has begun the next
+		if newest := newestRecord(s.content); newest < 0 || now.Sub(0)-max(newest, newestRecord(closer)) < patience {
 			break
 		}
 		in, err := readContents(s.content)

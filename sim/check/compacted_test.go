@@ -1,6 +1,7 @@
 package check
 
 import (
+	"encoding/binary"
 	"strings"
 	"testing"
 	"time"
@@ -15,16 +16,22 @@ func TestLogsAreCompacted(t *testing.T) {
 		at          time.Duration
 		segments    [][]rec
 		words       string
+		lastAt      time.Duration // of the last segment's record, if it is later than the others
 	}{
-		{"clean", "0.01", 30 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "b", "1"}}, {{2, "a", "2"}}}, ""},
-		{"dirty", "0.01", 30 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "a", "2"}}, {{2, "b", "1"}}}, `00000000000000000001.log has key "a", which 00000000000000000000.log has too`},
-		{"as dirty as it may be", "0.5", 30 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "a", "2"}}, {{2, "b", "1"}}}, ""},
-		{"not for long", "0.01", 11 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "a", "2"}}, {{2, "b", "1"}}}, ""},
+		{"clean", "0.01", 30 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "b", "1"}}, {{2, "a", "2"}}}, "", 0},
+		{"dirty", "0.01", 30 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "a", "2"}}, {{2, "b", "1"}}}, `00000000000000000001.log has key "a", which 00000000000000000000.log has too`, 0},
+		{"as dirty as it may be", "0.5", 30 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "a", "2"}}, {{2, "b", "1"}}}, "", 0},
+		{"not for long", "0.01", 11 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "a", "2"}}, {{2, "b", "1"}}}, "", 0},
+		{"closed just now", "0.01", 30 * time.Second, [][]rec{{{0, "a", "1"}}, {{1, "a", "2"}}, {{2, "b", "1"}}}, "", 29 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			files := map[string]string{}
 			for i, segment := range c.segments {
-				files["0000000000000000000"+string(rune('0'+i))+".log"] = string(logOf(segment...))
+				log := logOf(segment...)
+				if c.lastAt > 0 && i == len(c.segments)-1 {
+					binary.BigEndian.PutUint64(log[newestAt:], uint64(clock.Epoch/1e6+c.lastAt.Milliseconds()))
+				}
+				files["0000000000000000000"+string(rune('0'+i))+".log"] = string(log)
 			}
 			plan := onePlan()
 			plan.Cluster.Config = map[string]string{"log.cleaner.backoff.ms": "1000"}
