@@ -145,12 +145,16 @@ func TestBuggifyPointsFire(t *testing.T) {
 	plan.Side.Transactors = []chaos.Transactor{{Topics: []string{"t0"}, Records: 2, Keys: 5, Pause: seconds(0.05)}}
 	plan.Phases.Read = seconds(8)
 	plan.Cluster.Buggify = &chaos.Buggify{Points: chaos.BuggifyPoints, Share: 0.2}
-	o := observe(t, plan)
-	o.pass()
-	for _, point := range chaos.BuggifyPoints {
-		if o.view.Buggified[point] == 0 {
-			t.Errorf("%s never fired", point)
-		}
+	// One run may miss a point: the others slow it down so much that only a few transactions end.
+	unfired := slices.Clone(chaos.BuggifyPoints)
+	for plan.Seed = 1; plan.Seed <= 6 && len(unfired) > 0; plan.Seed++ {
+		o := observe(t, plan)
+		o.pass()
+		t.Logf("seed %d: %v", plan.Seed, o.view.Buggified)
+		unfired = slices.DeleteFunc(unfired, func(point string) bool { return o.view.Buggified[point] > 0 })
+	}
+	if len(unfired) > 0 {
+		t.Errorf("%v never fired", unfired)
 	}
 }
 
