@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -342,18 +343,18 @@ func TestCleanerWaitsForRoom(t *testing.T) {
 			c.write(fmt.Sprint("k", i%4), fmt.Sprint("v", i))
 		}
 		const enough = 100 // a cleaner that never waits would keep the test's clock from moving
-		tries := 0
+		var tries atomic.Int32
 		disk := c.nodes[1].disk
 		disk.SetHook(func(op memenv.Op) error {
-			if strings.HasSuffix(op.Name, ".cleaned") && op.Kind.Changes() && tries < enough {
-				tries++
+			if strings.HasSuffix(op.Name, ".cleaned") && op.Kind.Changes() && tries.Load() < enough {
+				tries.Add(1)
 				return env.ErrNoSpace
 			}
 			return nil
 		})
 		time.Sleep(time.Minute)
-		if tries < 5 || tries > 20 {
-			t.Errorf("the full disk was asked %d times in a minute", tries)
+		if tries.Load() < 5 || tries.Load() > 20 {
+			t.Errorf("the full disk was asked %d times in a minute", tries.Load())
 		}
 		disk.SetHook(nil)
 		time.Sleep(20 * time.Second)
@@ -371,21 +372,21 @@ func TestCleanerTriesUnreadableLogsAgain(t *testing.T) {
 		cleaner := config.Defaults().Cleaner
 		cleaner.Backoff = time.Second
 		c.nodes[1].manager.SetCompaction(cleaner)
-		tries := 0
+		var tries atomic.Int32
 		disk := c.nodes[1].disk
 		for i := range 60 {
 			c.write(fmt.Sprint("k", i%4), fmt.Sprint("v", i))
 		}
 		disk.SetHook(func(op memenv.Op) error {
 			if strings.HasSuffix(op.Name, ".log") && op.Kind == memenv.OpRead {
-				tries++
+				tries.Add(1)
 				return errors.New("input/output error")
 			}
 			return nil
 		})
 		time.Sleep(2 * time.Minute)
-		if tries < 4 || tries > 10 {
-			t.Errorf("the log was read %d times in two minutes", tries)
+		if tries.Load() < 4 || tries.Load() > 10 {
+			t.Errorf("the log was read %d times in two minutes", tries.Load())
 		}
 		disk.SetHook(nil)
 		time.Sleep(3 * time.Minute)

@@ -110,7 +110,9 @@ func TestFullDirectoryMakesRoom(t *testing.T) {
 				}
 				slice.Release()
 			}
+			c.mu.Lock() // nodes without room change the metadata meanwhile, which reads the settings
 			c.settings.Retention = TopicRetention{Delete: true, Limits: cleaner.Retention{Bytes: 200_000, Ms: -1}}
+			c.mu.Unlock()
 			c.configure("retention.bytes", "200000")
 			time.Sleep(time.Minute)
 			c.produce(1, -1, value, 1).want(t, nil)
