@@ -110,7 +110,9 @@ func (t *Table) With(acls []metadata.ACL) *Table {
 		}
 	}
 	for _, user := range t.options.SuperUsers {
-		next.subject(user).super = true
+		if s := next.subject(user); !s.super { // one that is may be shared with t, which requests are reading
+			s.super = true
+		}
 	}
 	next.everyone = next.subjects[everyone]
 	return next
