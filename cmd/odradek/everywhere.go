@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/pause"
 )
 
 // behindPause is the pause before a broker that lacks a change is asked again.
@@ -49,10 +51,8 @@ func staysBehind(ctx context.Context, broker kmsg.Requestor, has changeCheck) (b
 			return false
 		}
 		behind = true
-		select {
-		case <-ctx.Done():
+		if !pause.For(ctx, behindPause) {
 			return true
-		case <-time.After(behindPause):
 		}
 	}
 }
