@@ -19,6 +19,7 @@ import (
 	"odradek/broker/metrics"
 	"odradek/broker/replica"
 	"odradek/broker/secure"
+	"odradek/internal/problem"
 )
 
 // measures is what the node counts, and how that is made series of.
@@ -77,6 +78,7 @@ func (b *Broker) measure(m *metrics.Measures) {
 		return
 	}
 	b.measurePartitions(m)
+	b.measureProblems(m)
 	b.measures.requests.Measure(m)
 	b.measures.traffic.Measure(m)
 	b.measureLag(m)
@@ -114,6 +116,17 @@ func (b *Broker) measurePartitions(m *metrics.Measures) {
 	m.Add(metrics.PartitionsUnderMinISR, underMinISR)
 	m.Add(metrics.ISRShrinks, float64(b.measures.shrinks.Load()))
 	m.Add(metrics.ISRExpansions, float64(b.measures.expansions.Load()))
+}
+
+// measureProblems counts the node's problems. Every kind has a series, so that absence means zero.
+func (b *Broker) measureProblems(m *metrics.Measures) {
+	counts := map[problem.Kind]float64{}
+	for _, p := range b.replicas.Problems() {
+		counts[p.Kind]++
+	}
+	for _, kind := range problem.Kinds {
+		m.Add(metrics.StorageProblems, counts[kind], string(kind))
+	}
 }
 
 // openLag prepares to measure how far consumer groups are behind.

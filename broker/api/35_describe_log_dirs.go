@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/replica"
+	"odradek/internal/problem"
 )
 
 // DescribeLogDirs, key 35, versions 1 to 5: the data directories of this node with the replicas in each, all or those that are
@@ -15,6 +16,8 @@ import (
 //
 //	v3  an error of the whole answer     v4  the sizes of the disk (KIP-827), -1 where they are not known
 //	v5  whether it is cordoned (KIP-1066)
+//
+// From version 2, a directory with problems lists them in a tagged field: see package problem.
 func (h *Handler) describeLogDirs(_ context.Context, c call, req *kmsg.DescribeLogDirsRequest) *kmsg.DescribeLogDirsResponse {
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	if !h.mayCluster(c, OpDescribe) {
@@ -31,6 +34,7 @@ func LogDirs(states []replica.DirState, req *kmsg.DescribeLogDirsRequest) (dirs 
 		dir := kmsg.NewDescribeLogDirsResponseDir()
 		dir.Dir, dir.TotalBytes, dir.UsableBytes = state.Path, state.TotalBytes, state.UsableBytes
 		dir.IsCordoned = state.Cordoned
+		problem.Attach(&dir, state.Problems)
 		if state.Failed {
 			dir.ErrorCode = kerr.KafkaStorageError.Code
 		}

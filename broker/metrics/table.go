@@ -80,6 +80,8 @@ var (
 		Help: "Free space of the file system that a data directory is on, as far as the node may use it."})
 	DiskFull = define(Metric{Name: "odradek_disk_full", Part: "Storage", Labels: []string{"dir"},
 		Help: "1 while records are refused because a data directory has no space for them."})
+	StorageProblems = define(Metric{Name: "odradek_storage_problems", Part: "Storage", Labels: []string{"kind"},
+		Help: "Current problems of this node's replicas and data directories, by kind, such as cleaner_failed, cleaner_disabled, retention_failed and move_failed. odradek doctor names the partitions and the causes."})
 )
 
 // Metrics of connections.

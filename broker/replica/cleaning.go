@@ -14,6 +14,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/record"
+	"odradek/internal/problem"
 )
 
 // cleanerFile remembers, in Kafka's format, how far logs are clean.
@@ -90,6 +91,19 @@ func (c *cleaning) threads() int {
 		return 0
 	}
 	return int(c.cfg.Threads)
+}
+
+// disabledBy returns the setting that disables compaction, or "" if it is enabled.
+func (c *cleaning) disabledBy() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case !c.cfg.Enabled:
+		return "log.cleaner.enable=false"
+	case c.cfg.Threads == 0:
+		return "log.cleaner.threads=0"
+	}
+	return ""
 }
 
 func (c *cleaning) stop() {
@@ -175,11 +189,16 @@ func (p *Partition) considerCleaning(now time.Time) (plan cleaner.Plan, due, com
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.state != online || !p.settings.Log.Compacted {
+		p.recordOutcome(problem.CleanerFailed, nil)
 		return plan, false, false
 	}
 	policy := p.settings.Retention.Compaction
 	plan = cleaner.Consider(p.log.Segments(), p.firstDirty, p.log.StartOffset(), p.lastStableOffset(), policy, now.UnixMilli())
-	return plan, !p.cleaning && !now.Before(p.cleanAgain) && plan.Due(policy), true
+	due = plan.Due(policy)
+	if !due {
+		p.recordOutcome(problem.CleanerFailed, nil) // retention may have deleted the cause
+	}
+	return plan, due && !p.cleaning && !now.Before(p.cleanAgain), true
 }
 
 func (p *Partition) beginCleaning() bool {
@@ -235,6 +254,7 @@ func (p *Partition) cleaned(log *commitlog.Log, plan cleaner.Plan, result cleane
 	case err == nil:
 		// A truncation may have made less clean meanwhile.
 		p.firstDirty, p.cleanPause = min(result.NextDirty, p.log.EndOffset()), 0
+		p.recordOutcome(problem.CleanerFailed, nil)
 		logger.Info("log compacted", "partition", p.String(), "to", p.firstDirty, "keys", result.Keys, "recordsGone", result.RecordsGone,
 			"bytesBefore", result.BytesBefore, "bytesAfter", result.BytesAfter, "mapExhausted", result.MapExhausted)
 		return
@@ -243,6 +263,7 @@ func (p *Partition) cleaned(log *commitlog.Log, plan cleaner.Plan, result cleane
 		return
 	}
 	logger.Error("compacting log failed", "partition", p.String(), "error", err)
+	p.recordOutcome(problem.CleanerFailed, err)
 	if _, fatal := answerFor(err); fatal {
 		p.failedLog(log, err)
 		return

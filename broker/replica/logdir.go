@@ -12,6 +12,7 @@ import (
 	"odradek/broker/env/room"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/internal/problem"
 )
 
 // LogDir is one of a node's data directories (log.dirs), on a disk of its own perhaps.
@@ -190,6 +191,8 @@ type DirState struct {
 	Replicas []ReplicaSize // by name
 	// TotalBytes and UsableBytes are of the file system that it is on; -1 when they are not known.
 	TotalBytes, UsableBytes int64
+	// Problems are those of the directory and of its replicas.
+	Problems []problem.Problem
 }
 
 // space is how large the directory's file system is, -1 and -1 when that is not known.
@@ -209,9 +212,9 @@ func (d *logDir) space() (total, usable int64) {
 // Dirs describes the data directories, in the order of their configuration.
 func (m *Manager) Dirs() []DirState {
 	states := make([]DirState, len(m.dirs))
-	place := make(map[*logDir]int)
+	place, problems := make(map[*logDir]int), m.problemsByDir()
 	for i, d := range m.dirs {
-		states[i] = DirState{Path: d.path, Failed: d.failed() != nil, Cordoned: d.cordoned.Load()}
+		states[i] = DirState{Path: d.path, Failed: d.failed() != nil, Cordoned: d.cordoned.Load(), Problems: problems[d]}
 		states[i].TotalBytes, states[i].UsableBytes = d.space()
 		place[d] = i
 	}

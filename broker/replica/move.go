@@ -12,6 +12,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/record"
+	"odradek/internal/problem"
 )
 
 // future is the log that is to take the place of a replica's log, in another directory (AlterReplicaLogDirs). It catches up beside
@@ -95,6 +96,7 @@ func (p *Partition) moveTo(to *logDir) *kerr.Error {
 		return nil
 	}
 	p.endMove()
+	p.recordOutcome(problem.MoveFailed, nil)
 	if p.home == to {
 		return nil
 	}
@@ -144,6 +146,9 @@ func (p *Partition) copyTo(f *future) {
 	p.mu.Lock()
 	if p.future == f {
 		p.future = nil
+		if !errors.Is(err, errMoved) && f.ctx.Err() == nil {
+			p.recordOutcome(problem.MoveFailed, fmt.Errorf("to %s: %w", f.home.path, err))
+		}
 	}
 	log := f.log
 	p.mu.Unlock()

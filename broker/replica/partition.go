@@ -10,6 +10,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/internal/problem"
 )
 
 // Partition is this node's replica of a partition: its log and its current role.
@@ -95,6 +96,8 @@ type Partition struct {
 	cleanPause time.Duration
 	// stopCleaning ends the round under way; nil before the first.
 	stopCleaning func()
+	// failures holds the error of each background task whose last run failed: see problems.go.
+	failures map[problem.Kind]error
 
 	// future is the log that is to take the place of log, if the replica is being moved; promotes is the directory of one that
 	// has taken it and has not got its name yet. partial says that this one may lack records.

@@ -3,11 +3,15 @@ package replica
 import (
 	"bytes"
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/commitlog/cleaner"
+	"odradek/internal/problem"
 )
 
 // TopicRetention is what a topic's replicas keep, beside what the log itself acts on.
@@ -70,7 +74,9 @@ func (p *Partition) retain(now time.Time) error {
 		start := p.settings.Retention.Limits.NewStart(p.log.Segments(), p.log.StartOffset(), p.highWatermark, now.UnixMilli())
 		if start > p.log.StartOffset() {
 			p.manager.cfg.Logger.Info("deleting records by retention", "partition", p.String(), "from", p.log.StartOffset(), "to", start)
-			err = p.advanceStart(start)
+			if err = p.advanceStart(start); err != nil {
+				p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the log start offset to %d: %w", start, err))
+			}
 		}
 	}
 	log := p.log
@@ -78,9 +84,13 @@ func (p *Partition) retain(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if _, err := log.DropHead(); err != nil {
-		p.mu.Lock()
-		defer p.unlock()
+	_, err = log.DropHead()
+	p.mu.Lock()
+	defer p.unlock()
+	if !errors.Is(err, commitlog.ErrClosed) {
+		p.recordOutcome(problem.RetentionFailed, err)
+	}
+	if err != nil {
 		return p.storageError(err)
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 	"odradek/broker/config"
 	"odradek/internal/doctor"
 	"odradek/internal/operate"
+	"odradek/internal/problem"
 )
 
 // examination gathers the picture of a cluster.
@@ -127,7 +128,13 @@ func (e *examination) dirs(ctx context.Context, node *doctor.Node) error {
 		return err
 	}
 	for _, d := range resp.Dirs {
-		node.Dirs = append(node.Dirs, doctor.Dir{Path: d.Dir, Total: d.TotalBytes, Usable: d.UsableBytes, Failed: d.ErrorCode != 0, Cordoned: d.IsCordoned})
+		problems, err := problem.Attached(&d)
+		if err != nil {
+			return fmt.Errorf("decode the problems of %s: %w", d.Dir, err)
+		}
+		node.Dirs = append(node.Dirs, doctor.Dir{
+			Path: d.Dir, Total: d.TotalBytes, Usable: d.UsableBytes, Failed: d.ErrorCode != 0, Cordoned: d.IsCordoned, Problems: problems,
+		})
 	}
 	return nil
 }

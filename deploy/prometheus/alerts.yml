@@ -73,6 +73,22 @@ groups:
           summary: '{{ $value | humanizePercentage }} of the disk under {{ $labels.dir }} on {{ $labels.instance }} is free'
           description: Records are refused when it is full.
 
+      - alert: OdradekBackgroundWorkFails
+        expr: odradek_storage_problems{kind=~".*_failed"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} reports {{ $labels.kind }} for {{ $value }} replicas'
+          description: Logs may grow without bound. `odradek doctor` names the partitions and the causes.
+
+      - alert: OdradekBackgroundWorkDisabled
+        expr: odradek_storage_problems{kind=~".*_disabled"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} reports {{ $labels.kind }}'
+          description: '`odradek doctor` names the setting that disables it.'
+
       - alert: OdradekQuorumLag
         expr: odradek_quorum_lag_seconds > 30
         for: 5m

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"odradek/internal/problem"
 )
 
 // Cluster is what a client could find out about a cluster. Parts that nobody told are empty, and listed in Unknown.
@@ -40,6 +42,8 @@ type Dir struct {
 	Path             string
 	Total, Usable    int64
 	Failed, Cordoned bool
+	// Problems are those that a running node reports for the directory and its replicas.
+	Problems []problem.Problem
 }
 
 // Topic is a topic with the settings that decide what it may lose.
@@ -85,6 +89,7 @@ type Transaction struct {
 var clusterChecks = []func(*Cluster) []Finding{
 	noLeader, belowMinInsync, underReplicated, downNodes, failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups,
 	disagreements, clocks, unasked, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
+	reportedProblems,
 }
 
 // ExamineCluster returns what is wrong with a cluster, the most urgent first.

@@ -38,7 +38,7 @@ var allowed = map[string][]string{
 	"broker/controller":           {"internal/broadcast", "broker/balance", "broker/controller/decide", "broker/controller/raftstore", "broker/env", "broker/env/buggify", "broker/metadata", "broker/config", "broker/wire", "broker/env/sometimes"},
 	"broker/controller/decide":    {"broker/acl", "broker/balance", "broker/config", "broker/metadata", "broker/sasl", "broker/env/sometimes"},
 	"broker/controller/raftstore": {"broker/env", "broker/env/sometimes"},
-	"broker/replica":              {"broker/config", "broker/quota", "broker/env", "broker/env/room", "broker/env/buggify", "broker/commitlog", "broker/commitlog/cleaner", "broker/record", "broker/metadata", "broker/metrics", "broker/wire", "broker/env/sometimes"},
+	"broker/replica":              {"broker/config", "broker/quota", "broker/env", "broker/env/room", "broker/env/buggify", "broker/commitlog", "broker/commitlog/cleaner", "broker/record", "broker/metadata", "broker/metrics", "broker/wire", "broker/env/sometimes", "internal/problem"},
 	"broker/coord":                {"broker/commitlog", "broker/metadata", "broker/record", "broker/replica", "broker/env/sometimes"},
 	"broker/coord/golden":         {"broker/coord"},
 	"broker/group":                {"broker/config", "broker/coord", "broker/group/assign", "broker/group/streams", "broker/metadata", "broker/env/sometimes"},
@@ -53,13 +53,13 @@ var allowed = map[string][]string{
 	"broker/txn/courier":          {"broker/env", "broker/metadata", "broker/wire"},
 	"broker/txn/enlist":           {"broker/coord", "broker/env", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire"},
 	"broker/txn/markers":          {"broker/env", "broker/env/buggify", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire", "broker/env/sometimes"},
-	"broker/api":                  {"broker/sasl", "broker/acl", "broker/commitlog", "broker/config", "broker/coord", "broker/group", "broker/group/assign", "broker/group/streams", "broker/loggers", "broker/metadata", "broker/metrics", "broker/quota", "broker/record", "broker/replica", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/wire", "broker/env/sometimes", "internal/mirror/placed"},
+	"broker/api":                  {"broker/sasl", "broker/acl", "broker/commitlog", "broker/config", "broker/coord", "broker/group", "broker/group/assign", "broker/group/streams", "broker/loggers", "broker/metadata", "broker/metrics", "broker/quota", "broker/record", "broker/replica", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/wire", "broker/env/sometimes", "internal/mirror/placed", "internal/problem"},
 	"broker/api/vectors":          {},
 	"broker/loggers":              {},
 	"broker/brokertest":           {"internal/broadcast", "broker", "broker/config", "broker/env", "broker/env/memenv", "broker/env/osenv", "broker/metadata", "broker/server", "broker/wire"},
 	"broker": {
 		"broker/acl", "broker/api", "broker/commitlog", "broker/commitlog/cleaner", "broker/config", "broker/controller", "broker/coord", "broker/env", "broker/env/room", "broker/group", "broker/lag", "broker/loggers", "broker/metadata", "broker/metrics",
-		"broker/quota", "broker/record", "broker/replica", "broker/sasl", "broker/secure", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/txn/markers", "broker/wire", "internal/clamp",
+		"broker/quota", "broker/record", "broker/replica", "broker/sasl", "broker/secure", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/txn/markers", "broker/wire", "internal/clamp", "internal/problem",
 	},
 }
 

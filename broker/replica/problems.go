@@ -1,0 +1,73 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"odradek/internal/problem"
+)
+
+// Problems returns the problems of all data directories and their replicas.
+func (m *Manager) Problems() (all []problem.Problem) {
+	byDir := m.problemsByDir()
+	for _, d := range m.dirs {
+		all = append(all, byDir[d]...)
+	}
+	return all
+}
+
+// problemsByDir collects the problems of each directory, in the order of the partitions' names.
+func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
+	byDir, compacted := map[*logDir][]problem.Problem{}, map[*logDir]int{}
+	partitions := m.Partitions()
+	slices.SortFunc(partitions, byName)
+	for _, p := range partitions {
+		p.mu.Lock()
+		if p.state == online {
+			byDir[p.home] = append(byDir[p.home], p.problems()...)
+			if p.settings.Log.Compacted {
+				compacted[p.home]++
+			}
+		}
+		p.mu.Unlock()
+	}
+	for _, d := range m.dirs {
+		if setting := m.cleaning.disabledBy(); setting != "" && compacted[d] > 0 {
+			detail := fmt.Sprintf("%s; compacted replicas: %d", setting, compacted[d])
+			byDir[d] = append(byDir[d], problem.Problem{Kind: problem.CleanerDisabled, Detail: detail})
+		}
+	}
+	return byDir
+}
+
+// problems returns the problems of an online replica. p.mu is held.
+func (p *Partition) problems() (found []problem.Problem) {
+	for _, kind := range problem.Kinds {
+		if err := p.failures[kind]; err != nil {
+			found = append(found, p.problem(kind, 0, 0, err.Error()))
+		}
+	}
+	return found
+}
+
+// problem describes a problem of this replica with the records from start up to end.
+func (p *Partition) problem(kind problem.Kind, start, end int64, detail string) problem.Problem {
+	return problem.Problem{
+		Kind: kind, Topic: p.topic, Partition: p.index, StartOffset: start, EndOffset: end,
+		Detail: strings.ReplaceAll(detail, "\n", "; "), // errors.Join separates by line feeds
+	}
+}
+
+// recordOutcome stores the result of a background task, under the kind that reports its failure.
+// A failure is reported until the task's next success. p.mu is held.
+func (p *Partition) recordOutcome(kind problem.Kind, err error) {
+	if err == nil {
+		delete(p.failures, kind)
+		return
+	}
+	if p.failures == nil {
+		p.failures = map[problem.Kind]error{}
+	}
+	p.failures[kind] = err
+}

@@ -1,0 +1,69 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"odradek/internal/problem"
+)
+
+// problemText is how problems of one kind are presented.
+type problemText struct {
+	urgency Urgency
+	// what is followed by the affected replicas.
+	what   string
+	remedy string
+}
+
+var problemTexts = map[problem.Kind]problemText{
+	problem.CleanerFailed: {Warning, "compaction fails, so logs grow without bound",
+		"Remove the cause; the node retries by itself, at least once an hour"},
+	problem.CleanerDisabled: {Warning, "compaction is disabled, so compacted logs grow without bound",
+		"Set log.cleaner.enable=true and log.cleaner.threads to at least 1"},
+	problem.RetentionFailed: {Warning, "retention can't delete old segments",
+		"Remove the cause; the node retries every log.retention.check.interval.ms"},
+	problem.MoveFailed: {Warning, "a move to another data directory failed",
+		"Remove the cause and repeat the move, or dismiss the failure by moving the replica to the directory that it is in"},
+}
+
+// unknownProblem presents a kind that only a later release knows.
+func unknownProblem(kind problem.Kind) problemText {
+	return problemText{Warning, fmt.Sprintf("the node reports %q", kind), "Run the doctor of the node's release for advice"}
+}
+
+// reportedProblems returns one finding for each kind of problem that a data directory has.
+func reportedProblems(c *Cluster) (found []Finding) {
+	c.eachDir(func(node int32, d *Dir) {
+		var kinds []problem.Kind
+		cases := map[problem.Kind][]string{}
+		for _, p := range d.Problems {
+			if !slices.Contains(kinds, p.Kind) {
+				kinds = append(kinds, p.Kind)
+			}
+			cases[p.Kind] = append(cases[p.Kind], describeProblem(p))
+		}
+		for _, kind := range kinds {
+			text, known := problemTexts[kind]
+			if !known {
+				text = unknownProblem(kind)
+			}
+			found = append(found, Finding{text.urgency, fmt.Sprintf("node %d, %s: %s: %s", node, d.Path, text.what, list(cases[kind])), text.remedy})
+		}
+	})
+	return found
+}
+
+// describeProblem names the replica, the offsets and the cause, as far as a problem has them.
+func describeProblem(p problem.Problem) string {
+	if p.Topic == "" {
+		return p.Detail
+	}
+	text := fmt.Sprintf("%s-%d", p.Topic, p.Partition)
+	if p.EndOffset > p.StartOffset {
+		text += fmt.Sprintf(" offsets %d to %d", p.StartOffset, p.EndOffset-1)
+	}
+	if p.Detail != "" {
+		text += " (" + p.Detail + ")"
+	}
+	return text
+}

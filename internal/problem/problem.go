@@ -1,0 +1,100 @@
+// Package problem describes what a node reports to operators about its own storage: background
+// work that fails or is disabled, and records that need attention.
+//
+// Problems travel in a tagged field of each directory in the DescribeLogDirs response. Clients
+// that don't know the field ignore it, and nodes that don't know it report no problems. To add a
+// kind, declare it and list it in [Kinds], report it in package replica (problems.go), and give it
+// a row in package doctor (problems.go). It then appears in the metric odradek_storage_problems.
+package problem
+
+import (
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Kind classifies problems. Its value is sent to clients and used as a metric label, so it must
+// not change. A client must expect kinds that it doesn't know.
+type Kind string
+
+// The kinds of problems.
+const (
+	// CleanerFailed means that the last compaction of a replica failed.
+	CleanerFailed Kind = "cleaner_failed"
+	// CleanerDisabled means that a directory has compacted replicas and the node has no cleaner.
+	CleanerDisabled Kind = "cleaner_disabled"
+	// RetentionFailed means that the last attempt to delete a replica's old segments failed.
+	RetentionFailed Kind = "retention_failed"
+	// MoveFailed means that the last move of a replica to another directory failed.
+	MoveFailed Kind = "move_failed"
+)
+
+// Kinds lists the kinds that this release reports.
+var Kinds = []Kind{
+	CleanerFailed,
+	CleanerDisabled,
+	RetentionFailed,
+	MoveFailed,
+}
+
+// Problem is a problem of one replica, or of a whole data directory if Topic is empty.
+type Problem struct {
+	Kind      Kind
+	Topic     string
+	Partition int32
+	// StartOffset and EndOffset delimit the affected records; EndOffset is exclusive. They are
+	// equal if the problem does not concern particular records.
+	StartOffset, EndOffset int64
+	// Detail is the cause, or other information for the operator, in one line.
+	Detail string
+}
+
+// tag is the number of the field. Its content is a sequence of entries, in Kafka's encoding:
+//
+//	entry: COMPACT_BYTES that hold
+//	    kind COMPACT_STRING, topic COMPACT_STRING, partition INT32,
+//	    start offset INT64, end offset INT64, detail COMPACT_STRING
+//
+// Readers ignore further bytes in an entry, so that later releases can add fields.
+const tag = 0x707262
+
+// Attach adds problems to a directory of a response. Versions before 2 can't carry them.
+func Attach(dir *kmsg.DescribeLogDirsResponseDir, problems []Problem) {
+	if len(problems) == 0 {
+		return
+	}
+	var content, entry []byte
+	for _, p := range problems {
+		entry = kbin.AppendCompactString(entry[:0], string(p.Kind))
+		entry = kbin.AppendCompactString(entry, p.Topic)
+		entry = kbin.AppendInt32(entry, p.Partition)
+		entry = kbin.AppendInt64(entry, p.StartOffset)
+		entry = kbin.AppendInt64(entry, p.EndOffset)
+		entry = kbin.AppendCompactString(entry, p.Detail)
+		content = kbin.AppendCompactBytes(content, entry)
+	}
+	dir.UnknownTags.Set(tag, content)
+}
+
+// Attached returns the problems that Attach added. If the field is malformed, it returns those
+// before the malformed entry and an error.
+func Attached(dir *kmsg.DescribeLogDirsResponseDir) ([]Problem, error) {
+	var field kbin.Reader
+	dir.UnknownTags.Each(func(key uint32, content []byte) {
+		if key == tag {
+			field.Src = content
+		}
+	})
+	var problems []Problem
+	for len(field.Src) > 0 {
+		entry := kbin.Reader{Src: field.CompactBytes()}
+		p := Problem{
+			Kind: Kind(entry.CompactString()), Topic: entry.CompactString(), Partition: entry.Int32(),
+			StartOffset: entry.Int64(), EndOffset: entry.Int64(), Detail: entry.CompactString(),
+		}
+		if err := entry.Complete(); err != nil {
+			return problems, err
+		}
+		problems = append(problems, p)
+	}
+	return problems, nil
+}
