@@ -182,7 +182,7 @@ e2e: build ## test real clusters, plain and secured, with kcat (installed if mis
 day-two: build ## run an operator's tasks under load: add, remove and replace nodes, change the quorum, restart, upgrade and go back
 	go test -tags e2e -count 1 -timeout 30m -v -run '^(TestDayTwo|TestRollingUpgrade)$$' ./e2e
 
-upgrade-test: build ## open, extend and reopen the data of every release, and upgrade a cluster from the last release and back under load
+upgrade-test: build ## open, extend and reopen the data of every release, and upgrade a cluster from each release and back under load
 	$(GO) test -count 1 -run '^TestDataOfReleases' ./compat/released
 	go test -tags e2e -count 1 -timeout 30m -v -run '^TestRollingUpgrade$$' ./e2e
 

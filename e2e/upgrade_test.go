@@ -25,17 +25,26 @@ import (
 	"odradek/compat/released"
 )
 
-// lastRelease is the commit of the release from which clusters are upgraded.
-const lastRelease = "061cb47"
+// The commits of the releases from which clusters are upgraded.
+const (
+	firstRelease = "061cb47" // supports only metadata.version 4.2
+	lastRelease  = "bb256b8"
+)
 
 // loadTopic is written and read while nodes change their release.
 const loadTopic = "load"
 
-// TestRollingUpgrade takes a cluster of the last release to today's build and back, one node after the other, while it is written and read. What clients
-// can see must stay the same. Once the upgrade is finalized, there is no way back.
+// TestRollingUpgrade takes a cluster of each release to the current build and back, one node at a
+// time and under load. The data that clients see must stay the same.
 func TestRollingUpgrade(t *testing.T) {
-	old := buildRelease(t)
-	c := &mixedCluster{dir: t.TempDir(), port: freePorts(t)}
+	for _, release := range []string{lastRelease, firstRelease} {
+		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })
+	}
+}
+
+func rollingUpgrade(t *testing.T, release string) {
+	old := buildRelease(t, release)
+	c := &mixedCluster{dir: t.TempDir(), port: freePorts(t), oldHasACLs: release != firstRelease}
 	t.Cleanup(func() { c.end(t) })
 	for id := 1; id <= clusterNodes; id++ {
 		c.start(t, id, old)
@@ -50,8 +59,11 @@ func TestRollingUpgrade(t *testing.T) {
 	c.roll(t, program)
 	compareContents(t, "after the upgrade", c.contents(t), before)
 	c.useFeatures(t)
-	if err := c.addACL(t); !errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "odradek cluster upgrade finalize") {
-		t.Errorf("an ACL before the upgrade is finalized: %v", err)
+	switch err := c.addACL(t); {
+	case c.oldHasACLs && err != nil:
+		t.Errorf("creating an ACL after the upgrade failed: %v", err)
+	case !c.oldHasACLs && (!errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "odradek cluster upgrade finalize")):
+		t.Errorf("creating an ACL before the upgrade is finalized returned %v, want UNSUPPORTED_VERSION with the command that finalizes", err)
 	}
 	before = c.contents(t)
 
@@ -61,6 +73,16 @@ func TestRollingUpgrade(t *testing.T) {
 
 	c.roll(t, program)
 	compareContents(t, "after the second upgrade", c.contents(t), before)
+	if release == firstRelease {
+		c.finalize(t, old)
+	}
+	load.check(t)
+	load.end(t)
+}
+
+// finalize raises metadata.version, which enables ACLs and locks out the old build.
+func (c *mixedCluster) finalize(t *testing.T, old string) {
+	t.Helper()
 	if out, err := exec.Command(program, "cluster", "upgrade", "finalize", "--bootstrap-server", c.address(1)).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -68,20 +90,18 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Errorf("an ACL after the upgrade is finalized: %v", err)
 	}
 	c.refuses(t, 3, old)
-	load.check(t)
-	load.end(t)
 }
 
-// buildRelease builds the last release from the repository's history.
-func buildRelease(t *testing.T) string {
+// buildRelease builds a release from the repository's history.
+func buildRelease(t *testing.T, release string) string {
 	t.Helper()
-	if out, err := exec.Command("git", "cat-file", "-e", lastRelease+"^{commit}").CombinedOutput(); err != nil {
-		t.Skipf("git does not have the last release, commit %s, so nothing can be upgraded from it; a shallow clone gets it by git fetch --unshallow: %s", lastRelease, out)
+	if out, err := exec.Command("git", "cat-file", "-e", release+"^{commit}").CombinedOutput(); err != nil {
+		t.Skipf("git does not have release %s, so nothing can be upgraded from it; a shallow clone gets it by git fetch --unshallow: %s", release, out)
 	}
-	source, build := t.TempDir(), filepath.Join(t.TempDir(), "odradek-"+lastRelease)
-	script := fmt.Sprintf("git -C ../ archive %s | tar -x -C %q && cd %[2]q && GOWORK=off go build -trimpath -o %q ./cmd/odradek", lastRelease, source, build)
+	source, build := t.TempDir(), filepath.Join(t.TempDir(), "odradek-"+release)
+	script := fmt.Sprintf("git -C ../ archive %s | tar -x -C %q && cd %[2]q && GOWORK=off go build -trimpath -o %q ./cmd/odradek", release, source, build)
 	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script).CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v: %s", lastRelease, err, out)
+		t.Fatalf("build %s: %v: %s", release, err, out)
 	}
 	return build
 }
@@ -91,6 +111,8 @@ type mixedCluster struct {
 	dir   string
 	port  int
 	nodes [clusterNodes + 1]*mixedNode // by id
+
+	oldHasACLs bool // the release that the cluster starts with supports ACLs
 }
 
 type mixedNode struct {
@@ -114,7 +136,7 @@ func (c *mixedCluster) start(t *testing.T, id int, build string) {
 		"serve", "--data", filepath.Join(c.dir, strconv.Itoa(id)), "--node-id", strconv.Itoa(id), "--listen", c.address(id), "--controllers", strings.Join(voters, ","),
 		"--set", "default.replication.factor=3", "--set", "min.insync.replicas=2", "--set", "group.initial.rebalance.delay.ms=0",
 	}
-	if build == program { // the last release has no ACLs, and refuses these keys
+	if build == program || c.oldHasACLs { // the first release rejects these keys
 		arguments = append(arguments, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS")
 	}
 	log, err := os.OpenFile(c.logFile(id), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -299,7 +321,7 @@ func (c *mixedCluster) addACL(t *testing.T) error {
 	return nil
 }
 
-// refuses starts a node with the last release, which must not serve, and one of the builds has to say why. Then the node gets today's build again.
+// refuses starts a node with the first release, which must not serve, and one of the builds has to say why. Then the node gets today's build again.
 func (c *mixedCluster) refuses(t *testing.T, id int, old string) {
 	t.Helper()
 	c.stop(t, id)

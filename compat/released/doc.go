@@ -3,6 +3,7 @@
 //	release  format  data
 //	061cb47  1       one node: topics with each codec, several segments, a compacted topic, committed and aborted transactions, deleted
 //	                 records, offsets of three groups, a share group's position, quotas, a SCRAM user, configurations
+//	bb256b8  2       the same, and ACLs, schemas of all three types, and a mirror topic
 //
 // Each release has a directory in testdata: clean.tar.zst is the data directory of a node that was stopped, killed.tar.zst of one
 // that was killed, and expected.zst has a line for everything that a client could read from them ([Print]). These files never

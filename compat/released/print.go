@@ -165,5 +165,6 @@ func short(value []byte) string {
 	if len(value) < 200 {
 		return string(value)
 	}
-	return fmt.Sprintf("%s… %d bytes, crc %08x", value[:bytes.LastIndexByte(value[:60], ' ')], len(value), crc32.ChecksumIEEE(value))
+	words := value[:max(bytes.LastIndexByte(value[:60], ' '), 0)]
+	return fmt.Sprintf("%s… %d bytes, crc %08x", words, len(value), crc32.ChecksumIEEE(value))
 }

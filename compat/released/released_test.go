@@ -24,9 +24,9 @@ import (
 )
 
 // releases are those whose data is kept, as the package comment lists them.
-var releases = []string{"061cb47"}
+var releases = []string{"061cb47", "bb256b8"}
 
-var store = flag.String("store", "", "the name of a release whose data is to be written to testdata")
+var storeAs = flag.String("store", "", "the name of a release whose data is to be written to testdata")
 
 // answerMax bounds how long a broker may take to answer everything, on a busy machine.
 const answerMax = 5 * time.Minute
@@ -36,6 +36,7 @@ func serve(t *testing.T, data string) (address string, stop func()) {
 	t.Helper()
 	static, _, err := config.Load([]config.Property{
 		{Key: "node.id", Value: "1"}, {Key: "log.dirs", Value: filepath.ToSlash(data)}, {Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+		{Key: "authorizer.class.name", Value: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}, {Key: "super.users", Value: "User:ANONYMOUS"},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +65,15 @@ func contents(t *testing.T, address string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return lines
+	// Compaction may remove records of the registry's topic. printFormat2 prints what they mean.
+	lines = slices.DeleteFunc(lines, func(line string) bool {
+		return strings.HasPrefix(line, `{"record"`) && strings.Contains(line, `"topic":"_schemas"`)
+	})
+	more, err := printFormat2(ctx, address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.Sorted(slices.Values(append(lines, more...)))
 }
 
 // decompress opens a file of testdata.
@@ -168,10 +177,10 @@ func compare(t *testing.T, time string, got, want []string) {
 
 // TestStore writes the data of the release that it is run in.
 func TestStore(t *testing.T) {
-	if *store == "" {
+	if *storeAs == "" {
 		t.Skip("writes data only with -store")
 	}
-	dir, to := filepath.Join(t.TempDir(), "one"), filepath.Join("testdata", *store)
+	dir, to := filepath.Join(t.TempDir(), "one"), filepath.Join("testdata", *storeAs)
 	if err := os.MkdirAll(to, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -181,6 +190,7 @@ func TestStore(t *testing.T) {
 	if err := Fill(ctx, address); err != nil {
 		t.Fatal(err)
 	}
+	fillFormat2(ctx, t, address)
 	lines := contents(t, address)
 	compress(t, filepath.Join(to, "expected.zst"), func(w io.Writer) error {
 		_, err := io.WriteString(w, strings.Join(lines, ""))
