@@ -81,6 +81,7 @@ type Broker struct {
 	acls         *acl.Authorizer // nil where everybody may do everything
 	passwords    passwords
 	measures     *measures
+	catchUp      catchUp
 	ready        chan struct{}
 	stopping     atomic.Bool
 	closing      chan struct{}

@@ -23,6 +23,7 @@ The key §metrics.listen§ in the properties file does the same. The node then a
 | §/metrics§ | the metrics below, and those of the process (§process_§) and the Go runtime (§go_§) |
 | §/healthz§ | 200 while the process lives |
 | §/readyz§ | 200 while the node can lead partitions, otherwise 503 and a line with the reason |
+| §/readyz?in-sync=true§ | the same, but also 503 until each of the node's replicas has joined its ISR once since the node started; partitions without a leader don't count. Wait for it before you restart the next node |
 
 With §metrics.listen=https://0.0.0.0:9404§ the answers are encrypted, with the certificate of the §ssl.*§ keys ([Security](security.md#certificates)), or one of their own in §listener.name.http.ssl.keystore.location§.
 

@@ -25,7 +25,7 @@ func TestServeMetrics(t *testing.T) {
 	}
 	succeed(t, "", "--bootstrap-server", s.address, "topic", "--create", "--topic", "a")
 	address := s.metrics(t)
-	for path, want := range map[string]string{"/metrics": "\nodradek_partitions_led 1\n", "/readyz": "ready\n", "/healthz": "ok\n"} {
+	for path, want := range map[string]string{"/metrics": "\nodradek_partitions_led 1\n", "/readyz": "ready\n", "/readyz?in-sync=true": "ready\n", "/healthz": "ok\n"} {
 		// The topic is created before the node leads its partition.
 		for deadline := time.Now().Add(commandMax); ; time.Sleep(10 * time.Millisecond) {
 			_, body := webtest.Do(t, http.DefaultClient, "GET", "http://"+address+path, "")

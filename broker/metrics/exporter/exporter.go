@@ -26,6 +26,12 @@ type Node interface {
 	Unready() error
 }
 
+// Follower is a Node with replicas; a *broker.Broker is one.
+type Follower interface {
+	// CatchingUp returns why the node is unready or has not caught up since it started, or nil.
+	CatchingUp() error
+}
+
 // Handler serves a node.
 func Handler(node Node, logger *slog.Logger) http.Handler {
 	registry := prometheus.NewRegistry()
@@ -35,15 +41,32 @@ func Handler(node Node, logger *slog.Logger) http.Handler {
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelWarn), ErrorHandling: promhttp.ContinueOnError, MaxRequestsInFlight: scrapesMax,
 	}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if reason := node.Unready(); reason != nil {
-			w.WriteHeader(http.StatusServiceUnavailable)
-			fmt.Fprintln(w, reason)
-			return
-		}
-		io.WriteString(w, "ready\n")
-	})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) { serveReadiness(w, r, node) })
 	return mux
+}
+
+// serveReadiness responds to /readyz. With in-sync=true, the node's replicas must also have caught
+// up. This is a parameter and not a path of its own, so that the same probe works with a release
+// that does not know it.
+func serveReadiness(w http.ResponseWriter, r *http.Request, node Node) {
+	check := node.Unready
+	query := r.URL.Query()
+	switch inSync := query.Get("in-sync"); {
+	case !query.Has("in-sync") || inSync == "false":
+	case inSync == "true":
+		if follower, ok := node.(Follower); ok {
+			check = follower.CatchingUp
+		}
+	default:
+		http.Error(w, fmt.Sprintf("in-sync must be true or false, got %q", inSync), http.StatusBadRequest)
+		return
+	}
+	if reason := check(); reason != nil {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		fmt.Fprintln(w, reason)
+		return
+	}
+	io.WriteString(w, "ready\n")
 }
 
 // collector is a prometheus.Collector. It describes nothing beforehand: which labels there are is the configuration's choice.

@@ -29,6 +29,8 @@ func (n *testNode) Unready() error {
 	return n.unready
 }
 
+func (n *testNode) CatchingUp() error { return errors.New("catching up") }
+
 func (n *testNode) Metrics() []metrics.Series {
 	return metrics.NewCollector(10, true).Collect(func(m *metrics.Measures) {
 		for _, metric := range metrics.All() {
@@ -108,6 +110,11 @@ func TestHealth(t *testing.T) {
 	for _, path := range []string{"/readyz", "/healthz"} {
 		if code, body := get(t, address, path); code != http.StatusOK {
 			t.Errorf("%s: %d %q", path, code, body)
+		}
+	}
+	for query, want := range map[string]int{"true": http.StatusServiceUnavailable, "false": http.StatusOK, "yes": http.StatusBadRequest, "": http.StatusBadRequest} {
+		if code, body := get(t, address, "/readyz?in-sync="+query); code != want {
+			t.Errorf("in-sync=%s returned %d %q, want %d", query, code, body, want)
 		}
 	}
 	if code, _ := get(t, address, "/debug/pprof/"); code != http.StatusNotFound {

@@ -11,7 +11,7 @@ spec:
   replicas: {{ .Values.replicas }}
   # A new cluster needs all its controllers at once. Updates still go one node at a time.
   podManagementPolicy: Parallel
-  # Time for a restarted node's replicas to catch up before the next node restarts.
+  # Time for clients to find a restarted node before the next one stops.
   minReadySeconds: 15
   selector:
     matchLabels: {{- include "odradek.selector" . | nindent 6 }}
@@ -121,8 +121,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Updates and evictions wait until the node's replicas are in sync again. Nodes reach each
+          # other without being ready (services.yaml), so this does not block a start of all nodes.
           readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
+            httpGet: {path: "/readyz?in-sync=true", port: metrics}
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
