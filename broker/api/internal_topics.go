@@ -10,13 +10,13 @@ import (
 )
 
 // GroupTopic is the internal topic that holds groups and their offsets.
-const GroupTopic = "__consumer_offsets"
+const GroupTopic = metadata.GroupTopic
 
 // TransactionTopic is the internal topic that holds the state of transactional ids.
-const TransactionTopic = "__transaction_state"
+const TransactionTopic = metadata.TransactionTopic
 
 // ShareTopic is the internal topic that holds the state of share-partitions.
-const ShareTopic = "__share_group_state"
+const ShareTopic = metadata.ShareTopic
 
 // isInternal reports whether a name is that of an internal topic, which clients may read but not write.
 func isInternal(name string) bool {
@@ -35,8 +35,8 @@ func segmentBytes(bytes int32) [2]string {
 // segmentBytesMin is the least that segment.bytes may be.
 const segmentBytesMin = 1 << 20
 
-// newTopic is the request to create a topic that somebody asked for: with the defaults, or, for those of coordinators, as their
-// keys say.
+// newTopic is the request to create a topic that somebody asked for: with the defaults, or, for those of coordinators and the
+// schema registry, as their keys say.
 //
 // Where Kafka refuses to make such a topic while there are fewer nodes than its replication factor says, which by default is 3,
 // the factor is at most as many nodes as the cluster is known to get: a node alone has groups and transactions too. The topic gets the
@@ -74,6 +74,11 @@ func (h *Handler) newTopic(name string, img *metadata.Image) kmsg.CreateTopicsRe
 			segmentBytes(shares.TopicSegmentBytes),
 			{"min.insync.replicas", strconv.Itoa(int(shares.TopicMinISR))},
 		}
+	case metadata.SchemasTopic:
+		// A client that asks for the topic before the registry has started must not create it
+		// with several partitions and a retention time.
+		topic.NumPartitions, replicas = 1, h.node.Metrics.SchemaReplicationFactor
+		configs = [][2]string{{"cleanup.policy", "compact"}}
 	default:
 		return topic
 	}

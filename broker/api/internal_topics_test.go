@@ -20,11 +20,12 @@ func TestReplicasOfInternalTopics(t *testing.T) {
 			h.node.Voters[i].ID = int32(i)
 		}
 		h.node.Groups.TopicReplicationFactor, h.node.Transactions.TopicReplicationFactor, h.node.Shares.TopicReplicationFactor = 3, 3, 3
+		h.node.Metrics.SchemaReplicationFactor = 3
 		img := metadata.NewImage()
 		for id := range c.nodes {
 			img.Brokers[int32(id)] = &metadata.Broker{}
 		}
-		for _, name := range []string{GroupTopic, TransactionTopic, ShareTopic} {
+		for _, name := range []string{GroupTopic, TransactionTopic, ShareTopic, metadata.SchemasTopic} {
 			topic := h.newTopic(name, img)
 			grows := false
 			for _, set := range topic.Configs {

@@ -16,6 +16,8 @@ type Metrics struct {
 	SchemaRegistry bool
 	Console        bool // the web page for the cluster
 	OpenID         OpenID
+	// SchemaReplicationFactor is that of the schema registry's topic.
+	SchemaReplicationFactor int16
 }
 
 // ForClients says whether there is more at the port than metrics.
@@ -31,6 +33,8 @@ var metricsKeys = table(func(m *Metrics) []Key {
 			Doc: "Adds the label partition to the metrics of logs, replicas and consumer lag. Not one of Kafka's keys."},
 		{Name: "schema.registry.enable", Field: &m.SchemaRegistry, Type: Boolean, Default: "false", Importance: Medium, Agreement: Own, WhenSet: true,
 			Doc: "Serves a schema registry with Confluent's REST API at the address of metrics.listen, or at 127.0.0.1:8081 when that is empty. Its users and their rights are the cluster's. Not one of Kafka's keys."},
+		{Name: "schema.registry.topic.replication.factor", Field: &m.SchemaReplicationFactor, Type: Short, Default: "3", Rule: atLeast(1), Importance: Medium, Agreement: Own, WhenSet: true,
+			Doc: "Replication factor of the topic _schemas. If the topic has fewer replicas when the registry starts, they are added as soon as there are enough nodes. Not one of Kafka's keys."},
 		{Name: "console.enable", Field: &m.Console, Type: Boolean, Default: "false", Importance: Medium, Agreement: Own, WhenSet: true,
 			Doc: "Serves a web page for the cluster below /console at the address of metrics.listen, or at 127.0.0.1:8081 when that is empty. Its users and their rights are the cluster's. Not one of Kafka's keys."},
 	}

@@ -83,7 +83,7 @@ var topicKeys = table(func(t *Topic) []Key {
 		{Name: "leader.replication.throttled.replicas", Type: List, Rule: throttledReplicas, Importance: Medium, Dynamic: true,
 			Doc: "Replicas whose fetching is throttled on the leader's side."},
 		{Name: ReplicationGoal, Type: Int, Null: true, Rule: atLeast(1), Importance: Low, Dynamic: true, Internal: true,
-			Doc: "Replicas that the topic gets when there are enough nodes. The key is removed when it has them, or by a reassignment. Coordinators' topics are created with it if there are too few nodes."},
+			Doc: "Replicas that the topic gets when there are enough nodes. The key is removed when it has them, or by a reassignment. Coordinators' topics and _schemas are created with it if there are too few nodes."},
 		{Name: MirrorSource, Field: &t.MirrorSource, Type: String, Null: true, Rule: mirrorSources, Importance: Medium, Dynamic: true, WhenSet: true,
 			Doc: "Cluster and ID of the topic that this one mirrors, CLUSTER/TOPIC. Producers are refused: `odradek mirror` writes the records, at their own offsets. Without the key, the topic is an ordinary one again. Not one of Kafka's keys."},
 		{Name: MirrorPaused, Type: Boolean, Default: "false", Importance: Low, Dynamic: true, WhenSet: true,

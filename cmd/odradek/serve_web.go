@@ -52,6 +52,14 @@ func (p *port) Unready() error {
 	return errStarting
 }
 
+// CatchingUp implements exporter.Follower.
+func (p *port) CatchingUp() error {
+	if b := p.started.Load(); b != nil {
+		return b.CatchingUp()
+	}
+	return errStarting
+}
+
 // Authenticate implements web.Cluster.
 func (p *port) Authenticate(shown broker.Credentials) (acl.Principal, error) {
 	if b := p.started.Load(); b != nil {
@@ -193,7 +201,7 @@ func (p *port) join(b *broker.Broker) (leave func()) {
 	if !p.settings.SchemaRegistry {
 		return end
 	}
-	r := registry.Open(web.ClientOptions(b.Membership()), p.logger)
+	r := registry.Open(web.ClientOptions(b.Membership()), int(p.settings.SchemaReplicationFactor), p.logger)
 	p.registry.Store(&rest.API{Registry: r, Logger: p.logger, Version: version, ClusterID: func() string { return b.Controller().Image().ClusterID }})
 	return func() {
 		end()

@@ -51,7 +51,7 @@ func addACLs(ctx context.Context, address string) error {
 }
 
 func addSchemas(ctx context.Context, address string) error {
-	r := registry.Open([]kgo.Opt{kgo.SeedBrokers(address)}, slog.New(slog.DiscardHandler))
+	r := registry.Open([]kgo.Opt{kgo.SeedBrokers(address)}, 1, slog.New(slog.DiscardHandler))
 	defer r.Close()
 	type change = func(*store.State) ([]store.Record, error)
 	register := func(subject, language, schema string) change {

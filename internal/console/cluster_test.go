@@ -164,7 +164,7 @@ func (everybody) Authorize(acl.Action, acl.Request) bool { return true }
 func TestSchemas(t *testing.T) {
 	cluster := brokertest.Start(t, brokertest.Topic("orders", 1))
 	quiet := slog.New(slog.DiscardHandler)
-	schemas := registry.Open([]kgo.Opt{kgo.SeedBrokers(cluster.Bootstrap()...)}, quiet)
+	schemas := registry.Open([]kgo.Opt{kgo.SeedBrokers(cluster.Bootstrap()...)}, 1, quiet)
 	defer schemas.Close()
 	guard := web.Guard{Cluster: everybody{}, Logger: quiet, Refuse: rest.Refuse}
 	api := guard.Protect(&rest.API{Registry: schemas, Logger: quiet})

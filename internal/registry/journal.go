@@ -34,8 +34,6 @@ const (
 	produceVersionMax = 12
 	// leaderMax is how long a client that has just begun may take to learn of the topic's leader.
 	leaderMax = time.Second
-	// replicasMax is how many replicas the topic gets.
-	replicasMax = 3
 )
 
 // journal is the topic, as it is read and written.
@@ -74,11 +72,11 @@ type anchor struct {
 	written  time.Time // before which no leader can have forgotten the producer; zero when there is no anchor
 }
 
-func openJournal(ctx context.Context, options []kgo.Opt, state *store.State, logger *slog.Logger) (*journal, error) {
+func openJournal(ctx context.Context, options []kgo.Opt, replicas int, state *store.State, logger *slog.Logger) (*journal, error) {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), produceVersionMax)
 	options = append([]kgo.Opt{kgo.ClientID("schema-registry"), kgo.MaxVersions(versions), kgo.MetadataMinAge(retryPause)}, options...)
-	if err := createTopic(ctx, options, logger); err != nil {
+	if err := ensureTopic(ctx, options, replicas, logger); err != nil {
 		return nil, err
 	}
 	client, err := kgo.NewClient(append(options, kgo.KeepControlRecords(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{Topic: {0: kgo.NewOffset().AtStart()}}))...)
@@ -95,44 +93,6 @@ func (j *journal) close() {
 	j.stop()
 	j.reader.Wait()
 	j.client.Close()
-}
-
-// createTopic sees to it that there is a topic, compacted and with one partition.
-func createTopic(ctx context.Context, options []kgo.Opt, logger *slog.Logger) error {
-	client, err := kgo.NewClient(options...)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	admin := kadm.NewClient(client)
-	topics, err := admin.ListTopics(ctx, Topic)
-	if err != nil {
-		return err
-	}
-	if topics.Has(Topic) {
-		configs, err := admin.DescribeTopicConfigs(ctx, Topic)
-		if err != nil {
-			return err
-		}
-		for _, c := range configs {
-			for _, each := range c.Configs {
-				if each.Key == "cleanup.policy" && each.MaybeValue() != "compact" {
-					logger.Warn("the schema registry's topic is not compacted, and schemas may be lost: set its cleanup.policy to compact", "topic", Topic, "cleanup.policy", each.MaybeValue())
-				}
-			}
-		}
-		return nil
-	}
-	brokers, err := admin.ListBrokers(ctx)
-	if err != nil {
-		return err
-	}
-	compact := "compact"
-	_, err = admin.CreateTopic(ctx, 1, int16(max(min(len(brokers), replicasMax), 1)), map[string]*string{"cleanup.policy": &compact}, Topic)
-	if errors.Is(err, kerr.TopicAlreadyExists) {
-		return nil // another node was faster
-	}
-	return err
 }
 
 // read applies the topic's records until ctx ends.

@@ -48,9 +48,6 @@ import (
 	"odradek/internal/registry/store"
 )
 
-// Topic is where the schemas are.
-const Topic = "_schemas"
-
 // Languages are those that schemas can be in.
 var Languages = map[string]schema.Language{
 	avro.Name: avro.Language{}, jsonschema.Name: jsonschema.Language{}, protobuf.Name: protobuf.Language{},
@@ -70,17 +67,19 @@ var ErrStarting = errors.New("the schema registry is starting: it reads its topi
 
 // Registry is a node's registry.
 type Registry struct {
-	options []kgo.Opt
-	logger  *slog.Logger
-	journal atomic.Pointer[journal] // nil until the topic has been read
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	options  []kgo.Opt
+	replicas int
+	logger   *slog.Logger
+	journal  atomic.Pointer[journal] // nil until the topic has been read
+	stop     context.CancelFunc
+	running  sync.WaitGroup
 }
 
 // Open starts a registry that reaches its cluster with options. It reads the topic in the background, and creates it if there is none.
-func Open(options []kgo.Opt, logger *slog.Logger) *Registry {
+// The topic gets at least the given number of replicas, as soon as there are enough nodes.
+func Open(options []kgo.Opt, replicas int, logger *slog.Logger) *Registry {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &Registry{options: options, logger: logger, stop: cancel}
+	r := &Registry{options: options, replicas: replicas, logger: logger, stop: cancel}
 	r.running.Go(func() { r.run(ctx) })
 	return r
 }
@@ -106,7 +105,7 @@ func (r *Registry) run(ctx context.Context) {
 }
 
 func (r *Registry) follow(ctx context.Context) error {
-	j, err := openJournal(ctx, r.options, store.New(Languages), r.logger)
+	j, err := openJournal(ctx, r.options, r.replicas, store.New(Languages), r.logger)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ import (
 const testMax = 5 * time.Minute
 
 func open(t *testing.T, c *brokertest.Cluster) *Registry {
-	r := Open([]kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial)}, slog.New(slog.DiscardHandler))
+	r := Open([]kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial)}, 3, slog.New(slog.DiscardHandler))
 	t.Cleanup(r.Close)
 	return r
 }

@@ -67,3 +67,15 @@ func TestTopicsGrow(t *testing.T) {
 		t.Errorf("%d replicas, goal %q", n, goal("other"))
 	}
 }
+
+// The sender of the request may have counted the nodes before the last one joined.
+func TestTopicGrowsWhenCreatedAfterNodesJoined(t *testing.T) {
+	w := newWorld()
+	w.up(t, 1, 2, 3)
+	req := createRequest("t", 1, 1)
+	configured(req, config.ReplicationGoal, new("3"))
+	w.decide(t, func(p *Plan) { p.CreateTopics(req) })
+	if p := w.image.Topics["t"].Partitions[0]; len(p.Replicas) != 3 {
+		t.Errorf("the partition is %s, want three replicas", describe(p))
+	}
+}

@@ -219,6 +219,7 @@ func (p *Plan) create(topic *newTopic) metadata.UUID {
 		p.add(&metadata.ConfigRecord{Resource: resource, Key: key, Value: topic.configs[key]})
 	}
 	p.addPartitions(id, 0, topic.assignments)
+	p.growTopic(resource) // nodes may have joined since the sender counted them
 	return id
 }
 
@@ -266,6 +267,15 @@ func (p *Plan) CreatePartitions(req *kmsg.CreatePartitionsRequest) *kmsg.CreateP
 	return resp
 }
 
+// fixedPartitions has the topics whose number of partitions must not change, each with the reason.
+// Coordinators find a key's partition by its hash modulo that number.
+var fixedPartitions = map[string]string{
+	metadata.GroupTopic:       "groups would move to other partitions and lose their committed offsets",
+	metadata.TransactionTopic: "transactional IDs would move to other partitions and lose their open transactions",
+	metadata.ShareTopic:       "share groups would move to other partitions and lose their state",
+	metadata.SchemasTopic:     "the schema registry reads and writes only the first partition",
+}
+
 func (p *Plan) enlarge(want *kmsg.CreatePartitionsRequestTopic, validateOnly bool) *failure {
 	topic := p.Image().Topics[want.Topic]
 	if topic == nil {
@@ -277,6 +287,8 @@ func (p *Plan) enlarge(want *kmsg.CreatePartitionsRequestTopic, validateOnly boo
 		return failf(kerr.InvalidPartitions, "Topic already has %d partition(s).", have)
 	case want.Count < have:
 		return failf(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", want.Topic, have, want.Count)
+	case fixedPartitions[topic.Name] != "":
+		return failf(kerr.InvalidRequest, "Partitions cannot be added to the internal topic %s: %s.", topic.Name, fixedPartitions[topic.Name])
 	case want.Count-have > partitionsPerRequestMax:
 		return failf(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 	}

@@ -132,7 +132,9 @@ func TestReplicasOnFencedNodesAreLeftToLast(t *testing.T) {
 func TestCreatePartitions(t *testing.T) {
 	w := newWorld()
 	w.up(t, 1, 2)
-	w.createOn(t, "t", 1, 2)
+	for _, topic := range []string{"t", metadata.GroupTopic, metadata.TransactionTopic, metadata.ShareTopic, metadata.SchemasTopic} {
+		w.createOn(t, topic, 1, 2)
+	}
 	for name, c := range map[string]struct {
 		topic  string
 		count  int32
@@ -147,6 +149,10 @@ func TestCreatePartitions(t *testing.T) {
 		"wrong number":    {"t", 2, [][]int32{{1, 2}, {2, 1}}, kerr.InvalidReplicaAssignment},
 		"manual":          {"t", 2, [][]int32{{2, 1}}, nil},
 		"chosen for them": {"t", 5, nil, nil},
+		"offsets":         {metadata.GroupTopic, 2, nil, kerr.InvalidRequest},
+		"transactions":    {metadata.TransactionTopic, 2, [][]int32{{2, 1}}, kerr.InvalidRequest},
+		"share groups":    {metadata.ShareTopic, 2, nil, kerr.InvalidRequest},
+		"schemas":         {metadata.SchemasTopic, 2, nil, kerr.InvalidRequest},
 	} {
 		t.Run(name, func(t *testing.T) {
 			req := kmsg.NewPtrCreatePartitionsRequest()

@@ -36,7 +36,7 @@ func (users) Authorize(a acl.Action, _ acl.Request) bool {
 // server is a registry on a cluster of one.
 func server(t *testing.T) string {
 	c := brokertest.Start(t, brokertest.InMemory())
-	r := registry.Open([]kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial)}, slog.New(slog.DiscardHandler))
+	r := registry.Open([]kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial)}, 1, slog.New(slog.DiscardHandler))
 	t.Cleanup(r.Close)
 	api := &API{Registry: r, Logger: slog.New(slog.DiscardHandler), Version: "1", ClusterID: func() string { return "c" }}
 	guard := web.Guard{Cluster: users{}, Logger: slog.New(slog.DiscardHandler), Refuse: Refuse}

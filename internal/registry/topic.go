@@ -1,0 +1,78 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/config"
+	"odradek/broker/metadata"
+)
+
+// Topic is where the schemas are.
+const Topic = metadata.SchemasTopic
+
+// ensureTopic creates the topic, compacted and with one partition, or checks the existing one. If
+// the topic has fewer replicas than wanted, it gets config.ReplicationGoal, and the controller adds
+// replicas as nodes become available.
+func ensureTopic(ctx context.Context, options []kgo.Opt, replicas int, logger *slog.Logger) error {
+	client, err := kgo.NewClient(options...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	admin := kadm.NewClient(client)
+	cluster, err := admin.Metadata(ctx, Topic)
+	if err != nil {
+		return err
+	}
+	if cluster.Topics.Has(Topic) {
+		return checkTopic(ctx, admin, cluster.Topics[Topic], replicas, logger)
+	}
+	configs := map[string]*string{"cleanup.policy": new("compact")}
+	initial := max(min(len(cluster.Brokers), replicas), 1)
+	if initial < replicas {
+		configs[config.ReplicationGoal] = new(strconv.Itoa(replicas))
+	}
+	_, err = admin.CreateTopic(ctx, 1, int16(initial), configs, Topic)
+	if errors.Is(err, kerr.TopicAlreadyExists) {
+		return nil // another node was faster
+	}
+	return err
+}
+
+// checkTopic warns of settings that endanger schemas, and requests missing replicas. The registry
+// can work in spite of all of these, so they are not errors.
+func checkTopic(ctx context.Context, admin *kadm.Client, topic kadm.TopicDetail, replicas int, logger *slog.Logger) error {
+	configs, err := admin.DescribeTopicConfigs(ctx, Topic)
+	if err != nil {
+		return err
+	}
+	for _, c := range configs {
+		for _, each := range c.Configs {
+			if each.Key == "cleanup.policy" && each.MaybeValue() != "compact" {
+				logger.Warn("the schema registry's topic is not compacted, and schemas may be lost: set its cleanup.policy to compact", "topic", Topic, "cleanup.policy", each.MaybeValue())
+			}
+		}
+	}
+	if len(topic.Partitions) > 1 {
+		logger.Warn("the schema registry's topic has several partitions, and only partition 0 is read", "topic", Topic, "partitions", len(topic.Partitions))
+	}
+	if len(topic.Partitions[0].Replicas) >= replicas {
+		return nil
+	}
+	goal := kadm.AlterConfig{Op: kadm.SetConfig, Name: config.ReplicationGoal, Value: new(strconv.Itoa(replicas))}
+	results, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{goal}, Topic)
+	for _, result := range results {
+		err = errors.Join(err, result.Err)
+	}
+	if err != nil && ctx.Err() == nil {
+		logger.Warn("requesting more replicas for the schema registry's topic failed", "topic", Topic, "wanted", replicas, "error", err)
+	}
+	return nil
+}
