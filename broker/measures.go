@@ -19,6 +19,7 @@ import (
 	"odradek/broker/metrics"
 	"odradek/broker/replica"
 	"odradek/broker/secure"
+	"odradek/internal/backlog"
 	"odradek/internal/problem"
 )
 
@@ -137,7 +138,12 @@ func (b *Broker) openLag() {
 			more := true
 			b.groups.Each(func(n int) []coord.Caller { return make([]coord.Caller, n) }, func(m *group.Machine, _ coord.Caller, _ time.Time) coord.Effects {
 				m.EachCommitted(func(group, topic string, partition int32, offset int64) {
-					more = more && visit(lag.Committed{Group: group, Topic: topic, Partition: partition, Offset: offset})
+					if offset >= 0 {
+						more = more && visit(lag.Committed{Group: group, Topic: topic, Partition: partition, Offset: offset})
+					}
+				})
+				m.EachUncommitted(func(group, topic string, partition int32) {
+					more = more && visit(lag.Committed{Group: group, Topic: topic, Partition: partition, Offset: backlog.NoCommit})
 				})
 				return coord.Effects{}
 			})

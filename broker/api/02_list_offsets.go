@@ -6,15 +6,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/acl"
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
 	"odradek/broker/wire"
+	"odradek/internal/backlog"
 )
 
 // ListOffsets, key 2, versions 1 to 11: the offset of a time, or of one of the times that are none: latest, earliest and so on.
 // Each of those came with a version; an older version can't ask for it.
 //
 //	v2  isolation level     v4  current leader epoch, and the offset's epoch     v10  timeout (nothing here is remote: not used)
+//
+// A tagged field asks for the lag of consumers: see package backlog.
 func (h *Handler) listOffsets(_ context.Context, c call, req *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
 	resp := kmsg.NewPtrListOffsetsResponse()
 	img := h.Controller.Image()
@@ -25,6 +29,7 @@ func (h *Handler) listOffsets(_ context.Context, c call, req *kmsg.ListOffsetsRe
 	case req.IsolationLevel == 1:
 		isolation = replica.Committed
 	}
+	lagBudget := backlog.RequestOffsetsMax
 	for t := range req.Topics {
 		asked := &req.Topics[t]
 		topic, err := h.topicFor(c, OpDescribe, img, false, metadata.UUID{}, asked.Topic)
@@ -48,7 +53,7 @@ func (h *Handler) listOffsets(_ context.Context, c call, req *kmsg.ListOffsetsRe
 			case !timestampKnown(asked.Partitions[i].Timestamp, c.Version):
 				partErr = kerr.UnsupportedVersion
 			case err == nil:
-				partErr = h.listOffset(c, topic, &asked.Partitions[i], isolation, &part)
+				partErr = h.listOffset(c, topic, &asked.Partitions[i], isolation, &lagBudget, &part)
 			}
 			times[index] = 0
 			part.ErrorCode = codeFor(c, partErr)
@@ -59,11 +64,6 @@ func (h *Handler) listOffsets(_ context.Context, c call, req *kmsg.ListOffsetsRe
 	return resp
 }
 
-// timeTeller is a Partition that can tell of when records are, as *replica.Partition can.
-type timeTeller interface {
-	NextTimes(offsets []int64) []int64
-}
-
 func countPartitions(partitions []kmsg.ListOffsetsRequestTopicPartition) map[int32]int {
 	times := make(map[int32]int, len(partitions))
 	for i := range partitions {
@@ -72,7 +72,7 @@ func countPartitions(partitions []kmsg.ListOffsetsRequestTopicPartition) map[int
 	return times
 }
 
-func (h *Handler) listOffset(c call, topic *metadata.Topic, asked *kmsg.ListOffsetsRequestTopicPartition, isolation replica.Isolation, part *kmsg.ListOffsetsResponseTopicPartition) error {
+func (h *Handler) listOffset(c call, topic *metadata.Topic, asked *kmsg.ListOffsetsRequestTopicPartition, isolation replica.Isolation, lagBudget *int, part *kmsg.ListOffsetsResponseTopicPartition) error {
 	partition, err := h.partitionOf(topic, asked.Partition)
 	if err != nil {
 		return err
@@ -82,11 +82,21 @@ func (h *Handler) listOffset(c call, topic *metadata.Topic, asked *kmsg.ListOffs
 		return err
 	}
 	part.Offset, part.Timestamp, part.LeaderEpoch = found.Offset, found.Timestamp, found.LeaderEpoch
-	teller, ok := partition.(timeTeller)
-	if offsets := wire.Numbers(&asked.UnknownTags); offsets != nil && ok && h.mayCluster(c, OpClusterAction) {
-		wire.SetNumbers(&part.UnknownTags, teller.NextTimes(offsets)) // package lag asks
+	offsets := wire.Numbers(&asked.UnknownTags)
+	if leader, ok := partition.(backlog.Leader); ok && offsets != nil && len(offsets) <= *lagBudget {
+		*lagBudget -= len(offsets)
+		wire.SetNumbers(&part.UnknownTags, backlog.Report(leader, offsets, found.Offset, h.maySeeTimestamps(c, topic.Name)))
 	}
 	return nil
+}
+
+// maySeeTimestamps reports whether the peer is a node, or a user who may read the topic's records.
+func (h *Handler) maySeeTimestamps(c call, topic string) bool {
+	if h.may(c, OpClusterAction, ResourceCluster, clusterName, acl.Tried) {
+		c.meter.exempt()
+		return true
+	}
+	return h.may(c, OpRead, ResourceTopic, topic, acl.Tried)
 }
 
 // timestampKnown says whether a version can ask for a time.

@@ -3,30 +3,117 @@ package commitlog
 import (
 	"fmt"
 	"io"
+	"slices"
 	"sort"
 
 	"odradek/broker/record"
 )
 
-// nextHeadersMax bounds the batches that NextTimestamp looks at in a segment: more than lie between two entries of the index.
-const nextHeadersMax = 1000
+// Limits on the work of Unread.
+const (
+	// unreadHeadersMax bounds the batch headers that are read.
+	unreadHeadersMax = 10_000
+	// unreadBytesMax bounds the part of the log that is examined from the first unread record on.
+	unreadBytesMax = 128 << 10
+	// unreadOffsetsMax is the longest range that is examined when no transaction was seen in it.
+	unreadOffsetsMax = 1000
+)
 
-// NextTimestamp returns the time of the record that a consumer at offset from gets next, in milliseconds, to the batch: it reads the index and the
-// headers of a few batches, which costs little however long the log is. The time is record.NoTimestamp if it isn't known. found is false if there is
-// no record before endOffset; transactions' markers are none.
+// NextTimestamp returns the firstMs of [Log.Unread]. found is false if no record is left to read.
 func (l *Log) NextTimestamp(from, endOffset int64) (ms int64, found bool, err error) {
-	for from = max(from, l.StartOffset()); ; {
-		v, err := l.glance(from, endOffset)
+	records, ms, err := l.Unread(from, endOffset)
+	return ms, records > 0, err
+}
+
+// Unread counts the records from offset from to endOffset that a consumer of committed records has
+// yet to read, and returns the timestamp of the batch that has the first of them, or
+// record.NoTimestamp. Deleted records, transaction markers and aborted records don't count; those
+// of open transactions do.
+//
+// It reads only the index and a bounded number of batch headers. Each offset after these batches
+// counts as one record, so a large result may be too high, but never too low.
+func (l *Log) Unread(from, endOffset int64) (records, firstMs int64, err error) {
+	c := unreadCount{log: l, next: max(from, l.StartOffset()), end: min(endOffset, l.EndOffset()), firstMs: record.NoTimestamp}
+	for !c.done() {
+		v, err := l.glance(c.next, c.end)
 		if err != nil || v.file == nil {
-			return record.NoTimestamp, false, err
+			return 0, record.NoTimestamp, err
 		}
-		ms, found, err := v.nextTimestamp(from)
+		err = c.scan(&v)
 		v.file.release()
-		if err != nil || found {
-			return ms, found, err
+		if err != nil {
+			return 0, record.NoTimestamp, fmt.Errorf("segment %d: %w", v.base, err)
 		}
-		from = v.nextOffset
 	}
+	return c.records + max(c.end-c.next, 0), c.firstMs, nil
+}
+
+// unreadCount is the state of Unread.
+type unreadCount struct {
+	log              *Log
+	next, end        int64 // the offsets that were not examined yet
+	records, firstMs int64
+	headers, bytes   int          // the work so far
+	transactional    bool         // a transactional batch was seen
+	aborted          []AbortedTxn // around the last transactional batch
+}
+
+func (c *unreadCount) done() bool {
+	return c.next >= c.end || c.headers >= unreadHeadersMax || c.bytes >= unreadBytesMax ||
+		c.records > 0 && !c.transactional && c.end-c.next > unreadOffsetsMax
+}
+
+// scan examines the batches of one segment.
+func (c *unreadCount) scan(v *view) error {
+	scan := lookupScanner(v.file, v.start, v.size)
+	defer scan.release()
+	for ; !c.done(); c.headers++ {
+		batch, err := scan.header()
+		switch {
+		case err == io.EOF:
+			c.next = v.nextOffset
+			return nil
+		case err != nil:
+			return err
+		case batch.BaseOffset() >= c.end:
+			c.next = c.end
+		case batch.LastOffset() >= c.next:
+			if err := c.add(batch); err != nil {
+				return err
+			}
+		}
+		scan.skip(batch)
+	}
+	return nil
+}
+
+func (c *unreadCount) add(batch record.Batch) error {
+	records := min(int64(batch.NumRecords()), batch.NextOffset()-c.next)
+	c.next, c.transactional = batch.NextOffset(), c.transactional || batch.IsTransactional()
+	aborted, err := c.isAborted(batch)
+	if records > 0 && !batch.IsControl() && !aborted {
+		if c.records == 0 {
+			c.firstMs = batch.FirstTimestamp()
+		}
+		c.records += records
+	}
+	if c.records > 0 {
+		c.bytes += batch.Size()
+	}
+	return err
+}
+
+func (c *unreadCount) isAborted(batch record.Batch) (aborted bool, err error) {
+	if !batch.IsTransactional() || batch.IsControl() {
+		return false, nil
+	}
+	contains := func(a AbortedTxn) bool {
+		return a.ProducerID == batch.ProducerID() && a.FirstOffset <= batch.BaseOffset() && batch.BaseOffset() <= a.LastOffset
+	}
+	if !slices.ContainsFunc(c.aborted, contains) {
+		c.aborted, err = c.log.AbortedTransactions(batch.BaseOffset(), batch.NextOffset())
+	}
+	return slices.ContainsFunc(c.aborted, contains), err
 }
 
 // glance is view, but that it leaves an index on the disk which isn't in memory, and searches it there.
@@ -64,23 +151,4 @@ func (l *Log) searchIndex(base, relative int64) (position int64) {
 		return false
 	})
 	return position
-}
-
-func (v *view) nextTimestamp(from int64) (ms int64, found bool, err error) {
-	scan := lookupScanner(v.file, v.start, v.size)
-	defer scan.release()
-	for range nextHeadersMax {
-		batch, err := scan.header()
-		if err == io.EOF || err == nil && batch.BaseOffset() >= v.bound {
-			return record.NoTimestamp, false, nil
-		}
-		if err != nil {
-			return record.NoTimestamp, false, fmt.Errorf("segment %d: %w", v.base, err)
-		}
-		if batch.LastOffset() >= from && batch.NumRecords() > 0 && !batch.IsControl() {
-			return batch.FirstTimestamp(), true, nil
-		}
-		scan.skip(batch)
-	}
-	return record.NoTimestamp, true, nil
 }

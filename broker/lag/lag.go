@@ -6,7 +6,6 @@ package lag
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"odradek/broker/replica"
 	"odradek/broker/txn/courier"
 	"odradek/broker/wire"
+	"odradek/internal/backlog"
 )
 
 const (
@@ -25,15 +25,16 @@ const (
 	Interval = 10 * time.Second
 	// answerMax is how long other nodes are waited for.
 	answerMax = 2 * time.Second
-	// committedMax bounds the committed offsets that are looked at, timesMax those of them for which a time is asked.
-	committedMax, timesMax = 200_000, 10_000
+	// committedMax bounds the committed offsets that are looked at.
+	committedMax = 200_000
 	// requestVersion is the first of ListOffsets with tagged fields.
 	requestVersion = 6
 	// requestMax bounds the partitions in a request.
 	requestMax = 10_000
 )
 
-// Committed is an offset that a group has committed.
+// Committed is an offset that a group has committed. It is -1 for a partition that is assigned to a
+// member and has no committed offset.
 type Committed struct {
 	Group, Topic string
 	Partition    int32
@@ -75,7 +76,7 @@ type Meter struct {
 	measured time.Time
 	lags     []Lag
 	// known are the last answers, by partition.
-	known map[place]answer
+	known map[place]backlog.Partition
 }
 
 type place struct {
@@ -83,20 +84,13 @@ type place struct {
 	index int32
 }
 
-// answer is what a leader said of a partition.
-type answer struct {
-	end int64
-	// times has, by committed offset, what replica.Partition.NextTimes says.
-	times map[int64]int64
-}
-
 // question is about one partition. answered gets it back, with an answer if there was one.
 type question struct {
 	place
-	offsets  []int64 // for which a time is asked, each once
+	query    backlog.Query
 	answered chan<- *question
 	ok       bool
-	answer   answer
+	answer   backlog.Partition
 }
 
 // New returns a Meter.
@@ -114,7 +108,7 @@ func New(cfg Config) *Meter {
 // Close ends the connections to other nodes.
 func (m *Meter) Close() { m.courier.Close() }
 
-// Lags returns the lag of each group in each partition for which it has committed an offset. Partitions whose leaders did not answer have that of the
+// Lags returns the lag of each group in each partition that Config.Committed visits. Partitions whose leaders did not answer have that of the
 // last answer, or are left out if there was none.
 func (m *Meter) Lags() []Lag {
 	m.mu.Lock()
@@ -128,7 +122,7 @@ func (m *Meter) Lags() []Lag {
 	m.lags = make([]Lag, 0, len(committed))
 	for _, c := range committed {
 		if known, ok := m.known[place{c.Topic, c.Partition}]; ok {
-			m.lags = append(m.lags, known.lag(c, now))
+			m.lags = append(m.lags, lagOf(c, known, now))
 		}
 	}
 	m.measured = now
@@ -143,14 +137,14 @@ func (m *Meter) committed() (all []Committed) {
 	return all
 }
 
-func (a answer) lag(c Committed, now time.Time) Lag {
-	l := Lag{Committed: c, Records: max(a.end-c.Offset, 0), Behind: -1}
-	ms, asked := a.times[c.Offset]
+func lagOf(c Committed, report backlog.Partition, now time.Time) Lag {
+	unread := report.Unread(c.Offset)
+	l := Lag{Committed: c, Records: unread.Records, Behind: -1}
 	switch {
-	case l.Records == 0 || asked && ms == replica.NoRecord:
+	case unread.Records == 0:
 		l.Behind = 0
-	case asked && ms != replica.TimeUnknown:
-		l.Behind = max(now.Sub(time.UnixMilli(ms)), 0)
+	case unread.FirstMs >= 0:
+		l.Behind = max(now.Sub(time.UnixMilli(unread.FirstMs)), 0)
 	}
 	return l
 }
@@ -159,7 +153,7 @@ func (a answer) lag(c Committed, now time.Time) Lag {
 func questionsOf(committed []Committed) []*question {
 	byPlace := map[place]*question{}
 	var all []*question
-	times := 0
+	examined := 0
 	for _, c := range committed {
 		at := place{c.Topic, c.Partition}
 		q := byPlace[at]
@@ -168,9 +162,8 @@ func questionsOf(committed []Committed) []*question {
 			byPlace[at] = q
 			all = append(all, q)
 		}
-		if times < timesMax && !slices.Contains(q.offsets, c.Offset) {
-			q.offsets = append(q.offsets, c.Offset)
-			times++
+		if examined < backlog.OffsetsMax && q.query.Add(c.Offset) {
+			examined++
 		}
 	}
 	return all
@@ -180,7 +173,7 @@ func questionsOf(committed []Committed) []*question {
 func (m *Meter) ask(questions []*question) {
 	img := m.cfg.Image()
 	answered := make(chan *question, len(questions)) // room for late ones, which nobody takes
-	known := make(map[place]answer, len(questions))
+	known := make(map[place]backlog.Partition, len(questions))
 	waiting := 0
 	for _, q := range questions {
 		if before, ok := m.known[q.place]; ok {
@@ -225,16 +218,8 @@ func (q *question) askHere(p Partition, err error) bool {
 	if err != nil {
 		return false
 	}
-	q.take(latest.Offset, p.NextTimes(q.offsets))
+	q.ok, q.answer = true, q.query.Run(p, latest.Offset)
 	return true
-}
-
-// take takes in what a leader says. times has an element for each of the question's offsets, or none if the leader's program is older than this.
-func (q *question) take(end int64, times []int64) {
-	q.ok, q.answer = true, answer{end: end, times: map[int64]int64{}}
-	for i, ms := range times[:min(len(times), len(q.offsets))] {
-		q.answer.times[q.offsets[i]] = ms
-	}
 }
 
 var errShape = errors.New("lag: the answer is to another request")
@@ -258,11 +243,8 @@ func carry(ctx context.Context, conn *wire.Conn, questions []*question) error {
 			topic.Topic = q.topic
 			req.Topics = append(req.Topics, topic)
 		}
-		partition := kmsg.NewListOffsetsRequestTopicPartition()
-		partition.Partition, partition.Timestamp = q.index, replica.TimestampLatest
-		wire.SetNumbers(&partition.UnknownTags, q.offsets)
 		last := &req.Topics[len(req.Topics)-1]
-		last.Partitions = append(last.Partitions, partition)
+		last.Partitions = append(last.Partitions, q.query.Request(q.index))
 	}
 	resp, err := conn.Do(ctx, req)
 	if err != nil {
@@ -276,7 +258,7 @@ func carry(ctx context.Context, conn *wire.Conn, questions []*question) error {
 				return errShape
 			}
 			if kerr.ErrorForCode(partition.ErrorCode) == nil {
-				q.take(partition.Offset, wire.Numbers(&partition.UnknownTags))
+				q.ok, q.answer = true, q.query.Parse(partition)
 			}
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/internal/doctor"
+	"odradek/internal/groups"
 	"odradek/internal/operate"
 	"odradek/internal/problem"
 )
@@ -264,23 +265,15 @@ func (e *examination) quorum(ctx context.Context) error {
 
 // groups looks at those that have offsets and no members. The others have somebody who knows how far they are.
 func (e *examination) groups(ctx context.Context) error {
-	listed, err := e.admin.ListGroups(ctx, "Empty")
+	listed, err := groups.List(ctx, e.client)
 	if err != nil {
 		return err
 	}
-	names := listed.Groups()
-	if len(names) == 0 {
+	listed = slices.DeleteFunc(listed, func(g groups.Listed) bool { return g.State != "Empty" })
+	if len(listed) == 0 {
 		return nil
 	}
-	offsets := e.admin.FetchManyOffsets(ctx, names...)
-	if err := offsets.Error(); err != nil {
-		return err
-	}
-	topics := offsets.CommittedPartitions().Topics()
-	if len(topics) == 0 {
-		return nil
-	}
-	before, err := e.admin.ListEndOffsets(ctx, topics...)
+	before, err := groups.ProgressOfAll(ctx, e.client, listed)
 	if err != nil {
 		return err
 	}
@@ -289,19 +282,18 @@ func (e *examination) groups(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	after, err := e.admin.ListEndOffsets(ctx, topics...)
+	after, err := groups.ProgressOfAll(ctx, e.client, listed)
 	if err != nil {
 		return err
 	}
-	for _, name := range names {
-		group := doctor.Group{Name: name}
-		offsets[name].Fetched.Each(func(o kadm.OffsetResponse) {
-			was, _ := before.Lookup(o.Topic, o.Partition)
-			if is, ok := after.Lookup(o.Topic, o.Partition); ok && is.Err == nil && was.Err == nil {
-				group.Lag += max(is.Offset-o.At, 0)
-				group.Grew += is.Offset - was.Offset
+	for _, g := range listed {
+		was, is := before[g.Group], after[g.Group]
+		group := doctor.Group{Name: g.Group, Lag: groups.TotalLag(is)}
+		for i := range min(len(was), len(is)) {
+			if was[i].End >= 0 && is[i].Lag > 0 && was[i].Topic == is[i].Topic && was[i].Partition == is[i].Partition {
+				group.Grew += is[i].End - was[i].End
 			}
-		})
+		}
 		e.picture.Groups = append(e.picture.Groups, group)
 	}
 	return nil

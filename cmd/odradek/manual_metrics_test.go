@@ -41,7 +41,19 @@ A metric with topics or groups as labels has at most §metrics.series.max§ seri
 
 With §metrics.partitions.enable=true§, metrics marked *by partition* have the label §partition§ as well, and each partition counts against the limit.
 
-The lag of consumer groups is measured for at most 200,000 committed offsets on a node, and in time for 10,000 of them.
+## Consumer lag
+The metrics, §odradek group --describe§, §odradek doctor§ and the console compute lag in the same way. It is the number of records between a group's committed offset and the high watermark:
+
+| situation | lag |
+|---|---|
+| a partition is assigned to a member and has no committed offset | all its records; a consumer that starts at the end has this lag until it commits |
+| the committed offset is below the log start offset | the records that still exist |
+| transaction markers and aborted records | don't count |
+| records of open transactions | count |
+
+The leader examines up to 128 KiB of batches from the next unread record on, and counts each later offset as one record. A large lag in a transactional or compacted topic can therefore be too high, but never too low. Kafka's tools subtract the offsets, and may show a higher lag.
+
+A node measures at most 200,000 offsets of groups. For 10,000 of them it examines the log, which also yields the lag in seconds.
 
 ## Logs
 §odradek serve --log-format json§ writes one JSON object a line. Each component has a level, which changes while the node runs, until it stops:

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"odradek/internal/console/browse"
 	"odradek/internal/groups"
 )
 
@@ -41,49 +40,16 @@ func listGroups(c *call) (any, error) {
 		}
 	}
 	shown := part(c, rows, groupOrders)
-	c.measure(shown.Rows)
+	listed = slices.DeleteFunc(listed, func(g groups.Listed) bool {
+		return !slices.ContainsFunc(shown.Rows, func(row groupRow) bool { return row.Name == g.Group })
+	})
+	progress, _ := groups.ProgressOfAll(c.Context(), c.client, listed) // the lag of the other groups stays unknown
+	for i, row := range shown.Rows {
+		if partitions, ok := progress[row.Name]; ok {
+			shown.Rows[i].Lag = groups.TotalLag(partitions)
+		}
+	}
 	return shown, nil
-}
-
-// measure adds how many records groups are behind, as far as that can be told.
-func (c *call) measure(rows []groupRow) {
-	var names []string
-	for _, row := range rows {
-		if row.Type != groups.Share {
-			names = append(names, row.Name)
-		}
-	}
-	fetched := kadm.FetchOffsetsResponses{}
-	if len(names) > 0 {
-		fetched = c.admin.FetchManyOffsets(c.Context(), names...)
-	}
-	committed, topics := make([]kadm.Offsets, len(rows)), kadm.TopicsSet{}
-	for i, row := range rows {
-		if row.Type == groups.Share {
-			committed[i], _ = groups.Committed(c.Context(), c.client, groups.Group{Group: row.Name, Type: row.Type}) // nil: not known
-		} else if answer, asked := fetched[row.Name]; asked && answer.Err == nil {
-			committed[i] = answer.Fetched.Offsets()
-		}
-		committed[i].Each(func(o kadm.Offset) { topics.Add(o.Topic, o.Partition) })
-	}
-	ends := kadm.ListedOffsets{}
-	if len(topics) > 0 { // of no topics, all would be listed
-		var err error
-		if ends, err = c.admin.ListEndOffsets(c.Context(), topics.Topics()...); err != nil {
-			return
-		}
-	}
-	for i := range rows {
-		if committed[i] == nil {
-			continue
-		}
-		rows[i].Lag = 0
-		committed[i].Each(func(o kadm.Offset) {
-			if end, ok := ends.Lookup(o.Topic, o.Partition); ok && end.Err == nil && o.At >= 0 {
-				rows[i].Lag += max(end.Offset-o.At, 0)
-			}
-		})
-	}
 }
 
 // groupView is a group with how far it is. Lists are cut to what people read; Total says how many partitions there are.
@@ -118,11 +84,8 @@ type lagView struct {
 	Member    string `json:"member"`
 }
 
-const (
-	// lagsMax is how many partitions of a group are shown, and agesMax for how many of them the age is looked up, which takes reading a batch of each.
-	lagsMax = 1000
-	agesMax = 50
-)
+// lagsMax is how many partitions of a group are shown.
+const lagsMax = 1000
 
 func describeGroup(c *call) (any, error) {
 	g, err := groups.Describe(c.Context(), c.client, c.text("name"))
@@ -140,50 +103,22 @@ func describeGroup(c *call) (any, error) {
 		view.Members = append(view.Members, memberView{m.ID, m.ClientID, m.Host, n})
 	}
 	slices.SortStableFunc(rows, func(a, b groups.Row) int { return cmp.Compare(b.Lag, a.Lag) })
+	view.Lag = groups.TotalLag(rows)
+	now := time.Now().UnixMilli()
 	for i, r := range rows {
-		view.Lag += max(r.Lag, 0)
+		each := lagView{Topic: r.Topic, Partition: r.Partition, Current: r.Current, End: r.End, Lag: r.Lag, BehindMs: -1, Member: r.ClientID}
+		switch {
+		case r.Lag == 0:
+			each.BehindMs = 0
+		case r.NextMs >= 0:
+			each.BehindMs = max(now-r.NextMs, 0)
+		}
+		view.BehindMs = max(view.BehindMs, each.BehindMs)
 		if i < lagsMax {
-			each := lagView{Topic: r.Topic, Partition: r.Partition, Current: r.Current, End: r.End, Lag: r.Lag, BehindMs: -1, Member: r.ClientID}
-			if r.Lag == 0 {
-				each.BehindMs = 0
-			}
 			view.Partitions = append(view.Partitions, each)
 		}
 	}
-	c.date(view.Partitions[:min(agesMax, len(view.Partitions))])
-	for _, each := range view.Partitions {
-		view.BehindMs = max(view.BehindMs, each.BehindMs)
-	}
 	return view, nil
-}
-
-// date finds out how old the records are that a group reads next. A user who may not read a topic does not get to know.
-func (c *call) date(lags []lagView) {
-	next := map[string]map[int32]int64{}
-	for _, each := range lags {
-		if each.Lag > 0 && each.Current >= 0 {
-			if next[each.Topic] == nil {
-				next[each.Topic] = map[int32]int64{}
-			}
-			next[each.Topic][each.Partition] = each.Current
-		}
-	}
-	now := time.Now().UnixMilli()
-	for name, offsets := range next {
-		topic, err := browse.Open(c.Context(), c.client, name, nil)
-		if err != nil {
-			continue
-		}
-		times, err := topic.NextTimes(c.Context(), offsets)
-		if err != nil {
-			continue
-		}
-		for i := range lags {
-			if at, known := times[lags[i].Partition]; known && lags[i].Topic == name && at >= 0 {
-				lags[i].BehindMs = max(now-at, 0)
-			}
-		}
-	}
 }
 
 // setOffsets has a group go on elsewhere, in all partitions for which it has offsets or in those of a topic.

@@ -5,35 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Row is how far a group is in a partition. Numbers that are not known are -1.
-type Row struct {
-	Topic                          string
-	Partition                      int32
-	Current, End, Lag              int64
-	MemberID, ClientHost, ClientID string
-	LeaderEpoch                    int32
-}
-
 // Committed returns where a group goes on. Share groups keep their start, from which on records may be unread.
 func Committed(ctx context.Context, client *kgo.Client, g Group) (kadm.Offsets, error) {
 	admin, offsets := kadm.NewClient(client), kadm.Offsets{}
 	if g.Type != Share {
 		answers, err := admin.FetchOffsets(ctx, g.Group)
-		answers.Each(func(o kadm.OffsetResponse) {
-			if o.Err == nil && o.At >= 0 {
-				offsets.Add(o.Offset)
-			}
-		})
-		return offsets, err
+		return validOffsets(answers), err
 	}
 	answers, err := admin.DescribeShareGroupOffsets(ctx, g.Group)
 	if err = cmp.Or(err, answers[g.Group].Err); err != nil {
@@ -49,56 +32,15 @@ func Committed(ctx context.Context, client *kgo.Client, g Group) (kadm.Offsets, 
 	return offsets, nil
 }
 
-// Progress returns a row for each partition for which the group has an offset, or that a member reads.
-func Progress(ctx context.Context, client *kgo.Client, g Group) ([]Row, error) {
-	offsets, err := Committed(ctx, client, g)
-	if err != nil {
-		return nil, err
-	}
-	owners := map[place]Member{}
-	for _, o := range offsets.Sorted() {
-		owners[place{o.Topic, o.Partition}] = Member{}
-	}
-	for _, m := range g.Members {
-		m.Partitions.Each(func(topic string, index int32) { owners[place{topic, index}] = m })
-	}
-	rows := []Row{}
-	if len(owners) == 0 {
-		return rows, nil // of no topics, all would be listed
-	}
-	topics := kadm.TopicsSet{}
-	for id := range owners {
-		topics.Add(id.topic)
-	}
-	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topics.Topics()...)
-	if err != nil {
-		return nil, err
-	}
-	for _, id := range slices.SortedFunc(maps.Keys(owners), comparePlaces) {
-		owner := owners[id]
-		row := Row{id.topic, id.index, -1, -1, -1, owner.ID, owner.Host, owner.ClientID, -1}
-		if o, ok := offsets.Lookup(id.topic, id.index); ok {
-			row.Current, row.LeaderEpoch = o.At, o.LeaderEpoch
+// validOffsets leaves out errors and the partitions without a committed offset.
+func validOffsets(responses kadm.OffsetResponses) kadm.Offsets {
+	offsets := kadm.Offsets{}
+	responses.Each(func(o kadm.OffsetResponse) {
+		if o.Err == nil && o.At >= 0 {
+			offsets.Add(o.Offset)
 		}
-		if end, ok := ends.Lookup(id.topic, id.index); ok && end.Err == nil {
-			row.End = end.Offset
-		}
-		if row.Current >= 0 && row.End >= 0 {
-			row.Lag = max(row.End-row.Current, 0)
-		}
-		rows = append(rows, row)
-	}
-	return rows, nil
-}
-
-// place is a partition.
-type place struct {
-	topic string
-	index int32
-}
-
-func comparePlaces(a, b place) int {
-	return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index))
+	})
+	return offsets
 }
 
 // Commit commits offsets as an administrator does, without a member.

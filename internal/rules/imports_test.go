@@ -45,7 +45,7 @@ var allowed = map[string][]string{
 	"broker/group/assign":         {"broker/metadata"},
 	"broker/group/streams":        {"broker/group/assign"},
 	"broker/quota":                {"broker/config", "broker/metadata"},
-	"broker/lag":                  {"broker/env", "broker/metadata", "broker/replica", "broker/txn/courier", "broker/wire"},
+	"broker/lag":                  {"broker/env", "broker/metadata", "broker/replica", "broker/txn/courier", "broker/wire", "internal/backlog"},
 	"broker/share":                {"broker/config", "broker/metadata", "broker/share/state", "broker/env/sometimes"},
 	"broker/share/state":          {"broker/coord", "broker/metadata"},
 	"broker/inspect":              {"broker/commitlog", "broker/controller/raftstore", "broker/env", "broker/metadata", "broker/record", "broker/replica"},
@@ -53,13 +53,13 @@ var allowed = map[string][]string{
 	"broker/txn/courier":          {"broker/env", "broker/metadata", "broker/wire"},
 	"broker/txn/enlist":           {"broker/coord", "broker/env", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire"},
 	"broker/txn/markers":          {"broker/env", "broker/env/buggify", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire", "broker/env/sometimes"},
-	"broker/api":                  {"broker/sasl", "broker/acl", "broker/commitlog", "broker/config", "broker/coord", "broker/group", "broker/group/assign", "broker/group/streams", "broker/loggers", "broker/metadata", "broker/metrics", "broker/quota", "broker/record", "broker/replica", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/wire", "broker/env/sometimes", "internal/mirror/placed", "internal/problem"},
+	"broker/api":                  {"broker/sasl", "broker/acl", "broker/commitlog", "broker/config", "broker/coord", "broker/group", "broker/group/assign", "broker/group/streams", "broker/loggers", "broker/metadata", "broker/metrics", "broker/quota", "broker/record", "broker/replica", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/wire", "broker/env/sometimes", "internal/mirror/placed", "internal/problem", "internal/backlog"},
 	"broker/api/vectors":          {},
 	"broker/loggers":              {},
 	"broker/brokertest":           {"internal/broadcast", "broker", "broker/config", "broker/env", "broker/env/memenv", "broker/env/osenv", "broker/metadata", "broker/server", "broker/wire"},
 	"broker": {
 		"broker/acl", "broker/api", "broker/commitlog", "broker/commitlog/cleaner", "broker/config", "broker/controller", "broker/coord", "broker/env", "broker/env/room", "broker/group", "broker/lag", "broker/loggers", "broker/metadata", "broker/metrics",
-		"broker/quota", "broker/record", "broker/replica", "broker/sasl", "broker/secure", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/txn/markers", "broker/wire", "internal/clamp", "internal/problem",
+		"broker/quota", "broker/record", "broker/replica", "broker/sasl", "broker/secure", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/txn/markers", "broker/wire", "internal/backlog", "internal/clamp", "internal/problem",
 	},
 }
 

@@ -271,9 +271,7 @@ func TestMorePartitionsThanAnAnswerHolds(t *testing.T) {
 	const partitions = 12
 	c := brokertest.Start(t, brokertest.Topic("t", partitions))
 	kafka, large := client(t, c), make([]byte, 900_000)
-	offsets := map[int32]int64{}
 	for i := range int32(partitions) {
-		offsets[i] = 1
 		for at := range int64(3) {
 			produce(t, kafka, &kgo.Record{Topic: "t", Partition: i, Value: large, Timestamp: time.UnixMilli(int64(i) + 1000*at)})
 		}
@@ -283,10 +281,6 @@ func TestMorePartitionsThanAnAnswerHolds(t *testing.T) {
 	var rows []*Row
 	if _, err := topic.Run(t.Context(), from, all(100, false, &rows)); err != nil || len(rows) != 3*partitions {
 		t.Errorf("%d rows, %v", len(rows), err)
-	}
-	times, err := topic.NextTimes(t.Context(), offsets)
-	if err != nil || len(times) != partitions || times[7] != 1007 {
-		t.Errorf("%v, %v", times, err)
 	}
 }
 

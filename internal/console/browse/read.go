@@ -52,23 +52,7 @@ type batch struct {
 
 // read hands over the records of ranges, those of each partition in order, from one goroutine. An error of visit ends it and is returned.
 func (t *Topic) read(ctx context.Context, of Ranges, visit func(batch) error) error {
-	return t.fetch(ctx, of, manner{}, visit)
-}
-
-// NextTimes returns when the records are that somebody gets next who reads on at offsets of partitions, in milliseconds since 1970. Partitions without such
-// a record are left out.
-func (t *Topic) NextTimes(ctx context.Context, offsets map[int32]int64) (map[int32]int64, error) {
-	from, times := Ranges{}, map[int32]int64{}
-	for index, offset := range offsets {
-		from[index] = Range{offset, math.MaxInt64}
-	}
-	err := t.fetch(ctx, from, manner{onlyFirst: true}, func(b batch) error {
-		if len(b.records) > 0 {
-			times[b.records[0].Partition] = b.records[0].Timestamp.UnixMilli()
-		}
-		return nil
-	})
-	return times, err
+	return t.fetch(ctx, of, 0, visit)
 }
 
 // follow hands over the records that come from now on, until ctx ends.
@@ -84,21 +68,15 @@ func (t *Topic) follow(ctx context.Context, visit func(batch) error) error {
 	for index, each := range ends {
 		coming[index] = Range{each.To, math.MaxInt64}
 	}
-	return t.fetch(ctx, coming, manner{wait: newWait}, visit)
-}
-
-// manner says how partitions are read.
-type manner struct {
-	wait      time.Duration // for new records; 0: those that are there are enough
-	onlyFirst bool          // of each partition, one batch that has a record is enough
+	return t.fetch(ctx, coming, newWait, visit)
 }
 
 // fetch reads from all leaders at the same time, and looks for new ones when partitions move.
-func (t *Topic) fetch(ctx context.Context, of Ranges, how manner, visit func(batch) error) error {
+func (t *Topic) fetch(ctx context.Context, of Ranges, wait time.Duration, visit func(batch) error) error {
 	left := &remaining{ranges: maps.Clone(of)}
 	for lost := (time.Time{}); ; {
 		before := left.count()
-		err := t.fetchFromLeaders(ctx, left, how, visit)
+		err := t.fetchFromLeaders(ctx, left, wait, visit)
 		if !errors.Is(err, errMoved) {
 			return err
 		}
@@ -115,7 +93,7 @@ func (t *Topic) fetch(ctx context.Context, of Ranges, how manner, visit func(bat
 	}
 }
 
-func (t *Topic) fetchFromLeaders(ctx context.Context, left *remaining, how manner, visit func(batch) error) error {
+func (t *Topic) fetchFromLeaders(ctx context.Context, left *remaining, wait time.Duration, visit func(batch) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	byLeader := map[int32][]int32{}
@@ -132,7 +110,7 @@ func (t *Topic) fetchFromLeaders(ctx context.Context, left *remaining, how manne
 		slices.Sort(partitions)
 		for part := range slices.Chunk(partitions, partitionsMax) {
 			reading.Go(func() {
-				f := fetcher{topic: t, leader: leader, partitions: slices.Clone(part), left: left, manner: how, batches: batches}
+				f := fetcher{topic: t, leader: leader, partitions: slices.Clone(part), left: left, wait: wait, batches: batches}
 				if err := f.run(ctx); err != nil {
 					stop(err)
 				}
@@ -187,9 +165,9 @@ type fetcher struct {
 	leader     int32
 	partitions []int32 // those that are not read yet
 	left       *remaining
-	manner
-	batches chan<- batch
-	idle    int // answers without any progress, one after the other
+	wait       time.Duration // for new records; 0: those that are there are enough
+	batches    chan<- batch
+	idle       int // answers without any progress, one after the other
 }
 
 func (f *fetcher) run(ctx context.Context) error {
@@ -218,14 +196,10 @@ func (f *fetcher) request() *kmsg.FetchRequest {
 	if f.wait > 0 {
 		req.MinBytes = 1
 	}
-	bytes := int32(partitionMax)
-	if f.onlyFirst {
-		req.MaxBytes, bytes = int32(len(f.partitions)), 1 // for which a leader sends one batch
-	}
 	topic.Topic, topic.TopicID = f.topic.name, f.topic.id
 	for _, index := range f.partitions {
 		partition := kmsg.NewFetchRequestTopicPartition()
-		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = index, f.left.of(index).From, bytes
+		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = index, f.left.of(index).From, partitionMax
 		topic.Partitions = append(topic.Partitions, partition)
 	}
 	req.Topics = append(req.Topics, topic)
@@ -309,9 +283,6 @@ func (f *fetcher) decode(p *kmsg.FetchResponseTopicPartition) (b batch, next int
 	b.records, b.bytes = got.Records, len(p.RecordBatches)
 	for len(b.records) > 0 && b.records[len(b.records)-1].Offset >= wanted.To {
 		b.records = b.records[:len(b.records)-1]
-	}
-	if f.onlyFirst && len(b.records) > 0 {
-		next = wanted.To
 	}
 	b.offsets = min(next, wanted.To) - wanted.From
 	return b, max(next, wanted.From), nil

@@ -1,0 +1,156 @@
+// Package backlog computes the lag of a consumer in a partition. Metrics, the command line and the
+// console all use it, so that they report the same numbers.
+//
+// The difference between the high watermark and a committed offset also counts deleted records,
+// transaction markers and aborted records. Only the leader can tell these apart. It is asked by a
+// ListOffsets request for the latest offset, with the consumers' offsets in a tagged field
+// (wire.SetNumbers). For n offsets, the same field of the response has one of:
+//
+//	n timestamps | n record counts | log start offset
+//	n timestamps                                        from releases that don't count records
+//	nothing                                             from Kafka
+//
+// Without counts, the lag is the difference of the offsets.
+package backlog
+
+import (
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/replica"
+	"odradek/broker/wire"
+)
+
+const (
+	// OffsetsMax bounds the offsets that a caller adds to all of its queries together.
+	OffsetsMax = 10_000
+	// RequestOffsetsMax bounds the offsets in a request that a leader responds to. It leaves room
+	// for as many empty queries.
+	RequestOffsetsMax = 2 * OffsetsMax
+	// NoCommit is the offset of a consumer that has not committed one. Its auto.offset.reset is
+	// not known, so all records of the partition count as unread.
+	NoCommit = -1
+)
+
+// Unread describes the records that a consumer has not read.
+type Unread struct {
+	Records int64
+	// FirstMs is the timestamp of the next record's batch, or negative if there is no such record
+	// or its timestamp is unknown.
+	FirstMs int64
+}
+
+// Partition is a leader's report on a partition.
+type Partition struct {
+	// Start is the log start offset, or 0 if the leader has not reported it.
+	Start int64
+	// End is the high watermark.
+	End int64
+
+	times, counts map[int64]int64 // by consumer offset
+}
+
+// Unread returns what is left to read for a consumer at an offset, which may be NoCommit.
+func (p Partition) Unread(offset int64) Unread {
+	u := Unread{Records: max(p.End-max(offset, p.Start), 0), FirstMs: replica.TimeUnknown}
+	if count, ok := p.counts[offset]; ok {
+		u.Records = min(max(count, 0), u.Records)
+	}
+	switch ms, ok := p.times[offset]; {
+	case ok && ms == replica.NoRecord:
+		u.Records = 0
+	case ok && u.Records > 0:
+		u.FirstMs = ms
+	}
+	return u
+}
+
+// Query lists the consumer offsets of one partition for which the leader examines its log. For
+// other offsets, the lag is computed from the log's start and end alone.
+type Query struct{ offsets []int64 }
+
+// Add adds an offset, and reports whether it was new.
+func (q *Query) Add(offset int64) bool {
+	if slices.Contains(q.offsets, offset) {
+		return false
+	}
+	q.offsets = append(q.offsets, offset)
+	return true
+}
+
+// sent returns the offsets to send. An empty list would look like an ordinary ListOffsets request
+// and not yield the log start offset, so it is replaced by an offset that costs nothing to examine.
+func (q Query) sent() []int64 {
+	if len(q.offsets) == 0 {
+		return []int64{math.MaxInt64}
+	}
+	return q.offsets
+}
+
+// Request returns the query as part of a ListOffsets request of version 6 or later.
+func (q Query) Request(index int32) kmsg.ListOffsetsRequestTopicPartition {
+	partition := kmsg.NewListOffsetsRequestTopicPartition()
+	partition.Partition, partition.Timestamp = index, replica.TimestampLatest
+	wire.SetNumbers(&partition.UnknownTags, q.sent())
+	return partition
+}
+
+// Parse reads a successful response to Request.
+func (q Query) Parse(response *kmsg.ListOffsetsResponseTopicPartition) Partition {
+	return q.decode(response.Offset, wire.Numbers(&response.UnknownTags))
+}
+
+// Run runs the query on a partition that this node leads, whose high watermark is end.
+func (q Query) Run(leader Leader, end int64) Partition {
+	return q.decode(end, Report(leader, q.sent(), end, true))
+}
+
+func (q Query) decode(end int64, numbers []int64) Partition {
+	offsets := q.sent()
+	n := len(offsets)
+	byOffset := func(values []int64) map[int64]int64 {
+		m := make(map[int64]int64, n)
+		for i, offset := range offsets {
+			m[offset] = values[i]
+		}
+		return m
+	}
+	switch len(numbers) {
+	case n:
+		return Partition{End: end, times: byOffset(numbers)}
+	case 2*n + 1:
+		return Partition{Start: max(numbers[2*n], 0), End: end, times: byOffset(numbers), counts: byOffset(numbers[n:])}
+	}
+	return Partition{End: end}
+}
+
+// Leader is a partition that this node leads; a *replica.Partition is one.
+type Leader interface {
+	NextTimes(offsets []int64) []int64
+}
+
+// counter is a Leader that also counts records, as *replica.Partition does.
+type counter interface {
+	Unread(offsets []int64, end int64) (start int64, counts, times []int64)
+}
+
+// Report returns a leader's response to the offsets of a request. Without withTimes, it does not
+// disclose the timestamps of records.
+func Report(leader Leader, offsets []int64, end int64, withTimes bool) []int64 {
+	var times, rest []int64
+	if c, ok := leader.(counter); ok {
+		var start int64
+		start, rest, times = c.Unread(offsets, end)
+		rest = append(rest, start)
+	} else {
+		times = leader.NextTimes(offsets)
+	}
+	for i, ms := range times {
+		if !withTimes && ms != replica.NoRecord {
+			times[i] = replica.TimeUnknown
+		}
+	}
+	return append(times, rest...)
+}

@@ -1,0 +1,221 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/backlog"
+)
+
+// Row is how far a group is in a partition. Numbers that are not known are -1.
+type Row struct {
+	Topic     string
+	Partition int32
+	// Lag is the number of records left to read, as package backlog computes it. It can be less
+	// than End minus Current.
+	Current, End, Lag              int64
+	MemberID, ClientHost, ClientID string
+	LeaderEpoch                    int32
+	// NextMs is the timestamp of the record that the group reads next. Leaders disclose it only
+	// to users who may read the topic.
+	NextMs int64 `json:"-"`
+
+	// isShare marks a row of a share group, which has no lag before it has a start offset.
+	isShare bool
+}
+
+// TotalLag returns the sum of the lags that are known.
+func TotalLag(rows []Row) (records int64) {
+	for _, row := range rows {
+		records += max(row.Lag, 0)
+	}
+	return records
+}
+
+// Progress returns a row for each partition for which the group has an offset, or that a member reads.
+func Progress(ctx context.Context, client *kgo.Client, g Group) ([]Row, error) {
+	offsets, err := Committed(ctx, client, g)
+	if err != nil {
+		return nil, err
+	}
+	rows := rowsOf(g, offsets)
+	return rows, measure(ctx, client, rows)
+}
+
+// describesMax is the number of groups that ProgressOfAll describes concurrently.
+const describesMax = 16
+
+// ProgressOfAll is Progress for many groups, by group ID, with fewer requests. It leaves out the
+// groups that could not be queried, and returns their errors together with the other groups.
+func ProgressOfAll(ctx context.Context, client *kgo.Client, listed []Listed) (map[string][]Row, error) {
+	var committers []string
+	for _, l := range listed {
+		if l.Type != Share {
+			committers = append(committers, l.Group)
+		}
+	}
+	var fetched kadm.FetchOffsetsResponses
+	if len(committers) > 0 {
+		fetched = kadm.NewClient(client).FetchManyOffsets(ctx, committers...)
+	}
+	rows, errs := make([][]Row, len(listed)), make([]error, len(listed))
+	slots := make(chan struct{}, describesMax)
+	var running sync.WaitGroup
+	for i, l := range listed {
+		slots <- struct{}{}
+		running.Go(func() {
+			rows[i], errs[i] = rowsOfListed(ctx, client, l, fetched[l.Group])
+			<-slots
+		})
+	}
+	running.Wait()
+	if err := measure(ctx, client, rows...); err != nil {
+		return nil, err
+	}
+	all := map[string][]Row{}
+	for i, l := range listed {
+		if errs[i] == nil {
+			all[l.Group] = rows[i]
+		}
+	}
+	return all, errors.Join(errs...)
+}
+
+func rowsOfListed(ctx context.Context, client *kgo.Client, l Listed, fetched kadm.FetchOffsetsResponse) (rows []Row, err error) {
+	g := Group{Group: l.Group, Type: l.Type}
+	offsets, err := validOffsets(fetched.Fetched), fetched.Err
+	if l.Type == Share {
+		offsets, err = Committed(ctx, client, g)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("group %s: %w", l.Group, err)
+	}
+	if l.State != "Empty" {
+		if g, err = Describe(ctx, client, l.Group); err != nil {
+			return nil, err
+		}
+	}
+	return rowsOf(g, offsets), nil
+}
+
+// place is a partition.
+type place struct {
+	topic string
+	index int32
+}
+
+func comparePlaces(a, b place) int {
+	return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index))
+}
+
+// rowsOf returns a group's rows without the fields that measure sets.
+func rowsOf(g Group, offsets kadm.Offsets) []Row {
+	owners := map[place]Member{}
+	offsets.Each(func(o kadm.Offset) { owners[place{o.Topic, o.Partition}] = Member{} })
+	for _, m := range g.Members {
+		m.Partitions.Each(func(topic string, index int32) { owners[place{topic, index}] = m })
+	}
+	rows := []Row{}
+	for _, id := range slices.SortedFunc(maps.Keys(owners), comparePlaces) {
+		owner := owners[id]
+		row := Row{
+			Topic: id.topic, Partition: id.index, Current: backlog.NoCommit, End: -1, Lag: -1, LeaderEpoch: -1, NextMs: -1,
+			MemberID: owner.ID, ClientHost: owner.Host, ClientID: owner.ClientID, isShare: g.Type == Share,
+		}
+		if o, ok := offsets.Lookup(id.topic, id.index); ok {
+			row.Current, row.LeaderEpoch = o.At, o.LeaderEpoch
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// measure sets End, Lag and NextMs in the rows of some groups, where the leader responds.
+func measure(ctx context.Context, client *kgo.Client, groups ...[]Row) error {
+	queries, examined := map[place]backlog.Query{}, 0
+	for _, row := range slices.Concat(groups...) {
+		at := place{row.Topic, row.Partition}
+		q := queries[at]
+		if examined < backlog.OffsetsMax && q.Add(row.Current) {
+			examined++
+		}
+		queries[at] = q
+	}
+	reports, err := queryLeaders(ctx, client, queries)
+	if err != nil {
+		return err
+	}
+	for _, rows := range groups {
+		for i := range rows {
+			row := &rows[i]
+			report, ok := reports[place{row.Topic, row.Partition}]
+			if !ok {
+				continue
+			}
+			row.End = report.End
+			if row.Current >= 0 || !row.isShare {
+				unread := report.Unread(row.Current)
+				row.Lag, row.NextMs = unread.Records, unread.FirstMs
+			}
+		}
+	}
+	return nil
+}
+
+// queryLeaders leaves out the partitions that don't exist or whose leader returns an error.
+func queryLeaders(ctx context.Context, client *kgo.Client, queries map[place]backlog.Query) (map[place]backlog.Partition, error) {
+	if len(queries) == 0 {
+		return nil, nil // without topics, all would be listed
+	}
+	topics := kadm.TopicsSet{}
+	for at := range queries {
+		topics.Add(at.topic, at.index)
+	}
+	// Kafka's response to the query lacks the log start offset.
+	starts, err := kadm.NewClient(client).ListStartOffsets(ctx, topics.Topics()...)
+	if err != nil {
+		return nil, err
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	for _, each := range topics.Sorted() {
+		topic := kmsg.NewListOffsetsRequestTopic()
+		topic.Topic = each.Topic
+		for _, index := range each.Partitions {
+			if start, ok := starts.Lookup(each.Topic, index); ok && start.Err == nil {
+				topic.Partitions = append(topic.Partitions, queries[place{each.Topic, index}].Request(index))
+			}
+		}
+		if len(topic.Partitions) > 0 {
+			req.Topics = append(req.Topics, topic)
+		}
+	}
+	if len(req.Topics) == 0 {
+		return nil, nil
+	}
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	reports := map[place]backlog.Partition{}
+	for _, topic := range resp.Topics {
+		for i := range topic.Partitions {
+			if partition := &topic.Partitions[i]; partition.ErrorCode == 0 {
+				at := place{topic.Topic, partition.Partition}
+				report := queries[at].Parse(partition)
+				report.Start = max(report.Start, starts[at.topic][at.index].Offset)
+				reports[at] = report
+			}
+		}
+	}
+	return reports, nil
+}
