@@ -68,7 +68,7 @@ func groupCommand() *cobra.Command {
 		Use:   "group",
 		Short: "List, describe and delete groups, and reset or delete their offsets",
 		Long: "Lists, describes and deletes groups, and resets or deletes their offsets. Groups are of four types: classic, consumer, share and streams.\n" +
-			"--export prints new offsets as lines of GROUP,TOPIC,PARTITION,OFFSET, without GROUP if one --group is given. --from-file reads them.",
+			"--export prints new offsets as lines of GROUP,TOPIC,PARTITION,OFFSET, without GROUP if one --group is given. --from-file reads them, also with semicolons or tabs, and with a header.",
 		Example: "  odradek group --list --state --type\n" +
 			"  odradek group --describe --group G\n" +
 			"  odradek group --reset-offsets --group G --topic T --to-earliest --execute\n" +

@@ -19,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/groups"
-	"odradek/internal/textfile"
 )
 
 // resetOptions say where a group is to go on, under the names of kafka-consumer-groups.
@@ -32,8 +31,8 @@ type resetOptions struct {
 	datetime, duration, file   string
 	chosen                     func() []string // the flags of resetWays that are given
 
-	moment time.Time                        // of --to-datetime or --by-duration
-	plan   map[string]map[partitionID]int64 // of --from-file, by group; "" is the only --group
+	moment time.Time               // of --to-datetime or --by-duration
+	plan   map[string]kadm.Offsets // of --from-file, by group; "" is the only --group
 }
 
 // resetWays are the flags that say where to.
@@ -97,45 +96,17 @@ func (o *resetOptions) names() []string {
 	return names
 }
 
-// readPlan reads what --export has written: lines of GROUP,TOPIC,PARTITION,OFFSET, or without the group.
-func readPlan(name string) (map[string]map[partitionID]int64, error) {
+// readPlan reads the file of --from-file.
+func readPlan(name string) (map[string]kadm.Offsets, error) {
 	content, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
-	if content, err = textfile.Decode(content); err != nil {
+	plan, err := groups.ParseOffsets(content)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	lines := csv.NewReader(strings.NewReader(string(content)))
-	lines.FieldsPerRecord, lines.TrimLeadingSpace = -1, true
-	plan := map[string]map[partitionID]int64{}
-	for {
-		fields, err := lines.Read()
-		if errors.Is(err, io.EOF) {
-			return plan, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		group := ""
-		if len(fields) == 4 {
-			group, fields = fields[0], fields[1:]
-		}
-		line, _ := lines.FieldPos(0)
-		wrong := fmt.Errorf("%s: line %d: GROUP,TOPIC,PARTITION,OFFSET or TOPIC,PARTITION,OFFSET is expected", name, line)
-		if len(fields) != 3 {
-			return nil, wrong
-		}
-		partition, err := strconv.ParseInt(strings.TrimSpace(fields[1]), 10, 32)
-		offset, offsetErr := strconv.ParseInt(strings.TrimSpace(fields[2]), 10, 64)
-		if err != nil || offsetErr != nil {
-			return nil, wrong
-		}
-		if plan[group] == nil {
-			plan[group] = map[partitionID]int64{}
-		}
-		plan[group][partitionID{fields[0], int32(partition)}] = offset
-	}
+	return plan, nil
 }
 
 // resetOffsets says where the groups will go on, and has them do so with --execute. A group need not have been there before.
@@ -212,7 +183,7 @@ func (o *resetOptions) offsets(ctx context.Context, client *kgo.Client, g groups
 			return nil, err
 		}
 	}
-	plan := o.plan[g.Group]
+	plan := o.plan[strings.TrimSpace(g.Group)]
 	if plan == nil && alone {
 		plan = o.plan[""]
 	}
@@ -227,7 +198,11 @@ func (o *resetOptions) offsets(ctx context.Context, client *kgo.Client, g groups
 		case "to-offset":
 			return o.offset, nil
 		case "from-file":
-			return plan[partitionID{p.Topic, p.Partition}], nil
+			planned, ok := plan.Lookup(p.Topic, p.Partition)
+			if !ok {
+				return 0, fmt.Errorf("%s has no offset for this partition", o.file)
+			}
+			return planned.At, nil
 		case "to-current":
 			if p.Committed >= 0 {
 				return p.Committed, nil
@@ -243,20 +218,18 @@ func (o *resetOptions) offsets(ctx context.Context, client *kgo.Client, g groups
 }
 
 // partitions are those that the flags name, by topic; none is all of them.
-func (o *resetOptions) partitions(committed kadm.Offsets, plan map[partitionID]int64) (kadm.TopicsSet, error) {
+func (o *resetOptions) partitions(committed, plan kadm.Offsets) (kadm.TopicsSet, error) {
 	wanted := kadm.TopicsSet{}
 	if o.allTopics {
 		committed.Each(func(each kadm.Offset) { wanted.Add(each.Topic, each.Partition) })
 	}
-	for id := range plan {
-		wanted.Add(id.topic, id.index)
-	}
+	plan.Each(func(each kadm.Offset) { wanted.Add(each.Topic, each.Partition) })
 	if err := addPartitions(wanted, o.topics); err != nil {
 		return nil, err
 	}
 	switch {
 	case len(wanted) == 0 && o.file != "":
-		return nil, fmt.Errorf("%s has no offsets of it", o.file)
+		return nil, fmt.Errorf("%s has no offsets for this group", o.file)
 	case len(wanted) == 0:
 		return nil, errors.New("the group has no offsets")
 	}
