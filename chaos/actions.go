@@ -70,6 +70,18 @@ type (
 		TakeImage(Act) error // and leaves the process alone
 		RollBack(Act) error
 	}
+	// Operators copy, delete and reconfigure nodes (recovery.go).
+	Operators interface {
+		BackUp(Act) error
+		Restore(Act) error
+		DeleteSegments(Act) error
+		StartClone(Act) error
+		RemoveClone(Act) error
+		ReplaceHung(Act) error
+		Readdress(Act) error
+		ChangeLogDirs(Act) error
+		LoseQuorum(Act) error // also schedules the recovery
+	}
 )
 
 // A ProbeReporter is a [Target] whose brokers report the rare states that they reach ([Probes]). The owner of the target passes

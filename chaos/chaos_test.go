@@ -75,6 +75,9 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 		}
 	}
 	for _, k := range Kinds() {
+		if slices.ContainsFunc(operatorKinds(), func(r row) bool { return r.kind == k }) {
+			continue // see TestSeedsDrawEveryOperatorFault
+		}
 		// An older build has to be given to the run: see WithVersions. Scenarios have flipped bits.
 		if byHand := k == OldVersion || k == FlippedBit; byHand != (seen[k] == 0) || !byHand && seen[k] < 4 {
 			t.Errorf("%s was drawn %d times in 400 seeds", k, seen[k])

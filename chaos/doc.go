@@ -59,4 +59,5 @@
 //
 // A schedule that destroys every copy of a record proves nothing about the broker. durability.go has the limits: [Draw]
 // stays within them, and [Plan.Promises] tells the checks what may be lost if a plan from a file doesn't.
+// recovery.go has the limits for operator faults, such as a restored backup.
 package chaos

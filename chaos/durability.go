@@ -33,6 +33,9 @@ import (
 //	a bit of one node's log flipped            as a wiped disk       as a wiped disk
 //	a file system that fails and is remounted  as power loss         as power loss
 //	foreign files in log directories           yes                   yes
+//	clones; changed addresses or log.dirs      yes                   yes
+//	restored backups, deleted segments         see recovery.go       see recovery.go
+//	a replaced node, a recovered quorum        see recovery.go       see recovery.go
 //
 // By default, a power loss of one node costs nothing if (a) min.insync.replicas is 2 or more, so that another node has
 // the record; (b) every power loss of the run hits that same node; and (c) no other node's process dies uncleanly in the
@@ -107,7 +110,13 @@ func (p *Plan) mayLoseAcksAll(t Topic) bool {
 		return true
 	}
 	insync := p.Cluster.MinInsyncReplicas(t)
-	return !p.Cluster.Durable(t) && !p.Schedule.powerSurvivable(insync) || !p.Schedule.disksSurvivable(insync)
+	if !p.Cluster.Durable(t) && !p.Schedule.powerSurvivable(insync) {
+		return true
+	}
+	if p.Schedule.destroysData() {
+		return !p.operatorSurvivable(insync)
+	}
+	return !p.Schedule.disksSurvivable(insync)
 }
 
 // voters is how many nodes, from the first on, vote in the metadata quorum.

@@ -34,6 +34,7 @@ const (
 	onMemory
 	onClock   // the process stands still, or its clocks are wrong
 	onLeaders // partitions get other leaders, and nothing fails
+	onCopies  // a node's data is copied, and the node itself is not affected
 )
 
 // A trait is something that some kinds have in common, whatever their class.
@@ -54,6 +55,8 @@ const (
 	losesSynced                     // the disk then lacks what had been synced
 	hidesLoss                       // with losesSynced: the quorum's log may not show it
 	gentle                          // no node ends by it, or is lost to the others
+	byOperator                      // with losesSynced: the limits of recovery.go apply
+	exclusive                       // no other fault may act during it, or shortly before it
 )
 
 var made struct {

@@ -60,7 +60,7 @@ var Points = []string{"create", "remove", "rename", "sync", "sync-dir", "truncat
 //
 // The order is that of the documentation; no plan depends on it.
 func kinds() []row {
-	return []row{
+	return append([]row{
 		// The network.
 		{
 			kind: Isolate, on: onLinks, traits: cutsLinks | mayStay, reach: touching,
@@ -351,5 +351,5 @@ func kinds() []row {
 			apply: by(Disks.TakeImage), undo: by(Disks.RollBack),
 			draw: func(d *drawer) (Selector, Params) { return Node(max(d.lost, voters+1)), Params{} },
 		},
-	}
+	}, operatorKinds()...)
 }

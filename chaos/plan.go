@@ -349,7 +349,13 @@ func (p *Plan) Validate() error {
 	if err := p.checkMirrors(); err != nil {
 		return err
 	}
-	return p.Schedule.check(&p.Cluster, p.Phases)
+	if p.Cluster.Quorum.Single && len(p.VoterChanges)+len(p.Operations) > 0 {
+		return errors.New("cluster.quorum: single is not allowed with voter changes or operations")
+	}
+	if err := p.Schedule.check(&p.Cluster, p.Phases); err != nil {
+		return err
+	}
+	return p.checkOperatorFaults()
 }
 
 // checkEach checks the clients in a list of the plan, which has a name in JSON.

@@ -10,9 +10,23 @@ type Quorum struct {
 	Bootstrap bool `json:"bootstrap,omitempty"`
 	// Alone is, with Bootstrap, a controller whose file names only itself, as that of a first node does which the others join; 0 for none.
 	Alone int `json:"alone,omitempty"`
+	// Single makes node 1 the only controller. Real processes ignore it.
+	Single bool `json:"single,omitempty"`
+}
+
+// InitialVoters returns how many nodes, from the first on, vote in the metadata quorum when the
+// cluster has formed.
+func (c *Cluster) InitialVoters() int {
+	if c.Quorum.Single {
+		return 1
+	}
+	return min(c.Nodes, voters)
 }
 
 func (q *Quorum) check(nodes int) error {
+	if q.Single {
+		nodes = 1
+	}
 	if most := min(nodes, voters); q.Alone < 0 || q.Alone > most || q.Alone > 0 && !q.Bootstrap {
 		return fmt.Errorf("alone %d: allowed are 0 to %d, and 0 without bootstrap", q.Alone, most)
 	}

@@ -22,7 +22,7 @@ const voterChangesMax = 100
 func (p *Plan) Voters() []int { return p.votersAfter(len(p.VoterChanges)) }
 
 func (p *Plan) votersAfter(changes int) (nodes []int) {
-	for number := 1; number <= min(p.Cluster.Nodes, voters); number++ {
+	for number := 1; number <= p.Cluster.InitialVoters(); number++ {
 		nodes = append(nodes, number)
 	}
 	ordered := slices.Clone(p.VoterChanges)

@@ -26,10 +26,12 @@ func (r *run) build() error {
 		Stored: r.stored,
 	})
 	r.target = faults.New(faults.Config{
-		Simulation: r.simulation, View: r.view, Dirs: r.plan.Cluster.LogDirs(guest.DataDir), Newer: r.options.Program, Older: r.options.Older, Fail: r.fail,
+		Simulation: r.simulation, View: r.view, Dirs: r.plan.AllLogDirs(guest.DataDir), Newer: r.options.Program, Older: r.options.Older, Fail: r.fail,
+		Task: r.brokerTask, Env: guestEnv, Duplicates: r.duplicates,
 	})
+	r.tasks.layout = r.target.Layout()
 	for number := 1; number <= r.plan.Cluster.Nodes; number++ {
-		n, err := r.add(brokerIP(number), r.tasks.broker(number, 0))
+		n, err := r.add(r.tasks.layout.Address(number), r.tasks.broker(number, 0))
 		if err != nil {
 			return err
 		}
@@ -39,14 +41,19 @@ func (r *run) build() error {
 		r.brokers = append(r.brokers, n)
 	}
 	r.target.Brokers = r.brokers
-	voting := votersMax
-	if len(r.plan.VoterChanges) > 0 {
+	voting := r.plan.Cluster.InitialVoters()
+	rollbackFrom, rollback := r.plan.MetadataRollback()
+	if len(r.plan.VoterChanges) > 0 || rollback { // after a rollback, the logs of observers can fork too
 		voting = len(r.brokers)
 	}
 	r.checks = check.NewCluster(check.Cluster{
 		Plan: &r.plan, Voters: voting, Brokers: r.brokers, View: r.view, Faults: r.target, Report: r, TransactionMax: r.answers.TransactionMax, LogStart: r.answers.LogStart,
 	})
 	r.view.Decided, r.view.Damaged, r.view.Mixed = r.checks.Decided, r.checks.Damaged, r.options.Older != nil
+	if rollback {
+		r.simulation.At(clock.Time(rollbackFrom), r.checks.BeginRollback)
+		r.simulation.At(clock.Time(r.plan.Phases.FaultsEnd()).Add(check.RollbackTime), r.checks.EndRollback)
+	}
 	for _, own := range r.plan.Cluster.Own {
 		if own.From > 0 {
 			r.simulation.At(clock.Time(own.From), func() { r.brokers[own.Node-1].SetArgs(r.tasks.broker(own.Node, own.From).Args()) })
@@ -58,6 +65,16 @@ func (r *run) build() error {
 	var err error
 	r.runner, err = chaos.NewRunner(r.plan.Schedule, r.plan.Cluster.Nodes, r.target)
 	return err
+}
+
+// brokerTask returns a broker's task for a start at the current time.
+func (r *run) brokerTask(number int, layout faults.Layout) guest.Task {
+	now := chaos.Duration(r.simulation.Now())
+	task := tasks{&r.plan, layout}.broker(number, now)
+	if now >= r.plan.Phases.FaultsEnd() {
+		task.Cluster.Buggify = nil
+	}
+	return task
 }
 
 func (r *run) hostConfig() host.Config {

@@ -47,6 +47,8 @@
 //	                        up, but not for a bug such as an index out of range
 //	damaged-at-stop         a broker stopped and left files in which `odradek verify` finds damage, and no fault had acted on its disk
 //	log-flood               a broker logged more than a thousand lines in a second
+//	duplicate-registered    a clone of a running node, or a process that was replaced, registered under the node's ID
+//	duplicate-runs          such a process did not stop itself, or started again after it had
 //	wrong-disk              a broker accepted the disk of another one
 //	forbidden-passed        a broker allowed a user what the ACLs of the time forbade, or a revoked right lasted longer than the bound
 //	right-withheld          a broker refused a user what the ACLs of the time allowed
@@ -86,6 +88,7 @@
 //	metadata-behind   a broker does not know metadata that another one reported three seconds earlier
 //	counts-after-loss  a replica whose log was deleted never left the ISR and the eligible leader replicas
 //	replica-twice     a node has a replica in two of its log directories
+//	quorum-log-twice  a node has a quorum log in two of its log directories
 //	move-not-ended    a move between log directories has not finished
 //	not-compacted     a compacted log has been dirtier than min.cleanable.dirty.ratio for longer than a compaction takes
 //	not-deleted       a node still has a log that was moved to others, or a segment that retention or DeleteRecords has passed, after six seconds
@@ -99,6 +102,10 @@
 //	always            an Always assertion was false
 //	eventually        an Eventually assertion did not become true after the faults
 //	app-died          an instance ended with an error, or panicked
+//
+// If the faults may make the quorum lose committed metadata (chaos.Plan.MetadataRollback), the metadata of different processes is not
+// compared from the first such fault until five seconds after the fault phase, and a broker may stop because its metadata was superseded.
+// Then the current metadata of all nodes must agree, and at the end the quorum logs of all nodes, also of those that don't vote.
 //
 // A simulation without an acknowledged or without a read record has the verdict unknown at best.
 //

@@ -23,7 +23,7 @@ func (t tasks) guard(settings map[string]string, number int) {
 		protocols = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"
 	}
 	settings["listener.security.protocol.map"] = protocols + ",GUESTS:SASL_PLAINTEXT"
-	settings["listeners"] += fmt.Sprintf(",GUESTS://%s:%d", brokerIP(number), guestPort)
+	settings["listeners"] += fmt.Sprintf(",GUESTS://%s:%d", t.layout.Address(number), guestPort)
 	settings["listener.name.guests.sasl.enabled.mechanisms"] = "PLAIN"
 	settings["listener.name.guests.plain.sasl.jaas.config"] = fmt.Sprintf(
 		"org.apache.kafka.common.security.plain.PlainLoginModule required user_%[1]s=%[1]q user_%[2]s=%[2]q;", workload.RightsRoot, workload.RightsGuest)
@@ -38,7 +38,7 @@ func (t tasks) changer() guest.Task {
 	task := t.client(guest.RoleGuard, guardName, t.plan.Phases.HealEnd())
 	task.Rights = t.plan.Rights
 	for i := range task.Seeds {
-		task.Seeds[i] = fmt.Sprintf("%s:%d", brokerIP(i+1), guestPort)
+		task.Seeds[i] = fmt.Sprintf("%s:%d", t.layout.Address(i+1), guestPort)
 	}
 	return task
 }

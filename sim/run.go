@@ -65,6 +65,7 @@ type run struct {
 	apps       apps
 	checks     *check.Cluster
 	processes  *check.Processes
+	duplicates *check.Duplicates
 	requests   *requests.Log
 	rights     *check.Rights
 	listeners  *check.Listeners // nil when clients use that of the nodes
@@ -89,7 +90,7 @@ func Run(options Options) (*Result, error) {
 // newRun builds the simulation. Nothing runs yet.
 func newRun(options Options) (*run, error) {
 	r := &run{options: options, plan: options.Plan}
-	r.tasks = tasks{&r.plan}
+	r.tasks, r.duplicates = tasks{plan: &r.plan}, check.NewDuplicates(r)
 	r.view, r.processes, r.apps = check.NewView(r.plan.Cluster.Nodes, r), check.NewProcesses(r), newApps(r)
 	r.rights, r.offices = check.NewRights(&r.plan), check.NewOffices(&r.plan, r)
 	r.calm, r.absent = check.NewCalm(&r.plan), check.NewAbsent(&r.plan, r.view, r)
@@ -256,6 +257,8 @@ func (r *run) exited(n *host.Node, exit host.Exit) {
 	switch {
 	case r.target.IsBroker(n):
 		r.brokerEnded(n, exit)
+	case r.duplicates.Has(n):
+		r.target.DuplicateEnded(n, exit)
 	case r.apps.has(n):
 		r.apps.exited(n, r.simulation.Now(), exit)
 	default:
@@ -264,13 +267,21 @@ func (r *run) exited(n *host.Node, exit host.Exit) {
 }
 
 func (r *run) brokerEnded(n *host.Node, exit host.Exit) {
+	r.view.Exited(n.Name())
+	if r.target.Recovered(n, exit) {
+		return
+	}
 	if exit.Reason == host.Exited && exit.Code == 0 {
 		r.view.Stopped(n.Name())
 	}
 	byItself := exit.Own() || exit.Reason == host.Exited && !r.target.Stopping(n)
-	r.processes.Ended(n, r.simulation.Now(), exit, byItself, r.target.Excused(n))
+	superseded := r.checks.Superseded(exit)
+	r.processes.Ended(n, r.simulation.Now(), exit, byItself, superseded || r.target.Excused(n))
 	if err := r.target.Ended(n, byItself); err != nil {
 		r.fail(err)
+	}
+	if superseded {
+		r.target.Supervise(n)
 	}
 }
 
@@ -322,6 +333,7 @@ func (r *run) judge() error {
 			return err
 		}
 		r.target.JudgeFiles(r)
+		r.duplicates.Judge(r.simulation.Now())
 	}
 	r.result.Report.Unknown = append(r.result.Report.Unknown, r.unproved(table)...)
 	r.result.Verdict = r.result.Report.Verdict()
@@ -350,9 +362,16 @@ func (r *run) stdout(n *host.Node, at clock.Time, line []byte) {
 		}
 		if told, ok := r.view.Take(n.Name(), at, line); ok {
 			r.offices.Take(n.Name(), at, told)
+			r.duplicates.Take(at, told)
 			r.options.Recording.told(n, at, told)
 			r.followProbe(n, at, told)
 			r.elections.take(told)
+		}
+		return
+	}
+	if r.duplicates.Has(n) {
+		if guest.IsServing(line) {
+			r.duplicates.Served(n, at)
 		}
 		return
 	}

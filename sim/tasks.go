@@ -14,9 +14,10 @@ import (
 )
 
 // tasks say what each machine of a run is started with, by the run's plan.
-type tasks struct{ plan *chaos.Plan }
-
-func brokerIP(number int) string { return fmt.Sprintf("10.0.0.%d", number) }
+type tasks struct {
+	plan   *chaos.Plan
+	layout faults.Layout
+}
 
 // Ports of the brokers. Where clients have a listener of their own, it is on brokerPort, and nodes reach each other at internalPort.
 const (
@@ -25,15 +26,12 @@ const (
 	internalPort   = 9094
 )
 
-// votersMax keeps the quorum odd and small: the nodes after the third don't vote, unless the plan changes that.
-const votersMax = 3
-
 // broker is a broker's command line for a start at a time.
 func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 	settings := t.plan.Cluster.SettingsAt(number, at)
 	var voters, addresses []string
-	for other := 1; other <= min(t.plan.Cluster.Nodes, votersMax); other++ {
-		addresses = append(addresses, fmt.Sprintf("%s:%d", brokerIP(other), controllerPort))
+	for other := 1; other <= t.plan.Cluster.InitialVoters(); other++ {
+		addresses = append(addresses, fmt.Sprintf("%s:%d", t.layout.Address(other), controllerPort))
 		voters = append(voters, fmt.Sprintf("%d@%s", other, addresses[other-1]))
 	}
 	settings["node.id"] = fmt.Sprint(number)
@@ -41,30 +39,36 @@ func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 	if t.controls(number) {
 		settings["process.roles"] = "broker,controller"
 	}
-	settings["log.dirs"] = strings.Join(t.plan.Cluster.LogDirs(guest.DataDir), ",")
+	settings["log.dirs"] = strings.Join(t.layout.LogDirs(number, t.plan.Cluster.LogDirs(guest.DataDir)), ",")
 	t.listen(settings, number)
 	t.authenticate(settings)
 	t.guard(settings, number)
 	settings["controller.listener.names"] = "CONTROLLER"
-	if number <= votersMax || !t.controls(number) {
+	if number <= t.plan.Cluster.InitialVoters() || !t.controls(number) {
 		settings["controller.quorum.voters"] = strings.Join(voters, ",")
 	} else {
 		settings["controller.quorum.bootstrap.servers"] = strings.Join(addresses, ",")
 	}
 	t.bootstrap(settings, number)
+	role := guest.RoleBroker
+	if t.layout.Recovering(number) {
+		role = guest.RoleRecover
+	}
 	return guest.Task{
-		Role: guest.RoleBroker, Name: result.NodeName(number), Settings: settings,
+		Role: role, Name: result.NodeName(number), Settings: settings,
 		Seed: t.plan.Seed<<8 + uint64(number), Cluster: chaos.Cluster{Buggify: t.plan.Cluster.Buggify}, Decisions: len(t.plan.VoterChanges) > 0,
 		Probes: t.plan.Schedule.Watched(),
 	}
 }
 
 // controls says whether a node has the role of a controller.
-func (t tasks) controls(number int) bool { return number <= votersMax || len(t.plan.VoterChanges) > 0 }
+func (t tasks) controls(number int) bool {
+	return number <= t.plan.Cluster.InitialVoters() || len(t.plan.VoterChanges) > 0 || t.layout.Survivor(number)
+}
 
 // listen adds to a node's settings where it listens.
 func (t tasks) listen(settings map[string]string, number int) {
-	ip := brokerIP(number)
+	ip := t.layout.Address(number)
 	controller := fmt.Sprintf(",CONTROLLER://%s:%d", ip, controllerPort)
 	if !t.plan.Cluster.ClientListener {
 		settings["listeners"] = fmt.Sprintf("PLAINTEXT://%s:%d", ip, brokerPort) + controller
@@ -81,7 +85,11 @@ func (t tasks) listen(settings map[string]string, number int) {
 func (t tasks) client(role, name string, until chaos.Duration) guest.Task {
 	task := guest.Task{Role: role, Name: name, StartNs: clock.Epoch, UntilNs: int64(until), Seed: t.plan.Seed, Cluster: t.plan.Cluster}
 	for number := 1; number <= t.plan.Cluster.Nodes; number++ {
-		task.Seeds = append(task.Seeds, fmt.Sprintf("%s:%d", brokerIP(number), brokerPort))
+		host := t.layout.Address(number)
+		if t.plan.Schedule.ChangesAddresses() {
+			host = result.NodeName(number) // resolves to the node's current address
+		}
+		task.Seeds = append(task.Seeds, fmt.Sprintf("%s:%d", host, brokerPort))
 	}
 	return task
 }

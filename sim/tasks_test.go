@@ -9,7 +9,7 @@ import (
 
 // TestListenersOfNodes has brokers take the settings of each node.
 func TestListenersOfNodes(t *testing.T) {
-	plan := tasks{&chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, ClientListener: true}}}
+	plan := tasks{plan: &chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, ClientListener: true}}}
 	for number := 1; number <= 4; number++ {
 		listeners := map[string]string{}
 		plan.listen(listeners, number)
@@ -18,7 +18,7 @@ func TestListenersOfNodes(t *testing.T) {
 			settings = append(settings, config.Property{Key: key, Value: value})
 		}
 		roles := "broker,controller"
-		if number > votersMax {
+		if number > 3 {
 			roles = "broker"
 		}
 		static, _, err := config.Load(append(settings, config.Property{Key: "process.roles", Value: roles}, config.Property{Key: "node.id", Value: "9"},
@@ -26,7 +26,7 @@ func TestListenersOfNodes(t *testing.T) {
 		if err != nil {
 			t.Fatalf("node %d: %v", number, err)
 		}
-		if n := static.Node(); n.InterBroker != "PLAINTEXT" || len(n.Listeners) != 2 || (n.Controller != nil) != (number <= votersMax) {
+		if n := static.Node(); n.InterBroker != "PLAINTEXT" || len(n.Listeners) != 2 || (n.Controller != nil) != (number <= 3) {
 			t.Errorf("node %d: %+v", number, n.Listeners)
 		}
 	}
@@ -35,7 +35,7 @@ func TestListenersOfNodes(t *testing.T) {
 // TestAuthenticationOfNodes has brokers take the settings of each mechanism.
 func TestAuthenticationOfNodes(t *testing.T) {
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256"} {
-		plan := tasks{&chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, ClientListener: true, Mechanism: mechanism}}}
+		plan := tasks{plan: &chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, ClientListener: true, Mechanism: mechanism}}}
 		for number := 1; number <= 4; number++ {
 			var settings []config.Property
 			for key, value := range plan.broker(number, 0).Settings {

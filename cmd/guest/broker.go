@@ -147,8 +147,10 @@ func teller(b *broker.Broker, decisions bool) func(*metadata.Image, *metadata.De
 		}
 		tellDigest(img)
 		for _, id := range d.Brokers {
-			if img.Brokers[id] == nil {
+			if node := img.Brokers[id]; node == nil {
 				tellOrphans(img, id)
+			} else {
+				tell(guest.Line{Event: guest.EventRegistration, Leader: id, Point: node.Host, Entry: uint64(node.Epoch)})
 			}
 		}
 		for _, changed := range d.Topics {

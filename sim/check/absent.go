@@ -47,6 +47,9 @@ func (a *Absent) look(now clock.Time) {
 		return
 	}
 	node := a.inForce[0].Nodes[0]
+	if node == 1 && a.plan.Cluster.Quorum.Single {
+		return // there is no controller to change an ISR
+	}
 	for _, act := range a.inForce {
 		if len(act.Nodes) != 1 || act.Nodes[0] != node || !act.Fault.Kind.KeepsDown() {
 			return

@@ -67,23 +67,30 @@ func (c *Cluster) Look(now clock.Time) error {
 			if c.Faults.Foreign(n) {
 				continue
 			}
-			log, err := ReadLog(n.Disk(), c.Plan.Cluster.LogDirs(guest.DataDir), p.String())
+			log, err := ReadLog(n.Disk(), c.Plan.AllLogDirs(guest.DataDir), p.String())
 			if err != nil {
 				return fmt.Errorf("%s: %w", n.Name(), err)
 			}
 			end, words := c.copies.take(p, n.Name(), log)
-			if words != "" {
+			if words != "" && !c.mayReuseEpochs(p.Topic) {
 				c.violate(now, "logs-fork", words)
 			}
-			if end < 0 && !c.Plan.Trims(p.Topic) && c.Plan.Cluster.Dirs < 2 {
+			if end < 0 && !c.Plan.Trims(p.Topic) && len(c.Plan.AllLogDirs(guest.DataDir)) == 1 {
 				end = 0 // nothing was taken from it, and it is nowhere else
 			}
-			if end >= 0 && slices.Contains(newest.line.ISR, int32(i+1)) && !slices.Contains(c.copies.doubtful, i+1) {
+			if end >= 0 && !c.View.rollingBack && slices.Contains(newest.line.ISR, int32(i+1)) && !slices.Contains(c.copies.doubtful, i+1) {
 				c.copies.looks = append(c.copies.looks, look{now, newest, n.Name(), end})
 			}
 		}
 	}
 	return nil
+}
+
+// mayReuseEpochs reports whether the faults may erase a leader epoch of a topic from the metadata
+// and from all logs, so that it can be used a second time.
+func (c *Cluster) mayReuseEpochs(topic string) bool {
+	_, rollback := c.Plan.MetadataRollback()
+	return rollback && c.Plan.Promises().MayForget(topic)
 }
 
 // take reads a log up to its first batch that isn't whole, since a crash may have torn the end. It returns the offset

@@ -34,6 +34,9 @@ func (v *View) checkEligible(node string, at clock.Time) {
 		return
 	}
 	delete(v.lost, node)
+	if v.rollingBack {
+		return
+	}
 	for _, p := range v.order {
 		line := v.partitions[p].line
 		if slices.ContainsFunc(line.ELR, func(id int32) bool { return result.NodeName(int(id)) == node }) {

@@ -33,7 +33,7 @@ func (c *Cluster) leftovers(now clock.Time, table *history.Table) error {
 		if c.Faults.Foreign(n) || slices.Contains(c.Plan.Left(), i+1) || slices.Contains(c.Plan.Removed(), i+1) {
 			continue
 		}
-		for _, dir := range c.Plan.Cluster.LogDirs(guest.DataDir) {
+		for _, dir := range c.Plan.AllLogDirs(guest.DataDir) {
 			entries, err := n.Disk().List(dir)
 			if errors.Is(err, fs.ErrNotExist) {
 				continue

@@ -59,7 +59,7 @@ func (c *Cluster) leadersLog(p history.Partition) (replica, error) {
 		return replica{}, nil
 	}
 	n := c.Brokers[leader-1]
-	log, err := ReadLog(n.Disk(), c.Plan.Cluster.LogDirs(guest.DataDir), p.String())
+	log, err := ReadLog(n.Disk(), c.Plan.AllLogDirs(guest.DataDir), p.String())
 	if err != nil {
 		return replica{}, fmt.Errorf("%s: %w", n.Name(), err)
 	}

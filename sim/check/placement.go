@@ -1,10 +1,13 @@
 package check
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
+	"odradek/chaos"
 	"odradek/sim/disksim"
 	"odradek/sim/guest"
 	"odradek/sim/result"
@@ -24,7 +27,7 @@ func isLog(d *disksim.Disk, dir string) bool {
 
 // misplaced reports partitions that a node has in several of its log directories, and unfinished moves between them.
 func (c *Cluster) misplaced() error {
-	dirs := c.Plan.Cluster.LogDirs(guest.DataDir)
+	dirs := c.Plan.AllLogDirs(guest.DataDir)
 	if len(dirs) == 1 {
 		return nil
 	}
@@ -32,6 +35,9 @@ func (c *Cluster) misplaced() error {
 		in := map[string][]string{}
 		for _, dir := range dirs {
 			entries, err := n.Disk().List(dir)
+			if dir == chaos.NewLogDir(guest.DataDir) && errors.Is(err, fs.ErrNotExist) {
+				continue // it was added to other nodes only
+			}
 			if err != nil {
 				return fmt.Errorf("%s: %s: %w", n.Name(), dir, err)
 			}

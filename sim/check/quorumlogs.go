@@ -18,10 +18,11 @@ import (
 	"odradek/sim/result"
 )
 
-// quorumDir is where a voter keeps the log of the metadata; odradek/broker/controller/raftstore says what an entry looks like.
+// quorumDir is where a voter keeps the log of the metadata, below a log directory; odradek/broker/controller/raftstore says what an entry looks like.
 const (
-	quorumDir    = guest.DataDir + "/__cluster_metadata/log"
-	snapshotsDir = guest.DataDir + "/__cluster_metadata/snapshots"
+	metadataDir  = "/__cluster_metadata"
+	quorumDir    = metadataDir + "/log"
+	snapshotsDir = metadataDir + "/snapshots"
 )
 
 // Places in an entry: its length and CRC come before the rest, which both are of.
@@ -59,16 +60,16 @@ func (l *quorumLog) end() uint64 { return l.first + uint64(len(l.terms)) }
 
 // read reads a voter's log up to the first entry that isn't whole. words describes an entry that differs from the one
 // that another node had at the same index and term.
-func (q *quorum) read(node string, d *disksim.Disk) (log quorumLog, words string, err error) {
+func (q *quorum) read(node string, d *disksim.Disk, dir string) (log quorumLog, words string, err error) {
 	log.node = node
-	segments, err := readFiles(d, quorumDir, ".log")
+	segments, err := readFiles(d, dir+quorumDir, ".log")
 	if errors.Is(err, fs.ErrNotExist) {
 		return log, "", nil
 	}
 	for _, segment := range segments {
 		first, err := strconv.ParseUint(strings.TrimSuffix(segment.name, ".log"), 10, 64)
 		if err != nil {
-			return log, words, fmt.Errorf("%s: %s/%s: %w", node, quorumDir, segment.name, err)
+			return log, words, fmt.Errorf("%s: %s/%s: %w", node, dir+quorumDir, segment.name, err)
 		}
 		if first != log.end() { // the first one, or it comes after a snapshot that the node was sent
 			log.first, log.terms = first, nil
@@ -94,7 +95,7 @@ func (q *quorum) read(node string, d *disksim.Disk) (log quorumLog, words string
 			log.terms = append(log.terms, binary.BigEndian.Uint64(body[entryTermAt:]))
 		}
 	}
-	snapshot, settled, err := newestSnapshot(d)
+	snapshot, settled, err := newestSnapshot(d, dir+snapshotsDir)
 	if log.settled = settled; settled > 0 && err == nil {
 		var before configuration
 		if before, err = snapshotVoters(snapshot); err == nil {
@@ -106,19 +107,19 @@ func (q *quorum) read(node string, d *disksim.Disk) (log quorumLog, words string
 }
 
 // newestSnapshot is the newest snapshot of a voter, and its last index, 0 for none. Their names are the term, the index and a number.
-func newestSnapshot(d *disksim.Disk) (content []byte, newest uint64, err error) {
-	snapshots, err := readFiles(d, snapshotsDir, ".snap")
+func newestSnapshot(d *disksim.Disk, dir string) (content []byte, newest uint64, err error) {
+	snapshots, err := readFiles(d, dir, ".snap")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, nil
 	}
 	for _, s := range snapshots {
 		parts := strings.Split(s.name, "-")
 		if len(parts) != 3 {
-			return nil, 0, fmt.Errorf("%s/%s: three parts are expected", snapshotsDir, s.name)
+			return nil, 0, fmt.Errorf("%s/%s: three parts are expected", dir, s.name)
 		}
 		index, err := strconv.ParseUint(parts[1], 10, 64)
 		if err != nil {
-			return nil, 0, fmt.Errorf("%s/%s: %w", snapshotsDir, s.name, err)
+			return nil, 0, fmt.Errorf("%s/%s: %w", dir, s.name, err)
 		}
 		if index > newest {
 			content, newest = s.content, index
@@ -151,17 +152,31 @@ func differ(a, b *quorumLog) string {
 	return ""
 }
 
+// quorumDirs returns the log directories that have a quorum log, or the first one if none has.
+func (c *Cluster) quorumDirs(d *disksim.Disk) []string {
+	defer d.SetFaults(d.Faults())
+	d.SetFaults(disksim.Faults{})
+	dirs := slices.DeleteFunc(c.Plan.AllLogDirs(guest.DataDir), func(dir string) bool {
+		_, err := d.Stat(dir + quorumDir)
+		return err != nil
+	})
+	if len(dirs) == 0 {
+		return []string{guest.DataDir}
+	}
+	return dirs
+}
+
 // readQuorum reads the logs of all nodes that may vote, except those that have another node's disk.
 func (c *Cluster) readQuorum(now clock.Time) (logs []quorumLog, err error) {
 	for _, n := range c.Brokers[:min(len(c.Brokers), c.Voters)] {
 		if c.Faults.Foreign(n) {
 			continue
 		}
-		log, words, err := c.quorum.read(n.Name(), n.Disk())
+		log, words, err := c.quorum.read(n.Name(), n.Disk(), c.quorumDirs(n.Disk())[0])
 		if err != nil {
 			return nil, err
 		}
-		if words != "" {
+		if words != "" && !c.View.rollingBack {
 			c.violate(now, "metadata-forks", words)
 		}
 		logs = append(logs, log)
@@ -174,6 +189,11 @@ func (c *Cluster) judgeQuorum(now clock.Time) error {
 	logs, err := c.readQuorum(now)
 	if err != nil {
 		return err
+	}
+	for _, n := range c.Brokers {
+		if dirs := c.quorumDirs(n.Disk()); len(dirs) > 1 {
+			c.violate(now, "quorum-log-twice", fmt.Sprintf("%s has a quorum log in each of %v", n.Name(), dirs))
+		}
 	}
 	logs = slices.DeleteFunc(logs, func(l quorumLog) bool {
 		return slices.ContainsFunc(c.Plan.Left(), func(number int) bool { return result.NodeName(number) == l.node })

@@ -37,7 +37,7 @@ func voter(t *testing.T, first uint64, entries ...entry) *disksim.Disk {
 		t.Fatal(err)
 	}
 	d := disksim.New(rand.New(rand.NewPCG(1, 1)), disksim.Params{})
-	for _, dir := range []string{"/data", path.Dir(quorumDir), quorumDir, snapshotsDir} {
+	for _, dir := range []string{path.Dir(quorumDir), quorumDir, snapshotsDir} {
 		if err := d.Mkdir(dir); err != nil {
 			t.Fatal(err)
 		}
@@ -96,7 +96,7 @@ func TestVotersHaveOneLog(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			q := quorum{entries: map[entryKey]original{}}
-			first, words, err := q.read("node-1", voter(t, 1, whole...))
+			first, words, err := q.read("node-1", voter(t, 1, whole...), "")
 			if err != nil || words != "" || len(first.terms) != len(whole) {
 				t.Fatalf("%+v, %q, %v", first, words, err)
 			}
@@ -104,7 +104,7 @@ func TestVotersHaveOneLog(t *testing.T) {
 			if c.snapshot != "" {
 				put(t, d, snapshotsDir+"/"+c.snapshot, []byte("{}\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00")) // without a state and voters
 			}
-			other, words, err := q.read("node-2", d)
+			other, words, err := q.read("node-2", d, "")
 			if err != nil || len(other.terms) != len(c.other) || (words != "") != c.forks {
 				t.Errorf("%+v, %q, %v", other, words, err)
 			}
@@ -126,7 +126,7 @@ func TestATornEntryIsNone(t *testing.T) {
 	torn[len(torn)-1]++
 	put(t, d, quorumDir+"/"+files[0].name, torn)
 	q := quorum{entries: map[entryKey]original{}}
-	if log, words, err := q.read("node-1", d); err != nil || words != "" || len(log.terms) != 1 {
+	if log, words, err := q.read("node-1", d, ""); err != nil || words != "" || len(log.terms) != 1 {
 		t.Errorf("%+v, %q, %v", log, words, err)
 	}
 }

@@ -26,7 +26,7 @@ func (c *Cluster) differences(openSince time.Duration) error {
 		var replicas []replica
 		for _, number := range c.View.partitions[p].line.ISR {
 			n := c.Brokers[number-1]
-			log, err := ReadLog(n.Disk(), c.Plan.Cluster.LogDirs(guest.DataDir), p.String())
+			log, err := ReadLog(n.Disk(), c.Plan.AllLogDirs(guest.DataDir), p.String())
 			if err != nil {
 				return fmt.Errorf("%s: %w", n.Name(), err)
 			}

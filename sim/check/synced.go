@@ -23,7 +23,7 @@ func (c *Cluster) Stored(now clock.Time, node string, p history.Partition, offse
 	if c.toldUnsynced || !c.durable[p.Topic] || i < 0 || slices.Contains(c.copies.doubtful, i+1) {
 		return nil
 	}
-	for _, dir := range c.Plan.Cluster.LogDirs(guest.DataDir) {
+	for _, dir := range c.Plan.AllLogDirs(guest.DataDir) {
 		words, err := unsynced(c.Brokers[i].Disk(), dir+"/"+p.String(), offset)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

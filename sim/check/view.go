@@ -35,6 +35,7 @@ type View struct {
 	controller int
 	incarnations
 	eligible
+	rollback
 	// Decided is called with what active controllers decide; nil for nothing.
 	Decided func(node string, at clock.Time, entry uint64)
 	// Damaged is called with what is wrong in the data directories of a broker that has stopped; nil for nothing.
@@ -76,6 +77,7 @@ func NewView(nodes int, report Reporter) *View {
 		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, retired: map[string]bool{}}, eligible: eligible{map[string]int{}, map[string]bool{}},
 		partitions: map[history.Partition]account{}, told: map[epochKey]account{}, leaders: map[epochKey]account{},
 		reigns: map[int32]account{}, digests: map[uint64]account{}, last: map[nodeKey]heard{}, spoke: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]account{},
+		rollback:  rollback{current: map[string]*nodeState{}},
 		Buggified: map[string]int{}, Reached: map[string]int{}, Changed: map[string]bool{},
 	}
 }
@@ -99,6 +101,7 @@ func (v *View) take(a account, text []byte) {
 		return
 	}
 	v.spoke[node] = at
+	v.remember(a)
 	switch line.Event {
 	case guest.EventServing:
 		v.processes[node]++
@@ -140,7 +143,7 @@ func (v *View) takeDigest(a account) {
 	switch {
 	case !ok:
 		v.digests[a.line.Entry] = a
-	case first.line.Point != a.line.Point && !v.Mixed:
+	case first.line.Point != a.line.Point && !v.Mixed && !v.rollingBack:
 		v.violate("metadata-differs", a.at, "version %d of the metadata is another on %s than it was on %s", a.line.Entry, a.node, first.node)
 	}
 }
@@ -149,7 +152,7 @@ func (v *View) takeDigest(a account) {
 // that it did, and with it the votes that it granted.
 func (v *View) takeReign(a account) {
 	term := a.line.LeaderEpoch
-	if first, ok := v.reigns[term]; ok {
+	if first, ok := v.reigns[term]; ok && !v.rollingBack {
 		v.violate("two-controllers", a.at, "%s leads the metadata quorum in term %d, which %s has led at %v", a.node, term, first.node, first.at.Sub(0))
 		return
 	}
@@ -163,7 +166,7 @@ func (v *View) takePartition(a account) {
 		return
 	}
 	key := epochKey{p, line.PartitionEpoch}
-	if first, ok := v.told[key]; !ok {
+	if first, ok := v.told[key]; !ok || v.rollingBack {
 		v.told[key] = a
 	} else if first.line.Leader != line.Leader || first.line.LeaderEpoch != line.LeaderEpoch || !slices.Equal(first.line.ISR, line.ISR) || !slices.Equal(first.line.Replicas, line.Replicas) {
 		v.violate("metadata-differs", a.at, "%s, partition epoch %d: %s has leader %d of epoch %d and ISR %v of %v, %s has leader %d of epoch %d and ISR %v of %v",
@@ -171,7 +174,7 @@ func (v *View) takePartition(a account) {
 	}
 	if line.Leader >= 0 {
 		key = epochKey{p, line.LeaderEpoch}
-		if first, ok := v.leaders[key]; !ok {
+		if first, ok := v.leaders[key]; !ok || v.rollingBack {
 			v.leaders[key] = a
 		} else if first.line.Leader != line.Leader {
 			v.violate("two-leaders", a.at, "%s, leader epoch %d: %s says that %d leads, %s says %d", p, key.epoch, first.node, first.line.Leader, a.node, line.Leader)
@@ -334,7 +337,7 @@ func (v *View) Leader(topic string, index int) (node int, known bool) {
 func (v *View) KnowsItLeads(node, topic string, index int, since clock.Time) bool {
 	p := history.Partition{Topic: topic, Index: int32(index)}
 	newest, learned := v.partitions[p], v.learned[nodeKey{p, node}]
-	return newest.line.Leader > 0 && result.NodeName(int(newest.line.Leader)) == node && learned.line.LeaderEpoch == newest.line.LeaderEpoch &&
+	return !v.rollingBack && newest.line.Leader > 0 && result.NodeName(int(newest.line.Leader)) == node && learned.line.LeaderEpoch == newest.line.LeaderEpoch &&
 		learned.node == node && learned.at < since
 }
 

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 // disks is what the target knows of its brokers' disks.
 type disks struct {
 	images  map[*host.Node]*disksim.Disk // of nodes whose disk is to be rolled back
+	backups map[*host.Node]*disksim.Disk // the latest of each node
 	foreign map[*host.Node]bool          // nodes that have another's disk
 	swapped *chaos.Act                   // that made them foreign
 	struck  map[*host.Node]uint64        // how often its disk and its memory had failed the node when its process started
@@ -24,7 +24,10 @@ type disks struct {
 }
 
 func newDisks() disks {
-	return disks{images: map[*host.Node]*disksim.Disk{}, foreign: map[*host.Node]bool{}, struck: map[*host.Node]uint64{}, damaged: map[int]string{}}
+	return disks{
+		images: map[*host.Node]*disksim.Disk{}, backups: map[*host.Node]*disksim.Disk{},
+		foreign: map[*host.Node]bool{}, struck: map[*host.Node]uint64{}, damaged: map[int]string{},
+	}
 }
 
 // SetDisks implements chaos.Disks.
@@ -136,16 +139,14 @@ func (t *Target) Wipe(act chaos.Act) error {
 		if t.disks.foreign[n] {
 			return
 		}
-		t.disks.made++
-		t.putDisk(n, disksim.New(t.Simulation.Generator(fmt.Sprintf("disk %d", t.disks.made)), n.Disk().Params()))
+		t.putDisk(n, disksim.New(t.diskGenerator(), n.Disk().Params()))
 	})
 }
 
 // TakeImage implements chaos.Disks.
 func (t *Target) TakeImage(act chaos.Act) error {
 	return t.each(act, func(n *host.Node) {
-		t.disks.made++
-		t.disks.images[n] = n.Disk().Image(t.Simulation.Generator(fmt.Sprintf("disk %d", t.disks.made)))
+		t.disks.images[n] = n.Disk().Image(t.diskGenerator())
 	})
 }
 

@@ -55,7 +55,7 @@ func (t *Target) Ended(n *host.Node, byItself bool) error {
 		return n.Start()
 	}
 	if byItself && t.Excused(n) {
-		t.supervise(n)
+		t.Supervise(n)
 	}
 	return nil
 }
@@ -71,19 +71,22 @@ func (t *Target) Excused(n *host.Node) bool {
 // superviseAfter is how long after a process that ended because of a fault the next is started, as systemd would.
 const superviseAfter = time.Second
 
-// supervise starts a node again after a moment, unless a fault holds it down then or something has started it before.
-func (t *Target) supervise(n *host.Node) {
+// Supervise starts a node again after a moment, unless a fault holds it down then or something has started it before.
+func (t *Target) Supervise(n *host.Node) {
 	if t.disks.foreign[n] {
 		return // it would be refused again
 	}
-	t.Simulation.After(superviseAfter, func() {
-		if n.Running() || t.heldDown(n, noFault) {
-			return
-		}
-		if err := n.Start(); err != nil {
-			t.Fail(err)
-		}
-	})
+	t.Simulation.After(superviseAfter, func() { t.startUnlessHeld(n) })
+}
+
+// startUnlessHeld starts a node unless it is running or a fault holds it down.
+func (t *Target) startUnlessHeld(n *host.Node) {
+	if n.Running() || t.heldDown(n, noFault) {
+		return
+	}
+	if err := n.Start(); err != nil {
+		t.Fail(err)
+	}
 }
 
 // noFault is the index of no fault.

@@ -6,6 +6,7 @@ import (
 	"odradek/chaos"
 	"odradek/sim/check"
 	"odradek/sim/clock"
+	"odradek/sim/guest"
 	"odradek/sim/host"
 )
 
@@ -18,6 +19,11 @@ type Config struct {
 	Newer, Older *host.Program
 	// Fail ends the run with an error of the harness.
 	Fail func(error)
+	// Task returns a broker's task for a start at the current time, and Env is its environment.
+	Task func(number int, layout Layout) guest.Task
+	Env  []string
+	// Duplicates is notified of clones and of replaced processes.
+	Duplicates *check.Duplicates
 }
 
 // Target acts out a schedule's faults on a simulated cluster: it is the run's [chaos.Target]. What a link, a disk or a clock suffers is computed anew
@@ -36,6 +42,9 @@ type Target struct {
 	// disturbed is when another fault than a full disk began or ended last.
 	disturbed clock.Time
 	memory    map[*host.Node]uint64 // of nodes whose memory is bounded: what they had when that began
+	layout    Layout
+	addresses int                // how many new addresses were assigned
+	clones    map[int]*host.Node // by the index of their fault
 }
 
 // It does whatever a fault can ask for.
@@ -50,6 +59,7 @@ var _ interface {
 	chaos.Machines
 	chaos.Disks
 	chaos.Leaderships
+	chaos.Operators
 	chaos.ProbeReporter
 	check.Faults
 } = (*Target)(nil)
@@ -59,6 +69,7 @@ func New(c Config) *Target {
 	return &Target{
 		Config: c, traps: map[trapKey]*host.Trap{}, stopping: map[*host.Node]bool{}, restart: map[*host.Node]bool{},
 		disks: newDisks(), memory: map[*host.Node]uint64{}, lost: map[int][]func(){},
+		layout: newLayout(), clones: map[int]*host.Node{},
 	}
 }
 

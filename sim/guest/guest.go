@@ -13,6 +13,7 @@ import (
 // The roles that a guest can have.
 const (
 	RoleBroker     = "broker"
+	RoleRecover    = "recover"    // recovers the metadata quorum on a stopped broker's disk, and exits
 	RoleSetup      = "setup"      // makes the topics and exits
 	RoleProducer   = "producer"   // sends until its time is up
 	RoleConsumer   = "consumer"   // polls until its time is up
@@ -36,6 +37,14 @@ const (
 // ExitNoProgress is the exit code of a client that ran out of time: the cluster has not recovered. Any other code but 0
 // is a failure of the harness.
 const ExitNoProgress = 4
+
+// Exit codes of a broker that stops by its own decision.
+const (
+	// ExitSuperseded means that the broker has applied metadata which the quorum no longer has.
+	ExitSuperseded = 5
+	// ExitReplaced means that another process has the broker's node ID.
+	ExitReplaced = 6
+)
 
 // DataDir is the directory of a broker's data on its simulated disk; with several log directories, the first of them.
 const DataDir = "/data"
@@ -140,6 +149,9 @@ const (
 	EventMetadata = "metadata"
 	// EventDamage is something wrong, described in Point, in the data directories that a broker has left when it stopped.
 	EventDamage = "damage"
+	// EventRegistration is the registration of the node in Leader, with its host in Point and its
+	// broker epoch in Entry. It is reported at each change.
+	EventRegistration = "registration"
 	// EventServing means that the broker's process has begun, and takes connections.
 	EventServing = "serving"
 	// EventReady means that the broker is registered, knows the metadata up to then, and serves clients.
@@ -169,3 +181,6 @@ type Line struct {
 
 // IsChange says whether a broker's line tells of EventChanged, which says nothing about what the broker does.
 func IsChange(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"event":"`+EventChanged+`"`)) }
+
+// IsServing reports whether a broker's line is an EventServing.
+func IsServing(line []byte) bool { return bytes.HasPrefix(line, []byte(`{"event":"`+EventServing+`"`)) }

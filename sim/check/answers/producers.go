@@ -12,10 +12,11 @@ import (
 // than those before, by which they are fenced.
 type producers struct {
 	*Answers
-	owners  map[int64]string // transactional ids; "" for a producer without
-	epochs  map[identity]*told
-	mayLose bool
-	longest time.Duration // of the time-outs of transactions
+	owners   map[int64]string // transactional ids; "" for a producer without
+	epochs   map[identity]*told
+	mayLose  bool
+	mayReuse bool          // the faults may erase an allocated ID from every node
+	longest  time.Duration // of the time-outs of transactions
 }
 
 // TransactionMax is the longest time-out that a transactional producer has asked for.
@@ -28,7 +29,11 @@ type identity struct {
 }
 
 func newProducers(a *Answers) producers {
-	return producers{Answers: a, owners: map[int64]string{}, epochs: map[identity]*told{}, mayLose: a.Plan.InternalMayBeLost()}
+	_, rollback := a.Plan.MetadataRollback()
+	return producers{
+		Answers: a, owners: map[int64]string{}, epochs: map[identity]*told{}, mayLose: a.Plan.InternalMayBeLost(),
+		mayReuse: rollback && len(a.Plan.Promises().MayLoseAcksAll) > 0,
+	}
 }
 
 func (p *producers) began(e *requests.Exchange, resp *kmsg.InitProducerIDResponse) {
@@ -42,7 +47,7 @@ func (p *producers) began(e *requests.Exchange, resp *kmsg.InitProducerIDRespons
 		return
 	}
 	owner, taken := p.owners[resp.ProducerID]
-	if taken && (id == "" || owner != id) {
+	if taken && !p.mayReuse && (id == "" || owner != id) {
 		p.violate("producer-id-twice", e.Answered, "%s gave %s producer id %d, which was given to another producer before", e.Server.Host, e.Client.Host, resp.ProducerID)
 	}
 	p.owners[resp.ProducerID] = id

@@ -1,0 +1,289 @@
+package chaos
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// # Operator faults
+//
+// The kinds in this file are what operators do on a bad day. Four of them destroy data that was
+// synced: restore, delete-segments, replace and lose-quorum. Their targets are the victims. A
+// record that was acknowledged with acks=all survives if
+//
+//	(a) the victims, together with the nodes that lose power, are named by number and are fewer
+//	    than min.insync.replicas, so that an intact replica has the record;
+//	(b) no other fault damages a disk;
+//	(c) the intact replicas are available when a victim returns. The controller waits for them
+//	    for leader.recovery.timeout.ms, so other faults must end well within that time, and must
+//	    not start again until the victim has caught up.
+//
+// Committed metadata may be lost as well: see [Plan.MetadataRollback].
+
+// The operator faults.
+const (
+	Backup         Kind = "backup"
+	Restore        Kind = "restore"
+	DeleteSegments Kind = "delete-segments"
+	Clone          Kind = "clone"
+	ReplaceHung    Kind = "replace-hung"
+	Readdress      Kind = "readdress"
+	ChangeLogDirs  Kind = "change-log-dirs"
+	LoseQuorum     Kind = "lose-quorum"
+)
+
+// The values of segments, a parameter of delete-segments.
+const (
+	NewestSegment = "newest"
+	OldestSegment = "oldest"
+	MiddleSegment = "middle"
+	AllSegments   = "all"
+)
+
+// The values of order, a parameter of change-log-dirs.
+const (
+	NewDirFirst  = "new-first"
+	DirsReversed = "reversed"
+)
+
+// The values of disks, a parameter of lose-quorum.
+const (
+	OldDisks        = "old"         // the lost voters return with their data
+	EmptyDisks      = "empty"       // they start on empty disks after the recovery
+	EmptyDisksEarly = "empty-early" // they start on empty disks before the recovery
+)
+
+var (
+	segmentChoices = []string{NewestSegment, OldestSegment, MiddleSegment, AllSegments}
+	diskChoices    = []string{OldDisks, EmptyDisks, EmptyDisksEarly}
+)
+
+// operatorKinds returns the rows of the operator faults for the table of kinds.
+func operatorKinds() []row {
+	return []row{
+		{
+			kind: Backup, on: onCopies, traits: instant | gentle,
+			doc:   "copy the node's data directories as they are at this moment, for a later restore",
+			apply: by(Operators.BackUp),
+		},
+		{
+			kind: Restore, on: onProcess, traits: losesSynced | byOperator,
+			doc: "kill the process and replace its data directories with their latest backup, if there is one; " +
+				"the machine's boot ID and mounts do not change",
+			apply: by(Operators.Restore), undo: by(Processes.Start),
+		},
+		{
+			kind: DeleteSegments, on: onProcess, traits: losesSynced | byOperator,
+			doc:    "kill the process and delete the files of the newest, the oldest, a middle or all segments of each of its logs",
+			params: []param{{name: "segments", need: always, values: oneOf(segmentChoices...)}},
+			apply:  by(Operators.DeleteSegments), undo: by(Processes.Start),
+		},
+		{
+			kind: Clone, on: onCopies, traits: gentle | exclusive, targets: singleNode,
+			doc:   "start a copy of the running node's disk on another machine; the copy must have stopped itself after for",
+			apply: by(Operators.StartClone), undo: by(Operators.RemoveClone),
+		},
+		{
+			kind: ReplaceHung, on: onProcess, traits: losesSynced | byOperator | exclusive | runsOn, minNodes: 3, targets: numberedNode,
+			doc: "suspend the process and start a node with its ID on another machine with an empty disk; " +
+				"after for, the old process wakes up and must stop itself",
+			apply: by(Operators.ReplaceHung), undo: by(Pauses.Continue),
+		},
+		{
+			kind: Readdress, on: onProcess, targets: everyNode,
+			doc: "kill all processes, give each machine a new address, or with swap=true that of another node, " +
+				"and update the configuration files",
+			params: []param{{name: "swap"}},
+			apply:  by(Operators.Readdress), undo: by(Processes.Start),
+		},
+		{
+			kind: ChangeLogDirs, on: onProcess,
+			doc:    "kill the process and change log.dirs: put an empty directory first (order=new-first), or reverse the list (order=reversed)",
+			params: []param{{name: "order", need: always, values: oneOf(NewDirFirst, DirsReversed)}},
+			apply:  by(Operators.ChangeLogDirs), undo: by(Processes.Start),
+		},
+		{
+			kind: LoseQuorum, on: onProcess, traits: losesSynced | byOperator, minNodes: 2,
+			doc: "kill a majority of the voters and, halfway through for, recover the quorum on node survivor; the voters return after for " +
+				"with their data (disks=old) or without (disks=empty), or start without it immediately (disks=empty-early)",
+			params: []param{
+				{name: "survivor", need: always, values: nodeNumbers},
+				{name: "disks", need: always, values: oneOf(diskChoices...)},
+			},
+			apply: by(Operators.LoseQuorum), undo: by(Processes.Start),
+		},
+	}
+}
+
+func nodeNumbers(value any, c *Cluster) error { return from(1, c.Nodes)(value, c) }
+
+// numbers returns the nodes that a selector may hit. For a role, that is every node.
+func (s Selector) numbers(c *Cluster) []int {
+	if choice, err := s.parse(); err == nil && choice.nodes != nil {
+		return choice.nodes
+	}
+	all := make([]int, c.Nodes)
+	for i := range all {
+		all[i] = i + 1
+	}
+	return all
+}
+
+// overlaps reports whether the fault may be in force at some time between two moments.
+func (f Fault) overlaps(from, to Duration) bool { return f.At < to && (f.Stays || f.End() > from) }
+
+// MetadataRollback reports whether the plan's faults may make the quorum lose committed metadata,
+// and from when on. That is so after a quorum recovery, and after the restore of a voter, unless
+// the other voters are a majority and no other fault disturbs them.
+func (p *Plan) MetadataRollback() (from Duration, possible bool) {
+	disruptive := 0
+	for _, f := range p.Schedule {
+		if !f.Kind.has(gentle) {
+			disruptive += f.acts()
+		}
+	}
+	for _, f := range p.Schedule {
+		victims := f.Target.numbers(&p.Cluster)
+		restoresVoter := f.Kind == Restore && victims[0] <= p.Cluster.InitialVoters()
+		harmless := disruptive == 1 && len(victims) == 1 && p.Cluster.InitialVoters() == voters
+		if (f.Kind == LoseQuorum || restoresVoter && !harmless) && (!possible || f.At < from) {
+			from, possible = f.At, true
+		}
+	}
+	return from, possible
+}
+
+// ChangesAddresses reports whether a node may get another address during the run.
+func (s Schedule) ChangesAddresses() bool { return s.has(Readdress) || s.has(ReplaceHung) }
+
+// NewLogDir returns the directory that change-log-dirs adds to a node, given its first one.
+func NewLogDir(first string) string { return first + "-0" }
+
+// AllLogDirs returns the log directories that a node may have at some time of the run.
+func (p *Plan) AllLogDirs(first string) []string {
+	dirs := p.Cluster.LogDirs(first)
+	if slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Params.Order == NewDirFirst }) {
+		dirs = append(dirs, NewLogDir(first))
+	}
+	return dirs
+}
+
+// destroysData reports whether the schedule has an operator fault that destroys synced data.
+func (s Schedule) destroysData() bool {
+	return slices.ContainsFunc(s, func(f Fault) bool { return f.Kind.has(byOperator) })
+}
+
+// operatorSurvivable checks the schedule against rules (a) to (c).
+func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
+	victims := map[int]bool{}
+	for _, f := range p.Schedule {
+		if f.Kind.has(losesSynced|givesUpCopies) && !f.Kind.has(byOperator) {
+			return false
+		}
+		if f.Kind.has(byOperator | losesUnsynced) {
+			for _, number := range f.Target.numbers(&p.Cluster) {
+				victims[number] = true
+			}
+		}
+		if (f.Kind == Restore || f.Kind == DeleteSegments) && p.delaysIntactReplicas(f) {
+			return false
+		}
+	}
+	return len(victims) < minInsyncReplicas
+}
+
+// returnMargin is the time that a node may need from the end of a fault to its first heartbeat.
+const returnMargin = Duration(2 * time.Second)
+
+// delaysIntactReplicas reports whether another fault breaks rule (c) for the victims of lost.
+func (p *Plan) delaysIntactReplicas(lost Fault) bool {
+	deadline := lost.At + lost.For + p.Cluster.leaderRecoveryTimeout() - returnMargin
+	return slices.ContainsFunc(p.Schedule, func(f Fault) bool {
+		return !f.Kind.has(gentle) && f.overlaps(deadline, lost.End()+copyingTime)
+	})
+}
+
+// leaderRecoveryTimeout is how long the controller waits for the replicas of a leaderless partition.
+func (c *Cluster) leaderRecoveryTimeout() Duration {
+	ms, err := strconv.Atoi(c.Config["leader.recovery.timeout.ms"])
+	if err != nil {
+		return Duration(5 * time.Second)
+	}
+	return millis(ms)
+}
+
+const (
+	// quietTime is how long no other fault may act before an exclusive one, so that its target is
+	// registered. A second process with the ID of an absent node would be a legitimate successor.
+	quietTime = Duration(6 * time.Second)
+	// takeoverTime is how long after a session's end the cluster may need to tell two processes apart.
+	takeoverTime = Duration(3 * time.Second)
+)
+
+// checkOperatorFaults validates the operator faults against the rest of the plan. Removing a fault
+// never makes a valid plan invalid.
+func (p *Plan) checkOperatorFaults() error {
+	for i, f := range p.Schedule {
+		if err := p.checkOperatorFault(i); err != nil {
+			return fmt.Errorf("schedule[%d]: %s: %w", i, f.Kind, err)
+		}
+	}
+	if _, possible := p.MetadataRollback(); possible && p.changesMetadata() {
+		return errors.New("the faults may roll back metadata, so the plan must not have reassignments, replica moves, " +
+			"operations, rights, voter changes, quotas, mirrors, renewers or topic changes")
+	}
+	if p.Schedule.ChangesAddresses() && len(p.VoterChanges)+len(p.Operations)+len(p.Rights) > 0 {
+		return errors.New("the faults change addresses, so the plan must not have voter changes, operations or rights")
+	}
+	return nil
+}
+
+// changesMetadata reports whether clients change metadata and expect the change to last.
+func (p *Plan) changesMetadata() bool {
+	return len(p.Reassignments)+len(p.ReplicaMoves)+len(p.Operations)+len(p.Rights)+len(p.VoterChanges)+
+		len(p.Cluster.Quotas)+len(p.Mirrors)+len(p.Side.Renewers)+len(p.Side.TopicChanges) > 0
+}
+
+func (p *Plan) checkOperatorFault(index int) error {
+	f := p.Schedule[index]
+	if f.After.waits() && (f.Kind.has(exclusive) || f.Kind == LoseQuorum) {
+		return errors.New("after is not allowed")
+	}
+	if p.Cluster.Quorum.Single && (f.Stays || f.Kind == WipeDisk || f.Kind == ReplaceHung) && f.Target.numbers(&p.Cluster)[0] == 1 {
+		return fmt.Errorf("node 1 is the only voter; use %s to lose it", LoseQuorum)
+	}
+	if f.Kind == LoseQuorum {
+		return p.checkLostQuorum(f)
+	}
+	if !f.Kind.has(exclusive) {
+		return nil
+	}
+	if least := p.Cluster.session() + takeoverTime; f.For < least {
+		return fmt.Errorf("for must be at least %s (the session timeout plus %s), got %s", least, takeoverTime, f.For)
+	}
+	for i, other := range p.Schedule {
+		if i != index && other.Kind != Backup && other.overlaps(f.At-quietTime, f.End()) {
+			return fmt.Errorf("no other fault may act from %s before its start to its end, but schedule[%d] does", quietTime, i)
+		}
+	}
+	return nil
+}
+
+func (p *Plan) checkLostQuorum(f Fault) error {
+	lost, all := f.Target.numbers(&p.Cluster), p.Cluster.InitialVoters()
+	if lost[len(lost)-1] > all || 2*len(lost) < all {
+		return fmt.Errorf("target must be at least half of the voters, nodes 1 to %d, by number; got %s", all, f.Target)
+	}
+	for number := 1; number <= all; number++ {
+		if !slices.Contains(lost, number) && number != f.Params.Survivor {
+			return fmt.Errorf("survivor must be the remaining voter, node %d; got %d", number, f.Params.Survivor)
+		}
+	}
+	if slices.Contains(lost, f.Params.Survivor) {
+		return fmt.Errorf("survivor %d is one of the lost nodes", f.Params.Survivor)
+	}
+	return nil
+}

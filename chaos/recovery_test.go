@@ -1,0 +1,82 @@
+package chaos
+
+import (
+	"strings"
+	"testing"
+)
+
+// during returns a fault from one second of the run to another.
+func during(from, to float64, kind Kind, target Selector) Fault {
+	return Fault{At: seconds(from), For: seconds(to) - seconds(from), Kind: kind, Target: target}
+}
+
+func lostQuorum(target Selector, survivor int) Fault {
+	f := during(10, 20, LoseQuorum, target)
+	f.Params = Params{Survivor: survivor, Disks: EmptyDisks}
+	return f
+}
+
+func TestOperatorFaultPromises(t *testing.T) {
+	restore := func(target Selector) Fault { return during(10, 12, Restore, target) }
+	for _, c := range []struct {
+		name              string
+		minInsync         string
+		schedule          Schedule
+		mayLose, rollback bool
+	}{
+		{"a broker is restored", "2", Schedule{restore(Node(4)), during(8, 15, Crash, Everyone)}, false, false},
+		{"a voter is restored", "2", Schedule{during(6, 6, Backup, Everyone), restore(Node(1))}, false, false},
+		{"a voter is restored in an outage", "2", Schedule{restore(Node(1)), during(8, 15, Stop, Everyone)}, false, true},
+		{"the intact replicas return too late", "2", Schedule{restore(Node(4)), during(8, 16, Crash, Node(2))}, true, false},
+		{"a fault after the victim has caught up", "2", Schedule{restore(Node(4)), during(22, 39, Crash, Node(2))}, false, false},
+		{"the only in-sync replica is restored", "1", Schedule{restore(Node(4))}, true, false},
+		{"as many victims as in-sync replicas", "2", Schedule{restore(Nodes(1, 2))}, true, true},
+		{"fewer victims than in-sync replicas", "3", Schedule{restore(Nodes(1, 2))}, false, true},
+		{"a role is restored", "3", Schedule{restore(ActiveController)}, true, true},
+		{"another node loses power", "2", Schedule{restore(Node(4)), during(30, 31, PowerLoss, Node(5))}, true, false},
+		{"another disk is wiped", "3", Schedule{restore(Node(4)), during(30, 31, WipeDisk, Node(5))}, true, false},
+		{"a lost majority", "3", Schedule{lostQuorum(Nodes(1, 2), 3)}, false, true},
+		{"a lost majority with all in-sync replicas", "2", Schedule{lostQuorum(Nodes(1, 2), 3)}, true, true},
+		{"a replaced node", "2", Schedule{during(10, 25, ReplaceHung, Node(1))}, false, false},
+		{"a clone and new addresses", "1", Schedule{during(6, 20, Clone, Node(1)), during(20, 21, Readdress, Everyone)}, false, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			p := basePlan()
+			p.Cluster.Topics[0].Config["min.insync.replicas"], p.Schedule = c.minInsync, c.schedule
+			if err := p.Validate(); err != nil {
+				t.Fatal(err)
+			}
+			if got := p.Promises().MayForget("t0"); got != c.mayLose {
+				t.Errorf("acknowledged records may be lost: got %v, want %v", got, c.mayLose)
+			}
+			if _, got := p.MetadataRollback(); got != c.rollback {
+				t.Errorf("metadata may be rolled back: got %v, want %v", got, c.rollback)
+			}
+		})
+	}
+}
+
+func TestInvalidOperatorFaults(t *testing.T) {
+	schedule := func(faults ...Fault) func(*Plan) { return func(p *Plan) { p.Schedule = faults } }
+	for want, change := range map[string]func(*Plan){
+		"for must be at least 12s":             schedule(during(10, 15, Clone, Node(1))),
+		"but schedule[1] does":                 schedule(during(15, 30, ReplaceHung, Node(1)), during(8, 10, Crash, Node(2))),
+		"at least half of the voters":          schedule(lostQuorum(Node(1), 2)),
+		"survivor must be the remaining voter": schedule(lostQuorum(Nodes(1, 2), 4)),
+		"is one of the lost nodes":             schedule(lostQuorum(Nodes(1, 2, 3), 3)),
+		"survivor 6: allowed are 1 to 5":       schedule(lostQuorum(Nodes(1, 2, 3), 6)),
+		"node 1 is the only voter": func(p *Plan) {
+			p.Cluster.Quorum.Single, p.Schedule = true, Schedule{during(10, 11, WipeDisk, Node(1))}
+		},
+		"may roll back metadata": func(p *Plan) {
+			p.Schedule = Schedule{lostQuorum(Nodes(1, 2), 3)}
+			p.Reassignments = []Reassignment{{At: seconds(6), Topic: "t0", Replicas: []int{1, 2, 3}}}
+		},
+	} {
+		p := basePlan()
+		change(&p)
+		if err := p.Validate(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("want an error with %q, got %v", want, err)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package check
+
+import (
+	"maps"
+	"slices"
+
+	"odradek/linearizability/history"
+	"odradek/sim/guest"
+	"odradek/sim/host"
+)
+
+// A rollback is the time in which the quorum may lose committed metadata (chaos.Plan.MetadataRollback).
+// The same epoch, version or term can then have two meanings, so reports of different processes
+// are not compared. It ends shortly after the faults. By then no node may serve the lost metadata:
+// the current states of all nodes must agree, and all checks apply again.
+type rollback struct {
+	rollingBack bool
+	current     map[string]*nodeState // by node
+}
+
+// nodeState is what a node's current process reported last.
+type nodeState struct {
+	partitions map[history.Partition]account
+	digest     *account
+}
+
+// RollbackTime is how long after the faults a node may still serve metadata that the quorum lost.
+const RollbackTime = settling
+
+// remember keeps a report as part of its node's current state.
+func (r *rollback) remember(a account) {
+	state := r.current[a.node]
+	if state == nil || a.line.Event == guest.EventServing {
+		state = &nodeState{partitions: map[history.Partition]account{}}
+		r.current[a.node] = state
+	}
+	switch a.line.Event {
+	case guest.EventPartition:
+		state.partitions[history.Partition{Topic: a.line.Topic, Index: a.line.Partition}] = a
+	case guest.EventMetadata:
+		state.digest = &a
+	}
+}
+
+// Exited forgets the state of a node whose process has ended.
+func (v *View) Exited(node string) { delete(v.current, node) }
+
+// BeginRollback suspends the checks that compare the metadata of different processes.
+func (c *Cluster) BeginRollback() { c.View.rollingBack = true }
+
+// EndRollback forgets the history of the metadata, compares the current states of the nodes,
+// and resumes all checks.
+func (c *Cluster) EndRollback() {
+	v := c.View
+	v.rollingBack, v.vanished, v.order = false, nil, nil
+	clear(c.quorum.entries)
+	clear(v.partitions)
+	clear(v.told)
+	clear(v.leaders)
+	clear(v.digests)
+	clear(v.reigns)
+	clear(v.learned)
+	clear(v.last)
+	// The ISRs that these looks refer to are forgotten.
+	c.copies.looks = nil
+	for _, n := range c.Brokers {
+		state := v.current[n.Name()]
+		if state == nil {
+			continue
+		}
+		for _, p := range slices.SortedFunc(maps.Keys(state.partitions), comparePartitions) {
+			v.takePartition(state.partitions[p])
+		}
+		if state.digest != nil {
+			v.takeDigest(*state.digest)
+		}
+	}
+}
+
+// Superseded reports whether a broker stopped because the quorum lost metadata that it had applied,
+// at a time when that was possible.
+func (c *Cluster) Superseded(exit host.Exit) bool {
+	return c.View.rollingBack && exit.Reason == host.Exited && exit.Code == guest.ExitSuperseded
+}

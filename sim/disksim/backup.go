@@ -1,0 +1,44 @@
+package disksim
+
+import (
+	"math/rand/v2"
+	"slices"
+)
+
+// Copy returns a new disk with the files that programs see on this one, synced or not. All of the
+// copy is durable. It belongs to another machine, so it has its own boot ID. The generator is the
+// new disk's.
+func (d *Disk) Copy(rng *rand.Rand) *Disk {
+	c := New(rng, d.params)
+	c.copyVisible(c.root, d.root)
+	return c
+}
+
+// Restored returns a disk with the files of backup and with the boot ID and mount ID of d: what
+// d's machine has after an operator has copied the backup over its files.
+func (d *Disk) Restored(backup *Disk, rng *rand.Rand) *Disk {
+	c := backup.Copy(rng)
+	c.boots, c.bootTag, c.mounts = d.boots, d.bootTag, d.mounts
+	return c
+}
+
+// copyVisible fills an empty inode of d with the cached content of an inode of another disk.
+func (d *Disk) copyVisible(to, from *inode) {
+	for _, e := range from.now {
+		node := d.newInode(e.node.dir)
+		node.links = 1
+		d.copyVisible(node, e.node)
+		to.now = append(to.now, entry{e.name, node})
+	}
+	to.then = slices.Clone(to.now)
+	to.size, to.keptLen = from.size, from.size
+	for _, pg := range from.pages {
+		var data *block
+		if pg.data != nil {
+			content := *pg.data
+			data = &content
+			d.used += BlockSize
+		}
+		to.pages, to.kept = append(to.pages, page{data: data, shared: true}), append(to.kept, data)
+	}
+}

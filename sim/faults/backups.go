@@ -1,0 +1,99 @@
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+
+	"odradek/chaos"
+	"odradek/sim/disksim"
+	"odradek/sim/host"
+)
+
+// diskGenerator returns the random generator for a new disk.
+func (t *Target) diskGenerator() *rand.Rand {
+	t.disks.made++
+	return t.Simulation.Generator(fmt.Sprintf("disk %d", t.disks.made))
+}
+
+// BackUp implements chaos.Operators. Another node's disk is not copied.
+func (t *Target) BackUp(act chaos.Act) error {
+	return t.each(act, func(n *host.Node) {
+		if !t.disks.foreign[n] {
+			t.disks.backups[n] = n.Disk().Copy(t.diskGenerator())
+		}
+	})
+}
+
+// Restore implements chaos.Operators. Another node's disk is left alone.
+func (t *Target) Restore(act chaos.Act) error {
+	return t.each(act, func(n *host.Node) {
+		n.Crash()
+		if backup := t.disks.backups[n]; backup != nil && !t.disks.foreign[n] {
+			t.putDisk(n, n.Disk().Restored(backup, t.diskGenerator()))
+		}
+	})
+}
+
+// DeleteSegments implements chaos.Operators.
+func (t *Target) DeleteSegments(act chaos.Act) error {
+	return t.each(act, func(n *host.Node) {
+		n.Crash()
+		t.onHealthyDisk(n, func(d *disksim.Disk) error {
+			for _, dir := range t.Dirs {
+				for _, partition := range t.View.PartitionNames() {
+					err := t.deleteSegments(d, path.Join(dir, partition), act.Fault.Params.Segments)
+					if err != nil && !errors.Is(err, fs.ErrNotExist) {
+						return err
+					}
+				}
+			}
+			return nil
+		})
+	})
+}
+
+// deleteSegments deletes the chosen segments of a log, with their indexes.
+func (t *Target) deleteSegments(d *disksim.Disk, log, which string) error {
+	files, err := d.List(log)
+	if err != nil {
+		return err
+	}
+	chosen := chooseSegments(files, which)
+	for _, file := range files {
+		if base, _, _ := strings.Cut(file.Name, "."); slices.Contains(chosen, base) {
+			if err := d.Remove(path.Join(log, file.Name), false); err != nil {
+				return err
+			}
+		}
+	}
+	return t.keepEntries(d, log)
+}
+
+// chooseSegments returns the base names of the segments to delete among a log's sorted files. An
+// empty last segment goes together with the one before it.
+func chooseSegments(files []disksim.Entry, which string) []string {
+	var bases []string
+	newest := 0
+	for _, file := range files {
+		if base, isSegment := strings.CutSuffix(file.Name, ".log"); isSegment {
+			if file.Info.Size > 0 {
+				newest = len(bases)
+			}
+			bases = append(bases, base)
+		}
+	}
+	switch {
+	case len(bases) == 0 || which == chaos.AllSegments:
+		return bases
+	case which == chaos.NewestSegment:
+		return bases[newest:]
+	case which == chaos.MiddleSegment:
+		return bases[newest/2:][:1]
+	}
+	return bases[:1]
+}

@@ -1,0 +1,65 @@
+package faults
+
+import (
+	"fmt"
+
+	"odradek/chaos"
+	"odradek/sim/host"
+)
+
+// StartClone implements chaos.Operators.
+func (t *Target) StartClone(act chaos.Act) error {
+	number := act.Nodes[0]
+	original, address := t.node(number), t.newAddress()
+	clone, err := t.Simulation.AddNode(host.NodeConfig{
+		Name: fmt.Sprintf("%s-clone-%d", original.Name(), act.Index), IP: address, Program: original.Program(),
+		Args: t.Task(number, t.layout.withAddress(number, address)).Args(), Env: t.Env,
+	})
+	if err != nil {
+		return err
+	}
+	clone.SwapDisk(original.Disk().Copy(t.diskGenerator()))
+	t.clones[act.Index] = clone
+	t.Duplicates.Add(clone, number)
+	return clone.Start()
+}
+
+// RemoveClone implements chaos.Operators.
+func (t *Target) RemoveClone(act chaos.Act) error {
+	clone := t.clones[act.Index]
+	delete(t.clones, act.Index)
+	t.Duplicates.Remove(clone, t.Simulation.Now())
+	clone.PowerLoss()
+	return nil
+}
+
+// ReplaceHung implements chaos.Operators. The old process wakes up by itself when the fault ends.
+func (t *Target) ReplaceHung(act chaos.Act) error {
+	number := act.Nodes[0]
+	n, address := t.node(number), t.newAddress()
+	n.Pause(act.Fault.For.D())
+	hung, err := n.Replace(address, fmt.Sprintf("%s-replaced-%d", n.Name(), act.Index))
+	if err != nil {
+		return err
+	}
+	t.Duplicates.Add(hung, number)
+	t.layout.addresses[number] = address
+	t.reconfigure()
+	return n.Start()
+}
+
+// DuplicateEnded is called when the process of a clone or of a replaced node has ended. It is
+// started once more, as a supervisor would do, and then has to refuse to run.
+func (t *Target) DuplicateEnded(n *host.Node, exit host.Exit) {
+	if !t.Duplicates.Ended(n, t.Simulation.Now(), exit) {
+		return
+	}
+	t.Simulation.After(superviseAfter, func() {
+		if !t.Duplicates.Watches(n) {
+			return
+		}
+		if err := n.Start(); err != nil {
+			t.Fail(err)
+		}
+	})
+}

@@ -1,0 +1,114 @@
+package faults
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"odradek/chaos"
+	"odradek/sim/guest"
+)
+
+// Layout is what operator faults have changed in the brokers' configuration, by node number. The
+// zero value has no changes.
+type Layout struct {
+	addresses map[int]string
+	logDirs   map[int][]string
+	// recovering nodes run the quorum recovery instead of the broker, until it has succeeded.
+	recovering map[int]bool
+	// survivors are the nodes on which the quorum was recovered.
+	survivors map[int]bool
+}
+
+func newLayout() Layout {
+	return Layout{addresses: map[int]string{}, logDirs: map[int][]string{}, recovering: map[int]bool{}, survivors: map[int]bool{}}
+}
+
+// Address returns a node's IP address.
+func (l Layout) Address(number int) string {
+	if address, changed := l.addresses[number]; changed {
+		return address
+	}
+	return fmt.Sprintf("10.0.0.%d", number)
+}
+
+// LogDirs returns a node's log.dirs, given those of the plan.
+func (l Layout) LogDirs(number int, planned []string) []string {
+	if dirs, changed := l.logDirs[number]; changed {
+		return dirs
+	}
+	return planned
+}
+
+// Recovering reports whether a node's next process is the quorum recovery.
+func (l Layout) Recovering(number int) bool { return l.recovering[number] }
+
+// Survivor reports whether the quorum is or was recovered on a node, which makes it a controller.
+func (l Layout) Survivor(number int) bool { return l.survivors[number] }
+
+// withAddress returns a copy in which one node has another address.
+func (l Layout) withAddress(number int, address string) Layout {
+	l.addresses = maps.Clone(l.addresses)
+	l.addresses[number] = address
+	return l
+}
+
+// Layout returns the current layout. It reflects later changes as well.
+func (t *Target) Layout() Layout { return t.layout }
+
+// reconfigure writes the layout to the configuration files, which brokers read when they start.
+func (t *Target) reconfigure() {
+	for i, n := range t.Brokers {
+		n.SetArgs(t.Task(i+1, t.layout).Args())
+	}
+}
+
+// newAddress returns an address that no machine has had.
+func (t *Target) newAddress() string {
+	t.addresses++
+	return fmt.Sprintf("10.1.%d.%d", t.addresses/250, 1+t.addresses%250)
+}
+
+// Readdress implements chaos.Operators.
+func (t *Target) Readdress(act chaos.Act) error {
+	var before []string
+	for i, n := range t.Brokers {
+		n.Crash()
+		before = append(before, t.layout.Address(i+1))
+		if err := t.setAddress(i+1, t.newAddress()); err != nil {
+			return err
+		}
+	}
+	if act.Fault.Params.Swap {
+		for i := range t.Brokers {
+			if err := t.setAddress(i+1, before[(i+1)%len(before)]); err != nil {
+				return err
+			}
+		}
+	}
+	t.reconfigure()
+	return nil
+}
+
+func (t *Target) setAddress(number int, address string) error {
+	t.layout.addresses[number] = address
+	return t.node(number).Host().SetAddress(address)
+}
+
+// ChangeLogDirs implements chaos.Operators.
+func (t *Target) ChangeLogDirs(act chaos.Act) error {
+	added := chaos.NewLogDir(guest.DataDir)
+	planned := slices.DeleteFunc(slices.Clone(t.Dirs), func(dir string) bool { return dir == added })
+	for _, number := range act.Nodes {
+		t.node(number).Crash()
+		dirs := slices.Clone(t.layout.LogDirs(number, planned))
+		if act.Fault.Params.Order == chaos.DirsReversed {
+			slices.Reverse(dirs)
+		} else {
+			dirs = slices.Insert(slices.DeleteFunc(dirs, func(dir string) bool { return dir == added }), 0, added)
+		}
+		t.layout.logDirs[number] = dirs
+	}
+	t.reconfigure()
+	return nil
+}
