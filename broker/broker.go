@@ -36,6 +36,9 @@ type Options struct {
 	Env    env.Env
 	Static *config.Static
 	Logger *slog.Logger
+	// ClusterID is the ID that a new cluster gets, and that an existing one must have. If it is
+	// empty, a new cluster gets a random ID.
+	ClusterID string
 	// OnFailure is called when the broker can't continue, because the disk failed under the metadata quorum or a replica. The
 	// process should then end, so that other nodes take over its partitions. The default panics.
 	OnFailure func(error)
@@ -319,7 +322,7 @@ func (b *Broker) openController(ready <-chan struct{}) error {
 	clients := b.interBroker()
 	listen, advertise := b.controllerAddresses()
 	c, err := controller.Open(controller.Config{
-		NodeID: b.node.ID, Net: b.quorumNet, Disk: b.disk, Dir: b.node.MetadataDir, DataDirs: b.dirs, Room: b.reserves.byDir[b.node.MetadataDir],
+		NodeID: b.node.ID, ClusterID: b.options.ClusterID, Net: b.quorumNet, Disk: b.disk, Dir: b.node.MetadataDir, DataDirs: b.dirs, Room: b.reserves.byDir[b.node.MetadataDir],
 		Listen: listen, Advertise: advertise, DialsOut: b.dialsOut(), Controllers: voters(b.node),
 		Bootstrap: b.node.Bootstrap, Controls: b.node.Voter, JoinsVoters: b.node.JoinsVoters,
 		Host: clients.AdvertisedHost, Port: clients.AdvertisedPort, Endpoints: b.endpoints(), Rack: b.node.Rack, Cordoned: b.cordoned, Ready: ready, Static: b.options.Static.Values(), Users: b.users.initial,

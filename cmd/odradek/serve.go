@@ -25,6 +25,7 @@ import (
 	"odradek/broker/env/slowenv"
 	"odradek/broker/secure/oauth"
 	"odradek/broker/secure/tlsnet"
+	"odradek/internal/kafkaenv"
 )
 
 // shutdownMax is how long a node tries to hand over its leaderships before it stops without.
@@ -43,6 +44,9 @@ type serveOptions struct {
 	logFormat                 string
 	cpuProfile                string
 	faultsOnStdin             bool
+	fromEnv, imageDefaults    bool
+
+	clusterID string // from the environment; set by load
 }
 
 func serveCommand() *cobra.Command {
@@ -74,7 +78,7 @@ func serveCommand() *cobra.Command {
 		if o.faultsOnStdin {
 			world = slowed(world, command.InOrStdin(), logger)
 		}
-		return profiled(o.cpuProfile, func() error { return serve(command.Context(), world, static, logger) })
+		return profiled(o.cpuProfile, func() error { return serve(command.Context(), world, static, o.clusterID, logger) })
 	}
 	return command
 }
@@ -92,6 +96,8 @@ func (o *serveOptions) define(command *cobra.Command) {
 	flags.StringArrayVar(&o.configFiles, "config", nil, "properties file with Kafka's keys; may be repeated, and later files override earlier ones; flags override them all")
 	flags.StringArrayVar(&o.users, "add-scram", nil, "a user that a new cluster begins with, as SCRAM-SHA-256=[name=NAME,password=PASSWORD] (initial.scram.users); may be repeated")
 	flags.StringArrayVar(&o.settings, "set", nil, "set a configuration key, KEY=VALUE; may be repeated; overrides --config and other flags")
+	flags.BoolVar(&o.fromEnv, "from-env", false, "apply KAFKA_*, KAFKA_CFG_* and CLUSTER_ID variables as Apache's and Bitnami's container images do; they override --config, and flags override them")
+	flags.BoolVar(&o.imageDefaults, "image-defaults", false, "use the container image's defaults: read a mounted server.properties, keep data in the mounted volume, listen on :9092 and advertise localhost")
 	flags.BoolVar(&o.verbose, "verbose", false, "log at debug level")
 	flags.StringVar(&o.logFormat, "log-format", "text", "format of the log: text, or json with one object a line")
 	flags.StringVar(&o.cpuProfile, "cpu-profile", "", "write a CPU profile to this file, complete when the broker stops (for go tool pprof)")
@@ -161,19 +167,24 @@ func slowed(world env.Env, in io.Reader, logger *slog.Logger) env.Env {
 	return world
 }
 
-// load puts the file, the flags and --set together, the later over the earlier.
-func (o serveOptions) load(command *cobra.Command) (*config.Static, []string, error) {
+// load combines the files, the environment, the flags and --set. Each overrides those before it.
+func (o *serveOptions) load(command *cobra.Command) (*config.Static, []string, error) {
+	if o.imageDefaults {
+		o.configFiles = append(kafkaenv.Image{}.ConfigFiles(), o.configFiles...)
+	}
 	var properties []config.Property
 	for _, file := range o.configFiles {
 		next, err := readProperties(file)
 		if err != nil {
 			return nil, nil, err
 		}
-		overridden := func(p config.Property) bool {
-			return slices.ContainsFunc(next, func(n config.Property) bool { return n.Key == p.Key })
-		}
-		properties = append(slices.DeleteFunc(properties, overridden), next...)
+		properties = override(properties, next)
 	}
+	environment, err := o.environment()
+	if err != nil {
+		return nil, nil, err
+	}
+	properties, o.clusterID = override(properties, environment.Properties), environment.ClusterID
 	var settings []config.Property
 	for _, each := range o.settings {
 		key, value, ok := strings.Cut(each, "=")
@@ -186,20 +197,52 @@ func (o serveOptions) load(command *cobra.Command) (*config.Static, []string, er
 	if err != nil {
 		return nil, nil, err
 	}
-	return config.Load(slices.Concat(flags, settings))
+	properties = slices.Concat(flags, settings)
+	if o.imageDefaults {
+		defaults, err := kafkaenv.Image{}.Defaults(properties)
+		if err != nil {
+			return nil, nil, err
+		}
+		properties = append(properties, defaults...)
+	}
+	if valueOf(properties, "log.dirs", "log.dir") == "" {
+		return nil, nil, errors.New("no data directory: use --data DIR, or set log.dirs in the --config file or by --set")
+	}
+	static, warnings, err := config.Load(properties)
+	return static, append(environment.Warnings, warnings...), err
+}
+
+// environment returns the settings of the environment variables, or without --from-env only a
+// warning that names them.
+func (o *serveOptions) environment() (settings kafkaenv.Settings, err error) {
+	if o.fromEnv {
+		return kafkaenv.Read(os.Environ(), "")
+	}
+	if names := kafkaenv.Variables(os.Environ()); len(names) > 0 {
+		settings.Warnings = []string{"environment variables are ignored without --from-env: " + strings.Join(names, ", ")}
+	}
+	return settings, nil
+}
+
+// override appends the next properties, and removes the earlier ones that set the same keys.
+func override(earlier, next []config.Property) []config.Property {
+	return append(slices.DeleteFunc(earlier, func(p config.Property) bool {
+		return slices.ContainsFunc(next, func(n config.Property) bool { return n.Key == p.Key })
+	}), next...)
 }
 
 // flags puts the values of the flags over those of the file, and under those of --set. A flag that wasn't given stands for its key only where there
 // is no file: what a file leaves out has Kafka's default. (The default of --node-id would give the same number to every node whose file has the
 // key's older name, that of --listen would keep clients of other machines out.)
 func (o serveOptions) flags(changed func(flag string) bool, file, settings []config.Property) ([]config.Property, error) {
+	useDefaults := o.configFiles == nil && !o.imageDefaults
 	// names are those of the key, the one to set first.
 	set := func(flag, value string, names ...string) {
 		named := func(p config.Property) bool { return slices.Contains(names, p.Key) }
 		switch {
 		case slices.ContainsFunc(settings, named):
 			file = slices.DeleteFunc(file, named)
-		case value != "" && (changed(flag) || o.configFiles == nil):
+		case value != "" && (changed(flag) || useDefaults && !slices.ContainsFunc(file, named)):
 			file = append(slices.DeleteFunc(file, named), config.Property{Key: names[0], Value: value, Origin: "--" + flag})
 		}
 	}
@@ -212,10 +255,9 @@ func (o serveOptions) flags(changed func(flag string) bool, file, settings []con
 		data = filepath.ToSlash(absolute)
 	}
 	set("data", data, "log.dirs", "log.dir")
-	if valueOf(slices.Concat(file, settings), "log.dirs", "log.dir") == "" {
-		return nil, fmt.Errorf("no data directory: use --data DIR, or set log.dirs in the --config file or by --set")
+	if changed("node-id") || !o.fromEnv {
+		set("node-id", fmt.Sprint(o.nodeID), "node.id", "broker.id")
 	}
-	set("node-id", fmt.Sprint(o.nodeID), "node.id", "broker.id")
 	set("listen", "PLAINTEXT://"+o.listen, "listeners")
 	set("controllers", o.controllers, "controller.quorum.voters")
 	set("metrics", o.metrics, "metrics.listen")
@@ -246,7 +288,7 @@ func valueOf(properties []config.Property, names ...string) string {
 }
 
 // serve runs until ctx ends, then stops in good order, or until the broker fails.
-func serve(ctx context.Context, world env.Env, static *config.Static, logger *slog.Logger) error {
+func serve(ctx context.Context, world env.Env, static *config.Static, clusterID string, logger *slog.Logger) error {
 	node := &port{settings: static.Node().Metrics, logger: logger}
 	served, err := node.open(world.Net)
 	if err != nil {
@@ -255,7 +297,7 @@ func serve(ctx context.Context, world env.Env, static *config.Static, logger *sl
 	defer served.Close()
 	failed := make(chan error, 1) // the first failure ends the process; later ones are of no interest
 	b, err := broker.Start(broker.Options{
-		Env: world, Static: static, Logger: logger, TLS: tlsnet.Open, OAuth: oauth.Open, Schemas: node,
+		Env: world, Static: static, ClusterID: clusterID, Logger: logger, TLS: tlsnet.Open, OAuth: oauth.Open, Schemas: node,
 		OnFailure: func(err error) {
 			select {
 			case failed <- err:

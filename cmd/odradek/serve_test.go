@@ -240,7 +240,7 @@ func TestDataDirectoryIsGivenByAnyMeans(t *testing.T) {
 			t.Errorf("%+v: %v", o, dirs)
 		}
 	}
-	if _, _, err := (serveOptions{listen: "127.0.0.1:9092"}).load(serveCommand()); err == nil {
+	if _, _, err := (&serveOptions{listen: "127.0.0.1:9092"}).load(serveCommand()); err == nil {
 		t.Error("no directory, and no error")
 	}
 }

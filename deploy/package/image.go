@@ -11,12 +11,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"odradek/internal/kafkaenv"
 )
 
 const (
 	// imageUser is the number that images for unprivileged programs commonly use.
 	imageUser = 65532
-	dataDir   = "/var/lib/odradek"
+	dataDir   = kafkaenv.DataDir
 	// authorities is the module with the certificates of public authorities, as Mozilla trusts them.
 	authorities = "golang.org/x/crypto/x509roots/fallback@v0.0.0-20261030153154-30a33513ff6d"
 )
@@ -111,6 +113,9 @@ func (r *release) imageFiles(t *target) ([]file, error) {
 		{name: "tmp/", mode: 0o1777},
 		{name: dataDir[1:] + "/", mode: 0o750, owner: imageUser},
 	}
+	for _, volume := range kafkaenv.Volumes {
+		files = append(files, file{name: volume.MountPoint[1:] + "/", mode: 0o750, owner: imageUser})
+	}
 	documents, err := r.documents(t)
 	for _, document := range documents {
 		document.name = "usr/share/doc/odradek/" + document.name
@@ -144,13 +149,14 @@ func publicAuthorities() ([]byte, error) {
 }
 
 // imageConfig has a container serve clients of its host when it is run without arguments, and with port 9092 published.
+// Environment variables override these defaults.
 func (r *release) imageConfig(t *target, layer string) imageConfig {
 	return imageConfig{
 		Created: r.time, Architecture: t.arch, OS: t.os,
 		Config: containerConfig{
 			User: fmt.Sprint(imageUser, ":", imageUser), ExposedPorts: map[string]struct{}{"9092/tcp": {}}, Env: []string{"PATH=/usr/bin", "HOME=/tmp"},
 			Entrypoint: []string{"/usr/bin/odradek"},
-			Cmd:        []string{"serve", "--data", dataDir, "--listen", ":9092", "--set", "advertised.listeners=PLAINTEXT://localhost:9092"},
+			Cmd:        []string{"serve", "--from-env", "--image-defaults"},
 			Volumes:    map[string]struct{}{dataDir: {}},
 			Labels: map[string]string{
 				"org.opencontainers.image.title": "odradek", "org.opencontainers.image.version": r.version,

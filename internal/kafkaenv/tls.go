@@ -1,0 +1,84 @@
+package kafkaenv
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path"
+	"slices"
+)
+
+// apacheSecrets is where Apache's image expects key stores, and files with their passwords.
+const apacheSecrets = "/etc/kafka/secrets"
+
+func (t *translation) apacheStores() (err error) {
+	for _, store := range []string{"KEYSTORE", "TRUSTSTORE"} {
+		variable := "KAFKA_SSL_" + store + "_FILENAME"
+		if file := t.take(variable); file != "" {
+			t.derive(keyOf("KAFKA_SSL_"+store+"_LOCATION"), t.path(path.Join(apacheSecrets, file)), variable)
+		}
+	}
+	for _, secret := range []string{"KEY", "KEYSTORE", "TRUSTSTORE"} {
+		variable := "KAFKA_SSL_" + secret + "_CREDENTIALS"
+		if file := t.take(variable); file != "" {
+			password, readErr := t.readFile(path.Join(apacheSecrets, file), variable)
+			t.derive(keyOf("KAFKA_SSL_"+secret+"_PASSWORD"), password, variable)
+			err = errors.Join(err, readErr)
+		}
+	}
+	return err
+}
+
+// bitnamiCertificates are the directories in which Bitnami's image looks for stores by name.
+var bitnamiCertificates = []string{"/opt/bitnami/kafka/config/certs", "/bitnami/kafka/config/certs"}
+
+// findCertificate returns the path of a file in bitnamiCertificates, or "".
+func (t *translation) findCertificate(name string) string {
+	for _, dir := range bitnamiCertificates {
+		if _, err := os.Stat(t.path(path.Join(dir, name))); err == nil {
+			return path.Join(dir, name)
+		}
+	}
+	return ""
+}
+
+// bitnamiStores applies Bitnami's variables for TLS if a key store is in one of its directories.
+func (t *translation) bitnamiStores() error {
+	const typeVariable, passwordVariable = "KAFKA_TLS_TYPE", "KAFKA_CERTIFICATE_PASSWORD"
+	isPEM := slices.Contains([]string{"PEM", "pem"}, t.variables[typeVariable])
+	extension := ".jks"
+	if isPEM {
+		extension = ".pem"
+	}
+	keystore := t.findCertificate("kafka.keystore" + extension)
+	if keystore == "" {
+		return nil
+	}
+	t.take(typeVariable)
+	password := t.take(passwordVariable)
+	t.derive("ssl.key.password", password, passwordVariable)
+	if isPEM {
+		chain, chainErr := t.readFile(keystore, typeVariable)
+		key, keyErr := t.readFile(path.Join(path.Dir(keystore), "kafka.keystore.key"), typeVariable)
+		if err := errors.Join(chainErr, keyErr); err != nil {
+			return err
+		}
+		t.derive("ssl.keystore.certificate.chain", chain, typeVariable)
+		t.derive("ssl.keystore.key", key, typeVariable)
+	} else {
+		t.derive("ssl.keystore.location", t.path(keystore), typeVariable)
+		t.derive("ssl.keystore.password", password, passwordVariable)
+		t.derive("ssl.truststore.password", password, passwordVariable)
+	}
+	const trustVariable, authVariable = "KAFKA_TLS_TRUSTSTORE_FILE", "KAFKA_TLS_CLIENT_AUTH"
+	// A missing trust store must fail the start. Without the key, every public CA would be trusted.
+	name := "kafka.truststore" + extension
+	truststore := cmp.Or(t.take(trustVariable), t.findCertificate(name), path.Join(path.Dir(keystore), name))
+	t.derive("ssl.truststore.location", t.path(truststore), trustVariable)
+	t.derive("ssl.client.auth", cmp.Or(t.take(authVariable), "required"), authVariable) // the image's default
+	for listener := range t.protocols() {
+		variable := "KAFKA_TLS_" + listener + "_CLIENT_AUTH"
+		t.derive(listenerKey(listener, "ssl.client.auth"), t.take(variable), variable)
+	}
+	return nil
+}
