@@ -29,6 +29,7 @@ import (
 	"odradek/broker/replica"
 	"odradek/broker/secure"
 	"odradek/broker/server"
+	"odradek/internal/logreport"
 )
 
 // Options configure a broker.
@@ -327,7 +328,7 @@ func (b *Broker) openController(ready <-chan struct{}) error {
 		Bootstrap: b.node.Bootstrap, Controls: b.node.Voter, JoinsVoters: b.node.JoinsVoters,
 		Host: clients.AdvertisedHost, Port: clients.AdvertisedPort, Endpoints: b.endpoints(), Rack: b.node.Rack, Cordoned: b.cordoned, Ready: ready, Static: b.options.Static.Values(), Users: b.users.initial,
 		InitialLevel: metadata.LevelNamed(b.node.InitialMetadataVersion),
-		Control:      b.node.Control, Mutate: b.countMutation, LogDirs: b.describeDirs,
+		Control:      b.node.Control, Mutate: b.countMutation, LogDirs: b.describeDirs, Logs: b.logReporter(),
 		Logger: b.loggers.Logger("controller"), OnFailure: b.options.OnFailure,
 	})
 	if err != nil {
@@ -344,6 +345,20 @@ func (b *Broker) describeDirs() *kmsg.DescribeLogDirsResponse {
 	resp.Dirs = api.LogDirs(b.replicas.Dirs(), kmsg.NewPtrDescribeLogDirsRequest())
 	return resp
 }
+
+// logReporter returns the source of the controller's reports of logs, or nil for a node without replicas.
+func (b *Broker) logReporter() controller.LogReporter {
+	if !b.node.Broker {
+		return nil
+	}
+	return replicaLogs{b}
+}
+
+// replicaLogs forwards to the replicas, which are opened after the controller and before it starts.
+type replicaLogs struct{ b *Broker }
+
+func (r replicaLogs) LogReports() []logreport.Report     { return r.b.replicas.LogReports() }
+func (r replicaLogs) LogReportsChanged() <-chan struct{} { return r.b.replicas.LogReportsChanged() }
 
 func (b *Broker) openReplicas() error {
 	m, err := replica.NewManager(replica.ManagerConfig{

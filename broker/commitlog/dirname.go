@@ -22,6 +22,8 @@ const (
 	DirStray
 	// DirDeleted holds a log whose deletion has begun: "…-delete".
 	DirDeleted
+	// DirTruncated holds records that a follower had to remove from its log, for a limited time: "…-truncated".
+	DirTruncated
 )
 
 const (
@@ -36,7 +38,7 @@ const (
 )
 
 // asideSuffixes end the names of logs that are not in their place.
-var asideSuffixes = map[DirKind]string{DirFuture: FutureSuffix, DirStray: StraySuffix, DirDeleted: DeletedSuffix}
+var asideSuffixes = map[DirKind]string{DirFuture: FutureSuffix, DirStray: StraySuffix, DirDeleted: DeletedSuffix, DirTruncated: "-truncated"}
 
 // ParseDirName takes the name of a directory apart. The topic is cut short where the name would have been too long, which only
 // happens to kinds other than DirCurrent.

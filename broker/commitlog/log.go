@@ -57,6 +57,8 @@ type Log struct {
 	guards      Guard                  // the last that was given out
 	loaded      *segment               // the sealed segment whose index is in memory, if any
 
+	missingStart, missingEnd int64 // see MissingSegments; guarded by mu
+
 	hints   hints
 	sealing sync.WaitGroup
 }

@@ -71,6 +71,7 @@ func (l *Log) open(opts Options) error {
 		}
 	}
 	if len(l.segments) > 0 {
+		l.noteMissing(l.startOffset, l.segments[0].base)
 		l.startOffset = max(l.startOffset, l.segments[0].base)
 	}
 	if len(l.segments) == 0 || l.startOffset > l.active().nextOffset {
@@ -202,7 +203,11 @@ func (l *Log) loadSegments(bases []int64, names []string) (clean bool, err error
 	if err != nil {
 		return false, err
 	}
+	durableEnd := l.recovery.offset
 	trusted := l.trustedSegments(sizes)
+	if l.whole && trusted == 0 && durableEnd > l.startOffset && (len(bases) == 0 || bases[0] < durableEnd) {
+		return false, fmt.Errorf("%w: the segment that ended at offset %d is missing or shorter", ErrTorn, durableEnd)
+	}
 	l.parentSynced = trusted > 0
 	for i := range trusted {
 		if err := l.loadTrusted(i, sizes[i]); err != nil {
@@ -277,6 +282,7 @@ func (l *Log) loadTrusted(i int, fileSize int64) error {
 	}
 	if !last {
 		if err := l.peek(s, size, next); err == nil {
+			l.checkSuccessor(s, next)
 			l.leaveIndex(s)
 			return nil
 		} else if !errors.Is(err, errIndexDamaged) && !errors.Is(err, fs.ErrNotExist) {
@@ -314,6 +320,10 @@ func (l *Log) loadTrusted(i int, fileSize int64) error {
 	}
 	if timeless {
 		l.logger.Warn("rebuilding index", "dir", l.dir, "segment", s.base, "error", errNoTimes)
+	}
+	if !last && s.nextOffset < next {
+		l.noteMissing(s.nextOffset, next)
+		s.nextOffset = next
 	}
 	if s.nextOffset != next {
 		return fmt.Errorf("%w: segment %d ends at %d, not %d", record.ErrCorrupt, s.base, s.nextOffset, next)

@@ -11,9 +11,11 @@ type Control struct {
 	QuorumElectionTimeout   time.Duration // of a voter that knows no leader
 	LeaderRebalance         bool
 	LeaderImbalanceCheck    time.Duration
-	MetadataSnapshotEntries int32 // 0: as many as the controller finds right
-	NumPartitions           int32 // of a new topic, unless its request says how many
-	ReplicationFactor       int16 // likewise
+	LeaderRecoveryTimeout   time.Duration // the wait for absent replicas, with an eligible leader replica
+	UncleanRecoveryTimeout  time.Duration // the same with only the last known leader
+	MetadataSnapshotEntries int32         // 0: as many as the controller finds right
+	NumPartitions           int32         // of a new topic, unless its request says how many
+	ReplicationFactor       int16         // likewise
 }
 
 var controlKeys = table(func(c *Control) []Key {
@@ -32,6 +34,10 @@ var controlKeys = table(func(c *Control) []Key {
 			Doc: "Returns leadership to preferred replicas at intervals."},
 		{Name: "leader.imbalance.check.interval.seconds", Field: &c.LeaderImbalanceCheck, Type: Long, Default: "300", Rule: atLeast(1), Importance: High, Agreement: OfLeader,
 			Doc: "Time between two checks for partitions that are not led by their preferred replica."},
+		{Name: "leader.recovery.timeout.ms", Field: &c.LeaderRecoveryTimeout, Type: Long, Default: "5000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader,
+			Doc: "How long a leaderless partition waits to compare the logs of absent replicas before it elects an eligible leader replica that has restarted."},
+		{Name: "unclean.recovery.timeout.ms", Field: &c.UncleanRecoveryTimeout, Type: Long, Default: "300000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader,
+			Doc: "How long a leaderless partition without eligible leader replicas waits to compare the logs of absent replicas before it elects its last known leader, which may have lost records."},
 		{Name: "internal.metadata.snapshot.entries", Field: &c.MetadataSnapshotEntries, Type: Int, Default: "0", Rule: atLeast(0), Importance: Low, Agreement: Own, Internal: true,
 			Doc: "Entries of the metadata log after which a snapshot replaces them; 0 lets the controller decide."},
 		{Name: "num.partitions", Field: &c.NumPartitions, Type: Int, Default: "1", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,

@@ -52,6 +52,7 @@ type active struct {
 
 	tokensChecked time.Time // for their end
 	full          fullReplicas
+	logs          logReports
 }
 
 func newActive(ctx context.Context, c *Controller) *active {
@@ -65,6 +66,7 @@ func newActive(ctx context.Context, c *Controller) *active {
 		probing: map[int32]bool{},
 		members: newMembership(c),
 		full:    fullReplicas{},
+		logs:    logReports{},
 	}
 }
 
@@ -140,6 +142,7 @@ func (a *active) turn(batch []*pending) {
 			}
 		}
 		image := a.c.Image()
+		leaderless := a.logs.note(image, batch, now)
 		plan := a.newPlan(image, now)
 		plan.AddFirstUsers(a.c.cfg.Users)
 		plan.NameCluster(a.c.clusterIDForNew())
@@ -154,6 +157,9 @@ func (a *active) turn(batch []*pending) {
 		// After the heartbeats of this batch: who sent one is not silent.
 		a.noteHeartbeats(batch, responses, now)
 		a.decideFences(plan, now)
+		for _, key := range leaderless {
+			plan.Recover(key.topic, key.index)
+		}
 		balanced := a.decideBalance(plan, now)
 		a.balancer.decide(plan, now)
 		if now.Sub(a.tokensChecked) > a.c.cfg.TokenCheckInterval {
@@ -400,6 +406,7 @@ func (a *active) newPlan(image *metadata.Image, now time.Time) *decide.Plan {
 	return decide.NewPlan(image, decide.Settings{
 		Static: cfg.Static, NumPartitions: cfg.NumPartitions, ReplicationFactor: cfg.ReplicationFactor, Full: a.lacksRoom(now),
 		Members: func() []decide.Member { return a.c.members(a.sessions.nodes, now) }, InitialLevel: cfg.InitialLevel,
+		Logs: a.logs.at(image, now), RecoveryTimeout: cfg.LeaderRecoveryTimeout, UncleanRecoveryTimeout: cfg.UncleanRecoveryTimeout,
 	}, a.c.random)
 }
 

@@ -70,6 +70,9 @@ type Config struct {
 
 	// LogDirs describes the node's data directories to the active controller. It is called after Ready was closed; nil is for nodes without replicas.
 	LogDirs func() *kmsg.DescribeLogDirsResponse
+	// Logs describes the node's replicas of leaderless partitions. It is used from Start on; nil is for
+	// nodes without replicas.
+	Logs LogReporter
 
 	Logger *slog.Logger
 	// OnFailure is told, once, that the quorum's storage failed or its log can't be understood: this process can't go on as a

@@ -15,6 +15,7 @@ import (
 	"odradek/broker/controller/decide"
 	"odradek/broker/env/buggify"
 	"odradek/broker/metadata"
+	"odradek/internal/logreport"
 )
 
 // registrationRetry is the pause after a registration that was refused.
@@ -137,6 +138,9 @@ func (c *Controller) marks() (marks []string) {
 	if c.cfg.Host == "" {
 		marks = append(marks, metadata.OnlyController)
 	}
+	if c.cfg.Logs != nil {
+		marks = append(marks, metadata.ReportsLogs)
+	}
 	return marks
 }
 
@@ -156,7 +160,7 @@ func (c *Controller) knownClusterID() string {
 
 // heartbeats keeps the session alive until the registration is not valid any more. A heartbeat is sent every interval, and at
 // once when there is news: another active controller (so that it hears of this node's end by the connection), the logs being
-// open, or the metadata having caught up with the registration. It returns false if the node was unregistered: as in Kafka, its process does
+// open, a partition without a leader, or the metadata having caught up with the registration. It returns false if the node was unregistered: as in Kafka, its process does
 // not come back by itself.
 func (c *Controller) heartbeats(ctx context.Context) bool {
 	ready := c.cfg.Ready
@@ -201,6 +205,8 @@ func (c *Controller) heartbeats(ctx context.Context) bool {
 				waiting = false
 			case <-ready:
 				waiting = false
+			case <-c.logReportsChanged(logsOpen):
+				waiting = false
 			case <-imageChanged:
 				image, imageChanged = c.dispatch.changed()
 				waiting = !c.wantsHeartbeat(image, wantFence)
@@ -215,6 +221,15 @@ func (c *Controller) heartbeats(ctx context.Context) bool {
 		interval.Stop()
 	}
 	return true
+}
+
+// logReportsChanged returns the channel that announces new reports of logs. It is nil while the logs
+// are being opened: the heartbeat that follows has the reports of all.
+func (c *Controller) logReportsChanged(logsOpen bool) <-chan struct{} {
+	if c.cfg.Logs == nil || !logsOpen {
+		return nil
+	}
+	return c.cfg.Logs.LogReportsChanged()
 }
 
 // wantsHeartbeat says whether an image is a reason to send one now: this node could be unfenced and has not asked for it, or
@@ -273,6 +288,9 @@ func (c *Controller) heartbeat(ctx context.Context, image *metadata.Image, wantF
 	req.CordonedLogDirs = c.cordoned(image)
 	if c.isFull() {
 		req.UnknownTags.Set(fullTag, nil)
+	}
+	if c.cfg.Logs != nil && !wantFence {
+		logreport.Attach(req, c.cfg.Logs.LogReports())
 	}
 	resp, version, err := c.ask(ctx, req)
 	if err != nil {

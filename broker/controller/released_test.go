@@ -16,6 +16,7 @@ func TestReleasedFields(t *testing.T) {
 	keys := config.Control{
 		NumPartitions: 2, ReplicationFactor: 3, SessionTimeout: 4, HeartbeatInterval: 5, QuorumFetchTimeout: 6, QuorumElectionTimeout: 7, LeaderImbalanceCheck: 8,
 		MetadataSnapshotEntries: 9, TokenCheckInterval: config.Defaults().TokenCheckInterval,
+		LeaderRecoveryTimeout: config.Defaults().LeaderRecoveryTimeout, UncleanRecoveryTimeout: config.Defaults().UncleanRecoveryTimeout,
 	}
 	if want := (Config{Control: keys}).withDefaults(); effective(got) != effective(want) {
 		t.Errorf("got  %+v\nwant %+v", effective(got), effective(want))

@@ -21,13 +21,15 @@ func list(disk env.Disk, dir string) ([]string, error) {
 	}), err
 }
 
-// stateOf says of a partition's directory that its log is not in use as it is: "stray" or "future". It is empty for the others.
+// stateOf says of a partition's directory that its log is not in use as it is: "stray", "future" or "truncated". It is empty for the others.
 func stateOf(dir string) string {
 	switch kind, _, _ := commitlog.ParseDirName(path.Base(dir)); kind {
 	case commitlog.DirStray:
 		return "stray"
 	case commitlog.DirFuture:
 		return "future"
+	case commitlog.DirTruncated:
+		return "truncated"
 	}
 	return ""
 }

@@ -36,6 +36,8 @@ const (
 	Controls = "node/controls"
 	// OnlyController marks a controller that is no broker: it stays fenced, has no replicas, and no client is told of it.
 	OnlyController = "node/only-controller"
+	// ReportsLogs marks a broker whose heartbeats describe its replicas of leaderless partitions.
+	ReportsLogs = "node/reports-logs"
 )
 
 // Is says whether a node registered with a mark.

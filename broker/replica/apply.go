@@ -16,6 +16,7 @@ func (m *Manager) Apply(img *metadata.Image, delta *metadata.Delta) {
 	complete, closed := m.complete, m.closed
 	if !complete {
 		m.takeAway(before, img, delta)
+		m.noteLeaderless(img, delta)
 	}
 	m.mu.Unlock()
 	if closed {
@@ -99,6 +100,7 @@ func (m *Manager) host(topic *metadata.Topic, index int32) *Partition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p.expected = !m.settled
+	p.leaderlessEpoch = m.leaderlessEpochs[partitionKey{topic.ID, index}]
 	p.home = m.homeOf(p)
 	p.dir = p.home.path + "/" + p.String()
 	for _, d := range m.dirs {
@@ -183,7 +185,7 @@ func (m *Manager) settle(img *metadata.Image) {
 		doomed.home.jobs.add(doomed.finish)
 	}
 	m.mu.Lock()
-	m.settled, m.found, m.strays = true, nil, nil
+	m.settled, m.found, m.strays, m.leaderlessEpochs = true, nil, nil, nil
 	m.mu.Unlock()
 	partitions := m.Partitions()
 	m.cfg.Logger.Info("metadata loaded", "version", img.Version, "partitions", len(partitions))

@@ -107,6 +107,13 @@ func (c *checkpointer) take(name partitionName) int64 {
 	return offset
 }
 
+// peek is take without forgetting.
+func (c *checkpointer) peek(name partitionName) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.loaded[name]
+}
+
 // markDirty has the file written in a while.
 func (c *checkpointer) markDirty() {
 	if c.dirty.CompareAndSwap(false, true) {

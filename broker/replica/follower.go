@@ -38,6 +38,9 @@ func (p *Partition) positionLocked(leader int32) (position, bool) {
 	if p.state != online || p.lead != nil || p.leaderID != leader {
 		return position{}, false
 	}
+	if p.partialLog() {
+		return position{lastEpoch: -1, leaderEpoch: p.leaderEpoch}, true
+	}
 	start, end, epoch := p.log.Bounds()
 	return position{offset: end, logStartOffset: start, lastEpoch: epoch, leaderEpoch: p.leaderEpoch}, true
 }
@@ -60,6 +63,9 @@ func (p *Partition) replicate(leader int32, at position, answer *kmsg.FetchRespo
 	now, ok := p.positionLocked(leader)
 	if !ok || now.offset != at.offset || now.leaderEpoch != at.leaderEpoch {
 		return nil
+	}
+	if p.partialLog() {
+		return p.resolvePartial(answer.LogStartOffset)
 	}
 	if d := answer.DivergingEpoch; d.EndOffset >= 0 && d.Epoch >= 0 {
 		return p.truncateDiverging(d.Epoch, d.EndOffset)
@@ -169,6 +175,9 @@ func (p *Partition) truncateDiverging(epoch int32, endOffset int64) error {
 // truncate cuts the log at offset to. The disk is waited for with p.mu held: nothing may be read or appended until it is done,
 // and it is rare.
 func (p *Partition) truncate(to int64) error {
+	if err := p.setAsideBefore(to); err != nil {
+		return err
+	}
 	level := p.manager.cfg.Logger.Info
 	if to < p.highWatermark {
 		level = p.manager.cfg.Logger.Warn // committed records are lost, as after an unclean election
@@ -196,6 +205,8 @@ func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd
 	switch {
 	case !ok || now.offset != at.offset || now.leaderEpoch != at.leaderEpoch:
 		return nil
+	case p.partialLog():
+		return p.resolvePartial(leaderStart)
 	case leaderEnd < now.offset:
 		return p.truncate(leaderEnd)
 	case leaderStart > now.offset:

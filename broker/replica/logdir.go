@@ -52,6 +52,8 @@ type logDir struct {
 	// reserve says whether the directory is full; nil is never.
 	reserve *room.Reserve
 	refused atomic.Int64 // appends, since the directory is full
+
+	truncations truncations
 }
 
 func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
@@ -104,6 +106,7 @@ func (d *logDir) prepare() error {
 		}
 	}
 	m.findAside(d, names)
+	d.findTruncated(names)
 	return nil
 }
 

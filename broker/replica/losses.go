@@ -170,7 +170,8 @@ func (p *Partition) fail(cause error) {
 
 // lose begins what is told at the top of this file. p.mu is held.
 func (p *Partition) lose(cause error) {
-	p.state, p.lost = offline, true
+	p.state, p.lost, p.wasInSync = offline, true, false
+	p.updateReport()
 	sometimes.Reached(sometimes.ReplicaLost)
 	p.manager.cfg.Logger.Error("replica offline: it may have lost records", "partition", p.String(), "error", cause)
 	p.manager.losses.tell(p, true)

@@ -94,14 +94,15 @@ type Manager struct {
 	// image is the newest that Apply got.
 	image atomic.Pointer[metadata.Image]
 
-	dirs      []*logDir
-	moves     *jobs
-	throttles throttles
-	lag       *lagChecker
-	alter     *alterSender
-	losses    *lossSender
-	fetchers  *fetchers
-	cleaning  cleaning
+	dirs       []*logDir
+	moves      *jobs
+	throttles  throttles
+	lag        *lagChecker
+	alter      *alterSender
+	losses     *lossSender
+	fetchers   *fetchers
+	cleaning   cleaning
+	leaderless *leaderless
 
 	// ready is closed when all logs of the first complete image are open.
 	ready chan struct{}
@@ -118,6 +119,8 @@ type Manager struct {
 	twice map[string]bool
 	// takenAway are replicas that were given up while this node was down. It doesn't change once complete is set.
 	takenAway map[partitionKey]bool
+	// leaderlessEpochs has the last leader epoch in which a partition had no leader while this node was down.
+	leaderlessEpochs map[partitionKey]int32
 	// preferred says, by name, where replicas that are not here yet are to be made; futures are moves to go on with.
 	preferred map[string]*logDir
 	futures   map[partitionKey][]asideLog
@@ -156,6 +159,9 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		preferred:  make(map[string]*logDir),
 		former:     make(map[partitionKey]bool),
 		futures:    make(map[partitionKey][]asideLog),
+		leaderless: newLeaderless(),
+
+		leaderlessEpochs: make(map[partitionKey]int32),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.image.Store(&metadata.Image{})

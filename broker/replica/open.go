@@ -117,6 +117,9 @@ func (p *Partition) openLog(cfg commitlog.Config, told bool, opts commitlog.Opti
 	if err := p.promote(); err != nil {
 		return nil, err
 	}
+	if err := p.setAsidePartial(); err != nil {
+		return nil, err
+	}
 	belongs, err := p.claim(told, opts.Cut)
 	if err != nil {
 		return nil, err
@@ -138,6 +141,9 @@ func (p *Partition) openLog(cfg commitlog.Config, told bool, opts commitlog.Opti
 	log, err := commitlog.Open(disk, p.dir, cfg, opts)
 	if errors.Is(err, commitlog.ErrTorn) {
 		err = errors.Join(err, errLost)
+	}
+	if err == nil && counted {
+		err = p.checkComplete(log, opts.Whole)
 	}
 	return log, err
 }
@@ -198,6 +204,7 @@ func (p *Partition) retire(deleting bool) (finish bool) {
 	}
 	finish = p.state != opening
 	p.state = dropped
+	p.updateReport()
 	p.deleting = deleting
 	if deleting {
 		p.endMove()

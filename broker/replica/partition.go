@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,6 +11,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/internal/logreport"
 	"odradek/internal/problem"
 )
 
@@ -51,6 +53,19 @@ type Partition struct {
 	// leadsFrom is the earliest leader epoch in which this replica may lead: the controller has it give up the one in which it was lost, and metadata
 	// that says otherwise is older than that.
 	leadsFrom int32
+	// wasInSync is set if this process has had the replica in the ISR and has lost nothing since.
+	wasInSync bool
+	// logReport describes the log while it is online and the partition has no leader; otherwise nil.
+	// It is written under mu and read without it.
+	logReport atomic.Pointer[logreport.Report]
+	// leaderlessEpoch is the last leader epoch in which the partition is known to have had no leader.
+	// A later leader may lack committed records of earlier epochs.
+	leaderlessEpoch int32
+	// copying is set while records are set aside before a truncation; copied describes them afterwards.
+	copying bool
+	copied  truncation
+	// replaceLog describes a partial log that is set aside before the next attempt to open it.
+	replaceLog *truncation
 	// deleting says, of a dropped partition, that its log is to be deleted, not kept.
 	deleting bool
 	// judged says, of what stands for a log that was found at the start, that it is to be deleted whatever it says of itself.

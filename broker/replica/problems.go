@@ -33,6 +33,7 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 		p.mu.Unlock()
 	}
 	for _, d := range m.dirs {
+		byDir[d] = append(byDir[d], d.truncatedProblems()...)
 		if setting := m.cleaning.disabledBy(); setting != "" && compacted[d] > 0 {
 			detail := fmt.Sprintf("%s; compacted replicas: %d", setting, compacted[d])
 			byDir[d] = append(byDir[d], problem.Problem{Kind: problem.CleanerDisabled, Detail: detail})

@@ -19,6 +19,7 @@ func TestReleasedFields(t *testing.T) {
 		RackAwareReads: true, ReplicaLagTimeMax: 1, ReplicaFetchWaitMax: 2, ReplicaFetchBackoff: 3, ReplicaSocketTimeout: 4, ReplicaFetchBytesMin: 5,
 		ReplicaFetchBytesMax: 6, ReplicaFetchResponseMax: 7, HighWatermarkCheckpoint: 8, RetentionCheck: 9, InitialTaskDelay: 10, DirFailureTimeout: 11,
 		RecoveryThreads: 12, MoveThreads: 13, ReplicationQuota: Windows{Samples: 14, Length: 15}, MovesQuota: Windows{Samples: 16, Length: 17},
+		TruncatedRetention: config.Defaults().Replicas.TruncatedRetention,
 	}
 	if effective(got) != keys {
 		t.Errorf("got  %+v\nwant %+v", effective(got), keys)

@@ -35,6 +35,9 @@ func (m *Manager) armRetention(after time.Duration) {
 // retain deletes what the topics' retention says.
 func (m *Manager) retain() {
 	m.retainWhere(func(*Partition) bool { return true })
+	for _, d := range m.dirs {
+		d.expireTruncated(time.Now())
+	}
 	m.armRetention(m.cfg.RetentionCheck)
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,9 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 		return
 	}
 	p.registration = reg
+	if reg.Leader == metadata.NoLeader {
+		p.leaderlessEpoch = reg.LeaderEpoch
+	}
 	p.configure(settings)
 	if p.state == online {
 		p.assume(reg)
@@ -55,6 +59,10 @@ func (p *Partition) configure(settings TopicSettings) {
 
 // assume takes the role that reg gives. p.mu is held and the log is open.
 func (p *Partition) assume(reg *metadata.Partition) {
+	defer p.updateReport()
+	if reg.LeaderEpoch >= p.leadsFrom && slices.Contains(reg.ISR, p.manager.cfg.NodeID) {
+		p.wasInSync = true
+	}
 	switch {
 	case reg.LeaderEpoch < p.leaderEpoch:
 		// An answer to AlterPartition never carries a leader epoch, so metadata can't be behind: this is a guard.
@@ -79,6 +87,9 @@ func (p *Partition) assume(reg *metadata.Partition) {
 // may be less than what was committed; readers wait until the followers have confirmed the rest. p.mu is held.
 func (p *Partition) becomeLeader(reg *metadata.Partition) {
 	p.manager.fetchers.remove(p)
+	if p.partialLog() && p.leadWithMissing() != nil {
+		return
+	}
 	end := p.log.EndOffset()
 	if err := p.log.AssignEpoch(reg.LeaderEpoch, end); err != nil {
 		p.leaderID, p.leaderEpoch = reg.Leader, reg.LeaderEpoch

@@ -29,6 +29,9 @@ func dialer(world env.Env) func(ctx context.Context, network, address string) (n
 // reserveKey is the key of the room that a node holds back. Simulated disks are in memory, and what is held back there is written.
 const reserveKey = "log.dir.reserve.bytes"
 
+// uncleanRecoveryKey limits the wait for absent replicas. Its default is longer than a simulation.
+const uncleanRecoveryKey = "unclean.recovery.timeout.ms"
+
 // serve runs a broker until the end of standard input, which stands for SIGTERM in a simulation.
 func serve(task guest.Task, world env.Env) error {
 	var settings []config.Property
@@ -37,6 +40,9 @@ func serve(task guest.Task, world env.Env) error {
 	}
 	if _, chosen := task.Settings[reserveKey]; !chosen {
 		settings = append(settings, config.Property{Key: reserveKey, Value: "65536", Origin: "guest"})
+	}
+	if _, chosen := task.Settings[uncleanRecoveryKey]; !chosen {
+		settings = append(settings, config.Property{Key: uncleanRecoveryKey, Value: "5000", Origin: "guest"})
 	}
 	slices.SortFunc(settings, func(a, b config.Property) int {
 		if a.Key < b.Key {

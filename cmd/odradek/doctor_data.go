@@ -82,7 +82,7 @@ func sortEntry(disk env.Disk, picture *doctor.Data, name string) error {
 	case commitlog.DirStray:
 		picture.Strays = append(picture.Strays, name)
 		return nil
-	case commitlog.DirFuture, commitlog.DirDeleted:
+	case commitlog.DirFuture, commitlog.DirDeleted, commitlog.DirTruncated:
 		return nil
 	}
 	picture.Quorum = picture.Quorum || name == quorumLog

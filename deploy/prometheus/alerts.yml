@@ -89,6 +89,13 @@ groups:
           summary: '{{ $labels.instance }} reports {{ $labels.kind }}'
           description: '`odradek doctor` names the setting that disables it.'
 
+      - alert: OdradekRecordsSetAside
+        expr: odradek_storage_problems{kind="records_set_aside"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} truncated records that may have been acknowledged'
+          description: A copy is kept for log.truncated.retention.ms. `odradek doctor` names the offsets and the directory.
+
       - alert: OdradekQuorumLag
         expr: odradek_quorum_lag_seconds > 30
         for: 5m

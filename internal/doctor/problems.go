@@ -24,6 +24,12 @@ var problemTexts = map[problem.Kind]problemText{
 		"Remove the cause; the node retries every log.retention.check.interval.ms"},
 	problem.MoveFailed: {Warning, "a move to another data directory failed",
 		"Remove the cause and repeat the move, or dismiss the failure by moving the replica to the directory that it is in"},
+	problem.RecordsSetAside: {Warning, "records that may have been acknowledged are missing from the leader, and were truncated and set aside",
+		"Read them with odradek log dump, produce again what is needed, and delete the directory"},
+	problem.LogSetAside: {Advice, "a log with missing segment files was set aside and is fetched again from the leader",
+		"When the replica is in sync, delete the directory to free its space"},
+	problem.SetAsideFailed: {Warning, "records that may have been acknowledged can't be set aside before they are truncated",
+		"If the disk is full, free some space: the replica stays out of sync until then"},
 }
 
 // unknownProblem presents a kind that only a later release knows.

@@ -26,6 +26,13 @@ const (
 	RetentionFailed Kind = "retention_failed"
 	// MoveFailed means that the last move of a replica to another directory failed.
 	MoveFailed Kind = "move_failed"
+	// RecordsSetAside means that a follower truncated records that may have been committed, and
+	// keeps a copy.
+	RecordsSetAside Kind = "records_set_aside"
+	// LogSetAside means that a log with missing segment files was replaced by a copy of the leader's.
+	LogSetAside Kind = "log_set_aside"
+	// SetAsideFailed means that a follower could not copy records that it has to truncate.
+	SetAsideFailed Kind = "set_aside_failed"
 )
 
 // Kinds lists the kinds that this release reports.
@@ -34,6 +41,9 @@ var Kinds = []Kind{
 	CleanerDisabled,
 	RetentionFailed,
 	MoveFailed,
+	RecordsSetAside,
+	LogSetAside,
+	SetAsideFailed,
 }
 
 // Problem is a problem of one replica, or of a whole data directory if Topic is empty.

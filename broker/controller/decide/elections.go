@@ -67,7 +67,7 @@ func (p *Plan) electOne(how int8, name string, index int32) *failure {
 			return failf(kerr.ElectionNotNeeded, "%s-%d is led by its preferred leader %d", name, index, partition.Leader)
 		}
 	} else {
-		c.election = electUnclean
+		c.election, c.requested = electUnclean, true
 		if partition.Leader != metadata.NoLeader {
 			return failf(kerr.ElectionNotNeeded, "%s-%d is led by %d", name, index, partition.Leader)
 		}
@@ -77,6 +77,9 @@ func (p *Plan) electOne(how int8, name string, index int32) *failure {
 	}
 	if how == electionPreferred {
 		return failf(kerr.PreferredLeaderNotAvailable, "Preferred leader %d of %s-%d can't lead now", partition.Replicas[0], name, index)
+	}
+	if slices.ContainsFunc(partition.Replicas, p.Image().Active) {
+		return failf(kerr.EligibleLeadersNotAvailable, "A replica of %s-%d is offline or has not reported its log yet; try again in a few seconds", name, index)
 	}
 	return failf(kerr.EligibleLeadersNotAvailable, "No replica of %s-%d is alive", name, index)
 }

@@ -30,6 +30,7 @@ const (
 //     having everything below it. When the ISR reaches the size, the ELR is empty.
 //  2. A leader is elected. A member of the ELR that is elected becomes the whole ISR. When ISR and ELR are empty the last known
 //     leader is elected as soon as it may lead: it has as much as anyone. That and an unclean election empty the ELR.
+//     Without an ISR, the replicas' logs are compared first: see recovery.go.
 //  3. When the ISR becomes empty, who led is remembered as the last known leader, until somebody leads.
 //  4. When all that a reassignment adds are in the ISR, and enough stay there when those are gone that it removes, it is done:
 //     they are gone. A node that is no replica any more is in no set either.
@@ -62,6 +63,10 @@ type partitionChange struct {
 	lostDisk []int32
 	// byLeader is set when the leader asked for the change (AlterPartition): it knows of it, the leader epoch stays.
 	byLeader bool
+	// requested is set when an operator asked for the election.
+	requested bool
+	// recovery has the replicas' logs if targetISR is empty and logs can be compared; otherwise nil.
+	recovery *recovery
 
 	isr, elr []int32 // in the making
 }
@@ -105,6 +110,9 @@ func (c *partitionChange) build() (metadata.Partition, bool) {
 	}
 	if leader != c.old.Leader || shrunk && !c.byLeader || lacks(c.replicas, c.old.Replicas) {
 		next.LeaderEpoch++
+	}
+	if c.recovery != nil && leader != metadata.NoLeader {
+		next.LeaderEpoch = max(next.LeaderEpoch, c.recovery.nextEpoch())
 	}
 	next.PartitionEpoch++
 	return next, true
@@ -172,6 +180,9 @@ func (c *partitionChange) elect(lastKnown int32) (leader int32, unclean bool) {
 				return node, false
 			}
 		}
+	}
+	if c.recovery != nil {
+		return c.recover(c.recovery, lastKnown)
 	}
 	for _, node := range c.replicas {
 		if slices.Contains(c.elr, node) && c.acceptable(node) {
@@ -244,6 +255,9 @@ func (p *Plan) full(topic *metadata.Topic, partition *metadata.Partition) func(n
 
 // commit adds the change to the batch when it is one, and returns the partition as it then is.
 func (p *Plan) commit(topic *metadata.Topic, index int32, c *partitionChange) (*metadata.Partition, bool) {
+	if len(c.targetISR) == 0 {
+		c.recovery = p.recovery(topic.ID, index, c.old)
+	}
 	next, changed := c.build()
 	if !changed {
 		return c.old, false

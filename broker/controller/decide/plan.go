@@ -13,6 +13,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,6 +34,10 @@ type Settings struct {
 	InitialLevel int16
 	// Members are those of the metadata quorum.
 	Members func() []Member
+	// Logs returns the last report of a node's replica of a leaderless partition, or nil. If Logs is
+	// nil, leaders are elected without comparing logs. See recovery.go for it and the timeouts.
+	Logs                                    func(node int32, topic metadata.UUID, index int32) *ReplicaLog
+	RecoveryTimeout, UncleanRecoveryTimeout time.Duration
 }
 
 // Plan gathers the records of one batch.

@@ -1,0 +1,140 @@
+package decide
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"odradek/broker/env/sometimes"
+	"odradek/broker/metadata"
+	"odradek/internal/logreport"
+)
+
+// Recovery of a partition without an ISR.
+//
+// The metadata records which replicas had every committed record when the ISR became empty (the
+// ELR, or else the last known leader). It can't record whether they still have them: a disk may
+// have been restored from a backup in the meantime. So such a partition stays leaderless until
+// its replicas have reported their logs, and the controller elects
+//
+//  1. immediately, a member of the ELR whose process has run since it was in the ISR;
+//  2. otherwise the candidate that the metadata names, unless another replica's log supersedes the
+//     candidate's (see logreport.Report.Supersedes).
+//
+// The second rule waits for the reports of all replicas, up to a timeout that starts with the
+// candidate's report. Without a candidate, only an unclean election chooses a leader.
+//
+// Elections from the ISR, as in every failover of a running cluster, need no reports: a process
+// that restarts leaves the ISR when it registers.
+
+// ReplicaLog is a replica's report of its log.
+type ReplicaLog struct {
+	logreport.Report
+	// Age is the time since the replica first reported its log in this leader epoch.
+	Age time.Duration
+}
+
+// recovery is the input of an election that compares logs.
+type recovery struct {
+	// logs has the reports that were made in the partition's present state, by node.
+	logs map[int32]*ReplicaLog
+	// timeout limits the wait with a candidate from the ELR, uncleanTimeout with any other.
+	timeout, uncleanTimeout time.Duration
+}
+
+// leaderEpochMax limits the leader epochs that nodes can make the controller skip to, so that
+// enough remain for later elections.
+const leaderEpochMax = math.MaxInt32 - 1<<24
+
+// Recover elects a leader for a partition that has none, if the reports of its replicas allow it.
+func (p *Plan) Recover(topicID metadata.UUID, index int32) {
+	topic := p.Image().TopicsByID[topicID]
+	if partition := topic.Partition(index); partition != nil && partition.Leader == metadata.NoLeader {
+		p.commit(topic, index, p.change(topic, partition))
+	}
+}
+
+// recovery collects the reports for a partition. It returns nil if logs can't be compared, because
+// a live replica runs a release that doesn't report them.
+func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.Partition) *recovery {
+	if p.settings.Logs == nil {
+		return nil
+	}
+	r := &recovery{logs: map[int32]*ReplicaLog{}, timeout: p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout}
+	for _, node := range partition.Replicas {
+		if !p.Image().Active(node) {
+			continue
+		}
+		if !p.Image().Brokers[node].Is(metadata.ReportsLogs) {
+			return nil
+		}
+		if log := p.settings.Logs(node, topicID, index); log != nil && log.PartitionEpoch == partition.PartitionEpoch {
+			r.logs[node] = log
+		}
+	}
+	return r
+}
+
+// recover elects a leader by the rules above, and removes replicas from the ELR whose logs the
+// leader's supersedes.
+func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, unclean bool) {
+	live := slices.DeleteFunc(slices.Clone(c.replicas), func(node int32) bool { return !c.acceptable(node) })
+	reported := slices.DeleteFunc(slices.Clone(live), func(node int32) bool { return r.logs[node] == nil })
+	eligible := slices.DeleteFunc(slices.Clone(reported), func(node int32) bool { return !slices.Contains(c.elr, node) })
+	if i := slices.IndexFunc(eligible, func(node int32) bool { return r.logs[node].Current }); i >= 0 {
+		return eligible[i], false
+	}
+	r.sortNewestFirst(reported)
+
+	awaited, timeout := c.replicas, r.timeout
+	switch {
+	case len(eligible) > 0:
+		leader = eligible[0]
+	case len(c.elr) == 0 && slices.Contains(reported, lastKnown):
+		leader, unclean = lastKnown, true
+		if !c.noELR {
+			timeout = r.uncleanTimeout
+		}
+	case c.election == electUnclean && len(reported) > 0:
+		leader, unclean = reported[0], true
+	default:
+		return metadata.NoLeader, false
+	}
+	if c.election == electUnclean && (unclean || c.requested) {
+		awaited, timeout = live, r.timeout // availability was chosen over waiting for absent replicas
+	}
+	if lacks(reported, awaited) && r.logs[leader].Age < timeout {
+		return metadata.NoLeader, false
+	}
+	if unclean && leader == lastKnown {
+		sometimes.Reached(sometimes.LastLeaderElection)
+	}
+
+	for _, node := range slices.Concat(eligible, reported) {
+		if r.logs[node].Supersedes(&r.logs[leader].Report) {
+			leader = node
+		}
+	}
+	c.elr = slices.DeleteFunc(c.elr, func(node int32) bool {
+		return r.logs[node] != nil && r.logs[leader].Supersedes(&r.logs[node].Report)
+	})
+	return leader, unclean
+}
+
+// sortNewestFirst sorts replicas that have reported by their last record's epoch and offset.
+func (r *recovery) sortNewestFirst(nodes []int32) {
+	slices.SortStableFunc(nodes, func(a, b int32) int {
+		x, y := r.logs[a], r.logs[b]
+		return cmp.Or(cmp.Compare(y.LastEpoch(), x.LastEpoch()), cmp.Compare(y.EndOffset, x.EndOffset))
+	})
+}
+
+// nextEpoch returns the smallest leader epoch that no reported log has used. It exceeds the
+// partition's own only if the metadata is older than the logs, as after a restore.
+func (r *recovery) nextEpoch() (epoch int32) {
+	for _, log := range r.logs {
+		epoch = max(epoch, min(log.LatestEpoch, leaderEpochMax)+1)
+	}
+	return epoch
+}

@@ -1,0 +1,91 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/env"
+)
+
+// A log may lack segment files, because an operator deleted them while the node was stopped.
+//
+// A replica that finds this out reports itself lost (losses.go), so that it is no longer eligible.
+// If the end of the log is missing, it then fetches the rest like any follower. If segments before
+// the end are missing, the log is partial, and one of three things happens:
+//
+//   - The leader still has the missing records: the log is set aside and fetched again.
+//   - The leader has deleted them too: nothing is missing any more.
+//   - No replica has a better log, and this one is elected: the records are lost.
+//
+// Until then, a partial log's replica fetches from offset 0, so that it can't join the ISR.
+
+// errPartial means that a leader has records whose segments this replica lacks.
+var errPartial = errors.New("segment files are missing, and the leader has their records")
+
+// partialLog reports whether segments before the end of the log are missing. p.mu is held and the
+// log is open.
+func (p *Partition) partialLog() bool {
+	start, end := p.log.MissingSegments()
+	return start < end
+}
+
+// checkComplete returns errLost, and closes the log, if it lacks records that the controller
+// expects this replica to have. whole is set if the log can't have lost unsynced records.
+func (p *Partition) checkComplete(log *commitlog.Log, whole bool) error {
+	start, end := log.MissingSegments()
+	if mark := p.home.checkpoint.peek(partitionName{p.topic, p.index}); start == end && whole {
+		start, end = log.EndOffset(), mark
+	}
+	if start >= end {
+		return nil
+	}
+	return errors.Join(fmt.Errorf("records between offsets %d and %d are missing: %w", start, end-1, errLost), log.Close())
+}
+
+// resolvePartial decides about a partial log, given the leader's log start offset. p.mu is held.
+func (p *Partition) resolvePartial(leaderStart int64) error {
+	if _, end := p.log.MissingSegments(); leaderStart >= end {
+		return p.acceptMissing()
+	}
+	p.replaceLog = &truncation{Topic: p.topic, Partition: p.index, StartOffset: p.log.StartOffset(), EndOffset: p.log.EndOffset()}
+	p.fail(errPartial)
+	return errPartial
+}
+
+// acceptMissing gives up the missing records. p.mu is held.
+func (p *Partition) acceptMissing() error {
+	if err := p.log.AcceptMissingSegments(); err != nil && !env.Passes(err) {
+		return p.storageError(err)
+	}
+	return nil
+}
+
+// leadWithMissing gives up the missing records of a replica that was elected. p.mu is held.
+func (p *Partition) leadWithMissing() error {
+	start, end := p.log.MissingSegments()
+	p.manager.cfg.Logger.Error("leading with missing segment files: their records are lost", "partition", p.String(), "fromOffset", start, "toOffset", end-1)
+	return p.acceptMissing()
+}
+
+// setAsidePartial moves a closed log out of the way if resolvePartial has decided to fetch it again.
+func (p *Partition) setAsidePartial() error {
+	p.mu.Lock()
+	partial := p.replaceLog
+	p.mu.Unlock()
+	if partial == nil {
+		return nil
+	}
+	dir, err := commitlog.SetAside(p.manager.cfg.Disk, p.dir, commitlog.DirTruncated)
+	if err != nil {
+		return err
+	}
+	p.mu.Lock()
+	p.replaceLog, p.highWatermark, p.firstDirty = nil, 0, 0
+	p.mu.Unlock()
+	if dir == "" {
+		return nil
+	}
+	partial.Refetched = true
+	return p.home.keepTruncated(dir, *partial)
+}

@@ -1,0 +1,254 @@
+package replica
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/env"
+	"odradek/broker/metadata"
+	"odradek/internal/problem"
+)
+
+// A follower truncates what its leader doesn't have. After an election from the ISR, those records
+// were never committed. After any other election they may have been: the election was unclean, or
+// it did not wait long enough for this replica. The follower then copies them first, into a
+// directory next to the log that ends in "-truncated":
+//
+//	00000000000000000100.log   the batches, as in a segment
+//	truncated.json             a truncation, below
+//
+// The directory is reported to operators until they delete it or log.truncated.retention.ms has
+// passed.
+
+const (
+	truncationFile     = "truncated.json"
+	truncationBytesMax = 4 << 10
+	// copyChunk is how many bytes are copied at a time.
+	copyChunk = 1 << 20
+)
+
+// errSettingAside postpones a truncation until the records have been copied.
+var errSettingAside = errors.New("records are being set aside before they are truncated")
+
+// truncation describes records that were set aside.
+type truncation struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// EndOffset is exclusive. The records before HighWatermark were certainly committed.
+	StartOffset   int64 `json:"start_offset"`
+	EndOffset     int64 `json:"end_offset"`
+	HighWatermark int64 `json:"high_watermark"`
+	// Refetched is set for a partial log that was replaced by a copy of the leader's (missing.go).
+	Refetched bool      `json:"refetched,omitempty"`
+	Time      time.Time `json:"time"`
+}
+
+// truncations are the "-truncated" directories of a data directory, by path.
+type truncations struct {
+	mu    sync.Mutex
+	byDir map[string]truncation
+}
+
+func (t *truncations) add(dir string, kept truncation) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byDir == nil {
+		t.byDir = map[string]truncation{}
+	}
+	t.byDir[dir] = kept
+}
+
+func (t *truncations) remove(dir string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.byDir, dir)
+}
+
+// each calls visit for every directory, in the order of their names and without the lock.
+func (t *truncations) each(visit func(dir string, kept truncation)) {
+	t.mu.Lock()
+	all := maps.Clone(t.byDir)
+	t.mu.Unlock()
+	for _, dir := range slices.Sorted(maps.Keys(all)) {
+		visit(dir, all[dir])
+	}
+}
+
+// noteLeaderless remembers, from metadata that isn't complete yet, which of this node's partitions
+// lost their leader while it was down. m.mu is held.
+func (m *Manager) noteLeaderless(img *metadata.Image, delta *metadata.Delta) {
+	for _, changed := range delta.Topics {
+		for _, index := range changed.Partitions {
+			if p := img.TopicsByID[changed.ID].Partition(index); m.hosts(p) && p.Leader == metadata.NoLeader {
+				m.leaderlessEpochs[partitionKey{changed.ID, index}] = p.LeaderEpoch
+			}
+		}
+	}
+}
+
+// setAsideBefore returns nil if the log may be truncated to an offset now. Otherwise it starts
+// copying the records, in the background because there may be many. p.mu is held.
+func (p *Partition) setAsideBefore(to int64) error {
+	to = max(to, p.log.StartOffset())
+	kept := truncation{Topic: p.topic, Partition: p.index, StartOffset: to, EndOffset: p.log.EndOffset(), HighWatermark: p.highWatermark}
+	maybeCommitted := to < p.highWatermark || p.log.EpochAt(to) < p.leaderlessEpoch
+	switch {
+	case to >= kept.EndOffset || !maybeCommitted || p.manager.cfg.TruncatedRetention == 0:
+		return nil
+	case p.copied == kept:
+		p.copied = truncation{}
+		return nil
+	case p.copying:
+		return errSettingAside
+	}
+	log, home := p.log, p.home
+	p.copying = p.manager.spawn(func() {
+		err := home.copyTruncated(log, kept)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.copying = false
+		p.recordOutcome(problem.SetAsideFailed, err)
+		// Only a full disk is worth waiting for: records that can't be read now never will be.
+		if !env.Passes(err) {
+			p.copied = kept
+		}
+	})
+	return errSettingAside
+}
+
+// copyTruncated copies records of a log into a new "-truncated" directory, durably.
+func (d *logDir) copyTruncated(log *commitlog.Log, kept truncation) error {
+	if err := d.admits(); err != nil {
+		return err
+	}
+	disk := d.manager.cfg.Disk
+	dir := d.path + "/" + commitlog.DirName(commitlog.DirTruncated, kept.Topic, kept.Partition)
+	err := disk.MkdirAll(dir)
+	if err == nil {
+		err = d.copyRecords(log, fmt.Sprintf("%s/%020d.log", dir, kept.StartOffset), kept.StartOffset, kept.EndOffset)
+	}
+	if err == nil {
+		err = d.root.sync()
+	}
+	if err == nil {
+		err = d.keepTruncated(dir, kept)
+	}
+	if err != nil {
+		_ = env.RemoveAll(disk, dir) // what remains is found at the next start, and expires
+	}
+	return err
+}
+
+func (d *logDir) copyRecords(log *commitlog.Log, name string, from, end int64) error {
+	f, err := env.OpenRecords(d.manager.cfg.Disk, name, os.O_CREATE|os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var buf []byte
+	for position := int64(0); from < end; position += int64(len(buf)) {
+		if err := d.manager.ctx.Err(); err != nil {
+			return err
+		}
+		slice, err := log.Read(from, commitlog.ReadLimits{MaxBytes: copyChunk, EndOffset: end, AtLeastOne: true})
+		if err != nil {
+			return err
+		}
+		buf = slices.Grow(buf[:0], slice.Len())[:slice.Len()]
+		err = slice.ReadInto(buf)
+		slice.Release()
+		if err == nil {
+			_, err = f.WriteAt(buf, position)
+		}
+		if err != nil {
+			return err
+		}
+		if len(buf) == 0 {
+			break
+		}
+		from = slice.NextOffset()
+	}
+	return f.Sync()
+}
+
+// keepTruncated starts the retention of a "-truncated" directory.
+func (d *logDir) keepTruncated(dir string, kept truncation) error {
+	cfg := &d.manager.cfg
+	kept.Time = time.Now().UTC()
+	d.truncations.add(dir, kept)
+	message := "set aside records that the leader lacks and that may have been committed"
+	if kept.Refetched {
+		message = "set aside a log with missing segment files: fetching it again from the leader"
+	}
+	cfg.Logger.Warn(message, "partition", fmt.Sprintf("%s-%d", kept.Topic, kept.Partition), "fromOffset", kept.StartOffset,
+		"toOffset", kept.EndOffset-1, "dir", dir, "keptFor", cfg.TruncatedRetention)
+	content, err := json.Marshal(kept)
+	if err != nil {
+		return err
+	}
+	return env.WriteFileAtomic(cfg.Disk, dir+"/"+truncationFile, content)
+}
+
+// findTruncated finds the "-truncated" directories among the entries of a data directory. One
+// without a description was interrupted by a crash; its retention starts now.
+func (d *logDir) findTruncated(names []string) {
+	for _, name := range names {
+		kind, topic, index := commitlog.ParseDirName(name)
+		if kind != commitlog.DirTruncated {
+			continue
+		}
+		dir := d.path + "/" + name
+		var kept truncation
+		content, err := env.ReadFile(d.manager.cfg.Disk, dir+"/"+truncationFile, truncationBytesMax)
+		if err != nil || json.Unmarshal(content, &kept) != nil {
+			kept = truncation{Topic: topic, Partition: index, Time: time.Now().UTC()}
+		}
+		d.truncations.add(dir, kept)
+	}
+}
+
+// expireTruncated deletes the "-truncated" directories whose retention has passed.
+func (d *logDir) expireTruncated(now time.Time) {
+	cfg := &d.manager.cfg
+	d.truncations.each(func(dir string, kept truncation) {
+		if now.Sub(kept.Time) < cfg.TruncatedRetention {
+			return
+		}
+		if err := env.RemoveAll(cfg.Disk, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			cfg.Logger.Warn("deleting records that were set aside failed", "dir", dir, "error", err)
+			return
+		}
+		cfg.Logger.Info("deleted records that were set aside: log.truncated.retention.ms has passed", "dir", dir)
+		d.truncations.remove(dir)
+	})
+}
+
+// truncatedProblems reports the "-truncated" directories that an operator has not deleted.
+func (d *logDir) truncatedProblems() (found []problem.Problem) {
+	cfg := &d.manager.cfg
+	d.truncations.each(func(dir string, kept truncation) {
+		if _, err := cfg.Disk.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			d.truncations.remove(dir)
+			return
+		}
+		p := problem.Problem{
+			Kind: problem.RecordsSetAside, Topic: kept.Topic, Partition: kept.Partition, StartOffset: kept.StartOffset, EndOffset: kept.EndOffset,
+			Detail: fmt.Sprintf("in %s until %s", dir, kept.Time.Add(cfg.TruncatedRetention).Format(time.RFC3339)),
+		}
+		if kept.Refetched {
+			p.Kind = problem.LogSetAside
+		} else if kept.HighWatermark > kept.StartOffset {
+			p.Detail = fmt.Sprintf("committed up to %d; %s", kept.HighWatermark-1, p.Detail)
+		}
+		found = append(found, p)
+	})
+	return found
+}

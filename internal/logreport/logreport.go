@@ -1,0 +1,148 @@
+// Package logreport describes a replica's log to the active controller, which compares the logs of
+// a leaderless partition before it elects a leader (unclean recovery, KIP-966).
+//
+// Kafka's controller requests this information from the brokers. Here nodes attach it to their
+// heartbeats for as long as a partition has no leader: a controller can't always dial a broker,
+// and the heartbeat that unfences a restarted node then already carries what the election needs.
+package logreport
+
+import (
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Report describes the log of one replica while its partition has no leader.
+type Report struct {
+	TopicID   uuid.UUID
+	Partition int32
+	// LeaderEpoch and PartitionEpoch identify the leaderless state in which the report was made.
+	// The log does not change in that state, because the replica neither leads nor fetches.
+	LeaderEpoch, PartitionEpoch int32
+
+	StartOffset, HighWatermark, EndOffset int64
+	// LatestEpoch is the largest leader epoch that the log knows, with or without records, or -1.
+	LatestEpoch int32
+	// Epochs are the leader epochs of the records from the last committed one to the end, newest
+	// first and at most EpochsMax. It is empty if the log has no records.
+	Epochs []Epoch
+
+	// Current is set if the replica has been in the ISR since its process started, and has lost
+	// nothing since. Only that proves that its files were not replaced by older ones.
+	Current bool
+	// Partial is set if segments before the end of the log are missing.
+	Partial bool
+}
+
+// Epoch is a leader epoch and the offset of its first record.
+type Epoch struct {
+	Epoch       int32
+	StartOffset int64
+}
+
+// EpochsMax limits Report.Epochs. The uncommitted records of a log rarely span more than two.
+const EpochsMax = 8
+
+// LastEpoch returns the leader epoch of the last record, or -1 if there is none.
+func (r *Report) LastEpoch() int32 { return r.epochAt(r.EndOffset - 1) }
+
+// epochAt returns the leader epoch of the record at offset, or -1 if the report doesn't cover it.
+func (r *Report) epochAt(offset int64) int32 {
+	for _, e := range r.Epochs {
+		if e.StartOffset <= offset {
+			return e.Epoch
+		}
+	}
+	return -1
+}
+
+// Supersedes reports whether electing r instead of other can't lose a committed record that other
+// has, and may save one that other lacks.
+//
+// A later last epoch alone is not enough. Unlike Raft, Kafka commits records of earlier epochs
+// without appending one of the current epoch, so an uncommitted record of epoch 2 may stand at
+// the offset at which a record of epoch 1 was committed in epoch 3. A log therefore supersedes
+// another only if it extends it, or if its high watermark proves the other incomplete.
+func (r *Report) Supersedes(other *Report) bool {
+	last := other.LastEpoch()
+	switch {
+	case r.Partial && !other.Partial && other.EndOffset > 0:
+		return false
+	case last >= 0 && r.epochAt(r.HighWatermark-1) > last:
+		return true // it has a committed record of an epoch that the other log never saw
+	case r.HighWatermark > other.EndOffset:
+		return r.LastEpoch() >= last || r.LastEpoch() < 0
+	}
+	contains := r.EndOffset >= other.EndOffset && (last < 0 || r.epochAt(other.EndOffset-1) == last)
+	if other.Partial && !r.Partial {
+		return contains
+	}
+	// With an earlier start offset, deleted records would reappear.
+	return contains && r.EndOffset > other.EndOffset && r.StartOffset >= other.StartOffset
+}
+
+// tag is the number of the field in BrokerHeartbeat. Its content is a sequence of entries, in
+// Kafka's encoding:
+//
+//	entry: COMPACT_BYTES that hold
+//	    topic ID UUID, partition INT32, leader epoch INT32, partition epoch INT32,
+//	    start offset INT64, high watermark INT64, end offset INT64, latest epoch INT32,
+//	    current BOOLEAN, partial BOOLEAN, count INT8, count times (epoch INT32, start offset INT64)
+//
+// Readers ignore further bytes in an entry, so that later releases can add fields.
+const tag = 0x6c6f67
+
+// bytesMax limits the field to half of a controller request, which holds over 100,000 reports.
+// Later heartbeats carry the rest, when the first partitions have leaders.
+const bytesMax = 8 << 20
+
+// Attach adds reports to a heartbeat.
+func Attach(req *kmsg.BrokerHeartbeatRequest, reports []Report) {
+	var content, entry []byte
+	for i := 0; i < len(reports) && len(content) < bytesMax; i++ {
+		r := &reports[i]
+		entry = kbin.AppendUuid(entry[:0], r.TopicID)
+		for _, n := range [...]int32{r.Partition, r.LeaderEpoch, r.PartitionEpoch} {
+			entry = kbin.AppendInt32(entry, n)
+		}
+		for _, offset := range [...]int64{r.StartOffset, r.HighWatermark, r.EndOffset} {
+			entry = kbin.AppendInt64(entry, offset)
+		}
+		entry = kbin.AppendInt32(entry, r.LatestEpoch)
+		entry = kbin.AppendBool(kbin.AppendBool(entry, r.Current), r.Partial)
+		entry = kbin.AppendInt8(entry, int8(len(r.Epochs)))
+		for _, e := range r.Epochs {
+			entry = kbin.AppendInt64(kbin.AppendInt32(entry, e.Epoch), e.StartOffset)
+		}
+		content = kbin.AppendCompactBytes(content, entry)
+	}
+	if len(content) > 0 {
+		req.UnknownTags.Set(tag, content)
+	}
+}
+
+// Attached returns the reports that Attach added, up to the first malformed one.
+func Attached(req *kmsg.BrokerHeartbeatRequest) (reports []Report) {
+	var field kbin.Reader
+	req.UnknownTags.Each(func(key uint32, content []byte) {
+		if key == tag {
+			field.Src = content
+		}
+	})
+	for len(field.Src) > 0 {
+		entry := kbin.Reader{Src: field.CompactBytes()}
+		r := Report{
+			TopicID: entry.Uuid(), Partition: entry.Int32(), LeaderEpoch: entry.Int32(), PartitionEpoch: entry.Int32(),
+			StartOffset: entry.Int64(), HighWatermark: entry.Int64(), EndOffset: entry.Int64(), LatestEpoch: entry.Int32(),
+			Current: entry.Bool(), Partial: entry.Bool(),
+		}
+		for range entry.Int8() {
+			r.Epochs = append(r.Epochs, Epoch{entry.Int32(), entry.Int64()})
+		}
+		if !entry.Ok() {
+			break
+		}
+		reports = append(reports, r)
+	}
+	return reports
+}
