@@ -94,9 +94,6 @@ type Broker struct {
 	closed       error
 }
 
-// lockName is the file whose lock keeps a second process out of a data directory.
-const lockName = ".lock"
-
 // Start opens the node's data and its listeners, and joins or forms the cluster in the background. Clients can connect at once, and
 // are answered when the node has the cluster's metadata. [Broker.Ready] reports when the node can lead partitions. Errors: those of
 // the disk and the network, env.ErrLocked, controller.ErrWrongDisk.
@@ -210,6 +207,9 @@ func (b *Broker) startController() error {
 // openDirs locks the data directories and the quorum's directory, and checks that they belong to this node. A directory whose disk
 // fails is left out, unless it is the quorum's.
 func (b *Broker) openDirs() error {
+	if err := b.findMetadataDir(); err != nil {
+		return err
+	}
 	paths := b.node.LogDirs
 	if !slices.Contains(paths, b.node.MetadataDir) {
 		paths = append([]string{b.node.MetadataDir}, paths...)
@@ -247,7 +247,7 @@ func (b *Broker) lock(dir string) error {
 	if err := disk.MkdirAll(dir); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	lock, err := disk.Lock(path.Join(dir, lockName))
+	lock, err := disk.Lock(path.Join(dir, controller.LockName))
 	if errors.Is(err, env.ErrLocked) {
 		return fmt.Errorf("data directory %s is in use by another process, or log.dirs names it twice: %w", dir, err)
 	}

@@ -111,6 +111,9 @@ func (n *Node) properties() []config.Property {
 	for id := 1; id <= n.cluster.options.nodes; id++ {
 		voters = append(voters, fmt.Sprintf("%d@%s:9093", id, hostName(id)))
 	}
+	if len(voters) == 1 {
+		voters = nil // a single voter that is named waits for brokers of an earlier cluster
+	}
 	replicas := strconv.Itoa(min(n.cluster.options.nodes, replicationMax))
 	own := []config.Property{
 		{Key: "node.id", Value: strconv.Itoa(n.ID)},

@@ -59,7 +59,8 @@ func TestALargeLogOpensWithoutBeingRead(t *testing.T) {
 	if got := reopened.EndOffset(); got != end.offset || reopened.Size() != segments*segmentBytes {
 		t.Errorf("it ends at %d with %d bytes", got, reopened.Size())
 	}
-	if ofRecords > segments*lookupWindow {
+	// Of each segment, the first header gives its time and the last ones show that no successor is missing.
+	if ofRecords > 2*segments*lookupWindow {
 		t.Errorf("%d bytes of records were read", ofRecords)
 	}
 	// That of the last segment is read: its log is written to.

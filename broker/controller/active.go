@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/controller/decide"
@@ -43,6 +44,7 @@ type active struct {
 	fence    []int32        // nodes to fence with the next batch
 	probing  map[int32]bool // nodes that are looked at; true when there was a reason to look again meanwhile
 
+	branched  bool // it has started a branch of the metadata's history
 	reprobing bool // a look at nodes without a connection is due
 
 	announcer   *announcer
@@ -113,7 +115,7 @@ func (a *active) run() {
 		case <-a.queue.wake:
 		}
 		// Whatever the reason: a heartbeat that waits here keeps its node from being fenced for silence.
-		a.turn(slices.DeleteFunc(a.queue.take(requestsPerBatchMax), a.handsOver))
+		a.turn(slices.DeleteFunc(a.queue.take(requestsPerBatchMax), func(p *pending) bool { return a.rejectsStanding(p) || a.handsOver(p) }))
 	}
 }
 
@@ -147,6 +149,7 @@ func (a *active) turn(batch []*pending) {
 		plan.AddFirstUsers(a.c.cfg.Users)
 		plan.NameCluster(a.c.clusterIDForNew())
 		plan.SettleOneValues()
+		raiseFloors(plan, batch)
 		if slices.ContainsFunc(batch, reassigns) {
 			a.balancer.stop(plan) // before what the operator wants takes effect
 		}
@@ -165,6 +168,10 @@ func (a *active) turn(batch []*pending) {
 		if now.Sub(a.tokensChecked) > a.c.cfg.TokenCheckInterval {
 			plan.DropExpiredTokens(now)
 		}
+		changes := len(plan.Batch().Records) > 0
+		if changes && !a.branched {
+			plan.StartBranch()
+		}
 
 		version, err := a.propose(image, plan.Batch())
 		if errors.Is(err, metadata.ErrStale) {
@@ -181,7 +188,7 @@ func (a *active) turn(batch []*pending) {
 			a.timer.Reset(proposalRetry)
 			return
 		}
-		a.fence = nil
+		a.fence, a.branched = nil, a.branched || changes
 		if balanced {
 			a.rebalanceAt = time.Time{}
 		}
@@ -222,8 +229,16 @@ func (a *active) handle(plan *decide.Plan, req kmsg.Request, now time.Time) kmsg
 	switch answer := resp.(type) {
 	case *kmsg.BrokerHeartbeatResponse:
 		tellSession(answer, a.c.cfg.SessionTimeout)
+		if answer.ErrorCode == kerr.StaleBrokerEpoch.Code {
+			a.attachHolder(&answer.UnknownTags, plan.Image().Brokers[req.(*kmsg.BrokerHeartbeatRequest).BrokerID])
+		}
 	case *kmsg.BrokerRegistrationResponse:
-		a.c.noteOutdated(req.(*kmsg.BrokerRegistrationRequest), answer)
+		registration := req.(*kmsg.BrokerRegistrationRequest)
+		a.c.noteOutdated(registration, answer)
+		if answer.ErrorCode == kerr.DuplicateBrokerRegistration.Code {
+			a.attachHolder(&answer.UnknownTags, plan.Image().Brokers[registration.BrokerID])
+			a.probe(registration.BrokerID, false) // the holder's machine may have restarted without closing its connections
+		}
 	}
 	return resp
 }
@@ -389,10 +404,15 @@ func (a *active) probe(id int32, reset bool) {
 			delete(a.probing, id)
 			now := a.c.Image().Brokers[id]
 			switch {
-			case now == nil || now.Epoch != broker.Epoch || now.Fenced:
+			case now == nil || now.Epoch != broker.Epoch:
 			case dead && !a.sessions.heardSince(broker, began):
-				a.c.cfg.Logger.Warn("node fenced: its process has ended", "node", id)
-				a.fence = append(a.fence, id)
+				if s := a.sessions.nodes[id]; s != nil && s.conn != nil {
+					a.sessions.ended(s.conn)
+				}
+				if !now.Fenced {
+					a.c.cfg.Logger.Warn("node fenced: its process has ended", "node", id)
+					a.fence = append(a.fence, id)
+				}
 			case again:
 				a.probe(id, reset)
 			}
@@ -406,7 +426,8 @@ func (a *active) newPlan(image *metadata.Image, now time.Time) *decide.Plan {
 	return decide.NewPlan(image, decide.Settings{
 		Static: cfg.Static, NumPartitions: cfg.NumPartitions, ReplicationFactor: cfg.ReplicationFactor, Full: a.lacksRoom(now),
 		Members: func() []decide.Member { return a.c.members(a.sessions.nodes, now) }, InitialLevel: cfg.InitialLevel,
-		Logs: a.logs.at(image, now), RecoveryTimeout: cfg.LeaderRecoveryTimeout, UncleanRecoveryTimeout: cfg.UncleanRecoveryTimeout,
+		Running: func(broker *metadata.Broker) bool { return a.running(broker, now) },
+		Logs:    a.logs.at(image, now), RecoveryTimeout: cfg.LeaderRecoveryTimeout, UncleanRecoveryTimeout: cfg.UncleanRecoveryTimeout,
 	}, a.c.random)
 }
 

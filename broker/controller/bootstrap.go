@@ -36,8 +36,8 @@ import (
 //   - A node that no address of its list leads to founds nothing, and joins without a vote, as in Kafka; controller.quorum.auto.join.enable gives
 //     it one.
 //
-// What it can't protect from is a list that changes, by a restart, between a node's answer and the founding a moment later; and a node that is
-// alone in its list and loses its disk has nobody to ask, as there is no other copy of a quorum of one.
+// What it can't protect from is a list that changes, by a restart, between a node's answer and the founding a moment later. A node that is
+// alone in its list and loses its disk has nobody to ask, and relies on its brokers to contact it (see found).
 
 const (
 	// steadyRounds is how many times in a row an address has to lead to the same node, steadyPause the time between.
@@ -249,19 +249,11 @@ func (c *Controller) listObstacle(ctx context.Context) string {
 func (c *Controller) askView(ctx context.Context, address string) (foundingView, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	p, err := dialPeer(ctx, c.cfg.Net, address, nil)
+	body, err := c.callOnce(ctx, address, foundingKey, nil)
 	if err != nil {
 		return foundingView{}, err
 	}
-	defer p.fail(context.Canceled)
-	f, err := p.call(ctx, foundingKey, 0, nil)
-	if err == nil && f.status == statusUnsupported {
-		err = errUnsupported
-	}
-	if err != nil {
-		return foundingView{}, err
-	}
-	return parseFoundingView(f.body)
+	return parseFoundingView(body)
 }
 
 // agreed says why nodes don't see the same ones.

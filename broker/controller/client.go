@@ -126,6 +126,21 @@ func (p *peer) call(ctx context.Context, key, version int16, body []byte) (respo
 	}
 }
 
+// callOnce sends a request without a Kafka key over a connection of its own, and returns the body
+// of the response. A node that doesn't know the key causes errUnsupported.
+func (c *Controller) callOnce(ctx context.Context, address string, key int16, body []byte) ([]byte, error) {
+	p, err := dialPeer(ctx, c.cfg.Net, address, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer p.fail(context.Canceled)
+	f, err := p.call(ctx, key, 0, body)
+	if err == nil && f.status != statusOK {
+		err = errUnsupported
+	}
+	return f.body, err
+}
+
 // sayHello asks a node who it is.
 func (p *peer) sayHello(ctx context.Context) (hello, error) {
 	f, err := p.call(ctx, helloKey, 0, nil)

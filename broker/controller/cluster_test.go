@@ -468,6 +468,7 @@ func TestSilenceEndsTheSession(t *testing.T) {
 		t.Errorf("fenced after %v, before its session ended", took)
 	}
 	c.nodes[silent].liveDone, c.nodes[silent].formDone = make(chan struct{}), make(chan struct{})
+	c.nodes[silent].surveyed = make(chan struct{})
 	c.nodes[silent].Start()
 	c.waitAlive(5 * time.Second)
 }

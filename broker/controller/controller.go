@@ -17,6 +17,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/controller/decide"
 	"odradek/broker/controller/raftstore"
 	"odradek/broker/metadata"
 	"odradek/internal/broadcast"
@@ -30,6 +31,8 @@ var (
 
 const (
 	quorumDir = "__cluster_metadata" // below the data directory, named as Kafka's
+	// The stores in quorumDir.
+	logDir, stableName, snapshotsDir = "log", "stable", "snapshots"
 	// snapshotThreshold is how many entries the log grows by before the image is written out, trailingLogs how many are kept
 	// for followers that lag.
 	snapshotThreshold = 4096
@@ -54,6 +57,7 @@ type Controller struct {
 	cfg         Config
 	identity    *identity
 	state       *brokerState
+	rejoin      *rejoin
 	returned    []metadata.UUID
 	incarnation metadata.UUID
 	random      *rand.Rand // the active controller's
@@ -65,6 +69,7 @@ type Controller struct {
 	peers     *peers
 
 	image      atomic.Pointer[metadata.Image]
+	applied    atomic.Uint64 // index of the last entry that the image includes
 	epoch      atomic.Int64
 	sessionEnd atomic.Pointer[time.Time] // see InSession; nil while this node is fenced
 	upToDate   atomic.Pointer[time.Time] // see UpToDate; nil before the first time
@@ -91,10 +96,15 @@ type Controller struct {
 	seen      atomic.Pointer[[]metadata.UUID]
 	stopLife  context.CancelFunc
 	started   bool
+
+	surveying     sync.WaitGroup
+	surveyed      chan struct{}          // closed after the first survey
+	clusterExists atomic.Bool            // a node that belongs to a cluster has been in contact
+	leaderHint    atomic.Pointer[string] // the leader's address according to the last peer that knew it
 }
 
 // Open reads or creates the node's identity, opens the quorum's stores and listens. From then on, the node answers other nodes
-// and takes part in the quorum if it is a member. Start makes it join or form a cluster. Errors: ErrWrongDisk, and those of the
+// and takes part in the quorum if it is a member. Start makes it join or form a cluster. Errors: ErrWrongDisk, ErrReplaced, and those of the
 // disk and the network.
 func Open(cfg Config) (*Controller, error) {
 	cfg = cfg.withDefaults()
@@ -114,6 +124,7 @@ func Open(cfg Config) (*Controller, error) {
 		removed:     make(chan struct{}),
 		formDone:    make(chan struct{}),
 		placed:      make(chan struct{}),
+		surveyed:    make(chan struct{}),
 		stopLife:    func() {},
 	}
 	c.succession = newSuccession(c)
@@ -121,6 +132,9 @@ func Open(cfg Config) (*Controller, error) {
 	c.image.Store(metadata.NewImage())
 	c.epoch.Store(-1)
 	err := makeDirDurably(cfg.Disk, cfg.Dir)
+	if err == nil {
+		err = checkNotReplaced(cfg.Disk, cfg.Dir)
+	}
 	if err == nil {
 		c.identity, err = openIdentity(cfg.Disk, cfg.Dir, cfg.NodeID, cfg.ClusterID)
 	}
@@ -138,6 +152,12 @@ func Open(cfg Config) (*Controller, error) {
 		}
 	}
 	if err == nil {
+		c.rejoin, err = openRejoin(cfg.Disk, cfg.Dir, cfg.Logger)
+	}
+	if err == nil {
+		if c.state.copied { // if it is a backup, clients may hold producer IDs that it doesn't know
+			c.rejoin.raise(decide.Floor{ProducerID: producerIDsByClock(time.Now())})
+		}
 		err = c.openQuorum()
 	}
 	if err != nil {
@@ -158,20 +178,20 @@ func (c *Controller) openQuorum() error {
 	if err := makeDirDurably(c.cfg.Disk, dir); err != nil {
 		return err
 	}
-	log, err := raftstore.OpenLog(c.cfg.Disk, path.Join(dir, "log"))
+	log, err := raftstore.OpenLog(c.cfg.Disk, path.Join(dir, logDir))
 	if err != nil {
 		return err
 	}
 	c.stores = append(c.stores, log)
 	waiter := &raftstore.Waiter{Logger: c.cfg.Logger, Closing: c.closing}
 	log.WaitBy(waiter)
-	stable, err := raftstore.OpenStable(c.cfg.Disk, path.Join(dir, "stable"))
+	stable, err := raftstore.OpenStable(c.cfg.Disk, path.Join(dir, stableName))
 	if err != nil {
 		return err
 	}
 	c.stores = append(c.stores, stable)
 	stable.WaitBy(waiter)
-	snapshots, err := raftstore.OpenSnapshots(c.cfg.Disk, path.Join(dir, "snapshots"))
+	snapshots, err := raftstore.OpenSnapshots(c.cfg.Disk, path.Join(dir, snapshotsDir))
 	if err != nil {
 		return err
 	}
@@ -183,7 +203,7 @@ func (c *Controller) openQuorum() error {
 	if err != nil {
 		return err
 	}
-	if !hasMetadata && c.identity.cluster() != "" {
+	if !hasMetadata && c.identity.cluster() != "" && !c.rejoin.inProgress() {
 		return fmt.Errorf("%w: %s names cluster %s, but the quorum's log in %s is missing. Restore it from a backup. If other controllers "+
 			"have the cluster's metadata, delete %s: the node then joins them as a new one. If none has, a node without the file makes a new cluster, "+
 			"which doesn't know the topics of this one: their logs are kept as strays",
@@ -192,7 +212,7 @@ func (c *Controller) openQuorum() error {
 	if err := c.listen(); err != nil {
 		return err
 	}
-	cache, err := raft.NewLogCache(logCache, &watchedLog{log, c.fail})
+	cache, err := raft.NewLogCache(logCache, &watchedLog{Log: log, fail: c.fail, beforeTruncation: c.beforeTruncation})
 	if err != nil {
 		return err
 	}
@@ -219,6 +239,7 @@ func (c *Controller) listen() error {
 	c.transport = newTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: c.listener, MaxPool: connectionsPooled, Timeout: raftTimeout, Logger: raftLogger(c.cfg.Logger),
 	}), c.judgeByLog, c.cfg.lease()/heartbeatsPerLease, c.answerHeartbeat)
+	c.transport.check = c.checkGeneration
 	return nil
 }
 
@@ -255,6 +276,7 @@ func (c *Controller) observeLeaders() {
 				leader := o.Data.(raft.LeaderObservation)
 				c.succession.leaderIs(leader.LeaderAddr, leader.LeaderID)
 				c.bearSilence(leader.LeaderID != "")
+				c.listener.book.forget(c.raft.GetConfiguration().Configuration())
 				if address := c.leaderAddress(); address != "" {
 					c.peers.keepOnly(address)
 				}
@@ -316,6 +338,7 @@ func (c *Controller) Start() {
 		defer close(c.formDone)
 		c.form(ctx)
 	}()
+	c.surveying.Go(func() { c.surveyPeers(ctx) })
 	go c.live(ctx)
 	go c.explainWaiting(ctx)
 	if c.cfg.JoinsVoters {
@@ -364,7 +387,7 @@ func (c *Controller) Applied() uint64 { return c.raft.AppliedIndex() }
 // leaderAddress is where the quorum's leader is, "" when none is known.
 func (c *Controller) leaderAddress() string {
 	address, _ := c.raft.LeaderWithID()
-	return string(address)
+	return dialable(address)
 }
 
 // BrokerEpoch returns the epoch of this process's registration, or -1 before it is registered.
@@ -437,6 +460,7 @@ func (c *Controller) stopLiving() {
 	if c.started {
 		<-c.liveDone
 		<-c.formDone
+		c.surveying.Wait()
 	}
 }
 

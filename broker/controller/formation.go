@@ -29,7 +29,7 @@ func (c *Controller) form(ctx context.Context) {
 	}
 	c.place()
 	if c.raft.LastIndex() > 0 || c.founder() != c.cfg.NodeID {
-		c.hurry()
+		c.hurry(ctx)
 		return
 	}
 	configuration := raft.Configuration{Servers: []raft.Server{c.member(c.cfg.NodeID, c.identity.directoryID, c.listener.advertise)}}
@@ -47,7 +47,21 @@ func (c *Controller) form(ctx context.Context) {
 }
 
 // found makes the cluster with its first voters.
+//
+// Voters that have all lost their disks can't tell each other that there is a cluster. Its brokers can, if they are running: they keep
+// contacting the voters' addresses. A single voter, which has nobody else to wait for, first gives them the time to do so.
 func (c *Controller) found(ctx context.Context, configuration raft.Configuration) {
+	if len(configuration.Servers) == 1 && len(c.cfg.Controllers)+len(c.cfg.Bootstrap) > 0 {
+		select {
+		case <-time.After(time.Until(c.listener.since.Add(bootstrapGrace))):
+		case <-ctx.Done():
+			return
+		}
+	}
+	if c.clusterExists.Load() || c.rejoin.inProgress() {
+		c.cfg.Logger.Warn("not bootstrapping a new cluster: " + clusterWithoutVoters)
+		return
+	}
 	for _, d := range c.cfg.DataDirs {
 		if d.identity != nil && d.identity.cluster() != "" {
 			c.fail(fmt.Errorf("%w: %s belongs to cluster %s, whose metadata is not in %s; no new cluster is formed", ErrWrongDisk, d.Path, d.identity.cluster(), c.cfg.Dir))
@@ -78,6 +92,9 @@ func (c *Controller) seeds() []string {
 		if voter := image.Brokers[id]; voter != nil && id != c.cfg.NodeID && !slices.Contains(addresses, voter.ControllerAddress) {
 			addresses = append(addresses, voter.ControllerAddress)
 		}
+	}
+	if hint := c.leaderHint.Load(); hint != nil && *hint != c.listener.advertise && !slices.Contains(addresses, *hint) {
+		addresses = append(addresses, *hint)
 	}
 	return addresses
 }
@@ -152,12 +169,13 @@ func (c *Controller) askHello(ctx context.Context, address string) (hello, error
 func (c *Controller) hello() hello {
 	return hello{
 		nodeID: c.cfg.NodeID, directoryID: c.identity.directoryID, incarnation: c.incarnation,
-		hasCluster: c.raft.LastIndex() > 0, clusterID: c.Image().ClusterID,
+		hasCluster: c.raft.LastIndex() > 0 || c.identity.cluster() != "", clusterID: c.Image().ClusterID,
 	}
 }
 
-// hurry has the only voter there is lead at once instead of after a timeout in which nobody can speak.
-func (c *Controller) hurry() {
+// hurry has the only voter there is lead at once instead of after a timeout in which nobody can speak. It waits for the first
+// survey, which may show that this node is a clone or that its quorum was recovered without it.
+func (c *Controller) hurry(ctx context.Context) {
 	future := c.raft.GetConfiguration()
 	if future.Error() != nil {
 		return
@@ -171,7 +189,14 @@ func (c *Controller) hurry() {
 			}
 		}
 	}
-	if voters == 1 {
-		c.standNow()
+	if voters != 1 {
+		return
+	}
+	select {
+	case <-c.surveyed:
+		if !c.failed() {
+			c.standNow()
+		}
+	case <-ctx.Done():
 	}
 }

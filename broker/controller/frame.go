@@ -21,8 +21,8 @@ import (
 //	  body                            leader      uint16 length, and the address to try, or nothing
 //	                                  body
 //
-// The bodies are Kafka's, of key and version, without Kafka's headers; key -1 is a hello, whose bodies are below, -2 asks for voters and -3 has a node look at another. The status
-// says whether the node answered as the active controller, which Kafka's responses say in a different place each.
+// The bodies are Kafka's, of key and version, without Kafka's headers; negative keys are this package's own: helloKey (-1), votersKey (-2),
+// witnessKey (-3), foundingKey (-4), mutationKey (-5) and surveyKey (-6). The status says whether the node answered as the active controller, which Kafka's responses say in a different place each.
 const (
 	requestHeader  = 4 + 2 + 2
 	responseHeader = 4 + 1 + 8 + 2

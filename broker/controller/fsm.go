@@ -29,6 +29,11 @@ func (f *fsm) Apply(log *raft.Log) any {
 	if f.c.failed() {
 		return errFailed
 	}
+	if batch.BaseVersion > f.c.Image().Version {
+		f.c.stopAhead() // this log has other entries than the leader's at the same indexes and terms
+		return errFailed
+	}
+	f.c.applied.Store(log.Index)
 	image, delta, err := f.c.Image().Apply(batch)
 	if err != nil {
 		if errors.Is(err, metadata.ErrStale) {
@@ -49,18 +54,26 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) { return &imageSnapshot{f.c.I
 // Restore replaces the image by a snapshot's.
 func (f *fsm) Restore(snapshot io.ReadCloser) error {
 	defer snapshot.Close()
-	content, err := io.ReadAll(io.LimitReader(snapshot, metadata.MaxBatchBytes+1))
+	image, err := readImage(snapshot)
 	if err != nil {
 		return err
 	}
-	image, err := metadata.DecodeSnapshot(content)
-	if err != nil {
-		return err
+	if own := f.c.Image(); !image.Contains(own.Position()) && !own.Contains(image.Position()) {
+		f.c.stopAhead()
+		return ErrSuperseded
 	}
 	sometimes.Reached(sometimes.SnapshotRestored)
 	old := f.c.image.Swap(image)
 	f.c.dispatch.push(image, metadata.Diff(old, image))
 	return nil
+}
+
+func readImage(snapshot io.Reader) (*metadata.Image, error) {
+	content, err := io.ReadAll(io.LimitReader(snapshot, metadata.MaxBatchBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	return metadata.DecodeSnapshot(content)
 }
 
 type imageSnapshot struct{ image *metadata.Image }
@@ -80,7 +93,8 @@ func (s *imageSnapshot) Release() {}
 // watchedLog reports a log that can't be used any more: raft itself would go on as a member that refuses everything.
 type watchedLog struct {
 	*raftstore.Log
-	fail func(error)
+	fail             func(error)
+	beforeTruncation func(log raft.LogStore, first, last uint64) error
 }
 
 // StoreLog appends one entry.
@@ -90,7 +104,14 @@ func (w *watchedLog) StoreLog(log *raft.Log) error { return w.watch(w.Log.StoreL
 func (w *watchedLog) StoreLogs(logs []*raft.Log) error { return w.watch(w.Log.StoreLogs(logs)) }
 
 // DeleteRange deletes entries at either end.
-func (w *watchedLog) DeleteRange(min, max uint64) error { return w.watch(w.Log.DeleteRange(min, max)) }
+func (w *watchedLog) DeleteRange(min, max uint64) error {
+	if first, err := w.FirstIndex(); err == nil && min > first {
+		if err := w.beforeTruncation(w.Log, min, max); err != nil {
+			return err
+		}
+	}
+	return w.watch(w.Log.DeleteRange(min, max))
+}
 
 func (w *watchedLog) watch(err error) error {
 	if errors.Is(err, raftstore.ErrFailed) {

@@ -26,7 +26,20 @@ const (
 	metaPropertiesName = "meta.properties"
 	brokerStateName    = "broker.state"
 	identityBytesMax   = 1 << 20
+	// LockName is the file whose lock keeps a second process out of a data directory.
+	LockName = ".lock"
 )
+
+// HasQuorumLog reports whether a directory has a log or a snapshot of the metadata quorum, or is that of a node that fetches them again.
+func HasQuorumLog(disk env.Disk, dir string) bool {
+	for _, store := range []string{logDir, snapshotsDir} {
+		if names, err := disk.List(path.Join(dir, quorumDir, store)); err == nil && len(names) > 0 {
+			return true
+		}
+	}
+	_, err := disk.Stat(path.Join(dir, quorumDir, rejoinName))
+	return err == nil
+}
 
 // identity is what makes a disk this node's: meta.properties, in Kafka's format (KIP-866). It is made when the disk is first
 // used; a node whose disk is lost gets another directory id, and is then no longer taken for its old self.
@@ -78,7 +91,7 @@ func openIdentity(disk env.Disk, dir string, nodeID int32, clusterID string) (*i
 // its directory id, and would never hear a new one. broker.state, beside it, has the id. Errors: ErrWrongDisk when it doesn't, and the disk's.
 func (id *identity) restore(dir string) error {
 	quorum := path.Join(dir, quorumDir)
-	entries, err := id.disk.List(path.Join(quorum, "log"))
+	entries, err := id.disk.List(path.Join(quorum, logDir))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0 {
 		return nil
 	}
@@ -258,6 +271,13 @@ type brokerState struct {
 	// Seen are the data directories that the node ever had. The first release didn't write them.
 	Seen []seenDirectory `json:"seen_directories,omitempty"`
 
+	// Lock is the FileID of the lock file next to this one. Releases before the third didn't write it.
+	Lock string `json:"lock,omitempty"`
+
+	// predecessors are the earlier processes on this disk that may have sent a registration, whether or not it is intact.
+	predecessors []metadata.UUID
+	// copied is set if this directory is a copy of the one that wrote the file, or its files were modified by another program.
+	copied bool
 	// intact says that the logs in the directories at hold should hold all they held, as the controller is told by this process or by
 	// one to come.
 	intact bool
@@ -276,6 +296,8 @@ type seenDirectory struct {
 	Path string        `json:"path"` // when it was last there; empty when that is not known
 	// Mount is the MountID of its file system then. The first release didn't write it: see stillMounted.
 	Mount string `json:"mount,omitempty"`
+	// Lock is the FileID of its lock file then, if that is known.
+	Lock string `json:"lock,omitempty"`
 	// Away says that the node was started without it since it was last registered with it.
 	Away bool `json:"away,omitempty"`
 }
@@ -304,7 +326,7 @@ func (s *brokerState) see(dirs []DataDir) {
 			back := before && d.identity != nil && !d.identity.fresh // the first release forgot it
 			s.Seen = append(s.Seen, seenDirectory{ID: d.ID, Away: back})
 		}
-		seen(d.ID).Path, seen(d.ID).Mount = d.Path, env.MountID(s.disk, d.Path)
+		seen(d.ID).Path, seen(d.ID).Mount, seen(d.ID).Lock = d.Path, env.MountID(s.disk, d.Path), lockID(s.disk, d.Path)
 		if d.identity != nil && d.identity.fresh && s.holdsLogs(d.Path) {
 			// Its meta.properties was removed: it is the directory that was there before.
 			s.Seen = slices.DeleteFunc(s.Seen, func(old seenDirectory) bool { return old.Path == d.Path && old.ID != d.ID })
@@ -336,6 +358,19 @@ func (s *brokerState) stillMounted(disk env.Disk, dirs []DataDir) bool {
 	return true
 }
 
+// anyCopied reports whether a data directory is a copy of the one that the last process used. Its files may then be from any moment of that
+// process's life, although the machine has kept running.
+func (s *brokerState) anyCopied(disk env.Disk, dirs []DataDir) bool {
+	return slices.ContainsFunc(dirs, func(d DataDir) bool {
+		return slices.ContainsFunc(s.Seen, func(was seenDirectory) bool {
+			return was.ID == d.ID && was.Lock != "" && was.Lock != lockID(disk, d.Path)
+		})
+	})
+}
+
+// lockID identifies the lock file of a directory, which is created once and never written.
+func lockID(disk env.Disk, dir string) string { return env.FileID(disk, path.Join(dir, LockName)) }
+
 // holdsLogs says that a data directory has logs of partitions.
 func (s *brokerState) holdsLogs(dir string) bool {
 	names, err := s.disk.List(dir)
@@ -356,9 +391,12 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	}
 	bootID := disk.BootID()
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
-	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs)) {
+	lock := lockID(disk, path.Dir(name))
+	copied, predecessors := s.Lock != "" && s.Lock != lock, slices.Clone(s.Incarnations)
+	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs) || copied || s.anyCopied(disk, dirs)) {
 		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen}
 	}
+	s.Lock, s.copied, s.predecessors = lock, copied, predecessors
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0
 	directories := ids(dirs)
 	s.disk, s.name, s.own, s.available = disk, name, incarnation, directories

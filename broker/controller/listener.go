@@ -32,6 +32,7 @@ const preambleTimeout = 5 * time.Second
 type listener struct {
 	net       env.Net
 	inner     net.Listener
+	since     time.Time // when it was opened
 	advertise string
 	member    metadata.UUID // this node's directory
 	raft      chan net.Conn
@@ -39,6 +40,7 @@ type listener struct {
 	// raftEnded is called when a connection of raft's ends that the other side dialed.
 	raftEnded func()
 	offers    *offers
+	book      addressBook
 
 	mu     sync.Mutex
 	closed chan struct{}
@@ -57,7 +59,7 @@ func listen(network env.Net, address, advertise string, member metadata.UUID) (*
 		return nil, fmt.Errorf("controller: %w", err)
 	}
 	return &listener{
-		net: network, inner: inner, advertise: boundAddress(advertise, inner.Addr().String()), member: member,
+		net: network, inner: inner, since: time.Now(), advertise: boundAddress(advertise, inner.Addr().String()), member: member,
 		raft: make(chan net.Conn), closed: make(chan struct{}), conns: map[net.Conn]struct{}{}, offers: newOffers(),
 	}, nil
 }
@@ -203,7 +205,7 @@ func (a advertised) String() string { return string(a) }
 func (l *listener) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	id, where := splitMemberAddress(address)
+	id, _ := splitMemberAddress(address)
 	member, err := uuid.Parse(string(id))
 	if err != nil {
 		return nil, fmt.Errorf("controller: member %q: %w", id, err)
@@ -214,7 +216,7 @@ func (l *listener) Dial(address raft.ServerAddress, timeout time.Duration) (net.
 	var conn net.Conn
 	if offered := l.offers.take(member, min(timeout, offerWait)); offered != nil {
 		conn = &offeredConn{offered, l}
-	} else if conn, err = l.net.Dial(ctx, where); err != nil {
+	} else if conn, err = l.net.Dial(ctx, l.book.lookup(address)); err != nil {
 		return nil, err
 	}
 	if _, err := conn.Write(append([]byte{streamRaft}, member[:]...)); err != nil {

@@ -115,6 +115,9 @@ func (m *membership) take(step *memberStep) error {
 // It returns nil when there is none, or when the configurations don't agree. These are looked at again when a node registers, as one does that was
 // restarted with another one.
 func (m *membership) surplusVoter(ctx context.Context, servers []raft.Server, image *metadata.Image) *memberStep {
+	if step := votingBroker(servers, image); step != nil && generation(m.c.raft.CurrentTerm()) > 0 {
+		return step
+	}
 	if image.Voters == nil && len(m.c.cfg.Controllers) == 0 {
 		return nil
 	}
@@ -125,6 +128,19 @@ func (m *membership) surplusVoter(ctx context.Context, servers []raft.Server, im
 			continue
 		}
 		if image.Voters != nil || m.c.agreeToRemove(ctx, servers, server.ID, node) {
+			return &memberStep{removeVote, server.ID, server.Address}
+		}
+	}
+	return nil
+}
+
+// votingBroker finds a voter that lacks the controller role: a broker from which the quorum was
+// recovered. It keeps its vote until a controller has one.
+func votingBroker(servers []raft.Server, image *metadata.Image) *memberStep {
+	for _, server := range servers {
+		broker := image.Brokers[nodeOf(image, server.ID)]
+		// Releases without the mark ReportsLogs may lack the mark Controls too.
+		if server.Suffrage == raft.Voter && broker != nil && broker.Is(metadata.ReportsLogs) && !broker.Is(metadata.Controls) {
 			return &memberStep{removeVote, server.ID, server.Address}
 		}
 	}
@@ -179,18 +195,31 @@ func nextStep(servers []raft.Server, image *metadata.Image, controllers map[int3
 		id, address := serverID(broker.DirectoryID), raft.ServerAddress(broker.ControllerAddress)
 		member, known := members[id]
 		_, votes := controllers[node]
+		if i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID != id && s.Address == address }); i >= 0 {
+			// Another member has the address in the configuration. The later registration gets it.
+			if other := registered[servers[i].ID]; other != nil && (other.ControllerAddress != broker.ControllerAddress || other.Epoch < broker.Epoch) {
+				return move(servers[i], alias(servers[i].ID, other.ControllerAddress))
+			}
+			address = alias(id, broker.ControllerAddress)
+		}
 		switch {
 		case !known:
 			return &memberStep{addNonvoter, id, address}
-		case member.Address != address && member.Suffrage == raft.Voter:
-			return &memberStep{addVoter, id, address}
 		case member.Address != address:
-			return &memberStep{addNonvoter, id, address}
+			return move(member, address)
 		case votes && member.Suffrage != raft.Voter && caughtUp(broker):
 			return &memberStep{addVoter, id, address}
 		}
 	}
 	return nil
+}
+
+// move returns the step that changes a member's address and nothing else.
+func move(member raft.Server, to raft.ServerAddress) *memberStep {
+	if member.Suffrage == raft.Voter {
+		return &memberStep{addVoter, member.ID, to}
+	}
+	return &memberStep{addNonvoter, member.ID, to}
 }
 
 func serverID(directory metadata.UUID) raft.ServerID { return raft.ServerID(directory.String()) }

@@ -18,8 +18,12 @@ import (
 	"odradek/internal/logreport"
 )
 
-// registrationRetry is the pause after a registration that was refused.
-const registrationRetry = 500 * time.Millisecond
+// The pause after a rejected registration doubles between these bounds. The first rejection often only
+// makes the active controller check that this node's previous process is gone.
+const (
+	registrationRetryMin = 20 * time.Millisecond
+	registrationRetry    = 500 * time.Millisecond
+)
 
 // live registers this node and keeps its session alive, until ctx ends.
 func (c *Controller) live(ctx context.Context) {
@@ -29,7 +33,7 @@ func (c *Controller) live(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !c.failed() {
 		if !c.register(ctx) {
 			return
 		}
@@ -44,8 +48,9 @@ func (c *Controller) live(ctx context.Context) {
 
 // register registers this process. It returns false when it can't be.
 func (c *Controller) register(ctx context.Context) bool {
-	for ctx.Err() == nil {
-		resp, version, err := c.ask(ctx, c.registration())
+	var rival rivalry
+	for pause := registrationRetryMin; ctx.Err() == nil && !c.failed(); pause = min(2*pause, registrationRetry) {
+		resp, _, err := c.ask(ctx, c.registration())
 		if err != nil {
 			return false
 		}
@@ -58,7 +63,10 @@ func (c *Controller) register(ctx context.Context) bool {
 				return false
 			}
 			c.cfg.Logger.Info("registered", "epoch", registered.BrokerEpoch)
-			return c.dispatch.wait(ctx, version) == nil
+			return true
+		case diverged:
+			c.stopAhead()
+			return false
 		case kerr.InconsistentClusterID:
 			c.fail(fmt.Errorf("node %d belongs to cluster %s according to %s, but the active controller to another: check log.dirs and controller.quorum.voters: %w",
 				c.cfg.NodeID, c.knownClusterID(), c.identity.name, err))
@@ -67,14 +75,17 @@ func (c *Controller) register(ctx context.Context) bool {
 			c.fail(fmt.Errorf("registration of node %d refused: check that no other node has this node.id or a copy of the data directory (%s): %w", c.cfg.NodeID, c.identity.name, err))
 			return false
 		default:
+			if c.stopIfRivalLives(&rival, registered) {
+				return false
+			}
 			if err == kerr.UnsupportedVersion {
 				err = fmt.Errorf("the cluster has finalized features that this release does not know: start the node with the release that the other nodes run: %w", err)
 			}
-			if c.notices.due("registration "+err.Error(), time.Now()) {
+			if (pause == registrationRetry || registered.ErrorCode != kerr.DuplicateBrokerRegistration.Code) && c.notices.due("registration "+err.Error(), time.Now()) {
 				c.cfg.Logger.Warn("registration refused, will retry", "node.id", c.cfg.NodeID, "error", err)
 			}
 			select {
-			case <-time.After(registrationRetry):
+			case <-time.After(pause):
 			case <-ctx.Done():
 			}
 		}
@@ -103,6 +114,10 @@ func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 		incarnations = append(incarnations, id[:]...)
 	}
 	req.UnknownTags.Set(decide.PreviousIncarnationsTag, incarnations)
+	if c.keptLogs() {
+		req.UnknownTags.Set(decide.KeptLogsTag, nil)
+	}
+	c.standing().attach(&req.UnknownTags)
 	client := kmsg.NewBrokerRegistrationRequestListener()
 	client.Name, client.Host, client.Port = "PLAINTEXT", c.cfg.Host, uint16(c.cfg.Port)
 	controller := kmsg.NewBrokerRegistrationRequestListener()
@@ -122,6 +137,12 @@ func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 		req.Features = append(req.Features, feature)
 	}
 	return req
+}
+
+// keptLogs reports whether the quorum's directory is new, and all data directories have been in the cluster before.
+func (c *Controller) keptLogs() bool {
+	isNew := func(d DataDir) bool { return d.identity == nil || d.identity.cluster() == "" }
+	return c.identity.cluster() == "" && len(c.cfg.DataDirs) > 0 && !slices.ContainsFunc(c.cfg.DataDirs, isNew)
 }
 
 // marks are what the node says of itself beside its addresses.
@@ -178,7 +199,13 @@ func (c *Controller) heartbeats(ctx context.Context) bool {
 			c.cfg.Logger.Warn("heartbeat to the active controller failed", "error", err)
 			continue
 		}
-		if resp.ErrorCode != 0 {
+		switch {
+		case resp.ErrorCode == diverged.Code:
+			c.stopAhead()
+			return true
+		case resp.ErrorCode == kerr.StaleBrokerEpoch.Code && c.stopIfReplaced(resp):
+			return true
+		case resp.ErrorCode != 0:
 			c.cfg.Logger.Warn("registration is no longer valid", "error", kerr.ErrorForCode(resp.ErrorCode))
 			return resp.ErrorCode != kerr.BrokerIDNotRegistered.Code
 		}
@@ -292,11 +319,17 @@ func (c *Controller) heartbeat(ctx context.Context, image *metadata.Image, wantF
 	if c.cfg.Logs != nil && !wantFence {
 		logreport.Attach(req, c.cfg.Logs.LogReports())
 	}
-	resp, version, err := c.ask(ctx, req)
+	standing := c.standing()
+	standing.attach(&req.UnknownTags)
+	answer, version, err := c.ask(ctx, req)
 	if err != nil {
 		return nil, 0, err
 	}
-	return resp.(*kmsg.BrokerHeartbeatResponse), version, nil
+	resp := answer.(*kmsg.BrokerHeartbeatResponse)
+	if resp.ErrorCode == 0 && c.seesItself(image) {
+		c.rejoin.finish(standing.floor)
+	}
+	return resp, version, nil
 }
 
 func splitAddress(address string) (host string, port uint16) {

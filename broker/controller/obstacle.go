@@ -9,6 +9,13 @@ import (
 	"time"
 )
 
+const (
+	// clusterWithoutVoters is the obstacle of a voter without metadata that nodes of a cluster contact.
+	clusterWithoutVoters = "this voter has no metadata, but nodes of an existing cluster are running. It joins them when they have a leader; " + recoverAdvice +
+		". To start a new cluster instead, stop those nodes and restart this one"
+	recoverAdvice = "if most voters have lost their disks, stop a surviving node and run `odradek quorum recover --data DIR` on it"
+)
+
 // explainWaiting says why this node does not serve, for as long as it doesn't, at growing intervals. After it has served once, its heartbeats tell.
 func (c *Controller) explainWaiting(ctx context.Context) {
 	began := time.Now()
@@ -45,6 +52,9 @@ func (c *Controller) obstacle(ctx context.Context) (reason, voters string) {
 		}
 		return "the active controller has not unfenced this node", ""
 	}
+	if c.controls() && c.raft.LastIndex() == 0 && c.clusterExists.Load() && c.leaderHint.Load() == nil {
+		return clusterWithoutVoters, ""
+	}
 	if len(c.cfg.Bootstrap) > 0 {
 		return c.listObstacle(ctx), ""
 	}
@@ -56,7 +66,7 @@ func (c *Controller) obstacle(ctx context.Context) (reason, voters string) {
 	case !survey.formed && survey.reached < survey.voters:
 		return "the cluster has not formed yet, for which all voters must be up once: check controller.quorum.voters, and that these nodes run", voters
 	case c.leaderAddress() == "":
-		return "the voters of the metadata quorum have not elected a leader", voters
+		return "the voters of the metadata quorum have not elected a leader; " + recoverAdvice, voters
 	}
 	return "the active controller at " + c.leaderAddress() + " has not answered the registration", voters
 }

@@ -206,7 +206,7 @@ func (c *Controller) controllersKnown() []string {
 	if future := c.raft.GetConfiguration(); future.Error() == nil {
 		for _, server := range future.Configuration().Servers {
 			if server.Suffrage == raft.Voter {
-				known[string(server.Address)] = true
+				known[dialable(server.Address)] = true
 			}
 		}
 	}

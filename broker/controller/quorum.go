@@ -55,7 +55,7 @@ func (c *Controller) quorum(told map[int32]*session, now time.Time) Quorum {
 	q.MetadataVersion = int64(image.Version)
 	for _, server := range future.Configuration().Servers {
 		member := QuorumMember{
-			NodeID: nodeOf(image, server.ID), DirectoryID: string(server.ID), Address: string(server.Address),
+			NodeID: nodeOf(image, server.ID), DirectoryID: string(server.ID), Address: dialable(server.Address),
 			Voter: server.Suffrage == raft.Voter, MetadataVersion: -1,
 		}
 		if known := told[member.NodeID]; known != nil {

@@ -71,6 +71,9 @@ func (c *Controller) serveOne(s *serverConn, f requestFrame) error {
 		s.send(&responseFrame{correlation: f.correlation, body: view.append(nil)})
 		return nil
 	}
+	if f.key == surveyKey {
+		return c.answerSurvey(s, f)
+	}
 	if f.key == mutationKey {
 		return c.answerMutation(s, f)
 	}
@@ -86,6 +89,7 @@ func (c *Controller) serveOne(s *serverConn, f requestFrame) error {
 		s.send(&responseFrame{correlation: f.correlation, status: statusUnsupported})
 		return nil
 	}
+	c.noteMember(req)
 	c.submit(&pending{req: req, conn: s, done: func(resp kmsg.Response, version uint64, err error) {
 		answer := &responseFrame{correlation: f.correlation, metadata: version}
 		if errors.Is(err, errUnsupported) {

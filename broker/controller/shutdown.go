@@ -98,7 +98,7 @@ func (c *Controller) watchQuorum(ctx context.Context, end context.CancelCauseFun
 		others := c.otherVoters()
 		gone := make(chan bool, len(others))
 		for _, voter := range others {
-			go func() { gone <- c.isStopping(voter.ID) || c.refuses(string(voter.Address)) }()
+			go func() { gone <- c.isStopping(voter.ID) || c.refuses(dialable(voter.Address)) }()
 		}
 		left := 0
 		for range others {

@@ -26,7 +26,9 @@ import (
 type transport struct {
 	*raft.NetworkTransport
 	adapt func(raft.RPC) // changes a call before raft's loop gets it
-	calls chan raft.RPC  // what came in, for raft's loop
+	// check, if set before the first call, rejects calls by returning an error.
+	check func(raft.RPC) error
+	calls chan raft.RPC // what came in, for raft's loop
 	done  chan struct{}
 	end   sync.Once
 
@@ -66,7 +68,11 @@ func newTransport(
 		waiting: map[raft.ServerID]chan struct{}{}, open: map[*pipeline]struct{}{}, removed: map[raft.ServerID]bool{},
 	}
 	beats := &heartbeats{calls: t.calls, patience: patience, answer: answer, done: t.done}
-	inner.SetHeartbeatHandler(beats.handle)
+	inner.SetHeartbeatHandler(func(call raft.RPC) {
+		if !t.rejects(call) {
+			beats.handle(call)
+		}
+	})
 	go t.pass()
 	return t
 }
@@ -76,6 +82,9 @@ func (t *transport) pass() {
 	for {
 		select {
 		case call := <-t.NetworkTransport.Consumer():
+			if t.rejects(call) {
+				continue
+			}
 			t.adapt(call)
 			select {
 			case t.calls <- call:
@@ -86,6 +95,18 @@ func (t *transport) pass() {
 			return
 		}
 	}
+}
+
+// rejects responds to a call that check rejects, and reports whether it did.
+func (t *transport) rejects(call raft.RPC) bool {
+	if t.check == nil {
+		return false
+	}
+	err := t.check(call)
+	if err != nil {
+		call.Respond(nil, err)
+	}
+	return err != nil
 }
 
 // Consumer implements raft.Transport.

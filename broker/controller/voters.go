@@ -67,7 +67,7 @@ func (c *Controller) agreeToRemove(ctx context.Context, servers []raft.Server, m
 		voters := c.configuredVoters()
 		if server.ID != serverID(c.identity.directoryID) {
 			var err error
-			if voters, err = c.askVoters(ctx, string(server.Address)); err != nil {
+			if voters, err = c.askVoters(ctx, dialable(server.Address)); err != nil {
 				continue
 			}
 		}
@@ -82,19 +82,11 @@ func (c *Controller) agreeToRemove(ctx context.Context, servers []raft.Server, m
 func (c *Controller) askVoters(ctx context.Context, address string) ([]int32, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	p, err := dialPeer(ctx, c.cfg.Net, address, nil)
+	body, err := c.callOnce(ctx, address, votersKey, nil)
 	if err != nil {
 		return nil, err
 	}
-	defer p.fail(context.Canceled)
-	f, err := p.call(ctx, votersKey, 0, nil)
-	if err != nil {
-		return nil, err
-	}
-	if f.status != statusOK {
-		return nil, errUnsupported
-	}
-	return parseVoters(f.body)
+	return parseVoters(body)
 }
 
 // chosenVoters are the registered nodes that are to vote by the metadata, with their controllers' addresses.

@@ -63,16 +63,11 @@ func (c *Controller) askWitnesses(ctx context.Context, broker *metadata.Broker) 
 }
 
 func (c *Controller) askWitness(ctx context.Context, witness, broker *metadata.Broker) finding {
-	p, err := dialPeer(ctx, c.cfg.Net, witness.ControllerAddress, nil)
-	if err != nil {
+	body, err := c.callOnce(ctx, witness.ControllerAddress, witnessKey, appendWitness(nil, broker.ID, broker.IncarnationID))
+	if err != nil || len(body) != 1 {
 		return unclear
 	}
-	defer p.fail(context.Canceled)
-	f, err := p.call(ctx, witnessKey, 0, appendWitness(nil, broker.ID, broker.IncarnationID))
-	if err != nil || f.status != statusOK || len(f.body) != 1 {
-		return unclear
-	}
-	return finding(f.body[0])
+	return finding(body[0])
 }
 
 // witness looks at a node for another one.

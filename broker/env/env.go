@@ -149,6 +149,21 @@ func MountID(d Disk, dir string) string {
 	return ""
 }
 
+// FileIdentifier is an optional interface of a Disk that can tell a file from a copy of it.
+type FileIdentifier interface {
+	// FileID returns a value that stays the same while a file is not modified, and that no copy of the file has. An empty string
+	// means that this is not known.
+	FileID(name string) string
+}
+
+// FileID returns d's FileID of a file, or an empty string if d can't tell.
+func FileID(d Disk, name string) string {
+	if f, ok := d.(FileIdentifier); ok {
+		return f.FileID(name)
+	}
+	return ""
+}
+
 // Spacer is an optional interface of a Disk. Space returns the size of a directory's file system, and how much of it this process can
 // still use, in bytes.
 type Spacer interface {

@@ -161,7 +161,7 @@ func (m *Manager) reconfigure(img *metadata.Image, changed []metadata.ConfigReso
 	for _, resource := range changed {
 		if resource.Type == metadata.ResourceTopic {
 			topics[resource.Name] = true
-		} else {
+		} else if resource.Type == metadata.ResourceBroker {
 			all = true
 		}
 	}

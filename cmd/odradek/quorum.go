@@ -13,8 +13,8 @@ import (
 )
 
 func quorumCommand() *cobra.Command {
-	command := &cobra.Command{Use: "quorum", Short: "Show the metadata quorum, and change its voters"}
-	command.AddCommand(quorumDescribeCommand(), quorumAddCommand(), quorumRemoveCommand(), quorumReplaceCommand(), quorumUnregisterCommand())
+	command := &cobra.Command{Use: "quorum", Short: "Show the metadata quorum, change its voters, or recover it"}
+	command.AddCommand(quorumDescribeCommand(), quorumAddCommand(), quorumRemoveCommand(), quorumReplaceCommand(), quorumUnregisterCommand(), quorumRecoverCommand())
 	return command
 }
 

@@ -21,6 +21,9 @@ const (
 	PreviousIncarnationsTag = 1 << 20
 	// MaxPreviousIncarnations bounds their number.
 	MaxPreviousIncarnations = 64
+	// KeptLogsTag numbers a tagged field without content: the node has a new directory for the quorum's
+	// log, but has kept all directories with replicas.
+	KeptLogsTag = 1<<20 + 2
 )
 
 // RegisterBroker takes a process into the cluster as its node. It starts fenced, and a process that had the node before is
@@ -30,8 +33,9 @@ const (
 // (KIP-966 knows only the clean stop; but what a dead process wrote is in the page cache, and stays readable until the machine
 // stops). Otherwise its log may have lost acknowledged records, and it also leaves all ELRs.
 //
-// Kafka refuses a registration while the node's session lives. Here the same directory is proof enough that the process before
-// is gone (it held a lock on it), and only another directory under the same id is refused until the session ends.
+// As in Kafka, a registration is rejected while the process before may be running. The exception is a process that has
+// everything of that one: it holds the lock that the other held. The same directory ID alone proves nothing, since a
+// clone of the disk has it too.
 func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerRegistrationResponse {
 	resp := req.ResponseKind().(*kmsg.BrokerRegistrationResponse)
 	resp.BrokerEpoch = -1
@@ -62,7 +66,7 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 		p.cordon(broker, old.Cordoned) // until it says otherwise
 		p.leave(broker.ID, departure{
 			lostData: !intact(req, old, broker),
-			lostDisk: old.DirectoryID != broker.DirectoryID,
+			lostDisk: old.DirectoryID != broker.DirectoryID && !hasTag(&req.UnknownTags, KeptLogsTag),
 		})
 	}
 	return resp
@@ -95,7 +99,7 @@ func (p *Plan) checkRegistration(req *kmsg.BrokerRegistrationRequest, broker *me
 	if req.ClusterID != "" && req.ClusterID != image.ClusterID {
 		return kerr.InconsistentClusterID
 	}
-	if old := image.Brokers[broker.ID]; old != nil && !old.Fenced && old.DirectoryID != broker.DirectoryID {
+	if old := image.Brokers[broker.ID]; old != nil && old.IncarnationID != broker.IncarnationID && !intact(req, old, broker) && p.running(old, broker) {
 		return kerr.DuplicateBrokerRegistration
 	}
 	for id, other := range image.Brokers {
@@ -104,6 +108,14 @@ func (p *Plan) checkRegistration(req *kmsg.BrokerRegistrationRequest, broker *me
 		}
 	}
 	return nil
+}
+
+// running reports whether a registered process may still be running when another one registers.
+func (p *Plan) running(old, successor *metadata.Broker) bool {
+	if p.settings.Running == nil {
+		return !old.Fenced && old.DirectoryID != successor.DirectoryID
+	}
+	return p.settings.Running(old)
 }
 
 // intact says whether a node comes back with everything it had under its last registration.

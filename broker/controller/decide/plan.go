@@ -34,6 +34,9 @@ type Settings struct {
 	InitialLevel int16
 	// Members are those of the metadata quorum.
 	Members func() []Member
+	// Running reports whether the process of a registration may still be running. If it is nil, a
+	// registration with the same directory always replaces the one before.
+	Running func(*metadata.Broker) bool
 	// Logs returns the last report of a node's replica of a leaderless partition, or nil. If Logs is
 	// nil, leaders are elected without comparing logs. See recovery.go for it and the timeouts.
 	Logs                                    func(node int32, topic metadata.UUID, index int32) *ReplicaLog

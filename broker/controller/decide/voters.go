@@ -20,9 +20,11 @@ import (
 // carried out. That there is nothing to change is then no error.
 const RepeatedTag = 1 << 20
 
-func isRepeated(tags *kmsg.Tags) (repeated bool) {
-	tags.Each(func(tag uint32, _ []byte) { repeated = repeated || tag == RepeatedTag })
-	return repeated
+func isRepeated(tags *kmsg.Tags) bool { return hasTag(tags, RepeatedTag) }
+
+func hasTag(tags *kmsg.Tags, wanted uint32) (found bool) {
+	tags.Each(func(tag uint32, _ []byte) { found = found || tag == wanted })
+	return found
 }
 
 // Member is a member of the metadata quorum, as its leader knows it.

@@ -60,6 +60,9 @@ func (d *Disk) of(name string) (of *Reserve) {
 // MountID implements env.Mounter.
 func (d *Disk) MountID(dir string) string { return env.MountID(d.Disk, dir) }
 
+// FileID implements env.FileIdentifier.
+func (d *Disk) FileID(name string) string { return env.FileID(d.Disk, name) }
+
 // Full implements env.RecordDisk.
 func (d *Disk) Full(name string) bool { return d.of(name).Full() }
 

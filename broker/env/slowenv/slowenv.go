@@ -117,6 +117,9 @@ func (d *Disk) Lock(name string) (io.Closer, error) { return d.inner.Lock(name) 
 // MountID implements env.Mounter.
 func (d *Disk) MountID(dir string) string { return env.MountID(d.inner, dir) }
 
+// FileID implements env.FileIdentifier.
+func (d *Disk) FileID(name string) string { return env.FileID(d.inner, name) }
+
 // BootID implements env.Disk.
 func (d *Disk) BootID() string { return d.inner.BootID() }
 

@@ -1,0 +1,57 @@
+package decide
+
+import (
+	"odradek/broker/metadata"
+)
+
+// Floor holds numbers that a lost part of the metadata's history may have used. Logs and clients
+// still know them, so they must not be used again: replicas would confuse the records of two
+// leaders with one epoch, and leaders the batches of two producers with one ID.
+type Floor struct {
+	// LeaderEpoch and ProducerID are the smallest values that are certainly unused.
+	LeaderEpoch int32 `json:"leader_epoch"`
+	ProducerID  int64 `json:"producer_id"`
+}
+
+// producerIDFloorMax keeps producer IDs below those of mirrored producers (commitlog.ForeignProducers).
+const producerIDFloorMax = 1<<40 - 1<<34
+
+// FloorOf returns the floor above everything in an image.
+func FloorOf(image *metadata.Image) Floor {
+	floor := Floor{ProducerID: image.NextProducerID}
+	for _, topic := range image.Topics {
+		for _, partition := range topic.Partitions {
+			floor.LeaderEpoch = max(floor.LeaderEpoch, partition.LeaderEpoch+1)
+		}
+	}
+	return floor
+}
+
+// Max returns the floor that includes both f and other.
+func (f Floor) Max(other Floor) Floor {
+	return Floor{max(f.LeaderEpoch, other.LeaderEpoch), max(f.ProducerID, other.ProducerID)}
+}
+
+// RaiseTo raises the leader epochs of all partitions and the next producer ID to a floor.
+func (p *Plan) RaiseTo(floor Floor) {
+	if next := min(floor.ProducerID, producerIDFloorMax); next > p.Image().NextProducerID {
+		p.add(&metadata.ProducerIDsRecord{Next: next})
+	}
+	epoch := min(floor.LeaderEpoch, leaderEpochMax)
+	for _, topic := range p.sortedTopics() {
+		for index, partition := range topic.Partitions {
+			if partition.LeaderEpoch < epoch {
+				next := *partition
+				next.LeaderEpoch, next.PartitionEpoch = epoch, next.PartitionEpoch+1
+				p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: int32(index), Partition: next})
+			}
+		}
+	}
+}
+
+// StartBranch makes the batch the first of a new branch of the metadata's history.
+func (p *Plan) StartBranch() {
+	for _, record := range p.base.StartBranch(metadata.FormatID(p.newUUID())) {
+		p.add(record)
+	}
+}

@@ -1,0 +1,194 @@
+package controller
+
+import (
+	"cmp"
+	crand "crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"odradek/broker/controller/decide"
+	"odradek/broker/controller/raftstore"
+	"odradek/broker/env"
+	"odradek/broker/metadata"
+)
+
+const (
+	// recoveryIndexGap is how many indexes a recovery skips. The recovered snapshot is then beyond
+	// the log of every other member, so that Raft replaces these logs completely.
+	recoveryIndexGap = 1 << 24
+	// recoveryEpochGap is how many leader epochs a recovery skips, for elections that the surviving
+	// node has missed.
+	recoveryEpochGap = 1000
+)
+
+// Recovery rebuilds a metadata quorum that has lost its majority from the log of one node, which
+// may be a broker without a vote. That node becomes the only voter. The configured voters get
+// their votes back when they register, as any voter does that lost its disk.
+type Recovery struct {
+	NodeID int32
+	// Image is the metadata that the node has, including entries that may not have been committed.
+	Image *metadata.Image
+	// Index and Term identify the last entry of its log. Of several surviving nodes, the one with
+	// the largest term, and then the largest index, has the newest metadata.
+	Index, Term uint64
+	// Appended is when the leader appended the last entry; zero if a snapshot is all there is.
+	Appended time.Time
+	// LostVoters are the other voters, which lose their votes. NodeID is -1 if one never registered.
+	LostVoters []QuorumMember
+
+	disk    env.Disk
+	dir     string
+	self    raft.ServerID
+	members raft.Configuration
+}
+
+// PlanRecovery reads the quorum's log in a node's metadata directory. It changes nothing. The node
+// must be stopped, and stay so until Execute has returned. Errors: ErrWrongDisk,
+// raftstore.ErrCorrupt, and the disk's.
+func PlanRecovery(disk env.Disk, dir string) (*Recovery, error) {
+	id := &identity{name: path.Join(dir, metaPropertiesName)}
+	content, err := env.ReadFile(disk, id.name, identityBytesMax)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: %s has no %s", ErrWrongDisk, dir, metaPropertiesName)
+	}
+	if err == nil {
+		err = id.parse(string(content))
+	}
+	if err == nil {
+		err = checkNotReplaced(disk, dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := &Recovery{NodeID: id.nodeID, Image: metadata.NewImage(), disk: disk, dir: path.Join(dir, quorumDir), self: serverID(id.directoryID)}
+	if err := raftstore.Replay(disk, path.Join(r.dir, snapshotsDir), path.Join(r.dir, logDir), r.restore, r.apply); err != nil {
+		return nil, err
+	}
+	if r.Image.ClusterID == "" {
+		return nil, fmt.Errorf("%w: %s has no metadata. Use the node's metadata.log.dir, or the directory of its log.dirs that has %s, "+
+			"on a node that kept its disk", ErrWrongDisk, dir, quorumDir)
+	}
+	for _, s := range r.members.Servers {
+		if s.Suffrage == raft.Voter && s.ID != r.self {
+			r.LostVoters = append(r.LostVoters, QuorumMember{
+				NodeID: nodeOf(r.Image, s.ID), DirectoryID: string(s.ID), Address: dialable(s.Address), Voter: true, MetadataVersion: -1,
+			})
+		}
+	}
+	slices.SortFunc(r.LostVoters, func(a, b QuorumMember) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	return r, nil
+}
+
+func (r *Recovery) restore(meta *raft.SnapshotMeta, state io.Reader) (err error) {
+	r.Index, r.Term, r.members = meta.Index, meta.Term, meta.Configuration
+	r.Image, err = readImage(state)
+	return err
+}
+
+func (r *Recovery) apply(entry *raft.Log) error {
+	r.Index, r.Term, r.Appended = entry.Index, entry.Term, entry.AppendedAt
+	switch entry.Type {
+	case raft.LogConfiguration:
+		r.members = raft.DecodeConfiguration(entry.Data)
+	case raft.LogCommand:
+		batch, err := metadata.DecodeBatch(entry.Data)
+		if err != nil {
+			return fmt.Errorf("entry %d of the metadata log: %w", entry.Index, err)
+		}
+		if image, _, err := r.Image.Apply(batch); err == nil { // every node rejected it otherwise
+			r.Image = image
+		}
+	}
+	return nil
+}
+
+// Execute replaces the node's log by a snapshot in which it is the only voter. If it is interrupted,
+// it can be planned and executed again.
+func (r *Recovery) Execute() error {
+	image, err := r.recoveredImage()
+	if err != nil {
+		return err
+	}
+	term, err := r.startGeneration()
+	if err != nil {
+		return err
+	}
+	// A node that stopped because it was ahead of the quorum is no longer to reset its log.
+	if err := r.disk.Remove(path.Join(r.dir, rejoinName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	snapshots, err := raftstore.OpenSnapshots(r.disk, path.Join(r.dir, snapshotsDir))
+	if err != nil {
+		return err
+	}
+	index := r.Index + recoveryIndexGap
+	sink, err := snapshots.Create(raft.SnapshotVersionMax, index, term, r.recoveredMembers(), index, nil)
+	if err != nil {
+		return err
+	}
+	if err := (&imageSnapshot{image}).Persist(sink); err != nil {
+		return err
+	}
+	log, err := raftstore.OpenLog(r.disk, path.Join(r.dir, logDir))
+	if err != nil {
+		return err
+	}
+	return errors.Join(log.DeleteRange(0, index), log.Close())
+}
+
+// startGeneration stores the first term of the next generation, and returns it.
+func (r *Recovery) startGeneration() (uint64, error) {
+	stable, err := raftstore.OpenStable(r.disk, path.Join(r.dir, stableName))
+	if err != nil {
+		return 0, err
+	}
+	term, err := stable.GetUint64(currentTermKey)
+	if err == nil {
+		term = (generation(max(term, r.Term)) + 1) << generationBits
+		err = stable.SetUint64(currentTermKey, term)
+	}
+	return term, errors.Join(err, stable.Close())
+}
+
+// recoveredImage returns the metadata with which the quorum continues.
+//
+// The lost voters are fenced here, before the surviving node restarts. Otherwise that node would
+// leave each ISR first, and one of the lost ones would be remembered as the last replica in sync.
+func (r *Recovery) recoveredImage() (*metadata.Image, error) {
+	var seed [32]byte
+	crand.Read(seed[:])
+	noReports := func(int32, metadata.UUID, int32) *decide.ReplicaLog { return nil }
+	plan := decide.NewPlan(r.Image, decide.Settings{Logs: noReports}, rand.New(rand.NewChaCha8(seed)))
+	plan.StartBranch()
+	for _, voter := range r.LostVoters {
+		plan.Fence(voter.NodeID)
+	}
+	floor := decide.FloorOf(plan.Image())
+	plan.RaiseTo(decide.Floor{LeaderEpoch: floor.LeaderEpoch + recoveryEpochGap, ProducerID: floor.ProducerID + recoveryEpochGap*decide.ProducerIDBlock})
+	plan.RaiseTo(decide.Floor{ProducerID: producerIDsByClock(time.Now())})
+	image, _, err := r.Image.Apply(plan.Batch())
+	return image, err
+}
+
+// recoveredMembers returns the quorum's configuration: this node as the only voter, and the members
+// that had no vote.
+func (r *Recovery) recoveredMembers() raft.Configuration {
+	self := raft.Server{Suffrage: raft.Voter, ID: r.self, Address: alias(r.self, "")} // it registers its address
+	var others []raft.Server
+	for _, s := range r.members.Servers {
+		if s.ID == r.self {
+			self.Address = s.Address
+		} else if s.Suffrage != raft.Voter {
+			others = append(others, s)
+		}
+	}
+	return raft.Configuration{Servers: append([]raft.Server{self}, others...)}
+}

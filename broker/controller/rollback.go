@@ -1,0 +1,200 @@
+package controller
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/controller/decide"
+	"odradek/broker/metadata"
+)
+
+// Detecting a quorum whose log went backwards.
+//
+// Raft assumes that voters never forget. If a majority is restored from a backup, or the quorum is
+// recovered from a node that lagged, other nodes have metadata that the quorum doesn't have. Four
+// checks find such a node:
+//
+//   - Its registrations and heartbeats carry its position in the history (metadata.Position), and
+//     the active controller rejects one that its own image doesn't contain.
+//   - Raft replaces entries of its log that were committed (beforeTruncation).
+//   - It receives a snapshot of another branch, or a batch for a version that it doesn't have (fsm).
+//   - It is a voter of a quorum that has since been recovered without it (generation.go).
+//
+// A node that has not applied the lost entries yet, because it has just started, lets Raft replace
+// them. Any other node stops: its replicas and coordinators can't go back in time. It resets its
+// log at its next start (superseded.go). In both cases the node keeps a copy of its log, and has
+// the controller skip the leader epochs and producer IDs of the lost entries (decide.Floor).
+
+// ErrSuperseded means that the node's metadata is not part of the quorum's history. The node
+// follows the quorum when it is started again.
+var ErrSuperseded = errors.New("controller: this node's metadata is superseded")
+
+// standingTag numbers a tagged field of BrokerRegistration and BrokerHeartbeat:
+//
+//	cluster ID COMPACT_STRING, term INT64, version INT64, branch COMPACT_STRING,
+//	floor's leader epoch INT32, floor's producer ID INT64
+const standingTag = 1<<20 + 1
+
+// diverged is the error with which the active controller rejects a position.
+var diverged = kerr.OffsetOutOfRange
+
+// standing is a node's place in the history of a cluster, as it reports it to the active controller.
+type standing struct {
+	clusterID string // according to its disk; empty before it has joined
+	term      uint64
+	position  metadata.Position
+	floor     decide.Floor // zero unless metadata was lost
+}
+
+func (s standing) attach(tags *kmsg.Tags) {
+	b := kbin.AppendCompactString(nil, s.clusterID)
+	b = kbin.AppendInt64(kbin.AppendInt64(b, int64(s.term)), int64(s.position.Version))
+	b = kbin.AppendCompactString(b, s.position.Branch)
+	tags.Set(standingTag, kbin.AppendInt64(kbin.AppendInt32(b, s.floor.LeaderEpoch), s.floor.ProducerID))
+}
+
+// standingOf returns the standing in a request. ok is false for other requests than registrations
+// and heartbeats, and for those of earlier releases.
+func standingOf(req kmsg.Request) (s standing, ok bool) {
+	var r kbin.Reader
+	switch req := req.(type) {
+	case *kmsg.BrokerRegistrationRequest:
+		r.Src = tagged(&req.UnknownTags, standingTag)
+	case *kmsg.BrokerHeartbeatRequest:
+		r.Src = tagged(&req.UnknownTags, standingTag)
+	}
+	s = standing{
+		clusterID: r.CompactString(), term: uint64(r.Int64()),
+		position: metadata.Position{Version: uint64(r.Int64()), Branch: r.CompactString()},
+		floor:    decide.Floor{LeaderEpoch: r.Int32(), ProducerID: r.Int64()},
+	}
+	return s, r.Ok()
+}
+
+// tagged returns the content of a tagged field, or nil.
+func tagged(tags *kmsg.Tags, wanted uint32) (content []byte) {
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == wanted {
+			content = value
+		}
+	})
+	return content
+}
+
+func (c *Controller) standing() standing {
+	return standing{clusterID: c.identity.cluster(), term: c.raft.CurrentTerm(), position: c.Image().Position(), floor: c.rejoin.pendingFloor()}
+}
+
+// rejectsStanding rejects a request of a node that doesn't share this controller's history, and
+// reports whether it did.
+func (a *active) rejectsStanding(p *pending) bool {
+	s, ok := standingOf(p.req)
+	image := a.c.Image()
+	var code *kerr.Error
+	switch {
+	case !ok || p.conn == nil:
+		return false
+	case s.clusterID != "" && s.clusterID != image.ClusterID:
+		code = kerr.InconsistentClusterID
+	case generation(s.term) > generation(a.c.raft.CurrentTerm()):
+		a.c.leaveOldQuorum()
+		p.done(nil, 0, errNotActive)
+		return true
+	case image.Contains(s.position):
+		return false
+	case a.c.settled(a.c.raft.Barrier(0)) != nil:
+		// A deposed leader lacks what its successor has committed. Only the current one can commit.
+		p.done(nil, 0, errNotActive)
+		return true
+	case a.c.Image().Contains(s.position):
+		return false
+	default:
+		code = diverged
+		a.c.cfg.Logger.Error("a node has metadata that the quorum lacks: the quorum's log went backwards, as after a restore from a backup",
+			"remote", p.conn.conn.RemoteAddr(), "nodeVersion", s.position.Version, "quorumVersion", image.Version)
+	}
+	resp := p.req.ResponseKind()
+	switch resp := resp.(type) {
+	case *kmsg.BrokerRegistrationResponse:
+		resp.ErrorCode = code.Code
+	case *kmsg.BrokerHeartbeatResponse:
+		resp.ErrorCode = code.Code
+	}
+	p.done(resp, image.Version, nil)
+	return true
+}
+
+// raiseFloors applies the floors that the requests of a batch carry.
+func raiseFloors(plan *decide.Plan, batch []*pending) {
+	for _, p := range batch {
+		if s, ok := standingOf(p.req); ok && s.floor != (decide.Floor{}) {
+			plan.RaiseTo(s.floor)
+		}
+	}
+}
+
+// producerIDsByClock returns a producer ID that no cluster has reached by a time, if it has used no
+// more than one block per second. It serves where the last ID that was used is unknown.
+func producerIDsByClock(now time.Time) int64 {
+	origin := time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+	return max(int64(now.Sub(origin)/time.Second), 0) * decide.ProducerIDBlock
+}
+
+// stopAhead stops a node that has applied metadata which the quorum lacks.
+func (c *Controller) stopAhead() {
+	c.supersede(fmt.Errorf("%w: the quorum's log went backwards, as after a restore from a backup, and lacks changes that this node has applied "+
+		"(up to version %d). To keep them, stop the voters and run `odradek quorum recover --data %s`. To give them up and follow the quorum, "+
+		"start this node again", ErrSuperseded, c.Image().Version, c.cfg.Dir))
+}
+
+// supersede stops the node, and has its next process reset the quorum's log.
+func (c *Controller) supersede(cause error) {
+	if c.failed() {
+		return
+	}
+	floor := decide.FloorOf(c.Image()).Max(decide.Floor{ProducerID: producerIDsByClock(time.Now())})
+	c.fail(errors.Join(cause, c.rejoin.markSuperseded(floor)))
+}
+
+// beforeTruncation is called before Raft deletes the entries from first to the end of its log. An
+// error prevents that.
+func (c *Controller) beforeTruncation(log raft.LogStore, first, last uint64) error {
+	if first <= c.applied.Load() {
+		c.stopAhead()
+		return ErrSuperseded
+	}
+	var batches []metadata.Batch
+	for index := first; index <= last; index++ {
+		var entry raft.Log
+		if log.GetLog(index, &entry) != nil || entry.Type != raft.LogCommand {
+			continue
+		}
+		if batch, err := metadata.DecodeBatch(entry.Data); err == nil {
+			batches = append(batches, batch)
+		}
+	}
+	// A batch is computed from the image that includes the previous one, so all but the last were
+	// committed. Deleting a single one is Raft's normal business.
+	if len(batches) < 2 || batches[0].BaseVersion == batches[len(batches)-1].BaseVersion {
+		return nil
+	}
+	floor := decide.Floor{ProducerID: producerIDsByClock(time.Now())}
+	for _, batch := range batches {
+		for _, record := range batch.Records {
+			switch r := record.(type) {
+			case *metadata.PartitionRecord:
+				floor = floor.Max(decide.Floor{LeaderEpoch: r.Partition.LeaderEpoch + 1})
+			case *metadata.ProducerIDsRecord:
+				floor = floor.Max(decide.Floor{ProducerID: r.Next})
+			}
+		}
+	}
+	c.rejoin.follow(floor, batches[len(batches)-1].BaseVersion)
+	return nil
+}

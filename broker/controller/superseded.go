@@ -1,0 +1,184 @@
+package controller
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path"
+	"sync"
+
+	"odradek/broker/controller/decide"
+	"odradek/broker/env"
+)
+
+const (
+	// rejoinName is the file, in the quorum's directory, of a node whose metadata was superseded.
+	rejoinName = "superseded.json"
+	// supersededDir, next to the quorum's directory, is a copy of it from before the last time
+	// that the node gave up committed metadata.
+	supersededDir = quorumDir + ".superseded"
+	// quorumFileBytesMax is more than any file of the quorum's directory holds.
+	quorumFileBytesMax = 2 << 30
+)
+
+// rejoin is the state of a node that gives up metadata which the quorum lacks. Its file exists from
+// the detection until the active controller has accepted the floor.
+type rejoin struct {
+	disk   env.Disk
+	dir    string // the data directory
+	logger *slog.Logger
+
+	mu    sync.Mutex
+	state rejoinState
+	saved bool // the file exists
+}
+
+type rejoinState struct {
+	// Step is the next step, or empty if only the floor is left.
+	Step  string       `json:"step,omitempty"`
+	Floor decide.Floor `json:"floor"`
+}
+
+// The steps that precede opening the quorum's stores. They are separate so that a crash during the
+// second does not repeat the first with a partly deleted log.
+const (
+	stepCopy  = "copy"
+	stepReset = "reset"
+)
+
+// openRejoin reads the state, and resets the quorum's log if the last process was superseded. The
+// term and the vote stay, because they are promises to other voters.
+func openRejoin(disk env.Disk, dir string, logger *slog.Logger) (*rejoin, error) {
+	r := &rejoin{disk: disk, dir: dir, logger: logger}
+	content, err := env.ReadFile(disk, r.path(), identityBytesMax)
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(content, &r.state)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", r.path(), err)
+	}
+	r.saved = true
+	if r.state.Step == stepCopy {
+		if err := r.copyLog(); err != nil {
+			return nil, err
+		}
+		r.state.Step = stepReset
+		if err := r.save(); err != nil {
+			return nil, err
+		}
+	}
+	if r.state.Step != stepReset {
+		return r, nil
+	}
+	logger.Warn("this node's metadata was superseded: fetching it again from the quorum", "copy", path.Join(dir, supersededDir))
+	for _, store := range []string{logDir, snapshotsDir} {
+		if err := env.RemoveAll(disk, path.Join(dir, quorumDir, store)); err != nil {
+			return nil, err
+		}
+	}
+	r.state.Step = ""
+	return r, errors.Join(disk.SyncDir(path.Join(dir, quorumDir)), r.save())
+}
+
+func (r *rejoin) path() string { return path.Join(r.dir, quorumDir, rejoinName) }
+
+// save writes the state. r.mu is held, or r is not shared yet.
+func (r *rejoin) save() error {
+	content, err := json.Marshal(r.state)
+	if err != nil {
+		return err
+	}
+	r.saved = true
+	return env.WriteFileAtomic(r.disk, r.path(), content)
+}
+
+// inProgress reports whether the node may be without metadata because its log was reset.
+func (r *rejoin) inProgress() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.saved
+}
+
+// markSuperseded has the next process reset the log.
+func (r *rejoin) markSuperseded(floor decide.Floor) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.state = rejoinState{Step: stepCopy, Floor: r.state.Floor.Max(floor)}
+	return r.save()
+}
+
+// follow records that Raft is about to replace committed entries, up to a version, that this
+// process has not applied. The node follows the quorum even if nothing can be written.
+func (r *rejoin) follow(floor decide.Floor, version uint64) {
+	r.logger.Warn("the quorum's log went backwards, as after a restore from a backup: following it, and giving up the newer metadata of this node",
+		"version", version, "copy", path.Join(r.dir, supersededDir))
+	copied := r.copyLog()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.state.Floor = r.state.Floor.Max(floor)
+	if err := errors.Join(copied, r.save()); err != nil {
+		r.logger.Warn("keeping the superseded metadata failed", "error", err)
+	}
+}
+
+// raise adds to the floor that heartbeats carry, for this process only.
+func (r *rejoin) raise(floor decide.Floor) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.state.Floor = r.state.Floor.Max(floor)
+}
+
+func (r *rejoin) pendingFloor() decide.Floor {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.Floor
+}
+
+// finish ends the rejoin of a node that has the quorum's metadata, if the active controller has
+// accepted its present floor.
+func (r *rejoin) finish(accepted decide.Floor) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.state != (rejoinState{Floor: accepted}) {
+		return
+	}
+	if r.saved {
+		if err := r.disk.Remove(r.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return // the next heartbeat tries again
+		}
+	}
+	r.state, r.saved = rejoinState{}, false
+}
+
+// copyLog replaces supersededDir by a copy of the quorum's stores.
+func (r *rejoin) copyLog() error {
+	from, to := path.Join(r.dir, quorumDir), path.Join(r.dir, supersededDir)
+	if err := env.RemoveAll(r.disk, to); err != nil {
+		return err
+	}
+	files := []string{stableName}
+	for _, store := range []string{logDir, snapshotsDir} {
+		names, err := r.disk.List(path.Join(from, store))
+		if err := errors.Join(err, makeDirDurably(r.disk, path.Join(to, store))); err != nil {
+			return err
+		}
+		for _, name := range names {
+			files = append(files, path.Join(store, name))
+		}
+	}
+	for _, name := range files {
+		content, err := env.ReadFile(r.disk, path.Join(from, name), quorumFileBytesMax)
+		if err == nil {
+			err = env.WriteFileAtomic(r.disk, path.Join(to, name), content)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a snapshot may be finished or deleted meanwhile
+			return fmt.Errorf("copy %s to %s: %w", from, to, err)
+		}
+	}
+	return nil
+}

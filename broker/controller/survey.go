@@ -1,0 +1,221 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The survey finds out what Raft can't: who is at the addresses that a node knows.
+//
+// A node surveys when it starts and while it knows no leader; the leader surveys the members that
+// it doesn't hear from. Each visit is an exchange, so that a node also learns about peers whose
+// addresses it doesn't have. It may learn that
+//
+//   - a voter has moved to an address in this node's configuration (addressbook.go);
+//   - the quorum was recovered without this voter (generation.go);
+//   - this node runs on a copy of a running node's disk (replaced.go);
+//   - a cluster exists that this node, on an empty disk, must join instead of bootstrapping another;
+//   - where the leader is.
+
+const (
+	// surveyKey is the request of the survey. Its body and that of its response are a peerState.
+	surveyKey int16 = -6
+	// surveyInterval is the pause between two surveys, and before the first after the loss of a
+	// leader, so that a normal election needs none.
+	surveyInterval = time.Second
+	// bootstrapGrace is how long a single voter listens for nodes of an existing cluster before
+	// it bootstraps a new one. They contact it every retryMax.
+	bootstrapGrace = 2*retryMax + 100*time.Millisecond
+	// leaderlessNotice is the time without a leader after which the log explains why.
+	leaderlessNotice = 10 * time.Second
+)
+
+// peerState is what nodes exchange in a survey:
+//
+//	term INT64, registered BOOLEAN, address COMPACT_STRING, leader COMPACT_STRING, hello COMPACT_BYTES
+type peerState struct {
+	hello      // with the cluster ID that the node's disk has
+	term       uint64
+	registered bool
+	// address is where others dial the node, leader where it knows the quorum's leader to be.
+	address, leader string
+}
+
+func (s *peerState) append(b []byte) []byte {
+	b = kbin.AppendBool(kbin.AppendInt64(b, int64(s.term)), s.registered)
+	b = kbin.AppendCompactString(kbin.AppendCompactString(b, s.address), s.leader)
+	return kbin.AppendCompactBytes(b, s.hello.append(nil))
+}
+
+func parsePeerState(b []byte) (s peerState, err error) {
+	r := kbin.Reader{Src: b}
+	s = peerState{term: uint64(r.Int64()), registered: r.Bool(), address: r.CompactString(), leader: r.CompactString()}
+	s.hello, err = parseHello(r.CompactBytes()) // empty, and so malformed, after any error of r
+	return s, err
+}
+
+func (c *Controller) peerState() peerState {
+	s := peerState{hello: c.hello(), term: c.raft.CurrentTerm(), registered: c.BrokerEpoch() >= 0, address: c.listener.advertise, leader: c.leaderAddress()}
+	s.clusterID = c.identity.cluster()
+	return s
+}
+
+// surveyPeers runs the surveys until ctx ends.
+func (c *Controller) surveyPeers(ctx context.Context) {
+	c.survey(ctx, c.surveyTargets())
+	close(c.surveyed)
+	ledAt := time.Now()
+	for {
+		news, interval := c.leaderNews.Next(), surveyInterval
+		leads := c.raft.State() == raft.Leader
+		if leads && !c.controls() {
+			interval = retryMax // within the bootstrapGrace of the voters that are to succeed this node
+		}
+		var due <-chan time.Time
+		if leads || c.leaderAddress() == "" {
+			due = time.After(interval)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-news:
+			ledAt = time.Now()
+		case <-due:
+			peers := c.survey(ctx, c.surveyTargets())
+			if !leads && time.Since(ledAt) >= leaderlessNotice {
+				c.explainNoLeader(peers)
+			}
+		}
+	}
+}
+
+// surveyTargets returns the addresses to visit.
+func (c *Controller) surveyTargets() (targets []string) {
+	servers := c.raft.GetConfiguration().Configuration().Servers
+	if c.raft.State() == raft.Leader {
+		for _, m := range c.members(c.reported(), time.Now()) {
+			if i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == serverID(m.Directory) }); i >= 0 && !m.Reachable {
+				targets = append(targets, dialable(servers[i].Address))
+			}
+		}
+		if !c.controls() { // a broker from which the quorum was recovered: no configuration names it
+			targets = append(targets, c.seeds()...)
+		}
+	} else if len(servers) > 1 || len(c.cfg.Controllers)+len(c.cfg.Bootstrap) > 0 {
+		targets = c.seeds()
+		votes := c.turn("") >= 0
+		for _, s := range servers {
+			if votes || s.Suffrage == raft.Voter || s.ID == serverID(c.identity.directoryID) {
+				targets = append(targets, dialable(s.Address))
+			}
+		}
+	}
+	slices.Sort(targets)
+	return slices.Compact(targets)
+}
+
+// survey visits addresses concurrently, and returns the other nodes that responded.
+func (c *Controller) survey(ctx context.Context, targets []string) (peers []peerState) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var visits sync.WaitGroup
+	var mu sync.Mutex
+	seeds, own := c.seeds(), c.peerState()
+	for _, address := range targets {
+		visits.Go(func() {
+			body, err := c.callOnce(ctx, address, surveyKey, own.append(nil))
+			if err != nil {
+				return
+			}
+			peer, err := parsePeerState(body)
+			if err != nil || peer.incarnation == c.incarnation {
+				return
+			}
+			c.learnFrom(peer)
+			if slices.Contains(seeds, address) && c.sameCluster(peer) {
+				c.locate(peer)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			peers = append(peers, peer)
+		})
+	}
+	visits.Wait()
+	return peers
+}
+
+// answerSurvey responds to another node's visit.
+func (c *Controller) answerSurvey(s *serverConn, f requestFrame) error {
+	peer, err := parsePeerState(f.body)
+	if err != nil {
+		return err
+	}
+	own := c.peerState()
+	s.send(&responseFrame{correlation: f.correlation, body: own.append(nil)})
+	if peer.incarnation != c.incarnation {
+		c.learnFrom(peer)
+	}
+	return nil
+}
+
+// sameCluster reports whether a peer may be of this node's cluster: neither disk names another.
+func (c *Controller) sameCluster(peer peerState) bool {
+	own := c.identity.cluster()
+	return own == "" || peer.clusterID == "" || own == peer.clusterID
+}
+
+// learnFrom acts on the state of another process.
+func (c *Controller) learnFrom(peer peerState) {
+	if !peer.hasCluster || !c.sameCluster(peer) {
+		return
+	}
+	c.clusterExists.Store(true)
+	switch theirs, own := generation(peer.term), generation(c.raft.CurrentTerm()); {
+	case peer.directoryID == c.identity.directoryID && peer.registered && c.BrokerEpoch() < 0:
+		c.stopReplaced(fmt.Sprintf("node %d is running at %s on a directory with the same directory.id", peer.nodeID, peer.address))
+	case theirs > own && c.leaveOldQuorum():
+	case theirs >= own && peer.leader != "":
+		c.leaderHint.Store(&peer.leader)
+	}
+}
+
+// noteMember records that a cluster exists if a request comes from one of its nodes.
+func (c *Controller) noteMember(req kmsg.Request) {
+	if s, _ := standingOf(req); s.clusterID != "" || req.Key() == kmsg.BrokerHeartbeat.Int16() {
+		c.clusterExists.Store(true)
+	}
+}
+
+// explainNoLeader logs, at growing intervals, why the quorum has no leader if too few of its voters
+// responded to a survey.
+func (c *Controller) explainNoLeader(peers []peerState) {
+	voters := 0
+	var missing []string
+	for _, s := range c.raft.GetConfiguration().Configuration().Servers {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		address := dialable(s.Address)
+		switch {
+		case s.ID == serverID(c.identity.directoryID):
+		case slices.ContainsFunc(peers, func(p peerState) bool { return serverID(p.directoryID) == s.ID }):
+		case slices.ContainsFunc(peers, func(p peerState) bool { return p.address == address }):
+			missing = append(missing, address+" (has another disk)")
+		default:
+			missing = append(missing, address+" (unreachable)")
+		}
+	}
+	if voters == 0 || voters-len(missing) > voters/2 || !c.notices.due("no quorum", time.Now()) {
+		return
+	}
+	c.cfg.Logger.Error("the metadata quorum has no majority: start the missing voters; "+recoverAdvice,
+		"voters", voters, "missing", missing, "dir", c.cfg.Dir)
+}
