@@ -169,6 +169,7 @@ func Open(cfg Config) (*Controller, error) {
 	go c.hearRaft()
 	c.Subscribe(c.checkCluster)
 	c.Subscribe(c.checkVoters())
+	c.Subscribe(c.checkBrokerRole())
 	return c, nil
 }
 

@@ -33,6 +33,9 @@ const (
 //
 // Errors: ctx's, ErrClosed, and one for a request that is not for the controller.
 func (c *Controller) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if probe := asQuorumProbe(req); probe != nil {
+		return c.probeQuorum(ctx, probe), nil
+	}
 	resp, version, err := c.ask(ctx, req)
 	if err != nil {
 		return nil, err

@@ -108,6 +108,9 @@ func (c *Controller) members(told map[int32]*session, now time.Time) (members []
 		if broker := image.Brokers[m.NodeID]; broker != nil {
 			member.Reachable = !broker.Fenced || !m.HeardAt.IsZero() && now.Sub(m.HeardAt) < c.cfg.SessionTimeout
 			member.CaughtUp = m.MetadataVersion >= broker.Epoch
+			if s := told[m.NodeID]; s != nil {
+				member.Pending = s.heardAt.IsZero() && now.Before(s.deadline)
+			}
 		}
 		members = append(members, member)
 	}

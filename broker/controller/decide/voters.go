@@ -33,6 +33,8 @@ type Member struct {
 	Votes     bool
 	// Reachable says that the member's node is alive, CaughtUp that it has the metadata as of its registration.
 	Reachable, CaughtUp bool
+	// Pending reports that the leader is new, and still waits for the member's first heartbeat.
+	Pending bool
 }
 
 // SurvivesWithout says whether most voters are reachable once a member has lost its vote. Otherwise the quorum could not even agree on that.
@@ -47,6 +49,15 @@ func SurvivesWithout(members []Member, directory metadata.UUID) bool {
 		}
 	}
 	return reachable > voters/2
+}
+
+// assumeReachable returns members as they would be if all pending heartbeats arrived.
+func assumeReachable(members []Member) []Member {
+	members = slices.Clone(members)
+	for i := range members {
+		members[i].Reachable = members[i].Reachable || members[i].Pending
+	}
+	return members
 }
 
 // electorate is who votes when a change is asked for. Both lists are ascending.
@@ -157,8 +168,10 @@ func (p *Plan) removeVoter(cluster *string, id int32, directory metadata.UUID) *
 	switch {
 	case len(left) == 0:
 		return failf(kerr.InvalidRequest, "Node %d is the only voter.", id)
-	case votes && !SurvivesWithout(e.members, directory):
+	case votes && !SurvivesWithout(assumeReachable(e.members), directory):
 		return failf(kerr.InvalidRequest, "Without node %d, half or more of the voters would be unreachable: start them, or remove those first.", id)
+	case votes && !SurvivesWithout(e.members, directory):
+		return failf(kerr.RequestTimedOut, "The active controller is new, and has not received heartbeats from enough voters yet.")
 	}
 	p.chooseVoters(left)
 	return nil

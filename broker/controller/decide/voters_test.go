@@ -18,6 +18,8 @@ type electors struct {
 	votes map[int32]bool
 	down  map[int32]bool
 	slow  bool
+	// pending are the nodes among down whose first heartbeat a new leader still waits for.
+	pending map[int32]bool
 }
 
 // newElectors has five controllers, of which some vote, and node 6, which is none.
@@ -41,7 +43,7 @@ func newElectors(t *testing.T, voters ...int32) *electors {
 
 func (e *electors) members() (members []Member) {
 	for id, broker := range e.image.Brokers {
-		members = append(members, Member{Directory: broker.DirectoryID, Votes: e.votes[id], Reachable: !e.down[id], CaughtUp: true})
+		members = append(members, Member{Directory: broker.DirectoryID, Votes: e.votes[id], Reachable: !e.down[id], CaughtUp: true, Pending: e.pending[id]})
 	}
 	return members
 }
@@ -190,6 +192,25 @@ func TestSurvivesWithout(t *testing.T) {
 		}
 		if got := SurvivesWithout(members, metadata.UUID{1}); got != want {
 			t.Errorf("%s: %v", strings.ToUpper(states), got)
+		}
+	}
+}
+
+// TestRemovalWaitsForFirstHeartbeats: a new leader can't tell yet whether voters are reachable, so
+// it returns an error that clients retry.
+func TestRemovalWaitsForFirstHeartbeats(t *testing.T) {
+	e := newElectors(t, 1, 2, 3, 4)
+	for _, c := range []struct {
+		down, pending map[int32]bool
+		want          string
+	}{
+		{map[int32]bool{3: true, 4: true}, nil, kerr.InvalidRequest.Message},
+		{map[int32]bool{3: true, 4: true}, map[int32]bool{4: true}, kerr.RequestTimedOut.Message},
+		{map[int32]bool{3: true}, map[int32]bool{3: true}, ""},
+	} {
+		e.down, e.pending = c.down, c.pending
+		if got := e.ask(t, -1, asIs); got != c.want {
+			t.Errorf("silent %v, pending %v: got error %q, want %q", c.down, c.pending, got, c.want)
 		}
 	}
 }

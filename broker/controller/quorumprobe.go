@@ -1,0 +1,79 @@
+package controller
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/metadata"
+)
+
+const (
+	// voterProbeTimeout bounds the connection to a voter, its authentication and one request.
+	voterProbeTimeout = 1500 * time.Millisecond
+	// leaderProbeTimeout bounds the request to a leader that may just have lost its majority.
+	leaderProbeTimeout = 2 * time.Second
+)
+
+// asQuorumProbe returns req if it has metadata.ProbeQuorumTag, and nil otherwise.
+func asQuorumProbe(req kmsg.Request) (probe *kmsg.DescribeQuorumRequest) {
+	if describe, ok := req.(*kmsg.DescribeQuorumRequest); ok {
+		describe.UnknownTags.Each(func(tag uint32, _ []byte) {
+			if tag == metadata.ProbeQuorumTag {
+				probe = describe
+			}
+		})
+	}
+	return probe
+}
+
+// probeQuorum describes the quorum with or without an active controller, and reports which voters
+// respond to this node.
+func (c *Controller) probeQuorum(ctx context.Context, req *kmsg.DescribeQuorumRequest) *kmsg.DescribeQuorumResponse {
+	q := c.quorum(nil, time.Now())
+	responded := make([]bool, len(q.Members))
+	var probes sync.WaitGroup
+	for i, m := range q.Members {
+		if m.Voter {
+			probes.Go(func() {
+				responded[i] = directoryOf(m.DirectoryID) == c.identity.directoryID || c.responds(ctx, m.Address)
+			})
+		}
+	}
+	probes.Wait()
+	var reachable []byte
+	hasLeader := c.leaderAddress() != ""
+	for i, m := range q.Members {
+		if directory := directoryOf(m.DirectoryID); responded[i] {
+			reachable = append(reachable, directory[:]...)
+		} else if m.Voter && m.Address == c.leaderAddress() {
+			hasLeader = false
+		}
+	}
+	q.LeaderID = -1
+	resp := describeQuorum(req, q)
+	if hasLeader {
+		ctx, cancel := context.WithTimeout(ctx, leaderProbeTimeout)
+		defer cancel()
+		if described, _, err := c.ask(ctx, req); err == nil {
+			resp = described.(*kmsg.DescribeQuorumResponse)
+		}
+	}
+	resp.UnknownTags.Set(metadata.ProbeQuorumTag, reachable)
+	return resp
+}
+
+// responds reports whether a controller at address responds to a request. Any status counts.
+func (c *Controller) responds(ctx context.Context, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, voterProbeTimeout)
+	defer cancel()
+	p, err := dialPeer(ctx, c.cfg.Net, address, nil)
+	if err != nil {
+		return false
+	}
+	defer p.fail(context.Canceled)
+	_, err = p.call(ctx, votersKey, 0, nil)
+	return err == nil
+}

@@ -1,0 +1,36 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+
+	"odradek/broker/metadata"
+)
+
+// checkBrokerRole returns a subscriber that warns, once, if this node has registered without the
+// broker role although replicas are assigned to it. The node keeps running, because the quorum may
+// need its vote to reassign them.
+func (c *Controller) checkBrokerRole() func(*metadata.Image, *metadata.Delta) {
+	checked := false
+	return func(image *metadata.Image, _ *metadata.Delta) {
+		if checked || !c.seesItself(image) {
+			return
+		}
+		checked = true
+		if image.Brokers[c.cfg.NodeID].Serves() {
+			return
+		}
+		replicas := 0
+		for _, topic := range image.Topics {
+			for _, partition := range topic.Partitions {
+				if slices.Contains(partition.Replicas, c.cfg.NodeID) {
+					replicas++
+				}
+			}
+		}
+		if replicas > 0 {
+			c.cfg.Logger.Warn("replicas assigned to this node are offline, because process.roles does not include broker: restore the role, or move them to other nodes",
+				"replicas", replicas, "command", fmt.Sprintf("odradek cluster drain %d", c.cfg.NodeID))
+		}
+	}
+}
