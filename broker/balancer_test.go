@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,6 +21,9 @@ func TestReplicasAreEvenedOut(t *testing.T) {
 	client := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	create(ctx, t, client, "t", []int32{1}, []int32{1}, []int32{1}, []int32{1}, []int32{1}, []int32{1})
 	produce(ctx, t, client, "t", 6, 60)
+	if _, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: config.PinnedTopic}}, "t"); err != nil {
+		t.Fatal(err)
+	}
 	on := func() map[int32]int {
 		replicas := map[int32]int{}
 		for _, p := range c.image().Topics["t"].Partitions {

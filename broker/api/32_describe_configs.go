@@ -36,6 +36,8 @@ func (h *Handler) describeConfigs(_ context.Context, c call, req *kmsg.DescribeC
 		entries, err := h.entriesOf(c, img, asked)
 		if err != nil {
 			answer.ErrorCode, answer.ErrorMessage = codeOf(err), configMessage(err)
+		} else {
+			entries = append(entries, notesOf(img, asked)...)
 		}
 		for _, entry := range entries {
 			if len(asked.ConfigNames) == 0 || slices.Contains(asked.ConfigNames, entry.Key.Name) {
@@ -111,6 +113,20 @@ func (h *Handler) entriesOf(c call, img *metadata.Image, asked *kmsg.DescribeCon
 		return config.DescribeClientMetrics(img.Configs[metadata.ConfigResource{Type: metadata.ResourceClientMetrics, Name: name}]), nil
 	}
 	return nil, configErrorf(kerr.InvalidRequest, "Unsupported resource type: %d", asked.ResourceType)
+}
+
+// notesOf describes the internal notes that a request names.
+func notesOf(img *metadata.Image, asked *kmsg.DescribeConfigsRequestResource) []config.Entry {
+	set := img.Configs[metadata.ConfigResource{Type: int8(asked.ResourceType), Name: asked.ResourceName}]
+	switch {
+	case asked.ResourceType == kmsg.ConfigResourceTypeTopic:
+		return config.DescribeNotes(config.ScopeTopic, config.SourceTopic, set, asked.ConfigNames)
+	case asked.ResourceType != kmsg.ConfigResourceTypeBroker:
+		return nil
+	case asked.ResourceName == "":
+		return config.DescribeNotes(config.ScopeBroker, config.SourceCluster, set, asked.ConfigNames)
+	}
+	return config.DescribeNotes(config.ScopeBroker, config.SourceBroker, set, asked.ConfigNames)
 }
 
 // checkOwnID refuses the configuration of another node: only that node knows its own properties.

@@ -29,6 +29,9 @@ type Node struct {
 	Closed bool
 	// Leaving nodes give up all replicas.
 	Leaving bool
+	// LastResort nodes get a replica of a leaving node only if no other node can take it without
+	// the loss of a rack.
+	LastResort bool
 }
 
 // open reports whether a node can get replicas.
@@ -40,7 +43,14 @@ type Partition struct {
 	Index    int32
 	Replicas []int32 // the first is the preferred leader
 	Bytes    int64   // of one replica
+	// Pinned partitions count toward their nodes' load, but only replicas on leaving nodes move.
+	Pinned bool
 }
+
+// PlannedTag numbers an empty tagged field of a topic in AlterPartitionReassignments. It marks
+// moves that this package has planned, which the controller does not treat as manual placement.
+// It is on the topic because nodes of every release forward that part of the request unchanged.
+const PlannedTag = 1 << 20
 
 // Move gives a partition other replicas, or the same ones with another preferred leader.
 type Move struct {

@@ -22,7 +22,7 @@ func (s *state) evacuate() (moved bool) {
 }
 
 // heir returns the best node for a replica whose node leaves, or nil. Nodes with which the partition is on as many racks as before come
-// first, then the successor, then the node with the most racks, the least used disk and the fewest replicas.
+// first, then the successor, then those that are no last resort, then the node with the most racks, the least used disk and the fewest replicas.
 func (s *state) heir(p *partition, at int) (best *node) {
 	successor, named := s.successors[p.on[at].ID]
 	racks := p.racks(at, p.on[at])
@@ -30,6 +30,7 @@ func (s *state) heir(p *partition, at int) (best *node) {
 		return cmp.Or(
 			cmp.Compare(min(p.racks(at, b), racks), min(p.racks(at, a), racks)),
 			first(named && a.ID == successor, named && b.ID == successor),
+			first(!a.LastResort, !b.LastResort),
 			cmp.Compare(p.racks(at, b), p.racks(at, a)),
 			cmp.Compare(s.fill(a, p.Bytes), s.fill(b, p.Bytes)),
 			cmp.Compare(a.replicas, b.replicas),
@@ -105,7 +106,7 @@ func (s *state) shift(smallestFirst bool, gain func(g gains, bytes int64) int64)
 			p = s.partitions[len(s.partitions)-1-i]
 		}
 		for at, from := range p.on {
-			if !from.open() {
+			if p.Pinned || !from.open() {
 				continue
 			}
 			var best *node
@@ -130,7 +131,7 @@ func (s *state) separate() (moved bool) {
 	for _, p := range s.partitions {
 		for at, from := range p.on {
 			now := p.racks(at, from)
-			if !from.open() || now == len(p.on) {
+			if p.Pinned || !from.open() || now == len(p.on) {
 				continue
 			}
 			var best *node
@@ -154,7 +155,7 @@ func (s *state) separate() (moved bool) {
 // evenLeaders makes other replicas the preferred leaders of partitions whose preferred leader has more of them than others.
 func (s *state) evenLeaders() (changed bool) {
 	for _, p := range s.partitions {
-		if len(p.on) == 0 || !p.on[0].open() {
+		if p.Pinned || len(p.on) == 0 || !p.on[0].open() {
 			continue
 		}
 		from, best, most := p.on[0], 0, int64(0)

@@ -97,8 +97,8 @@ type Fallback struct {
 func (k *Key) Sensitive() bool { return k.Type == Password }
 
 var (
-	brokerIndex = index(ScopeBroker, append(tablesOf(new(Node).sections()), topicDefaultKeys, streamsKeys, replicationLimitKeys, balancingKeys, saslKeys, mechanismKeys, oauthKeys, loginKeys, initialKeys, sslKeys)...)
-	topicIndex  = index(ScopeTopic, topicKeys)
+	brokerIndex = index(ScopeBroker, append(tablesOf(new(Node).sections()), topicDefaultKeys, streamsKeys, replicationLimitKeys, balancingKeys, brokerNoteKeys, saslKeys, mechanismKeys, oauthKeys, loginKeys, initialKeys, sslKeys)...)
+	topicIndex  = index(ScopeTopic, topicKeys, topicNoteKeys)
 	groupIndex  = index(ScopeGroup, consumerGroupKeys, shareGroupKeys, streamsGroupKeys)
 
 	clientMetricsIndex = index(ScopeClientMetrics, clientMetricsKeys)

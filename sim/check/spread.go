@@ -9,8 +9,9 @@ import (
 )
 
 // empty reports nodes without any replica in a cluster that balances itself, and has had the time to.
+// Manual reassignments pin topics and nodes, so a node may rightly stay empty after one.
 func (c *Cluster) empty(now clock.Time) {
-	if !c.Plan.Balances() {
+	if !c.Plan.Balances() || len(c.Plan.Reassignments) > 0 {
 		return
 	}
 	held, all := make([]int, len(c.Brokers)+1), 0

@@ -25,18 +25,20 @@ func TestNodesLeftEmpty(t *testing.T) {
 		name   string
 		config map[string]string
 		gone   []chaos.NodeOperation
+		manual []chaos.Reassignment
 		wrong  int
 	}{
-		{"it balances itself", delay, nil, 1},
-		{"it doesn't", nil, nil, 0},
-		{"the empty one was removed", delay, []chaos.NodeOperation{{Do: chaos.DecommissionNode, Node: 4}}, 0},
+		{"it balances itself", delay, nil, nil, 1},
+		{"it doesn't", nil, nil, nil, 0},
+		{"the empty one was removed", delay, []chaos.NodeOperation{{Do: chaos.DecommissionNode, Node: 4}}, nil, 0},
+		{"an operator placed the replicas", delay, nil, []chaos.Reassignment{{Topic: "t", Replicas: []int{1, 2, 3}}}, 0},
 	} {
 		var found reported
 		view := NewView(4, &found)
 		for index := range int32(2) {
 			view.Take("node-1", clock.Time(index), []byte(said(index, 0, 1, 0, 1, 2, 3)))
 		}
-		c := NewCluster(Cluster{Plan: &chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, Config: test.config}, Operations: test.gone}, Brokers: brokers, View: view, Report: &found})
+		c := NewCluster(Cluster{Plan: &chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, Config: test.config}, Operations: test.gone, Reassignments: test.manual}, Brokers: brokers, View: view, Report: &found})
 		c.empty(1)
 		if len(found) != test.wrong {
 			t.Errorf("%s: %v", test.name, found)

@@ -46,17 +46,20 @@ func (p *Plan) AllUp() bool {
 // PlanMoves returns the moves that even out a cluster, given what each node says of its disks. It takes a while for thousands of partitions.
 func PlanMoves(image *metadata.Image, disks map[int32]balance.Disks, tolerance float64) []balance.Move {
 	var nodes []balance.Node
+	pinned := pinnedNodes(image)
 	for id, broker := range image.Brokers {
 		if broker.Serves() {
 			nodes = append(nodes, balance.Node{
-				ID: id, Rack: broker.Rack, Total: disks[id].Total, Used: disks[id].Used, Closed: broker.Cordoned || !image.Active(id),
+				ID: id, Rack: broker.Rack, Total: disks[id].Total, Used: disks[id].Used,
+				Closed: broker.Cordoned || !image.Active(id) || slices.Contains(pinned, id),
 			})
 		}
 	}
 	var partitions []balance.Partition
 	for _, topic := range image.Topics {
+		isPinned := isTopicPinned(image, topic.Name)
 		for index, partition := range topic.Partitions {
-			each := balance.Partition{Topic: topic.Name, Index: int32(index), Replicas: without(partition.Replicas, partition.Removing)}
+			each := balance.Partition{Topic: topic.Name, Index: int32(index), Replicas: without(partition.Replicas, partition.Removing), Pinned: isPinned}
 			for _, id := range partition.Replicas {
 				each.Bytes = max(each.Bytes, disks[id].Replica(topic.Name, int32(index)))
 			}
@@ -66,13 +69,17 @@ func PlanMoves(image *metadata.Image, disks map[int32]balance.Disks, tolerance f
 	return balance.Balance(nodes, partitions, tolerance).Moves
 }
 
-// StartMoves begins moves, and notes the replicas that they copy. Partitions that have changed since the moves were planned are left out.
+// StartMoves begins moves, and notes the replicas that they copy. It skips moves whose partition has changed
+// since they were planned, or whose topic or target has been pinned since.
 func (p *Plan) StartMoves(moves []balance.Move) {
-	notes := map[string][]string{}
+	notes, pinned := map[string][]string{}, pinnedNodes(p.Image())
 	for _, move := range moves {
 		topic := p.Image().Topics[move.Topic]
 		partition := topic.Partition(move.Index)
 		if partition == nil || !slices.Equal(partition.Replicas, move.From) {
+			continue
+		}
+		if isTopicPinned(p.Image(), move.Topic) || slices.ContainsFunc(move.Added(), func(id int32) bool { return slices.Contains(pinned, id) }) {
 			continue
 		}
 		for _, id := range move.Added() {

@@ -16,6 +16,7 @@ func TestMovesForBalance(t *testing.T) {
 	w.up(t, 1, 2, 3)
 	for _, name := range []string{"a", "b", "c", "d"} {
 		w.createOn(t, name, 1)
+		w.unpinTopic(t, name)
 	}
 	noted := func(topic string) string {
 		return w.image.Configs[metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}][config.MovingReplicas]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 )
 
@@ -245,8 +246,13 @@ func describeDelta(image *metadata.Image, d *metadata.Delta) string {
 		}
 	}
 	for _, r := range d.Configs {
+		// Transcripts place all replicas manually, and leave out the pins that follow from that.
+		keys := slices.DeleteFunc(slices.Sorted(maps.Keys(image.Configs[r])), func(key string) bool { return slices.Contains(config.Notes, key) })
+		if len(keys) == 0 {
+			continue
+		}
 		fmt.Fprintf(&b, "configs of %d/%q: ", r.Type, r.Name)
-		for _, key := range slices.Sorted(maps.Keys(image.Configs[r])) {
+		for _, key := range keys {
 			fmt.Fprintf(&b, "%s=%s ", key, image.Configs[r][key])
 		}
 		b.WriteString("\n")

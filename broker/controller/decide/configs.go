@@ -54,6 +54,11 @@ func (p *Plan) AlterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsRes
 		answer.ResourceType, answer.ResourceName = rr.ResourceType, rr.ResourceName
 		f := p.checkResource(resource, seen[resource])
 		next := map[string]string{}
+		for _, note := range config.Notes { // A client that replaces what it has read never saw them.
+			if value, set := p.Image().Configs[resource][note]; set {
+				next[note] = value
+			}
+		}
 		for _, c := range rr.Configs {
 			if f == nil {
 				f = checkConfig(resource, c.Name, c.Value)

@@ -22,18 +22,29 @@ import (
 func (p *Plan) AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
+	manual, other := replicaGains{}, replicaGains{}
 	for _, rt := range req.Topics {
 		answer := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 		answer.Topic = rt.Topic
 		for _, rp := range rt.Partitions {
 			one := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			one.Partition = rp.Partition
+			before := p.Image().Topics[rt.Topic].Partition(rp.Partition)
 			f := p.reassign(rt.Topic, rp.Partition, rp.Replicas, req.AllowReplicationFactorChange)
+			if f == nil {
+				gains := other
+				if rp.Replicas != nil && !isPlanned(&rt) {
+					gains = manual
+					p.pinTopic(rt.Topic)
+				}
+				gains.add(before, p.Image().Topics[rt.Topic].Partition(rp.Partition))
+			}
 			one.ErrorCode, one.ErrorMessage = f.wire()
 			answer.Partitions = append(answer.Partitions, one)
 		}
 		resp.Topics = append(resp.Topics, answer)
 	}
+	p.updateNodePins(manual, other)
 	return resp
 }
 

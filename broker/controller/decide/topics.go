@@ -95,6 +95,7 @@ func (p *Plan) newTopic(want *kmsg.CreateTopicsRequestTopic) (*newTopic, *failur
 	}
 	if len(want.ReplicaAssignment) > 0 {
 		topic.assignments, f = p.manualAssignments(want)
+		topic.configs[config.PinnedTopic] = "true"
 	} else {
 		topic.assignments, f = p.automaticAssignments(want)
 	}
@@ -313,6 +314,9 @@ func (p *Plan) enlarge(want *kmsg.CreatePartitionsRequestTopic, validateOnly boo
 	}
 	if !validateOnly {
 		p.addPartitions(topic.ID, have, assignments)
+		if want.Assignment != nil {
+			p.pinTopic(topic.Name)
+		}
 	}
 	return nil
 }

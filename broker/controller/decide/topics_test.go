@@ -234,8 +234,8 @@ func TestConfigs(t *testing.T) {
 	rr.Configs = append(rr.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: "flush.ms", Value: &value})
 	req.Resources = append(req.Resources, rr)
 	w.decide(t, func(p *Plan) { p.AlterConfigs(req) })
-	if got := w.image.Configs[topic]; len(got) != 1 || got["flush.ms"] != "5" {
-		t.Errorf("%v", got)
+	if got := w.image.Configs[topic]; len(got) != 2 || got["flush.ms"] != "5" || !isTopicPinned(w.image, "t") {
+		t.Errorf("got %v, want flush.ms=5 and the topic's pin", got)
 	}
 }
 

@@ -1,0 +1,65 @@
+package config
+
+import (
+	"slices"
+	"strconv"
+)
+
+// Notes are internal keys in which the controller and odradek's commands keep state about a topic
+// or about nodes. They are stored as configuration because every release replicates keys that it
+// does not know. DescribeConfigs returns a note only if the request names it, so tools that copy
+// or reconcile configurations never see one.
+const (
+	// PinnedTopic is true for a topic whose replicas the balancer must not move.
+	PinnedTopic = "internal.placement.pinned"
+	// PinnedNodes, set for all brokers, lists the nodes that the balancer must leave as they are.
+	PinnedNodes = "internal.placement.pinned.nodes"
+	// ThrottleUndo records the throttles that a command has set, and the values that they replaced.
+	ThrottleUndo = "internal.throttle.undo"
+)
+
+const throttleUndoDoc = "Replication throttles that a command has set here, and the values to restore when its reassignments are complete."
+
+var topicNoteKeys = []Key{
+	{Name: PinnedTopic, Type: Boolean, Default: "false", Importance: Low, Dynamic: true, Internal: true,
+		Doc: "Keeps the balancer from moving the topic's replicas. A manual assignment or reassignment sets it."},
+	{Name: ThrottleUndo, Type: String, Null: true, Importance: Low, Dynamic: true, Internal: true, Doc: throttleUndoDoc},
+}
+
+var brokerNoteKeys = []Key{
+	{Name: PinnedNodes, Type: List, Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
+		Doc: "Nodes to and from which the balancer moves no replicas. A manual reassignment that empties a node adds it."},
+	{Name: ThrottleUndo, Type: String, Null: true, Importance: Low, Agreement: Own, Dynamic: true, Internal: true, Doc: throttleUndoDoc},
+}
+
+// Notes lists the notes.
+var Notes = []string{PinnedTopic, PinnedNodes, ThrottleUndo}
+
+// DescribeNotes describes the notes among names, given the keys that are set for a resource. A note
+// that is not set is described with a null value, which shows that this node supports it.
+func DescribeNotes(scope Scope, source Source, set map[string]string, names []string) (entries []Entry) {
+	for _, name := range Notes {
+		key := Lookup(scope, name)
+		if key == nil || !slices.Contains(names, name) {
+			continue
+		}
+		entry := Entry{Key: key, Null: true, Source: SourceDefault}
+		if value, isSet := set[name]; isSet {
+			entry.Value, entry.Null, entry.Source = value, false, source
+		}
+		entries = append(entries, entry)
+	}
+	return entries
+}
+
+// ParsePinnedNodes returns the node IDs in a value of PinnedNodes. It ignores other items.
+func ParsePinnedNodes(value string) (ids []int32) {
+	parsed, _ := parseAs(List, value)
+	items, _ := parsed.([]string)
+	for _, item := range items {
+		if id, err := strconv.ParseInt(item, 10, 32); err == nil {
+			ids = append(ids, int32(id))
+		}
+	}
+	return ids
+}
