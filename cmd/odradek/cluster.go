@@ -34,6 +34,7 @@ const (
 func clusterCommand() *cobra.Command {
 	command := &cobra.Command{Use: "cluster", Short: "Show and change the nodes of a running cluster, or run one on this machine"}
 	command.AddCommand(clusterStatusCommand(), clusterBalanceCommand(), clusterDrainCommand(), clusterDecommissionCommand(), clusterReplaceCommand())
+	command.AddCommand(clusterPinCommand(), clusterUnpinCommand(), clusterUnthrottleCommand())
 	command.AddCommand(clusterUpCommand(), clusterDownCommand(), clusterNodeCommand(), clusterUpgradeCommand())
 	return command
 }

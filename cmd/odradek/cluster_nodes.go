@@ -34,8 +34,8 @@ func movingCommand(command *cobra.Command, do func(ctx context.Context, o *opera
 	var o nodeOptions
 	seeds := bootstrapFlag(command)
 	flags := command.Flags()
-	flags.BoolVar(&o.yes, "yes", false, "do not ask before replicas are moved; needed where standard input is not a terminal")
-	flags.BoolVar(&o.dryRun, "dry-run", false, "only show what would be moved")
+	flags.BoolVar(&o.yes, "yes", false, "do not ask before replicas are moved or a node is removed; needed where standard input is not a terminal")
+	flags.BoolVar(&o.dryRun, "dry-run", false, "only show the plan; nothing is changed")
 	flags.StringVar(&o.throttle, "throttle", "", "most that each node sends and fetches per second of the replicas that are moved, for example 50MiB (default no limit)")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		nodes, err := nodeIDs(arguments)
@@ -61,6 +61,7 @@ func movingCommand(command *cobra.Command, do func(ctx context.Context, o *opera
 		progress.end()
 		switch {
 		case errors.Is(err, errDryRun):
+			fmt.Fprintln(command.ErrOrStderr(), "odradek: dry run: nothing was changed")
 			return nil
 		case errors.Is(err, context.Canceled):
 			return fmt.Errorf("interrupted: the moves in progress were cancelled; repeat the command to go on: %w", err)
@@ -137,7 +138,8 @@ func clusterBalanceCommand() *cobra.Command {
 		Use:   "balance",
 		Short: "Even out disk use, replicas and leaders over the nodes, and put replicas on distinct racks",
 		Long: "Moves as little as possible until disk use, numbers of replicas and numbers of leaders are within a tenth of the average, and the replicas of each partition\n" +
-			"are on as many racks as possible. Nodes that are down, drained or cordoned get nothing. The command can be interrupted and repeated.",
+			"are on as many racks as possible. Nodes that are down, drained or cordoned get nothing. Unlike the controller's balancer, it also moves pinned topics\n" +
+			"and fills pinned nodes, which its plan names. The command can be interrupted and repeated.",
 		Example: "  odradek cluster balance --dry-run\n  odradek cluster balance --throttle 50MiB",
 		Args:    noArguments,
 	}, func(ctx context.Context, o *operate.Operation, _ []int32) (string, error) {
@@ -154,10 +156,13 @@ func amount(moved operate.Result) string {
 }
 
 // approve shows a plan and asks whether to carry it out.
-func (o *nodeOptions) approve(command *cobra.Command) func(*operate.Cluster, balance.Plan) error {
-	return func(c *operate.Cluster, plan balance.Plan) error {
+func (o *nodeOptions) approve(command *cobra.Command) func(*operate.Plan) error {
+	return func(plan *operate.Plan) error {
+		if !o.dryRun && !plan.NeedsConfirmation() {
+			return nil
+		}
 		out := command.OutOrStdout()
-		if err := showPlan(out, c, plan); err != nil {
+		if err := showPlan(out, plan); err != nil {
 			return err
 		}
 		switch {
@@ -168,7 +173,7 @@ func (o *nodeOptions) approve(command *cobra.Command) func(*operate.Cluster, bal
 		case !fromTerminal(command.InOrStdin()):
 			return errors.New("nothing was changed: standard input is not a terminal, so --yes is needed")
 		}
-		fmt.Fprint(out, "Move them? (y/n) ")
+		fmt.Fprint(out, "Proceed? (y/n) ")
 		answer, _ := bufio.NewReader(command.InOrStdin()).ReadString('\n')
 		if strings.TrimSpace(strings.ToLower(answer)) != "y" {
 			return errors.New("nothing was changed")
@@ -177,8 +182,30 @@ func (o *nodeOptions) approve(command *cobra.Command) func(*operate.Cluster, bal
 	}
 }
 
-// showPlan prints what each node has now and will have.
-func showPlan(out io.Writer, c *operate.Cluster, plan balance.Plan) error {
+// showPlan prints everything that a plan changes. Scripts read the last line.
+func showPlan(out io.Writer, plan *operate.Plan) error {
+	if len(plan.Moves) > 0 {
+		if err := showMoves(out, plan.Cluster, plan.Moves); err != nil {
+			return err
+		}
+	}
+	topics, nodes := plan.Overrides()
+	if len(topics) > 0 {
+		fmt.Fprintf(out, "pinned topics are moved: %s\n", abridged(topics))
+	}
+	if len(nodes) > 0 {
+		fmt.Fprintf(out, "pinned nodes get replicas: %s\n", joined(nodes))
+	}
+	for _, step := range plan.Steps() {
+		fmt.Fprintln(out, step)
+	}
+	moves := balance.Plan{Moves: plan.Moves}
+	_, err := fmt.Fprintf(out, "%d partitions change, %s are copied\n", len(moves.Moves), size(moves.Bytes()))
+	return err
+}
+
+// showMoves prints what each node has now and will have.
+func showMoves(out io.Writer, c *operate.Cluster, moves []balance.Move) error {
 	type change struct {
 		replicas, leaders int
 		bytes             int64
@@ -193,7 +220,7 @@ func showPlan(out io.Writer, c *operate.Cluster, plan balance.Plan) error {
 		}
 		return changes[id]
 	}
-	for _, m := range plan.Moves {
+	for _, m := range moves {
 		one := int64(0)
 		if added := m.Added(); len(added) > 0 {
 			one = m.Bytes / int64(len(added))
@@ -221,11 +248,7 @@ func showPlan(out io.Writer, c *operate.Cluster, plan balance.Plan) error {
 			table.row(n.ID, fmt.Sprintf("%d → %d", n.Replicas, n.Replicas+of.replicas), fmt.Sprintf("%+d", of.leaders), sign+size(max(of.bytes, -of.bytes)))
 		}
 	}
-	if err := table.Flush(); err != nil {
-		return err
-	}
-	fmt.Fprintf(out, "%d partitions change, %s are copied\n", len(plan.Moves), size(plan.Bytes()))
-	return nil
+	return table.Flush()
 }
 
 // reportLines is how often progress is told where there is no terminal.

@@ -55,7 +55,7 @@ func TestClusterNodeCommands(t *testing.T) {
 // TestApproval: a plan is shown with what each node gets and gives, and carried out only if somebody agrees.
 func TestApproval(t *testing.T) {
 	cluster := &operate.Cluster{Nodes: []operate.Node{{ID: 1, Replicas: 3}, {ID: 2, Replicas: 3}, {ID: 3}}}
-	plan := balance.Plan{Moves: []balance.Move{
+	plan := &operate.Plan{Cluster: cluster, Moves: []balance.Move{
 		{Topic: "t", From: []int32{1, 2}, To: []int32{2, 1}},
 		{Topic: "t", Index: 1, From: []int32{1, 2}, To: []int32{3, 2}, Bytes: 5 << 20},
 	}}
@@ -64,7 +64,7 @@ func TestApproval(t *testing.T) {
 		command := &cobra.Command{}
 		command.SetOut(&out)
 		command.SetIn(strings.NewReader("y\n"))
-		err := o.approve(command)(cluster, plan)
+		err := o.approve(command)(plan)
 		return out.String(), err
 	}
 	shown, err := approve(nodeOptions{yes: true})

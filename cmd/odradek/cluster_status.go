@@ -1,13 +1,19 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/operate"
 )
@@ -23,13 +29,18 @@ func clusterStatusCommand() *cobra.Command {
 	seeds := bootstrapFlag(command)
 	outputFlag(command.Flags(), &output)
 	command.RunE = func(command *cobra.Command, _ []string) error {
-		client, err := connect(command, *seeds)
+		r, err := remoteOf(command, *seeds)
+		if err != nil {
+			return err
+		}
+		client, err := r.connectForDiagnosis(command)
 		if err != nil {
 			return err
 		}
 		defer client.Close()
-		return patienceOf(command).run(command, client, nil, func(out io.Writer) error {
-			c, err := operate.Survey(command.Context(), client)
+		patience := patienceOf(command)
+		return patience.run(command, client, nil, func(out io.Writer) error {
+			c, err := inspectStatus(command.Context(), client, patience.total)
 			if err != nil {
 				return err
 			}
@@ -42,11 +53,29 @@ func clusterStatusCommand() *cobra.Command {
 	return command
 }
 
+func inspectStatus(ctx context.Context, client *kgo.Client, patience time.Duration) (*operate.Cluster, error) {
+	c, err := operate.Inspect(ctx, client, patience)
+	if err != nil {
+		return nil, err
+	}
+	if errors.Is(c.MovesErr, kerr.ClusterAuthorizationFailed) {
+		return nil, c.MovesErr
+	}
+	if err := c.LoadDisks(ctx, client); err != nil {
+		return nil, err
+	}
+	return c, c.LoadPins(ctx)
+}
+
 // attentionShown is how many partitions the text names.
 const attentionShown = 20
 
 func showStatus(out io.Writer, c *operate.Cluster) error {
-	fmt.Fprintf(out, "Cluster %s: %d nodes, %d partitions, controller %d\n\n", c.ID, len(c.Nodes), len(c.Partitions), c.Controller)
+	controller := fmt.Sprintf("controller %d", c.Controller)
+	if c.Controller < 0 {
+		controller = "no active controller"
+	}
+	fmt.Fprintf(out, "Cluster %s: %d nodes, %d partitions, %s\n\n", c.ID, len(c.Nodes), len(c.Partitions), controller)
 	table := newTable(out, "NODE", "RACK", "STATE", "QUORUM", "LEADERS", "REPLICAS", "DISK", "FREE")
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
@@ -60,9 +89,12 @@ func showStatus(out io.Writer, c *operate.Cluster) error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
+	for _, note := range statusNotes(c) {
+		fmt.Fprintf(out, "\n%s\n", note)
+	}
 	var lines []string
 	for i := range c.Partitions {
-		if problem := attention(&c.Partitions[i]); problem != "" {
+		if problem := attention(c, &c.Partitions[i]); problem != "" {
 			lines = append(lines, problem)
 		}
 	}
@@ -82,8 +114,55 @@ func showStatus(out io.Writer, c *operate.Cluster) error {
 	return nil
 }
 
+// statusNotes returns what the table of nodes does not show.
+func statusNotes(c *operate.Cluster) (notes []string) {
+	var unreachable []int32
+	for _, v := range c.Voters {
+		if !v.Reachable {
+			unreachable = append(unreachable, v.ID)
+		}
+	}
+	const stale = "No leader can be elected, and this is the last state that a node knows. Run odradek doctor."
+	switch {
+	case c.QuorumLost():
+		notes = append(notes, fmt.Sprintf("The metadata quorum has no majority: %d of %d voters are unreachable (%s).\n%s", len(unreachable), len(c.Voters), joined(unreachable), stale))
+	case c.Controller < 0:
+		notes = append(notes, "The metadata quorum has no active controller.\n"+stale)
+	case len(unreachable) > 0:
+		notes = append(notes, "Unreachable voters of the metadata quorum: "+joined(unreachable))
+	}
+	if c.MovesErr != nil {
+		notes = append(notes, fmt.Sprintf("Reassignments could not be listed: %v", c.MovesErr))
+	}
+	var pins []string
+	if nodes := c.PinnedNodes(); len(nodes) > 0 {
+		pins = append(pins, "  nodes: "+joined(nodes))
+	}
+	if len(c.PinnedTopics) > 0 {
+		pins = append(pins, "  topics: "+abridged(c.PinnedTopics))
+	}
+	if len(pins) > 0 {
+		notes = append(notes, "Pinned, and left alone by the balancer until odradek cluster unpin:\n"+strings.Join(pins, "\n"))
+	}
+	return notes
+}
+
+// abridged joins the first of many names.
+func abridged(names []string) string {
+	if len(names) > attentionShown {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:attentionShown], ", "), len(names)-attentionShown)
+	}
+	return strings.Join(names, ", ")
+}
+
 func stateOf(n *operate.Node) string {
 	switch {
+	case n.NoBroker && n.Quorum != "":
+		return "controller-only"
+	case n.NoBroker:
+		return "unregistered"
+	case n.Unreachable:
+		return "unreachable"
 	case !n.Up:
 		return "down"
 	case n.Cordoned && n.Replicas == 0:
@@ -95,8 +174,9 @@ func stateOf(n *operate.Node) string {
 }
 
 // attention says what is unusual about a partition; empty when nothing is.
-func attention(p *operate.Partition) string {
+func attention(c *operate.Cluster, p *operate.Partition) string {
 	var missing []int32
+	unreachable := c.UnreachableOf(p.ISR)
 	for _, id := range p.Replicas {
 		if !slices.Contains(p.ISR, id) {
 			missing = append(missing, id)
@@ -105,6 +185,10 @@ func attention(p *operate.Partition) string {
 	switch {
 	case p.Leader < 0:
 		return fmt.Sprintf("%s has no leader: its replicas are on %s", p.Name(), joined(p.Replicas))
+	case slices.Contains(unreachable, p.Leader):
+		return fmt.Sprintf("%s has an unreachable leader: node %d", p.Name(), p.Leader)
+	case len(unreachable) > 0:
+		return fmt.Sprintf("%s has unreachable replicas in its ISR: %s", p.Name(), joined(unreachable))
 	case p.Moving():
 		return fmt.Sprintf("%s is being moved to %s", p.Name(), joined(p.Replicas))
 	case len(missing) > 0:

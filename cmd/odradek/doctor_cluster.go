@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"odradek/internal/doctor"
 	"odradek/internal/groups"
 	"odradek/internal/operate"
+	"odradek/internal/passing"
 	"odradek/internal/problem"
 )
 
@@ -28,6 +28,7 @@ type examination struct {
 	admin  *kadm.Client
 	// encrypted says that the client's connections are, so that nodes have certificates.
 	encrypted bool
+	cluster   *operate.Cluster
 	picture   *doctor.Cluster
 }
 
@@ -40,29 +41,57 @@ func examineCluster(command *cobra.Command, seeds []string) ([]doctor.Finding, e
 	if err != nil {
 		return nil, err
 	}
-	client, err := r.connect(command)
+	client, err := r.connectForDiagnosis(command)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	return examine(command.Context(), client, r.config.TLS != nil)
+	return examineWithin(command.Context(), client, r.config.TLS != nil, patienceOf(command).total)
 }
 
-// examine asks a cluster for everything that the checks look at, and returns what is wrong with it. What can't be asked for is a finding, but for the nodes
-// themselves.
+// examine is examineWithin for the console, which repeats it and therefore waits only briefly.
 func examine(ctx context.Context, client *kgo.Client, isEncrypted bool) ([]doctor.Finding, error) {
-	e := &examination{client: client, admin: kadm.NewClient(client), encrypted: isEncrypted, picture: &doctor.Cluster{At: time.Now()}}
-	if err := e.nodes(ctx); err != nil {
+	return examineWithin(ctx, client, isEncrypted, quietMax)
+}
+
+// partMax bounds the queries for one part of the picture, so that a hung node costs only that part.
+const partMax = 15 * time.Second
+
+// examineWithin queries a cluster for everything that the checks need, and returns the findings. It
+// waits at most patience for elections. A part that can't be queried is itself a finding, unless
+// another finding already names the cause.
+func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, patience time.Duration) ([]doctor.Finding, error) {
+	deadline := time.Now().Add(patience)
+	cluster, err := operate.Inspect(ctx, client, patience)
+	if err != nil {
 		return nil, err
 	}
+	e := &examination{client: client, admin: kadm.NewClient(client), encrypted: isEncrypted, cluster: cluster, picture: &doctor.Cluster{At: time.Now()}}
+	e.quorum()
+	e.topics()
+	e.nodes(ctx)
+	unreachable := slices.ContainsFunc(cluster.Nodes, func(n operate.Node) bool { return n.Unreachable })
 	for _, part := range []struct {
 		what   string
+		skip   bool // It would wait for a node or a controller that is known to be missing.
 		gather func(context.Context) error
 	}{
-		{"partitions", e.topics}, {"the settings of topics", e.topicSettings}, {"reassignments", e.moves}, {"the metadata quorum", e.quorum},
-		{"consumer groups", e.groups}, {"open transactions", e.transactions}, {"the upgrade", e.upgrade},
+		{"the settings of topics", false, e.topicSettings},
+		{"replication throttles", cluster.Controller < 0, e.throttles},
+		{"consumer groups", unreachable, e.groups},
+		{"open transactions", unreachable, e.transactions},
+		{"the upgrade", unreachable, e.upgrade},
 	} {
-		if err := part.gather(ctx); err != nil {
+		if part.skip {
+			e.picture.Skipped = append(e.picture.Skipped, part.what)
+			continue
+		}
+		err := passing.Retry(ctx, time.Until(deadline), func() error {
+			ctx, cancel := context.WithTimeout(ctx, partMax)
+			defer cancel()
+			return part.gather(ctx)
+		})
+		if err != nil {
 			e.unknown(part.what, err)
 		}
 	}
@@ -73,25 +102,14 @@ func (e *examination) unknown(what string, err error) {
 	e.picture.Unknown = append(e.picture.Unknown, fmt.Sprintf("%s (%v)", what, err))
 }
 
-func (e *examination) nodes(ctx context.Context) error {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = true
-	cluster, err := req.RequestWith(ctx, e.client)
-	if err == nil {
-		err = kerr.ErrorForCode(cluster.ErrorCode)
-	}
-	if err != nil {
-		return err
-	}
-	slices.SortFunc(cluster.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return int(a.NodeID) - int(b.NodeID) })
-	for _, broker := range cluster.Brokers {
-		node := doctor.Node{ID: broker.NodeID, Down: broker.IsFenced}
-		if !node.Down {
-			e.node(ctx, &node, net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))))
+func (e *examination) nodes(ctx context.Context) {
+	for _, n := range e.cluster.Nodes {
+		node := doctor.Node{ID: n.ID, Address: n.Address, Down: !n.Up, Unreachable: n.Unreachable, NoBroker: n.NoBroker, InQuorum: n.Quorum != ""}
+		if n.Up {
+			e.node(ctx, &node, n.Address)
 		}
 		e.picture.Nodes = append(e.picture.Nodes, node)
 	}
-	return nil
 }
 
 // node asks a running node about itself.
@@ -141,7 +159,7 @@ func (e *examination) dirs(ctx context.Context, node *doctor.Node) error {
 }
 
 // describe asks for the configuration of resources of a type, of some keys or of all.
-func (e *examination) describe(ctx context.Context, kind kmsg.ConfigResourceType, names, keys []string) ([]kmsg.DescribeConfigsResponseResource, error) {
+func (e *examination) describe(ctx context.Context, node kmsg.Requestor, kind kmsg.ConfigResourceType, names, keys []string) ([]kmsg.DescribeConfigsResponseResource, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.IncludeSynonyms = true
 	for _, name := range names {
@@ -149,10 +167,13 @@ func (e *examination) describe(ctx context.Context, kind kmsg.ConfigResourceType
 		resource.ResourceType, resource.ResourceName, resource.ConfigNames = kind, name, keys
 		req.Resources = append(req.Resources, resource)
 	}
-	resp, err := req.RequestWith(ctx, e.client)
+	resp, err := req.RequestWith(ctx, node)
 	if err != nil {
 		return nil, err
 	}
+	resp.Resources = slices.DeleteFunc(resp.Resources, func(r kmsg.DescribeConfigsResponseResource) bool {
+		return r.ErrorCode == kerr.UnknownTopicOrPartition.Code // It was deleted in the meantime.
+	})
 	for _, r := range resp.Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
 			return nil, withMessage(err, text(r.ErrorMessage))
@@ -162,7 +183,7 @@ func (e *examination) describe(ctx context.Context, kind kmsg.ConfigResourceType
 }
 
 func (e *examination) settings(ctx context.Context, node *doctor.Node) error {
-	resources, err := e.describe(ctx, kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(node.ID))}, nil)
+	resources, err := e.describe(ctx, e.client, kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(node.ID))}, nil)
 	if err != nil {
 		return err
 	}
@@ -183,19 +204,19 @@ func (e *examination) settings(ctx context.Context, node *doctor.Node) error {
 	return nil
 }
 
-func (e *examination) topics(ctx context.Context) error {
-	all, err := e.admin.Metadata(ctx)
-	if err != nil {
-		return err
+func (e *examination) topics() {
+	if e.cluster.MovesErr != nil {
+		e.unknown("reassignments", e.cluster.MovesErr)
 	}
-	for _, t := range all.Topics.Sorted() {
-		topic := doctor.Topic{Name: t.Topic}
-		for _, p := range t.Partitions.Sorted() {
-			topic.Partitions = append(topic.Partitions, doctor.Partition{Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR})
+	for _, p := range e.cluster.Partitions { // sorted by topic
+		if n := len(e.picture.Topics); n == 0 || e.picture.Topics[n-1].Name != p.Topic {
+			e.picture.Topics = append(e.picture.Topics, doctor.Topic{Name: p.Topic})
 		}
-		e.picture.Topics = append(e.picture.Topics, topic)
+		topic := &e.picture.Topics[len(e.picture.Topics)-1]
+		topic.Partitions = append(topic.Partitions, doctor.Partition{
+			Index: p.Index, Leader: p.Leader, Replicas: slices.Concat(p.Replicas, p.Removing), ISR: p.ISR, Adding: p.Adding,
+		})
 	}
-	return nil
 }
 
 func (e *examination) topicSettings(ctx context.Context) error {
@@ -206,7 +227,7 @@ func (e *examination) topicSettings(ctx context.Context) error {
 	if len(names) == 0 {
 		return nil
 	}
-	resources, err := e.describe(ctx, kmsg.ConfigResourceTypeTopic, names, []string{"min.insync.replicas", "unclean.leader.election.enable"})
+	resources, err := e.describe(ctx, e.cluster.Source(), kmsg.ConfigResourceTypeTopic, names, []string{"min.insync.replicas", "unclean.leader.election.enable"})
 	if err != nil {
 		return err
 	}
@@ -226,26 +247,42 @@ func (e *examination) topicSettings(ctx context.Context) error {
 	return nil
 }
 
-func (e *examination) moves(ctx context.Context) error {
-	all, err := e.admin.ListPartitionReassignments(ctx, nil)
-	if err != nil {
-		return err
-	}
-	for i := range e.picture.Topics {
-		t := &e.picture.Topics[i]
-		for j := range t.Partitions {
-			t.Partitions[j].Adding = all[t.Name][t.Partitions[j].Index].AddingReplicas
+func (e *examination) throttles(ctx context.Context) error {
+	all, err := e.cluster.Throttles(ctx, e.client)
+	for _, t := range all {
+		if t.InUse {
+			continue
 		}
+		selector := "--entity-type " + t.EntityType + " --entity-name " + t.EntityName
+		if t.EntityName == "" {
+			selector = "--entity-type " + t.EntityType + " --entity-default"
+		}
+		e.picture.Throttles = append(e.picture.Throttles, doctor.Throttle{Entity: t.Entity(), Selector: selector, Key: t.Key, Value: t.Value, ByCommand: t.ByCommand})
 	}
-	return nil
+	return err
 }
 
-func (e *examination) quorum(ctx context.Context) error {
-	quorum, err := operate.DescribeQuorum(ctx, e.client)
-	if err != nil {
-		return err
+func (e *examination) quorum() {
+	e.picture.NoController = e.cluster.Controller < 0
+	if e.cluster.QuorumErr != nil {
+		e.unknown("the metadata quorum", e.cluster.QuorumErr)
 	}
-	now := time.Now()
+	if e.cluster.Quorum != nil {
+		e.heartbeats(e.cluster.Quorum)
+	}
+	for _, probed := range e.cluster.Voters {
+		at := slices.IndexFunc(e.picture.Voters, func(v doctor.Voter) bool { return v.ID == probed.ID && !v.Probed })
+		if at < 0 {
+			at, e.picture.Voters = len(e.picture.Voters), append(e.picture.Voters, doctor.Voter{ID: probed.ID, Silent: -1})
+		}
+		voter := &e.picture.Voters[at]
+		voter.Address, voter.Probed, voter.Reachable = probed.Address, true, probed.Reachable
+	}
+}
+
+// heartbeats adds the voters with the time since the active controller last heard from each.
+func (e *examination) heartbeats(quorum *quorumState) {
+	now := e.cluster.QuorumAt
 	at := now // by the controller's clock
 	for _, v := range slices.Concat(quorum.CurrentVoters, quorum.Observers) {
 		if v.ReplicaID == quorum.LeaderID && v.LastFetchTimestamp > 0 {
@@ -260,7 +297,6 @@ func (e *examination) quorum(ctx context.Context) error {
 		}
 		e.picture.Voters = append(e.picture.Voters, voter)
 	}
-	return nil
 }
 
 // groups looks at those that have offsets and no members. The others have somebody who knows how far they are.
@@ -311,6 +347,7 @@ func (e *examination) transactions(ctx context.Context) error {
 			}
 		}
 	}
+	e.picture.Transactions = nil // of an earlier attempt
 	hanging, err := findHanging(ctx, e.client, -1, e.picture.At.Add(-hangsAfter), led)
 	for _, p := range hanging {
 		e.picture.Transactions = append(e.picture.Transactions, doctor.Transaction{

@@ -101,6 +101,9 @@ func groupCommand() *cobra.Command {
 		if err := o.check(command.Flags()); err != nil {
 			return err
 		}
+		if o.reset && !o.to.execute {
+			markDryRun(command)
+		}
 		client, err := connect(command, *seeds)
 		if err != nil {
 			return err

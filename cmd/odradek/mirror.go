@@ -80,6 +80,7 @@ func mirrorSide(command *cobra.Command, flag string, servers []string, file stri
 	if err != nil {
 		return nil, fmt.Errorf("--%s-config: %w", flag, err)
 	}
+	r.readOnly = isDryRun(command)
 	if len(r.servers) == 0 {
 		r.servers = r.config.Servers
 	}

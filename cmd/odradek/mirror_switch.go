@@ -33,6 +33,9 @@ func mirrorSwitchCommand() *cobra.Command {
 	command.Flags().BoolVar(&execute, "execute", false, "take the steps; without it they are only shown")
 	command.Flags().BoolVar(&unchecked, "skip-check", false, "don't compare the records, which reads all of them from both clusters")
 	command.RunE = func(command *cobra.Command, _ []string) error {
+		if !execute {
+			markDryRun(command)
+		}
 		link, err := o.open(command, 0)
 		if err != nil {
 			return err

@@ -72,7 +72,7 @@ func reassignCommand() *cobra.Command {
 	flags.BoolVar(&o.generate, "generate", false, "propose an assignment of topics to brokers, and print it with the present one; nothing is moved")
 	flags.BoolVar(&o.execute, "execute", false, "start the moves")
 	flags.BoolVar(&o.cancel, "cancel", false, "cancel the moves that are not complete")
-	flags.BoolVar(&o.verify, "verify", false, "show whether the moves are complete, with exit code 1 if not; if no move is left, remove the throttles")
+	flags.BoolVar(&o.verify, "verify", false, "show whether the moves are complete, with exit code 1 if not; if no move is left, remove the throttles that commands have set")
 	flags.BoolVar(&o.list, "list", false, "list all moves in progress")
 	flags.StringVar(&o.file, "reassignment-json-file", "", "JSON file that lists the moves")
 	flags.StringVar(&o.topicsFile, "topics-to-move-json-file", "", "with --generate: JSON file that lists the topics")
@@ -106,6 +106,9 @@ func reassignCommand() *cobra.Command {
 		}
 		if err != nil {
 			return err
+		}
+		if o.generate || o.list {
+			markDryRun(command)
 		}
 		client, err := connect(command, *seeds)
 		if err != nil {

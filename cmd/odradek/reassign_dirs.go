@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/internal/operate"
 )
 
 // dirsOf returns, by broker, the directories that moves name for replicas.
@@ -32,12 +33,11 @@ func dirsOf(moves []reassignedEntry) map[int32]kadm.AlterReplicaLogDirsReq {
 
 // throttleDirs limits the copies between directories.
 func throttleDirs(ctx context.Context, client *kgo.Client, rate int64, moves []reassignedEntry) error {
-	brokers, perSecond := slices.Sorted(maps.Keys(dirsOf(moves))), strconv.FormatInt(rate, 10)
+	brokers := slices.Sorted(maps.Keys(dirsOf(moves)))
 	if len(brokers) == 0 {
 		return errors.New("--replica-alter-log-dirs-throttle is for moves with log_dirs")
 	}
-	changed, err := kadm.NewClient(client).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: dirRate, Value: &perSecond}}, brokers...)
-	return firstError(changed, err)
+	return (&operate.Throttler{Client: client}).ThrottleDirs(ctx, rate, brokers)
 }
 
 // placeInDirs tells brokers in which directories replicas are to be, before they are moved: a replica that a broker doesn't have yet is made there.

@@ -26,6 +26,7 @@ import (
 	"odradek/broker/env/osenv"
 	"odradek/broker/secure"
 	"odradek/broker/secure/tlsnet"
+	"odradek/internal/readonly"
 )
 
 // profileVariable names the file with the client configuration that counts where --command-config isn't given. Set and empty, there is none.
@@ -51,6 +52,8 @@ type remote struct {
 	byDefault bool // the file was not named for this command
 	// settings are the whole configuration: producers and consumers have further keys.
 	settings map[string]string
+	// readOnly makes clients reject every request that could change the cluster.
+	readOnly bool
 }
 
 // remoteOf reads the client configuration that counts for a command. Where --bootstrap-server isn't given, the configuration's servers count, if it has any.
@@ -70,6 +73,7 @@ func remoteOf(command *cobra.Command, seeds []string) (*remote, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.readOnly = isDryRun(command)
 	r.byDefault = file != "" && !command.Flags().Changed("command-config")
 	if flag := command.Flags().Lookup("bootstrap-server"); flag != nil && !flag.Changed && len(r.config.Servers) > 0 {
 		r.servers = r.config.Servers
@@ -209,7 +213,11 @@ func requestVersions() *kversion.Versions {
 
 // options are those that every client of the cluster needs.
 func (r *remote) options() []kgo.Opt {
-	options := []kgo.Opt{kgo.SeedBrokers(r.servers...), kgo.ClientID(r.clientID()), kgo.MetadataMinAge(metadataAgeMin), kgo.Dialer(r.dial)}
+	dial := r.dial
+	if r.readOnly {
+		dial = readonly.Guard(dial)
+	}
+	options := []kgo.Opt{kgo.SeedBrokers(r.servers...), kgo.ClientID(r.clientID()), kgo.MetadataMinAge(metadataAgeMin), kgo.Dialer(dial)}
 	if r.mechanism != nil {
 		options = append(options, kgo.SASL(r.mechanism))
 	}
@@ -228,4 +236,40 @@ func (r *remote) connect(command *cobra.Command, options ...kgo.Opt) (*kgo.Clien
 		return nil, r.explain(err)
 	}
 	return client, nil
+}
+
+// connectForDiagnosis makes a read-only client whose only seed is the server that responds first.
+// A client tries its seeds in turn, so a machine that is down would otherwise delay every request.
+func (r *remote) connectForDiagnosis(command *cobra.Command) (*kgo.Client, error) {
+	r.readOnly = true
+	if len(r.servers) > 1 {
+		ctx, cancel := context.WithTimeout(command.Context(), answerMax)
+		defer cancel()
+		responses := make(chan string, len(r.servers))
+		for _, server := range r.servers {
+			options := append(r.options(), kgo.SeedBrokers(server))
+			go func() { responses <- pingServer(ctx, server, options) }()
+		}
+		for range r.servers {
+			if server := <-responses; server != "" {
+				r.servers = []string{server}
+				break
+			}
+		}
+	}
+	return r.connect(command)
+}
+
+// pingServer returns server if a client with the given options can reach it, and "" otherwise.
+func pingServer(ctx context.Context, server string, options []kgo.Opt) string {
+	client, err := kgo.NewClient(options...)
+	if err != nil {
+		return ""
+	}
+	defer client.Close()
+	defer context.AfterFunc(ctx, client.Close)() // A connection attempt outlives ctx.
+	if client.Ping(ctx) != nil {
+		return ""
+	}
+	return server
 }

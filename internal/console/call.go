@@ -10,7 +10,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker"
 	"odradek/internal/passing"
@@ -33,7 +35,12 @@ type call struct {
 	console *Console
 	out     http.ResponseWriter
 	body    []byte
+	// client and admin use the session's reader, except while a confirmed change is applied.
+	client *kgo.Client
+	admin  *kadm.Client
 }
+
+func (c *call) use(client *kgo.Client) { c.client, c.admin = client, kadm.NewClient(client) }
 
 // handler answers a call: with a value for JSON, or with nothing if it has answered itself.
 type handler struct {
@@ -123,6 +130,7 @@ func (c *Console) answer(w http.ResponseWriter, r *http.Request, h handler) (any
 		if call.session = c.sessions.of(r); call.session == nil {
 			return nil, refuse(http.StatusUnauthorized, "You are not logged in, or your session has ended.")
 		}
+		call.use(call.reader)
 		if call.tokens != nil {
 			if _, err := call.tokens.current(); err != nil {
 				return nil, err

@@ -134,6 +134,7 @@ func applyChange(c *call) (any, error) {
 	if made == nil {
 		return nil, refuse(http.StatusGone, "This was confirmed already, or shown too long ago. Have it shown again.")
 	}
+	c.use(c.writer)
 	if err := passing.Retry(c.Context(), patience, func() error { return made.apply(c) }); err != nil {
 		return nil, explain(err) // so that it isn't tried again: it can be confirmed once
 	}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/operate"
@@ -20,25 +22,39 @@ type overview struct {
 	Nodes      []operate.Node `json:"nodes"`
 	Topics     int            `json:"topics"`
 	Partitions int            `json:"partitions"`
-	Offline    int            `json:"offline"` // partitions without a leader
+	Offline    int            `json:"offline"` // partitions without a reachable leader
 	Lacking    int            `json:"lacking"` // partitions that have fewer replicas in sync than they should
 	Moving     int            `json:"moving"`
+	// Controller is the ID of the active controller, or -1. QuorumLost reports that too few voters
+	// are reachable to elect one.
+	Controller int32    `json:"controller"`
+	QuorumLost bool     `json:"quorum_lost"`
+	Quorum     []member `json:"quorum"`
 }
 
 func describeCluster(c *call) (any, error) {
-	cluster, err := operate.Survey(c.Context(), c.client)
+	cluster, err := operate.Inspect(c.Context(), c.client, 0) // The page polls, and shows elections.
 	if err != nil {
 		return nil, err
 	}
-	view := overview{ID: cluster.ID, Nodes: cluster.Nodes, Partitions: len(cluster.Partitions)}
+	if errors.Is(cluster.MovesErr, kerr.ClusterAuthorizationFailed) {
+		return nil, cluster.MovesErr
+	}
+	if err := cluster.LoadDisks(c.Context(), c.client); err != nil {
+		return nil, err
+	}
+	view := overview{
+		ID: cluster.ID, Nodes: cluster.Nodes, Partitions: len(cluster.Partitions),
+		Controller: cluster.Controller, QuorumLost: cluster.QuorumLost(), Quorum: membersOf(cluster.Quorum, cluster.Voters),
+	}
 	for i, p := range cluster.Partitions { // by topic
 		if i == 0 || cluster.Partitions[i-1].Topic != p.Topic {
 			view.Topics++
 		}
-		switch {
-		case p.Leader < 0:
+		switch unreachable := cluster.UnreachableOf(p.ISR); {
+		case p.Leader < 0 || slices.Contains(unreachable, p.Leader):
 			view.Offline++
-		case len(p.ISR) < len(p.Replicas):
+		case len(p.ISR)-len(unreachable) < len(p.Replicas):
 			view.Lacking++
 		}
 		if p.Moving() {
@@ -54,6 +70,8 @@ type member struct {
 	Role     string `json:"role"` // leader, voter or observer
 	Lag      int64  `json:"lag"`  // in records of the quorum's log
 	SilentMs int64  `json:"silent"`
+	// Unreachable reports that a voter has not responded to a probe.
+	Unreachable bool `json:"unreachable,omitempty"`
 }
 
 func describeQuorum(c *call) (any, error) {
@@ -61,10 +79,22 @@ func describeQuorum(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	return membersOf(quorum, nil), nil
+}
+
+// membersOf lists the members of a quorum. Without an active controller, quorum is nil, and only
+// the probed voters are known.
+func membersOf(quorum *operate.QuorumState, probed []operate.Voter) []member {
 	members := []member{}
+	if quorum == nil {
+		for _, v := range probed {
+			members = append(members, member{v.ID, "voter", -1, -1, !v.Reachable})
+		}
+		return members
+	}
 	add := func(all []kmsg.DescribeQuorumResponseTopicPartitionReplicaState, role string) {
 		for _, m := range all {
-			each := member{m.ReplicaID, role, -1, -1}
+			each := member{m.ReplicaID, role, -1, -1, slices.ContainsFunc(probed, func(v operate.Voter) bool { return v.ID == m.ReplicaID && !v.Reachable })}
 			if m.ReplicaID == quorum.LeaderID {
 				each.Role = "leader"
 			}
@@ -79,7 +109,7 @@ func describeQuorum(c *call) (any, error) {
 	}
 	add(quorum.CurrentVoters, "voter")
 	add(quorum.Observers, "observer")
-	return members, nil
+	return members
 }
 
 // listFindings says what is wrong with the cluster, as the command doctor does.

@@ -215,3 +215,19 @@ func TestSchemas(t *testing.T) {
 		t.Errorf("%+v", subjects)
 	}
 }
+
+func TestOverviewWithoutQuorum(t *testing.T) {
+	cluster := brokertest.Start(t, brokertest.Nodes(3), brokertest.Topic("orders", 3))
+	b := serve(t, Options{Cluster: entrances{cluster, true}})()
+	b.ask("POST", "login", struct{}{}, nil)
+	cluster.Node(2).Kill()
+	cluster.Node(3).Kill()
+	var view overview
+	until(t, "the overview does not show the lost quorum", func() bool {
+		b.ask("GET", "cluster", nil, &view)
+		return view.QuorumLost
+	})
+	if view.Controller != -1 || view.Nodes[1].Up || view.Nodes[2].Up || view.Offline+view.Lacking != 3 || len(view.Quorum) != 3 || !view.Quorum[2].Unreachable {
+		t.Errorf("got %+v, want no controller, nodes 2 and 3 missing, and all 3 partitions affected", view)
+	}
+}

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/oauth2"
 
@@ -22,6 +21,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/secure"
 	"odradek/internal/pause"
+	"odradek/internal/readonly"
 	"odradek/internal/web"
 )
 
@@ -36,9 +36,9 @@ const (
 
 // session is somebody who is logged in, with a Kafka client of his own.
 type session struct {
-	User   string // as the cluster knows him
-	client *kgo.Client
-	admin  *kadm.Client
+	User string // as the cluster knows him
+	// writer applies confirmed changes. reader can't change the cluster, and serves all other calls.
+	writer, reader *kgo.Client
 	// isEncrypted says that the client's connections are.
 	isEncrypted bool
 	// schemas are those that the user can read; nil where there is no registry.
@@ -115,7 +115,8 @@ func (all *sessions) drop(key [sha256.Size]byte) {
 	if s := all.all[key]; s != nil {
 		delete(all.all, key)
 		s.expiry.Stop()
-		go s.client.Close() // which waits for what is under way
+		go s.writer.Close() // which waits for what is under way
+		go s.reader.Close()
 	}
 }
 
@@ -246,7 +247,12 @@ func (c *Console) open(ctx context.Context, e broker.Entrance, shown broker.Cred
 		c.Logger.Warn("console: a user can't reach the cluster", "address", e.Address, "error", err)
 		return nil, err
 	}
-	s := &session{User: e.User, client: client, admin: kadm.NewClient(client), isEncrypted: e.IsEncrypted, tokens: owned}
+	reader, err := readonly.Clone(client)
+	if err != nil {
+		client.Close()
+		return nil, err
+	}
+	s := &session{User: e.User, writer: client, reader: reader, isEncrypted: e.IsEncrypted, tokens: owned}
 	if c.Schemas != nil {
 		s.schemas = &schemas{registry: c.Schemas, authorize: authorize, from: net.JoinHostPort(shown.Host.String(), "0")}
 	}

@@ -14,21 +14,32 @@ type Cluster struct {
 	Nodes  []Node
 	Topics []Topic
 	Voters []Voter // of the metadata quorum
+	// NoController reports that the quorum has no active controller, so the rest may be stale.
+	NoController bool
 	// ControllerAhead is how far the active controller's clock is ahead of this machine's.
 	ControllerAhead time.Duration
 	Groups          []Group
 	Transactions    []Transaction
+	Throttles       []Throttle
 	// Level is the cluster's metadata.version, and Newest the highest that all nodes know.
 	Level, Newest int16
 	// Unknown are parts that could not be asked for, with the reason.
 	Unknown []string
+	// Skipped are parts that were not queried, because they need a missing node or controller.
+	Skipped []string
 }
 
-// Node is a registered node. One that is down has told nothing of itself.
+// Node is a broker, or another node that has replicas. One that is down has reported nothing.
 type Node struct {
-	ID   int32
-	Down bool
-	Dirs []Dir
+	ID      int32
+	Address string // as advertised to clients
+	Down    bool
+	// Unreachable nodes are Down although they are registered as running.
+	Unreachable bool
+	// NoBroker nodes are Down because they are not registered as brokers. They are only controllers
+	// if they are InQuorum, and unregistered otherwise.
+	NoBroker, InQuorum bool
+	Dirs               []Dir
 	// Settings are the node's configuration by key.
 	Settings map[string]string
 	// Ignored are values of the node's file that have no effect, as the cluster has another one.
@@ -64,8 +75,11 @@ type Partition struct {
 
 // Voter is a member of the metadata quorum. ID is -1 for one that never registered.
 type Voter struct {
-	ID     int32
-	Silent time.Duration // since the quorum's leader heard of it; below 0 for one that it hasn't heard of
+	ID      int32
+	Silent  time.Duration // since the quorum's leader heard of it; below 0 for one that it hasn't heard of
+	Address string        // of its controller listener; empty if unknown
+	// Probed reports that a node has tried to reach the voter just now, and Reachable that it could.
+	Probed, Reachable bool
 }
 
 // Group is a consumer group that has offsets.
@@ -87,7 +101,8 @@ type Transaction struct {
 
 // clusterChecks are all checks of a live cluster.
 var clusterChecks = []func(*Cluster) []Finding{
-	noLeader, belowMinInsync, underReplicated, downNodes, failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups,
+	noController, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
+	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups,
 	disagreements, clocks, unasked, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
 	reportedProblems,
 }
@@ -97,13 +112,24 @@ func ExamineCluster(c *Cluster) []Finding { return examine(c, clusterChecks) }
 
 // isUp says whether a node is registered and running.
 func (c *Cluster) isUp(id int32) bool {
-	return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.ID == id && !n.Down })
+	return !c.node(id).Down
+}
+
+// node returns a node by its ID, or one that is down if there is none.
+func (c *Cluster) node(id int32) Node {
+	if at := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.ID == id }); at >= 0 {
+		return c.Nodes[at]
+	}
+	return Node{ID: id, Down: true}
 }
 
 // unasked: a picture with holes isn't a clean bill.
 func unasked(c *Cluster) (found []Finding) {
 	for _, what := range c.Unknown {
 		found = append(found, Finding{Warning, fmt.Sprintf("not checked: %s", what), "Run this command again with a user that may describe the cluster, or when its nodes answer"})
+	}
+	if len(c.Skipped) > 0 {
+		found = append(found, Finding{Advice, "skipped while nodes are missing: " + list(c.Skipped), "Run this command again when they are back"})
 	}
 	return found
 }

@@ -54,6 +54,27 @@ func TestClusterFindings(t *testing.T) {
 		{"voters", func(c *Cluster) { c.Voters[2].Silent = time.Hour }, []string{"warning: node 3 votes in the metadata quorum and is not there; the next failure keeps"}},
 		{"a voter that nobody knows", func(c *Cluster) { c.Voters = append(c.Voters, Voter{ID: -1, Silent: -1}, Voter{ID: 1}) },
 			[]string{"warning: a node that never registered votes in the metadata quorum; the quorum survives 1 more failure."}},
+		{"a voter that a new controller has not heard from", func(c *Cluster) { c.Voters[2] = Voter{ID: 9, Silent: -1, Probed: true, Reachable: true} }, nil},
+		{"a voter that has just stopped", func(c *Cluster) { c.Voters[2].Probed = true }, []string{"warning: node 3 votes in the metadata quorum and is not there"}},
+		{"no majority", func(c *Cluster) {
+			c.NoController, c.Voters[1], c.Voters[2] = true, Voter{ID: 2, Address: "b:9093", Probed: true}, Voter{ID: 9, Probed: true}
+			c.Nodes[1] = Node{ID: 2, Address: "b:9092", Down: true, Unreachable: true}
+		}, []string{
+			"critical: the metadata quorum has lost its majority, as 2 of 3 voters are unreachable (node 2 at b:9093, node 9)",
+			"critical: 1 partition has an unreachable leader (orders-1)", "critical: 1 partition can't acknowledge records with acks=all",
+			"warning: node 2 is registered as running, but does not respond at b:9092",
+		}},
+		{"a majority without a leader", func(c *Cluster) { c.NoController, c.Voters[2].Probed = true, true }, []string{"critical: the metadata quorum has no active controller"}},
+		{"replicas on a controller", func(c *Cluster) {
+			c.Nodes[2], partition(c, 0).ISR = Node{ID: 3, Down: true, NoBroker: true, InQuorum: true}, []int32{1, 2}
+		}, []string{"warning: node 3 does not have the broker role, but still has 2 replicas", "warning: 1 partition is under-replicated (orders-0): node 3 is not a broker"}},
+		{"throttles", func(c *Cluster) {
+			const key = "leader.replication.throttled.replicas"
+			c.Throttles = []Throttle{{Entity: "topic a", Key: key, Value: "*"}, {Entity: "topic b", Key: key, Value: "0:1"}, {Entity: "all brokers", ByCommand: true}}
+		}, []string{
+			"warning: replication is still throttled for moves that have ended (all brokers)", "warning: topic b has leader.replication.throttled.replicas set",
+			"advice: leader.replication.throttled.replicas=* is set for topic a",
+		}},
 		{"even quorum", func(c *Cluster) { c.Voters = c.Voters[:2] }, []string{"advice: 2 nodes vote"}},
 		{"one vote", func(c *Cluster) { c.Voters = c.Voters[:1] }, []string{"warning: one node has the only vote"}},
 		{"certificates", func(c *Cluster) {

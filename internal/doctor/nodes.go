@@ -14,10 +14,34 @@ import (
 
 func downNodes(c *Cluster) (found []Finding) {
 	for _, n := range c.Nodes {
-		if n.Down {
+		switch {
+		case !n.Down || n.NoBroker:
+		case n.Unreachable:
+			found = append(found, Finding{Warning, fmt.Sprintf("node %d is registered as running, but does not respond at %s", n.ID, n.Address),
+				"Start it. If it runs, check the network and its advertised.listeners"})
+		case c.NoController:
+			found = append(found, Finding{Warning, fmt.Sprintf("node %d is registered and does not run, or waits for an active controller", n.ID), "Start it, or read its log"})
+		default:
 			found = append(found, Finding{Warning, fmt.Sprintf("node %d is registered and does not run, or can't reach the active controller", n.ID),
 				fmt.Sprintf("Start it, or read its log. If it is gone for good: odradek cluster decommission %d", n.ID)})
 		}
+	}
+	return found
+}
+
+// replicasWithoutBroker reports replicas on nodes that can't serve them even when they run.
+func replicasWithoutBroker(c *Cluster) (found []Finding) {
+	for _, n := range c.Nodes {
+		if !n.NoBroker {
+			continue
+		}
+		names, _ := c.partitions(func(_ *Topic, p *Partition) bool { return slices.Contains(p.Replicas, n.ID) })
+		cause, remedy := "is not registered", "Start it as a broker"
+		if n.InQuorum {
+			cause, remedy = "does not have the broker role", "Add broker to its process.roles and restart it"
+		}
+		found = append(found, Finding{Warning, fmt.Sprintf("node %d %s, but still has %d %s (%s)", n.ID, cause, len(names), one(len(names), "replica", "replicas"), list(names)),
+			fmt.Sprintf("%s, or move its replicas to other nodes: odradek cluster drain %d", remedy, n.ID)})
 	}
 	return found
 }

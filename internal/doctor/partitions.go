@@ -29,15 +29,22 @@ func (c *Cluster) partitions(bad func(*Topic, *Partition) bool) (names []string,
 
 // why says what keeps the replicas on some nodes from being in sync, and what helps.
 func (c *Cluster) why(lacking []int32) (reason, remedy string) {
-	var down, behind []int32
+	var down, behind, noBroker []int32
 	for _, id := range lacking {
-		if c.isUp(id) {
-			behind = append(behind, id)
-		} else {
+		switch n := c.node(id); {
+		case n.NoBroker:
+			noBroker = append(noBroker, id)
+		case n.Down:
 			down = append(down, id)
+		default:
+			behind = append(behind, id)
 		}
 	}
 	var reasons, remedies []string
+	if len(noBroker) > 0 {
+		reasons = append(reasons, nodes(noBroker)+one(len(noBroker), " is not a broker", " are not brokers"))
+		remedies = append(remedies, "Run "+nodes(noBroker)+" with the broker role, or move the replicas to other nodes")
+	}
 	if len(down) > 0 {
 		reasons = append(reasons, nodes(down)+one(len(down), " is down", " are down"))
 		remedies = append(remedies, "Start "+nodes(down))
@@ -56,6 +63,27 @@ func noLeader(c *Cluster) []Finding {
 	}
 	reason, remedy := c.why(lacking)
 	return []Finding{{Critical, fmt.Sprintf("%d %s offline (%s): %s", len(names), one(len(names), "partition is", "partitions are"), list(names), reason), remedy}}
+}
+
+// stalledPartitions reports partitions that wait for an unreachable node, which only a controller
+// could replace as their leader or remove from their ISR.
+func stalledPartitions(c *Cluster) (found []Finding) {
+	if !c.NoController {
+		return nil
+	}
+	const remedy = "Restore the metadata quorum"
+	isUnreachable := func(id int32) bool { return c.node(id).Unreachable }
+	if names, _ := c.partitions(func(_ *Topic, p *Partition) bool { return isUnreachable(p.Leader) }); len(names) > 0 {
+		found = append(found, Finding{Critical, fmt.Sprintf("%d %s an unreachable leader (%s)", len(names), one(len(names), "partition has", "partitions have"), list(names)), remedy})
+	}
+	names, _ := c.partitions(func(_ *Topic, p *Partition) bool {
+		return !isUnreachable(p.Leader) && slices.ContainsFunc(p.ISR, isUnreachable)
+	})
+	if len(names) > 0 {
+		found = append(found, Finding{Critical, fmt.Sprintf("%d %s can't acknowledge records with acks=all, because an in-sync replica is unreachable (%s)",
+			len(names), one(len(names), "partition", "partitions"), list(names)), remedy})
+	}
+	return found
 }
 
 func belowMinInsync(c *Cluster) []Finding {

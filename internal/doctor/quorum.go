@@ -8,10 +8,54 @@ import (
 // voterSilence is how long a voter may be silent before it counts as gone: many times what an election takes.
 const voterSilence = 30 * time.Second
 
+// noController reports a quorum without a leader, which is the cause of most other findings then.
+func noController(c *Cluster) []Finding {
+	if !c.NoController {
+		return nil
+	}
+	const effect = "no leader can be elected, no ISR can shrink, and no topic or setting can change"
+	var missing []string
+	for _, v := range c.Voters {
+		if v.Probed && !v.Reachable {
+			missing = append(missing, v.name())
+		}
+	}
+	if len(missing) == 0 || len(c.Voters)-len(missing) > len(c.Voters)/2 {
+		return []Finding{{Critical, "the metadata quorum has no active controller: " + effect,
+			"Check that a majority of its voters run and can reach each other's controller listeners, and read their logs"}}
+	}
+	return []Finding{{Critical,
+		fmt.Sprintf("the metadata quorum has lost its majority, as %d of %d voters %s unreachable (%s): %s", len(missing), len(c.Voters), one(len(missing), "is", "are"), list(missing), effect),
+		"Start these voters, or restore the network to them. Only if their disks are lost permanently, rebuild the quorum from a surviving node (see docs/recovery.md)"}}
+}
+
+func (v Voter) name() string {
+	name := fmt.Sprintf("node %d", v.ID)
+	if v.ID < 0 {
+		name = "an unregistered node"
+	}
+	if v.Address != "" {
+		name += " at " + v.Address
+	}
+	return name
+}
+
+// isLost reports whether a voter is missing. A new controller has no heartbeats yet, so a probe
+// takes precedence over their absence.
+func (c *Cluster) isLost(v Voter) bool {
+	if v.Probed {
+		return !v.Reachable || v.Silent > voterSilence || v.ID < 0
+	}
+	return v.Silent > voterSilence || v.Silent < 0 && !c.isUp(v.ID)
+}
+
 func lostVoters(c *Cluster) (found []Finding) {
+	if c.NoController {
+		return nil // Voters can't be removed then, and noController names them.
+	}
 	var lost []int32
 	for _, v := range c.Voters {
-		if v.Silent > voterSilence || v.Silent < 0 && !c.isUp(v.ID) {
+		if c.isLost(v) {
 			lost = append(lost, v.ID)
 		}
 	}
@@ -34,6 +78,7 @@ func lostVoters(c *Cluster) (found []Finding) {
 
 func quorumSize(c *Cluster) []Finding {
 	switch n := len(c.Voters); {
+	case c.NoController:
 	case n == 1 && len(c.Nodes) > 1:
 		return []Finding{{Warning, "one node has the only vote in the metadata quorum: without it, nothing can change, and its disk has the only copy that counts",
 			"Give two more nodes a vote: odradek quorum add-controller --controller-id ID"}}

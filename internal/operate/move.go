@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -49,30 +46,22 @@ type Progress struct {
 // mover carries out a plan.
 type mover struct {
 	*Operation
+	throttler         *Throttler
+	throttled         bool // the rates were set for this run
 	waiting, underWay []balance.Move
 	all, done         Result
 	began, reported   time.Time
 	down              map[int32]time.Time // since when nodes have been down
 }
 
-// carryOut makes moves, and waits for them and for those that have begun already. If it is interrupted, it cancels those in progress. In any
-// case, the limits that it set are removed.
-func (o *Operation) carryOut(ctx context.Context, moves, begun []balance.Move) (done Result, err error) {
-	m := &mover{Operation: o, waiting: moves, underWay: begun, began: time.Now(), down: map[int32]time.Time{}}
+// carryOut makes moves, and waits for them and for those that have begun already. If it is interrupted, it cancels those in progress.
+func (o *Operation) carryOut(ctx context.Context, throttler *Throttler, moves, begun []balance.Move) (Result, error) {
+	m := &mover{Operation: o, throttler: throttler, waiting: moves, underWay: begun, began: time.Now(), down: map[int32]time.Time{}}
 	for _, move := range slices.Concat(moves, begun) {
 		m.all.Partitions, m.all.Bytes = m.all.Partitions+1, m.all.Bytes+move.Bytes
 	}
-	if o.Throttle > 0 {
-		if err := o.insist(ctx, func(ctx context.Context) error { return o.limit(ctx, moves) }); err != nil {
-			return m.done, err
-		}
-		defer func() {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpMax)
-			defer cancel()
-			if failed := o.insist(ctx, func(ctx context.Context) error { return o.unlimit(ctx, moves) }); failed != nil {
-				err = errors.Join(err, fmt.Errorf("the limits on replication could not be removed: %w", failed))
-			}
-		}()
+	if err := m.throttle(ctx, begun); err != nil {
+		return m.done, err
 	}
 	for len(m.waiting)+len(m.underWay) > 0 {
 		if err := m.step(ctx); err != nil {
@@ -82,9 +71,25 @@ func (o *Operation) carryOut(ctx context.Context, moves, begun []balance.Move) (
 	return m.done, o.elect(ctx, moves)
 }
 
+// throttle limits the rate of moves. It runs for each batch, because another command that finishes
+// in the meantime removes all throttles that no move in progress needs.
+func (m *mover) throttle(ctx context.Context, moves []balance.Move) error {
+	if m.Throttle == 0 || !slices.ContainsFunc(moves, func(move balance.Move) bool { return len(move.Added()) > 0 }) {
+		return nil
+	}
+	err := m.insist(ctx, func(ctx context.Context) error {
+		return m.throttler.throttleMoves(ctx, m.Throttle, moves, nil, m.throttled)
+	})
+	m.throttled = true
+	return err
+}
+
 // step starts what may start, and looks at what has ended.
 func (m *mover) step(ctx context.Context) error {
 	if n := atOnce.Room(m.waiting, m.underWay); n > 0 {
+		if err := m.throttle(ctx, m.waiting[:n]); err != nil {
+			return err
+		}
 		if err := m.start(ctx, m.waiting[:n]); err != nil {
 			return err
 		}
@@ -94,7 +99,7 @@ func (m *mover) step(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	var nodes Cluster
-	var moving map[key]kmsg.ListPartitionReassignmentsResponseTopicPartition
+	var moving moveSet
 	err := m.insist(ctx, func(ctx context.Context) (err error) {
 		nodes = Cluster{}
 		if err = nodes.askNodes(ctx, m.Client); err == nil {
@@ -147,18 +152,35 @@ func (m *mover) start(ctx context.Context, moves []balance.Move) error {
 
 // assign gives partitions the replicas of their moves. It returns the errors of single partitions.
 func (o *Operation) assign(ctx context.Context, moves []balance.Move) (refused map[key]error, err error) {
-	var req kadm.AlterPartitionAssignmentsReq
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.TimeoutMillis = int32(attemptMax.Milliseconds())
+	topics := map[string]int{} // index in req.Topics
 	for _, move := range moves {
-		req.Assign(move.Topic, move.Index, move.To)
-	}
-	answers, err := kadm.NewClient(o.Client).AlterPartitionAssignments(ctx, req)
-	refused = map[key]error{}
-	answers.Each(func(a kadm.AlterPartitionAssignmentsResponse) {
-		if a.Err != nil {
-			refused[key{a.Topic, a.Partition}] = &kadm.ErrAndMessage{Err: a.Err, ErrMessage: a.ErrMessage}
+		at, listed := topics[move.Topic]
+		if !listed {
+			topic := kmsg.NewAlterPartitionAssignmentsRequestTopic()
+			topic.Topic = move.Topic
+			topic.UnknownTags.Set(balance.PlannedTag, nil)
+			at, topics[move.Topic] = len(req.Topics), len(req.Topics)
+			req.Topics = append(req.Topics, topic)
 		}
-	})
-	return refused, err
+		partition := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
+		partition.Partition, partition.Replicas = move.Index, move.To
+		req.Topics[at].Partitions = append(req.Topics[at].Partitions, partition)
+	}
+	resp, err := req.RequestWith(ctx, o.Client)
+	if err != nil {
+		return nil, err
+	}
+	refused = map[key]error{}
+	for _, topic := range resp.Topics {
+		for _, p := range topic.Partitions {
+			if err := withMessage(p.ErrorCode, p.ErrorMessage); err != nil {
+				refused[key{topic.Topic, p.Partition}] = err
+			}
+		}
+	}
+	return refused, withMessage(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // giveUp cancels moves to nodes that have been down for too long.
@@ -285,63 +307,4 @@ func (o *Operation) elect(ctx context.Context, moves []balance.Move) error {
 		}
 	}
 	return nil
-}
-
-// The keys that limit the copying of replicas (KIP-73).
-const (
-	leaderRate       = "leader.replication.throttled.rate"
-	followerRate     = "follower.replication.throttled.rate"
-	leaderReplicas   = "leader.replication.throttled.replicas"
-	followerReplicas = "follower.replication.throttled.replicas"
-)
-
-// limit sets the rate for all nodes, and names the replicas that it is for.
-func (o *Operation) limit(ctx context.Context, moves []balance.Move) error {
-	admin, rate := kadm.NewClient(o.Client), strconv.FormatInt(o.Throttle, 10)
-	if err := alterConfigs(admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: leaderRate, Value: &rate}, {Name: followerRate, Value: &rate}})); err != nil {
-		return err
-	}
-	for topic, of := range byTopic(moves) {
-		var senders, getters []string
-		for _, move := range of {
-			for _, id := range move.From {
-				senders = append(senders, fmt.Sprintf("%d:%d", move.Index, id))
-			}
-			for _, id := range move.Added() {
-				getters = append(getters, fmt.Sprintf("%d:%d", move.Index, id))
-			}
-		}
-		sending, getting := strings.Join(senders, ","), strings.Join(getters, ",")
-		err := alterConfigs(admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: leaderReplicas, Value: &sending}, {Name: followerReplicas, Value: &getting}}, topic))
-		if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return err
-		}
-	}
-	return nil
-}
-
-// unlimit removes what limit has set.
-func (o *Operation) unlimit(ctx context.Context, moves []balance.Move) error {
-	admin := kadm.NewClient(o.Client)
-	remove := func(names ...string) (changes []kadm.AlterConfig) {
-		for _, name := range names {
-			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
-		}
-		return changes
-	}
-	if topics := slices.Sorted(maps.Keys(byTopic(moves))); len(topics) > 0 {
-		err := alterConfigs(admin.AlterTopicConfigs(ctx, remove(leaderReplicas, followerReplicas), topics...))
-		if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return err
-		}
-	}
-	return alterConfigs(admin.AlterBrokerConfigs(ctx, remove(leaderRate, followerRate)))
-}
-
-func byTopic(moves []balance.Move) map[string][]balance.Move {
-	topics := map[string][]balance.Move{}
-	for _, move := range moves {
-		topics[move.Topic] = append(topics[move.Topic], move)
-	}
-	return topics
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/broker/balance"
 	"odradek/broker/brokertest"
 	"odradek/internal/operate"
 )
@@ -74,7 +73,7 @@ func TestDrain(t *testing.T) {
 	}
 	o.Throttle = 100 << 20
 	told := 0
-	o.Approve = func(_ *operate.Cluster, plan balance.Plan) error { told = len(plan.Moves); return nil }
+	o.Approve = func(plan *operate.Plan) error { told = len(plan.Moves); return nil }
 	moved, err := o.Drain(ctx, 4)
 	if err != nil || moved.Partitions != before.Replicas || told != before.Replicas || moved.Bytes == 0 {
 		t.Fatalf("%+v, planned %d of %d: %v", moved, told, before.Replicas, err)

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/balance"
 	"odradek/broker/config"
 	"odradek/internal/pause"
+	"odradek/internal/readonly"
 )
 
 // Operation changes a cluster. Its fields are set before its methods are called, one at a time.
@@ -25,7 +23,7 @@ type Operation struct {
 	// Throttle is how many bytes per second each node sends and fetches at most of the replicas that are moved; 0 is no limit.
 	Throttle int64
 	// Approve is called with the plan before anything changes; an error ends the operation. nil approves every plan.
-	Approve func(*Cluster, balance.Plan) error
+	Approve func(*Plan) error
 	// Report is called about once a second while partitions are moved, or something is waited for. nil is allowed.
 	Report func(Progress)
 }
@@ -49,34 +47,26 @@ func refuse(format string, args ...any) error {
 const (
 	// roundsMax bounds how often an operation plans anew, because partitions were created or moved by others in the meantime.
 	roundsMax = 10
-	// evenTolerance is how far nodes may be from the average after Balance.
-	evenTolerance = 0.1
 	// goneMax bounds how long a removed node is waited for to disappear, and gonePause is the pause between two looks.
 	goneMax   = 10 * time.Second
 	gonePause = 100 * time.Millisecond
-	// stuckShown is how many replicas a refusal names.
-	stuckShown = 5
 )
 
 // Balance evens out disk use, replicas and preferred leaders, and puts replicas on distinct racks.
+// As an explicit request, it also moves pinned topics and fills pinned nodes.
 func (o *Operation) Balance(ctx context.Context) (Result, error) {
-	return o.settle(ctx, nil, func(c *Cluster) (balance.Plan, error) {
-		nodes, partitions := c.planned()
-		return balance.Balance(nodes, partitions, evenTolerance), nil
-	})
+	return o.run(ctx, func(pl *planner) (*Plan, error) { return pl.balance(ctx) })
 }
 
 // Drain moves all replicas away from a node, leaderships first, and keeps new ones away until [Operation.Undrain].
 func (o *Operation) Drain(ctx context.Context, node int32) (Result, error) {
-	return o.drain(ctx, node, nil)
+	return o.run(ctx, func(pl *planner) (*Plan, error) { return pl.drain(ctx, node) })
 }
 
 // Undrain lets a node have new replicas again.
 func (o *Operation) Undrain(ctx context.Context, node int32) error {
-	if _, err := o.find(ctx, node); err != nil {
-		return err
-	}
-	return o.insist(ctx, func(ctx context.Context) error { return o.cordon(ctx, node, false) })
+	_, err := o.run(ctx, func(pl *planner) (*Plan, error) { return pl.undrain(ctx, node) })
+	return err
 }
 
 // HandOver has other replicas lead the partitions that a node leads, as far as they are in sync, and makes them the preferred leaders.
@@ -95,64 +85,63 @@ func (o *Operation) HandOver(ctx context.Context, node int32) error {
 // Decommission drains a node, takes its vote in the metadata quorum if it has one, and unregisters it. A node that runs stops serving
 // clients then, and stays out of the cluster until it is started again.
 func (o *Operation) Decommission(ctx context.Context, node int32) (Result, error) {
-	return o.remove(ctx, node, nil)
+	return o.run(ctx, func(pl *planner) (*Plan, error) { return pl.remove(ctx, node, nil) })
 }
 
 // Replace decommissions a node whose replicas, and vote if it has one, go to another node, as far as that can take them.
 func (o *Operation) Replace(ctx context.Context, old, successor int32) (Result, error) {
-	c, err := o.find(ctx, successor)
-	if err != nil {
-		return Result{}, err
-	}
-	if n := c.Node(successor); !n.Up || n.Cordoned || old == successor {
-		return Result{}, refuse("node %d can't take the place of node %d: it is down, cordoned, or the same node", successor, old)
-	}
-	if _, err := o.find(ctx, old); err != nil {
-		return Result{}, err
-	}
-	if err := o.insist(ctx, func(ctx context.Context) error { return o.passVote(ctx, old, successor) }); err != nil {
-		return Result{}, err
-	}
-	return o.remove(ctx, old, map[int32]int32{old: successor})
+	return o.run(ctx, func(pl *planner) (*Plan, error) { return pl.remove(ctx, old, &successor) })
 }
 
-// passVote makes a node a voter of the metadata quorum if the one that it replaces is one.
-func (o *Operation) passVote(ctx context.Context, old, successor int32) error {
-	quorum, err := DescribeQuorum(ctx, o.Client)
+// run computes a plan with a read-only client, has it approved, and executes it.
+func (o *Operation) run(ctx context.Context, compute func(*planner) (*Plan, error)) (Result, error) {
+	reader, err := readonly.Clone(o.Client)
 	if err != nil {
-		return err
-	}
-	is := func(id int32) func(kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool {
-		return func(m kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool { return m.ReplicaID == id }
-	}
-	if !slices.ContainsFunc(quorum.CurrentVoters, is(old)) || slices.ContainsFunc(quorum.CurrentVoters, is(successor)) {
-		return nil
-	}
-	at := slices.IndexFunc(quorum.Observers, is(successor))
-	if at < 0 {
-		return fmt.Errorf("node %d has not joined the metadata quorum yet", successor)
-	}
-	req := kmsg.NewPtrAddRaftVoterRequest()
-	req.VoterID, req.VoterDirectoryID = successor, quorum.Observers[at].ReplicaDirectoryID
-	resp, err := req.RequestWith(ctx, o.Client)
-	if err != nil || resp.ErrorCode == kerr.DuplicateVoter.Code {
-		return err
-	}
-	err = withMessage(resp.ErrorCode, resp.ErrorMessage)
-	if err != nil && !passes(err) {
-		return refuse("node %d votes in the metadata quorum, and node %d can't take its vote (%v); give another node a vote, and use odradek cluster decommission", old, successor, err)
-	}
-	return err
-}
-
-func (o *Operation) remove(ctx context.Context, node int32, successors map[int32]int32) (Result, error) {
-	if err := o.checkVote(ctx, node); err != nil {
 		return Result{}, err
 	}
-	moved, err := o.drain(ctx, node, successors)
-	if err != nil {
-		return moved, err
+	plan, err := compute(&planner{Operation{Client: reader, Report: o.Report}})
+	reader.Close()
+	if err == nil && o.Approve != nil {
+		err = o.Approve(plan)
 	}
+	if err != nil {
+		return Result{}, err
+	}
+	return o.execute(ctx, plan)
+}
+
+// execute makes the changes of a plan.
+func (o *Operation) execute(ctx context.Context, plan *Plan) (moved Result, err error) {
+	node := plan.Node
+	for _, step := range []struct {
+		planned bool
+		do      func(context.Context) error
+	}{
+		{plan.NewVoter != nil, func(ctx context.Context) error { return o.passVote(ctx, node, *plan.NewVoter) }},
+		{plan.Pin || plan.Uncordon && plan.Cluster.Node(node).Pinned, func(ctx context.Context) error { return o.pin(ctx, node, plan.Pin) }},
+		{plan.Cordon || plan.Uncordon, func(ctx context.Context) error { return o.cordon(ctx, node, plan.Cordon) }},
+	} {
+		if !step.planned {
+			continue
+		}
+		if err := o.insist(ctx, step.do); err != nil {
+			return moved, err
+		}
+	}
+	if plan.Cordon {
+		if err := o.handOver(ctx, plan.Cluster, node); err != nil {
+			return moved, err
+		}
+	}
+	if plan.replan != nil {
+		if moved, err = o.settle(ctx, plan); err != nil {
+			return moved, err
+		}
+	}
+	if !plan.Unregister {
+		return moved, nil
+	}
+	// This also covers a node that was made a voter while its replicas moved.
 	if err := o.insist(ctx, func(ctx context.Context) error { return o.takeVote(ctx, node) }); err != nil {
 		return moved, fmt.Errorf("node %d has no replicas any more, but is still a voter of the metadata quorum: %w", node, err)
 	}
@@ -160,6 +149,33 @@ func (o *Operation) remove(ctx context.Context, node int32, successors map[int32
 		return moved, err
 	}
 	return moved, o.awaitGone(ctx, node)
+}
+
+// passVote makes a node a voter of the metadata quorum, for the one that it replaces.
+func (o *Operation) passVote(ctx context.Context, old, successor int32) error {
+	quorum, err := DescribeQuorum(ctx, o.Client)
+	if err != nil || memberOf(quorum.CurrentVoters, successor) != nil {
+		return err
+	}
+	observer := memberOf(quorum.Observers, successor)
+	if observer == nil {
+		return fmt.Errorf("node %d has not joined the metadata quorum yet", successor)
+	}
+	req := kmsg.NewPtrAddRaftVoterRequest()
+	req.VoterID, req.VoterDirectoryID = successor, observer.ReplicaDirectoryID
+	resp, err := req.RequestWith(ctx, o.Client)
+	if err != nil || resp.ErrorCode == kerr.DuplicateVoter.Code {
+		return err
+	}
+	err = withMessage(resp.ErrorCode, resp.ErrorMessage)
+	if err != nil && !passes(err) {
+		return cannotVote(old, successor, err.Error())
+	}
+	return err
+}
+
+func cannotVote(old, successor int32, reason string) error {
+	return refuse("node %d is a voter of the metadata quorum, and node %d can't become one (%s); add another voter, and use odradek cluster decommission", old, successor, reason)
 }
 
 // awaitGone waits until the cluster doesn't show a node any more, so that what is asked next agrees. The node itself may answer for a moment.
@@ -176,155 +192,82 @@ func (o *Operation) awaitGone(ctx context.Context, node int32) error {
 	return nil
 }
 
-func (o *Operation) drain(ctx context.Context, node int32, successors map[int32]int32) (Result, error) {
-	if _, err := o.find(ctx, node); err != nil {
-		return Result{}, err
-	}
-	return o.settle(ctx, &node, func(c *Cluster) (balance.Plan, error) {
-		nodes, partitions := c.planned(node)
-		plan := balance.Drain(nodes, partitions, successors)
-		if len(plan.Stuck) > 0 {
-			return plan, refuse("%s", reasons(plan.Stuck))
+// survey describes the cluster with its pins, and rejects IDs of nodes that it does not have.
+func (o *Operation) survey(ctx context.Context, required ...int32) (c *Cluster, err error) {
+	err = o.insist(ctx, func(ctx context.Context) error {
+		if c, err = Survey(ctx, o.Client); err != nil {
+			return err
 		}
-		if lost := c.lastCopies(node); lost != "" {
-			return plan, refuse("node %d is down and has the only copy of %s; start it first", node, lost)
-		}
-		return plan, nil
+		return c.LoadPins(ctx)
 	})
-}
-
-// reasons names why replicas can't be moved.
-func reasons(stuck []balance.Stuck) string {
-	var words []string
-	for i, s := range stuck {
-		if i == stuckShown {
-			words = append(words, fmt.Sprintf("and %d more", len(stuck)-i))
-			break
-		}
-		words = append(words, s.String())
-	}
-	return strings.Join(words, "; ")
-}
-
-// lastCopies names the partitions that nobody can copy, because a node that is down has the only complete replica.
-func (c *Cluster) lastCopies(node int32) string {
-	if c.Node(node).Up {
-		return ""
-	}
-	var names []string
-	for i := range c.Partitions {
-		if p := &c.Partitions[i]; p.Leader < 0 && slices.Contains(p.Replicas, node) {
-			names = append(names, p.Name())
-		}
-	}
-	if len(names) > stuckShown {
-		names = append(names[:stuckShown], fmt.Sprintf("%d more", len(names)-stuckShown))
-	}
-	return strings.Join(names, ", ")
-}
-
-// find returns the cluster, if it has a node.
-func (o *Operation) find(ctx context.Context, node int32) (c *Cluster, err error) {
-	err = o.insist(ctx, func(ctx context.Context) error { c, err = Survey(ctx, o.Client); return err })
 	if err != nil {
 		return nil, err
 	}
-	if c.Node(node) == nil {
-		var ids []string
-		for _, n := range c.Nodes {
-			ids = append(ids, strconv.Itoa(int(n.ID)))
-		}
-		return nil, refuse("node %d is not in the cluster, which has the nodes %s", node, strings.Join(ids, ", "))
-	}
-	return c, nil
+	return c, c.require(required...)
 }
 
-// settle plans, and carries the plan out, until there is nothing left to do. Partitions that are being moved already are waited for: an
-// earlier run may have started that. leaving is the node that is drained, or nil.
-func (o *Operation) settle(ctx context.Context, leaving *int32, next func(*Cluster) (balance.Plan, error)) (total Result, err error) {
+// settle makes the moves of a plan, and plans again until there is nothing left to do. However it
+// ends, it removes the throttles that are no longer needed, also those of a killed earlier run.
+func (o *Operation) settle(ctx context.Context, plan *Plan) (total Result, err error) {
+	throttler := &Throttler{Client: o.Client}
+	defer func() {
+		if throttler.active || len(plan.Throttles) > 0 {
+			err = errors.Join(err, o.release(ctx, throttler))
+		}
+	}()
+	moves, begun := plan.Moves, plan.InProgress
+	// A replica may have been placed on the node between planning and cordoning, so a drain checks
+	// again even if it had nothing to move.
 	for round := range roundsMax {
-		var c *Cluster
-		if err := o.insist(ctx, func(ctx context.Context) error { c, err = Survey(ctx, o.Client); return err }); err != nil {
-			return total, err
-		}
-		if leaving != nil && c.Node(*leaving) == nil {
-			return total, nil // an earlier run has removed it meanwhile
-		}
-		plan, err := next(c)
-		if err != nil {
-			return total, err
-		}
-		if round == 0 {
-			if o.Approve != nil && len(plan.Moves) > 0 {
-				if err := o.Approve(c, plan); err != nil {
-					return total, err
-				}
-			}
-			if leaving != nil && c.Node(*leaving).Up {
-				if err := o.insist(ctx, func(ctx context.Context) error { return o.cordon(ctx, *leaving, true) }); err != nil {
-					return total, err
-				}
-				if err := o.handOver(ctx, c, *leaving); err != nil {
-					return total, err
-				}
-			}
-		}
-		begun := c.begun(leaving)
-		if len(plan.Moves)+len(begun) == 0 {
+		if len(moves)+len(begun) == 0 && (round > 0 || plan.Node == noNode) {
 			return total, nil
 		}
-		moved, err := o.carryOut(ctx, plan.Moves, begun)
+		moved, err := o.carryOut(ctx, throttler, moves, begun)
 		total.Partitions, total.Bytes = total.Partitions+moved.Partitions, total.Bytes+moved.Bytes
 		if err != nil {
 			return total, err
 		}
+		c, err := o.survey(ctx)
+		if err != nil || plan.Node != noNode && c.Node(plan.Node) == nil {
+			return total, err // The node is gone, or is no broker and has no replicas left.
+		}
+		next, err := plan.replan(c)
+		if err != nil {
+			return total, err
+		}
+		moves, begun = next.Moves, c.inProgress(plan.Node)
 	}
-	if leaving == nil {
+	if plan.Node == noNode {
 		return total, nil // sizes have changed while partitions were moved
 	}
-	return total, fmt.Errorf("node %d gets new replicas again and again: is another operation in progress?", *leaving)
+	return total, fmt.Errorf("node %d gets new replicas again and again: is another operation in progress?", plan.Node)
 }
 
-// begun lists the moves in progress: all, or those that take a replica from a node.
-func (c *Cluster) begun(leaving *int32) (moves []balance.Move) {
-	for _, p := range c.Partitions {
-		if p.Moving() && (leaving == nil || slices.Contains(p.Removing, *leaving)) {
-			from := append(without(p.Replicas, p.Adding), p.Removing...)
-			moves = append(moves, balance.Move{Topic: p.Topic, Index: p.Index, From: from, To: p.Replicas, Bytes: p.Bytes * int64(len(p.Adding))})
-		}
+// release removes the throttles that are no longer needed, even if ctx is cancelled.
+func (o *Operation) release(ctx context.Context, throttler *Throttler) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpMax)
+	defer cancel()
+	if err := o.insist(ctx, func(ctx context.Context) error { _, _, err := throttler.Release(ctx); return err }); err != nil {
+		return fmt.Errorf("the replication throttles could not be removed (run odradek cluster unthrottle): %w", err)
 	}
-	return moves
+	return nil
 }
 
 // cordon keeps new replicas away from a node, or lets it have some again.
 func (o *Operation) cordon(ctx context.Context, node int32, on bool) error {
-	all := "*" // its directories
-	change := kadm.AlterConfig{Op: kadm.SetConfig, Name: config.CordonedDirs, Value: &all}
-	if !on {
-		change = kadm.AlterConfig{Op: kadm.DeleteConfig, Name: config.CordonedDirs}
+	var dirs *string
+	if on {
+		dirs = new("*")
 	}
-	return alterConfigs(kadm.NewClient(o.Client).AlterBrokerConfigs(ctx, []kadm.AlterConfig{change}, node))
+	return alterConfigs(ctx, o.Client, brokerResource(node), assignment(config.CordonedDirs, dirs))
 }
 
-// alterConfigs returns the first error of an answer.
-func alterConfigs(answers kadm.AlterConfigsResponses, err error) error {
-	for _, a := range answers {
-		if err == nil && a.Err != nil {
-			err = &kadm.ErrAndMessage{Err: a.Err, ErrMessage: a.ErrMessage}
-		}
-	}
-	return err
-}
-
-// checkVote refuses to remove the only voter.
-func (o *Operation) checkVote(ctx context.Context, node int32) error {
-	return o.insist(ctx, func(ctx context.Context) error {
-		quorum, err := DescribeQuorum(ctx, o.Client)
-		if err == nil && len(quorum.CurrentVoters) == 1 && quorum.CurrentVoters[0].ReplicaID == node {
-			return refuse("node %d is the only voter of the metadata quorum; make another node a voter first", node)
-		}
+// pin pins or unpins a node. A controller of an earlier release has no pins, and drains without.
+func (o *Operation) pin(ctx context.Context, node int32, on bool) error {
+	if err := pinNode(ctx, o.Client, node, on); !errors.Is(err, errNoPins) {
 		return err
-	})
+	}
+	return nil
 }
 
 // takeVote removes a node from the voters of the metadata quorum.
@@ -411,5 +354,5 @@ func passes(err error) bool {
 	if errors.As(err, &code) {
 		return code.Retriable
 	}
-	return !errors.Is(err, ErrRefused) && !errors.Is(err, errAgain) && !errors.Is(err, kgo.ErrClientClosed)
+	return !errors.Is(err, ErrRefused) && !errors.Is(err, errAgain) && !errors.Is(err, kgo.ErrClientClosed) && !errors.Is(err, readonly.ErrWrite)
 }

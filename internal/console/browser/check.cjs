@@ -172,6 +172,26 @@ async function useLongList(page) {
   await page.locator("tbody a").getByText("399", {exact: true}).waitFor();
 }
 
+// useOverview checks that findings follow the cluster, and that the page stops showing a state that it can't confirm.
+async function useOverview(browser) {
+  const {page, close} = await visit(browser, "admin");
+  const state = text => page.locator("dl.figures .state").getByText(text, {exact: true}).waitFor();
+  await state("healthy");
+  await page.route("**/api/findings?*", route => route.fulfill({json: [{urgency: "critical", finding: "a new finding", remedy: "none"}]}));
+  await page.getByText("a new finding").waitFor();
+  await state("critical findings");
+  await page.unrouteAll();
+  for (const [fail, reason] of [[route => route.abort(), "can't be reached"], [() => {}, "does not respond"]]) {
+    await state("healthy");
+    await page.route("**/api/**", fail);
+    await state("unknown");
+    await page.getByText(reason).waitFor();
+    assert.equal(await page.locator(".state.good").count(), 0, "nothing is shown as good while the node is unreachable");
+    await page.unrouteAll();
+  }
+  await close();
+}
+
 const pages = {overview: "Metadata quorum", topics: "orders", "topics/orders": "order-", "topics/orders/settings": "retention.ms", groups: "billing", "groups/billing": "Next offset", schemas: "Register", moves: "No partition", "access/users": "reader", "access/rules": "User:reader", "access/quotas": "There are no quotas"};
 
 const looks = {light: {}, dark: {colorScheme: "dark"}, narrow: {viewport: {width: 390, height: 800}, colorScheme: "dark"}};
@@ -206,7 +226,8 @@ async function seeAll(browser) {
   try {
     await useLogin(browser);
     await useProvider(browser);
-    console.log("good: useLogin, useProvider");
+    await useOverview(browser);
+    console.log("good: useLogin, useProvider, useOverview");
     const {page, complaints, close} = await visit(browser, "admin");
     await page.getByText("Metadata quorum").waitFor();
     for (const use of [useRecords, useLive, useChanges, useSchemas, useLongList]) {

@@ -14,7 +14,7 @@ async function ask(path, options) {
     response = await fetch(`api/${path}`, options);
   } catch (e) {
     if (e.name === "AbortError") throw e;
-    throw new Problem("The node can't be reached.", 0);
+    throw new Problem(e.name === "TimeoutError" ? "The node does not respond." : "The node can't be reached.", 0);
   }
   if (response.ok) return response;
   const text = await response.json().then(answer => answer.error, () => `The node answers with HTTP ${response.status}.`);

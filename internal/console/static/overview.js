@@ -4,7 +4,32 @@ import {complain, facts, field, fill, h} from "./dom.js";
 import {bytes, count, duration, number} from "./format.js";
 import {every} from "./topics.js";
 
-const nodeState = n => !n.up ? h("span.state.bad", "down") : n.cordoned ? h("span.state.unsure", n.replicas === 0 ? "drained" : "takes no new replicas") : h("span.state.good", "up");
+function nodeState(n) {
+  if (n.no_broker) return h("span.state.bad", n.quorum ? "no broker role" : "unregistered");
+  if (!n.up) return h("span.state.bad", n.unreachable ? "unreachable" : "down");
+  return n.cordoned ? h("span.state.unsure", n.replicas === 0 ? "drained" : "takes no new replicas") : h("span.state.good", "up");
+}
+
+// clusterState sums up a cluster and its findings, the worst first.
+function clusterState(cluster, findings) {
+  if (cluster.controller < 0) return h("span.state.bad", cluster.quorum_lost ? "metadata quorum lost" : "no active controller");
+  if (cluster.offline > 0) return h("span.state.bad", `${count(cluster.offline, "partition")} without a leader`);
+  if (findings.some(f => f.urgency === "critical")) return h("span.state.bad", "critical findings");
+  const complete = cluster.lacking === 0 && cluster.nodes.every(n => n.up) && !cluster.quorum.some(m => m.unreachable);
+  return complete ? h("span.state.good", "healthy") : h("span.state.unsure", "next failure may stop clients");
+}
+
+const lastHeard = m => m.unreachable ? h("span.state.bad", "unreachable") : m.role === "leader" ? "now" : m.silent < 0 ? "–" : m.silent < 2000 ? "now" : duration(m.silent);
+
+// summaryOf changes whenever the findings are likely to.
+const summaryOf = c => JSON.stringify([c.controller, c.offline, c.lacking, c.moving, c.partitions, c.nodes.map(n => [n.id, n.up, n.cordoned]), c.quorum.map(m => m.unreachable)]);
+
+// Intervals in milliseconds. The overview is polled every lookEvery, and its state is unknown once a response takes lookMax. Findings are refreshed when the
+// overview changes, and otherwise after examineEvery, or after four times what the last examination took, so that a large cluster isn't kept busy.
+const lookEvery = 2000, lookMax = 10_000, examineEvery = 4000, examineMax = 60_000;
+
+// getWithin is get with a time limit, as a hung node never responds.
+const getWithin = (path, ms, signal) => get(path, {}, AbortSignal.any([signal, AbortSignal.timeout(ms)]));
 
 // disk draws how full a node's disks are.
 function disk({disk_bytes: total, disk_used_bytes: used}) {
@@ -15,43 +40,67 @@ function disk({disk_bytes: total, disk_used_bytes: used}) {
 export function showOverview(place, _, signal) {
   const figures = h("div"), nodes = h("tbody"), quorum = h("tbody"), findings = h("section", {"aria-live": "polite"}, h("p.note", "Looking for problems"));
   const problem = h("p.problem", {role: "alert", hidden: true});
-  let forbidden = false;
+  let forbidden = false, cluster = null, found = [], summary = "", examining = false, examineAt = 0;
+
+  // fail removes everything that is no longer known to be true.
   const fail = e => {
+    if (signal.aborted) return;
     forbidden = e.status === 403;
     if (forbidden) return fill(place, h("h1", "Overview"), h("p", "You may not see the nodes of this cluster. What you may see is under ", h("a", {href: "#/topics"}, "Topics"), " and ", h("a", {href: "#/groups"}, "Groups"), "."));
-    if (e.name !== "AbortError") complain(problem, e);
+    cluster = null, found = [], summary = "";
+    complain(problem, e);
+    fill(figures, facts([["State", h("span.state.bad", "unknown")]]));
+    fill(findings, h("p.note", "Unknown until the node responds again."));
+    fill(nodes);
+    fill(quorum);
   };
 
-  const look = async () => {
-    if (forbidden) return;
-    const [cluster, members] = await Promise.all([get("cluster", {}, signal), get("quorum", {}, signal).catch(() => [])]);
-    problem.hidden = true;
-    const healthy = cluster.offline + cluster.lacking === 0 && cluster.nodes.every(n => n.up);
+  const draw = () => {
     fill(figures, facts([
-      ["State", cluster.offline > 0 ? h("span.state.bad", `${count(cluster.offline, "partition")} without a leader`) : healthy ? h("span.state.good", "healthy") : h("span.state.unsure", "next failure may stop clients")],
+      ["State", clusterState(cluster, found)],
       ["Nodes up", `${cluster.nodes.filter(n => n.up).length} of ${cluster.nodes.length}`], ["Topics", number(cluster.topics)], ["Partitions", number(cluster.partitions)],
       ["With replicas missing", number(cluster.lacking)], ["Being moved", cluster.moving > 0 ? h("a", {href: "#/moves"}, number(cluster.moving)) : "0"],
     ]), h("p.note", `Cluster ${cluster.id}`));
     fill(nodes, cluster.nodes.map(n => h("tr", h("th", {scope: "row"}, `Node ${n.id}`), h("td", nodeState(n)), h("td.wide", n.rack || "–"),
       h("td.number", number(n.leaders)), h("td.number", number(n.replicas)), h("td.wide", disk(n)))));
-    fill(quorum, members.map(m => h("tr", h("th", {scope: "row"}, m.id < 0 ? "Unknown node" : `Node ${m.id}`), h("td", m.role === "leader" ? h("strong", "leader") : m.role),
-      h("td.number", number(m.lag)), h("td.number", m.role === "leader" ? "now" : m.silent < 0 ? "never" : m.silent < 2000 ? "now" : duration(m.silent)))));
+    fill(quorum, cluster.quorum.map(m => h("tr", h("th", {scope: "row"}, m.id < 0 ? "Unknown node" : `Node ${m.id}`), h("td", m.role === "leader" ? h("strong", "leader") : m.role),
+      h("td.number", number(m.lag)), h("td.number", lastHeard(m)))));
   };
 
-  // examine takes a second or more, as it sees whether groups fall behind.
-  const examine = () => get("findings", {}, signal).then(all => fill(findings,
-    all.length === 0 ? h("p", h("span.state.good", "Nothing is wrong, and nothing could be better.")) : h("ul.findings", all.map(f => h(`li.${f.urgency}`,
-      h("strong", {critical: "Critical", warning: "Warning", advice: "Advice"}[f.urgency]), h("div", h("p", h("bdi", f.finding)), h("p.note", h("bdi", f.remedy))))))),
-  e => { if (e.name !== "AbortError") fill(findings, h("p.note", e.message)); });
+  const look = async () => {
+    if (forbidden) return;
+    cluster = await getWithin("cluster", lookMax, signal);
+    problem.hidden = true;
+    if (summary !== summaryOf(cluster)) summary = summaryOf(cluster), examineAt = 0;
+    draw();
+    if (!examining && Date.now() >= examineAt) examine();
+  };
+
+  // examine may take a second or more, as it checks whether groups fall behind.
+  const examine = async () => {
+    const started = Date.now(), examined = summary;
+    examining = true;
+    let shown;
+    try {
+      found = await getWithin("findings", examineMax, signal);
+      shown = found.length === 0 ? h("p", h("span.state.good", "Nothing is wrong, and nothing could be better.")) : h("ul.findings", found.map(f => h(`li.${f.urgency}`,
+        h("strong", {critical: "Critical", warning: "Warning", advice: "Advice"}[f.urgency]), h("div", h("p", h("bdi", f.finding)), h("p.note", h("bdi", f.remedy))))));
+    } catch (e) {
+      found = [], shown = h("p.note", e.message);
+    }
+    examining = false;
+    if (!cluster || signal.aborted) return;
+    if (examined === summary) examineAt = Date.now() + Math.max(examineEvery, 4 * (Date.now() - started));
+    if (shown.textContent !== findings.textContent) fill(findings, shown); // Screen readers announce every change.
+    draw();
+  };
 
   fill(place, h("h1", "Overview"), problem, figures,
     h("h2", "Findings"), findings,
     h("h2", "Nodes"), h("table.plain", h("thead", h("tr", h("th", "Node"), h("th", "State"), h("th.wide", "Rack"), h("th.number", "Leads"), h("th.number", "Replicas"), h("th.wide", "Disks"))), nodes),
     h("h2", "Metadata quorum"), h("table.plain", h("thead", h("tr", h("th", "Node"), h("th", "Role"), h("th.number", "Records behind"), h("th.number", "Last heard"))), quorum));
   look().catch(fail);
-  examine();
-  every(5000, () => look().catch(fail), signal);
-  every(60_000, examine, signal);
+  every(lookEvery, () => look().catch(fail), signal);
 }
 
 const ids = all => all.length > 0 ? all.join(", ") : "–";

@@ -1,0 +1,176 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/brokertest"
+	"odradek/internal/operate"
+	"odradek/internal/readonly"
+)
+
+// dryRuns has a row for every command with --dry-run, --yes or --execute. Each line would change
+// something if it were executed. MAIN and OLD stand for the clusters of TestDryRunsChangeNothing.
+var dryRuns = []struct {
+	line string
+	says string // part of the plan, on standard output
+	// unconfirmed marks a line that is no dry run, and fails because nobody confirms it.
+	unconfirmed bool
+}{
+	{line: "cluster balance --dry-run --throttle 1MiB --bootstrap-server MAIN", says: "pinned topics are moved: t"},
+	{line: "cluster balance --throttle 1MiB --bootstrap-server MAIN", says: "partitions change", unconfirmed: true},
+	{line: "cluster drain 2 --dry-run --yes --throttle 1MiB --bootstrap-server MAIN", says: "node 2 is cordoned"},
+	{line: "cluster drain 2 --bootstrap-server MAIN", says: "node 2 is cordoned", unconfirmed: true},
+	{line: "cluster drain 4 --dry-run --bootstrap-server MAIN", says: "node 4 is cordoned"},
+	{line: "cluster drain 3 --undo --dry-run --bootstrap-server MAIN", says: "node 3 is uncordoned"},
+	{line: "cluster decommission 3 --dry-run --bootstrap-server MAIN", says: "node 3 is removed from the voters of the metadata quorum\nnode 3 is unregistered\n0 partitions change"},
+	{line: "cluster decommission 3 --bootstrap-server MAIN", says: "node 3 is unregistered", unconfirmed: true},
+	{line: "cluster replace 1 4 --dry-run --bootstrap-server MAIN", says: "node 4 becomes a voter"},
+	{line: "cluster replace 1 4 --bootstrap-server MAIN", says: "node 4 becomes a voter", unconfirmed: true},
+	{line: "cluster upgrade finalize --dry-run --bootstrap-server OLD", says: "can be raised to"},
+	{line: "group --reset-offsets --group g --topic t --to-latest --dry-run --bootstrap-server MAIN", says: "NEW-OFFSET"},
+	{line: "group --reset-offsets --group g --topic t --to-latest --bootstrap-server MAIN", says: "NEW-OFFSET"},
+	{line: "mirror switch --from OLD --to MAIN", says: "Nothing was changed"},
+	{line: "reassign --generate --broker-list 2,4 --topics-to-move-json-file TOPICS --bootstrap-server MAIN", says: "Proposed"},
+}
+
+func TestEveryDryRunHasARow(t *testing.T) {
+	tested := map[string]bool{}
+	for _, row := range dryRuns {
+		command, _, err := root().Find(strings.Fields(row.line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		tested[command.CommandPath()] = true
+	}
+	var visit func(*cobra.Command)
+	visit = func(command *cobra.Command) {
+		for _, flag := range []string{"dry-run", "yes", "execute"} {
+			if command.Flags().Lookup(flag) != nil && !tested[command.CommandPath()] {
+				t.Errorf("%s has --%s, and needs a row in dryRuns", command.CommandPath(), flag)
+			}
+		}
+		for _, child := range command.Commands() {
+			visit(child)
+		}
+	}
+	visit(root())
+}
+
+func TestDryRunsChangeNothing(t *testing.T) {
+	current := brokertest.Start(t, brokertest.Nodes(4), brokertest.Set("offsets.topic.replication.factor", "1"), brokertest.Set("offsets.topic.num.partitions", "1"))
+	old := brokertest.Start(t, brokertest.Set("initial.metadata.version", "4.2"), brokertest.Topic("mirrored", 1))
+	names := strings.NewReplacer("MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
+	// Node 3 is a cordoned voter without replicas, and node 4 is no voter.
+	play(t, current, []step{
+		{line: "quorum remove-controller --controller-id 4"},
+		{line: "topic --create --topic t --replica-assignment 1:2,2:1,1:2,2:1"},
+		{line: "produce --topic t", input: lines(0, 8)},
+		{line: "group --reset-offsets --group g --topic t --to-earliest --execute"},
+		{line: "cluster drain 3 --yes"},
+	})
+	if r := execute(t, "", strings.Fields(names.Replace("mirror --once --from OLD --to MAIN"))...); r.code != 0 {
+		t.Fatalf("mirroring failed: %s", r.stderr)
+	}
+	state := func() string { return stateOfCluster(t, current) + stateOfCluster(t, old) }
+	before := state()
+	for _, row := range dryRuns {
+		var stdout bytes.Buffer
+		program := root()
+		program.SetArgs(strings.Fields(names.Replace(row.line)))
+		program.SetIn(strings.NewReader(""))
+		program.SetOut(&stdout)
+		program.SetErr(io.Discard)
+		ctx, cancel := context.WithTimeout(t.Context(), commandMax)
+		command, err := program.ExecuteContextC(ctx)
+		cancel()
+		switch {
+		case row.unconfirmed && (err == nil || !strings.Contains(err.Error(), "--yes is needed")):
+			t.Errorf("%s: got error %v, want a request for --yes", row.line, err)
+		case !row.unconfirmed && err != nil:
+			t.Errorf("%s: %v", row.line, err)
+		case !row.unconfirmed && !isDryRun(command):
+			t.Errorf("%s: its clients can write; call markDryRun before it connects", row.line)
+		}
+		if !strings.Contains(stdout.String(), row.says) {
+			t.Errorf("%s: printed\n%s\nwant %q in it", row.line, &stdout, row.says)
+		}
+		if after := state(); after != before {
+			t.Fatalf("%s: changed the state from\n%s\nto\n%s", row.line, before, after)
+		}
+	}
+}
+
+func TestClientsOfADryRunCannotWrite(t *testing.T) {
+	cluster := brokertest.Start(t, brokertest.Topic("t", 1))
+	command := &cobra.Command{}
+	command.SetContext(t.Context())
+	command.Flags().Bool("dry-run", true, "")
+	bootstrapFlag(command)
+	client, err := connect(command, cluster.Bootstrap())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if _, err := kadm.NewClient(client).DeleteTopics(t.Context(), "t"); !errors.Is(err, readonly.ErrWrite) {
+		t.Errorf("deleting a topic: got %v, want readonly.ErrWrite", err)
+	}
+}
+
+// stateOfCluster describes what commands can change, and leaves out what changes by itself.
+func stateOfCluster(t *testing.T, cluster *brokertest.Cluster) string {
+	t.Helper()
+	ctx := t.Context()
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	c, err := operate.Survey(ctx, client)
+	if err == nil {
+		err = c.LoadPins(ctx)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	throttles, throttlesErr := c.Throttles(ctx, client) // This also waits until all nodes are current.
+	upgrade, upgradeErr := readUpgrade(ctx, client)
+	state := fmt.Sprintln("pinned", c.PinnedTopics, "throttles", throttles)
+	for _, n := range c.Nodes {
+		state += fmt.Sprintln("node", n.ID, "cordoned", n.Cordoned, "pinned", n.Pinned, "observer", n.Quorum == "observer")
+	}
+	var topics []string
+	for _, p := range c.Partitions {
+		state += fmt.Sprintln(p.Name(), p.Replicas, p.Removing)
+		topics = append(topics, p.Topic)
+	}
+	topics = slices.Compact(topics)
+	admin := kadm.NewClient(client)
+	configs, configsErr := admin.DescribeTopicConfigs(ctx, topics...)
+	ends, endsErr := admin.ListEndOffsets(ctx, topics...) // Offset commits are records too.
+	if err := errors.Join(throttlesErr, upgradeErr, configsErr, endsErr); err != nil {
+		t.Fatal(err)
+	}
+	for _, topic := range configs {
+		for _, config := range topic.Configs {
+			if config.Source == kmsg.ConfigSourceDynamicTopicConfig {
+				state += fmt.Sprintln(topic.Name, config.Key, config.MaybeValue())
+			}
+		}
+	}
+	for _, end := range ends.Offsets().Sorted() {
+		state += fmt.Sprintln(end.Topic, end.Partition, "ends at", end.At)
+	}
+	return state + fmt.Sprintln("metadata.version", upgrade.Level)
+}

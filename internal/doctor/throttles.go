@@ -1,0 +1,40 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Throttle is a setting that limits the copying of replicas, and that no move in progress needs.
+type Throttle struct {
+	// Entity names its topic or broker, and Selector does so with the flags of the config command.
+	Entity, Selector string
+	Key, Value       string
+	// ByCommand reports that a command has set it for reassignments, and has not removed it.
+	ByCommand bool
+}
+
+// leftThrottles reports throttles that outlived their reassignments. A list of single replicas is
+// such a throttle whichever tool has set it. Rates and the list * may be an operator's policy.
+func leftThrottles(c *Cluster) (found []Finding) {
+	const effect = "a replica that has to catch up may be slowed down"
+	var entities []string
+	for _, t := range c.Throttles {
+		if t.ByCommand {
+			entities = append(entities, t.Entity)
+			continue
+		}
+		remove := fmt.Sprintf("odradek config --alter %s --delete-config %s", t.Selector, t.Key)
+		if strings.HasSuffix(t.Key, ".replicas") && t.Value != "*" {
+			found = append(found, Finding{Warning, fmt.Sprintf("%s has %s set, although none of these replicas is being moved: %s", t.Entity, t.Key, effect), "Remove it: " + remove})
+		} else {
+			found = append(found, Finding{Advice, fmt.Sprintf("%s=%s is set for %s, and no move needs it", t.Key, t.Value, t.Entity), "If that is not intended: " + remove})
+		}
+	}
+	if entities = slices.Compact(entities); len(entities) > 0 {
+		found = slices.Insert(found, 0, Finding{Warning, fmt.Sprintf("replication is still throttled for moves that have ended (%s): %s", list(entities), effect),
+			"Remove the throttles and restore the earlier values: odradek cluster unthrottle"})
+	}
+	return found
+}

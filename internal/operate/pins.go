@@ -1,0 +1,104 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/config"
+)
+
+// LoadPins adds which topics and nodes the controller's balancer leaves alone.
+func (c *Cluster) LoadPins(ctx context.Context) error {
+	topics := c.topics()
+	described, err := describeConfigs(ctx, c.source, append(topics, brokerDefaults), config.PinnedTopic, config.PinnedNodes)
+	if err != nil {
+		return err
+	}
+	c.PinnedTopics = nil
+	for _, topic := range topics {
+		if value := described[topic].own(topic, config.PinnedTopic); value != nil && strings.EqualFold(strings.TrimSpace(*value), "true") {
+			c.PinnedTopics = append(c.PinnedTopics, topic.name)
+		}
+	}
+	_, c.supportsPins = described[brokerDefaults][config.PinnedNodes]
+	if value := described[brokerDefaults].own(brokerDefaults, config.PinnedNodes); value != nil {
+		for _, id := range config.ParsePinnedNodes(*value) {
+			if n := c.Node(id); n != nil {
+				n.Pinned = true
+			}
+		}
+	}
+	return nil
+}
+
+// PinnedNodes returns the IDs of the nodes that LoadPins has found pinned.
+func (c *Cluster) PinnedNodes() (ids []int32) {
+	for _, n := range c.Nodes {
+		if n.Pinned {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// topics returns the cluster's topics, sorted by name.
+func (c *Cluster) topics() (topics []resource) {
+	for _, p := range c.Partitions {
+		topics = append(topics, topicResource(p.Topic))
+	}
+	return slices.Compact(topics)
+}
+
+// SetPins pins topics and nodes, or hands them back to the balancer. It changes nothing if one of
+// them is not in the cluster.
+func (c *Cluster) SetPins(ctx context.Context, client *kgo.Client, pinned bool, topics []string, nodes []int32) error {
+	if err := c.require(nodes...); err != nil {
+		return err
+	}
+	known := c.topics()
+	for _, name := range topics {
+		if !slices.Contains(known, topicResource(name)) {
+			return refuse("there is no topic %s", name)
+		}
+	}
+	var value *string
+	if pinned {
+		value = kmsg.StringPtr("true")
+	}
+	for _, name := range topics {
+		if err := alterConfigs(ctx, client, topicResource(name), assignment(config.PinnedTopic, value)); err != nil {
+			return fmt.Errorf("topic %s: %w", name, explainPinError(err))
+		}
+	}
+	for _, id := range nodes {
+		if err := pinNode(ctx, client, id, pinned); err != nil {
+			return fmt.Errorf("node %d: %w", id, err)
+		}
+	}
+	return nil
+}
+
+func pinNode(ctx context.Context, client *kgo.Client, id int32, pinned bool) error {
+	change := configChange{Name: config.PinnedNodes, Op: kmsg.IncrementalAlterConfigOpSubtract, Value: kmsg.StringPtr(strconv.Itoa(int(id)))}
+	if pinned {
+		change.Op = kmsg.IncrementalAlterConfigOpAppend
+	}
+	return explainPinError(alterConfigs(ctx, client, brokerDefaults, change))
+}
+
+var errNoPins = errors.New("the active controller runs a release without pins")
+
+func explainPinError(err error) error {
+	if errors.Is(err, kerr.InvalidConfig) {
+		return fmt.Errorf("%w: %w", errNoPins, err)
+	}
+	return err
+}

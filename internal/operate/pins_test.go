@@ -1,0 +1,77 @@
+package operate_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/brokertest"
+	"odradek/internal/operate"
+)
+
+// TestPinsSurviveRestarts: after a restart of all nodes, the balancer evens out an unpinned topic,
+// but neither moves a pinned one nor refills an emptied node until that is unpinned.
+func TestPinsSurviveRestarts(t *testing.T) {
+	cluster := brokertest.Start(t, brokertest.Nodes(3), brokertest.InMemory(), brokertest.Set("replica.rebalance.delay.ms", "100"))
+	ctx, cancel := context.WithTimeout(t.Context(), testMax)
+	defer cancel()
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...), kgo.Dialer(cluster.Dial), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	// await returns the cluster once the nodes have the wanted numbers of replicas.
+	await := func(want ...int) *operate.Cluster {
+		t.Helper()
+		for ; ; time.Sleep(10 * time.Millisecond) {
+			var got []int
+			c, err := operate.Survey(ctx, client)
+			if err == nil {
+				got = []int{c.Node(1).Replicas, c.Node(2).Replicas, c.Node(3).Replicas}
+				if slices.Equal(got, want) && !slices.ContainsFunc(c.Partitions, func(p operate.Partition) bool { return p.Moving() }) {
+					return c
+				}
+			}
+			if ctx.Err() != nil {
+				t.Fatalf("nodes have %v replicas, want %v: %v", got, want, err)
+			}
+		}
+	}
+	create := kmsg.NewPtrCreateTopicsRequest()
+	for name, nodes := range map[string][]int32{"moved": {3, 3}, "free": {1, 1, 1, 1}} {
+		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
+		for index, id := range nodes {
+			topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(index), Replicas: []int32{id}})
+		}
+		create.Topics = append(create.Topics, topic)
+	}
+	must(create.RequestWith(ctx, client))
+	must(kadm.NewClient(client).AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"moved": {0: {1}, 1: {1}}}))
+	await(6, 0, 0)
+
+	for id := 1; id <= 3; id++ {
+		cluster.Node(id).Kill()
+	}
+	must(nil, errors.Join(cluster.Node(1).Start(), cluster.Node(2).Start(), cluster.Node(3).Start()))
+	must(nil, errors.Join(cluster.Node(1).AwaitReady(ctx), cluster.Node(2).AwaitReady(ctx), cluster.Node(3).AwaitReady(ctx)))
+
+	must(nil, await(6, 0, 0).SetPins(ctx, client, false, []string{"free"}, nil))
+	must(nil, await(3, 3, 0).SetPins(ctx, client, false, nil, []int32{3}))
+	for _, p := range await(2, 2, 2).Partitions {
+		if p.Topic == "moved" && p.Replicas[0] != 1 {
+			t.Errorf("pinned %s is on %v, want node 1", p.Name(), p.Replicas)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package operate
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"odradek/broker/config"
+)
+
+// The keys that limit the copying of replicas (KIP-73, KIP-113).
+const (
+	leaderRate       = "leader.replication.throttled.rate"
+	followerRate     = "follower.replication.throttled.rate"
+	dirRate          = "replica.alter.log.dirs.io.max.bytes.per.second"
+	leaderReplicas   = "leader.replication.throttled.replicas"
+	followerReplicas = "follower.replication.throttled.replicas"
+)
+
+var throttleKeys = []string{leaderRate, followerRate, dirRate, leaderReplicas, followerReplicas}
+
+// allReplicas is the list that throttles every replica of a topic.
+const allReplicas = "*"
+
+func isReplicaList(key string) bool { return key == leaderReplicas || key == followerReplicas }
+
+// undoRecord holds, by key, the throttles that commands have set for one resource. It is stored as
+// JSON in the resource's config.ThrottleUndo, by the same request as the throttles, so that another
+// process can undo them after this one was killed.
+type undoRecord map[string]undoEntry
+
+type undoEntry struct {
+	Before *string `json:"before,omitempty"` // the operator's own value; nil if there was none
+	Set    string  `json:"set"`
+}
+
+// parseUndo decodes a record. It ignores what is not a record of throttles.
+func parseUndo(text string) undoRecord {
+	var all undoRecord
+	if json.Unmarshal([]byte(text), &all) != nil {
+		all = nil
+	}
+	record := undoRecord{}
+	for _, key := range throttleKeys {
+		if entry, found := all[key]; found {
+			record[key] = entry
+		}
+	}
+	return record
+}
+
+// change returns the change that stores the record, or deletes it if it is empty.
+func (u undoRecord) change() configChange {
+	if len(u) == 0 {
+		return assignment(config.ThrottleUndo, nil)
+	}
+	text, err := json.Marshal(u)
+	if err != nil {
+		panic(err) // It holds only strings.
+	}
+	return assignment(config.ThrottleUndo, new(string(text)))
+}
+
+// restored returns the value that a key has without the throttles of commands. What an operator
+// has changed since a command set it is the operator's own.
+func (u undoRecord) restored(key string, current *string) *string {
+	entry, recorded := u[key]
+	switch {
+	case !recorded || current == nil:
+		return current
+	case *current == entry.Set:
+		return entry.Before
+	case !isReplicaList(key):
+		return current
+	}
+	left := without(splitList(current), entry.added())
+	if len(left) == 0 {
+		return nil
+	}
+	return new(strings.Join(left, ","))
+}
+
+// added returns the items that commands have added to a list.
+func (e undoEntry) added() []string { return without(splitList(&e.Set), splitList(e.Before)) }
+
+// extendList adds items to a list of replicas, unless it covers all replicas already.
+func extendList(list *string, items []string) string {
+	all := splitList(list)
+	if slices.Contains(all, allReplicas) {
+		return *list
+	}
+	all = append(all, items...)
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), ",")
+}
+
+func splitList(list *string) []string {
+	if list == nil {
+		return nil
+	}
+	return strings.FieldsFunc(*list, func(r rune) bool { return r == ',' || r == ' ' })
+}
