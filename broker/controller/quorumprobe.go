@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -69,11 +70,6 @@ func (c *Controller) probeQuorum(ctx context.Context, req *kmsg.DescribeQuorumRe
 func (c *Controller) responds(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, voterProbeTimeout)
 	defer cancel()
-	p, err := dialPeer(ctx, c.cfg.Net, address, nil)
-	if err != nil {
-		return false
-	}
-	defer p.fail(context.Canceled)
-	_, err = p.call(ctx, votersKey, 0, nil)
-	return err == nil
+	_, err := c.callOnce(ctx, address, votersKey, nil)
+	return err == nil || errors.Is(err, errUnsupported)
 }

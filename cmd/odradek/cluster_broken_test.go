@@ -50,7 +50,7 @@ func TestDiagnosisWithoutQuorum(t *testing.T) {
 			c.Node(id).Kill()
 		}
 	}
-	eventuallySays(t, c, "doctor", "critical: the metadata quorum has lost its majority, as 2 of 3 voters are unreachable (node … Start these voters … "+
+	eventuallySays(t, c, "doctor", "critical: the metadata quorum has lost its majority, as 2 of 3 voters are unreachable (node … Start these voters … odradek quorum recover --data DIR … "+
 		"an unreachable leader … !not checked … !decommission … !remove-controller")
 	eventuallySays(t, c, "cluster status", "3 nodes, 3 partitions, no active controller … unreachable  voter … 2 of 3 voters are unreachable … has an unreachable leader … !All partitions")
 }

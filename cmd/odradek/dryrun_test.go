@@ -5,7 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,7 +25,8 @@ import (
 )
 
 // dryRuns has a row for every command with --dry-run, --yes or --execute. Each line would change
-// something if it were executed. MAIN and OLD stand for the clusters of TestDryRunsChangeNothing.
+// something if it were executed. MAIN and OLD stand for running clusters, and DATA for the directory
+// of a stopped node.
 var dryRuns = []struct {
 	line string
 	says string // part of the plan, on standard output
@@ -42,6 +47,7 @@ var dryRuns = []struct {
 	{line: "group --reset-offsets --group g --topic t --to-latest --dry-run --bootstrap-server MAIN", says: "NEW-OFFSET"},
 	{line: "group --reset-offsets --group g --topic t --to-latest --bootstrap-server MAIN", says: "NEW-OFFSET"},
 	{line: "mirror switch --from OLD --to MAIN", says: "Nothing was changed"},
+	{line: "quorum recover --data DATA", says: "Nothing was changed"},
 	{line: "reassign --generate --broker-list 2,4 --topics-to-move-json-file TOPICS --bootstrap-server MAIN", says: "Proposed"},
 }
 
@@ -71,7 +77,9 @@ func TestEveryDryRunHasARow(t *testing.T) {
 func TestDryRunsChangeNothing(t *testing.T) {
 	current := brokertest.Start(t, brokertest.Nodes(4), brokertest.Set("offsets.topic.replication.factor", "1"), brokertest.Set("offsets.topic.num.partitions", "1"))
 	old := brokertest.Start(t, brokertest.Set("initial.metadata.version", "4.2"), brokertest.Topic("mirrored", 1))
-	names := strings.NewReplacer("MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
+	data := t.TempDir()
+	serving(t, "--data", data, "--listen", "127.0.0.1:0").stop(t)
+	names := strings.NewReplacer("DATA", data, "MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
 	// Node 3 is a cordoned voter without replicas, and node 4 is no voter.
 	play(t, current, []step{
 		{line: "quorum remove-controller --controller-id 4"},
@@ -83,7 +91,7 @@ func TestDryRunsChangeNothing(t *testing.T) {
 	if r := execute(t, "", strings.Fields(names.Replace("mirror --once --from OLD --to MAIN"))...); r.code != 0 {
 		t.Fatalf("mirroring failed: %s", r.stderr)
 	}
-	state := func() string { return stateOfCluster(t, current) + stateOfCluster(t, old) }
+	state := func() string { return stateOfCluster(t, current) + stateOfCluster(t, old) + stateOfDir(t, data) }
 	before := state()
 	for _, row := range dryRuns {
 		var stdout bytes.Buffer
@@ -100,7 +108,7 @@ func TestDryRunsChangeNothing(t *testing.T) {
 			t.Errorf("%s: got error %v, want a request for --yes", row.line, err)
 		case !row.unconfirmed && err != nil:
 			t.Errorf("%s: %v", row.line, err)
-		case !row.unconfirmed && !isDryRun(command):
+		case !row.unconfirmed && command.Flags().Lookup("data") == nil && !isDryRun(command):
 			t.Errorf("%s: its clients can write; call markDryRun before it connects", row.line)
 		}
 		if !strings.Contains(stdout.String(), row.says) {
@@ -173,4 +181,21 @@ func stateOfCluster(t *testing.T, cluster *brokertest.Cluster) string {
 		state += fmt.Sprintln(end.Topic, end.Partition, "ends at", end.At)
 	}
 	return state + fmt.Sprintln("metadata.version", upgrade.Level)
+}
+
+// stateOfDir lists the files below a directory with their checksums.
+func stateOfDir(t *testing.T, dir string) (state string) {
+	t.Helper()
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		state += fmt.Sprintln(path, crc32.ChecksumIEEE(content))
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return state
 }

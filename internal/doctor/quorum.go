@@ -26,7 +26,8 @@ func noController(c *Cluster) []Finding {
 	}
 	return []Finding{{Critical,
 		fmt.Sprintf("the metadata quorum has lost its majority, as %d of %d voters %s unreachable (%s): %s", len(missing), len(c.Voters), one(len(missing), "is", "are"), list(missing), effect),
-		"Start these voters, or restore the network to them. Only if their disks are lost permanently, rebuild the quorum from a surviving node (see docs/recovery.md)"}}
+		"Start these voters, or restore the network to them. Only if their disks are lost permanently, follow docs/recovery.md on a surviving node: " +
+			"odradek quorum recover --data DIR"}}
 }
 
 func (v Voter) name() string {
