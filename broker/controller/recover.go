@@ -5,7 +5,6 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math/rand/v2"
 	"path"
@@ -68,9 +67,13 @@ func PlanRecovery(disk env.Disk, dir string) (*Recovery, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Recovery{NodeID: id.nodeID, Image: metadata.NewImage(), disk: disk, dir: path.Join(dir, quorumDir), self: serverID(id.directoryID)}
-	if err := raftstore.Replay(disk, path.Join(r.dir, snapshotsDir), path.Join(r.dir, logDir), r.restore, r.apply); err != nil {
+	log, err := readLog(disk, path.Join(dir, quorumDir))
+	if err != nil {
 		return nil, err
+	}
+	r := &Recovery{
+		NodeID: id.nodeID, Image: log.image, Index: log.index, Term: log.term, Appended: log.appended,
+		disk: disk, dir: path.Join(dir, quorumDir), self: serverID(id.directoryID), members: log.members,
 	}
 	if r.Image.ClusterID == "" {
 		return nil, fmt.Errorf("%w: %s has no metadata. Use the node's metadata.log.dir, or the directory of its log.dirs that has %s, "+
@@ -85,29 +88,6 @@ func PlanRecovery(disk env.Disk, dir string) (*Recovery, error) {
 	}
 	slices.SortFunc(r.LostVoters, func(a, b QuorumMember) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return r, nil
-}
-
-func (r *Recovery) restore(meta *raft.SnapshotMeta, state io.Reader) (err error) {
-	r.Index, r.Term, r.members = meta.Index, meta.Term, meta.Configuration
-	r.Image, err = readImage(state)
-	return err
-}
-
-func (r *Recovery) apply(entry *raft.Log) error {
-	r.Index, r.Term, r.Appended = entry.Index, entry.Term, entry.AppendedAt
-	switch entry.Type {
-	case raft.LogConfiguration:
-		r.members = raft.DecodeConfiguration(entry.Data)
-	case raft.LogCommand:
-		batch, err := metadata.DecodeBatch(entry.Data)
-		if err != nil {
-			return fmt.Errorf("entry %d of the metadata log: %w", entry.Index, err)
-		}
-		if image, _, err := r.Image.Apply(batch); err == nil { // every node rejected it otherwise
-			r.Image = image
-		}
-	}
-	return nil
 }
 
 // Execute replaces the node's log by a snapshot in which it is the only voter. If it is interrupted,

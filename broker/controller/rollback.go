@@ -3,6 +3,7 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -116,6 +117,7 @@ func (a *active) rejectsStanding(p *pending) bool {
 		return false
 	default:
 		code = diverged
+		a.c.rejoin.raise(decide.Floor{ProducerID: producerIDsByClock(time.Now())}) // the node may not return soon
 		a.c.cfg.Logger.Error("a node has metadata that the quorum lacks: the quorum's log went backwards, as after a restore from a backup",
 			"remote", p.conn.conn.RemoteAddr(), "nodeVersion", s.position.Version, "quorumVersion", image.Version)
 	}
@@ -158,8 +160,7 @@ func (c *Controller) supersede(cause error) {
 	if c.failed() {
 		return
 	}
-	floor := decide.FloorOf(c.Image()).Max(decide.Floor{ProducerID: producerIDsByClock(time.Now())})
-	c.fail(errors.Join(cause, c.rejoin.markSuperseded(floor)))
+	c.fail(errors.Join(cause, c.rejoin.markSuperseded(decide.FloorOf(c.Image()))))
 }
 
 // beforeTruncation is called before Raft deletes the entries from first to the end of its log. An
@@ -169,32 +170,20 @@ func (c *Controller) beforeTruncation(log raft.LogStore, first, last uint64) err
 		c.stopAhead()
 		return ErrSuperseded
 	}
-	var batches []metadata.Batch
+	var versions []uint64
 	for index := first; index <= last; index++ {
 		var entry raft.Log
 		if log.GetLog(index, &entry) != nil || entry.Type != raft.LogCommand {
 			continue
 		}
 		if batch, err := metadata.DecodeBatch(entry.Data); err == nil {
-			batches = append(batches, batch)
+			versions = append(versions, batch.BaseVersion)
 		}
 	}
 	// A batch is computed from the image that includes the previous one, so all but the last were
 	// committed. Deleting a single one is Raft's normal business.
-	if len(batches) < 2 || batches[0].BaseVersion == batches[len(batches)-1].BaseVersion {
-		return nil
+	if len(slices.Compact(versions)) > 1 {
+		c.rejoin.follow()
 	}
-	floor := decide.Floor{ProducerID: producerIDsByClock(time.Now())}
-	for _, batch := range batches {
-		for _, record := range batch.Records {
-			switch r := record.(type) {
-			case *metadata.PartitionRecord:
-				floor = floor.Max(decide.Floor{LeaderEpoch: r.Partition.LeaderEpoch + 1})
-			case *metadata.ProducerIDsRecord:
-				floor = floor.Max(decide.Floor{ProducerID: r.Next})
-			}
-		}
-	}
-	c.rejoin.follow(floor, batches[len(batches)-1].BaseVersion)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"path"
 	"sync"
+	"time"
 
 	"odradek/broker/controller/decide"
 	"odradek/broker/env"
@@ -67,7 +68,7 @@ func openRejoin(disk env.Disk, dir string, logger *slog.Logger) (*rejoin, error)
 		if err := r.copyLog(); err != nil {
 			return nil, err
 		}
-		r.state.Step = stepReset
+		r.state = rejoinState{Step: stepReset, Floor: r.state.Floor.Max(r.floorOfLog())}
 		if err := r.save(); err != nil {
 			return nil, err
 		}
@@ -112,18 +113,28 @@ func (r *rejoin) markSuperseded(floor decide.Floor) error {
 	return r.save()
 }
 
-// follow records that Raft is about to replace committed entries, up to a version, that this
+// follow records that Raft is about to replace committed entries that this
 // process has not applied. The node follows the quorum even if nothing can be written.
-func (r *rejoin) follow(floor decide.Floor, version uint64) {
+func (r *rejoin) follow() {
 	r.logger.Warn("the quorum's log went backwards, as after a restore from a backup: following it, and giving up the newer metadata of this node",
-		"version", version, "copy", path.Join(r.dir, supersededDir))
-	copied := r.copyLog()
+		"copy", path.Join(r.dir, supersededDir))
+	floor, copied := r.floorOfLog(), r.copyLog()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.state.Floor = r.state.Floor.Max(floor)
 	if err := errors.Join(copied, r.save()); err != nil {
 		r.logger.Warn("keeping the superseded metadata failed", "error", err)
 	}
+}
+
+// floorOfLog returns the floor above everything in the node's log, applied or not. The log may lack
+// the end of the lost history, so producer IDs also go by the clock.
+func (r *rejoin) floorOfLog() decide.Floor {
+	log, err := readLog(r.disk, path.Join(r.dir, quorumDir))
+	if err != nil {
+		r.logger.Warn("reading the superseded metadata failed", "error", err)
+	}
+	return decide.FloorOf(log.image).Max(decide.Floor{ProducerID: producerIDsByClock(time.Now())})
 }
 
 // raise adds to the floor that heartbeats carry, for this process only.

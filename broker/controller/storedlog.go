@@ -1,0 +1,55 @@
+package controller
+
+import (
+	"fmt"
+	"io"
+	"path"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"odradek/broker/controller/raftstore"
+	"odradek/broker/env"
+	"odradek/broker/metadata"
+)
+
+// storedLog is the state at the end of a node's copy of the quorum's log, whether or not its last
+// entries were committed.
+type storedLog struct {
+	image       *metadata.Image
+	members     raft.Configuration
+	index, term uint64
+	appended    time.Time // zero if a snapshot is all there is
+}
+
+// readLog replays the stores in a quorum's directory without Raft, and changes nothing. With an
+// error, it returns the state before the error.
+func readLog(disk env.Disk, dir string) (*storedLog, error) {
+	l := &storedLog{image: metadata.NewImage()}
+	return l, raftstore.Replay(disk, path.Join(dir, snapshotsDir), path.Join(dir, logDir), l.restore, l.apply)
+}
+
+func (l *storedLog) restore(meta *raft.SnapshotMeta, state io.Reader) error {
+	image, err := readImage(state)
+	if err == nil {
+		*l = storedLog{image: image, members: meta.Configuration, index: meta.Index, term: meta.Term}
+	}
+	return err
+}
+
+func (l *storedLog) apply(entry *raft.Log) error {
+	l.index, l.term, l.appended = entry.Index, entry.Term, entry.AppendedAt
+	switch entry.Type {
+	case raft.LogConfiguration:
+		l.members = raft.DecodeConfiguration(entry.Data)
+	case raft.LogCommand:
+		batch, err := metadata.DecodeBatch(entry.Data)
+		if err != nil {
+			return fmt.Errorf("entry %d of the metadata log: %w", entry.Index, err)
+		}
+		if image, _, err := l.image.Apply(batch); err == nil { // every node rejected it otherwise
+			l.image = image
+		}
+	}
+	return nil
+}

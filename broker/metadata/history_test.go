@@ -1,0 +1,59 @@
+package metadata
+
+import (
+	"fmt"
+	"testing"
+)
+
+// extend applies a batch that starts a branch, unless id is empty.
+func extend(t *testing.T, image *Image, id string) *Image {
+	t.Helper()
+	batch := Batch{BaseVersion: image.Version, Records: []Record{&ProducerIDsRecord{Next: image.NextProducerID + 1}}}
+	if id != "" {
+		batch.Records = append(batch.Records, image.StartBranch(id)...)
+	}
+	next, _, err := image.Apply(batch)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return next
+}
+
+func TestContainsTellsAncestorsFromLostImages(t *testing.T) {
+	released := extend(t, NewImage(), "") // written by a release without branches
+	backup := extend(t, released, "a")
+	lost := extend(t, backup, "")
+	lostAfterElection := extend(t, backup, "b")
+	restored := extend(t, extend(t, backup, "c"), "")
+
+	for name, c := range map[string]struct {
+		image *Image
+		want  bool
+	}{
+		"empty": {NewImage(), true}, "before branches": {released, true}, "backup": {backup, true}, "itself": {restored, true},
+		"lost": {lost, false}, "lost after an election": {lostAfterElection, false}, "later": {extend(t, restored, ""), false},
+		"lost before branches": {extend(t, released, ""), false},
+	} {
+		if got := restored.Contains(c.image.Position()); got != c.want {
+			t.Errorf("%s: Contains(%+v) is %v, want %v", name, c.image.Position(), got, c.want)
+		}
+	}
+}
+
+func TestOldBranchesAreRemovedAndTrusted(t *testing.T) {
+	first := extend(t, NewImage(), "first")
+	image := first
+	for n := range 2 * branchesMax {
+		image = extend(t, image, fmt.Sprint(n))
+	}
+	image, err := DecodeSnapshot(AppendSnapshot(nil, image))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := len(image.Configs[historyResource]); got != branchesMax || !image.Contains(first.Position()) {
+		t.Errorf("got %d branches, want %d; contains its first image: %v", got, branchesMax, image.Contains(first.Position()))
+	}
+	if other := (Position{image.Version - 1, "other"}); image.Contains(other) {
+		t.Errorf("it contains %+v", other)
+	}
+}

@@ -1,0 +1,312 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"odradek/broker/controller"
+	"odradek/broker/env"
+	"odradek/broker/env/memenv"
+)
+
+// recoverQuorum runs the offline recovery on a stopped machine.
+func (m *machine) recoverQuorum() {
+	m.site.t.Helper()
+	recovery, err := controller.PlanRecovery(m.disk, "data")
+	check(m.site.t, err)
+	check(m.site.t, recovery.Execute())
+}
+
+func (s *site) awaitVoters(observer *machine, want ...int32) {
+	s.t.Helper()
+	s.await(fmt.Sprint("the voters are ", want), func() bool { return slices.Equal(observer.voters(), want) })
+}
+
+func TestBrokersAheadOfARestoredController(t *testing.T) {
+	// After a restart, the restored controller leads in a term that the lost history has too.
+	for _, restarts := range []int{0, 1, 3} {
+		for _, running := range []bool{true, false} {
+			t.Run(fmt.Sprintf("restarts=%d/brokers running=%v", restarts, running), func(t *testing.T) {
+				onSite(t, []int{9}, func(s *site) {
+					voter, a, b := s.add(9, "controller"), s.add(1, "broker"), s.add(2, "broker")
+					s.up(voter, a, b)
+					s.create("old", 1, 2)
+					s.write("old", 0, 5)
+					backup := voter.backUp()
+					for range restarts {
+						s.down(voter)
+						s.up(voter)
+					}
+					s.create("new", 1, 2)
+					for _, m := range []*machine{a, b, a, b} { // for leader epochs that the backup doesn't know
+						s.down(m)
+						s.up(m)
+						s.awaitInSync(m, "old")
+					}
+					s.write("old", 5, 10)
+					epoch, producerID := a.partition("old").LeaderEpoch, a.image().NextProducerID
+					if !running {
+						s.down(a, b)
+					}
+					s.down(voter)
+
+					voter.disk = backup
+					s.up(voter)
+					for _, m := range []*machine{a, b} {
+						if running {
+							m.awaitFailure(controller.ErrSuperseded)
+						}
+						m.start()
+					}
+					for _, m := range []*machine{a, b} {
+						s.await(m.host+" follows or stops", func() bool { return m.ready() || m.failed() != nil })
+						if !m.ready() {
+							m.awaitFailure(controller.ErrSuperseded)
+							s.up(m)
+						}
+						if kept, err := m.disk.List("data/__cluster_metadata.superseded/log"); err != nil || len(kept) == 0 {
+							s.t.Errorf("%s has not kept a copy of its metadata: %v", m.host, err)
+						}
+					}
+					s.awaitInSync(a, "old")
+					if img := a.image(); img.Topics["new"] != nil || img.NextProducerID < producerID || a.partition("old").LeaderEpoch <= epoch {
+						s.t.Errorf("got topic %v, next producer ID %d and leader epoch %d; want no topic, at least %d and more than %d",
+							img.Topics["new"], img.NextProducerID, a.partition("old").LeaderEpoch, producerID, epoch)
+					}
+					s.write("old", 10, 12)
+					s.wantValues("old", 0, 12)
+				})
+			})
+		}
+	}
+}
+
+func TestRecoveryFromABrokerKeepsWhatTheBackupLacks(t *testing.T) {
+	for _, emptied := range []bool{false, true} {
+		t.Run(fmt.Sprint("controller emptied=", emptied), func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				voter, a, b := s.add(9, "controller"), s.add(1, "broker"), s.add(2, "broker")
+				s.up(voter, a, b)
+				backup := voter.backUp()
+				s.create("t", 1, 2)
+				s.write("t", 0, 5)
+				cluster := a.image().ClusterID
+				s.down(voter)
+
+				if voter.disk = backup; emptied {
+					voter.disk = memenv.NewDisk()
+					voter.start()
+					time.Sleep(time.Minute)
+					if voter.ready() || !strings.Contains(voter.logged(), "odradek quorum recover") {
+						s.t.Fatalf("the empty voter is ready: %v; want it to wait and to name the recovery command", voter.ready())
+					}
+					a.close()
+				} else {
+					s.up(voter)
+					a.awaitFailure(controller.ErrSuperseded)
+					b.awaitFailure(controller.ErrSuperseded)
+					s.down(voter)
+					voter.disk = memenv.NewDisk()
+				}
+				a.recoverQuorum()
+				s.up(a)
+				if !emptied {
+					s.up(b, voter)
+				}
+				s.awaitVoters(a, 9)
+				s.awaitInSync(a, "t")
+				s.write("t", 5, 10)
+				s.wantValues("t", 0, 10)
+				if got := voter.image().ClusterID; got != cluster || b.failed() != nil {
+					s.t.Errorf("the voter is in cluster %q, want %q; node 2 failed with %v", got, cluster, b.failed())
+				}
+			})
+		})
+	}
+}
+
+func TestRecoveryAfterTheLossOfAMajority(t *testing.T) {
+	for _, key := range []string{"voters", "bootstrap.servers"} {
+		t.Run(key, func(t *testing.T) {
+			onSite(t, []int{1, 2, 3}, func(s *site) {
+				if key != "voters" {
+					delete(s.settings, "controller.quorum.voters")
+					s.settings["controller.quorum.bootstrap.servers"] = "node1:9093,node2:9093,node3:9093"
+				}
+				s.settings["min.insync.replicas"] = "1"
+				a, b, c := s.three()
+				s.create("t", 1, 2, 3)
+				s.write("t", 0, 5)
+				for _, m := range []*machine{a, c} {
+					m.close()
+					m.disk = memenv.NewDisk()
+				}
+				s.await("the survivor names the command", func() bool { return strings.Contains(b.logged(), "odradek quorum recover") })
+				b.close()
+
+				b.recoverQuorum()
+				s.up(a, b, c)
+				s.awaitVoters(b, 1, 2, 3)
+				s.awaitInSync(b, "t")
+				s.down(b)
+				s.wantValues("t", 0, 5)
+			})
+		})
+	}
+}
+
+func TestOldVotersDoNotFormASecondCluster(t *testing.T) {
+	for _, first := range []bool{false, true} {
+		t.Run(fmt.Sprint("they return first=", first), func(t *testing.T) {
+			onSite(t, []int{1, 2, 3}, func(s *site) {
+				s.settings["min.insync.replicas"] = "1"
+				a, b, c := s.three()
+				s.create("t", 1, 2, 3)
+				s.write("t", 0, 5)
+				for _, m := range s.machines {
+					m.close()
+				}
+				a.recoverQuorum()
+				s.up(a)
+				s.create("later", 1)
+				s.write("t", 5, 10)
+
+				if first {
+					s.down(a)
+					s.up(b, c)
+					a.start()
+				} else {
+					b.start()
+					c.start()
+				}
+				b.awaitFailure(controller.ErrSuperseded)
+				c.awaitFailure(controller.ErrSuperseded)
+				s.up(b, c)
+				s.awaitVoters(a, 1, 2, 3)
+				s.awaitInSync(a, "t")
+				s.down(a)
+				s.wantValues("t", 0, 10)
+				if b.image().Topics["later"] == nil {
+					s.t.Error("the topic that was created after the recovery is gone")
+				}
+			})
+		})
+	}
+}
+
+func TestAllVotersChangeTheirAddresses(t *testing.T) {
+	for name, hosts := range map[string][]string{"new": {"new1", "new2", "new3"}, "rotated": {"node2", "node3", "node1"}} {
+		for _, key := range []string{"voters", "bootstrap.servers"} {
+			t.Run(name+"/"+key, func(t *testing.T) {
+				onSite(t, []int{1, 2, 3}, func(s *site) {
+					configure := func(hosts ...string) {
+						clear(s.settings)
+						format := map[string]string{"voters": "1@%s:9093,2@%s:9093,3@%s:9093", "bootstrap.servers": "%s:9093,%s:9093,%s:9093"}[key]
+						s.settings["controller.quorum."+key] = fmt.Sprintf(format, hosts[0], hosts[1], hosts[2])
+					}
+					configure("node1", "node2", "node3")
+					a, b, c := s.three()
+					broker := s.add(4, "broker")
+					s.up(broker)
+					s.create("t", 1, 2, 3, 4)
+					s.write("t", 0, 5)
+					s.down(broker, a, b, c)
+
+					configure(hosts...)
+					a.host, b.host, c.host, broker.host = hosts[0], hosts[1], hosts[2], "new4"
+					s.up(a, b, c, broker)
+					s.awaitInSync(a, "t")
+					s.wantValues("t", 0, 5)
+					for _, member := range a.broker.Controller().Quorum().Members {
+						if want := a.image().Brokers[member.NodeID].ControllerAddress; member.Address != want {
+							s.t.Errorf("the quorum has node %d at %s, want %s", member.NodeID, member.Address, want)
+						}
+					}
+					s.down(a)
+					s.create("after", 2, 3)
+				})
+			})
+		}
+	}
+}
+
+func TestCloneDoesNotRegister(t *testing.T) {
+	for _, id := range []int{1, 4} {
+		t.Run(fmt.Sprint("node ", id), func(t *testing.T) {
+			onSite(t, []int{1, 2, 3}, func(s *site) {
+				a, _, _ := s.three()
+				s.up(s.add(4, "broker"))
+				original := s.machines[id-1]
+				epoch := original.broker.Controller().BrokerEpoch()
+				clone := s.add(id, original.settings["process.roles"])
+				clone.host, clone.disk = "clone", original.backUp().AfterPowerLoss(memenv.Loss{})
+				clone.start()
+				clone.awaitFailure(controller.ErrReplaced)
+
+				if got := a.image().Brokers[int32(id)]; got.Epoch != epoch || got.Fenced || original.failed() != nil {
+					s.t.Errorf("the registration is %+v, want epoch %d; the original failed with %v", got, epoch, original.failed())
+				}
+				s.down(original)
+				if err := clone.tryStart(); !errors.Is(err, controller.ErrReplaced) {
+					s.t.Errorf("restarting the clone returned %v, want %v", err, controller.ErrReplaced)
+				}
+			})
+		})
+	}
+}
+
+func TestOldDiskDoesNotWaitForItsSuccessorToStop(t *testing.T) {
+	onSite(t, []int{1}, func(s *site) {
+		old, successor := s.add(2, "broker"), s.add(2, "broker")
+		s.up(s.add(1, "broker,controller"), old)
+		old.close()
+		successor.host = "successor"
+		s.up(successor)
+		old.start()
+		old.awaitFailure(controller.ErrReplaced)
+
+		s.down(successor)
+		check(s.t, old.disk.Remove("data/replaced"))
+		s.up(old)
+	})
+}
+
+func TestMetadataLogIsFoundInAnyDirectory(t *testing.T) {
+	onSite(t, []int{1, 2, 3}, func(s *site) {
+		_, _, c := s.three()
+		s.create("t", 3)
+		s.write("t", 0, 5)
+		directory := c.broker.Controller().DirectoryID()
+		restart := func() {
+			s.up(c)
+			s.wantValues("t", 0, 5)
+			if got := c.broker.Controller().DirectoryID(); got != directory {
+				s.t.Fatalf("the node has directory ID %s, want %s", got, directory)
+			}
+			s.down(c)
+		}
+		s.down(c)
+
+		c.settings["log.dirs"] = "new,data"
+		restart()
+
+		c.settings["metadata.log.dir"] = "meta"
+		if err := c.tryStart(); !errors.Is(err, controller.ErrWrongDisk) || !strings.Contains(err.Error(), "the metadata log is in data") {
+			s.t.Fatalf("starting with an empty metadata.log.dir returned %v, want an error that names the directory with the log", err)
+		}
+		check(s.t, c.disk.MkdirAll("meta"))
+		for _, name := range []string{"__cluster_metadata", "meta.properties", "broker.state"} {
+			check(s.t, c.disk.Rename("data/"+name, "meta/"+name))
+		}
+		restart()
+
+		// Without its metadata directory it is a new member of the quorum, and keeps its partitions.
+		check(s.t, env.RemoveAll(c.disk, "meta"))
+		s.up(c)
+		s.wantValues("t", 0, 5)
+	})
+}

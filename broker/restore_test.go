@@ -1,0 +1,168 @@
+package broker
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"odradek/broker/env"
+	"odradek/broker/metadata"
+	"odradek/broker/record"
+	"odradek/internal/problem"
+)
+
+func TestRestoredReplicaIsNotElected(t *testing.T) {
+	for _, minISR := range []string{"1", "2"} {
+		t.Run("min.insync.replicas="+minISR, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				s.settings["min.insync.replicas"] = minISR
+				a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+				s.up(s.add(9, "controller"), a, b, c)
+				s.create("t", 1, 2, 3)
+				s.write("t", 0, 5)
+				backup := a.backUp()
+				s.write("t", 5, 10)
+				s.down(c, b, a)
+
+				a.disk = backup
+				s.up(a)
+				time.Sleep(3 * time.Second)
+				if p := a.partition("t"); p.Leader != metadata.NoLeader {
+					s.t.Fatalf("node %d was elected before the wait for the other replicas had ended", p.Leader)
+				}
+				s.up(c) // it is not eligible, but has everything
+				s.wantValues("t", 0, 10)
+				s.up(b)
+				s.awaitInSync(a, "t")
+				s.write("t", 10, 12)
+				s.wantValues("t", 0, 12)
+			})
+		})
+	}
+}
+
+func TestRecordsOfALateReplicaAreSetAside(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["log.truncated.retention.ms"], s.settings["log.retention.check.interval.ms"] = "60000", "5000"
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		backup := a.backUp()
+		s.write("t", 5, 10)
+		s.down(b, a)
+
+		a.disk = backup
+		s.up(a)
+		s.await("the wait for node 2 has ended", func() bool { return a.partition("t").Leader == 1 })
+		s.up(b)
+		s.awaitInSync(a, "t")
+		s.down(b) // the report must survive a restart
+		s.up(b)
+
+		problems := b.broker.replicas.Problems()
+		if len(problems) != 1 || problems[0].Kind != problem.RecordsSetAside || problems[0].StartOffset != 5 || problems[0].EndOffset != 10 {
+			s.t.Fatalf("node 2 reports %+v, want offsets 5 to 9 as set aside", problems)
+		}
+		dir := "data/" + entriesWith(b, "data", "-truncated")[0]
+		content, err := env.ReadFile(b.disk, fmt.Sprintf("%s/%020d.log", dir, 5), 1<<20)
+		check(s.t, err)
+		for offset := int64(5); offset < 10; offset++ {
+			var batch record.Batch
+			if batch, content, err = record.Split(content); err != nil || batch.BaseOffset() != offset {
+				s.t.Fatalf("the copy lacks offset %d: %v", offset, err)
+			}
+		}
+
+		time.Sleep(70 * time.Second)
+		if left, problems := entriesWith(b, "data", "-truncated"), b.broker.replicas.Problems(); len(left)+len(problems) > 0 {
+			s.t.Errorf("after the retention, node 2 still has %v and reports %+v", left, problems)
+		}
+	})
+}
+
+func TestUncleanElectionChoosesTheLongestLog(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"], s.settings["unclean.recovery.timeout.ms"] = "1", "5000"
+		a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+		s.up(s.add(9, "controller"), a, b, c)
+		s.create("t", 1, 2, 3)
+		for i, m := range []*machine{a, b, c} {
+			s.write("t", 5*i, 5*i+5)
+			s.down(m)
+		}
+		s.up(a, b)
+		time.Sleep(time.Minute)
+		if p := a.partition("t"); p.Leader != metadata.NoLeader {
+			s.t.Fatalf("node %d was elected although only node 3 has all records", p.Leader)
+		}
+		s.electUnclean("t")
+		s.wantValues("t", 0, 10)
+	})
+}
+
+func TestDeletedSegmentsAreFetchedAgain(t *testing.T) {
+	for name, deleted := range map[string][]int{"oldest": {0}, "middle": {5}, "newest": {15}, "all": {0, 5, 10, 15}} {
+		for _, alone := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/the others are stopped=%v", name, alone), func(t *testing.T) {
+				onSite(t, []int{9}, func(s *site) {
+					s.settings["min.insync.replicas"] = "1"
+					a, b := s.add(1, "broker"), s.add(2, "broker")
+					s.up(s.add(9, "controller"), a, b)
+					s.create("t", 1, 2)
+					for first := 0; first < 20; first += 5 {
+						s.write("t", first, first+5)
+					}
+					if alone {
+						s.down(b)
+					}
+					s.down(a)
+					for _, base := range deleted {
+						for _, file := range entriesWith(a, "data/t-0", fmt.Sprintf("%020d", base)) {
+							check(s.t, a.disk.Remove("data/t-0/"+file))
+						}
+					}
+
+					s.up(a)
+					if alone {
+						time.Sleep(time.Minute) // longer than the wait of an eligible replica
+						s.up(b)
+					}
+					s.awaitInSync(b, "t")
+					s.down(b)
+					s.wantValues("t", 0, 20)
+				})
+			})
+		}
+	}
+}
+
+func TestOldestSegmentsDeletedOnAllReplicasStayDeleted(t *testing.T) {
+	onSite(t, []int{1, 2, 3}, func(s *site) {
+		a, b, c := s.three()
+		s.create("t", 1, 2, 3)
+		s.write("t", 0, 5)
+		s.write("t", 5, 10)
+		s.down(a, b, c)
+		for _, m := range s.machines {
+			check(s.t, m.disk.Remove(fmt.Sprintf("data/t-0/%020d.log", 0)))
+		}
+		s.up(a, b, c)
+		s.awaitInSync(a, "t")
+		s.wantValues("t", 5, 10)
+		for _, m := range s.machines {
+			if aside := entriesWith(m, "data", "-truncated"); len(aside) > 0 {
+				s.t.Errorf("%s fetched its log again although no replica has more: %v", m.host, aside)
+			}
+		}
+	})
+}
+
+// entriesWith returns the names in a directory that contain a text.
+func entriesWith(m *machine, dir, text string) []string {
+	names, err := m.disk.List(dir)
+	check(m.site.t, err)
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(name, text) })
+}
