@@ -373,6 +373,7 @@ func (b *Broker) openReplicas() error {
 		Traffic:          b.measures.traffic,
 		Replicas:         b.node.Replicas,
 		Compaction:       b.node.Cleaner,
+		Scrub:            &b.node.Scrub,
 	})
 	if err != nil {
 		return err

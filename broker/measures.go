@@ -80,6 +80,7 @@ func (b *Broker) measure(m *metrics.Measures) {
 	}
 	b.measurePartitions(m)
 	b.measureProblems(m)
+	b.measureScrub(m)
 	b.measures.requests.Measure(m)
 	b.measures.traffic.Measure(m)
 	b.measureLag(m)
@@ -119,11 +120,25 @@ func (b *Broker) measurePartitions(m *metrics.Measures) {
 	m.Add(metrics.ISRExpansions, float64(b.measures.expansions.Load()))
 }
 
+func (b *Broker) measureScrub(m *metrics.Measures) {
+	totals := b.replicas.ScrubTotals()
+	m.Add(metrics.ScrubBytes, float64(totals.Bytes))
+	m.Add(metrics.ScrubPasses, float64(totals.Passes))
+	m.Add(metrics.SegmentsRepaired, float64(totals.RepairedSegments))
+	m.Add(metrics.OffsetsDiscarded, float64(totals.DiscardedOffsets))
+}
+
+// lostRangesMax bounds the series of metrics.OffsetsLost.
+const lostRangesMax = 100
+
 // measureProblems counts the node's problems. Every kind has a series, so that absence means zero.
 func (b *Broker) measureProblems(m *metrics.Measures) {
 	counts := map[problem.Kind]float64{}
 	for _, p := range b.replicas.Problems() {
 		counts[p.Kind]++
+		if p.Kind == problem.RecordsLost && counts[p.Kind] <= lostRangesMax {
+			m.Add(metrics.OffsetsLost, float64(p.EndOffset-p.StartOffset), fmt.Sprintf("%s-%d:%d-%d", p.Topic, p.Partition, p.StartOffset, p.EndOffset-1))
+		}
 	}
 	for _, kind := range problem.Kinds {
 		m.Add(metrics.StorageProblems, counts[kind], string(kind))

@@ -65,10 +65,12 @@ func (b *Broker) cordoned(img *metadata.Image) []string {
 	return b.layers(img).Cordoned(b.node.LogDirs)
 }
 
-// followCleaner takes over what compaction may use while the node runs.
+// followCleaner applies changes to the configuration of compaction and scrub while the node runs.
 func (b *Broker) followCleaner(img *metadata.Image, delta *metadata.Delta) {
 	if slices.ContainsFunc(delta.Configs, func(r metadata.ConfigResource) bool { return r.Type == metadata.ResourceBroker }) {
-		b.replicas.SetCompaction(b.layers(img).Cleaner())
+		layers := b.layers(img)
+		b.replicas.SetCompaction(layers.Cleaner())
+		b.replicas.SetScrub(layers.Scrub())
 	}
 }
 

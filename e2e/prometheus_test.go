@@ -44,6 +44,9 @@ func TestPrometheus(t *testing.T) {
 	c.work(t)
 	c.kill(t, clusterNodes)
 	for _, metric := range metrics.All() {
+		if metric == metrics.OffsetsLost {
+			continue // it has series only while records are damaged on all replicas
+		}
 		name := metric.Name
 		if metric.Kind == metrics.Distribution {
 			name += "_bucket"

@@ -19,6 +19,8 @@ import (
 // It answers when min_bytes are there, when something can't be read, or after max_wait_ms. The first batch of an answer comes
 // whole, whatever the limits; the limits bound the rest.
 //
+// A replica that repairs its log marks its request (wire.MarkRepair), and needs a follower's permissions.
+//
 //	v4   isolation level, last stable offset        v12  diverging epoch (KIP-595)
 //	v5   log start offset                           v13  topics by id (KIP-516)
 //	v7   fetch sessions (KIP-227)                   v15  the replica's state instead of its id (KIP-903)
@@ -28,7 +30,7 @@ func (h *Handler) fetch(ctx context.Context, c call, req *kmsg.FetchRequest) {
 	run := fetchRuns.Get().(*fetchRun)
 	defer run.recycle()
 	run.begin(h, c, req)
-	run.stranger = run.isFollower() && !h.mayCluster(c, OpClusterAction)
+	run.stranger = run.isNode() && !h.mayCluster(c, OpClusterAction)
 	session, err := h.sessions.enter(c.Version, req, time.Now())
 	if err != nil {
 		c.Reply(run.refuse(err))
@@ -65,7 +67,8 @@ type fetchRun struct {
 	isolation replica.Isolation
 	replicaID int32
 	epoch     int64 // the follower's broker epoch, -1 when it doesn't say
-	stranger  bool  // says that it is a follower, and may not be one
+	repair    bool  // the sender repairs its own replica
+	stranger  bool  // the sender claims to be a node, and lacks the permission
 	// incremental: the session's reader has been told how far the logs could be read.
 	incremental bool
 
@@ -98,6 +101,7 @@ var fetchRuns = sync.Pool{New: func() any { return new(fetchRun) }}
 func (r *fetchRun) begin(h *Handler, c call, req *kmsg.FetchRequest) {
 	r.h, r.call, r.req = h, c, req
 	r.replicaID, r.epoch = wire.FollowerOf(req)
+	r.repair = wire.IsRepair(req)
 	switch {
 	case r.isFollower():
 		r.isolation = replica.LogEnd
@@ -109,6 +113,9 @@ func (r *fetchRun) begin(h *Handler, c call, req *kmsg.FetchRequest) {
 }
 
 func (r *fetchRun) isFollower() bool { return r.replicaID >= 0 }
+
+// isNode reports whether the sender is another node of the cluster rather than a consumer.
+func (r *fetchRun) isNode() bool { return r.isFollower() || r.repair }
 
 // failedBy counts an error in the response.
 func (r *fetchRun) failedBy(code int16) {
@@ -195,7 +202,7 @@ func (r *fetchRun) findTopic(img *metadata.Image, ask *fetchAsk) (*metadata.Topi
 	if r.stranger {
 		return nil, kerr.TopicAuthorizationFailed
 	}
-	if r.isFollower() {
+	if r.isNode() {
 		return findTopic(img, r.call.Version >= 13, ask.topicID, ask.topic)
 	}
 	return r.h.topicFor(r.call, OpRead, img, r.call.Version >= 13, ask.topicID, ask.topic)

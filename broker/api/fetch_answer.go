@@ -12,7 +12,7 @@ import (
 // not counted then, and it asks again. (A request that would have begun a session has not; the reader begins one then.)
 func (r *fetchRun) respond(session *fetchSession) wire.Response {
 	m := r.call.meter
-	if m == nil || r.isFollower() {
+	if m == nil || r.isNode() {
 		return wire.EncodeFetch(r.call.Header, r.answer(session))
 	}
 	bytes := 0
@@ -77,7 +77,7 @@ func (r *fetchRun) partitionAnswer(ask *fetchAsk, i int) wire.FetchPartition {
 		part.AbortedTransactions = abortedOf(result)
 	}
 	if n := recordBytes(result); n > 0 {
-		result.Traffic.Sent(n, r.isFollower())
+		result.Traffic.Sent(n, r.isNode())
 		part.Records = result.Slice
 		r.given[i] = true
 	}

@@ -56,7 +56,7 @@ func (r *fetchRun) enough(bytes int) bool {
 // bytesMax is the most that the answer may have.
 func (r *fetchRun) bytesMax() int {
 	most := min(int(r.req.MaxBytes), int(r.h.node.FetchBytesMax))
-	if m := r.call.meter; m != nil && !r.isFollower() {
+	if m := r.call.meter; m != nil && !r.isNode() {
 		most = min(most, m.h.Quotas.FetchBytesMax(m.who))
 	}
 	return most
@@ -76,7 +76,7 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 			Offset: ask.offset, CurrentLeaderEpoch: ask.currentLeaderEpoch, LastFetchedEpoch: ask.lastFetchedEpoch,
 			LogStartOffset: ask.logStartOffset, MaxBytes: max(min(int(ask.bytesMax), left), 0), AtLeastOne: bytes == 0,
 			Isolation: r.isolation, ReplicaID: r.replicaID, ReplicaEpoch: r.epoch, AllowFollower: r.call.Version >= 11, Rack: r.req.Rack,
-			Again: again,
+			Again: again, Repair: r.repair,
 		}
 		r.results[i], r.given[i] = r.partitions[i].Fetch(request), false
 		result := &r.results[i]

@@ -76,6 +76,9 @@ type Options struct {
 	Failed *Log
 	// OnReadError, when set, is told when the bytes of a slice can't be read, by who reads them.
 	OnReadError func(l *Log, err error)
+	// OnDamage, when set, is called when damage is recorded or a segment becomes suspect. It runs on
+	// the goroutine that was reading, whose locks are unknown, and must not block.
+	OnDamage func()
 	// Go runs f beside the caller: the flush of a segment that was rolled. Nil is a goroutine.
 	Go func(f func())
 	// Beside names a file in the log's directory that is not the log's, and that is to be durable before anything of the log is.
@@ -94,6 +97,9 @@ const filesMax = 64
 func (o Options) withDefaults() Options {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.OnDamage == nil {
+		o.OnDamage = func() {}
 	}
 	if o.Go == nil {
 		o.Go = func(f func()) { go f() }

@@ -27,6 +27,7 @@ type Log struct {
 	logger      *slog.Logger
 	background  func(f func())
 	onReadError func(*Log, error)
+	onDamage    func()
 	beside      string
 	syncParent  func() error
 	files       *Files
@@ -56,6 +57,7 @@ type Log struct {
 	verifying   map[int64]verification // by producer id
 	guards      Guard                  // the last that was given out
 	loaded      *segment               // the sealed segment whose index is in memory, if any
+	everDamaged bool                   // a segment has had damage recorded; spares Damage a walk over all segments
 
 	missingStart, missingEnd int64 // see MissingSegments; guarded by mu
 

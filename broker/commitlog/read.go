@@ -20,16 +20,17 @@ type ReadLimits struct {
 
 // Read finds batches from the one that contains offset from on: as many complete batches as lie in one segment, before EndOffset
 // and within MaxBytes. The slice is empty if there are none. Errors: ErrOffsetOutOfRange if from is not between the log's
-// StartOffset and EndOffset, ErrClosed, and the disk's.
+// StartOffset and EndOffset, ErrDamaged if from is in a damaged range, ErrClosed, and the disk's. A slice ends before
+// a damaged range.
 func (l *Log) Read(from int64, limits ReadLimits) (Slice, error) {
-	view, err := l.view(from, limits.EndOffset)
+	view, err := l.intactView(from, limits.EndOffset)
 	if err != nil || view.file == nil {
 		return Slice{next: from}, err
 	}
 	slice, err := view.read(from, limits)
 	if err != nil || slice.length == 0 {
 		view.file.release()
-		return Slice{next: from}, err
+		return Slice{next: from}, view.suspectIf(err)
 	}
 	if slice.open, err = view.file.borrow(); err != nil {
 		view.file.release()
@@ -52,6 +53,7 @@ type view struct {
 	startExact bool
 	log        *Log
 	segment    *segment
+	damage     []Damage
 
 	maxTimestamp, maxTimestampOffset int64
 	vague                            bool
@@ -93,7 +95,7 @@ func (l *Log) viewLocked(from, bound int64) (view, *segment, error) {
 		i++ // only the head of the list may lack what lies between two segments
 	}
 	s := l.segments[i]
-	v := view{file: s.file.pin(), base: s.base, size: s.size, nextOffset: s.nextOffset, bound: bound, log: l, segment: s,
+	v := view{file: s.file.pin(), base: s.base, size: s.size, nextOffset: s.nextOffset, bound: bound, log: l, segment: s, damage: s.damage,
 		maxTimestamp: s.maxTimestamp, maxTimestampOffset: s.maxTimestampOffset, vague: s.vague}
 	v.start, v.generation, v.startExact = l.hints.find(s.base, from)
 	if v.startExact {
@@ -277,19 +279,19 @@ func indexBytesMax(cfg *Config) int64 {
 // false. The batch is valid until visit returns. For a damaged batch, it returns an error of package record.
 func (l *Log) EachBatch(from int64, visit func(record.Batch) bool) error {
 	for {
-		v, err := l.view(from, l.EndOffset())
+		v, err := l.intactView(from, l.EndOffset())
 		if err != nil || v.file == nil {
 			return err
 		}
 		start, err := v.seek(from)
 		if err != nil {
 			v.file.release()
-			return err
+			return v.suspectIf(err)
 		}
 		next, again, err := v.each(start, visit)
 		v.file.release()
 		if err != nil || !again {
-			return err
+			return v.suspectIf(err)
 		}
 		from = next
 	}

@@ -22,7 +22,7 @@ func Open(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
 	opts = opts.withDefaults()
 	l := &Log{
 		disk: disk, dir: dir, logger: opts.Logger, background: opts.Go, onReadError: opts.OnReadError, beside: opts.Beside,
-		syncParent: opts.SyncParent, files: opts.Files, recovery: nothingTrusted,
+		onDamage: opts.OnDamage, syncParent: opts.SyncParent, files: opts.Files, recovery: nothingTrusted,
 	}
 	l.producers = newProducerState()
 	l.producers.purgedMs = time.Now().UnixMilli()

@@ -3,7 +3,6 @@ package commitlog
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -23,9 +22,8 @@ import (
 type Replacement struct {
 	log      *Log
 	replaced []*segment
-	files    []*sharedFile // theirs, pinned
-	sizes    []int64
-	aborted  []AbortedTxn // whose markers are in them, by rising last offset
+	pinned   []*pinnedSegment // the same segments
+	aborted  []AbortedTxn     // whose markers are in them, by rising last offset
 	next     int64
 	file     env.File
 	fresh    *segment
@@ -69,21 +67,20 @@ func (r *Replacement) pin(base int64) error {
 	i := l.segmentAt(base)
 	for j := i; j < len(l.segments)-1 && l.segments[j].durable() && l.segments[j].nextOffset <= r.next; j++ {
 		r.replaced = append(r.replaced, l.segments[j])
-		r.sizes = append(r.sizes, l.segments[j].size)
 	}
 	if n := len(r.replaced); n == 0 || r.replaced[0].base != base || r.replaced[n-1].nextOffset != r.next {
 		r.replaced = nil
 		return fmt.Errorf("%w: no settled segments from %d to %d", ErrChanged, base, r.next)
 	}
 	for _, s := range r.replaced {
-		r.files = append(r.files, s.file.pin())
+		r.pinned = append(r.pinned, l.pin(s))
 	}
 	return nil
 }
 
 func (r *Replacement) learnAborted() error {
 	for i, s := range r.replaced {
-		aborted, err := r.log.abortedOf(s, r.files[i])
+		aborted, err := r.log.abortedOf(s, r.pinned[i].file)
 		if err != nil {
 			return err
 		}
@@ -93,38 +90,26 @@ func (r *Replacement) learnAborted() error {
 }
 
 func (r *Replacement) unpin() {
-	for _, f := range r.files {
-		f.release()
+	for _, s := range r.pinned {
+		s.file.release()
 	}
 }
 
-// Each calls visit with every batch of the segments that are replaced, in order, until it returns an error. Checksums are
-// verified: what is damaged must not get a new one. The batch is good until visit returns.
+// Each calls visit with every batch of the segments that are replaced, in order, until it returns an error. The batch is valid
+// until visit returns. Batches are verified, because damage must not get a new checksum: Each records it and returns ErrDamaged.
 func (r *Replacement) Each(visit func(record.Batch) error) error {
-	for i, s := range r.replaced {
-		if err := eachOf(r.files[i], r.sizes[i], visit); err != nil {
+	for _, s := range r.pinned {
+		v := newVerifier(s, s.file)
+		_, err := v.walk(s.start(), s.size, visit, func(d Damage) error {
+			r.log.noteDamage(s, d)
+			return d.err()
+		})
+		v.release()
+		if err != nil {
 			return fmt.Errorf("segment %d: %w", s.base, err)
 		}
 	}
 	return nil
-}
-
-func eachOf(file io.ReaderAt, size int64, visit func(record.Batch) error) error {
-	scan := longScanner(file, 0, size)
-	defer scan.release()
-	for {
-		batch, err := scan.verified()
-		if err == io.EOF {
-			return nil
-		}
-		if err == nil {
-			err = visit(batch)
-		}
-		if err != nil {
-			return err
-		}
-		scan.skip(batch)
-	}
 }
 
 // Append adds a batch, whose offsets must be those of the batch that it is left of. The memory may be used again.
@@ -207,8 +192,8 @@ func (r *Replacement) Commit() error {
 	if err == nil && !r.current() {
 		err = fmt.Errorf("%w: %d to %d", ErrChanged, r.fresh.base, r.next)
 	}
-	for i := 0; err == nil && i < len(r.files); i++ {
-		err = r.files[i].stay()
+	for i := 0; err == nil && i < len(r.pinned); i++ {
+		err = r.pinned[i].file.stay()
 	}
 	name := l.path(segmentName(r.fresh.base, logSuffix))
 	if err == nil {
@@ -256,7 +241,7 @@ func (r *Replacement) current() bool {
 		return false
 	}
 	for j, s := range r.replaced {
-		if l.segments[i+j] != s || !s.sealed || s.size != r.sizes[j] {
+		if l.segments[i+j] != s || !s.sealed || s.size != r.pinned[j].size {
 			return false
 		}
 	}

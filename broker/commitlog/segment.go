@@ -35,6 +35,11 @@ type segment struct {
 	// stays in memory when the index does not.
 	abortedFirst int64
 
+	// damage lists the known damaged ranges by position. The slice is replaced, never modified.
+	damage []Damage
+	// suspect means that the segment is to be verified: see Log.VerifySuspects.
+	suspect bool
+
 	// What follows is read and written by whoever has the log's sync turn, as well as under mu.
 	sealed      bool   // nothing is appended any more
 	allocated   bool   // the file may be longer than size (preallocate)
@@ -154,16 +159,23 @@ func (s *segment) adopt(x index, size, nextOffset int64) error {
 	if err == io.EOF {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	oldest, known := batch.LatestTimestamp()
-	s.firstTimestamp, s.vague = oldest, !known
 	if n := len(x.times); n > 0 && x.times[n-1].timestamp > 0 {
 		s.maxTimestamp, s.maxTimestampOffset = x.times[n-1].timestamp, s.base+int64(x.times[n-1].offset)
 	}
-	if s.firstTimestamp > s.maxTimestamp && (batch.NumRecords() > 0 || len(x.times) == 0) {
-		return errNoTimes
+	if err == nil {
+		oldest, known := batch.LatestTimestamp()
+		s.firstTimestamp, s.vague = oldest, !known
+		if s.firstTimestamp > s.maxTimestamp && (batch.NumRecords() > 0 || len(x.times) == 0) {
+			if _, err = first.verified(); err == nil {
+				return errNoTimes
+			}
+		}
+	}
+	if isRecordError(err) {
+		// A damaged first batch must not keep the log offline, where it could not be repaired.
+		s.firstTimestamp, s.vague = record.NoTimestamp, true
+	} else if err != nil {
+		return err
 	}
 	s.size, s.nextOffset, s.index = size, nextOffset, &x
 	s.setAborted(x.aborted)

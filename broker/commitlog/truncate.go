@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 
 	"odradek/broker/env"
 	"odradek/broker/env/sometimes"
@@ -199,6 +200,7 @@ func (s *segment) become(kept *segment) {
 	s.size, s.nextOffset, s.index, s.abortedFirst = kept.size, kept.nextOffset, kept.index, kept.abortedFirst
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.vague = kept.firstTimestamp, kept.maxTimestamp, kept.maxTimestampOffset, kept.vague
 	s.sealed, s.allocated, s.snapshot = false, false, nil // its file is cut next
+	s.damage = slices.DeleteFunc(slices.Clone(s.damage), func(d Damage) bool { return d.Position >= s.size || d.end() > s.size })
 }
 
 // distrust makes sure that the recovery point and the producer snapshots on the disk do not go past r. The point goes first: it vouches for

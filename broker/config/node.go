@@ -46,6 +46,7 @@ type Node struct {
 	Control
 	Replicas
 	Cleaner      Cleaner
+	Scrub        Scrub
 	Groups       Groups
 	Transactions Transactions
 	Shares       Shares
@@ -63,6 +64,7 @@ func (n *Node) sections() []section {
 		{&n.Control, controlKeys},
 		{&n.Replicas, replicaKeys},
 		{&n.Cleaner, cleanerKeys},
+		{&n.Scrub, scrubKeys},
 		{&n.Tokens, tokenKeys},
 		{&n.Groups, groupsKeys},
 		{&n.Transactions, transactionKeys},

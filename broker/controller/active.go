@@ -53,8 +53,8 @@ type active struct {
 	members     *membership
 
 	tokensChecked time.Time // for their end
-	full          fullReplicas
 	logs          logReports
+	full, damaged reportedReplicas
 }
 
 func newActive(ctx context.Context, c *Controller) *active {
@@ -67,8 +67,9 @@ func newActive(ctx context.Context, c *Controller) *active {
 		timer:   time.NewTimer(time.Hour),
 		probing: map[int32]bool{},
 		members: newMembership(c),
-		full:    fullReplicas{},
 		logs:    logReports{},
+		full:    reportedReplicas{},
+		damaged: reportedReplicas{},
 	}
 }
 
@@ -140,7 +141,8 @@ func (a *active) turn(batch []*pending) {
 		now := time.Now()
 		for _, p := range batch {
 			if req, ok := p.req.(*kmsg.AssignReplicasToDirsRequest); ok {
-				a.full.note(req, now)
+				a.full.note(req, decide.FullDirectory, now.Add(fullExpiry))
+				a.damaged.note(req, decide.DamagedDirectory, now.Add(damageExpiry))
 			}
 		}
 		image := a.c.Image()
@@ -424,7 +426,7 @@ func (a *active) probe(id int32, reset bool) {
 func (a *active) newPlan(image *metadata.Image, now time.Time) *decide.Plan {
 	cfg := &a.c.cfg
 	return decide.NewPlan(image, decide.Settings{
-		Static: cfg.Static, NumPartitions: cfg.NumPartitions, ReplicationFactor: cfg.ReplicationFactor, Full: a.lacksRoom(now),
+		Static: cfg.Static, NumPartitions: cfg.NumPartitions, ReplicationFactor: cfg.ReplicationFactor, Full: a.avoidedLeaders(image, now),
 		Members: func() []decide.Member { return a.c.members(a.sessions.nodes, now) }, InitialLevel: cfg.InitialLevel,
 		Running: func(broker *metadata.Broker) bool { return a.running(broker, now) },
 		Logs:    a.logs.at(image, now), RecoveryTimeout: cfg.LeaderRecoveryTimeout, UncleanRecoveryTimeout: cfg.UncleanRecoveryTimeout,

@@ -1,18 +1,20 @@
 package controller
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/controller/decide"
 	"odradek/broker/metadata"
 )
 
 const (
 	// fullExpiry is for how long a replica is taken to have no room after its node has said so. Nodes say it again every two seconds.
 	fullExpiry = 10 * time.Second
+	// damageExpiry is how long a damage report stays valid. It is shorter, because most damage is repaired within seconds.
+	damageExpiry = 5 * time.Second
 	// yieldInterval is how long the quorum's leader is without room before it looks for another, and between two such looks.
 	yieldInterval = time.Second
 	// fullTag numbers a tagged field of BrokerHeartbeat, without content: the disk with the quorum's log is full.
@@ -33,25 +35,26 @@ type replicaKey struct {
 	index int32
 }
 
-// fullReplicas are those without room, until when, as nodes told the active controller. It is soft state: a new one is told soon.
-type fullReplicas map[replicaKey]time.Time
+// reportedReplicas holds the replicas that nodes have reported as full, or as damaged, and when each report expires. It is soft state:
+// nodes repeat their reports.
+type reportedReplicas map[replicaKey]time.Time
 
-// note takes in what a node says of its replicas.
-func (f fullReplicas) note(req *kmsg.AssignReplicasToDirsRequest, now time.Time) {
+// note records the replicas that a node reports under a directory ID.
+func (f reportedReplicas) note(req *kmsg.AssignReplicasToDirsRequest, directory metadata.UUID, until time.Time) {
 	for _, d := range req.Directories {
-		if d.ID != decide.FullDirectory {
+		if d.ID != directory {
 			continue
 		}
 		for _, t := range d.Topics {
 			for _, p := range t.Partitions {
-				f[replicaKey{req.BrokerID, t.TopicID, p.Partition}] = now.Add(fullExpiry)
+				f[replicaKey{req.BrokerID, t.TopicID, p.Partition}] = until
 			}
 		}
 	}
 }
 
 // at forgets what is outdated, and returns the rest as decisions ask for it; nil when there is none.
-func (f fullReplicas) at(now time.Time) func(node int32, topic metadata.UUID, index int32) bool {
+func (f reportedReplicas) at(now time.Time) func(node int32, topic metadata.UUID, index int32) bool {
 	for key, until := range f {
 		if !until.After(now) {
 			delete(f, key)
@@ -79,6 +82,25 @@ func (a *active) lacksRoom(now time.Time) func(node int32, topic metadata.UUID, 
 		return told
 	}
 	return func(node int32, topic metadata.UUID, index int32) bool { return full[node] || told(node, topic, index) }
+}
+
+// avoidedLeaders returns which replicas should lead only if no other can, or nil if there are none: those without disk space and
+// those with damage. Damage does not count in a partition that has a full replica, because a damaged leader still accepts records.
+func (a *active) avoidedLeaders(image *metadata.Image, now time.Time) func(node int32, topic metadata.UUID, index int32) bool {
+	full, damaged := a.lacksRoom(now), a.damaged.at(now)
+	switch {
+	case damaged == nil:
+		return full
+	case full == nil:
+		return damaged
+	}
+	return func(node int32, topic metadata.UUID, index int32) bool {
+		isFull := func(node int32) bool { return full(node, topic, index) }
+		if t := image.TopicsByID[topic]; t != nil && t.Partition(index) != nil && slices.ContainsFunc(t.Partition(index).ISR, isFull) {
+			return isFull(node)
+		}
+		return isFull(node) || damaged(node, topic, index)
+	}
 }
 
 // watchRoom has another voter lead the quorum while this node's disk is full. Its log can still grow for a while, by what is held back,

@@ -80,8 +80,18 @@ var (
 		Help: "Free space of the file system that a data directory is on, as far as the node may use it."})
 	DiskFull = define(Metric{Name: "odradek_disk_full", Part: "Storage", Labels: []string{"dir"},
 		Help: "1 while records are refused because a data directory has no space for them."})
+	ScrubBytes = define(Metric{Name: "odradek_scrub_bytes_total", Kind: Counter, Part: "Storage",
+		Help: "Bytes of sealed segments that the scrub has verified."})
+	ScrubPasses = define(Metric{Name: "odradek_scrub_passes_total", Kind: Counter, Part: "Storage",
+		Help: "Completed scrub passes, each over one data directory."})
+	SegmentsRepaired = define(Metric{Name: "odradek_segments_repaired_total", Kind: Counter, Part: "Storage",
+		Help: "Damaged segments that were replaced by repaired ones."})
+	OffsetsDiscarded = define(Metric{Name: "odradek_discarded_offsets_total", Kind: Counter, Part: "Storage",
+		Help: "Damaged offsets without an intact copy that were dropped, as log.repair.discard allowed."})
+	OffsetsLost = define(Metric{Name: "odradek_offsets_without_intact_copy", Part: "Storage", Labels: []string{"range"},
+		Help: "Number of offsets in each damaged range of which no replica has an intact copy. The label is TOPIC-PARTITION:FIRST-LAST. There are at most 100 series, and none without such damage."})
 	StorageProblems = define(Metric{Name: "odradek_storage_problems", Part: "Storage", Labels: []string{"kind"},
-		Help: "Current problems of this node's replicas and data directories, by kind, such as cleaner_failed, cleaner_disabled, retention_failed and move_failed. odradek doctor names the partitions and the causes."})
+		Help: "Current problems of this node's replicas and data directories, by kind, such as cleaner_failed, cleaner_disabled, retention_failed, move_failed, scrub_failed, scrub_disabled, segment_damaged and no_intact_copy. odradek doctor names the partitions and the causes."})
 )
 
 // Metrics of connections.

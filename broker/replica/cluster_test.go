@@ -36,8 +36,9 @@ type cluster struct {
 	missing  []string // data directories that nodes had
 	logTo    io.Writer
 	keys     config.Replicas
-	intact   bool  // what nodes that start believe of their logs
-	reserve  int64 // log.dir.reserve.bytes; directories are never known to be full when 0
+	scrub    *config.Scrub // of nodes that start; nil is the default
+	intact   bool          // what nodes that start believe of their logs
+	reserve  int64         // log.dir.reserve.bytes; directories are never known to be full when 0
 
 	mu     sync.Mutex
 	image  *metadata.Image
@@ -130,7 +131,7 @@ func (n *node) start() {
 	n.cluster.mu.Unlock()
 	disk, dirs := n.openReserves()
 	m, err := NewManager(ManagerConfig{
-		NodeID: n.id, Disk: disk, Dirs: dirs, Missing: n.cluster.missing, Replicas: n.cluster.keys, Intact: n.cluster.intact, Net: n.cluster.net, Controller: n,
+		NodeID: n.id, Disk: disk, Dirs: dirs, Missing: n.cluster.missing, Replicas: n.cluster.keys, Scrub: n.cluster.scrub, Intact: n.cluster.intact, Net: n.cluster.net, Controller: n,
 		Logger:        slog.New(slog.NewTextHandler(n.cluster.logTo, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", n.id),
 		TopicSettings: func(*metadata.Image, string) TopicSettings { return n.cluster.settings },
 		Complete: func(img *metadata.Image) bool {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,6 +37,8 @@ type FetchRequest struct {
 	Rack string
 	// AllowFollower lets a consumer read from a replica that doesn't lead (KIP-392): set for versions from 11.
 	AllowFollower bool
+	// Repair marks the fetch of a replica that repairs its own log. Only Offset and MaxBytes apply.
+	Repair bool
 }
 
 // FetchResult is the result of a Fetch. Offsets are -1 if there is an error.
@@ -74,11 +77,16 @@ func (r *FetchRequest) fromFollower() bool { return r.ReplicaID >= 0 }
 // A follower that reads while the leader steps down and truncates may receive bytes of the next epoch. It refuses them by the
 // epoch in each batch (see follower.go).
 func (p *Partition) Fetch(req FetchRequest) FetchResult {
+	if req.Repair {
+		return p.fetchForRepair(&req)
+	}
 	p.mu.Lock()
 	result, end, err := p.prepareFetch(&req)
 	if err != nil {
 		result.Err = err
 		result.CurrentLeaderID, result.CurrentLeaderEpoch = p.hint(err)
+	} else if req.Offset < end {
+		p.watchRefetches(&req)
 	}
 	log, counts, leads := p.log, p.leaderThrottled && req.fromFollower(), p.lead != nil
 	p.unlock()
@@ -239,6 +247,9 @@ func (p *Partition) followerFetched(f *progress, req *FetchRequest) {
 
 // readFailed translates a failed read of log.
 func (p *Partition) readFailed(log *commitlog.Log, err error) FetchResult {
+	if errors.Is(err, commitlog.ErrDamaged) {
+		return p.damagedFetch()
+	}
 	answer, _ := answerFor(err)
 	p.mu.Lock()
 	p.resignOver(log, answer, err)

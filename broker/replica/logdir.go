@@ -39,6 +39,7 @@ type logDir struct {
 	returned   bool
 	root       dirSyncer
 	checkpoint *checkpointer
+	scrubber   *scrubber
 	// jobs open, delete and close the directory's logs: num.recovery.threads.per.data.dir at a time.
 	jobs *jobs
 	// failure is why the directory can't be used.
@@ -59,6 +60,7 @@ type logDir struct {
 func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
 	d := &logDir{manager: m, path: cfg.Path, id: cfg.ID, vital: cfg.Vital, returned: cfg.Returned, reserve: cfg.Reserve}
 	d.checkpoint = &checkpointer{home: d}
+	d.scrubber = &scrubber{home: d, checkpoint: scrubCheckpoint{home: d}}
 	d.jobs = &jobs{limit: int(m.cfg.RecoveryThreads), spawn: m.spawn}
 	d.root = dirSyncer{disk: m.cfg.Disk, dir: d.path}
 	err := cfg.Err

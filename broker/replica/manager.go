@@ -56,6 +56,8 @@ type ManagerConfig struct {
 	// Replicas and Compaction are the values of the configuration's keys; their zero values take the defaults.
 	config.Replicas
 	Compaction config.Cleaner
+	// Scrub configures scrub and repair; nil takes the defaults.
+	Scrub *config.Scrub
 
 	// The first release had these fields in place of Replicas and Compaction. Those that aren't zero replace the values there: see released.go.
 	RackAwareReads                                                                  bool
@@ -77,6 +79,10 @@ func (c ManagerConfig) withDefaults() ManagerConfig {
 	}
 	if c.Compaction == (config.Cleaner{}) {
 		c.Compaction = c.Cleaner.settings()
+	}
+	if c.Scrub == nil {
+		defaults := config.Defaults().Scrub
+		c.Scrub = &defaults
 	}
 	c.takeReleased()
 	if c.Logger == nil {
@@ -103,6 +109,12 @@ type Manager struct {
 	fetchers   *fetchers
 	cleaning   cleaning
 	leaderless *leaderless
+
+	scrub    scrubSettings
+	scrubbed scrubCounters
+	repairs  *jobs
+	// damageFound wakes reportDamage.
+	damageFound chan struct{}
 
 	// ready is closed when all logs of the first complete image are open.
 	ready chan struct{}
@@ -172,6 +184,8 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 	m.fetchers = newFetchers(m)
 	m.cleaning.manager, m.cleaning.cfg = m, m.cfg.Compaction
 	m.cleaning.throttle.bytesPerSecond = m.cfg.Compaction.BytesPerSecondMax
+	m.scrub.set(*m.cfg.Scrub)
+	m.repairs, m.damageFound = &jobs{limit: 1, spawn: m.spawn}, make(chan struct{}, 1)
 	for _, cfg := range m.cfg.Dirs {
 		d, err := m.openDir(cfg)
 		if err != nil {
@@ -188,7 +202,11 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		if d.reserve != nil {
 			m.spawn(d.watchRoom)
 		}
+		if d.failed() == nil {
+			m.spawn(d.scrubber.run)
+		}
 	}
+	m.spawn(m.reportDamage)
 	m.armRetention(min(m.cfg.InitialTaskDelay, m.cfg.RetentionCheck))
 	return m, nil
 }

@@ -229,6 +229,9 @@ func (p *Partition) copySome(f *future) (done bool, err error) {
 	size := p.manager.copyBytes()
 	n, err := copyPiece(current, f.log, size)
 	p.manager.throttles.move.Record(n, time.Now())
+	if errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrTruncated) || errors.Is(err, commitlog.ErrNotContiguous) {
+		current.Suspect(f.log.EndOffset())
+	}
 	if err != nil || n >= size/2 {
 		return false, err
 	}

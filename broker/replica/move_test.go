@@ -17,6 +17,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/internal/problem"
 )
 
 // writeTo appends to a topic of topics, on the node that leads it.
@@ -228,6 +229,9 @@ func TestMoveToAFailingDirectory(t *testing.T) {
 		}
 		c.settle()
 		c.wantLayout(1, "a: t0 | b failed | c:")
+		if got := c.problemKinds(); !slices.Equal(got, []problem.Kind{problem.MoveFailed}) {
+			t.Errorf("the problems are %v, want %s", got, problem.MoveFailed)
+		}
 		c.writeTo(1, 0, -1, "y", 3).want(t, nil)
 		if err := c.nodes[1].move(0, "b"); !errors.Is(err, kerr.KafkaStorageError) {
 			t.Errorf("answered %v", err)

@@ -113,6 +113,7 @@ type Partition struct {
 	stopCleaning func()
 	// failures holds the error of each background task whose last run failed: see problems.go.
 	failures map[problem.Kind]error
+	repair   repairState
 
 	// future is the log that is to take the place of log, if the replica is being moved; promotes is the directory of one that
 	// has taken it and has not got its name yet. partial says that this one may lack records.

@@ -32,8 +32,12 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 		}
 		p.mu.Unlock()
 	}
+	scrub, _ := m.scrub.get()
 	for _, d := range m.dirs {
 		byDir[d] = append(byDir[d], d.truncatedProblems()...)
+		if !scrub.Enabled {
+			byDir[d] = append(byDir[d], problem.Problem{Kind: problem.ScrubDisabled, Detail: "log.scrub.enable=false"})
+		}
 		if setting := m.cleaning.disabledBy(); setting != "" && compacted[d] > 0 {
 			detail := fmt.Sprintf("%s; compacted replicas: %d", setting, compacted[d])
 			byDir[d] = append(byDir[d], problem.Problem{Kind: problem.CleanerDisabled, Detail: detail})
@@ -44,6 +48,7 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 
 // problems returns the problems of an online replica. p.mu is held.
 func (p *Partition) problems() (found []problem.Problem) {
+	found = p.damageProblems()
 	for _, kind := range problem.Kinds {
 		if err := p.failures[kind]; err != nil {
 			found = append(found, p.problem(kind, 0, 0, err.Error()))

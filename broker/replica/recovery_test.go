@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 )
 
@@ -52,7 +53,7 @@ func watchStart(disk *memenv.Disk) *startReads {
 func TestRecoveryReadsOnlyWhatItMust(t *testing.T) {
 	const topics, threads = 24, 3
 	testCluster(t, 1, func(c *cluster) {
-		c.keys.RecoveryThreads = threads
+		c.keys.RecoveryThreads, c.scrub = threads, &config.Scrub{} // the scrub would read everything
 		c.settings.Log.SegmentBytes = 100_000
 		c.withDirs(threeDirs...)
 		c.topics(topics)

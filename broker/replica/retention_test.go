@@ -21,6 +21,7 @@ import (
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
+	"odradek/internal/problem"
 )
 
 // deleting asks for a deletion and keeps its answer.
@@ -372,6 +373,7 @@ func TestCleanerTriesUnreadableLogsAgain(t *testing.T) {
 		cleaner := config.Defaults().Cleaner
 		cleaner.Backoff = time.Second
 		c.nodes[1].manager.SetCompaction(cleaner)
+		c.nodes[1].manager.SetScrub(config.Scrub{}) // count only the cleaner's reads
 		var tries atomic.Int32
 		disk := c.nodes[1].disk
 		for i := range 60 {
@@ -388,8 +390,14 @@ func TestCleanerTriesUnreadableLogsAgain(t *testing.T) {
 		if tries.Load() < 4 || tries.Load() > 10 {
 			t.Errorf("the log was read %d times in two minutes", tries.Load())
 		}
+		if got := c.problemKinds(); !slices.Contains(got, problem.CleanerFailed) {
+			t.Errorf("the problems are %v, want %s among them", got, problem.CleanerFailed)
+		}
 		disk.SetHook(nil)
 		time.Sleep(3 * time.Minute)
+		if got := c.problemKinds(); slices.Contains(got, problem.CleanerFailed) {
+			t.Errorf("the problems are %v, want %s gone", got, problem.CleanerFailed)
+		}
 		if _, n := c.table(1); n >= 30 {
 			t.Errorf("%d records are left of 60 when the disk is well again", n)
 		}

@@ -138,7 +138,7 @@ func (p *Partition) openMoved() error {
 	if err := p.promote(); err != nil {
 		return err
 	}
-	log, err := commitlog.Open(m.cfg.Disk, p.dir, p.settings.Log, commitlog.Options{Logger: m.cfg.Logger, OnReadError: p.onReadError, Files: m.cfg.OpenFiles})
+	log, err := commitlog.Open(m.cfg.Disk, p.dir, p.settings.Log, commitlog.Options{Logger: m.cfg.Logger, OnReadError: p.onReadError, OnDamage: p.onDamage, Files: m.cfg.OpenFiles})
 	if err != nil {
 		return err
 	}

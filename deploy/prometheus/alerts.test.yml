@@ -20,6 +20,7 @@ tests:
       - {series: 'odradek_disk_free_bytes{instance="a", dir="d"}', values: 50x30}
       - {series: 'odradek_disk_size_bytes{instance="a", dir="d"}', values: 100x30}
       - {series: 'odradek_storage_problems{instance="a", kind="cleaner_failed"}', values: 0 1 0x28}
+      - {series: 'odradek_segments_repaired_total{instance="a"}', values: 0x30}
       - {series: 'odradek_quorum_lag_seconds{node="2"}', values: 1x30}
       - {series: 'odradek_request_errors_total{instance="a", api="Metadata", error="UNKNOWN_TOPIC_OR_PARTITION"}', values: 0+600x30}
       - {series: 'odradek_request_duration_seconds_bucket{instance="a", api="Produce", le="0.5"}', values: 0+100x30}
@@ -45,6 +46,9 @@ tests:
       - {series: 'odradek_disk_size_bytes{instance="a", dir="d"}', values: 100x30}
       - {series: 'odradek_storage_problems{instance="a", kind="cleaner_failed"}', values: 1x30}
       - {series: 'odradek_storage_problems{instance="a", kind="cleaner_disabled"}', values: 1x30}
+      - {series: 'odradek_storage_problems{instance="a", kind="segment_damaged"}', values: 1x30}
+      - {series: 'odradek_offsets_without_intact_copy{instance="a", range="t-0:10-19"}', values: 10x30}
+      - {series: 'odradek_segments_repaired_total{instance="a"}', values: 0x10 1x20}
       - {series: 'odradek_quorum_lag_seconds{node="2"}', values: 60x30}
       - {series: 'odradek_request_errors_total{instance="a", api="Produce", error="NOT_ENOUGH_REPLICAS"}', values: 0+600x30}
       - {series: 'odradek_request_duration_seconds_bucket{instance="a", api="Produce", le="1"}', values: 0+50x30}
@@ -60,6 +64,9 @@ tests:
           - {labels: '{alertname="OdradekAuthenticationFailures", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekBackgroundWorkDisabled", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekBackgroundWorkFails", severity="warning"}', value: 1}
+          - {labels: '{alertname="OdradekNoIntactCopy", severity="critical"}', value: 1}
+          - {labels: '{alertname="OdradekSegmentDamaged", severity="warning"}', value: 1}
+          - {labels: '{alertname="OdradekSegmentRepaired", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekCertificateExpires", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekConsumerLag", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekDiskFull", severity="critical"}', value: 1}

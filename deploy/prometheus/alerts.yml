@@ -73,6 +73,29 @@ groups:
           summary: '{{ $value | humanizePercentage }} of the disk under {{ $labels.dir }} on {{ $labels.instance }} is free'
           description: Records are refused when it is full.
 
+      - alert: OdradekNoIntactCopy
+        expr: odradek_offsets_without_intact_copy > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Offsets {{ $labels.range }} are damaged on {{ $labels.instance }}, and no replica has an intact copy'
+          description: Consumers and compaction can't get past them. Restore the segment from a backup, or list the range in log.repair.discard.
+
+      - alert: OdradekSegmentDamaged
+        expr: odradek_storage_problems{kind="segment_damaged"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} damaged ranges on {{ $labels.instance }} are not repaired'
+          description: '`odradek doctor` names the offsets and what prevents the repair.'
+
+      - alert: OdradekSegmentRepaired
+        expr: increase(odradek_segments_repaired_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has repaired damaged segments'
+          description: Its disk or memory has corrupted data, and may do so again. The node's log names the files.
+
       - alert: OdradekBackgroundWorkFails
         expr: odradek_storage_problems{kind=~".*_failed"} > 0
         for: 15m

@@ -33,6 +33,14 @@ const (
 	LogSetAside Kind = "log_set_aside"
 	// SetAsideFailed means that a follower could not copy records that it has to truncate.
 	SetAsideFailed Kind = "set_aside_failed"
+	// ScrubFailed means that the last scrub of a replica could not read one of its segments.
+	ScrubFailed Kind = "scrub_failed"
+	// ScrubDisabled means that the segments of a directory are not verified in the background.
+	ScrubDisabled Kind = "scrub_disabled"
+	// SegmentDamaged means that a range of a replica is damaged and not repaired yet.
+	SegmentDamaged Kind = "segment_damaged"
+	// RecordsLost means that a range of a replica is damaged and no replica has an intact copy.
+	RecordsLost Kind = "no_intact_copy"
 )
 
 // Kinds lists the kinds that this release reports.
@@ -44,6 +52,10 @@ var Kinds = []Kind{
 	RecordsSetAside,
 	LogSetAside,
 	SetAsideFailed,
+	ScrubFailed,
+	ScrubDisabled,
+	SegmentDamaged,
+	RecordsLost,
 }
 
 // Problem is a problem of one replica, or of a whole data directory if Topic is empty.

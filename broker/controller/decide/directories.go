@@ -16,13 +16,18 @@ var LostDirectory = metadata.UUID{15: 1}
 // its first hundred are set aside, and a controller that doesn't know this one takes it for any other.
 var FullDirectory = metadata.UUID{15: 2}
 
-// AssignReplicasToDirs hears from a node where its replicas are. In this cluster nobody but the node has to know that, so three
+// DamagedDirectory is the directory ID by which a node reports that some of a replica's records are damaged and await repair. Like
+// FullDirectory, it is not Kafka's, and a controller that doesn't know it changes nothing.
+var DamagedDirectory = metadata.UUID{15: 3}
+
+// AssignReplicasToDirs hears from a node where its replicas are. In this cluster nobody but the node has to know that, so four
 // things count:
 //
 //   - LostDirectory: the disk failed under the replica, and what it had vouched for may be gone. It leaves the ISR and the ELR,
 //     and another leads, or nobody. The node itself is well.
 //   - FullDirectory: the replica has no room. It has all that it vouched for, and doesn't lead while one in sync has room. When enough
 //     others are in the ISR it leaves that: they would wait for it until it is found to lag.
+//   - DamagedDirectory: the replica stays in the ISR, but leads only if no other member can (Settings.Full has it).
 //   - Any other: the replica is whole again. Where nobody leads, it may be the one.
 func (p *Plan) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) *kmsg.AssignReplicasToDirsResponse {
 	resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
@@ -74,6 +79,8 @@ func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory
 		if partition.Leader != id && len(others) >= min(c.minISR, len(partition.Replicas)) {
 			c.targetISR, c.byLeader = others, true // the leader goes on in its epoch, as if it had found the lag itself
 		}
+	case directory == DamagedDirectory && partition.Leader == id:
+		// The election below prefers another member of the ISR.
 	case partition.Leader != metadata.NoLeader:
 		return nil
 	}

@@ -28,7 +28,7 @@ type Settings struct {
 	Static            map[string]string
 	NumPartitions     int32
 	ReplicationFactor int16
-	// Full says that a node's replica has no room; nil is none.
+	// Full reports whether a replica should lead only if no other can, because it is out of disk space or damaged; nil is none.
 	Full func(node int32, topic metadata.UUID, index int32) bool
 	// InitialLevel is the level of metadata.MetadataVersion that a new cluster begins with; 0 is the newest.
 	InitialLevel int16

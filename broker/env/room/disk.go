@@ -152,6 +152,11 @@ func (f *file) SendTo(conn net.Conn, offset, length int64) (int64, error) {
 	return env.SendFile(conn, f.File, offset, length)
 }
 
+// ReadUncachedAt implements env.UncachedReader.
+func (f *file) ReadUncachedAt(p []byte, off int64) (int, error) {
+	return env.ReadUncachedAt(f.File, p, off)
+}
+
 // records is a file of clients' records: only what the disk has room for by itself is written to it.
 type records struct{ *file }
 

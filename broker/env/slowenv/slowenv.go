@@ -138,6 +138,12 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
+// ReadUncachedAt implements env.UncachedReader.
+func (f *file) ReadUncachedAt(p []byte, off int64) (int, error) {
+	defer f.disk.suffer(time.Now())
+	return env.ReadUncachedAt(f.File, p, off)
+}
+
 func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	defer f.disk.suffer(time.Now())
 	return f.File.WriteAt(p, off)

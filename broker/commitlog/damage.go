@@ -1,0 +1,102 @@
+package commitlog
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"odradek/broker/record"
+)
+
+// ErrDamaged means that a read needs records in a range that is known to be damaged. It wraps
+// record.ErrCorrupt.
+var ErrDamaged = fmt.Errorf("%w: segment is damaged", record.ErrCorrupt)
+
+// Damage is a part of a segment file, between intact batches, that does not hold what was written.
+type Damage struct {
+	Segment int64 // base offset
+	// Position and Length delimit the bytes. Length is 0 if the end of the file is missing.
+	Position, Length int64
+	// StartOffset and EndOffset delimit the records that those bytes held; EndOffset is exclusive.
+	StartOffset, EndOffset int64
+}
+
+// File returns the name of the segment file in the log's directory.
+func (d Damage) File() string { return segmentName(d.Segment, logSuffix) }
+
+func (d Damage) end() int64 { return d.Position + d.Length }
+
+func (d Damage) err() error {
+	return fmt.Errorf("%w: offsets %d to %d in %s", ErrDamaged, d.StartOffset, d.EndOffset-1, d.File())
+}
+
+// Damage returns the known damage in the order of offsets. The log forgets it when it is closed.
+func (l *Log) Damage() (all []Damage) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if !l.everDamaged {
+		return nil
+	}
+	for _, s := range l.segments {
+		all = append(all, s.damage...)
+	}
+	return all
+}
+
+// noteDamage records damage that was found in a pinned segment, unless the segment has been
+// truncated or replaced since. It takes the place of earlier findings that it overlaps.
+func (l *Log) noteDamage(in *pinnedSegment, d Damage) {
+	l.mu.Lock()
+	s := in.segment
+	isNew := s.file == in.file && s.size >= in.size && !slices.Contains(s.damage, d)
+	if isNew {
+		all := slices.DeleteFunc(slices.Clone(s.damage), func(old Damage) bool { return old.Position <= d.end() && d.Position <= old.end() })
+		all = append(all, d)
+		slices.SortFunc(all, func(a, b Damage) int { return cmp.Compare(a.Position, b.Position) })
+		s.damage, l.everDamaged = all, true
+	}
+	l.mu.Unlock()
+	if isNew {
+		l.logger.Error("segment is damaged", "dir", l.dir, "file", d.File(), "position", d.Position, "bytes", d.Length,
+			"firstOffset", d.StartOffset, "lastOffset", d.EndOffset-1)
+		l.onDamage()
+	}
+}
+
+// Suspect asks for the segment that holds offset to be verified by the next VerifySuspects.
+func (l *Log) Suspect(offset int64) {
+	l.mu.Lock()
+	s := l.segments[l.segmentAt(offset)]
+	isNew := !s.suspect
+	s.suspect = true
+	l.mu.Unlock()
+	if isNew {
+		l.onDamage()
+	}
+}
+
+// suspectIf marks the view's segment as suspect if err is due to its content, and returns err.
+func (v *view) suspectIf(err error) error {
+	if isRecordError(err) {
+		v.log.Suspect(v.base)
+	}
+	return err
+}
+
+// intactView is view, narrowed to the intact batches around offset from.
+func (l *Log) intactView(from, bound int64) (view, error) {
+	v, err := l.view(from, bound)
+	for _, d := range v.damage {
+		switch {
+		case from >= d.EndOffset:
+			v.start = max(v.start, d.end())
+		case from >= d.StartOffset:
+			v.file.release()
+			return view{}, d.err()
+		default:
+			v.size, v.nextOffset = d.Position, d.StartOffset
+			return v, nil
+		}
+	}
+	return v, err
+}

@@ -1,0 +1,169 @@
+package commitlog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"odradek/broker/env"
+	"odradek/broker/record"
+)
+
+// pinnedSegment is a segment as it was at one moment. Its file stays readable and unchanged up to
+// size until it is released.
+type pinnedSegment struct {
+	segment          *segment
+	file             *sharedFile
+	base, next, size int64
+	epochs           epochCache
+}
+
+// pin pins a segment. The caller holds mu.
+func (l *Log) pin(s *segment) *pinnedSegment {
+	return &pinnedSegment{
+		segment: s, file: s.file.pin(), base: s.base, next: s.nextOffset, size: s.size,
+		epochs: epochCache{entries: slices.Clone(l.epochs.entries)},
+	}
+}
+
+// pinFirst pins the first segment that matches, of those from the one that holds offset from on. It
+// returns nil if there is none. match is called with mu held.
+func (l *Log) pinFirst(from int64, match func(*segment) bool) (*pinnedSegment, error) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if l.closed {
+		return nil, fmt.Errorf("%w: %s", ErrClosed, l.dir)
+	}
+	for _, s := range l.segments[l.segmentAt(from):] {
+		if s.nextOffset > from && match(s) {
+			return l.pin(s), nil
+		}
+	}
+	return nil, nil
+}
+
+func (s *pinnedSegment) start() boundary { return boundary{s.base, 0} }
+func (s *pinnedSegment) end() boundary   { return boundary{s.next, s.size} }
+
+// uncached reads a segment file from the medium, bypassing the page cache.
+type uncached struct{ file *sharedFile }
+
+func (u uncached) ReadAt(p []byte, offset int64) (int, error) {
+	f, err := u.file.borrow()
+	if err != nil {
+		return 0, err
+	}
+	defer u.file.giveBack()
+	return env.ReadUncachedAt(f, p, offset)
+}
+
+// verifySegment walks a segment through file and records its damage. It calls progress for
+// each batch and each damaged range, with the offset after it and its size in bytes.
+func (l *Log) verifySegment(s *pinnedSegment, file io.ReaderAt, from boundary, progress func(next int64, bytes int) error) error {
+	v := newVerifier(s, file)
+	defer v.release()
+	_, err := v.walk(from, s.size,
+		func(batch record.Batch) error { return progress(batch.NextOffset(), len(batch)) },
+		func(d Damage) error {
+			l.noteDamage(s, d)
+			return progress(d.EndOffset, int(d.Length))
+		})
+	if err != nil {
+		return fmt.Errorf("verify segment %d: %w", s.base, err)
+	}
+	return nil
+}
+
+// Scrub verifies one sealed segment against the medium, without using the page cache: the first
+// that has records at offset from or later, beginning near that offset. Damage is recorded (see
+// [Log.Damage]) and is no error. Scrub calls progress with the offset that it has reached and the
+// bytes read since the last call; an error from progress stops it.
+//
+// It returns the end of the segment, also after an error, or from if no sealed segment is left.
+func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (next int64, err error) {
+	s, err := l.pinFirst(max(from, l.StartOffset()), (*segment).durable)
+	if s == nil {
+		return from, err
+	}
+	defer s.file.release()
+	at := s.start()
+	if from > s.base {
+		at = l.intactBoundary(s, from)
+	}
+	return s.next, l.verifySegment(s, uncached{s.file}, at, progress)
+}
+
+// intactBoundary returns a boundary before the batch that holds offset from, at which verification
+// can start: that of an indexed batch whose header agrees with the index, or the segment's start.
+func (l *Log) intactBoundary(s *pinnedSegment, from int64) boundary {
+	l.mu.RLock()
+	loaded := s.segment.index != nil
+	l.mu.RUnlock()
+	if !loaded && l.loadIndex(s.segment, s.file) != nil {
+		return s.start()
+	}
+	var entries []indexEntry
+	l.mu.RLock()
+	if x := s.segment.index; x != nil && s.segment.file == s.file {
+		entries = x.offsets
+	}
+	i := floor(len(entries), func(i int) bool { return s.base+int64(entries[i].offset) < from })
+	l.mu.RUnlock()
+	if i < 0 {
+		return s.start()
+	}
+	position := int64(entries[i].position)
+	scan := lookupScanner(s.file, position, s.size)
+	defer scan.release()
+	if batch, err := scan.right(); err == nil && batch.LastOffset() == s.base+int64(entries[i].offset) {
+		return boundary{batch.BaseOffset(), position}
+	}
+	return s.start()
+}
+
+// errVerified ends a verification that has covered the requested range.
+var errVerified = errors.New("range is verified")
+
+// Verify verifies what a Read of up to maxBytes from an offset would return, as the page cache has
+// it. Damage is recorded and is no error.
+func (l *Log) Verify(from int64, maxBytes int) error {
+	s, err := l.pinFirst(from, func(*segment) bool { return true })
+	if s == nil {
+		return err
+	}
+	defer s.file.release()
+	err = l.verifySegment(s, s.file, l.intactBoundary(s, from), func(next int64, bytes int) error {
+		if next > from {
+			if maxBytes -= bytes; maxBytes < 0 {
+				return errVerified
+			}
+		}
+		return nil
+	})
+	if errors.Is(err, errVerified) {
+		return nil
+	}
+	return err
+}
+
+// VerifySuspects verifies the segments in which a read has met invalid bytes, or that Suspect
+// named. Damage is recorded and is no error.
+func (l *Log) VerifySuspects(ctx context.Context) error {
+	for from := int64(0); ; {
+		s, err := l.pinFirst(from, func(s *segment) bool { return s.suspect })
+		if s == nil {
+			return err
+		}
+		err = l.verifySegment(s, s.file, s.start(), func(int64, int) error { return ctx.Err() })
+		s.file.release()
+		if err != nil {
+			return err
+		}
+		l.mu.Lock()
+		s.segment.suspect = false
+		l.mu.Unlock()
+		from = s.next
+	}
+}

@@ -1,0 +1,143 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/record"
+)
+
+// offsetRange is the offsets from start up to end, which is exclusive.
+type offsetRange struct{ start, end int64 }
+
+// String returns the first and the last offset, as log.repair.discard takes them.
+func (r offsetRange) String() string { return fmt.Sprintf("%d-%d", r.start, r.end-1) }
+
+// copySource is another replica, from which damaged ranges are copied.
+type copySource interface {
+	fmt.Stringer
+	// read returns unverified batches from the one that holds offset on. If the replica has no
+	// intact batch there, it returns none, and the next offset at which it may have one. An error
+	// means that it is not known what the replica has.
+	read(ctx context.Context, offset int64) (batches []byte, resume int64, err error)
+}
+
+// localHistory is what a copier needs to know of the damaged log.
+type localHistory interface {
+	StartOffset() int64
+	EndOffset() int64
+	EpochAt(offset int64) int32
+}
+
+// copier assembles a copy of a damaged range from other replicas. Each batch comes from the first
+// source that has it intact, so the copy is complete even if no single replica has all of it.
+//
+// A batch is accepted if its CRC is right, it continues the copy, and it has the leader epoch that
+// the local history has for its offsets. Since a leader writes each offset once per epoch, it is
+// then the batch that was lost, or what compaction has left of it.
+type copier struct {
+	log     localHistory
+	sources []copySource
+	// gaps is set for compacted topics and mirrors, where an offset that a source skips is not lost.
+	gaps bool
+}
+
+// rangeCopy is the progress of copying one range.
+type rangeCopy struct {
+	*copier
+	damage commitlog.Damage
+	add    func(record.Batch) error
+	// next is the first offset that is not accounted for, and floor the lowest at which the next
+	// batch may begin. They differ only before the first batch, if the log starts within the range.
+	next, floor int64
+	bytes       int64
+}
+
+// copy calls add with the batches of a damaged range, in order. It returns the offsets that no
+// source has, or an error if a source that might have them did not respond.
+func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.Batch) error) (lost []offsetRange, err error) {
+	r := rangeCopy{copier: c, damage: d, add: add, next: max(d.StartOffset, c.log.StartOffset()), floor: d.StartOffset}
+	var doubt error
+	for r.next < d.EndOffset {
+		from := r.next
+		resume, unknown, err := r.step(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if r.next > from {
+			continue
+		}
+		if n := len(lost); n > 0 && lost[n-1].end == from {
+			lost[n-1].end = resume
+		} else {
+			lost = append(lost, offsetRange{from, resume})
+		}
+		if doubt == nil && unknown != nil {
+			doubt = fmt.Errorf("no intact copy of offsets %v found yet: %w", offsetRange{from, resume}, unknown)
+		}
+		r.next, r.floor = resume, resume
+	}
+	switch {
+	case r.bytes == d.Length && d.Length > 0:
+		return nil, nil // every byte is back, so the missing offsets were gaps: the topic was compacted once
+	case doubt != nil:
+		return nil, doubt
+	}
+	return lost, nil
+}
+
+// step tries the sources until one advances the copy. If none does, resume is the next offset that
+// any of them may have, and unknown holds the errors of those that could not be judged.
+func (r *rangeCopy) step(ctx context.Context) (resume int64, unknown, err error) {
+	from, resume := r.next, r.damage.EndOffset
+	for _, source := range r.sources {
+		batches, next, flaw := source.read(ctx, from)
+		if flaw == nil && len(batches) > 0 {
+			next, flaw, err = r.accept(batches)
+		}
+		switch {
+		case err != nil || r.next > from:
+			return 0, nil, err
+		case flaw != nil:
+			unknown = errors.Join(unknown, fmt.Errorf("%v: %w", source, flaw))
+		case next > from:
+			resume = min(resume, next)
+		}
+	}
+	return resume, unknown, ctx.Err()
+}
+
+// accept adds a source's batches for as long as they continue the copy. resume is the offset at
+// which the source may be of use again; flaw is set if it sent invalid bytes; err is that of add.
+func (r *rangeCopy) accept(batches []byte) (resume int64, flaw, err error) {
+	end := r.damage.EndOffset
+	for len(batches) > 0 && r.next < end {
+		var batch record.Batch
+		if batch, batches, flaw = record.Split(batches); flaw == nil {
+			flaw = batch.Verify()
+		}
+		switch {
+		case flaw != nil:
+			return end, flaw, nil
+		case batch.LastOffset() >= r.log.EndOffset() && r.gaps:
+			return end, errors.New("its next batch is beyond the end of this log"), nil
+		case batch.LastOffset() >= r.log.EndOffset() || batch.PartitionLeaderEpoch() != r.log.EpochAt(batch.LastOffset()):
+			return end, nil, nil // the source's log has diverged from this one
+		case batch.BaseOffset() > r.next && !r.gaps:
+			return batch.BaseOffset(), nil, nil
+		case batch.BaseOffset() >= end:
+			r.next = end
+			return end, nil, nil
+		case batch.BaseOffset() < r.floor || batch.LastOffset() < r.next || batch.NextOffset() > end:
+			return end, fmt.Errorf("%w: offsets %v at %d", commitlog.ErrNotContiguous, offsetRange{batch.BaseOffset(), batch.NextOffset()}, r.next), nil
+		}
+		if err := r.add(batch); err != nil {
+			return end, nil, err
+		}
+		r.next, r.floor = batch.NextOffset(), batch.NextOffset()
+		r.bytes += int64(len(batch))
+	}
+	return end, nil, nil
+}

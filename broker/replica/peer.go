@@ -1,0 +1,97 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/wire"
+)
+
+// peerTimeout bounds one fetch for a repair. Repairs run one at a time, so a node that hangs must
+// not hold them up for long.
+const peerTimeout = 10 * time.Second
+
+// peer is the copySource for a partition's replica on another node, for one round of repair.
+type peer struct {
+	partition *Partition
+	id        int32
+	conn      *wire.Conn // nil until the first read
+	failure   error      // of the connection, which is not tried again in this round
+}
+
+func (s *peer) String() string { return fmt.Sprintf("node %d", s.id) }
+
+// read implements copySource.
+func (s *peer) read(ctx context.Context, offset int64) (batches []byte, resume int64, err error) {
+	var resp *kmsg.FetchResponse
+	if s.failure == nil {
+		resp, s.failure = s.fetch(ctx, offset)
+	}
+	if s.failure != nil {
+		return nil, 0, s.failure
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return nil, 0, errors.Join(errors.New("fetch response lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
+	}
+	part := &resp.Topics[0].Partitions[0]
+	switch err := kerr.ErrorForCode(part.ErrorCode); {
+	case err == nil:
+		return part.RecordBatches, math.MaxInt64, nil
+	case errors.Is(err, kerr.CorruptMessage) && part.DivergingEpoch.EndOffset > offset:
+		return nil, part.DivergingEpoch.EndOffset, nil
+	case errors.Is(err, kerr.OffsetOutOfRange):
+		return nil, part.LogStartOffset, nil
+	default:
+		return nil, 0, err
+	}
+}
+
+func (s *peer) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponse, error) {
+	if err := s.connect(ctx); err != nil {
+		return nil, err
+	}
+	maxBytes := int32(s.partition.manager.copyBytes())
+	part := kmsg.NewFetchRequestTopicPartition()
+	part.Partition, part.FetchOffset, part.PartitionMaxBytes = s.partition.index, offset, maxBytes
+	topic := kmsg.NewFetchRequestTopic()
+	topic.TopicID, topic.Partitions = s.partition.topicID, []kmsg.FetchRequestTopicPartition{part}
+	req := kmsg.NewPtrFetchRequest()
+	req.Version, req.MaxBytes, req.SessionEpoch, req.Topics = fetchVersion, maxBytes, -1, []kmsg.FetchRequestTopic{topic}
+	wire.MarkRepair(req)
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	resp, err := s.conn.Do(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return resp.(*kmsg.FetchResponse), nil
+}
+
+func (s *peer) connect(ctx context.Context) (err error) {
+	if s.conn != nil {
+		return nil
+	}
+	m := s.partition.manager
+	broker := m.image.Load().Brokers[s.id]
+	if broker == nil {
+		return errUnknownBroker
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	s.conn, err = wire.Dial(ctx, m.cfg.Net, net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))), fmt.Sprintf("repair-%d", m.cfg.NodeID))
+	return err
+}
+
+func (s *peer) close() {
+	if s.conn != nil {
+		s.conn.Close() // nothing is in flight
+	}
+}

@@ -1,0 +1,79 @@
+package replica
+
+import "time"
+
+const (
+	// refetchesMax is how often a reader fetches the same offset before the records are verified.
+	refetchesMax = 3
+	// refetchCheckInterval is the shortest time between two such verifications of a partition.
+	refetchCheckInterval = time.Second
+	// refetchCheckBytes bounds what one of them reads.
+	refetchCheckBytes = 16 << 20
+)
+
+// refetchDetector notices readers that don't get past an offset. Records are sent with sendfile, so
+// the broker never sees their bytes; but a follower or consumer that receives a corrupt batch
+// requests it again. False alarms, as when several consumers read the same records, cost one
+// verification of cached bytes.
+type refetchDetector struct {
+	// readers has an entry for each follower, and one that all consumers share.
+	readers   []refetches
+	nextCheck time.Time
+}
+
+// refetches finds the offset that dominates a reader's recent fetches, by Boyer and Moore's
+// majority vote, so that other consumers don't hide one that is stuck.
+type refetches struct {
+	replicaID int32
+	offset    int64
+	count     int
+}
+
+// observe counts a fetch that returns records, and reports whether they should be verified.
+func (d *refetchDetector) observe(replicaID int32, offset int64, now func() time.Time) bool {
+	r := d.reader(max(replicaID, -1))
+	switch {
+	case r.offset == offset:
+		r.count++
+	case r.count > 1:
+		r.count--
+	default:
+		r.offset, r.count = offset, 1
+	}
+	if r.count < refetchesMax {
+		return false
+	}
+	r.count = 0
+	t := now()
+	if t.Before(d.nextCheck) {
+		return false
+	}
+	d.nextCheck = t.Add(refetchCheckInterval)
+	return true
+}
+
+func (d *refetchDetector) reader(replicaID int32) *refetches {
+	for i := range d.readers {
+		if d.readers[i].replicaID == replicaID {
+			return &d.readers[i]
+		}
+	}
+	d.readers = append(d.readers, refetches{replicaID: replicaID})
+	return &d.readers[len(d.readers)-1]
+}
+
+// watchRefetches has the records of a fetch verified in the background if its sender seems to be
+// stuck on them. p.mu is held.
+func (p *Partition) watchRefetches(req *FetchRequest) {
+	if req.Again || !p.repair.refetches.observe(req.ReplicaID, req.Offset, time.Now) {
+		return
+	}
+	p.repair.doubted = &readRange{req.Offset, min(req.MaxBytes, refetchCheckBytes)}
+	p.scheduleRepair()
+}
+
+// readRange is what a fetch reads: up to maxBytes from an offset.
+type readRange struct {
+	offset   int64
+	maxBytes int
+}

@@ -1,0 +1,261 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/record"
+)
+
+// repairPauseMin and repairPauseMax bound the pause after a failed repair. It doubles with each
+// failure in a row.
+const repairPauseMin, repairPauseMax = 250 * time.Millisecond, time.Minute
+
+// A replica repairs its own log, one segment at a time:
+//
+//  1. The log records damage that the scrub, the cleaner, or the verification after a suspicious
+//     fetch has found. From then on it rejects reads of that range and serves the rest.
+//  2. The node reports the replica to the controller, which prefers other leaders (damage.go). The
+//     replica stays in the ISR, because its other records count as before.
+//  3. A trial run fetches each damaged range of the segment from the other replicas (copier.go),
+//     so that no segment is rewritten in vain.
+//  4. If every offset has an intact copy, or the operator has given it up, the segment is rewritten
+//     with the copies and swapped in. Otherwise the attempt is repeated later.
+//
+// Truncating at the damage and fetching the rest from the leader would be simpler, but it destroys
+// intact records that may be the only copy of a range that is damaged elsewhere.
+
+// repairState is a partition's part in repairs. The partition's mutex guards all but queued.
+type repairState struct {
+	queued    atomic.Bool // a round is waiting to run
+	refetches refetchDetector
+	doubted   *readRange // to be verified by the next round
+	// outcomes holds why each damaged range was not repaired in the last round.
+	outcomes map[commitlog.Damage]repairOutcome
+	pause    time.Duration // after the last round, if that failed
+	retry    *time.Timer   // nil before the first failure
+}
+
+// repairOutcome is the reason why a damaged range was not repaired.
+type repairOutcome struct {
+	err  error
+	lost []offsetRange // of which every other replica has confirmed that it has no intact copy
+}
+
+var (
+	errUncommitted  = errors.New("the records are not known to be committed yet")
+	errNoIntactCopy = errors.New("no replica has an intact copy")
+)
+
+// scheduleRepair queues a round of verification and repair. It takes no partition's lock.
+func (p *Partition) scheduleRepair() {
+	if p.repair.queued.CompareAndSwap(false, true) {
+		p.manager.repairs.add(p.repairRound)
+	}
+}
+
+// repairRound verifies what is in doubt and tries to repair each damaged segment once.
+func (p *Partition) repairRound() {
+	m := p.manager
+	p.repair.queued.Store(false)
+	p.mu.Lock()
+	log, home, doubted, usable := p.log, p.home, p.repair.doubted, p.state == online
+	p.repair.doubted = nil
+	p.mu.Unlock()
+	if !usable || m.ctx.Err() != nil {
+		return
+	}
+	err := log.VerifySuspects(m.ctx)
+	if err == nil && doubted != nil {
+		err = log.Verify(doubted.offset, doubted.maxBytes)
+	}
+	if errors.Is(err, commitlog.ErrClosed) || m.ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		m.cfg.Logger.Warn("verifying a segment failed", "partition", p.String(), "error", err)
+	}
+	outcomes := map[commitlog.Damage]repairOutcome{}
+	if damage := log.Damage(); len(damage) > 0 {
+		home.scrubber.checkpoint.save()
+		p.repairLog(log, damage, outcomes)
+		home.scrubber.checkpoint.save()
+	}
+	p.finishRound(log, outcomes, err != nil || len(outcomes) > 0)
+}
+
+// repairLog repairs the segments that have damage, and adds the ranges that remain to outcomes.
+func (p *Partition) repairLog(log *commitlog.Log, damage []commitlog.Damage, outcomes map[commitlog.Damage]repairOutcome) {
+	r := p.newRepair(log)
+	defer r.close()
+	for len(damage) > 0 {
+		n := 1
+		for n < len(damage) && damage[n].Segment == damage[0].Segment {
+			n++
+		}
+		var err error
+		for _, d := range damage[:n] {
+			if outcome := r.try(d); outcome.err != nil {
+				outcomes[d] = outcome
+				err = fmt.Errorf("waiting for the repair of offsets %v in the same segment", offsetRange{d.StartOffset, d.EndOffset})
+			}
+		}
+		if err == nil {
+			err = r.rewrite(damage[0].Segment)
+		}
+		for _, d := range damage[:n] {
+			if _, failed := outcomes[d]; err != nil && !failed {
+				outcomes[d] = repairOutcome{err: err}
+			}
+		}
+		damage = damage[n:]
+	}
+}
+
+// finishRound stores and logs the outcomes of a round, and schedules the next if this one failed.
+func (p *Partition) finishRound(log *commitlog.Log, outcomes map[commitlog.Damage]repairOutcome, failed bool) {
+	logger, state := p.manager.cfg.Logger, &p.repair
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.state != online {
+		return
+	}
+	for _, d := range log.Damage() {
+		now, before := outcomes[d], state.outcomes[d]
+		switch {
+		case len(now.lost) > 0 && !slices.Equal(now.lost, before.lost):
+			logger.Error("damaged records have no intact copy on any replica", "partition", p.String(), "file", d.File(), "offsets", fmt.Sprint(now.lost))
+		case len(now.lost) == 0 && now.err != nil && (before.err == nil || before.err.Error() != now.err.Error()):
+			logger.Warn("repairing a segment failed", "partition", p.String(), "file", d.File(), "offsets", offsetRange{d.StartOffset, d.EndOffset}.String(), "error", now.err)
+		}
+	}
+	state.outcomes = outcomes
+	if state.retry != nil {
+		state.retry.Stop()
+	}
+	if !failed {
+		state.pause = 0
+		return
+	}
+	state.pause = min(max(2*state.pause, repairPauseMin), repairPauseMax)
+	state.retry = time.AfterFunc(state.pause, p.scheduleRepair)
+}
+
+// repair is one round's attempt to repair a log.
+type repair struct {
+	partition     *Partition
+	log           *commitlog.Log
+	highWatermark int64
+	leads         bool
+	peers         []*peer
+	copier        copier
+}
+
+func (p *Partition) newRepair(log *commitlog.Log) *repair {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := &repair{partition: p, log: log, highWatermark: p.highWatermark, leads: p.lead != nil}
+	r.copier = copier{log: log, gaps: p.settings.Log.Compacted || p.settings.Mirror}
+	if reg := p.registration; reg != nil {
+		// In-sync replicas come first: they are the most likely to be reachable and complete.
+		for _, id := range slices.Concat(reg.ISR, reg.Replicas) {
+			if id != p.manager.cfg.NodeID && !slices.ContainsFunc(r.peers, func(known *peer) bool { return known.id == id }) {
+				source := &peer{partition: p, id: id}
+				r.peers, r.copier.sources = append(r.peers, source), append(r.copier.sources, source)
+			}
+		}
+	}
+	return r
+}
+
+func (r *repair) close() {
+	for _, source := range r.peers {
+		source.close()
+	}
+}
+
+// try finds out whether a damaged range can be repaired, without changing anything.
+func (r *repair) try(d commitlog.Damage) repairOutcome {
+	if r.log.HasLocalCopy(d) {
+		return repairOutcome{}
+	}
+	lost, err := r.copy(r.partition.manager.ctx, d, func(record.Batch) error { return nil })
+	if errors.Is(err, errNoIntactCopy) {
+		return repairOutcome{err, lost}
+	}
+	return repairOutcome{err: err}
+}
+
+// copy fetches a damaged range and returns the offsets of which no replica has an intact copy. It
+// fails with errNoIntactCopy unless the operator has given up all of these.
+func (r *repair) copy(ctx context.Context, d commitlog.Damage, add func(record.Batch) error) (lost []offsetRange, err error) {
+	cfg, _ := r.partition.manager.scrub.get()
+	mayDiscard := func(start, end int64) bool { return cfg.MayDiscard(r.partition.String(), start, end-1) }
+	// Uncommitted records are either committed or truncated soon. The exception is a leader that
+	// no replica can replace: its followers can't get past the damage, so the operator has to decide.
+	if d.EndOffset > r.highWatermark && !(r.leads && mayDiscard(d.StartOffset, d.EndOffset)) {
+		return nil, errUncommitted
+	}
+	if lost, err = r.copier.copy(ctx, d, add); err != nil {
+		return nil, err
+	}
+	for _, each := range lost {
+		if !mayDiscard(each.start, each.end) {
+			return lost, errNoIntactCopy
+		}
+	}
+	return lost, nil
+}
+
+// rewrite replaces a segment with a repaired one. It takes the cleaner's turn, because a log has
+// one replacement at a time, and is stopped by whatever stops the cleaner.
+func (r *repair) rewrite(base int64) error {
+	p, m := r.partition, r.partition.manager
+	p.mu.Lock()
+	if p.stopCleaning != nil {
+		p.stopCleaning()
+	}
+	p.mu.Unlock()
+	p.cleanTurn.Lock()
+	defer p.cleanTurn.Unlock()
+	ctx, cancel := context.WithCancel(m.ctx)
+	defer cancel()
+	p.mu.Lock()
+	p.stopCleaning = cancel
+	err := p.home.admits()
+	if p.state != online || p.log != r.log {
+		err = commitlog.ErrClosed
+	}
+	p.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	var discarded []offsetRange
+	err = r.log.Repair(ctx, base, func(d commitlog.Damage, add func(record.Batch) error) error {
+		lost, err := r.copy(ctx, d, add)
+		discarded = append(discarded, lost...)
+		return err
+	})
+	p.mu.Lock()
+	defer p.unlock()
+	if err != nil {
+		if _, fatal := answerFor(err); fatal {
+			p.failedLog(r.log, err)
+		}
+		return err
+	}
+	for _, each := range discarded {
+		m.scrubbed.discarded.Add(each.end - each.start)
+		m.cfg.Logger.Warn("damaged records discarded, as log.repair.discard allows", "partition", p.String(), "offsets", each.String())
+	}
+	m.scrubbed.repaired.Add(1)
+	m.cfg.Logger.Info("segment repaired", "partition", p.String(), "segment", base)
+	// The copy may come from a replica that is less compacted, and the cleaner may have been stuck.
+	p.firstDirty, p.cleanAgain, p.cleanPause = min(p.firstDirty, base), time.Time{}, 0
+	return nil
+}
