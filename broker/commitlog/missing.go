@@ -61,16 +61,16 @@ func (l *Log) checkSuccessor(s *segment, next int64) {
 	if s.maxTimestampOffset == next-1 {
 		return
 	}
-	end, ok := l.endOfLastBatch(s, next)
+	end, ok := l.endOfLastBatch(s, next, (*scanner).header)
 	if !ok || end >= next {
 		return
 	}
-	if again, ok := l.endOfLastBatch(s, next); ok && again == end { // a single read may be garbled
+	if again, ok := l.endOfLastBatch(s, next, (*scanner).verified); ok && again == end { // the header may be damaged
 		l.noteMissing(end, next)
 	}
 }
 
-func (l *Log) endOfLastBatch(s *segment, next int64) (end int64, ok bool) {
+func (l *Log) endOfLastBatch(s *segment, next int64, read func(*scanner) (record.Batch, error)) (end int64, ok bool) {
 	offset, position, err := l.lastIndexEntry(s.base)
 	if err != nil || position >= s.size {
 		return 0, false
@@ -81,8 +81,8 @@ func (l *Log) endOfLastBatch(s *segment, next int64) (end int64, ok bool) {
 	scan := lookupScanner(s.file, position, s.size)
 	defer scan.release()
 	for {
-		var batch record.Batch
-		if batch, err = scan.header(); err != nil {
+		batch, err := read(&scan)
+		if err != nil || batch.BaseOffset() < end {
 			return end, err == io.EOF && end > s.base
 		}
 		end = batch.LastOffset() + 1

@@ -98,9 +98,9 @@ type Controller struct {
 	started   bool
 
 	surveying     sync.WaitGroup
-	surveyed      chan struct{}          // closed after the first survey
-	clusterExists atomic.Bool            // a node that belongs to a cluster has been in contact
-	leaderHint    atomic.Pointer[string] // the leader's address according to the last peer that knew it
+	surveyed      chan struct{}             // closed after the first survey
+	clusterExists atomic.Bool               // a node that belongs to a cluster has been in contact
+	leaderHint    atomic.Pointer[peerState] // the last peer that knew a leader, until it knows none
 }
 
 // Open reads or creates the node's identity, opens the quorum's stores and listens. From then on, the node answers other nodes

@@ -40,5 +40,11 @@
 // Eligible leader replicas (KIP-966) require knowing whether a restarted node still has everything that it acknowledged. A node
 // reports that when it registers: either it stopped cleanly (Close), or its machine has been running since (env.Disk.BootID),
 // because what a crashed process wrote is still in the page cache. The epoch of its last registration, stored in broker.state,
-// proves that the report is about that registration.
+// proves that the report is about that registration. It does not prove that the disk is current, so logs are compared before such a node is
+// elected (logreports.go).
+//
+// # Disks that went back in time
+//
+// rollback.go detects a quorum that was restored from a backup, replaced.go two processes with one ID, and survey.go voters that have moved.
+// recover.go rebuilds a quorum without a majority.
 package controller

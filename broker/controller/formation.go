@@ -93,8 +93,8 @@ func (c *Controller) seeds() []string {
 			addresses = append(addresses, voter.ControllerAddress)
 		}
 	}
-	if hint := c.leaderHint.Load(); hint != nil && *hint != c.listener.advertise && !slices.Contains(addresses, *hint) {
-		addresses = append(addresses, *hint)
+	if hint := c.leaderHint.Load(); hint != nil && hint.leader != c.listener.advertise && !slices.Contains(addresses, hint.leader) {
+		addresses = append(addresses, hint.leader)
 	}
 	return addresses
 }

@@ -177,12 +177,15 @@ func (c *Controller) learnFrom(peer peerState) {
 		return
 	}
 	c.clusterExists.Store(true)
+	hint := c.leaderHint.Load()
 	switch theirs, own := generation(peer.term), generation(c.raft.CurrentTerm()); {
 	case peer.directoryID == c.identity.directoryID && peer.registered && c.BrokerEpoch() < 0:
 		c.stopReplaced(fmt.Sprintf("node %d is running at %s on a directory with the same directory.id", peer.nodeID, peer.address))
 	case theirs > own && c.leaveOldQuorum():
 	case theirs >= own && peer.leader != "":
-		c.leaderHint.Store(&peer.leader)
+		c.leaderHint.Store(&peer)
+	case hint != nil && hint.directoryID == peer.directoryID:
+		c.leaderHint.CompareAndSwap(hint, nil)
 	}
 }
 

@@ -118,6 +118,9 @@ func (p *Partition) damagedFetch() FetchResult {
 func (p *Partition) fetchForRepair(req *FetchRequest) FetchResult {
 	p.mu.Lock()
 	result, log, unusable := noFetch, p.log, p.usable()
+	if unusable == nil && p.partialLog() {
+		unusable = kerr.KafkaStorageError // its missing records would pass for a gap of compaction
+	}
 	if unusable == nil {
 		result = p.withMarks(result)
 	}

@@ -53,6 +53,9 @@ func recoverQuorum(out io.Writer, dir string, execute bool) error {
 		fmt.Fprintln(out, "Nothing was changed. To recover the quorum from this node, repeat the command with --execute.")
 		return nil
 	}
+	if owner, ok := otherOwner(filepath.Join(dir, identityFile)); ok {
+		return fmt.Errorf("%s belongs to user %s, whose node could not open files that this user creates: run the command as that user, as with sudo -u", dir, owner)
+	}
 	disk := osenv.New().Disk
 	lock, err := disk.Lock(filepath.Join(dir, lockFile))
 	if errors.Is(err, env.ErrLocked) {

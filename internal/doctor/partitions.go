@@ -62,6 +62,7 @@ func noLeader(c *Cluster) []Finding {
 		return nil
 	}
 	reason, remedy := c.why(lacking)
+	remedy += ". If the replicas that were in sync are lost, odradek elect-leaders --election-type unclean elects the best of the others"
 	return []Finding{{Critical, fmt.Sprintf("%d %s offline (%s): %s", len(names), one(len(names), "partition is", "partitions are"), list(names), reason), remedy}}
 }
 
