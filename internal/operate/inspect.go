@@ -15,6 +15,7 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/internal/pause"
+	"odradek/internal/readonly"
 )
 
 // Voter is a voter of the metadata quorum.
@@ -62,7 +63,7 @@ func Inspect(ctx context.Context, client *kgo.Client, patience time.Duration) (*
 		if err != nil {
 			return nil, err
 		}
-		c.probeQuorum(ctx)
+		c.probeQuorum(ctx, client)
 		if c.Controller >= 0 || c.QuorumLost() || time.Since(start) >= patience {
 			return c, c.inspectPartitions(ctx)
 		}
@@ -137,13 +138,22 @@ func probeNodes(ctx context.Context, client *kgo.Client) (*Cluster, error) {
 }
 
 // probeQuorum adds the voters, and confirms that the active controller responds.
-func (c *Cluster) probeQuorum(ctx context.Context) {
+func (c *Cluster) probeQuorum(ctx context.Context, client *kgo.Client) {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	resp, err := requestQuorum(ctx, c.source, true)
+	node := c.source
+	if c.Controller < 0 {
+		// A node of an older release waits for a controller and blocks the connection meanwhile, so
+		// this request gets a connection of its own.
+		if separate, err := readonly.Clone(client); err == nil {
+			defer separate.Close()
+			node = firstView(ctx, separate).node
+		}
+	}
+	resp, err := requestQuorum(ctx, node, true)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.RequestTimedOut):
-		c.Controller = -1 // A node of an older release waits for one.
+		c.Controller = -1
 		return
 	case err != nil:
 		c.QuorumErr = err
