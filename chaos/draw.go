@@ -27,14 +27,20 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // lost, except in a topic that allows unclean elections.
 //
 // Every third seed is about one subsystem of the broker instead, with the clients and faults that concern it.
+// Other multiples of ten are about recovery from operator faults (drawrecovery.go).
 func DrawFor(seed uint64, total time.Duration) Plan {
 	if focus := focusOf(seed); focus != nil {
 		return focus.draw(seed, total)
 	}
-	return DrawUnfocused(seed, total)
+	if disaster := disasterOf(seed); disaster != nil {
+		return disaster.plan(seed, total)
+	}
+	p := DrawUnfocused(seed, total)
+	drawMixedDisaster(&p)
+	return p
 }
 
-// DrawUnfocused is DrawFor without a focus for any seed. It suits users' programs, real processes and explorations: a focus counts on the broker's buggify
+// DrawUnfocused is DrawFor without a focus or operator faults for any seed. It suits users' programs, real processes and explorations: a focus counts on the broker's buggify
 // points and probes, and hardly kills a process.
 func DrawUnfocused(seed uint64, total time.Duration) Plan { return drawPlan(seed, total, true) }
 

@@ -200,28 +200,34 @@ const returnMargin = Duration(2 * time.Second)
 
 // delaysIntactReplicas reports whether another fault breaks rule (c) for the victims of lost.
 func (p *Plan) delaysIntactReplicas(lost Fault) bool {
-	deadline := lost.At + lost.For + p.Cluster.leaderRecoveryTimeout() - returnMargin
+	deadline := lost.At + lost.For + p.Cluster.duration("leader.recovery.timeout.ms", 5*time.Second) - returnMargin
 	return slices.ContainsFunc(p.Schedule, func(f Fault) bool {
 		return !f.Kind.has(gentle) && f.overlaps(deadline, lost.End()+copyingTime)
 	})
 }
 
-// leaderRecoveryTimeout is how long the controller waits for the replicas of a leaderless partition.
-func (c *Cluster) leaderRecoveryTimeout() Duration {
-	ms, err := strconv.Atoi(c.Config["leader.recovery.timeout.ms"])
+// duration returns a broker setting that is in milliseconds, or else its default.
+func (c *Cluster) duration(key string, otherwise time.Duration) Duration {
+	ms, err := strconv.Atoi(c.Config[key])
 	if err != nil {
-		return Duration(5 * time.Second)
+		return Duration(otherwise)
 	}
 	return millis(ms)
 }
 
-const (
-	// quietTime is how long no other fault may act before an exclusive one, so that its target is
-	// registered. A second process with the ID of an absent node would be a legitimate successor.
-	quietTime = Duration(6 * time.Second)
-	// takeoverTime is how long after a session's end the cluster may need to tell two processes apart.
-	takeoverTime = Duration(3 * time.Second)
-)
+// quietTime is how long no other fault may act before an exclusive one, so that its target is
+// registered. A second process with the ID of an absent node would be a legitimate successor.
+const quietTime = Duration(6 * time.Second)
+
+// takeoverTime is how long the cluster may need to decide between two processes with one ID. A hung
+// process may have been the active controller, so its session may start again after an election.
+func (c *Cluster) takeoverTime(kind Kind) Duration {
+	needed := c.session() + Duration(3*time.Second)
+	if kind == ReplaceHung {
+		needed += 3 * c.duration("controller.quorum.fetch.timeout.ms", 2*time.Second)
+	}
+	return needed
+}
 
 // checkOperatorFaults validates the operator faults against the rest of the plan. Removing a fault
 // never makes a valid plan invalid.
@@ -261,8 +267,8 @@ func (p *Plan) checkOperatorFault(index int) error {
 	if !f.Kind.has(exclusive) {
 		return nil
 	}
-	if least := p.Cluster.session() + takeoverTime; f.For < least {
-		return fmt.Errorf("for must be at least %s (the session timeout plus %s), got %s", least, takeoverTime, f.For)
+	if least := p.Cluster.takeoverTime(f.Kind); f.For < least {
+		return fmt.Errorf("for must be at least %s with the cluster's session and quorum timeouts, got %s", least, f.For)
 	}
 	for i, other := range p.Schedule {
 		if i != index && other.Kind != Backup && other.overlaps(f.At-quietTime, f.End()) {

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -37,7 +38,7 @@ func TestOperatorFaultPromises(t *testing.T) {
 		{"another disk is wiped", "3", Schedule{restore(Node(4)), during(30, 31, WipeDisk, Node(5))}, true, false},
 		{"a lost majority", "3", Schedule{lostQuorum(Nodes(1, 2), 3)}, false, true},
 		{"a lost majority with all in-sync replicas", "2", Schedule{lostQuorum(Nodes(1, 2), 3)}, true, true},
-		{"a replaced node", "2", Schedule{during(10, 25, ReplaceHung, Node(1))}, false, false},
+		{"a replaced node", "2", Schedule{during(10, 30, ReplaceHung, Node(1))}, false, false},
 		{"a clone and new addresses", "1", Schedule{during(6, 20, Clone, Node(1)), during(20, 21, Readdress, Everyone)}, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -60,7 +61,7 @@ func TestInvalidOperatorFaults(t *testing.T) {
 	schedule := func(faults ...Fault) func(*Plan) { return func(p *Plan) { p.Schedule = faults } }
 	for want, change := range map[string]func(*Plan){
 		"for must be at least 12s":             schedule(during(10, 15, Clone, Node(1))),
-		"but schedule[1] does":                 schedule(during(15, 30, ReplaceHung, Node(1)), during(8, 10, Crash, Node(2))),
+		"but schedule[1] does":                 schedule(during(15, 35, ReplaceHung, Node(1)), during(8, 10, Crash, Node(2))),
 		"at least half of the voters":          schedule(lostQuorum(Node(1), 2)),
 		"survivor must be the remaining voter": schedule(lostQuorum(Nodes(1, 2), 4)),
 		"is one of the lost nodes":             schedule(lostQuorum(Nodes(1, 2, 3), 3)),
@@ -78,5 +79,32 @@ func TestInvalidOperatorFaults(t *testing.T) {
 		if err := p.Validate(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want an error with %q, got %v", want, err)
 		}
+	}
+}
+
+func TestSeedsDrawEveryOperatorFault(t *testing.T) {
+	focused, mixed := map[Kind]int{}, 0
+	for seed := range uint64(400) {
+		p := Draw(seed)
+		for _, plan := range []Plan{p, DrawFor(seed, RunMin)} {
+			if err := plan.Validate(); err != nil {
+				t.Fatalf("seed %d for %s: %v", seed, plan.Phases.End(), err)
+			}
+			if lost := givenUp(plan); len(lost) > 0 {
+				t.Fatalf("seed %d for %s: want no loss of acknowledged records, but %v may lose some", seed, plan.Phases.End(), lost)
+			}
+		}
+		for _, r := range operatorKinds() {
+			switch {
+			case !p.Schedule.has(r.kind):
+			case disasterOf(seed) != nil:
+				focused[r.kind]++
+			default:
+				mixed++
+			}
+		}
+	}
+	if i := slices.IndexFunc(operatorKinds(), func(r row) bool { return focused[r.kind] < 2 }); i >= 0 || mixed < 10 {
+		t.Errorf("want each kind in two focused plans and ten in mixed plans of 400 seeds, got %v and %d", focused, mixed)
 	}
 }

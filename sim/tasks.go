@@ -63,7 +63,7 @@ func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 
 // controls says whether a node has the role of a controller.
 func (t tasks) controls(number int) bool {
-	return number <= t.plan.Cluster.InitialVoters() || len(t.plan.VoterChanges) > 0 || t.layout.Survivor(number)
+	return number <= t.plan.Cluster.InitialVoters() || len(t.plan.VoterChanges) > 0
 }
 
 // listen adds to a node's settings where it listens.

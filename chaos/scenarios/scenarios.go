@@ -136,6 +136,38 @@ var All = []Scenario{
 			"Configuration changes, upgrades and maintenance restart one broker at a time, while the others go on."},
 		Processes: true,
 	},
+	{
+		Name: "restored-node", Title: "one node restored from a backup",
+		Happens: "All nodes crash. One is restored from a copy that was taken while it ran, on the same machine, and starts before the last of the others.",
+		Expected: "The controller compares the logs of the replicas before it elects a leader. The restored node fetches what it lacks, and no " +
+			"acknowledged record is lost.",
+		Source: Source{"KIP-966: Eligible Leader Replicas", kip966,
+			"A replica that has lost data must not be elected. Unclean recovery compares the logs of the replicas to choose a leader."},
+	},
+	{
+		Name: "restored-quorum", Title: "all controllers restored from a backup",
+		Happens: "The three voters are restored from backups while two brokers, which have applied newer metadata, keep running.",
+		Expected: "The brokers detect that the quorum's log went backwards and stop. After a restart they follow the quorum. " +
+			"The records that they have survive.",
+		Source: Source{"Disaster recovery (etcd)", "https://etcd.io/docs/current/op-guide/recovery/",
+			"A cluster that has permanently lost its quorum is recreated from a snapshot, which may lack the latest writes."},
+	},
+	{
+		Name: "lost-quorum", Title: "a lost majority of controllers",
+		Happens: "Two of three voters are lost, and the quorum is recovered on the third. Later the two return with their old data.",
+		Expected: "The brokers follow the recovered quorum. The old voters join it instead of forming a second cluster, and no acknowledged " +
+			"record is lost.",
+		Source: Source{"Kafka users mailing list", "https://go.mail-archive.com/users@kafka.apache.org/msg43338.html",
+			"With two of three KRaft controllers lost, voters can be neither added nor removed, and no tool recovers the quorum."},
+	},
+	{
+		Name: "new-addresses", Title: "new addresses for all controllers",
+		Happens:  "All nodes are restarted with new addresses, and later with each other's.",
+		Expected: "The voters find each other at the addresses in their configuration files, and the cluster continues.",
+		Source: Source{"KIP-1347: Overriding voter set on storage formatting",
+			"https://cwiki.apache.org/confluence/display/KAFKA/KIP-1347%3A+Overriding+voter+set+on+storage+formatting",
+			"Controllers read their peers' old host names from the metadata log, and need a quorum to update them."},
+	},
 }
 
 // Names lists the names, in the order of [All].

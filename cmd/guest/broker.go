@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -15,6 +16,7 @@ import (
 
 	"odradek/broker"
 	"odradek/broker/config"
+	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
@@ -65,7 +67,7 @@ func serve(task guest.Task, world env.Env) error {
 		})
 	}
 	startProbes(task.Probes)
-	b, err := broker.Start(broker.Options{Env: world, Static: static, Logger: logger, PanicIsFatal: true})
+	b, err := broker.Start(broker.Options{Env: world, Static: static, Logger: logger, PanicIsFatal: true, OnFailure: onFailure})
 	if err != nil {
 		return err
 	}
@@ -91,6 +93,14 @@ func serve(task guest.Task, world env.Env) error {
 	default:
 	}
 	return err
+}
+
+// onFailure ends the process. The simulator accepts a panic only from a node whose disk has failed.
+func onFailure(err error) {
+	if errors.Is(err, controller.ErrSuperseded) || errors.Is(err, controller.ErrReplaced) {
+		exit(err)
+	}
+	panic(err)
 }
 
 // startProbes has the broker report the probes that it reaches; those that are watched each time.

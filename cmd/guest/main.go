@@ -13,6 +13,7 @@ import (
 	"os"
 	"time"
 
+	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/guestenv"
 	"odradek/chaos/workload"
@@ -26,12 +27,22 @@ func main() {
 		err = run(task, guestenv.New())
 	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		if errors.Is(err, errNoProgress) {
-			os.Exit(guest.ExitNoProgress)
-		}
-		os.Exit(1)
+		exit(err)
 	}
+}
+
+// exit ends the process with the exit code for an error.
+func exit(err error) {
+	fmt.Fprintln(os.Stderr, err)
+	switch {
+	case errors.Is(err, errNoProgress):
+		os.Exit(guest.ExitNoProgress)
+	case errors.Is(err, controller.ErrSuperseded):
+		os.Exit(guest.ExitSuperseded)
+	case errors.Is(err, controller.ErrReplaced):
+		os.Exit(guest.ExitReplaced)
+	}
+	os.Exit(1)
 }
 
 // errNoProgress wraps what kept a client from its work until its time was up.
@@ -41,6 +52,8 @@ func run(task guest.Task, world env.Env) error {
 	switch task.Role {
 	case guest.RoleBroker:
 		return serve(task, world)
+	case guest.RoleRecover:
+		return recoverQuorum(task, world.Disk)
 	case guest.RoleEnvTest:
 		return testEnv(world)
 	}

@@ -157,8 +157,9 @@ func (c *Cluster) quorumDirs(d *disksim.Disk) []string {
 	defer d.SetFaults(d.Faults())
 	d.SetFaults(disksim.Faults{})
 	dirs := slices.DeleteFunc(c.Plan.AllLogDirs(guest.DataDir), func(dir string) bool {
-		_, err := d.Stat(dir + quorumDir)
-		return err != nil
+		segments, _ := d.List(dir + quorumDir) // a missing directory has none
+		snapshots, _ := d.List(dir + snapshotsDir)
+		return len(segments)+len(snapshots) == 0
 	})
 	if len(dirs) == 0 {
 		return []string{guest.DataDir}

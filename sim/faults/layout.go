@@ -16,12 +16,10 @@ type Layout struct {
 	logDirs   map[int][]string
 	// recovering nodes run the quorum recovery instead of the broker, until it has succeeded.
 	recovering map[int]bool
-	// survivors are the nodes on which the quorum was recovered.
-	survivors map[int]bool
 }
 
 func newLayout() Layout {
-	return Layout{addresses: map[int]string{}, logDirs: map[int][]string{}, recovering: map[int]bool{}, survivors: map[int]bool{}}
+	return Layout{addresses: map[int]string{}, logDirs: map[int][]string{}, recovering: map[int]bool{}}
 }
 
 // Address returns a node's IP address.
@@ -42,9 +40,6 @@ func (l Layout) LogDirs(number int, planned []string) []string {
 
 // Recovering reports whether a node's next process is the quorum recovery.
 func (l Layout) Recovering(number int) bool { return l.recovering[number] }
-
-// Survivor reports whether the quorum is or was recovered on a node, which makes it a controller.
-func (l Layout) Survivor(number int) bool { return l.survivors[number] }
 
 // withAddress returns a copy in which one node has another address.
 func (l Layout) withAddress(number int, address string) Layout {

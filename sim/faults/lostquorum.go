@@ -36,7 +36,7 @@ func (t *Target) recoverQuorum(number int) {
 	n := t.node(number)
 	delete(t.restart, n)
 	n.Crash()
-	t.layout.recovering[number], t.layout.survivors[number] = true, true
+	t.layout.recovering[number] = true
 	t.reconfigure()
 	t.startUnlessHeld(n)
 }
