@@ -17,6 +17,9 @@ const (
 	// attemptTimeout bounds one try at a node that takes a request and does not answer. A leader that lost its majority steps
 	// down long before, and says so.
 	attemptTimeout = 10 * time.Second
+	// guessTimeout bounds one try at a node that Raft doesn't name as the leader. If that node hangs, no news of another
+	// leader ends the try on a node that is not a member yet.
+	guessTimeout = 3 * time.Second
 	// retryMin and retryMax bound the pause between tries while there is no active controller. News of one ends a pause.
 	retryMin = 10 * time.Millisecond
 	retryMax = 250 * time.Millisecond
@@ -144,20 +147,18 @@ func (c *Controller) try(ctx context.Context, req kmsg.Request, hint string, ask
 		resp, version, err = c.tryHere(ctx, a, req)
 		return resp, version, "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-	defer cancel()
 	if address := c.leaderAddress(); address != "" && address != c.listener.advertise {
-		return c.tryAt(ctx, address, req)
+		return c.tryAt(ctx, address, req, attemptTimeout)
 	}
 	if hint != "" {
-		return c.tryAt(ctx, hint, req)
+		return c.tryAt(ctx, hint, req, guessTimeout)
 	}
 	err = errNotActive
 	if c.raft.LastIndex() > 0 && !askAround {
 		return nil, 0, "", err // raft will say who leads
 	}
 	for _, address := range c.seeds() {
-		if resp, version, leader, err = c.tryAt(ctx, address, req); err == nil || leader != "" {
+		if resp, version, leader, err = c.tryAt(ctx, address, req, guessTimeout); err == nil || leader != "" {
 			return resp, version, leader, err
 		}
 	}
@@ -182,8 +183,8 @@ func (c *Controller) tryHere(ctx context.Context, a *active, req kmsg.Request) (
 
 // tryAt asks another node. The try ends early when raft says that somebody else leads, or that this node leads again: its process may be another one,
 // which knows nothing of the request.
-func (c *Controller) tryAt(ctx context.Context, address string, req kmsg.Request) (resp kmsg.Response, version uint64, leader string, err error) {
-	ctx, cancel := context.WithCancel(ctx)
+func (c *Controller) tryAt(ctx context.Context, address string, req kmsg.Request, timeout time.Duration) (resp kmsg.Response, version uint64, leader string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	led, term := c.leaderAddress() == address, c.raft.CurrentTerm()
 	go func() {

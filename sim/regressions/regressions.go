@@ -252,6 +252,12 @@ var Bugs = []Bug{
 		Cause: "the disk was full, without a reserve, when a segment was sealed; only the next segment or a deletion tried that again, and neither came",
 		Fixed: "commitlog: seal what a full disk kept from it, also in a quiet log",
 	},
+	{
+		Name:  "joining-node-waits-for-hung-leader",
+		Seen:  "the successor of a hung controller does not register for ten seconds, and the old process keeps the ID when it wakes up",
+		Cause: "a node that is not a member of the quorum hears of no election, and waited for the hung leader for a whole attempt",
+		Fixed: "controller: give up sooner on a node that may not be the leader",
+	},
 }
 
 // Plan reads the plan that shows the bug.
