@@ -100,6 +100,7 @@ func drawPlan(seed uint64, total time.Duration, newest bool) Plan {
 		drawFlicker(&p)
 		drawFollowing(&p)
 		drawSparse(&p)
+		drawDecay(&p)
 	}
 	p.fitRecords()
 	p.fitMirrors()

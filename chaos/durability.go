@@ -26,6 +26,7 @@ import (
 //	power loss of one node                     see below             yes
 //	power loss of several, or all at once      no                    yes
 //	EIO, a full disk, a failed sync            yes                   yes
+//	decay of old segments (decay.go)           yes                   yes
 //	garbled reads                              yes                   yes
 //	disks swapped between two nodes            yes                   yes
 //	one node's disk wiped or rolled back       see below             see below

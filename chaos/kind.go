@@ -34,6 +34,7 @@ const (
 	onMemory
 	onClock   // the process stands still, or its clocks are wrong
 	onLeaders // partitions get other leaders, and nothing fails
+	onMedium  // stored bytes change, and the disk works as before
 	onCopies  // a node's data is copied, and the node itself is not affected
 )
 

@@ -340,6 +340,11 @@ func kinds() []row {
 			draw: func(d *drawer) (Selector, Params) { return d.victim(), Params{Share: d.share(3, 11)} },
 		},
 		{
+			kind: Decay, on: onMedium, traits: instant, minNodes: 2,
+			doc:   "flip bits in old segments of the targets on the medium itself, in different and overlapping places, but never in all copies of a batch",
+			apply: by(Media.Decay),
+		},
+		{
 			kind: Misdirected, on: onDisk, traits: mayEnd | losesSynced | hidesLoss,
 			doc:    "put a share of the writes into another block of their file, without an error",
 			params: []param{{name: "share", need: always, values: above(0.0, 1)}},

@@ -355,7 +355,7 @@ func (p *Plan) Validate() error {
 	if err := p.Schedule.check(&p.Cluster, p.Phases); err != nil {
 		return err
 	}
-	return p.checkOperatorFaults()
+	return cmp.Or(p.checkOperatorFaults(), p.checkDecay())
 }
 
 // checkEach checks the clients in a list of the plan, which has a name in JSON.

@@ -95,6 +95,8 @@
 //	log-disorder      in a log, offsets, leader epochs or a producer's epochs go back, its sequence numbers have a gap, or a transaction is open six
 //	                  seconds after its time-out
 //	foreign-deleted   a node deleted files from its log directories that are not its own
+//	damage-not-repaired  a replica that a decay fault has damaged is not intact at the end
+//	damage-copied     a replica has a batch as a decay fault has damaged it on another node
 //	replicas-differ   two replicas in the ISR are not equal byte for byte; for a compacted log, in the newest values by key
 //
 // For a user's program (package app):

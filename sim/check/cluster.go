@@ -43,6 +43,8 @@ type Cluster struct {
 
 	copies copies
 	quorum quorum
+	// decayed are the batches that faults have damaged, with their new content.
+	decayed []StoredBatch
 	// durable are the topics with flush.messages=1; toldUnsynced is set when one of their records was reported.
 	durable      map[string]bool
 	toldUnsynced bool

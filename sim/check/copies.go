@@ -62,6 +62,9 @@ func (c *Cluster) Look(now clock.Time) error {
 		if c.Plan.Compacts(p.Topic) {
 			continue // each replica cleans for itself
 		}
+		if c.hasDecayed(p.String()) {
+			continue // see CopiedDamage and unrepaired
+		}
 		newest := c.View.partitions[p]
 		for i, n := range c.Brokers {
 			if c.Faults.Foreign(n) {

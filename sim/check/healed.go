@@ -50,6 +50,9 @@ func (c *Cluster) Healed(now clock.Time, table *history.Table, stuck string) err
 	if err := c.judgeQuorum(now); err != nil {
 		return err
 	}
+	if err := c.unrepaired(now); err != nil {
+		return err
+	}
 	if err := c.differences(time.Duration(end) - c.TransactionMax() - endingTime); err != nil {
 		return err
 	}

@@ -61,17 +61,22 @@ func (t *Target) flipBit(d *disksim.Disk, index int) error {
 	if size < recordBytes {
 		return nil
 	}
+	random := t.Simulation.Generator(fmt.Sprintf("flipped bit %d", index))
+	return t.flipBits(d, name, size-1-random.Int64N(recordBytes), 1<<random.IntN(8))
+}
+
+// flipBits durably inverts the bits of a mask in the byte at a position of a file.
+func (t *Target) flipBits(d *disksim.Disk, name string, at int64, mask byte) error {
 	file, err := d.Open(name, disksim.OpenFlags{})
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	random := t.Simulation.Generator(fmt.Sprintf("flipped bit %d", index))
-	at, one := size-1-random.Int64N(recordBytes), make([]byte, 1)
+	one := make([]byte, 1)
 	if _, err := file.ReadAt(one, at); err != nil {
 		return err
 	}
-	one[0] ^= 1 << random.IntN(8)
+	one[0] ^= mask
 	if _, err := file.WriteAt(one, at); err != nil {
 		return err
 	}

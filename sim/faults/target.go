@@ -29,7 +29,8 @@ type Config struct {
 // Target acts out a schedule's faults on a simulated cluster: it is the run's [chaos.Target]. What a link, a disk or a clock suffers is computed anew
 // from all faults in force whenever one begins or ends.
 type Target struct {
-	Brokers []*host.Node // number i+1; set it before the first fault
+	Brokers []*host.Node   // number i+1; set it before the first fault
+	Checks  *check.Cluster // likewise
 
 	Config
 	inForce chaos.InForce
@@ -58,6 +59,7 @@ var _ interface {
 	chaos.Sockets
 	chaos.Machines
 	chaos.Disks
+	chaos.Media
 	chaos.Leaderships
 	chaos.Operators
 	chaos.ProbeReporter

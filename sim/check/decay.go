@@ -1,0 +1,160 @@
+package check
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+
+	"odradek/linearizability/history"
+	"odradek/sim/clock"
+	"odradek/sim/guest"
+)
+
+// A StoredBatch is one replica's copy of a batch.
+type StoredBatch struct {
+	Partition history.Partition
+	Node      int // its number
+	File      string
+	Position  int64
+	Content   []byte
+}
+
+// OldBatches returns, for each partition and in offset order, the batches that every one of its
+// replicas has intact in a segment before its recovery point. Each has one element per replica.
+// Partitions with one replica are left out, as are those whose logs may lose their beginning: damage
+// there may be dropped instead of repaired.
+func (c *Cluster) OldBatches() (all [][][]StoredBatch) {
+	for _, p := range c.View.order {
+		replicas := c.View.partitions[p].line.Replicas
+		if len(replicas) < 2 || c.Plan.Trims(p.Topic) {
+			continue
+		}
+		var order []string
+		copies := map[string][]StoredBatch{} // by content
+		for _, number := range replicas {
+			c.eachOldBatch(int(number), p, func(at StoredBatch) {
+				content := string(at.Content)
+				if number == replicas[0] {
+					order = append(order, content)
+				}
+				copies[content] = append(copies[content], at)
+			})
+		}
+		var common [][]StoredBatch
+		for _, content := range order {
+			if len(copies[content]) == len(replicas) {
+				common = append(common, copies[content])
+			}
+		}
+		if len(common) > 0 {
+			all = append(all, common)
+		}
+	}
+	return all
+}
+
+// eachOldBatch visits a replica's batches in the segments before its recovery point. Recovery would
+// truncate the log at damage after that point.
+func (c *Cluster) eachOldBatch(number int, p history.Partition, visit func(StoredBatch)) {
+	n := c.Brokers[number-1]
+	if c.Faults.Foreign(n) {
+		return
+	}
+	for _, dir := range c.Plan.AllLogDirs(guest.DataDir) {
+		dir += "/" + p.String()
+		points, _ := readFiles(n.Disk(), dir, "recovery-point-checkpoint") // a log that is not here has no batches
+		segments, _ := readSegments(n.Disk(), dir)
+		var version, offset, pointSegment int64
+		if len(points) == 0 {
+			continue
+		}
+		if _, err := fmt.Sscan(string(points[0].content), &version, &offset, &pointSegment); err != nil {
+			continue
+		}
+		for _, s := range segments {
+			if base, err := strconv.ParseInt(strings.TrimSuffix(s.name, ".log"), 10, 64); err != nil || base >= pointSegment {
+				break
+			}
+			at := StoredBatch{Partition: p, Node: number, File: dir + "/" + s.name}
+			for _, batch := range batches(s.content) {
+				if at.Content = batch; hasRightSum(batch) {
+					visit(at)
+				}
+				at.Position += int64(len(batch))
+			}
+		}
+		return
+	}
+}
+
+func hasRightSum(batch []byte) bool {
+	return crc32.Checksum(batch[attributesAt:], castagnoli) == binary.BigEndian.Uint32(batch[sumAt:])
+}
+
+// Decayed notes that a fault has given a stored batch the content that it has in damaged. The
+// replicas of its partition are no longer compared during the run, and must be intact at its end.
+func (c *Cluster) Decayed(damaged StoredBatch) { c.decayed = append(c.decayed, damaged) }
+
+// hasDecayed reports whether a fault has damaged a replica of the partition with that name.
+func (c *Cluster) hasDecayed(name string) bool {
+	return slices.ContainsFunc(c.decayed, func(b StoredBatch) bool { return b.Partition.String() == name })
+}
+
+// eachDecayedLog visits the logs of all replicas of the partitions that a fault has damaged.
+func (c *Cluster) eachDecayedLog(visit func(p history.Partition, number int, log []byte)) error {
+	for _, p := range c.View.order {
+		if !c.hasDecayed(p.String()) {
+			continue
+		}
+		for _, number := range c.View.partitions[p].line.Replicas {
+			n := c.Brokers[number-1]
+			if c.Faults.Foreign(n) {
+				continue
+			}
+			log, err := ReadLog(n.Disk(), c.Plan.AllLogDirs(guest.DataDir), p.String())
+			if err != nil {
+				return fmt.Errorf("%s: %w", n.Name(), err)
+			}
+			visit(p, int(number), log)
+		}
+	}
+	return nil
+}
+
+// CopiedDamage reports replicas that have a batch as a fault has damaged it on another node. The
+// next scrub would hide that, so it has to be called more often than scrub passes start.
+func (c *Cluster) CopiedDamage(now clock.Time) error {
+	return c.eachDecayedLog(func(p history.Partition, number int, log []byte) {
+		for base, batch := range batches(log) {
+			var nodes []int
+			for _, damaged := range c.decayed {
+				if damaged.Partition == p && bytes.Equal(damaged.Content, batch) {
+					nodes = append(nodes, damaged.Node)
+				}
+			}
+			if len(nodes) > 0 && !slices.Contains(nodes, number) {
+				c.violate(now, "damage-copied", fmt.Sprintf("%s: %s has the damaged batch at offset %d of node %d", p, c.Brokers[number-1].Name(), base, nodes[0]))
+			}
+		}
+	})
+}
+
+// unrepaired reports replicas that still have damage at the end of a run.
+func (c *Cluster) unrepaired(now clock.Time) error {
+	return c.eachDecayedLog(func(p history.Partition, number int, log []byte) {
+		intact, next := 0, int64(0)
+		for base, batch := range batches(log) {
+			if !hasRightSum(batch) {
+				break
+			}
+			intact, next = intact+len(batch), lastOffset(base, batch)+1
+		}
+		if intact < len(log) {
+			c.violate(now, "damage-not-repaired", fmt.Sprintf("%s: the log of %s is still damaged at offset %d", p, c.Brokers[number-1].Name(), next))
+		}
+	})
+}

@@ -1,0 +1,81 @@
+package faults
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"odradek/chaos"
+	"odradek/sim/check"
+	"odradek/sim/disksim"
+)
+
+const (
+	// decayPlaces is the most places in a partition that one fault damages, and decayRun the most
+	// consecutive batches in one place.
+	decayPlaces, decayRun = 3, 4
+	// Replicas are checked for copied damage every decayCheckInterval, for decayCheckTime after a
+	// fault. That covers the next scrub pass.
+	decayCheckInterval, decayCheckTime = 500 * time.Millisecond, 6 * time.Second
+	// checksumAt is the position of a batch's CRC. Of the bytes before it, only framingBytes decay.
+	// Clients can't detect a wrong base offset or leader epoch, so those would be violations until the
+	// scrub finds them; the tests of package commitlog cover them.
+	checksumAt = 17
+)
+
+// framingBytes are the positions of a batch's length and magic.
+var framingBytes = []int64{8, 9, 10, 11, 16}
+
+// Decay implements chaos.Media. In each place it damages a run of batches, each in all or some
+// replicas but one, so that damaged ranges differ between replicas and overlap.
+func (t *Target) Decay(act chaos.Act) error {
+	random := t.Simulation.Generator(fmt.Sprintf("decay %d", act.Index))
+	for _, batches := range t.Checks.OldBatches() {
+		var hit []int
+		for range 1 + random.IntN(decayPlaces) {
+			first := random.IntN(len(batches))
+			for j := first; j < min(first+1+random.IntN(decayRun), len(batches)); j++ {
+				hit = append(hit, j)
+			}
+		}
+		slices.Sort(hit)
+		// Between two batches with broken framing, a broker can't trust the ones that look intact. So
+		// each replica gets at most one, and none if its log has gaps.
+		framed := map[int]bool{}
+		for _, j := range slices.Compact(hit) {
+			copies := batches[j]
+			spared := random.IntN(len(copies))
+			for k, at := range copies {
+				if k == spared || !slices.Contains(act.Nodes, at.Node) || random.IntN(4) == 0 {
+					continue
+				}
+				framing := !framed[at.Node] && !t.Checks.Plan.Compacts(at.Partition.Topic) && random.IntN(3) == 0
+				framed[at.Node] = framed[at.Node] || framing
+				t.decay(at, framing, random)
+			}
+		}
+	}
+	for after := decayCheckInterval; after <= decayCheckTime; after += decayCheckInterval {
+		at := t.Simulation.Now().Add(after)
+		t.Simulation.At(at, func() {
+			if err := t.Checks.CopiedDamage(at); err != nil {
+				t.Fail(err)
+			}
+		})
+	}
+	return nil
+}
+
+// decay flips one bit of a stored batch.
+func (t *Target) decay(at check.StoredBatch, framing bool, random *rand.Rand) {
+	position := checksumAt + random.Int64N(int64(len(at.Content))-checksumAt)
+	if framing {
+		position = framingBytes[random.IntN(len(framingBytes))]
+	}
+	mask := byte(1) << random.IntN(8)
+	at.Content = slices.Clone(at.Content)
+	at.Content[position] ^= mask
+	t.Checks.Decayed(at)
+	t.onHealthyDisk(t.node(at.Node), func(d *disksim.Disk) error { return t.flipBits(d, at.File, at.Position+position, mask) })
+}
