@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"odradek/broker/record"
 )
@@ -75,9 +76,19 @@ func (l *Log) Suspect(offset int64) {
 	}
 }
 
+// suspectInterval is the shortest time between two verifications of a segment because of failed
+// reads. Reads also fail for reasons that verification does not find, such as a wrong index.
+const suspectInterval = 5 * time.Minute
+
 // suspectIf marks the view's segment as suspect if err is due to its content, and returns err.
 func (v *view) suspectIf(err error) error {
-	if isRecordError(err) {
+	if err == nil || !isRecordError(err) {
+		return err
+	}
+	v.log.mu.RLock()
+	due := time.Since(v.segment.verifiedAt) >= suspectInterval
+	v.log.mu.RUnlock()
+	if due {
 		v.log.Suspect(v.base)
 	}
 	return err

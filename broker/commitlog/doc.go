@@ -46,5 +46,11 @@
 // power loss. The caller decides when to call Sync (flush.messages, flush.ms). After a failed fsync, the log is failed until it
 // is opened again, because the kernel may have dropped the unwritten pages.
 //
+// # Damage
+//
+// Bytes before the recovery point can still change on the medium. [Log.Scrub] and [Log.Verify] find
+// such damage and record it as ranges, which reads then reject, and [Log.Repair] rewrites a segment
+// with copies that the caller supplies.
+//
 // The order of locks is described at [Log].
 package commitlog

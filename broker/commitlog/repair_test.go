@@ -87,6 +87,9 @@ func TestEveryFlippedBitIsLocatedAndRepaired(t *testing.T) {
 	r := newRepairable(t)
 	size := len(r.original[0])
 	for bit := range 5 * size * 8 {
+		if testing.Short() && bit%7 != 0 {
+			continue
+		}
 		flipBit(t, r.disk, 0, bit)
 		if batch := bit / 8 / size; batch == 0 {
 			must(t, r.log.Close())
@@ -278,4 +281,36 @@ func FuzzVerifier(f *testing.F) {
 			last = d
 		}
 	})
+}
+
+func TestPowerLossDuringRepairLeavesOldOrNewSegment(t *testing.T) {
+	r := newRepairable(t)
+	must(t, r.log.Sync(12))
+	r.flip(2, 9)
+	var survivors []*memenv.Disk
+	r.disk.SetHook(func(memenv.Op) error {
+		survivors = append(survivors, r.disk.AfterPowerLoss(memenv.Loss{}), r.disk.AfterKill())
+		return nil
+	})
+	r.wantRepaired()
+	r.disk.SetHook(nil)
+	outcomes := map[string]int{}
+	for _, disk := range survivors {
+		r.log = openLog(t, disk, *r.log.config.Load())
+		outcomes[ranges(r.scrub())]++
+		r.wantRepaired()
+	}
+	if len(outcomes) != 2 || outcomes[""] == 0 || outcomes["4-5 "] == 0 {
+		t.Errorf("damage after the crashes: %v, want some with 4-5 and the others with none", outcomes)
+	}
+}
+
+func TestFailedReadHasSegmentVerified(t *testing.T) {
+	r := newRepairable(t)
+	r.flip(1, 70)
+	wantErr(t, r.log.EachBatch(0, func(record.Batch) bool { return true }), record.ErrCorrupt)
+	must(t, r.log.VerifySuspects(t.Context()))
+	if got := ranges(r.log.Damage()); got != "2-3 " {
+		t.Errorf("damage at %q, want 2-3", got)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"odradek/broker/env"
 	"odradek/broker/record"
@@ -162,7 +163,7 @@ func (l *Log) VerifySuspects(ctx context.Context) error {
 			return err
 		}
 		l.mu.Lock()
-		s.segment.suspect = false
+		s.segment.suspect, s.segment.verifiedAt = false, time.Now()
 		l.mu.Unlock()
 		from = s.next
 	}

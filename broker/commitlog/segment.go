@@ -39,6 +39,8 @@ type segment struct {
 	damage []Damage
 	// suspect means that the segment is to be verified: see Log.VerifySuspects.
 	suspect bool
+	// verifiedAt is when that last happened.
+	verifiedAt time.Time
 
 	// What follows is read and written by whoever has the log's sync turn, as well as under mu.
 	sealed      bool   // nothing is appended any more

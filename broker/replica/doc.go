@@ -11,6 +11,7 @@
 //     followers to the ISR when they have caught up and removes those that lag (isr.go), by an AlterPartition request to the
 //     controller (alter.go).
 //   - A produce request with acks=-1 completes when the high watermark passes its records (append.go, pending.go).
+//   - Every replica verifies its sealed segments (scrub.go) and repairs damaged ranges from any other replica (repair.go).
 //
 // The state machines (progress.go, isr.go, watermark.go, leader.go) decide and do no I/O. [Partition] guards them with one mutex
 // and applies their decisions to the log. [Manager] owns the partitions of the node, opens and deletes their logs, and runs the

@@ -20,6 +20,9 @@ const (
 	// scrubStepBytes is how much is verified between two waits for the rate limit. A segment counts
 	// as at least one step, which bounds the cost of opening many small files.
 	scrubStepBytes = 64 << 10
+	// scrubBatchBytes is the least that a batch counts towards the rate limit. The CPU time for tiny
+	// batches depends on their number rather than their size.
+	scrubBatchBytes = 512
 	// scrubSaveInterval is the longest time between two checkpoints of a pass in progress.
 	scrubSaveInterval = 10 * time.Second
 	// scrubAttempts is how often a segment that can't be read is tried in one pass, scrubRetryPause
@@ -201,19 +204,20 @@ var errScrubDisabled = errors.New("the scrub is disabled")
 
 // scrubSegment is commitlog.Log.Scrub at the configured rate.
 func (s *scrubber) scrubSegment(p *Partition, log *commitlog.Log, from int64) (next int64, err error) {
-	m, unpaid := s.home.manager, 0
+	m := s.home.manager
+	verified, cost := 0, 0 // in bytes, since the last step
 	step := func(reached int64) error {
-		bytes := unpaid
-		unpaid = 0
-		m.scrubbed.bytes.Add(int64(bytes))
+		m.scrubbed.bytes.Add(int64(verified))
+		charge := max(cost, scrubStepBytes)
+		verified, cost = 0, 0
 		s.checkpoint.advance(logPosition{partitionName{p.topic, p.index}, reached})
 		if cfg, _ := m.scrub.get(); !cfg.Enabled {
 			return errScrubDisabled
 		}
-		return cmp.Or(m.scrub.throttle.wait(m.ctx, max(bytes, scrubStepBytes)), m.ctx.Err())
+		return cmp.Or(m.scrub.throttle.wait(m.ctx, charge), m.ctx.Err())
 	}
 	next, err = log.Scrub(from, func(reached int64, bytes int) error {
-		if unpaid += bytes; unpaid < scrubStepBytes {
+		if verified, cost = verified+bytes, cost+max(bytes, scrubBatchBytes); cost < scrubStepBytes {
 			return nil
 		}
 		return step(reached)
