@@ -196,3 +196,32 @@ func TestRecordsWithoutIntactCopyAreReportedUntilDiscarded(t *testing.T) {
 		t.Errorf("consumed offsets %v, want all but 7", got)
 	}
 }
+
+func TestCoordinatorLoadTriggersRepair(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), testMax)
+	defer cancel()
+	c := startCluster(t, 3, config.Property{Key: "log.scrub.enable", Value: "false"},
+		config.Property{Key: "offsets.topic.num.partitions", Value: "1"}, config.Property{Key: "offsets.load.buffer.size", Value: "1"})
+	client := c.client()
+	create(ctx, t, client, "t", []int32{1, 2, 3})
+	admin := kadm.NewClient(client)
+	for at := range int64(10) {
+		var offsets kadm.Offsets
+		offsets.Add(kadm.Offset{Topic: "t", At: at, LeaderEpoch: -1})
+		eventually(t, "the offset is committed", func() bool { return admin.CommitAllOffsets(ctx, "g", offsets) == nil })
+	}
+	eventually(t, "all replicas are in sync", func() bool { return len(c.partition("__consumer_offsets").ISR) == 3 })
+	replicas := c.partition("__consumer_offsets").Replicas
+	successor := c.brokers[int(replicas[1])]
+	f, err := successor.disk.Open("data/__consumer_offsets-0/00000000000000000000.log", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	size, err := f.Size()
+	_, writeErr := f.WriteAt([]byte("damage"), size*2/3)
+	if err := errors.Join(err, writeErr, f.Close(), c.brokers[int(replicas[0])].Close()); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the new coordinator has repaired its log", func() bool { return measured(successor)["odradek_segments_repaired_total"] == 1 })
+}

@@ -109,16 +109,30 @@ func (s *shard[M]) replayLog(partition Partition, machine M) (end int64, records
 		for rest := buf; len(rest) > 0; {
 			var batch record.Batch
 			if batch, rest, err = record.Split(rest); err != nil {
-				return 0, 0, fmt.Errorf("at offset %d: %w", offset, err)
+				return 0, 0, unreadable(partition, offset, err)
 			}
 			n, err := s.replayBatch(batch, machine)
 			if err != nil {
-				return 0, 0, fmt.Errorf("at offset %d: %w", offset, err)
+				return 0, 0, unreadable(partition, offset, err)
 			}
 			records += n
 			offset = batch.NextOffset()
 		}
 	}
+}
+
+// verifier is an optional interface of a Partition, which *replica.Partition implements.
+type verifier interface {
+	VerifyRead(offset int64, maxBytes int)
+}
+
+// unreadable has the batch at an offset verified, so that it is repaired if it is damaged, and
+// returns err with that offset.
+func unreadable(partition Partition, offset int64, err error) error {
+	if v, ok := partition.(verifier); ok {
+		v.VerifyRead(offset, 0)
+	}
+	return fmt.Errorf("at offset %d: %w", offset, err)
 }
 
 func (s *shard[M]) replayBatch(batch record.Batch, machine M) (records int, err error) {

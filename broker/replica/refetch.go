@@ -65,10 +65,22 @@ func (d *refetchDetector) reader(replicaID int32) *refetches {
 // watchRefetches has the records of a fetch verified in the background if its sender seems to be
 // stuck on them. p.mu is held.
 func (p *Partition) watchRefetches(req *FetchRequest) {
-	if req.Again || !p.repair.refetches.observe(req.ReplicaID, req.Offset, time.Now) {
-		return
+	if !req.Again && p.repair.refetches.observe(req.ReplicaID, req.Offset, time.Now) {
+		p.doubt(req.Offset, req.MaxBytes)
 	}
-	p.repair.doubted = &readRange{req.Offset, min(req.MaxBytes, refetchCheckBytes)}
+}
+
+// VerifyRead has the records that a fetch of up to maxBytes from an offset returns verified in the
+// background, and repaired if they are damaged. It is for readers within the node.
+func (p *Partition) VerifyRead(offset int64, maxBytes int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.doubt(offset, maxBytes)
+}
+
+// doubt schedules the verification of a read. p.mu is held.
+func (p *Partition) doubt(offset int64, maxBytes int) {
+	p.repair.doubted = &readRange{offset, min(maxBytes, refetchCheckBytes)}
 	p.scheduleRepair()
 }
 
