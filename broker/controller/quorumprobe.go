@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -39,7 +38,7 @@ func (c *Controller) probeQuorum(ctx context.Context, req *kmsg.DescribeQuorumRe
 	for i, m := range q.Members {
 		if m.Voter {
 			probes.Go(func() {
-				responded[i] = directoryOf(m.DirectoryID) == c.identity.directoryID || c.responds(ctx, m.Address)
+				responded[i] = directoryOf(m.DirectoryID) == c.identity.directoryID || c.responds(ctx, m)
 			})
 		}
 	}
@@ -66,10 +65,11 @@ func (c *Controller) probeQuorum(ctx context.Context, req *kmsg.DescribeQuorumRe
 	return resp
 }
 
-// responds reports whether a controller at address responds to a request. Any status counts.
-func (c *Controller) responds(ctx context.Context, address string) bool {
+// responds reports whether a member responds at its address. A node that is there with another disk
+// does not count, because it does not have the member's vote.
+func (c *Controller) responds(ctx context.Context, m QuorumMember) bool {
 	ctx, cancel := context.WithTimeout(ctx, voterProbeTimeout)
 	defer cancel()
-	_, err := c.callOnce(ctx, address, votersKey, nil)
-	return err == nil || errors.Is(err, errUnsupported)
+	who, err := c.askHello(ctx, m.Address)
+	return err == nil && who.directoryID == directoryOf(m.DirectoryID)
 }

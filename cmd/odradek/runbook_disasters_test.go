@@ -82,6 +82,9 @@ var disasters = map[string]func(*drill){
 		d.start(2)
 		d.symptom("the metadata quorum has no majority", d.logOf(1))
 		d.symptom("has no metadata, but nodes of an existing cluster are running", d.logOf(2))
+		if findings := d.doctor(); !strings.Contains(findings, "2 of 3 voters are unreachable") {
+			d.t.Errorf("doctor counts the voter on an empty disk: %s", findings)
+		}
 		d.runBlock()
 		d.symptom("Nothing was changed", d.output.String)
 		d.runBlock()
