@@ -228,6 +228,11 @@ func TestAllVotersChangeTheirAddresses(t *testing.T) {
 					}
 					s.down(a)
 					s.create("after", 2, 3)
+					if name == "new" { // the redirection from its first address must be forgotten
+						configure("node1", hosts[1], hosts[2])
+						a.host = "node1"
+						s.up(a)
+					}
 				})
 			})
 		}
@@ -259,20 +264,58 @@ func TestCloneDoesNotRegister(t *testing.T) {
 	}
 }
 
-func TestOldDiskDoesNotWaitForItsSuccessorToStop(t *testing.T) {
+func TestOldDiskDoesNotReturnWhileItsSuccessorRestarts(t *testing.T) {
 	onSite(t, []int{1}, func(s *site) {
 		old, successor := s.add(2, "broker"), s.add(2, "broker")
 		s.up(s.add(1, "broker,controller"), old)
 		old.close()
 		successor.host = "successor"
 		s.up(successor)
+		s.create("t", 2)
+		s.write("t", 0, 5)
+		s.down(successor)
 		old.start()
 		old.awaitFailure(controller.ErrReplaced)
+		s.up(successor)
+		s.wantValues("t", 0, 5)
 
 		s.down(successor)
 		check(s.t, old.disk.Remove("data/replaced"))
 		s.up(old)
 	})
+}
+
+func TestSnapshotOfAnOlderQuorumLeavesTheNewerMetadata(t *testing.T) {
+	for _, running := range []bool{true, false} {
+		t.Run(fmt.Sprint("running=", running), func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				voter, lagging, ahead := s.add(9, "controller"), s.add(1, "broker"), s.add(2, "broker")
+				s.up(voter, lagging, ahead)
+				s.down(lagging)
+				s.create("newer", 2)
+				s.create("newest", 2)
+				if !running {
+					s.down(ahead)
+				}
+				s.down(voter)
+
+				lagging.recoverQuorum()
+				s.up(lagging)
+				if running {
+					ahead.awaitFailure(controller.ErrSuperseded)
+				} else {
+					voter.disk = memenv.NewDisk()
+					s.up(voter, ahead)
+					s.down(ahead)
+					check(s.t, env.RemoveAll(ahead.disk, "data/__cluster_metadata"))
+					check(s.t, ahead.disk.Rename("data/__cluster_metadata.superseded", "data/__cluster_metadata"))
+				}
+				if recovery, err := controller.PlanRecovery(ahead.disk, "data"); err != nil || recovery.Image.Topics["newest"] == nil {
+					s.t.Errorf("the node's own metadata lacks the newest topic; error: %v", err)
+				}
+			})
+		})
+	}
 }
 
 func TestMetadataLogIsFoundInAnyDirectory(t *testing.T) {

@@ -54,10 +54,14 @@ const (
 
 // Controller is a node's part in the metadata quorum. See the package comment.
 type Controller struct {
-	cfg         Config
-	identity    *identity
-	state       *brokerState
-	rejoin      *rejoin
+	cfg      Config
+	identity *identity
+	state    *brokerState
+	rejoin   *rejoin
+	// lastEpoch is the broker epoch that the disk had when this process started, or 0. reinstated is set if an operator has removed the mark
+	// of a replaced disk.
+	lastEpoch   int64
+	reinstated  bool
 	returned    []metadata.UUID
 	incarnation metadata.UUID
 	random      *rand.Rand // the active controller's
@@ -133,7 +137,7 @@ func Open(cfg Config) (*Controller, error) {
 	c.epoch.Store(-1)
 	err := makeDirDurably(cfg.Disk, cfg.Dir)
 	if err == nil {
-		err = checkNotReplaced(cfg.Disk, cfg.Dir)
+		c.reinstated, err = checkNotReplaced(cfg.Disk, cfg.Dir)
 	}
 	if err == nil {
 		c.identity, err = openIdentity(cfg.Disk, cfg.Dir, cfg.NodeID, cfg.ClusterID)
@@ -152,6 +156,7 @@ func Open(cfg Config) (*Controller, error) {
 		}
 	}
 	if err == nil {
+		c.lastEpoch = c.state.LastEpoch
 		c.rejoin, err = openRejoin(cfg.Disk, cfg.Dir, cfg.Logger)
 	}
 	if err == nil {
@@ -240,7 +245,7 @@ func (c *Controller) listen() error {
 	c.transport = newTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: c.listener, MaxPool: connectionsPooled, Timeout: raftTimeout, Logger: raftLogger(c.cfg.Logger),
 	}), c.judgeByLog, c.cfg.lease()/heartbeatsPerLease, c.answerHeartbeat)
-	c.transport.check = c.checkGeneration
+	c.transport.check = c.checkCall
 	return nil
 }
 

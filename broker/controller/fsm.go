@@ -58,10 +58,6 @@ func (f *fsm) Restore(snapshot io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	if own := f.c.Image(); !image.Contains(own.Position()) && !own.Contains(image.Position()) {
-		f.c.stopAhead()
-		return ErrSuperseded
-	}
 	sometimes.Reached(sometimes.SnapshotRestored)
 	old := f.c.image.Swap(image)
 	f.c.dispatch.push(image, metadata.Diff(old, image))

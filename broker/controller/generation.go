@@ -26,7 +26,7 @@ func generation(term uint64) uint64 { return term >> generationBits }
 var errOtherGeneration = errors.New("controller: one side belongs to a quorum that has since been recovered")
 
 // checkGeneration returns an error for a Raft call that must not reach Raft.
-func (c *Controller) checkGeneration(call raft.RPC) error {
+func (c *Controller) checkGeneration(call *raft.RPC) error {
 	var term uint64
 	switch req := call.Command.(type) {
 	case *raft.AppendEntriesRequest:

@@ -271,11 +271,14 @@ type brokerState struct {
 	// Seen are the data directories that the node ever had. The first release didn't write them.
 	Seen []seenDirectory `json:"seen_directories,omitempty"`
 
-	// Lock is the FileID of the lock file next to this one. Releases before the third didn't write it.
+	// Lock is the FileID of the lock file next to this one. Earlier releases didn't write it.
 	Lock string `json:"lock,omitempty"`
 
-	// predecessors are the earlier processes on this disk that may have sent a registration, whether or not it is intact.
-	predecessors []metadata.UUID
+	// LastEpoch is the last broker epoch that this disk got, or 0, and Recent are its last processes, this one included. Unlike BrokerEpoch
+	// and Incarnations they claim nothing about the logs, and are never reset.
+	LastEpoch int64           `json:"last_epoch,omitempty"`
+	Recent    []metadata.UUID `json:"recent_incarnations,omitempty"`
+
 	// copied is set if this directory is a copy of the one that wrote the file, or its files were modified by another program.
 	copied bool
 	// intact says that the logs in the directories at hold should hold all they held, as the controller is told by this process or by
@@ -301,6 +304,9 @@ type seenDirectory struct {
 	// Away says that the node was started without it since it was last registered with it.
 	Away bool `json:"away,omitempty"`
 }
+
+// recentMax bounds brokerState.Recent: no registration is delayed for so many restarts.
+const recentMax = 16
 
 // seenMax bounds how many directories are remembered: many times what a node has.
 const seenMax = 64
@@ -392,11 +398,15 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	bootID := disk.BootID()
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
 	lock := lockID(disk, path.Dir(name))
-	copied, predecessors := s.Lock != "" && s.Lock != lock, slices.Clone(s.Incarnations)
+	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
+	if len(s.Recent) == 0 { // an earlier release wrote the file
+		s.Recent = slices.Clone(s.Incarnations)
+	}
+	recent := append(s.Recent, incarnation)
 	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs) || copied || s.anyCopied(disk, dirs)) {
 		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen}
 	}
-	s.Lock, s.copied, s.predecessors = lock, copied, predecessors
+	s.Lock, s.copied, s.LastEpoch, s.Recent = lock, copied, lastEpoch, recent[max(len(recent)-recentMax, 0):]
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0
 	directories := ids(dirs)
 	s.disk, s.name, s.own, s.available = disk, name, incarnation, directories
@@ -448,7 +458,7 @@ func (s *brokerState) claims() (epoch int64, incarnations []metadata.UUID) {
 
 // registered notes the epoch this process got. The controller knows now which directories there are.
 func (s *brokerState) registered(epoch int64) error {
-	s.BrokerEpoch, s.Incarnations = epoch, []metadata.UUID{s.own}
+	s.BrokerEpoch, s.LastEpoch, s.Incarnations = epoch, epoch, []metadata.UUID{s.own}
 	s.Directories, s.lacking = s.available, false
 	for i := range s.Seen {
 		s.Seen[i].Away = !slices.Contains(s.available, s.Seen[i].ID)

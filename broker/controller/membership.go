@@ -89,6 +89,7 @@ func (m *membership) align(ctx context.Context) error {
 		if err := m.take(step); err != nil {
 			return err
 		}
+		m.c.listener.book.forget(m.c.raft.GetConfiguration().Configuration())
 		m.changed.Send()
 	}
 	return nil

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"net"
@@ -62,6 +63,7 @@ func (c *Controller) register(ctx context.Context) bool {
 				c.fail(fmt.Errorf("%s: %w", brokerStateName, err))
 				return false
 			}
+			c.endReinstatement()
 			c.cfg.Logger.Info("registered", "epoch", registered.BrokerEpoch)
 			return true
 		case diverged:
@@ -75,7 +77,7 @@ func (c *Controller) register(ctx context.Context) bool {
 			c.fail(fmt.Errorf("registration of node %d refused: check that no other node has this node.id or a copy of the data directory (%s): %w", c.cfg.NodeID, c.identity.name, err))
 			return false
 		default:
-			if c.stopIfRivalLives(&rival, registered) {
+			if c.stopIfTaken(&rival, registered) {
 				return false
 			}
 			if err == kerr.UnsupportedVersion {
@@ -114,6 +116,9 @@ func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 		incarnations = append(incarnations, id[:]...)
 	}
 	req.UnknownTags.Set(decide.PreviousIncarnationsTag, incarnations)
+	if epoch := c.retiredAt(); epoch > 0 {
+		req.UnknownTags.Set(decide.LastEpochTag, binary.BigEndian.AppendUint64(nil, uint64(epoch)))
+	}
 	if c.keptLogs() {
 		req.UnknownTags.Set(decide.KeptLogsTag, nil)
 	}

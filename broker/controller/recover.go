@@ -62,7 +62,7 @@ func PlanRecovery(disk env.Disk, dir string) (*Recovery, error) {
 		err = id.parse(string(content))
 	}
 	if err == nil {
-		err = checkNotReplaced(disk, dir)
+		_, err = checkNotReplaced(disk, dir)
 	}
 	if err != nil {
 		return nil, err

@@ -24,9 +24,10 @@ import (
 // proof is one of:
 //
 //   - A later registration has replaced its own. It hung, and was replaced meanwhile.
+//   - Another disk has registered since this one last did. Its machine was down, and was replaced.
 //   - The holder keeps sending heartbeats while this process is rejected.
-//   - A registered process with its own directory ID responds to its survey (survey.go). This
-//     process runs on a copy of that one's disk.
+//   - A process with its own directory ID and a registration that is at least as new responds to
+//     its survey (survey.go). This process runs on a copy of that one's disk.
 
 // ErrReplaced means that another process holds this node's ID.
 var ErrReplaced = errors.New("controller: another process holds this node's ID")
@@ -34,19 +35,22 @@ var ErrReplaced = errors.New("controller: another process holds this node's ID")
 const (
 	// replacedName is the file that marks a data directory whose process was replaced.
 	replacedName = "replaced"
+	// displacedName, in the quorum's directory, is written with it and stays until the disk registers
+	// again. Alone, it shows that an operator has removed the mark.
+	displacedName = "displaced"
 	// takeoverTimeout is how long a node on an empty disk waits for the holder of its ID to stop,
 	// as Kafka's default of initial.broker.registration.timeout.ms.
 	takeoverTimeout = time.Minute
 	// holderTag numbers a tagged field of the responses that reject a registration or a heartbeat:
 	//
-	//	epoch INT64, incarnation UUID, time of the last heartbeat INT64, address COMPACT_STRING
+	//	epoch INT64, directory UUID, incarnation UUID, time of the last heartbeat INT64, address COMPACT_STRING
 	holderTag = 10_001
 )
 
 // holder describes the process that is registered under a node's ID.
 type holder struct {
-	epoch       int64
-	incarnation metadata.UUID
+	epoch                  int64
+	directory, incarnation metadata.UUID
 	// heardAt is in nanoseconds by the active controller's clock, or 0 if that has had no heartbeat.
 	heardAt int64
 	address string
@@ -54,18 +58,18 @@ type holder struct {
 
 // attachHolder adds the holder of a node's ID to a response.
 func (a *active) attachHolder(tags *kmsg.Tags, broker *metadata.Broker) {
-	h := holder{epoch: broker.Epoch, incarnation: broker.IncarnationID, address: broker.ControllerAddress}
+	h := holder{epoch: broker.Epoch, directory: broker.DirectoryID, incarnation: broker.IncarnationID, address: broker.ControllerAddress}
 	if s := a.sessions.nodes[broker.ID]; s != nil && s.epoch == broker.Epoch && !s.heardAt.IsZero() {
 		h.heardAt = s.heardAt.UnixNano()
 	}
-	b := kbin.AppendUuid(kbin.AppendInt64(nil, h.epoch), h.incarnation)
+	b := kbin.AppendUuid(kbin.AppendUuid(kbin.AppendInt64(nil, h.epoch), h.directory), h.incarnation)
 	tags.Set(holderTag, kbin.AppendCompactString(kbin.AppendInt64(b, h.heardAt), h.address))
 }
 
 // holderOf returns the holder in a response. Earlier releases send none.
 func holderOf(tags *kmsg.Tags) (h holder, ok bool) {
 	r := kbin.Reader{Src: tagged(tags, holderTag)}
-	h = holder{epoch: r.Int64(), incarnation: r.Uuid(), heardAt: r.Int64(), address: r.CompactString()}
+	h = holder{epoch: r.Int64(), directory: r.Uuid(), incarnation: r.Uuid(), heardAt: r.Int64(), address: r.CompactString()}
 	return h, r.Ok()
 }
 
@@ -84,7 +88,7 @@ func (a *active) running(broker *metadata.Broker, now time.Time) bool {
 // replace this one's; that is no successor.
 func (c *Controller) stopIfReplaced(resp *kmsg.BrokerHeartbeatResponse) bool {
 	h, ok := holderOf(&resp.UnknownTags)
-	if !ok || h.epoch < c.epoch.Load() || slices.Contains(c.state.predecessors, h.incarnation) {
+	if !ok || h.epoch < c.epoch.Load() || slices.Contains(c.state.Recent, h.incarnation) {
 		return false
 	}
 	c.stopReplaced(fmt.Sprintf("the process at %s has registered as node %d while this one did not respond", h.address, c.cfg.NodeID))
@@ -115,9 +119,18 @@ func (r *rivalry) observe(h holder, now time.Time) time.Duration {
 	return 0
 }
 
-// stopIfRivalLives stops this process if the holder of its ID has been alive for too long since it
-// first tried to register, and reports whether it did.
-func (c *Controller) stopIfRivalLives(r *rivalry, resp *kmsg.BrokerRegistrationResponse) bool {
+// retiredAt returns the broker epoch after which the registration of another disk has replaced this
+// one, or 0 if none does.
+func (c *Controller) retiredAt() int64 {
+	if c.reinstated {
+		return 0
+	}
+	return c.lastEpoch
+}
+
+// stopIfTaken stops this process if a rejected registration shows that its ID belongs to another one,
+// and reports whether it did.
+func (c *Controller) stopIfTaken(r *rivalry, resp *kmsg.BrokerRegistrationResponse) bool {
 	h, ok := holderOf(&resp.UnknownTags)
 	if !ok {
 		return false
@@ -125,6 +138,8 @@ func (c *Controller) stopIfRivalLives(r *rivalry, resp *kmsg.BrokerRegistrationR
 	alive := r.observe(h, time.Now())
 	cause := fmt.Sprintf("node %d is registered and running at %s", c.cfg.NodeID, h.address)
 	switch joined := c.identity.cluster() != ""; {
+	case c.retiredAt() > 0 && h.epoch > c.retiredAt() && h.directory != c.identity.directoryID:
+		c.stopReplaced(fmt.Sprintf("node %d has since registered from %s with another disk", c.cfg.NodeID, h.address))
 	case joined && alive >= c.cfg.SessionTimeout:
 		c.stopReplaced(cause)
 	case !joined && alive >= takeoverTimeout:
@@ -139,20 +154,36 @@ func (c *Controller) stopReplaced(cause string) {
 		return
 	}
 	name := path.Join(c.cfg.Dir, replacedName)
-	c.fail(errors.Join(replacedError(name, cause), env.WriteFileAtomic(c.cfg.Disk, name, []byte(cause))))
+	err := env.WriteFileAtomic(c.cfg.Disk, name, []byte(cause))
+	if err == nil {
+		err = env.WriteFileAtomic(c.cfg.Disk, path.Join(c.cfg.Dir, quorumDir, displacedName), nil)
+	}
+	c.fail(errors.Join(replacedError(name, cause), err))
 }
 
-// checkNotReplaced returns ErrReplaced for a data directory that stopReplaced has marked.
-func checkNotReplaced(disk env.Disk, dir string) error {
+// endReinstatement is called after a registration. The next replacement of this disk counts again.
+func (c *Controller) endReinstatement() {
+	if !c.reinstated {
+		return
+	}
+	if err := c.cfg.Disk.Remove(path.Join(c.cfg.Dir, quorumDir, displacedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		c.cfg.Logger.Warn("removing a file failed", "file", displacedName, "error", err)
+	}
+}
+
+// checkNotReplaced returns ErrReplaced for a data directory that stopReplaced has marked. reinstated
+// is set if an operator has removed the mark.
+func checkNotReplaced(disk env.Disk, dir string) (reinstated bool, err error) {
 	name := path.Join(dir, replacedName)
 	cause, err := env.ReadFile(disk, name, identityBytesMax)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		_, err := disk.Stat(path.Join(dir, quorumDir, displacedName))
+		return err == nil, nil
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
-	return replacedError(name, string(cause))
+	return false, replacedError(name, string(cause))
 }
 
 func replacedError(marker, cause string) error {

@@ -29,7 +29,7 @@ func TestReplacedProcessStopsWhenItWakesUp(t *testing.T) {
 	if got := c.nodes[1].Image().Brokers[2].DirectoryID; got != successor.DirectoryID() {
 		t.Errorf("node 2 has directory %s, want the successor's, %s", got, successor.DirectoryID())
 	}
-	if err := checkNotReplaced(hung.disk, "data"); !errors.Is(err, ErrReplaced) {
+	if _, err := checkNotReplaced(hung.disk, "data"); !errors.Is(err, ErrReplaced) {
 		t.Errorf("a restart would get %v, want %v", err, ErrReplaced)
 	}
 }
@@ -50,7 +50,7 @@ func TestDelayedHeartbeatsOfADeadProcessProveNothing(t *testing.T) {
 }
 
 func FuzzRecoveryMessages(f *testing.F) {
-	peer := peerState{hello: hello{nodeID: 3, hasCluster: true, clusterID: "c"}, term: 1 << 24, registered: true, address: "a:1", leader: "b:2"}
+	peer := peerState{hello: hello{nodeID: 3, hasCluster: true, clusterID: "c"}, term: 1 << 24, brokerEpoch: 5, address: "a:1", leader: "b:2"}
 	if got, err := parsePeerState(peer.append(nil)); err != nil || got != peer {
 		f.Fatalf("got %+v and %v, want %+v", got, err, peer)
 	}

@@ -1,8 +1,11 @@
 package controller
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"path"
 	"slices"
 	"time"
 
@@ -24,7 +27,8 @@ import (
 //   - Its registrations and heartbeats carry its position in the history (metadata.Position), and
 //     the active controller rejects one that its own image doesn't contain.
 //   - Raft replaces entries of its log that were committed (beforeTruncation).
-//   - It receives a snapshot of another branch, or a batch for a version that it doesn't have (fsm).
+//   - It receives a snapshot of another branch (beforeSnapshot), or a batch for a version that it
+//     doesn't have (fsm.Apply).
 //   - It is a voter of a quorum that has since been recovered without it (generation.go).
 //
 // A node that has not applied the lost entries yet, because it has just started, lets Raft replace
@@ -161,6 +165,37 @@ func (c *Controller) supersede(cause error) {
 		return
 	}
 	c.fail(errors.Join(cause, c.rejoin.markSuperseded(decide.FloorOf(c.Image()))))
+}
+
+// checkCall returns an error for a call from another node that must not reach Raft.
+func (c *Controller) checkCall(call *raft.RPC) error {
+	if err := c.checkGeneration(call); err != nil || call.Reader == nil {
+		return err
+	}
+	content, err := io.ReadAll(io.LimitReader(call.Reader, metadata.MaxBatchBytes+1))
+	if err != nil {
+		return err
+	}
+	call.Reader = bytes.NewReader(content)
+	if image, err := metadata.DecodeSnapshot(content); err == nil { // otherwise Raft reports the error
+		return c.beforeSnapshot(image)
+	}
+	return nil
+}
+
+// beforeSnapshot is called before Raft replaces the node's stores by the leader's snapshot, after
+// which nothing would be left to recover from. An error prevents that.
+func (c *Controller) beforeSnapshot(snapshot *metadata.Image) error {
+	// A leader may also send a snapshot that is older than what this node has.
+	if own := c.Image(); !snapshot.Contains(own.Position()) && !own.Contains(snapshot.Position()) {
+		c.stopAhead()
+		return ErrSuperseded
+	}
+	stored, err := readLog(c.cfg.Disk, path.Join(c.cfg.Dir, quorumDir))
+	if err == nil && !snapshot.Contains(stored.committed) && !stored.image.Contains(snapshot.Position()) {
+		c.rejoin.follow()
+	}
+	return nil
 }
 
 // beforeTruncation is called before Raft deletes the entries from first to the end of its log. An

@@ -16,7 +16,9 @@ import (
 // storedLog is the state at the end of a node's copy of the quorum's log, whether or not its last
 // entries were committed.
 type storedLog struct {
-	image       *metadata.Image
+	image *metadata.Image
+	// committed is the position before the last batch, which is the only one that may be uncommitted.
+	committed   metadata.Position
 	members     raft.Configuration
 	index, term uint64
 	appended    time.Time // zero if a snapshot is all there is
@@ -32,7 +34,7 @@ func readLog(disk env.Disk, dir string) (*storedLog, error) {
 func (l *storedLog) restore(meta *raft.SnapshotMeta, state io.Reader) error {
 	image, err := readImage(state)
 	if err == nil {
-		*l = storedLog{image: image, members: meta.Configuration, index: meta.Index, term: meta.Term}
+		*l = storedLog{image: image, committed: image.Position(), members: meta.Configuration, index: meta.Index, term: meta.Term}
 	}
 	return err
 }
@@ -48,7 +50,7 @@ func (l *storedLog) apply(entry *raft.Log) error {
 			return fmt.Errorf("entry %d of the metadata log: %w", entry.Index, err)
 		}
 		if image, _, err := l.image.Apply(batch); err == nil { // every node rejected it otherwise
-			l.image = image
+			l.image, l.committed = image, l.image.Position()
 		}
 	}
 	return nil

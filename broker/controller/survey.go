@@ -39,30 +39,30 @@ const (
 
 // peerState is what nodes exchange in a survey:
 //
-//	term INT64, registered BOOLEAN, address COMPACT_STRING, leader COMPACT_STRING, hello COMPACT_BYTES
+//	term INT64, broker epoch INT64, address COMPACT_STRING, leader COMPACT_STRING, hello COMPACT_BYTES
 type peerState struct {
-	hello      // with the cluster ID that the node's disk has
-	term       uint64
-	registered bool
+	hello       // with the cluster ID that the node's disk has
+	term        uint64
+	brokerEpoch int64 // -1 before its process has registered
 	// address is where others dial the node, leader where it knows the quorum's leader to be.
 	address, leader string
 }
 
 func (s *peerState) append(b []byte) []byte {
-	b = kbin.AppendBool(kbin.AppendInt64(b, int64(s.term)), s.registered)
+	b = kbin.AppendInt64(kbin.AppendInt64(b, int64(s.term)), s.brokerEpoch)
 	b = kbin.AppendCompactString(kbin.AppendCompactString(b, s.address), s.leader)
 	return kbin.AppendCompactBytes(b, s.hello.append(nil))
 }
 
 func parsePeerState(b []byte) (s peerState, err error) {
 	r := kbin.Reader{Src: b}
-	s = peerState{term: uint64(r.Int64()), registered: r.Bool(), address: r.CompactString(), leader: r.CompactString()}
+	s = peerState{term: uint64(r.Int64()), brokerEpoch: r.Int64(), address: r.CompactString(), leader: r.CompactString()}
 	s.hello, err = parseHello(r.CompactBytes()) // empty, and so malformed, after any error of r
 	return s, err
 }
 
 func (c *Controller) peerState() peerState {
-	s := peerState{hello: c.hello(), term: c.raft.CurrentTerm(), registered: c.BrokerEpoch() >= 0, address: c.listener.advertise, leader: c.leaderAddress()}
+	s := peerState{hello: c.hello(), term: c.raft.CurrentTerm(), brokerEpoch: c.BrokerEpoch(), address: c.listener.advertise, leader: c.leaderAddress()}
 	s.clusterID = c.identity.cluster()
 	return s
 }
@@ -179,7 +179,7 @@ func (c *Controller) learnFrom(peer peerState) {
 	c.clusterExists.Store(true)
 	hint := c.leaderHint.Load()
 	switch theirs, own := generation(peer.term), generation(c.raft.CurrentTerm()); {
-	case peer.directoryID == c.identity.directoryID && peer.registered && c.BrokerEpoch() < 0:
+	case peer.directoryID == c.identity.directoryID && peer.brokerEpoch >= c.lastEpoch && c.BrokerEpoch() < 0:
 		c.stopReplaced(fmt.Sprintf("node %d is running at %s on a directory with the same directory.id", peer.nodeID, peer.address))
 	case theirs > own && c.leaveOldQuorum():
 	case theirs >= own && peer.leader != "":

@@ -26,8 +26,8 @@ import (
 type transport struct {
 	*raft.NetworkTransport
 	adapt func(raft.RPC) // changes a call before raft's loop gets it
-	// check, if set before the first call, rejects calls by returning an error.
-	check func(raft.RPC) error
+	// check, if set before the first call, rejects calls by returning an error. It may replace a call's Reader.
+	check func(*raft.RPC) error
 	calls chan raft.RPC // what came in, for raft's loop
 	done  chan struct{}
 	end   sync.Once
@@ -69,7 +69,7 @@ func newTransport(
 	}
 	beats := &heartbeats{calls: t.calls, patience: patience, answer: answer, done: t.done}
 	inner.SetHeartbeatHandler(func(call raft.RPC) {
-		if !t.rejects(call) {
+		if !t.rejects(&call) {
 			beats.handle(call)
 		}
 	})
@@ -82,7 +82,7 @@ func (t *transport) pass() {
 	for {
 		select {
 		case call := <-t.NetworkTransport.Consumer():
-			if t.rejects(call) {
+			if t.rejects(&call) {
 				continue
 			}
 			t.adapt(call)
@@ -98,7 +98,7 @@ func (t *transport) pass() {
 }
 
 // rejects responds to a call that check rejects, and reports whether it did.
-func (t *transport) rejects(call raft.RPC) bool {
+func (t *transport) rejects(call *raft.RPC) bool {
 	if t.check == nil {
 		return false
 	}

@@ -68,7 +68,12 @@ func (p *Partition) replicate(leader int32, at position, answer *kmsg.FetchRespo
 		return p.resolvePartial(answer.LogStartOffset)
 	}
 	if d := answer.DivergingEpoch; d.EndOffset >= 0 && d.Epoch >= 0 {
-		return p.truncateDiverging(d.Epoch, d.EndOffset)
+		err := p.truncateDiverging(d.Epoch, d.EndOffset)
+		if errors.Is(err, errSettingAside) && p.home.admits() != nil {
+			// The copy waits for disk space, which deleting records on the leader must be able to free.
+			err = errors.Join(err, p.followStart(min(answer.LogStartOffset, p.highWatermark)))
+		}
+		return err
 	}
 	p.throttleFetched(len(answer.RecordBatches))
 	if len(batches) > 0 {
@@ -128,6 +133,11 @@ func (p *Partition) followMarks(highWatermark, logStartOffset int64) error {
 		p.setHighWatermark(mark)
 		p.fire()
 	}
+	return p.followStart(logStartOffset)
+}
+
+// followStart takes over the leader's log start offset if all records before it are committed here. p.mu is held.
+func (p *Partition) followStart(logStartOffset int64) error {
 	if logStartOffset > p.log.StartOffset() && logStartOffset <= p.highWatermark {
 		if err := p.log.AdvanceStart(logStartOffset); err != nil {
 			return p.storageError(err)

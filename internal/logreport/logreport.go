@@ -73,12 +73,15 @@ func (r *Report) Supersedes(other *Report) bool {
 	case r.HighWatermark > other.EndOffset:
 		return r.LastEpoch() >= last || r.LastEpoch() < 0
 	}
-	contains := r.EndOffset >= other.EndOffset && (last < 0 || r.epochAt(other.EndOffset-1) == last)
-	if other.Partial && !r.Partial {
-		return contains
+	if mark := other.HighWatermark; other.Partial && !r.Partial {
+		// The other log has certainly lost committed records. Its later ones are set aside.
+		return r.HighWatermark >= mark || r.EndOffset >= mark && r.epochAt(mark-1) == other.epochAt(mark-1)
 	}
-	// With an earlier start offset, deleted records would reappear.
-	return contains && r.EndOffset > other.EndOffset && r.StartOffset >= other.StartOffset
+	if last < 0 {
+		// Without a record to compare, a log that starts earlier may have diverged in the deleted part.
+		return r.EndOffset > other.EndOffset && r.StartOffset >= other.StartOffset
+	}
+	return r.EndOffset > other.EndOffset && r.epochAt(other.EndOffset-1) == last
 }
 
 // tag is the number of the field in BrokerHeartbeat. Its content is a sequence of entries, in

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"encoding/binary"
 	"slices"
 	"strconv"
 
@@ -24,6 +25,9 @@ const (
 	// KeptLogsTag numbers a tagged field without content: the node has a new directory for the quorum's
 	// log, but has kept all directories with replicas.
 	KeptLogsTag = 1<<20 + 2
+	// LastEpochTag numbers a tagged field of 8 bytes: the last broker epoch that the node's disk got. It is
+	// absent for a new disk, and for one that an operator has put back in place of its successor.
+	LastEpochTag = 1<<20 + 3
 )
 
 // RegisterBroker takes a process into the cluster as its node. It starts fenced, and a process that had the node before is
@@ -99,8 +103,10 @@ func (p *Plan) checkRegistration(req *kmsg.BrokerRegistrationRequest, broker *me
 	if req.ClusterID != "" && req.ClusterID != image.ClusterID {
 		return kerr.InconsistentClusterID
 	}
-	if old := image.Brokers[broker.ID]; old != nil && old.IncarnationID != broker.IncarnationID && !intact(req, old, broker) && p.running(old, broker) {
-		return kerr.DuplicateBrokerRegistration
+	if old := image.Brokers[broker.ID]; old != nil && old.IncarnationID != broker.IncarnationID {
+		if retired(req, old, broker) || !intact(req, old, broker) && p.running(old, broker) {
+			return kerr.DuplicateBrokerRegistration
+		}
 	}
 	for id, other := range image.Brokers {
 		if id != broker.ID && other.DirectoryID == broker.DirectoryID {
@@ -108,6 +114,17 @@ func (p *Plan) checkRegistration(req *kmsg.BrokerRegistrationRequest, broker *me
 		}
 	}
 	return nil
+}
+
+// retired reports whether a disk returns after another one has taken its place. If its epoch is the
+// newer one, it is the metadata that went back in time.
+func retired(req *kmsg.BrokerRegistrationRequest, old, broker *metadata.Broker) (is bool) {
+	req.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == LastEpochTag && len(value) == 8 {
+			is = old.DirectoryID != broker.DirectoryID && int64(binary.BigEndian.Uint64(value)) < old.Epoch
+		}
+	})
+	return is
 }
 
 // running reports whether a registered process may still be running when another one registers.
