@@ -34,7 +34,7 @@ func movingCommand(command *cobra.Command, do func(ctx context.Context, o *opera
 	var o nodeOptions
 	seeds := bootstrapFlag(command)
 	flags := command.Flags()
-	flags.BoolVar(&o.yes, "yes", false, "do not ask before replicas are moved or a node is removed; needed where standard input is not a terminal")
+	flags.BoolVar(&o.yes, "yes", false, "do not ask before replicas are moved or a node is removed; needed to move replicas where standard input is not a terminal")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "only show the plan; nothing is changed")
 	flags.StringVar(&o.throttle, "throttle", "", "most that each node sends and fetches per second of the replicas that are moved, for example 50MiB (default no limit)")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
@@ -170,6 +170,8 @@ func (o *nodeOptions) approve(command *cobra.Command) func(*operate.Plan) error 
 			return errDryRun
 		case o.yes:
 			return nil
+		case !fromTerminal(command.InOrStdin()) && len(plan.Moves) == 0:
+			return nil // scripts have always removed drained nodes without --yes
 		case !fromTerminal(command.InOrStdin()):
 			return errors.New("nothing was changed: standard input is not a terminal, so --yes is needed")
 		}

@@ -79,6 +79,10 @@ func TestApproval(t *testing.T) {
 	if _, err := approve(nodeOptions{}); err == nil || !strings.Contains(err.Error(), "--yes is needed") {
 		t.Errorf("without a terminal: %v", err)
 	}
+	plan.Moves, plan.Unregister = nil, true
+	if _, err := approve(nodeOptions{}); err != nil {
+		t.Errorf("a script can't remove a drained node without --yes: %v", err)
+	}
 }
 
 // TestAttention: partitions that are not as they should be are named.

@@ -40,7 +40,7 @@ var dryRuns = []struct {
 	{line: "cluster drain 4 --dry-run --bootstrap-server MAIN", says: "node 4 is cordoned"},
 	{line: "cluster drain 3 --undo --dry-run --bootstrap-server MAIN", says: "node 3 is uncordoned"},
 	{line: "cluster decommission 3 --dry-run --bootstrap-server MAIN", says: "node 3 is removed from the voters of the metadata quorum\nnode 3 is unregistered\n0 partitions change"},
-	{line: "cluster decommission 3 --bootstrap-server MAIN", says: "node 3 is unregistered", unconfirmed: true},
+	{line: "cluster decommission 2 --bootstrap-server MAIN", says: "node 2 is unregistered", unconfirmed: true},
 	{line: "cluster replace 1 4 --dry-run --bootstrap-server MAIN", says: "node 4 becomes a voter"},
 	{line: "cluster replace 1 4 --bootstrap-server MAIN", says: "node 4 becomes a voter", unconfirmed: true},
 	{line: "cluster upgrade finalize --dry-run --bootstrap-server OLD", says: "can be raised to"},
