@@ -78,12 +78,17 @@ func restoreCases() []operatorCase {
 	}
 }
 
-func segmentCases() (cases []operatorCase) {
-	for _, which := range []string{chaos.NewestSegment, chaos.OldestSegment, chaos.MiddleSegment, chaos.AllSegments} {
+func segmentCases() []operatorCase {
+	deleted := func(which string, outage chaos.Kind) operatorCase {
 		deletion := timed(10, 11, chaos.DeleteSegments, chaos.Node(1), chaos.Params{Segments: which})
-		cases = append(cases, operatorCase{name: "delete-" + which, plan: operatorPlan(3, 2, append(staggeredOutage(chaos.Crash), deletion)...)})
+		return operatorCase{name: "delete-" + which, plan: operatorPlan(3, 2, append(staggeredOutage(outage), deletion)...)}
 	}
-	return cases
+	// After a clean stop, no recovery reads the segments before the last. After a crash, nothing
+	// records where the log ended.
+	return []operatorCase{
+		deleted(chaos.OldestSegment, chaos.Stop), deleted(chaos.MiddleSegment, chaos.Stop),
+		deleted(chaos.NewestSegment, chaos.Crash), deleted(chaos.AllSegments, chaos.Crash),
+	}
 }
 
 func duplicateCases() []operatorCase {
