@@ -90,8 +90,9 @@ func (p *Plan) disasterDrawer(r *rand.Rand) *drawer {
 // scene draws a disaster, and a backup since the given time for each of its restores.
 func (d *drawer) scene(draw func(*drawer) []Fault, since Duration) Schedule {
 	s := Schedule(draw(d))
-	for _, f := range s {
+	for i, f := range s {
 		if f.Kind == Restore {
+			s[i].Params.NewFiles = d.r.IntN(3) == 0
 			s = append(s, Fault{At: d.moment(since, d.at-millis(500)), Kind: Backup, Target: f.Target})
 		}
 	}

@@ -32,11 +32,12 @@ type Params struct {
 	PPM    int64    `json:"ppm,omitempty"`    // of a clock's speed; may be negative
 	Dir    int      `json:"dir,omitempty"`    // counted from 1
 
-	Segments string `json:"segments,omitempty"` // which segments of a log are deleted
-	Swap     bool   `json:"swap,omitempty"`     // nodes get each other's addresses instead of new ones
-	Order    string `json:"order,omitempty"`    // how log.dirs changes
-	Survivor int    `json:"survivor,omitempty"` // the node on which the quorum is recovered
-	Disks    string `json:"disks,omitempty"`    // with which lost voters return
+	Segments string `json:"segments,omitempty"`  // which segments of a log are deleted
+	NewFiles bool   `json:"new_files,omitempty"` // restored files are new ones, as after cp; otherwise as after a snapshot's rollback
+	Swap     bool   `json:"swap,omitempty"`      // nodes get each other's addresses instead of new ones
+	Order    string `json:"order,omitempty"`     // how log.dirs changes
+	Survivor int    `json:"survivor,omitempty"`  // the node on which the quorum is recovered
+	Disks    string `json:"disks,omitempty"`     // with which lost voters return
 }
 
 // A field is one that is set, by its name in a plan's file.

@@ -19,7 +19,11 @@ import (
 //	(b) no other fault damages a disk;
 //	(c) the intact replicas are available when a victim returns. The controller waits for them
 //	    for leader.recovery.timeout.ms, so other faults must end well within that time, and must
-//	    not start again until the victim has caught up.
+//	    not start again until the victim has caught up. After a quorum recovery, the wait starts
+//	    with the survivor;
+//	(d) if a voter is restored after a fault that may have left a running replica behind, no
+//	    fault acts when the voter starts. The restored ISRs may list that replica, and the
+//	    controller only distrusts them if it hears from a node with newer metadata in time.
 //
 // Committed metadata may be lost as well: see [Plan.MetadataRollback].
 
@@ -72,8 +76,9 @@ func operatorKinds() []row {
 		{
 			kind: Restore, on: onProcess, traits: losesSynced | byOperator,
 			doc: "kill the process and replace its data directories with their latest backup, if there is one; " +
-				"the machine's boot ID and mounts do not change",
-			apply: by(Operators.Restore), undo: by(Processes.Start),
+				"the machine's boot ID and mounts do not change, and with new_files=false neither do the files' identities",
+			params: []param{{name: "new_files"}},
+			apply:  by(Operators.Restore), undo: by(Processes.Start),
 		},
 		{
 			kind: DeleteSegments, on: onProcess, traits: losesSynced | byOperator,
@@ -146,10 +151,8 @@ func (p *Plan) MetadataRollback() (from Duration, possible bool) {
 		}
 	}
 	for _, f := range p.Schedule {
-		victims := f.Target.numbers(&p.Cluster)
-		restoresVoter := f.Kind == Restore && victims[0] <= p.Cluster.InitialVoters()
-		harmless := disruptive == 1 && len(victims) == 1 && p.Cluster.InitialVoters() == voters
-		if (f.Kind == LoseQuorum || restoresVoter && !harmless) && (!possible || f.At < from) {
+		harmless := disruptive == 1 && len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() == voters
+		if (f.Kind == LoseQuorum || p.restoresVoter(f) && !harmless) && (!possible || f.At < from) {
 			from, possible = f.At, true
 		}
 	}
@@ -188,7 +191,7 @@ func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
 				victims[number] = true
 			}
 		}
-		if (f.Kind == Restore || f.Kind == DeleteSegments) && p.delaysIntactReplicas(f) {
+		if f.Kind.has(byOperator) && f.Kind != ReplaceHung && p.delaysIntactReplicas(f) || p.hidesStaleISR(f) {
 			return false
 		}
 	}
@@ -200,10 +203,25 @@ const returnMargin = Duration(2 * time.Second)
 
 // delaysIntactReplicas reports whether another fault breaks rule (c) for the victims of lost.
 func (p *Plan) delaysIntactReplicas(lost Fault) bool {
-	deadline := lost.At + lost.For + p.Cluster.duration("leader.recovery.timeout.ms", 5*time.Second) - returnMargin
+	returns := lost.At + lost.For
+	if lost.Kind == LoseQuorum {
+		returns = lost.At + lost.For/2
+	}
+	deadline := returns + p.Cluster.duration("leader.recovery.timeout.ms", 5*time.Second) - returnMargin
 	return slices.ContainsFunc(p.Schedule, func(f Fault) bool {
-		return !f.Kind.has(gentle) && f.overlaps(deadline, lost.End()+copyingTime)
+		return !f.Kind.has(gentle) && (f != lost || f.After.waits()) && f.overlaps(deadline, lost.End()+copyingTime)
 	})
+}
+
+// hidesStaleISR reports whether other faults break rule (d) for a fault.
+func (p *Plan) hidesStaleISR(restore Fault) bool {
+	lags := func(f Fault) bool { return f.At < restore.End() && !f.Kind.KeepsDown() && !f.Kind.acts(onCopies) }
+	hides := func(f Fault) bool { return f.Lasts() && f.overlaps(restore.At+restore.For, restore.End()+returnMargin) }
+	return p.restoresVoter(restore) && slices.ContainsFunc(p.Schedule, lags) && slices.ContainsFunc(p.Schedule, hides)
+}
+
+func (p *Plan) restoresVoter(f Fault) bool {
+	return f.Kind == Restore && f.Target.numbers(&p.Cluster)[0] <= p.Cluster.InitialVoters()
 }
 
 // duration returns a broker setting that is in milliseconds, or else its default.

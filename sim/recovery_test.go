@@ -67,6 +67,8 @@ func restoreCases() []operatorCase {
 		{name: "restore-running", plan: operatorPlan(3, 2, backup(one), timed(8, 8.01, chaos.Restore, one))},
 		{name: "restore-after-stop", plan: operatorPlan(3, 2, append(staggeredOutage(chaos.Stop), backup(one), restore)...)},
 		{name: "restore-after-crash", plan: operatorPlan(3, 2, append(staggeredOutage(chaos.Crash), backup(one), restore)...)},
+		{name: "restore-new-files", plan: operatorPlan(3, 2, append(staggeredOutage(chaos.Crash), backup(one),
+			timed(10, 11, chaos.Restore, one, chaos.Params{NewFiles: true}))...)},
 		{name: "restore-minority", plan: operatorPlan(5, 3, backup(chaos.Everyone),
 			timed(8, 10, chaos.Crash, chaos.Everyone), timed(9, 10, chaos.Restore, chaos.Nodes(1, 4)), timed(9, 12, chaos.Crash, chaos.Nodes(3, 5)))},
 		{name: "restore-only-voter", plan: withQuorum(single, operatorPlan(3, 2, backup(one), election, restore)),

@@ -131,6 +131,9 @@ func (v *View) take(a account, text []byte) {
 	case guest.EventChanged:
 		v.Changed[line.Point] = true
 	case guest.EventOrphan:
+		if v.rollingBack {
+			break // a quorum recovery unregisters the lost voters
+		}
 		v.violate("unregistered-with-replicas", at, "node %d was unregistered while it had a replica of %s-%d, which is on %v", line.Leader, line.Topic, line.Partition, line.Replicas)
 	case guest.EventPartition:
 		v.takePartition(a)

@@ -6,11 +6,12 @@ import (
 )
 
 // Copy returns a new disk with the files that programs see on this one, synced or not. All of the
-// copy is durable. It belongs to another machine, so it has its own boot ID. The generator is the
-// new disk's.
+// copy is durable, and files keep their IDs. It belongs to another machine, so it has its own boot
+// ID. The generator is the new disk's.
 func (d *Disk) Copy(rng *rand.Rand) *Disk {
 	c := New(rng, d.params)
 	c.copyVisible(c.root, d.root)
+	c.nextID = d.nextID
 	return c
 }
 
@@ -19,14 +20,25 @@ func (d *Disk) Copy(rng *rand.Rand) *Disk {
 func (d *Disk) Restored(backup *Disk, rng *rand.Rand) *Disk {
 	c := backup.Copy(rng)
 	c.boots, c.bootTag, c.mounts = d.boots, d.bootTag, d.mounts
+	c.nextID = max(c.nextID, d.nextID)
 	return c
+}
+
+// RenumberFiles gives every file a new ID, as if it had been replaced by a copy.
+func (d *Disk) RenumberFiles() { d.renumber(d.root) }
+
+func (d *Disk) renumber(dir *inode) {
+	for _, e := range dir.now {
+		d.nextID++
+		e.node.id = d.nextID
+		d.renumber(e.node)
+	}
 }
 
 // copyVisible fills an empty inode of d with the cached content of an inode of another disk.
 func (d *Disk) copyVisible(to, from *inode) {
 	for _, e := range from.now {
-		node := d.newInode(e.node.dir)
-		node.links = 1
+		node := &inode{id: e.node.id, dir: e.node.dir, links: 1}
 		d.copyVisible(node, e.node)
 		to.now = append(to.now, entry{e.name, node})
 	}

@@ -21,6 +21,7 @@ func TestRestoredDiskHasTheBackupAndTheCurrentBootID(t *testing.T) {
 	}
 	d := New(rng, Params{})
 	write(d, "unsynced")
+	original, _ := d.Stat("log")
 	backup := d.Copy(rng)
 	write(d, "later")
 	d.Remount()
@@ -30,6 +31,11 @@ func TestRestoredDiskHasTheBackupAndTheCurrentBootID(t *testing.T) {
 	if restored.BootID() != d.BootID() || restored.MountID() != d.MountID() || backup.BootID() == d.BootID() {
 		t.Errorf("want boot %s and mount %s on the restored disk only, got %s and %s, and boot %s on the backup",
 			d.BootID(), d.MountID(), restored.BootID(), restored.MountID(), backup.BootID())
+	}
+	kept, _ := restored.Stat("log")
+	restored.RenumberFiles()
+	if renumbered, _ := restored.Stat("log"); kept.ID != original.ID || renumbered.ID == original.ID {
+		t.Errorf("want file ID %d until RenumberFiles and another after it, got %d and %d", original.ID, kept.ID, renumbered.ID)
 	}
 	restored.PowerLoss()
 	content := make([]byte, 20)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strconv"
 	"syscall"
 
 	"odradek/broker/env"
@@ -116,6 +117,15 @@ func (disk) BootID() string { return textOf(hostBootID) }
 
 // MountID implements env.Mounter. A node of the simulator has one file system.
 func (disk) MountID(string) string { return textOf(hostMountID) }
+
+// FileID implements env.FileIdentifier. A simulated disk never uses an inode number twice.
+func (disk) FileID(name string) string {
+	var st syscall.Stat_t
+	if syscall.Stat(name, &st) != nil {
+		return ""
+	}
+	return strconv.FormatUint(st.Ino, 10)
+}
 
 // textOf is the short text that a host function gives, empty after an error.
 func textOf(call func(buffer *byte, size uint32, length *uint32) syscall.Errno) string {
