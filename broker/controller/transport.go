@@ -50,6 +50,15 @@ type pipeline struct {
 	of *transport
 }
 
+// AppendEntries implements raft.AppendPipeline. The same wait has no end while this node leads if the member rejects
+// entries: Raft stops reading responses at the first rejection, whatever it is sending. So a call that takes longer
+// than any response may closes the pipeline, and Raft continues without one.
+func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	stuck := time.AfterFunc(raftTimeout, func() { _ = p.Close() }) // the call then returns the error
+	defer stuck.Stop()
+	return p.AppendPipeline.AppendEntries(req, resp)
+}
+
 // Close implements raft.AppendPipeline.
 func (p *pipeline) Close() error {
 	p.of.mu.Lock()
