@@ -62,6 +62,9 @@ func (m *Manager) findAside(d *logDir, names []string) {
 		dir := d.path + "/" + name
 		owner, _, err := readOwner(m.cfg.Disk, dir, metadata.UUID{})
 		found, lookErr := commitlog.LookInto(m.cfg.Disk, dir)
+		if kind == commitlog.DirStray && found.Used {
+			m.strayLogs.Store(dir, nil)
+		}
 		key, log := partitionKey{owner, index}, asideLog{home: d, dir: dir, bytes: found.Bytes}
 		switch {
 		case err != nil && lookErr == nil && kind == commitlog.DirFuture && !found.Used && !found.Foreign:
@@ -153,7 +156,7 @@ func (m *Manager) takeFound(p *Partition) *logDir {
 // directory that failed. m.mu is held.
 func (m *Manager) homeOf(p *Partition) *logDir {
 	name, key := p.String(), partitionKey{p.topicID, p.index}
-	if d := m.takeFound(p); d != nil {
+	if d := m.takeFound(p); d != nil && !m.strayOutranks(p, d) {
 		return d
 	}
 	var best, lost *logDir
@@ -191,6 +194,17 @@ func (m *Manager) homeOf(p *Partition) *logDir {
 		return lost
 	}
 	return best
+}
+
+// strayOutranks reports whether the partition has a stray log while its name in a directory belongs to
+// another topic, as when metadata returns in which the topic had been deleted and created again.
+// m.mu is held.
+func (m *Manager) strayOutranks(p *Partition, d *logDir) bool {
+	if len(m.strays[partitionKey{p.topicID, p.index}]) != 1 {
+		return false
+	}
+	owner, content, err := readOwner(m.cfg.Disk, d.path+"/"+p.String(), p.topicID)
+	return err == nil && owner != p.topicID && !resembles(content, p.topicID)
 }
 
 func largest(logs []asideLog) int {

@@ -116,6 +116,9 @@ type Manager struct {
 	// damageFound wakes reportDamage.
 	damageFound chan struct{}
 
+	// strayLogs has the paths of the stray logs with records as its keys, for operators.
+	strayLogs sync.Map
+
 	// ready is closed when all logs of the first complete image are open.
 	ready chan struct{}
 

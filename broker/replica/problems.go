@@ -34,7 +34,7 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 	}
 	scrub, _ := m.scrub.get()
 	for _, d := range m.dirs {
-		byDir[d] = append(byDir[d], d.truncatedProblems()...)
+		byDir[d] = slices.Concat(byDir[d], d.truncatedProblems(), d.strayProblems())
 		if !scrub.Enabled {
 			byDir[d] = append(byDir[d], problem.Problem{Kind: problem.ScrubDisabled, Detail: "log.scrub.enable=false"})
 		}

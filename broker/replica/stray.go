@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
+	"strings"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
+	"odradek/internal/problem"
 )
 
 // A data directory may hold what the cluster's metadata doesn't give to this node: folders of somebody's own, logs of a cluster whose
@@ -167,6 +170,9 @@ func (m *Manager) setAside(dir string, found commitlog.Contents, reason string) 
 	if err != nil || aside == "" {
 		return err
 	}
+	if found.Used {
+		m.strayLogs.Store(aside, nil)
+	}
 	what := "log"
 	if !found.Log {
 		what = "folder or file"
@@ -174,6 +180,21 @@ func (m *Manager) setAside(dir string, found commitlog.Contents, reason string) 
 	m.cfg.Logger.Warn(fmt.Sprintf("renamed a %s and kept it, because %s; delete the directory if you don't need it", what, reason),
 		"was", dir, "dir", aside, "bytes", found.Bytes)
 	return nil
+}
+
+// strayProblems reports the stray logs with records that a data directory still has.
+func (d *logDir) strayProblems() (found []problem.Problem) {
+	m := d.manager
+	for key := range m.strayLogs.Range {
+		dir := key.(string)
+		if _, err := m.cfg.Disk.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			m.strayLogs.Delete(dir) // it was deleted, or is in use again
+		} else if path.Dir(dir) == d.path {
+			found = append(found, problem.Problem{Kind: problem.StrayLog, Detail: path.Base(dir)})
+		}
+	}
+	slices.SortFunc(found, func(a, b problem.Problem) int { return strings.Compare(a.Detail, b.Detail) })
+	return found
 }
 
 // clear makes room for a partition's log where something else has its directory's name. A log without records is removed, anything

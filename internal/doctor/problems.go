@@ -37,6 +37,8 @@ var problemTexts = map[problem.Kind]problemText{
 		"Read them with odradek log dump, produce again what is needed, and delete the directory"},
 	problem.LogSetAside: {Advice, "a log with missing segment files was set aside and is fetched again from the leader",
 		"When the replica is in sync, delete the directory to free its space"},
+	problem.StrayLog: {Advice, "logs with records are kept that the cluster's metadata does not assign to the node",
+		"After a restore of the controllers they may be the only copies; otherwise delete the directories"},
 	problem.SetAsideFailed: {Warning, "records that may have been acknowledged can't be set aside before they are truncated",
 		"If the disk is full, free some space: the replica stays out of sync until then"},
 }

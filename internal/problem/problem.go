@@ -31,6 +31,8 @@ const (
 	RecordsSetAside Kind = "records_set_aside"
 	// LogSetAside means that a log with missing segment files was replaced by a copy of the leader's.
 	LogSetAside Kind = "log_set_aside"
+	// StrayLog means that a log with records is kept although the metadata does not assign it to the node.
+	StrayLog Kind = "stray_log"
 	// SetAsideFailed means that a follower could not copy records that it has to truncate.
 	SetAsideFailed Kind = "set_aside_failed"
 	// ScrubFailed means that the last scrub of a replica could not read one of its segments.
@@ -51,6 +53,7 @@ var Kinds = []Kind{
 	MoveFailed,
 	RecordsSetAside,
 	LogSetAside,
+	StrayLog,
 	SetAsideFailed,
 	ScrubFailed,
 	ScrubDisabled,
