@@ -85,6 +85,29 @@ func TestBrokersAheadOfARestoredController(t *testing.T) {
 	}
 }
 
+func TestRestoredISRIsNotTrusted(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"] = "1"
+		voter, behind, ahead := s.add(9, "controller"), s.add(1, "broker"), s.add(2, "broker")
+		s.up(voter, behind, ahead)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		backup := voter.backUp()
+		behind.close()
+		s.write("t", 5, 10)
+		s.down(voter)
+
+		voter.disk = backup
+		s.up(voter)
+		ahead.awaitFailure(controller.ErrSuperseded)
+		s.up(behind)
+		time.Sleep(time.Minute) // far longer than the wait of an eligible replica
+		s.up(ahead)
+		s.awaitInSync(ahead, "t")
+		s.wantValues("t", 0, 10)
+	})
+}
+
 func TestRecoveryFromABrokerKeepsWhatTheBackupLacks(t *testing.T) {
 	for _, emptied := range []bool{false, true} {
 		t.Run(fmt.Sprint("controller emptied=", emptied), func(t *testing.T) {

@@ -44,6 +44,7 @@ type active struct {
 	fence    []int32        // nodes to fence with the next batch
 	probing  map[int32]bool // nodes that are looked at; true when there was a reason to look again meanwhile
 
+	probation probation
 	branched  bool // it has started a branch of the metadata's history
 	reprobing bool // a look at nodes without a connection is due
 
@@ -104,7 +105,7 @@ func (a *active) run() {
 			a.probe(id, false)
 		}
 	}
-	a.turn(nil)
+	a.turn(a.beginProbation(image))
 	a.armReprobe()
 	for {
 		select {
@@ -116,8 +117,13 @@ func (a *active) run() {
 		case <-a.queue.wake:
 		}
 		// Whatever the reason: a heartbeat that waits here keeps its node from being fenced for silence.
-		a.turn(slices.DeleteFunc(a.queue.take(requestsPerBatchMax), func(p *pending) bool { return a.rejectsStanding(p) || a.handsOver(p) }))
+		a.turn(a.takeRequests())
 	}
+}
+
+// takeRequests takes the queued requests that are to be decided in a batch.
+func (a *active) takeRequests() []*pending {
+	return slices.DeleteFunc(a.queue.take(requestsPerBatchMax), func(p *pending) bool { return a.rejectsStanding(p) || a.handsOver(p) })
 }
 
 // catchUp waits until the image holds all that earlier leaders committed: nothing may be decided from less.
@@ -151,7 +157,7 @@ func (a *active) turn(batch []*pending) {
 		plan.AddFirstUsers(a.c.cfg.Users)
 		plan.NameCluster(a.c.clusterIDForNew())
 		plan.SettleOneValues()
-		raiseFloors(plan, batch)
+		distrusted := a.decideRollback(plan, batch, now)
 		if slices.ContainsFunc(batch, reassigns) {
 			a.balancer.stop(plan) // before what the operator wants takes effect
 		}
@@ -191,6 +197,9 @@ func (a *active) turn(batch []*pending) {
 			return
 		}
 		a.fence, a.branched = nil, a.branched || changes
+		if distrusted {
+			a.probation = probation{}
+		}
 		if balanced {
 			a.rebalanceAt = time.Time{}
 		}

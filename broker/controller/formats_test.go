@@ -98,14 +98,18 @@ func TestBrokerStateGolden(t *testing.T) {
 	if err := errors.Join(s.registered(12), s.stoppedCleanly()); err != nil {
 		t.Fatal(err)
 	}
-	text := golden(t, disk, brokerStateName, "broker.state_v1_seen")
+	text := golden(t, disk, brokerStateName, "broker.state_v1_recent")
+	second, err := os.ReadFile("testdata/broker.state_v1_seen")
+	if err != nil {
+		t.Fatal(err)
+	}
 	first, err := os.ReadFile("testdata/broker.state_v1") // as the first release wrote it
 	if err != nil {
 		t.Fatal(err)
 	}
-	for what, text := range map[string]string{"this release": text, "the first release": string(first)} {
+	for what, text := range map[string]string{"this release": text, "the first release": string(first), "the second release": string(second)} {
 		back, err := openBrokerState(on(holding(t, brokerStateName, text)), metadata.UUID{10}, dataDirs(directory))
-		if err != nil || !back.intact || back.BrokerEpoch != 12 || !reflect.DeepEqual(back.Incarnations, []metadata.UUID{{9}, {10}}) {
+		if err != nil || !back.intact || back.BrokerEpoch != 12 || back.LastEpoch != 12 || !reflect.DeepEqual(back.Incarnations, []metadata.UUID{{9}, {10}}) {
 			t.Errorf("of %s: %+v, %v", what, back, err)
 		}
 		// Another version's says nothing: the node is taken for one that may have lost something.

@@ -29,7 +29,7 @@ func (f *fsm) Apply(log *raft.Log) any {
 	if f.c.failed() {
 		return errFailed
 	}
-	if batch.BaseVersion > f.c.Image().Version {
+	if f.c.Image().Foreign(batch) {
 		f.c.stopAhead() // this log has other entries than the leader's at the same indexes and terms
 		return errFailed
 	}

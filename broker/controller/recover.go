@@ -23,9 +23,9 @@ const (
 	// recoveryIndexGap is how many indexes a recovery skips. The recovered snapshot is then beyond
 	// the log of every other member, so that Raft replaces these logs completely.
 	recoveryIndexGap = 1 << 24
-	// recoveryEpochGap is how many leader epochs a recovery skips, for elections that the surviving
-	// node has missed.
-	recoveryEpochGap = 1000
+	// recoveryProducerIDGap is how many producer IDs a recovery skips at least, for blocks that the
+	// surviving node has missed.
+	recoveryProducerIDGap = 1000 * decide.ProducerIDBlock
 )
 
 // Recovery rebuilds a metadata quorum that has lost its majority from the log of one node, which
@@ -140,8 +140,8 @@ func (r *Recovery) startGeneration() (uint64, error) {
 
 // recoveredImage returns the metadata with which the quorum continues.
 //
-// The lost voters are fenced here, before the surviving node restarts. Otherwise that node would
-// leave each ISR first, and one of the lost ones would be remembered as the last replica in sync.
+// The lost voters are unregistered, so that no election waits for them. The surviving node may have
+// missed changes of the ISRs, so the logs of the remaining replicas are compared.
 func (r *Recovery) recoveredImage() (*metadata.Image, error) {
 	var seed [32]byte
 	crand.Read(seed[:])
@@ -149,11 +149,10 @@ func (r *Recovery) recoveredImage() (*metadata.Image, error) {
 	plan := decide.NewPlan(r.Image, decide.Settings{Logs: noReports}, rand.New(rand.NewChaCha8(seed)))
 	plan.StartBranch()
 	for _, voter := range r.LostVoters {
-		plan.Fence(voter.NodeID)
+		plan.Abandon(voter.NodeID)
 	}
-	floor := decide.FloorOf(plan.Image())
-	plan.RaiseTo(decide.Floor{LeaderEpoch: floor.LeaderEpoch + recoveryEpochGap, ProducerID: floor.ProducerID + recoveryEpochGap*decide.ProducerIDBlock})
-	plan.RaiseTo(decide.Floor{ProducerID: producerIDsByClock(time.Now())})
+	plan.DistrustISRs()
+	plan.RaiseTo(decide.Floor{ProducerID: max(r.Image.NextProducerID+recoveryProducerIDGap, producerIDsByClock(time.Now()))})
 	image, _, err := r.Image.Apply(plan.Batch())
 	return image, err
 }

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -27,8 +28,8 @@ import (
 //   - Its registrations and heartbeats carry its position in the history (metadata.Position), and
 //     the active controller rejects one that its own image doesn't contain.
 //   - Raft replaces entries of its log that were committed (beforeTruncation).
-//   - It receives a snapshot of another branch (beforeSnapshot), or a batch for a version that it
-//     doesn't have (fsm.Apply).
+//   - It receives a snapshot of another branch (beforeSnapshot), or a batch that was computed on
+//     another history (metadata.Image.Foreign).
 //   - It is a voter of a quorum that has since been recovered without it (generation.go).
 //
 // A node that has not applied the lost entries yet, because it has just started, lets Raft replace
@@ -120,8 +121,8 @@ func (a *active) rejectsStanding(p *pending) bool {
 	case a.c.Image().Contains(s.position):
 		return false
 	default:
-		code = diverged
-		a.c.rejoin.raise(decide.Floor{ProducerID: producerIDsByClock(time.Now())}) // the node may not return soon
+		code, a.probation.rolledBack = diverged, true
+		a.c.rejoin.raise(s.floor.Max(decide.Floor{ProducerID: producerIDsByClock(time.Now())})) // the node may not return soon
 		a.c.cfg.Logger.Error("a node has metadata that the quorum lacks: the quorum's log went backwards, as after a restore from a backup",
 			"remote", p.conn.conn.RemoteAddr(), "nodeVersion", s.position.Version, "quorumVersion", image.Version)
 	}
@@ -136,15 +137,6 @@ func (a *active) rejectsStanding(p *pending) bool {
 	return true
 }
 
-// raiseFloors applies the floors that the requests of a batch carry.
-func raiseFloors(plan *decide.Plan, batch []*pending) {
-	for _, p := range batch {
-		if s, ok := standingOf(p.req); ok && s.floor != (decide.Floor{}) {
-			plan.RaiseTo(s.floor)
-		}
-	}
-}
-
 // producerIDsByClock returns a producer ID that no cluster has reached by a time, if it has used no
 // more than one block per second. It serves where the last ID that was used is unknown.
 func producerIDsByClock(now time.Time) int64 {
@@ -152,8 +144,15 @@ func producerIDsByClock(now time.Time) int64 {
 	return max(int64(now.Sub(origin)/time.Second), 0) * decide.ProducerIDBlock
 }
 
-// stopAhead stops a node that has applied metadata which the quorum lacks.
+// stopAhead stops a node that has applied metadata which the quorum lacks. It first lets the active
+// controller know, which would otherwise take it for crashed and elect other replicas (see probation).
 func (c *Controller) stopAhead() {
+	if !c.failed() {
+		c.rejoin.raise(decide.FloorOf(c.Image()))
+		ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+		_, _, _ = c.heartbeat(ctx, metadata.NewImage(), true, false) // the node stops whatever the outcome
+		cancel()
+	}
 	c.supersede(fmt.Errorf("%w: the quorum's log went backwards, as after a restore from a backup, and lacks changes that this node has applied "+
 		"(up to version %d). To keep them, stop the voters and run `odradek quorum recover --data %s`. To give them up and follow the quorum, "+
 		"start this node again", ErrSuperseded, c.Image().Version, c.cfg.Dir))

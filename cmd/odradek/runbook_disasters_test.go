@@ -95,16 +95,17 @@ var disasters = map[string]func(*drill){
 	},
 
 	"The controllers were restored from a backup": func(d *drill) {
+		d.odradek("", "topic", "--create", "--topic", "later", "--replica-assignment", "1")
+		d.odradek("deleted\n", "produce", "--topic", "later")
 		d.shell("cp -a 2 backup2 && cp -a 3 backup3")
+		d.odradek("", "topic", "--delete", "--topic", "later")
 		d.odradek("", "topic", "--create", "--topic", "later", "--replica-assignment", "1")
 		d.odradek("kept\n", "produce", "--topic", "later")
 		d.stop(1, 2, 3)
 		d.shell("rm -r 2 3 && mv backup2 2 && mv backup3 3")
 		d.up(2, 3)
 		d.join(1)
-		if topics := d.odradek("", "topic", "--list"); strings.Contains(topics, "later") {
-			d.t.Fatalf("node 1 has not followed the restored quorum, and lists %s", topics)
-		}
+		d.symptom("-stray", d.doctor)
 		d.stop(2, 3)
 		d.runBlock()
 		d.join(2)

@@ -22,7 +22,7 @@ import (
 //  2. otherwise the candidate that the metadata names, unless another replica's log supersedes the
 //     candidate's (see logreport.Report.Supersedes).
 //
-// The second rule waits for the reports of all replicas, up to a timeout that starts with the
+// The second rule waits for the reports of all registered replicas, up to a timeout that starts with the
 // candidate's report. Without a candidate, only an unclean election chooses a leader.
 //
 // Elections from the ISR, as in every failover of a running cluster, need no reports: a process
@@ -39,6 +39,8 @@ type ReplicaLog struct {
 type recovery struct {
 	// logs has the reports that were made in the partition's present state, by node.
 	logs map[int32]*ReplicaLog
+	// registered are the replicas whose nodes may still report.
+	registered []int32
 	// timeout limits the wait with a candidate from the ELR, uncleanTimeout with any other.
 	timeout, uncleanTimeout time.Duration
 }
@@ -63,6 +65,9 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 	}
 	r := &recovery{logs: map[int32]*ReplicaLog{}, timeout: p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout}
 	for _, node := range partition.Replicas {
+		if p.Image().Brokers[node] != nil {
+			r.registered = append(r.registered, node)
+		}
 		if !p.Image().Active(node) {
 			continue
 		}
@@ -87,7 +92,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	}
 	r.sortNewestFirst(reported)
 
-	awaited, timeout := c.replicas, r.timeout
+	awaited, timeout := r.registered, r.timeout
 	switch {
 	case len(eligible) > 0:
 		leader = eligible[0]

@@ -49,6 +49,38 @@ func (p *Plan) RaiseTo(floor Floor) {
 	}
 }
 
+// lostElectionsMax is how many elections of a partition DistrustISRs assumes to be lost at most.
+const lostElectionsMax = 1000
+
+// DistrustISRs handles metadata that is older than the logs. Any ISR may then list replicas that
+// have since fallen behind, even ones that never noticed, and any replica may have led. So every
+// partition loses its leader and its eligible replicas, and is recovered by comparing the logs of
+// all replicas (recovery.go), in a leader epoch that the lost history has not used.
+func (p *Plan) DistrustISRs() {
+	for _, topic := range p.sortedTopics() {
+		for index, partition := range topic.Partitions {
+			next := *partition
+			if next.Leader != metadata.NoLeader {
+				next.LastKnownLeader = next.Leader
+			} else if len(next.ELR) > 0 {
+				next.LastKnownLeader = next.ELR[0]
+			}
+			next.Leader, next.ISR, next.ELR = metadata.NoLeader, nil, nil
+			next.LeaderEpoch, next.PartitionEpoch = max(next.LeaderEpoch, min(next.LeaderEpoch, leaderEpochMax)+lostElectionsMax), next.PartitionEpoch+1
+			p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: int32(index), Partition: next})
+		}
+	}
+}
+
+// Abandon unregisters a node whose disk is presumed lost. Unlike UnregisterBroker, it leaves the node
+// among those that are to vote, for its replacement.
+func (p *Plan) Abandon(id int32) {
+	if broker := p.Image().Brokers[id]; broker != nil {
+		p.add(&metadata.RemoveBrokerRecord{ID: id, Epoch: broker.Epoch})
+		p.leave(id, departure{lostData: true, lostDisk: true})
+	}
+}
+
 // StartBranch makes the batch the first of a new branch of the metadata's history.
 func (p *Plan) StartBranch() {
 	for _, record := range p.base.StartBranch(metadata.FormatID(p.newUUID())) {
