@@ -11,6 +11,7 @@ import (
 	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/metadata"
 )
 
 // recoverQuorum runs the offline recovery on a stopped machine.
@@ -176,6 +177,42 @@ func TestRecoveryAfterTheLossOfAMajority(t *testing.T) {
 				s.awaitVoters(b, 1, 2, 3)
 				s.awaitInSync(b, "t")
 				s.down(b)
+				s.wantValues("t", 0, 5)
+			})
+		})
+	}
+}
+
+func TestPartitionOfALostVoterWaitsForItsDisk(t *testing.T) {
+	for _, emptied := range []bool{false, true} {
+		t.Run(fmt.Sprint("emptied=", emptied), func(t *testing.T) {
+			onSite(t, []int{1, 2, 3}, func(s *site) {
+				s.settings["min.insync.replicas"] = "1"
+				a, b, c := s.three()
+				s.create("t", 2, 1)
+				s.write("t", 0, 5)
+				s.down(a)
+				s.write("t", 5, 10)
+				b.close()
+				c.close()
+				a.recoverQuorum()
+				s.up(a)
+				if emptied {
+					b.disk = memenv.NewDisk()
+				} else {
+					b.start()
+					b.awaitFailure(controller.ErrSuperseded)
+				}
+				s.up(b)
+				if !emptied {
+					s.wantValues("t", 0, 10)
+					return
+				}
+				time.Sleep(time.Minute)
+				if p := a.partition("t"); p.Leader != metadata.NoLeader {
+					s.t.Fatalf("node %d was elected although the only replica in sync has lost its disk", p.Leader)
+				}
+				s.electUnclean("t")
 				s.wantValues("t", 0, 5)
 			})
 		})

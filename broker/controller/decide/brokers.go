@@ -72,6 +72,9 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 			lostData: !intact(req, old, broker),
 			lostDisk: old.DirectoryID != broker.DirectoryID && !hasTag(&req.UnknownTags, KeptLogsTag),
 		})
+	} else if broker.Is(metadata.ReportsLogs) {
+		// Partitions may still count on an unregistered node, and nothing proves what this one has.
+		p.leave(broker.ID, departure{lostData: true, lostDisk: !hasTag(&req.UnknownTags, LastEpochTag)})
 	}
 	return resp
 }

@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"slices"
+
 	"odradek/broker/metadata"
 )
 
@@ -63,7 +65,8 @@ func (p *Plan) DistrustISRs() {
 			if next.Leader != metadata.NoLeader {
 				next.LastKnownLeader = next.Leader
 			} else if len(next.ELR) > 0 {
-				next.LastKnownLeader = next.ELR[0]
+				registered := slices.IndexFunc(next.ELR, func(node int32) bool { return p.Image().Brokers[node] != nil })
+				next.LastKnownLeader = next.ELR[max(registered, 0)]
 			}
 			next.Leader, next.ISR, next.ELR = metadata.NoLeader, nil, nil
 			next.LeaderEpoch, next.PartitionEpoch = max(next.LeaderEpoch, min(next.LeaderEpoch, leaderEpochMax)+lostElectionsMax), next.PartitionEpoch+1
@@ -77,7 +80,7 @@ func (p *Plan) DistrustISRs() {
 func (p *Plan) Abandon(id int32) {
 	if broker := p.Image().Brokers[id]; broker != nil {
 		p.add(&metadata.RemoveBrokerRecord{ID: id, Epoch: broker.Epoch})
-		p.leave(id, departure{lostData: true, lostDisk: true})
+		p.leave(id, departure{})
 	}
 }
 
