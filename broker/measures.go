@@ -125,6 +125,7 @@ func (b *Broker) measureScrub(m *metrics.Measures) {
 	m.Add(metrics.ScrubBytes, float64(totals.Bytes))
 	m.Add(metrics.ScrubPasses, float64(totals.Passes))
 	m.Add(metrics.SegmentsRepaired, float64(totals.RepairedSegments))
+	m.Add(metrics.IndexesRebuilt, float64(totals.RebuiltIndexes))
 	m.Add(metrics.OffsetsDiscarded, float64(totals.DiscardedOffsets))
 }
 

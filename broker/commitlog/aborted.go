@@ -77,6 +77,9 @@ func loadAborted(disk env.Disk, dir string, base, count, bytesMax int64) ([]Abor
 	if err != nil {
 		return nil, err
 	}
+	if len(content) == 0 {
+		return nil, fmt.Errorf("%w: the file of aborted transactions is empty", errIndexDamaged)
+	}
 	return decodeAborted(content, base, count)
 }
 

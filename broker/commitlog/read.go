@@ -241,11 +241,16 @@ func (l *Log) loadIndex(s *segment, file *sharedFile) error {
 	if s.index != nil || s.file != file || s.size != size {
 		return nil
 	}
+	l.keepLoaded(s, &x)
+	return nil
+}
+
+// keepLoaded makes x, the index of a sealed segment, the one that is in memory. The caller holds mu.
+func (l *Log) keepLoaded(s *segment, x *index) {
 	if l.loaded != nil && l.loaded.sealed && l.loaded.durable() {
 		l.loaded.index = nil
 	}
-	s.index, l.loaded = &x, s
-	return nil
+	s.index, l.loaded = x, s
 }
 
 // recoverAborted is segment.recoverAborted for a sealed segment of a log that is in use.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"odradek/broker/record"
@@ -11,7 +12,7 @@ import (
 
 // A CopyFunc supplies the batches of a damaged range by calling add for each, in order. They must
 // be verified, and lie within the range. Offsets that it leaves out become a gap in the log, as
-// after compaction.
+// after compaction. A repair calls it twice for each range.
 type CopyFunc func(d Damage, add func(record.Batch) error) error
 
 // Repair rewrites the segment with the given base offset: its intact batches are kept, and each
@@ -19,7 +20,8 @@ type CopyFunc func(d Damage, add func(record.Batch) error) error
 // [Replacement] does, so a crash leaves one or the other, and no other replacement may run at the
 // same time. An active segment is sealed first.
 //
-// Errors: those of supply, of Replace and of Commit. After an error the segment is unchanged.
+// Errors: ErrMarkerUnknown, and those of supply, of Replace and of Commit. After an error the
+// segment is unchanged.
 func (l *Log) Repair(ctx context.Context, base int64, supply CopyFunc) error {
 	if err := l.sealUpTo(base); err != nil {
 		return err
@@ -32,26 +34,21 @@ func (l *Log) Repair(ctx context.Context, base int64, supply CopyFunc) error {
 		return err
 	}
 	defer s.file.release()
+	planned, markers, err := l.findLostMarkers(ctx, s, supply)
+	if err != nil {
+		return err
+	}
 	replacement, err := l.Replace(base, s.next, scanWindow)
 	if err != nil {
 		return err
 	}
-	r := repair{replacement, s}
-	v := newVerifier(s, uncached{s.file})
-	defer v.release()
-	_, err = v.walk(s.start(), s.size,
-		func(batch record.Batch) error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return r.Append(batch)
-		},
-		func(d Damage) error {
-			l.noteDamage(s, d)
-			return r.restore(d, supply)
-		})
-	if err == nil && r.pinned[0].file != s.file {
-		err = fmt.Errorf("%w: segment %d", ErrChanged, base)
+	r := repair{replacement, s, planned, markers}
+	gaps, err := l.eachRepaired(ctx, s, supply, r.add)
+	if err == nil {
+		err = r.bridge(s.next)
+	}
+	if err == nil && (r.pinned[0].file != s.file || !slices.Equal(gaps, planned)) {
+		err = fmt.Errorf("%w: segment %d or its copy", ErrChanged, base)
 	}
 	if err != nil {
 		r.Discard()
@@ -109,49 +106,89 @@ func (s *pinnedSegment) eachIn(d Damage, file io.ReaderAt, visit func(record.Bat
 	return err
 }
 
+// eachRepaired visits the intact batches of a segment and the copies of its damaged ones, in order.
+// It returns the gaps in those copies that differ in size from what they replace.
+func (l *Log) eachRepaired(ctx context.Context, s *pinnedSegment, supply CopyFunc, visit func(record.Batch) error) (gaps []gap, err error) {
+	v := newVerifier(s, uncached{s.file})
+	defer v.release()
+	_, err = v.walk(s.start(), s.size,
+		func(batch record.Batch) error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return visit(batch)
+		},
+		func(d Damage) error {
+			if l.noteDamage(s, d); s.isIntact(d, s.file) {
+				return s.eachIn(d, s.file, visit)
+			}
+			found, err := eachSupplied(d, supply, visit)
+			gaps = append(gaps, found...)
+			return err
+		})
+	return gaps, err
+}
+
+// eachSupplied visits the copy of a damaged range. It returns the copy's gaps, unless every byte is
+// back. A marker that compaction has emptied counts as a gap, since this log may still need it.
+func eachSupplied(d Damage, supply CopyFunc, visit func(record.Batch) error) (gaps []gap, err error) {
+	next, size := d.StartOffset, int64(0)
+	leaveOut := func(end int64) {
+		if end > next {
+			gaps = append(gaps, gap{next, end})
+		}
+	}
+	err = supply(d, func(batch record.Batch) error {
+		if batch.BaseOffset() < next || batch.NextOffset() > d.EndOffset {
+			return fmt.Errorf("%w: batch %d to %d in a copy of %d to %d", ErrNotContiguous, batch.BaseOffset(), batch.LastOffset(), next, d.EndOffset-1)
+		}
+		if batch.IsControl() && batch.NumRecords() == 0 {
+			leaveOut(batch.NextOffset())
+		} else {
+			leaveOut(batch.BaseOffset())
+		}
+		next, size = batch.NextOffset(), size+int64(len(batch))
+		return visit(batch)
+	})
+	if leaveOut(d.EndOffset); size == d.Length && size > 0 {
+		return nil, err
+	}
+	return gaps, err
+}
+
 // repair is the replacement of one damaged segment.
 type repair struct {
 	*Replacement
 	segment *pinnedSegment
+	gaps    []gap
+	markers map[int64]lostMarker // to be recreated, by offset
 }
 
-// restore appends what takes the place of a damaged range.
-func (r repair) restore(d Damage, supply CopyFunc) error {
-	if r.segment.isIntact(d, r.segment.file) {
-		return r.segment.eachIn(d, r.segment.file, r.Append)
+// add appends the segment's next batch.
+func (r repair) add(batch record.Batch) error {
+	if _, recreated := r.markers[batch.BaseOffset()]; recreated {
+		return nil
 	}
-	err := supply(d, func(batch record.Batch) error {
-		if batch.BaseOffset() < r.fresh.nextOffset || batch.NextOffset() > d.EndOffset {
-			return fmt.Errorf("%w: batch %d to %d in a copy of %d to %d", ErrNotContiguous, batch.BaseOffset(), batch.LastOffset(), r.fresh.nextOffset, d.EndOffset-1)
-		}
-		if batch.IsControl() && batch.NumRecords() == 0 {
-			if _, needed := r.abortedAt(batch.BaseOffset()); needed {
-				return nil // the source has compacted the marker, and this log may still need it
-			}
-		}
-		if err := r.bridge(batch.BaseOffset()); err != nil {
-			return err
-		}
-		return r.Append(batch)
-	})
-	if err != nil {
+	if err := r.bridge(batch.BaseOffset()); err != nil {
 		return err
 	}
-	return r.bridge(d.EndOffset)
+	return r.Append(batch)
 }
 
 // bridge appends what the log can't do without in a gap that ends at offset end:
 //
-//   - the marker of each aborted transaction, without which its records would count as committed;
+//   - the markers that transactions need (see markerSearch);
 //   - a batch at the start of each leader epoch, from which followers build their epoch history;
 //   - a batch at the segment's last offset, so that the next segment follows without a gap.
 func (r repair) bridge(end int64) error {
-	needed := []int64{r.next - 1}
-	for _, a := range r.aborted {
-		needed = append(needed, a.LastOffset)
+	if end <= r.fresh.nextOffset {
+		return nil
 	}
+	needed := slices.AppendSeq([]int64{r.next - 1}, maps.Keys(r.markers))
 	for _, e := range r.segment.epochs.entries {
-		needed = append(needed, e.start)
+		if inGaps(r.gaps, e.start) {
+			needed = append(needed, e.start)
+		}
 	}
 	needed = slices.DeleteFunc(needed, func(offset int64) bool { return offset < r.fresh.nextOffset || offset >= end })
 	slices.Sort(needed)
@@ -169,10 +206,10 @@ func (r repair) bridge(end int64) error {
 	return nil
 }
 
-// placeholder returns the abort marker that was at an offset, or else a batch without records.
+// placeholder returns the marker that belongs at an offset, or else a batch without records.
 func (r repair) placeholder(offset int64) (record.Batch, error) {
-	if a, ok := r.abortedAt(offset); ok {
-		return record.MarkerBatch(record.Marker{Type: record.ControlAbort}, a.ProducerID, 0, record.NoTimestamp)
+	if m, ok := r.markers[offset]; ok {
+		return record.MarkerBatch(record.Marker{Type: m.kind}, m.producerID, m.epoch, record.NoTimestamp)
 	}
 	b := record.NewBuilder()
 	b.Append(record.Record{Timestamp: record.NoTimestamp})
@@ -181,13 +218,4 @@ func (r repair) placeholder(offset int64) (record.Batch, error) {
 		return nil, err
 	}
 	return batch.Compacted(nil, record.NoDeleteHorizon)
-}
-
-// abortedAt returns the aborted transaction whose marker is at an offset.
-func (r repair) abortedAt(offset int64) (AbortedTxn, bool) {
-	i := slices.IndexFunc(r.aborted, func(a AbortedTxn) bool { return a.LastOffset == offset })
-	if i < 0 {
-		return AbortedTxn{}, false
-	}
-	return r.aborted[i], true
 }

@@ -54,7 +54,7 @@ func (r *repairable) flip(batch, position int) {
 
 func (r *repairable) scrub() []Damage {
 	r.t.Helper()
-	_, err := r.log.Scrub(0, func(int64, int) error { return nil })
+	_, _, err := r.log.Scrub(0, func(int64, int) error { return nil })
 	must(r.t, err)
 	return r.log.Damage()
 }

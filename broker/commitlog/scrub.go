@@ -61,12 +61,18 @@ func (u uncached) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 // verifySegment walks a segment through file and records its damage. It calls progress for
-// each batch and each damaged range, with the offset after it and its size in bytes.
-func (l *Log) verifySegment(s *pinnedSegment, file io.ReaderAt, from boundary, progress func(next int64, bytes int) error) error {
+// each batch and each damaged range, with the offset after it and its size in bytes. check, unless
+// it is nil, observes the intact batches.
+func (l *Log) verifySegment(s *pinnedSegment, file io.ReaderAt, from boundary, check *indexCheck, progress func(next int64, bytes int) error) error {
 	v := newVerifier(s, file)
 	defer v.release()
 	_, err := v.walk(from, s.size,
-		func(batch record.Batch) error { return progress(batch.NextOffset(), len(batch)) },
+		func(batch record.Batch) error {
+			if check != nil {
+				check.observe(batch)
+			}
+			return progress(batch.NextOffset(), len(batch))
+		},
 		func(d Damage) error {
 			l.noteDamage(s, d)
 			return progress(d.EndOffset, int(d.Length))
@@ -82,18 +88,27 @@ func (l *Log) verifySegment(s *pinnedSegment, file io.ReaderAt, from boundary, p
 // [Log.Damage]) and is no error. Scrub calls progress with the offset that it has reached and the
 // bytes read since the last call; an error from progress stops it.
 //
-// It returns the end of the segment, also after an error, or from if no sealed segment is left.
-func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (next int64, err error) {
+// If it has read the whole segment and found it intact, it rebuilds the index files that don't match.
+//
+// It returns the end of the segment, also after an error, or from if no sealed segment is left, and
+// the number of files that it has rebuilt.
+func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (next int64, rebuilt int, err error) {
 	s, err := l.pinFirst(max(from, l.StartOffset()), (*segment).durable)
 	if s == nil {
-		return from, err
+		return from, 0, err
 	}
 	defer s.file.release()
-	at := s.start()
 	if from > s.base {
-		at = l.intactBoundary(s, from)
+		return s.next, 0, l.verifySegment(s, uncached{s.file}, l.intactBoundary(s, from), nil, progress)
 	}
-	return s.next, l.verifySegment(s, uncached{s.file}, at, progress)
+	check, err := l.newIndexCheck(s)
+	if err == nil {
+		err = l.verifySegment(s, uncached{s.file}, s.start(), check, progress)
+	}
+	if err == nil {
+		rebuilt, err = check.finish(func(bytes int) error { return progress(s.base, bytes) })
+	}
+	return s.next, rebuilt, err
 }
 
 // intactBoundary returns a boundary before the batch that holds offset from, at which verification
@@ -135,7 +150,7 @@ func (l *Log) Verify(from int64, maxBytes int) error {
 		return err
 	}
 	defer s.file.release()
-	err = l.verifySegment(s, s.file, l.intactBoundary(s, from), func(next int64, bytes int) error {
+	err = l.verifySegment(s, s.file, l.intactBoundary(s, from), nil, func(next int64, bytes int) error {
 		if next > from {
 			if maxBytes -= bytes; maxBytes < 0 {
 				return errVerified
@@ -157,7 +172,7 @@ func (l *Log) VerifySuspects(ctx context.Context) error {
 		if s == nil {
 			return err
 		}
-		err = l.verifySegment(s, s.file, s.start(), func(int64, int) error { return ctx.Err() })
+		err = l.verifySegment(s, s.file, s.start(), nil, func(int64, int) error { return ctx.Err() })
 		s.file.release()
 		if err != nil {
 			return err

@@ -86,6 +86,8 @@ var (
 		Help: "Completed scrub passes, each over one data directory."})
 	SegmentsRepaired = define(Metric{Name: "odradek_segments_repaired_total", Kind: Counter, Part: "Storage",
 		Help: "Damaged segments that were replaced by repaired ones."})
+	IndexesRebuilt = define(Metric{Name: "odradek_indexes_rebuilt_total", Kind: Counter, Part: "Storage",
+		Help: "Offset, time and transaction index files that the scrub found wrong and rebuilt."})
 	OffsetsDiscarded = define(Metric{Name: "odradek_discarded_offsets_total", Kind: Counter, Part: "Storage",
 		Help: "Damaged offsets without an intact copy that were dropped, as log.repair.discard allowed."})
 	OffsetsLost = define(Metric{Name: "odradek_offsets_without_intact_copy", Part: "Storage", Labels: []string{"range"},

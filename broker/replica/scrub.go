@@ -68,7 +68,7 @@ func (m *Manager) SetScrub(cfg config.Scrub) {
 }
 
 // scrubCounters count the work of scrub and repair.
-type scrubCounters struct{ bytes, passes, repaired, discarded atomic.Int64 }
+type scrubCounters struct{ bytes, passes, repaired, discarded, indexes atomic.Int64 }
 
 // ScrubTotals is the work of scrub and repair since the node started.
 type ScrubTotals struct {
@@ -76,12 +76,13 @@ type ScrubTotals struct {
 	Passes           int64 // completed, over one data directory each
 	RepairedSegments int64
 	DiscardedOffsets int64 // by log.repair.discard
+	RebuiltIndexes   int64 // files, by the scrub
 }
 
 // ScrubTotals returns the work of scrub and repair since the node started.
 func (m *Manager) ScrubTotals() ScrubTotals {
 	c := &m.scrubbed
-	return ScrubTotals{c.bytes.Load(), c.passes.Load(), c.repaired.Load(), c.discarded.Load()}
+	return ScrubTotals{c.bytes.Load(), c.passes.Load(), c.repaired.Load(), c.discarded.Load(), c.indexes.Load()}
 }
 
 // scrubber verifies the sealed segments of one data directory, in passes over its partitions in the
@@ -216,12 +217,13 @@ func (s *scrubber) scrubSegment(p *Partition, log *commitlog.Log, from int64) (n
 		}
 		return cmp.Or(m.scrub.throttle.wait(m.ctx, charge), m.ctx.Err())
 	}
-	next, err = log.Scrub(from, func(reached int64, bytes int) error {
+	next, rebuilt, err := log.Scrub(from, func(reached int64, bytes int) error {
 		if verified, cost = verified+bytes, cost+max(bytes, scrubBatchBytes); cost < scrubStepBytes {
 			return nil
 		}
 		return step(reached)
 	})
+	m.scrubbed.indexes.Add(int64(rebuilt))
 	if err == nil && next > from {
 		err = step(next)
 	}

@@ -54,7 +54,10 @@ func damage(d *Data) []Finding {
 		return nil
 	}
 	return []Finding{{Warning, fmt.Sprintf("files are damaged in %d %s, first %s", len(d.Damage), one(len(d.Damage), "place", "places"), d.Damage[0]),
-		"See all: odradek log verify " + d.Path + ". A node cuts a damaged end of a log when it starts, and copies the rest from other replicas. If no other node has them, make a copy of the directory first"}}
+		"See all: odradek log verify " + d.Path + ". A starting node only truncates a damaged end of a log and rebuilds the indexes of a segment whose .index is missing or whose .txnindex is malformed. " +
+			"Other damage in sealed segments stays until the scrub reaches it, which rebuilds index files and copies records from other replicas. " +
+			"Until then, a wrong .txnindex gives read_committed consumers wrong records: to have it rebuilt at the start, delete the segment's .index file. " +
+			"If no other node has the records, make a copy of the directory first"}}
 }
 
 func dataRoom(d *Data) []Finding {

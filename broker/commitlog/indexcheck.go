@@ -1,0 +1,180 @@
+package commitlog
+
+import (
+	"errors"
+	"slices"
+
+	"odradek/broker/env"
+	"odradek/broker/record"
+)
+
+// indexCheck compares the index files of a sealed segment, which have no checksums, with the
+// batches that the scrub reads.
+//
+// The offset and time indexes are checked entry by entry, because index.interval.bytes may have
+// changed since they were written. The aborted transactions are derived from the producer snapshot
+// at the segment's base and the batches. Only if they differ from the file's, which is normal after
+// compaction, does reconcileAborted read more.
+type indexCheck struct {
+	log      *Log
+	segment  *pinnedSegment
+	interval int64
+	stored   index           // the entries of the files; those of offsets and times are removed as they match
+	wrong    map[string]bool // by suffix
+	lastTime timeEntry       // the last that matched
+	rebuilt  segment
+
+	open     txnTracker // nil until the first batch of a transaction
+	complete bool       // open started from a snapshot
+	hasAbort bool       // there is an abort marker
+}
+
+// newIndexCheck reads the index files of a segment. A file that can't be read counts as wrong.
+func (l *Log) newIndexCheck(s *pinnedSegment) (*indexCheck, error) {
+	cfg, count := l.config.Load(), s.next-s.base
+	c := &indexCheck{log: l, segment: s, interval: cfg.IndexIntervalBytes, wrong: map[string]bool{}, lastTime: timeEntry{record.NoTimestamp, -1}}
+	c.rebuilt.base = s.base
+	c.rebuilt.reset()
+	offsets, offsetsErr := env.ReadFile(l.disk, l.path(segmentName(s.base, indexSuffix)), indexBytesMax(cfg))
+	times, timesErr := env.ReadFile(l.disk, l.path(segmentName(s.base, timeIndexSuffix)), 2*indexBytesMax(cfg))
+	aborted, abortedErr := loadAborted(l.disk, l.dir, s.base, count, abortedBytesMax)
+	for _, err := range []error{offsetsErr, timesErr, abortedErr} {
+		if err != nil && env.Passes(err) {
+			return nil, err
+		}
+	}
+	byOffset, err := decodeIndex(offsets, nil, s.size, count)
+	c.wrong[indexSuffix] = offsetsErr != nil || err != nil
+	byTime, err := decodeIndex(nil, times, s.size, count)
+	c.wrong[timeIndexSuffix] = timesErr != nil || err != nil
+	c.wrong[txnIndexSuffix] = abortedErr != nil
+	c.stored = index{offsets: byOffset.offsets, times: byTime.times, aborted: aborted}
+	return c, nil
+}
+
+// observe processes the segment's next batch.
+func (c *indexCheck) observe(batch record.Batch) {
+	s, x := &c.rebuilt, &c.stored
+	if len(x.offsets) > 0 && x.offsets[0] == (indexEntry{int32(batch.LastOffset() - s.base), int32(s.size)}) {
+		x.offsets = x.offsets[1:]
+	}
+	s.observe(batch, c.interval)
+	if len(x.times) > 0 && x.times[0] == (timeEntry{s.maxTimestamp, int32(s.maxTimestampOffset - s.base)}) {
+		c.lastTime, x.times = x.times[0], x.times[1:]
+	}
+	if c.open == nil && batch.IsTransactional() {
+		c.open, c.complete = c.log.openAt(s.base)
+	}
+	if marker, txn, wasOpen := c.open.observe(batch); marker != nil && marker.Type == record.ControlAbort {
+		if c.hasAbort = true; wasOpen {
+			s.noteAborted(AbortedTxn{batch.ProducerID(), txn.first, batch.LastOffset(), c.open.firstOpen(batch.NextOffset())})
+		}
+	}
+}
+
+// finish rebuilds the files that are wrong and returns their number. It does nothing unless all
+// batches were intact: a repair rebuilds the files of a damaged segment. read is called with the
+// size of each further batch that is read.
+func (c *indexCheck) finish(read func(bytes int) error) (rebuilt int, err error) {
+	s := &c.rebuilt
+	if s.size != c.segment.size || s.nextOffset != c.segment.next {
+		return 0, nil
+	}
+	s.index.observeTime(s.base, s.maxTimestamp, s.maxTimestampOffset)
+	if c.hasAbort && (!c.complete || !slices.Equal(s.index.aborted, c.stored.aborted)) {
+		aborted, err := c.reconcileAborted(read)
+		if errors.Is(err, ErrDamaged) {
+			return 0, nil // an earlier segment has to be repaired first
+		}
+		if err != nil {
+			return 0, err
+		}
+		s.setAborted(aborted)
+	}
+	var suffixes []string
+	for i, mismatch := range [len(indexSuffixes)]bool{
+		len(c.stored.offsets) > 0,
+		len(c.stored.times) > 0 || c.lastTime.timestamp != s.maxTimestamp,
+		!slices.Equal(s.index.aborted, c.stored.aborted),
+	} {
+		if mismatch || c.wrong[indexSuffixes[i]] {
+			suffixes = append(suffixes, indexSuffixes[i])
+		}
+	}
+	if len(suffixes) == 0 {
+		return 0, nil
+	}
+	return c.log.replaceIndex(c.segment, s, suffixes)
+}
+
+// reconcileAborted returns the segment's aborted transactions, judged by the batches that the log
+// has now. If batches have been removed, an entry may start earlier than they show; it is kept as
+// long as it leads readers to the same result.
+func (c *indexCheck) reconcileAborted(read func(bytes int) error) ([]AbortedTxn, error) {
+	s, from := c.segment, c.log.replayStart(c.segment.base)
+	stored := map[int64]AbortedTxn{}
+	for _, a := range c.stored.aborted {
+		stored[a.LastOffset], from = a, max(min(from, a.FirstOffset, a.LastStableOffset), 0)
+	}
+	var aborted []AbortedTxn
+	open, lastMarker, next, removed := txnTracker{}, map[int64]int64{}, from, false
+	err := c.log.replay(from, s.next, func(batch record.Batch) error {
+		removed, next = removed || batch.BaseOffset() > next || batch.NumRecords() == 0, batch.NextOffset()
+		marker, txn, wasOpen := open.observe(batch)
+		if marker == nil {
+			return read(len(batch))
+		}
+		id, offset := batch.ProducerID(), batch.LastOffset()
+		if marker.Type == record.ControlAbort && offset >= s.base {
+			derived := AbortedTxn{id, txn.first, offset, open.firstOpen(next)}
+			a, known := stored[offset]
+			previous, hasPrevious := lastMarker[id]
+			switch {
+			case removed && known && a.ProducerID == id && a.LastStableOffset <= derived.LastStableOffset &&
+				(!wasOpen || a.FirstOffset <= txn.first) && (!hasPrevious || a.FirstOffset > previous):
+				aborted = append(aborted, a)
+			case wasOpen:
+				aborted = append(aborted, derived)
+			}
+		}
+		lastMarker[id] = offset
+		return read(len(batch))
+	}, Damage.err)
+	return aborted, err
+}
+
+// replaceIndex replaces a segment's index files that have the given suffixes, each atomically, and
+// returns their number. It does nothing if the segment has changed since it was pinned.
+func (l *Log) replaceIndex(pinned *pinnedSegment, rebuilt *segment, suffixes []string) (int, error) {
+	l.turn.take()
+	defer l.turn.leave()
+	s, x := pinned.segment, rebuilt.index
+	l.mu.RLock()
+	err := l.usable()
+	current := l.segments[l.segmentAt(s.base)] == s && s.file == pinned.file && s.size == pinned.size && s.durable()
+	l.mu.RUnlock()
+	if err != nil || !current {
+		return 0, err
+	}
+	for i, suffix := range suffixes {
+		name := segmentName(s.base, suffix)
+		switch suffix {
+		case indexSuffix:
+			err = env.WriteFileAtomic(l.disk, l.path(name), x.encodeOffsets())
+		case timeIndexSuffix:
+			err = env.WriteFileAtomic(l.disk, l.path(name), x.encodeTimes())
+		default:
+			err = l.writeAborted(name, x.aborted)
+		}
+		if err != nil {
+			return i, l.failUnlessFull("rebuild "+name, err)
+		}
+		l.logger.Warn("index file did not match its segment and was rebuilt", "dir", l.dir, "file", name)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.keepLoaded(s, x)
+	s.abortedFirst, s.maxTimestamp, s.maxTimestampOffset = rebuilt.abortedFirst, rebuilt.maxTimestamp, rebuilt.maxTimestampOffset
+	l.hints.clear()
+	return len(suffixes), nil
+}

@@ -1,0 +1,195 @@
+package commitlog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"odradek/broker/record"
+)
+
+// ErrMarkerUnknown means that a repair would leave out offsets that may have held a transaction's
+// marker, and that the marker can't be recreated.
+var ErrMarkerUnknown = errors.New("the offsets can't be dropped, because they may hold a transaction marker")
+
+// gap is the offsets from start up to end, which a repair leaves without records.
+type gap struct{ start, end int64 }
+
+func inGaps(gaps []gap, offset int64) bool {
+	return slices.ContainsFunc(gaps, func(g gap) bool { return g.start <= offset && offset < g.end })
+}
+
+// lostMarker is a marker that a repair recreates.
+type lostMarker struct {
+	kind       record.ControlType
+	producerID int64
+	epoch      int16
+}
+
+// markerSearch finds the transaction markers that were in the gaps of a repaired segment. The log
+// itself could do without them, but a replica that copies it would see their transactions as open,
+// or as part of their producers' next ones.
+//
+// The transaction index has the abort markers. Any other transaction that the log's producer state
+// knows to have ended was committed. So the search replays the batches as such a replica would, and
+// notes each committed transaction that is still open at the end of the log, or where its producer
+// starts one that is not committed. One that runs into another committed one needs no marker.
+type markerSearch struct {
+	aborted map[int64][]AbortedTxn // by producer, in order
+	ongoing map[int64]int64        // the first offsets of the log's open transactions, by producer
+	end     int64                  // of the log, when those were taken
+	open    txnTracker
+	gaps    []gap
+	markers map[int64]lostMarker // by offset
+	commits []unmarkedCommit
+}
+
+// unmarkedCommit is a committed transaction whose marker belongs after its last batch and before end.
+type unmarkedCommit struct {
+	openTxn
+	producerID, end int64
+}
+
+// findLostMarkers returns the gaps that a repair with supply leaves, and the markers that belong in them.
+func (l *Log) findLostMarkers(ctx context.Context, s *pinnedSegment, supply CopyFunc) ([]gap, map[int64]lostMarker, error) {
+	from := l.replayStart(s.base)
+	m, err := l.newMarkerSearch(from)
+	if err != nil {
+		return nil, nil, err
+	}
+	observe := func(batch record.Batch) error {
+		m.observe(batch)
+		return ctx.Err()
+	}
+	// Damage in other segments may hide the marker of a transaction. It is then recreated needlessly.
+	skip := func(Damage) error { return nil }
+	if err := l.replay(from, s.base, observe, skip); err != nil {
+		return nil, nil, err
+	}
+	if m.gaps, err = l.eachRepaired(ctx, s, supply, observe); err != nil || len(m.gaps) == 0 {
+		return nil, nil, err
+	}
+	end := m.gaps[len(m.gaps)-1].end
+	err = l.replay(s.next, m.end, func(batch record.Batch) error {
+		if m.open.firstOpen(end) == end || batch.BaseOffset() >= m.end {
+			return errVerified
+		}
+		return observe(batch)
+	}, skip)
+	if err == nil {
+		err = m.finish(end)
+	}
+	return m.gaps, m.markers, err
+}
+
+// newMarkerSearch returns a search that starts at an offset.
+func (l *Log) newMarkerSearch(from int64) (*markerSearch, error) {
+	m := &markerSearch{aborted: map[int64][]AbortedTxn{}, ongoing: map[int64]int64{}, open: txnTracker{}, markers: map[int64]lostMarker{}}
+	l.mu.RLock()
+	m.end = l.active().nextOffset
+	for _, t := range l.producers.ongoing {
+		m.ongoing[t.producerID] = t.first
+	}
+	l.mu.RUnlock()
+	aborted, err := l.AbortedTransactions(from, math.MaxInt64)
+	for _, a := range aborted {
+		m.aborted[a.ProducerID] = append(m.aborted[a.ProducerID], a)
+	}
+	return m, err
+}
+
+// abortedAround returns the aborted transaction of a producer that includes an offset.
+func (m *markerSearch) abortedAround(id, offset int64) (AbortedTxn, bool) {
+	all := m.aborted[id]
+	i, _ := slices.BinarySearchFunc(all, offset, func(a AbortedTxn, offset int64) int { return cmp.Compare(a.LastOffset, offset) })
+	if i == len(all) || all[i].FirstOffset > offset {
+		return AbortedTxn{}, false
+	}
+	return all[i], true
+}
+
+// isOngoing reports whether an offset is in the transaction that a producer has open.
+func (m *markerSearch) isOngoing(id, offset int64) bool {
+	first, ok := m.ongoing[id]
+	return ok && first <= offset
+}
+
+// observe processes the next batch of the repaired log.
+func (m *markerSearch) observe(batch record.Batch) {
+	id, offset := batch.ProducerID(), batch.BaseOffset()
+	marker, before, wasOpen := m.open.observe(batch)
+	if !wasOpen || marker == nil && batch.IsControl() {
+		return
+	}
+	_, aborts := m.abortedAround(id, offset)
+	aborts = aborts || marker != nil && marker.Type == record.ControlAbort
+	if a, ok := m.abortedAround(id, before.last); ok {
+		if a.LastOffset >= offset {
+			return
+		}
+		m.markers[a.LastOffset] = lostMarker{record.ControlAbort, id, before.epoch}
+	} else if !m.isOngoing(id, before.last) && (aborts || m.isOngoing(id, offset)) {
+		m.commits = append(m.commits, unmarkedCommit{before, id, offset})
+	} else {
+		return
+	}
+	if now, ok := m.open[id]; ok {
+		now.first = offset
+		m.open[id] = now
+	}
+}
+
+// finish decides about the transactions that began before offset end and are still open, and
+// assigns offsets to the commit markers.
+func (m *markerSearch) finish(end int64) error {
+	for _, id := range slices.Sorted(maps.Keys(m.open)) {
+		txn := m.open[id]
+		a, aborted := m.abortedAround(id, txn.last)
+		switch {
+		case txn.last >= end:
+		case aborted:
+			m.markers[a.LastOffset] = lostMarker{record.ControlAbort, id, txn.epoch}
+		case m.isOngoing(id, txn.last):
+			// The producer state may itself have been replayed from the damaged bytes.
+			return fmt.Errorf("%w: the transaction of producer %d from offset %d has not ended", ErrMarkerUnknown, id, txn.first)
+		default:
+			m.commits = append(m.commits, unmarkedCommit{txn, id, m.end})
+		}
+	}
+	for id, all := range m.aborted {
+		for _, a := range all {
+			if _, known := m.markers[a.LastOffset]; !known { // none of its batches is left
+				m.markers[a.LastOffset] = lostMarker{record.ControlAbort, id, 0}
+			}
+		}
+	}
+	maps.DeleteFunc(m.markers, func(offset int64, _ lostMarker) bool { return !inGaps(m.gaps, offset) })
+	// Taking the earliest deadline first finds a place for every marker if there is one.
+	slices.SortStableFunc(m.commits, func(a, b unmarkedCommit) int { return cmp.Compare(a.end, b.end) })
+	for _, c := range m.commits {
+		if err := m.place(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// place assigns a commit marker the first free offset at which it can have been. If no gap is in
+// question, the marker is in another segment's damage.
+func (m *markerSearch) place(c unmarkedCommit) (err error) {
+	for _, g := range m.gaps {
+		for offset := max(g.start, c.last+1); offset < min(g.end, c.end); offset++ {
+			if _, taken := m.markers[offset]; !taken {
+				m.markers[offset] = lostMarker{record.ControlCommit, c.producerID, c.epoch}
+				return nil
+			}
+			err = fmt.Errorf("%w: more transactions lack a marker than offsets are lost, among them that of producer %d from offset %d",
+				ErrMarkerUnknown, c.producerID, c.first)
+		}
+	}
+	return err
+}

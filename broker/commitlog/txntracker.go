@@ -1,0 +1,109 @@
+package commitlog
+
+import (
+	"errors"
+	"fmt"
+
+	"odradek/broker/env"
+	"odradek/broker/record"
+)
+
+// openTxn is a transaction of which a txnTracker has seen batches, and no marker.
+type openTxn struct {
+	first, last int64 // offsets
+	epoch       int16 // of the producer
+}
+
+// txnTracker follows the open transactions through a run of batches, by producer ID. Unlike
+// producerState, it keeps nothing about other producers.
+type txnTracker map[int64]openTxn
+
+// observe processes the next batch. It returns the batch's marker, if it has one, and the
+// transaction that its producer had open before it, if any.
+func (t txnTracker) observe(batch record.Batch) (marker *record.Marker, before openTxn, wasOpen bool) {
+	if !batch.IsTransactional() && !batch.IsControl() {
+		return nil, before, false
+	}
+	id := batch.ProducerID()
+	before, wasOpen = t[id]
+	if batch.IsControl() {
+		if marker, _ = markerOf(batch); marker != nil { // an append rejects unreadable markers
+			delete(t, id)
+		}
+		return marker, before, wasOpen
+	}
+	now := openTxn{batch.BaseOffset(), batch.LastOffset(), batch.ProducerEpoch()}
+	if wasOpen {
+		now.first = before.first
+	}
+	t[id] = now
+	return nil, before, wasOpen
+}
+
+// firstOpen returns the first offset of the oldest open transaction, or limit if that is lower.
+func (t txnTracker) firstOpen(limit int64) int64 {
+	for _, open := range t {
+		limit = min(limit, open.first)
+	}
+	return limit
+}
+
+// openAt returns the transactions that were open at a segment's base offset when it was written, by
+// the producer snapshot. Compaction may have removed them since. ok is false if there is no usable
+// snapshot.
+func (l *Log) openAt(base int64) (open txnTracker, ok bool) {
+	open = txnTracker{}
+	content, err := env.ReadFile(l.disk, l.path(segmentName(base, snapshotSuffix)), snapshotSizeMax)
+	if err != nil {
+		return open, base == 0
+	}
+	offset, state, err := decodeSnapshot(content)
+	if err != nil || offset != base {
+		return open, false
+	}
+	for _, t := range state.ongoing {
+		open[t.producerID] = openTxn{first: t.first}
+	}
+	return open, true
+}
+
+// replayStart returns the offset from which batches must be replayed to see all of each transaction
+// that is open at a segment's base offset.
+func (l *Log) replayStart(base int64) int64 {
+	if open, ok := l.openAt(base); ok {
+		return open.firstOpen(base)
+	}
+	return 0
+}
+
+// replay visits the intact batches and the damage from offset from up to end, which is the base of
+// a segment or beyond the log. visit may return errVerified to stop early.
+func (l *Log) replay(from, end int64, visit func(record.Batch) error, damaged func(Damage) error) error {
+	for from < end {
+		s, err := l.pinFirst(from, func(s *segment) bool { return s.base < end })
+		if s == nil {
+			return err
+		}
+		at := s.start()
+		if from > s.base {
+			at = l.intactBoundary(s, from)
+		}
+		v := newVerifier(s, s.file)
+		_, err = v.walk(at, s.size, func(batch record.Batch) error {
+			if batch.LastOffset() < from {
+				return nil
+			}
+			return visit(batch)
+		}, damaged)
+		v.release()
+		s.file.release()
+		if errors.Is(err, errVerified) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("replay segment %d: %w", s.base, err)
+		}
+		from = s.next
+	}
+	return nil
+}
