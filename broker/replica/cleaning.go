@@ -76,6 +76,13 @@ func (c *cleaning) write(d *logDir) error {
 	return env.WriteFileAtomic(c.manager.cfg.Disk, d.path+"/"+cleanerFile, formatCheckpoint(offsets))
 }
 
+// save is write for callers that can continue without the file.
+func (c *cleaning) save(d *logDir) {
+	if err := c.write(d); err != nil {
+		c.manager.cfg.Logger.Warn("writing the cleaner checkpoint failed", "error", err)
+	}
+}
+
 // arm has the logs looked at in a while, unless that is so already.
 func (c *cleaning) arm() {
 	c.mu.Lock()
@@ -236,9 +243,7 @@ func (p *Partition) clean(plan cleaner.Plan) {
 	})
 	p.cleaned(log, plan, result, err, cfg.Backoff)
 	if err == nil && result.NextDirty > plan.FirstDirty {
-		if err := c.write(p.home); err != nil {
-			p.manager.cfg.Logger.Warn("writing the cleaner checkpoint failed", "error", err)
-		}
+		c.save(p.home)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/record"
@@ -44,6 +45,17 @@ type copier struct {
 	gaps bool
 }
 
+// copySummary describes the copy of a range.
+type copySummary struct {
+	bytes int64
+	sum   uint32 // of the batches' CRCs, to recognize the same copy again
+	// suppliers have accounted for a part of the range, and thinned for offsets without a record.
+	suppliers, thinned []copySource
+}
+
+// isExact reports whether every byte of a range is back.
+func (s copySummary) isExact(d commitlog.Damage) bool { return s.bytes == d.Length && d.Length > 0 }
+
 // rangeCopy is the progress of copying one range.
 type rangeCopy struct {
 	*copier
@@ -52,19 +64,20 @@ type rangeCopy struct {
 	// next is the first offset that is not accounted for, and floor the lowest at which the next
 	// batch may begin. They differ only before the first batch, if the log starts within the range.
 	next, floor int64
-	bytes       int64
+	records     int64
+	copySummary
 }
 
 // copy calls add with the batches of a damaged range, in order. It returns the offsets that no
 // source has, or an error if a source that might have them did not respond.
-func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.Batch) error) (lost []offsetRange, err error) {
+func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.Batch) error) (lost []offsetRange, copied copySummary, err error) {
 	r := rangeCopy{copier: c, damage: d, add: add, next: max(d.StartOffset, c.log.StartOffset()), floor: d.StartOffset}
 	var doubt error
 	for r.next < d.EndOffset {
 		from := r.next
 		resume, unknown, err := r.step(ctx)
 		if err != nil {
-			return nil, err
+			return nil, copied, err
 		}
 		if r.next > from {
 			continue
@@ -80,12 +93,12 @@ func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 		r.next, r.floor = resume, resume
 	}
 	switch {
-	case r.bytes == d.Length && d.Length > 0:
-		return nil, nil // every byte is back, so the missing offsets were gaps: the topic was compacted once
+	case r.isExact(d):
+		return nil, r.copySummary, nil // the missing offsets were gaps: the topic was compacted once
 	case doubt != nil:
-		return nil, doubt
+		return nil, copied, doubt
 	}
-	return lost, nil
+	return lost, r.copySummary, nil
 }
 
 // step tries the sources until one advances the copy. If none does, resume is the next offset that
@@ -95,7 +108,9 @@ func (r *rangeCopy) step(ctx context.Context) (resume int64, unknown, err error)
 	for _, source := range r.sources {
 		batches, next, flaw := source.read(ctx, from)
 		if flaw == nil && len(batches) > 0 {
+			records := r.records
 			next, flaw, err = r.accept(batches)
+			r.credit(source, r.next-from, r.records-records)
 		}
 		switch {
 		case err != nil || r.next > from:
@@ -107,6 +122,16 @@ func (r *rangeCopy) step(ctx context.Context) (resume int64, unknown, err error)
 		}
 	}
 	return resume, unknown, ctx.Err()
+}
+
+// credit notes that a source has accounted for a number of offsets with a number of records.
+func (r *rangeCopy) credit(source copySource, offsets, records int64) {
+	if offsets > 0 && !slices.Contains(r.suppliers, source) {
+		r.suppliers = append(r.suppliers, source)
+	}
+	if offsets > records && !slices.Contains(r.thinned, source) {
+		r.thinned = append(r.thinned, source)
+	}
 }
 
 // accept adds a source's batches for as long as they continue the copy. resume is the offset at
@@ -137,7 +162,7 @@ func (r *rangeCopy) accept(batches []byte) (resume int64, flaw, err error) {
 			return end, nil, err
 		}
 		r.next, r.floor = batch.NextOffset(), batch.NextOffset()
-		r.bytes += int64(len(batch))
+		r.bytes, r.records, r.sum = r.bytes+int64(len(batch)), r.records+int64(batch.NumRecords()), r.sum+batch.CRC()
 	}
 	return end, nil, nil
 }

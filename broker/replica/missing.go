@@ -48,9 +48,14 @@ func (p *Partition) resolvePartial(leaderStart int64) error {
 	if _, end := p.log.MissingSegments(); leaderStart >= end {
 		return p.acceptMissing()
 	}
-	p.replaceLog = &truncation{Topic: p.topic, Partition: p.index, StartOffset: p.log.StartOffset(), EndOffset: p.log.EndOffset()}
-	p.fail(errPartial)
+	p.fetchAgain(errPartial)
 	return errPartial
+}
+
+// fetchAgain takes the replica offline, to come back with an empty log. p.mu is held.
+func (p *Partition) fetchAgain(cause error) {
+	p.replaceLog = &truncation{Topic: p.topic, Partition: p.index, StartOffset: p.log.StartOffset(), EndOffset: p.log.EndOffset()}
+	p.fail(cause)
 }
 
 // acceptMissing gives up the missing records. p.mu is held.
@@ -68,7 +73,7 @@ func (p *Partition) leadWithMissing() error {
 	return p.acceptMissing()
 }
 
-// setAsidePartial moves a closed log out of the way if resolvePartial has decided to fetch it again.
+// setAsidePartial moves a closed log out of the way after fetchAgain.
 func (p *Partition) setAsidePartial() error {
 	p.mu.Lock()
 	partial := p.replaceLog

@@ -64,7 +64,7 @@ type Partition struct {
 	// copying is set while records are set aside before a truncation; copied describes them afterwards.
 	copying bool
 	copied  truncation
-	// replaceLog describes a partial log that is set aside before the next attempt to open it.
+	// replaceLog describes a partial or damaged log that is set aside before the next attempt to open it.
 	replaceLog *truncation
 	// deleting says, of a dropped partition, that its log is to be deleted, not kept.
 	deleting bool

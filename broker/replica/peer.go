@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -44,7 +45,8 @@ func (s *peer) read(ctx context.Context, offset int64) (batches []byte, resume i
 	part := &resp.Topics[0].Partitions[0]
 	switch err := kerr.ErrorForCode(part.ErrorCode); {
 	case err == nil:
-		return part.RecordBatches, math.MaxInt64, nil
+		// The connection reuses its buffer, and a revivalCheck reads at two offsets in turn.
+		return slices.Clone(part.RecordBatches), math.MaxInt64, nil
 	case errors.Is(err, kerr.CorruptMessage) && part.DivergingEpoch.EndOffset > offset:
 		return nil, part.DivergingEpoch.EndOffset, nil
 	case errors.Is(err, kerr.OffsetOutOfRange):

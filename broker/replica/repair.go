@@ -27,6 +27,9 @@ const repairPauseMin, repairPauseMax = 250 * time.Millisecond, time.Minute
 //  4. If every offset has an intact copy, or the operator has given it up, the segment is rewritten
 //     with the copies and swapped in. Otherwise the attempt is repeated later.
 //
+// In a compacted topic, a copy that differs from what was lost must also pass a revivalCheck. If it
+// fails, a follower fetches the whole log again, provided that the leader's is intact.
+//
 // Truncating at the damage and fetching the rest from the leader would be simpler, but it destroys
 // intact records that may be the only copy of a range that is damaged elsewhere.
 
@@ -101,7 +104,9 @@ func (p *Partition) repairLog(log *commitlog.Log, damage []commitlog.Damage, out
 		var err error
 		for _, d := range damage[:n] {
 			if outcome := r.try(d); outcome.err != nil {
-				outcomes[d] = outcome
+				if outcomes[d] = outcome; errors.Is(outcome.err, errRevives) && r.refetch(outcome.err) {
+					return
+				}
 				err = fmt.Errorf("waiting for the repair of offsets %v in the same segment", offsetRange{d.StartOffset, d.EndOffset})
 			}
 		}
@@ -148,19 +153,28 @@ func (p *Partition) finishRound(log *commitlog.Log, outcomes map[commitlog.Damag
 
 // repair is one round's attempt to repair a log.
 type repair struct {
-	partition     *Partition
-	log           *commitlog.Log
-	highWatermark int64
-	leads         bool
-	peers         []*peer
-	copier        copier
+	partition *Partition
+	log       *commitlog.Log
+	peers     []*peer
+	copier    copier
+	// accepted holds the sums of the copies that have passed checkRevival, or that the operator allows.
+	accepted map[commitlog.Damage]uint32
+
+	// The partition's state at the start of the round.
+	highWatermark, stableOffset, firstDirty int64
+	leads, compacted, caughtUp              bool
+	leaderID                                int32
 }
 
 func (p *Partition) newRepair(log *commitlog.Log) *repair {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := &repair{partition: p, log: log, highWatermark: p.highWatermark, leads: p.lead != nil}
-	r.copier = copier{log: log, gaps: p.settings.Log.Compacted || p.settings.Mirror}
+	r := &repair{
+		partition: p, log: log, accepted: map[commitlog.Damage]uint32{},
+		highWatermark: p.highWatermark, stableOffset: log.LastStableOffset(p.highWatermark), firstDirty: p.firstDirty,
+		leads: p.lead != nil, compacted: p.settings.Log.Compacted, caughtUp: p.level, leaderID: p.leaderID,
+	}
+	r.copier = copier{log: log, gaps: r.compacted || p.settings.Mirror}
 	if reg := p.registration; reg != nil {
 		// In-sync replicas come first: they are the most likely to be reachable and complete.
 		for _, id := range slices.Concat(reg.ISR, reg.Replicas) {
@@ -201,7 +215,8 @@ func (r *repair) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 	if d.EndOffset > r.highWatermark && !(r.leads && mayDiscard(d.StartOffset, d.EndOffset)) {
 		return nil, errUncommitted
 	}
-	if lost, err = r.copier.copy(ctx, d, add); err != nil {
+	lost, copied, err := r.copier.copy(ctx, d, add)
+	if err != nil {
 		return nil, err
 	}
 	for _, each := range lost {
@@ -209,7 +224,34 @@ func (r *repair) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 			return lost, errNoIntactCopy
 		}
 	}
+	if sum, checked := r.accepted[d]; r.compacted && !copied.isExact(d) && !(checked && sum == copied.sum) {
+		if err := r.checkRevival(ctx, d, copied); err != nil && !mayDiscard(d.StartOffset, d.EndOffset) {
+			return nil, err
+		}
+		r.accepted[d] = copied.sum
+	}
 	return lost, nil
+}
+
+// refetch has the log set aside and fetched again, if this replica is a follower that has caught
+// up and the leader has all of the log intact. It reports whether it did.
+func (r *repair) refetch(cause error) bool {
+	p := r.partition
+	i := slices.IndexFunc(r.peers, func(source *peer) bool { return source.id == r.leaderID })
+	if i < 0 || !r.caughtUp {
+		return false
+	}
+	leader := sourceCursor{source: r.peers[i], log: r.log, offset: r.log.StartOffset(), end: r.highWatermark}
+	if !leader.isIntact(p.manager.ctx) {
+		return false
+	}
+	p.mu.Lock()
+	defer p.unlock()
+	if p.state != online || p.log != r.log || p.leaderID != r.leaderID {
+		return false
+	}
+	p.fetchAgain(fmt.Errorf("damage can't be repaired from %w", cause))
+	return true
 }
 
 // rewrite replaces a segment with a repaired one. It takes the cleaner's turn, because a log has
@@ -238,6 +280,8 @@ func (r *repair) rewrite(base int64) error {
 	var discarded []offsetRange
 	err = r.log.Repair(ctx, base, func(d commitlog.Damage, add func(record.Batch) error) error {
 		lost, err := r.copy(ctx, d, add)
+		// The log requests each range twice.
+		discarded = slices.DeleteFunc(discarded, func(r offsetRange) bool { return d.StartOffset <= r.start && r.start < d.EndOffset })
 		discarded = append(discarded, lost...)
 		return err
 	})
@@ -257,5 +301,8 @@ func (r *repair) rewrite(base int64) error {
 	m.cfg.Logger.Info("segment repaired", "partition", p.String(), "segment", base)
 	// The copy may come from a replica that is less compacted, and the cleaner may have been stuck.
 	p.firstDirty, p.cleanAgain, p.cleanPause = min(p.firstDirty, base), time.Time{}, 0
+	if home := p.home; r.compacted {
+		m.spawn(func() { m.cleaning.save(home) })
+	}
 	return nil
 }

@@ -170,7 +170,7 @@ func TestCopierAcceptsOnlyVerifiedBatches(t *testing.T) {
 	} {
 		var copied []int64
 		copier := copier{log: epochOne{}, sources: c.sources, gaps: c.gaps}
-		lost, err := copier.copy(t.Context(), commitlog.Damage{StartOffset: 1, EndOffset: 5, Length: 1}, func(b record.Batch) error {
+		lost, _, err := copier.copy(t.Context(), commitlog.Damage{StartOffset: 1, EndOffset: 5, Length: 1}, func(b record.Batch) error {
 			copied = append(copied, b.BaseOffset())
 			return nil
 		})

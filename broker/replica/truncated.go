@@ -46,7 +46,7 @@ type truncation struct {
 	StartOffset   int64 `json:"start_offset"`
 	EndOffset     int64 `json:"end_offset"`
 	HighWatermark int64 `json:"high_watermark"`
-	// Refetched is set for a partial log that was replaced by a copy of the leader's (missing.go).
+	// Refetched is set for a partial or damaged log that was replaced by a copy of the leader's (missing.go).
 	Refetched bool      `json:"refetched,omitempty"`
 	Time      time.Time `json:"time"`
 }
@@ -186,7 +186,7 @@ func (d *logDir) keepTruncated(dir string, kept truncation) error {
 	d.truncations.add(dir, kept)
 	message := "set aside records that the leader lacks and that may have been committed"
 	if kept.Refetched {
-		message = "set aside a log with missing segment files: fetching it again from the leader"
+		message = "set aside a log with missing or damaged segments: fetching it again from the leader"
 	}
 	cfg.Logger.Warn(message, "partition", fmt.Sprintf("%s-%d", kept.Topic, kept.Partition), "fromOffset", kept.StartOffset,
 		"toOffset", kept.EndOffset-1, "dir", dir, "keptFor", cfg.TruncatedRetention)
