@@ -258,6 +258,19 @@ var Bugs = []Bug{
 		Cause: "a node that is not a member of the quorum hears of no election, and waited for the hung leader for a whole attempt",
 		Fixed: "controller: give up sooner on a node that may not be the leader",
 	},
+	{
+		Name:  "recovered-quorum-stale-isr",
+		Seen:  "acknowledged records are lost after a quorum recovery, although a running replica has them",
+		Cause: "the surviving node had missed a change of the ISR, and a replica that had left it was elected without a comparison of the logs",
+		Fixed: "controller: don't trust the ISRs of metadata that went back in time",
+	},
+	{
+		Name: "restored-controller-stale-isr",
+		Seen: "acknowledged records are lost after the only controller is restored, although a running replica has them",
+		Cause: "the restored ISR listed a replica that had since been cut off; when logs were compared, that replica was still the last known " +
+			"leader, and its uncommitted records kept the newer log from superseding it",
+		Fixed: "controller: prefer the newest log when the last leader is outdated",
+	},
 }
 
 // Plan reads the plan that shows the bug.

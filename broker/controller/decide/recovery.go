@@ -114,6 +114,9 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	}
 	if unclean && leader == lastKnown {
 		sometimes.Reached(sometimes.LastLeaderElection)
+		if ledInLostHistory(r.logs[reported[0]], r.logs[leader], c.old.LeaderEpoch) {
+			leader = reported[0]
+		}
 	}
 
 	for _, node := range slices.Concat(eligible, reported) {
@@ -125,6 +128,15 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 		return r.logs[node] != nil && r.logs[leader].Supersedes(&r.logs[node].Report)
 	})
 	return leader, unclean
+}
+
+// ledInLostHistory reports whether a log has records of a leader that followed the last known one
+// in a part of the history that the metadata has lost. The last known leader may then have an
+// uncommitted tail, and after a restart the other log's high watermark is too old to prove that.
+// Such metadata is recognized by the epochs that DistrustISRs has skipped.
+func ledInLostHistory(newest, lastKnown *ReplicaLog, leaderEpoch int32) bool {
+	skipped := leaderEpoch-lastKnown.LatestEpoch > lostElectionsMax/2
+	return skipped && newest.LastEpoch() > lastKnown.LatestEpoch && !newest.Partial
 }
 
 // sortNewestFirst sorts replicas that have reported by their last record's epoch and offset.
