@@ -175,9 +175,11 @@ func (d *drawer) restoreVoters() []Fault {
 	all := []int{1, 2, 3}[:d.cluster.InitialVoters()]
 	faults := d.outage(Restore, Params{}, all...)
 	if d.coin() {
-		return faults[:1]
+		return faults
 	}
-	return faults
+	// A broker falls behind after the backup, so that the restored ISRs are stale.
+	behind := Node(between(d.r, len(all)+1, d.cluster.Nodes))
+	return []Fault{faults[0], {At: d.at, For: faults[0].At - d.at, Kind: Isolate, Target: behind}}
 }
 
 func (d *drawer) deleteSegments() []Fault {
