@@ -185,6 +185,11 @@ func (c *Controller) openQuorum() error {
 		return err
 	}
 	log, err := raftstore.OpenLog(c.cfg.Disk, path.Join(dir, logDir))
+	if errors.Is(err, raftstore.ErrCorrupt) {
+		return fmt.Errorf("the metadata log is damaged: %w. If other voters have the cluster's metadata, move %s and %s out of the data directory: the "+
+			"node then joins them as a new member. Otherwise restore the file, or run `odradek quorum recover --data %s`, on a node with an intact copy "+
+			"if there is one", err, dir, c.identity.name, c.cfg.Dir)
+	}
 	if err != nil {
 		return err
 	}

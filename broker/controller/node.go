@@ -146,7 +146,9 @@ func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 
 // keptLogs reports whether the quorum's directory is new, and all data directories have been in the cluster before.
 func (c *Controller) keptLogs() bool {
-	isNew := func(d DataDir) bool { return d.identity == nil || d.identity.cluster() == "" }
+	isNew := func(d DataDir) bool {
+		return d.identity == nil || d.identity.cluster() == "" && !c.state.holdsLogs(d.Path)
+	}
 	return c.identity.cluster() == "" && len(c.cfg.DataDirs) > 0 && !slices.ContainsFunc(c.cfg.DataDirs, isNew)
 }
 

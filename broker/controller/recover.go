@@ -40,6 +40,8 @@ type Recovery struct {
 	Index, Term uint64
 	// Appended is when the leader appended the last entry; zero if a snapshot is all there is.
 	Appended time.Time
+	// Damage is set if the log can't be read to its end. The fields above describe the part before it.
+	Damage error
 	// LostVoters are the other voters, which lose their votes. NodeID is -1 if one never registered.
 	LostVoters []QuorumMember
 
@@ -67,12 +69,12 @@ func PlanRecovery(disk env.Disk, dir string) (*Recovery, error) {
 	if err != nil {
 		return nil, err
 	}
-	log, err := readLog(disk, path.Join(dir, quorumDir))
-	if err != nil {
-		return nil, err
+	log, damage := readLog(disk, path.Join(dir, quorumDir))
+	if damage != nil && (!errors.Is(damage, raftstore.ErrCorrupt) || log.image.ClusterID == "") {
+		return nil, damage
 	}
 	r := &Recovery{
-		NodeID: id.nodeID, Image: log.image, Index: log.index, Term: log.term, Appended: log.appended,
+		NodeID: id.nodeID, Image: log.image, Index: log.index, Term: log.term, Appended: log.appended, Damage: damage,
 		disk: disk, dir: path.Join(dir, quorumDir), self: serverID(id.directoryID), members: log.members,
 	}
 	if r.Image.ClusterID == "" {
@@ -97,6 +99,11 @@ func (r *Recovery) Execute() error {
 	if err != nil {
 		return err
 	}
+	if r.Damage != nil {
+		if err := copyStores(r.disk, path.Dir(r.dir)); err != nil {
+			return err
+		}
+	}
 	term, err := r.startGeneration()
 	if err != nil {
 		return err
@@ -117,11 +124,7 @@ func (r *Recovery) Execute() error {
 	if err := (&imageSnapshot{image}).Persist(sink); err != nil {
 		return err
 	}
-	log, err := raftstore.OpenLog(r.disk, path.Join(r.dir, logDir))
-	if err != nil {
-		return err
-	}
-	return errors.Join(log.DeleteRange(0, index), log.Close())
+	return errors.Join(env.RemoveAll(r.disk, path.Join(r.dir, logDir)), r.disk.SyncDir(r.dir))
 }
 
 // startGeneration stores the first term of the next generation, and returns it.

@@ -65,7 +65,7 @@ func openRejoin(disk env.Disk, dir string, logger *slog.Logger) (*rejoin, error)
 	}
 	r.saved = true
 	if r.state.Step == stepCopy {
-		if err := r.copyLog(); err != nil {
+		if err := copyStores(r.disk, r.dir); err != nil {
 			return nil, err
 		}
 		r.state = rejoinState{Step: stepReset, Floor: r.state.Floor.Max(r.floorOfLog())}
@@ -118,7 +118,7 @@ func (r *rejoin) markSuperseded(floor decide.Floor) error {
 func (r *rejoin) follow() {
 	r.logger.Warn("the quorum's log went backwards, as after a restore from a backup: following it, and giving up the newer metadata of this node",
 		"copy", path.Join(r.dir, supersededDir))
-	floor, copied := r.floorOfLog(), r.copyLog()
+	floor, copied := r.floorOfLog(), copyStores(r.disk, r.dir)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.state.Floor = r.state.Floor.Max(floor)
@@ -166,16 +166,18 @@ func (r *rejoin) finish(accepted decide.Floor) {
 	r.state, r.saved = rejoinState{}, false
 }
 
-// copyLog replaces supersededDir by a copy of the quorum's stores.
-func (r *rejoin) copyLog() error {
-	from, to := path.Join(r.dir, quorumDir), path.Join(r.dir, supersededDir)
-	if err := env.RemoveAll(r.disk, to); err != nil {
+// copyStores copies the quorum's stores in a data directory to supersededDir. The copy that was there
+// stays until the next time, under the suffix ".1": the first of two restores loses the most.
+func copyStores(disk env.Disk, dir string) error {
+	from, final := path.Join(dir, quorumDir), path.Join(dir, supersededDir)
+	to := final + ".tmp"
+	if err := env.RemoveAll(disk, to); err != nil {
 		return err
 	}
 	files := []string{stableName}
 	for _, store := range []string{logDir, snapshotsDir} {
-		names, err := r.disk.List(path.Join(from, store))
-		if err := errors.Join(err, makeDirDurably(r.disk, path.Join(to, store))); err != nil {
+		names, err := disk.List(path.Join(from, store))
+		if err := errors.Join(err, makeDirDurably(disk, path.Join(to, store))); err != nil {
 			return err
 		}
 		for _, name := range names {
@@ -183,13 +185,18 @@ func (r *rejoin) copyLog() error {
 		}
 	}
 	for _, name := range files {
-		content, err := env.ReadFile(r.disk, path.Join(from, name), quorumFileBytesMax)
+		content, err := env.ReadFile(disk, path.Join(from, name), quorumFileBytesMax)
 		if err == nil {
-			err = env.WriteFileAtomic(r.disk, path.Join(to, name), content)
+			err = env.WriteFileAtomic(disk, path.Join(to, name), content)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a snapshot may be finished or deleted meanwhile
 			return fmt.Errorf("copy %s to %s: %w", from, to, err)
 		}
 	}
-	return nil
+	if _, err := disk.Stat(final); err == nil {
+		if err := errors.Join(env.RemoveAll(disk, final+".1"), disk.Rename(final, final+".1")); err != nil {
+			return err
+		}
+	}
+	return errors.Join(disk.Rename(to, final), disk.SyncDir(dir))
 }

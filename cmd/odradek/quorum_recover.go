@@ -109,6 +109,9 @@ func showRecovery(out io.Writer, r *controller.Recovery) {
 		fmt.Fprintf(out, "Loses its vote: %s at %s\n", name, voter.Address)
 	}
 	fmt.Fprintln(out, "May be lost:")
+	if r.Damage != nil {
+		fmt.Fprintf(out, "  all that this node's log has after the damage: %v\n", r.Damage)
+	}
 	fmt.Fprintln(out, "  later changes of topics, settings, users and ACLs; prefer the surviving node with the largest term, then index")
 	if len(endangered) > 0 {
 		names := strings.Join(endangered[:min(len(endangered), namesShownMax)], ", ")

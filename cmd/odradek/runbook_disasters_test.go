@@ -76,6 +76,24 @@ var disasters = map[string]func(*drill){
 		}
 	},
 
+	"The metadata log is damaged": func(d *drill) {
+		d.odradek("", "topic", "--create", "--topic", "alone", "--replica-assignment", "1")
+		d.odradek("kept\n", "produce", "--topic", "alone")
+		d.stop(1)
+		d.shell("printf XXXX | dd of=$(ls 1/__cluster_metadata/log/*.log) bs=1 seek=1500 conv=notrunc")
+		d.start(1)
+		d.symptom("the metadata log is damaged", d.logOf(1))
+		d.stop(1)
+		if plan := succeed(d.t, "", "quorum", "recover", "--data", d.path("1")).stdout; !strings.Contains(plan, "after the damage") {
+			d.t.Errorf("the plan of a recovery does not mention the damage:\n%s", plan)
+		}
+		d.runBlock()
+		d.wantRecords(100)
+		if got := d.odradek("", "consume", "--topic", "alone", "--from-beginning", "--max-messages", "1"); got != "kept\n" {
+			d.t.Errorf("the topic with one replica has %q, want its record", got)
+		}
+	},
+
 	"The quorum lost its majority": func(d *drill) {
 		d.kill(2, 3)
 		d.shell("rm -r 2 3")

@@ -2,12 +2,13 @@
 // engines that don't build for wasip1, and that would have to be trusted with crashes as well.)
 //
 //	<dir>/log/<first index, 20 digits>.log     segments of entries
+//	<dir>/log.durable                          how much of the last segment is durable
 //	<dir>/stable                               current term and vote
 //	<dir>/snapshots/<term>-<index>-<n>.snap    snapshots
 //
 // Everything that was acknowledged is durable: StoreLogs, DeleteRange, Set and a snapshot's Close return after an fsync. After a
-// crash, parts of unacknowledged writes may be on the disk; they are removed when the store is opened. Damage can only be
-// distinguished from such an incomplete write before the last segment, where a bad entry is an error. In the last segment, a bad
+// crash, parts of unacknowledged writes may be on the disk; they are removed when the store is opened. A bad entry is an
+// error where it can't be such an incomplete write: before the last segment, or before the mark in it. After the mark, a bad
 // entry ends the log if two reads of the disk agree on it.
 //
 // A snapshot has a version number. The log and the votes have none of their own: they share the version in meta.properties, which

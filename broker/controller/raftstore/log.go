@@ -35,6 +35,7 @@ type Log struct {
 	err      error      // ErrFailed once a failure left the disk unknown
 	maxBytes int64
 	waiter   *Waiter
+	mark     env.File // see mark; nil if there was no space to create it
 }
 
 // WaitBy has StoreLogs wait for room on a full disk where raft can't do with an error.
@@ -50,12 +51,16 @@ func OpenLog(disk env.Disk, dir string) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	durable, err := readMark(disk, dir)
+	if err != nil {
+		return nil, err
+	}
 	for i, name := range names {
 		first, err := strconv.ParseUint(strings.TrimSuffix(name, ".log"), 10, 64)
 		if err != nil || !strings.HasSuffix(name, ".log") {
 			return nil, errors.Join(fmt.Errorf("%w: unexpected file %s in %s", ErrCorrupt, name, dir), l.Close())
 		}
-		s, err := openSegment(disk, dir, first, i == len(names)-1)
+		s, err := openSegment(disk, dir, first, i == len(names)-1, durable)
 		if err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
@@ -63,6 +68,9 @@ func OpenLog(disk env.Disk, dir string) (*Log, error) {
 			return nil, errors.Join(fmt.Errorf("%w: %s should begin at %d", ErrCorrupt, name, l.segments[n-1].next()), s.file.Close(), l.Close())
 		}
 		l.segments = append(l.segments, s)
+	}
+	if err := l.openMark(durable); err != nil {
+		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
 }
@@ -178,7 +186,10 @@ func (l *Log) append(logs []*raft.Log) (failed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	return current.append(logs)
+	if failed, err = current.append(logs); err == nil {
+		l.raiseMark(current)
+	}
+	return failed, err
 }
 
 // segmentFor returns the segment that the next entry goes to.
@@ -215,7 +226,13 @@ func (l *Log) DeleteRange(min, max uint64) error {
 	if last == 0 || max < first || min > last {
 		return nil
 	}
-	l.cut = l.cut || max >= last
+	if max >= last {
+		if err := l.clearMark(); err != nil {
+			l.err = fmt.Errorf("%w: %w", ErrFailed, err)
+			return l.err
+		}
+		l.cut = true
+	}
 	switch {
 	case min <= first && max >= last:
 		return l.removeAll()
@@ -285,6 +302,9 @@ func (l *Log) Close() error {
 	for _, s := range l.segments {
 		errs = append(errs, s.file.Close())
 	}
-	l.segments = nil
+	if l.mark != nil {
+		errs = append(errs, l.mark.Close())
+	}
+	l.segments, l.mark = nil, nil
 	return errors.Join(errs...)
 }

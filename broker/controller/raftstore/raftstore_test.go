@@ -36,7 +36,7 @@ func TestLeftoversAreNoContinuation(t *testing.T) {
 	}
 	// As if the truncation had been forgotten: another entry of the same length over the first one, the old second behind it.
 	other, _ := appendEntry(nil, firstCRC(1), &raft.Log{Index: 1, Term: 2, Data: []byte("cccc")})
-	if _, err := l.segments[0].file.WriteAt(other, 0); err != nil {
+	if _, err := l.segments[0].file.WriteAt(other, 0); errors.Join(err, l.clearMark()) != nil {
 		t.Fatal(err)
 	}
 	l.Close()

@@ -35,6 +35,10 @@ func Replay(disk env.Disk, snapshotDir, logDir string, restore func(*raft.Snapsh
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	durable, err := readMark(disk, logDir)
+	if err != nil {
+		return err
+	}
 	for _, name := range names {
 		first, ok := LogFileFirst(name)
 		if !ok {
@@ -44,7 +48,7 @@ func Replay(disk env.Disk, snapshotDir, logDir string, restore func(*raft.Snapsh
 		if err != nil {
 			return err
 		}
-		_, _, err = VisitLogFile(file, first, func(_ int64, entry *raft.Log) error {
+		end, size, err := VisitLogFile(file, first, func(_ int64, entry *raft.Log) error {
 			switch {
 			case entry.Index < next:
 				return nil
@@ -54,6 +58,9 @@ func Replay(disk env.Disk, snapshotDir, logDir string, restore func(*raft.Snapsh
 			next++
 			return apply(entry)
 		})
+		if err == nil {
+			err = durable.check(path.Join(logDir, name), first, end, size)
+		}
 		if err := errors.Join(err, file.Close()); err != nil {
 			return err
 		}

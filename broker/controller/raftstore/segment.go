@@ -66,8 +66,9 @@ func createSegment(disk env.Disk, dir string, first uint64) (*segment, error) {
 	return &segment{name: name, file: file, first: first}, nil
 }
 
-// openSegment reads a segment. Of the last one what follows the last good entry is cut off; any other must be good to its end.
-func openSegment(disk env.Disk, dir string, first uint64, isLast bool) (*segment, error) {
+// openSegment reads a segment. Of the last one what follows the last good entry is cut off, unless it was durable; any other must be good to
+// its end.
+func openSegment(disk env.Disk, dir string, first uint64, isLast bool, durable mark) (*segment, error) {
 	name := segmentName(dir, first)
 	file, err := disk.Open(name, 0)
 	if err != nil {
@@ -80,7 +81,9 @@ func openSegment(disk env.Disk, dir string, first uint64, isLast bool) (*segment
 	case s.end < size && !isLast:
 		err = fmt.Errorf("%w: %s at %d of %d bytes", ErrCorrupt, name, s.end, size)
 	case s.end < size:
-		err = file.Truncate(s.end)
+		if err = durable.check(name, first, s.end, size); err == nil {
+			err = file.Truncate(s.end)
+		}
 	}
 	if err == nil && isLast {
 		err = s.makeDurable()
