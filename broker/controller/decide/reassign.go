@@ -89,6 +89,11 @@ func cancel(c *partitionChange, topic *metadata.Topic, index int32) *failure {
 	if len(complete) > 0 && len(without(complete, old.Adding)) == 0 && c.election != electUnclean {
 		return failf(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", topic.Name, index)
 	}
+	if len(old.ISR) == 0 && !slices.Contains(old.Adding, old.LastKnownLeader) && len(without(old.ELR, old.Adding)) == len(old.ELR) {
+		// Without a leader, no ISR will ever release the new replicas, and no election counts on them.
+		c.replicas, c.adding, c.removing = without(old.Replicas, old.Adding), nil, nil
+		return nil
+	}
 	c.replicas = append(without(old.Replicas, old.Adding), old.Adding...)
 	c.adding, c.removing = nil, old.Adding
 	return nil
