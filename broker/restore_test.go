@@ -160,6 +160,22 @@ func TestOldestSegmentsDeletedOnAllReplicasStayDeleted(t *testing.T) {
 	})
 }
 
+func TestLogDeletedUnderARunningNodeIsFetchedAgain(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["log.retention.check.interval.ms"] = "5000"
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		check(s.t, env.RemoveAll(a.disk, "data/t-0"))
+		s.await("leadership has moved", func() bool { return b.partition("t").Leader == 2 })
+		s.awaitInSync(b, "t")
+		s.down(b, a)
+		s.up(a)
+		s.wantValues("t", 0, 5)
+	})
+}
+
 // entriesWith returns the names in a directory that contain a text.
 func entriesWith(m *machine, dir, text string) []string {
 	names, err := m.disk.List(dir)

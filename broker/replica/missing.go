@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
@@ -41,6 +42,17 @@ func (p *Partition) checkComplete(log *commitlog.Log, whole bool) error {
 		return nil
 	}
 	return errors.Join(fmt.Errorf("records between offsets %d and %d are missing: %w", start, end-1, errLost), log.Close())
+}
+
+// checkInPlace takes the replica offline if its directory was deleted while the node runs. Appends
+// to the open segment would succeed, and be lost at the next restart. p.mu is held.
+func (p *Partition) checkInPlace() {
+	if p.state != online {
+		return
+	}
+	if _, err := p.manager.cfg.Disk.Stat(p.dir); errors.Is(err, fs.ErrNotExist) {
+		p.fail(fmt.Errorf("the log's directory was deleted: %w", err))
+	}
 }
 
 // resolvePartial decides about a partial log, given the leader's log start offset. p.mu is held.

@@ -68,8 +68,8 @@ func byName(a, b *Partition) int {
 // the segments before the start.
 func (p *Partition) retain(now time.Time) error {
 	p.mu.Lock()
-	if p.state != online {
-		p.mu.Unlock()
+	if p.checkInPlace(); p.state != online {
+		p.unlock()
 		return nil
 	}
 	var err error

@@ -329,6 +329,9 @@ func (e *examination) groups(ctx context.Context) error {
 			if was[i].End >= 0 && is[i].Lag > 0 && was[i].Topic == is[i].Topic && was[i].Partition == is[i].Partition {
 				group.Grew += is[i].End - was[i].End
 			}
+			if is[i].End >= 0 && is[i].Current > is[i].End {
+				group.Ahead = append(group.Ahead, fmt.Sprintf("%s-%d", is[i].Topic, is[i].Partition))
+			}
 		}
 		e.picture.Groups = append(e.picture.Groups, group)
 	}

@@ -15,6 +15,18 @@ func abandonedGroups(c *Cluster) (found []Finding) {
 	return found
 }
 
+// groupsAhead reports offsets that were committed before a log lost records. Such a group shows no lag.
+func groupsAhead(c *Cluster) (found []Finding) {
+	for _, g := range c.Groups {
+		if len(g.Ahead) > 0 {
+			found = append(found, Finding{Warning,
+				fmt.Sprintf("group %s has committed offsets beyond the end of %s, and will skip new records if the log reaches them first", g.Name, list(g.Ahead)),
+				fmt.Sprintf("Choose where it continues: odradek group --reset-offsets --group %s", g.Name)})
+		}
+	}
+	return found
+}
+
 func hangingTransactions(c *Cluster) (found []Finding) {
 	for _, t := range c.Transactions {
 		found = append(found, Finding{Critical, fmt.Sprintf("a transaction of producer %d hangs in %s-%d since %s: consumers with isolation.level=read_committed don't get past it",

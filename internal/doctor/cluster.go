@@ -88,6 +88,8 @@ type Group struct {
 	Members int
 	Lag     int64 // records
 	Grew    int64 // by how many records the lag grew while the picture was gathered
+	// Ahead names the partitions in which the committed offset is beyond the end of the log.
+	Ahead []string
 }
 
 // Transaction is open in a partition, although no coordinator knows of it.
@@ -102,7 +104,7 @@ type Transaction struct {
 // clusterChecks are all checks of a live cluster.
 var clusterChecks = []func(*Cluster) []Finding{
 	noController, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
-	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups,
+	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead,
 	disagreements, clocks, unasked, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
 	reportedProblems,
 }

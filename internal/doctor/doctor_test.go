@@ -41,6 +41,8 @@ func TestClusterFindings(t *testing.T) {
 			partition(c, 1).Leader, partition(c, 1).ISR = -1, nil
 			partition(c, 1).Replicas = []int32{2}
 		}, []string{"critical: 1 partition is offline (orders-1): node 2 is down. Start node 2.", "warning: node 2 is registered and does not run", "warning: 1 topic has a single replica"}},
+		{"group ahead of a log", func(c *Cluster) { c.Groups[1].Ahead = []string{"orders-0"} },
+			[]string{"warning: group done has committed offsets beyond the end of orders-0"}},
 		{"below min.insync.replicas", func(c *Cluster) { partition(c, 0).ISR = []int32{1} },
 			[]string{"critical: 1 partition refuses records with acks=all, for fewer replicas are in sync than min.insync.replicas asks for (orders-0): replicas on nodes 2, 3 have not caught up"}},
 		{"under-replicated", func(c *Cluster) { partition(c, 0).ISR, partition(c, 1).ISR = []int32{1, 2}, []int32{1, 2} },

@@ -61,8 +61,13 @@ func noLeader(c *Cluster) []Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	reason, remedy := c.why(lacking)
-	remedy += ". If the replicas that were in sync are lost, odradek elect-leaders --election-type unclean elects the best of the others"
+	// Without a leader no replica can catch up, so only absent nodes explain anything.
+	reason, remedy := c.why(slices.DeleteFunc(lacking, func(id int32) bool { return !c.node(id).Down && !c.node(id).NoBroker }))
+	const elect = "odradek elect-leaders --election-type unclean elects the best of the remaining ones"
+	if reason == "" {
+		reason, remedy = "no running replica is known to have all records", "Look for offline replicas in the nodes' logs"
+	}
+	remedy += ". If the replicas that were in sync are lost, " + elect
 	return []Finding{{Critical, fmt.Sprintf("%d %s offline (%s): %s", len(names), one(len(names), "partition is", "partitions are"), list(names), reason), remedy}}
 }
 

@@ -252,7 +252,33 @@ func (m *mover) report(ctx context.Context) {
 	if took := time.Since(m.began); copied > 0 {
 		p.Left = time.Duration(float64(took) / float64(copied) * float64(m.all.Bytes-copied))
 	}
+	p.Waiting = m.obstacle(ctx)
 	m.Report(p)
+}
+
+// obstacle describes why none of the moves in progress can advance, or is empty if one can.
+func (m *mover) obstacle(ctx context.Context) (reason string) {
+	var cluster Cluster
+	if cluster.askNodes(ctx, m.Client) != nil || cluster.askPartitions(ctx, m.Client) != nil {
+		return ""
+	}
+	leaderless := map[key]bool{}
+	for _, p := range cluster.Partitions {
+		if p.Leader < 0 {
+			leaderless[key{p.Topic, p.Index}] = true
+		}
+	}
+	for _, move := range m.underWay {
+		added := move.Added()
+		if down := slices.IndexFunc(added, func(id int32) bool { return !m.down[id].IsZero() }); down >= 0 {
+			reason = fmt.Sprintf("node %d is down; its moves are cancelled after %v", added[down], downMax)
+		} else if leaderless[key{move.Topic, move.Index}] {
+			reason = fmt.Sprintf("%s-%d has no leader to copy from; odradek doctor names the cause", move.Topic, move.Index)
+		} else {
+			return ""
+		}
+	}
+	return reason
 }
 
 func (m *mover) byTarget() map[int32][]balance.Move {
