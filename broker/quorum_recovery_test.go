@@ -3,6 +3,7 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -84,6 +85,44 @@ func TestBrokersAheadOfARestoredController(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestHistoriesInOneTermAreNotSpliced(t *testing.T) {
+	onSite(t, []int{1, 2, 3}, func(s *site) {
+		a, b, c := s.three()
+		restart := func(machines ...*machine) {
+			for _, m := range s.machines {
+				m.close()
+			}
+			s.up(machines...)
+		}
+		backups := []*memenv.Disk{b.backUp(), c.backUp()}
+		restart(a, b, c)
+		s.create("lost", 1)
+		s.await("node 1 has the topic", func() bool { return a.partition("lost") != nil })
+		b.close()
+		c.close()
+		b.disk, c.disk = backups[0], backups[1]
+		restart(b, c)
+		for n := range 20 {
+			s.create(fmt.Sprint("after", n), 2)
+		}
+
+		a.start()
+		// If its last term is the later one, node 1 is elected and the others stop instead.
+		s.await("one history has won", func() bool { return a.ready() || a.failed() != nil || b.failed() != nil || c.failed() != nil })
+		followed := a.ready() && a.image().Topics["lost"] == nil
+		a.close()
+		if followed { // the quorum has not happened to use the same term
+			check(s.t, env.RemoveAll(a.disk, "data/__cluster_metadata"))
+			check(s.t, a.disk.Rename("data/__cluster_metadata.superseded", "data/__cluster_metadata"))
+		}
+		recovery, err := controller.PlanRecovery(a.disk, "data")
+		check(s.t, err)
+		if topics := slices.Sorted(maps.Keys(recovery.Image.Topics)); !slices.Equal(topics, []string{"lost"}) {
+			s.t.Errorf("the node's own history has the topics %v, want only the one that it created", topics)
+		}
+	})
 }
 
 func TestRestoredISRIsNotTrusted(t *testing.T) {

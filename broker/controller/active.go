@@ -269,7 +269,7 @@ func (a *active) propose(image *metadata.Image, batch metadata.Batch) (uint64, e
 		a.c.cfg.Logger.Error("metadata change refused: no node could read it", "error", err)
 		return 0, err
 	}
-	future := a.c.raft.Apply(entry, 0)
+	future := a.c.raft.ApplyLog(newEntry(image, entry), 0)
 	if err := a.c.settled(future); err != nil {
 		a.c.cfg.Logger.Info("metadata change failed", "error", err)
 		return 0, err

@@ -29,7 +29,7 @@ func (f *fsm) Apply(log *raft.Log) any {
 	if f.c.failed() {
 		return errFailed
 	}
-	if f.c.Image().Foreign(batch) {
+	if isForeign(f.c.Image(), log, batch) {
 		f.c.stopAhead() // this log has other entries than the leader's at the same indexes and terms
 		return errFailed
 	}

@@ -29,7 +29,7 @@ import (
 //     the active controller rejects one that its own image doesn't contain.
 //   - Raft replaces entries of its log that were committed (beforeTruncation).
 //   - It receives a snapshot of another branch (beforeSnapshot), or a batch that was computed on
-//     another history (metadata.Image.Foreign).
+//     another history (isForeign).
 //   - It is a voter of a quorum that has since been recovered without it (generation.go).
 //
 // A node that has not applied the lost entries yet, because it has just started, lets Raft replace
@@ -164,6 +164,22 @@ func (c *Controller) supersede(cause error) {
 		return
 	}
 	c.fail(errors.Join(cause, c.rejoin.markSuperseded(decide.FloorOf(c.Image()))))
+}
+
+// newEntry returns the entry of the quorum's log for an encoded batch that was computed from an image.
+// Its extension, which earlier releases preserve and ignore, is the image's branch.
+func newEntry(base *metadata.Image, batch []byte) raft.Log {
+	return raft.Log{Data: batch, Extensions: []byte(base.Position().Branch)}
+}
+
+// isForeign reports whether a committed entry was computed on another history than an image's: from a
+// version that the image has not reached, or from the same version of another branch. Raft appends
+// such entries to a diverged log if the restored quorum has used a term again.
+func isForeign(image *metadata.Image, entry *raft.Log, batch metadata.Batch) bool {
+	if batch.BaseVersion != image.Version {
+		return batch.BaseVersion > image.Version
+	}
+	return len(entry.Extensions) > 0 && string(entry.Extensions) != image.Position().Branch
 }
 
 // checkCall returns an error for a call from another node that must not reach Raft.

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -28,8 +29,15 @@ type storedLog struct {
 // error, it returns the state before the error.
 func readLog(disk env.Disk, dir string) (*storedLog, error) {
 	l := &storedLog{image: metadata.NewImage()}
-	return l, raftstore.Replay(disk, path.Join(dir, snapshotsDir), path.Join(dir, logDir), l.restore, l.apply)
+	err := raftstore.Replay(disk, path.Join(dir, snapshotsDir), path.Join(dir, logDir), l.restore, l.apply)
+	if errors.Is(err, errForeignEntry) {
+		return l, nil
+	}
+	return l, err
 }
+
+// errForeignEntry ends a replay where the entries of a restored quorum follow the node's own history.
+var errForeignEntry = errors.New("controller: entry of another history")
 
 func (l *storedLog) restore(meta *raft.SnapshotMeta, state io.Reader) error {
 	image, err := readImage(state)
@@ -40,7 +48,6 @@ func (l *storedLog) restore(meta *raft.SnapshotMeta, state io.Reader) error {
 }
 
 func (l *storedLog) apply(entry *raft.Log) error {
-	l.index, l.term, l.appended = entry.Index, entry.Term, entry.AppendedAt
 	switch entry.Type {
 	case raft.LogConfiguration:
 		l.members = raft.DecodeConfiguration(entry.Data)
@@ -49,9 +56,13 @@ func (l *storedLog) apply(entry *raft.Log) error {
 		if err != nil {
 			return fmt.Errorf("entry %d of the metadata log: %w", entry.Index, err)
 		}
+		if isForeign(l.image, entry, batch) {
+			return errForeignEntry
+		}
 		if image, _, err := l.image.Apply(batch); err == nil { // every node rejected it otherwise
 			l.image, l.committed = image, l.image.Position()
 		}
 	}
+	l.index, l.term, l.appended = entry.Index, entry.Term, entry.AppendedAt
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // A version alone does not identify an image: a quorum that is restored from a backup uses the
@@ -17,8 +16,7 @@ import (
 // found to be ahead.
 
 // historyResource holds the branches as configs, which earlier releases preserve without knowing
-// them. The key is the branch's first version, in a form that sorts. The value is its ID, a space
-// and the ID of the branch before it.
+// them. The key is the branch's first version, in a form that sorts, and the value is its ID.
 var historyResource = ConfigResource{Type: 65}
 
 // branchesMax limits the list. A node that has missed more elections than this is not checked.
@@ -55,29 +53,12 @@ func (i *Image) branchAt(version uint64) (id string, known bool) {
 			latest = key
 		}
 	}
-	id, _, _ = strings.Cut(branches[latest], " ")
-	return id, latest != "" || len(branches) < branchesMax
-}
-
-// Foreign reports whether a committed batch was computed on another history than the image's: from
-// a version that the image has not reached, or from the same version of another branch. Without this
-// check, the new branch of such a batch would hide that the image had diverged.
-func (i *Image) Foreign(batch Batch) bool {
-	if batch.BaseVersion != i.Version {
-		return batch.BaseVersion > i.Version
-	}
-	for _, record := range batch.Records {
-		if r, ok := record.(*ConfigRecord); ok && r.Resource == historyResource && !r.Remove {
-			_, parent, _ := strings.Cut(r.Value, " ")
-			return parent != i.Position().Branch
-		}
-	}
-	return false
+	return branches[latest], latest != "" || len(branches) < branchesMax
 }
 
 // StartBranch returns the records that make the next batch the first of a new branch.
 func (i *Image) StartBranch(id string) []Record {
-	records := []Record{&ConfigRecord{Resource: historyResource, Key: branchKey(i.Version + 1), Value: id + " " + i.Position().Branch}}
+	records := []Record{&ConfigRecord{Resource: historyResource, Key: branchKey(i.Version + 1), Value: id}}
 	keys := slices.Sorted(maps.Keys(i.Configs[historyResource]))
 	for _, key := range keys[:max(len(keys)+1-branchesMax, 0)] {
 		records = append(records, &ConfigRecord{Resource: historyResource, Key: key, Remove: true})

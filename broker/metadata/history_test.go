@@ -40,16 +40,6 @@ func TestContainsTellsAncestorsFromLostImages(t *testing.T) {
 	}
 }
 
-func TestForeignBatchesDoNotHideAFork(t *testing.T) {
-	backup := extend(t, NewImage(), "a")
-	lost, restored := extend(t, backup, "b"), extend(t, backup, "c")
-	next := Batch{BaseVersion: restored.Version, Records: restored.StartBranch("d")}
-	if restored.Foreign(next) || !lost.Foreign(next) || !backup.Foreign(next) || restored.Foreign(Batch{BaseVersion: backup.Version}) {
-		t.Errorf("Foreign is %v for its own image, %v for a fork, %v for an older image and %v for a stale batch; want it only for the second and third",
-			restored.Foreign(next), lost.Foreign(next), backup.Foreign(next), restored.Foreign(Batch{BaseVersion: backup.Version}))
-	}
-}
-
 func TestOldBranchesAreRemovedAndTrusted(t *testing.T) {
 	first := extend(t, NewImage(), "first")
 	image := first
