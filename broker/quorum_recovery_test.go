@@ -111,9 +111,8 @@ func TestHistoriesInOneTermAreNotSpliced(t *testing.T) {
 		a.start()
 		// If its last term is the later one, node 1 is elected and the others stop instead.
 		s.await("one history has won", func() bool { return a.ready() || a.failed() != nil || b.failed() != nil || c.failed() != nil })
-		followed := a.ready() && a.image().Topics["lost"] == nil
 		a.close()
-		if followed { // the quorum has not happened to use the same term
+		if strings.Contains(a.logged(), "following it") { // Raft saw a different term, and replaced entries
 			check(s.t, env.RemoveAll(a.disk, "data/__cluster_metadata"))
 			check(s.t, a.disk.Rename("data/__cluster_metadata.superseded", "data/__cluster_metadata"))
 		}

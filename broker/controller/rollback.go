@@ -153,9 +153,13 @@ func (c *Controller) stopAhead() {
 		_, _, _ = c.heartbeat(ctx, metadata.NewImage(), true, false) // the node stops whatever the outcome
 		cancel()
 	}
+	keep := "stop the voters"
+	if c.rejoin.hasFollowed() {
+		keep += fmt.Sprintf(", put %s in the place of %s,", supersededDir, quorumDir)
+	}
 	c.supersede(fmt.Errorf("%w: the quorum's log went backwards, as after a restore from a backup, and lacks changes that this node has applied "+
-		"(up to version %d). To keep them, stop the voters and run `odradek quorum recover --data %s`. To give them up and follow the quorum, "+
-		"start this node again", ErrSuperseded, c.Image().Version, c.cfg.Dir))
+		"(up to version %d). To keep them, %s and run `odradek quorum recover --data %s`. To give them up and follow the quorum, "+
+		"start this node again", ErrSuperseded, c.Image().Version, keep, c.cfg.Dir))
 }
 
 // supersede stops the node, and has its next process reset the quorum's log.

@@ -34,6 +34,9 @@ type rejoin struct {
 	mu    sync.Mutex
 	state rejoinState
 	saved bool // the file exists
+	// followed is set when Raft has replaced committed entries in this process. The node's own history
+	// is then in the copy, and no longer in its log.
+	followed bool
 }
 
 type rejoinState struct {
@@ -110,6 +113,9 @@ func (r *rejoin) markSuperseded(floor decide.Floor) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.state = rejoinState{Step: stepCopy, Floor: r.state.Floor.Max(floor)}
+	if r.followed {
+		r.state.Step = stepReset
+	}
 	return r.save()
 }
 
@@ -121,7 +127,7 @@ func (r *rejoin) follow() {
 	floor, copied := r.floorOfLog(), copyStores(r.disk, r.dir)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.state.Floor = r.state.Floor.Max(floor)
+	r.state.Floor, r.followed = r.state.Floor.Max(floor), copied == nil
 	if err := errors.Join(copied, r.save()); err != nil {
 		r.logger.Warn("keeping the superseded metadata failed", "error", err)
 	}
@@ -163,7 +169,14 @@ func (r *rejoin) finish(accepted decide.Floor) {
 			return // the next heartbeat tries again
 		}
 	}
-	r.state, r.saved = rejoinState{}, false
+	r.state, r.saved, r.followed = rejoinState{}, false, false
+}
+
+// hasFollowed reports whether the node's own history has moved from its log to the copy.
+func (r *rejoin) hasFollowed() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.followed
 }
 
 // copyStores copies the quorum's stores in a data directory to supersededDir. The copy that was there

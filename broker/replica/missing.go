@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
@@ -44,14 +45,25 @@ func (p *Partition) checkComplete(log *commitlog.Log, whole bool) error {
 	return errors.Join(fmt.Errorf("records between offsets %d and %d are missing: %w", start, end-1, errLost), log.Close())
 }
 
-// checkInPlace takes the replica offline if its directory was deleted while the node runs. Appends
-// to the open segment would succeed, and be lost at the next restart. p.mu is held.
-func (p *Partition) checkInPlace() {
-	if p.state != online {
-		return
+// findDeletedLogs takes replicas offline whose directories were deleted while the node runs. Appends
+// to the open segment would succeed, and be lost at the next restart.
+func (d *logDir) findDeletedLogs() {
+	disk := d.manager.cfg.Disk
+	names, err := disk.List(d.path)
+	if err != nil {
+		return // the next append or checkpoint finds a failed directory
 	}
-	if _, err := p.manager.cfg.Disk.Stat(p.dir); errors.Is(err, fs.ErrNotExist) {
-		p.fail(fmt.Errorf("the log's directory was deleted: %w", err))
+	for _, p := range d.manager.Partitions() {
+		if _, listed := slices.BinarySearch(names, p.String()); listed {
+			continue
+		}
+		p.mu.Lock()
+		if p.home == d && p.state == online {
+			if _, err := disk.Stat(p.dir); errors.Is(err, fs.ErrNotExist) { // it may have been created since
+				p.fail(fmt.Errorf("the log's directory was deleted: %w", err))
+			}
+		}
+		p.unlock()
 	}
 }
 

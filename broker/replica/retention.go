@@ -37,6 +37,7 @@ func (m *Manager) retain() {
 	m.retainWhere(func(*Partition) bool { return true })
 	for _, d := range m.dirs {
 		d.expireTruncated(time.Now())
+		d.findDeletedLogs()
 	}
 	m.armRetention(m.cfg.RetentionCheck)
 }
@@ -68,8 +69,8 @@ func byName(a, b *Partition) int {
 // the segments before the start.
 func (p *Partition) retain(now time.Time) error {
 	p.mu.Lock()
-	if p.checkInPlace(); p.state != online {
-		p.unlock()
+	if p.state != online {
+		p.mu.Unlock()
 		return nil
 	}
 	var err error
