@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,8 +20,9 @@ func TestLogsAreLookedAt(t *testing.T) {
 	late := history.SendOp{Outcome: history.OK, Ended: true, Asked: history.Partition{Topic: "t0"}, Offset: 1 << 40, Acks: history.AcksAll, Done: int64(seconds(5))}
 	o.checks.Acknowledged(&history.Table{Sends: []history.SendOp{late}}, history.Promises{})
 	// The nodes are looked at by number, and the first that lacks it is named.
-	if found := o.result.Violations; len(found) != 1 || !strings.Contains(found[0].Words, "the log of node-2 ends") || !strings.Contains(found[0].Words, "in the ISR [1 2 3]") {
-		t.Errorf("%v", found)
+	fullISR := regexp.MustCompile(`in the ISR \[\d \d \d\]`) // in the order of the replicas, which is random
+	if found := o.result.Violations; len(found) != 1 || !strings.Contains(found[0].Words, "the log of node-2 ends") || !fullISR.MatchString(found[0].Words) {
+		t.Errorf("got %v, want one violation that names node-2 in an ISR of three", found)
 	}
 }
 

@@ -61,7 +61,7 @@ var replicaKeys = table(func(r *Replicas) []Key {
 			Doc: "Time from the start to the first retention check; log.retention.check.interval.ms if that is less."},
 		{Name: "log.retention.check.interval.ms", Field: &r.RetentionCheck, Type: Long, Default: "300000", Rule: atLeast(1), Importance: Medium, Agreement: Own,
 			Doc: "Time between two checks for segments to delete."},
-		{Name: "log.truncated.retention.ms", Field: &r.TruncatedRetention, Type: Long, Default: "604800000", Rule: atLeast(0), Importance: Low, Agreement: Own,
+		{Name: "log.truncated.retention.ms", Field: &r.TruncatedRetention, Type: Long, Default: "604800000", Rule: atLeast(0), Importance: Low, Agreement: Own, WhenSet: true,
 			Doc: "How long a follower keeps a copy of records that it had to truncate although they may have been committed; 0 keeps none."},
 		{Name: "num.recovery.threads.per.data.dir", Field: &r.RecoveryThreads, Type: Int, Default: "2", Rule: atLeast(1), Importance: High, Agreement: Own,
 			Doc: "Logs in each data directory that are opened at the same time at startup."},

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"maps"
 	"slices"
 
 	"odradek/linearizability/history"
@@ -21,6 +20,7 @@ type rollback struct {
 // nodeState is what a node's current process reported last.
 type nodeState struct {
 	partitions map[history.Partition]account
+	order      []history.Partition // the keys of partitions, sorted
 	digest     *account
 }
 
@@ -36,7 +36,11 @@ func (r *rollback) remember(a account) {
 	}
 	switch a.line.Event {
 	case guest.EventPartition:
-		state.partitions[history.Partition{Topic: a.line.Topic, Index: a.line.Partition}] = a
+		p := history.Partition{Topic: a.line.Topic, Index: a.line.Partition}
+		if at, known := slices.BinarySearchFunc(state.order, p, comparePartitions); !known {
+			state.order = slices.Insert(state.order, at, p)
+		}
+		state.partitions[p] = a
 	case guest.EventMetadata:
 		state.digest = &a
 	}
@@ -68,7 +72,7 @@ func (c *Cluster) EndRollback() {
 		if state == nil {
 			continue
 		}
-		for _, p := range slices.SortedFunc(maps.Keys(state.partitions), comparePartitions) {
+		for _, p := range state.order {
 			v.takePartition(state.partitions[p])
 		}
 		if state.digest != nil {
