@@ -128,7 +128,13 @@ func drawMixedDisaster(p *Plan) {
 	}
 	draws := []func(*drawer) []Fault{(*drawer).restoreOne, (*drawer).deleteSegments, (*drawer).readdress, (*drawer).changeLogDirs}
 	for range len(draws) {
-		if p.adoptFaults(p.disasterDrawer(r).scene(draws[r.IntN(len(draws))], p.Phases.Calm)) {
+		faults := p.disasterDrawer(r).scene(draws[r.IntN(len(draws))], p.Phases.Calm)
+		// A node with both a new disk and a new address can register only after its old session
+		// has expired, which may take most of the time that the plan has for healing.
+		if faults.has(Readdress) && p.Schedule.has(WipeDisk) {
+			continue
+		}
+		if p.adoptFaults(faults) {
 			return
 		}
 	}
