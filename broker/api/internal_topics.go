@@ -35,7 +35,7 @@ func segmentBytes(bytes int32) [2]string {
 // segmentBytesMin is the least that segment.bytes may be.
 const segmentBytesMin = 1 << 20
 
-// newTopic is the request to create a topic that somebody asked for: with the defaults, or, for those of coordinators and the
+// newTopic is the request to create a topic that a client asked for: with the defaults, or, for those of coordinators and the
 // schema registry, as their keys say.
 //
 // Where Kafka refuses to make such a topic while there are fewer nodes than its replication factor says, which by default is 3,

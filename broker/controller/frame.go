@@ -22,7 +22,7 @@ import (
 //	                                  body
 //
 // The bodies are Kafka's, of key and version, without Kafka's headers; negative keys are this package's own: helloKey (-1), votersKey (-2),
-// witnessKey (-3), foundingKey (-4), mutationKey (-5) and surveyKey (-6). The status says whether the node answered as the active controller, which Kafka's responses say in a different place each.
+// witnessKey (-3), foundingKey (-4), mutationKey (-5) and surveyKey (-6). The status reports whether the node answered as the active controller, which Kafka's responses say in a different place each.
 const (
 	requestHeader  = 4 + 2 + 2
 	responseHeader = 4 + 1 + 8 + 2

@@ -111,7 +111,7 @@ var (
 // Metrics of consumer groups.
 var (
 	GroupLag = define(Metric{Name: "odradek_group_lag_records", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true,
-		Help: "Records that a group has not read yet, without transaction markers and aborted or deleted records. The node that coordinates the group reports it, at most every 10 seconds anew."})
+		Help: "Records that a group has not read yet, without transaction markers and aborted or deleted records. The node that coordinates the group reports it, and recomputes it at most every 10 seconds."})
 	GroupLagSeconds = define(Metric{Name: "odradek_group_lag_seconds", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true, Greatest: true,
 		Help: "Age of the record that a group reads next, of the partition in which that is oldest; 0 when it has read all."})
 	ConsumerGroupLag = define(Metric{Name: "kafka_consumergroup_lag", Part: "Consumer groups", Labels: []string{"consumergroup", topicLabel}, ByPartition: true,

@@ -115,7 +115,7 @@ func (all *sessions) drop(key [sha256.Size]byte) {
 	if s := all.all[key]; s != nil {
 		delete(all.all, key)
 		s.expiry.Stop()
-		go s.writer.Close() // which waits for what is under way
+		go s.writer.Close() // waits for writes in progress
 		go s.reader.Close()
 	}
 }

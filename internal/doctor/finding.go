@@ -29,7 +29,7 @@ func (u Urgency) String() string { return [...]string{"critical", "warning", "ad
 // MarshalText writes the word for an urgency.
 func (u Urgency) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
 
-// Finding is something that is wrong, with what mends it.
+// Finding is something that is wrong, with its remedy.
 type Finding struct {
 	Urgency Urgency `json:"urgency"`
 	What    string  `json:"finding"`
