@@ -26,7 +26,7 @@ func TestChaosOnTarget(t *testing.T) {
 
 	var runs sync.WaitGroup
 	for _, seed := range []uint64{10, 167} { // draw groups, share groups, transactions, and topics of three replicas
-		plan := chaos.Draw(seed)
+		plan := chaos.DrawUnfocused(seed, chaos.RunDefault)
 		if len(plan.Groups) == 0 || len(plan.Shares) == 0 || len(plan.Copiers) == 0 {
 			t.Errorf("seed %d doesn't draw clients of every kind any more: take another", seed)
 		}
