@@ -198,6 +198,8 @@ func TestArmedCrashesFire(t *testing.T) {
 	}
 	plan := smallPlan(schedule...)
 	plan.Phases.Faults = seconds(at - 3)
+	// Recovery always truncates a preallocated segment; any other only if the power loss tore it.
+	plan.Cluster.Topics[0].Config["preallocate"] = "true"
 	o := observe(t, plan)
 	result := o.pass()
 	for _, struck := range result.Faults {
