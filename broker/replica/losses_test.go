@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -198,18 +199,18 @@ func TestLostLeaderDoesNotLeadByOldMetadata(t *testing.T) {
 func TestAReplicaThatIsLostAgainAndAgainWaits(t *testing.T) {
 	testCluster(t, 2, func(c *cluster) {
 		c.leaveBehind(2, 8)
-		refused := 0
+		var refused atomic.Int32
 		c.nodes[2].disk.SetHook(func(op memenv.Op) error {
-			if op.Kind == memenv.OpWrite && strings.Contains(op.Name, "log-start-offset") && refused < 100 {
-				refused++
+			if op.Kind == memenv.OpWrite && strings.Contains(op.Name, "log-start-offset") && refused.Load() < 100 {
+				refused.Add(1)
 				return env.ErrNoSpace
 			}
 			return nil
 		})
 		c.nodes[1].server.setCut(false)
 		time.Sleep(10 * time.Second)
-		if refused < 3 || refused > 30 {
-			t.Errorf("the disk was asked %d times in 10 s", refused)
+		if n := refused.Load(); n < 3 || n > 30 {
+			t.Errorf("the disk was asked %d times in 10 s", n)
 		}
 		c.nodes[2].disk.SetHook(nil)
 		time.Sleep(5 * time.Second)
