@@ -85,8 +85,9 @@ func endsAt(t *testing.T, voters []int32, victim int32, at int64, next func(*mem
 		if first == nil {
 			continue
 		}
-		if self := first.Image().Brokers[victim]; self != nil && !self.Fenced && changes.Load() < at {
-			disk.SetHook(nil)
+		// The swap disarms the hook in one step: a change that it blocked would block Close too.
+		self, made := first.Image().Brokers[victim], changes.Load()
+		if self != nil && !self.Fenced && made < at && changes.CompareAndSwap(made, -1<<62) {
 			first.Close(false)
 			return false
 		}
