@@ -37,8 +37,8 @@ HOST = $(shell go env GOHOSTOS)-$(shell go env GOHOSTARCH)
 
 # The groups of make help, as TITLE=PATTERN. A target is listed in the first group whose pattern matches its name.
 HELP_GROUPS := Build and install=help|build|install|uninstall|release|docs|clean;$\
-  Simulate and run=sim|sims|regressions|found|mutants|chaos|cluster;$\
-  Test=test|check|race|properties|drawn|fuzz|vulncheck|counts;$\
+  Simulate and run=sim|sims|regressions|found|mutants.*|chaos|cluster;$\
+  Test=test|check|lint|race|properties|drawn|fuzz|vulncheck|counts;$\
   Test end to end=e2e|day-two|scale|.*-test|console-images;$\
   Check compatibility with Kafka=compat.*|differential.*|franz-go;$\
   Measure=bench.*|growth|speed;$\
@@ -141,19 +141,22 @@ sims: build ## run a campaign of simulations on all cores: SEEDS=1..200
 speed: build ## measure the simulator: simulated seconds per second, and seeds per hour: SEEDS=1..20
 	@for plans in --standard ""; do bin/odradek sim $$plans --seeds $(if $(filter command line environment,$(origin SEEDS)),$(SEEDS),1..20) --rerun 0 | tail -n 1 | sed "s/^/$${plans:-drawn} /"; done
 
-test: check build ## run everything that should pass on a new machine
+# The full tests include the short ones, so this does not depend on check.
+test: lint build ## run everything that should pass on a new machine
 	$(GO) test -timeout 60m ./...
 	@$(MAKE) --no-print-directory counts
 	bin/odradek sim --seeds 1..6
 
-check: bin/go.work ## run what every commit has to pass: format, vet, staticcheck, short tests, import rules, guest build
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "run gofmt -w on these" >&2; exit 1; }
-	$(GO) vet ./...
-	$(GO) vet -tags e2e,prometheus,scale ./e2e
-	GOOS=wasip1 GOARCH=wasm $(GO) vet ./cmd/guest ./broker/env/guestenv
-	$(GO) tool staticcheck ./...
+check: lint ## run what every commit has to pass: format, vet, staticcheck, short tests, import rules, guest build
 	$(GUEST_BUILD) -o /dev/null ./cmd/guest
 	$(GO) test -short -timeout 30m ./...
+
+lint: bin/go.work ## check the format, and run vet and staticcheck
+	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "run gofmt -w on these" >&2; exit 1; }
+	$(GO) vet ./...
+	$(GO) vet -tags e2e,prometheus,scale,seaweedfs ./e2e
+	GOOS=wasip1 GOARCH=wasm $(GO) vet ./cmd/guest ./broker/env/guestenv
+	$(GO) tool staticcheck ./...
 
 # Runs without the workspace, because the patched copy of wazero has no version to look up.
 vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL of a copy of the database
@@ -200,6 +203,9 @@ found: regressions ## deprecated name of make regressions
 mutants: build ## inject known bugs into the broker and report which seeds find them: ONLY=name,… SEEDS=1..300 PUBLISH=file.md RESULTS=file; or random bugs: SAMPLE=60 SEED=1 CLASSES=file
 	@bin/odradek mutants $(if $(SAMPLE),--random $(SAMPLE) --seed $(SEED)) $(if $(CLASSES),--classes $(CLASSES)) $(if $(ONLY),--only $(ONLY)) $(if $(filter command line environment,$(origin SEEDS)),--seeds $(SEEDS)) $(if $(PUBLISH),--publish $(PUBLISH)) $(if $(RESULTS),--results $(RESULTS))
 
+mutants-why: bin/go.work ## measure whether sim --why names the cause of ten known bugs: PUBLISH=file.md RESULTS=file
+	@$(GO) run ./internal/why/proof $(if $(PUBLISH),-publish $(PUBLISH)) $(if $(RESULTS),-results $(RESULTS))
+
 e2e: build ## test real clusters, plain and secured, with kcat (installed if missing) and franz-go: RUN=pattern of tests
 	@command -v kcat >/dev/null || { apt-get update -q && apt-get install -y -q kcat; }
 	go test -tags e2e -count 1 -timeout 60m -v $(if $(RUN),-run '$(RUN)') ./e2e
@@ -241,6 +247,9 @@ compat-nojava: build ## run kcat, Python, JavaScript and Go clients on odradek: 
 compat-mirror: build ## move topics, settings, ACLs and schemas from Kafka to odradek and back, and compare them: PEER=directory of Kafka's scripts RECORDS=200000
 	@$(foreach v,PEER RECORDS,$(if $($(v)),$(v)="$($(v))")) compat/mirror
 
+compat-tiering: bin/odradek ## compare what clients see of tiered storage on odradek and on Kafka: PEER=directory of Kafka's scripts RUN=pattern RECORD=1
+	@$(foreach v,PEER RUN RECORD SIDES,$(if $($(v)),$(v)="$($(v))")) compat/tiering/run
+
 differential: build ## send random requests to odradek and Kafka and compare the responses: PEER= CHECKS=100 SEED= MOVES=12 KEEP=name RECORD=number
 	@PEER=$(PEER) $(if $(RECORD),RECORD=$(RECORD)) $(if $(CHECKS),CHECKS=$(CHECKS)) $(if $(filter command line environment,$(origin SEED)),SEED=$(SEED)) $(if $(MOVES),MOVES=$(MOVES)) $(if $(KEEP),KEEP=$(KEEP)) compat/differential
 
@@ -264,6 +273,10 @@ bench-groups: bin/odradek ## compare rebalances, coordinator failover and commit
 bench-mirror: bin/odradek ## compare odradek mirror with Kafka's MirrorMaker 2, in alternating runs: PEER=directory, BYTES=1000000000 ROUNDS=3 PUBLISH=file.md
 	@$(foreach v,PEER BYTES SIZES ROUNDS PUBLISH,$(if $($(v)),$(v)="$($(v))")) bench/mirror
 
+bench-tiering: bin/odradek ## measure tiered storage: producing, cold reads compared with Kafka, and replacing a node: PEER=directory, ROWS="produce read replace" GIB=10 ROUNDS=3 PUBLISH=file.md
+	@$(GO) build -o bin/tiering ./bench/tiering
+	@$(foreach v,PEER ROWS PRODUCE_GIB READ_GIB GIB SEGMENT_MIB ROUNDS WARMUP PUBLISH,$(if $($(v)),$(v)="$($(v))")) bench/tiering/run
+
 bench-faults: build ## measure three brokers under faults: FAULTS=leader-kill, rolling-restart, reassignment, slow-disk, rebalance or file, REPORT=file.html
 	@dir=$$(mktemp -d); trap 'bin/odradek cluster down --dir '$$dir'; rm -rf '$$dir EXIT; \
 	  bin/odradek cluster up --slow-disks --nodes 3 --dir $$dir --port 24092 >$$dir/up; \
@@ -276,9 +289,21 @@ metrics-test: ## test metrics, alerts and dashboard with a real Prometheus (Debi
 	@command -v promtool >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends prometheus; }
 	go test -tags e2e,prometheus -count 1 -timeout 30m -v -run '^TestPrometheus$$' ./e2e
 
-examples-test: bin/odradek ## run the examples of docs/stream-and-batch.md and check all totals; installs Java and Maven (Debian) if missing
+tiering-test: bin/go.work ## test tiered storage on SeaweedFS, and kill it and brokers under load; uses weed from PATH, or installs it with micromamba
+	@command -v weed >/dev/null || [ -x bin/seaweedfs/bin/weed ] || { \
+	  command -v micromamba >/dev/null || { echo "tiering-test needs SeaweedFS's weed in PATH, or micromamba to install it" >&2; exit 2; }; \
+	  $(MAKE) --no-print-directory bin/seaweedfs/bin/weed; }
+	PATH="$$PATH:$(CURDIR)/bin/seaweedfs/bin" $(GO) test -tags e2e,seaweedfs -count 1 -timeout 20m -v -run '^TestSeaweedFS$$' ./e2e
+
+bin/seaweedfs/bin/weed:
+	micromamba create -y -q -p "$(CURDIR)/bin/seaweedfs" -c conda-forge seaweedfs=4.18
+
+examples-test: build ## run the examples of docs/stream-and-batch.md, docs/any-language.md and docs/your-own-program.md; installs Java, Maven and Python's venv (Debian) if missing
 	@command -v javac >/dev/null && command -v mvn >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends default-jdk-headless maven; }
+	@python3 -c 'import ensurepip' 2>/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends python3-venv; }
 	@examples/stream-and-batch/check
+	@examples/check-services
+	@examples/go-services/check
 
 docs: bin/go.work ## update the generated pages of docs/: command-line.md, configuration.md, the key lists of compatibility.md, metrics.md and scenarios.md
 	$(GO) test ./cmd/odradek -count=1 -run '^TestGeneratedPages$$' -args -rewrite

@@ -31,6 +31,9 @@ import (
 	"odradek/broker/secure"
 	"odradek/broker/server"
 	"odradek/internal/protocol/logreport"
+	"odradek/internal/tier"
+	"odradek/internal/tier/backup"
+	"odradek/internal/tier/store"
 )
 
 // Options configure a broker.
@@ -56,6 +59,8 @@ type Options struct {
 	// Schemas validates the records of topics that require a schema. If it is nil, all records are
 	// accepted.
 	Schemas api.Schemas
+	// Store is the object store that remote.log.storage.url names. It must be set if that key is.
+	Store store.Store
 	// Intercept lets tests wrap the handler of all requests.
 	Intercept func(server.Handler) server.Handler
 }
@@ -73,6 +78,8 @@ type Broker struct {
 	dirs        []controller.DataDir
 	controller  *controller.Controller
 	replicas    *replica.Manager
+	tiers       *tier.Node // nil if the node has no object store
+	backups     *backup.Service
 	groups      *groups
 	quotas      *quota.Manager
 	budgets     budgets
@@ -123,6 +130,9 @@ func Start(o Options) (*Broker, error) {
 }
 
 func (b *Broker) start() error {
+	if err := b.openTiers(); err != nil {
+		return err
+	}
 	if err := b.openDirs(); err != nil {
 		return err
 	}
@@ -157,12 +167,15 @@ func (b *Broker) start() error {
 	b.openShares()
 	b.openTransactions()
 	b.openLag()
+	b.openBackups()
 	b.acls = b.authorizer()
 	b.handler = api.New(api.Config{
 		NodeID: b.node.ID, Static: b.options.Static, Controller: indexedController{b.controller},
 		Replicas: api.ReplicasOf(b.replicas), Groups: b.groups, Quotas: b.quotas, Mutate: b.mutate, Logger: b.loggers.Logger("api"), Loggers: b.loggers,
 		Transactions: b.transactions, Enlist: b.transactions.client, ACLs: b.acls, CheckListeners: b.checkListeners, Schemas: b.options.Schemas,
 		ShareStates: b.shares.states, Shares: b.shares.partitions, ShareStore: b.shares.persister, Requests: b.metrics.requests,
+		Backups:      b.backups.Handle,
+		TierProblems: b.tierProblems,
 	})
 	front.Handler = b.handler
 	if b.options.Intercept != nil {
@@ -345,8 +358,8 @@ func (b *Broker) openController(ready <-chan struct{}) error {
 		Listen: listen, Advertise: advertise, DialsOut: b.dialsOut(), Controllers: voters(b.node),
 		Bootstrap: b.node.Bootstrap, Controls: b.node.Voter, JoinsVoters: b.node.JoinsVoters,
 		Host: clients.AdvertisedHost, Port: clients.AdvertisedPort, Endpoints: b.endpoints(), Rack: b.node.Rack, CordonedIndexed: b.cordoned, Ready: ready, Static: b.options.Static.Values(), Users: b.users.initial,
-		InitialLevel: metadata.LevelNamed(b.node.InitialMetadataVersion),
-		Control:      b.node.Control, Mutate: b.countMutation, LogDirs: b.describeDirs, Logs: b.logReporter(),
+		InitialLevel: metadata.LevelNamed(b.node.InitialMetadataVersion), StoreURL: b.node.Tiering.URL,
+		Control: b.node.Control, Mutate: b.countMutation, LogDirs: b.describeDirs, Logs: b.logReporter(),
 		Logger: b.loggers.Logger("controller"), OnFailure: b.options.OnFailure,
 	})
 	if err != nil {
@@ -394,6 +407,7 @@ func (b *Broker) openReplicas() error {
 		OnStorageFailure: b.options.OnFailure,
 		OpenFiles:        b.openFiles,
 		Traffic:          b.metrics.traffic,
+		Tiers:            b.tiers,
 		Replicas:         b.node.Replicas,
 		Compaction:       b.node.Cleaner,
 		Scrub:            &b.node.Scrub,
@@ -484,6 +498,9 @@ func (b *Broker) close() error {
 	var errs []error
 	close(b.closing)
 	b.background.Wait()
+	if b.backups != nil {
+		b.backups.Close()
+	}
 	for _, s := range b.servers {
 		errs = append(errs, s.Close())
 	}
@@ -507,6 +524,9 @@ func (b *Broker) close() error {
 		err := b.replicas.Close()
 		clean = err == nil && b.replicas.ClosedWhole()
 		errs = append(errs, err)
+	}
+	if b.tiers != nil {
+		b.tiers.Close()
 	}
 	if b.controller != nil {
 		errs = append(errs, b.controller.Close(clean))

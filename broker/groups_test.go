@@ -20,6 +20,7 @@ import (
 	"odradek/broker/secure/oauth"
 	"odradek/broker/secure/tlsnet"
 	"odradek/internal/base/testutil"
+	"odradek/internal/tier/store"
 )
 
 // testCluster is a set of in-memory brokers on one network, each with its own disk.
@@ -28,6 +29,7 @@ type testCluster struct {
 	network *memenv.Net
 	voters  string
 	brokers map[int]*Broker
+	store   store.Store
 }
 
 // testMax bounds every wait in a test. Only a badly overloaded machine comes close to it.
@@ -94,7 +96,7 @@ func (c *testCluster) start(id int, settings []config.Property) {
 		c.t.Fatal(err)
 	}
 	b, err := Start(Options{
-		Env:    env.Env{Net: c.network, Disk: memenv.NewDisk()},
+		Env: env.Env{Net: c.network, Disk: memenv.NewDisk()}, Store: c.store,
 		Static: static, Logger: slog.New(slog.DiscardHandler), PanicIsFatal: true, TLS: tlsnet.Open, OAuth: oauth.Open,
 		OnFailure: func(err error) { c.t.Errorf("node %d failed: %v", id, err) },
 	})

@@ -86,6 +86,7 @@ func (b *Broker) measure(m *metrics.Measures) {
 	b.measurePartitions(m)
 	b.measureProblems(m)
 	b.measureScrub(m)
+	b.measureTiers(m)
 	b.metrics.requests.Measure(m)
 	b.metrics.traffic.Measure(m)
 	b.measureLag(m)
@@ -148,7 +149,7 @@ const lostRangesMax = 100
 // zero.
 func (b *Broker) measureProblems(m *metrics.Measures) {
 	counts := map[problem.Kind]float64{}
-	for _, p := range b.replicas.Problems() {
+	for _, p := range append(b.replicas.Problems(), b.tierProblems()...) {
 		counts[p.Kind]++
 		if p.Kind == problem.RecordsLost && counts[p.Kind] <= lostRangesMax {
 			m.Add(metrics.OffsetsLost, float64(p.EndOffset-p.StartOffset), fmt.Sprintf("%s-%d:%d-%d", p.Topic, p.Partition, p.StartOffset, p.EndOffset-1))

@@ -43,8 +43,7 @@ func (b *Broker) topicSettings(img *metadata.Image, topic string) replica.TopicS
 	return replica.SettingsOf(b.layers(img).Topic(set))
 }
 
-// followLimits applies dynamic changes of connection limits, replication throttles and cordoned
-// directories.
+// followLimits applies dynamic changes of connection limits, throttles and cordoned directories.
 func (b *Broker) followLimits(img *metadata.Image, delta *metadata.Delta) {
 	if !slices.ContainsFunc(delta.Configs, func(r metadata.ConfigResource) bool { return r.Type == metadata.ResourceBroker }) {
 		return
@@ -59,6 +58,10 @@ func (b *Broker) followLimits(img *metadata.Image, delta *metadata.Delta) {
 	b.replicas.SetLimits(copying.Leader, copying.Follower, copying.Move)
 	b.replicas.SetEveningRate(layers.Balancing().Rate)
 	b.replicas.Cordon(b.cordoned(img))
+	if b.tiers != nil {
+		tiering := layers.Tiering()
+		b.tiers.SetRates(tiering.CopyBytesPerSecondMax, tiering.FetchBytesPerSecondMax)
+	}
 }
 
 // cordoned returns the data directories that accept no new replicas.

@@ -1,91 +1,186 @@
 package chaos
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"strconv"
 )
 
-// An App is a user's program that replaces the plan's clients. It runs as several instances, which
-// are killed and restarted.
+// An App is a user's program that replaces the plan's clients. It consists of one or more services.
+// Each runs as several instances, which are killed and restarted.
 type App struct {
-	Instances int `json:"instances"`
-	// Unmodified is set for a program that does not use package sim/app. Args are then its command
-	// line, and it is restarted if it exits with an error.
-	Unmodified bool `json:"unmodified,omitempty"`
-	// Args are the arguments of each instance, and Env its environment variables.
-	Args []string          `json:"args,omitempty"`
-	Env  map[string]string `json:"env,omitempty"`
+	// Instances, Unmodified, Args and Env describe an app that has only one service, named
+	// AppService. See Service for their meaning. They must not be set together with Services.
+	Instances  int               `json:"instances,omitempty"`
+	Unmodified bool              `json:"unmodified,omitempty"`
+	Args       []string          `json:"args,omitempty"`
+	Env        map[string]string `json:"env,omitempty"`
+	// Services are the app's named services. AllServices covers both forms.
+	Services []Service `json:"services,omitempty"`
 	// Topics are created before the instances start.
 	Topics []AppTopic `json:"topics,omitempty"`
-	Kills  []Kill     `json:"kills,omitempty"`
+	// Inputs are produced by a built-in client while the instances run.
+	Inputs        []Input        `json:"inputs,omitempty"`
+	Kills         []Kill         `json:"kills,omitempty"`
+	NetworkFaults []NetworkFault `json:"network_faults,omitempty"`
+	// Pipelines are checked at the end of the run.
+	Pipelines []Pipeline `json:"pipelines,omitempty"`
 }
 
 // An AppTopic is a topic of a user's program. Unlike the cluster's topics, it holds records that
 // are not in the clients' history.
 type AppTopic struct {
-	Name       string `json:"name"`
-	Partitions int    `json:"partitions"`
+	Name       string            `json:"name"`
+	Partitions int               `json:"partitions"`
+	Config     map[string]string `json:"config,omitempty"` // Kafka's topic keys
 }
 
 // AppPartitions is the default number of partitions of an app's topic.
 const AppPartitions = 3
 
-// On returns the topic as it is created on a cluster, with up to three replicas.
+// appReplicas is the replication factor of an app's topics, if the cluster has enough nodes.
+const appReplicas = 3
+
+// On returns the topic as it is created on a cluster, with up to three replicas. On a smaller
+// cluster, min.insync.replicas is lowered to the number of nodes.
 func (t AppTopic) On(c *Cluster) Topic {
-	return Topic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: min(3, c.Nodes)}
+	const key = "min.insync.replicas"
+	topic := Topic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: min(appReplicas, c.Nodes), Config: maps.Clone(t.Config)}
+	if insync, err := strconv.Atoi(t.Config[key]); err == nil && insync > c.Nodes && insync <= appReplicas {
+		topic.Config[key] = strconv.Itoa(c.Nodes)
+	}
+	return topic
+}
+
+// ClusterWithAppTopics returns the cluster, with the topics of the plan's app after its own.
+func (p *Plan) ClusterWithAppTopics() Cluster {
+	c := p.Cluster
+	if p.App == nil {
+		return c
+	}
+	c.Topics = slices.Clone(c.Topics)
+	for _, t := range p.App.Topics {
+		if p.Cluster.topic(t.Name) == nil {
+			c.Topics = append(c.Topics, t.On(&c))
+		}
+	}
+	return c
+}
+
+func (a *App) hasTopic(name string) bool {
+	return slices.ContainsFunc(a.Topics, func(t AppTopic) bool { return t.Name == name })
+}
+
+// AddImpliedTopics adds the topics that inputs and pipelines name but Topics does not list, with
+// default settings.
+func (a *App) AddImpliedTopics() {
+	var names []string
+	for _, input := range a.Inputs {
+		names = append(names, input.Topic)
+	}
+	for _, pipeline := range a.Pipelines {
+		names = append(names, pipeline.From, pipeline.To)
+	}
+	for _, name := range names {
+		if !a.hasTopic(name) {
+			a.Topics = append(slices.Clip(a.Topics), AppTopic{Name: name, Partitions: AppPartitions})
+		}
+	}
 }
 
 // A Kill kills an instance, like kill -9, and restarts it after a delay.
 type Kill struct {
 	At       Duration `json:"at"`
 	For      Duration `json:"for"`
-	Instance int      `json:"instance"` // counted from 1
+	Service  string   `json:"service,omitempty"` // empty for AppService
+	Instance int      `json:"instance"`          // counted from 1 within the service
 	// Graceful sends SIGTERM instead, and kills an app's instance only if it is still running when
 	// the restart is due.
 	Graceful bool `json:"graceful,omitempty"`
+	// PowerLoss cuts the power of an app's instance instead. Its disk loses some of the unsynced
+	// writes, and its peers are not notified. Real processes (package proc) are only killed.
+	PowerLoss bool `json:"power_loss,omitempty"`
 }
 
 // End returns the time at which the instance is restarted.
 func (k Kill) End() Duration { return k.At + k.For }
 
-// String describes the kill in one line.
-func (k Kill) String() string {
-	verb := "kill"
-	if k.Graceful {
-		verb = "stop"
+// Target returns the name of the instance, such as "billing-2".
+func (k Kill) Target() string { return InstanceName(k.Service, k.Instance) }
+
+// Kind returns "kill", "stop" or "power-loss".
+func (k Kill) Kind() string {
+	switch {
+	case k.Graceful:
+		return "stop"
+	case k.PowerLoss:
+		return "power-loss"
 	}
-	return fmt.Sprintf("%s %s app-%d for %s", k.At, verb, k.Instance, k.For)
+	return "kill"
 }
 
-// instancesMax is the maximum number of instances of an app.
-const instancesMax = 32
+// String describes the kill in one line.
+func (k Kill) String() string {
+	return fmt.Sprintf("%s %s %s for %s", k.At, k.Kind(), k.Target(), k.For)
+}
 
-func (a *App) check(c *Cluster, phases Phases) error {
-	if a.Instances < 1 || a.Instances > instancesMax {
-		return fmt.Errorf("instances must be between 1 and %d, got %d", instancesMax, a.Instances)
-	}
-	for _, name := range slices.Sorted(maps.Keys(a.Env)) {
-		if name == "" || strings.ContainsAny(name, "=\x00") {
-			return fmt.Errorf("env: a name must not be empty or contain '=' or NUL, got %q", name)
-		}
+// Validate returns the first error in the parts of the app that do not depend on a plan, which is
+// everything except its faults. The error starts with the entry's path, such as "topics[2]".
+func (a *App) Validate() error {
+	if err := a.checkServices(); err != nil {
+		return err
 	}
 	if len(a.Topics) > topicsMax {
 		return fmt.Errorf("topics: too many topics: got %d, the maximum is %d", len(a.Topics), topicsMax)
+	}
+	cluster := &Cluster{Nodes: appReplicas}
+	for i, t := range a.Topics {
+		if err := cluster.checkTopic(t.On(cluster)); err != nil {
+			return fmt.Errorf("topics[%d]: %w", i, err)
+		}
+		if cluster.topic(t.Name) != nil {
+			return fmt.Errorf("topics[%d]: the plan already has a topic named %q", i, t.Name)
+		}
+		cluster.Topics = append(cluster.Topics, t.On(cluster))
+	}
+	return cmp.Or(a.checkInputs(cluster), checkPipelines(a.Pipelines))
+}
+
+func (a *App) check(c *Cluster, phases Phases) error {
+	if err := a.Validate(); err != nil {
+		return err
 	}
 	for i, t := range a.Topics {
 		if err := c.checkTopic(t.On(c)); err != nil {
 			return fmt.Errorf("topics[%d]: %w", i, err)
 		}
-		if c.topic(t.Name) != nil || slices.ContainsFunc(a.Topics[:i], func(other AppTopic) bool { return other.Name == t.Name }) {
+		if c.topic(t.Name) != nil {
 			return fmt.Errorf("topics[%d]: the plan already has a topic named %q", i, t.Name)
 		}
 	}
 	for i, k := range a.Kills {
-		if k.Instance < 1 || k.Instance > a.Instances || k.For <= 0 || k.At < phases.Calm || k.End() > phases.FaultsEnd() {
-			return fmt.Errorf("kills[%d]: must target one of the instances 1 to %d between %s and %s, got %s", i, a.Instances, phases.Calm, phases.FaultsEnd(), k)
+		if !a.hasInstance(k.Target()) || k.For <= 0 || k.At < phases.Calm || k.End() > phases.FaultsEnd() {
+			return fmt.Errorf("kills[%d]: must target one of the instances between %s and %s, got %s", i, phases.Calm, phases.FaultsEnd(), k)
+		}
+		if k.Graceful && k.PowerLoss {
+			return fmt.Errorf("kills[%d]: graceful and power_loss cannot be combined", i)
+		}
+	}
+	for i, f := range a.NetworkFaults {
+		if err := f.check(a, c, phases); err != nil {
+			return fmt.Errorf("network_faults[%d]: %w", i, err)
 		}
 	}
 	return nil
+}
+
+// DropOrphanedFaults removes the kills and network faults of instances that the app does not have.
+// Call it after lowering a number of instances.
+func (a *App) DropOrphanedFaults() {
+	a.Kills = slices.DeleteFunc(slices.Clone(a.Kills), func(k Kill) bool { return !a.hasInstance(k.Target()) })
+	a.NetworkFaults = slices.DeleteFunc(slices.Clone(a.NetworkFaults), func(f NetworkFault) bool {
+		return !a.hasInstance(f.Instance) || !f.hasValidPeer(a, nodesMax)
+	})
 }

@@ -79,6 +79,9 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 		if slices.ContainsFunc(operatorKinds(), func(r kindSpec) bool { return r.kind == k }) {
 			continue // see TestSeedsIncludeEveryOperatorFault
 		}
+		if k.OnStore() {
+			continue // see TestTieredPlansHaveEveryFeature
+		}
 		if k == Misconfigure {
 			continue // see TestFirstSeedsHaveExtremeSettings
 		}

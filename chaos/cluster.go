@@ -32,6 +32,9 @@ type Cluster struct {
 	// Real processes (package proc) do not require authentication.
 	Mechanism string `json:"mechanism,omitempty"`
 	Quorum    Quorum `json:"quorum,omitzero"`
+	// ObjectStore adds an object store for tiered topics, and sets remote.log.storage.url. It exists
+	// only in simulations.
+	ObjectStore bool `json:"object_store,omitempty"`
 	// Quotas are set once the topics exist.
 	Quotas []Quota `json:"quotas,omitempty"`
 	// Buggify enables points at which brokers choose a legal but rare behaviour.
@@ -46,7 +49,10 @@ type Buggify struct {
 }
 
 // BuggifyPoints lists the broker's buggify points, in the broker's order.
-var BuggifyPoints = []string{"roll-early", "refuse-append", "forsake-append", "sip-fetched", "fetch-little", "skip-heartbeat", "late-metadata", "late-sync", "slow-compaction", "late-markers", "skip-snapshot"}
+var BuggifyPoints = []string{"roll-early", "refuse-append", "forsake-append", "sip-fetched", "fetch-little", "skip-heartbeat", "late-metadata", "late-sync", "slow-compaction", "late-markers", "skip-snapshot", "lose-tier-commit", "small-pages"}
+
+// tierBuggifyPoints are the BuggifyPoints that only plans with tiered topics enable.
+var tierBuggifyPoints = []string{"lose-tier-commit", "small-pages"}
 
 // A Topic is created in the calm phase.
 type Topic struct {
@@ -94,6 +100,9 @@ func (c *Cluster) topic(name string) *Topic {
 	}
 	return &c.Topics[i]
 }
+
+// HasTopic reports whether a topic is one of Topics.
+func (c *Cluster) HasTopic(name string) bool { return c.topic(name) != nil }
 
 // MinInsyncReplicas returns the topic's min.insync.replicas, or else the cluster's, or else Kafka's
 // default of 1. If nodes start with different values, it returns the lowest, because any of them

@@ -50,6 +50,13 @@
 // "group_config" in the cluster holds group keys by group name. "extremes" marks the settings that
 // were generated from the keys' declared ranges; settings.go explains which checks they affect.
 //
+// "object_store": true in the cluster adds a store for topics with remote.storage.enable=true, and
+// allows the faults of store.go. "restore", such as {"backup_at": "20s"}, ends the run with the loss
+// of all nodes; see [ClusterRestore].
+//
+// "branch", such as {"at": "12.5s", "number": 3}, makes a simulation diverge at that time; see
+// [Branch].
+//
 // "side" holds clients with behaviours that the main clients lack: "waiters", "transactors",
 // "keepers", "strangers", "renewers", "monitors" and "topic_changes". See [SideClients].
 //

@@ -18,6 +18,9 @@ import "slices"
 //     replica may be on the failed node, and waiting for it would be correct.
 //   - (d) No replica is moved, because the failed node could be the source or the destination.
 //
+// A simulation also waives progress if the failed node had just won a comparison of logs, which a
+// plan can't predict (check.View.AwaitsDownNode).
+//
 // Of the kinds with the trait mayStay, the generator only uses crashes. In franz-go, requests to an
 // unresponsive node block other requests, including metadata refreshes, each for a full timeout.
 // The clients' recovery time would have no bound.
@@ -43,7 +46,7 @@ func (p *Plan) survivorsSuffice() bool {
 // mayLeaveOneDown reports whether the cluster can make progress with one node down, whatever the
 // faults: it has three nodes or more, every topic has a spare replica, and no replica is moved.
 func (p *Plan) mayLeaveOneDown() bool {
-	return p.Cluster.Nodes >= 3 && len(p.Reassignments)+len(p.ReplicaMoves)+len(p.Operations) == 0 && !slices.ContainsFunc(p.Cluster.Topics, func(t Topic) bool {
+	return p.Cluster.Nodes >= 3 && len(p.Reassignments)+len(p.ReplicaMoves)+len(p.Operations) == 0 && !slices.ContainsFunc(p.ClusterWithAppTopics().Topics, func(t Topic) bool {
 		insync := p.Cluster.MinInsyncReplicas(t)
 		return insync < 2 || t.ReplicationFactor <= insync
 	})

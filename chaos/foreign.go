@@ -41,7 +41,7 @@ const segmentBytesMin = 1 << 20
 // member depends on that cluster's settings.
 func (p Plan) OnForeign(f Foreign) Plan {
 	p.Schedule, p.Reassignments, p.ReplicaMoves, p.Operations, p.Rights, p.VoterChanges, p.Mirrors, p.App = nil, nil, nil, nil, nil, nil, nil, nil
-	p.Migration, p.Extremes = nil, nil
+	p.Migration, p.Restore, p.Extremes, p.Conformance = nil, nil, nil, 0
 	rename := func(name *string) { *name = f.Prefix + *name }
 	renameAll := func(names *[]string) {
 		*names = slices.Clone(*names)
@@ -100,7 +100,9 @@ func (p Plan) OnForeign(f Foreign) Plan {
 func (c *Cluster) foreignTopic(t Topic, nodes int) Topic {
 	config := map[string]string{}
 	for key, value := range t.Config {
-		config[key] = value
+		if !slices.Contains([]string{tieredKey, localAgeKey, localBytesKey}, key) { // the cluster may have no object store
+			config[key] = value
+		}
 	}
 	if _, set := config["internal.segment.bytes"]; set { // Kafka reserves this key for its tests
 		delete(config, "internal.segment.bytes")

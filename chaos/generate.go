@@ -30,7 +30,16 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // (generate_recovery.go), and one seed in 24 migrates topics between two clusters
 // (generate_migration.go). One seed in ten has many elections, a lasting one-way partition or slow
 // replicas (generate_histories.go). Most plans also have extreme settings (generate_settings.go).
+// A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
+// requests (conformance.go).
 func DrawFor(seed uint64, total time.Duration) Plan {
+	p := generateBySeed(seed, total)
+	generateTiering(&p)
+	generateConformance(&p)
+	return p
+}
+
+func generateBySeed(seed uint64, total time.Duration) Plan {
 	var p Plan
 	switch {
 	case focusOf(seed) != nil:

@@ -1,47 +1,147 @@
 package chaos
 
 import (
+	"cmp"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
-// killIntervalMs is the mean time between two kills of an instance.
-const killIntervalMs = 5000
+// killIntervalsMs are the mean times between two kills of an instance. With the clients' default
+// session timeouts, one kill blocks a group for the rest of the fault phase. Only seeds with rare
+// kills therefore expose a working consumer to the other faults.
+var killIntervalsMs = []option[int]{{5000, 2}, {15_000, 2}, {60_000, 2}}
 
 // gracefulShare is the fraction of an unmodified program's kills that start with SIGTERM.
-const gracefulShare = 1.0 / 3
+// powerLossShare is the fraction of the other kills that are a power loss.
+const (
+	gracefulShare  = 1.0 / 3
+	powerLossShare = 1.0 / 3
+)
+
+// DrawForApp generates the plan to which WithAppOf adds a user's program. It is DrawUnfocused without
+// the faults that corrupt fetch responses. Several client libraries do not verify checksums by
+// default, so nothing shows which records such a response has delivered.
+func DrawForApp(seed uint64, total time.Duration) Plan {
+	p := DrawUnfocused(seed, total)
+	p.Schedule = slices.DeleteFunc(p.Schedule, func(f Fault) bool { return f.Kind == BitRot || f.Kind == Decay })
+	return p
+}
 
 // WithApp is WithAppOf for a program that uses package sim/app.
 func WithApp(p Plan, instances int, args []string) Plan {
 	return WithAppOf(p, App{Instances: instances, Args: args})
 }
 
-// WithAppOf returns the plan with its clients replaced by a user's program. It generates the app's
-// kills, at random times in the fault phase. The program's topics are as durable as the cluster
-// allows: records are synced before they are acknowledged, and stored on two replicas if there are
-// two nodes.
+// WithAppOf returns the plan with its clients and topics replaced by those of a user's program. It
+// generates the app's kills and network faults, at random times in the fault phase. The program's
+// topics are as durable as the cluster allows: records are synced before they are acknowledged, and
+// stored on two replicas if there are two nodes.
 func WithAppOf(p Plan, app App) Plan {
 	p.Producers, p.Consumers, p.Deleters, p.Copiers, p.Groups, p.Shares = nil, nil, nil, nil, nil, nil
-	p.Reassignments, p.Rights, p.Operations, p.VoterChanges, p.Mirrors = nil, nil, nil, nil, nil
-	p.Side, p.Migration = SideClients{}, nil
+	p.Reassignments, p.ReplicaMoves, p.Rights, p.Operations, p.VoterChanges, p.Mirrors = nil, nil, nil, nil, nil, nil
+	p.Side, p.Migration, p.Succession = SideClients{}, nil, false
+	p.Extremes = slices.DeleteFunc(slices.Clone(p.Extremes), func(e Extreme) bool { return e.Topic+e.Group != "" })
+	p.Conformance, p.ValidRequests = 0, false
+	app.AddImpliedTopics()
+	p.Schedule = retargetLeaders(&p, app.Topics)
 	p.Cluster = p.Cluster.ForApp()
-	app.Kills = nil
-	r, manner := Stream(p.Seed, "app"), Stream(p.Seed, "app-stops")
-	for instance := 1; instance <= min(app.Instances, instancesMax); instance++ {
-		for at := p.Phases.Calm + millis(between(r, 0, 2*killIntervalMs)); ; at += millis(between(r, 500, 2*killIntervalMs)) {
-			k := Kill{At: at, For: millis(between(r, 100, 3000)), Instance: instance, Graceful: app.Unmodified && manner.Float64() < gracefulShare}
+	p.Cluster.Topics, p.Cluster.GroupConfig = nil, nil
+	app.Kills, app.NetworkFaults = generateKills(&p, &app), generateNetworkFaults(&p, &app)
+	p.App = &app
+	return p
+}
+
+// retargetLeaders returns the plan's schedule for a cluster that has only the app's topics. Faults
+// that select the leader of the same partition still do so, because a sequence of faults relies on
+// that. If the app declares no topics, they select the same node instead.
+func retargetLeaders(p *Plan, topics []AppTopic) Schedule {
+	var targets, seen []Selector
+	for _, t := range topics {
+		for partition := range min(t.Partitions, partitionsMax) {
+			targets = append(targets, LeaderOf(t.Name, partition))
+		}
+	}
+	if len(targets) == 0 {
+		for number := 1; number <= p.Cluster.Nodes; number++ {
+			targets = append(targets, Node(number))
+		}
+	}
+	Stream(p.Seed, "app-leaders").Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
+	schedule := slices.Clone(p.Schedule)
+	for i, f := range schedule {
+		if c, err := f.Target.parse(); err != nil || c.topic == "" {
+			continue
+		}
+		if !slices.Contains(seen, f.Target) {
+			seen = append(seen, f.Target)
+		}
+		schedule[i].Target = targets[slices.Index(seen, f.Target)%len(targets)]
+	}
+	return schedule
+}
+
+func generateKills(p *Plan, app *App) (kills []Kill) {
+	r, manner, power := Stream(p.Seed, "app"), Stream(p.Seed, "app-stops"), Stream(p.Seed, "app-power")
+	for _, in := range app.AllInstances() {
+		intervalMs := killIntervalsMs[0].value
+		if in.Service.Unmodified {
+			intervalMs = weighted(Stream(p.Seed, "app-kills-"+in.Service.Name), killIntervalsMs)
+		}
+		for at := p.Phases.Calm + millis(between(r, 0, 2*intervalMs)); ; at += millis(between(r, 500, 2*intervalMs)) {
+			k := Kill{At: at, For: millis(between(r, 100, 3000)), Instance: in.Number, Graceful: in.Service.Unmodified && manner.Float64() < gracefulShare}
+			k.PowerLoss = power.Float64() < powerLossShare && !k.Graceful
+			if len(app.Services) > 0 {
+				k.Service = in.Service.Name
+			}
 			if k.End() > p.Phases.FaultsEnd() {
 				break
 			}
-			app.Kills = append(app.Kills, k)
+			kills = append(kills, k)
 			at = k.End()
 		}
 	}
-	slices.SortStableFunc(app.Kills, func(a, b Kill) int { return int(a.At - b.At) })
-	p.App = &app
-	return p
+	slices.SortStableFunc(kills, func(a, b Kill) int { return cmp.Compare(a.At, b.At) })
+	return kills
+}
+
+// generateNetworkFaults returns about one fault every three or every ten seconds, or none, depending
+// on the seed. Most are short. Some outlast the usual timeouts of requests and of TCP.
+func generateNetworkFaults(p *Plan, app *App) (faults []NetworkFault) {
+	r, instances := Stream(p.Seed, "app-network"), app.AllInstances()
+	intervalMs := weighted(r, []option[int]{{0, 1}, {3000, 2}, {10_000, 2}})
+	if intervalMs == 0 || len(instances) == 0 {
+		return nil
+	}
+	for at := p.Phases.Calm + millis(between(r, 0, intervalMs)); at < p.Phases.FaultsEnd(); at += millis(between(r, 100, 2*intervalMs)) {
+		in := instances[r.IntN(len(instances))]
+		f := NetworkFault{At: at, Instance: in.Name, Peer: randomPeer(r, in, instances, p.Cluster.Nodes)}
+		f.Kind = weighted(r, []option[NetworkFaultKind]{{NetworkPartition, 3}, {NetworkCutOut, 1}, {NetworkCutIn, 2}, {NetworkDelay, 2}, {NetworkReset, 2}})
+		if f.Kind != NetworkReset {
+			longestMs := weighted(r, []option[int]{{5000, 4}, {20_000, 1}})
+			f.For = min(millis(between(r, 300, longestMs)), p.Phases.FaultsEnd()-at)
+		}
+		if f.Kind == NetworkDelay {
+			f.Delay = millis(between(r, 20, 1500))
+		}
+		faults = append(faults, f)
+	}
+	return faults
+}
+
+// randomPeer selects the peer of an instance's network fault.
+func randomPeer(r *rand.Rand, in Instance, instances []Instance, nodes int) string {
+	peers := []option[string]{{PeerAll, 2}, {PeerBrokers, 2}, {InstanceName(nodeService, between(r, 1, nodes)), 2}}
+	switch other := instances[r.IntN(len(instances))]; {
+	case other.Service.Name != in.Service.Name:
+		peers = append(peers, option[string]{other.Service.Name, 4}, option[string]{other.Name, 2})
+	case other.Name != in.Name:
+		peers = append(peers, option[string]{other.Name, 1})
+	}
+	return weighted(r, peers)
 }
 
 // clientLimits are the prefixes of the settings that generated plans tune for the built-in clients.
@@ -53,7 +153,7 @@ var clientLimits = []string{"group.", "offsets.", "share.", "transaction", reque
 func (c Cluster) ForApp() Cluster {
 	c.Mechanism, c.Quotas = "", nil
 	c.Own = slices.DeleteFunc(slices.Clone(c.Own), func(own OwnSettings) bool { return own.Config["min.insync.replicas"] != "" })
-	replicas, insync := strconv.Itoa(min(3, c.Nodes)), strconv.Itoa(min(2, c.Nodes))
+	replicas, insync := strconv.Itoa(min(appReplicas, c.Nodes)), strconv.Itoa(min(2, c.Nodes))
 	config := map[string]string{}
 	maps.Copy(config, c.Config)
 	maps.DeleteFunc(config, func(key, _ string) bool {

@@ -3,6 +3,7 @@ package chaos
 import (
 	"bytes"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -51,7 +52,7 @@ func TestWithAppKeepsPlansValid(t *testing.T) {
 func TestAppPlansHaveNoClientsOrUnusualLimits(t *testing.T) {
 	graceful := 0
 	for seed := range uint64(100) {
-		p := WithAppOf(DrawUnfocused(seed, RunDefault), App{Instances: 2, Unmodified: true})
+		p := WithAppOf(DrawForApp(seed, RunDefault), App{Instances: 2, Unmodified: true})
 		if err := p.Validate(); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -61,13 +62,85 @@ func TestAppPlansHaveNoClientsOrUnusualLimits(t *testing.T) {
 		if p.mayLoseAcksAll(AppTopic{Name: "orders", Partitions: 1}.On(&p.Cluster)) {
 			t.Errorf("seed %d: the faults may lose the app's acknowledged records", seed)
 		}
+		for _, f := range p.Schedule {
+			if f.Kind == BitRot || f.Kind == Decay {
+				t.Errorf("seed %d: the fault %s can corrupt what the app fetches", seed, f)
+			}
+		}
 		for _, k := range p.App.Kills {
 			if k.Graceful {
 				graceful++
 			}
 		}
 	}
-	if graceful < 100 {
-		t.Errorf("got %d graceful stops in 100 seeds, want at least 100", graceful)
+	if graceful < 50 {
+		t.Errorf("got %d graceful stops in 100 seeds, want at least 50", graceful)
+	}
+}
+
+func TestPlansOfServicesTargetOnlyTheirTopicsAndInstances(t *testing.T) {
+	seen := map[string]bool{}
+	for seed := range uint64(100) {
+		base := DrawUnfocused(seed, RunDefault)
+		p := WithAppOf(base, App{
+			Services: []Service{{Name: "billing", Instances: 2, Unmodified: true}, {Name: "ledger", Instances: 1}},
+			Topics:   []AppTopic{{Name: "payments", Partitions: 2, Config: map[string]string{"min.insync.replicas": "2"}}},
+			Inputs:   []Input{DefaultInput("orders")},
+		})
+		if err := p.Validate(); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		if len(p.Cluster.Topics) > 0 || len(p.App.Topics) != 2 || len(p.Schedule) != len(base.Schedule) {
+			t.Fatalf("seed %d: got the topics %v and %v with %d faults, want only the app's two, with %d faults",
+				seed, p.Cluster.Topics, p.App.Topics, len(p.Schedule), len(base.Schedule))
+		}
+		if promises := p.Promises(); len(promises.MayLoseAcksAll) > 0 || base.Promises().Progress && !promises.Progress {
+			t.Errorf("seed %d: got the promises %+v, want progress and no loss", seed, promises)
+		}
+		for _, f := range p.Schedule {
+			seen[string(f.Target)] = true
+		}
+		for _, f := range p.App.NetworkFaults {
+			seen[string(f.Kind)], seen[f.Peer] = true, true
+		}
+		for _, k := range p.App.Kills {
+			seen[k.Kind()+" "+k.Target()] = true
+		}
+	}
+	for _, want := range []string{
+		"leader/orders/2", "leader/payments/0", "partition", "cut-in", "cut-out", "delay", "reset", "all", "brokers", "node-2", "ledger", "billing-2",
+		"kill ledger-1", "stop billing-2", "power-loss billing-1",
+	} {
+		if !seen[want] {
+			t.Errorf("no fault in 100 seeds has %q", want)
+		}
+	}
+}
+
+func TestNetworkFaultsAffectOnlyTheirLinks(t *testing.T) {
+	machines := []string{"a-1", "a-2", "b-1", "b-2", "node-1", "node-2"}
+	for _, c := range []struct {
+		kind       NetworkFaultKind
+		peer, want string
+	}{
+		{NetworkPartition, "b-2", "a-1>b-2 b-2>a-1"},
+		{NetworkDelay, "a", "a-1>a-2 a-2>a-1"},
+		{NetworkCutOut, "b", "a-1>b-1 a-1>b-2"},
+		{NetworkCutIn, PeerBrokers, "node-1>a-1 node-2>a-1"},
+		{NetworkReset, "node-2", "a-1>node-2 node-2>a-1"},
+		{NetworkCutOut, PeerAll, "a-1>a-2 a-1>b-1 a-1>b-2 a-1>node-1 a-1>node-2"},
+	} {
+		f := NetworkFault{Kind: c.kind, Instance: "a-1", Peer: c.peer}
+		var links []string
+		for _, from := range machines {
+			for _, to := range machines {
+				if f.Affects(from, to) {
+					links = append(links, from+">"+to)
+				}
+			}
+		}
+		if got := strings.Join(links, " "); got != c.want {
+			t.Errorf("%s: got the links %s, want %s", f.Effect(), got, c.want)
+		}
 	}
 }

@@ -89,6 +89,8 @@ var excludedKeys = []patterns{
 	// Other generators choose these together with the clients and faults that depend on them.
 	"*num.partitions *.replication.factor *.min.isr min.insync.replicas unclean.leader.election.enable cleanup.policy",
 	"internal.segment.bytes auto.replica.rebalance.enable replica.rebalance.delay.ms offsets.retention.check.interval.ms",
+	// generate_tiering.go chooses these.
+	"remote.* local.retention.*",
 	// The share group's members set this.
 	"share.isolation.level",
 	// Even the minimum, one minute, is as long as a run.

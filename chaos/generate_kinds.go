@@ -64,6 +64,9 @@ func (gen *generator) targetAndParams(k Kind) (Selector, Params) {
 	case OldDisk:
 		return Node(max(gen.lost, voters+1)), Params{}
 	}
+	if k.OnStore() {
+		return gen.storeFault(k)
+	}
 	return "", Params{}
 }
 

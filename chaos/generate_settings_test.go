@@ -54,7 +54,9 @@ func TestFirstSeedsHaveExtremeSettings(t *testing.T) {
 	if varied < 20 || misconfigured < 5 || len(owners) != 3 {
 		t.Errorf("of 30 seeds, %d have extremes and %d misconfigure nodes, and the owners are %v; want at least 20 and 5, and 3 types of owner", varied, misconfigured, owners)
 	}
-	if !reflect.DeepEqual(Draw(1), DrawUnfocused(1, RunDefault)) {
+	ordinary := DrawUnfocused(1, RunDefault)
+	generateConformance(&ordinary)
+	if !reflect.DeepEqual(Draw(1), ordinary) {
 		t.Error("seed 1 is not an ordinary mixed plan")
 	}
 }

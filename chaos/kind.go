@@ -36,6 +36,7 @@ const (
 	onLeaders // leadership moves without any failure
 	onMedium  // stored bytes change, but the disk keeps working
 	onBackup  // a node's data is copied without affecting the node
+	onStore   // requests to the object store
 )
 
 // A trait is a property of a kind that is independent of its class.

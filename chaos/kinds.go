@@ -316,5 +316,5 @@ func kindSpecs() []kindSpec {
 			doc:   "take an image of the disk; when the fault ends, cut the machine's power and restart it from that image",
 			apply: actionOf(Disks.TakeImage), undo: actionOf(Disks.RollBack),
 		},
-	}, operatorKinds()...)
+	}, append(operatorKinds(), storeKinds()...)...)
 }

@@ -34,15 +34,24 @@ type Plan struct {
 	// Rights are ACL changes that run alongside the faults.
 	Rights []RightsChange `json:"rights,omitempty"`
 	// VoterChanges are changes of the metadata quorum that run alongside the faults.
-	VoterChanges []VoterChange `json:"voter_changes,omitempty"`
-	Mirrors      []Mirror      `json:"mirrors,omitempty"`
-	Migration    *Migration    `json:"migration,omitempty"`
+	VoterChanges []VoterChange   `json:"voter_changes,omitempty"`
+	Mirrors      []Mirror        `json:"mirrors,omitempty"`
+	Migration    *Migration      `json:"migration,omitempty"`
+	Restore      *ClusterRestore `json:"restore,omitempty"`
 	// Succession makes each replica the leader in turn, after the clients have stopped and before
 	// the final read.
 	Succession bool `json:"succession,omitempty"`
+	// Conformance, from 1 to ConformanceParts, selects scripted requests with known responses. A
+	// simulation sends them to an additional single-node cluster, which has no faults except restarts.
+	Conformance int `json:"conformance,omitempty"`
+	// ValidRequests states that the plan's clients send only valid requests. A simulation then reports
+	// responses that reject a request as invalid, or do not match it.
+	ValidRequests bool `json:"valid_requests,omitempty"`
 	// Extremes identifies the settings in Cluster that a generator has set to unusual values within
 	// their declared ranges.
 	Extremes []Extreme `json:"extremes,omitempty"`
+	// Branch, if not nil, makes the simulation diverge at some moment.
+	Branch *Branch `json:"branch,omitempty"`
 }
 
 // Phases divide a run's virtual time. The package comment describes them.
@@ -153,10 +162,11 @@ func (p *Plan) Validate() error {
 	if p.Cluster.Quorum.Single && len(p.VoterChanges)+len(p.Operations) > 0 {
 		return errors.New("cluster.quorum: single cannot be combined with voter changes or operations")
 	}
-	if err := p.Schedule.check(&p.Cluster, p.Phases); err != nil {
+	cluster := p.ClusterWithAppTopics()
+	if err := p.Schedule.check(&cluster, p.Phases); err != nil {
 		return err
 	}
-	return cmp.Or(p.checkOperatorFaults(), p.checkDecay())
+	return cmp.Or(p.checkOperatorFaults(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.checkConformance(), p.Branch.check())
 }
 
 // checkEach validates each client in a list. name is the list's JSON name.

@@ -66,6 +66,8 @@ var Probes = []Probe{
 	{"transaction-decided", true},
 	{"markers-half-written", true},
 	{"transaction-unrecorded", true},
+	{"manifest-saved", false},
+	{"manifest-committed", false},
 }
 
 // reachable returns the names of all probes, except those of features that the plan does not use.
@@ -79,6 +81,7 @@ func (p *Plan) reachable() []string {
 		"reassignment-under-way": !moves, "reassignment-decided": !moves, "replica-half-deleted": !moves,
 		"replica-moved": len(p.ReplicaMoves) == 0, "replica-half-moved": len(p.ReplicaMoves) == 0, "move-resumed": len(p.ReplicaMoves) == 0,
 		"directory-failed": p.Cluster.Dirs < 2, "mirror-elsewhere": len(p.Mirrors) == 0, "read-at-follower": p.Cluster.Racks == 0,
+		"manifest-saved": !p.Cluster.ObjectStore, "manifest-committed": !p.Cluster.ObjectStore,
 	}
 	var reachable []string
 	for _, probe := range Probes {

@@ -58,6 +58,9 @@ func (c *Cluster) vanishing(t Topic, clockAhead int64) history.Vanishing {
 			out.Head, out.HeadAfter = true, max(0, after-clockAhead)
 		}
 	}
+	if t.dropsTier() {
+		out.Head, out.HeadAfter = true, 0
+	}
 	if c.compacts(t) {
 		out.Compacted = true
 		out.CompactedAfter = c.millisSetting(t, "min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", 0)
@@ -83,6 +86,9 @@ func (p *Plan) Trims(topic string) bool {
 	t := p.Cluster.topic(topic)
 	if t == nil {
 		return false
+	}
+	if p.App != nil {
+		return true // the program may delete records
 	}
 	for _, d := range p.Deleters {
 		for _, name := range d.Topics {
@@ -171,11 +177,11 @@ func (p *Plan) Cleans(topic string) (c Compaction, ok bool) {
 
 // cleanupInterval returns the cleanup interval that a broker key sets. ok reports whether a run can
 // verify the cleanup: the interval is short, the topic's settings do not change, and all clocks are
-// correct.
+// correct. An app's topics do not qualify, because it writes to them until the end of the run.
 func (p *Plan) cleanupInterval(t *Topic, key string) (every time.Duration, ok bool) {
 	ms, err := strconv.Atoi(p.Cluster.Config[key])
 	every = time.Duration(ms) * time.Millisecond
-	return every, err == nil && every <= 5*time.Second && len(p.versions(*t)) == 1 && !p.Schedule.wrongClocks()
+	return every, err == nil && every <= 5*time.Second && len(p.versions(*t)) == 1 && !p.Schedule.wrongClocks() && (p.App == nil || !p.App.hasTopic(t.Name))
 }
 
 // wrongClocks reports whether a wall clock may be wrong.

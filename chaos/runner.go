@@ -68,6 +68,8 @@ type Runner struct {
 	steps     []Step
 	hit       map[int][]int // by schedule index: the nodes of each applied fault
 	downCount []int         // by node: the number of applied faults that keep it down
+	started   map[int]bool  // by schedule index: the faults whose first step was executed
+	closed    bool          // no further fault may be triggered
 }
 
 // NewRunner returns a runner for a cluster with the given number of nodes. It fails with
@@ -88,6 +90,7 @@ func NewRunner(s Schedule, nodes int, t Target) (*Runner, error) {
 	}
 	return &Runner{
 		schedule: s, nodes: nodes, target: t, steps: s.Steps(), hit: map[int][]int{}, downCount: make([]int, nodes+1), firings: map[int]int{}, instances: map[int]Fault{},
+		started: map[int]bool{},
 	}, nil
 }
 
@@ -95,6 +98,9 @@ func NewRunner(s Schedule, nodes int, t Target) (*Runner, error) {
 // has reached it before. If that triggers faults, Reached schedules their steps and returns true:
 // the next step may now be due earlier.
 func (r *Runner) Reached(at Duration, node int, probe string, again bool) (triggered bool) {
+	if r.closed {
+		return false
+	}
 	for i, f := range r.schedule {
 		t := f.After
 		_, busy := r.instances[i]
@@ -123,6 +129,12 @@ func (r *Runner) fault(index int) Fault {
 		return f
 	}
 	return r.schedule[index]
+}
+
+// Active reports whether the fault with the given schedule index was applied and not yet undone.
+func (r *Runner) Active(index int) bool {
+	_, applied := r.hit[index]
+	return applied
 }
 
 // Next returns when the next step is due; ok is false if none is left.
@@ -164,6 +176,7 @@ func (r *Runner) Heal(now Duration) ([]Outcome, error) {
 
 func (r *Runner) apply(step Step) (Outcome, error) {
 	f := r.fault(step.Index)
+	r.started[step.Index] = true
 	if !f.Lasts() {
 		delete(r.instances, step.Index)
 	}

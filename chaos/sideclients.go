@@ -3,6 +3,7 @@ package chaos
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -250,9 +251,10 @@ func (r *Renewer) check(c *Cluster) error {
 	return c.checkTopic(r.Topic)
 }
 
-// allTopics returns the cluster's topics and every incarnation of the renewers' topics.
+// allTopics returns the topics of the cluster and the app, and every incarnation of the renewers'
+// topics.
 func (p *Plan) allTopics() []Topic {
-	all := p.Cluster.Topics[:len(p.Cluster.Topics):len(p.Cluster.Topics)]
+	all := slices.Clip(p.ClusterWithAppTopics().Topics)
 	for _, r := range p.Side.Renewers {
 		for nth := range RenewalsMax {
 			t := r.Topic

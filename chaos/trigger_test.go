@@ -129,6 +129,13 @@ func TestSeedsIncludeTriggeredFaults(t *testing.T) {
 			t.Errorf("%s is triggered in %d faults, want at least 10", each.value, kinds[each.value])
 		}
 	}
+	for seed := range uint64(30) { // only tiered plans reach some states
+		for _, f := range DrawTiered(seed, RunDefault).Schedule {
+			if f.After.waits() {
+				probes[f.After.Probe]++
+			}
+		}
+	}
 	for _, p := range append([]Probe{{Name: AnyProbe}}, Probes...) {
 		if probes[p.Name] == 0 {
 			t.Errorf("no fault waits for %s", p.Name)

@@ -55,6 +55,9 @@ func TestPrometheus(t *testing.T) {
 		if metric == metrics.MirrorGaps {
 			continue // this cluster mirrors nothing
 		}
+		if metric.Part == metrics.TieredBytes.Part {
+			continue // this cluster has no object store
+		}
 		name := metric.Name
 		if metric.Kind == metrics.Distribution {
 			name += "_bucket"

@@ -34,6 +34,7 @@ func (r Run) truncated() Run {
 		p := &r.Partitions[i]
 		p.Changes = keepFirst(&r, p.Changes, changesMax, "changes of partition "+p.Name)
 	}
+	r.truncateApp()
 	r.truncateOperations(r.focusTimes())
 	r.truncateLines(r.focusTimes())
 	return r

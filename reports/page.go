@@ -38,6 +38,7 @@ var pageTemplate = parseTemplate("simulation", template.FuncMap{
 	"took":    milliseconds,
 	"sign":    func(verdict string) string { return map[string]string{Pass: "✓", Fail: "✕"}[verdict] },
 	"byKind":  byKind,
+	"join":    func(names []string) string { return strings.Join(names, ", ") },
 	"never":   func(at Time) bool { return at == Never },
 	"list":    func(ids []int) string { return strings.Trim(strings.ReplaceAll(fmt.Sprint(ids), " ", ", "), "[]") },
 })

@@ -22,7 +22,9 @@ type Run struct {
 	Command     string      `json:"command,omitempty"` // replays the run
 	Length      Time        `json:"length"`
 	Figures     []Figure    `json:"figures,omitempty"` // the headline numbers
-	Plan        []Fact      `json:"plan,omitempty"`    // a description of the plan
+	App         *App        `json:"app,omitempty"`     // nil unless a user's program ran
+	Story       *Story      `json:"story,omitempty"`
+	Plan        []Fact      `json:"plan,omitempty"` // a description of the plan
 	Phases      []Span      `json:"phases,omitempty"`
 	Nodes       []Node      `json:"nodes,omitempty"` // numbered from 1 in this order
 	Controllers []Reign     `json:"controllers,omitempty"`
@@ -30,6 +32,7 @@ type Run struct {
 	Faults      []Fault     `json:"faults,omitempty"`
 	Violations  []Violation `json:"violations,omitempty"`
 	Smallest    *Smallest   `json:"smallest,omitempty"`
+	Why         *Why        `json:"why,omitempty"`
 	Open        []string    `json:"open,omitempty"`  // checks that were inconclusive, and why
 	Notes       []string    `json:"notes,omitempty"` // additional remarks
 	Latencies   []Latency   `json:"latencies,omitempty"`
@@ -118,9 +121,13 @@ type Fault struct {
 type Violation struct {
 	Kind     string     `json:"kind"`
 	At       Time       `json:"at"`    // when it was observed, or Never if it has no specific time
-	Where    string     `json:"where"` // a partition, or empty
+	Where    string     `json:"where"` // a partition, an instance, or empty
 	Words    string     `json:"words"`
 	Evidence []Evidence `json:"evidence,omitempty"` // ordered by time
+	// Advice and Records are set for a finding about a user's program: the change that prevents it,
+	// and the number of affected records.
+	Advice  string `json:"advice,omitempty"`
+	Records int    `json:"records,omitempty"`
 }
 
 // Smallest is the result of shrinking a failing simulation, which removes parts of its plan for as
@@ -138,7 +145,8 @@ type Evidence struct {
 	At        Time   `json:"at"`
 	Who       string `json:"who"`
 	Words     string `json:"words"`
-	Operation int    `json:"operation"` // index in Run.Operations, -1 for none
+	Operation int    `json:"operation"`       // index in Run.Operations, -1 for none
+	Fault     bool   `json:"fault,omitempty"` // a fault between the events of a record
 }
 
 // A Latency summarizes the operations of one kind that completed in one phase.

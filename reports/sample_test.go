@@ -43,6 +43,15 @@ func sample() Run {
 			Words:  []string{"sealed by fault 2 of 4: 6s crash node/1 for 3s", "needed: " + hostile},
 			Sealed: Span{"6s crash node/1 for 3s", second(6), second(9)}, Command: "bin/odradek sim --plan seed-42.min.json",
 		},
+		Why: &Why{
+			Kind: "lost-write", Method: "28 branches", Notes: []string{hostile},
+			Points: []WhyPoint{{0, 4, 0, 0, 0.49}, {second(6), 8, 1, 0.02, 0.47}, {second(6.001), 8, 8, 0.68, 1}, {second(9), 8, 8, 0.68, 1}},
+			Conclusions: []WhyConclusion{{
+				From: second(6), To: second(6.001), Text: "at 6s, failures rise",
+				Events:   []WhyEvent{{second(6), "THE MOMENT", "fault: crash node/1 for 3s"}, {second(6.1), "after", hostile}},
+				Commands: []Figure{{"a branch that fails", "bin/odradek sim --seed 42 --branch 6.001s/1"}},
+			}},
+		},
 		Latencies: []Latency{{"calm", "send", 45, 0, 4000, 4000, 4000}, {"faults", "poll", 100, 0, 9000, 9000, 9000}, {"faults", "send", 0, 13, 0, 0, 0}},
 		Open:      []string{"a window of t0-0 took too long"},
 		Notes:     []string{"nothing else"},
@@ -80,7 +89,7 @@ func sample() Run {
 // passing returns a run without violations.
 func passing() Run {
 	run := sample()
-	run.Title, run.Verdict, run.Violations, run.Open = "Seed 43", Pass, nil, nil
+	run.Title, run.Verdict, run.Violations, run.Open, run.Why = "Seed 43", Pass, nil, nil, nil
 	return run
 }
 

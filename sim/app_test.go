@@ -46,7 +46,7 @@ func appPlan(args ...string) chaos.Plan {
 	plan := smallPlan()
 	plan.Phases = chaos.Phases{Calm: seconds(4), Faults: seconds(12), Heal: seconds(6), Read: seconds(3)}
 	plan = chaos.WithApp(plan, 3, args)
-	plan.App.Kills = nil
+	plan.App.Kills, plan.App.NetworkFaults = nil, nil
 	for i := range 9 {
 		plan.App.Kills = append(plan.App.Kills, chaos.Kill{At: seconds(5.03 + 1.17*float64(i)), For: seconds(0.4), Instance: 2 + i%2})
 	}

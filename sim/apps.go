@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,24 +10,34 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/findings"
 	"odradek/sim/app"
 	"odradek/sim/clock"
+	"odradek/sim/disksim"
 	"odradek/sim/host"
 	"odradek/sim/result"
 )
 
 // apps tracks the instances of the plan's app, their assertions and their requests.
 type apps struct {
+	nextSettledCheck clock.Time // when appSettled next examines the traffic
+	extendedDeadline clock.Time // when appNeedsTime next examines it
+
 	instances  []*instance
 	assertions assertions
 	traffic    *appTraffic // nil without an app
 	restarts   int         // after an instance exited with an error
 	bootstraps int         // connections to a bootstrap address
+	lookups    int         // names of services that were resolved
+	input      *host.Node  // produces the input records; nil if there are none
+	inputDone  bool        // all input records were acknowledged
 }
 
 // An instance is the machine that runs one copy of an app.
 type instance struct {
 	*host.Node
+	service    chaos.Service
+	lastLookup int      // the value of apps.lookups when the service's name last resolved to it
 	stopped    bool     // the simulation has stopped the process, or has sent it SIGTERM
 	finished   bool     // it is not restarted any more
 	stderr     []string // the start of the process's panic, or else its last lines
@@ -38,22 +49,11 @@ type instance struct {
 const (
 	// appStderrLinesMax limits how many lines of a failed instance's standard error are quoted.
 	appStderrLinesMax = 10
-	// appRestartDelay is how long an unmodified program stays down after it exits with an error.
-	appRestartDelay = time.Second
-	// appLateErrorsMax is how many such exits after the heal phase count as a crash loop. One may
-	// still be caused by a fault, if the program has long timeouts.
-	appLateErrorsMax = 3
-	// appStopTime is how long an instance may take to exit at the end of the run. It is the default
-	// grace period of Kubernetes.
-	appStopTime = 30 * time.Second
 	// appQuietTime is how long the cluster runs without the app before its replicas are compared.
 	appQuietTime = 5 * time.Second
 	// appPollInterval is how often the end of the run checks on the instances.
 	appPollInterval = 500 * time.Millisecond
 )
-
-// errNoApp means that the plan has an app, but Options.App is nil.
-var errNoApp = errors.New("the plan requires an app: pass one with --app")
 
 // find returns the instance on a machine, or nil.
 func (a *apps) find(n *host.Node) *instance {
@@ -72,35 +72,100 @@ func (r *run) addApp() error {
 	if r.plan.App == nil {
 		return nil
 	}
-	if r.options.App == nil {
-		return errNoApp
-	}
 	var names []string
-	for number := 1; number <= r.plan.App.Instances; number++ {
-		task := r.tasks.app(number)
-		args := task.Args()
-		if r.plan.App.Unmodified {
-			args = append([]string{"app"}, r.plan.App.Args...)
-		}
-		n, err := r.simulation.AddNode(host.NodeConfig{
-			Name: task.Name, IP: fmt.Sprintf("10.0.2.%d", number), Args: args, Env: appEnv(task.Name, r.plan.App.Env),
-			Program: r.options.App, Redirect: r.redirectBootstrap,
-		})
-		if err != nil {
+	for _, spec := range r.plan.App.AllInstances() {
+		if err := r.addInstance(spec); err != nil {
 			return err
 		}
-		if err := errors.Join(n.Disk().Mkdir("/tmp"), n.Disk().Mkdir("/home")); err != nil {
-			return err
-		}
-		r.apps.instances, names = append(r.apps.instances, &instance{Node: n}), append(names, task.Name)
+		names = append(names, spec.Name)
 	}
 	r.apps.traffic = newAppTraffic(&r.plan, names)
-	return nil
+	return r.addInput()
+}
+
+// addInstance adds the machine of an instance.
+func (r *run) addInstance(spec chaos.Instance) error {
+	program := cmp.Or(r.options.Services[spec.Service.Name], r.options.App)
+	if program == nil {
+		return fmt.Errorf("the plan requires a program for %s: pass it with --app or --services", spec.Service.Name)
+	}
+	spec.Service = appPlaceholders(spec.Name).Apply(spec.Service)
+	args := r.tasks.app(spec).Args()
+	if spec.Service.Unmodified {
+		args = append([]string{spec.Service.Name}, spec.Service.Args...)
+	}
+	n, err := r.simulation.AddNode(host.NodeConfig{
+		Name: spec.Name, IP: fmt.Sprintf("10.0.2.%d", len(r.apps.instances)+1), Args: args, Env: appEnv(spec.Name, spec.Service.Env),
+		Program: program, Redirect: r.redirectApp, Alias: r.apps.resolve,
+	})
+	if err != nil {
+		return err
+	}
+	r.apps.instances, r.target.Instances = append(r.apps.instances, &instance{Node: n, service: spec.Service}), append(r.target.Instances, n)
+	return formatAppDisk(n.Disk())
+}
+
+// appPlaceholders returns the values of an instance's placeholders. Each instance has its own
+// machine, so all can use the same port.
+func appPlaceholders(instance string) chaos.Placeholders {
+	const port = "8080"
+	return chaos.Placeholders{
+		Bootstrap: bootstrapAddresses[0], Instance: instance, Dir: "/data", Port: port,
+		Address: func(name string) string { return name + ":" + port },
+	}
+}
+
+// formatAppDisk creates the directories that programs expect, and makes them durable.
+func formatAppDisk(disk *disksim.Disk) error {
+	// Hardly any program syncs the parents of its data directory, and on Linux it need not. SQLite
+	// syncs no directory at all when it is built for wasip1.
+	params := disk.Params()
+	params.SyncPath = true
+	disk.SetParams(params)
+	if err := errors.Join(disk.Mkdir("/tmp"), disk.Mkdir("/home"), disk.Mkdir("/data")); err != nil {
+		return err
+	}
+	root, err := disk.Open("/", disksim.OpenFlags{Directory: true})
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return root.BeginSync(0).Complete()
+}
+
+// resolve translates the name of a service to that of one of its running instances, each in turn.
+// It returns any other name unchanged. As in Compose, a service without a running instance therefore
+// does not resolve.
+func (a *apps) resolve(name string) string {
+	var next *instance
+	for _, in := range a.instances {
+		if in.service.Name == name && in.Running() && (next == nil || in.lastLookup < next.lastLookup) {
+			next = in
+		}
+	}
+	if next == nil {
+		return name
+	}
+	a.lookups++
+	next.lastLookup = a.lookups
+	return next.Name()
+}
+
+// redirectApp translates an address that an instance dials. Programs that use package sim/app dial
+// names without looking them up.
+func (r *run) redirectApp(address string) string {
+	if name, port, ok := strings.Cut(address, ":"); ok {
+		address = r.apps.resolve(name) + ":" + port
+	}
+	return r.redirectBootstrap(address)
 }
 
 // appEnv returns an instance's environment. The user's variables override the defaults.
 func appEnv(name string, own map[string]string) []string {
 	values := map[string]string{"GOGC": "200", "HOME": "/home", "HOSTNAME": name}
+	for _, key := range chaos.BootstrapVariables {
+		values[key] = bootstrapAddresses[0]
+	}
 	for _, key := range slices.Sorted(maps.Keys(own)) {
 		values[key] = own[key]
 	}
@@ -129,19 +194,23 @@ func (r *run) redirectBootstrap(address string) string {
 	return address // nothing listens there, so the connection is refused
 }
 
-// scheduleKills schedules the plan's kills and restarts of app instances.
+// scheduleKills schedules the plan's kills and restarts of app instances, and their network faults.
 func (r *run) scheduleKills() {
 	if r.plan.App == nil {
 		return
 	}
+	r.scheduleNetworkFaults()
 	for _, k := range r.plan.App.Kills {
-		in := r.apps.instances[k.Instance-1]
+		in := r.apps.find(r.simulation.Node(k.Target()))
 		r.simulation.At(clock.Time(k.At), func() {
 			r.simulation.Note("kill", in.Name())
 			in.stopped = true
-			if k.Graceful {
+			switch {
+			case k.Graceful:
 				r.terminate(in)
-			} else {
+			case k.PowerLoss && !in.finished:
+				in.PowerLoss()
+			default:
 				in.Crash()
 			}
 		})
@@ -199,13 +268,13 @@ func (r *run) appEnded(in *instance, exit host.Exit) {
 	case exit.Code == 0:
 		in.finished = true
 		return
-	case r.plan.App.Unmodified:
+	case in.service.Unmodified:
 		if r.simulation.Now() >= clock.Time(r.plan.Phases.HealEnd()) {
 			in.lateErrors++
 		}
-		if in.lateErrors < appLateErrorsMax {
+		if in.lateErrors < chaos.AppLateErrorsMax {
 			r.apps.restarts++
-			r.simulation.After(appRestartDelay, func() { r.startApp(in) })
+			r.simulation.After(chaos.AppRestartDelay, func() { r.startApp(in) })
 			return
 		}
 		words += fmt.Sprintf(", %d times after the cluster had healed", in.lateErrors)
@@ -214,26 +283,31 @@ func (r *run) appEnded(in *instance, exit host.Exit) {
 	r.violate("app-died", strings.Join(append([]string{words}, in.stderr...), "\n    "))
 }
 
-// finishApp continues the run past the plan's end for as long as the app's own timeouts require,
-// and then stops the instances. It extends the plan's last phase, because the checks of the cluster
-// measure their time limits from its end.
+// finishApp continues the run past the plan's end for as long as the app's own timeouts and its
+// backlog require, and then stops the instances. It extends the plan's last phase, because the checks
+// of the cluster measure their time limits from its end.
 func (r *run) finishApp() error {
 	if r.plan.App == nil {
 		return nil
 	}
 	planned := clock.Time(r.plan.Phases.End())
+	if err := r.awaitInput(); err != nil {
+		return err
+	}
+	recovering := r.simulation.Now().Add(reconnectTime(r.plan.App))
 	err := r.runWhile(func(now clock.Time) bool {
 		active := slices.ContainsFunc(r.apps.instances, func(in *instance) bool { return !in.finished })
-		return active && r.progress.topicsCreated && !r.apps.assertions.settled(now) && now < planned.Add(r.apps.traffic.recoveryTime())
+		return active && r.progress.topicsCreated && !r.appSettled(now) && r.appNeedsTime(now, recovering)
 	})
 	if err != nil {
 		return err
 	}
+	r.traffic.observer.Log().Stopped = r.simulation.Now().Sub(0)
 	for _, in := range r.apps.instances {
 		in.stopped = true
 		r.terminate(in)
 	}
-	deadline := r.simulation.Now().Add(appStopTime)
+	deadline := r.simulation.Now().Add(chaos.AppStopTime)
 	err = r.runWhile(func(now clock.Time) bool {
 		return now < deadline && slices.ContainsFunc(r.apps.instances, func(in *instance) bool { return in.Running() })
 	})
@@ -241,8 +315,8 @@ func (r *run) finishApp() error {
 		return err
 	}
 	for _, in := range r.apps.instances {
-		if in.Running() && r.plan.App.Unmodified {
-			r.violate("app-stop-hangs", fmt.Sprintf("%s was still running %v after SIGTERM, although the cluster was healthy", in.Name(), appStopTime))
+		if in.Running() && in.service.Unmodified {
+			r.violate("app-stop-hangs", fmt.Sprintf("%s was still running %v after SIGTERM, although the cluster was healthy", in.Name(), chaos.AppStopTime))
 		}
 		in.Crash()
 	}
@@ -268,6 +342,7 @@ func (r *run) appStdout(n *host.Node, at clock.Time, line []byte) {
 		r.apps.assertions.record(n.Name(), at, assertion)
 	} else {
 		r.log(n.Name(), at, string(line))
+		r.traffic.observer.Logged(at.Sub(0), n.Name(), line)
 	}
 }
 
@@ -277,6 +352,7 @@ func (r *run) checkApp() {
 	if r.plan.App == nil {
 		return
 	}
+	r.checkInput()
 	r.apps.assertions.checkPending()
 	r.result.Assertions = r.apps.assertions.all
 	activity := &result.AppActivity{ErrorExits: r.apps.restarts, Total: r.apps.traffic.total, AfterFaults: r.apps.traffic.afterFaults}
@@ -284,15 +360,22 @@ func (r *run) checkApp() {
 		activity.Starts += in.Starts()
 	}
 	r.result.App = activity
+	output, unconnected := findings.Unconnected(r.result.Traffic)
+	if unconnected && (len(r.result.Assertions) == 0 || len(r.plan.App.Pipelines) > 0) {
+		r.result.Report.Unknown = append(r.result.Report.Unknown, "no instance sent a request to the cluster, so the program "+
+			"produced and fetched no records; it should connect to 127.0.0.1:9092; "+output)
+		return
+	}
+	r.result.CheckRecords(&r.plan)
 	if len(r.result.Assertions) == 0 && activity.Total.Produced+activity.Total.Fetched == 0 {
 		r.result.Report.Unknown = append(r.result.Report.Unknown,
-			"the program produced and fetched no records; it should connect to 127.0.0.1:9092, and --app-topic creates its topics")
+			"the program produced and fetched no records; --app-input gives it records to read")
 	}
 }
 
 // appSpinHint explains the usual causes of a spinning app.
 const appSpinHint = "\n    Simulated time advances only while a program waits. Look for a loop that polls or retries without sleeping.\n" +
-	"    In a .wasm file, os/signal is such a loop: pass the program's directory to --app instead."
+	"    In a .wasm file, os/signal is such a loop, and goroutines are not preempted: pass the program's directory to --app instead."
 
 // describeSpin returns the text of a spins violation.
 func (r *run) describeSpin(err error) string {

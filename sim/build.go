@@ -18,7 +18,7 @@ import (
 
 // build creates the plan's machines, without starting them.
 func (r *run) build() error {
-	if err := r.plan.Validate(); err != nil {
+	if err := r.options.Plan.Validate(); err != nil {
 		return err
 	}
 	r.simulation = host.New(r.hostConfig())
@@ -50,7 +50,7 @@ func (r *run) build() error {
 	r.checks = check.NewCluster(check.Cluster{
 		Plan: &r.plan, Voters: voting, Brokers: r.brokers, View: r.view, Faults: r.target, Report: r, TransactionMax: r.answers.TransactionMax, LogStart: r.answers.LogStart,
 	})
-	r.target.Checks = r.checks
+	r.target.Checks, r.answers.TieredRange = r.checks, r.checks.TieredRange
 	r.view.Decided, r.view.Damaged, r.view.Mixed = r.checks.Decided, r.checks.Damaged, r.options.Older != nil
 	if rollback {
 		r.simulation.At(clock.Time(rollbackFrom), r.checks.BeginRollback)
@@ -64,6 +64,7 @@ func (r *run) build() error {
 	if err := errors.Join(r.addClients(), r.addPeer()); err != nil {
 		return err
 	}
+	r.traffic = newTrafficTap(r)
 	var err error
 	r.runner, err = chaos.NewRunner(r.plan.Schedule, r.plan.Cluster.Nodes, r.target)
 	return err
@@ -85,6 +86,7 @@ func (r *run) hostConfig() host.Config {
 	config.OnStdout, config.OnStderr, config.OnExit = r.stdout, r.stderr, r.exited
 	config.OnStart = func(n *host.Node) {
 		r.options.Recording.started(n, r.simulation.Now())
+		r.traffic.started(n)
 		r.target.Started(n)
 		r.answers.Started(n.Name())
 		if r.versions != nil {
@@ -118,9 +120,7 @@ func (r *run) stored(at clock.Time, node string, p history.Partition, offset int
 // sent is called with everything that machines write to connections.
 func (r *run) sent(at clock.Time, from, to netsim.End, data []byte) {
 	r.answers.Sent(at, from, to, data)
-	if r.apps.traffic != nil {
-		r.apps.traffic.sent(at, from, to, data)
-	}
+	r.traffic.sent(at, from, to, data)
 	if r.requests != nil {
 		r.requests.Sent(int64(at), from, to, data)
 	}

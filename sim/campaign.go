@@ -18,7 +18,7 @@ type Campaign struct {
 	First, Last uint64 // inclusive range of seeds
 	For         time.Duration
 	// Draw generates a seed's plan. It defaults to chaos.DrawForOlder if Older is set, to
-	// chaos.DrawUnfocused if App is set, and otherwise to chaos.DrawFor.
+	// chaos.DrawForApp if App is set, and otherwise to chaos.DrawFor.
 	Draw    func(seed uint64, total time.Duration) chaos.Plan
 	Jobs    int // simulations that run in parallel
 	Program *host.Program
@@ -28,6 +28,9 @@ type Campaign struct {
 	App       *host.Program
 	Instances int
 	AppArgs   []string
+	// Services holds the programs of the app's services, as in Options. Draw must then return plans
+	// that have the app.
+	Services map[string]*host.Program
 	// Coverage, if not nil, collects the code that the brokers reach. It must have been created for
 	// Program.
 	Coverage *coverage.Campaign
@@ -50,11 +53,11 @@ func (c *Campaign) simulate(seed uint64, trace io.Writer) (*Result, error) {
 	case draw == nil && c.Older != nil:
 		draw = chaos.DrawForOlder
 	case draw == nil && c.App != nil:
-		draw = chaos.DrawUnfocused
+		draw = chaos.DrawForApp
 	case draw == nil:
 		draw = chaos.DrawFor
 	}
-	options := Options{Plan: draw(seed, cmp.Or(c.For, chaos.RunDefault)), Program: c.Program, Older: c.Older, Trace: trace, Coverage: c.Coverage}
+	options := Options{Plan: draw(seed, cmp.Or(c.For, chaos.RunDefault)), Program: c.Program, Older: c.Older, Services: c.Services, Trace: trace, Coverage: c.Coverage}
 	if c.Older != nil {
 		options.Plan = chaos.WithVersions(options.Plan)
 	}

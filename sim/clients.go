@@ -23,13 +23,16 @@ type progress struct {
 // finishClients starts the succession or the final reader once all other clients have finished.
 func (r *run) finishClients() {
 	now := chaos.Duration(r.simulation.Now())
-	if !r.progress.topicsCreated || r.progress.waiting > 0 || r.progress.ending || now < r.plan.Phases.HealEnd() {
+	if !r.progress.topicsCreated || r.progress.waiting > 0 || r.progress.ending || now < r.plan.Phases.HealEnd() || r.plan.Restore != nil {
 		return
 	}
 	r.progress.ending = true
-	if r.plan.Succession {
+	switch {
+	case r.plan.App != nil && len(r.tasks.plan.Cluster.Topics) == 0:
+		r.progress.read = true // there are no topics other than the app's
+	case r.plan.Succession:
 		r.start(r.addLate("10.0.1.252", r.tasks.succession()))
-	} else {
+	default:
 		r.readAll()
 	}
 }
@@ -57,6 +60,11 @@ func (r *run) clientEnded(n *host.Node, exit host.Exit) {
 		for _, instance := range r.apps.instances {
 			r.startApp(instance)
 		}
+		if r.apps.input != nil {
+			r.start(r.apps.input, nil)
+		}
+	case n == r.apps.input:
+		r.apps.inputDone = true
 	case n.Name() == successionName:
 		r.readAll()
 	case n.Name() == finalReaderName:

@@ -19,6 +19,7 @@
 //	page           the HTML report
 //	requests       the log of all requests and responses
 //	app            assertions for a user's program in a simulation
+//	simtest        runs simulations of a user's program from a Go test
 //
 // # Phases
 //
@@ -96,7 +97,14 @@
 //     connection was open and no fault was active.
 //   - error-lasts: a partition, group or transactional ID returned only retriable errors, such as
 //     COORDINATOR_LOAD_IN_PROGRESS, for three seconds without a fault. For a rebalance, its timeout
-//     is added.
+//     is added. This is not checked with a user's program.
+//   - valid-rejected: a broker rejected a valid request as malformed, unsupported or beyond a limit
+//     that the plan does not set (chaos.Plan.ValidRequests).
+//   - response-malformed: a response does not cover exactly the partitions of its request, or
+//     contradicts itself, for example with overlapping acquired ranges.
+//   - wrong-response: a scripted request did not get the response that was recorded from Kafka, a
+//     limit or timeout did not apply exactly, or a restart changed stored state. These requests go
+//     to a separate single-node cluster (chaos.Plan.Conformance).
 //   - spins: a guest is in an infinite loop. This ends the run.
 //
 // These are checked at the end of the run, if the plan has a heal phase and a read phase:
@@ -151,6 +159,31 @@
 //   - switch-rejects-copy: it claimed that the records of a correct copy differ.
 //   - switch-stuck: it did not succeed after the faults, although the operator followed its advice.
 //
+// In a plan with an object store:
+//
+//   - object-overwritten: a key was written twice.
+//   - object-missing: an object that a committed manifest needs was deleted, or never existed.
+//   - tier-disorder: a committed manifest has a gap, an overlap or a corrupt batch, or contradicts
+//     the metadata.
+//   - tier-differs, tier-went-back: a commit changed tiered records, or lowered the start or end.
+//   - deleted-early: the log start offset passed what retention and DeleteRecords allow.
+//   - tiered-out-of-range: a consumer got OFFSET_OUT_OF_RANGE for a tiered offset.
+//   - reader-stuck: a consumer got no tiered records for seconds, although the store responded.
+//   - tier-gap: at the end, a replica's log starts after the end of the tier.
+//   - not-uploaded: at the end, records from before the middle of the heal phase are not tiered.
+//   - not-deleted: at the end, the tier or a replica has a segment that retention covers.
+//   - object-orphaned: at the end, an object has been unused for longer than a sweep takes.
+//
+// After a restore (chaos.ClusterRestore):
+//
+//   - backup-incomplete: the backup did not cover a record that was acknowledged before it.
+//   - restore-failed: the new cluster could not be restored, written to or read.
+//   - restore-loses-records, restore-differs: a covered or tiered record is missing, or has another
+//     offset.
+//   - restore-tears-transaction: a transaction is partly visible in a partition, or an aborted one
+//     is visible.
+//   - restore-moves-group: a group's offset is older than the backup, or beyond the restored records.
+//
 // For a user's program (package app):
 //
 //   - always: an Always assertion was false.
@@ -159,6 +192,12 @@
 //     app is restarted after an error, and fails only if it keeps exiting after the heal phase.
 //   - app-stop-hangs: such a program did not exit within 30 seconds of SIGTERM at the end of the
 //     run.
+//   - acknowledged-lost: a record that it produced with acks=1 or acks=0 is not in the log.
+//   - commit-skipped: one of its groups committed past a record that no member fetched.
+//   - pipeline-missing, pipeline-duplicate, pipeline-reordered: a declared pipeline is violated.
+//
+// Package internal/apps/findings also reports warnings, which do not fail a run: retry-duplicate,
+// retry-reordered, aborted-read, cluster-lost and not-checked (docs/program-checks.md).
 //
 // Some faults can make the quorum lose committed metadata (chaos.Plan.MetadataRollback). From the
 // first such fault until five seconds after the fault phase, the metadata of different processes is

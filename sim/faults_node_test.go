@@ -144,6 +144,8 @@ func TestBuggifyPointsFire(t *testing.T) {
 	plan.Cluster.Config["log.cleaner.backoff.ms"] = "300"
 	plan.Cluster.Config["transaction.state.log.num.partitions"] = "1"
 	plan.Side.Transactors = []chaos.Transactor{{Topics: []string{"t0"}, Records: 2, Keys: 5, Pause: seconds(0.05)}}
+	plan.Cluster.ObjectStore, topic["remote.storage.enable"] = true, "true"
+	plan.Cluster.Config["remote.log.manager.task.interval.ms"] = "500"
 	plan.Phases.Read = seconds(8)
 	plan.Cluster.Buggify = &chaos.Buggify{Points: chaos.BuggifyPoints, Share: 0.2}
 	// One run may miss a point: the others slow it down so much that only a few transactions end.

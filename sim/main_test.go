@@ -22,8 +22,12 @@ import (
 	"odradek/sim/host"
 )
 
-// theGuest is the guest built from the current source, on first use.
+// theGuest is the guest built from the current source, on first use. ODRADEK_TEST_GUEST names a
+// guest to use instead, which saves the build while only the simulator's own code changes.
 var theGuest = sync.OnceValues(func() (*host.Program, error) {
+	if name := os.Getenv("ODRADEK_TEST_GUEST"); name != "" {
+		return LoadProgram(context.Background(), name)
+	}
 	dir, err := os.MkdirTemp("", "odradek-guest-")
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 	"odradek/sim/host"
 )
 
-// The second cluster of a migration uses different ports, so the checks of the plan's cluster
+// The second cluster of a migration or a restore uses different ports, so the checks of the plan's cluster
 // ignore it.
 const (
 	peerPort           = 9192
@@ -22,14 +22,19 @@ const migratorName = "migrator"
 
 func peerAddress(number int) string { return fmt.Sprintf("10.0.3.%d", number) }
 
-// peer returns the task of a broker of the migration's second cluster.
-func (t tasks) peer(number int) guest.Task {
-	peer := t.plan.Migration.Peer
+func peerSeeds(nodes int) (seeds []string) {
+	for number := 1; number <= nodes; number++ {
+		seeds = append(seeds, fmt.Sprintf("%s:%d", peerAddress(number), peerPort))
+	}
+	return seeds
+}
+
+// peerTask returns the task of a broker of a second cluster. It adds to settings.
+func peerTask(number, nodes int, settings map[string]string) guest.Task {
 	var voters []string
-	for other := 1; other <= peer.Nodes; other++ {
+	for other := 1; other <= nodes; other++ {
 		voters = append(voters, fmt.Sprintf("%d@%s:%d", other, peerAddress(other), peerControllerPort))
 	}
-	settings := peer.Settings()
 	settings["node.id"], settings["process.roles"], settings["log.dirs"] = fmt.Sprint(number), "broker,controller", guest.DataDir
 	settings["listeners"] = fmt.Sprintf("PLAINTEXT://%[1]s:%[2]d,CONTROLLER://%[1]s:%[3]d", peerAddress(number), peerPort, peerControllerPort)
 	settings["controller.listener.names"], settings["controller.quorum.voters"] = "CONTROLLER", strings.Join(voters, ",")
@@ -40,9 +45,7 @@ func (t tasks) peer(number int) guest.Task {
 func (t tasks) migrator() guest.Task {
 	task := t.client(guest.RoleMigrator, migratorName, t.plan.Phases.HealEnd())
 	task.Migration, task.HealedNs = t.plan.Migration, int64(t.plan.Phases.FaultsEnd())
-	for number := 1; number <= t.plan.Migration.Peer.Nodes; number++ {
-		task.PeerSeeds = append(task.PeerSeeds, fmt.Sprintf("%s:%d", peerAddress(number), peerPort))
-	}
+	task.PeerSeeds = peerSeeds(t.plan.Migration.Peer.Nodes)
 	return task
 }
 
@@ -52,7 +55,7 @@ func (r *run) addPeer() error {
 		return nil
 	}
 	for number := 1; number <= r.plan.Migration.Peer.Nodes; number++ {
-		n, err := r.add(peerAddress(number), r.tasks.peer(number))
+		n, err := r.add(peerAddress(number), peerTask(number, r.plan.Migration.Peer.Nodes, r.plan.Migration.Peer.Settings()))
 		if err != nil {
 			return err
 		}

@@ -79,6 +79,9 @@ func TestUnfinishedReadersFailTheRun(t *testing.T) {
 	if !strings.Contains(result.Violations[0].Words, "final read") {
 		t.Errorf("violation is %q, want it to name the final read", result.Violations[0].Words)
 	}
+	if words := result.Violations[0].Words; !strings.Contains(words, "in workload.Produce (") || strings.Contains(words, "goroutines of node-") {
+		t.Errorf("violation is %s, want it to have the stacks of the producer, and of no broker", words)
+	}
 }
 
 // A producer that reaches no broker gives up in time for the final read, and the run reports that
@@ -132,7 +135,12 @@ func TestBrokerThatNeverStops(t *testing.T) {
 		o.target.Stop(chaos.Act{Nodes: []int{3}})
 		o.brokers[2].Pause(seconds(20).D())
 	})
-	o.demand("stop-hangs", "isr-not-full")
+	result := o.demand("stop-hangs", "isr-not-full")
+	for _, v := range result.Violations {
+		if v.Kind == "stop-hangs" && (!strings.Contains(v.Words, "goroutines of node-3:\n      goroutine ") || strings.Count(v.Words, "\n") > 80) {
+			t.Errorf("violation is %s, want it to have a summary of node-3's stacks", v.Words)
+		}
+	}
 }
 
 // A broker that stops without being asked counts as dead, even if it exits cleanly.

@@ -23,14 +23,17 @@ const (
 // A Recording is the timeline of a run, for reports and summaries. Set an empty one in Options, and
 // Run fills it.
 type Recording struct {
-	Lines        []LogLine       // guest logs, faults and exits, in time order
-	Lives        []Life          // all processes, in start order
-	Steps        []chaos.Outcome // starts and ends of faults, in time order
-	Accounts     []Account       // the first report of each partition epoch, and controller changes
-	Probes       []Account       // the first time that each process reached each probe
-	History      []byte          // the clients' history, in the format of package history
-	Table        *history.Table  // the parsed history; nil if the simulation ended early
-	LeftOut      int             // entries dropped because of the limits
+	Lines    []LogLine       // guest logs, faults and exits, in time order
+	Lives    []Life          // all processes, in start order
+	Steps    []chaos.Outcome // starts and ends of faults, in time order
+	Accounts []Account       // the first report of each partition epoch, and controller changes
+	Probes   []Account       // the first time that each process reached each probe
+	History  []byte          // the clients' history, in the format of package history
+	Table    *history.Table  // the parsed history; nil if the simulation ended early
+	LeftOut  int             // entries dropped because of the limits
+	// Detected holds, by kind, when the simulation's own checks first reported a violation. That can
+	// be later than the violation's At.
+	Detected     map[string]time.Duration
 	epochs       highestEpochs
 	controllerID int32
 }
@@ -99,6 +102,18 @@ func (r *Recording) ended(n *host.Node, at clock.Time, exit host.Exit) {
 func (r *Recording) recordStep(o chaos.Outcome) {
 	if r != nil {
 		r.Steps = append(r.Steps, o) // bounded by the plan
+	}
+}
+
+func (r *Recording) recordDetection(kind string, at clock.Time) {
+	if r == nil {
+		return
+	}
+	if r.Detected == nil {
+		r.Detected = map[string]time.Duration{}
+	}
+	if _, known := r.Detected[kind]; !known {
+		r.Detected[kind] = at.Sub(0)
 	}
 }
 

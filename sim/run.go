@@ -30,16 +30,23 @@ type Options struct {
 	Program *host.Program
 	Older   *host.Program // an earlier build for upgrade faults; may be nil
 	App     *host.Program // the program of the plan's app
-	Trace   io.Writer     // receives every host call
+	// Services holds the programs of the app's services by name. The others run App.
+	Services map[string]*host.Program
+	Trace    io.Writer // receives every host call
 	// Requests receives all broker requests and responses, in the format of package requests.
 	Requests io.Writer
 	History  io.Writer // receives the clients' history
 	Log      io.Writer // receives guest logs and faults, with timestamps
 	// Recording, if not nil, is filled with the timeline of the run.
 	Recording *Recording
+	// Traffic fills Result.Traffic for the built-in clients. A plan with an app always does.
+	Traffic bool
 	// Coverage, if not nil, collects the code that the brokers reach. Program must then have
 	// coverage counters, and Older must be nil.
 	Coverage *coverage.Campaign
+	// StopOn, if not empty, ends the run at the first violation of this kind. The result then has the
+	// verdict fail, and lacks everything that is only checked at the end.
+	StopOn string
 }
 
 // ErrHarness wraps errors of the harness, which leave a run without a result.
@@ -68,6 +75,7 @@ type run struct {
 	processes  *check.Processes
 	duplicates *check.Duplicates
 	requests   *requests.Log
+	traffic    *trafficTap // nil unless Result.Traffic is filled
 	rights     *check.Rights
 	migration  *check.Migration
 	listeners  *check.Listeners // nil if clients and brokers share a listener
@@ -77,7 +85,12 @@ type run struct {
 	calm       *check.Calm
 	absent     *check.Absent
 	answers    *answers.Answers
+	dumped     []*host.Node // the machines whose stacks a violation includes
 	failure    error
+
+	conformance conformance
+	store       objectStore
+	restoration restoration
 }
 
 // Run runs a simulation and checks it. Errors wrap ErrHarness.
@@ -91,13 +104,17 @@ func Run(options Options) (*Result, error) {
 
 // newRun builds the simulation without starting it.
 func newRun(options Options) (*run, error) {
+	options.Plan = options.Plan.WithoutDroppedKills()
 	r := &run{options: options, plan: options.Plan}
-	r.tasks, r.duplicates = tasks{plan: &r.plan}, check.NewDuplicates(r)
+	// The checks cover the app's topics. The built-in clients must not read them, because their
+	// records are not in the history.
+	r.plan.Cluster = r.plan.ClusterWithAppTopics()
+	r.tasks, r.duplicates = tasks{plan: &r.options.Plan}, check.NewDuplicates(r)
 	r.view, r.processes, r.apps = check.NewView(r.plan.Cluster.Nodes, r), check.NewProcesses(r), apps{assertions: assertions{report: r}}
 	r.rights, r.offices = check.NewRights(&r.plan), check.NewOffices(&r.plan, r)
 	r.calm, r.absent = check.NewCalm(&r.plan), check.NewAbsent(&r.plan, r.view, r)
 	r.migration = check.NewMigration(r.plan.Migration, r)
-	r.result = Result{Seed: r.plan.Seed, Plan: r.plan}
+	r.result = Result{Seed: r.plan.Seed, Plan: options.Plan}
 	if err := r.build(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
@@ -110,9 +127,12 @@ func (r *run) execute() (*Result, error) {
 	err := r.runPhases()
 	r.result.Hash, r.result.Calls = r.simulation.Hash(), r.simulation.Calls()
 	r.result.Virtual = time.Duration(r.simulation.Now())
+	r.result.Traffic = r.traffic.finish()
 	switch {
 	case errors.Is(err, host.ErrSpin): // a bug in the guest; the incomplete run cannot be checked
 		r.violate("spins", r.describeSpin(err))
+		r.result.Verdict, err = verdict.Fail, nil
+	case errors.Is(err, errStopped):
 		r.result.Verdict, err = verdict.Fail, nil
 	case err == nil:
 		err = r.checkResult()
@@ -136,16 +156,26 @@ func (r *run) execute() (*Result, error) {
 // runPhases runs the phases of the plan.
 func (r *run) runPhases() error {
 	phases := r.plan.Phases
+	r.scheduleBranch()
 	r.simulation.At(clock.Time(phases.FaultsEnd()), r.heal)
 	r.simulation.At(clock.Time(phases.HealEnd()), r.finishClients)
 	r.nextFault()
 	r.scheduleKills()
+	if err := r.startStore(); err != nil {
+		return err
+	}
 	for _, n := range slices.Concat(r.brokers, r.peers, []*host.Node{r.setup}) {
 		if err := n.Start(); err != nil {
 			return err
 		}
 	}
+	if err := r.startConformance(); err != nil {
+		return err
+	}
 	if err := r.simulation.Run(clock.Time(phases.End())); err != nil {
+		return err
+	}
+	if err := r.restore(); err != nil {
 		return err
 	}
 	if err := r.finishApp(); err != nil {
@@ -216,6 +246,7 @@ func (r *run) recordStep(o chaos.Outcome) {
 	}
 	r.simulation.Note("fault", text)
 	r.options.Recording.recordStep(o)
+	r.traffic.recordStep(o)
 	r.log("fault", r.simulation.Now(), text)
 }
 
@@ -264,11 +295,16 @@ func (r *run) heal() {
 func (r *run) exited(n *host.Node, exit host.Exit) {
 	r.log("exit", r.simulation.Now(), n.Name()+" "+exit.String())
 	r.options.Recording.ended(n, r.simulation.Now(), exit)
+	r.traffic.ended(n, exit)
 	switch {
 	case r.target.IsBroker(n):
 		r.brokerEnded(n, exit)
 	case r.duplicates.Has(n):
 		r.target.DuplicateEnded(n, exit)
+	case r.conformance.has(n):
+		r.conformanceEnded(n, exit)
+	case n.Name() == restorerName:
+		r.restorerEnded(exit)
 	case r.isPeer(n):
 		r.peerEnded(n, exit)
 	case r.apps.has(n):
@@ -298,7 +334,11 @@ func (r *run) brokerEnded(n *host.Node, exit host.Exit) {
 }
 
 // Violate implements check.Reporter.
-func (r *run) Violate(v Violation) { r.result.Violations = append(r.result.Violations, v) }
+func (r *run) Violate(v Violation) {
+	v.Words += r.stuckStacks(v)
+	r.result.Violations = append(r.result.Violations, v)
+	r.detected(v)
+}
 
 // violate reports a violation at the current time.
 func (r *run) violate(kind, words string) {
@@ -308,7 +348,9 @@ func (r *run) violate(kind, words string) {
 // checkResult checks the history and the final state of the brokers.
 func (r *run) checkResult() error {
 	r.answers.Ended(r.simulation.Now())
+	r.traffic.readFinal()
 	promises := r.plan.Promises()
+	promises.Progress = promises.Progress && !r.view.AwaitsDownNode(r.plan.Left())
 	var text bytes.Buffer
 	header, err := history.AppendHeader(nil, history.Header{Run: fmt.Sprintf("seed %d", r.plan.Seed), Promises: promises})
 	if err != nil {
@@ -334,10 +376,15 @@ func (r *run) checkResult() error {
 	seen := linearizability.Check(table, promises)
 	r.result.Report, r.result.Operations, r.result.Acked = seen.Report, seen.Operations, seen.Acknowledged
 	r.checks.Acknowledged(table, promises)
+	r.checks.StartMoves(table)
 	r.result.Reached = result.ReachedOf(r.view.Reached)
 	r.result.Changed = r.view.Changed
 	r.result.Served = result.ServedBy(r.plan.Phases, table)
+	if err := r.checkRestore(table); err != nil {
+		return err
+	}
 	r.checkApp()
+	r.checkConformance()
 	r.rights.Judge(r)
 	if promises.Progress {
 		if err := r.checks.Healed(r.simulation.Now(), table, r.progress.stuck()); err != nil {
@@ -377,8 +424,10 @@ func (r *run) stdout(n *host.Node, at clock.Time, line []byte) {
 			r.offices.Take(n.Name(), at, told)
 			r.duplicates.Take(at, told)
 			r.options.Recording.recordReport(n, at, told)
+			r.traffic.recordReport(at, told)
 			r.followProbe(n, at, told)
 			r.elections.observe(told)
+			r.tierReported(n, at, told)
 		}
 		return
 	}
@@ -388,8 +437,16 @@ func (r *run) stdout(n *host.Node, at clock.Time, line []byte) {
 		}
 		return
 	}
+	if n == r.store.machine {
+		r.storeStdout(at, line)
+		return
+	}
 	if r.apps.has(n) {
 		r.appStdout(n, at, line)
+		return
+	}
+	if r.conformance.has(n) {
+		r.conformanceStdout(n, at, line)
 		return
 	}
 	if r.isPeer(n) {
@@ -401,6 +458,10 @@ func (r *run) stdout(n *host.Node, at clock.Time, line []byte) {
 		} else if err := r.migration.Take(at, line); err != nil {
 			r.fail(err)
 		}
+		return
+	}
+	if n.Name() == backupName || n.Name() == restorerName {
+		r.restoreStdout(n, at, line)
 		return
 	}
 	if n.Name() == guardName {
@@ -420,6 +481,7 @@ func (r *run) stderr(n *host.Node, at clock.Time, line []byte) {
 	r.log(n.Name(), at, string(line))
 	if in := r.apps.find(n); in != nil {
 		in.recordStderr(string(line))
+		r.traffic.observer.Logged(at.Sub(0), n.Name(), line)
 	}
 	if r.target.IsBroker(n) {
 		r.processes.Logged(n, at, line)

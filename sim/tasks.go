@@ -61,11 +61,13 @@ func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 	if t.layout.Recovering(number) {
 		role = guest.RoleRecover
 	}
-	return guest.Task{
+	task := guest.Task{
 		Role: role, Name: result.NodeName(number), Settings: settings,
 		Seed: t.plan.Seed<<8 + uint64(number), Cluster: chaos.Cluster{Buggify: t.plan.Cluster.Buggify}, Decisions: len(t.plan.VoterChanges) > 0,
 		Probes: t.plan.Schedule.Watched(),
 	}
+	t.useStore(&task)
+	return task
 }
 
 // isController reports whether a node has the controller role.
@@ -104,12 +106,7 @@ func (t tasks) client(role, name string, until chaos.Duration) guest.Task {
 // setup returns the task of the client that creates the topics.
 func (t tasks) setup() guest.Task {
 	task := t.client(guest.RoleSetup, "setup", t.plan.Phases.HealEnd())
-	if t.plan.App != nil {
-		task.Cluster.Topics = slices.Clone(task.Cluster.Topics)
-		for _, topic := range t.plan.App.Topics {
-			task.Cluster.Topics = append(task.Cluster.Topics, topic.On(&t.plan.Cluster))
-		}
-	}
+	task.Cluster = t.plan.ClusterWithAppTopics()
 	return task
 }
 
@@ -157,6 +154,9 @@ func (t tasks) clients() (all []guest.Task) {
 	}
 	if t.plan.Migration != nil {
 		all = append(all, t.migrator())
+	}
+	if t.plan.Restore != nil {
+		all = append(all, t.backup())
 	}
 	if len(t.plan.VoterChanges) > 0 {
 		task := t.client(guest.RoleElector, "elector", t.plan.Phases.HealEnd())
@@ -233,9 +233,9 @@ func (t tasks) finalReader() guest.Task {
 
 // app returns the task of an instance of the plan's app. Its deadline only applies to programs that
 // were built with an earlier release of package app; the others run until SIGTERM.
-func (t tasks) app(number int) guest.Task {
-	task := t.client(guest.RoleApp, fmt.Sprintf("app-%d", number), t.plan.Phases.End()-finalMargin)
-	task.Number, task.Instances, task.AppArgs, task.HealedNs = number, t.plan.App.Instances, t.plan.App.Args, int64(t.plan.Phases.FaultsEnd())
+func (t tasks) app(in chaos.Instance) guest.Task {
+	task := t.client(guest.RoleApp, in.Name, t.plan.Phases.End()-finalMargin)
+	task.Number, task.Instances, task.AppArgs, task.HealedNs = in.Number, in.Service.Instances, in.Service.Args, int64(t.plan.Phases.FaultsEnd())
 	task.Cluster = chaos.Cluster{}
 	return task
 }

@@ -18,7 +18,6 @@ import (
 	"odradek/internal/base/testutil"
 	"odradek/linearizability/verdict"
 	"odradek/sim/clock"
-	"odradek/sim/netsim"
 )
 
 // oneRecordBatch returns a valid batch of one record.
@@ -49,7 +48,7 @@ func servicePlan(mode string, instances int, kills ...chaos.Kill) chaos.Plan {
 		Instances: instances, Unmodified: true, Args: []string{"-mode", mode}, Topics: []chaos.AppTopic{{Name: "orders", Partitions: 1}},
 		Env: map[string]string{"TZ": "Europe/Prague", "PRODUCE": hex.EncodeToString(requestFrame(produce)), "JOIN": hex.EncodeToString(requestFrame(join))},
 	})
-	plan.Phases.Read, plan.App.Kills = seconds(4), kills
+	plan.Phases.Read, plan.App.Kills, plan.App.NetworkFaults = seconds(4), kills, nil
 	return plan
 }
 
@@ -77,6 +76,9 @@ func TestUnmodifiedProgram(t *testing.T) {
 		if result.Verdict != verdict.Pass || result.App.Starts != 4 || result.App.Total.Produced != 8 {
 			t.Errorf("got verdict %s and %v, want a pass with 4 starts that each produce 2 records", result.Verdict, result.App)
 		}
+		if seen := result.Traffic; len(seen.Processes) != 4 || len(seen.Produces) != 8 || len(seen.Faults) != 2 || len(seen.Final[seen.Produces[0].Partition].Records) != 8 {
+			t.Errorf("got the traffic %+v, want 4 processes, 2 faults, and 8 records that are produced and stored", seen)
+		}
 		for line, want := range map[string]int{
 			"zones: 14:00 CEST 21:00 JST":             4,
 			"app-2 has temporary files: 3":            1, // files survive both kinds of stop
@@ -100,6 +102,10 @@ func TestUnmodifiedProgram(t *testing.T) {
 		}
 	})
 
+	t.Run("findings", func(t *testing.T) { testFindings(t, simulate) })
+	t.Run("services", func(t *testing.T) { servicesReachEachOtherUnlessTheNetworkFails(t, simulate) })
+	t.Run("power loss", func(t *testing.T) { powerLossDestroysOnlyUnsyncedWrites(t, simulate) })
+
 	t.Run("the run waits for a session timeout, and no longer than necessary", func(t *testing.T) {
 		result, log := simulate(t, servicePlan("slow-group", 1))
 		if result.Verdict != verdict.Pass || result.Virtual > 70*time.Second {
@@ -113,11 +119,13 @@ func TestUnmodifiedProgram(t *testing.T) {
 		kinds   []string
 		text    string
 	}{
-		{"idle", verdict.Unknown, nil, "produced and fetched no records"},
+		{"idle", verdict.Unknown, nil, "no instance sent a request to the cluster"},
+		{"busy-wait", verdict.Pass, nil, "all busy waits ended"},
+		{"poll", verdict.Fail, []string{"spins"}, "in main.pollForever"},
 		{"panic", verdict.Fail, []string{"app-died"}, "code 2\n    panic: assignment to entry in nil map"},
 		{"fail", verdict.Fail, []string{"app-died"}, "3 times after the cluster had healed"},
 		{"fail-once", verdict.Pass, nil, "app-1 exited with code 1"},
-		{"ignore", verdict.Fail, []string{"app-stop-hangs"}, "still running 30s after SIGTERM"},
+		{"ignore", verdict.Fail, []string{"app-stop-hangs"}, "30s after SIGTERM, although the cluster was healthy\n    goroutines of app-1:\n      goroutine 1 ["},
 		{"unsubscribe", verdict.Pass, nil, "app-1 exited with code 143"},
 	} {
 		t.Run(c.mode, func(t *testing.T) {
@@ -127,38 +135,4 @@ func TestUnmodifiedProgram(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestRecoveryTimeFollowsTheAppsTimeouts(t *testing.T) {
-	for _, c := range []struct {
-		machine string
-		request kmsg.Request
-		want    time.Duration
-	}{
-		{"app-1", &kmsg.MetadataRequest{}, 0},
-		{"app-1", &kmsg.JoinGroupRequest{Version: 5, SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 60_000}, 105 * time.Second},
-		{"app-1", &kmsg.JoinGroupRequest{Version: 0, SessionTimeoutMillis: 10_000}, 20 * time.Second},
-		{"app-1", &kmsg.JoinGroupRequest{Version: 5, RebalanceTimeoutMillis: 1<<31 - 1}, appRecoveryMax},
-		{"app-1", &kmsg.ConsumerGroupHeartbeatRequest{RebalanceTimeoutMillis: -1}, 90 * time.Second},
-		{"app-1", &kmsg.ShareGroupHeartbeatRequest{Version: 1}, 90 * time.Second},
-		{"app-1", &kmsg.InitProducerIDRequest{TransactionalID: kmsg.StringPtr("t"), TransactionTimeoutMillis: 40_000}, 40 * time.Second},
-		{"app-1", &kmsg.InitProducerIDRequest{TransactionTimeoutMillis: 40_000}, 0},
-		{"setup", &kmsg.JoinGroupRequest{SessionTimeoutMillis: 10_000}, 0},
-	} {
-		traffic := newAppTraffic(&chaos.Plan{}, []string{"app-1"})
-		traffic.sent(1, netsim.End{Host: c.machine, Port: 40000}, netsim.End{Host: "node-1", Port: brokerPort}, requestFrame(c.request))
-		if got := traffic.recoveryTime(); got != c.want {
-			t.Errorf("after %+v from %s: got %v, want %v", c.request, c.machine, got, c.want)
-		}
-	}
-}
-
-func FuzzCountRecords(f *testing.F) {
-	const control = 0x20
-	data := slices.Concat(oneRecordBatch(0), oneRecordBatch(control), oneRecordBatch(0), oneRecordBatch(0)[:65])
-	if got := countRecords(data); got != 2 {
-		f.Errorf("got %d records, want 2: markers and a truncated batch do not count", got)
-	}
-	f.Add(data)
-	f.Fuzz(func(_ *testing.T, data []byte) { countRecords(data) })
 }

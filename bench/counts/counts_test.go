@@ -138,6 +138,14 @@ func newWorld(t *testing.T, nodes int, configs map[string]string) *world {
 // startWorld starts an empty cluster. Each setting is a broker property, as key=value.
 func startWorld(t *testing.T, count *count, nodes int, settings ...string) *world {
 	t.Helper()
+	w := configureWorld(t, count, nodes, settings...)
+	w.start()
+	return w
+}
+
+// configureWorld is startWorld without the start, so that a test can change the brokers' options.
+func configureWorld(t *testing.T, count *count, nodes int, settings ...string) *world {
+	t.Helper()
 	w := &world{t: t, count: count, network: memenv.NewNet()}
 	var voters []string
 	for id := 1; id <= nodes; id++ {
@@ -160,7 +168,6 @@ func startWorld(t *testing.T, count *count, nodes int, settings ...string) *worl
 			Static: static, Logger: slog.New(slog.DiscardHandler), PanicIsFatal: true,
 		})
 	}
-	w.start()
 	return w
 }
 
@@ -337,13 +344,23 @@ func (w *world) produced(answer *kmsg.ProduceResponse) {
 }
 
 func (w *world) fetch(i, batchBytes int) {
-	req, answer := kmsg.NewPtrFetchRequest(), new(kmsg.FetchResponse)
+	if got := w.fetchFrom(int64(i*records), int32(batchBytes)); got != batchBytes {
+		w.t.Fatalf("batch %d has %d bytes, want %d", i, got, batchBytes)
+	}
+}
+
+// fetchFrom fetches at most maxBytes from an offset, and returns the size of the batches.
+func (w *world) fetchFrom(offset int64, maxBytes int32) int {
+	w.t.Helper()
+	req, resp := kmsg.NewPtrFetchRequest(), new(kmsg.FetchResponse)
 	req.Version, req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionEpoch = 10, 500, 1, 50<<20, -1
 	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.FetchOffset, partition.PartitionMaxBytes = int64(i*records), int32(batchBytes)
+	partition.FetchOffset, partition.PartitionMaxBytes = offset, maxBytes
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
-	w.ask(req, answer)
-	if p := answer.Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.RecordBatches) != batchBytes {
-		w.t.Fatalf("batch %d: error %d, %d bytes of %d", i, p.ErrorCode, len(p.RecordBatches), batchBytes)
+	w.ask(req, resp)
+	p := resp.Topics[0].Partitions[0]
+	if p.ErrorCode != 0 || len(p.RecordBatches) == 0 {
+		w.t.Fatalf("the fetch at offset %d returned error %d and %d bytes, want records", offset, p.ErrorCode, len(p.RecordBatches))
 	}
+	return len(p.RecordBatches)
 }

@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,10 +21,10 @@ import (
 //
 //	v2   isolation level
 //	v4   current leader epoch, and the leader epoch of the offset
-//	v10  timeout (ignored, because there is no remote storage)
+//	v10  timeout for searches in tiered storage
 //
 // A tagged field requests consumer lag: see package backlog.
-func (h *Handler) listOffsets(_ context.Context, c call, req *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
+func (h *Handler) listOffsets(ctx context.Context, c call, req *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
 	resp := kmsg.NewPtrListOffsetsResponse()
 	img := h.Controller.Image()
 	isolation := replica.HighWatermark
@@ -33,6 +35,7 @@ func (h *Handler) listOffsets(_ context.Context, c call, req *kmsg.ListOffsetsRe
 		isolation = replica.Committed
 	}
 	lagBudget := backlog.RequestOffsetsMax
+	var searches []tieredSearch
 	for t := range req.Topics {
 		requested := &req.Topics[t]
 		topic, err := h.topicFor(c, OpDescribe, img, false, metadata.UUID{}, requested.Topic)
@@ -55,6 +58,8 @@ func (h *Handler) listOffsets(_ context.Context, c call, req *kmsg.ListOffsetsRe
 				partErr = kerr.InvalidRequest
 			case !timestampSupported(requested.Partitions[i].Timestamp, c.Version):
 				partErr = kerr.UnsupportedVersion
+			case err == nil && replica.IsSearch(requested.Partitions[i].Timestamp) && !img.Tier(topic.ID, index).Empty():
+				searches = append(searches, tieredSearch{topic, &requested.Partitions[i], t, len(respTopic.Partitions)})
 			case err == nil:
 				partErr = h.listOffset(c, topic, &requested.Partitions[i], isolation, &lagBudget, &part)
 			}
@@ -64,7 +69,63 @@ func (h *Handler) listOffsets(_ context.Context, c call, req *kmsg.ListOffsetsRe
 		}
 		resp.Topics = append(resp.Topics, respTopic)
 	}
+	h.searchTiered(ctx, c, req, isolation, searches, resp)
 	return resp
+}
+
+// tieredSearch is a search by time that may need the object store. Its result belongs in
+// resp.Topics[topicSlot].Partitions[partitionSlot].
+type tieredSearch struct {
+	topic                    *metadata.Topic
+	requested                *kmsg.ListOffsetsRequestTopicPartition
+	topicSlot, partitionSlot int
+}
+
+// searchTiered runs searches concurrently, so that their downloads overlap. Those that exceed the
+// request's timeout get REQUEST_TIMED_OUT.
+func (h *Handler) searchTiered(ctx context.Context, c call, req *kmsg.ListOffsetsRequest, isolation replica.Isolation, searches []tieredSearch, resp *kmsg.ListOffsetsResponse) {
+	if len(searches) == 0 {
+		return
+	}
+	timeout := replica.TierLookupTimeout
+	if c.Version >= 10 && req.TimeoutMillis > 0 {
+		timeout = time.Duration(req.TimeoutMillis) * time.Millisecond
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	found, errs := make([]replica.OffsetAtTime, len(searches)), make([]error, len(searches))
+	var running sync.WaitGroup
+	slots := make(chan struct{}, tieredSearchesMax)
+	resume := c.meter.pause()
+	for i, s := range searches {
+		slots <- struct{}{}
+		running.Go(func() {
+			found[i], errs[i] = h.searchPartition(ctx, s, isolation)
+			<-slots
+		})
+	}
+	running.Wait()
+	resume()
+	for i, s := range searches {
+		part := &resp.Topics[s.topicSlot].Partitions[s.partitionSlot]
+		if part.ErrorCode = codeFor(c, errs[i]); errs[i] == nil {
+			part.Offset, part.Timestamp, part.LeaderEpoch = found[i].Offset, found[i].Timestamp, found[i].LeaderEpoch
+		}
+	}
+}
+
+// tieredSearchesMax limits the concurrent searches of one request.
+const tieredSearchesMax = 32
+
+func (h *Handler) searchPartition(ctx context.Context, s tieredSearch, isolation replica.Isolation) (replica.OffsetAtTime, error) {
+	partition, err := h.partitionOf(s.topic, s.requested.Partition)
+	if err != nil {
+		return replica.OffsetAtTime{}, err
+	}
+	if tiered, ok := partition.(tieredPartition); ok {
+		return tiered.ListOffsetContext(ctx, s.requested.CurrentLeaderEpoch, isolation, s.requested.Timestamp)
+	}
+	return partition.ListOffset(s.requested.CurrentLeaderEpoch, isolation, s.requested.Timestamp)
 }
 
 func countPartitions(partitions []kmsg.ListOffsetsRequestTopicPartition) map[int32]int {

@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/config"
+	"odradek/internal/protocol/restored"
 )
 
 // createTopicsVersion is the version in which CreateTopics is forwarded to the controller,
@@ -20,6 +21,8 @@ const createTopicsVersion = 7
 //	v5  the response includes partitions, replication factor and configs (KIP-525)
 //	v6  THROTTLING_QUOTA_EXCEEDED (KIP-599)
 //	v7  the response includes the topic ID
+//
+// From version 5, a topic can carry a state to restore: see package restored.
 func (h *Handler) createTopics(ctx context.Context, c call, req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	clusterWide := h.authorize(c, OpCreate, ResourceCluster, clusterName, acl.Tried)
@@ -34,8 +37,14 @@ func (h *Handler) createTopics(ctx context.Context, c call, req *kmsg.CreateTopi
 		if counts[topic.Topic] == 0 {
 			continue // a duplicate that is already in the response
 		}
-		if !clusterWide && !h.authorizeTopic(c, OpCreate, topic.Topic) {
-			err := kerr.TopicAuthorizationFailed
+		var err error
+		switch {
+		case restored.IsTopic(&topic) && !h.authorizeCluster(c, OpAlter):
+			err = kerr.ClusterAuthorizationFailed
+		case !clusterWide && !h.authorizeTopic(c, OpCreate, topic.Topic):
+			err = kerr.TopicAuthorizationFailed
+		}
+		if err != nil {
 			if counts[topic.Topic] > 1 {
 				err = kerr.InvalidRequest
 			}
@@ -120,7 +129,11 @@ func (h *Handler) describeCreated(c call, topic *kmsg.CreateTopicsResponseTopic,
 		topic.NumPartitions, topic.ReplicationFactor = -1, -1
 		return
 	}
-	for _, entry := range h.layers(h.Controller.Image()).DescribeTopic(own) {
+	image := h.Controller.Image()
+	if value, set := image.TopicConfig(topic.Topic)[config.RemoteStorage]; set {
+		own[config.RemoteStorage] = value // the controller may have added it (see config.TierNewTopics)
+	}
+	for _, entry := range h.layers(image).DescribeTopic(own) {
 		out := kmsg.NewCreateTopicsResponseTopicConfig()
 		out.Name, out.Value, out.ReadOnly = entry.Key.Name, entryValue(entry), entry.ReadOnly
 		out.Source, out.IsSensitive = int8(entry.Source), entry.Key.Sensitive()

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,11 +11,16 @@ import (
 	"odradek/broker/metadata"
 )
 
+// tieredEpochsWait limits how long an OffsetForLeaderEpoch request waits for the object store. It is
+// short, because the request's other partitions wait too.
+const tieredEpochsWait = time.Second
+
 // OffsetForLeaderEpoch, key 23, versions 2 to 4, returns the end offset of a leader epoch in the
 // leader's log (KIP-101, KIP-320). Consumers use it to detect log truncation.
-func (h *Handler) offsetForLeaderEpoch(_ context.Context, c call, req *kmsg.OffsetForLeaderEpochRequest) *kmsg.OffsetForLeaderEpochResponse {
+func (h *Handler) offsetForLeaderEpoch(ctx context.Context, c call, req *kmsg.OffsetForLeaderEpochRequest) *kmsg.OffsetForLeaderEpochResponse {
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	img := h.Controller.Image()
+	deadline := time.Now().Add(tieredEpochsWait)
 	follower := h.authorize(c, OpClusterAction, ResourceCluster, clusterName, acl.Tried)
 	for t := range req.Topics {
 		requested := &req.Topics[t]
@@ -29,7 +35,7 @@ func (h *Handler) offsetForLeaderEpoch(_ context.Context, c call, req *kmsg.Offs
 			part.Partition, part.LeaderEpoch, part.EndOffset = requested.Partitions[i].Partition, -1, -1
 			partErr := err
 			if partErr == nil {
-				partErr = h.epochEnd(topic, &requested.Partitions[i], &part)
+				partErr = h.epochEnd(ctx, deadline, topic, &requested.Partitions[i], &part)
 			}
 			part.ErrorCode = codeFor(c, partErr)
 			respTopic.Partitions = append(respTopic.Partitions, part)
@@ -39,12 +45,17 @@ func (h *Handler) offsetForLeaderEpoch(_ context.Context, c call, req *kmsg.Offs
 	return resp
 }
 
-func (h *Handler) epochEnd(topic *metadata.Topic, requested *kmsg.OffsetForLeaderEpochRequestTopicPartition, part *kmsg.OffsetForLeaderEpochResponseTopicPartition) error {
+func (h *Handler) epochEnd(ctx context.Context, deadline time.Time, topic *metadata.Topic, requested *kmsg.OffsetForLeaderEpochRequestTopicPartition, part *kmsg.OffsetForLeaderEpochResponseTopicPartition) error {
 	partition, err := h.partitionOf(topic, requested.Partition)
 	if err != nil {
 		return err
 	}
 	end, err := partition.OffsetForLeaderEpoch(requested.CurrentLeaderEpoch, requested.LeaderEpoch)
+	if tiered, ok := partition.(tieredPartition); ok && err == kerr.KafkaStorageError {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		end, err = tiered.OffsetForLeaderEpochContext(ctx, requested.CurrentLeaderEpoch, requested.LeaderEpoch)
+	}
 	if err != nil {
 		return err
 	}

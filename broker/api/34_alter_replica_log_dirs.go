@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/protocol/backuprpc"
 )
 
 // AlterReplicaLogDirs, key 34, versions 1 and 2, moves replicas between this node's data
@@ -14,7 +16,12 @@ import (
 // REPLICA_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION. The other errors are LOG_DIR_NOT_FOUND,
 // KAFKA_STORAGE_ERROR for a directory or replica on a failed disk, INVALID_REPLICA_ASSIGNMENT for a
 // cordoned directory, and CLUSTER_AUTHORIZATION_FAILED.
-func (h *Handler) alterReplicaLogDirs(_ context.Context, c call, req *kmsg.AlterReplicaLogDirsRequest) *kmsg.AlterReplicaLogDirsResponse {
+//
+// A request without directories may carry a call for backups instead: see package backuprpc.
+func (h *Handler) alterReplicaLogDirs(ctx context.Context, c call, req *kmsg.AlterReplicaLogDirsRequest) *kmsg.AlterReplicaLogDirsResponse {
+	if op, body, ok := backuprpc.Of(req); ok && h.Backups != nil {
+		return h.backupCall(ctx, c, op, body)
+	}
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	allowed := h.authorizeCluster(c, OpAlter)
 	// Several directories may name the same topic, so remember its index in the response.

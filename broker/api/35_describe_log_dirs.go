@@ -7,8 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
+	"odradek/broker/metadata"
 	"odradek/broker/replica"
 	"odradek/internal/protocol/problem"
+	"odradek/internal/protocol/tiersize"
 )
 
 // DescribeLogDirs, key 35, versions 1 to 5, returns this node's data directories with all their
@@ -20,14 +23,42 @@ import (
 //	v5  whether the directory is cordoned (KIP-1066)
 //
 // From version 2, a directory with problems lists them in a tagged field: see package problem.
+// The replicas of tiered partitions have one too: see package tiersize.
 func (h *Handler) describeLogDirs(_ context.Context, c call, req *kmsg.DescribeLogDirsRequest) *kmsg.DescribeLogDirsResponse {
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	if !h.authorizeCluster(c, OpDescribe) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		return resp
 	}
-	resp.Dirs = LogDirs(h.Replicas.Dirs(), req)
+	states := h.Replicas.Dirs()
+	if h.TierProblems != nil && len(states) > 0 {
+		states[0].Problems = append(states[0].Problems, h.TierProblems()...)
+	}
+	resp.Dirs = LogDirs(states, req)
+	h.attachTierSizes(resp.Dirs)
 	return resp
+}
+
+func (h *Handler) attachTierSizes(dirs []kmsg.DescribeLogDirsResponseDir) {
+	image := h.Controller.Image()
+	for _, dir := range dirs {
+		for _, listed := range dir.Topics {
+			topic := image.Topic(listed.Topic)
+			if topic == nil || !isTiered(image, topic) {
+				continue
+			}
+			for i := range listed.Partitions {
+				tiersize.Attach(&listed.Partitions[i], image.Tier(topic.ID, listed.Partitions[i].Partition).Bytes)
+			}
+		}
+	}
+}
+
+// isTiered reports whether a topic has remote.storage.enable=true. It resolves the configuration
+// only if the key is set, because that is slow for thousands of topics.
+func isTiered(image *metadata.Image, topic *metadata.Topic) bool {
+	set := image.TopicConfig(topic.Name)
+	return set[config.RemoteStorage] != "" && config.Layers{}.Topic(set).Tiered
 }
 
 // LogDirs describes data directories and those of their replicas that req selects.

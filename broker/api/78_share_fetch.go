@@ -15,6 +15,8 @@ import (
 	"odradek/broker/record"
 	"odradek/broker/replica"
 	"odradek/broker/share"
+	"odradek/internal/base/pause"
+	"odradek/internal/tier"
 )
 
 // ShareFetch, key 78, versions 1 to 2 (KIP-932), acquires records for a member of a share group,
@@ -54,6 +56,9 @@ func (h *Handler) shareFetch(ctx context.Context, c call, req *kmsg.ShareFetchRe
 	} else if !req.IsRenewAck {
 		run.settings = h.shareGroup(run.img, run.id.group)
 		run.fetch(ctx, parts)
+		if run.hasOnlyStorageErrors() {
+			pause.For(ctx, min(h.fetchWait(req.MaxWaitMillis), storageErrorWait))
+		}
 		if ctx.Err() != nil {
 			// The connection is closing. Its share session may have been closed before these
 			// records were acquired, so release them here.
@@ -162,6 +167,18 @@ func (r *shareFetchRun) fetch(ctx context.Context, parts []sharePart) {
 	}
 }
 
+// hasOnlyStorageErrors reports whether a partition could not be read, and no other has records.
+func (r *shareFetchRun) hasOnlyStorageErrors() bool {
+	failed := false
+	for _, fetched := range r.results {
+		if len(fetched.acquired) > 0 {
+			return false
+		}
+		failed = failed || fetched.err == kerr.KafkaStorageError
+	}
+	return failed
+}
+
 // releaseAcquired releases the records that this request has acquired.
 func (r *shareFetchRun) releaseAcquired() {
 	for _, fetched := range r.results {
@@ -201,6 +218,9 @@ func (r *shareFetchRun) acquire(f *shareFetchResult, wake chan struct{}) []Watch
 			wakeUp(wake)
 			return nil
 		}
+		if read.download != nil {
+			return []Watch{watchDownload(read.download, wake)}
+		}
 		return []Watch{f.partition.Watch(&replica.Waiter{C: wake}, r.isolation(), offset)}
 	}
 	first, last := f.acquired[0].First, f.acquired[len(f.acquired)-1].Last
@@ -239,6 +259,7 @@ type shareRead struct {
 	batches  []share.Range // the batches to deliver to the group
 	last     int64         // the last offset read, or -1 if there is none
 	logStart int64         // the log start offset if it is past the requested offset, otherwise -1
+	download *tier.Pending // set if the records are being downloaded from the object store
 }
 
 // isolation returns the group's isolation level.
@@ -268,6 +289,7 @@ func (r *shareFetchRun) read(partition Partition, offset int64) (shareRead, *ker
 		return read, toKafkaError(result.Err)
 	}
 	if result.Slice == nil {
+		read.download = result.Download
 		return read, nil
 	}
 	defer result.Slice.Release()

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/replica"
+	"odradek/internal/tier"
 )
 
 // storageErrorWait is the longest that a fetch with storage errors waits. Without any wait, the
@@ -68,9 +69,13 @@ func (r *fetchRun) addMarked() {
 }
 
 // enough reports whether the fetch can stop waiting. For a follower any data is enough, because a
-// producer may be waiting for it to be replicated.
+// producer may be waiting for it to be replicated. A follower with a size limit of 0 still waits
+// for data, because it would otherwise fetch in a busy loop.
 func (r *fetchRun) enough(bytes int) bool {
-	return bytes >= min(int(r.req.MinBytes), r.bytesMax()) || r.isFollower() && bytes > 0
+	if r.isFollower() {
+		return bytes >= min(int(r.req.MinBytes), 1)
+	}
+	return bytes >= min(int(r.req.MinBytes), r.bytesMax())
 }
 
 // bytesMax returns the size limit for the response's records.
@@ -105,6 +110,8 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 		if result.Err != nil && (r.isFollower() || !isStorageError(*result)) || result.DivergingEpoch != nil || result.PreferredReadReplica >= 0 || r.isFollower() && r.offsetsAdvanced(i, again) {
 			urgent = true
 		}
+		// A reader of tiered records is far behind, so min_bytes is available, though not in one read.
+		urgent = urgent || result.Tiered
 		size := recordBytes(result)
 		bytes += size
 		left -= size
@@ -112,7 +119,7 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 	return bytes, urgent
 }
 
-// isStorageError reports whether a read failed because of the replica's disk.
+// isStorageError reports whether a read failed because of the replica's disk or the object store.
 func isStorageError(result replica.FetchResult) bool { return result.Err == kerr.KafkaStorageError }
 
 // offsetsAdvanced reports whether partition i has new offsets that the fetching follower must learn
@@ -141,6 +148,10 @@ func (r *fetchRun) watch() {
 		if later {
 			continue // don't wake for existing data; the partition is read again at the deadline
 		}
+		if download := r.results[i].Download; download != nil {
+			r.watches = append(r.watches, partitionWatch{watchDownload(download, r.waiter.C), i})
+			continue
+		}
 		if r.results[i].Parked {
 			continue // its subscription wakes the waiter
 		}
@@ -157,6 +168,17 @@ func (r *fetchRun) watch() {
 		}
 	}
 }
+
+// downloadWatch is a Watch for a download from the object store. The function cancels it, and
+// reports whether it had not fired yet.
+type downloadWatch func() bool
+
+// watchDownload signals wake when a download has finished, also if it already has.
+func watchDownload(download *tier.Pending, wake chan struct{}) Watch {
+	return downloadWatch(download.AfterFunc(func() { wakeUp(wake) }))
+}
+
+func (stop downloadWatch) Unwatch() (fired bool) { return !stop() }
 
 // unwatch removes the watches, and sets r.stale for each partition whose watch fired so that it is
 // read again. If ended is set, the wait is over. All watched partitions are then read again, so

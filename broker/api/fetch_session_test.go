@@ -200,6 +200,22 @@ func TestIncrementalFetchReportsOnlyChanges(t *testing.T) {
 	}
 }
 
+func TestSessionRepeatsLogStartUntilFollowerHasIt(t *testing.T) {
+	for _, test := range []struct {
+		replicaID int32
+		start     int64
+		want      bool
+	}{{2, 3, true}, {2, 5, false}, {-1, -1, false}} {
+		s := &fetchSession{incremental: true, reader: fetchReader{replicaID: test.replicaID}}
+		entry := &fetchEntry{logStartOffset: test.start, sentLogStartOffset: 5, sentHighWatermark: 9}
+		result := failedFetch(nil)
+		result.LogStartOffset, result.HighWatermark = 5, 9
+		if got := s.mustReport(entry, &result); got != test.want {
+			t.Errorf("replica %d with log start %d: reported %t, want %t", test.replicaID, test.start, got, test.want)
+		}
+	}
+}
+
 func TestSessionRotatesPartitionsThatReturnedRecords(t *testing.T) {
 	h := newFixture(t)
 	h.a[0].fetchResult, h.a[1].fetchResult = read(600), read(0)

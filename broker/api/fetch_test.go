@@ -228,6 +228,9 @@ func TestFetchWaitsOnlyWhenUseful(t *testing.T) {
 			r.ReplicaID, r.MinBytes = 2, 100
 			h.a[0].fetchResult = read(1)
 		}, 0},
+		{"idle follower whose max_bytes is 0", func(_ *fixture, r *kmsg.FetchRequest) {
+			r.ReplicaID, r.MaxBytes, r.Topics[0].Partitions[0].LogStartOffset = 2, 0, 3
+		}, time.Second},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

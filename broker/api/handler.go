@@ -19,6 +19,8 @@ import (
 	"odradek/broker/server"
 	"odradek/broker/share"
 	"odradek/broker/wire"
+	"odradek/internal/protocol/backuprpc"
+	"odradek/internal/protocol/problem"
 )
 
 // Controller is the part of *controller.Controller that handlers use.
@@ -55,6 +57,13 @@ type Partition interface {
 	DeleteRecords(offset int64, done func(replica.DeleteResult)) Pending
 }
 
+// tieredPartition is a Partition whose lookups can wait for the object store, as those of
+// *replica.Partition can.
+type tieredPartition interface {
+	ListOffsetContext(ctx context.Context, currentLeaderEpoch int32, isolation replica.Isolation, timestamp int64) (replica.OffsetAtTime, error)
+	OffsetForLeaderEpochContext(ctx context.Context, currentLeaderEpoch, epoch int32) (wire.EpochEndOffset, error)
+}
+
 // Pending is an append or a deletion in progress. Expire fails it with REQUEST_TIMED_OUT unless it
 // has already completed.
 type Pending interface{ Expire() }
@@ -71,6 +80,8 @@ type Config struct {
 	Controller Controller
 	Replicas   Replicas
 	Groups     Groups
+	// TierProblems returns the node's problems with the object store; nil reports none.
+	TierProblems func() []problem.Problem
 	// Quotas limits clients; nil means no limits.
 	Quotas *quota.Manager
 	// Mutate charges partition creations and deletions to a client's controller mutation quota (see
@@ -92,6 +103,8 @@ type Config struct {
 	Authorizer Authorizer
 	// Schemas validates records for topics that enable schema validation; nil accepts all records.
 	Schemas Schemas
+	// Backups executes the calls of package backuprpc; nil ignores them.
+	Backups func(ctx context.Context, op backuprpc.Operation, body []byte) ([]byte, error)
 	// CheckListeners validates the node's listeners as they would be with the given settings; nil
 	// allows all changes.
 	CheckListeners func(set map[string]string) error

@@ -12,6 +12,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/server"
+	"odradek/internal/protocol/restored"
 )
 
 // TestEveryVersionResponds sends an empty request of each API in each version, and decodes the
@@ -196,5 +197,25 @@ func TestControllerTimeoutBecomesRequestTimedOut(t *testing.T) {
 	elected := do[*kmsg.ElectLeadersResponse](h, 2, &kmsg.ElectLeadersRequest{Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "a", Partitions: []int32{0}}}})
 	if elected.ErrorCode != kerr.RequestTimedOut.Code || elected.Topics[0].Partitions[0].ErrorCode != kerr.RequestTimedOut.Code {
 		t.Errorf("ElectLeaders: got %+v, want REQUEST_TIMED_OUT", elected)
+	}
+}
+
+func TestRestoringTopicNeedsAlterOnCluster(t *testing.T) {
+	for _, mayAlter := range []bool{false, true} {
+		h := newFixture(t)
+		h.Authorizer = func(_ *server.Peer, operation Operation, resource ResourceType, _ string) bool {
+			return mayAlter || operation != OpAlter || resource != ResourceCluster
+		}
+		forwarded := false
+		h.controller.respond = func(req kmsg.Request) (kmsg.Response, error) {
+			forwarded = restored.IsTopic(&req.(*kmsg.CreateTopicsRequest).Topics[0])
+			return req.ResponseKind(), nil
+		}
+		req := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "new"}}}
+		restored.AttachTopic(&req.Topics[0], restored.Topic{Partitions: make([]restored.Partition, 1)})
+		resp := do[*kmsg.CreateTopicsResponse](h, 7, req)
+		if forwarded != mayAlter || !mayAlter && resp.Topics[0].ErrorCode != kerr.ClusterAuthorizationFailed.Code {
+			t.Errorf("with ALTER: %t; got %+v, and forwarded: %t; want it forwarded only with ALTER", mayAlter, resp.Topics, forwarded)
+		}
 	}
 }

@@ -53,7 +53,8 @@ func TestUsableFromAnotherModule(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	test := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "./...")
+	// A dependency does not share the main module's build cache, and compiles faster unoptimized.
+	test := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-gcflags=odradek/...=-N -l", "./...")
 	test.Dir = dir
 	test.Env = append(test.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod -trimpath", "GOPROXY=off")
 	if out, err := test.CombinedOutput(); err != nil {

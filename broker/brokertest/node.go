@@ -87,6 +87,7 @@ func (n *Node) Start() error {
 	b, err := broker.Start(broker.Options{
 		Env: env.Env{Net: n.network, Disk: disk}, Static: static,
 		Logger:       n.cluster.options.logger.With("node", n.ID),
+		Store:        n.cluster.options.store,
 		OnFailure:    n.onFailure,
 		PanicIsFatal: true,
 		Intercept: func(next server.Handler) server.Handler {

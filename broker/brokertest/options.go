@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"odradek/broker/config"
+	"odradek/internal/tier/store"
 )
 
 // Option configures a cluster for [Start] and [New].
@@ -16,6 +17,7 @@ type options struct {
 	topics     []topic
 	properties []config.Property
 	logger     *slog.Logger
+	store      store.Store
 }
 
 type topic struct {
@@ -51,6 +53,20 @@ func Topic(name string, partitions int, configs ...string) Option {
 func Set(key, value string) Option {
 	return func(o *options) {
 		o.properties = append(o.properties, config.Property{Key: key, Value: value, Origin: "brokertest.Set"})
+	}
+}
+
+// TieredStorage gives the brokers a shared object store in memory, so that topics can set
+// remote.storage.enable=true. Leaders look for segments to upload every 100 ms.
+func TieredStorage() Option { return func(o *options) { ObjectStore(&store.Memory{})(o) } }
+
+// ObjectStore is like TieredStorage with a given store, which a test can inspect, make fail, or
+// share between clusters.
+func ObjectStore(s store.Store) Option {
+	return func(o *options) {
+		o.store = s
+		Set("remote.log.storage.url", "file:///brokertest")(o)
+		Set("remote.log.manager.task.interval.ms", "100")(o)
 	}
 }
 

@@ -126,6 +126,9 @@ func isLogFile(name string) bool {
 // env.ErrNoSpace the old recovery point still applies. The caller holds syncLock.
 func (l *Log) writeRecoveryPoint(r recoveryPoint) error {
 	content := r.encode()
+	if err := l.checkCheckpoints(r, content); err != nil {
+		return err
+	}
 	err := env.WriteFileAtomic(l.disk, l.path(recoveryFile), content)
 	if err == nil {
 		l.recovery, l.hasRecoveryFile = r, true

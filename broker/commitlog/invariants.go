@@ -97,6 +97,9 @@ func (l *Log) checkOpened() error {
 	if l.synced.Load() != s.nextOffset {
 		return l.violated("commitlog/synced-is-durable", "the opened log ends at %d, but is synced up to %d", s.nextOffset, l.synced.Load())
 	}
+	if err := l.checkDirectory(nil); err != nil {
+		return err
+	}
 	return l.checkInvariants()
 }
 
@@ -235,8 +238,8 @@ func (l *Log) checkAppended(set appendSet, before boundary, cfg *Config) error {
 }
 
 // checkTruncated checks the log after a truncation to offset, including the expensive assertions.
-// The caller holds writer and syncLock.
-func (l *Log) checkTruncated(offset int64) error {
+// former holds the segments before it. The caller holds writer and syncLock.
+func (l *Log) checkTruncated(offset int64, former []*segment) error {
 	s, entries := l.active(), l.epochs.entries
 	end := s.nextOffset
 	switch {
@@ -254,6 +257,9 @@ func (l *Log) checkTruncated(offset int64) error {
 	l.mu.Unlock()
 	if info, err := l.disk.Stat(s.file.name); err == nil && !s.allocated && info.Size > s.size {
 		return l.violated("commitlog/truncation-bounds", "file of segment %d has %d bytes after a truncation to %d", s.base, info.Size, s.size)
+	}
+	if err := l.checkDirectory(former); err != nil {
+		return err
 	}
 	return l.checkInvariants()
 }

@@ -72,7 +72,12 @@ func TestAssertionsFindWrongState(t *testing.T) {
 		{"index-files", func(l *Log) { must(t, l.writeSynced(segmentName(4, indexSuffix), nil)) }, (*Log).Close},
 		{"recovery-point", func(l *Log) { l.audit.promised = &recoveryPoint{offset: 4} }, (*Log).checkOpened},
 		{"closed", func(*Log) {}, (*Log).checkClosed},
-		{"truncation-bounds", func(*Log) {}, func(l *Log) error { return l.checkTruncated(11) }},
+		{"truncation-bounds", func(*Log) {}, func(l *Log) error { return l.checkTruncated(11, nil) }},
+		{"directory", func(l *Log) { must(t, l.writeSynced(segmentName(2, indexSuffix), nil)) }, func(l *Log) error { return l.checkDirectory(nil) }},
+		{"directory", func(l *Log) { must(t, l.writeSynced(segmentName(11, snapshotSuffix), nil)) }, func(l *Log) error { return l.TruncateTo(10) }},
+		{"encoding", func(*Log) {}, func(l *Log) error { return l.writeSnapshot(12, l.producers.snapshot(11), l.writeSynced) }},
+		{"encoding", func(*Log) {}, func(l *Log) error { return l.checkCheckpoints(nothingTrusted, l.recovery.encode()) }},
+		{"start-file", func(l *Log) { must(t, l.writeStart(2)) }, (*Log).checkStartStored},
 		{"deletes-before-start", func(*Log) {}, func(l *Log) error { return l.checkDeletable(1) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {

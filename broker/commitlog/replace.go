@@ -228,7 +228,7 @@ func (r *Replacement) Commit() error {
 	if err := r.finish(); err != nil {
 		return l.fail("replace segments", err)
 	}
-	return nil
+	return l.checkDirectory(r.replaced)
 }
 
 // complete makes the replacement's files durable under their ".cleaned" names.

@@ -78,8 +78,28 @@ func (l *Log) restoreProducersAtOpen(trusted int) error {
 	if !l.recovery.noProducers && trusted > 0 {
 		return l.restoreProducers(l.recovery.offset)
 	}
+	if trusted == 0 && len(l.segments) > 0 && l.hasSnapshot(l.segments[0].base) {
+		return l.restoreHeadProducers()
+	}
 	l.setProducers(newProducerState())
 	return l.removeSnapshots(l.recovery.offset)
+}
+
+// restoreHeadProducers loads the snapshot at the start of the first segment, and removes all others.
+// It is valid even without a recovery point: it depends on no record in the log, and nothing else
+// has the state that it holds.
+func (l *Log) restoreHeadProducers() error {
+	base := l.segments[0].base
+	_, state, ok, err := l.newestSnapshot(base, base)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		state = newProducerState()
+	}
+	l.expireReplayed(&state)
+	l.setProducers(state)
+	return l.removeSnapshotsIf(func(offset int64) bool { return !ok || offset != base })
 }
 
 func (l *Log) setProducers(s producerState) {

@@ -26,7 +26,14 @@ type SegmentInfo struct {
 
 // Segments describes the segments, oldest first, ending with the active one. It returns nil if the
 // log is closed.
-func (l *Log) Segments() []SegmentInfo {
+func (l *Log) Segments() []SegmentInfo { return l.describeSegments(false) }
+
+// SegmentsByArrival is like Segments, but NewestMs is at most the time when the segment was last
+// appended to or opened. Local retention of tiered logs uses it, so that a record with a timestamp
+// in the future does not keep its segment and all later ones on disk.
+func (l *Log) SegmentsByArrival() []SegmentInfo { return l.describeSegments(true) }
+
+func (l *Log) describeSegments(byArrival bool) []SegmentInfo {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
@@ -41,7 +48,7 @@ func (l *Log) Segments() []SegmentInfo {
 		if s.firstTimestamp < 0 {
 			infos[i].FirstMs = s.createdMs
 		}
-		if s.maxTimestamp < 0 {
+		if s.maxTimestamp < 0 || byArrival && s.maxTimestamp > s.appendedMs {
 			infos[i].NewestMs = s.appendedMs
 		}
 	}
@@ -85,7 +92,7 @@ func (l *Log) DropHead() (dropped int, err error) {
 	if err := l.removeHead(head); err != nil {
 		return 0, l.fail("drop head", err)
 	}
-	return len(head), reloadErr
+	return len(head), errors.Join(reloadErr, l.checkDirectory(head))
 }
 
 // detachHead removes the settled segments before the start offset from the segment list, and

@@ -65,6 +65,9 @@ func (s *producerState) snapshotIfDue(offset int64) []byte {
 // writeSnapshot calls write to store content as the snapshot file for offset, and adds the offset
 // to l.snapshots. The caller holds syncLock.
 func (l *Log) writeSnapshot(offset int64, content []byte, write func(name string, content []byte) error) error {
+	if err := l.checkSnapshot(offset, content); err != nil {
+		return err
+	}
 	name := segmentName(offset, snapshotSuffix)
 	err := write(name, content)
 	if err != nil {

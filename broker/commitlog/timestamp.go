@@ -13,9 +13,9 @@ import (
 // data is not retained.
 const decompressedMax = 256 << 20
 
-// stampsOf iterates over the offsets and timestamps of a batch's records. Any client can trigger
+// StampsOf iterates over the offsets and timestamps of a batch's records. Any client can trigger
 // this and a codec's window may be large, so the decompressing semaphore limits the concurrency.
-func stampsOf(batch record.Batch) iter.Seq2[record.Stamp, error] {
+func StampsOf(batch record.Batch) iter.Seq2[record.Stamp, error] {
 	return func(yield func(record.Stamp, error) bool) {
 		if batch.Codec() != record.None {
 			decompressing <- struct{}{}
@@ -115,7 +115,7 @@ func mayHold(batch record.Batch, ts int64) bool {
 }
 
 func (v *view) timeInBatch(batch record.Batch, ts, from int64) (timestampMatch, error) {
-	for r, err := range stampsOf(batch) {
+	for r, err := range StampsOf(batch) {
 		if err != nil {
 			return notFound, fmt.Errorf("batch at %d: %w", batch.BaseOffset(), err)
 		}
@@ -178,7 +178,7 @@ func (v *view) greatestTimestamp(from, greatest int64) (int64, error) {
 }
 
 func greatestFrom(batch record.Batch, from, greatest int64) (int64, error) {
-	for r, err := range stampsOf(batch) {
+	for r, err := range StampsOf(batch) {
 		if err != nil {
 			return greatest, err
 		}

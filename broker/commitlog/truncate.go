@@ -34,13 +34,14 @@ func (l *Log) TruncateTo(offset int64) error {
 	l.syncLock.lock()
 	defer l.syncLock.unlock()
 	var err error
+	former := l.segments
 	if offset < l.segments[0].base {
 		err = l.restartAt(offset)
 	} else {
 		err = l.truncateWithin(offset)
 	}
 	if err == nil {
-		return l.checkTruncated(offset)
+		return l.checkTruncated(offset, former)
 	}
 	if err != nil && !errors.Is(err, errNothingDone) {
 		return l.fail("truncate", err)
@@ -80,9 +81,10 @@ func (l *Log) TruncateAndStartAt(offset int64) error {
 func (l *Log) restart(offset int64) error {
 	l.syncLock.lock()
 	defer l.syncLock.unlock()
+	former := l.segments
 	err := l.restartAt(offset)
 	if err == nil {
-		return l.checkTruncated(offset)
+		return l.checkTruncated(offset, former)
 	}
 	if err != nil && !errors.Is(err, errNothingDone) {
 		return l.fail("truncate", err)
@@ -118,10 +120,10 @@ func (l *Log) advance(offset int64) error {
 	}
 	sometimes.Reached(sometimes.LogStartMoved)
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.startOffset = offset
 	l.epochs.truncateFromStart(offset)
-	return nil
+	l.mu.Unlock()
+	return l.checkStartStored()
 }
 
 // writeStart makes the start offset durable. The caller holds syncLock.

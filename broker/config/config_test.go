@@ -248,7 +248,8 @@ func TestTopicResolvesThroughLayers(t *testing.T) {
 		FlushMessages: 1, FlushMs: 77, TimestampBeforeMaxMs: NeverMs, TimestampAfterMaxMs: 3600000,
 		FileDeleteDelayMs: 60_000, ProducerIDExpirationMs: 86400000, VerifyTransactions: true,
 		Compression: "producer", LogAppendTime: true, MinInsyncReplicas: 1, Delete: true, RetentionMs: 3 * minuteMs, RetentionBytes: -1,
-		DeleteRetentionMs: 24 * hourMs, CompactionLagMsMax: NeverMs, DirtyRatioMin: 0.5, ValidateRecords: true}
+		DeleteRetentionMs: 24 * hourMs, CompactionLagMsMax: NeverMs, DirtyRatioMin: 0.5, ValidateRecords: true,
+		LocalRetentionMs: FollowRetention, LocalRetentionBytes: FollowRetention}
 	if topic != want {
 		t.Errorf("got  %+v\nwant %+v", topic, want)
 	}
@@ -397,7 +398,6 @@ func TestContradictorySettingsAreRejected(t *testing.T) {
 		{nil, map[string]string{"min.compaction.lag.ms": "5", "max.compaction.lag.ms": "5"}, true, true},
 		{nil, map[string]string{"min.compaction.lag.ms": "6", "max.compaction.lag.ms": "5"}, false, true},
 		{map[string]string{"log.cleaner.max.compaction.lag.ms": "5"}, map[string]string{"min.compaction.lag.ms": "6"}, false, true},
-		{nil, map[string]string{"remote.storage.enable": "true"}, false, true},
 		{nil, map[string]string{"retention.ms": "5", "local.retention.ms": "6"}, true, true},
 		{map[string]string{"log.local.retention.ms": "5", "log.retention.ms": "5"}, nil, true, true},
 		{map[string]string{"log.local.retention.ms": "6", "log.retention.ms": "5"}, nil, true, false},

@@ -3,24 +3,19 @@ package config
 import "fmt"
 
 // CheckTopic validates a topic's settings as a whole, with Kafka's error texts. It rejects
-// contradictory compaction lags, and remote storage, which is unsupported. Without remote storage,
-// local retention is not compared with total retention.
+// contradictory compaction lags. See also CheckTiering.
 func (l Layers) CheckTopic(topic map[string]string) error {
 	r := reader{func(name string) any { return l.topicValue(topicIndex[name], topic) }}
 	if least, most := r.int64("min.compaction.lag.ms"), r.int64("max.compaction.lag.ms"); least > most {
 		return &Error{ErrInvalidValue, "min.compaction.lag.ms",
 			fmt.Sprintf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", least, most)}
 	}
-	if r.bool("remote.storage.enable") {
-		return &Error{ErrInvalidValue, "remote.storage.enable",
-			"Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."}
-	}
 	return nil
 }
 
 // CheckBroker validates the broker settings as a whole, with Kafka's error texts. It checks the
 // connection limits. It also checks that the default local retention does not exceed the total
-// retention, even though local retention has no effect without remote storage.
+// retention.
 func (l Layers) CheckBroker() error {
 	b := reader{func(name string) any { return l.brokerValue(brokerIndex[name]) }}
 	switch most, perIP, overrides := l.ConnectionLimits(); {
@@ -37,15 +32,8 @@ func (l Layers) CheckBroker() error {
 		local string
 		all   string
 	}{{topic.RetentionMs, "log.local.retention.ms", "log.retention.ms"}, {topic.RetentionBytes, "log.local.retention.bytes", "log.retention.bytes"}} {
-		local, why := b.int64(each.local), ""
-		switch {
-		case each.kept < 0:
-		case local == -1:
-			why = fmt.Sprintf("Value must not be -1 as %s value is set as %d.", each.all, each.kept)
-		case local > each.kept:
-			why = fmt.Sprintf("Value must not be more than %s property value: %d", each.all, each.kept)
-		}
-		if why != "" {
+		local := b.int64(each.local)
+		if why := checkLocalRetention(local, each.kept, each.all); why != "" {
 			return invalidDynamic(each.local, fmt.Sprintf("Invalid value %d for configuration %s: %s", local, each.local, why))
 		}
 	}

@@ -52,6 +52,7 @@ func Load(settings []Property) (static *Static, warnings []string, err error) {
 	}
 	if err == nil {
 		odd.values = append(odd.values, static.clientAuthWarnings()...)
+		odd.values = append(odd.values, static.storeWarnings()...)
 		for _, name := range order {
 			errs = append(errs, static.checkSecurity(origin[name], slices.Contains(absent, name), &odd))
 		}
@@ -94,7 +95,7 @@ func (s *Static) add(p Property, odd *warningSet) error {
 	case strings.HasPrefix(p.Key, ProvidersKey+"."): // checked where placeholders are resolved
 	case IsKnownInert(p.Key):
 		odd.inert = append(odd.inert, odd.shown(p.Key))
-	case p.Shared:
+	case p.Shared && !strings.HasPrefix(p.Key, s3Prefix):
 		odd.unknown = append(odd.unknown, p)
 	default:
 		name := odd.shown(p.Key)

@@ -50,6 +50,8 @@ type Node struct {
 	Replicas
 	Cleaner      Cleaner
 	Scrub        Scrub
+	Tiering      Tiering
+	S3           S3
 	Groups       Groups
 	Transactions Transactions
 	Shares       Shares
@@ -95,6 +97,8 @@ func (n *Node) sections() []section {
 		{&n.Replicas, replicaKeys},
 		{&n.Cleaner, cleanerKeys},
 		{&n.Scrub, scrubKeys},
+		{&n.Tiering, tieringKeys},
+		{&n.S3, s3Keys},
 		{&n.Tokens, tokenKeys},
 		{&n.Groups, groupsKeys},
 		{&n.Transactions, transactionKeys},
@@ -122,7 +126,7 @@ func (l Layers) node() (Node, error) {
 	n.copyEmbedded()
 	n.Metrics.readTLS(r)
 	n.Groups.Consumer.readMigration(r.string(migrationPolicy))
-	return n, errors.Join(n.readDirs(r), n.readListeners(r), n.readQuorum(r), n.checkTimes(r), n.checkQueued(), n.checkRegistry(), n.readOpenID(r))
+	return n, errors.Join(n.readDirs(r), n.readListeners(r), n.readQuorum(r), n.checkTimes(r), n.checkQueued(), n.checkRegistry(), n.readOpenID(r), l.checkStore(&n))
 }
 
 func (n *Node) checkRegistry() error {

@@ -16,6 +16,9 @@ const (
 	PinnedNodes = "internal.placement.pinned.nodes"
 	// ThrottleUndo records the throttles that a command has set, and the values that they replaced.
 	ThrottleUndo = "internal.throttle.undo"
+	// BackupSeries, set for all brokers, distinguishes this cluster's backups from those of other
+	// clusters with the same ID. Brokers append a random ID if it is empty, and use the first one.
+	BackupSeries = "internal.backup.series"
 )
 
 const throttleUndoDoc = "Replication throttles that a command has set here, and the values to restore when its reassignments are complete."
@@ -30,10 +33,12 @@ var brokerNoteKeys = []Key{
 	{Name: PinnedNodes, Type: List, Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
 		Doc: "Nodes to and from which the balancer moves no replicas. A manual reassignment that empties a node adds it."},
 	{Name: ThrottleUndo, Type: String, Null: true, Importance: Low, Agreement: Own, Dynamic: true, Internal: true, Doc: throttleUndoDoc},
+	{Name: BackupSeries, Type: List, Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
+		Doc: "Random ID under which the cluster stores its backups. The first backup sets it."},
 }
 
 // Notes lists the names of all notes.
-var Notes = []string{PinnedTopic, PinnedNodes, ThrottleUndo}
+var Notes = []string{PinnedTopic, PinnedNodes, ThrottleUndo, BackupSeries}
 
 // DescribeNotes describes the notes that are requested in names. set holds the resource's settings.
 // A note that is not set is described with a null value, so that the client can tell that this node

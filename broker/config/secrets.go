@@ -16,12 +16,12 @@ import (
 const hiddenText = "[hidden]"
 
 // secretWords are the endings of the names of keys and JAAS options that hold secrets.
-const secretWords = `password|passphrase|secret|secret\.key|master\.key|keystore\.key|jaas\.config|scram\.users|user\.info`
+const secretWords = `password|passphrase|secret|secret\.key|session\.token|master\.key|keystore\.key|jaas\.config|scram\.users|user\.info`
 
 var (
 	secretName = lazyRegexp(`(?i)(?:` + secretWords + `)$`)
 	// gluedSecret matches a secret key that runs into its value because the separator is missing.
-	gluedSecret = lazyRegexp(`(?is)^(.*?(?:\.password|\.passphrase|client\.secret|secret\.key|master\.key|keystore\.key|jaas\.config|scram\.users)).`)
+	gluedSecret = lazyRegexp(`(?is)^(.*?(?:\.password|\.passphrase|client\.secret|secret\.key|session\.token|master\.key|keystore\.key|jaas\.config|scram\.users)).`)
 	// embeddedSecret matches a secret inside the value of a non-secret key. Examples are
 	// credentials in a URL, and a secret setting that a stray backslash has joined to the previous
 	// line.

@@ -42,6 +42,12 @@ type Topic struct {
 	// Moving lists the replicas that are being copied to balance the cluster, as partition:node
 	// pairs.
 	Moving string
+
+	Tiered          bool // remote.storage.enable
+	CopyDisabled    bool // tiered records stay readable, but no more are uploaded
+	DeleteOnDisable bool // tiering may be disabled, which deletes the tiered records
+	// The limits on the local log of a tiered partition: -1 for none, or FollowRetention.
+	LocalRetentionMs, LocalRetentionBytes int64
 }
 
 // NeverMs is the value that disables FlushMs or FlushMessages.

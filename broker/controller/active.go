@@ -69,6 +69,8 @@ type active struct {
 	tokensChecked time.Time // time of the last scan for expired delegation tokens
 	logs          logReports
 	full, damaged reportedReplicas
+	// reportedAt holds when each recent report arrived. Only the expensive assertions use it.
+	reportedAt map[replicaReport]time.Time
 }
 
 func newActive(ctx context.Context, c *Controller) *active {
@@ -84,6 +86,8 @@ func newActive(ctx context.Context, c *Controller) *active {
 		logs:    logReports{},
 		full:    reportedReplicas{},
 		damaged: reportedReplicas{},
+
+		reportedAt: map[replicaReport]time.Time{},
 	}
 }
 
@@ -175,6 +179,8 @@ func (a *active) processBatch(batch []*pending) {
 		}
 		image := a.c.Current()
 		leaderless := a.logs.update(image, batch, now)
+		a.c.logViolation(a.checkReports(batch, image, leaderless, now))
+		checkFollowUps := a.expectFollowUps(image)
 		plan := a.newPlan(image, now)
 		distrusted := a.decideBeforeRequests(plan, batch, now)
 		responses := make([]kmsg.Response, len(batch))
@@ -228,7 +234,7 @@ func (a *active) processBatch(batch []*pending) {
 			}
 		}
 		a.afterCommit(plan.Batch())
-		a.c.logViolation(a.checkCommitted(plan, version))
+		a.c.logViolation(errors.Join(a.checkCommitted(plan, version), checkFollowUps(plan)))
 		return
 	}
 }
@@ -512,6 +518,7 @@ func (a *active) newPlan(image *metadata.Image, now time.Time) *decide.Plan {
 		Members: func() []decide.Member { return a.c.members(a.sessions.nodes, now) }, InitialLevel: cfg.InitialLevel,
 		Running: func(broker *metadata.Broker) bool { return a.running(broker, now) },
 		Logs:    a.logs.at(image, now), RecoveryTimeout: cfg.LeaderRecoveryTimeout, UncleanRecoveryTimeout: cfg.UncleanRecoveryTimeout,
+		Now: now,
 	}, a.c.random)
 }
 

@@ -51,6 +51,8 @@ type Config struct {
 	// Endpoints are the advertised client addresses, one per listener.
 	Endpoints []metadata.Endpoint
 	Rack      string
+	// StoreURL names the object store of a broker, or is empty if it has none.
+	StoreURL string
 	// Cordoned returns the paths of the data directories that accept no new replicas, according to
 	// the dynamic configuration in an image. If it is nil, no directory is ever cordoned.
 	Cordoned func(*metadata.Image) []string

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/controller/decide"
 	"odradek/broker/metadata"
 )
 
@@ -23,8 +24,8 @@ import (
 //
 // A body is the Kafka message for that key and version, without Kafka's header. Negative keys are
 // this package's own: helloKey (-1), votersKey (-2), witnessKey (-3), bootstrapKey (-4),
-// mutationKey (-5) and surveyKey (-6). The status reports whether the node responded as the active
-// controller, because Kafka's responses have no common field for that.
+// mutationKey (-5), surveyKey (-6) and decide.TierKey (-7). The status reports whether the node
+// responded as the active controller, because Kafka's responses have no common field for that.
 const (
 	requestHeader  = 4 + 2 + 2
 	responseHeader = 4 + 1 + 8 + 2
@@ -127,6 +128,9 @@ func decodeRequest(f requestFrame) (kmsg.Request, error) {
 		return nil, nil
 	}
 	req := kmsg.RequestForKey(f.key)
+	if f.key == decide.TierKey {
+		req = new(decide.TierRequest)
+	}
 	if f.version < 0 || f.version > req.MaxVersion() {
 		return nil, nil
 	}

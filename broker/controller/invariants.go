@@ -71,8 +71,9 @@ func (s *sessions) checkHeartbeats(batch []*pending, responses []kmsg.Response, 
 			continue
 		}
 		seen = append(seen, req.BrokerID)
-		known := s.nodes[req.BrokerID]
-		if known == nil || known.epoch != req.BrokerEpoch || known.version != req.CurrentMetadataOffset || known.conn != p.conn || !known.heardAt.Equal(now) {
+		known, full := s.nodes[req.BrokerID], false
+		req.UnknownTags.Each(func(tag uint32, _ []byte) { full = full || tag == fullTag })
+		if known == nil || known.full != full || known.epoch != req.BrokerEpoch || known.version != req.CurrentMetadataOffset || known.conn != p.conn || !known.heardAt.Equal(now) {
 			return invariant.Violated("controller/session-of-heartbeat", "the session after %+v is %+v", *req, known)
 		}
 	}

@@ -109,6 +109,10 @@ func (a *imageAudit) restart(image *metadata.Image) {
 	for user, credential := range plain.Scram {
 		a.replayed.Scram[user] = new(*credential)
 	}
+	maps.Copy(a.replayed.Tiers, plain.Tiers)
+	for _, topic := range plain.Tombstones {
+		a.replay(&metadata.DeletedTopicRecord{Topic: *topic})
+	}
 	for _, acl := range plain.ACLs {
 		a.acls[acl] = true
 	}
@@ -133,6 +137,15 @@ func (a *imageAudit) replay(record metadata.Record) {
 	case *metadata.RemoveTopicRecord:
 		delete(image.Configs, metadata.ConfigResource{Type: metadata.ResourceTopic, Name: image.TopicsByID[r.ID].Name})
 		delete(image.TopicsByID, r.ID)
+		maps.DeleteFunc(image.Tiers, func(id metadata.PartitionID, _ metadata.Tier) bool { return id.TopicID == r.ID })
+	case *metadata.TierRecord:
+		image.Tiers[metadata.PartitionID{TopicID: r.TopicID, Index: r.Index}] = r.Tier
+	case *metadata.DeletedTopicRecord:
+		topic := r.Topic
+		topic.Configs, topic.Tiers = maps.Clone(topic.Configs), slices.Clone(topic.Tiers)
+		image.Tombstones[topic.ID] = &topic
+	case *metadata.ForgetTopicRecord:
+		delete(image.Tombstones, r.ID)
 	case *metadata.PartitionRecord:
 		topic, p := image.TopicsByID[r.TopicID], r.Partition
 		for _, list := range []*[]int32{&p.Replicas, &p.Adding, &p.Removing, &p.ISR, &p.ELR} {
@@ -255,7 +268,7 @@ type (
 )
 
 func deltaKeys(delta *metadata.Delta) map[any]bool {
-	keys := map[any]bool{flagKey("cluster ID"): delta.Cluster, flagKey("features"): delta.Features}
+	keys := map[any]bool{flagKey("cluster ID"): delta.Cluster, flagKey("features"): delta.Features, flagKey("tombstones"): delta.DeletedTopics}
 	for _, topic := range delta.Topics {
 		keys[createdTopic{topic.ID, topic.Name}], keys[deletedTopic{topic.ID, topic.Name}] = topic.Created, topic.Deleted
 		for _, index := range topic.Partitions {
@@ -264,6 +277,7 @@ func deltaKeys(delta *metadata.Delta) map[any]bool {
 	}
 	addKeys(keys, delta.Brokers, true)
 	addKeys(keys, delta.Configs, true)
+	addKeys(keys, delta.Tiers, true)
 	addKeys(keys, delta.ChangedUsers, true)
 	addKeys(keys, delta.ChangedQuotas, delta.Quotas)
 	addKeys(keys, delta.ChangedACLs, delta.ACLs)
@@ -289,6 +303,7 @@ func differences(old, next *metadata.Image) (keys []any) {
 	}
 	add(flagKey("cluster ID"), old.ClusterID != next.ClusterID)
 	add(flagKey("features"), !maps.Equal(old.Features, next.Features))
+	add(flagKey("tombstones"), !maps.EqualFunc(old.Tombstones, next.Tombstones, (*metadata.DeletedTopic).Equal))
 	add(unlistedKey("voters"), !slices.Equal(old.Voters, next.Voters))
 	add(unlistedKey("next producer ID"), old.NextProducerID != next.NextProducerID)
 	for id, topic := range old.TopicsByID {
@@ -310,6 +325,10 @@ func differences(old, next *metadata.Image) (keys []any) {
 		}
 	}
 	keys = appendChanged(keys, old.Brokers, next.Brokers, (*metadata.Broker).Equal)
+	for _, key := range appendChanged(nil, old.Tiers, next.Tiers, func(a, b metadata.Tier) bool { return a == b }) {
+		id := key.(metadata.PartitionID).TopicID
+		add(key, next.TopicsByID[id] != nil || old.TopicsByID[id] == nil) // a deleted topic implies its tiers
+	}
 	keys = appendChanged(keys, old.Configs, next.Configs, maps.Equal)
 	keys = appendChanged(keys, old.Quotas, next.Quotas, maps.Equal)
 	keys = appendChanged(keys, old.Scram, next.Scram, func(a, b *metadata.ScramCredential) bool {

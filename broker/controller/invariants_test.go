@@ -16,6 +16,7 @@ import (
 	"odradek/internal/base/invariant"
 	"odradek/internal/base/invariant/strict"
 	"odradek/internal/base/testutil"
+	"odradek/internal/protocol/logreport"
 )
 
 func TestViolatingDecisionIsRejectedAndControllerContinues(t *testing.T) {
@@ -131,6 +132,36 @@ func TestWrongSessionIsAViolation(t *testing.T) {
 		if err == nil {
 			t.Errorf("%s passes, want a violation", name)
 		}
+	}
+}
+
+func TestUnrecordedReportIsAViolation(t *testing.T) {
+	now, image := time.Unix(1000, 0), metadata.NewImage()
+	topic := &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}}
+	image.Brokers[1], image.Topics["t"], image.TopicsByID[topic.ID] = &metadata.Broker{ID: 1}, topic, topic
+	heartbeat := &kmsg.BrokerHeartbeatRequest{BrokerID: 1}
+	logreport.Attach(heartbeat, []logreport.Report{{TopicID: topic.ID}})
+	full := &kmsg.AssignReplicasToDirsRequest{BrokerID: 1, Directories: []kmsg.AssignReplicasToDirsRequestDirectory{{
+		ID: decide.FullDirectory,
+		Topics: []kmsg.AssignReplicasToDirsRequestDirectoryTopic{
+			{TopicID: topic.ID, Partitions: make([]kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition, 1)},
+		},
+	}}}
+	a := newActive(t.Context(), &Controller{})
+	defer a.timer.Stop()
+	a.sessions = newSessions(time.Second, image, now)
+	for name, req := range map[string]kmsg.Request{"controller/log-reports": heartbeat, "controller/avoided-leaders": full} {
+		strict.Expect(t, name)
+		if a.checkReports([]*pending{{req: req}}, image, nil, now) == nil {
+			t.Errorf("%+v passes although it was not recorded, want a violation", req)
+		}
+	}
+
+	strict.Expect(t, "controller/follow-up")
+	check := a.expectFollowUps(image)
+	a.sessions.touch(1, 0, 0, 0, nil, now)
+	if check(decide.NewPlan(image, decide.Settings{}, nil)) == nil {
+		t.Error("a node catches up without triggering a reconciliation, want a violation")
 	}
 }
 

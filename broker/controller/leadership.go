@@ -39,9 +39,15 @@ func (l *leadership) update(leader bool) {
 	}
 }
 
+// latest returns the latest notification, and marks it as processed. Otherwise lead would take it
+// for a newer one, and wait forever for an active controller whose context is not canceled.
 func (l *leadership) latest() (ctx context.Context, leader bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	select {
+	case <-l.changed:
+	default:
+	}
 	return l.ctx, l.leader
 }
 

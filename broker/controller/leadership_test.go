@@ -29,3 +29,14 @@ func TestLeadershipNotificationsNeverBlockRaft(t *testing.T) {
 		close(c.raftDown)
 	})
 }
+
+// A notification may arrive after lead has woken up, and before it reads the latest one.
+func TestLeadershipNotificationIsProcessedOnce(t *testing.T) {
+	l := newLeadership()
+	l.update(false)
+	<-l.changed
+	l.update(true)
+	if ctx, leader := l.latest(); !leader || ctx.Err() != nil || len(l.changed) > 0 {
+		t.Errorf("leader = %v, context error = %v, pending notifications = %d; want true, nil, 0", leader, ctx.Err(), len(l.changed))
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -31,6 +32,7 @@ type membership struct {
 	c         *Controller
 	triggered chan struct{}
 	changed   broadcast.Signal // signaled after each change
+	triggers  atomic.Int64     // counts the calls of trigger, for assertions
 }
 
 func newMembership(c *Controller) *membership {
@@ -39,6 +41,7 @@ func newMembership(c *Controller) *membership {
 
 // trigger requests another reconciliation.
 func (m *membership) trigger() {
+	m.triggers.Add(1)
 	select {
 	case m.triggered <- struct{}{}:
 	default:

@@ -169,6 +169,9 @@ func (c *Controller) marks() (marks []string) {
 	if c.cfg.Host == "" {
 		marks = append(marks, metadata.OnlyController)
 	}
+	if c.cfg.Host != "" && c.cfg.StoreURL != "" {
+		marks = append(marks, metadata.StoreMark(c.cfg.StoreURL))
+	}
 	if c.cfg.Logs != nil {
 		marks = append(marks, metadata.ReportsLogs)
 	}

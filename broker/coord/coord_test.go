@@ -103,22 +103,28 @@ type testNode struct {
 	replicas *replica.Manager
 	runtime  *coord.Runtime[*counter]
 	image    *metadata.Image
+	requests chan kmsg.Request // to the controller
 }
 
 var topicID = metadata.UUID{1}
 
-type noController struct{}
+// noController rejects all requests, and keeps the first in requests.
+type noController struct{ requests chan kmsg.Request }
 
-func (noController) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+func (c noController) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	select {
+	case c.requests <- req:
+	default:
+	}
 	return nil, kerr.NotController
 }
 func (noController) BrokerEpoch() int64 { return 1 }
 func (noController) InSession() bool    { return true }
 
 func newTestNode(t *testing.T, minISR int) *testNode {
-	disk := memenv.NewDisk()
+	disk, requests := memenv.NewDisk(), make(chan kmsg.Request, 1)
 	m, err := replica.NewManager(replica.ManagerConfig{
-		NodeID: 1, Disk: disk, Dirs: []replica.LogDir{{Path: "data"}}, Net: memenv.NewNet(), Controller: noController{},
+		NodeID: 1, Disk: disk, Dirs: []replica.LogDir{{Path: "data"}}, Net: memenv.NewNet(), Controller: noController{requests},
 		TopicSettings: func(*metadata.Image, string) replica.TopicSettings {
 			return replica.TopicSettings{Log: commitlog.DefaultConfig(), MinInsyncReplicas: minISR}
 		},
@@ -126,7 +132,7 @@ func newTestNode(t *testing.T, minISR int) *testNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &testNode{t: t, replicas: m, image: metadata.NewImage()}
+	h := &testNode{t: t, replicas: m, image: metadata.NewImage(), requests: requests}
 	h.runtime = coord.New(coord.Config[*counter]{
 		NodeID: 1, Topic: "internal", New: func() *counter { return &counter{counts: map[string]int{}} },
 		Partition: func(id metadata.UUID, index int32) (coord.Partition, error) { return m.Partition(id, index) },

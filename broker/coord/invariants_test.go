@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
+	"odradek/broker/replica"
 	"odradek/internal/base/invariant"
 	"odradek/internal/base/invariant/strict"
 )
@@ -79,6 +81,26 @@ func TestRepeatedViolationsDelayReloading(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		wantOfflineFor(250 * time.Millisecond)
+	})
+}
+
+func TestRepeatedViolationAsksForAnotherLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		strict.Expect(t, "test/corrupt")
+		h := newTestNode(t, 1)
+		h.lead(1, 0, 1)
+		for want := range 2 {
+			h.awaitActive()
+			h.want(h.corrupt(), nil, kerr.NotCoordinator)
+			synctest.Wait()
+			if got := len(h.requests); got != want {
+				t.Fatalf("the controller got %d requests after %d violations, want %d", got, want+1, want)
+			}
+		}
+		req := (<-h.requests).(*kmsg.AssignReplicasToDirsRequest)
+		if dir := req.Directories[0]; dir.ID != replica.DamagedDirectory || dir.Topics[0].TopicID != topicID {
+			t.Errorf("the request is %+v, want a damage report for the shard's partition", req)
+		}
 	})
 }
 

@@ -36,8 +36,15 @@ func (p offlinePeriod) wait(done <-chan struct{}) {
 	}
 }
 
+// yielder is an optional interface of a Partition through which the shard asks for another leader.
+// *replica.Partition implements it.
+type yielder interface {
+	YieldLeadership()
+}
+
 // takeOfflineOn stops using the machine if violation is not nil, and loads the shard again from its
-// log after a delay. s.mu must be held.
+// log after a delay. If reloading has not helped before, it also asks for another leader, because
+// the cause may be local to this node. s.mu must be held.
 func (s *shard[M]) takeOfflineOn(violation error) {
 	if violation == nil || s.state != active {
 		return
@@ -45,5 +52,8 @@ func (s *shard[M]) takeOfflineOn(violation error) {
 	s.state, s.offline = violated, s.offline.next(time.Now())
 	s.runtime.cfg.Logger.Error("coordinator's partition is offline until it is reloaded", "topic", s.runtime.cfg.Topic,
 		"partition", s.index, "delay", s.offline.delay, "error", violation)
+	if partition, ok := s.partition.(yielder); ok && s.offline.delay > offlineDelayMin {
+		partition.YieldLeadership()
+	}
 	s.fail()
 }

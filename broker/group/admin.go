@@ -91,7 +91,7 @@ func (m *Machine) Delete(to coord.Caller, id string) coord.Effects {
 		e.Records = append(e.Records, m.pendingTombstones(g)...)
 		e.Records = append(e.Records, g.tombstones()...)
 	}
-	e.Replies = []coord.Reply{{To: to, Response: resp}}
+	e.Replies, e.Postcondition = []coord.Reply{{To: to, Response: resp}}, m.expectDeleted(id, resp.ErrorCode)
 	return e
 }
 
@@ -133,5 +133,6 @@ func (m *Machine) DeleteOffsets(to coord.Caller, req *kmsg.OffsetDeleteRequest, 
 		}
 		resp.Topics = append(resp.Topics, topicResp)
 	}
+	e.Postcondition = m.expectAsReported(req.Group, resp)
 	return e
 }

@@ -92,6 +92,7 @@ func (m *Machine) TopicsChanged() coord.Effects {
 // already return an image with these changes. The machine keeps names, which must not be modified.
 func (m *Machine) TopicsUpdated(names []string) coord.Effects {
 	m.changes.add(names)
+	m.noteChanges(names, false)
 	return coord.Effects{}
 }
 
@@ -100,5 +101,6 @@ func (m *Machine) TopicsUpdated(names []string) coord.Effects {
 // match.
 func (m *Machine) ACLsChanged() coord.Effects {
 	m.aclVersion++
+	m.noteChanges(nil, true)
 	return coord.Effects{}
 }

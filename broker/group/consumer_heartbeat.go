@@ -41,6 +41,12 @@ func (m *Machine) ConsumerHeartbeat(to coord.Caller, client Client, req *kmsg.Co
 // ConsumerHeartbeatSeeing is ConsumerHeartbeat for a client that may not describe all topics. A
 // regular expression matches only topics for which authorized returns true.
 func (m *Machine) ConsumerHeartbeatSeeing(to coord.Caller, client Client, authorized func(topic string) bool, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
+	e := m.consumerHeartbeat(to, client, authorized, req, now)
+	m.checkConsumerResult(req, &e)
+	return e
+}
+
+func (m *Machine) consumerHeartbeat(to coord.Caller, client Client, authorized func(topic string) bool, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
 	if err := m.checkConsumerHeartbeat(req); err != nil {
 		return rejectConsumer(to, err)
 	}

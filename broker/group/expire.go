@@ -96,7 +96,7 @@ func (m *Machine) deletedTopics() []string {
 
 // TopicsDeleted removes the committed offsets of deleted topics.
 func (m *Machine) TopicsDeleted(names []string) coord.Effects {
-	var e coord.Effects
+	e := coord.Effects{Postcondition: m.expectTopicsDeleted(names)}
 	for _, topic := range names {
 		for _, id := range sortedKeys(m.committers[topic]) {
 			for _, index := range slices.Sorted(maps.Keys(m.groups[id].offsets[topic])) {

@@ -57,6 +57,13 @@ func (g *group) extendClassicSession(each *member, now time.Time) {
 // Leave removes members. req must be version 3 or later. The response is a
 // *kmsg.LeaveGroupResponse.
 func (m *Machine) Leave(to coord.Caller, req *kmsg.LeaveGroupRequest, now time.Time) coord.Effects {
+	postcondition := m.expectRemoved(req)
+	e := m.leaveGroup(to, req, now)
+	e.Postcondition = postcondition
+	return e
+}
+
+func (m *Machine) leaveGroup(to coord.Caller, req *kmsg.LeaveGroupRequest, now time.Time) coord.Effects {
 	resp := kmsg.NewPtrLeaveGroupResponse()
 	// The response is sent only after the record of the members' removal is committed.
 	e := coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}}

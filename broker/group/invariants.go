@@ -23,6 +23,8 @@ type audit struct {
 	// can happen without a bug if the log has lost records. Assertions that compare a group's
 	// records with each other therefore skip these groups.
 	damaged map[string]bool
+	// notified holds the latest notification for the groups that have had no heartbeat since.
+	notified map[string]notification
 }
 
 // newAudit returns nil unless the expensive assertions are enabled.
@@ -30,7 +32,7 @@ func newAudit() *audit {
 	if !invariant.Expensive() {
 		return nil
 	}
-	return &audit{changed: map[string]bool{}, damaged: map[string]bool{}}
+	return &audit{changed: map[string]bool{}, damaged: map[string]bool{}, notified: map[string]notification{}}
 }
 
 // audits reports whether the expensive assertions apply to a group.

@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"odradek/broker/group/assign"
@@ -80,8 +81,57 @@ func (c *consumerGroup) checkAssignment(assignor string, img *metadata.Image) er
 		if assigned != len(topic.Partitions) || most > fewest+1 {
 			return fmt.Errorf("has %d assigned, with %s loads from %d to %d", assigned, assignor, fewest, most)
 		}
+		if assignor == AssignorRange {
+			return c.checkRanges(topic.ID, subscribers)
+		}
 		return nil
 	})
+}
+
+// checkRanges checks that a topic's subscribers have consecutive ranges, the larger ones first.
+// Static members come first, in the order of their instance IDs.
+func (c *consumerGroup) checkRanges(topic metadata.UUID, subscribers []string) error {
+	byRank := map[string]string{}
+	for _, id := range subscribers {
+		if instance := c.members[id].instance; instance != nil && *instance != "" {
+			byRank["0"+*instance] = id
+		} else {
+			byRank["1"+id] = id
+		}
+	}
+	next, size := int32(0), math.MaxInt
+	for _, rank := range sortedKeys(byRank) {
+		list := c.target[byRank[rank]][topic]
+		if len(list) > size || len(list) > 0 && (list[0] != next || list[len(list)-1] != next+int32(len(list))-1) {
+			return fmt.Errorf("has the range %v for %s after %d partitions", list, byRank[rank], next)
+		}
+		next, size = next+int32(len(list)), len(list)
+	}
+	return nil
+}
+
+// checkSticky checks that no member both loses and gains elements, except by losing those that are
+// no longer assigned at all. That holds if every member may be assigned every element.
+func checkSticky[K comparable](before, after map[string]assign.Set[K]) error {
+	isAssigned := func(key K, index int32) bool {
+		return slices.ContainsFunc(sortedKeys(after), func(id string) bool { return after[id].Has(key, index) })
+	}
+	for _, id := range sortedKeys(after) {
+		keeps := allElements(before[id], func(key K, index int32) bool { return after[id].Has(key, index) || !isAssigned(key, index) })
+		if !keeps && !allElements(after[id], before[id].Has) {
+			return fmt.Errorf("member %s changes needlessly from %v to %v", id, before[id], after[id])
+		}
+	}
+	return nil
+}
+
+// activeTargets returns the active tasks in each member's target assignment.
+func (s *streamsGroup) activeTargets() map[string]streams.Tasks {
+	active := map[string]streams.Tasks{}
+	for id, target := range s.target {
+		active[id] = target.Active
+	}
+	return active
 }
 
 // checkAssignment checks that a new target assignment is complete and balanced, and gives every

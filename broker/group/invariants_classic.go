@@ -96,6 +96,33 @@ func (g *group) checkClassicIndexes() error {
 	if g.unrecorded > len(g.departed) {
 		return fmt.Errorf("%d of %d departures are unrecorded", g.unrecorded, len(g.departed))
 	}
+	if g.state == CompletingRebalance {
+		return g.checkGeneration()
+	}
+	return nil
+}
+
+// checkGeneration recomputes what the join phase has derived from the members: the protocol must
+// have the most votes, and the subscribed topics must be theirs.
+func (g *group) checkGeneration() error {
+	votes, topics := map[string]int{}, map[string]bool{}
+	known := g.protocolType == consumerProtocol
+	for _, each := range g.members {
+		if i := slices.IndexFunc(each.protocols, func(p protocol) bool { return g.supporters[p.name] == len(g.members) }); i >= 0 {
+			votes[each.protocols[i].name]++
+		}
+		var subscription kmsg.ConsumerMemberMetadata
+		known = known && subscription.ReadFrom(each.subscription(g.protocol)) == nil
+		for _, topic := range subscription.Topics {
+			topics[topic] = true
+		}
+	}
+	if g.protocol == nil || slices.ContainsFunc(sortedKeys(votes), func(name string) bool { return votes[name] > votes[*g.protocol] }) {
+		return fmt.Errorf("its protocol does not have the most of the votes %v", votes)
+	}
+	if known != (g.subscribed != nil) || known && !maps.Equal(topics, g.subscribed) {
+		return fmt.Errorf("members of type %q subscribe to %v, but the group has %v", g.protocolType, topics, g.subscribed)
+	}
 	return nil
 }
 
@@ -132,6 +159,12 @@ func (g *group) checkResponses(e coord.Effects) error {
 			if g.byID[r.MemberID] == nil || r.Generation != g.generation || g.state == PreparingRebalance || !equivalent(r.Protocol, g.protocol) ||
 				assigns && (len(r.Members) != len(g.members) || r.LeaderID != g.leader) || r.MemberID != g.leader && len(r.Members) > 0 {
 				return fmt.Errorf("%s in generation %d with leader %s and %d members, but responded %+v", g.state, g.generation, g.leader, len(g.members), r)
+			}
+			for _, listed := range r.Members {
+				each := g.byID[listed.MemberID]
+				if each == nil || !equivalent(listed.InstanceID, each.instance) || !bytes.Equal(listed.ProtocolMetadata, each.subscription(g.protocol)) {
+					return fmt.Errorf("the leader was sent %+v for the member %+v", listed, each)
+				}
 			}
 		case *kmsg.SyncGroupResponse:
 			if r.ErrorCode == 0 && (g.state != Stable || i < len(e.Prompt)) {

@@ -138,11 +138,16 @@ func (b *beat) check() func() error {
 		before = newConsumerMember(b.id)
 	}
 	b.m.require("group/heartbeat-applied", b.g, b.checkRequestApplied(before))
+	b.m.require("group/topics-current", b.g, b.checkNotified())
 	b.m.require("group/reconciliation", b.g, b.checkReconciled(before))
 	if len(b.records) == 0 && after == before {
 		return nil
 	}
 	assigned := b.assignmentEpoch != b.c.assignmentEpoch
+	var earlier map[string]assign.Partitions
+	if assigned && b.replaced == nil {
+		earlier = maps.Clone(b.c.target)
+	}
 	return b.m.postcondition(func() {
 		c := b.m.consumerOf(b.g.id)
 		if c == nil {
@@ -153,7 +158,11 @@ func (b *beat) check() func() error {
 			b.m.violate("group/records-replayed", "group %q is %+v with member %+v, want %+v with %+v", b.g.id, got, c.members[b.id], want, after)
 		}
 		if assigned {
-			b.m.require("group/assignment", b.g, c.checkAssignment(b.m.preferredAssignor(sortedMembers(c.members)), b.img))
+			assignor := b.m.preferredAssignor(sortedMembers(c.members))
+			b.m.require("group/assignment", b.g, c.checkAssignment(assignor, b.img))
+			if assignor == AssignorUniform && len(c.topics) == 1 {
+				b.m.require("group/assignment", b.g, checkSticky(earlier, c.target))
+			}
 		}
 	})
 }

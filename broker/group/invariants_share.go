@@ -40,6 +40,7 @@ func (b *shareBeat) check(req *kmsg.ShareGroupHeartbeatRequest, before *shareMem
 	if !m.audits(b.g.id) {
 		return nil
 	}
+	m.require("group/topics-current", b.g, b.checkNotified())
 	resubscribed := !slices.Equal(before.topics, after.topics)
 	if req.MemberEpoch != epochJoin && req.MemberEpoch != before.epoch && req.MemberEpoch != before.previous ||
 		req.SubscribedTopicNames != nil && !slices.Equal(after.topics, sortedTopics(req.SubscribedTopicNames)) ||

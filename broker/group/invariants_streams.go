@@ -66,6 +66,7 @@ func (b *streamsBeat) check(before *streamsMember, response any) func() error {
 		return nil
 	}
 	m.require("group/heartbeat-applied", b.g, b.checkRequestApplied(before))
+	m.require("group/topics-current", b.g, b.checkNotified())
 	m.require("group/reconciliation", b.g, b.checkReconciled(before))
 	resp, known := response.(StreamsAnswer), before.assigned
 	if resp.ActiveTasks != nil || b.req.MemberEpoch == epochJoin {
@@ -78,6 +79,7 @@ func (b *streamsBeat) check(before *streamsMember, response any) func() error {
 		return nil
 	}
 	assigned := b.delayed == "" && b.assignmentEpoch != b.s.assignmentEpoch
+	earlier := b.s.activeTargets()
 	return m.postcondition(func() {
 		s := m.streamsOf(b.g.id)
 		if s == nil {
@@ -89,7 +91,7 @@ func (b *streamsBeat) check(before *streamsMember, response any) func() error {
 			m.violate("group/records-replayed", "group %q is %+v with member %+v, want %+v with %+v", b.g.id, got, s.members[after.id], want, after)
 		}
 		if assigned {
-			m.require("group/assignment", b.g, s.checkAssignment(b.configured, b.times.Standbys))
+			m.require("group/assignment", b.g, cmp.Or(s.checkAssignment(b.configured, b.times.Standbys), checkSticky(earlier, s.activeTargets())))
 		}
 	})
 }

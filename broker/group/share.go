@@ -125,6 +125,12 @@ type shareBeat struct {
 // ShareHeartbeat handles ShareGroupHeartbeat, with which a member joins, subscribes, receives its
 // assignment, or leaves. The response is a *kmsg.ShareGroupHeartbeatResponse.
 func (m *Machine) ShareHeartbeat(to coord.Caller, client Client, req *kmsg.ShareGroupHeartbeatRequest, now time.Time) coord.Effects {
+	e := m.shareHeartbeat(to, client, req, now)
+	m.checkShareResult(req, &e)
+	return e
+}
+
+func (m *Machine) shareHeartbeat(to coord.Caller, client Client, req *kmsg.ShareGroupHeartbeatRequest, now time.Time) coord.Effects {
 	if err := checkShareHeartbeat(req); err != nil {
 		return rejectShare(to, err)
 	}

@@ -28,6 +28,12 @@ type StreamsAnswer struct {
 // topics, because the tasks depend on both. The topology is validated again whenever those topics
 // change, and the group epoch is bumped if the result differs.
 func (m *Machine) StreamsHeartbeat(to coord.Caller, client Client, req *kmsg.StreamsGroupHeartbeatRequest, now time.Time) coord.Effects {
+	e := m.streamsHeartbeat(to, client, req, now)
+	m.checkStreamsResult(req, &e)
+	return e
+}
+
+func (m *Machine) streamsHeartbeat(to coord.Caller, client Client, req *kmsg.StreamsGroupHeartbeatRequest, now time.Time) coord.Effects {
 	if err := checkStreamsHeartbeat(req); err != nil {
 		return rejectStreams(to, err)
 	}

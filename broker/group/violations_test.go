@@ -79,6 +79,26 @@ func TestCorruptStateIsFound(t *testing.T) {
 			g.consumer.target["a"] = assign.Partitions{topic: {0, 1, 2}}
 			w.machine.require("group/assignment", g, g.consumer.checkAssignment(AssignorUniform, w.image))
 		}, ""},
+		{"assignment", "consumer", func(w *world, g *group) {
+			before, after := map[string]assign.Partitions{"a": {topic: {0}}}, map[string]assign.Partitions{"a": {topic: {1}}, "b": {topic: {0}}}
+			w.machine.require("group/assignment", g, checkSticky(before, after))
+		}, ""},
+		{"rejection", "share", func(w *world, _ *group) {
+			e := rejectShare(caller{w, "a"}, &requestError{code: kerr.UnknownMemberID})
+			w.machine.checkShareResult(&kmsg.ShareGroupHeartbeatRequest{GroupID: "share", MemberID: "a", MemberEpoch: epochLeave}, &e)
+		}, ""},
+		{"member-left", "share", func(w *world, _ *group) {
+			e := w.machine.ShareHeartbeat(caller{w, "a"}, Client{}, &kmsg.ShareGroupHeartbeatRequest{GroupID: "share", MemberID: "a", MemberEpoch: epochLeave}, w.now)
+			_ = e.Postcondition() // without the records
+		}, ""},
+		{"member-left", "classic", func(w *world, _ *group) {
+			_ = w.machine.expectRemoved(&kmsg.LeaveGroupRequest{Group: "classic", Members: []kmsg.LeaveGroupRequestMember{{MemberID: "a-1"}}})()
+		}, ""},
+		{"deletion", "classic", func(w *world, _ *group) { _ = w.machine.TopicsDeleted([]string{"t"}).Postcondition() }, ""},
+		{"topics-current", "consumer", func(w *world, g *group) {
+			g.consumer.hash, g.consumer.seen = g.consumer.hash+1, w.machine.changes.version
+			w.machine.noteChanges([]string{"t"}, false)
+		}, "a consumer group=consumer id=a epoch=2"},
 		{"offset-indexes", "classic", func(w *world, _ *group) { clear(w.machine.committers) }, ""},
 		{"pending-offsets", "classic", func(w *world, _ *group) { w.machine.pending.groups["classic"]++ }, ""},
 		{"commit-authorized", "consumer", func(w *world, _ *group) {

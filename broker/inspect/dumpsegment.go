@@ -116,11 +116,16 @@ func dumpSegment(disk env.Disk, name string, o DumpOptions, emit func(Item) erro
 		return err
 	}
 	defer file.Close()
+	_, base := commitlog.KindOf(name[strings.LastIndexByte(name, '/')+1:])
+	return DumpSegment(file, name, base, o, emit)
+}
+
+// DumpSegment prints the batches of a segment that starts at offset base. name is for errors.
+func DumpSegment(file Segment, name string, base int64, o DumpOptions, emit func(Item) error) error {
 	scan, err := newSegmentScanner(file)
 	if err != nil {
 		return err
 	}
-	_, base := commitlog.KindOf(name[strings.LastIndexByte(name, '/')+1:])
 	if err := emit(Text{fmt.Sprintf("Log starting offset: %d", base)}); err != nil {
 		return err
 	}

@@ -285,6 +285,35 @@ func TestTrailingZerosAreOnlyANote(t *testing.T) {
 	}
 }
 
+// countingFile counts the bytes that are read from a file.
+type countingFile struct {
+	env.File
+	read int64
+}
+
+func (f *countingFile) ReadAt(b []byte, at int64) (int, error) {
+	n, err := f.File.ReadAt(b, at)
+	f.read += int64(n)
+	return n, err
+}
+
+// A search for the next batch would read the zeros a second time, and decode a header at each byte.
+func TestPreallocatedSpaceIsReadOnce(t *testing.T) {
+	const size = 4 * scanWindow
+	f, err := memenv.NewDisk().Open("preallocated.log", os.O_CREATE)
+	testutil.Must(t, err)
+	testutil.Must(t, f.Truncate(size))
+	file := &countingFile{File: f}
+	scanner, err := newSegmentScanner(file)
+	testutil.Must(t, err)
+	if got, err := scanner.next(); err != nil || !got.zeros || got.size != size {
+		t.Fatalf("next = %+v, %v, want one chunk of %d zeros", got, err, size)
+	}
+	if file.read > size {
+		t.Errorf("the scanner read %d bytes, want at most the file's %d", file.read, size)
+	}
+}
+
 // The golden file records the dump format. Its lines for batches and records match
 // kafka-dump-log's.
 func TestDumpMatchesGoldenFile(t *testing.T) {

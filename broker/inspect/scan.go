@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 
-	"odradek/broker/env"
 	"odradek/broker/record"
 )
 
@@ -31,9 +30,15 @@ type chunk struct {
 	zeros bool
 }
 
+// Segment is the content of a segment: a file, or an object of a tiered partition.
+type Segment interface {
+	io.ReaderAt
+	Size() (int64, error)
+}
+
 // segmentScanner reads a segment file. After a corrupt batch, it resumes at the next intact one.
 type segmentScanner struct {
-	file       env.File
+	file       Segment
 	size       int64
 	at         int64
 	number     int
@@ -43,7 +48,7 @@ type segmentScanner struct {
 	headOnly   bool // read only headers, and do not verify batches
 }
 
-func newSegmentScanner(file env.File) (*segmentScanner, error) {
+func newSegmentScanner(file Segment) (*segmentScanner, error) {
 	size, err := file.Size()
 	return &segmentScanner{file: file, size: size, window: make([]byte, min(size, scanWindow))}, err
 }
@@ -65,12 +70,14 @@ func (s *segmentScanner) next() (chunk, error) {
 		return p, nil
 	}
 	p.batch = append(record.Batch(nil), p.batch...) // the search below overwrites it
-	next, err := s.resync(p)
-	if err != nil {
-		return p, err
-	}
-	if next == s.size && p.batch == nil {
+	if p.batch == nil {
 		if p.zeros, err = s.isZero(s.at); err != nil {
+			return p, err
+		}
+	}
+	next := s.size
+	if !p.zeros { // searching a preallocated file byte by byte would take minutes
+		if next, err = s.resync(p); err != nil {
 			return p, err
 		}
 	}

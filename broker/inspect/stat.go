@@ -204,12 +204,24 @@ func (s *LogStat) addMetadataFile(disk env.Disk, name string, kind commitlog.Fil
 
 func statSegment(disk env.Disk, name string) (SegmentStat, error) {
 	_, base := commitlog.KindOf(path.Base(name))
-	stat := SegmentStat{File: name, FirstOffset: -1, NextOffset: base, FirstMs: -1, LastMs: -1, Codecs: map[string]int64{}}
 	file, err := disk.Open(name, 0)
 	if err != nil {
-		return stat, err
+		return SegmentStat{}, err
 	}
 	defer file.Close()
+	stat, err := StatSegment(file, name, base)
+	if err == nil {
+		stat.IndexEntries, err = entries(disk, path.Join(path.Dir(name), commitlog.FileName(commitlog.FileIndex, base)), 8)
+	}
+	if err == nil {
+		stat.TimeEntries, err = entries(disk, path.Join(path.Dir(name), commitlog.FileName(commitlog.FileTimeIndex, base)), 12)
+	}
+	return stat, err
+}
+
+// StatSegment summarizes the batches of a segment that starts at offset base, without its indexes.
+func StatSegment(file Segment, name string, base int64) (SegmentStat, error) {
+	stat := SegmentStat{File: name, FirstOffset: -1, NextOffset: base, FirstMs: -1, LastMs: -1, Codecs: map[string]int64{}}
 	scan, err := newSegmentScanner(file)
 	if err != nil {
 		return stat, err
@@ -232,11 +244,7 @@ func statSegment(disk env.Disk, name string) (SegmentStat, error) {
 			stat.count(p.batch)
 		}
 	}
-	stat.IndexEntries, err = entries(disk, path.Join(path.Dir(name), commitlog.FileName(commitlog.FileIndex, base)), 8)
-	if err == nil {
-		stat.TimeEntries, err = entries(disk, path.Join(path.Dir(name), commitlog.FileName(commitlog.FileTimeIndex, base)), 12)
-	}
-	return stat, err
+	return stat, nil
 }
 
 func (s *SegmentStat) count(b record.Batch) {

@@ -183,8 +183,8 @@ func (r *RemoveBrokerRecord) apply(b *Builder) error {
 }
 
 func (r *TopicRecord) apply(b *Builder) error {
-	if r.Name == "" || b.image.Topic(r.Name) != nil || b.image.TopicByID(r.ID) != nil {
-		return fmt.Errorf("%w: topic %q (%s) has no name or already exists", ErrInconsistent, r.Name, r.ID)
+	if r.Name == "" || b.image.Topic(r.Name) != nil || b.image.TopicByID(r.ID) != nil || b.index.tombstones.Has(r.ID) {
+		return fmt.Errorf("%w: topic %q (%s) has no name, already exists or has a tombstone", ErrInconsistent, r.Name, r.ID)
 	}
 	t := &Topic{ID: r.ID, Name: r.Name}
 	b.index.setTopic(t)
@@ -199,6 +199,7 @@ func (r *RemoveTopicRecord) apply(b *Builder) error {
 		return fmt.Errorf("%w: unknown topic %s", ErrInconsistent, r.ID)
 	}
 	b.index.removeTopic(t)
+	b.removeTiers(t.ID)
 	delete(b.ownTopics, r.ID)
 	b.delta.topic(t).Deleted = true
 	resource := ConfigResource{Type: ResourceTopic, Name: t.Name}

@@ -52,7 +52,10 @@ var decoders = map[kind]func(*reader) Record{
 			Remove: r.bool(),
 		}
 	},
-	kindVoters: func(r *reader) Record { return &VotersRecord{Nodes: r.int32s()} },
+	kindVoters:       func(r *reader) Record { return &VotersRecord{Nodes: r.int32s()} },
+	kindTier:         func(r *reader) Record { return &TierRecord{TopicID: r.uuid(), Index: r.int32(), Tier: r.tier()} },
+	kindDeletedTopic: decodeDeletedTopic,
+	kindForgetTopic:  func(r *reader) Record { return &ForgetTopicRecord{ID: r.uuid()} },
 }
 
 func decodeBroker(r *reader) Record {

@@ -31,6 +31,11 @@ type Delta struct {
 	ChangedQuotas []QuotaEntity
 	ChangedACLs   []ACL
 	ChangedUsers  []ScramUser
+	// Tiers lists the partitions whose Tier changed, sorted and without duplicates. It omits the
+	// partitions of deleted topics. A change of a Tier does not appear in Topics.
+	Tiers []PartitionID
+	// DeletedTopics is set when a tombstone was added or removed.
+	DeletedTopics bool
 }
 
 // TopicDelta lists the changes to one topic. A topic that was deleted and recreated appears twice,
@@ -75,6 +80,8 @@ func Diff(old, new *Image) *Delta {
 	d.quotas = changedKeys(before.quotas, after.quotas, maps.Equal)
 	d.acls = changedKeys(before.acls, after.acls, func(_, _ struct{}) bool { return true })
 	d.users = changedKeys(before.scram, after.scram, (*ScramCredential).equal)
+	d.tiers = changedKeys(before.tiers, after.tiers, func(a, b Tier) bool { return a == b })
+	d.tombstones = len(changedKeys(before.tombstones, after.tombstones, (*DeletedTopic).Equal)) > 0
 	return d.finish(new.Version, true)
 }
 
@@ -127,6 +134,8 @@ func (b *Broker) Equal(c *Broker) bool {
 // deltaBuilder accumulates a Delta without duplicates.
 type deltaBuilder struct {
 	cluster, features bool
+	tombstones        bool
+	tiers             []PartitionID
 	quotas            []QuotaEntity
 	acls              []ACL
 	users             []ScramUser
@@ -166,6 +175,12 @@ func (d *deltaBuilder) finish(version uint64, full bool) *Delta {
 	delta.Quotas, delta.ChangedQuotas = len(d.quotas) > 0, sortedSet(d.quotas, compareEntities)
 	delta.ACLs, delta.ChangedACLs = len(d.acls) > 0, sortedSet(d.acls, CompareACLs)
 	delta.ChangedUsers = sortedSet(d.users, CompareScramUsers)
+	delta.DeletedTopics = d.tombstones
+	for _, id := range sortedSet(d.tiers, comparePartitionIDs) {
+		if td := d.topics[id.TopicID]; td == nil || !td.Deleted {
+			delta.Tiers = append(delta.Tiers, id)
+		}
+	}
 	for id := range d.brokers {
 		delta.Brokers = append(delta.Brokers, id)
 	}

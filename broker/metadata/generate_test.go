@@ -14,7 +14,7 @@ import (
 // drawRecord generates a record of any kind that is consistent with the image.
 func drawRecord(t *rapid.T, image *Image) Record {
 	for {
-		if record := drawKind(t, image, kind(rapid.IntRange(1, int(kindVoters)).Draw(t, "kind"))); record != nil {
+		if record := drawKind(t, image, kind(rapid.IntRange(1, int(kindForgetTopic)).Draw(t, "kind"))); record != nil {
 			return record
 		}
 	}
@@ -53,7 +53,7 @@ func drawKind(t *rapid.T, image *Image, k kind) Record {
 		}
 	case kindTopic:
 		id, name := drawUUID(t), fmt.Sprintf("topic-%d", rapid.IntRange(0, 5).Draw(t, "topic"))
-		if image.Topics[name] == nil && image.TopicsByID[id] == nil {
+		if image.Topics[name] == nil && image.TopicsByID[id] == nil && image.DeletedTopic(id) == nil {
 			return &TopicRecord{ID: id, Name: name}
 		}
 	case kindRemoveTopic:
@@ -92,10 +92,35 @@ func drawKind(t *rapid.T, image *Image, k kind) Record {
 		nodes := rapid.SliceOfNDistinct(rapid.Int32Range(0, 9), 1, 5, rapid.ID[int32]).Draw(t, "voters")
 		slices.Sort(nodes)
 		return &VotersRecord{Nodes: nodes}
+	case kindTier:
+		if len(topics) > 0 {
+			topic := image.Topics[rapid.SampledFrom(topics).Draw(t, "topic")]
+			if index := rapid.Int32Range(0, 2).Draw(t, "index"); topic.Partition(index) != nil {
+				return &TierRecord{TopicID: topic.ID, Index: index, Tier: drawTier(t, image.Tier(topic.ID, index))}
+			}
+		}
+	case kindDeletedTopic:
+		if id := drawUUID(t); image.TopicsByID[id] == nil && image.DeletedTopic(id) == nil {
+			return &DeletedTopicRecord{Topic: DeletedTopic{
+				ID: id, Name: "deleted", DeletedAtMs: rapid.Int64().Draw(t, "time"), ReplicationFactor: 3,
+				Configs: map[string]string{"a": rapid.String().Draw(t, "value"), "b": ""}, Tiers: []Tier{{}, drawTier(t, Tier{})},
+			}}
+		}
+	case kindForgetTopic:
+		if deleted := slices.Collect(image.DeletedTopics()); len(deleted) > 0 {
+			return &ForgetTopicRecord{ID: rapid.SampledFrom(deleted).Draw(t, "tombstone").ID}
+		}
 	case kindProducerIDs:
 		return &ProducerIDsRecord{Next: image.NextProducerID + rapid.Int64Range(0, 5000).Draw(t, "ids")}
 	}
 	return nil
+}
+
+func drawTier(t *rapid.T, old Tier) Tier {
+	return Tier{
+		Active: rapid.Bool().Draw(t, "active"), Version: old.Version + 1, Start: rapid.Int64().Draw(t, "start"), End: rapid.Int64().Draw(t, "end"),
+		LastEpoch: rapid.Int32().Draw(t, "lastEpoch"), Bytes: rapid.Int64().Draw(t, "bytes"), Manifest: rapid.String().Draw(t, "manifest"),
+	}
 }
 
 func drawQuota(t *rapid.T) Record {

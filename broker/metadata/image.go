@@ -25,8 +25,9 @@ const NoLeader int32 = -1
 
 // Image is the complete metadata at one version. It is immutable, so readers share it without locks.
 //
-// The fields Topics, TopicsByID, Configs, Quotas, Scram and ACLs are nil in an indexed image (see
-// [Image.Indexed]). Methods such as [Image.Topic] and [Image.Config] work on every image.
+// The fields Topics, TopicsByID, Configs, Quotas, Scram, ACLs, Tiers and Tombstones are nil in an
+// indexed image (see [Image.Indexed]). Methods such as [Image.Topic] and [Image.Config] work on
+// every image.
 type Image struct {
 	// Version is the number of batches applied. A batch applies only to the version from which it
 	// was computed.
@@ -53,6 +54,10 @@ type Image struct {
 	Voters []int32
 	// NextProducerID is the first producer ID that has not been allocated.
 	NextProducerID int64
+	// Tiers holds the state in the object store of the partitions that are or have been tiered.
+	Tiers map[PartitionID]Tier
+	// Tombstones holds the deleted topics whose objects have not been purged yet.
+	Tombstones map[UUID]*DeletedTopic
 
 	index *index // nil in a plain image
 }
@@ -152,6 +157,8 @@ func NewImage() *Image {
 		Features:   map[string]int16{},
 		Quotas:     map[QuotaEntity]Quotas{},
 		Scram:      map[ScramUser]*ScramCredential{},
+		Tiers:      map[PartitionID]Tier{},
+		Tombstones: map[UUID]*DeletedTopic{},
 	}
 }
 

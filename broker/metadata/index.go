@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"slices"
@@ -14,7 +13,8 @@ import (
 //
 //   - An indexed image keeps the collections that grow with the cluster in persistent trees, so a
 //     change costs logarithmic time and consecutive images share almost all of their memory. Its
-//     fields Topics, TopicsByID, Configs, Quotas, Scram and ACLs are nil. Nodes use this form.
+//     fields Topics, TopicsByID, Configs, Quotas, Scram, ACLs, Tiers and Tombstones are nil. Nodes
+//     use this form.
 //   - A plain image has those fields, for programs that read or fill them. Applying a batch to it
 //     copies all collections.
 //
@@ -29,6 +29,8 @@ type index struct {
 	quotas     persistent.Map[QuotaEntity, Quotas]
 	scram      persistent.Map[ScramUser, *ScramCredential]
 	acls       persistent.Map[ACL, struct{}]
+	tiers      persistent.Map[PartitionID, Tier]
+	tombstones persistent.Map[UUID, *DeletedTopic]
 }
 
 // dottedName orders topic names so that those with the same metric name are adjacent.
@@ -39,14 +41,16 @@ func metricName(topic string) string { return strings.ReplaceAll(topic, ".", "_"
 
 var emptyIndex = index{
 	topics:     persistent.New[string, *Topic](strings.Compare),
-	topicsByID: persistent.New[UUID, *Topic](func(a, b UUID) int { return bytes.Compare(a[:], b[:]) }),
+	topicsByID: persistent.New[UUID, *Topic](compareUUIDs),
 	dotted: persistent.New[dottedName, struct{}](func(a, b dottedName) int {
 		return cmp.Or(strings.Compare(a.metric, b.metric), strings.Compare(a.name, b.name))
 	}),
-	configs: persistent.New[ConfigResource, map[string]string](compareResources),
-	quotas:  persistent.New[QuotaEntity, Quotas](compareEntities),
-	scram:   persistent.New[ScramUser, *ScramCredential](CompareScramUsers),
-	acls:    persistent.New[ACL, struct{}](CompareACLs),
+	configs:    persistent.New[ConfigResource, map[string]string](compareResources),
+	quotas:     persistent.New[QuotaEntity, Quotas](compareEntities),
+	scram:      persistent.New[ScramUser, *ScramCredential](CompareScramUsers),
+	acls:       persistent.New[ACL, struct{}](CompareACLs),
+	tiers:      persistent.New[PartitionID, Tier](comparePartitionIDs),
+	tombstones: persistent.New[UUID, *DeletedTopic](compareUUIDs),
 }
 
 func (x *index) setTopic(t *Topic) {
@@ -67,7 +71,8 @@ func (x *index) removeTopic(t *Topic) {
 func NewIndexedImage() *Image { return NewImage().Indexed() }
 
 // Indexed returns the image in the form in which a change costs logarithmic time. The fields
-// Topics, TopicsByID, Configs, Quotas, Scram and ACLs of the result are nil: use its methods.
+// Topics, TopicsByID, Configs, Quotas, Scram, ACLs, Tiers and Tombstones of the result are nil: use
+// its methods.
 func (i *Image) Indexed() *Image {
 	if i.index != nil {
 		return i
@@ -84,12 +89,14 @@ func (i *Image) Indexed() *Image {
 	x.configs = withAll(x.configs, i.Configs)
 	x.quotas = withAll(x.quotas, i.Quotas)
 	x.scram = withAll(x.scram, i.Scram)
+	x.tiers, x.tombstones = withAll(x.tiers, i.Tiers), withAll(x.tombstones, i.Tombstones)
 	for _, acl := range i.ACLs {
 		x.acls = x.acls.With(acl, struct{}{})
 	}
 	indexed := *i
 	indexed.Topics, indexed.TopicsByID, indexed.Configs = nil, nil, nil
 	indexed.Quotas, indexed.Scram, indexed.ACLs = nil, nil, nil
+	indexed.Tiers, indexed.Tombstones = nil, nil
 	indexed.index = &x
 	return &indexed
 }
@@ -112,6 +119,7 @@ func (i *Image) Plain() *Image {
 	plain.Topics, plain.TopicsByID = maps.Collect(x.topics.All()), maps.Collect(x.topicsByID.All())
 	plain.Configs, plain.Quotas = maps.Collect(x.configs.All()), maps.Collect(x.quotas.All())
 	plain.Scram, plain.ACLs = maps.Collect(x.scram.All()), slices.Collect(x.acls.Keys())
+	plain.Tiers, plain.Tombstones = maps.Collect(x.tiers.All()), maps.Collect(x.tombstones.All())
 	plain.index = nil
 	return &plain
 }

@@ -26,8 +26,10 @@ const (
 	// Level43 adds ACLs, mirrors of other clusters' topics, and dynamic changes to the metadata
 	// quorum's voters.
 	Level43 int16 = 30
+	// Level44 adds tiered storage.
+	Level44 int16 = 31
 
-	levelNewest = Level43
+	levelNewest = Level44
 )
 
 // levels lists all known levels of MetadataVersion. Each has the name of the Kafka version with the
@@ -38,6 +40,7 @@ var levels = []struct {
 }{
 	{Level42, "4.2", ""},
 	{Level43, "4.3", "ACLs, mirrors, and voters that change by request"},
+	{Level44, "4.4", "tiered storage"},
 }
 
 // LevelName returns the name of a level, such as "4.3", or its number if the level is unknown.
@@ -73,7 +76,10 @@ func LevelBrings(from, to int16) (news []string) {
 
 // recordLevels holds the minimum level for writing each kind of record. Release 061cb47 can read
 // the kinds that are not listed.
-var recordLevels = map[kind]int16{kindACL: Level43, kindVoters: Level43}
+var recordLevels = map[kind]int16{
+	kindACL: Level43, kindVoters: Level43,
+	kindTier: Level44, kindDeletedTopic: Level44, kindForgetTopic: Level44,
+}
 
 // RecordLevel returns the minimum level at which a record of this kind may be written.
 func RecordLevel(r Record) int16 { return max(recordLevels[r.kind()], Level42) }

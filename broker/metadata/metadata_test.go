@@ -64,6 +64,7 @@ func checkDelta(t *rapid.T, old, new *Image, delta *Delta) {
 		}
 	}
 	if !contains(delta.Brokers, exact.Brokers) || !contains(delta.Configs, exact.Configs) || exact.Cluster && !delta.Cluster ||
+		!contains(delta.Tiers, exact.Tiers) || exact.DeletedTopics && !delta.DeletedTopics ||
 		exact.Features && !delta.Features || exact.Quotas && !delta.Quotas || exact.ACLs != delta.ACLs && !delta.ACLs {
 		t.Fatalf("delta = %+v, want it to include %+v", delta, exact)
 	}
@@ -91,7 +92,7 @@ func checkSnapshot(t *rapid.T, image *Image) {
 	if !reflect.DeepEqual(restored, image) {
 		t.Fatalf("restored image = %+v\nwant %+v", restored, image)
 	}
-	if d := Diff(image, restored); len(d.Topics)+len(d.Brokers)+len(d.Configs) > 0 || d.ACLs {
+	if d := Diff(image, restored); len(d.Topics)+len(d.Brokers)+len(d.Configs)+len(d.Tiers) > 0 || d.ACLs || d.DeletedTopics {
 		t.Fatalf("Diff of equal images = %+v, want it empty", d)
 	}
 	if len(image.Topics) != len(image.TopicsByID) {
@@ -283,6 +284,7 @@ func TestDecodeBatchRejectsMalformedInput(t *testing.T) {
 
 func FuzzDecodeBatch(f *testing.F) {
 	f.Add(AppendBatch(nil, goldenBatch))
+	f.Add(AppendBatch(nil, goldenTierBatch))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		batch, err := DecodeBatch(b)
 		if err != nil {

@@ -57,7 +57,7 @@ type TopicRecord struct {
 	Name string
 }
 
-// RemoveTopicRecord deletes a topic, its partitions and its configs.
+// RemoveTopicRecord deletes a topic, its partitions, their tiers and its configs.
 type RemoveTopicRecord struct {
 	ID UUID
 }
@@ -123,6 +123,9 @@ const (
 	kindCordon       kind = 13
 	kindACL          kind = 14
 	kindVoters       kind = 15
+	kindTier         kind = 16
+	kindDeletedTopic kind = 17
+	kindForgetTopic  kind = 18
 )
 
 func (*ClusterRecord) kind() kind      { return kindCluster }
@@ -140,3 +143,6 @@ func (*ScramRecord) kind() kind        { return kindScram }
 func (*CordonRecord) kind() kind       { return kindCordon }
 func (*ACLRecord) kind() kind          { return kindACL }
 func (*VotersRecord) kind() kind       { return kindVoters }
+func (*TierRecord) kind() kind         { return kindTier }
+func (*DeletedTopicRecord) kind() kind { return kindDeletedTopic }
+func (*ForgetTopicRecord) kind() kind  { return kindForgetTopic }

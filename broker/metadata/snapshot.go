@@ -57,6 +57,12 @@ func (i *Image) records() []Record {
 			records = append(records, &PartitionRecord{TopicID: topic.ID, Index: int32(index), Partition: *partition})
 		}
 	}
+	for id, tier := range i.AllTiers() {
+		records = append(records, &TierRecord{TopicID: id.TopicID, Index: id.Index, Tier: tier})
+	}
+	for topic := range i.DeletedTopics() {
+		records = append(records, &DeletedTopicRecord{Topic: *topic})
+	}
 	for resource, set := range i.index.configs.All() {
 		for _, key := range slices.Sorted(maps.Keys(set)) {
 			records = append(records, &ConfigRecord{Resource: resource, Key: key, Value: set[key]})

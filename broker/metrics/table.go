@@ -95,7 +95,27 @@ var (
 	OffsetsLost = define(Metric{Name: "odradek_offsets_without_intact_copy", Part: "Storage", Labels: []string{"range"},
 		Help: "Number of offsets in each damaged range of which no replica has an intact copy. The label is TOPIC-PARTITION:FIRST-LAST. There are at most 100 series, and none without such damage."})
 	StorageProblems = define(Metric{Name: "odradek_storage_problems", Part: "Storage", Labels: []string{"kind"},
-		Help: "Current problems of this node's replicas and data directories, by kind, such as cleaner_failed, cleaner_disabled, retention_failed, move_failed, scrub_failed, scrub_disabled, segment_damaged and no_intact_copy. odradek doctor names the partitions and the causes."})
+		Help: "Current problems of this node's replicas and data directories, by kind, such as cleaner_failed, cleaner_disabled, retention_failed, move_failed, scrub_failed, scrub_disabled, segment_damaged, no_intact_copy, tiering_failed, upload_lag, backup_failed and store_mismatch. odradek doctor names the partitions and the causes."})
+)
+
+// Metrics of tiered storage. Only brokers with remote.log.storage.url report them.
+var (
+	TieredBytes = define(Metric{Name: "odradek_tier_size_bytes", Part: "Tiered storage",
+		Help: "Size of the records in the object store, for the partitions that this node leads."})
+	UploadLagBytes = define(Metric{Name: "odradek_tier_upload_lag_bytes", Part: "Tiered storage",
+		Help: "Size of the records that are due for upload, in the partitions that this node leads. Records in the active segment count only once they are due."})
+	UploadLagSeconds = define(Metric{Name: "odradek_tier_upload_lag_seconds", Part: "Tiered storage",
+		Help: "Longest time for which a partition that this node leads has had records due for upload without completing an upload."})
+	TierCacheBytes = define(Metric{Name: "odradek_tier_cache_bytes", Part: "Tiered storage",
+		Help: "Memory that holds downloaded records and indexes; remote.log.cache.bytes limits it."})
+	StoreRequests = define(Metric{Name: "odradek_object_store_requests_total", Kind: Counter, Part: "Tiered storage", Labels: []string{"operation"},
+		Help: "Requests to the object store: put, get, copy, delete and list. A multipart upload or a listing of several pages counts once."})
+	StoreErrors = define(Metric{Name: "odradek_object_store_errors_total", Kind: Counter, Part: "Tiered storage", Labels: []string{"operation"},
+		Help: "Requests to the object store that failed or timed out. A missing object is not an error."})
+	StoreBytes = define(Metric{Name: "odradek_object_store_bytes_total", Kind: Counter, Part: "Tiered storage", Labels: []string{"operation"},
+		Help: "Bytes that were uploaded (put) and downloaded (get)."})
+	BackupAge = define(Metric{Name: "odradek_backup_age_seconds", Part: "Tiered storage",
+		Help: "Time since the last complete periodic backup of topics, settings, permissions and group offsets. Only the broker that makes the backups reports it, after its first one."})
 )
 
 // Metrics of connections.

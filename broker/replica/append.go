@@ -189,6 +189,9 @@ const injectedFailureDelay = time.Millisecond
 // append was queued and completes later. p.mu is held.
 func (p *Partition) afterAppend(a *PendingAppend, acks int16, info commitlog.AppendInfo) (waiting bool) {
 	a.result.AppendInfo, a.acks = info, acks
+	if p.tier.Active {
+		a.result.LogStartOffset = p.logStart()
+	}
 	a.required = info.LastOffset + 1
 	if acks == -1 {
 		p.uncommitted.add(a)

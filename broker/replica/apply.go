@@ -58,6 +58,11 @@ func (m *Manager) applyDelta(before, img *metadata.Image, delta *metadata.Delta)
 		}
 	}
 	m.reconfigure(img, delta.Configs)
+	for _, id := range delta.Tiers {
+		if p := m.hosted(id.TopicID, id.Index); p != nil {
+			p.refreshTier()
+		}
+	}
 	now := time.Now()
 	for _, id := range delta.Brokers {
 		for p := range m.led[id] {

@@ -175,7 +175,11 @@ func (c *checkpointer) write(last bool) error {
 	for name, offset := range unopened {
 		entries = append(entries, checkpointEntry{name, offset})
 	}
-	return env.WriteFileAtomic(c.dataDir.manager.cfg.Disk, c.path(), formatEntries(entries))
+	content := formatEntries(entries)
+	if err := verifyCheckpoint(content, entries); err != nil {
+		return err
+	}
+	return env.WriteFileAtomic(c.dataDir.manager.cfg.Disk, c.path(), content)
 }
 
 // checkpointOffset returns the high watermark to store in a directory's checkpoint. ok is false if

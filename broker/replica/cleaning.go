@@ -274,6 +274,7 @@ func (p *Partition) enableCleaning() {
 
 // planCleaning plans a round of compaction. due reports whether it should run now.
 func (p *Partition) planCleaning(now time.Time) (plan cleaner.Plan, due bool) {
+	p.updateTierStable()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.state != online || !p.settings.Log.Compacted {
@@ -282,7 +283,10 @@ func (p *Partition) planCleaning(now time.Time) (plan cleaner.Plan, due bool) {
 		return plan, false
 	}
 	policy := p.settings.Retention.Compaction
-	plan = cleaner.Consider(p.log.Segments(), p.firstDirty, p.log.StartOffset(), p.lastStableOffset(), policy, now.UnixMilli())
+	plan = cleaner.Consider(p.log.Segments(), p.firstDirty, p.log.StartOffset(), p.cleanableEnd(), policy, now.UnixMilli())
+	if p.isTiered() {
+		plan.KeepDeletes, plan.KeepDeletesFrom = true, p.keepDeletesFrom()
+	}
 	due = plan.Due(policy)
 	if !due {
 		p.recordOutcome(problem.CleanerFailed, nil) // retention may have deleted the cause

@@ -24,6 +24,8 @@ import (
 	"odradek/broker/env/room"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
+	"odradek/internal/tier"
+	"odradek/internal/tier/store"
 )
 
 // cluster is a set of nodes with real logs on in-memory disks and an in-memory network. Its fake
@@ -40,6 +42,7 @@ type cluster struct {
 	scrub    *config.Scrub // for nodes that start later; nil is the default
 	intact   bool          // ManagerConfig.Intact, for nodes that start later
 	reserve  int64         // log.dir.reserve.bytes; with 0, a directory never counts as full
+	store    store.Store   // for nodes that start later; nil means none
 
 	mu     sync.Mutex
 	image  *metadata.Image
@@ -59,6 +62,7 @@ type node struct {
 	id      int32
 	disk    *memenv.Disk
 	manager *Manager
+	tiers   *tier.Node
 	server  *fetchServer
 	epoch   atomic.Int64
 	// stopReserves stops maintaining the directories' reserves.
@@ -136,7 +140,11 @@ func (n *node) start() {
 	n.epoch.Store(epoch)
 	n.cluster.mu.Unlock()
 	disk, dirs := n.openReserves()
+	if n.tiers = nil; n.cluster.store != nil {
+		n.tiers = tier.NewNode(tier.Config{Store: n.cluster.store, Tiering: config.Defaults().Tiering, Commit: n.cluster.commitTier, Logger: slog.New(slog.DiscardHandler)})
+	}
 	m, err := NewManager(ManagerConfig{
+		Tiers:  n.tiers,
 		NodeID: n.id, Disk: disk, Dirs: dirs, Missing: n.cluster.missing, Replicas: n.cluster.keys, Scrub: n.cluster.scrub, Intact: n.cluster.intact, Net: n.cluster.net, Controller: n,
 		Logger:        slog.New(slog.NewTextHandler(n.cluster.logTo, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", n.id),
 		TopicSettings: func(*metadata.Image, string) TopicSettings { return n.cluster.settings },
@@ -201,6 +209,9 @@ func (n *node) stop() {
 	n.known = n.manager.image.Load()
 	if err := n.manager.Close(); err != nil && len(n.failed()) == 0 && !errors.Is(err, memenv.ErrDead) {
 		n.cluster.t.Errorf("node %d: close: %v", n.id, err)
+	}
+	if n.tiers != nil {
+		n.tiers.Close()
 	}
 	n.stopReserves()
 	n.cluster.mu.Lock()

@@ -68,6 +68,7 @@ type rangeCopy struct {
 	// range.
 	next, floor int64
 	records     int64
+	copied      []offsetRange // the batches so far; only the expensive assertions fill it
 	copySummary
 }
 
@@ -75,6 +76,7 @@ type rangeCopy struct {
 // source has. If a source that might have them could not be read, copy returns an error instead.
 func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.Batch) error) (lost []offsetRange, copied copySummary, err error) {
 	r := rangeCopy{copier: c, damage: d, add: add, next: max(d.StartOffset, c.log.StartOffset()), floor: d.StartOffset}
+	first := r.next
 	var uncertain error
 	for r.next < d.EndOffset {
 		from := r.next
@@ -94,6 +96,9 @@ func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 			uncertain = fmt.Errorf("no intact copy of offsets %v found yet: %w", offsetRange{from, resume}, unknown)
 		}
 		r.next, r.floor = resume, resume
+	}
+	if err := r.verifyCoverage(first, lost); err != nil {
+		return nil, copied, err
 	}
 	switch {
 	case r.isExact(d):
@@ -167,6 +172,7 @@ func (r *rangeCopy) accept(batches []byte) (resume int64, sourceErr, err error) 
 		if err := r.add(batch); err != nil {
 			return end, nil, err
 		}
+		r.noteCopied(batch)
 		r.next, r.floor = batch.NextOffset(), batch.NextOffset()
 		r.bytes, r.records, r.sum = r.bytes+int64(len(batch)), r.records+int64(batch.NumRecords()), r.sum+batch.CRC()
 	}

@@ -83,6 +83,21 @@ func (m *Manager) reportDamage() {
 	}
 }
 
+// YieldLeadership asks the controller to elect another in-sync replica, and returns immediately. It
+// sends one damage report, so the replica stays in the ISR, and keeps leading if no other can.
+func (p *Partition) YieldLeadership() {
+	m := p.manager
+	m.spawn(func() {
+		req := m.newAssignRequest()
+		assign(req, p, DamagedDirectory)
+		ctx, cancel := context.WithTimeout(m.ctx, alterTimeout)
+		defer cancel()
+		if _, err := m.cfg.Controller.Request(ctx, req); err != nil {
+			m.cfg.Logger.Warn("asking the controller for another leader failed", "partition", p.String(), "error", err)
+		}
+	})
+}
+
 // damageProblems describes the known damage to operators. p.mu is held.
 func (p *Partition) damageProblems() (found []problem.Problem) {
 	for _, d := range p.damage() {
@@ -141,11 +156,13 @@ func (p *Partition) fetchForRepair(req *FetchRequest) FetchResult {
 		slice, err = log.Read(req.Offset, commitlog.ReadLimits{MaxBytes: req.MaxBytes, EndOffset: log.EndOffset(), AtLeastOne: true})
 	}
 	if errors.Is(err, commitlog.ErrDamaged) {
-		for _, d := range log.Damage() {
+		damage := log.Damage()
+		for _, d := range damage {
 			if d.StartOffset <= req.Offset && req.Offset < d.EndOffset {
 				result.DivergingEpoch = &wire.EpochEndOffset{EndOffset: d.EndOffset}
 			}
 		}
+		p.failOnViolation(log, p.verifyRepairFetch(damage, req.Offset, &result))
 	}
 	switch {
 	case err != nil:

@@ -54,8 +54,8 @@ func (p *Partition) deleteRecords(a *PendingAppend, offset int64) *kerr.Error {
 	if offset < 0 || offset > p.highWatermark {
 		return kerr.OffsetOutOfRange
 	}
-	if offset > p.log.StartOffset() {
-		if err := p.advanceStart(offset); err != nil {
+	if offset > p.logStart() {
+		if err := p.requestStart(offset); err != nil {
 			kafkaErr := kerr.KafkaStorageError
 			errors.As(err, &kafkaErr)
 			return kafkaErr
@@ -72,7 +72,7 @@ func (p *Partition) deleteRecords(a *PendingAppend, offset int64) *kerr.Error {
 // eligible leader replicas (KIP-966). An eligible leader replica counts even if it is down, because
 // it can be elected without fetching first. p.mu is held and this node is the leader.
 func (p *Partition) lowWatermark() int64 {
-	mark := p.log.StartOffset()
+	mark := min(p.log.StartOffset(), p.logStart())
 	for _, f := range p.lead.followers {
 		if p.manager.alive(f.id) || slices.Contains(p.registration.ELR, f.id) {
 			mark = min(mark, f.logStartOffset)

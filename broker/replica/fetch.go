@@ -12,6 +12,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
 	"odradek/broker/wire"
+	"odradek/internal/tier"
 )
 
 // FetchRequest requests records of a partition.
@@ -53,9 +54,13 @@ type FetchRequest struct {
 
 // FetchResult is the result of a Fetch. Offsets are -1 if there is an error.
 type FetchResult struct {
-	// Slice holds the records, or is nil if there are none. It is a commitlog.Slice, which the
-	// receiver must release.
+	// Slice holds the records, or is nil if there are none. The receiver must release it.
 	Slice wire.Slice
+	// Tiered reports that the records come from the object store.
+	Tiered bool
+	// Download is set if there are no records because they are being downloaded from the object
+	// store. The reader repeats the fetch when that has finished; a Watch does not wait for it.
+	Download *tier.Pending
 	// NextOffset is the offset after the last record in Slice. It is valid only if Slice is set.
 	NextOffset       int64
 	HighWatermark    int64
@@ -108,12 +113,18 @@ func (p *Partition) Fetch(req FetchRequest) FetchResult {
 		p.cancel(sub)
 	}
 	result, end, err := p.prepareFetch(&req)
+	var view tierView
+	if !req.fromFollower() {
+		view = p.viewTier()
+	}
 	if err != nil {
 		result.Err = err
 		result.CurrentLeaderID, result.CurrentLeaderEpoch = p.leaderHint(err)
 	} else if req.Offset < end {
-		p.watchRefetches(&req)
-	} else if sub != nil && result.PreferredReadReplica < 0 && result.DivergingEpoch == nil {
+		if req.Offset >= view.localStart {
+			p.watchRefetches(&req)
+		}
+	} else if sub != nil && result.Download == nil && result.PreferredReadReplica < 0 && result.DivergingEpoch == nil {
 		result.Parked = p.park(&req)
 	}
 	p.require(p.verifyFetch(&req, &result, end))
@@ -129,6 +140,35 @@ func (p *Partition) Fetch(req FetchRequest) FetchResult {
 	if buggify.Fires(buggify.FetchLittle) {
 		req.MaxBytes = 1
 	}
+	local := req
+	if req.Offset < view.localStart {
+		var done bool
+		if local.Offset, done = view.read(&req, end, &result); done {
+			result.Traffic = p.traffic
+			return result
+		}
+	}
+	result = p.readLog(log, &local, end, result)
+	if view.isOutdated(log, local.Offset) {
+		if result.Slice != nil {
+			result.Slice.Release()
+		}
+		return p.Fetch(req)
+	}
+	if result.Slice == nil {
+		return result
+	}
+	if !leads {
+		sometimes.Reached(sometimes.ReadAtFollower)
+	}
+	if countsAgainstQuota {
+		p.manager.throttles.leader.Record(result.Slice.Len(), time.Now())
+	}
+	return result
+}
+
+// readLog returns result with the log's records from req.Offset up to end.
+func (p *Partition) readLog(log *commitlog.Log, req *FetchRequest, end int64, result FetchResult) FetchResult {
 	slice, readErr := log.Read(req.Offset, commitlog.ReadLimits{MaxBytes: req.MaxBytes, EndOffset: end, AtLeastOne: req.AtLeastOne})
 	if readErr != nil {
 		return p.readFailed(log, readErr)
@@ -138,12 +178,6 @@ func (p *Partition) Fetch(req FetchRequest) FetchResult {
 		return result
 	}
 	result.Slice, result.NextOffset, result.Traffic = slice, slice.NextOffset(), p.traffic
-	if !leads {
-		sometimes.Reached(sometimes.ReadAtFollower)
-	}
-	if countsAgainstQuota {
-		p.manager.throttles.leader.Record(slice.Len(), time.Now())
-	}
 	if req.Isolation == Committed {
 		if result.AbortedTxns, readErr = log.AbortedTransactions(req.Offset, slice.NextOffset()); readErr != nil {
 			slice.Release()
@@ -169,11 +203,14 @@ func (p *Partition) prepareFetch(req *FetchRequest) (FetchResult, int64, *kerr.E
 	}
 	if nearest := p.preferredReadReplica(req); nearest >= 0 {
 		result := p.withOffsets(empty)
-		result.PreferredReadReplica = nearest
+		result.PreferredReadReplica, result.LogStartOffset = nearest, p.logStart()
 		return result, 0, nil
 	}
 	if follower == nil && p.consumerIsAhead(req) {
 		return empty, 0, kerr.OffsetNotAvailable
+	}
+	if follower == nil && p.isTiered() {
+		return p.prepareTieredFetch(req)
 	}
 	if req.LastFetchedEpoch >= 0 {
 		diverging, err := p.checkDivergence(req)
@@ -227,6 +264,9 @@ func (p *Partition) checkReadable(epoch int32, leaderOnly bool) *kerr.Error {
 	}
 	if leaderOnly && p.lead == nil {
 		return kerr.NotLeaderForPartition
+	}
+	if p.tiering.restart.delaysLeadership {
+		return kerr.NotLeaderForPartition // its records are about to be discarded
 	}
 	return nil
 }

@@ -66,6 +66,9 @@ func (p *Partition) replicate(leader int32, at position, resp *kmsg.FetchRespons
 	if !ok || current.offset != at.offset || current.leaderEpoch != at.leaderEpoch {
 		return nil
 	}
+	if p.isRestarting() {
+		return errRestarting
+	}
 	if p.partialLog() {
 		return p.resolvePartial(resp.LogStartOffset)
 	}
@@ -80,6 +83,9 @@ func (p *Partition) replicate(leader int32, at position, resp *kmsg.FetchRespons
 		return err
 	}
 	p.recordFetched(len(resp.RecordBatches))
+	if err := p.checkContinuesTier(resp.LogStartOffset); err != nil {
+		return err
+	}
 	if len(batches) > 0 {
 		err := p.dataDir.checkSpace()
 		if err == nil {
@@ -155,6 +161,7 @@ func (p *Partition) followStart(logStartOffset int64) error {
 			return p.storageError(err)
 		}
 		p.unparkAll()
+		p.scheduleTrim()
 	}
 	return nil
 }
@@ -233,7 +240,7 @@ func (p *Partition) truncate(to int64) error {
 // leader's log:
 //   - If this log ends after the leader's, as after an unclean election, it is truncated.
 //   - If it ends before the leader's starts, retention has deleted the records in between, and this
-//     log is discarded.
+//     log is discarded. If they are tiered, it restarts at the tier's end.
 //   - Otherwise the leader's log has changed meanwhile, and the fetch is retried.
 func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd int64) error {
 	p.mu.Lock()
@@ -242,12 +249,17 @@ func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd
 	switch {
 	case !ok || current.offset != at.offset || current.leaderEpoch != at.leaderEpoch:
 		return nil
+	case p.isRestarting():
+		return errRestarting
 	case p.partialLog():
 		return p.resolvePartial(leaderStart)
 	case leaderEnd < current.offset:
 		p.audit.permitTruncation(leaderEnd)
 		return p.truncate(leaderEnd)
 	case leaderStart > current.offset:
+		if err := p.checkSkipsTier(leaderStart); err != nil {
+			return err
+		}
 		p.manager.cfg.Logger.Info("log ends before the leader's start: fetching from the leader's start", "partition", p.String(), "logEndOffset", current.offset, "leaderStartOffset", leaderStart)
 		sometimes.Reached(sometimes.StartedOver)
 		return p.resetLog(leaderStart)

@@ -188,6 +188,9 @@ func (p *Partition) verifySection(before, now *snapshot) error {
 			return err
 		}
 	}
+	if err := p.verifyTiering(before, now); err != nil {
+		return err
+	}
 	if p.state != online {
 		return nil
 	}
@@ -287,7 +290,7 @@ func (p *Partition) verifyRole(before, now *snapshot) error {
 	switch {
 	case reg.LeaderEpoch < p.leaderEpoch:
 		ok = true // the replica ignores such metadata
-	case reg.Leader == self && reg.LeaderEpoch < p.minLeaderEpoch:
+	case reg.Leader == self && (reg.LeaderEpoch < p.minLeaderEpoch || p.tiering.restart.delaysLeadership):
 		ok = p.leaderID == metadata.NoLeader
 	default:
 		ok = p.leaderID == reg.Leader && p.leaderEpoch == reg.LeaderEpoch
@@ -328,7 +331,10 @@ func (p *Partition) verifyReport(before, now *snapshot) error {
 // log's end back to the last committed record.
 func (p *Partition) hasEpochs(epochs []logreport.Epoch, now *snapshot) bool {
 	next := now.end
-	for _, e := range epochs {
+	for i, e := range epochs {
+		if e.StartOffset == now.start-1 && now.start == p.tier.End {
+			return e.Epoch == p.tier.LastEpoch && i == len(epochs)-1
+		}
 		// The history may start after the log does, if compaction has removed the first records.
 		first := p.log.EpochAt(e.StartOffset)
 		if e.StartOffset < now.start || e.StartOffset >= next || p.log.EpochAt(next-1) != e.Epoch || first >= 0 && first != e.Epoch ||

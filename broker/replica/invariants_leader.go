@@ -227,11 +227,11 @@ func (p *Partition) verifyWaiting(now *snapshot) error {
 		}
 	}
 	if q := p.deletions.waiting; len(q) > 0 {
-		lowest := now.start
+		lowest := min(now.start, p.logStart())
 		for _, f := range p.lead.followers {
 			lowest = min(lowest, f.logStartOffset)
 		}
-		if first, last := q[0].required, q[len(q)-1].required; first <= lowest || last > now.start {
+		if first, last := q[0].required, q[len(q)-1].required; first <= lowest || last > now.start && !p.isTiered() {
 			return invariant.Violated("replica/deletion-waits-for-replicas", "%s: deletions wait for offsets %d to %d; the log starts at %d, and all replicas' at %d or later",
 				p, first, last, now.start, lowest)
 		}
@@ -271,12 +271,12 @@ func (p *Partition) verifyNewStart(offset int64) error {
 	if p.lead == nil || offset > p.highWatermark {
 		return invariant.Violated("replica/deleted-is-committed", "%s: deleting up to %d at high watermark %d, with leader %d", p, offset, p.highWatermark, p.leaderID)
 	}
-	return nil
+	return p.verifyLocalStart(offset)
 }
 
 // verifyDeletion is the precondition for reporting a deletion as successful.
 func (p *Partition) verifyDeletion(a *PendingAppend) error {
-	lowest, img := p.log.StartOffset(), p.stableImage()
+	lowest, img := min(p.log.StartOffset(), p.logStart()), p.stableImage()
 	for _, f := range p.lead.followers {
 		if slices.Contains(p.registration.ELR, f.id) || img != nil && img.Brokers[f.id] != nil && !img.Brokers[f.id].Fenced {
 			lowest = min(lowest, f.logStartOffset)

@@ -106,7 +106,7 @@ func (p *Partition) verifyRegistration(reg *metadata.Partition, settings func() 
 	if p.state == online && p.settings.Log.Compacted && !cleaned {
 		return invariant.Violated("replica/compacted-is-cleaned", "%s: the cleaner does not know the log", p)
 	}
-	return nil
+	return p.verifyThrottles()
 }
 
 // scanDirs checks each data directory's partition count, and that dirOwners maps each log directory

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/metadata"
 	"odradek/internal/base/invariant"
 )
 
@@ -18,13 +19,16 @@ func (p *Partition) verifyFetch(req *FetchRequest, result *FetchResult, end int6
 		return invariant.Violated("replica/fetch-is-fenced", "%s: serving replica %d in epoch %d; state %d, leader %d in epoch %d",
 			p, req.ReplicaID, req.CurrentLeaderEpoch, p.state, p.leaderID, p.leaderEpoch)
 	}
-	logStart, logEnd, _ := p.log.Bounds()
+	logStart, logEnd := p.startSeenBy(req), p.log.EndOffset()
 	if result.HighWatermark != p.highWatermark || result.LogStartOffset != logStart || result.LastStableOffset > p.highWatermark {
 		return invariant.Violated("replica/fetch-reports-offsets", "%s: reporting log start %d, last stable offset %d and high watermark %d; the log starts at %d with high watermark %d",
 			p, result.LogStartOffset, result.LastStableOffset, result.HighWatermark, logStart, p.highWatermark)
 	}
 	if result.PreferredReadReplica >= 0 {
 		return p.verifyRedirect(req, result.PreferredReadReplica)
+	}
+	if result.Download != nil && !result.Parked {
+		return nil
 	}
 	if d := result.DivergingEpoch; d != nil {
 		if d.Epoch > req.LastFetchedEpoch || d.Epoch == req.LastFetchedEpoch && d.EndOffset >= req.Offset || result.Parked {
@@ -70,10 +74,10 @@ func (p *Partition) verifyFetchError(req *FetchRequest, err error) error {
 	case kerr.UnknownLeaderEpoch:
 		ok = req.CurrentLeaderEpoch > p.leaderEpoch || req.ReplicaID >= 0 && p.lead != nil && p.lead.follower(req.ReplicaID) == nil
 	case kerr.NotLeaderForPartition:
-		ok = req.ReplicaID >= 0 || p.lead == nil && !req.AllowFollower
+		ok = req.ReplicaID >= 0 || p.lead == nil && !req.AllowFollower || p.isTiered() && p.leaderID == metadata.NoLeader
 	case kerr.OffsetOutOfRange:
-		start, end, lastEpoch := p.log.Bounds()
-		ok = req.Offset < start || req.Offset > end || req.LastFetchedEpoch > lastEpoch
+		_, end, lastEpoch := p.log.Bounds()
+		ok = req.Offset < p.startSeenBy(req) || req.Offset > end || req.LastFetchedEpoch > lastEpoch
 	}
 	if !ok {
 		return invariant.Violated("replica/fetch-error-has-cause", "%s: %v for replica %d at offset %d in epoch %d; leader %d in epoch %d",
@@ -82,8 +86,12 @@ func (p *Partition) verifyFetchError(req *FetchRequest, err error) error {
 	return nil
 }
 
-// verifyRedirect verifies that a consumer is redirected to an in-sync follower that has its offset.
+// verifyRedirect verifies that a consumer is redirected to an in-sync follower that has its offset,
+// or to the leader for tiered records.
 func (p *Partition) verifyRedirect(req *FetchRequest, to int32) error {
+	if p.lead == nil && to == p.leaderID && p.isTiered() && req.Offset < p.log.StartOffset() {
+		return nil
+	}
 	if p.lead != nil && req.ReplicaID < 0 && req.AllowFollower && slices.Contains(p.lead.isr.committed, to) {
 		if f := p.lead.follower(to); f != nil && f.logStartOffset <= req.Offset && req.Offset <= f.logEndOffset {
 			return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
@@ -141,6 +142,61 @@ func TestViolationInLogTakesReplicaOffline(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReportThatDiffersFromItsSourceIsAViolation(t *testing.T) {
+	p, damage := &Partition{manager: &Manager{}}, commitlog.Damage{StartOffset: 2, EndOffset: 6}
+	p.settings.Moving = "0:0"
+	for name, check := range map[string]func() error{
+		"checkpoint-encoding": func() error {
+			return verifyCheckpoint(formatCheckpoint(nil), []checkpointEntry{{partitionName{"t", 0}, 1}})
+		},
+		"loss-is-reported": func() error {
+			return (&lossSender{manager: p.manager}).verifyLosses(&kmsg.AssignReplicasToDirsRequest{}, []lossEvent{{p, true}})
+		},
+		"repair-response": func() error { return p.verifyRepairFetch([]commitlog.Damage{damage}, 2, &FetchResult{}) },
+		"repair-covers-damage": func() error {
+			return (&rangeCopy{copier: &copier{}, damage: damage, copied: []offsetRange{{2, 4}}}).verifyCoverage(2, []offsetRange{{5, 6}})
+		},
+		"throttles-match-settings": p.verifyThrottles,
+	} {
+		t.Run(name, func(t *testing.T) {
+			strict.Expect(t, "replica/"+name)
+			if err := check(); !invariant.IsViolation(err) {
+				t.Errorf("error is %v, want a violation", err)
+			}
+		})
+	}
+}
+
+// Without a backoff, this test would never finish, because time advances only while all goroutines
+// are blocked.
+func TestFailingSyncIsRetriedWithBackoff(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		c.settings.Log.FlushMessages, c.settings.Log.FlushMs = 1000, -1
+		c.create(topicID, 1)
+		c.produce(1, 1, "a", 1).want(t, nil)
+		p := c.partition(1)
+		if _, err := p.Log().Discard(); err != nil { // every later sync returns ErrClosed
+			t.Fatal(err)
+		}
+		c.corrupt(1, (*Partition).startSync)
+		time.Sleep(10 * syncBackoffMin)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if !p.syncing || p.state != online {
+			t.Errorf("the replica is in state %d, and syncing: %t; want it online and retrying", p.state, p.syncing)
+		}
+	})
+}
+
+// The end of a move reads the log with the partition's mutex held.
+func TestReadErrorUnderPartitionLockDoesNotDeadlock(t *testing.T) {
+	testCluster(t, 3, func(c *cluster) {
+		c.withUncommitted()
+		c.corrupt(1, func(p *Partition) { p.onReadError(p.log, errors.New("injected read error")) })
+		c.wantContained(1)
+	})
 }
 
 func TestLogReportIsComparedWithEpochHistory(t *testing.T) {

@@ -88,6 +88,11 @@ func (p *Partition) updateReport() {
 		next = max(next, start)
 		report.Epochs = append(report.Epochs, logreport.Epoch{Epoch: epoch, StartOffset: next})
 	}
+	if t := p.tier; !t.Empty() && t.LastEpoch >= 0 && start == t.End && p.highWatermark == start && len(report.Epochs) < logreport.EpochsMax {
+		// The last committed record is only in the tier. Without its epoch, the log could not be
+		// compared with those that start earlier.
+		report.Epochs = append(report.Epochs, logreport.Epoch{Epoch: t.LastEpoch, StartOffset: start - 1})
+	}
 	p.logReport.Store(report)
 	p.manager.leaderless.add(p)
 }

@@ -104,7 +104,11 @@ func (s *lossSender) failIfOverdue(batch []lossEvent, since time.Time) {
 func (s *lossSender) send(batch []lossEvent) (retry []lossEvent, err error) {
 	ctx, cancel := context.WithTimeout(s.manager.ctx, alterTimeout)
 	defer cancel()
-	response, err := s.manager.cfg.Controller.Request(ctx, s.request(batch))
+	req := s.request(batch)
+	if err := s.verifyLosses(req, batch); err != nil {
+		return batch, err
+	}
+	response, err := s.manager.cfg.Controller.Request(ctx, req)
 	if err != nil {
 		return batch, err
 	}
@@ -168,6 +172,7 @@ func (p *Partition) fail(cause error) {
 	if p.state != online {
 		return
 	}
+	p.stopTiering()
 	p.lead = nil
 	p.failPending(kerr.KafkaStorageError)
 	p.wakeAll()

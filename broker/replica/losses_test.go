@@ -122,6 +122,7 @@ func TestLastInSyncReplicaKeepsReadableRecords(t *testing.T) {
 		c.produce(1, -1, "a", 4).want(t, nil)
 		c.settings.Log.FlushMessages = 1
 		c.configure("flush.messages", "1")
+		synctest.Wait() // for the fsync of the first records
 		c.nodes[1].failOnce(memenv.OpSync)
 		c.produce(1, -1, "b", 1).want(t, kerr.KafkaStorageError)
 		c.settle()

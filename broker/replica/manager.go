@@ -18,6 +18,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/internal/tier"
 )
 
 // Controller is the part of *controller.Controller that replication uses.
@@ -59,6 +60,7 @@ type ManagerConfig struct {
 
 	OpenFiles *commitlog.Files // shared by all logs; if nil, each log has its own limit
 	Traffic   *metrics.Traffic // counts bytes in and out; may be nil
+	Tiers     *tier.Node       // nil if the node has no object store
 	// Replicas and Compaction hold the values of the configuration keys. A zero struct selects the
 	// defaults.
 	config.Replicas
@@ -110,6 +112,7 @@ type Manager struct {
 
 	dirs       []*logDir
 	moves      *jobs
+	trims      *jobs // local retention of tiered partitions
 	throttles  throttles
 	lag        *lagChecker
 	alter      *alterSender
@@ -211,6 +214,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 	m.cleaner.manager, m.cleaner.cfg = m, m.cfg.Compaction
 	m.cleaner.logs = make(map[*Partition]struct{})
 	m.cleaner.throttle.bytesPerSecond = m.cfg.Compaction.BytesPerSecondMax
+	m.trims = &jobs{limit: 1, spawn: m.spawn}
 	m.scrub.set(*m.cfg.Scrub)
 	m.repairs, m.damageFound = &jobs{limit: 1, spawn: m.spawn}, make(chan struct{}, 1)
 	for _, cfg := range m.cfg.Dirs {

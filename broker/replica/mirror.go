@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -75,10 +76,14 @@ func (p *Partition) followSourceStart(m Mirrored, end int64) error {
 		at = min(at, first.BaseOffset())
 	}
 	if at <= end {
-		if start := min(m.Start, p.highWatermark); start > p.log.StartOffset() {
-			return p.advanceStart(start)
+		if start := min(m.Start, p.highWatermark); start > p.logStart() {
+			return p.requestStart(start)
 		}
 		return nil
+	}
+	if p.isTiered() {
+		// skipToTier resets the log once the metadata has the new start. The writer retries.
+		return cmp.Or(p.requestStart(at), error(kerr.OffsetNotAvailable))
 	}
 	p.manager.cfg.Logger.Info("the mirrored log starts after this one's end: starting there", "partition", p.String(), "logEndOffset", end, "sourceStartOffset", m.Start)
 	if err := p.resetLog(at); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -202,9 +203,46 @@ func (p *Partition) openFuture(f *future) error {
 	p.mu.Unlock()
 	epoch, end := current.EpochEndOffset(log.LastEpoch())
 	if log.StartOffset() > current.StartOffset() || log.EndOffset() < current.StartOffset() || log.EndOffset() > log.StartOffset() && (epoch != log.LastEpoch() || end < log.EndOffset()) {
-		return log.TruncateAndStartAt(current.StartOffset())
+		return restartCopy(current, log)
+	}
+	if log.LacksProducerState() { // a crash has interrupted restartCopy
+		return restartCopy(current, log)
 	}
 	return nil
+}
+
+// restartCopy discards the records of the log to, and starts it where from starts. It gets the
+// producer state that from had there, unless that can't be read.
+func restartCopy(from, to *commitlog.Log) error {
+	start := from.StartOffset()
+	if start == 0 || from.LacksProducerState() {
+		return to.TruncateAndStartAt(start)
+	}
+	// The start offset may be inside the first batch. The copy then starts with that batch, and
+	// finishCopy sets its start offset.
+	var first record.Batch
+	err := from.EachBatch(start, func(batch record.Batch) bool {
+		if batch.BaseOffset() < start {
+			first = slices.Clone(batch)
+		}
+		return false
+	})
+	base := start
+	if first != nil {
+		base = first.BaseOffset()
+	}
+	var snapshot []byte
+	if err == nil {
+		snapshot, err = from.ProducerSnapshot(base)
+	}
+	if err != nil {
+		return to.TruncateAndStartAt(start)
+	}
+	if err := to.RestartWithProducers(base, snapshot); err != nil || first == nil {
+		return err
+	}
+	_, err = to.AppendFollower(first)
+	return err
 }
 
 // moveSource returns the current log and its settings, or errMoveCancelled.
@@ -259,7 +297,7 @@ func (m *Manager) copyBytes() int { return max(2, int(m.cfg.ReplicaFetchBytesMax
 // most size bytes, but at least one batch.
 func copyBatches(from, to *commitlog.Log, size int) (int, error) {
 	if to.EndOffset() < from.StartOffset() {
-		if err := to.TruncateAndStartAt(from.StartOffset()); err != nil {
+		if err := restartCopy(from, to); err != nil {
 			return 0, err
 		}
 	}

@@ -104,6 +104,7 @@ func (p *Partition) start() {
 	}
 	p.resumeMove()
 	p.assumeRole(p.registration)
+	p.reconcileTier(p.tier)
 }
 
 // errLost means that a log may have lost records: an fsync failed when it was last open, or it has
@@ -205,7 +206,11 @@ func (p *Partition) hasOtherLeader() bool {
 	return p.hasOtherLeaderLocked()
 }
 
-func (p *Partition) onReadError(log *commitlog.Log, err error) { p.readFailed(log, err) }
+// onReadError is the log's callback for a slice that can't be read. It handles the error in the
+// background, because the reader may hold p.mu, as at the end of a move.
+func (p *Partition) onReadError(log *commitlog.Log, err error) {
+	p.manager.spawn(func() { p.readFailed(log, err) })
+}
 
 // retire stops replication of the partition. It returns true if the caller must call finishRetire.
 // If the log is still being opened, it returns false, and tryOpen calls finishRetire.
@@ -222,6 +227,7 @@ func (p *Partition) retire(deleting bool) (finish bool) {
 	if deleting {
 		p.cancelMove()
 	}
+	p.stopTiering()
 	p.lead = nil
 	p.manager.fetchers.remove(p)
 	p.manager.cleaner.remove(p)

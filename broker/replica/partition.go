@@ -86,6 +86,9 @@ type Partition struct {
 	// once the log is open.
 	registration *metadata.Partition
 	settings     TopicSettings
+	// tier is the committed state of the partition's records in the object store: see tiering.go.
+	tier    metadata.Tier
+	tiering tierState
 	// leaderThrottled and followerThrottled are set if the topic's throttled replica lists include
 	// this replica.
 	leaderThrottled, followerThrottled bool

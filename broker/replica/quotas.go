@@ -69,10 +69,13 @@ func (p *Partition) isThrottled(f *progress) bool {
 func (p *Partition) fetchDelay(now time.Time) time.Duration {
 	p.mu.Lock()
 	throttled, rebalancing := p.followerThrottled && !p.caughtUp, p.rebalancing && !p.caughtUp
-	p.mu.Unlock()
 	wait := time.Duration(0)
+	if p.isRestarting() {
+		wait = throttleWaitStep // the end of the attempt ends the wait
+	}
+	p.mu.Unlock()
 	if throttled {
-		wait = p.manager.throttles.follower.Wait(now)
+		wait = max(wait, p.manager.throttles.follower.Wait(now))
 	}
 	if rebalancing {
 		wait = max(wait, p.manager.throttles.rebalance.Wait(now))

@@ -140,6 +140,7 @@ func (p *Partition) finishRound(log *commitlog.Log, outcomes map[commitlog.Damag
 		}
 	}
 	state.outcomes = outcomes
+	p.scheduleTrim() // the tier may have the records that can't be repaired
 	if state.retry != nil {
 		state.retry.Stop()
 	}

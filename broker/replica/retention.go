@@ -52,12 +52,16 @@ func (m *Manager) applyRetentionWhere(match func(*Partition) bool) {
 		if m.ctx.Err() != nil {
 			return
 		}
-		if !match(p) {
-			continue
+		if match(p) {
+			p.runRetention()
 		}
-		if err := p.applyRetention(time.Now()); err != nil {
-			m.cfg.Logger.Error("applying retention failed", "partition", p.String(), "error", err)
-		}
+	}
+}
+
+// runRetention is like applyRetention, but only logs an error.
+func (p *Partition) runRetention() {
+	if err := p.applyRetention(time.Now()); err != nil {
+		p.manager.cfg.Logger.Error("applying retention failed", "partition", p.String(), "error", err)
 	}
 }
 
@@ -67,6 +71,7 @@ func byName(a, b *Partition) int {
 
 // applyRetention advances the log start offset as retention requires, if this node is the leader.
 // Followers adopt the leader's start offset instead. It then deletes the segments before the start.
+// For a tiered partition, it applies only local retention.
 func (p *Partition) applyRetention(now time.Time) error {
 	p.mu.Lock()
 	if p.state != online {
@@ -74,7 +79,9 @@ func (p *Partition) applyRetention(now time.Time) error {
 		return nil
 	}
 	var err error
-	if p.lead != nil && p.settings.Retention.Delete {
+	if p.lead != nil && p.isTiered() {
+		err = p.trimLocal(now)
+	} else if p.lead != nil && p.settings.Retention.Delete {
 		start := p.settings.Retention.Limits.NewStart(p.log.Segments(), p.log.StartOffset(), p.highWatermark, now.UnixMilli())
 		if start > p.log.StartOffset() {
 			p.manager.cfg.Logger.Info("deleting records by retention", "partition", p.String(), "from", p.log.StartOffset(), "to", start)

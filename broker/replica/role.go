@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -22,10 +23,12 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 	if reg.Leader == metadata.NoLeader {
 		p.leaderlessEpoch = reg.LeaderEpoch
 	}
+	before := p.loadTier()
 	p.configure(settings)
 	if p.state == online {
 		p.assumeRole(reg)
 	}
+	p.reconcileTier(before)
 	if p.state == offline && p.awaitsLeader && p.hasOtherLeaderLocked() {
 		p.awaitsLeader = false
 		p.dataDir.jobs.add(func() { p.reopen(reopenBackoffMin) })
@@ -36,7 +39,9 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 func (p *Partition) setSettings(settings TopicSettings) {
 	p.mu.Lock()
 	defer p.unlock()
+	before := p.loadTier()
 	p.configure(settings)
+	p.reconcileTier(before)
 }
 
 // configure applies changed topic settings. p.mu is held.
@@ -95,6 +100,13 @@ func (p *Partition) assumeRole(reg *metadata.Partition) {
 // confirmed the rest. p.mu is held.
 func (p *Partition) becomeLeader(reg *metadata.Partition) {
 	p.manager.fetchers.remove(p)
+	if p.delayLeadership(reg) {
+		return
+	}
+	if err := cmp.Or(p.skipToTier(), p.acceptMissingTiered()); err != nil {
+		p.fail(err)
+		return
+	}
 	if p.partialLog() {
 		if err := p.leadWithMissing(); err != nil {
 			p.fail(err) // otherwise the partition would wait for a leader that never starts
@@ -130,6 +142,7 @@ func (p *Partition) becomeFollower(reg *metadata.Partition) {
 	if p.lead == nil && reg.LeaderEpoch == p.leaderEpoch && reg.Leader == p.leaderID {
 		return
 	}
+	p.stopTiering()
 	p.lead = nil
 	p.caughtUp = false
 	p.leaderID, p.leaderEpoch = reg.Leader, reg.LeaderEpoch

@@ -22,6 +22,16 @@ func SettingsOf(c config.Topic) TopicSettings {
 				DirtyRatioMin: c.DirtyRatioMin, DeleteRetentionMs: c.DeleteRetentionMs,
 			},
 		},
-		Log: commitlog.ConfigOf(c),
+		Log:     commitlog.ConfigOf(c),
+		Tiering: tieringOf(c),
 	}
+}
+
+// tieringOf treats config.FollowRetention as no local limit, because the topic's retention deletes
+// local records too.
+func tieringOf(c config.Topic) TopicTiering {
+	if !c.Tiered {
+		return TopicTiering{}
+	}
+	return TopicTiering{Enabled: true, CopyDisabled: c.CopyDisabled, Local: cleaner.Retention{Ms: c.LocalRetentionMs, Bytes: c.LocalRetentionBytes}}
 }

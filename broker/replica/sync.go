@@ -19,7 +19,8 @@ type TopicSettings struct {
 	Moving ReplicaList
 	// Mirror is set if the topic mirrors a topic of another cluster and accepts no other records
 	// (mirror.source).
-	Mirror bool
+	Mirror  bool
+	Tiering TopicTiering
 }
 
 // durable reports whether a record counts as stored only once it is synced (flush.messages=1).
@@ -69,9 +70,14 @@ func (p *Partition) scheduleFlush() {
 // negative values do. Kafka's default, the largest int64, would overflow a time.Duration.
 const flushMsNever = int64(1) << 40
 
+// syncBackoffMin and syncBackoffMax bound the delay after a sync that has failed without taking the
+// replica offline. It doubles with each consecutive failure.
+const syncBackoffMin, syncBackoffMax = 10 * time.Millisecond, time.Second
+
 // syncLoop syncs the log. It repeats as long as at least flush.messages records were appended
-// during the last sync.
+// during the last sync, or that sync has failed.
 func (p *Partition) syncLoop() {
+	backoff := syncBackoffMin
 	p.mu.Lock()
 	for p.state == online && p.log.SyncedOffset() < p.log.EndOffset() {
 		log, end := p.log, p.log.EndOffset()
@@ -80,6 +86,18 @@ func (p *Partition) syncLoop() {
 		err := log.Sync(end)
 		p.mu.Lock()
 		p.afterSync(log, err)
+		// An error is expected, and needs no delay, if the log was truncated or replaced meanwhile.
+		if err != nil && p.state == online && p.log == log && log.EndOffset() >= end && p.manager.ctx.Err() == nil {
+			p.unlock()
+			select {
+			case <-time.After(backoff):
+			case <-p.manager.ctx.Done():
+			}
+			backoff = min(2*backoff, syncBackoffMax)
+			p.mu.Lock()
+			continue
+		}
+		backoff = syncBackoffMin
 		if p.state != online || p.log.EndOffset()-p.log.SyncedOffset() < p.settings.Log.FlushMessages {
 			break
 		}

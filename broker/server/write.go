@@ -105,6 +105,9 @@ func (g *gather) add(bytes []byte, slice wire.Slice) error {
 		}
 		return slice.ReadInto(room)
 	}
+	if inMemory, ok := slice.(wire.Bytes); ok {
+		return g.bytes(inMemory)
+	}
 	if inFile, ok := slice.(wire.FileSlice); ok {
 		err := g.file(inFile.File(), inFile.Position(), int64(n))
 		if err != nil {

@@ -224,6 +224,7 @@ func (p *Partition) EndRead(member string, batches []Range, last int64, portion 
 	}
 	now := time.Now()
 	p.window.TrimTo(logStart)
+	portion.Records = min(portion.Records, p.window.capacity())
 	acquisitions = p.window.Acquire(member, Range{p.readOffset, last}, batches, portion, now)
 	if p.closeIfViolated() {
 		return nil, true // the retry gets the error

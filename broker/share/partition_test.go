@@ -213,3 +213,21 @@ func TestApplyChecksThePartitionsInTheDelta(t *testing.T) {
 		})
 	}
 }
+
+func TestFetchStopsAtTheLimitOfRecordsInFlight(t *testing.T) {
+	for strict, want := range map[bool]Range{true: {0, 99}, false: {0, 119}} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newManagerOf(&fakePersister{})
+			defer m.Close()
+			ch := make(chan struct{}, 1)
+			p := enterReady(t, m, ch)
+			if _, ok, err := p.BeginRead(ch); !ok {
+				t.Fatalf("BeginRead was blocked (error %v)", err)
+			}
+			got, _ := p.EndRead("a", []Range{{0, 59}, {60, 119}, {120, 179}}, 179, Portion{Records: 500, Strict: strict, Piece: 500}, -1)
+			if len(got) != 1 || got[0].Range != want {
+				t.Errorf("with strict=%v and a limit of 100, acquired %v, want %v", strict, got, want)
+			}
+		})
+	}
+}

@@ -2,6 +2,7 @@ package share
 
 import (
 	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -144,6 +145,18 @@ func (w *Window) Next() (offset int64, ok bool) {
 		}
 	}
 	return w.end, w.end-w.start < int64(w.limits.InFlightMax)
+}
+
+// capacity returns how many records may be acquired: the available ones in the window, and new ones
+// until the window reaches the limit of records in flight.
+func (w *Window) capacity() int {
+	n := max(int64(w.limits.InFlightMax)-(w.end-w.start), 0)
+	for _, s := range w.spans {
+		if s.state == available {
+			n += s.last - s.first + 1
+		}
+	}
+	return int(min(max(n, 0), math.MaxInt32))
 }
 
 // TrimTo drops the offsets before the log start offset.

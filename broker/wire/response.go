@@ -21,6 +21,21 @@ type Slice interface {
 	Release()
 }
 
+// Bytes is a Slice in memory, which is sent without being copied. Its content must not change.
+type Bytes []byte
+
+// Len implements Slice.
+func (b Bytes) Len() int { return len(b) }
+
+// ReadInto implements Slice.
+func (b Bytes) ReadInto(buf []byte) error {
+	copy(buf, b)
+	return nil
+}
+
+// Release implements Slice.
+func (Bytes) Release() {}
+
 // FileSlice is a Slice that is a range of a file, which can be sent with sendfile (env.Sender) or
 // read in pieces.
 type FileSlice interface {

@@ -1,6 +1,7 @@
 package proc
 
 import (
+	"errors"
 	"fmt"
 	"syscall"
 	"time"
@@ -51,6 +52,15 @@ func (c *children) Start(number int) error {
 		n.waitForExit(stopMax)
 	}
 	return n.start()
+}
+
+// killAll kills every node. Unlike a clean shutdown, that is quick in any state of the cluster.
+func (c *children) killAll() (err error) {
+	for _, n := range c.all {
+		err = errors.Join(err, n.signal(syscall.SIGKILL))
+		n.waitForExit(stopMax)
+	}
+	return err
 }
 
 // stopAll stops every node. It deletes no data.

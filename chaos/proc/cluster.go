@@ -39,16 +39,21 @@ type cluster struct {
 	hosts     *hosts // nil if the nodes have no network namespaces
 	watch     *watch
 	bootstrap []string // bootstrap addresses for clients
+	app       *appRun  // nil unless the clients are a user's program
 }
 
 // newCluster prepares a cluster's addresses, arguments, and relays or namespaces, but starts
 // nothing. The caller must close it, even after an error.
-func newCluster(o *Options, died func(*node, string), hangs func(string)) (*cluster, error) {
+func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(string)) (*cluster, error) {
 	plan := &o.Plan
 	c := &cluster{
 		links: newLinks(plan.Cluster.Nodes, chaos.Stream(plan.Seed, "links")), children: &children{onHang: hangs, stops: map[*node]chan struct{}{}},
 	}
-	c.Nodes = c.children
+	c.Nodes, c.app = c.children, app
+	var guard *watchdog
+	if app != nil {
+		guard, c.links.named = app.watchdog, app.clientNames()
+	}
 	if o.Hosts {
 		var err error
 		if c.hosts, err = newHosts(c.links, plan.Cluster.Nodes); err != nil {
@@ -56,7 +61,7 @@ func newCluster(o *Options, died func(*node, string), hangs func(string)) (*clus
 		}
 	}
 	for number := 1; number <= plan.Cluster.Nodes; number++ {
-		n := &node{number: number, program: o.Program, hosts: c.hosts, onExit: died, logName: filepath.Join(o.Dir, fmt.Sprintf("node-%d.log", number))}
+		n := &node{number: number, program: o.Program, hosts: c.hosts, watchdog: guard, onExit: died, logName: filepath.Join(o.Dir, fmt.Sprintf("node-%d.log", number))}
 		for i := range n.listeners {
 			if err := c.listener(n, &n.listeners[i], basePort+i); err != nil {
 				return c, err
@@ -85,7 +90,10 @@ func (c *cluster) listener(n *node, l *listener, port int) (err error) {
 	if l.bound, err = freeAddress(); err != nil {
 		return err
 	}
-	r := &relay{links: c.links, node: n.number, backend: l.bound, owner: c.owner}
+	r := &relay{links: c.links, route: func() (int, string) { return n.number, l.bound }, owner: c.owner}
+	if l == &n.listeners[forClients] {
+		r.observe = c.observe
+	}
 	if err := r.listen(); err != nil {
 		return err
 	}
@@ -134,15 +142,31 @@ func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string, at chaos.Dura
 	return arguments
 }
 
-// owner returns the node that owns the connection with the given local port, or chaos.Clients.
-func (c *cluster) owner(port int) int {
-	inode := inodeOf(port)
+// owner returns the machine that owns the connection with the given ports, or chaos.Clients.
+func (c *cluster) owner(local, remote int) int {
+	inode := inodeOf(local, remote)
+	if inode == "" { // its owner has already closed it
+		return chaos.Clients
+	}
 	for _, n := range c.children.all {
-		if pid := n.pid(); pid != 0 && inode != "" && owns(pid, inode) {
+		if pid := n.pid(); pid != 0 && owns(pid, inode) {
 			return n.number
 		}
 	}
+	if c.app != nil {
+		if name := c.app.owner(inode, local, remote); name != "" {
+			return c.links.number(name)
+		}
+	}
 	return chaos.Clients
+}
+
+// observe returns the observer of a new connection to a broker, or nil if it is of no interest.
+func (c *cluster) observe(from, to int) *tappedConn {
+	if c.app == nil || from == chaos.Clients {
+		return nil
+	}
+	return c.app.tap.connect(c.links.name(from), c.links.name(to))
 }
 
 func (c *cluster) start() error {

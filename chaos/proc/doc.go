@@ -8,6 +8,9 @@
 // layer, which reads commands from standard input (broker/env/slowenv). [Kinds] lists the supported
 // kinds of fault; a plan with any other kind is rejected.
 //
+// [RunApp] replaces the plan's clients with a user's programs, in any language. The relays then also
+// record what happens to the programs' records (tap.go).
+//
 // Two runs of a seed have the same faults at the same times, but their results may differ, because
 // the kernel schedules the processes.
 package proc

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/sim/result"
 )
 
 // giveUpAfter is how long a cut link buffers data before the connection fails, like netsim's
@@ -15,26 +16,31 @@ import (
 const giveUpAfter = 15 * time.Second
 
 // links tracks the active faults on each directed link, and the connections that use the links.
+// Machines have numbers: chaos.Clients, the nodes from 1, and then the named clients.
 type links struct {
 	nodes int
+	named []string // the clients that are told apart, such as the instances of an app
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced whenever the active faults change
 	inForce chaos.InForce
-	random  *rand.Rand
-	conns   map[*relayed]struct{}
+	// appFaults are the active faults of an app's network.
+	appFaults []chaos.NetworkFault
+	random    *rand.Rand
+	conns     map[*relayed]struct{}
 }
 
 // condition is the state of one direction of a link.
 type condition struct {
 	blocked        bool
 	delay          *chaos.Delay
-	bytesPerSecond int64 // 0 is no limit
+	fixedDelay     time.Duration // in addition to delay
+	bytesPerSecond int64         // 0 is no limit
 }
 
 // relayed is an open connection: near is the accepted side, and far the one that the relay dialed.
 type relayed struct {
-	from, to  int // node numbers, or chaos.Clients
+	from, to  int // machine numbers
 	near, far net.Conn
 }
 
@@ -47,8 +53,49 @@ func (l *links) set(inForce chaos.InForce) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.inForce = slices.Clone(inForce)
+	l.notify()
+}
+
+// notify wakes the connections that wait for a link. l.mu must be held.
+func (l *links) notify() {
 	close(l.changed)
 	l.changed = make(chan struct{})
+}
+
+// name returns the name of a machine, or "" for chaos.Clients.
+func (l *links) name(machine int) string {
+	switch {
+	case machine == chaos.Clients:
+		return ""
+	case machine <= l.nodes:
+		return result.NodeName(machine)
+	}
+	return l.named[machine-l.nodes-1]
+}
+
+// number returns the machine number of a named client.
+func (l *links) number(name string) int { return l.nodes + 1 + slices.Index(l.named, name) }
+
+// beginAppFault starts a fault of an app's network.
+func (l *links) beginAppFault(f chaos.NetworkFault) {
+	if f.Kind == chaos.NetworkReset {
+		l.resetLinks(func(from, to int) bool { return f.Affects(l.name(from), l.name(to)) })
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.appFaults = append(l.appFaults, f)
+	l.notify()
+}
+
+// endAppFault ends a fault of an app's network.
+func (l *links) endAppFault(f chaos.NetworkFault) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if i := slices.Index(l.appFaults, f); i >= 0 {
+		l.appFaults = slices.Delete(l.appFaults, i, i+1)
+		l.notify()
+	}
 }
 
 // on returns the current condition of a direction, and a channel that is closed when it may have
@@ -59,6 +106,12 @@ func (l *links) on(from, to int) (condition, <-chan struct{}) {
 	var c condition
 	if from == to {
 		return c, l.changed
+	}
+	for _, f := range l.appFaults {
+		if f.Affects(l.name(from), l.name(to)) {
+			c.blocked = c.blocked || f.Kind != chaos.NetworkDelay
+			c.fixedDelay += f.Delay.D()
+		}
 	}
 	for _, act := range l.inForce {
 		if !l.hits(act, from, to) {
@@ -79,7 +132,14 @@ func (l *links) on(from, to int) (condition, <-chan struct{}) {
 	return c, l.changed
 }
 
+// hits reports whether a fault of the cluster affects a direction. It treats all clients alike.
 func (l *links) hits(act chaos.Act, from, to int) bool {
+	if from > l.nodes {
+		from = chaos.Clients
+	}
+	if to > l.nodes {
+		to = chaos.Clients
+	}
 	for _, link := range chaos.Links(act.Fault, act.Nodes, l.nodes) {
 		if link.From == from && link.To == to {
 			return true
@@ -137,10 +197,15 @@ func (l *links) remove(c *relayed) {
 
 // reset aborts every connection that the fault affects, so that both ends see a reset.
 func (l *links) reset(act chaos.Act) {
+	l.resetLinks(func(from, to int) bool { return l.hits(act, from, to) })
+}
+
+// resetLinks aborts every connection of which one direction is affected.
+func (l *links) resetLinks(affected func(from, to int) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.conns {
-		if c.from != c.to && (l.hits(act, c.from, c.to) || l.hits(act, c.to, c.from)) {
+		if c.from != c.to && (affected(c.from, c.to) || affected(c.to, c.from)) {
 			abort(c.near)
 			abort(c.far)
 		}

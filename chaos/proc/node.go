@@ -27,6 +27,7 @@ type node struct {
 	number    int
 	program   string
 	hosts     *hosts // nil without network namespaces
+	watchdog  *watchdog
 	listeners [2]listener
 	arguments func() []string // returns the arguments for a start at this time
 	logName   string
@@ -66,6 +67,7 @@ func (n *node) start() error {
 		return err
 	}
 	n.process, n.expected, n.exited = process, false, make(chan struct{})
+	n.watchdog.set(process.Process.Pid, process.Process.Pid)
 	go n.await(process, n.exited)
 	for _, r := range n.relays {
 		if err := r.listen(); err != nil {
@@ -78,6 +80,7 @@ func (n *node) start() error {
 // await waits for the process to exit, closes its relays, and reports an unexpected exit.
 func (n *node) await(process *exec.Cmd, ended chan struct{}) {
 	err := process.Wait()
+	n.watchdog.set(process.Process.Pid)
 	n.mu.Lock()
 	n.process = nil
 	requested := n.expected

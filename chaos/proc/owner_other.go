@@ -6,6 +6,6 @@ package proc
 // between nodes would have no effect, and are not supported.
 const canIdentifyOwners = false
 
-func inodeOf(int) string { return "" }
+func inodeOf(int, int) string { return "" }
 
 func owns(int, string) bool { return false }

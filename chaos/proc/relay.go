@@ -1,6 +1,7 @@
 package proc
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -17,10 +18,13 @@ import (
 // kernel buffered before the cut still arrives.
 type relay struct {
 	links   *links
-	node    int                // the node that owns the listener
-	address string             // the advertised address
-	backend string             // where the node listens
-	owner   func(port int) int // maps a local port to its node, or to chaos.Clients
+	address string // the advertised address
+	// route returns the machine that receives the next connection, and the address where it listens.
+	route func() (machine int, backend string)
+	// owner maps the ports of a connection to the machine that opened it, or to chaos.Clients.
+	owner func(local, remote int) int
+	// observe, if not nil, returns the observer of a new connection, or nil.
+	observe func(from, to int) *tappedConn
 
 	mu       sync.Mutex
 	listener net.Listener
@@ -72,24 +76,29 @@ func (r *relay) accept(listener net.Listener) {
 
 // serve dials the node once both directions are open, and copies bytes until either end closes.
 func (r *relay) serve(near net.Conn) {
-	from := r.owner(near.RemoteAddr().(*net.TCPAddr).Port)
-	for _, way := range [][2]int{{from, r.node}, {r.node, from}} {
+	from := r.owner(near.RemoteAddr().(*net.TCPAddr).Port, near.LocalAddr().(*net.TCPAddr).Port)
+	to, backend := r.route()
+	var tapped *tappedConn
+	if r.observe != nil {
+		tapped = r.observe(from, to)
+	}
+	for _, way := range [][2]int{{from, to}, {to, from}} {
 		if _, ok := r.links.open(way[0], way[1], nil); !ok {
 			abort(near)
 			return
 		}
 	}
-	far, err := net.DialTimeout("tcp", r.backend, time.Second)
+	far, err := net.DialTimeout("tcp", backend, time.Second)
 	if err != nil {
 		abort(near)
 		return
 	}
-	c := &relayed{from: from, to: r.node, near: near, far: far}
+	c := &relayed{from: from, to: to, near: near, far: far}
 	r.links.add(c)
 	defer r.links.remove(c)
 	var both sync.WaitGroup
-	both.Go(func() { r.pump(from, r.node, near, far) })
-	both.Go(func() { r.pump(r.node, from, far, near) })
+	both.Go(func() { r.pump(from, to, near, far, tapped.request) })
+	both.Go(func() { r.pump(to, from, far, near, tapped.response) })
 	both.Wait()
 	near.Close()
 	far.Close()
@@ -108,8 +117,9 @@ const (
 	chunksInFlight = 64
 )
 
-// pump copies from src to dst, subject to the condition of the link between the two nodes.
-func (r *relay) pump(from, to int, src, dst net.Conn) {
+// pump copies from src to dst, subject to the condition of the link between the two machines. It
+// calls sent with all data before it forwards it.
+func (r *relay) pump(from, to int, src, dst net.Conn, sent func([]byte)) {
 	way, done := make(chan chunk, chunksInFlight), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -117,16 +127,16 @@ func (r *relay) pump(from, to int, src, dst net.Conn) {
 	}()
 	var due time.Time
 	var err error
-	for err == nil {
-		p := chunk{data: make([]byte, chunkBytes)}
+	for read := make([]byte, chunkBytes); err == nil; {
 		var n int
-		n, err = src.Read(p.data)
+		n, err = src.Read(read)
 		if n == 0 {
 			continue
 		}
-		p.data = p.data[:n]
+		p := chunk{data: bytes.Clone(read[:n])}
+		sent(p.data)
 		c, _ := r.links.on(from, to)
-		if at := time.Now().Add(r.links.sample(c.delay)); at.After(due) {
+		if at := time.Now().Add(r.links.sample(c.delay) + c.fixedDelay); at.After(due) {
 			due = at // preserves the order
 		}
 		p.due = due

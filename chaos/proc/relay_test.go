@@ -54,7 +54,7 @@ func newRelayFixture(t *testing.T) *relayFixture {
 		}
 	}()
 	h := &relayFixture{t: t, links: newLinks(3, rand.New(rand.NewPCG(1, 1)))}
-	h.relay = &relay{links: h.links, node: 1, backend: server.Addr().String(), owner: func(int) int { return int(h.caller.Load()) }}
+	h.relay = &relay{links: h.links, route: func() (int, string) { return 1, server.Addr().String() }, owner: func(int, int) int { return int(h.caller.Load()) }}
 	h.caller.Store(2)
 	if err := h.relay.listen(); err != nil {
 		t.Fatal(err)
@@ -141,6 +141,38 @@ func TestFaultsOnOtherLinksHaveNoEffect(t *testing.T) {
 	h.expect(client, "y")
 }
 
+// A fault of an app's network affects only its instance, which also shares the faults of all clients.
+func TestInstancesHaveTheirOwnLinks(t *testing.T) {
+	h := newRelayFixture(t)
+	h.links.named = []string{"app-1", "app-2"}
+	dial := func(name string) net.Conn {
+		h.caller.Store(int64(h.links.number(name)))
+		conn := h.dial()
+		h.send(conn, "x")
+		h.expect(conn, "x")
+		return conn
+	}
+	first, second := dial("app-1"), dial("app-2")
+	cut := chaos.NetworkFault{Kind: chaos.NetworkCutIn, Instance: "app-1", Peer: chaos.PeerBrokers}
+	h.links.beginAppFault(cut)
+	h.send(first, "held")
+	h.send(second, "spared")
+	h.expect(second, "spared")
+	h.expect(first, "")
+	h.links.endAppFault(cut)
+	h.expect(first, "held")
+
+	h.links.beginAppFault(chaos.NetworkFault{Kind: chaos.NetworkReset, Instance: "app-1", Peer: "node-1"})
+	if _, err := first.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("read after a reset returned %v, want ECONNRESET", err)
+	}
+	h.begin(act(chaos.Isolate, 0, chaos.Params{Clients: true}, 1))
+	h.send(second, "held")
+	h.expect(second, "")
+	h.end(0)
+	h.expect(second, "held")
+}
+
 func TestResetReachesTheCaller(t *testing.T) {
 	h := newRelayFixture(t)
 	conn := h.dial()
@@ -199,7 +231,7 @@ func TestConnectionIsAttributedToItsProcess(t *testing.T) {
 	}
 	h := newRelayFixture(t)
 	conn := h.dial()
-	inode := inodeOf(conn.LocalAddr().(*net.TCPAddr).Port)
+	inode := inodeOf(conn.LocalAddr().(*net.TCPAddr).Port, conn.RemoteAddr().(*net.TCPAddr).Port)
 	if inode == "" || !owns(os.Getpid(), inode) {
 		t.Errorf("socket %q is not attributed to this process", inode)
 	}

@@ -72,6 +72,7 @@ type run struct {
 	options Options
 	plan    chaos.Plan
 	cluster *cluster // nil for an external cluster
+	app     *appRun  // nil unless the clients are a user's program
 	watch   *watch
 	limit   time.Time // deadline for the clients, whatever the cluster does
 	started time.Time // when the topics existed: time 0 of the plan's phases
@@ -88,7 +89,7 @@ type run struct {
 func Run(ctx context.Context, options Options) (*Result, error) {
 	r := &run{options: options, plan: options.Plan}
 	r.result = Result{Seed: r.plan.Seed}
-	if err := r.plan.Validate(); err != nil {
+	if err := checkPlan(&r.plan); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
 	r.writer = history.NewLineWriter(&r.text)
@@ -169,7 +170,7 @@ func (r *run) prepare() (runner *chaos.Runner, err error) {
 	r.seeds = r.options.Target
 	var target chaos.Target = externalTarget{}
 	if len(r.seeds) == 0 {
-		r.cluster, err = newCluster(&r.options,
+		r.cluster, err = newCluster(&r.options, r.app,
 			func(_ *node, description string) { r.violate("broker-died", description) },
 			func(description string) { r.violate("stop-hangs", description) })
 		if err != nil {
@@ -291,4 +292,12 @@ func (r *run) checkHistory() error {
 		r.result.Verdict = verdict.Fail
 	}
 	return nil
+}
+
+// checkPlan returns an error if a plan is invalid, or if only a simulation can run it.
+func checkPlan(plan *chaos.Plan) error {
+	if plan.Branch != nil {
+		return fmt.Errorf("the plan is the branch %s, which only a simulation can run", plan.Branch)
+	}
+	return plan.Validate()
 }

@@ -181,6 +181,24 @@ var All = []Scenario{
 			"https://cwiki.apache.org/confluence/display/KAFKA/KIP-1347%3A+Overriding+voter+set+on+storage+formatting",
 			"Controllers read their peers' old host names from the metadata log, and need a quorum to update them."},
 	},
+	{
+		Name: "store-outage", Title: "an object store that fails in every way",
+		Happens: "The store of tiered topics is slower than a fetch may wait, unreachable, hangs, rejects requests, applies them late and " +
+			"corrupts downloads. Meanwhile leaders change, a node is wiped, and a consumer keeps re-reading old records.",
+		Expected: "Producers continue, and the consumer advances whenever the store responds. Nothing is deleted before it is uploaded or " +
+			"beyond retention. Afterwards uploads catch up, and no unused object remains.",
+		Source: Source{"KAFKA-17062: avoid deleting segments early when copy operation is failing", "https://github.com/apache/kafka/pull/16681",
+			"Segments whose upload had failed counted toward a partition's size, so retention deleted records too early."},
+	},
+	{
+		Name: "restore-cluster", Title: "all nodes lost, and a restore from the object store",
+		Happens: "A backup is taken under load while the store is unreliable. Seconds later, with transactions open, every node is wiped. " +
+			"A new cluster is restored from the store.",
+		Expected: "Every record that the backup covered or that was tiered later has its old offset. No transaction is partly visible in a " +
+			"partition, groups resume within the restored records, and the new cluster accepts writes.",
+		Source: Source{"Disaster recovery (etcd)", "https://etcd.io/docs/current/op-guide/recovery/",
+			"A cluster that has permanently lost its quorum is recreated from a snapshot, which may lack the latest writes."},
+	},
 }
 
 // Names lists the names, in the order of [All].

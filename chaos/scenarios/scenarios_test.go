@@ -19,7 +19,7 @@ func TestEveryScenarioIsDescribedAndHasAPlan(t *testing.T) {
 			t.Errorf("%s lacks a description or a source: %+v", s.Name, s)
 		}
 		plan := s.Plan(7)
-		if promises := plan.Promises(); plan.Seed != 7 || len(plan.Schedule) == 0 || !promises.Progress || promises.MayLoseAcksAll != nil {
+		if promises := plan.Promises(); plan.Seed != 7 || len(plan.Schedule) == 0 || !promises.Progress && plan.Restore == nil || promises.MayLoseAcksAll != nil {
 			t.Errorf("%s: got seed %d, %d faults and promises %+v, want seed 7, some faults, progress and no loss", s.Name, plan.Seed, len(plan.Schedule), promises)
 		}
 	}

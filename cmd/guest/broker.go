@@ -72,12 +72,21 @@ func serve(task guest.Task, world env.Env) error {
 	}
 	startProbes(task.Probes)
 	startAssertions()
-	b, err := broker.Start(broker.Options{Env: world, Static: static, Logger: logger, PanicIsFatal: true, OnFailure: onFailure})
+	options := broker.Options{Env: world, Static: static, Logger: logger, PanicIsFatal: true, OnFailure: onFailure}
+	objects := &reportingStore{Store: storeClient(task, world)}
+	if task.Store != "" {
+		options.Store = objects
+	}
+	b, err := broker.Start(options)
 	if err != nil {
 		return err
 	}
 	emit(guest.Line{Event: guest.EventServing})
 	b.Controller().Watch(metadataReporter(b, task.Decisions))
+	if task.Store != "" {
+		objects.follow(b.Controller().Current)
+		b.Controller().Watch(objects.report)
+	}
 	go func() {
 		<-b.Ready()
 		emit(guest.Line{Event: guest.EventReady, Leader: -1})

@@ -56,6 +56,10 @@ func run(task guest.Task, world env.Env) error {
 		return serve(task, world)
 	case guest.RoleRecover:
 		return recoverQuorum(task, world.Disk)
+	case guest.RoleScripts, guest.RoleScriptsBroker:
+		return runScripts(task, world)
+	case guest.RoleStore:
+		return serveStore(task, world)
 	case guest.RoleEnvTest:
 		return testEnv(world)
 	}
@@ -73,6 +77,8 @@ func run(task guest.Task, world env.Env) error {
 		return markTimeout(ctx, workload.Setup(ctx, process, task.Cluster))
 	case guest.RoleProducer:
 		return workload.Produce(ctx, process, *task.Producer, task.Seed)
+	case guest.RoleInput:
+		return markTimeout(ctx, workload.ProduceInputs(ctx, process, task.Inputs, task.InputTopics, start.Add(time.Duration(task.HealedNs))))
 	case guest.RoleConsumer:
 		return workload.Consume(ctx, process, *task.Consumer, task.Cluster)
 	case guest.RoleDeleter:
@@ -101,6 +107,10 @@ func run(task guest.Task, world env.Env) error {
 			Plan: *task.Migration, Seeds: task.Seeds, PeerSeeds: task.PeerSeeds, Dial: process.Dial, Seed: task.Seed,
 			FaultsEnd: start.Add(time.Duration(task.HealedNs)), Reports: os.Stdout, Log: os.Stderr,
 		}))
+	case guest.RoleBackup:
+		return markTimeout(ctx, backUp(ctx, process, start.Add(time.Duration(task.BackupNs))))
+	case guest.RoleRestore:
+		return markTimeout(ctx, restoreAndRead(ctx, process, task, storeClient(task, world)))
 	case guest.RoleGuard:
 		process.Options = nil // It authenticates as its own users.
 		return workload.Guard(ctx, process, task.Rights, task.Cluster.Topics[0].Name, start, os.Stdout)

@@ -16,7 +16,7 @@ func TestFinalizeUpgrade(t *testing.T) {
 		t.Errorf("an ACL before the upgrade is finalized: got %+v, want a failure and %q", r, "odradek cluster upgrade finalize")
 	}
 	for _, c := range []struct{ arguments, want string }{
-		{"finalize --dry-run", "can be raised to 4.3"}, {"status --output json", `"level":29,"newest":30`}, {"finalize", "is now 4.3"}, {"finalize", "already 4.3"},
+		{"finalize --dry-run", "can be raised to 4.4"}, {"status --output json", `"level":29,"newest":31`}, {"finalize", "is now 4.4"}, {"finalize", "already 4.4"},
 	} {
 		if r := mustRun(t, "", append(strings.Fields("cluster upgrade "+c.arguments), at...)...); !strings.Contains(r.stdout, c.want) {
 			t.Errorf("%s: got %+v, want %q", c.arguments, r, c.want)

@@ -27,8 +27,8 @@ import (
 )
 
 // dryRuns has a row for every command with --dry-run, --yes or --execute. Each line would change
-// something if it were executed. MAIN and OLD stand for running clusters, and DATA for the directory
-// of a stopped node.
+// something if it were executed. MAIN and OLD stand for running clusters, DATA for the directory
+// of a stopped node, and STORE for another cluster's object store.
 var dryRuns = []struct {
 	line string
 	want string // part of the plan, on standard output
@@ -51,6 +51,7 @@ var dryRuns = []struct {
 	{line: "mirror switch --from OLD --to MAIN", want: "Nothing was changed"},
 	{line: "quorum recover --data DATA", want: "Nothing was changed"},
 	{line: "reassign --generate --broker-list 2,4 --topics-to-move-json-file TOPICS --bootstrap-server MAIN", want: "Proposed"},
+	{line: "restore --from file://STORE --topic orders --bootstrap-server MAIN", want: "Nothing was changed"},
 }
 
 func TestEveryDryRunCommandIsTested(t *testing.T) {
@@ -77,11 +78,15 @@ func TestEveryDryRunCommandIsTested(t *testing.T) {
 }
 
 func TestDryRunsChangeNothing(t *testing.T) {
-	current := brokertest.Start(t, brokertest.Nodes(4), brokertest.Set("offsets.topic.replication.factor", "1"), brokertest.Set("offsets.topic.num.partitions", "1"))
+	current := brokertest.Start(t, brokertest.Nodes(4), brokertest.TieredStorage(), brokertest.Set("offsets.topic.replication.factor", "1"), brokertest.Set("offsets.topic.num.partitions", "1"))
 	old := brokertest.Start(t, brokertest.Set("initial.metadata.version", "4.2"), brokertest.Topic("mirrored", 1))
 	data := t.TempDir()
 	startServer(t, "--data", data, "--listen", "127.0.0.1:0").stop(t)
-	names := strings.NewReplacer("DATA", data, "MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
+	store := t.TempDir()
+	if err := os.CopyFS(store, os.DirFS("../../internal/tier/restore/testdata/bucket-1")); err != nil {
+		t.Fatal(err)
+	}
+	names := strings.NewReplacer("DATA", data, "STORE", store, "MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
 	// Node 3 is a cordoned voter without replicas, and node 4 is no voter.
 	runSteps(t, current, []step{
 		{line: "quorum remove-controller --controller-id 4"},
@@ -93,7 +98,9 @@ func TestDryRunsChangeNothing(t *testing.T) {
 	if r := execute(t, "", strings.Fields(names.Replace("mirror --once --from OLD --to MAIN"))...); r.code != 0 {
 		t.Fatalf("mirroring failed: got %+v, want exit code 0", r)
 	}
-	state := func() string { return stateOfCluster(t, current) + stateOfCluster(t, old) + stateOfDir(t, data) }
+	state := func() string {
+		return stateOfCluster(t, current) + stateOfCluster(t, old) + stateOfDir(t, data) + stateOfDir(t, store)
+	}
 	before := state()
 	for _, row := range dryRuns {
 		var stdout bytes.Buffer

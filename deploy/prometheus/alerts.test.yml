@@ -21,6 +21,10 @@ tests:
       - {series: 'odradek_disk_size_bytes{instance="a", dir="d"}', values: 100x30}
       - {series: 'odradek_storage_problems{instance="a", kind="cleaner_failed"}', values: 0 1 0x28}
       - {series: 'odradek_segments_repaired_total{instance="a"}', values: 0x30}
+      - {series: 'odradek_tier_upload_lag_seconds{instance="a"}', values: 30x30}
+      - {series: 'odradek_object_store_requests_total{instance="a", operation="get"}', values: 0+100x30}
+      - {series: 'odradek_object_store_errors_total{instance="a", operation="get"}', values: 0+1x30}
+      - {series: 'odradek_storage_problems{instance="a", kind="backup_failed"}', values: 0x20 1 0x9}
       - {series: 'odradek_quorum_lag_seconds{node="2"}', values: 1x30}
       - {series: 'odradek_request_errors_total{instance="a", api="Metadata", error="UNKNOWN_TOPIC_OR_PARTITION"}', values: 0+600x30}
       - {series: 'odradek_request_duration_seconds_bucket{instance="a", api="Produce", le="0.5"}', values: 0+100x30}
@@ -50,6 +54,11 @@ tests:
       - {series: 'odradek_offsets_without_intact_copy{instance="a", range="t-0:10-19"}', values: 10x30}
       - {series: 'odradek_segments_repaired_total{instance="a"}', values: 0x10 1x20}
       - {series: 'odradek_invariant_violations_total{instance="a", component="controller"}', values: _x10 1x20}
+      - {series: 'odradek_tier_upload_lag_seconds{instance="a"}', values: 0+60x30}
+      - {series: 'odradek_object_store_requests_total{instance="a", operation="get"}', values: 0+100x30}
+      - {series: 'odradek_object_store_errors_total{instance="a", operation="get"}', values: 0+50x30}
+      - {series: 'odradek_storage_problems{instance="a", kind="backup_failed"}', values: 1x30}
+      - {series: 'odradek_storage_problems{instance="a", kind="store_mismatch"}', values: 1x30}
       - {series: 'odradek_quorum_lag_seconds{node="2"}', values: 60x30}
       - {series: 'odradek_request_errors_total{instance="a", api="Produce", error="NOT_ENOUGH_REPLICAS"}', values: 0+600x30}
       - {series: 'odradek_request_duration_seconds_bucket{instance="a", api="Produce", le="1"}', values: 0+50x30}
@@ -82,6 +91,10 @@ tests:
           - {labels: '{alertname="OdradekProduceSlow", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekQuorumLag", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekReplicasOffline", severity="warning"}', value: 1}
+          - {labels: '{alertname="OdradekUploadLag", severity="warning"}', value: 1}
+          - {labels: '{alertname="OdradekObjectStoreErrors", severity="warning"}', value: 1}
+          - {labels: '{alertname="OdradekBackupFails", severity="warning"}', value: 1}
+          - {labels: '{alertname="OdradekObjectStoreMismatch", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekRequestErrors", severity="warning"}', value: 1}
     alert_rule_test:
       - {alertname: OdradekInvariantViolated, eval_time: 9m, exp_alerts: []}

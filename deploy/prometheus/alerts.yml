@@ -105,7 +105,7 @@ groups:
           description: Its disk or memory has corrupted data, and may do so again. The node's log names the files.
 
       - alert: OdradekBackgroundWorkFails
-        expr: odradek_storage_problems{kind=~".*_failed"} > 0
+        expr: odradek_storage_problems{kind=~".*_failed", kind!="backup_failed"} > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -126,6 +126,38 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} truncated records that may have been acknowledged'
           description: A copy is kept for log.truncated.retention.ms. `odradek doctor` names the offsets and the directory.
+
+      - alert: OdradekUploadLag
+        expr: odradek_tier_upload_lag_seconds > 900
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Records on {{ $labels.instance }} have been due for upload for {{ $value | humanizeDuration }}'
+          description: They can't be deleted from its disks, and a restore would lack them. `odradek doctor` shows the errors, if there are any.
+
+      - alert: OdradekObjectStoreErrors
+        expr: rate(odradek_object_store_errors_total[5m]) / rate(odradek_object_store_requests_total[5m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the {{ $labels.operation }} requests from {{ $labels.instance }} to the object store fail'
+          description: Uploads, or consumers of tiered records, are delayed. Check the store and the node's credentials for it.
+
+      - alert: OdradekBackupFails
+        expr: odradek_storage_problems{kind="backup_failed"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The backups that {{ $labels.instance }} makes fail or are incomplete'
+          description: A restore would use older topics, permissions or group offsets. `odradek doctor` names the cause.
+
+      - alert: OdradekObjectStoreMismatch
+        expr: odradek_storage_problems{kind="store_mismatch"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not use the cluster's object store"
+          description: It can't upload or read tiered records. Set the same remote.log.storage.url on all brokers.
 
       - alert: OdradekQuorumLag
         expr: odradek_quorum_lag_seconds > 30

@@ -2,7 +2,8 @@
 //
 // Programs are compiled for GOOS=wasip1 with the user's own toolchain. That port of the standard
 // library has no sockets, signals, host name or time zones, so a build overlay connects those parts
-// to the simulated kernel (package sim/host). The toolchain's files are not modified.
+// to the simulated kernel (package sim/host). The overlay also adds a simple form of preemption.
+// The toolchain's files are not modified.
 package appbuild
 
 import (

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"odradek/sim/edits"
 )
@@ -19,10 +20,11 @@ var overlayFiles embed.FS
 // additions maps paths under GOROOT/src to the overlay files that are added there, or that replace
 // the toolchain's file.
 var additions = map[string]string{
-	"net/odradek_wasip1.go":    "net.go.txt",
-	"os/odradek_wasip1.go":     "os.go.txt",
-	"os/signal/signal_unix.go": "signal.go.txt",
-	"time/zoneinfo_wasip1.go":  "time.go.txt",
+	"net/odradek_wasip1.go":     "net.go.txt",
+	"os/odradek_wasip1.go":      "os.go.txt",
+	"os/signal/signal_unix.go":  "signal.go.txt",
+	"runtime/odradek_wasip1.go": "runtime.go.txt",
+	"time/zoneinfo_wasip1.go":   "time.go.txt",
 }
 
 // renames frees the names of the functions that the additions define. The rest of each file stays
@@ -46,11 +48,29 @@ var renames = []edits.Edit{
 	{File: "os/signal/signal.go", Old: "\tsignalWaitUntilIdle()", New: "\twaitForDelivery()"},
 }
 
+// preemptionPoints lets a goroutine yield where it reads the clock, sets a deadline or locks a
+// mutex. See overlay/runtime.go.txt.
+var preemptionPoints = []edits.Edit{
+	appendTo("runtime/time.go", "func time_runtimeNow() (sec int64, nsec int32, mono int64) {", " PreemptionPoint();"),
+	appendTo("runtime/time.go", "func time_runtimeNano() int64 {", " PreemptionPoint();"),
+	appendTo("runtime/netpoll.go", "func poll_runtime_pollSetDeadline(pd *pollDesc, d int64, mode int) {", " PreemptionPoint();"),
+	appendTo("sync/mutex.go", "\npackage sync", `; import "runtime"`),
+	appendTo("sync/mutex.go", "func (m *Mutex) Lock() {", " runtime.PreemptionPoint();"),
+	appendTo("sync/mutex.go", "func (m *Mutex) TryLock() bool {", " runtime.PreemptionPoint();"),
+	appendTo("sync/rwmutex.go", "\npackage sync", `; import "runtime"`),
+	appendTo("sync/rwmutex.go", "func (rw *RWMutex) RLock() {", " runtime.PreemptionPoint();"),
+}
+
+// appendTo adds code to the end of a line, so the line numbers in stacks stay correct.
+func appendTo(file, line, code string) edits.Edit {
+	return edits.Edit{File: file, Old: line, New: line + code}
+}
+
 // writeOverlay writes the overlay for a toolchain to dir, and returns the file for go build
 // -overlay.
 func writeOverlay(goroot, dir string) (string, error) {
 	src := filepath.Join(goroot, "src")
-	texts, err := edits.Apply(src, renames)
+	texts, err := edits.Apply(src, slices.Concat(renames, preemptionPoints))
 	if err != nil {
 		return "", fmt.Errorf("this release of Go is not supported: %w", err)
 	}

@@ -6,6 +6,7 @@
 //   - cluster: cluster status, drain, upgrade and the like, quorum, and doctor
 //   - local: cluster up, down and node, and secure
 //   - mirroring: mirror
+//   - backups: backup and restore
 //   - logs: log
 //   - simulator: sim, chaos, check and mutants
 //   - benchmark: bench
@@ -22,6 +23,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/internal/cli/admin"
+	"odradek/internal/cli/backups"
 	"odradek/internal/cli/benchmark"
 	"odradek/internal/cli/cluster"
 	"odradek/internal/cli/cmdutil"
@@ -52,7 +54,7 @@ func Root(release, build string) *cobra.Command {
 	command.AddCommand(admin.Commands()...)
 	command.AddCommand(records.Commands()...)
 	command.AddCommand(clusterCommand(), cluster.QuorumCommand(), cluster.DoctorCommand(), local.SecureCommand())
-	command.AddCommand(mirroring.Command(), logs.Command())
+	command.AddCommand(mirroring.Command(), backups.Command(), backups.RestoreCommand(), logs.Command())
 	command.AddCommand(simulator.Commands()...)
 	command.AddCommand(benchmark.Command(), manpage.Command())
 	addCompletions(command)

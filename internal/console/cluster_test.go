@@ -219,3 +219,26 @@ func TestOverviewWithoutQuorum(t *testing.T) {
 		t.Errorf("got %+v, want no controller, nodes 2 and 3 missing, and all 3 partitions affected", view)
 	}
 }
+
+func TestTieredTopicShowsItsSizeInTheStore(t *testing.T) {
+	cluster := brokertest.Start(t, brokertest.TieredStorage(), brokertest.Set("remote.log.copy.lag.max.ms", "1"),
+		brokertest.Topic("tiered", 1, "remote.storage.enable=true"), brokertest.Topic("plain", 1))
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...))
+	testutil.Must(t, err)
+	defer client.Close()
+	testutil.Must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "tiered", Value: []byte("v")}).FirstErr())
+	b := serve(t, Options{Cluster: fakeCluster{cluster, true}})()
+	b.call("POST", "login", struct{}{}, nil)
+	testutil.Eventually(t, "the tiered size to reach the local size", func() bool {
+		var topic topicView
+		b.call("GET", "topic?name=tiered", nil, &topic)
+		return topic.TieredBytes != nil && topic.Bytes > 0 && *topic.TieredBytes == topic.Bytes
+	})
+	for name, want := range map[string]bool{"tiered": true, "plain": false} {
+		var partitions list[partitionRow]
+		b.call("GET", "partitions?name="+name, nil, &partitions)
+		if row := partitions.Rows[0]; (row.TieredBytes != nil) != want || (row.LocalStart != nil) != want {
+			t.Errorf("the partition of %s is %+v, want a tiered size and a local start: %t", name, row, want)
+		}
+	}
+}

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/operate"
 )
 
 // topicRow is a row of the topic list. Unknown numbers are -1.
@@ -24,6 +26,8 @@ type topicRow struct {
 	Bytes   int64 `json:"bytes"`   // size of one replica of each partition
 	Records int64 `json:"records"` // computed from offsets; compacted topics have fewer
 	End     int64 `json:"end"`     // sum of the end offsets, from which the page computes the produce rate
+	// TieredBytes is the size in the object store, or nil if the topic is not known to be tiered.
+	TieredBytes *int64 `json:"tieredBytes,omitempty"`
 }
 
 var topicOrders = map[string]func(a, b topicRow) int{
@@ -39,12 +43,12 @@ func listTopics(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	bytes := c.sizes(nil)
+	sizes := operate.PartitionSizes(c.Context(), c.client, nil)
 	search, internal := strings.ToLower(c.text("search")), c.text("internal") != ""
 	rows := []topicRow{}
 	for _, t := range found.Topics.Sorted() {
 		if t.Err == nil && (internal || !t.IsInternal) && strings.Contains(strings.ToLower(t.Topic), search) {
-			rows = append(rows, rowOf(t, bytes))
+			rows = append(rows, rowOf(t, sizes))
 		}
 	}
 	page := paginate(c, rows, topicOrders)
@@ -53,7 +57,7 @@ func listTopics(c *call) (any, error) {
 	return page, nil
 }
 
-func rowOf(t kadm.TopicDetail, bytes map[string]map[int32]int64) topicRow {
+func rowOf(t kadm.TopicDetail, sizes map[string]map[int32]operate.PartitionSize) topicRow {
 	row := topicRow{Name: t.Topic, Internal: t.IsInternal, Partitions: len(t.Partitions), Bytes: -1, Records: -1, End: -1}
 	for index, p := range t.Partitions {
 		if index == 0 {
@@ -66,38 +70,18 @@ func rowOf(t kadm.TopicDetail, bytes map[string]map[int32]int64) topicRow {
 			row.Lacking++
 		}
 	}
-	if bytes != nil {
+	if sizes != nil {
 		row.Bytes = 0
-		for _, each := range bytes[t.Topic] {
-			row.Bytes += each
+		var tiered int64
+		for _, each := range sizes[t.Topic] {
+			row.Bytes += each.Local
+			if each.Tiered != nil {
+				tiered += *each.Tiered
+				row.TieredBytes = &tiered
+			}
 		}
 	}
 	return row
-}
-
-// sizes returns partition sizes in bytes, by topic and partition, for the given topics or for all
-// if topics is nil. It returns nil if the user lacks permission or no node responds.
-func (c *call) sizes(topics kadm.TopicsSet) map[string]map[int32]int64 {
-	all, err := c.admin.DescribeAllLogDirs(c.Context(), topics)
-	if len(all) == 0 && err != nil {
-		return nil
-	}
-	var bytes map[string]map[int32]int64
-	all.Each(func(d kadm.DescribedLogDir) {
-		if d.Err != nil {
-			return
-		}
-		if bytes == nil {
-			bytes = map[string]map[int32]int64{}
-		}
-		d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-			if bytes[p.Topic] == nil {
-				bytes[p.Topic] = map[int32]int64{}
-			}
-			bytes[p.Topic][p.Partition] = max(bytes[p.Topic][p.Partition], p.Size)
-		})
-	})
-	return bytes
 }
 
 // countRecords sets Records and End in rows.
@@ -175,7 +159,7 @@ func describeTopic(c *call) (any, error) {
 	}
 	all := kadm.TopicsSet{}
 	all.Add(t.Topic, t.Partitions.Numbers()...)
-	rows := []topicRow{rowOf(t, c.sizes(all))}
+	rows := []topicRow{rowOf(t, operate.PartitionSizes(c.Context(), c.client, all))}
 	if err := c.countRecords(rows); err != nil {
 		return nil, err
 	}
@@ -232,6 +216,9 @@ type partitionRow struct {
 	Start    int64   `json:"start"`
 	End      int64   `json:"end"`
 	Bytes    int64   `json:"bytes"`
+	// These are set only for a tiered partition. LocalStart is the first offset on the leader's disk.
+	TieredBytes *int64 `json:"tieredBytes,omitempty"`
+	LocalStart  *int64 `json:"localStart,omitempty"`
 }
 
 var partitionOrders = map[string]func(a, b partitionRow) int{
@@ -247,7 +234,7 @@ func listPartitions(c *call) (any, error) {
 	}
 	all := kadm.TopicsSet{}
 	all.Add(t.Topic, t.Partitions.Numbers()...)
-	bytes := c.sizes(all)
+	sizes := operate.PartitionSizes(c.Context(), c.client, all)
 	starts, err := c.admin.ListStartOffsets(c.Context(), t.Topic)
 	if err != nil {
 		return nil, err
@@ -255,6 +242,10 @@ func listPartitions(c *call) (any, error) {
 	ends, err := c.admin.ListEndOffsets(c.Context(), t.Topic)
 	if err != nil {
 		return nil, err
+	}
+	var localStarts kadm.ListedOffsets
+	if rowOf(t, sizes).TieredBytes != nil {
+		localStarts, _ = c.admin.ListLocalLogStartOffsets(c.Context(), t.Topic) // Those that fail are omitted.
 	}
 	rows := []partitionRow{}
 	for _, p := range t.Partitions.Sorted() {
@@ -265,8 +256,11 @@ func listPartitions(c *call) (any, error) {
 		if end, ok := ends.Lookup(t.Topic, p.Partition); ok && end.Err == nil {
 			row.End = end.Offset
 		}
-		if bytes != nil {
-			row.Bytes = bytes[t.Topic][p.Partition]
+		if size := sizes[t.Topic][p.Partition]; sizes != nil {
+			row.Bytes, row.TieredBytes = size.Local, size.Tiered
+		}
+		if start, ok := localStarts.Lookup(t.Topic, p.Partition); ok && start.Err == nil {
+			row.LocalStart = &start.Offset
 		}
 		if c.text("lacking") == "" || row.Leader < 0 || len(row.ISR) < len(row.Replicas) {
 			rows = append(rows, row)

@@ -119,7 +119,7 @@ func TestDataFindings(t *testing.T) {
 		{"no identity", func(d *Data) { d.Identity = nil }, []string{"critical: /data has logs, but no meta.properties"}},
 		{"empty", func(d *Data) { *d = Data{Dir: d.Dir} }, []string{"advice: /data is not the data directory of a node yet"}},
 		{"a later format", func(d *Data) { d.Identity["version"] = "2" }, []string{`critical: meta.properties in /data has version "2"`}},
-		{"later metadata", func(d *Data) { d.Level = 31 }, []string{"critical: the metadata in /data has metadata.version level 31"}},
+		{"later metadata", func(d *Data) { d.Level = 99 }, []string{"critical: the metadata in /data has metadata.version level 99"}},
 		{"damage", func(d *Data) { d.Damage = []string{"a", "b"} }, []string{"warning: files are damaged in 2 places, first a"}},
 		{"full", func(d *Data) { d.Usable = 0 }, []string{"critical: the disk of /data is 100% full"}},
 		{"in use", func(d *Data) { d.InUse = true }, []string{"advice: a running node uses /data"}},

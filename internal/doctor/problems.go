@@ -41,6 +41,14 @@ var problemTexts = map[problem.Kind]problemText{
 		"After a restore of the controllers they may be the only copies; otherwise delete the directories"},
 	problem.SetAsideFailed: {Warning, "records that may have been acknowledged can't be set aside before they are truncated",
 		"If the disk is full, free some space: the replica stays out of sync until then"},
+	problem.TieringFailed: {Warning, "tiering fails, so local logs grow and tiered records may be unreadable",
+		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms"},
+	problem.UploadLag: {Warning, "uploads to the object store are behind, so local logs grow and a restore would lack these records",
+		"Check the object store's speed, remote.log.manager.copy.max.bytes.per.second and remote.log.manager.copier.thread.pool.size"},
+	problem.BackupFailed: {Warning, "the last backup failed or is incomplete",
+		"Remove the cause; the node retries by itself, or run odradek backup now"},
+	problem.StoreMismatch: {Warning, "the node does not use the cluster's object store, so it can't upload or read tiered records",
+		"Set the same remote.log.storage.url on all brokers, and restart those that you have changed"},
 }
 
 // unknownProblem returns generic text for a kind of problem that this release does not know, as

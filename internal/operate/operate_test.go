@@ -112,6 +112,32 @@ func TestDrainAndUndrain(t *testing.T) {
 	}
 }
 
+func TestHandOverMovesLeadershipsAndKeepsReplicas(t *testing.T) {
+	t.Parallel()
+	ctx, _, o := startFourNodes(t)
+	before := survey(ctx, t, o)
+	if n := before.Node(4); n.Leaders == 0 {
+		t.Fatalf("node 4 before the hand-over = %+v, want it to lead partitions", n)
+	}
+	replicas := map[string][]int32{}
+	for _, p := range before.Partitions {
+		replicas[p.Name()] = slices.Sorted(slices.Values(p.Replicas))
+	}
+	testutil.Must(t, o.HandOver(ctx, 4))
+	// Some nodes may have stale metadata.
+	testutil.Retry(t, "the new leaders", func() error {
+		for _, p := range survey(ctx, t, o).Partitions {
+			if p.Leader == 4 || p.Leader != p.Replicas[0] {
+				return fmt.Errorf("partition = %+v, want it led by a preferred leader other than node 4", p)
+			}
+			if want := replicas[p.Name()]; !slices.Equal(slices.Sorted(slices.Values(p.Replicas)), want) {
+				return fmt.Errorf("partition = %+v, want its replicas to stay on %v", p, want)
+			}
+		}
+		return nil
+	})
+}
+
 // An interrupted drain cancels its moves, and the next run completes the drain.
 func TestInterruptedDrainCancelsMovesAndResumes(t *testing.T) {
 	ctx, c, o := startFourNodes(t)

@@ -84,7 +84,10 @@ func (o *Operation) HandOver(ctx context.Context, node int32) error {
 	var c Cluster
 	err := o.retry(ctx, func(ctx context.Context) error {
 		c = Cluster{}
-		return errors.Join(c.loadNodes(ctx, o.Client), c.loadPartitions(ctx, o.Client))
+		if err := c.loadNodes(ctx, o.Client); err != nil {
+			return err
+		}
+		return c.loadPartitions(ctx, o.Client)
 	})
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/wire"
+	"odradek/internal/protocol/backuprpc"
 )
 
 // ErrWrite is the error of a request that was not sent because it could change the cluster.
@@ -96,6 +97,9 @@ func isReadOnly(frame []byte) bool {
 		return req.ValidateOnly
 	case *kmsg.UpdateFeaturesRequest:
 		return req.ValidateOnly
+	case *kmsg.AlterReplicaLogDirsRequest:
+		op, _, ok := backuprpc.Of(req)
+		return ok && op == backuprpc.Describe
 	}
 	return false
 }

@@ -9,9 +9,10 @@ import (
 // sharedCLI lists the packages that every command family may import, each with the ones that it
 // may import itself.
 var sharedCLI = map[string][]string{
-	"internal/cli/cmdutil": {},
-	"internal/cli/remote":  {"internal/cli/cmdutil"},
-	"internal/cli/clitest": {},
+	"internal/cli/cmdutil":    {},
+	"internal/cli/remote":     {"internal/cli/cmdutil"},
+	"internal/cli/storeflags": {"internal/cli/cmdutil"},
+	"internal/cli/clitest":    {},
 }
 
 // Command families are connected only by internal/cli, and only cmd/odradek imports that.

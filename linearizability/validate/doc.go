@@ -61,7 +61,8 @@
 //   - uncommitted-read: a consumer received a record at or past the high watermark of the same
 //     response.
 //   - wrong-time: after a lookup by timestamp, a consumer started at a record older than the
-//     timestamp, or skipped a newer one. Exceptions: cleanup.
+//     timestamp, or skipped a newer one. Exceptions: cleanup, and an older record for which the
+//     consumer had to wait, because a deposed leader may have sent it to the end of its own log.
 //
 // # Violations of transactions
 //

@@ -53,6 +53,16 @@ var sideCases = []testCase{
 		s.Poll("c", 0, "a")
 		s.Final("f", "a")
 	}, want: []verdict.Kind{verdict.WrongTime}, words: `started at offset 0, but "a" at offset 0 is from`},
+	{name: "a reader waits at the end of a deposed leader's log", play: func(s *historytest.Script) {
+		s.Put("p", "a", 0)
+		since(s, "c", inAMoment)
+		assigned := len(s.Events)
+		s.Poll("c", 0, "a")
+		s.Final("f", "a")
+		for i := assigned; i < len(s.Events); i++ {
+			s.Events[i].Time += 2 * inAMoment
+		}
+	}},
 	{name: "the record since a time was deleted", play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 1)

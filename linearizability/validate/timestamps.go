@@ -36,11 +36,14 @@ func (c *checker) checkTimestampLookups() {
 // read must not start at a record older than the timestamp, or skip a newer one.
 //
 // It allows for two cases. Retention or compaction may remove the record that the lookup found
-// before it is fetched. If the lookup found no record, the reader starts at the end of the log, and
-// the next record appended may be older than the timestamp.
+// before it is fetched. If the lookup found no record, the reader waits at the end of the log, and
+// the next record may be older than the timestamp. That record may even have been acknowledged
+// before the lookup, if a deposed leader served it. A reader that had to wait may therefore start
+// at any old record.
 func (c *checker) checkLookup(assign *history.ReadStep, i int) {
 	step := &c.table.Reads[i]
 	l := c.log(step.Partition)
+	waited := step.Done-assign.Invoked > timeSlack
 	for _, offset := range l.offsets {
 		found := l.seen[offset]
 		n := c.table.SendOf(found.value)
@@ -49,7 +52,7 @@ func (c *checker) checkLookup(assign *history.ReadStep, i int) {
 		}
 		s := &c.table.Sends[n]
 		before := s.Acknowledged() && s.Done < assign.Invoked
-		older := before && offset == step.Offset && len(step.Values) > 0 && s.Invoked < assign.Since-timeSlack && !c.mayBeTrimmed(l.name) && !c.promises.Vanish(l.name.Topic).Compacted
+		older := before && !waited && offset == step.Offset && len(step.Values) > 0 && s.Invoked < assign.Since-timeSlack && !c.mayBeTrimmed(l.name) && !c.promises.Vanish(l.name.Topic).Compacted
 		newer := offset < step.Offset && s.Invoked > assign.Since+timeSlack && before
 		if !older && !newer {
 			continue

@@ -37,7 +37,7 @@ const isWhole = () => view.from <= 0 && view.to >= run.length;
 function aim(i) {
   const v = violations[i];
   if (!v || v.at === never) return;
-  const times = [v.at, ...list(v.evidence).map(e => e.at)];
+  const times = [v.at, ...list(v.evidence).filter(e => e.who !== "end").map(e => e.at)]; // "end" is the final state of a record
   const from = Math.min(...times), to = Math.max(...times);
   const around = Math.max((to - from) * 0.15, 250e3);
   aimed = i;

@@ -166,6 +166,8 @@ function drawLanes() {
   const top = y;
   const ground = svg.childElementCount;
   y = drawAxis(y);
+  y = drawApp(drawStory(y));
+  if (run.app) y = drawObservedCluster(drawClients(y));
   if (list(run.nodes).length) {
     y = heading("Nodes and faults", y) + 4;
     run.nodes.forEach((n, i) => { y = drawNode(n, i + 1, y); });
@@ -175,8 +177,9 @@ function drawLanes() {
     y = heading("Partitions: leader and in-sync replicas", y) + 4;
     run.partitions.forEach(p => { y = drawPartition(p, y); });
   }
-  y = drawClients(y);
+  if (!run.app) y = drawClients(y);
   y = drawCharts(y);
+  y = drawWhy(y);
   drawOver(top, y, ground);
   svg.setAttribute("viewBox", `0 0 ${width} ${y + 4}`);
   svg.setAttribute("height", y + 4);

@@ -7,7 +7,7 @@ const isBad = o => o.outcome !== "ok";
 
 function drawClients(y) {
   if (processes.length === 0) return y;
-  y = heading("Clients: sends, and polls that returned records", y) + 4;
+  y = heading(run.app ? "Requests: produces, commits, and fetches that returned records" : "Clients: sends, and polls that returned records", y) + 4;
   rows = [];
   for (const process of processes) {
     const {own, count} = packed.get(process), height = count * 4 + 6;
@@ -16,7 +16,7 @@ function drawClients(y) {
     const paths = {};
     for (const o of own) {
       if (!visible(o.from, o.end)) continue;
-      const kind = evidence.has(o.index) ? "evidence" : isBad(o) ? "bad" : o.kind === "poll" ? "poll" : "send";
+      const kind = evidence.has(o.index) ? "evidence" : isBad(o) ? "bad" : o.kind === "poll" || o.kind === "fetch" ? "poll" : "send";
       if (o.kind === "poll" && (o.what === "nothing" || o.to === never)) continue;
       const b = Math.max(edge(o.end), edge(o.from) + 1.5);
       extend(paths, kind, o.span.row, kind === "poll" ? b - 1.5 : edge(o.from), b, y + 3 + o.span.row * 4);

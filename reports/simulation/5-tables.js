@@ -8,7 +8,7 @@ function fill(select, values) {
 const sorted = values => [...new Set(values.filter(v => v))].sort((a, b) => a.localeCompare(b, "en", {numeric: true}));
 fill($("op-process"), processes);
 fill($("op-kind"), sorted(operations.map(o => o.kind)));
-fill($("op-where"), list(run.partitions).length ? run.partitions.map(p => p.name) : sorted(operations.map(o => o.where)).slice(0, 100));
+fill($("op-where"), !run.app && list(run.partitions).length ? run.partitions.map(p => p.name) : sorted(operations.map(o => o.where)).slice(0, 100));
 
 const checked = id => $(id) !== null && $(id).checked;
 
@@ -61,8 +61,11 @@ const lines = list(run.lines).map(([at, who, text]) => {
   line.harness = who === "fault" || who === "exit";
   return line;
 });
-const guests = sorted(lines.filter(l => !l.harness).map(l => l.who)).sort((a, b) => isNode(b) - isNode(a));
-const columns = new Set(guests.filter(who => guests.length <= 6 || isNode(who)));
+const guests = sorted(lines.filter(l => !l.harness).map(l => l.who)).sort((a, b) => isSubject(b) - isSubject(a));
+const columns = new Set(guests.filter(who => !run.app && guests.length <= 6 || isSubject(who)));
+
+// isSubject reports whether the page is about a process: an instance if there is an app, or else a node.
+function isSubject(who) { return run.app ? Number(instanceNames.includes(who)) : isNode(who); }
 
 function isNode(who) { return list(run.nodes).some(n => n.name === who) ? 1 : 0; }
 

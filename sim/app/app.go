@@ -27,12 +27,12 @@
 //
 // # Instances
 //
-// An instance starts when the cluster is up, and restarts whenever it has been killed. Its memory is
-// lost with the process, but its files survive. Its context is done at the end of the run. It
-// should return then, and may return earlier. An error, a panic or a non-zero exit code is a
-// violation: every error that Kafka returns here is temporary, and the program must handle it.
-// Time, timers, goroutines, maps and math/rand work as in any Go program, but are determined by the
-// seed.
+// An instance starts when the cluster is up, and restarts whenever it has been killed. Its memory
+// is lost with the process. Its files survive, except that a power loss may destroy unsynced
+// writes. Its context is done at the end of the run. It should return then, and may return earlier.
+// An error, a panic or a non-zero exit code is a violation: every error that Kafka returns here is
+// temporary, and the program must handle it. Time, timers, goroutines, maps and math/rand work as
+// in any Go program, but are determined by the seed.
 //
 // The run continues after the faults until every Eventually assertion is true, or until the
 // session, rebalance and transaction timeouts of the program's clients have had time to expire.

@@ -57,6 +57,8 @@ type ResultsHeader struct {
 	For     string `json:"for"`   // simulated duration of each run
 	// Migration is set if the plans are those of chaos.DrawMigration.
 	Migration bool `json:"migration,omitempty"`
+	// Tiered is set if the plans are those of chaos.DrawTiered.
+	Tiered bool `json:"tiered,omitempty"`
 	// Standard is set if the plans are those of chaos.Standard.
 	Standard bool   `json:"standard,omitempty"`
 	App      string `json:"app,omitempty"`

@@ -1,6 +1,8 @@
 package check
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"odradek/chaos"
@@ -13,16 +15,23 @@ type Calm struct {
 	since        clock.Time
 	activeFaults map[int]bool // by index in the schedule
 	buggify      bool
+	// storeDelays holds the delays of the active faults that only slow the object store down.
+	storeDelays map[int]time.Duration
 }
 
 // NewCalm returns a Calm for a plan. The plan's initial calm phase does not count as fault-free
 // time, because the cluster is still forming.
 func NewCalm(plan *chaos.Plan) *Calm {
-	return &Calm{since: clock.Time(plan.Phases.Calm), activeFaults: map[int]bool{}, buggify: plan.Cluster.Buggify != nil}
+	return &Calm{since: clock.Time(plan.Phases.Calm), activeFaults: map[int]bool{}, buggify: plan.Cluster.Buggify != nil, storeDelays: map[int]time.Duration{}}
 }
 
 // Took records the start or end of a fault. A permanent fault counts only at its start.
 func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
+	if f := o.Fault; !o.Undo && f.Kind == chaos.StoreSlow && len(o.Nodes) > 0 && f.Params.Delay.Distribution == "constant" {
+		c.storeDelays[o.Index], c.activeFaults[o.Index] = f.Params.Delay.Mean.D(), true
+		return
+	}
+	delete(c.storeDelays, o.Index)
 	c.since = max(c.since, now)
 	switch {
 	case o.Undo:
@@ -34,6 +43,9 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 		c.activeFaults[o.Index] = true
 	}
 }
+
+// Disturbed records a fault outside the schedule, which lasts until the given time.
+func (c *Calm) Disturbed(until clock.Time) { c.since = max(c.since, until) }
 
 // Healed is called when buggify is off and all nodes have been started.
 func (c *Calm) Healed(now clock.Time) { c.since, c.buggify = max(c.since, now), false }
@@ -50,4 +62,13 @@ const fullDiskRecoveryTime = 11 * time.Second
 // future. ok is false while a fault is active.
 func (c *Calm) Since() (since clock.Time, ok bool) {
 	return c.since.Add(recoveryTime), len(c.activeFaults) == 0 && !c.buggify
+}
+
+// SinceStoreWorks is like Since, but tolerates buggify points, and faults that only add a constant
+// delay to requests to the object store. It also returns the longest such delay.
+func (c *Calm) SinceStoreWorks() (since clock.Time, delay time.Duration, ok bool) {
+	for _, index := range slices.Sorted(maps.Keys(c.storeDelays)) {
+		delay = max(delay, c.storeDelays[index])
+	}
+	return c.since.Add(recoveryTime), delay, len(c.activeFaults) == len(c.storeDelays)
 }

@@ -43,8 +43,12 @@ type Cluster struct {
 	// If it is nil, 0 is used.
 	LogStart func(history.Partition) int64
 
-	copies logSampler
-	quorum quorum
+	promises history.Promises
+	copies   logSampler
+	quorum   quorum
+	tiers    tiers
+	// clusterID is known once a broker has reported a tier.
+	clusterID string
 	// decayed holds the batches that faults have corrupted, with their new content.
 	decayed []StoredBatch
 	// durable marks the topics with flush.messages=1. reportedUnsynced is set after the first
@@ -56,6 +60,7 @@ type Cluster struct {
 // NewCluster returns a check that is configured by the exported fields of c.
 func NewCluster(c Cluster) *Cluster {
 	c.copies.batches, c.quorum.entries = map[batchKey]original{}, map[entryKey]original{}
+	c.promises, c.tiers = c.Plan.Promises(), newTiers()
 	if c.LogStart == nil {
 		c.LogStart = func(history.Partition) int64 { return 0 }
 	}

@@ -15,7 +15,7 @@ import (
 func (c *Cluster) checkCompacted(now clock.Time, node string, d *disksim.Disk, dir string, p history.Partition) error {
 	policy, ok := c.Plan.Cleans(p.Topic)
 	// Retention deletes clean segments, which raises the dirty ratio of the rest.
-	if _, shrinks := c.Plan.Retains(p.Topic); !ok || shrinks {
+	if _, shrinks := c.Plan.Retains(p.Topic); !ok || shrinks || c.Plan.TrimsLocally(p.Topic) {
 		return nil
 	}
 	segments, err := readSegments(d, dir)

@@ -30,7 +30,7 @@ type StoredBatch struct {
 func (c *Cluster) OldBatches() (all [][][]StoredBatch) {
 	for _, p := range c.View.order {
 		replicas := c.View.partitions[p].line.Replicas
-		if len(replicas) < 2 || c.Plan.Trims(p.Topic) {
+		if len(replicas) < 2 || c.Plan.Trims(p.Topic) || c.Plan.TrimsLocally(p.Topic) {
 			continue
 		}
 		var order []string

@@ -3,6 +3,7 @@ package check
 import (
 	"slices"
 
+	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/result"
 )
@@ -46,4 +47,24 @@ func (v *View) checkEligible(node string, at clock.Time) {
 				node, p, line.PartitionEpoch, line.ISR, line.ELR)
 		}
 	}
+}
+
+// AwaitsDownNode reports whether a partition has to wait for one of the nodes that stay down. That
+// happens if the node was elected among several eligible replicas, and failed before any other had
+// rejoined the ISR. The others lose their eligibility in such an election if their logs are shorter,
+// because they may have been restored from a backup.
+func (v *View) AwaitsDownNode(left []int) bool {
+	return len(left) > 0 && slices.ContainsFunc(v.order, func(p history.Partition) bool {
+		now := v.partitions[p].line
+		if now.Leader >= 0 || len(now.ELR) != 1 || !slices.Contains(left, int(now.ELR[0])) {
+			return false
+		}
+		for epoch := now.PartitionEpoch - 1; epoch >= 0; epoch-- {
+			before := v.byEpoch[epochKey{p, epoch}].line
+			if len(before.ISR) > 1 || len(before.ISR) == 0 && len(before.ELR) > 1 {
+				return len(before.ISR) == 0
+			}
+		}
+		return false
+	})
 }

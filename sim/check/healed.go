@@ -62,6 +62,7 @@ func (c *Cluster) Healed(now clock.Time, table *history.Table, stuck string) err
 	if err := c.checkDeleted(now, table); err != nil {
 		return err
 	}
+	c.checkTiers(now)
 	if err := c.checkMirrors(now, table); err != nil {
 		return err
 	}

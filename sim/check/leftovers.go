@@ -111,7 +111,7 @@ func (c *Cluster) checkRetention(now clock.Time, node string, d *disksim.Disk, d
 			return nil
 		}
 	}
-	if !leads {
+	if !leads || c.Plan.Tiers(p.Topic) { // see checkTiers
 		return nil
 	}
 	size := 0

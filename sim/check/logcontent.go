@@ -40,6 +40,22 @@ func fromCommonStart(replicas []replica) []replica {
 	return out
 }
 
+// withoutDeleted removes the batches that end before the log start offset. A leader forgets the
+// epochs of those offsets, so a follower that diverged there keeps its own batches, as in Kafka. No
+// client can read them.
+func withoutDeleted(replicas []replica, logStart int64) []replica {
+	out := slices.Clone(replicas)
+	for i, r := range replicas {
+		for base, batch := range batches(r.log) {
+			if lastOffset(base, batch) >= logStart {
+				break
+			}
+			out[i].log = out[i].log[len(batch):]
+		}
+	}
+	return out
+}
+
 // newest is the latest record of a key in a log.
 type newest struct {
 	offset    int64

@@ -127,3 +127,12 @@ func TestAbortedRecordsAreNotCompared(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicasMayDifferOnlyBeforeTheLogStart(t *testing.T) {
+	replicas := []replica{{"node-1", logOf(rec{0, "a", "1"}, rec{1, "b", "1"})}, {"node-2", logOf(rec{0, "a", "2"}, rec{1, "b", "1"})}}
+	for logStart, wantDifference := range []bool{true, false} {
+		if detail := differentBytes(withoutDeleted(replicas, int64(logStart))); (detail != "") != wantDifference {
+			t.Errorf("log start offset %d: got the difference %q at offset 0, want one: %t", logStart, detail, wantDifference)
+		}
+	}
+}

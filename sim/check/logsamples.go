@@ -83,6 +83,9 @@ func (c *Cluster) Look(now clock.Time) error {
 			}
 			if end < 0 && !c.Plan.Trims(p.Topic) && len(c.Plan.AllLogDirs(guest.DataDir)) == 1 {
 				end = 0 // the log was not trimmed, and cannot be in another directory
+				if segments := c.localSegments(n, p); c.Plan.Tiers(p.Topic) && len(segments) > 0 {
+					end = baseOffset(segments[len(segments)-1])
+				}
 			}
 			if end >= 0 && !c.View.rollingBack && slices.Contains(newest.line.ISR, int32(i+1)) && !slices.Contains(c.copies.mayHaveLostData, i+1) {
 				c.copies.samples = append(c.copies.samples, logSample{now, newest, n.Name(), end})

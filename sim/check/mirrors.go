@@ -9,7 +9,6 @@ import (
 	"odradek/chaos"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
-	"odradek/sim/guest"
 )
 
 // mirrorProducerOffset is added to a batch's producer ID when it is mirrored.
@@ -58,12 +57,7 @@ func (c *Cluster) leadersLog(p history.Partition) (replica, error) {
 	if leader < 1 {
 		return replica{}, nil
 	}
-	n := c.Brokers[leader-1]
-	log, err := ReadLog(n.Disk(), c.Plan.AllLogDirs(guest.DataDir), p.String())
-	if err != nil {
-		return replica{}, fmt.Errorf("%s: %w", n.Name(), err)
-	}
-	return replica{n.Name(), log}, nil
+	return c.readWholeLog(c.Brokers[leader-1], p)
 }
 
 // differentMirror compares the logs batch by batch. The source may be longer, and both may be

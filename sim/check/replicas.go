@@ -12,7 +12,6 @@ import (
 
 	"odradek/chaos"
 	"odradek/sim/disksim"
-	"odradek/sim/guest"
 	"odradek/sim/result"
 )
 
@@ -22,17 +21,16 @@ import (
 // outside the ISR are skipped, since they are a violation in themselves. Transactions that started
 // before openSince must have ended.
 func (c *Cluster) compareReplicas(openSince time.Duration) error {
-	promises := c.Plan.Promises()
 	for _, p := range c.View.order {
 		var replicas []replica
 		for _, number := range c.View.partitions[p].line.ISR {
-			n := c.Brokers[number-1]
-			log, err := ReadLog(n.Disk(), c.Plan.AllLogDirs(guest.DataDir), p.String())
+			r, err := c.readWholeLog(c.Brokers[number-1], p)
 			if err != nil {
-				return fmt.Errorf("%s: %w", n.Name(), err)
+				return err
 			}
-			replicas = append(replicas, replica{n.Name(), log})
+			replicas = append(replicas, r)
 		}
+		replicas = c.withTier(p, replicas)
 		detail := ""
 		migrated, migratedCompacted := c.Plan.Migration.Owns(p.Topic)
 		switch {
@@ -43,14 +41,14 @@ func (c *Cluster) compareReplicas(openSince time.Duration) error {
 			// them, and each cleaner treats them differently.
 			detail = differentKeys(replicas, c.LogStart(p), c.Plan.Trims(p.Topic), c.Plan.Revives(p.Topic))
 		case migrated || c.Plan.Trims(p.Topic):
-			detail = differentBytes(fromCommonStart(replicas))
+			detail = differentBytes(fromCommonStart(withoutDeleted(replicas, c.LogStart(p))))
 		default:
 			detail = differentBytes(replicas)
 		}
 		if detail != "" {
 			c.Report.Violate(result.Violation{Kind: "replicas-differ", Words: fmt.Sprintf("%s: %s", p, detail)})
 		}
-		gaps, openSince := c.Plan.Compacts(p.Topic) || promises.MayForget(p.Topic) || promises.MayDuplicate, openSince
+		gaps, openSince := c.allowsGaps(p.Topic), openSince
 		if migrated || slices.ContainsFunc(c.Plan.Mirrors, func(m chaos.Mirror) bool { return m.To == p.Topic }) {
 			gaps, openSince = true, 0 // a copy has whatever its source had at the time
 		}
@@ -62,6 +60,11 @@ func (c *Cluster) compareReplicas(openSince time.Duration) error {
 		}
 	}
 	return nil
+}
+
+// allowsGaps reports whether a topic's logs may lack offsets or sequence numbers.
+func (c *Cluster) allowsGaps(topic string) bool {
+	return c.Plan.Compacts(topic) || c.promises.MayForget(topic) || c.promises.MayDuplicate
 }
 
 // replica is a partition's log on one node.

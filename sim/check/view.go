@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -380,6 +381,27 @@ func (v *View) Partitions(topic string) (n int) {
 // Controller returns the most recently reported active controller.
 func (v *View) Controller() (node int, known bool) { return v.controller, v.controller > 0 }
 
+// Reports returns the latest report of each partition, sorted by topic and index.
+func (v *View) Reports() []guest.Line {
+	lines := make([]guest.Line, len(v.order))
+	for i, p := range v.order {
+		lines[i] = v.partitions[p].line
+	}
+	return lines
+}
+
+// Quorum returns the latest term in which a node has reported that it leads the metadata quorum,
+// and that node's name. The name is empty if there has been no leader.
+func (v *View) Quorum() (leader string, term int32) {
+	var latest nodeReport
+	for _, term := range slices.Sorted(maps.Keys(v.byTerm)) {
+		if report := v.byTerm[term]; report.at >= latest.at { // terms restart after a rollback
+			latest = report
+		}
+	}
+	return latest.node, latest.line.LeaderEpoch
+}
+
 // PartitionNames returns the directory names of the reported partitions, sorted by topic and index.
 func (v *View) PartitionNames() []string {
 	names := make([]string, len(v.order))
@@ -388,6 +410,9 @@ func (v *View) PartitionNames() []string {
 	}
 	return names
 }
+
+// AllPartitions returns the reported partitions, sorted by topic and index.
+func (v *View) AllPartitions() []history.Partition { return slices.Clone(v.order) }
 
 // IsPartition reports whether name is the directory name of a reported partition.
 func (v *View) IsPartition(name string) bool {

@@ -129,6 +129,36 @@ func TestNodeThatLostRecordsMustNotBeEligible(t *testing.T) {
 	}
 }
 
+func TestPartitionAwaitsDownNodeOnlyAfterLogComparison(t *testing.T) {
+	type state struct{ isr, elr []int32 }
+	full, compared, alone, down := state{isr: []int32{1, 3}}, state{elr: []int32{1, 3}}, state{isr: []int32{3}}, state{elr: []int32{3}}
+	for _, test := range []struct {
+		states []state
+		want   bool
+	}{
+		{[]state{full, compared, alone, down}, true},
+		{[]state{full, compared, alone}, false},
+		{[]state{full, alone, down}, false},
+		{[]state{compared, alone, full, alone, down}, false},
+	} {
+		v := NewView(3, &reported{})
+		for i, s := range test.states {
+			line := guest.Line{Event: guest.EventPartition, Topic: "t0", PartitionEpoch: int32(i), LeaderEpoch: int32(i), Leader: -1, Replicas: []int32{1, 2, 3}, ISR: s.isr, ELR: s.elr}
+			if len(s.isr) > 0 {
+				line.Leader = 3
+			}
+			text, err := json.Marshal(line)
+			if err != nil {
+				t.Fatal(err)
+			}
+			v.Take("node-2", clock.Time(i), text)
+		}
+		if got := v.AwaitsDownNode([]int{3}); got != test.want {
+			t.Errorf("after %v: got %t, want %t", test.states, got, test.want)
+		}
+	}
+}
+
 func TestViewKeepsLatestReport(t *testing.T) {
 	v := NewView(3, &reported{})
 	v.Take("node-1", 1, []byte(said(1, 7, 2, 3, 2)))

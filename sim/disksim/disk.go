@@ -46,6 +46,9 @@ type Params struct {
 	Capacity int64
 	// Torn lets a power loss leave an unsynced block with a mix of old and new sectors.
 	Torn bool
+	// SyncPath makes the sync of a file or directory also cover its current name and those of its
+	// ancestors, as on ext4 with a journal. POSIX does not promise that.
+	SyncPath bool
 }
 
 // Disk is a tree of files. Not safe for concurrent use.

@@ -29,13 +29,13 @@ func (d *Disk) commit(edits ...edit) {
 
 // syncDir makes a directory's pending changes durable, in order. If one of them also affects
 // another directory, as a rename can, that directory's earlier changes become durable too. A rename
-// is therefore never half durable.
+// is therefore never half durable. With Params.SyncPath, dir may also be a file.
 func (d *Disk) syncDir(dir *inode) {
 	dirs := []*inode{dir}
 	keep := make([]bool, len(d.journal))
 	for i := len(d.journal) - 1; i >= 0; i-- {
 		c := d.journal[i]
-		if c.touchesAny(dirs) {
+		if c.touchesAny(dirs) || d.params.SyncPath && c.linksAny(dirs) {
 			keep[i] = true
 			for _, e := range c {
 				if !slices.Contains(dirs, e.dir) {
@@ -58,6 +58,11 @@ func (d *Disk) syncDir(dir *inode) {
 
 func (c change) touchesAny(dirs []*inode) bool {
 	return slices.ContainsFunc(c, func(e edit) bool { return slices.Contains(dirs, e.dir) })
+}
+
+// linksAny reports whether the change gives one of the files or directories its name.
+func (c change) linksAny(nodes []*inode) bool {
+	return slices.ContainsFunc(c, func(e edit) bool { return slices.Contains(nodes, e.node) })
 }
 
 func (c change) apply() {

@@ -64,6 +64,9 @@ func (s *Sync) Complete() error {
 			}
 		}
 		node.durableBlocks, node.durableSize, node.durableSync = s.blocks, s.size, s.number
+		if d.params.SyncPath {
+			d.syncDir(node)
+		}
 	}
 	return nil
 }

@@ -17,12 +17,15 @@ func (t *Target) SetLinks(chaos.Act) error {
 				continue
 			}
 			link := chaos.Link{From: t.number(from), To: t.number(to)}
-			if link.From == chaos.Clients && link.To == chaos.Clients {
+			if link.From == chaos.Clients && link.To == chaos.Clients && !slices.Contains(t.Instances, from) && !slices.Contains(t.Instances, to) {
 				continue
 			}
-			blocked, params := false, network.DefaultLink()
+			params := network.DefaultLink()
+			blocked := t.applyAppFaults(from, to, &params)
 			for _, act := range t.active {
 				switch {
+				case t.cutsStore(act, from, to):
+					blocked = true
 				case !slices.Contains(chaos.Links(act.Fault, act.Nodes, len(t.Brokers)), link):
 				case act.Fault.Kind.Partitions():
 					blocked = true

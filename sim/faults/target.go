@@ -33,6 +33,10 @@ type Config struct {
 type Target struct {
 	Brokers []*host.Node   // Brokers[i] is node i+1; set it before the first fault
 	Checks  *check.Cluster // set it before the first fault
+	// Instances are the machines of the plan's app.
+	Instances []*host.Node
+	// Store is the machine of the object store, or nil.
+	Store *host.Node
 
 	Config
 	active chaos.InForce
@@ -47,8 +51,9 @@ type Target struct {
 	disturbed clock.Time
 	memory    map[*host.Node]uint64 // for nodes with a memory limit: their size when it was set
 	layout    Layout
-	addresses int                // how many new addresses were assigned
-	clones    map[int]*host.Node // by the index of their fault
+	addresses int                  // how many new addresses were assigned
+	clones    map[int]*host.Node   // by the index of their fault
+	appFaults []chaos.NetworkFault // the active faults of the app's network
 }
 
 // Target supports every kind of fault.
@@ -66,6 +71,7 @@ var _ interface {
 	chaos.Leaderships
 	chaos.Operators
 	chaos.Configurations
+	chaos.ObjectStores
 	chaos.ProbeReporter
 	check.Faults
 } = (*Target)(nil)

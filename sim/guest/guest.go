@@ -32,8 +32,21 @@ const (
 	RoleElector    = "elector"    // adds and removes voters of the metadata quorum, and exits
 	RoleHandOver   = "hand-over"  // moves leaderships away from each node named on its stdin
 	RoleSide       = "side"       // one of the plan's side clients
+	RoleStore      = "store"      // the object store; reads its faults from stdin, and writes its journal
+	RoleBackup     = "backup"     // requests a backup, writes its []Coverage as JSON, and exits
+	RoleRestore    = "restore"    // restores a new cluster, uses and reads it, and exits
 	RoleEnvTest    = "envtest"    // runs the suite of broker/env/envtest
+	RoleInput      = "input"      // produces the input records of an app, and exits
 	RoleApp        = "app"        // an instance of a user's program (package sim/app)
+)
+
+// The roles for the part of the scripted requests in Task.Number (chaos.Plan.Conformance).
+const (
+	// RoleScripts sends the requests, and exits with an error at the first wrong response. It writes
+	// a line to have its broker restarted, and reads a line once the broker is ready again.
+	RoleScripts = "scripts"
+	// RoleScriptsBroker is a broker that adds the settings which the part needs.
+	RoleScriptsBroker = "scripts-broker"
 )
 
 // ExitNoProgress is the exit code of a client that missed its deadline because the cluster has not
@@ -57,6 +70,8 @@ type Task struct {
 	Name string `json:"name"` // the machine's name
 	// Settings are a broker's properties, under Kafka's names.
 	Settings map[string]string `json:"settings,omitempty"`
+	// Store is the address of the object store (package internal/simstore), or empty.
+	Store string `json:"store,omitempty"`
 	// Decisions makes a broker report EventDecision.
 	Decisions bool `json:"decisions,omitempty"`
 	// Probes lists the probes for which a broker reports EventProbeAgain.
@@ -88,6 +103,8 @@ type Task struct {
 	Share     *chaos.ShareGroup `json:"share,omitempty"`    // for RoleSharer
 	Shares    []string          `json:"shares,omitempty"`   // share groups whose start offsets it fetches
 	Timeless  []string          `json:"timeless,omitempty"` // topics that may have records without a timestamp
+	// BackupNs is when RoleBackup acts, relative to the start of the simulation.
+	BackupNs int64 `json:"backup_ns,omitempty"`
 	// Migration is for RoleMigrator, and PeerSeeds are the brokers of the second cluster.
 	Migration *chaos.Migration `json:"migration,omitempty"`
 	PeerSeeds []string         `json:"peer_seeds,omitempty"`
@@ -96,6 +113,10 @@ type Task struct {
 	Instances int      `json:"instances,omitempty"`
 	AppArgs   []string `json:"app_args,omitempty"`
 	HealedNs  int64    `json:"healed_ns,omitempty"`
+	// Inputs and InputTopics are for RoleInput, which spreads the records over the time until
+	// HealedNs.
+	Inputs      []chaos.Input    `json:"inputs,omitempty"`
+	InputTopics []chaos.AppTopic `json:"input_topics,omitempty"`
 }
 
 // FaultsOver is written to a broker's standard input when the fault phase ends. The broker then
@@ -168,6 +189,9 @@ const (
 	// EventRegistration is the registration of the node in Leader, with its host in Point and its
 	// broker epoch in Entry. It is reported at each change.
 	EventRegistration = "registration"
+	// EventTier is a partition's Tier in the metadata with the version Entry, and the cluster's ID
+	// in Point. It is reported at each change, at the latest before the broker deletes an object.
+	EventTier = "tier"
 	// EventServing means that the broker's process has started and accepts connections.
 	EventServing = "serving"
 	// EventReady means that the broker is registered, has caught up with the metadata, and serves
@@ -194,7 +218,30 @@ type Line struct {
 	Removing []int32 `json:"removing,omitempty"`
 	Entry    uint64  `json:"entry,omitempty"`
 	// TellsMoves is set if the broker reports Adding and Removing, which older builds do not.
-	TellsMoves bool `json:"tells_moves,omitempty"`
+	TellsMoves bool  `json:"tells_moves,omitempty"`
+	Tier       *Tier `json:"tier,omitempty"`
+}
+
+// Tier is the committed state of a partition's records in the object store (metadata.Tier).
+type Tier struct {
+	Active    bool   `json:"active,omitempty"`
+	Deleted   bool   `json:"deleted,omitempty"` // the topic no longer exists
+	Version   int64  `json:"version"`
+	Start     int64  `json:"start"`
+	End       int64  `json:"end"`
+	LastEpoch int32  `json:"last_epoch"`
+	Bytes     int64  `json:"bytes"`
+	Manifest  string `json:"manifest,omitempty"`
+}
+
+// Coverage is what a backup reports about a partition: the store has the offsets in [Start, End),
+// and an open transaction has kept the next Unstable offsets from being uploaded.
+type Coverage struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Start     int64  `json:"start"`
+	End       int64  `json:"end"`
+	Unstable  int64  `json:"unstable"`
 }
 
 // IsChange reports whether a broker's line is an EventChanged, which is not part of the broker's

@@ -140,6 +140,7 @@ func wrapCall(op trace.Op, c *call) api.GoFunc {
 		}
 		p.sim.queue.Spend(p.sim.config.CallCost)
 		p.calls++
+		p.params = stack[:count]
 		p.checkLimits()
 		if len(p.node.traps) > 0 {
 			p.fireTraps(c, stack)

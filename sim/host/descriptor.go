@@ -33,7 +33,9 @@ const (
 // WASI descriptor flags.
 const (
 	flagAppend   = 1
+	flagDataSync = 2
 	flagNonblock = 4
+	flagSync     = 16
 )
 
 // descriptor is the object behind a guest's file descriptor.

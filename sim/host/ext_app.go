@@ -16,6 +16,9 @@ func resolve(p *process, s []uint64) errno {
 	if name == "localhost" {
 		return p.putText(s[2], s[3], s[4], "127.0.0.1")
 	}
+	if p.node.alias != nil {
+		name = p.node.alias(name)
+	}
 	machine := p.sim.net.Host(name)
 	if machine == nil {
 		return errNoEntry

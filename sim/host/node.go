@@ -24,6 +24,7 @@ type Node struct {
 	args     []string
 	env      []string
 	redirect func(address string) string
+	alias    func(name string) string
 
 	proc        *process
 	program     *Program
@@ -46,6 +47,8 @@ type NodeConfig struct {
 	Program *Program
 	// Redirect, if not nil, translates the "host:port" of each connection that the node opens.
 	Redirect func(address string) string
+	// Alias, if not nil, translates each host name that the node looks up.
+	Alias func(name string) string
 }
 
 // AddNode adds a machine with an empty disk and without a process.
@@ -58,7 +61,7 @@ func (sim *Simulation) AddNode(config NodeConfig) (*Node, error) {
 		sim: sim, index: len(sim.nodes), name: config.Name, host: host, args: config.Args, env: config.Env,
 		disk:    disksim.New(sim.Generator("disk "+config.Name), sim.config.Disk),
 		entropy: sim.Generator("entropy " + config.Name),
-		program: config.Program, redirect: config.Redirect,
+		program: config.Program, redirect: config.Redirect, alias: config.Alias,
 	}
 	if n.program == nil {
 		n.program = sim.config.Program
@@ -85,6 +88,12 @@ func (n *Node) Clock() *clock.Local { return &n.clock }
 
 // Running reports whether the node has a process.
 func (n *Node) Running() bool { return n.proc != nil }
+
+// Off reports whether the machine is without power.
+func (n *Node) Off() bool { return n.off }
+
+// Paused reports whether the node's process is suspended by Pause.
+func (n *Node) Paused() bool { return n.pausedUntil > n.sim.queue.Now() }
 
 // Starts returns how many processes have been started on the node.
 func (n *Node) Starts() int { return n.starts }

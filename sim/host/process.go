@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/tetratelabs/wazero/api"
@@ -38,6 +39,7 @@ type process struct {
 	calls  int
 
 	args   callArgs // arguments of the current call, for the trace
+	params []uint64 // its raw parameters, by which package goroutines finds the calling frame
 	reason Reason
 	// endAfter is why the process ends after the current call, or Alive.
 	endAfter Reason
@@ -80,7 +82,7 @@ func newProcess(n *Node) (*process, error) {
 func (p *process) run() {
 	_, err := p.module.ExportedFunction("_start").Call(p)
 	if errors.Is(err, ErrSpin) && p.sim.failure == p.fault {
-		p.sim.failure = fmt.Errorf("%w%s", p.fault, guestStack(err))
+		p.sim.failure = fmt.Errorf("%w%s", p.fault, p.spinStacks(err))
 	}
 	if p.reason != Alive {
 		return
@@ -180,6 +182,7 @@ func (p *process) checkLimits() {
 func (p *process) endSpinning(err error) {
 	p.sim.fail(err)
 	p.reason, p.fault = Faulted, err
+	p.params = slices.Clone(p.params) // they are on the engine's stack, which the panic unwinds
 	panic(err)
 }
 

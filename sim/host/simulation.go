@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -86,6 +87,8 @@ var (
 	// guest made no host call either, its goroutine is still running, and Go's garbage collector
 	// would wait for it forever. The caller should therefore report the error and exit.
 	ErrHang = errors.New("guest hangs")
+	// ErrLimit means that Run stopped at the time that was set with SetLimit.
+	ErrLimit = errors.New("the simulation reached its time limit")
 )
 
 // Simulation is a set of nodes, the network between them, and their virtual time. One goroutine
@@ -97,10 +100,12 @@ type Simulation struct {
 	net    *netsim.Network
 	nodes  []*Node
 
+	sources []source // of all generators, for Reseed
 	wakes   *rand.Rand
 	running *process // the process that is currently executing
 	failure error
 	stopped bool
+	limit   clock.Time // Run does not go beyond it
 
 	steps atomic.Uint64 // number of events fired, which the watchdog monitors
 	hung  atomic.Bool   // set by the watchdog to end the guest at its next host call
@@ -111,7 +116,7 @@ type Universe = Simulation
 
 // New returns a simulation without nodes.
 func New(config Config) *Simulation {
-	sim := &Simulation{config: config, trace: trace.New(opNames())}
+	sim := &Simulation{config: config, trace: trace.New(opNames()), limit: math.MaxInt64}
 	if config.Trace != nil {
 		sim.trace.PrintTo(config.Trace)
 	}
@@ -126,7 +131,9 @@ func New(config Config) *Simulation {
 // Generator returns a new random generator for a name. Its values depend only on the seed and the
 // name, so using one generator differently does not affect the others.
 func (sim *Simulation) Generator(name string) *rand.Rand {
-	return rand.New(rand.NewPCG(sim.config.Seed, trace.SumString(name)))
+	state := rand.NewPCG(sim.config.Seed, trace.SumString(name))
+	sim.sources = append(sim.sources, source{name, state})
+	return rand.New(state)
 }
 
 // Now returns the current simulated time.
@@ -177,6 +184,10 @@ func (sim *Simulation) Calls() uint64 { return sim.trace.Calls() }
 // Stop makes Run return after the current event.
 func (sim *Simulation) Stop() { sim.stopped = true }
 
+// SetLimit makes Run fail with ErrLimit instead of going beyond time t. Unlike an event that calls
+// Stop, a limit has no effect on anything that happens before it.
+func (sim *Simulation) SetLimit(t clock.Time) { sim.limit = t }
+
 // fail stops the run with an error.
 func (sim *Simulation) fail(err error) {
 	if sim.failure == nil {
@@ -192,8 +203,11 @@ func (sim *Simulation) Run(until clock.Time) error {
 	return sim.runWithWatchdog(func() {
 		for sim.failure == nil && !sim.stopped {
 			at, some := sim.queue.Next()
-			if !some || at > until {
-				sim.queue.Skip(until)
+			if end := min(until, sim.limit); !some || at > end {
+				sim.queue.Skip(end)
+				if end < until {
+					sim.fail(ErrLimit)
+				}
 				return
 			}
 			sim.steps.Add(1)

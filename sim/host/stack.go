@@ -1,6 +1,34 @@
 package host
 
-import "strings"
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"odradek/internal/goroutines"
+)
+
+// Goroutines returns the goroutine stacks of the node's process. It does not affect the simulation.
+func (n *Node) Goroutines() ([]goroutines.Stack, error) {
+	if n.proc == nil {
+		return nil, errors.New("the machine has no process")
+	}
+	return goroutines.Read(n.proc.memory(), n.proc.params)
+}
+
+// spinStacks describes where a process spins, on new indented lines. If the position of its running
+// goroutine is unknown, it uses the stack trace in the engine's error, which has no line numbers.
+func (p *process) spinStacks(engineErr error) string {
+	stacks, err := goroutines.Read(p.memory(), p.params)
+	if err != nil {
+		return guestStack(engineErr) + "\n    stacks unavailable: " + err.Error()
+	}
+	text := strings.Join(slices.Insert(goroutines.Summary(stacks), 0, ""), "\n    ")
+	if len(stacks) == 0 || len(stacks[0].Frames) == 0 {
+		return guestStack(engineErr) + text
+	}
+	return text
+}
 
 // stackFramesMax limits how many functions of a guest's stack are reported.
 const stackFramesMax = 12

@@ -167,7 +167,15 @@ func fdPwrite(p *process, s []uint64) errno {
 		at += int64(n)
 		return n, err
 	})
-	return p.transfer(s[0], s[4], n, e, true)
+	return p.transfer(s[0], s[4], n, p.syncWrite(d, e), true)
+}
+
+// syncWrite makes a successful write durable if the file was opened with O_SYNC or O_DSYNC.
+func (p *process) syncWrite(d *descriptor, written errno) errno {
+	if written != errOK || d.kind != kindFile || d.flags&(flagSync|flagDataSync) == 0 {
+		return written
+	}
+	return p.sync(d)
 }
 
 func fdRead(p *process, s []uint64) errno {
@@ -235,7 +243,7 @@ func fdWrite(p *process, s []uint64) errno {
 		return errInvalid
 	}
 	n, e := p.vectors(s[1], s[2], write)
-	return p.transfer(s[0], s[3], n, e, d.kind == kindFile)
+	return p.transfer(s[0], s[3], n, p.syncWrite(d, e), d.kind == kindFile)
 }
 
 func fdSeek(p *process, s []uint64) errno {
@@ -273,6 +281,10 @@ func fdSync(p *process, s []uint64) errno {
 	if d.file == nil {
 		return errInvalid
 	}
+	return p.sync(d)
+}
+
+func (p *process) sync(d *descriptor) errno {
 	sync := d.file.BeginSync(p.sim.queue.Now())
 	p.spend(sync.Took)
 	return toErrno(sync.Complete())

@@ -98,6 +98,7 @@ func clockTimeGet(ctx context.Context, stack []uint64) {
 	now := sim.queue.Now()
 	p.calls++
 	if p.reason != Alive || sim.hung.Load() || now.Sub(p.began) > sim.config.SpinLimit || p.calls > sim.config.CallLimit {
+		p.params = []uint64{uint64(uint32(stack[0])), stack[1], uint64(uint32(stack[2]))}
 		p.checkLimits()
 	}
 	id := uint32(stack[0])

@@ -27,7 +27,8 @@
 // exploration with generated plans ([Hunt.Gain]).
 //
 // A mutant of internal/mirror is tried with plans that all have a migration, like those of `odradek
-// sim --migration`.
+// sim --migration`. One whose name starts with "tier-" is tried with those of `odradek sim --tiered`,
+// and one whose name starts with "restore-" with the scenario restore-cluster.
 //
 // If no simulation finds a mutant, its score gives the reason ([Score.Survival]):
 //

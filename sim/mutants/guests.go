@@ -48,6 +48,16 @@ func (h *Hunt) build(ctx context.Context, chosen []int) (*guests, error) {
 	for i, m := range s.members {
 		all.numbers[m.Name] = i + 1
 	}
+	var err error
+	if all.shared, err = h.buildShared(ctx, s); err != nil {
+		return nil, err
+	}
+	all.control = &control{hunt: h, program: all.shared.With(selected(0)), runs: map[planKey]*controlRun{}}
+	return all, nil
+}
+
+// buildShared builds and compiles the program of the schemata.
+func (h *Hunt) buildShared(ctx context.Context, s *schemata) (*host.Program, error) {
 	dir := filepath.Join(h.Dir, "together")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
@@ -60,11 +70,7 @@ func (h *Hunt) build(ctx context.Context, chosen []int) (*guests, error) {
 	if err := buildGuest(ctx, h.Root, overlay, file); err != nil {
 		return nil, fmt.Errorf("the mutants do not build together: %w", err)
 	}
-	if all.shared, err = compile(ctx, file); err != nil {
-		return nil, err
-	}
-	all.control = &control{hunt: h, program: all.shared.With(selected(0)), runs: map[planKey]*controlRun{}}
-	return all, nil
+	return compile(ctx, file)
 }
 
 func (all *guests) close() error {

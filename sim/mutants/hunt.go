@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos"
+	"odradek/chaos/scenarios"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/edits"
@@ -115,11 +116,27 @@ type planKey struct {
 	seed uint64
 	// migration is set for mutants of the mirror, because no other plan runs the mirror's commands.
 	migration bool
+	// tiered is set for mutants of tiered storage, so that no seed is wasted on them.
+	tiered bool
+	// restore is set for mutants of backup and restore, which only one scenario runs.
+	restore bool
 }
 
+// The prefixes of the names of the mutants of tiered storage, and of backup and restore.
+const (
+	tierPrefix    = "tier-"
+	restorePrefix = "restore-"
+)
+
 func (h *Hunt) plan(key planKey) chaos.Plan {
+	if key.restore {
+		return scenarios.Scenario{Name: "restore-cluster"}.Plan(key.seed)
+	}
 	if key.migration {
 		return chaos.DrawMigration(key.seed, h.For)
+	}
+	if key.tiered {
+		return chaos.DrawTiered(key.seed, cmp.Or(h.For, chaos.RunDefault))
 	}
 	return chaos.DrawFor(key.seed, cmp.Or(h.For, chaos.RunDefault))
 }
@@ -128,9 +145,10 @@ func (h *Hunt) plan(key planKey) chaos.Plan {
 // mutant's functions, because the result would be the same.
 func (h *Hunt) draw(ctx context.Context, v *variant, score *Score) {
 	for seed := h.First; seed <= h.Last && !score.Found && ctx.Err() == nil; seed++ {
-		key := planKey{seed, slices.ContainsFunc(score.Mutant.Edits, inMirror)}
+		name := score.Mutant.Name
+		key := planKey{seed, slices.ContainsFunc(score.Mutant.Edits, inMirror), strings.HasPrefix(name, tierPrefix), strings.HasPrefix(name, restorePrefix)}
 		baseline := v.control.run(key)
-		if baseline != nil && !baseline.changed[score.Mutant.Name] {
+		if baseline != nil && !baseline.changed[name] {
 			score.Seeds++
 			score.Virtual += baseline.virtual
 			continue

@@ -3,11 +3,11 @@ package mutants
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"odradek/internal/base/binomial"
 	"odradek/sim/mutants/internal/mutate"
 )
 
@@ -65,13 +65,7 @@ type Report struct {
 type share struct{ detected, total int }
 
 // interval returns the share's 95 % Wilson score interval.
-func (s share) interval() (low, high float64) {
-	const z = 1.959964
-	n := float64(s.total)
-	p := float64(s.detected) / n
-	center, radius := p+z*z/(2*n), z*math.Sqrt(p*(1-p)/n+z*z/(4*n*n))
-	return max(0, (center-radius)/(1+z*z/n)), min(1, (center+radius)/(1+z*z/n))
-}
+func (s share) interval() (low, high float64) { return binomial.Interval(s.detected, s.total) }
 
 func (s share) String() string {
 	if s.total == 0 {

@@ -101,7 +101,7 @@ func (m *measurement) generate(ctx context.Context, packages []string, dir strin
 		probes[i] = strconv.Itoa(i + 1)
 	}
 	texts := mutate.Schemata(m.candidates)
-	texts[selectorFile] = selector(probes)
+	texts[selectorFile] = selector(probes, false)
 	return writeOverlay(m.Root, dir, texts)
 }
 

@@ -21,6 +21,7 @@ type schemata struct {
 	root    string
 	members []Mutant
 	files   map[string]*schemaFile
+	timed   bool // the environment variable also says when the mutant is removed (timed.go)
 }
 
 // schemaFile is a source file and the code that schemata adds to it.
@@ -48,7 +49,10 @@ func newSchemata(root string) *schemata {
 // migration report which changed functions they run. It returns edits.ErrStale, or the error of a
 // source file that does not parse.
 func (s *schemata) add(m Mutant) (bool, error) {
-	elsewhere := func(e edits.Edit) bool { return !strings.HasPrefix(e.File, "broker/") && !inMirror(e) }
+	elsewhere := func(e edits.Edit) bool {
+		inTier := strings.HasPrefix(e.File, "internal/tier/") && !strings.HasPrefix(e.File, "internal/tier/restore/")
+		return !strings.HasPrefix(e.File, "broker/") && !inTier && !inMirror(e)
+	}
 	if len(s.members) == schemataMax || slices.ContainsFunc(m.Edits, elsewhere) {
 		return false, nil
 	}
@@ -108,7 +112,7 @@ func (s *schemata) texts() map[string]string {
 	for _, m := range s.members {
 		names = append(names, m.Name)
 	}
-	texts := map[string]string{selectorFile: selector(names)}
+	texts := map[string]string{selectorFile: selector(names, s.timed)}
 	for name, file := range s.files {
 		if len(file.functions) > 0 {
 			texts[name] = file.text()
@@ -145,10 +149,10 @@ const (
 // selector generates the selector package. A process reports names[n-1] the first time that it asks
 // whether mutant n is enabled, so a run without mutants shows which ones it could have found.
 // Clients other than the migrator do not report, because their output is a history.
-func selector(names []string) string {
+func selector(names []string, timed bool) string {
 	var b strings.Builder
 	roles := []string{guest.RoleBroker, guest.RoleRecover, guest.RoleMigrator}
-	err := selectorText.Execute(&b, map[string]any{"Names": names, "Key": selectedKey, "Event": guest.EventChanged, "Roles": roles})
+	err := selectorText.Execute(&b, map[string]any{"Names": names, "Key": selectedKey, "Event": guest.EventChanged, "Roles": roles, "Timed": timed})
 	if err != nil {
 		panic("mutants: " + err.Error()) // the template is a constant
 	}
@@ -157,10 +161,10 @@ func selector(names []string) string {
 
 var selectorText = template.Must(template.New("").Parse(`package selector
 
-import ("os"; "strconv"; "strings")
+import ("os"; "strconv"; "strings"{{if .Timed}}; "unsafe"{{end}})
 
 var (
-	own, _ = strconv.Atoi(os.Getenv({{printf "%q" .Key}}))
+	own, _ = strconv.Atoi(os.Getenv({{printf "%q" .Key}}){{if .Timed}}[:3]{{end}})
 	tells  = len(os.Args) > 1 && (false {{range .Roles}}|| hasRole({{printf "%q" .}}) {{end}})
 	told   [{{len .Names}} + 1]bool
 	names  = [...]string{"", {{range .Names}}{{printf "%q" .}}, {{end}} }
@@ -170,9 +174,22 @@ func hasRole(role string) bool { return strings.HasPrefix(os.Args[1], "{\"role\"
 
 func Is(number int) bool {
 	if !told[number] { tell(number) }
-	return number == own
+	return number == own{{if .Timed}} && elapsedMs() < untilMs{{end}}
 }
+{{if .Timed}}
+var untilMs, _ = strconv.ParseInt(os.Getenv({{printf "%q" .Key}})[3:], 10, 64)
 
+//go:wasmimport wasi_snapshot_preview1 clock_time_get
+//go:noescape
+func clockTimeGet(id uint32, precision uint64, ns unsafe.Pointer) uint32
+
+// A node's monotonic clock, which has the ID 1, starts at one second.
+func elapsedMs() int64 {
+	var ns int64
+	clockTimeGet(1, 0, unsafe.Pointer(&ns))
+	return ns/1e6 - 1000
+}
+{{end}}
 func tell(number int) {
 	told[number] = true
 	if tells { os.Stdout.WriteString(` + "`" + `{"event":"{{.Event}}","leader":-1,"point":"` + "`" + ` + names[number] + "\"}\n") }

@@ -139,6 +139,14 @@ func (n *Network) Connected(a, b End) bool {
 	})
 }
 
+// Open reports whether end a of a connection can still receive data from end b.
+func (n *Network) Open(a, b End) bool {
+	host := n.byName[a.Host]
+	return host != nil && slices.ContainsFunc(host.conns, func(c *Conn) bool {
+		return c.phase != dead && !c.closed && c.local.Port() == a.Port && c.remote.Port() == b.Port
+	})
+}
+
 // Delivered returns how many bytes have arrived at hosts.
 func (n *Network) Delivered() uint64 { return n.bytes }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/internal/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/guest"
@@ -60,7 +61,7 @@ func faults(plan *chaos.Plan, steps []chaos.Outcome) []reports.Fault {
 			continue
 		}
 		f := reports.Fault{
-			Kind: string(o.Fault.Kind), Class: classOf(o.Fault.Kind), Words: o.Fault.String(), Note: o.Note,
+			Kind: string(o.Fault.Kind), Class: report.ClassOf(o.Fault.Kind), Words: o.Fault.String(), Note: o.Note,
 			From: at(o.At.D()), To: at(o.At.D()), Nodes: lanes(o, plan.Cluster.Nodes),
 			Links: describeLinks(chaos.Links(o.Fault, o.Nodes, plan.Cluster.Nodes)),
 		}
@@ -113,17 +114,4 @@ func describeLinks(links []chaos.Link) string {
 		}
 	}
 	return strings.Join(words, ", ")
-}
-
-// classOf returns the resource that a kind of fault affects.
-func classOf(k chaos.Kind) string {
-	switch {
-	case k.TakesProcess():
-		return reports.OnProcess
-	case k.OnDisk():
-		return reports.OnDisk
-	case k == chaos.Pause:
-		return reports.OnClock
-	}
-	return reports.OnLinks
 }

@@ -49,6 +49,9 @@ func Of(result *sim.Result, seen *sim.Recording, command string) (reports.Run, e
 	for _, line := range seen.Lines {
 		run.Lines = append(run.Lines, reports.Line{At: at(line.At), Who: line.Who, Text: line.Text})
 	}
+	if result.Plan.App != nil && result.Traffic != nil {
+		addApp(&run, result, seen)
+	}
 	if seen.LeftOut > 0 {
 		run.LeftOut = append(run.LeftOut, fmt.Sprintf("%s lines, processes and changes were dropped because the recording was full", humanize.Comma(int64(seen.LeftOut))))
 	}

@@ -25,15 +25,8 @@ func phases(plan *chaos.Plan) []reports.Span {
 // describePlan summarizes the plan for the report.
 func describePlan(plan *chaos.Plan) []reports.Fact {
 	p := plan.Phases
-	cluster := []string{count(plan.Cluster.Nodes, "node")}
-	if plan.Cluster.Dirs > 1 {
-		cluster = append(cluster, fmt.Sprintf("%d log directories each", plan.Cluster.Dirs))
-	}
-	if settings := describeSettings(plan.Cluster.Config); settings != "" {
-		cluster = append(cluster, settings)
-	}
 	facts := []reports.Fact{
-		{Name: "Cluster", Words: cluster},
+		{Name: "Cluster", Words: describeCluster(&plan.Cluster)},
 		{Name: "Topics", Words: each(plan.Cluster.Topics, describeTopic)},
 		{Name: "Extreme settings", Words: plan.DescribeExtremes()},
 		{Name: "Producers", Words: each(plan.Producers, describeProducer)},
@@ -44,6 +37,7 @@ func describePlan(plan *chaos.Plan) []reports.Fact {
 		{Name: "Operations on nodes", Words: each(plan.Operations, func(_ int, o chaos.NodeOperation) string { return o.String() })},
 		{Name: "Voters", Words: each(plan.VoterChanges, describeVoterChange)},
 		{Name: "Migration", Words: plan.Migration.Describe()},
+		{Name: "Scripted requests", Words: describeConformance(plan.Conformance)},
 		{Name: "Mirrors", Words: each(plan.Mirrors, func(_ int, m chaos.Mirror) string { return m.String() })},
 		{Name: "Faults", Words: []string{describeSchedule(plan.Schedule)}},
 		{Name: "Time", Words: []string{fmt.Sprintf(
@@ -51,6 +45,17 @@ func describePlan(plan *chaos.Plan) []reports.Fact {
 		{Name: "Promised", Words: describeGuarantees(plan)},
 	}
 	return slices.DeleteFunc(facts, func(f reports.Fact) bool { return len(f.Words) == 0 })
+}
+
+func describeCluster(c *chaos.Cluster) []string {
+	words := []string{count(c.Nodes, "node")}
+	if c.Dirs > 1 {
+		words = append(words, fmt.Sprintf("%d log directories each", c.Dirs))
+	}
+	if settings := describeSettings(c.Config); settings != "" {
+		words = append(words, settings)
+	}
+	return words
 }
 
 func each[T any](all []T, words func(int, T) string) []string {
@@ -173,4 +178,11 @@ func describeGuarantees(plan *chaos.Plan) []string {
 		words = append(words, "after healing, everything works again and replicas are equal byte for byte")
 	}
 	return append(words, describeExceptions(promises)...)
+}
+
+func describeConformance(part int) []string {
+	if part == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("part %d of %d, on a separate single-node cluster", part, chaos.ConformanceParts)}
 }

@@ -332,6 +332,30 @@ var Bugs = []Bug{
 		Cause: "a misdirected write excused only the process that made it, although the damage remains after a restart",
 		Fixed: "sim: accept the exit of a broker whose disk was damaged earlier",
 	},
+	{
+		Name:  "leadership-notified-twice",
+		Seen:  "the quorum's leader responds to no request, and the cluster stops until that node restarts",
+		Cause: "a node that lost and immediately regained the leadership processed the second notification twice, and waited for its new active controller to stop",
+		Fixed: "controller: process each leadership notification once",
+	},
+	{
+		Name:  "diverged-before-log-start",
+		Seen:  "the harness reports that two replicas differ in a record that DeleteRecords has deleted",
+		Cause: "replicas were compared from their first batches, although a follower is not truncated before the log start offset",
+		Fixed: "sim: compare replicas only from the log start offset",
+	},
+	{
+		Name:  "follower-fetches-in-a-busy-loop",
+		Seen:  "with replica.fetch.response.max.bytes=0, idle followers fetch without pause, and the simulation barely advances",
+		Cause: "the leader considered an empty response large enough for a size limit of 0, and never made the fetch wait",
+		Fixed: "api: make a follower with a size limit of 0 wait for records",
+	},
+	{
+		Name:  "small-cache-held-by-idle-chunks",
+		Seen:  "with a small cache, consumers and lookups by time wait for seconds although the object store responds immediately",
+		Cause: "chunks that no reader was waiting for were protected from eviction, so requested downloads had no memory",
+		Fixed: "tier: hold chunks only briefly for readers that may return",
+	},
 }
 
 // Plan reads the plan that shows the bug.

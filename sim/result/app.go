@@ -1,6 +1,12 @@
 package result
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/apps/findings"
+)
 
 // AppActivity is what the instances of a user's program did, as observed from outside.
 type AppActivity struct {
@@ -22,9 +28,45 @@ func (t *AppTraffic) Add(other AppTraffic) {
 	t.Fetched += other.Fetched
 }
 
-// UnmodifiedChecks states what a verdict means for a program without assertions.
-const UnmodifiedChecks = "checked: the program does not panic, spin or keep exiting with an error; it produces or fetches records; it exits after SIGTERM\n" +
-	"not checked: whether it loses, duplicates or reorders records; that needs assertions (package odradek/sim/app)"
+// AppFaults returns the number of faults of a plan's app, which are not part of the plan's schedule.
+func AppFaults(plan *chaos.Plan) int {
+	if plan.App == nil {
+		return 0
+	}
+	return len(plan.App.Kills) + len(plan.App.NetworkFaults)
+}
+
+// CheckRecords adds the findings about the records of the plan's app, from r.Traffic. Those that are
+// not warnings are also violations.
+func (r *Result) CheckRecords(plan *chaos.Plan) {
+	found, unknown := findings.CheckPlan(r.Traffic, plan)
+	r.Findings, r.Report.Unknown = found, append(r.Report.Unknown, unknown...)
+	for _, f := range found {
+		if !f.Warning {
+			r.Violations = append(r.Violations, Violation{Kind: f.Kind, At: f.At.Round(time.Millisecond), Words: findings.Summary(f)})
+		}
+	}
+}
+
+// AppChecks states what a verdict means for a program without assertions, in two lines.
+func AppChecks(pipelines []chaos.Pipeline) string {
+	return describeChecks("panics, spinning", pipelines)
+}
+
+// ProcessChecks is AppChecks for a run on real processes, which cannot tell that a program spins.
+func ProcessChecks(pipelines []chaos.Pipeline) string { return describeChecks("crashes", pipelines) }
+
+func describeChecks(failures string, pipelines []chaos.Pipeline) string {
+	text := "checked for: lost records, records skipped by a commit, " + failures + ", crash loops, an ignored SIGTERM\n"
+	if len(pipelines) == 0 {
+		return text + "not checked: whether every input has its output; declare that with --expect FROM:TO:at-least-once"
+	}
+	text += "checked pipelines:"
+	for _, p := range pipelines {
+		text += " " + p.String()
+	}
+	return text
+}
 
 // String summarizes the activity in one line.
 func (a *AppActivity) String() string {

@@ -3,9 +3,12 @@ package result
 import (
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/findings"
+	"odradek/internal/apps/traffic"
 	"odradek/linearizability"
 	"odradek/linearizability/verdict"
 )
@@ -59,6 +62,12 @@ type Result struct {
 	Assertions []Assertion
 	App        *AppActivity // nil without an app, or if the run ended early
 	Served     []Served     // by phase
+	// Traffic is the timeline of the records. It is nil unless the plan has an app or Options.Traffic
+	// is set. It can be large, so it should not be kept for every seed of a campaign.
+	Traffic *traffic.Log `json:"-"`
+	// Findings describe what happened to an app's records. Each one that is not a warning is also in
+	// Violations.
+	Findings []traffic.Finding
 }
 
 // Count returns the number of violations, including those in the history.
@@ -86,14 +95,18 @@ func (r *Result) Kinds() []string {
 // Line returns the last line that `odradek sim --seed` prints.
 func (r *Result) Line() string {
 	return fmt.Sprintf("seed=%d verdict=%s hash=%016x virtual=%.4gs wall=%.1fs operations=%d faults=%d violations=%d",
-		r.Seed, r.Verdict, r.Hash, r.Virtual.Seconds(), r.Wall.Seconds(), r.Operations, len(r.Faults), r.Count())
+		r.Seed, r.Verdict, r.Hash, r.Virtual.Seconds(), r.Wall.Seconds(), r.Operations, len(r.Faults)+AppFaults(&r.Plan), r.Count())
 }
 
-// Explain writes the violations with their evidence, the exceptions that were granted, and the
-// reasons for an unknown verdict.
+// Explain writes the findings, the violations with their evidence, the exceptions that were granted,
+// and the reasons for an unknown verdict.
 func (r *Result) Explain(w io.Writer) {
 	counts := map[string]int{}
+	findings.Print(w, r.Findings)
 	for _, v := range r.Violations {
+		if slices.ContainsFunc(r.Findings, func(f traffic.Finding) bool { return f.Kind == v.Kind && !f.Warning }) {
+			continue
+		}
 		if counts[v.Kind]++; counts[v.Kind] <= verdict.PerKindMax {
 			fmt.Fprintln(w, v)
 		}

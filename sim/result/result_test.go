@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"odradek/chaos"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 )
@@ -31,6 +32,10 @@ func TestLineOfAResult(t *testing.T) {
 	r := failed()
 	if r.Virtual = 45500 * time.Millisecond; !strings.Contains(r.Line(), "virtual=45.5s") {
 		t.Errorf("Line() = %q, want virtual=45.5s", r.Line())
+	}
+	r.Faults, r.Plan.App = make([]chaos.Outcome, 1), &chaos.App{Kills: make([]chaos.Kill, 2), NetworkFaults: make([]chaos.NetworkFault, 3)}
+	if !strings.Contains(r.Line(), "faults=6") {
+		t.Errorf("Line() = %q, want faults=6, with those of the app", r.Line())
 	}
 }
 

@@ -4,14 +4,16 @@ import (
 	"fmt"
 
 	"odradek/chaos"
+	"odradek/sim/result"
 )
 
 // Words describes the result of the search, one sentence per element.
 func (o *Outcome) Words(before *chaos.Plan) []string {
-	words := []string{
-		o.Sealed.String(),
-		fmt.Sprintf("smaller by %d runs, and still %s: %s, then %s", o.Runs, o.Kind, size(before), size(&o.Plan)),
+	var words []string
+	if o.Plan.App == nil { // Sealed covers only the schedule, and not the faults of an app.
+		words = append(words, o.Sealed.String())
 	}
+	words = append(words, fmt.Sprintf("shrunk in %s from %s to %s; still fails with %s", count(o.Runs, "run"), size(before), size(&o.Plan), o.Kind))
 	for _, f := range o.Plan.Schedule {
 		words = append(words, "needed: "+f.String())
 	}
@@ -22,6 +24,9 @@ func (o *Outcome) Words(before *chaos.Plan) []string {
 		for _, k := range o.Plan.App.Kills {
 			words = append(words, "needed: "+k.String())
 		}
+		for _, f := range o.Plan.App.NetworkFaults {
+			words = append(words, "needed: "+f.String())
+		}
 	}
 	if !o.Whole {
 		words = append(words, "the search reached its limit of runs, so the plan may not be minimal")
@@ -31,12 +36,20 @@ func (o *Outcome) Words(before *chaos.Plan) []string {
 
 // size describes the size of a plan.
 func size(p *chaos.Plan) string {
+	faults, nodes := count(len(p.Schedule)+result.AppFaults(p), "fault"), count(p.Cluster.Nodes, "node")
 	if p.App != nil {
-		return fmt.Sprintf("%d faults, %d kills, %d nodes, %s", len(p.Schedule), len(p.App.Kills), p.Cluster.Nodes, p.Phases.End())
+		return fmt.Sprintf("%s, %s, %s", faults, nodes, p.Phases.End())
 	}
 	clients := len(p.Producers) + len(p.Consumers) + len(p.Deleters) + len(p.Copiers) + len(p.Side.Each())
 	for _, g := range p.Groups {
 		clients += g.Members
 	}
-	return fmt.Sprintf("%d faults, %d clients, %d nodes, %s", len(p.Schedule), clients, p.Cluster.Nodes, p.Phases.End())
+	return fmt.Sprintf("%s, %s, %s, %s", faults, count(clients, "client"), nodes, p.Phases.End())
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }

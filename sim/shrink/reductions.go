@@ -40,10 +40,13 @@ var reductions = []reduction{
 	dropEntries(func(p *chaos.Plan) *[]chaos.Producer { return &p.Producers }),
 	smallerMigration,
 	fewerMembers,
-	fewerKills,
+	dropAppEntries(func(a *chaos.App) *[]chaos.NetworkFault { return &a.NetworkFaults }),
+	dropAppEntries(func(a *chaos.App) *[]chaos.Kill { return &a.Kills }),
+	plainKills,
 	oneTopic,
 	dropEntries(func(p *chaos.Plan) *[]chaos.Topic { return &p.Cluster.Topics }),
 	withoutSuccession,
+	withoutConformance,
 	withoutBuggify,
 	withoutClientListener,
 	withoutAuthentication,
@@ -55,6 +58,7 @@ var reductions = []reduction{
 	fewerNodes,
 	shorterWaits,
 	shorterFaults,
+	fewerInputs,
 }
 
 // dropEntries removes ranges from a list: halves, quarters and so on, down to single entries.
@@ -98,6 +102,9 @@ func shorterFaultPhase(plan chaos.Plan) (all []chaos.Plan) {
 	if plan.App != nil {
 		for _, k := range plan.App.Kills {
 			last = max(last, k.End())
+		}
+		for _, f := range plan.App.NetworkFaults {
+			last = max(last, f.End())
 		}
 	}
 	for _, margin := range []chaos.Duration{0, 2e9, 5e9, 10e9} {
@@ -145,19 +152,6 @@ func fewerMembers(plan chaos.Plan) (all []chaos.Plan) {
 	return all
 }
 
-// fewerKills removes kills of app instances. The number of instances stays, because the program may
-// depend on it.
-func fewerKills(plan chaos.Plan) []chaos.Plan {
-	if plan.App == nil {
-		return nil
-	}
-	return dropEntries(func(p *chaos.Plan) *[]chaos.Kill {
-		app := *p.App
-		p.App = &app
-		return &app.Kills
-	})(plan)
-}
-
 // oneTopic makes all clients use a single topic. If a client cannot use that topic, validation
 // rejects the candidate.
 func oneTopic(plan chaos.Plan) (all []chaos.Plan) {
@@ -200,6 +194,14 @@ func withoutSuccession(plan chaos.Plan) []chaos.Plan {
 		return nil
 	}
 	plan.Succession = false
+	return []chaos.Plan{plan}
+}
+
+func withoutConformance(plan chaos.Plan) []chaos.Plan {
+	if plan.Conformance == 0 {
+		return nil
+	}
+	plan.Conformance = 0
 	return []chaos.Plan{plan}
 }
 

@@ -12,6 +12,9 @@
 // them to both Kafka and odradek, and stores the shortest sequence that gets different responses
 // alongside the scripts' recordings.
 //
+// Simulations play the recordings in parts (parts.go), together with scripts that need no recording
+// because they state their expected results: limits, timeouts and restarts (boundary.go).
+//
 // The package talks to brokers only through connections that the caller provides, and imports no
 // broker code.
 package vectors

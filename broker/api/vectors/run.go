@@ -87,24 +87,32 @@ func Run(ctx context.Context, dial Dialer, files fs.FS) (Report, error) {
 		if err := json.Unmarshal(content, &want); err != nil {
 			return report, fmt.Errorf("%s: %w", s.name, err)
 		}
-		steps, playErr := play(ctx, dial, s)
-		got, err := throughJSON(steps)
-		if err != nil {
+		if err := report.compareScript(ctx, dial, s, want); err != nil {
 			return report, err
-		}
-		// The steps before a failure are compared too, because they often explain it.
-		for i := range min(len(got), len(want)) {
-			report.Steps++
-			report.Differences = append(report.Differences, compareStep(s.name, got[i], want[i])...)
-		}
-		switch {
-		case playErr != nil:
-			return report, fmt.Errorf("%s, after %d steps: %w", s.name, len(steps), playErr)
-		case len(got) != len(want):
-			return report, fmt.Errorf("%s: the script has %d steps, but its recording has %d: record it again", s.name, len(got), len(want))
 		}
 	}
 	return report, runKept(ctx, dial, files, &report)
+}
+
+// compareScript plays a script, and adds the differences from its recording to the report.
+func (report *Report) compareScript(ctx context.Context, dial Dialer, s script, want []Step) error {
+	steps, playErr := play(ctx, dial, s)
+	got, err := throughJSON(steps)
+	if err != nil {
+		return err
+	}
+	// The steps before a failure are compared too, because they often explain it.
+	for i := range min(len(got), len(want)) {
+		report.Steps++
+		report.Differences = append(report.Differences, compareStep(s.name, got[i], want[i])...)
+	}
+	switch {
+	case playErr != nil:
+		return fmt.Errorf("%s, after %d steps: %w", s.name, len(steps), playErr)
+	case len(got) != len(want):
+		return fmt.Errorf("%s: the script has %d steps, but its recording has %d: record it again", s.name, len(got), len(want))
+	}
+	return nil
 }
 
 // runKept plays the random sequences that were kept as regression tests.
@@ -177,6 +185,8 @@ type player struct {
 	steps   []Step
 	err     error // the first error that stopped the script
 	guest   *guest
+	// restartBroker is set only in the scripts of a Part that restart the broker.
+	restartBroker func() error
 }
 
 // guest is a second user, with its own connection.

@@ -208,7 +208,7 @@ func (m *roundModel) compareBatch(b modelBatch, left record.Batch, known map[int
 // removal reports whether the round may remove a record, and whether it must.
 func (m *roundModel) removal(b modelBatch, r record.Record) (may, must bool) {
 	horizon, has := b.DeleteHorizonMs()
-	expired := has && horizon <= m.nowMs
+	expired := has && horizon <= m.nowMs && (!m.plan.KeepDeletes || b.NextOffset() <= m.plan.KeepDeletesFrom)
 	switch {
 	case b.IsControl():
 		possibly, certainly := m.isObsolete(b)

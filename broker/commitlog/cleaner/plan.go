@@ -26,6 +26,11 @@ type Plan struct {
 	DirtyBytes int64
 	// Overdue means that some dirty records are older than max.compaction.lag.ms.
 	Overdue bool
+	// KeepDeletes makes the round keep the tombstones and transaction markers at or after
+	// KeepDeletesFrom, even past their delete horizon. They may apply to records that exist outside
+	// this log, in tiered storage.
+	KeepDeletes     bool
+	KeepDeletesFrom int64
 }
 
 // DirtyRatio returns the fraction of the bytes before End that are dirty.

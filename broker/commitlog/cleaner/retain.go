@@ -69,7 +69,7 @@ func (r *round) survivors(batch record.Batch) (kept []record.Record, tombstones 
 		before = each.Offset
 		stays := each.Offset > r.keys.latest
 		if !stays && each.Key != nil {
-			stays = r.keys.get(each.Key) <= each.Offset && (each.Value != nil || !expired)
+			stays = r.keys.get(each.Key) <= each.Offset && (each.Value != nil || !expired || r.keepsDeletes(batch))
 		}
 		if stays {
 			kept = append(kept, each)
@@ -84,7 +84,7 @@ func (r *round) survivors(batch record.Batch) (kept []record.Record, tombstones 
 func (r *round) filterControl(batch record.Batch, discard, keepHeader bool) (record.Batch, error) {
 	horizon, has := batch.DeleteHorizonMs()
 	var kept []record.Record
-	if !discard || !has || horizon > r.options.NowMs {
+	if r.keepsDeletes(batch) || !discard || !has || horizon > r.options.NowMs {
 		for each, err := range batch.Records(decompressedMax) {
 			if err != nil {
 				return nil, fmt.Errorf("batch at %d: %w", batch.BaseOffset(), err)
@@ -93,6 +93,11 @@ func (r *round) filterControl(batch record.Batch, discard, keepHeader bool) (rec
 		}
 	}
 	return r.rebuildBatch(batch, kept, discard && len(kept) > 0, keepHeader)
+}
+
+// keepsDeletes reports whether the batch's tombstones or marker must outlive their delete horizon.
+func (r *round) keepsDeletes(batch record.Batch) bool {
+	return r.plan.KeepDeletes && batch.LastOffset() >= r.plan.KeepDeletesFrom
 }
 
 // neededForProducerState reports whether the batch is needed to restore its producer's sequence or

@@ -77,6 +77,7 @@ func PlanMoves(image *metadata.Image, disks map[int32]balance.Disks, tolerance f
 // partition's replicas have changed, or the topic or a destination node has been pinned (see
 // pins.go).
 func (p *Plan) StartMoves(moves []balance.Move) {
+	defer p.expect(movesStarted(moves))()
 	moving, pinned := map[string][]string{}, pinnedNodes(p.image())
 	for _, move := range moves {
 		topic := p.image().Topic(move.Topic)
@@ -109,6 +110,7 @@ func (p *Plan) SettleMoves(name string, cancels bool) (moving int) {
 	if topic == nil {
 		return 0
 	}
+	defer p.expect(movesSettled(name, cancels))()
 	var left []string
 	listed := p.movingReplicas(name)
 	for _, pair := range listed {

@@ -280,6 +280,7 @@ type departure struct {
 // leave removes a node from all ISRs, and from the ELRs if it may have lost data. It elects new
 // leaders for the partitions that the node led. The node must already be inactive in the image.
 func (p *Plan) leave(id int32, how departure) {
+	defer p.expect(departed(id))()
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if !slices.Contains(partition.Replicas, id) {
@@ -293,10 +294,8 @@ func (p *Plan) leave(id int32, how departure) {
 			if how.lostDisk {
 				c.lostDisk = []int32{id}
 			}
-			if how.fenced {
-				p.commitOrSkip(topic, int32(index), c)
-			} else {
-				p.commit(topic, int32(index), c)
+			if p.commitOrSkip(topic, int32(index), c) && !how.fenced {
+				p.withdraw(topic, int32(index), id, how)
 			}
 		}
 	}

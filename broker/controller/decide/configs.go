@@ -188,7 +188,13 @@ func (p *Plan) checkCombination(resource metadata.ConfigResource, next map[strin
 	case metadata.ResourceGroup:
 		err = layers.CheckGroup(next)
 	case metadata.ResourceTopic:
-		if err = layers.CheckTopic(next); err == nil && next[config.MirrorSource] != "" {
+		if err = layers.CheckTopic(next); err != nil {
+			break
+		}
+		if f := p.checkTiering(resource.Name, next); f != nil {
+			return f
+		}
+		if next[config.MirrorSource] != "" {
 			// A leader with an older release would accept producers' records, and assign different
 			// offsets to the mirrored ones.
 			return p.requireLevel(metadata.Level43, "Mirrors")
@@ -290,6 +296,7 @@ func splitList(text string) []string {
 // setConfigs adds the records that change a resource's configs to next.
 func (p *Plan) setConfigs(resource metadata.ConfigResource, next map[string]string) {
 	old := maps.Clone(p.image().Config(resource))
+	wasTiered := resource.Type == metadata.ResourceTopic && p.topicConfig(resource.Name).Tiered
 	changed := false
 	for _, key := range slices.Sorted(maps.Keys(next)) {
 		if value, ok := old[key]; !ok || value != next[key] {
@@ -302,6 +309,9 @@ func (p *Plan) setConfigs(resource metadata.ConfigResource, next map[string]stri
 			p.add(&metadata.ConfigRecord{Resource: resource, Key: key, Remove: true})
 			changed = true
 		}
+	}
+	if wasTiered && !p.topicConfig(resource.Name).Tiered {
+		p.deactivateTiers(p.image().Topic(resource.Name))
 	}
 	if changed {
 		p.reevaluatePartitions(resource)

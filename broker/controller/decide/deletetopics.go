@@ -46,7 +46,7 @@ func (p *Plan) DeleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRes
 		resp.Topics = append(resp.Topics, result)
 	}
 	for _, id := range found {
-		p.add(&metadata.RemoveTopicRecord{ID: id})
+		p.removeTopic(p.image().TopicByID(id))
 	}
 	return resp
 }

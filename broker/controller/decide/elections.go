@@ -87,6 +87,7 @@ func (p *Plan) electOne(electionType int8, name string, index int32) *failure {
 // Rebalance moves leaderships back to the preferred leaders that are able to lead, and returns how
 // many it moved.
 func (p *Plan) Rebalance() int {
+	defer p.expect(effect.rebalanced)()
 	moved := 0
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {

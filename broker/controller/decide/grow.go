@@ -26,6 +26,7 @@ func (p *Plan) growTopic(resource metadata.ConfigResource) {
 	if err != nil || resource.Type != metadata.ResourceTopic {
 		return
 	}
+	defer p.expect(grown(resource.Name, goal))()
 	nodes := byRack(p.image(), true)
 	topic := p.image().Topic(resource.Name)
 	reached := true
@@ -48,7 +49,9 @@ func (p *Plan) growTopic(resource metadata.ConfigResource) {
 			preferred := index % len(target)
 			c := p.change(topic, partition)
 			retarget(c, slices.Concat(target[preferred:], target[:preferred]))
-			p.commit(topic, int32(index), c)
+			if p.commitOrSkip(topic, int32(index), c) {
+				reached = false
+			}
 		}
 	}
 	if reached {

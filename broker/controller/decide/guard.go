@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"math"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
@@ -31,20 +33,46 @@ func (p *Plan) Guard(decision func()) error {
 
 // commitOrSkip is like commit, but a violation leaves only this partition unchanged, and the rest of
 // the decision stands. Otherwise one partition could prevent the failover of all others. It must be
-// safe to omit the change.
-func (p *Plan) commitOrSkip(topic *metadata.Topic, index int32, c *partitionChange) {
+// safe to omit the change. It reports whether the change was skipped.
+func (p *Plan) commitOrSkip(topic *metadata.Topic, index int32, c *partitionChange) (skipped bool) {
 	if p.violation != nil {
-		return
+		return false
 	}
 	p.skipping = true
 	p.commit(topic, index, c)
-	if p.violation != nil {
+	if skipped = p.violation != nil; skipped {
 		p.skipped = append(p.skipped, p.violation)
 	}
 	p.skipping, p.violation = false, nil
+	return skipped
 }
 
-// Skipped returns the violations for which single partitions were left unchanged.
+// withdraw replaces a skipped change that had to remove a node from a partition. It takes away the
+// node's leadership and ISR membership, and whatever else the node must not keep after losing
+// records. It elects no leader and shares no code with partitionChange, which has just failed.
+func (p *Plan) withdraw(topic *metadata.Topic, index, id int32, how departure) {
+	old := topic.Partition(index)
+	next := *old
+	next.ISR = without(old.ISR, []int32{id})
+	if how.lostData {
+		next.ELR = without(old.ELR, []int32{id})
+	}
+	if old.Leader == id {
+		next.Leader, next.LastKnownLeader = metadata.NoLeader, id
+	}
+	if next.LastKnownLeader == id && (how.lostDisk || len(next.ISR) > 0) {
+		next.LastKnownLeader = metadata.NoLeader
+	}
+	if next.Equal(old) {
+		return
+	}
+	if next.PartitionEpoch++; next.LeaderEpoch < math.MaxInt32 {
+		next.LeaderEpoch++
+	}
+	p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: index, Partition: next})
+}
+
+// Skipped returns the violations for which changes of single partitions were left out.
 func (p *Plan) Skipped() []error { return p.skipped }
 
 // Decide is like Handle, but runs inside Guard, and also checks that the response matches the

@@ -3,11 +3,13 @@ package decide
 import (
 	"errors"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/balance"
 	"odradek/broker/metadata"
 	"odradek/internal/base/invariant"
 	"odradek/internal/base/invariant/strict"
@@ -78,6 +80,17 @@ func TestGuardRejectsOnlyTheViolatingDecision(t *testing.T) {
 		}},
 		{"broker epoch is reused", "controller/registration", func(p *Plan) { p.add(&metadata.BrokerRecord{Broker: *p.image().Brokers[3]}) }},
 		{"config of an unknown topic", "controller/config-of-existing-topic", func(p *Plan) { p.pinTopic("unknown") }},
+		{"rollback keeps the ISRs", "controller/postcondition", func(p *Plan) { p.expect(effect.distrusted)() }},
+		{"floor is ignored", "controller/postcondition", func(p *Plan) { p.expect(raisedTo(Floor{LeaderEpoch: 9}))() }},
+		{"topic does not grow", "controller/postcondition", func(p *Plan) { p.expect(grown("t", 4))() }},
+		{"pinned topic is moved", "controller/postcondition", func(p *Plan) {
+			defer p.expect(movesStarted([]balance.Move{{Topic: "t", From: []int32{1, 2, 3}, To: []int32{1, 2, 4}}}))()
+			commitChange(func(c *partitionChange) { retarget(c, []int32{1, 2, 4}) })(p)
+		}},
+		{"another node leaves the ISR", "controller/postcondition", func(p *Plan) {
+			defer p.expect(departed(3))()
+			commitChange(func(c *partitionChange) { c.targetISR = []int32{1} })(p)
+		}},
 		{"record contradicts the image", "controller/record-applies", func(p *Plan) { p.add(&metadata.RemoveTopicRecord{}) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -138,6 +151,24 @@ func TestViolatingPartitionDoesNotKeepNodeFenced(t *testing.T) {
 	}
 }
 
+func TestViolatingPartitionDoesNotBlockRegistration(t *testing.T) {
+	w := guardedWorld(t)
+	w.createOn(t, "u", 1, 2)
+	w.overwrite(t, "t", func(p *metadata.Partition) { p.LeaderEpoch = math.MaxInt32 })
+	strict.Expect(t, "controller/record-applies")
+	req := w.registration(1, clean)
+	req.PreviousBrokerEpoch = -1 // it may have lost records
+	p := NewPlan(w.image, w.settings, w.random)
+	resp, err := p.Decide(req)
+	if err != nil || resp.(*kmsg.BrokerRegistrationResponse).ErrorCode != 0 || len(p.Skipped()) != 1 {
+		t.Fatalf("the registration returned %+v and %v, and skipped %v; want success with one skipped partition", resp, err, p.Skipped())
+	}
+	got, other := p.Image().Topics["t"].Partitions[0], p.Image().Topics["u"].Partitions[0]
+	if got.Leader != metadata.NoLeader || !slices.Equal(got.ISR, []int32{2}) || len(got.ELR) > 0 || other.Leader != 2 {
+		t.Errorf("t = %s, u = %s; want t without a leader and without node 1, and u led by node 2", describe(got), describe(other))
+	}
+}
+
 // An earlier release may have written a state that today's rules don't produce. It must not keep a
 // node from being fenced.
 func TestMalformedPartitionCanStillChange(t *testing.T) {
@@ -156,6 +187,16 @@ func TestResponseThatContradictsTheRecordsIsAViolation(t *testing.T) {
 	for _, req := range []kmsg.Request{
 		w.registration(3, clean), w.heartbeat(3), w.alter(1, "t", 1), w.assignment(2, "t", "lose"), reassignment("t", []int32{1, 2, 4}, true),
 		createRequest("u", 1, 1), deletion, setConfig(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}, "retention.ms", "1"),
+		&kmsg.UnregisterBrokerRequest{BrokerID: 4},
+		&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t", Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "retention.ms", Value: new("1")}},
+		}}},
+		&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{{
+			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user"}}, Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1}},
+		}}},
+		&kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+			{Name: "alice", Mechanism: metadata.ScramSHA256, Iterations: 4096, SaltedPassword: []byte{1}},
+		}},
 	} {
 		t.Run(kmsg.NameForKey(req.Key()), func(t *testing.T) {
 			resp, err := NewPlan(w.image, w.settings, w.random).Decide(req)
@@ -167,6 +208,19 @@ func TestResponseThatContradictsTheRecordsIsAViolation(t *testing.T) {
 				t.Errorf("the response %+v passes without any records, want a violation", resp)
 			}
 		})
+	}
+}
+
+func TestUnevenPlacementIsADefect(t *testing.T) {
+	e := effect{before: guardedWorld(t).image}
+	for _, replicas := range [][][]int32{{{1, 3}}, {{1}}, {{1, 2}, {1, 4}}, {{1, 2}, {2, 4}, {4, 1}, {1, 2}}} {
+		var partitions []*metadata.Partition
+		for _, each := range replicas {
+			partitions = append(partitions, &metadata.Partition{Replicas: each})
+		}
+		if e.placement(partitions, 2) == "" {
+			t.Errorf("the placement %v on the active nodes 1, 2 and 4 passes, want a defect", replicas)
+		}
 	}
 }
 

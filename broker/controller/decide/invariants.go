@@ -30,6 +30,14 @@ func (p *Plan) checkRecord(record metadata.Record) error {
 		if defect := transitionDefect(image, old, &r.Partition); defect != "" {
 			return invariant.Violated("controller/partition-transition", "%s-%d: %s: from %+v to %+v", topic.Name, r.Index, defect, old, r.Partition)
 		}
+	case *metadata.TierRecord:
+		topic, old := image.TopicByID(r.TopicID), image.Tier(r.TopicID, r.Index)
+		if topic == nil {
+			return nil // the builder rejects it
+		}
+		if defect := tierTransitionDefect(old, r.Tier, p.topicConfig(topic.Name).Tiered); defect != "" {
+			return invariant.Violated("controller/tier-transition", "%s-%d: %s: from %+v to %+v", topic.Name, r.Index, defect, old, r.Tier)
+		}
 	case *metadata.BrokerRecord:
 		if defect := p.registrationDefect(&r.Broker); defect != "" {
 			return invariant.Violated("controller/registration", "%s: from %+v to %+v", defect, image.Brokers[r.Broker.ID], r.Broker)
@@ -247,6 +255,9 @@ func (p *Plan) checkLeftISRs(node int32) error {
 // checkProducerIDs checks that a response grants exactly the producer IDs that the request's
 // records have marked as allocated. first is the image's NextProducerID before the request.
 func (p *Plan) checkProducerIDs(resp kmsg.Response, first int64) error {
+	if _, restores := resp.(*kmsg.CreateTopicsResponse); restores {
+		return nil // a restored topic skips IDs: see effect.restoredAsRequested
+	}
 	start, count, granted := first, int64(0), false
 	if block, ok := resp.(*kmsg.AllocateProducerIDsResponse); ok && block.ErrorCode == 0 {
 		start, count, granted = block.ProducerIDStart, int64(block.ProducerIDLen), true

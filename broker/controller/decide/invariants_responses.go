@@ -2,6 +2,7 @@ package decide
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,32 +29,62 @@ func (p *Plan) checkResponse(req kmsg.Request, resp kmsg.Response, before *metad
 	e, defect := effect{before, p.image(), &p.settings}, ""
 	switch req := req.(type) {
 	case *kmsg.BrokerRegistrationRequest:
-		defect = e.registration(req, resp.(*kmsg.BrokerRegistrationResponse))
+		defect = firstDefect(req, resp, e.registration, e.nodeAsRequested)
 	case *kmsg.BrokerHeartbeatRequest:
-		defect = e.heartbeat(req, resp.(*kmsg.BrokerHeartbeatResponse))
+		defect = firstDefect(req, resp, e.heartbeat)
 	case *kmsg.UnregisterBrokerRequest:
-		if e.after.Brokers[req.BrokerID] != nil {
-			defect = "the node is still registered"
-		}
+		defect = firstDefect(req, resp, e.unregistration)
 	case *kmsg.AlterPartitionRequest:
-		defect = e.isrChanges(req, resp.(*kmsg.AlterPartitionResponse))
+		defect = firstDefect(req, resp, e.isrChanges)
 	case *kmsg.AssignReplicasToDirsRequest:
-		defect = e.lostReplicas(req, resp.(*kmsg.AssignReplicasToDirsResponse))
+		defect = firstDefect(req, resp, e.lostReplicas, e.directoryReports)
+	case *kmsg.ElectLeadersRequest:
+		defect = firstDefect(req, resp, e.elections)
 	case *kmsg.AlterPartitionAssignmentsRequest:
-		defect = e.reassignments(req, resp.(*kmsg.AlterPartitionAssignmentsResponse))
+		defect = firstDefect(req, resp, e.reassignments, e.reassignmentResults)
+	case *kmsg.ListPartitionReassignmentsRequest:
+		defect = firstDefect(req, resp, e.listedReassignments)
 	case *kmsg.CreateTopicsRequest:
-		defect = e.createdTopics(req, resp.(*kmsg.CreateTopicsResponse))
+		defect = firstDefect(req, resp, e.createdTopics, e.topicsAsRequested, e.restoredAsRequested)
 	case *kmsg.CreatePartitionsRequest:
-		defect = e.createdPartitions(req, resp.(*kmsg.CreatePartitionsResponse))
+		defect = firstDefect(req, resp, e.createdPartitions, e.partitionsAsRequested)
 	case *kmsg.DeleteTopicsRequest:
-		defect = e.deletedTopics(resp.(*kmsg.DeleteTopicsResponse))
+		defect = cmp.Or(e.deletedTopics(resp.(*kmsg.DeleteTopicsResponse)), e.deletionsAsRequested(req))
 	case *kmsg.IncrementalAlterConfigsRequest:
-		defect = e.configChanges(req, resp.(*kmsg.IncrementalAlterConfigsResponse))
+		defect = firstDefect(req, resp, e.configChanges, e.configIncrements)
+	case *kmsg.AlterConfigsRequest:
+		defect = firstDefect(req, resp, e.configReplacements)
+	case *kmsg.UpdateFeaturesRequest:
+		defect = firstDefect(req, resp, e.featureUpdates)
+	case *kmsg.AlterClientQuotasRequest:
+		defect = firstDefect(req, resp, e.quotaChanges)
+	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		defect = firstDefect(req, resp, e.credentialChanges)
+	case *kmsg.CreateACLsRequest:
+		defect = firstDefect(req, resp, e.createdACLs)
+	case *kmsg.DeleteACLsRequest:
+		defect = firstDefect(req, resp, e.deletedACLs)
+	case *TierRequest:
+		defect = firstDefect(req, resp, e.tierChange)
+	case *kmsg.AddRaftVoterRequest:
+		defect = e.voterChange(true, req.VoterID, req.VoterDirectoryID, &req.UnknownTags, resp.(*kmsg.AddRaftVoterResponse).ErrorCode)
+	case *kmsg.RemoveRaftVoterRequest:
+		defect = e.voterChange(false, req.VoterID, req.VoterDirectoryID, &req.UnknownTags, resp.(*kmsg.RemoveRaftVoterResponse).ErrorCode)
 	}
 	if defect != "" {
 		return invariant.Violated("controller/response", "%s: %s", kmsg.NameForKey(req.Key()), defect)
 	}
 	return nil
+}
+
+// firstDefect runs checks in order, so that each may rely on what the previous ones have verified.
+func firstDefect[Req kmsg.Request, Resp kmsg.Response](req Req, resp kmsg.Response, checks ...func(Req, Resp) string) string {
+	for _, check := range checks {
+		if defect := check(req, resp.(Resp)); defect != "" {
+			return defect
+		}
+	}
+	return ""
 }
 
 // isCurrent reports whether a request comes from the process that is registered under a node ID.
@@ -211,8 +242,8 @@ func (e effect) reassignments(req *kmsg.AlterPartitionAssignmentsRequest, resp *
 func (e effect) createdTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) string {
 	created := 0
 	for _, result := range resp.Topics {
-		if result.ErrorCode != 0 || req.ValidateOnly {
-			continue
+		if result.ErrorCode != 0 || req.ValidateOnly || e.before.TopicByID(result.TopicID) != nil {
+			continue // the last case is a repeated restore
 		}
 		created++
 		topic := e.after.Topic(result.Topic)

@@ -49,6 +49,8 @@ type Settings struct {
 	// explains the reports and the two timeouts.
 	Logs                                    func(node int32, topic metadata.UUID, index int32) *ReplicaLog
 	RecoveryTimeout, UncleanRecoveryTimeout time.Duration
+	// Now is the time that is recorded in the tombstones of deleted topics.
+	Now time.Time
 }
 
 // Plan accumulates the records of one batch.
@@ -142,6 +144,8 @@ func (p *Plan) Handle(req kmsg.Request) kmsg.Response {
 		return p.AddRaftVoter(req)
 	case *kmsg.RemoveRaftVoterRequest:
 		return p.RemoveRaftVoter(req)
+	case *TierRequest:
+		return p.changeTier(req)
 	}
 	return nil
 }
@@ -155,7 +159,7 @@ var handled = []kmsg.Key{
 	kmsg.AssignReplicasToDirs,
 	kmsg.UpdateFeatures, kmsg.AlterUserSCRAMCredentials, kmsg.CreateDelegationToken, kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken, kmsg.CreateACLs, kmsg.DeleteACLs,
 	kmsg.AlterClientQuotas, kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments,
-	kmsg.AddRaftVoter, kmsg.RemoveRaftVoter,
+	kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.Key(TierKey),
 }
 
 // NameCluster sets the ID and the initial feature levels of a new cluster. It does nothing if the
@@ -192,7 +196,8 @@ func (p *Plan) add(record metadata.Record) {
 		return
 	}
 	p.records = append(p.records, record)
-	if _, isConfig := record.(*metadata.ConfigRecord); isConfig {
+	switch record.(type) {
+	case *metadata.ConfigRecord, *metadata.RemoveTopicRecord:
 		p.topics = nil
 	}
 }
@@ -205,7 +210,7 @@ func (p *Plan) newUUID() (id metadata.UUID) {
 		id[8] = id[8]&0x3f | 0x80 // variant RFC 9562
 		// Like Kafka, skip IDs whose base64 form starts with a dash, which its tools would parse as
 		// a flag.
-		if id[0]>>2 != 62 && p.image().TopicByID(id) == nil {
+		if id[0]>>2 != 62 && p.image().TopicByID(id) == nil && p.image().DeletedTopic(id) == nil {
 			return id
 		}
 	}

@@ -38,6 +38,7 @@ func (f Floor) Max(other Floor) Floor {
 
 // RaiseTo raises the leader epochs of all partitions and the next producer ID to a floor.
 func (p *Plan) RaiseTo(floor Floor) {
+	defer p.expect(raisedTo(floor))()
 	if next := min(floor.ProducerID, producerIDFloorMax); next > p.image().NextProducerID {
 		p.add(&metadata.ProducerIDsRecord{Next: next})
 	}
@@ -64,6 +65,7 @@ const lostElectionsMax = 1000
 // Each partition later gets a leader by comparing the logs of all replicas (see recovery.go). Its
 // leader epoch skips ahead, past any epoch that the lost metadata may have used.
 func (p *Plan) DistrustISRs() {
+	defer p.expect(effect.distrusted)()
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			next := *partition

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/broker/sasl"
+	"odradek/internal/protocol/restored"
 )
 
 // Kafka's bounds on the iteration count, for both mechanisms. Fewer iterations are too weak, and
@@ -90,21 +91,29 @@ func checkUpsertion(want *kmsg.AlterUserSCRAMCredentialsRequestUpsertion) *failu
 	if f := checkScramUser(want.Name, want.Mechanism); f != nil {
 		return f
 	}
-	switch {
+	switch keys, err := restored.KeysOf(want); {
+	case err != nil:
+		return failf(kerr.InvalidRequest, "%s", err.Error())
 	case max(len(want.Name), len(want.Salt)) > textMax:
 		return failf(kerr.UnacceptableCredential, "Username or salt is longer than %d bytes", textMax)
 	case want.Iterations < scramIterationsMin:
 		return failf(kerr.UnacceptableCredential, "Too few iterations")
 	case want.Iterations > scramIterationsMax:
 		return failf(kerr.UnacceptableCredential, "Too many iterations")
+	case keys != nil:
+		return checkRestoredKeys(want, keys)
 	case len(want.SaltedPassword) == 0:
 		return failf(kerr.UnknownServerError, "The salted password is empty") // Kafka's error code
 	}
 	return nil
 }
 
-// credentialOf derives the stored credential from a salted password.
+// credentialOf derives the stored credential of a valid upsertion from its salted password, or from
+// its restored keys.
 func credentialOf(want *kmsg.AlterUserSCRAMCredentialsRequestUpsertion) metadata.ScramCredential {
+	if keys, _ := restored.KeysOf(want); keys != nil {
+		return metadata.ScramCredential{Salt: want.Salt, StoredKey: keys.StoredKey, ServerKey: keys.ServerKey, Iterations: want.Iterations}
+	}
 	hash := sasl.SHA256
 	if want.Mechanism == metadata.ScramSHA512 {
 		hash = sasl.SHA512

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/restored"
 )
 
 const (
@@ -67,9 +68,20 @@ type newTopic struct {
 	name        string
 	assignments [][]int32
 	configs     map[string]string
+	restored    *restored.Topic // nil for an ordinary topic
 }
 
 func (p *Plan) newTopic(want *kmsg.CreateTopicsRequestTopic) (*newTopic, *failure) {
+	switch state, err := restored.TopicOf(want); {
+	case err != nil:
+		return nil, failf(kerr.InvalidRequest, "%s", err.Error())
+	case state != nil:
+		return p.restoredTopic(*want, state)
+	}
+	return p.ordinaryTopic(want)
+}
+
+func (p *Plan) ordinaryTopic(want *kmsg.CreateTopicsRequestTopic) (*newTopic, *failure) {
 	if f := checkTopicName(want.Topic); f != nil {
 		return nil, f
 	}
@@ -88,6 +100,9 @@ func (p *Plan) newTopic(want *kmsg.CreateTopicsRequestTopic) (*newTopic, *failur
 			return nil, failf(kerr.InvalidConfig, "%s", err.Error())
 		}
 		topic.configs[c.Name] = *c.Value
+	}
+	if f := p.tierByDefault(want.Topic, topic.configs); f != nil {
+		return nil, f
 	}
 	f := p.checkCombination(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: want.Topic}, topic.configs)
 	if f != nil {
@@ -209,13 +224,21 @@ func (p *Plan) checkAssignment(index int32, replicas []int32, factor int) *failu
 }
 
 func (p *Plan) create(topic *newTopic) metadata.UUID {
-	id := p.newUUID()
+	var id metadata.UUID
+	if topic.restored == nil {
+		id = p.newUUID()
+	} else if id = topic.restored.ID; p.image().TopicByID(id) != nil {
+		return id // a retry
+	}
 	p.add(&metadata.TopicRecord{ID: id, Name: topic.name})
 	resource := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic.name}
 	for _, key := range slices.Sorted(maps.Keys(topic.configs)) {
 		p.add(&metadata.ConfigRecord{Resource: resource, Key: key, Value: topic.configs[key]})
 	}
 	p.addPartitions(id, 0, topic.assignments)
+	if topic.restored != nil {
+		p.restoreState(topic.restored)
+	}
 	p.growTopic(resource) // nodes may have joined since the sender counted them
 	return id
 }

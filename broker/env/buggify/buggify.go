@@ -36,9 +36,13 @@ const (
 	LateMarkers Point = "late-markers"
 	// SkipSnapshot: a segment gets no producer snapshot, as if the log had very many producers.
 	SkipSnapshot Point = "skip-snapshot"
+	// LoseTierCommit: the response to a change of a partition's tier is lost after it was applied.
+	LoseTierCommit Point = "lose-tier-commit"
+	// SmallPages: a manifest moves its segments to pages, as if there were very many.
+	SmallPages Point = "small-pages"
 )
 
 // Points returns all points.
 func Points() []Point {
-	return []Point{RollEarly, RefuseAppend, ForsakeAppend, SipFetched, FetchLittle, SkipHeartbeat, LateMetadata, LateSync, SlowCompaction, LateMarkers, SkipSnapshot}
+	return []Point{RollEarly, RefuseAppend, ForsakeAppend, SipFetched, FetchLittle, SkipHeartbeat, LateMetadata, LateSync, SlowCompaction, LateMarkers, SkipSnapshot, LoseTierCommit, SmallPages}
 }

@@ -143,6 +143,10 @@ const (
 	// TransactionUnrecorded: all partitions of a transaction have its marker, but the coordinator
 	// has not written the Complete record yet.
 	TransactionUnrecorded Probe = "transaction-unrecorded"
+	// ManifestSaved: a new manifest and its segments are in the object store, but not committed.
+	ManifestSaved Probe = "manifest-saved"
+	// ManifestCommitted: a manifest is committed, and the objects that it replaces still exist.
+	ManifestCommitted Probe = "manifest-committed"
 )
 
 // Probes returns all probes.
@@ -155,5 +159,6 @@ func Probes() []Probe {
 		LeaderBegan, ISRChangeSent, ReassignmentUnderWay, ReassignmentDecided, LogStartMoved, TruncationBegun, SegmentRolled, SegmentsHalfReplaced,
 		ReplicaHalfMoved, ReplicaHalfDeleted, ControllerBegan, NodeFenced, NodeLeaving, SnapshotHalfWritten, MetadataCut, CoordinatorAppended,
 		CoordinatorReplayed, GroupRebalancing, GroupAwaitsAssignment, PartitionsRevoked, TransactionDecided, MarkersHalfWritten, TransactionUnrecorded,
+		ManifestSaved, ManifestCommitted,
 	}
 }

@@ -16,8 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
+	"odradek/internal/operate"
 )
 
 // topicReports holds the filters of --describe. The zero value shows everything.
@@ -41,6 +43,9 @@ type describedPartition struct {
 	kadm.PartitionDetail
 	AddingReplicas, RemovingReplicas []int32
 	EligibleLeaders, LastKnownLeader []int32 // nil when not known (KIP-966)
+	// These are set only for a tiered partition, and only if they are known. LocalStartOffset is the
+	// first offset on the leader's disk.
+	TieredBytes, LocalStartOffset *int64 `json:",omitempty"`
 }
 
 // replicationFactor leaves out replicas that a reassignment adds.
@@ -94,9 +99,17 @@ func (p describedPartition) line() string {
 		line += fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s", cmdutil.JoinIDs(p.AddingReplicas), cmdutil.JoinIDs(p.RemovingReplicas))
 	}
 	if p.EligibleLeaders == nil {
-		return line + "\tElr: N/A\tLastKnownElr: N/A"
+		line += "\tElr: N/A\tLastKnownElr: N/A"
+	} else {
+		line += fmt.Sprintf("\tElr: %s\tLastKnownElr: %s", cmdutil.JoinIDs(p.EligibleLeaders), cmdutil.JoinIDs(p.LastKnownLeader))
 	}
-	return line + fmt.Sprintf("\tElr: %s\tLastKnownElr: %s", cmdutil.JoinIDs(p.EligibleLeaders), cmdutil.JoinIDs(p.LastKnownLeader))
+	if p.TieredBytes != nil {
+		line += fmt.Sprintf("\tTieredBytes: %d", *p.TieredBytes)
+	}
+	if p.LocalStartOffset != nil {
+		line += fmt.Sprintf("\tLocalStartOffset: %d", *p.LocalStartOffset)
+	}
+	return line
 }
 
 // describeTopics collects the output for the topics that pass the filters.
@@ -133,7 +146,43 @@ func (o topicOptions) describeTopics(ctx context.Context, client *kgo.Client, fo
 			topics = append(topics, t)
 		}
 	}
+	addTiers(ctx, client, topics)
 	return topics, nil
+}
+
+// addTiers fills in the state of tiered partitions. It omits what it can't query, and the offsets
+// of topics with a leaderless partition, for which the client would wait.
+func addTiers(ctx context.Context, client *kgo.Client, topics []describedTopic) {
+	var tiered kadm.TopicsSet
+	var online []string
+	for _, t := range topics {
+		if !strings.EqualFold(t.Configs[config.RemoteStorage], "true") {
+			continue
+		}
+		tiered.Add(t.Topic, slices.Collect(maps.Keys(t.Partitions))...)
+		if !slices.ContainsFunc(t.TopicDetail.Partitions.Sorted(), func(p kadm.PartitionDetail) bool { return p.Leader < 0 }) {
+			online = append(online, t.Topic)
+		}
+	}
+	if len(tiered) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, remote.QueryTimeout)
+	defer cancel()
+	var starts kadm.ListedOffsets
+	if len(online) > 0 {
+		starts, _ = kadm.NewClient(client).ListLocalLogStartOffsets(ctx, online...)
+	}
+	sizes := operate.PartitionSizes(ctx, client, tiered)
+	for _, t := range topics {
+		for index, p := range t.Partitions {
+			p.TieredBytes = sizes[t.Topic][index].Tiered
+			if start, ok := starts.Lookup(t.Topic, index); ok && start.Err == nil {
+				p.LocalStartOffset = &start.Offset
+			}
+			t.Partitions[index] = p
+		}
+	}
 }
 
 // addConfigs fills in the topic's configuration. It can fail, because a user may be allowed to

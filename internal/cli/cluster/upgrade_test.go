@@ -18,7 +18,7 @@ func TestShowUpgrade(t *testing.T) {
 			[]string{"1     running  4.2 to 4.3\n", "2     running  4.2\n", "3     down     unknown\n", "is 4.2.", "which brings ACLs, mirrors, and voters that change by request, first start the new release on: node 2, 3."}},
 		{"ready", upgradeStatus{old, fresh, []upgradeNode{{1, old, fresh}}}, []string{"can go back to the release of 4.2", "odradek cluster upgrade finalize"}},
 		{"finalized", upgradeStatus{fresh, fresh, []upgradeNode{{1, old, fresh}}}, []string{"is 4.3.", "nothing to finalize"}},
-		{"a release that this program doesn't know", upgradeStatus{fresh, fresh + 1, []upgradeNode{{1, old, fresh + 1}}}, []string{"4.2 to level 31", "features that this program doesn't know"}},
+		{"a release that this program doesn't know", upgradeStatus{98, 99, []upgradeNode{{1, old, 99}}}, []string{"4.2 to level 99", "features that this program doesn't know"}},
 	} {
 		var out strings.Builder
 		if err := c.status.show(&out); err != nil {

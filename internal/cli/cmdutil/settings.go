@@ -27,7 +27,7 @@ func ParseSettings(flag string, pairs []string) (settings []config.Property, err
 
 // secretFlags lists the flags after which a stray argument may be a secret. Either the flag's value
 // can contain a secret, or a user might type a password after it.
-var secretFlags = []string{"set", "add-scram", "add-config", "command-property", "user"}
+var secretFlags = []string{"set", "add-scram", "add-config", "command-property", "store-property", "to-store-property", "user"}
 
 // NoStraySecret rejects positional arguments if one of secretFlags is set. Such an argument may be
 // part of a secret that the shell has split at a space, so the error does not include it.

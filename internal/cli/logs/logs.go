@@ -3,6 +3,7 @@ package logs
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,7 +21,7 @@ import (
 func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "log",
-		Short: "Inspect the files of a data directory: dump, verify or summarize them",
+		Short: "Inspect the files of a data directory, or tiered segments: dump, verify or summarize them",
 	}
 	command.AddCommand(logDumpCommand(), logVerifyCommand(), logStatCommand())
 	return command
@@ -31,20 +32,64 @@ func Command() *cobra.Command {
 type logPaths struct {
 	files  []string
 	output cmdutil.Format
+	tiered tieredFlags
 }
 
 func (p *logPaths) flags(command *cobra.Command) {
 	command.Flags().StringSliceVar(&p.files, "files", nil, "files and directories, FILE,…; the same as giving them as arguments")
+	p.tiered.add(command)
 	cmdutil.OutputFlag(command.Flags(), &p.output)
 	command.Flags().Lookup("output").Usage = "output format: text, or json with one object per line"
 }
 
-func (p *logPaths) all(args []string) ([]string, error) {
+// input is something that `odradek log` can read.
+type input interface {
+	fmt.Stringer
+	dump(o inspect.DumpOptions, emit func(inspect.Item) error) error
+	verify() (*inspect.Report, error)
+	stat(emit func(inspect.Item) error) error
+}
+
+func (p *logPaths) all(ctx context.Context, args []string) ([]input, error) {
 	paths := append(append([]string{}, args...), p.files...)
 	if len(paths) == 0 {
-		return nil, errors.New("no path given: name a file, a partition's directory or a data directory")
+		return nil, errors.New("no path given: name a file, a partition's directory, a data directory, or an object store's URL")
 	}
-	return paths, nil
+	if err := p.tiered.check(paths); err != nil {
+		return nil, err
+	}
+	var inputs []input
+	for _, path := range paths {
+		if isURL(path) {
+			partitions, err := p.tiered.partitions(ctx, path)
+			if err != nil {
+				return nil, err
+			}
+			inputs = append(inputs, partitions...)
+		} else if objects := objectFiles(path); len(objects) > 0 {
+			inputs = append(inputs, objects...)
+		} else {
+			inputs = append(inputs, localPath(path))
+		}
+	}
+	return inputs, nil
+}
+
+// localPath is a file or directory of a node.
+type localPath string
+
+func (p localPath) String() string { return strings.TrimRight(string(p), "/") }
+
+func (p localPath) dump(o inspect.DumpOptions, emit func(inspect.Item) error) error {
+	return inspect.Dump(osenv.ReadOnlyDisk(), string(p), o, emit)
+}
+
+func (p localPath) verify() (*inspect.Report, error) {
+	return inspect.Verify(osenv.ReadOnlyDisk(), string(p))
+}
+
+func (p localPath) stat(emit func(inspect.Item) error) error {
+	return inspect.Stat(osenv.ReadOnlyDisk(), string(p), emit)
 }
 
 // printer returns a function that prints an item in the format of --output.
@@ -68,7 +113,8 @@ func logDumpCommand() *cobra.Command {
 		Use:   "dump PATH…",
 		Short: "Print the contents of log files, in the format of kafka-dump-log",
 		Example: "  odradek log dump --print-data-log DIR/greetings-0/00000000000000000000.log\n" +
-			"  odradek log dump --offsets-decoder DIR/__consumer_offsets-0\n  odradek log dump --cluster-metadata-decoder DIR/__cluster_metadata",
+			"  odradek log dump --offsets-decoder DIR/__consumer_offsets-0\n  odradek log dump --cluster-metadata-decoder DIR/__cluster_metadata\n" +
+			"  odradek log dump --print-data-log --topic greetings --partition 0 s3://bucket/prefix",
 	}
 	paths.flags(command)
 	flags := command.Flags()
@@ -81,7 +127,7 @@ func logDumpCommand() *cobra.Command {
 	flags.Int64Var(&o.MaxBytes, "max-bytes", 0, "print only this many bytes of each segment; 0: all")
 	command.MarkFlagsMutuallyExclusive("offsets-decoder", "transaction-log-decoder", "cluster-metadata-decoder")
 	command.RunE = func(command *cobra.Command, args []string) error {
-		names, err := paths.all(args)
+		inputs, err := paths.all(command.Context(), args)
 		if err != nil {
 			return err
 		}
@@ -95,8 +141,8 @@ func logDumpCommand() *cobra.Command {
 		}
 		out := bufio.NewWriterSize(command.OutOrStdout(), 1<<20)
 		print := paths.printer(out)
-		for _, name := range names {
-			if err := inspect.Dump(osenv.ReadOnlyDisk(), name, o, func(item inspect.Item) error { return print(item) }); err != nil {
+		for _, in := range inputs {
+			if err := in.dump(o, func(item inspect.Item) error { return print(item) }); err != nil {
 				return errors.Join(err, out.Flush())
 			}
 		}
@@ -114,14 +160,14 @@ func logVerifyCommand() *cobra.Command {
 	}
 	paths.flags(command)
 	command.RunE = func(command *cobra.Command, args []string) error {
-		names, err := paths.all(args)
+		inputs, err := paths.all(command.Context(), args)
 		if err != nil {
 			return err
 		}
 		out := command.OutOrStdout()
 		problems := 0
-		for _, name := range names {
-			report, err := inspect.Verify(osenv.ReadOnlyDisk(), name)
+		for _, in := range inputs {
+			report, err := in.verify()
 			if err != nil {
 				return err
 			}
@@ -138,7 +184,7 @@ func logVerifyCommand() *cobra.Command {
 			for _, problem := range report.Problems {
 				fmt.Fprintln(out, problem)
 			}
-			fmt.Fprintf(out, "%s: %s\n", strings.TrimRight(name, "/"), report.Line())
+			fmt.Fprintf(out, "%s: %s\n", in, report.Line())
 		}
 		if problems > 0 {
 			return cmdutil.ExitError{Code: 1}
@@ -153,17 +199,17 @@ func logStatCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "stat PATH…",
 		Short:   "Print sizes, offsets and record counts of segments and partitions, from their batch headers",
-		Example: "  odradek log stat DIR\n  odradek log stat --output json DIR/greetings-0",
+		Example: "  odradek log stat DIR\n  odradek log stat --output json DIR/greetings-0\n  odradek log stat --topic greetings s3://bucket/prefix",
 	}
 	paths.flags(command)
 	command.RunE = func(command *cobra.Command, args []string) error {
-		names, err := paths.all(args)
+		inputs, err := paths.all(command.Context(), args)
 		if err != nil {
 			return err
 		}
 		print := paths.printer(command.OutOrStdout())
-		for _, name := range names {
-			if err := inspect.Stat(osenv.ReadOnlyDisk(), name, func(item inspect.Item) error { return print(item) }); err != nil {
+		for _, in := range inputs {
+			if err := in.stat(func(item inspect.Item) error { return print(item) }); err != nil {
 				return err
 			}
 		}

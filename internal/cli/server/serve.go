@@ -297,6 +297,10 @@ func valueOf(properties []config.Property, names ...string) string {
 
 // serve runs a broker until it fails, or until ctx is done and it has shut down gracefully.
 func serve(ctx context.Context, program Program, environment env.Env, static *config.Static, clusterID string, logger *slog.Logger) error {
+	objects, err := openStore(static.Node(), logger)
+	if err != nil {
+		return err
+	}
 	node := newHTTPPort(program, static.Node(), logger)
 	served, err := node.open(environment.Net)
 	if err != nil {
@@ -305,7 +309,7 @@ func serve(ctx context.Context, program Program, environment env.Env, static *co
 	defer served.Close()
 	failed := make(chan error, 1) // The first failure ends the process, so later ones are dropped.
 	b, err := broker.Start(broker.Options{
-		Env: environment, Static: static, ClusterID: clusterID, Logger: logger, TLS: tlsnet.Open, OAuth: oauth.Open, Schemas: node,
+		Env: environment, Static: static, ClusterID: clusterID, Logger: logger, TLS: tlsnet.Open, OAuth: oauth.Open, Schemas: node, Store: objects.store,
 		OnFailure: func(err error) {
 			select {
 			case failed <- err:
@@ -322,6 +326,7 @@ func serve(ctx context.Context, program Program, environment env.Env, static *co
 	for ready := b.Ready(); ; {
 		select {
 		case <-ready:
+			objects.start(ctx, b)
 			// The node can now lead partitions. Scripts wait for this line.
 			logger.Info("serving", "addresses", b.Addresses())
 			left, stopMirrors := node.join(b), node.mirrors.start(b, static.Node().ID, static.Node().Mirrors.Files, logger)

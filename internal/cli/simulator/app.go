@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,40 +12,71 @@ import (
 	"github.com/spf13/pflag"
 
 	"odradek/chaos"
-	"odradek/internal/appbuild"
+	"odradek/internal/apps/services"
 	"odradek/sim"
-	"odradek/sim/host"
 	"odradek/sim/result"
 )
 
 // appOptions are the flags that run a user's own program in a simulation.
 type appOptions struct {
-	source      string
-	instances   int
-	args        []string
-	env, topics []string
-	// instancesSet is true if --instances was given, and so overrides a saved plan.
-	instancesSet bool
-	spec         chaos.App     // the flags as a part of a plan; set by parse and load
-	program      *host.Program // set by load; nil without --app
+	expect              expectFlag
+	source              string // the value of --app or, after parse, of --services; empty without a program
+	servicesFile        string
+	instances           int
+	args                []string
+	env, topics, inputs []string
+	file                *services.File     // set by parse; nil without a program
+	spec                services.Overrides // the flags that override the file or a saved plan; set by parse
+	programs            services.Programs  // set by load
 }
 
 func (a *appOptions) register(flags *pflag.FlagSet) {
 	flags.StringVar(&a.source, "app", "", "Go program to run in the simulation instead of the built-in clients: the directory of a main package, such as ./myapp, or a .wasm file")
-	flags.IntVar(&a.instances, "instances", 3, "number of instances of the --app program")
-	flags.StringArrayVar(&a.args, "app-arg", nil, "argument for the --app program; may be repeated")
-	flags.StringArrayVar(&a.env, "app-env", nil, "environment variable for the --app program, as NAME=VALUE; may be repeated")
-	flags.StringArrayVar(&a.topics, "app-topic", nil,
-		fmt.Sprintf("topic to create before the --app program starts, as NAME or NAME:PARTITIONS (default %d partitions); may be repeated", chaos.AppPartitions))
+	a.registerSettings(flags)
 }
 
-// parse converts the flags to a.spec.
-func (a *appOptions) parse(flags *pflag.FlagSet) error {
-	if a.source == "" && len(a.env)+len(a.topics) > 0 {
-		return errors.New("--app-env and --app-topic need --app")
+// registerSettings adds the flags that `odradek sim` and `odradek chaos` share.
+func (a *appOptions) registerSettings(flags *pflag.FlagSet) {
+	a.expect.register(flags)
+	flags.StringVar(&a.servicesFile, "services", "", "YAML file that describes several programs, their topics and their input records; runs them instead of the built-in clients")
+	flags.IntVar(&a.instances, "instances", 3, "number of instances of the --app program")
+	flags.StringArrayVar(&a.args, "app-arg", nil, "argument for the --app program, or for every service; may be repeated")
+	flags.StringArrayVar(&a.env, "app-env", nil, "environment variable for the --app program, or for every service, as NAME=VALUE; may be repeated")
+	flags.StringArrayVar(&a.topics, "app-topic", nil,
+		fmt.Sprintf("topic to create before the --app program starts, as NAME or NAME:PARTITIONS (default %d partitions); may be repeated", chaos.AppPartitions))
+	flags.StringArrayVar(&a.inputs, "app-input", nil,
+		fmt.Sprintf("topic to create and to fill with generated records during the run, as TOPIC or TOPIC:COUNT (default %d records); may be repeated", chaos.DefaultInput("").Count))
+}
+
+// parse converts the flags to a.spec, and reads the services file.
+func (a *appOptions) parse(flags *pflag.FlagSet) (err error) {
+	switch {
+	case a.servicesFile != "" && (a.source != "" || flags.Changed("instances")):
+		return errors.New("--services cannot be combined with --app or --instances: the file names the programs and their instances")
+	case a.servicesFile != "":
+		a.source = a.servicesFile
+		if a.file, err = services.Read(a.servicesFile); err != nil {
+			return err
+		}
+	case a.source != "":
+		if a.file == nil { // `odradek chaos` has a command instead of a package
+			a.file = services.ForPackage(a.source, a.instances)
+		}
+		if flags.Changed("instances") {
+			a.spec.Instances = a.instances
+		}
+		if err := a.file.App.Validate(); err != nil {
+			return err
+		}
+	case len(a.args)+len(a.env)+len(a.topics)+len(a.inputs)+len(a.expect) > 0 || flags.Changed("instances"):
+		return errors.New("--expect, --instances, --app-arg, --app-env, --app-topic and --app-input need --app or --services")
 	}
-	a.instancesSet = flags.Changed("instances")
-	a.spec = chaos.App{Instances: a.instances, Args: a.args, Env: map[string]string{}}
+	return a.parseOverrides()
+}
+
+// parseOverrides converts the flags that may be repeated to a.spec.
+func (a *appOptions) parseOverrides() error {
+	a.spec.Args, a.spec.Pipelines, a.spec.Env = a.args, a.expect, map[string]string{}
 	for _, variable := range a.env {
 		name, value, ok := strings.Cut(variable, "=")
 		if !ok || name == "" {
@@ -57,86 +85,64 @@ func (a *appOptions) parse(flags *pflag.FlagSet) error {
 		a.spec.Env[name] = value
 	}
 	for _, text := range a.topics {
-		name, count, hasCount := strings.Cut(text, ":")
-		topic := chaos.AppTopic{Name: name, Partitions: chaos.AppPartitions}
-		if hasCount {
-			var err error
-			if topic.Partitions, err = strconv.Atoi(count); err != nil {
-				return fmt.Errorf("--app-topic must be NAME or NAME:PARTITIONS, got %q", text)
-			}
+		name, partitions, ok := cutNumber(text, chaos.AppPartitions)
+		if !ok {
+			return fmt.Errorf("--app-topic must be NAME or NAME:PARTITIONS, got %q", text)
 		}
-		a.spec.Topics = append(a.spec.Topics, topic)
+		a.spec.Topics = append(a.spec.Topics, chaos.AppTopic{Name: name, Partitions: partitions})
+	}
+	for _, text := range a.inputs {
+		input, ok := chaos.DefaultInput(""), false
+		if input.Topic, input.Count, ok = cutNumber(text, input.Count); !ok {
+			return fmt.Errorf("--app-input must be TOPIC or TOPIC:COUNT, got %q", text)
+		}
+		a.spec.Inputs = append(a.spec.Inputs, input)
 	}
 	return nil
 }
 
-// apply adds the app to a plan, in place of its clients. A saved plan that already has an app keeps
-// its kills and settings, except those that flags override.
-func (a *appOptions) apply(plan chaos.Plan) chaos.Plan {
-	switch {
-	case a.source == "":
-		return plan
-	case plan.App == nil:
-		return chaos.WithAppOf(plan, a.spec)
+// cutNumber splits NAME:NUMBER. If text is only a name, the number is otherwise.
+func cutNumber(text string, otherwise int) (name string, number int, ok bool) {
+	name, digits, found := strings.Cut(text, ":")
+	if !found {
+		return name, otherwise, true
 	}
-	app := *plan.App
-	app.Unmodified = a.spec.Unmodified
-	if a.instancesSet {
-		app.Instances = a.instances
-		app.Kills = slices.DeleteFunc(slices.Clone(app.Kills), func(k chaos.Kill) bool { return k.Instance > a.instances })
-	}
-	if len(a.args) > 0 {
-		app.Args = a.args
-	}
-	if len(a.topics) > 0 {
-		app.Topics = a.spec.Topics
-	}
-	app.Env = map[string]string{}
-	maps.Copy(app.Env, plan.App.Env)
-	maps.Copy(app.Env, a.spec.Env)
-	plan.App = &app
-	return plan
+	number, err := strconv.Atoi(digits)
+	return name, number, err == nil
 }
 
-// load loads the program, and first builds it if the source is a directory.
-func (a *appOptions) load(ctx context.Context, log io.Writer) error {
-	if a.source == "" {
+// apply adds the app to a plan, in place of its clients. A saved plan that already has an app keeps
+// its faults and settings, except those that flags override.
+func (a *appOptions) apply(plan chaos.Plan) (chaos.Plan, error) {
+	if a.file == nil {
+		return plan, nil
+	}
+	return a.file.Plan(plan, a.spec)
+}
+
+// load builds and loads the programs.
+func (a *appOptions) load(ctx context.Context, log io.Writer) (err error) {
+	if a.file == nil {
 		return nil
 	}
-	name := a.source
-	if !strings.HasSuffix(name, ".wasm") {
-		dir, err := os.MkdirTemp("", "odradek-app-")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(dir)
-		name = filepath.Join(dir, "app.wasm")
-		if err := appbuild.Build(ctx, a.source, name); err != nil {
-			return fmt.Errorf("--app %s: %w", a.source, err)
-		}
+	if a.programs, err = a.file.Load(ctx, log); err != nil && a.servicesFile == "" {
+		return fmt.Errorf("--app %s: %w", a.source, err)
 	}
-	wasm, err := os.ReadFile(name)
-	if err != nil {
-		return fmt.Errorf("--app: %w", err)
-	}
-	a.spec.Unmodified = !appbuild.ExpectsTask(wasm)
-	a.program, err = sim.Load(ctx, name, log)
 	return err
 }
 
-func (a *appOptions) close() error {
-	if a.program == nil {
-		return nil
-	}
-	return a.program.Close()
-}
+func (a *appOptions) close() error { return a.programs.Close() }
 
-// sourceFlag returns the --app flag of a replay command, which is all that a saved plan needs.
+// sourceFlag returns the --app or --services flag of a replay command, which is all that a saved plan
+// needs.
 func (a *appOptions) sourceFlag() string {
-	if a.source == "" {
-		return ""
+	switch {
+	case a.servicesFile != "":
+		return " --services " + shellWord(a.servicesFile)
+	case a.source != "":
+		return " --app " + shellWord(a.source)
 	}
-	return " --app " + shellWord(a.source)
+	return ""
 }
 
 // flags returns the flags that select the same program and settings in a replay command.
@@ -145,18 +151,18 @@ func (a *appOptions) flags() string {
 		return ""
 	}
 	words := a.sourceFlag()
-	if a.instancesSet {
+	if a.spec.Instances != 0 {
 		words += fmt.Sprintf(" --instances %d", a.instances)
 	}
 	for _, flag := range []struct {
 		name   string
 		values []string
-	}{{"app-arg", a.args}, {"app-env", a.env}, {"app-topic", a.topics}} {
+	}{{"app-arg", a.args}, {"app-env", a.env}, {"app-topic", a.topics}, {"app-input", a.inputs}} {
 		for _, value := range flag.values {
 			words += fmt.Sprintf(" --%s %s", flag.name, shellWord(value))
 		}
 	}
-	return words
+	return words + a.expect.String()
 }
 
 // printAppActivity prints what happened to an app's instances, and what they did.
@@ -164,12 +170,15 @@ func printAppActivity(out io.Writer, r *sim.Result) {
 	for _, k := range r.Plan.App.Kills {
 		fmt.Fprintf(out, "fault %s\n", k)
 	}
+	for _, f := range r.Plan.App.NetworkFaults {
+		fmt.Fprintf(out, "fault %s\n", f)
+	}
 	if r.App == nil {
 		return
 	}
 	fmt.Fprintln(out, r.App)
-	if r.Plan.App.Unmodified {
-		fmt.Fprintln(out, result.UnmodifiedChecks)
+	if r.Plan.App.AllUnmodified() && len(r.Traffic.Incomplete) == 0 { // otherwise a warning follows
+		fmt.Fprintln(out, result.AppChecks(r.Plan.App.Pipelines))
 	}
 }
 

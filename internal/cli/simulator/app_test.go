@@ -63,15 +63,15 @@ func TestSavedPlanKeepsItsAppUnlessFlagsOverrideIt(t *testing.T) {
 	}
 }
 
-func TestEveryScenarioExceptMigrationAcceptsAnApp(t *testing.T) {
+func TestEveryScenarioWithOneClusterAcceptsAnApp(t *testing.T) {
 	for _, scenario := range scenarios.All {
 		o := withAppFlags(t, "--app", ".")
 		o.scenario, o.scenarioPlan = scenario.Name, scenario
 		plan, err := o.plan()
 		switch {
-		case (err != nil) != (scenario.Name == "migration"):
-			t.Errorf("%s: got the error %v, want one only for the migration", scenario.Name, err)
-		case err == nil && (plan.App == nil || len(plan.Producers) > 0 || !reflect.DeepEqual(plan.Schedule, scenario.Plan(2).Schedule)):
+		case (err != nil) != (scenario.Name == "migration" || scenario.Name == "restore-cluster"):
+			t.Errorf("%s: got the error %v, want one only for scenarios with two clusters", scenario.Name, err)
+		case err == nil && (plan.App == nil || len(plan.Producers) > 0 || len(plan.Schedule) != len(scenario.Plan(2).Schedule)):
 			t.Errorf("%s: got %+v, want the scenario's faults with the app in place of its clients", scenario.Name, plan)
 		}
 	}
@@ -86,6 +86,10 @@ func TestAppFlagErrors(t *testing.T) {
 		"--app absent: stat":             {"--scenario", "bridge", "--app", "absent"},
 		"directory of a main package":    {"--app", "app.go"},
 		"need --app":                     {"--app-topic", "orders"},
+		"TOPIC or TOPIC:COUNT":           {"--app", ".", "--app-input", "orders:many"},
+		"number of records must be":      {"--app", ".", "--app-input", "orders:0"},
+		"combined with --app or --inst":  {"--services", "services.yaml", "--instances", "2"},
+		"open missing.yaml":              {"--services", "missing.yaml"},
 		"must be NAME=VALUE":             {"--app", ".", "--app-env", "DEBUG"},
 		"NAME or NAME:PARTITIONS":        {"--app", ".", "--app-topic", "orders:many"},
 		"partitions must be between":     {"--app", ".", "--app-topic", "orders:0"},

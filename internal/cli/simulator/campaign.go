@@ -36,8 +36,10 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	progress := newProgress(command.ErrOrStderr(), int(last-first+1)/int(max(shard.Of, 1)))
 	campaign := o.newCampaign(first, last, program)
 	campaign.Shard, campaign.Known = shard, results.known
+	examples := findingExamples{}
 	campaign.Done = func(seed uint64, r *sim.Result, err error) bool {
 		printSimulation(out, seed, r, err)
+		examples.add(r)
 		results.write(sim.RecordOf(seed, r, err))
 		progress.step()
 		return results.err == nil
@@ -47,6 +49,7 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	if err := results.close(); err != nil {
 		return fmt.Errorf("--results: %w", err)
 	}
+	examples.print(out)
 	for _, differs := range tally.Differ {
 		fmt.Fprintln(out, differs)
 	}
@@ -59,10 +62,13 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 
 // newCampaign returns a campaign over a range of seeds, configured by the flags.
 func (o *simOptions) newCampaign(first, last uint64, program *host.Program) sim.Campaign {
-	draw := func(seed uint64, total time.Duration) chaos.Plan { return o.app.apply(o.generatePlan(seed, total)) }
+	draw := func(seed uint64, total time.Duration) chaos.Plan {
+		plan, _ := o.app.apply(o.generatePlan(seed, total)) // The simulation reports an invalid plan.
+		return plan
+	}
 	return sim.Campaign{
 		First: first, Last: last, For: o.length, Draw: draw, Jobs: o.jobs, Rerun: o.rerun, Program: program, Older: o.oldGuest,
-		App: o.app.program, Coverage: o.coverage,
+		Services: o.app.programs, Coverage: o.coverage,
 	}
 }
 
@@ -87,12 +93,12 @@ func printSimulation(out io.Writer, seed uint64, r *sim.Result, err error) {
 // campaign without failures exits with "unknown" instead of "pass".
 func (o *simOptions) summarize(out io.Writer, tally *sim.Tally, inconclusive bool) error {
 	o.printFailures(out, tally)
-	if o.app.spec.Unmodified {
-		fmt.Fprintln(out, result.UnmodifiedChecks)
+	if o.app.programs != nil && o.app.file.App.AllUnmodified() {
+		fmt.Fprintln(out, result.AppChecks(o.pipelines()))
 	}
 	// Scenarios and migrations target specific states, and an app uses only a part of the broker, so
 	// they need not reach every probe.
-	generated := o.scenario == "" && !o.migration && o.app.source == "" && !o.mergesApp
+	generated := o.scenario == "" && !o.migration && !o.tiered && o.app.source == "" && !o.mergesApp
 	if generated {
 		tally.PrintProbes(out)
 	}

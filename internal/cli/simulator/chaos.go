@@ -13,6 +13,7 @@ import (
 	"odradek/chaos/proc"
 	"odradek/chaos/scenarios"
 	"odradek/internal/cli/remote"
+	"odradek/linearizability/verdict"
 )
 
 // chaosOptions are the flags of `odradek chaos`.
@@ -26,6 +27,7 @@ type chaosOptions struct {
 	dir         string
 	hosts       bool
 	target      []string
+	app         chaosAppOptions
 }
 
 func chaosCommand() *cobra.Command {
@@ -37,8 +39,10 @@ func chaosCommand() *cobra.Command {
 			"  odradek chaos --plan plan.json --history /tmp/chaos.history\n" +
 			"  odradek chaos --seed 7 --hosts\n" +
 			"  odradek chaos --scenario isolated-leader\n" +
-			"  odradek chaos --target 127.0.0.1:9092,127.0.0.1:9093 --for 60s",
-		Args: cobra.NoArgs,
+			"  odradek chaos --target 127.0.0.1:9092,127.0.0.1:9093 --for 60s\n" +
+			"  odradek chaos --app --app-input orders --expect orders:payments:at-least-once -- python3 billing.py\n" +
+			"  odradek chaos --services services.yaml --seed 7 --report /tmp/7.html",
+		Args: cobra.ArbitraryArgs, // the command of --app
 	}
 	flags := command.Flags()
 	flags.Uint64Var(&o.seed, "seed", 1, "seed from which the plan is generated")
@@ -47,11 +51,12 @@ func chaosCommand() *cobra.Command {
 	flags.StringVar(&o.planFile, "plan", "", "read the plan from this file instead of generating it from the seed")
 	scenarioFlag(flags, &o.scenario)
 	flags.StringVar(&o.historyFile, "history", "", "write the clients' history to this file (for odradek check)")
-	flags.StringVar(&o.dir, "dir", "", "directory for the nodes' data and logs, which are kept (default: a temporary one, removed after a pass)")
+	flags.StringVar(&o.dir, "dir", "", "directory for the data and logs of nodes and instances, which are kept (default: a temporary one, removed after a pass)")
 	flags.BoolVar(&o.hosts, "hosts", false, "run each node in its own network namespace (needs Linux, root and iproute2)")
 	flags.StringSliceVar(&o.target, "target", nil, fmt.Sprintf("test a running cluster, HOST:PORT,…, with the plan's clients but without its faults, which are up to you; "+
 		"the run's topics and groups have unique names and are deleted at the end; the verdict comes %v after --for at the latest", proc.Patience))
 	remote.ConfigFlag(command)
+	o.app.register(command)
 	for _, ours := range []string{"nodes", "dir", "hosts"} {
 		command.MarkFlagsMutuallyExclusive("target", ours)
 	}
@@ -61,7 +66,15 @@ func chaosCommand() *cobra.Command {
 	command.MarkFlagsMutuallyExclusive("seed", "plan")
 	command.MarkFlagsMutuallyExclusive("for", "plan")
 	command.MarkFlagsMutuallyExclusive("nodes", "plan")
-	command.RunE = func(command *cobra.Command, _ []string) error { return o.run(command) }
+	command.RunE = func(command *cobra.Command, args []string) error {
+		if err := o.app.parse(command, args); err != nil {
+			return err
+		}
+		if o.app.file != nil {
+			return o.runApp(command)
+		}
+		return o.run(command)
+	}
 	return command
 }
 
@@ -70,9 +83,9 @@ const seedSearchMax = 10_000
 
 func (o *chaosOptions) plan() (chaos.Plan, error) {
 	if o.planFile != "" {
-		plan, err := (&simOptions{planFile: o.planFile}).plan()
-		if err == nil && plan.Migration != nil {
-			err = errMigrationOnProcesses
+		plan, err := (&simOptions{planFile: o.planFile, app: o.app.appOptions}).plan()
+		if err == nil {
+			err = checkNotSimulatedOnly(plan)
 		}
 		return plan, err
 	}
@@ -124,14 +137,8 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 	if closer, ok := options.History.(io.Closer); ok {
 		defer func() { err = errors.Join(err, closer.Close()) }()
 	}
-	switch {
-	case o.target != nil: // An external cluster needs no directory.
-	case o.dir == "":
-		if options.Dir, err = os.MkdirTemp("", "odradek-chaos-"); err != nil {
-			return err
-		}
-	default:
-		if err := os.MkdirAll(o.dir, 0o755); err != nil {
+	if o.target == nil { // An external cluster needs no directory.
+		if options.Dir, err = o.makeDir(); err != nil {
 			return err
 		}
 	}
@@ -140,11 +147,7 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 	if skipped > 0 {
 		fmt.Fprintf(out, "%d faults of the plan are skipped: they can't be applied to real processes here\n", skipped)
 	}
-	options.Told = func(outcome chaos.Outcome) {
-		if !outcome.Undo {
-			printFault(out, outcome)
-		}
-	}
+	options.Told = faultPrinter(out)
 	result, err := proc.Run(command.Context(), options)
 	if err != nil && options.Dir != "" {
 		err = fmt.Errorf("%w (logs and data: %s)", err, options.Dir)
@@ -153,16 +156,30 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 		return err
 	}
 	result.Explain(out)
-	err = verdictError(result.Verdict)
-	switch {
-	case options.Dir == "":
-	case err != nil || o.dir != "":
-		fmt.Fprintf(out, "logs and data: %s\n", options.Dir)
-	default:
-		err = os.RemoveAll(options.Dir)
-	}
+	err = o.releaseDir(out, options.Dir, result.Verdict)
 	fmt.Fprintln(out, result.Line())
 	return err
+}
+
+// makeDir creates the directory of --dir, or a temporary one.
+func (o *chaosOptions) makeDir() (string, error) {
+	if o.dir == "" {
+		return os.MkdirTemp("", "odradek-chaos-")
+	}
+	return o.dir, os.MkdirAll(o.dir, 0o755)
+}
+
+// releaseDir removes a temporary directory after a pass, and otherwise names the directory. It returns
+// the error that carries the verdict's exit code.
+func (o *chaosOptions) releaseDir(out io.Writer, dir string, v verdict.Verdict) error {
+	switch {
+	case dir == "":
+	case v != verdict.Pass || o.dir != "":
+		fmt.Fprintf(out, "logs and data: %s\n", dir)
+	default:
+		return os.RemoveAll(dir)
+	}
+	return verdictError(v)
 }
 
 // openHistory creates the file of --history. It returns nil without the flag.

@@ -36,12 +36,14 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 	out := command.OutOrStdout()
 	progress := newProgress(command.ErrOrStderr(), int(member.Seeds))
 	differing := 0 // simulations that ran twice here with different hashes
+	examples := findingExamples{}
 	member.Run = func(ctx context.Context, part sim.Shard, known []sim.Record, publish func(sim.Record) error) error {
 		campaign := o.newCampaign(first, last, program)
 		campaign.Shard, campaign.Known = part, known
 		var publishErr error
 		campaign.Done = func(seed uint64, r *sim.Result, err error) bool {
 			printSimulation(out, seed, r, err)
+			examples.add(r)
 			publishErr = publish(sim.RecordOf(seed, r, err))
 			progress.step()
 			return publishErr == nil
@@ -58,5 +60,6 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 	if err != nil {
 		return err
 	}
+	examples.print(out)
 	return o.summarizeMerged(out, all, differing > 0)
 }

@@ -6,18 +6,24 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/sim/result"
 )
 
 // describePlan prints a plan's cluster and clients. Faults are printed separately, after they have
 // happened.
 func describePlan(out io.Writer, plan *chaos.Plan) {
-	phases := plan.Phases
-	fmt.Fprintf(out, "seed %d: %s, %d faults; %v calm, %v of faults, %v to heal, %v to read\n",
-		plan.Seed, plural(plan.Cluster.Nodes, "node"), len(plan.Schedule), phases.Calm, phases.Faults, phases.Heal, phases.Read)
-	if plan.App != nil { // the cluster's own topics are only the targets of faults
-		fmt.Fprintf(out, "app: %s\n", plural(plan.App.Instances, "instance"))
+	phases, faults := plan.Phases, len(plan.Schedule)+result.AppFaults(plan)
+	fmt.Fprintf(out, "seed %d: %s, %s; %v calm, %v of faults, %v to heal, %v to read\n",
+		plan.Seed, plural(plan.Cluster.Nodes, "node"), plural(faults, "fault"), phases.Calm, phases.Faults, phases.Heal, phases.Read)
+	if plan.App != nil {
+		for _, s := range plan.App.AllServices() {
+			fmt.Fprintf(out, "%s: %s\n", s.Name, plural(s.Instances, "instance"))
+		}
 		for _, t := range plan.App.Topics {
 			fmt.Fprintf(out, "topic %s: %s\n", t.Name, plural(t.Partitions, "partition"))
+		}
+		for _, input := range plan.App.Inputs {
+			fmt.Fprintf(out, "input to %s: %s\n", input.Topic, plural(input.Len(), "record"))
 		}
 		return
 	}

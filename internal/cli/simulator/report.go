@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"io"
 
+	"odradek/internal/apps/findings"
+	"odradek/internal/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/page"
@@ -19,6 +21,10 @@ func (o *simOptions) writePage(to io.Writer, result *sim.Result, seen *sim.Recor
 	if shrunk != nil {
 		run.Smallest = page.Smallest(shrunk, result, o.replayShrunkCommand())
 	}
+	if o.follow.set {
+		run.Story = report.Story(o.follow.String(), findings.Follow(result.Traffic, o.follow.selector))
+	}
+	run.Why = o.whyPage(result)
 	out := bufio.NewWriter(to)
 	if err := reports.Write(out, run); err != nil {
 		return err

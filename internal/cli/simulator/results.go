@@ -3,6 +3,7 @@ package simulator
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -42,8 +43,8 @@ func (o *simOptions) openResults() (*resultsFile, error) {
 	case err == nil && intactBytes == 0:
 		r.write(header)
 	case err == nil && before != header:
-		err = fmt.Errorf("the file belongs to another campaign: guest %s, %s, standard %t, app %q, migration %t; this one has guest %s, %s, standard %t, app %q, migration %t",
-			before.Guest, before.For, before.Standard, before.App, before.Migration, header.Guest, header.For, header.Standard, header.App, header.Migration)
+		err = fmt.Errorf("the file belongs to another campaign: guest %s, %s, standard %t, app %q, migration %t, tiered %t; this one has guest %s, %s, standard %t, app %q, migration %t, tiered %t",
+			before.Guest, before.For, before.Standard, before.App, before.Migration, before.Tiered, header.Guest, header.For, header.Standard, header.App, header.Migration, header.Tiered)
 	case err == nil:
 		r.known = known
 		err = r.resumeAt(intactBytes)
@@ -72,12 +73,13 @@ func (r *resultsFile) resumeAt(intactBytes int64) error {
 
 // resultsHeader returns the parameters that all outcomes of the campaign share.
 func (o *simOptions) resultsHeader() (header sim.ResultsHeader, err error) {
-	header = sim.ResultsHeader{Version: sim.ResultsVersion, For: o.length.String(), Standard: o.standard, Migration: o.migration}
-	if o.app.source != "" {
-		header.App = fmt.Sprint(o.app.source, " ", o.app.instances, " ", o.app.args)
-		if len(o.app.env)+len(o.app.topics) > 0 {
-			header.App += fmt.Sprint(" ", o.app.env, " ", o.app.topics)
+	header = sim.ResultsHeader{Version: sim.ResultsVersion, For: o.length.String(), Standard: o.standard, Migration: o.migration, Tiered: o.tiered}
+	if o.app.file != nil {
+		settings, err := json.Marshal([]any{o.app.file.App, o.app.spec})
+		if err != nil {
+			return header, err
 		}
+		header.App = fmt.Sprintf("%s, build %s, settings %.8x", o.app.source, o.app.file.Checksum, sha256.Sum256(settings))
 	}
 	header.Guest, err = o.guestChecksum()
 	return header, err

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/internal/apps/services"
+	"odradek/internal/base/testutil"
 	"odradek/sim"
 )
 
@@ -62,5 +64,19 @@ func TestResultsFileResumesOnlyTheSameCampaign(t *testing.T) {
 	}
 	if _, err := o.openResults(); err == nil || !strings.Contains(err.Error(), "another campaign") {
 		t.Errorf("a results file of another guest: got error %v, want an error and %q", err, "another campaign")
+	}
+}
+
+func TestResultsOfAnotherBuildOfTheAppAreRejected(t *testing.T) {
+	dir := t.TempDir()
+	o := simOptions{resultsFile: filepath.Join(dir, "kept"), guestFile: filepath.Join(dir, "guest.wasm")}
+	testutil.Must(t, os.WriteFile(o.guestFile, nil, 0o644))
+	o.app.file = services.ForPackage("./billing", 1)
+	results, err := o.openResults()
+	testutil.Must(t, err)
+	testutil.Must(t, results.close())
+	o.app.file.Checksum = "changed"
+	if _, err := o.openResults(); err == nil || !strings.Contains(err.Error(), "build changed") {
+		t.Errorf("got error %v, want one that names the other build", err)
 	}
 }

@@ -26,12 +26,21 @@ func listScenarios(out io.Writer) {
 	}
 }
 
-var errMigrationOnProcesses = errors.New("a migration between two clusters runs only in simulations: use odradek sim")
+// checkNotSimulatedOnly rejects a plan with machines that exist only in simulations.
+func checkNotSimulatedOnly(plan chaos.Plan) error {
+	switch {
+	case plan.Migration != nil:
+		return errors.New("a migration between two clusters runs only in simulations: use odradek sim")
+	case plan.Cluster.ObjectStore:
+		return errors.New("a plan with an object store runs only in simulations: use odradek sim")
+	}
+	return nil
+}
 
 // checkPlayable rejects a plan with faults that cannot be injected into real processes.
 func checkPlayable(plan chaos.Plan, onHosts bool) error {
-	if plan.Migration != nil {
-		return errMigrationOnProcesses
+	if err := checkNotSimulatedOnly(plan); err != nil {
+		return err
 	}
 	can := proc.Kinds(onHosts)
 	var missing []string

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"odradek/chaos"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
+	"odradek/sim/result"
 	"odradek/sim/shrink"
 )
 
@@ -20,13 +22,13 @@ func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, fai
 	if !o.shrink || failing.Verdict != verdict.Fail {
 		return nil, nil
 	}
-	progress := newProgress(command.ErrOrStderr(), o.shrinkRuns)
+	progress, done := shrinkProgress(command.ErrOrStderr(), cmp.Or(o.shrinkRuns, shrink.RunsMax))
 	search := &shrink.Search{
 		Failing: failing, Jobs: o.jobs, RunsMax: o.shrinkRuns,
 		Run: func(plan chaos.Plan) (*sim.Result, error) {
-			return runInterruptibly(command.Context(), sim.Options{Plan: plan, Program: options.Program, Older: options.Older, App: options.App, Coverage: options.Coverage})
+			return runInterruptibly(command.Context(), sim.Options{Plan: plan, Program: options.Program, Older: options.Older, Services: options.Services, Coverage: options.Coverage})
 		},
-		Done: func(int, chaos.Plan) { progress.step() },
+		Done: done,
 	}
 	shrunk, err := search.Shrink()
 	progress.clear()
@@ -39,6 +41,19 @@ func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, fai
 		return nil, err
 	}
 	return shrunk, errors.Join(chaos.WritePlan(file, shrunk.Plan), file.Close())
+}
+
+// shrinkProgress announces a search, and returns its progress with the callback that advances it.
+// A search prints nothing else for minutes, so a file or pipe gets a line every few simulations.
+func shrinkProgress(out io.Writer, runsMax int) (*progress, func(runs int, left chaos.Plan)) {
+	const runsPerLine = 5
+	fmt.Fprintf(out, "the run fails; shrinking its plan with up to %d simulations\n", runsMax)
+	p := newProgress(out, runsMax)
+	return p, func(runs int, left chaos.Plan) {
+		if p.step(); p.out == nil && p.done%runsPerLine == 0 {
+			fmt.Fprintf(out, "shrinking: %d simulations done, faults left: %d\n", runs, len(left.Schedule)+result.AppFaults(&left))
+		}
+	}
 }
 
 // notShrunkReason explains why --shrink did nothing.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/chaos"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )
@@ -27,5 +28,17 @@ func TestShrinkExplainsPassingRun(t *testing.T) {
 		if lines := strings.Split(strings.TrimSpace(text), "\n"); !strings.HasPrefix(lines[len(lines)-1], "seed=3 verdict=pass ") {
 			t.Errorf("the last line is %q", lines[len(lines)-1])
 		}
+	}
+}
+
+func TestShrinkReportsProgressWithoutATerminal(t *testing.T) {
+	var out bytes.Buffer
+	_, done := shrinkProgress(&out, 40)
+	for runs := 1; runs <= 6; runs++ {
+		done(runs, chaos.Plan{Schedule: make(chaos.Schedule, 3)})
+	}
+	want := "the run fails; shrinking its plan with up to 40 simulations\nshrinking: 5 simulations done, faults left: 3\n"
+	if out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
 	}
 }

@@ -30,7 +30,7 @@ type simOptions struct {
 	seed                           uint64
 	seeds                          string
 	length                         time.Duration
-	standard, migration            bool
+	standard, migration, tiered    bool
 	scenario                       string
 	scenarioPlan                   scenarios.Scenario // looked up from scenario
 	planFile, traceFile, guestFile string
@@ -43,6 +43,8 @@ type simOptions struct {
 	jobs                           int
 	rerun                          float64
 	app                            appOptions
+	at                             atOptions
+	follow                         followFlag
 	shard, resultsFile             string
 	mergeFiles                     []string
 	mergesApp                      bool   // the merged results are those of an app
@@ -52,6 +54,7 @@ type simOptions struct {
 	exploreDir                     string
 	shrink                         bool
 	shrinkRuns                     int
+	why                            whyOptions
 	shrunkPlanFile                 string // set once the minimized plan is written
 	coverageDir                    string
 	coverage                       *coverage.Campaign // nil without --coverage
@@ -74,6 +77,7 @@ func simCommand() *cobra.Command {
 	flags.StringVar(&o.seeds, "seeds", "", "run a campaign over these seeds: A..B, both included")
 	flags.DurationVar(&o.length, "for", chaos.RunDefault, fmt.Sprintf("simulated time per run, %v at least", chaos.RunMin))
 	flags.BoolVar(&o.standard, "standard", false, "run the standard workload, which measures the simulator's speed; only the faults depend on the seed")
+	flags.BoolVar(&o.tiered, "tiered", false, "add an object store, tiered topics and store faults to every seed")
 	flags.BoolVar(&o.migration, "migration", false, "add a second cluster and run a full migration for every seed: mirror, pause, switch, switch back; needs --for 60s or more")
 	scenarioFlag(flags, &o.scenario)
 	list := flags.Bool("list-scenarios", false, "list the names for --scenario, and run nothing")
@@ -88,7 +92,7 @@ func simCommand() *cobra.Command {
 	flags.StringVar(&o.reportFile, "report", "", "write an HTML page that shows the run to this file")
 	flags.StringVar(&o.guestFile, "guest", "", "guest to run, the broker and clients as WebAssembly (default: the one that belongs to this program)")
 	flags.StringVar(&o.oldGuestFile, "old-guest", "", "earlier build of the guest: nodes start with it, are upgraded one by one, and are temporarily downgraded")
-	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of simulations to run in parallel, in a campaign or with --shrink")
+	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of simulations to run in parallel, in a campaign, with --shrink or with --why")
 	flags.Lookup("jobs").DefValue = allCores
 	flags.Float64Var(&o.rerun, "rerun", 0.05, "fraction of a campaign's simulations that run twice, to check that the hash is the same")
 	flags.StringVar(&o.shard, "shard", "", "run only a part of the seeds: I/N is every N-th seed from the I-th on, counted from 0, such as 2/16")
@@ -102,20 +106,28 @@ func simCommand() *cobra.Command {
 	flags.StringVar(&o.coverageDir, "coverage", "", "write the broker's code coverage, and the code that correlates with failures, to this directory: "+
 		"index.html, and coverage.out for go tool cover; needs odradek's source")
 	o.app.register(flags)
+	o.follow.register(flags)
+	o.why.register(command)
 	command.MarkFlagsMutuallyExclusive("seed", "seeds", "plan", "merge")
 	command.MarkFlagsMutuallyExclusive("for", "plan")
+	command.MarkFlagsMutuallyExclusive("follow", "merge")
 	command.MarkFlagsMutuallyExclusive("standard", "plan")
 	command.MarkFlagsMutuallyExclusive("standard", "app")
+	for _, other := range []string{"standard", "migration", "explore"} {
+		command.MarkFlagsMutuallyExclusive("services", other)
+	}
 	for _, other := range []string{"plan", "for", "standard", "old-guest", "explore", "merge", "results", "distribute", "crew"} {
 		command.MarkFlagsMutuallyExclusive("scenario", other)
 	}
 	for _, other := range []string{"plan", "standard", "scenario", "app", "old-guest", "explore", "merge", "distribute", "crew"} {
 		command.MarkFlagsMutuallyExclusive("migration", other)
+		command.MarkFlagsMutuallyExclusive("tiered", other)
 	}
+	command.MarkFlagsMutuallyExclusive("tiered", "migration", "services")
 	for _, other := range []string{"shard", "results", "merge", "explore", "plan"} {
 		command.MarkFlagsMutuallyExclusive("distribute", "crew", other)
 	}
-	for _, single := range []string{"write-plan", "trace", "requests", "history", "log", "report", "shrink"} {
+	for _, single := range []string{"write-plan", "trace", "requests", "history", "log", "report", "shrink", "follow"} {
 		command.MarkFlagsMutuallyExclusive("seeds", single)
 		command.MarkFlagsMutuallyExclusive("explore", single)
 	}
@@ -125,7 +137,11 @@ func simCommand() *cobra.Command {
 	for _, other := range []string{"explore", "distribute", "crew", "merge", "results", "old-guest"} {
 		command.MarkFlagsMutuallyExclusive("coverage", other)
 	}
+	o.at.register(command)
 	command.RunE = func(command *cobra.Command, _ []string) (err error) {
+		if err := o.at.parse(flags); err != nil {
+			return err
+		}
 		if *list {
 			listScenarios(command.OutOrStdout())
 			return nil
@@ -147,11 +163,14 @@ func simCommand() *cobra.Command {
 		if o.topic != "" && o.seeds == "" {
 			return errors.New("--distribute needs --seeds, with the same range on every machine")
 		}
-		if o.mergeFiles != nil {
-			return o.merge(command)
+		if err := o.why.parse(command); err != nil {
+			return err
 		}
 		if err := o.app.parse(flags); err != nil {
 			return err
+		}
+		if o.mergeFiles != nil {
+			return o.merge(command)
 		}
 		if o.planFile != "" || o.app.source != "" { // Fail early, because loading the guest is slow.
 			if _, err := o.plan(); err != nil {
@@ -214,13 +233,19 @@ func (o *simOptions) generatePlan(seed uint64, total time.Duration) chaos.Plan {
 	if o.migration {
 		return chaos.DrawMigration(seed, total)
 	}
+	if o.tiered {
+		return chaos.DrawTiered(seed, total)
+	}
 	if o.standard {
 		return chaos.Standard(seed, total)
 	}
 	if o.oldGuest != nil {
 		return chaos.DrawForOlder(seed, total)
 	}
-	if o.app.source != "" || o.explore > 0 {
+	if o.app.source != "" {
+		return chaos.DrawForApp(seed, total)
+	}
+	if o.explore > 0 {
 		return chaos.DrawUnfocused(seed, total)
 	}
 	return chaos.DrawFor(seed, total)
@@ -229,18 +254,16 @@ func (o *simOptions) generatePlan(seed uint64, total time.Duration) chaos.Plan {
 // plan reads the plan from --plan, or generates it from --seed, and adds the app.
 func (o *simOptions) plan() (chaos.Plan, error) {
 	plan, err := o.basePlan()
+	if err == nil {
+		err = o.why.apply(&plan)
+	}
 	switch {
 	case err != nil:
 		return plan, err
 	case o.app.source == "" && plan.App != nil:
-		return plan, fmt.Errorf("%s is the plan of a user's program: pass the program with --app", o.planFile)
-	case o.app.source == "":
-		return plan, nil
-	case plan.Migration != nil:
-		return plan, errors.New("--app cannot be combined with a migration, which needs the built-in clients")
+		return plan, fmt.Errorf("%s is the plan of a user's program: pass the program with --app or --services", o.planFile)
 	}
-	plan = o.app.apply(plan)
-	return plan, plan.Validate()
+	return o.app.apply(plan)
 }
 
 // basePlan returns the plan before --app is applied.
@@ -269,7 +292,8 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 	if err != nil {
 		return err
 	}
-	options := sim.Options{Plan: plan, Program: program, Older: o.oldGuest, App: o.app.program, Coverage: o.coverage}
+	options := sim.Options{Plan: plan, Program: program, Older: o.oldGuest, Services: o.app.programs, Coverage: o.coverage}
+	options.Traffic = o.follow.set
 	var report io.Writer
 	var files []*os.File
 	defer func() {
@@ -303,7 +327,10 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 			return err
 		}
 	}
-	if report != nil {
+	if o.at.enabled {
+		return o.at.printState(command, options)
+	}
+	if report != nil || o.why.enabled {
 		options.Recording = &sim.Recording{}
 	}
 	if o.scenario != "" {
@@ -312,6 +339,9 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 	describePlan(command.OutOrStdout(), &plan)
 	result, err := runInterruptibly(command.Context(), options)
 	if err != nil {
+		return err
+	}
+	if err := o.explainFailure(command, options, result); err != nil {
 		return err
 	}
 	shrunk, err := o.shrinkPlan(command, options, result)
@@ -332,13 +362,18 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 // runInterruptibly calls sim.Run, but returns early when ctx is done. The simulation is then
 // abandoned, because the program is about to exit.
 func runInterruptibly(ctx context.Context, options sim.Options) (*sim.Result, error) {
+	return interruptibly(ctx, func() (*sim.Result, error) { return sim.Run(options) })
+}
+
+// interruptibly calls run, and abandons it when ctx is done.
+func interruptibly[T any](ctx context.Context, run func() (*T, error)) (*T, error) {
 	type outcome struct {
-		result *sim.Result
+		result *T
 		err    error
 	}
 	done := make(chan outcome, 1)
 	go func() {
-		result, err := sim.Run(options)
+		result, err := run()
 		done <- outcome{result, err}
 	}()
 	select {
@@ -364,12 +399,17 @@ func (o *simOptions) report(command *cobra.Command, result *sim.Result, shrunk *
 		fmt.Fprintln(out, a)
 	}
 	result.Explain(out)
+	o.follow.print(out, result.Traffic)
 	if result.Verdict != verdict.Pass {
 		fmt.Fprintf(out, "replay with: %s\n", o.replayCommand(result))
+	}
+	if record := firstBadRecord(result.Report); record != "" && !o.follow.set {
+		fmt.Fprintf(out, "to see what happened to the first bad record, add: --follow %s\n", record)
 	}
 	if slices.Contains(result.Kinds(), string(verdict.NotLinearizable)) {
 		fmt.Fprintln(out, "then view the non-linearizable operations: "+programPath()+" check --porcupine porcupine.html run.history")
 	}
+	o.printWhy(out, result)
 	switch {
 	case shrunk != nil:
 		for _, words := range shrunk.Words(&result.Plan) {
@@ -407,15 +447,23 @@ func printFault(out io.Writer, fault chaos.Outcome) {
 }
 
 func (o *simOptions) replayCommand(result *sim.Result) string {
-	return fmt.Sprintf("%s sim %s%s%s --report run.html --history run.history --log run.log", programPath(), o.selectionFlags(result.Seed), o.guestFlag(), o.app.flags())
+	return o.runCommand(result) + " --report run.html --history run.history --log run.log"
 }
 
-// guestFlag returns the --guest flag for a replay command, or "" for the default guest.
-func (o *simOptions) guestFlag() string {
-	if o.guestFile == "" {
-		return ""
+// runCommand returns the command line that repeats a simulation, without any output files.
+func (o *simOptions) runCommand(result *sim.Result) string {
+	return fmt.Sprintf("%s sim %s%s%s%s", programPath(), o.selectionFlags(result.Seed), o.guestFlag(), o.app.flags(), o.why.branchFlag())
+}
+
+// guestFlag returns the --guest and --old-guest flags for a replay command, or "" for the defaults.
+func (o *simOptions) guestFlag() (flags string) {
+	if o.guestFile != "" {
+		flags += " --guest " + shellWord(o.guestFile)
 	}
-	return " --guest " + shellWord(o.guestFile)
+	if o.oldGuestFile != "" {
+		flags += " --old-guest " + shellWord(o.oldGuestFile)
+	}
+	return flags
 }
 
 // selectionFlags returns the flags that select the same simulation again.
@@ -432,6 +480,9 @@ func (o *simOptions) selectionFlags(seed uint64) string {
 	}
 	if o.migration {
 		flags += " --migration"
+	}
+	if o.tiered {
+		flags += " --tiered"
 	}
 	if o.standard {
 		flags += " --standard"

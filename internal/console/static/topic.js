@@ -6,7 +6,7 @@ import {showGroupsOf} from "./groups.js";
 import {showRecords} from "./records.js";
 import {settingsTable} from "./settings.js";
 import {table} from "./table.js";
-import {every, growth, linkTo, stateOf} from "./topics.js";
+import {every, growth, isTiered, linkTo, stateOf} from "./topics.js";
 
 const tabs = {records: ["Records", showRecords], partitions: ["Partitions", showPartitions], groups: ["Groups", showGroupsOf], settings: ["Settings", showSettings]};
 
@@ -24,7 +24,8 @@ export async function showTopic(place, [name, tab = "records"], signal, paramete
     const now = Date.now(), produceRate = growth(topic, last && {row: last.topic, ms: now - last.at});
     last = {topic, at: now};
     fill(figures, facts([
-      ["State", stateOf(topic)], ["Partitions", number(topic.partitions)], ["Replicas", number(topic.replicas)], ["Size", bytes(topic.bytes)],
+      ["State", stateOf(topic)], ["Partitions", number(topic.partitions)], ["Replicas", number(topic.replicas)],
+      ...(isTiered(topic) ? [["Local size", bytes(topic.bytes)], ["Tiered size", bytes(topic.tieredBytes)]] : [["Size", bytes(topic.bytes)]]),
       ["Records", number(topic.records)], ["Records per second", rate(produceRate)],
     ]));
   };
@@ -53,7 +54,11 @@ function showPartitions(place, topic, signal) {
       {name: "First offset", kind: "number.wide", cell: p => number(p.start)},
       {name: "End offset", kind: "number.wide", cell: p => number(p.end)},
       {name: "Records", kind: "number", sort: "records", cell: p => number(p.end < 0 ? -1 : p.end - p.start)},
-      {name: "Size", kind: "number", sort: "bytes", cell: p => bytes(p.bytes)},
+      {name: isTiered(topic) ? "Local size" : "Size", kind: "number", sort: "bytes", cell: p => bytes(p.bytes)},
+      ...(isTiered(topic) ? [
+        {name: "Tiered size", kind: "number.wide", cell: p => bytes(p.tieredBytes ?? -1)},
+        {name: "First local offset", kind: "number.wide", cell: p => number(p.localStart ?? -1)},
+      ] : []),
     ],
   });
   fill(place, h("form.bar", field("Only offline or under-replicated", lacking)), list.element);

@@ -38,7 +38,7 @@ export function showTopics(place, _, signal) {
       {name: "Topic", kind: "main", cell: topic => h("a", {href: linkTo(topic.name), title: topic.name}, topic.name)},
       {name: "Partitions", kind: "number", sort: "partitions", cell: topic => number(topic.partitions)},
       {name: "Replicas", kind: "number.wide", cell: topic => number(topic.replicas)},
-      {name: "Size", kind: "number", sort: "bytes", cell: topic => bytes(topic.bytes)},
+      {name: "Size", kind: "number", sort: "bytes", cell: topic => bytes(topic.bytes) + (isTiered(topic) ? ` (${bytes(topic.tieredBytes)} tiered)` : "")},
       {name: "Records", kind: "number.wide", cell: topic => number(topic.records)},
       {name: "Per second", kind: "number.wide", cell: (topic, before) => rate(growth(topic, before))},
       {name: "State", kind: "wide", sort: "lacking", cell: stateOf},
@@ -61,3 +61,6 @@ function createTopic(done) {
     }),
   };
 }
+
+// isTiered reports whether a topic keeps records in the object store.
+export const isTiered = topic => topic.tieredBytes !== undefined;

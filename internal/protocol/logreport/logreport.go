@@ -26,7 +26,8 @@ type Report struct {
 	// records. It is -1 if there is none.
 	LatestEpoch int32
 	// Epochs are the leader epochs of the records from the last committed one to the end, newest
-	// first and at most EpochsMax. It is empty if the log has no records.
+	// first and at most EpochsMax. It is empty if the log has no records. A log that starts at the
+	// end of the tiered records includes the last of those.
 	Epochs []Epoch
 
 	// Current is set if the replica has been in the ISR at some point since its process started,

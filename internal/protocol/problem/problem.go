@@ -46,6 +46,15 @@ const (
 	SegmentDamaged Kind = "segment_damaged"
 	// RecordsLost means that a range of a replica is damaged and no replica has an intact copy.
 	RecordsLost Kind = "no_intact_copy"
+	// TieringFailed means that a leader's last attempt to upload, apply retention or delete objects
+	// failed.
+	TieringFailed Kind = "tiering_failed"
+	// UploadLag means that records have been due for upload for a long time.
+	UploadLag Kind = "upload_lag"
+	// BackupFailed means that the last periodic backup failed or is incomplete.
+	BackupFailed Kind = "backup_failed"
+	// StoreMismatch means that a broker has another object store than the cluster, or none.
+	StoreMismatch Kind = "store_mismatch"
 )
 
 // Kinds lists the kinds that this release reports.
@@ -62,9 +71,14 @@ var Kinds = []Kind{
 	ScrubDisabled,
 	SegmentDamaged,
 	RecordsLost,
+	TieringFailed,
+	UploadLag,
+	BackupFailed,
+	StoreMismatch,
 }
 
-// Problem is a problem of one replica, or of a whole data directory if Topic is empty.
+// Problem is a problem of one replica, or of a whole data directory if Topic is empty. Problems
+// with the object store are listed under the node's first directory.
 type Problem struct {
 	Kind      Kind
 	Topic     string

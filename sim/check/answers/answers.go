@@ -6,6 +6,7 @@
 // (offsets.go), committed offsets (commits.go), epochs and generations (epochs.go), producer IDs
 // (producers.go) and departures from groups (departures.go). And whatever has started must finish:
 // requests (timeouts.go), retriable errors (errors.go) and revocations (revocations.go).
+// In plans with only valid requests, each response must also fit its request (validity.go).
 //
 // Two responses are compared only if the second request was sent after the first response. A
 // response counts even if it is lost in transit, because its content was true when it was sent.
@@ -41,6 +42,8 @@ type Config struct {
 	// Stored, if not nil, is called with the base offset of each batch that a node acknowledges
 	// with acks=all.
 	Stored func(at clock.Time, node string, p history.Partition, offset int64)
+	// TieredRange is check.Cluster.TieredRange. It is needed in plans with an object store.
+	TieredRange func(topic [16]byte, index int32, from, to clock.Time) (start, end int64)
 }
 
 // Answers checks the responses of a run's brokers. Create one with [New].
@@ -63,6 +66,8 @@ type Answers struct {
 	revocations revocations
 	timeouts    timeouts
 	errors      retriableErrors
+	validity    validity
+	tieredReads tieredReads
 }
 
 type topicID [16]byte
@@ -81,6 +86,7 @@ func New(c Config) *Answers {
 	a.ownerships, a.unstable, a.moves = newOwnerships(a), newUnstable(a), newMoves(a)
 	a.departures, a.revocations = newDepartures(a), newRevocations(a)
 	a.producers, a.timeouts, a.errors = newProducers(a), newTimeouts(a), newRetriableErrors(a)
+	a.validity, a.tieredReads = newValidity(a), newTieredReads(a)
 	return a
 }
 
@@ -96,6 +102,7 @@ func (a *Answers) Sent(at clock.Time, from, to netsim.End, data []byte) {
 
 // Ended is called when the run has ended.
 func (a *Answers) Ended(at clock.Time) {
+	a.tieredReads.ended()
 	a.timeouts.next = 0
 	a.timeouts.poll(at)
 }
@@ -106,6 +113,7 @@ func (a *Answers) onRequest(e *requests.Exchange, rest []byte) {
 		return
 	}
 	e.Kept = req
+	a.validity.onRequest(e, req)
 	switch req := req.(type) {
 	case *kmsg.FetchRequest:
 		a.offsets.onFetchRequest(e, req)
@@ -145,6 +153,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 		a.onProduceResponse(e, resp)
 	case *kmsg.FetchResponse:
 		a.offsets.onFetchResponse(e, resp)
+		a.tieredReads.onFetchResponse(e, resp)
 	case *kmsg.ListOffsetsResponse:
 		a.offsets.onListOffsetsResponse(e, resp)
 	case *kmsg.OffsetCommitResponse:
@@ -182,6 +191,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 	case *kmsg.EndTxnResponse:
 		a.producers.ended(e, resp)
 	}
+	a.validity.onResponse(e, resp)
 	a.errors.onResponse(e, resp)
 	a.timeouts.onResponse(e, resp)
 }

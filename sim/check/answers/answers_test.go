@@ -607,6 +607,12 @@ func TestRetriableErrorsMustNotPersist(t *testing.T) {
 		find(c, at, kerr.GroupAuthorizationFailed.Code)
 	}
 	c.expect()
+
+	c = newCluster(t, func(p *chaos.Plan) { p.App = &chaos.App{} })
+	for at := 6.0; at < 20; at++ {
+		find(c, at, loading)
+	}
+	c.expect()
 }
 
 // Programs under test may send anything.

@@ -111,6 +111,11 @@ func (t *retriableErrors) observe(e *requests.Exchange, about string, code int16
 }
 
 func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code int16) {
+	// A user's program can provoke these errors for as long as it likes, for example with stale
+	// metadata or with a member that does not rejoin.
+	if t.Plan.App != nil {
+		return
+	}
 	now := clock.Time(e.Answered)
 	if !inProgress[code] { // success, or an error that the client has to act on
 		delete(t.since, key)
@@ -126,7 +131,7 @@ func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code
 	if e.Key == int16(kmsg.JoinGroup) || e.Key == int16(kmsg.SyncGroup) || e.Key == int16(kmsg.Heartbeat) {
 		limit += t.timeouts.rebalances
 	}
-	if is && now.Sub(max(first, calm)) > limit {
+	if is && now.Sub(max(first, calm)) > limit && !t.View.AwaitsDownNode(t.Plan.Left()) {
 		t.since[key] = now // report it again only after the same time
 		t.violate("error-lasts", e.Answered, "%s: %s requests have returned only errors since %v, long after the last fault; the latest was %s from %s",
 			key.name, kmsg.NameForKey(e.Key), first.Sub(0), fmt.Sprint(kerr.ErrorForCode(code)), e.Server.Host)

@@ -1,6 +1,9 @@
 package answers
 
 import (
+	"bytes"
+	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +28,7 @@ const readCommitted = 1
 // not checked if elections may be unclean, or if a fault may destroy records.
 type offsets struct {
 	*Answers
-	sessions map[sessionKey]map[partitionID]int32 // for each fetch session, the leader epochs that the fetcher sent
+	sessions map[sessionKey]*fetchState
 	byEpoch  map[partitionID][]*epochOffsets
 	mayLose  map[string]bool // topics
 }
@@ -35,16 +38,36 @@ type sessionKey struct {
 	id   int32
 }
 
+// fetchState is what a fetcher has requested, in its session or in a single request.
+type fetchState struct {
+	replica   bool
+	positions map[partitionID]fetchPosition
+}
+
+type fetchPosition struct {
+	epoch  int32
+	offset int64
+}
+
+// partitions returns the requested partitions in a fixed order.
+func (f *fetchState) partitions() []partitionID {
+	return slices.SortedFunc(maps.Keys(f.positions), func(a, b partitionID) int {
+		return cmp.Or(bytes.Compare(a.topic[:], b.topic[:]), cmp.Compare(a.index, b.index))
+	})
+}
+
 // epochOffsets holds the offsets that one process has returned in one leader epoch.
 type epochOffsets struct {
 	node               string
 	process            int
 	epoch              int32
 	start, stable, end maxHistory
+	// localStart is the log start offset that followers get for a tiered partition.
+	localStart maxHistory
 }
 
 func newOffsets(a *Answers) offsets {
-	o := offsets{Answers: a, sessions: map[sessionKey]map[partitionID]int32{}, byEpoch: map[partitionID][]*epochOffsets{}, mayLose: map[string]bool{}}
+	o := offsets{Answers: a, sessions: map[sessionKey]*fetchState{}, byEpoch: map[partitionID][]*epochOffsets{}, mayLose: map[string]bool{}}
 	for _, topic := range a.Plan.Promises().MayLoseAcksAll {
 		o.mayLose[topic] = true
 	}
@@ -61,35 +84,58 @@ func (a *Answers) LogStart(p history.Partition) (highest int64) {
 	return highest
 }
 
-// onFetchRequest records the leader epochs that a fetcher sends, for its session or for this
+// HighWatermark returns the highest high watermark that a node's current process has returned for a
+// partition in a leader epoch.
+func (a *Answers) HighWatermark(node string, topic [16]byte, index, epoch int32) (offset int64, known bool) {
+	for _, r := range a.offsets.byEpoch[partitionID{topic, index}] {
+		if r.node == node && r.process == a.processes[node] && r.epoch == epoch && len(r.end) > 0 {
+			return r.end[len(r.end)-1].value, true
+		}
+	}
+	return 0, false
+}
+
+// knownEnd returns the highest high watermark that a node had returned before the given time, in
+// the latest epoch in which it had returned any.
+func (o *offsets) knownEnd(node string, p partitionID, at int64) int64 {
+	for _, r := range slices.Backward(o.byEpoch[p]) {
+		if was, ok := r.end.before(at); ok && r.node == node {
+			return was.value
+		}
+	}
+	return 0
+}
+
+// onFetchRequest records the positions that a fetcher sends, for its session or for this
 // request alone.
 func (o *offsets) onFetchRequest(e *requests.Exchange, req *kmsg.FetchRequest) {
-	const noSession = -1
+	const newSession, noSession = 0, -1
 	key := sessionKey{e.Server.Host, req.SessionID}
 	requested := o.sessions[key]
-	if requested == nil || req.SessionID == 0 || req.SessionEpoch == noSession {
-		requested = map[partitionID]int32{}
+	if requested == nil || req.SessionID == 0 || req.SessionEpoch == newSession || req.SessionEpoch == noSession {
+		requested = &fetchState{positions: map[partitionID]fetchPosition{}}
 	}
+	requested.replica = req.ReplicaID >= 0 || req.ReplicaState.ID >= 0
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		id, known := o.topic(t.Topic, t.TopicID)
 		for j := range t.Partitions {
 			if known {
-				requested[partitionID{id, t.Partitions[j].Partition}] = t.Partitions[j].CurrentLeaderEpoch
+				requested.positions[partitionID{id, t.Partitions[j].Partition}] = fetchPosition{t.Partitions[j].CurrentLeaderEpoch, t.Partitions[j].FetchOffset}
 			}
 		}
 	}
 	for _, t := range req.ForgottenTopics {
 		id, _ := o.topic(t.Topic, t.TopicID)
 		for _, index := range t.Partitions {
-			delete(requested, partitionID{id, index})
+			delete(requested.positions, partitionID{id, index})
 		}
 	}
 	e.Kept = requested
 }
 
 func (o *offsets) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResponse) {
-	requested := e.Kept.(map[partitionID]int32)
+	requested := e.Kept.(*fetchState)
 	if resp.ErrorCode != 0 {
 		return
 	}
@@ -109,12 +155,16 @@ func (o *offsets) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResponse
 				o.violate("offsets-disagree", e.Answered, "%s responded to %s that %s has log start offset %d, last stable offset %d and high watermark %d",
 					e.Server.Host, e.Client.Host, o.String(at), part.LogStartOffset, part.LastStableOffset, part.HighWatermark)
 			}
-			epoch, named := requested[at]
-			if !named || epoch < 0 {
+			position, named := requested.positions[at]
+			if !named || position.epoch < 0 {
 				continue
 			}
-			r := o.offsetsInEpoch(e, at, epoch)
-			o.checkMonotonic(e, at, r, "a log start offset", &r.start, part.LogStartOffset)
+			r := o.offsetsInEpoch(e, at, position.epoch)
+			start := &r.start
+			if name := o.names[id]; requested.replica && o.Plan.Cluster.ObjectStore && (name == "" || o.Plan.Tiers(name)) {
+				start = &r.localStart
+			}
+			o.checkMonotonic(e, at, r, "a log start offset", start, part.LogStartOffset)
 			o.checkMonotonic(e, at, r, "a last stable offset", &r.stable, part.LastStableOffset)
 			o.checkMonotonic(e, at, r, "a high watermark", &r.end, part.HighWatermark)
 		}

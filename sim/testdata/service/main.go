@@ -29,6 +29,19 @@ func main() {
 	switch *mode {
 	case "serve":
 		serve()
+	case "pipeline":
+		pipeline()
+	case "greet":
+		greet()
+	case "call":
+		call()
+	case "keep":
+		keep(flag.Arg(0))
+	case "busy-wait":
+		busyWait()
+	case "poll":
+		go pollForever()
+		pollForever()
 	case "idle":
 		time.Sleep(time.Hour)
 	case "panic":

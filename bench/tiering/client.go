@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	valueBytes = 1000
+	batchBytes = 64 << 10
+	// fetchBytes is the default of a consumer's max.partition.fetch.bytes.
+	fetchBytes = 1 << 20
+	// fetchVersion is the last version that names topics and has no tagged fields.
+	fetchVersion = 11
+	// stallTime is the time without progress after which a run has failed.
+	stallTime = 2 * time.Minute
+)
+
+// fill writes values of the given total size to each partition of a topic.
+func fill(ctx context.Context, address, topic string, partitions int32, bytes int64) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytes(batchBytes), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordDeliveryTimeout(stallTime))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	value := make([]byte, valueBytes)
+	rand.Read(value)
+	outcome := kgo.AbortingFirstErrPromise(client)
+	for range bytes / valueBytes {
+		for partition := range partitions {
+			client.Produce(ctx, &kgo.Record{Partition: partition, Value: value}, outcome.Promise())
+		}
+	}
+	return outcome.Err()
+}
+
+// read fetches the offsets of partition 0 before end from its leader, one request at a time like a
+// consumer, and returns the size of their batches. It parses only batch headers and reuses its
+// buffer, so that it leaves the CPU to the broker.
+func read(address, topic string, end int64) (bytes int64, err error) {
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	req, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	partition.PartitionMaxBytes = fetchBytes
+	req.Version, req.MaxWaitMillis, req.MinBytes = fetchVersion, 500, 1
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	offset := &req.Topics[0].Partitions[0].FetchOffset
+	buffer := make([]byte, 2*fetchBytes)
+	for size := int64(1); *offset < end; bytes += size {
+		if size > 0 {
+			if err := conn.SetDeadline(time.Now().Add(stallTime)); err != nil {
+				return 0, err
+			}
+		}
+		batches, err := fetch(conn, req, buffer)
+		if err == nil {
+			size, *offset, err = skipBatches(batches, *offset, end)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("fetch offset %d: %w", *offset, err)
+		}
+	}
+	return bytes, nil
+}
+
+// fetch returns the batches for a request of one partition. They are part of buffer.
+func fetch(conn net.Conn, req *kmsg.FetchRequest, buffer []byte) ([]byte, error) {
+	if _, err := conn.Write(new(kmsg.RequestFormatter).AppendRequest(nil, req, 1)); err != nil {
+		return nil, err
+	}
+	var header [8]byte // the size and the correlation ID
+	if _, err := io.ReadFull(conn, header[:]); err != nil {
+		return nil, err
+	}
+	size := int(binary.BigEndian.Uint32(header[:])) - 4
+	if size < 0 || size > len(buffer) {
+		return nil, fmt.Errorf("unexpected response size of %d bytes", size)
+	}
+	buffer = buffer[:size]
+	if _, err := io.ReadFull(conn, buffer); err != nil {
+		return nil, err
+	}
+	resp := kmsg.FetchResponse{Version: fetchVersion}
+	if err := resp.ReadFrom(buffer); err != nil {
+		return nil, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return nil, errors.Join(errors.New("the response lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
+	}
+	result := resp.Topics[0].Partitions[0]
+	return result.RecordBatches, kerr.ErrorForCode(result.ErrorCode)
+}
+
+// skipBatches returns the size of the complete batches before the offset end, and the offset after
+// them. They must start at offset and have no gaps.
+func skipBatches(batches []byte, offset, end int64) (size, next int64, err error) {
+	const lengthAt, lengthEnd, lastDeltaAt, headerBytes = 8, 12, 23, 61
+	for len(batches) >= headerBytes && offset < end {
+		length := lengthEnd + int64(binary.BigEndian.Uint32(batches[lengthAt:]))
+		if length > int64(len(batches)) {
+			break // Kafka may cut the last batch
+		}
+		if base := int64(binary.BigEndian.Uint64(batches)); base != offset {
+			return 0, offset, fmt.Errorf("got a batch at offset %d", base)
+		}
+		offset += int64(binary.BigEndian.Uint32(batches[lastDeltaAt:])) + 1
+		size, batches = size+length, batches[length:]
+	}
+	return size, offset, nil
+}

@@ -1,0 +1,302 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/broker/commitlog/cleaner"
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/problem"
+	"odradek/internal/tier"
+	"odradek/internal/tier/format"
+)
+
+// Tiered partitions
+//
+// A tiered partition has two start offsets. The log's own is the local start: replication, repair
+// and compaction use it, and followers adopt the leader's as they do for any topic. The logical
+// start, which clients see, is in the metadata (metadata.Tier). The records between the two are in
+// the object store, from which only the leader reads (tier_read.go).
+//
+// Package tier uploads records and applies retention to the logical start. The replica only follows
+// what the metadata shows to be committed:
+//
+//   - The leader advances its local start to the logical start, and further as local retention
+//     allows, but never past Tier.Next.
+//   - DeleteRecords and mirrors request a new logical start, and wait until the metadata has it.
+//   - A log that doesn't continue the tiered records restarts at their end (tier_restart.go).
+//
+// A leader's Tier is never older than its leader epoch, because the controller accepts changes only
+// from the current leader. A follower's may be, so its local start can be past its Tier.Next.
+
+// errNoStore means that a topic is tiered, but this node can't use the object store.
+var errNoStore = errors.New("the topic is tiered, but remote.log.storage.url is not set on this node")
+
+// errTierAhead means that the tier has changed during a leader's epoch, and no longer matches the
+// leader's log. This can follow a restore of the metadata from an older copy.
+var errTierAhead = errors.New("the log does not continue the partition's tiered records")
+
+// TopicTiering holds a topic's settings for tiered storage.
+type TopicTiering struct {
+	// Enabled is remote.storage.enable, and CopyDisabled is remote.log.copy.disable.
+	Enabled, CopyDisabled bool
+	// Local limits the local log, in addition to the topic's retention.
+	Local cleaner.Retention
+}
+
+// tierState is a replica's own state for tiered storage. It is guarded by the partition's mutex.
+type tierState struct {
+	// leader maintains the tiered records during leaderEpoch. It is set while this node leads a
+	// partition that is or was tiered, provided that the node has a store.
+	leader      *tier.Leader
+	leaderEpoch int32
+	// trimQueued is set while a job to apply local retention is queued.
+	trimQueued bool
+	restart    tierRestart
+	stable     tierStable
+}
+
+// isTiered reports whether the partition's logical start is in the metadata. p.mu is held.
+func (p *Partition) isTiered() bool { return p.settings.Tiering.Enabled || p.tier.Active }
+
+// keepsWholeLog reports whether every replica should have all records locally. A compacted topic
+// does unless it limits the local log, because only a complete log can drop tombstones. p.mu is
+// held.
+func (p *Partition) keepsWholeLog() bool {
+	local := p.settings.Tiering.Local
+	return p.settings.Log.Compacted && local.Ms < 0 && local.Bytes < 0
+}
+
+// logStart returns the log start offset that clients see. p.mu is held and the log is open.
+func (p *Partition) logStart() int64 {
+	if p.lead == nil && p.isTiered() {
+		return p.tier.Start // records may have been tiered that this follower doesn't know about
+	}
+	return p.tier.LogStart(p.log.StartOffset())
+}
+
+// tierPartition identifies the partition's objects.
+func (p *Partition) tierPartition() format.Partition {
+	return format.Partition{ClusterID: p.manager.image.Load().ClusterID, TopicID: p.topicID, Index: p.index}
+}
+
+// refreshTier applies a change of the partition's Tier.
+func (p *Partition) refreshTier() {
+	p.mu.Lock()
+	defer p.unlock()
+	if before := p.loadTier(); before != p.tier {
+		p.reconcileTier(before)
+	}
+}
+
+// loadTier copies the partition's Tier from the image that is being applied, and returns the
+// previous one. The caller passes that to reconcileTier once it has applied the image's settings
+// and role. p.mu is held.
+func (p *Partition) loadTier() (before metadata.Tier) {
+	before, p.tier = p.tier, p.manager.image.Load().Tier(p.topicID, p.index)
+	return before
+}
+
+// reconcileTier brings the replica in line with its Tier, settings and role, any of which may have
+// changed. p.mu is held.
+func (p *Partition) reconcileTier(before metadata.Tier) {
+	if p.state != online || !p.hasUsedTier() && p.tiering.leader == nil {
+		return
+	}
+	if p.tier.Start != before.Start || p.tier.Active != before.Active {
+		p.wakeAll()
+	}
+	if p.tier != before {
+		p.updateReport()
+		if p.tiering.restart.delaysLeadership {
+			p.assumeRole(p.registration)
+		}
+	}
+	if p.lead == nil {
+		return
+	}
+	if p.isBehindTier() {
+		p.fail(errTierAhead) // it can restart at the tier's end only in a new epoch
+		return
+	}
+	err := p.skipToTier()
+	if err == nil && !p.isTiered() {
+		err = p.finishDeletions(before.Start)
+	}
+	if err != nil {
+		p.fail(err)
+		return
+	}
+	p.releaseDeletions()
+	p.updateTierLeader()
+	p.scheduleTrim()
+}
+
+// hasUsedTier reports whether the partition is tiered, or may have objects left from when it was.
+// p.mu is held.
+func (p *Partition) hasUsedTier() bool { return p.isTiered() || p.tier.Version > 0 }
+
+// skipToTier advances the high watermark to Tier.Next, because all earlier records were committed
+// or deleted. If the log ends before that offset, it restarts there. p.mu is held, this node leads
+// or is about to, and isBehindTier is false.
+func (p *Partition) skipToTier() error {
+	next := p.tier.Next()
+	if p.highWatermark >= next {
+		return nil
+	}
+	if end := p.log.EndOffset(); end < next {
+		p.manager.cfg.Logger.Info("log ends before the partition's start: starting there", "partition", p.String(), "logEndOffset", end, "logStartOffset", next)
+		if err := p.resetLog(next); err != nil {
+			return err
+		}
+	}
+	p.setHighWatermark(next)
+	p.audit.last.highWatermark = next
+	p.wakeAll()
+	if p.lead == nil {
+		return nil
+	}
+	if p.log.LastEpoch() < p.lead.epoch {
+		if err := p.log.AssignEpoch(p.lead.epoch, next); err != nil {
+			return err
+		}
+	}
+	p.uncommitted.release(next, p.succeed)
+	p.watchLag()
+	return nil
+}
+
+// finishDeletions advances the local start after tiering was disabled, so that it covers the last
+// logical start and the deletions that were waiting for a commit. p.mu is held and this node is the
+// leader.
+func (p *Partition) finishDeletions(logStart int64) error {
+	if waiting := p.deletions.waiting; len(waiting) > 0 {
+		logStart = max(logStart, waiting[len(waiting)-1].required)
+	}
+	if logStart = min(logStart, p.highWatermark); logStart <= p.log.StartOffset() {
+		return nil
+	}
+	return p.advanceStart(logStart)
+}
+
+// updateTierLeader starts, stops or wakes the tier.Leader. p.mu is held and this node is the leader.
+func (p *Partition) updateTierLeader() {
+	t, node, epoch := &p.tiering, p.manager.cfg.Tiers, p.lead.epoch
+	if t.leaderEpoch != epoch || !p.hasUsedTier() {
+		p.stopTierLeader()
+	}
+	switch {
+	case t.leader != nil:
+		t.leader.Wake()
+	case node != nil && p.hasUsedTier():
+		t.leaderEpoch = epoch
+		t.leader = node.Lead(tier.Leadership{
+			Partition: p.tierPartition(), Name: p.topic, Epoch: epoch, Status: func() tier.Status { return p.tierStatus(epoch) },
+		})
+	}
+}
+
+func (p *Partition) stopTierLeader() {
+	if t := &p.tiering; t.leader != nil {
+		t.leader.Stop()
+		t.leader = nil
+	}
+}
+
+// stopTiering cancels the work of the role that is ending. p.mu is held.
+func (p *Partition) stopTiering() {
+	p.stopTierLeader()
+	p.tiering.restart.reset()
+}
+
+// tierStatus implements tier.Leadership.Status for a leader epoch.
+func (p *Partition) tierStatus(epoch int32) tier.Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.lead == nil || p.lead.epoch != epoch {
+		return tier.Status{}
+	}
+	s := &p.settings
+	return tier.Status{
+		Log: p.log, Tier: p.tier, HighWatermark: p.highWatermark, LastStableOffset: p.lastStableOffset(),
+		Policy: tier.Policy{
+			Tiered: s.Tiering.Enabled, CopyDisabled: s.Tiering.CopyDisabled, Compacted: s.Log.Compacted,
+			Delete: s.Retention.Delete, Retention: s.Retention.Limits, LocalRetention: s.Tiering.Local, SegmentMs: s.Log.SegmentMs,
+		},
+	}
+}
+
+// Flush uploads the partition's records up to the last stable offset, including those of the active
+// segment, and returns the offset before which all records are tiered. It retries until ctx is
+// done. The error is a *kerr.Error if this node doesn't lead the partition, and otherwise as for
+// tier.Leader.Flush.
+func (p *Partition) Flush(ctx context.Context) (end int64, err error) {
+	p.mu.Lock()
+	kafkaErr, leader, tiered := p.checkReadable(-1, true), p.tiering.leader, p.isTiered()
+	p.mu.Unlock()
+	switch {
+	case kafkaErr != nil:
+		return 0, kafkaErr
+	case !tiered:
+		return 0, tier.ErrNotCopying
+	case leader == nil:
+		return 0, errNoStore
+	}
+	return leader.Flush(ctx)
+}
+
+// requestStart starts to move the log start offset that clients see. For a tiered partition, it
+// moves once the metadata has the new offset. p.mu is held and this node is the leader.
+func (p *Partition) requestStart(offset int64) error {
+	switch {
+	case !p.isTiered():
+		return p.advanceStart(offset)
+	case p.tiering.leader == nil:
+		return fmt.Errorf("%w: %w", kerr.KafkaStorageError, errNoStore)
+	}
+	p.tiering.leader.AdvanceStart(offset)
+	return nil
+}
+
+// scheduleTrim applies local retention in the background, so that disk space is freed as soon as
+// records are uploaded. p.mu is held.
+func (p *Partition) scheduleTrim() {
+	if p.tiering.trimQueued || !p.isTiered() {
+		return
+	}
+	p.tiering.trimQueued = true
+	p.manager.trims.add(func() {
+		p.mu.Lock()
+		p.tiering.trimQueued = false
+		p.mu.Unlock()
+		p.runRetention()
+	})
+}
+
+// trimLocal advances the local start of a tiered partition. p.mu is held and this node is the
+// leader.
+func (p *Partition) trimLocal(now time.Time) error {
+	before := p.log.StartOffset()
+	start := max(before, p.tier.Start)
+	if !p.awaitsCompactedUpload() {
+		start = p.settings.Tiering.Local.NewStart(p.log.SegmentsByArrival(), start, p.tier.Next(), now.UnixMilli())
+	}
+	for _, d := range p.damage() {
+		// The tier has an intact copy of records that no replica has.
+		if len(p.repair.outcomes[d].lost) > 0 && d.EndOffset <= p.tier.Next() {
+			start = max(start, d.EndOffset)
+		}
+	}
+	var err error
+	if start > before {
+		p.manager.cfg.Logger.Debug("deleting local records", "partition", p.String(), "from", before, "to", start)
+		if err = p.advanceStart(start); err != nil {
+			p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the local start offset to %d: %w", start, err))
+		}
+	}
+	return err
+}

@@ -1,0 +1,27 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"odradek/broker/metadata"
+	"odradek/internal/tier"
+)
+
+// openTiers prepares the node's use of the object store, if it is a broker and has one. It does not
+// contact the store.
+func (b *Broker) openTiers() error {
+	if !b.node.Broker || b.node.Tiering.URL == "" {
+		return nil
+	}
+	if b.options.Store == nil {
+		return errors.New("remote.log.storage.url is set, but this program has no object store for it (broker.Options.Store)")
+	}
+	b.tiers = tier.NewNode(tier.Config{
+		Store: b.options.Store, Tiering: b.node.Tiering, Logger: b.loggers.Logger("replica"),
+		Commit: func(ctx context.Context, change metadata.TierChange) error {
+			return b.controller.CommitTier(ctx, change)
+		},
+	})
+	return nil
+}

@@ -1,0 +1,376 @@
+package proc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"odradek/chaos"
+	"odradek/chaos/workload"
+	"odradek/internal/apps/findings"
+	"odradek/internal/apps/traffic"
+	"odradek/linearizability/history"
+	"odradek/linearizability/verdict"
+	"odradek/sim/result"
+)
+
+// AppOptions configure a run of a user's programs.
+type AppOptions struct {
+	Plan     chaos.Plan // must have an app; see [Programs.Playable]
+	Programs Programs
+	Broker   string // the broker's program, run as `BROKER serve …`
+	Dir      string // an empty directory for the data and logs of nodes and instances
+	// OnFault is called with each step of the cluster's schedule, and OnEvent with a description of
+	// what happens to the instances. Both are required, and there is one call at a time.
+	OnFault func(chaos.Outcome)
+	OnEvent func(text string)
+}
+
+// unidentified is the name of the processes that connect to a broker, but belong neither to an
+// instance nor to the run itself.
+const unidentified = "(unidentified)"
+
+// appRun is the state of a run whose clients are a user's programs.
+type appRun struct {
+	*run
+	programs  Programs
+	onEvent   func(string)
+	watchdog  *watchdog
+	tap       *tap
+	instances []*instance
+	relays    []*relay // in front of instances
+
+	// registry is held while a process or connection exists that owner cannot identify yet.
+	registry   sync.Mutex
+	inputPorts map[[2]int]bool // the input client's new connections, by local and remote port
+
+	output  sync.Mutex // serializes the callbacks, and guards outcome
+	outcome result.Result
+}
+
+// RunApp runs a user's programs against a real cluster, injects the plan's faults into both, and
+// applies the checks of a simulation. The result has no hash. No process is left when it returns,
+// or when this process dies. Errors wrap ErrHarness.
+func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
+	plan := options.Plan
+	if err := errors.Join(checkPlan(&plan), options.Programs.Check(plan.App)); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
+	}
+	a := &appRun{programs: options.Programs, onEvent: options.OnEvent, tap: newTap(&plan), inputPorts: map[[2]int]bool{}}
+	a.run = &run{plan: plan, app: a, options: Options{Plan: plan, Program: options.Broker, Dir: options.Dir}}
+	a.writer = history.NewLineWriter(&a.text)
+	a.options.Told = func(step chaos.Outcome) {
+		a.tap.with(func(o *traffic.Observer, now time.Duration) { o.AddStep(now, step, &plan) })
+		a.output.Lock()
+		defer a.output.Unlock()
+		options.OnFault(step)
+	}
+	began := time.Now()
+	if err := a.execute(ctx); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
+	}
+	a.check()
+	a.outcome.Wall = time.Since(began)
+	return &a.outcome, nil
+}
+
+// execute starts the cluster, runs the app on it, and stops everything.
+func (a *appRun) execute(ctx context.Context) (err error) {
+	if a.watchdog, err = startWatchdog(); err != nil {
+		return err
+	}
+	defer a.watchdog.close()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	runner, err := a.prepare()
+	if err != nil {
+		return err
+	}
+	defer func() {
+		for _, r := range a.relays {
+			r.refuse()
+		}
+		err = errors.Join(err, a.cluster.children.killAll())
+	}()
+	go a.watch.run(ctx)
+	go a.tap.followLeaders(ctx, a.watch)
+	if err := a.addInstances(); err != nil {
+		return err
+	}
+	if err := a.cluster.start(); err != nil {
+		return err
+	}
+	if err := runUntil(ctx, time.Now().Add(Patience), func(ctx context.Context) error {
+		return workload.Setup(ctx, a.process("setup"), a.plan.ClusterWithAppTopics())
+	}); err != nil {
+		return fmt.Errorf("the topics were not created: %w", err)
+	}
+	if err := a.runInstances(ctx, runner); err != nil {
+		return err
+	}
+	if err := runUntil(ctx, time.Now().Add(Patience), a.readContents); err != nil {
+		a.tap.with(func(o *traffic.Observer, _ time.Duration) {
+			o.MarkIncomplete("the topics could not be listed: " + err.Error())
+		})
+	}
+	a.tap.with(func(o *traffic.Observer, now time.Duration) {
+		o.FinishFaults(now, a.plan.App)
+		a.outcome.Virtual = now
+	})
+	return ctx.Err()
+}
+
+// clientNames returns the names of the clients that relays tell apart.
+func (a *appRun) clientNames() []string {
+	return append(slices.Clone(a.tap.instances), traffic.InputClient, unidentified)
+}
+
+// addInstances prepares the instances' directories, addresses and commands, but starts nothing.
+func (a *appRun) addInstances() error {
+	addresses := map[string]string{}
+	for _, spec := range a.plan.App.AllInstances() {
+		dir, err := filepath.Abs(filepath.Join(a.options.Dir, spec.Name))
+		if err != nil {
+			return err
+		}
+		in := &instance{Instance: spec, run: a, logName: dir + ".log"}
+		if in.address, err = freeAddress(); err != nil {
+			return err
+		}
+		values := chaos.Placeholders{
+			Bootstrap: strings.Join(a.seeds, ","), Instance: spec.Name, Dir: dir, Port: in.address[strings.LastIndexByte(in.address, ':')+1:],
+			Address: func(name string) string { return addresses[name] },
+		}
+		in.command = func() *exec.Cmd { return a.programs[spec.Service.Name].command(spec.Service, values) }
+		a.instances = append(a.instances, in)
+		if err := os.Mkdir(dir, 0o755); err != nil {
+			return err
+		}
+	}
+	for _, name := range a.programs.addressed(a.plan.App) {
+		r := &relay{links: a.cluster.links, route: a.balance(name), owner: a.cluster.owner}
+		if err := r.listen(); err != nil {
+			return err
+		}
+		a.relays, addresses[name] = append(a.relays, r), r.address
+	}
+	return nil
+}
+
+// balance returns the route of {address:NAME}, which selects the running instances in turn.
+func (a *appRun) balance(name string) func() (int, string) {
+	targets := slices.DeleteFunc(slices.Clone(a.instances), func(in *instance) bool { return in.Name != name && in.Service.Name != name })
+	var turns atomic.Uint64
+	return func() (int, string) {
+		var in *instance
+		for range targets {
+			if in = targets[turns.Add(1)%uint64(len(targets))]; in.process.Load() != nil {
+				break
+			}
+		}
+		return a.cluster.links.number(in.Name), in.address
+	}
+}
+
+// owner returns the name of the client that has a socket open, or "" for the run's own requests.
+func (a *appRun) owner(inode string, local, remote int) string {
+	a.registry.Lock()
+	isInput := a.inputPorts[[2]int{local, remote}]
+	delete(a.inputPorts, [2]int{local, remote})
+	a.registry.Unlock()
+	switch {
+	case isInput:
+		return traffic.InputClient
+	case owns(os.Getpid(), inode):
+		return ""
+	}
+	for _, members := range []func(*tree) []int{(*tree).knownMembers, (*tree).members} {
+		for _, in := range a.instances {
+			if process := in.process.Load(); process != nil && slices.ContainsFunc(members(process), func(pid int) bool { return owns(pid, inode) }) {
+				return in.Name
+			}
+		}
+		if inodeOf(local, remote) == "" { // it has been closed in the meantime
+			return ""
+		}
+	}
+	return unidentified
+}
+
+// dialInput opens a connection of the input client.
+func (a *appRun) dialInput(ctx context.Context, network, address string) (net.Conn, error) {
+	a.registry.Lock()
+	defer a.registry.Unlock()
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err == nil {
+		a.inputPorts[[2]int{conn.LocalAddr().(*net.TCPAddr).Port, conn.RemoteAddr().(*net.TCPAddr).Port}] = true
+	}
+	return conn, err
+}
+
+// runInstances supervises the instances while it plays the plan, and then stops them.
+func (a *appRun) runInstances(ctx context.Context, runner *chaos.Runner) error {
+	all, ctx := errgroup.WithContext(ctx)
+	finish, stop := context.WithCancel(ctx)
+	defer stop()
+	for _, in := range a.instances {
+		all.Go(func() error { return in.supervise(ctx, finish) })
+	}
+	all.Go(func() error {
+		if !a.awaitFirstConnection(ctx) {
+			stop()
+			return nil
+		}
+		a.started = a.tap.origin
+		phases, ctx := errgroup.WithContext(ctx)
+		phases.Go(func() error { return a.runFaults(ctx, runner) })
+		phases.Go(func() error { return a.produceInputs(ctx) })
+		for _, f := range a.plan.App.NetworkFaults {
+			phases.Go(func() error {
+				a.playNetworkFault(ctx, f)
+				return nil
+			})
+		}
+		if err := phases.Wait(); err != nil {
+			return err
+		}
+		a.awaitRecovery(finish)
+		a.tap.with(func(o *traffic.Observer, now time.Duration) { o.Log().Stopped = now })
+		stop()
+		return nil
+	})
+	return all.Wait()
+}
+
+// awaitFirstConnection waits for the run's clock to start. It returns false if no instance connects
+// in time, or if all of them have finished or keep failing without having connected.
+func (a *appRun) awaitFirstConnection(ctx context.Context) bool {
+	hopeful := func(in *instance) bool { return !in.finished.Load() && in.failures.Load() < chaos.AppLateErrorsMax }
+	for limit := time.Now().Add(Patience); ctx.Err() == nil && time.Now().Before(limit) && slices.ContainsFunc(a.instances, hopeful); {
+		select {
+		case <-a.tap.started:
+			return true
+		case <-time.After(watchEvery):
+		}
+	}
+	if a.tap.running() { // a short program may have connected and finished since the last check
+		return true
+	}
+	for _, in := range a.instances {
+		if failures := in.failures.Load(); failures >= chaos.AppLateErrorsMax {
+			a.violate("app-died", fmt.Sprintf("%s exited with an error %d times, and no instance connected to the cluster", in.Name, failures))
+		}
+	}
+	return false
+}
+
+func (a *appRun) playNetworkFault(ctx context.Context, f chaos.NetworkFault) {
+	if !a.sleepUntil(ctx, f.At) {
+		return
+	}
+	a.notify("fault " + f.String())
+	a.cluster.links.beginAppFault(f)
+	a.sleepUntil(ctx, f.End())
+	a.cluster.links.endAppFault(f)
+}
+
+// produceInputs spreads the input records over the time until the faults end.
+func (a *appRun) produceInputs(ctx context.Context) error {
+	app, phases := a.plan.App, a.plan.Phases
+	if len(app.Inputs) == 0 {
+		return nil
+	}
+	client := a.process(traffic.InputClient)
+	client.Dial = a.dialInput
+	limited, cancel := context.WithDeadline(ctx, a.started.Add(phases.End().D()+Patience))
+	defer cancel()
+	err := workload.ProduceInputs(limited, client, app.Inputs, app.Topics, a.started.Add(phases.FaultsEnd().D()))
+	if err != nil && ctx.Err() == nil && limited.Err() != nil {
+		a.violate("no-progress", "the cluster did not accept all input records: "+err.Error())
+		return nil
+	}
+	return err
+}
+
+// recoveryPoll is how often the end of the run checks whether the app has settled.
+const recoveryPoll = time.Second
+
+// awaitRecovery waits for the app to finish its work after the faults: until its pipelines are
+// complete, or for as long as its own timeouts require.
+func (a *appRun) awaitRecovery(ctx context.Context) {
+	phases := a.plan.Phases
+	planned := max(phases.End().D(), a.tap.now()+phases.Read.D()) // the input may have been late
+	active := func(in *instance) bool { return !in.finished.Load() }
+	for announced := false; ctx.Err() == nil && slices.ContainsFunc(a.instances, active); sleep(ctx, recoveryPoll) {
+		var left time.Duration
+		a.tap.with(func(o *traffic.Observer, now time.Duration) {
+			if now < phases.HealEnd().D() || !findings.Settled(o.Log(), a.plan.App.Pipelines, now) {
+				left = planned + o.RecoveryTime() - now
+			}
+		})
+		if left <= 0 {
+			return
+		}
+		if !announced && a.tap.now() >= planned {
+			a.notifyAt(fmt.Sprintf("waiting up to %v for the clients' session, rebalance and transaction timeouts", left.Round(time.Second)))
+			announced = true
+		}
+	}
+}
+
+func (a *appRun) notify(text string) {
+	a.output.Lock()
+	defer a.output.Unlock()
+	a.onEvent(text)
+}
+
+// notifyAt reports an event with the current time.
+func (a *appRun) notifyAt(text string) {
+	a.notify(fmt.Sprintf("at %v: %s", a.tap.now().Round(time.Millisecond), text))
+}
+
+func (a *appRun) violate(kind, text string) {
+	a.output.Lock()
+	defer a.output.Unlock()
+	a.outcome.Violations = append(a.outcome.Violations, result.Violation{Kind: kind, At: a.tap.now().Round(time.Millisecond), Words: text})
+}
+
+// check completes the result. All processes must have exited.
+func (a *appRun) check() {
+	r, log := &a.outcome, a.tap.close()
+	r.Seed, r.Plan, r.Faults, r.Traffic, r.App = a.plan.Seed, a.plan, a.result.Faults, log, &a.tap.activity
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, text := range a.result.Violations { // those of the brokers
+		kind, words, _ := strings.Cut(text, ": ")
+		r.Violations = append(r.Violations, result.Violation{Kind: kind, Words: words})
+	}
+	if slices.ContainsFunc(log.Produces, func(p traffic.Produce) bool { return p.Client == unidentified }) ||
+		slices.ContainsFunc(log.Commits, func(c traffic.Commit) bool { return c.Client == unidentified }) {
+		r.Report.Unknown = append(r.Report.Unknown, "a process that does not descend from any instance produced records or committed offsets; "+
+			"kills do not reach a container or a daemon")
+	}
+	switch {
+	case !a.tap.running():
+		r.Report.Unknown = append(r.Report.Unknown, "no instance connected to the cluster; its addresses are in $"+chaos.BootstrapVariables[0]+" and in {bootstrap}")
+	case r.App.Total.Produced+r.App.Total.Fetched == 0:
+		r.Report.Unknown = append(r.Report.Unknown, "the program produced and fetched no records; --app-input gives it records to read")
+		fallthrough
+	default:
+		r.CheckRecords(&a.plan)
+	}
+	if r.Verdict = r.Report.Verdict(); len(r.Violations) > 0 {
+		r.Verdict = verdict.Fail
+	}
+}

@@ -1,0 +1,144 @@
+package proc
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/apps/traffic"
+	"odradek/sim/result"
+)
+
+// A tap feeds the relayed connections to a traffic.Observer, and holds the clock of an app's run.
+//
+// The clock starts when the first instance connects to a broker. A program that needs a long time
+// to start would otherwise miss the faults.
+type tap struct {
+	instances []string
+	started   chan struct{} // closed when the clock starts
+
+	mu       sync.Mutex
+	origin   time.Time // constant once started is closed
+	observer *traffic.Observer
+	activity result.AppActivity
+	closed   bool // the log has been handed over, so nothing may change it
+}
+
+func newTap(plan *chaos.Plan) *tap {
+	t := &tap{started: make(chan struct{})}
+	for _, in := range plan.App.AllInstances() {
+		t.instances = append(t.instances, in.Name)
+	}
+	config := traffic.Config{Settings: plan.Cluster.Config}
+	for number := 1; number <= plan.Cluster.Nodes; number++ {
+		config.Brokers = append(config.Brokers, result.NodeName(number))
+	}
+	config.Count = func(at time.Duration, client string, produced, fetched int) {
+		if !slices.Contains(t.instances, client) {
+			return
+		}
+		seen := result.AppTraffic{Produced: produced, Fetched: fetched}
+		if t.activity.Total.Add(seen); at >= plan.Phases.FaultsEnd().D() {
+			t.activity.AfterFaults.Add(seen)
+		}
+	}
+	t.observer = traffic.NewObserver(config)
+	return t
+}
+
+// now returns the time of the run. It is positive even before the clock starts, because a time of
+// zero means "never" in a traffic.Log.
+func (t *tap) now() time.Duration {
+	if !t.running() {
+		return 1
+	}
+	return max(time.Since(t.origin), 1)
+}
+
+// running reports whether the clock has started.
+func (t *tap) running() bool {
+	select {
+	case <-t.started:
+		return true
+	default:
+		return false
+	}
+}
+
+// at returns a context that is done at a time of the run, or when ctx is.
+func (t *tap) at(ctx context.Context, at chaos.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		select {
+		case <-t.started:
+			sleep(ctx, at.D()-t.now())
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+// with gives do exclusive access to the observer and the activity. Times never decrease from one
+// call to the next.
+func (t *tap) with(do func(o *traffic.Observer, now time.Duration)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.closed {
+		do(t.observer, t.now())
+	}
+}
+
+// close stops observing, and returns the log.
+func (t *tap) close() *traffic.Log {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.closed = true
+	return t.observer.Log()
+}
+
+// A tappedConn observes one connection. A nil tappedConn ignores its data.
+type tappedConn struct {
+	tap  *tap
+	conn *traffic.Conn
+}
+
+func (t *tap) connect(client, broker string) (c *tappedConn) {
+	t.with(func(o *traffic.Observer, _ time.Duration) {
+		if t.origin.IsZero() && slices.Contains(t.instances, client) {
+			t.origin = time.Now()
+			close(t.started)
+		}
+		c = &tappedConn{t, o.Connect(client, broker)}
+	})
+	return c
+}
+
+func (c *tappedConn) request(data []byte) {
+	if c != nil {
+		c.tap.with(func(_ *traffic.Observer, now time.Duration) { c.conn.ClientSent(now, data) })
+	}
+}
+
+func (c *tappedConn) response(data []byte) {
+	if c != nil {
+		c.tap.with(func(_ *traffic.Observer, now time.Duration) { c.conn.BrokerSent(now, data) })
+	}
+}
+
+// followLeaders records the topics and leaders that the watch sees, until ctx is done.
+func (t *tap) followLeaders(ctx context.Context, w *watch) {
+	for ; ctx.Err() == nil; sleep(ctx, watchEvery) {
+		metadata, _ := w.last()
+		t.with(func(o *traffic.Observer, now time.Duration) {
+			for name, topic := range metadata.Topics {
+				o.NameTopic(now, name, topic.ID)
+				for index, p := range topic.Partitions {
+					o.SetLeader(now, traffic.Partition{Topic: name, Index: index}, p.Leader, p.LeaderEpoch)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,138 @@
+package chaos
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// The topic keys of tiered storage.
+const (
+	tieredKey       = "remote.storage.enable"
+	copyDisabledKey = "remote.log.copy.disable"
+	deleteTierKey   = "remote.log.delete.on.disable"
+	localAgeKey     = "local.retention.ms"
+	localBytesKey   = "local.retention.bytes"
+)
+
+// The broker keys on which the time limits of tiered storage depend.
+const (
+	tierIntervalKey  = "remote.log.manager.task.interval.ms"
+	copyLagKey       = "remote.log.copy.lag.max.ms"
+	sweepIntervalKey = "remote.log.sweep.interval.ms"
+	readersKey       = "remote.log.reader.threads"
+	cacheKey         = "remote.log.cache.bytes"
+	purgeDelayKey    = "remote.log.deleted.topic.retention.ms"
+)
+
+func (t Topic) tiered() bool { return t.Config[tieredKey] == "true" }
+
+// versionsOf returns the versions of a topic of the cluster, a mirror or a renewer, or else nil.
+func (p *Plan) versionsOf(topic string) []Topic {
+	if t := p.Cluster.topic(topic); t != nil {
+		return p.versions(*t)
+	}
+	for _, m := range p.Mirrors {
+		if from := p.Cluster.topic(m.From); from != nil && m.To == topic {
+			return []Topic{*from}
+		}
+	}
+	for _, r := range p.Side.Renewers {
+		if r.Topic.Name == topic {
+			return []Topic{r.Topic}
+		}
+	}
+	return nil
+}
+
+// Tiers reports whether a topic is tiered at any time of the run.
+func (p *Plan) Tiers(topic string) bool {
+	return slices.ContainsFunc(p.versionsOf(topic), Topic.tiered)
+}
+
+// TrimsLocally reports whether a topic's replicas may lack records that the object store has. That
+// needs no local retention, because a new replica starts at the end of the tier.
+func (p *Plan) TrimsLocally(topic string) bool {
+	return slices.ContainsFunc(p.versionsOf(topic), func(t Topic) bool {
+		return t.tiered() && (p.Cluster.deletes(t) || t.Config[localAgeKey] != "" || t.Config[localBytesKey] != "")
+	})
+}
+
+// Uploads reports whether a topic's records must be in the object store by the end of the run: it
+// is tiered then, and the brokers' intervals are short enough.
+func (p *Plan) Uploads(topic string) bool {
+	t := p.Cluster.topic(topic)
+	if t == nil {
+		return false
+	}
+	versions := p.versions(*t)
+	last := versions[len(versions)-1]
+	return last.tiered() && last.Config[copyDisabledKey] != "true" && p.TierDelay()+p.Cluster.duration(copyLagKey, time.Hour).D() <= 6*time.Second
+}
+
+// TierDelay returns how long a leader may wait before it looks for records to upload or to delete.
+func (p *Plan) TierDelay() time.Duration {
+	return p.Cluster.duration(tierIntervalKey, 30*time.Second).D()
+}
+
+// SweepDelay returns how long brokers may wait before they delete an object that is not needed, of
+// an existing topic or of a deleted one.
+func (p *Plan) SweepDelay(topicDeleted bool) time.Duration {
+	delay := p.TierDelay() + p.Cluster.duration(sweepIntervalKey, time.Hour).D()
+	if topicDeleted {
+		delay += p.Cluster.duration(purgeDelayKey, 24*time.Hour).D()
+	}
+	return delay
+}
+
+// LimitsDownloads reports whether brokers have so few connections or so little cache that downloads
+// from a slow store queue up.
+func (p *Plan) LimitsDownloads() bool {
+	return p.Cluster.Config[readersKey] != "" || p.Cluster.Config[cacheKey] != ""
+}
+
+// RetainsLocally returns a tiered topic's local retention settings if a run can verify them.
+func (p *Plan) RetainsLocally(topic string) (limits Limits, ok bool) {
+	if !p.Uploads(topic) {
+		return limits, false
+	}
+	t := p.Cluster.topic(topic)
+	limits.Interval, ok = p.cleanupInterval(t, "log.retention.check.interval.ms")
+	limits.Interval += p.TierDelay()
+	limits.Age, limits.Bytes = time.Duration(p.Cluster.millisSetting(*t, localAgeKey, "", -1)), -1
+	if bytes, err := strconv.ParseInt(t.Config[localBytesKey], 10, 64); err == nil {
+		limits.Bytes = bytes
+	}
+	return limits, ok
+}
+
+// KeepsAtLeast returns the lowest retention limits that a topic ever has, with the age reduced by
+// as much as a clock can be ahead. A limit that is never set is math.MaxInt64. ok is false if the
+// plan does not determine when the topic's log start offset advances.
+func (p *Plan) KeepsAtLeast(topic string) (age time.Duration, bytes int64, ok bool) {
+	t := p.Cluster.topic(topic)
+	if t == nil || p.App != nil {
+		return 0, 0, false
+	}
+	age, bytes = math.MaxInt64, math.MaxInt64
+	for _, version := range p.versions(*t) {
+		if version.dropsTier() {
+			return 0, 0, false
+		}
+		if !p.Cluster.deletes(version) {
+			continue
+		}
+		if after := p.Cluster.millisSetting(version, "retention.ms", "log.retention.ms", retentionDefault); after >= 0 {
+			age = min(age, time.Duration(after-p.Schedule.clockAheadMax()))
+		}
+		if limit, err := strconv.ParseInt(p.Cluster.setting(version, "retention.bytes", "log.retention.bytes", "-1"), 10, 64); err == nil && limit >= 0 {
+			bytes = min(bytes, limit)
+		}
+	}
+	return age, bytes, true
+}
+
+// dropsTier reports whether a version of a topic has turned tiering off, which deletes the records
+// that are only in the object store.
+func (t Topic) dropsTier() bool { return !t.tiered() && t.Config[deleteTierKey] == "true" }

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/base/testutil"
+)
+
+const appSecond = chaos.Duration(time.Second)
+
+// shortAppPlan writes a plan of a few seconds, and returns its file. The last phase is long, for a
+// busy machine: a run ends as soon as the app has finished. app may be nil.
+func shortAppPlan(t *testing.T, nodes int, app *chaos.App, schedule ...chaos.Fault) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("runs real processes")
+	}
+	t.Parallel()
+	plan := chaos.Plan{
+		Version: chaos.PlanVersion, Seed: 1, Cluster: chaos.Cluster{Nodes: nodes}.ForApp(), App: app, Schedule: schedule,
+		Phases: chaos.Phases{Calm: appSecond, Faults: 3 * appSecond, Heal: appSecond, Read: 90 * appSecond},
+	}
+	if app == nil {
+		plan.Phases.Calm, plan.Phases.Faults = 2*appSecond, 0 // no time for generated kills
+		plan.Cluster.Topics = []chaos.Topic{{Name: "unused", Partitions: 1, ReplicationFactor: 1}}
+	}
+	var text strings.Builder
+	testutil.Must(t, chaos.WritePlan(&text, plan))
+	name := filepath.Join(t.TempDir(), "plan.json")
+	testutil.Must(t, os.WriteFile(name, []byte(text.String()), 0o644))
+	return name
+}
+
+func wantOutput(t *testing.T, r result, code int, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if r.code != code || !strings.Contains(r.stdout+r.stderr, part) {
+			t.Fatalf("got exit code %d, want %d and %q in:\n%s%s", r.code, code, part, r.stdout, r.stderr)
+		}
+	}
+}
+
+// Two Go packages, of which one calls the other, pass under faults of instances, links and brokers.
+func TestChaosPassesCorrectServices(t *testing.T) {
+	plan := shortAppPlan(t, 3, &chaos.App{
+		Services: []chaos.Service{
+			{Name: "billing", Instances: 1, Args: []string{"-prices", "http://{address:prices}/"}},
+			{Name: "prices", Instances: 2, Args: []string{"-listen", "127.0.0.1:{port}"}},
+		},
+		Topics:    []chaos.AppTopic{{Name: "orders", Partitions: 2}, {Name: "payments", Partitions: 2}},
+		Inputs:    []chaos.Input{{Topic: "orders", Count: 20, Key: "key-{n}"}},
+		Pipelines: []chaos.Pipeline{{From: "orders", To: "payments", Guarantees: []chaos.Guarantee{chaos.AtLeastOnce}}},
+		Kills: []chaos.Kill{
+			{At: appSecond, For: appSecond / 2, Service: "billing", Instance: 1, PowerLoss: true},
+			{At: 2 * appSecond, For: appSecond, Service: "prices", Instance: 1, Graceful: true},
+		},
+		NetworkFaults: []chaos.NetworkFault{{At: 2 * appSecond, For: appSecond, Kind: chaos.NetworkPartition, Instance: "billing-1", Peer: "prices"}},
+	}, chaos.Fault{At: 3 * appSecond, Kind: chaos.Reset, Target: chaos.Node(1), Params: chaos.Params{Clients: true}})
+	source, err := filepath.Abs("testdata/copier")
+	testutil.Must(t, err)
+	file, page := filepath.Join(t.TempDir(), "services.yaml"), filepath.Join(t.TempDir(), "run.html")
+	testutil.Must(t, os.WriteFile(file, fmt.Appendf(nil, "services:\n  billing: {package: %[1]q}\n  prices: {package: %[1]q}\n", source), 0o644))
+
+	r := odradek(t, "", "chaos", "--services", file, "--plan", plan, "--follow", "key-20", "--report", page)
+	wantOutput(t, r, 0, "not deterministic", "power losses of instances become kills", "fault 1s kill billing-1", "fault 2s partition billing-1 from prices",
+		"story of ", "replicat", "verdict=pass")
+	if html, err := os.ReadFile(page); err != nil || !strings.Contains(string(html), "billing-1") {
+		t.Errorf("got a report of %d bytes and the error %v, want one that shows billing-1", len(html), err)
+	}
+}
+
+// The program is a child of the command, so its connections are found through the process tree.
+func TestChaosFindsDuplicateOfACommand(t *testing.T) {
+	plan := shortAppPlan(t, 1, nil)
+	program := filepath.Join(t.TempDir(), "copier")
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", program, "./testdata/copier").CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v\n%s", err, out)
+	}
+	r := odradek(t, "", "chaos", "--plan", plan, "--dir", t.TempDir(), "--app", "--instances", "1", "--app-input", "orders:5",
+		"--expect", "orders:payments:exactly-once", "--", "sh", "-c", program+" -count 5 -twice key-3; exit")
+	wantOutput(t, r, 1, "pipeline-duplicate", "key-3", "app-1", "-- sh -c '"+program, "verdict=fail")
+}
+
+func TestChaosQuotesACommandThatCannotStart(t *testing.T) {
+	r := odradek(t, "", "chaos", "--plan", shortAppPlan(t, 1, nil), "--dir", t.TempDir(), "--app", "--instances", "1", "--",
+		"sh", "-c", "echo {instance} lacks a module; exit 7")
+	wantOutput(t, r, 1, "exited with code 7", "\n    app-1 lacks a module\n", "app-died", "no instance connected")
+}
+
+// Neither brokers, nor instances, nor their children outlive the command.
+func TestChaosLeavesNoProcess(t *testing.T) {
+	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
+		t.Run(signal.String(), func(t *testing.T) {
+			plan, dir := shortAppPlan(t, 1, nil), t.TempDir()
+			command := exec.Command(os.Args[0], "chaos", "--plan", plan, "--dir", dir, "--app", "--instances", "1", "--",
+				"sh", "-c", `trap '' INT TERM; sleep 600 & echo $$ $! >{dir}/new; mv {dir}/new {dir}/pids; wait`)
+			command.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
+			testutil.Must(t, command.Start())
+			defer command.Process.Kill()
+			var pids []byte
+			testutil.Retry(t, "the instance", func() (err error) {
+				pids, err = os.ReadFile(filepath.Join(dir, "app-1", "pids"))
+				return err
+			})
+			lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", command.Process.Pid))
+			for _, list := range lists {
+				children, _ := os.ReadFile(list)
+				pids = append(pids, children...)
+			}
+			testutil.Must(t, command.Process.Signal(signal))
+			if err := command.Wait(); err == nil {
+				t.Error("got exit code 0, want a failure")
+			}
+			for pid := range strings.FieldsSeq(string(pids)) {
+				testutil.Eventually(t, "the exit of process "+pid, func() bool {
+					stat, err := os.ReadFile("/proc/" + pid + "/stat")
+					return err != nil || strings.Contains(string(stat), ") Z ")
+				})
+			}
+		})
+	}
+}
+
+func TestChaosRejectsWhatItCannotRun(t *testing.T) {
+	used := t.TempDir()
+	testutil.Must(t, os.Mkdir(filepath.Join(used, "1"), 0o755))
+	for flags, want := range map[string]string{
+		"--app":                               "needs a command after --",
+		"--app ./billing":                     "needs a command after --",
+		"-- true":                             "needs --app",
+		"--report run.html":                   "--report needs --app or --services",
+		"--app --hosts -- true":               "hosts",
+		"--app -- ./no-such-program":          "no-such-program",
+		"--app -- true {address:stock}":       "no service or instance has this name",
+		"--app -- true http://app-2:8080/":    "write {address:app-2}",
+		"--app --dir " + used + " -- true":    "is not empty",
+		"--app --scenario power-loss -- true": "do not support",
+	} {
+		wantOutput(t, odradek(t, "", append([]string{"chaos"}, strings.Fields(flags)...)...), 2, want)
+	}
+}

@@ -1,0 +1,57 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"odradek/internal/apps/traffic"
+)
+
+// checkLoss finds the records that a producer considers written, and that are not in the topic.
+func (x *index) checkLoss(t *topic) (found []traffic.Finding) {
+	var byProgram, byCluster []*send
+	seen := map[*content]bool{}
+	for _, s := range t.sends {
+		// A client that retries has not received the acknowledgement.
+		if !s.lost() || s.retry != nil {
+			continue
+		}
+		if c := s.content; !c.deliberate {
+			// After a restart, the program may have produced the record again.
+			again := seen[c] || len(c.stored) > 0 || slices.ContainsFunc(c.sends, (*send).removed)
+			if seen[c] = true; again {
+				continue
+			}
+		}
+		if s.partition.damaged {
+			byCluster = append(byCluster, s)
+		} else {
+			byProgram = append(byProgram, s)
+		}
+	}
+	if len(byProgram) > 0 {
+		s := byProgram[0]
+		found = append(found, traffic.Finding{
+			Kind: AcknowledgedLost, At: s.Sent, Client: s.Client, Count: len(byProgram), Text: describeLoss(s),
+			Advice: x.advise(s.Client, requireAllAcks), Story: x.briefStory(s.attempts(), nil),
+		})
+	}
+	if len(byCluster) > 0 {
+		s := byCluster[0]
+		found = append(found, traffic.Finding{
+			Kind: ClusterLost, Warning: true, At: s.Sent, Count: len(byCluster), Text: describeLoss(s),
+			Advice: "This is not the program's doing: the faults destroyed every replica that had the record, or a broker has a bug. " +
+				"A topic needs three replicas and min.insync.replicas=2 to survive the loss of one.",
+			Story: x.briefStory(s.attempts(), nil),
+		})
+	}
+	return found
+}
+
+func describeLoss(s *send) string {
+	if s.Acks == 0 {
+		return fmt.Sprintf("%s sent %s to %s with acks=0, and it is not in the log", s.Client, s.content, s.partition)
+	}
+	return fmt.Sprintf("%s acknowledged %s to %s as %s with %s, and it is no longer in the log",
+		s.Broker, s.content, s.Client, s.partition.position(s.offset), formatAcks(s.Acks))
+}

@@ -1,0 +1,89 @@
+package services
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"odradek/chaos"
+)
+
+// Overrides are settings from the command line. They take precedence over the services file and over
+// a saved plan.
+type Overrides struct {
+	// Instances, unless it is 0, is the number of instances of every service.
+	Instances int
+	// Args follow the arguments that the services file gives to each service. Env is added to each
+	// service's environment.
+	Args []string
+	Env  map[string]string
+	// Topics replace those with the same name, Inputs those for the same topic, and Pipelines those
+	// between the same topics. The others are added.
+	Topics    []chaos.AppTopic
+	Inputs    []chaos.Input
+	Pipelines []chaos.Pipeline
+}
+
+// Plan returns a valid plan that runs the services. If base has no app, they replace its clients and
+// topics, and their faults are generated from its seed. Otherwise base is a saved plan, which keeps
+// its services, settings and faults: the file then only provides the programs.
+func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
+	if base.Migration != nil {
+		return base, errors.New("a user's program cannot be combined with a migration, which needs the built-in clients")
+	}
+	if base.App == nil {
+		plan := chaos.WithAppOf(base, f.override(f.App, o))
+		return plan, plan.Validate()
+	}
+	for _, s := range base.App.AllServices() {
+		if _, known := f.Sources[s.Name]; !known {
+			return base, fmt.Errorf("the plan runs the service %s, for which no program was given: pass the --app or --services that it was saved with", s.Name)
+		}
+	}
+	app := f.override(*base.App, o)
+	app.DropOrphanedFaults()
+	base.App = &app
+	return base, base.Validate()
+}
+
+// override applies the overrides to the app of the file, or to that of a saved plan.
+func (f *File) override(app chaos.App, o Overrides) chaos.App {
+	defined := f.App.AllServices()
+	changeServices(&app, func(s *chaos.Service) {
+		own := defined[slices.IndexFunc(defined, func(d chaos.Service) bool { return d.Name == s.Name })]
+		s.Unmodified = own.Unmodified
+		if o.Instances != 0 {
+			s.Instances = o.Instances
+		}
+		if len(o.Args) > 0 {
+			s.Args = slices.Concat(own.Args, o.Args)
+		}
+		if len(o.Env) > 0 {
+			env := map[string]string{}
+			maps.Copy(env, s.Env)
+			maps.Copy(env, o.Env)
+			s.Env = env
+		}
+	})
+	app.Topics = merge(app.Topics, o.Topics, func(t chaos.AppTopic) string { return t.Name })
+	app.Inputs = merge(app.Inputs, o.Inputs, func(in chaos.Input) string { return in.Topic })
+	app.Pipelines = merge(app.Pipelines, o.Pipelines, func(p chaos.Pipeline) string { return p.From + " " + p.To })
+	app.AddImpliedTopics()
+	return app
+}
+
+// merge replaces the entries of base by the overrides with the same key, and appends the other
+// overrides. Entries keep their position, so a replay with the same flags is the same run.
+func merge[T any](base, overrides []T, key func(T) string) (merged []T) {
+	done := map[string]bool{}
+	for _, entry := range slices.Concat(base, overrides) {
+		replacements := slices.DeleteFunc(slices.Clone(overrides), func(o T) bool { return key(o) != key(entry) })
+		if len(replacements) == 0 {
+			merged = append(merged, entry)
+		} else if !done[key(entry)] {
+			merged, done[key(entry)] = append(merged, replacements...), true
+		}
+	}
+	return merged
+}

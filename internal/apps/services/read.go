@@ -1,0 +1,245 @@
+package services
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+
+	"odradek/chaos"
+	"odradek/internal/base/textfile"
+)
+
+// fileBytesMax limits the size of a services file. Records belong in files of their own.
+const fileBytesMax = 1 << 20
+
+// Read reads and validates a services file and its files of input records. An error starts with the
+// file and the line.
+func Read(name string) (*File, error) {
+	return read(name, func(name string) (io.ReadCloser, error) { return os.Open(name) })
+}
+
+// An opener opens the files that Read needs.
+type opener func(name string) (io.ReadCloser, error)
+
+// readText returns the content of a text file as UTF-8, with lines that end in LF.
+func (open opener) readText(name string, bytesMax int) ([]byte, error) {
+	file, err := open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(file), int64(bytesMax)+1))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if len(text) > bytesMax {
+		return nil, fmt.Errorf("%s: the file is larger than %d bytes", name, bytesMax)
+	}
+	text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; !utf8.Valid(line) {
+			return nil, fmt.Errorf("%s:%d: %w", name, number, textfile.ErrCodePage)
+		}
+	}
+	return text, nil
+}
+
+// A reader builds a File from a YAML document.
+type reader struct {
+	document
+	open opener
+	file File
+	// nodes maps the paths in the errors of chaos.App.Validate, such as "topics[2]", to the file.
+	nodes   map[string]*yaml.Node
+	records int // in the input files that were read
+}
+
+func read(name string, open opener) (*File, error) {
+	text, err := open.readText(name, fileBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{document: document{name: name}, open: open, file: File{Sources: map[string]Source{}}, nodes: map[string]*yaml.Node{}}
+	root := r.parse(text)
+	sections := r.fields(root, "the file", "services", "topics", "inputs", "pipelines")
+	for _, e := range r.entries(sections["services"], "services") {
+		r.addService(e)
+	}
+	if len(r.file.App.Services) == 0 {
+		r.fail(root, "the file must define at least one service under the key services")
+	}
+	for _, e := range r.entries(sections["topics"], "topics") {
+		r.addTopic(e)
+	}
+	for _, n := range r.list(sections["inputs"], "inputs") {
+		r.addInput(n)
+	}
+	for _, n := range r.list(sections["pipelines"], "pipelines") {
+		r.addPipeline(n)
+	}
+	if r.validate(); r.err != nil {
+		return nil, r.err
+	}
+	return &r.file, nil
+}
+
+// validate checks the values, and reports an error at the line of its entry.
+func (r *reader) validate() {
+	if r.err != nil {
+		return
+	}
+	err := r.file.App.Validate()
+	if err == nil {
+		return
+	}
+	if path, rest, _ := strings.Cut(err.Error(), ": "); r.nodes[path] != nil {
+		r.fail(r.nodes[path], "%s", rest)
+	} else {
+		r.err = fmt.Errorf("%s: %w", r.name, err)
+	}
+}
+
+// remember records the node of the last entry in one of the app's lists.
+func (r *reader) remember(list string, length int, n *yaml.Node) {
+	r.nodes[fmt.Sprintf("%s[%d]", list, length-1)] = n
+}
+
+// path converts a path in the file to one that is valid in the working directory.
+func (r *reader) path(name string) string {
+	if filepath.IsAbs(name) {
+		return filepath.Clean(name)
+	}
+	return filepath.Join(filepath.Dir(r.name), name)
+}
+
+func (r *reader) addService(e entry) {
+	fields := r.fields(e.value, "service "+e.name, "package", "command", "instances", "args", "environment")
+	source := Source{Command: r.texts(fields["command"], "command"), Dir: filepath.Dir(r.name), position: r.position(e.key)}
+	if name := r.text(fields["package"], "package"); name != "" {
+		source.Package = r.path(name)
+	}
+	if (source.Package == "") == (len(source.Command) == 0) {
+		r.fail(e.key, "service %s must have either a package or a command", e.name)
+	}
+	app := &r.file.App
+	app.Services = append(app.Services, chaos.Service{
+		Name: e.name, Instances: r.number(fields["instances"], "instances", 1), Unmodified: true,
+		Args: r.texts(fields["args"], "args"), Env: r.environment(fields["environment"]),
+	})
+	r.file.Sources[e.name] = source
+	r.remember("services", len(app.Services), e.key)
+}
+
+// environment reads both of Compose's forms: a mapping, and a list of NAME=VALUE.
+func (r *reader) environment(n *yaml.Node) map[string]string {
+	if value := r.resolve(n); value == nil || value.Kind != yaml.SequenceNode {
+		return r.settings(n, "environment")
+	}
+	env := map[string]string{}
+	for _, item := range r.list(n, "environment") {
+		text := r.text(item, "each item of environment")
+		name, value, ok := strings.Cut(text, "=")
+		if _, twice := env[name]; twice {
+			r.fail(item, "environment sets %s twice", name)
+		} else if !ok {
+			r.fail(item, "each item of environment must be NAME=VALUE, got %q", text)
+		}
+		env[name] = value
+	}
+	return env
+}
+
+func (r *reader) addTopic(e entry) {
+	fields := r.fields(e.value, "topic "+e.name, "partitions", "config")
+	app := &r.file.App
+	app.Topics = append(app.Topics, chaos.AppTopic{
+		Name: e.name, Partitions: r.number(fields["partitions"], "partitions", chaos.AppPartitions), Config: r.settings(fields["config"], "config"),
+	})
+	r.remember("topics", len(app.Topics), e.key)
+}
+
+// addImpliedTopics adds the topics that only the entry n names.
+func (r *reader) addImpliedTopics(n *yaml.Node) {
+	app := &r.file.App
+	before := len(app.Topics)
+	app.AddImpliedTopics()
+	for i := before; i < len(app.Topics); i++ {
+		r.remember("topics", i+1, n)
+	}
+}
+
+// listMax limits the number of inputs and of pipelines.
+const listMax = 64
+
+func (r *reader) addInput(n *yaml.Node) {
+	fields := r.fields(n, "an input", "topic", "count", "key", "value", "file")
+	app := &r.file.App
+	input := chaos.DefaultInput(r.text(fields["topic"], "topic"))
+	input.Count = r.number(fields["count"], "count", input.Count)
+	if fields["key"] != nil {
+		input.Key = r.text(fields["key"], "key")
+	}
+	if fields["value"] != nil {
+		input.Value = r.text(fields["value"], "value")
+	}
+	switch {
+	case r.err != nil:
+		return
+	case len(app.Inputs) == listMax:
+		r.fail(n, "the file may have at most %d inputs", listMax)
+	case input.Topic == "":
+		r.fail(n, "an input must have a topic")
+	case fields["file"] != nil && (fields["count"] != nil || fields["key"] != nil || fields["value"] != nil):
+		r.fail(n, "an input with a file cannot have a count, key or value")
+	case fields["file"] != nil:
+		input = chaos.Input{Topic: input.Topic, Records: r.readRecords(fields["file"])}
+	}
+	app.Inputs = append(app.Inputs, input)
+	r.remember("inputs", len(app.Inputs), n)
+	r.addImpliedTopics(n)
+}
+
+// readRecords reads the file of input records that a node names.
+func (r *reader) readRecords(n *yaml.Node) []chaos.InputRecord {
+	name := r.path(r.text(n, "file"))
+	text, err := r.open.readText(name, chaos.InputBytesMax)
+	var records []chaos.InputRecord
+	if err == nil {
+		records, err = parseRecords(name, text)
+	}
+	if r.records += len(records); r.records > chaos.InputRecordsMax {
+		err = errors.Join(err, errTooManyRecords)
+	}
+	if err != nil {
+		r.fail(n, "%w", err)
+	}
+	return records
+}
+
+func (r *reader) addPipeline(n *yaml.Node) {
+	fields := r.fields(n, "a pipeline", "from", "to", "guarantees")
+	app := &r.file.App
+	pipeline := chaos.Pipeline{From: r.text(fields["from"], "from"), To: r.text(fields["to"], "to")}
+	for _, guarantee := range r.texts(fields["guarantees"], "guarantees") {
+		pipeline.Guarantees = append(pipeline.Guarantees, chaos.Guarantee(guarantee))
+	}
+	if pipeline.From == "" || pipeline.To == "" || len(pipeline.Guarantees) == 0 {
+		r.fail(n, "a pipeline must have from, to and guarantees")
+	}
+	if len(app.Pipelines) == listMax {
+		r.fail(n, "the file may have at most %d pipelines", listMax)
+	}
+	if r.err == nil {
+		app.Pipelines = append(app.Pipelines, pipeline)
+		r.remember("pipelines", len(app.Pipelines), n)
+		r.addImpliedTopics(n)
+	}
+}

@@ -1,0 +1,95 @@
+package backups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/brokertest"
+	"odradek/internal/base/testutil"
+	"odradek/internal/cli/cmdutil"
+	"odradek/internal/cli/remote"
+	"odradek/internal/tier/store/dirstore"
+)
+
+// run executes a command line, and checks its exit code and that its output has each of want.
+func run(t *testing.T, line string, code int, want ...string) string {
+	t.Helper()
+	root := &cobra.Command{Use: "odradek", SilenceUsage: true, SilenceErrors: true}
+	root.AddCommand(Command(), RestoreCommand())
+	var out strings.Builder
+	root.SetOut(&out)
+	root.SetErr(io.Discard)
+	root.SetArgs(strings.Fields(line))
+	got := 0
+	if err := root.ExecuteContext(t.Context()); err != nil {
+		got = cmdutil.ReportError(&out, err, remote.Hint)
+	}
+	if got != code || slices.ContainsFunc(want, func(part string) bool { return !strings.Contains(out.String(), part) }) {
+		t.Fatalf("%s: got exit code %d and\n%s\nwant %d and %q", line, got, &out, code, want)
+	}
+	return out.String()
+}
+
+// start returns a cluster whose store is dir, and its --bootstrap-server flag.
+func start(t *testing.T, dir string, options ...brokertest.Option) (*brokertest.Cluster, string) {
+	s := dirstore.New(dir, func(context.Context) bool { return true })
+	c := brokertest.Start(t, append(options, brokertest.ObjectStore(s), brokertest.Set("remote.log.storage.url", "file://"+dir))...)
+	return c, " --bootstrap-server " + c.Bootstrap()[0]
+}
+
+func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	url := "file://" + dir
+	source, at := start(t, dir, brokertest.Topic("orders", 1, "remote.storage.enable=true"), brokertest.Topic("plain", 1))
+	producer, err := kgo.NewClient(kgo.SeedBrokers(source.Bootstrap()...))
+	testutil.Must(t, err)
+	defer producer.Close()
+	testutil.Must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("a")}).FirstErr())
+	run(t, "backup now"+at, 0, "Saved: 2 topics (1 tiered)", "not tiered: plain.", "-manual.backup partitions=1 not_tiered=1 open_transactions=0 failed=0\n")
+	run(t, "restore --from "+url+at, 2, "no cluster other than the target")
+	run(t, "restore --execute --topic orders --from "+url+at, 1, "Problem: The target cluster already has a topic orders", "Nothing was changed")
+	testutil.Must(t, source.Close())
+	run(t, "backup list "+url, 0, "complete", "-manual.backup")
+	run(t, "backup verify --records "+url, 0, "partitions=1 segments=1", "records=1 problems=0\n")
+
+	// The target has a store of its own, which it names in its response.
+	targetDir := t.TempDir()
+	_, at = start(t, targetDir)
+	var dryRun struct {
+		Plan struct{ Topics []struct{ Name string } }
+	}
+	testutil.Must(t, json.Unmarshal([]byte(run(t, "restore --output json --from "+url+at, 0)), &dryRun))
+	if segments, _ := filepath.Glob(targetDir + "/*/*/*/*.log"); len(dryRun.Plan.Topics) != 2 || len(segments) > 0 {
+		t.Errorf("the dry run planned %+v and copied %v, want two topics and no copies", dryRun.Plan, segments)
+	}
+	run(t, "restore --execute --to "+url+" --from "+url+at, 2, "not the target cluster's store")
+	run(t, "restore --execute --from "+url+at, 0, "created empty: plain.", "restored_topics=2 ")
+	run(t, "restore --execute --from "+url+at, 0, "Already restored: orders, plain.", "restored_topics=0 copied_bytes=0 failed=0\n")
+	run(t, "backup verify --records file://"+targetDir, 0, "records=1 problems=0\n")
+
+	segments, err := filepath.Glob(dir + "/*/*/*/*.log")
+	testutil.Must(t, errors.Join(err, os.Remove(segments[0])))
+	run(t, "backup verify "+url, 1, "Problem: orders-0: offsets 0 to 0: ", "problems=1\n")
+}
+
+func TestMistakesAreExplained(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	run(t, "backup verify file://"+dir, 2, "missing or empty")
+	testutil.Must(t, os.MkdirAll(filepath.Join(dir, "unrelated", "files"), 0o755))
+	run(t, "backup verify file://"+dir, 2, "no backups and no tiered records")
+	run(t, "backup list", 2, "give its URL")
+	run(t, "restore", 2, "from")
+	run(t, "backup now --bootstrap-server "+brokertest.Start(t).Bootstrap()[0], 2, "set remote.log.storage.url")
+}

@@ -1,0 +1,177 @@
+package simulator
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"odradek/chaos"
+	"odradek/chaos/proc"
+	"odradek/internal/apps/findings"
+	"odradek/internal/apps/report"
+	"odradek/internal/apps/services"
+	"odradek/linearizability/verdict"
+	"odradek/reports"
+	"odradek/sim"
+	"odradek/sim/page"
+	"odradek/sim/result"
+)
+
+// chaosAppOptions are the flags of `odradek chaos` that run a user's programs.
+type chaosAppOptions struct {
+	appOptions
+	enabled    bool     // --app
+	command    []string // the arguments after --
+	follow     followFlag
+	reportFile string
+}
+
+// notDeterministic is printed before every run of a user's programs on real processes.
+const notDeterministic = "real processes are not deterministic: a seed repeats its faults, but not necessarily its outcome"
+
+func (a *chaosAppOptions) register(command *cobra.Command) {
+	flags := command.Flags()
+	flags.BoolVar(&a.enabled, "app", false, "run the command after -- instead of the built-in clients; "+
+		"it finds the cluster in $KAFKA_BOOTSTRAP_SERVERS, or through {bootstrap} in its arguments (needs Linux)")
+	a.registerSettings(flags)
+	a.follow.register(flags)
+	flags.StringVar(&a.reportFile, "report", "", "write an HTML page that shows the run of --app or --services to this file")
+	for _, other := range []string{"target", "hosts", "history"} {
+		command.MarkFlagsMutuallyExclusive("app", other)
+		command.MarkFlagsMutuallyExclusive("services", other)
+	}
+}
+
+// parse validates the flags and the command line, and sets a.file if they describe programs.
+func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
+	flags := command.Flags()
+	switch {
+	case a.enabled && (len(args) == 0 || command.ArgsLenAtDash() != 0):
+		return errors.New("--app needs a command after --, as in: odradek chaos --app -- python3 service.py")
+	case a.enabled:
+		a.command, a.source, a.file = args, args[0], services.ForCommand(args, a.instances)
+	case len(args) > 0:
+		return fmt.Errorf("unexpected argument %q: a command needs --app", args[0])
+	case a.servicesFile == "":
+		for _, name := range []string{"instances", "app-arg", "follow", "report"} {
+			if flags.Changed(name) {
+				return fmt.Errorf("--%s needs --app or --services", name)
+			}
+		}
+	}
+	return a.appOptions.parse(flags)
+}
+
+// runApp runs the user's programs on real processes.
+func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
+	options, out := proc.AppOptions{}, command.OutOrStdout()
+	if options.Plan, err = o.plan(); err != nil {
+		return err
+	}
+	if options.Plan.App == nil { // a plan from a file already has the programs
+		if options.Plan, err = o.app.apply(options.Plan); err != nil {
+			return err
+		}
+	}
+	if options.Broker, err = os.Executable(); err != nil {
+		return err
+	}
+	scratch, err := os.MkdirTemp("", "odradek-app-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	if options.Programs, err = o.app.file.Native(command.Context(), scratch); err != nil {
+		return err
+	}
+	if err := options.Programs.Check(options.Plan.App); err != nil {
+		return err
+	}
+	if entries, _ := os.ReadDir(o.dir); len(entries) > 0 {
+		return fmt.Errorf("--dir %s is not empty: the records of an earlier run would distort the checks", o.dir)
+	}
+	var reportFile *os.File
+	if o.app.reportFile != "" {
+		if reportFile, err = os.Create(o.app.reportFile); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, reportFile.Close()) }()
+	}
+	if options.Dir, err = o.makeDir(); err != nil {
+		return err
+	}
+
+	var notes []string
+	options.Plan, notes = options.Programs.Playable(options.Plan)
+	notes = append(notes, notDeterministic)
+	describePlan(out, &options.Plan)
+	fmt.Fprintln(out, strings.Join(notes, "\n"))
+	options.OnFault, options.OnEvent = faultPrinter(out), func(text string) { fmt.Fprintln(out, text) }
+	r, err := proc.RunApp(command.Context(), options)
+	if command.Context().Err() != nil {
+		err = errors.New("interrupted")
+	}
+	if err != nil {
+		return fmt.Errorf("%w (logs and data: %s)", err, options.Dir)
+	}
+	o.printAppResult(out, r)
+	if reportFile != nil {
+		if err := o.writeAppPage(reportFile, r, notes); err != nil {
+			return err
+		}
+	}
+	err = o.releaseDir(out, options.Dir, r.Verdict)
+	fmt.Fprintf(out, "seed=%d verdict=%s wall=%.1fs faults=%d violations=%d\n", r.Seed, r.Verdict, r.Wall.Seconds(), len(r.Traffic.Faults), r.Count())
+	return err
+}
+
+func (o *chaosOptions) printAppResult(out io.Writer, r *sim.Result) {
+	fmt.Fprintln(out, r.App)
+	if r.App.Total != (result.AppTraffic{}) && len(r.Traffic.Incomplete) == 0 {
+		fmt.Fprintln(out, result.ProcessChecks(r.Plan.App.Pipelines))
+	}
+	r.Explain(out)
+	o.app.follow.print(out, r.Traffic)
+	if r.Verdict != verdict.Pass {
+		fmt.Fprintf(out, "play the same faults again: %s\n", o.repeatCommand(r.Seed))
+	}
+}
+
+func (o *chaosOptions) writeAppPage(to io.Writer, r *sim.Result, notes []string) error {
+	run := page.OfProcesses(r, o.repeatCommand(r.Seed))
+	run.Notes = slices.Concat(notes, run.Notes)
+	if follow := o.app.follow; follow.set {
+		run.Story = report.Story(follow.String(), findings.Follow(r.Traffic, follow.selector))
+	}
+	out := bufio.NewWriter(to)
+	return errors.Join(reports.Write(out, run), out.Flush())
+}
+
+// repeatCommand returns the command line that runs the same programs under the same faults.
+func (o *chaosOptions) repeatCommand(seed uint64) string {
+	selection := simOptions{planFile: o.planFile, scenario: o.scenario, length: o.length}
+	words := programPath() + " chaos " + selection.selectionFlags(seed)
+	if !o.app.enabled {
+		return words + o.app.flags()
+	}
+	words += " --app" + strings.TrimPrefix(o.app.flags(), o.app.sourceFlag()) + " --"
+	for _, word := range o.app.command {
+		words += " " + shellWord(word)
+	}
+	return words
+}
+
+// faultPrinter returns a function that prints each fault of the cluster when it starts.
+func faultPrinter(out io.Writer) func(chaos.Outcome) {
+	return func(outcome chaos.Outcome) {
+		if !outcome.Undo {
+			printFault(out, outcome)
+		}
+	}
+}

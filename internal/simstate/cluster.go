@@ -1,0 +1,108 @@
+package simstate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"odradek/sim/clock"
+	"odradek/sim/guest"
+	"odradek/sim/host"
+)
+
+// Cluster holds the sources of a cluster's state.
+type Cluster struct {
+	Now     clock.Time
+	Brokers []*host.Node // Brokers[i] is node i+1
+	LogDirs []string
+	Reports []guest.Line // the latest report of each partition
+	// HighWatermark returns what a node's latest process has returned in a leader epoch.
+	HighWatermark func(node string, topicID [16]byte, index, epoch int32) (offset int64, known bool)
+}
+
+const (
+	groupsTopic       = "__consumer_offsets"
+	transactionsTopic = "__transaction_state"
+)
+
+// Read returns a state with the cluster's partitions, groups and transactions.
+func Read(c Cluster) *State {
+	s := &State{Partitions: []Partition{}, Groups: []Group{}, Unknown: []string{}, Violations: []string{}}
+	disks := make([]disk, len(c.Brokers))
+	for i, n := range c.Brokers {
+		disks[i] = indexDisk(n.Disk())
+	}
+	topics := map[uuid.UUID]string{}
+	for _, report := range c.Reports {
+		topics[topicID(report)] = report.Topic
+	}
+	var open transactions
+	for _, report := range c.Reports {
+		partition, log, node := c.readPartition(report, disks)
+		s.Partitions = append(s.Partitions, partition)
+		var err error
+		if log != nil {
+			open.addLog(partition.TopicPartition, log)
+			switch report.Topic {
+			case groupsTopic:
+				var groups []Group
+				groups, err = readGroups(log, topics)
+				s.Groups = append(s.Groups, groups...)
+			case transactionsTopic:
+				err = open.addCoordinator(log, time.Unix(0, c.Brokers[node-1].Clock().Wall(c.Now)))
+			}
+		}
+		subject, internal := map[string]string{groupsTopic: "groups", transactionsTopic: "transactions"}[report.Topic]
+		switch prefix := fmt.Sprintf("the %s in %s", subject, partition.Name()); {
+		case !internal:
+		case log == nil:
+			s.Unknown = append(s.Unknown, prefix+" are missing: no replica has a log")
+		case err != nil || log.damage != "":
+			s.Unknown = append(s.Unknown, fmt.Sprintf("%s may be incomplete: node %d: %v", prefix, node, cmp.Or[any](err, log.damage)))
+		case node != report.Leader:
+			s.Unknown = append(s.Unknown, fmt.Sprintf("%s may be outdated: they are from node %d, which is not the leader", prefix, node))
+		}
+	}
+	slices.SortFunc(s.Groups, func(a, b Group) int { return strings.Compare(a.ID, b.ID) })
+	s.Transactions = open.list()
+	return s
+}
+
+// topicID returns the ID of a reported topic, or zero for a build that reports none.
+func topicID(report guest.Line) uuid.UUID {
+	id, _ := uuid.Parse(report.TopicID)
+	return id
+}
+
+// readPartition reads a partition's replicas. It also returns the leader's log or, if there is
+// none, the longest one, and the node that has it. best is nil if no replica has a log.
+func (c Cluster) readPartition(report guest.Line, disks []disk) (p Partition, best *partitionLog, bestNode int32) {
+	p = Partition{
+		TopicPartition: TopicPartition{report.Topic, report.Partition}, Leader: report.Leader,
+		LeaderEpoch: report.LeaderEpoch, PartitionEpoch: report.PartitionEpoch, ISR: append([]int32{}, report.ISR...),
+	}
+	for _, node := range report.Replicas {
+		log := disks[node-1].readLog(c.LogDirs, p.TopicPartition, topicID(report))
+		if log == nil {
+			p.Replicas = append(p.Replicas, Replica{Node: node, Note: "no log on disk"})
+			continue
+		}
+		r := Replica{Node: node, LogStart: &log.start, LogEnd: &log.end, Note: log.damage}
+		broker := c.Brokers[node-1]
+		offset, known := c.HighWatermark(broker.Name(), topicID(report), p.Index, p.LeaderEpoch)
+		if known && broker.Running() && (log.checkpoint == nil || offset >= *log.checkpoint) {
+			r.HighWatermark, r.HighWatermarkSource = &offset, FromResponse
+		} else if log.checkpoint != nil {
+			r.HighWatermark, r.HighWatermarkSource = log.checkpoint, FromCheckpoint
+		}
+		p.Replicas = append(p.Replicas, r)
+		if best == nil || node == p.Leader || bestNode != p.Leader && log.end > best.end {
+			best, bestNode = log, node
+		}
+	}
+	return p, best, bestNode
+}

@@ -1,0 +1,127 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"odradek/broker/metadata"
+	"odradek/internal/base/pause"
+	"odradek/internal/protocol/backuprpc"
+)
+
+// Leader is a partition's replica on this broker. Its methods fail unless it leads.
+type Leader interface {
+	// Offsets returns the last stable offset, and a high watermark that is at least as recent.
+	Offsets() (lastStable, highWatermark int64, err error)
+	// Flush uploads the records below the last stable offset, and returns the offset before which all
+	// records are tiered.
+	Flush(ctx context.Context) (end int64, err error)
+}
+
+// flushRequest is the body of backuprpc.Flush.
+type flushRequest struct {
+	Partitions      []partitionKey `json:"partitions"`
+	Timeout         time.Duration  `json:"timeout_ns"`
+	TransactionWait time.Duration  `json:"transaction_wait_ns"`
+}
+
+// uploadResult is the result of backuprpc.Flush for a partition.
+type uploadResult struct {
+	// Unstable counts the offsets that were not uploaded because a transaction stayed open.
+	Unstable int64 `json:"unstable"`
+	failure
+}
+
+// flushAll makes the leaders of the tiered partitions in img upload their records.
+func (s *Service) flushAll(ctx context.Context, img *metadata.Image, o Options, pending *atomic.Int64) map[partitionKey]uploadResult {
+	var keys []partitionKey
+	layers := s.cfg.Layers(img)
+	for topic := range img.AllTopics() {
+		if t := layers.Topic(img.TopicConfig(topic.Name)); t.Tiered && !t.CopyDisabled && topic.Name != metadata.SchemasTopic {
+			keys = append(keys, keysOf(topic)...)
+		}
+	}
+	pending.Store(int64(len(keys)))
+	defer pending.Store(0)
+	deadline := time.Now().Add(cmp.Or(o.UploadTimeout, DefaultUploadTimeout))
+	// The leaders stop at the deadline, and report which of their partitions have finished.
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	return forLeaders(ctx, s, keys, func(_ context.Context, node int32, keys []partitionKey) ([]uploadResult, error) {
+		ctx, cancel := context.WithDeadline(s.ctx, deadline.Add(patience))
+		defer cancel()
+		results, err := call[[]uploadResult](ctx, s, node, backuprpc.Flush, flushRequest{keys, time.Until(deadline), o.TransactionWait})
+		for _, result := range results {
+			if !result.failed() {
+				pending.Add(-1)
+			}
+		}
+		return results, err
+	}, func(err error) uploadResult { return uploadResult{failure: failure{err.Error()}} })
+}
+
+func (s *Service) flushLocal(ctx context.Context, req flushRequest) ([]uploadResult, error) {
+	if s.cfg.Store == nil {
+		return nil, errNoStore
+	}
+	ctx, cancel := context.WithTimeout(ctx, req.Timeout)
+	defer cancel()
+	results := make([]uploadResult, len(req.Partitions))
+	var flushes sync.WaitGroup
+	for i, key := range req.Partitions {
+		leader, err := s.cfg.Leader(metadata.UUID(key.Topic), key.Index)
+		if err != nil {
+			results[i].Error = err.Error()
+			continue
+		}
+		flushes.Go(func() { results[i] = flush(ctx, leader, min(req.TransactionWait, req.Timeout/2)) })
+	}
+	flushes.Wait()
+	return results, nil
+}
+
+func flush(ctx context.Context, leader Leader, transactionWait time.Duration) uploadResult {
+	wanted, err := awaitTransactions(ctx, leader, transactionWait)
+	var end int64
+	if err == nil {
+		end, err = leader.Flush(ctx)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("the upload did not finish in time: %w", err)
+	}
+	if err != nil {
+		return uploadResult{failure: failure{strings.ReplaceAll(err.Error(), "\n", "; ")}}
+	}
+	return uploadResult{Unstable: max(wanted-end, 0)}
+}
+
+// transactionPoll is the interval at which the last stable offset is checked.
+const transactionPoll = 20 * time.Millisecond
+
+// awaitTransactions returns an offset below which every transaction that has records now has its
+// marker. It waits up to limit for that offset to become stable.
+//
+// That takes two steps. When the last stable offset reaches the first high watermark, these
+// transactions have ended, but their markers may follow the first record of a newer transaction. An
+// upload would stop there, and a restore would abort them.
+func awaitTransactions(ctx context.Context, leader Leader, limit time.Duration) (wanted int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	stable, highWatermark, err := leader.Offsets()
+	for range 2 {
+		wanted = highWatermark
+		for err == nil && stable < wanted {
+			if !pause.For(ctx, transactionPoll) {
+				return wanted, nil
+			}
+			stable, highWatermark, err = leader.Offsets()
+		}
+	}
+	return wanted, err
+}

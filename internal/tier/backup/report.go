@@ -1,0 +1,67 @@
+package backup
+
+import "odradek/broker/metadata"
+
+// Report describes what a backup covers.
+type Report struct {
+	Series  Series  `json:"series"`
+	Name    Name    `json:"name"`
+	Summary Summary `json:"summary"`
+	Gaps    []Gap   `json:"gaps"`
+	// Partitions lists the partitions of the tiered topics, by topic name and index.
+	Partitions []Coverage `json:"partitions"`
+	// NotTiered names the topics whose records are not in the store, and NotUploaded the tiered
+	// topics that have remote.log.copy.disable.
+	NotTiered   []string `json:"not_tiered"`
+	NotUploaded []string `json:"not_uploaded"`
+	// Omitted names the secret settings that were left out.
+	Omitted []string `json:"omitted"`
+}
+
+// Coverage describes the records of a partition that are in the store.
+type Coverage struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// The store has the offsets in [Start, End).
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	Bytes int64 `json:"bytes"`
+	// Unstable counts the offsets from End on that an open transaction kept from being uploaded.
+	Unstable int64 `json:"unstable"`
+	// Error is why the upload failed.
+	Error string `json:"error,omitempty"`
+}
+
+// Key returns the key of the backup's object.
+func (r *Report) Key() string { return r.Series.Prefix() + string(r.Name) }
+
+// Failures counts the partitions that could not be uploaded or read.
+func (r *Report) Failures() int {
+	n := len(r.Gaps)
+	for _, p := range r.Partitions {
+		if p.Error != "" {
+			n++
+		}
+	}
+	return n
+}
+
+func newReport(series Series, b *Backup, uploads map[partitionKey]uploadResult) *Report {
+	r := &Report{Series: series, Name: b.Name, Summary: b.Summary(), Gaps: b.Gaps, Omitted: b.Omitted}
+	for _, t := range b.Topics {
+		switch {
+		case t.Deleted() || t.Name == metadata.SchemasTopic:
+			continue
+		case !t.Tiered():
+			r.NotTiered = append(r.NotTiered, t.Name)
+			continue
+		case t.Enabled("remote.log.copy.disable"):
+			r.NotUploaded = append(r.NotUploaded, t.Name)
+		}
+		for i, p := range t.Partitions {
+			upload := uploads[partitionKey{t.ID, int32(i)}]
+			r.Partitions = append(r.Partitions, Coverage{t.Name, int32(i), p.Start, max(p.Start, p.End), p.Bytes, upload.Unstable, upload.Error})
+		}
+	}
+	return r
+}

@@ -1,0 +1,133 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// save makes a backup, in the order that the package comment explains. It keeps the number of
+// partitions that are being uploaded in pending, which may be nil with o.SkipUploads.
+func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*Report, error) {
+	select {
+	case s.saving <- struct{}{}:
+		defer func() { <-s.saving }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	img, err := s.currentImage(ctx)
+	if err != nil {
+		return nil, err
+	}
+	series := seriesOf(img)
+	names, err := series.List(ctx, s.cfg.Store)
+	if err != nil {
+		return nil, err
+	}
+	previous, err := s.previous(ctx, series, names)
+	if err != nil {
+		return nil, err
+	}
+
+	offsets := s.collectOffsets(ctx, img)
+	var uploads map[partitionKey]uploadResult
+	if !o.SkipUploads {
+		uploads = s.flushAll(ctx, img, o, pending)
+	}
+	if img, err = s.currentImage(ctx); err != nil {
+		return nil, err
+	}
+	b := fromImage(img, s.cfg.Layers(img))
+	offsets.addTo(b, previous)
+	s.addSchemas(ctx, b, previous)
+
+	if o.SkipUploads && len(names) > 0 && previous != nil && names[0] == previous.Name && sameContent(b, previous) {
+		b = previous
+	} else if err := s.put(ctx, series, b, previous, img.Version, !o.SkipUploads); err != nil {
+		return nil, err
+	} else {
+		s.deleteExpired(ctx, series, names)
+	}
+	return newReport(series, b, uploads), nil
+}
+
+// previous returns the newest backup of the series, or nil. names may be stale.
+func (s *Service) previous(ctx context.Context, series Series, names []Name) (*Backup, error) {
+	if s.last != nil {
+		names = slices.DeleteFunc(slices.Clone(names), func(n Name) bool { return n <= s.last.Name })
+	}
+	b, corrupt, err := series.FirstIntact(ctx, s.cfg.Store, names)
+	for _, err := range corrupt {
+		s.cfg.Logger.Warn("ignoring a corrupt backup", "error", err)
+	}
+	if b != nil {
+		s.last = b
+	}
+	return s.last, err
+}
+
+// sameContent compares two backups, except for the texts that explain their gaps.
+func sameContent(a, b *Backup) bool {
+	encode := func(b Backup) []byte {
+		b.Gaps = slices.Clone(b.Gaps)
+		for i := range b.Gaps {
+			b.Gaps[i].Reason = ""
+		}
+		content, _ := b.Encode() // put reports an error
+		return content
+	}
+	content := encode(*a)
+	return content != nil && bytes.Equal(content, encode(*b))
+}
+
+func (s *Service) put(ctx context.Context, series Series, b, previous *Backup, version uint64, manual bool) error {
+	content, err := b.Encode()
+	if err != nil {
+		return err
+	}
+	if len(content) > format.DocumentBytesMax {
+		return fmt.Errorf("the backup has %d bytes, more than the limit of %d", len(content), format.DocumentBytesMax)
+	}
+	timeMs := time.Now().UnixMilli()
+	if previous != nil {
+		timeMs = max(timeMs, previous.Name.TimeMs()+1) // another broker's clock may be ahead
+	}
+	b.Name = newName(version, timeMs, manual, len(b.Gaps) > 0)
+	if err := store.PutBytes(ctx, s.cfg.Store, series.Prefix()+string(b.Name), content); err != nil {
+		return err
+	}
+	s.last = b
+	return nil
+}
+
+// deleteExpired deletes old backups after s.last was written. The next backup repeats a deletion
+// that fails.
+func (s *Service) deleteExpired(ctx context.Context, series Series, older []Name) {
+	for _, name := range expired(append([]Name{s.last.Name}, older...)) {
+		if err := s.cfg.Store.Delete(ctx, series.Prefix()+string(name)); err != nil {
+			s.cfg.Logger.Warn("deleting an old backup failed", "key", series.Prefix()+string(name), "error", err)
+			return
+		}
+	}
+}
+
+// addGap records that a partition of an internal topic could not be read, and that b has the
+// content of the previous backup instead.
+func (b *Backup) addGap(topic string, partition int32, reason string, previous *Backup) {
+	gap := Gap{Topic: topic, Partition: partition, Reason: reason}
+	if previous != nil {
+		gap.AsOfMs = previous.Name.TimeMs()
+		for _, old := range previous.Gaps {
+			if old.Topic == topic && old.Partition == partition {
+				gap.AsOfMs = old.AsOfMs
+			}
+		}
+	}
+	b.Gaps = append(b.Gaps, gap)
+}

@@ -1,0 +1,96 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"odradek/broker/metadata"
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// StoredTopics returns the IDs of a cluster's topics that have, or recently had, objects in a store.
+func StoredTopics(ctx context.Context, s store.Store, clusterID string) ([]TopicID, error) {
+	names, err := s.Prefixes(ctx, format.ClusterPrefix(clusterID))
+	if err != nil {
+		return nil, fmt.Errorf("list the topics of cluster %s: %w", clusterID, err)
+	}
+	var ids []TopicID
+	for _, name := range names {
+		if id, err := metadata.ParseID(name); err == nil && metadata.FormatID(id) == name {
+			ids = append(ids, TopicID(id))
+		}
+	}
+	return ids, nil
+}
+
+// partitionsMax bounds the partition indexes that are recognized in keys, so that a foreign key
+// can't make a restore allocate without limit.
+const partitionsMax = 1 << 20
+
+// StoredPartitions returns the partitions of a topic that have, or recently had, objects in a
+// store, by increasing index.
+func StoredPartitions(ctx context.Context, s store.Store, clusterID string, topic TopicID) ([]format.Partition, error) {
+	names, err := s.Prefixes(ctx, format.TopicPrefix(clusterID, metadata.UUID(topic)))
+	if err != nil {
+		return nil, fmt.Errorf("list the partitions of topic %s: %w", topic, err)
+	}
+	var partitions []format.Partition
+	for _, name := range names {
+		if index, err := strconv.Atoi(name); err == nil && index >= 0 && index < partitionsMax && strconv.Itoa(index) == name {
+			partitions = append(partitions, topic.Partition(clusterID, index))
+		}
+	}
+	slices.SortFunc(partitions, func(a, b format.Partition) int { return int(a.Index - b.Index) })
+	return partitions, nil
+}
+
+// Partition identifies one of the topic's partitions in a store.
+func (id TopicID) Partition(clusterID string, index int) format.Partition {
+	return format.Partition{ClusterID: clusterID, TopicID: metadata.UUID(id), Index: int32(index)}
+}
+
+// WithStoredPartitions returns the topic's partitions, followed by a zero value for each one that was
+// added after the backup, as far as the store shows.
+func (t *Topic) WithStoredPartitions(ctx context.Context, s store.Store, clusterID string) ([]Partition, error) {
+	stored, err := StoredPartitions(ctx, s, clusterID, t.ID)
+	if n := len(stored); n > 0 && int(stored[n-1].Index) >= len(t.Partitions) {
+		return slices.Concat(t.Partitions, make([]Partition, int(stored[n-1].Index)+1-len(t.Partitions))), nil
+	}
+	return t.Partitions, err
+}
+
+// IsLeftover reports whether a manifest's version is from before tiering was last disabled for the
+// partition. Its records may have been deleted since.
+func (p Partition) IsLeftover(version int64) bool { return p.Manifest == "" && version <= p.Version }
+
+// Manifests returns the names of the manifests in a listing of the partition, the latest first,
+// without leftovers.
+func (p Partition) Manifests(sizes map[string]int64, of format.Partition) []string {
+	return slices.DeleteFunc(format.ManifestsAmong(sizes, of), func(name string) bool {
+		parsed, _ := format.ParseName(name)
+		return p.IsLeftover(parsed.Number)
+	})
+}
+
+// AnyManifest returns one of a topic's manifests, or nil if it has none that is intact.
+func AnyManifest(ctx context.Context, s store.Store, clusterID string, id TopicID) (*format.Manifest, error) {
+	partitions, err := StoredPartitions(ctx, s, clusterID, id)
+	if err != nil {
+		return nil, err
+	}
+	for _, partition := range partitions {
+		sizes, err := store.Sizes(ctx, s, partition.Prefix())
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range format.ManifestsAmong(sizes, partition) {
+			if m, err := format.Load(ctx, s, partition, name); !IsDamage(err) {
+				return m, err
+			}
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,153 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/record"
+	"odradek/internal/base/pause"
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// A running leader deletes objects after it has replaced their manifest, a listing may be stale, and
+// a download may be faulty. So a partition with problems is checked again after recheckPause, until
+// the same problems appear twice in a row, or checksMax checks are done.
+const (
+	recheckPause = 200 * time.Millisecond
+	checksMax    = 10
+)
+
+// VerifyPartition checks the objects of a partition. saved is its state in the newest backup, or
+// zero. With records, it downloads all records. It returns an error only if the store fails.
+func VerifyPartition(ctx context.Context, s store.Store, p format.Partition, saved Partition, records bool) (*Verification, error) {
+	c := partitionCheck{store: s, partition: p, saved: saved, records: records, intact: map[string]segmentCounts{}}
+	var before []string
+	for attempt := 1; ; attempt++ {
+		v, err := c.run(ctx)
+		if err != nil || len(v.Problems) == 0 || slices.Equal(v.Problems, before) || attempt == checksMax {
+			return v, err
+		}
+		if before = v.Problems; !pause.For(ctx, recheckPause) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+type partitionCheck struct {
+	store     store.Store
+	partition format.Partition
+	saved     Partition
+	records   bool
+	// intact holds the segments that have passed, by stem, so that they are downloaded only once.
+	intact map[string]segmentCounts
+}
+
+type segmentCounts struct{ batches, records int64 }
+
+func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
+	v, prefix := &Verification{}, c.partition.Prefix()
+	sizes, err := store.Sizes(ctx, c.store, prefix)
+	if err != nil {
+		return nil, err
+	}
+	m := &format.Manifest{}
+	if names := c.saved.Manifests(sizes, c.partition); len(names) > 0 {
+		v.Partitions++
+		if m, err = format.Load(ctx, c.store, c.partition, names[0]); IsDamage(err) {
+			v.problemf("%v", err)
+			return v, nil
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	if end := max(m.Start, m.End, c.saved.Start); end < c.saved.End {
+		v.problemf("%s: the backup has offsets %d to %d, but no manifest has them; this is expected only if the topic was deleted, or tiering disabled, since the backup",
+			prefix, end, c.saved.End-1)
+	}
+	if err := c.checkManifest(ctx, v, m, sizes); err != nil {
+		return nil, err
+	}
+	for _, name := range m.Objects() {
+		delete(sizes, prefix+name)
+	}
+	for _, size := range sizes {
+		v.Unreferenced, v.UnreferencedBytes = v.Unreferenced+1, v.UnreferencedBytes+size
+	}
+	return v, nil
+}
+
+// checkManifest checks what m refers to. format.Load has already excluded gaps and overlaps.
+func (c *partitionCheck) checkManifest(ctx context.Context, v *Verification, m *format.Manifest, sizes map[string]int64) error {
+	if len(m.Segments) == 0 {
+		return nil
+	}
+	prefix := c.partition.Prefix()
+	if offset, _, err := commitlog.DecodeSnapshot(m.Producers); err != nil {
+		v.problemf("%s%s: %v", prefix, m.Name, err)
+	} else if offset != m.End {
+		v.problemf("%s%s: the producer snapshot is for offset %d, want %d", prefix, m.Name, offset, m.End)
+	}
+	for _, s := range m.Segments {
+		counts, passed := c.intact[s.Stem]
+		key := prefix + s.Stem + format.LogSuffix
+		var err error
+		switch size, listed := sizes[key]; {
+		case passed:
+		case !listed:
+			err = fmt.Errorf("%s: %w", key, store.ErrNotFound)
+		case size != s.Size:
+			err = fmt.Errorf("%s: %w: it has %d bytes, want %d", key, format.ErrCorrupt, size, s.Size)
+		default:
+			counts, err = c.checkSegment(ctx, m, s)
+		}
+		if IsDamage(err) {
+			v.problemf("offsets %d to %d: %v", max(s.Base, m.Start), s.Next-1, err)
+			continue
+		} else if err != nil {
+			return err
+		}
+		c.intact[s.Stem] = counts
+		v.Segments, v.Bytes, v.Batches, v.Records = v.Segments+1, v.Bytes+s.Size, v.Batches+counts.batches, v.Records+counts.records
+	}
+	return nil
+}
+
+func (c *partitionCheck) checkSegment(ctx context.Context, m *format.Manifest, s format.Segment) (counts segmentCounts, err error) {
+	index, err := format.LoadIndex(ctx, c.store, c.partition, s)
+	if err != nil || !c.records {
+		return counts, err
+	}
+	b := format.NewBuilder(s.Base, s.Next, 0, s.Size)
+	for _, chunk := range index.Chunks {
+		batches, err := format.LoadChunk(ctx, c.store, c.partition, s, chunk)
+		if err != nil {
+			return counts, err
+		}
+		for len(batches) > 0 && err == nil {
+			var batch record.Batch
+			if batch, batches, err = record.Split(batches); err == nil {
+				err = addBatch(b, batch, m)
+				counts.batches, counts.records = counts.batches+1, counts.records+int64(batch.NumRecords())
+			}
+		}
+		if err == nil && b.Next != chunk.Next {
+			err = fmt.Errorf("a chunk ends at offset %d, but the index has %d", b.Next, chunk.Next)
+		}
+		if err != nil {
+			return counts, fmt.Errorf("%s%s%s: %w: at position %d: %v", c.partition.Prefix(), s.Stem, format.LogSuffix, format.ErrCorrupt, b.Segment.Size, err)
+		}
+	}
+	return counts, nil
+}
+
+// addBatch verifies a batch, its place in the segment, and its leader epoch.
+func addBatch(b *format.Builder, batch record.Batch, m *format.Manifest) error {
+	if want := m.Epochs.At(batch.LastOffset()); batch.LastOffset() >= m.Start && batch.PartitionLeaderEpoch() != want {
+		return fmt.Errorf("the batch at offset %d has leader epoch %d, but the manifest has %d", batch.BaseOffset(), batch.PartitionLeaderEpoch(), want)
+	}
+	return b.Add(batch)
+}

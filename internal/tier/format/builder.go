@@ -1,0 +1,79 @@
+package format
+
+import (
+	"fmt"
+	"hash/crc32"
+	"time"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/record"
+)
+
+// Builder derives the description and the index of a segment from its batches.
+type Builder struct {
+	// Segment describes the batches that were added so far.
+	Segment Segment
+	// Index has their chunks. The caller adds the aborted transactions.
+	Index Index
+	// Epochs lists the leader epochs of the batches.
+	Epochs Epochs
+	// Next is the offset after the last batch, or Segment.Base if there is none.
+	Next int64
+
+	chunkBytes int64
+}
+
+// NewBuilder starts a segment for the offsets from base up to next, which the leader of the given
+// epoch writes.
+func NewBuilder(base, next int64, leaderEpoch int32, chunkBytes int64) *Builder {
+	return &Builder{
+		Segment: Segment{
+			Stem: NewStem(base, leaderEpoch), Base: base, Next: next,
+			MaxTimestamp: record.NoTimestamp, CreatedMs: time.Now().UnixMilli(),
+		},
+		Next: base, chunkBytes: chunkBytes,
+	}
+}
+
+// Add verifies the segment's next batch and adds it. The first batch may start before the segment,
+// because a log can start within a batch.
+func (b *Builder) Add(batch record.Batch) error {
+	if err := batch.Verify(); err != nil {
+		return err
+	}
+	overlaps := b.Segment.Size > 0 && batch.BaseOffset() < b.Next
+	if overlaps || batch.NextOffset() <= b.Next || batch.NextOffset() > b.Segment.Next {
+		return fmt.Errorf("%w: offsets %d to %d are not between %d and %d", record.ErrCorrupt, batch.BaseOffset(), batch.LastOffset(), b.Next, b.Segment.Next)
+	}
+	if n := len(b.Index.Chunks); n == 0 || b.Index.Chunks[n-1].Size >= b.chunkBytes {
+		b.Index.Chunks = append(b.Index.Chunks, Chunk{Position: b.Segment.Size, MaxTimestamp: record.NoTimestamp})
+	}
+	c := &b.Index.Chunks[len(b.Index.Chunks)-1]
+	c.Next, c.Size = batch.NextOffset(), c.Size+int64(len(batch))
+	c.Checksum = crc32.Update(c.Checksum, castagnoli, batch)
+	c.MaxTimestamp = max(c.MaxTimestamp, maxTimestamp(batch))
+
+	b.Epochs = b.Epochs.With(Epoch{batch.PartitionLeaderEpoch(), batch.BaseOffset()})
+	b.Segment.Size += int64(len(batch))
+	b.Segment.MaxTimestamp = max(b.Segment.MaxTimestamp, c.MaxTimestamp)
+	b.Next = c.Next
+	return nil
+}
+
+// maxTimestamp returns the greatest timestamp of a batch's readable records.
+func maxTimestamp(batch record.Batch) int64 {
+	if batch.NumRecords() == 0 {
+		return record.NoTimestamp
+	}
+	latest, known := batch.LatestTimestamp()
+	if known {
+		return latest
+	}
+	for r, err := range commitlog.StampsOf(batch) {
+		if err != nil {
+			break
+		}
+		latest = max(latest, r.Timestamp)
+	}
+	return latest
+}

@@ -1,0 +1,48 @@
+package format
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+)
+
+// ErrCorrupt means that an object, or the copy of it that was received, is not what was written.
+var ErrCorrupt = errors.New("corrupt object")
+
+// DocumentBytesMax limits the size of a document that is read.
+const DocumentBytesMax = 512 << 20
+
+const documentVersion = 1
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// EncodeDocument returns value as a document of the given kind.
+func EncodeDocument(kind string, value any) ([]byte, error) {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	return fmt.Appendf(nil, "odradek %s %d %08x\n%s", kind, documentVersion, crc32.Checksum(body, castagnoli), body), nil
+}
+
+// DecodeDocument verifies a document of the given kind, and stores its content in value.
+func DecodeDocument(kind string, content []byte, value any) error {
+	header, body, _ := bytes.Cut(content, []byte("\n"))
+	var version int
+	var checksum uint32
+	if _, err := fmt.Sscanf(string(header[:min(len(header), 64)]), "odradek "+kind+" %d %x", &version, &checksum); err != nil {
+		return fmt.Errorf("%w: it does not start with the header of a %s", ErrCorrupt, kind)
+	}
+	if version != documentVersion {
+		return fmt.Errorf("the %s has format version %d, but this release reads only version %d", kind, version, documentVersion)
+	}
+	if crc32.Checksum(body, castagnoli) != checksum {
+		return fmt.Errorf("%w: checksum mismatch in the %s", ErrCorrupt, kind)
+	}
+	if err := json.Unmarshal(body, value); err != nil {
+		return fmt.Errorf("%w: %s: %v", ErrCorrupt, kind, err)
+	}
+	return nil
+}

@@ -1,0 +1,99 @@
+package format
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"sort"
+
+	"odradek/internal/tier/store"
+)
+
+// Index describes the content of a segment's .log object.
+type Index struct {
+	// Chunks divide the object without gaps, in the order of their offsets.
+	Chunks []Chunk `json:"chunks"`
+	// Aborted lists the aborted transactions that overlap the segment, by first offset. Their
+	// markers may be in later segments.
+	Aborted []AbortedTxn `json:"aborted,omitempty"`
+}
+
+// Chunk is a run of complete batches, and the unit in which records are downloaded.
+type Chunk struct {
+	// Next is the offset after the last batch.
+	Next     int64 `json:"next"`
+	Position int64 `json:"position"`
+	Size     int64 `json:"size"`
+	// Checksum is the CRC-32C of all bytes. The batches' own CRCs omit offsets and leader epochs.
+	Checksum     uint32 `json:"crc"`
+	MaxTimestamp int64  `json:"max_timestamp"`
+}
+
+// AbortedTxn is a transaction whose records read_committed consumers skip.
+type AbortedTxn struct {
+	ProducerID  int64 `json:"producer"`
+	FirstOffset int64 `json:"first"`
+	// LastOffset is the offset of the marker.
+	LastOffset int64 `json:"last"`
+}
+
+// ChunkAt returns the index of the first chunk that ends after offset, or len(x.Chunks).
+func (x *Index) ChunkAt(offset int64) int {
+	return sort.Search(len(x.Chunks), func(i int) bool { return x.Chunks[i].Next > offset })
+}
+
+// DecodeIndex parses an .index object.
+func DecodeIndex(content []byte) (*Index, error) {
+	x := &Index{}
+	if err := DecodeDocument("index", content, x); err != nil {
+		return nil, err
+	}
+	var position, next int64
+	for i, c := range x.Chunks {
+		if c.Position != position || c.Size <= 0 || c.Size > math.MaxInt32 || c.Next <= next {
+			return nil, fmt.Errorf("%w: chunk %d of the index does not continue the previous one", ErrCorrupt, i)
+		}
+		position, next = position+c.Size, c.Next
+	}
+	return x, nil
+}
+
+// SaveIndex stores the index of a segment.
+func SaveIndex(ctx context.Context, s store.Store, p Partition, segment Segment, x *Index) error {
+	return saveDocument(ctx, s, p.Prefix()+segment.Stem+IndexSuffix, "index", x)
+}
+
+// LoadIndex downloads the index of a segment, and verifies that it describes that segment.
+func LoadIndex(ctx context.Context, s store.Store, p Partition, segment Segment) (*Index, error) {
+	key := p.Prefix() + segment.Stem + IndexSuffix
+	content, err := store.GetBytes(ctx, s, key, DocumentBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	x, err := DecodeIndex(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	var last Chunk
+	if len(x.Chunks) > 0 {
+		last = x.Chunks[len(x.Chunks)-1]
+	}
+	if size := last.Position + last.Size; size != segment.Size || last.Next > segment.Next {
+		return nil, fmt.Errorf("%s: %w: it covers %d bytes up to offset %d, but the manifest has %d bytes up to offset %d", key, ErrCorrupt, size, last.Next, segment.Size, segment.Next)
+	}
+	return x, nil
+}
+
+// LoadChunk downloads and verifies the batches of a chunk.
+func LoadChunk(ctx context.Context, s store.Store, p Partition, segment Segment, c Chunk) ([]byte, error) {
+	key := p.Prefix() + segment.Stem + LogSuffix
+	batches := make([]byte, c.Size)
+	if err := store.GetRange(ctx, s, key, c.Position, batches); err != nil {
+		return nil, err
+	}
+	if crc32.Checksum(batches, castagnoli) != c.Checksum {
+		return nil, fmt.Errorf("%s: %w: checksum mismatch in the %d bytes at %d", key, ErrCorrupt, c.Size, c.Position)
+	}
+	return batches, nil
+}

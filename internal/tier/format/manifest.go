@@ -1,0 +1,130 @@
+package format
+
+import (
+	"slices"
+	"sort"
+
+	"odradek/broker/metadata"
+)
+
+// Segment describes a .log object and its index.
+type Segment struct {
+	// Stem is the name of both objects without the suffix.
+	Stem string `json:"stem"`
+	// The segment covers the offsets in [Base, Next). Compaction may have removed any of them.
+	Base int64 `json:"base"`
+	Next int64 `json:"next"`
+	Size int64 `json:"size"`
+	// MaxTimestamp is the greatest timestamp of a record, or -1. CreatedMs is the time of the upload.
+	MaxTimestamp int64 `json:"max_timestamp"`
+	CreatedMs    int64 `json:"created_ms"`
+}
+
+// Manifest describes all tiered records of a partition. It does not change once it is saved: edit
+// the copy that [Manifest.Successor] returns.
+type Manifest struct {
+	// Name is the name of the object. Save and Load set it.
+	Name string `json:"-"`
+	// Topic is the topic's name, for a restore of a topic that no backup lists.
+	Topic   string `json:"topic"`
+	Version int64  `json:"version"`
+	// LeaderEpoch is the epoch in which the manifest was written, and CreatedMs the time.
+	LeaderEpoch int32 `json:"leader_epoch"`
+	CreatedMs   int64 `json:"created_ms"`
+	// Start is the log start offset at that time, and End the offset after the last segment.
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	// LastEpoch is the leader epoch of the batch that ends at End, or -1 if it was compacted away.
+	LastEpoch int32  `json:"last_epoch"`
+	Epochs    Epochs `json:"epochs"`
+	// Producers is the producer snapshot at End, in the format of package commitlog.
+	Producers []byte `json:"producers"`
+	// Aborted lists the transactions that a restore has aborted. The indexes of their segments were
+	// written earlier, and lack them.
+	Aborted []AbortedTxn `json:"aborted,omitempty"`
+	// Segments lists all segments that end after Start. Invariant: each starts where the previous
+	// one ends, the first at or before Start, and the last ends at End.
+	Segments []Segment `json:"-"`
+
+	// pages locates the leading Segments in page objects. The others are in the manifest's object.
+	pages []pageRange
+}
+
+// pageRange selects the segments with indexes in [From, To) of a page.
+type pageRange struct {
+	Name string `json:"name"`
+	From int    `json:"from"`
+	To   int    `json:"to"`
+}
+
+// Successor returns a copy of m that can be edited and saved as another version.
+func (m *Manifest) Successor(version int64, leaderEpoch int32) *Manifest {
+	next := *m
+	next.Name, next.Version, next.LeaderEpoch = "", version, leaderEpoch
+	next.Segments, next.pages, next.Aborted = slices.Clone(m.Segments), slices.Clone(m.pages), slices.Clone(m.Aborted)
+	return &next
+}
+
+// SegmentAt returns the index of the first segment that ends after offset, or len(m.Segments).
+func (m *Manifest) SegmentAt(offset int64) int {
+	return sort.Search(len(m.Segments), func(i int) bool { return m.Segments[i].Next > offset })
+}
+
+// Bytes returns the total size of the segments.
+func (m *Manifest) Bytes() (n int64) {
+	for _, s := range m.Segments {
+		n += s.Size
+	}
+	return n
+}
+
+// AdvanceStart moves Start forward, and removes everything that ends at or before it.
+func (m *Manifest) AdvanceStart(start int64) {
+	m.Start = max(m.Start, start)
+	m.Epochs = m.Epochs.From(m.Start)
+	m.Aborted = slices.DeleteFunc(m.Aborted, func(a AbortedTxn) bool { return a.LastOffset < m.Start })
+	n := m.SegmentAt(m.Start)
+	m.Segments = m.Segments[n:]
+	for n > 0 && len(m.pages) > 0 {
+		first := &m.pages[0]
+		dropped := min(n, first.To-first.From)
+		first.From, n = first.From+dropped, n-dropped
+		if first.From == first.To {
+			m.pages = m.pages[1:]
+		}
+	}
+}
+
+// ReplaceFrom replaces the segments from index i on. With i = len(m.Segments), it appends.
+func (m *Manifest) ReplaceFrom(i int, segments []Segment) {
+	m.Segments = append(m.Segments[:i], segments...)
+	m.End = segments[len(segments)-1].Next
+	var pages []pageRange
+	for _, p := range m.pages {
+		p.To = min(p.To, p.From+i)
+		if i -= p.To - p.From; p.From < p.To {
+			pages = append(pages, p)
+		}
+	}
+	m.pages = pages
+}
+
+// Objects returns the names of all objects that m consists of or refers to, starting with its own.
+func (m *Manifest) Objects() []string {
+	if m.Name == "" {
+		return nil
+	}
+	names := []string{m.Name}
+	for _, p := range m.pages {
+		names = append(names, p.Name)
+	}
+	for _, s := range m.Segments {
+		names = append(names, s.Stem+IndexSuffix, s.Stem+LogSuffix)
+	}
+	return names
+}
+
+// Tier returns the state of a partition whose current manifest is m.
+func (m *Manifest) Tier() metadata.Tier {
+	return metadata.Tier{Active: true, Version: m.Version, Start: m.Start, End: m.End, LastEpoch: m.LastEpoch, Bytes: m.Bytes(), Manifest: m.Name}
+}

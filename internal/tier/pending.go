@@ -1,0 +1,53 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// failureTime is how long a failed download's error is returned before it is tried again.
+const failureTime = 500 * time.Millisecond
+
+// Pending is the error of a call that needs a download. The download continues regardless of the
+// caller, who repeats the call when it has finished.
+type Pending struct {
+	done   context.Context
+	finish context.CancelFunc
+}
+
+func newPending() *Pending {
+	p := &Pending{}
+	p.done, p.finish = context.WithCancel(context.Background())
+	return p
+}
+
+func (p *Pending) Error() string { return "waiting for a download from the object store" }
+
+// AfterFunc calls f in its own goroutine when the download has finished or failed, also if it
+// already has. stop cancels that, and reports whether it prevented the call.
+func (p *Pending) AfterFunc(f func()) (stop func() bool) { return context.AfterFunc(p.done, f) }
+
+// Wait returns nil when the download has finished or failed, and an error if ctx is done first.
+func (p *Pending) Wait(ctx context.Context) error {
+	select {
+	case <-p.done.Done():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// await repeats try until its error is not a *Pending.
+func await[T any](ctx context.Context, try func() (T, error)) (T, error) {
+	for {
+		value, err := try()
+		pending, ok := errors.AsType[*Pending](err)
+		if !ok {
+			return value, err
+		}
+		if err := pending.Wait(ctx); err != nil {
+			return value, err
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/metadata"
+	"odradek/internal/tier/backup"
+)
+
+// targetState is the state of the target cluster.
+type targetState struct {
+	brokers int
+	topics  map[string]backup.TopicID
+	// schemasLeader is the leader of the schema registry's topic, if that exists.
+	schemasLeader int32
+}
+
+func describeTarget(ctx context.Context, client *kgo.Client) (*targetState, error) {
+	var resp *kmsg.MetadataResponse
+	err := retryRequest(ctx, func() (err error) {
+		resp, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	state := &targetState{brokers: len(resp.Brokers), topics: map[string]backup.TopicID{}, schemasLeader: metadata.NoLeader}
+	for _, t := range resp.Topics {
+		if t.Topic == nil {
+			continue
+		}
+		state.topics[*t.Topic] = t.TopicID
+		for _, p := range t.Partitions {
+			if *t.Topic == metadata.SchemasTopic && p.Partition == 0 {
+				state.schemasLeader = p.Leader
+			}
+		}
+	}
+	return state, nil
+}
+
+// planCluster plans everything that does not belong to a topic.
+func (p *planner) planCluster(ctx context.Context) error {
+	b := p.source.backup
+	if b.Name == "" {
+		p.missf("Everything except tiered records, because the source has no intact backup.")
+	} else {
+		p.missf("Changes of settings, ACLs, users, quotas, group offsets and schemas after the backup.")
+		p.missf("Settings of single brokers, delegation tokens, and the state of producers and transactional IDs.")
+	}
+	if len(p.options.Skip) > 0 {
+		p.missf("The parts that were skipped: %s.", strings.Join(p.options.Skip, ", "))
+	}
+	if p.includes("quotas") {
+		p.content.Quotas = b.Quotas
+	}
+	for _, step := range []struct {
+		part string
+		plan func(context.Context) error
+	}{{"settings", p.planSettings}, {"schemas", p.planSchemas}, {"users", p.planUsers}, {"acls", p.planACLs}} {
+		if !p.includes(step.part) {
+			continue
+		}
+		if err := step.plan(ctx); err != nil {
+			return fmt.Errorf("check the target cluster's %s: %w", step.part, err)
+		}
+	}
+	return nil
+}
+
+// planSettings keeps the saved settings that the target accepts. It may reject some, for example
+// those of a listener that it does not have.
+func (p *planner) planSettings(ctx context.Context) error {
+	if omitted := p.source.backup.Omitted; len(omitted) > 0 {
+		p.missf("Secret settings, which backups do not hold: %s.", strings.Join(omitted, ", "))
+	}
+	for _, s := range p.source.backup.Settings {
+		s.Values = maps.Clone(s.Values)
+		if n, _ := strconv.Atoi(strings.TrimSpace(s.Values[minISRKey])); s.Type == metadata.ResourceBroker && n > p.cluster.brokers {
+			s.Values[minISRKey] = strconv.Itoa(p.cluster.brokers)
+			p.changef("The cluster's %s drops from %d to %d, the number of the target's brokers.", minISRKey, n, p.cluster.brokers)
+		}
+		err := alterSettings(ctx, p.client, s, true)
+		if isInvalid(err) {
+			s.Values, err = p.acceptedSettings(ctx, s)
+		}
+		if err != nil {
+			return err
+		}
+		if len(s.Values) > 0 {
+			p.content.Settings = append(p.content.Settings, s)
+		}
+	}
+	return nil
+}
+
+func isInvalid(err error) bool {
+	return errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.InvalidRequest)
+}
+
+func (p *planner) acceptedSettings(ctx context.Context, s backup.Settings) (map[string]string, error) {
+	all := s.Values
+	s.Values = map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		s.Values[key] = all[key]
+		if err := alterSettings(ctx, p.client, s, true); isInvalid(err) {
+			delete(s.Values, key)
+			p.missf("The setting %s of %s, which the target rejects: %v.", key, describeResource(s), err)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return s.Values, nil
+}
+
+func describeResource(s backup.Settings) string {
+	switch s.Type {
+	case metadata.ResourceBroker:
+		return "the cluster"
+	case metadata.ResourceGroup:
+		return "group " + s.Name
+	}
+	return "client metrics subscription " + s.Name
+}
+
+func alterSettings(ctx context.Context, client *kgo.Client, s backup.Settings, validateOnly bool) error {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(s.Type), ResourceName: s.Name}
+	for _, key := range slices.Sorted(maps.Keys(s.Values)) {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(s.Values[key])})
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources, req.ValidateOnly = []kmsg.IncrementalAlterConfigsRequestResource{resource}, validateOnly
+	return retryRequest(ctx, func() error {
+		resp, err := req.RequestWith(ctx, client)
+		if err != nil {
+			return err
+		}
+		if len(resp.Resources) != 1 {
+			return errIncompleteResponse
+		}
+		return responseError(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	})
+}
+
+var errIncompleteResponse = errors.New("the broker's response is incomplete")
+
+func (p *Plan) restoreSettings(ctx context.Context, client *kgo.Client) error {
+	for _, s := range p.content.Settings {
+		if err := alterSettings(ctx, client, s, false); err != nil {
+			return fmt.Errorf("%s: %w", describeResource(s), err)
+		}
+	}
+	return nil
+}
+
+func (p *Plan) restoreQuotas(ctx context.Context, client *kgo.Client) error {
+	req := kmsg.NewPtrAlterClientQuotasRequest()
+	for _, q := range p.content.Quotas {
+		var entry kmsg.AlterClientQuotasRequestEntry
+		for _, kind := range slices.Sorted(maps.Keys(q.Entity)) {
+			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: q.Entity[kind]})
+		}
+		for _, key := range slices.Sorted(maps.Keys(q.Values)) {
+			value, err := strconv.ParseFloat(q.Values[key], 64)
+			if err != nil {
+				return err
+			}
+			entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: value})
+		}
+		req.Entries = append(req.Entries, entry)
+	}
+	return inBatches(ctx, req.Entries, func(entries []kmsg.AlterClientQuotasRequestEntry) error {
+		req.Entries = entries
+		resp, err := req.RequestWith(ctx, client)
+		for i := 0; err == nil && i < len(resp.Entries); i++ {
+			err = responseError(resp.Entries[i].ErrorCode, resp.Entries[i].ErrorMessage)
+		}
+		return err
+	})
+}
+
+// batchItems is the number of items in one request to the controller.
+const batchItems = 1000
+
+// inBatches calls send, with retries, for consecutive parts of items.
+func inBatches[T any](ctx context.Context, items []T, send func([]T) error) error {
+	for batch := range slices.Chunk(items, batchItems) {
+		if err := retryRequest(ctx, func() error { return send(batch) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,183 @@
+// Package restore fills a cluster from the backups and tiered records in an object store.
+//
+// [NewPlan] reads the store and the cluster, and changes neither. [Plan.Execute] copies each topic's
+// objects below the target cluster's own prefix, so that no cluster depends on another's objects,
+// and then creates the topic with its tiers in one request. Brokers download nothing until records
+// are read. Every step checks what already exists, so an interrupted restore can be run again.
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/metadata"
+	"odradek/internal/tier/backup"
+	"odradek/internal/tier/store"
+)
+
+// Options select what to restore. The zero value restores the only other cluster in the store.
+type Options struct {
+	// Cluster selects the source, as CLUSTER-ID or CLUSTER-ID/SERIES.
+	Cluster string
+	// Backup names the backup to use instead of the newest. Records are always the newest.
+	Backup backup.Name
+	// Topics selects topics by name or ID, including deleted ones. Only they and their group offsets
+	// are then restored, and the target need not be empty.
+	Topics []string
+	// Rename is the new name of the only topic in Topics. Its group offsets are not restored.
+	Rename string
+	// ReplicationFactor replaces that of every topic, unless it is 0.
+	ReplicationFactor int16
+	// Settings override the settings of every topic.
+	Settings map[string]string
+	// Skip lists the Parts to leave out.
+	Skip []string
+	// AllowMissing restores what is left of partitions whose objects are missing or corrupt. The plan
+	// then downloads all records to find the corrupt ones.
+	AllowMissing bool
+}
+
+// Parts lists what can be left out of a restore.
+var Parts = []string{"settings", "schemas", "groups", "users", "quotas", "acls"}
+
+func (o *Options) check() error {
+	for _, part := range o.Skip {
+		if !slices.Contains(Parts, part) {
+			return fmt.Errorf("%q can't be skipped: choose from %s", part, strings.Join(Parts, ", "))
+		}
+	}
+	if o.Rename != "" && len(o.Topics) != 1 {
+		return fmt.Errorf("a new name needs exactly one topic, got %d", len(o.Topics))
+	}
+	if o.ReplicationFactor < 0 {
+		return fmt.Errorf("the replication factor must be at least 1, got %d", o.ReplicationFactor)
+	}
+	return nil
+}
+
+// Plan describes a restore.
+type Plan struct {
+	Source backup.Series `json:"source"`
+	// Backup is empty if the source has tiered records but no backup.
+	Backup backup.Name    `json:"backup"`
+	Target backup.Cluster `json:"target"`
+	Topics []*Topic       `json:"topics"`
+	// Summary counts what will be restored.
+	Summary backup.Summary `json:"summary"`
+	// Missing says what will not be restored, and Changes what will differ from the source.
+	Missing []string `json:"missing"`
+	Changes []string `json:"changes"`
+	// Warnings need the operator's attention. Problems prevent the restore.
+	Warnings []string `json:"warnings"`
+	Problems []string `json:"problems"`
+
+	from store.Store
+	// content holds what will be restored besides the topics.
+	content backup.Backup
+	// schemasTopic is created if there are schemas and the target lacks the topic.
+	schemasTopic   *Topic
+	nextProducerID int64
+}
+
+// Topic is a topic of a Plan.
+type Topic struct {
+	Name       string         `json:"name"`
+	SourceName string         `json:"source_name"`
+	SourceID   backup.TopicID `json:"source_id"`
+	// Restored is set if an earlier run has created the topic.
+	Restored          bool              `json:"already_restored"`
+	Tiered            bool              `json:"tiered"`
+	ReplicationFactor int16             `json:"replication_factor"`
+	Settings          map[string]string `json:"settings"`
+	Partitions        []Partition       `json:"partitions"`
+
+	offsets []backup.Offset
+}
+
+// planner holds the inputs of a Plan.
+type planner struct {
+	*Plan
+	options Options
+	client  *kgo.Client
+	source  *source
+	cluster *targetState
+}
+
+// NewPlan plans to restore from a store into the cluster of client. It sends only requests that
+// package readonly allows. Reasons that prevent the restore are in Plan.Problems.
+func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Options) (*Plan, error) {
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	p := &planner{Plan: &Plan{from: from}, options: o, client: client}
+	var err error
+	if p.Target, err = backup.Describe(ctx, client); err != nil {
+		return nil, fmt.Errorf("describe the target cluster: %w", err)
+	}
+	if p.cluster, err = describeTarget(ctx, client); err != nil {
+		return nil, fmt.Errorf("describe the target cluster: %w", err)
+	}
+	if p.source, err = p.findSource(ctx); err != nil {
+		return nil, err
+	}
+	b := p.source.backup
+	p.Source, p.Backup, p.nextProducerID = p.source.series, b.Name, b.NextProducerID
+	for _, err := range p.source.corrupt {
+		p.warnf("A newer backup is ignored: %v.", err)
+	}
+	if p.Target.StoreURL == "" {
+		p.problemf("The target cluster has no object store: set remote.log.storage.url on its brokers.")
+	}
+	if p.wholeCluster() {
+		if err := p.planCluster(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.planTopics(ctx); err != nil {
+		return nil, err
+	}
+	if p.nextProducerID += producerIDMargin; p.Source == p.Target.Series {
+		p.nextProducerID = 0 // the cluster continues its own IDs
+	}
+	for _, gap := range b.Gaps {
+		if gap.Topic == metadata.SchemasTopic && p.includes("schemas") && p.wholeCluster() || gap.Topic != metadata.SchemasTopic && p.includesOffsets() {
+			p.missf("The backup is incomplete: %s.", gap)
+		}
+	}
+	p.summarize()
+	return p.Plan, nil
+}
+
+func (p *planner) wholeCluster() bool { return len(p.options.Topics) == 0 }
+
+func (p *planner) includes(part string) bool { return !slices.Contains(p.options.Skip, part) }
+
+func (p *planner) includesOffsets() bool { return p.includes("groups") && p.options.Rename == "" }
+
+func (p *Plan) summarize() {
+	content := p.content
+	for _, t := range p.Topics {
+		content.Topics = append(content.Topics, backup.Topic{Name: t.Name, Settings: t.Settings, Offsets: t.offsets})
+	}
+	p.Summary = content.Summary()
+}
+
+func (p *Plan) missf(format string, args ...any) {
+	p.Missing = append(p.Missing, fmt.Sprintf(format, args...))
+}
+
+func (p *Plan) changef(format string, args ...any) {
+	p.Changes = append(p.Changes, fmt.Sprintf(format, args...))
+}
+
+func (p *Plan) warnf(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (p *Plan) problemf(format string, args ...any) {
+	p.Problems = append(p.Problems, fmt.Sprintf(format, args...))
+}

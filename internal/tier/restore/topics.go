@@ -1,0 +1,213 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"odradek/broker/config"
+	"odradek/broker/metadata"
+	"odradek/internal/tier/backup"
+)
+
+// storeRequests is the number of concurrent requests to the store.
+const storeRequests = 16
+
+func (p *planner) planTopics(ctx context.Context) error {
+	selected, err := p.selectTopics()
+	if err != nil {
+		return err
+	}
+	var untiered []string
+	for _, saved := range selected {
+		t, err := p.planTopic(ctx, saved)
+		if err != nil {
+			return fmt.Errorf("topic %s: %w", saved.Name, err)
+		}
+		if p.Topics = append(p.Topics, t); !t.Tiered {
+			untiered = append(untiered, t.Name)
+		}
+	}
+	if len(untiered) < len(p.Topics) {
+		p.missf("Records that were written after each partition's last upload.")
+	}
+	if len(untiered) > 0 {
+		p.missf("All records of the topics that were not tiered, which are created empty: %s.", strings.Join(untiered, ", "))
+	}
+	p.checkNames()
+	return p.validateTopics(ctx)
+}
+
+// selectTopics returns the source's topics to restore, sorted by name.
+func (p *planner) selectTopics() ([]backup.Topic, error) {
+	byName := map[string]backup.Topic{}
+	if p.wholeCluster() {
+		for _, t := range p.source.topics() {
+			other, taken := byName[t.Name]
+			switch {
+			case t.Deleted():
+				p.missf("The deleted topic %s, which --topic %s restores.", t.Name, t.ID)
+				continue
+			case p.source.unusedCopies[t.ID]:
+				p.missf("The topic %s of a restore that did not finish, which --topic %s restores.", t.Name, t.ID)
+				continue
+			case taken:
+				// t is unlisted. It has replaced the other topic, unless it is left from an older one.
+				if p.source.uploadedMs[t.ID] < max(p.Backup.TimeMs(), p.source.uploadedMs[other.ID]) {
+					t, other = other, t
+				}
+				p.missf("An earlier topic with the name %s, which --topic %s restores.", t.Name, other.ID)
+			}
+			byName[t.Name] = t
+		}
+		delete(byName, metadata.SchemasTopic)
+	}
+	for _, selector := range p.options.Topics {
+		t, err := p.selectTopic(selector)
+		if err != nil {
+			return nil, err
+		}
+		if other, taken := byName[t.Name]; taken && other.ID != t.ID {
+			return nil, fmt.Errorf("two of the topics have the name %s; restore them separately", t.Name)
+		}
+		byName[t.Name] = t
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b backup.Topic) int { return cmp.Compare(a.Name, b.Name) }), nil
+}
+
+func (p *planner) selectTopic(selector string) (backup.Topic, error) {
+	all := p.source.matching(selector)
+	// A rerun also finds the topic that it has restored.
+	found := slices.DeleteFunc(slices.Clone(all), func(t backup.Topic) bool {
+		return p.cluster.topics[t.Name] == t.ID && slices.ContainsFunc(all, func(original backup.Topic) bool {
+			return isCopy(t.ID, original.ID, t.Name, p.Target.Series)
+		})
+	})
+	if len(found) > 1 {
+		var list string
+		for _, t := range found {
+			if list += "\n  " + t.ID.String(); t.Deleted() {
+				list += " (deleted at " + backup.FormatTime(t.DeletedAtMs) + ")"
+			}
+		}
+		return backup.Topic{}, fmt.Errorf("several topics had the name %s; choose one with --topic ID:%s", selector, list)
+	}
+	if found[0].Name == metadata.SchemasTopic {
+		return backup.Topic{}, fmt.Errorf("%s is restored only with the whole cluster", metadata.SchemasTopic)
+	}
+	return found[0], nil
+}
+
+func (p *planner) planTopic(ctx context.Context, saved backup.Topic) (*Topic, error) {
+	t := &Topic{Name: cmp.Or(p.options.Rename, saved.Name), SourceName: saved.Name, SourceID: saved.ID, Tiered: saved.Tiered()}
+	if id, exists := p.cluster.topics[t.Name]; exists {
+		t.Restored = isCopy(id, saved.ID, t.Name, p.Target.Series)
+	}
+	if err := p.loadPartitions(ctx, t, saved); err != nil {
+		return nil, err
+	}
+	for _, partition := range t.Partitions {
+		t.Tiered = t.Tiered || partition.End > 0 // tiering was enabled after the backup
+		p.nextProducerID = max(p.nextProducerID, partition.nextProducerID)
+	}
+	if t.Settings = maps.Clone(saved.Settings); t.Settings == nil {
+		t.Settings = map[string]string{}
+	}
+	if t.Tiered {
+		t.Settings[config.RemoteStorage] = "true"
+	}
+	if p.includesOffsets() {
+		t.offsets = saved.Offsets
+	}
+	if t.ReplicationFactor = saved.ReplicationFactor; !t.Restored {
+		p.adaptTopic(t)
+		p.noteLosses(t)
+	}
+	return t, nil
+}
+
+func (p *planner) loadPartitions(ctx context.Context, t *Topic, saved backup.Topic) error {
+	cluster, partitions := p.Source.ClusterID, saved.Partitions
+	hasObjects := p.source.stored[saved.ID] || slices.ContainsFunc(partitions, func(p backup.Partition) bool { return p.Active })
+	if hasObjects {
+		var err error
+		if partitions, err = retried(ctx, func() ([]backup.Partition, error) { return saved.WithStoredPartitions(ctx, p.from, cluster) }); err != nil {
+			return err
+		}
+	}
+	t.Partitions = make([]Partition, len(partitions))
+	errs := make([]error, len(partitions))
+	var loads errgroup.Group
+	loads.SetLimit(storeRequests)
+	for i, state := range partitions {
+		if t.Partitions[i].leaderEpoch = state.LeaderEpoch; hasObjects {
+			loads.Go(func() error {
+				t.Partitions[i], errs[i] = retried(ctx, func() (Partition, error) {
+					return loadPartition(ctx, p.from, saved.ID.Partition(cluster, i), state, p.options.AllowMissing && !t.Restored)
+				})
+				if errors.Is(errs[i], errIncomplete) {
+					return nil
+				}
+				return errs[i]
+			})
+		}
+	}
+	if err := loads.Wait(); err != nil {
+		return err
+	}
+	for i, err := range errs {
+		if err == nil || t.Restored {
+			continue
+		}
+		if text := strings.ReplaceAll(err.Error(), "\n", "; "); p.options.AllowMissing {
+			p.missf("%s-%d: %s.", t.Name, i, text)
+		} else {
+			p.problemf("%s-%d: %s. --allow-missing restores what is left.", t.Name, i, text)
+		}
+	}
+	return nil
+}
+
+// noteLosses reports the transactions and group offsets that reach past a topic's records.
+func (p *planner) noteLosses(t *Topic) {
+	aborted := 0
+	for _, partition := range t.Partitions {
+		aborted += partition.Aborted
+	}
+	if aborted > 0 {
+		p.missf("%s: transactions that were not completely uploaded are aborted: %d.", t.Name, aborted)
+	}
+	var groups []string
+	for _, o := range t.offsets {
+		if o.Offset > t.Partitions[o.Partition].End {
+			groups = append(groups, o.Group)
+		}
+	}
+	if groups = slices.Compact(groups); len(groups) > 0 {
+		p.changef("%s: offsets after the restored records move back to their end, for the groups %s.", t.Name, strings.Join(groups, ", "))
+	}
+}
+
+// checkNames reports the target's topics that are in the way.
+func (p *planner) checkNames() {
+	foreign := maps.Clone(p.cluster.topics)
+	for _, t := range p.Topics {
+		if _, exists := foreign[t.Name]; exists && !t.Restored && !p.wholeCluster() {
+			p.problemf("The target cluster already has a topic %s. --as restores it under another name.", t.Name)
+		} else if t.Restored {
+			delete(foreign, t.Name)
+		}
+	}
+	maps.DeleteFunc(foreign, func(name string, _ backup.TopicID) bool {
+		return backup.IsCoordinatorTopic(name) || name == metadata.SchemasTopic
+	})
+	if p.wholeCluster() && len(foreign) > 0 {
+		p.problemf("The target cluster is not empty: it has the topics %s. --topic restores single topics into it.", strings.Join(slices.Sorted(maps.Keys(foreign)), ", "))
+	}
+}

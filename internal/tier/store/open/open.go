@@ -1,0 +1,42 @@
+// Package open returns the object store that a URL names. It links the S3 client, so simulations
+// must not import it. Commands use it through package internal/cli/storeflags.
+package open
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"odradek/broker/config"
+	"odradek/internal/tier/store"
+	"odradek/internal/tier/store/dirstore"
+	"odradek/internal/tier/store/s3store"
+)
+
+// Settings is what a store needs besides its URL.
+type Settings struct {
+	S3 config.S3
+	// MayCreate reports whether a file:// store may be created because its directory is missing or
+	// empty. If it is nil, the store must exist. Buckets are never created.
+	MayCreate func(context.Context) bool
+}
+
+// Store returns the store at url, without deadlines. It does not access the store, so it fails only
+// if the URL or a setting is invalid.
+func Store(url string, settings Settings) (store.Store, error) {
+	location, err := config.ParseStoreURL(url)
+	if err != nil {
+		return nil, fmt.Errorf("invalid object store %q: %w", config.RedactURL(url), err)
+	}
+	if dir := location.Dir; dir != "" {
+		if filepath.VolumeName(dir[1:]) != "" { // file:///C:/directory, on Windows
+			dir = dir[1:]
+		}
+		return dirstore.New(filepath.FromSlash(dir), settings.MayCreate), nil
+	}
+	bucket, err := s3store.New(location, settings.S3)
+	if err != nil {
+		return nil, err
+	}
+	return bucket, nil
+}

@@ -1,0 +1,110 @@
+package s3store
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"odradek/broker/config"
+	"odradek/internal/base/textfile"
+)
+
+const (
+	amazonEndpoint = "https://s3.amazonaws.com"
+	// connectTimeout is below the default of remote.log.storage.timeout.ms, so that an unreachable
+	// endpoint is reported as such.
+	connectTimeout = 10 * time.Second
+	// idleTimeout is below the 20 seconds after which Amazon S3 closes a connection. An upload that
+	// is sent on a closing connection fails.
+	idleTimeout        = 15 * time.Second
+	idleConnectionsMax = 64
+)
+
+// setting is a value, and the configuration key or environment variable that it came from.
+type setting struct{ value, name string }
+
+// lookup returns the value of a key, or else of the first variable that is set.
+func lookup(value, key string, variables ...string) setting {
+	for _, name := range variables {
+		if value == "" && os.Getenv(name) != "" {
+			return setting{os.Getenv(name), "$" + name}
+		}
+	}
+	return setting{value, key}
+}
+
+// New returns the store at a location. It sends no request, and fails only if a setting is invalid.
+func New(location config.StoreURL, settings config.S3) (*Store, error) {
+	endpoint := lookup(settings.Endpoint, config.S3EndpointKey, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
+	endpoint.value = cmp.Or(endpoint.value, amazonEndpoint)
+	address, err := config.ParseEndpoint(endpoint.value)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", endpoint.name, err)
+	}
+	if err := s3utils.CheckValidBucketName(location.Bucket); err != nil {
+		return nil, fmt.Errorf("the store's URL has an invalid bucket name: %w", err)
+	}
+	transport, err := newTransport(lookup(settings.CAFile, config.S3CAFileKey, "AWS_CA_BUNDLE"))
+	if err != nil {
+		return nil, err
+	}
+	region := lookup(settings.Region, config.S3RegionKey, "AWS_REGION", "AWS_DEFAULT_REGION").value
+	keys := newKeyring(chooseSource(settings, region), transport)
+	client, err := minio.NewCore(address.Host, &minio.Options{
+		Creds:        keys.signer,
+		Secure:       address.Scheme == "https",
+		Transport:    transport,
+		Region:       region,
+		BucketLookup: map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}[settings.Addressing],
+		MaxRetries:   1, // the number of attempts
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", endpoint.name, err)
+	}
+	// Use the same host names as AWS's tools, for which firewalls and VPC endpoints are set up.
+	client.SetS3EnableDualstack(false)
+	return &Store{
+		client: client, keys: keys, bucket: location.Bucket, prefix: location.Prefix, endpoint: endpoint,
+		checksum: settings.Checksum == "crc32c" || settings.Checksum != "none" && s3utils.IsAmazonEndpoint(*address),
+	}, nil
+}
+
+// newTransport returns an HTTP/1.1 transport, with which concurrent transfers have separate
+// connections and don't delay each other.
+func newTransport(caFile setting) (*http.Transport, error) {
+	transport := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSHandshakeTimeout: connectTimeout,
+		IdleConnTimeout:     idleTimeout,
+		MaxIdleConnsPerHost: idleConnectionsMax,
+		DisableCompression:  true,
+	}
+	if caFile.value == "" {
+		return transport, nil
+	}
+	content, err := os.ReadFile(caFile.value)
+	if err == nil {
+		content, err = textfile.Decode(content)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", caFile.name, err)
+	}
+	trusted, err := x509.SystemCertPool()
+	if err != nil {
+		trusted = x509.NewCertPool()
+	}
+	if !trusted.AppendCertsFromPEM(content) {
+		return nil, fmt.Errorf("%s: %s has no certificate in PEM format", caFile.name, caFile.value)
+	}
+	transport.TLSClientConfig = &tls.Config{RootCAs: trusted}
+	return transport, nil
+}

@@ -1,0 +1,114 @@
+package s3store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"odradek/broker/config"
+	"odradek/internal/base/textfile"
+)
+
+// source is where credentials come from.
+type source struct {
+	name     string // for errors
+	retrieve func(*credentials.CredContext) (credentials.Value, error)
+}
+
+// chooseSource returns the one source of credentials that the settings or the environment select.
+// If it fails, no other is tried: a node must not change its identity because of a fault.
+func chooseSource(settings config.S3, region string) source {
+	switch {
+	case settings.AccessKey != "":
+		return static(config.S3AccessKey+" and "+config.S3SecretKey, settings.AccessKey, settings.SecretKey, settings.SessionToken)
+	case settings.Profile != "":
+		return profile(setting{settings.Profile, config.S3ProfileKey})
+	case settings.InstanceRole:
+		// This is the only provider that contacts the metadata service. A proxy can't reach it.
+		role := &credentials.IAM{Region: region, Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
+		return source{"the instance role (" + config.S3InstanceRoleKey + ")", role.RetrieveWithCredContext}
+	case os.Getenv("AWS_ACCESS_KEY_ID") != "" || os.Getenv("AWS_SECRET_ACCESS_KEY") != "":
+		return static("$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY", os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SESSION_TOKEN"))
+	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
+		return webIdentity(region)
+	case os.Getenv("AWS_PROFILE") != "":
+		return profile(setting{os.Getenv("AWS_PROFILE"), "$AWS_PROFILE"})
+	}
+	fallback := profile(setting{"default", "no credentials are set"})
+	return source{fallback.name, func(c *credentials.CredContext) (credentials.Value, error) {
+		value, err := fallback.retrieve(c)
+		if err != nil {
+			err = fmt.Errorf("%w; set %s and %s, or $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or %s=true", err, config.S3AccessKey, config.S3SecretKey, config.S3InstanceRoleKey)
+		}
+		return value, err
+	}}
+}
+
+func static(name, accessKey, secretKey, token string) source {
+	return source{name, func(*credentials.CredContext) (credentials.Value, error) {
+		return credentials.Value{AccessKeyID: strings.TrimSpace(accessKey), SecretAccessKey: strings.TrimSpace(secretKey), SessionToken: strings.TrimSpace(token)}, nil
+	}}
+}
+
+// profile reads a profile of AWS's shared configuration files.
+func profile(name setting) source {
+	return source{fmt.Sprintf("the AWS profile %q (%s)", name.value, name.name), func(c *credentials.CredContext) (credentials.Value, error) {
+		value, err := (&credentials.FileAWSCredentials{Profile: name.value}).RetrieveWithCredContext(c)
+		var unreadable *fs.PathError
+		switch {
+		case err == nil && value.AccessKeyID == "":
+			err = errors.New("it has no aws_access_key_id, credential_process or SSO role")
+		case err == nil || errors.As(err, &unreadable):
+		case strings.HasSuffix(err.Error(), "does not exist"):
+			err = errors.New("there is no such profile")
+		default:
+			// The parser's errors go on to quote the offending line, which may hold the secret key.
+			if at := strings.IndexAny(err.Error(), `:"`); at >= 0 {
+				err = errors.New(strings.TrimSpace(err.Error()[:at]))
+			}
+		}
+		return value, err
+	}}
+}
+
+// webIdentity exchanges a token, such as that of a Kubernetes service account, for temporary keys.
+// It reads the file for every exchange, because the token is rotated.
+func webIdentity(region string) source {
+	file, role, endpoint := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), os.Getenv("AWS_ROLE_ARN"), stsEndpoint(region)
+	name := fmt.Sprintf("web identity at %s ($AWS_WEB_IDENTITY_TOKEN_FILE and $AWS_ROLE_ARN)", config.RedactURL(endpoint))
+	return source{name, func(c *credentials.CredContext) (credentials.Value, error) {
+		content, err := os.ReadFile(file)
+		if err == nil {
+			content, err = textfile.Decode(content)
+		}
+		if err != nil {
+			return credentials.Value{}, err
+		}
+		token := strings.TrimSpace(string(content))
+		exchange := &credentials.STSWebIdentity{STSEndpoint: endpoint, RoleARN: role, GetWebIDTokenExpiry: func() (*credentials.WebIdentityToken, error) {
+			return &credentials.WebIdentityToken{Token: token}, nil
+		}}
+		value, err := exchange.RetrieveWithCredContext(c)
+		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			err = errors.New(redact(config.WithoutURL(err).Error(), token))
+		}
+		return value, err
+	}}
+}
+
+func stsEndpoint(region string) string {
+	amazon := "https://sts.amazonaws.com"
+	if strings.HasPrefix(region, "cn-") {
+		amazon = "https://sts." + region + ".amazonaws.com.cn"
+	} else if region != "" {
+		amazon = "https://sts." + region + ".amazonaws.com"
+	}
+	return cmp.Or(os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL"), amazon)
+}

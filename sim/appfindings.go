@@ -1,0 +1,34 @@
+package sim
+
+import (
+	"odradek/internal/apps/findings"
+	"odradek/internal/apps/traffic"
+	"odradek/sim/clock"
+)
+
+// appSettled reports whether the run need not wait for the app's timeouts, because its pipelines are
+// complete and its Eventually assertions are true. An app with neither gives no such sign.
+func (r *run) appSettled(now clock.Time) bool {
+	a := &r.apps
+	if len(r.plan.App.Pipelines) == 0 {
+		return a.assertions.settled(now)
+	}
+	if now < a.nextSettledCheck || len(a.assertions.pending) > 0 || a.assertions.lastTrue > 0 && !a.assertions.settled(now) {
+		return false
+	}
+	a.nextSettledCheck = now.Add(findings.QuietTime)
+	return findings.Settled(r.traffic.observer.Log(), r.plan.App.Pipelines, now.Sub(0))
+}
+
+// appNeedsTime reports whether the app's timeouts, which count from recovering, have yet to expire,
+// or it is still making progress on a pipeline. Together, both get at most traffic.RecoveryMax.
+func (r *run) appNeedsTime(now, recovering clock.Time) bool {
+	a := &r.apps
+	deadline := recovering.Add(a.traffic.recoveryTime())
+	if now < max(deadline, a.extendedDeadline) {
+		return true
+	}
+	extended := findings.ExtendDeadline(r.traffic.observer.Log(), r.plan.App.Pipelines, deadline.Sub(0))
+	a.extendedDeadline = min(clock.Time(extended), recovering.Add(traffic.RecoveryMax))
+	return now < a.extendedDeadline
+}

@@ -1,0 +1,116 @@
+package answers
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/sim/clock"
+	"odradek/sim/requests"
+)
+
+// tieredReads checks the fetches of consumers at offsets that are in the object store. Such an
+// offset is never out of range, and a consumer gets its records even if each download takes longer
+// than a fetch may wait.
+type tieredReads struct {
+	*Answers
+	outOfRange []tieredFetch
+	stalls     map[reader]stall
+	stuck      bool
+}
+
+type reader struct {
+	client, server string
+	partitionID
+}
+
+// stall is an unbroken series of responses without records to a reader's fetches of a tiered offset.
+type stall struct {
+	offset      int64
+	first, last clock.Time
+}
+
+type tieredFetch struct {
+	*requests.Exchange
+	partitionID
+	offset int64
+}
+
+const (
+	// reportDelay is how long after a broker has acted on a change of a tier the change may be
+	// reported.
+	reportDelay = time.Second
+	// A read may wait for this many requests to the store, one after the other: its own for a
+	// manifest, an index and a chunk, and those of other readers.
+	requestsPerRead = 6
+	// cacheWait is how long a download may wait for memory that another one holds.
+	cacheWait = 2 * time.Second
+	// A reader that pauses for longer than pauseMax may find that its download has been evicted.
+	pauseMax = time.Second
+)
+
+func newTieredReads(a *Answers) tieredReads {
+	return tieredReads{Answers: a, stalls: map[reader]stall{}}
+}
+
+func (t *tieredReads) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResponse) {
+	fetch := e.Kept.(*fetchState)
+	if !t.Plan.Cluster.ObjectStore || fetch.replica || resp.ErrorCode != 0 {
+		return
+	}
+	served := map[partitionID]bool{}
+	for _, topic := range resp.Topics {
+		id, _ := t.topic(topic.Topic, topic.TopicID)
+		for i := range topic.Partitions {
+			part, at := &topic.Partitions[i], partitionID{id, topic.Partitions[i].Partition}
+			if position, known := fetch.positions[at]; known && part.ErrorCode == kerr.OffsetOutOfRange.Code {
+				t.outOfRange = append(t.outOfRange, tieredFetch{e, at, position.offset})
+			}
+			served[at] = len(part.RecordBatches) > 0 || part.ErrorCode != 0 || part.PreferredReadReplica >= 0
+		}
+	}
+	for _, at := range fetch.partitions() { // a session's response omits unchanged partitions
+		key := reader{e.Client.Host, e.Server.Host, at}
+		if f := (tieredFetch{e, at, fetch.positions[at].offset}); served[at] || !t.isTiered(f, 0) {
+			delete(t.stalls, key)
+		} else {
+			t.checkStall(key, f)
+		}
+	}
+}
+
+// checkStall handles a response without records to a fetch of a tiered offset.
+func (t *tieredReads) checkStall(key reader, f tieredFetch) {
+	s, known := t.stalls[key]
+	if !known || s.offset != f.offset || clock.Time(f.Sent).Sub(s.last) > pauseMax {
+		s = stall{offset: f.offset, first: clock.Time(f.Sent)}
+	}
+	s.last = clock.Time(f.Answered)
+	t.stalls[key] = s
+	calm, delay, is := t.Calm.SinceStoreWorks()
+	if waited := s.last.Sub(max(s.first, calm)); is && !t.stuck && waited > cacheWait+responseMargin+requestsPerRead*delay && (delay == 0 || !t.Plan.LimitsDownloads()) {
+		t.stuck = true
+		t.violate("reader-stuck", f.Answered, "%s has returned no records of %s to %s for %v, although offset %d is tiered and the store responds within %v",
+			key.server, t.String(f.partitionID), key.client, waited, f.offset, delay)
+	}
+}
+
+// isTiered reports whether a fetch's offset was tiered from its request until some time after its
+// response.
+func (t *tieredReads) isTiered(f tieredFetch, after time.Duration) bool {
+	start, end := t.TieredRange(f.topic, f.index, clock.Time(f.Sent), clock.Time(f.Answered).Add(after))
+	return start <= f.offset && f.offset < end
+}
+
+// ended reports the first fetch that was wrongly rejected.
+func (t *tieredReads) ended() {
+	for _, f := range t.outOfRange {
+		// A replica that is behind may not have reached the offset, and then returns this error too.
+		if t.isTiered(f, reportDelay) && f.offset < t.offsets.knownEnd(f.Server.Host, f.partitionID, f.Sent) {
+			t.violate("tiered-out-of-range", f.Answered, "%s responded to %s that offset %d of %s is out of range, although it is in the object store",
+				f.Server.Host, f.Client.Host, f.offset, t.String(f.partitionID))
+			return
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package faults
+
+import (
+	"slices"
+
+	"odradek/chaos"
+	"odradek/sim/host"
+	"odradek/sim/netsim"
+)
+
+// BeginNetworkFault starts a fault of an app's network.
+func (t *Target) BeginNetworkFault(f chaos.NetworkFault) error {
+	if f.Kind != chaos.NetworkReset {
+		t.appFaults = append(t.appFaults, f)
+		return t.SetLinks(chaos.Act{})
+	}
+	instance := t.Simulation.Node(f.Instance)
+	for _, peer := range t.Simulation.Nodes() {
+		if f.Affects(f.Instance, peer.Name()) {
+			t.Simulation.Network().ResetLink(instance.Host(), peer.Host())
+		}
+	}
+	return nil
+}
+
+// EndNetworkFault ends a fault of an app's network. Its links stay affected by other active faults.
+func (t *Target) EndNetworkFault(f chaos.NetworkFault) error {
+	if i := slices.Index(t.appFaults, f); i >= 0 {
+		t.appFaults = slices.Delete(t.appFaults, i, i+1)
+	}
+	return t.SetLinks(chaos.Act{})
+}
+
+// applyAppFaults adds the delays of the app's active faults to a link, and reports whether one of
+// those faults blocks it.
+func (t *Target) applyAppFaults(from, to *host.Node, link *netsim.LinkParams) (blocked bool) {
+	for _, f := range t.appFaults {
+		if f.Affects(from.Name(), to.Name()) {
+			link.Latency.Base += f.Delay.D()
+			blocked = blocked || f.Kind != chaos.NetworkDelay
+		}
+	}
+	return blocked
+}

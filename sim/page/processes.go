@@ -1,0 +1,30 @@
+package page
+
+import (
+	"fmt"
+
+	"odradek/internal/apps/report"
+	"odradek/reports"
+	"odradek/sim"
+)
+
+// OfProcesses builds the report's data for a run of an app on real processes (proc.RunApp). Such a
+// run has no recording, so the page shows the brokers only as far as their traffic does. command
+// plays the same faults again.
+func OfProcesses(result *sim.Result, command string) reports.Run {
+	plan := result.Plan
+	plan.Cluster = plan.ClusterWithAppTopics()
+	run := reports.Run{
+		Title:      fmt.Sprintf("Seed %d on real processes", result.Seed),
+		Verdict:    string(result.Verdict),
+		Command:    command,
+		Length:     at(result.Virtual),
+		Plan:       describeApp(&plan, result),
+		Phases:     phases(&plan),
+		Violations: violations(result, nil),
+		Open:       result.Report.Unknown,
+	}
+	report.Add(&run, result.Traffic, result.Findings)
+	extendLastPhase(&run)
+	return run
+}
