@@ -1,11 +1,9 @@
 package tier
 
 import (
-	"errors"
 	"fmt"
 
 	"odradek/internal/tier/format"
-	"odradek/internal/tier/store"
 )
 
 // damage is a part of a segment that a download found missing or corrupt. Consumers only get a
@@ -17,7 +15,7 @@ type damage struct {
 
 // noteDamage remembers a download whose error shows damage, for recheckDamage.
 func (l *Leader) noteDamage(err error, segment format.Segment, chunk *format.Chunk) {
-	if errors.Is(err, store.ErrNotFound) || errors.Is(err, format.ErrCorrupt) {
+	if format.IsDamage(err) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.damage == nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"odradek/internal/base/broadcast"
 )
 
 // semaphore limits concurrency to its capacity.
@@ -26,28 +28,25 @@ type rateLimiter struct {
 	bytesPerSecond int64
 	// free is when the transfers that were admitted so far have used up their time.
 	free time.Time
-	// changed is closed and replaced when the rate changes.
-	changed chan struct{}
+	// changed is sent when the rate changes.
+	changed broadcast.Signal
 }
 
 // setRate sets the rate, and makes waiting transfers queue again at that rate.
 func (r *rateLimiter) setRate(bytesPerSecond int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if bytesPerSecond == r.bytesPerSecond {
-		return
+	if bytesPerSecond != r.bytesPerSecond {
+		r.bytesPerSecond, r.free = bytesPerSecond, time.Time{}
+		r.changed.Send()
 	}
-	if r.changed != nil {
-		close(r.changed)
-	}
-	r.bytesPerSecond, r.free, r.changed = bytesPerSecond, time.Time{}, make(chan struct{})
 }
 
 // wait returns when a transfer of the given size may start.
 func (r *rateLimiter) wait(ctx context.Context, bytes int64) error {
 	for {
 		r.mu.Lock()
-		now, changed := time.Now(), r.changed
+		now, changed := time.Now(), r.changed.Next()
 		delay := max(r.free.Sub(now), 0)
 		r.free = now.Add(delay + time.Duration(float64(bytes)/float64(r.bytesPerSecond)*float64(time.Second)))
 		r.mu.Unlock()

@@ -87,7 +87,7 @@ func AnyManifest(ctx context.Context, s store.Store, clusterID string, id TopicI
 			return nil, err
 		}
 		for _, name := range format.ManifestsAmong(sizes, partition) {
-			if m, err := format.Load(ctx, s, partition, name); !IsDamage(err) {
+			if m, err := format.Load(ctx, s, partition, name); !format.IsDamage(err) {
 				return m, err
 			}
 		}

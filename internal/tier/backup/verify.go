@@ -3,13 +3,11 @@ package backup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
-	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 )
 
@@ -54,12 +52,6 @@ func (v *Verification) add(other *Verification) {
 	v.Batches, v.Records = v.Batches+other.Batches, v.Records+other.Records
 	v.Unreferenced, v.UnreferencedBytes = v.Unreferenced+other.Unreferenced, v.UnreferencedBytes+other.UnreferencedBytes
 	v.Problems, v.Notes = append(v.Problems, other.Problems...), append(v.Notes, other.Notes...)
-}
-
-// IsDamage reports whether an error means that an object is missing or corrupt, as opposed to a
-// failure of the store.
-func IsDamage(err error) bool {
-	return errors.Is(err, store.ErrNotFound) || errors.Is(err, format.ErrCorrupt)
 }
 
 // Verify checks backups and tiered records without a cluster. The clusters may be running. It

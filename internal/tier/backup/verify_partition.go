@@ -57,7 +57,7 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 	m := &format.Manifest{}
 	if names := c.saved.Manifests(sizes, c.partition); len(names) > 0 {
 		v.Partitions++
-		if m, err = format.Load(ctx, c.store, c.partition, names[0]); IsDamage(err) {
+		if m, err = format.Load(ctx, c.store, c.partition, names[0]); format.IsDamage(err) {
 			v.problemf("%v", err)
 			return v, nil
 		} else if err != nil {
@@ -104,7 +104,7 @@ func (c *partitionCheck) checkManifest(ctx context.Context, v *Verification, m *
 		default:
 			counts, err = c.checkSegment(ctx, m, s)
 		}
-		if IsDamage(err) {
+		if format.IsDamage(err) {
 			v.problemf("offsets %d to %d: %v", max(s.Base, m.Start), s.Next-1, err)
 			continue
 		} else if err != nil {

@@ -6,10 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"odradek/internal/tier/store"
 )
 
 // ErrCorrupt means that an object, or the copy of it that was received, is not what was written.
 var ErrCorrupt = errors.New("corrupt object")
+
+// IsDamage reports whether an error means that an object is missing or corrupt, as opposed to a
+// failure of the store.
+func IsDamage(err error) bool {
+	return errors.Is(err, store.ErrNotFound) || errors.Is(err, ErrCorrupt)
+}
 
 // DocumentBytesMax limits the size of a document that is read.
 const DocumentBytesMax = 512 << 20

@@ -85,7 +85,7 @@ func (c *copier) copyTopic(ctx context.Context, t *Topic, clusterID string, id b
 // that an earlier run has copied both.
 func (c *copier) copySegment(ctx context.Context, from, to format.Partition, s format.Segment, resumed bool) error {
 	if resumed {
-		if _, err := format.LoadIndex(ctx, c.to, to, s); !backup.IsDamage(err) {
+		if _, err := format.LoadIndex(ctx, c.to, to, s); !format.IsDamage(err) {
 			return err
 		}
 	}

@@ -48,7 +48,7 @@ func loadPartition(ctx context.Context, s store.Store, source format.Partition, 
 		return p, err
 	}
 	if m != nil && verify {
-		if corrupt, err := lastCorrupt(ctx, s, source, m.Segments[m.SegmentAt(saved.Start):]); backup.IsDamage(err) {
+		if corrupt, err := lastCorrupt(ctx, s, source, m.Segments[m.SegmentAt(saved.Start):]); format.IsDamage(err) {
 			loss = errors.Join(loss, fmt.Errorf("%w, so the offsets before %d can't be restored", err, corrupt.Next))
 			m = m.Successor(m.Version, m.LeaderEpoch)
 			m.AdvanceStart(corrupt.Next)
@@ -84,7 +84,7 @@ func chooseManifest(ctx context.Context, s store.Store, source format.Partition,
 	var corrupt error
 	for _, name := range saved.Manifests(sizes, source) {
 		candidate, err := format.Load(ctx, s, source, name)
-		if backup.IsDamage(err) {
+		if format.IsDamage(err) {
 			if loss = cmp.Or(loss, err); errors.Is(err, format.ErrCorrupt) {
 				corrupt = cmp.Or(corrupt, err)
 			}
