@@ -42,13 +42,23 @@ var errIncomplete = errors.New("records are missing from the store")
 // wraps errIncomplete, the result has the records that are left. With verify, it downloads all
 // records, and treats corrupt segments as missing.
 func loadPartition(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, verify bool) (Partition, error) {
+	var intact map[string]bool
+	if verify {
+		intact = map[string]bool{}
+	}
+	return retried(ctx, func() (Partition, error) { return tryLoadPartition(ctx, s, source, saved, intact) })
+}
+
+// tryLoadPartition is one attempt of loadPartition. intact holds the stems of the segments that
+// earlier attempts have verified. It is nil if none is to be verified.
+func tryLoadPartition(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, intact map[string]bool) (Partition, error) {
 	p := Partition{Start: saved.Start, source: source, leaderEpoch: saved.LeaderEpoch}
 	m, loss, err := chooseManifest(ctx, s, source, saved)
 	if err != nil {
 		return p, err
 	}
-	if m != nil && verify {
-		if corrupt, err := lastCorrupt(ctx, s, source, m.Segments[m.SegmentAt(saved.Start):]); format.IsDamage(err) {
+	if m != nil && intact != nil {
+		if corrupt, err := lastCorrupt(ctx, s, source, m.Segments[m.SegmentAt(saved.Start):], intact); format.IsDamage(err) {
 			loss = errors.Join(loss, fmt.Errorf("%w, so the offsets before %d can't be restored", err, corrupt.Next))
 			m = m.Successor(m.Version, m.LeaderEpoch)
 			m.AdvanceStart(corrupt.Next)
@@ -118,9 +128,13 @@ func lastMissing(segments []format.Segment, sizes map[string]int64, source forma
 	return nil
 }
 
-// lastCorrupt downloads segments from the last to the first, and returns the first that fails.
-func lastCorrupt(ctx context.Context, s store.Store, source format.Partition, segments []format.Segment) (format.Segment, error) {
+// lastCorrupt downloads segments from the last to the first, and returns the first that fails. It
+// skips those in intact, and adds those that succeed.
+func lastCorrupt(ctx context.Context, s store.Store, source format.Partition, segments []format.Segment, intact map[string]bool) (format.Segment, error) {
 	for _, segment := range slices.Backward(segments) {
+		if intact[segment.Stem] {
+			continue
+		}
 		index, err := format.LoadIndex(ctx, s, source, segment)
 		if err == nil {
 			_, err = io.Copy(io.Discard, format.NewSegmentReader(ctx, s, source, segment, index))
@@ -128,6 +142,7 @@ func lastCorrupt(ctx context.Context, s store.Store, source format.Partition, se
 		if err != nil {
 			return segment, err
 		}
+		intact[segment.Stem] = true
 	}
 	return format.Segment{}, nil
 }

@@ -343,11 +343,12 @@ func TestDamagedPartitionNeedsConsent(t *testing.T) {
 // A listing does not show this damage, so only the copy finds it.
 func TestRestoreContinuesPastCorruptSegmentWithConsent(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		s := &store.Memory{}
+		s := &tiertest.Store{}
 		source, _ := startSource(t, s)
 		time.Sleep(2 * time.Second) // for the deletion of old manifests
 		must(t, source.Close())
-		tiertest.Edit(t, s, tiertest.Keys(t, s, "", format.LogSuffix)[1], func(b []byte) []byte {
+		segments := tiertest.Keys(t, s, "", format.LogSuffix)
+		tiertest.Edit(t, s, segments[1], func(b []byte) []byte {
 			b[len(b)-1] ^= 1
 			return b
 		})
@@ -356,8 +357,18 @@ func TestRestoreContinuesPastCorruptSegmentWithConsent(t *testing.T) {
 		target := restore.Target{Client: c.Client, Store: to}
 		_, err := mustPlan(t, s, c, restore.Options{}).Execute(t.Context(), target)
 		wantError(t, err, "--allow-missing")
+		var downloads atomic.Int32
+		s.Intercept(func(operation, key string) error {
+			if operation == "get" && key == segments[2] {
+				downloads.Add(1)
+			}
+			return nil
+		})
 		plan := mustPlan(t, s, c, restore.Options{AllowMissing: true})
 		wantText(t, plan.Missing, "orders-0: records are missing")
+		if n := downloads.Load(); n != 1 {
+			t.Errorf("the plan downloaded the intact segment %d times, want once", n)
+		}
 		_, err = plan.Execute(t.Context(), target)
 		must(t, err)
 		c.Produce(nil, "orders", 0, "new")

@@ -148,9 +148,7 @@ func (p *planner) loadPartitions(ctx context.Context, t *Topic, saved backup.Top
 	for i, state := range partitions {
 		if t.Partitions[i].leaderEpoch = state.LeaderEpoch; hasObjects {
 			loads.Go(func() error {
-				t.Partitions[i], errs[i] = retried(ctx, func() (Partition, error) {
-					return loadPartition(ctx, p.from, saved.ID.Partition(cluster, i), state, p.options.AllowMissing && !t.Restored)
-				})
+				t.Partitions[i], errs[i] = loadPartition(ctx, p.from, saved.ID.Partition(cluster, i), state, p.options.AllowMissing && !t.Restored)
 				if errors.Is(errs[i], errIncomplete) {
 					return nil
 				}
