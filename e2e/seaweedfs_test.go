@@ -6,9 +6,11 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,7 +58,22 @@ func startSeaweed(t *testing.T) *seaweed {
 		}
 	})
 	w.start(t)
+	w.awaitVolumes(t)
 	return w
+}
+
+// awaitVolumes waits until the bucket's volumes exist. The first upload succeeds after one of them
+// is created, but a new master waits 15 seconds before it creates the others. Until then, uploads
+// stall or fail. A request for one more volume returns only after that.
+func (w *seaweed) awaitVolumes(t *testing.T) {
+	master := w.port + slices.Index(weedPorts, "master.port")
+	client := http.Client{Timeout: eventTimeout}
+	response, err := client.Get(fmt.Sprintf("http://127.0.0.1:%d/vol/grow?count=1&collection=%s", master, bucket))
+	testutil.Must(t, err)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("the request for a volume returned %s, want status 200", response.Status)
+	}
 }
 
 // freeWeedPorts returns the first of enough consecutive free ports. They are below the range of
