@@ -36,6 +36,9 @@
 //   - No difference: the change is harmless, or no plan reaches the state in which it matters.
 //   - Not noticed: a check is missing, or nothing in the run exposes the damage.
 //
+// A hunt runs its simulations in its own process. A mutant must therefore not loop without a host
+// call: that blocks the garbage collector, and the process can then only be killed.
+//
 // `--keep DIR` keeps the guests, for `odradek sim --seed N --guest DIR/NAME/NAME.wasm --log FILE`.
 //
 // # Random mutants
