@@ -165,7 +165,7 @@ vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL o
 	  echo "vulncheck: nothing was checked, because the database can't be reached"
 
 race: ## run native tests under the race detector
-	go test -race -short -timeout 60m ./broker/... ./chaos/... ./linearizability/... ./cmd/...
+	go test -race -short -timeout 60m ./broker/... ./chaos/... ./linearizability/... ./cmd/... ./internal/tier/...
 
 # The property test runs with bounds checks, because the emulator needs memory for all address space
 # that was ever reserved.
