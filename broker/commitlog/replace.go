@@ -279,7 +279,7 @@ func (r *Replacement) install() {
 	list = append(list, s)
 	l.segments = append(list, l.segments[i+len(r.replaced):]...)
 	for _, old := range r.replaced {
-		s.createdMs = max(s.createdMs, old.createdMs)
+		s.createdMs, s.appendedMs = max(s.createdMs, old.createdMs), max(s.appendedMs, old.appendedMs)
 		// Readers that still refer to the segment see that its file has changed, and don't cache
 		// what they read from it.
 		old.file.release()

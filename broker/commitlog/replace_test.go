@@ -1,0 +1,31 @@
+package commitlog
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"odradek/broker/record"
+)
+
+// Retention would otherwise delete a compacted segment immediately if it goes by the time of arrival:
+// for records without a timestamp, and for the local logs of tiered topics.
+func TestCompactionKeepsTheAgeOfSegments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newLog(t, func(cfg *Config) { cfg.SegmentBytes = 100 })
+		for _, timestamp := range []int64{record.NoTimestamp, time.Now().Add(time.Minute).UnixMilli(), record.NoTimestamp} {
+			time.Sleep(time.Second)
+			_, err := l.AppendLeader(batchAt(t, 1, timestamp, nil), 0)
+			must(t, err)
+		}
+		must(t, l.sealUpTo(l.active().base))
+		before := l.SegmentsByArrival()
+		time.Sleep(time.Second)
+		compact(t, l, func(record.Batch) bool { return true })
+		for i, s := range l.SegmentsByArrival() {
+			if s.NewestMs != before[i].NewestMs {
+				t.Errorf("segment %d has the time %d after compaction, want %d as before", i, s.NewestMs, before[i].NewestMs)
+			}
+		}
+	})
+}
