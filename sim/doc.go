@@ -166,6 +166,7 @@
 //   - tier-disorder: a committed manifest has a gap, an overlap or a corrupt batch, or contradicts
 //     the metadata.
 //   - tier-differs, tier-went-back: a commit changed tiered records, or lowered the start or end.
+//   - tier-revives-key: a commit removed a tombstone, but kept an older segment with its key's value.
 //   - deleted-early: the log start offset passed what retention and DeleteRecords allow.
 //   - tiered-out-of-range: a consumer got OFFSET_OUT_OF_RANGE for a tiered offset.
 //   - reader-stuck: a consumer got no tiered records for seconds, although the store responded.

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -68,6 +69,7 @@ type contents struct {
 	keys       map[string]newest
 	order      []string // the keys, in order of first appearance
 	start, end int64
+	stable     int64             // the first offset of a transaction without a marker, or end
 	open       map[int64][]keyed // records of open transactions, by producer ID
 }
 
@@ -142,7 +144,9 @@ func readContents(log []byte) (contents, error) {
 			}
 		}
 	}
+	c.stable = c.end
 	for _, producer := range slices.Sorted(maps.Keys(c.open)) {
+		c.stable = min(c.stable, c.open[producer][0].offset)
 		// These transactions have no marker in the log. Compaction removes an abort marker only
 		// after the aborted records, so the remaining records were not aborted.
 		c.endTransaction(producer, true)
@@ -189,6 +193,23 @@ func missingKey(one, other contents, start int64, revives bool) string {
 		r := one.keys[key]
 		if found, known := other.keys[key]; !r.tombstone && r.offset >= start && found != r && (known && !found.tombstone || !revives) {
 			return fmt.Sprintf("the newest value of key %q at offset %d", key, r.offset)
+		}
+	}
+	return ""
+}
+
+// revivedKey describes the first key that the log before had deleted, and whose latest record in the
+// log after is an older value with an offset in [start, end). It returns "" if there is none.
+func revivedKey(before, after []byte, start, end int64) string {
+	old, oldErr := readContents(before)
+	now, nowErr := readContents(after)
+	if err := cmp.Or(oldErr, nowErr); err != nil {
+		return err.Error()
+	}
+	for _, key := range now.order {
+		deleted, r := old.keys[key], now.keys[key]
+		if deleted.tombstone && deleted.offset < old.stable && !r.tombstone && start <= r.offset && r.offset < min(end, deleted.offset) {
+			return fmt.Sprintf("key %q has the value at offset %d again, because its tombstone at offset %d is gone", key, r.offset, deleted.offset)
 		}
 	}
 	return ""

@@ -136,3 +136,23 @@ func TestReplicasMayDifferOnlyBeforeTheLogStart(t *testing.T) {
 		}
 	}
 }
+
+func TestRevivedKeyIsFoundOnlyInKeptSegments(t *testing.T) {
+	value, tombstone, last := rec{1, "a", "1"}, rec{4, "a", "-"}, rec{5, "b", "1"}
+	for name, c := range map[string]struct {
+		after      []rec
+		start, end int64
+		want       bool
+	}{
+		"both stay":                {[]rec{value, tombstone, last}, 0, 2, false},
+		"both are removed":         {[]rec{last}, 0, 2, false},
+		"only the value stays":     {[]rec{value, last}, 0, 2, true},
+		"the value is deleted":     {[]rec{value, last}, 2, 3, false},
+		"the value was recopied":   {[]rec{value, last}, 0, 1, false},
+		"the key is written again": {[]rec{value, last, {6, "a", "2"}}, 0, 2, false},
+	} {
+		if got := revivedKey(logOf(value, tombstone, last), logOf(c.after...), c.start, c.end); (got != "") != c.want {
+			t.Errorf("%s: got the finding %q, want one: %v", name, got, c.want)
+		}
+	}
+}

@@ -164,7 +164,7 @@ func (c *Cluster) replaceManifest(at clock.Time, t *tieredPartition) {
 			o.unusedSince = at
 		}
 	}
-	previous := t.log
+	previous, previousSegments := t.log, t.manifest.Segments
 	t.manifest, t.log = &format.Manifest{}, nil
 	if state.Manifest == "" {
 		return
@@ -190,6 +190,7 @@ func (c *Cluster) replaceManifest(at clock.Time, t *tieredPartition) {
 		c.violateTier(at, "tier-disorder", t.Partition, "in the manifest %s, %s", m.Name, detail)
 	}
 	if c.Plan.Compacts(t.Topic) {
+		c.checkTombstonesKept(at, t, previous, previousSegments)
 		return
 	}
 	if both := fromCommonStart([]replica{{log: previous}, {log: t.log}}); !bytes.HasPrefix(both[1].log, both[0].log) {
@@ -197,6 +198,25 @@ func (c *Cluster) replaceManifest(at clock.Time, t *tieredPartition) {
 	}
 	if _, detail := c.copies.compareLog(t.Partition, storeName, t.log); detail != "" && c.Plan.Cluster.HasTopic(t.Topic) {
 		c.violateTier(at, "logs-fork", t.Partition, "%s", detail)
+	}
+}
+
+// checkTombstonesKept checks a manifest that replaces some segments of a compacted partition with a
+// new generation. A tombstone must stay for as long as an older segment has the value that it deletes.
+func (c *Cluster) checkTombstonesKept(at clock.Time, t *tieredPartition, previous []byte, previousSegments []format.Segment) {
+	keptEnd, replaced := int64(0), false
+	for _, s := range previousSegments {
+		if slices.ContainsFunc(t.manifest.Segments, func(each format.Segment) bool { return each.Stem == s.Stem }) {
+			keptEnd = s.Next
+		} else if keptEnd > 0 {
+			replaced = true
+		}
+	}
+	if !replaced {
+		return
+	}
+	if detail := revivedKey(previous, t.log, t.current().Start, keptEnd); detail != "" {
+		c.violateTier(at, "tier-revives-key", t.Partition, "in the manifest %s, %s", t.manifest.Name, detail)
 	}
 }
 
