@@ -285,9 +285,9 @@ bench-faults: build ## measure three brokers under faults: FAULTS=leader-kill, r
 scale: build ## test 10,000 partitions on one node, with limits on memory and time
 	go test -tags e2e,scale -count 1 -timeout 60m -v -run '^TestTenThousandPartitions$$' ./e2e
 
-metrics-test: ## test metrics, alerts and dashboard with a real Prometheus (Debian package, installed if missing)
+metrics-test: bin/go.work ## test metrics, alerts and dashboard with a real Prometheus (Debian package, installed if missing)
 	@command -v promtool >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends prometheus; }
-	go test -tags e2e,prometheus -count 1 -timeout 30m -v -run '^TestPrometheus$$' ./e2e
+	$(GO) test -tags e2e,prometheus -count 1 -timeout 30m -v -run '^TestPrometheus$$' ./e2e
 
 tiering-test: bin/go.work ## test tiered storage on SeaweedFS, and kill it and brokers under load; uses weed from PATH, or installs it with micromamba
 	@command -v weed >/dev/null || [ -x bin/seaweedfs/bin/weed ] || { \
