@@ -550,6 +550,14 @@ func TestRequestsMustGetResponses(t *testing.T) {
 	c.expect("unanswered")
 
 	c = newCluster(t)
+	c.ask(1, 6, &kmsg.ProduceRequest{Version: 9, Acks: -1, TimeoutMillis: 3000})
+	c.ask(1, 6, heartbeat) // its response must follow the first
+	later(c, 10)
+	c.expect()
+	later(c, 10.5)
+	c.expect("unanswered")
+
+	c = newCluster(t)
 	c.exchange(1, 6, heartbeat, &kmsg.HeartbeatResponse{ThrottleMillis: 4000}) // the broker reads nothing for so long
 	c.ask(1, 7, heartbeat)
 	later(c, 11.5)

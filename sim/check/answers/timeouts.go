@@ -96,11 +96,16 @@ func (w *timeouts) poll(now clock.Time) {
 	}
 	w.next = now.Add(pollInterval)
 	calm, is := w.Calm.Since()
-	open := w.open[:0]
+	open, busy := w.open[:0], map[netsim.End]bool{}
 	for _, one := range w.open {
 		if one.Answered > 0 {
 			continue
 		}
+		if busy[one.Client] { // it waits for an earlier request
+			open = append(open, one)
+			continue
+		}
+		busy[one.Client] = true
 		timeout := one.timeout
 		if key := kmsg.Key(one.Key); key == kmsg.JoinGroup || key == kmsg.SyncGroup {
 			timeout = w.rebalances
