@@ -35,7 +35,9 @@ func TestAppendEachSharesOneWrite(t *testing.T) {
 					}
 					counts := countOps(c.nodes[1].disk)
 					p.AppendEach(requests, acks)
+					counts.mu.Lock()
 					writes := counts.ops[memenv.OpWrite]
+					counts.mu.Unlock()
 					c.nodes[1].disk.SetHook(nil)
 					c.settle()
 					synctest.Wait()
