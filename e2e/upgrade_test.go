@@ -29,7 +29,7 @@ import (
 // The commits of the releases from which clusters are upgraded.
 const (
 	oldestRelease = "061cb47" // supports only metadata.version 4.2
-	latestRelease = "bb256b8"
+	latestRelease = "2eaa27a2"
 )
 
 // loadTopic is the topic that is under load while nodes are upgraded and downgraded.
@@ -38,7 +38,7 @@ const loadTopic = "load"
 // TestRollingUpgrade takes a cluster of each release to the current build and back, one node at a
 // time and under load. The data that clients see must stay the same.
 func TestRollingUpgrade(t *testing.T) {
-	for _, release := range []string{latestRelease, oldestRelease} {
+	for _, release := range []string{latestRelease, "bb256b8", oldestRelease} {
 		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })
 	}
 }

@@ -1,14 +1,14 @@
 // Package released holds data directories written by earlier releases, and checks that the current
 // broker opens them with all data intact.
 //
-//	release  format  data
-//	061cb47  1       one node: topics with each codec, several segments, a compacted topic, committed and aborted transactions, deleted
-//	                 records, offsets of three groups, a share group's position, quotas, a SCRAM user, configurations
-//	bb256b8  2       the same, and ACLs, schemas of all three types, and a mirror topic
+//	release   format  data
+//	061cb47   1       one node: topics with each codec, several segments, a compacted topic, committed and aborted transactions,
+//	                  deleted records, offsets of three groups, a share group's position, quotas, a SCRAM user, configurations
+//	bb256b8   2       the same, and ACLs, schemas of all three types, and a mirror topic
+//	2eaa27a2  3       the same, and an object store with a backup and two tiered topics, one of them partly deleted from disk
 //
-// Each release has a directory in testdata: clean.tar.zst is the data directory of a node that was stopped, killed.tar.zst of one
-// that was killed, and expected.zst has a line for everything that a client could read from them ([Print]). These files never
-// change.
+// Each release has a directory in testdata: clean.tar.zst has the files of a node that was stopped, killed.tar.zst of one that was
+// killed, and expected.zst has a line for everything that a client could read from them ([Print]). These files never change.
 //
 // A change of an on-disk format adds a row: build the release that writes it, and run
 //

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,7 +21,7 @@ import (
 // fillFormat2 adds ACLs, schemas and a mirror topic.
 func fillFormat2(ctx context.Context, t *testing.T, address string) {
 	t.Helper()
-	source, stop := serve(t, filepath.Join(t.TempDir(), "source"))
+	source, stop := serve(t, t.TempDir(), false)
 	defer stop()
 	if err := errors.Join(addACLs(ctx, address), addSchemas(ctx, address), addMirror(ctx, source, address)); err != nil {
 		t.Fatal(err)

@@ -21,30 +21,42 @@ import (
 	"odradek/broker"
 	"odradek/broker/config"
 	"odradek/broker/env/osenv"
+	"odradek/internal/base/testutil"
 )
 
 // releases lists the releases that have data in testdata. The package comment describes them.
-var releases = []string{"061cb47", "bb256b8"}
+var releases = []string{"061cb47", "bb256b8", "2eaa27a2"}
 
 var storeAs = flag.String("store", "", "write test data to testdata under this release name")
 
 // requestTimeout is the timeout for all requests to one broker, generous enough for a busy machine.
 const requestTimeout = 5 * time.Minute
 
-// serve starts a broker on a data directory, and returns its address and a function that stops it.
-func serve(t *testing.T, data string) (address string, stop func()) {
+// dataDir is the name of the data directory in an archive.
+const dataDir = "one"
+
+// serve starts a broker on the data directory in dir, and optionally on the object store there. It
+// returns the broker's address and a function that stops it.
+func serve(t *testing.T, dir string, withStore bool) (address string, stop func()) {
 	t.Helper()
-	static, _, err := config.Load([]config.Property{
-		{Key: "node.id", Value: "1"}, {Key: "log.dirs", Value: filepath.ToSlash(data)}, {Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+	properties := []config.Property{
+		{Key: "node.id", Value: "1"}, {Key: "log.dirs", Value: filepath.ToSlash(filepath.Join(dir, dataDir))},
+		{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
 		{Key: "authorizer.class.name", Value: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}, {Key: "super.users", Value: "User:ANONYMOUS"},
-	})
-	if err != nil {
-		t.Fatal(err)
+		// The archives' offsets must not expire as the archives age.
+		{Key: "offsets.retention.minutes", Value: "52560000"},
 	}
-	b, err := broker.Start(broker.Options{Env: osenv.New(), Static: static, Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})), PanicIsFatal: true})
-	if err != nil {
-		t.Fatal(err)
+	options := broker.Options{Env: osenv.New(), Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})), PanicIsFatal: true}
+	var err error
+	if withStore {
+		properties = append(properties, config.Property{Key: "remote.log.storage.url", Value: storeURL(dir)},
+			config.Property{Key: "log.retention.check.interval.ms", Value: "500"}, config.Property{Key: "log.initial.task.delay.ms", Value: "0"})
+		options.Store = openStore(t, dir)
 	}
+	options.Static, _, err = config.Load(properties)
+	testutil.Must(t, err)
+	b, err := broker.Start(options)
+	testutil.Must(t, err)
 	select {
 	case <-b.Ready():
 	case <-time.After(requestTimeout):
@@ -120,21 +132,25 @@ func unpack(t *testing.T, archive, dir string) {
 	}
 }
 
+// expected returns what contents returned when a release's data was written.
+func expected(t *testing.T, release string) []string {
+	t.Helper()
+	text, err := io.ReadAll(decompress(t, filepath.Join("testdata", release, "expected.zst")))
+	testutil.Must(t, err)
+	return slices.Sorted(strings.Lines(string(text)))
+}
+
 // The data of every release must open intact, accept new records, and reopen with all of them.
 func TestDataOfReleasesOpensIntact(t *testing.T) {
 	for _, release := range releases {
-		expected, err := io.ReadAll(decompress(t, filepath.Join("testdata", release, "expected.zst")))
-		if err != nil {
-			t.Fatal(err)
-		}
-		want := slices.Collect(strings.Lines(string(expected)))
-		slices.Sort(want)
+		want, withStore := expected(t, release), slices.Contains(releasesWithStore, release)
 		for _, state := range []string{"clean", "killed"} {
 			t.Run(release+" "+state, func(t *testing.T) {
+				t.Parallel()
 				dir := t.TempDir()
 				unpack(t, filepath.Join("testdata", release, state+".tar.zst"), dir)
-				address, stop := serve(t, filepath.Join(dir, "one"))
-				compare(t, "first", contents(t, address), want)
+				address, stop := serve(t, dir, withStore)
+				compare(t, "opened", contents(t, address), want)
 				if err := writeMore(t.Context(), address); err != nil {
 					t.Error(err)
 				}
@@ -143,8 +159,8 @@ func TestDataOfReleasesOpensIntact(t *testing.T) {
 				if len(more) <= len(want) {
 					t.Errorf("the data has %d lines after further writes, want more than %d", len(more), len(want))
 				}
-				address, stop = serve(t, filepath.Join(dir, "one"))
-				compare(t, "second", contents(t, address), more)
+				address, stop = serve(t, dir, withStore)
+				compare(t, "reopened", contents(t, address), more)
 				stop()
 			})
 		}
@@ -163,12 +179,12 @@ func writeMore(ctx context.Context, address string) error {
 }
 
 // compare reports the first difference between got and want.
-func compare(t *testing.T, time string, got, want []string) {
+func compare(t *testing.T, how string, got, want []string) {
 	t.Helper()
 	if slices.Equal(got, want) {
 		return
 	}
-	t.Errorf("opened for the %s time, the data has %d lines, want %d", time, len(got), len(want))
+	t.Errorf("the %s data has %d lines, want %d", how, len(got), len(want))
 	for i, line := range want {
 		if i >= len(got) || got[i] != line {
 			t.Errorf("line %d is missing: %.300s", i+1, line)
@@ -182,17 +198,18 @@ func TestStore(t *testing.T) {
 	if *storeAs == "" {
 		t.Skip("writes data only with -store")
 	}
-	dir, to := filepath.Join(t.TempDir(), "one"), filepath.Join("testdata", *storeAs)
+	dir, to := t.TempDir(), filepath.Join("testdata", *storeAs)
 	if err := os.MkdirAll(to, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	address, stop := serve(t, dir)
+	address, stop := serve(t, dir, true)
 	ctx, cancel := context.WithTimeout(t.Context(), requestTimeout)
 	defer cancel()
 	if err := Fill(ctx, address); err != nil {
 		t.Fatal(err)
 	}
 	fillFormat2(ctx, t, address)
+	fillFormat3(ctx, t, address, dir)
 	lines := contents(t, address)
 	compress(t, filepath.Join(to, "expected.zst"), func(w io.Writer) error {
 		_, err := io.WriteString(w, strings.Join(lines, ""))
@@ -219,7 +236,7 @@ func compress(t *testing.T, name string, write func(io.Writer) error) {
 	}
 }
 
-// pack archives a directory, using its name as the top-level directory of the archive.
+// pack archives the files in a directory.
 func pack(t *testing.T, dir, archive string) {
 	t.Helper()
 	compress(t, archive, func(w io.Writer) error {
@@ -232,7 +249,7 @@ func pack(t *testing.T, dir, archive string) {
 			if err != nil {
 				return err
 			}
-			inside, err := filepath.Rel(filepath.Dir(dir), name)
+			inside, err := filepath.Rel(dir, name)
 			if err != nil {
 				return err
 			}

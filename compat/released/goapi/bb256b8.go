@@ -9,7 +9,6 @@ import (
 	"crypto"
 	"crypto/x509"
 	"database/sql/driver"
-	"encoding/json"
 	hdrhistogram "github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
@@ -29,7 +28,6 @@ import (
 	"odradek/bench"
 	"odradek/bench/compare"
 	"odradek/bench/coordinators"
-	"odradek/bench/page"
 	"odradek/broker"
 	"odradek/broker/acl"
 	"odradek/broker/api"
@@ -43,12 +41,9 @@ import (
 	"odradek/broker/controller/decide"
 	"odradek/broker/controller/raftstore"
 	"odradek/broker/coord"
-	"odradek/broker/coord/golden"
 	"odradek/broker/env"
 	"odradek/broker/env/buggify"
-	"odradek/broker/env/envtest"
 	"odradek/broker/env/memenv"
-	"odradek/broker/env/osenv"
 	"odradek/broker/env/room"
 	"odradek/broker/env/slowenv"
 	"odradek/broker/env/sometimes"
@@ -86,8 +81,6 @@ import (
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 	"odradek/linearizability/historytest"
-	"odradek/linearizability/model"
-	"odradek/linearizability/validate"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim"
@@ -109,169 +102,34 @@ import (
 	"odradek/sim/host"
 	"odradek/sim/mutants"
 	"odradek/sim/netsim"
-	sim_page "odradek/sim/page"
 	"odradek/sim/regressions"
-	"odradek/sim/reloop"
 	"odradek/sim/requests"
 	"odradek/sim/result"
 	"odradek/sim/shrink"
 	"odradek/sim/trace"
 	"odradek/sim/wasm"
-	"os"
-	"os/exec"
-	"regexp"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 )
 
-var _ func(context.Context, string) error = bench.Await
-
-func _(x bench.Control) bench.Control { return bench.Control((string)(x)) }
-
-type _ map[bench.Control]bool
-
-var _ func(bench.Control, context.Context) (map[int]int, error) = (bench.Control).PIDs
-var _ func(bench.Control, context.Context, int) error = (bench.Control).Start
-
-func _(x *bench.Histogram) { _ = bench.Histogram{} }
-
-type _ map[bench.Histogram]bool
-
-var _ func(bench.Histogram, float64) float64 = (bench.Histogram).At
 var _ func(bench.Histogram) int64 = (bench.Histogram).Count
 var _ func(bench.Histogram) ([]byte, error) = (bench.Histogram).MarshalText
 var _ func(bench.Histogram) bench.Percentiles = (bench.Histogram).Percentiles
-var _ func(*bench.Histogram, []byte) error = (*bench.Histogram).UnmarshalText
-var _ func(...time.Duration) bench.Histogram = bench.HistogramOf
-
-func _(x *bench.Machine) {
-	_ = bench.Machine{Cores: is[int](x.Cores), CPU: is[string](x.CPU), MemoryBytes: is[int64](x.MemoryBytes), System: is[string](x.System), Load: is[float64](x.Load)}
-}
-
-type _ map[bench.Machine]bool
-
-func _(x *bench.Member) {
-	_ = bench.Member{At: is[chaos.Duration](x.At), For: is[chaos.Duration](x.For)}
-}
-
-type _ map[bench.Member]bool
-
-var _ func(...bench.Histogram) bench.Histogram = bench.Merged
-
-func _(x *bench.Move) { _ = bench.Move{At: is[chaos.Duration](x.At)} }
-
-type _ map[bench.Move]bool
-
-var _ func(string) (bench.Trouble, error) = bench.NamedTrouble
 
 func _(x *bench.Options) {
 	_ = bench.Options{BootstrapServers: is[[]string](x.BootstrapServers), PIDs: is[[]int](x.PIDs), Trouble: is[*bench.Trouble](x.Trouble), Control: is[bench.Control](x.Control), Progress: is[func(bench.Progress)](x.Progress), ClientOptions: is[[]kgo.Opt](x.ClientOptions), Dial: is[func(ctx context.Context, network string, address string) (net.Conn, error)](x.Dial), DialAuthenticated: is[func(ctx context.Context, network string, address string) (net.Conn, error)](x.DialAuthenticated)}
 }
 
 var _ func(bench.Options, context.Context) error = (bench.Options).Await
-var _ func([]byte) (bench.Trouble, error) = bench.ParseTrouble
-var _ func([]byte) (bench.Workload, error) = bench.ParseWorkload
-
-func _(x *bench.Part) {
-	_ = bench.Part{Records: is[int64](x.Records), Bytes: is[int64](x.Bytes), Seconds: is[float64](x.Seconds), Broker: is[bench.Usage](x.Broker), Processes: is[[]bench.Process](x.Processes), Wire: is[bench.Wire](x.Wire), Client: is[float64](x.Client), Threads: is[int](x.Threads), Busy: is[float64](x.Busy), Cores: is[int](x.Cores), Bound: is[string](x.Bound)}
-}
-
 var _ func(*bench.Part) float64 = (*bench.Part).BrokerCPUPerGiB
 var _ func(*bench.Part) float64 = (*bench.Part).MiBPerSecond
 var _ func(*bench.Part) float64 = (*bench.Part).PerSecond
-
-func _(x *bench.Percentiles) {
-	_ = bench.Percentiles{P50: is[float64](x.P50), P90: is[float64](x.P90), P99: is[float64](x.P99), P999: is[float64](x.P999), P9999: is[float64](x.P9999), Max: is[float64](x.Max), Count: is[int64](x.Count)}
-}
-
-type _ map[bench.Percentiles]bool
-
-func _(x *bench.Phase) {
-	_ = bench.Phase{Name: is[string](x.Name), Seconds: is[float64](x.Seconds), Written: is[int64](x.Written), Read: is[int64](x.Read), WriteGapMs: is[float64](x.WriteGapMs), ReadGapMs: is[float64](x.ReadGapMs), Produce: is[bench.Percentiles](x.Produce), EndToEnd: is[bench.Percentiles](x.EndToEnd)}
-}
-
-type _ map[bench.Phase]bool
-
-var _ func(string) (bench.Workload, error) = bench.Preset
-var _ func() []string = bench.Presets
-
-func _(x *bench.Process) { _ = bench.Process{PID: is[int](x.PID), Usage: is[bench.Usage](x.Usage)} }
-
-type _ map[bench.Process]bool
-
-func _(x *bench.Progress) {
-	_ = bench.Progress{Doing: is[string](x.Doing), Took: is[time.Duration](x.Took), Done: is[int64](x.Done), Of: is[int64](x.Of), Left: is[time.Duration](x.Left), Second: is[bench.Second](x.Second), Records: is[float64](x.Records)}
-}
-
-type _ map[bench.Progress]bool
-
-func _(x *bench.Result) {
-	_ = bench.Result{Workload: is[bench.Workload](x.Workload), Began: is[time.Time](x.Began), Produce: is[bench.Part](x.Produce), Consume: is[bench.Part](x.Consume), Broker: is[bench.Usage](x.Broker), ProduceMs: is[bench.Percentiles](x.ProduceMs), EndToEndMs: is[bench.Percentiles](x.EndToEndMs), Series: is[[]bench.Second](x.Series), Produced: is[bench.Histogram](x.Produced), EndToEnd: is[bench.Histogram](x.EndToEnd), CommitMs: is[bench.Percentiles](x.CommitMs), Backlog: is[int64](x.Backlog), CatchUpSeconds: is[float64](x.CatchUpSeconds), Faults: is[[]bench.Struck](x.Faults), Phases: is[[]bench.Phase](x.Phases), Repeated: is[int64](x.Repeated), Machine: is[bench.Machine](x.Machine), Command: is[string](x.Command)}
-}
-
-var _ func(*bench.Result, func(name string) (io.WriteCloser, error)) error = (*bench.Result).Histograms
 var _ func(*bench.Result) string = (*bench.Result).Line
 var _ func(*bench.Result) string = (*bench.Result).Text
-
-func _(x *bench.Second) {
-	_ = bench.Second{At: is[float64](x.At), Long: is[float64](x.Long), Produced: is[int64](x.Produced), Consumed: is[int64](x.Consumed), Produce: is[bench.Percentiles](x.Produce), EndToEnd: is[bench.Percentiles](x.EndToEnd)}
-}
-
-type _ map[bench.Second]bool
-
-var _ func(context.Context, net.Listener, *os.File, int) error = bench.ServeLimit
-
-func _(x *bench.SizeShare) { _ = bench.SizeShare{Bytes: is[int](x.Bytes), Share: is[float64](x.Share)} }
-
-type _ map[bench.SizeShare]bool
-
-func _(x *bench.Struck) {
-	_ = bench.Struck{Words: is[string](x.Words), From: is[float64](x.From), To: is[float64](x.To)}
-}
-
-type _ map[bench.Struck]bool
-
-func _(x *bench.Trouble) {
-	_ = bench.Trouble{Name: is[string](x.Name), Workload: is[string](x.Workload), Schedule: is[chaos.Schedule](x.Schedule), Moves: is[[]bench.Move](x.Moves), Members: is[[]bench.Member](x.Members), After: is[chaos.Duration](x.After)}
-}
-
-var _ func() []string = bench.Troubles
-
-func _(x *bench.Usage) {
-	_ = bench.Usage{CPUSeconds: is[float64](x.CPUSeconds), RSSBytes: is[int64](x.RSSBytes), ReadCalls: is[int64](x.ReadCalls), WriteCalls: is[int64](x.WriteCalls), MovedIn: is[int64](x.MovedIn), MovedOut: is[int64](x.MovedOut), DiskReadBytes: is[int64](x.DiskReadBytes), WrittenBytes: is[int64](x.WrittenBytes), Switches: is[int64](x.Switches), Preemptions: is[int64](x.Preemptions)}
-}
-
-type _ map[bench.Usage]bool
-
-var _ func([]int) (bench.Usage, error) = bench.UsageOf
-
-func _(x *bench.Wire) {
-	_ = bench.Wire{SentBytes: is[int64](x.SentBytes), ReceivedBytes: is[int64](x.ReceivedBytes)}
-}
-
-type _ map[bench.Wire]bool
-
-func _(x *bench.Workload) {
-	_ = bench.Workload{Name: is[string](x.Name), Topics: is[int](x.Topics), Partitions: is[int32](x.Partitions), ReplicationFactor: is[int16](x.ReplicationFactor), TopicConfigs: is[map[string]string](x.TopicConfigs), RecordBytes: is[int](x.RecordBytes), RecordBytesMax: is[int](x.RecordBytesMax), RecordSizes: is[[]bench.SizeShare](x.RecordSizes), Keys: is[int](x.Keys), KeySkew: is[float64](x.KeySkew), Compressible: is[float64](x.Compressible), Compression: is[string](x.Compression), Acks: is[string](x.Acks), BatchBytes: is[int32](x.BatchBytes), LingerMs: is[int](x.LingerMs), Client: is[string](x.Client), InFlight: is[int](x.InFlight), Producers: is[int](x.Producers), TransactionRecords: is[int](x.TransactionRecords), Consumers: is[int](x.Consumers), Groups: is[int](x.Groups), Read: is[string](x.Read), BacklogSeconds: is[float64](x.BacklogSeconds), MaxFetchBytes: is[int32](x.MaxFetchBytes), Rate: is[int](x.Rate), Records: is[int64](x.Records), Seconds: is[float64](x.Seconds), WarmupSeconds: is[float64](x.WarmupSeconds)}
-}
-
-var _ func(bench.Workload, context.Context, *exec.Cmd) (*bench.Result, error) = (bench.Workload).Limit
 var _ func(bench.Workload) (int, error) = (bench.Workload).LimitBatchBytes
-var _ func(bench.Workload, context.Context, bench.Options) (*bench.Result, error) = (bench.Workload).Run
-
-func _(x *compare.Group) {
-	_ = compare.Group{Name: is[string](x.Name), Sides: is[[2]string](x.Sides), Results: is[[2][]*bench.Result](x.Results), Figures: is[[2]compare.Sample](x.Figures), Unit: is[string](x.Unit)}
-}
-
 var _ func(compare.Group) []compare.Row = (compare.Group).Rows
-
-func _(x *compare.Measure) {
-	_ = compare.Measure{Name: is[string](x.Name), Unit: is[string](x.Unit), Of: is[func(*bench.Result) (figure float64, cpu float64, ok bool)](x.Of), Bound: is[func(*bench.Result) string](x.Bound)}
-}
-
-var _ *[]compare.Measure = &compare.Measures
 
 func _(x *compare.Page) {
 	_ = compare.Page{Sides: is[[2]string](x.Sides), Commands: is[[]string](x.Commands), Commit: is[string](x.Commit), Date: is[string](x.Date), Machine: is[string](x.Machine), Groups: is[[]compare.Group](x.Groups), Curves: is[string](x.Curves)}
@@ -282,60 +140,16 @@ var _ func(compare.Page) []string = (compare.Page).How
 var _ func(compare.Page) string = (compare.Page).Markdown
 var _ func(compare.Page) []compare.Row = (compare.Page).Rows
 var _ func(compare.Page) string = (compare.Page).Title
-var _ func(string) (compare.Sample, error) = compare.ReadFigures
-var _ func(string, string, string) ([]compare.Group, error) = compare.ReadGroups
-var _ func(string) (*bench.Result, error) = compare.ReadResult
-
-func _(x *compare.Row) {
-	_ = compare.Row{Name: is[string](x.Name), Unit: is[string](x.Unit), Ours: is[compare.Sample](x.Ours), Peer: is[compare.Sample](x.Peer), OursCPU: is[compare.Sample](x.OursCPU), PeerCPU: is[compare.Sample](x.PeerCPU), OursBound: is[string](x.OursBound), PeerBound: is[string](x.PeerBound)}
-}
-
 var _ func(compare.Row) (float64, float64, float64, bool) = (compare.Row).Better
 var _ func(compare.Row) []string = (compare.Row).Cells
 var _ func(compare.Row) (float64, float64, float64, bool) = (compare.Row).Cheaper
 var _ func(compare.Row) string = (compare.Row).Line
-var _ func(string, []*bench.Result, []*bench.Result) []compare.Row = compare.Rows
-
-func _(x compare.Sample) compare.Sample { return compare.Sample(([]float64)(x)) }
-
 var _ func(compare.Sample) float64 = (compare.Sample).Median
 var _ func(compare.Sample) float64 = (compare.Sample).Spread
-var _ func(compare.Sample, compare.Sample) float64 = compare.Significance
-var _ func(string, string, []compare.Row) string = compare.Table
-
-func _(x *coordinators.Failover) {
-	_ = coordinators.Failover{Offsets: is[int](x.Offsets), PerGroup: is[int32](x.PerGroup), Stop: is[bool](x.Stop), Times: is[int](x.Times)}
-}
-
-type _ map[coordinators.Failover]bool
-
-var _ func(coordinators.Failover, context.Context, coordinators.Options) error = (coordinators.Failover).Run
 
 func _(x *coordinators.Options) {
 	_ = coordinators.Options{BootstrapServers: is[[]string](x.BootstrapServers), ClientOptions: is[[]kgo.Opt](x.ClientOptions), Control: is[bench.Control](x.Control), Tell: is[func(name string, took time.Duration)](x.Tell)}
 }
-func _(x *coordinators.Rebalance) {
-	_ = coordinators.Rebalance{Protocol: is[string](x.Protocol), Members: is[int](x.Members), Partitions: is[int32](x.Partitions), Heartbeat: is[time.Duration](x.Heartbeat), Times: is[int](x.Times)}
-}
-
-type _ map[coordinators.Rebalance]bool
-
-var _ func(coordinators.Rebalance, context.Context, coordinators.Options) error = (coordinators.Rebalance).Run
-
-func _(x *coordinators.Transactions) {
-	_ = coordinators.Transactions{Count: is[int](x.Count), WarmUp: is[int](x.WarmUp), Partitions: is[int32](x.Partitions)}
-}
-
-type _ map[coordinators.Transactions]bool
-
-var _ func(coordinators.Transactions, context.Context, coordinators.Options) error = (coordinators.Transactions).Run
-var _ func(compare.Page) reports.Measurement = page.Comparison
-var _ func(*bench.Result) reports.Measurement = page.Of
-
-func _(x *page.Side) {
-	_ = page.Side{Name: is[string](x.Name), Results: is[[]*bench.Result](x.Results)}
-}
-func _(x *broker.Broker) { _ = broker.Broker{} }
 
 var _ func(*broker.Broker) []string = (*broker.Broker).Addresses
 var _ func(*broker.Broker, broker.Credentials) (acl.Principal, error) = (*broker.Broker).Authenticate
@@ -347,7 +161,6 @@ var _ func(*broker.Broker, broker.Credentials) broker.Logins = (*broker.Broker).
 var _ func(*broker.Broker) broker.Membership = (*broker.Broker).Membership
 var _ func(*broker.Broker) []metrics.Series = (*broker.Broker).Metrics
 var _ func(*broker.Broker) <-chan struct{} = (*broker.Broker).Ready
-var _ func(*broker.Broker, context.Context) error = (*broker.Broker).Shutdown
 var _ func(*broker.Broker) error = (*broker.Broker).Unready
 
 func _(x *broker.Credentials) {
@@ -379,9 +192,6 @@ type _ map[broker.Membership]bool
 func _(x *broker.Options) {
 	_ = broker.Options{Env: is[env.Env](x.Env), Static: is[*config.Static](x.Static), Logger: is[*slog.Logger](x.Logger), OnFailure: is[func(error)](x.OnFailure), PanicIsFatal: is[bool](x.PanicIsFatal), TLS: is[secure.TLS](x.TLS), OAuth: is[secure.OAuth](x.OAuth), Schemas: is[api.Schemas](x.Schemas), Intercept: is[func(server.Handler) server.Handler](x.Intercept)}
 }
-
-var _ func(broker.Options) (*broker.Broker, error) = broker.Start
-
 func _(x *acl.Action) {
 	_ = acl.Action{Principal: is[acl.Principal](x.Principal), Host: is[netip.Addr](x.Host), Operation: is[kmsg.ACLOperation](x.Operation), Resource: is[kmsg.ACLResourceType](x.Resource), Name: is[string](x.Name)}
 }
@@ -464,57 +274,12 @@ var _ func(*metadata.ACL) string = acl.Text
 const _ acl.Purpose = acl.Told
 const _ acl.Purpose = acl.Tried
 
-var _ func(*server.Peer, api.Operation, api.ResourceType, string) bool = api.AllowAll
-
-func _(x api.Authorizer) api.Authorizer {
-	return api.Authorizer((func(peer *server.Peer, operation api.Operation, resource api.ResourceType, name string) bool)(x))
-}
 func _(x *api.Config) {
 	_ = api.Config{NodeID: is[int32](x.NodeID), Static: is[*config.Static](x.Static), Controller: is[api.Controller](x.Controller), Replicas: is[api.Replicas](x.Replicas), Groups: is[api.Groups](x.Groups), Quotas: is[*quota.Manager](x.Quotas), Mutate: is[func(ctx context.Context, who quota.Who, sizes []int, force bool) (granted int, wait time.Duration)](x.Mutate), Transactions: is[api.Transactions](x.Transactions), Enlist: is[api.Enlister](x.Enlist), ShareStates: is[api.ShareStates](x.ShareStates), Shares: is[*share.Manager](x.Shares), ShareStore: is[api.ShareStore](x.ShareStore), ACLs: is[*acl.Authorizer](x.ACLs), Authorizer: is[api.Authorizer](x.Authorizer), Schemas: is[api.Schemas](x.Schemas), CheckListeners: is[func(set map[string]string) error](x.CheckListeners), Logger: is[*slog.Logger](x.Logger), Requests: is[*metrics.Requests](x.Requests), Loggers: is[*loggers.Set](x.Loggers)}
 }
 
-var _ interface {
-	BrokerEpoch() int64
-	Image() *metadata.Image
-	Leader() (nodeID int32, ok bool)
-	Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-} = (api.Controller)(nil)
-var _ api.Controller = (interface {
-	BrokerEpoch() int64
-	Image() *metadata.Image
-	Leader() (nodeID int32, ok bool)
-	Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-})(nil)
-var _ interface {
-	Ask(ctx context.Context, r enlist.Request) []*kerr.Error
-} = (api.Enlister)(nil)
-var _ api.Enlister = (interface {
-	Ask(ctx context.Context, r enlist.Request) []*kerr.Error
-})(nil)
-
-const _ = api.GroupTopic
-
-var _ interface {
-	BeginVerification(group string, producerID int64, epoch int16) (partition int32, guard commitlog.Guard, needed bool, err error)
-	Do(group string, caller coord.Caller, decide func(m *group.Machine, now time.Time) coord.Effects)
-	Each(newCallers func(n int) []coord.Caller, decide func(m *group.Machine, caller coord.Caller, now time.Time) coord.Effects)
-	EndTransaction(partition int32, marker coord.Marker, caller coord.Caller)
-} = (api.Groups)(nil)
-var _ api.Groups = (interface {
-	BeginVerification(group string, producerID int64, epoch int16) (partition int32, guard commitlog.Guard, needed bool, err error)
-	Do(group string, caller coord.Caller, decide func(m *group.Machine, now time.Time) coord.Effects)
-	Each(newCallers func(n int) []coord.Caller, decide func(m *group.Machine, caller coord.Caller, now time.Time) coord.Effects)
-	EndTransaction(partition int32, marker coord.Marker, caller coord.Caller)
-})(nil)
-
-func _(x *api.Handler) { _ = api.Handler{Config: is[api.Config](x.Config)} }
-
 var _ func(*api.Handler) = (*api.Handler).Close
-var _ func(*api.Handler, string) = (*api.Handler).EnsureTopic
-var _ func(*api.Handler, context.Context, *server.Call) = (*api.Handler).Handle
-var _ func(*api.Handler, *kmsg.WriteTxnMarkersRequest, func(*kmsg.WriteTxnMarkersResponse)) = (*api.Handler).WriteMarkers
 var _ func([]replica.DirState, *kmsg.DescribeLogDirsRequest) []kmsg.DescribeLogDirsResponseDir = api.LogDirs
-var _ func(api.Config) *api.Handler = api.New
 
 const _ kmsg.ACLOperation = api.OpAlter
 const _ kmsg.ACLOperation = api.OpAlterConfigs
@@ -527,59 +292,14 @@ const _ kmsg.ACLOperation = api.OpIdempotentWrite
 const _ kmsg.ACLOperation = api.OpRead
 const _ kmsg.ACLOperation = api.OpWrite
 
-func _(x api.Operation) api.Operation { return api.Operation((int8)(x)) }
-
-type _ map[api.Operation]bool
-
 var _ func(api.Operation) ([]byte, error) = (api.Operation).MarshalText
 var _ func(api.Operation) string = (api.Operation).String
 var _ func(*api.Operation, []byte) error = (*api.Operation).UnmarshalText
-var _ interface {
-	Append(batches []byte, acks int16, done func(replica.AppendResult)) api.Pending
-	AppendMarker(batch []byte, bumped bool, done func(replica.AppendResult)) api.Pending
-	AppendVerified(batches []byte, acks int16, guard commitlog.Guard, done func(replica.AppendResult)) api.Pending
-	BeginVerification(producerID int64, epoch int16) (guard commitlog.Guard, needed bool, err error)
-	DeleteRecords(offset int64, done func(replica.DeleteResult)) api.Pending
-	Fetch(replica.FetchRequest) replica.FetchResult
-	ListOffset(currentLeaderEpoch int32, isolation replica.Isolation, timestamp int64) (replica.OffsetAtTime, error)
-	OffsetForLeaderEpoch(currentLeaderEpoch int32, epoch int32) (wire.EpochEndOffset, error)
-	Producers() ([]commitlog.ProducerInfo, error)
-	Watch(w *replica.Waiter, isolation replica.Isolation, offset int64) api.Watch
-} = (api.Partition)(nil)
-var _ api.Partition = (interface {
-	Append(batches []byte, acks int16, done func(replica.AppendResult)) api.Pending
-	AppendMarker(batch []byte, bumped bool, done func(replica.AppendResult)) api.Pending
-	AppendVerified(batches []byte, acks int16, guard commitlog.Guard, done func(replica.AppendResult)) api.Pending
-	BeginVerification(producerID int64, epoch int16) (guard commitlog.Guard, needed bool, err error)
-	DeleteRecords(offset int64, done func(replica.DeleteResult)) api.Pending
-	Fetch(replica.FetchRequest) replica.FetchResult
-	ListOffset(currentLeaderEpoch int32, isolation replica.Isolation, timestamp int64) (replica.OffsetAtTime, error)
-	OffsetForLeaderEpoch(currentLeaderEpoch int32, epoch int32) (wire.EpochEndOffset, error)
-	Producers() ([]commitlog.ProducerInfo, error)
-	Watch(w *replica.Waiter, isolation replica.Isolation, offset int64) api.Watch
-})(nil)
-var _ interface{ Expire() } = (api.Pending)(nil)
-var _ api.Pending = (interface{ Expire() })(nil)
-var _ interface {
-	Dirs() []replica.DirState
-	Move(topic string, index int32, dir string) error
-	Partition(topicID metadata.UUID, index int32) (api.Partition, error)
-} = (api.Replicas)(nil)
-var _ api.Replicas = (interface {
-	Dirs() []replica.DirState
-	Move(topic string, index int32, dir string) error
-	Partition(topicID metadata.UUID, index int32) (api.Partition, error)
-})(nil)
-var _ func(*replica.Manager) api.Replicas = api.ReplicasOf
 
 const _ kmsg.ACLResourceType = api.ResourceCluster
 const _ kmsg.ACLResourceType = api.ResourceGroup
 const _ kmsg.ACLResourceType = api.ResourceTopic
 const _ kmsg.ACLResourceType = api.ResourceTransactionalID
-
-func _(x api.ResourceType) api.ResourceType { return api.ResourceType((int8)(x)) }
-
-type _ map[api.ResourceType]bool
 
 var _ func(api.ResourceType) ([]byte, error) = (api.ResourceType).MarshalText
 var _ func(api.ResourceType) string = (api.ResourceType).String
@@ -590,57 +310,7 @@ var _ interface {
 var _ api.Schemas = (interface {
 	Refuse(ctx context.Context, subject string, schemas []string) (reasons map[string]string, err error)
 })(nil)
-var _ func(state.Key) string = api.ShareKey
-var _ interface {
-	Do(key string, caller coord.Caller, decide func(m *state.Machine, now time.Time) coord.Effects)
-} = (api.ShareStates)(nil)
-var _ api.ShareStates = (interface {
-	Do(key string, caller coord.Caller, decide func(m *state.Machine, now time.Time) coord.Effects)
-})(nil)
-var _ interface {
-	Delete(ctx context.Context, key state.Key) error
-	EndOffset(ctx context.Context, topic string, partition int32) (int64, error)
-	Initialize(ctx context.Context, key state.Key, stateEpoch int32, start int64) error
-	Summary(ctx context.Context, key state.Key) (state.State, error)
-} = (api.ShareStore)(nil)
-var _ api.ShareStore = (interface {
-	Delete(ctx context.Context, key state.Key) error
-	EndOffset(ctx context.Context, topic string, partition int32) (int64, error)
-	Initialize(ctx context.Context, key state.Key, stateEpoch int32, start int64) error
-	Summary(ctx context.Context, key state.Key) (state.State, error)
-})(nil)
-
-const _ = api.ShareTopic
-const _ = api.TransactionTopic
-
-var _ interface {
-	Do(id string, caller coord.Caller, decide func(m *txn.Machine, now time.Time) coord.Effects)
-	Each(newCallers func(n int) []coord.Caller, decide func(m *txn.Machine, caller coord.Caller, now time.Time) coord.Effects)
-} = (api.Transactions)(nil)
-var _ api.Transactions = (interface {
-	Do(id string, caller coord.Caller, decide func(m *txn.Machine, now time.Time) coord.Effects)
-	Each(newCallers func(n int) []coord.Caller, decide func(m *txn.Machine, caller coord.Caller, now time.Time) coord.Effects)
-})(nil)
-var _ func() *wire.Registry = api.Versions
-var _ interface{ Unwatch() (fired bool) } = (api.Watch)(nil)
-var _ api.Watch = (interface{ Unwatch() (fired bool) })(nil)
-var _ func(string, []vectors.Step, []vectors.Step) ([]vectors.Difference, error) = vectors.CompareSteps
-
-func _(x vectors.Dialer) vectors.Dialer {
-	return vectors.Dialer((func(ctx context.Context) (net.Conn, error))(x))
-}
-func _(x *vectors.Difference) {
-	_ = vectors.Difference{Script: is[string](x.Script), Step: is[string](x.Step), Path: is[string](x.Path), Got: is[any](x.Got), Want: is[any](x.Want)}
-}
-
-type _ map[vectors.Difference]bool
-
 var _ func(vectors.Difference) string = (vectors.Difference).String
-
-func _(x *vectors.Dimension) {
-	_ = vectors.Dimension{Name: is[string](x.Name), Options: is[[]string](x.Options)}
-}
-
 var _ func(uint64, map[kmsg.Key][2]int16) []vectors.Move = vectors.Draw
 
 const _ = vectors.GuestName
@@ -652,39 +322,9 @@ func _(x *vectors.Guests) {
 var _ func(vectors.Guests, context.Context, func(file string, content []byte) error) error = (vectors.Guests).RecordRights
 var _ func(vectors.Guests, context.Context, fs.FS) (vectors.Report, error) = (vectors.Guests).RunRights
 var _ func(vectors.Guests, context.Context, string, []vectors.Move) ([]vectors.Step, error) = (vectors.Guests).SequenceAs
-var _ func(context.Context, vectors.Dialer, string, []vectors.Move) (string, []byte, error) = vectors.Keep
-
-func _(x *vectors.Kind) {
-	_ = vectors.Kind{Name: is[string](x.Name), Key: is[kmsg.Key](x.Key), Dimensions: is[[]vectors.Dimension](x.Dimensions)}
-}
-
-var _ func() []vectors.Kind = vectors.Kinds
 var _ func(vectors.Dialer, string) vectors.Dialer = vectors.LoggedIn
-
-func _(x *vectors.Move) {
-	_ = vectors.Move{Kind: is[string](x.Kind), Version: is[int16](x.Version), With: is[[]string](x.With)}
-}
-
 var _ func(vectors.Move) string = (vectors.Move).String
-var _ func(context.Context, vectors.Dialer) error = vectors.Prepare
-var _ func(context.Context, vectors.Dialer, string, func(file string, content []byte) error) error = vectors.Record
-var _ func(context.Context, vectors.Dialer, string, fs.FS, func(file string, content []byte) error) error = vectors.RecordKept
-
-func _(x *vectors.Report) {
-	_ = vectors.Report{Steps: is[int](x.Steps), Differences: is[[]vectors.Difference](x.Differences)}
-}
-
-var _ func(context.Context, vectors.Dialer, fs.FS) (vectors.Report, error) = vectors.Run
 var _ func(context.Context, vectors.Dialer, fs.FS, int) (vectors.Report, error) = vectors.RunDrawn
-var _ func(context.Context, vectors.Dialer, string, []vectors.Move) ([]vectors.Step, error) = vectors.Sequence
-
-func _(x *vectors.Step) {
-	_ = vectors.Step{Name: is[string](x.Name), Key: is[int16](x.Key), Version: is[int16](x.Version), Request: is[any](x.Request), Response: is[any](x.Response)}
-}
-
-type _ map[vectors.Step]bool
-
-var _ func(context.Context, vectors.Dialer) (map[kmsg.Key][2]int16, error) = vectors.Versions
 var _ func([]balance.Node, []balance.Partition, float64) balance.Plan = balance.Balance
 
 func _(x *balance.Disks) {
@@ -732,73 +372,28 @@ func _(x *balance.Stuck) {
 type _ map[balance.Stuck]bool
 
 var _ func(balance.Stuck) string = (balance.Stuck).String
-
-func _(x *brokertest.Cluster) { _ = brokertest.Cluster{} }
-
 var _ func(*brokertest.Cluster) []string = (*brokertest.Cluster).Bootstrap
 var _ func(*brokertest.Cluster) error = (*brokertest.Cluster).Close
 var _ func(*brokertest.Cluster) *brokertest.Node = (*brokertest.Cluster).Controller
-var _ func(*brokertest.Cluster, string, int, ...string) error = (*brokertest.Cluster).CreateTopic
-var _ func(*brokertest.Cluster, context.Context, string, string) (net.Conn, error) = (*brokertest.Cluster).Dial
-var _ func(*brokertest.Cluster, brokertest.Fault) *brokertest.Injected = (*brokertest.Cluster).Inject
-var _ func(*brokertest.Cluster, string, int) *brokertest.Node = (*brokertest.Cluster).Leader
-var _ func(*brokertest.Cluster, int) *brokertest.Node = (*brokertest.Cluster).Node
-var _ func(kmsg.Request, *kerr.Error) kmsg.Response = brokertest.ErrorAnswer
-
-func _(x *brokertest.Fault) {
-	_ = brokertest.Fault{Key: is[kmsg.Key](x.Key), Node: is[int](x.Node), Match: is[func(kmsg.Request) bool](x.Match), Times: is[int](x.Times), Delay: is[time.Duration](x.Delay), Answer: is[func(kmsg.Request) kmsg.Response](x.Answer), Error: is[*kerr.Error](x.Error), HangUp: is[bool](x.HangUp), LoseAnswer: is[bool](x.LoseAnswer)}
-}
-
-var _ func() brokertest.Option = brokertest.InMemory
-
-func _(x *brokertest.Injected) { _ = brokertest.Injected{} }
-
 var _ func(*brokertest.Injected) int = (*brokertest.Injected).Hits
 var _ func(*brokertest.Injected) = (*brokertest.Injected).Remove
-var _ func(*slog.Logger) brokertest.Option = brokertest.Logger
-var _ func(...brokertest.Option) (*brokertest.Cluster, error) = brokertest.New
-
-func _(x *brokertest.Node) { _ = brokertest.Node{ID: is[int](x.ID)} }
-
 var _ func(*brokertest.Node) string = (*brokertest.Node).Address
-var _ func(*brokertest.Node, context.Context) error = (*brokertest.Node).AwaitReady
 var _ func(*brokertest.Node) error = (*brokertest.Node).Err
-var _ func(*brokertest.Node, error) = (*brokertest.Node).FailDisk
 var _ func(*brokertest.Node, bool) = (*brokertest.Node).FillDisk
 var _ func(*brokertest.Node) = (*brokertest.Node).Heal
 var _ func(*brokertest.Node) = (*brokertest.Node).Isolate
 var _ func(*brokertest.Node) = (*brokertest.Node).Kill
 var _ func(*brokertest.Node) = (*brokertest.Node).PowerLoss
 var _ func(*brokertest.Node) error = (*brokertest.Node).Shutdown
-var _ func(*brokertest.Node, time.Duration) = (*brokertest.Node).SlowDisk
-var _ func(*brokertest.Node, time.Duration) = (*brokertest.Node).SlowNetwork
 var _ func(*brokertest.Node) error = (*brokertest.Node).Start
-var _ func(int) brokertest.Option = brokertest.Nodes
-var _ func(string, string) brokertest.Option = brokertest.Set
-var _ func(testing.TB, ...brokertest.Option) *brokertest.Cluster = brokertest.Start
-var _ func(string, int, ...string) brokertest.Option = brokertest.Topic
-
-func _(x *commitlog.AbortedTxn) {
-	_ = commitlog.AbortedTxn{ProducerID: is[int64](x.ProducerID), FirstOffset: is[int64](x.FirstOffset), LastOffset: is[int64](x.LastOffset), LastStableOffset: is[int64](x.LastStableOffset)}
-}
-
-type _ map[commitlog.AbortedTxn]bool
 
 func _(x *commitlog.Admitted) { _ = commitlog.Admitted{} }
 
 var _ func(*commitlog.Admitted) commitlog.AppendInfo = (*commitlog.Admitted).Info
 
-func _(x *commitlog.AppendInfo) {
-	_ = commitlog.AppendInfo{FirstOffset: is[int64](x.FirstOffset), LastOffset: is[int64](x.LastOffset), LogAppendTime: is[int64](x.LogAppendTime), LogStartOffset: is[int64](x.LogStartOffset), Duplicate: is[bool](x.Duplicate)}
-}
-
-type _ map[commitlog.AppendInfo]bool
-
 func _(x *commitlog.Config) {
 	_ = commitlog.Config{SegmentBytes: is[int64](x.SegmentBytes), SegmentMs: is[int64](x.SegmentMs), SegmentJitterMs: is[int64](x.SegmentJitterMs), Preallocate: is[bool](x.Preallocate), IndexBytesMax: is[int64](x.IndexBytesMax), IndexIntervalBytes: is[int64](x.IndexIntervalBytes), MaxMessageBytes: is[int64](x.MaxMessageBytes), FlushMessages: is[int64](x.FlushMessages), FlushMs: is[int64](x.FlushMs), MessageTimestampType: is[record.TimestampType](x.MessageTimestampType), MessageTimestampBeforeMaxMs: is[int64](x.MessageTimestampBeforeMaxMs), MessageTimestampAfterMaxMs: is[int64](x.MessageTimestampAfterMaxMs), ProducerIDExpirationMs: is[int64](x.ProducerIDExpirationMs), FileDeleteDelayMs: is[int64](x.FileDeleteDelayMs), VerifyTransactions: is[bool](x.VerifyTransactions), TrustProducers: is[bool](x.TrustProducers), Compacted: is[bool](x.Compacted), Convert: is[bool](x.Convert), Compression: is[record.Compression](x.Compression)}
 }
-
-type _ map[commitlog.Config]bool
 
 var _ func(config.Topic) commitlog.Config = commitlog.ConfigOf
 
@@ -808,16 +403,6 @@ func _(x *commitlog.Contents) {
 
 type _ map[commitlog.Contents]bool
 
-var _ func([]byte) ([]commitlog.EpochStart, error) = commitlog.DecodeEpochs
-var _ func([]byte) ([]commitlog.OffsetEntry, []byte) = commitlog.DecodeOffsetIndex
-var _ func([]byte) (commitlog.RecoveryPoint, error) = commitlog.DecodeRecoveryPoint
-var _ func([]byte) (int64, []commitlog.SnapshotProducer, error) = commitlog.DecodeSnapshot
-var _ func([]byte) (int64, error) = commitlog.DecodeStartOffset
-var _ func([]byte) ([]commitlog.TimeEntry, []byte) = commitlog.DecodeTimeIndex
-var _ func([]byte, int64) ([]commitlog.AbortedTxn, error) = commitlog.DecodeTxnIndex
-var _ func() commitlog.Config = commitlog.DefaultConfig
-
-const _ = commitlog.DeletedSuffix
 const _ commitlog.DirKind = commitlog.DirCurrent
 const _ commitlog.DirKind = commitlog.DirDeleted
 const _ commitlog.DirKind = commitlog.DirFuture
@@ -831,243 +416,57 @@ var _ func(commitlog.DirKind, string, int32) string = commitlog.DirName
 const _ commitlog.DirKind = commitlog.DirOther
 const _ commitlog.DirKind = commitlog.DirStray
 
-func _(x *commitlog.EpochStart) {
-	_ = commitlog.EpochStart{Epoch: is[int32](x.Epoch), Start: is[int64](x.Start)}
-}
-
-type _ map[commitlog.EpochStart]bool
-
-var _ *error = &commitlog.ErrChanged
-var _ *error = &commitlog.ErrClosed
-var _ *error = &commitlog.ErrCoordinatorFenced
-var _ *error = &commitlog.ErrInvalidProducerEpoch
-var _ *error = &commitlog.ErrInvalidTimestamp
-var _ *error = &commitlog.ErrInvalidTxnState
-var _ *error = &commitlog.ErrMessageTooLarge
-var _ *error = &commitlog.ErrNotContiguous
-var _ *error = &commitlog.ErrOffsetOutOfRange
-var _ *error = &commitlog.ErrOutOfOrderSequence
-var _ *error = &commitlog.ErrRecordListTooLarge
-var _ *error = &commitlog.ErrStaleLeaderEpoch
-var _ *error = &commitlog.ErrStorage
-var _ *error = &commitlog.ErrTorn
-
-const _ commitlog.FileKind = commitlog.FileEpochs
-const _ commitlog.FileKind = commitlog.FileFailedSync
-const _ commitlog.FileKind = commitlog.FileIndex
-
-func _(x commitlog.FileKind) commitlog.FileKind { return commitlog.FileKind((int)(x)) }
-
-type _ map[commitlog.FileKind]bool
-
-const _ commitlog.FileKind = commitlog.FileLeftover
-
-var _ func(commitlog.FileKind, int64) string = commitlog.FileName
-
-const _ commitlog.FileKind = commitlog.FileRecoveryPoint
-const _ commitlog.FileKind = commitlog.FileSegment
-const _ commitlog.FileKind = commitlog.FileSnapshot
-const _ commitlog.FileKind = commitlog.FileStartOffset
-const _ commitlog.FileKind = commitlog.FileTimeIndex
-const _ commitlog.FileKind = commitlog.FileTxnIndex
-const _ commitlog.FileKind = commitlog.FileUnknown
-
-func _(x *commitlog.Files) { _ = commitlog.Files{} }
-
 var _ func(*commitlog.Files, int) int = (*commitlog.Files).Close
 
 const _ = commitlog.ForeignProducers
 const _ = commitlog.FutureSuffix
 
-func _(x commitlog.Guard) commitlog.Guard { return commitlog.Guard((uint64)(x)) }
-
-type _ map[commitlog.Guard]bool
-
-func _(x *commitlog.InvalidRecordsError) {
-	_ = commitlog.InvalidRecordsError{Kind: is[error](x.Kind), Indexes: is[[]int32](x.Indexes), Total: is[int](x.Total), Reason: is[string](x.Reason)}
-}
-
 var _ func(*commitlog.InvalidRecordsError, int32) = (*commitlog.InvalidRecordsError).Add
 var _ func(*commitlog.InvalidRecordsError) string = (*commitlog.InvalidRecordsError).Error
 var _ func(*commitlog.InvalidRecordsError) error = (*commitlog.InvalidRecordsError).Unwrap
-var _ func(string) (commitlog.FileKind, int64) = commitlog.KindOf
-
-func _(x *commitlog.KnownBatches) {
-	_ = commitlog.KnownBatches{LastOffsets: is[[]int64](x.LastOffsets), Epoch: is[int16](x.Epoch)}
-}
-func _(x *commitlog.Log) { _ = commitlog.Log{} }
-
-var _ func(*commitlog.Log, int64, int64) ([]commitlog.AbortedTxn, error) = (*commitlog.Log).AbortedTransactions
 var _ func(*commitlog.Log, []byte) commitlog.Admitted = (*commitlog.Log).Admit
-var _ func(*commitlog.Log, int64) error = (*commitlog.Log).AdvanceStart
 var _ func(*commitlog.Log, commitlog.Admitted, int32, commitlog.Guard) (commitlog.AppendInfo, error) = (*commitlog.Log).AppendAdmitted
-var _ func(*commitlog.Log, []byte, int32, commitlog.Guard) (commitlog.AppendInfo, error) = (*commitlog.Log).AppendCoordinator
-var _ func(*commitlog.Log, []byte) (commitlog.AppendInfo, error) = (*commitlog.Log).AppendFollower
-var _ func(*commitlog.Log, []byte, int32) (commitlog.AppendInfo, error) = (*commitlog.Log).AppendLeader
-var _ func(*commitlog.Log, record.Batch, int32, bool) (commitlog.AppendInfo, error) = (*commitlog.Log).AppendMarker
 var _ func(*commitlog.Log, []byte, int32) (commitlog.AppendInfo, error) = (*commitlog.Log).AppendMirrored
 var _ func(*commitlog.Log, []commitlog.Admitted, int32) bool = (*commitlog.Log).AppendTogether
-var _ func(*commitlog.Log, []byte, int32, commitlog.Guard) (commitlog.AppendInfo, error) = (*commitlog.Log).AppendVerified
-var _ func(*commitlog.Log, int32, int64) error = (*commitlog.Log).AssignEpoch
-var _ func(*commitlog.Log, int64, int16, int64) (commitlog.Guard, bool) = (*commitlog.Log).BeginVerification
 var _ func(*commitlog.Log) (int64, int64, int32) = (*commitlog.Log).Bounds
 var _ func(*commitlog.Log) error = (*commitlog.Log).Close
 var _ func(*commitlog.Log) error = (*commitlog.Log).Delete
 var _ func(*commitlog.Log) string = (*commitlog.Log).Dir
 var _ func(*commitlog.Log) (string, error) = (*commitlog.Log).Discard
 var _ func(*commitlog.Log) (int, error) = (*commitlog.Log).DropHead
-var _ func(*commitlog.Log, int64, func(record.Batch) bool) error = (*commitlog.Log).EachBatch
 var _ func(*commitlog.Log) int64 = (*commitlog.Log).EndOffset
-var _ func(*commitlog.Log, int64) int32 = (*commitlog.Log).EpochAt
-var _ func(*commitlog.Log, int32) (int32, int64) = (*commitlog.Log).EpochEndOffset
 var _ func(*commitlog.Log, int64, int16, int32) = (*commitlog.Log).ExpectSequence
 var _ func(*commitlog.Log, int64) bool = (*commitlog.Log).InTransaction
 var _ func(*commitlog.Log) map[int64]commitlog.KnownBatches = (*commitlog.Log).KnownBatches
 var _ func(*commitlog.Log) int32 = (*commitlog.Log).LastEpoch
-var _ func(*commitlog.Log, int64) int64 = (*commitlog.Log).LastStableOffset
-var _ func(*commitlog.Log, int64) (int64, int64, int32, error) = (*commitlog.Log).MaxTimestamp
 var _ func(*commitlog.Log, int64, int64) (int64, bool, error) = (*commitlog.Log).NextTimestamp
-var _ func(*commitlog.Log, int64, int64) (int64, int64, int32, error) = (*commitlog.Log).OffsetForTimestamp
 var _ func(*commitlog.Log) []commitlog.ProducerInfo = (*commitlog.Log).Producers
-var _ func(*commitlog.Log, int64, commitlog.ReadLimits) (commitlog.Slice, error) = (*commitlog.Log).Read
-var _ func(*commitlog.Log, int64, int64, int) (*commitlog.Replacement, error) = (*commitlog.Log).Replace
 var _ func(*commitlog.Log) []commitlog.SegmentInfo = (*commitlog.Log).Segments
-var _ func(*commitlog.Log, commitlog.Config) = (*commitlog.Log).SetConfig
 var _ func(*commitlog.Log) int64 = (*commitlog.Log).Size
 var _ func(*commitlog.Log) int64 = (*commitlog.Log).StartOffset
-var _ func(*commitlog.Log, int64) error = (*commitlog.Log).Sync
 var _ func(*commitlog.Log) int64 = (*commitlog.Log).SyncedOffset
-var _ func(*commitlog.Log, int64) error = (*commitlog.Log).TruncateAndStartAt
-var _ func(*commitlog.Log, int64) error = (*commitlog.Log).TruncateTo
 var _ func(record.Batch, func(record.Record) bool) error = commitlog.Look
 var _ func(env.Disk, string) (commitlog.Contents, error) = commitlog.LookInto
-var _ func(int64) bool = commitlog.MayLackIndex
-var _ func(int) *commitlog.Files = commitlog.NewFiles
-
-func _(x *commitlog.OffsetEntry) {
-	_ = commitlog.OffsetEntry{Offset: is[int32](x.Offset), Position: is[int32](x.Position)}
-}
-
-type _ map[commitlog.OffsetEntry]bool
-
-var _ func(env.Disk, string, commitlog.Config, commitlog.Options) (*commitlog.Log, error) = commitlog.Open
-
-func _(x *commitlog.Options) {
-	_ = commitlog.Options{Logger: is[*slog.Logger](x.Logger), Cut: is[bool](x.Cut), Whole: is[bool](x.Whole), Failed: is[*commitlog.Log](x.Failed), OnReadError: is[func(l *commitlog.Log, err error)](x.OnReadError), Go: is[func(f func())](x.Go), Beside: is[string](x.Beside), Files: is[*commitlog.Files](x.Files), SyncParent: is[func() error](x.SyncParent)}
-}
 
 const _ = commitlog.OwnerFile
 
 var _ func(string) (commitlog.DirKind, string, int32) = commitlog.ParseDirName
-
-func _(x *commitlog.ProducerInfo) {
-	_ = commitlog.ProducerInfo{ID: is[int64](x.ID), Epoch: is[int16](x.Epoch), LastSequence: is[int32](x.LastSequence), LastTimestamp: is[int64](x.LastTimestamp), CoordinatorEpoch: is[int32](x.CoordinatorEpoch), TxnStartOffset: is[int64](x.TxnStartOffset)}
-}
-
-type _ map[commitlog.ProducerInfo]bool
-
-func _(x *commitlog.ReadLimits) {
-	_ = commitlog.ReadLimits{MaxBytes: is[int](x.MaxBytes), EndOffset: is[int64](x.EndOffset), AtLeastOne: is[bool](x.AtLeastOne)}
-}
-
-type _ map[commitlog.ReadLimits]bool
-
-func _(x *commitlog.RecoveryPoint) {
-	_ = commitlog.RecoveryPoint{Offset: is[int64](x.Offset), Base: is[int64](x.Base), Position: is[int64](x.Position), Clean: is[bool](x.Clean), NoProducers: is[bool](x.NoProducers)}
-}
-
-type _ map[commitlog.RecoveryPoint]bool
-
-var _ func(env.Disk, string) error = commitlog.RemoveDeleted
-var _ func(env.Disk, string) error = commitlog.RemoveDir
 var _ func(env.Disk, string) error = commitlog.RemoveDiscarded
-
-func _(x *commitlog.Replacement) { _ = commitlog.Replacement{} }
-
-var _ func(*commitlog.Replacement, record.Batch) error = (*commitlog.Replacement).Append
 var _ func(*commitlog.Replacement) error = (*commitlog.Replacement).Commit
 var _ func(*commitlog.Replacement) = (*commitlog.Replacement).Discard
-var _ func(*commitlog.Replacement, func(record.Batch) error) error = (*commitlog.Replacement).Each
 var _ func(*commitlog.Replacement) int64 = (*commitlog.Replacement).Size
-
-func _(x *commitlog.SegmentInfo) {
-	_ = commitlog.SegmentInfo{Base: is[int64](x.Base), Next: is[int64](x.Next), Size: is[int64](x.Size), FirstMs: is[int64](x.FirstMs), NewestMs: is[int64](x.NewestMs), Active: is[bool](x.Active), Settled: is[bool](x.Settled)}
-}
-
-type _ map[commitlog.SegmentInfo]bool
-
 var _ func(env.Disk, string, commitlog.DirKind) (string, error) = commitlog.SetAside
-var _ func(env.Disk, string) (bool, error) = commitlog.Settled
-
-func _(x *commitlog.Slice) { _ = commitlog.Slice{} }
-
-type _ map[commitlog.Slice]bool
-
 var _ func(commitlog.Slice) env.File = (commitlog.Slice).File
 var _ func(commitlog.Slice) int = (commitlog.Slice).Len
 var _ func(commitlog.Slice) int64 = (commitlog.Slice).NextOffset
 var _ func(commitlog.Slice) int64 = (commitlog.Slice).Position
-var _ func(commitlog.Slice, []byte) error = (commitlog.Slice).ReadInto
 var _ func(commitlog.Slice) = (commitlog.Slice).Release
 var _ func(commitlog.Slice) = (commitlog.Slice).Verify
 
-func _(x *commitlog.SnapshotBatch) {
-	_ = commitlog.SnapshotBatch{FirstSequence: is[int32](x.FirstSequence), LastSequence: is[int32](x.LastSequence), FirstOffset: is[int64](x.FirstOffset), LastOffset: is[int64](x.LastOffset), Timestamp: is[int64](x.Timestamp)}
-}
-
-type _ map[commitlog.SnapshotBatch]bool
-
-func _(x *commitlog.SnapshotProducer) {
-	_ = commitlog.SnapshotProducer{ID: is[int64](x.ID), Epoch: is[int16](x.Epoch), CoordinatorEpoch: is[int32](x.CoordinatorEpoch), LastTimestamp: is[int64](x.LastTimestamp), TxnFirstOffset: is[int64](x.TxnFirstOffset), Batches: is[[]commitlog.SnapshotBatch](x.Batches)}
-}
-
 const _ = commitlog.StraySuffix
-
-var _ func(env.Disk, string) (bool, error) = commitlog.SyncFailed
-
-func _(x *commitlog.TimeEntry) {
-	_ = commitlog.TimeEntry{Timestamp: is[int64](x.Timestamp), Offset: is[int32](x.Offset)}
-}
-
-type _ map[commitlog.TimeEntry]bool
-
 const _ commitlog.Guard = commitlog.Unverified
 
-var _ func(env.Disk, string) (bool, error) = commitlog.Used
-var _ func(context.Context, *commitlog.Log, cleaner.Plan, cleaner.Policy, cleaner.Options) (cleaner.Result, error) = cleaner.Clean
-var _ func([]commitlog.SegmentInfo, int64, int64, int64, cleaner.Policy, int64) cleaner.Plan = cleaner.Consider
-
-const _ = cleaner.KeyBytes
-
-func _(x *cleaner.Options) {
-	_ = cleaner.Options{MapBytes: is[int64](x.MapBytes), LoadFactor: is[float64](x.LoadFactor), BufferBytes: is[int](x.BufferBytes), Throttle: is[func(ctx context.Context, bytes int) error](x.Throttle), NowMs: is[int64](x.NowMs)}
-}
-func _(x *cleaner.Plan) {
-	_ = cleaner.Plan{FirstDirty: is[int64](x.FirstDirty), End: is[int64](x.End), Stable: is[int64](x.Stable), CleanBytes: is[int64](x.CleanBytes), DirtyBytes: is[int64](x.DirtyBytes), Overdue: is[bool](x.Overdue)}
-}
-
-type _ map[cleaner.Plan]bool
-
 var _ func(cleaner.Plan) float64 = (cleaner.Plan).DirtyRatio
-var _ func(cleaner.Plan, cleaner.Policy) bool = (cleaner.Plan).Due
-
-func _(x *cleaner.Policy) {
-	_ = cleaner.Policy{LagMsMin: is[int64](x.LagMsMin), LagMsMax: is[int64](x.LagMsMax), DirtyRatioMin: is[float64](x.DirtyRatioMin), DeleteRetentionMs: is[int64](x.DeleteRetentionMs), SegmentBytes: is[int64](x.SegmentBytes)}
-}
-
-type _ map[cleaner.Policy]bool
-
-func _(x *cleaner.Result) {
-	_ = cleaner.Result{NextDirty: is[int64](x.NextDirty), BytesBefore: is[int64](x.BytesBefore), BytesAfter: is[int64](x.BytesAfter), Keys: is[int](x.Keys), RecordsRead: is[int64](x.RecordsRead), RecordsGone: is[int64](x.RecordsGone), MapExhausted: is[bool](x.MapExhausted)}
-}
-
-type _ map[cleaner.Result]bool
-
-func _(x *cleaner.Retention) { _ = cleaner.Retention{Ms: is[int64](x.Ms), Bytes: is[int64](x.Bytes)} }
-
-type _ map[cleaner.Retention]bool
-
-var _ func(cleaner.Retention, []commitlog.SegmentInfo, int64, int64, int64) int64 = (cleaner.Retention).NewStart
 
 func _(x *config.Access) {
 	_ = config.Access{Authorizer: is[string](x.Authorizer), SuperUsers: is[string](x.SuperUsers), AllowUnlisted: is[bool](x.AllowUnlisted), StaleMax: is[time.Duration](x.StaleMax)}
@@ -1087,24 +486,8 @@ func _(x *config.Balancing) {
 
 type _ map[config.Balancing]bool
 
-const _ config.Type = config.Boolean
-
-var _ func(config.Scope, string, string) error = config.Check
-var _ func(map[string]string) error = config.CheckClientMetrics
-
-const _ config.Type = config.Class
-
-func _(x *config.Cleaner) {
-	_ = config.Cleaner{Enabled: is[bool](x.Enabled), Threads: is[int32](x.Threads), DedupeBytes: is[int64](x.DedupeBytes), LoadFactor: is[float64](x.LoadFactor), BufferBytes: is[int32](x.BufferBytes), BytesPerSecondMax: is[float64](x.BytesPerSecondMax), Backoff: is[time.Duration](x.Backoff)}
-}
-
-type _ map[config.Cleaner]bool
-
 func _(x *config.Client) {
 	_ = config.Client{Servers: is[[]string](x.Servers), ID: is[string](x.ID), Protocol: is[config.Protocol](x.Protocol), TLS: is[*config.TLS](x.TLS), Login: is[*config.Login](x.Login), Token: is[*config.TokenSource](x.Token)}
-}
-func _(x *config.ConsumerGroups) {
-	_ = config.ConsumerGroups{SizeMax: is[int32](x.SizeMax), Assignors: is[[]string](x.Assignors), Upgrade: is[bool](x.Upgrade), Downgrade: is[bool](x.Downgrade)}
 }
 func _(x *config.ConsumerTimes) {
 	_ = config.ConsumerTimes{SessionTimeout: is[time.Duration](x.SessionTimeout), HeartbeatInterval: is[time.Duration](x.HeartbeatInterval), AssignmentInterval: is[time.Duration](x.AssignmentInterval)}
@@ -1121,52 +504,10 @@ type _ map[config.Control]bool
 const _ = config.CordonedDirs
 
 var _ func() config.Node = config.Defaults
-var _ func(map[string]string) []config.Entry = config.DescribeClientMetrics
-
-const _ config.Type = config.Double
-
-func _(x *config.Entry) {
-	_ = config.Entry{Key: is[*config.Key](x.Key), Value: is[string](x.Value), Null: is[bool](x.Null), Source: is[config.Source](x.Source), ReadOnly: is[bool](x.ReadOnly), Synonyms: is[[]config.Synonym](x.Synonyms)}
-}
-
-var _ *error = &config.ErrInvalidValue
-var _ *error = &config.ErrReadOnly
-var _ *error = &config.ErrSyntax
-var _ *error = &config.ErrUnknownKey
-
-func _(x *config.Error) {
-	_ = config.Error{Kind: is[error](x.Kind), Key: is[string](x.Key), Text: is[string](x.Text)}
-}
-
-type _ map[config.Error]bool
-
 var _ func(*config.Error) string = (*config.Error).Error
 var _ func(*config.Error) error = (*config.Error).Unwrap
-
-func _(x *config.Fallback) {
-	_ = config.Fallback{Name: is[string](x.Name), Factor: is[int64](x.Factor)}
-}
-
-type _ map[config.Fallback]bool
-
-func _(x *config.Groups) {
-	_ = config.Groups{InitialRebalanceDelay: is[time.Duration](x.InitialRebalanceDelay), SessionTimeoutMin: is[time.Duration](x.SessionTimeoutMin), SessionTimeoutMax: is[time.Duration](x.SessionTimeoutMax), SizeMax: is[int32](x.SizeMax), MetadataBytesMax: is[int32](x.MetadataBytesMax), CommitTimeout: is[time.Duration](x.CommitTimeout), LoadBytes: is[int32](x.LoadBytes), RetentionCheckInterval: is[time.Duration](x.RetentionCheckInterval), Retention: is[time.Duration](x.Retention), TopicCodec: is[int8](x.TopicCodec), TopicPartitions: is[int32](x.TopicPartitions), TopicReplicationFactor: is[int16](x.TopicReplicationFactor), TopicSegmentBytes: is[int32](x.TopicSegmentBytes), Consumer: is[config.ConsumerGroups](x.Consumer)}
-}
-
-var _ func(config.Scope, string) bool = config.HasNoEffect
-
-const _ config.Importance = config.High
-
-func _(x config.Importance) config.Importance { return config.Importance((int8)(x)) }
-
-type _ map[config.Importance]bool
-
-const _ config.Type = config.Int
-
-var _ func(string) bool = config.IsKnownInert
 var _ func(string) bool = config.IsOneValue
 var _ func(string) bool = config.IsRequired
-var _ func(string) bool = config.IsStatic
 
 func _(x *config.Key) {
 	_ = config.Key{Name: is[string](x.Name), Type: is[config.Type](x.Type), Default: is[string](x.Default), Null: is[bool](x.Null), Rule: is[config.Rule](x.Rule), Importance: is[config.Importance](x.Importance), Scope: is[config.Scope](x.Scope), Dynamic: is[bool](x.Dynamic), OneNode: is[bool](x.OneNode), Inert: is[bool](x.Inert), Internal: is[bool](x.Internal), WhenSet: is[bool](x.WhenSet), Bounds: is[[2]string](x.Bounds), Agreement: is[config.Agreement](x.Agreement), Field: is[any](x.Field), Never: is[bool](x.Never), Fallbacks: is[[]config.Fallback](x.Fallbacks), Doc: is[string](x.Doc)}
@@ -1176,50 +517,28 @@ var _ func(*config.Key) bool = (*config.Key).Sensitive
 
 const _ = config.KeySchemaValidation
 
-var _ func(config.Scope) []*config.Key = config.Keys
-
-func _(x *config.Layers) {
-	_ = config.Layers{Broker: is[map[string]string](x.Broker), Cluster: is[map[string]string](x.Cluster), Static: is[map[string]string](x.Static)}
-}
-
 var _ func(config.Layers) config.Balancing = (config.Layers).Balancing
 var _ func(config.Layers) error = (config.Layers).CheckBroker
-var _ func(config.Layers, config.Layers) error = (config.Layers).CheckChange
-var _ func(config.Layers, map[string]string) error = (config.Layers).CheckGroup
-var _ func(config.Layers, map[string]string) error = (config.Layers).CheckTopic
 var _ func(config.Layers) config.Cleaner = (config.Layers).Cleaner
 var _ func(config.Layers) (int, int, map[string]int) = (config.Layers).ConnectionLimits
 var _ func(config.Layers) int = (config.Layers).ConnectionRate
-var _ func(config.Layers, map[string]string) (time.Duration, time.Duration, time.Duration) = (config.Layers).ConsumerGroup
 var _ func(config.Layers, map[string]string) config.ConsumerTimes = (config.Layers).ConsumerTimes
-var _ func(config.Layers, []string) []string = (config.Layers).Cordoned
 var _ func(config.Layers) []config.Entry = (config.Layers).DescribeBroker
 var _ func(config.Layers) []config.Entry = (config.Layers).DescribeCluster
-var _ func(config.Layers, map[string]string) []config.Entry = (config.Layers).DescribeGroup
-var _ func(config.Layers, map[string]string) []config.Entry = (config.Layers).DescribeTopic
-var _ func(config.Layers, string, map[string]string) int64 = (config.Layers).GroupValue
 var _ func(config.Layers) map[string]string = (config.Layers).OneValues
 var _ func(config.Layers) []config.Overruled = (config.Layers).Overruled
 var _ func(config.Layers) config.ReplicationLimits = (config.Layers).ReplicationLimits
 var _ func(config.Layers, config.Listener) (config.Listener, error) = (config.Layers).Secured
 var _ func(config.Layers) bool = (config.Layers).Settled
-var _ func(config.Layers, map[string]string) config.ShareGroup = (config.Layers).ShareGroup
-var _ func(config.Layers, map[string]string) config.StreamsGroup = (config.Layers).StreamsGroup
-var _ func(config.Layers, map[string]string) config.Topic = (config.Layers).Topic
-
-const _ config.Type = config.List
 
 func _(x *config.Listener) {
 	_ = config.Listener{Name: is[string](x.Name), Host: is[string](x.Host), Port: is[int32](x.Port), AdvertisedHost: is[string](x.AdvertisedHost), AdvertisedPort: is[int32](x.AdvertisedPort), Protocol: is[config.Protocol](x.Protocol), TLS: is[*config.TLS](x.TLS), SASL: is[*config.SASL](x.SASL), Login: is[*config.Login](x.Login)}
 }
 
-type _ map[config.Listener]bool
-
 var _ func(config.Listener) string = (config.Listener).Address
 var _ func(config.Listener) string = (config.Listener).AdvertisedAddress
 var _ func(config.Listener) bool = (config.Listener).AnyHost
 var _ func(config.Listener) bool = (config.Listener).IsLocal
-var _ func([]config.Property) (*config.Static, []string, error) = config.Load
 var _ func([]config.Property) (*config.Client, []string, error) = config.LoadClient
 
 func _(x *config.Login) {
@@ -1228,19 +547,9 @@ func _(x *config.Login) {
 
 type _ map[config.Login]bool
 
-const _ config.Type = config.Long
-
-var _ func(config.Scope, string) *config.Key = config.Lookup
-
-const _ config.Importance = config.Low
-const _ = config.MaxLong
-
 func _(x *config.Mechanism) {
 	_ = config.Mechanism{Name: is[string](x.Name), SessionMax: is[time.Duration](x.SessionMax), Passwords: is[map[string]string](x.Passwords)}
 }
-
-const _ config.Importance = config.Medium
-
 func _(x *config.Metrics) {
 	_ = config.Metrics{Listen: is[string](x.Listen), SeriesMax: is[int32](x.SeriesMax), Partitions: is[bool](x.Partitions), TLS: is[*config.TLS](x.TLS), SchemaRegistry: is[bool](x.SchemaRegistry), Console: is[bool](x.Console), OpenID: is[config.OpenID](x.OpenID)}
 }
@@ -1254,14 +563,10 @@ const _ = config.MirrorSource
 func _(x *config.Mirrors) { _ = config.Mirrors{Files: is[[]string](x.Files)} }
 
 const _ = config.MovingReplicas
-const _ = config.NeverMs
 
 func _(x *config.Node) {
 	_ = config.Node{ID: is[int32](x.ID), Voter: is[bool](x.Voter), Broker: is[bool](x.Broker), Rack: is[string](x.Rack), LogDirs: is[[]string](x.LogDirs), MetadataDir: is[string](x.MetadataDir), Listeners: is[[]config.Listener](x.Listeners), Controller: is[*config.Listener](x.Controller), Quorum: is[config.Listener](x.Quorum), InterBroker: is[string](x.InterBroker), Voters: is[[]config.Voter](x.Voters), Bootstrap: is[[]string](x.Bootstrap), JoinsVoters: is[bool](x.JoinsVoters), RequestBytesMax: is[int32](x.RequestBytesMax), QueuedBytesMax: is[int64](x.QueuedBytesMax), ConnectionIdle: is[time.Duration](x.ConnectionIdle), AutoCreateTopics: is[bool](x.AutoCreateTopics), DeleteTopics: is[bool](x.DeleteTopics), FetchBytesMax: is[int32](x.FetchBytesMax), FetchSessionsMax: is[int32](x.FetchSessionsMax), DescribePartitionsMax: is[int32](x.DescribePartitionsMax), OpenFilesMax: is[int32](x.OpenFilesMax), ReserveBytes: is[int64](x.ReserveBytes), StreamsSizeMax: is[int32](x.StreamsSizeMax), InitialMetadataVersion: is[string](x.InitialMetadataVersion), Control: is[config.Control](x.Control), Replicas: is[config.Replicas](x.Replicas), Cleaner: is[config.Cleaner](x.Cleaner), Groups: is[config.Groups](x.Groups), Transactions: is[config.Transactions](x.Transactions), Shares: is[config.Shares](x.Shares), Quotas: is[config.Quotas](x.Quotas), Access: is[config.Access](x.Access), Tokens: is[config.Tokens](x.Tokens), Metrics: is[config.Metrics](x.Metrics), Mirrors: is[config.Mirrors](x.Mirrors)}
 }
-
-var _ func(*config.Node, string, string) error = (*config.Node).CheckOwn
-
 func _(x *config.OAuth) {
 	_ = config.OAuth{KeysURL: is[string](x.KeysURL), KeysRefresh: is[time.Duration](x.KeysRefresh), ClockSkew: is[time.Duration](x.ClockSkew), Audience: is[[]string](x.Audience), Issuer: is[string](x.Issuer), UserClaim: is[string](x.UserClaim)}
 }
@@ -1272,12 +577,6 @@ const _ config.Agreement = config.OneValue
 func _(x *config.OpenID) {
 	_ = config.OpenID{Issuer: is[string](x.Issuer), ClientID: is[string](x.ClientID), ClientSecret: is[string](x.ClientSecret), Scopes: is[[]string](x.Scopes)}
 }
-func _(x *config.Origin) {
-	_ = config.Origin{Earliest: is[bool](x.Earliest), Ago: is[time.Duration](x.Ago)}
-}
-
-type _ map[config.Origin]bool
-
 func _(x *config.Overruled) {
 	_ = config.Overruled{Key: is[string](x.Key), File: is[string](x.File), Cluster: is[string](x.Cluster)}
 }
@@ -1287,30 +586,18 @@ type _ map[config.Overruled]bool
 const _ config.Agreement = config.Own
 
 var _ func(string, string) ([]config.User, error) = config.ParseCredentials
-var _ func(string) ([]config.Property, error) = config.ParseProperties
-var _ func(string) (config.Property, error) = config.ParseSetting
 
-const _ config.Type = config.Password
 const _ config.Protocol = config.Plaintext
 
 func _(x *config.Property) {
 	_ = config.Property{Key: is[string](x.Key), Value: is[string](x.Value), Origin: is[string](x.Origin), Shared: is[bool](x.Shared)}
 }
-
-type _ map[config.Property]bool
-
 func _(x config.Protocol) config.Protocol { return config.Protocol((string)(x)) }
 
 type _ map[config.Protocol]bool
 
 var _ func(config.Protocol) bool = (config.Protocol).Authenticates
 var _ func(config.Protocol) bool = (config.Protocol).Encrypts
-
-func _(x *config.Quotas) {
-	_ = config.Quotas{Samples: is[int](x.Samples), Window: is[time.Duration](x.Window), MutationSamples: is[int](x.MutationSamples), MutationWindow: is[time.Duration](x.MutationWindow)}
-}
-
-type _ map[config.Quotas]bool
 
 func _(x *config.Replicas) {
 	_ = config.Replicas{ReplicaLagTimeMax: is[time.Duration](x.ReplicaLagTimeMax), ReplicaFetchBytesMax: is[int32](x.ReplicaFetchBytesMax), ReplicaFetchResponseMax: is[int32](x.ReplicaFetchResponseMax), ReplicaFetchBytesMin: is[int32](x.ReplicaFetchBytesMin), ReplicaFetchWaitMax: is[time.Duration](x.ReplicaFetchWaitMax), ReplicaFetchBackoff: is[time.Duration](x.ReplicaFetchBackoff), ReplicaSocketTimeout: is[time.Duration](x.ReplicaSocketTimeout), ReplicationQuota: is[config.Windows](x.ReplicationQuota), MovesQuota: is[config.Windows](x.MovesQuota), RackAwareReads: is[bool](x.RackAwareReads), HighWatermarkCheckpoint: is[time.Duration](x.HighWatermarkCheckpoint), RetentionCheck: is[time.Duration](x.RetentionCheck), InitialTaskDelay: is[time.Duration](x.InitialTaskDelay), RecoveryThreads: is[int32](x.RecoveryThreads), MoveThreads: is[int32](x.MoveThreads), DirFailureTimeout: is[time.Duration](x.DirFailureTimeout)}
@@ -1320,13 +607,6 @@ type _ map[config.Replicas]bool
 
 const _ = config.ReplicationGoal
 
-func _(x *config.ReplicationLimits) {
-	_ = config.ReplicationLimits{Leader: is[int64](x.Leader), Follower: is[int64](x.Follower), Move: is[int64](x.Move)}
-}
-
-type _ map[config.ReplicationLimits]bool
-
-func _(x *config.Rule) { _ = config.Rule{Text: is[string](x.Text)} }
 func _(x *config.SASL) {
 	_ = config.SASL{Enabled: is[[]string](x.Enabled), Mechanisms: is[[]config.Mechanism](x.Mechanisms), RequestBytesMax: is[int32](x.RequestBytesMax), FailureDelay: is[time.Duration](x.FailureDelay), OAuth: is[*config.OAuth](x.OAuth)}
 }
@@ -1335,71 +615,23 @@ const _ config.Protocol = config.SASLPlaintext
 const _ config.Protocol = config.SASLSSL
 const _ config.Protocol = config.SSL
 
-func _(x config.Scope) config.Scope { return config.Scope((int8)(x)) }
-
-type _ map[config.Scope]bool
-
-const _ config.Scope = config.ScopeBroker
-const _ config.Scope = config.ScopeClientMetrics
-const _ config.Scope = config.ScopeGroup
-const _ config.Scope = config.ScopeTopic
-
 func _(x *config.ShareGroup) {
 	_ = config.ShareGroup{ConsumerTimes: is[config.ConsumerTimes](x.ConsumerTimes), ShareLimits: is[config.ShareLimits](x.ShareLimits), Origin: is[config.Origin](x.Origin), Committed: is[bool](x.Committed), Renewable: is[bool](x.Renewable)}
 }
-
-type _ map[config.ShareGroup]bool
-
 func _(x *config.ShareLimits) {
 	_ = config.ShareLimits{LockDuration: is[time.Duration](x.LockDuration), DeliveriesMax: is[int16](x.DeliveriesMax), InFlightMax: is[int](x.InFlightMax)}
 }
 
 type _ map[config.ShareLimits]bool
 
-func _(x *config.Shares) {
-	_ = config.Shares{WriteTimeout: is[time.Duration](x.WriteTimeout), LoadBytes: is[int32](x.LoadBytes), TopicCodec: is[int8](x.TopicCodec), TopicMinISR: is[int32](x.TopicMinISR), TopicPartitions: is[int32](x.TopicPartitions), TopicReplicationFactor: is[int16](x.TopicReplicationFactor), TopicSegmentBytes: is[int32](x.TopicSegmentBytes), GroupSizeMax: is[int32](x.GroupSizeMax), SessionsMax: is[int32](x.SessionsMax)}
-}
-
-type _ map[config.Shares]bool
-
-const _ config.Type = config.Short
-
-func _(x config.Source) config.Source { return config.Source((int8)(x)) }
-
-type _ map[config.Source]bool
-
-const _ config.Source = config.SourceBroker
-const _ config.Source = config.SourceClientMetrics
-const _ config.Source = config.SourceCluster
-const _ config.Source = config.SourceDefault
-const _ config.Source = config.SourceGroup
-const _ config.Source = config.SourceLogger
-const _ config.Source = config.SourceStatic
-const _ config.Source = config.SourceTopic
-
 var _ func(string) []string = config.SplitPrincipals
-
-func _(x *config.Static) { _ = config.Static{} }
-
 var _ func(*config.Static) []config.User = (*config.Static).InitialUsers
-var _ func(*config.Static, map[string]string, map[string]string) config.Layers = (*config.Static).Layers
 var _ func(*config.Static) config.Node = (*config.Static).Node
 var _ func(*config.Static) map[string]string = (*config.Static).Values
 
 func _(x *config.StreamsGroup) {
 	_ = config.StreamsGroup{ConsumerTimes: is[config.ConsumerTimes](x.ConsumerTimes), InitialDelay: is[time.Duration](x.InitialDelay), Standbys: is[int](x.Standbys)}
 }
-
-type _ map[config.StreamsGroup]bool
-
-const _ config.Type = config.String
-
-func _(x *config.Synonym) {
-	_ = config.Synonym{Name: is[string](x.Name), Value: is[string](x.Value), Null: is[bool](x.Null), Source: is[config.Source](x.Source)}
-}
-
-type _ map[config.Synonym]bool
-
 func _(x *config.TLS) {
 	_ = config.TLS{KeystoreLocation: is[string](x.KeystoreLocation), KeystorePassword: is[string](x.KeystorePassword), KeyPassword: is[string](x.KeyPassword), KeystoreKey: is[string](x.KeystoreKey), KeystoreChain: is[string](x.KeystoreChain), TruststoreLocation: is[string](x.TruststoreLocation), TruststorePassword: is[string](x.TruststorePassword), TruststoreCertificates: is[string](x.TruststoreCertificates), ClientAuth: is[string](x.ClientAuth), Protocols: is[[]string](x.Protocols), CipherSuites: is[[]string](x.CipherSuites), EndpointIdentification: is[string](x.EndpointIdentification), PrincipalRules: is[string](x.PrincipalRules)}
 }
@@ -1419,18 +651,6 @@ func _(x *config.Topic) {
 	_ = config.Topic{SegmentBytes: is[int32](x.SegmentBytes), SegmentMs: is[int64](x.SegmentMs), SegmentJitterMs: is[int64](x.SegmentJitterMs), Preallocate: is[bool](x.Preallocate), IndexBytesMax: is[int32](x.IndexBytesMax), IndexIntervalBytes: is[int32](x.IndexIntervalBytes), MessageBytesMax: is[int32](x.MessageBytesMax), FlushMessages: is[int64](x.FlushMessages), FlushMs: is[int64](x.FlushMs), TimestampBeforeMaxMs: is[int64](x.TimestampBeforeMaxMs), TimestampAfterMaxMs: is[int64](x.TimestampAfterMaxMs), ProducerIDExpirationMs: is[int64](x.ProducerIDExpirationMs), FileDeleteDelayMs: is[int64](x.FileDeleteDelayMs), VerifyTransactions: is[bool](x.VerifyTransactions), Compression: is[string](x.Compression), CompressionLevel: is[int32](x.CompressionLevel), LogAppendTime: is[bool](x.LogAppendTime), ValidateRecords: is[bool](x.ValidateRecords), MinInsyncReplicas: is[int32](x.MinInsyncReplicas), UncleanLeaderElection: is[bool](x.UncleanLeaderElection), Delete: is[bool](x.Delete), Compact: is[bool](x.Compact), RetentionMs: is[int64](x.RetentionMs), RetentionBytes: is[int64](x.RetentionBytes), DeleteRetentionMs: is[int64](x.DeleteRetentionMs), CompactionLagMsMin: is[int64](x.CompactionLagMsMin), CompactionLagMsMax: is[int64](x.CompactionLagMsMax), DirtyRatioMin: is[float64](x.DirtyRatioMin), LeaderThrottled: is[string](x.LeaderThrottled), FollowerThrottled: is[string](x.FollowerThrottled), MirrorSource: is[string](x.MirrorSource), Moving: is[string](x.Moving)}
 }
 
-type _ map[config.Topic]bool
-
-func _(x *config.Transactions) {
-	_ = config.Transactions{TimeoutMaxMs: is[int32](x.TimeoutMaxMs), Expiration: is[time.Duration](x.Expiration), ExpiryInterval: is[time.Duration](x.ExpiryInterval), LoadBytes: is[int32](x.LoadBytes), TopicMinISR: is[int32](x.TopicMinISR), TopicPartitions: is[int32](x.TopicPartitions), TopicReplicationFactor: is[int16](x.TopicReplicationFactor), TopicSegmentBytes: is[int32](x.TopicSegmentBytes)}
-}
-
-type _ map[config.Transactions]bool
-
-func _(x config.Type) config.Type { return config.Type((int8)(x)) }
-
-type _ map[config.Type]bool
-
 var _ func(config.Type) string = (config.Type).String
 
 func _(x *config.User) {
@@ -1441,25 +661,13 @@ type _ map[config.User]bool
 
 const _ = config.ValueSchemaValidation
 
-func _(x *config.Voter) { _ = config.Voter{ID: is[int32](x.ID), Address: is[string](x.Address)} }
-
-type _ map[config.Voter]bool
-
-func _(x *config.Windows) {
-	_ = config.Windows{Samples: is[int](x.Samples), Length: is[time.Duration](x.Length)}
-}
-
-type _ map[config.Windows]bool
-
 func _(x *controller.Config) {
 	_ = controller.Config{NodeID: is[int32](x.NodeID), ClusterID: is[string](x.ClusterID), Net: is[env.Net](x.Net), Disk: is[env.Disk](x.Disk), Dir: is[string](x.Dir), DataDirs: is[[]controller.DataDir](x.DataDirs), Room: is[controller.Room](x.Room), Listen: is[string](x.Listen), Advertise: is[string](x.Advertise), Controllers: is[map[int32]string](x.Controllers), Bootstrap: is[[]string](x.Bootstrap), Controls: is[bool](x.Controls), JoinsVoters: is[bool](x.JoinsVoters), DialsOut: is[bool](x.DialsOut), Host: is[string](x.Host), Port: is[int32](x.Port), Endpoints: is[[]metadata.Endpoint](x.Endpoints), Rack: is[string](x.Rack), Cordoned: is[func(*metadata.Image) []string](x.Cordoned), Ready: is[<-chan struct{}](x.Ready), Static: is[map[string]string](x.Static), Users: is[map[metadata.ScramUser]metadata.ScramCredential](x.Users), InitialLevel: is[int16](x.InitialLevel), Control: is[config.Control](x.Control), NumPartitions: is[int32](x.NumPartitions), ReplicationFactor: is[int16](x.ReplicationFactor), SessionTimeout: is[time.Duration](x.SessionTimeout), HeartbeatInterval: is[time.Duration](x.HeartbeatInterval), FetchTimeout: is[time.Duration](x.FetchTimeout), ElectionTimeout: is[time.Duration](x.ElectionTimeout), RebalanceInterval: is[time.Duration](x.RebalanceInterval), NoRebalance: is[bool](x.NoRebalance), SnapshotEntries: is[uint64](x.SnapshotEntries), Mutate: is[func(controller.Mutation) (granted int, wait time.Duration)](x.Mutate), LogDirs: is[func() *kmsg.DescribeLogDirsResponse](x.LogDirs), Logger: is[*slog.Logger](x.Logger), OnFailure: is[func(error)](x.OnFailure)}
 }
-func _(x *controller.Controller) { _ = controller.Controller{} }
 
 var _ func(*controller.Controller) string = (*controller.Controller).Address
 var _ func(*controller.Controller) uint64 = (*controller.Controller).Applied
 var _ func(*controller.Controller) int64 = (*controller.Controller).BrokerEpoch
-var _ func(*controller.Controller, bool) error = (*controller.Controller).Close
 var _ func(*controller.Controller) metadata.UUID = (*controller.Controller).DirectoryID
 var _ func(*controller.Controller) *metadata.Image = (*controller.Controller).Image
 var _ func(*controller.Controller) bool = (*controller.Controller).InSession
@@ -1471,37 +679,13 @@ var _ func(*controller.Controller, context.Context, controller.Mutation) (int, t
 var _ func(*controller.Controller) controller.Quorum = (*controller.Controller).Quorum
 var _ func(*controller.Controller) (uint64, bool) = (*controller.Controller).Reign
 var _ func(*controller.Controller) <-chan struct{} = (*controller.Controller).Removed
-var _ func(*controller.Controller, context.Context, kmsg.Request) (kmsg.Response, error) = (*controller.Controller).Request
 var _ func(*controller.Controller) []metadata.UUID = (*controller.Controller).Returned
-var _ func(*controller.Controller, context.Context) error = (*controller.Controller).Shutdown
 var _ func(*controller.Controller) = (*controller.Controller).Start
-var _ func(*controller.Controller, func(*metadata.Image, *metadata.Delta)) = (*controller.Controller).Subscribe
 var _ func(*controller.Controller) time.Time = (*controller.Controller).UpToDate
-
-func _(x *controller.DataDir) {
-	_ = controller.DataDir{Path: is[string](x.Path), ID: is[metadata.UUID](x.ID), Err: is[error](x.Err)}
-}
-
-type _ map[controller.DataDir]bool
-
-var _ *error = &controller.ErrClosed
-var _ *error = &controller.ErrWrongDisk
 
 func _(x *controller.Mutation) {
 	_ = controller.Mutation{User: is[string](x.User), ClientID: is[string](x.ClientID), Force: is[bool](x.Force), Sizes: is[[]int](x.Sizes)}
 }
-
-var _ func(controller.Config) (*controller.Controller, error) = controller.Open
-var _ func(env.Disk, int32, string) controller.DataDir = controller.OpenDataDir
-
-func _(x *controller.Quorum) {
-	_ = controller.Quorum{LeaderID: is[int32](x.LeaderID), Term: is[uint64](x.Term), LastIndex: is[uint64](x.LastIndex), CommitIndex: is[uint64](x.CommitIndex), AppliedIndex: is[uint64](x.AppliedIndex), MetadataVersion: is[int64](x.MetadataVersion), Members: is[[]controller.QuorumMember](x.Members)}
-}
-func _(x *controller.QuorumMember) {
-	_ = controller.QuorumMember{NodeID: is[int32](x.NodeID), DirectoryID: is[string](x.DirectoryID), Address: is[string](x.Address), Voter: is[bool](x.Voter), MetadataVersion: is[int64](x.MetadataVersion), HeardAt: is[time.Time](x.HeardAt), CaughtUpAt: is[time.Time](x.CaughtUpAt)}
-}
-
-type _ map[controller.QuorumMember]bool
 
 var _ interface {
 	Changed() <-chan struct{}
@@ -1511,14 +695,7 @@ var _ controller.Room = (interface {
 	Changed() <-chan struct{}
 	Full() bool
 })(nil)
-
-const _ = decide.ControllerListener
-
 var _ *metadata.UUID = &decide.FullDirectory
-var _ func(int16) bool = decide.Handles
-var _ *metadata.UUID = &decide.LostDirectory
-
-const _ = decide.MaxPreviousIncarnations
 
 func _(x *decide.Member) {
 	_ = decide.Member{Directory: is[metadata.UUID](x.Directory), Votes: is[bool](x.Votes), Reachable: is[bool](x.Reachable), CaughtUp: is[bool](x.CaughtUp)}
@@ -1526,52 +703,26 @@ func _(x *decide.Member) {
 
 type _ map[decide.Member]bool
 
-var _ func(*metadata.Image, decide.Settings, *rand.Rand) *decide.Plan = decide.NewPlan
-
-func _(x *decide.Plan) { _ = decide.Plan{} }
-
 var _ func(*decide.Plan, map[metadata.ScramUser]metadata.ScramCredential) = (*decide.Plan).AddFirstUsers
 var _ func(*decide.Plan, *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoterResponse = (*decide.Plan).AddRaftVoter
 var _ func(*decide.Plan) bool = (*decide.Plan).AllUp
-var _ func(*decide.Plan, *kmsg.AllocateProducerIDsRequest) *kmsg.AllocateProducerIDsResponse = (*decide.Plan).AllocateProducerIDs
-var _ func(*decide.Plan, *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse = (*decide.Plan).AlterClientQuotas
-var _ func(*decide.Plan, *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse = (*decide.Plan).AlterConfigs
-var _ func(*decide.Plan, *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse = (*decide.Plan).AlterPartition
-var _ func(*decide.Plan, *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse = (*decide.Plan).AlterPartitionReassignments
-var _ func(*decide.Plan, *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.AlterUserSCRAMCredentialsResponse = (*decide.Plan).AlterUserSCRAMCredentials
-var _ func(*decide.Plan, *kmsg.AssignReplicasToDirsRequest) *kmsg.AssignReplicasToDirsResponse = (*decide.Plan).AssignReplicasToDirs
 var _ func(*decide.Plan) config.Balancing = (*decide.Plan).Balancing
 var _ func(*decide.Plan) metadata.Batch = (*decide.Plan).Batch
 var _ func(*decide.Plan, *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse = (*decide.Plan).CreateACLs
 var _ func(*decide.Plan, *kmsg.CreateDelegationTokenRequest) *kmsg.CreateDelegationTokenResponse = (*decide.Plan).CreateDelegationToken
-var _ func(*decide.Plan, *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse = (*decide.Plan).CreatePartitions
-var _ func(*decide.Plan, *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse = (*decide.Plan).CreateTopics
 var _ func(*decide.Plan, *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse = (*decide.Plan).DeleteACLs
-var _ func(*decide.Plan, *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse = (*decide.Plan).DeleteTopics
 var _ func(*decide.Plan, time.Time) = (*decide.Plan).DropExpiredTokens
-var _ func(*decide.Plan, *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse = (*decide.Plan).ElectLeaders
 var _ func(*decide.Plan, *kmsg.ExpireDelegationTokenRequest) *kmsg.ExpireDelegationTokenResponse = (*decide.Plan).ExpireDelegationToken
-var _ func(*decide.Plan, int32) = (*decide.Plan).Fence
-var _ func(*decide.Plan, kmsg.Request) kmsg.Response = (*decide.Plan).Handle
-var _ func(*decide.Plan, *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse = (*decide.Plan).Heartbeat
 var _ func(*decide.Plan) *metadata.Image = (*decide.Plan).Image
-var _ func(*decide.Plan, *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse = (*decide.Plan).IncrementalAlterConfigs
 var _ func(*decide.Plan) bool = (*decide.Plan).IsCalm
-var _ func(*decide.Plan, *kmsg.ListPartitionReassignmentsRequest) *kmsg.ListPartitionReassignmentsResponse = (*decide.Plan).ListPartitionReassignments
-var _ func(*decide.Plan, string) = (*decide.Plan).NameCluster
 var _ func(*decide.Plan) int = (*decide.Plan).Rebalance
-var _ func(*decide.Plan, *kmsg.BrokerRegistrationRequest) *kmsg.BrokerRegistrationResponse = (*decide.Plan).RegisterBroker
 var _ func(*decide.Plan, *kmsg.RemoveRaftVoterRequest) *kmsg.RemoveRaftVoterResponse = (*decide.Plan).RemoveRaftVoter
 var _ func(*decide.Plan, *kmsg.RenewDelegationTokenRequest) *kmsg.RenewDelegationTokenResponse = (*decide.Plan).RenewDelegationToken
 var _ func(*decide.Plan, string, bool) int = (*decide.Plan).SettleMoves
 var _ func(*decide.Plan) = (*decide.Plan).SettleOneValues
 var _ func(*decide.Plan, []balance.Move) = (*decide.Plan).StartMoves
-var _ func(*decide.Plan, *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse = (*decide.Plan).UnregisterBroker
-var _ func(*decide.Plan, *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse = (*decide.Plan).UpdateFeatures
 var _ func(*metadata.Image, map[int32]balance.Disks, float64) []balance.Move = decide.PlanMoves
 
-const _ = decide.PreviousIncarnationsTag
-const _ = decide.ProducerIDBlock
 const _ = decide.RepeatedTag
 
 func _(x *decide.Settings) {
@@ -1579,45 +730,14 @@ func _(x *decide.Settings) {
 }
 
 var _ func([]decide.Member, metadata.UUID) bool = decide.SurvivesWithout
-var _ *error = &raftstore.ErrCorrupt
-var _ *error = &raftstore.ErrFailed
-var _ *error = &raftstore.ErrVersion
-
-func _(x *raftstore.Log) { _ = raftstore.Log{} }
-
 var _ func(*raftstore.Log) error = (*raftstore.Log).Close
-var _ func(*raftstore.Log, uint64, uint64) error = (*raftstore.Log).DeleteRange
 var _ func(*raftstore.Log) (uint64, error) = (*raftstore.Log).FirstIndex
-var _ func(*raftstore.Log, uint64, *raft.Log) error = (*raftstore.Log).GetLog
 var _ func(*raftstore.Log) bool = (*raftstore.Log).IsMonotonic
 var _ func(*raftstore.Log) (uint64, error) = (*raftstore.Log).LastIndex
-var _ func(*raftstore.Log, *raft.Log) error = (*raftstore.Log).StoreLog
-var _ func(*raftstore.Log, []*raft.Log) error = (*raftstore.Log).StoreLogs
 var _ func(*raftstore.Log, *raftstore.Waiter) = (*raftstore.Log).WaitBy
-var _ func(string) (uint64, bool) = raftstore.LogFileFirst
-var _ func(env.Disk, string) (*raftstore.Log, error) = raftstore.OpenLog
-var _ func(env.Disk, string) (*raftstore.Snapshots, error) = raftstore.OpenSnapshots
-var _ func(env.Disk, string) (*raftstore.Stable, error) = raftstore.OpenStable
-var _ func(env.Disk, string) (*raft.SnapshotMeta, io.ReadCloser, error) = raftstore.ReadSnapshot
-
-func _(x *raftstore.Snapshots) { _ = raftstore.Snapshots{} }
-
-type _ map[raftstore.Snapshots]bool
-
-var _ func(*raftstore.Snapshots, raft.SnapshotVersion, uint64, uint64, raft.Configuration, uint64, raft.Transport) (raft.SnapshotSink, error) = (*raftstore.Snapshots).Create
 var _ func(*raftstore.Snapshots) ([]*raft.SnapshotMeta, error) = (*raftstore.Snapshots).List
-var _ func(*raftstore.Snapshots, string) (*raft.SnapshotMeta, io.ReadCloser, error) = (*raftstore.Snapshots).Open
-
-func _(x *raftstore.Stable) { _ = raftstore.Stable{} }
-
 var _ func(*raftstore.Stable) error = (*raftstore.Stable).Close
-var _ func(*raftstore.Stable, []byte) ([]byte, error) = (*raftstore.Stable).Get
-var _ func(*raftstore.Stable, []byte) (uint64, error) = (*raftstore.Stable).GetUint64
-var _ func(*raftstore.Stable, []byte, []byte) error = (*raftstore.Stable).Set
-var _ func(*raftstore.Stable, []byte, uint64) error = (*raftstore.Stable).SetUint64
 var _ func(*raftstore.Stable, *raftstore.Waiter) = (*raftstore.Stable).WaitBy
-var _ func(env.File, uint64, func(position int64, entry *raft.Log) error) (int64, int64, error) = raftstore.VisitLogFile
-var _ func([]byte, func(key []byte, value []byte)) int = raftstore.VisitStable
 
 func _(x *raftstore.Waiter) {
 	_ = raftstore.Waiter{Logger: is[*slog.Logger](x.Logger), Closing: is[<-chan struct{}](x.Closing)}
@@ -1625,173 +745,16 @@ func _(x *raftstore.Waiter) {
 
 type _ map[raftstore.Waiter]bool
 
-var _ interface {
-	Answer(response any)
-	Refuse(err *kerr.Error)
-} = (coord.Caller)(nil)
-var _ coord.Caller = (interface {
-	Answer(response any)
-	Refuse(err *kerr.Error)
-})(nil)
-
-func _[M coord.Machine](x *coord.Config[M]) {
-	_ = coord.Config[M]{NodeID: is[int32](x.NodeID), Topic: is[string](x.Topic), Partition: is[func(topicID metadata.UUID, index int32) (coord.Partition, error)](x.Partition), New: is[func() M](x.New), LoadBytes: is[int](x.LoadBytes), CommitTimeout: is[time.Duration](x.CommitTimeout), Codec: is[record.Codec](x.Codec), Logger: is[*slog.Logger](x.Logger)}
-}
-func _(x *coord.Effects) {
-	_ = coord.Effects{Records: is[[]coord.Record](x.Records), Producer: is[*coord.Producer](x.Producer), Applied: is[bool](x.Applied), Refused: is[func(err *kerr.Error, now time.Time) coord.Effects](x.Refused), Replies: is[[]coord.Reply](x.Replies), Prompt: is[[]coord.Reply](x.Prompt)}
-}
-
-var _ func(*coord.Effects, coord.Effects) = (*coord.Effects).Add
-var _ interface{ Elected(leaderEpoch int32) } = (coord.Electable)(nil)
-var _ coord.Electable = (interface{ Elected(leaderEpoch int32) })(nil)
-var _ interface {
-	Abandon() []coord.Caller
-	Loaded(now time.Time) []coord.Effects
-	Next() time.Time
-	Replay(r coord.Record) error
-	Tick(now time.Time) []coord.Effects
-} = (coord.Machine)(nil)
-var _ coord.Machine = (interface {
-	Abandon() []coord.Caller
-	Loaded(now time.Time) []coord.Effects
-	Next() time.Time
-	Replay(r coord.Record) error
-	Tick(now time.Time) []coord.Effects
-})(nil)
-
-func _(x *coord.Marker) {
-	_ = coord.Marker{ProducerID: is[int64](x.ProducerID), ProducerEpoch: is[int16](x.ProducerEpoch), Committed: is[bool](x.Committed), CoordinatorEpoch: is[int32](x.CoordinatorEpoch), Bumped: is[bool](x.Bumped)}
-}
-
-type _ map[coord.Marker]bool
-
-var _ func(coord.Marker, time.Time) (record.Batch, error) = (coord.Marker).Batch
-
-func _[M coord.Machine]() { var _ func(coord.Config[M]) *coord.Runtime[M] = coord.New[M] }
-
-var _ interface {
-	AppendInEpoch(batches []byte, leaderEpoch int32, guard commitlog.Guard, done func(replica.AppendResult)) *replica.PendingAppend
-	AppendMarkerInEpoch(batch []byte, bumped bool, leaderEpoch int32, done func(replica.AppendResult)) *replica.PendingAppend
-	BeginVerification(producerID int64, epoch int16) (guard commitlog.Guard, needed bool, err error)
-	Fetch(replica.FetchRequest) replica.FetchResult
-	ListOffset(currentLeaderEpoch int32, isolation replica.Isolation, timestamp int64) (replica.OffsetAtTime, error)
-	Watch(w *replica.Waiter, isolation replica.Isolation, offset int64) *replica.Watch
-} = (coord.Partition)(nil)
-var _ coord.Partition = (interface {
-	AppendInEpoch(batches []byte, leaderEpoch int32, guard commitlog.Guard, done func(replica.AppendResult)) *replica.PendingAppend
-	AppendMarkerInEpoch(batch []byte, bumped bool, leaderEpoch int32, done func(replica.AppendResult)) *replica.PendingAppend
-	BeginVerification(producerID int64, epoch int16) (guard commitlog.Guard, needed bool, err error)
-	Fetch(replica.FetchRequest) replica.FetchResult
-	ListOffset(currentLeaderEpoch int32, isolation replica.Isolation, timestamp int64) (replica.OffsetAtTime, error)
-	Watch(w *replica.Waiter, isolation replica.Isolation, offset int64) *replica.Watch
-})(nil)
-var _ func(string, int32) int32 = coord.PartitionFor
-
-func _(x *coord.Producer) {
-	_ = coord.Producer{ID: is[int64](x.ID), Epoch: is[int16](x.Epoch), Guard: is[commitlog.Guard](x.Guard)}
-}
-
-type _ map[coord.Producer]bool
-
-func _(x *coord.Record) { _ = coord.Record{Key: is[[]byte](x.Key), Value: is[[]byte](x.Value)} }
-func _(x *coord.Reply)  { _ = coord.Reply{To: is[coord.Caller](x.To), Response: is[any](x.Response)} }
-
-type _ map[coord.Reply]bool
-
-func _[M coord.Machine](x *coord.Runtime[M]) { _ = coord.Runtime[M]{} }
-func _[M coord.Machine]() {
-	var _ func(*coord.Runtime[M], *metadata.Image, *metadata.Delta) = (*coord.Runtime[M]).Apply
-}
-func _[M coord.Machine]() {
-	var _ func(*coord.Runtime[M], func(m M, now time.Time) coord.Effects) = (*coord.Runtime[M]).Background
-}
-func _[M coord.Machine]() {
-	var _ func(*coord.Runtime[M], string, int64, int16) (int32, commitlog.Guard, bool, error) = (*coord.Runtime[M]).BeginVerification
-}
 func _[M coord.Machine]() { var _ func(*coord.Runtime[M]) = (*coord.Runtime[M]).Close }
-func _[M coord.Machine]() {
-	var _ func(*coord.Runtime[M], string, coord.Caller, func(m M, now time.Time) coord.Effects) = (*coord.Runtime[M]).Do
-}
-func _[M coord.Machine]() {
-	var _ func(*coord.Runtime[M], func(n int) []coord.Caller, func(m M, caller coord.Caller, now time.Time) coord.Effects) = (*coord.Runtime[M]).Each
-}
-func _[M coord.Machine]() {
-	var _ func(*coord.Runtime[M], int32, coord.Marker, coord.Caller) = (*coord.Runtime[M]).EndTransaction
-}
-func _(x *coord.Timers) { _ = coord.Timers{} }
 
 var _ func(*coord.Timers) time.Time = (*coord.Timers).First
-var _ func(*coord.Timers, time.Time) (string, bool) = (*coord.Timers).Pop
-var _ func(*coord.Timers, time.Time, string) = (*coord.Timers).Push
-var _ interface {
-	ReplayEnd(producerID int64, committed bool)
-	ReplayPending(producerID int64, r coord.Record) error
-} = (coord.Transactional)(nil)
-var _ coord.Transactional = (interface {
-	ReplayEnd(producerID int64, committed bool)
-	ReplayPending(producerID int64, r coord.Record) error
-})(nil)
-var _ func(testing.TB, string) []golden.Record = golden.Parse
-
-func _(x *golden.Record) {
-	_ = golden.Record{Name: is[string](x.Name), Record: is[coord.Record](x.Record)}
-}
-
 var _ interface {
 	Allocate(offset int64, length int64) error
 } = (env.Allocator)(nil)
 var _ env.Allocator = (interface {
 	Allocate(offset int64, length int64) error
 })(nil)
-var _ func(io.Writer, io.ReaderAt, int64, int64) (int64, error) = env.Copy
-var _ interface {
-	BootID() string
-	List(dir string) ([]string, error)
-	Lock(name string) (io.Closer, error)
-	MkdirAll(dir string) error
-	Open(name string, flag int) (env.File, error)
-	Remove(name string) error
-	Rename(oldName string, newName string) error
-	Stat(name string) (env.Info, error)
-	SyncDir(dir string) error
-} = (env.Disk)(nil)
-var _ env.Disk = (interface {
-	BootID() string
-	List(dir string) ([]string, error)
-	Lock(name string) (io.Closer, error)
-	MkdirAll(dir string) error
-	Open(name string, flag int) (env.File, error)
-	Remove(name string) error
-	Rename(oldName string, newName string) error
-	Stat(name string) (env.Info, error)
-	SyncDir(dir string) error
-})(nil)
-
-func _(x *env.Env) { _ = env.Env{Net: is[env.Net](x.Net), Disk: is[env.Disk](x.Disk)} }
-
-type _ map[env.Env]bool
-
-var _ *error = &env.ErrLocked
-var _ *error = &env.ErrNoSpace
-var _ *error = &env.ErrTooLarge
 var _ *error = &env.ErrTooManyFiles
-var _ *error = &env.ErrUnsettled
-var _ interface {
-	Close() error
-	ReadAt(p []byte, off int64) (n int, err error)
-	Size() (int64, error)
-	Sync() error
-	Truncate(size int64) error
-	WriteAt(p []byte, off int64) (n int, err error)
-} = (env.File)(nil)
-var _ env.File = (interface {
-	Close() error
-	ReadAt(p []byte, off int64) (n int, err error)
-	Size() (int64, error)
-	Sync() error
-	Truncate(size int64) error
-	WriteAt(p []byte, off int64) (n int, err error)
-})(nil)
 var _ interface{ FilesMax() int } = (env.FileLimiter)(nil)
 var _ env.FileLimiter = (interface{ FilesMax() int })(nil)
 var _ func(error) bool = env.GaveUp
@@ -1802,11 +765,6 @@ var _ interface {
 var _ env.Identifier = (interface {
 	Identify(ctx context.Context) (name string, err error)
 })(nil)
-
-func _(x *env.Info) { _ = env.Info{Size: is[int64](x.Size), IsDir: is[bool](x.IsDir)} }
-
-type _ map[env.Info]bool
-
 var _ func(env.Disk, string) bool = env.IsFull
 var _ interface{ MemoryMax() int64 } = (env.MemoryLimiter)(nil)
 var _ env.MemoryLimiter = (interface{ MemoryMax() int64 })(nil)
@@ -1819,17 +777,8 @@ var _ interface {
 var _ env.Namer = (interface {
 	HostName(ctx context.Context) string
 })(nil)
-var _ interface {
-	Dial(ctx context.Context, address string) (net.Conn, error)
-	Listen(address string) (net.Listener, error)
-} = (env.Net)(nil)
-var _ env.Net = (interface {
-	Dial(ctx context.Context, address string) (net.Conn, error)
-	Listen(address string) (net.Listener, error)
-})(nil)
 var _ func(env.Disk, string, int) (env.File, error) = env.OpenRecords
 var _ func(error) bool = env.Passes
-var _ func(env.Disk, string, int64) ([]byte, error) = env.ReadFile
 var _ interface {
 	Full(name string) bool
 	OpenRecords(name string, flag int) (env.File, error)
@@ -1838,166 +787,31 @@ var _ env.RecordDisk = (interface {
 	Full(name string) bool
 	OpenRecords(name string, flag int) (env.File, error)
 })(nil)
-var _ func(env.Disk, string) error = env.RemoveAll
 var _ interface {
 	Renew(ctx context.Context) error
 } = (env.Renewer)(nil)
 var _ env.Renewer = (interface {
 	Renew(ctx context.Context) error
 })(nil)
-var _ func(net.Conn, env.File, int64, int64) (int64, error) = env.SendFile
-var _ interface {
-	SendTo(conn net.Conn, offset int64, length int64) (int64, error)
-} = (env.Sender)(nil)
-var _ env.Sender = (interface {
-	SendTo(conn net.Conn, offset int64, length int64) (int64, error)
-})(nil)
-var _ func(func() (answer []byte, good bool, err error)) error = env.Settle
-var _ interface {
-	Space(dir string) (total int64, usable int64, err error)
-} = (env.Spacer)(nil)
-var _ env.Spacer = (interface {
-	Space(dir string) (total int64, usable int64, err error)
-})(nil)
-var _ interface {
-	TryWriter(conn net.Conn) func(p []byte) (n int, err error)
-} = (env.TryWriter)(nil)
-var _ env.TryWriter = (interface {
-	TryWriter(conn net.Conn) func(p []byte) (n int, err error)
-})(nil)
-var _ func(env.Net, net.Conn) func(p []byte) (n int, err error) = env.TryWriterOf
-var _ func(syscall.Conn) func(p []byte) (n int, err error) = env.TryWrites
-var _ func(env.Disk, string, []byte) error = env.WriteFileAtomic
-
-const _ buggify.Point = buggify.FetchLittle
-
-var _ func(buggify.Point) bool = buggify.Fires
 
 const _ buggify.Point = buggify.ForsakeAppend
 const _ buggify.Point = buggify.LateMarkers
-const _ buggify.Point = buggify.LateMetadata
 const _ buggify.Point = buggify.LateSync
-
-func _(x buggify.Point) buggify.Point { return buggify.Point((string)(x)) }
-
-type _ map[buggify.Point]bool
-
-var _ func() []buggify.Point = buggify.Points
-
-const _ buggify.Point = buggify.RefuseAppend
 
 var _ func(buggify.Point) = buggify.Rest
 
-const _ buggify.Point = buggify.RollEarly
-const _ buggify.Point = buggify.SipFetched
-const _ buggify.Point = buggify.SkipHeartbeat
 const _ buggify.Point = buggify.SlowCompaction
 
-func _(x *envtest.Case) { _ = envtest.Case{Name: is[string](x.Name)} }
-
-var _ func(envtest.Case, envtest.World) error = (envtest.Case).Run
-var _ func() []envtest.Case = envtest.Cases
-
-func _(x *envtest.CrashCase) { _ = envtest.CrashCase{Name: is[string](x.Name)} }
-
-var _ func(envtest.CrashCase, func(seed uint64) envtest.Machine) error = (envtest.CrashCase).Run
-var _ func() []envtest.CrashCase = envtest.CrashCases
-var _ *error = &envtest.ErrLeftOut
-var _ interface {
-	Disk() env.Disk
-	Kill()
-	PowerLoss()
-	StopBefore(n int)
-} = (envtest.Machine)(nil)
-var _ envtest.Machine = (interface {
-	Disk() env.Disk
-	Kill()
-	PowerLoss()
-	StopBefore(n int)
-})(nil)
-var _ func(envtest.World, func(name string, err error)) = envtest.RunAll
-
-func _(x *envtest.T) { _ = envtest.T{World: is[envtest.World](x.World)} }
-
-var _ func(*envtest.T, string, ...any) = (*envtest.T).Errorf
-var _ func(*envtest.T, string, ...any) = (*envtest.T).Fatalf
-
-func _(x *envtest.World) {
-	_ = envtest.World{Env: is[env.Env](x.Env), Dir: is[string](x.Dir), Host: is[string](x.Host), HangingAddress: is[string](x.HangingAddress)}
-}
-
-type _ map[envtest.World]bool
-
-const _ = memenv.BlockSize
-
-func _(x *memenv.Disk) { _ = memenv.Disk{} }
-
 var _ func(*memenv.Disk) *memenv.Disk = (*memenv.Disk).AfterKill
-var _ func(*memenv.Disk, memenv.Loss) *memenv.Disk = (*memenv.Disk).AfterPowerLoss
 var _ func(*memenv.Disk) string = (*memenv.Disk).BootID
 var _ func(*memenv.Disk) *memenv.Disk = (*memenv.Disk).Kill
-var _ func(*memenv.Disk, string) ([]string, error) = (*memenv.Disk).List
-var _ func(*memenv.Disk, string) (io.Closer, error) = (*memenv.Disk).Lock
-var _ func(*memenv.Disk, string) error = (*memenv.Disk).MkdirAll
 var _ func(*memenv.Disk, string) string = (*memenv.Disk).MountID
 var _ func(*memenv.Disk) *memenv.Disk = (*memenv.Disk).NewProcess
-var _ func(*memenv.Disk, string, int) (env.File, error) = (*memenv.Disk).Open
-var _ func(*memenv.Disk, memenv.Loss) *memenv.Disk = (*memenv.Disk).PowerLoss
 var _ func(*memenv.Disk, memenv.Loss) *memenv.Disk = (*memenv.Disk).Remount
-var _ func(*memenv.Disk, string) error = (*memenv.Disk).Remove
-var _ func(*memenv.Disk, string, string) error = (*memenv.Disk).Rename
-var _ func(*memenv.Disk, int64) = (*memenv.Disk).SetCapacity
-var _ func(*memenv.Disk, memenv.Hook) = (*memenv.Disk).SetHook
-var _ func(*memenv.Disk, string) (env.Info, error) = (*memenv.Disk).Stat
-var _ func(*memenv.Disk, string) error = (*memenv.Disk).SyncDir
 var _ func(*memenv.Disk) int64 = (*memenv.Disk).Used
-var _ *error = &memenv.ErrDead
-
-func _(x memenv.Hook) memenv.Hook { return memenv.Hook((func(memenv.Op) error)(x)) }
-func _(x memenv.Kind) memenv.Kind { return memenv.Kind((int)(x)) }
-
-type _ map[memenv.Kind]bool
-
 var _ func(memenv.Kind) bool = (memenv.Kind).Changes
 var _ func(memenv.Kind) string = (memenv.Kind).String
-
-func _(x *memenv.Loss) { _ = memenv.Loss{Rand: is[*rand.Rand](x.Rand), Torn: is[bool](x.Torn)} }
-
-type _ map[memenv.Loss]bool
-
-func _(x *memenv.Net) { _ = memenv.Net{} }
-
-var _ func(*memenv.Net, context.Context, string) (net.Conn, error) = (*memenv.Net).Dial
-var _ func(*memenv.Net, string, bool) = (*memenv.Net).Hang
-var _ func(*memenv.Net, string) (net.Listener, error) = (*memenv.Net).Listen
-var _ func(*memenv.Net, net.Conn) func(p []byte) (n int, err error) = (*memenv.Net).TryWriter
-var _ func() env.Env = memenv.New
-var _ func() *memenv.Disk = memenv.NewDisk
-var _ func() *memenv.Net = memenv.NewNet
-
-func _(x *memenv.Op) {
-	_ = memenv.Op{Kind: is[memenv.Kind](x.Kind), Name: is[string](x.Name), To: is[string](x.To), Flag: is[int](x.Flag), Offset: is[int64](x.Offset), Length: is[int](x.Length)}
-}
-
-type _ map[memenv.Op]bool
-
 var _ func(memenv.Op) string = (memenv.Op).String
-
-const _ memenv.Kind = memenv.OpList
-const _ memenv.Kind = memenv.OpLock
-const _ memenv.Kind = memenv.OpMkdirAll
-const _ memenv.Kind = memenv.OpOpen
-const _ memenv.Kind = memenv.OpRead
-const _ memenv.Kind = memenv.OpRemove
-const _ memenv.Kind = memenv.OpRename
-const _ memenv.Kind = memenv.OpStat
-const _ memenv.Kind = memenv.OpSync
-const _ memenv.Kind = memenv.OpSyncDir
-const _ memenv.Kind = memenv.OpTruncate
-const _ memenv.Kind = memenv.OpWrite
-
-var _ func() env.Env = osenv.New
-var _ func() env.Disk = osenv.ReadOnlyDisk
 
 func _(x *room.Disk) { _ = room.Disk{Disk: is[env.Disk](x.Disk)} }
 
@@ -2030,380 +844,67 @@ var _ func(*room.Reserve) error = (*room.Reserve).Close
 var _ func(*room.Reserve) bool = (*room.Reserve).Full
 var _ func(*room.Reserve) = (*room.Reserve).Lacked
 var _ func(*room.Reserve, <-chan struct{}, func(error)) = (*room.Reserve).Run
-
-func _(x *slowenv.Disk) { _ = slowenv.Disk{} }
-
-type _ map[slowenv.Disk]bool
-
 var _ func(*slowenv.Disk) string = (*slowenv.Disk).BootID
-var _ func(*slowenv.Disk, string) ([]string, error) = (*slowenv.Disk).List
-var _ func(*slowenv.Disk, string) (io.Closer, error) = (*slowenv.Disk).Lock
-var _ func(*slowenv.Disk, string) error = (*slowenv.Disk).MkdirAll
 var _ func(*slowenv.Disk, string) string = (*slowenv.Disk).MountID
-var _ func(*slowenv.Disk, string, int) (env.File, error) = (*slowenv.Disk).Open
-var _ func(*slowenv.Disk, string) error = (*slowenv.Disk).Remove
-var _ func(*slowenv.Disk, string, string) error = (*slowenv.Disk).Rename
-var _ func(*slowenv.Disk, slowenv.State) = (*slowenv.Disk).Set
-var _ func(*slowenv.Disk, string) (env.Info, error) = (*slowenv.Disk).Stat
-var _ func(*slowenv.Disk, string) error = (*slowenv.Disk).SyncDir
 
-func _(x *slowenv.State) { _ = slowenv.State{Factor: is[float64](x.Factor), Stall: is[bool](x.Stall)} }
-
-type _ map[slowenv.State]bool
-
-var _ func(env.Env) (env.Env, *slowenv.Disk) = slowenv.Wrap
-
-const _ sometimes.Probe = sometimes.AppendOutlivedISR
 const _ sometimes.Probe = sometimes.AppendedTogether
 const _ sometimes.Probe = sometimes.ClientThrottled
-const _ sometimes.Probe = sometimes.CompactionRaced
 const _ sometimes.Probe = sometimes.ControllerBegan
 const _ sometimes.Probe = sometimes.CoordinatorAppended
-const _ sometimes.Probe = sometimes.CoordinatorReloaded
 const _ sometimes.Probe = sometimes.CoordinatorReplayed
-const _ sometimes.Probe = sometimes.DirectoryFailed
-const _ sometimes.Probe = sometimes.ELRElection
 const _ sometimes.Probe = sometimes.GroupAwaitsAssignment
 const _ sometimes.Probe = sometimes.GroupRebalancing
 const _ sometimes.Probe = sometimes.ISRChangeSent
-const _ sometimes.Probe = sometimes.ISROfOne
-const _ sometimes.Probe = sometimes.LastLeaderElection
 const _ sometimes.Probe = sometimes.LeaderBegan
 const _ sometimes.Probe = sometimes.LogStartMoved
 const _ sometimes.Probe = sometimes.MarkersHalfWritten
-const _ sometimes.Probe = sometimes.MarkersSentAgain
-const _ sometimes.Probe = sometimes.MemberTimedOut
 const _ sometimes.Probe = sometimes.MetadataCut
 const _ sometimes.Probe = sometimes.MirrorElsewhere
-const _ sometimes.Probe = sometimes.MoveResumed
 const _ sometimes.Probe = sometimes.NodeFenced
 const _ sometimes.Probe = sometimes.NodeLeaving
 const _ sometimes.Probe = sometimes.PartitionsRevoked
-
-func _(x sometimes.Probe) sometimes.Probe { return sometimes.Probe((string)(x)) }
-
-type _ map[sometimes.Probe]bool
-
-var _ func() []sometimes.Probe = sometimes.Probes
-
-const _ sometimes.Probe = sometimes.ProducerFenced
-
-var _ func(sometimes.Probe) = sometimes.Reached
-
-const _ sometimes.Probe = sometimes.ReadAtFollower
 const _ sometimes.Probe = sometimes.ReassignmentDecided
 const _ sometimes.Probe = sometimes.ReassignmentUnderWay
 const _ sometimes.Probe = sometimes.ReplicaHalfDeleted
 const _ sometimes.Probe = sometimes.ReplicaHalfMoved
-const _ sometimes.Probe = sometimes.ReplicaLost
-const _ sometimes.Probe = sometimes.ReplicaMoved
 const _ sometimes.Probe = sometimes.RequestAwaitedMemory
-const _ sometimes.Probe = sometimes.RetryRecognised
 const _ sometimes.Probe = sometimes.SegmentRolled
 const _ sometimes.Probe = sometimes.SegmentsHalfReplaced
-const _ sometimes.Probe = sometimes.SessionEvicted
-const _ sometimes.Probe = sometimes.SessionRefused
-const _ sometimes.Probe = sometimes.ShareLockEnded
 const _ sometimes.Probe = sometimes.SnapshotHalfWritten
-const _ sometimes.Probe = sometimes.SnapshotRestored
-const _ sometimes.Probe = sometimes.StaleDecision
-const _ sometimes.Probe = sometimes.StartedOver
-const _ sometimes.Probe = sometimes.StaticMemberReplaced
-const _ sometimes.Probe = sometimes.SwapCompleted
-const _ sometimes.Probe = sometimes.TailCut
 const _ sometimes.Probe = sometimes.TransactionDecided
-const _ sometimes.Probe = sometimes.TransactionTimedOut
 const _ sometimes.Probe = sometimes.TransactionUnrecorded
-const _ sometimes.Probe = sometimes.Truncated
 const _ sometimes.Probe = sometimes.TruncationBegun
-const _ group.State = group.Assigning
-const _ = group.AssignorRange
-const _ = group.AssignorSimple
-const _ = group.AssignorUniform
-
-func _(x *group.Client) { _ = group.Client{ID: is[string](x.ID), Host: is[string](x.Host)} }
-
-type _ map[group.Client]bool
-
-var _ func(*kmsg.OffsetCommitRequest, *kerr.Error) *kmsg.OffsetCommitResponse = group.CommitResponse
-
-const _ group.State = group.CompletingRebalance
-
-func _(x *group.Config) {
-	_ = group.Config{InitialRebalanceDelay: is[time.Duration](x.InitialRebalanceDelay), SessionTimeoutMin: is[time.Duration](x.SessionTimeoutMin), SessionTimeoutMax: is[time.Duration](x.SessionTimeoutMax), SizeMax: is[int](x.SizeMax), OffsetsRetention: is[time.Duration](x.OffsetsRetention), ExpiryInterval: is[time.Duration](x.ExpiryInterval), MetadataBytesMax: is[int](x.MetadataBytesMax), Consumer: is[group.ConsumerConfig](x.Consumer), Share: is[group.ShareConfig](x.Share), Streams: is[group.StreamsConfig](x.Streams), Image: is[func() *metadata.Image](x.Image), NewID: is[func() string](x.NewID)}
-}
 
 var _ func(config.Groups) *group.Config = group.ConfigOf
-
-func _(x *group.ConsumerConfig) {
-	_ = group.ConsumerConfig{SizeMax: is[int](x.SizeMax), Assignors: is[[]string](x.Assignors), Migration: is[group.Migration](x.Migration), Times: is[func(group string) group.ConsumerTimes](x.Times)}
-}
-func _(x *group.ConsumerTimes) {
-	_ = group.ConsumerTimes{SessionTimeout: is[time.Duration](x.SessionTimeout), HeartbeatInterval: is[time.Duration](x.HeartbeatInterval), AssignmentInterval: is[time.Duration](x.AssignmentInterval)}
-}
-
-type _ map[group.ConsumerTimes]bool
-
-const _ group.State = group.Dead
-const _ group.State = group.Empty
-
-func _(x *group.Machine) { _ = group.Machine{} }
-
 var _ func(*group.Machine) []coord.Caller = (*group.Machine).Abandon
-var _ func(*group.Machine, coord.Caller, string, metadata.UUID) coord.Effects = (*group.Machine).BeginShareTopic
-var _ func(*group.Machine, coord.Caller, *kmsg.OffsetCommitRequest, time.Time) coord.Effects = (*group.Machine).Commit
-var _ func(*group.Machine, coord.Caller, *kmsg.TxnOffsetCommitRequest, coord.Producer, time.Time) coord.Effects = (*group.Machine).CommitInTransaction
-var _ func(*group.Machine, coord.Caller, group.Client, *kmsg.ConsumerGroupHeartbeatRequest, time.Time) coord.Effects = (*group.Machine).ConsumerHeartbeat
 var _ func(*group.Machine, coord.Caller, group.Client, func(topic string) bool, *kmsg.ConsumerGroupHeartbeatRequest, time.Time) coord.Effects = (*group.Machine).ConsumerHeartbeatSeeing
-var _ func(*group.Machine, coord.Caller, string) coord.Effects = (*group.Machine).Delete
-var _ func(*group.Machine, coord.Caller, *kmsg.OffsetDeleteRequest, time.Time) coord.Effects = (*group.Machine).DeleteOffsets
-var _ func(*group.Machine, coord.Caller, string, int16) coord.Effects = (*group.Machine).Describe
-var _ func(*group.Machine, coord.Caller, string) coord.Effects = (*group.Machine).DescribeConsumer
-var _ func(*group.Machine, coord.Caller, string) coord.Effects = (*group.Machine).DescribeShare
-var _ func(*group.Machine, coord.Caller, string) coord.Effects = (*group.Machine).DescribeStreams
 var _ func(*group.Machine, func(group string, topic string, partition int32, offset int64)) = (*group.Machine).EachCommitted
-var _ func(*group.Machine, coord.Caller, kmsg.OffsetFetchRequestGroup) coord.Effects = (*group.Machine).Fetch
-var _ func(*group.Machine, coord.Caller, kmsg.OffsetFetchRequestGroup) coord.Effects = (*group.Machine).FetchStable
-var _ func(*group.Machine, coord.Caller, string, []metadata.UUID) coord.Effects = (*group.Machine).ForgetShareTopics
-var _ func(*group.Machine, coord.Caller, *kmsg.HeartbeatRequest, time.Time) coord.Effects = (*group.Machine).Heartbeat
-var _ func(*group.Machine, string) bool = (*group.Machine).IsShare
-var _ func(*group.Machine, coord.Caller, group.Client, *kmsg.JoinGroupRequest, time.Time) coord.Effects = (*group.Machine).Join
-var _ func(*group.Machine, coord.Caller, *kmsg.LeaveGroupRequest, time.Time) coord.Effects = (*group.Machine).Leave
-var _ func(*group.Machine, coord.Caller, []string, []string) coord.Effects = (*group.Machine).List
-var _ func(*group.Machine, time.Time) []coord.Effects = (*group.Machine).Loaded
 var _ func(*group.Machine) time.Time = (*group.Machine).Next
-var _ func(*group.Machine, coord.Record) error = (*group.Machine).Replay
-var _ func(*group.Machine, int64, bool) = (*group.Machine).ReplayEnd
-var _ func(*group.Machine, int64, coord.Record) error = (*group.Machine).ReplayPending
-var _ func(*group.Machine, coord.Caller, group.Client, *kmsg.ShareGroupHeartbeatRequest, time.Time) coord.Effects = (*group.Machine).ShareHeartbeat
-var _ func(*group.Machine, coord.Caller, string) coord.Effects = (*group.Machine).ShareState
-var _ func(*group.Machine, coord.Caller, group.Client, *kmsg.StreamsGroupHeartbeatRequest, time.Time) coord.Effects = (*group.Machine).StreamsHeartbeat
-var _ func(*group.Machine, coord.Caller, *kmsg.SyncGroupRequest, time.Time) coord.Effects = (*group.Machine).Sync
-var _ func(*group.Machine, time.Time) []coord.Effects = (*group.Machine).Tick
 var _ func(*group.Machine) coord.Effects = (*group.Machine).TopicsChanged
-var _ func(*group.Machine, []string) coord.Effects = (*group.Machine).TopicsDeleted
-
-func _(x *group.Migration) {
-	_ = group.Migration{Upgrade: is[bool](x.Upgrade), Downgrade: is[bool](x.Downgrade)}
-}
-
-type _ map[group.Migration]bool
-
-var _ func(*group.Config) *group.Machine = group.New
-
-const _ group.State = group.NotReady
-const _ group.State = group.PreparingRebalance
-const _ group.State = group.Reconciling
-
-func _(x *group.ShareConfig) {
-	_ = group.ShareConfig{SizeMax: is[int](x.SizeMax), Times: is[func(group string) group.ConsumerTimes](x.Times)}
-}
-func _(x *group.ShareTopic) {
-	_ = group.ShareTopic{Name: is[string](x.Name), Partitions: is[[]int32](x.Partitions)}
-}
-func _(x *group.ShareTopics) {
-	_ = group.ShareTopics{Err: is[*kerr.Error](x.Err), Message: is[string](x.Message), Missing: is[bool](x.Missing), Empty: is[bool](x.Empty), Topics: is[map[metadata.UUID]group.ShareTopic](x.Topics)}
-}
-
-const _ group.State = group.Stable
-
-func _(x group.State) group.State { return group.State((string)(x)) }
-
-type _ map[group.State]bool
-
-func _(x *group.StreamsAnswer) {
-	_ = group.StreamsAnswer{StreamsGroupHeartbeatResponse: is[*kmsg.StreamsGroupHeartbeatResponse](x.StreamsGroupHeartbeatResponse), Missing: is[[]streams.InternalTopic](x.Missing)}
-}
-
-var _ func(group.StreamsAnswer, []byte) []byte = (group.StreamsAnswer).AppendTo
 var _ func(group.StreamsAnswer) = (group.StreamsAnswer).Default
 var _ func(group.StreamsAnswer) int16 = (group.StreamsAnswer).GetVersion
 var _ func(group.StreamsAnswer) bool = (group.StreamsAnswer).IsFlexible
 var _ func(group.StreamsAnswer) int16 = (group.StreamsAnswer).Key
 var _ func(group.StreamsAnswer) int16 = (group.StreamsAnswer).MaxVersion
-var _ func(group.StreamsAnswer, []byte) error = (group.StreamsAnswer).ReadFrom
 var _ func(group.StreamsAnswer) kmsg.Request = (group.StreamsAnswer).RequestKind
-var _ func(group.StreamsAnswer, int32) = (group.StreamsAnswer).SetThrottle
-var _ func(group.StreamsAnswer, int16) = (group.StreamsAnswer).SetVersion
 var _ func(group.StreamsAnswer) (int32, bool) = (group.StreamsAnswer).Throttle
-var _ func(group.StreamsAnswer, []byte) error = (group.StreamsAnswer).UnsafeReadFrom
 
-func _(x *group.StreamsConfig) {
-	_ = group.StreamsConfig{SizeMax: is[int](x.SizeMax), Times: is[func(group string) group.StreamsTimes](x.Times)}
-}
 func _(x *group.StreamsTimes) {
 	_ = group.StreamsTimes{ConsumerTimes: is[config.ConsumerTimes](x.ConsumerTimes), InitialDelay: is[time.Duration](x.InitialDelay), Standbys: is[int](x.Standbys)}
 }
 
-type _ map[group.StreamsTimes]bool
-
-var _ func(*kmsg.TxnOffsetCommitRequest, *kerr.Error) *kmsg.TxnOffsetCommitResponse = group.TxnCommitResponse
-
-const _ = group.TypeClassic
-const _ = group.TypeConsumer
-const _ = group.TypeShare
-const _ = group.TypeStreams
-
-func _(x assign.Assignor) assign.Assignor {
-	return assign.Assignor((func(members []assign.Member, topics []assign.Topic) []assign.Partitions)(x))
-}
-
-var _ func(metadata.UUID, metadata.UUID) int = assign.CompareTopics
-
-func _(x *assign.Member) {
-	_ = assign.Member{ID: is[string](x.ID), Instance: is[string](x.Instance), Topics: is[[]metadata.UUID](x.Topics), Owned: is[assign.Partitions](x.Owned)}
-}
-func _(x assign.Partitions) assign.Partitions {
-	return assign.Partitions((map[metadata.UUID][]int32)(x))
-}
-
-var _ func(assign.Partitions, metadata.UUID, int32) = (assign.Partitions).Add
 var _ func(assign.Partitions) int = (assign.Partitions).Count
-var _ func(assign.Partitions, assign.Set[metadata.UUID]) bool = (assign.Partitions).Equal
-var _ func(assign.Partitions, metadata.UUID, int32) bool = (assign.Partitions).Has
-var _ func(assign.Partitions, assign.Set[metadata.UUID]) bool = (assign.Partitions).Overlaps
-var _ func(assign.Partitions, assign.Set[metadata.UUID]) (assign.Set[metadata.UUID], assign.Set[metadata.UUID]) = (assign.Partitions).Split
-var _ func(assign.Partitions, assign.Set[metadata.UUID]) assign.Set[metadata.UUID] = (assign.Partitions).With
-var _ func([]assign.Member, []assign.Topic) []assign.Partitions = assign.Range
 
-func _[K comparable](x assign.Set[K]) assign.Set[K] { return assign.Set[K]((map[K][]int32)(x)) }
-func _[K comparable]()                              { var _ func(assign.Set[K], K, int32) = (assign.Set[K]).Add }
-func _[K comparable]()                              { var _ func(assign.Set[K]) int = (assign.Set[K]).Count }
-func _[K comparable]()                              { var _ func(assign.Set[K], assign.Set[K]) bool = (assign.Set[K]).Equal }
-func _[K comparable]()                              { var _ func(assign.Set[K], K, int32) bool = (assign.Set[K]).Has }
-func _[K comparable]()                              { var _ func(assign.Set[K], assign.Set[K]) bool = (assign.Set[K]).Overlaps }
-func _[K comparable]() {
-	var _ func(assign.Set[K], assign.Set[K]) (assign.Set[K], assign.Set[K]) = (assign.Set[K]).Split
-}
-func _[K comparable]() { var _ func(assign.Set[K], assign.Set[K]) assign.Set[K] = (assign.Set[K]).With }
+func _[K comparable]() { var _ func(assign.Set[K]) int = (assign.Set[K]).Count }
 
-var _ func([]assign.Member, []assign.Topic) []assign.Partitions = assign.Simple
-
-func _(x *assign.Topic) {
-	_ = assign.Topic{ID: is[metadata.UUID](x.ID), Partitions: is[int](x.Partitions)}
-}
-
-type _ map[assign.Topic]bool
-
-var _ func(assign.Partitions) []metadata.UUID = assign.Topics
-var _ func([]assign.Member, []assign.Topic) []assign.Partitions = assign.Uniform
-
-func _(x *streams.Alike) {
-	_ = streams.Alike{Sources: is[[]int16](x.Sources), SourcePatterns: is[[]int16](x.SourcePatterns), Repartitioned: is[[]int16](x.Repartitioned)}
-}
-
-var _ func([]streams.Member, *streams.Configuration, int) []streams.Roles = streams.Assign
-
-const _ streams.Status = streams.AssignmentDelayed
-
-func _(x *streams.Config) { _ = streams.Config{Key: is[string](x.Key), Value: is[string](x.Value)} }
-
-type _ map[streams.Config]bool
-
-func _(x *streams.Configuration) {
-	_ = streams.Configuration{Ready: is[bool](x.Ready), Status: is[streams.Status](x.Status), Detail: is[string](x.Detail), Missing: is[[]streams.InternalTopic](x.Missing), Partitions: is[map[string]int32](x.Partitions), Tasks: is[map[string]int32](x.Tasks), Stateful: is[map[string]bool](x.Stateful)}
-}
-
-var _ func(*streams.Topology, func(topic string) int32) streams.Configuration = streams.Configure
-
-const _ streams.Status = streams.IncorrectlyPartitionedTopics
-
-func _(x *streams.InternalTopic) {
-	_ = streams.InternalTopic{Name: is[string](x.Name), Partitions: is[int32](x.Partitions), ReplicationFactor: is[int16](x.ReplicationFactor), Configs: is[[]streams.Config](x.Configs)}
-}
-func _(x *streams.Member) {
-	_ = streams.Member{ID: is[string](x.ID), Process: is[string](x.Process), Had: is[streams.Roles](x.Had)}
-}
-
-const _ streams.Status = streams.MissingInternalTopics
-const _ streams.Status = streams.MissingSourceTopics
-
-var _ func() streams.Roles = streams.NoRoles
-
-func _(x *streams.Roles) {
-	_ = streams.Roles{Active: is[streams.Tasks](x.Active), Standby: is[streams.Tasks](x.Standby), Warmup: is[streams.Tasks](x.Warmup)}
-}
-
-var _ func(streams.Roles, func(streams.Tasks)) = (streams.Roles).Each
 var _ func(streams.Roles) bool = (streams.Roles).Empty
-var _ func(streams.Roles, streams.Roles) bool = (streams.Roles).Equal
-var _ func(streams.Roles, string, int32) bool = (streams.Roles).Has
-var _ func(streams.Roles, streams.Roles) bool = (streams.Roles).Overlaps
-var _ func(streams.Roles, streams.Roles) (streams.Roles, streams.Roles) = (streams.Roles).Split
-var _ func(streams.Roles, streams.Roles) streams.Roles = (streams.Roles).With
-
-const _ streams.Status = streams.ShutdownApplication
-const _ streams.Status = streams.StaleTopology
-
-func _(x streams.Status) streams.Status { return streams.Status((int8)(x)) }
-
-type _ map[streams.Status]bool
-
-func _(x *streams.Subtopology) {
-	_ = streams.Subtopology{ID: is[string](x.ID), Sources: is[[]string](x.Sources), SourcePatterns: is[[]string](x.SourcePatterns), Changelogs: is[[]streams.InternalTopic](x.Changelogs), Repartitioned: is[[]streams.InternalTopic](x.Repartitioned), Sinks: is[[]string](x.Sinks), Alike: is[[]streams.Alike](x.Alike)}
-}
-
 var _ func(*streams.Subtopology) []string = (*streams.Subtopology).Reads
-
-func _(x streams.Tasks) streams.Tasks { return streams.Tasks((map[string][]int32)(x)) }
-
-var _ func(streams.Tasks, string, int32) = (streams.Tasks).Add
 var _ func(streams.Tasks) int = (streams.Tasks).Count
-var _ func(streams.Tasks, assign.Set[string]) bool = (streams.Tasks).Equal
-var _ func(streams.Tasks, string, int32) bool = (streams.Tasks).Has
-var _ func(streams.Tasks, assign.Set[string]) bool = (streams.Tasks).Overlaps
-var _ func(streams.Tasks, assign.Set[string]) (assign.Set[string], assign.Set[string]) = (streams.Tasks).Split
-var _ func(streams.Tasks, assign.Set[string]) assign.Set[string] = (streams.Tasks).With
-
-func _(x *streams.Topology) {
-	_ = streams.Topology{Epoch: is[int32](x.Epoch), Subtopologies: is[[]streams.Subtopology](x.Subtopologies)}
-}
-
 var _ func(*streams.Topology) []string = (*streams.Topology).Topics
-
-func _(x *inspect.AbortedTxn) {
-	_ = inspect.AbortedTxn{ProducerID: is[int64](x.ProducerID), FirstOffset: is[int64](x.FirstOffset), LastOffset: is[int64](x.LastOffset), LastStableOffset: is[int64](x.LastStableOffset)}
-}
-
-type _ map[inspect.AbortedTxn]bool
-
 var _ func(inspect.AbortedTxn) string = (inspect.AbortedTxn).String
-
-func _(x *inspect.Batch) {
-	_ = inspect.Batch{BaseOffset: is[int64](x.BaseOffset), LastOffset: is[int64](x.LastOffset), Count: is[int32](x.Count), BaseSequence: is[int32](x.BaseSequence), LastSequence: is[int32](x.LastSequence), ProducerID: is[int64](x.ProducerID), ProducerEpoch: is[int16](x.ProducerEpoch), PartitionLeaderEpoch: is[int32](x.PartitionLeaderEpoch), IsTransactional: is[bool](x.IsTransactional), IsControl: is[bool](x.IsControl), DeleteHorizonMs: is[*int64](x.DeleteHorizonMs), Position: is[int64](x.Position), TimestampType: is[string](x.TimestampType), Timestamp: is[int64](x.Timestamp), Size: is[int](x.Size), Magic: is[int8](x.Magic), Codec: is[string](x.Codec), CRC: is[uint32](x.CRC), Valid: is[bool](x.Valid), Error: is[string](x.Error)}
-}
-
-type _ map[inspect.Batch]bool
-
 var _ func(inspect.Batch) string = (inspect.Batch).String
-var _ func([]byte, []byte) (string, string) = inspect.DecodeOffsets
-var _ func([]byte, []byte) (string, string) = inspect.DecodeTransactions
-
-func _(x inspect.Decoder) inspect.Decoder {
-	return inspect.Decoder((func(key []byte, value []byte) (keyText string, payload string))(x))
-}
-
-var _ func(env.Disk, string, inspect.DumpOptions, func(inspect.Item) error) error = inspect.Dump
-
-func _(x *inspect.DumpOptions) {
-	_ = inspect.DumpOptions{Records: is[bool](x.Records), Data: is[bool](x.Data), Decode: is[inspect.Decoder](x.Decode), SkipMetadata: is[bool](x.SkipMetadata), MaxBytes: is[int64](x.MaxBytes)}
-}
-func _(x *inspect.Epoch) { _ = inspect.Epoch{Epoch: is[int32](x.Epoch), Start: is[int64](x.Start)} }
-
-type _ map[inspect.Epoch]bool
-
 var _ func(inspect.Epoch) string = (inspect.Epoch).String
-var _ *error = &inspect.ErrUnknownFile
-
-func _(x *inspect.IndexEntry) {
-	_ = inspect.IndexEntry{Offset: is[int64](x.Offset), Position: is[int32](x.Position)}
-}
-
-type _ map[inspect.IndexEntry]bool
-
 var _ func(inspect.IndexEntry) string = (inspect.IndexEntry).String
-var _ interface{ String() string } = (inspect.Item)(nil)
-var _ inspect.Item = (interface{ String() string })(nil)
 
 func _(x *inspect.LogStat) {
 	_ = inspect.LogStat{Dir: is[string](x.Dir), State: is[string](x.State), Bytes: is[int64](x.Bytes), StartOffset: is[int64](x.StartOffset), EndOffset: is[int64](x.EndOffset), Batches: is[int64](x.Batches), Records: is[int64](x.Records), Epochs: is[int](x.Epochs), Producers: is[int](x.Producers), Recovery: is[*inspect.RecoveryPoint](x.Recovery), Segments: is[[]inspect.SegmentStat](x.Segments)}
@@ -2411,88 +912,17 @@ func _(x *inspect.LogStat) {
 
 var _ func(inspect.LogStat) string = (inspect.LogStat).String
 var _ func(env.Disk, string) (int16, error) = inspect.MetadataLevel
-
-func _(x *inspect.PartitionOffset) {
-	_ = inspect.PartitionOffset{Topic: is[string](x.Topic), Index: is[int32](x.Index), Offset: is[int64](x.Offset)}
-}
-
-type _ map[inspect.PartitionOffset]bool
-
 var _ func(inspect.PartitionOffset) string = (inspect.PartitionOffset).String
-
-func _(x *inspect.Problem) {
-	_ = inspect.Problem{File: is[string](x.File), Batch: is[int](x.Batch), Position: is[int64](x.Position), Offset: is[int64](x.Offset), What: is[string](x.What)}
-}
-
-type _ map[inspect.Problem]bool
-
 var _ func(inspect.Problem) string = (inspect.Problem).String
-
-func _(x *inspect.Producer) {
-	_ = inspect.Producer{ProducerID: is[int64](x.ProducerID), ProducerEpoch: is[int16](x.ProducerEpoch), CoordinatorEpoch: is[int32](x.CoordinatorEpoch), CurrentTxnFirstOffset: is[*int64](x.CurrentTxnFirstOffset), LastTimestamp: is[int64](x.LastTimestamp), Batches: is[[]inspect.ProducerBatch](x.Batches)}
-}
-
 var _ func(inspect.Producer) string = (inspect.Producer).String
-
-func _(x *inspect.ProducerBatch) {
-	_ = inspect.ProducerBatch{FirstSequence: is[int32](x.FirstSequence), LastSequence: is[int32](x.LastSequence), FirstOffset: is[int64](x.FirstOffset), LastOffset: is[int64](x.LastOffset), Timestamp: is[int64](x.Timestamp)}
-}
-
-type _ map[inspect.ProducerBatch]bool
-
-func _(x *inspect.RaftEntry) {
-	_ = inspect.RaftEntry{Index: is[uint64](x.Index), Term: is[uint64](x.Term), Type: is[string](x.Type), Position: is[int64](x.Position), Size: is[int](x.Size), Base: is[uint64](x.Base), Records: is[[]json.RawMessage](x.Records)}
-}
-
 var _ func(inspect.RaftEntry) string = (inspect.RaftEntry).String
-
-func _(x *inspect.Record) {
-	_ = inspect.Record{Offset: is[int64](x.Offset), TimestampType: is[string](x.TimestampType), Timestamp: is[int64](x.Timestamp), KeySize: is[int](x.KeySize), ValueSize: is[int](x.ValueSize), Sequence: is[int32](x.Sequence), HeaderKeys: is[[]string](x.HeaderKeys), Key: is[*string](x.Key), Payload: is[*string](x.Payload), Control: is[string](x.Control)}
-}
-
 var _ func(inspect.Record) string = (inspect.Record).String
-
-func _(x *inspect.RecoveryPoint) {
-	_ = inspect.RecoveryPoint{Offset: is[int64](x.Offset), Base: is[int64](x.Base), Position: is[int64](x.Position), Clean: is[bool](x.Clean), NoProducers: is[bool](x.NoProducers)}
-}
-
-type _ map[inspect.RecoveryPoint]bool
-
 var _ func(inspect.RecoveryPoint) string = (inspect.RecoveryPoint).String
-
-func _(x *inspect.Report) {
-	_ = inspect.Report{Files: is[int](x.Files), Batches: is[int64](x.Batches), Records: is[int64](x.Records), Bytes: is[int64](x.Bytes), Problems: is[[]inspect.Problem](x.Problems), Notes: is[[]inspect.Problem](x.Notes)}
-}
-
 var _ func(*inspect.Report) string = (*inspect.Report).Line
-
-func _(x *inspect.SegmentStat) {
-	_ = inspect.SegmentStat{File: is[string](x.File), Bytes: is[int64](x.Bytes), FirstOffset: is[int64](x.FirstOffset), NextOffset: is[int64](x.NextOffset), Batches: is[int64](x.Batches), Records: is[int64](x.Records), Control: is[int64](x.Control), FirstMs: is[int64](x.FirstMs), LastMs: is[int64](x.LastMs), Codecs: is[map[string]int64](x.Codecs), Damaged: is[int](x.Damaged), IndexEntries: is[int64](x.IndexEntries), TimeEntries: is[int64](x.TimeEntries)}
-}
-
 var _ func(inspect.SegmentStat) string = (inspect.SegmentStat).String
-var _ func(env.Disk, string, func(inspect.Item) error) error = inspect.Stat
-
-func _(x *inspect.Text) { _ = inspect.Text{Text: is[string](x.Text)} }
-
-type _ map[inspect.Text]bool
-
 var _ func(inspect.Text) string = (inspect.Text).String
-
-func _(x *inspect.TimeIndexEntry) {
-	_ = inspect.TimeIndexEntry{Timestamp: is[int64](x.Timestamp), Offset: is[int64](x.Offset)}
-}
-
-type _ map[inspect.TimeIndexEntry]bool
-
 var _ func(inspect.TimeIndexEntry) string = (inspect.TimeIndexEntry).String
-
-func _(x *inspect.Title) { _ = inspect.Title{File: is[string](x.File)} }
-
-type _ map[inspect.Title]bool
-
 var _ func(inspect.Title) string = (inspect.Title).String
-var _ func(env.Disk, string) (*inspect.Report, error) = inspect.Verify
 
 func _(x *lag.Committed) {
 	_ = lag.Committed{Group: is[string](x.Group), Topic: is[string](x.Topic), Partition: is[int32](x.Partition), Offset: is[int64](x.Offset)}
@@ -2525,19 +955,7 @@ var _ lag.Partition = (interface {
 	ListOffset(currentLeaderEpoch int32, isolation replica.Isolation, timestamp int64) (replica.OffsetAtTime, error)
 	NextTimes(offsets []int64) []int64
 })(nil)
-var _ func() []string = loggers.Levels
-var _ func(*slog.Logger, ...string) *loggers.Set = loggers.New
-
-const _ = loggers.Root
-
-func _(x *loggers.Set) { _ = loggers.Set{} }
-
-var _ func(*loggers.Set, string) bool = (*loggers.Set).Has
-var _ func(*loggers.Set, string) string = (*loggers.Set).Level
-var _ func(*loggers.Set, string) *slog.Logger = (*loggers.Set).Logger
 var _ func(*loggers.Set) []string = (*loggers.Set).Names
-var _ func(*loggers.Set, string, string) = (*loggers.Set).SetLevel
-var _ func(*loggers.Set, string) = (*loggers.Set).Unset
 
 func _(x *metadata.ACL) {
 	_ = metadata.ACL{ResourceType: is[kmsg.ACLResourceType](x.ResourceType), PatternType: is[kmsg.ACLResourcePatternType](x.PatternType), ResourceName: is[string](x.ResourceName), Permission: is[kmsg.ACLPermissionType](x.Permission), Principal: is[string](x.Principal), Host: is[string](x.Host), Operation: is[kmsg.ACLOperation](x.Operation)}
@@ -2553,75 +971,22 @@ type _ map[metadata.ACLRecord]bool
 
 const _ = metadata.ACLVersion
 
-var _ func([]byte, metadata.Batch) []byte = metadata.AppendBatch
-var _ func([]byte, *metadata.Image) []byte = metadata.AppendSnapshot
 var _ func(*kmsg.Tags) (metadata.Token, bool) = metadata.AttachedToken
-
-func _(x *metadata.Batch) {
-	_ = metadata.Batch{BaseVersion: is[uint64](x.BaseVersion), Records: is[[]metadata.Record](x.Records)}
-}
-func _(x *metadata.Broker) {
-	_ = metadata.Broker{ID: is[int32](x.ID), Epoch: is[int64](x.Epoch), IncarnationID: is[metadata.UUID](x.IncarnationID), DirectoryID: is[metadata.UUID](x.DirectoryID), Host: is[string](x.Host), Port: is[int32](x.Port), Rack: is[string](x.Rack), ControllerAddress: is[string](x.ControllerAddress), Fenced: is[bool](x.Fenced), ShuttingDown: is[bool](x.ShuttingDown), Cordoned: is[bool](x.Cordoned), Features: is[[]metadata.FeatureRange](x.Features)}
-}
-
 var _ func(*metadata.Broker, string) (metadata.Endpoint, bool) = (*metadata.Broker).Endpoint
-var _ func(*metadata.Broker, *metadata.Broker) bool = (*metadata.Broker).Equal
 var _ func(*metadata.Broker, string) bool = (*metadata.Broker).Is
 var _ func(*metadata.Broker) bool = (*metadata.Broker).Serves
-var _ func(*metadata.Broker, string, int16) bool = (*metadata.Broker).Supports
-
-func _(x *metadata.BrokerRecord) { _ = metadata.BrokerRecord{Broker: is[metadata.Broker](x.Broker)} }
-func _(x *metadata.BrokerStateRecord) {
-	_ = metadata.BrokerStateRecord{ID: is[int32](x.ID), Epoch: is[int64](x.Epoch), Fenced: is[bool](x.Fenced), ShuttingDown: is[bool](x.ShuttingDown)}
-}
-
-type _ map[metadata.BrokerStateRecord]bool
-
-func _(x *metadata.Builder) { _ = metadata.Builder{} }
-
-var _ func(*metadata.Builder, metadata.Record) error = (*metadata.Builder).Apply
 var _ func(*metadata.Builder) *metadata.Image = (*metadata.Builder).Image
 var _ func([]byte) error = metadata.CheckEncoded
-
-func _(x *metadata.ClusterRecord) { _ = metadata.ClusterRecord{ClusterID: is[string](x.ClusterID)} }
-
-type _ map[metadata.ClusterRecord]bool
-
 var _ func(metadata.ACL, metadata.ACL) int = metadata.CompareACLs
 var _ func(metadata.ScramUser, metadata.ScramUser) int = metadata.CompareScramUsers
 
-func _(x *metadata.ConfigRecord) {
-	_ = metadata.ConfigRecord{Resource: is[metadata.ConfigResource](x.Resource), Key: is[string](x.Key), Value: is[string](x.Value), Remove: is[bool](x.Remove)}
-}
-
-type _ map[metadata.ConfigRecord]bool
-
-func _(x *metadata.ConfigResource) {
-	_ = metadata.ConfigResource{Type: is[int8](x.Type), Name: is[string](x.Name)}
-}
-
-type _ map[metadata.ConfigResource]bool
-
 const _ = metadata.Controls
-
-func _(x *metadata.CordonRecord) {
-	_ = metadata.CordonRecord{ID: is[int32](x.ID), Epoch: is[int64](x.Epoch), Cordoned: is[bool](x.Cordoned)}
-}
-
-type _ map[metadata.CordonRecord]bool
-
-var _ func([]byte) (metadata.Batch, error) = metadata.DecodeBatch
-var _ func([]byte) (*metadata.Image, error) = metadata.DecodeSnapshot
 
 func _(x *metadata.Delta) {
 	_ = metadata.Delta{Version: is[uint64](x.Version), Full: is[bool](x.Full), Cluster: is[bool](x.Cluster), Brokers: is[[]int32](x.Brokers), Topics: is[[]metadata.TopicDelta](x.Topics), Configs: is[[]metadata.ConfigResource](x.Configs), Features: is[bool](x.Features), Quotas: is[bool](x.Quotas), ACLs: is[bool](x.ACLs)}
 }
 
 const _ = metadata.DialsOut
-
-var _ func(*metadata.Image, *metadata.Image) *metadata.Delta = metadata.Diff
-
-const _ = metadata.EligibleLeaderReplicas
 
 func _(x *metadata.Endpoint) {
 	_ = metadata.Endpoint{Listener: is[string](x.Listener), Host: is[string](x.Host), Port: is[int32](x.Port), Protocol: is[int16](x.Protocol)}
@@ -2630,42 +995,12 @@ func _(x *metadata.Endpoint) {
 type _ map[metadata.Endpoint]bool
 
 var _ func(metadata.Endpoint) metadata.FeatureRange = (metadata.Endpoint).Range
-var _ *error = &metadata.ErrCorrupt
-var _ *error = &metadata.ErrInconsistent
-var _ *error = &metadata.ErrStale
-var _ *error = &metadata.ErrUnknown
-
-func _(x *metadata.Feature) {
-	_ = metadata.Feature{Name: is[string](x.Name), Min: is[int16](x.Min), Max: is[int16](x.Max), Initial: is[int16](x.Initial)}
-}
-
-type _ map[metadata.Feature]bool
-
-func _(x *metadata.FeatureRange) {
-	_ = metadata.FeatureRange{Name: is[string](x.Name), Min: is[int16](x.Min), Max: is[int16](x.Max)}
-}
-
-type _ map[metadata.FeatureRange]bool
-
-func _(x *metadata.FeatureRecord) {
-	_ = metadata.FeatureRecord{Name: is[string](x.Name), Level: is[int16](x.Level)}
-}
-
-type _ map[metadata.FeatureRecord]bool
-
-var _ *[]metadata.Feature = &metadata.Features
 var _ func(metadata.UUID) string = metadata.FormatID
-
-const _ = metadata.GroupVersion
 
 func _(x *metadata.Image) {
 	_ = metadata.Image{Version: is[uint64](x.Version), ClusterID: is[string](x.ClusterID), Brokers: is[map[int32]*metadata.Broker](x.Brokers), Topics: is[map[string]*metadata.Topic](x.Topics), TopicsByID: is[map[metadata.UUID]*metadata.Topic](x.TopicsByID), Configs: is[map[metadata.ConfigResource]map[string]string](x.Configs), Features: is[map[string]int16](x.Features), Quotas: is[map[metadata.QuotaEntity]metadata.Quotas](x.Quotas), Scram: is[map[metadata.ScramUser]*metadata.ScramCredential](x.Scram), ACLs: is[[]metadata.ACL](x.ACLs), Voters: is[[]int32](x.Voters), NextProducerID: is[int64](x.NextProducerID)}
 }
 
-var _ func(*metadata.Image, int32) bool = (*metadata.Image).Active
-var _ func(*metadata.Image, int32) bool = (*metadata.Image).Alive
-var _ func(*metadata.Image, metadata.Batch) (*metadata.Image, *metadata.Delta, error) = (*metadata.Image).Apply
-var _ func(*metadata.Image, string) int16 = (*metadata.Image).FeatureLevel
 var _ func(*metadata.Image, metadata.ACL) bool = (*metadata.Image).HasACL
 var _ func(*metadata.Image) int16 = (*metadata.Image).Level
 var _ func(*metadata.Image) int = (*metadata.Image).Servers
@@ -2680,102 +1015,15 @@ var _ func(int16, int16) []string = metadata.LevelBrings
 var _ func(int16) string = metadata.LevelName
 var _ func(string) int16 = metadata.LevelNamed
 
-const _ = metadata.MaxBatchBytes
 const _ = metadata.MetadataVersion
 
-var _ func(*metadata.Image) *metadata.Builder = metadata.NewBuilder
-var _ func() *metadata.Image = metadata.NewImage
 var _ func() int16 = metadata.NewestLevel
 
-const _ int32 = metadata.NoLeader
 const _ = metadata.OnlyController
 
 var _ func(string) (metadata.UUID, error) = metadata.ParseID
-
-func _(x *metadata.Partition) {
-	_ = metadata.Partition{Replicas: is[[]int32](x.Replicas), Adding: is[[]int32](x.Adding), Removing: is[[]int32](x.Removing), ISR: is[[]int32](x.ISR), ELR: is[[]int32](x.ELR), LastKnownLeader: is[int32](x.LastKnownLeader), Leader: is[int32](x.Leader), LeaderEpoch: is[int32](x.LeaderEpoch), PartitionEpoch: is[int32](x.PartitionEpoch)}
-}
-
-var _ func(*metadata.Partition, *metadata.Partition) bool = (*metadata.Partition).Equal
 var _ func(*metadata.Partition) bool = (*metadata.Partition).Reassigning
-
-func _(x *metadata.PartitionRecord) {
-	_ = metadata.PartitionRecord{TopicID: is[metadata.UUID](x.TopicID), Index: is[int32](x.Index), Partition: is[metadata.Partition](x.Partition)}
-}
-func _(x *metadata.ProducerIDsRecord) { _ = metadata.ProducerIDsRecord{Next: is[int64](x.Next)} }
-
-type _ map[metadata.ProducerIDsRecord]bool
-
-const _ metadata.QuotaKind = metadata.QuotaAbsent
-const _ metadata.QuotaKind = metadata.QuotaDefault
-
-func _(x *metadata.QuotaEntity) {
-	_ = metadata.QuotaEntity{User: is[metadata.QuotaName](x.User), ClientID: is[metadata.QuotaName](x.ClientID), IP: is[metadata.QuotaName](x.IP)}
-}
-
-type _ map[metadata.QuotaEntity]bool
-
-func _(x metadata.QuotaKind) metadata.QuotaKind { return metadata.QuotaKind((int8)(x)) }
-
-type _ map[metadata.QuotaKind]bool
-
-func _(x *metadata.QuotaName) {
-	_ = metadata.QuotaName{Kind: is[metadata.QuotaKind](x.Kind), Name: is[string](x.Name)}
-}
-
-type _ map[metadata.QuotaName]bool
-
-const _ metadata.QuotaKind = metadata.QuotaNamed
-
-func _(x *metadata.QuotaRecord) {
-	_ = metadata.QuotaRecord{Entity: is[metadata.QuotaEntity](x.Entity), Key: is[string](x.Key), Value: is[float64](x.Value), Remove: is[bool](x.Remove)}
-}
-
-type _ map[metadata.QuotaRecord]bool
-
-func _(x metadata.Quotas) metadata.Quotas { return metadata.Quotas((map[string]float64)(x)) }
-
-var _ interface{} = (metadata.Record)(nil)
 var _ func(metadata.Record) int16 = metadata.RecordLevel
-
-func _(x *metadata.RemoveBrokerRecord) {
-	_ = metadata.RemoveBrokerRecord{ID: is[int32](x.ID), Epoch: is[int64](x.Epoch)}
-}
-
-type _ map[metadata.RemoveBrokerRecord]bool
-
-func _(x *metadata.RemoveTopicRecord) { _ = metadata.RemoveTopicRecord{ID: is[metadata.UUID](x.ID)} }
-
-type _ map[metadata.RemoveTopicRecord]bool
-
-const _ int8 = metadata.ResourceBroker
-const _ int8 = metadata.ResourceClientMetrics
-const _ int8 = metadata.ResourceGroup
-const _ int8 = metadata.ResourceTopic
-
-func _(x *metadata.ScramCredential) {
-	_ = metadata.ScramCredential{Salt: is[[]byte](x.Salt), StoredKey: is[[]byte](x.StoredKey), ServerKey: is[[]byte](x.ServerKey), Iterations: is[int32](x.Iterations)}
-}
-
-var _ *[]int8 = &metadata.ScramMechanisms
-
-func _(x *metadata.ScramRecord) {
-	_ = metadata.ScramRecord{User: is[metadata.ScramUser](x.User), Credential: is[metadata.ScramCredential](x.Credential), Remove: is[bool](x.Remove)}
-}
-
-const _ int8 = metadata.ScramSHA256
-const _ int8 = metadata.ScramSHA512
-
-func _(x *metadata.ScramUser) {
-	_ = metadata.ScramUser{Name: is[string](x.Name), Mechanism: is[int8](x.Mechanism)}
-}
-
-type _ map[metadata.ScramUser]bool
-
-const _ = metadata.ShareVersion
-const _ = metadata.StreamsVersion
-
-var _ func() []metadata.FeatureRange = metadata.SupportedFeatures
 
 func _(x *metadata.Token) {
 	_ = metadata.Token{ID: is[string](x.ID), Owner: is[string](x.Owner), Requester: is[string](x.Requester), Renewers: is[[]string](x.Renewers), IssuedMs: is[int64](x.IssuedMs), ExpiresMs: is[int64](x.ExpiresMs), MaxMs: is[int64](x.MaxMs)}
@@ -2785,40 +1033,15 @@ var _ func(metadata.Token, *kmsg.Tags) = (metadata.Token).Attach
 var _ func(metadata.Token, time.Time) bool = (metadata.Token).Expired
 var _ func(metadata.Token, string) bool = (metadata.Token).IsOf
 var _ func(metadata.Token, bool) *metadata.ConfigRecord = (metadata.Token).Record
-
-func _(x *metadata.Topic) {
-	_ = metadata.Topic{ID: is[metadata.UUID](x.ID), Name: is[string](x.Name), Partitions: is[[]*metadata.Partition](x.Partitions)}
-}
-
-var _ func(*metadata.Topic, int32) *metadata.Partition = (*metadata.Topic).Partition
-
-func _(x *metadata.TopicDelta) {
-	_ = metadata.TopicDelta{ID: is[metadata.UUID](x.ID), Name: is[string](x.Name), Created: is[bool](x.Created), Deleted: is[bool](x.Deleted), Partitions: is[[]int32](x.Partitions)}
-}
-func _(x *metadata.TopicRecord) {
-	_ = metadata.TopicRecord{ID: is[metadata.UUID](x.ID), Name: is[string](x.Name)}
-}
-
-type _ map[metadata.TopicRecord]bool
-
-const _ = metadata.TransactionVersion
-
-func _(x metadata.UUID) metadata.UUID { return metadata.UUID(([16]byte)(x)) }
-
-type _ map[metadata.UUID]bool
-
 var _ func(metadata.UUID) int = (metadata.UUID).ClockSequence
 var _ func(metadata.UUID) uuid.Domain = (metadata.UUID).Domain
 var _ func(metadata.UUID) uint32 = (metadata.UUID).ID
 var _ func(metadata.UUID) ([]byte, error) = (metadata.UUID).MarshalBinary
 var _ func(metadata.UUID) ([]byte, error) = (metadata.UUID).MarshalText
 var _ func(metadata.UUID) []byte = (metadata.UUID).NodeID
-var _ func(*metadata.UUID, interface{}) error = (*metadata.UUID).Scan
 var _ func(metadata.UUID) string = (metadata.UUID).String
 var _ func(metadata.UUID) uuid.Time = (metadata.UUID).Time
 var _ func(metadata.UUID) string = (metadata.UUID).URN
-var _ func(*metadata.UUID, []byte) error = (*metadata.UUID).UnmarshalBinary
-var _ func(*metadata.UUID, []byte) error = (*metadata.UUID).UnmarshalText
 var _ func(metadata.UUID) (driver.Value, error) = (metadata.UUID).Value
 var _ func(metadata.UUID) uuid.Variant = (metadata.UUID).Variant
 var _ func(metadata.UUID) uuid.Version = (metadata.UUID).Version
@@ -2947,65 +1170,15 @@ var _ exporter.Node = (interface {
 	Metrics() []metrics.Series
 	Unready() error
 })(nil)
-
-func _(x *quota.Config) {
-	_ = quota.Config{Samples: is[int](x.Samples), Window: is[time.Duration](x.Window), MutationSamples: is[int](x.MutationSamples), MutationWindow: is[time.Duration](x.MutationWindow)}
-}
-
-type _ map[quota.Config]bool
-
-const _ quota.Kind = quota.Connections
-const _ quota.Kind = quota.FetchBytes
-
-func _(x quota.Kind) quota.Kind { return quota.Kind((int8)(x)) }
-
-type _ map[quota.Kind]bool
-
-func _(x *quota.Manager) { _ = quota.Manager{} }
-
-var _ func(*quota.Manager, time.Time) time.Duration = (*quota.Manager).Accept
-var _ func(*quota.Manager, *metadata.Image, *metadata.Delta) = (*quota.Manager).Apply
-var _ func(*quota.Manager, string, time.Time) time.Duration = (*quota.Manager).Connection
-var _ func(*quota.Manager, quota.Who) int = (*quota.Manager).FetchBytesMax
 var _ func(*quota.Manager) bool = (*quota.Manager).Limits
 var _ func(*quota.Manager, quota.Who) bool = (*quota.Manager).LimitsMutations
-var _ func(*quota.Manager, quota.Who, int, bool, time.Time) (bool, time.Duration) = (*quota.Manager).Mutate
 var _ func(*quota.Manager, quota.Who, []int, bool, time.Time) (int, time.Duration) = (*quota.Manager).MutateAll
-var _ func(*quota.Manager, quota.Kind, quota.Who, float64, time.Time) time.Duration = (*quota.Manager).Record
-var _ func(*quota.Manager, int) = (*quota.Manager).SetAcceptRate
-
-const _ quota.Kind = quota.Mutations
-
-var _ func(quota.Config) *quota.Manager = quota.New
-var _ func(int, time.Duration) *quota.Throttle = quota.NewThrottle
-
-const _ quota.Kind = quota.ProduceBytes
-const _ quota.Kind = quota.RequestPercent
-
-func _(x *quota.Throttle) { _ = quota.Throttle{} }
-
-type _ map[quota.Throttle]bool
-
-var _ func(*quota.Throttle, int, time.Time) = (*quota.Throttle).Record
-var _ func(*quota.Throttle, int64) = (*quota.Throttle).SetLimit
-var _ func(*quota.Throttle, time.Time) time.Duration = (*quota.Throttle).Wait
-
-func _(x *quota.Who) { _ = quota.Who{User: is[string](x.User), ClientID: is[string](x.ClientID)} }
-
-type _ map[quota.Who]bool
-
-var _ func(int32, int32) int32 = record.AddSequence
-
-func _(x record.Batch) record.Batch { return record.Batch(([]byte)(x)) }
-
 var _ func(record.Batch) int16 = (record.Batch).Attributes
 var _ func(record.Batch) int64 = (record.Batch).BaseOffset
 var _ func(record.Batch) int32 = (record.Batch).BaseSequence
 var _ func(record.Batch) int64 = (record.Batch).BaseTimestamp
-var _ func(record.Batch, int) ([]byte, error) = (record.Batch).Body
 var _ func(record.Batch) uint32 = (record.Batch).CRC
 var _ func(record.Batch) record.Codec = (record.Batch).Codec
-var _ func(record.Batch, []record.Record, int64) (record.Batch, error) = (record.Batch).Compacted
 var _ func(record.Batch) (int64, bool) = (record.Batch).DeleteHorizonMs
 var _ func(record.Batch) int64 = (record.Batch).FirstTimestamp
 var _ func(record.Batch, int) (record.Contents, error) = (record.Batch).Inspect
@@ -3024,48 +1197,17 @@ var _ func(record.Batch) int32 = (record.Batch).NumRecords
 var _ func(record.Batch) int32 = (record.Batch).PartitionLeaderEpoch
 var _ func(record.Batch) int16 = (record.Batch).ProducerEpoch
 var _ func(record.Batch) int64 = (record.Batch).ProducerID
-var _ func(record.Batch, record.Compression, []byte) (record.Batch, error) = (record.Batch).Recompressed
-var _ func(record.Batch, int) iter.Seq2[record.Record, error] = (record.Batch).Records
-var _ func(record.Batch, []byte) iter.Seq2[record.Record, error] = (record.Batch).RecordsIn
-var _ func(record.Batch, int64) = (record.Batch).SetBaseOffset
 var _ func(record.Batch) = (record.Batch).SetCreateTime
-var _ func(record.Batch, int64) = (record.Batch).SetLogAppendTime
 var _ func(record.Batch, int64) = (record.Batch).SetMaxTimestamp
-var _ func(record.Batch, int32) = (record.Batch).SetPartitionLeaderEpoch
 var _ func(record.Batch, int64) = (record.Batch).SetProducerID
 var _ func(record.Batch) int = (record.Batch).Size
-var _ func(record.Batch, int) iter.Seq2[record.Stamp, error] = (record.Batch).Stamps
 var _ func(record.Batch) record.TimestampType = (record.Batch).TimestampType
 var _ func(record.Batch) error = (record.Batch).Validate
 var _ func(record.Batch) error = (record.Batch).Verify
-
-func _(x *record.Builder) {
-	_ = record.Builder{BaseOffset: is[int64](x.BaseOffset), PartitionLeaderEpoch: is[int32](x.PartitionLeaderEpoch), Codec: is[record.Codec](x.Codec), Xerial: is[bool](x.Xerial), TimestampType: is[record.TimestampType](x.TimestampType), Transactional: is[bool](x.Transactional), Control: is[bool](x.Control), ProducerID: is[int64](x.ProducerID), ProducerEpoch: is[int16](x.ProducerEpoch), BaseSequence: is[int32](x.BaseSequence)}
-}
-
-var _ func(*record.Builder, record.Record) = (*record.Builder).Append
-var _ func(*record.Builder, record.Record) = (*record.Builder).AppendAt
 var _ func(*record.Builder) (record.Batch, error) = (*record.Builder).Build
 var _ func(*record.Builder) int = (*record.Builder).Len
-var _ func([]byte) error = record.CheckBeginning
-
-func _(x record.Codec) record.Codec { return record.Codec((int8)(x)) }
-
-type _ map[record.Codec]bool
-
 var _ func(record.Codec) bool = (record.Codec).Known
 var _ func(record.Codec) string = (record.Codec).String
-var _ func(record.Codec, []byte, []byte) ([]byte, error) = record.Compress
-var _ func([]byte, []byte) []byte = record.CompressXerial
-
-func _(x *record.Compression) {
-	_ = record.Compression{Codec: is[record.Codec](x.Codec), Level: is[int](x.Level)}
-}
-
-type _ map[record.Compression]bool
-
-var _ func(record.Compression, []byte, []byte) ([]byte, error) = (record.Compression).Append
-var _ func(record.Codec) record.Compression = record.CompressionOf
 
 func _(x *record.Contents) {
 	_ = record.Contents{MaxTimestamp: is[int64](x.MaxTimestamp), MinTimestamp: is[int64](x.MinTimestamp), Keyless: is[bool](x.Keyless), Consecutive: is[bool](x.Consecutive)}
@@ -3073,126 +1215,11 @@ func _(x *record.Contents) {
 
 type _ map[record.Contents]bool
 
-const _ record.ControlType = record.ControlAbort
-const _ record.ControlType = record.ControlCommit
-
-func _(x record.ControlType) record.ControlType { return record.ControlType((int16)(x)) }
-
-type _ map[record.ControlType]bool
-
-const _ record.TimestampType = record.CreateTime
-
-var _ func(record.Codec, []byte, int) ([]byte, error) = record.Decompress
-var _ *error = &record.ErrCorrupt
-var _ *error = &record.ErrInvalid
-var _ *error = &record.ErrTooLarge
-var _ *error = &record.ErrTruncated
-var _ *error = &record.ErrUnsupportedCodec
-var _ *error = &record.ErrUnsupportedMagic
-
-const _ record.Codec = record.Gzip
-
-func _(x *record.Header) { _ = record.Header{Key: is[string](x.Key), Value: is[[]byte](x.Value)} }
-
-const _ = record.HeaderSize
-const _ record.Codec = record.LZ4
-const _ record.TimestampType = record.LogAppendTime
-const _ = record.LogOverhead
-const _ = record.Magic
-
-func _(x *record.Marker) {
-	_ = record.Marker{Type: is[record.ControlType](x.Type), CoordinatorEpoch: is[int32](x.CoordinatorEpoch)}
-}
-
-type _ map[record.Marker]bool
-
-var _ func(record.Marker, int64, int16, int64) (record.Batch, error) = record.MarkerBatch
-var _ func() *record.Builder = record.NewBuilder
-
-const _ int64 = record.NoDeleteHorizon
-const _ int16 = record.NoProducerEpoch
-const _ int64 = record.NoProducerID
-const _ int32 = record.NoSequence
-const _ int64 = record.NoTimestamp
-const _ record.Codec = record.None
-
-var _ func(record.Record) (record.Marker, bool, error) = record.ParseMarker
-var _ func([]byte) (int, error) = record.PeekSize
-
-func _(x *record.Record) {
-	_ = record.Record{Offset: is[int64](x.Offset), Timestamp: is[int64](x.Timestamp), Attributes: is[int8](x.Attributes), Key: is[[]byte](x.Key), Value: is[[]byte](x.Value), Headers: is[[]record.Header](x.Headers)}
-}
-
-const _ record.Codec = record.Snappy
-
-var _ func([]byte) (record.Batch, []byte, error) = record.Split
-
-func _(x *record.Stamp) {
-	_ = record.Stamp{Offset: is[int64](x.Offset), Timestamp: is[int64](x.Timestamp)}
-}
-
-type _ map[record.Stamp]bool
-
-var _ func(int32, int32) int32 = record.SubSequence
-
-func _(x record.TimestampType) record.TimestampType { return record.TimestampType((int8)(x)) }
-
-type _ map[record.TimestampType]bool
-
-const _ record.Codec = record.Zstd
-
 func _(x *replica.AppendResult) {
 	_ = replica.AppendResult{AppendInfo: is[commitlog.AppendInfo](x.AppendInfo), Err: is[error](x.Err), InvalidRecords: is[*commitlog.InvalidRecordsError](x.InvalidRecords), Reason: is[string](x.Reason), CurrentLeaderID: is[int32](x.CurrentLeaderID), CurrentLeaderEpoch: is[int32](x.CurrentLeaderEpoch)}
 }
 
-type _ map[replica.AppendResult]bool
-
-func _(x *replica.CheckpointEntry) {
-	_ = replica.CheckpointEntry{Topic: is[string](x.Topic), Index: is[int32](x.Index), Offset: is[int64](x.Offset)}
-}
-
-type _ map[replica.CheckpointEntry]bool
-
-func _(x *replica.CleanerConfig) {
-	_ = replica.CleanerConfig{Disabled: is[bool](x.Disabled), Threads: is[int](x.Threads), DedupeBytes: is[int64](x.DedupeBytes), LoadFactor: is[float64](x.LoadFactor), BufferBytes: is[int](x.BufferBytes), BytesPerSecond: is[float64](x.BytesPerSecond), Backoff: is[time.Duration](x.Backoff)}
-}
-
-type _ map[replica.CleanerConfig]bool
-
-const _ replica.Isolation = replica.Committed
-
-var _ interface {
-	BrokerEpoch() int64
-	InSession() bool
-	Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-} = (replica.Controller)(nil)
-var _ replica.Controller = (interface {
-	BrokerEpoch() int64
-	InSession() bool
-	Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-})(nil)
-var _ func([]byte) ([]replica.CheckpointEntry, error) = replica.DecodeCheckpoint
-var _ func([]byte) (metadata.UUID, error) = replica.DecodePartitionMetadata
-
-func _(x *replica.DeleteResult) {
-	_ = replica.DeleteResult{LowWatermark: is[int64](x.LowWatermark), Err: is[error](x.Err)}
-}
-
-type _ map[replica.DeleteResult]bool
-
-const _ = replica.DeleteToHighWatermark
-
-func _(x *replica.DirState) {
-	_ = replica.DirState{Path: is[string](x.Path), Failed: is[bool](x.Failed), Cordoned: is[bool](x.Cordoned), Replicas: is[[]replica.ReplicaSize](x.Replicas), TotalBytes: is[int64](x.TotalBytes), UsableBytes: is[int64](x.UsableBytes)}
-}
-
 var _ *error = &replica.ErrTwoCopies
-
-func _(x *replica.FetchRequest) {
-	_ = replica.FetchRequest{Offset: is[int64](x.Offset), CurrentLeaderEpoch: is[int32](x.CurrentLeaderEpoch), LastFetchedEpoch: is[int32](x.LastFetchedEpoch), LogStartOffset: is[int64](x.LogStartOffset), MaxBytes: is[int](x.MaxBytes), AtLeastOne: is[bool](x.AtLeastOne), Isolation: is[replica.Isolation](x.Isolation), ReplicaID: is[int32](x.ReplicaID), ReplicaEpoch: is[int64](x.ReplicaEpoch), Again: is[bool](x.Again), Rack: is[string](x.Rack), AllowFollower: is[bool](x.AllowFollower)}
-}
-
-type _ map[replica.FetchRequest]bool
 
 func _(x *replica.FetchResult) {
 	_ = replica.FetchResult{Slice: is[wire.Slice](x.Slice), NextOffset: is[int64](x.NextOffset), HighWatermark: is[int64](x.HighWatermark), LastStableOffset: is[int64](x.LastStableOffset), LogStartOffset: is[int64](x.LogStartOffset), AbortedTxns: is[[]commitlog.AbortedTxn](x.AbortedTxns), DivergingEpoch: is[*wire.EpochEndOffset](x.DivergingEpoch), PreferredReadReplica: is[int32](x.PreferredReadReplica), Traffic: is[*metrics.TopicTraffic](x.Traffic), Throttled: is[bool](x.Throttled), Err: is[error](x.Err), CurrentLeaderID: is[int32](x.CurrentLeaderID), CurrentLeaderEpoch: is[int32](x.CurrentLeaderEpoch)}
@@ -3200,39 +1227,18 @@ func _(x *replica.FetchResult) {
 
 var _ *metadata.UUID = &replica.FullDirectory
 
-const _ replica.Isolation = replica.HighWatermark
-
-func _(x replica.Isolation) replica.Isolation { return replica.Isolation((int8)(x)) }
-
-type _ map[replica.Isolation]bool
-
 func _(x *replica.LogDir) {
 	_ = replica.LogDir{Path: is[string](x.Path), ID: is[metadata.UUID](x.ID), Err: is[error](x.Err), Returned: is[bool](x.Returned), Reserve: is[*room.Reserve](x.Reserve), Vital: is[bool](x.Vital)}
 }
 
-type _ map[replica.LogDir]bool
-
-const _ replica.Isolation = replica.LogEnd
-
-var _ *metadata.UUID = &replica.LostDirectory
-
-func _(x *replica.Manager) { _ = replica.Manager{} }
-
-var _ func(*replica.Manager, *metadata.Image, *metadata.Delta) = (*replica.Manager).Apply
 var _ func(*replica.Manager) error = (*replica.Manager).Close
 var _ func(*replica.Manager) bool = (*replica.Manager).ClosedWhole
-var _ func(*replica.Manager, []string) = (*replica.Manager).Cordon
 var _ func(*replica.Manager) []replica.DirState = (*replica.Manager).Dirs
 var _ func(*replica.Manager, func(replica.Status)) = (*replica.Manager).EachStatus
-var _ func(*replica.Manager, string, int32, string) error = (*replica.Manager).MoveReplica
-var _ func(*replica.Manager, metadata.UUID, int32) (*replica.Partition, error) = (*replica.Manager).Partition
-var _ func(*replica.Manager, string, int32) (*replica.Partition, error) = (*replica.Manager).PartitionByName
 var _ func(*replica.Manager) []*replica.Partition = (*replica.Manager).Partitions
 var _ func(*replica.Manager) <-chan struct{} = (*replica.Manager).Ready
-var _ func(*replica.Manager, replica.CleanerConfig) = (*replica.Manager).SetCleaner
 var _ func(*replica.Manager, config.Cleaner) = (*replica.Manager).SetCompaction
 var _ func(*replica.Manager, int64) = (*replica.Manager).SetEveningRate
-var _ func(*replica.Manager, int64, int64, int64) = (*replica.Manager).SetLimits
 
 func _(x *replica.ManagerConfig) {
 	_ = replica.ManagerConfig{NodeID: is[int32](x.NodeID), Disk: is[env.Disk](x.Disk), Dirs: is[[]replica.LogDir](x.Dirs), Net: is[env.Net](x.Net), Logger: is[*slog.Logger](x.Logger), Controller: is[replica.Controller](x.Controller), TopicSettings: is[func(img *metadata.Image, topic string) replica.TopicSettings](x.TopicSettings), Complete: is[func(img *metadata.Image) bool](x.Complete), Intact: is[bool](x.Intact), Missing: is[[]string](x.Missing), OnStorageFailure: is[func(err error)](x.OnStorageFailure), OpenFiles: is[*commitlog.Files](x.OpenFiles), Traffic: is[*metrics.Traffic](x.Traffic), Replicas: is[config.Replicas](x.Replicas), Compaction: is[config.Cleaner](x.Compaction), RackAwareReads: is[bool](x.RackAwareReads), ReplicaLagTimeMax: is[time.Duration](x.ReplicaLagTimeMax), FetchWaitMax: is[time.Duration](x.FetchWaitMax), FetchBackoff: is[time.Duration](x.FetchBackoff), SocketTimeout: is[time.Duration](x.SocketTimeout), FetchMinBytes: is[int32](x.FetchMinBytes), FetchMaxBytes: is[int32](x.FetchMaxBytes), FetchResponseMaxBytes: is[int32](x.FetchResponseMaxBytes), CheckpointInterval: is[time.Duration](x.CheckpointInterval), RetentionCheckInterval: is[time.Duration](x.RetentionCheckInterval), InitialTaskDelay: is[time.Duration](x.InitialTaskDelay), DirFailureTimeout: is[time.Duration](x.DirFailureTimeout), OpenParallelism: is[int](x.OpenParallelism), MoveParallelism: is[int](x.MoveParallelism), Replication: is[replica.Windows](x.Replication), Moves: is[replica.Windows](x.Moves), Cleaner: is[replica.CleanerConfig](x.Cleaner)}
@@ -3241,59 +1247,25 @@ func _(x *replica.Mirrored) {
 	_ = replica.Mirrored{Batches: is[[]byte](x.Batches), After: is[int64](x.After), Start: is[int64](x.Start)}
 }
 
-var _ func(replica.ManagerConfig) (*replica.Manager, error) = replica.NewManager
-var _ func() *replica.Waiter = replica.NewWaiter
-
 const _ = replica.NoRecord
 
-func _(x *replica.OffsetAtTime) {
-	_ = replica.OffsetAtTime{Offset: is[int64](x.Offset), Timestamp: is[int64](x.Timestamp), LeaderEpoch: is[int32](x.LeaderEpoch)}
-}
-
-type _ map[replica.OffsetAtTime]bool
-
-func _(x *replica.Partition) { _ = replica.Partition{} }
-
-var _ func(*replica.Partition, []byte, int16, func(replica.AppendResult)) *replica.PendingAppend = (*replica.Partition).Append
 var _ func(*replica.Partition, []replica.Produced, int16) = (*replica.Partition).AppendEach
-var _ func(*replica.Partition, []byte, int32, commitlog.Guard, func(replica.AppendResult)) *replica.PendingAppend = (*replica.Partition).AppendInEpoch
-var _ func(*replica.Partition, []byte, bool, func(replica.AppendResult)) *replica.PendingAppend = (*replica.Partition).AppendMarker
-var _ func(*replica.Partition, []byte, bool, int32, func(replica.AppendResult)) *replica.PendingAppend = (*replica.Partition).AppendMarkerInEpoch
 var _ func(*replica.Partition, replica.Mirrored, func(replica.AppendResult)) *replica.PendingAppend = (*replica.Partition).AppendMirrored
-var _ func(*replica.Partition, []byte, int16, commitlog.Guard, func(replica.AppendResult)) *replica.PendingAppend = (*replica.Partition).AppendVerified
-var _ func(*replica.Partition, int64, int16) (commitlog.Guard, bool, error) = (*replica.Partition).BeginVerification
-var _ func(*replica.Partition, int64, func(replica.DeleteResult)) *replica.PendingAppend = (*replica.Partition).DeleteRecords
 var _ func(*replica.Partition, int64, int16, int32) = (*replica.Partition).ExpectSequence
-var _ func(*replica.Partition, replica.FetchRequest) replica.FetchResult = (*replica.Partition).Fetch
 var _ func(*replica.Partition) int64 = (*replica.Partition).HighWatermark
 var _ func(*replica.Partition) int32 = (*replica.Partition).Index
 var _ func(*replica.Partition) (int32, int32) = (*replica.Partition).LeaderAndEpoch
-var _ func(*replica.Partition, int32, replica.Isolation, int64) (replica.OffsetAtTime, error) = (*replica.Partition).ListOffset
 var _ func(*replica.Partition) *commitlog.Log = (*replica.Partition).Log
 var _ func(*replica.Partition, []int64) []int64 = (*replica.Partition).NextTimes
-var _ func(*replica.Partition, int32, int32) (wire.EpochEndOffset, error) = (*replica.Partition).OffsetForLeaderEpoch
 var _ func(*replica.Partition) ([]commitlog.ProducerInfo, error) = (*replica.Partition).Producers
 var _ func(*replica.Partition) string = (*replica.Partition).String
 var _ func(*replica.Partition) string = (*replica.Partition).Topic
 var _ func(*replica.Partition) metadata.UUID = (*replica.Partition).TopicID
-var _ func(*replica.Partition, *replica.Waiter, replica.Isolation, int64) *replica.Watch = (*replica.Partition).Watch
-
-func _(x *replica.PendingAppend) { _ = replica.PendingAppend{} }
-
 var _ func(*replica.PendingAppend) = (*replica.PendingAppend).Expire
 
 func _(x *replica.Produced) {
 	_ = replica.Produced{Batches: is[[]byte](x.Batches), Done: is[func(replica.AppendResult)](x.Done), Pending: is[*replica.PendingAppend](x.Pending)}
 }
-func _(x replica.ReplicaList) replica.ReplicaList { return replica.ReplicaList((string)(x)) }
-
-type _ map[replica.ReplicaList]bool
-
-func _(x *replica.ReplicaSize) {
-	_ = replica.ReplicaSize{Topic: is[string](x.Topic), Index: is[int32](x.Index), Bytes: is[int64](x.Bytes), OffsetLag: is[int64](x.OffsetLag), Future: is[bool](x.Future)}
-}
-
-type _ map[replica.ReplicaSize]bool
 
 var _ func(config.Topic) replica.TopicSettings = replica.SettingsOf
 
@@ -3304,41 +1276,13 @@ func _(x *replica.Status) {
 type _ map[replica.Status]bool
 
 const _ int64 = replica.TimeUnknown
-const _ = replica.TimestampEarliest
-const _ = replica.TimestampEarliestLocal
-const _ = replica.TimestampEarliestPendingUpload
-const _ = replica.TimestampLatest
-const _ = replica.TimestampLatestTiered
-const _ = replica.TimestampMax
-
-func _(x *replica.TopicRetention) {
-	_ = replica.TopicRetention{Delete: is[bool](x.Delete), Limits: is[cleaner.Retention](x.Limits), Compaction: is[cleaner.Policy](x.Compaction)}
-}
-
-type _ map[replica.TopicRetention]bool
 
 func _(x *replica.TopicSettings) {
 	_ = replica.TopicSettings{Log: is[commitlog.Config](x.Log), MinInsyncReplicas: is[int](x.MinInsyncReplicas), Retention: is[replica.TopicRetention](x.Retention), LeaderThrottled: is[replica.ReplicaList](x.LeaderThrottled), FollowerThrottled: is[replica.ReplicaList](x.FollowerThrottled), Moving: is[replica.ReplicaList](x.Moving), Mirror: is[bool](x.Mirror)}
 }
 
-type _ map[replica.TopicSettings]bool
-
-func _(x *replica.Waiter) { _ = replica.Waiter{C: is[chan struct{}](x.C)} }
-
-type _ map[replica.Waiter]bool
-
-func _(x *replica.Watch) { _ = replica.Watch{} }
-
-type _ map[replica.Watch]bool
-
 var _ func(*replica.Watch) bool = (*replica.Watch).Fired
 var _ func(*replica.Watch) bool = (*replica.Watch).Unwatch
-
-func _(x *replica.Windows) {
-	_ = replica.Windows{Samples: is[int](x.Samples), Length: is[time.Duration](x.Length)}
-}
-
-type _ map[replica.Windows]bool
 
 func _(x *sasl.Account) {
 	_ = sasl.Account{Credential: is[sasl.Credential](x.Credential), Identity: is[sasl.Identity](x.Identity)}
@@ -3477,319 +1421,49 @@ type _ map[tlstest.Identity]bool
 var _ func(tlstest.Identity) string = (tlstest.Identity).CertificatePEM
 var _ func(tlstest.Identity) string = (tlstest.Identity).KeyPEM
 var _ func(testing.TB) *tlstest.Authority = tlstest.New
-var _ *server.Principal = &server.Anonymous
 
 func _(x *server.Authentication) {
 	_ = server.Authentication{Mechanisms: is[[]sasl.Mechanism](x.Mechanisms), FrameBytesMax: is[int](x.FrameBytesMax), FailureDelay: is[time.Duration](x.FailureDelay)}
 }
-func _(x *server.Call) {
-	_ = server.Call{Header: is[wire.Header](x.Header), Request: is[kmsg.Request](x.Request), Peer: is[*server.Peer](x.Peer)}
-}
 
-var _ func(*server.Call, error) = (*server.Call).Disconnect
 var _ func(*server.Call) *server.Call = (*server.Call).Following
-var _ func(*server.Call, time.Duration) = (*server.Call).Mute
 var _ func(*server.Call) = (*server.Call).NoReply
 var _ func(*server.Call) = (*server.Call).Release
-var _ func(*server.Call, wire.Response) = (*server.Call).Reply
 
 func _(x *server.Config) {
 	_ = server.Config{Net: is[env.Net](x.Net), Address: is[string](x.Address), ListenerName: is[string](x.ListenerName), Handler: is[server.Handler](x.Handler), Versions: is[*wire.Registry](x.Versions), Logger: is[*slog.Logger](x.Logger), Requests: is[*metrics.Requests](x.Requests), Authentication: is[*server.Authentication](x.Authentication), Budget: is[*wire.Budget](x.Budget), NodeBudget: is[*wire.Budget](x.NodeBudget), FrameBytesMax: is[int](x.FrameBytesMax), ConnectionsMax: is[int](x.ConnectionsMax), ConnectionsPerIPMax: is[int](x.ConnectionsPerIPMax), Detain: is[func(ip string) time.Duration](x.Detain), Pace: is[func() time.Duration](x.Pace), IdleMax: is[time.Duration](x.IdleMax), InFlightMax: is[int](x.InFlightMax), QueuedBytesMax: is[int](x.QueuedBytesMax), DrainMax: is[time.Duration](x.DrainMax), OneByOne: is[bool](x.OneByOne), PanicIsFatal: is[bool](x.PanicIsFatal), PoisonFrames: is[bool](x.PoisonFrames)}
 }
-
-const _ time.Duration = server.DefaultDrainMax
-const _ time.Duration = server.DefaultIdleMax
-const _ = server.DefaultInFlightMax
-const _ = server.DefaultQueuedBytesMax
-
-var _ interface {
-	Handle(ctx context.Context, call *server.Call)
-} = (server.Handler)(nil)
-var _ server.Handler = (interface {
-	Handle(ctx context.Context, call *server.Call)
-})(nil)
-var _ func(server.Config) (*server.Server, error) = server.Open
-
 func _(x *server.Peer) {
 	_ = server.Peer{ConnectionID: is[uint64](x.ConnectionID), Principal: is[server.Principal](x.Principal), ByToken: is[bool](x.ByToken), ListenerName: is[string](x.ListenerName), ClientAddr: is[net.Addr](x.ClientAddr), Host: is[netip.Addr](x.Host), SoftwareName: is[string](x.SoftwareName), SoftwareVersion: is[string](x.SoftwareVersion)}
 }
 
-type _ map[server.Peer]bool
-
-func _(x *server.Principal) { _ = server.Principal{Type: is[string](x.Type), Name: is[string](x.Name)} }
-
-type _ map[server.Principal]bool
-
 var _ func(server.Principal) string = (server.Principal).String
-
-func _(x *server.Server) { _ = server.Server{} }
-
 var _ func(*server.Server) uint64 = (*server.Server).Accepted
 var _ func(*server.Server) net.Addr = (*server.Server).Addr
 var _ func(*server.Server) error = (*server.Server).Close
 var _ func(*server.Server) int = (*server.Server).Connections
 var _ func(*server.Server) uint64 = (*server.Server).Refused
 var _ func(*server.Server, *server.Authentication) = (*server.Server).SetAuthentication
-var _ func(*server.Server, int, int, map[string]int) = (*server.Server).SetLimits
 var _ func(*server.Server) = (*server.Server).Start
-
-func _(x *hostile.Generator) { _ = hostile.Generator{} }
-
-type _ map[hostile.Generator]bool
-
 var _ func(*hostile.Generator) hostile.Stream = (*hostile.Generator).Next
-var _ func(uint64) *hostile.Generator = hostile.New
-
-func _(x *hostile.Stream) { _ = hostile.Stream{Kind: is[string](x.Kind), Bytes: is[[]byte](x.Bytes)} }
-func _(x *share.Ack)      { _ = share.Ack{Range: is[share.Range](x.Range), Types: is[[]int8](x.Types)} }
-
-const _ int8 = share.AckAccept
-const _ int8 = share.AckGap
-const _ int8 = share.AckReject
-const _ int8 = share.AckRelease
-const _ int8 = share.AckRenew
-
-func _(x *share.Acquired) {
-	_ = share.Acquired{Range: is[share.Range](x.Range), Deliveries: is[int16](x.Deliveries)}
-}
-
-type _ map[share.Acquired]bool
-
-func _(x *share.Config) {
-	_ = share.Config{NodeID: is[int32](x.NodeID), Persister: is[share.Persister](x.Persister), Limits: is[func(group string) share.Limits](x.Limits), Timeout: is[time.Duration](x.Timeout)}
-}
-func _(x *share.Limits) {
-	_ = share.Limits{LockDuration: is[time.Duration](x.LockDuration), DeliveriesMax: is[int16](x.DeliveriesMax), InFlightMax: is[int](x.InFlightMax)}
-}
-
-type _ map[share.Limits]bool
-
-func _(x *share.Manager) { _ = share.Manager{} }
-
-var _ func(*share.Manager, *metadata.Image, *metadata.Delta) = (*share.Manager).Apply
 var _ func(*share.Manager) = (*share.Manager).Close
-var _ func(*share.Manager, string) = (*share.Manager).EndGroup
-var _ func(*share.Manager, state.Key, int32, func() (int64, error), chan struct{}) (*share.Partition, *kerr.Error) = (*share.Manager).Enter
-var _ func(*share.Manager, state.Key) *share.Partition = (*share.Manager).Known
-var _ func(share.Config) *share.Manager = share.NewManager
-var _ func(int64, []state.Batch, share.Limits) *share.Window = share.NewWindow
-
-func _(x *share.Partition) { _ = share.Partition{} }
-
-var _ func(*share.Partition, string, []share.Ack, func(*kerr.Error)) = (*share.Partition).Acknowledge
-var _ func(*share.Partition, chan struct{}) (int64, bool, *kerr.Error) = (*share.Partition).BeginRead
-var _ func(*share.Partition, string, []share.Range, int64, share.Portion, int64) ([]share.Acquired, bool) = (*share.Partition).EndRead
-var _ func(*share.Partition, chan struct{}) = (*share.Partition).Leave
 var _ func(*share.Partition) (int64, bool, *kerr.Error) = (*share.Partition).Next
-var _ func(*share.Partition, string) = (*share.Partition).Release
-var _ func(*share.Partition, string, []share.Acquired) = (*share.Partition).TakeBack
-var _ interface {
-	Read(ctx context.Context, key state.Key, leaderEpoch int32) (state.State, error)
-	Write(ctx context.Context, key state.Key, s state.State) error
-} = (share.Persister)(nil)
-var _ share.Persister = (interface {
-	Read(ctx context.Context, key state.Key, leaderEpoch int32) (state.State, error)
-	Write(ctx context.Context, key state.Key, s state.State) error
-})(nil)
-
-func _(x *share.Portion) {
-	_ = share.Portion{Records: is[int](x.Records), Strict: is[bool](x.Strict), Piece: is[int](x.Piece)}
-}
-
-type _ map[share.Portion]bool
-
-func _(x *share.Range) { _ = share.Range{First: is[int64](x.First), Last: is[int64](x.Last)} }
-
-type _ map[share.Range]bool
-
-func _(x *share.Window) { _ = share.Window{} }
-
-var _ func(*share.Window, string, []share.Ack, time.Time) ([]state.Batch, *kerr.Error) = (*share.Window).Acknowledge
-var _ func(*share.Window, string, share.Range, []share.Range, share.Portion, time.Time) []share.Acquired = (*share.Window).Acquire
 var _ func(*share.Window) int32 = (*share.Window).Complete
-var _ func(*share.Window, time.Time) []state.Batch = (*share.Window).Expire
 var _ func(*share.Window) time.Time = (*share.Window).Expires
 var _ func(*share.Window) (int64, bool) = (*share.Window).Next
-var _ func(*share.Window, string) []state.Batch = (*share.Window).Release
 var _ func(*share.Window) int64 = (*share.Window).Start
-var _ func(*share.Window, string, share.Range) []state.Batch = (*share.Window).TakeBack
-var _ func(*share.Window, int64) = (*share.Window).TrimTo
-
-func _(x *state.Batch) {
-	_ = state.Batch{First: is[int64](x.First), Last: is[int64](x.Last), State: is[int8](x.State), DeliveryCount: is[int16](x.DeliveryCount)}
-}
-
-type _ map[state.Batch]bool
-
-func _(x *state.Done) { _ = state.Done{} }
-
-type _ map[state.Done]bool
-
-func _(x *state.Key) {
-	_ = state.Key{Group: is[string](x.Group), Topic: is[metadata.UUID](x.Topic), Partition: is[int32](x.Partition)}
-}
-
-type _ map[state.Key]bool
-
-func _(x *state.Machine) { _ = state.Machine{} }
-
 var _ func(*state.Machine) []coord.Caller = (*state.Machine).Abandon
-var _ func(*state.Machine, coord.Caller, state.Key) coord.Effects = (*state.Machine).Delete
-var _ func(*state.Machine, coord.Caller, state.Key, int32, int64, time.Time) coord.Effects = (*state.Machine).Initialize
-var _ func(*state.Machine, time.Time) []coord.Effects = (*state.Machine).Loaded
 var _ func(*state.Machine) time.Time = (*state.Machine).Next
-var _ func(*state.Machine, coord.Caller, state.Key, int32, time.Time) coord.Effects = (*state.Machine).Read
-var _ func(*state.Machine, coord.Record) error = (*state.Machine).Replay
-var _ func(*state.Machine, coord.Caller, state.Key) coord.Effects = (*state.Machine).Summary
-var _ func(*state.Machine, time.Time) []coord.Effects = (*state.Machine).Tick
-var _ func(*state.Machine, []metadata.UUID) coord.Effects = (*state.Machine).TopicsDeleted
-var _ func(*state.Machine, coord.Caller, state.Key, state.State, time.Time) coord.Effects = (*state.Machine).Write
-var _ func(func() *metadata.Image) *state.Machine = state.New
-
-func _(x *state.Refusal) { _ = state.Refusal{Code: is[*kerr.Error](x.Code), Text: is[string](x.Text)} }
-
-type _ map[state.Refusal]bool
-
-func _(x *state.State) {
-	_ = state.State{StateEpoch: is[int32](x.StateEpoch), LeaderEpoch: is[int32](x.LeaderEpoch), StartOffset: is[int64](x.StartOffset), DeliveryComplete: is[int32](x.DeliveryComplete), Batches: is[[]state.Batch](x.Batches)}
-}
-func _(x *txn.Claim) {
-	_ = txn.Claim{TransactionalID: is[string](x.TransactionalID), ProducerID: is[int64](x.ProducerID), ProducerEpoch: is[int16](x.ProducerEpoch)}
-}
-
-type _ map[txn.Claim]bool
-
-const _ txn.State = txn.CompleteAbort
-const _ txn.State = txn.CompleteCommit
-
-func _(x *txn.Config) {
-	_ = txn.Config{TimeoutMaxMs: is[int32](x.TimeoutMaxMs), Expiration: is[time.Duration](x.Expiration), ExpiryInterval: is[time.Duration](x.ExpiryInterval), Sender: is[txn.Sender](x.Sender)}
-}
-
-type _ map[txn.Config]bool
-
-var _ func(*txn.Config, int32) bool = (*txn.Config).ValidTimeout
 var _ func(config.Transactions) *txn.Config = txn.ConfigOf
-
-const _ txn.State = txn.Empty
-
-func _(x *txn.EndRequest) {
-	_ = txn.EndRequest{Claim: is[txn.Claim](x.Claim), Commit: is[bool](x.Commit), Version: is[int16](x.Version), Fresh: is[int64](x.Fresh)}
-}
-
-type _ map[txn.EndRequest]bool
-
-func _(x *txn.Ending) {
-	_ = txn.Ending{TransactionalID: is[string](x.TransactionalID), ProducerID: is[int64](x.ProducerID), ProducerEpoch: is[int16](x.ProducerEpoch), Committed: is[bool](x.Committed), Bumped: is[bool](x.Bumped), CoordinatorEpoch: is[int32](x.CoordinatorEpoch), Partitions: is[[]txn.Partition](x.Partitions)}
-}
-func _(x *txn.Filter) {
-	_ = txn.Filter{States: is[[]txn.State](x.States), Producers: is[[]int64](x.Producers), OlderThanMs: is[int64](x.OlderThanMs), Pattern: is[*regexp.Regexp](x.Pattern)}
-}
-func _(x *txn.InitRequest) {
-	_ = txn.InitRequest{TransactionalID: is[string](x.TransactionalID), TimeoutMs: is[int32](x.TimeoutMs), ProducerID: is[int64](x.ProducerID), ProducerEpoch: is[int16](x.ProducerEpoch), Fresh: is[int64](x.Fresh)}
-}
-
-type _ map[txn.InitRequest]bool
-
-func _(x *txn.Machine) { _ = txn.Machine{} }
-
 var _ func(*txn.Machine) []coord.Caller = (*txn.Machine).Abandon
-var _ func(*txn.Machine, coord.Caller, txn.Claim, []txn.Partition, int16, time.Time) coord.Effects = (*txn.Machine).Add
-var _ func(*txn.Machine, coord.Caller, string) coord.Effects = (*txn.Machine).Describe
-var _ func(*txn.Machine, int32) = (*txn.Machine).Elected
-var _ func(*txn.Machine, coord.Caller, txn.EndRequest, time.Time) coord.Effects = (*txn.Machine).End
-var _ func(*txn.Machine, txn.Ending, time.Time) coord.Effects = (*txn.Machine).Ended
-var _ func(*txn.Machine, coord.Caller, txn.InitRequest, time.Time) coord.Effects = (*txn.Machine).Init
-var _ func(*txn.Machine, coord.Caller, txn.Filter, time.Time) coord.Effects = (*txn.Machine).List
-var _ func(*txn.Machine, time.Time) []coord.Effects = (*txn.Machine).Loaded
 var _ func(*txn.Machine) time.Time = (*txn.Machine).Next
-var _ func(*txn.Machine, coord.Record) error = (*txn.Machine).Replay
-var _ func(*txn.Machine, time.Time) []coord.Effects = (*txn.Machine).Tick
-var _ func(*txn.Machine, txn.Ending, time.Time) coord.Effects = (*txn.Machine).Undelivered
-var _ func(*txn.Machine, coord.Caller, txn.Claim, []txn.Partition) coord.Effects = (*txn.Machine).Verify
-
-func _(x *txn.NeedsProducerID) { _ = txn.NeedsProducerID{} }
-
-type _ map[txn.NeedsProducerID]bool
-
-var _ func(*txn.Config) *txn.Machine = txn.New
-
-const _ txn.State = txn.Ongoing
-
-func _(x *txn.Partition) { _ = txn.Partition{Topic: is[string](x.Topic), Index: is[int32](x.Index)} }
-
-type _ map[txn.Partition]bool
-
-const _ txn.State = txn.PrepareAbort
-const _ txn.State = txn.PrepareCommit
-
-func _(x *txn.Producing) {
-	_ = txn.Producing{ProducerID: is[int64](x.ProducerID), ProducerEpoch: is[int16](x.ProducerEpoch), Err: is[*kerr.Error](x.Err)}
-}
-
-type _ map[txn.Producing]bool
-
-var _ interface {
-	Send(e txn.Ending)
-	Unsure(e txn.Ending)
-} = (txn.Sender)(nil)
-var _ txn.Sender = (interface {
-	Send(e txn.Ending)
-	Unsure(e txn.Ending)
-})(nil)
-
-func _(x txn.State) txn.State { return txn.State((int8)(x)) }
-
-type _ map[txn.State]bool
-
 var _ func(txn.State) ([]byte, error) = (txn.State).MarshalText
 var _ func(txn.State) string = (txn.State).String
-var _ func(*txn.State, []byte) error = (*txn.State).UnmarshalText
 
-func _[T any](x *courier.Config[T]) {
-	_ = courier.Config[T]{Net: is[env.Net](x.Net), ClientID: is[string](x.ClientID), Timeout: is[time.Duration](x.Timeout), ItemsMax: is[int](x.ItemsMax), Carry: is[func(ctx context.Context, conn *wire.Conn, items []T) error](x.Carry), Failed: is[func(items []T, err error)](x.Failed)}
-}
-func _[T any](x *courier.Courier[T]) { _ = courier.Courier[T]{} }
-func _[T any]()                      { var _ func(*courier.Courier[T]) = (*courier.Courier[T]).Close }
-func _[T any]()                      { var _ func(*courier.Courier[T], *metadata.Broker, T) = (*courier.Courier[T]).Post }
-func _[T any]()                      { var _ func(courier.Config[T]) *courier.Courier[T] = courier.New[T] }
-func _(x *enlist.Client)             { _ = enlist.Client{} }
+func _[T any]() { var _ func(*courier.Courier[T]) = (*courier.Courier[T]).Close }
 
-var _ func(*enlist.Client, context.Context, enlist.Request) []*kerr.Error = (*enlist.Client).Ask
 var _ func(*enlist.Client) = (*enlist.Client).Close
-
-func _(x *enlist.Config) {
-	_ = enlist.Config{NodeID: is[int32](x.NodeID), Net: is[env.Net](x.Net), ClientID: is[string](x.ClientID), Image: is[func() *metadata.Image](x.Image), Topic: is[string](x.Topic), Local: is[enlist.Coordinators](x.Local)}
-}
-
-var _ interface {
-	Do(id string, caller coord.Caller, decide func(m *txn.Machine, now time.Time) coord.Effects)
-} = (enlist.Coordinators)(nil)
-var _ enlist.Coordinators = (interface {
-	Do(id string, caller coord.Caller, decide func(m *txn.Machine, now time.Time) coord.Effects)
-})(nil)
-var _ func(enlist.Config) *enlist.Client = enlist.New
-
-func _(x *enlist.Request) {
-	_ = enlist.Request{Claim: is[txn.Claim](x.Claim), Verify: is[bool](x.Verify), Partitions: is[[]txn.Partition](x.Partitions)}
-}
-func _(x *markers.Config) {
-	_ = markers.Config{NodeID: is[int32](x.NodeID), Net: is[env.Net](x.Net), ClientID: is[string](x.ClientID), Image: is[func() *metadata.Image](x.Image), Local: is[func(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse))](x.Local), Current: is[func(txn.Ending) bool](x.Current), Ended: is[func(txn.Ending)](x.Ended), Undelivered: is[func(txn.Ending)](x.Undelivered), Logger: is[*slog.Logger](x.Logger)}
-}
-
-var _ func(markers.Config) *markers.Sender = markers.New
-
-func _(x *markers.Sender) { _ = markers.Sender{} }
-
 var _ func(*markers.Sender) = (*markers.Sender).Close
-var _ func(*markers.Sender, txn.Ending) = (*markers.Sender).Send
-var _ func(*markers.Sender, txn.Ending) = (*markers.Sender).Unsure
-
-func _(x *wire.AbortedTransaction) {
-	_ = wire.AbortedTransaction{ProducerID: is[int64](x.ProducerID), FirstOffset: is[int64](x.FirstOffset)}
-}
-
-type _ map[wire.AbortedTransaction]bool
 
 const _ = wire.AnswerBytesMax
 
@@ -3800,169 +1474,44 @@ func _(x *wire.Budget) { _ = wire.Budget{} }
 var _ func(*wire.Budget, int) = (*wire.Budget).Add
 var _ func(*wire.Budget) bool = (*wire.Budget).Scarce
 var _ func(*wire.Budget) int64 = (*wire.Budget).Used
-
-func _(x *wire.Conn) { _ = wire.Conn{} }
-
 var _ func(*wire.Conn) error = (*wire.Conn).Close
 var _ func(*wire.Conn) net.Conn = (*wire.Conn).Detach
-var _ func(*wire.Conn, context.Context, kmsg.Request) (kmsg.Response, error) = (*wire.Conn).Do
-var _ func(*wire.Conn, context.Context, kmsg.Request, kmsg.Response) error = (*wire.Conn).DoInto
-var _ func(context.Context, env.Net, string, string) (*wire.Conn, error) = wire.Dial
-
-const _ = wire.ElementsMax
-
-var _ func(wire.Header, *wire.FetchResponse) wire.Response = wire.EncodeFetch
 var _ func(wire.Header, *kmsg.ProduceRequest, func(at int) kmsg.ProduceResponseTopicPartition, int32, []wire.NodeEndpoint) wire.Response = wire.EncodeProduce
-var _ func(wire.Header, kmsg.Response) wire.Response = wire.EncodeResponse
-
-func _(x *wire.EpochEndOffset) {
-	_ = wire.EpochEndOffset{Epoch: is[int32](x.Epoch), EndOffset: is[int64](x.EndOffset)}
-}
-
-type _ map[wire.EpochEndOffset]bool
-
-var _ *error = &wire.ErrBroken
-var _ *error = &wire.ErrCorrelation
-var _ *error = &wire.ErrFrameSize
-var _ *error = &wire.ErrMalformed
-var _ *error = &wire.ErrUnknownKey
-var _ *error = &wire.ErrUnsupportedVersion
-
-func _(x *wire.Feature) {
-	_ = wire.Feature{Name: is[string](x.Name), Min: is[int16](x.Min), Max: is[int16](x.Max), Finalized: is[int16](x.Finalized)}
-}
-
-type _ map[wire.Feature]bool
-
-func _(x *wire.Features) {
-	_ = wire.Features{Epoch: is[int64](x.Epoch), Features: is[[]wire.Feature](x.Features)}
-}
-func _(x *wire.FetchPartition) {
-	_ = wire.FetchPartition{Partition: is[int32](x.Partition), ErrorCode: is[int16](x.ErrorCode), HighWatermark: is[int64](x.HighWatermark), LastStableOffset: is[int64](x.LastStableOffset), LogStartOffset: is[int64](x.LogStartOffset), AbortedTransactions: is[[]wire.AbortedTransaction](x.AbortedTransactions), PreferredReadReplica: is[int32](x.PreferredReadReplica), DivergingEpoch: is[*wire.EpochEndOffset](x.DivergingEpoch), CurrentLeader: is[*wire.LeaderAndEpoch](x.CurrentLeader), Records: is[wire.Slice](x.Records)}
-}
-func _(x *wire.FetchResponse) {
-	_ = wire.FetchResponse{ThrottleMs: is[int32](x.ThrottleMs), ErrorCode: is[int16](x.ErrorCode), SessionID: is[int32](x.SessionID), Topics: is[[]wire.FetchTopic](x.Topics), NodeEndpoints: is[[]wire.NodeEndpoint](x.NodeEndpoints)}
-}
-func _(x *wire.FetchTopic) {
-	_ = wire.FetchTopic{Topic: is[string](x.Topic), TopicID: is[[16]byte](x.TopicID), Partitions: is[[]wire.FetchPartition](x.Partitions)}
-}
-
-var _ interface {
-	File() env.File
-	Len() int
-	Position() int64
-	ReadInto(buf []byte) error
-	Release()
-	Verify()
-} = (wire.FileSlice)(nil)
-var _ wire.FileSlice = (interface {
-	File() env.File
-	Len() int
-	Position() int64
-	ReadInto(buf []byte) error
-	Release()
-	Verify()
-})(nil)
 var _ func(*kmsg.FetchRequest) (int32, int64) = wire.FollowerOf
-
-func _(x *wire.Frame) { _ = wire.Frame{Bytes: is[[]byte](x.Bytes)} }
-
 var _ func(wire.Frame) = (wire.Frame).Abandon
 var _ func(*wire.Frame, func(key int16) (minVersion int16, maxVersion int16, ok bool), <-chan struct{}) (wire.Header, kmsg.Request, error) = (*wire.Frame).Parse
 var _ func(wire.Frame) = (wire.Frame).Release
 var _ func(wire.Frame) bool = (wire.Frame).Wanted
-
-const _ = wire.FrameBytesMax
-
-func _(x *wire.FrameReader) { _ = wire.FrameReader{} }
-
-type _ map[wire.FrameReader]bool
-
 var _ func(*wire.FrameReader) = (*wire.FrameReader).Close
 var _ func(*wire.FrameReader) (wire.Frame, error) = (*wire.FrameReader).Next
 var _ func(*wire.FrameReader) []byte = (*wire.FrameReader).Peek
 var _ func(*wire.FrameReader, int) = (*wire.FrameReader).SetMax
 var _ func(*wire.FrameReader, <-chan struct{}) = (*wire.FrameReader).StopWith
 var _ func(*wire.FrameReader) wire.UnderWay = (*wire.FrameReader).UnderWay
-
-func _(x *wire.Header) {
-	_ = wire.Header{Key: is[int16](x.Key), Version: is[int16](x.Version), CorrelationID: is[int32](x.CorrelationID), ClientID: is[string](x.ClientID)}
-}
-
-type _ map[wire.Header]bool
-
 var _ func([]byte) bool = wire.IsFromNode
-var _ func([]byte) bool = wire.IsPlainProduce
 var _ func([]byte) int16 = wire.KeyOf
-
-func _(x *wire.LeaderAndEpoch) {
-	_ = wire.LeaderAndEpoch{LeaderID: is[int32](x.LeaderID), LeaderEpoch: is[int32](x.LeaderEpoch)}
-}
-
-type _ map[wire.LeaderAndEpoch]bool
-
 var _ func(int64) *wire.Budget = wire.NewBudget
 var _ func(net.Conn, string) *wire.Conn = wire.NewConn
-var _ func(int32) wire.FetchPartition = wire.NewFetchPartition
-var _ func(io.Reader, *wire.Pool, int) *wire.FrameReader = wire.NewFrameReader
-var _ func(...wire.Range) *wire.Registry = wire.NewRegistry
-
-func _(x *wire.NodeEndpoint) {
-	_ = wire.NodeEndpoint{NodeID: is[int32](x.NodeID), Host: is[string](x.Host), Port: is[int32](x.Port), Rack: is[*string](x.Rack)}
-}
-
-type _ map[wire.NodeEndpoint]bool
-
 var _ func(*kmsg.Tags) []int64 = wire.Numbers
-var _ func([]byte, func(key int16) (minVersion int16, maxVersion int16, ok bool)) (wire.Header, kmsg.Request, error) = wire.Parse
 var _ func([]byte, func(key int16) (minVersion int16, maxVersion int16, ok bool)) (wire.Header, *kmsg.ProduceRequest) = wire.ParsePlainProduce
 
 func _(x *wire.Pool) {
 	_ = wire.Pool{Poison: is[bool](x.Poison), Budget: is[*wire.Budget](x.Budget), NodeBudget: is[*wire.Budget](x.NodeBudget)}
 }
-func _(x *wire.Range) {
-	_ = wire.Range{Key: is[int16](x.Key), Min: is[int16](x.Min), Max: is[int16](x.Max)}
-}
-
-type _ map[wire.Range]bool
-
-func _(x *wire.Registry) { _ = wire.Registry{} }
 
 var _ func(*wire.Registry) []wire.Range = (*wire.Registry).Advertised
-var _ func(*wire.Registry, *kmsg.ApiVersionsRequest, wire.Features) *kmsg.ApiVersionsResponse = (*wire.Registry).ApiVersions
-var _ func(*wire.Registry, int16) (int16, int16, bool) = (*wire.Registry).Supports
-var _ func(*wire.Registry, wire.Header) wire.Response = (*wire.Registry).UnsupportedApiVersions
-
-func _(x *wire.Response) { _ = wire.Response{Mute: is[time.Duration](x.Mute)} }
-
-type _ map[wire.Response]bool
-
-var _ func(wire.Response, []byte) ([]byte, error) = (wire.Response).AppendTo
-var _ func(wire.Response, func(bytes []byte, slice wire.Slice) error) error = (wire.Response).Each
 var _ func(wire.Response) bool = (wire.Response).IsZero
 var _ func(wire.Response) int = (wire.Response).Len
 var _ func(wire.Response) int = (wire.Response).MemoryLen
 var _ func(wire.Response) = (wire.Response).Release
 var _ func(wire.Response) int = (wire.Response).SliceLenMax
 var _ func(*kmsg.Tags, []int64) = wire.SetNumbers
-var _ interface {
-	Len() int
-	ReadInto(buf []byte) error
-	Release()
-} = (wire.Slice)(nil)
-var _ wire.Slice = (interface {
-	Len() int
-	ReadInto(buf []byte) error
-	Release()
-})(nil)
 
 func _(x *wire.UnderWay) {
 	_ = wire.UnderWay{Arrived: is[int](x.Arrived), Size: is[int](x.Size), Waits: is[int](x.Waits)}
 }
 
 type _ map[wire.UnderWay]bool
-
-var _ func(*kmsg.ApiVersionsRequest) bool = wire.ValidClientSoftware
 
 func _(x *chaos.ACL) {
 	_ = chaos.ACL{Deny: is[bool](x.Deny), Operation: is[string](x.Operation), Topic: is[string](x.Topic), Prefixed: is[bool](x.Prefixed)}
@@ -3978,44 +1527,21 @@ func _(x *chaos.Act) {
 
 var _ func(chaos.Act, int) bool = (chaos.Act).Hits
 
-const _ chaos.Selector = chaos.ActiveController
 const _ = chaos.AnyProbe
-
-func _(x *chaos.App) {
-	_ = chaos.App{Instances: is[int](x.Instances), Args: is[[]string](x.Args), Kills: is[[]chaos.Kill](x.Kills)}
-}
 
 var _ func(any, chaos.Act) error = chaos.Apply
 
 const _ = chaos.BalanceNodes
-const _ chaos.Kind = chaos.BitRot
-const _ chaos.Kind = chaos.Bridge
-
-func _(x *chaos.Buggify) {
-	_ = chaos.Buggify{Points: is[[]string](x.Points), Share: is[float64](x.Share)}
-}
-
-var _ *[]string = &chaos.BuggifyPoints
-
-const _ = chaos.Clients
-const _ chaos.Kind = chaos.ClockDrift
-const _ chaos.Kind = chaos.ClockStep
-const _ chaos.Kind = chaos.CloggedDir
 
 func _(x *chaos.Cluster) {
 	_ = chaos.Cluster{Nodes: is[int](x.Nodes), Config: is[map[string]string](x.Config), Topics: is[[]chaos.Topic](x.Topics), Own: is[[]chaos.OwnSettings](x.Own), Racks: is[int](x.Racks), Dirs: is[int](x.Dirs), ClientListener: is[bool](x.ClientListener), Mechanism: is[string](x.Mechanism), Quorum: is[chaos.Quorum](x.Quorum), Quotas: is[[]chaos.Quota](x.Quotas), Buggify: is[*chaos.Buggify](x.Buggify)}
 }
 
 var _ func(*chaos.Cluster) time.Duration = (*chaos.Cluster).ACLsStaleMax
-var _ func(*chaos.Cluster, chaos.Topic) bool = (*chaos.Cluster).Durable
 var _ func(*chaos.Cluster) []chaos.Topic = (*chaos.Cluster).Internal
-var _ func(*chaos.Cluster, string) []string = (*chaos.Cluster).LogDirs
-var _ func(*chaos.Cluster, chaos.Topic) int = (*chaos.Cluster).MinInsyncReplicas
-var _ func(*chaos.Cluster, int) string = (*chaos.Cluster).RackOf
 var _ func(*chaos.Cluster) time.Duration = (*chaos.Cluster).RightsBound
 var _ func(*chaos.Cluster) time.Duration = (*chaos.Cluster).SessionTimeout
 var _ func(*chaos.Cluster, int, chaos.Duration) map[string]string = (*chaos.Cluster).SettingsAt
-var _ func(*chaos.Cluster, int) map[string]string = (*chaos.Cluster).SettingsOf
 
 func _(x *chaos.Compaction) {
 	_ = chaos.Compaction{Lag: is[time.Duration](x.Lag), Dirty: is[int](x.Dirty), Backoff: is[time.Duration](x.Backoff)}
@@ -4030,35 +1556,9 @@ func _(x *chaos.Consumer) {
 	_ = chaos.Consumer{Topics: is[[]string](x.Topics), MaxBytes: is[int](x.MaxBytes), MaxWait: is[chaos.Duration](x.MaxWait), Pause: is[chaos.Duration](x.Pause), Committed: is[bool](x.Committed), Rack: is[int](x.Rack), Rewind: is[float64](x.Rewind)}
 }
 
-const _ = chaos.ConsumerProtocol
-
-func _(x *chaos.Copier) {
-	_ = chaos.Copier{From: is[string](x.From), To: is[string](x.To), Records: is[int](x.Records), Aborts: is[float64](x.Aborts), Rack: is[int](x.Rack), Pause: is[chaos.Duration](x.Pause), Overtaken: is[float64](x.Overtaken)}
-}
-
-type _ map[chaos.Copier]bool
-
-const _ chaos.Kind = chaos.Crash
-const _ chaos.Kind = chaos.CrashAtCall
-const _ chaos.Kind = chaos.CrashAtPoint
-const _ chaos.Kind = chaos.CrashLoop
 const _ = chaos.DecommissionNode
 
-func _(x *chaos.Delay) {
-	_ = chaos.Delay{Distribution: is[string](x.Distribution), Mean: is[chaos.Duration](x.Mean), Slow: is[chaos.Duration](x.Slow), SlowShare: is[float64](x.SlowShare)}
-}
-
-type _ map[chaos.Delay]bool
-
-var _ func(chaos.Delay, float64, float64) time.Duration = (chaos.Delay).Sample
 var _ func(*chaos.Delay) string = (*chaos.Delay).String
-
-func _(x *chaos.Deleter) {
-	_ = chaos.Deleter{Topics: is[[]string](x.Topics), Every: is[chaos.Duration](x.Every)}
-}
-
-const _ chaos.Kind = chaos.DiskError
-
 var _ interface{ SetDiskSpeed(chaos.Act) error } = (chaos.DiskSpeed)(nil)
 var _ chaos.DiskSpeed = (interface{ SetDiskSpeed(chaos.Act) error })(nil)
 var _ interface {
@@ -4100,31 +1600,17 @@ var _ chaos.Disks = (interface {
 
 const _ = chaos.DrainNode
 
-var _ func(uint64) chaos.Plan = chaos.Draw
-var _ func(uint64, time.Duration) chaos.Plan = chaos.DrawFor
 var _ func(uint64, time.Duration) chaos.Plan = chaos.DrawForOlder
 var _ func(uint64, time.Duration) chaos.Plan = chaos.DrawUnfocused
-
-func _(x chaos.Duration) chaos.Duration { return chaos.Duration((int64)(x)) }
-
-type _ map[chaos.Duration]bool
-
 var _ func(chaos.Duration) time.Duration = (chaos.Duration).D
 var _ func(chaos.Duration) ([]byte, error) = (chaos.Duration).MarshalJSON
 var _ func(chaos.Duration) string = (chaos.Duration).String
-var _ func(*chaos.Duration, []byte) error = (*chaos.Duration).UnmarshalJSON
-var _ *error = &chaos.ErrNeverFired
-var _ *error = &chaos.ErrUnsupported
 
-const _ chaos.Selector = chaos.Everyone
-const _ chaos.Kind = chaos.FailedDir
 const _ chaos.Kind = chaos.FailedLog
 
 func _(x *chaos.Fault) {
 	_ = chaos.Fault{At: is[chaos.Duration](x.At), For: is[chaos.Duration](x.For), Stays: is[bool](x.Stays), Kind: is[chaos.Kind](x.Kind), Target: is[chaos.Selector](x.Target), Params: is[chaos.Params](x.Params), After: is[chaos.Trigger](x.After)}
 }
-
-type _ map[chaos.Fault]bool
 
 var _ func(chaos.Fault) chaos.Duration = (chaos.Fault).End
 var _ func(chaos.Fault) bool = (chaos.Fault).Lasts
@@ -4139,9 +1625,6 @@ func _(x *chaos.Foreign) {
 type _ map[chaos.Foreign]bool
 
 const _ chaos.Kind = chaos.ForeignFiles
-const _ chaos.Kind = chaos.FullDisk
-
-var _ func(chaos.Plan) chaos.Plan = chaos.Gather
 
 func _(x *chaos.Group) {
 	_ = chaos.Group{Name: is[string](x.Name), Topics: is[[]string](x.Topics), Members: is[int](x.Members), Protocol: is[string](x.Protocol), Balancer: is[string](x.Balancer), Static: is[bool](x.Static), Session: is[chaos.Duration](x.Session), Rebalance: is[chaos.Duration](x.Rebalance), Stay: is[chaos.Duration](x.Stay), Away: is[chaos.Duration](x.Away), Vanish: is[float64](x.Vanish), Pause: is[chaos.Duration](x.Pause), Zombie: is[float64](x.Zombie), Hang: is[float64](x.Hang), Quit: is[bool](x.Quit)}
@@ -4159,25 +1642,14 @@ var _ func(chaos.InForce, int) bool = (chaos.InForce).Has
 var _ func(chaos.InForce, int) iter.Seq[chaos.Fault] = (chaos.InForce).On
 
 const _ = chaos.InitialVersion
-const _ chaos.Kind = chaos.Isolate
 const _ = chaos.KafkaPython
 
 func _(x *chaos.Keeper) {
 	_ = chaos.Keeper{Group: is[string](x.Group), Topics: is[[]string](x.Topics), Stay: is[chaos.Duration](x.Stay), Away: is[chaos.Duration](x.Away), Deletes: is[float64](x.Deletes)}
 }
-func _(x *chaos.Kill) {
-	_ = chaos.Kill{At: is[chaos.Duration](x.At), For: is[chaos.Duration](x.For), Instance: is[int](x.Instance)}
-}
-
-type _ map[chaos.Kill]bool
 
 var _ func(chaos.Kill) chaos.Duration = (chaos.Kill).End
 var _ func(chaos.Kill) string = (chaos.Kill).String
-
-func _(x chaos.Kind) chaos.Kind { return chaos.Kind((string)(x)) }
-
-type _ map[chaos.Kind]bool
-
 var _ func(chaos.Kind) string = (chaos.Kind).Doc
 var _ func(chaos.Kind) bool = (chaos.Kind).Doubtful
 var _ func(chaos.Kind) bool = (chaos.Kind).KeepsDown
@@ -4187,12 +1659,10 @@ var _ func(chaos.Kind) bool = (chaos.Kind).OnDisk
 var _ func(chaos.Kind) bool = (chaos.Kind).OnLinks
 var _ func(chaos.Kind) bool = (chaos.Kind).Partitions
 var _ func(chaos.Kind) bool = (chaos.Kind).TakesProcess
-var _ func() []chaos.Kind = chaos.Kinds
 var _ func(any) []chaos.Kind = chaos.KindsOf
 
 const _ chaos.Kind = chaos.LateStart
 
-var _ func(string, int) chaos.Selector = chaos.LeaderOf
 var _ interface{ HandOver(chaos.Act) error } = (chaos.Leaderships)(nil)
 var _ chaos.Leaderships = (interface{ HandOver(chaos.Act) error })(nil)
 var _ *[]string = &chaos.Libraries
@@ -4205,13 +1675,6 @@ func _(x *chaos.Limits) {
 
 type _ map[chaos.Limits]bool
 
-func _(x *chaos.Link) { _ = chaos.Link{From: is[int](x.From), To: is[int](x.To)} }
-
-type _ map[chaos.Link]bool
-
-var _ func(chaos.Fault, []int, int) []chaos.Link = chaos.Links
-
-const _ chaos.Kind = chaos.LoseConns
 const _ chaos.Kind = chaos.LostLog
 
 var _ interface {
@@ -4241,8 +1704,6 @@ var _ chaos.Machines = (interface {
 	StepClocksBack(chaos.Act) error
 })(nil)
 
-const _ chaos.Kind = chaos.MemoryLimit
-
 func _(x *chaos.Mirror) {
 	_ = chaos.Mirror{From: is[string](x.From), To: is[string](x.To), Copiers: is[int](x.Copiers), Stay: is[chaos.Duration](x.Stay), Away: is[chaos.Duration](x.Away), PartBytes: is[int](x.PartBytes)}
 }
@@ -4251,21 +1712,14 @@ type _ map[chaos.Mirror]bool
 
 var _ func(chaos.Mirror) string = (chaos.Mirror).String
 
-const _ chaos.Kind = chaos.Misdirected
 const _ chaos.Kind = chaos.MissingDir
 
 func _(x *chaos.Monitor) { _ = chaos.Monitor{Every: is[chaos.Duration](x.Every)} }
 
 type _ map[chaos.Monitor]bool
 
-var _ func(uint64, chaos.Plan, chaos.Plan) chaos.Plan = chaos.Mutate
 var _ interface{ SetLinks(chaos.Act) error } = (chaos.Network)(nil)
 var _ chaos.Network = (interface{ SetLinks(chaos.Act) error })(nil)
-var _ func(chaos.Schedule, int, chaos.Target) (*chaos.Runner, error) = chaos.NewRunner
-
-const _ chaos.Kind = chaos.NoConnects
-
-var _ func(int) chaos.Selector = chaos.Node
 
 func _(x *chaos.NodeOperation) {
 	_ = chaos.NodeOperation{At: is[chaos.Duration](x.At), Do: is[string](x.Do), Node: is[int](x.Node), With: is[int](x.With)}
@@ -4275,27 +1729,10 @@ type _ map[chaos.NodeOperation]bool
 
 var _ func(chaos.NodeOperation) string = (chaos.NodeOperation).String
 var _ *[]string = &chaos.NodeOperations
-var _ func(...int) chaos.Selector = chaos.Nodes
 
-const _ chaos.Kind = chaos.OldDisk
-const _ chaos.Kind = chaos.OldVersion
-const _ chaos.Kind = chaos.OneWay
-
-var _ *[]string = &chaos.Ops
-
-func _(x *chaos.Outcome) {
-	_ = chaos.Outcome{Step: is[chaos.Step](x.Step), Fault: is[chaos.Fault](x.Fault), Nodes: is[[]int](x.Nodes), Note: is[string](x.Note)}
-}
 func _(x *chaos.OwnSettings) {
 	_ = chaos.OwnSettings{Node: is[int](x.Node), From: is[chaos.Duration](x.From), Config: is[map[string]string](x.Config)}
 }
-func _(x *chaos.Params) {
-	_ = chaos.Params{Clients: is[bool](x.Clients), Direction: is[string](x.Direction), Delay: is[*chaos.Delay](x.Delay), BytesPerSecond: is[int64](x.BytesPerSecond), Call: is[int64](x.Call), Point: is[string](x.Point), Nth: is[int64](x.Nth), Factor: is[float64](x.Factor), Op: is[string](x.Op), Share: is[float64](x.Share), Bytes: is[int64](x.Bytes), Every: is[chaos.Duration](x.Every), Step: is[chaos.Duration](x.Step), Refuse: is[bool](x.Refuse), PPM: is[int64](x.PPM), Dir: is[int](x.Dir)}
-}
-
-type _ map[chaos.Params]bool
-
-const _ chaos.Kind = chaos.Pause
 
 var _ interface {
 	Continue(chaos.Act) error
@@ -4305,13 +1742,6 @@ var _ chaos.Pauses = (interface {
 	Continue(chaos.Act) error
 	Pause(chaos.Act) error
 })(nil)
-
-func _(x *chaos.Phases) {
-	_ = chaos.Phases{Calm: is[chaos.Duration](x.Calm), Faults: is[chaos.Duration](x.Faults), Heal: is[chaos.Duration](x.Heal), Read: is[chaos.Duration](x.Read)}
-}
-
-type _ map[chaos.Phases]bool
-
 var _ func(chaos.Phases) chaos.Duration = (chaos.Phases).End
 var _ func(chaos.Phases) chaos.Duration = (chaos.Phases).FaultsEnd
 var _ func(chaos.Phases) chaos.Duration = (chaos.Phases).HealEnd
@@ -4324,7 +1754,6 @@ var _ func(*chaos.Plan, history.Partition) bool = (*chaos.Plan).Added
 var _ func(*chaos.Plan) chaos.Cluster = (*chaos.Plan).AtEnd
 var _ func(*chaos.Plan) bool = (*chaos.Plan).Balances
 var _ func(*chaos.Plan, string) (chaos.Compaction, bool) = (*chaos.Plan).Cleans
-var _ func(*chaos.Plan, string) bool = (*chaos.Plan).Compacts
 var _ func(*chaos.Plan) bool = (*chaos.Plan).Gentle
 var _ func(*chaos.Plan) []string = (*chaos.Plan).GroupNames
 var _ func(*chaos.Plan) bool = (*chaos.Plan).InternalMayBeLost
@@ -4333,24 +1762,14 @@ var _ func(chaos.Plan, chaos.Foreign) chaos.Plan = (chaos.Plan).OnForeign
 var _ func(*chaos.Plan) history.Promises = (*chaos.Plan).Promises
 var _ func(*chaos.Plan) []int = (*chaos.Plan).Removed
 var _ func(*chaos.Plan, string) (chaos.Limits, bool) = (*chaos.Plan).Retains
-var _ func(*chaos.Plan, string) bool = (*chaos.Plan).Revives
 var _ func(*chaos.Plan) []string = (*chaos.Plan).ShareNames
 var _ func(*chaos.Plan) chaos.Cluster = (*chaos.Plan).Successors
-var _ func(*chaos.Plan, string, int) (chaos.Reassignment, bool) = (*chaos.Plan).Target
 var _ func(*chaos.Plan) []string = (*chaos.Plan).Timeless
 var _ func(*chaos.Plan) bool = (*chaos.Plan).Transacts
-var _ func(*chaos.Plan, string) bool = (*chaos.Plan).Trims
 var _ func(*chaos.Plan) error = (*chaos.Plan).Validate
 var _ func(*chaos.Plan) []chaos.VoterChange = (*chaos.Plan).VoterWishes
 var _ func(*chaos.Plan) []int = (*chaos.Plan).Voters
 var _ func(*chaos.Plan) []chaos.Reassignment = (*chaos.Plan).Wishes
-
-const _ = chaos.PlanVersion
-
-var _ *[]string = &chaos.Points
-
-const _ chaos.Kind = chaos.PowerAtPoint
-const _ chaos.Kind = chaos.PowerLoss
 
 func _(x *chaos.Probe) { _ = chaos.Probe{Name: is[string](x.Name), Required: is[bool](x.Required)} }
 
@@ -4382,14 +1801,6 @@ func _(x *chaos.Quota) {
 }
 
 const _ = chaos.QuotaDefault
-
-var _ func(int) string = chaos.RackName
-var _ func(io.Reader) (chaos.Plan, error) = chaos.ReadPlan
-
-func _(x *chaos.Reassignment) {
-	_ = chaos.Reassignment{At: is[chaos.Duration](x.At), Topic: is[string](x.Topic), Partition: is[int](x.Partition), Replicas: is[[]int](x.Replicas)}
-}
-
 const _ chaos.Kind = chaos.Remount
 const _ = chaos.RenewalsMax
 
@@ -4401,51 +1812,26 @@ func _(x *chaos.Renewer) {
 
 const _ = chaos.ReplaceNode
 
-func _(x *chaos.ReplicaMove) {
-	_ = chaos.ReplicaMove{At: is[chaos.Duration](x.At), Topic: is[string](x.Topic), Partition: is[int](x.Partition), Node: is[int](x.Node), Dir: is[int](x.Dir)}
-}
-
-type _ map[chaos.ReplicaMove]bool
-
-const _ chaos.Kind = chaos.Reset
-
 func _(x *chaos.RightsChange) {
 	_ = chaos.RightsChange{At: is[chaos.Duration](x.At), Remove: is[bool](x.Remove), ACL: is[chaos.ACL](x.ACL)}
 }
 
 type _ map[chaos.RightsChange]bool
 
-const _ chaos.Kind = chaos.Ring
-const _ time.Duration = chaos.RunDefault
-const _ time.Duration = chaos.RunMin
-
-func _(x *chaos.Runner) { _ = chaos.Runner{} }
-
-var _ func(*chaos.Runner, chaos.Duration) ([]chaos.Outcome, error) = (*chaos.Runner).Heal
 var _ func(*chaos.Runner) (chaos.Duration, bool) = (*chaos.Runner).Next
 var _ func(*chaos.Runner, chaos.Duration, int, string, bool) bool = (*chaos.Runner).Reached
 var _ func(*chaos.Runner) (chaos.Outcome, error) = (*chaos.Runner).Step
 
 const _ = chaos.Sarama
 
-func _(x chaos.Schedule) chaos.Schedule { return chaos.Schedule(([]chaos.Fault)(x)) }
-
 var _ func(chaos.Schedule, int) bool = (chaos.Schedule).BeginsOlder
 var _ func(chaos.Schedule) []chaos.Step = (chaos.Schedule).Steps
 var _ func(chaos.Schedule) bool = (chaos.Schedule).Waits
 var _ func(chaos.Schedule) []string = (chaos.Schedule).Watched
-var _ func(chaos.Schedule, ...int) chaos.Schedule = (chaos.Schedule).Without
-
-func _(x chaos.Selector) chaos.Selector { return chaos.Selector((string)(x)) }
-
-type _ map[chaos.Selector]bool
 
 func _(x *chaos.ShareGroup) {
 	_ = chaos.ShareGroup{Name: is[string](x.Name), Topics: is[[]string](x.Topics), Members: is[int](x.Members), Stay: is[chaos.Duration](x.Stay), Away: is[chaos.Duration](x.Away), Vanish: is[float64](x.Vanish), Pause: is[chaos.Duration](x.Pause), Release: is[float64](x.Release), Reject: is[float64](x.Reject), Forget: is[float64](x.Forget), Committed: is[bool](x.Committed)}
 }
-
-const _ chaos.Kind = chaos.ShortIO
-
 func _(x *chaos.SideClient) {
 	_ = chaos.SideClient{Name: is[string](x.Name), Plan: is[chaos.SideClients](x.Plan)}
 }
@@ -4457,10 +1843,6 @@ func _(x *chaos.SideClients) {
 }
 
 var _ func(*chaos.SideClients) []chaos.SideClient = (*chaos.SideClients).Each
-
-const _ chaos.Kind = chaos.SlowDisk
-const _ chaos.Kind = chaos.SlowLink
-
 var _ interface {
 	LoseConnections(chaos.Act) error
 	RestoreConnections(chaos.Act) error
@@ -4472,49 +1854,12 @@ var _ chaos.Sockets = (interface {
 	SetSockets(chaos.Act) error
 })(nil)
 
-const _ chaos.Kind = chaos.Split
-const _ chaos.Kind = chaos.StallDisk
-
-var _ func(uint64, time.Duration) chaos.Plan = chaos.Standard
-
-func _(x *chaos.Step) {
-	_ = chaos.Step{At: is[chaos.Duration](x.At), Index: is[int](x.Index), Undo: is[bool](x.Undo)}
-}
-
-type _ map[chaos.Step]bool
-
-const _ chaos.Kind = chaos.Stop
-
 func _(x *chaos.Stranger) {
 	_ = chaos.Stranger{Group: is[string](x.Group), Topics: is[[]string](x.Topics), Every: is[chaos.Duration](x.Every)}
 }
 
-var _ func(uint64, string) *rand.Rand = chaos.Stream
-
-const _ = chaos.StreamsProtocol
-
 var _ func(any, chaos.Kind) bool = chaos.Supports
 
-const _ chaos.Kind = chaos.SwapDisks
-
-var _ interface {
-	Apply(chaos.Act) error
-	Controller() (node int, ok bool)
-	Leader(topic string, partition int) (node int, ok bool)
-	Supports(chaos.Kind) bool
-	Undo(chaos.Act) error
-} = (chaos.Target)(nil)
-var _ chaos.Target = (interface {
-	Apply(chaos.Act) error
-	Controller() (node int, ok bool)
-	Leader(topic string, partition int) (node int, ok bool)
-	Supports(chaos.Kind) bool
-	Undo(chaos.Act) error
-})(nil)
-
-func _(x *chaos.Topic) {
-	_ = chaos.Topic{Name: is[string](x.Name), Partitions: is[int](x.Partitions), ReplicationFactor: is[int](x.ReplicationFactor), Config: is[map[string]string](x.Config)}
-}
 func _(x *chaos.TopicChange) {
 	_ = chaos.TopicChange{At: is[chaos.Duration](x.At), Topic: is[string](x.Topic), Config: is[map[string]string](x.Config), Partitions: is[int](x.Partitions)}
 }
@@ -4543,18 +1888,10 @@ func _(x *chaos.Waiter) {
 
 type _ map[chaos.Waiter]bool
 
-const _ chaos.Kind = chaos.WipeDisk
-
-var _ func(chaos.Plan, int, []string) chaos.Plan = chaos.WithApp
-var _ func(chaos.Plan) chaos.Plan = chaos.WithVersions
-var _ func(io.Writer, chaos.Plan) error = chaos.WritePlan
-
 func _(x *proc.Disk) { _ = proc.Disk{Factor: is[float64](x.Factor), Stall: is[bool](x.Stall)} }
 
 type _ map[proc.Disk]bool
 
-var _ *error = &proc.ErrHarness
-var _ func(bool) []chaos.Kind = proc.Kinds
 var _ interface {
 	SetDisk(node int, d proc.Disk) error
 	Signal(node int, s syscall.Signal) error
@@ -4574,8 +1911,6 @@ func _(x *proc.Options) {
 
 const _ time.Duration = proc.Patience
 
-var _ func(chaos.Plan, bool) (chaos.Plan, int) = proc.Playable
-
 func _(x *proc.Processes) { _ = proc.Processes{Nodes: is[proc.Nodes](x.Nodes)} }
 
 var _ func(*proc.Processes, chaos.Act) error = (*proc.Processes).Apply
@@ -4592,9 +1927,7 @@ func _(x *proc.Result) {
 	_ = proc.Result{Seed: is[uint64](x.Seed), Verdict: is[verdict.Verdict](x.Verdict), Wall: is[time.Duration](x.Wall), Faults: is[[]chaos.Outcome](x.Faults), Violations: is[[]string](x.Violations), Report: is[linearizability.Report](x.Report), Left: is[error](x.Left)}
 }
 
-var _ func(*proc.Result, io.Writer) = (*proc.Result).Explain
 var _ func(*proc.Result) string = (*proc.Result).Line
-var _ func(context.Context, proc.Options) (*proc.Result, error) = proc.Run
 var _ func(context.Context, []string, ...kgo.Opt) (chaos.Foreign, error) = proc.Survey
 var _ *[]scenarios.Scenario = &scenarios.All
 var _ func(string) (scenarios.Scenario, error) = scenarios.Find
@@ -4617,21 +1950,11 @@ type _ map[scenarios.Source]bool
 var _ func(context.Context, *workload.Process, []string, []string) error = workload.AskDone
 var _ func(context.Context, *workload.Process, []chaos.VoterChange, time.Time) error = workload.ChangeVoters
 var _ func(context.Context, *workload.Process, *chaos.Plan) error = workload.CleanUp
-var _ func(context.Context, *workload.Process, chaos.Consumer, chaos.Cluster) error = workload.Consume
-var _ func(context.Context, *workload.Process, chaos.Copier, uint64) error = workload.Copy
-var _ func(context.Context, *workload.Process, chaos.Deleter, chaos.Cluster, uint64) error = workload.DeleteRecords
-var _ func(context.Context, *workload.Process, chaos.Cluster, []string, []string) error = workload.FinalRead
-var _ func(context.Context, *workload.Process, chaos.Cluster) error = workload.FinalView
 var _ func(context.Context, *workload.Process, []chaos.RightsChange, string, time.Time, io.Writer) error = workload.Guard
 var _ func(context.Context, *workload.Process, io.Reader) error = workload.HandOver
 var _ func(*chaos.Plan, *history.Table) []string = workload.Late
 var _ func(string) []kgo.Opt = workload.Login
-var _ func(context.Context, *workload.Process, chaos.Group, uint64) error = workload.Member
-
-const _ chaos.Duration = workload.MemberMargin
-
 var _ func(context.Context, *workload.Process, chaos.Mirror, chaos.Cluster, uint64) error = workload.Mirror
-var _ func(context.Context, *workload.Process, []chaos.Reassignment, []chaos.ReplicaMove, time.Time) error = workload.Operate
 var _ func(context.Context, *workload.Process, []chaos.NodeOperation, time.Time) error = workload.OperateNodes
 
 const _ = workload.Password
@@ -4639,9 +1962,6 @@ const _ = workload.Password
 func _(x *workload.Process) {
 	_ = workload.Process{Name: is[string](x.Name), Seeds: is[[]string](x.Seeds), Timeless: is[[]string](x.Timeless), Dial: is[func(ctx context.Context, network string, address string) (net.Conn, error)](x.Dial), Options: is[[]kgo.Opt](x.Options), History: is[*history.Recorder](x.History), Prefix: is[string](x.Prefix), Elections: is[<-chan struct{}](x.Elections), Grace: is[time.Duration](x.Grace)}
 }
-
-var _ func(context.Context, *workload.Process, chaos.Producer, uint64) error = workload.Produce
-
 func _(x *workload.RightsEvent) {
 	_ = workload.RightsEvent{From: is[int64](x.From), To: is[int64](x.To), Change: is[int](x.Change), Repeated: is[bool](x.Repeated), Node: is[int](x.Node), Operation: is[string](x.Operation), Allowed: is[bool](x.Allowed), Finalizes: is[bool](x.Finalizes)}
 }
@@ -4651,405 +1971,63 @@ type _ map[workload.RightsEvent]bool
 const _ = workload.RightsGuest
 const _ = workload.RightsRoot
 
-var _ func(context.Context, *workload.Process, chaos.Cluster) error = workload.Setup
-var _ func(context.Context, *workload.Process, chaos.ShareGroup, uint64) error = workload.ShareMember
 var _ func(context.Context, *workload.Process, chaos.SideClients, chaos.Cluster, uint64) error = workload.Side
 var _ func(*chaos.Plan, *history.Table) []string = workload.Starved
 var _ func(context.Context, *workload.Process, chaos.Cluster, []string, []string) error = workload.Succeed
-var _ func(*chaos.Plan, *history.Table) []string = workload.Undone
-var _ func(*chaos.Plan, *history.Table) []string = workload.Unwritten
 
 const _ = workload.User
 
 var _ func(context.Context, string) error = released.Fill
 var _ func(context.Context, string) ([]string, error) = released.Print
-var _ func(*history.Table, linearizability.Promises) linearizability.Report = linearizability.Check
-
-const _ verdict.Verdict = linearizability.Fail
-
-var _ func(io.Writer, *history.Table, linearizability.Promises) (bool, error) = linearizability.Page
-
-const _ verdict.Verdict = linearizability.Pass
 
 func _(x *linearizability.Promises) {
 	_ = linearizability.Promises{MayLoseAcksAll: is[[]string](x.MayLoseAcksAll), MayLoseAcksOne: is[[]string](x.MayLoseAcksOne), Vanishing: is[[]history.Vanishing](x.Vanishing), HandedOver: is[[]string](x.HandedOver), Static: is[[]string](x.Static), Committed: is[[]string](x.Committed), Progress: is[bool](x.Progress)}
 }
 
-var _ func(linearizability.Promises, string) bool = (linearizability.Promises).MayForget
-var _ func(linearizability.Promises, string, history.Acks) bool = (linearizability.Promises).MayLose
-var _ func(linearizability.Promises, string) history.Vanishing = (linearizability.Promises).Vanish
-
-func _(x *linearizability.Report) {
-	_ = linearizability.Report{Verdict: is[linearizability.Verdict](x.Verdict), Operations: is[int](x.Operations), Acknowledged: is[int](x.Acknowledged), Report: is[verdict.Report](x.Report)}
-}
-
-var _ func(*linearizability.Report, verdict.Violation) = (*linearizability.Report).Add
-var _ func(*linearizability.Report, string) = (*linearizability.Report).Allow
 var _ func(linearizability.Report) string = (linearizability.Report).Line
-var _ func(*linearizability.Report, verdict.Report) = (*linearizability.Report).Merge
 var _ func(linearizability.Report) string = (linearizability.Report).String
 var _ func(linearizability.Report) int = (linearizability.Report).Total
-
-const _ verdict.Verdict = linearizability.Unknown
-
-func _(x linearizability.Verdict) linearizability.Verdict {
-	return linearizability.Verdict((string)(x))
-}
-
-type _ map[linearizability.Verdict]bool
-
-func _(x *linearizability.Violation) {
-	_ = linearizability.Violation{Kind: is[verdict.Kind](x.Kind), Partition: is[history.Partition](x.Partition), Words: is[string](x.Words), Events: is[[]history.Event](x.Events)}
-}
-
 var _ func(linearizability.Violation) string = (linearizability.Violation).String
-
-func _(x history.Acks) history.Acks { return history.Acks((int8)(x)) }
-
-type _ map[history.Acks]bool
-
-const _ history.Acks = history.AcksAll
-const _ history.Acks = history.AcksNone
-const _ history.Acks = history.AcksOne
-
-var _ func([]byte, *history.Event) ([]byte, error) = history.AppendEvent
-var _ func([]byte, history.Header) ([]byte, error) = history.AppendHeader
-
-const _ history.Op = history.Assign
-
-var _ func(io.Reader) (*history.Table, error) = history.Collect
-
-const _ history.Op = history.Commit
-
-func _(x *history.CommitOp) {
-	_ = history.CommitOp{Process: is[string](x.Process), ID: is[int64](x.ID), Group: is[string](x.Group), Generation: is[int32](x.Generation), Positions: is[[]history.Position](x.Positions), Invoked: is[int64](x.Invoked), Outcome: is[history.Type](x.Outcome), Done: is[int64](x.Done), Ended: is[bool](x.Ended), Error: is[string](x.Error)}
-}
-
-var _ func(*history.CommitOp, history.Partition) []history.Event = (*history.CommitOp).Events
-var _ func(*history.CommitOp, history.Partition) int64 = (*history.CommitOp).Offset
-
-const _ history.Op = history.Committed
-const _ history.Op = history.Delete
-
-func _(x *history.DeleteOp) {
-	_ = history.DeleteOp{Process: is[string](x.Process), ID: is[int64](x.ID), Invoked: is[int64](x.Invoked), Done: is[int64](x.Done), Partition: is[history.Partition](x.Partition), Offset: is[int64](x.Offset), OK: is[bool](x.OK), Low: is[int64](x.Low)}
-}
-
-type _ map[history.DeleteOp]bool
-
 var _ func(*history.DeleteOp) []history.Event = (*history.DeleteOp).Events
-
-const _ history.Op = history.EndTxn
-
-var _ *error = &history.ErrMalformed
-
-func _(x *history.Event) {
-	_ = history.Event{Time: is[int64](x.Time), Process: is[string](x.Process), Type: is[history.Type](x.Type), Op: is[history.Op](x.Op), ID: is[int64](x.ID), Topic: is[string](x.Topic), Partition: is[int32](x.Partition), Key: is[string](x.Key), Value: is[string](x.Value), Acks: is[history.Acks](x.Acks), Idempotent: is[bool](x.Idempotent), Tombstone: is[bool](x.Tombstone), Offset: is[int64](x.Offset), Positions: is[[]history.Position](x.Positions), Final: is[bool](x.Final), Runs: is[[]history.Run](x.Runs), Start: is[int64](x.Start), End: is[int64](x.End), Txn: is[string](x.Txn), Copies: is[string](x.Copies), Commit: is[bool](x.Commit), Group: is[string](x.Group), Generation: is[int32](x.Generation), Error: is[string](x.Error)}
-}
-
-const _ history.Type = history.Fail
-
-func _(x *history.Header) {
-	_ = history.Header{Version: is[int](x.Version), Run: is[string](x.Run), Promises: is[history.Promises](x.Promises)}
-}
-
-const _ history.Type = history.Info
-const _ history.Type = history.Invoke
-
-var _ func(io.Writer) *history.Writer = history.NewLineWriter
-var _ func(io.Reader) (*history.Reader, error) = history.NewReader
-var _ func(*history.Writer, string, func() int64) *history.Recorder = history.NewRecorder
-var _ func(io.Writer, history.Header) (*history.Writer, error) = history.NewWriter
-
-const _ history.Type = history.OK
-const _ history.Op = history.Offsets
-
-func _(x *history.OffsetsOp) {
-	_ = history.OffsetsOp{Process: is[string](x.Process), ID: is[int64](x.ID), Invoked: is[int64](x.Invoked), Done: is[int64](x.Done), Partition: is[history.Partition](x.Partition), Start: is[int64](x.Start), End: is[int64](x.End)}
-}
-
-type _ map[history.OffsetsOp]bool
-
 var _ func(*history.OffsetsOp) history.Event = (*history.OffsetsOp).Event
 
-func _(x history.Op) history.Op { return history.Op((string)(x)) }
-
-type _ map[history.Op]bool
-
 const _ = history.OtherGeneration
-const _ history.Op = history.Own
-
-func _(x *history.OwnOp) {
-	_ = history.OwnOp{Process: is[string](x.Process), ID: is[int64](x.ID), Group: is[string](x.Group), Generation: is[int32](x.Generation), Partition: is[history.Partition](x.Partition), Invoked: is[int64](x.Invoked)}
-}
-
-type _ map[history.OwnOp]bool
 
 var _ func(*history.OwnOp) history.Event = (*history.OwnOp).Event
-
-func _(x *history.Partition) {
-	_ = history.Partition{Topic: is[string](x.Topic), Index: is[int32](x.Index)}
-}
-
-type _ map[history.Partition]bool
-
 var _ func(history.Partition) string = (history.Partition).String
-
-const _ history.Op = history.Poll
 
 func _(x *history.Position) {
 	_ = history.Position{Topic: is[string](x.Topic), Partition: is[int32](x.Partition), Offset: is[int64](x.Offset), LeaderEpoch: is[int32](x.LeaderEpoch), Since: is[int64](x.Since)}
 }
 
-type _ map[history.Position]bool
-
-const _ int64 = history.PositionEarliest
-const _ int64 = history.PositionLatest
 const _ int64 = history.PositionNone
 
 func _(x *history.Promises) {
 	_ = history.Promises{MayLoseAcksAll: is[[]string](x.MayLoseAcksAll), MayLoseAcksOne: is[[]string](x.MayLoseAcksOne), Vanishing: is[[]history.Vanishing](x.Vanishing), HandedOver: is[[]string](x.HandedOver), Static: is[[]string](x.Static), Committed: is[[]string](x.Committed), Progress: is[bool](x.Progress)}
 }
-
-var _ func(history.Promises, string) bool = (history.Promises).MayForget
-var _ func(history.Promises, string, history.Acks) bool = (history.Promises).MayLose
-var _ func(history.Promises, string) history.Vanishing = (history.Promises).Vanish
-
 func _(x *history.ReadStep) {
 	_ = history.ReadStep{Process: is[string](x.Process), ID: is[int64](x.ID), Invoked: is[int64](x.Invoked), Done: is[int64](x.Done), Partition: is[history.Partition](x.Partition), Assign: is[bool](x.Assign), First: is[bool](x.First), Final: is[bool](x.Final), Offset: is[int64](x.Offset), Since: is[int64](x.Since), Values: is[[]history.ValueID](x.Values), After: is[int64](x.After), HighWatermark: is[int64](x.HighWatermark)}
 }
 
-var _ func(*history.ReadStep, *history.Table, int64) history.Event = (*history.ReadStep).Event
-
-func _(x *history.Reader) { _ = history.Reader{} }
-
 var _ func(*history.Reader) iter.Seq2[history.Event, error] = (*history.Reader).Events
 var _ func(*history.Reader) history.Header = (*history.Reader).Header
 var _ func(*history.Reader) (history.Event, error) = (*history.Reader).Next
-
-func _(x *history.Recorder) { _ = history.Recorder{} }
-
-var _ func(*history.Recorder, string) *history.Recorder = (*history.Recorder).As
-var _ func(*history.Recorder, int64, history.Event) error = (*history.Recorder).Done
-var _ func(*history.Recorder, history.Event) (int64, error) = (*history.Recorder).Invoke
 var _ func(*history.Recorder) int64 = (*history.Recorder).Now
 var _ func(*history.Recorder) string = (*history.Recorder).Process
-
-func _(x *history.Run) {
-	_ = history.Run{Topic: is[string](x.Topic), Partition: is[int32](x.Partition), Offset: is[int64](x.Offset), Next: is[int64](x.Next), LeaderEpoch: is[int32](x.LeaderEpoch), HighWatermark: is[int64](x.HighWatermark), Values: is[[]string](x.Values)}
-}
-
 var _ func(history.Run) int64 = (history.Run).After
-
-const _ history.Op = history.Send
-
-func _(x *history.SendOp) {
-	_ = history.SendOp{Process: is[string](x.Process), ID: is[int64](x.ID), Asked: is[history.Partition](x.Asked), Key: is[string](x.Key), Value: is[history.ValueID](x.Value), Acks: is[history.Acks](x.Acks), Idempotent: is[bool](x.Idempotent), Tombstone: is[bool](x.Tombstone), Txn: is[int](x.Txn), Copies: is[history.ValueID](x.Copies), Invoked: is[int64](x.Invoked), Outcome: is[history.Type](x.Outcome), Done: is[int64](x.Done), Ended: is[bool](x.Ended), Partition: is[int32](x.Partition), Offset: is[int64](x.Offset), Error: is[string](x.Error)}
-}
-
-type _ map[history.SendOp]bool
-
 var _ func(*history.SendOp) bool = (*history.SendOp).Acknowledged
-var _ func(*history.SendOp, *history.Table) []history.Event = (*history.SendOp).Events
 var _ func(*history.SendOp) (history.Partition, bool) = (*history.SendOp).Place
-
-const _ history.Op = history.Settle
-
-func _(x *history.SettleOp) {
-	_ = history.SettleOp{Process: is[string](x.Process), ID: is[int64](x.ID), Group: is[string](x.Group), Positions: is[[]history.Position](x.Positions), Invoked: is[int64](x.Invoked), Outcome: is[history.Type](x.Outcome), Done: is[int64](x.Done)}
-}
-
-var _ func(*history.SettleOp, history.Position) []history.Event = (*history.SettleOp).Events
-
-func _(x *history.Table) {
-	_ = history.Table{Header: is[history.Header](x.Header), Operations: is[int](x.Operations), Sends: is[[]history.SendOp](x.Sends), Reads: is[[]history.ReadStep](x.Reads), Ends: is[[]history.OffsetsOp](x.Ends), Deletes: is[[]history.DeleteOp](x.Deletes), Owns: is[[]history.OwnOp](x.Owns), Commits: is[[]history.CommitOp](x.Commits), Committed: is[[]history.CommitOp](x.Committed), Takes: is[[]history.TakeStep](x.Takes), Settles: is[[]history.SettleOp](x.Settles), Txns: is[[]history.TxnOp](x.Txns), Views: is[[]history.ViewStep](x.Views), Viewed: is[bool](x.Viewed), Began: is[map[string]int64](x.Began), TakesUnheard: is[map[history.Taker][]int64](x.TakesUnheard)}
-}
-
-var _ func(*history.Table, history.ValueID) int = (*history.Table).SendOf
 var _ func(*history.Table) map[history.Partition]int64 = (*history.Table).Starts
-var _ func(*history.Table, history.ValueID) string = (*history.Table).Value
 var _ func(*history.Table) int = (*history.Table).Values
-
-const _ history.Op = history.Take
-
-func _(x *history.TakeStep) {
-	_ = history.TakeStep{Process: is[string](x.Process), ID: is[int64](x.ID), Group: is[string](x.Group), Invoked: is[int64](x.Invoked), Done: is[int64](x.Done), Partition: is[history.Partition](x.Partition), Offset: is[int64](x.Offset), LeaderEpoch: is[int32](x.LeaderEpoch), Values: is[[]history.ValueID](x.Values)}
-}
-
-var _ func(*history.TakeStep, *history.Table, int64) history.Event = (*history.TakeStep).Event
-
-func _(x *history.Taker) {
-	_ = history.Taker{Group: is[string](x.Group), Process: is[string](x.Process)}
-}
-
-type _ map[history.Taker]bool
-
-func _(x *history.TxnOp) {
-	_ = history.TxnOp{Name: is[string](x.Name), Process: is[string](x.Process), Sends: is[[]int](x.Sends), Asked: is[bool](x.Asked), Commit: is[bool](x.Commit), ID: is[int64](x.ID), Invoked: is[int64](x.Invoked), Done: is[int64](x.Done), Outcome: is[history.Type](x.Outcome)}
-}
-
 var _ func(*history.TxnOp) bool = (*history.TxnOp).Aborted
 var _ func(*history.TxnOp) bool = (*history.TxnOp).Committed
 var _ func(*history.TxnOp) []history.Event = (*history.TxnOp).Events
-
-func _(x history.Type) history.Type { return history.Type((string)(x)) }
-
-type _ map[history.Type]bool
-
-func _(x history.ValueID) history.ValueID { return history.ValueID((int32)(x)) }
-
-type _ map[history.ValueID]bool
-
-func _(x *history.Vanishing) {
-	_ = history.Vanishing{Topic: is[string](x.Topic), Head: is[bool](x.Head), HeadAfter: is[int64](x.HeadAfter), Compacted: is[bool](x.Compacted), CompactedAfter: is[int64](x.CompactedAfter), TombstonesFor: is[int64](x.TombstonesFor)}
-}
-
-type _ map[history.Vanishing]bool
-
-const _ = history.Version
-const _ history.Op = history.View
-
-func _(x *history.ViewStep) {
-	_ = history.ViewStep{Process: is[string](x.Process), ID: is[int64](x.ID), Done: is[int64](x.Done), Final: is[bool](x.Final), Partition: is[history.Partition](x.Partition), Offset: is[int64](x.Offset), Values: is[[]history.ValueID](x.Values)}
-}
-
-var _ func(*history.ViewStep, *history.Table, int64) history.Event = (*history.ViewStep).Event
-
-func _(x *history.Writer) { _ = history.Writer{} }
-
-var _ func(*history.Writer, *history.Event) error = (*history.Writer).Write
-
-func _(x *historytest.Mutation) {
-	_ = historytest.Mutation{Name: is[string](x.Name), Kind: is[verdict.Kind](x.Kind), Break: is[func(s *historytest.Script, intn func(n int) int) bool](x.Break)}
-}
-
-var _ *[]historytest.Mutation = &historytest.Mutations
-var _ func() *historytest.Script = historytest.New
-var _ func(int, func(n int) int) *historytest.Script = historytest.Play
-
-func _(x *historytest.Script) {
-	_ = historytest.Script{Promises: is[history.Promises](x.Promises), Events: is[[]history.Event](x.Events)}
-}
-
-var _ func(*historytest.Script, string, int64, int32, int64) = (*historytest.Script).Acked
-var _ func(*historytest.Script, string, int64, bool) = (*historytest.Script).Assign
-var _ func(*historytest.Script, string, history.Event) int64 = (*historytest.Script).Begin
-var _ func(*historytest.Script, string, int64, int64) = (*historytest.Script).Bounds
-var _ func(*historytest.Script, string, string, string, int64) = (*historytest.Script).Bury
 var _ func(*historytest.Script) *historytest.Script = (*historytest.Script).Clone
-var _ func(*historytest.Script, string, int64) = (*historytest.Script).Delete
-var _ func(*historytest.Script, string, int64, history.Type, history.Event) = (*historytest.Script).End
-var _ func(*historytest.Script, string, int64) = (*historytest.Script).Ends
-var _ func(*historytest.Script, string, ...string) = (*historytest.Script).Final
-var _ func(*historytest.Script, string, int64, int64, ...history.Run) = (*historytest.Script).FinalRuns
-var _ func(*historytest.Script, string, int64, history.Type) = (*historytest.Script).Lost
-var _ func(*historytest.Script, string, int64, ...string) = (*historytest.Script).Poll
-var _ func(*historytest.Script, string, history.Run) = (*historytest.Script).PollRun
-var _ func(*historytest.Script, string, string, int64) = (*historytest.Script).Put
-var _ func(*historytest.Script, string, string, string, int64) = (*historytest.Script).PutKey
-var _ func(*historytest.Script, string, int32, string, history.Acks, bool) int64 = (*historytest.Script).Send
-var _ func(*historytest.Script, testing.TB) *history.Table = (*historytest.Script).Table
-var _ func(*historytest.Script, testing.TB) []byte = (*historytest.Script).Text
-var _ func(testing.TB, history.Promises, []history.Event) []byte = historytest.Text
-var _ func(*history.Table, history.Promises, model.Limits) verdict.Report = model.Check
-
-func _(x *model.Limits) {
-	_ = model.Limits{OpsMax: is[int](x.OpsMax), MaybesMax: is[int](x.MaybesMax), Timeout: is[time.Duration](x.Timeout)}
-}
-
-type _ map[model.Limits]bool
-
-var _ func(io.Writer, *history.Table, history.Promises, model.Limits) (bool, error) = model.Page
-
-const _ = validate.AckAfterFinal
-
-var _ func(*history.Table, history.Promises) verdict.Report = validate.Check
-
-const _ = validate.Compacted
-const _ = validate.Deleted
-const _ = validate.Deposed
-const _ = validate.Forgotten
-const _ = validate.GivenUp
-const _ = validate.LostAcksAll
-const _ = validate.LostAcksOne
-const _ = validate.OffsetsTopic
-const _ = validate.Retained
-const _ = validate.Retried
-const _ = validate.ShareTopic
-const _ verdict.Kind = verdict.AbortedRead
-const _ verdict.Kind = verdict.CommitWentBack
-const _ verdict.Kind = verdict.CopiedTwice
-const _ verdict.Kind = verdict.CopySkipped
-const _ verdict.Kind = verdict.Duplicate
-const _ verdict.Verdict = verdict.Fail
-const _ verdict.Kind = verdict.InconsistentOffsets
-
-func _(x verdict.Kind) verdict.Kind { return verdict.Kind((string)(x)) }
-
-type _ map[verdict.Kind]bool
-
-const _ verdict.Kind = verdict.LostCommit
-const _ verdict.Kind = verdict.LostWrite
-const _ verdict.Kind = verdict.MissedTruncation
-const _ verdict.Kind = verdict.NonMonotonicPoll
-const _ verdict.Kind = verdict.NotLinearizable
-const _ verdict.Verdict = verdict.Pass
-const _ verdict.Kind = verdict.PassedOver
-const _ = verdict.PerKindMax
-const _ verdict.Kind = verdict.Phantom
-const _ verdict.Kind = verdict.PollSkip
-const _ verdict.Kind = verdict.Reordered
-
-func _(x *verdict.Report) {
-	_ = verdict.Report{Violations: is[[]verdict.Violation](x.Violations), Counts: is[map[verdict.Kind]int](x.Counts), Allowed: is[map[string]int](x.Allowed), Unknown: is[[]string](x.Unknown), Notes: is[[]string](x.Notes)}
-}
-
-var _ func(*verdict.Report, verdict.Violation) = (*verdict.Report).Add
-var _ func(*verdict.Report, string) = (*verdict.Report).Allow
-var _ func(*verdict.Report, verdict.Report) = (*verdict.Report).Merge
 var _ func(verdict.Report) int = (verdict.Report).Total
 var _ func(verdict.Report) verdict.Verdict = (verdict.Report).Verdict
-
-const _ verdict.Kind = verdict.Resurrected
-const _ verdict.Kind = verdict.SettledUnheld
-const _ verdict.Kind = verdict.StaleCommit
-const _ verdict.Kind = verdict.TakenAgain
-const _ verdict.Kind = verdict.TornTransaction
-const _ verdict.Kind = verdict.TwoOwners
-const _ verdict.Kind = verdict.UncommittedRead
-const _ verdict.Kind = verdict.Undeleted
-const _ verdict.Kind = verdict.Undelivered
-const _ verdict.Verdict = verdict.Unknown
-const _ verdict.Kind = verdict.Unseen
-
-func _(x verdict.Verdict) verdict.Verdict { return verdict.Verdict((string)(x)) }
-
-type _ map[verdict.Verdict]bool
-
-func _(x *verdict.Violation) {
-	_ = verdict.Violation{Kind: is[verdict.Kind](x.Kind), Partition: is[history.Partition](x.Partition), Words: is[string](x.Words), Events: is[[]history.Event](x.Events)}
-}
-
 var _ func(verdict.Violation) string = (verdict.Violation).String
 
-const _ verdict.Kind = verdict.WrongAck
 const _ verdict.Kind = verdict.WrongTime
-
-func _(x *reports.Axis) {
-	_ = reports.Axis{Name: is[string](x.Name), Log: is[bool](x.Log), Ticks: is[[]reports.Tick](x.Ticks)}
-}
-func _(x *reports.Band) {
-	_ = reports.Band{Name: is[string](x.Name), Side: is[int](x.Side), From: is[float64](x.From), To: is[float64](x.To)}
-}
-
-type _ map[reports.Band]bool
-
-func _(x *reports.Change) {
-	_ = reports.Change{At: is[reports.Time](x.At), Leader: is[int](x.Leader), LeaderEpoch: is[int](x.LeaderEpoch), PartitionEpoch: is[int](x.PartitionEpoch), ISR: is[[]int](x.ISR), By: is[string](x.By)}
-}
-func _(x *reports.Chart) {
-	_ = reports.Chart{Name: is[string](x.Name), Words: is[string](x.Words), X: is[reports.Axis](x.X), Y: is[reports.Axis](x.Y), Curves: is[[]reports.Curve](x.Curves), Bands: is[[]reports.Band](x.Bands)}
-}
 
 var _ func(reports.Chart) []reports.Curve = (reports.Chart).Legend
 
@@ -5058,10 +2036,6 @@ func _(x *reports.Code) {
 }
 
 type _ map[reports.Code]bool
-
-func _(x *reports.Column) { _ = reports.Column{Name: is[string](x.Name), Number: is[bool](x.Number)} }
-
-type _ map[reports.Column]bool
 
 func _(x *reports.Coverage) {
 	_ = reports.Coverage{Title: is[string](x.Title), Figures: is[[]reports.Figure](x.Figures), Command: is[string](x.Command), Failures: is[[]reports.CoverageFailure](x.Failures), SuspectRule: is[string](x.SuspectRule), GapRule: is[string](x.GapRule), Rare: is[[]reports.CoverageGap](x.Rare), Uncalled: is[[]reports.CoverageGap](x.Uncalled), Packages: is[[]reports.CoveragePackage](x.Packages)}
@@ -5090,177 +2064,20 @@ func _(x *reports.CoverageSuspect) {
 
 type _ map[reports.CoverageSuspect]bool
 
-func _(x *reports.Curve) {
-	_ = reports.Curve{Name: is[string](x.Name), Side: is[int](x.Side), Dashed: is[bool](x.Dashed), Thin: is[bool](x.Thin), Points: is[[][2]float64](x.Points), Tips: is[[]string](x.Tips)}
-}
-func _(x *reports.Evidence) {
-	_ = reports.Evidence{At: is[reports.Time](x.At), Who: is[string](x.Who), Words: is[string](x.Words), Operation: is[int](x.Operation)}
-}
-
-type _ map[reports.Evidence]bool
-
-func _(x *reports.Fact) { _ = reports.Fact{Name: is[string](x.Name), Words: is[[]string](x.Words)} }
-
-const _ = reports.Fail
-
-func _(x *reports.Fault) {
-	_ = reports.Fault{Kind: is[string](x.Kind), Class: is[string](x.Class), Words: is[string](x.Words), From: is[reports.Time](x.From), To: is[reports.Time](x.To), Nodes: is[[]int](x.Nodes), Links: is[string](x.Links), Note: is[string](x.Note)}
-}
-func _(x *reports.Figure) { _ = reports.Figure{Name: is[string](x.Name), Value: is[string](x.Value)} }
-
-type _ map[reports.Figure]bool
-
-func _(x *reports.Latency) {
-	_ = reports.Latency{Phase: is[string](x.Phase), Kind: is[string](x.Kind), Done: is[int](x.Done), Bad: is[int](x.Bad), P50: is[reports.Time](x.P50), P99: is[reports.Time](x.P99), Max: is[reports.Time](x.Max)}
-}
-
-type _ map[reports.Latency]bool
-
-func _(x *reports.Line) {
-	_ = reports.Line{At: is[reports.Time](x.At), Who: is[string](x.Who), Text: is[string](x.Text)}
-}
-
-type _ map[reports.Line]bool
-
 var _ func(reports.Line) ([]byte, error) = (reports.Line).MarshalJSON
-var _ func(*reports.Line, []byte) error = (*reports.Line).UnmarshalJSON
-
-func _(x *reports.Measurement) {
-	_ = reports.Measurement{Title: is[string](x.Title), Sides: is[[]string](x.Sides), Figures: is[[]reports.Figure](x.Figures), Commands: is[[]string](x.Commands), Words: is[[]string](x.Words), Sections: is[[]reports.Section](x.Sections), Facts: is[[]reports.Fact](x.Facts), Notes: is[[]string](x.Notes)}
-}
-
-const _ reports.Time = reports.Never
-
-func _(x *reports.Node) {
-	_ = reports.Node{Name: is[string](x.Name), Lives: is[[]reports.Span](x.Lives), Paused: is[[]reports.Span](x.Paused)}
-}
-
-const _ = reports.OnClock
-const _ = reports.OnDisk
-const _ = reports.OnLinks
-const _ = reports.OnProcess
-
-func _(x *reports.Operation) {
-	_ = reports.Operation{Process: is[string](x.Process), ID: is[int64](x.ID), Kind: is[string](x.Kind), Outcome: is[string](x.Outcome), From: is[reports.Time](x.From), To: is[reports.Time](x.To), Where: is[string](x.Where), Offset: is[int64](x.Offset), What: is[string](x.What), Detail: is[string](x.Detail)}
-}
-
-type _ map[reports.Operation]bool
-
 var _ func(reports.Operation) ([]byte, error) = (reports.Operation).MarshalJSON
-var _ func(*reports.Operation, []byte) error = (*reports.Operation).UnmarshalJSON
-
-const _ = reports.OutcomeFail
-const _ = reports.OutcomeOK
-const _ = reports.OutcomeUnknown
-
-func _(x *reports.Partition) {
-	_ = reports.Partition{Name: is[string](x.Name), MinInsync: is[int](x.MinInsync), Replicas: is[[]int](x.Replicas), Changes: is[[]reports.Change](x.Changes)}
-}
-
-const _ = reports.Pass
-
-func _(x *reports.Ratio) {
-	_ = reports.Ratio{Name: is[string](x.Name), Factor: is[float64](x.Factor), Low: is[float64](x.Low), High: is[float64](x.High), Words: is[string](x.Words)}
-}
-
-type _ map[reports.Ratio]bool
-
-func _(x *reports.Reign) {
-	_ = reports.Reign{At: is[reports.Time](x.At), Node: is[int](x.Node), By: is[string](x.By)}
-}
-
-type _ map[reports.Reign]bool
-
-func _(x *reports.Run) {
-	_ = reports.Run{Title: is[string](x.Title), Verdict: is[string](x.Verdict), Hash: is[string](x.Hash), Command: is[string](x.Command), Length: is[reports.Time](x.Length), Figures: is[[]reports.Figure](x.Figures), Plan: is[[]reports.Fact](x.Plan), Phases: is[[]reports.Span](x.Phases), Nodes: is[[]reports.Node](x.Nodes), Controllers: is[[]reports.Reign](x.Controllers), Partitions: is[[]reports.Partition](x.Partitions), Faults: is[[]reports.Fault](x.Faults), Violations: is[[]reports.Violation](x.Violations), Smallest: is[*reports.Smallest](x.Smallest), Open: is[[]string](x.Open), Notes: is[[]string](x.Notes), Latencies: is[[]reports.Latency](x.Latencies), Seconds: is[[]reports.Second](x.Seconds), Operations: is[[]reports.Operation](x.Operations), Lines: is[[]reports.Line](x.Lines), LeftOut: is[[]string](x.LeftOut)}
-}
-func _(x *reports.Second) {
-	_ = reports.Second{Acked: is[int](x.Acked), Bad: is[int](x.Bad), P50: is[reports.Time](x.P50), P99: is[reports.Time](x.P99)}
-}
-
-type _ map[reports.Second]bool
-
-func _(x *reports.Section) {
-	_ = reports.Section{Name: is[string](x.Name), Words: is[[]string](x.Words), Ratios: is[[]reports.Ratio](x.Ratios), Charts: is[[]reports.Chart](x.Charts), Tables: is[[]reports.Table](x.Tables)}
-}
-func _(x *reports.Smallest) {
-	_ = reports.Smallest{Words: is[[]string](x.Words), Sealed: is[reports.Span](x.Sealed), Command: is[string](x.Command)}
-}
-func _(x *reports.Span) {
-	_ = reports.Span{Name: is[string](x.Name), From: is[reports.Time](x.From), To: is[reports.Time](x.To)}
-}
-
-type _ map[reports.Span]bool
-
 var _ func() string = reports.Style
-
-func _(x *reports.Table) {
-	_ = reports.Table{Name: is[string](x.Name), Columns: is[[]reports.Column](x.Columns), Rows: is[[][]string](x.Rows)}
-}
-func _(x *reports.Tick) { _ = reports.Tick{At: is[float64](x.At), Words: is[string](x.Words)} }
-
-type _ map[reports.Tick]bool
-
-func _(x reports.Time) reports.Time { return reports.Time((int64)(x)) }
-
-type _ map[reports.Time]bool
-
-const _ = reports.Unknown
-
-func _(x *reports.Violation) {
-	_ = reports.Violation{Kind: is[string](x.Kind), At: is[reports.Time](x.At), Where: is[string](x.Where), Words: is[string](x.Words), Evidence: is[[]reports.Evidence](x.Evidence)}
-}
-
-var _ func(io.Writer, reports.Run) error = reports.Write
 var _ func(io.Writer, reports.Coverage) error = reports.WriteCoverage
-var _ func(io.Writer, reports.Measurement) error = reports.WriteMeasurement
-
-func _(x *sim.Account) {
-	_ = sim.Account{At: is[time.Duration](x.At), Node: is[string](x.Node), Line: is[guest.Line](x.Line)}
-}
-
 var _ *func(to []byte, line any) []byte = &sim.AppendResult
-
-func _(x *sim.Assertion) {
-	_ = sim.Assertion{Kind: is[string](x.Kind), Name: is[string](x.Name), True: is[int](x.True), False: is[int](x.False)}
-}
-
-type _ map[sim.Assertion]bool
-
 var _ func(sim.Assertion) string = (sim.Assertion).String
 
 func _(x *sim.Campaign) {
 	_ = sim.Campaign{First: is[uint64](x.First), Last: is[uint64](x.Last), For: is[time.Duration](x.For), Draw: is[func(seed uint64, total time.Duration) chaos.Plan](x.Draw), Jobs: is[int](x.Jobs), Program: is[*host.Program](x.Program), Older: is[*host.Program](x.Older), App: is[*host.Program](x.App), Instances: is[int](x.Instances), AppArgs: is[[]string](x.AppArgs), Coverage: is[*coverage.Campaign](x.Coverage), Shard: is[sim.Shard](x.Shard), Known: is[[]sim.Record](x.Known), Rerun: is[float64](x.Rerun), Done: is[func(seed uint64, r *sim.Result, err error) (goOn bool)](x.Done)}
 }
 
-var _ func(*sim.Campaign, context.Context) *sim.Tally = (*sim.Campaign).Run
-
-func _(x *sim.Difference) {
-	_ = sim.Difference{Seed: is[uint64](x.Seed), Hashes: is[[2]uint64](x.Hashes), First: is[*trace.Difference](x.First)}
-}
-
-type _ map[sim.Difference]bool
-
 var _ func(*sim.Difference) string = (*sim.Difference).String
-var _ *error = &sim.ErrHarness
-var _ *error = &sim.ErrResults
 var _ func(context.Context, string, io.Writer) ([]byte, error) = sim.Guest
-
-func _(x *sim.Life) {
-	_ = sim.Life{Node: is[string](x.Node), From: is[time.Duration](x.From), To: is[time.Duration](x.To), Ended: is[bool](x.Ended), End: is[string](x.End)}
-}
-
-type _ map[sim.Life]bool
-
 var _ func(context.Context, string, io.Writer) (*host.Program, error) = sim.Load
-var _ func(context.Context, string) (*host.Program, error) = sim.LoadProgram
-
-func _(x *sim.LogLine) {
-	_ = sim.LogLine{At: is[time.Duration](x.At), Who: is[string](x.Who), Text: is[string](x.Text)}
-}
-
-type _ map[sim.LogLine]bool
-
 var _ *func(records []campaign.Record) (tally *campaign.Tally, different []uint64) = &sim.Merge
 
 func _(x *sim.Options) {
@@ -5268,56 +2085,18 @@ func _(x *sim.Options) {
 }
 
 var _ *func(text string) (s campaign.Shard, err error) = &sim.ParseShard
-
-func _(x *sim.Probe) { _ = sim.Probe{Name: is[string](x.Name), Required: is[bool](x.Required)} }
-
-type _ map[sim.Probe]bool
-
 var _ *[]chaos.Probe = &sim.Probes
 var _ *func(r io.Reader) (header campaign.ResultsHeader, records []campaign.Record, whole int64, err error) = &sim.ReadResults
-
-func _(x *sim.Record) {
-	_ = sim.Record{Seed: is[uint64](x.Seed), Verdict: is[verdict.Verdict](x.Verdict), Hash: is[string](x.Hash), VirtualNs: is[int64](x.VirtualNs), Kinds: is[[]string](x.Kinds), Open: is[[]string](x.Open), Reached: is[[]string](x.Reached), Sometimes: is[map[string]bool](x.Sometimes)}
-}
-
 var _ *func(seed uint64, r *result.Result, err error) campaign.Record = &sim.RecordOf
-
-func _(x *sim.Recording) {
-	_ = sim.Recording{Lines: is[[]sim.LogLine](x.Lines), Lives: is[[]sim.Life](x.Lives), Steps: is[[]chaos.Outcome](x.Steps), Accounts: is[[]sim.Account](x.Accounts), Probes: is[[]sim.Account](x.Probes), History: is[[]byte](x.History), Table: is[*history.Table](x.Table), LeftOut: is[int](x.LeftOut)}
-}
-
-const _ = sim.RequiredSeeds
 
 func _(x *sim.Result) {
 	_ = sim.Result{Seed: is[uint64](x.Seed), Plan: is[chaos.Plan](x.Plan), Verdict: is[verdict.Verdict](x.Verdict), Hash: is[uint64](x.Hash), Virtual: is[time.Duration](x.Virtual), Wall: is[time.Duration](x.Wall), Calls: is[uint64](x.Calls), Operations: is[int](x.Operations), Acked: is[int](x.Acked), Faults: is[[]chaos.Outcome](x.Faults), Violations: is[[]result.Violation](x.Violations), Report: is[verdict.Report](x.Report), Reached: is[[]string](x.Reached), Changed: is[map[string]bool](x.Changed), Assertions: is[[]result.Assertion](x.Assertions), Served: is[[]result.Served](x.Served)}
 }
 
 var _ func(*sim.Result) int = (*sim.Result).Count
-var _ func(*sim.Result, io.Writer) = (*sim.Result).Explain
 var _ func(*sim.Result) []string = (*sim.Result).Kinds
 var _ func(*sim.Result) string = (*sim.Result).Line
-
-func _(x *sim.ResultsHeader) {
-	_ = sim.ResultsHeader{Version: is[int](x.Version), Guest: is[string](x.Guest), For: is[string](x.For), Standard: is[bool](x.Standard), App: is[string](x.App)}
-}
-
-type _ map[sim.ResultsHeader]bool
-
-const _ = sim.ResultsVersion
-
-var _ func(sim.Options) (*sim.Result, error) = sim.Run
-
-func _(x *sim.Served) {
-	_ = sim.Served{Phase: is[string](x.Phase), Length: is[time.Duration](x.Length), Sends: is[int](x.Sends), Failed: is[int](x.Failed), Read: is[int](x.Read), Latency: is[*hdrhistogram.Histogram](x.Latency)}
-}
-
-type _ map[sim.Served]bool
-
 var _ func(sim.Served) string = (sim.Served).String
-
-func _(x *sim.Shard) { _ = sim.Shard{Index: is[uint64](x.Index), Of: is[uint64](x.Of)} }
-
-type _ map[sim.Shard]bool
 
 func _(x *sim.Tally) {
 	_ = sim.Tally{Passed: is[int](x.Passed), Failed: is[int](x.Failed), Unknown: is[int](x.Unknown), Broken: is[int](x.Broken), Virtual: is[time.Duration](x.Virtual), Wall: is[time.Duration](x.Wall), ByKind: is[map[string][]uint64](x.ByKind), Reached: is[map[string]int](x.Reached), Sometimes: is[map[string]int](x.Sometimes), Reran: is[int](x.Reran), Differ: is[[]*campaign.Difference](x.Differ)}
@@ -5327,46 +2106,9 @@ var _ func(*sim.Tally) []string = (*sim.Tally).Kinds
 var _ func(*sim.Tally) string = (*sim.Tally).Line
 var _ func(*sim.Tally) []string = (*sim.Tally).Missed
 var _ func(*sim.Tally) []string = (*sim.Tally).Never
-var _ func(*sim.Tally, io.Writer) = (*sim.Tally).PrintProbes
 var _ func(*sim.Tally) int = (*sim.Tally).Seeds
-
-func _(x *sim.Violation) {
-	_ = sim.Violation{Kind: is[string](x.Kind), At: is[time.Duration](x.At), Words: is[string](x.Words)}
-}
-
-type _ map[sim.Violation]bool
-
 var _ func(sim.Violation) string = (sim.Violation).String
-
-const _ = app.Always
-
-func _(x *app.App) {
-	_ = app.App{Instance: is[int](x.Instance), Instances: is[int](x.Instances), Args: is[[]string](x.Args), Seeds: is[[]string](x.Seeds)}
-}
-
-var _ func(*app.App, string, bool, ...any) = (*app.App).Always
-var _ func(*app.App, context.Context, string, int) error = (*app.App).CreateTopic
-var _ func(*app.App, context.Context, string, string) (net.Conn, error) = (*app.App).Dial
-var _ func(*app.App, context.Context, string, func(context.Context) (ok bool, detail string)) bool = (*app.App).Eventually
 var _ func(*app.App) bool = (*app.App).FaultsOver
-var _ func(*app.App, ...kgo.Opt) []kgo.Opt = (*app.App).Options
-var _ func(*app.App, context.Context, string) ([]*kgo.Record, error) = (*app.App).ReadAll
-var _ func(*app.App, string, bool) = (*app.App).Sometimes
-var _ func([]byte, app.Line) []byte = app.AppendLine
-
-const _ = app.Eventually
-
-func _(x *app.Line) {
-	_ = app.Line{Kind: is[string](x.Kind), Name: is[string](x.Name), OK: is[bool](x.OK), Detail: is[string](x.Detail)}
-}
-
-type _ map[app.Line]bool
-
-var _ func(func(ctx context.Context, a *app.App) error) = app.Main
-var _ func([]byte) (app.Line, bool) = app.ParseLine
-
-const _ = app.Sometimes
-
 var _ func([]byte, any) []byte = campaign.AppendResult
 
 func _(x *campaign.Campaign) {
@@ -5516,42 +2258,11 @@ func _(x *answers.Config) {
 }
 
 var _ func(answers.Config) *answers.Answers = answers.New
-
-const _ int64 = clock.Epoch
-
-func _(x *clock.Event) { _ = clock.Event{} }
-
 var _ func(*clock.Event) bool = (*clock.Event).Armed
 var _ func(*clock.Event) clock.Time = (*clock.Event).At
-
-func _(x *clock.Local) { _ = clock.Local{} }
-
-type _ map[clock.Local]bool
-
-var _ func(*clock.Local, clock.Time) int64 = (*clock.Local).Mono
-var _ func(*clock.Local, clock.Time, int64) = (*clock.Local).SetDrift
-var _ func(*clock.Local, uint64) time.Duration = (*clock.Local).Span
-var _ func(*clock.Local, time.Duration) = (*clock.Local).Step
-var _ func(*clock.Local, clock.Time) int64 = (*clock.Local).Wall
-var _ func(func()) *clock.Event = clock.NewEvent
-
-func _(x *clock.Queue) { _ = clock.Queue{} }
-
-var _ func(*clock.Queue, time.Duration, func()) *clock.Event = (*clock.Queue).After
-var _ func(*clock.Queue, *clock.Event, clock.Time) = (*clock.Queue).Arm
-var _ func(*clock.Queue, *clock.Event) = (*clock.Queue).Cancel
 var _ func(*clock.Queue) (clock.Time, bool) = (*clock.Queue).Next
 var _ func(*clock.Queue) clock.Time = (*clock.Queue).Now
-var _ func(*clock.Queue, clock.Time) = (*clock.Queue).Skip
-var _ func(*clock.Queue, time.Duration) = (*clock.Queue).Spend
 var _ func(*clock.Queue) bool = (*clock.Queue).Step
-
-func _(x clock.Time) clock.Time { return clock.Time((int64)(x)) }
-
-type _ map[clock.Time]bool
-
-var _ func(clock.Time, time.Duration) clock.Time = (clock.Time).Add
-var _ func(clock.Time, clock.Time) time.Duration = (clock.Time).Sub
 var _ func(*host.Program) (*coverage.Layout, error) = coverage.Ask
 
 func _(x *coverage.Block) {
@@ -5640,100 +2351,29 @@ type _ map[coverage.Suspect]bool
 const _ = coverage.SuspectRule
 const _ = coverage.Warning
 
-var _ *error = &crew.ErrOther
-
 func _(x *crew.Member) {
 	_ = crew.Member{Options: is[[]kgo.Opt](x.Options), Topic: is[string](x.Topic), Parts: is[int32](x.Parts), Header: is[campaign.ResultsHeader](x.Header), Seeds: is[uint64](x.Seeds), Run: is[func(ctx context.Context, part campaign.Shard, known []campaign.Record, tell func(campaign.Record) error) error](x.Run), IdleFor: is[time.Duration](x.IdleFor)}
 }
 
 var _ func(*crew.Member, context.Context) ([]campaign.Record, error) = (*crew.Member).Outcomes
 var _ func(*crew.Member, context.Context) ([]campaign.Record, error) = (*crew.Member).Work
-
-const _ = crew.PartsDefault
-const _ = disksim.BlockSize
-
-func _(x *disksim.Clogged) {
-	_ = disksim.Clogged{Dir: is[string](x.Dir), Suffix: is[string](x.Suffix), Until: is[clock.Time](x.Until)}
-}
-
-type _ map[disksim.Clogged]bool
-
-func _(x *disksim.Disk) { _ = disksim.Disk{} }
-
 var _ func(*disksim.Disk) string = (*disksim.Disk).BootID
 var _ func(*disksim.Disk) = (*disksim.Disk).Crash
 var _ func(*disksim.Disk) disksim.Faults = (*disksim.Disk).Faults
 var _ func(*disksim.Disk) uint64 = (*disksim.Disk).Full
-var _ func(*disksim.Disk, *rand.Rand) *disksim.Disk = (*disksim.Disk).Image
-var _ func(*disksim.Disk, string) ([]disksim.Entry, error) = (*disksim.Disk).List
-var _ func(*disksim.Disk, string) error = (*disksim.Disk).Mkdir
 var _ func(*disksim.Disk) string = (*disksim.Disk).MountID
-var _ func(*disksim.Disk, string, disksim.OpenFlags) (*disksim.File, error) = (*disksim.Disk).Open
 var _ func(*disksim.Disk) disksim.Params = (*disksim.Disk).Params
 var _ func(*disksim.Disk) = (*disksim.Disk).PowerLoss
 var _ func(*disksim.Disk) = (*disksim.Disk).PowerOn
 var _ func(*disksim.Disk) = (*disksim.Disk).Remount
-var _ func(*disksim.Disk, string, bool) error = (*disksim.Disk).Remove
-var _ func(*disksim.Disk, string, string) error = (*disksim.Disk).Rename
-var _ func(*disksim.Disk, disksim.Faults) = (*disksim.Disk).SetFaults
-var _ func(*disksim.Disk, disksim.Params) = (*disksim.Disk).SetParams
-var _ func(*disksim.Disk, string) (disksim.Info, error) = (*disksim.Disk).Stat
 var _ func(*disksim.Disk) uint64 = (*disksim.Disk).Struck
 var _ func(*disksim.Disk, string) (int64, error) = (*disksim.Disk).Synced
-var _ func(*disksim.Disk, clock.Time, bool) time.Duration = (*disksim.Disk).Took
 var _ func(*disksim.Disk) int64 = (*disksim.Disk).Used
-
-func _(x *disksim.Entry) { _ = disksim.Entry{Name: is[string](x.Name), Info: is[disksim.Info](x.Info)} }
-
-type _ map[disksim.Entry]bool
-
-var _ *error = &disksim.ErrIO
-var _ *error = &disksim.ErrInvalid
-var _ *error = &disksim.ErrIsDir
-var _ *error = &disksim.ErrLocked
 var _ *error = &disksim.ErrNameTooLong
-var _ *error = &disksim.ErrNoSpace
-var _ *error = &disksim.ErrNotDir
-var _ *error = &disksim.ErrNotEmpty
-
-func _(x *disksim.Faults) {
-	_ = disksim.Faults{ReadErrorPPM: is[uint32](x.ReadErrorPPM), WriteErrorPPM: is[uint32](x.WriteErrorPPM), SyncErrorPPM: is[uint32](x.SyncErrorPPM), RotPPM: is[uint32](x.RotPPM), RotSuffixes: is[[]string](x.RotSuffixes), MisdirectPPM: is[uint32](x.MisdirectPPM), Gone: is[[]string](x.Gone), Clogged: is[[]disksim.Clogged](x.Clogged), Capacity: is[int64](x.Capacity), Slow: is[int](x.Slow), StallUntil: is[clock.Time](x.StallUntil), StallAll: is[bool](x.StallAll)}
-}
-func _(x *disksim.File) { _ = disksim.File{} }
-
-type _ map[disksim.File]bool
-
-var _ func(*disksim.File, clock.Time) *disksim.Sync = (*disksim.File).BeginSync
 var _ func(*disksim.File) = (*disksim.File).Close
 var _ func(*disksim.File) ([]disksim.Entry, error) = (*disksim.File).Entries
 var _ func(*disksim.File) disksim.Info = (*disksim.File).Info
 var _ func(*disksim.File) error = (*disksim.File).Lock
-var _ func(*disksim.File, []byte, int64) (int, error) = (*disksim.File).ReadAt
-var _ func(*disksim.File, int64) error = (*disksim.File).Truncate
-var _ func(*disksim.File, []byte, int64) (int, error) = (*disksim.File).WriteAt
-
-func _(x *disksim.Info) {
-	_ = disksim.Info{ID: is[uint64](x.ID), Size: is[int64](x.Size), IsDir: is[bool](x.IsDir)}
-}
-
-type _ map[disksim.Info]bool
-
-var _ func(*rand.Rand, disksim.Params) *disksim.Disk = disksim.New
-
-func _(x *disksim.OpenFlags) {
-	_ = disksim.OpenFlags{Create: is[bool](x.Create), Exclusive: is[bool](x.Exclusive), Truncate: is[bool](x.Truncate), Directory: is[bool](x.Directory)}
-}
-
-type _ map[disksim.OpenFlags]bool
-
-func _(x *disksim.Params) {
-	_ = disksim.Params{Cached: is[netsim.Dist](x.Cached), Metadata: is[netsim.Dist](x.Metadata), Sync: is[netsim.Dist](x.Sync), BytesPerSecond: is[int64](x.BytesPerSecond), Capacity: is[int64](x.Capacity), Torn: is[bool](x.Torn)}
-}
-
-type _ map[disksim.Params]bool
-
-func _(x *disksim.Sync) { _ = disksim.Sync{Took: is[time.Duration](x.Took)} }
-
 var _ func(*disksim.Sync) error = (*disksim.Sync).Complete
 var _ *error = &distributed.ErrOther
 
@@ -5746,17 +2386,8 @@ var _ func(*distributed.Member, context.Context) ([]campaign.Record, error) = (*
 
 const _ = distributed.PartsDefault
 
-var _ func(string, []edits.Edit) (map[string]string, error) = edits.Apply
 var _ func(string, string) error = edits.CopyModule
 var _ func(string, string) (edits.Module, error) = edits.Download
-
-func _(x *edits.Edit) {
-	_ = edits.Edit{File: is[string](x.File), Old: is[string](x.Old), New: is[string](x.New)}
-}
-
-type _ map[edits.Edit]bool
-
-var _ *error = &edits.ErrStale
 
 func _(x *edits.Module) {
 	_ = edits.Module{Dir: is[string](x.Dir), Version: is[string](x.Version), Error: is[string](x.Error)}
@@ -5764,35 +2395,8 @@ func _(x *edits.Module) {
 
 type _ map[edits.Module]bool
 
-var _ func(string, []string, int) (edits.Edit, int, error) = edits.Parse
-
-func _(x *explore.Exploration) {
-	_ = explore.Exploration{First: is[uint64](x.First), Draw: is[func(seed uint64) chaos.Plan](x.Draw), Universes: is[int](x.Universes), Jobs: is[int](x.Jobs), Program: is[*host.Program](x.Program), Run: is[func(sim.Options) (*sim.Result, error)](x.Run), Done: is[func(explore.Outcome) (goOn bool)](x.Done)}
-}
-
-var _ func(*explore.Exploration, context.Context) *explore.Explorer = (*explore.Exploration).Explore
-
-func _(x *explore.Explorer) { _ = explore.Explorer{} }
-
 var _ func(*explore.Explorer) int = (*explore.Explorer).Corpus
-var _ func(*explore.Explorer, int) []explore.Universe = (*explore.Explorer).Decide
 var _ func(*explore.Explorer) int = (*explore.Explorer).States
-var _ func(*explore.Explorer, *explore.Universe, []string, bool) []string = (*explore.Explorer).Take
-
-const _ = explore.Generation
-
-var _ func(uint64, func(seed uint64) chaos.Plan) *explore.Explorer = explore.New
-
-func _(x *explore.Outcome) {
-	_ = explore.Outcome{Universe: is[explore.Universe](x.Universe), Result: is[*sim.Result](x.Result), Err: is[error](x.Err), News: is[[]string](x.News)}
-}
-
-var _ func(*sim.Result, *sim.Recording) []string = explore.Summary
-
-func _(x *explore.Universe) {
-	_ = explore.Universe{Number: is[int](x.Number), Plan: is[chaos.Plan](x.Plan), Parent: is[int](x.Parent)}
-}
-
 var _ func(*explore.Universe) string = (*explore.Universe).Origin
 
 func _(x *faults.Config) {
@@ -5859,34 +2463,18 @@ var _ func(*faults.Target, chaos.Act) error = (*faults.Target).TakeImage
 var _ func(*faults.Target, chaos.Act) error = (*faults.Target).Undo
 var _ func(*faults.Target, chaos.Act) error = (*faults.Target).Unmount
 var _ func(*faults.Target, chaos.Act) error = (*faults.Target).Wipe
-
-func _(x *found.Bug) {
-	_ = found.Bug{Name: is[string](x.Name), Seen: is[string](x.Seen), Cause: is[string](x.Cause), Fixed: is[string](x.Fixed)}
-}
-
-type _ map[found.Bug]bool
-
 var _ func(found.Bug) (chaos.Plan, error) = (found.Bug).Plan
 var _ *[]regressions.Bug = &found.Bugs
 
 const _ = guest.AskCoverage
 const _ = guest.CoverageLine
-const _ = guest.DataDir
-const _ = guest.EventBuggify
 const _ = guest.EventChanged
-const _ = guest.EventController
 const _ = guest.EventDamage
 const _ = guest.EventDecision
 const _ = guest.EventMetadata
 const _ = guest.EventOrphan
-const _ = guest.EventPartition
-const _ = guest.EventProbe
 const _ = guest.EventProbeAgain
 const _ = guest.EventReady
-const _ = guest.EventReign
-const _ = guest.EventServing
-const _ = guest.ExitNoProgress
-const _ = guest.FaultsOver
 
 var _ func([]byte) bool = guest.IsChange
 
@@ -5894,25 +2482,11 @@ func _(x *guest.Line) {
 	_ = guest.Line{Event: is[string](x.Event), Point: is[string](x.Point), Topic: is[string](x.Topic), TopicID: is[string](x.TopicID), Partition: is[int32](x.Partition), Leader: is[int32](x.Leader), LeaderEpoch: is[int32](x.LeaderEpoch), PartitionEpoch: is[int32](x.PartitionEpoch), Replicas: is[[]int32](x.Replicas), ISR: is[[]int32](x.ISR), ELR: is[[]int32](x.ELR), Adding: is[[]int32](x.Adding), Removing: is[[]int32](x.Removing), Entry: is[uint64](x.Entry), TellsMoves: is[bool](x.TellsMoves)}
 }
 
-var _ func([]string) (guest.Task, error) = guest.ParseArgs
-
-const _ = guest.RoleApp
-const _ = guest.RoleBroker
-const _ = guest.RoleConsumer
-const _ = guest.RoleCopier
-const _ = guest.RoleDeleter
 const _ = guest.RoleElector
-const _ = guest.RoleEnvTest
-const _ = guest.RoleFinalRead
 const _ = guest.RoleGuard
 const _ = guest.RoleHandOver
-const _ = guest.RoleMember
 const _ = guest.RoleMirror
 const _ = guest.RoleNodes
-const _ = guest.RoleOperator
-const _ = guest.RoleProducer
-const _ = guest.RoleSetup
-const _ = guest.RoleSharer
 const _ = guest.RoleSide
 const _ = guest.RoleSuccession
 
@@ -5931,51 +2505,13 @@ const _ = guestfile.Name
 var _ func([]byte) ([]byte, error) = guestfile.Pack
 var _ func(context.Context, io.Writer) ([]byte, error) = guestfile.Read
 
-const _ host.Reason = host.Alive
-const _ host.CallSet = host.AnyCall
-
-func _(x host.CallSet) host.CallSet { return host.CallSet((uint16)(x)) }
-
-type _ map[host.CallSet]bool
-
-var _ func(context.Context, []byte, host.CompileOptions) (*host.Program, error) = host.Compile
-
-func _(x *host.CompileOptions) {
-	_ = host.CompileOptions{CacheDir: is[string](x.CacheDir), Workers: is[int](x.Workers), MemoryLimitMiB: is[int](x.MemoryLimitMiB)}
-}
-
-type _ map[host.CompileOptions]bool
-
 func _(x *host.Config) {
 	_ = host.Config{Seed: is[uint64](x.Seed), Program: is[*host.Program](x.Program), TCP: is[netsim.Params](x.TCP), Link: is[netsim.LinkParams](x.Link), Disk: is[disksim.Params](x.Disk), ClockCost: is[time.Duration](x.ClockCost), CallCost: is[time.Duration](x.CallCost), WakeDelay: is[netsim.Dist](x.WakeDelay), BlockAfter: is[time.Duration](x.BlockAfter), SpinLimit: is[time.Duration](x.SpinLimit), CallLimit: is[int](x.CallLimit), HangLimit: is[time.Duration](x.HangLimit), Trace: is[io.Writer](x.Trace), OnSend: is[func(at clock.Time, from netsim.End, to netsim.End, data []byte)](x.OnSend), OnStdout: is[func(n *host.Node, at clock.Time, line []byte)](x.OnStdout), OnStderr: is[func(n *host.Node, at clock.Time, line []byte)](x.OnStderr), OnStart: is[func(n *host.Node)](x.OnStart), OnExit: is[func(n *host.Node, exit host.Exit)](x.OnExit), OnFree: is[func(n *host.Node, memory []byte)](x.OnFree)}
 }
 
-const _ host.Reason = host.Crashed
-const _ host.CallSet = host.Creates
-
-var _ func(uint64, *host.Program) host.Config = host.DefaultConfig
-
-const _ host.CallSet = host.Dials
-
-var _ *error = &host.ErrHang
-var _ *error = &host.ErrRunning
-var _ *error = &host.ErrSpin
-
-func _(x *host.Exit) {
-	_ = host.Exit{Start: is[int](x.Start), Reason: is[host.Reason](x.Reason), Code: is[uint32](x.Code), Err: is[error](x.Err), Stderr: is[[]string](x.Stderr)}
-}
-
 var _ func(host.Exit) bool = (host.Exit).Own
 var _ func(host.Exit) string = (host.Exit).String
-
-const _ host.Reason = host.Exited
-const _ host.Reason = host.Faulted
-
 var _ func(host.Config) *host.Simulation = host.New
-
-func _(x *host.Node) { _ = host.Node{} }
-
-var _ func(*host.Node, *host.Trap) = (*host.Node).ClearTrap
 var _ func(*host.Node) *clock.Local = (*host.Node).Clock
 var _ func(*host.Node) = (*host.Node).CloseStdin
 var _ func(*host.Node) = (*host.Node).Crash
@@ -5983,48 +2519,18 @@ var _ func(*host.Node) *disksim.Disk = (*host.Node).Disk
 var _ func(*host.Node) *netsim.Host = (*host.Node).Host
 var _ func(*host.Node) netip.Addr = (*host.Node).IP
 var _ func(*host.Node) = (*host.Node).Interrupt
-var _ func(*host.Node, uint64) = (*host.Node).LimitMemory
 var _ func(*host.Node) uint64 = (*host.Node).Memory
 var _ func(*host.Node) string = (*host.Node).Name
-var _ func(*host.Node, time.Duration) = (*host.Node).Pause
 var _ func(*host.Node) = (*host.Node).PowerLoss
 var _ func(*host.Node) *host.Program = (*host.Node).Program
 var _ func(*host.Node) = (*host.Node).Remount
 var _ func(*host.Node) bool = (*host.Node).Running
-var _ func(*host.Node, string) = (*host.Node).Say
-var _ func(*host.Node, []string) = (*host.Node).SetArgs
-var _ func(*host.Node, *host.Program) = (*host.Node).SetProgram
-var _ func(*host.Node, *host.Trap) = (*host.Node).SetTrap
 var _ func(*host.Node) error = (*host.Node).Start
 var _ func(*host.Node) int = (*host.Node).Starts
 var _ func(*host.Node) uint64 = (*host.Node).Starved
-var _ func(*host.Node, *disksim.Disk) *disksim.Disk = (*host.Node).SwapDisk
-
-func _(x *host.NodeConfig) {
-	_ = host.NodeConfig{Name: is[string](x.Name), IP: is[string](x.IP), Args: is[[]string](x.Args), Env: is[[]string](x.Env), Program: is[*host.Program](x.Program)}
-}
-
-const _ host.Reason = host.PowerLost
-
-func _(x *host.Program) { _ = host.Program{} }
-
-type _ map[host.Program]bool
-
 var _ func(*host.Program) error = (*host.Program).Close
 var _ func(*host.Program, string) *host.Program = (*host.Program).With
-
-const _ host.CallSet = host.Reads
-
-func _(x host.Reason) host.Reason { return host.Reason((uint8)(x)) }
-
-type _ map[host.Reason]bool
-
 var _ func(host.Reason) string = (host.Reason).String
-
-const _ host.CallSet = host.Receives
-const _ host.CallSet = host.Removes
-const _ host.CallSet = host.Renames
-const _ host.CallSet = host.Sends
 
 func _(x *host.Simulation) { _ = host.Simulation{} }
 
@@ -6043,72 +2549,21 @@ var _ func(*host.Simulation, string, string) = (*host.Simulation).Note
 var _ func(*host.Simulation) clock.Time = (*host.Simulation).Now
 var _ func(*host.Simulation, clock.Time) error = (*host.Simulation).Run
 var _ func(*host.Simulation) = (*host.Simulation).Stop
-
-const _ host.CallSet = host.SyncDirs
-const _ host.CallSet = host.Syncs
-
-func _(x *host.Trap) {
-	_ = host.Trap{Calls: is[host.CallSet](x.Calls), N: is[int64](x.N), After: is[bool](x.After), PowerLoss: is[bool](x.PowerLoss)}
-}
-
-type _ map[host.Trap]bool
-
 var _ func(*host.Trap) bool = (*host.Trap).Sprung
-
-const _ host.CallSet = host.Truncates
-
-func _(x *host.Universe) { _ = host.Universe{} }
-
-var _ func(*host.Universe, host.NodeConfig) (*host.Node, error) = (*host.Universe).AddNode
-var _ func(*host.Universe, time.Duration, func()) *clock.Event = (*host.Universe).After
-var _ func(*host.Universe, clock.Time, func()) *clock.Event = (*host.Universe).At
 var _ func(*host.Universe) uint64 = (*host.Universe).Calls
-var _ func(*host.Universe, *clock.Event) = (*host.Universe).Cancel
 var _ func(*host.Universe) error = (*host.Universe).Close
-var _ func(*host.Universe, string) *rand.Rand = (*host.Universe).Generator
 var _ func(*host.Universe) uint64 = (*host.Universe).Hash
 var _ func(*host.Universe) *netsim.Network = (*host.Universe).Network
-var _ func(*host.Universe, string) *host.Node = (*host.Universe).Node
 var _ func(*host.Universe) []*host.Node = (*host.Universe).Nodes
-var _ func(*host.Universe, string, string) = (*host.Universe).Note
 var _ func(*host.Universe) clock.Time = (*host.Universe).Now
-var _ func(*host.Universe, clock.Time) error = (*host.Universe).Run
 var _ func(*host.Universe) = (*host.Universe).Stop
-
-const _ host.CallSet = host.Writes
-
-var _ func([]mutants.Score) int = mutants.Alive
-var _ *error = &mutants.ErrMalformed
-var _ func([]mutants.Trial) string = mutants.GainLine
 
 func _(x *mutants.Hunt) {
 	_ = mutants.Hunt{Mutants: is[[]mutants.Mutant](x.Mutants), Root: is[string](x.Root), Dir: is[string](x.Dir), First: is[uint64](x.First), Last: is[uint64](x.Last), Explore: is[bool](x.Explore), Apart: is[bool](x.Apart), Sound: is[*host.Program](x.Sound), For: is[time.Duration](x.For), Jobs: is[int](x.Jobs), Ledger: is[*mutants.Ledger](x.Ledger), Done: is[func(mutants.Score)](x.Done)}
 }
 
-var _ func(*mutants.Hunt, context.Context, int, func(mutants.Trial)) ([]mutants.Trial, error) = (*mutants.Hunt).Gain
-var _ func(*mutants.Hunt, context.Context) ([]mutants.Score, error) = (*mutants.Hunt).Run
-var _ func() ([]mutants.Mutant, error) = mutants.Known
-
-func _(x *mutants.Ledger) { _ = mutants.Ledger{} }
-
 var _ func(*mutants.Ledger) error = (*mutants.Ledger).Close
-var _ func([]mutants.Score) string = mutants.Line
-
-func _(x *mutants.Mutant) {
-	_ = mutants.Mutant{Name: is[string](x.Name), Title: is[string](x.Title), Source: is[string](x.Source), Lost: is[string](x.Lost), Finds: is[[]string](x.Finds), Edits: is[[]edits.Edit](x.Edits)}
-}
-
-var _ func(mutants.Mutant, context.Context, string, string) (string, error) = (mutants.Mutant).Build
-var _ func(mutants.Mutant, string, string) (string, error) = (mutants.Mutant).Overlay
-var _ func(string, string) (*mutants.Ledger, error) = mutants.OpenLedger
-
-func _(x *mutants.Page) {
-	_ = mutants.Page{Command: is[string](x.Command), Commit: is[string](x.Commit), Date: is[string](x.Date), Machine: is[string](x.Machine), Scores: is[[]mutants.Score](x.Scores)}
-}
-
-var _ func(mutants.Page, []mutants.Trial) string = (mutants.Page).GainMarkdown
 var _ func(mutants.Page) string = (mutants.Page).Markdown
-var _ func(string, string) (mutants.Mutant, error) = mutants.Parse
 
 func _(x *mutants.Score) {
 	_ = mutants.Score{Mutant: is[mutants.Mutant](x.Mutant), Found: is[bool](x.Found), Seed: is[uint64](x.Seed), Plan: is[chaos.Plan](x.Plan), Kinds: is[[]string](x.Kinds), Seeds: is[int](x.Seeds), Virtual: is[time.Duration](x.Virtual), Together: is[bool](x.Together), Ran: is[int](x.Ran), Changed: is[int](x.Changed), Broken: is[[]string](x.Broken), Missed: is[[]string](x.Missed)}
@@ -6116,114 +2571,28 @@ func _(x *mutants.Score) {
 
 var _ func(mutants.Score) string = (mutants.Score).String
 var _ func(mutants.Score) string = (mutants.Score).Survival
-var _ func([]mutants.Mutant, []string) ([]mutants.Mutant, error) = mutants.Select
-
-func _(x *mutants.Trial) {
-	_ = mutants.Trial{First: is[uint64](x.First), Drawn: is[mutants.Score](x.Drawn), Explored: is[mutants.Score](x.Explored)}
-}
-
 var _ func(mutants.Trial) string = (mutants.Trial).String
-var _ func(time.Duration, time.Duration, uint32) netsim.Dist = netsim.Bimodal
-
-func _(x *netsim.Conn) { _ = netsim.Conn{Notify: is[func()](x.Notify)} }
-
 var _ func(*netsim.Conn) = (*netsim.Conn).Close
 var _ func(*netsim.Conn) error = (*netsim.Conn).CloseRead
 var _ func(*netsim.Conn) error = (*netsim.Conn).CloseWrite
 var _ func(*netsim.Conn) netip.AddrPort = (*netsim.Conn).LocalAddr
-var _ func(*netsim.Conn, []byte) (int, error) = (*netsim.Conn).Read
 var _ func(*netsim.Conn) bool = (*netsim.Conn).Readable
 var _ func(*netsim.Conn) netip.AddrPort = (*netsim.Conn).RemoteAddr
 var _ func(*netsim.Conn) error = (*netsim.Conn).Status
 var _ func(*netsim.Conn) bool = (*netsim.Conn).Writable
-var _ func(*netsim.Conn, []byte) (int, error) = (*netsim.Conn).Write
-
-func _(x netsim.Connects) netsim.Connects { return netsim.Connects((uint8)(x)) }
-
-type _ map[netsim.Connects]bool
-
-const _ netsim.Connects = netsim.ConnectsAnswered
-const _ netsim.Connects = netsim.ConnectsHang
-const _ netsim.Connects = netsim.ConnectsRefused
-
-var _ func(time.Duration) netsim.Dist = netsim.Constant
-var _ func() netsim.Params = netsim.DefaultParams
-
-func _(x *netsim.Dist) {
-	_ = netsim.Dist{Base: is[time.Duration](x.Base), Mean: is[time.Duration](x.Mean), Tail: is[time.Duration](x.Tail), TailPPM: is[uint32](x.TailPPM)}
-}
-
-type _ map[netsim.Dist]bool
-
-var _ func(netsim.Dist, *rand.Rand) time.Duration = (netsim.Dist).Sample
-
-func _(x *netsim.End) { _ = netsim.End{Host: is[string](x.Host), Port: is[uint16](x.Port)} }
-
-type _ map[netsim.End]bool
-
-var _ *error = &netsim.ErrAddrInUse
-var _ *error = &netsim.ErrAgain
-var _ *error = &netsim.ErrBadAddress
-var _ *error = &netsim.ErrInProgress
-var _ *error = &netsim.ErrNotConn
-var _ *error = &netsim.ErrPipe
-var _ *error = &netsim.ErrRefused
-var _ *error = &netsim.ErrReset
-var _ *error = &netsim.ErrTimedOut
-var _ *error = &netsim.ErrUnreachable
-var _ func(time.Duration, time.Duration) netsim.Dist = netsim.Exponential
-
-func _(x *netsim.Host) { _ = netsim.Host{} }
-
 var _ func(*netsim.Host) netip.Addr = (*netsim.Host).Addr
-var _ func(*netsim.Host, string) (*netsim.Conn, error) = (*netsim.Host).Dial
 var _ func(*netsim.Host) = (*netsim.Host).Kill
-var _ func(*netsim.Host, string) (*netsim.Listener, error) = (*netsim.Host).Listen
 var _ func(*netsim.Host) string = (*netsim.Host).Name
 var _ func(*netsim.Host) = (*netsim.Host).PowerOff
 var _ func(*netsim.Host) = (*netsim.Host).PowerOn
-var _ func(*netsim.Host, netsim.Connects) = (*netsim.Host).SetConnects
-var _ func(*netsim.Host, uint32) = (*netsim.Host).SetShort
 var _ func(*netsim.Host) bool = (*netsim.Host).Up
-
-func _(x *netsim.LinkParams) {
-	_ = netsim.LinkParams{Latency: is[netsim.Dist](x.Latency), BytesPerSecond: is[int64](x.BytesPerSecond)}
-}
-
-type _ map[netsim.LinkParams]bool
-
-func _(x *netsim.Listener) { _ = netsim.Listener{Notify: is[func()](x.Notify)} }
-
 var _ func(*netsim.Listener) (*netsim.Conn, error) = (*netsim.Listener).Accept
 var _ func(*netsim.Listener) netip.AddrPort = (*netsim.Listener).Addr
 var _ func(*netsim.Listener) = (*netsim.Listener).Close
 var _ func(*netsim.Listener) bool = (*netsim.Listener).Ready
-
-func _(x *netsim.Network) {
-	_ = netsim.Network{OnSend: is[func(from netsim.End, to netsim.End, data []byte)](x.OnSend)}
-}
-
-var _ func(*netsim.Network, string, string) (*netsim.Host, error) = (*netsim.Network).AddHost
-var _ func(*netsim.Network, *netsim.Host, *netsim.Host) = (*netsim.Network).Block
-var _ func(*netsim.Network, *netsim.Host, *netsim.Host) bool = (*netsim.Network).Blocked
 var _ func(*netsim.Network, netsim.End, netsim.End) bool = (*netsim.Network).Connected
 var _ func(*netsim.Network) netsim.LinkParams = (*netsim.Network).DefaultLink
 var _ func(*netsim.Network) uint64 = (*netsim.Network).Delivered
-var _ func(*netsim.Network, string) *netsim.Host = (*netsim.Network).Host
-var _ func(*netsim.Network, *netsim.Host, *netsim.Host) func() = (*netsim.Network).LoseConns
-var _ func(*netsim.Network, *netsim.Host, *netsim.Host) = (*netsim.Network).ResetLink
-var _ func(*netsim.Network, *netsim.Host, *netsim.Host, netsim.LinkParams) = (*netsim.Network).SetLink
-var _ func(*netsim.Network, *netsim.Host, *netsim.Host) = (*netsim.Network).Unblock
-var _ func(*clock.Queue, *rand.Rand, netsim.Params, netsim.LinkParams) *netsim.Network = netsim.New
-
-func _(x *netsim.Params) {
-	_ = netsim.Params{Window: is[int](x.Window), RTOMin: is[time.Duration](x.RTOMin), RTOMax: is[time.Duration](x.RTOMax), UserTimeout: is[time.Duration](x.UserTimeout), SYNTimeout: is[time.Duration](x.SYNTimeout), KeepIdle: is[time.Duration](x.KeepIdle), KeepProbes: is[int](x.KeepProbes), Backlog: is[int](x.Backlog), ShortReadPPM: is[uint32](x.ShortReadPPM), ShortSendPPM: is[uint32](x.ShortSendPPM)}
-}
-
-type _ map[netsim.Params]bool
-
-var _ func(*sim.Result, *sim.Recording, string) (reports.Run, error) = sim_page.Of
-var _ func(*shrink.Outcome, *sim.Result, string) *reports.Smallest = sim_page.Smallest
 
 func _(x *regressions.Bug) {
 	_ = regressions.Bug{Name: is[string](x.Name), Seen: is[string](x.Seen), Cause: is[string](x.Cause), Fixed: is[string](x.Fixed)}
@@ -6233,8 +2602,6 @@ type _ map[regressions.Bug]bool
 
 var _ func(regressions.Bug) (chaos.Plan, error) = (regressions.Bug).Plan
 var _ *[]regressions.Bug = &regressions.Bugs
-var _ func([]byte) []byte = reloop.Program
-var _ *func() string = &reloop.Version
 
 func _(x *requests.Exchange) {
 	_ = requests.Exchange{Client: is[netsim.End](x.Client), Server: is[netsim.End](x.Server), Key: is[int16](x.Key), Version: is[int16](x.Version), Sent: is[int64](x.Sent), Answered: is[int64](x.Answered), Kept: is[any](x.Kept)}
@@ -6253,12 +2620,7 @@ func _(x *requests.Exchanges) {
 var _ func(*requests.Exchanges) iter.Seq[*requests.Exchange] = (*requests.Exchanges).Open
 var _ func(*requests.Exchanges, int64, netsim.End, netsim.End, []byte) = (*requests.Exchanges).Send
 var _ func([]byte, func(frame []byte)) []byte = requests.Frames
-
-func _(x *requests.Log) { _ = requests.Log{} }
-
 var _ func(*requests.Log) error = (*requests.Log).Close
-var _ func(*requests.Log, int64, netsim.End, netsim.End, []byte) = (*requests.Log).Sent
-var _ func(io.Writer, uint16) *requests.Log = requests.New
 
 func _(x *result.Assertion) {
 	_ = result.Assertion{Kind: is[string](x.Kind), Name: is[string](x.Name), True: is[int](x.True), False: is[int](x.False)}
@@ -6304,75 +2666,12 @@ func _(x *result.Violation) {
 type _ map[result.Violation]bool
 
 var _ func(result.Violation) string = (result.Violation).String
-var _ *error = &shrink.ErrNoViolation
-var _ func(*sim.Result) (string, error) = shrink.KindOf
-
-func _(x *shrink.Outcome) {
-	_ = shrink.Outcome{Kind: is[string](x.Kind), Plan: is[chaos.Plan](x.Plan), Result: is[*sim.Result](x.Result), Sealed: is[shrink.Sealed](x.Sealed), Runs: is[int](x.Runs), Whole: is[bool](x.Whole)}
-}
-
-var _ func(*shrink.Outcome, *chaos.Plan) []string = (*shrink.Outcome).Words
-
-const _ = shrink.RunsMax
-
-func _(x *shrink.Sealed) {
-	_ = shrink.Sealed{Faults: is[int](x.Faults), Of: is[int](x.Of), By: is[chaos.Fault](x.By)}
-}
-
-type _ map[shrink.Sealed]bool
-
 var _ func(shrink.Sealed) string = (shrink.Sealed).String
-
-func _(x *shrink.Search) {
-	_ = shrink.Search{Failing: is[*sim.Result](x.Failing), Run: is[func(chaos.Plan) (*sim.Result, error)](x.Run), Jobs: is[int](x.Jobs), RunsMax: is[int](x.RunsMax), Done: is[func(runs int, left chaos.Plan)](x.Done)}
-}
-
 var _ func(*shrink.Search) (*shrink.Outcome, error) = (*shrink.Search).Shrink
-var _ func(io.Reader, io.Reader) (*trace.Difference, error) = trace.Diff
-
-func _(x *trace.Difference) {
-	_ = trace.Difference{Line: is[int](x.Line), Left: is[string](x.Left), Right: is[string](x.Right), Before: is[[]string](x.Before)}
-}
-
 var _ func(*trace.Difference) string = (*trace.Difference).String
-var _ func([]string) *trace.Recorder = trace.New
-
-func _(x trace.Op) trace.Op { return trace.Op((uint8)(x)) }
-
-type _ map[trace.Op]bool
-
-func _(x *trace.Recorder) { _ = trace.Recorder{} }
-
-var _ func(*trace.Recorder, string) = (*trace.Recorder).AddNode
-var _ func(*trace.Recorder, int64, int, trace.Op, uint64, uint64, uint64, uint64) = (*trace.Recorder).Call
 var _ func(*trace.Recorder) uint64 = (*trace.Recorder).Calls
-var _ func(*trace.Recorder, int64, int, string, string) = (*trace.Recorder).Comment
 var _ func(*trace.Recorder) error = (*trace.Recorder).Flush
 var _ func(*trace.Recorder) uint64 = (*trace.Recorder).Hash
-var _ func(*trace.Recorder, int64, int, string, string) = (*trace.Recorder).Note
-var _ func(*trace.Recorder, io.Writer) = (*trace.Recorder).PrintTo
-var _ func([]byte) uint64 = trace.Sum
-var _ func(string) uint64 = trace.SumString
-
-func _(x *wasm.Reader) { _ = wasm.Reader{Left: is[[]byte](x.Left), Bad: is[bool](x.Bad)} }
-
 var _ func(*wasm.Reader) byte = (*wasm.Reader).Byte
 var _ func(*wasm.Reader) int = (*wasm.Reader).Count
 var _ func(*wasm.Reader) int = (*wasm.Reader).Number
-var _ func(*wasm.Reader, int) []byte = (*wasm.Reader).Take
-
-func _(x *wasm.Section) {
-	_ = wasm.Section{ID: is[byte](x.ID), Whole: is[[]byte](x.Whole), Body: is[wasm.Reader](x.Body)}
-}
-
-const _ = wasm.SectionCode
-const _ = wasm.SectionCustom
-const _ = wasm.SectionData
-const _ = wasm.SectionDataCount
-const _ = wasm.SectionElement
-const _ = wasm.SectionFunction
-const _ = wasm.SectionImport
-const _ = wasm.SectionTable
-const _ = wasm.SectionType
-
-var _ func([]byte) ([]byte, []wasm.Section, bool) = wasm.Split

@@ -1,11 +1,14 @@
-// Command gen prints a Go file that uses every exported name of the module in a directory, so that it compiles only while they all work.
+// Command gen prints a Go file that uses the exported names of the module in a directory, so that it
+// compiles only while they all work. It leaves out the declarations that the files of earlier
+// releases already have.
 //
-//	go run ./compat/released/goapi/gen DIR RELEASE >compat/released/goapi/RELEASE.go
+//	go run ./compat/released/goapi/gen DIR RELEASE EARLIER.go... >compat/released/goapi/RELEASE.go
 package main
 
 import (
 	"fmt"
 	"go/format"
+	"go/parser"
 	"go/token"
 	"go/types"
 	"maps"
@@ -19,11 +22,11 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: gen DIR RELEASE")
+	if len(os.Args) < 3 {
+		fmt.Fprintln(os.Stderr, "usage: gen DIR RELEASE EARLIER.go...")
 		os.Exit(2)
 	}
-	text, err := generate(os.Args[1], os.Args[2])
+	text, err := generate(os.Args[1], os.Args[2], os.Args[3:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -31,13 +34,19 @@ func main() {
 	os.Stdout.Write(text)
 }
 
-func generate(dir, release string) ([]byte, error) {
-	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports}, "./...")
+func generate(dir, release string, earlier []string) ([]byte, error) {
+	w := &writer{imports: map[string]string{}, known: map[string]bool{}}
+	for _, name := range earlier {
+		if err := w.exclude(name); err != nil {
+			return nil, err
+		}
+	}
+	// With NeedDeps, all packages are type-checked from source, which is much faster than compiling them.
+	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps | packages.NeedSyntax}, "./...")
 	if err != nil {
 		return nil, err
 	}
 	slices.SortFunc(all, func(a, b *packages.Package) int { return strings.Compare(a.PkgPath, b.PkgPath) })
-	w := &writer{imports: map[string]string{}}
 	for _, p := range all {
 		if len(p.Errors) > 0 {
 			return nil, p.Errors[0]
@@ -56,7 +65,7 @@ func generate(dir, release string) ([]byte, error) {
 		"//lint:file-ignore SA1019 Deprecated names must keep compiling too.\n\npackage goapi\n\nimport (\n"
 	for _, from := range slices.Sorted(maps.Keys(w.imports)) {
 		name := w.imports[from]
-		if !strings.Contains(w.body.String(), name+".") {
+		if !regexp.MustCompile(`[^.\w]` + name + `\.`).MatchString(w.body.String()) {
 			continue
 		}
 		if name == path.Base(from) {
@@ -70,10 +79,43 @@ func generate(dir, release string) ([]byte, error) {
 // writer collects the generated code and the packages that it imports.
 type writer struct {
 	body    strings.Builder
-	imports map[string]string
+	imports map[string]string // names, by path
+	known   map[string]bool   // the declarations of earlier releases, see normalize
 }
 
-func (w *writer) printf(format string, args ...any) { fmt.Fprintf(&w.body, format+"\n", args...) }
+// exclude reads an earlier release's file. Its packages keep their names, so that equal
+// declarations have equal text.
+func (w *writer) exclude(name string) error {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, name, text, parser.SkipObjectResolution)
+	if err != nil {
+		return err
+	}
+	for _, spec := range file.Imports {
+		from := strings.Trim(spec.Path.Value, `"`)
+		if w.imports[from] = path.Base(from); spec.Name != nil {
+			w.imports[from] = spec.Name.Name
+		}
+	}
+	for _, d := range file.Decls {
+		w.known[normalize(string(text[files.Position(d.Pos()).Offset:files.Position(d.End()).Offset]))] = true
+	}
+	return nil
+}
+
+// normalize removes the characters that formatting may change.
+var normalize = strings.NewReplacer(" ", "", "\t", "", "\n", "", ";", "", "(", "", ")", "", ",]", "]", ", ]", "]").Replace
+
+// printf writes a declaration, unless an earlier release has it.
+func (w *writer) printf(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !w.known[normalize(text)] {
+		w.body.WriteString(text + "\n")
+	}
+}
 
 // qualify is a types.Qualifier. If several packages have the same name, all but the first are also
 // qualified by their directory name.
