@@ -149,7 +149,7 @@ func (p *Partition) Fetch(req FetchRequest) FetchResult {
 		}
 	}
 	result = p.readLog(log, &local, end, result)
-	if view.isOutdated(log, local.Offset) {
+	if view.isOutdated(log, local.Offset) || p.wasReplaced(log, result.Err) {
 		if result.Slice != nil {
 			result.Slice.Release()
 		}

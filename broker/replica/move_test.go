@@ -17,6 +17,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/internal/base/testutil"
 	"odradek/internal/protocol/problem"
 )
 
@@ -77,6 +78,30 @@ func TestMoveBetweenDirectoriesKeepsReplicaOnline(t *testing.T) {
 		if got := c.of(1, 0).HighWatermark(); got != 255 {
 			t.Errorf("high watermark = %d, want 255", got)
 		}
+	})
+}
+
+// A reader does not hold the partition's mutex, so a move can close the log that it is about to read.
+func TestFetchSucceedsIfAMoveReplacesItsLog(t *testing.T) {
+	testCluster(t, 2, func(c *cluster) {
+		c.withDirs(threeDirs...)
+		c.topics(1)
+		c.settle()
+		c.nodes[2].stop()
+		defer c.nodes[2].start()
+		p := c.of(1, 0)
+		// The fetch below commits this batch, and so runs the callback just before it reads.
+		p.Append(batch("first", 5), -1, func(AppendResult) {
+			testutil.Must(t, c.nodes[1].move(0, "b"))
+			c.settle()
+		})
+		c.writeTo(1, 0, 1, "second", 5).want(t, nil)
+		result := p.Fetch(FetchRequest{Offset: 5, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20, Isolation: LogEnd, ReplicaID: 2, ReplicaEpoch: -1})
+		c.wantLayout(1, "a: | b: t0 | c:")
+		if result.Err != nil || result.NextOffset != 10 {
+			t.Fatalf("the fetch returned error %v and the records before offset %d, want those before 10", result.Err, result.NextOffset)
+		}
+		result.Slice.Release()
 	})
 }
 

@@ -83,7 +83,7 @@ func (p *Partition) ListOffsetContext(ctx context.Context, currentLeaderEpoch in
 		return noOffset, nil // the partition is not tiered
 	}
 	found, err := p.searchTiered(ctx, &view, log, timestamp, end)
-	if view.isOutdated(log, view.localStart) && ctx.Err() == nil && !view.isFinal(found, timestamp) {
+	if ctx.Err() == nil && (view.isOutdated(log, view.localStart) && !view.isFinal(found, timestamp) || p.wasReplaced(log, err)) {
 		return p.ListOffsetContext(ctx, currentLeaderEpoch, isolation, timestamp)
 	}
 	if err == nil && found.Offset < 0 && uncertain {

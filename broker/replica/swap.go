@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"odradek/broker/commitlog"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
@@ -103,6 +105,17 @@ func (p *Partition) swap(f *future) (former string, done bool, err error) {
 		p.fail(err) // it recovers from the future log
 	}
 	return former, true, nil
+}
+
+// wasReplaced reports whether err, the result of reading log without the partition's mutex, only
+// means that a move has replaced that log. The reader then repeats its request.
+func (p *Partition) wasReplaced(log *commitlog.Log, err error) bool {
+	if err != kerr.NotLeaderForPartition {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.state == online && p.log != log
 }
 
 // finishCopy copies the log start offset to the future log, and closes it durably. p.mu is held.
