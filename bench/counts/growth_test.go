@@ -97,8 +97,11 @@ func (g growth) measure(t *testing.T, size int) (costs []cost) {
 		f := &fixture{T: t, count: new(count)}
 		operation := g.prepare(f, size)
 		synctest.Wait() // background work that prepare started must not be counted
-		// A garbage collection empties the buffer pools, which would count as allocations.
+		// Garbage collections empty the buffer pools, whose refills count as allocations. Two of them
+		// give both sizes empty pools, whenever the last one ran, and no other may follow.
 		defer debug.SetGCPercent(debug.SetGCPercent(-1))
+		runtime.GC()
+		runtime.GC()
 		operation(0)
 		before := f.totals()
 		for i := range runs {
@@ -126,19 +129,10 @@ func (g growth) compare(t *testing.T) (table string, exceeded []string) {
 	return table, exceeded
 }
 
-// attempts is how often a comparison is tried. A cost that grows with the size does so every time,
-// whereas background work that the scheduler moves into the measurement rarely recurs.
-const attempts = 3
-
-// check fails the test if a cost grows by more than maxRatio in every attempt. With -v it prints
-// all costs.
+// check fails the test if a cost grows by more than maxRatio. With -v it prints all costs.
 func (g growth) check(t *testing.T) {
 	t.Helper()
 	table, exceeded := g.compare(t)
-	for i := 1; i < attempts && len(exceeded) > 0; i++ {
-		t.Logf("attempt %d: %s grew", i, strings.Join(exceeded, ", "))
-		table, exceeded = g.compare(t)
-	}
 	t.Logf("cost per operation:\n%s", table)
 	if len(exceeded) > 0 {
 		t.Errorf("%s per operation grew more than %g times from size %d to %d",
