@@ -323,12 +323,12 @@ func (r *run) brokerEnded(n *host.Node, exit host.Exit) {
 		r.view.Stopped(n.Name())
 	}
 	byItself := exit.Own() || exit.Reason == host.Exited && !r.target.Stopping(n)
-	superseded := r.checks.Superseded(exit)
-	r.processes.Ended(n, r.simulation.Now(), exit, byItself, superseded || r.target.Excused(n))
+	justified := r.checks.Superseded(exit) || r.processes.NamesDamagedFile(n, exit)
+	r.processes.Ended(n, r.simulation.Now(), exit, byItself, justified || r.target.Excused(n))
 	if err := r.target.Ended(n, byItself); err != nil {
 		r.fail(err)
 	}
-	if superseded {
+	if justified {
 		r.target.Supervise(n)
 	}
 }

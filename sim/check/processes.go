@@ -2,9 +2,11 @@ package check
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"odradek/sim/clock"
+	"odradek/sim/disksim"
 	"odradek/sim/host"
 	"odradek/sim/result"
 )
@@ -38,17 +40,31 @@ func (p *Processes) Logged(n *host.Node, at clock.Time, line []byte) {
 	}
 }
 
+// NamesDamagedFile reports whether the message with which a process exits names a file that a
+// misdirected write has damaged. It must be called before Ended.
+func (p *Processes) NamesDamagedFile(n *host.Node, exit host.Exit) bool {
+	message := strings.Join(p.exitMessage(n, exit), "\n")
+	return exit.Own() && slices.ContainsFunc(n.Disk().Files(), func(f disksim.FileState) bool {
+		return f.Damaged() && strings.Contains(message, f.Path)
+	})
+}
+
+// exitMessage returns a process's panic message, or else the last line of its standard error.
+func (p *Processes) exitMessage(n *host.Node, exit host.Exit) []string {
+	if message := p.panics[n]; message != nil {
+		return message
+	}
+	return exit.Stderr[max(len(exit.Stderr)-1, 0):]
+}
+
 // Ended reports a process that exited without a cause. byItself means that it was neither killed
 // nor asked to stop. excused means that its disk or memory failed, which justifies a deliberate
 // exit, but not a bug such as an index out of range.
 func (p *Processes) Ended(n *host.Node, at clock.Time, exit host.Exit, byItself, excused bool) {
-	detail := p.panics[n]
+	detail, bug := p.exitMessage(n, exit), exitedByBug(exit, p.panics[n])
 	delete(p.panics, n)
-	if !byItself || excused && !exitedByBug(exit, detail) {
+	if !byItself || excused && !bug {
 		return
-	}
-	if detail == nil && len(exit.Stderr) > 0 {
-		detail = exit.Stderr[len(exit.Stderr)-1:]
 	}
 	text := n.Name() + " " + exit.String()
 	if len(detail) > 0 {

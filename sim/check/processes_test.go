@@ -2,9 +2,12 @@ package check
 
 import (
 	"io/fs"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
+	"odradek/internal/base/testutil"
+	"odradek/sim/disksim"
 	"odradek/sim/host"
 )
 
@@ -57,5 +60,37 @@ func TestPanicIsQuoted(t *testing.T) {
 	}
 	if len(found) != 2 || found[0].Words != "node-1 exited with code 2\n    panic: index out of range\n    \tsecond line" || found[1].Words != "node-1 exited with code 2\n    last" {
 		t.Errorf("got %q, want two violations that each quote their own process", found)
+	}
+}
+
+func TestMisdirectedWriteJustifiesOnlyAnExitThatNamesItsFile(t *testing.T) {
+	disk := disksim.New(rand.New(rand.NewPCG(1, 1)), disksim.Params{})
+	for _, name := range []string{"/intact.log", "/damaged.log"} {
+		file, err := disk.Open(name, disksim.OpenFlags{Create: true})
+		testutil.Must(t, err)
+		disk.SetFaults(disksim.Faults{})
+		_, err = file.WriteAt(make([]byte, 2*disksim.BlockSize), 0)
+		testutil.Must(t, err)
+		if name == "/damaged.log" {
+			disk.SetFaults(disksim.Faults{MisdirectPPM: 1_000_000})
+			_, err = file.WriteAt([]byte{1}, 0)
+			testutil.Must(t, err)
+		}
+	}
+	for stderr, want := range map[string]bool{
+		"odradek: corrupt: /damaged.log at byte 7":            true,
+		"panic: corrupt: /damaged.log\n\ngoroutine 1":         true,
+		"odradek: corrupt: /intact.log at byte 7":             false,
+		"level=WARN file=/damaged.log\nodradek: cannot start": false,
+		"": false,
+	} {
+		processes, n := NewProcesses(new(reported)), nodesWith(t, disk)[0]
+		exit := host.Exit{Reason: host.Exited, Code: 1, Stderr: strings.Split(stderr, "\n")}
+		for _, line := range exit.Stderr {
+			processes.Logged(n, 0, []byte(line))
+		}
+		if got := processes.NamesDamagedFile(n, exit); got != want {
+			t.Errorf("after %q: got %t, want %t", stderr, got, want)
+		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 func (d *Disk) Copy(rng *rand.Rand) *Disk {
 	c := New(rng, d.params)
 	c.copyVisible(c.root, d.root)
-	c.nextID, c.damaged = d.nextID, d.damaged
+	c.nextID = d.nextID
 	return c
 }
 
@@ -38,7 +38,7 @@ func (d *Disk) renumber(dir *inode) {
 // copyVisible fills an empty inode of d with the cached content of an inode of another disk.
 func (d *Disk) copyVisible(to, from *inode) {
 	for _, e := range from.current {
-		node := &inode{id: e.node.id, dir: e.node.dir, links: 1}
+		node := &inode{id: e.node.id, dir: e.node.dir, links: 1, damaged: e.node.damaged}
 		d.copyVisible(node, e.node)
 		to.current = append(to.current, entry{e.name, node})
 	}

@@ -58,7 +58,7 @@ type Disk struct {
 	faults   Faults
 	failures uint64 // calls that faults have failed or corrupted
 	full     uint64 // the part of those that failed for lack of space
-	damaged  bool   // a misdirected write has overwritten other data
+	silent   uint64 // the part of those that were misdirected
 	root     *inode
 	nextID   uint64
 	boots    uint64

@@ -54,9 +54,11 @@ func (d *Disk) Struck() uint64 { return d.failures }
 // Struck.
 func (d *Disk) Full() uint64 { return d.full }
 
-// Damaged reports whether a misdirected write has overwritten other data on this disk, or on the
-// disk that it was copied from. Unlike a failed call, such damage outlives the process.
-func (d *Disk) Damaged() bool { return d.damaged }
+// Misdirected returns the number of writes that went to another block. They are included in Struck.
+func (d *Disk) Misdirected() uint64 { return d.silent }
+
+// Damaged reports whether the disk has a damaged file (see [FileState.Damaged]).
+func (d *Disk) Damaged() bool { return slices.ContainsFunc(d.Files(), FileState.Damaged) }
 
 const million = 1_000_000
 
@@ -138,7 +140,8 @@ func (d *Disk) misdirected(f *File, off int64) int64 {
 		other = (other + 1) % blocks
 	}
 	d.failures++
-	d.damaged = true
+	d.silent++
+	f.node.damaged = true
 	return other*BlockSize + off%BlockSize
 }
 

@@ -170,8 +170,9 @@ func TestMisdirectedWriteHitsAnotherBlock(t *testing.T) {
 		if got[disksim.BlockSize] != 'o' || bytes.Count(got, []byte{'n'}) != disksim.BlockSize || len(got) != 4*disksim.BlockSize {
 			t.Fatalf("seed %d: block 1 starts with %c and %d bytes are new, want it unchanged and one other block overwritten", seed, got[disksim.BlockSize], bytes.Count(got, []byte{'n'}))
 		}
-		if !d.Damaged() {
-			t.Fatalf("seed %d: Damaged() = false after a misdirected write, want true", seed)
+		create(t, d, "b")
+		if files := d.Copy(rand.New(rand.NewPCG(seed, 1))).Files(); !d.Damaged() || !files[0].Damaged() || files[1].Damaged() {
+			t.Fatalf("seed %d: the disk is damaged: %t, in its copy a: %t, b: %t; want only b intact", seed, d.Damaged(), files[0].Damaged(), files[1].Damaged())
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 // disk has its own boot ID, and uses rng as its generator.
 func (d *Disk) Image(rng *rand.Rand) *Disk {
 	image := New(rng, d.params)
-	image.boots, image.damaged = d.boots+1, d.damaged
+	image.boots = d.boots + 1
 	image.root.current = image.copyEntries(d.root.durableEntries)
 	image.root.durableEntries = slices.Clone(image.root.current)
 	return image
@@ -20,7 +20,7 @@ func (d *Disk) copyEntries(from entries) entries {
 	var out entries
 	for _, e := range from {
 		node := d.newInode(e.node.dir)
-		node.links = 1
+		node.links, node.damaged = 1, e.node.damaged
 		if node.dir {
 			node.current = d.copyEntries(e.node.durableEntries)
 			node.durableEntries = slices.Clone(node.current)

@@ -34,6 +34,7 @@ type inode struct {
 	durableSync uint64
 	abandoned   []*block // the blocks of the last failed sync, which are never written
 	lock        *File
+	damaged     bool // a write was misdirected
 	freed       bool // dropped from the page cache; a durable name can bring it back
 
 	// For a directory.

@@ -24,6 +24,10 @@ func appendFiles(files []FileState, dir *inode, path string, synced bool) []File
 	return files
 }
 
+// Damaged reports whether a write to the file, or to the one that it was copied from, was
+// misdirected. Unlike a failed call, such damage outlives the process.
+func (f FileState) Damaged() bool { return f.node.damaged }
+
 // Content returns a copy of the file's content.
 func (f FileState) Content() []byte {
 	content := make([]byte, f.node.size)

@@ -95,7 +95,10 @@ func (t *Target) MendDisks(act chaos.Act) error {
 	if len(t.Dirs) == 1 {
 		return t.SetDisks(act)
 	}
-	act.Nodes = slices.DeleteFunc(slices.Clone(act.Nodes), func(number int) bool { return !t.Excused(t.node(number)) })
+	act.Nodes = slices.DeleteFunc(slices.Clone(act.Nodes), func(number int) bool {
+		n := t.node(number)
+		return !t.Excused(n) && !n.Disk().Damaged()
+	})
 	return t.MendDirectory(act)
 }
 

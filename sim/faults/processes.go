@@ -62,13 +62,16 @@ func (t *Target) Ended(n *host.Node, byItself bool) error {
 }
 
 // resourceFailures counts a node's disk errors and failed memory allocations. A full disk does not
-// count, because it does not justify an exit.
-func resourceFailures(n *host.Node) uint64 { return n.Disk().Struck() - n.Disk().Full() + n.Starved() }
+// justify an exit. A misdirected write justifies only one that names the damaged file.
+func resourceFailures(n *host.Node) uint64 {
+	disk := n.Disk()
+	return disk.Struck() - disk.Full() - disk.Misdirected() + n.Starved()
+}
 
-// Excused reports whether a process had cause to exit: its disk failed, is damaged or belongs to
-// another node, or it ran out of memory.
+// Excused reports whether a process had cause to exit: its disk failed or belongs to another node,
+// or it ran out of memory.
 func (t *Target) Excused(n *host.Node) bool {
-	return t.disks.foreign[n] || n.Disk().Damaged() || resourceFailures(n) > t.disks.failuresAtStart[n] || emptyAndFull(n)
+	return t.disks.foreign[n] || resourceFailures(n) > t.disks.failuresAtStart[n] || emptyAndFull(n)
 }
 
 // superviseAfter is the delay before a process that exited because of a fault is restarted, as
