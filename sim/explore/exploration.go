@@ -18,6 +18,8 @@ type Exploration struct {
 	Jobs      int // simulations at a time
 	Program   *host.Program
 	Run       func(sim.Options) (*sim.Result, error) // sim.Run, when nil
+	// Simulate, if not nil, replaces Program and Run. It returns a plan's result and its [Summary].
+	Simulate func(chaos.Plan) (*sim.Result, []string, error)
 	// Done is called with each outcome in simulation order, one call at a time. If it returns
 	// false, the exploration stops.
 	Done func(Outcome) (proceed bool)
@@ -77,12 +79,16 @@ func (x *Exploration) generation(ctx context.Context, explorer *Explorer, univer
 }
 
 func (x *Exploration) run(u *Universe) *Outcome {
+	o := &Outcome{Universe: *u}
+	if x.Simulate != nil {
+		o.Result, o.summary, o.Err = x.Simulate(u.Plan)
+		return o
+	}
 	run := x.Run
 	if run == nil {
 		run = sim.Run
 	}
 	var seen sim.Recording
-	o := &Outcome{Universe: *u}
 	o.Result, o.Err = run(sim.Options{Plan: u.Plan, Program: x.Program, Recording: &seen})
 	if o.Err == nil {
 		o.summary = Summary(o.Result, &seen)

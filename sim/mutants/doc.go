@@ -19,6 +19,9 @@
 // path, as in github.com/hashicorp/raft/raft.go. It is an error if the source no longer has the
 // lines, so a change to them must also update the mutant.
 //
+// A mutant that names its kinds of violation proves those checks, and runs with the broker's
+// assertions off. One that proves an assertion names only the kind "assertion".
+//
 // A [Hunt] applies all mutants with the go tool's -overlay, builds one guest, and runs it with one
 // mutant enabled at a time (schemata.go). It tries successive seeds until a simulation shows a
 // matching violation. A mutant that changes more than function bodies gets its own guest. With
@@ -36,8 +39,9 @@
 //   - No difference: the change is harmless, or no plan reaches the state in which it matters.
 //   - Not noticed: a check is missing, or nothing in the run exposes the damage.
 //
-// A hunt runs its simulations in its own process. A mutant must therefore not loop without a host
-// call: that blocks the garbage collector, and the process can then only be killed.
+// A guest that loops without a host call cannot be stopped from within its process, so simulations
+// run in child processes ([ServeSimulations]). One that takes too much CPU time is cut off, and
+// does not count as finding a known mutant.
 //
 // `--keep DIR` keeps the guests, for `odradek sim --seed N --guest DIR/NAME/NAME.wasm --log FILE`.
 //
@@ -49,7 +53,4 @@
 // reaches, and whether the mutated code would behave differently there. The sample consists of the
 // first mutants that are reached. Each runs only with the seeds in which it would differ, and with
 // the unit tests of its package. A [Report] has the shares that were detected.
-//
-// A guest that loops without a host call cannot be stopped from within its process, so these
-// simulations run in child processes ([ServeSimulations]).
 package mutants

@@ -25,11 +25,7 @@ type Trial struct {
 func (h *Hunt) Gain(ctx context.Context, starts int, done func(Trial)) ([]Trial, error) {
 	trials := make([][]Trial, len(h.Mutants))
 	var mu sync.Mutex
-	chosen := make([]int, len(h.Mutants))
-	for i := range chosen {
-		chosen[i] = i
-	}
-	err := h.each(ctx, chosen, func(ctx context.Context, i int, v *variant) error {
+	err := h.each(ctx, h.indexes(), func(ctx context.Context, i int, v *variant) error {
 		for start := range uint64(starts) {
 			t := h.trial(ctx, v, h.Mutants[i], h.First+start*uint64(h.simulationCount()))
 			if ctx.Err() != nil {
@@ -53,6 +49,15 @@ func (h *Hunt) trial(ctx context.Context, v *variant, m Mutant, first uint64) Tr
 	from.explore(ctx, v, &t.Explored)
 	from.draw(ctx, v, &t.Drawn)
 	return t
+}
+
+// indexes returns the indexes of all mutants.
+func (h *Hunt) indexes() []int {
+	all := make([]int, len(h.Mutants))
+	for i := range all {
+		all[i] = i
+	}
+	return all
 }
 
 func (h *Hunt) simulationCount() int { return int(h.Last-h.First) + 1 }

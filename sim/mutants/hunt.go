@@ -36,6 +36,10 @@ type Hunt struct {
 	Sound *host.Program
 	For   time.Duration // virtual time of a simulation; chaos.RunDefault when 0
 	Jobs  int           // parallel mutants or simulations; does not affect the scores
+	// Worker is a command that calls ServeSimulations with the file name that is appended to it.
+	// If it is nil, simulations run in this process, which a mutant that loops without a host call
+	// blocks permanently.
+	Worker []string
 	// Ledger, if not nil, holds the scores of earlier runs of this hunt, and receives the new ones.
 	Ledger *Ledger
 	// Done is called with each score, one call at a time. It may be nil.
@@ -147,17 +151,24 @@ func (h *Hunt) draw(ctx context.Context, v *variant, score *Score) {
 	for seed := h.First; seed <= h.Last && !score.Found && ctx.Err() == nil; seed++ {
 		name := score.Mutant.Name
 		key := planKey{seed, slices.ContainsFunc(score.Mutant.Edits, inMirror), strings.HasPrefix(name, tierPrefix), strings.HasPrefix(name, restorePrefix)}
-		baseline := v.control.run(key)
-		if baseline != nil && !baseline.changed[name] {
+		baseline := v.control.run(ctx, key)
+		if baseline != nil && !baseline.Changed[name] {
 			score.Seeds++
-			score.Virtual += baseline.virtual
+			score.Virtual += baseline.Virtual
 			continue
 		}
-		result, err := sim.Run(sim.Options{Plan: h.plan(key), Program: v.program})
-		if baseline != nil {
-			score.compare(baseline, result)
+		plan := h.plan(key)
+		var result *sim.Result
+		o, err := v.run(ctx, simulationRequest{Mutant: v.number, Plan: &plan}, baseline)
+		if err == nil {
+			result = o.Result
 		}
-		h.record(score, seed, result, err, baseline)
+		if baseline == nil {
+			h.record(score, seed, result, err, nil)
+			continue
+		}
+		score.compare(baseline.Result, result)
+		h.record(score, seed, result, err, baseline.Result)
 	}
 }
 
@@ -165,7 +176,14 @@ func (h *Hunt) draw(ctx context.Context, v *variant, score *Score) {
 func (h *Hunt) explore(ctx context.Context, v *variant, score *Score) {
 	x := explore.Exploration{
 		Draw:  func(seed uint64) chaos.Plan { return chaos.DrawUnfocused(seed, cmp.Or(h.For, chaos.RunDefault)) },
-		First: h.First, Universes: h.simulationCount(), Jobs: max(1, h.Jobs/len(h.Mutants)), Program: v.program,
+		First: h.First, Universes: h.simulationCount(), Jobs: max(1, h.Jobs/len(h.Mutants)),
+		Simulate: func(plan chaos.Plan) (*sim.Result, []string, error) {
+			o, err := v.run(ctx, simulationRequest{Mutant: v.number, Plan: &plan, Features: true}, nil)
+			if err != nil {
+				return nil, nil, err
+			}
+			return o.Result, o.features, nil
+		},
 		Done: func(o explore.Outcome) bool {
 			h.record(score, uint64(o.Universe.Number), o.Result, o.Err, nil)
 			return !score.Found
@@ -176,15 +194,15 @@ func (h *Hunt) explore(ctx context.Context, v *variant, score *Score) {
 
 // record adds the result of a simulation. A find is discarded if the same plan also fails without
 // the mutant, according to baseline or else to a run with h.Sound.
-func (h *Hunt) record(score *Score, seed uint64, result *sim.Result, err error, baseline *outcome) {
+func (h *Hunt) record(score *Score, seed uint64, result *sim.Result, err error, baseline *sim.Result) {
 	score.record(seed, result, err)
 	if !score.Found {
 		return
 	}
 	if baseline == nil && h.Sound != nil {
-		baseline = outcomeOf(sim.Run(sim.Options{Plan: result.Plan, Program: h.Sound}))
+		baseline, err = sim.Run(sim.Options{Plan: result.Plan, Program: h.Sound})
 	}
-	if baseline != nil && baseline.verdict == verdict.Fail {
-		score.discard(fmt.Sprintf("%s; without the mutant %s", strings.Join(score.Kinds, ","), strings.Join(baseline.kinds, ",")))
+	if err == nil && baseline != nil && baseline.Verdict == verdict.Fail {
+		score.discard(fmt.Sprintf("%s; without the mutant %s", strings.Join(score.Kinds, ","), strings.Join(baseline.Kinds(), ",")))
 	}
 }

@@ -28,7 +28,8 @@ type Mutant struct {
 // comment.
 var ErrMalformed = errors.New("malformed mutant")
 
-// Known returns all mutants of the catalog, sorted by name.
+// Known returns all mutants of the catalog, sorted by name. Those that prove a check of the
+// simulator include the edits that turn assertions off.
 func Known() ([]Mutant, error) {
 	entries, err := known.ReadDir("known")
 	if err != nil {
@@ -43,6 +44,9 @@ func Known() ([]Mutant, error) {
 		mutant, err := Parse(strings.TrimSuffix(entry.Name(), ".mutant"), string(text))
 		if err != nil {
 			return nil, err
+		}
+		if mutant.provesChecks() {
+			mutant.Edits = append(mutant.Edits, assertionsOff...)
 		}
 		all = append(all, mutant)
 	}

@@ -3,6 +3,7 @@ package mutants
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -61,9 +62,12 @@ func TestKnownMutantsFitTheSource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range all {
+	for _, m := range append(all, regressionMutants(t)...) {
 		if _, err := m.Overlay(root, t.TempDir()); err != nil {
 			t.Error(err)
+		}
+		if len(m.Finds) > 1 && slices.Contains(m.Finds, assertionKind) {
+			t.Errorf("%s accepts an assertion besides checks, so it proves none of them", m.Name)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func newSchemata(root string) *schemata {
 func (s *schemata) add(m Mutant) (bool, error) {
 	elsewhere := func(e edits.Edit) bool {
 		inTier := strings.HasPrefix(e.File, "internal/tier/") && !strings.HasPrefix(e.File, "internal/tier/restore/")
-		return !strings.HasPrefix(e.File, "broker/") && !inTier && !inMirror(e)
+		return !strings.HasPrefix(e.File, "broker/") && !inTier && !inMirror(e) && !slices.Contains(assertionsOff, e)
 	}
 	if len(s.members) == schemataMax || slices.ContainsFunc(m.Edits, elsewhere) {
 		return false, nil

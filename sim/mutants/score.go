@@ -58,9 +58,9 @@ func (s *Score) discard(why string) {
 }
 
 // compare records whether the mutant made a difference, that is, whether it changed the hash.
-func (s *Score) compare(baseline *outcome, result *sim.Result) {
+func (s *Score) compare(baseline, result *sim.Result) {
 	s.Ran++
-	if result == nil || result.Hash != baseline.hash {
+	if result == nil || result.Hash != baseline.Hash {
 		s.Changed++
 	}
 }

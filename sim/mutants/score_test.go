@@ -3,7 +3,6 @@ package mutants
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -104,33 +103,5 @@ func TestHuntStopsAtAMutantThatDoesNotFit(t *testing.T) {
 	}
 	if _, err := h.Run(context.Background()); !errors.Is(err, edits.ErrStale) || told != 0 {
 		t.Errorf("%v, %d scores", err, told)
-	}
-}
-
-// This builds and runs one guest, to cover the whole path from a text file to a violation.
-func TestHuntFindsAMutant(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a guest and runs universes")
-	}
-	all, err := Known()
-	if err != nil {
-		t.Fatal(err)
-	}
-	chosen, err := Select(all, []string{"reads-above-high-watermark"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	root, err := filepath.Abs(filepath.Join("..", ".."))
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := Hunt{Mutants: chosen, Root: root, Dir: t.TempDir(), First: 1, Last: 20}
-	scores, err := h.Run(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Log(scores[0])
-	if Alive(scores) > 0 {
-		t.Error(Line(scores))
 	}
 }

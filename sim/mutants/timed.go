@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"odradek/sim"
 	"odradek/sim/host"
 )
 
@@ -49,7 +50,11 @@ func (h *Hunt) EachTimed(ctx context.Context, skip func(Mutant) bool, do func(Ti
 			return fmt.Errorf("mutant %s changes more than the broker's function bodies, so it cannot be removed during a run", m.Name)
 		}
 	}
-	program, err := h.buildShared(ctx, s)
+	file, err := h.buildShared(ctx, s)
+	if err != nil {
+		return err
+	}
+	program, err := sim.LoadProgram(ctx, file)
 	if err != nil {
 		return err
 	}
@@ -62,7 +67,7 @@ func (h *Hunt) EachTimed(ctx context.Context, skip func(Mutant) bool, do func(Ti
 			continue
 		}
 		timed := Timed{Score: Score{Mutant: m}, program: program, number: i + 1}
-		hunt.draw(ctx, &variant{program: timed.Program()}, &timed.Score)
+		hunt.draw(ctx, &variant{runner: inProcess(func(int) *host.Program { return timed.Program() }, nil)}, &timed.Score)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

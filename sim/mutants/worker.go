@@ -17,13 +17,17 @@ import (
 	"odradek/chaos"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
+	"odradek/sim/host"
 )
 
-// simulationRequest specifies one simulation with a sample's guest.
+// simulationRequest specifies one simulation.
 type simulationRequest struct {
 	Mutant int // 0 for none
 	Seed   uint64
 	For    time.Duration
+	// Plan, if set, is simulated instead of the seed's plan, and the result has details.
+	Plan     *chaos.Plan `json:",omitempty"`
+	Features bool        `json:",omitempty"` // whether the details include planResult.Features
 }
 
 // runResult is the result of a simulation, or of a package's tests.
@@ -32,6 +36,7 @@ type runResult struct {
 	Detail    string        `json:",omitempty"`
 	Hash      uint64        `json:",omitempty"`
 	Probes    []string      `json:",omitempty"` // what the selector reported in a run without a mutant
+	Plan      *planResult   `json:",omitempty"` // if the request has a plan, and its simulation is complete
 	CPU, Wall time.Duration `json:",omitempty"`
 }
 
@@ -39,30 +44,44 @@ type runResult struct {
 // with an error that it never expects.
 const incomplete = "incomplete"
 
-// ServeSimulations is the child process of a [Sample]. It loads a guest, and runs the simulations
-// that the sample requests until in ends.
+// ServeSimulations is the child process of a [Hunt] or a [Sample]. It loads a guest, and runs the
+// simulations that its parent requests until in ends.
 func ServeSimulations(ctx context.Context, guest string, in io.Reader, out io.Writer) error {
 	program, err := sim.LoadProgram(ctx, guest)
 	if err != nil {
 		return err
 	}
 	defer program.Close()
-	return serve(in, out, func(r simulationRequest) runResult {
-		result, err := sim.Run(sim.Options{Plan: chaos.DrawFor(r.Seed, r.For), Program: program.With(selected(r.Mutant))})
-		if err != nil {
-			return runResult{Failure: incomplete, Detail: firstLine(err.Error())}
-		}
-		summary := runResult{Hash: result.Hash}
-		if r.Mutant == 0 {
-			summary.Probes = slices.Sorted(maps.Keys(result.Changed))
-		}
-		if result.Verdict == verdict.Fail {
-			var explanation strings.Builder
-			result.Explain(&explanation)
-			summary.Failure, summary.Detail = strings.Join(result.Kinds(), ", "), firstLine(explanation.String())
-		}
-		return summary
-	})
+	return serve(in, out, func(r simulationRequest) runResult { return r.run(program.With(selected(r.Mutant))) })
+}
+
+// run runs the simulation in this process, with a program that has the mutant selected.
+func (r simulationRequest) run(program *host.Program) runResult {
+	options := sim.Options{Program: program}
+	if r.Plan != nil {
+		options.Plan = *r.Plan
+	} else {
+		options.Plan = chaos.DrawFor(r.Seed, r.For)
+	}
+	if r.Features {
+		options.Recording = new(sim.Recording)
+	}
+	result, err := sim.Run(options)
+	if err != nil {
+		return runResult{Failure: incomplete, Detail: firstLine(err.Error())}
+	}
+	summary := runResult{Hash: result.Hash}
+	if r.Plan != nil {
+		summary.Plan = planResultOf(result, options.Recording)
+	} else if r.Mutant == 0 {
+		summary.Probes = slices.Sorted(maps.Keys(result.Changed))
+	}
+	if result.Verdict == verdict.Fail {
+		var explanation strings.Builder
+		result.Explain(&explanation)
+		summary.Failure, summary.Detail = strings.Join(result.Kinds(), ", "), firstLine(explanation.String())
+	}
+	return summary
 }
 
 // serve writes an empty result to show that it is ready, and then one result for each request.

@@ -8,7 +8,10 @@ import (
 	"time"
 )
 
-const workerVariable = "MUTANTS_TEST_WORKER"
+const (
+	serveArgument  = "serve"               // makes the test binary a real worker
+	workerVariable = "MUTANTS_TEST_WORKER" // makes it a worker that runs no simulations
+)
 
 // The mutants of the test's worker.
 const (
@@ -16,8 +19,15 @@ const (
 	panickingMutant
 )
 
-// TestMain lets the test binary act as a worker. The hash of each result is its process ID.
+// TestMain lets the test binary act as a worker. Without simulations, the hash of each result is its
+// process ID.
 func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == serveArgument {
+		if err := ServeSimulations(context.Background(), os.Args[2], os.Stdin, os.Stdout); err != nil {
+			panic(err)
+		}
+		return
+	}
 	if os.Getenv(workerVariable) == "" {
 		m.Run()
 		return

@@ -6,6 +6,10 @@
 //	bin/odradek sim --seed N --write-plan sim/regressions/plans/NAME.json
 //
 // Then add a row to the table below. `bin/odradek sim --plan FILE` runs one plan.
+//
+// Changes of the broker change the timing of a plan, so one that needs a coincidence soon passes even
+// with its bug. Prefer a small plan that forces the bug. A mutant in sim/mutants/testdata with the
+// plan's name makes a test confirm that it still does.
 package regressions
 
 import (

@@ -109,6 +109,9 @@ func (o *mutantsOptions) runKnown(command *cobra.Command) error {
 	if hunt.Root, err = o.sourceRoot(command.Context()); err != nil {
 		return err
 	}
+	if hunt.Worker, err = workerCommand(command); err != nil {
+		return err
+	}
 	if hunt.Dir == "" {
 		if hunt.Dir, err = os.MkdirTemp("", "odradek-mutants-"); err != nil {
 			return err
@@ -156,6 +159,12 @@ func (o *mutantsOptions) runKnown(command *cobra.Command) error {
 		return cmdutil.ExitError{Code: 1}
 	}
 	return nil
+}
+
+// workerCommand returns the command line of a child process that runs simulations.
+func workerCommand(command *cobra.Command) ([]string, error) {
+	program, err := os.Executable()
+	return []string{program, command.Name(), "--" + serveFlag}, err
 }
 
 // sourceRoot returns the absolute path of the source's root directory.

@@ -48,13 +48,13 @@ func (o *mutantsOptions) sample(command *cobra.Command) (*mutants.Sample, error)
 	if !command.Flags().Changed("seeds") {
 		o.seeds = randomSeedsDefault
 	}
-	program, err := os.Executable()
+	worker, err := workerCommand(command)
 	if err != nil {
 		return nil, err
 	}
 	s := &mutants.Sample{
 		Size: o.random.size, Seed: o.random.seed, For: o.length, Jobs: o.jobs,
-		Worker: []string{program, command.Name(), "--" + serveFlag}, Log: command.ErrOrStderr(),
+		Worker: worker, Log: command.ErrOrStderr(),
 	}
 	if s.First, s.Last, err = parseSeedRange(o.seeds); err != nil {
 		return nil, err
