@@ -7,13 +7,19 @@ SHELL := bash
 # machine, the checkout or the installed Go. Any other Go version downloads this toolchain as a
 # module.
 GUEST_BUILD := GOWORK=$(CURDIR)/bin/go.work GOOS=wasip1 GOARCH=wasm GOTOOLCHAIN=go1.26.8 GOEXPERIMENT= GOWASM= GOFLAGS= GOGC=$(or $(GOGC),800) go build -trimpath -buildvcs=false
-# Go with the patched copy of wazero (sim/engine), which runs simulations faster. Targets that run
-# no simulation use plain Go. All use -trimpath so that they share the build cache.
-GO := GOFLAGS=-trimpath GOWORK=$(CURDIR)/bin/go.work go
-# The build command. A larger heap saves a sixth of the compiler's CPU time.
-GO_BUILD := GOGC=$(or $(GOGC),800) $(GO) build
-# Counts the packages that `go build -v` lists as it compiles them, and prints all other lines.
-PROGRESS = awk -v what=$@ '/^[^ :]+$$/ { if (++n % 50 == 0) { print what ": " n " packages compiled"; fflush() } next } { print; fflush() }'
+# Every Go command, also in scripts and tests, uses the same flags, so that all share the build cache.
+export GOFLAGS := -trimpath
+# Go with the patched copy of wazero (sim/engine), which runs simulations faster. A larger heap saves
+# a sixth of the compiler's CPU time.
+GO := GOGC=$(or $(GOGC),800) GOWORK=$(CURDIR)/bin/go.work go
+# Tests run with the default heap size. Vet is part of lint. Many tests wait for timers, so one more
+# package than there are cores runs at a time.
+GO_TEST := $(GO) test -vet=off -exec 'env GOGC=100' -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -timeout 60m
+# Reports every few seconds which package `go build -v` is compiling, and prints all other lines.
+PROGRESS = n=0 next=0; while IFS= read -r line; do \
+  if [[ $$line == *[\ :]* ]]; then echo "$$line"; elif ((++n, SECONDS >= next)); then echo "$@: compiling package $$n, $$line"; next=$$((SECONDS + 10)); fi; done
+# $(call TESTS_WITH,PATTERN) lists the packages whose tests contain PATTERN.
+TESTS_WITH = $$(grep -rl --include='*_test.go' --exclude-dir=bin --exclude-dir=testdata '$(1)' . | sed 's|/[^/]*$$||' | sort -u)
 SEED ?= 1
 SEEDS ?= 1..200
 FUZZTIME ?= 10s
@@ -38,7 +44,7 @@ HOST = $(shell go env GOHOSTOS)-$(shell go env GOHOSTARCH)
 # The groups of make help, as TITLE=PATTERN. A target is listed in the first group whose pattern matches its name.
 HELP_GROUPS := Build and install=help|build|install|uninstall|release|docs|clean;$\
   Simulate and run=sim|sims|regressions|found|mutants.*|chaos|cluster;$\
-  Test=test|check|lint|race|properties|drawn|fuzz|vulncheck|counts;$\
+  Test=test|test-.*|check|lint|race|properties|drawn|fuzz.*|vulncheck|counts;$\
   Test end to end=e2e|day-two|scale|.*-test|console-images;$\
   Check compatibility with Kafka=compat.*|differential.*|franz-go;$\
   Measure=bench.*|growth|speed;$\
@@ -56,10 +62,10 @@ build: ## build bin/odradek, and bin/odradek.wasm for simulations
 
 # FORCE: the Go toolchain knows which files a build depends on, and does nothing when it is up to date.
 bin/odradek: FORCE bin/go.work
-	@$(GO_BUILD) -v -o $@ ./cmd/odradek 2> >($(PROGRESS) >&2)
+	@$(GO) build -v -o $@ ./cmd/odradek 2> >($(PROGRESS) >&2)
 
 bin/odradek-sim: FORCE bin/go.work
-	@$(GO_BUILD) -v -o $@ ./cmd/odradek-sim 2> >($(PROGRESS) >&2)
+	@$(GO) build -v -o $@ ./cmd/odradek-sim 2> >($(PROGRESS) >&2)
 
 bin/odradek.wasm: FORCE bin/go.work
 	@$(GUEST_BUILD) -v -o $@ ./cmd/guest 2> >($(PROGRESS) >&2)
@@ -70,7 +76,7 @@ bin/odradek-coverage.wasm: FORCE bin/go.work
 
 bin/go.work: go.mod $(wildcard sim/engine/*.go sim/engine/patches/* sim/edits/*.go)
 	@mkdir -p bin
-	@GOWORK=off go run -trimpath ./sim/engine bin
+	@GOGC=$(or $(GOGC),800) GOWORK=off go run -v ./sim/engine bin 2> >($(PROGRESS) >&2)
 
 # Embeds the guest in the binary through an overlay, so that the build does not modify the source.
 bin/embed.json: bin/odradek.wasm
@@ -78,7 +84,7 @@ bin/embed.json: bin/odradek.wasm
 
 # bin/release/OS-ARCH is the release binary. It is reproducible on any machine.
 bin/release/%: FORCE bin/go.work bin/embed.json
-	@GOTOOLCHAIN=go1.26.8 CGO_ENABLED=0 GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO_BUILD) -buildvcs=false -overlay bin/embed.json \
+	@GOTOOLCHAIN=go1.26.8 CGO_ENABLED=0 GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO) build -buildvcs=false -overlay bin/embed.json \
 	  -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)" -v -o $@/ ./cmd/odradek 2> >($(PROGRESS) >&2)
 
 # Manual pages and shell completions, laid out as in /usr/share.
@@ -99,7 +105,7 @@ uninstall: ## remove what make install has installed: PREFIX=/usr/local DESTDIR=
 	  share/zsh/site-functions/_odradek share/fish/vendor_completions.d/odradek.fish
 
 release: $(PLATFORMS:%=bin/release/%) bin/share ## make bin/dist: archives, packages and container images, with checksums: PLATFORMS="linux-amd64 …" VERSION=
-	@cd deploy/package && GOWORK=off go run -trimpath . -version "$(VERSION)" -commit "$(COMMIT)" -time "$(COMMIT_TIME)" -from "$(CURDIR)/bin" -to "$(CURDIR)/bin/dist" $(PLATFORMS)
+	@cd deploy/package && GOWORK=off go run . -version "$(VERSION)" -commit "$(COMMIT)" -time "$(COMMIT_TIME)" -from "$(CURDIR)/bin" -to "$(CURDIR)/bin/dist" $(PLATFORMS)
 	@cat bin/dist/SHA256SUMS
 
 package-test: build ## install the Debian package in a clean root, and run a simulation and a broker from there; needs root
@@ -120,7 +126,7 @@ report-test: build ## test HTML reports in a browser; installs chromium (Debian)
 	@command -v chromium >/dev/null || apt-get install -y --no-install-recommends chromium
 	@dir=$$(mktemp -d); trap 'rm -rf '$$dir EXIT; mkdir -p $(SHOTS); \
 	  npm install --silent --no-audit --no-fund --prefix $$dir playwright-core@1.65.1; \
-	  go test ./reports -count=1 -run TestSamplePages -args -pages $$dir; \
+	  $(GO_TEST) ./reports -count=1 -run TestSamplePages -args -pages $$dir; \
 	  bin/odradek sim --seed $(SEED) --report $$dir/seed-$(SEED).html | tail -1; \
 	  NODE_PATH=$$dir/node_modules node reports/browser/check.cjs $(SHOTS) $$dir/*.html reports/published/*.html; \
 	  echo "screenshots: $(SHOTS)"
@@ -141,22 +147,33 @@ sims: build ## run a campaign of simulations on all cores: SEEDS=1..200
 speed: build ## measure the simulator: simulated seconds per second, and seeds per hour: SEEDS=1..20
 	@for plans in --standard ""; do bin/odradek sim $$plans --seeds $(if $(filter command line environment,$(origin SEEDS)),$(SEEDS),1..20) --rerun 0 | tail -n 1 | sed "s/^/$${plans:-drawn} /"; done
 
-# The full tests include the short ones, so this does not depend on check.
-test: lint build ## run everything that should pass on a new machine
-	$(GO) test -timeout 60m ./...
-	@$(MAKE) --no-print-directory counts
-	bin/odradek sim --seeds 1..6
+check: build ## run what every commit has to pass: format, rules, the short tests of changed packages and their importers, two simulations
+	@$(CHECK_FORMAT)
+	@$(GO_TEST) -short ./internal/rules ./compat/released/goapi $$(.ci/changed-packages)
+	bin/odradek sim --seeds 1..2
 
-check: lint ## run what every commit has to pass: format, vet, staticcheck, short tests, import rules, guest build
-	$(GUEST_BUILD) -o /dev/null ./cmd/guest
-	$(GO) test -short -timeout 30m ./...
+# The first simulation compiles the guest to machine code, which the tests then share.
+test: build ## run unit and property tests, a real cluster, the data of releases, and simulations of each kind; needs only Go
+	bin/odradek sim --seeds 1..6
+	bin/odradek sim --tiered --seeds 7..8
+	bin/odradek sim --migration --seeds 1..2
+	bin/odradek sim --scenario restore-cluster | tail -n 1
+	$(GO_TEST) -short ./...
+
+test-all: ## run all tests that make test does not, and list the results; installs the Debian packages that they need
+	@.ci/targets lint test-long counts fuzz-corpora race e2e tiering-test compat-nojava examples-test metrics-test package-test arm64-test vulncheck
+
+test-long: build ## run the tests that need other builds or many simulations, such as the regression plans
+	$(GO_TEST) $(call TESTS_WITH,testing.Short)
+
+CHECK_FORMAT = files=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
+  [ -z "$$files" ] || { echo "run gofmt -w on these files:" $$files >&2; exit 1; }
 
 lint: bin/go.work ## check the format, and run vet and staticcheck
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "run gofmt -w on these" >&2; exit 1; }
-	$(GO) vet ./...
-	$(GO) vet -tags e2e,prometheus,scale,seaweedfs ./e2e
+	@$(CHECK_FORMAT)
+	$(GO) vet -tags e2e,prometheus,scale,seaweedfs ./...
 	GOOS=wasip1 GOARCH=wasm $(GO) vet ./cmd/guest ./broker/env/guestenv
-	$(GO) tool staticcheck ./...
+	$(GO) tool staticcheck -tags e2e,prometheus,scale,seaweedfs ./...
 
 # Runs without the workspace, because the patched copy of wazero has no version to look up.
 vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL of a copy of the database
@@ -164,25 +181,28 @@ vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL o
 	  grep -q '^govulncheck: fetching vulnerabilities: ' <<<"$$found" || exit $$status; \
 	  echo "vulncheck: nothing was checked, because the database can't be reached"
 
-race: ## run native tests under the race detector
-	go test -race -short -timeout 60m ./broker/... ./chaos/... ./linearizability/... ./cmd/... ./internal/tier/...
+race: bin/go.work ## run native tests under the race detector
+	$(GO_TEST) -race -short ./broker/... ./internal/tier/... ./internal/mirror/... ./internal/registry/... ./chaos/... ./linearizability/... ./cmd/...
 
 # The property test runs with bounds checks, because the emulator needs memory for all address space
 # that was ever reserved.
 arm64-test: build ## check simulations on arm64, emulated by qemu-aarch64: the machine code, and that SEED=1 has the same hash as here
 	GOARCH=arm64 $(GO) test -c -o bin/arm64/host.test ./sim/host
 	ulimit -v 8000000; qemu-aarch64 bin/arm64/host.test -test.run '^TestMachineCodeAsInterpreter$$'
-	GOARCH=arm64 $(GO_BUILD) -o bin/arm64/odradek ./cmd/odradek
+	GOARCH=arm64 $(GO) build -o bin/arm64/odradek ./cmd/odradek
 	@hash() { "$$@" sim --seed $(SEED) --guest bin/odradek.wasm | grep -o 'verdict=pass hash=[0-9a-f]*'; }; \
 	  here=$$(hash bin/odradek); there=$$(hash qemu-aarch64 bin/arm64/odradek); echo "here: $$here; on arm64: $$there"; [ "$$here" = "$$there" ]
 
-properties: ## run property tests with new random seeds (make test always uses the same): CHECKS=1000
-	RAPID_SEED=0 go test -count=1 -timeout 60m $$(go list -f '{{$$p := .ImportPath}}{{range .TestImports}}{{if eq . "odradek/internal/base/steady"}}{{$$p}}{{end}}{{end}}{{range .XTestImports}}{{if eq . "odradek/internal/base/steady"}}{{$$p}}{{end}}{{end}}' ./...) -rapid.checks=$(or $(CHECKS),1000)
+properties: bin/go.work ## run property tests with new random seeds (make test always uses the same): CHECKS=1000
+	RAPID_SEED=0 $(GO_TEST) -count=1 $$(go list -f '{{$$p := .ImportPath}}{{range .TestImports}}{{if eq . "odradek/internal/base/steady"}}{{$$p}}{{end}}{{end}}{{range .XTestImports}}{{if eq . "odradek/internal/base/steady"}}{{$$p}}{{end}}{{end}}' ./...) -rapid.checks=$(or $(CHECKS),1000)
 
 drawn: properties ## deprecated name of make properties
 
+fuzz-corpora: bin/go.work ## run every fuzz target on its seed corpus
+	$(GO_TEST) -run '^Fuzz' $(call TESTS_WITH,^func Fuzz)
+
 fuzz: ## run every fuzz target: FUZZTIME=10s each
-	@for pkg in $$(go list ./...); do \
+	@for pkg in $(call TESTS_WITH,^func Fuzz); do \
 	  for target in $$(go test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
 	    echo "fuzz $$pkg $$target"; go test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) $$pkg; \
 	  done; \
@@ -196,7 +216,7 @@ chaos: build ## run a seed's faults against real processes: SEED=1 FOR=60s PLAN=
 	@bin/odradek chaos $(if $(HOSTS),--hosts) $(if $(PLAN),--plan $(PLAN),--seed $(SEED) --nodes 3 $(if $(FOR),--for $(FOR))) $(if $(HISTORY),--history $(HISTORY))
 
 regressions: bin/go.work ## replay the plans of all bugs that simulations have found (sim/regressions)
-	$(GO) test -count=1 -timeout 60m -v -run '^TestRegressions$$' ./sim
+	$(GO_TEST) -count=1 -v -run '^TestRegressions$$' ./sim
 
 found: regressions ## deprecated name of make regressions
 
@@ -208,14 +228,14 @@ mutants-why: bin/go.work ## measure whether sim --why names the cause of ten kno
 
 e2e: build ## test real clusters, plain and secured, with kcat (installed if missing) and franz-go: RUN=pattern of tests
 	@command -v kcat >/dev/null || { apt-get update -q && apt-get install -y -q kcat; }
-	go test -tags e2e -count 1 -timeout 60m -v $(if $(RUN),-run '$(RUN)') ./e2e
+	$(GO_TEST) -tags e2e -count 1 -v $(if $(RUN),-run '$(RUN)') ./e2e
 
 day-two: build ## run an operator's tasks under load: add, remove and replace nodes, change the quorum, restart, upgrade and downgrade
-	go test -tags e2e -count 1 -timeout 30m -v -run '^(TestDayTwo|TestRollingUpgrade)$$' ./e2e
+	$(GO_TEST) -tags e2e -count 1 -v -run '^(TestDayTwo|TestRollingUpgrade)$$' ./e2e
 
 upgrade-test: build ## open, extend and reopen the data of every release, and upgrade a cluster from each release and back under load
-	$(GO) test -count 1 -run '^TestDataOfReleases' ./compat/released
-	go test -tags e2e -count 1 -timeout 30m -v -run '^TestRollingUpgrade$$' ./e2e
+	$(GO_TEST) -count 1 -run '^TestDataOfReleases' ./compat/released
+	$(GO_TEST) -tags e2e -count 1 -v -run '^TestRollingUpgrade$$' ./e2e
 
 bench: build ## measure one broker: WORKLOAD=name or file, REPORT=file.html JSON=file HGRM=name
 	@dir=$$(mktemp -d); trap 'bin/odradek cluster down --dir '$$dir'; rm -rf '$$dir EXIT; \
@@ -225,11 +245,11 @@ bench: build ## measure one broker: WORKLOAD=name or file, REPORT=file.html JSON
 bench-compare: bin/odradek ## compare with another commit, in alternating runs: REF=commit ROWS="produce_1KB_rf1 …" ROUNDS=5 PUBLISH=file.md
 	@[ -n "$(REF)" ] || { echo "REF= is required: the commit to compare with" >&2; exit 2; }
 	@dir=$$(mktemp -d); trap 'git worktree remove --force '$$dir/tree'; rm -rf '$$dir EXIT; \
-	  git worktree add -q --detach $$dir/tree $(REF); (cd $$dir/tree && go build -trimpath -o $$dir/odradek ./cmd/odradek); \
+	  git worktree add -q --detach $$dir/tree $(REF); (cd $$dir/tree && go build -o $$dir/odradek ./cmd/odradek); \
 	  TABLE=1 COMMAND="make bench-compare REF=$(REF)" $(if $(PUBLISH),PUBLISH=$(PUBLISH)) ROUNDS=$(or $(ROUNDS),5) ROWS="$(or $(ROWS),produce_100B_rf1 produce_1KB_rf1 latency_1KB_rf1)" bench/turns this=bin/odradek $(REF)=$$dir/odradek
 
 counts: bin/go.work ## check that operations cost the same at two cluster sizes, counting executed code too: RUN=pattern of tests
-	$(GO) test -count=1 -v -covermode=atomic -coverpkg=odradek/broker/... -run '$(or $(RUN),^TestGrowth)' ./bench/counts | sed 's/coverage: .*//'
+	$(GO_TEST) -count=1 -v -covermode=atomic -coverpkg=odradek/broker/... -run '$(or $(RUN),^TestGrowth)' ./bench/counts | sed 's/coverage: .*//'
 
 # Each of these variables sets the bench/growth flag of the same name in lower case.
 GROWTH_SETTINGS = $(foreach v,ROWS SIDES SIZES SHRINK TIMEOUT PARTITIONS CLIENTS GIB RECORDS ROUNDS,$(if $($(v)),$(v)))
@@ -283,17 +303,17 @@ bench-faults: build ## measure three brokers under faults: FAULTS=leader-kill, r
 	  bin/odradek bench --bootstrap-server $$(sed -n 's/^ready bootstrap=//p' $$dir/up) --faults $(or $(FAULTS),leader-kill) --control "bin/odradek cluster node --dir $$dir" $(if $(REPORT),--report $(REPORT)) $(if $(JSON),--json $(JSON))
 
 scale: build ## test 10,000 partitions on one node, with limits on memory and time
-	go test -tags e2e,scale -count 1 -timeout 60m -v -run '^TestTenThousandPartitions$$' ./e2e
+	$(GO_TEST) -tags e2e,scale -count 1 -v -run '^TestTenThousandPartitions$$' ./e2e
 
 metrics-test: bin/go.work ## test metrics, alerts and dashboard with a real Prometheus (Debian package, installed if missing)
 	@command -v promtool >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends prometheus; }
-	$(GO) test -tags e2e,prometheus -count 1 -timeout 30m -v -run '^TestPrometheus$$' ./e2e
+	$(GO_TEST) -tags e2e,prometheus -count 1 -timeout 30m -v -run '^TestPrometheus$$' ./e2e
 
 tiering-test: bin/go.work ## test tiered storage on SeaweedFS, and kill it and brokers under load; uses weed from PATH, or installs it with micromamba
 	@command -v weed >/dev/null || [ -x bin/seaweedfs/bin/weed ] || { \
 	  command -v micromamba >/dev/null || { echo "tiering-test needs SeaweedFS's weed in PATH, or micromamba to install it" >&2; exit 2; }; \
 	  $(MAKE) --no-print-directory bin/seaweedfs/bin/weed; }
-	PATH="$$PATH:$(CURDIR)/bin/seaweedfs/bin" $(GO) test -tags e2e,seaweedfs -count 1 -timeout 20m -v -run '^TestSeaweedFS$$' ./e2e
+	PATH="$$PATH:$(CURDIR)/bin/seaweedfs/bin" $(GO_TEST) -tags e2e,seaweedfs -count 1 -timeout 20m -v -run '^TestSeaweedFS$$' ./e2e
 
 bin/seaweedfs/bin/weed:
 	micromamba create -y -q -p "$(CURDIR)/bin/seaweedfs" -c conda-forge seaweedfs=4.18
@@ -306,7 +326,7 @@ examples-test: build ## run the examples of docs/stream-and-batch.md, docs/any-l
 	@examples/go-services/check
 
 docs: bin/go.work ## update the generated pages of docs/: command-line.md, configuration.md, the key lists of compatibility.md, metrics.md and scenarios.md
-	$(GO) test ./cmd/odradek -count=1 -run '^TestGeneratedPages$$' -args -rewrite
+	$(GO_TEST) ./cmd/odradek -count=1 -run '^TestGeneratedPages$$' -args -rewrite
 
 clean: ## remove build results
 	rm -rf bin
