@@ -192,6 +192,16 @@ func Open(cfg Config) (*Controller, error) {
 	return c, nil
 }
 
+// describeEmptyLog names the file of a metadata log without entries, if it has one. Damage at the
+// start of a log's only segment can look like a torn write, which leaves the file empty.
+func (c *Controller) describeEmptyLog(dir string) string {
+	names, err := c.cfg.Disk.List(dir)
+	if err != nil || len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(": %s has no valid entry", path.Join(dir, names[0]))
+}
+
 // openQuorum opens the stores and starts Raft.
 func (c *Controller) openQuorum() error {
 	dir := path.Join(c.cfg.Dir, quorumDir)
@@ -229,10 +239,10 @@ func (c *Controller) openQuorum() error {
 		return err
 	}
 	if !hasMetadata && c.identity.cluster() != "" && !c.rejoin.inProgress() {
-		return fmt.Errorf("%w: %s names cluster %s, but the metadata log in %s is missing. Restore it from a backup. If other controllers "+
+		return fmt.Errorf("%w: %s names cluster %s, but the metadata log in %s is missing%s. Restore it from a backup. If other controllers "+
 			"have the cluster's metadata, delete %s: the node then joins them as a new member. Otherwise, deleting it creates a new cluster "+
 			"without the existing topics, whose logs are kept as stray logs",
-			ErrWrongDisk, c.identity.name, c.identity.cluster(), dir, c.identity.name)
+			ErrWrongDisk, c.identity.name, c.identity.cluster(), dir, c.describeEmptyLog(path.Join(dir, logDir)), c.identity.name)
 	}
 	if err := c.listen(); err != nil {
 		return err

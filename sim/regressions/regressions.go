@@ -360,6 +360,12 @@ var Bugs = []Bug{
 		Cause: "chunks that no reader was waiting for were protected from eviction, so requested downloads had no memory",
 		Fixed: "tier: hold chunks only briefly for readers that may return",
 	},
+	{
+		Name:  "damaged-log-called-missing",
+		Seen:  "a broker refuses to start because its metadata log is missing, although the file exists",
+		Cause: "a misdirected write had overwritten the log's first entry, and the error did not name the damaged file",
+		Fixed: "controller: name the file of a metadata log without valid entries",
+	},
 }
 
 // Plan reads the plan that shows the bug.
