@@ -31,7 +31,7 @@ func keyNames(k []byte, n int) ([]string, error) {
 	for i := range names {
 		names[i] = r.String()
 	}
-	if err := r.Complete(); err != nil {
+	if err := coord.CheckKey(&r); err != nil {
 		return nil, fmt.Errorf("%w: key of type %d: %w", errMalformed, binary.BigEndian.Uint16(k), err)
 	}
 	return names, nil

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -133,8 +134,15 @@ func (m *Machine) hasCapacity(g *group, memberID string) bool {
 	return true
 }
 
+// newMemberID returns a unique ID that starts with as much of prefix as fits in a string of the
+// protocol.
+func (m *Machine) newMemberID(prefix string) string {
+	suffix := "-" + m.cfg.NewID()
+	return prefix[:min(len(prefix), math.MaxInt16-len(suffix))] + suffix
+}
+
 func (m *Machine) joinDynamic(g *group, r *joinRequest) coord.Effects {
-	id := r.client.ID + "-" + m.cfg.NewID()
+	id := m.newMemberID(r.client.ID)
 	if r.Version < versionMemberIDRequired {
 		return m.addMember(g, r, id)
 	}
@@ -144,7 +152,7 @@ func (m *Machine) joinDynamic(g *group, r *joinRequest) coord.Effects {
 }
 
 func (m *Machine) joinStatic(g *group, r *joinRequest) coord.Effects {
-	id := *r.InstanceID + "-" + m.cfg.NewID()
+	id := m.newMemberID(*r.InstanceID)
 	if before := g.member(g.static[*r.InstanceID]); before != nil {
 		return m.replaceStatic(g, r, before, id)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
@@ -155,11 +156,11 @@ func (m *Machine) replayOffset(r coord.Record) error {
 
 // readOffset decodes an offset commit record. The offset is nil for a tombstone.
 func (m *Machine) readOffset(r coord.Record) (groupPartition, *offset, error) {
-	var key kmsg.OffsetCommitKey
-	if err := key.ReadFrom(r.Key); err != nil {
+	key := kbin.Reader{Src: r.Key[2:]}
+	at := groupPartition{key.String(), key.String(), key.Int32()}
+	if err := coord.CheckKey(&key); err != nil {
 		return groupPartition{}, nil, fmt.Errorf("%w: offset commit key: %w", errMalformed, err)
 	}
-	at := groupPartition{key.Group, key.Topic, key.Partition}
 	if r.Value == nil {
 		return at, nil, nil
 	}
@@ -178,12 +179,12 @@ func (m *Machine) readOffset(r coord.Record) (groupPartition, *offset, error) {
 }
 
 func (m *Machine) replayGroup(r coord.Record) error {
-	var key kmsg.GroupMetadataKey
-	if err := key.ReadFrom(r.Key); err != nil {
-		return fmt.Errorf("%w: group metadata key: %w", errMalformed, err)
+	names, err := keyNames(r.Key, 1)
+	if err != nil {
+		return err
 	}
 	if r.Value == nil {
-		before := m.groups[key.Group]
+		before := m.groups[names[0]]
 		if before != nil && !before.isHeartbeatGroup() { // otherwise the group has changed its type
 			before.reset()
 			m.dropIfUnused(before)
@@ -197,7 +198,7 @@ func (m *Machine) replayGroup(r coord.Record) error {
 	if err := value.ReadFrom(r.Value); err != nil {
 		return fmt.Errorf("%w: group metadata value: %w", errMalformed, err)
 	}
-	g := m.groupOrNew(key.Group)
+	g := m.groupOrNew(names[0])
 	g.reset()
 	g.restore(&value)
 	return nil

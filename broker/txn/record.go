@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
@@ -52,16 +53,17 @@ func (m *Machine) Replay(r coord.Record) error {
 	if version := int16(binary.BigEndian.Uint16(r.Key)); version != keyVersion {
 		return nil // written by a newer broker
 	}
-	var key kmsg.TxnMetadataKey
-	if err := key.ReadFrom(r.Key); err != nil {
+	key := kbin.Reader{Src: r.Key[2:]}
+	id := key.String()
+	if err := coord.CheckKey(&key); err != nil {
 		return fmt.Errorf("%w: key: %w", errMalformed, err)
 	}
 	if r.Value == nil {
-		delete(m.transactions, key.TransactionalID)
-		m.updated.Delete(key.TransactionalID)
+		delete(m.transactions, id)
+		m.updated.Delete(id)
 		return nil
 	}
-	t, err := decode(key.TransactionalID, r.Value)
+	t, err := decode(id, r.Value)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,10 @@ const (
 	// request.
 	ElementsMax = 1 << 20
 
+	// StringBytesMax limits a string in a request, as in Kafka. The compact encoding could hold a
+	// longer one, but older versions and the coordinators' records store the length in 16 bits.
+	StringBytesMax = math.MaxInt16
+
 	// blockBytesMin and blockBytesMax bound the size of a connection's read buffer, in bytes. An
 	// idle connection keeps its buffer, so it starts small: ten thousand connections cost 40 MB. It
 	// doubles whenever a single read fills it, so that a busy connection gets many frames per read.

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -278,4 +279,62 @@ func BenchmarkWalkFetch(b *testing.B) {
 			}
 		}
 	})
+}
+
+// stringsOf returns all strings in a value that fill has filled.
+func stringsOf(v reflect.Value) (all []reflect.Value) {
+	switch v.Kind() {
+	case reflect.String:
+		return []reflect.Value{v}
+	case reflect.Pointer:
+		return stringsOf(v.Elem())
+	case reflect.Slice:
+		for i := range v.Len() {
+			all = append(all, stringsOf(v.Index(i))...)
+		}
+	case reflect.Struct:
+		for _, field := range v.Fields() {
+			all = append(all, stringsOf(field)...)
+		}
+	}
+	return all
+}
+
+// Only flexible versions can encode a longer string.
+func TestEveryStringOfARequestIsLimited(t *testing.T) {
+	longest := strings.Repeat("x", StringBytesMax)
+	random, checked := rand.New(rand.NewPCG(1, 1)), 0
+	for key, shape := range messageSchema().requests.all() {
+		for version := max(shape.flexible.first, shape.versions.first); shape.flexible.has(version) && shape.versions.has(version); version++ {
+			for range 5 {
+				req := kmsg.RequestForKey(key)
+				if req == nil || version > req.MaxVersion() {
+					continue
+				}
+				fill(random, reflect.ValueOf(req).Elem(), 0)
+				req.SetVersion(version)
+				for _, field := range stringsOf(reflect.ValueOf(req)) {
+					before := field.String()
+					field.SetString(longest)
+					if frame := request(req); len(frame) > len(longest) { // otherwise this version lacks the field
+						_, _, atLimit := Parse(frame, all)
+						field.SetString(longest + "x")
+						if _, _, above := Parse(request(req), all); atLimit != nil || !errors.Is(above, errLongString) {
+							t.Fatalf("%s v%d: got error %v at the limit and %v above it, want only the latter to be too long", shape.name, version, atLimit, above)
+						}
+						checked++
+					}
+					field.SetString(before)
+				}
+			}
+		}
+	}
+	if checked < 1000 {
+		t.Errorf("checked %d strings, want at least 1000", checked)
+	}
+	plain := produce(9, []byte{1})
+	plain.Topics[0].Topic = longest + "x"
+	if _, _, err := Parse(request(plain), all); !errors.Is(err, errLongString) {
+		t.Errorf("a plain produce request with a long topic name: got error %v, want %v", err, errLongString)
+	}
 }

@@ -51,7 +51,7 @@ func parseProduce(version int16, body []byte) *kmsg.ProduceRequest {
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		if version < produceVersionTopicIDs {
-			topic.Topic = string(r.take(int(r.uvarint()) - 1))
+			topic.Topic = r.string()
 		} else {
 			copy(topic.TopicID[:], r.take(len(topic.TopicID)))
 		}
@@ -97,6 +97,12 @@ type plainReader struct {
 	rest     []byte
 	elements int // how many more array elements are allowed
 	failed   bool
+}
+
+func (r *plainReader) string() string {
+	n := int(r.uvarint()) - 1
+	r.failed = r.failed || n > StringBytesMax
+	return string(r.take(n))
 }
 
 func (r *plainReader) take(n int) []byte {

@@ -7,12 +7,13 @@ import (
 
 // Errors found by a walk. Parse and Conn wrap them in ErrMalformed with the message's name.
 var (
-	errTruncated = errors.New("message is truncated")
-	errNull      = errors.New("null in a field that is not nullable in this version")
-	errLeftOver  = errors.New("trailing bytes after the last field")
-	errTagSize   = errors.New("tagged field does not match its declared size")
-	errPresence  = errors.New("invalid marker of a nullable struct")
-	errElements  = errors.New("more elements than ElementsMax")
+	errTruncated  = errors.New("message is truncated")
+	errNull       = errors.New("null in a field that is not nullable in this version")
+	errLeftOver   = errors.New("trailing bytes after the last field")
+	errTagSize    = errors.New("tagged field does not match its declared size")
+	errPresence   = errors.New("invalid marker of a nullable struct")
+	errLongString = errors.New("string is longer than 32767 bytes")
+	errElements   = errors.New("more elements than ElementsMax")
 )
 
 // walker validates an encoded message against its layout (a shape) without allocating. After the
@@ -123,7 +124,10 @@ func (w *walker) value(f *shape, nullable bool) {
 	case kindFixed:
 		w.skip(f.size)
 	case kindString:
-		w.sized(w.length(2), nullable)
+		n := w.length(2)
+		if w.sized(n, nullable); n > StringBytesMax && w.isRequest {
+			w.fail(errLongString)
+		}
 	case kindBytes:
 		w.sized(w.length(4), nullable)
 	case kindStruct:

@@ -86,7 +86,12 @@ func (u undoRecord) restored(key string, current *string) *string {
 // added returns the entries that commands have added to a throttled replica list.
 func (e undoEntry) added() []string { return without(splitList(&e.Set), splitList(e.Before)) }
 
-// extendList adds items to a list of replicas, unless it covers all replicas already.
+// listBytesMax limits a list of replicas. The undo record has up to four lists, and must fit in a
+// string of the protocol.
+const listBytesMax = 8000
+
+// extendList adds items to a list of replicas, unless it covers all replicas already. A list that
+// would be too long is replaced by allReplicas.
 func extendList(list *string, items []string) string {
 	all := splitList(list)
 	if slices.Contains(all, allReplicas) {
@@ -94,7 +99,10 @@ func extendList(list *string, items []string) string {
 	}
 	all = append(all, items...)
 	slices.Sort(all)
-	return strings.Join(slices.Compact(all), ",")
+	if extended := strings.Join(slices.Compact(all), ","); len(extended) <= listBytesMax {
+		return extended
+	}
+	return allReplicas
 }
 
 func splitList(list *string) []string {

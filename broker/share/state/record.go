@@ -69,7 +69,7 @@ func (m *Machine) Replay(r coord.Record) error {
 	}
 	reader := kbin.Reader{Src: r.Key[2:]}
 	key := Key{Group: reader.String(), Topic: reader.Uuid(), Partition: reader.Int32()}
-	if err := reader.Complete(); err != nil {
+	if err := coord.CheckKey(&reader); err != nil {
 		return fmt.Errorf("%w: key: %w", errMalformed, err)
 	}
 	if r.Value == nil {
