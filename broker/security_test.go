@@ -196,6 +196,7 @@ func TestPasswordChangeDoesNotRefetchTokenKeys(t *testing.T) {
 	defer issuer.Close()
 	c := startWithUsers(t, "user_ann=old",
 		config.Property{Key: "sasl.enabled.mechanisms", Value: "PLAIN,OAUTHBEARER"}, config.Property{Key: "sasl.oauthbearer.jwks.endpoint.url", Value: issuer.URL},
+		config.Property{Key: "sasl.oauthbearer.expected.audience", Value: "kafka"}, config.Property{Key: "sasl.oauthbearer.expected.issuer", Value: "idp"},
 		config.Property{Key: "connection.failed.authentication.delay.ms", Value: "0"})
 	<-asked
 	changed := usersInFile("user_ann=new")

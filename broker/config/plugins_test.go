@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-const tokenNode = saslNode + "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file:///keys\n"
+const tokenNode = saslNode + "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file:///keys\n" +
+	"sasl.oauthbearer.allow.unverified.audience=true\nsasl.oauthbearer.allow.unverified.issuer=true\n"
 
 func TestCustomPluginsAreRejected(t *testing.T) {
 	for _, plugin := range Plugins() {

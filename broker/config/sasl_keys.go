@@ -61,7 +61,10 @@ type OAuth struct {
 	ClockSkew   time.Duration
 	Audience    []string // a token needs one of them; empty accepts any audience
 	Issuer      string   // empty accepts any issuer
-	UserClaim   string
+	// AllowUnverifiedAudience and AllowUnverifiedIssuer let a node start with an empty Audience or
+	// Issuer.
+	AllowUnverifiedAudience, AllowUnverifiedIssuer bool
+	UserClaim                                      string
 	// TLS holds the settings for connecting to the identity provider, from the ssl.* options of the
 	// listener's OAUTHBEARER login module. nil means the system's trusted CAs and no client
 	// certificate.
@@ -78,9 +81,13 @@ var oauthKeys = table(func(o *OAuth) []Key {
 		{Name: "sasl.oauthbearer.clock.skew.seconds", Field: &o.ClockSkew, Type: Int, Default: "30", Rule: atLeast(0), Importance: Low, Agreement: Own,
 			Doc: "Allowed clock skew between this node and the token issuer."},
 		{Name: "sasl.oauthbearer.expected.audience", Field: &o.Audience, Type: List, Default: "", Importance: Low, Agreement: Own,
-			Doc: "Audiences of which a token must have at least one; if empty, the audience is not checked."},
+			Doc: "Audiences of which a token must have at least one. Required, unless sasl.oauthbearer.allow.unverified.audience is true."},
+		{Name: "sasl.oauthbearer.allow.unverified.audience", Field: &o.AllowUnverifiedAudience, Type: Boolean, Default: "false", Importance: Medium, Agreement: Own, WhenSet: true,
+			Doc: "Allows an empty sasl.oauthbearer.expected.audience. Tokens that were issued for other services can then log in."},
 		{Name: "sasl.oauthbearer.expected.issuer", Field: &o.Issuer, Type: String, Null: true, Importance: Low, Agreement: Own,
-			Doc: "Required issuer of tokens; if unset, the issuer is not checked."},
+			Doc: "Issuer that a token must have. Required, unless sasl.oauthbearer.allow.unverified.issuer is true."},
+		{Name: "sasl.oauthbearer.allow.unverified.issuer", Field: &o.AllowUnverifiedIssuer, Type: Boolean, Default: "false", Importance: Medium, Agreement: Own, WhenSet: true,
+			Doc: "Allows an empty sasl.oauthbearer.expected.issuer. Tokens of any issuer that uses the same keys can then log in."},
 		{Name: "sasl.oauthbearer.sub.claim.name", Field: &o.UserClaim, Type: String, Default: "sub", Importance: Low, Agreement: Own,
 			Doc: "The token claim that holds the user name."},
 	}
@@ -157,9 +164,20 @@ func (l *Listener) readOAuth(r reader) (err error) {
 	if o.KeysURL == "" {
 		return invalid("sasl.oauthbearer.jwks.endpoint.url", "required because listener %s enables OAUTHBEARER", l.Name)
 	}
+	if len(o.Audience) == 0 && !o.AllowUnverifiedAudience {
+		return missingClaim(l.Name, "audience")
+	}
+	if o.Issuer == "" && !o.AllowUnverifiedIssuer {
+		return missingClaim(l.Name, "issuer")
+	}
 	key := listenerPrefix + strings.ToLower(l.Name+"."+sasl.OAuthBearer) + ".sasl.jaas.config"
 	o.TLS, err = readProviderTLS(key, r.string(key), o.KeysURL)
 	return err
+}
+
+func missingClaim(listener, claim string) error {
+	return invalid("sasl.oauthbearer.expected."+claim, "required because listener %s enables OAUTHBEARER; set it, or set sasl.oauthbearer.allow.unverified.%s=true to accept tokens of any %[2]s",
+		listener, claim)
 }
 
 // jaas returns the listener's JAAS options for a mechanism. example shows the expected options in

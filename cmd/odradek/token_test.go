@@ -41,7 +41,7 @@ func TestOAuthBearer(t *testing.T) {
 		return path
 	}
 	keys := file("keys.json", fmt.Sprintf(`{"keys":[{"kty":"EC","crv":"P-256","use":"sig","kid":"k","x":%q,"y":%q}]}`, encode(point[1:33]), encode(point[33:])))
-	unsigned := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{"sub": "ann", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()})
+	unsigned := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{"sub": "ann", "aud": "kafka", "iss": "idp", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()})
 	unsigned.Header["kid"] = "k"
 	token, err := unsigned.SignedString(key)
 	if err != nil {
@@ -58,7 +58,8 @@ func TestOAuthBearer(t *testing.T) {
 	}))
 	defer issuer.Close()
 	s := startServer(t, "--data", t.TempDir(), "--set", "listeners=OUT://127.0.0.1:0,IN://127.0.0.1:0", "--set", "inter.broker.listener.name=IN",
-		"--set", "listener.security.protocol.map=OUT:SASL_PLAINTEXT,IN:PLAINTEXT", "--set", "sasl.enabled.mechanisms=OAUTHBEARER", "--set", "sasl.oauthbearer.jwks.endpoint.url=file://"+keys)
+		"--set", "listener.security.protocol.map=OUT:SASL_PLAINTEXT,IN:PLAINTEXT", "--set", "sasl.enabled.mechanisms=OAUTHBEARER", "--set", "sasl.oauthbearer.jwks.endpoint.url=file://"+keys,
+		"--set", "sasl.oauthbearer.expected.audience=kafka", "--set", "sasl.oauthbearer.expected.issuer=idp")
 	defer s.stop(t)
 	for name, test := range map[string]struct{ settings, wantErr string }{
 		"a file":         {"url=file://" + file("token", token+"\n"), ""},
