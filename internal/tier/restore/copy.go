@@ -25,6 +25,10 @@ const (
 	producerIDMargin = 10_000_000
 )
 
+// producerIDLeadMax is how many producer IDs the source can have allocated since a backup. A higher
+// ID in its records was chosen by a client or a mirror, and must not use up the target's IDs.
+const producerIDLeadMax = 1 << 30
+
 // restoredEpoch returns the leader epoch of the objects that the restore writes. The partition's
 // first leader has the next one.
 func (p *Partition) restoredEpoch() int32 {

@@ -30,9 +30,9 @@ type Partition struct {
 	manifest *format.Manifest
 	// open holds the producers of the open transactions, by first offset.
 	open []commitlog.SnapshotProducer
-	// leaderEpoch and nextProducerID are the highest values that the source is known to have reached.
-	leaderEpoch    int32
-	nextProducerID int64
+	// leaderEpoch is the highest one that the source is known to have reached.
+	leaderEpoch int32
+	producerIDs []int64
 }
 
 // errIncomplete means that the store lacks records that it once had.
@@ -161,9 +161,7 @@ func (p *Partition) use(m *format.Manifest) error {
 		return fmt.Errorf("the manifest of %s: %w", p.source.Prefix(), err)
 	}
 	for _, producer := range producers {
-		if producer.ID < commitlog.ForeignProducers { // higher IDs are not allocated by the cluster
-			p.nextProducerID = max(p.nextProducerID, producer.ID+1)
-		}
+		p.producerIDs = append(p.producerIDs, producer.ID)
 		if producer.TxnFirstOffset >= 0 {
 			p.open = append(p.open, producer)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
+	"odradek/broker/record"
 	"odradek/internal/base/testutil"
 	"odradek/internal/readonly"
 	"odradek/internal/tier/backup"
@@ -423,6 +424,30 @@ func TestSourceIsChosenAmongClusters(t *testing.T) {
 		mustRestore(t, s, c, restore.Options{Cluster: own.ClusterID, Backup: names[0]})
 		c.WantRecords("orders", 0, "0:a", "1:b", "2:c")
 		wantOffsets(t, c, "billing", "orders-0:2")
+	})
+}
+
+func TestProducerIDThatAClientInventedDoesNotPreventARestore(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		source, _ := startSource(t, s)
+		b := record.NewBuilder()
+		b.ProducerID, b.ProducerEpoch, b.BaseSequence = 1<<40-2, 0, 0
+		b.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("d")})
+		batch, err := b.Build()
+		must(t, err)
+		topics, err := source.Admin.ListTopics(t.Context(), "orders")
+		must(t, err)
+		produced, err := (&kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 1000, Topics: []kmsg.ProduceRequestTopic{
+			{Topic: "orders", TopicID: topics["orders"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}},
+		}}).RequestWith(t.Context(), source.Client)
+		must(t, err)
+		must(t, kerr.ErrorForCode(produced.Topics[0].Partitions[0].ErrorCode))
+		source.Backup()
+		must(t, source.Close())
+		c := tiertest.Start(t, s)
+		mustRestore(t, s, c, restore.Options{})
+		c.WantRecords("orders", 0, "0:a", "1:b", "2:c", "3:d")
 	})
 }
 

@@ -114,7 +114,11 @@ func (p *planner) planTopic(ctx context.Context, saved backup.Topic) (*Topic, er
 	}
 	for _, partition := range t.Partitions {
 		t.Tiered = t.Tiered || partition.End > 0 // tiering was enabled after the backup
-		p.nextProducerID = max(p.nextProducerID, partition.nextProducerID)
+		for _, id := range partition.producerIDs {
+			if id < p.source.backup.NextProducerID+producerIDLeadMax {
+				p.nextProducerID = max(p.nextProducerID, id+1)
+			}
+		}
 	}
 	if t.Settings = maps.Clone(saved.Settings); t.Settings == nil {
 		t.Settings = map[string]string{}
