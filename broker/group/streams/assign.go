@@ -85,7 +85,8 @@ func Assign(members []Member, c *Configuration, standbys int) []Roles {
 	byID := slices.SortedFunc(slices.Values(candidates), func(a, b *candidate) int { return cmp.Compare(a.ID, b.ID) })
 	var tasks []task
 	for _, id := range slices.Sorted(maps.Keys(c.Tasks)) {
-		for index := range c.Tasks[id] {
+		// Until the topology is ready, its counts are only what a client has declared.
+		for index := int32(0); c.Ready && index < c.Tasks[id]; index++ {
 			tasks = append(tasks, task{id, index})
 		}
 	}

@@ -143,3 +143,12 @@ func checkAssigned(t *rapid.T, members []Member, c *Configuration, standbys int,
 		}
 	}
 }
+
+func TestTopologyWithTooManyTasksIsNotReady(t *testing.T) {
+	topology := &Topology{Subtopologies: []Subtopology{{ID: "0", Sources: []string{"t"}}, {ID: "1", Sources: []string{"t"}}}}
+	for partitions, want := range map[int32]bool{tasksMax / 2: true, tasksMax/2 + 1: false} {
+		if got := Configure(topology, func(string) int32 { return partitions }); got.Ready != want {
+			t.Errorf("two subtopologies with %d partitions: ready = %t (%s), want %t", partitions, got.Ready, got.Detail, want)
+		}
+	}
+}

@@ -97,6 +97,10 @@ func (t *Topology) Topics() []string {
 	return slices.Compact(names)
 }
 
+// tasksMax limits the tasks of a topology. A subtopology takes a few bytes of a request, and has a
+// task for each partition that it reads.
+const tasksMax = 100_000
+
 // Configure determines the partition count of each internal topic, and which internal topics are
 // missing. size returns the partition count of a topic, or 0 if it does not exist.
 func Configure(t *Topology, size func(topic string) int32) Configuration {
@@ -134,6 +138,14 @@ func Configure(t *Topology, size func(topic string) int32) Configuration {
 		}
 		done.Ready, done.Status = false, MissingInternalTopics
 		done.Detail = fmt.Sprintf("Internal topics are missing: %s", strings.Join(names, ", "))
+		return done
+	}
+	tasks := int64(0)
+	for _, n := range done.Tasks {
+		tasks += int64(n)
+	}
+	if tasks > tasksMax {
+		return failed(IncorrectlyPartitionedTopics, "The topology has %d tasks, but at most %d are allowed.", tasks, tasksMax)
 	}
 	return done
 }
