@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/txn"
+	"odradek/internal/base/pattern"
 )
 
 // ListTransactions, key 66, versions 0 to 2, returns the transactional IDs that this node
@@ -71,11 +71,11 @@ func filterOf(c call, req *kmsg.ListTransactionsRequest) (filter txn.Filter, unk
 		filter.OlderThanMs = req.DurationFilterMillis
 	}
 	if c.Version >= 2 && req.TransactionalIDPattern != nil && *req.TransactionalIDPattern != "" {
-		pattern, compileErr := regexp.Compile("^(?:" + *req.TransactionalIDPattern + ")$")
+		re, compileErr := pattern.CompileWhole(*req.TransactionalIDPattern)
 		if compileErr != nil {
 			return filter, unknown, kerr.InvalidRegularExpression
 		}
-		filter.Pattern = pattern
+		filter.Pattern = re
 	}
 	return filter, unknown, nil
 }

@@ -2,7 +2,6 @@ package group
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
 	"odradek/broker/metadata"
+	"odradek/internal/base/pattern"
 )
 
 // requestError is an error code with the message for the response.
@@ -139,7 +139,7 @@ func (m *Machine) checkConsumerHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest
 // member has been validated, so member errors take precedence.
 func checkExpression(req *kmsg.ConsumerGroupHeartbeatRequest) *requestError {
 	if r := req.SubscribedTopicRegex; r != nil && *r != "" {
-		if _, err := regexp.Compile(*r); err != nil {
+		if err := pattern.Check(*r); err != nil {
 			return requestErrorf(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", *r, regexErrorText(err))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/pattern"
 )
 
 // reauthorizeInterval is how often the topics that match a regular expression are authorized again,
@@ -37,7 +38,7 @@ type matcher struct {
 
 // newMatcher compiles an expression and finds all topics whose entire name matches it.
 func newMatcher(img *metadata.Image, expression string) *matcher {
-	re, err := regexp.Compile("^(?:" + expression + ")$")
+	re, err := pattern.CompileWhole(expression)
 	if err != nil {
 		return &matcher{}
 	}

@@ -2,11 +2,11 @@ package group
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 
 	"odradek/broker/group/streams"
 	"odradek/broker/metadata"
+	"odradek/internal/base/pattern"
 )
 
 // This file checks that groups react to changes of topics and ACLs. A notification may lag behind
@@ -62,7 +62,7 @@ func (b *beat) checkNotified() error {
 	if n.image == nil || b.member.regex == "" {
 		return nil
 	}
-	re, err := regexp.Compile(`\A(?:` + b.member.regex + `)\z`)
+	re, err := pattern.CompileWhole(b.member.regex)
 	if err != nil {
 		return nil
 	}

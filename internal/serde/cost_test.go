@@ -70,6 +70,7 @@ func TestHostileInputStaysWithinBudget(t *testing.T) {
 			payload: append([]byte{0}, protobufField(1, make([]byte, 100_000))...), mostMiB: 8},
 		{name: "many objects", language: "PROTOBUF", schema: shopProto, text: `{"parts":[` + strings.Repeat("{},", 300_000) + `{}]}`, mostMiB: 8},
 		{name: "deep JSON", language: "JSON", schema: `{}`, text: strings.Repeat("[", 5000) + strings.Repeat("]", 5000), mostMiB: 8},
+		{name: "huge pattern", language: "JSON", schema: `{"pattern":"(?:` + longName[:3000] + `){1000}"}`, text: `"a"`, mostMiB: 8},
 		{name: "reused subschemas", language: "JSON", schema: doublingJSONSchema(`"$ref":"#/$defs/d0"`, "allOf", "true"), text: `1`, mostMiB: 16},
 		{name: "reused failures under not", language: "JSON", schema: doublingJSONSchema(`"not":{"$ref":"#/$defs/d0"}`, "anyOf", "false"), text: `1`, mostMiB: 16},
 		{name: "reused subschemas in 2020-12", language: "JSON", text: `1`, mostMiB: 16,

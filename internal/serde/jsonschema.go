@@ -11,6 +11,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"odradek/internal/base/pattern"
 	"odradek/internal/registry/schema"
 	registryjson "odradek/internal/registry/schema/jsonschema"
 )
@@ -46,7 +47,9 @@ func newValidator(s *source) (*validator, error) {
 	compiler := jsonschema.NewCompiler()
 	compiler.DefaultDraft(jsonschema.Draft7)
 	compiler.UseLoader(referenceLoader(s.references))
-	compiler.UseRegexpEngine(compilePattern)
+	// All patterns share a budget. The library compiles each of them twice.
+	budget := pattern.Budget(4 * pattern.StepsMax)
+	compiler.UseRegexpEngine(func(text string) (jsonschema.Regexp, error) { return compilePattern(text, &budget), nil })
 	compiler.RegisterVocabulary(&jsonschema.Vocabulary{URL: validatorURL, Compile: func(c *jsonschema.CompilerContext, _ map[string]any) (jsonschema.SchemaExt, error) {
 		subschemas[c.Enqueue(nil)] = true
 		return nil, nil
@@ -58,6 +61,9 @@ func newValidator(s *source) (*validator, error) {
 	v := &validator{}
 	if v.root, err = compiler.Compile(validatorURL); err != nil {
 		return nil, err
+	}
+	if budget < 0 {
+		return nil, fmt.Errorf("%w: the schema's patterns are too large", ErrTooExpensive)
 	}
 	for each := range subschemas {
 		v.meter(each)
@@ -107,12 +113,12 @@ type uncheckedPattern string
 func (p uncheckedPattern) String() string        { return string(p) }
 func (uncheckedPattern) MatchString(string) bool { return true }
 
-func compilePattern(text string) (jsonschema.Regexp, error) {
-	compiled, err := regexp.Compile(text)
+func compilePattern(text string, budget *pattern.Budget) jsonschema.Regexp {
+	compiled, _, err := pattern.Compile(text, budget.Spend)
 	if err != nil {
-		return uncheckedPattern(text), nil
+		return uncheckedPattern(text)
 	}
-	return compiled, nil
+	return compiled
 }
 
 // checkNumbers rejects numbers such as 1e999999, which the library would expand to all their digits.

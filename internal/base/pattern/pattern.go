@@ -1,0 +1,89 @@
+// Package pattern compiles regular expressions that come from clients. A few bytes can compile to
+// megabytes, or take seconds to parse, so the cost is estimated first and charged to a budget.
+package pattern
+
+import (
+	"errors"
+	"regexp"
+	"regexp/syntax"
+	"strings"
+)
+
+// ErrTooExpensive means that a regular expression exceeds its budget.
+var ErrTooExpensive = errors.New("expression too large")
+
+// The costs of compiling, in steps.
+const (
+	byteSteps         = 20
+	unicodeClassSteps = 2_000
+	foldedRangeSteps  = 20_000
+	instructionSteps  = 20
+)
+
+// StepsMax is the budget of one expression in a request. It allows 100,000 instructions, which take
+// about 20 MB to compile, and thus any list of names that fits in a string of Kafka's protocol.
+const StepsMax = 2_000_000
+
+// A Budget is a number of steps that are left.
+type Budget int
+
+// Spend subtracts steps, and reports whether the budget has covered them.
+func (b *Budget) Spend(steps int) bool {
+	*b -= Budget(steps)
+	return *b >= 0
+}
+
+// Compile compiles an expression if spend accepts its costs. size is an estimate of the number of
+// instructions. The error is ErrTooExpensive or a *syntax.Error.
+func Compile(expression string, spend func(steps int) bool) (re *regexp.Regexp, size int, err error) {
+	if size, err = charge(expression, spend); err != nil {
+		return nil, 0, err
+	}
+	re, err = regexp.Compile(expression)
+	return re, size, err
+}
+
+// Check returns the error that CompileWhole would return, without compiling the expression.
+func Check(expression string) error {
+	_, err := charge(expression, new(Budget(StepsMax)).Spend)
+	return err
+}
+
+// CompileWhole compiles an expression that must match an entire text, within StepsMax.
+func CompileWhole(expression string) (*regexp.Regexp, error) {
+	if err := Check(expression); err != nil {
+		return nil, err
+	}
+	return regexp.Compile("^(?:" + expression + ")$")
+}
+
+// charge spends the costs of parsing and compiling an expression, and returns its size.
+func charge(expression string, spend func(steps int) bool) (size int, err error) {
+	steps := byteSteps*len(expression) + unicodeClassSteps*strings.Count(strings.ToLower(expression), `\p`)
+	mayIgnoreCase := strings.Count(expression, "(?") > strings.Count(expression, "(?:")
+	if _, classes, ok := strings.Cut(expression, "["); ok && mayIgnoreCase {
+		steps += foldedRangeSteps * strings.Count(classes, "-")
+	}
+	if !spend(steps) {
+		return 0, ErrTooExpensive
+	}
+	tree, err := syntax.Parse(expression, syntax.Perl)
+	if err != nil {
+		return 0, err
+	}
+	if size = programSize(tree); !spend(instructionSteps * size) {
+		return 0, ErrTooExpensive
+	}
+	return size, nil
+}
+
+func programSize(tree *syntax.Regexp) int {
+	size := 1 + len(tree.Rune)
+	for _, sub := range tree.Sub {
+		size += programSize(sub)
+	}
+	if tree.Op == syntax.OpRepeat {
+		size *= max(tree.Min, tree.Max, 1)
+	}
+	return size
+}
