@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -22,5 +23,19 @@ func TestOnlyAnonymousDenialsAreRateLimited(t *testing.T) {
 				t.Errorf("%s: got %d audit lines, want %d", name, got, want)
 			}
 		})
+	}
+}
+
+func TestDenialsOfOneRequestAreLimited(t *testing.T) {
+	var log bytes.Buffer
+	a := NewAuthorizer(Options{}, slog.New(slog.NewTextHandler(&log, nil)))
+	for _, denials := range []int{10_000, 1} {
+		request := Request{Denials: new(atomic.Int32)}
+		for range denials {
+			a.Allows(Action{Principal: Principal{"User", "ann"}, Operation: kmsg.ACLOperationRead, Resource: kmsg.ACLResourceTypeTopic}, request)
+		}
+	}
+	if lines, notes := strings.Count(log.String(), "msg=denied"), strings.Count(log.String(), "further denials"); lines != denialsLoggedMax+1 || notes != 1 {
+		t.Errorf("got %d audit lines and %d notes, want %d and 1", lines, notes, denialsLoggedMax+1)
 	}
 }

@@ -79,7 +79,13 @@ type Request struct {
 	Key     int16  // the API key
 	Name    string // names a request outside Kafka's protocol; overrides Key
 	Purpose Purpose
+	// Denials, if not nil, counts the request's denials. After denialsLoggedMax, they are logged at
+	// debug level.
+	Denials *atomic.Int32
 }
+
+// denialsLoggedMax limits the audit log of one request, which can name a million resources.
+const denialsLoggedMax = 100
 
 // Purpose is the reason for an authorization check. It determines the level of the audit log entry.
 type Purpose int8
@@ -118,6 +124,12 @@ func (a *Authorizer) audit(action *Action, request Request, decision Decision) {
 	case decision.Allowed:
 		level = slog.LevelDebug
 	}
+	denials := int32(0)
+	if level == slog.LevelInfo && request.Denials != nil {
+		if denials = request.Denials.Add(1); denials > denialsLoggedMax {
+			level = slog.LevelDebug
+		}
+	}
 	if !a.log.Enabled(context.Background(), level) {
 		return
 	}
@@ -132,6 +144,9 @@ func (a *Authorizer) audit(action *Action, request Request, decision Decision) {
 		slog.String("principal", action.Principal.String()), slog.String("operation", action.Operation.String()),
 		slog.String("resource", action.Resource.String()), slog.String("name", action.Name), slog.String("host", action.Host.String()),
 		slog.String("request", name), slog.String("reason", decision.explain()),
+	}
+	if denials == denialsLoggedMax {
+		attrs = append(attrs, slog.String("note", "further denials of this request are logged at DEBUG"))
 	}
 	if action.Principal == anonymous && level == slog.LevelInfo {
 		a.anonymousDenials.Log(a.log, level, verdict, attrs...)

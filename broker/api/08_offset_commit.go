@@ -21,8 +21,8 @@ import (
 //	v9   GROUP_ID_NOT_FOUND
 //	v10  topic IDs
 func (h *Handler) offsetCommit(_ context.Context, c call, req *kmsg.OffsetCommitRequest) {
-	if !h.authorizeGroup(c, OpRead, req.Group) {
-		c.reply(group.CommitResponse(req, kerr.GroupAuthorizationFailed))
+	if err := h.checkGroupWrite(c, req.Group); err != nil {
+		c.reply(group.CommitResponse(req, err))
 		return
 	}
 	byID := c.Version >= 10

@@ -25,8 +25,8 @@ func (h *Handler) joinGroup(_ context.Context, c call, req *kmsg.JoinGroupReques
 		resp.ErrorCode, resp.MemberID, resp.Generation = err.Code, req.MemberID, -1
 		return resp
 	}}}
-	if !h.authorizeGroup(c, OpRead, req.Group) {
-		resp := to.errorResponse(kerr.GroupAuthorizationFailed)
+	if err := h.checkGroupWrite(c, req.Group); err != nil {
+		resp := to.errorResponse(err)
 		resp.MemberID = ""
 		to.send(resp)
 		return

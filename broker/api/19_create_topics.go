@@ -43,6 +43,8 @@ func (h *Handler) createTopics(ctx context.Context, c call, req *kmsg.CreateTopi
 			err = kerr.ClusterAuthorizationFailed
 		case !clusterWide && !h.authorizeTopic(c, OpCreate, topic.Topic):
 			err = kerr.TopicAuthorizationFailed
+		default:
+			err = h.authorizeInitialKeys(c, topic.Configs)
 		}
 		if err != nil {
 			if counts[topic.Topic] > 1 {
@@ -105,7 +107,7 @@ func (h *Handler) partitionsWanted(topic *kmsg.CreateTopicsRequestTopic) int {
 
 func failedCreation(topic string, err error) kmsg.CreateTopicsResponseTopic {
 	result := kmsg.NewCreateTopicsResponseTopic()
-	result.Topic, result.ErrorCode, result.ErrorMessage = topic, codeOf(err), messageOf(err)
+	result.Topic, result.ErrorCode, result.ErrorMessage = topic, codeOf(err), configMessage(err)
 	result.NumPartitions, result.ReplicationFactor = -1, -1
 	return result
 }

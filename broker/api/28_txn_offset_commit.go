@@ -31,12 +31,12 @@ const (
 //	v5  transaction version 2 (KIP-890)
 func (h *Handler) txnOffsetCommit(ctx context.Context, c call, req *kmsg.TxnOffsetCommitRequest) {
 	reject := func(err *kerr.Error) { c.reply(group.TxnCommitResponse(req, err)) }
-	switch {
-	case !h.authorizeTransactionalID(c, OpWrite, req.TransactionalID):
+	if !h.authorizeTransactionalID(c, OpWrite, req.TransactionalID) {
 		reject(kerr.TransactionalIDAuthorizationFailed)
 		return
-	case !h.authorizeGroup(c, OpRead, req.Group):
-		reject(kerr.GroupAuthorizationFailed)
+	}
+	if err := h.checkGroupWrite(c, req.Group); err != nil {
+		reject(err)
 		return
 	}
 	known := *req

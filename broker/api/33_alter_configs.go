@@ -30,6 +30,9 @@ func (h *Handler) alterConfigs(ctx context.Context, c call, req *kmsg.AlterConfi
 			err = h.authorizeAlterConfigs(c, r.ResourceType, r.ResourceName)
 		}
 		if err == nil {
+			err = h.authorizeReservedKeys(c, r.ResourceType, r.ResourceName, toIncremental(r))
+		}
+		if err == nil {
 			err = h.checkBrokerConfigs(r.ResourceType, r.ResourceName, requestSettings(r))
 		}
 		if err != nil {

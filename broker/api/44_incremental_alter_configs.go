@@ -29,6 +29,9 @@ func (h *Handler) incrementalAlterConfigs(ctx context.Context, c call, req *kmsg
 			err = h.authorizeAlterConfigs(c, r.ResourceType, r.ResourceName)
 		}
 		if err == nil {
+			err = h.authorizeReservedKeys(c, r.ResourceType, r.ResourceName, r.Configs)
+		}
+		if err == nil {
 			err = h.checkBrokerConfigs(r.ResourceType, r.ResourceName, incrementalSettings(r))
 		}
 		if err != nil {

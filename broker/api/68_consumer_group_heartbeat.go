@@ -26,8 +26,8 @@ func (h *Handler) consumerGroupHeartbeat(_ context.Context, c call, req *kmsg.Co
 		to.Refuse(kerr.UnsupportedVersion)
 		return
 	}
-	if !h.authorizeGroup(c, OpRead, req.Group) {
-		to.Refuse(kerr.GroupAuthorizationFailed)
+	if err := h.checkGroupWrite(c, req.Group); err != nil {
+		to.Refuse(err)
 		return
 	}
 	for _, topic := range req.SubscribedTopicNames {

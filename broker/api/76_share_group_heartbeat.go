@@ -20,12 +20,12 @@ func (h *Handler) shareGroupHeartbeat(_ context.Context, c call, req *kmsg.Share
 		resp.ErrorCode, resp.ErrorMessage = err.Code, &err.Description
 		return resp
 	}}
-	switch {
+	switch err := h.checkGroupWrite(c, req.GroupID); {
 	case h.Controller.Image().FeatureLevel(metadata.ShareVersion) < 1:
 		to.Refuse(kerr.UnsupportedVersion)
 		return
-	case !h.authorizeGroup(c, OpRead, req.GroupID):
-		to.Refuse(kerr.GroupAuthorizationFailed)
+	case err != nil:
+		to.Refuse(err)
 		return
 	}
 	for _, topic := range req.SubscribedTopicNames {

@@ -20,12 +20,12 @@ import (
 // the application's missing internal topics.
 func (h *Handler) streamsGroupHeartbeat(_ context.Context, c call, req *kmsg.StreamsGroupHeartbeatRequest) {
 	to := streamsResponder{h, c}
-	switch {
+	switch err := h.checkGroupWrite(c, req.Group); {
 	case h.Controller.Image().FeatureLevel(metadata.StreamsVersion) < 1:
 		to.Refuse(kerr.UnsupportedVersion)
 		return
-	case !h.authorizeGroup(c, OpRead, req.Group):
-		to.Refuse(kerr.GroupAuthorizationFailed)
+	case err != nil:
+		to.Refuse(err)
 		return
 	case !h.authorizeTopology(c, req.Topology):
 		to.Refuse(kerr.TopicAuthorizationFailed)
@@ -87,7 +87,7 @@ func (a streamsResponder) Refuse(err *kerr.Error) {
 func (h *Handler) createInternal(c call, missing []streams.InternalTopic) string {
 	var forbidden, failed []string
 	for _, topic := range missing {
-		if !h.authorizeCluster(c, OpCreate) && !h.authorizeTopic(c, OpCreate, topic.Name) {
+		if !h.authorizeCluster(c, OpCreate) && !h.authorizeTopic(c, OpCreate, topic.Name) || h.authorizeInitialKeys(c, internalTopic(topic).Configs) != nil {
 			forbidden = append(forbidden, topic.Name)
 		}
 	}

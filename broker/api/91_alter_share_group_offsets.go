@@ -20,9 +20,9 @@ func (h *Handler) alterShareGroupOffsets(_ context.Context, c call, req *kmsg.Al
 	h.inBackground(func(ctx context.Context) {
 		defer c.reply(resp)
 		known, text, err := h.shareTopics(ctx, req.GroupID)
-		switch {
-		case !h.authorizeGroup(c, OpRead, req.GroupID):
-			err, text = kerr.GroupAuthorizationFailed, &kerr.GroupAuthorizationFailed.Description
+		switch rejection := h.checkGroupWrite(c, req.GroupID); {
+		case rejection != nil:
+			err, text = rejection, &rejection.Description
 		case req.GroupID == "":
 			err, text = kerr.InvalidGroupID, &kerr.InvalidGroupID.Description
 		case known.Missing:

@@ -57,7 +57,7 @@ func (h *Handler) authorize(c call, operation Operation, resource ResourceType, 
 	if h.ACLs == nil {
 		return h.Authorizer(c.peer, operation, resource, name)
 	}
-	return h.ACLs.Allows(c.action(operation, resource, name), acl.Request{Key: c.Key, Purpose: purpose})
+	return h.ACLs.Allows(c.action(operation, resource, name), acl.Request{Key: c.Key, Purpose: purpose, Denials: c.denials})
 }
 
 // errStaleACLs is the reason for closing a connection when this node has not reached the active
@@ -94,6 +94,21 @@ func (h *Handler) authorizeTopic(c call, operation Operation, topic string) bool
 
 func (h *Handler) authorizeGroup(c call, operation Operation, group string) bool {
 	return h.authorize(c, operation, ResourceGroup, group, acl.Needed)
+}
+
+// groupIDBytesMax limits the ID of a group that stores state. The coordinators' records and the
+// backups repeat it for every partition, whereas a request has it only once.
+const groupIDBytesMax = 512
+
+// checkGroupWrite returns an error unless the client may join a group or change its offsets.
+func (h *Handler) checkGroupWrite(c call, group string) *kerr.Error {
+	switch {
+	case !h.authorizeGroup(c, OpRead, group):
+		return kerr.GroupAuthorizationFailed
+	case len(group) > groupIDBytesMax:
+		return kerr.InvalidGroupID
+	}
+	return nil
 }
 
 func (h *Handler) authorizeCluster(c call, operation Operation) bool {

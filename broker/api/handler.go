@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -184,7 +185,7 @@ func (h *Handler) Handle(ctx context.Context, c *server.Call) {
 }
 
 func (h *Handler) callOf(c *server.Call) call {
-	return call{Header: c.Header, peer: c.Peer, requests: h.Requests, replier: c}
+	return call{Header: c.Header, peer: c.Peer, requests: h.Requests, denials: &c.Denials, replier: c}
 }
 
 func (h *Handler) handle(ctx context.Context, c call, req kmsg.Request) {
@@ -192,6 +193,7 @@ func (h *Handler) handle(ctx context.Context, c call, req kmsg.Request) {
 		c.Disconnect(errStaleACLs)
 		return
 	}
+	limitRepetitions(req)
 	c.meter = h.newMeter(c)
 	handlerByKey[c.Key].handle(h, withMeter(ctx, c.meter), c, req)
 	c.meter.end()
@@ -202,7 +204,8 @@ type call struct {
 	wire.Header
 	peer     *server.Peer
 	requests *metrics.Requests
-	meter    *meter // nil without quotas
+	denials  *atomic.Int32 // see acl.Request
+	meter    *meter        // nil without quotas
 	replier
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"odradek/broker/wire"
@@ -62,6 +63,8 @@ type Call struct {
 	Header  wire.Header
 	Request kmsg.Request
 	*Peer
+	// Denials lets the handler count how often the request was not authorized.
+	Denials atomic.Int32
 
 	conn      *conn
 	frame     wire.Frame

@@ -194,6 +194,7 @@ func (t *Throttler) Release(ctx context.Context) (released []string, left []Thro
 	if err != nil {
 		return nil, nil, err
 	}
+	var failures []error // one resource must not keep the others throttled
 	for _, r := range state.sorted() {
 		s, changes := state.resources[r], []configChange(nil)
 		for _, key := range slices.Sorted(maps.Keys(s.undo)) {
@@ -210,12 +211,16 @@ func (t *Throttler) Release(ctx context.Context) (released []string, left []Thro
 			changes = append(changes, s.undo.change())
 		}
 		if err := alterConfigs(ctx, t.Client, r, changes...); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return released, nil, fmt.Errorf("%s: %w", r, err)
+			failures = append(failures, fmt.Errorf("%s: %w", r, err))
+			continue
 		}
 		if _, unstored := t.unstored[r]; unstored {
 			t.unstored[r] = s.undo
 		}
 		released = append(released, r.String())
+	}
+	if len(failures) > 0 {
+		return released, nil, errors.Join(failures...)
 	}
 	return released, state.list(), nil
 }

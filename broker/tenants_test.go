@@ -1,0 +1,141 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"odradek/broker/config"
+	"odradek/internal/base/testutil"
+)
+
+// withTenant runs a test with a super user, and with a user who may do everything with the topics
+// and groups whose names start with "eve". The topic "eve" exists.
+func withTenant(t *testing.T, test func(ctx context.Context, t *testing.T, admin, eve *kgo.Client)) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), testMax)
+		defer cancel()
+		c := startWithUsers(t, `user_eve="eve"`,
+			config.Property{Key: "sasl.enabled.mechanisms", Value: "PLAIN"}, config.Property{Key: "super.users", Value: "User:ANONYMOUS"},
+			config.Property{Key: "authorizer.class.name", Value: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+			config.Property{Key: "group.streams.initial.rebalance.delay.ms", Value: "0"})
+		admin := c.client(kgo.SeedBrokers("node1:9092"))
+		create(ctx, t, admin, "eve", []int32{1})
+		_, err := kadm.NewClient(admin).CreateACLs(ctx,
+			kadm.NewACLs().Allow("User:eve").Topics("eve").Groups("eve").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternPrefixed))
+		testutil.Must(t, err)
+		time.Sleep(time.Second)
+		test(ctx, t, admin, c.client(kgo.SeedBrokers("node1:9094"), kgo.MaxVersions(nil), kgo.SASL(plain.Auth{User: "eve", Pass: "eve"}.AsMechanism())))
+	})
+}
+
+func commitOne(ctx context.Context, client *kgo.Client, group string) error {
+	var offsets kadm.Offsets
+	offsets.AddOffset("eve", 0, 1, -1)
+	committed, err := kadm.NewClient(client).CommitOffsets(ctx, group, offsets)
+	return errors.Join(err, committed.Error())
+}
+
+func TestReservedTopicKeysNeedClusterPermission(t *testing.T) {
+	withTenant(t, func(ctx context.Context, t *testing.T, admin, eve *kgo.Client) {
+		outcome := func(results kadm.AlterConfigsResponses, err error) error {
+			testutil.Must(t, err)
+			return results[0].Err
+		}
+		for key, value := range map[string]string{
+			config.ThrottleUndo: "{}", config.PinnedTopic: "false", config.MovingReplicas: "0:1", config.ReplicationGoal: "2", "internal.segment.bytes": "4096",
+		} {
+			var want error = kerr.ClusterAuthorizationFailed
+			if key == "internal.segment.bytes" {
+				want = nil
+			}
+			tenant, set := kadm.NewClient(eve), []kadm.AlterConfig{{Name: key, Value: &value}}
+			_, created := tenant.CreateTopic(ctx, 1, 1, map[string]*string{key: &value}, "eve-"+key)
+			for how, err := range map[string]error{
+				"create":  created,
+				"replace": outcome(tenant.AlterTopicConfigsState(ctx, set, "eve")),
+				"set":     outcome(tenant.AlterTopicConfigs(ctx, set, "eve")),
+				"delete":  outcome(tenant.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: key}}, "eve")),
+			} {
+				if !errors.Is(err, want) {
+					t.Errorf("%s %s: got error %v, want %v", how, key, err, want)
+				}
+			}
+		}
+		goal := []kadm.AlterConfig{{Name: config.ReplicationGoal, Value: new("2")}}
+		testutil.Must(t, outcome(kadm.NewClient(admin).AlterTopicConfigs(ctx, goal, "eve")))
+		if err := outcome(kadm.NewClient(eve).AlterTopicConfigsState(ctx, goal, "eve")); err != nil {
+			t.Errorf("writing back the current value: got error %v, want none", err)
+		}
+	})
+}
+
+func TestGroupWithALongIDStoresNothing(t *testing.T) {
+	withTenant(t, func(ctx context.Context, t *testing.T, _, eve *kgo.Client) {
+		longest := "eve" + strings.Repeat("x", 509)
+		testutil.Must(t, commitOne(ctx, eve, longest))
+		group := longest + "x"
+		if err := commitOne(ctx, eve, group); !errors.Is(err, kerr.InvalidGroupID) {
+			t.Errorf("OffsetCommit: got error %v, want INVALID_GROUP_ID", err)
+		}
+		node := eve.Broker(1)
+		classic, classicErr := (&kmsg.JoinGroupRequest{Group: group, SessionTimeoutMillis: 10_000}).RequestWith(ctx, node)
+		consumer, consumerErr := (&kmsg.ConsumerGroupHeartbeatRequest{Group: group}).RequestWith(ctx, node)
+		share, shareErr := (&kmsg.ShareGroupHeartbeatRequest{GroupID: group}).RequestWith(ctx, node)
+		streams, streamsErr := (&kmsg.StreamsGroupHeartbeatRequest{Group: group}).RequestWith(ctx, node)
+		testutil.Must(t, errors.Join(classicErr, consumerErr, shareErr, streamsErr))
+		if got := []int16{classic.ErrorCode, consumer.ErrorCode, share.ErrorCode, streams.ErrorCode}; !slices.Equal(got, slices.Repeat([]int16{kerr.InvalidGroupID.Code}, 4)) {
+			t.Errorf("joining with each protocol: got the error codes %v, want INVALID_GROUP_ID", got)
+		}
+	})
+}
+
+func TestSmallRequestsCauseLittleWork(t *testing.T) {
+	withTenant(t, func(ctx context.Context, t *testing.T, _, eve *kgo.Client) {
+		testutil.Must(t, commitOne(ctx, eve, "eve"))
+		node := eve.Broker(1)
+
+		described, err := (&kmsg.DescribeGroupsRequest{Groups: slices.Repeat([]string{"eve"}, 1000)}).RequestWith(ctx, node)
+		if testutil.Must(t, err); len(described.Groups) != 4 {
+			t.Errorf("a group that is named 1,000 times is described %d times, want 4", len(described.Groups))
+		}
+
+		fetched, err := (&kmsg.OffsetFetchRequest{Groups: slices.Repeat([]kmsg.OffsetFetchRequestGroup{{Group: "eve", MemberEpoch: -1}}, 1000)}).RequestWith(ctx, node)
+		if testutil.Must(t, err); len(fetched.Groups) != 4 || len(fetched.Groups[3].Topics) != 1 {
+			t.Errorf("got all offsets of a group %d times, want 4", len(fetched.Groups))
+		}
+
+		large := "(?:" + strings.Repeat("x", 3000) + "){1000}"
+		listed, err := (&kmsg.ListTransactionsRequest{DurationFilterMillis: -1, TransactionalIDPattern: &large}).RequestWith(ctx, node)
+		testutil.Must(t, err)
+		joined, err := (&kmsg.ConsumerGroupHeartbeatRequest{
+			Group: "eve-regex", MemberID: "m", RebalanceTimeoutMillis: 1000, SubscribedTopicRegex: &large, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		}).RequestWith(ctx, node)
+		if testutil.Must(t, err); listed.ErrorCode != kerr.InvalidRegularExpression.Code || joined.ErrorCode != kerr.InvalidRegularExpression.Code {
+			t.Errorf("a huge pattern got the error codes %d and %d, want INVALID_REGULAR_EXPRESSION", listed.ErrorCode, joined.ErrorCode)
+		}
+
+		none := []kmsg.TaskIDs{}
+		streams, err := (&kmsg.StreamsGroupHeartbeatRequest{
+			Group: "eve-streams", MemberID: "m", RebalanceTimeoutMillis: 1000, ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+			Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+				{SubtopologyID: "0", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "eve-huge", NumPartitions: math.MaxInt32}}},
+			}},
+		}).RequestWith(ctx, node)
+		if testutil.Must(t, err); streams.ErrorCode != 0 || len(streams.ActiveTasks) > 0 || len(streams.Status) == 0 {
+			t.Errorf("a topology with 2^31-1 partitions got %+v, want a status and no tasks", streams)
+		}
+		time.Sleep(time.Second) // the controller rejects the topic
+	})
+}
