@@ -84,8 +84,8 @@ func (h *Handler) EnsureTopic(name string) {
 // progress. The creation counts against the controller mutation quota of the client who. A zero who
 // means that this node itself needs the topic, and no quota applies.
 func (h *Handler) createInBackground(topic kmsg.CreateTopicsRequestTopic, who quota.Who) {
-	if h.ctx.Err() == nil && h.creating.begin(topic.Topic) {
-		h.background.Go(func() { h.creating.end(topic.Topic, h.create(topic, who)) })
+	if h.creating.begin(topic.Topic) && !h.spawn(func() { h.creating.end(topic.Topic, h.create(topic, who)) }) {
+		h.creating.end(topic.Topic, nil)
 	}
 }
 

@@ -130,7 +130,8 @@ type Handler struct {
 	customAuthorizer bool
 
 	// ctx and background control the goroutines that outlive a request. Close cancels ctx and waits
-	// for them.
+	// for them. closing orders the start of each goroutine before or after the cancellation.
+	closing    sync.Mutex
 	ctx        context.Context
 	cancel     context.CancelFunc
 	background sync.WaitGroup
@@ -165,8 +166,22 @@ func New(c Config) *Handler {
 
 // Close stops the handlers' background work and waits for it to finish.
 func (h *Handler) Close() {
+	h.closing.Lock()
 	h.cancel()
+	h.closing.Unlock()
 	h.background.Wait()
+}
+
+// spawn runs f in a goroutine that Close waits for. It returns false if Close has been called, which
+// happens because the coordinators are closed after the handler.
+func (h *Handler) spawn(f func()) bool {
+	h.closing.Lock()
+	defer h.closing.Unlock()
+	if h.ctx.Err() != nil {
+		return false
+	}
+	h.background.Go(f)
+	return true
 }
 
 // Versions returns the supported API keys and versions. Servers use it to parse requests, and

@@ -95,9 +95,10 @@ func toShareStoreError(err error) *kerr.Error {
 	return kerr.CoordinatorNotAvailable
 }
 
-// inBackground handles a request on a new goroutine, with a timeout.
+// inBackground handles a request on a new goroutine, with a timeout. After Close, no connection is
+// left to respond to, and it does nothing.
 func (h *Handler) inBackground(handle func(ctx context.Context)) {
-	h.background.Go(func() {
+	h.spawn(func() {
 		ctx, cancel := context.WithTimeout(h.ctx, shareOffsetsTimeout)
 		defer cancel()
 		handle(ctx)

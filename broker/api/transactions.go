@@ -69,11 +69,7 @@ func (p producerCaller) Answer(response any) {
 	case txn.Producing:
 		p.done(result)
 	case txn.NeedsProducerID:
-		if p.h.ctx.Err() != nil {
-			p.Refuse(kerr.CoordinatorNotAvailable)
-			return
-		}
-		p.h.background.Go(func() {
+		started := p.h.spawn(func() {
 			fresh, err := p.h.ids.next(p.h.ctx, p.h)
 			if err != nil {
 				p.Refuse(kerr.CoordinatorLoadInProgress) // makes the producer retry
@@ -81,6 +77,9 @@ func (p producerCaller) Answer(response any) {
 			}
 			p.submit(fresh)
 		})
+		if !started {
+			p.Refuse(kerr.CoordinatorNotAvailable)
+		}
 	}
 }
 

@@ -256,7 +256,7 @@ func (c *Controller) openQuorum() error {
 		return err
 	}
 	c.observeLeaders()
-	go c.listener.run()
+	c.listener.start()
 	go c.succession.run()
 	return nil
 }

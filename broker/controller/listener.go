@@ -80,6 +80,10 @@ func boundAddress(advertise, bound string) string {
 	return net.JoinHostPort(host, port)
 }
 
+// start accepts connections in the background. Close waits for that loop too, so that it cannot miss
+// a connection whose goroutine is about to start.
+func (l *listener) start() { l.done.Go(l.run) }
+
 // run accepts connections until the listener is closed.
 func (l *listener) run() {
 	for {
@@ -96,11 +100,7 @@ func (l *listener) run() {
 			conn.Close()
 			return
 		}
-		l.done.Add(1)
-		go func() {
-			defer l.done.Done()
-			l.route(conn)
-		}()
+		l.done.Go(func() { l.route(conn) })
 	}
 }
 
