@@ -218,8 +218,8 @@ func TestInspectDoesNotAllocatePerRecord(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
-		if allocs > 4 || c.codec == None && allocs > 0 {
-			t.Errorf("%s: %v allocations, want at most 4, and none without compression", c.name, allocs)
+		if allocs > 4+poolLoss || c.codec == None && allocs > 0 {
+			t.Errorf("%s: %v allocations, want at most %d, and none without compression", c.name, allocs, 4+poolLoss)
 		}
 	}
 }

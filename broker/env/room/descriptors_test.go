@@ -3,6 +3,7 @@ package room_test
 import (
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,9 +20,11 @@ func TestOpenWaitsForFileDescriptors(t *testing.T) {
 		if err := env.WriteFileAtomic(inner, "f", []byte("x")); err != nil {
 			t.Fatal(err)
 		}
-		open, closeable := 1, 3
+		var atLimit atomic.Bool
+		atLimit.Store(true)
+		closeable := 3
 		inner.SetHook(func(op memenv.Op) error {
-			if op.Kind == memenv.OpOpen && open > 0 {
+			if op.Kind == memenv.OpOpen && atLimit.Load() {
 				return env.ErrTooManyFiles
 			}
 			return nil
@@ -31,7 +34,7 @@ func TestOpenWaitsForFileDescriptors(t *testing.T) {
 			closed := min(closeable, 1, n)
 			closeable -= closed
 			if closed > 0 && closeable == 0 {
-				open = 0
+				atLimit.Store(false)
 			}
 			return closed
 		})
@@ -41,11 +44,11 @@ func TestOpenWaitsForFileDescriptors(t *testing.T) {
 			t.Fatalf("Open with evictable files: %v after %v, want immediate success", err, time.Since(began))
 		}
 		f.Close()
-		open = 1
+		atLimit.Store(true)
 		if _, err := disk.Open("f", 0); !errors.Is(err, env.ErrTooManyFiles) || !env.Passes(err) || time.Since(began) < 10*time.Second {
 			t.Errorf("Open with nothing to evict: %v after %v, want ErrTooManyFiles after 10s", err, time.Since(began))
 		}
-		time.AfterFunc(time.Second, func() { open = 0 })
+		time.AfterFunc(time.Second, func() { atLimit.Store(false) })
 		if f, err = disk.Open("f", 0); err != nil {
 			t.Fatalf("Open while another file is closed a second later: %v, want success", err)
 		}
