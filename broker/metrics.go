@@ -11,7 +11,6 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/controller"
-	"odradek/broker/coord"
 	"odradek/broker/env"
 	"odradek/broker/group"
 	"odradek/broker/lag"
@@ -166,7 +165,7 @@ func (b *Broker) openLag() {
 		NodeID: b.node.ID, Net: b.nodesNet, ClientID: fmt.Sprintf("node-%d-lag", b.node.ID), Image: b.controller.Current,
 		Committed: func(visit func(lag.Committed) bool) {
 			more := true
-			b.groups.Each(func(n int) []coord.Caller { return make([]coord.Caller, n) }, func(m *group.Machine, _ coord.Caller, _ time.Time) coord.Effects {
+			b.groups.View(func(m *group.Machine) {
 				m.EachCommitted(func(group, topic string, partition int32, offset int64) {
 					if offset >= 0 {
 						more = more && visit(lag.Committed{Group: group, Topic: topic, Partition: partition, Offset: offset})
@@ -175,7 +174,6 @@ func (b *Broker) openLag() {
 				m.EachUncommitted(func(group, topic string, partition int32) {
 					more = more && visit(lag.Committed{Group: group, Topic: topic, Partition: partition, Offset: backlog.NoCommit})
 				})
-				return coord.Effects{}
 			})
 		},
 		Local: func(topicID metadata.UUID, index int32) (lag.Partition, error) {

@@ -325,6 +325,31 @@ func backgroundWaitsForLoading(t *testing.T) {
 	h.want(h.read("seen"), 1, nil)
 }
 
+func TestViewSkipsLoadingShard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestNode(t, 1)
+		h.lead(1, 0, 1, 2)
+		h.awaitActive()
+		written := h.count("a")
+		h.follow(1)
+		h.want(written, 1, nil)
+		h.lead(2, 1, 1, 2)
+		h.lead(1, 2, 1, 2) // loading waits until the record is committed
+		h.want(h.read("a"), nil, kerr.CoordinatorLoadInProgress)
+		views := 0
+		h.runtime.View(func(*counter) { views++ })
+		h.follow(1)
+		h.awaitActive()
+		if views != 0 {
+			t.Errorf("a view during loading was called %d times, want never", views)
+		}
+		h.runtime.View(func(*counter) { views++ })
+		if views != 1 {
+			t.Errorf("a view of one loaded shard was called %d times, want once", views)
+		}
+	})
+}
+
 func TestShardSurvivesNextEpochOfSameLeader(t *testing.T) {
 	synctest.Test(t, shardSurvivesNextEpochOfSameLeader)
 }

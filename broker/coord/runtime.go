@@ -204,17 +204,31 @@ func (r *Runtime[M]) Do(key string, caller Caller, decide func(m M, now time.Tim
 // Each calls decide with the machine of every shard on this node in turn. It first calls newCallers
 // with the number of shards, to get one Caller per shard.
 func (r *Runtime[M]) Each(newCallers func(n int) []Caller, decide func(m M, caller Caller, now time.Time) Effects) {
+	shards := r.sortedShards()
+	for i, caller := range newCallers(len(shards)) {
+		shards[i].do(caller, func(m M, now time.Time) Effects { return decide(m, caller, now) })
+	}
+}
+
+// View calls read with the machine of every loaded shard in turn, and never after it has returned.
+// read must not change the machine.
+func (r *Runtime[M]) View(read func(m M)) {
+	for _, s := range r.sortedShards() {
+		s.view(read)
+	}
+}
+
+// sortedShards returns the shards on this node, in the order of their partitions.
+func (r *Runtime[M]) sortedShards() []*shard[M] {
 	r.mu.RLock()
+	defer r.mu.RUnlock()
 	shards := make([]*shard[M], 0, len(r.shards))
 	for index := range r.partitionCount {
 		if s := r.shards[index]; s != nil {
 			shards = append(shards, s)
 		}
 	}
-	r.mu.RUnlock()
-	for i, caller := range newCallers(len(shards)) {
-		shards[i].do(caller, func(m M, now time.Time) Effects { return decide(m, caller, now) })
-	}
+	return shards
 }
 
 // Background calls decide asynchronously with every machine, without a caller. It is used to react

@@ -132,6 +132,15 @@ func (s *shard[M]) do(caller Caller, decide func(m M, now time.Time) Effects) {
 	}
 }
 
+// view calls read if the shard is active.
+func (s *shard[M]) view(read func(m M)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.state == active {
+		read(s.machine)
+	}
+}
+
 // tick is the timer callback.
 func (s *shard[M]) tick() {
 	s.mu.Lock()
