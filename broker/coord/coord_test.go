@@ -302,10 +302,9 @@ func leaderChangeReloadsShard(t *testing.T) {
 	h.want(h.read("a"), 2, nil)
 }
 
-func TestBackgroundWaitsForLoading(t *testing.T) { synctest.Test(t, backgroundWaitsForLoading) }
-
-// A background operation that arrives during loading must run afterwards.
-func backgroundWaitsForLoading(t *testing.T) {
+// newLoadingNode returns a node whose shard has one count of "a", and is loading until follow is
+// called.
+func newLoadingNode(t *testing.T) *testNode {
 	h := newTestNode(t, 1)
 	h.lead(1, 0, 1, 2)
 	h.awaitActive()
@@ -315,6 +314,14 @@ func backgroundWaitsForLoading(t *testing.T) {
 	h.lead(2, 1, 1, 2)
 	h.lead(1, 2, 1, 2) // loading waits until the record is committed
 	h.want(h.read("a"), nil, kerr.CoordinatorLoadInProgress)
+	return h
+}
+
+func TestBackgroundWaitsForLoading(t *testing.T) { synctest.Test(t, backgroundWaitsForLoading) }
+
+// A background operation that arrives during loading must run afterwards.
+func backgroundWaitsForLoading(t *testing.T) {
+	h := newLoadingNode(t)
 	h.runtime.Background(func(m *counter, _ time.Time) coord.Effects {
 		m.counts["seen"] = m.counts["a"]
 		return coord.Effects{}
@@ -327,15 +334,7 @@ func backgroundWaitsForLoading(t *testing.T) {
 
 func TestViewSkipsLoadingShard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newTestNode(t, 1)
-		h.lead(1, 0, 1, 2)
-		h.awaitActive()
-		written := h.count("a")
-		h.follow(1)
-		h.want(written, 1, nil)
-		h.lead(2, 1, 1, 2)
-		h.lead(1, 2, 1, 2) // loading waits until the record is committed
-		h.want(h.read("a"), nil, kerr.CoordinatorLoadInProgress)
+		h := newLoadingNode(t)
 		views := 0
 		h.runtime.View(func(*counter) { views++ })
 		h.follow(1)
