@@ -17,12 +17,22 @@ type Calm struct {
 	buggify      bool
 	// storeDelays holds the delays of the active faults that only slow the object store down.
 	storeDelays map[int]time.Duration
+	clockFaults map[int]clockFault
+}
+
+// clockFault is a fault that makes a wall clock wrong.
+type clockFault struct {
+	errorMax time.Duration // ahead or behind
+	ended    clock.Time    // zero while the clock is wrong
 }
 
 // NewCalm returns a Calm for a plan. The plan's initial calm phase does not count as fault-free
 // time, because the cluster is still forming.
 func NewCalm(plan *chaos.Plan) *Calm {
-	return &Calm{since: clock.Time(plan.Phases.Calm), activeFaults: map[int]bool{}, buggify: plan.Cluster.Buggify != nil, storeDelays: map[int]time.Duration{}}
+	return &Calm{
+		since: clock.Time(plan.Phases.Calm), activeFaults: map[int]bool{}, buggify: plan.Cluster.Buggify != nil,
+		storeDelays: map[int]time.Duration{}, clockFaults: map[int]clockFault{},
+	}
 }
 
 // Took records the start or end of a fault. A permanent fault counts only at its start.
@@ -30,6 +40,13 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 	if f := o.Fault; !o.Undo && f.Kind == chaos.StoreSlow && len(o.Nodes) > 0 && f.Params.Delay.Distribution == "constant" {
 		c.storeDelays[o.Index], c.activeFaults[o.Index] = f.Params.Delay.Mean.D(), true
 		return
+	}
+	if f := o.Fault; len(o.Nodes) > 0 && (f.Kind == chaos.ClockStep || f.Kind == chaos.ClockDrift) {
+		fault := clockFault{errorMax: (f.Params.Step.D() + f.For.D()/1_000_000*time.Duration(f.Params.PPM)).Abs()}
+		if o.Undo && f.Kind == chaos.ClockStep { // a drift leaves the clock wrong
+			fault.ended = now
+		}
+		c.clockFaults[o.Index] = fault
 	}
 	delete(c.storeDelays, o.Index)
 	c.since = max(c.since, now)
@@ -42,6 +59,17 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 	case len(o.Nodes) > 0 && o.Fault.Lasts() && !o.Fault.Stays:
 		c.activeFaults[o.Index] = true
 	}
+}
+
+// ClockError returns the most by which faults can have falsified a duration that was measured with
+// the nodes' wall clocks, from the given time until now.
+func (c *Calm) ClockError(from clock.Time) (sum time.Duration) {
+	for _, f := range c.clockFaults {
+		if f.ended == 0 || f.ended >= from {
+			sum += f.errorMax
+		}
+	}
+	return sum
 }
 
 // Disturbed records a fault outside the schedule, which lasts until the given time.

@@ -422,6 +422,34 @@ func TestOffsetsOfOpenTransactionsAreUnstable(t *testing.T) {
 	c.expect("committed-went-back")
 }
 
+// A wrong wall clock shortens a transaction's timeout of 20 seconds by at most its error, and only
+// if it was wrong during the transaction.
+func TestWrongClockShortensTheTransactionTimeout(t *testing.T) {
+	for _, test := range []struct {
+		faultEnds, asks float64
+		kinds           []string
+	}{
+		{faultEnds: 5, asks: 20, kinds: []string{"unstable-told"}},
+		{faultEnds: 5, asks: 21.5},
+		{faultEnds: 2, asks: 21.5, kinds: []string{"unstable-told"}},
+	} {
+		c := newCluster(t)
+		c.metadata(1, 1, 0, 0)
+		fault := chaos.Outcome{Fault: chaos.Fault{Kind: chaos.ClockStep, For: 1, Params: chaos.Params{Step: chaos.Duration(-2 * time.Second)}}, Nodes: []int{1}}
+		c.Calm.Took(clock.Time(time.Second), fault)
+		fault.Undo = true
+		c.Calm.Took(clock.Time(test.faultEnds*1e9), fault)
+		c.exchange(1, 3, beginning(-1), &kmsg.InitProducerIDResponse{ProducerID: 3})
+		c.exchange(1, 4, &kmsg.TxnOffsetCommitRequest{Version: 4, Group: "g", TransactionalID: "a", ProducerID: 3, Topics: []kmsg.TxnOffsetCommitRequestTopic{
+			{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 5, LeaderEpoch: -1}}}}},
+			&kmsg.TxnOffsetCommitResponse{Topics: []kmsg.TxnOffsetCommitResponseTopic{{Topic: "t", Partitions: []kmsg.TxnOffsetCommitResponseTopicPartition{{}}}}})
+		c.exchange(1, test.asks, &kmsg.OffsetFetchRequest{Version: 9, RequireStable: true, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "g"}}}, &kmsg.OffsetFetchResponse{
+			Groups: []kmsg.OffsetFetchResponseGroup{{Group: "g", Topics: []kmsg.OffsetFetchResponseGroupTopic{
+				{Topic: "t", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: -1}}}}}}})
+		c.expect(test.kinds...)
+	}
+}
+
 // While a transaction is being committed, a request for stable offsets may get its offset, but no
 // earlier one.
 func TestOffsetsOfATransactionThatIsBeingCommitted(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/sim/clock"
 	"odradek/sim/requests"
 )
 
@@ -100,13 +101,19 @@ func (t *ownerships) onResponse(e *requests.Exchange, id string, producer int64,
 		return
 	}
 	claimed := slices.ContainsFunc(one.claims, func(claim *requests.Exchange) bool { return claim != e })
-	if e.Sent < one.by.Answered || claimed || time.Duration(e.Answered-one.by.Sent) >= one.timeout || t.producers.mayLose ||
+	if e.Sent < one.by.Answered || claimed || t.mayHaveTimedOut(one, e.Answered) || t.producers.mayLose ||
 		!t.coordinates(e.Server.Host, transactionsTopic, id, e.Sent) {
 		return
 	}
 	t.violate("fenced-by-nobody", e.Answered, "%s rejected the %s request of %s, which has owned transactional ID %s with epoch %d of producer ID %d since %v: %v. No other producer has requested the ID since",
 		e.Server.Host, kmsg.NameForKey(e.Key), e.Client.Host, id, epoch, producer, sinceStart(one.by.Answered), kerr.ErrorForCode(code))
 	one.by = nil // reported once
+}
+
+// mayHaveTimedOut reports whether the coordinator may have aborted the owner's transaction because of
+// its timeout. As in Kafka, a new coordinator knows the transaction's start only as wall-clock time.
+func (t *ownerships) mayHaveTimedOut(one *ownership, now int64) bool {
+	return time.Duration(now-one.by.Sent)+t.Calm.ClockError(clock.Time(one.by.Sent)) >= one.timeout
 }
 
 // fenced reports whether an error code tells the producer that it is fenced. INVALID_TXN_STATE also

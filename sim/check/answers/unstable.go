@@ -72,7 +72,7 @@ func (u *unstable) checkStableOffset(e *requests.Exchange, at position, offset i
 	if !is || by.at >= e.Sent || by.committing && u.committedSince(at, by.commit.sent, offset) {
 		return
 	}
-	if ownership := u.ownerships.of[by.transactional]; e.Answered-ownership.by.Sent >= int64(ownership.timeout) {
+	if u.ownerships.mayHaveTimedOut(u.ownerships.of[by.transactional], e.Answered) {
 		return
 	}
 	delete(u.open, at) // reported once
