@@ -7,15 +7,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// awaitGroupCoordinator waits until the group coordinator is available. The first request triggers
-// the creation of the offsets topic.
-func (p *player) awaitGroupCoordinator() {
-	req := kmsg.NewPtrListGroupsRequest()
-	find := kmsg.NewPtrFindCoordinatorRequest()
-	find.Version = 4
-	for i := range 64 {
-		find.CoordinatorKeys = append(find.CoordinatorKeys, fmt.Sprint("key-", i))
+// keysOfAllShards returns unused keys that hash to all of a coordinator's 50 default partitions.
+func keysOfAllShards() (keys []string) {
+	for i := range 100 {
+		keys = append(keys, fmt.Sprint("key-", i))
 	}
+	return keys
+}
+
+// awaitGroupCoordinator waits until every shard of the group coordinator has loaded. The first
+// request triggers the creation of the offsets topic.
+func (p *player) awaitGroupCoordinator() {
+	describe := kmsg.NewPtrDescribeGroupsRequest()
+	describe.Groups = keysOfAllShards()
+	find := kmsg.NewPtrFindCoordinatorRequest()
+	find.Version, find.CoordinatorKeys = 4, describe.Groups
 	p.await("the coordinators", func() (bool, error) {
 		resp, err := p.client.roundTrip(find, find.Version)
 		if err != nil {
@@ -26,9 +32,10 @@ func (p *player) awaitGroupCoordinator() {
 				return false, nil
 			}
 		}
-		req.Version = 0
-		resp, err = p.client.roundTrip(req, 0)
-		return err == nil && resp.(*kmsg.ListGroupsResponse).ErrorCode == 0, err
+		resp, err = p.client.roundTrip(describe, 0)
+		return err == nil && !slices.ContainsFunc(resp.(*kmsg.DescribeGroupsResponse).Groups, func(g kmsg.DescribeGroupsResponseGroup) bool {
+			return g.ErrorCode != 0
+		}), err
 	})
 }
 

@@ -2,8 +2,10 @@ package vectors
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -18,26 +20,29 @@ type txnProducer struct {
 // newTxnProducer returns a transactional producer with an initialized producer ID.
 func (p *player) newTxnProducer(id string) *txnProducer {
 	t := &txnProducer{player: p, id: id, producer: -1, epoch: -1}
-	t.await("the coordinator of "+id, func() (bool, error) {
-		find := kmsg.NewPtrFindCoordinatorRequest()
-		find.Version, find.CoordinatorType, find.CoordinatorKeys = 4, 1, []string{id}
+	p.awaitTransactionCoordinator()
+	p.awaitProducerIDs()
+	t.init("initial producer", 5, nil)
+	return t
+}
+
+// awaitTransactionCoordinator waits until every shard of the transaction coordinator has loaded. The
+// first request triggers the creation of its topic.
+func (p *player) awaitTransactionCoordinator() {
+	describe := kmsg.NewPtrDescribeTransactionsRequest()
+	describe.TransactionalIDs = keysOfAllShards()
+	find := kmsg.NewPtrFindCoordinatorRequest()
+	find.Version, find.CoordinatorType, find.CoordinatorKeys = 4, 1, describe.TransactionalIDs[:1]
+	p.await("the transaction coordinator", func() (bool, error) {
 		resp, err := p.client.roundTrip(find, find.Version)
 		if err != nil || resp.(*kmsg.FindCoordinatorResponse).Coordinators[0].ErrorCode != 0 {
 			return false, err
 		}
-		describe := kmsg.NewPtrDescribeTransactionsRequest()
-		describe.TransactionalIDs = []string{id}
 		resp, err = p.client.roundTrip(describe, 0)
-		const transactionalIDNotFound = 105
-		if err != nil {
-			return false, err
-		}
-		code := resp.(*kmsg.DescribeTransactionsResponse).TransactionStates[0].ErrorCode
-		return code == 0 || code == transactionalIDNotFound, nil
+		return err == nil && !slices.ContainsFunc(resp.(*kmsg.DescribeTransactionsResponse).TransactionStates, func(s kmsg.DescribeTransactionsResponseTransactionState) bool {
+			return s.ErrorCode != kerr.TransactionalIDNotFound.Code
+		}), err
 	})
-	p.awaitProducerIDs()
-	t.init("initial producer", 5, nil)
-	return t
 }
 
 // init sends InitProducerId, and adopts the returned ID and epoch.
