@@ -442,6 +442,39 @@ func TestPowerLossResetsStoredBrokerEpoch(t *testing.T) {
 
 // A running node that stops sending heartbeats is fenced when its session expires, and not earlier.
 // It is unfenced when it resumes them.
+// A node that returns after it was fenced gets a response to its heartbeat before it receives the
+// metadata in which it has lost its partitions.
+func TestNodeWithOldMetadataIsNotInSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 200 * time.Millisecond
+		c := newCluster(t, 1, 2, 3)
+		for _, id := range []int32{1, 2, 3} {
+			c.start(id, nil, func(c *Config) { c.SessionTimeout, c.HeartbeatInterval = timeout, timeout/5 })
+		}
+		c.waitAlive(10 * time.Second)
+		late, resume := c.nodes[c.leader()%3+1], make(chan struct{})
+		late.Watch(func(img *metadata.Image, _ *metadata.Delta) {
+			if img.Topic("t") != nil {
+				<-resume
+			}
+		})
+		create := kmsg.NewPtrCreateTopicsRequest()
+		create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: 1, ReplicationFactor: 1}}
+		if _, err := c.nodes[c.leader()].Request(t.Context(), create); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * timeout)
+		if late.InSession() {
+			t.Error("InSession = true with metadata that is older than a session, want false")
+		}
+		close(resume)
+		time.Sleep(timeout)
+		if !late.InSession() {
+			t.Error("InSession = false after the node has caught up, want true")
+		}
+	})
+}
+
 func TestNodeIsFencedWhenSessionExpires(t *testing.T) {
 	synctest.Test(t, testNodeIsFencedWhenSessionExpires)
 }

@@ -81,7 +81,7 @@ type Controller struct {
 	plain         atomic.Pointer[plainImage]
 	applied       atomic.Uint64 // index of the last entry that the image includes
 	epoch         atomic.Int64
-	sessionEnd    atomic.Pointer[time.Time] // see InSession; nil while this node is fenced
+	session       atomic.Int64              // the session timeout, as a time.Duration; 0 while this node is fenced
 	upToDate      atomic.Pointer[time.Time] // see UpToDate; nil until first known
 	catchingUp    atomic.Bool               // set while catchUp waits for a metadata version
 	active        atomic.Pointer[active]
@@ -437,11 +437,11 @@ func (c *Controller) leaderAddress() string {
 func (c *Controller) BrokerEpoch() int64 { return c.epoch.Load() }
 
 // InSession reports whether this node's session on the active controller is certain to be still
-// valid. If it returns false, other nodes may already lead partitions that this node believes it
-// leads.
+// valid, and its metadata includes the effects of any earlier session's end. If it returns false,
+// other nodes may already lead partitions that this node believes it leads.
 func (c *Controller) InSession() bool {
-	end := c.sessionEnd.Load()
-	return end != nil && time.Now().Before(*end)
+	session := time.Duration(c.session.Load())
+	return session > 0 && time.Since(c.UpToDate()) < session
 }
 
 // UpToDate returns the last time at which this node's metadata was known to be current: its

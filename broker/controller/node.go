@@ -234,11 +234,10 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 		}
 		c.catchUp(ctx, sentAt, version)
 		session := sessionTimeoutOf(resp, c.cfg.SessionTimeout)
-		sessionEnd := sentAt.Add(session)
 		if resp.IsFenced {
-			c.sessionEnd.Store(nil)
+			c.session.Store(0)
 		} else {
-			c.sessionEnd.Store(&sessionEnd)
+			c.session.Store(int64(session))
 		}
 		if logsOpen {
 			ready = nil // this heartbeat reported that the logs are open

@@ -366,6 +366,12 @@ var Bugs = []Bug{
 		Cause: "a misdirected write had overwritten the log's first entry, and the error did not name the damaged file",
 		Fixed: "controller: name the file of a metadata log without valid entries",
 	},
+	{
+		Name:  "returning-leader-resets-consumer",
+		Seen:  "a consumer gets OFFSET_OUT_OF_RANGE for its committed offset from a former leader, and reads the partition again",
+		Cause: "a fenced node trusted its leaderships again after one successful heartbeat, before it had received the current metadata",
+		Fixed: "controller: trust a session only with current metadata",
+	},
 }
 
 // Plan reads the plan that shows the bug.
