@@ -64,8 +64,8 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 // ClockError returns the most by which faults can have falsified a duration that was measured with
 // the nodes' wall clocks, from the given time until now.
 func (c *Calm) ClockError(from clock.Time) (sum time.Duration) {
-	for _, f := range c.clockFaults {
-		if f.ended == 0 || f.ended >= from {
+	for _, index := range slices.Sorted(maps.Keys(c.clockFaults)) {
+		if f := c.clockFaults[index]; f.ended == 0 || f.ended >= from {
 			sum += f.errorMax
 		}
 	}
