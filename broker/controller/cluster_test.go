@@ -440,8 +440,6 @@ func TestPowerLossResetsStoredBrokerEpoch(t *testing.T) {
 	})
 }
 
-// A running node that stops sending heartbeats is fenced when its session expires, and not earlier.
-// It is unfenced when it resumes them.
 // A node that returns after it was fenced gets a response to its heartbeat before it receives the
 // metadata in which it has lost its partitions.
 func TestNodeWithOldMetadataIsNotInSession(t *testing.T) {
@@ -475,6 +473,8 @@ func TestNodeWithOldMetadataIsNotInSession(t *testing.T) {
 	})
 }
 
+// A running node that stops sending heartbeats is fenced when its session expires, and not earlier.
+// It is unfenced when it resumes them.
 func TestNodeIsFencedWhenSessionExpires(t *testing.T) {
 	synctest.Test(t, testNodeIsFencedWhenSessionExpires)
 }
