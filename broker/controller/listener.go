@@ -219,7 +219,7 @@ func (l *listener) Dial(address raft.ServerAddress, timeout time.Duration) (net.
 		return l.dialSelf()
 	}
 	var conn net.Conn
-	if offered := l.offers.take(member, min(timeout, offerWait)); offered != nil {
+	if offered := l.offers.take(member, min(timeout, offerWait), l.closed); offered != nil {
 		conn = &offeredConn{offered, l}
 	} else if conn, err = l.net.Dial(ctx, l.book.lookup(address)); err != nil {
 		return nil, err

@@ -94,8 +94,9 @@ func (o *offers) remove(member metadata.UUID, entry *offer) bool {
 }
 
 // take removes an idle reverse connection from a member and returns it, or returns nil if none
-// arrives within limit. It doesn't wait if the member has never opened a reverse connection.
-func (o *offers) take(member metadata.UUID, limit time.Duration) net.Conn {
+// arrives within limit and before closed is closed. It doesn't wait if the member has never opened a
+// reverse connection.
+func (o *offers) take(member metadata.UUID, limit time.Duration, closed <-chan struct{}) net.Conn {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	for {
@@ -116,6 +117,8 @@ func (o *offers) take(member metadata.UUID, limit time.Duration) net.Conn {
 			case <-added:
 				continue
 			case <-timer.C:
+				return nil
+			case <-closed:
 				return nil
 			}
 		}
