@@ -204,3 +204,26 @@ func TestDecodedRequestsCountTowardBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestElementsOfARequestAreLimitedByTheBudget(t *testing.T) {
+	for _, c := range []struct {
+		budget     int64
+		partitions int
+		want       error
+	}{
+		{1 << 20, guaranteedElements - 1, nil},
+		{1 << 20, guaranteedElements, ErrMalformed},
+		{1 << 40, ElementsMax - 1, nil},
+		{1 << 40, ElementsMax, ErrMalformed},
+	} {
+		req := &kmsg.OffsetFetchRequest{Version: 1, Topics: []kmsg.OffsetFetchRequestTopic{{Partitions: make([]int32, c.partitions)}}}
+		stream := kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)
+		frame, err := NewFrameReader(&script{chunks: [][]byte{stream}}, &Pool{Budget: NewBudget(c.budget)}, FrameBytesMax).Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := frame.Parse(func(int16) (int16, int16, bool) { return 1, 1, true }, nil); !errors.Is(err, c.want) {
+			t.Errorf("%d partitions with a budget of %d bytes: got error %v, want %v", c.partitions, c.budget, err, c.want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"fmt"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -156,18 +157,29 @@ func (f Frame) Wanted() bool {
 	return f.buffer.counted.Load() > 0 && f.buffer.budget.waiting.Load() > 0
 }
 
-// elementBytes is the approximate size of one decoded array element (see ElementsMax).
-const elementBytes = 100
+const (
+	// elementBytes is about the most memory that an array element of a request needs at one time:
+	// decoded, while it is handled, and in the response.
+	elementBytes = 1 << 10
+	// unchargedElementsMax is the size up to which a request never waits for memory.
+	unchargedElementsMax = 40
+	// guaranteedElements is the size up to which a request may exceed a small budget.
+	guaranteedElements = 1 << 17
+)
 
 // Parse decodes the frame's request like the package-level Parse. It also charges the pool's budget
 // for the decoded request, which can be much larger than its encoding. The charge lasts until the
-// frame is released. Parse waits for the memory if necessary, and fails if done is closed first.
+// frame is released. Parse waits for the memory if necessary, and fails if done is closed first,
+// or if a very large request needs more than the whole budget.
 func (f *Frame) Parse(supports func(key int16) (minVersion, maxVersion int16, ok bool), done <-chan struct{}) (Header, kmsg.Request, error) {
 	return parse(f.Bytes, supports, func(elements int) error {
 		bytes := elements * elementBytes
 		budget := f.buffer.pool.budgetFor(f.Bytes)
-		if budget == nil || bytes <= blockBytesMin {
+		if budget == nil || elements <= unchargedElementsMax {
 			return nil
+		}
+		if limit := max(budget.max/elementBytes, guaranteedElements); int64(elements) > limit {
+			return fmt.Errorf("%w: %d elements, but queued.max.request.bytes allows at most %d", ErrMalformed, elements, limit)
 		}
 		if f.held == nil {
 			f.held = &reservation{budget: budget}

@@ -19,7 +19,7 @@ const (
 	// fastPathElementsMax is the maximum number of topics and partitions that parseProduce accepts.
 	// A request with this few elements is too small to be charged to a memory budget (see
 	// Frame.Parse).
-	fastPathElementsMax = blockBytesMin / elementBytes
+	fastPathElementsMax = unchargedElementsMax
 )
 
 // inlineProduceRequest holds a typical request in one allocation.

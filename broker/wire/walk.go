@@ -191,6 +191,9 @@ func (w *walker) array(f *shape) {
 		return
 	}
 	if f.kind == kindFixed {
+		if w.isRequest && f.size > 1 { // such as partitions, each of which gets a result
+			w.spend(count)
+		}
 		w.skip(count * f.size)
 		return
 	}
