@@ -21,6 +21,8 @@ const (
 	partitionsPerRequestMax = 10_000
 )
 
+var tooManyPartitions = failf(kerr.PolicyViolation, "Excessively large number of partitions per request.")
+
 // CreateTopics creates topics independently: a rejected one doesn't affect the others. It supports
 // versions 2–7. The broker that responds to the client fills in the response's configs.
 func (p *Plan) CreateTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
@@ -41,14 +43,17 @@ func (p *Plan) CreateTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsRes
 		result.Topic, result.NumPartitions, result.ReplicationFactor = want.Topic, -1, -1
 		var created *newTopic
 		var f *failure
-		if seen[want.Topic] > 1 {
+		switch {
+		case seen[want.Topic] > 1:
 			f = failf(kerr.InvalidRequest, "Duplicate topic name.")
-		} else {
+		case partitions > partitionsPerRequestMax: // don't place partitions that can't be created
+			f = tooManyPartitions
+		default:
 			created, f = p.newTopic(want)
 		}
 		if f == nil {
 			if partitions += len(created.assignments); partitions > partitionsPerRequestMax {
-				f = failf(kerr.PolicyViolation, "Excessively large number of partitions per request.")
+				f = tooManyPartitions
 			}
 		}
 		if result.ErrorCode, result.ErrorMessage = f.wire(); f == nil {
@@ -165,7 +170,7 @@ func (p *Plan) automaticAssignments(want *kmsg.CreateTopicsRequestTopic) ([][]in
 		factor = p.settings.ReplicationFactor
 	}
 	if count > partitionsPerRequestMax {
-		return nil, failf(kerr.PolicyViolation, "Excessively large number of partitions per request.")
+		return nil, tooManyPartitions
 	}
 	return place(p.image(), int(count), int(factor), p.random)
 }
@@ -268,6 +273,7 @@ func (p *Plan) CreatePartitions(req *kmsg.CreatePartitionsRequest) *kmsg.CreateP
 		seen[req.Topics[i].Topic]++
 	}
 	handled := map[string]bool{}
+	allowance := int32(partitionsPerRequestMax)
 	for i := range req.Topics {
 		want := &req.Topics[i]
 		if handled[want.Topic] {
@@ -280,7 +286,7 @@ func (p *Plan) CreatePartitions(req *kmsg.CreatePartitionsRequest) *kmsg.CreateP
 		if seen[want.Topic] > 1 {
 			f = failf(kerr.InvalidRequest, "Duplicate topic in request.")
 		} else {
-			f = p.increasePartitions(want, req.ValidateOnly)
+			f = p.increasePartitions(want, req.ValidateOnly, &allowance)
 		}
 		result.ErrorCode, result.ErrorMessage = f.wire()
 		resp.Topics = append(resp.Topics, result)
@@ -297,7 +303,8 @@ var fixedPartitions = map[string]string{
 	metadata.SchemasTopic:     "the schema registry reads and writes only the first partition",
 }
 
-func (p *Plan) increasePartitions(want *kmsg.CreatePartitionsRequestTopic, validateOnly bool) *failure {
+// increasePartitions adds at most allowance partitions, and subtracts them from it.
+func (p *Plan) increasePartitions(want *kmsg.CreatePartitionsRequestTopic, validateOnly bool, allowance *int32) *failure {
 	topic := p.image().Topic(want.Topic)
 	if topic == nil {
 		return failf(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
@@ -310,8 +317,8 @@ func (p *Plan) increasePartitions(want *kmsg.CreatePartitionsRequestTopic, valid
 		return failf(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", want.Topic, have, want.Count)
 	case fixedPartitions[topic.Name] != "":
 		return failf(kerr.InvalidRequest, "Partitions cannot be added to the internal topic %s: %s.", topic.Name, fixedPartitions[topic.Name])
-	case want.Count-have > partitionsPerRequestMax:
-		return failf(kerr.PolicyViolation, "Excessively large number of partitions per request.")
+	case want.Count-have > *allowance:
+		return tooManyPartitions
 	}
 	first := topic.Partitions[0]
 	factor := len(first.Replicas) - len(first.Removing)
@@ -332,6 +339,7 @@ func (p *Plan) increasePartitions(want *kmsg.CreatePartitionsRequestTopic, valid
 			return f
 		}
 	}
+	*allowance -= want.Count - have
 	if !validateOnly {
 		p.addPartitions(topic.ID, have, assignments)
 		if want.Assignment != nil {

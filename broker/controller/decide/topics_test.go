@@ -179,6 +179,31 @@ func TestCreatePartitions(t *testing.T) {
 	}
 }
 
+func TestPartitionLimitAppliesToTheWholeRequest(t *testing.T) {
+	w := newWorld()
+	w.up(t, 1)
+	w.createOn(t, "a", 1)
+	w.createOn(t, "b", 1)
+	p := NewPlan(w.image, w.settings, w.random)
+	got := p.CreatePartitions(&kmsg.CreatePartitionsRequest{
+		ValidateOnly: true, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 6000}, {Topic: "b", Count: 6000}},
+	}).Topics
+	if got[0].ErrorCode != 0 || got[1].ErrorCode != kerr.PolicyViolation.Code {
+		t.Errorf("got %+v, want POLICY_VIOLATION for the second topic only", got)
+	}
+
+	allocations := func(topics int) float64 {
+		req := &kmsg.CreateTopicsRequest{ValidateOnly: true}
+		for i := range topics {
+			req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: strings.Repeat("t", i+1), NumPartitions: 6000, ReplicationFactor: 1})
+		}
+		return testing.AllocsPerRun(1, func() { p.CreateTopics(req) })
+	}
+	if few, many := allocations(2), allocations(50); many > 2*few {
+		t.Errorf("got %v allocations for 50 topics and %v for 2, want no placement beyond the limit", many, few)
+	}
+}
+
 func TestAlterConfigsValidatesAndAppliesChanges(t *testing.T) {
 	w := newWorld()
 	w.up(t, 1)
