@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -137,5 +138,43 @@ func TestSmallRequestsCauseLittleWork(t *testing.T) {
 			t.Errorf("a topology with 2^31-1 partitions got %+v, want a status and no tasks", streams)
 		}
 		time.Sleep(time.Second) // the controller rejects the topic
+	})
+}
+
+func TestRequestsBeyondTheLimitsAreRejected(t *testing.T) {
+	withTenant(t, func(ctx context.Context, t *testing.T, _, eve *kgo.Client) {
+		node := eve.Broker(1)
+		expect := func(what string, code int16, want *kerr.Error) {
+			if code != want.Code {
+				t.Errorf("%s: got error %v, want %s", what, kerr.ErrorForCode(code), want.Message)
+			}
+		}
+		groups, err := (&kmsg.ListGroupsRequest{StatesFilter: make([]string, 1001)}).RequestWith(ctx, node)
+		testutil.Must(t, err)
+		expect("1,001 states", groups.ErrorCode, kerr.InvalidRequest)
+
+		transactions, err := (&kmsg.ListTransactionsRequest{ProducerIDFilters: make([]int64, 1001)}).RequestWith(ctx, node)
+		testutil.Must(t, err)
+		expect("1,001 producers", transactions.ErrorCode, kerr.InvalidRequest)
+
+		var describe kmsg.DescribeConfigsRequest
+		for i := range 10_001 {
+			describe.Resources = append(describe.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: strconv.Itoa(i)})
+		}
+		described, err := describe.RequestWith(ctx, node)
+		testutil.Must(t, err)
+		expect("the 10,001st group", described.Resources[10_000].ErrorCode, kerr.InvalidRequest)
+
+		for epoch, want := range []*kerr.Error{{Message: "none"}, kerr.ShareSessionNotFound} {
+			unknown := kmsg.ShareFetchRequestTopic{TopicID: [16]byte{byte(epoch + 1)}}
+			for i := range int32(600) {
+				unknown.Partitions = append(unknown.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: i})
+			}
+			fetched, err := (&kmsg.ShareFetchRequest{
+				GroupID: new("eve"), MemberID: new("m"), ShareSessionEpoch: int32(epoch), Topics: []kmsg.ShareFetchRequestTopic{unknown},
+			}).RequestWith(ctx, node)
+			testutil.Must(t, err)
+			expect("600 more unknown partitions in a share session", fetched.ErrorCode, want)
+		}
 	})
 }

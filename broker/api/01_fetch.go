@@ -41,7 +41,7 @@ func (h *Handler) fetch(ctx context.Context, c call, req *kmsg.FetchRequest) {
 	run.init(h, c, req)
 	run.unauthorized = run.isNode() && !h.authorizeCluster(c, OpClusterAction)
 	now := time.Now()
-	session, err := h.sessions.enter(c.Version, req, now)
+	session, err := h.sessions.enter(c.peer.Principal, run.isFollower() && !run.unauthorized, c.Version, req, now)
 	if err != nil {
 		c.Reply(run.reject(err))
 		return

@@ -11,11 +11,19 @@ import (
 	"odradek/broker/group"
 )
 
+// filterValuesMax limits the filters of ListGroups and ListTransactions. A coordinator compares
+// each value with each of its groups or transactions, including those of other users.
+const filterValuesMax = 1000
+
 // ListGroups, key 16, versions 0 to 5, returns the groups that this node coordinates.
 //
 //	v4  group states and a state filter (KIP-518)
 //	v5  group types and a type filter (KIP-848)
 func (h *Handler) listGroups(_ context.Context, c call, req *kmsg.ListGroupsRequest) {
+	if len(req.StatesFilter)+len(req.TypesFilter) > filterValuesMax {
+		c.reply(&kmsg.ListGroupsResponse{ErrorCode: kerr.InvalidRequest.Code})
+		return
+	}
 	done := func(shards []any) {
 		resp := kmsg.NewPtrListGroupsResponse()
 		resp.Groups = []kmsg.ListGroupsResponseGroup{}

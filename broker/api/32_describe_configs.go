@@ -13,6 +13,10 @@ import (
 	"odradek/broker/metadata"
 )
 
+// describedGroupsMax limits the groups of a DescribeConfigs request. Unlike a topic, a group need
+// not exist to get a description, which is several hundred times as large as its name.
+const describedGroupsMax = 10_000
+
 // DescribeConfigs, key 32, versions 1 to 4, returns the configuration of topics, groups, client
 // metrics subscriptions, this broker and its loggers, and the cluster-wide broker defaults.
 //
@@ -24,6 +28,7 @@ func (h *Handler) describeConfigs(_ context.Context, c call, req *kmsg.DescribeC
 	// Ignore duplicate resources. Otherwise a small request could get a huge response by naming a
 	// resource many times.
 	seen := make(map[metadata.ConfigResource]bool, len(req.Resources))
+	groups := 0
 	for i := range req.Resources {
 		requested := &req.Resources[i]
 		if resource := (metadata.ConfigResource{Type: int8(requested.ResourceType), Name: requested.ResourceName}); seen[resource] {
@@ -35,7 +40,16 @@ func (h *Handler) describeConfigs(_ context.Context, c call, req *kmsg.DescribeC
 		result.ResourceType, result.ResourceName = requested.ResourceType, requested.ResourceName
 		noText := ""
 		result.ErrorMessage = &noText
-		entries, err := h.entriesOf(c, img, requested)
+		var entries []config.Entry
+		var err error
+		if requested.ResourceType == kmsg.ConfigResourceTypeGroupConfig {
+			if groups++; groups > describedGroupsMax {
+				err = configErrorf(kerr.InvalidRequest, "A request can describe at most %d groups", describedGroupsMax)
+			}
+		}
+		if err == nil {
+			entries, err = h.entriesOf(c, img, requested)
+		}
 		if err != nil {
 			result.ErrorCode, result.ErrorMessage = codeOf(err), configMessage(err)
 		} else {

@@ -18,7 +18,7 @@ import (
 //
 //	v1  filter by how long a transaction has been open (KIP-994)
 //	v2  filter by a pattern for the transactional ID (KIP-1152)
-func (h *Handler) listTransactions(_ context.Context, c call, req *kmsg.ListTransactionsRequest) {
+func (h *Handler) listTransactions(ctx context.Context, c call, req *kmsg.ListTransactionsRequest) {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	filter, unknown, err := filterOf(c, req)
 	resp.UnknownStateFilters = unknown
@@ -40,24 +40,41 @@ func (h *Handler) listTransactions(_ context.Context, c call, req *kmsg.ListTran
 		}
 		return nil
 	}
-	done := func(parts [][]kmsg.ListTransactionsResponseTransactionState) {
-		for _, each := range slices.Concat(parts...) {
-			if resp.ErrorCode == 0 && h.canDescribe(c, ResourceTransactionalID, each.TransactionalID) {
-				resp.TransactionStates = append(resp.TransactionStates, each)
-			}
-		}
-		c.reply(resp)
-	}
+	listed := make(chan []kmsg.ListTransactionsResponseTransactionState, 1)
+	done := func(parts [][]kmsg.ListTransactionsResponseTransactionState) { listed <- slices.Concat(parts...) }
+	// The pattern can be slow, so it is matched here, where it does not hold up a coordinator.
+	re := filter.Pattern
+	filter.Pattern = nil
 	h.Transactions.Each(func(n int) []coord.Caller {
 		if gathered = newGather(n, onError, done); gathered == nil {
 			return nil
 		}
 		return gathered.callers()
 	}, func(m *txn.Machine, to coord.Caller, now time.Time) coord.Effects { return m.List(to, filter, now) })
+	resume := c.meter.pause()
+	var all []kmsg.ListTransactionsResponseTransactionState
+	select {
+	case all = <-listed:
+	case <-ctx.Done():
+	}
+	resume()
+	all = slices.DeleteFunc(all, func(t kmsg.ListTransactionsResponseTransactionState) bool {
+		return ctx.Err() != nil || resp.ErrorCode != 0 || !h.canDescribe(c, ResourceTransactionalID, t.TransactionalID) ||
+			re != nil && !re.MatchString(t.TransactionalID)
+	})
+	if ctx.Err() != nil {
+		c.Disconnect(ctx.Err())
+		return
+	}
+	resp.TransactionStates = all
+	c.reply(resp)
 }
 
 // filterOf parses the request's filters. Unrecognized state names are returned in unknown.
 func filterOf(c call, req *kmsg.ListTransactionsRequest) (filter txn.Filter, unknown []string, err *kerr.Error) {
+	if len(req.StateFilters)+len(req.ProducerIDFilters) > filterValuesMax {
+		return filter, nil, kerr.InvalidRequest
+	}
 	filter = txn.Filter{Producers: req.ProducerIDFilters, OlderThanMs: -1}
 	names := kmsg.TransactionStateStrings()
 	for _, name := range req.StateFilters {
@@ -71,7 +88,7 @@ func filterOf(c call, req *kmsg.ListTransactionsRequest) (filter txn.Filter, unk
 		filter.OlderThanMs = req.DurationFilterMillis
 	}
 	if c.Version >= 2 && req.TransactionalIDPattern != nil && *req.TransactionalIDPattern != "" {
-		re, compileErr := pattern.CompileWhole(*req.TransactionalIDPattern)
+		re, _, compileErr := pattern.CompileWhole(*req.TransactionalIDPattern)
 		if compileErr != nil {
 			return filter, unknown, kerr.InvalidRegularExpression
 		}

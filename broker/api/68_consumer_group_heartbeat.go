@@ -16,7 +16,7 @@ import (
 // the partitions it owns, receive its assignment, and leave.
 //
 //	v1  client-generated member IDs (KIP-1082), and subscription by regular expression
-func (h *Handler) consumerGroupHeartbeat(_ context.Context, c call, req *kmsg.ConsumerGroupHeartbeatRequest) {
+func (h *Handler) consumerGroupHeartbeat(ctx context.Context, c call, req *kmsg.ConsumerGroupHeartbeatRequest) {
 	to := responder[*kmsg.ConsumerGroupHeartbeatResponse]{c, func(err *kerr.Error) *kmsg.ConsumerGroupHeartbeatResponse {
 		resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 		resp.ErrorCode, resp.ErrorMessage = err.Code, &err.Description
@@ -38,7 +38,17 @@ func (h *Handler) consumerGroupHeartbeat(_ context.Context, c call, req *kmsg.Co
 	}
 	client := c.client()
 	canDescribe := func(topic string) bool { return h.canDescribe(c, ResourceTopic, topic) }
-	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
-		return m.ConsumerHeartbeatSeeing(to, client, canDescribe, req, now)
-	})
+	var scan group.RegexScan
+	for {
+		h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
+			return scan.Heartbeat(m, to, client, canDescribe, req, now)
+		})
+		if !scan.Pending() {
+			return
+		}
+		if scan.Run(ctx) != nil {
+			to.Refuse(kerr.CoordinatorNotAvailable)
+			return
+		}
+	}
 }

@@ -41,6 +41,11 @@ func (h *Handler) shareFetch(ctx context.Context, c call, req *kmsg.ShareFetchRe
 		return
 	}
 	parts, ended, left, err := h.shareSessions.enter(run.id, req.ShareSessionEpoch, requested, forget, time.Now())
+	if len(requested) > 0 && run.hasTooManyUnreadable(parts) {
+		run.releaseSession(ended, left)
+		_, ended, left, _ = h.shareSessions.enter(run.id, shareEpochLast, nil, nil, time.Now())
+		err = kerr.ShareSessionNotFound
+	}
 	if err != nil {
 		run.releaseSession(ended, left)
 		reject(err)
@@ -112,6 +117,23 @@ func (r *shareFetchRun) parseRequest() (parts, forget []sharePart, acks map[shar
 		}
 	}
 	return parts, forget, acks
+}
+
+// unreadablePartsMax limits the partitions of a share session that don't exist or that the client may
+// not read. Otherwise each request could add more, and the session would grow without limit.
+const unreadablePartsMax = 1000
+
+func (r *shareFetchRun) hasTooManyUnreadable(parts []sharePart) bool {
+	if len(parts) <= unreadablePartsMax {
+		return false
+	}
+	unreadable := 0
+	for _, part := range parts {
+		if _, registered, _ := r.leaderReplica(part); registered == nil {
+			unreadable++
+		}
+	}
+	return unreadable > unreadablePartsMax
 }
 
 // fetch acquires records from the session's partitions, and waits if there are none.

@@ -81,6 +81,10 @@ func (a streamsResponder) Refuse(err *kerr.Error) {
 	a.reply(resp)
 }
 
+// internalPartitionsMax is the number of partitions after which a heartbeat creates no further
+// topic. Later heartbeats create the others.
+const internalPartitionsMax = 1000
+
 // createInternal starts creating a Streams application's missing internal topics in the background.
 // It returns text to append to the heartbeat's status detail, which reports missing permissions or
 // the errors of the last attempt. The text is empty if there are none.
@@ -94,7 +98,12 @@ func (h *Handler) createInternal(c call, missing []streams.InternalTopic) string
 	if len(forbidden) > 0 {
 		return "; Unauthorized to CREATE on topics " + strings.Join(forbidden, ", ") + "."
 	}
+	partitions := 0
 	for _, topic := range missing {
+		if partitions >= internalPartitionsMax {
+			break
+		}
+		partitions += max(int(topic.Partitions), 1)
 		if reason := h.creating.failure(topic.Name); reason != "" {
 			failed = append(failed, topic.Name+" ("+reason+")")
 		}

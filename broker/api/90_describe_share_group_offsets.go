@@ -43,6 +43,9 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 	if err != nil && err != kerr.GroupIDNotFound {
 		return reject(err, text)
 	}
+	if err != nil && len(requested.GroupID) > groupIDBytesMax {
+		return reject(kerr.InvalidGroupID, nil)
+	}
 	topics := requested.Topics
 	if topics == nil {
 		topics = slices.DeleteFunc(allShareTopics(known), func(t kmsg.DescribeShareGroupOffsetsRequestGroupTopic) bool {
@@ -68,7 +71,10 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 		summaries, lags := make([]state.State, len(keys)), make([]int64, len(keys))
 		errs := eachShare(keys, func(i int, key state.Key) (err error) {
 			lags[i] = -1
-			if found == nil {
+			if found != nil && key.Partition < 0 {
+				return kerr.InvalidRequest
+			}
+			if found.Partition(key.Partition) == nil {
 				summaries[i].StartOffset = -1 // uninitialized, as Kafka reports it
 				return nil
 			}

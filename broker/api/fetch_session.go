@@ -14,6 +14,7 @@ import (
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
+	"odradek/broker/server"
 )
 
 // Fetch sessions (KIP-227)
@@ -55,7 +56,8 @@ const sessionPartitionsMax = 1 << 20
 type fetchSession struct {
 	id       int32 // noSession when there is none
 	cache    *sessionCache
-	byID     bool // topics are identified by ID
+	owner    server.Principal // for other users, the session does not exist
+	byID     bool             // topics are identified by ID
 	follower bool
 	// incremental is set from the second request on. Responses then omit unchanged partitions.
 	incremental bool
@@ -227,37 +229,69 @@ func newSessionCache(slots int) *sessionCache {
 }
 
 // enter finds or creates the request's session and applies the request's changes to it. On success,
-// the caller must call leave.
-func (c *sessionCache) enter(version int16, req *kmsg.FetchRequest, now time.Time) (*fetchSession, error) {
+// the caller must call leave. follower reports whether the user is authorized as a follower.
+func (c *sessionCache) enter(user server.Principal, follower bool, version int16, req *kmsg.FetchRequest, now time.Time) (*fetchSession, error) {
+	if namesImpossibleTopic(req) {
+		return nil, kerr.InvalidTopicException
+	}
 	id, epoch := req.SessionID, req.SessionEpoch
 	if version < 7 {
 		id, epoch = noSession, epochNoSession
 	}
 	if epoch != epochNewSession && epoch != epochNoSession {
-		return c.resume(id, epoch, version, req, now)
+		return c.resume(user, id, epoch, version, req, now)
 	}
-	if id != noSession {
+	if id != noSession && c.find(user, id, now) != nil {
 		c.remove(id)
 	}
-	session := &fetchSession{byID: version >= 13, follower: req.ReplicaID >= 0 || version >= 15 && req.ReplicaState.ID >= 0}
-	if epoch == epochNewSession {
+	session := &fetchSession{owner: user, byID: version >= 13, follower: follower}
+	switch {
+	case epoch == epochNewSession:
 		session.byKey = make(map[sessionKey]*fetchEntry)
-	}
-	session.update(req)
-	if epoch == epochNewSession {
+		session.update(req)
 		c.admit(session, now)
+	case len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1:
+		session.update(req)
+	default: // as in a session, a repeated partition is read only once
+		session.byKey = scratchKeys.Get().(map[sessionKey]*fetchEntry)
+		session.update(req)
+		if len(session.byKey) <= scratchKeysMax {
+			clear(session.byKey)
+			scratchKeys.Put(session.byKey)
+		}
+		session.byKey = nil
 	}
 	return session, nil
 }
 
-// resume continues an existing session. The request must have the expected epoch.
-func (c *sessionCache) resume(id, epoch int32, version int16, req *kmsg.FetchRequest, now time.Time) (*fetchSession, error) {
+// scratchKeys has empty maps for requests without a session. Those that grew beyond scratchKeysMax
+// entries are not reused, because clearing them would slow down small requests.
+var scratchKeys = sync.Pool{New: func() any { return map[sessionKey]*fetchEntry{} }}
+
+const scratchKeysMax = 1024
+
+// namesImpossibleTopic reports whether a request has a name that is too long for a topic. A session
+// would keep that name, and hash it for each partition.
+func namesImpossibleTopic(req *kmsg.FetchRequest) bool {
+	return slices.ContainsFunc(req.Topics, func(t kmsg.FetchRequestTopic) bool { return len(t.Topic) > topicNameBytesMax }) ||
+		slices.ContainsFunc(req.ForgottenTopics, func(t kmsg.FetchRequestForgottenTopic) bool { return len(t.Topic) > topicNameBytesMax })
+}
+
+// find returns a user's session and marks it as used, or returns nil.
+func (c *sessionCache) find(user server.Principal, id int32, now time.Time) *fetchSession {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	session := c.sessions[id]
-	if session != nil {
-		session.used = now
+	if session == nil || session.owner != user {
+		return nil
 	}
-	c.mu.Unlock()
+	session.used = now
+	return session
+}
+
+// resume continues an existing session. The request must have the expected epoch.
+func (c *sessionCache) resume(user server.Principal, id, epoch int32, version int16, req *kmsg.FetchRequest, now time.Time) (*fetchSession, error) {
+	session := c.find(user, id, now)
 	if session == nil {
 		return nil, kerr.FetchSessionIDNotFound
 	}

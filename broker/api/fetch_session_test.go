@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/replica"
+	"odradek/broker/server"
 )
 
 func sessionRequest(id, epoch int32, partitions ...int32) *kmsg.FetchRequest {
@@ -24,7 +25,7 @@ func sessionRequest(id, epoch int32, partitions ...int32) *kmsg.FetchRequest {
 // enter opens or continues a session, and then leaves it.
 func enter(t *testing.T, c *sessionCache, version int16, req *kmsg.FetchRequest, now time.Time) (*fetchSession, error) {
 	t.Helper()
-	s, err := c.enter(version, req, now)
+	s, err := c.enter(server.Anonymous, req.ReplicaID >= 0, version, req, now)
 	if err == nil {
 		s.leave()
 	}
@@ -230,5 +231,18 @@ func TestSessionRotatesPartitionsThatReturnedRecords(t *testing.T) {
 	s := h.sessions.sessions[first.SessionID]
 	if got := indexes(s); !slices.Equal(got, []int32{1, 0}) {
 		t.Errorf("order = %v, want [1 0]: the partition that returned records goes last", got)
+	}
+}
+
+func TestSessionIsHiddenFromOtherUsers(t *testing.T) {
+	c, now, eve := newSessionCache(10), time.Now(), server.Principal{Type: "User", Name: "eve"}
+	s, _ := enter(t, c, 12, sessionRequest(noSession, epochNewSession, 0), now)
+	for epoch, want := range map[int32]error{1: kerr.FetchSessionIDNotFound, epochNoSession: nil} {
+		if _, err := c.enter(eve, false, 12, sessionRequest(s.id, epoch, 0), now); err != want {
+			t.Fatalf("another user with epoch %d: got error %v, want %v", epoch, err, want)
+		}
+	}
+	if _, err := enter(t, c, 12, sessionRequest(s.id, 1), now); err != nil {
+		t.Errorf("the owner: got error %v, want its session to continue", err)
 	}
 }

@@ -238,7 +238,7 @@ type replier interface {
 func (c call) reply(resp kmsg.Response) {
 	wait := c.meter.end()
 	throttle(resp, wait)
-	countErrors(c.requests, resp)
+	finishErrors(c.requests, resp)
 	encoded := wire.EncodeResponse(c.Header, resp)
 	encoded.Mute = wait
 	c.Reply(encoded)

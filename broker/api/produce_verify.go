@@ -103,26 +103,24 @@ func (p *pendingProduce) acquireGuards(parts []unverifiedPart) (open []unverifie
 }
 
 // verifyParts asks the transaction coordinator to verify or add the partitions of parts, and
-// records the results. It sends one request per producer; normally there is only one producer.
+// records the results. A transactional ID has one producer, so the batches of any producer other
+// than the first are rejected.
 func (p *pendingProduce) verifyParts(ctx context.Context, parts []unverifiedPart) {
-	for len(parts) > 0 {
-		producer := parts[0].producer
-		r := enlist.Request{
-			Claim:  txn.Claim{TransactionalID: *p.req.TransactionID, ProducerID: producer.id, ProducerEpoch: producer.epoch},
-			Verify: p.call.Version < versionProduceAdds,
+	producer := parts[0].producer
+	r := enlist.Request{
+		Claim:  txn.Claim{TransactionalID: *p.req.TransactionID, ProducerID: producer.id, ProducerEpoch: producer.epoch},
+		Verify: p.call.Version < versionProduceAdds,
+	}
+	var same []unverifiedPart
+	for _, part := range parts {
+		if part.producer == producer {
+			same, r.Partitions = append(same, part), append(r.Partitions, part.name)
+		} else {
+			p.verifications[part.at].err = kerr.InvalidProducerIDMapping
 		}
-		var same, others []unverifiedPart
-		for _, part := range parts {
-			if part.producer == producer {
-				same, r.Partitions = append(same, part), append(r.Partitions, part.name)
-			} else {
-				others = append(others, part)
-			}
-		}
-		for i, err := range p.h.callTxnCoordinator(ctx, r) {
-			p.verifications[same[i].at].err = verificationError(err, p.call.Version >= versionProduceAbortable, p.call.Version >= versionProduceAdds)
-		}
-		parts = others
+	}
+	for i, err := range p.h.callTxnCoordinator(ctx, r) {
+		p.verifications[same[i].at].err = verificationError(err, p.call.Version >= versionProduceAbortable, p.call.Version >= versionProduceAdds)
 	}
 }
 

@@ -37,14 +37,23 @@ type mention struct {
 type mentions map[mention]repetitions[int32]
 
 func (m mentions) limit(topic mention, partitions []int32) []int32 {
-	if m[topic] == nil {
-		m[topic] = repetitions[int32]{}
-	}
-	return slices.DeleteFunc(partitions, m[topic].excessive)
+	return limitPartitions(m, topic, partitions, func(index int32) int32 { return index })
 }
 
-// limitRepetitions removes the excessive repetitions from a request that describes resources.
-// Metadata, DescribeConfigs and ListOffsets have Kafka's own rules for duplicates.
+func limitPartitions[P any](m mentions, topic mention, partitions []P, index func(P) int32) []P {
+	if len(partitions) == 0 {
+		return partitions
+	}
+	seen := m[topic]
+	if seen == nil {
+		seen = repetitions[int32]{}
+		m[topic] = seen
+	}
+	return slices.DeleteFunc(partitions, func(p P) bool { return seen.excessive(index(p)) })
+}
+
+// limitRepetitions removes the excessive repetitions from a request whose work depends on the
+// size of the resources. Metadata, DescribeConfigs and the fetches have Kafka's own rules for duplicates.
 func limitRepetitions(req kmsg.Request) {
 	switch req := req.(type) {
 	case *kmsg.DescribeGroupsRequest:
@@ -62,6 +71,21 @@ func limitRepetitions(req kmsg.Request) {
 		for i, t := range req.Topics {
 			req.Topics[i].Partitions = seen.limit(mention{topic: t.Topic}, t.Partitions)
 		}
+	case *kmsg.ListOffsetsRequest:
+		seen := mentions{}
+		for i, t := range req.Topics {
+			req.Topics[i].Partitions = limitPartitions(seen, mention{topic: t.Topic}, t.Partitions,
+				func(p kmsg.ListOffsetsRequestTopicPartition) int32 { return p.Partition })
+		}
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		seen := mentions{}
+		for i, t := range req.Topics {
+			req.Topics[i].Partitions = limitPartitions(seen, mention{topic: t.Topic}, t.Partitions,
+				func(p kmsg.AlterShareGroupOffsetsRequestTopicPartition) int32 { return p.Partition })
+		}
+	case *kmsg.DeleteShareGroupOffsetsRequest:
+		seen := repetitions[string]{}
+		req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.DeleteShareGroupOffsetsRequestTopic) bool { return seen.excessive(t.Topic) })
 	case *kmsg.OffsetFetchRequest:
 		seen, whole := mentions{}, repetitions[string]{}
 		for i, t := range req.Topics {

@@ -2,17 +2,20 @@ package api
 
 import (
 	"reflect"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metrics"
+	"odradek/broker/wire"
 )
 
-// errorFields records where a message type has error codes.
+// errorFields records where a message type has error codes and messages.
 type errorFields struct {
-	code  int // the field index of ErrorCode, or -1 if there is none
-	lists []errorList
+	code    int // the field index of ErrorCode, or -1 if there is none
+	message int // the field index of ErrorMessage or StatusDetail, or -1
+	lists   []errorList
 }
 
 // errorList is a slice field whose elements contain error codes.
@@ -24,44 +27,51 @@ type errorList struct {
 // errorFieldsByType caches the *errorFields of each response type, keyed by reflect.Type.
 var errorFieldsByType sync.Map
 
-// countErrors counts the errors in a response.
-func countErrors(requests *metrics.Requests, resp kmsg.Response) {
-	if requests == nil {
-		return
-	}
+// finishErrors counts the errors in a response, unless requests is nil. It also shortens messages
+// that are too long for the protocol, because they quote the request.
+func finishErrors(requests *metrics.Requests, resp kmsg.Response) {
 	value := reflect.ValueOf(resp).Elem()
 	fields, known := errorFieldsByType.Load(value.Type())
 	if !known {
 		fields, _ = errorFieldsByType.LoadOrStore(value.Type(), errorFieldsOf(value.Type()))
 	}
-	fields.(*errorFields).count(value, requests, resp.Key())
+	fields.(*errorFields).finish(value, requests, resp.Key())
 }
 
 func errorFieldsOf(message reflect.Type) *errorFields {
-	fields := &errorFields{code: -1}
+	fields := &errorFields{code: -1, message: -1}
 	for i := range message.NumField() {
 		field := message.Field(i)
-		if field.Name == "ErrorCode" {
+		switch field.Name {
+		case "ErrorCode":
 			fields.code = i
+		case "ErrorMessage", "StatusDetail":
+			fields.message = i
 		}
 		if field.Type.Kind() != reflect.Slice || field.Type.Elem().Kind() != reflect.Struct {
 			continue
 		}
-		if within := errorFieldsOf(field.Type.Elem()); within.code >= 0 || within.lists != nil {
+		if within := errorFieldsOf(field.Type.Elem()); within.code >= 0 || within.message >= 0 || within.lists != nil {
 			fields.lists = append(fields.lists, errorList{i, within})
 		}
 	}
 	return fields
 }
 
-func (f *errorFields) count(message reflect.Value, requests *metrics.Requests, key int16) {
+func (f *errorFields) finish(message reflect.Value, requests *metrics.Requests, key int16) {
 	if f.code >= 0 {
 		requests.Failed(key, int16(message.Field(f.code).Int()))
+	}
+	if f.message >= 0 {
+		if text := reflect.Indirect(message.Field(f.message)); text.IsValid() && text.Len() > wire.StringBytesMax {
+			const ellipsis = "..."
+			text.SetString(strings.ToValidUTF8(text.String()[:wire.StringBytesMax-len(ellipsis)], "") + ellipsis)
+		}
 	}
 	for _, list := range f.lists {
 		items := message.Field(list.field)
 		for i := range items.Len() {
-			list.within.count(items.Index(i), requests, key)
+			list.within.finish(items.Index(i), requests, key)
 		}
 	}
 }

@@ -37,11 +37,11 @@ func (h *Handler) newShareRun(c call, group, member *string) *shareRun {
 
 // check returns the error that rejects the whole request, if any.
 func (r *shareRun) check() *kerr.Error {
-	switch {
+	switch err := r.h.checkGroupWrite(r.c, r.id.group); {
 	case r.img.FeatureLevel(metadata.ShareVersion) < 1:
 		return kerr.UnsupportedVersion
-	case !r.h.authorizeGroup(r.c, OpRead, r.id.group):
-		return kerr.GroupAuthorizationFailed
+	case err != nil:
+		return err
 	case r.id.member == "":
 		return kerr.InvalidRequest
 	}
@@ -115,10 +115,12 @@ func (r *shareRun) acknowledge(parts []sharePart, acks map[sharePart][]share.Ack
 		r.acked[part] = err
 		mu.Unlock()
 	}
+	seen := make(map[sharePart]bool, len(acks))
 	for _, part := range parts {
-		if len(acks[part]) == 0 {
+		if len(acks[part]) == 0 || seen[part] {
 			continue
 		}
+		seen[part] = true
 		r.order = append(r.order, part)
 		_, _, err := r.leaderReplica(part)
 		known := r.h.Shares.Known(r.key(part))

@@ -41,12 +41,12 @@ func (m *Machine) ConsumerHeartbeat(to coord.Caller, client Client, req *kmsg.Co
 // ConsumerHeartbeatSeeing is ConsumerHeartbeat for a client that may not describe all topics. A
 // regular expression matches only topics for which authorized returns true.
 func (m *Machine) ConsumerHeartbeatSeeing(to coord.Caller, client Client, authorized func(topic string) bool, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
-	e := m.consumerHeartbeat(to, client, authorized, req, now)
+	e := m.consumerHeartbeat(to, client, authorized, nil, req, now)
 	m.checkConsumerResult(req, &e)
 	return e
 }
 
-func (m *Machine) consumerHeartbeat(to coord.Caller, client Client, authorized func(topic string) bool, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
+func (m *Machine) consumerHeartbeat(to coord.Caller, client Client, authorized func(topic string) bool, scanned map[string]scanResult, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
 	if err := m.checkConsumerHeartbeat(req); err != nil {
 		return rejectConsumer(to, err)
 	}
@@ -65,7 +65,7 @@ func (m *Machine) consumerHeartbeat(to coord.Caller, client Client, authorized f
 		return rejectConsumer(to, err)
 	}
 	before := b.member
-	b.authorized = authorized
+	b.authorized, b.scanned = authorized, scanned
 	b.subscribe()
 	b.updateTarget()
 	b.reconcile()
@@ -139,7 +139,7 @@ func (m *Machine) checkConsumerHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest
 // member has been validated, so member errors take precedence.
 func checkExpression(req *kmsg.ConsumerGroupHeartbeatRequest) *requestError {
 	if r := req.SubscribedTopicRegex; r != nil && *r != "" {
-		if err := pattern.Check(*r); err != nil {
+		if _, err := pattern.Check(*r); err != nil {
 			return requestErrorf(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", *r, regexErrorText(err))
 		}
 	}
@@ -155,6 +155,7 @@ type beat struct {
 	req        *kmsg.ConsumerGroupHeartbeatRequest
 	client     Client
 	authorized func(topic string) bool // nil allows all topics
+	scanned    map[string]scanResult   // see RegexScan
 	now        time.Time
 	img        *metadata.Image
 	// classic is the member's classic protocol metadata, or nil if it uses the consumer protocol.

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"maps"
 	"regexp"
 	"regexp/syntax"
@@ -33,18 +34,20 @@ type regexCache struct {
 // matcher is a compiled expression with the topics that it matches, regardless of permissions.
 type matcher struct {
 	re    *regexp.Regexp // nil if the expression is invalid, in which case nothing matches
+	size  int            // the approximate number of instructions of re
 	names []string       // sorted
 }
 
-// newMatcher compiles an expression and finds all topics whose entire name matches it.
-func newMatcher(img *metadata.Image, expression string) *matcher {
-	re, err := pattern.CompileWhole(expression)
+// newMatcher compiles an expression and finds all topics whose entire name matches it. The result is
+// incomplete if ctx is done.
+func newMatcher(ctx context.Context, img *metadata.Image, expression string) *matcher {
+	re, size, err := pattern.CompileWhole(expression)
 	if err != nil {
 		return &matcher{}
 	}
-	m := &matcher{re: re}
+	m := &matcher{re: re, size: size}
 	for name := range img.TopicNames("") {
-		if re.MatchString(name) {
+		if ctx.Err() == nil && re.MatchString(name) {
 			m.names = append(m.names, name)
 		}
 	}
@@ -108,8 +111,13 @@ func (b *beat) resolve(expression string) {
 	if cache.matchers == nil {
 		cache.matchers = map[string]*matcher{}
 	}
-	if cache.matchers[expression] == nil {
-		cache.matchers[expression] = newMatcher(b.img, expression)
+	switch scanned := b.scanned[expression]; {
+	case cache.matchers[expression] != nil:
+	case scanned.matcher != nil:
+		scanned.update(b.img, &b.m.changes, scanned.version)
+		cache.matchers[expression] = scanned.matcher
+	default:
+		cache.matchers[expression] = newMatcher(context.Background(), b.img, expression)
 	}
 	topics := slices.Clone(cache.matchers[expression].names)
 	if b.authorized != nil {

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -38,7 +39,7 @@ func checkHash(t *rapid.T, m *Machine, topics counts[string], seen uint64, hash 
 
 func checkExpressions(t *rapid.T, m *Machine, c *consumerGroup) {
 	for expression, r := range c.regexes {
-		if want := newMatcher(m.cfg.Image(), expression).names; c.regexCache.topicsVersion == m.changes.version && !slices.Equal(r.topics, want) {
+		if want := newMatcher(context.Background(), m.cfg.Image(), expression).names; c.regexCache.topicsVersion == m.changes.version && !slices.Equal(r.topics, want) {
 			t.Fatalf("topics of %s: got %v, want %v", expression, r.topics, want)
 		}
 	}
@@ -71,7 +72,17 @@ func TestRegexFollowsTopicsAndPermissions(t *testing.T) {
 			},
 			"heartbeat": func(t *rapid.T) {
 				req := d.consumerRequest(params{"id": "m", "regex": expression})
-				d.perform(d.machine.ConsumerHeartbeatSeeing(caller{d.world, "m"}, Client{}, func(name string) bool { return !denied[name] }, req, d.now))
+				for scan := new(RegexScan); ; {
+					d.perform(scan.Heartbeat(d.machine, caller{d.world, "m"}, Client{}, func(name string) bool { return !denied[name] }, req, d.now))
+					if !scan.Pending() {
+						break
+					}
+					name := names.Draw(t, "topic that changes during the scan")
+					d.resize(name, 1-d.sizes[name])
+					if err := scan.Run(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+				}
 				want := slices.DeleteFunc(sortedKeys(d.sizes), func(name string) bool { return denied[name] || !re.MatchString(name) })
 				c := d.machine.consumerOf("g")
 				if got := c.regexes[expression].topics; !slices.Equal(got, want) {

@@ -62,7 +62,7 @@ func (b *beat) checkNotified() error {
 	if n.image == nil || b.member.regex == "" {
 		return nil
 	}
-	re, err := pattern.CompileWhole(b.member.regex)
+	re, _, err := pattern.CompileWhole(b.member.regex)
 	if err != nil {
 		return nil
 	}

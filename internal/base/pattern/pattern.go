@@ -43,18 +43,26 @@ func Compile(expression string, spend func(steps int) bool) (re *regexp.Regexp, 
 	return re, size, err
 }
 
-// Check returns the error that CompileWhole would return, without compiling the expression.
-func Check(expression string) error {
-	_, err := charge(expression, new(Budget(StepsMax)).Spend)
-	return err
+// expansionMax limits the instructions that counted repetitions may add to an expression in a
+// request. A group keeps its compiled expressions, so a few bytes must not occupy megabytes.
+const expansionMax = 10_000
+
+// Check returns the size and the error that CompileWhole would, without compiling the expression.
+func Check(expression string) (size int, err error) {
+	size, err = charge(expression, new(Budget(StepsMax)).Spend)
+	if size > 4*len(expression)+expansionMax {
+		return 0, ErrTooExpensive
+	}
+	return size, err
 }
 
 // CompileWhole compiles an expression that must match an entire text, within StepsMax.
-func CompileWhole(expression string) (*regexp.Regexp, error) {
-	if err := Check(expression); err != nil {
-		return nil, err
+func CompileWhole(expression string) (re *regexp.Regexp, size int, err error) {
+	if size, err = Check(expression); err != nil {
+		return nil, 0, err
 	}
-	return regexp.Compile("^(?:" + expression + ")$")
+	re, err = regexp.Compile("^(?:" + expression + ")$")
+	return re, size, err
 }
 
 // charge spends the costs of parsing and compiling an expression, and returns its size.

@@ -15,7 +15,7 @@ func TestOrdinaryExpressionsMatchWholeNames(t *testing.T) {
 	}
 	list := strings.Join(names, "|")
 	for _, expression := range []string{list, "(?i)" + list, `\d{4}-[a-z]{2}-[\w.-]{1,249}s`, `(?i)0042-\pL+-PAYMENT-events|x`} {
-		re, err := CompileWhole(expression)
+		re, _, err := CompileWhole(expression)
 		if err != nil || !re.MatchString(names[42]) || re.MatchString("+"+names[42]) || re.MatchString(names[42]+"+") {
 			t.Errorf("%.60s: got error %v or a wrong match, want it to match exactly %s", expression, err, names[42])
 		}
@@ -24,13 +24,14 @@ func TestOrdinaryExpressionsMatchWholeNames(t *testing.T) {
 
 func TestExpensiveExpressionsAreRejectedCheaply(t *testing.T) {
 	for name, expression := range map[string]string{
-		"repetition":      "(?:" + strings.Repeat("x", 3000) + "){1000}",
-		"Unicode classes": strings.Repeat(`\pL`, 10_000),
-		"folded ranges":   "(?i)" + strings.Repeat(`[b-\x{10000}]`, 2000),
+		"repetition":       "(?:" + strings.Repeat("x", 3000) + "){1000}",
+		"short repetition": "(?:" + strings.Repeat("x", 50) + "){1000}",
+		"Unicode classes":  strings.Repeat(`\pL`, 10_000),
+		"folded ranges":    "(?i)" + strings.Repeat(`[b-\x{10000}]`, 2000),
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, err := CompileWhole(expression)
+		_, _, err := CompileWhole(expression)
 		runtime.ReadMemStats(&after)
 		if allocated := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, ErrTooExpensive) || allocated > 1<<20 {
 			t.Errorf("%s: got error %v after allocating %d bytes, want ErrTooExpensive within 1 MiB", name, err, allocated)
