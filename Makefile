@@ -249,7 +249,7 @@ bench-compare: bin/odradek ## compare with another commit, in alternating runs: 
 	  TABLE=1 COMMAND="make bench-compare REF=$(REF)" $(if $(PUBLISH),PUBLISH=$(PUBLISH)) ROUNDS=$(or $(ROUNDS),5) ROWS="$(or $(ROWS),produce_100B_rf1 produce_1KB_rf1 latency_1KB_rf1)" bench/turns this=bin/odradek $(REF)=$$dir/odradek
 
 counts: bin/go.work ## check that operations cost the same at two cluster sizes, counting executed code too: RUN=pattern of tests
-	$(GO_TEST) -count=1 -v -covermode=atomic -coverpkg=odradek/broker/... -run '$(or $(RUN),^TestGrowth)' ./bench/counts | sed 's/coverage: .*//'
+	$(GO_TEST) -count=1 -v -covermode=atomic -coverpkg=odradek/broker/... -run '$(or $(RUN),^TestGrowth)' ./bench/counts -exhaustive | sed 's/coverage: .*//'
 
 # Each of these variables sets the bench/growth flag of the same name in lower case.
 GROWTH_SETTINGS = $(foreach v,ROWS SIDES SIZES SHRINK TIMEOUT PARTITIONS CLIENTS GIB RECORDS ROUNDS,$(if $($(v)),$(v)))

@@ -10,4 +10,6 @@
 // The tests named TestGrowth* run one operation at two sizes of a cluster and fail if its cost
 // grows with the size. growth_test.go explains how to add one. `make counts` also compares the
 // number of executed code blocks, which catches scans that allocate nothing.
+//
+// requests_test.go checks that no request of a tenant costs more than a multiple of its size.
 package counts
