@@ -41,7 +41,7 @@ const segmentBytesMin = 1 << 20
 // member depends on that cluster's settings.
 func (p Plan) OnForeign(f Foreign) Plan {
 	p.Schedule, p.Reassignments, p.ReplicaMoves, p.Operations, p.Rights, p.VoterChanges, p.Mirrors, p.App = nil, nil, nil, nil, nil, nil, nil, nil
-	p.Migration, p.Restore, p.Extremes, p.Conformance = nil, nil, nil, 0
+	p.Migration, p.Restore, p.Tenant, p.Extremes, p.Conformance = nil, nil, nil, nil, 0
 	rename := func(name *string) { *name = f.Prefix + *name }
 	renameAll := func(names *[]string) {
 		*names = slices.Clone(*names)

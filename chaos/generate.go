@@ -53,10 +53,12 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 	default:
 		p = DrawUnfocused(seed, total)
 		generateMixedDisaster(&p)
+		generateTenant(&p)
 		generateExtremes(&p)
 		generateMisconfigurations(&p)
 		return p
 	}
+	generateTenant(&p)
 	generateExtremes(&p)
 	return p
 }

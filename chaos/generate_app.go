@@ -45,7 +45,7 @@ func WithAppOf(p Plan, app App) Plan {
 	p.Reassignments, p.ReplicaMoves, p.Rights, p.Operations, p.VoterChanges, p.Mirrors = nil, nil, nil, nil, nil, nil
 	p.Side, p.Migration, p.Succession = SideClients{}, nil, false
 	p.Extremes = slices.DeleteFunc(slices.Clone(p.Extremes), func(e Extreme) bool { return e.Topic+e.Group != "" })
-	p.Conformance, p.ValidRequests = 0, false
+	p.Tenant, p.Conformance, p.ValidRequests = nil, 0, false
 	app.AddImpliedTopics()
 	p.Schedule = retargetLeaders(&p, app.Topics)
 	p.Cluster = p.Cluster.ForApp()

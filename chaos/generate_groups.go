@@ -193,9 +193,7 @@ func addShares(r *rand.Rand, p *Plan) {
 	p.Cluster.configureInternalTopics()
 	config, first := p.Cluster.Config, p.Cluster.Topics[0]
 	config["offsets.topic.replication.factor"] = strconv.Itoa(first.ReplicationFactor)
-	config["share.coordinator.state.topic.num.partitions"] = strconv.Itoa(between(r, 1, 2))
-	config["share.coordinator.state.topic.replication.factor"] = strconv.Itoa(first.ReplicationFactor)
-	config["share.coordinator.state.topic.segment.bytes"] = strconv.Itoa(1 << between(r, 12, 15))
+	p.configureShareTopic(r)
 	lock, session := between(r, 1000, 4000), between(r, 1500, 6000)
 	config["group.share.min.record.lock.duration.ms"] = "1000"
 	config["group.share.record.lock.duration.ms"] = strconv.Itoa(lock)
@@ -208,4 +206,11 @@ func addShares(r *rand.Rand, p *Plan) {
 	if config["offsets.topic.num.partitions"] == "" {
 		config["offsets.topic.num.partitions"] = strconv.Itoa(between(r, 1, 2))
 	}
+}
+
+func (p *Plan) configureShareTopic(r *rand.Rand) {
+	config, first := p.Cluster.Config, p.Cluster.Topics[0]
+	config["share.coordinator.state.topic.num.partitions"] = strconv.Itoa(between(r, 1, 2))
+	config["share.coordinator.state.topic.replication.factor"] = strconv.Itoa(first.ReplicationFactor)
+	config["share.coordinator.state.topic.segment.bytes"] = strconv.Itoa(1 << between(r, 12, 15))
 }

@@ -72,3 +72,26 @@ func addACLChanges(r *rand.Rand, p *Plan) {
 		change(at, r.IntN(len(choices)))
 	}
 }
+
+// tenantSeeds is the fraction of the plans with ACL changes that get a second tenant.
+const tenantSeeds = 0.5
+
+// generateTenant adds a Tenant, and the clients whose offsets and transactions it must not affect.
+func generateTenant(p *Plan) {
+	r := Stream(p.Seed, "tenant")
+	if len(p.Rights) == 0 || r.Float64() >= tenantSeeds {
+		return
+	}
+	candidate := p.clone()
+	if len(p.Side.Keepers) == 0 {
+		addKeeper(r, &candidate)
+	}
+	if len(p.Side.Transactors) == 0 {
+		addTransactors(r, &candidate)
+	}
+	if len(p.Shares) == 0 {
+		candidate.configureShareTopic(r)
+	}
+	candidate.Tenant = &Tenant{Pause: millis(between(r, 10, 60)), OtherGroup: candidate.Side.Keepers[0].Group, OtherTransactionalID: "transactor-1"}
+	p.adopt(candidate)
+}

@@ -33,6 +33,7 @@ type Plan struct {
 	Operations []NodeOperation `json:"operations,omitempty"`
 	// Rights are ACL changes that run alongside the faults.
 	Rights []RightsChange `json:"rights,omitempty"`
+	Tenant *Tenant        `json:"tenant,omitempty"`
 	// VoterChanges are changes of the metadata quorum that run alongside the faults.
 	VoterChanges []VoterChange   `json:"voter_changes,omitempty"`
 	Mirrors      []Mirror        `json:"mirrors,omitempty"`
@@ -166,7 +167,7 @@ func (p *Plan) Validate() error {
 	if err := p.Schedule.check(&cluster, p.Phases); err != nil {
 		return err
 	}
-	return cmp.Or(p.checkOperatorFaults(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.checkConformance(), p.Branch.check())
+	return cmp.Or(p.checkOperatorFaults(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.Branch.check())
 }
 
 // checkEach validates each client in a list. name is the list's JSON name.

@@ -31,7 +31,8 @@ func (t tasks) guard(settings map[string]string, number int) {
 	settings["listeners"] += fmt.Sprintf(",GUESTS://%s:%d", t.layout.Address(number), guestPort)
 	settings["listener.name.guests.sasl.enabled.mechanisms"] = "PLAIN"
 	settings["listener.name.guests.plain.sasl.jaas.config"] = fmt.Sprintf(
-		"org.apache.kafka.common.security.plain.PlainLoginModule required user_%[1]s=%[1]q user_%[2]s=%[2]q;", workload.RightsRoot, workload.RightsGuest)
+		"org.apache.kafka.common.security.plain.PlainLoginModule required user_%[1]s=%[1]q user_%[2]s=%[2]q user_%[3]s=%[3]q;",
+		workload.RightsRoot, workload.RightsGuest, workload.TenantUser)
 	settings["listener.name.guests.plain.connections.max.reauth.ms"] = fmt.Sprint(reauthenticationMs)
 	settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	settings["super.users"] = "User:ANONYMOUS;User:" + nodeUser + ";User:" + workload.User + ";User:" + workload.RightsRoot
@@ -56,6 +57,17 @@ func (t tasks) guardControllers(settings map[string]string) {
 func (t tasks) aclClient() guest.Task {
 	task := t.client(guest.RoleGuard, guardName, t.plan.Phases.HealEnd())
 	task.Rights = t.plan.Rights
+	return t.onGuestListener(task)
+}
+
+// tenant returns the task of the plan's second tenant.
+func (t tasks) tenant() guest.Task {
+	task := t.client(guest.RoleTenant, "tenant", t.plan.Phases.FaultsEnd())
+	task.Tenant = t.plan.Tenant
+	return t.onGuestListener(task)
+}
+
+func (t tasks) onGuestListener(task guest.Task) guest.Task {
 	for i := range task.Seeds {
 		task.Seeds[i] = fmt.Sprintf("%s:%d", t.layout.Address(i+1), guestPort)
 	}

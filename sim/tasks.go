@@ -152,6 +152,9 @@ func (t tasks) clients() (all []guest.Task) {
 	if len(t.plan.Rights) > 0 {
 		all = append(all, t.aclClient())
 	}
+	if t.plan.Tenant != nil {
+		all = append(all, t.tenant())
+	}
 	if t.plan.Migration != nil {
 		all = append(all, t.migrator())
 	}

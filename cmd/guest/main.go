@@ -114,6 +114,9 @@ func run(task guest.Task, world env.Env) error {
 	case guest.RoleGuard:
 		process.Options = nil // It authenticates as its own users.
 		return workload.Guard(ctx, process, task.Rights, task.Cluster.Topics[0].Name, start, os.Stdout)
+	case guest.RoleTenant:
+		process.Options = nil
+		return workload.Tenant(ctx, process, *task.Tenant, task.Cluster, task.Seed)
 	case guest.RoleSuccession:
 		return markTimeout(ctx, workload.Succeed(ctx, process, task.Cluster, task.Groups, task.Shares))
 	case guest.RoleFinalRead:

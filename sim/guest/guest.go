@@ -27,6 +27,7 @@ const (
 	RoleOperator   = "operator"   // reassigns partitions and exits
 	RoleNodes      = "nodes"      // drains, replaces and removes nodes, and exits
 	RoleGuard      = "guard"      // changes ACLs and tests what they allow
+	RoleTenant     = "tenant"     // sends extreme requests as another user
 	RoleMirror     = "mirror"     // copies a topic to a mirror until its deadline
 	RoleMigrator   = "migrator"   // mirrors and switches topics between two clusters, and exits
 	RoleElector    = "elector"    // adds and removes voters of the metadata quorum, and exits
@@ -91,6 +92,7 @@ type Task struct {
 	ReplicaMoves []chaos.ReplicaMove   `json:"replica_moves,omitempty"`
 	Operations   []chaos.NodeOperation `json:"operations,omitempty"` // for RoleNodes
 	Rights       []chaos.RightsChange  `json:"rights,omitempty"`     // for RoleGuard
+	Tenant       *chaos.Tenant         `json:"tenant,omitempty"`     // for RoleTenant
 	Voters       []chaos.VoterChange   `json:"voters,omitempty"`     // for RoleElector
 	Mirror       *chaos.Mirror         `json:"mirror,omitempty"`
 	Deleter      *chaos.Deleter        `json:"deleter,omitempty"`

@@ -22,6 +22,7 @@ var reductions = []reduction{
 	dropEntries(func(p *chaos.Plan) *[]chaos.Reassignment { return &p.Reassignments }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.ReplicaMove { return &p.ReplicaMoves }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.NodeOperation { return &p.Operations }),
+	withoutTenant,
 	dropEntries(func(p *chaos.Plan) *[]chaos.RightsChange { return &p.Rights }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.VoterChange { return &p.VoterChanges }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.Mirror { return &p.Mirrors }),
@@ -194,6 +195,14 @@ func withoutSuccession(plan chaos.Plan) []chaos.Plan {
 		return nil
 	}
 	plan.Succession = false
+	return []chaos.Plan{plan}
+}
+
+func withoutTenant(plan chaos.Plan) []chaos.Plan {
+	if plan.Tenant == nil {
+		return nil
+	}
+	plan.Tenant = nil
 	return []chaos.Plan{plan}
 }
 
