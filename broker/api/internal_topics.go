@@ -83,6 +83,14 @@ func (h *Handler) newTopic(name string, img *metadata.Image) kmsg.CreateTopicsRe
 		topic.NumPartitions, replicas = 1, h.node.Metrics.SchemaReplicationFactor
 		configs = [][2]string{{"cleanup.policy", "compact"}}
 	default:
+		// As in Kafka, the controller's defaults apply only where this broker's file has no value.
+		static := h.layers(img).Static
+		if _, set := static["num.partitions"]; set {
+			topic.NumPartitions = h.node.NumPartitions
+		}
+		if _, set := static["default.replication.factor"]; set {
+			topic.ReplicationFactor = h.node.ReplicationFactor
+		}
 		return topic
 	}
 	topic.ReplicationFactor = int16(min(int(replicas), max(h.expectedNodes(img), 1)))

@@ -38,3 +38,17 @@ func TestInternalTopicReplicationFitsCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestAutoCreatedTopicsUseExplicitBrokerDefaults(t *testing.T) {
+	for setting, want := range map[string][2]int32{
+		"num.partitions=5":             {5, -1},
+		"num.partitions=1":             {1, -1},
+		"default.replication.factor=2": {-1, 2},
+	} {
+		h := newFixture(t, setting)
+		topic := h.newTopic("new", h.controller.image)
+		if got := [2]int32{topic.NumPartitions, int32(topic.ReplicationFactor)}; got != want {
+			t.Errorf("%s: requested %v partitions and replicas, want %v", setting, got, want)
+		}
+	}
+}

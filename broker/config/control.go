@@ -45,8 +45,8 @@ var controlKeys = table(func(c *Control) []Key {
 		{Name: "internal.metadata.snapshot.entries", Field: &c.MetadataSnapshotEntries, Type: Int, Default: "0", Rule: atLeast(0), Importance: Low, Agreement: Own, Internal: true,
 			Doc: "Number of metadata log entries between snapshots; 0 lets the controller decide."},
 		{Name: "num.partitions", Field: &c.NumPartitions, Type: Int, Default: "1", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,
-			Doc: "Default number of partitions for a new topic."},
+			Doc: "Default number of partitions for a new topic. The active controller's value applies, unless a broker that sets the key creates the topic automatically."},
 		{Name: "default.replication.factor", Field: &c.ReplicationFactor, Type: Int, Default: "1", Importance: Medium, Agreement: OfLeader,
-			Doc: "Default replication factor for a new topic."},
+			Doc: "Default replication factor for a new topic. The active controller's value applies, unless a broker that sets the key creates the topic automatically."},
 	}
 })
