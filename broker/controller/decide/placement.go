@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -14,8 +15,8 @@ import (
 
 // place chooses the replicas of new partitions, with the guarantees of Kafka's
 // StripedReplicaPlacer. Preferred leaders are assigned round-robin over the active nodes,
-// alternating between racks. A partition's other replicas cover as many racks as possible, and are
-// otherwise assigned round-robin too.
+// alternating between racks. A partition's other replicas are assigned round-robin too, or by
+// placeAcrossRacks if there are several racks.
 //
 // A fenced node gets a replica only if there are too few active nodes, and is never the preferred
 // leader. Cordoned nodes get no replicas.
@@ -28,21 +29,51 @@ func place(image *metadata.Image, count int, replicationFactor int, random *rand
 		return nil, failf(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication factor of %d cannot be reached because only %d broker(s) are registered or some brokers have all their log directories cordoned.",
 			replicationFactor, replicationFactor, placeable)
 	}
-	assignments := make([][]int32, count)
 	start := random.IntN(len(active))
+	if len(groupByRack(active)) > 1 {
+		return placeAcrossRacks(rotated(active, start), fenced, count, replicationFactor), nil
+	}
+	assignments := make([][]int32, count)
 	for i := range assignments {
 		round := (start + i) / len(active)
 		leader := (start + i) % len(active)
 		// Rotate the followers on each pass over the nodes. A leader's partitions then have
 		// different followers, so its load spreads over all nodes if it fails.
-		followers := slices.Concat(active[leader+1:], active[:leader])
-		if len(followers) > 0 {
-			shift := round % len(followers)
-			followers = slices.Concat(followers[shift:], followers[:shift])
-		}
+		followers := rotated(rotated(active, leader)[1:], round)
 		assignments[i] = spread(active[leader], followers, fenced, replicationFactor)
 	}
 	return assignments, nil
+}
+
+// placeAcrossRacks assigns leaders in the order of active. The racks then take turns to supply a
+// partition's followers. The order of the racks, and of their nodes, rotates between passes over the
+// leaders, so that a leader's partitions fail over to different nodes.
+//
+// A complete pass over racks of equal size is even by symmetry. In any other pass, each rack
+// supplies the node that has the fewest replicas of the new partitions.
+func placeAcrossRacks(active, fenced []*metadata.Broker, count, replicationFactor int) [][]int32 {
+	load := map[int32]int{}
+	for i := range count {
+		load[active[i%len(active)].ID]++
+	}
+	assignments := make([][]int32, count)
+	for i := range assignments {
+		racks, round := groupByRack(rotated(active, i)), i/len(active)
+		leader := racks[0][0]
+		symmetric := round < count/len(active) && !slices.ContainsFunc(racks, func(nodes []*metadata.Broker) bool { return len(nodes) != len(racks[0]) })
+		racks = append(rotated(racks[1:], round), racks[0][1:]) // the leader's rack has had its turn
+		for j := range racks {
+			racks[j] = rotated(racks[j], round/(len(racks)-1))
+			if !symmetric {
+				slices.SortStableFunc(racks[j], func(a, b *metadata.Broker) int { return load[a.ID] - load[b.ID] })
+			}
+		}
+		assignments[i] = spread(leader, interleave(racks), fenced, replicationFactor)
+		for _, id := range assignments[i][1:] {
+			load[id]++
+		}
+	}
+	return assignments
 }
 
 // spread picks the n replicas of a partition whose preferred leader is first. It prefers active
@@ -76,24 +107,49 @@ func extend(replicas []int32, racks map[string]bool, n int, pools ...[]*metadata
 // byRack lists either the active or the inactive nodes that accept new replicas, interleaved by
 // rack.
 func byRack(image *metadata.Image, active bool) []*metadata.Broker {
-	racks := map[string][]*metadata.Broker{}
-	left := 0
+	var nodes []*metadata.Broker
 	for _, id := range slices.Sorted(maps.Keys(image.Brokers)) {
 		if broker := image.Brokers[id]; broker.Serves() && !broker.Cordoned && image.Active(id) == active {
-			racks[broker.Rack] = append(racks[broker.Rack], broker)
-			left++
+			nodes = append(nodes, broker)
 		}
 	}
-	var list []*metadata.Broker
-	for names := slices.Sorted(maps.Keys(racks)); len(list) < left; {
-		for _, name := range names {
-			if nodes := racks[name]; len(nodes) > 0 {
-				list = append(list, nodes[0])
-				racks[name] = nodes[1:]
+	slices.SortStableFunc(nodes, func(a, b *metadata.Broker) int { return strings.Compare(a.Rack, b.Rack) })
+	return interleave(groupByRack(nodes))
+}
+
+// groupByRack returns the nodes of each rack. Racks and nodes keep the order in which they appear.
+func groupByRack(nodes []*metadata.Broker) (racks [][]*metadata.Broker) {
+	index := map[string]int{}
+	for _, node := range nodes {
+		if i, known := index[node.Rack]; known {
+			racks[i] = append(racks[i], node)
+		} else {
+			index[node.Rack] = len(racks)
+			racks = append(racks, []*metadata.Broker{node})
+		}
+	}
+	return racks
+}
+
+// interleave lists the first node of each rack, then the second of each, and so on.
+func interleave(racks [][]*metadata.Broker) (list []*metadata.Broker) {
+	for turn := 0; ; turn++ {
+		before := len(list)
+		for _, nodes := range racks {
+			if turn < len(nodes) {
+				list = append(list, nodes[turn])
 			}
 		}
+		if len(list) == before {
+			return list
+		}
 	}
-	return list
+}
+
+// rotated returns a copy of list that starts at index n, modulo its length, and wraps around.
+func rotated[T any](list []T, n int) []T {
+	n %= max(len(list), 1)
+	return slices.Concat(list[n:], list[:n])
 }
 
 func joinHostPort(host string, port int32) string {
