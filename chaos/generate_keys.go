@@ -91,6 +91,8 @@ var excludedKeys = []patterns{
 	"internal.segment.bytes auto.replica.rebalance.enable replica.rebalance.delay.ms offsets.retention.check.interval.ms",
 	// generate_tiering.go chooses these.
 	"remote.* local.retention.*",
+	// Restarts and clock steps already make brokers check for expired producers.
+	"producer.id.expiration.check.interval.ms",
 	// The share group's members set this.
 	"share.isolation.level",
 	// Even the minimum, one minute, is as long as a run.

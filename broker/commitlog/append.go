@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -282,8 +283,20 @@ func (l *Log) info(set appendSet) AppendInfo {
 	return AppendInfo{FirstOffset: set.first, LastOffset: set.last, LogAppendTime: set.appendTime, LogStartOffset: l.startOffset}
 }
 
+// ExpireProducers removes the expired producers if a check is due. Appends do this themselves, so it
+// is needed only for an idle log, and does not wait for a write in progress.
+func (l *Log) ExpireProducers() {
+	if !l.writer.TryLock() {
+		return
+	}
+	defer l.writer.Unlock()
+	if l.usable() == nil {
+		l.expireProducers(time.Now().UnixMilli(), l.config.Load())
+	}
+}
+
 func (l *Log) expireProducers(nowMs int64, cfg *Config) {
-	if nowMs-l.producers.purgedMs < producerPurgeMs {
+	if nowMs-l.producers.purgedMs < cmp.Or(cfg.ProducerIDCheckMs, producerPurgeMs) {
 		return
 	}
 	l.mu.Lock()

@@ -23,6 +23,7 @@ type Config struct {
 	MessageTimestampBeforeMaxMs int64
 	MessageTimestampAfterMaxMs  int64
 	ProducerIDExpirationMs      int64
+	ProducerIDCheckMs           int64              // between checks for expired producers; 0 means the default
 	FileDeleteDelayMs           int64              // for the files of segments that retention deletes
 	VerifyTransactions          bool               // see Guard
 	TrustProducers              bool               // trust batch headers where possible
@@ -41,7 +42,8 @@ func ConfigOf(c config.Topic) Config {
 		IndexBytesMax: int64(c.IndexBytesMax), IndexIntervalBytes: int64(c.IndexIntervalBytes), MaxMessageBytes: int64(c.MessageBytesMax),
 		FlushMessages: c.FlushMessages, FlushMs: c.FlushMs,
 		MessageTimestampBeforeMaxMs: c.TimestampBeforeMaxMs, MessageTimestampAfterMaxMs: c.TimestampAfterMaxMs,
-		ProducerIDExpirationMs: c.ProducerIDExpirationMs, FileDeleteDelayMs: c.FileDeleteDelayMs, VerifyTransactions: c.VerifyTransactions,
+		ProducerIDExpirationMs: c.ProducerIDExpirationMs, ProducerIDCheckMs: c.ProducerIDCheckMs,
+		FileDeleteDelayMs: c.FileDeleteDelayMs, VerifyTransactions: c.VerifyTransactions,
 		TrustProducers: !c.ValidateRecords, Compacted: c.Compact, Convert: c.Compression != "producer", Compression: compressionOf(c),
 	}
 	if c.LogAppendTime {

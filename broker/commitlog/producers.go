@@ -13,7 +13,7 @@ import (
 // many as a producer may have in flight (Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN).
 const batchesKept = 5
 
-// producerPurgeMs is the interval between checks for expired producers (Kafka's
+// producerPurgeMs is the default interval between checks for expired producers (Kafka's
 // producer.id.expiration.check.interval.ms).
 const producerPurgeMs = 600_000
 

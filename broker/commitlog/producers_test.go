@@ -133,6 +133,21 @@ func TestProducersExpire(t *testing.T) {
 	})
 }
 
+func TestIdleLogExpiresProducersAtCheckInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newLog(t, func(c *Config) { c.ProducerIDExpirationMs, c.ProducerIDCheckMs = 1000, 5000 })
+		_, err := l.AppendLeader(batchOf(t, 1, idempotent(1, 0, 0)), 0)
+		must(t, err)
+		for step, want := range []int{1, 0} {
+			time.Sleep(3 * time.Second)
+			l.ExpireProducers()
+			if got := len(l.Producers()); got != want {
+				t.Errorf("%d producers after %d s, want %d", got, 3*(step+1), want)
+			}
+		}
+	})
+}
+
 func TestTransactionsBoundTheStableOffset(t *testing.T) {
 	l, disk := newLog(t, nil)
 	transactional := func(id int64, seq int32) record.Batch {

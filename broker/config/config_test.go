@@ -246,7 +246,7 @@ func TestTopicResolvesThroughLayers(t *testing.T) {
 	want := Topic{
 		SegmentBytes: 2000000, SegmentMs: 2 * hourMs, IndexBytesMax: 10485760, IndexIntervalBytes: 100, MessageBytesMax: 3000,
 		FlushMessages: 1, FlushMs: 77, TimestampBeforeMaxMs: NeverMs, TimestampAfterMaxMs: 3600000,
-		FileDeleteDelayMs: 60_000, ProducerIDExpirationMs: 86400000, VerifyTransactions: true,
+		FileDeleteDelayMs: 60_000, ProducerIDExpirationMs: 86400000, ProducerIDCheckMs: 600_000, VerifyTransactions: true,
 		Compression: "producer", LogAppendTime: true, MinInsyncReplicas: 1, Delete: true, RetentionMs: 3 * minuteMs, RetentionBytes: -1,
 		DeleteRetentionMs: 24 * hourMs, CompactionLagMsMax: NeverMs, DirtyRatioMin: 0.5, ValidateRecords: true,
 		LocalRetentionMs: FollowRetention, LocalRetentionBytes: FollowRetention}

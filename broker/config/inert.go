@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// inertNames lists the broker keys of Kafka 4.3 that are not in any table. They have no effect, and
+// inertNames lists the broker keys of Kafka 4.4 that are not in any table. They have no effect, and
 // their values are not validated. Remove a name from the file when it is added to a table.
 //
 //go:embed inert.txt

@@ -69,6 +69,7 @@ func TestPluginsThatAffectNoListenerAreIgnored(t *testing.T) {
 // A class that a later version of Kafka adds must be reviewed before it is ignored.
 func TestIgnoredClassesDoNotDecideAccess(t *testing.T) {
 	reviewed := []string{
+		"group.share.dlq.manager.class.name", "group.streams.topology.description.plugin.class",
 		"group.share.persister.class.name", "remote.log.metadata.manager.class.name", "remote.log.metadata.manager.class.path",
 		"remote.log.storage.manager.class.name", "remote.log.storage.manager.class.path", "sasl.oauthbearer.jwt.retriever.class",
 	}

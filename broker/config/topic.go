@@ -20,6 +20,7 @@ type Topic struct {
 	TimestampBeforeMaxMs   int64
 	TimestampAfterMaxMs    int64
 	ProducerIDExpirationMs int64
+	ProducerIDCheckMs      int64 // between checks for expired producers
 	FileDeleteDelayMs      int64 // for the files of segments that retention deletes
 	VerifyTransactions     bool
 	Compression            string // a codec, "uncompressed" or "producer"

@@ -6,6 +6,8 @@ var topicDefaultKeys = table(func(t *Topic) []Key {
 		// These apply to all topics.
 		{Name: "producer.id.expiration.ms", Field: &t.ProducerIDExpirationMs, Type: Int, Default: "86400000", Rule: atLeast(1), Importance: Low, Agreement: OfLeader, Dynamic: true,
 			Doc: "How long the sequence numbers of an inactive producer are kept."},
+		{Name: "producer.id.expiration.check.interval.ms", Field: &t.ProducerIDCheckMs, Type: Int, Default: "600000", Rule: atLeast(1), Importance: Low, Agreement: OfLeader, WhenSet: true,
+			Doc: "Minimum time between two checks of a partition for expired producers."},
 		{Name: "transaction.partition.verification.enable", Field: &t.VerifyTransactions, Type: Boolean, Default: "true", Importance: Low, Agreement: OfLeader, Dynamic: true,
 			Doc: "Before a transaction's first batch is written to a partition, verifies with the coordinator that the partition is part of the transaction."},
 		{Name: "log.record.validation.enable", Field: &t.ValidateRecords, Type: Boolean, Default: "true", Importance: Low, Agreement: OfLeader, Dynamic: true, WhenSet: true,

@@ -38,5 +38,6 @@ func (p *Partition) Producers() ([]commitlog.ProducerInfo, error) {
 	if err != nil {
 		return nil, err
 	}
+	log.ExpireProducers()
 	return log.Producers(), nil
 }
