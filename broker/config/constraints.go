@@ -44,7 +44,7 @@ func (l Layers) CheckBroker() error {
 var threadKeys = []string{"background.threads", "num.io.threads", "num.network.threads", "num.replica.fetchers"}
 
 // CheckChange validates a change of the broker settings, with Kafka's error texts: a thread count
-// may at most be doubled or halved.
+// may at most be doubled or halved. See also checkCleanerChange.
 func (l Layers) CheckChange(before Layers) error {
 	for _, name := range threadKeys {
 		next, previous, why := l.brokerValue(brokerIndex[name]).(int64), before.brokerValue(brokerIndex[name]).(int64), ""
@@ -57,6 +57,16 @@ func (l Layers) CheckChange(before Layers) error {
 		if why != "" {
 			return invalidDynamic(name, fmt.Sprintf("Dynamic thread count update validation failed for %s=%d, %s", name, next, why))
 		}
+	}
+	return checkCleanerChange(before.Cleaner(), l.Cleaner())
+}
+
+// checkCleanerChange rejects a change that reduces a cleaner thread's share of the dedupe buffer to
+// 1 MiB or less. Unlike Kafka, it tolerates a share that is already that small.
+func checkCleanerChange(before, next Cleaner) error {
+	share := func(c Cleaner) int64 { return c.DedupeBytes / int64(max(c.Threads, 1)) }
+	if share(next) <= 1<<20 && share(next) < share(before) {
+		return invalid("log.cleaner.dedupe.buffer.size", "%d with log.cleaner.threads=%d; must be more than 1 MiB per thread", next.DedupeBytes, next.Threads)
 	}
 	return nil
 }

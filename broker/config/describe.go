@@ -56,7 +56,7 @@ func (l Layers) describe(scope Scope, source Source, own map[string]string) []En
 	return entries
 }
 
-// DescribeBroker describes all keys of this broker, sorted by name.
+// DescribeBroker describes all keys of this broker, sorted by name, with the custom keys last.
 func (l Layers) DescribeBroker() []Entry {
 	keys := append(Keys(ScopeBroker), l.setForListeners()...)
 	entries := make([]Entry, 0, len(keys))
@@ -71,10 +71,11 @@ func (l Layers) DescribeBroker() []Entry {
 		}
 		entries = append(entries, entry.withSource())
 	}
-	return entries
+	return append(entries, l.describeCustom()...)
 }
 
-// DescribeCluster describes the keys that are set for all brokers, sorted by name.
+// DescribeCluster describes the keys that are set for all brokers, sorted by name, with the custom
+// keys last.
 func (l Layers) DescribeCluster() []Entry {
 	var entries []Entry
 	for _, k := range Keys(ScopeBroker) {
@@ -90,7 +91,7 @@ func (l Layers) DescribeCluster() []Entry {
 		entry.Synonyms = []Synonym{{Name: k.Name, Value: entry.Value, Null: entry.Null, Source: SourceCluster}}
 		entries = append(entries, entry.withSource())
 	}
-	return entries
+	return append(entries, Layers{Cluster: l.Cluster}.describeCustom()...)
 }
 
 func newEntry(k *Key, value any) Entry {

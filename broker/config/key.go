@@ -207,5 +207,5 @@ func IsStatic(name string) bool {
 // should warn the operator.
 func HasNoEffect(scope Scope, name string) bool {
 	k := Lookup(scope, name)
-	return k != nil && k.Inert
+	return k != nil && k.Inert || scope == ScopeBroker && IsCustom(name)
 }

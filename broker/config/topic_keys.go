@@ -138,7 +138,7 @@ var topicKeys = table(func(t *Topic) []Key {
 		{Name: "segment.bytes", Field: &t.SegmentBytes, Type: Int, Default: "1073741824", Rule: atLeast(1 << 20), Importance: Medium, Dynamic: true,
 			Fallbacks: from("log.segment.bytes"),
 			Doc:       "Size at which a segment is closed and the next one started."},
-		{Name: "internal.segment.bytes", Field: &t.SegmentBytes, Type: Int, Null: true, Rule: atLeast(1), Importance: Low, Dynamic: true, Internal: true,
+		{Name: "internal.segment.bytes", Field: &t.SegmentBytes, Type: Int, Null: true, Rule: atLeast(1), Importance: Low, Dynamic: true, WhenSet: true,
 			Doc: "Replaces segment.bytes, without its lower limit, so that short simulations roll many segments."},
 		{Name: "segment.index.bytes", Field: &t.IndexBytesMax, Type: Int, Default: "10485760", Rule: atLeast(4), Importance: Medium, Dynamic: true,
 			Fallbacks: from("log.index.size.max.bytes"),

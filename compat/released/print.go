@@ -63,7 +63,8 @@ func (p *printer) topics(ctx context.Context) error {
 	configs, err := p.adm.DescribeTopicConfigs(ctx, topics.Names()...)
 	for _, c := range configs {
 		for _, e := range c.Configs {
-			if e.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			// Earlier releases store internal.segment.bytes, but do not describe it.
+			if e.Source == kmsg.ConfigSourceDynamicTopicConfig && e.Key != "internal.segment.bytes" {
 				p.line("config", []string{c.Name, e.Key, e.MaybeValue()})
 			}
 		}

@@ -52,6 +52,8 @@ func omissionReason(key, value string, replicas int) string {
 		return "it refers to nodes of the source"
 	case strings.HasPrefix(key, "remote.") || strings.HasPrefix(key, "local.retention."):
 		return "it configures tiered storage"
+	case key == "internal.segment.bytes":
+		return "it is meant for tests"
 	case key == "min.insync.replicas":
 		if n, err := strconv.Atoi(value); err == nil && n > replicas {
 			return "the mirror has fewer replicas"

@@ -163,6 +163,9 @@ func checkConfig(resource metadata.ConfigResource, key string, value *string) *f
 	if f := tooLong("A key", key); f != nil {
 		return f
 	}
+	if resource.Type == metadata.ResourceBroker && config.IsCustom(key) {
+		return tooLong("The value of "+key, *value)
+	}
 	err := config.Check(scopeOf(resource), key, *value)
 	switch {
 	case err == nil:

@@ -66,14 +66,14 @@ func (p *Plan) checkOneValues(resource metadata.ConfigResource, next map[string]
 	if resource.Name != "" {
 		for _, key := range slices.Sorted(maps.Keys(next)) {
 			if config.IsOneValue(key) {
-				return failf(kerr.InvalidConfig, "Broker-level %s cannot be altered while ELR is enabled.", key)
+				return failf(kerr.InvalidConfig, "%s affects durability and cannot be set for one broker: set it for all brokers or for a topic.", key)
 			}
 		}
 		return nil
 	}
 	for _, key := range slices.Sorted(maps.Keys(p.image().Config(resource))) {
 		if _, stays := next[key]; !stays && config.IsRequired(key) {
-			return failf(kerr.InvalidConfig, "Cluster-level %s cannot be removed while ELR is enabled.", key)
+			return failf(kerr.InvalidConfig, "%s affects durability and must keep a value for all brokers: set another value instead of removing it.", key)
 		}
 	}
 	return nil

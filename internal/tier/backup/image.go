@@ -81,7 +81,7 @@ func (b *Backup) addSettings(img *metadata.Image) {
 	cluster := map[string]string{}
 	set := img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker})
 	for _, key := range slices.Sorted(maps.Keys(set)) {
-		if config.IsSecret(key) {
+		if config.IsSecret(key) || config.IsCustom(key) {
 			b.Omitted = append(b.Omitted, key)
 		} else if !slices.Contains(config.Notes, key) {
 			cluster[key] = set[key]
