@@ -64,8 +64,8 @@ func (a *Authenticator) Takes(key int16, now func() time.Time) (bool, error) {
 	handshake := key == kmsg.SASLHandshake.Int16()
 	switch {
 	case a.exchange != nil:
-		if key != kmsg.SASLAuthenticate.Int16() {
-			return false, fmt.Errorf("%w: API key %d during a SASL exchange", ErrUnauthenticated, key)
+		if key != kmsg.SASLAuthenticate.Int16() && key != kmsg.ApiVersions.Int16() && !handshake {
+			return false, errDuringExchange(key)
 		}
 		return true, nil
 	case a.identity == nil:
@@ -87,11 +87,20 @@ func (a *Authenticator) Takes(key int16, now func() time.Time) (bool, error) {
 	return false, nil
 }
 
+func errDuringExchange(key int16) error {
+	return fmt.Errorf("%w: API key %d during a SASL exchange", ErrUnauthenticated, key)
+}
+
 // Answer handles a request for which Takes returned true. After an error, the caller must send the
 // response and close the connection.
 func (a *Authenticator) Answer(req kmsg.Request, now time.Time) (kmsg.Response, error) {
-	if handshake, ok := req.(*kmsg.SASLHandshakeRequest); ok {
-		return a.handshake(handshake)
+	switch req := req.(type) {
+	case *kmsg.ApiVersionsRequest:
+		resp := kmsg.NewPtrApiVersionsResponse()
+		resp.ErrorCode = kerr.IllegalSaslState.Code
+		return resp, errDuringExchange(req.Key())
+	case *kmsg.SASLHandshakeRequest:
+		return a.handshake(req)
 	}
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
 	challenge, err := a.next(req.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes, now)
@@ -119,6 +128,10 @@ func (a *Authenticator) AnswerBare(message []byte, now time.Time) ([]byte, error
 
 func (a *Authenticator) handshake(req *kmsg.SASLHandshakeRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrSASLHandshakeResponse()
+	if a.exchange != nil {
+		resp.ErrorCode = kerr.IllegalSaslState.Code
+		return resp, errDuringExchange(req.Key())
+	}
 	for _, m := range a.mechanisms {
 		resp.SupportedMechanisms = append(resp.SupportedMechanisms, m.Name)
 	}

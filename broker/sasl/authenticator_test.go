@@ -133,7 +133,7 @@ func TestOtherRequestsDuringExchangeAreRejected(t *testing.T) {
 	if _, err := a.Answer(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: Plain}, start); err != nil {
 		t.Fatal(err)
 	}
-	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.ApiVersions, kmsg.SASLHandshake} {
+	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.Produce} {
 		if _, err := a.Takes(key.Int16(), nil); !errors.Is(err, ErrUnauthenticated) {
 			t.Errorf("%v: %v, want ErrUnauthenticated", key, err)
 		}

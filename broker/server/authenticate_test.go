@@ -91,6 +91,19 @@ func TestRequestsBeforeAuthenticationCloseConnection(t *testing.T) {
 	}
 }
 
+func TestNegotiationDuringExchangeGetsIllegalState(t *testing.T) {
+	for _, request := range [][]byte{appendRequest(nil, kmsg.NewPtrApiVersionsRequest(), 2), handshakeRequest(2, 1, sasl.Plain)} {
+		c := startGuarded(t, 0)
+		c.send(slices.Concat(handshakeRequest(1, 1, sasl.Plain), request, authenticateRequest(3, "ann")))
+		c.receive()
+		// Both responses start with the error code.
+		if _, body := c.receive(); !bytes.HasPrefix(body, []byte{0, byte(kerr.IllegalSaslState.Code)}) {
+			t.Errorf("request %x: got %x, want ILLEGAL_SASL_STATE", request, body)
+		}
+		c.expectClosed()
+	}
+}
+
 // The failure response is delayed, and the connection is then closed.
 func TestFailedAuthenticationIsDelayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
