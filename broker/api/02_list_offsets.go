@@ -31,6 +31,8 @@ func (h *Handler) listOffsets(ctx context.Context, c call, req *kmsg.ListOffsets
 	switch {
 	case req.ReplicaID >= 0:
 		isolation = replica.LogEnd
+	case req.ReplicaID == debuggingReplicaID:
+		isolation = replica.Debugging
 	case req.IsolationLevel == 1:
 		isolation = replica.Committed
 	}
@@ -72,6 +74,9 @@ func (h *Handler) listOffsets(ctx context.Context, c call, req *kmsg.ListOffsets
 	h.searchTiered(ctx, c, req, isolation, searches, resp)
 	return resp
 }
+
+// debuggingReplicaID requests the offsets of the node's own replica, even if it is a follower.
+const debuggingReplicaID = -2
 
 // tieredSearch is a search by time that may need the object store. Its result belongs in
 // resp.Topics[topicSlot].Partitions[partitionSlot].
@@ -147,7 +152,7 @@ func (h *Handler) listOffset(c call, topic *metadata.Topic, requested *kmsg.List
 	}
 	part.Offset, part.Timestamp, part.LeaderEpoch = found.Offset, found.Timestamp, found.LeaderEpoch
 	offsets := wire.Numbers(&requested.UnknownTags)
-	if leader, ok := partition.(backlog.Leader); ok && offsets != nil && len(offsets) <= *lagBudget {
+	if leader, ok := partition.(backlog.Leader); ok && isolation != replica.Debugging && offsets != nil && len(offsets) <= *lagBudget {
 		*lagBudget -= len(offsets)
 		wire.SetNumbers(&part.UnknownTags, backlog.Report(leader, offsets, found.Offset, h.maySeeTimestamps(c, topic.Name)))
 	}

@@ -33,7 +33,7 @@ var noOffset = OffsetAtTime{Offset: -1, Timestamp: -1, LeaderEpoch: -1}
 // ListOffset returns the first record at or after timestamp, or the offset that a special timestamp
 // stands for. Only the leader serves it, and only with records that are visible at the given
 // isolation. At the isolation LogEnd, which followers use, the earliest offset is the local start.
-// The error is a *kerr.Error.
+// At the isolation Debugging, followers serve it too. The error is a *kerr.Error.
 //
 // A search by time in a tiered partition waits for the object store, for at most TierLookupTimeout.
 func (p *Partition) ListOffset(currentLeaderEpoch int32, isolation Isolation, timestamp int64) (OffsetAtTime, error) {
@@ -53,14 +53,14 @@ func IsSearch(timestamp int64) bool { return timestamp >= 0 || timestamp == Time
 // returns kerr.RequestTimedOut.
 func (p *Partition) ListOffsetContext(ctx context.Context, currentLeaderEpoch int32, isolation Isolation, timestamp int64) (OffsetAtTime, error) {
 	p.mu.Lock()
-	if err := p.checkReadable(currentLeaderEpoch, true); err != nil {
+	if err := p.checkReadable(currentLeaderEpoch, isolation != Debugging); err != nil {
 		p.mu.Unlock()
 		return noOffset, err
 	}
 	log, end, epoch := p.log, p.readableEnd(isolation), p.leaderEpoch
 	// A new leader's high watermark may be lower than the one that its predecessor exposed. Until
 	// it reaches the start of the new epoch, a result could be lower than an earlier one (KIP-207).
-	uncertain := isolation != LogEnd && p.highWatermark < p.lead.epochStart
+	uncertain := isolation < LogEnd && p.highWatermark < p.lead.epochStart
 	view := p.viewTier()
 	p.mu.Unlock()
 

@@ -217,7 +217,7 @@ func (p *Partition) checkOnline() *kerr.Error {
 // held and the log is open.
 func (p *Partition) readableEnd(isolation Isolation) int64 {
 	switch isolation {
-	case LogEnd:
+	case LogEnd, Debugging:
 		return p.log.EndOffset()
 	case HighWatermark:
 		return p.highWatermark

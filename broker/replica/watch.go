@@ -11,6 +11,8 @@ const (
 	HighWatermark
 	// LogEnd reads the whole log. Followers use it.
 	LogEnd
+	// Debugging reads the whole log of any replica, not only the leader's. Only ListOffset accepts it.
+	Debugging
 )
 
 // Waiter is a reader that waits for any of the partitions that it watches.
