@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -65,7 +66,7 @@ func isTiered(image *metadata.Image, topic *metadata.Topic) bool {
 func LogDirs(states []replica.DirState, req *kmsg.DescribeLogDirsRequest) (dirs []kmsg.DescribeLogDirsResponseDir) {
 	for _, state := range states {
 		dir := kmsg.NewDescribeLogDirsResponseDir()
-		dir.Dir, dir.TotalBytes, dir.UsableBytes = state.Path, state.TotalBytes, state.UsableBytes
+		dir.Dir, dir.TotalBytes, dir.UsableBytes = cmp.Or(state.AbsolutePath, state.Path), state.TotalBytes, state.UsableBytes
 		dir.IsCordoned = state.Cordoned
 		problem.Attach(&dir, state.Problems)
 		if state.Failed {

@@ -174,6 +174,20 @@ func MountID(d Disk, dir string) string {
 	return ""
 }
 
+// PathResolver is an optional interface of a Disk that has a working directory.
+type PathResolver interface {
+	// AbsolutePath returns the absolute form of a name, or the name itself if that is unknown.
+	AbsolutePath(name string) string
+}
+
+// AbsolutePath returns d's AbsolutePath of a name, or the name itself if d is no PathResolver.
+func AbsolutePath(d Disk, name string) string {
+	if r, ok := d.(PathResolver); ok {
+		return r.AbsolutePath(name)
+	}
+	return name
+}
+
 // FileIdentifier is an optional interface of a Disk that can distinguish a file from a copy of it.
 type FileIdentifier interface {
 	// FileID returns an ID that stays the same as long as the file is not modified. A copy of the

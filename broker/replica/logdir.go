@@ -38,6 +38,7 @@ type LogDir struct {
 type logDir struct {
 	manager    *Manager
 	path       string
+	absolute   string // path, as clients see it
 	id         metadata.UUID
 	vital      bool
 	returned   bool
@@ -63,7 +64,7 @@ type logDir struct {
 }
 
 func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
-	d := &logDir{manager: m, path: cfg.Path, id: cfg.ID, vital: cfg.Vital, returned: cfg.Returned, reserve: cfg.Reserve}
+	d := &logDir{manager: m, path: cfg.Path, absolute: env.AbsolutePath(m.cfg.Disk, cfg.Path), id: cfg.ID, vital: cfg.Vital, returned: cfg.Returned, reserve: cfg.Reserve}
 	d.checkpoint = &checkpointer{dataDir: d}
 	d.scrubber = &scrubber{dataDir: d, checkpoint: scrubCheckpoint{dataDir: d}}
 	d.jobs = &jobs{limit: int(m.cfg.RecoveryThreads), spawn: m.spawn}
@@ -208,6 +209,8 @@ type DirState struct {
 	TotalBytes, UsableBytes int64
 	// Problems lists the problems of the directory and its replicas.
 	Problems []problem.Problem
+	// AbsolutePath differs from Path if log.dirs has a relative path.
+	AbsolutePath string
 }
 
 // space returns the total and usable bytes of the directory's file system, or -1 and -1 if unknown.
@@ -229,7 +232,7 @@ func (m *Manager) Dirs() []DirState {
 	states := make([]DirState, len(m.dirs))
 	indexOf, problems := make(map[*logDir]int), m.problemsByDir()
 	for i, d := range m.dirs {
-		states[i] = DirState{Path: d.path, Failed: d.failed() != nil, Cordoned: d.cordoned.Load(), Problems: problems[d]}
+		states[i] = DirState{Path: d.path, AbsolutePath: d.absolute, Failed: d.failed() != nil, Cordoned: d.cordoned.Load(), Problems: problems[d]}
 		states[i].TotalBytes, states[i].UsableBytes = d.space()
 		indexOf[d] = i
 	}

@@ -54,7 +54,7 @@ func (m *Manager) newFuture(dataDir *logDir, dir string) *future {
 func (m *Manager) MoveReplica(topic string, index int32, path string) error {
 	var to *logDir
 	for _, d := range m.dirs {
-		if d.path == path {
+		if d.path == path || d.absolute == path {
 			to = d
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"sync"
 
 	"odradek/broker/env"
@@ -25,6 +26,14 @@ func (disk) Open(name string, flag int) (env.File, error) {
 		return nil, wrap(err)
 	}
 	return &file{f}, nil
+}
+
+// AbsolutePath implements env.PathResolver.
+func (disk) AbsolutePath(name string) string {
+	if absolute, err := filepath.Abs(name); err == nil && !filepath.IsAbs(name) {
+		return filepath.ToSlash(absolute)
+	}
+	return name
 }
 
 // readOnly opens files for reading only.

@@ -63,6 +63,9 @@ func (d *Disk) reserveFor(name string) (found *Reserve) {
 // MountID implements env.Mounter.
 func (d *Disk) MountID(dir string) string { return env.MountID(d.Disk, dir) }
 
+// AbsolutePath implements env.PathResolver.
+func (d *Disk) AbsolutePath(name string) string { return env.AbsolutePath(d.Disk, name) }
+
 // FileID implements env.FileIdentifier.
 func (d *Disk) FileID(name string) string { return env.FileID(d.Disk, name) }
 

@@ -123,6 +123,9 @@ func (d *Disk) Restrict(dir string, owned func(name string) bool) error {
 	return env.Restrict(d.inner, dir, owned)
 }
 
+// AbsolutePath implements env.PathResolver.
+func (d *Disk) AbsolutePath(name string) string { return env.AbsolutePath(d.inner, name) }
+
 // FileID implements env.FileIdentifier.
 func (d *Disk) FileID(name string) string { return env.FileID(d.inner, name) }
 
