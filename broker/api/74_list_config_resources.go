@@ -58,8 +58,10 @@ func resourcesOf(img *metadata.Image, kind kmsg.ConfigResourceType) (names []str
 	case kmsg.ConfigResourceTypeTopic:
 		names = slices.Collect(img.TopicNames(""))
 	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger:
-		for id := range img.Brokers {
-			names = append(names, strconv.Itoa(int(id)))
+		for id, node := range img.Brokers {
+			if node.Serves() {
+				names = append(names, strconv.Itoa(int(id)))
+			}
 		}
 	case kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigResourceTypeClientMetrics:
 		for resource := range img.ConfigsOfType(int8(kind)) {

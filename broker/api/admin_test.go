@@ -219,3 +219,12 @@ func TestDescribeClusterIncludesFencedBrokersOnRequest(t *testing.T) {
 		t.Errorf("got %+v, want three brokers, of which the third is fenced", resp)
 	}
 }
+
+func TestListConfigResourcesOmitsSeparateControllers(t *testing.T) {
+	h := newFixture(t)
+	h.controller.image.Brokers[2].Features = []metadata.FeatureRange{{Name: metadata.OnlyController}}
+	req := &kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{metadata.ResourceBroker}}
+	if got := do[*kmsg.ListConfigResourcesResponse](h, 1, req).ConfigResources; len(got) != 2 || got[0].Name != "1" || got[1].Name != "3" {
+		t.Errorf("got %+v, want brokers 1 and 3", got)
+	}
+}

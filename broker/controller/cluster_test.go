@@ -555,6 +555,9 @@ func checkDescribedQuorum(t *testing.T, n *testNode) {
 	if p.ErrorCode != 0 || p.LeaderID != leader || p.LeaderEpoch < 1 || p.HighWatermark < 1 || len(p.CurrentVoters) != 3 || len(p.Observers) != 1 || len(resp.Nodes) != 3 {
 		t.Fatalf("DescribeQuorum = %+v, want the current leader, three voters and one observer", resp)
 	}
+	if resp.ErrorMessage == nil || p.ErrorMessage == nil {
+		t.Errorf("DescribeQuorum = %+v, want empty error messages instead of null", resp)
+	}
 	for _, state := range append(p.CurrentVoters, p.Observers...) {
 		if state.ReplicaDirectoryID == [16]byte{} || state.LogEndOffset > p.HighWatermark || state.ReplicaID == leader && state.LogEndOffset != p.HighWatermark {
 			t.Errorf("replica state = %+v, want a directory ID and an offset consistent with high watermark %d", state, p.HighWatermark)

@@ -18,13 +18,14 @@ import (
 // latest committed version. The metadata log is the only valid partition.
 func describeQuorum(req *kmsg.DescribeQuorumRequest, q Quorum) *kmsg.DescribeQuorumResponse {
 	resp := req.ResponseKind().(*kmsg.DescribeQuorumResponse)
+	resp.ErrorMessage = new("") // Kafka reports success with empty messages, not null
 	known := len(req.Topics) == 1 && req.Topics[0].Topic == quorumDir && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
 	for _, rt := range req.Topics {
 		topic := kmsg.NewDescribeQuorumResponseTopic()
 		topic.Topic = rt.Topic
 		for _, rp := range rt.Partitions {
 			partition := kmsg.NewDescribeQuorumResponseTopicPartition()
-			partition.Partition = rp.Partition
+			partition.Partition, partition.ErrorMessage = rp.Partition, new("")
 			if !known {
 				partition.ErrorCode, partition.ErrorMessage = kerr.UnknownTopicOrPartition.Code, &kerr.UnknownTopicOrPartition.Description
 			} else {

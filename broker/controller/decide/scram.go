@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -23,20 +24,21 @@ const (
 // appears twice in the request is not changed.
 func (p *Plan) AlterUserSCRAMCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.AlterUserSCRAMCredentialsResponse {
 	resp := req.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
-	named := map[string]int{}
 	decided := map[string]*failure{}
+	// As in Kafka, only a user's first change is validated, and its error takes precedence.
+	record := func(name string, f *failure) {
+		if earlier, repeated := decided[name]; repeated {
+			f = cmp.Or(earlier, failf(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request"))
+		}
+		decided[name] = f
+	}
 	for _, each := range req.Deletions {
-		named[each.Name]++
-		decided[each.Name] = p.checkDeletion(&each)
+		record(each.Name, p.checkDeletion(&each))
 	}
 	for _, each := range req.Upsertions {
-		named[each.Name]++
-		decided[each.Name] = checkUpsertion(&each)
+		record(each.Name, checkUpsertion(&each))
 	}
-	for _, name := range slices.Sorted(maps.Keys(named)) {
-		if named[name] > 1 && decided[name] == nil { // Kafka reports other errors first
-			decided[name] = failf(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
-		}
+	for _, name := range slices.Sorted(maps.Keys(decided)) {
 		result := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
 		result.User = name
 		result.ErrorCode, result.ErrorMessage = decided[name].wire()

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
@@ -36,5 +37,24 @@ func TestScramCredentialMatchesRFCExample(t *testing.T) {
 	}
 	if text := base64.StdEncoding.EncodeToString(got.ServerKey); text != server {
 		t.Errorf("server key %s, want %s", text, server)
+	}
+}
+
+func TestFirstScramChangeOfUserDeterminesError(t *testing.T) {
+	for want, mechanisms := range map[*kerr.Error][]int8{
+		kerr.UnsupportedSaslMechanism: {0, metadata.ScramSHA256},
+		kerr.DuplicateResource:        {metadata.ScramSHA256, 0},
+	} {
+		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+		for _, mechanism := range mechanisms {
+			req.Upsertions = append(req.Upsertions, kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+				Name: "user", Mechanism: mechanism, Iterations: 4096, Salt: []byte("salt"), SaltedPassword: []byte("password"),
+			})
+		}
+		newWorld().decide(t, func(p *Plan) {
+			if got := p.AlterUserSCRAMCredentials(req).Results; len(got) != 1 || got[0].ErrorCode != want.Code {
+				t.Errorf("mechanisms %v: got %+v, want %s", mechanisms, got, want.Message)
+			}
+		})
 	}
 }
