@@ -46,7 +46,7 @@ HELP_GROUPS := Build and install=help|build|install|uninstall|release|docs|clean
   Simulate and run=sim|sims|regressions|found|mutants.*|chaos|cluster;$\
   Test=test|test-.*|check|lint|race|properties|drawn|fuzz.*|vulncheck|counts;$\
   Test end to end=e2e|day-two|scale|.*-test|console-images;$\
-  Check compatibility with Kafka=compat.*|differential.*|franz-go;$\
+  Check compatibility with Kafka=compat.*|differential.*|franz-go|kafka-tests;$\
   Measure=bench.*|growth|speed;$\
   Other=.*
 
@@ -278,6 +278,9 @@ differential-acls: build ## the same for a user whose ACLs change at random: PEE
 
 franz-go: build ## run franz-go's own integration tests on three nodes: RECORDS=500000
 	@RECORDS=$(RECORDS) compat/franz-go
+
+kafka-tests: bin/odradek ## run Apache Kafka's own integration tests on odradek: ONLY="Class Class#method,method …"
+	@compat/kafka-tests/run . $(ONLY)
 
 bench-peer: bin/odradek ## compare with Kafka, in alternating runs: PEER=directory of its scripts, ROWS="produce_1KB_rf1 …" ROUNDS=3 WARMUP=30 KEEP=directory PUBLISH=file.md
 	@$(if $(ROWS),ROWS="$(ROWS)") $(if $(ROUNDS),ROUNDS=$(ROUNDS)) $(if $(KEEP),KEEP=$(KEEP)) $(if $(PUBLISH),PUBLISH=$(PUBLISH)) bench/turns ours=bin/odradek peer=$(PEER)/kafka-cluster
