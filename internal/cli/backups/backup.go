@@ -31,7 +31,7 @@ func nowCommand() *cobra.Command {
 		Use:   "now",
 		Short: "Upload all committed records of tiered topics, and save the cluster's metadata",
 		Long: "Saves the group offsets, makes the leaders of tiered topics upload everything up to the last stable offset, and then saves topics, settings, ACLs, users, quotas and schemas.\n" +
-			"Reports what the backup covers. Exits with 1 if a partition could not be uploaded, or if offsets or schemas could not be read. Needs ALTER on the cluster.",
+			"Reports what the backup covers. Exits with 1 if a partition could not be uploaded, if offsets or schemas could not be read, or if an item did not fit. Needs ALTER on the cluster.",
 		Example: "  odradek backup now --bootstrap-server localhost:9092",
 		Args:    cmdutil.NoArgs,
 	}

@@ -36,7 +36,7 @@ type Backup struct {
 	// Name is the name of the object. Saving and loading set it.
 	Name      Name   `json:"-"`
 	ClusterID string `json:"cluster_id"`
-	// Gaps lists what could not be read when the backup was made.
+	// Gaps lists what could not be read when the backup was made, or did not fit.
 	Gaps []Gap `json:"gaps,omitempty"`
 
 	// Topics omits the coordinators' internal topics. Deleted topics follow the others.
@@ -168,9 +168,15 @@ type Gap struct {
 	// AsOfMs is the time of that copy, or 0 if there was none.
 	AsOfMs int64  `json:"as_of_ms"`
 	Reason string `json:"reason"`
+	// LeftOut means that the gap is instead one item that did not fit, which Reason names. Topic is
+	// empty for settings.
+	LeftOut bool `json:"left_out,omitempty"`
 }
 
 func (g Gap) String() string {
+	if g.LeftOut {
+		return g.Reason
+	}
 	what := fmt.Sprintf("the offsets of the groups in %s-%d", g.Topic, g.Partition)
 	if g.Topic == metadata.SchemasTopic {
 		what = "the schemas"
@@ -240,12 +246,16 @@ func (b *Backup) topicsByID() map[TopicID]*Topic {
 const documentKind = "backup"
 
 // Encode returns the content of the backup's object.
-func (b *Backup) Encode() ([]byte, error) { return format.EncodeDocument(documentKind, b) }
+func (b *Backup) Encode() ([]byte, error) { return format.EncodeDocument(documentKind, b.document()) }
 
 // Decode parses and validates the content of a backup object.
 func Decode(content []byte) (*Backup, error) {
-	b := &Backup{}
-	if err := format.DecodeDocument(documentKind, content, b); err != nil {
+	var d document
+	if err := format.DecodeDocument(documentKind, content, &d); err != nil {
+		return nil, err
+	}
+	b, err := d.backup()
+	if err != nil {
 		return nil, err
 	}
 	for _, t := range b.Topics {

@@ -22,9 +22,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// golden has every field set.
+// golden has every field of the first release set.
 var golden = &Backup{
-	ClusterID: "cluster", Gaps: []Gap{{metadata.GroupTopic, 7, 1700000000000, "the partition has no leader"}},
+	ClusterID: "cluster", Gaps: []Gap{{metadata.GroupTopic, 7, 1700000000000, "the partition has no leader", false}},
 	Topics: []Topic{{
 		ID: TopicID{1, 2}, Name: "orders", DeletedAtMs: 1700000001000, ReplicationFactor: 3, Settings: map[string]string{"retention.ms": "-1"},
 		Partitions: []Partition{{4, true, 9, 10, 20, 300, "name.manifest"}},

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -17,20 +16,33 @@ type TopicOffset struct {
 	Offset
 }
 
+// shardRequest is the part of a backuprpc.Offsets request for a partition of the offsets topic.
+type shardRequest struct {
+	partitionKey
+	// Packed requests the result in shardOffsets.Packed. Earlier releases neither set nor read it.
+	Packed bool `json:"packed"`
+}
+
 // shardOffsets is the result of backuprpc.Offsets for a partition of the offsets topic.
 type shardOffsets struct {
 	Offsets []TopicOffset `json:"offsets"`
+	Packed  []packedGroup `json:"packed,omitempty"`
 	failure
 }
 
-func (s *Service) localOffsets(ctx context.Context, shards []partitionKey) ([]shardOffsets, error) {
+func (s *Service) localOffsets(ctx context.Context, shards []shardRequest) ([]shardOffsets, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	results := make([]shardOffsets, len(shards))
 	for i, shard := range shards {
 		offsets, err := s.cfg.Offsets(ctx, shard.Index)
-		if results[i].Offsets = offsets; err != nil {
+		switch {
+		case err != nil:
 			results[i].Error = err.Error()
+		case shard.Packed:
+			results[i].Packed = pack(offsets)
+		default:
+			results[i].Offsets = offsets
 		}
 	}
 	return results, nil
@@ -56,14 +68,18 @@ func (s *Service) collectOffsets(ctx context.Context, img *metadata.Image) group
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	results := forLeaders(ctx, s, keysOf(topic), func(ctx context.Context, node int32, keys []partitionKey) ([]shardOffsets, error) {
-		return call[[]shardOffsets](ctx, s, node, backuprpc.Offsets, keys)
+		shards := make([]shardRequest, len(keys))
+		for i, key := range keys {
+			shards[i] = shardRequest{key, true}
+		}
+		return call[[]shardOffsets](ctx, s, node, backuprpc.Offsets, shards)
 	}, func(err error) shardOffsets { return shardOffsets{failure: failure{err.Error()}} })
 	for _, key := range keysOf(topic) {
 		if result := results[key]; result.failed() {
 			all.failed[key.Index] = result.Error
 			continue
 		}
-		for _, o := range results[key].Offsets {
+		for _, o := range append(unpack(results[key].Packed), results[key].Offsets...) {
 			if t := img.Topic(o.Topic); t.Partition(o.Partition) != nil {
 				all.byTopic[TopicID(t.ID)] = append(all.byTopic[TopicID(t.ID)], o.Offset)
 			}
@@ -96,9 +112,7 @@ func (g groupOffsets) addTo(b, previous *Backup) {
 				}
 			}
 		}
-		slices.SortStableFunc(t.Offsets, func(a, b Offset) int {
-			return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
-		})
+		slices.SortStableFunc(t.Offsets, compareOffsets)
 	}
 	for _, shard := range slices.Sorted(maps.Keys(g.failed)) {
 		b.addGap(metadata.GroupTopic, shard, g.failed[shard], previous)

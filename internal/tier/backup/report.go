@@ -35,7 +35,7 @@ type Coverage struct {
 // Key returns the key of the backup's object.
 func (r *Report) Key() string { return r.Series.Prefix() + string(r.Name) }
 
-// Failures counts the partitions that could not be uploaded or read.
+// Failures counts the partitions that could not be uploaded or read, and the items that did not fit.
 func (r *Report) Failures() int {
 	n := len(r.Gaps)
 	for _, p := range r.Partitions {

@@ -1,9 +1,8 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"fmt"
+	"crypto/sha256"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -46,10 +45,14 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 	b := fromImage(img, s.cfg.Layers(img))
 	offsets.addTo(b, previous)
 	s.addSchemas(ctx, b, previous)
+	content, err := b.encodeWithin(format.DocumentBytesMax, offsets.shards)
+	if err != nil {
+		return nil, err
+	}
 
 	if o.SkipUploads && len(names) > 0 && previous != nil && names[0] == previous.Name && sameContent(b, previous) {
 		b = previous
-	} else if err := s.put(ctx, series, b, previous, img.Version, !o.SkipUploads); err != nil {
+	} else if err := s.put(ctx, series, b, previous, content, img.Version, !o.SkipUploads); err != nil {
 		return nil, err
 	} else {
 		s.deleteExpired(ctx, series, names)
@@ -72,28 +75,24 @@ func (s *Service) previous(ctx context.Context, series Series, names []Name) (*B
 	return s.last, err
 }
 
-// sameContent compares two backups, except for the texts that explain their gaps.
+// sameContent compares two backups, except for the reasons why parts could not be read.
 func sameContent(a, b *Backup) bool {
-	encode := func(b Backup) []byte {
+	digest := func(b Backup) ([sha256.Size]byte, error) {
 		b.Gaps = slices.Clone(b.Gaps)
 		for i := range b.Gaps {
-			b.Gaps[i].Reason = ""
+			if !b.Gaps[i].LeftOut {
+				b.Gaps[i].Reason = ""
+			}
 		}
-		content, _ := b.Encode() // put reports an error
-		return content
+		content, err := b.Encode()
+		return sha256.Sum256(content), err
 	}
-	content := encode(*a)
-	return content != nil && bytes.Equal(content, encode(*b))
+	x, errX := digest(*a)
+	y, errY := digest(*b)
+	return errX == nil && errY == nil && x == y
 }
 
-func (s *Service) put(ctx context.Context, series Series, b, previous *Backup, version uint64, manual bool) error {
-	content, err := b.Encode()
-	if err != nil {
-		return err
-	}
-	if len(content) > format.DocumentBytesMax {
-		return fmt.Errorf("the backup has %d bytes, more than the limit of %d", len(content), format.DocumentBytesMax)
-	}
+func (s *Service) put(ctx context.Context, series Series, b, previous *Backup, content []byte, version uint64, manual bool) error {
 	timeMs := time.Now().UnixMilli()
 	if previous != nil {
 		timeMs = max(timeMs, previous.Name.TimeMs()+1) // another broker's clock may be ahead
@@ -124,7 +123,11 @@ func (b *Backup) addGap(topic string, partition int32, reason string, previous *
 	if previous != nil {
 		gap.AsOfMs = previous.Name.TimeMs()
 		for _, old := range previous.Gaps {
-			if old.Topic == topic && old.Partition == partition {
+			switch {
+			case old.Topic != topic || old.Partition != partition:
+			case old.LeftOut:
+				b.Gaps = append(b.Gaps, old) // the copy lacks the item too
+			default:
 				gap.AsOfMs = old.AsOfMs
 			}
 		}

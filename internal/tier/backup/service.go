@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -62,6 +63,9 @@ type Service struct {
 	saving chan struct{}
 	// last is the newest backup that this process has written or read, or nil.
 	last *Backup
+	// oversizedAt is when the last periodic backup that left out items started. Such a backup is
+	// expensive, and an early retry would not help. Only saveIfDue uses it.
+	oversizedAt time.Time
 
 	mu     sync.Mutex
 	runs   []*run // the latest requested backups, oldest first
@@ -143,7 +147,7 @@ func (s *Service) isResponsible() bool {
 func (s *Service) saveIfDue(ctx context.Context) {
 	before := s.Status()
 	start := time.Now()
-	if before.Err == nil && start.Sub(before.Current) < s.cfg.Tiering.BackupInterval {
+	if before.Err == nil && start.Sub(before.Current) < s.cfg.Tiering.BackupInterval || start.Sub(s.oversizedAt) < s.cfg.Tiering.BackupInterval {
 		return
 	}
 	after := Status{Current: start}
@@ -153,7 +157,10 @@ func (s *Service) saveIfDue(ctx context.Context) {
 	case err != nil:
 		after = Status{before.Current, err}
 	case len(report.Gaps) > 0:
-		after = Status{before.Current, fmt.Errorf("%d parts could not be read; %s", len(report.Gaps), report.Gaps[0])}
+		after = Status{before.Current, fmt.Errorf("%d parts could not be saved; %s", len(report.Gaps), report.Gaps[0])}
+		if slices.ContainsFunc(report.Gaps, func(g Gap) bool { return g.LeftOut }) {
+			s.oversizedAt = start
+		}
 	}
 	if after.Err != nil && before.Err == nil {
 		s.cfg.Logger.Warn("backup failed or is incomplete, and will be retried", "error", after.Err)

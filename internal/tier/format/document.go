@@ -32,7 +32,7 @@ func EncodeDocument(kind string, value any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return fmt.Appendf(nil, "odradek %s %d %08x\n%s", kind, documentVersion, crc32.Checksum(body, castagnoli), body), nil
+	return append(fmt.Appendf(nil, "odradek %s %d %08x\n", kind, documentVersion, crc32.Checksum(body, castagnoli)), body...), nil
 }
 
 // DecodeDocument verifies a document of the given kind, and stores its content in value.
