@@ -23,6 +23,14 @@ func Is(err error) bool {
 	return slices.ContainsFunc(transientErrors, func(each error) bool { return errors.Is(err, each) })
 }
 
+// IsRejection reports whether a cluster has permanently rejected one item, such as a topic or a
+// group, so that a task should report it and continue with the others. A missing permission for the
+// cluster, or a failed login, affects all items.
+func IsRejection(err error) bool {
+	code, ok := errors.AsType[*kerr.Error](err)
+	return ok && !code.Retriable && !Is(code) && code != kerr.ClusterAuthorizationFailed && code != kerr.SaslAuthenticationFailed
+}
+
 const retryBackoff = 100 * time.Millisecond
 
 // Retry calls fn until it returns anything but a transient error, the timeout expires, or ctx is

@@ -1,9 +1,9 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/passing"
 	"odradek/internal/protocol/restored"
-	"odradek/internal/tier/backup"
 )
 
 // planUsers plans to create the users that the target does not have. Existing ones keep their
@@ -51,7 +51,7 @@ func (p *planner) planUsers(ctx context.Context) error {
 	return nil
 }
 
-func (p *Plan) restoreUsers(ctx context.Context, client *kgo.Client) error {
+func (p *Plan) restoreUsers(ctx context.Context, client *kgo.Client, result *Result) error {
 	for _, mechanism := range metadata.ScramMechanisms { // a request can name each user only once
 		var upsertions []kmsg.AlterUserSCRAMCredentialsRequestUpsertion
 		for _, u := range p.content.Users {
@@ -60,14 +60,16 @@ func (p *Plan) restoreUsers(ctx context.Context, client *kgo.Client) error {
 				upsertions = append(upsertions, restored.Upsertion(metadata.ScramUser{Name: u.Name, Mechanism: u.Mechanism}, credential))
 			}
 		}
-		err := inBatches(ctx, upsertions, func(batch []kmsg.AlterUserSCRAMCredentialsRequestUpsertion) error {
+		err := inBatches(ctx, result, upsertions, func(batch []kmsg.AlterUserSCRAMCredentialsRequestUpsertion) (failed []error, err error) {
 			req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 			req.Upsertions = batch
 			resp, err := req.RequestWith(ctx, client)
 			for i := 0; err == nil && i < len(resp.Results); i++ {
-				err = responseError(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage)
+				if err := responseError(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage); err != nil {
+					failed = append(failed, fmt.Errorf("user %s: %w", resp.Results[i].User, err))
+				}
 			}
-			return err
+			return failed, err
 		})
 		if err != nil {
 			return err
@@ -96,37 +98,72 @@ func (p *planner) planACLs(ctx context.Context) error {
 			"Set authorizer.class.name on its brokers, or use --skip acls.", len(saved))
 		return nil
 	}
-	// Denials come first, so that an interruption never allows more than the source did.
-	p.content.ACLs = slices.SortedStableFunc(slices.Values(saved), func(a, b backup.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
+	p.content.ACLs = saved
 	p.warnf("ACLs are restored last. Afterwards, you keep your access only if they or super.users allow it.")
 	return err
 }
 
-func (p *Plan) restoreACLs(ctx context.Context, client *kgo.Client) error {
-	var others, cluster []kmsg.CreateACLsRequestCreation
+type aclCreation = kmsg.CreateACLsRequestCreation
+
+func (p *Plan) restoreACLs(ctx context.Context, client *kgo.Client, result *Result) error {
+	var denials, grants, cluster, missingDenials []aclCreation
 	for _, a := range p.content.ACLs {
-		creation := kmsg.CreateACLsRequestCreation{
+		creation := aclCreation{
 			ResourceType: kmsg.ACLResourceType(a.ResourceType), ResourceName: a.ResourceName, ResourcePatternType: kmsg.ACLResourcePatternType(a.PatternType),
 			Principal: a.Principal, Host: a.Host, Operation: kmsg.ACLOperation(a.Operation), PermissionType: kmsg.ACLPermissionType(a.Permission),
 		}
 		if creation.ResourceType == kmsg.ACLResourceTypeCluster {
 			cluster = append(cluster, creation)
+		} else if creation.PermissionType == kmsg.ACLPermissionTypeDeny {
+			denials = append(denials, creation)
 		} else {
-			others = append(others, creation)
+			grants = append(grants, creation)
 		}
 	}
-	send := func(creations []kmsg.CreateACLsRequestCreation) error {
+	send := func(creations []aclCreation) (failed []error, err error) {
 		req := kmsg.NewPtrCreateACLsRequest()
 		req.Creations = creations
 		resp, err := req.RequestWith(ctx, client)
-		for i := 0; err == nil && i < len(resp.Results); i++ {
-			err = responseError(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage)
+		if err == nil && len(resp.Results) != len(creations) {
+			err = errIncompleteResponse
 		}
+		for i := 0; err == nil && i < len(creations); i++ {
+			if err := responseError(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage); err != nil {
+				failed = append(failed, fmt.Errorf("ACL %s: %w", describeACL(creations[i]), err))
+				if passing.IsRejection(err) && creations[i].PermissionType == kmsg.ACLPermissionTypeDeny {
+					missingDenials = append(missingDenials, creations[i])
+				}
+			}
+		}
+		return failed, err
+	}
+	// Denials come first, so that an interruption or a rejection never allows more than the source did.
+	if err := inBatches(ctx, result, denials, send); err != nil {
 		return err
 	}
-	if err := inBatches(ctx, others, send); err != nil || len(cluster) == 0 {
+	grants = slices.DeleteFunc(grants, func(grant aclCreation) bool {
+		restricted := slices.ContainsFunc(missingDenials, func(denial aclCreation) bool { return mayOverlap(grant, denial) })
+		if restricted {
+			result.failf("The ACL %s was not restored, because a rejected DENY may restrict it.", describeACL(grant))
+		}
+		return restricted
+	})
+	if err := inBatches(ctx, result, grants, send); err != nil || len(cluster) == 0 {
 		return err
 	}
 	// These can take away the permission to create further ACLs, so they are sent last, and together.
-	return retryRequest(ctx, func() error { return send(cluster) })
+	return sendBatch(ctx, result, cluster, send)
+}
+
+// mayOverlap reports whether two ACLs can apply to the same resource.
+func mayOverlap(a, b aclCreation) bool {
+	covers := func(a aclCreation, name string) bool {
+		return a.ResourceName == name || a.ResourceName == "*" ||
+			a.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed && strings.HasPrefix(name, a.ResourceName)
+	}
+	return a.ResourceType == b.ResourceType && (covers(a, b.ResourceName) || covers(b, a.ResourceName))
+}
+
+func describeACL(a aclCreation) string {
+	return fmt.Sprintf("%s %s %s on %s %s (%s) from %s", a.PermissionType, a.Principal, a.Operation, a.ResourceType, a.ResourceName, a.ResourcePatternType, a.Host)
 }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,11 +10,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/passing"
 	"odradek/internal/tier/backup"
 )
 
@@ -91,7 +92,7 @@ func (p *planner) planSettings(ctx context.Context) error {
 			p.changef("The cluster's %s drops from %d to %d, the number of the target's brokers.", minISRKey, n, p.cluster.brokers)
 		}
 		err := alterSettings(ctx, p.client, s, true)
-		if isInvalid(err) {
+		if passing.IsRejection(err) {
 			s.Values, err = p.acceptedSettings(ctx, s)
 		}
 		if err != nil {
@@ -104,18 +105,18 @@ func (p *planner) planSettings(ctx context.Context) error {
 	return nil
 }
 
-func isInvalid(err error) bool {
-	return errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.InvalidRequest)
-}
-
 func (p *planner) acceptedSettings(ctx context.Context, s backup.Settings) (map[string]string, error) {
 	all := s.Values
 	s.Values = map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		s.Values[key] = all[key]
-		if err := alterSettings(ctx, p.client, s, true); isInvalid(err) {
+		if err := alterSettings(ctx, p.client, s, true); passing.IsRejection(err) {
 			delete(s.Values, key)
-			p.missf("The setting %s of %s, which the target rejects: %v.", key, describeResource(s), err)
+			report := p.rejectf
+			if s.Type == metadata.ResourceBroker {
+				report = p.missf // these are expected to differ between clusters
+			}
+			report("The setting %s of %s, which the target rejects: %v.", key, describeResource(s), err)
 		} else if err != nil {
 			return nil, err
 		}
@@ -154,16 +155,19 @@ func alterSettings(ctx context.Context, client *kgo.Client, s backup.Settings, v
 
 var errIncompleteResponse = errors.New("the broker's response is incomplete")
 
-func (p *Plan) restoreSettings(ctx context.Context, client *kgo.Client) error {
+func (p *Plan) restoreSettings(ctx context.Context, client *kgo.Client, result *Result) error {
 	for _, s := range p.content.Settings {
-		if err := alterSettings(ctx, client, s, false); err != nil {
+		// Topics must not be created without the cluster's settings, which hold their defaults.
+		if err := alterSettings(ctx, client, s, false); passing.IsRejection(err) && s.Type != metadata.ResourceBroker {
+			result.failf("The settings of %s were not restored: %v.", describeResource(s), err)
+		} else if err != nil {
 			return fmt.Errorf("%s: %w", describeResource(s), err)
 		}
 	}
 	return nil
 }
 
-func (p *Plan) restoreQuotas(ctx context.Context, client *kgo.Client) error {
+func (p *Plan) restoreQuotas(ctx context.Context, client *kgo.Client, result *Result) error {
 	req := kmsg.NewPtrAlterClientQuotasRequest()
 	for _, q := range p.content.Quotas {
 		var entry kmsg.AlterClientQuotasRequestEntry
@@ -179,25 +183,46 @@ func (p *Plan) restoreQuotas(ctx context.Context, client *kgo.Client) error {
 		}
 		req.Entries = append(req.Entries, entry)
 	}
-	return inBatches(ctx, req.Entries, func(entries []kmsg.AlterClientQuotasRequestEntry) error {
+	return inBatches(ctx, result, req.Entries, func(entries []kmsg.AlterClientQuotasRequestEntry) (failed []error, err error) {
 		req.Entries = entries
 		resp, err := req.RequestWith(ctx, client)
 		for i := 0; err == nil && i < len(resp.Entries); i++ {
-			err = responseError(resp.Entries[i].ErrorCode, resp.Entries[i].ErrorMessage)
+			if err := responseError(resp.Entries[i].ErrorCode, resp.Entries[i].ErrorMessage); err != nil {
+				var entity []string
+				for _, part := range resp.Entries[i].Entity {
+					entity = append(entity, part.Type+"="+*cmp.Or(part.Name, new("<default>")))
+				}
+				failed = append(failed, fmt.Errorf("quota of %s: %w", strings.Join(entity, ","), err))
+			}
 		}
-		return err
+		return failed, err
 	})
 }
 
 // batchItems is the number of items in one request to the controller.
 const batchItems = 1000
 
-// inBatches calls send, with retries, for consecutive parts of items.
-func inBatches[T any](ctx context.Context, items []T, send func([]T) error) error {
+// inBatches calls sendBatch for consecutive parts of items.
+func inBatches[T any](ctx context.Context, result *Result, items []T, send func([]T) ([]error, error)) error {
 	for batch := range slices.Chunk(items, batchItems) {
-		if err := retryRequest(ctx, func() error { return send(batch) }); err != nil {
+		if err := sendBatch(ctx, result, batch, send); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// sendBatch calls send, with retries, and adds the items that the target rejects to result. send
+// returns an error for each item that failed, or the error of the whole request.
+func sendBatch[T any](ctx context.Context, result *Result, batch []T, send func([]T) ([]error, error)) error {
+	return retryRequest(ctx, func() error {
+		failed, err := send(batch)
+		if i := slices.IndexFunc(failed, func(err error) bool { return !passing.IsRejection(err) }); i >= 0 {
+			return failed[i]
+		}
+		for _, err := range failed {
+			result.failf("The target rejects the %v.", err)
+		}
+		return err
+	})
 }

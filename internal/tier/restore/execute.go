@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -15,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/base/passing"
 	"odradek/internal/protocol/restored"
 	"odradek/internal/tier/backup"
 	"odradek/internal/tier/format"
@@ -42,7 +45,12 @@ type Result struct {
 	Notes    []string `json:"notes"`
 }
 
+func (r *Result) failf(format string, args ...any) {
+	r.Failures = append(r.Failures, fmt.Sprintf(format, args...))
+}
+
 // Execute carries out the plan. After an error or an interruption, make a new plan and execute it.
+// An item that the target rejects, or whose objects are damaged, is only added to Result.Failures.
 //
 // Settings come first, so that topics never run with the wrong defaults. Quotas and ACLs come last,
 // because they can slow down or lock out the operator.
@@ -50,7 +58,7 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 	if len(p.Problems) > 0 {
 		return nil, fmt.Errorf("the restore is not possible: %s", strings.Join(p.Problems, " "))
 	}
-	client, result := target.Client, &Result{}
+	client, result := target.Client, &Result{Failures: slices.Clone(p.rejected)}
 	c := &copier{from: p.from, to: target.Store}
 	if target.Store == nil {
 		c.to, c.sameStore = p.from, true
@@ -60,21 +68,25 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 		return nil, err
 	}
 	c.copied = p.progress(target.Progress, result)
+	var topics []*Topic // those that exist on the target
 	for _, step := range []struct {
 		what string
-		run  func(context.Context, *kgo.Client) error
+		run  func(context.Context, *kgo.Client, *Result) error
 	}{
 		{"settings", p.restoreSettings},
 		{"schemas", p.restoreSchemas},
-		{"topics", func(ctx context.Context, client *kgo.Client) error {
-			return p.restoreTopics(ctx, client, c, series, result)
+		{"topics", func(ctx context.Context, client *kgo.Client, result *Result) (err error) {
+			topics, err = p.restoreTopics(ctx, client, c, series, result)
+			return err
 		}},
-		{"group offsets", func(ctx context.Context, client *kgo.Client) error { return p.restoreOffsets(ctx, client, result) }},
+		{"group offsets", func(ctx context.Context, client *kgo.Client, result *Result) error {
+			return restoreOffsets(ctx, client, topics, result)
+		}},
 		{"users", p.restoreUsers},
 		{"quotas", p.restoreQuotas},
 		{"ACLs", p.restoreACLs},
 	} {
-		if err := step.run(ctx, client); err != nil {
+		if err := step.run(ctx, client, result); err != nil {
 			return nil, fmt.Errorf("restore the %s: %w", step.what, err)
 		}
 	}
@@ -121,13 +133,15 @@ func (p *Plan) Bytes() (total int64) {
 	return total
 }
 
-func (p *Plan) restoreTopics(ctx context.Context, client *kgo.Client, c *copier, series backup.Series, result *Result) error {
+// restoreTopics returns the topics that this run or an earlier one has created.
+func (p *Plan) restoreTopics(ctx context.Context, client *kgo.Client, c *copier, series backup.Series, result *Result) (created []*Topic, err error) {
 	stored, err := retried(ctx, func() ([]backup.TopicID, error) { return backup.StoredTopics(ctx, c.to, series.ClusterID) })
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, t := range p.Topics {
 		if t.Restored {
+			created = append(created, t)
 			continue
 		}
 		id, resumed, err := p.chooseID(ctx, c.to, t, series, stored)
@@ -138,12 +152,17 @@ func (p *Plan) restoreTopics(ctx context.Context, client *kgo.Client, c *copier,
 		if err == nil {
 			err = create(ctx, client, t.restoredRequest(id, tiers, p.nextProducerID), false)
 		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", t.Name, err)
+		switch {
+		case passing.IsRejection(err), format.IsDamage(err):
+			result.failf("The topic %s and its group offsets were not restored: %v.", t.Name, err)
+		case err != nil:
+			return nil, fmt.Errorf("%s: %w", t.Name, err)
+		default:
+			created = append(created, t)
+			result.Topics++
 		}
-		result.Topics++
 	}
-	return nil
+	return created, nil
 }
 
 // chooseID returns the ID with which an interrupted run has copied some of a topic's objects, or else
@@ -198,54 +217,90 @@ func create(ctx context.Context, client *kgo.Client, topic kmsg.CreateTopicsRequ
 	})
 }
 
-// validateTopics asks the target whether it would create the topics.
+// validateTopics asks the target whether it would create the topics, and removes those that it
+// rejects from the plan. A rejection prevents the restore only if the operator's options cause it, or
+// if no topic is left.
 func (p *planner) validateTopics(ctx context.Context) error {
+	rejected := map[*Topic]error{}
 	for _, t := range p.Topics {
 		if _, exists := p.cluster.topics[t.Name]; exists || p.Target.StoreURL == "" {
 			continue
 		}
-		// Active tiers make the target check that the settings allow the records to be restored.
-		tiers := make([]metadata.Tier, len(t.Partitions))
-		for i, partition := range t.Partitions {
-			tiers[i] = metadata.Tier{Active: partition.End > 0, Start: partition.End}
-		}
-		want := t.restoredRequest(newCopyID(t.SourceID, t.Name, p.Target.Series), tiers, 0)
-		err := create(ctx, p.client, want, true)
+		err := p.validateTopic(ctx, t)
 		if known, ok := errors.AsType[*kerr.Error](err); ok && !known.Retriable {
-			p.problemf("%s: the target rejects the topic: %v.", t.Name, err)
+			rejected[t] = err
 		} else if err != nil {
 			return fmt.Errorf("validate topic %s: %w", t.Name, err)
 		}
 	}
+	all := len(rejected) == len(p.Topics)
+	p.Topics = slices.DeleteFunc(p.Topics, func(t *Topic) bool {
+		switch err := rejected[t]; {
+		case err == nil:
+		case all || p.rejectsOptions(ctx, *t):
+			p.problemf("%s: the target rejects the topic: %v.", t.Name, err)
+		default:
+			p.rejectf("The topic %s, which the target rejects: %v.", t.Name, err)
+			return true
+		}
+		return false
+	})
 	return nil
 }
 
-// awaitLeaders waits until every partition of the plan has a leader that has reached the restored
-// records' end. It returns the partitions' end offsets.
-func (p *Plan) awaitLeaders(ctx context.Context, client *kgo.Client) (ends kadm.ListedOffsets, err error) {
+func (p *planner) validateTopic(ctx context.Context, t *Topic) error {
+	// Active tiers make the target check that the settings allow the records to be restored.
+	tiers := make([]metadata.Tier, len(t.Partitions))
+	for i, partition := range t.Partitions {
+		tiers[i] = metadata.Tier{Active: partition.End > 0, Start: partition.End}
+	}
+	return create(ctx, p.client, t.restoredRequest(newCopyID(t.SourceID, t.Name, p.Target.Series), tiers, 0), true)
+}
+
+// rejectsOptions reports whether the options change t, and the target rejects it even without its
+// saved name and settings.
+func (p *planner) rejectsOptions(ctx context.Context, t Topic) bool {
+	t.Name, t.Settings = "odradek-restore-probe", map[string]string{config.RemoteStorage: strconv.FormatBool(t.Tiered)}
+	maps.Copy(t.Settings, p.options.Settings)
+	return (len(p.options.Settings) > 0 || p.options.ReplicationFactor > 0) && p.validateTopic(ctx, &t) != nil
+}
+
+// awaitLeaders waits until every partition of topics has a leader that has reached the restored
+// records' end. It returns the partitions' end offsets. It omits the partitions that don't get
+// ready in time, and adds them to result.
+func awaitLeaders(ctx context.Context, client *kgo.Client, topics []*Topic, result *Result) (ends kadm.ListedOffsets, err error) {
 	var names []string
-	for _, t := range p.Topics {
+	for _, t := range topics {
 		names = append(names, t.Name)
 	}
 	if len(names) == 0 {
 		return nil, nil
 	}
+	var unready []error
 	err = retryRequest(ctx, func() (err error) {
+		unready = nil
 		if ends, err = kadm.NewClient(client).ListEndOffsets(ctx, names...); err != nil {
 			return err
 		}
-		for _, t := range p.Topics {
+		for _, t := range topics {
 			for i, partition := range t.Partitions {
 				end, listed := ends.Lookup(t.Name, int32(i))
 				if !listed && t.Restored {
 					continue // the source has got more partitions since the earlier run
 				}
 				if !listed || end.Err != nil || !t.Restored && end.Offset < partition.End {
-					return fmt.Errorf("%s-%d does not serve its records yet: %w", t.Name, i, cmp.Or[error](end.Err, kerr.OffsetNotAvailable))
+					unready = append(unready, fmt.Errorf("%s-%d does not serve its records yet: %v", t.Name, i, cmp.Or[error](end.Err, kerr.OffsetNotAvailable)))
+					delete(ends[t.Name], int32(i))
 				}
 			}
 		}
-		return nil
+		return errors.Join(unready...)
 	})
-	return ends, err
+	if len(unready) == 0 {
+		return ends, err
+	}
+	for _, err := range unready {
+		result.failf("Group offsets were not restored, because %v", err)
+	}
+	return ends, ctx.Err()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/base/passing"
 	"odradek/internal/tier/backup"
 )
 
@@ -30,15 +31,15 @@ type groupTopic struct {
 
 // restoreOffsets sets the group offsets that the target does not have yet. Others are kept, so that
 // a rerun never rewinds a consumer.
-func (p *Plan) restoreOffsets(ctx context.Context, client *kgo.Client, result *Result) error {
-	ends, err := p.awaitLeaders(ctx, client)
+func restoreOffsets(ctx context.Context, client *kgo.Client, created []*Topic, result *Result) error {
+	ends, err := awaitLeaders(ctx, client, created, result)
 	if err != nil {
 		return err
 	}
 	var state *targetState
 	err = retryRequest(ctx, func() (err error) {
 		state, err = describeTarget(ctx, client)
-		if err == nil && slices.ContainsFunc(p.Topics, func(t *Topic) bool { return state.topics[t.Name] == backup.TopicID{} }) {
+		if err == nil && slices.ContainsFunc(created, func(t *Topic) bool { return state.topics[t.Name] == backup.TopicID{} }) {
 			return kerr.UnknownTopicOrPartition // the broker's metadata is stale
 		}
 		return err
@@ -48,7 +49,7 @@ func (p *Plan) restoreOffsets(ctx context.Context, client *kgo.Client, result *R
 	}
 	groups := map[groupKey][]groupTopic{}
 	var order []groupKey
-	for _, t := range p.Topics {
+	for _, t := range created {
 		for _, o := range t.offsets {
 			// An earlier run may have restored fewer records than a running source has by now.
 			actual, exists := ends.Lookup(t.Name, o.Partition)
@@ -76,9 +77,11 @@ func (p *Plan) restoreOffsets(ctx context.Context, client *kgo.Client, result *R
 		}
 		err := retryRequest(ctx, func() error { return restore(ctx, client, key.name, groups[key]) })
 		if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.NonEmptyGroup) {
-			result.Failures = append(result.Failures, fmt.Sprintf("The offsets of group %s were not restored, because it has members. Stop them and run the restore again.", key.name))
+			result.failf("The offsets of group %s were not restored, because it has members. Stop them and run the restore again.", key.name)
 		} else if errors.Is(err, kerr.GroupIDNotFound) {
-			result.Failures = append(result.Failures, fmt.Sprintf("The offsets of group %s were not restored, because the target has a group of another type with that name.", key.name))
+			result.failf("The offsets of group %s were not restored, because the target has a group of another type with that name.", key.name)
+		} else if passing.IsRejection(err) {
+			result.failf("The offsets of group %s were not all restored: %v", key.name, err)
 		} else if err != nil {
 			return fmt.Errorf("group %s: %w", key.name, err)
 		}

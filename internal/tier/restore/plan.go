@@ -81,6 +81,8 @@ type Plan struct {
 	// schemasTopic is created if there are schemas and the target lacks the topic.
 	schemasTopic   *Topic
 	nextProducerID int64
+	// rejected holds the failures that are known before the plan is executed.
+	rejected []string
 }
 
 // Topic is a topic of a Plan.
@@ -144,7 +146,7 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 		p.nextProducerID = 0 // the cluster continues its own IDs
 	}
 	for _, gap := range b.Gaps {
-		if gap.Topic == metadata.SchemasTopic && p.includes("schemas") && p.wholeCluster() || gap.Topic != metadata.SchemasTopic && p.includesOffsets() {
+		if gap.Topic == "" || gap.Topic == metadata.SchemasTopic && p.includes("schemas") && p.wholeCluster() || gap.Topic != metadata.SchemasTopic && p.includesOffsets() {
 			p.missf("The backup is incomplete: %s.", gap)
 		}
 	}
@@ -168,6 +170,12 @@ func (p *Plan) summarize() {
 
 func (p *Plan) missf(format string, args ...any) {
 	p.Missing = append(p.Missing, fmt.Sprintf(format, args...))
+}
+
+// rejectf reports an item that the target rejects. The restore continues without it, and then fails.
+func (p *Plan) rejectf(format string, args ...any) {
+	p.missf(format, args...)
+	p.rejected = append(p.rejected, fmt.Sprintf(format, args...))
 }
 
 func (p *Plan) changef(format string, args ...any) {

@@ -148,7 +148,7 @@ func TestInterruptedRestoreContinues(t *testing.T) {
 				})
 				plan := mustPlan(t, from, c, restore.Options{})
 				fault := c.Inject(brokertest.Fault{Key: kmsg.OffsetCommit, Error: kerr.GroupAuthorizationFailed})
-				if _, err := plan.Execute(t.Context(), restore.Target{Client: c.Client, Store: to}); err == nil {
+				if result, err := plan.Execute(t.Context(), restore.Target{Client: c.Client, Store: to}); err == nil && len(result.Failures) == 0 {
 					t.Fatal("the restore succeeded, want it to be interrupted")
 				}
 				fault.Remove()
@@ -187,7 +187,7 @@ func TestCopiesOfAbandonedRestoreAreNotATopic(t *testing.T) {
 		c := tiertest.Start(t, to, brokertest.Topic("own", 1))
 		plan := mustPlan(t, from, c, restore.Options{Topics: []string{"orders"}})
 		c.Inject(brokertest.Fault{Key: kmsg.CreateTopics, Error: kerr.TopicAuthorizationFailed})
-		if _, err := plan.Execute(t.Context(), restore.Target{Client: c.Client, Store: to}); err == nil {
+		if result, err := plan.Execute(t.Context(), restore.Target{Client: c.Client, Store: to}); err == nil && len(result.Failures) == 0 {
 			t.Fatal("the restore succeeded, want it to be interrupted")
 		}
 		must(t, c.Close())
@@ -356,8 +356,9 @@ func TestRestoreContinuesPastCorruptSegmentWithConsent(t *testing.T) {
 		to := &store.Memory{}
 		c := tiertest.Start(t, to)
 		target := restore.Target{Client: c.Client, Store: to}
-		_, err := mustPlan(t, s, c, restore.Options{}).Execute(t.Context(), target)
-		wantError(t, err, "--allow-missing")
+		result, err := mustPlan(t, s, c, restore.Options{}).Execute(t.Context(), target)
+		must(t, err)
+		wantText(t, result.Failures, "topic orders", "--allow-missing")
 		var downloads atomic.Int32
 		s.Intercept(func(operation, key string) error {
 			if operation == "get" && key == segments[2] {

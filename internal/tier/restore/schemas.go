@@ -13,6 +13,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/base/passing"
 	"odradek/internal/tier/backup"
 )
 
@@ -70,7 +71,7 @@ func (p *planner) planSchemasTopic() *Topic {
 // of max.message.bytes. A larger record gets a batch of its own.
 const schemaBatchBytes = 512 << 10
 
-func (p *Plan) restoreSchemas(ctx context.Context, client *kgo.Client) error {
+func (p *Plan) restoreSchemas(ctx context.Context, client *kgo.Client, result *Result) error {
 	if len(p.content.Schemas) == 0 {
 		return nil
 	}
@@ -98,10 +99,14 @@ func (p *Plan) restoreSchemas(ctx context.Context, client *kgo.Client) error {
 			batch = append(batch, &kgo.Record{Topic: metadata.SchemasTopic, Key: r.Key, Value: r.Value, Timestamp: time.UnixMilli(r.Timestamp)})
 		}
 		ctx, cancel := context.WithTimeout(ctx, clusterPatience)
-		err := producer.ProduceSync(ctx, batch...).FirstErr()
+		produced := producer.ProduceSync(ctx, batch...)
 		cancel()
-		if err != nil {
-			return err
+		for _, r := range produced {
+			if passing.IsRejection(r.Err) {
+				result.failf("The schema record %s was not restored: %v", r.Record.Key, r.Err)
+			} else if r.Err != nil {
+				return r.Err
+			}
 		}
 	}
 	return nil

@@ -1,0 +1,75 @@
+package restore_test
+
+import (
+	"crypto/rand"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/brokertest"
+	"odradek/broker/metadata"
+	"odradek/internal/tier/backup"
+	"odradek/internal/tier/restore"
+	"odradek/internal/tier/store"
+	"odradek/internal/tier/tiertest"
+)
+
+// addBadItems gives b an item of each kind that a cluster rejects, before one that it accepts.
+func addBadItems(b *backup.Backup) {
+	b.Topics[0].Offsets = append(b.Topics[0].Offsets, backup.Offset{Group: strings.Repeat("a", 600)})
+	for i, name := range []string{"invalid", "a.b", "a_b"} { // The last two collide.
+		b.Topics = append(b.Topics, backup.Topic{ID: backup.TopicID{9, byte(i)}, Name: name, ReplicationFactor: 1, Partitions: make([]backup.Partition, 1)})
+	}
+	b.Topics[1].Settings = map[string]string{"retention.ms": "never"}
+	b.Settings = append(b.Settings, backup.Settings{Type: metadata.ResourceGroup, Name: "eve", Values: map[string]string{"unknown": "1"}})
+	b.Schemas = []backup.Record{{Key: []byte("huge"), Value: make([]byte, 2<<20)}, {Key: []byte("small"), Value: []byte("small")}}
+	rand.Read(b.Schemas[0].Value)
+	b.Users = []backup.User{{Name: "eve", Mechanism: 1}}
+	b.Quotas = []backup.Quota{{Entity: map[string]*string{"user": new("eve")}, Values: map[string]string{"unknown": "1"}}}
+	acl := func(permission kmsg.ACLPermissionType, prefix, host string) backup.ACL {
+		return backup.ACL{ResourceType: 2, PatternType: 4, ResourceName: prefix, Principal: "User:ann", Host: host, Operation: 3, Permission: int8(permission)}
+	}
+	b.ACLs = []backup.ACL{acl(kmsg.ACLPermissionTypeDeny, "secret", "in/valid"), acl(kmsg.ACLPermissionTypeAllow, "s", "*"), acl(kmsg.ACLPermissionTypeAllow, "orders", "*")}
+	b.Gaps = []backup.Gap{{LeftOut: true, Reason: "a setting did not fit"}}
+}
+
+func TestRestoreContinuesPastRejectedItems(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		source, series := startSource(t, s)
+		must(t, source.Close())
+		b := newestBackup(t, s, series)
+		addBadItems(b)
+		content, err := b.Encode()
+		must(t, err)
+		must(t, store.PutBytes(t.Context(), s, series.Prefix()+string(b.Name), content))
+		c := tiertest.Start(t, s, withACLs...)
+		for range 2 { // A rerun must fail too.
+			plan := mustPlan(t, s, c, restore.Options{ReplicationFactor: 1})
+			wantText(t, plan.Missing, "topic invalid", "a setting did not fit")
+			result, err := plan.Execute(t.Context(), restore.Target{Client: c.Client})
+			must(t, err)
+			wantText(t, result.Failures, "topic invalid", "topic a_b", "group aaa", "unknown of group eve", "record huge", "user eve", "quota of user=eve", "TOPIC secret ", "TOPIC s ")
+		}
+		c.WantRecords("orders", 0, "0:a", "1:b", "2:c")
+		c.WantRecords("_schemas", 0, "0:small")
+		wantOffsets(t, c, "billing", "orders-0:2")
+		if acls := newestBackup(t, s, c.Backup().Series).ACLs; len(acls) != 1 || acls[0].ResourceName != "orders" {
+			t.Errorf("the target has the ACLs %+v, want only that of orders", acls)
+		}
+	})
+}
+
+func TestPartitionThatDoesNotServeIsReported(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		startSource(t, s)
+		c := tiertest.Start(t, s)
+		c.Inject(brokertest.Fault{Key: kmsg.ListOffsets, Error: kerr.KafkaStorageError})
+		result, err := mustPlan(t, s, c, restore.Options{}).Execute(t.Context(), restore.Target{Client: c.Client})
+		must(t, err)
+		wantText(t, result.Failures, "orders-0 does not serve")
+	})
+}
