@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/base/passing"
 	"odradek/internal/mirror/stall"
 )
 
@@ -55,8 +57,9 @@ func (l *Link) copiedACLs() map[rule]bool {
 }
 
 // syncACLs gives the mirrored topics and their groups the ACLs that they have on the source, and
-// removes copies of ACLs that were revoked there.
-func (l *Link) syncACLs(ctx context.Context, topics []string) error {
+// removes copies of ACLs that were revoked there. It adds the changes that the target rejects to
+// rejected.
+func (l *Link) syncACLs(ctx context.Context, topics []string, rejected rejectedRules) error {
 	theirs, err := l.rulesWithoutFence(ctx)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil
@@ -89,36 +92,74 @@ func (l *Link) syncACLs(ctx context.Context, topics []string) error {
 		plan = planACLs(state)
 	}
 	l.reportACLs(describeUncopied(state, plan))
-	return l.applyACLs(ctx, state, plan)
+	return l.applyACLs(ctx, state, plan, rejected)
 }
 
 // applyACLs applies a plan to the target. It records each ACL in the state topic before creating
 // the ACL, and deletes the record only after removing the ACL. If the process is killed between the
 // two steps, the target therefore has no copied ACL that the mirror does not track.
-func (l *Link) applyACLs(ctx context.Context, state aclState, plan aclPlan) error {
+func (l *Link) applyACLs(ctx context.Context, state aclState, plan aclPlan, rejected rejectedRules) error {
 	added, removed := map[string]any{}, map[string]any{}
 	for r := range plan.managed {
 		if !state.copied[r] {
 			added[r.stateKey()] = storedACL{r.resource, r.name, r.principal, r.host, r.operation, r.permission}
 		}
 	}
-	for r := range state.copied {
-		if !plan.managed[r] && state.scope[aclResource{r.resource, r.name}] != 0 {
-			removed[r.stateKey()] = nil
-		}
-	}
 	if err := l.saveState(ctx, added); err != nil {
 		return err
 	}
-	// An ACL that the target rejects must not delay the revocation of permissions.
-	failed := inRequests(plan.create, func(batch []rule) error { return createRules(ctx, l.targetClient, batch) })
+	// After a rejection, no change may widen the access to that resource. Others are not affected.
+	blocked := map[aclResource]bool{}
+	apply := func(all []rule, widening kmsg.ACLPermissionType, change func(context.Context, kmsg.Requestor, []rule) error) error {
+		return inRequests(all, func(batch []rule) error {
+			batch = slices.DeleteFunc(slices.Clone(batch), func(r rule) bool { return r.permission == widening && blocked[aclResource{r.resource, r.name}] })
+			if len(batch) == 0 {
+				return nil
+			}
+			err := change(ctx, l.targetClient, batch)
+			rules, ok := errors.AsType[rejectedRules](err)
+			if !ok {
+				return err
+			}
+			for r, err := range rules {
+				rejected[r], blocked[aclResource{r.resource, r.name}] = err, true
+			}
+			return nil
+		})
+	}
+	// A failure to create ACLs must not delay the revocation of permissions.
+	failed := apply(plan.create, kmsg.ACLPermissionTypeAllow, createRules)
 	if failed != nil {
 		plan.remove = slices.DeleteFunc(plan.remove, rule.denies)
 	}
-	if err := errors.Join(failed, inRequests(plan.remove, func(batch []rule) error { return deleteRules(ctx, l.targetClient, batch) })); err != nil {
+	if err := errors.Join(failed, apply(plan.remove, kmsg.ACLPermissionTypeDeny, deleteRules)); err != nil {
 		return err
 	}
+	for r := range state.copied {
+		if resource := (aclResource{r.resource, r.name}); !plan.managed[r] && state.scope[resource] != 0 && !blocked[resource] {
+			removed[r.stateKey()] = nil
+		}
+	}
 	return l.saveState(ctx, removed)
+}
+
+// rejectedRules is the error of a request that was applied except for these ACLs.
+type rejectedRules map[rule]error
+
+func (r rejectedRules) Error() string { return summarize(r.Unwrap()) }
+
+func (r rejectedRules) Unwrap() (errs []error) {
+	for _, each := range slices.SortedFunc(maps.Keys(r), compareRules) {
+		errs = append(errs, r[each])
+	}
+	return errs
+}
+
+func (r rejectedRules) orNil() error {
+	if len(r) == 0 {
+		return nil
+	}
+	return r
 }
 
 // aclsPerRequest stays well below the 10,000 records that Kafka's controller writes per request.
@@ -152,12 +193,16 @@ func createRules(ctx context.Context, client kmsg.Requestor, batch []rule) error
 	if err != nil {
 		return fmt.Errorf("create ACLs: %w", err)
 	}
+	rejected := rejectedRules{}
 	for i, result := range resp.Results[:min(len(resp.Results), len(batch))] {
 		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
-			return fmt.Errorf("create ACL %s: %w", batch[i], err)
+			if err = fmt.Errorf("create ACL %s: %w", batch[i], err); !passing.IsRejection(err) {
+				return err
+			}
+			rejected[batch[i]] = err
 		}
 	}
-	return nil
+	return rejected.orNil()
 }
 
 func deleteRules(ctx context.Context, client kmsg.Requestor, batch []rule) error {
@@ -172,16 +217,20 @@ func deleteRules(ctx context.Context, client kmsg.Requestor, batch []rule) error
 	if err != nil {
 		return fmt.Errorf("delete ACLs: %w", err)
 	}
+	rejected := rejectedRules{}
 	for i, result := range resp.Results[:min(len(resp.Results), len(batch))] {
 		err := kerr.ErrorForCode(result.ErrorCode)
 		for _, match := range result.MatchingACLs {
 			err = errors.Join(err, kerr.ErrorForCode(match.ErrorCode))
 		}
 		if err != nil {
-			return fmt.Errorf("delete ACL %s: %w", batch[i], err)
+			if err = fmt.Errorf("delete ACL %s: %w", batch[i], err); !passing.IsRejection(err) {
+				return err
+			}
+			rejected[batch[i]] = err
 		}
 	}
-	return nil
+	return rejected.orNil()
 }
 
 // describeUncopied returns a message for each source ACL that is not copied, or that is copied only

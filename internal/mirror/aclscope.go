@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/base/passing"
 	"odradek/internal/mirror/follow"
 )
 
@@ -22,7 +23,7 @@ func (l *Link) aclScope(ctx context.Context, topics []string) (map[aclResource]a
 	scope := map[aclResource]aclMode{}
 	if l.sameOffsets {
 		mirrors, err := Mirrors(ctx, l.targetClient, l.options.Selection)
-		if err != nil {
+		if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 			return nil, fmt.Errorf("topics of the target: %w", err)
 		}
 		for name, source := range mirrors {
@@ -92,7 +93,7 @@ func (l *Link) groupUsage(ctx context.Context, admin *kadm.Client, mirrored map[
 	fetched, usage := admin.FetchManyOffsets(ctx, listed.Groups()...), map[string]groupUse{}
 	for name, group := range listed {
 		err := fetched[name].Err
-		if err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.GroupIDNotFound) {
+		if err != nil && !passing.IsRejection(err) {
 			return nil, fmt.Errorf("group %s: %w", name, err)
 		}
 		use := groupUse{other: err != nil, members: group.State != "Empty" && group.State != "Dead"}

@@ -45,7 +45,7 @@ func (l *Link) compareTopics(ctx context.Context, topics []string, acceptTrimmed
 	if err != nil {
 		return 0, err
 	}
-	settings, err := describeSettings(ctx, l.source, topics)
+	settings, err := describeSettings(ctx, l.sourceClient, topics)
 	if err != nil {
 		return 0, fmt.Errorf("source: %w", err)
 	}

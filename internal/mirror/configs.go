@@ -182,16 +182,30 @@ func isCompacted(settings []kadm.Config) bool {
 	return strings.Contains(valueOf(settings, "cleanup.policy"), "compact")
 }
 
-// describeSettings returns the settings of topics by name.
-func describeSettings(ctx context.Context, admin *kadm.Client, topics []string) (describedSettings, error) {
+// describeSettings returns the settings of topics by name. If the user may not read some of them, it
+// returns TOPIC_AUTHORIZATION_FAILED with a complete result, whereas kadm would drop the others.
+func describeSettings(ctx context.Context, client kmsg.Requestor, topics []string) (describedSettings, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	described, err := admin.DescribeTopicConfigs(ctx, topics...)
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range topics {
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
+	}
+	response, err := request.RequestWith(ctx, client)
 	stall.Progress(ctx)
+	if err != nil {
+		return nil, err
+	}
 	byName := describedSettings{}
-	for _, topic := range described {
-		byName[topic.Name] = topic
+	for _, resource := range response.Resources {
+		topic := kadm.ResourceConfig{Name: resource.ResourceName, Err: kerr.ErrorForCode(resource.ErrorCode)}
+		for _, c := range resource.Configs {
+			topic.Configs = append(topic.Configs, kadm.Config{Key: c.Name, Value: c.Value, Sensitive: c.IsSensitive, Source: c.Source})
+		}
+		if byName[topic.Name] = topic; resource.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			err = fmt.Errorf("topic %s: %w", topic.Name, topic.Err)
+		}
 	}
 	return byName, err
 }

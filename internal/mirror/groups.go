@@ -154,11 +154,11 @@ func (l *Link) markConsumed(ctx context.Context, positions map[string][]groupPos
 
 // syncGroups copies the committed offsets of the source's groups to the target's groups of the same
 // name. Groups with members on the target are skipped. It never rewinds an offset that a consumer
-// committed on the target.
-func (l *Link) syncGroups(ctx context.Context) error {
+// committed on the target. failures has an error for each group that failed permanently.
+func (l *Link) syncGroups(ctx context.Context) (failures []error, err error) {
 	v, err := l.readPositions(ctx, l.Topics(), l.copier.Translate)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	positions, failed := v.positions, v.failed
 	state, commits := map[string]any{}, map[string]kadm.Offsets{}
@@ -188,7 +188,7 @@ func (l *Link) syncGroups(ctx context.Context) error {
 		}
 	}
 	if err := l.saveState(ctx, state); err != nil {
-		return err
+		return nil, err
 	}
 	for _, group := range slices.Sorted(maps.Keys(commits)) {
 		responses, err := l.target.CommitOffsets(ctx, group, commits[group])
@@ -197,7 +197,7 @@ func (l *Link) syncGroups(ctx context.Context) error {
 		}
 		switch {
 		case ctx.Err() != nil:
-			return ctx.Err()
+			return nil, ctx.Err()
 		case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.RebalanceInProgress), errors.Is(err, kerr.StaleMemberEpoch):
 			l.notify("group %s is not copied while it has members at the target", group)
 		case err != nil:
@@ -205,16 +205,16 @@ func (l *Link) syncGroups(ctx context.Context) error {
 		}
 	}
 	if err := l.deletePositions(ctx, v); err != nil {
-		return err
+		return nil, err
 	}
 	for _, group := range slices.Sorted(maps.Keys(failed)) {
 		if isTemporary(failed[group]) {
 			err = fmt.Errorf("%w: group %s: %w", errPending, group, failed[group])
 		} else {
-			l.notify("group %s is not copied: %v", group, failed[group])
+			failures = append(failures, fmt.Errorf("group %s is not copied: %w", group, failed[group]))
 		}
 	}
-	return err
+	return failures, err
 }
 
 // GroupDifference describes a committed offset of a group that differs between the clusters. Want

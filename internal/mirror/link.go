@@ -68,7 +68,7 @@ type Link struct {
 
 	// Only the goroutine of Run accesses this field.
 
-	rejected map[setting]bool // settings that the target has rejected
+	rejected map[topicSetting]error // settings that the target has rejected
 
 	mu       sync.Mutex
 	notified map[string]bool
@@ -80,6 +80,9 @@ type Link struct {
 	uncopiedACLs []string
 	denied       error // why the last round failed, if a permission is missing
 	synced       int   // number of successful rounds
+	// failedItems names the settings and groups that the last successful round could not copy, and
+	// failedACLs the ACLs.
+	failedItems, failedACLs error
 }
 
 // ErrSameCluster means that the source and the target have the same cluster ID.
@@ -101,7 +104,7 @@ func Open(ctx context.Context, o Options) (*Link, error) {
 	}
 	l := &Link{
 		options: o, sourceClient: source, targetClient: target, source: kadm.NewClient(source), target: kadm.NewClient(target), syncNow: make(chan struct{}, 1),
-		rejected: map[setting]bool{}, notified: map[string]bool{},
+		rejected: map[topicSetting]error{}, notified: map[string]bool{},
 	}
 	if err = l.identifyClusters(ctx); err == nil {
 		err = l.openStores()
@@ -233,10 +236,18 @@ func (l *Link) Run(ctx context.Context) error {
 }
 
 // CatchUp waits until the target has every record that the source had at the time of the call, and
-// group offsets are copied. Run must be active. If a topic or partition can't be copied, CatchUp
-// waits for all others and then fails. Topics that are paused, promoted or switched do not count as
-// failures.
+// group offsets are copied. Run must be active. If a topic, partition, setting, group or ACL can't
+// be copied, CatchUp waits for all others and then fails. Topics that are paused, promoted or
+// switched do not count as failures.
 func (l *Link) CatchUp(ctx context.Context) error {
+	err := l.catchUp(ctx)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return errors.Join(err, l.failedItems)
+}
+
+// catchUp is like CatchUp, but does not fail for settings and groups, which a switch compares itself.
+func (l *Link) catchUp(ctx context.Context) error {
 	if err := l.awaitSync(ctx); err != nil {
 		return err
 	}
@@ -244,18 +255,21 @@ func (l *Link) CatchUp(ctx context.Context) error {
 	topics, followed := l.topics, l.followed
 	l.mu.Unlock()
 	listed, err := follow.ListBounds(ctx, l.sourceClient, topics)
-	ends := map[follow.Partition]int64{}
-	for _, topic := range topics {
-		for index := range max(listed.Partitions(topic), followed[topic].Partitions) {
-			p := follow.Partition{Topic: topic, Index: index}
-			bounds, failure := listed.Of(p)
-			ends[p], err = bounds.End, cmp.Or(err, failure)
-		}
-	}
 	if err != nil {
 		return fmt.Errorf("end offsets of the source's partitions: %w", err)
 	}
 	var failures []error
+	ends := map[follow.Partition]int64{}
+	for _, topic := range topics {
+		for index := range max(listed.Partitions(topic), followed[topic].Partitions) {
+			p := follow.Partition{Topic: topic, Index: index}
+			if bounds, err := listed.Of(p); err != nil {
+				failures = append(failures, fmt.Errorf("source: %w", err))
+			} else {
+				ends[p] = bounds.End
+			}
+		}
+	}
 	for len(ends) > 0 {
 		for _, s := range l.Status() {
 			end, waiting := ends[s.Partition]
@@ -269,7 +283,7 @@ func (l *Link) CatchUp(ctx context.Context) error {
 		if !l.stillFollows(followed) {
 			// A topic was deleted, paused or promoted, so the end offsets are obsolete. Start
 			// again.
-			return l.CatchUp(ctx)
+			return l.catchUp(ctx)
 		}
 		if len(ends) > 0 && !pause.For(ctx, catchUpInterval) {
 			return ctx.Err()
@@ -284,7 +298,9 @@ func (l *Link) CatchUp(ctx context.Context) error {
 			failures = append(failures, fmt.Errorf("topic %s: %w", name, err))
 		}
 	}
-	return errors.Join(failures...)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return errors.Join(append(failures, l.failedACLs)...)
 }
 
 // stillFollows reports whether all of these topics are still copied.
@@ -347,7 +363,14 @@ func (l *Link) sync(ctx context.Context) error {
 	l.mu.Unlock()
 	released := l.releaseTarget(ctx, round.copied)
 	l.copier.Follow(round.copied)
-	if err := errors.Join(released, l.syncGroups(ctx), l.syncACLs(ctx, round.mirrored)); err != nil {
+	failedGroups, groupsErr := l.syncGroups(ctx)
+	rejectedACLs := rejectedRules{}
+	aclsErr := l.syncACLs(ctx, round.mirrored, rejectedACLs)
+	failed := append(round.failedSettings, failedGroups...)
+	for _, err := range slices.Concat(failed, rejectedACLs.Unwrap()) {
+		l.notify("%v", err)
+	}
+	if err := errors.Join(released, groupsErr, aclsErr); err != nil {
 		return err
 	}
 	if round.pending {
@@ -356,6 +379,7 @@ func (l *Link) sync(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.synced++
+	l.failedItems, l.failedACLs = errors.Join(failed...), rejectedACLs.orNil()
 	return nil
 }
 

@@ -61,7 +61,7 @@ func (l *Link) readOffsets(ctx context.Context, topics []string) ([]topicOffsets
 	var settings describedSettings
 	var stored map[follow.Partition]*transact.Progress
 	if l.sameOffsets {
-		settings, err = describeSettings(ctx, l.target, present)
+		settings, err = describeSettings(ctx, l.targetClient, present)
 	} else {
 		stored, err = l.positions.Load(ctx)
 	}

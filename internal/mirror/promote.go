@@ -16,6 +16,7 @@ import (
 )
 
 // Mirrors returns the selected mirror topics of a cluster by name, each with its source.
+// If the user may not read the settings of some topics, it returns the others with an error.
 func Mirrors(ctx context.Context, client *kgo.Client, s Selection) (map[string]string, error) {
 	admin := kadm.NewClient(client)
 	topics, err := admin.ListTopics(ctx)
@@ -31,17 +32,14 @@ func Mirrors(ctx context.Context, client *kgo.Client, s Selection) (map[string]s
 	if len(names) == 0 {
 		return nil, nil
 	}
-	settings, err := admin.DescribeTopicConfigs(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
+	settings, err := describeSettings(ctx, client, names)
 	mirrors := map[string]string{}
 	for _, topic := range settings {
 		if source := valueOf(topic.Configs, config.MirrorSource); source != "" {
 			mirrors[topic.Name] = source
 		}
 	}
-	return mirrors, nil
+	return mirrors, err
 }
 
 // Pause pauses or resumes copying to mirror topics.

@@ -52,11 +52,11 @@ func (s topicSettings) differences(topic string) (differences []SettingDifferenc
 
 // readSettings describes topics in both clusters.
 func (l *Link) readSettings(ctx context.Context, topics []string) (map[string]topicSettings, error) {
-	theirs, err := describeSettings(ctx, l.source, topics)
+	theirs, err := describeSettings(ctx, l.sourceClient, topics)
 	if err != nil {
 		return nil, fmt.Errorf("settings of the source's topics: %w", err)
 	}
-	ours, err := describeSettings(ctx, l.target, topics)
+	ours, err := describeSettings(ctx, l.targetClient, topics)
 	if err != nil {
 		return nil, fmt.Errorf("settings of the target's topics: %w", err)
 	}

@@ -281,7 +281,7 @@ func (s *Switch) catchUp(ctx context.Context) error {
 		}
 	})
 	for failedAt := (time.Time{}); ; pause.For(ctx, retryPause) {
-		err := s.link.CatchUp(ctx)
+		err := s.link.catchUp(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

@@ -51,6 +51,8 @@ type topicRound struct {
 	mirrored []string
 	// pending is set if a topic had a temporary error.
 	pending bool
+	// failedSettings has an error for each topic whose records are copied, but not all settings.
+	failedSettings []error
 }
 
 // topicView holds the metadata and settings that one sync round has read from both clusters.
@@ -80,7 +82,7 @@ func (l *Link) syncTopics(ctx context.Context) (round topicRound, err error) {
 	}
 	round.skipped = map[string]error{}
 	for _, name := range source.Names() {
-		topic, err := l.syncTopic(ctx, source[name], view)
+		topic, err := l.syncTopic(ctx, source[name], view, &round)
 		if ctx.Err() != nil {
 			return round, ctx.Err()
 		}
@@ -108,11 +110,12 @@ func (l *Link) viewTopics(ctx context.Context, source kadm.TopicDetails) (view t
 	if view.target, err = l.target.Metadata(ctx); err != nil {
 		return view, fmt.Errorf("topics of the target: %w", err)
 	}
-	if view.theirs, err = describeSettings(ctx, l.source, source.Names()); err != nil {
+	// syncTopic reports each topic whose settings the user may not read.
+	if view.theirs, err = describeSettings(ctx, l.sourceClient, source.Names()); err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return view, fmt.Errorf("settings of the source's topics: %w", err)
 	}
 	present := slices.DeleteFunc(source.Names(), func(name string) bool { return !view.target.Topics.Has(name) })
-	if view.ours, err = describeSettings(ctx, l.target, present); err != nil {
+	if view.ours, err = describeSettings(ctx, l.targetClient, present); err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return view, fmt.Errorf("settings of the mirrors: %w", err)
 	}
 	// Read the finished markers after the settings. FinishTopics writes a topic's marker before it
@@ -145,8 +148,8 @@ func (l *Link) targetDefaults(ctx context.Context) []kadm.Config {
 }
 
 // syncTopic creates or updates the mirror of one topic. An error is the reason why the topic is not
-// copied.
-func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicView) (follow.Topic, error) {
+// copied. A failure that affects only settings is added to round.
+func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicView, round *topicRound) (follow.Topic, error) {
 	name := from.Topic
 	theirs, err := view.theirs.of(name)
 	to := view.target.Topics[name]
@@ -175,7 +178,11 @@ func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicV
 	if err := l.addPartitions(ctx, from, to); err != nil {
 		return topic, err
 	}
-	l.updateSettings(ctx, name, settings)
+	if err := l.updateSettings(ctx, name, settings); isTemporary(err) {
+		round.pending = true
+	} else if err != nil {
+		round.failedSettings = append(round.failedSettings, fmt.Errorf("topic %s: its settings can't be copied: %w", name, err))
+	}
 	if valueOf(settings.target, config.MirrorPaused) == "true" {
 		return topic, errPaused
 	}
@@ -250,7 +257,7 @@ func (l *Link) create(ctx context.Context, from kadm.TopicDetail, settings topic
 		}
 	}
 	for {
-		maps.DeleteFunc(want, func(key, value string) bool { return l.rejected[setting{key, value}] })
+		maps.DeleteFunc(want, func(key, value string) bool { return l.rejected[topicSetting{from.Topic, key, value}] != nil })
 		configs := map[string]*string{}
 		for key, value := range want {
 			configs[key] = &value
@@ -259,7 +266,7 @@ func (l *Link) create(ctx context.Context, from kadm.TopicDetail, settings topic
 		if errors.Is(err, kerr.TopicAlreadyExists) {
 			return response.ID, errPending
 		}
-		if err == nil || !l.noteRejected(err, response.ErrMessage, want) {
+		if err == nil || !l.noteRejected(from.Topic, err, response.ErrMessage, want) {
 			return response.ID, withMessage(err, response.ErrMessage)
 		}
 	}
@@ -275,10 +282,13 @@ func (l *Link) reportRemarks(topic string, settings topicSettings) {
 // setting is a key with its value.
 type setting struct{ key, value string }
 
+// topicSetting is a setting of one topic. Whether it is valid can depend on the topic's others.
+type topicSetting struct{ topic, key, value string }
+
 // noteRejected finds the setting in sent that the target's error message names, and records it so
 // that it is not sent again. It reports whether it found one. One key may be a substring of
 // another, so the longest match wins.
-func (l *Link) noteRejected(err error, message string, sent map[string]string) bool {
+func (l *Link) noteRejected(topic string, err error, message string, sent map[string]string) bool {
 	if !errors.Is(err, kerr.InvalidConfig) && !errors.Is(err, kerr.InvalidRequest) {
 		return false
 	}
@@ -289,7 +299,7 @@ func (l *Link) noteRejected(err error, message string, sent map[string]string) b
 		}
 	}
 	if named != "" {
-		l.rejected[setting{named, sent[named]}] = true
+		l.rejected[topicSetting{topic, named, sent[named]}] = withMessage(err, message)
 		l.notify("%s=%s is not copied: the target rejects it: %s", named, sent[named], message)
 	}
 	return named != ""
@@ -321,30 +331,36 @@ func (l *Link) addPartitions(ctx context.Context, from, to kadm.TopicDetail) err
 }
 
 // updateSettings gives a mirror the settings of its source, as far as the target accepts them.
-func (l *Link) updateSettings(ctx context.Context, topic string, settings topicSettings) {
+// A key that the target does not have at all is reported, but is not a failure.
+func (l *Link) updateSettings(ctx context.Context, topic string, settings topicSettings) (failed error) {
 	l.reportRemarks(topic, settings)
 	for changes := settings.changes(); ; {
 		sent := map[string]string{}
-		changes = slices.DeleteFunc(changes, func(c kadm.AlterConfig) bool { return c.Value != nil && l.rejected[setting{c.Name, *c.Value}] })
+		changes = slices.DeleteFunc(changes, func(c kadm.AlterConfig) bool {
+			if c.Value == nil {
+				return false
+			}
+			err := l.rejected[topicSetting{topic, c.Name, *c.Value}]
+			if slices.ContainsFunc(settings.target, func(known kadm.Config) bool { return known.Key == c.Name }) {
+				failed = errors.Join(failed, err)
+			}
+			return err != nil
+		})
 		for _, c := range changes {
 			if c.Value != nil {
 				sent[c.Name] = *c.Value
 			}
 		}
 		if len(changes) == 0 {
-			return
+			return failed
 		}
 		responses, err := l.target.AlterTopicConfigs(ctx, changes, topic)
 		message := ""
 		if err == nil && len(responses) > 0 {
 			err, message = responses[0].Err, responses[0].ErrMessage
 		}
-		if err == nil || ctx.Err() != nil {
-			return
-		}
-		if !l.noteRejected(err, message, sent) {
-			l.notify("topic %s: its settings can't be copied: %v", topic, withMessage(err, message))
-			return
+		if !l.noteRejected(topic, err, message, sent) {
+			return errors.Join(failed, withMessage(err, message))
 		}
 	}
 }

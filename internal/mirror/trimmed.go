@@ -37,7 +37,7 @@ func (l *Link) trimmedCopies(ctx context.Context, offsets []topicOffsets) ([]Gap
 			}
 		}
 	}
-	settings, err := describeSettings(ctx, l.source, slices.Compact(topics))
+	settings, err := describeSettings(ctx, l.sourceClient, slices.Compact(topics))
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
