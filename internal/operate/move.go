@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/balance"
+	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
 )
 
@@ -54,13 +56,31 @@ type mover struct {
 	all, done             Result
 	startedAt, reportedAt time.Time
 	down                  map[int32]time.Time // when each node was first seen down
+	rejected              rejections
+}
+
+// rejections holds the partitions whose move or throttle the cluster has rejected. An operation
+// moves the others, and then fails.
+type rejections map[partitionKey]error
+
+// remaining returns the moves that were not rejected.
+func (r rejections) remaining(moves []balance.Move) []balance.Move {
+	return slices.DeleteFunc(slices.Clone(moves), func(move balance.Move) bool { return r[partitionKey{move.Topic, move.Index}] != nil })
+}
+
+func (r rejections) err() error {
+	return errors.Join(slices.SortedFunc(maps.Values(r), func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })...)
+}
+
+func (m *mover) reject(move balance.Move, err error) {
+	m.rejected[partitionKey{move.Topic, move.Index}] = fmt.Errorf("%s-%d: %w", move.Topic, move.Index, err)
 }
 
 // runMoves starts moves and waits for them to complete. It also waits for started, the
 // reassignments that were already in progress. If it is interrupted, it cancels all moves in
 // progress.
-func (o *Operation) runMoves(ctx context.Context, throttler *Throttler, moves, started []balance.Move) (Result, error) {
-	m := &mover{Operation: o, throttler: throttler, waiting: moves, inProgress: started, startedAt: time.Now(), down: map[int32]time.Time{}}
+func (o *Operation) runMoves(ctx context.Context, throttler *Throttler, rejected rejections, moves, started []balance.Move) (Result, error) {
+	m := &mover{Operation: o, throttler: throttler, rejected: rejected, waiting: moves, inProgress: started, startedAt: time.Now(), down: map[int32]time.Time{}}
 	for _, move := range slices.Concat(moves, started) {
 		m.all.Partitions, m.all.Bytes = m.all.Partitions+1, m.all.Bytes+move.Bytes
 	}
@@ -85,6 +105,14 @@ func (m *mover) throttle(ctx context.Context, moves []balance.Move) error {
 		return m.throttler.throttleMoves(ctx, m.Throttle, moves, nil, m.throttled)
 	})
 	m.throttled = true
+	if failed, ok := errors.AsType[topicError](err); ok && passing.IsRejection(err) {
+		for _, move := range moves {
+			if move.Topic == failed.topic {
+				m.reject(move, fmt.Errorf("set the throttle of %w", err))
+			}
+		}
+		return m.throttle(ctx, m.rejected.remaining(moves))
+	}
 	return err
 }
 
@@ -128,9 +156,9 @@ func (m *mover) step(ctx context.Context) error {
 	return nil
 }
 
-// start submits reassignments for moves. It drops the moves of deleted topics.
+// start submits reassignments for moves. It drops the moves of deleted topics, and rejected ones.
 func (m *mover) start(ctx context.Context, moves []balance.Move) error {
-	left := slices.Clone(moves)
+	left := m.rejected.remaining(moves)
 	return m.retry(ctx, func(ctx context.Context) error {
 		rejected, err := m.assign(ctx, left)
 		if err != nil {
@@ -144,6 +172,8 @@ func (m *mover) start(ctx context.Context, moves []balance.Move) error {
 				m.inProgress = append(m.inProgress, move)
 			case errors.Is(err, kerr.UnknownTopicOrPartition):
 				m.all.Partitions, m.all.Bytes = m.all.Partitions-1, m.all.Bytes-move.Bytes
+			case passing.IsRejection(err):
+				m.reject(move, err)
 			default:
 				retryErr = fmt.Errorf("%s-%d: %w", move.Topic, move.Index, err)
 				return false
@@ -268,12 +298,7 @@ func (m *mover) obstacle(ctx context.Context) (reason string) {
 	if cluster.loadNodes(ctx, m.Client) != nil || cluster.loadPartitions(ctx, m.Client) != nil {
 		return ""
 	}
-	leaderless := map[partitionKey]bool{}
-	for _, p := range cluster.Partitions {
-		if p.Leader < 0 {
-			leaderless[partitionKey{p.Topic, p.Index}] = true
-		}
-	}
+	leaderless := cluster.leaderless()
 	for _, move := range m.inProgress {
 		added := move.Added()
 		if down := slices.IndexFunc(added, func(id int32) bool { return !m.down[id].IsZero() }); down >= 0 {
@@ -285,6 +310,31 @@ func (m *mover) obstacle(ctx context.Context) (reason string) {
 		}
 	}
 	return reason
+}
+
+func (c *Cluster) leaderless() map[partitionKey]bool {
+	leaderless := map[partitionKey]bool{}
+	for _, p := range c.Partitions {
+		if p.Leader < 0 {
+			leaderless[partitionKey{p.Topic, p.Index}] = true
+		}
+	}
+	return leaderless
+}
+
+// leaderlessLast orders moves so that those which wait for a leader don't use up inFlightLimits
+// before the others have started.
+func (c *Cluster) leaderlessLast(moves []balance.Move) []balance.Move {
+	var first, last []balance.Move
+	leaderless := c.leaderless()
+	for _, move := range moves {
+		if leaderless[partitionKey{move.Topic, move.Index}] {
+			last = append(last, move)
+		} else {
+			first = append(first, move)
+		}
+	}
+	return append(first, last...)
 }
 
 func (m *mover) byTarget() map[int32][]balance.Move {

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
 	"odradek/internal/base/testutil"
@@ -224,5 +226,40 @@ func TestDecommissionAndReplace(t *testing.T) {
 		if len(p.ISR) != 3 {
 			t.Errorf("partition = %+v, want three in-sync replicas", p)
 		}
+	}
+}
+
+func TestDrainContinuesPastRejectedTopic(t *testing.T) {
+	for name, fault := range map[string]brokertest.Fault{
+		"throttle": {Key: kmsg.IncrementalAlterConfigs, Error: kerr.InvalidConfig, Match: func(req kmsg.Request) bool {
+			return req.(*kmsg.IncrementalAlterConfigsRequest).Resources[0].ResourceName == "bad"
+		}},
+		// The response omits the request's other moves, which the next round repeats.
+		"move": {Key: kmsg.AlterPartitionAssignments, Match: func(req kmsg.Request) bool {
+			return slices.ContainsFunc(req.(*kmsg.AlterPartitionAssignmentsRequest).Topics, func(t kmsg.AlterPartitionAssignmentsRequestTopic) bool { return t.Topic == "bad" })
+		}, Respond: func(req kmsg.Request) kmsg.Response {
+			resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
+			for index := range int32(4) {
+				rejected := []kmsg.AlterPartitionAssignmentsResponseTopicPartition{{Partition: index, ErrorCode: kerr.PolicyViolation.Code}}
+				resp.Topics = append(resp.Topics, kmsg.AlterPartitionAssignmentsResponseTopic{Topic: "bad", Partitions: rejected})
+			}
+			return resp
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, c, o := startFourNodes(t)
+			_, err := kadm.NewClient(o.Client).CreateTopic(ctx, 4, 3, nil, "bad")
+			testutil.Must(t, err)
+			c.Inject(fault)
+			o.Throttle = 100 << 20
+			if _, err := o.Drain(ctx, 4); err == nil || !strings.Contains(err.Error(), "bad-") {
+				t.Errorf("Drain = %v, want an error that names the partitions of topic bad", err)
+			}
+			for _, p := range survey(ctx, t, o).Partitions {
+				if p.Topic == "t" && slices.Contains(p.Replicas, 4) {
+					t.Errorf("%s has the replicas %v, want none on node 4", p.Name(), p.Replicas)
+				}
+			}
+		})
 	}
 }

@@ -228,20 +228,21 @@ func (o *Operation) survey(ctx context.Context, required ...int32) (c *Cluster, 
 // even on failure, it removes the throttles that are no longer needed. That includes throttles left
 // by an earlier command that was killed.
 func (o *Operation) settle(ctx context.Context, plan *Plan) (total Result, err error) {
-	throttler := &Throttler{Client: o.Client}
+	throttler, rejected := &Throttler{Client: o.Client}, rejections{}
 	defer func() {
+		err = errors.Join(err, rejected.err())
 		if throttler.active || len(plan.Throttles) > 0 {
 			err = errors.Join(err, o.release(ctx, throttler))
 		}
 	}()
-	moves, started := plan.Moves, plan.InProgress
+	moves, started := plan.Cluster.leaderlessLast(plan.Moves), plan.InProgress
 	// A replica may have been placed on the node after planning but before the node was cordoned. A
 	// drain therefore checks the cluster again even if its plan had no moves.
 	for round := range roundsMax {
 		if len(moves)+len(started) == 0 && (round > 0 || plan.Node == noNode) {
 			return total, nil
 		}
-		moved, err := o.runMoves(ctx, throttler, moves, started)
+		moved, err := o.runMoves(ctx, throttler, rejected, moves, started)
 		total.Partitions, total.Bytes = total.Partitions+moved.Partitions, total.Bytes+moved.Bytes
 		if err != nil {
 			return total, err
@@ -254,7 +255,7 @@ func (o *Operation) settle(ctx context.Context, plan *Plan) (total Result, err e
 		if err != nil {
 			return total, err
 		}
-		moves, started = next.Moves, c.inProgress(plan.Node)
+		moves, started = c.leaderlessLast(rejected.remaining(next.Moves)), c.inProgress(plan.Node)
 	}
 	if plan.Node == noNode {
 		// Further moves are needed only because partition sizes keep changing, which is not an

@@ -108,11 +108,19 @@ func (t *Throttler) throttleMoves(ctx context.Context, rate int64, moves []balan
 			values[key] = extendList(s.values[key], items)
 		}
 		if err := t.set(ctx, s, values); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return err
+			return topicError{err, r.name}
 		}
 	}
 	return nil
 }
+
+// topicError is a failure to throttle one topic.
+type topicError struct {
+	error
+	topic string
+}
+
+func (e topicError) Unwrap() error { return e.error }
 
 // throttledReplicas returns the throttled replica lists that moves need, by topic and configuration
 // key. The existing replicas are throttled as leaders, and the added replicas as followers.
