@@ -1,11 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -105,7 +108,12 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 }
 
 func (e *examination) recordFailure(what string, err error) {
-	e.snapshot.Unknown = append(e.snapshot.Unknown, fmt.Sprintf("%s (%v)", what, err))
+	const shown = 5
+	reasons := strings.Split(err.Error(), "\n") // one for each item that failed
+	if len(reasons) > shown {
+		reasons = append(reasons[:shown], fmt.Sprintf("and %d more", len(reasons)-shown))
+	}
+	e.snapshot.Unknown = append(e.snapshot.Unknown, fmt.Sprintf("%s (%s)", what, strings.Join(reasons, "; ")))
 }
 
 func (e *examination) nodes(ctx context.Context) {
@@ -165,7 +173,8 @@ func (e *examination) dirs(ctx context.Context, node *doctor.Node) error {
 	return nil
 }
 
-// describe returns the given keys of resources of one type, or all keys if keys is nil.
+// describe returns the given keys of resources of one type, or all keys if keys is nil. If some
+// resources fail, it returns the others with an error.
 func (e *examination) describe(ctx context.Context, node kmsg.Requestor, kind kmsg.ConfigResourceType, names, keys []string) ([]kmsg.DescribeConfigsResponseResource, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.IncludeSynonyms = true
@@ -178,15 +187,15 @@ func (e *examination) describe(ctx context.Context, node kmsg.Requestor, kind km
 	if err != nil {
 		return nil, err
 	}
+	var failures []error
 	resp.Resources = slices.DeleteFunc(resp.Resources, func(r kmsg.DescribeConfigsResponseResource) bool {
-		return r.ErrorCode == kerr.UnknownTopicOrPartition.Code // It was deleted in the meantime.
-	})
-	for _, r := range resp.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return nil, remote.WithMessage(err, cmdutil.Deref(r.ErrorMessage))
+		err := kerr.ErrorForCode(r.ErrorCode)
+		if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) { // An unknown topic was deleted in the meantime.
+			failures = append(failures, fmt.Errorf("%s: %w", r.ResourceName, remote.WithMessage(err, cmdutil.Deref(r.ErrorMessage))))
 		}
-	}
-	return resp.Resources, nil
+		return err != nil
+	})
+	return resp.Resources, errors.Join(failures...)
 }
 
 func (e *examination) settings(ctx context.Context, node *doctor.Node) error {
@@ -235,23 +244,21 @@ func (e *examination) topicSettings(ctx context.Context) error {
 		return nil
 	}
 	resources, err := e.describe(ctx, e.cluster.Source(), kmsg.ConfigResourceTypeTopic, names, []string{"min.insync.replicas", "unclean.leader.election.enable"})
-	if err != nil {
-		return err
-	}
 	for _, r := range resources {
 		topic := &e.snapshot.Topics[slices.Index(names, r.ResourceName)]
 		for _, c := range r.Configs {
-			switch c.Name {
+			switch value := strings.TrimSpace(cmdutil.Deref(c.Value)); c.Name {
 			case "min.insync.replicas":
-				if topic.MinInsync, err = strconv.Atoi(cmdutil.Deref(c.Value)); err != nil {
-					return err
+				var invalid error
+				if topic.MinInsync, invalid = strconv.Atoi(value); invalid != nil {
+					err = errors.Join(err, fmt.Errorf("%s: %s: %w", topic.Name, c.Name, invalid))
 				}
 			case "unclean.leader.election.enable":
-				topic.Unclean = cmdutil.Deref(c.Value) == "true"
+				topic.Unclean = strings.EqualFold(value, "true")
 			}
 		}
 	}
-	return nil
+	return err
 }
 
 func (e *examination) throttles(ctx context.Context) error {
@@ -318,9 +325,10 @@ func (e *examination) groups(ctx context.Context) error {
 	if len(listed) == 0 {
 		return nil
 	}
-	before, err := groups.ProgressOfAll(ctx, e.client, listed)
-	if err != nil {
-		return err
+	e.snapshot.Groups = nil // Discard the results of an earlier attempt.
+	before, beforeErr := groups.ProgressOfAll(ctx, e.client, listed)
+	if len(before) == 0 {
+		return beforeErr
 	}
 	select {
 	case <-time.After(lagSampleInterval):
@@ -328,9 +336,6 @@ func (e *examination) groups(ctx context.Context) error {
 		return ctx.Err()
 	}
 	after, err := groups.ProgressOfAll(ctx, e.client, listed)
-	if err != nil {
-		return err
-	}
 	for _, g := range listed {
 		was, is := before[g.Group], after[g.Group]
 		group := doctor.Group{Name: g.Group, Lag: groups.TotalLag(is)}
@@ -344,7 +349,7 @@ func (e *examination) groups(ctx context.Context) error {
 		}
 		e.snapshot.Groups = append(e.snapshot.Groups, group)
 	}
-	return nil
+	return cmp.Or(beforeErr, err)
 }
 
 // hangingAge is how long an open transaction must have been idle before doctor asks its coordinator
@@ -361,13 +366,36 @@ func (e *examination) transactions(ctx context.Context) error {
 		}
 	}
 	e.snapshot.Transactions = nil // Discard the results of an earlier attempt.
-	hanging, err := remote.FindHanging(ctx, e.client, -1, e.snapshot.At.Add(-hangingAge), led)
+	hanging, err := e.findHanging(ctx, led)
 	for _, p := range hanging {
 		e.snapshot.Transactions = append(e.snapshot.Transactions, doctor.Transaction{
 			Topic: p.Topic, Partition: p.Partition, ProducerID: p.ProducerID, Start: p.CurrentTransactionStartOffset, Last: time.UnixMilli(p.LastTimestamp),
 		})
 	}
 	return err
+}
+
+// findHanging returns the hanging transactions in partitions, which are sorted by topic. If the query
+// is rejected, it queries each topic separately, so that one topic does not hide the others.
+func (e *examination) findHanging(ctx context.Context, partitions []remote.Partition) ([]remote.ActiveProducer, error) {
+	before := e.snapshot.At.Add(-hangingAge)
+	hanging, err := remote.FindHanging(ctx, e.client, -1, before, partitions)
+	if !passing.IsRejection(err) {
+		return hanging, err
+	}
+	var failures []error
+	for len(partitions) > 0 {
+		topic, n := partitions[0].Topic, 1
+		for n < len(partitions) && partitions[n].Topic == topic {
+			n++
+		}
+		found, err := remote.FindHanging(ctx, e.client, -1, before, partitions[:n])
+		if err != nil {
+			failures = append(failures, fmt.Errorf("%s: %w", topic, err))
+		}
+		hanging, partitions = append(hanging, found...), partitions[n:]
+	}
+	return hanging, errors.Join(failures...)
 }
 
 func (e *examination) upgrade(ctx context.Context) error {
