@@ -72,6 +72,9 @@ func (s *Service) collectOffsets(ctx context.Context, img *metadata.Image) group
 		for i, key := range keys {
 			shards[i] = shardRequest{key, true}
 		}
+		if node == s.cfg.NodeID {
+			return s.localOffsets(ctx, shards) // call would encode and decode them all
+		}
 		return call[[]shardOffsets](ctx, s, node, backuprpc.Offsets, shards)
 	}, func(err error) shardOffsets { return shardOffsets{failure: failure{err.Error()}} })
 	for _, key := range keysOf(topic) {
