@@ -155,18 +155,23 @@ func runMirror(command *cobra.Command, link *mirror.Link, once bool, output cmdu
 		select {
 		case err := <-caughtUp:
 			report.print(link.Status(), link.RecordedGaps())
-			if command.Context().Err() != nil {
-				return nil
+			if err != nil && command.Context().Err() != nil {
+				return errNotCaughtUp
 			}
 			return err
 		case <-ticker.C:
 			report.print(link.Status(), link.RecordedGaps())
 		case err := <-ended:
 			report.print(link.Status(), link.RecordedGaps())
+			if once && err == nil {
+				return errNotCaughtUp
+			}
 			return err
 		}
 	}
 }
+
+var errNotCaughtUp = errors.New("interrupted before the target had caught up; repeat the command to continue")
 
 // mirrorReport prints a mirror's progress. In text form, it skips a report that has not changed.
 type mirrorReport struct {
