@@ -75,7 +75,8 @@ func (b *Backup) encodeWithin(limit int, shards int32) ([]byte, error) {
 func (b *Backup) itemSizes() map[item]int {
 	sizes, packed := map[item]int{}, b.groupsToPack()
 	b.removeItems(func(it item, value any) bool {
-		if o, ok := value.(Offset); ok && sizes[it] > 0 && packed[o.Group] {
+		if o, ok := value.(Offset); ok && packed[o.Group] {
+			sizes[it] = max(sizes[it], len(o.Group))
 			o.Group = ""
 			value = o
 		}

@@ -48,6 +48,15 @@ func TestLongGroupIDIsStoredOnce(t *testing.T) {
 	}
 }
 
+func TestBinaryGroupIDsStayDistinct(t *testing.T) {
+	content, err := withGroups(1, "g\xfe", "g\xff").Encode()
+	testutil.Must(t, err)
+	got, err := Decode(content)
+	if testutil.Must(t, err); !reflect.DeepEqual(got.Topics, withGroups(1, "g\xfe", "g\xff").Topics) {
+		t.Errorf("got the offsets %+v, want the original IDs", got.Topics[0].Offsets)
+	}
+}
+
 func TestOffsetsArePackedOnlyOnRequest(t *testing.T) {
 	want := []TopicOffset{{"a", Offset{Group: "billing"}}, {"b", Offset{Group: "billing"}}}
 	s := NewService(Config{Offsets: func(context.Context, int32) ([]TopicOffset, error) { return want, nil }}, nil)

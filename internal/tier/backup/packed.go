@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"odradek/broker/metadata"
 	"odradek/internal/tier/format"
@@ -13,7 +14,7 @@ import (
 // packedGroup holds a group's offsets without repeating its ID, which would make their encoding
 // thousands of times larger than the coordinator's state. The offsets' Group fields are empty.
 type packedGroup struct {
-	ID      string        `json:"id"`
+	ID      []byte        `json:"id"` // a JSON string would change bytes that are not UTF-8
 	Offsets []TopicOffset `json:"offsets"`
 }
 
@@ -23,7 +24,7 @@ func pack(offsets []TopicOffset) (groups []packedGroup) {
 		i, known := index[o.Group]
 		if !known {
 			i, index[o.Group] = len(groups), len(groups)
-			groups = append(groups, packedGroup{ID: o.Group})
+			groups = append(groups, packedGroup{ID: []byte(o.Group)})
 		}
 		o.Group = ""
 		groups[i].Offsets = append(groups[i].Offsets, o)
@@ -33,15 +34,16 @@ func pack(offsets []TopicOffset) (groups []packedGroup) {
 
 func unpack(groups []packedGroup) (offsets []TopicOffset) {
 	for _, g := range groups {
+		id := string(g.ID)
 		for _, o := range g.Offsets {
-			o.Group = g.ID
+			o.Group = id
 			offsets = append(offsets, o)
 		}
 	}
 	return offsets
 }
 
-// document is the stored form of a Backup. Only groups with long IDs are packed, because earlier
+// document is the stored form of a Backup. Only the groupsToPack are packed, because earlier
 // releases ignore Packed. They report packedGap instead.
 type document struct {
 	Backup
@@ -49,17 +51,18 @@ type document struct {
 	Packed []packedGroup `json:"packed_groups,omitempty"`
 }
 
-var packedGap = Gap{Topic: metadata.GroupTopic, Partition: -1, Reason: "this release can't read those of groups with very long IDs"}
+var packedGap = Gap{Topic: metadata.GroupTopic, Partition: -1, Reason: "this release can't read those of groups with very long or binary IDs"}
 
 // repeatedIDBytesMax limits the encoding of a group ID that is repeated for each offset.
 const repeatedIDBytesMax = 512 + len(`""`)
 
-// groupsToPack returns the groups that have a long ID and several offsets.
+// groupsToPack returns the groups that have a long ID and several offsets, or an ID that is not UTF-8.
 func (b *Backup) groupsToPack() map[string]bool {
 	counts, packed := map[string]int{}, map[string]bool{}
 	for _, t := range b.Topics {
 		for _, o := range t.Offsets {
-			if counts[o.Group]++; counts[o.Group] == 2 && encodedSize(o.Group) > repeatedIDBytesMax {
+			counts[o.Group]++
+			if n := counts[o.Group]; n == 1 && !utf8.ValidString(o.Group) || n == 2 && encodedSize(o.Group) > repeatedIDBytesMax {
 				packed[o.Group] = true
 			}
 		}
