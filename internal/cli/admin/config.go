@@ -185,6 +185,11 @@ func (o configOptions) applyChanges(ctx context.Context, client *kgo.Client, kin
 	if result := resp.Resources[0]; result.ErrorCode != 0 {
 		return o.entityError(result.ErrorCode, result.ErrorMessage)
 	}
+	for _, pair := range set {
+		if kind == kmsg.ConfigResourceTypeBroker && config.IsCustom(pair[0]) {
+			fmt.Fprintf(out, "Warning: %s is not a known key. It is stored, but has no effect on odradek.\n", pair[0])
+		}
+	}
 	fmt.Fprintf(out, "Completed updating config for %s.\n", o.entity())
 	return nil
 }
