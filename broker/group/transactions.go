@@ -148,7 +148,12 @@ func (m *Machine) CommitInTransaction(to coord.Caller, req *kmsg.TxnOffsetCommit
 func (m *Machine) checkTxnCommit(req *kmsg.TxnOffsetCommitRequest) *kerr.Error {
 	g := m.groups[req.Group]
 	if g != nil && g.isHeartbeatGroup() {
-		return m.checkTxnCommitHeartbeatGroup(g, req)
+		err := m.checkTxnCommitHeartbeatGroup(g, req)
+		if err == kerr.StaleMemberEpoch {
+			// Producers abort the transaction after this error, but treat the other as fatal.
+			return kerr.IllegalGeneration
+		}
+		return err
 	}
 	switch {
 	case g == nil && req.Generation >= 0:
@@ -167,8 +172,15 @@ func (m *Machine) checkTxnCommit(req *kmsg.TxnOffsetCommitRequest) *kerr.Error {
 	return nil
 }
 
+// versionTxnCommitLoading is the first TxnOffsetCommit version whose clients all retry after
+// COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
+const versionTxnCommitLoading = 2
+
 // TxnCommitResponse returns a response with err for every partition of req.
 func TxnCommitResponse(req *kmsg.TxnOffsetCommitRequest, err *kerr.Error) *kmsg.TxnOffsetCommitResponse {
+	if err == kerr.CoordinatorLoadInProgress && req.Version < versionTxnCommitLoading {
+		err = kerr.CoordinatorNotAvailable
+	}
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
 	for _, topic := range req.Topics {
 		topicResp := kmsg.NewTxnOffsetCommitResponseTopic()

@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -192,4 +193,28 @@ func TestTransactionalCommitValidatesMember(t *testing.T) {
 	check("too much metadata", w.commitInTransaction(7, func(req *kmsg.TxnOffsetCommitRequest) {
 		req.Topics[0].Partitions[0].Metadata = &long
 	}, 1, 0), kerr.OffsetMetadataTooLarge)
+}
+
+func TestTxnCommitWithWrongMemberEpochIsIllegalGeneration(t *testing.T) {
+	for _, join := range []string{"a consumer id=a topics=t rebalance=30", "a streams id=a process=p"} {
+		w := newTxnWorld(t)
+		w.topics([]string{"t:1"})
+		w.runLine(t, strings.Fields(join))
+		for epoch, want := range map[int32]int16{1: kerr.IllegalGeneration.Code, 2: 0, 3: kerr.IllegalGeneration.Code} {
+			asMember := func(req *kmsg.TxnOffsetCommitRequest) { req.MemberID, req.Generation = "a", epoch }
+			if got := w.commitInTransaction(1, asMember, 5, 0); got != want {
+				t.Errorf("%s: a commit in epoch %d got %s, want %s", join, epoch, code(got), code(want))
+			}
+		}
+	}
+}
+
+func TestOldTxnCommitVersionsDoNotReportLoading(t *testing.T) {
+	topics := []kmsg.TxnOffsetCommitRequestTopic{{Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1)}}
+	for version, want := range map[int16]*kerr.Error{1: kerr.CoordinatorNotAvailable, 2: kerr.CoordinatorLoadInProgress} {
+		resp := TxnCommitResponse(&kmsg.TxnOffsetCommitRequest{Version: version, Topics: topics}, kerr.CoordinatorLoadInProgress)
+		if got := resp.Topics[0].Partitions[0].ErrorCode; got != want.Code {
+			t.Errorf("version %d got %s, want %s", version, code(got), want.Message)
+		}
+	}
 }
