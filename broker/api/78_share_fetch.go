@@ -370,7 +370,7 @@ func (r *shareFetchRun) fillResponse(resp *kmsg.ShareFetchResponse, parts []shar
 		}
 		if fetched != nil {
 			if fetched.err != nil {
-				one.ErrorCode, one.ErrorMessage = fetched.err.Code, &fetched.err.Description
+				one.ErrorCode, one.ErrorMessage = shareFetchCode(fetched.err), &fetched.err.Description
 				one.CurrentLeader.LeaderID, one.CurrentLeader.LeaderEpoch = r.leaderOf(part, fetched.err)
 			}
 			if fetched.records != nil {
@@ -405,6 +405,17 @@ func (r *shareFetchRun) fillResponse(resp *kmsg.ShareFetchResponse, parts []shar
 		}
 	}
 	r.endpoints(resp)
+}
+
+// shareFetchCode returns the error code for a partition that could not be fetched. The Java consumer
+// throws from poll if it gets a code that it does not expect, even a retriable one. Those, such as
+// the errors of an unavailable share coordinator, become KAFKA_STORAGE_ERROR, which it retries.
+func shareFetchCode(err *kerr.Error) int16 {
+	switch err {
+	case kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator, kerr.LeaderNotAvailable, kerr.RequestTimedOut:
+		return kerr.KafkaStorageError.Code
+	}
+	return err.Code
 }
 
 // endpoints adds the addresses of the leaders that resp refers to.

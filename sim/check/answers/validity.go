@@ -38,6 +38,15 @@ var rejections = map[*kerr.Error]string{
 	kerr.InvalidSessionTimeout:     "group.max.session.timeout.ms group.min.session.timeout.ms",
 }
 
+// unexpected lists errors that a client can recover from in other APIs, but that Kafka's Java client
+// treats as fatal in these.
+var unexpected = map[kmsg.Key][]error{
+	kmsg.TxnOffsetCommit: {kerr.StaleMemberEpoch, kerr.FencedMemberEpoch, kerr.RebalanceInProgress},
+	kmsg.ShareFetch:      {kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator},
+	kmsg.SyncGroup:       {kerr.CoordinatorLoadInProgress},
+	kmsg.Heartbeat:       {kerr.CoordinatorLoadInProgress},
+}
+
 // partitionAPIs have one result for each partition of the request.
 var partitionAPIs = []kmsg.Key{
 	kmsg.Produce, kmsg.ListOffsets, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.OffsetDelete, kmsg.DeleteRecords,
@@ -95,7 +104,7 @@ func (v *validity) onResponse(e *requests.Exchange, resp kmsg.Response) {
 	}
 	delete(v.pending, e)
 	body := reflect.ValueOf(resp).Elem()
-	if code := v.forbiddenCode(body); code != 0 && !v.mayReject(req, code) {
+	if code := v.forbiddenCode(kmsg.Key(e.Key), body); code != 0 && !v.mayReject(req, code) {
 		v.reportOnce("valid-rejected", e, fmt.Sprint(kerr.ErrorForCode(code)))
 	}
 	if code := body.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {
@@ -138,17 +147,17 @@ func (v *validity) reportOnce(kind string, e *requests.Exchange, problem string)
 }
 
 // forbiddenCode returns the first forbidden code in any ErrorCode field of a struct or its lists, or 0.
-func (v *validity) forbiddenCode(message reflect.Value) int16 {
+func (v *validity) forbiddenCode(api kmsg.Key, message reflect.Value) int16 {
 	for _, i := range v.relevantFields(message.Type()) {
 		field := message.Field(i)
 		if field.Kind() == reflect.Int16 {
-			if code := int16(field.Int()); v.forbidden[code] {
+			if code := int16(field.Int()); code != 0 && (v.forbidden[code] || slices.Contains(unexpected[api], kerr.ErrorForCode(code))) {
 				return code
 			}
 			continue
 		}
 		for j := range field.Len() {
-			if code := v.forbiddenCode(field.Index(j)); code != 0 {
+			if code := v.forbiddenCode(api, field.Index(j)); code != 0 {
 				return code
 			}
 		}

@@ -35,6 +35,12 @@ func TestValidRequestMustNotBeRejected(t *testing.T) {
 	}
 }
 
+func TestErrorMustBeOneThatClientsExpectOfTheAPI(t *testing.T) {
+	c := newCluster(t, validRequests)
+	c.exchange(1, 1, &kmsg.ShareFetchRequest{Version: 1}, &kmsg.ShareFetchResponse{ErrorCode: kerr.NotCoordinator.Code})
+	c.expect("valid-rejected")
+}
+
 func TestStaticMemberThatLeavesWithoutItsIDMayBeRejected(t *testing.T) {
 	c, rejected := newCluster(t, validRequests), &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: kerr.InvalidRequest.Code}
 	c.exchange(1, 1, &kmsg.ConsumerGroupHeartbeatRequest{MemberEpoch: -2}, rejected)
