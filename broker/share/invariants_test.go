@@ -33,6 +33,7 @@ func TestWrongWindowOperationIsFound(t *testing.T) {
 			got := w.Acquire("a", Range{5, 9}, []Range{{5, 9}}, all, now)
 			w.checkAcquired(before, "a", Range{5, 9}, []Range{{5, 9}}, Portion{Records: 2, Strict: true}, now, got)
 		},
+		"share/last-delivery-alone":   func(w, _ *Window) { w.checkIsolated([]Acquired{{Range{0, 4}, limits.DeliveriesMax}}) },
 		"share/acknowledgement-valid": func(w, before *Window) { w.checkAcknowledged(before, "b", accept, now, nil, nil) },
 	} {
 		t.Run(name, func(t *testing.T) {

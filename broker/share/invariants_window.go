@@ -233,6 +233,19 @@ func (w *Window) checkAcquired(before *Window, member string, read Range, batche
 	})
 }
 
+// checkIsolated checks that a record in its last delivery was acquired alone. With a delivery limit
+// below 3, records are not isolated.
+func (w *Window) checkIsolated(got []Acquired) {
+	if !invariant.Expensive() || w.malformed || w.limits.DeliveriesMax < 3 {
+		return
+	}
+	for _, a := range got {
+		if a.Deliveries >= w.limits.DeliveriesMax && (len(got) > 1 || a.First != a.Last) {
+			w.violate("share/last-delivery-alone", "acquired %v with a limit of %d deliveries", got, w.limits.DeliveriesMax)
+		}
+	}
+}
+
 // checkAcknowledged checks that valid acknowledgements were applied, and that invalid ones were
 // rejected without any change.
 func (w *Window) checkAcknowledged(before *Window, member string, acks []Ack, now time.Time, changes []state.Batch, err *kerr.Error) {

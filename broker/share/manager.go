@@ -176,13 +176,16 @@ func (m *Manager) EndGroup(group string) {
 	}
 }
 
-// Apply handles a metadata update by closing the share-partitions of partitions that this node no
-// longer leads. It checks only the partitions in delta, or all partitions if delta is nil or Full.
+// Apply handles a metadata update. It closes the share-partitions of partitions that this node no
+// longer leads, and applies changed group settings. It visits only the partitions and groups in
+// delta, or all if delta is nil or Full.
 func (m *Manager) Apply(img *metadata.Image, delta *metadata.Delta) {
 	for _, p := range m.affected(delta) {
 		registered := img.TopicByID(p.key.Topic).Partition(p.key.Partition)
 		if registered == nil || registered.Leader != m.cfg.NodeID {
 			p.close(kerr.NotLeaderForPartition)
+		} else {
+			p.reloadLimits()
 		}
 	}
 }
@@ -193,6 +196,11 @@ func (m *Manager) affected(delta *metadata.Delta) (partitions []*Partition) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	for _, resource := range delta.Configs {
+		if resource.Type == metadata.ResourceGroup {
+			partitions = m.appendPartitions(partitions, m.byGroup[resource.Name])
+		}
+	}
 	for _, topic := range delta.Topics {
 		if topic.Deleted {
 			partitions = m.appendPartitions(partitions, m.byTopic[topic.ID])

@@ -83,6 +83,16 @@ func (p *Partition) load() {
 	p.mu.Unlock()
 }
 
+// reloadLimits applies the group's current settings. Existing locks keep their expiry.
+func (p *Partition) reloadLimits() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.status == ready {
+		p.window.limits = p.manager.cfg.Limits(p.key.Group)
+		p.wake() // more records may be allowed in flight
+	}
+}
+
 // errorOf maps a share coordinator error to the error that members get. If this node was fenced, by
 // a later leader or because the share-partition was reinitialized, the result is
 // NOT_LEADER_OR_FOLLOWER. The member then looks up the leader, which may be this node again.
@@ -225,7 +235,9 @@ func (p *Partition) EndRead(member string, batches []Range, last int64, portion 
 	now := time.Now()
 	p.window.TrimTo(logStart)
 	portion.Records = min(portion.Records, p.window.capacity())
-	acquisitions = p.window.Acquire(member, Range{p.readOffset, last}, batches, portion, now)
+	read, batches := p.window.isolate(Range{p.readOffset, last}, batches)
+	acquisitions = p.window.Acquire(member, read, batches, portion, now)
+	p.window.checkIsolated(acquisitions)
 	if p.closeIfViolated() {
 		return nil, true // the retry gets the error
 	}
@@ -267,6 +279,7 @@ func (p *Partition) Acknowledge(member string, acks []Ack, done func(*kerr.Error
 		done(err)
 		return
 	}
+	p.resetTimer(time.Now()) // a renewed lock expires earlier if the lock duration was reduced
 	done = p.expectStored(changes, done)
 	pending := p.queueWrite(changes, done)
 	if next, more := p.window.Next(); more && (!hadNext || next < before) {

@@ -231,3 +231,28 @@ func TestFetchStopsAtTheLimitOfRecordsInFlight(t *testing.T) {
 		})
 	}
 }
+
+func TestChangedSettingsReachLoadedPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		current := Limits{LockDuration: time.Minute, DeliveriesMax: 5, InFlightMax: 10}
+		m := NewManager(Config{NodeID: 1, Persister: &fakePersister{}, Timeout: time.Second, Limits: func(string) Limits { return current }})
+		defer m.Close()
+		ch := make(chan struct{}, 1)
+		p := enterReady(t, m, ch)
+		p.BeginRead(ch)
+		p.EndRead("a", []Range{{0, 9}}, 9, Portion{Records: 10}, -1)
+		woken(ch)
+
+		current.LockDuration, current.InFlightMax = time.Second, 20
+		img := &metadata.Image{TopicsByID: map[metadata.UUID]*metadata.Topic{{}: {Partitions: []*metadata.Partition{{Leader: 1}}}}}
+		m.Apply(img, &metadata.Delta{Configs: []metadata.ConfigResource{{Type: metadata.ResourceGroup, Name: "g"}}})
+		if _, ok, _ := p.Next(); !ok || !woken(ch) {
+			t.Error("a higher limit of records in flight did not unblock the waiting fetch")
+		}
+		p.Acknowledge("a", []Ack{{Range{0, 9}, []int8{AckRenew}}}, func(*kerr.Error) {})
+		time.Sleep(2 * time.Second)
+		if offset, _, _ := p.Next(); offset != 0 {
+			t.Errorf("the next offset is %d, want 0 because the renewed lock has the shorter duration", offset)
+		}
+	})
+}

@@ -84,6 +84,8 @@ type Window struct {
 	spans      []span
 	start, end int64
 	limits     Limits
+	// suspects is the range of repeatedly released records that isolate is subdividing.
+	suspects Range
 
 	violation error // the first violated invariant
 	// malformed is set if the stored batches overlapped or their offsets overflowed. It disables
@@ -94,7 +96,7 @@ type Window struct {
 // NewWindow returns a window for a stored state. Records between the batches have not been
 // delivered yet.
 func NewWindow(start int64, batches []state.Batch, limits Limits) *Window {
-	w := &Window{start: start, end: start, limits: limits}
+	w := &Window{start: start, end: start, limits: limits, suspects: Range{-1, -1}}
 	for _, b := range batches {
 		if b.First < w.end {
 			b.First = w.end
