@@ -30,6 +30,21 @@ func TestConfigure(t *testing.T) {
 			{ID: "1", Sources: []string{"words"}, Repartitioned: []InternalTopic{{Name: "own", Partitions: partitions}}, Alike: []Alike{{Sources: []int16{0}, Repartitioned: []int16{0}}}},
 		}}
 	}
+	withSource := []Alike{{Sources: []int16{0}, Repartitioned: []int16{0}}}
+	foreignKey := Topology{Subtopologies: []Subtopology{
+		{ID: "0", Sources: []string{"lines"}, Repartitioned: []InternalTopic{{Name: "response"}}, Sinks: []string{"subscription", "joined"}, Alike: withSource},
+		{ID: "1", Sources: []string{"words"}, Repartitioned: []InternalTopic{{Name: "subscription"}}, Sinks: []string{"response"}, Alike: withSource},
+		{ID: "2", Repartitioned: []InternalTopic{{Name: "joined"}}},
+	}}
+	feedback := Topology{Subtopologies: []Subtopology{
+		{ID: "0", Repartitioned: []InternalTopic{{Name: "own"}}, Sinks: []string{"own"}},
+		{ID: "1", Sources: []string{"lines"}, Sinks: []string{"own"}},
+	}}
+	merged := Topology{Subtopologies: []Subtopology{
+		{ID: "0", Sources: []string{"lines"}, Repartitioned: []InternalTopic{{Name: "first"}}, Sinks: []string{"second"}},
+		{ID: "1", Sources: []string{"words"}, Sinks: []string{"first"}},
+		{ID: "2", Repartitioned: []InternalTopic{{Name: "second"}}},
+	}}
 	for _, test := range []struct {
 		name   string
 		t      *Topology
@@ -46,7 +61,10 @@ func TestConfigure(t *testing.T) {
 		{"join with conflicting counts", joined(4, 2), "lines=3 words=5", "2: Following topics do not have the same number of partitions: [{left=4, right=2}]"},
 		{"join with a source topic", joinedWithSource(0), "lines=3 words=5", "3: Internal topics are missing: own; make own=5; tasks map[0:3 1:5]"},
 		{"join with a source topic and an explicit count", joinedWithSource(4), "lines=3 words=5", "2: Number of partitions [4] of repartition topic [own] doesn't match number of partitions [5] of the source topic."},
-		{"cycle", &Topology{Subtopologies: []Subtopology{{ID: "0", Repartitioned: []InternalTopic{{Name: "own"}}, Sinks: []string{"own"}}}}, "",
+		{"foreign-key join", &foreignKey, "lines=3 words=5 response=3 subscription=5 joined=3", "ready; tasks map[0:3 1:5 2:3]"},
+		{"cycle with a second writer", &feedback, "lines=3 own=3", "ready; tasks map[0:3 1:3]"},
+		{"input from a later subtopology", &merged, "lines=3 words=5 first=5 second=5", "ready; tasks map[0:5 1:5 2:5]"},
+		{"cycle without a source", &Topology{Subtopologies: []Subtopology{{ID: "0", Repartitioned: []InternalTopic{{Name: "own"}}, Sinks: []string{"own"}}}}, "",
 			"2: Failed to compute number of partitions for all repartition topics, make sure all user input topics are created and all Pattern subscriptions match at least one topic in the cluster"},
 	} {
 		sizes := map[string]int32{}
@@ -150,5 +168,19 @@ func TestTopologyWithTooManyTasksIsNotReady(t *testing.T) {
 		if got := Configure(topology, func(string) int32 { return partitions }); got.Ready != want {
 			t.Errorf("two subtopologies with %d partitions: ready = %t (%s), want %t", partitions, got.Ready, got.Detail, want)
 		}
+	}
+}
+
+func TestLongCycleNeedsLinearlyManyLookups(t *testing.T) {
+	const n = 2000
+	topology := &Topology{}
+	for i := range n {
+		topology.Subtopologies = append(topology.Subtopologies, Subtopology{
+			ID: fmt.Sprint(i), Sources: []string{"t"}, Repartitioned: []InternalTopic{{Name: fmt.Sprint((i + 1) % n)}}, Sinks: []string{fmt.Sprint(i)},
+		})
+	}
+	lookups := 0
+	if got := Configure(topology, func(string) int32 { lookups++; return 2 }); !got.Ready || lookups > 10*n {
+		t.Errorf("ready = %t (%s) after %d lookups, want true after at most %d", got.Ready, got.Detail, lookups, 10*n)
 	}
 }

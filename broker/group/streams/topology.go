@@ -118,9 +118,10 @@ func Configure(t *Topology, size func(topic string) int32) Configuration {
 			done.Tasks[s.ID] = max(done.Tasks[s.ID], c.partitions(topic))
 		}
 		done.Stateful[s.ID] = len(s.Changelogs) > 0
+		sources := slices.Sorted(slices.Values(s.Sources))
 		for _, topic := range s.Changelogs {
 			// A source topic that also serves as the changelog is not an internal topic.
-			if !slices.Contains(s.Sources, topic.Name) {
+			if _, isSource := slices.BinarySearch(sources, topic.Name); !isSource {
 				c.internal[topic.Name] = done.Tasks[s.ID]
 			}
 		}
@@ -196,17 +197,7 @@ func (c *configurer) repartition() string {
 			c.internal[topic.Name] = topic.Partitions
 		}
 	}
-	// A repartition topic gets the largest partition count among the inputs of its writers. Those
-	// inputs may be repartition topics too, so repeat until nothing changes.
-	for progress := true; progress; {
-		progress = false
-		for name, n := range c.internal {
-			if n == 0 {
-				c.internal[name] = c.upstream(name)
-				progress = progress || c.internal[name] != 0
-			}
-		}
-	}
+	c.deriveCounts()
 	for name, n := range c.internal {
 		if n == 0 {
 			return "Failed to compute number of partitions for all repartition topics, make sure all user input topics are created and all Pattern subscriptions match at least one topic in the cluster"
@@ -222,25 +213,6 @@ func (c *configurer) repartition() string {
 		}
 	}
 	return ""
-}
-
-// upstream returns the largest partition count among the inputs of the subtopologies that write to
-// topic. It returns 0 if the count of any input is still unknown.
-func (c *configurer) upstream(topic string) (largest int32) {
-	for i := range c.t.Subtopologies {
-		s := &c.t.Subtopologies[i]
-		if !slices.Contains(s.Sinks, topic) {
-			continue
-		}
-		for _, read := range s.Reads() {
-			n := c.partitions(read)
-			if n == 0 {
-				return 0
-			}
-			largest = max(largest, n)
-		}
-	}
-	return largest
 }
 
 // copartition gives the topics of a copartition group the same partition count. In order of
