@@ -69,7 +69,7 @@ func (m *Machine) streamsHeartbeat(to coord.Caller, client Client, req *kmsg.Str
 
 func rejectStreams(to coord.Caller, err *requestError) coord.Effects {
 	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
-	resp.ErrorCode, resp.ErrorMessage = err.code.Code, &err.text
+	resp.ErrorCode, resp.ErrorMessage, resp.Status = err.code.Code, &err.text, []kmsg.StreamsGroupHeartbeatResponseStatus{}
 	return coord.Effects{Prompt: []coord.Reply{{To: to, Response: StreamsAnswer{StreamsGroupHeartbeatResponse: resp}}}}
 }
 
@@ -398,10 +398,7 @@ func (b *streamsBeat) interval() time.Duration {
 func (b *streamsBeat) response(before *streamsMember) StreamsAnswer {
 	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = b.member.id, b.member.epoch, millis(b.interval())
-	// A member that sends a full request missed the last response, so send its tasks again. Kafka
-	// sends tasks only when they change, and such a member never receives them.
-	fullRequest := b.req.RebalanceTimeoutMillis != -1 && b.req.ActiveTasks != nil
-	if b.req.MemberEpoch == epochJoin || fullRequest || before != b.member && !before.assigned.Equal(b.member.assigned) {
+	if b.req.MemberEpoch == epochJoin || b.missedAssignment() || before != b.member && !before.assigned.Equal(b.member.assigned) {
 		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = taskIDs(b.member.assigned.Active), taskIDs(b.member.assigned.Standby), taskIDs(b.member.assigned.Warmup)
 		if b.member.endpoint != nil {
 			b.s.endpointEpoch++
@@ -413,6 +410,14 @@ func (b *streamsBeat) response(before *streamsMember) StreamsAnswer {
 	resp.EndpointInformationEpoch = b.s.endpointEpoch
 	resp.Status = b.statuses()
 	return StreamsAnswer{resp, b.configured.Missing}
+}
+
+// missedAssignment reports whether the member may have lost the response with its tasks: it sends a
+// full request, as clients do after an error, with an outdated epoch or other tasks. Kafka sends
+// tasks only when they change, so such a member never receives them.
+func (b *streamsBeat) missedAssignment() bool {
+	fullRequest := b.req.RebalanceTimeoutMillis != -1 && b.req.ActiveTasks != nil
+	return fullRequest && (b.req.MemberEpoch != b.member.epoch || !b.owned().Equal(b.member.assigned))
 }
 
 // statuses returns the status entries of the response.

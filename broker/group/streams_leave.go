@@ -19,6 +19,9 @@ func (m *Machine) streamsLeave(to coord.Caller, req *kmsg.StreamsGroupHeartbeatR
 	case s.members[req.MemberID] == nil:
 		return rejectStreams(to, requestErrorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", req.MemberID, req.Group))
 	}
+	if req.ShutdownApplication {
+		s.shutdownMember = req.MemberID
+	}
 	g := m.groups[req.Group]
 	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch, resp.Status = req.MemberID, req.MemberEpoch, []kmsg.StreamsGroupHeartbeatResponseStatus{}

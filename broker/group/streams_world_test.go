@@ -63,6 +63,10 @@ func streamsRequest(args params) *kmsg.StreamsGroupHeartbeatRequest {
 		req.Topology = countingTopology(args["topology"] == "keyed")
 		req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
 	}
+	if args["full"] == "yes" {
+		req.RebalanceTimeoutMillis = 20_000
+	}
+	req.ShutdownApplication = args["shutdown"] == "yes"
 	if has, ok := args["owned"]; ok {
 		req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = parseTasks(has), parseTasks(args["copies"]), []kmsg.TaskIDs{}
 	}
