@@ -18,23 +18,26 @@ import (
 // involves no other member. It reports the partitions that it owns with JoinGroup, and gets its
 // assignment with SyncGroup. Heartbeat responses tell it when to rejoin. The group has no leader.
 
-// joinConsumer handles JoinGroup for a non-empty consumer group.
+// joinConsumer handles JoinGroup for a non-empty consumer group. As in Kafka, a rejection does not
+// repeat the member ID.
 func (m *Machine) joinConsumer(g *group, r *joinRequest) coord.Effects {
 	c, protocols := g.consumer, r.offered()
 	switch s, err := readSubscription(protocols); {
+	case c.members[r.MemberID] == nil && !m.cfg.Consumer.Upgrade && !m.cfg.Consumer.Downgrade:
+		return r.reject("", kerr.InconsistentGroupProtocol)
 	case c.members[r.MemberID] == nil && len(c.members) >= m.cfg.Consumer.SizeMax:
-		return r.reject(r.MemberID, kerr.GroupMaxSizeReached)
+		return r.reject("", kerr.GroupMaxSizeReached)
 	case r.ProtocolType != consumerProtocol || !c.supportsAny(protocols):
-		return r.reject(r.MemberID, kerr.InconsistentGroupProtocol)
+		return r.reject("", kerr.InconsistentGroupProtocol)
 	case r.MemberID == "" && r.InstanceID == nil && r.Version >= versionMemberIDRequired:
 		return r.reject(m.cfg.NewID(), kerr.MemberIDRequired)
 	case err != nil:
-		return r.reject(r.MemberID, kerr.InconsistentGroupProtocol)
+		return r.reject("", kerr.InconsistentGroupProtocol)
 	case r.MemberID != "" && c.members[r.MemberID] == nil && len(s.OwnedPartitions) > 0:
 		// The group has removed this member, but the member has not noticed and still claims
 		// partitions that may now belong to others. An unknown member ID is accepted only from a
 		// member that claims no partitions.
-		return r.reject(r.MemberID, kerr.UnknownMemberID)
+		return r.reject("", kerr.UnknownMemberID)
 	default:
 		return m.joinClassicMember(g, r, &classicMetadata{duration(r.SessionTimeoutMillis), protocols}, &s)
 	}
@@ -63,21 +66,26 @@ func (m *Machine) joinClassicMember(g *group, r *joinRequest, classic *classicMe
 		err = b.findOrAddMember()
 	}
 	if err != nil {
-		return r.reject(r.MemberID, err.code)
+		return r.reject("", err.code)
+	}
+	resp, kind := kmsg.NewPtrJoinGroupResponse(), consumerProtocol
+	resp.MemberID, resp.ProtocolType, resp.Members = b.id, &kind, []kmsg.JoinGroupResponseMember{}
+	e := coord.Effects{Replies: []coord.Reply{{To: r.to, Response: resp}}}
+	e.Refused = func(err *kerr.Error, now time.Time) coord.Effects {
+		undone := m.undo(g, nil, nil)(err, now)
+		undone.Add(r.reject("", err))
+		return undone
 	}
 	b.subscribe()
+	if b.replaced != nil && m.maybeDowngrade(g, &e, r.now, []*consumerMember{b.replaced}, b.member) {
+		resp.Generation, resp.Protocol = g.generation, g.protocol
+		return m.reschedule(g, e, r.now)
+	}
 	b.updateTarget()
 	b.reconcile()
 	b.schedule()
-	resp, kind := kmsg.NewPtrJoinGroupResponse(), consumerProtocol
-	resp.MemberID, resp.Generation, resp.ProtocolType, resp.Protocol = b.id, b.member.epoch, &kind, &classic.protocols[0].name
-	resp.Members = []kmsg.JoinGroupResponseMember{}
-	e := coord.Effects{Records: b.records, Replies: []coord.Reply{{To: r.to, Response: resp}}, Postcondition: b.check()}
-	e.Refused = func(err *kerr.Error, now time.Time) coord.Effects {
-		undone := m.undo(g, nil, nil)(err, now)
-		undone.Add(r.reject(r.MemberID, err))
-		return undone
-	}
+	resp.Generation, resp.Protocol = b.member.epoch, &classic.protocols[0].name
+	e.Records, e.Postcondition = b.records, b.check()
 	return m.reschedule(g, e, r.now)
 }
 
@@ -143,7 +151,7 @@ func (m *Machine) syncConsumer(to coord.Caller, g *group, req *kmsg.SyncGroupReq
 		err = kerr.IllegalGeneration
 	case req.ProtocolType != nil && *req.ProtocolType != consumerProtocol, req.Protocol != nil && *req.Protocol != each.classic.protocols[0].name:
 		err = kerr.InconsistentGroupProtocol
-	case c.epoch > each.epoch && each.state != memberUnrevoked:
+	case c.assignmentEpoch > each.epoch && each.state != memberUnrevoked:
 		m.startRejoinTimeout(g, each, now)
 		err = kerr.RebalanceInProgress
 	}

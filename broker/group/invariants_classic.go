@@ -155,8 +155,10 @@ func (g *group) checkResponses(e coord.Effects) error {
 			if r.ErrorCode != 0 {
 				continue
 			}
+			// The member that causes a downgrade learns of the rebalance from its SyncGroup request.
+			downgrades := r.LeaderID == "" && slices.ContainsFunc(e.Records, func(r coord.Record) bool { return recordType(r) == keyConsumerGroup })
 			assigns := g.state == CompletingRebalance && r.MemberID == g.leader
-			if g.byID[r.MemberID] == nil || r.Generation != g.generation || g.state == PreparingRebalance || !equivalent(r.Protocol, g.protocol) ||
+			if g.byID[r.MemberID] == nil || r.Generation != g.generation || (g.state == PreparingRebalance) != downgrades || !equivalent(r.Protocol, g.protocol) ||
 				assigns && (len(r.Members) != len(g.members) || r.LeaderID != g.leader) || r.MemberID != g.leader && len(r.Members) > 0 {
 				return fmt.Errorf("%s in generation %d with leader %s and %d members, but responded %+v", g.state, g.generation, g.leader, len(g.members), r)
 			}

@@ -15,44 +15,49 @@ import (
 // removeConsumers removes members from a consumer group. The group is downgraded if all remaining
 // members use the classic protocol.
 func (m *Machine) removeConsumers(g *group, e *coord.Effects, now time.Time, leaving ...*consumerMember) {
-	if m.shouldDowngrade(g, leaving) {
-		m.downgrade(g, e, now, leaving)
-		return
+	if !m.maybeDowngrade(g, e, now, leaving) {
+		e.Records = m.fenceConsumers(g, leaving...)
 	}
-	e.Records = m.fenceConsumers(g, leaving...)
 }
 
-func (m *Machine) shouldDowngrade(g *group, leaving []*consumerMember) bool {
-	remaining := 0
-	for _, each := range g.consumer.members {
+// maybeDowngrade downgrades g if only classic members remain once the leaving members are replaced
+// by the joining ones, which must be classic. It reports whether it did.
+func (m *Machine) maybeDowngrade(g *group, e *coord.Effects, now time.Time, leaving []*consumerMember, joining ...*consumerMember) bool {
+	remaining := map[string]*consumerMember{}
+	for id, each := range g.consumer.members {
 		if slices.Contains(leaving, each) {
 			continue
 		}
 		if each.classic == nil {
 			return false
 		}
-		remaining++
+		remaining[id] = each
 	}
-	return m.cfg.Consumer.Downgrade && remaining > 0 && remaining <= m.cfg.SizeMax
-}
-
-// downgrade converts g to a classic group whose generation is the group epoch, and starts a
-// rebalance. Like all changes to classic groups, it is applied in memory before the append. If the
-// append fails, the consumer group is restored.
-func (m *Machine) downgrade(g *group, e *coord.Effects, now time.Time, leaving []*consumerMember) {
+	for _, each := range joining {
+		remaining[each.id] = each
+	}
+	if !m.cfg.Consumer.Downgrade || len(remaining) == 0 || len(remaining) > m.cfg.SizeMax {
+		return false
+	}
 	for _, each := range leaving {
 		g.dropSession(each.id) // they get a new session if the append fails
 	}
+	m.downgrade(g, e, now, sortedMembers(remaining))
+	return true
+}
+
+// downgrade converts g to a classic group whose generation is the group epoch. It always starts a
+// rebalance, because only a member that knows that it is the leader watches for new partitions. Like
+// all changes to classic groups, it is applied in memory before the append. If the append fails, the
+// consumer group is restored.
+func (m *Machine) downgrade(g *group, e *coord.Effects, now time.Time, members []*consumerMember) {
 	c, before, onFailure := g.consumer, *g, e.Refused
 	records := c.tombstones(g.id)
 	fresh := newGroup(g.id)
 	fresh.offsets, fresh.wakeAt = g.offsets, g.wakeAt
 	*g = *fresh
 	g.protocolType, g.generation, g.persisted = consumerProtocol, c.epoch, true
-	for _, each := range sortedMembers(c.members) {
-		if slices.Contains(leaving, each) {
-			continue
-		}
+	for _, each := range members {
 		g.add(&member{
 			id: each.id, instance: each.instance, client: each.client, rebalanceTimeout: each.rebalanceTimeout,
 			sessionTimeout: each.classic.sessionTimeout, protocols: each.classic.protocols,
