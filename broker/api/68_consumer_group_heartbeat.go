@@ -19,10 +19,10 @@ import (
 func (h *Handler) consumerGroupHeartbeat(ctx context.Context, c call, req *kmsg.ConsumerGroupHeartbeatRequest) {
 	to := responder[*kmsg.ConsumerGroupHeartbeatResponse]{c, func(err *kerr.Error) *kmsg.ConsumerGroupHeartbeatResponse {
 		resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
-		resp.ErrorCode, resp.ErrorMessage = err.Code, &err.Description
+		resp.ErrorCode = err.Code
 		return resp
 	}}
-	if h.Controller.Image().FeatureLevel(metadata.GroupVersion) < 1 {
+	if h.protocolDisabled(metadata.GroupVersion) {
 		to.Refuse(kerr.UnsupportedVersion)
 		return
 	}

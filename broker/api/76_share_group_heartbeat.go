@@ -17,11 +17,11 @@ import (
 func (h *Handler) shareGroupHeartbeat(_ context.Context, c call, req *kmsg.ShareGroupHeartbeatRequest) {
 	to := responder[*kmsg.ShareGroupHeartbeatResponse]{c, func(err *kerr.Error) *kmsg.ShareGroupHeartbeatResponse {
 		resp := kmsg.NewPtrShareGroupHeartbeatResponse()
-		resp.ErrorCode, resp.ErrorMessage = err.Code, &err.Description
+		resp.ErrorCode = err.Code
 		return resp
 	}}
 	switch err := h.checkGroupWrite(c, req.GroupID); {
-	case h.Controller.Image().FeatureLevel(metadata.ShareVersion) < 1:
+	case h.protocolDisabled(metadata.ShareVersion):
 		to.Refuse(kerr.UnsupportedVersion)
 		return
 	case err != nil:

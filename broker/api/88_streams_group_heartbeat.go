@@ -21,7 +21,7 @@ import (
 func (h *Handler) streamsGroupHeartbeat(_ context.Context, c call, req *kmsg.StreamsGroupHeartbeatRequest) {
 	to := streamsResponder{h, c}
 	switch err := h.checkGroupWrite(c, req.Group); {
-	case h.Controller.Image().FeatureLevel(metadata.StreamsVersion) < 1:
+	case h.protocolDisabled(metadata.StreamsVersion):
 		to.Refuse(kerr.UnsupportedVersion)
 		return
 	case err != nil:
@@ -77,7 +77,7 @@ func (a streamsResponder) Answer(response any) {
 
 func (a streamsResponder) Refuse(err *kerr.Error) {
 	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
-	resp.ErrorCode, resp.ErrorMessage = err.Code, &err.Description
+	resp.ErrorCode, resp.Status = err.Code, []kmsg.StreamsGroupHeartbeatResponseStatus{}
 	a.reply(resp)
 }
 

@@ -11,6 +11,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/coord"
 	"odradek/broker/group"
+	"odradek/broker/metadata"
 )
 
 // Groups gives access to the group coordinator's shards on this node. coord.Runtime implements it.
@@ -99,12 +100,20 @@ type partCaller[T any] struct {
 func (g partCaller[T]) Answer(response any)    { g.set(g.part, response.(T)) }
 func (g partCaller[T]) Refuse(err *kerr.Error) { g.set(g.part, g.onError(g.part, err)) }
 
+// protocolDisabled reports whether the group protocol of a feature is turned off, for the cluster or
+// in this node's configuration.
+func (h *Handler) protocolDisabled(feature string) bool {
+	return h.Controller.Image().FeatureLevel(feature) < 1 ||
+		feature == metadata.GroupVersion && h.node.Groups.ConsumerDisabled ||
+		feature == metadata.StreamsVersion && h.node.Groups.StreamsDisabled
+}
+
 // describeEach asks the group coordinator to describe each group in ids. callers[i] receives the
 // result for ids[i]. feature names the cluster feature that must be enabled for this type of group.
 func (h *Handler) describeEach(c call, feature string, ids []string, callers []coord.Caller, describe func(m *group.Machine, to coord.Caller, id string) coord.Effects) {
 	for i, to := range callers {
 		switch id := ids[i]; {
-		case h.Controller.Image().FeatureLevel(feature) < 1:
+		case h.protocolDisabled(feature):
 			to.Refuse(kerr.UnsupportedVersion)
 		case !h.authorizeGroup(c, OpDescribe, id):
 			to.Refuse(kerr.GroupAuthorizationFailed)

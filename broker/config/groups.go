@@ -1,6 +1,10 @@
 package config
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
 // Groups configures the group coordinator and offset storage.
 type Groups struct {
@@ -18,6 +22,8 @@ type Groups struct {
 	TopicReplicationFactor int16 // reduced while there are too few nodes
 	TopicSegmentBytes      int32
 	Consumer               ConsumerGroups
+	// ConsumerDisabled and StreamsDisabled turn a group protocol off, whatever its feature level.
+	ConsumerDisabled, StreamsDisabled bool
 }
 
 // ConsumerGroups holds the settings for all KIP-848 consumer groups.
@@ -29,10 +35,15 @@ type ConsumerGroups struct {
 	Upgrade, Downgrade bool
 }
 
-const migrationPolicy = "group.consumer.migration.policy"
+const (
+	migrationPolicy    = "group.consumer.migration.policy"
+	rebalanceProtocols = "group.coordinator.rebalance.protocols"
+)
 
 var groupsKeys = table(func(g *Groups) []Key {
 	return []Key{
+		{Name: rebalanceProtocols, Type: List, Default: "classic,consumer,streams", Importance: Medium, Agreement: OfLeader,
+			Doc: "Enabled group protocols. Omit consumer or streams to disable it. A list without classic has no effect."},
 		{Name: "group.initial.rebalance.delay.ms", Field: &g.InitialRebalanceDelay, Type: Int, Default: "3000", Importance: Medium, Agreement: OfLeader,
 			Doc: "How long the first rebalance of an empty group waits for more members."},
 		{Name: "group.min.session.timeout.ms", Field: &g.SessionTimeoutMin, Type: Int, Default: "6000", Importance: Medium, Agreement: OfLeader,
@@ -86,6 +97,17 @@ var groupsKeys = table(func(g *Groups) []Key {
 			Doc: "Upper limit of a group's consumer.assignment.interval.ms."},
 	}
 })
+
+// readProtocols disables the protocols that are not listed. Kafka rejects a list without the classic
+// protocol. It is ignored here, because earlier releases start with any value.
+func (g *Groups) readProtocols(protocols []string) {
+	listed := func(name string) bool {
+		return slices.ContainsFunc(protocols, func(p string) bool { return strings.EqualFold(p, name) })
+	}
+	if listed("classic") {
+		g.ConsumerDisabled, g.StreamsDisabled = !listed("consumer"), !listed("streams")
+	}
+}
 
 // readMigration sets Upgrade and Downgrade from the migration policy.
 func (c *ConsumerGroups) readMigration(policy string) {

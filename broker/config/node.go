@@ -125,6 +125,7 @@ func (l Layers) node() (Node, error) {
 	n.Replicas.RackAwareReads = r.string("replica.selector.class") == selectorRackAware
 	n.copyEmbedded()
 	n.Metrics.readTLS(r)
+	n.Groups.readProtocols(r.list(rebalanceProtocols))
 	n.Groups.Consumer.readMigration(r.string(migrationPolicy))
 	return n, errors.Join(n.readDirs(r), n.readListeners(r), n.readQuorum(r), n.checkTimes(r), n.checkQueued(), n.checkRegistry(), n.readOpenID(r), l.checkStore(&n))
 }
