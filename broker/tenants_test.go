@@ -157,6 +157,12 @@ func TestRequestsBeyondTheLimitsAreRejected(t *testing.T) {
 		testutil.Must(t, err)
 		expect("1,001 producers", transactions.ErrorCode, kerr.InvalidRequest)
 
+		for _, protocols := range [][]kmsg.JoinGroupRequestProtocol{make([]kmsg.JoinGroupRequestProtocol, 101), {{Metadata: make([]byte, 4<<20+1)}}} {
+			joined, err := (&kmsg.JoinGroupRequest{Group: "eve", Protocols: protocols}).RequestWith(ctx, node)
+			testutil.Must(t, err)
+			expect("too many or too large protocols", joined.ErrorCode, kerr.InvalidRequest)
+		}
+
 		var describe kmsg.DescribeConfigsRequest
 		for i := range 10_001 {
 			describe.Resources = append(describe.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: strconv.Itoa(i)})

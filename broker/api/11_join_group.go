@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,7 +27,7 @@ func (h *Handler) joinGroup(_ context.Context, c call, req *kmsg.JoinGroupReques
 		resp.ErrorCode, resp.MemberID, resp.Generation = err.Code, req.MemberID, -1
 		return resp
 	}}}
-	if err := h.checkGroupWrite(c, req.Group); err != nil {
+	if err := cmp.Or(h.checkGroupWrite(c, req.Group), checkProtocols(req.Protocols)); err != nil {
 		resp := to.errorResponse(err)
 		resp.MemberID = ""
 		to.send(resp)
@@ -34,6 +36,21 @@ func (h *Handler) joinGroup(_ context.Context, c call, req *kmsg.JoinGroupReques
 	client := c.client()
 	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects { return m.Join(to, client, req, now) })
 	c.Release()
+}
+
+// The limits of a member's protocols. The coordinator compares them with those of other members, and
+// decodes their metadata, which can take 40 times its size.
+const (
+	protocolsMax             = 100
+	protocolMetadataBytesMax = 4 << 20
+)
+
+func checkProtocols(protocols []kmsg.JoinGroupRequestProtocol) *kerr.Error {
+	tooLarge := func(p kmsg.JoinGroupRequestProtocol) bool { return len(p.Metadata) > protocolMetadataBytesMax }
+	if len(protocols) > protocolsMax || slices.ContainsFunc(protocols, tooLarge) {
+		return kerr.InvalidRequest
+	}
+	return nil
 }
 
 // joinResponder sends JoinGroup responses. Before version 7, a missing protocol name is encoded as

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -60,11 +59,13 @@ func (h *Handler) createPartitions(ctx context.Context, c call, req *kmsg.Create
 		}
 		return resp
 	}
-	refund := 0
+	failed, refund := map[string]bool{}, 0
 	for _, result := range forwarded.Topics {
-		at := slices.IndexFunc(forward.Topics, func(t kmsg.CreatePartitionsRequestTopic) bool { return t.Topic == result.Topic })
-		if result.ErrorCode != 0 && at >= 0 {
-			refund += sizes[at]
+		failed[result.Topic] = result.ErrorCode != 0
+	}
+	for i, topic := range forward.Topics {
+		if failed[topic.Topic] {
+			refund += sizes[i]
 		}
 	}
 	c.meter.refundMutations(ctx, refund)

@@ -25,10 +25,12 @@ func (h *Handler) describeDelegationToken(_ context.Context, c call, req *kmsg.D
 		resp.ErrorCode = codeOf(err)
 		return resp
 	}
+	owners := map[string]bool{}
+	for _, o := range req.Owners {
+		owners[server.Principal{Type: o.PrincipalType, Name: o.PrincipalName}.String()] = true
+	}
 	for _, t := range h.Controller.Image().Tokens() {
-		selected := req.Owners == nil || slices.ContainsFunc(req.Owners, func(o kmsg.DescribeDelegationTokenRequestOwner) bool {
-			return t.IsOf(server.Principal{Type: o.PrincipalType, Name: o.PrincipalName}.String())
-		})
+		selected := req.Owners == nil || owners[t.Owner] || owners[t.Requester] || slices.ContainsFunc(t.Renewers, func(r string) bool { return owners[r] })
 		if selected && h.canDescribeToken(c, t) {
 			resp.TokenDetails = append(resp.TokenDetails, h.tokenDetail(t))
 		}

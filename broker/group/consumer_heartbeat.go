@@ -352,11 +352,9 @@ func (b *beat) reconcile() {
 	if b.req.Topics != nil {
 		owned := assign.Partitions{}
 		for _, t := range b.req.Topics {
-			for _, index := range t.Partitions {
-				owned.Add(t.TopicID, index)
-			}
+			owned[t.TopicID] = append(owned[t.TopicID], t.Partitions...)
 		}
-		to.owned = &owned
+		to.owned = new(assign.SetOf(owned))
 	}
 	next := b.member.reconcile(to)
 	if !next.sameAssignment(b.member) {

@@ -170,7 +170,7 @@ func (m *Machine) mayCommit(c *commit) bool {
 	} else if g.streams != nil && g.streams.members[c.member] != nil {
 		each := g.streams.members[c.member]
 		epoch, ownedThen = each.epoch, func(at groupPartition) bool {
-			return slices.ContainsFunc(g.streams.readers(at.topic), func(id string) bool {
+			return slices.ContainsFunc(g.streams.readers[at.topic], func(id string) bool {
 				since, owned := each.assignedEpochs[streamsTask{id, at.partition}]
 				return owned && since <= c.generation
 			})

@@ -127,10 +127,8 @@ func (m *Machine) owned(s *kmsg.ConsumerMemberMetadata) assign.Partitions {
 	owned := assign.Partitions{}
 	for _, t := range s.OwnedPartitions {
 		if topic := m.cfg.Image().Topic(t.Topic); topic != nil {
-			for _, index := range t.Partitions {
-				owned.Add(topic.ID, index)
-			}
+			owned[topic.ID] = append(owned[topic.ID], t.Partitions...)
 		}
 	}
-	return owned
+	return assign.SetOf(owned)
 }

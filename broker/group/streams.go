@@ -93,6 +93,8 @@ type streamsGroup struct {
 	members         map[string]*streamsMember
 	holdings        holdings // of all members
 	withEndpoint    int      // number of members that have an endpoint
+	// readers holds the IDs of the subtopologies that read each topic.
+	readers map[string][]string
 
 	// These fields cache the validation of the topology against the existing topics. configured is
 	// the result, or nil if it must be recomputed. seen is the version of Machine.changes for which
@@ -162,19 +164,20 @@ func (s *streamsGroup) state() State {
 }
 
 // reads reports whether any of the group's tasks reads a topic.
-func (s *streamsGroup) reads(topic string) bool { return len(s.readers(topic)) > 0 }
+func (s *streamsGroup) reads(topic string) bool { return len(s.readers[topic]) > 0 }
 
-// readers returns the IDs of the subtopologies that read a topic.
-func (s *streamsGroup) readers(topic string) (ids []string) {
-	if s.topology == nil {
-		return nil
+// setTopology replaces the topology, which may be nil.
+func (s *streamsGroup) setTopology(t *streams.Topology) {
+	s.topology, s.configured, s.readers = t, nil, nil
+	if t == nil {
+		return
 	}
-	for i := range s.topology.Subtopologies {
-		if slices.Contains(s.topology.Subtopologies[i].Reads(), topic) {
-			ids = append(ids, s.topology.Subtopologies[i].ID)
+	s.readers = map[string][]string{}
+	for _, sub := range t.Subtopologies {
+		for _, topic := range sortedTopics(sub.Reads()) {
+			s.readers[topic] = append(s.readers[topic], sub.ID)
 		}
 	}
-	return ids
 }
 
 func sortedStreamsMembers(members map[string]*streamsMember) []*streamsMember {

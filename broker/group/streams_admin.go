@@ -94,11 +94,16 @@ func (s *streamsGroup) checkCommit(req *kmsg.OffsetCommitRequest) *kerr.Error {
 	case req.Generation > each.epoch:
 		return kerr.StaleMemberEpoch
 	}
+	checked := map[groupPartition]bool{}
 	for _, topic := range req.Topics {
-		readers := s.readers(topic.Topic)
 		for _, part := range topic.Partitions {
+			at := groupPartition{topic: topic.Topic, partition: part.Partition}
+			if checked[at] {
+				continue
+			}
+			checked[at] = true
 			runs := false
-			for _, id := range readers {
+			for _, id := range s.readers[topic.Topic] {
 				since, has := each.assignedEpochs[streamsTask{id, part.Partition}]
 				runs = runs || has && req.Generation >= since
 			}

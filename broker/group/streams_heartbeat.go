@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
+	"odradek/broker/group/assign"
 	"odradek/broker/group/streams"
 	"odradek/broker/metadata"
 )
@@ -226,11 +227,9 @@ func (b *streamsBeat) owned() *streams.Roles {
 func tasksOf(reported []kmsg.TaskIDs) streams.Tasks {
 	tasks := streams.Tasks{}
 	for _, of := range reported {
-		for _, index := range of.Partitions {
-			tasks.Add(of.SubtopologyID, index)
-		}
+		tasks[of.SubtopologyID] = append(tasks[of.SubtopologyID], of.Partitions...)
 	}
-	return tasks
+	return assign.SetOf(tasks)
 }
 
 func taskIDs(tasks streams.Tasks) []kmsg.TaskIDs {

@@ -64,7 +64,7 @@ func (m *Machine) replayStreams(kind int16, r coord.Record) error {
 	case keyStreamsTopology:
 		topology := f.topology()
 		f.tags(nil)
-		return m.applyStreams(f, "topology", names[0], func(s *streamsGroup) { s.topology, s.configured = topology, nil })
+		return m.applyStreams(f, "topology", names[0], func(s *streamsGroup) { s.setTopology(topology) })
 	case keyStreamsTarget:
 		target := streams.Roles{Active: f.tasks(nil), Standby: f.tasks(nil), Warmup: f.tasks(nil)}
 		f.tags(nil)
@@ -139,7 +139,7 @@ func (m *Machine) replayStreamsTombstone(kind int16, names []string) {
 	case keyStreamsTargetEpoch:
 		s.assignmentEpoch, s.assignedMs = 0, 0
 	case keyStreamsTopology:
-		s.topology, s.configured = nil, nil
+		s.setTopology(nil)
 	case keyStreamsTarget:
 		delete(s.target, names[1])
 	case keyStreamsMember:

@@ -6,6 +6,18 @@ import "slices"
 // subtopology. Invariant: each list is sorted and not empty.
 type Set[K comparable] map[K][]int32
 
+// SetOf turns lists into a Set, and sorts them in place. Use it for a client's lists: Add takes
+// quadratic time if the elements arrive in descending order.
+func SetOf[K comparable](lists map[K][]int32) Set[K] {
+	for key, list := range lists {
+		slices.Sort(list)
+		if lists[key] = slices.Compact(list); len(list) == 0 {
+			delete(lists, key)
+		}
+	}
+	return lists
+}
+
 // Count returns the number of elements.
 func (s Set[K]) Count() (n int) {
 	for _, list := range s {
@@ -48,11 +60,7 @@ func (s Set[K]) With(other Set[K]) Set[K] {
 			both[key] = slices.Concat(both[key], list)
 		}
 	}
-	for key, list := range both {
-		slices.Sort(list)
-		both[key] = slices.Compact(list)
-	}
-	return both
+	return SetOf(both)
 }
 
 // Split divides s into the elements that are also in other and those that are not.
