@@ -219,7 +219,7 @@ func (p *partition) checkBatches(scan *segmentScanner, c *sequenceCheck, name st
 // marker, if any.
 func (p *partition) checkRecords(where Problem, batch record.Batch) (marker *record.Marker) {
 	last := batch.BaseOffset() - 1
-	for r, err := range batch.Records(decompressedMax) {
+	for r, err := range batch.Skim(decompressedMax) {
 		if err == nil && r.Offset <= last {
 			err = fmt.Errorf("%w: record at offset %d after %d", record.ErrCorrupt, r.Offset, last)
 		}

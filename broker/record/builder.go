@@ -77,15 +77,23 @@ func (b *Builder) append(r Record, delta int32) {
 	s = binary.AppendVarint(s, int64(delta))
 	s = appendBytes(s, r.Key)
 	s = appendBytes(s, r.Value)
-	s = binary.AppendVarint(s, int64(len(r.Headers)))
-	for _, h := range r.Headers {
-		s = binary.AppendVarint(s, int64(len(h.Key)))
-		s = append(s, h.Key...)
-		s = appendBytes(s, h.Value)
-	}
+	s = appendHeaders(s, &r)
 	b.scratch = s
 	b.body = binary.AppendVarint(b.body, int64(len(s)))
 	b.body = append(b.body, s...)
+}
+
+func appendHeaders(dst []byte, r *Record) []byte {
+	if r.encodedHeaders != nil {
+		return append(dst, r.encodedHeaders...)
+	}
+	dst = binary.AppendVarint(dst, int64(len(r.Headers)))
+	for _, h := range r.Headers {
+		dst = binary.AppendVarint(dst, int64(len(h.Key)))
+		dst = append(dst, h.Key...)
+		dst = appendBytes(dst, h.Value)
+	}
+	return dst
 }
 
 func appendBytes(dst, field []byte) []byte {

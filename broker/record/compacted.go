@@ -1,6 +1,10 @@
 package record
 
-import "bytes"
+import (
+	"bytes"
+	"iter"
+	"slices"
+)
 
 // deleteHorizonMask is set if the base timestamp is a delete horizon (KIP-534).
 const deleteHorizonMask = 0x40
@@ -24,6 +28,11 @@ const NoDeleteHorizon int64 = -1
 // header, uncompressed and without a delete horizon, as in Kafka. The error is ErrTooLarge or a
 // codec error.
 func (b Batch) Compacted(kept []Record, deleteHorizonMs int64) (Batch, error) {
+	return b.CompactedSeq(slices.Values(kept), deleteHorizonMs)
+}
+
+// CompactedSeq is like Compacted, but does not need all records to be decoded at the same time.
+func (b Batch) CompactedSeq(kept iter.Seq[Record], deleteHorizonMs int64) (Batch, error) {
 	w := Builder{
 		BaseOffset:           b.BaseOffset(),
 		PartitionLeaderEpoch: b.PartitionLeaderEpoch(),
@@ -36,19 +45,20 @@ func (b Batch) Compacted(kept []Record, deleteHorizonMs int64) (Batch, error) {
 		baseTimestamp:        b.BaseTimestamp(),
 		hasBaseTimestamp:     true,
 	}
-	if len(kept) == 0 {
+	if deleteHorizonMs != NoDeleteHorizon {
+		w.baseTimestamp = deleteHorizonMs
+	}
+	for r := range kept {
+		w.AppendAt(r)
+	}
+	if w.count == 0 {
 		out := Batch(make([]byte, HeaderSize))
 		w.baseTimestamp, w.maxTimestamp, w.lastDelta = b.MaxTimestamp(), b.MaxTimestamp(), b.LastOffsetDelta()
 		w.header(out)
 		return out, nil
 	}
 	w.Codec, w.Xerial = b.Codec(), bytes.HasPrefix(b[HeaderSize:], xerialMagic)
-	if deleteHorizonMs != NoDeleteHorizon {
-		w.baseTimestamp, w.horizon = deleteHorizonMs, true
-	}
-	for _, r := range kept {
-		w.AppendAt(r)
-	}
+	w.horizon = deleteHorizonMs != NoDeleteHorizon
 	if w.TimestampType == LogAppendTime {
 		w.maxTimestamp = b.MaxTimestamp()
 	}

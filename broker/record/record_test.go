@@ -171,3 +171,17 @@ func TestMarkerRoundTrip(t *testing.T) {
 		t.Errorf("ParseMarker of a short key returned %v, want ErrCorrupt", err)
 	}
 }
+
+func TestLastHeaderFindsDecodedAndEncodedHeaders(t *testing.T) {
+	b := NewBuilder()
+	b.Append(Record{Headers: []Header{{"a", []byte("first")}, {"a", []byte("last")}, {"", nil}}})
+	batch := must(b.Build())
+	for _, skim := range []bool{false, true} {
+		for r, err := range batch.records(len(batch), skim) {
+			value, _ := r.LastHeader("a")
+			if _, found := r.LastHeader("b"); err != nil || found || string(value) != "last" {
+				t.Errorf("skim=%t: a = %q, b found = %t, error %v; want the last a and no b", skim, value, found, err)
+			}
+		}
+	}
+}

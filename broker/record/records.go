@@ -14,6 +14,27 @@ type Record struct {
 	Key        []byte
 	Value      []byte // nil deletes the key in a compacted topic
 	Headers    []Header
+
+	// encodedHeaders replaces Headers in the records that Skim yields. It starts with their number.
+	encodedHeaders []byte
+}
+
+// LastHeader returns the value of the last header with the given key.
+func (r Record) LastHeader(key string) (value []byte, found bool) {
+	for _, h := range r.Headers {
+		if h.Key == key {
+			value, found = h.Value, true
+		}
+	}
+	if r.encodedHeaders != nil {
+		d := decoder{buf: r.encodedHeaders}
+		for range d.headerCount() {
+			if k, v := d.header(); string(k) == key {
+				value, found = v, true
+			}
+		}
+	}
+	return value, found
 }
 
 // Header is a record's header. Keys may repeat.
@@ -25,23 +46,36 @@ type Header struct {
 // Records yields the records in order, decompressed into at most limit bytes if necessary.
 // Iteration stops at the first error (ErrCorrupt, ErrTooLarge or ErrUnsupportedCodec). The batch
 // must have passed Verify.
-func (b Batch) Records(limit int) iter.Seq2[Record, error] {
+//
+// Decoded headers need up to 20 times their encoded size. Use Skim for a client's batch.
+func (b Batch) Records(limit int) iter.Seq2[Record, error] { return b.records(limit, false) }
+
+// RecordsIn is like Records, but decodes the result of Body.
+func (b Batch) RecordsIn(body []byte) iter.Seq2[Record, error] { return b.recordsIn(body, false) }
+
+// Skim is like Records, but leaves the headers encoded, and so allocates nothing per record.
+// Record.Headers is nil, but Record.LastHeader finds the headers and a Builder copies them.
+func (b Batch) Skim(limit int) iter.Seq2[Record, error] { return b.records(limit, true) }
+
+// SkimIn is like Skim, but decodes the result of Body.
+func (b Batch) SkimIn(body []byte) iter.Seq2[Record, error] { return b.recordsIn(body, true) }
+
+func (b Batch) records(limit int, skim bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		body, err := b.Body(limit)
 		if err != nil {
 			yield(Record{}, err)
 			return
 		}
-		b.RecordsIn(body)(yield)
+		b.recordsIn(body, skim)(yield)
 	}
 }
 
-// RecordsIn is like Records, but decodes the result of Body.
-func (b Batch) RecordsIn(body []byte) iter.Seq2[Record, error] {
+func (b Batch) recordsIn(body []byte, skim bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		d := decoder{buf: body}
 		for range b.NumRecords() {
-			r := d.record(b)
+			r := d.record(b, skim)
 			if d.err != nil {
 				yield(Record{}, d.err)
 				return
@@ -94,7 +128,7 @@ func (d *decoder) bytes(what string) []byte {
 	return field
 }
 
-func (d *decoder) record(b Batch) Record {
+func (d *decoder) record(b Batch, skim bool) Record {
 	size := d.varint("record length")
 	if d.err == nil && (size < minRecordSize-1 || size > int64(len(d.buf))) {
 		d.fail("record length")
@@ -111,7 +145,14 @@ func (d *decoder) record(b Batch) Record {
 	r.Offset, r.Timestamp = s.Offset, s.Timestamp
 	r.Key = inner.bytes("key")
 	r.Value = inner.bytes("value")
-	r.Headers = inner.headers()
+	if skim {
+		r.encodedHeaders = inner.buf
+		for range inner.headerCount() {
+			inner.header()
+		}
+	} else {
+		r.Headers = inner.headers()
+	}
 	if inner.err == nil && len(inner.buf) > 0 {
 		inner.fail("bytes after the last header")
 	}
@@ -133,22 +174,32 @@ func (d *decoder) stamp(b Batch) Stamp {
 	return s
 }
 
-func (d *decoder) headers() []Header {
+func (d *decoder) headerCount() int64 {
 	count := d.varint("number of headers")
 	// A header has at least two bytes.
 	if count < 0 || count > int64(len(d.buf)/2) {
 		d.fail("number of headers")
+		return 0
 	}
-	if d.err != nil || count == 0 {
+	return count
+}
+
+func (d *decoder) header() (key, value []byte) {
+	if key = d.bytes("header key"); key == nil {
+		d.fail("null header key")
+	}
+	return key, d.bytes("header value")
+}
+
+func (d *decoder) headers() []Header {
+	count := d.headerCount()
+	if count == 0 {
 		return nil
 	}
 	headers := make([]Header, 0, count)
 	for range count {
-		key := d.bytes("header key")
-		if d.err == nil && key == nil {
-			d.fail("null header key")
-		}
-		headers = append(headers, Header{Key: string(key), Value: d.bytes("header value")})
+		key, value := d.header()
+		headers = append(headers, Header{Key: string(key), Value: value})
 	}
 	if d.err != nil {
 		return nil

@@ -54,13 +54,18 @@ func (w *window) release() {
 	windows.Put(w)
 }
 
+// markLarge waits until the scan may use more memory than the pooled buffer.
+func (w *window) markLarge() {
+	if !w.large {
+		largeWindows <- struct{}{}
+		w.large = true
+	}
+}
+
 // reserve returns the window's free space, after growing it to at least n bytes.
 func (w *window) reserve(n int) []byte {
 	if cap(w.data)-len(w.data) < n {
-		if !w.large {
-			largeWindows <- struct{}{}
-			w.large = true
-		}
+		w.markLarge()
 		w.data = slices.Grow(w.data, n)
 	}
 	return w.data[len(w.data):cap(w.data)]
@@ -101,6 +106,7 @@ func unpack(codec Codec, src []byte, w *window) (from unpacker, done func(), err
 		if whole, err := w.addZstd(src); whole || err != nil {
 			return unpacked{}, func() {}, err
 		}
+		w.markLarge() // the streaming decoder allocates up to zstdWindowMax
 	}
 	r, done, err := decompressor(codec, src, w.limit)
 	return &stream{r, codec}, done, err

@@ -122,7 +122,7 @@ func (c *resurrectionCheck) observeRecords(batch, sourceBatch record.Batch, inRa
 		result = errUnreadable
 	}
 	var here []int64
-	for r, err := range batch.Records(checkDecompressedMax) {
+	for r, err := range batch.Skim(checkDecompressedMax) {
 		if err != nil {
 			return err
 		}
@@ -166,7 +166,7 @@ func (c *resurrectionCheck) observeSourceOnly(batch record.Batch, shared []int64
 	if c.isAborted(batch) {
 		return nil
 	}
-	for r, err := range batch.Records(checkDecompressedMax) {
+	for r, err := range batch.Skim(checkDecompressedMax) {
 		if err != nil {
 			return err
 		}
@@ -199,7 +199,7 @@ func (c *resurrectionCheck) result() (err error) {
 
 // isAbortMarker reports whether a control batch aborts a transaction.
 func isAbortMarker(batch record.Batch) bool {
-	for r, err := range batch.Records(checkDecompressedMax) {
+	for r, err := range batch.Skim(checkDecompressedMax) {
 		if err == nil {
 			marker, ok, _ := record.ParseMarker(r) // ok is false after an error
 			return ok && marker.Type == record.ControlAbort
@@ -213,7 +213,7 @@ func recordOffsets(batch record.Batch) (offsets []int64, err error) {
 	if batch == nil {
 		return nil, nil
 	}
-	for r, err := range batch.Records(checkDecompressedMax) {
+	for r, err := range batch.Skim(checkDecompressedMax) {
 		if err != nil {
 			return nil, err
 		}

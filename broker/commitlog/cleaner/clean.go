@@ -139,7 +139,7 @@ func (r *round) addKeys(batch record.Batch) error {
 		r.keys.latest = batch.LastOffset()
 		return nil
 	}
-	for each, err := range batch.Records(decompressedMax) {
+	for each, err := range batch.Skim(decompressedMax) {
 		if err != nil {
 			return fmt.Errorf("batch at %d: %w", batch.BaseOffset(), err)
 		}

@@ -24,29 +24,29 @@ func (r *round) filterBatch(batch record.Batch, last bool) (record.Batch, error)
 	if batch.IsControl() {
 		return r.filterControl(batch, discard, keepHeader)
 	}
-	kept, tombstones := []record.Record(nil), false
+	kept, tombstones := selection{}, false
 	if !discard {
 		if kept, tombstones, err = r.survivors(batch); err != nil {
 			return nil, err
 		}
 	}
-	r.result.RecordsGone += int64(batch.NumRecords()) - int64(len(kept))
+	r.result.RecordsGone += int64(batch.NumRecords()) - int64(kept.count)
 	return r.rebuildBatch(batch, kept, tombstones, keepHeader)
 }
 
 // rebuildBatch returns the batch with only the kept records, and adds a delete horizon if it needs
 // one.
-func (r *round) rebuildBatch(batch record.Batch, kept []record.Record, needsHorizon, keepHeader bool) (record.Batch, error) {
+func (r *round) rebuildBatch(batch record.Batch, kept selection, needsHorizon, keepHeader bool) (record.Batch, error) {
 	horizon, has := batch.DeleteHorizonMs()
 	switch {
-	case len(kept) == 0 && !keepHeader:
+	case kept.count == 0 && !keepHeader:
 		return nil, nil
-	case len(kept) == int(batch.NumRecords()) && (has || !needsHorizon):
+	case kept.count == int(batch.NumRecords()) && (has || !needsHorizon):
 		return batch, nil
 	case needsHorizon && !has:
 		horizon = r.options.NowMs + min(r.policy.DeleteRetentionMs, math.MaxInt64-r.options.NowMs)
 	}
-	left, err := batch.Compacted(kept, horizon)
+	left, err := batch.CompactedSeq(kept.records, horizon)
 	if err != nil {
 		return nil, fmt.Errorf("batch at %d: %w", batch.BaseOffset(), err)
 	}
@@ -55,44 +55,32 @@ func (r *round) rebuildBatch(batch record.Batch, kept []record.Record, needsHori
 
 // survivors returns the records to keep: the last record of each key, except for tombstones whose
 // batch is past its delete horizon.
-func (r *round) survivors(batch record.Batch) (kept []record.Record, tombstones bool, err error) {
+func (r *round) survivors(batch record.Batch) (kept selection, tombstones bool, err error) {
 	horizon, has := batch.DeleteHorizonMs()
 	expired := has && horizon <= r.options.NowMs
-	before := int64(-1)
-	for each, err := range batch.Records(decompressedMax) {
-		if err == nil && each.Offset <= before {
-			err = fmt.Errorf("%w: offset %d after %d", record.ErrCorrupt, each.Offset, before)
-		}
-		if err != nil {
-			return nil, false, fmt.Errorf("batch at %d: %w", batch.BaseOffset(), err)
-		}
-		before = each.Offset
+	kept, err = selectRecords(batch, func(each record.Record) bool {
 		stays := each.Offset > r.keys.latest
 		if !stays && each.Key != nil {
 			stays = r.keys.get(each.Key) <= each.Offset && (each.Value != nil || !expired || r.keepsDeletes(batch))
 		}
-		if stays {
-			kept = append(kept, each)
-			tombstones = tombstones || each.Value == nil
-		}
-	}
-	return kept, tombstones, nil
+		tombstones = tombstones || stays && each.Value == nil
+		return stays
+	})
+	return kept, tombstones, err
 }
 
 // filterControl keeps a marker as long as records of its transaction remain, and then for
 // delete.retention.ms.
 func (r *round) filterControl(batch record.Batch, discard, keepHeader bool) (record.Batch, error) {
 	horizon, has := batch.DeleteHorizonMs()
-	var kept []record.Record
+	var kept selection
 	if r.keepsDeletes(batch) || !discard || !has || horizon > r.options.NowMs {
-		for each, err := range batch.Records(decompressedMax) {
-			if err != nil {
-				return nil, fmt.Errorf("batch at %d: %w", batch.BaseOffset(), err)
-			}
-			kept = append(kept, each)
+		var err error
+		if kept, err = selectRecords(batch, func(record.Record) bool { return true }); err != nil {
+			return nil, err
 		}
 	}
-	return r.rebuildBatch(batch, kept, discard && len(kept) > 0, keepHeader)
+	return r.rebuildBatch(batch, kept, discard && kept.count > 0, keepHeader)
 }
 
 // keepsDeletes reports whether the batch's tombstones or marker must outlive their delete horizon.

@@ -98,7 +98,7 @@ func (r *round) canDiscard(batch record.Batch) (bool, error) {
 }
 
 func markerOf(batch record.Batch) (*record.Marker, error) {
-	for each, err := range batch.Records(decompressedMax) {
+	for each, err := range batch.Skim(decompressedMax) {
 		if err != nil {
 			return nil, err
 		}
