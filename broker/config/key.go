@@ -162,9 +162,9 @@ func Keys(scope Scope) []*Key {
 	return keys
 }
 
-// valueMax limits the size of a value that is set by request. It is well below the maximum size of
-// a metadata record.
-const valueMax = 512 << 10
+// valueMax limits the size of a value that is set by request. It is the longest string in a
+// response. APPEND could otherwise build a longer one.
+const valueMax = 1<<15 - 1
 
 // Check validates a setting from a request. It rejects unknown keys, keys that are not dynamic, and
 // invalid values. The error wraps ErrUnknownKey, ErrReadOnly or ErrInvalidValue, and its text may

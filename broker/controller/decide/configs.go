@@ -275,15 +275,18 @@ func editedList(resource metadata.ConfigResource, current map[string]string, cha
 	if !set {
 		text = key.Default
 	}
-	list := splitList(text)
+	list, present := splitList(text), map[string]bool{}
+	for _, item := range list {
+		present[item] = true
+	}
 	for _, item := range splitList(*change.Value) {
 		if change.Op == kmsg.IncrementalAlterConfigOpSubtract {
-			list = slices.DeleteFunc(list, func(other string) bool { return other == item })
-		} else if !slices.Contains(list, item) {
-			list = append(list, item)
+			delete(present, item)
+		} else if !present[item] {
+			list, present[item] = append(list, item), true
 		}
 	}
-	return strings.Join(list, ","), nil
+	return strings.Join(slices.DeleteFunc(list, func(item string) bool { return !present[item] }), ","), nil
 }
 
 func splitList(text string) []string {

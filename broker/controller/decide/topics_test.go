@@ -216,6 +216,8 @@ func TestAlterConfigsValidatesAndAppliesChanges(t *testing.T) {
 		return code
 	}
 	const set, del, add, sub = kmsg.IncrementalAlterConfigOpSet, kmsg.IncrementalAlterConfigOpDelete, kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract
+	const throttled = "leader.replication.throttled.replicas"
+	almostFull := strings.Repeat("0:1,", textMax/4-1) + "0:1" // four bytes below textMax
 	for _, step := range []struct {
 		resource   metadata.ConfigResource
 		key        string
@@ -227,6 +229,10 @@ func TestAlterConfigsValidatesAndAppliesChanges(t *testing.T) {
 	}{
 		{topic, "segment.bytes", set, "2000000", nil, "2000000", false},
 		{topic, "segment.bytes", add, "1", kerr.InvalidConfig, "2000000", false},
+		{topic, throttled, set, almostFull, nil, almostFull, false},
+		{topic, throttled, add, "10:1", kerr.InvalidConfig, almostFull, false},
+		{topic, throttled, add, "1:1", nil, almostFull + ",1:1", false},
+		{topic, throttled, del, "", nil, "", true},
 		{topic, "segment.bytes", del, "", nil, "", true},
 		{topic, "cleanup.policy", add, "compact", nil, "delete,compact", false},
 		{topic, "cleanup.policy", sub, "delete", nil, "compact", false},
