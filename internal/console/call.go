@@ -182,14 +182,6 @@ func (c *Console) dispatch(w http.ResponseWriter, r *http.Request, h handler) (a
 	return response, err
 }
 
-// decode parses the JSON body of the request.
-func (c *call) decode(into any) error {
-	if err := json.Unmarshal(c.body, into); err != nil {
-		return httpError(http.StatusBadRequest, "The request can't be read: "+err.Error())
-	}
-	return nil
-}
-
 // text returns a query parameter.
 func (c *call) text(name string) string { return c.URL.Query().Get(name) }
 

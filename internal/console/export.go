@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"reflect"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -24,6 +25,9 @@ func exportRecords(c *call) (any, error) {
 	var params search
 	if err := json.Unmarshal([]byte(c.text("search")), &params); err != nil {
 		return nil, httpError(http.StatusBadRequest, "The parameter search is not valid JSON: "+err.Error())
+	}
+	if err := checkNames(reflect.ValueOf(params)); err != nil {
+		return nil, err
 	}
 	if params.From == "live" {
 		return nil, httpError(http.StatusBadRequest, "A live search has no end, and can't be exported.")

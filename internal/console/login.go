@@ -36,7 +36,10 @@ func describeSession(c *call) (any, error) {
 }
 
 func logIn(c *call) (any, error) {
-	var form struct{ User, Password, Token string }
+	var form struct {
+		User, Password string
+		Token          string `console:"long"`
+	}
 	if err := c.decode(&form); err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ import (
 // formData is a key or value as the user entered it.
 type formData struct {
 	Kind string `json:"kind"` // text, json, base64, null, or schema for the topic's latest schema
-	Text string `json:"text"`
+	Text string `json:"text" console:"long"`
 }
 
 // encode returns the bytes to produce. part is "key" or "value", for error messages.
@@ -92,7 +92,7 @@ func produceRecord(c *call) (*change, error) {
 		// KeyMessage and ValueMessage name a message of a Protobuf schema. The default is its
 		// first.
 		KeyMessage, ValueMessage string
-		Headers                  [][2]string
+		Headers                  [][2]string `console:"long"`
 	}](c)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package console
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -64,7 +65,7 @@ type search struct {
 	From       string        `json:"from"` // newest, oldest, offset, time, or live for new records
 	Offset     int64         `json:"offset"`
 	TimeMs     int64         `json:"time"`
-	Filter     browse.Filter `json:"filter"`
+	Filter     browse.Filter `json:"filter" console:"long"`
 	Limit      int           `json:"limit"`
 	// Next, if set, continues an earlier search from the position at which it stopped. From then
 	// only determines the direction.
@@ -193,7 +194,8 @@ func (l *lines) write(each line) error {
 
 // record reads the record that the query parameters identify.
 func (c *call) record() (*kgo.Record, error) {
-	partition, offset := int32(c.number("partition")), c.number("offset")
+	// Clamp the number, so that it does not wrap around to an existing partition.
+	partition, offset := int32(min(max(c.number("partition"), -1), math.MaxInt32)), c.number("offset")
 	topic, err := browse.Open(c.Context(), c.client, c.text("topic"), []int32{partition})
 	if err != nil {
 		return nil, err

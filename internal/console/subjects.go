@@ -118,7 +118,10 @@ func describeSubject(c *call) (any, error) {
 // registerSchema adds a version to a subject. The preview checks its compatibility with the earlier
 // versions.
 func registerSchema(c *call) (*change, error) {
-	params, err := decodeParams[struct{ Subject, Type, Schema string }](c)
+	params, err := decodeParams[struct {
+		Subject, Type string
+		Schema        string `console:"long"`
+	}](c)
 	if err != nil {
 		return nil, err
 	}

@@ -161,7 +161,7 @@ func firstConfigError(responses kadm.AlterConfigsResponses, err error) error {
 func addPartitions(c *call) (*change, error) {
 	params, err := decodeParams[struct {
 		Name       string
-		Partitions int
+		Partitions int32
 	}](c)
 	if err != nil {
 		return nil, err
@@ -176,7 +176,7 @@ func addPartitions(c *call) (*change, error) {
 		}
 		return brokerError(responses[t.Topic].Err, responses[t.Topic].ErrMessage)
 	}
-	if err := updated(c.admin.ValidateUpdatePartitions(c.Context(), params.Partitions, t.Topic)); err != nil {
+	if err := updated(c.admin.ValidateUpdatePartitions(c.Context(), int(params.Partitions), t.Topic)); err != nil {
 		return nil, err
 	}
 	return &change{
@@ -186,7 +186,9 @@ func addPartitions(c *call) (*change, error) {
 			"Keys will map to different partitions, so consumers may read new records before older ones with the same key.",
 			"Partitions can't be removed later.",
 		},
-		apply: func(c *call) error { return updated(c.admin.UpdatePartitions(c.Context(), params.Partitions, t.Topic)) },
+		apply: func(c *call) error {
+			return updated(c.admin.UpdatePartitions(c.Context(), int(params.Partitions), t.Topic))
+		},
 	}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/internal/registry/store"
+	"odradek/internal/web"
 )
 
 // permission defines the authorization checks of a route.
@@ -201,11 +202,23 @@ func authorizeAlias(c *call, _ *store.State) error {
 	return c.authorize(opAlterConfigs, store.AliasTarget(c.subject, changes.Alias))
 }
 
+// targetBytesMax limits the total length of the subjects that a schema references. They can be much
+// longer than the request, because each is qualified with the context in the path.
+const targetBytesMax = 256 << 10
+
 // authorizeReferences requires DESCRIBE on the targets of references, whether or not they exist,
 // and on their transitive references.
 func (c *call) authorizeReferences(s *store.State, subject string, references []store.Reference) error {
+	total := 0
 	for _, r := range references {
-		if !c.isAuthorized(opDescribe, r.Target(subject), acl.Needed) {
+		target := r.Target(subject)
+		if err := web.CheckName(target); err != nil {
+			return err
+		}
+		if total += len(target); total > targetBytesMax {
+			return &store.Error{Code: store.CodeInvalidSchema, Text: "The subjects of the references, with their contexts, have more than " + strconv.Itoa(targetBytesMax) + " bytes"}
+		}
+		if !c.isAuthorized(opDescribe, target, acl.Needed) {
 			return denied(opDescribe, "the subject of the reference "+r.Name)
 		}
 	}
@@ -230,6 +243,9 @@ func (c *call) isAuthorized(operation kmsg.ACLOperation, subject string, purpose
 // authorize is like isAuthorized, but returns an error that contains the subject's name. To avoid
 // leaking names, use it only for subjects that appear in the request.
 func (c *call) authorize(operation kmsg.ACLOperation, subject string) error {
+	if err := web.CheckName(subject); err != nil {
+		return err
+	}
 	if c.isAuthorized(operation, subject, acl.Needed) {
 		return nil
 	}

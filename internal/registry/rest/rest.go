@@ -115,6 +115,9 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := &call{Request: r.WithContext(ctx), api: a, visitor: web.VisitorOf(ctx), query: r.URL.Query()}
 	c.work.Interrupted = c.interrupted
 	response, err := c.serve(w)
+	if rejection, ok := errors.AsType[*web.Error](err); ok {
+		err = &store.Error{Code: rejection.Status, Text: rejection.Reason}
+	}
 	storeErr, known := errors.AsType[*store.Error](err)
 	switch {
 	case err == nil && response == nil:
@@ -165,6 +168,9 @@ func (c *call) serve(w http.ResponseWriter) (any, error) {
 			return nil, err
 		}
 		defer release()
+		if err := web.CheckElements(c.body); err != nil {
+			return nil, err
+		}
 	}
 	return c.execute(r)
 }
