@@ -129,7 +129,7 @@ var keyLimits = []keyRange{
 
 	// Lower values could make a broker reject the retry of a stored batch. The client would wrongly
 	// conclude that no attempt was stored.
-	{"max.message.bytes", valueRange{1 << 17, unbounded}},
+	{"max.message.bytes max.decompressed.message.bytes", valueRange{1 << 17, unbounded}},
 	{"message.timestamp.*.max.ms", valueRange{600_000, unbounded}},
 	// A segment for every batch would make a run several times as expensive.
 	{"segment.ms max.compaction.lag.ms", valueRange{200, unbounded}},

@@ -50,10 +50,8 @@ func (v *validation) schema(r record.Record) (name string, needed bool) {
 	if data == nil {
 		return "", false
 	}
-	for _, h := range r.Headers {
-		if h.Key == v.header {
-			data = h.Value
-		}
+	if value, found := r.LastHeader(v.header); found {
+		data = value
 	}
 	switch {
 	case len(data) >= schemaIDSize && data[0] == 0:
@@ -84,7 +82,7 @@ func (h *Handler) checkSchemas(ctx context.Context, img *metadata.Image, topic s
 func (h *Handler) invalidSchemas(ctx context.Context, v *validation, topic string, records []byte) (*commitlog.InvalidRecordsError, error) {
 	var names []string
 	seen := map[string]bool{}
-	if err := commitlog.Look(records, func(r record.Record) bool {
+	if err := commitlog.Skim(records, func(r record.Record) bool {
 		if name, needed := v.schema(r); needed && !seen[name] {
 			seen[name], names = true, append(names, name)
 		}
@@ -104,7 +102,7 @@ func (h *Handler) invalidSchemas(ctx context.Context, v *validation, topic strin
 		return nil, nil
 	}
 	invalid, index := &commitlog.InvalidRecordsError{Kind: record.ErrInvalid}, int32(0)
-	err = commitlog.Look(records, func(r record.Record) bool {
+	err = commitlog.Skim(records, func(r record.Record) bool {
 		if name, needed := v.schema(r); needed && reasons[name] != "" {
 			if invalid.Add(index); invalid.Reason == "" {
 				invalid.Reason = reasons[name]

@@ -17,6 +17,7 @@ type Config struct {
 	IndexBytesMax               int64 // a full offset index rolls the segment
 	IndexIntervalBytes          int64 // log bytes per index entry
 	MaxMessageBytes             int64 // maximum size of a stored batch
+	MaxDecompressedMessageBytes int64 // maximum length of a record in a compressed batch, or 0
 	FlushMessages               int64 // applied by the caller, who calls Sync
 	FlushMs                     int64 // likewise
 	MessageTimestampType        record.TimestampType
@@ -40,7 +41,7 @@ func ConfigOf(c config.Topic) Config {
 	log := Config{
 		SegmentBytes: int64(c.SegmentBytes), SegmentMs: c.SegmentMs, SegmentJitterMs: c.SegmentJitterMs, Preallocate: c.Preallocate,
 		IndexBytesMax: int64(c.IndexBytesMax), IndexIntervalBytes: int64(c.IndexIntervalBytes), MaxMessageBytes: int64(c.MessageBytesMax),
-		FlushMessages: c.FlushMessages, FlushMs: c.FlushMs,
+		FlushMessages: c.FlushMessages, FlushMs: c.FlushMs, MaxDecompressedMessageBytes: int64(c.RecordBytesMax),
 		MessageTimestampBeforeMaxMs: c.TimestampBeforeMaxMs, MessageTimestampAfterMaxMs: c.TimestampAfterMaxMs,
 		ProducerIDExpirationMs: c.ProducerIDExpirationMs, ProducerIDCheckMs: c.ProducerIDCheckMs,
 		FileDeleteDelayMs: c.FileDeleteDelayMs, VerifyTransactions: c.VerifyTransactions,

@@ -1,8 +1,10 @@
 package commitlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 
 	"odradek/broker/record"
@@ -35,13 +37,19 @@ func validateRecords(batch record.Batch, from origin, cfg *Config, nowMs int64) 
 	var body []byte
 	var contents record.Contents
 	if convert {
+		if rules.limitsRecordsOf(batch) {
+			// Reject a large record before Body allocates it. Other errors recur below.
+			if _, err := batch.InspectLimited(producedMax, rules.recordMax); errors.Is(err, record.ErrInvalid) {
+				return nil, err
+			}
+		}
 		decompressing <- struct{}{}
 		defer func() { <-decompressing }()
 		if body, err = batch.Body(producedMax); err == nil {
 			contents, err = batch.InspectIn(body)
 		}
 	} else {
-		contents, err = batch.Inspect(producedMax)
+		contents, err = batch.InspectLimited(producedMax, rules.recordMax)
 	}
 	if err == nil && from == originClient {
 		err = rules.check(batch, body, contents)
@@ -68,12 +76,21 @@ func validateRecords(batch record.Batch, from origin, cfg *Config, nowMs int64) 
 // Look calls see with each record of a produced batch that has not been validated yet, until see
 // returns false. It returns an error if the records can't be read.
 func Look(batch record.Batch, see func(record.Record) bool) error {
+	return visitRecords(batch, batch.Records(producedMax), see)
+}
+
+// Skim is like Look, but leaves the headers encoded, as [record.Batch.Skim] does.
+func Skim(batch record.Batch, see func(record.Record) bool) error {
+	return visitRecords(batch, batch.Skim(producedMax), see)
+}
+
+func visitRecords(batch record.Batch, records iter.Seq2[record.Record, error], see func(record.Record) bool) error {
 	if err := batch.Verify(); err != nil {
 		return err
 	}
 	decompressing <- struct{}{}
 	defer func() { <-decompressing }()
-	for each, err := range batch.Records(producedMax) {
+	for each, err := range records {
 		if err != nil {
 			return err
 		}
@@ -89,10 +106,12 @@ type recordRules struct {
 	keys             bool  // keys are required: compaction could never replace a keyless record
 	leaderStamps     bool  // message.timestamp.type is LogAppendTime
 	earliest, latest int64 // allowed timestamps, inclusive
+	recordMax        int64 // maximum length of a record in a compressed batch
 }
 
 func rulesFor(cfg *Config, nowMs int64) recordRules {
 	r := recordRules{keys: cfg.Compacted, leaderStamps: cfg.MessageTimestampType == record.LogAppendTime, earliest: math.MinInt64, latest: math.MaxInt64}
+	r.recordMax = cmp.Or(cfg.MaxDecompressedMessageBytes, math.MaxInt32)
 	if r.leaderStamps {
 		return r
 	}
@@ -105,6 +124,11 @@ func rulesFor(cfg *Config, nowMs int64) recordRules {
 	return r
 }
 
+// limitsRecordsOf reports whether recordMax restricts the batch further than producedMax does.
+func (r *recordRules) limitsRecordsOf(batch record.Batch) bool {
+	return r.recordMax < producedMax && batch.Codec() != record.None
+}
+
 func (r *recordRules) isOutside(timestamp int64) bool {
 	return timestamp != record.NoTimestamp && (timestamp < r.earliest || timestamp > r.latest)
 }
@@ -114,7 +138,7 @@ func (r *recordRules) isOutside(timestamp int64) bool {
 // because it does not contain the minimum.
 func (r *recordRules) satisfiedBy(batch record.Batch) bool {
 	latest, known := batch.LatestTimestamp()
-	return !r.keys && known && batch.TimestampType() == record.CreateTime && r.earliest == math.MinInt64 && !r.isOutside(latest)
+	return !r.keys && !r.limitsRecordsOf(batch) && known && batch.TimestampType() == record.CreateTime && r.earliest == math.MinInt64 && !r.isOutside(latest)
 }
 
 // check rejects a batch if one of its records violates a rule. Otherwise it corrects the header's
@@ -153,7 +177,7 @@ func (r *recordRules) explain(batch record.Batch, body []byte) (err error) {
 		Reason: fmt.Sprintf("Timestamp is out of range. The timestamp should be within [%d, %d]", r.earliest, r.latest)}
 	keyless := InvalidRecordsError{Kind: record.ErrInvalid, Reason: "Compacted topic cannot accept message without key"}
 	index := int32(0)
-	for each, err := range batch.RecordsIn(body) {
+	for each, err := range batch.SkimIn(body) {
 		switch {
 		case err != nil:
 			return err

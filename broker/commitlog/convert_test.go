@@ -300,3 +300,33 @@ func TestRejectionAcquiresDecompressionSlotOnce(t *testing.T) {
 	_, err := l.AppendLeader(batchOf(t, 2, nil), 0)
 	wantErr(t, err, record.ErrInvalid)
 }
+
+func TestCompressedRecordsAreLimitedInLength(t *testing.T) {
+	modes := map[string]func(*Config){
+		"validated": func(*Config) {}, "trusted": func(c *Config) { c.TrustProducers = true }, "converted": to(record.Gzip),
+	}
+	// The first value takes the fast path of the scan.
+	for value, length := range map[int]int64{10: 16, 20_000: 20_008} {
+		for name, mode := range modes {
+			for _, limit := range []int64{length - 1, length} {
+				cfg := DefaultConfig()
+				mode(&cfg)
+				cfg.MaxDecompressedMessageBytes = limit
+				for b := record.NewBuilder(); b.Codec.Known(); b.Codec++ {
+					for range 3 {
+						b.Append(record.Record{Timestamp: 1e12, Value: make([]byte, value)})
+					}
+					batch, err := b.Build()
+					must(t, err)
+					var want error
+					if length > limit && b.Codec != record.None {
+						want = record.ErrInvalid
+					}
+					if _, err := admit(batch, originClient, &cfg, 1e12); !errors.Is(err, want) {
+						t.Errorf("%s, %s: records of %d bytes with a limit of %d: got %v, want %v", name, b.Codec, length, limit, err, want)
+					}
+				}
+			}
+		}
+	}
+}

@@ -244,7 +244,7 @@ func TestTopicResolvesThroughLayers(t *testing.T) {
 	layers := static.Layers(map[string]string{"log.index.interval.bytes": "100", "message.max.bytes": "2000"}, map[string]string{"message.max.bytes": "3000"})
 	topic := layers.Topic(map[string]string{"segment.bytes": "2000000", "flush.messages": "1", "message.timestamp.type": "LogAppendTime", "segment.index.bytes": "garbage"})
 	want := Topic{
-		SegmentBytes: 2000000, SegmentMs: 2 * hourMs, IndexBytesMax: 10485760, IndexIntervalBytes: 100, MessageBytesMax: 3000,
+		SegmentBytes: 2000000, SegmentMs: 2 * hourMs, IndexBytesMax: 10485760, IndexIntervalBytes: 100, MessageBytesMax: 3000, RecordBytesMax: 2147483639,
 		FlushMessages: 1, FlushMs: 77, TimestampBeforeMaxMs: NeverMs, TimestampAfterMaxMs: 3600000,
 		FileDeleteDelayMs: 60_000, ProducerIDExpirationMs: 86400000, ProducerIDCheckMs: 600_000, VerifyTransactions: true,
 		Compression: "producer", LogAppendTime: true, MinInsyncReplicas: 1, Delete: true, RetentionMs: 3 * minuteMs, RetentionBytes: -1,

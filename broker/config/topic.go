@@ -15,6 +15,7 @@ type Topic struct {
 	IndexBytesMax          int32 // maximum offset index size; a full index rolls the segment
 	IndexIntervalBytes     int32 // log bytes per index entry
 	MessageBytesMax        int32 // maximum size of a stored batch
+	RecordBytesMax         int32 // maximum length of a record in a compressed batch
 	FlushMessages          int64 // math.MaxInt64 means never
 	FlushMs                int64 // math.MaxInt64 means never
 	TimestampBeforeMaxMs   int64

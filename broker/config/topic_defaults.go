@@ -42,6 +42,8 @@ var topicDefaultKeys = table(func(t *Topic) []Key {
 			Doc: "Default of local.retention.ms."},
 		{Name: "log.cleaner.max.compaction.lag.ms", Type: Long, Default: MaxLong, Rule: atLeast(1), Importance: Medium, Agreement: OfLeader, Dynamic: true,
 			Doc: "Default of max.compaction.lag.ms."},
+		{Name: "max.decompressed.message.bytes", Type: Int, Default: "2147483639", Rule: between(1, 2147483639), Importance: Medium, Agreement: OfLeader, Dynamic: true, WhenSet: true,
+			Doc: "Default of the topics' max.decompressed.message.bytes."},
 		{Name: "message.max.bytes", Type: Int, Default: "1048588", Rule: atLeast(0), Importance: High, Agreement: OfLeader, Dynamic: true,
 			Doc: "Default of max.message.bytes."},
 		{Name: "log.message.timestamp.after.max.ms", Type: Long, Default: "3600000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, Dynamic: true,

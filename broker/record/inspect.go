@@ -23,11 +23,16 @@ type Contents struct {
 //
 // The errors are ErrCorrupt, ErrTooLarge and ErrUnsupportedCodec. The batch must have passed
 // Validate.
-func (b Batch) Inspect(limit int) (Contents, error) {
+func (b Batch) Inspect(limit int) (Contents, error) { return b.InspectLimited(limit, math.MaxInt32) }
+
+// InspectLimited is like Inspect, but also returns ErrInvalid if a compressed record declares a
+// length above recordMax. It does so before it buffers that record.
+func (b Batch) InspectLimited(limit int, recordMax int64) (Contents, error) {
 	if b.Codec() == None {
 		return b.InspectIn(b[HeaderSize:])
 	}
 	s := b.newInspection(limit)
+	s.recordMax = recordMax
 	err := s.scanCompressed(b.Codec(), b[HeaderSize:])
 	return s.contents(), err
 }
@@ -40,7 +45,7 @@ func (b Batch) InspectIn(body []byte) (Contents, error) {
 }
 
 func (b Batch) newInspection(limit int) inspection {
-	return inspection{base: b.BaseTimestamp(), count: int64(b.NumRecords()), limit: limit, min: math.MaxInt64, max: NoTimestamp}
+	return inspection{base: b.BaseTimestamp(), count: int64(b.NumRecords()), limit: limit, recordMax: math.MaxInt32, min: math.MaxInt64, max: NoTimestamp}
 }
 
 // inspection is the state of a scan by Inspect.
@@ -48,7 +53,8 @@ type inspection struct {
 	base           int64 // base timestamp
 	seen           int64 // records so far
 	count          int64 // Invariant: seen <= count
-	limit          int   // maximum record size, in bytes
+	limit          int   // maximum size of all records, in bytes
+	recordMax      int64 // maximum length of one record, in bytes
 	min, max       int64
 	offsetMismatch int64 // nonzero if any offset delta differed from its record's index
 	keyless        bool
@@ -109,6 +115,9 @@ func (s *inspection) scan(buf []byte) (taken int, err error) {
 	taken = s.scanFast(buf)
 	for s.seen < s.count {
 		length, at := varint(buf, taken)
+		if length > s.recordMax {
+			return taken, fmt.Errorf("%w: record %d has %d bytes, but max.decompressed.message.bytes is %d", ErrInvalid, s.seen, length, s.recordMax)
+		}
 		if length < minRecordSize-1 || length > int64(len(buf)-at) {
 			return taken, s.partial(buf[taken:], length, at)
 		}
@@ -150,6 +159,9 @@ func (s *inspection) scan(buf []byte) (taken int, err error) {
 func (s *inspection) scanFast(buf []byte) (taken int) {
 	if s.base < smallMax {
 		return 0 // base plus a delta could be NoTimestamp, which only scan handles
+	}
+	if s.recordMax < smallMax {
+		return 0 // a typical record could exceed the limit, which only scan checks
 	}
 	seen, keyless, low, high := s.seen, s.keyless, int64(math.MaxInt64), int64(math.MinInt64)
 	for seen < s.count && len(buf)-taken > 8 {
