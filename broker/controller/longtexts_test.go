@@ -60,7 +60,7 @@ func TestOversizedBatchIsRejected(t *testing.T) {
 	n := c.start(1, nil)
 	c.waitAlive(5 * time.Second)
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	value := strings.Repeat("a", 500<<10)
+	value := strings.Repeat("a", 32_000)
 	for i := range metadata.MaxBatchBytes/len(value) + 1 {
 		resource := kmsg.NewIncrementalAlterConfigsRequestResource()
 		resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeClientMetrics, fmt.Sprint("m", i)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -37,6 +38,7 @@ func (m *Mutation) append(b []byte) []byte {
 		b = append(binary.BigEndian.AppendUint32(b, uint32(len(text))), text...)
 	}
 	for _, n := range m.Sizes {
+		n = min(max(n, math.MinInt32), math.MaxInt32) // a refund is a sum of sizes
 		b = binary.BigEndian.AppendUint32(b, uint32(int32(n)))
 	}
 	return b

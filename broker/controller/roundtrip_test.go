@@ -38,3 +38,10 @@ func TestRPCsRoundTripAtTheBoundariesOfTheirFields(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeRefundDoesNotWrapAroundToACharge(t *testing.T) {
+	m := Mutation{Sizes: []int{-2 * math.MaxInt32}}
+	if got, err := parseMutation(m.append(nil)); err != nil || got.Sizes[0] != math.MinInt32 {
+		t.Errorf("sizes = %v, %v; want the largest refund", got.Sizes, err)
+	}
+}
