@@ -1,17 +1,21 @@
 package controller
 
-import "github.com/hashicorp/raft"
+import (
+	"reflect"
+
+	"github.com/hashicorp/raft"
+)
 
 // awaitFuture waits for a Raft operation and returns its error. It returns raft.ErrRaftShutdown
 // once the controller is closing. Don't wait on a raft.Future directly: if Raft shuts down while
 // the operation is queued for the state machine, the future never completes.
+//
+// Raft's futures (v1.8.0, deferError) stop waiting when their ShutdownCh is closed, but Raft leaves
+// that field nil for these operations. Setting it takes reflection, because the types are
+// unexported. A future that is not a pointer has already failed.
 func (c *Controller) awaitFuture(future raft.Future) error {
-	outcome := make(chan error, 1)
-	go func() { outcome <- future.Error() }()
-	select {
-	case err := <-outcome:
-		return err
-	case <-c.closing:
-		return raft.ErrRaftShutdown
+	if v := reflect.ValueOf(future); v.Kind() == reflect.Pointer {
+		v.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(c.closing))
 	}
+	return future.Error()
 }
