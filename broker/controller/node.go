@@ -216,6 +216,11 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 				return true
 			}
 			c.cfg.Logger.Warn("heartbeat to the active controller failed", "error", err)
+			select { // unlike a timeout, a rejection arrives immediately
+			case <-time.After(c.cfg.HeartbeatInterval - time.Since(sentAt)):
+			case <-leaderChanged:
+			case <-ctx.Done():
+			}
 			continue
 		}
 		switch {
