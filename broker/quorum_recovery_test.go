@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"odradek/broker/controller"
@@ -159,6 +160,12 @@ func TestRecoveryFromBrokerKeepsMetadataNewerThanBackup(t *testing.T) {
 				s.write("t", 0, 5)
 				cluster := a.image().ClusterID
 				s.down(voter)
+				// The voter's last entries may have reached only one broker. Recover from the longer
+				// log, as docs/recovery.md advises, or the other broker stops with ErrSuperseded.
+				synctest.Wait()
+				if a.broker.Controller().Quorum().LastIndex < b.broker.Controller().Quorum().LastIndex {
+					a, b = b, a
+				}
 
 				if voter.disk = backup; emptied {
 					voter.disk = memenv.NewDisk()
@@ -185,7 +192,7 @@ func TestRecoveryFromBrokerKeepsMetadataNewerThanBackup(t *testing.T) {
 				s.write("t", 5, 10)
 				s.wantValues("t", 0, 10)
 				if got := voter.image().ClusterID; got != cluster || b.failed() != nil {
-					s.t.Errorf("the voter is in cluster %q, want %q; node 2 failed with %v", got, cluster, b.failed())
+					s.t.Errorf("the voter is in cluster %q, want %q; node %d failed with %v", got, cluster, b.id, b.failed())
 				}
 			})
 		})
