@@ -106,7 +106,7 @@ func (c *conn) finishSASLStep(err error) {
 	}
 	identity := c.auth.Identity()
 	c.endLogin()
-	c.reader.SetPool(&c.server.pool)
+	c.reader.SetPool(c.server.pool)
 	c.reader.SetMax(c.server.config.FrameBytesMax)
 	if c.peer.LoginPending || identity.User != c.peer.Principal.Name || identity.ByToken != c.peer.ByToken {
 		c.setPrincipal(identity)

@@ -71,7 +71,7 @@ func newConn(s *Server, nc net.Conn, id uint64) *conn {
 		wake:          make(chan struct{}, 1),
 		capacityFreed: make(chan struct{}, 1),
 	}
-	c.reader = wire.NewFrameReader(loginReader{c}, &s.pool, s.config.FrameBytesMax)
+	c.reader = wire.NewFrameReader(loginReader{c}, s.pool, s.config.FrameBytesMax)
 	if a := s.authentication.Load(); a != nil {
 		c.failureDelay = a.FailureDelay
 		c.auth, peer.LoginPending = sasl.NewAuthenticator(a.Mechanisms), true

@@ -32,7 +32,7 @@ func (c *conn) startLogin() {
 	}
 	c.login.pending = c.server.logins.Add(c.net.RemoteAddr(), c.abortLogin)
 	if c.auth != nil {
-		c.reader.SetPool(&c.server.loginPool)
+		c.reader.SetPool(c.server.loginPool)
 		c.limitFrames()
 	}
 }

@@ -74,10 +74,10 @@ func (c Config) withDefaults() Config {
 type Server struct {
 	config       Config
 	listener     net.Listener
-	pool         wire.Pool
+	pool         *wire.Pool
 	admission    *admission
 	logins       logins.Table // connections that have not authenticated yet
-	loginPool    wire.Pool    // buffers for the connections in logins
+	loginPool    *wire.Pool   // buffers for the connections in logins
 	rejectionLog loggers.Limiter
 	// authentication applies to new connections. It is nil without SASL.
 	authentication atomic.Pointer[Authentication]
@@ -100,8 +100,10 @@ func Open(config Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{config: config.withDefaults(), listener: listener, conns: make(map[*conn]struct{})}
-	s.pool.Poison, s.pool.Budget, s.pool.NodeBudget = config.PoisonFrames, config.Budget, config.NodeBudget
-	s.loginPool.Poison = config.PoisonFrames
+	// The runtime keeps a used sync.Pool reachable until the second garbage collection. As part of
+	// the Server's allocation, a pool would keep the whole node in memory after Close.
+	s.pool = &wire.Pool{Poison: config.PoisonFrames, Budget: config.Budget, NodeBudget: config.NodeBudget}
+	s.loginPool = &wire.Pool{Poison: config.PoisonFrames}
 	s.admission = newAdmission(s.config.ConnectionsMax, s.config.ConnectionsPerIPMax)
 	s.SetAuthentication(config.Authentication)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
