@@ -92,8 +92,10 @@ func (s *shareSession) expireLocks() {
 	p.expectChange("a renewed lock expires", start.Add(lockDuration*3/2), s.acquire, "", "2-3*2")
 	s.settle(0, 3, ackRelease, nil)
 	s.settle(0, 0, ackAccept, kerr.InvalidRecordState)
-	p.expect("the last delivery", s.acquire(), fmt.Sprint("0-3*", deliveriesMax))
-	s.settle(0, 3, ackRelease, nil)
+	for offset := range int64(4) {
+		p.expect("the last delivery, of one record at a time", s.acquire(), fmt.Sprintf("%d-%[1]d*%d", offset, deliveriesMax))
+		s.settle(offset, offset, ackRelease, nil)
+	}
 	p.expect("a delivery beyond the limit", s.acquire(), "")
 }
 

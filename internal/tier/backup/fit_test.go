@@ -66,7 +66,8 @@ func TestOffsetsArePackedOnlyOnRequest(t *testing.T) {
 		testutil.Must(t, err)
 		var got []shardOffsets
 		testutil.Must(t, json.Unmarshal(body, &got))
-		if bytes.Count(body, []byte("billing")) != copies || !reflect.DeepEqual(append(unpack(got[0].Packed), got[0].Offsets...), want) {
+		const billingInBase64 = "YmlsbGluZw=="
+		if bytes.Count(body, []byte("billing"))+bytes.Count(body, []byte(billingInBase64)) != copies || !reflect.DeepEqual(append(unpack(got[0].Packed), got[0].Offsets...), want) {
 			t.Errorf("the response to %s is %s, want both offsets with %d copies of the ID", request, body, copies)
 		}
 	}
