@@ -171,6 +171,17 @@ func TestRequestsBeyondTheLimitsAreRejected(t *testing.T) {
 		testutil.Must(t, err)
 		expect("the 10,001st group", described.Resources[10_000].ErrorCode, kerr.InvalidRequest)
 
+		alter := kmsg.AlterConfigsRequest{ValidateOnly: true}
+		for i := range 10_001 {
+			alter.Resources = append(alter.Resources, kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "eve" + strconv.Itoa(i)})
+		}
+		alter.Resources[0].ResourceName += strings.Repeat("x", 512)
+		alter.Resources[0].Configs = []kmsg.AlterConfigsRequestResourceConfig{{Name: "consumer.session.timeout.ms", Value: new("50000")}}
+		altered, err := alter.RequestWith(ctx, node)
+		testutil.Must(t, err)
+		expect("settings of a group with a long ID", altered.Resources[0].ErrorCode, kerr.InvalidGroupID)
+		expect("settings of the 10,001st group", altered.Resources[10_000].ErrorCode, kerr.PolicyViolation)
+
 		for epoch, want := range []*kerr.Error{{Message: "none"}, kerr.ShareSessionNotFound} {
 			unknown := kmsg.ShareFetchRequestTopic{TopicID: [16]byte{byte(epoch + 1)}}
 			for i := range int32(600) {

@@ -43,7 +43,7 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 	if err != nil && err != kerr.GroupIDNotFound {
 		return reject(err, text)
 	}
-	if err != nil && len(requested.GroupID) > groupIDBytesMax {
+	if err != nil && len(requested.GroupID) > metadata.GroupIDBytesMax {
 		return reject(kerr.InvalidGroupID, nil)
 	}
 	topics := requested.Topics

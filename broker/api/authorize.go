@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/broker/metadata"
 	"odradek/broker/server"
 )
 
@@ -96,16 +97,12 @@ func (h *Handler) authorizeGroup(c call, operation Operation, group string) bool
 	return h.authorize(c, operation, ResourceGroup, group, acl.Needed)
 }
 
-// groupIDBytesMax limits the ID of a group that stores state. The coordinators' records and the
-// backups repeat it for every partition, whereas a request has it only once.
-const groupIDBytesMax = 512
-
 // checkGroupWrite returns an error unless the client may join a group or change its offsets.
 func (h *Handler) checkGroupWrite(c call, group string) *kerr.Error {
 	switch {
 	case !h.authorizeGroup(c, OpRead, group):
 		return kerr.GroupAuthorizationFailed
-	case len(group) > groupIDBytesMax:
+	case len(group) > metadata.GroupIDBytesMax:
 		return kerr.InvalidGroupID
 	}
 	return nil

@@ -82,7 +82,7 @@ func (f *fsm) Restore(snapshot io.ReadCloser) error {
 }
 
 func readImage(snapshot io.Reader) (*metadata.Image, error) {
-	content, err := io.ReadAll(io.LimitReader(snapshot, metadata.MaxBatchBytes+1))
+	content, err := io.ReadAll(snapshot)
 	if err != nil {
 		return nil, err
 	}

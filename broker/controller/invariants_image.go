@@ -205,11 +205,7 @@ func checkIndexes(image *metadata.Image) error {
 
 // checkSnapshot checks that a snapshot restores the image from which it was taken.
 func checkSnapshot(image *metadata.Image) error {
-	encoded := metadata.AppendSnapshot(nil, image)
-	if len(encoded) > metadata.MaxBatchBytes {
-		return nil // clients can cause this
-	}
-	restored, err := metadata.DecodeIndexedSnapshot(encoded)
+	restored, err := metadata.DecodeIndexedSnapshot(metadata.AppendSnapshot(nil, image))
 	if err != nil {
 		return invariant.Violated("metadata/snapshot-round-trip", "the snapshot of version %d can't be decoded: %v", image.Version, err)
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -77,4 +78,22 @@ func TestOversizedBatchIsRejected(t *testing.T) {
 		t.Errorf("Request = %v, want errUnsupported", err)
 	}
 	createTopic(t, n, "u", 1, 1)
+}
+
+// Clients can add metadata until it exceeds the limit of a batch. Nodes must still be able to start.
+func TestSnapshotMayBeLargerThanABatch(t *testing.T) {
+	var batch metadata.Batch
+	value := strings.Repeat("1", 1<<20)
+	for i := range metadata.MaxBatchBytes/len(value) + 1 {
+		resource := metadata.ConfigResource{Type: metadata.ResourceGroup, Name: fmt.Sprint("g", i)}
+		batch.Records = append(batch.Records, &metadata.ConfigRecord{Resource: resource, Key: "key", Value: value})
+	}
+	image, _, err := metadata.NewImage().Apply(batch)
+	if err != nil {
+		t.Fatal(err)
+	}
+	snapshot := metadata.AppendSnapshot(make([]byte, 0, metadata.MaxBatchBytes+2<<20), image)
+	if _, err := readImage(bytes.NewReader(snapshot)); err != nil || len(snapshot) <= metadata.MaxBatchBytes {
+		t.Errorf("a snapshot of %d bytes: got error %v, want none, and more than MaxBatchBytes", len(snapshot), err)
+	}
 }

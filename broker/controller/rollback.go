@@ -203,7 +203,7 @@ func (c *Controller) checkCall(call *raft.RPC) error {
 	if err := c.checkGeneration(call); err != nil || call.Reader == nil {
 		return err
 	}
-	content, err := io.ReadAll(io.LimitReader(call.Reader, metadata.MaxBatchBytes+1))
+	content, err := io.ReadAll(call.Reader)
 	if err != nil {
 		return err
 	}

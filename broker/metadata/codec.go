@@ -34,10 +34,14 @@ const (
 	formatSnapshot = 2
 )
 
+// GroupIDBytesMax limits the ID of a group that gets new state or settings. Records repeat it for
+// every partition or key, whereas a request has it only once.
+const GroupIDBytesMax = 512
+
 // Decoding limits, which guard against corrupt or malicious input.
 const (
-	// MaxBatchBytes limits an encoded batch or snapshot. It is enough for a million partitions with
-	// three replicas each.
+	// MaxBatchBytes limits an encoded batch. It is enough for a million partitions with three
+	// replicas each. Snapshots have no limit: a node must be able to read whatever the batches built.
 	MaxBatchBytes = 128 << 20
 	// maxString bounds names, addresses and config values.
 	maxString = 1 << 20
@@ -88,7 +92,7 @@ func appendRecords(b []byte, format byte, batch Batch) []byte {
 }
 
 func decodeRecords(b []byte, format byte) (Batch, error) {
-	if len(b) > MaxBatchBytes {
+	if format == formatBatch && len(b) > MaxBatchBytes {
 		return Batch{}, fmt.Errorf("%w: %d bytes", ErrCorrupt, len(b))
 	}
 	if len(b) > 0 && b[0] != format {

@@ -27,7 +27,7 @@ func (p *Plan) IncrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest)
 		resource := metadata.ConfigResource{Type: int8(rr.ResourceType), Name: rr.ResourceName}
 		result := kmsg.NewIncrementalAlterConfigsResponseResource()
 		result.ResourceType, result.ResourceName = rr.ResourceType, rr.ResourceName
-		f := p.checkResource(resource, seen[resource])
+		f := p.checkResource(resource, seen[resource], i)
 		var next map[string]string
 		if f == nil {
 			next, f = p.incremented(resource, rr.Configs)
@@ -54,7 +54,7 @@ func (p *Plan) AlterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsRes
 		resource := metadata.ConfigResource{Type: int8(rr.ResourceType), Name: rr.ResourceName}
 		result := kmsg.NewAlterConfigsResponseResource()
 		result.ResourceType, result.ResourceName = rr.ResourceType, rr.ResourceName
-		f := p.checkResource(resource, seen[resource])
+		f := p.checkResource(resource, seen[resource], i)
 		next := map[string]string{}
 		// Keep the internal keys: clients can't see them, and so can't send them back.
 		for _, note := range config.Notes {
@@ -85,6 +85,9 @@ func (p *Plan) AlterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsRes
 // replaceConfigs replaces a resource's configs, unless their combination is invalid. The caller has
 // validated each of them individually.
 func (p *Plan) replaceConfigs(resource metadata.ConfigResource, next map[string]string, validateOnly bool) *failure {
+	if resource.Type == metadata.ResourceGroup && len(resource.Name) > metadata.GroupIDBytesMax && len(next) > 0 {
+		return failf(kerr.InvalidGroupID, "The group ID is longer than %d bytes.", metadata.GroupIDBytesMax)
+	}
 	if f := p.checkCombination(resource, next); f != nil {
 		return f
 	}
@@ -97,7 +100,17 @@ func (p *Plan) replaceConfigs(resource metadata.ConfigResource, next map[string]
 	return nil
 }
 
-func (p *Plan) checkResource(resource metadata.ConfigResource, times int) *failure {
+// resourcesPerRequestMax limits the resources that one request makes the controller validate, apart
+// from existing topics. The controller handles no heartbeats meanwhile.
+const resourcesPerRequestMax = 10_000
+
+var tooManyResources = failf(kerr.PolicyViolation, "A request can name at most %d resources.", resourcesPerRequestMax)
+
+// checkResource validates the resource at an index of a request that names it the given number of times.
+func (p *Plan) checkResource(resource metadata.ConfigResource, times, index int) *failure {
+	if index >= resourcesPerRequestMax && (resource.Type != metadata.ResourceTopic || p.image().Topic(resource.Name) == nil) {
+		return tooManyResources
+	}
 	if times > 1 {
 		return failf(kerr.InvalidRequest, "Each resource must appear at most once.")
 	}

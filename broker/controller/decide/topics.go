@@ -46,6 +46,8 @@ func (p *Plan) CreateTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsRes
 		switch {
 		case seen[want.Topic] > 1:
 			f = failf(kerr.InvalidRequest, "Duplicate topic name.")
+		case i >= resourcesPerRequestMax && p.image().Topic(want.Topic) == nil:
+			f = tooManyResources
 		case partitions > partitionsPerRequestMax: // don't place partitions that can't be created
 			f = tooManyPartitions
 		default:
