@@ -129,5 +129,6 @@ func (s *shareSession) restoreDeliveries() {
 	p.restart()
 	p.awaitShareCoordinator(shareState{p, s.group, s.topic, 0})
 	s.epoch = 0
-	p.expect("a fetch after a restart", s.acquire(), "2-2*3 4-4*2 6-7*2")
+	p.expect("a fetch after a restart", s.acquire(), "2-2*3")
+	p.expect("the next fetch after a restart", s.acquire(), "4-4*2 6-7*2")
 }
