@@ -88,11 +88,13 @@ func tasks(all []task, of string, indexes []int32) []task {
 // onHeartbeat checks the response to a heartbeat. owned and assigned are nil, and timeout is -1, if
 // the request or response omits them because they have not changed.
 func (r *revocations) onHeartbeat(e *requests.Exchange, who member, timeout int32, owned, assigned []task, epoch int32, code int16) {
+	m := r.of[who]
 	if code != 0 || epoch < 0 {
-		delete(r.of, who)
+		if m != nil { // later responses need not repeat an unchanged assignment
+			*m = memberState{assigned: m.assigned}
+		}
 		return
 	}
-	m := r.of[who]
 	if m == nil {
 		m = &memberState{}
 		r.of[who] = m
