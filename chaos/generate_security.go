@@ -92,6 +92,12 @@ func generateTenant(p *Plan) {
 	if len(p.Shares) == 0 {
 		candidate.configureShareTopic(r)
 	}
+	// The first transactor keeps its ID in use, in the shard that also stores the tenant's longest ones.
+	first, config := &candidate.Side.Transactors[0], candidate.Cluster.Config
+	first.Renames, first.Away = 0, min(first.Away, millis(2000))
+	config["transaction.state.log.num.partitions"] = "1"
+	delete(config, "transaction.state.log.segment.bytes")
+	delete(config, "transactional.id.expiration.ms")
 	candidate.Tenant = &Tenant{Pause: millis(between(r, 10, 60)), OtherGroup: candidate.Side.Keepers[0].Group, OtherTransactionalID: "transactor-1"}
 	p.adopt(candidate)
 }

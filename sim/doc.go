@@ -87,6 +87,7 @@
 //   - producer-epoch-twice: a transactional producer's epoch is not higher than its predecessors'.
 //   - fenced-by-nobody: the latest producer of a transactional ID was fenced, although no other
 //     producer had requested the ID and its transaction had not timed out.
+//   - taken-over: in a plan with a second tenant, a transactional ID got another producer ID.
 //   - unstable-told: a request for stable offsets returned one that an open transaction was about
 //     to replace (KIP-447).
 //   - left-and-listed: a coordinator listed a member after confirming that it had left the group.

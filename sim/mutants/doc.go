@@ -31,7 +31,8 @@
 //
 // A mutant of internal/mirror is tried with plans that all have a migration, like those of `odradek
 // sim --migration`. One whose name starts with "tier-" is tried with those of `odradek sim --tiered`,
-// and one whose name starts with "restore-" with the scenario restore-cluster.
+// and one whose name starts with "restore-" with the scenario restore-cluster. For one whose name
+// starts with "tenant-", seeds without a second tenant are skipped.
 //
 // If no simulation finds a mutant, its score gives the reason ([Score.Survival]):
 //

@@ -129,6 +129,7 @@ type planKey struct {
 // The prefixes of the names of the mutants of tiered storage, and of backup and restore.
 const (
 	tierPrefix    = "tier-"
+	tenantPrefix  = "tenant-"
 	restorePrefix = "restore-"
 )
 
@@ -151,6 +152,10 @@ func (h *Hunt) draw(ctx context.Context, v *variant, score *Score) {
 	for seed := h.First; seed <= h.Last && !score.Found && ctx.Err() == nil; seed++ {
 		name := score.Mutant.Name
 		key := planKey{seed, slices.ContainsFunc(score.Mutant.Edits, inMirror), strings.HasPrefix(name, tierPrefix), strings.HasPrefix(name, restorePrefix)}
+		if strings.HasPrefix(name, tenantPrefix) && h.plan(key).Tenant == nil {
+			score.Seeds++
+			continue
+		}
 		baseline := v.control.run(ctx, key)
 		if baseline != nil && !baseline.Changed[name] {
 			score.Seeds++

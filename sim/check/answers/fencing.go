@@ -71,6 +71,10 @@ func (t *ownerships) grant(e *requests.Exchange, id string, producer int64, epoc
 	if one == nil {
 		return
 	}
+	if one.producer >= 0 && producer != one.producer && t.keepProducerIDs() {
+		t.violate("taken-over", e.Answered, "%s gave %s producer ID %d for transactional ID %s, which had producer ID %d. Only the second tenant can have replaced it",
+			e.Server.Host, e.Client.Host, producer, id, one.producer)
+	}
 	one.producer, one.epoch = producer, epoch
 	if req, ok := e.Kept.(*kmsg.InitProducerIDRequest); ok {
 		one.timeout = time.Duration(req.TransactionTimeoutMillis) * time.Millisecond
@@ -79,6 +83,13 @@ func (t *ownerships) grant(e *requests.Exchange, id string, producer int64, epoc
 	one.claims = slices.DeleteFunc(one.claims, func(claim *requests.Exchange) bool {
 		return claim == e || claim.Answered > 0 && claim.Answered < e.Sent
 	})
+}
+
+// keepProducerIDs reports whether the plan has a second tenant, and its transactional IDs can neither
+// expire nor be lost. By default, they expire after a week.
+func (t *ownerships) keepProducerIDs() bool {
+	return t.Plan.Tenant != nil && !t.producers.mayLose && t.Plan.Cluster.Config["transactional.id.expiration.ms"] == "" &&
+		t.Calm.ClockError(0) < 24*time.Hour
 }
 
 // onAddPartitionsResponse checks the error code of each partition added to a transaction.
