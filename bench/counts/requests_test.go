@@ -40,7 +40,7 @@ var requestBounds = [...]struct {
 	{"response bytes", 4, 128, 4 << 10, 0, 64 << 10},
 	{"stored bytes", 8, 128, 2 << 10, 0, 16 << 10},
 	{"log bytes", 1, 0, 1 << 10, 0, 32 << 10},
-	{"code blocks", 32, 1000, 50_000, 0, 200_000},
+	{"code blocks", 32, 3000, 50_000, 0, 200_000},
 }
 
 // TestGrowthOfCostWithRequestSize sends the requests of package extreme as a tenant. None may cost
