@@ -184,3 +184,14 @@ func TestLongCycleNeedsLinearlyManyLookups(t *testing.T) {
 		t.Errorf("ready = %t (%s) after %d lookups, want true after at most %d", got.Ready, got.Detail, lookups, 10*n)
 	}
 }
+
+func TestRepeatedInputsAreLimited(t *testing.T) {
+	for name, repeated := range map[string][]Subtopology{
+		"sources":       {{ID: "0", Sources: slices.Repeat([]string{"a"}, 251)}},
+		"subtopologies": slices.Repeat([]Subtopology{{ID: "0", Sources: []string{"a"}}}, 251),
+	} {
+		if c := Configure(&Topology{Subtopologies: repeated}, func(string) int32 { return 1000 }); c.Ready {
+			t.Errorf("251 equal %s with 1,000 partitions are ready, want a status", name)
+		}
+	}
+}

@@ -101,6 +101,10 @@ func (t *Topology) Topics() []string {
 // task for each partition that it reads.
 const tasksMax = 100_000
 
+// inputsMax limits the pairs of a task and a topic that it reads, including repeated topics and
+// subtopologies. A heartbeat response may list them all.
+const inputsMax = 250_000
+
 // Configure determines the partition count of each internal topic, and which internal topics are
 // missing. size returns the partition count of a topic, or 0 if it does not exist.
 func Configure(t *Topology, size func(topic string) int32) Configuration {
@@ -147,6 +151,13 @@ func Configure(t *Topology, size func(topic string) int32) Configuration {
 	}
 	if tasks > tasksMax {
 		return failed(IncorrectlyPartitionedTopics, "The topology has %d tasks, but at most %d are allowed.", tasks, tasksMax)
+	}
+	inputs := int64(0)
+	for _, s := range t.Subtopologies {
+		inputs += int64(done.Tasks[s.ID]) * int64(len(s.Sources)+len(s.Repartitioned))
+	}
+	if inputs > inputsMax {
+		return failed(IncorrectlyPartitionedTopics, "The topology's tasks have %d inputs, but at most %d are allowed.", inputs, inputsMax)
 	}
 	return done
 }
