@@ -87,6 +87,9 @@ func charge(expression string, spend func(steps int) bool) (size int, err error)
 
 func programSize(tree *syntax.Regexp) int {
 	size := 1 + len(tree.Rune)
+	if tree.Op == syntax.OpCharClass {
+		size = 1 + min(len(tree.Rune), 8+len(tree.Rune)/8) // a table entry is smaller than an instruction
+	}
 	for _, sub := range tree.Sub {
 		size += programSize(sub)
 	}

@@ -14,7 +14,7 @@ func TestOrdinaryExpressionsMatchWholeNames(t *testing.T) {
 		names = append(names, fmt.Sprintf("%04d-eu-payment-events", i))
 	}
 	list := strings.Join(names, "|")
-	for _, expression := range []string{list, "(?i)" + list, `\d{4}-[a-z]{2}-[\w.-]{1,249}s`, `(?i)0042-\pL+-PAYMENT-events|x`} {
+	for _, expression := range []string{list, `0042-\pL{1,20}-payment-events`, "(?i)" + list, `\d{4}-[a-z]{2}-[\w.-]{1,249}s`, `(?i)0042-\pL+-PAYMENT-events|x`} {
 		re, _, err := CompileWhole(expression)
 		if err != nil || !re.MatchString(names[42]) || re.MatchString("+"+names[42]) || re.MatchString(names[42]+"+") {
 			t.Errorf("%.60s: got error %v or a wrong match, want it to match exactly %s", expression, err, names[42])
