@@ -10,21 +10,6 @@ import (
 	"odradek/broker/record"
 )
 
-const (
-	// producedMax limits the decompressed size of a produced batch, in bytes. By default, a client
-	// has 32 MiB of memory for all its batches (buffer.memory). A batch of four times that size is
-	// therefore treated as a decompression bomb.
-	producedMax = 128 << 20
-	// decompressingMax limits how many client batches the process holds decompressed at a time.
-	// Decompression bombs can therefore use at most decompressingMax * producedMax bytes,
-	// regardless of the number of connections.
-	decompressingMax = 4
-)
-
-// decompressing is the semaphore that enforces decompressingMax. Code that holds it does only CPU
-// work and never blocks.
-var decompressing = make(chan struct{}, decompressingMax)
-
 // validateRecords checks that the records of a produced batch are readable and satisfy the topic's
 // rules, and corrects the header to match them. It returns the batch recompressed with the topic's
 // codec, or nil if no conversion is needed. As in Kafka, markers are never converted.
@@ -43,9 +28,10 @@ func validateRecords(batch record.Batch, from origin, cfg *Config, nowMs int64) 
 				return nil, err
 			}
 		}
-		decompressing <- struct{}{}
-		defer func() { <-decompressing }()
-		if body, err = batch.Body(producedMax); err == nil {
+		var l lane
+		l, body, err = decompress(batch)
+		defer l.leave()
+		if err == nil {
 			contents, err = batch.InspectIn(body)
 		}
 	} else {
@@ -76,21 +62,24 @@ func validateRecords(batch record.Batch, from origin, cfg *Config, nowMs int64) 
 // Look calls see with each record of a produced batch that has not been validated yet, until see
 // returns false. It returns an error if the records can't be read.
 func Look(batch record.Batch, see func(record.Record) bool) error {
-	return visitRecords(batch, batch.Records(producedMax), see)
+	return visitRecords(batch, batch.RecordsIn, see)
 }
 
 // Skim is like Look, but leaves the headers encoded, as [record.Batch.Skim] does.
 func Skim(batch record.Batch, see func(record.Record) bool) error {
-	return visitRecords(batch, batch.Skim(producedMax), see)
+	return visitRecords(batch, batch.SkimIn, see)
 }
 
-func visitRecords(batch record.Batch, records iter.Seq2[record.Record, error], see func(record.Record) bool) error {
+func visitRecords(batch record.Batch, records func(body []byte) iter.Seq2[record.Record, error], see func(record.Record) bool) error {
 	if err := batch.Verify(); err != nil {
 		return err
 	}
-	decompressing <- struct{}{}
-	defer func() { <-decompressing }()
-	for each, err := range records {
+	l, body, err := decompress(batch)
+	defer l.leave()
+	if err != nil {
+		return err
+	}
+	for each, err := range records(body) {
 		if err != nil {
 			return err
 		}
@@ -166,9 +155,10 @@ func (r *recordRules) check(batch record.Batch, body []byte, contents record.Con
 // explain returns an error that lists the records that violate a rule.
 func (r *recordRules) explain(batch record.Batch, body []byte) (err error) {
 	if body == nil {
-		decompressing <- struct{}{}
-		defer func() { <-decompressing }()
-		if body, err = batch.Body(producedMax); err != nil {
+		var l lane
+		l, body, err = decompress(batch)
+		defer l.leave()
+		if err != nil {
 			return err
 		}
 	}

@@ -286,12 +286,12 @@ func TestCrashBeforePreallocatedSegmentIsSealed(t *testing.T) {
 	}
 }
 
-// A rejection must not acquire the decompressing semaphore twice, or concurrently rejected
+// A rejection must not enter a lane twice, or concurrently rejected
 // producers would deadlock.
 func TestRejectionAcquiresDecompressionSlotOnce(t *testing.T) {
-	for range decompressingMax - 1 {
-		decompressing <- struct{}{}
-		defer func() { <-decompressing }()
+	for range cap(ordinaryLane) - 1 {
+		ordinaryLane <- struct{}{}
+		defer ordinaryLane.leave()
 	}
 	l, _ := newLog(t, func(c *Config) {
 		to(record.LZ4)(c)
@@ -299,6 +299,24 @@ func TestRejectionAcquiresDecompressionSlotOnce(t *testing.T) {
 	})
 	_, err := l.AppendLeader(batchOf(t, 2, nil), 0)
 	wantErr(t, err, record.ErrInvalid)
+}
+
+func TestOrdinaryBatchesDoNotWaitForLargeOnes(t *testing.T) {
+	b := record.NewBuilder()
+	b.Codec = record.Zstd
+	b.Append(record.Record{Value: make([]byte, ordinaryMax)})
+	large, err := b.Build()
+	wantErr(t, err, nil)
+	for range cap(largeLane) {
+		held, _, err := decompress(large)
+		defer held.leave()
+		if err != nil || held == ordinaryLane {
+			t.Fatalf("a large batch: got error %v or the ordinary lane, want the large lane", err)
+		}
+	}
+	l, _ := newLog(t, to(record.LZ4))
+	_, err = l.AppendLeader(batchOf(t, 2, nil), 0)
+	wantErr(t, err, nil)
 }
 
 func TestCompressedRecordsAreLimitedInLength(t *testing.T) {

@@ -14,12 +14,12 @@ import (
 const decompressedMax = 256 << 20
 
 // StampsOf iterates over the offsets and timestamps of a batch's records. Any client can trigger
-// this and a codec's window may be large, so the decompressing semaphore limits the concurrency.
+// this and a codec's window may be large, so a lane limits the concurrency.
 func StampsOf(batch record.Batch) iter.Seq2[record.Stamp, error] {
 	return func(yield func(record.Stamp, error) bool) {
 		if batch.Codec() != record.None {
-			decompressing <- struct{}{}
-			defer func() { <-decompressing }()
+			l, _, _ := enterLane(batch) // Stamps reports any error
+			defer l.leave()
 		}
 		batch.Stamps(decompressedMax)(yield)
 	}
