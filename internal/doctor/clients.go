@@ -3,13 +3,15 @@ package doctor
 import (
 	"fmt"
 	"time"
+
+	"odradek/internal/base/quote"
 )
 
 func abandonedGroups(c *Cluster) (found []Finding) {
 	for _, g := range c.Groups {
 		if g.Members == 0 && g.Lag > 0 && g.Grew > 0 {
-			found = append(found, Finding{Warning, fmt.Sprintf("group %s has no members, and its lag of %d records is growing", g.Name, g.Lag),
-				fmt.Sprintf("Start its consumers, or delete the group: odradek group --delete --group %s", g.Name)})
+			found = append(found, Finding{Warning, fmt.Sprintf("group %s has no members, and its lag of %d records is growing", quote.Shell(g.Name), g.Lag),
+				fmt.Sprintf("Start its consumers, or delete the group: odradek group --delete --group %s", quote.Shell(g.Name))})
 		}
 	}
 	return found
@@ -21,8 +23,8 @@ func groupsAhead(c *Cluster) (found []Finding) {
 	for _, g := range c.Groups {
 		if len(g.Ahead) > 0 {
 			found = append(found, Finding{Warning,
-				fmt.Sprintf("group %s has committed offsets beyond the end of %s, and will skip new records if the log reaches them first", g.Name, list(g.Ahead)),
-				fmt.Sprintf("Reset its offsets: odradek group --reset-offsets --group %s", g.Name)})
+				fmt.Sprintf("group %s has committed offsets beyond the end of %s, and will skip new records if the log reaches them first", quote.Shell(g.Name), list(g.Ahead)),
+				fmt.Sprintf("Reset its offsets: odradek group --reset-offsets --group %s", quote.Shell(g.Name))})
 		}
 	}
 	return found

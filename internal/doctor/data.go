@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/quote"
 )
 
 // Data is a snapshot of a data directory.
@@ -43,7 +44,7 @@ func dirFormat(d *Data) []Finding {
 		return []Finding{{Critical, fmt.Sprintf("%s has logs, but no meta.properties that identifies their node and cluster", d.Path),
 			"Restore the file from a backup. Without one, start the node while the other nodes of its cluster are running: it identifies itself from broker.state, or logs what is missing"}}
 	case d.Identity == nil:
-		return []Finding{{Advice, fmt.Sprintf("%s is not the data directory of a node yet", d.Path), "Start a node on it: odradek serve --data " + d.Path}}
+		return []Finding{{Advice, fmt.Sprintf("%s is not the data directory of a node yet", d.Path), "Start a node on it: odradek serve --data " + quote.Shell(d.Path)}}
 	case version != metaVersion:
 		return []Finding{{Critical, fmt.Sprintf("meta.properties in %s has version %q, and this release reads %s", d.Path, version, metaVersion), "Use the release that wrote it"}}
 	case d.Level > metadata.NewestLevel():
@@ -57,7 +58,7 @@ func damage(d *Data) []Finding {
 		return nil
 	}
 	return []Finding{{Warning, fmt.Sprintf("files are damaged in %d %s, first %s", len(d.Damage), plural(len(d.Damage), "place", "places"), d.Damage[0]),
-		"List all damage: odradek log verify " + d.Path + ". A starting node only truncates a damaged end of a log and rebuilds the indexes of a segment whose .index is missing or whose .txnindex is malformed. " +
+		"List all damage: odradek log verify " + quote.Shell(d.Path) + ". A starting node only truncates a damaged end of a log and rebuilds the indexes of a segment whose .index is missing or whose .txnindex is malformed. " +
 			"Other damage in sealed segments stays until the scrub reaches it, which rebuilds index files and copies records from other replicas. " +
 			"Until then, a wrong .txnindex gives read_committed consumers wrong records: to have it rebuilt at the start, delete the segment's .index file. " +
 			"If no other node has the records, make a copy of the directory first"}}

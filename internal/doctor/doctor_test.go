@@ -153,3 +153,19 @@ func TestFindingAsJSON(t *testing.T) {
 		t.Errorf("Marshal = %s, %v, want %s", text, err, want)
 	}
 }
+
+func TestFindingsQuoteUntrustedText(t *testing.T) {
+	c := healthy()
+	c.Groups = []Group{{Name: "a --execute #", Lag: 1, Grew: 1}, {Name: "b\n", Ahead: []string{"orders-0"}}}
+	c.Nodes[0].Ignored = map[string]string{"key": "x, y"}
+	c.Throttles = []Throttle{{Key: "rate", Value: "1\r"}}
+	var text string
+	for _, f := range ExamineCluster(c) {
+		text += f.String()
+	}
+	for _, want := range []string{"--group 'a --execute #'", `--group $'b\x0a'`, "--add-config 'key=[x, y]'", `rate=1\x0d`} {
+		if !strings.Contains(text, want) {
+			t.Errorf("findings %q do not contain %s", text, want)
+		}
+	}
+}

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"odradek/internal/base/quote"
 )
 
 // Urgency is the severity of a finding.
@@ -37,8 +39,10 @@ type Finding struct {
 	Remedy  string  `json:"remedy"`
 }
 
-// String returns the finding as one line.
-func (f Finding) String() string { return fmt.Sprintf("%s: %s. %s.", f.Urgency, f.What, f.Remedy) }
+// String returns the finding as one line, with control characters escaped.
+func (f Finding) String() string {
+	return quote.Line(fmt.Sprintf("%s: %s. %s.", f.Urgency, f.What, f.Remedy))
+}
 
 // examine runs checks on a snapshot. Findings are sorted by urgency, and then by the order of the
 // checks.

@@ -10,6 +10,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/base/quote"
 )
 
 func downNodes(c *Cluster) (found []Finding) {
@@ -161,7 +162,7 @@ func ignoredSettings(c *Cluster) (found []Finding) {
 	for _, n := range c.Nodes {
 		for _, key := range slices.Sorted(maps.Keys(n.Ignored)) {
 			found = append(found, Finding{Advice, fmt.Sprintf("%s=%s in the configuration file of node %d has no effect, because the cluster-wide value is %s", key, n.Ignored[key], n.ID, n.Settings[key]),
-				fmt.Sprintf("Remove it from the file, or change the cluster-wide value: odradek config --alter --entity-type brokers --entity-default --add-config %s=%s", key, n.Ignored[key])})
+				fmt.Sprintf("Remove it from the file, or change the cluster-wide value: odradek config --alter --entity-type brokers --entity-default --add-config %s", configArgument(key, n.Ignored[key]))})
 		}
 	}
 	return found
@@ -206,4 +207,12 @@ func unfinishedUpgrade(c *Cluster) []Finding {
 	}
 	return []Finding{{Advice, fmt.Sprintf("all nodes support metadata.version %s, but the cluster still uses %s", metadata.LevelName(c.Newest), metadata.LevelName(c.Level)),
 		"When you no longer need to downgrade any node: odradek cluster upgrade finalize"}}
+}
+
+// configArgument returns an argument for --add-config, which splits at commas outside brackets.
+func configArgument(key, value string) string {
+	if strings.Contains(value, ",") {
+		value = "[" + value + "]"
+	}
+	return quote.Shell(key + "=" + value)
 }

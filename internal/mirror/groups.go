@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/internal/base/quote"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/stall"
 )
@@ -252,7 +253,7 @@ func (d GroupDifference) String() string {
 	case d.Deleted:
 		return fmt.Sprintf("%s: the source has deleted the position, and the target still has offset %d: delete it there", prefix, d.Got)
 	case d.Unexplained:
-		arguments := fmt.Sprintf("--group %s --topic %s:%d", shellWord(d.Group), d.Topic, d.Partition)
+		arguments := fmt.Sprintf("--group %s --topic %s:%d", quote.Shell(d.Group), d.Topic, d.Partition)
 		return fmt.Sprintf("%s: the target has offset %d, expected %d, and the mirror has no record of who committed it. "+
 			"If the group was rewound on the source, run odradek group --bootstrap-server TARGET --reset-offsets %s --to-offset %d --execute. "+
 			"If it has consumed on the target, run odradek group --bootstrap-server SOURCE --delete-offsets %s", prefix, d.Got, d.Want, arguments, d.Want, arguments)

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"odradek/internal/mirror/follow"
 )
@@ -58,14 +56,4 @@ func (l *Link) targetGroups(ctx context.Context) (map[string]bool, error) {
 		}
 	}
 	return active, nil
-}
-
-var plainWord = regexp.MustCompile(`^[\w.@/:-]+$`)
-
-// shellWord quotes an argument of a suggested command, if a shell requires that.
-func shellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

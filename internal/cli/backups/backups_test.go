@@ -93,3 +93,11 @@ func TestMistakesAreExplained(t *testing.T) {
 	run(t, "restore", 2, "from")
 	run(t, "backup now --bootstrap-server "+brokertest.Start(t).Bootstrap()[0], 2, "set remote.log.storage.url")
 }
+
+func TestLabeledLinesEscapeControlCharacters(t *testing.T) {
+	var out strings.Builder
+	printLabeled(&out, "Failed", []string{"group a\n\x1b[2J"})
+	if want := `Failed: group a\x0a\x1b[2J` + "\n"; out.String() != want {
+		t.Errorf("printed %q, want %q", out.String(), want)
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/storeflags"
 	"odradek/internal/tier/backup"
@@ -226,6 +227,6 @@ func printVerification(out io.Writer, v *backup.Verification, records bool) erro
 
 func printLabeled(out io.Writer, label string, lines []string) {
 	for _, line := range lines {
-		fmt.Fprintf(out, "%s: %s\n", label, line)
+		fmt.Fprintf(out, "%s: %s\n", label, quote.Line(line))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	humanize "github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/mirror"
@@ -116,7 +117,7 @@ func gapLines(plan *mirror.Plan) (lines []string) {
 
 func printLabeled(out io.Writer, label string, lines []string) {
 	for _, line := range lines {
-		fmt.Fprintf(cmdutil.Escaped(out), "%s: %s\n", label, line)
+		fmt.Fprintf(cmdutil.Escaped(out), "%s: %s\n", label, quote.Line(line))
 	}
 }
 

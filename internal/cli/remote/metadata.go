@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/base/quote"
 )
 
 // RequireTopic returns a topic's partition count. It fails if the topic does not exist, or if
@@ -26,7 +28,7 @@ func RequireTopic(command *cobra.Command, client *kgo.Client, name string, parti
 		topic := resp.Topics[0]
 		switch err := kerr.ErrorForCode(topic.ErrorCode); {
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			return Reword(err, fmt.Sprintf("there is no topic %s (create it with: odradek topic --create --topic %s)", name, name))
+			return Reword(err, fmt.Sprintf("there is no topic %s (create it with: odradek topic --create --topic %s)", name, quote.Shell(name)))
 		case err != nil:
 			return fmt.Errorf("topic %s: %w", name, err)
 		case partition < -1 || int(partition) >= len(topic.Partitions):

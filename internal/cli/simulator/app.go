@@ -13,6 +13,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/apps/services"
+	"odradek/internal/base/quote"
 	"odradek/sim"
 	"odradek/sim/result"
 )
@@ -138,9 +139,9 @@ func (a *appOptions) close() error { return a.programs.Close() }
 func (a *appOptions) sourceFlag() string {
 	switch {
 	case a.servicesFile != "":
-		return " --services " + shellWord(a.servicesFile)
+		return " --services " + quote.Shell(a.servicesFile)
 	case a.source != "":
-		return " --app " + shellWord(a.source)
+		return " --app " + quote.Shell(a.source)
 	}
 	return ""
 }
@@ -159,7 +160,7 @@ func (a *appOptions) flags() string {
 		values []string
 	}{{"app-arg", a.args}, {"app-env", a.env}, {"app-topic", a.topics}, {"app-input", a.inputs}} {
 		for _, value := range flag.values {
-			words += fmt.Sprintf(" --%s %s", flag.name, shellWord(value))
+			words += fmt.Sprintf(" --%s %s", flag.name, quote.Shell(value))
 		}
 	}
 	return words + a.expect.String()

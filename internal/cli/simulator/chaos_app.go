@@ -16,6 +16,7 @@ import (
 	"odradek/internal/apps/findings"
 	"odradek/internal/apps/report"
 	"odradek/internal/apps/services"
+	"odradek/internal/base/quote"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim"
@@ -162,7 +163,7 @@ func (o *chaosOptions) repeatCommand(seed uint64) string {
 	}
 	words += " --app" + strings.TrimPrefix(o.app.flags(), o.app.sourceFlag()) + " --"
 	for _, word := range o.app.command {
-		words += " " + shellWord(word)
+		words += " " + quote.Shell(word)
 	}
 	return words
 }

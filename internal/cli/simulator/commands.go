@@ -6,9 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
+
+	"odradek/internal/base/quote"
 )
 
 // Commands returns `odradek sim`, `chaos`, `check` and `mutants`.
@@ -39,20 +40,9 @@ func programPath() string { return replayProgram(os.Args[0]) }
 func replayProgram(invoked string) string {
 	switch {
 	case !strings.Contains(filepath.ToSlash(invoked), "/go-build"):
-		return shellWord(invoked)
+		return quote.Shell(invoked)
 	case filepath.Base(invoked) == standaloneName:
 		return "bin/" + standaloneName
 	}
 	return "bin/odradek"
-}
-
-// shellWord quotes a word of a replay command if a POSIX shell would split or expand it.
-func shellWord(word string) string {
-	special := func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_./:=,+@%", r)
-	}
-	if word != "" && !strings.ContainsFunc(word, special) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

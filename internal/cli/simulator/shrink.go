@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
+	"odradek/internal/base/quote"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/result"
@@ -67,5 +68,5 @@ func (o *simOptions) notShrunkReason(v verdict.Verdict) string {
 
 // replayShrunkCommand returns the command line that replays the minimized plan.
 func (o *simOptions) replayShrunkCommand() string {
-	return fmt.Sprintf("%s sim --plan %s%s%s", programPath(), shellWord(o.shrunkPlanFile), o.guestFlag(), o.app.sourceFlag())
+	return fmt.Sprintf("%s sim --plan %s%s%s", programPath(), quote.Shell(o.shrunkPlanFile), o.guestFlag(), o.app.sourceFlag())
 }

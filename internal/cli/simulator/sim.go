@@ -16,6 +16,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/scenarios"
+	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/linearizability/verdict"
@@ -458,10 +459,10 @@ func (o *simOptions) runCommand(result *sim.Result) string {
 // guestFlag returns the --guest and --old-guest flags for a replay command, or "" for the defaults.
 func (o *simOptions) guestFlag() (flags string) {
 	if o.guestFile != "" {
-		flags += " --guest " + shellWord(o.guestFile)
+		flags += " --guest " + quote.Shell(o.guestFile)
 	}
 	if o.oldGuestFile != "" {
-		flags += " --old-guest " + shellWord(o.oldGuestFile)
+		flags += " --old-guest " + quote.Shell(o.oldGuestFile)
 	}
 	return flags
 }
@@ -469,7 +470,7 @@ func (o *simOptions) guestFlag() (flags string) {
 // selectionFlags returns the flags that select the same simulation again.
 func (o *simOptions) selectionFlags(seed uint64) string {
 	if o.planFile != "" {
-		return "--plan " + shellWord(o.planFile)
+		return "--plan " + quote.Shell(o.planFile)
 	}
 	flags := fmt.Sprintf("--seed %d", seed)
 	if o.scenario != "" {
