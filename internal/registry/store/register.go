@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -27,6 +28,7 @@ type Registration struct {
 	TagsToRemove  []tags.Tagged `json:"schemaTagsToRemove"`
 	PropagateTags bool          `json:"propagateSchemaTags"` // adds the tags of the latest version
 	alwaysNew     bool          // create a version even if the subject has an equivalent one
+	sentBytes     int           // size of the request's metadata and rules, if r already has inherited ones
 
 	// ConcealReasons omits the reasons for an incompatibility, which can quote the schemas that
 	// earlier versions refer to.
@@ -122,6 +124,16 @@ func withDefaults(r Registration, config Config, before *Version, next int) Regi
 		r.Metadata = r.Metadata.withVersion(next)
 	}
 	return r
+}
+
+// inheritedBytesMax limits the metadata and rules that a new version has beyond those of its
+// request. Each version stores its own copy of them.
+const inheritedBytesMax = 64 << 10
+
+// jsonBytes returns the encoded size of values that were decoded from JSON.
+func jsonBytes(values ...any) int {
+	encoded, _ := json.Marshal(values)
+	return len(encoded)
 }
 
 // Register registers a schema under a subject, and returns its version. If the subject already has
@@ -239,6 +251,7 @@ func (s *State) evaluate(subject string, r Registration, config Config, normaliz
 	if r.changesTags() && r.Version == 0 {
 		r.Version = latest
 	}
+	sentBytes := cmp.Or(r.sentBytes, jsonBytes(r.Metadata, r.RuleSet))
 	if !isImport {
 		r = withDefaults(r, config, s.Latest(subject), number)
 	}
@@ -251,6 +264,10 @@ func (s *State) evaluate(subject string, r Registration, config Config, normaliz
 		if err != nil || known != nil && (!isImport || *r.ID == known.ID) {
 			return known, known != nil, err
 		}
+	}
+	if inherited := jsonBytes(r.Metadata, r.RuleSet) - sentBytes; inherited > inheritedBytesMax {
+		const format = "The version would inherit %d bytes of metadata and rules from the configuration and the previous version, and the limit is %d: reduce them, or send them in the request"
+		return nil, false, &Error{CodeSchemaTooLarge, fmt.Sprintf(format, inherited, inheritedBytesMax)}
 	}
 	if next.Text != r.Schema { // Never store a text that cannot be parsed again.
 		if _, err := s.parseContent(subject, next.Content, parseRequest); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/uuid"
@@ -388,4 +389,30 @@ func FuzzApply(f *testing.F) {
 			_, _, _ = s.Register(s.Aliased(v.Subject), text(`"long"`), true, false)
 		}
 	})
+}
+
+func TestInheritedMetadataAndRulesAreLimited(t *testing.T) {
+	large := strings.Repeat("x", inheritedBytesMax)
+	metadata := &Metadata{Properties: map[string]string{"p": large}}
+	rules := &RuleSet{DomainRules: []Rule{{Name: "r", Kind: "CONDITION", Mode: "WRITE", Type: "CEL", Expr: large}}}
+	for _, config := range []Config{{DefaultMetadata: metadata}, {OverrideMetadata: metadata}, {DefaultRuleSet: rules}, {OverrideRuleSet: rules}} {
+		if _, _, err := New(languages).evaluate("s", text(`"int"`), config, false, false); code(err) != CodeSchemaTooLarge {
+			t.Errorf("expected inheritance from %+v to be rejected, got %v", config, err)
+		}
+	}
+	for _, first := range []Registration{{Schema: `"int"`, Metadata: metadata}, {Schema: `"int"`, RuleSet: rules}} {
+		p := newTopic(t)
+		for _, r := range []Registration{first, text(`"int"`)} {
+			if _, err := p.register("s", r); err != nil {
+				t.Fatalf("expected a large version to be stored and found again, got %v", err)
+			}
+		}
+		retagged, _ := p.state.Retagged("s", p.state.Latest("s"), TagChange{RulesToRemove: []string{"other"}})
+		if _, err := p.register("s", retagged); code(err) != CodeSchemaTooLarge {
+			t.Errorf("expected inheritance by a tag change to be rejected, got %v", err)
+		}
+		if _, err := p.compacted().register("s", text(`"long"`)); code(err) != CodeSchemaTooLarge {
+			t.Errorf("expected inheritance from the previous version to be rejected, got %v", err)
+		}
+	}
 }

@@ -82,6 +82,7 @@ func (s *State) Retagged(subject string, v *Version, change TagChange) (Registra
 		Version: cmp.Or(change.NewVersion, latest), Type: v.Type, Schema: v.Text, References: v.References,
 		Metadata: cmp.Or(change.Metadata, v.Metadata, &Metadata{}), RuleSet: change.RuleSet,
 		TagsToAdd: change.TagsToAdd, TagsToRemove: change.TagsToRemove, alwaysNew: true,
+		sentBytes: jsonBytes(change.Metadata, cmp.Or(change.RuleSet, change.RulesToMerge)),
 	}
 	if change.RulesToMerge == nil && change.RulesToRemove == nil {
 		return r, nil
