@@ -19,6 +19,7 @@ import (
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/store"
 	"odradek/internal/mirror/transact"
+	"odradek/internal/protocol/recordsize"
 )
 
 // Options configure a Link.
@@ -114,7 +115,8 @@ func Open(ctx context.Context, o Options) (*Link, error) {
 		return nil, err
 	}
 	if l.sameOffsets {
-		if l.fetchClient, err = kgo.NewClient(o.Source...); err != nil {
+		// A response that is too large to read would fail for all of its partitions.
+		if l.fetchClient, err = kgo.NewClient(append(slices.Clip(o.Source), kgo.BrokerMaxReadBytes(recordsize.Max))...); err != nil {
 			l.Close()
 			return nil, fmt.Errorf("source: %w", err)
 		}

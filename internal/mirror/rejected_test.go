@@ -9,10 +9,50 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
 )
+
+func TestCatchUpFailsForOversizedBatch(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source, target := startSide(t, brokertest.Topic("good", 1)), startSide(t)
+		source.check(source.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"compression.type": new("uncompressed"), "max.message.bytes": new("200000000")}, "bad"))
+		producer := source.connect(kgo.BrokerMaxWriteBytes(256<<20), kgo.ProducerBatchMaxBytes(128<<20))
+		defer producer.Close()
+		source.check(nil, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "bad", Value: make([]byte, 101<<20)}).FirstErr())
+		source.appendValues("good", "v", 5)
+		expectOnlyBadFails(t, source, target, "bad-0: the batch at offset 0")
+	})
+}
+
+func TestCatchUpFailsForRejectedBatch(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source, target := startSide(t, brokertest.Topic("bad", 1), brokertest.Topic("good", 1)), startSide(t)
+		source.appendValues("good", "v", 5)
+		mirrorOnce(t, source, target, "bad,good")
+		source.appendValues("bad", "v", 1)
+		target.Inject(brokertest.Fault{Key: kmsg.Produce, Error: kerr.InvalidRecord, Match: func(r kmsg.Request) bool {
+			topics := r.(*kmsg.ProduceRequest).Topics
+			return len(topics[0].Partitions[0].Records)+len(topics[len(topics)-1].Partitions[0].Records) > 0
+		}})
+		expectOnlyBadFails(t, source, target, "bad-0: mirror: INVALID_RECORD")
+	})
+}
+
+func expectOnlyBadFails(t *testing.T, source, target *side, want string) {
+	t.Helper()
+	link, _ := run(t, source, target, "bad,good")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := link.CatchUp(ctx); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "good") {
+		t.Errorf("expected an error with %q and nothing good, got %v", want, err)
+	}
+	wantSame(t, source, target, "good", 1)
+}
 
 func TestCatchUpCopiesTheRestAndFailsForRejectedItems(t *testing.T) {
 	t.Parallel()

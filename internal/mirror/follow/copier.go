@@ -82,7 +82,7 @@ func (c *Copier) Status() []Status {
 	defer c.mu.Unlock()
 	all := make([]Status, len(c.machine.parts))
 	for i, p := range c.machine.parts {
-		all[i] = Status{Partition: p.Partition, End: -1, SourceStart: p.start, SourceEnd: p.high, Copied: p.copied, Err: p.err, Stopped: p.stopped || errors.Is(p.err, ErrDiverged)}
+		all[i] = Status{Partition: p.Partition, End: -1, SourceStart: p.start, SourceEnd: p.high, Copied: p.copied, Err: p.err, Stopped: p.stopped || isPermanent(p.err)}
 		if p.confirmed {
 			all[i].End = p.end
 		}

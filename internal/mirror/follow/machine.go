@@ -37,6 +37,8 @@ const (
 	fetchWait, fetchWaitShort = 500 * time.Millisecond, 20 * time.Millisecond
 	// partBytesMax limits the fetch size of a partition, which grows for unusually large batches.
 	partBytesMax = 100 << 20
+	// batchBytesMax is the largest batch that fits in a request of 100 MiB, with its headers.
+	batchBytesMax = partBytesMax - 1<<10
 )
 
 // These errors of a partition persist until an operator intervenes.
@@ -48,6 +50,15 @@ var (
 	// ErrRecreated means that the source's topic was replaced by another one of the same name.
 	ErrRecreated = errors.New("the source's topic was deleted and created again")
 )
+
+// isPermanent reports whether a retry would fail in the same way. The copier still retries, because
+// an operator may remove the cause.
+func isPermanent(err error) bool {
+	return slices.ContainsFunc([]error{
+		ErrDiverged, errFormat, kerr.InvalidRecord, kerr.CorruptMessage, kerr.InvalidTimestamp,
+		kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.UnsupportedCompressionType,
+	}, func(permanent error) bool { return errors.Is(err, permanent) })
+}
 
 // part is the copy state of one partition.
 type part struct {
@@ -185,6 +196,11 @@ func (m *machine) writes(now time.Time, requestBytes int) (all []*write) {
 			place.Start = 0
 		} else if p.end >= 0 && len(p.chunks) > 0 {
 			next = &p.chunks[0]
+			if size := len(next.batches); size > batchBytesMax { // Only a single batch exceeds responseBytes.
+				p.stop(fmt.Errorf("the batch at offset %d has %d bytes, and at most %d can be copied: delete the source's records before offset %d, and restart the mirror",
+					next.from, size, batchBytesMax, next.next))
+				continue
+			}
 			if bytes[p.target] > 0 && bytes[p.target]+len(next.batches) > requestBytes {
 				continue
 			}
