@@ -46,7 +46,7 @@ func wholeNames(list string) (*regexp.Regexp, error) {
 			return nil, err
 		}
 	}
-	return regexp.Compile("^(?:" + strings.Join(patterns, "|") + ")$")
+	return regexp.Compile("^(?s:" + strings.Join(patterns, "|") + ")$") // a group ID may contain a newline
 }
 
 func matches(pattern *regexp.Regexp, name string) bool {
