@@ -72,6 +72,9 @@ func (h *Handler) shareFetch(ctx context.Context, c call, req *kmsg.ShareFetchRe
 	}
 	resp.AcquisitionLockTimeoutMillis = int32(h.shareGroup(run.img, run.id.group).LockDuration / time.Millisecond)
 	run.fillResponse(resp, parts)
+	if run.large {
+		c.replier = largeShareReplier{c.replier, h}
+	}
 	c.reply(resp)
 }
 
@@ -85,8 +88,10 @@ type shareFetchRun struct {
 	req      *kmsg.ShareFetchRequest
 	settings config.ShareGroup
 	results  map[sharePart]*shareFetchResult
-	left     int // records that may still be acquired
-	bytes    int // bytes that may still be read
+	left     int  // records that may still be acquired
+	bytes    int  // bytes that may still be read
+	held     int  // bytes in memory for the response
+	large    bool // see mayHold
 }
 
 // shareFetchResult is the result for one partition.
@@ -248,6 +253,7 @@ func (r *shareFetchRun) acquire(f *shareFetchResult, wake chan struct{}) []Watch
 	first, last := f.acquired[0].First, f.acquired[len(f.acquired)-1].Last
 	f.records = batchesOf(read.bytes, first, last)
 	r.bytes -= len(f.records)
+	r.held += len(read.bytes)
 	for _, a := range f.acquired {
 		r.left -= int(a.Last - a.First + 1)
 	}
@@ -315,6 +321,12 @@ func (r *shareFetchRun) read(partition Partition, offset int64) (shareRead, *ker
 		return read, nil
 	}
 	defer result.Slice.Release()
+	if !r.mayHold(result.Slice.Len()) {
+		if r.held > 0 {
+			return read, nil // respond with the records of other partitions
+		}
+		return read, kerr.KafkaStorageError // the client retries
+	}
 	read.bytes = make([]byte, result.Slice.Len())
 	if readErr := result.Slice.ReadInto(read.bytes); readErr != nil {
 		return shareRead{last: -1, logStart: -1}, kerr.KafkaStorageError

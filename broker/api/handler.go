@@ -126,6 +126,8 @@ type Handler struct {
 	ids           producerIDs
 	creating      creations
 	shareSessions shareSessions
+	// largeShareFetches is limited by largeShareFetchesMax.
+	largeShareFetches atomic.Int32
 	// customAuthorizer is set if requests are authorized by a non-default Config.Authorizer.
 	customAuthorizer bool
 

@@ -15,12 +15,12 @@ const (
 	ordinaryMax = 1 << 20
 )
 
-// lane is a semaphore that limits how many client batches the process holds decompressed at a time.
-// Code that holds it does only CPU work and never blocks.
+// lane is a semaphore that limits how many client batches the process holds in memory at a time.
 type lane chan struct{}
 
 // A batch above ordinaryMax can take seconds, so ordinary ones do not queue behind it. The size of
-// largeLane bounds the memory of decompression bombs, regardless of the number of connections.
+// largeLane bounds the memory of decompression bombs, regardless of the number of connections. Code
+// in these lanes does only CPU work and never blocks.
 var ordinaryLane, largeLane = make(lane, 4), make(lane, 2)
 
 func (l lane) leave() { <-l }

@@ -25,6 +25,33 @@ func StampsOf(batch record.Batch) iter.Seq2[record.Stamp, error] {
 	}
 }
 
+// largeSearches limits the searches that hold a stored batch of more than searchedBytesMax.
+var largeSearches = make(lane, 2)
+
+const searchedBytesMax = 4 << 20
+
+// searchScanner is the scanner of a search, which any number of clients can start at the same time.
+type searchScanner struct {
+	scanner
+	large bool
+}
+
+// load returns the batch whose header was just read.
+func (s *searchScanner) load(header record.Batch) (record.Batch, error) {
+	if header.Size() > searchedBytesMax && !s.large {
+		largeSearches <- struct{}{}
+		s.large = true
+	}
+	return s.fullBatch()
+}
+
+func (s *searchScanner) release() {
+	s.scanner.release()
+	if s.large {
+		largeSearches.leave()
+	}
+}
+
 // timestampMatch is the record that a timestamp search found.
 type timestampMatch struct {
 	offset, timestamp int64
@@ -86,7 +113,7 @@ func (l *Log) skipOlder(from, ts int64) int64 {
 
 // findTime returns the view's first record at or after offset from whose timestamp is at least ts.
 func (v *view) findTime(ts, from int64) (timestampMatch, error) {
-	scan := longScanner(v.file, max(v.start, v.timeIndexedBatch(ts, v.nextOffset).position), v.size)
+	scan := searchScanner{scanner: longScanner(v.file, max(v.start, v.timeIndexedBatch(ts, v.nextOffset).position), v.size)}
 	defer scan.release()
 	for {
 		batch, err := scan.header()
@@ -94,7 +121,7 @@ func (v *view) findTime(ts, from int64) (timestampMatch, error) {
 			return notFound, nil
 		}
 		if err == nil && batch.LastOffset() >= from && mayHold(batch, ts) {
-			if batch, err = scan.fullBatch(); err == nil {
+			if batch, err = scan.load(batch); err == nil {
 				found, findErr := v.timeInBatch(batch, ts, from)
 				if findErr != nil || found != notFound {
 					return found, findErr
@@ -154,7 +181,7 @@ func (v *view) greatestTimestamp(from, greatest int64) (int64, error) {
 	if at := v.timeIndexedBatch(math.MaxInt64, v.bound); at.offset >= from {
 		position = at.position
 	}
-	scan := longScanner(v.file, position, v.size)
+	scan := searchScanner{scanner: longScanner(v.file, position, v.size)}
 	defer scan.release()
 	for {
 		batch, err := scan.header()
@@ -163,7 +190,7 @@ func (v *view) greatestTimestamp(from, greatest int64) (int64, error) {
 		}
 		if err == nil && batch.BaseOffset() < from && batch.LastOffset() >= from {
 			// Part of this batch is before the log's start.
-			if batch, err = scan.fullBatch(); err == nil {
+			if batch, err = scan.load(batch); err == nil {
 				greatest, err = greatestFrom(batch, from, greatest)
 			}
 		} else if err == nil && batch.BaseOffset() >= from && batch.NumRecords() > 0 {

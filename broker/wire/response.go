@@ -62,8 +62,9 @@ type Response struct {
 // arena holds the contents of a Response. Invariant: slices is sorted by at, and every at is at
 // most len(bytes).
 type arena struct {
-	bytes  []byte
-	slices []placedSlice
+	bytes    []byte
+	slices   []placedSlice
+	released func() // may be nil
 }
 
 // placedSlice is a Slice with its position in a response: it is sent after arena.bytes[:at].
@@ -154,6 +155,9 @@ func (r Response) Each(fn func(bytes []byte, slice Slice) error) error {
 	return nil
 }
 
+// OnRelease sets a function that Release calls. It must not block.
+func (r Response) OnRelease(f func()) { r.released = f }
+
 // Release releases the slices and returns the memory to its pool. It must be called exactly once.
 // The server does that for every response that it is given, sent or not.
 func (r Response) Release() {
@@ -162,7 +166,10 @@ func (r Response) Release() {
 		r.slices[i] = placedSlice{}
 	}
 	a := r.arena
-	a.slices = a.slices[:0]
+	if a.released != nil {
+		a.released()
+	}
+	a.slices, a.released = a.slices[:0], nil
 	if cap(a.bytes) > arenaBytesMax {
 		a.bytes = nil
 	}
