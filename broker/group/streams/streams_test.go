@@ -163,7 +163,7 @@ func checkAssigned(t *rapid.T, members []Member, c *Configuration, standbys int,
 }
 
 func TestTopologyWithTooManyTasksIsNotReady(t *testing.T) {
-	topology := &Topology{Subtopologies: []Subtopology{{ID: "0", Sources: []string{"t"}}, {ID: "1", Sources: []string{"t"}}}}
+	topology := &Topology{Subtopologies: []Subtopology{{ID: "0", Sources: []string{"t"}}, {ID: "1", Sources: []string{"other"}}}}
 	for partitions, want := range map[int32]bool{tasksMax / 2: true, tasksMax/2 + 1: false} {
 		if got := Configure(topology, func(string) int32 { return partitions }); got.Ready != want {
 			t.Errorf("two subtopologies with %d partitions: ready = %t (%s), want %t", partitions, got.Ready, got.Detail, want)
@@ -192,6 +192,18 @@ func TestRepeatedInputsAreLimited(t *testing.T) {
 	} {
 		if c := Configure(&Topology{Subtopologies: repeated}, func(string) int32 { return 1000 }); c.Ready {
 			t.Errorf("251 equal %s with 1,000 partitions are ready, want a status", name)
+		}
+	}
+}
+
+func TestTasksAreLimitedByThePartitions(t *testing.T) {
+	for topics, want := range map[[3]string]bool{{"a", "b", "c"}: true, {"a", "a", "a"}: false} {
+		var topology Topology
+		for i, topic := range topics {
+			topology.Subtopologies = append(topology.Subtopologies, Subtopology{ID: string(rune('0' + i)), Sources: []string{topic}})
+		}
+		if c := Configure(&topology, func(string) int32 { return 1000 }); c.Ready != want {
+			t.Errorf("subtopologies that read %v: ready is %t, want %t", topics, c.Ready, want)
 		}
 	}
 }

@@ -101,6 +101,9 @@ func (t *Topology) Topics() []string {
 // task for each partition that it reads.
 const tasksMax = 100_000
 
+// spareTasks lets several subtopologies of a small topology read the same topic, as Kafka does.
+const spareTasks = 1000
+
 // inputsMax limits the pairs of a task and a topic that it reads, including repeated topics and
 // subtopologies. A heartbeat response may list them all.
 const inputsMax = 250_000
@@ -149,8 +152,8 @@ func Configure(t *Topology, size func(topic string) int32) Configuration {
 	for _, n := range done.Tasks {
 		tasks += int64(n)
 	}
-	if tasks > tasksMax {
-		return failed(IncorrectlyPartitionedTopics, "The topology has %d tasks, but at most %d are allowed.", tasks, tasksMax)
+	if limit := c.tasksAllowed(); tasks > limit {
+		return failed(IncorrectlyPartitionedTopics, "The topology has %d tasks, but at most %d are allowed.", tasks, limit)
 	}
 	inputs := int64(0)
 	for _, s := range t.Subtopologies {
@@ -160,6 +163,16 @@ func Configure(t *Topology, size func(topic string) int32) Configuration {
 		return failed(IncorrectlyPartitionedTopics, "The topology's tasks have %d inputs, but at most %d are allowed.", inputs, inputsMax)
 	}
 	return done
+}
+
+// tasksAllowed keeps a group's state in proportion to its topics. In Kafka Streams only one
+// subtopology can read a topic, so an application has at most one task per partition.
+func (c *configurer) tasksAllowed() int64 {
+	limit := int64(spareTasks)
+	for _, topic := range c.t.Topics() {
+		limit += int64(c.size(topic))
+	}
+	return min(limit, tasksMax)
 }
 
 func failed(status Status, format string, args ...any) Configuration {
