@@ -18,6 +18,7 @@ import (
 
 	"odradek/internal/base/pause"
 	"odradek/internal/mirror/follow"
+	"odradek/internal/protocol/recordsize"
 )
 
 const (
@@ -210,7 +211,7 @@ func (c *Copier) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	consumer, err := kgo.NewClient(append(slices.Clip(c.source),
+	consumer, err := kgo.NewClient(append(slices.Clip(c.source), kgo.BrokerMaxReadBytes(recordsize.Max),
 		kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())...)
 	if err != nil {
 		return err
