@@ -194,7 +194,7 @@ func TestDecodedRequestsCountTowardBudget(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := frame.Parse(supports, nil); err != nil || pool.Budget.Used() < 1000*elementBytes {
+		if _, _, err := frame.Parse(supports, nil); err != nil || pool.Budget.Used() < 1000*decodedElementBytes || pool.Budget.Used() >= 1000*elementBytes {
 			t.Errorf("got error %v and %d bytes held, want the decoded elements charged", err, pool.Budget.Used())
 		}
 		end(frame)

@@ -161,6 +161,9 @@ const (
 	// elementBytes is about the most memory that an array element of a request needs at one time:
 	// decoded, while it is handled, and in the response.
 	elementBytes = 1 << 10
+	// The first ordinaryElements are charged only their decoded size. Ordinary requests keep their
+	// charge while they wait, some of them for a request between nodes that needs memory too.
+	ordinaryElements, decodedElementBytes = 4096, 100
 	// unchargedElementsMax is the size up to which a request never waits for memory.
 	unchargedElementsMax = 40
 	// guaranteedElements is the size up to which a request may exceed a small budget.
@@ -173,7 +176,7 @@ const (
 // or if a very large request needs more than the whole budget.
 func (f *Frame) Parse(supports func(key int16) (minVersion, maxVersion int16, ok bool), done <-chan struct{}) (Header, kmsg.Request, error) {
 	return parse(f.Bytes, supports, func(elements int) error {
-		bytes := elements * elementBytes
+		bytes := min(elements, ordinaryElements)*decodedElementBytes + max(elements-ordinaryElements, 0)*elementBytes
 		budget := f.buffer.pool.budgetFor(f.Bytes)
 		if budget == nil || elements <= unchargedElementsMax {
 			return nil

@@ -372,6 +372,12 @@ var Bugs = []Bug{
 		Cause: "a fenced node trusted its leaderships again after one successful heartbeat, before it had received the current metadata",
 		Fixed: "controller: trust a session only with current metadata",
 	},
+	{
+		Name:  "acknowledgement-waits-for-memory",
+		Seen:  "a share fetch gets no response for seconds on a node with a small queued.max.request.bytes",
+		Cause: "each element of a request was charged 1 KiB, so the write of 40 acknowledgements exceeded the whole budget",
+		Fixed: "wire: charge ordinary requests only their decoded size",
+	},
 }
 
 // Plan reads the plan that shows the bug.
