@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -56,7 +57,9 @@ func TestOversizedStringsAreRejected(t *testing.T) {
 }
 
 // A request whose records exceed the batch limit is rejected, while concurrent requests succeed.
-func TestOversizedBatchIsRejected(t *testing.T) {
+func TestOversizedBatchIsRejected(t *testing.T) { synctest.Test(t, testOversizedBatchIsRejected) }
+
+func testOversizedBatchIsRejected(t *testing.T) {
 	c := newCluster(t)
 	n := c.start(1, nil)
 	c.waitAlive(5 * time.Second)
