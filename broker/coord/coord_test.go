@@ -309,10 +309,10 @@ func newLoadingNode(t *testing.T) *testNode {
 	h.lead(1, 0, 1, 2)
 	h.awaitActive()
 	written := h.count("a")
-	h.follow(1)
-	h.want(written, 1, nil)
 	h.lead(2, 1, 1, 2)
+	h.want(written, nil, kerr.NotCoordinator)
 	h.lead(1, 2, 1, 2) // loading waits until the record is committed
+	synctest.Wait()
 	h.want(h.read("a"), nil, kerr.CoordinatorLoadInProgress)
 	return h
 }
