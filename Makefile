@@ -15,6 +15,8 @@ GO := GOGC=$(or $(GOGC),800) GOWORK=$(CURDIR)/bin/go.work go
 # Tests run with the default heap size. Vet is part of lint. Many tests wait for timers, so one more
 # package than there are cores runs at a time.
 GO_TEST := $(GO) test -vet=off -exec 'env GOGC=100' -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -timeout 60m
+# A short test that hangs must not use up the time of the other targets.
+GO_TEST_SHORT := $(GO_TEST) -short -timeout 15m
 # Reports every few seconds which package `go build -v` is compiling, and prints all other lines.
 PROGRESS = n=0 next=0; while IFS= read -r line; do \
   if [[ $$line == *[\ :]* ]]; then echo "$$line"; elif ((++n, SECONDS >= next)); then echo "$@: compiling package $$n, $$line"; next=$$((SECONDS + 10)); fi; done
@@ -149,7 +151,7 @@ speed: build ## measure the simulator: simulated seconds per second, and seeds p
 
 check: build ## run what every commit has to pass: format, rules, the short tests of changed packages and their importers, two simulations
 	@$(CHECK_FORMAT)
-	@$(GO_TEST) -short ./internal/rules ./compat/released/goapi $$(.ci/changed-packages)
+	@$(GO_TEST_SHORT) ./internal/rules ./compat/released/goapi $$(.ci/changed-packages)
 	bin/odradek sim --seeds 1..2
 
 # The first simulation compiles the guest to machine code, which the tests then share.
@@ -158,7 +160,7 @@ test: build ## run unit and property tests, a real cluster, the data of releases
 	bin/odradek sim --tiered --seeds 7..8
 	bin/odradek sim --migration --seeds 1..2
 	bin/odradek sim --scenario restore-cluster | tail -n 1
-	$(GO_TEST) -short ./...
+	$(GO_TEST_SHORT) ./...
 
 test-all: ## run all tests that make test does not, and list the results; installs the Debian packages that they need
 	@.ci/targets lint test-long counts fuzz-corpora race e2e tiering-test compat-nojava examples-test metrics-test package-test arm64-test vulncheck
@@ -182,7 +184,7 @@ vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL o
 	  echo "vulncheck: nothing was checked, because the database can't be reached"
 
 race: bin/go.work ## run native tests under the race detector
-	$(GO_TEST) -race -short ./broker/... ./internal/tier/... ./internal/mirror/... ./internal/registry/... ./chaos/... ./linearizability/... ./cmd/...
+	$(GO_TEST_SHORT) -race ./broker/... ./internal/tier/... ./internal/mirror/... ./internal/registry/... ./chaos/... ./linearizability/... ./cmd/...
 
 # The property test runs with bounds checks, because the emulator needs memory for all address space
 # that was ever reserved.

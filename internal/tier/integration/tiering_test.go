@@ -386,7 +386,9 @@ func TestShareFetchDoesNotSpinDuringStoreOutage(t *testing.T) {
 		c.resetShareGroup("earliest")
 		c.store.down.Store(true)
 		var fetches shareFetchCounter
-		member := c.newClient(kgo.ShareGroup("queue"), kgo.ConsumeTopics(tieredTopic), kgo.WithHooks(&fetches), kgo.RetryBackoffFn(func(int) time.Duration { return 0 }))
+		// Without any backoff, retried heartbeats would stop simulated time while the coordinator loads.
+		backoff := kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond })
+		member := c.newClient(kgo.ShareGroup("queue"), kgo.ConsumeTopics(tieredTopic), kgo.WithHooks(&fetches), backoff)
 		ctx, cancel := context.WithTimeout(c.ctx(), 20*time.Second)
 		defer cancel()
 		for ctx.Err() == nil {
