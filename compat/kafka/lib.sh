@@ -1,6 +1,7 @@
 # Variables and functions of the scripts in this directory. Source this file; do not run it.
 KIT=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-KAFKA_VERSION=$(sed -n 's:.*<kafka.version>\(.*\)</kafka.version>.*:\1:p' "$KIT/pom.xml")
+POM=$KIT/${PEER_POM:-pom.xml}
+KAFKA_VERSION=$(sed -n 's:.*<kafka.version>\(.*\)</kafka.version>.*:\1:p' "$POM")
 PEER_HOME=${PEER_HOME:-$HOME/.cache/odradek-kafka/$KAFKA_VERSION}
 LIBS=$PEER_HOME/libs
 INDEX=$PEER_HOME/classes.index
@@ -8,7 +9,7 @@ INDEX=$PEER_HOME/classes.index
 die() { echo "${0##*/}: $*" >&2; exit 1; }
 
 # The stamp identifies the pom.xml that an installation was made from.
-stamp() { sha256sum <"$KIT/pom.xml" | cut -c1-16; }
+stamp() { sha256sum <"$POM" | cut -c1-16; }
 installed() { [ "$(cat "$PEER_HOME/stamp" 2>/dev/null)" = "$(stamp)" ]; }
 
 # need_jars : installs Kafka on first use. Callers parse standard output, so progress goes to stderr.
