@@ -135,6 +135,9 @@ type Copier struct {
 	// Overtaken is the fraction of polls after which a new copier instance takes over the
 	// transactional ID. The old instance keeps running for a while as a zombie.
 	Overtaken float64 `json:"overtaken,omitempty"`
+	// Protocol is "consumer" (KIP-848), or empty for a classic group. With "consumer", a copier commits
+	// an offset with a stale member epoch before it aborts, as a producer does after a rebalance.
+	Protocol string `json:"protocol,omitempty"`
 }
 
 func (c *Copier) check(cluster *Cluster) error {
@@ -147,6 +150,8 @@ func (c *Copier) check(cluster *Cluster) error {
 		return fmt.Errorf("pause must be between 0 and 1m, got %s", c.Pause)
 	case !(c.Overtaken >= 0 && c.Overtaken <= 1):
 		return fmt.Errorf("overtaken must be between 0 and 1, got %v", c.Overtaken)
+	case c.Protocol != "" && c.Protocol != ConsumerProtocol:
+		return fmt.Errorf("protocol must be %q or empty, got %q", ConsumerProtocol, c.Protocol)
 	case c.From == c.To:
 		return fmt.Errorf("from and to must be different topics, got %q and %q", c.From, c.To)
 	}

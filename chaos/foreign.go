@@ -72,7 +72,7 @@ func (p Plan) OnForeign(f Foreign) Plan {
 		c := &p.Copiers[i]
 		rename(&c.From)
 		rename(&c.To)
-		c.Rack, c.Overtaken = 0, 0
+		c.Rack, c.Overtaken, c.Protocol = 0, 0, ""
 	}
 	p.Groups = slices.Clone(p.Groups)
 	for i := range p.Groups {
@@ -90,7 +90,7 @@ func (p Plan) OnForeign(f Foreign) Plan {
 		s := &p.Shares[i]
 		rename(&s.Name)
 		renameAll(&s.Topics)
-		s.Stay, s.Vanish, s.Forget = 0, 0, 0 // the cluster controls how long abandoned records stay locked
+		s.Stay, s.Vanish, s.Forget, s.Poison = 0, 0, 0, 0 // the cluster controls the locks and the delivery limit
 	}
 	return p
 }

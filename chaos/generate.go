@@ -109,6 +109,7 @@ func generatePlan(seed uint64, total time.Duration, newest bool) Plan {
 	if newest {
 		reassignInternal(Stream(seed, "internal-reassignments"), &p)
 		reassignAfterFaults(Stream(seed, "hurried-reassignments"), &p)
+		generateCopierProtocol(&p)
 		generateLeavingMembers(&p)
 		generateContentFaults(&p)
 		generateRemounts(&p)

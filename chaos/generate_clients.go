@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 )
 
@@ -123,6 +124,16 @@ const copyingSeeds = 0.3
 func generateCopiers(r *rand.Rand, p *Plan) {
 	if r.Float64() < copyingSeeds {
 		addCopiers(r, p)
+	}
+}
+
+// generateCopierProtocol switches the copiers to the consumer protocol if another group uses it, since
+// the brokers' timeouts for that protocol are then short enough for a run.
+func generateCopierProtocol(p *Plan) {
+	if slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Protocol == ConsumerProtocol }) {
+		for i := range p.Copiers {
+			p.Copiers[i].Protocol = ConsumerProtocol
+		}
 	}
 }
 

@@ -186,6 +186,7 @@ func randomShareGroup(r *rand.Rand) ShareGroup {
 func addShares(r *rand.Rand, p *Plan) {
 	g := randomShareGroup(r)
 	g.Committed = Stream(p.Seed, "share-isolation").IntN(2) == 0
+	g.Poison = weighted(Stream(p.Seed, "share-poison"), []option[int64]{{0, 70}, {100, 30}})
 	for _, t := range p.Cluster.Topics {
 		g.Topics = append(g.Topics, t.Name)
 	}

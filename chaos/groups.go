@@ -131,6 +131,9 @@ type ShareGroup struct {
 	Release float64  `json:"release,omitempty"` // fraction of records that are released
 	Reject  float64  `json:"reject,omitempty"`  // fraction of records that are rejected
 	Forget  float64  `json:"forget,omitempty"`  // fraction of records whose lock is left to expire
+	// Poison, if not 0, makes the records at multiples of this offset fail in every delivery. The member
+	// then releases all records that it acquired from the partition with them.
+	Poison int64 `json:"poison,omitempty"`
 	// Committed groups receive no records of open or aborted transactions
 	// (share.isolation.level=read_committed).
 	Committed bool `json:"committed,omitempty"`
@@ -145,6 +148,8 @@ func (g *ShareGroup) check(c *Cluster) error {
 		return fmt.Errorf("members must be at least 1, got %d", g.Members)
 	case g.Stay < 0 || g.Away < 0 || g.Pause < 0 || g.Pause.D() > time.Minute:
 		return fmt.Errorf("stay, away and pause must not be negative, and pause must be at most 1m, got %s, %s and %s", g.Stay, g.Away, g.Pause)
+	case g.Poison < 0:
+		return fmt.Errorf("poison must not be negative, got %d", g.Poison)
 	case !isShare(g.Vanish) || !isShare(g.Release) || !isShare(g.Reject) || !isShare(g.Forget) || !isShare(g.Release+g.Reject+g.Forget):
 		return fmt.Errorf("vanish, release, reject, forget and the sum of the last three must be between 0 and 1, got %v, %v, %v and %v",
 			g.Vanish, g.Release, g.Reject, g.Forget)

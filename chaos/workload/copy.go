@@ -52,7 +52,11 @@ type copier struct {
 // run copies with one client until ctx is done, the client fails, or this incarnation becomes a
 // zombie.
 func (c *copier) run(ctx context.Context) error {
-	session, err := kgo.NewGroupTransactSession(append(slices.Clone(c.process.Options),
+	opts := slices.Clone(c.process.Options)
+	if c.plan.Protocol == chaos.ConsumerProtocol {
+		opts = append(opts, kgo.ServerSideBalancer())
+	}
+	session, err := kgo.NewGroupTransactSession(append(opts,
 		kgo.SeedBrokers(c.process.Seeds...), kgo.ClientID(c.process.Name), kgo.Dialer(c.process.dial), kgo.DisableClientMetrics(),
 		kgo.RequestTimeoutOverhead(requestOverhead), kgo.ProduceRequestTimeout(produceTimeout), kgo.RetryBackoffFn(backoff),
 		kgo.MetadataMinAge(metadataMinAge), kgo.MetadataMaxAge(metadataMaxAge), kgo.UnknownTopicRetries(-1),
@@ -143,6 +147,8 @@ func (c *copier) transact(session *kgo.GroupTransactSession, fetches kgo.Fetches
 	defer cancel()
 	if err := session.Client().Flush(flush); err != nil || failed.Err() != nil {
 		commit = false
+	} else if !commit && c.plan.Protocol == chaos.ConsumerProtocol {
+		c.commitStale(flush, session.Client(), fetches.RecordIter().Next())
 	}
 	if c.zombie {
 		pause.For(flush, zombiePause)
@@ -270,4 +276,20 @@ func stableEnds(ctx context.Context, p *Process, topics []string) (map[topicPart
 			return nil, errors.New("transactions are still open")
 		}
 	}
+}
+
+// commitStale commits a record's offset in the open transaction, with a member epoch from before the
+// partition was assigned.
+func (c *copier) commitStale(ctx context.Context, client *kgo.Client, r *kgo.Record) {
+	producer, epoch, err := client.ProducerID(ctx)
+	if err != nil {
+		return
+	}
+	req := kmsg.NewPtrTxnOffsetCommitRequest()
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group, req.Generation = c.id, producer, epoch, c.process.Prefix+copyGroup, 0
+	req.MemberID, _ = client.GroupMetadata()
+	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
+		Topic: r.Topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: r.Partition, Offset: r.Offset, LeaderEpoch: -1}},
+	}}
+	_, _ = req.RequestWith(ctx, client) // the simulator checks the error code
 }

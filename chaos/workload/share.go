@@ -142,14 +142,15 @@ func (m *shareMember) leave() {
 	_, _ = m.coordinator.request(ctx, req) // no check depends on the result
 }
 
-// chooseAckType returns the acknowledgement type for a record, or 0 to send none.
-func (m *shareMember) chooseAckType() int8 {
+// chooseAckType returns the acknowledgement type for a record, or 0 to send none. poisoned is set if
+// the record was acquired together with a poison record.
+func (m *shareMember) chooseAckType(poisoned bool) int8 {
 	u := m.random.Float64()
 	if time.Until(m.until) < memberSettles {
 		return ackAccept
 	}
 	switch {
-	case u < m.plan.Release:
+	case poisoned || u < m.plan.Release:
 		return ackRelease
 	case u < m.plan.Release+m.plan.Reject:
 		return ackReject

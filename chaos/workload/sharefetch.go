@@ -152,10 +152,11 @@ func (m *shareMember) acquired(s *shareSession, at sharePartition, part *kmsg.Sh
 	fetched, _ := kgo.ProcessFetchPartition(opts, &records, kgo.DefaultDecompressor(), nil)
 	got := kgo.FetchTopicPartition{Topic: opts.Topic, FetchPartition: fetched}
 	got.Records = slices.DeleteFunc(got.Records, func(r *kgo.Record) bool { return !held(r.Offset) })
+	poisoned := m.plan.Poison > 0 && slices.ContainsFunc(got.Records, func(r *kgo.Record) bool { return r.Offset%m.plan.Poison == 0 })
 	has := map[int64]bool{}
 	for _, r := range got.Records {
 		has[r.Offset] = true
-		if kind := m.chooseAckType(); kind != 0 {
+		if kind := m.chooseAckType(poisoned); kind != 0 {
 			s.acks[at] = append(s.acks[at], acknowledgement{r.Offset, kind})
 		}
 	}
