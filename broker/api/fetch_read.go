@@ -106,17 +106,22 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 			Again: again, Repair: r.repair, Subscription: r.session.subscriptionOf(entry), NotifyHighWatermark: r.notifyHighWatermark[i],
 		}
 		r.results[i], r.handedOff[i] = r.partitions[i].Fetch(request), false
-		result := &r.results[i]
-		if result.Err != nil && (r.isFollower() || !isStorageError(*result)) || result.DivergingEpoch != nil || result.PreferredReadReplica >= 0 || r.isFollower() && r.offsetsAdvanced(i, again) {
-			urgent = true
-		}
-		// A reader of tiered records is far behind, so min_bytes is available, though not in one read.
-		urgent = urgent || result.Tiered
-		size := recordBytes(result)
+		urgent = r.isUrgent(i, again) || urgent
+		size := recordBytes(&r.results[i])
 		bytes += size
 		left -= size
 	}
 	return bytes, urgent
+}
+
+// isUrgent reports whether the result for partition i must be sent without waiting for min_bytes.
+func (r *fetchRun) isUrgent(i int, again bool) bool {
+	result := &r.results[i]
+	if result.Err == nil && result.DivergingEpoch == nil && result.PreferredReadReplica < 0 {
+		// A reader of tiered records is far behind, so min_bytes is available, though not in one read.
+		return r.isFollower() && r.offsetsAdvanced(i, again) || result.Tiered
+	}
+	return r.isFollower() || !isStorageError(*result)
 }
 
 // isStorageError reports whether a read failed because of the replica's disk or the object store.

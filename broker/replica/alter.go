@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"context"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,6 +8,7 @@ import (
 
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/internal/base/pause"
 )
 
 const (
@@ -48,9 +47,7 @@ func (s *alterSender) run() {
 			continue
 		}
 		s.proposals.putBack(retry)
-		select {
-		case <-time.After(alterBackoff):
-		case <-s.manager.ctx.Done():
+		if !pause.For(s.manager.ctx, alterBackoff) {
 			return
 		}
 	}
@@ -63,30 +60,26 @@ func (s *alterSender) send(batch []proposal) (retry []proposal) {
 		return nil
 	}
 	sometimes.Reached(sometimes.ISRChangeSent)
-	ctx, cancel := context.WithTimeout(s.manager.ctx, alterTimeout)
-	defer cancel()
-	responses, err := s.exchange(ctx, req)
+	responses, err := s.exchange(req)
 	if err != nil {
 		s.manager.cfg.Logger.Debug("ISR change failed", "error", err)
 	}
 	for _, pr := range batch {
-		resp := responses[partitionKey{pr.partition.topicID, pr.partition.index}]
-		if pr.partition.handleAlterResponse(pr.change, resp) {
-			retry = append(retry, pr)
-		}
+		resp := responses[pr.partition.key()]
+		pr.partition.update(func() {
+			if pr.partition.handleAlterResponse(pr.change, resp) {
+				retry = append(retry, pr)
+			}
+		})
 	}
 	return retry
 }
 
 // exchange sends req and returns the controller's responses by partition.
-func (s *alterSender) exchange(ctx context.Context, req *kmsg.AlterPartitionRequest) (map[partitionKey]*kmsg.AlterPartitionResponseTopicPartition, error) {
-	response, err := s.manager.cfg.Controller.Request(ctx, req)
+func (s *alterSender) exchange(req *kmsg.AlterPartitionRequest) (map[partitionKey]*kmsg.AlterPartitionResponseTopicPartition, error) {
+	resp, err := callController[*kmsg.AlterPartitionResponse](s.manager, req)
 	if err != nil {
 		return nil, err
-	}
-	resp, ok := response.(*kmsg.AlterPartitionResponse)
-	if !ok {
-		return nil, fmt.Errorf("unexpected response type %T for AlterPartition", response)
 	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, err
@@ -145,10 +138,8 @@ func (p *Partition) isPending(change *isrChange) bool {
 }
 
 // handleAlterResponse applies the controller's response to change, and reports whether to retry.
-// resp is nil if there was no response.
+// resp is nil if there was no response. p.mu is held.
 func (p *Partition) handleAlterResponse(change *isrChange, resp *kmsg.AlterPartitionResponseTopicPartition) (retry bool) {
-	p.mu.Lock()
-	defer p.unlock()
 	if p.lead == nil || p.lead.isr.pending != change {
 		return false
 	}

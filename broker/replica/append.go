@@ -106,12 +106,14 @@ func asMarker(bumped bool) appendFunc {
 // result.
 func (p *Partition) runAppend(done func(AppendResult), f func(a *PendingAppend) (kafkaErr *kerr.Error, waiting bool)) *PendingAppend {
 	a := &PendingAppend{partition: p, done: done}
-	p.mu.Lock()
-	err, waiting := f(a)
-	if !waiting {
-		p.setResult(a, err)
-	}
-	if !p.unlock() && !waiting {
+	var waiting bool
+	consistent := p.update(func() {
+		var err *kerr.Error
+		if err, waiting = f(a); !waiting {
+			p.setResult(a, err)
+		}
+	})
+	if !consistent && !waiting {
 		a.result.Err = kerr.KafkaStorageError
 	}
 	if !waiting {
@@ -204,11 +206,7 @@ func (p *Partition) afterAppend(a *PendingAppend, acks int16, info commitlog.App
 		p.uncommitted.release(p.highWatermark, p.succeed)
 		if buggify.Fires(buggify.ForsakeAppend) {
 			// Like a real ISR change, this runs after Append has returned.
-			time.AfterFunc(injectedFailureDelay, func() {
-				p.mu.Lock()
-				defer p.unlock()
-				p.failUncommitted()
-			})
+			time.AfterFunc(injectedFailureDelay, func() { p.update(p.failUncommitted) })
 		}
 		return true
 	}
@@ -222,18 +220,8 @@ func (p *Partition) afterAppend(a *PendingAppend, acks int16, info commitlog.App
 // onLogGrowth wakes readers, schedules syncing and the lag check, and advances the high watermark
 // after the leader has appended. p.mu is held.
 func (p *Partition) onLogGrowth() {
-	p.wakeReaders()
-	p.scheduleSync()
+	p.readers.wake()
+	p.syncer.schedule()
 	p.watchLag()
 	p.advanceHighWatermark(time.Now())
-}
-
-// setResult sets the error and the leader hint in a.result. A nil err means success. p.mu is held.
-func (p *Partition) setResult(a *PendingAppend, err *kerr.Error) {
-	a.result.CurrentLeaderID, a.result.CurrentLeaderEpoch = p.leaderHint(err)
-	if err == nil {
-		p.require(p.verifyAck(a))
-		return
-	}
-	a.result.Err = err
 }

@@ -24,7 +24,7 @@ func (p *Partition) AppendEach(requests []Produced, acks int16) {
 }
 
 // appendTogether appends all requests with one write. It returns false if it appended nothing.
-func (p *Partition) appendTogether(requests []Produced, acks int16) bool {
+func (p *Partition) appendTogether(requests []Produced, acks int16) (appended bool) {
 	var few [8]commitlog.Admitted
 	all := few[:0]
 	for _, r := range requests {
@@ -34,21 +34,22 @@ func (p *Partition) appendTogether(requests []Produced, acks int16) bool {
 		}
 		all = append(all, admitted)
 	}
-	p.mu.Lock()
-	defer p.unlock()
-	if p.checkAppend(acks) != nil || p.settings.Mirror || p.dataDir.checkSpace() != nil || !p.log.AppendTogether(all, p.lead.epoch) {
-		return false
-	}
-	appends := make([]PendingAppend, len(requests))
-	for i := range requests {
-		a := &appends[i]
-		a.partition, a.done = p, requests[i].Done
-		requests[i].Pending = a
-		info := all[i].Info()
-		p.countReceived(requests[i].Batches, info)
-		if !p.afterAppend(a, acks, info) {
-			p.succeed(a)
+	p.update(func() {
+		if p.checkAppend(acks) != nil || p.settings.Mirror || p.dataDir.checkSpace() != nil || !p.log.AppendTogether(all, p.lead.epoch) {
+			return
 		}
-	}
-	return true
+		appends := make([]PendingAppend, len(requests))
+		for i := range requests {
+			a := &appends[i]
+			a.partition, a.done = p, requests[i].Done
+			requests[i].Pending = a
+			info := all[i].Info()
+			p.countReceived(requests[i].Batches, info)
+			if !p.afterAppend(a, acks, info) {
+				p.succeed(a)
+			}
+		}
+		appended = true
+	})
+	return appended
 }

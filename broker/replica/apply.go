@@ -5,7 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
+	"odradek/broker/replica/internal/lifecycle"
 )
 
 // Apply applies a metadata image: it adds and removes partitions and changes their roles. Call it
@@ -60,13 +62,13 @@ func (m *Manager) applyDelta(before, img *metadata.Image, delta *metadata.Delta)
 	m.reconfigure(img, delta.Configs)
 	for _, id := range delta.Tiers {
 		if p := m.hosted(id.TopicID, id.Index); p != nil {
-			p.refreshTier()
+			p.update(p.refreshTier)
 		}
 	}
 	now := time.Now()
 	for _, id := range delta.Brokers {
 		for p := range m.led[id] {
-			p.brokersChanged(now)
+			p.update(func() { p.brokersChanged(now) })
 		}
 	}
 	m.verifyImage(img, delta)
@@ -102,50 +104,37 @@ func (m *Manager) applyPartition(topic *metadata.Topic, index int32, settings fu
 		return
 	case p == nil:
 		p = m.addPartition(topic, index)
-		p.register(reg, settings())
-		p.dataDir.jobs.add(p.open)
+		resolved := settings()
+		p.update(func() { p.register(reg, resolved) })
+		p.dataDir.jobs.add(p.opener.open)
 		if p.duplicateErr != nil && m.cfg.OnStorageFailure != nil {
 			m.cfg.OnStorageFailure(p.duplicateErr)
 		}
 	case configsChanged:
-		p.register(reg, settings())
+		resolved := settings()
+		p.update(func() { p.register(reg, resolved) })
 	default:
-		p.register(reg, p.currentSettings())
+		p.update(func() { p.register(reg, p.settings) })
 	}
 	m.led.update(p, reg)
 }
 
-func (p *Partition) currentSettings() TopicSettings {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.settings
-}
-
 // addPartition registers a new partition and chooses its data directory. It does not open the log.
 func (m *Manager) addPartition(topic *metadata.Topic, index int32) *Partition {
-	p := &Partition{
-		manager:     m,
-		topic:       topic.Name,
-		topicID:     topic.ID,
-		index:       index,
-		traffic:     m.cfg.Traffic.Of(topic.Name),
-		opened:      make(chan struct{}),
-		deleted:     make(chan struct{}),
-		leaderID:    metadata.NoLeader,
-		leaderEpoch: -1,
-	}
+	p := newPartition(identity{m, topic.Name, topic.ID, index})
+	p.traffic = m.cfg.Traffic.Of(topic.Name)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p.expected = !m.startupDone
 	p.leaderlessEpoch = m.leaderlessEpochs[partitionKey{topic.ID, index}]
-	p.dataDir = m.chooseDataDir(p)
+	p.dataDir = m.chooseDataDir(&p.location)
 	p.dir = p.dataDir.path + "/" + p.String()
 	for _, d := range m.dirs {
 		if before := m.dirOwners[d.path+"/"+p.String()]; before != nil {
 			p.predecessors = append(p.predecessors, before)
 		}
 	}
-	m.dirOwners[p.dir] = p
+	m.dirOwners[p.dir] = &p.location
 	m.partitions[partitionKey{topic.ID, index}] = p
 	m.sorted = nil
 	p.dataDir.hosted++
@@ -155,25 +144,14 @@ func (m *Manager) addPartition(topic *metadata.Topic, index int32) *Partition {
 // removePartition removes a partition and schedules the deletion of its log.
 func (m *Manager) removePartition(p *Partition) {
 	m.mu.Lock()
-	if key := (partitionKey{p.topicID, p.index}); m.partitions[key] == p {
+	if key := (p.key()); m.partitions[key] == p {
 		delete(m.partitions, key)
 		m.sorted = nil
 		p.dataDir.hosted--
 	}
 	m.mu.Unlock()
 	m.led.update(p, nil)
-	if p.retire(true) {
-		p.dataDir.jobs.add(p.finishRetire)
-	}
-}
-
-// releaseDir frees the name of p's directory once the directory has been deleted.
-func (m *Manager) releaseDir(p *Partition) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.dirOwners[p.dir] == p {
-		delete(m.dirOwners, p.dir)
-	}
+	p.retire(lifecycle.Delete)
 }
 
 // reconfigure applies changed configs to the affected partitions. A change of a node's or the
@@ -204,7 +182,7 @@ func (m *Manager) reconfigure(img *metadata.Image, changed []metadata.ConfigReso
 // channel once all other logs are open.
 func (m *Manager) finishStartup(img *metadata.Image) {
 	for _, obsolete := range m.sweepUnused() {
-		obsolete.dataDir.jobs.add(obsolete.finishRetire)
+		obsolete.dataDir.jobs.add(func() { obsolete.releaseDir(commitlog.RemoveDir(m.cfg.Disk, obsolete.dir)) })
 	}
 	m.mu.Lock()
 	m.startupDone, m.found, m.strays, m.leaderlessEpochs = true, nil, nil, nil
@@ -214,7 +192,7 @@ func (m *Manager) finishStartup(img *metadata.Image) {
 	m.spawn(func() {
 		for _, p := range partitions {
 			select {
-			case <-p.opened:
+			case <-p.opener.attempted:
 			case <-m.ctx.Done():
 				return
 			}

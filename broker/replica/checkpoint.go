@@ -167,7 +167,7 @@ func (c *checkpointer) write(last bool) error {
 	entries := make([]checkpointEntry, 0, len(partitions)+len(unopened))
 	for _, p := range partitions {
 		if mark, ok := p.checkpointOffset(c.dataDir); ok {
-			name := partitionName{p.topic, p.index}
+			name := p.name()
 			entries = append(entries, checkpointEntry{name, mark})
 			delete(unopened, name)
 		}

@@ -2,20 +2,13 @@ package replica
 
 import (
 	"cmp"
-	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"odradek/broker/commitlog"
-	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/config"
 	"odradek/broker/env"
-	"odradek/broker/record"
-	"odradek/internal/protocol/problem"
 )
 
 // cleanerFile stores, in Kafka's format, the offset up to which each log is compacted.
@@ -49,9 +42,9 @@ type cleanerManager struct {
 	stopped bool
 	// logs holds every online replica of a compacted topic. The next scan removes entries that no
 	// longer qualify. A partition is added and removed with its own mutex held.
-	logs map[*Partition]struct{}
+	logs map[*compactor]struct{}
 	// queue holds the logs that were due at the last scan and were not taken yet, the dirtiest first.
-	queue []*Partition
+	queue []*compactor
 	// unsaved holds the data directories whose cleaner checkpoint is outdated. unsavedAt is when
 	// the first of them became outdated.
 	unsaved   []*logDir
@@ -88,8 +81,8 @@ func (c *cleanerManager) write(d *logDir) error {
 	c.mu.Unlock()
 	for _, p := range c.manager.Partitions() {
 		p.mu.Lock()
-		if p.log != nil && p.dataDir == d && p.firstDirty > 0 {
-			offsets[partitionName{p.topic, p.index}] = p.firstDirty
+		if p.log != nil && p.dataDir == d && p.compactor.firstDirty > 0 {
+			offsets[p.name()] = p.compactor.firstDirty
 		}
 		p.mu.Unlock()
 	}
@@ -132,7 +125,7 @@ func (c *cleanerManager) flush() {
 }
 
 // add includes a log in the scans. p.mu is held.
-func (c *cleanerManager) add(p *Partition) {
+func (c *cleanerManager) add(p *compactor) {
 	c.mu.Lock()
 	c.logs[p] = struct{}{}
 	c.mu.Unlock()
@@ -140,7 +133,7 @@ func (c *cleanerManager) add(p *Partition) {
 }
 
 // remove excludes a log from the scans. p.mu is held.
-func (c *cleanerManager) remove(p *Partition) {
+func (c *cleanerManager) remove(p *compactor) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.logs, p)
@@ -222,7 +215,7 @@ func (c *cleanerManager) work() {
 			continue
 		}
 		// The log may have changed while it was queued, so the round is planned now.
-		if plan, due := p.planCleaning(time.Now()); due && p.beginCleaning() {
+		if plan, due := p.plan(time.Now()); due && p.begin() {
 			p.clean(plan)
 		}
 	}
@@ -234,7 +227,7 @@ func (c *cleanerManager) work() {
 }
 
 // next takes the first log from the queue. It returns nil if the queue is empty.
-func (c *cleanerManager) next() *Partition {
+func (c *cleanerManager) next() *compactor {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.queue) == 0 {
@@ -251,121 +244,16 @@ func (c *cleanerManager) scan() bool {
 	c.mu.Lock()
 	logs := slices.Collect(maps.Keys(c.logs))
 	c.mu.Unlock()
-	var queue []*Partition
-	ratios, now := map[*Partition]float64{}, time.Now()
+	var queue []*compactor
+	ratios, now := map[*compactor]float64{}, time.Now()
 	for _, p := range logs {
-		if plan, due := p.planCleaning(now); due {
+		if plan, due := p.plan(now); due {
 			queue, ratios[p] = append(queue, p), plan.DirtyRatio()
 		}
 	}
-	slices.SortFunc(queue, func(a, b *Partition) int { return cmp.Or(cmp.Compare(ratios[b], ratios[a]), byName(a, b)) })
+	slices.SortFunc(queue, func(a, b *compactor) int { return cmp.Or(cmp.Compare(ratios[b], ratios[a]), a.compare(&b.identity)) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queue = queue
 	return len(queue) > 0
-}
-
-// enableCleaning adds the log to the cleaner's scans if its topic is compacted. p.mu is held.
-func (p *Partition) enableCleaning() {
-	if p.settings.Log.Compacted {
-		p.manager.cleaner.add(p)
-	}
-}
-
-// planCleaning plans a round of compaction. due reports whether it should run now.
-func (p *Partition) planCleaning(now time.Time) (plan cleaner.Plan, due bool) {
-	p.updateTierStable()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.state != online || !p.settings.Log.Compacted {
-		p.recordOutcome(problem.CleanerFailed, nil)
-		p.manager.cleaner.remove(p)
-		return plan, false
-	}
-	policy := p.settings.Retention.Compaction
-	plan = cleaner.Consider(p.log.Segments(), p.firstDirty, p.log.StartOffset(), p.cleanableEnd(), policy, now.UnixMilli())
-	if p.isTiered() {
-		plan.KeepDeletes, plan.KeepDeletesFrom = true, p.keepDeletesFrom()
-	}
-	due = plan.Due(policy)
-	if !due {
-		p.recordOutcome(problem.CleanerFailed, nil) // retention may have deleted the cause
-	}
-	return plan, due && !p.cleaning && !now.Before(p.nextCleanAt)
-}
-
-func (p *Partition) beginCleaning() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.state != online || p.cleaning {
-		return false
-	}
-	p.cleaning = true
-	return true
-}
-
-// clean runs one round of compaction. It holds cleanMu, so that the log is not deleted meanwhile.
-func (p *Partition) clean(plan cleaner.Plan) {
-	c := &p.manager.cleaner
-	p.cleanMu.Lock()
-	defer p.cleanMu.Unlock()
-	ctx, cancel := context.WithCancel(p.manager.ctx)
-	defer cancel()
-	p.mu.Lock()
-	log, policy, closed := p.log, p.settings.Retention.Compaction, p.state != online
-	policy.SegmentBytes = p.settings.Log.SegmentBytes
-	p.stopCleaning = cancel
-	p.cleaning = !closed
-	p.mu.Unlock()
-	if closed {
-		return
-	}
-	c.mu.Lock()
-	// This round runs even if compaction has just been disabled.
-	cfg, threads := c.cfg, max(c.threads(), 1)
-	c.mu.Unlock()
-	result, err := cleaner.Clean(ctx, log, plan, policy, cleaner.Options{
-		MapBytes: cfg.DedupeBytes / int64(threads), LoadFactor: cfg.LoadFactor,
-		BufferBytes: int(cfg.BufferBytes) / threads, Throttle: c.throttle.wait, NowMs: time.Now().UnixMilli(),
-	})
-	p.finishCleaning(log, plan, result, err, cfg.Backoff)
-	if err == nil && result.NextDirty > plan.FirstDirty {
-		c.progressed(p.currentDataDir())
-	}
-}
-
-// finishCleaning records the outcome of a round. After a failure, the next round waits for at least
-// backoff.
-func (p *Partition) finishCleaning(log *commitlog.Log, plan cleaner.Plan, result cleaner.Result, err error, backoff time.Duration) {
-	logger := p.manager.cfg.Logger
-	p.mu.Lock()
-	defer p.unlock()
-	p.cleaning = false
-	switch {
-	case err == nil && result.NextDirty <= plan.FirstDirty:
-		err = fmt.Errorf("%w: compaction made no progress between offsets %d and %d", record.ErrInvalid, plan.FirstDirty, plan.End)
-	case err == nil:
-		// The log may have been truncated during the round.
-		p.firstDirty, p.cleanBackoff = min(result.NextDirty, p.log.EndOffset()), 0
-		p.recordOutcome(problem.CleanerFailed, nil)
-		logger.Info("log compacted", "partition", p.String(), "to", p.firstDirty, "keys", result.Keys, "recordsGone", result.RecordsGone,
-			"bytesBefore", result.BytesBefore, "bytesAfter", result.BytesAfter, "mapExhausted", result.MapExhausted)
-		return
-	case errors.Is(err, context.Canceled), errors.Is(err, commitlog.ErrClosed), errors.Is(err, commitlog.ErrChanged),
-		errors.Is(err, commitlog.ErrOffsetOutOfRange):
-		return
-	}
-	logger.Error("compacting log failed", "partition", p.String(), "error", err)
-	p.recordOutcome(problem.CleanerFailed, err)
-	if _, fatal := toKafkaError(err); fatal {
-		p.failIfCurrent(log, err)
-		return
-	}
-	// A full disk is temporary, but an immediate retry won't help. A read error may be permanent,
-	// so a damaged log is retried with exponential backoff.
-	if !env.Passes(err) {
-		p.cleanBackoff = min(max(2*p.cleanBackoff, backoff, cleanBackoffMin), cleanBackoffMax)
-		backoff = p.cleanBackoff
-	}
-	p.nextCleanAt = time.Now().Add(backoff)
 }

@@ -12,9 +12,10 @@ import (
 // back.
 func TestCleaningOfflineReplicaClearsCleaningFlag(t *testing.T) {
 	m := &Manager{ctx: t.Context()}
-	p := &Partition{manager: m, state: offline, cleaning: true}
-	p.clean(cleaner.Plan{})
-	if p.cleaning {
+	p := newPartition(identity{manager: m})
+	p.compactor.running = true
+	p.compactor.clean(cleaner.Plan{})
+	if p.compactor.running {
 		t.Error("the replica is still marked as being cleaned")
 	}
 }
@@ -22,7 +23,7 @@ func TestCleaningOfflineReplicaClearsCleaningFlag(t *testing.T) {
 func TestCleanerStartsNoMoreWorkersThanLogs(t *testing.T) {
 	// A closed manager runs none of the workers, so their count stays as it was set.
 	c := &cleanerManager{manager: &Manager{closed: true}, cfg: config.Cleaner{Enabled: true, Threads: math.MaxInt32}}
-	c.logs = map[*Partition]struct{}{new(Partition): {}, new(Partition): {}}
+	c.logs = map[*compactor]struct{}{new(compactor): {}, new(compactor): {}}
 	if c.startWorkers(); c.workers != 2 {
 		t.Errorf("got %d workers for 2 logs, want 2", c.workers)
 	}

@@ -463,11 +463,11 @@ func (c *cluster) partition(id int32) *Partition {
 func (c *cluster) trim(id int32, start int64) {
 	c.t.Helper()
 	p := c.partition(id)
-	p.mu.Lock()
-	defer p.unlock()
-	if err := p.advanceStart(start); err != nil {
-		c.t.Fatal(err)
-	}
+	p.update(func() {
+		if err := p.advanceStart(start); err != nil {
+			c.t.Fatal(err)
+		}
+	})
 }
 
 // batch returns a batch of n small records whose values are derived from value.

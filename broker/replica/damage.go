@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,7 +10,9 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
+	"odradek/broker/replica/internal/lifecycle"
 	"odradek/broker/wire"
+	"odradek/internal/base/invariant"
 	"odradek/internal/protocol/problem"
 )
 
@@ -24,18 +25,18 @@ var DamagedDirectory = metadata.UUID{15: 3}
 const damageReportInterval = 2 * time.Second
 
 // onDamage is the log's callback for new or suspected damage. It acquires no partition lock.
-func (p *Partition) onDamage() {
-	p.audit.damaged.Store(true)
-	p.scheduleRepair()
+func (rp *repairer) onDamage() {
+	rp.audit.damaged.Store(true)
+	rp.schedule()
 	select {
-	case p.manager.damageFound <- struct{}{}:
+	case rp.manager.damageFound <- struct{}{}:
 	default:
 	}
 }
 
 // damage returns the known damage of the replica's log. p.mu is held.
-func (p *Partition) damage() []commitlog.Damage {
-	if p.log == nil || p.deleting {
+func (p *replicaState) damage() []commitlog.Damage {
+	if p.log == nil || p.life.State() == lifecycle.Deleted {
 		return nil
 	}
 	return p.log.Damage()
@@ -65,20 +66,13 @@ func (m *Manager) reportDamage() {
 			return
 		}
 		again = nil
-		req := m.newAssignRequest()
-		for _, p := range m.damagedPartitions() {
-			if p.Log() != nil {
-				assign(req, p, DamagedDirectory)
-			}
-		}
-		if len(req.Directories) == 0 {
+		damaged := slices.DeleteFunc(m.damagedPartitions(), func(p *Partition) bool { return p.Log() == nil })
+		if len(damaged) == 0 {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(m.ctx, alterTimeout)
-		if _, err := m.cfg.Controller.Request(ctx, req); err != nil {
+		if err := m.reportAs(DamagedDirectory, damaged...); err != nil {
 			m.cfg.Logger.Debug("reporting damaged replicas to the controller failed", "error", err)
 		}
-		cancel()
 		again = time.After(damageReportInterval)
 	}
 }
@@ -88,32 +82,28 @@ func (m *Manager) reportDamage() {
 func (p *Partition) YieldLeadership() {
 	m := p.manager
 	m.spawn(func() {
-		req := m.newAssignRequest()
-		assign(req, p, DamagedDirectory)
-		ctx, cancel := context.WithTimeout(m.ctx, alterTimeout)
-		defer cancel()
-		if _, err := m.cfg.Controller.Request(ctx, req); err != nil {
+		if err := m.reportAs(DamagedDirectory, p); err != nil {
 			m.cfg.Logger.Warn("asking the controller for another leader failed", "partition", p.String(), "error", err)
 		}
 	})
 }
 
-// damageProblems describes the known damage to operators. p.mu is held.
-func (p *Partition) damageProblems() (found []problem.Problem) {
-	for _, d := range p.damage() {
-		if d.StartOffset < d.EndOffset && d.EndOffset <= p.log.StartOffset() {
+// problems describes the known damage to operators. rp.mu is held.
+func (rp *repairer) problems() (found []problem.Problem) {
+	for _, d := range rp.damage() {
+		if d.StartOffset < d.EndOffset && d.EndOffset <= rp.log.StartOffset() {
 			continue // these records are deleted
 		}
-		outcome := p.repair.outcomes[d]
+		outcome := rp.outcomes[d]
 		for _, lost := range outcome.lost {
-			found = append(found, p.problem(problem.RecordsLost, lost.start, lost.end, "in "+d.File()))
+			found = append(found, rp.problem(problem.RecordsLost, lost.start, lost.end, "in "+d.File()))
 		}
 		if len(outcome.lost) == 0 {
 			status := "repair in progress"
 			if outcome.err != nil {
 				status = outcome.err.Error()
 			}
-			found = append(found, p.problem(problem.SegmentDamaged, d.StartOffset, d.EndOffset, fmt.Sprintf("in %s: %s", d.File(), status)))
+			found = append(found, rp.problem(problem.SegmentDamaged, d.StartOffset, d.EndOffset, fmt.Sprintf("in %s: %s", d.File(), status)))
 		}
 	}
 	return found
@@ -121,34 +111,31 @@ func (p *Partition) damageProblems() (found []problem.Problem) {
 
 // damagedFetch returns the result of a fetch at a damaged offset. If the partition has other
 // replicas, the error makes clients refresh their metadata and retry.
-func (p *Partition) damagedFetch() FetchResult {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	result := emptyFetchResult
-	result.Err = kerr.CorruptMessage
-	if p.registration != nil && len(p.registration.Replicas) > 1 {
-		result.Err = kerr.KafkaStorageError
+func (rp *repairer) damagedFetch() FetchResult {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	if len(rp.registration.Replicas) > 1 {
+		return failedFetch(kerr.KafkaStorageError)
 	}
-	return result
+	return failedFetch(kerr.CorruptMessage)
 }
 
-// fetchForRepair serves a replica that is repairing its own log; see wire.MarkRepair. Any online
+// serve serves a replica that is repairing its own log; see wire.MarkRepair. Any online
 // replica serves any offset that it has. The requester uses leader epochs to check that the records
 // match its own log.
-func (p *Partition) fetchForRepair(req *FetchRequest) FetchResult {
-	p.mu.Lock()
-	result, log, unusable := emptyFetchResult, p.log, p.checkOnline()
-	if unusable == nil && p.partialLog() {
+func (rp *repairer) serve(req *FetchRequest) FetchResult {
+	rp.mu.Lock()
+	result, log, unusable := emptyFetchResult, rp.log, rp.checkOnline()
+	if unusable == nil && rp.partialLog() {
 		// The missing records would be mistaken for a compaction gap.
 		unusable = kerr.KafkaStorageError
 	}
 	if unusable == nil {
-		result = p.withOffsets(result)
+		result = rp.withOffsets(result)
 	}
-	p.mu.Unlock()
+	rp.mu.Unlock()
 	if unusable != nil {
-		result.Err = unusable
-		return result
+		return failedFetch(unusable)
 	}
 	var slice commitlog.Slice
 	err := log.Verify(req.Offset, req.MaxBytes)
@@ -162,16 +149,29 @@ func (p *Partition) fetchForRepair(req *FetchRequest) FetchResult {
 				result.DivergingEpoch = &wire.EpochEndOffset{EndOffset: d.EndOffset}
 			}
 		}
-		p.failOnViolation(log, p.verifyRepairFetch(damage, req.Offset, &result))
+		rp.failOnViolation(log, rp.verifyRepairFetch(damage, req.Offset, &result))
 	}
 	switch {
 	case err != nil:
-		p.failOnViolation(log, err)
+		rp.failOnViolation(log, err)
 		result.Err, _ = toKafkaError(err)
 	case slice.Len() > 0:
-		result.Slice, result.NextOffset, result.Traffic = slice, slice.NextOffset(), p.traffic
+		result.Slice, result.NextOffset, result.Traffic = slice, slice.NextOffset(), rp.traffic
 	default:
 		slice.Release()
 	}
 	return result
+}
+
+// verifyRepairFetch verifies that a repairing replica is told where the damage at offset ends.
+func (rp *repairer) verifyRepairFetch(known []commitlog.Damage, offset int64, result *FetchResult) error {
+	if !invariant.Expensive() {
+		return nil
+	}
+	covering := slices.DeleteFunc(slices.Clone(known), func(d commitlog.Damage) bool { return offset < d.StartOffset || offset >= d.EndOffset })
+	if end := result.DivergingEpoch; (end != nil) != (len(covering) > 0) ||
+		end != nil && !slices.ContainsFunc(covering, func(d commitlog.Damage) bool { return d.EndOffset == end.EndOffset }) {
+		return invariant.Violated("replica/repair-response", "%s: the damage at offset %d is %v, but the response has %+v", rp, offset, covering, end)
+	}
+	return nil
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,18 +26,12 @@ const DeleteToHighWatermark = -1
 // kerr.KafkaStorageError.
 func (p *Partition) DeleteRecords(offset int64, done func(DeleteResult)) *PendingAppend {
 	// A deletion is queued like an append, but waits for the low watermark.
-	a := &PendingAppend{partition: p, done: func(r AppendResult) { done(DeleteResult{LowWatermark: r.LogStartOffset, Err: r.Err}) }}
-	a.result.LogStartOffset = -1
-	p.mu.Lock()
-	err := p.deleteRecords(a, offset)
-	if err != nil {
-		p.setResult(a, err)
-	}
-	p.unlock()
-	if err != nil {
-		a.done(a.result)
-	}
-	return a
+	report := func(r AppendResult) { done(DeleteResult{LowWatermark: r.LogStartOffset, Err: r.Err}) }
+	return p.runAppend(report, func(a *PendingAppend) (*kerr.Error, bool) {
+		a.result.LogStartOffset = -1
+		err := p.deleteRecords(a, offset)
+		return err, err == nil
+	})
 }
 
 func (p *Partition) deleteRecords(a *PendingAppend, offset int64) *kerr.Error {
@@ -56,9 +49,7 @@ func (p *Partition) deleteRecords(a *PendingAppend, offset int64) *kerr.Error {
 	}
 	if offset > p.logStart() {
 		if err := p.requestStart(offset); err != nil {
-			kafkaErr := kerr.KafkaStorageError
-			errors.As(err, &kafkaErr)
-			return kafkaErr
+			return wrappedCode(err)
 		}
 	}
 	a.required = offset

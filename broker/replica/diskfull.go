@@ -1,9 +1,9 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"odradek/broker/env"
@@ -93,18 +93,8 @@ func (d *logDir) whileFull(changed <-chan struct{}) {
 // reportFull reports the directory's replicas that need disk space to the controller.
 func (d *logDir) reportFull() {
 	m := d.manager
-	req := m.newAssignRequest()
-	for _, p := range m.sortedPartitions() {
-		if p.needsSpace(d) {
-			assign(req, p, FullDirectory)
-		}
-	}
-	if len(req.Directories) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(m.ctx, alterTimeout)
-	defer cancel()
-	if _, err := m.cfg.Controller.Request(ctx, req); err != nil {
+	full := slices.DeleteFunc(slices.Clone(m.sortedPartitions()), func(p *Partition) bool { return !p.needsSpace(d) })
+	if err := m.reportAs(FullDirectory, full...); err != nil {
 		m.cfg.Logger.Debug("reporting a full directory to the controller failed", "dir", d.path, "error", err)
 	}
 }
@@ -116,17 +106,16 @@ func (p *Partition) needsSpace(d *logDir) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.dataDir == d && p.registration != nil && len(p.registration.Replicas) > 1 &&
-		(p.state == online && p.lead != nil || p.outOfSpace && (p.state == online || p.state == offline))
+		(p.lead != nil || p.outOfSpace && p.life.Online() || p.opener.failedWith(env.ErrNoSpace))
 }
 
 // reopenAfterFull reopens the logs that could not be opened because the disk was full.
 func (d *logDir) reopenAfterFull() {
 	for _, p := range d.manager.Partitions() {
 		p.mu.Lock()
-		waits := p.dataDir == d && p.state == offline && p.outOfSpace
-		p.mu.Unlock()
-		if waits {
-			d.jobs.add(func() { p.reopen(reopenBackoffMin) })
+		if p.dataDir == d {
+			p.opener.retryAfter(env.ErrNoSpace)
 		}
+		p.mu.Unlock()
 	}
 }

@@ -35,19 +35,34 @@
 //   - A log is deleted only if the metadata shows that it was removed from this node, or if it has
 //     no records. Other unexpected logs are renamed and kept (stray.go).
 //
-// Assertions verify a partition at the end of each critical section (invariants.go). A violation
+// Assertions verify a partition at the end of each update (invariants.go). A violation
 // takes the replica offline, like a loss of records.
 //
 // # Structure
 //
-// The state machines (progress.go, isr.go, watermark.go, leader.go) make decisions and do no I/O.
-// [Partition] guards them with one mutex and applies their decisions to the log. [Manager] owns the
-// node's partitions, opens and deletes their logs, and runs the shared components: one fetcher per
-// leader, one sender of AlterPartition requests, and one high watermark checkpoint per data
-// directory.
+// Two state machines make the decisions, and do no I/O. Package lifecycle decides whether the log
+// may be used. The replication core (replication.go, leader.go, isr.go, progress.go, watermark.go)
+// owns the role, the epochs, the ISR, the high watermark and the pending writes. [Partition] applies
+// their decisions to the log. Every other concern is a component with its own state and assertions:
 //
-// Each replica also applies retention (retention.go), compacts its log (cleaning.go), verifies its
-// sealed segments (scrub.go), and repairs damaged ranges from any other replica (repair.go).
+//	location          the log's directory          location.go, owner.go
+//	opener            opening, recovery, deletion  open.go
+//	readers           waiting fetches              watch.go, subscription.go
+//	syncer            fsyncs                       sync.go
+//	compactor         compaction                   compactor.go
+//	repairer          damaged ranges               repair.go, damage.go
+//	mover             moves between directories    move.go, swap.go
+//	tiering           the object store             tiering.go, tier_*.go
+//	truncationBackup  copies of truncated records  truncated.go
+//	logReporter       log reports for elections    leaderless.go
+//	replicaQuotas     replication throttles        quotas.go
+//
+// A component sees the shared replicaState and the dependencies that it declares, but not the
+// Partition. Every change goes through replicaState.update, which locks, applies and verifies.
+//
+// [Manager] owns the node's partitions and runs what they share: one fetcher per leader, one sender
+// of AlterPartition requests, the cleaner's threads, retention, and for each data directory a scrub
+// and a high watermark checkpoint.
 //
 // # Locks
 //

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -47,6 +48,12 @@ func toKafkaError(err error) (kafkaErr *kerr.Error, fatal bool) {
 		}
 	}
 	return kerr.KafkaStorageError, false
+}
+
+// wrappedCode returns the Kafka error that err wraps, or KAFKA_STORAGE_ERROR.
+func wrappedCode(err error) *kerr.Error {
+	code, _ := errors.AsType[*kerr.Error](err)
+	return cmp.Or(code, kerr.KafkaStorageError)
 }
 
 // checkEpoch compares the leader epoch in a request, which is -1 if absent, with this node's

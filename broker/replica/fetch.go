@@ -102,69 +102,84 @@ func (r *FetchRequest) fromFollower() bool { return r.ReplicaID >= 0 }
 // epoch. It rejects them by their leader epoch; see follower.go.
 func (p *Partition) Fetch(req FetchRequest) FetchResult {
 	if req.Repair {
-		return p.fetchForRepair(&req)
+		return p.repairer.serve(&req)
 	}
-	sub := req.Subscription
-	if sub != nil && sub.partition != p {
-		sub.Cancel() // its topic may have been deleted and created again
+	for {
+		if sub := req.Subscription; sub != nil && sub.readers != &p.readers {
+			sub.Cancel() // its topic may have been deleted and created again
+		}
+		var plan readPlan
+		if !p.update(func() { p.planRead(&req, &plan) }) {
+			return failedFetch(kerr.KafkaStorageError)
+		}
+		if plan.log == nil || p.read(req, &plan) {
+			return plan.result
+		}
 	}
-	p.mu.Lock()
-	if sub != nil {
-		p.cancel(sub)
+}
+
+// readPlan is what a fetch decides under the lock, so that it can read without it.
+type readPlan struct {
+	result FetchResult
+	log    *commitlog.Log // nil if there is nothing to read
+	end    int64
+	tier   tierView
+
+	leads, countsAgainstQuota bool
+}
+
+// planRead decides what a fetch reads, or parks it if there is nothing. p.mu is held.
+func (p *Partition) planRead(req *FetchRequest, plan *readPlan) {
+	if req.Subscription != nil {
+		p.readers.cancel(req.Subscription)
 	}
-	result, end, err := p.prepareFetch(&req)
-	var view tierView
-	if !req.fromFollower() {
-		view = p.viewTier()
-	}
-	if err != nil {
+	var err *kerr.Error
+	plan.result, plan.end, err = p.prepareFetch(req)
+	result := &plan.result
+	served := err == nil && result.PreferredReadReplica < 0 && result.DivergingEpoch == nil
+	switch {
+	case served && req.Offset < plan.end:
+		plan.log, plan.leads, plan.countsAgainstQuota = p.log, p.lead != nil, p.quotas.leaderThrottled && req.fromFollower()
+		if !req.fromFollower() {
+			plan.tier = p.tiering.view()
+		}
+		if req.Offset >= plan.tier.localStart {
+			p.repairer.watchRefetches(req)
+		}
+	case served && req.Subscription != nil && result.Download == nil:
+		result.Parked = p.readers.park(req)
+	case err != nil:
 		result.Err = err
 		result.CurrentLeaderID, result.CurrentLeaderEpoch = p.leaderHint(err)
-	} else if req.Offset < end {
-		if req.Offset >= view.localStart {
-			p.watchRefetches(&req)
-		}
-	} else if sub != nil && result.Download == nil && result.PreferredReadReplica < 0 && result.DivergingEpoch == nil {
-		result.Parked = p.park(&req)
 	}
-	p.require(p.verifyFetch(&req, &result, end))
-	log, countsAgainstQuota, leads := p.log, p.leaderThrottled && req.fromFollower(), p.lead != nil
-	if !p.unlock() {
-		result = emptyFetchResult
-		result.Err = kerr.KafkaStorageError
-		return result
-	}
-	if err != nil || result.PreferredReadReplica >= 0 || result.DivergingEpoch != nil || req.Offset >= end {
-		return result
-	}
+	p.require(p.verifyFetch(req, result, plan.end))
+}
+
+// read adds the records to plan.result. It returns false if the fetch must be planned again,
+// because local retention or a move has changed the log meanwhile.
+func (p *Partition) read(req FetchRequest, plan *readPlan) (done bool) {
+	result := &plan.result
 	if buggify.Fires(buggify.FetchLittle) {
 		req.MaxBytes = 1
 	}
-	local := req
-	if req.Offset < view.localStart {
-		var done bool
-		if local.Offset, done = view.read(&req, end, &result); done {
+	if req.Offset < plan.tier.localStart {
+		if req.Offset, done = plan.tier.read(&req, plan.end, result); done {
 			result.Traffic = p.traffic
-			return result
+			return true
 		}
 	}
-	result = p.readLog(log, &local, end, result)
-	if view.isOutdated(log, local.Offset) || p.wasReplaced(log, result.Err) {
-		if result.Slice != nil {
-			result.Slice.Release()
-		}
-		return p.Fetch(req)
-	}
-	if result.Slice == nil {
-		return result
-	}
-	if !leads {
+	*result = p.readLog(plan.log, &req, plan.end, *result)
+	done = !plan.tier.isOutdated(plan.log, req.Offset) && !p.mover.wasReplaced(plan.log, result.Err)
+	switch {
+	case result.Slice == nil:
+	case !done:
+		result.Slice.Release()
+	case !plan.leads:
 		sometimes.Reached(sometimes.ReadAtFollower)
-	}
-	if countsAgainstQuota {
+	case plan.countsAgainstQuota:
 		p.manager.throttles.leader.Record(result.Slice.Len(), time.Now())
 	}
-	return result
+	return done
 }
 
 // readLog returns result with the log's records from req.Offset up to end.
@@ -210,7 +225,7 @@ func (p *Partition) prepareFetch(req *FetchRequest) (FetchResult, int64, *kerr.E
 		return empty, 0, kerr.OffsetNotAvailable
 	}
 	if follower == nil && p.isTiered() {
-		return p.prepareTieredFetch(req)
+		return p.tiering.prepareTieredFetch(req)
 	}
 	if req.LastFetchedEpoch >= 0 {
 		diverging, err := p.checkDivergence(req)
@@ -233,7 +248,7 @@ func (p *Partition) prepareFetch(req *FetchRequest) (FetchResult, int64, *kerr.E
 		}
 	}
 	result, end := p.withOffsets(empty), p.readableEnd(req.Isolation)
-	if follower != nil && req.Offset < end && p.isThrottled(follower) {
+	if follower != nil && req.Offset < end && p.quotas.isThrottled(follower) {
 		result.Throttled, end = true, req.Offset
 	}
 	return result, end, nil
@@ -244,9 +259,15 @@ var emptyFetchResult = FetchResult{
 	HighWatermark: -1, LastStableOffset: -1, LogStartOffset: -1, PreferredReadReplica: -1, CurrentLeaderID: -1, CurrentLeaderEpoch: -1,
 }
 
+func failedFetch(err *kerr.Error) FetchResult {
+	result := emptyFetchResult
+	result.Err = err
+	return result
+}
+
 // withOffsets fills in the high watermark, the last stable offset and the log start offset. p.mu is
 // held.
-func (p *Partition) withOffsets(result FetchResult) FetchResult {
+func (p *replicaState) withOffsets(result FetchResult) FetchResult {
 	result.HighWatermark = p.highWatermark
 	result.LastStableOffset = p.lastStableOffset()
 	result.LogStartOffset = p.log.StartOffset()
@@ -315,9 +336,9 @@ func (p *Partition) checkDivergence(req *FetchRequest) (*wire.EpochEndOffset, *k
 func (p *Partition) followerFetched(f *progress, req *FetchRequest) {
 	now := time.Now()
 	before := f.logEndOffset
-	p.unparkFollower(f)
+	p.readers.unparkFollower(f)
 	if before < 0 && p.manager.cfg.RackAwareReads {
-		p.unparkEach(p.parked.consumers) // they can be redirected to this follower from now on
+		p.readers.unparkEach(p.readers.parked.consumers) // they can be redirected to this follower from now on
 	}
 	f.fetched(req.Offset, req.LogStartOffset, p.log.EndOffset(), req.ReplicaEpoch, now)
 	if f.logEndOffset != before {
@@ -336,23 +357,13 @@ func (p *Partition) followerFetched(f *progress, req *FetchRequest) {
 // offline.
 func (p *Partition) readFailed(log *commitlog.Log, err error) FetchResult {
 	if !p.failOnViolation(log, err) && errors.Is(err, commitlog.ErrDamaged) {
-		return p.damagedFetch()
+		return p.repairer.damagedFetch()
 	}
 	kafkaErr, _ := toKafkaError(err)
-	p.mu.Lock()
-	p.resignOnDiskError(log, kafkaErr, err)
-	result := emptyFetchResult
-	result.Err = kafkaErr
-	result.CurrentLeaderID, result.CurrentLeaderEpoch = p.leaderHint(kafkaErr)
-	p.unlock()
+	result := failedFetch(kafkaErr)
+	p.update(func() {
+		p.resignOnDiskError(log, kafkaErr, err)
+		result.CurrentLeaderID, result.CurrentLeaderEpoch = p.leaderHint(kafkaErr)
+	})
 	return result
-}
-
-// leaderHint returns the current leader and epoch if err indicates that the client's metadata is
-// stale, and otherwise -1 and -1. p.mu is held.
-func (p *Partition) leaderHint(err *kerr.Error) (leader, epoch int32) {
-	if err == kerr.NotLeaderForPartition || err == kerr.FencedLeaderEpoch {
-		return p.leaderID, p.leaderEpoch
-	}
-	return -1, -1
 }

@@ -74,7 +74,7 @@ func (f *fetcher) run() {
 	for f.ctx.Err() == nil {
 		for p, fetch := range f.inbox.take() {
 			f.session.change(p, fetch)
-			f.idleness.changed(partitionKey{p.topicID, p.index}, fetch)
+			f.idleness.changed(p.key(), fetch)
 		}
 		now := time.Now()
 		f.session.retry(now)
@@ -225,7 +225,7 @@ func (f *fetcher) handleOutOfRange(partitions []*sessionPartition) error {
 		return err
 	}
 	for _, fe := range partitions {
-		name := partitionName{fe.partition.topic, fe.partition.index}
+		name := fe.partition.name()
 		start, haveStart := starts[name]
 		end, haveEnd := ends[name]
 		if !haveStart || !haveEnd {

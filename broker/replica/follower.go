@@ -37,7 +37,7 @@ func (p *Partition) followerPosition(leader int32) (at position, ok bool) {
 }
 
 func (p *Partition) positionLocked(leader int32) (position, bool) {
-	if p.state != online || p.lead != nil || p.leaderID != leader {
+	if !p.life.Online() || p.lead != nil || p.leaderID != leader {
 		return position{}, false
 	}
 	if p.partialLog() {
@@ -60,13 +60,16 @@ func (p *Partition) replicate(leader int32, at position, resp *kmsg.FetchRespons
 		}
 	}
 
-	p.mu.Lock()
-	defer p.unlock()
+	return p.updateErr(func() error { return p.applyResponse(leader, at, resp, batches, invalid) })
+}
+
+// applyResponse implements replicate, given the results of validPrefix. p.mu is held.
+func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchResponseTopicPartition, batches []byte, invalid error) error {
 	current, ok := p.positionLocked(leader)
 	if !ok || current.offset != at.offset || current.leaderEpoch != at.leaderEpoch {
 		return nil
 	}
-	if p.isRestarting() {
+	if p.tiering.isRestarting() {
 		return errRestarting
 	}
 	if p.partialLog() {
@@ -82,8 +85,8 @@ func (p *Partition) replicate(leader int32, at position, resp *kmsg.FetchRespons
 		}
 		return err
 	}
-	p.recordFetched(len(resp.RecordBatches))
-	if err := p.checkContinuesTier(resp.LogStartOffset); err != nil {
+	p.quotas.recordFetched(len(resp.RecordBatches))
+	if err := p.tiering.checkContinuesTier(resp.LogStartOffset); err != nil {
 		return err
 	}
 	if len(batches) > 0 {
@@ -96,7 +99,7 @@ func (p *Partition) replicate(leader int32, at position, resp *kmsg.FetchRespons
 		if err != nil {
 			// The end offset of an empty log may have moved back.
 			p.setHighWatermark(min(p.highWatermark, p.log.EndOffset()))
-			p.wakeAll()
+			p.readers.wakeAll()
 			if errors.Is(err, env.ErrNoSpace) {
 				// Following the leader's deletions frees disk space.
 				err = errors.Join(err, p.followOffsets(resp.HighWatermark, resp.LogStartOffset))
@@ -104,9 +107,9 @@ func (p *Partition) replicate(leader int32, at position, resp *kmsg.FetchRespons
 			return p.storageError(err)
 		}
 		p.traffic.Copied(len(batches))
-		p.wakeReaders()
+		p.readers.wake()
 		if !p.settings.durable() {
-			p.scheduleSync()
+			p.syncer.schedule()
 		}
 	}
 	if err := p.followOffsets(resp.HighWatermark, resp.LogStartOffset); err != nil {
@@ -148,7 +151,7 @@ func (p *Partition) followOffsets(highWatermark, logStartOffset int64) error {
 	p.caughtUp = p.log.EndOffset() >= highWatermark
 	if mark := min(highWatermark, p.log.EndOffset()); mark > p.highWatermark {
 		p.setHighWatermark(mark)
-		p.wakeReaders()
+		p.readers.wake()
 	}
 	return p.followStart(logStartOffset)
 }
@@ -160,8 +163,8 @@ func (p *Partition) followStart(logStartOffset int64) error {
 		if err := p.log.AdvanceStart(logStartOffset); err != nil {
 			return p.storageError(err)
 		}
-		p.unparkAll()
-		p.scheduleTrim()
+		p.readers.unparkAll()
+		p.tiering.scheduleTrim()
 	}
 	return nil
 }
@@ -211,8 +214,8 @@ func (p *Partition) truncateDiverging(epoch int32, endOffset int64) error {
 // truncate truncates the log to offset to. It waits for the disk with p.mu held, because nothing
 // may be read or appended until it is done, and because it is rare.
 func (p *Partition) truncate(to int64) error {
-	copied := p.copied
-	if err := p.setAsideBefore(to); err != nil {
+	copied := p.backup.copied
+	if err := p.backup.setAsideBefore(to); err != nil {
 		return err
 	}
 	if err := p.verifyTruncation(to, copied); !p.require(err) {
@@ -226,13 +229,13 @@ func (p *Partition) truncate(to int64) error {
 	if to < p.log.EndOffset() {
 		sometimes.Reached(sometimes.Truncated)
 	}
-	p.wakeAll()
+	p.readers.wakeAll()
 	if err := p.log.TruncateTo(to); err != nil {
 		return p.storageError(err)
 	}
-	p.truncateFuture(p.log.EndOffset())
+	p.mover.truncated(p.log.EndOffset())
 	p.setHighWatermark(min(p.highWatermark, p.log.EndOffset()))
-	p.firstDirty = min(p.firstDirty, p.log.EndOffset())
+	p.compactor.truncated(p.log.EndOffset())
 	return nil
 }
 
@@ -243,28 +246,28 @@ func (p *Partition) truncate(to int64) error {
 //     log is discarded. If they are tiered, it restarts at the tier's end.
 //   - Otherwise the leader's log has changed meanwhile, and the fetch is retried.
 func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd int64) error {
-	p.mu.Lock()
-	defer p.unlock()
-	current, ok := p.positionLocked(leader)
-	switch {
-	case !ok || current.offset != at.offset || current.leaderEpoch != at.leaderEpoch:
-		return nil
-	case p.isRestarting():
-		return errRestarting
-	case p.partialLog():
-		return p.resolvePartial(leaderStart)
-	case leaderEnd < current.offset:
-		p.audit.permitTruncation(leaderEnd)
-		return p.truncate(leaderEnd)
-	case leaderStart > current.offset:
-		if err := p.checkSkipsTier(leaderStart); err != nil {
-			return err
+	return p.updateErr(func() error {
+		current, ok := p.positionLocked(leader)
+		switch {
+		case !ok || current.offset != at.offset || current.leaderEpoch != at.leaderEpoch:
+			return nil
+		case p.tiering.isRestarting():
+			return errRestarting
+		case p.partialLog():
+			return p.resolvePartial(leaderStart)
+		case leaderEnd < current.offset:
+			p.audit.permitTruncation(leaderEnd)
+			return p.truncate(leaderEnd)
+		case leaderStart > current.offset:
+			if err := p.tiering.checkSkipsTier(leaderStart); err != nil {
+				return err
+			}
+			p.manager.cfg.Logger.Info("log ends before the leader's start: fetching from the leader's start", "partition", p.String(), "logEndOffset", current.offset, "leaderStartOffset", leaderStart)
+			sometimes.Reached(sometimes.StartedOver)
+			return p.resetLog(leaderStart)
 		}
-		p.manager.cfg.Logger.Info("log ends before the leader's start: fetching from the leader's start", "partition", p.String(), "logEndOffset", current.offset, "leaderStartOffset", leaderStart)
-		sometimes.Reached(sometimes.StartedOver)
-		return p.resetLog(leaderStart)
-	}
-	return nil
+		return nil
+	})
 }
 
 // resetLog removes all records and restarts the log at the given offset. p.mu is held.
@@ -272,39 +275,19 @@ func (p *Partition) resetLog(at int64) error {
 	if err := p.verifyReset(at); !p.require(err) {
 		return err
 	}
-	p.wakeAll()
+	p.readers.wakeAll()
 	if err := p.log.TruncateAndStartAt(at); err != nil {
 		return p.storageError(err)
 	}
-	p.truncateFuture(0)
+	p.mover.truncated(0)
 	p.setHighWatermark(at)
-	p.firstDirty = 0
+	p.compactor.truncated(0)
 	return nil
-}
-
-// needsSyncBeforeFetch reports whether the log must be synced before the next fetch, because the
-// fetch offset acknowledges all earlier records.
-func (p *Partition) needsSyncBeforeFetch() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.state == online && p.settings.durable() && p.log.SyncedOffset() < p.log.EndOffset()
-}
-
-// syncFollower syncs the log up to its end.
-func (p *Partition) syncFollower() {
-	log := p.Log()
-	if log == nil {
-		return
-	}
-	err := log.Sync(log.EndOffset())
-	p.mu.Lock()
-	p.afterSync(log, err)
-	p.unlock()
 }
 
 // storageError wraps the error of a failed log write in its Kafka error. A fatal error also takes
 // the replica offline. p.mu is held.
-func (p *Partition) storageError(err error) error {
+func (p *replicaState) storageError(err error) error {
 	kafkaErr, fatal := toKafkaError(err)
 	if fatal {
 		p.fail(err)

@@ -7,6 +7,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
+	"odradek/broker/replica/internal/lifecycle"
 	"odradek/internal/base/invariant"
 	"odradek/internal/protocol/logreport"
 )
@@ -14,7 +15,7 @@ import (
 // Assertions
 //
 // A partition's invariants hold whenever p.mu is not held. Every critical section that changes the
-// partition ends with Partition.unlock. That method checks the partition's fields against each
+// partition runs in Partition.update. That method checks the partition's fields against each
 // other, and against their values after the previous critical section. Operations also check their
 // own preconditions and postconditions, and pass the result to Partition.require.
 //
@@ -58,7 +59,7 @@ type audit struct {
 // log and the fields after it are valid only if state is online. The exception is highWatermark,
 // which startAudit sets to the value expected after opening.
 type snapshot struct {
-	state                 partitionState
+	state                 lifecycle.State
 	leaderID, leaderEpoch int32
 
 	log                       *commitlog.Log
@@ -75,13 +76,13 @@ type snapshot struct {
 }
 
 func (p *Partition) takeSnapshot(s *snapshot) {
-	s.state, s.leaderID, s.leaderEpoch = p.state, p.leaderID, p.leaderEpoch
-	if p.state != online {
+	s.state, s.leaderID, s.leaderEpoch = p.life.State(), p.leaderID, p.leaderEpoch
+	if !p.life.Online() {
 		return
 	}
 	s.log, s.highWatermark, s.registration, s.durable = p.log, p.highWatermark, p.registration, p.settings.durable()
 	s.start, s.end, s.lastEpoch = p.log.Bounds()
-	s.report, s.imageVersion = p.logReport.Load(), p.manager.image.Load().Version
+	s.report, s.imageVersion = p.reporter.report.Load(), p.manager.image.Load().Version
 	if s.lead = p.lead; s.lead != nil {
 		s.pending, s.partitionEpoch = s.lead.isr.pending, s.lead.partitionEpoch
 	}
@@ -96,16 +97,15 @@ func (s *snapshot) sameRole(other *snapshot) bool {
 // and nil otherwise. If the result is not nil, the current critical section has based all its
 // decisions on that image.
 func (p *Partition) stableImage() *metadata.Image {
-	if img := p.manager.image.Load(); p.audit.last.state == online && img.Version == p.audit.last.imageVersion {
+	if img := p.manager.image.Load(); p.audit.last.state == lifecycle.Online && img.Version == p.audit.last.imageVersion {
 		return img
 	}
 	return nil
 }
 
 // require takes the result of an assertion, and reports whether it is nil. If it is not, the
-// replica goes offline when the critical section ends. p.mu is held, and must be released with
-// Partition.unlock.
-func (p *Partition) require(violation error) bool {
+// replica goes offline when the critical section ends. It is called within update.
+func (p *replicaState) require(violation error) bool {
 	if violation != nil && p.audit.violation == nil {
 		p.audit.violation = violation
 	}
@@ -144,11 +144,11 @@ func (p *Partition) contain() {
 			each.result.Err = kerr.KafkaStorageError
 		}
 	}
-	if p.state != online {
+	if !p.life.Online() {
 		p.manager.cfg.Logger.Error("assertion failed in a replica that is not online", "partition", p.String(), "error", a.violation)
 		return
 	}
-	if a.last.state == online {
+	if a.last.state == lifecycle.Online {
 		// an unverified value would survive the recovery
 		p.highWatermark = min(p.highWatermark, a.last.highWatermark)
 	}
@@ -156,26 +156,24 @@ func (p *Partition) contain() {
 }
 
 // startAudit enables the assertions for a log that has just been opened. p.mu is held.
-func (p *Partition) startAudit() {
+func (p *Partition) startAudit(recovered bool) {
 	a := &p.audit
 	a.violation, a.contained, a.truncation = nil, false, truncationPermit{}
 	start, end, _ := p.log.Bounds()
-	stored := p.dataDir.checkpoint.peek(partitionName{p.topic, p.index})
+	stored := p.dataDir.checkpoint.peek(p.name())
 	a.last = snapshot{highWatermark: min(end, max(start, stored, p.highWatermark))}
-	if p.lost && (!p.lossReported || p.minLeaderEpoch == 0) {
-		p.require(invariant.Violated("replica/loss-is-reported", "%s: reopened after a loss; reported %t, may lead from epoch %d", p, p.lossReported, p.minLeaderEpoch))
+	if recovered && p.minLeaderEpoch == 0 {
+		p.require(invariant.Violated("replica/loss-is-reported", "%s: reopened after a loss without having resigned", p))
 	}
 }
 
 // failOnViolation takes the replica offline if err is a violation of an invariant of log, and
 // reports whether it is. p.mu is not held.
-func (p *Partition) failOnViolation(log *commitlog.Log, err error) bool {
+func (p *replicaState) failOnViolation(log *commitlog.Log, err error) bool {
 	if err == nil || !invariant.IsViolation(err) {
 		return false
 	}
-	p.mu.Lock()
-	defer p.unlock()
-	p.failIfCurrent(log, err)
+	p.update(func() { p.failIfCurrent(log, err) })
 	return true
 }
 
@@ -188,10 +186,10 @@ func (p *Partition) verifySection(before, now *snapshot) error {
 			return err
 		}
 	}
-	if err := p.verifyTiering(before, now); err != nil {
+	if err := p.tiering.verify(before, now); err != nil {
 		return err
 	}
-	if p.state != online {
+	if !p.life.Online() {
 		return nil
 	}
 	if err := p.verifyOffsets(before, now); err != nil {
@@ -200,13 +198,13 @@ func (p *Partition) verifySection(before, now *snapshot) error {
 	if err := p.verifyRole(before, now); err != nil {
 		return err
 	}
-	if err := p.verifyWakeUps(before, now); err != nil {
+	if err := p.readers.verify(before, now); err != nil {
 		return err
 	}
-	if err := p.verifyReport(before, now); err != nil {
+	if err := p.reporter.verify(before, now); err != nil {
 		return err
 	}
-	if err := p.verifyLocation(before); err != nil {
+	if err := p.mover.verify(before, now); err != nil {
 		return err
 	}
 	if p.lead != nil {
@@ -223,30 +221,26 @@ func (p *Partition) verifySection(before, now *snapshot) error {
 
 // verifyState verifies what holds in every state.
 func (p *Partition) verifyState(before, now *snapshot) error {
-	waiting := len(p.uncommitted.waiting) + len(p.unsynced.waiting) + len(p.deletions.waiting)
-	parked := len(p.parked.followers) + len(p.parked.consumers)
+	waiting := p.pendingRequests()
+	parked := p.readers.parked.len()
 	switch {
-	case p.lossReported && !p.lost, p.lost && (p.state == online || p.wasInSync):
-		return invariant.Violated("replica/lost-is-offline", "%s: state %d, lost %t, reported %t, was in sync %t", p, p.state, p.lost, p.lossReported, p.wasInSync)
-	case before.state == dropped && p.state != dropped:
-		return invariant.Violated("replica/dropped-is-final", "%s: state %d after it was dropped", p, p.state)
-	case before.state == online && p.state != online && p.state != dropped && !p.lost:
-		return invariant.Violated("replica/offline-is-lost", "%s: no longer online, in state %d, but not marked as lost", p, p.state)
+	case p.wasInSync && !p.life.Online() && !p.life.Retired():
+		return invariant.Violated("replica/lost-is-offline", "%s: counts as in sync in state %q", p, p.life.State())
 	case waiting > 0 && (p.lead == nil || now.leaderEpoch != before.leaderEpoch):
-		return invariant.Violated("replica/requests-end-with-epoch", "%s: %d requests wait in state %d, with leader %d in epoch %d after %d",
-			p, waiting, p.state, p.leaderID, p.leaderEpoch, before.leaderEpoch)
-	case p.state == offline && !p.lost && p.reopenTimer == nil:
+		return invariant.Violated("replica/requests-end-with-epoch", "%s: %d requests wait in state %q, with leader %d in epoch %d after %d",
+			p, waiting, p.life.State(), p.leaderID, p.leaderEpoch, before.leaderEpoch)
+	case p.life.AwaitsRetry() && p.opener.retry == nil:
 		return invariant.Violated("replica/offline-is-retried", "%s: its log failed to open, and no further attempt is scheduled", p)
-	case p.state == online:
+	case p.life.Online():
 		return nil
-	case p.lead != nil || parked > 0 || p.logReport.Load() != nil || p.future != nil && (p.state != dropped || p.deleting):
-		return invariant.Violated("replica/offline-is-idle", "%s in state %d: leads %t, %d parked subscriptions, log report %t, move %t",
-			p, p.state, p.lead != nil, parked, p.logReport.Load() != nil, p.future != nil)
-	case before.state == online && p.state == offline && invariant.Expensive() && !p.manager.losses.events.isRunning() && !p.manager.isClosed():
+	case p.lead != nil || parked > 0 || p.reporter.report.Load() != nil || p.mover.future != nil && p.life.State() != lifecycle.Closed:
+		return invariant.Violated("replica/offline-is-idle", "%s in state %q: leads %t, %d parked subscriptions, log report %t, move %t",
+			p, p.life.State(), p.lead != nil, parked, p.reporter.report.Load() != nil, p.mover.future != nil)
+	case before.state == lifecycle.Online && p.life.Offline() && invariant.Expensive() && !p.manager.losses.events.isRunning() && !p.manager.isClosed():
 		// The lossSender must still be running, because it needs p.mu to finish reporting the loss.
 		return invariant.Violated("replica/loss-is-reported", "%s: offline, but no report is being sent", p)
-	case before.state == online && len(p.watches) > 0:
-		return invariant.Violated("replica/change-wakes-readers", "%s: %d watches remain in state %d", p, len(p.watches), p.state)
+	case before.state == lifecycle.Online && len(p.readers.watches) > 0:
+		return invariant.Violated("replica/change-wakes-readers", "%s: %d watches remain in state %q", p, len(p.readers.watches), p.life.State())
 	}
 	return nil
 }
@@ -256,7 +250,7 @@ func (p *Partition) verifyOffsets(before, now *snapshot) error {
 	if now.highWatermark < now.start || now.highWatermark > now.end {
 		return invariant.Violated("replica/high-watermark-in-log", "%s: high watermark %d, log from %d to %d", p, now.highWatermark, now.start, now.end)
 	}
-	if before.state != online {
+	if before.state != lifecycle.Online {
 		if now.highWatermark != before.highWatermark {
 			return invariant.Violated("replica/high-watermark-is-restored", "%s: opened with high watermark %d, want %d", p, now.highWatermark, before.highWatermark)
 		}
@@ -271,10 +265,8 @@ func (p *Partition) verifyOffsets(before, now *snapshot) error {
 		return invariant.Violated("replica/log-start-monotonic", "%s: log start %d after %d, log end %d", p, now.start, before.start, now.end)
 	case now.highWatermark < min(before.highWatermark, now.end):
 		return invariant.Violated("replica/high-watermark-monotonic", "%s: high watermark %d after %d, log end %d", p, now.highWatermark, before.highWatermark, now.end)
-	case now.end < before.end && !wasEmpty && p.firstDirty > now.end:
-		return invariant.Violated("replica/first-dirty-in-log", "%s: first dirty offset %d after a truncation to %d", p, p.firstDirty, now.end)
-	case now.end < before.end && !wasEmpty && p.future != nil && p.future.truncateTo > now.end:
-		return invariant.Violated("replica/future-follows-truncation", "%s: truncated to %d, but its future log only to %d", p, now.end, p.future.truncateTo)
+	case now.end < before.end && !wasEmpty && p.compactor.firstDirty > now.end:
+		return invariant.Violated("replica/first-dirty-in-log", "%s: first dirty offset %d after a truncation to %d", p, p.compactor.firstDirty, now.end)
 	}
 	return nil
 }
@@ -282,7 +274,7 @@ func (p *Partition) verifyOffsets(before, now *snapshot) error {
 // verifyRole compares the role with the metadata that assigns it.
 func (p *Partition) verifyRole(before, now *snapshot) error {
 	reg, self := p.registration, p.manager.cfg.NodeID
-	if before.state == online && (now.leaderEpoch < before.leaderEpoch || reg.PartitionEpoch < before.registration.PartitionEpoch) {
+	if before.state == lifecycle.Online && (now.leaderEpoch < before.leaderEpoch || reg.PartitionEpoch < before.registration.PartitionEpoch) {
 		return invariant.Violated("replica/epochs-monotonic", "%s: leader epoch %d after %d, partition epoch %d after %d",
 			p, now.leaderEpoch, before.leaderEpoch, reg.PartitionEpoch, before.registration.PartitionEpoch)
 	}
@@ -305,81 +297,13 @@ func (p *Partition) verifyRole(before, now *snapshot) error {
 	return nil
 }
 
-// verifyReport compares the report on which the controller bases an election with the log.
-func (p *Partition) verifyReport(before, now *snapshot) error {
-	reg, report := p.registration, now.report
-	if (report != nil) != (reg.Leader == metadata.NoLeader) {
-		return invariant.Violated("replica/report-matches-log", "%s: leader %d, has a log report: %t", p, reg.Leader, report != nil)
-	}
-	if report == nil {
-		return nil
-	}
-	ok := report.LeaderEpoch == reg.LeaderEpoch && report.PartitionEpoch == reg.PartitionEpoch && p.leaderlessEpoch == reg.LeaderEpoch &&
-		report.StartOffset == now.start && report.HighWatermark == now.highWatermark && report.EndOffset == now.end &&
-		report.LatestEpoch == now.lastEpoch && report.Current == p.wasInSync
-	if report != before.report {
-		ok = ok && report.Partial == p.partialLog() && p.hasEpochs(report.Epochs, now) && p.manager.leaderless.has(p)
-	}
-	if !ok {
-		return invariant.Violated("replica/report-matches-log", "%s: report %+v; log from %d to %d in epoch %d, high watermark %d, leaderless in epoch %d",
-			p, *report, now.start, now.end, now.lastEpoch, now.highWatermark, p.leaderlessEpoch)
-	}
-	return nil
-}
-
-// hasEpochs reports whether epochs, from a log report, matches the log's epoch history from the
-// log's end back to the last committed record.
-func (p *Partition) hasEpochs(epochs []logreport.Epoch, now *snapshot) bool {
-	next := now.end
-	for i, e := range epochs {
-		if e.StartOffset == now.start-1 && now.start == p.tier.End {
-			return e.Epoch == p.tier.LastEpoch && i == len(epochs)-1
-		}
-		// The history may start after the log does, if compaction has removed the first records.
-		first := p.log.EpochAt(e.StartOffset)
-		if e.StartOffset < now.start || e.StartOffset >= next || p.log.EpochAt(next-1) != e.Epoch || first >= 0 && first != e.Epoch ||
-			e.StartOffset > now.start && p.log.EpochAt(e.StartOffset-1) == e.Epoch {
-			return false
-		}
-		next = e.StartOffset
-	}
-	return len(epochs) == logreport.EpochsMax || next == now.start || next < now.highWatermark || p.log.EpochAt(next-1) < 0
-}
-
-func (l *leaderless) has(p *Partition) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, ok := l.partitions[p]
-	return ok
-}
-
-// verifyLocation verifies the directories of the log and of a move in progress.
-func (p *Partition) verifyLocation(before *snapshot) error {
-	if p.future != nil && p.future.dataDir == p.dataDir {
-		return invariant.Violated("replica/move-changes-directory", "%s: moving to its own directory %s", p, p.dataDir.path)
-	}
-	if p.log != before.log && (p.log.Dir() != p.dataDir.path+"/"+p.String() || p.log.Dir() != p.dir || p.promoteDir != "") {
-		return invariant.Violated("replica/log-in-its-directory", "%s: log in %s, directory %s in %s, unpromoted directory %q", p, p.log.Dir(), p.dir, p.dataDir.path, p.promoteDir)
-	}
-	return nil
-}
-
-// verifyCopy is the precondition for replacing the log with its copy at the end of a move.
-func (p *Partition) verifyCopy(copied *commitlog.Log) error {
-	start, end, _ := p.log.Bounds()
-	if copyStart, copyEnd, _ := copied.Bounds(); copyStart != start || copyEnd != end {
-		return invariant.Violated("replica/move-copies-whole-log", "%s: log from %d to %d, copy from %d to %d", p, start, end, copyStart, copyEnd)
-	}
-	return nil
-}
-
 // recomputeLog runs commitlog.Log.CheckInvariants after the log has moved to another directory. It
 // also does so after a leader change, if the log's end has changed since the last run. A log that
 // was just opened has already checked itself. The check reads the disk, so it runs in the
 // background without p.mu.
 func (p *Partition) recomputeLog(before, now *snapshot) {
 	a := &p.audit
-	if before.state != online {
+	if before.state != lifecycle.Online {
 		a.recomputedEnd = now.end
 		return
 	}
@@ -401,13 +325,12 @@ func (p *Partition) scan(before, now *snapshot) error {
 	if now.log != before.log || now.end < before.end {
 		a.lastStable = 0
 	}
-	elements := len(p.uncommitted.waiting) + len(p.unsynced.waiting) + len(p.deletions.waiting) +
-		len(p.watches) + len(p.parked.followers) + len(p.parked.consumers)
+	elements := p.pendingRequests() + len(p.readers.watches) + p.readers.parked.len()
 	if a.unscanned++; a.unscanned*scanElements < elements {
 		return nil
 	}
 	a.unscanned = 0
-	if err := p.scanReaders(now); err != nil || p.lead == nil {
+	if err := p.readers.scan(now); err != nil || p.lead == nil {
 		return err
 	}
 	return p.scanLeader()

@@ -104,7 +104,7 @@ func (p *Partition) verifyFetcher() error {
 	if f != nil {
 		got = f.source
 	}
-	if p.state == online && p.lead == nil {
+	if p.life.Online() && p.lead == nil {
 		want = p.leaderID
 	}
 	if (got != want || f != nil && s.bySource[got] != f) && !p.manager.isClosed() {
@@ -178,12 +178,12 @@ func (f *fetcher) scanSession() error {
 		if fe.known {
 			known++
 		}
-		// Skip a partition whose lock is held, because the holder may be waiting for the disk.
-		if p := fe.partition; fe.known && !delayed && p.mu.TryLock() {
-			if changed, _ := f.inbox.peek(p); !changed && f.ctx.Err() == nil {
-				p.require(p.verifyPosition(at))
-			}
-			p.unlock()
+		if p := fe.partition; fe.known && !delayed {
+			p.tryUpdate(func() {
+				if changed, _ := f.inbox.peek(p); !changed && f.ctx.Err() == nil {
+					p.require(p.verifyPosition(at))
+				}
+			})
 		}
 	}
 	if known != s.known || known != len(sent) {
@@ -208,8 +208,8 @@ func (b *inbox) peek(p *Partition) (changed bool, changes int) {
 // verifyPosition checks at, the position that the leader has cached for this follower. The leader
 // treats it as an acknowledgment of all earlier records, so it must match the log.
 func (p *Partition) verifyPosition(at position) error {
-	if p.state != online {
-		return invariant.Violated("replica/position-is-current", "%s: fetching in state %d", p, p.state)
+	if !p.life.Online() {
+		return invariant.Violated("replica/position-is-current", "%s: fetching in state %q", p, p.life.State())
 	}
 	want := position{lastEpoch: -1, leaderEpoch: p.leaderEpoch}
 	if !p.partialLog() {

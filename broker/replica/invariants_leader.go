@@ -42,7 +42,7 @@ func (p *Partition) verifyLeader(before, now *snapshot) error {
 	if err := p.verifyWaiting(now); err != nil {
 		return err
 	}
-	return p.verifySyncing(now)
+	return p.syncer.verify(now)
 }
 
 // verifyAdoption compares the leader's state with metadata that it has just received.
@@ -184,7 +184,7 @@ func (p *Partition) verifyCommit(mark int64, now time.Time) error {
 
 // verifyNotHeldBack verifies that the high watermark is as high as the replicas allow.
 func (p *Partition) verifyNotHeldBack(end int64, counts func(*progress) bool) error {
-	if p.highWatermark == end || p.syncing && p.settings.durable() {
+	if p.highWatermark == end || p.syncer.running && p.settings.durable() {
 		return nil
 	}
 	if limit := p.lead.committable(end, counts); p.highWatermark < limit {
@@ -239,23 +239,8 @@ func (p *Partition) verifyWaiting(now *snapshot) error {
 	return nil
 }
 
-// verifySyncing verifies that every sync that the settings or an append require is in progress or
-// scheduled.
-func (p *Partition) verifySyncing(now *snapshot) error {
-	if p.syncing {
-		return nil
-	}
-	cfg, unsynced := &p.settings.Log, now.end-p.log.SyncedOffset()
-	timed := cfg.FlushMs >= 0 && cfg.FlushMs < flushMsNever
-	if len(p.unsynced.waiting) > 0 || unsynced > 0 && (unsynced >= cfg.FlushMessages || timed && p.flush == nil) {
-		return invariant.Violated("replica/sync-is-scheduled", "%s: no sync for %d records and %d waiting appends, with flush.messages %d and flush.ms %d",
-			p, unsynced, len(p.unsynced.waiting), cfg.FlushMessages, cfg.FlushMs)
-	}
-	return nil
-}
-
 // verifyAck is the precondition for reporting an append as successful.
-func (p *Partition) verifyAck(a *PendingAppend) error {
+func (p *replicaState) verifyAck(a *PendingAppend) error {
 	last := a.result.LastOffset
 	switch {
 	case a.acks == -1 && (p.lead == nil || last >= p.highWatermark):
@@ -271,7 +256,7 @@ func (p *Partition) verifyNewStart(offset int64) error {
 	if p.lead == nil || offset > p.highWatermark {
 		return invariant.Violated("replica/deleted-is-committed", "%s: deleting up to %d at high watermark %d, with leader %d", p, offset, p.highWatermark, p.leaderID)
 	}
-	return p.verifyLocalStart(offset)
+	return p.tiering.verifyLocalStart(offset)
 }
 
 // verifyDeletion is the precondition for reporting a deletion as successful.

@@ -69,10 +69,7 @@ func (m *Manager) scanImage(img *metadata.Image, delta *metadata.Delta) error {
 					led++
 				}
 			}
-			if p.mu.TryLock() { // it may be waiting for its disk
-				p.require(p.verifyRegistration(reg, settings))
-				p.unlock()
-			}
+			p.tryUpdate(func() { p.require(p.verifyRegistration(reg, settings)) })
 		}
 	}
 	for _, partitions := range m.led {
@@ -94,19 +91,19 @@ func (p *Partition) verifyRegistration(reg *metadata.Partition, settings func() 
 	if p.audit.contained || m.isClosed() {
 		return nil
 	}
-	if p.state == dropped || own == nil || own.PartitionEpoch <= reg.PartitionEpoch && !own.Equal(reg) {
-		return invariant.Violated("replica/partitions-match-image", "%s: state %d with metadata %+v, but the image has %+v", p, p.state, own, *reg)
+	if p.life.Retired() || own == nil || own.PartitionEpoch <= reg.PartitionEpoch && !own.Equal(reg) {
+		return invariant.Violated("replica/partitions-match-image", "%s: state %q with metadata %+v, but the image has %+v", p, p.life.State(), own, *reg)
 	}
 	if settings != nil && p.settings != settings() {
 		return invariant.Violated("replica/settings-match-image", "%s: settings %+v, but the image has %+v", p, p.settings, settings())
 	}
 	m.cleaner.mu.Lock()
-	_, cleaned := m.cleaner.logs[p]
+	_, cleaned := m.cleaner.logs[&p.compactor]
 	m.cleaner.mu.Unlock()
-	if p.state == online && p.settings.Log.Compacted && !cleaned {
+	if p.life.Online() && p.settings.Log.Compacted && !cleaned {
 		return invariant.Violated("replica/compacted-is-cleaned", "%s: the cleaner does not know the log", p)
 	}
-	return p.verifyThrottles()
+	return p.quotas.verify()
 }
 
 // scanDirs checks each data directory's partition count, and that dirOwners maps each log directory
@@ -121,7 +118,7 @@ func (m *Manager) scanDirs() error {
 			if p.dataDir != d {
 				continue
 			}
-			if n++; m.dirOwners[p.dir] != p {
+			if n++; m.dirOwners[p.dir] != &p.location {
 				return invariant.Violated("replica/directories-track-partitions", "%s is not the owner of %s", p, p.dir)
 			}
 		}

@@ -15,9 +15,9 @@ func (p *Partition) verifyFetch(req *FetchRequest, result *FetchResult, end int6
 	if result.Err != nil {
 		return p.verifyFetchError(req, result.Err)
 	}
-	if p.state != online || req.CurrentLeaderEpoch >= 0 && req.CurrentLeaderEpoch != p.leaderEpoch || p.lead == nil && (req.ReplicaID >= 0 || !req.AllowFollower) {
-		return invariant.Violated("replica/fetch-is-fenced", "%s: serving replica %d in epoch %d; state %d, leader %d in epoch %d",
-			p, req.ReplicaID, req.CurrentLeaderEpoch, p.state, p.leaderID, p.leaderEpoch)
+	if !p.life.Online() || req.CurrentLeaderEpoch >= 0 && req.CurrentLeaderEpoch != p.leaderEpoch || p.lead == nil && (req.ReplicaID >= 0 || !req.AllowFollower) {
+		return invariant.Violated("replica/fetch-is-fenced", "%s: serving replica %d in epoch %d; state %q, leader %d in epoch %d",
+			p, req.ReplicaID, req.CurrentLeaderEpoch, p.life.State(), p.leaderID, p.leaderEpoch)
 	}
 	logStart, logEnd := p.startSeenBy(req), p.log.EndOffset()
 	if result.HighWatermark != p.highWatermark || result.LogStartOffset != logStart || result.LastStableOffset > p.highWatermark {
@@ -64,7 +64,7 @@ func (p *Partition) verifyFetch(req *FetchRequest, result *FetchResult, end int6
 
 // verifyFetchError verifies that a fetch had a reason to fail.
 func (p *Partition) verifyFetchError(req *FetchRequest, err error) error {
-	if p.state != online {
+	if !p.life.Online() {
 		return nil
 	}
 	ok := true
@@ -108,8 +108,8 @@ func (p *Partition) verifyFollowerFetch(req *FetchRequest, throttled bool, logEn
 		return invariant.Violated("replica/fetch-records-progress", "%s: follower %d fetched at %d, from log start %d with broker epoch %d, but its progress is %+v",
 			p, req.ReplicaID, req.Offset, req.LogStartOffset, req.ReplicaEpoch, f)
 	}
-	if throttled && (!p.leaderThrottled || slices.Contains(l.isr.committed, f.id)) {
-		return invariant.Violated("replica/isr-is-not-throttled", "%s: throttling follower %d with ISR %v; the replica is listed: %t", p, f.id, l.isr.committed, p.leaderThrottled)
+	if throttled && (!p.quotas.leaderThrottled || slices.Contains(l.isr.committed, f.id)) {
+		return invariant.Violated("replica/isr-is-not-throttled", "%s: throttling follower %d with ISR %v; the replica is listed: %t", p, f.id, l.isr.committed, p.quotas.leaderThrottled)
 	}
 	model := p.audit.isr
 	if model == nil || req.Again {
@@ -118,64 +118,6 @@ func (p *Partition) verifyFollowerFetch(req *FetchRequest, throttled bool, logEn
 	model.fetched(f.id, req.Offset, logEnd, f.fetchedAt)
 	if img := p.stableImage(); l.isr.pending == nil && img != nil && model.mayJoin(f.id, p.highWatermark) && isEligible(img, f.id, req.ReplicaEpoch) {
 		return invariant.Violated("replica/isr-matches-model", "%s: follower %d may join ISR %v at offset %d, but that was not proposed", p, f.id, l.isr.committed, req.Offset)
-	}
-	return nil
-}
-
-// verifyWakeUps checks that the waiting readers were woken after any change that may alter their
-// fetch result.
-func (p *Partition) verifyWakeUps(before, now *snapshot) error {
-	if before.state != online {
-		return nil
-	}
-	parked := len(p.parked.followers) + len(p.parked.consumers)
-	all := !now.sameRole(before) || p.lead != nil && now.start > before.start
-	sessions := all || now.registration != before.registration || now.log != before.log || now.start > before.start ||
-		now.end < before.end || now.partitionEpoch != before.partitionEpoch
-	if all && len(p.watches) > 0 || sessions && parked > 0 {
-		return invariant.Violated("replica/change-wakes-readers", "%s: %d watches and %d subscriptions remain; leader epoch %d after %d, log from %d to %d after %d to %d",
-			p, len(p.watches), parked, now.leaderEpoch, before.leaderEpoch, now.start, now.end, before.start, before.end)
-	}
-	return nil
-}
-
-// scanReaders checks that the last stable offset has not decreased, and that no waiting reader has
-// records available.
-func (p *Partition) scanReaders(now *snapshot) error {
-	a := &p.audit
-	readable := [...]int64{Committed: p.log.LastStableOffset(now.highWatermark), HighWatermark: now.highWatermark, LogEnd: now.end}
-	// A transaction may start before the log does.
-	stable := max(readable[Committed], now.start)
-	if a.damaged.Load() {
-		readable[Committed] = -1 // a repair changes it first, and then wakes the readers
-	} else if stable < a.lastStable || stable > now.highWatermark {
-		return invariant.Violated("replica/last-stable-offset-monotonic", "%s: last stable offset %d after %d, high watermark %d", p, stable, a.lastStable, now.highWatermark)
-	}
-	a.lastStable = stable
-	for i, w := range p.watches {
-		if w.at != i || w.partition != p {
-			return invariant.Violated("replica/readers-are-indexed", "%s: watch %d has index %d", p, i, w.at)
-		}
-		// A reopened log is exempt until the replica assumes a role, which wakes the readers.
-		if readable[w.isolation] > w.offset && p.leaderEpoch >= 0 {
-			return invariant.Violated("replica/reader-waits-for-records", "%s: a watch at isolation %d waits for offset %d, but can read up to %d", p, w.isolation, w.offset, readable[w.isolation])
-		}
-	}
-	for _, list := range [...]*[]*Subscription{&p.parked.followers, &p.parked.consumers} {
-		for i, s := range *list {
-			if !s.parked || int(s.index) != i || s.partition != p || (s.follower != nil) != (list == &p.parked.followers) {
-				return invariant.Violated("replica/readers-are-indexed", "%s: subscription %d has index %d; parked %t, of a follower %t", p, i, s.index, s.parked, s.follower != nil)
-			}
-			if readable[s.isolation] > s.offset || s.notifyHighWatermark && s.highWatermark != now.highWatermark {
-				return invariant.Violated("replica/reader-waits-for-records", "%s: a subscription at isolation %d is parked at offset %d and high watermark %d, but can read up to %d of %d",
-					p, s.isolation, s.offset, s.highWatermark, readable[s.isolation], now.highWatermark)
-			}
-			if f := s.follower; f != nil && (p.lead == nil || p.lead.follower(f.id) != f || !slices.Contains(p.lead.isr.committed, f.id) ||
-				f.logEndOffset != now.end || f.logStartOffset < now.start) {
-				return invariant.Violated("replica/parked-follower-is-in-sync", "%s: follower %d is parked with a log from %d to %d; the leader's is from %d to %d",
-					p, f.id, f.logStartOffset, f.logEndOffset, now.start, now.end)
-			}
-		}
 	}
 	return nil
 }

@@ -2,13 +2,10 @@ package replica
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/commitlog"
 	"odradek/broker/record"
 	"odradek/internal/base/invariant"
 )
@@ -40,7 +37,7 @@ func (s *lossSender) verifyLosses(req *kmsg.AssignReplicasToDirsRequest, batch [
 	}
 	surplus := map[report]int{}
 	for _, each := range batch {
-		surplus[report{partitionKey{each.partition.topicID, each.partition.index}, each.lost}]--
+		surplus[report{each.partition.key(), each.lost}]--
 	}
 	for _, directory := range req.Directories {
 		for _, topic := range directory.Topics {
@@ -53,19 +50,6 @@ func (s *lossSender) verifyLosses(req *kmsg.AssignReplicasToDirsRequest, batch [
 		if n != 0 || req.BrokerID != s.manager.cfg.NodeID {
 			return invariant.Violated("replica/loss-is-reported", "%+v differs from the events by %v", *req, surplus)
 		}
-	}
-	return nil
-}
-
-// verifyRepairFetch verifies that a repairing replica is told where the damage at offset ends.
-func (p *Partition) verifyRepairFetch(known []commitlog.Damage, offset int64, result *FetchResult) error {
-	if !invariant.Expensive() {
-		return nil
-	}
-	covering := slices.DeleteFunc(slices.Clone(known), func(d commitlog.Damage) bool { return offset < d.StartOffset || offset >= d.EndOffset })
-	if end := result.DivergingEpoch; (end != nil) != (len(covering) > 0) ||
-		end != nil && !slices.ContainsFunc(covering, func(d commitlog.Damage) bool { return d.EndOffset == end.EndOffset }) {
-		return invariant.Violated("replica/repair-response", "%s: the damage at offset %d is %v, but the response has %+v", p, offset, covering, end)
 	}
 	return nil
 }
@@ -92,21 +76,6 @@ func (r *rangeCopy) verifyCoverage(first int64, lost []offsetRange) error {
 	}
 	if !valid || next > r.damage.EndOffset || !r.gaps && max(next, first) < r.damage.EndOffset {
 		return invariant.Violated("replica/repair-covers-damage", "%+v from offset %d has the copies %v and the losses %v", r.damage, first, r.copied, lost)
-	}
-	return nil
-}
-
-// verifyThrottles verifies the flags that are derived from the lists of throttled replicas.
-func (p *Partition) verifyThrottles() error {
-	for _, each := range []struct {
-		list    ReplicaList
-		applies bool
-	}{{p.settings.LeaderThrottled, p.leaderThrottled}, {p.settings.FollowerThrottled, p.followerThrottled}, {p.settings.Moving, p.rebalancing}} {
-		// Only the plain notation is compared: an operator may also write 01 or +1.
-		listed := each.list == "*" || strings.Contains(","+string(each.list)+",", fmt.Sprintf(",%d:%d,", p.index, p.manager.cfg.NodeID))
-		if listed && !each.applies || each.list == "" && each.applies {
-			return invariant.Violated("replica/throttles-match-settings", "%s: the list %q applies: %t", p, each.list, each.applies)
-		}
 	}
 	return nil
 }

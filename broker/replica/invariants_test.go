@@ -18,9 +18,7 @@ import (
 // corrupt changes a replica's state in a critical section.
 func (c *cluster) corrupt(id int32, change func(p *Partition)) {
 	p := c.partition(id)
-	p.mu.Lock()
-	defer p.unlock()
-	change(p)
+	p.update(func() { change(p) })
 }
 
 // wantContained checks that one replica was lost and has recovered, and that nothing else failed.
@@ -53,7 +51,6 @@ func TestLeaderGoesOfflineAfterViolation(t *testing.T) {
 		"role-matches-metadata":        func(p *Partition) { p.minLeaderEpoch = 1 },
 		"leader-epoch-in-log":          func(p *Partition) { p.lead.epoch++ },
 		"leader-has-settings":          func(p *Partition) { p.lead.minISR++ },
-		"lost-is-offline":              func(p *Partition) { p.lost = true },
 		"log-end-monotonic":            func(p *Partition) { p.require(p.log.TruncateTo(3)) },
 		"progress-in-log":              func(p *Partition) { p.lead.follower(2).logEndOffset = 6 },
 		"lag-is-checked":               func(p *Partition) { p.lagWatched = false },
@@ -63,8 +60,8 @@ func TestLeaderGoesOfflineAfterViolation(t *testing.T) {
 		"sync-is-scheduled":            func(p *Partition) { p.settings.Log.FlushMessages = 2 },
 		"deletion-waits-for-replicas":  func(p *Partition) { p.deletions.add(&PendingAppend{required: 2, done: func(AppendResult) {}}) },
 		"deleted-is-committed":         func(p *Partition) { _ = p.advanceStart(4) },
-		"report-matches-log":           func(p *Partition) { p.logReport.Store(&logreport.Report{}) },
-		"move-changes-directory":       func(p *Partition) { p.future = p.manager.newFuture(p.dataDir, "") },
+		"report-matches-log":           func(p *Partition) { p.reporter.report.Store(&logreport.Report{}) },
+		"move-changes-directory":       func(p *Partition) { p.mover.future = p.manager.newFuture(p.dataDir, "") },
 		"change-wakes-readers":         func(p *Partition) { addWatch(p, 3); p.require(p.log.AdvanceStart(1)) },
 		"reader-waits-for-records":     func(p *Partition) { addWatch(p, 2) },
 		"last-stable-offset-monotonic": func(p *Partition) { p.audit.lastStable = 4 },
@@ -83,7 +80,7 @@ func TestLeaderGoesOfflineAfterViolation(t *testing.T) {
 
 // addWatch adds a watch that waits for the high watermark to pass offset, even if it has.
 func addWatch(p *Partition, offset int64) {
-	p.watches = append(p.watches, &Watch{partition: p, waiter: NewWaiter(), isolation: HighWatermark, offset: offset, at: len(p.watches)})
+	p.readers.watches = append(p.readers.watches, &Watch{readers: &p.readers, waiter: NewWaiter(), isolation: HighWatermark, offset: offset, at: len(p.readers.watches)})
 }
 
 func TestFollowerKeepsItsRecordsAfterViolation(t *testing.T) {
@@ -145,7 +142,7 @@ func TestViolationInLogTakesReplicaOffline(t *testing.T) {
 }
 
 func TestReportThatDiffersFromItsSourceIsAViolation(t *testing.T) {
-	p, damage := &Partition{manager: &Manager{}}, commitlog.Damage{StartOffset: 2, EndOffset: 6}
+	p, damage := newPartition(identity{manager: &Manager{}}), commitlog.Damage{StartOffset: 2, EndOffset: 6}
 	p.settings.Moving = "0:0"
 	for name, check := range map[string]func() error{
 		"checkpoint-encoding": func() error {
@@ -154,11 +151,11 @@ func TestReportThatDiffersFromItsSourceIsAViolation(t *testing.T) {
 		"loss-is-reported": func() error {
 			return (&lossSender{manager: p.manager}).verifyLosses(&kmsg.AssignReplicasToDirsRequest{}, []lossEvent{{p, true}})
 		},
-		"repair-response": func() error { return p.verifyRepairFetch([]commitlog.Damage{damage}, 2, &FetchResult{}) },
+		"repair-response": func() error { return p.repairer.verifyRepairFetch([]commitlog.Damage{damage}, 2, &FetchResult{}) },
 		"repair-covers-damage": func() error {
 			return (&rangeCopy{copier: &copier{}, damage: damage, copied: []offsetRange{{2, 4}}}).verifyCoverage(2, []offsetRange{{5, 6}})
 		},
-		"throttles-match-settings": p.verifyThrottles,
+		"throttles-match-settings": p.quotas.verify,
 	} {
 		t.Run(name, func(t *testing.T) {
 			strict.Expect(t, "replica/"+name)
@@ -180,12 +177,12 @@ func TestFailingSyncIsRetriedWithBackoff(t *testing.T) {
 		if _, err := p.Log().Discard(); err != nil { // every later sync returns ErrClosed
 			t.Fatal(err)
 		}
-		c.corrupt(1, (*Partition).startSync)
+		c.corrupt(1, func(p *Partition) { p.syncer.start() })
 		time.Sleep(10 * syncBackoffMin)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if !p.syncing || p.state != online {
-			t.Errorf("the replica is in state %d, and syncing: %t; want it online and retrying", p.state, p.syncing)
+		if !p.syncer.running || !p.life.Online() {
+			t.Errorf("the replica is in state %q, and syncing: %t; want it online and retrying", p.life.State(), p.syncer.running)
 		}
 	})
 }
@@ -209,9 +206,9 @@ func TestLogReportIsComparedWithEpochHistory(t *testing.T) {
 			t.Fatalf("reports = %+v, want one with one epoch", reports)
 		}
 		c.corrupt(1, func(p *Partition) {
-			report := *p.logReport.Load()
+			report := *p.reporter.report.Load()
 			report.Epochs = nil
-			p.logReport.Store(&report)
+			p.reporter.report.Store(&report)
 		})
 	})
 }

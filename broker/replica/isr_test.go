@@ -46,9 +46,7 @@ func (c *cluster) stall(id int32) {
 // unstall resumes a node's fetching.
 func (c *cluster) unstall(id int32) {
 	p := c.partition(id)
-	p.mu.Lock()
-	defer p.unlock()
-	p.manager.fetchers.assign(p, p.leaderID)
+	p.update(func() { p.manager.fetchers.assign(p, p.leaderID) })
 }
 
 func (c *cluster) wantISR(want ...int32) {

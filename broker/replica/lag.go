@@ -41,9 +41,11 @@ func (c *lagChecker) check() {
 	now := time.Now()
 	again := watched[:0]
 	for _, p := range watched {
-		if p.checkLag(now) {
-			again = append(again, p)
-		}
+		p.update(func() {
+			if p.checkLag(now) {
+				again = append(again, p)
+			}
+		})
 	}
 
 	c.mu.Lock()

@@ -171,11 +171,11 @@ func (d *logDir) fail(cause error) {
 	m := d.manager
 	m.cfg.Logger.Error("data directory failed: taking its replicas offline", "dir", d.path, "error", cause)
 	for _, p := range m.Partitions() {
-		p.mu.Lock()
-		if p.dataDir == d {
-			p.fail(cause)
-		}
-		p.unlock()
+		p.update(func() {
+			if p.dataDir == d {
+				p.fail(cause)
+			}
+		})
 	}
 	anyOnline := slices.ContainsFunc(m.dirs, func(other *logDir) bool { return other.failed() == nil })
 	if !d.vital && anyOnline {
@@ -238,12 +238,12 @@ func (m *Manager) Dirs() []DirState {
 	}
 	for _, p := range m.sortedPartitions() {
 		p.mu.Lock()
-		if s := &states[indexOf[p.dataDir]]; p.state == online && !s.Failed {
+		if s := &states[indexOf[p.dataDir]]; p.life.Online() && !s.Failed {
 			s.Replicas = append(s.Replicas, ReplicaSize{
 				Topic: p.topic, Index: p.index, Bytes: p.log.Size(), OffsetLag: max(p.highWatermark-p.log.EndOffset(), 0),
 			})
 		}
-		if f := p.future; f != nil && f.log != nil && p.state == online {
+		if f := p.mover.future; f != nil && f.log != nil && p.life.Online() {
 			s := &states[indexOf[f.dataDir]]
 			s.Replicas = append(s.Replicas, ReplicaSize{
 				Topic: p.topic, Index: p.index, Bytes: f.log.Size(), OffsetLag: max(p.log.EndOffset()-f.log.EndOffset(), 0), Future: true,

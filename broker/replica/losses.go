@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -13,6 +12,8 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/broker/replica/internal/lifecycle"
+	"odradek/internal/base/pause"
 )
 
 // After a disk failure, a replica may have lost records that it has acknowledged. It recovers in
@@ -75,12 +76,10 @@ func (s *lossSender) run() {
 		s.failIfOverdue(batch, since)
 		s.manager.cfg.Logger.Warn("reporting offline replicas to the controller failed", "replicas", len(batch), "error", err)
 		s.events.putBack(retry)
-		select {
-		case <-time.After(backoff):
-			backoff = min(2*backoff, lossBackoffMax)
-		case <-s.manager.ctx.Done():
+		if !pause.For(s.manager.ctx, backoff) {
 			return
 		}
+		backoff = min(2*backoff, lossBackoffMax)
 	}
 }
 
@@ -102,19 +101,13 @@ func (s *lossSender) failIfOverdue(batch []lossEvent, since time.Time) {
 // send reports a batch of events, and starts the recovery of the lost replicas among them. It
 // returns the events that must be retried.
 func (s *lossSender) send(batch []lossEvent) (retry []lossEvent, err error) {
-	ctx, cancel := context.WithTimeout(s.manager.ctx, alterTimeout)
-	defer cancel()
 	req := s.request(batch)
 	if err := s.verifyLosses(req, batch); err != nil {
 		return batch, err
 	}
-	response, err := s.manager.cfg.Controller.Request(ctx, req)
+	resp, err := callController[*kmsg.AssignReplicasToDirsResponse](s.manager, req)
 	if err != nil {
 		return batch, err
-	}
-	resp, ok := response.(*kmsg.AssignReplicasToDirsResponse)
-	if !ok {
-		return batch, fmt.Errorf("unexpected response type %T for AssignReplicasToDirs", response)
 	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return batch, err // for a stale broker epoch, the next attempt uses the new one
@@ -123,7 +116,7 @@ func (s *lossSender) send(batch []lossEvent) (retry []lossEvent, err error) {
 	// to lose.
 	for _, each := range batch {
 		if each.lost {
-			each.partition.scheduleRecovery()
+			each.partition.opener.scheduleRecovery()
 		}
 	}
 	return nil, nil
@@ -135,11 +128,24 @@ func (s *lossSender) request(batch []lossEvent) *kmsg.AssignReplicasToDirsReques
 		id := each.partition.currentDataDir().id
 		if each.lost {
 			id = LostDirectory
-			each.partition.resign()
+			each.partition.update(func() { each.partition.resign(each.partition.registration) })
 		}
 		assign(req, each.partition, id)
 	}
 	return req
+}
+
+// reportAs reports replicas to the controller once, under a reserved directory ID.
+func (m *Manager) reportAs(id metadata.UUID, partitions ...*Partition) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	req := m.newAssignRequest()
+	for _, p := range partitions {
+		assign(req, p, id)
+	}
+	_, err := callController[*kmsg.AssignReplicasToDirsResponse](m, req)
+	return err
 }
 
 // newAssignRequest returns an empty AssignReplicasToDirs request from this node.
@@ -168,26 +174,20 @@ func assign(req *kmsg.AssignReplicasToDirsRequest, p *Partition, id metadata.UUI
 
 // fail takes the replica offline after a disk error or a violated invariant, because its records can
 // no longer be trusted. p.mu is held.
-func (p *Partition) fail(cause error) {
-	if p.state != online {
-		return
+func (p *replicaState) fail(cause error) {
+	if p.life.Online() {
+		p.owner.takeOffline(lifecycle.Lose, cause)
 	}
-	p.stopTiering()
-	p.lead = nil
-	p.failPending(kerr.KafkaStorageError)
-	p.wakeAll()
-	p.cancelMove()
-	p.manager.fetchers.remove(p)
-	if p.stopCleaning != nil {
-		p.stopCleaning()
-	}
-	p.markLost(cause)
 }
 
-// markLost starts the recovery that is described at the top of this file. p.mu is held.
-func (p *Partition) markLost(cause error) {
-	p.state, p.lost, p.wasInSync = offline, true, false
-	p.updateReport()
+// takeOffline applies lifecycle.Lose or lifecycle.Reject, and starts the recovery that is described
+// at the top of this file. p.mu is held.
+func (p *Partition) takeOffline(event lifecycle.Event, cause error) {
+	if !p.life.Handle(event, cause) {
+		return
+	}
+	p.wasInSync = false
+	p.stop(kerr.KafkaStorageError)
 	sometimes.Reached(sometimes.ReplicaLost)
 	p.manager.cfg.Logger.Error("replica offline: it may have lost records", "partition", p.String(), "error", cause)
 	p.manager.losses.report(p, true)
@@ -195,27 +195,8 @@ func (p *Partition) markLost(cause error) {
 	p.manager.spawn(func() { dataDir.probe(cause) })
 }
 
-// currentDataDir returns the data directory that holds the replica now.
-func (p *Partition) currentDataDir() *logDir {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.dataDir
-}
-
-// resign prevents the replica from leading in any epoch known so far. The controller does the same
-// when it learns of the loss, but its response may arrive before the resulting metadata. If the
-// replica led again under the old metadata, alone in its ISR, it would acknowledge records that no
-// other replica has.
-func (p *Partition) resign() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.registration != nil {
-		p.minLeaderEpoch = p.registration.LeaderEpoch + 1
-	}
-}
-
 // failIfCurrent is like fail, but does nothing if log has been replaced meanwhile. p.mu is held.
-func (p *Partition) failIfCurrent(log *commitlog.Log, cause error) {
+func (p *replicaState) failIfCurrent(log *commitlog.Log, cause error) {
 	if p.log == log {
 		p.fail(cause)
 	}
@@ -228,56 +209,4 @@ func (p *Partition) resignOnDiskError(log *commitlog.Log, kafkaErr *kerr.Error, 
 	if kafkaErr == kerr.KafkaStorageError && !env.Passes(cause) && p.lead != nil && len(p.lead.isr.committed) > 1 {
 		p.failIfCurrent(log, cause)
 	}
-}
-
-// scheduleRecovery schedules reopening the log, no sooner than reopenBackoffMin after the last
-// recovery. Otherwise a full or permanently broken disk would cause a tight loop of failures.
-func (p *Partition) scheduleRecovery() {
-	p.mu.Lock()
-	dataDir, pause := p.dataDir, reopenBackoffMin-time.Since(p.recoveredAt)
-	p.mu.Unlock()
-	if pause <= 0 {
-		dataDir.jobs.add(p.recover)
-		return
-	}
-	time.AfterFunc(pause, func() { dataDir.jobs.add(p.recover) })
-}
-
-// recover reopens the log, after the loss has been reported to the controller.
-func (p *Partition) recover() {
-	p.cleanMu.Lock() // the cleaner has been cancelled
-	defer p.cleanMu.Unlock()
-	p.mu.Lock()
-	if p.state != offline || !p.lost {
-		p.mu.Unlock()
-		return
-	}
-	p.lossReported = true
-	if p.dataDir.failed() != nil {
-		p.mu.Unlock()
-		return // it stays offline until the node restarts
-	}
-	p.state = opening
-	failed := p.log
-	p.mu.Unlock()
-	if failed != nil {
-		if err := failed.Close(); err != nil {
-			p.manager.cfg.Logger.Warn("closing a failed log failed", "partition", p.String(), "error", err)
-		}
-	}
-	p.tryOpen(reopenBackoffMin)
-}
-
-// hasOtherLeaderLocked reports whether another node leads the partition, so that missing records
-// can be fetched. p.mu is held.
-func (p *Partition) hasOtherLeaderLocked() bool {
-	return p.registration != nil && p.registration.Leader != metadata.NoLeader && p.registration.Leader != p.manager.cfg.NodeID
-}
-
-// markRecovered completes the recovery of a replica whose log has been reopened. p.mu is held.
-func (p *Partition) markRecovered() {
-	p.lost, p.lossReported, p.recoveredAt = false, false, time.Now()
-	p.leaderID, p.leaderEpoch = metadata.NoLeader, -1 // so that the next role counts as a change
-	p.manager.cfg.Logger.Info("replica online again", "partition", p.String(), "logEndOffset", p.log.EndOffset())
-	p.manager.losses.report(p, false)
 }

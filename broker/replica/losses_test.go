@@ -99,9 +99,7 @@ func TestLostReplicaTruncatesBeforeFollowing(t *testing.T) {
 		c.nodes[2].server.setCut(true) // so that node 1 can't refetch the truncated records
 		c.nodes[1].failOnce(memenv.OpSync)
 		err := c.partition(1).Log().Sync(5)
-		c.partition(1).mu.Lock()
-		c.partition(1).afterSync(c.partition(1).log, err)
-		c.partition(1).unlock()
+		c.corrupt(1, func(p *Partition) { p.syncer.afterSync(p.log, err) })
 		c.settle()
 		if got := c.partition(1).Log(); got == nil || got.EndOffset() != 3 {
 			t.Fatalf("log = %v, want it open and ending at 3", got)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/replica/internal/lifecycle"
 	"odradek/internal/tier"
 )
 
@@ -144,7 +146,7 @@ type Manager struct {
 	sorted func() []*Partition
 	// dirOwners maps the path of a log directory to the last partition that used it. A dropped
 	// partition stays until its directory is deleted.
-	dirOwners map[string]*Partition
+	dirOwners map[string]*location
 	// found holds the logs that were found at startup and are not open yet, by directory name.
 	// strays holds the logs that were renamed to "-stray" earlier, by topic ID and partition index.
 	found  map[string][]foundLog
@@ -191,7 +193,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		cfg:          cfg.withDefaults(),
 		ready:        make(chan struct{}),
 		partitions:   make(map[partitionKey]*Partition),
-		dirOwners:    make(map[string]*Partition),
+		dirOwners:    make(map[string]*location),
 		found:        make(map[string][]foundLog),
 		strays:       make(map[partitionKey][]asideLog),
 		duplicateErr: make(map[string]bool),
@@ -212,7 +214,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 	m.losses = &lossSender{manager: m}
 	m.fetchers = newFetchers(m)
 	m.cleaner.manager, m.cleaner.cfg = m, m.cfg.Compaction
-	m.cleaner.logs = make(map[*Partition]struct{})
+	m.cleaner.logs = make(map[*compactor]struct{})
 	m.cleaner.throttle.bytesPerSecond = m.cfg.Compaction.BytesPerSecondMax
 	m.trims = &jobs{limit: 1, spawn: m.spawn}
 	m.scrub.set(*m.cfg.Scrub)
@@ -324,7 +326,7 @@ func (m *Manager) Close() error {
 	m.cleaner.stop()
 	partitions := m.Partitions()
 	for _, p := range partitions {
-		p.retire(false)
+		p.retire(lifecycle.Close)
 	}
 	m.background.Wait()
 	var errs []error
@@ -340,7 +342,7 @@ func (m *Manager) Close() error {
 	closing := jobs{limit: closersMax * len(m.dirs), spawn: func(f func()) bool { m.background.Go(f); return true }}
 	for _, p := range partitions {
 		closing.add(func() {
-			err := p.closeLog()
+			err := p.opener.closeLog()
 			if env.Passes(err) { // the next start recovers from the older checkpoints
 				m.cfg.Logger.Warn("closing the log without its last checkpoints", "partition", p.String(), "error", err)
 				m.unsynced.Store(true)
@@ -368,6 +370,18 @@ func (m *Manager) spawn(f func()) bool {
 	}
 	m.background.Go(f)
 	return true
+}
+
+// callController sends req to the controller, and waits for at most alterTimeout.
+func callController[R kmsg.Response](m *Manager, req kmsg.Request) (R, error) {
+	ctx, cancel := context.WithTimeout(m.ctx, alterTimeout)
+	defer cancel()
+	response, err := m.cfg.Controller.Request(ctx, req)
+	resp, ok := response.(R)
+	if err == nil && !ok {
+		err = fmt.Errorf("unexpected response type %T for %s", response, kmsg.NameForKey(req.Key()))
+	}
+	return resp, err
 }
 
 // eligible implements eligibility with the newest image.

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -47,9 +46,7 @@ func (p *Partition) AppendMirrored(m Mirrored, done func(AppendResult)) *Pending
 			return kerr.OffsetOutOfRange, false
 		}
 		if err := p.followSourceStart(m, end); err != nil {
-			kafkaErr := kerr.KafkaStorageError
-			errors.As(err, &kafkaErr)
-			return kafkaErr, false
+			return wrappedCode(err), false
 		}
 		if len(m.Batches) == 0 {
 			return nil, p.afterAppend(a, -1, commitlog.AppendInfo{FirstOffset: p.log.EndOffset(), LastOffset: p.log.EndOffset() - 1, LogAppendTime: -1, Duplicate: true})

@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
+	"odradek/broker/replica/internal/lifecycle"
 )
 
 // A log may lack segment files, because an operator deleted them while the node was stopped.
@@ -27,7 +28,7 @@ var errPartial = errors.New("segment files are missing, and the leader has their
 
 // partialLog reports whether segments before the end of the log are missing. p.mu is held and the
 // log is open.
-func (p *Partition) partialLog() bool {
+func (p *replicaState) partialLog() bool {
 	start, end := p.log.MissingSegments()
 	return start < end
 }
@@ -35,9 +36,9 @@ func (p *Partition) partialLog() bool {
 // checkComplete closes the log and returns errLost if the log lacks records that the controller
 // expects this replica to have. intact is set if no unsynced records can have been lost. The log
 // must then also reach the checkpointed high watermark.
-func (p *Partition) checkComplete(log *commitlog.Log, intact bool) error {
+func (l *location) checkComplete(log *commitlog.Log, intact bool) error {
 	start, end := log.MissingSegments()
-	if mark := p.dataDir.checkpoint.peek(partitionName{p.topic, p.index}); start == end && intact {
+	if mark := l.dataDir.checkpoint.peek(l.name()); start == end && intact {
 		start, end = log.EndOffset(), mark
 	}
 	if start >= end {
@@ -58,13 +59,13 @@ func (d *logDir) findDeletedLogs() {
 		if _, listed := slices.BinarySearch(names, p.String()); listed {
 			continue
 		}
-		p.mu.Lock()
-		if p.dataDir == d && p.state == online {
-			if _, err := disk.Stat(p.dir); errors.Is(err, fs.ErrNotExist) { // it may have been created since
-				p.fail(fmt.Errorf("the log's directory was deleted: %w", err))
+		p.update(func() {
+			if p.dataDir == d && p.life.Online() {
+				if _, err := disk.Stat(p.dir); errors.Is(err, fs.ErrNotExist) { // it may have been created since
+					p.fail(fmt.Errorf("the log's directory was deleted: %w", err))
+				}
 			}
-		}
-		p.unlock()
+		})
 	}
 }
 
@@ -80,10 +81,7 @@ func (p *Partition) resolvePartial(leaderStart int64) error {
 }
 
 // fetchAgain takes the replica offline, so that it is reopened with an empty log. p.mu is held.
-func (p *Partition) fetchAgain(cause error) {
-	p.replaceLog = &truncation{Topic: p.topic, Partition: p.index, StartOffset: p.log.StartOffset(), EndOffset: p.log.EndOffset()}
-	p.fail(cause)
-}
+func (p *replicaState) fetchAgain(cause error) { p.owner.takeOffline(lifecycle.Reject, cause) }
 
 // acceptMissing accepts the loss of the missing records. p.mu is held.
 func (p *Partition) acceptMissing() error {
@@ -99,26 +97,4 @@ func (p *Partition) leadWithMissing() error {
 	start, end := p.log.MissingSegments()
 	p.manager.cfg.Logger.Error("leading with missing segment files: their records are lost", "partition", p.String(), "fromOffset", start, "toOffset", end-1)
 	return p.acceptMissing()
-}
-
-// setAsidePartial renames the closed log after fetchAgain, to make way for an empty one.
-func (p *Partition) setAsidePartial() error {
-	p.mu.Lock()
-	partial := p.replaceLog
-	p.mu.Unlock()
-	if partial == nil {
-		return nil
-	}
-	dir, err := commitlog.SetAside(p.manager.cfg.Disk, p.dir, commitlog.DirTruncated)
-	if err != nil {
-		return err
-	}
-	p.mu.Lock()
-	p.replaceLog, p.highWatermark, p.firstDirty = nil, 0, 0
-	p.mu.Unlock()
-	if dir == "" {
-		return nil
-	}
-	partial.Refetched = true
-	return p.dataDir.keepTruncated(dir, *partial)
 }

@@ -13,6 +13,8 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/record"
+	"odradek/broker/replica/internal/lifecycle"
+	"odradek/internal/base/invariant"
 	"odradek/internal/protocol/problem"
 )
 
@@ -74,10 +76,7 @@ func (m *Manager) MoveReplica(topic string, index int32, path string) error {
 		}
 		return err
 	}
-	if err := p.moveTo(to); err != nil {
-		return err
-	}
-	return nil
+	return p.mover.moveTo(to)
 }
 
 // preferencesMax limits how many directory preferences are stored for replicas that don't exist
@@ -93,114 +92,123 @@ func (m *Manager) prefer(name partitionName, to *logDir) {
 	}
 }
 
-func (p *Partition) moveTo(to *logDir) *kerr.Error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case p.state == offline:
-		return kerr.KafkaStorageError
-	case p.state != online:
-		return kerr.ReplicaNotAvailable
-	case p.future != nil && p.future.dataDir == to:
+// mover moves one replica between data directories.
+type mover struct {
+	*replicaState
+	host interface {
+		switchDataDir(*future)
+		openMoved() error
+	}
+	compactor interface{ suspend() (resume func()) }
+
+	future *future // nil unless a move is in progress
+}
+
+func (mv *mover) moveTo(to *logDir) error {
+	return mv.updateErr(func() error {
+		switch {
+		case mv.life.Offline():
+			return kerr.KafkaStorageError
+		case !mv.life.Online():
+			return kerr.ReplicaNotAvailable
+		case mv.future != nil && mv.future.dataDir == to:
+			return nil
+		}
+		mv.cancel()
+		mv.recordOutcome(problem.MoveFailed, nil)
+		if mv.dataDir == to {
+			return nil
+		}
+		mv.start(mv.manager.newFuture(to, to.path+"/"+commitlog.DirName(commitlog.DirFuture, mv.topic, mv.index)))
 		return nil
-	}
-	p.cancelMove()
-	p.recordOutcome(problem.MoveFailed, nil)
-	if p.dataDir == to {
-		return nil
-	}
-	p.startMove(p.manager.newFuture(to, to.path+"/"+commitlog.DirName(commitlog.DirFuture, p.topic, p.index)))
-	return nil
+	})
 }
 
-// startMove starts or resumes a move. p.mu is held.
-func (p *Partition) startMove(f *future) {
-	p.future = f
-	p.manager.moves.add(func() { p.copyTo(f) })
+// start starts or resumes a move. mv.mu is held.
+func (mv *mover) start(f *future) {
+	mv.future = f
+	mv.manager.moves.add(func() { mv.copyTo(f) })
 }
 
-// cancelMove cancels the move in progress, if any. p.mu is held.
-func (p *Partition) cancelMove() {
-	if p.future != nil {
-		p.future.cancel()
-		p.future = nil
+// cancel cancels the move in progress, if any. mv.mu is held.
+func (mv *mover) cancel() {
+	if mv.future != nil {
+		mv.future.cancel()
+		mv.future = nil
 	}
 }
 
-// truncateFuture schedules the truncation of the future log after the current log was truncated.
-// p.mu is held.
-func (p *Partition) truncateFuture(to int64) {
-	if p.future != nil {
-		p.future.truncateTo = min(p.future.truncateTo, to)
+// truncated schedules the truncation of the future log after the current log was truncated.
+// mv.mu is held.
+func (mv *mover) truncated(to int64) {
+	if mv.future != nil {
+		mv.future.truncateTo = min(mv.future.truncateTo, to)
 	}
 }
 
 // copyTo runs a move until it completes, fails or is cancelled.
-func (p *Partition) copyTo(f *future) {
-	logger := p.manager.cfg.Logger
-	err := p.awaitName(f)
+func (mv *mover) copyTo(f *future) {
+	logger := mv.manager.cfg.Logger
+	err := mv.awaitName(f)
 	if err == nil {
-		err = p.openFuture(f)
+		err = mv.openFuture(f)
 	}
 	for err == nil {
 		var done bool
-		if err = p.manager.throttles.awaitMove(f.ctx); err != nil {
+		if err = mv.manager.throttles.awaitMove(f.ctx); err != nil {
 			break
 		}
-		if done, err = p.copyStep(f); done {
+		if done, err = mv.copyStep(f); done {
 			sometimes.Reached(sometimes.ReplicaMoved)
-			logger.Info("replica moved to another directory", "partition", p.String(), "dir", f.dataDir.path)
+			logger.Info("replica moved to another directory", "partition", mv.String(), "dir", f.dataDir.path)
 			return
 		}
 	}
-	p.mu.Lock()
-	if p.future == f {
-		p.future = nil
-		if !errors.Is(err, errMoveCancelled) && f.ctx.Err() == nil {
-			p.recordOutcome(problem.MoveFailed, fmt.Errorf("to %s: %w", f.dataDir.path, err))
+	mv.update(func() {
+		if mv.future == f {
+			mv.future = nil
+			if !errors.Is(err, errMoveCancelled) && f.ctx.Err() == nil {
+				mv.recordOutcome(problem.MoveFailed, fmt.Errorf("to %s: %w", f.dataDir.path, err))
+			}
 		}
-	}
-	log := f.log
-	p.mu.Unlock()
-	if log != nil {
-		if closeErr := log.Close(); closeErr != nil {
+	})
+	if f.log != nil {
+		if closeErr := f.log.Close(); closeErr != nil {
 			logger.Warn("closing a future log failed", "dir", f.dir, "error", closeErr)
 		}
 	}
-	if p.manager.ctx.Err() != nil {
+	if mv.manager.ctx.Err() != nil {
 		return // the next start resumes the move
 	}
-	logger.Info("move to another directory cancelled", "partition", p.String(), "dir", f.dataDir.path, "reason", err)
+	logger.Info("move to another directory cancelled", "partition", mv.String(), "dir", f.dataDir.path, "reason", err)
 	if !errors.Is(err, errMoveCancelled) {
 		f.dataDir.probe(err)
 	}
-	p.manager.removeFuture(f.dir)
+	mv.manager.removeFuture(f.dir)
 }
 
 // openFuture opens the future log. An existing one is resumed if it is a prefix of the current log,
 // and is reset otherwise. Earlier releases could leave a future log without its first segments.
-func (p *Partition) openFuture(f *future) error {
-	disk := p.manager.cfg.Disk
-	current, settings, err := p.moveSource(f)
+func (mv *mover) openFuture(f *future) error {
+	disk := mv.manager.cfg.Disk
+	current, settings, err := mv.source(f)
 	if err != nil {
 		return err
 	}
 	// A future log with a bad topic ID can safely be recreated, because the current log is open.
-	if owner, _, err := readOwner(disk, f.dir, p.topicID); err != nil || owner != p.topicID {
-		if err := createLogDir(disk, f.dir, p.topicID); err != nil {
+	if owner, _, err := readOwner(disk, f.dir, mv.topicID); err != nil || owner != mv.topicID {
+		if err := createLogDir(disk, f.dir, mv.topicID); err != nil {
 			return err
 		}
 		if err := f.dataDir.root.sync(); err != nil {
 			return err
 		}
 	}
-	log, err := commitlog.Open(disk, f.dir, settings.Log, commitlog.Options{Logger: p.manager.cfg.Logger, Files: p.manager.cfg.OpenFiles})
+	log, err := commitlog.Open(disk, f.dir, settings.Log, commitlog.Options{Logger: mv.manager.cfg.Logger, Files: mv.manager.cfg.OpenFiles})
 	if err != nil {
 		return err
 	}
-	p.mu.Lock()
-	f.log = log
-	p.mu.Unlock()
+	mv.update(func() { f.log = log })
 	epoch, end := current.EpochEndOffset(log.LastEpoch())
 	if log.StartOffset() > current.StartOffset() || log.EndOffset() < current.StartOffset() || log.EndOffset() > log.StartOffset() && (epoch != log.LastEpoch() || end < log.EndOffset()) {
 		return restartCopy(current, log)
@@ -245,26 +253,24 @@ func restartCopy(from, to *commitlog.Log) error {
 	return err
 }
 
-// moveSource returns the current log and its settings, or errMoveCancelled.
-func (p *Partition) moveSource(f *future) (*commitlog.Log, TopicSettings, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.future != f || p.state != online || f.ctx.Err() != nil {
+// source returns the current log and its settings, or errMoveCancelled.
+func (mv *mover) source(f *future) (*commitlog.Log, TopicSettings, error) {
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+	if mv.future != f || !mv.life.Online() || f.ctx.Err() != nil {
 		return nil, TopicSettings{}, errMoveCancelled
 	}
-	return p.log, p.settings, nil
+	return mv.log, mv.settings, nil
 }
 
 // copyStep copies one chunk. If the chunk was small, it also copies the rest and swaps the logs.
-func (p *Partition) copyStep(f *future) (done bool, err error) {
-	current, _, err := p.moveSource(f)
+func (mv *mover) copyStep(f *future) (done bool, err error) {
+	current, _, err := mv.source(f)
 	if err != nil {
 		return false, err
 	}
-	p.mu.Lock()
-	truncateTo := f.truncateTo
-	f.truncateTo = noTruncation
-	p.mu.Unlock()
+	var truncateTo int64
+	mv.update(func() { truncateTo, f.truncateTo = f.truncateTo, noTruncation })
 	if truncateTo < f.log.EndOffset() {
 		if err := f.log.TruncateTo(truncateTo); err != nil {
 			return false, err
@@ -273,9 +279,9 @@ func (p *Partition) copyStep(f *future) (done bool, err error) {
 	if err := f.dataDir.checkSpace(); err != nil {
 		return false, err
 	}
-	size := p.manager.copyBytes()
+	size := mv.manager.copyBytes()
 	n, err := copyBatches(current, f.log, size)
-	p.manager.throttles.move.Record(n, time.Now())
+	mv.manager.throttles.move.Record(n, time.Now())
 	if errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrTruncated) || errors.Is(err, commitlog.ErrNotContiguous) {
 		current.Suspect(f.log.EndOffset())
 	}
@@ -285,8 +291,11 @@ func (p *Partition) copyStep(f *future) (done bool, err error) {
 	if err := f.log.Sync(f.log.EndOffset()); err != nil {
 		return false, err
 	}
-	former, done, err := p.swap(f)
-	p.removeFormer(former)
+	var former string
+	resume := mv.compactor.suspend()
+	mv.update(func() { former, done, err = mv.swap(f) })
+	resume()
+	mv.removeFormer(former)
 	return done, err
 }
 
@@ -322,4 +331,37 @@ func copyBatches(from, to *commitlog.Log, size int) (int, error) {
 		err = fmt.Errorf("%w: the copy ends at offset %d, expected %d", record.ErrCorrupt, to.EndOffset(), slice.NextOffset())
 	}
 	return len(buf), err
+}
+
+// resumeMove resumes a move between data directories that the previous process started. If there
+// are several future logs, it resumes one and deletes the others, which belong to cancelled moves.
+// mv.mu is held and the log is open.
+func (mv *mover) resumeMove() {
+	m, key := mv.manager, mv.key()
+	m.mu.Lock()
+	started := m.futures[key]
+	delete(m.futures, key)
+	m.mu.Unlock()
+	for _, log := range started {
+		if mv.future == nil && log.dataDir != mv.dataDir && log.dataDir.failed() == nil {
+			sometimes.Reached(sometimes.MoveResumed)
+			mv.start(m.newFuture(log.dataDir, log.dir))
+			continue
+		}
+		log.dataDir.jobs.add(func() { m.removeFuture(log.dir) })
+	}
+}
+
+// verify verifies the directories of the log and of a move in progress.
+func (mv *mover) verify(before, now *snapshot) error {
+	if before.state == lifecycle.Online && now.end < before.end && before.start < before.end && mv.future != nil && mv.future.truncateTo > now.end {
+		return invariant.Violated("replica/future-follows-truncation", "%s: truncated to %d, but its future log only to %d", mv, now.end, mv.future.truncateTo)
+	}
+	if mv.future != nil && mv.future.dataDir == mv.dataDir {
+		return invariant.Violated("replica/move-changes-directory", "%s: moving to its own directory %s", mv, mv.dataDir.path)
+	}
+	if mv.log != before.log && (mv.log.Dir() != mv.dataDir.path+"/"+mv.String() || mv.log.Dir() != mv.dir || mv.promoteDir != "") {
+		return invariant.Violated("replica/log-in-its-directory", "%s: log in %s, directory %s in %s, unpromoted directory %q", mv, mv.log.Dir(), mv.dir, mv.dataDir.path, mv.promoteDir)
+	}
+	return nil
 }

@@ -13,7 +13,7 @@ func (p *Partition) preferredReadReplica(req *FetchRequest) int32 {
 	if !p.manager.cfg.RackAwareReads || !req.AllowFollower || req.Rack == "" || req.fromFollower() || p.lead == nil {
 		return metadata.NoLeader
 	}
-	for _, s := range p.parked.followers {
+	for _, s := range p.readers.parked.followers {
 		s.creditFollower() // the choice depends on which follower caught up last
 	}
 	brokers := p.manager.image.Load().Brokers

@@ -61,7 +61,7 @@ func (p *Partition) ListOffsetContext(ctx context.Context, currentLeaderEpoch in
 	// A new leader's high watermark may be lower than the one that its predecessor exposed. Until
 	// it reaches the start of the new epoch, a result could be lower than an earlier one (KIP-207).
 	uncertain := isolation < LogEnd && p.highWatermark < p.lead.epochStart
-	view := p.viewTier()
+	view := p.tiering.view()
 	p.mu.Unlock()
 
 	if isolation == LogEnd && timestamp == TimestampEarliest {
@@ -83,7 +83,7 @@ func (p *Partition) ListOffsetContext(ctx context.Context, currentLeaderEpoch in
 		return noOffset, nil // the partition is not tiered
 	}
 	found, err := p.searchTiered(ctx, &view, log, timestamp, end)
-	if ctx.Err() == nil && (view.isOutdated(log, view.localStart) && !view.isFinal(found, timestamp) || p.wasReplaced(log, err)) {
+	if ctx.Err() == nil && (view.isOutdated(log, view.localStart) && !view.isFinal(found, timestamp) || p.mover.wasReplaced(log, err)) {
 		return p.ListOffsetContext(ctx, currentLeaderEpoch, isolation, timestamp)
 	}
 	if err == nil && found.Offset < 0 && uncertain {
@@ -142,7 +142,7 @@ func (p *Partition) lookUpEpoch(currentLeaderEpoch, epoch int32) (wire.EpochEndO
 	if err := p.checkReadable(currentLeaderEpoch, true); err != nil {
 		return wire.EpochEndOffset{Epoch: -1, EndOffset: -1}, nil, err
 	}
-	found, err := p.epochEnd(epoch)
+	found, err := p.tiering.epochEnd(epoch)
 	if err != nil {
 		download, _ := errors.AsType[*tier.Pending](err)
 		return found, download, tierError(err)

@@ -102,30 +102,30 @@ func resembles(content []byte, topicID metadata.UUID) bool {
 //     durable yet.
 //   - Otherwise the log may be the partition's only copy. It stays in place, offline, until an
 //     operator identifies its topic.
-func (p *Partition) claimDir(lossReported, hasOtherLeader bool) (belongs bool, err error) {
-	disk, logger := p.manager.cfg.Disk, p.manager.cfg.Logger
-	owner, content, err := readOwner(disk, p.dir, p.topicID)
+func (l *location) claimDir(lossReported, hasOtherLeader bool) (belongs bool, err error) {
+	disk, logger := l.manager.cfg.Disk, l.manager.cfg.Logger
+	owner, content, err := readOwner(disk, l.dir, l.topicID)
 	switch {
-	case err == nil && owner == p.topicID:
+	case err == nil && owner == l.topicID:
 		return true, nil
-	case resembles(content, p.topicID):
-		logger.Warn(metadataFile+" was damaged: rewriting it", "partition", p.String(), "was", string(content))
-		return true, p.writeOwner()
-	case err == nil && p.manager.unassigned[partitionKey{owner, p.index}]:
-		return false, commitlog.RemoveDir(disk, p.dir)
-	case err == nil && p.manager.image.Load().TopicByID(owner) == nil:
-		return false, p.manager.freeName(p.dir, "its name is needed, and its topic id "+encodeID(owner)+" is not in the cluster's metadata")
+	case resembles(content, l.topicID):
+		logger.Warn(metadataFile+" was damaged: rewriting it", "partition", l.String(), "was", string(content))
+		return true, l.writeOwner()
+	case err == nil && l.manager.unassigned[partitionKey{owner, l.index}]:
+		return false, commitlog.RemoveDir(disk, l.dir)
+	case err == nil && l.manager.image.Load().TopicByID(owner) == nil:
+		return false, l.manager.freeName(l.dir, "its name is needed, and its topic id "+encodeID(owner)+" is not in the cluster's metadata")
 	case err == nil:
 		err = fmt.Errorf("%w: topic id %s belongs to another topic", errPartitionMetadata, encodeID(owner))
 	}
-	found, inspectErr := commitlog.LookInto(disk, p.dir)
+	found, inspectErr := commitlog.LookInto(disk, l.dir)
 	switch {
 	case errors.Is(inspectErr, fs.ErrNotExist):
 		return false, nil
 	case inspectErr != nil:
 		return false, inspectErr
 	case !found.Used:
-		return false, p.manager.freeName(p.dir, reasonNameNeeded)
+		return false, l.manager.freeName(l.dir, reasonNameNeeded)
 	case !errors.Is(err, errPartitionMetadata) && !errors.Is(err, fs.ErrNotExist):
 		return false, err
 	}
@@ -133,60 +133,60 @@ func (p *Partition) claimDir(lossReported, hasOtherLeader bool) (belongs bool, e
 		return false, errors.Join(err, errLost)
 	}
 	if hasOtherLeader {
-		return false, p.manager.freeName(p.dir, fmt.Sprintf("its topic is unknown (%v), and another node has the partition's records", err))
+		return false, l.manager.freeName(l.dir, fmt.Sprintf("its topic is unknown (%v), and another node has the partition's records", err))
 	}
-	settled, settledErr := commitlog.Settled(disk, p.dir)
+	settled, settledErr := commitlog.Settled(disk, l.dir)
 	if settledErr != nil {
 		return false, settledErr
 	}
-	if !settled && !p.manager.cfg.Intact {
-		logger.Warn("using a log without its partition.metadata: it was created just before a power loss", "partition", p.String(), "error", err)
-		return true, p.writeOwner()
+	if !settled && !l.manager.cfg.Intact {
+		logger.Warn("using a log without its partition.metadata: it was created just before a power loss", "partition", l.String(), "error", err)
+		return true, l.writeOwner()
 	}
 	return false, fmt.Errorf("%w: the topic of the log in %s is unknown. If it belongs to this topic, write %q to its %s; otherwise move the "+
-		"directory away", err, p.dir, formatPartitionMetadata(p.topicID), metadataFile)
+		"directory away", err, l.dir, formatPartitionMetadata(l.topicID), metadataFile)
 }
 
 // removeClosed deletes the directory of a log that is not open, and any future log that was about
 // to be renamed to it. If the log was never opened, the directory may hold another topic's log; in
 // that case it is kept.
-func (p *Partition) removeClosed() error {
-	disk := p.manager.cfg.Disk
-	if p.promoteDir != "" {
-		p.manager.removeFuture(p.promoteDir)
+func (l *location) removeClosed(wasOpened bool) error {
+	disk := l.manager.cfg.Disk
+	if l.promoteDir != "" {
+		l.manager.removeFuture(l.promoteDir)
 	}
-	if p.log == nil && !p.forceDelete {
-		owner, content, err := readOwner(disk, p.dir, p.topicID)
-		if (err != nil || owner != p.topicID) && !resembles(content, p.topicID) {
+	if !wasOpened {
+		owner, content, err := readOwner(disk, l.dir, l.topicID)
+		if (err != nil || owner != l.topicID) && !resembles(content, l.topicID) {
 			return nil
 		}
 	}
-	return commitlog.RemoveDir(disk, p.dir)
+	return commitlog.RemoveDir(disk, l.dir)
 }
 
 // writeOwner writes partition.metadata into the existing directory.
-func (p *Partition) writeOwner() error {
-	return env.WriteFileAtomic(p.manager.cfg.Disk, p.dir+"/"+metadataFile, formatPartitionMetadata(p.topicID))
+func (l *location) writeOwner() error {
+	return env.WriteFileAtomic(l.manager.cfg.Disk, l.dir+"/"+metadataFile, formatPartitionMetadata(l.topicID))
 }
 
 // createDir creates the directory and its partition.metadata before any record is written. They
 // become durable only with the log's first sync: thousands of partitions may be created together,
 // and an fsync for each would take minutes.
-func (p *Partition) createDir() error {
-	if err := p.dataDir.checkSpace(); err != nil {
+func (l *location) createDir() error {
+	if err := l.dataDir.checkSpace(); err != nil {
 		return err
 	}
-	disk := p.manager.cfg.Disk
-	p.dataDir.checkpoint.take(partitionName{p.topic, p.index}) // discard the entries of an earlier topic
-	p.manager.cleaner.take(partitionName{p.topic, p.index})
-	if err := disk.MkdirAll(p.dir); err != nil {
+	disk := l.manager.cfg.Disk
+	l.dataDir.checkpoint.take(l.name()) // discard the entries of an earlier topic
+	l.manager.cleaner.take(l.name())
+	if err := disk.MkdirAll(l.dir); err != nil {
 		return err
 	}
-	f, err := disk.Open(p.dir+"/"+metadataFile, os.O_CREATE|os.O_TRUNC)
+	f, err := disk.Open(l.dir+"/"+metadataFile, os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteAt(formatPartitionMetadata(p.topicID), 0)
+	_, err = f.WriteAt(formatPartitionMetadata(l.topicID), 0)
 	return errors.Join(err, f.Close())
 }
 

@@ -23,7 +23,7 @@ const peerTimeout = 10 * time.Second
 // peer is a copySource that reads the partition's replica on another node. It is used for one
 // repair attempt (see repairRound).
 type peer struct {
-	partition *Partition
+	partition *identity
 	id        int32
 	conn      *wire.Conn // nil until the first read
 	failure   error      // connection error; no reconnect is tried during this repair attempt

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -28,12 +29,12 @@ type PendingAppend struct {
 // log and may still be committed.
 func (a *PendingAppend) Expire() {
 	p := a.partition
-	p.mu.Lock()
-	if a.queue != nil {
-		a.queue.remove(a)
-		p.complete(a, kerr.RequestTimedOut)
-	}
-	p.unlock()
+	p.update(func() {
+		if a.queue != nil {
+			a.queue.remove(a)
+			p.complete(a, kerr.RequestTimedOut)
+		}
+	})
 }
 
 // pendingQueue holds appends, ordered by the offset that they wait for. Appends arrive in that
@@ -83,46 +84,25 @@ func (q *pendingQueue) remove(a *PendingAppend) {
 
 // completions holds the results that were decided under a partition's lock and must be delivered
 // outside it. Only one goroutine delivers at a time, which preserves the order: the first one to
-// call unlock also delivers the results that others add meanwhile.
+// finish an update also delivers the results that others add meanwhile.
 type completions struct {
 	ready      []*PendingAppend
 	spare      []*PendingAppend // the other half of a double buffer
 	delivering bool
 }
 
-// complete sets the result of an append that has left its queue. unlock delivers it. p.mu is held.
-func (p *Partition) complete(a *PendingAppend, err *kerr.Error) {
-	p.setResult(a, err)
-	p.completions.ready = append(p.completions.ready, a)
-}
-
-// succeed completes an append without an error. p.mu is held.
-func (p *Partition) succeed(a *PendingAppend) { p.complete(a, nil) }
-
-// unlock releases p.mu and delivers the results that were decided while it was held. It returns
-// false if an invariant was violated in this critical section; the caller must then not rely on
-// what it has computed.
-func (p *Partition) unlock() (consistent bool) {
-	consistent = p.verify()
-	c := &p.completions
-	if c.delivering {
-		p.mu.Unlock()
-		return consistent
-	}
-	c.delivering = true
-	for len(c.ready) > 0 {
+// deliverAndUnlock releases mu, which guards c, and delivers the results.
+func (c *completions) deliverAndUnlock(mu *sync.Mutex) {
+	for !c.delivering && len(c.ready) > 0 {
 		batch := c.ready
-		c.ready = c.spare[:0]
-		p.mu.Unlock()
+		c.ready, c.delivering = c.spare[:0], true
+		mu.Unlock()
 		for i, a := range batch {
 			a.done(a.result)
-			a.done = nil
-			batch[i] = nil
+			a.done, batch[i] = nil, nil
 		}
-		p.mu.Lock()
-		c.spare = batch
+		mu.Lock()
+		c.spare, c.delivering = batch, false
 	}
-	c.delivering = false
-	p.mu.Unlock()
-	return consistent
+	mu.Unlock()
 }

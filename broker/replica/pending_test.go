@@ -58,7 +58,7 @@ func TestPendingQueueMatchesModel(t *testing.T) {
 
 // Results are delivered in the order in which they were decided, even if several goroutines unlock.
 func TestCompletionsKeepTheirOrder(t *testing.T) {
-	p := &Partition{}
+	p := newPartition(identity{})
 	var mu sync.Mutex
 	var got []int64
 	next := int64(0)
@@ -66,18 +66,18 @@ func TestCompletionsKeepTheirOrder(t *testing.T) {
 	for range 8 {
 		all.Go(func() {
 			for range 500 {
-				p.mu.Lock()
-				for range 3 {
-					next++
-					a := &PendingAppend{partition: p, required: next}
-					a.done = func(r AppendResult) {
-						mu.Lock()
-						defer mu.Unlock()
-						got = append(got, a.required)
+				p.update(func() {
+					for range 3 {
+						next++
+						a := &PendingAppend{partition: p, required: next}
+						a.done = func(r AppendResult) {
+							mu.Lock()
+							defer mu.Unlock()
+							got = append(got, a.required)
+						}
+						p.complete(a, nil)
 					}
-					p.complete(a, nil)
-				}
-				p.unlock()
+				})
 			}
 		})
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"odradek/broker/commitlog"
-	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 )
 
@@ -139,8 +138,8 @@ func (m *Manager) findCopies() error {
 
 // takeFound returns the data directory that has an entry with the partition's name, or nil. If
 // there are several, it prefers the one with this topic's log. m.mu is held.
-func (m *Manager) takeFound(p *Partition) *logDir {
-	name, topicID := p.String(), p.topicID
+func (m *Manager) takeFound(l *location) *logDir {
+	name, topicID := l.String(), l.topicID
 	logs := m.found[name]
 	if len(logs) == 0 {
 		return nil
@@ -157,7 +156,7 @@ func (m *Manager) takeFound(p *Partition) *logDir {
 	delete(m.found, name)
 	best := slices.MinFunc(logs, func(a, b foundLog) int { return cmp.Compare(rank(a), rank(b)) })
 	if best.owner == topicID && best.duplicateErr != nil {
-		p.duplicateErr, m.duplicateErr[name] = best.duplicateErr, true
+		l.duplicateErr, m.duplicateErr[name] = best.duplicateErr, true
 	}
 	return best.dataDir
 }
@@ -170,9 +169,9 @@ func (m *Manager) takeFound(p *Partition) *logDir {
 //  4. the directory with the fewest partitions, and a cordoned one only if there is no other.
 //
 // m.mu is held.
-func (m *Manager) chooseDataDir(p *Partition) *logDir {
-	name, key := p.String(), partitionKey{p.topicID, p.index}
-	if d := m.takeFound(p); d != nil && !m.strayOutranks(p, d) {
+func (m *Manager) chooseDataDir(l *location) *logDir {
+	name, key := l.String(), l.key()
+	if d := m.takeFound(l); d != nil && !m.strayOutranks(l, d) {
 		return d
 	}
 	var best, failed *logDir
@@ -195,11 +194,11 @@ func (m *Manager) chooseDataDir(p *Partition) *logDir {
 	} else if len(futures) > 0 {
 		at := largest(futures)
 		log := futures[at]
-		p.promoteDir, p.promoteIncomplete, m.futures[key] = log.dir, !m.discarded[key], slices.Delete(futures, at, at+1)
+		l.promoteDir, l.promoteIncomplete, m.futures[key] = log.dir, !m.discarded[key], slices.Delete(futures, at, at+1)
 		return log.dataDir
 	}
 	if strays := m.strays[key]; len(strays) == 1 && strays[0].dataDir.failed() == nil {
-		p.strayDir = strays[0].dir
+		l.strayDir = strays[0].dir
 		return strays[0].dataDir
 	}
 	if d := m.preferred[name]; d != nil && d.failed() == nil {
@@ -216,12 +215,12 @@ func (m *Manager) chooseDataDir(p *Partition) *logDir {
 // in d that has the partition's name, because that directory belongs to another topic. This happens
 // if the metadata is restored to a state from before the topic was deleted and recreated. m.mu is
 // held.
-func (m *Manager) strayOutranks(p *Partition, d *logDir) bool {
-	if len(m.strays[partitionKey{p.topicID, p.index}]) != 1 {
+func (m *Manager) strayOutranks(l *location, d *logDir) bool {
+	if len(m.strays[l.key()]) != 1 {
 		return false
 	}
-	owner, content, err := readOwner(m.cfg.Disk, d.path+"/"+p.String(), p.topicID)
-	return err == nil && owner != p.topicID && !resembles(content, p.topicID)
+	owner, content, err := readOwner(m.cfg.Disk, d.path+"/"+l.String(), l.topicID)
+	return err == nil && owner != l.topicID && !resembles(content, l.topicID)
 }
 
 func largest(logs []asideLog) int {
@@ -232,25 +231,6 @@ func largest(logs []asideLog) int {
 		}
 	}
 	return most
-}
-
-// resumeMove resumes a move between data directories that the previous process started. If there
-// are several future logs, it resumes one and deletes the others, which belong to cancelled moves.
-// p.mu is held and the log is open.
-func (p *Partition) resumeMove() {
-	m, key := p.manager, partitionKey{p.topicID, p.index}
-	m.mu.Lock()
-	started := m.futures[key]
-	delete(m.futures, key)
-	m.mu.Unlock()
-	for _, log := range started {
-		if p.future == nil && log.dataDir != p.dataDir && log.dataDir.failed() == nil {
-			sometimes.Reached(sometimes.MoveResumed)
-			p.startMove(m.newFuture(log.dataDir, log.dir))
-			continue
-		}
-		log.dataDir.jobs.add(func() { m.removeFuture(log.dir) })
-	}
 }
 
 // removeFuture deletes the future log of a cancelled move, in such a way that a power loss leaves

@@ -22,7 +22,7 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 	byDir, compacted := map[*logDir][]problem.Problem{}, map[*logDir]int{}
 	for _, p := range m.sortedPartitions() {
 		p.mu.Lock()
-		if p.state == online {
+		if p.life.Online() {
 			byDir[p.dataDir] = append(byDir[p.dataDir], p.problems()...)
 			if p.settings.Log.Compacted {
 				compacted[p.dataDir]++
@@ -46,8 +46,8 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 
 // problems returns the problems of an online replica. p.mu is held.
 func (p *Partition) problems() (found []problem.Problem) {
-	found = p.damageProblems()
-	if err := p.tiering.restart.failure; err != nil && p.isRestarting() {
+	found = p.repairer.problems()
+	if err := p.tiering.restart.failure; err != nil && p.tiering.isRestarting() {
 		found = append(found, p.problem(problem.TieringFailed, 0, 0, err.Error()))
 	}
 	for _, kind := range problem.Kinds {
@@ -59,7 +59,7 @@ func (p *Partition) problems() (found []problem.Problem) {
 }
 
 // problem describes a problem of this replica with the records from start up to end.
-func (p *Partition) problem(kind problem.Kind, start, end int64, detail string) problem.Problem {
+func (p *replicaState) problem(kind problem.Kind, start, end int64, detail string) problem.Problem {
 	return problem.Problem{
 		Kind: kind, Topic: p.topic, Partition: p.index, StartOffset: start, EndOffset: end,
 		Detail: strings.ReplaceAll(detail, "\n", "; "), // errors.Join separates by line feeds
@@ -68,7 +68,7 @@ func (p *Partition) problem(kind problem.Kind, start, end int64, detail string) 
 
 // recordOutcome stores the result of a background task. A non-nil err is reported to operators as a
 // problem of the given kind, until the task next succeeds. p.mu is held.
-func (p *Partition) recordOutcome(kind problem.Kind, err error) {
+func (p *replicaState) recordOutcome(kind problem.Kind, err error) {
 	if err == nil {
 		delete(p.failures, kind)
 		return

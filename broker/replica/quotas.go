@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,8 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/quota"
+	"odradek/internal/base/invariant"
+	"odradek/internal/base/pause"
 )
 
 // throttles holds the node's replication quotas (KIP-73): for throttled replicas as leader and as
@@ -49,28 +52,37 @@ func (t throttles) awaitMove(ctx context.Context) error {
 		if wait == 0 {
 			return nil
 		}
-		timer := time.NewTimer(min(wait, throttleWaitStep))
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !pause.For(ctx, min(wait, throttleWaitStep)) {
 			return errMoveCancelled
 		}
 	}
 }
 
-// isThrottled reports whether the leader must withhold records from a follower for now. p.mu is
+// replicaQuotas applies the node's throttles to one replica.
+type replicaQuotas struct {
+	*replicaState
+	// Each flag is set if the topic's corresponding ReplicaList includes this replica.
+	leaderThrottled, followerThrottled, rebalancing bool
+}
+
+func (q *replicaQuotas) configure(settings *TopicSettings) {
+	q.leaderThrottled = settings.LeaderThrottled.has(q.index, q.manager.cfg.NodeID)
+	q.followerThrottled = settings.FollowerThrottled.has(q.index, q.manager.cfg.NodeID)
+	q.rebalancing = settings.Moving.has(q.index, q.manager.cfg.NodeID)
+}
+
+// isThrottled reports whether the leader must withhold records from a follower for now. q.mu is
 // held and this node is the leader.
-func (p *Partition) isThrottled(f *progress) bool {
-	return p.leaderThrottled && !slices.Contains(p.lead.isr.committed, f.id) && p.manager.throttles.leader.Wait(time.Now()) > 0
+func (q *replicaQuotas) isThrottled(f *progress) bool {
+	return q.leaderThrottled && !slices.Contains(q.lead.isr.committed, f.id) && q.manager.throttles.leader.Wait(time.Now()) > 0
 }
 
 // fetchDelay returns how long this follower must wait before it fetches, or 0.
 func (p *Partition) fetchDelay(now time.Time) time.Duration {
 	p.mu.Lock()
-	throttled, rebalancing := p.followerThrottled && !p.caughtUp, p.rebalancing && !p.caughtUp
+	throttled, rebalancing := p.quotas.followerThrottled && !p.caughtUp, p.quotas.rebalancing && !p.caughtUp
 	wait := time.Duration(0)
-	if p.isRestarting() {
+	if p.tiering.isRestarting() {
 		wait = throttleWaitStep // the end of the attempt ends the wait
 	}
 	p.mu.Unlock()
@@ -83,13 +95,13 @@ func (p *Partition) fetchDelay(now time.Time) time.Duration {
 	return wait
 }
 
-// recordFetched charges fetched bytes to the follower's quotas. p.mu is held.
-func (p *Partition) recordFetched(bytes int) {
-	if p.followerThrottled && bytes > 0 {
-		p.manager.throttles.follower.Record(bytes, time.Now())
+// recordFetched charges fetched bytes to the follower's quotas. q.mu is held.
+func (q *replicaQuotas) recordFetched(bytes int) {
+	if q.followerThrottled && bytes > 0 {
+		q.manager.throttles.follower.Record(bytes, time.Now())
 	}
-	if p.rebalancing && bytes > 0 {
-		p.manager.throttles.rebalance.Record(bytes, time.Now())
+	if q.rebalancing && bytes > 0 {
+		q.manager.throttles.rebalance.Record(bytes, time.Now())
 	}
 }
 
@@ -111,4 +123,19 @@ func (l ReplicaList) has(index, node int32) bool {
 		}
 	}
 	return false
+}
+
+// verify verifies the flags that are derived from the lists of throttled replicas.
+func (q *replicaQuotas) verify() error {
+	for _, each := range []struct {
+		list    ReplicaList
+		applies bool
+	}{{q.settings.LeaderThrottled, q.leaderThrottled}, {q.settings.FollowerThrottled, q.followerThrottled}, {q.settings.Moving, q.rebalancing}} {
+		// Only the plain notation is compared: an operator may also write 01 or +1.
+		listed := each.list == "*" || strings.Contains(","+string(each.list)+",", fmt.Sprintf(",%d:%d,", q.index, q.manager.cfg.NodeID))
+		if listed && !each.applies || each.list == "" && each.applies {
+			return invariant.Violated("replica/throttles-match-settings", "%s: the list %q applies: %t", q, each.list, each.applies)
+		}
+	}
+	return nil
 }

@@ -65,25 +65,23 @@ func (d *refetchDetector) reader(replicaID int32) *refetches {
 }
 
 // watchRefetches schedules a verification of the fetched records if the reader seems to be stuck on
-// them. p.mu is held.
-func (p *Partition) watchRefetches(req *FetchRequest) {
-	if !req.Again && p.repair.refetches.observe(req.ReplicaID, req.Offset, time.Now) {
-		p.scheduleVerify(req.Offset, req.MaxBytes)
+// them. rp.mu is held.
+func (rp *repairer) watchRefetches(req *FetchRequest) {
+	if !req.Again && rp.refetches.observe(req.ReplicaID, req.Offset, time.Now) {
+		rp.scheduleVerify(req.Offset, req.MaxBytes)
 	}
 }
 
 // VerifyRead schedules a background verification of up to maxBytes of records from offset, and
 // their repair if they are damaged. It is for readers within the node.
 func (p *Partition) VerifyRead(offset int64, maxBytes int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.scheduleVerify(offset, maxBytes)
+	p.update(func() { p.repairer.scheduleVerify(offset, maxBytes) })
 }
 
-// scheduleVerify schedules the verification of a read. p.mu is held.
-func (p *Partition) scheduleVerify(offset int64, maxBytes int) {
-	p.repair.toVerify = &readRange{offset, min(maxBytes, refetchCheckBytes)}
-	p.scheduleRepair()
+// scheduleVerify schedules the verification of a read. rp.mu is held.
+func (rp *repairer) scheduleVerify(offset int64, maxBytes int) {
+	rp.toVerify = &readRange{offset, min(maxBytes, refetchCheckBytes)}
+	rp.schedule()
 }
 
 // readRange is the range of a fetch: up to maxBytes from offset.

@@ -33,8 +33,13 @@ const repairBackoffMin, repairBackoffMax = 250 * time.Millisecond, time.Minute
 // Truncating at the damage and fetching the rest from the leader would be simpler, but it destroys
 // intact records that may be the only copy of a range that is damaged elsewhere.
 
-// repairState is a partition's repair state. The partition's mutex guards all fields except queued.
-type repairState struct {
+// repairer verifies and repairs one replica's log. The lock guards all fields except queued.
+type repairer struct {
+	*replicaState
+	compactor *compactor
+	readers   interface{ wakeAll() }
+	tiering   interface{ scheduleTrim() }
+
 	queued    atomic.Bool // a call of repairRound is queued
 	refetches refetchDetector
 	toVerify  *readRange // a fetch for the next repairRound to verify
@@ -55,46 +60,45 @@ var (
 	errNoIntactCopy = errors.New("no replica has an intact copy")
 )
 
-// scheduleRepair queues a round of verification and repair. It acquires no partition lock.
-func (p *Partition) scheduleRepair() {
-	if p.repair.queued.CompareAndSwap(false, true) {
-		p.manager.repairs.add(p.repairRound)
+// schedule queues a round of verification and repair. It acquires no partition lock.
+func (rp *repairer) schedule() {
+	if rp.queued.CompareAndSwap(false, true) {
+		rp.manager.repairs.add(rp.repairRound)
 	}
 }
 
 // repairRound verifies the suspect ranges and tries once to repair each damaged segment.
-func (p *Partition) repairRound() {
-	m := p.manager
-	p.repair.queued.Store(false)
-	p.mu.Lock()
-	log, dataDir, toVerify, usable := p.log, p.dataDir, p.repair.toVerify, p.state == online
-	p.repair.toVerify = nil
-	p.mu.Unlock()
-	if !usable || m.ctx.Err() != nil {
+func (rp *repairer) repairRound() {
+	m := rp.manager
+	rp.queued.Store(false)
+	var toVerify *readRange
+	rp.update(func() { toVerify, rp.toVerify = rp.toVerify, nil })
+	log, dataDir := rp.onlineLog(), rp.currentDataDir()
+	if log == nil || m.ctx.Err() != nil {
 		return
 	}
 	err := log.VerifySuspects(m.ctx)
 	if err == nil && toVerify != nil {
 		err = log.Verify(toVerify.offset, toVerify.maxBytes)
 	}
-	if p.failOnViolation(log, err) || errors.Is(err, commitlog.ErrClosed) || m.ctx.Err() != nil {
+	if rp.failOnViolation(log, err) || errors.Is(err, commitlog.ErrClosed) || m.ctx.Err() != nil {
 		return
 	}
 	if err != nil {
-		m.cfg.Logger.Warn("verifying a segment failed", "partition", p.String(), "error", err)
+		m.cfg.Logger.Warn("verifying a segment failed", "partition", rp.String(), "error", err)
 	}
 	outcomes := map[commitlog.Damage]repairOutcome{}
 	if damage := log.Damage(); len(damage) > 0 {
 		dataDir.scrubber.checkpoint.save()
-		p.repairLog(log, damage, outcomes)
+		rp.repairLog(log, damage, outcomes)
 		dataDir.scrubber.checkpoint.save()
 	}
-	p.finishRound(log, outcomes, err != nil || len(outcomes) > 0)
+	rp.update(func() { rp.finishRound(log, outcomes, err != nil || len(outcomes) > 0) })
 }
 
 // repairLog repairs the segments that have damage, and adds the ranges that remain to outcomes.
-func (p *Partition) repairLog(log *commitlog.Log, damage []commitlog.Damage, outcomes map[commitlog.Damage]repairOutcome) {
-	r := p.newRepair(log)
+func (rp *repairer) repairLog(log *commitlog.Log, damage []commitlog.Damage, outcomes map[commitlog.Damage]repairOutcome) {
+	r := rp.newRepair(log)
 	defer r.close()
 	for len(damage) > 0 {
 		n := 1
@@ -123,41 +127,40 @@ func (p *Partition) repairLog(log *commitlog.Log, damage []commitlog.Damage, out
 }
 
 // finishRound stores and logs the outcomes of a round, and schedules the next if this one failed.
-func (p *Partition) finishRound(log *commitlog.Log, outcomes map[commitlog.Damage]repairOutcome, failed bool) {
-	logger, state := p.manager.cfg.Logger, &p.repair
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.state != online {
+// rp.mu is held.
+func (rp *repairer) finishRound(log *commitlog.Log, outcomes map[commitlog.Damage]repairOutcome, failed bool) {
+	logger := rp.manager.cfg.Logger
+	if !rp.life.Online() {
 		return
 	}
 	for _, d := range log.Damage() {
-		now, before := outcomes[d], state.outcomes[d]
+		now, before := outcomes[d], rp.outcomes[d]
 		switch {
 		case len(now.lost) > 0 && !slices.Equal(now.lost, before.lost):
-			logger.Error("damaged records have no intact copy on any replica", "partition", p.String(), "file", d.File(), "offsets", fmt.Sprint(now.lost))
+			logger.Error("damaged records have no intact copy on any replica", "partition", rp.String(), "file", d.File(), "offsets", fmt.Sprint(now.lost))
 		case len(now.lost) == 0 && now.err != nil && (before.err == nil || before.err.Error() != now.err.Error()):
-			logger.Warn("repairing a segment failed", "partition", p.String(), "file", d.File(), "offsets", offsetRange{d.StartOffset, d.EndOffset}.String(), "error", now.err)
+			logger.Warn("repairing a segment failed", "partition", rp.String(), "file", d.File(), "offsets", offsetRange{d.StartOffset, d.EndOffset}.String(), "error", now.err)
 		}
 	}
-	state.outcomes = outcomes
-	p.scheduleTrim() // the tier may have the records that can't be repaired
-	if state.retry != nil {
-		state.retry.Stop()
+	rp.outcomes = outcomes
+	rp.tiering.scheduleTrim() // the tier may have the records that can't be repaired
+	if rp.retry != nil {
+		rp.retry.Stop()
 	}
 	if !failed {
-		state.backoff = 0
+		rp.backoff = 0
 		return
 	}
-	state.backoff = min(max(2*state.backoff, repairBackoffMin), repairBackoffMax)
-	state.retry = time.AfterFunc(state.backoff, p.scheduleRepair)
+	rp.backoff = min(max(2*rp.backoff, repairBackoffMin), repairBackoffMax)
+	rp.retry = time.AfterFunc(rp.backoff, rp.schedule)
 }
 
 // repair holds the state of one attempt to repair a log; see repairRound.
 type repair struct {
-	partition *Partition
-	log       *commitlog.Log
-	peers     []*peer
-	copier    copier
+	repairer *repairer
+	log      *commitlog.Log
+	peers    []*peer
+	copier   copier
 	// accepted maps damaged ranges to the checksum of a copy that has passed checkResurrection or
 	// that the operator allows. An identical copy is not checked again.
 	accepted map[commitlog.Damage]uint32
@@ -168,20 +171,20 @@ type repair struct {
 	leaderID                                int32
 }
 
-func (p *Partition) newRepair(log *commitlog.Log) *repair {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (rp *repairer) newRepair(log *commitlog.Log) *repair {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
 	r := &repair{
-		partition: p, log: log, accepted: map[commitlog.Damage]uint32{},
-		highWatermark: p.highWatermark, stableOffset: log.LastStableOffset(p.highWatermark), firstDirty: p.firstDirty,
-		leads: p.lead != nil, compacted: p.settings.Log.Compacted, caughtUp: p.caughtUp, leaderID: p.leaderID,
+		repairer: rp, log: log, accepted: map[commitlog.Damage]uint32{},
+		highWatermark: rp.highWatermark, stableOffset: log.LastStableOffset(rp.highWatermark), firstDirty: rp.compactor.firstDirty,
+		leads: rp.lead != nil, compacted: rp.settings.Log.Compacted, caughtUp: rp.caughtUp, leaderID: rp.leaderID,
 	}
-	r.copier = copier{log: log, gaps: r.compacted || p.settings.Mirror}
-	if reg := p.registration; reg != nil {
+	r.copier = copier{log: log, gaps: r.compacted || rp.settings.Mirror}
+	if reg := rp.registration; reg != nil {
 		// In-sync replicas come first: they are the most likely to be reachable and complete.
 		for _, id := range slices.Concat(reg.ISR, reg.Replicas) {
-			if id != p.manager.cfg.NodeID && !slices.ContainsFunc(r.peers, func(known *peer) bool { return known.id == id }) {
-				source := &peer{partition: p, id: id}
+			if id != rp.manager.cfg.NodeID && !slices.ContainsFunc(r.peers, func(known *peer) bool { return known.id == id }) {
+				source := &peer{partition: &rp.identity, id: id}
 				r.peers, r.copier.sources = append(r.peers, source), append(r.copier.sources, source)
 			}
 		}
@@ -200,7 +203,7 @@ func (r *repair) dryRun(d commitlog.Damage) repairOutcome {
 	if r.log.HasLocalCopy(d) {
 		return repairOutcome{}
 	}
-	lost, err := r.copy(r.partition.manager.ctx, d, func(record.Batch) error { return nil })
+	lost, err := r.copy(r.repairer.manager.ctx, d, func(record.Batch) error { return nil })
 	if errors.Is(err, errNoIntactCopy) {
 		return repairOutcome{err, lost}
 	}
@@ -210,8 +213,8 @@ func (r *repair) dryRun(d commitlog.Damage) repairOutcome {
 // copy fetches a damaged range and returns the offsets of which no replica has an intact copy. It
 // fails with errNoIntactCopy unless the operator allows discarding all of them.
 func (r *repair) copy(ctx context.Context, d commitlog.Damage, add func(record.Batch) error) (lost []offsetRange, err error) {
-	cfg, _ := r.partition.manager.scrub.get()
-	mayDiscard := func(start, end int64) bool { return cfg.MayDiscard(r.partition.String(), start, end-1) }
+	cfg, _ := r.repairer.manager.scrub.get()
+	mayDiscard := func(start, end int64) bool { return cfg.MayDiscard(r.repairer.String(), start, end-1) }
 	// Don't repair uncommitted records, because they will soon be committed or truncated. The
 	// exception is a leader that no other replica can replace. Its followers can't fetch past the
 	// damage, so the operator has to decide whether to discard the records.
@@ -239,8 +242,8 @@ func (r *repair) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 // refetch replaces the whole log: the current one is renamed and kept, and the records are fetched
 // from the leader again. It does so only if this replica is a caught-up follower and the leader's
 // whole log is intact, and reports whether it did.
-func (r *repair) refetch(cause error) bool {
-	p := r.partition
+func (r *repair) refetch(cause error) (started bool) {
+	p := r.repairer
 	i := slices.IndexFunc(r.peers, func(source *peer) bool { return source.id == r.leaderID })
 	if i < 0 || !r.caughtUp {
 		return false
@@ -249,35 +252,28 @@ func (r *repair) refetch(cause error) bool {
 	if !leader.isIntact(p.manager.ctx) {
 		return false
 	}
-	p.mu.Lock()
-	defer p.unlock()
-	if p.state != online || p.log != r.log || p.leaderID != r.leaderID {
-		return false
-	}
-	p.fetchAgain(fmt.Errorf("damage can't be repaired from %w", cause))
-	return true
+	p.update(func() {
+		if started = p.life.Online() && p.log == r.log && p.leaderID == r.leaderID; started {
+			p.fetchAgain(fmt.Errorf("damage can't be repaired from %w", cause))
+		}
+	})
+	return started
 }
 
-// rewrite replaces a segment with a repaired one. It holds cleanMu, because a log allows only one
-// replacement at a time, and it is cancelled whenever the cleaner would be.
+// rewrite replaces a segment with a repaired one. It suspends compaction, because a log allows only
+// one replacement at a time, and it is cancelled whenever the cleaner would be.
 func (r *repair) rewrite(base int64) error {
-	p, m := r.partition, r.partition.manager
-	p.mu.Lock()
-	if p.stopCleaning != nil {
-		p.stopCleaning()
-	}
-	p.mu.Unlock()
-	p.cleanMu.Lock()
-	defer p.cleanMu.Unlock()
+	p, m := r.repairer, r.repairer.manager
+	defer p.compactor.suspend()()
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()
-	p.mu.Lock()
-	p.stopCleaning = cancel
-	err := p.dataDir.checkSpace()
-	if p.state != online || p.log != r.log {
-		err = commitlog.ErrClosed
-	}
-	p.mu.Unlock()
+	err := p.updateErr(func() error {
+		p.compactor.cancel = cancel
+		if !p.life.Online() || p.log != r.log {
+			return commitlog.ErrClosed
+		}
+		return p.dataDir.checkSpace()
+	})
 	if err != nil {
 		return err
 	}
@@ -289,26 +285,21 @@ func (r *repair) rewrite(base int64) error {
 		discarded = append(discarded, lost...)
 		return err
 	})
-	p.mu.Lock()
-	defer p.unlock()
-	if err != nil {
-		if _, fatal := toKafkaError(err); fatal {
-			p.failIfCurrent(r.log, err)
+	return p.updateErr(func() error {
+		if err != nil {
+			if _, fatal := toKafkaError(err); fatal {
+				p.failIfCurrent(r.log, err)
+			}
+			return err
 		}
-		return err
-	}
-	p.wakeAll() // the repair may have ended a transaction, and so advanced the last stable offset
-	for _, each := range discarded {
-		m.scrubbed.discarded.Add(each.end - each.start)
-		m.cfg.Logger.Warn("damaged records discarded, as log.repair.discard allows", "partition", p.String(), "offsets", each.String())
-	}
-	m.scrubbed.repaired.Add(1)
-	m.cfg.Logger.Info("segment repaired", "partition", p.String(), "segment", base)
-	// Compact the segment again, because the copy may come from a less compacted replica. Also
-	// reset the cleaner's backoff, because the damage may have blocked it.
-	p.firstDirty, p.nextCleanAt, p.cleanBackoff = min(p.firstDirty, base), time.Time{}, 0
-	if dataDir := p.dataDir; r.compacted {
-		m.spawn(func() { m.cleaner.save(dataDir) })
-	}
-	return nil
+		p.readers.wakeAll() // the repair may have ended a transaction, and so advanced the last stable offset
+		for _, each := range discarded {
+			m.scrubbed.discarded.Add(each.end - each.start)
+			m.cfg.Logger.Warn("damaged records discarded, as log.repair.discard allows", "partition", p.String(), "offsets", each.String())
+		}
+		m.scrubbed.repaired.Add(1)
+		m.cfg.Logger.Info("segment repaired", "partition", p.String(), "segment", base)
+		p.compactor.repaired(base)
+		return nil
+	})
 }

@@ -1,11 +1,8 @@
 package replica
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"odradek/broker/commitlog"
@@ -65,52 +62,50 @@ func (p *Partition) runRetention() {
 	}
 }
 
-func byName(a, b *Partition) int {
-	return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index), bytes.Compare(a.topicID[:], b.topicID[:]))
-}
+func byName(a, b *Partition) int { return a.compare(&b.identity) }
 
 // applyRetention advances the log start offset as retention requires, if this node is the leader.
 // Followers adopt the leader's start offset instead. It then deletes the segments before the start.
 // For a tiered partition, it applies only local retention.
 func (p *Partition) applyRetention(now time.Time) error {
-	p.mu.Lock()
-	if p.state != online {
-		p.mu.Unlock()
-		return nil
-	}
+	var log *commitlog.Log
 	var err error
-	if p.lead != nil && p.isTiered() {
-		err = p.trimLocal(now)
-	} else if p.lead != nil && p.settings.Retention.Delete {
-		start := p.settings.Retention.Limits.NewStart(p.log.Segments(), p.log.StartOffset(), p.highWatermark, now.UnixMilli())
-		if start > p.log.StartOffset() {
-			p.manager.cfg.Logger.Info("deleting records by retention", "partition", p.String(), "from", p.log.StartOffset(), "to", start)
-			if err = p.advanceStart(start); err != nil {
-				p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the log start offset to %d: %w", start, err))
+	p.update(func() {
+		if !p.life.Online() {
+			return
+		}
+		if p.lead != nil && p.isTiered() {
+			err = p.trimLocal(now)
+		} else if p.lead != nil && p.settings.Retention.Delete {
+			start := p.settings.Retention.Limits.NewStart(p.log.Segments(), p.log.StartOffset(), p.highWatermark, now.UnixMilli())
+			if start > p.log.StartOffset() {
+				p.manager.cfg.Logger.Info("deleting records by retention", "partition", p.String(), "from", p.log.StartOffset(), "to", start)
+				if err = p.advanceStart(start); err != nil {
+					p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the log start offset to %d: %w", start, err))
+				}
 			}
 		}
-	}
-	// Call this for its side effect: it makes the log forget transactions that are fully
-	// replicated. On a follower, no fetch triggers that.
-	p.lastStableOffset()
-	log := p.log
-	p.unlock()
-	if err != nil {
+		// Call this for its side effect: it makes the log forget transactions that are fully
+		// replicated. On a follower, no fetch triggers that.
+		p.lastStableOffset()
+		log = p.log
+	})
+	if log == nil || err != nil {
 		return err
 	}
 	dropped, err := log.DropHead()
-	p.mu.Lock()
-	defer p.unlock()
-	if dropped > 0 { // deleting a damaged segment may have advanced the last stable offset
-		p.wakeAll()
-	}
-	if !errors.Is(err, commitlog.ErrClosed) {
-		p.recordOutcome(problem.RetentionFailed, err)
-	}
-	if err != nil {
-		return p.storageError(err)
-	}
-	return nil
+	return p.updateErr(func() error {
+		if dropped > 0 { // deleting a damaged segment may have advanced the last stable offset
+			p.readers.wakeAll()
+		}
+		if !errors.Is(err, commitlog.ErrClosed) {
+			p.recordOutcome(problem.RetentionFailed, err)
+		}
+		if err != nil {
+			return p.storageError(err)
+		}
+		return nil
+	})
 }
 
 // advanceStart durably advances the leader's log start offset, and wakes the followers' waiting
@@ -122,7 +117,7 @@ func (p *Partition) advanceStart(offset int64) error {
 	if err := p.log.AdvanceStart(offset); err != nil {
 		return p.storageError(err)
 	}
-	p.wakeAll()
+	p.readers.wakeAll()
 	p.releaseDeletions()
 	return nil
 }

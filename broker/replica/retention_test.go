@@ -289,7 +289,7 @@ func TestEveryReplicaCompactsItsLog(t *testing.T) {
 		for id := int32(1); id <= 3; id++ {
 			check(id)
 		}
-		clean := c.partition(2).firstDirty
+		clean := c.partition(2).compactor.firstDirty
 		c.nodes[2].crash(true)
 		c.nodes[2].start()
 		c.nodes[3].stop()
@@ -299,7 +299,7 @@ func TestEveryReplicaCompactsItsLog(t *testing.T) {
 		c.settle()
 		check(2)
 		check(3)
-		if got := c.partition(2).firstDirty; got != clean || clean == 0 {
+		if got := c.partition(2).compactor.firstDirty; got != clean || clean == 0 {
 			t.Errorf("first dirty offset = %d after a restart, want %d and not 0", got, clean)
 		}
 		want["after"] = "all"

@@ -2,20 +2,15 @@ package replica
 
 import (
 	"cmp"
-	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 )
 
 // register applies newer metadata to the partition. While the log is still being opened, it only
-// stores the metadata, and start applies it later.
+// stores the metadata, and start applies it later. p.mu is held.
 func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
-	p.mu.Lock()
-	defer p.unlock()
 	if p.registration != nil && reg.PartitionEpoch < p.registration.PartitionEpoch {
 		return
 	}
@@ -25,38 +20,35 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 	}
 	before := p.loadTier()
 	p.configure(settings)
-	if p.state == online {
+	if p.life.Online() {
 		p.assumeRole(reg)
 	}
 	p.reconcileTier(before)
-	if p.state == offline && p.awaitsLeader && p.hasOtherLeaderLocked() {
-		p.awaitsLeader = false
-		p.dataDir.jobs.add(func() { p.reopen(reopenBackoffMin) })
+	if p.hasOtherLeader() {
+		p.opener.retryAfter(errMissing)
 	}
 }
 
 // setSettings applies changed topic settings.
 func (p *Partition) setSettings(settings TopicSettings) {
-	p.mu.Lock()
-	defer p.unlock()
-	before := p.loadTier()
-	p.configure(settings)
-	p.reconcileTier(before)
+	p.update(func() {
+		before := p.loadTier()
+		p.configure(settings)
+		p.reconcileTier(before)
+	})
 }
 
 // configure applies changed topic settings. p.mu is held.
 func (p *Partition) configure(settings TopicSettings) {
 	changed := p.settings != settings
 	p.settings = settings
-	p.leaderThrottled = settings.LeaderThrottled.has(p.index, p.manager.cfg.NodeID)
-	p.followerThrottled = settings.FollowerThrottled.has(p.index, p.manager.cfg.NodeID)
-	p.rebalancing = settings.Moving.has(p.index, p.manager.cfg.NodeID)
-	if !changed || p.state != online {
+	p.quotas.configure(&settings)
+	if !changed || !p.life.Online() {
 		return
 	}
 	p.log.SetConfig(settings.Log)
-	p.enableCleaning()
-	p.scheduleSync()
+	p.compactor.enable()
+	p.syncer.schedule()
 	if p.lead != nil {
 		p.lead.minISR = settings.MinInsyncReplicas
 		p.isrChanged()
@@ -66,25 +58,16 @@ func (p *Partition) configure(settings TopicSettings) {
 // assumeRole makes the replica the leader or a follower, according to reg. p.mu is held and the log
 // is open.
 func (p *Partition) assumeRole(reg *metadata.Partition) {
-	defer p.updateReport()
+	defer p.reporter.refresh()
 	// Unpark the subscriptions first, because that updates the followers' progress, which applying
 	// reg may reset.
-	p.unparkAll()
-	if reg.LeaderEpoch >= p.minLeaderEpoch && slices.Contains(reg.ISR, p.manager.cfg.NodeID) {
-		p.wasInSync = true
-	}
-	switch {
-	case reg.LeaderEpoch < p.leaderEpoch:
-		// This is only a safeguard. The leader epoch comes from the metadata alone, never from an
-		// AlterPartition response, so reg can't be behind.
-		return
-	case reg.Leader != p.manager.cfg.NodeID:
+	p.readers.unparkAll()
+	switch p.observe(reg, p.manager.cfg.NodeID) {
+	case startFollowing:
 		p.becomeFollower(reg)
-	case reg.LeaderEpoch < p.minLeaderEpoch:
-		return // the metadata is from before the replica was lost
-	case p.lead == nil || reg.LeaderEpoch > p.leaderEpoch:
+	case startLeading:
 		p.becomeLeader(reg)
-	case reg.PartitionEpoch > p.lead.partitionEpoch:
+	case adoptISR:
 		p.lead.adopt(reg)
 		p.audit.isr.adopt(reg)
 		if len(reg.Adding) > 0 {
@@ -100,7 +83,7 @@ func (p *Partition) assumeRole(reg *metadata.Partition) {
 // confirmed the rest. p.mu is held.
 func (p *Partition) becomeLeader(reg *metadata.Partition) {
 	p.manager.fetchers.remove(p)
-	if p.delayLeadership(reg) {
+	if p.tiering.delayLeadership(reg) {
 		return
 	}
 	if err := cmp.Or(p.skipToTier(), p.acceptMissingTiered()); err != nil {
@@ -120,35 +103,25 @@ func (p *Partition) becomeLeader(reg *metadata.Partition) {
 		return
 	}
 	now := time.Now()
-	if reg.LeaderEpoch > p.leaderEpoch {
-		p.failPending(kerr.NotLeaderForPartition)
-	}
 	p.startModel(reg, end, now)
-	p.lead = newLeaderState(p.manager.cfg.NodeID, reg, end, p.settings.MinInsyncReplicas, p.lead, now)
-	p.leaderID, p.leaderEpoch = reg.Leader, reg.LeaderEpoch
+	p.startEpoch(reg, end, p.settings.MinInsyncReplicas, now)
 	p.manager.cfg.Logger.Debug("leading", "partition", p.String(), "leaderEpoch", reg.LeaderEpoch, "logEndOffset", end, "highWatermark", p.highWatermark, "isr", reg.ISR)
 	if end > 0 {
 		sometimes.Reached(sometimes.LeaderBegan)
 	}
-	p.scheduleSync()
+	p.syncer.schedule()
 	p.watchLag()
 	p.advanceHighWatermark(now)
-	p.wakeAll()
+	p.readers.wakeAll()
 }
 
 // becomeFollower makes this replica a follower of reg's leader, if there is one. It does not
 // truncate: the first fetch reveals where the logs diverge (KIP-101). p.mu is held.
 func (p *Partition) becomeFollower(reg *metadata.Partition) {
-	if p.lead == nil && reg.LeaderEpoch == p.leaderEpoch && reg.Leader == p.leaderID {
-		return
-	}
-	p.stopTiering()
-	p.lead = nil
-	p.caughtUp = false
-	p.leaderID, p.leaderEpoch = reg.Leader, reg.LeaderEpoch
+	p.tiering.stop()
+	p.follow(reg.Leader, reg.LeaderEpoch)
 	p.manager.cfg.Logger.Debug("following", "partition", p.String(), "leader", reg.Leader, "leaderEpoch", reg.LeaderEpoch, "logEndOffset", p.log.EndOffset())
-	p.failPending(kerr.NotLeaderForPartition)
-	p.wakeAll()
+	p.readers.wakeAll()
 	if reg.Leader == metadata.NoLeader {
 		p.manager.fetchers.remove(p)
 		return
@@ -160,22 +133,12 @@ func (p *Partition) becomeFollower(reg *metadata.Partition) {
 // small, it fails the waiting appends, which would otherwise time out because the high watermark
 // can't advance (KIP-966). p.mu is held.
 func (p *Partition) isrChanged() {
-	p.unparkAll()
+	p.readers.unparkAll()
 	p.recheckFollowers(time.Now())
 	if p.lead.underMinISR() {
 		p.failUncommitted()
 	}
 	p.watchLag()
-}
-
-// failUncommitted fails the appends that wait for the high watermark with
-// NOT_ENOUGH_REPLICAS_AFTER_APPEND. The records stay in the log and may still be committed. p.mu is
-// held.
-func (p *Partition) failUncommitted() {
-	p.uncommitted.releaseAll(func(a *PendingAppend) {
-		sometimes.Reached(sometimes.AppendOutlivedISR)
-		p.complete(a, kerr.NotEnoughReplicasAfterAppend)
-	})
 }
 
 // recheckFollowers re-evaluates the high watermark and the ISR after the followers' status in the
@@ -197,37 +160,28 @@ func (p *Partition) recheckFollowers(now time.Time) {
 // watchLag adds the partition to the lag checker if a follower is behind. p.mu is held and this
 // node is the leader.
 func (p *Partition) watchLag() {
-	if !p.lagWatched && p.followersBehind() {
+	if !p.lagWatched && p.followersBehind(p.log.EndOffset()) {
 		p.lagWatched = true
 		p.manager.lag.watch(p)
 	}
 }
 
-// followersBehind reports whether a follower is behind the leader, so that the ISR may change
-// merely as time passes. p.mu is held and this node is the leader.
-func (p *Partition) followersBehind() bool {
-	end := p.log.EndOffset()
-	return p.highWatermark < end || p.lead.lagging(end)
-}
-
 // brokersChanged re-evaluates the partition after a change of a replica's broker registration.
+// p.mu is held.
 func (p *Partition) brokersChanged(now time.Time) {
-	p.mu.Lock()
-	defer p.unlock()
 	if p.lead != nil {
 		// A follower's broker epoch may be stale now, or another replica may be nearer to a
 		// consumer.
-		p.unparkAll()
+		p.readers.unparkAll()
 		p.recheckFollowers(now)
 		p.releaseDeletions()
 	}
 }
 
 // checkLag proposes to remove lagging followers from the ISR, and reports whether to check again.
+// p.mu is held.
 func (p *Partition) checkLag(now time.Time) (again bool) {
-	p.mu.Lock()
-	defer p.unlock()
-	if p.lead == nil || !p.followersBehind() {
+	if p.lead == nil || !p.followersBehind(p.log.EndOffset()) {
 		p.lagWatched = false
 		return false
 	}

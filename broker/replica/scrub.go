@@ -64,7 +64,7 @@ func (s *scrubSettings) set(cfg config.Scrub) (previous config.Scrub) {
 func (m *Manager) SetScrub(cfg config.Scrub) {
 	if previous := m.scrub.set(cfg); !slices.Equal(previous.Discard, cfg.Discard) {
 		for _, p := range m.damagedPartitions() {
-			p.scheduleRepair()
+			p.repairer.schedule()
 		}
 	}
 }
@@ -195,9 +195,7 @@ func (s *scrubber) scrubPartition(p *Partition, from int64) {
 			from, attempt = next, 1
 		}
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.recordOutcome(problem.ScrubFailed, failure)
+	p.update(func() { p.recordOutcome(problem.ScrubFailed, failure) })
 }
 
 // errScrubDisabled interrupts the scrub of a segment, so that its file is not held open meanwhile.
@@ -211,7 +209,7 @@ func (s *scrubber) scrubSegment(p *Partition, log *commitlog.Log, from int64) (n
 		m.scrubbed.bytes.Add(int64(verified))
 		charge := max(cost, scrubStepBytes)
 		verified, cost = 0, 0
-		s.checkpoint.advance(logPosition{partitionName{p.topic, p.index}, reached})
+		s.checkpoint.advance(logPosition{p.name(), reached})
 		if cfg, _ := m.scrub.get(); !cfg.Enabled {
 			return errScrubDisabled
 		}

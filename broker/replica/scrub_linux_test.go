@@ -58,7 +58,7 @@ func BenchmarkScrubCPU(b *testing.B) {
 			b.SetBytes(log.Segments()[0].Size)
 			before := processCPU(b)
 			for b.Loop() {
-				if _, err := m.dirs[0].scrubber.scrubSegment(&Partition{topic: "t"}, log, 0); err != nil {
+				if _, err := m.dirs[0].scrubber.scrubSegment(newPartition(identity{topic: "t"}), log, 0); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -212,7 +212,7 @@ func TestRepairAndDeletionWakeWaitingConsumers(t *testing.T) {
 				t.Errorf("%s: consumer woken: %t, error: %v; want it woken without an error", what, watch.Fired(), err)
 			}
 		}
-		wantWoken("repair", func() error { return p.newRepair(p.log).rewrite(0) })
+		wantWoken("repair", func() error { return p.repairer.newRepair(p.log).rewrite(0) })
 		c.trim(1, 2)
 		wantWoken("deletion", func() error { return p.applyRetention(time.Now()) })
 	})

@@ -135,7 +135,7 @@ func (c *scrubCheckpoint) save() {
 		p.mu.Lock()
 		for _, d := range p.damage() {
 			if p.dataDir == c.dataDir {
-				state.damage = append(state.damage, logPosition{partitionName{p.topic, p.index}, d.StartOffset})
+				state.damage = append(state.damage, logPosition{p.name(), d.StartOffset})
 			}
 		}
 		p.mu.Unlock()

@@ -59,7 +59,7 @@ func (s *session) find(topicID metadata.UUID, index int32) *sessionPartition {
 
 // change adds or refreshes a partition if fetch is set, and otherwise removes it.
 func (s *session) change(p *Partition, fetch bool) {
-	key := partitionKey{p.topicID, p.index}
+	key := p.key()
 	fe := s.partitions[key]
 	switch {
 	case fe != nil && fe.partition != p && !fetch:
@@ -154,7 +154,7 @@ func (s *session) forget(fe *sessionPartition) {
 	if fe.known {
 		fe.known = false
 		s.known--
-		s.forgotten = append(s.forgotten, partitionKey{fe.partition.topicID, fe.partition.index})
+		s.forgotten = append(s.forgotten, fe.partition.key())
 	}
 }
 
@@ -174,8 +174,8 @@ func (s *session) reset() {
 func (s *session) syncDue() {
 	var syncs sync.WaitGroup
 	for _, fe := range s.due {
-		if fe.partition.needsSyncBeforeFetch() {
-			syncs.Go(fe.partition.syncFollower)
+		if fe.partition.syncer.needsSyncBeforeFetch() {
+			syncs.Go(fe.partition.syncer.syncFollower)
 		}
 	}
 	syncs.Wait()
@@ -190,13 +190,13 @@ func (s *session) request(now time.Time) *kmsg.FetchRequest {
 	for i, fe := range s.due {
 		s.due[i] = nil
 		fe.queued = false
-		if s.partitions[partitionKey{fe.partition.topicID, fe.partition.index}] != fe {
+		if s.partitions[fe.partition.key()] != fe {
 			continue
 		}
 		at, ok := fe.partition.followerPosition(s.source)
 		if !ok { // the partition is being removed, or has another leader
 			s.forget(fe)
-			delete(s.partitions, partitionKey{fe.partition.topicID, fe.partition.index})
+			delete(s.partitions, fe.partition.key())
 			continue
 		}
 		if wait := fe.partition.fetchDelay(now); wait > 0 {

@@ -25,8 +25,8 @@ func (m *Manager) EachStatus(visit func(Status)) {
 func (p *Partition) status() Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := Status{Topic: p.topic, Index: p.index, Offline: p.state == offline}
-	if p.state != online {
+	s := Status{Topic: p.topic, Index: p.index, Offline: p.life.Offline()}
+	if !p.life.Online() {
 		return s
 	}
 	s.Bytes, s.Leads = p.log.Size(), p.lead != nil

@@ -51,9 +51,9 @@ func (m *Manager) hosts(p *metadata.Partition) bool {
 }
 
 // sweepUnused examines the unused entries with a partition's name in all data directories, once the
-// metadata is complete. It returns a placeholder partition for each log that must be deleted, and
+// metadata is complete. It returns the location of each log that must be deleted, and
 // sets the other logs aside.
-func (m *Manager) sweepUnused() (obsolete []*Partition) {
+func (m *Manager) sweepUnused() (obsolete []*location) {
 	kept := 0
 	for _, d := range m.dirs {
 		if d.failed() != nil {
@@ -69,20 +69,19 @@ func (m *Manager) sweepUnused() (obsolete []*Partition) {
 			if kind != commitlog.DirCurrent {
 				continue
 			}
-			p := &Partition{manager: m, topic: topic, index: index, dataDir: d, dir: d.path + "/" + name, deleted: make(chan struct{}), state: dropped, deleting: true, forceDelete: true}
-			if !m.reserveDir(p) {
+			l := &location{identity: identity{manager: m, topic: topic, index: index}, dataDir: d, dir: d.path + "/" + name, deleted: make(chan struct{})}
+			if !m.reserveDir(l) {
 				continue
 			}
-			remove, stray := p.classifyUnused()
+			remove, stray := l.classifyUnused()
 			if stray {
 				kept++
 			}
 			if remove {
-				obsolete = append(obsolete, p)
+				obsolete = append(obsolete, l)
 				continue
 			}
-			m.releaseDir(p)
-			close(p.deleted)
+			l.releaseDir(nil)
 		}
 	}
 	kept += m.sweepUnusedFutures()
@@ -128,15 +127,15 @@ func (m *Manager) unusedFutures() (unused []asideLog) {
 	return unused
 }
 
-// reserveDir reserves p's directory for it, and reports whether it could. It fails if a partition
+// reserveDir reserves l's directory for it, and reports whether it could. It fails if a partition
 // uses the directory or has two copies.
-func (m *Manager) reserveDir(p *Partition) bool {
+func (m *Manager) reserveDir(l *location) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.dirOwners[p.dir] != nil || m.duplicateErr[p.String()] {
+	if m.dirOwners[l.dir] != nil || m.duplicateErr[l.String()] {
 		return false
 	}
-	m.dirOwners[p.dir] = p
+	m.dirOwners[l.dir] = l
 	return true
 }
 
@@ -148,28 +147,28 @@ const (
 
 // classifyUnused decides about an unused entry with a partition's name. It reports whether the
 // entry must be deleted, or was set aside as a stray log.
-func (p *Partition) classifyUnused() (remove, stray bool) {
-	logger := p.manager.cfg.Logger
-	found, err := commitlog.LookInto(p.manager.cfg.Disk, p.dir)
+func (l *location) classifyUnused() (remove, stray bool) {
+	logger := l.manager.cfg.Logger
+	found, err := commitlog.LookInto(l.manager.cfg.Disk, l.dir)
 	if err != nil {
-		logger.Warn("reading an unused log failed: leaving it unchanged", "dir", p.dir, "error", err)
+		logger.Warn("reading an unused log failed: leaving it unchanged", "dir", l.dir, "error", err)
 		return false, false
 	}
 	if !found.Log {
 		return false, false // not created by a broker
 	}
-	owner, _, err := readOwner(p.manager.cfg.Disk, p.dir, metadata.UUID{})
-	if err == nil && p.manager.unassigned[partitionKey{owner, p.index}] {
-		logger.Info("deleting log: its topic was deleted or the replica was moved while this node was down", "dir", p.dir,
+	owner, _, err := readOwner(l.manager.cfg.Disk, l.dir, metadata.UUID{})
+	if err == nil && l.manager.unassigned[partitionKey{owner, l.index}] {
+		logger.Info("deleting log: its topic was deleted or the replica was moved while this node was down", "dir", l.dir,
 			"topicID", encodeID(owner), "bytes", found.Bytes)
 		return true, false
 	}
 	if !found.Used && !found.Foreign {
 		return true, false // nothing was ever written to it
 	}
-	err = p.manager.setAside(p.dir, found, reasonUnknown)
+	err = l.manager.setAside(l.dir, found, reasonUnknown)
 	if err != nil {
-		logger.Error("renaming an unused log failed", "dir", p.dir, "error", err)
+		logger.Error("renaming an unused log failed", "dir", l.dir, "error", err)
 	}
 	return false, err == nil
 }

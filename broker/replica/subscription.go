@@ -22,7 +22,7 @@ import (
 //
 //  1. Fetch computes its result and parks the subscription in one critical section of p.mu. Every
 //     change that could alter the result marks the parked subscriptions in the critical section
-//     that makes the change (wakeReaders, wakeAll, unparkAll). So no change can be missed between a
+//     that makes the change (readers.wake, wakeAll, unparkAll). So no change can be missed between a
 //     read and a wait.
 //  2. A marked subscription stays queued in the Subscriber until the session takes it, whether or
 //     not a request is waiting. Marking normally also unparks the subscription and wakes the
@@ -87,11 +87,11 @@ func (s *Subscriber) Subscribe(owner any) *Subscription {
 type Subscription struct {
 	subscriber *Subscriber
 	owner      any
-	// partition is the partition at which the subscription was last parked, or nil. Only the
+	// readers belongs to the partition at which the subscription was last parked, or nil. Only the
 	// session uses this field.
-	partition *Partition
+	readers *readers
 
-	// The following fields are guarded by partition.mu. All but parked are valid only while parked.
+	// The following fields are guarded by readers.mu. All but parked are valid only while parked.
 
 	// follower is nil for a consumer.
 	follower *progress
@@ -111,13 +111,9 @@ type Subscription struct {
 // Cancel unparks the subscription, if it is parked. It can be passed to Fetch again. A nil
 // Subscription is ignored.
 func (s *Subscription) Cancel() {
-	if s == nil || s.partition == nil {
-		return
+	if s != nil && s.readers != nil {
+		s.readers.update(func() { s.readers.cancel(s) })
 	}
-	p := s.partition
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.cancel(s)
 }
 
 // mark queues the subscription for the session's next call of TakeMarked.
@@ -136,12 +132,14 @@ func (s *Subscription) creditFollower() {
 	s.subscriber.mu.Lock()
 	defer s.subscriber.mu.Unlock()
 	s.follower.fetchedIdle(s.subscriber.fetchedAt)
-	s.partition.audit.isr.fetchedIdle(s.follower.id, s.subscriber.fetchedAt)
+	s.readers.audit.isr.fetchedIdle(s.follower.id, s.subscriber.fetchedAt)
 }
 
 // parkedSubscriptions holds the subscriptions that are parked at one partition. Followers and
 // consumers have separate lists, so that a follower's fetch does not scan the consumers.
 type parkedSubscriptions struct{ followers, consumers []*Subscription }
+
+func (l *parkedSubscriptions) len() int { return len(l.followers) + len(l.consumers) }
 
 func (l *parkedSubscriptions) listOf(s *Subscription) *[]*Subscription {
 	if s.follower != nil {
@@ -151,38 +149,38 @@ func (l *parkedSubscriptions) listOf(s *Subscription) *[]*Subscription {
 }
 
 // park parks the subscription of a successful fetch that has nothing to read, and reports whether
-// it could. p.mu is held.
-func (p *Partition) park(req *FetchRequest) bool {
+// it could. r.mu is held.
+func (r *readers) park(req *FetchRequest) bool {
 	var f *progress
 	if req.fromFollower() {
-		f = p.lead.follower(req.ReplicaID)
-		if !slices.Contains(p.lead.isr.committed, f.id) || !f.reflects(req) ||
-			req.Offset != p.log.EndOffset() || req.LogStartOffset < p.log.StartOffset() {
+		f = r.lead.follower(req.ReplicaID)
+		if !slices.Contains(r.lead.isr.committed, f.id) || !f.reflects(req) ||
+			req.Offset != r.log.EndOffset() || req.LogStartOffset < r.log.StartOffset() {
 			return false
 		}
 	}
 	s := req.Subscription
-	s.partition, s.follower, s.parked = p, f, true
-	s.offset, s.highWatermark = req.Offset, p.highWatermark
+	s.readers, s.follower, s.parked = r, f, true
+	s.offset, s.highWatermark = req.Offset, r.highWatermark
 	s.isolation, s.notifyHighWatermark = req.Isolation, req.NotifyHighWatermark
-	list := p.parked.listOf(s)
+	list := r.parked.listOf(s)
 	s.index = int32(len(*list))
 	*list = append(*list, s)
 	return true
 }
 
-// cancel detaches a subscription on behalf of its session. p.mu is held.
-func (p *Partition) cancel(s *Subscription) {
+// cancel detaches a subscription on behalf of its session. r.mu is held.
+func (r *readers) cancel(s *Subscription) {
 	if s.parked {
-		p.remove(s)
+		r.remove(s)
 	}
-	s.partition = nil
+	s.readers = nil
 }
 
-// remove takes a parked subscription out of its list by moving the last one to its place. p.mu is
+// remove takes a parked subscription out of its list by moving the last one to its place. r.mu is
 // held.
-func (p *Partition) remove(s *Subscription) {
-	list := p.parked.listOf(s)
+func (r *readers) remove(s *Subscription) {
+	list := r.parked.listOf(s)
 	last := len(*list) - 1
 	(*list)[s.index] = (*list)[last]
 	(*list)[s.index].index = s.index
@@ -194,47 +192,47 @@ func (p *Partition) remove(s *Subscription) {
 	s.parked, s.follower = false, nil
 }
 
-// unpark makes the session visit the partition again, and wakes its request. p.mu is held.
-func (p *Partition) unpark(s *Subscription) {
-	p.remove(s)
+// unpark makes the session visit the partition again, and wakes its request. r.mu is held.
+func (r *readers) unpark(s *Subscription) {
+	r.remove(s)
 	s.mark()
 	s.subscriber.Waiter.wake()
 }
 
-// unparkEach unparks the subscriptions of one of p's lists. p.mu is held.
-func (p *Partition) unparkEach(list []*Subscription) {
+// unparkEach unparks the subscriptions of one of r's lists. r.mu is held.
+func (r *readers) unparkEach(list []*Subscription) {
 	for _, s := range slices.Backward(list) {
-		p.unpark(s)
+		r.unpark(s)
 	}
 }
 
-// unparkAll makes every session visit the partition again. p.mu is held.
-func (p *Partition) unparkAll() {
-	p.unparkEach(p.parked.followers)
-	p.unparkEach(p.parked.consumers)
+// unparkAll makes every session visit the partition again. r.mu is held.
+func (r *readers) unparkAll() {
+	r.unparkEach(r.parked.followers)
+	r.unparkEach(r.parked.consumers)
 }
 
 // unparkFollower unparks a follower's subscriptions before another fetch overwrites the follower's
 // progress. That fetch comes from outside their sessions, for example late on an abandoned
-// connection. p.mu is held.
-func (p *Partition) unparkFollower(f *progress) {
-	for _, s := range slices.Backward(p.parked.followers) {
+// connection. r.mu is held.
+func (r *readers) unparkFollower(f *progress) {
+	for _, s := range slices.Backward(r.parked.followers) {
 		if s.follower == f {
-			p.unpark(s)
+			r.unpark(s)
 		}
 	}
 }
 
 // markAdvanced notifies the subscriptions in list after the log's end or the high watermark has
 // advanced. A subscription is unparked if it has records to read, or has asked for high watermark
-// updates. If only the high watermark has moved, the others are marked but stay parked. p.mu is
+// updates. If only the high watermark has moved, the others are marked but stay parked. r.mu is
 // held.
-func (p *Partition) markAdvanced(list []*Subscription) {
+func (r *readers) markAdvanced(list []*Subscription) {
 	for _, s := range slices.Backward(list) {
-		moved := s.highWatermark != p.highWatermark
+		moved := s.highWatermark != r.highWatermark
 		switch {
-		case p.readableEnd(s.isolation) > s.offset, moved && s.notifyHighWatermark:
-			p.unpark(s)
+		case r.readableEnd(s.isolation) > s.offset, moved && s.notifyHighWatermark:
+			r.unpark(s)
 		case moved:
 			s.mark()
 		}

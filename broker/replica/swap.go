@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -11,6 +10,7 @@ import (
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
+	"odradek/internal/base/invariant"
 )
 
 // A move ends by swapping directory names. Each step is durable before the next starts:
@@ -31,13 +31,13 @@ const swapBytes = 512 << 10
 
 // awaitName waits until the future log's final name is no longer in use on this node. Startup may
 // still be sweeping unused logs, and their deletion may be queued.
-func (p *Partition) awaitName(f *future) error {
-	m := p.manager
+func (mv *mover) awaitName(f *future) error {
+	m := mv.manager
 	if err := f.await(m.ready); err != nil {
 		return err
 	}
 	m.mu.RLock()
-	holder := m.dirOwners[f.dataDir.path+"/"+p.String()]
+	holder := m.dirOwners[f.dataDir.path+"/"+mv.String()]
 	m.mu.RUnlock()
 	if holder == nil {
 		return nil
@@ -60,82 +60,67 @@ func (f *future) await(closed <-chan struct{}) error {
 // truncation, it waits for the disk with the partition's mutex held. former is the directory of the
 // old log, if the caller still has to delete it. done is false if too much is left to copy under
 // the mutex.
-func (p *Partition) swap(f *future) (former string, done bool, err error) {
-	p.mu.Lock()
-	if p.stopCleaning != nil {
-		p.stopCleaning()
-	}
-	p.mu.Unlock()
-	p.cleanMu.Lock()
-	defer p.cleanMu.Unlock()
-	p.mu.Lock()
-	defer p.unlock()
-	if p.future != f || p.state != online || f.ctx.Err() != nil {
+func (mv *mover) swap(f *future) (former string, done bool, err error) {
+	if mv.future != f || !mv.life.Online() || f.ctx.Err() != nil {
 		return "", false, errMoveCancelled
 	}
 	if f.truncateTo != noTruncation {
 		return "", false, nil
 	}
-	for left := swapBytes; f.log.EndOffset() < p.log.EndOffset(); {
-		n, err := copyBatches(p.log, f.log, swapBytes)
+	for left := swapBytes; f.log.EndOffset() < mv.log.EndOffset(); {
+		n, err := copyBatches(mv.log, f.log, swapBytes)
 		if left -= n; err != nil || left <= 0 {
 			return "", false, err
 		}
 	}
-	if err := p.finishCopy(f.log); err != nil {
+	if err := mv.finishCopy(f.log); err != nil {
 		return "", false, err
 	}
-	if err := p.verifyCopy(f.log); err != nil {
+	if err := mv.verifyCopy(f.log); err != nil {
 		return "", false, err // only the copy is affected
 	}
-	if err := p.manager.freeName(f.dataDir.path+"/"+p.String(), reasonNameNeeded); err != nil {
+	if err := mv.manager.freeName(f.dataDir.path+"/"+mv.String(), reasonNameNeeded); err != nil {
 		return "", false, err
 	}
-	former, err = p.log.Discard()
-	if err != nil && p.isInPlace() {
-		p.fail(err)
+	former, err = mv.log.Discard()
+	if err != nil && mv.isInPlace() {
+		mv.fail(err)
 		return "", false, errors.Join(errMoveCancelled, err)
 	}
-	p.switchDataDir(f)
+	mv.future = nil
+	mv.host.switchDataDir(f)
 	if err == nil {
 		sometimes.Reached(sometimes.ReplicaHalfMoved)
-		err = p.openMoved()
+		err = mv.host.openMoved()
 	}
 	if err != nil {
-		p.fail(err) // it recovers from the future log
+		mv.fail(err) // it recovers from the future log
 	}
 	return former, true, nil
 }
 
 // wasReplaced reports whether err, the result of reading log without the partition's mutex, only
 // means that a move has replaced that log. The reader then repeats its request.
-func (p *Partition) wasReplaced(log *commitlog.Log, err error) bool {
+func (mv *mover) wasReplaced(log *commitlog.Log, err error) bool {
 	if err != kerr.NotLeaderForPartition {
 		return false
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.state == online && p.log != log
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+	return mv.life.Online() && mv.log != log
 }
 
-// finishCopy copies the log start offset to the future log, and closes it durably. p.mu is held.
-func (p *Partition) finishCopy(log *commitlog.Log) error {
-	if epoch := p.log.LastEpoch(); log.LastEpoch() > epoch {
+// finishCopy copies the log start offset to the future log, and closes it durably. mv.mu is held.
+func (mv *mover) finishCopy(log *commitlog.Log) error {
+	if epoch := mv.log.LastEpoch(); log.LastEpoch() > epoch {
 		// A batch's checksum does not cover its leader epoch, so only this check detects an epoch
 		// that was read incorrectly.
 		return fmt.Errorf("%w: the copy ends in leader epoch %d, expected %d", record.ErrCorrupt, log.LastEpoch(), epoch)
 	}
-	if err := log.AdvanceStart(p.log.StartOffset()); err != nil {
+	if err := log.AdvanceStart(mv.log.StartOffset()); err != nil {
 		return err
 	}
 	return log.Close()
-}
-
-// isInPlace reports whether the log's directory certainly still exists under its current name. p.mu
-// is held.
-func (p *Partition) isInPlace() bool {
-	_, err := p.manager.cfg.Disk.Stat(p.dir)
-	return err == nil
 }
 
 // switchDataDir assigns the partition to the data directory of its future log, which has yet to be
@@ -144,16 +129,16 @@ func (p *Partition) switchDataDir(f *future) {
 	m := p.manager
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.dirOwners[p.dir] == p {
+	if m.dirOwners[p.dir] == &p.location {
 		delete(m.dirOwners, p.dir)
 	}
-	if m.partitions[partitionKey{p.topicID, p.index}] == p {
+	if m.partitions[p.key()] == p {
 		p.dataDir.hosted--
 		f.dataDir.hosted++
 	}
 	p.dataDir, p.dir = f.dataDir, f.dataDir.path+"/"+p.String()
-	p.future, p.promoteDir, p.promoteIncomplete = nil, f.dir, false
-	m.dirOwners[p.dir] = p
+	p.promoteDir, p.promoteIncomplete = f.dir, false
+	m.dirOwners[p.dir] = &p.location
 }
 
 // openMoved promotes the future log and opens it under its final name. p.mu is held.
@@ -162,7 +147,7 @@ func (p *Partition) openMoved() error {
 	if err := p.promote(); err != nil {
 		return err
 	}
-	log, err := commitlog.Open(m.cfg.Disk, p.dir, p.settings.Log, commitlog.Options{Logger: m.cfg.Logger, OnReadError: p.onReadError, OnDamage: p.onDamage, Files: m.cfg.OpenFiles})
+	log, err := commitlog.Open(m.cfg.Disk, p.dir, p.settings.Log, p.logOptions())
 	if err != nil {
 		return err
 	}
@@ -175,40 +160,18 @@ func (p *Partition) openMoved() error {
 			return err
 		}
 	}
-	p.wakeAll()
+	p.readers.wakeAll()
 	m.losses.report(p, false) // report the new directory
 	return nil
 }
 
-// promote renames the future log in p.promoteDir, if there is one, to the partition's directory
-// name.
-func (p *Partition) promote() error {
-	if p.promoteDir == "" {
-		return nil
-	}
-	disk := p.manager.cfg.Disk
-	_, err := disk.Stat(p.promoteDir)
-	if err == nil {
-		err = p.manager.freeName(p.dir, reasonNameNeeded)
-	}
-	if err == nil {
-		err = disk.Rename(p.promoteDir, p.dir)
-	}
-	// ErrNotExist means that an earlier rename succeeded although it returned an error.
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	p.promoteDir = ""
-	return disk.SyncDir(p.dataDir.path)
-}
-
 // removeFormer deletes the files of a log that a future log has replaced.
-func (p *Partition) removeFormer(dir string) {
+func (mv *mover) removeFormer(dir string) {
 	if dir == "" {
 		return
 	}
-	if err := commitlog.RemoveDiscarded(p.manager.cfg.Disk, dir); err != nil {
-		p.manager.cfg.Logger.Error("deleting a moved log failed: the next start deletes it", "dir", dir, "error", err)
+	if err := commitlog.RemoveDiscarded(mv.manager.cfg.Disk, dir); err != nil {
+		mv.manager.cfg.Logger.Error("deleting a moved log failed: the next start deletes it", "dir", dir, "error", err)
 	}
 }
 
@@ -222,4 +185,13 @@ func (m *Manager) findDiscarded(d *logDir, names []string) {
 			}
 		}
 	}
+}
+
+// verifyCopy is the precondition for replacing the log with its copy at the end of a move.
+func (mv *mover) verifyCopy(copied *commitlog.Log) error {
+	start, end, _ := mv.log.Bounds()
+	if copyStart, copyEnd, _ := copied.Bounds(); copyStart != start || copyEnd != end {
+		return invariant.Violated("replica/move-copies-whole-log", "%s: log from %d to %d, copy from %d to %d", mv, start, end, copyStart, copyEnd)
+	}
+	return nil
 }

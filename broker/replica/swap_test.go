@@ -84,14 +84,14 @@ func TestMoveWaitsForDeletionOfLogWithSameName(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
 		c.withTopics(1)
 		n, want := c.nodes[1], c.describeLog()
-		old := &Partition{manager: n.manager, topic: "t0", dir: "b/t0-0", deleted: make(chan struct{}), state: dropped, deleting: true, forceDelete: true}
+		old := &location{identity: identity{manager: n.manager, topic: "t0"}, dir: "b/t0-0", deleted: make(chan struct{})}
 		n.must(createLogDir(n.disk, old.dir, randomID))
 		if !n.manager.reserveDir(old) {
 			t.Fatal("the name is in use")
 		}
 		n.must(n.move(0, "b"))
 		c.settle()
-		old.finishRetire()
+		old.releaseDir(commitlog.RemoveDir(n.manager.cfg.Disk, old.dir))
 		c.settle()
 		c.wantLog(want)
 		n.wantEntries("b/t0-0", "a", "b", "c")

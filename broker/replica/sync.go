@@ -5,6 +5,8 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env/buggify"
+	"odradek/internal/base/invariant"
+	"odradek/internal/base/pause"
 )
 
 // TopicSettings holds the topic configs that replication uses.
@@ -26,43 +28,52 @@ type TopicSettings struct {
 // durable reports whether a record counts as stored only once it is synced (flush.messages=1).
 func (s TopicSettings) durable() bool { return s.Log.FlushMessages == 1 }
 
-// scheduleSync starts a sync if at least flush.messages records are unflushed, or if an append is
+// syncer syncs the log as flush.messages and flush.ms require.
+type syncer struct {
+	*replicaState
+	host interface{ advanceHighWatermark(now time.Time) }
+
+	running bool        // a goroutine runs loop
+	flush   *time.Timer // for flush.ms; nil if it is not running
+}
+
+// schedule starts a sync if at least flush.messages records are unflushed, or if an append is
 // waiting for a sync. Otherwise it starts the timer for flush.ms.
 //
 // One goroutine per partition syncs for as long as there is something to sync. Records that are
-// appended during one fsync share the next (group commit). p.mu is held.
-func (p *Partition) scheduleSync() {
-	unflushed := p.log.EndOffset() - p.log.SyncedOffset()
+// appended during one fsync share the next (group commit). s.mu is held.
+func (s *syncer) schedule() {
+	unflushed := s.log.EndOffset() - s.log.SyncedOffset()
 	if unflushed == 0 {
 		return
 	}
-	if unflushed >= p.settings.Log.FlushMessages || len(p.unsynced.waiting) > 0 {
-		p.startSync()
+	if unflushed >= s.settings.Log.FlushMessages || len(s.unsynced.waiting) > 0 {
+		s.start()
 		return
 	}
-	p.scheduleFlush()
+	s.scheduleFlush()
 }
 
-func (p *Partition) startSync() {
-	if !p.syncing {
-		p.syncing = true
-		go p.syncLoop()
+func (s *syncer) start() {
+	if !s.running {
+		s.running = true
+		go s.loop()
 	}
 }
 
-// scheduleFlush starts the timer for flush.ms unless it is running. p.mu is held.
-func (p *Partition) scheduleFlush() {
-	ms := p.settings.Log.FlushMs
-	if p.flush != nil || ms < 0 || ms >= flushMsNever || p.log.EndOffset() == p.log.SyncedOffset() {
+// scheduleFlush starts the timer for flush.ms unless it is running. s.mu is held.
+func (s *syncer) scheduleFlush() {
+	ms := s.settings.Log.FlushMs
+	if s.flush != nil || ms < 0 || ms >= flushMsNever || s.log.EndOffset() == s.log.SyncedOffset() {
 		return
 	}
-	p.flush = time.AfterFunc(time.Duration(ms)*time.Millisecond, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.flush = nil
-		if p.state == online {
-			p.startSync()
-		}
+	s.flush = time.AfterFunc(time.Duration(ms)*time.Millisecond, func() {
+		s.update(func() {
+			s.flush = nil
+			if s.life.Online() {
+				s.start()
+			}
+		})
 	})
 }
 
@@ -74,60 +85,106 @@ const flushMsNever = int64(1) << 40
 // replica offline. It doubles with each consecutive failure.
 const syncBackoffMin, syncBackoffMax = 10 * time.Millisecond, time.Second
 
-// syncLoop syncs the log. It repeats as long as at least flush.messages records were appended
+// loop syncs the log. It repeats as long as at least flush.messages records were appended
 // during the last sync, or that sync has failed.
-func (p *Partition) syncLoop() {
-	backoff := syncBackoffMin
-	p.mu.Lock()
-	for p.state == online && p.log.SyncedOffset() < p.log.EndOffset() {
-		log, end := p.log, p.log.EndOffset()
-		p.mu.Unlock()
+func (s *syncer) loop() {
+	for backoff, more := syncBackoffMin, true; more; {
+		var log *commitlog.Log
+		var end int64
+		s.update(func() {
+			log, end = s.log, s.log.EndOffset()
+			more = s.continues(1)
+		})
+		if !more {
+			return
+		}
 		buggify.Rest(buggify.LateSync)
 		err := log.Sync(end)
-		p.mu.Lock()
-		p.afterSync(log, err)
-		// An error is expected, and needs no delay, if the log was truncated or replaced meanwhile.
-		if err != nil && p.state == online && p.log == log && log.EndOffset() >= end && p.manager.ctx.Err() == nil {
-			p.unlock()
-			select {
-			case <-time.After(backoff):
-			case <-p.manager.ctx.Done():
-			}
+		var failed bool
+		s.update(func() {
+			s.afterSync(log, err)
+			// An error is expected, and needs no delay, if the log was truncated or replaced meanwhile.
+			failed = err != nil && s.life.Online() && s.log == log && log.EndOffset() >= end && s.manager.ctx.Err() == nil
+			more = failed || s.continues(s.settings.Log.FlushMessages)
+		})
+		if failed {
+			pause.For(s.manager.ctx, backoff)
 			backoff = min(2*backoff, syncBackoffMax)
-			p.mu.Lock()
-			continue
+		} else {
+			backoff = syncBackoffMin
 		}
-		backoff = syncBackoffMin
-		if p.state != online || p.log.EndOffset()-p.log.SyncedOffset() < p.settings.Log.FlushMessages {
-			break
-		}
-		p.unlock()
-		p.mu.Lock()
 	}
-	p.syncing = false
-	if p.state == online {
+}
+
+// continues reports whether at least the given number of records are unsynced. If not, the loop
+// must exit. s.mu is held.
+func (s *syncer) continues(records int64) bool {
+	if s.life.Online() && s.log.EndOffset()-s.log.SyncedOffset() >= records {
+		return true
+	}
+	s.running = false
+	if s.life.Online() {
 		// Records may have arrived during the last fsync. A move or a roll may also have synced the
 		// log, without completing the appends that wait for that.
-		p.scheduleSync()
-		p.afterSync(p.log, nil)
+		s.schedule()
+		s.afterSync(s.log, nil)
 	}
-	p.unlock()
+	return false
+}
+
+func (s *syncer) stopFlush() {
+	if s.flush != nil {
+		s.flush.Stop()
+	}
 }
 
 // afterSync handles the result of a sync of log. A sync that was interrupted because the log was
-// truncated or closed is not a failure. p.mu is held.
-func (p *Partition) afterSync(log *commitlog.Log, err error) {
+// truncated or closed is not a failure. s.mu is held.
+func (s *syncer) afterSync(log *commitlog.Log, err error) {
 	if err != nil {
 		if _, fatal := toKafkaError(err); fatal {
-			p.failIfCurrent(log, err)
+			s.failIfCurrent(log, err)
 		}
 		return
 	}
-	if p.log != log {
+	if s.log != log {
 		return
 	}
-	p.unsynced.release(p.log.SyncedOffset(), p.succeed)
-	if p.lead != nil {
-		p.advanceHighWatermark(time.Now())
+	s.unsynced.release(s.log.SyncedOffset(), s.succeed)
+	if s.lead != nil {
+		s.host.advanceHighWatermark(time.Now())
 	}
+}
+
+// needsSyncBeforeFetch reports whether the log must be synced before the next fetch, because the
+// fetch offset acknowledges all earlier records.
+func (s *syncer) needsSyncBeforeFetch() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.life.Online() && s.settings.durable() && s.log.SyncedOffset() < s.log.EndOffset()
+}
+
+// syncFollower syncs the log up to its end.
+func (s *syncer) syncFollower() {
+	log := s.onlineLog()
+	if log == nil {
+		return
+	}
+	err := log.Sync(log.EndOffset())
+	s.update(func() { s.afterSync(log, err) })
+}
+
+// verify verifies that every sync that the settings or an append require is in progress or
+// scheduled.
+func (s *syncer) verify(now *snapshot) error {
+	if s.running {
+		return nil
+	}
+	cfg, unsynced := &s.settings.Log, now.end-s.log.SyncedOffset()
+	timed := cfg.FlushMs >= 0 && cfg.FlushMs < flushMsNever
+	if len(s.unsynced.waiting) > 0 || unsynced > 0 && (unsynced >= cfg.FlushMessages || timed && s.flush == nil) {
+		return invariant.Violated("replica/sync-is-scheduled", "%s: no sync for %d records and %d waiting appends, with flush.messages %d and flush.ms %d",
+			s, unsynced, len(s.unsynced.waiting), cfg.FlushMessages, cfg.FlushMs)
+	}
+	return nil
 }

@@ -27,12 +27,12 @@ type tierView struct {
 	logStart, localStart int64
 }
 
-// viewTier returns the current view. p.mu is held.
-func (p *Partition) viewTier() tierView {
-	if !p.isTiered() || p.state != online {
+// view returns the current view. tr.mu is held.
+func (tr *tiering) view() tierView {
+	if !tr.isTiered() || !tr.life.Online() {
 		return tierView{}
 	}
-	return tierView{tiered: true, leader: p.tiering.leader, tier: p.tier, logStart: p.logStart(), localStart: p.log.StartOffset()}
+	return tierView{tiered: true, leader: tr.leader, tier: tr.tier, logStart: tr.logStart(), localStart: tr.log.StartOffset()}
 }
 
 // isOutdated reports whether local retention has deleted records since the view was taken. A read
@@ -53,25 +53,25 @@ func tierError(err error) *kerr.Error {
 	return kerr.KafkaStorageError
 }
 
-// prepareTieredFetch is the rest of prepareFetch for a consumer of a tiered partition. p.mu is held.
-func (p *Partition) prepareTieredFetch(req *FetchRequest) (FetchResult, int64, *kerr.Error) {
-	result, failed := p.withOffsets(emptyFetchResult), emptyFetchResult
-	result.LogStartOffset = p.logStart()
-	if p.lead == nil {
+// prepareTieredFetch is the rest of prepareFetch for a consumer of a tiered partition. tr.mu is held.
+func (tr *tiering) prepareTieredFetch(req *FetchRequest) (FetchResult, int64, *kerr.Error) {
+	result, failed := tr.withOffsets(emptyFetchResult), emptyFetchResult
+	result.LogStartOffset = tr.logStart()
+	if tr.lead == nil {
 		failed.LogStartOffset = result.LogStartOffset // see prepareFetch
 	}
-	localStart, end, _ := p.log.Bounds()
+	localStart, end, _ := tr.log.Bounds()
 	switch {
 	case req.Offset < result.LogStartOffset:
 		return failed, 0, kerr.OffsetOutOfRange
-	case req.Offset < localStart && p.leaderID == metadata.NoLeader:
+	case req.Offset < localStart && tr.leaderID == metadata.NoLeader:
 		return emptyFetchResult, 0, kerr.NotLeaderForPartition
-	case req.Offset < localStart && p.lead == nil:
-		result.PreferredReadReplica = p.leaderID
+	case req.Offset < localStart && tr.lead == nil:
+		result.PreferredReadReplica = tr.leaderID
 		return result, 0, nil
 	}
 	if req.LastFetchedEpoch >= 0 {
-		found, err := p.epochEnd(req.LastFetchedEpoch)
+		found, err := tr.epochEnd(req.LastFetchedEpoch)
 		result.Download, _ = errors.AsType[*tier.Pending](err)
 		switch {
 		case result.Download != nil:
@@ -88,7 +88,7 @@ func (p *Partition) prepareTieredFetch(req *FetchRequest) (FetchResult, int64, *
 	if req.Offset > end {
 		return failed, 0, kerr.OffsetOutOfRange
 	}
-	return result, p.readableEnd(req.Isolation), nil
+	return result, tr.readableEnd(req.Isolation), nil
 }
 
 // read adds tiered records to result, for a request below the local start. If the tier has no
@@ -104,8 +104,7 @@ func (v *tierView) read(req *FetchRequest, end int64, result *FetchResult) (next
 	switch {
 	case result.Download != nil:
 	case err != nil:
-		*result = emptyFetchResult
-		result.Err = tierError(err)
+		*result = failedFetch(tierError(err))
 	case len(records.Batches) > 0:
 		result.Slice, result.NextOffset, result.AbortedTxns = wire.Bytes(records.Batches), records.NextOffset, records.Aborted
 		result.Tiered = true
@@ -117,18 +116,18 @@ func (v *tierView) read(req *FetchRequest, end int64, result *FetchResult) (next
 }
 
 // epochEnd is commitlog.Log.EpochEndOffset for the whole partition. On a leader, it uses the tier's
-// epochs if those of the log don't suffice. The error may be a *tier.Pending. p.mu is held.
-func (p *Partition) epochEnd(epoch int32) (wire.EpochEndOffset, error) {
-	found, end := p.log.EpochEndOffset(epoch)
-	t, localStart := p.tier, p.log.StartOffset()
+// epochs if those of the log don't suffice. The error may be a *tier.Pending. tr.mu is held.
+func (tr *tiering) epochEnd(epoch int32) (wire.EpochEndOffset, error) {
+	found, end := tr.log.EpochEndOffset(epoch)
+	t, localStart := tr.tier, tr.log.StartOffset()
 	switch {
-	case p.lead == nil || t.Empty() || localStart <= t.Start || end < 0 || end > localStart || epoch == p.leaderEpoch:
+	case tr.lead == nil || t.Empty() || localStart <= t.Start || end < 0 || end > localStart || epoch == tr.leaderEpoch:
 	case localStart >= t.End && t.LastEpoch >= 0 && epoch >= t.LastEpoch:
 		found = t.LastEpoch
-	case p.tiering.leader == nil:
+	case tr.leader == nil:
 		return wire.EpochEndOffset{Epoch: -1, EndOffset: -1}, errNoStore
 	default:
-		epochs, err := p.tiering.leader.Epochs(t)
+		epochs, err := tr.leader.Epochs(t)
 		if err != nil {
 			return wire.EpochEndOffset{Epoch: -1, EndOffset: -1}, err
 		}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/internal/base/pause"
@@ -59,20 +57,20 @@ func (r *tierRestart) reset() {
 }
 
 // contradictsTier reports whether the log has another record than the tier's last at that offset.
-// p.mu is held.
-func (p *Partition) contradictsTier() bool {
-	t := p.tier
-	start, end, _ := p.log.Bounds()
+// tr.mu is held.
+func (tr *tiering) contradictsTier() bool {
+	t := tr.tier
+	start, end, _ := tr.log.Bounds()
 	if t.Empty() || t.LastEpoch < 0 || start >= t.End || end < t.End {
 		return false
 	}
-	if epoch := p.log.EpochAt(t.End - 1); epoch < 0 || epoch == t.LastEpoch {
+	if epoch := tr.log.EpochAt(t.End - 1); epoch < 0 || epoch == t.LastEpoch {
 		return false
 	}
 	// The epoch history is not exact where the log has gaps, and a mistake would discard committed
 	// records. So the batches decide, if they can be read.
-	contradicts := !p.settings.Log.Compacted && !p.settings.Mirror
-	_ = p.log.EachBatch(t.End-1, func(batch record.Batch) bool {
+	contradicts := !tr.settings.Log.Compacted && !tr.settings.Mirror
+	_ = tr.log.EachBatch(t.End-1, func(batch record.Batch) bool {
 		epoch := batch.PartitionLeaderEpoch()
 		contradicts = epoch < t.LastEpoch || epoch > t.LastEpoch && batch.BaseOffset() < t.End
 		return false
@@ -81,28 +79,26 @@ func (p *Partition) contradictsTier() bool {
 }
 
 // isBehindTier reports whether the log lacks the tier's last record, other than by local retention.
-// p.mu is held.
-func (p *Partition) isBehindTier() bool {
-	return !p.tier.Empty() && p.log.EndOffset() < p.tier.End || p.contradictsTier()
+// tr.mu is held.
+func (tr *tiering) isBehindTier() bool {
+	return !tr.tier.Empty() && tr.log.EndOffset() < tr.tier.End || tr.contradictsTier()
 }
 
 // delayLeadership checks whether an elected replica must restart before it can lead. If so, it
-// starts that, and leaves the replica without a role. p.mu is held.
-func (p *Partition) delayLeadership(reg *metadata.Partition) (delayed bool) {
-	interrupted := p.lead == nil && !p.tier.Empty() && p.log.EndOffset() == p.tier.End && p.log.LacksProducerState()
-	delayed = interrupted || p.isBehindTier()
-	if !delayed || !p.tiering.restart.delaysLeadership {
-		p.stopTiering()
+// starts that, and leaves the replica without a role. tr.mu is held.
+func (tr *tiering) delayLeadership(reg *metadata.Partition) (delayed bool) {
+	interrupted := tr.lead == nil && !tr.tier.Empty() && tr.log.EndOffset() == tr.tier.End && tr.log.LacksProducerState()
+	delayed = interrupted || tr.isBehindTier()
+	if !delayed || !tr.restart.delaysLeadership {
+		tr.stop()
 	}
 	if !delayed {
 		return false
 	}
-	p.tiering.restart.delaysLeadership = true
-	p.lead, p.caughtUp = nil, false
-	p.leaderID, p.leaderEpoch = metadata.NoLeader, reg.LeaderEpoch
-	p.failPending(kerr.NotLeaderForPartition)
-	p.wakeAll()
-	p.startRestart()
+	tr.restart.delaysLeadership = true
+	tr.follow(metadata.NoLeader, reg.LeaderEpoch)
+	tr.readers.wakeAll()
+	tr.startRestart()
 	return true
 }
 
@@ -120,127 +116,129 @@ func (p *Partition) acceptMissingTiered() error {
 }
 
 // checkContinuesTier returns errRestarting if a follower must restart before it appends what the
-// leader has sent. The leader has found no divergence, and its log starts at leaderStart. p.mu is
+// leader has sent. The leader has found no divergence, and its log starts at leaderStart. tr.mu is
 // held.
-func (p *Partition) checkContinuesTier(leaderStart int64) error {
-	if p.tier.Empty() {
+func (tr *tiering) checkContinuesTier(leaderStart int64) error {
+	if tr.tier.Empty() {
 		return nil
 	}
-	start, end, _ := p.log.Bounds()
-	switch blank := end == 0 || p.log.LacksProducerState(); {
-	case blank && end <= p.tier.End:
-		return p.restartUnlessLeaderHasAll(end)
-	case p.contradictsTier():
-	case start < end && end < p.tier.End && end <= leaderStart && leaderStart > p.tier.Start:
+	start, end, _ := tr.log.Bounds()
+	switch blank := end == 0 || tr.log.LacksProducerState(); {
+	case blank && end <= tr.tier.End:
+		return tr.restartUnlessLeaderHasAll(end)
+	case tr.contradictsTier():
+	case start < end && end < tr.tier.End && end <= leaderStart && leaderStart > tr.tier.Start:
 		// The leader has no record that it could have compared with this log's last.
 	default:
 		return nil
 	}
-	p.startRestart()
+	tr.startRestart()
 	return errRestarting
 }
 
 // checkSkipsTier returns errRestarting if a follower whose log ends before the leader's local start
-// must not simply continue there. p.mu is held.
-func (p *Partition) checkSkipsTier(leaderStart int64) error {
-	r := &p.tiering.restart
-	if p.isTiered() && leaderStart > p.tier.Next() {
+// must not simply continue there. tr.mu is held.
+func (tr *tiering) checkSkipsTier(leaderStart int64) error {
+	r := &tr.restart
+	if tr.isTiered() && leaderStart > tr.tier.Next() {
 		if r.staleSince.IsZero() {
 			r.staleSince = time.Now()
 		}
-		if time.Since(r.staleSince) < tierCatchUpMax || !p.manager.cfg.Controller.InSession() {
+		if time.Since(r.staleSince) < tierCatchUpMax || !tr.manager.cfg.Controller.InSession() {
 			return errRestarting
 		}
 	}
 	r.staleSince = time.Time{}
-	if p.tier.Empty() || leaderStart > p.tier.End {
+	if tr.tier.Empty() || leaderStart > tr.tier.End {
 		return nil
 	}
-	return p.restartUnlessLeaderHasAll(leaderStart)
+	return tr.restartUnlessLeaderHasAll(leaderStart)
 }
 
 // restartUnlessLeaderHasAll starts a restart and returns errRestarting, unless the follower should
 // copy the leader's log from the given offset instead. That requires the copy to include all tiered
-// records. p.mu is held.
-func (p *Partition) restartUnlessLeaderHasAll(from int64) error {
-	if from <= p.tier.Start && (p.keepsWholeLog() || p.tiering.restart.failure != nil) {
+// records. tr.mu is held.
+func (tr *tiering) restartUnlessLeaderHasAll(from int64) error {
+	if from <= tr.tier.Start && (tr.keepsWholeLog() || tr.restart.failure != nil) {
 		return nil
 	}
-	p.startRestart()
+	tr.startRestart()
 	return errRestarting
 }
 
-// isRestarting reports whether an attempt to restart the log is in progress. p.mu is held.
-func (p *Partition) isRestarting() bool { return p.tiering.restart.cancel != nil }
+// isRestarting reports whether an attempt to restart the log is in progress. tr.mu is held.
+func (tr *tiering) isRestarting() bool { return tr.restart.cancel != nil }
 
 // startRestart starts one attempt to restart the log at the tier's end, unless one is in progress.
-// Afterwards the replica resumes its role, which starts another attempt if necessary. p.mu is held.
-func (p *Partition) startRestart() {
-	if p.isRestarting() {
+// Afterwards the replica resumes its role, which starts another attempt if necessary. tr.mu is held.
+func (tr *tiering) startRestart() {
+	if tr.isRestarting() {
 		return
 	}
-	ctx, cancel := context.WithCancel(p.manager.ctx)
-	p.tiering.restart.cancel = cancel
-	t, node := p.tier, p.manager.cfg.Tiers
-	p.manager.spawn(func() {
+	ctx, cancel := context.WithCancel(tr.manager.ctx)
+	tr.restart.cancel = cancel
+	t, node := tr.tier, tr.manager.cfg.Tiers
+	tr.manager.spawn(func() {
 		defer cancel()
 		snapshot, err := []byte(nil), errNoStore
 		if node != nil {
-			snapshot, err = node.Producers(ctx, p.tierPartition(), t)
+			snapshot, err = node.Producers(ctx, tr.tierPartition(), t)
 		}
 		if err == nil {
-			err = p.finishRestart(ctx, t, snapshot)
+			err = tr.updateErr(func() error { return tr.finishRestart(ctx, t, snapshot) })
 		}
 		if err != nil && pause.For(ctx, restartBackoff) {
-			p.failRestart(ctx, t, err)
+			tr.update(func() { tr.failRestart(ctx, t, err) })
 		}
 	})
 }
 
 // finishRestart restarts the log at the end of t, unless that has become unnecessary.
-func (p *Partition) finishRestart(ctx context.Context, t metadata.Tier, snapshot []byte) error {
-	p.mu.Lock()
-	defer p.unlock()
+// tr.mu is held.
+func (tr *tiering) finishRestart(ctx context.Context, t metadata.Tier, snapshot []byte) error {
 	if ctx.Err() != nil {
 		return nil // the role has changed
 	}
 	// A follower can start at an earlier end and fetch the rest. Insisting on the latest one could
 	// make it chase the uploads forever.
-	if !p.tier.Empty() && (t.End == p.tier.End || t.End < p.tier.End && p.log.EndOffset() <= t.End) {
-		if err := p.restartLog(t.End, snapshot); err != nil {
+	if !tr.tier.Empty() && (t.End == tr.tier.End || t.End < tr.tier.End && tr.log.EndOffset() <= t.End) {
+		if err := tr.host.restartLog(t.End, snapshot); err != nil {
 			return err
 		}
 	}
-	p.resumeAfterRestart(nil)
+	tr.resumeAfterRestart(nil)
 	return nil
 }
 
-// failRestart ends an attempt that failed with err.
-func (p *Partition) failRestart(ctx context.Context, t metadata.Tier, err error) {
-	p.mu.Lock()
-	defer p.unlock()
+// failRestart ends an attempt that failed with err. tr.mu is held.
+func (tr *tiering) failRestart(ctx context.Context, t metadata.Tier, err error) {
 	if ctx.Err() != nil {
 		return
 	}
-	failure := p.tiering.restart.failure
+	failure := tr.restart.failure
 	// The manifest of an outdated Tier may have been deleted.
-	if t.Version == p.tier.Version && !errors.Is(err, errSettingAside) {
+	if t.Version == tr.tier.Version && !errors.Is(err, errSettingAside) {
 		if failure == nil {
-			p.manager.cfg.Logger.Warn("starting the log at the end of the tiered records failed", "partition", p.String(), "offset", t.End, "error", err)
+			tr.manager.cfg.Logger.Warn("starting the log at the end of the tiered records failed", "partition", tr.String(), "offset", t.End, "error", err)
 		}
 		failure = fmt.Errorf("start the log at offset %d, where the tiered records end: %w", t.End, err)
 	}
-	if failure != nil && p.tiering.restart.delaysLeadership && len(p.registration.ISR) > 1 {
-		p.YieldLeadership() // another replica may not need the store
+	if failure != nil && tr.restart.delaysLeadership && len(tr.registration.ISR) > 1 {
+		tr.host.YieldLeadership() // another replica may not need the store
 	}
-	p.resumeAfterRestart(failure)
+	tr.resumeAfterRestart(failure)
 }
 
-// resumeAfterRestart continues the replica's role after an attempt. p.mu is held.
-func (p *Partition) resumeAfterRestart(failure error) {
-	r := &p.tiering.restart
+// resumeAfterRestart continues the replica's role after an attempt. tr.mu is held.
+func (tr *tiering) resumeAfterRestart(failure error) {
+	r := &tr.restart
 	r.cancel, r.failure = nil, failure
-	if r.delaysLeadership {
+	tr.host.resumeRole(r.delaysLeadership)
+}
+
+// resumeRole continues to become the leader, or to fetch. p.mu is held.
+func (p *Partition) resumeRole(elected bool) {
+	if elected {
 		p.assumeRole(p.registration)
 		p.reconcileTier(p.tier)
 	} else {
@@ -250,24 +248,25 @@ func (p *Partition) resumeAfterRestart(failure error) {
 
 // restartLog replaces the log by an empty one that starts at the given offset. p.mu is held.
 func (p *Partition) restartLog(at int64, snapshot []byte) error {
-	if p.contradictsTier() {
+	if p.tiering.contradictsTier() {
 		// The log diverges from the tier in this epoch at the latest.
 		_, from := p.log.EpochEndOffset(p.log.EpochAt(at-1) - 1)
-		if err := p.setAsideBefore(from); err != nil {
+		if err := p.backup.setAsideBefore(from); err != nil {
 			return err
 		}
 	}
-	if err := p.verifyRestart(at); !p.require(err) {
+	if err := p.tiering.verifyRestart(at); !p.require(err) {
 		return err
 	}
 	p.manager.cfg.Logger.Info("starting the log at the end of the tiered records", "partition", p.String(), "offset", at, "logEndOffset", p.log.EndOffset())
-	p.wakeAll()
+	p.readers.wakeAll()
 	err := p.log.RestartWithProducers(at, snapshot)
 	// The log may have been emptied even if that failed.
 	start, end, _ := p.log.Bounds()
-	p.truncateFuture(0)
+	p.mover.truncated(0)
 	p.setHighWatermark(min(max(p.highWatermark, start), end))
-	p.firstDirty, p.audit.last.highWatermark = 0, p.highWatermark
+	p.compactor.truncated(0)
+	p.audit.last.highWatermark = p.highWatermark
 	if !p.tiering.restart.delaysLeadership {
 		p.manager.fetchers.assign(p, p.leaderID) // its position has changed
 	}

@@ -48,12 +48,21 @@ type TopicTiering struct {
 	Local cleaner.Retention
 }
 
-// tierState is a replica's own state for tiered storage. It is guarded by the partition's mutex.
-type tierState struct {
-	// leader maintains the tiered records during leaderEpoch. It is set while this node leads a
+// tiering connects one replica to the object store.
+type tiering struct {
+	*replicaState
+	host interface {
+		restartLog(at int64, snapshot []byte) error
+		resumeRole(elected bool)
+		runRetention()
+		YieldLeadership()
+	}
+	readers interface{ wakeAll() }
+
+	// leader maintains the tiered records during epoch. It is set while this node leads a
 	// partition that is or was tiered, provided that the node has a store.
-	leader      *tier.Leader
-	leaderEpoch int32
+	leader *tier.Leader
+	epoch  int32
 	// trimQueued is set while a job to apply local retention is queued.
 	trimQueued bool
 	restart    tierRestart
@@ -61,18 +70,18 @@ type tierState struct {
 }
 
 // isTiered reports whether the partition's logical start is in the metadata. p.mu is held.
-func (p *Partition) isTiered() bool { return p.settings.Tiering.Enabled || p.tier.Active }
+func (p *replicaState) isTiered() bool { return p.settings.Tiering.Enabled || p.tier.Active }
 
 // keepsWholeLog reports whether every replica should have all records locally. A compacted topic
 // does unless it limits the local log, because only a complete log can drop tombstones. p.mu is
 // held.
-func (p *Partition) keepsWholeLog() bool {
+func (p *replicaState) keepsWholeLog() bool {
 	local := p.settings.Tiering.Local
 	return p.settings.Log.Compacted && local.Ms < 0 && local.Bytes < 0
 }
 
 // logStart returns the log start offset that clients see. p.mu is held and the log is open.
-func (p *Partition) logStart() int64 {
+func (p *replicaState) logStart() int64 {
 	if p.lead == nil && p.isTiered() {
 		return p.tier.Start // records may have been tiered that this follower doesn't know about
 	}
@@ -80,14 +89,12 @@ func (p *Partition) logStart() int64 {
 }
 
 // tierPartition identifies the partition's objects.
-func (p *Partition) tierPartition() format.Partition {
-	return format.Partition{ClusterID: p.manager.image.Load().ClusterID, TopicID: p.topicID, Index: p.index}
+func (tr *tiering) tierPartition() format.Partition {
+	return format.Partition{ClusterID: tr.manager.image.Load().ClusterID, TopicID: tr.topicID, Index: tr.index}
 }
 
-// refreshTier applies a change of the partition's Tier.
+// refreshTier applies a change of the partition's Tier. p.mu is held.
 func (p *Partition) refreshTier() {
-	p.mu.Lock()
-	defer p.unlock()
 	if before := p.loadTier(); before != p.tier {
 		p.reconcileTier(before)
 	}
@@ -104,14 +111,14 @@ func (p *Partition) loadTier() (before metadata.Tier) {
 // reconcileTier brings the replica in line with its Tier, settings and role, any of which may have
 // changed. p.mu is held.
 func (p *Partition) reconcileTier(before metadata.Tier) {
-	if p.state != online || !p.hasUsedTier() && p.tiering.leader == nil {
+	if !p.life.Online() || !p.tiering.hasUsedTier() && p.tiering.leader == nil {
 		return
 	}
 	if p.tier.Start != before.Start || p.tier.Active != before.Active {
-		p.wakeAll()
+		p.readers.wakeAll()
 	}
 	if p.tier != before {
-		p.updateReport()
+		p.reporter.refresh()
 		if p.tiering.restart.delaysLeadership {
 			p.assumeRole(p.registration)
 		}
@@ -119,7 +126,7 @@ func (p *Partition) reconcileTier(before metadata.Tier) {
 	if p.lead == nil {
 		return
 	}
-	if p.isBehindTier() {
+	if p.tiering.isBehindTier() {
 		p.fail(errTierAhead) // it can restart at the tier's end only in a new epoch
 		return
 	}
@@ -132,13 +139,13 @@ func (p *Partition) reconcileTier(before metadata.Tier) {
 		return
 	}
 	p.releaseDeletions()
-	p.updateTierLeader()
-	p.scheduleTrim()
+	p.tiering.updateLeader()
+	p.tiering.scheduleTrim()
 }
 
 // hasUsedTier reports whether the partition is tiered, or may have objects left from when it was.
-// p.mu is held.
-func (p *Partition) hasUsedTier() bool { return p.isTiered() || p.tier.Version > 0 }
+// tr.mu is held.
+func (tr *tiering) hasUsedTier() bool { return tr.isTiered() || tr.tier.Version > 0 }
 
 // skipToTier advances the high watermark to Tier.Next, because all earlier records were committed
 // or deleted. If the log ends before that offset, it restarts there. p.mu is held, this node leads
@@ -156,7 +163,7 @@ func (p *Partition) skipToTier() error {
 	}
 	p.setHighWatermark(next)
 	p.audit.last.highWatermark = next
-	p.wakeAll()
+	p.readers.wakeAll()
 	if p.lead == nil {
 		return nil
 	}
@@ -183,46 +190,46 @@ func (p *Partition) finishDeletions(logStart int64) error {
 	return p.advanceStart(logStart)
 }
 
-// updateTierLeader starts, stops or wakes the tier.Leader. p.mu is held and this node is the leader.
-func (p *Partition) updateTierLeader() {
-	t, node, epoch := &p.tiering, p.manager.cfg.Tiers, p.lead.epoch
-	if t.leaderEpoch != epoch || !p.hasUsedTier() {
-		p.stopTierLeader()
+// updateLeader starts, stops or wakes the tier.Leader. tr.mu is held and this node is the leader.
+func (tr *tiering) updateLeader() {
+	node, epoch := tr.manager.cfg.Tiers, tr.lead.epoch
+	if tr.epoch != epoch || !tr.hasUsedTier() {
+		tr.stopLeader()
 	}
 	switch {
-	case t.leader != nil:
-		t.leader.Wake()
-	case node != nil && p.hasUsedTier():
-		t.leaderEpoch = epoch
-		t.leader = node.Lead(tier.Leadership{
-			Partition: p.tierPartition(), Name: p.topic, Epoch: epoch, Status: func() tier.Status { return p.tierStatus(epoch) },
+	case tr.leader != nil:
+		tr.leader.Wake()
+	case node != nil && tr.hasUsedTier():
+		tr.epoch = epoch
+		tr.leader = node.Lead(tier.Leadership{
+			Partition: tr.tierPartition(), Name: tr.topic, Epoch: epoch, Status: func() tier.Status { return tr.status(epoch) },
 		})
 	}
 }
 
-func (p *Partition) stopTierLeader() {
-	if t := &p.tiering; t.leader != nil {
-		t.leader.Stop()
-		t.leader = nil
+func (tr *tiering) stopLeader() {
+	if tr.leader != nil {
+		tr.leader.Stop()
+		tr.leader = nil
 	}
 }
 
-// stopTiering cancels the work of the role that is ending. p.mu is held.
-func (p *Partition) stopTiering() {
-	p.stopTierLeader()
-	p.tiering.restart.reset()
+// stop cancels the work of the role that is ending. tr.mu is held.
+func (tr *tiering) stop() {
+	tr.stopLeader()
+	tr.restart.reset()
 }
 
-// tierStatus implements tier.Leadership.Status for a leader epoch.
-func (p *Partition) tierStatus(epoch int32) tier.Status {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.lead == nil || p.lead.epoch != epoch {
+// status implements tier.Leadership.Status for a leader epoch.
+func (tr *tiering) status(epoch int32) tier.Status {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	if tr.lead == nil || tr.lead.epoch != epoch {
 		return tier.Status{}
 	}
-	s := &p.settings
+	s := &tr.settings
 	return tier.Status{
-		Log: p.log, Tier: p.tier, HighWatermark: p.highWatermark, LastStableOffset: p.lastStableOffset(),
+		Log: tr.log, Tier: tr.tier, HighWatermark: tr.highWatermark, LastStableOffset: tr.lastStableOffset(),
 		Policy: tier.Policy{
 			Tiered: s.Tiering.Enabled, CopyDisabled: s.Tiering.CopyDisabled, Compacted: s.Log.Compacted,
 			Delete: s.Retention.Delete, Retention: s.Retention.Limits, LocalRetention: s.Tiering.Local, SegmentMs: s.Log.SegmentMs,
@@ -263,17 +270,15 @@ func (p *Partition) requestStart(offset int64) error {
 }
 
 // scheduleTrim applies local retention in the background, so that disk space is freed as soon as
-// records are uploaded. p.mu is held.
-func (p *Partition) scheduleTrim() {
-	if p.tiering.trimQueued || !p.isTiered() {
+// records are uploaded. tr.mu is held.
+func (tr *tiering) scheduleTrim() {
+	if tr.trimQueued || !tr.isTiered() {
 		return
 	}
-	p.tiering.trimQueued = true
-	p.manager.trims.add(func() {
-		p.mu.Lock()
-		p.tiering.trimQueued = false
-		p.mu.Unlock()
-		p.runRetention()
+	tr.trimQueued = true
+	tr.manager.trims.add(func() {
+		tr.update(func() { tr.trimQueued = false })
+		tr.host.runRetention()
 	})
 }
 
@@ -282,12 +287,12 @@ func (p *Partition) scheduleTrim() {
 func (p *Partition) trimLocal(now time.Time) error {
 	before := p.log.StartOffset()
 	start := max(before, p.tier.Start)
-	if !p.awaitsCompactedUpload() {
+	if !p.tiering.awaitsCompactedUpload() {
 		start = p.settings.Tiering.Local.NewStart(p.log.SegmentsByArrival(), start, p.tier.Next(), now.UnixMilli())
 	}
 	for _, d := range p.damage() {
 		// The tier has an intact copy of records that no replica has.
-		if len(p.repair.outcomes[d].lost) > 0 && d.EndOffset <= p.tier.Next() {
+		if len(p.repairer.outcomes[d].lost) > 0 && d.EndOffset <= p.tier.Next() {
 			start = max(start, d.EndOffset)
 		}
 	}

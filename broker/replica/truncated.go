@@ -96,35 +96,42 @@ func (m *Manager) noteLeaderless(img *metadata.Image, delta *metadata.Delta) {
 	}
 }
 
+// truncationBackup sets a replica's records aside before they are truncated.
+type truncationBackup struct {
+	*replicaState
+	copying bool       // a copy is in progress
+	copied  truncation // the completed copy that no truncation has used yet
+}
+
 // setAsideBefore must be called before the log is truncated to the offset to. It returns nil if the
 // truncation may proceed. If records that may be committed must first be copied to a "-truncated"
 // directory, it returns errSettingAside, and the caller retries later. The copy runs in the
-// background, because there may be many records. p.mu is held.
-func (p *Partition) setAsideBefore(to int64) error {
-	to = max(to, p.log.StartOffset())
-	kept := truncation{Topic: p.topic, Partition: p.index, StartOffset: to, EndOffset: p.log.EndOffset(), HighWatermark: p.highWatermark}
-	maybeCommitted := to < p.highWatermark || p.log.EpochAt(to) < p.leaderlessEpoch
+// background, because there may be many records. b.mu is held.
+func (b *truncationBackup) setAsideBefore(to int64) error {
+	to = max(to, b.log.StartOffset())
+	kept := truncation{Topic: b.topic, Partition: b.index, StartOffset: to, EndOffset: b.log.EndOffset(), HighWatermark: b.highWatermark}
+	maybeCommitted := to < b.highWatermark || b.log.EpochAt(to) < b.leaderlessEpoch
 	switch {
-	case to >= kept.EndOffset || !maybeCommitted || p.manager.cfg.TruncatedRetention == 0:
+	case to >= kept.EndOffset || !maybeCommitted || b.manager.cfg.TruncatedRetention == 0:
 		return nil
-	case p.copied == kept:
-		p.copied = truncation{}
+	case b.copied == kept:
+		b.copied = truncation{}
 		return nil
-	case p.copying:
+	case b.copying:
 		return errSettingAside
 	}
-	log, dataDir := p.log, p.dataDir
-	p.copying = p.manager.spawn(func() {
+	log, dataDir := b.log, b.dataDir
+	b.copying = b.manager.spawn(func() {
 		err := dataDir.copyTruncated(log, kept)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.copying = false
-		p.recordOutcome(problem.SetAsideFailed, err)
-		// Postpone the truncation only if the disk is full. After any other error, proceed without
-		// the copy: records that can't be read now will never be readable.
-		if !env.Passes(err) {
-			p.copied = kept
-		}
+		b.update(func() {
+			b.copying = false
+			b.recordOutcome(problem.SetAsideFailed, err)
+			// Postpone the truncation only if the disk is full. After any other error, proceed without
+			// the copy: records that can't be read now will never be readable.
+			if !env.Passes(err) {
+				b.copied = kept
+			}
+		})
 	})
 	return errSettingAside
 }

@@ -38,7 +38,7 @@ var allowed = map[string][]string{
 	"broker/controller":           {"internal/protocol/logreport", "internal/base/broadcast", "broker/balance", "broker/controller/decide", "broker/controller/raftstore", "broker/env", "broker/env/buggify", "broker/metadata", "broker/config", "broker/wire", "broker/env/sometimes"},
 	"broker/controller/decide":    {"internal/protocol/logreport", "internal/protocol/restored", "broker/acl", "broker/balance", "broker/config", "broker/metadata", "broker/sasl", "broker/env/sometimes"},
 	"broker/controller/raftstore": {"broker/env", "broker/env/sometimes"},
-	"broker/replica":              {"internal/protocol/logreport", "broker/config", "broker/quota", "broker/env", "broker/env/room", "broker/env/buggify", "broker/commitlog", "broker/commitlog/cleaner", "broker/record", "broker/metadata", "broker/metrics", "broker/wire", "broker/env/sometimes", "internal/protocol/problem", "internal/base/pause", "internal/tier", "internal/tier/format"},
+	"broker/replica":              {"broker/replica/internal/lifecycle", "internal/protocol/logreport", "broker/config", "broker/quota", "broker/env", "broker/env/room", "broker/env/buggify", "broker/commitlog", "broker/commitlog/cleaner", "broker/record", "broker/metadata", "broker/metrics", "broker/wire", "broker/env/sometimes", "internal/protocol/problem", "internal/base/pause", "internal/tier", "internal/tier/format"},
 	"broker/coord":                {"broker/commitlog", "broker/metadata", "broker/record", "broker/replica", "broker/env/sometimes"},
 	"broker/coord/golden":         {"broker/coord"},
 	"broker/group":                {"broker/config", "broker/coord", "broker/group/assign", "broker/group/streams", "broker/metadata", "broker/env/sometimes", "internal/base/multimap", "internal/base/pattern"},
@@ -63,6 +63,8 @@ var allowed = map[string][]string{
 		"broker/quota", "broker/record", "broker/replica", "broker/sasl", "broker/secure", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/txn/markers", "broker/wire", "internal/protocol/backlog", "internal/base/clamp", "internal/protocol/problem",
 		"internal/tier", "internal/tier/backup", "internal/tier/store",
 	},
+
+	"broker/replica/internal/lifecycle": {},
 }
 
 // Every broker package may import the package for assertions.

@@ -1,0 +1,174 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/commitlog/cleaner"
+	"odradek/broker/env"
+	"odradek/broker/record"
+	"odradek/internal/protocol/problem"
+)
+
+// compactor compacts one replica's log.
+type compactor struct {
+	*replicaState
+	tiering interface {
+		updateStable()
+		cleanableEnd() int64
+		keepDeletesFrom() int64
+	}
+
+	firstDirty int64 // the first offset that has not been compacted
+	running    bool  // a worker has taken the log
+	// retryAt is the earliest time for a round after a failed one. backoff is the last delay after
+	// a read error, and 0 after a success.
+	retryAt time.Time
+	backoff time.Duration
+	// rewriting is held while segments are rewritten or the log is replaced, and is acquired before
+	// the partition's lock. cancel stops the rewrite; it is nil before the first.
+	rewriting sync.Mutex
+	cancel    func()
+}
+
+// restore loads the checkpoint of a log that has just been opened. c.mu is held.
+func (c *compactor) restore() {
+	c.firstDirty = min(max(c.manager.cleaner.take(c.name()), c.firstDirty), c.log.EndOffset())
+}
+
+// truncated records that the log was truncated to end. c.mu is held.
+func (c *compactor) truncated(end int64) { c.firstDirty = min(c.firstDirty, end) }
+
+// repaired compacts a segment again, because its copy may come from a less compacted replica. It
+// also ends the backoff, which the damage may have caused. c.mu is held.
+func (c *compactor) repaired(base int64) {
+	c.firstDirty, c.retryAt, c.backoff = min(c.firstDirty, base), time.Time{}, 0
+	if dataDir := c.dataDir; c.settings.Log.Compacted {
+		c.manager.spawn(func() { c.manager.cleaner.save(dataDir) })
+	}
+}
+
+// interrupt cancels the rewrite in progress. c.mu is held.
+func (c *compactor) interrupt() {
+	if c.cancel != nil {
+		c.cancel()
+	}
+}
+
+// suspend cancels the rewrite in progress, waits for it, and prevents others until resume is called.
+func (c *compactor) suspend() (resume func()) {
+	c.update(c.interrupt)
+	c.rewriting.Lock()
+	return c.rewriting.Unlock
+}
+
+// enable adds the log to the cleaner's scans if its topic is compacted. c.mu is held.
+func (c *compactor) enable() {
+	if c.settings.Log.Compacted {
+		c.manager.cleaner.add(c)
+	}
+}
+
+// plan plans a round of compaction. due reports whether it should run now.
+func (c *compactor) plan(now time.Time) (plan cleaner.Plan, due bool) {
+	c.tiering.updateStable()
+	c.update(func() { plan, due = c.consider(now) })
+	return plan, due
+}
+
+func (c *compactor) consider(now time.Time) (plan cleaner.Plan, due bool) {
+	if !c.life.Online() || !c.settings.Log.Compacted {
+		c.recordOutcome(problem.CleanerFailed, nil)
+		c.manager.cleaner.remove(c)
+		return plan, false
+	}
+	policy := c.settings.Retention.Compaction
+	plan = cleaner.Consider(c.log.Segments(), c.firstDirty, c.log.StartOffset(), c.tiering.cleanableEnd(), policy, now.UnixMilli())
+	if c.isTiered() {
+		plan.KeepDeletes, plan.KeepDeletesFrom = true, c.tiering.keepDeletesFrom()
+	}
+	due = plan.Due(policy)
+	if !due {
+		c.recordOutcome(problem.CleanerFailed, nil) // retention may have deleted the cause
+	}
+	return plan, due && !c.running && !now.Before(c.retryAt)
+}
+
+func (c *compactor) begin() (ok bool) {
+	c.update(func() {
+		if ok = c.life.Online() && !c.running; ok {
+			c.running = true
+		}
+	})
+	return ok
+}
+
+// clean runs one round of compaction. The log is not deleted meanwhile.
+func (c *compactor) clean(plan cleaner.Plan) {
+	shared := &c.manager.cleaner
+	c.rewriting.Lock()
+	defer c.rewriting.Unlock()
+	ctx, cancel := context.WithCancel(c.manager.ctx)
+	defer cancel()
+	var log *commitlog.Log
+	var policy cleaner.Policy
+	c.update(func() {
+		if c.running = c.life.Online(); c.running {
+			log, policy, c.cancel = c.log, c.settings.Retention.Compaction, cancel
+			policy.SegmentBytes = c.settings.Log.SegmentBytes
+		}
+	})
+	if log == nil {
+		return
+	}
+	shared.mu.Lock()
+	// This round runs even if compaction has just been disabled.
+	cfg, threads := shared.cfg, max(shared.threads(), 1)
+	shared.mu.Unlock()
+	result, err := cleaner.Clean(ctx, log, plan, policy, cleaner.Options{
+		MapBytes: cfg.DedupeBytes / int64(threads), LoadFactor: cfg.LoadFactor,
+		BufferBytes: int(cfg.BufferBytes) / threads, Throttle: shared.throttle.wait, NowMs: time.Now().UnixMilli(),
+	})
+	c.update(func() { c.finish(log, plan, result, err, cfg.Backoff) })
+	if err == nil && result.NextDirty > plan.FirstDirty {
+		shared.progressed(c.currentDataDir())
+	}
+}
+
+// finish records the outcome of a round. After a failure, the next round waits for at least
+// backoff. c.mu is held.
+func (c *compactor) finish(log *commitlog.Log, plan cleaner.Plan, result cleaner.Result, err error, backoff time.Duration) {
+	logger := c.manager.cfg.Logger
+	c.running = false
+	switch {
+	case err == nil && result.NextDirty <= plan.FirstDirty:
+		err = fmt.Errorf("%w: compaction made no progress between offsets %d and %d", record.ErrInvalid, plan.FirstDirty, plan.End)
+	case err == nil:
+		// The log may have been truncated during the round.
+		c.firstDirty, c.backoff = min(result.NextDirty, c.log.EndOffset()), 0
+		c.recordOutcome(problem.CleanerFailed, nil)
+		logger.Info("log compacted", "partition", c.String(), "to", c.firstDirty, "keys", result.Keys, "recordsGone", result.RecordsGone,
+			"bytesBefore", result.BytesBefore, "bytesAfter", result.BytesAfter, "mapExhausted", result.MapExhausted)
+		return
+	case errors.Is(err, context.Canceled), errors.Is(err, commitlog.ErrClosed), errors.Is(err, commitlog.ErrChanged),
+		errors.Is(err, commitlog.ErrOffsetOutOfRange):
+		return
+	}
+	logger.Error("compacting log failed", "partition", c.String(), "error", err)
+	c.recordOutcome(problem.CleanerFailed, err)
+	if _, fatal := toKafkaError(err); fatal {
+		c.failIfCurrent(log, err)
+		return
+	}
+	// A full disk is temporary, but an immediate retry won't help. A read error may be permanent,
+	// so a damaged log is retried with exponential backoff.
+	if !env.Passes(err) {
+		c.backoff = min(max(2*c.backoff, backoff, cleanBackoffMin), cleanBackoffMax)
+		backoff = c.backoff
+	}
+	c.retryAt = time.Now().Add(backoff)
+}
