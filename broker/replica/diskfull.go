@@ -77,6 +77,7 @@ func (d *logDir) whileFull(changed <-chan struct{}) {
 		case <-warn.C:
 			m.cfg.Logger.Warn("data directory full: refusing appends", "dir", d.path, "refused", d.rejectedAppends.Load())
 		case <-retention.C:
+			d.expireTruncated(time.Now(), true)
 			m.applyRetentionWhere(func(p *Partition) bool { return p.currentDataDir() == d })
 		case <-report.C:
 			d.reportFull()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"odradek/broker/commitlog"
+	"odradek/broker/env"
 	"odradek/broker/metadata"
 )
 
@@ -111,6 +112,10 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	log, err := commitlog.Open(disk, l.dir, cfg, opts)
 	if errors.Is(err, commitlog.ErrTorn) {
 		err = errors.Join(err, errLost)
+	} else if err != nil && !env.Passes(err) && !errors.Is(err, fs.ErrPermission) {
+		if found, _ := commitlog.LookInto(disk, l.dir); found.Used {
+			err = fmt.Errorf("%w: %w", errUnreadableLog, err)
+		}
 	}
 	if err == nil && reliedOn {
 		err = l.checkComplete(log, opts.Whole)

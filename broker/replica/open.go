@@ -17,6 +17,10 @@ const (
 	reopenBackoffMax = 30 * time.Second
 )
 
+// openAttemptsMax is how often in a row a log may be unreadable before the replica gives it up for
+// another replica's. A transient error must not cost a copy of the whole log.
+const openAttemptsMax = 3
+
 // opener performs the I/O of the life cycle: it opens, recovers, replaces and deletes the log.
 type opener struct {
 	*replicaState
@@ -31,6 +35,7 @@ type opener struct {
 
 	attempted   chan struct{} // closed after the first attempt
 	retry       *time.Timer   // nil unless the last attempt failed
+	unreadable  int           // consecutive attempts that failed with errUnreadableLog
 	recoveredAt time.Time     // when the log was last reopened after a loss
 }
 
@@ -82,7 +87,9 @@ func (o *opener) attempt() (*commitlog.Log, error) {
 	return o.openLog(logConfig, s, opts)
 }
 
-// finishAttempt passes the result of an attempt to the life cycle. o.mu is held.
+// finishAttempt passes the result of an attempt to the life cycle. If the log stays unreadable and
+// another replica is complete, this one is first reported as lost, so that the other can lead. The
+// log is replaced only once that has happened. o.mu is held.
 func (o *opener) finishAttempt(log *commitlog.Log, err error, backoff time.Duration) {
 	dataDir, recovering := o.dataDir, o.life.MayDiscard()
 	if err == nil {
@@ -92,8 +99,16 @@ func (o *opener) finishAttempt(log *commitlog.Log, err error, backoff time.Durat
 		}
 	}
 	o.retry = nil
+	if o.unreadable++; !errors.Is(err, errUnreadableLog) {
+		o.unreadable = 0
+	}
+	self, complete := o.manager.cfg.NodeID, slices.Concat(o.registration.ISR, o.registration.ELR)
+	givesUp := o.unreadable >= openAttemptsMax && len(without(complete, []int32{self})) > 0
 	switch {
-	case errors.Is(err, errLost), !recovering && invariant.IsViolation(err):
+	case givesUp && recovering && o.hasOtherLeader() && !slices.Contains(complete, self):
+		o.unreadable = 0
+		o.fetchAgain(err)
+	case errors.Is(err, errLost), !recovering && (givesUp || invariant.IsViolation(err)):
 		o.owner.takeOffline(lifecycle.Lose, err)
 	case err != nil && o.life.Handle(lifecycle.Failed, err):
 		o.manager.spawn(func() { dataDir.probe(err) })
@@ -137,6 +152,10 @@ func (o *opener) reopen(backoff time.Duration) {
 // errLost means that a log may have lost records: an fsync failed when it was last open, or it has
 // a torn write although the machine did not crash.
 var errLost = errors.New("the replica may have lost records")
+
+// errUnreadableLog means that a log with records can't be opened, for a reason that is neither
+// temporary nor a matter of permissions.
+var errUnreadableLog = errors.New("the log is unreadable")
 
 // errMissing means that a log was not found and may be in a missing data directory.
 var errMissing = errors.New("no data directory has the log")
@@ -190,19 +209,30 @@ func (o *opener) recover() {
 	o.tryOpen(reopenBackoffMin)
 }
 
-// setAsideRejected renames the closed log after fetchAgain, to make way for an empty one.
+// setAsideRejected renames the closed log after fetchAgain, to make way for an empty one. log is nil
+// if it was never open.
 func (o *opener) setAsideRejected(log *commitlog.Log) error {
 	dir, err := commitlog.SetAside(o.manager.cfg.Disk, o.dir, commitlog.DirTruncated)
 	if err != nil {
 		return err
 	}
+	kept := truncation{Topic: o.topic, Partition: o.index, Refetched: true}
+	if log != nil {
+		kept.StartOffset, kept.EndOffset, _ = log.Bounds()
+	}
 	o.update(func() {
 		o.life.Handle(lifecycle.SetAside, nil)
+		kept.Redundant = o.hasOtherLeader() && o.leaderlessEpoch == 0
 		o.highWatermark = 0
 		o.compactor.truncated(0)
 	})
 	if dir == "" {
 		return nil
 	}
-	return o.dataDir.keepTruncated(dir, truncation{Topic: o.topic, Partition: o.index, StartOffset: log.StartOffset(), EndOffset: log.EndOffset(), Refetched: true})
+	err = o.dataDir.keepTruncated(dir, kept)
+	found, _ := commitlog.LookInto(o.manager.cfg.Disk, dir)
+	if _, usable := o.dataDir.space(); usable >= 0 && usable < found.Bytes {
+		o.dataDir.expireTruncated(time.Now(), true) // the new copy would not fit
+	}
+	return err
 }

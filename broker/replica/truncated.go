@@ -47,9 +47,10 @@ type truncation struct {
 	StartOffset   int64 `json:"start_offset"`
 	EndOffset     int64 `json:"end_offset"`
 	HighWatermark int64 `json:"high_watermark"`
-	// Refetched is set for a partial or damaged log that was replaced by a copy of the leader's
-	// (missing.go).
+	// Refetched is set for a whole log that was replaced by a copy of the leader's. Redundant is set
+	// too unless the partition is known to have been leaderless, so that the leader may lack records.
 	Refetched bool      `json:"refetched,omitempty"`
+	Redundant bool      `json:"redundant,omitempty"`
 	Time      time.Time `json:"time"`
 }
 
@@ -198,7 +199,7 @@ func (d *logDir) keepTruncated(dir string, kept truncation) error {
 	d.truncations.add(dir, kept)
 	message := "set aside records that the leader lacks and that may have been committed"
 	if kept.Refetched {
-		message = "set aside a log with missing or damaged segments: fetching it again from the leader"
+		message = "set aside an incomplete, damaged or outdated log: fetching it again from the leader"
 	}
 	cfg.Logger.Warn(message, "partition", fmt.Sprintf("%s-%d", kept.Topic, kept.Partition), "fromOffset", kept.StartOffset,
 		"toOffset", kept.EndOffset-1, "dir", dir, "keptFor", cfg.TruncatedRetention)
@@ -227,18 +228,30 @@ func (d *logDir) findTruncated(names []string) {
 	}
 }
 
-// expireTruncated deletes the "-truncated" directories whose retention has passed.
-func (d *logDir) expireTruncated(now time.Time) {
+// expireTruncated deletes the "-truncated" directories whose retention has passed, and the redundant
+// ones if space is needed. A replaced log may be the last copy while its partition has no leader,
+// and is kept then.
+func (d *logDir) expireTruncated(now time.Time, needsSpace bool) {
 	cfg := &d.manager.cfg
 	d.truncations.each(func(dir string, kept truncation) {
-		if now.Sub(kept.Time) < cfg.TruncatedRetention {
+		var reg *metadata.Partition
+		if topic := d.manager.image.Load().Topic(kept.Topic); topic != nil {
+			reg = topic.Partition(kept.Partition)
+		}
+		if kept.Refetched && reg != nil && reg.Leader == metadata.NoLeader {
+			return
+		}
+		reason := "log.truncated.retention.ms has passed"
+		if needsSpace && kept.Redundant && reg != nil && len(without(reg.ISR, []int32{cfg.NodeID})) > 0 {
+			reason = "the disk space is needed, and another replica has them"
+		} else if now.Sub(kept.Time) < cfg.TruncatedRetention {
 			return
 		}
 		if err := env.RemoveAll(cfg.Disk, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			cfg.Logger.Warn("deleting records that were set aside failed", "dir", dir, "error", err)
 			return
 		}
-		cfg.Logger.Info("deleted records that were set aside: log.truncated.retention.ms has passed", "dir", dir)
+		cfg.Logger.Info("deleted records that were set aside: "+reason, "dir", dir)
 		d.truncations.remove(dir)
 	})
 }

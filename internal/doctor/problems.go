@@ -35,7 +35,7 @@ var problemTexts = map[problem.Kind]problemText{
 		"Remove the cause and repeat the move, or dismiss the failure by moving the replica to the directory that it is in"},
 	problem.RecordsSetAside: {Warning, "records that may have been acknowledged are missing from the leader, and were truncated and set aside",
 		"Read them with odradek log dump, produce again what is needed, and delete the directory"},
-	problem.LogSetAside: {Advice, "a log with missing or damaged segments was set aside and is fetched again from the leader",
+	problem.LogSetAside: {Advice, "an incomplete, damaged or outdated log was set aside and is fetched again from the leader",
 		"When the replica is in sync, delete the directory to free its space"},
 	problem.StrayLog: {Advice, "logs with records are kept that the cluster's metadata does not assign to the node",
 		"After a restore of the controllers they may be the only copies; otherwise delete the directories"},

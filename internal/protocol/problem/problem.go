@@ -29,7 +29,7 @@ const (
 	// RecordsSetAside means that a follower truncated records that may have been committed, and
 	// keeps a copy.
 	RecordsSetAside Kind = "records_set_aside"
-	// LogSetAside means that a log with missing or damaged segments was replaced by a copy of the
+	// LogSetAside means that an incomplete, damaged or outdated log was replaced by a copy of the
 	// leader's.
 	LogSetAside Kind = "log_set_aside"
 	// StrayLog means that a log with records is kept although the metadata does not assign it to

@@ -32,7 +32,7 @@ const (
 	Failed                // an attempt failed, without evidence that records are lost
 	Retry                 // the next attempt is due
 	Lose                  // records may be lost: a disk error, missing files, or a failed assertion
-	Reject                // the log can't be repaired, and the leader has a better one
+	Reject                // the log can't be used or repaired, and the leader has a better one
 	Reported              // the controller has confirmed the loss
 	SetAside              // the rejected log was renamed
 	Close                 // the node is stopping
@@ -52,7 +52,7 @@ var table = [...]struct {
 	OpenFailed:     {"open failed", on{Retry: Opening, Close: Closed, Delete: Deleted}},
 	Online:         {"online", on{Lose: Lost, Reject: Rejected, Close: Closed, Delete: Deleted}},
 	Lost:           {"lost", on{Reported: Recovering, Close: Closed, Delete: Deleted}},
-	Recovering:     {"recovering", on{Opened: Online, Failed: RecoveryFailed, Lose: Lost, Close: Closed, Delete: Deleted}},
+	Recovering:     {"recovering", on{Opened: Online, Failed: RecoveryFailed, Lose: Lost, Reject: Rejected, Close: Closed, Delete: Deleted}},
 	RecoveryFailed: {"recovery failed", on{Retry: Recovering, Close: Closed, Delete: Deleted}},
 	Rejected:       {"rejected", on{Reported: Replacing, Close: Closed, Delete: Deleted}},
 	Replacing:      {"replacing", on{SetAside: Recovering, Failed: ReplaceFailed, Lose: Rejected, Close: Closed, Delete: Deleted}},

@@ -13,7 +13,7 @@ func TestEveryPairOfStateAndEvent(t *testing.T) {
 		OpenFailed:     {x, x, Opening, x, x, x, x, Closed, Deleted},
 		Online:         {x, x, x, Lost, Rejected, x, x, Closed, Deleted},
 		Lost:           {x, x, x, x, x, Recovering, x, Closed, Deleted},
-		Recovering:     {Online, RecoveryFailed, x, Lost, x, x, x, Closed, Deleted},
+		Recovering:     {Online, RecoveryFailed, x, Lost, Rejected, x, x, Closed, Deleted},
 		RecoveryFailed: {x, x, Recovering, x, x, x, x, Closed, Deleted},
 		Rejected:       {x, x, x, x, x, Replacing, x, Closed, Deleted},
 		Replacing:      {x, ReplaceFailed, x, Rejected, x, x, Recovering, Closed, Deleted},
