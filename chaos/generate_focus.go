@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -199,6 +200,19 @@ func focusCompaction(r *rand.Rand, p *Plan) {
 	useSmallSegments(r, t, p)
 	addCompaction(r, t, p)
 	addDirs(r, p)
+	addExpiringTombstones(p)
+}
+
+// addExpiringTombstones adds a topic whose tombstones are removed within a short absence of a
+// replica. It has so many keys that most deleted ones are not written again.
+func addExpiringTombstones(p *Plan) {
+	t := p.Cluster.similarTopic("expiring", 1)
+	maps.Copy(t.Config, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "0", "segment.ms": "300"})
+	p.Cluster.Config["log.cleaner.backoff.ms"] = "200"
+	p.Cluster.Topics = append(p.Cluster.Topics, t)
+	p.Producers = append(p.Producers, Producer{
+		Topics: []string{t.Name}, Acks: "all", Idempotent: true, BatchBytes: 1 << 10, RecordsPerSecond: 10, ValueBytes: 50, Keys: 200, Tombstones: 0.5, MaxInFlight: 5,
+	})
 }
 
 // focusDisks adds clients that write, re-read and trim logs. Nodes keep a single log directory,

@@ -219,8 +219,7 @@ func addTieredRetention(r *rand.Rand, p *Plan) {
 	}
 }
 
-// sparseTopic must stay tiered for the whole run. Otherwise its tombstones expire, and a replica that
-// was down meanwhile keeps the deleted values, as in Kafka (see Plan.Revives).
+// sparseTopic stays tiered for the whole run, so that its tombstones must be kept.
 const sparseTopic = "sparse"
 
 // addSparseCompaction adds a compacted topic with so many keys that most tombstones are a key's last

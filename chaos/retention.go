@@ -71,12 +71,11 @@ func (c *Cluster) vanishing(t Topic, clockAhead int64) history.Vanishing {
 }
 
 // Revives reports whether a deleted key of a compacted topic may still exist on some replica at the
-// end of the run. A replica never sees a tombstone if it is down, or lacks records, for longer than
-// tombstones are retained. Kafka has the same limit: delete.retention.ms must exceed any replica's
-// downtime.
+// end of the run. That requires a node of an earlier release, which does not notice that a replica
+// was away for longer than tombstones are retained.
 func (p *Plan) Revives(topic string) bool {
 	t := p.Cluster.topic(topic)
-	return t != nil && len(p.Schedule) > 0 && p.vanishing(*t, 0).TombstonesFor < int64(p.Phases.Faults) &&
+	return t != nil && p.Schedule.has(OldVersion) && p.vanishing(*t, 0).TombstonesFor < int64(p.Phases.Faults) &&
 		(slices.ContainsFunc(p.Producers, func(from Producer) bool { return from.Tombstones > 0 && slices.Contains(from.Topics, topic) }) ||
 			slices.ContainsFunc(p.Side.Transactors, func(from Transactor) bool { return from.Tombstones > 0 && slices.Contains(from.Topics, topic) }))
 }

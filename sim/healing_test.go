@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -19,5 +20,21 @@ func TestUnopenableLogIsFetchedAgain(t *testing.T) {
 	o.pass()
 	if !strings.Contains(o.log.String(), "fetching it again from the leader") {
 		t.Error("the node did not replace its log")
+	}
+}
+
+// The comparison of the replicas at the end of the run finds any key that only node 2 still has.
+func TestAbsentReplicaDoesNotReviveDeletedKeys(t *testing.T) {
+	plan := smallPlan(fault(chaos.Crash, 7, chaos.Node(2), chaos.Params{}))
+	plan.Phases.Faults = seconds(10)
+	plan.Cluster.Config["log.cleaner.backoff.ms"] = "200"
+	maps.Copy(plan.Cluster.Topics[0].Config, map[string]string{
+		"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "0", "segment.ms": "500",
+	})
+	plan.Producers[0].Keys, plan.Producers[0].Tombstones = 150, 0.5
+	o := observe(t, plan)
+	o.pass()
+	if !strings.Contains(o.log.String(), "the leader has removed tombstones") {
+		t.Error("the node did not miss a tombstone")
 	}
 }

@@ -211,7 +211,7 @@ func LookInto(disk env.Disk, dir string) (c Contents, err error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return c, err
 		}
-		if err != nil || info.IsDir || !isLogFile(name) && name != OwnerFile {
+		if err != nil || info.IsDir || !isLogFile(name) && name != OwnerFile && name != PurgedFile {
 			c.Foreign = true
 			continue
 		}

@@ -74,6 +74,8 @@ type Log struct {
 	// sealRequests counts the segment rolls that the background sealing task has not handled yet.
 	// The task runs while the count is positive.
 	sealRequests atomic.Int32
+
+	purged atomic.Int64 // see PurgedOffset
 }
 
 // SetConfig replaces the configuration.

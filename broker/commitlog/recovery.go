@@ -83,6 +83,9 @@ func (l *Log) open(opts Options) error {
 	if err != nil {
 		return err
 	}
+	if err := l.loadPurged(names); err != nil {
+		return err
+	}
 	l.notePromise(bases, names)
 	l.snapshots = snapshotsAmong(names)
 	brandNew := !slices.ContainsFunc(names, isLogFile)

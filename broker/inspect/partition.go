@@ -53,8 +53,8 @@ func verifyPartition(disk env.Disk, dir string, report *Report) error {
 		case commitlog.FileFailedSync:
 			report.note(Problem{File: p.path(name), Position: -1, Offset: -1}, "an fsync of this log failed: the next start rewrites the end of the log")
 		case commitlog.FileUnknown:
-			if name == commitlog.OwnerFile {
-				continue // see checkOwner
+			if name == commitlog.OwnerFile || name == commitlog.PurgedFile {
+				continue // package replica maintains them
 			}
 			report.note(Problem{File: p.path(name), Position: -1, Offset: -1}, "unknown file")
 		}

@@ -22,6 +22,9 @@ type compactor struct {
 		cleanableEnd() int64
 		keepDeletesFrom() int64
 	}
+	// A log is not compacted during a move, because its copy would keep values whose tombstones it
+	// may never get.
+	mover interface{ isMoving() bool }
 
 	firstDirty int64 // the first offset that has not been compacted
 	running    bool  // a worker has taken the log
@@ -88,14 +91,12 @@ func (c *compactor) consider(now time.Time) (plan cleaner.Plan, due bool) {
 	}
 	policy := c.settings.Retention.Compaction
 	plan = cleaner.Consider(c.log.Segments(), c.firstDirty, c.log.StartOffset(), c.tiering.cleanableEnd(), policy, now.UnixMilli())
-	if c.isTiered() {
-		plan.KeepDeletes, plan.KeepDeletesFrom = true, c.tiering.keepDeletesFrom()
-	}
+	plan.KeepDeletes, plan.KeepDeletesFrom = true, c.purgeableEnd(plan.FirstDirty, now)
 	due = plan.Due(policy)
 	if !due {
 		c.recordOutcome(problem.CleanerFailed, nil) // retention may have deleted the cause
 	}
-	return plan, due && !c.running && !now.Before(c.retryAt)
+	return plan, due && !c.running && !c.mover.isMoving() && !now.Before(c.retryAt)
 }
 
 func (c *compactor) begin() (ok bool) {
@@ -117,7 +118,7 @@ func (c *compactor) clean(plan cleaner.Plan) {
 	var log *commitlog.Log
 	var policy cleaner.Policy
 	c.update(func() {
-		if c.running = c.life.Online(); c.running {
+		if c.running = c.life.Online() && !c.mover.isMoving(); c.running {
 			log, policy, c.cancel = c.log, c.settings.Retention.Compaction, cancel
 			policy.SegmentBytes = c.settings.Log.SegmentBytes
 		}
@@ -132,6 +133,7 @@ func (c *compactor) clean(plan cleaner.Plan) {
 	result, err := cleaner.Clean(ctx, log, plan, policy, cleaner.Options{
 		MapBytes: cfg.DedupeBytes / int64(threads), LoadFactor: cfg.LoadFactor,
 		BufferBytes: int(cfg.BufferBytes) / threads, Throttle: shared.throttle.wait, NowMs: time.Now().UnixMilli(),
+		BeforePurge: c.beforePurge,
 	})
 	c.update(func() { c.finish(log, plan, result, err, cfg.Backoff) })
 	if err == nil && result.NextDirty > plan.FirstDirty {

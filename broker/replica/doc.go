@@ -32,6 +32,7 @@
 //     (KIP-966), and never decreases while a node leads.
 //   - A replica that may have lost records reports that to the controller before it truncates or
 //     recreates its log, so that it can't be elected as an in-sync replica (losses.go).
+//   - A follower never skips a tombstone for a value that it has (purge.go).
 //   - A log is deleted only if the metadata shows that it was removed from this node, or if it has
 //     no records. Other unexpected logs are renamed and kept (stray.go).
 //
@@ -49,7 +50,7 @@
 //	opener            opening, recovery, deletion  open.go
 //	readers           waiting fetches              watch.go, subscription.go
 //	syncer            fsyncs                       sync.go
-//	compactor         compaction                   compactor.go
+//	compactor         compaction                   compactor.go, purge.go
 //	repairer          damaged ranges               repair.go, damage.go
 //	mover             moves between directories    move.go, swap.go
 //	tiering           the object store             tiering.go, tier_*.go

@@ -89,6 +89,8 @@ type FetchResult struct {
 	// are -1 otherwise.
 	CurrentLeaderID    int32
 	CurrentLeaderEpoch int32
+	// PurgedOffset is set for a follower that reads below it: see wire.PurgedOffsetOf.
+	PurgedOffset int64
 }
 
 func (r *FetchRequest) fromFollower() bool { return r.ReplicaID >= 0 }
@@ -156,7 +158,7 @@ func (p *Partition) planRead(req *FetchRequest, plan *readPlan) {
 }
 
 // read adds the records to plan.result. It returns false if the fetch must be planned again,
-// because local retention or a move has changed the log meanwhile.
+// because local retention, a move or compaction has changed the log meanwhile.
 func (p *Partition) read(req FetchRequest, plan *readPlan) (done bool) {
 	result := &plan.result
 	if buggify.Fires(buggify.FetchLittle) {
@@ -168,8 +170,12 @@ func (p *Partition) read(req FetchRequest, plan *readPlan) (done bool) {
 			return true
 		}
 	}
+	purged := plan.log.PurgedOffset()
+	if req.fromFollower() && req.Offset < purged {
+		result.PurgedOffset = purged
+	}
 	*result = p.readLog(plan.log, &req, plan.end, *result)
-	done = !plan.tier.isOutdated(plan.log, req.Offset) && !p.mover.wasReplaced(plan.log, result.Err)
+	done = !plan.tier.isOutdated(plan.log, req.Offset) && !p.mover.wasReplaced(plan.log, result.Err) && plan.log.PurgedOffset() == purged
 	switch {
 	case result.Slice == nil:
 	case !done:

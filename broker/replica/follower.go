@@ -11,6 +11,7 @@ import (
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/record"
+	"odradek/broker/wire"
 )
 
 // errDiverged means that the leader reports a divergence, but truncating changed nothing in this
@@ -91,6 +92,9 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 	}
 	if len(batches) > 0 {
 		err := p.dataDir.checkSpace()
+		if err == nil {
+			err = p.compactor.followPurged(wire.PurgedOffsetOf(resp), resp.LogStartOffset)
+		}
 		if err == nil {
 			_, err = p.log.AppendFollower(batches)
 		}

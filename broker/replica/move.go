@@ -104,6 +104,8 @@ type mover struct {
 	future *future // nil unless a move is in progress
 }
 
+func (mv *mover) isMoving() bool { return mv.future != nil }
+
 func (mv *mover) moveTo(to *logDir) error {
 	return mv.updateErr(func() error {
 		switch {
@@ -149,6 +151,7 @@ func (mv *mover) truncated(to int64) {
 // copyTo runs a move until it completes, fails or is cancelled.
 func (mv *mover) copyTo(f *future) {
 	logger := mv.manager.cfg.Logger
+	mv.compactor.suspend()() // ends the round in progress
 	err := mv.awaitName(f)
 	if err == nil {
 		err = mv.openFuture(f)

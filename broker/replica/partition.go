@@ -41,7 +41,7 @@ func newPartition(id identity) *Partition {
 	p.quotas = replicaQuotas{replicaState: s}
 	p.reporter = logReporter{replicaState: s}
 	p.backup = truncationBackup{replicaState: s}
-	p.compactor = compactor{replicaState: s, tiering: &p.tiering}
+	p.compactor = compactor{replicaState: s, tiering: &p.tiering, mover: &p.mover}
 	p.repairer = repairer{replicaState: s, compactor: &p.compactor, readers: &p.readers, tiering: &p.tiering}
 	p.mover = mover{replicaState: s, host: p, compactor: &p.compactor}
 	p.tiering = tiering{replicaState: s, host: p, readers: &p.readers}

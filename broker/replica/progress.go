@@ -17,6 +17,8 @@ type progress struct {
 	// fetchedAt is the time of the last fetch. It and caughtUpAt are not updated while the follower
 	// is parked; see subscription.go.
 	fetchedAt time.Time
+	// advancedAt is the time of the last fetch that changed logEndOffset.
+	advancedAt time.Time
 	// caughtUpAt is the latest time at which the follower is known to have had the leader's whole
 	// log. Invariant: caughtUpAt <= fetchedAt, except that ISR members start with the time at which
 	// the epoch began.
@@ -59,7 +61,9 @@ func (p *progress) fetched(offset, startOffset, leaderEndOffset, brokerEpoch int
 	case p.leaderEndOffset >= 0 && offset >= p.leaderEndOffset:
 		p.caughtUpAt = later(p.caughtUpAt, p.fetchedAt)
 	}
-	p.logEndOffset = offset
+	if offset != p.logEndOffset {
+		p.logEndOffset, p.advancedAt = offset, now
+	}
 	p.logStartOffset = startOffset
 	p.leaderEndOffset = max(p.leaderEndOffset, leaderEndOffset)
 	p.fetchedAt = now

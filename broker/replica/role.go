@@ -86,7 +86,7 @@ func (p *Partition) becomeLeader(reg *metadata.Partition) {
 	if p.tiering.delayLeadership(reg) {
 		return
 	}
-	if err := cmp.Or(p.skipToTier(), p.acceptMissingTiered()); err != nil {
+	if err := cmp.Or(p.skipToTier(), p.acceptMissingTiered(), p.compactor.limitPurged()); err != nil {
 		p.fail(err)
 		return
 	}

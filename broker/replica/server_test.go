@@ -240,7 +240,7 @@ func (s *fetchServer) read(req *kmsg.FetchRequest, session *serverSession, i int
 		return part, true, true, false
 	}
 	part.HighWatermark, part.LogStartOffset = result.HighWatermark, result.LogStartOffset
-	part.DivergingEpoch = result.DivergingEpoch
+	part.DivergingEpoch, part.PurgedOffset = result.DivergingEpoch, result.PurgedOffset
 	part.Records = result.Slice
 	sent, known := session.sent[partitionKey{session.topics[i], rp.Partition}]
 	interesting = part.DivergingEpoch != nil || result.Slice != nil || result.LogStartOffset > rp.LogStartOffset

@@ -110,7 +110,8 @@ func (mv *mover) wasReplaced(log *commitlog.Log, err error) bool {
 	return mv.life.Online() && mv.log != log
 }
 
-// finishCopy copies the log start offset to the future log, and closes it durably. mv.mu is held.
+// finishCopy copies the start and purged offsets to the future log, and closes it durably.
+// mv.mu is held.
 func (mv *mover) finishCopy(log *commitlog.Log) error {
 	if epoch := mv.log.LastEpoch(); log.LastEpoch() > epoch {
 		// A batch's checksum does not cover its leader epoch, so only this check detects an epoch
@@ -118,6 +119,9 @@ func (mv *mover) finishCopy(log *commitlog.Log) error {
 		return fmt.Errorf("%w: the copy ends in leader epoch %d, expected %d", record.ErrCorrupt, log.LastEpoch(), epoch)
 	}
 	if err := log.AdvanceStart(mv.log.StartOffset()); err != nil {
+		return err
+	}
+	if err := log.SetPurgedOffset(mv.log.PurgedOffset()); err != nil {
 		return err
 	}
 	return log.Close()

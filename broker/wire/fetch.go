@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,6 +51,24 @@ type FetchPartition struct {
 	DivergingEpoch       *EpochEndOffset      // v12+, nil is none, KIP-595
 	CurrentLeader        *LeaderAndEpoch      // v12+, nil is none
 	Records              Slice                // nil is none
+	PurgedOffset         int64                // v12+, 0 is none; see PurgedOffsetOf
+}
+
+// purgedTag is the number of the tagged field for FetchPartition.PurgedOffset, which Kafka lacks.
+const purgedTag = 0x707267
+
+// PurgedOffsetOf returns the offset before which the leader's log may lack tombstones and
+// transaction markers. Only a follower that fetches below that offset receives it; otherwise it is 0.
+func PurgedOffsetOf(p *kmsg.FetchResponseTopicPartition) (offset int64) {
+	if p.UnknownTags.Len() == 0 {
+		return 0
+	}
+	p.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == purgedTag && len(value) == 8 {
+			offset = int64(binary.BigEndian.Uint64(value))
+		}
+	})
+	return offset
 }
 
 // AbortedTransaction is the producer and first offset of an aborted transaction.
@@ -177,6 +196,9 @@ func (e *encoder) partitionTags(p *FetchPartition) {
 	if p.CurrentLeader != nil {
 		count++
 	}
+	if p.PurgedOffset > 0 {
+		count++
+	}
 	e.uvarint(count)
 	if d := p.DivergingEpoch; d != nil {
 		e.uvarint(0)
@@ -191,5 +213,10 @@ func (e *encoder) partitionTags(p *FetchPartition) {
 		e.int32(l.LeaderID)
 		e.int32(l.LeaderEpoch)
 		e.noTags()
+	}
+	if p.PurgedOffset > 0 {
+		e.uvarint(purgedTag)
+		e.uvarint(8)
+		e.int64(p.PurgedOffset)
 	}
 }

@@ -22,6 +22,9 @@ type Options struct {
 	// Throttle, if set, is called with the size of each I/O, and blocks until more is allowed.
 	Throttle func(ctx context.Context, bytes int) error
 	NowMs    int64
+	// BeforePurge, if set, is called before the removal of expired tombstones or markers takes
+	// effect, with the offset after the last of them. An error ends the round.
+	BeforePurge func(end int64) error
 }
 
 // Result describes the outcome of a compaction round.
@@ -92,6 +95,7 @@ type round struct {
 	producers map[int64]commitlog.KnownBatches
 	open      map[int64]bool // producers with a transactional batch since their last marker
 	epoch     int32          // leader epoch of the previous batch during the rewrite
+	purged    int64          // offset after the last batch whose tombstones or marker have expired
 }
 
 // errMapFull stops the scan of the dirty part when the offset map is full.
@@ -177,6 +181,9 @@ func (r *round) rewrite(g span) error {
 	})
 	r.result.BytesBefore += before
 	r.result.BytesAfter += replacement.Size()
+	if err == nil && r.purged > g.base && r.options.BeforePurge != nil {
+		err = r.options.BeforePurge(r.purged)
+	}
 	if err != nil || !changed && g.segments == 1 {
 		replacement.Discard()
 		return err

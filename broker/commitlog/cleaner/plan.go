@@ -28,7 +28,7 @@ type Plan struct {
 	Overdue bool
 	// KeepDeletes makes the round keep the tombstones and transaction markers at or after
 	// KeepDeletesFrom, even past their delete horizon. They may apply to records that exist outside
-	// this log, in tiered storage.
+	// this log, in tiered storage or on a follower.
 	KeepDeletes     bool
 	KeepDeletesFrom int64
 }

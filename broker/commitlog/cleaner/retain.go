@@ -62,6 +62,9 @@ func (r *round) survivors(batch record.Batch) (kept selection, tombstones bool, 
 		stays := each.Offset > r.keys.latest
 		if !stays && each.Key != nil {
 			stays = r.keys.get(each.Key) <= each.Offset && (each.Value != nil || !expired || r.keepsDeletes(batch))
+			if !stays && each.Value == nil && r.keys.get(each.Key) <= each.Offset {
+				r.purged = batch.NextOffset()
+			}
 		}
 		tombstones = tombstones || stays && each.Value == nil
 		return stays
@@ -79,6 +82,8 @@ func (r *round) filterControl(batch record.Batch, discard, keepHeader bool) (rec
 		if kept, err = selectRecords(batch, func(record.Record) bool { return true }); err != nil {
 			return nil, err
 		}
+	} else if batch.NumRecords() > 0 {
+		r.purged = batch.NextOffset()
 	}
 	return r.rebuildBatch(batch, kept, discard && kept.count > 0, keepHeader)
 }
