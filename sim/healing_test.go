@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"maps"
 	"strings"
 	"testing"
@@ -13,7 +14,9 @@ func TestUnopenableLogIsFetchedAgain(t *testing.T) {
 	plan.Phases.Faults = seconds(12)
 	o := observe(t, plan)
 	o.at(struck+0.5, func() {
-		if err := o.brokers[1].Disk().Mkdir("/data/t0-0/00000000000000099999.log"); err != nil {
+		// Opening a log removes its temporary files, which fails for this one.
+		disk, name := o.brokers[1].Disk(), "/data/t0-0/leader-epoch-checkpoint.tmp"
+		if err := errors.Join(disk.Mkdir(name), disk.Mkdir(name+"/entry")); err != nil {
 			t.Error(err)
 		}
 	})

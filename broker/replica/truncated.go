@@ -199,7 +199,7 @@ func (d *logDir) keepTruncated(dir string, kept truncation) error {
 	d.truncations.add(dir, kept)
 	message := "set aside records that the leader lacks and that may have been committed"
 	if kept.Refetched {
-		message = "set aside an incomplete, damaged or outdated log: fetching it again from the leader"
+		message = "set aside a log that is incomplete, damaged or outdated: fetching it again from the leader"
 	}
 	cfg.Logger.Warn(message, "partition", fmt.Sprintf("%s-%d", kept.Topic, kept.Partition), "fromOffset", kept.StartOffset,
 		"toOffset", kept.EndOffset-1, "dir", dir, "keptFor", cfg.TruncatedRetention)
