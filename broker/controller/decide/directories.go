@@ -78,12 +78,12 @@ func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory
 	switch {
 	case directory == LostDirectory:
 		c.targetISR = others
-		c.lostData = []int32{id}
+		c.lostData, c.replicaLost = []int32{id}, true
 		c.acceptable = func(node int32) bool { return node != id && p.image().Active(node) }
 	case directory == FullDirectory:
 		if partition.Leader != id && len(others) >= min(c.minISR, len(partition.Replicas)) {
-			// Treat the change as if the leader had shrunk the ISR itself, so that the leader epoch
-			// stays the same.
+			// Treat the change as if the leader had shrunk the ISR itself, so that it stays the
+			// leader.
 			c.targetISR, c.byLeader = others, true
 		}
 	case directory == DamagedDirectory && partition.Leader == id:

@@ -53,9 +53,8 @@ const (
 //   - A reassignment doesn't complete while fewer than min.insync.replicas replicas would remain in
 //     the ISR and ELR. Kafka requires only one, so it can reduce a record that min.insync.replicas
 //     replicas had acknowledged to a single copy.
-//   - The leader epoch also increases when the controller shrinks the ISR or removes replicas. If
-//     the leader's AlterPartition request races with such a change, the new epoch reveals that to
-//     the leader.
+//   - The leader epoch also increases when a running node reports the loss of a replica (see
+//     replicaLost).
 type partitionChange struct {
 	old *metadata.Partition
 	// minISR is the topic's min.insync.replicas.
@@ -77,9 +76,14 @@ type partitionChange struct {
 	// lostDisk lists the nodes that have lost all records. Such a node can't be the last known
 	// leader.
 	lostDisk []int32
-	// byLeader is set if the leader requested the change with AlterPartition. The leader epoch then
-	// stays the same.
+	// byLeader is set if the leader requested the change with AlterPartition.
 	byLeader bool
+	// replicaLost is set if a replica has lost records while its node keeps its broker epoch. The
+	// leader could add it to the ISR because of a fetch from before the loss, so a new leader epoch
+	// invalidates those fetches, even if the replica is not in the ISR now. Other followers leave the
+	// ISR within the epoch: they either keep their records, or return with a new broker epoch
+	// (KIP-903).
+	replicaLost bool
 	// requested is set if an operator requested the election.
 	requested bool
 	// recovery holds the replicas' log reports if targetISR is empty and logs can be compared. It
@@ -113,7 +117,6 @@ func (c *partitionChange) build() (metadata.Partition, bool) {
 	c.finishReassignment() // the election may have completed the ISR; the leader stays
 
 	next.Replicas, next.Adding, next.Removing = c.replicas, c.adding, c.removing
-	shrunk := lacks(c.isr, c.old.ISR)
 	next.ISR = c.inOrder(c.isr)
 	next.ELR = c.inOrder(c.elr)
 	next.Leader = leader
@@ -123,11 +126,11 @@ func (c *partitionChange) build() (metadata.Partition, bool) {
 	case len(next.ISR) == 0 && slices.Contains(c.replicas, c.old.Leader) && !slices.Contains(c.lostDisk, c.old.Leader):
 		next.LastKnownLeader = c.old.Leader
 	}
+	if leader != c.old.Leader || c.replicaLost && leader != metadata.NoLeader || lacks(c.replicas, c.old.Replicas) {
+		next.LeaderEpoch++
+	}
 	if next.Equal(c.old) {
 		return next, false
-	}
-	if leader != c.old.Leader || shrunk && !c.byLeader || lacks(c.replicas, c.old.Replicas) {
-		next.LeaderEpoch++
 	}
 	if c.recovery != nil && leader != metadata.NoLeader {
 		next.LeaderEpoch = max(next.LeaderEpoch, c.recovery.nextEpoch())
