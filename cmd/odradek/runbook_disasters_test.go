@@ -35,6 +35,23 @@ var disasters = map[string]func(*drill){
 		d.runBlock()
 		d.up(1)
 		d.wantRecords(100)
+
+		// The only replica is lost with its node.
+		d.odradek("", "topic", "--create", "--topic", "audit", "--replica-assignment", "3")
+		d.stop(3)
+		d.symptom("odradek reassign", d.doctor)
+		d.runBlock()
+		d.odradek("new\n", "produce", "--topic", "audit")
+
+		// Its new node returns with an empty disk.
+		d.up(3)
+		d.stop(2)
+		d.shell("rm -r 2")
+		d.up(2)
+		d.awaitInSync()
+		d.symptom("no running replica is known to have all records", d.doctor)
+		d.shell(offlineAdvice.FindStringSubmatch(d.doctor())[1] + " --bootstrap-server " + d.bootstrap())
+		d.odradek("newer\n", "produce", "--topic", "audit")
 	},
 
 	"Records were set aside": func(d *drill) {

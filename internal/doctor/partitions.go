@@ -57,22 +57,6 @@ func (c *Cluster) explainOutOfSync(outOfSync []int32) (reason, remedy string) {
 	return strings.Join(reasons, ", and "), strings.Join(remedies, ". ")
 }
 
-func noLeader(c *Cluster) []Finding {
-	names, outOfSync := c.partitions(func(_ *Topic, p *Partition) bool { return p.Leader < 0 })
-	if len(names) == 0 {
-		return nil
-	}
-	// Without a leader, no replica can catch up. So only nodes that are down or are not brokers are
-	// reported as the cause.
-	reason, remedy := c.explainOutOfSync(slices.DeleteFunc(outOfSync, func(id int32) bool { return !c.node(id).Down && !c.node(id).NoBroker }))
-	const elect = "odradek elect-leaders --election-type unclean elects the best of the remaining ones"
-	if reason == "" {
-		reason, remedy = "no running replica is known to have all records", "Look for offline replicas in the nodes' logs"
-	}
-	remedy += ". If the replicas that were in sync are lost, " + elect
-	return []Finding{{Critical, fmt.Sprintf("%d %s offline (%s): %s", len(names), plural(len(names), "partition is", "partitions are"), list(names), reason), remedy}}
-}
-
 // stalledPartitions reports partitions whose leader or in-sync replica is unreachable while there
 // is no active controller. These partitions stay blocked, because only a controller can elect
 // another leader or shrink the ISR.
