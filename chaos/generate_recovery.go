@@ -39,6 +39,7 @@ var disasters = []disaster{
 	{nodes: 3, minInsync: 2, generate: (*generator).changeLogDirs},
 	{nodes: 5, minInsync: 3, generate: (*generator).restoreMinority},
 	{nodes: 3, minInsync: 2, singleVoter: true, generate: (*generator).loseQuorum},
+	{nodes: 3, minInsync: 2, singleVoter: true, generate: (*generator).restoreBeforePeerReturns},
 }
 
 // disasterOf returns the disaster of a seed with the recovery focus, or nil for any other seed.
@@ -165,6 +166,23 @@ func (gen *generator) outage(kind Kind, params Params, victims ...int) []Fault {
 }
 
 func (gen *generator) restoreOne() []Fault { return gen.outage(Restore, Params{}, gen.lost) }
+
+// restoreBeforePeerReturns restores a broker while the other one stays down for longer than any
+// timeout of an election. It lowers the replication factor, so that some partitions have no replica
+// on the controller, which keeps running.
+func (gen *generator) restoreBeforePeerReturns() []Fault {
+	for i := range gen.cluster.Topics {
+		gen.cluster.Topics[i].ReplicationFactor = 2
+	}
+	victim, peer := 2, 3
+	if gen.coin() {
+		victim, peer = peer, victim
+	}
+	return []Fault{
+		{At: gen.at, For: disasterTime, Kind: Crash, Target: Node(peer)},
+		{At: gen.at + millis(between(gen.r, 0, 500)), For: millis(between(gen.r, 10, 500)), Kind: Restore, Target: Node(victim)},
+	}
+}
 
 func (gen *generator) restoreMinority() []Fault {
 	victims := []int{between(gen.r, 1, voters), between(gen.r, voters+1, gen.cluster.Nodes)}

@@ -16,10 +16,11 @@ import (
 //	(a) the victims, together with the nodes that lose power, are named by number and are fewer
 //	    than min.insync.replicas, so that an intact replica has the record;
 //	(b) no other fault damages a disk;
-//	(c) the intact replicas are available when a victim returns. The controller waits for them
-//	    for leader.recovery.timeout.ms, so other faults must end well within that time, and must
-//	    not start again until the victim has caught up. After a quorum recovery, the wait starts
-//	    with the survivor;
+//	(c) the intact replicas are available when a victim returns. The controller may wait for
+//	    them only for leader.recovery.timeout.ms, so other faults must end well within that time,
+//	    and must not start again until the victim has caught up. After a quorum recovery, the wait
+//	    starts with the survivor. This does not apply if the only victim is a restored node that
+//	    is not a voter: its partitions wait for another replica without a limit;
 //	(d) if a voter is restored after a fault that may have left a running replica behind, no
 //	    fault acts when the voter starts. The restored ISRs may list that replica, and the
 //	    controller only distrusts them if it hears from a node with newer metadata in time.
@@ -182,7 +183,7 @@ func (s Schedule) destroysData() bool {
 // operatorSurvivable reports whether records acknowledged with acks=all survive the plan's operator
 // faults. The conditions are listed under "Operator faults" at the top of this file.
 func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
-	victims := map[int]bool{}
+	victims, delayed := map[int]bool{}, false
 	for _, f := range p.Schedule {
 		if f.Kind.has(losesSyncedData|discardsReplicas) && !f.Kind.has(byOperator) {
 			return false
@@ -192,18 +193,20 @@ func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
 				victims[number] = true
 			}
 		}
-		if f.Kind.has(byOperator) && f.Kind != ReplaceHung && p.delaysIntactReplicas(f) || p.hidesStaleISR(f) {
+		late := f.Kind.has(byOperator) && f.Kind != ReplaceHung && p.delaysIntactReplicas(f)
+		if late && (f.Kind != Restore || p.restoresVoter(f)) || p.hidesStaleISR(f) {
 			return false
 		}
+		delayed = delayed || late
 	}
-	return len(victims) < minInsyncReplicas
+	return len(victims) < minInsyncReplicas && (!delayed || len(victims) == 1)
 }
 
 // returnMargin is the time that a node may need from the end of a fault to its first heartbeat.
 const returnMargin = Duration(2 * time.Second)
 
 // delaysIntactReplicas reports whether another fault may keep the intact replicas unavailable after
-// the nodes damaged by lost have restarted. The controller waits for intact replicas only for
+// the nodes damaged by lost have restarted. The controller may wait for intact replicas only for
 // leader.recovery.timeout.ms.
 func (p *Plan) delaysIntactReplicas(lost Fault) bool {
 	returns := lost.At + lost.For

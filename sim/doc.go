@@ -96,6 +96,7 @@
 //   - throttled-late: a client was notified of throttling only after the throttle time (KIP-219).
 //   - unanswered: a request had no response within its timeout plus one second, although its
 //     connection was open and no fault was active.
+//   - needless-error: a node failed a write with NOT_LEADER_OR_FOLLOWER although it stayed the leader.
 //   - error-lasts: a partition, group or transactional ID returned only retriable errors, such as
 //     COORDINATOR_LOAD_IN_PROGRESS, for three seconds without a fault. For a rebalance, its timeout
 //     is added. This is not checked with a user's program.

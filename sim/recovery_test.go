@@ -63,7 +63,10 @@ func restoreCases() []operatorCase {
 	restore := timed(10, 11, chaos.Restore, one)
 	// An election between the backup and the restore puts the brokers ahead of the backup.
 	election := timed(5, 6, chaos.Stop, chaos.Node(3))
+	latePeer := withQuorum(single, operatorPlan(3, 2, backup(chaos.Node(2)), timed(6, 16, chaos.Stop, chaos.Node(3)), timed(7, 7.5, chaos.Restore, chaos.Node(2))))
+	latePeer.Cluster.Topics[0].ReplicationFactor, latePeer.Cluster.Topics[0].Partitions = 2, 3
 	return []operatorCase{
+		{name: "restore-in-place-late-peer", plan: latePeer},
 		{name: "restore-running", plan: operatorPlan(3, 2, backup(one), timed(8, 8.01, chaos.Restore, one))},
 		{name: "restore-after-stop", plan: operatorPlan(3, 2, append(staggeredOutage(chaos.Stop), backup(one), restore)...)},
 		{name: "restore-after-crash", plan: operatorPlan(3, 2, append(staggeredOutage(chaos.Crash), backup(one), restore)...)},

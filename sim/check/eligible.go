@@ -5,6 +5,7 @@ import (
 
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
+	"odradek/sim/guest"
 	"odradek/sim/result"
 )
 
@@ -15,6 +16,8 @@ type eligible struct {
 	// cleanlyStopped marks the nodes whose last process shut down cleanly, so that all their data
 	// is on disk.
 	cleanlyStopped map[string]bool
+	// crashed lists the nodes that have restarted without a clean shutdown.
+	crashed []string
 }
 
 // Stopped records a clean shutdown of a node.
@@ -52,10 +55,14 @@ func (v *View) checkEligible(node string, at clock.Time) {
 // AwaitsDownNode reports whether a partition has to wait for one of the nodes that stay down. That
 // happens if the node was elected among several eligible replicas, and failed before any other had
 // rejoined the ISR. The others lose their eligibility in such an election if their logs are shorter,
-// because they may have been restored from a backup.
+// because they may have been restored from a backup. It also happens if the only candidate may be
+// incomplete (see awaitsComparison).
 func (v *View) AwaitsDownNode(left []int) bool {
 	return len(left) > 0 && slices.ContainsFunc(v.order, func(p history.Partition) bool {
 		now := v.partitions[p].line
+		if v.awaitsComparison(now, left) {
+			return true
+		}
 		if now.Leader >= 0 || len(now.ELR) != 1 || !slices.Contains(left, int(now.ELR[0])) {
 			return false
 		}
@@ -67,4 +74,15 @@ func (v *View) AwaitsDownNode(left []int) bool {
 		}
 		return false
 	})
+}
+
+// awaitsComparison reports whether a partition has no leader because its only candidate has crashed
+// or lost records, and needs the log of a node that stays down.
+func (v *View) awaitsComparison(line guest.Line, left []int) bool {
+	isLeft := func(id int32) bool { return slices.Contains(left, int(id)) }
+	if line.Leader >= 0 || !slices.ContainsFunc(line.Replicas, isLeft) {
+		return false
+	}
+	candidates := slices.DeleteFunc(slices.Clone(line.ELR), isLeft)
+	return len(line.ELR) == 0 || len(candidates) == 1 && slices.Contains(v.crashed, result.NodeName(int(candidates[0])))
 }

@@ -33,6 +33,7 @@ type View struct {
 	last       map[nodeKey]processEpoch // the partition epoch that a node reported last
 	processes  map[string]int           // how many of a node's processes have started serving
 	learned    map[nodeKey]nodeReport   // a node's first report of its latest leader epoch
+	skipped    map[nodeKey]int32        // the partition epoch at which a node last skipped a leader epoch
 	reporters  []string                 // the nodes that have reported a partition, in the order of their first report
 	vanished   []vanishedLog
 	controller int
@@ -79,10 +80,11 @@ type nodeReport struct {
 // NewView returns the view of a cluster with the given number of nodes.
 func NewView(nodes int, report Reporter) *View {
 	return &View{
-		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, retired: map[string]bool{}}, eligible: eligible{map[string]int{}, map[string]bool{}},
+		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, retired: map[string]bool{}}, eligible: eligible{lost: map[string]int{}, cleanlyStopped: map[string]bool{}},
 		partitions: map[history.Partition]nodeReport{}, byEpoch: map[epochKey]nodeReport{}, leaders: map[epochKey]nodeReport{},
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		rollback:  rollback{current: map[string]*nodeState{}},
+		skipped:   map[nodeKey]int32{},
 		Buggified: map[string]int{}, Reached: map[string]int{}, Changed: map[string]bool{},
 	}
 }
@@ -110,6 +112,9 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 	v.remember(a)
 	switch line.Event {
 	case guest.EventServing:
+		if v.processes[node] > 0 && !v.cleanlyStopped[node] {
+			v.crashed = append(v.crashed, node)
+		}
 		v.processes[node]++
 		delete(v.cleanlyStopped, node)
 	case guest.EventReady:
@@ -199,6 +204,9 @@ func (v *View) checkPartition(a nodeReport) {
 	v.last[nodeKey{p, a.node}] = now
 	if before, known := v.learned[nodeKey{p, a.node}]; !known || before.line.LeaderEpoch != line.LeaderEpoch {
 		v.learned[nodeKey{p, a.node}] = a
+		if line.LeaderEpoch > before.line.LeaderEpoch+1 {
+			v.skipped[nodeKey{p, a.node}] = line.PartitionEpoch
+		}
 	}
 	if !slices.Contains(v.reporters, a.node) {
 		v.reporters = append(v.reporters, a.node)

@@ -7,6 +7,7 @@
 // (producers.go) and departures from groups (departures.go). And whatever has started must finish:
 // requests (timeouts.go), retriable errors (errors.go) and revocations (revocations.go).
 // In plans with only valid requests, each response must also fit its request (validity.go).
+// A leader must not claim that it has lost its leadership (needless.go).
 //
 // Two responses are compared only if the second request was sent after the first response. A
 // response counts even if it is lost in transit, because its content was true when it was sent.
@@ -66,6 +67,7 @@ type Answers struct {
 	revocations revocations
 	timeouts    timeouts
 	errors      retriableErrors
+	needless    needlessErrors
 	validity    validity
 	tieredReads tieredReads
 }
@@ -86,7 +88,7 @@ func New(c Config) *Answers {
 	a.ownerships, a.unstable, a.moves = newOwnerships(a), newUnstable(a), newMoves(a)
 	a.departures, a.revocations = newDepartures(a), newRevocations(a)
 	a.producers, a.timeouts, a.errors = newProducers(a), newTimeouts(a), newRetriableErrors(a)
-	a.validity, a.tieredReads = newValidity(a), newTieredReads(a)
+	a.validity, a.tieredReads, a.needless = newValidity(a), newTieredReads(a), newNeedlessErrors(a)
 	return a
 }
 
@@ -151,6 +153,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 		a.epochs.metadata(e, resp)
 	case *kmsg.ProduceResponse:
 		a.onProduceResponse(e, resp)
+		a.needless.onProduceResponse(e, resp)
 	case *kmsg.FetchResponse:
 		a.offsets.onFetchResponse(e, resp)
 		a.tieredReads.onFetchResponse(e, resp)
