@@ -2,12 +2,15 @@ package broker
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"odradek/broker/controller"
 	"odradek/broker/env"
+	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/internal/base/testutil"
@@ -29,12 +32,14 @@ func TestRestoredReplicaIsNotElected(t *testing.T) {
 
 				a.disk = backup
 				s.up(a)
-				time.Sleep(3 * time.Second)
+				time.Sleep(time.Minute)
 				if p := a.partition("t"); p.Leader != metadata.NoLeader {
 					s.t.Fatalf("node %d was elected before the wait for the other replicas had ended", p.Leader)
 				}
 				s.up(c) // it is not eligible, but has everything
-				s.wantValues("t", 0, 10)
+				if minISR == "1" {
+					s.wantValues("t", 0, 10)
+				}
 				s.up(b)
 				s.awaitInSync(a, "t")
 				s.write("t", 10, 12)
@@ -42,6 +47,97 @@ func TestRestoredReplicaIsNotElected(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRestoredReplicaWaitsForAnotherMemberOfTheISR(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["unclean.recovery.timeout.ms"] = "5000"
+		a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+		s.up(s.add(9, "controller"), a, b, c)
+		s.create("t", 1, 2, 3)
+		s.create("alone", 1)
+		s.write("alone", 0, 5)
+		s.write("t", 0, 5)
+		backup := a.backUp()
+		s.down(c)
+		s.write("t", 5, 10)
+		s.down(b, a)
+
+		a.disk = backup
+		s.up(c)
+		for _, after := range []string{"the restore", "a clean restart"} {
+			s.up(a)
+			time.Sleep(time.Minute)
+			if p := a.partition("t"); p.Leader != metadata.NoLeader {
+				s.t.Fatalf("after %s, node %d was elected although only node 2 has all records", after, p.Leader)
+			}
+			s.wantValues("alone", 0, 5)
+			s.down(a)
+		}
+		s.up(a, b)
+		s.awaitInSync(a, "t")
+
+		// Once it has been in sync, a clean stop is enough again.
+		s.down(c, b, a)
+		s.up(a)
+		s.await("node 1 leads", func() bool { return a.partition("t").Leader == 1 })
+	})
+}
+
+func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {
+	for absent := range 3 {
+		onSite(t, []int{1, 2, 3}, func(s *site) {
+			a, b, c := s.three()
+			s.create("t", 1, 2, 3)
+			s.write("t", 0, 5)
+			for i, disk := range []*memenv.Disk{a.backUp(), b.backUp(), c.backUp()} {
+				s.machines[i].close()
+				s.machines[i].disk = disk
+			}
+			s.up(slices.Delete([]*machine{a, b, c}, absent, absent+1)...)
+			s.wantValues("t", 0, 5)
+		})
+	}
+}
+
+func TestOnlyReplicaLeadsWhenItsVolumeReturns(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a := s.add(1, "broker")
+		s.up(s.add(9, "controller"), a)
+		s.create("t", 1)
+		s.create("empty", 1)
+		s.write("t", 0, 5)
+		s.down(a)
+		volume := a.disk
+		a.disk = memenv.NewDisk()
+		s.up(a)
+		s.down(a)
+
+		a.disk = volume
+		a.start()
+		a.awaitFailure(controller.ErrReplaced)
+		testutil.Must(s.t, a.disk.Remove("data/replaced"))
+		s.up(a)
+		s.wantValues("t", 0, 5)
+		s.write("empty", 0, 1)
+	})
+}
+
+func TestNodeStartsBelowAnUnreadableDirectory(t *testing.T) {
+	onSite(t, []int{1}, func(s *site) {
+		a := s.add(1, "broker,controller")
+		a.settings["log.dirs"] = "parent/data"
+		testutil.Must(s.t, a.disk.MkdirAll("parent/data"))
+		a.disk.SetHook(func(op memenv.Op) error {
+			if op.Name == "parent" && (op.Kind == memenv.OpSyncDir || op.Kind == memenv.OpList) {
+				return fs.ErrPermission
+			}
+			return nil
+		})
+		s.up(a)
+		s.create("t", 1)
+		s.write("t", 0, 1)
+	})
 }
 
 func TestRecordsOfALateReplicaAreSetAside(t *testing.T) {
@@ -57,7 +153,8 @@ func TestRecordsOfALateReplicaAreSetAside(t *testing.T) {
 
 		a.disk = backup
 		s.up(a)
-		s.await("the wait for node 2 has ended", func() bool { return a.partition("t").Leader == 1 })
+		time.Sleep(time.Minute)
+		s.electUnclean("t")
 		s.up(b)
 		s.awaitInSync(a, "t")
 		s.down(b) // the report must survive a restart

@@ -15,7 +15,7 @@ type Control struct {
 	// an eligible leader replica.
 	LeaderRecoveryTimeout time.Duration
 	// UncleanRecoveryTimeout is how long an election waits for absent replicas if the only
-	// candidate is the last known leader.
+	// in-sync replica may have lost records.
 	UncleanRecoveryTimeout  time.Duration
 	MetadataSnapshotEntries int32 // 0 lets the controller decide
 	NumPartitions           int32 // default for new topics
@@ -39,9 +39,9 @@ var controlKeys = table(func(c *Control) []Key {
 		{Name: "leader.imbalance.check.interval.seconds", Field: &c.LeaderImbalanceCheck, Type: Long, Default: "300", Rule: atLeast(1), Importance: High, Agreement: OfLeader,
 			Doc: "Time between two checks for partitions that are not led by their preferred replica."},
 		{Name: "leader.recovery.timeout.ms", Field: &c.LeaderRecoveryTimeout, Type: Long, Default: "5000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, WhenSet: true,
-			Doc: "How long a leaderless partition waits to compare the logs of absent replicas before it elects an eligible leader replica that has restarted."},
+			Doc: "How long a leaderless partition waits to compare the logs of absent replicas before it elects an eligible leader replica that stopped cleanly, or whose log was compared with that of another."},
 		{Name: "unclean.recovery.timeout.ms", Field: &c.UncleanRecoveryTimeout, Type: Long, Default: "300000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, WhenSet: true,
-			Doc: "How long a leaderless partition without eligible leader replicas waits to compare the logs of absent replicas before it elects its last known leader, which may have lost records."},
+			Doc: "How long a leaderless partition with min.insync.replicas=1 waits to compare the logs of absent replicas before it elects its only in-sync replica, which did not stop cleanly or has lost records."},
 		{Name: "internal.metadata.snapshot.entries", Field: &c.MetadataSnapshotEntries, Type: Int, Default: "0", Rule: atLeast(0), Importance: Low, Agreement: Own, Internal: true,
 			Doc: "Number of metadata log entries between snapshots; 0 lets the controller decide."},
 		{Name: "num.partitions", Field: &c.NumPartitions, Type: Int, Default: "1", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,

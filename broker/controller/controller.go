@@ -65,8 +65,10 @@ type Controller struct {
 	// lastEpoch is the broker epoch that was stored on disk when this process started, or 0.
 	// reinstated is set if this disk was marked as replaced, and an operator has since deleted the
 	// marker file (see replaced.go).
-	lastEpoch    int64
-	reinstated   bool
+	lastEpoch  int64
+	reinstated bool
+	// unverified is the current value of brokerState.Unverified.
+	unverified   atomic.Bool
 	returnedDirs []metadata.UUID
 	incarnation  metadata.UUID
 	random       *rand.Rand // used only by the active controller
@@ -168,6 +170,7 @@ func Open(cfg Config) (*Controller, error) {
 	}
 	if err == nil {
 		c.lastEpoch = c.state.LastEpoch
+		c.unverified.Store(c.state.Unverified)
 		c.rejoin, err = openRejoin(cfg.Disk, cfg.Dir, cfg.Logger)
 	}
 	if err == nil {
@@ -531,6 +534,8 @@ func (c *Controller) Close(clean bool) error {
 		close(c.raftDown)
 		c.dispatch.close()
 		if clean && err == nil {
+			c.updateUnverified()
+			c.state.Unverified = c.unverified.Load()
 			err = c.state.stoppedCleanly()
 		}
 	})

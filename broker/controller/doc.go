@@ -50,7 +50,8 @@
 // not rebooted (env.Disk.BootID), because the writes of a crashed process are still in the page
 // cache. A node reports this when it registers, with the epoch of its last registration from
 // broker.state. The epoch ties the report to that registration. It does not prove that the disk is
-// current, so logs are compared before such a node is elected (logreports.go).
+// current, so logs are compared before such a node is elected (logreports.go). A node that did not
+// stop cleanly may run on a backup, so it waits for that comparison (decide/recovery.go).
 //
 // # Restored, cloned and lost disks
 //

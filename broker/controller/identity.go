@@ -249,14 +249,13 @@ func makeDirDurably(disk env.Disk, dir string) error {
 	if err := disk.MkdirAll(dir); err != nil {
 		return err
 	}
-	// The directory may have been created by a process that crashed before syncing its parent.
-	parents = append(parents, path.Dir(dir))
 	for _, parent := range parents {
 		if err := disk.SyncDir(parent); err != nil {
 			return err
 		}
 	}
-	return nil
+	// The directory may have been created by a process that crashed before syncing its parent.
+	return env.SyncParent(disk, dir)
 }
 
 // brokerState is the content of broker.state, a JSON file. When a node starts, it uses the file to
@@ -277,6 +276,10 @@ type brokerState struct {
 	BootID string `json:"boot_id"`
 	// Clean means that the last process closed its logs.
 	Clean bool `json:"clean"`
+	// Unverified means that a process did not stop cleanly, and that a partition may still depend on
+	// the logs that it left (see metadata.UnverifiedLogs). It outlasts clean restarts, which would
+	// otherwise make a restored backup look complete.
+	Unverified bool `json:"unverified,omitempty"`
 	// Directories lists the directories that held the node's replicas.
 	Directories []metadata.UUID `json:"directories"`
 	// Directory is the ID of the directory that holds this file. Release 061cb47 didn't write it.
@@ -295,7 +298,8 @@ type brokerState struct {
 	Recent    []metadata.UUID `json:"recent_incarnations,omitempty"`
 
 	// copied is set if this directory is a copy of the directory in which broker.state was written,
-	// or if another program has modified its files.
+	// or if another program has modified its files. It only makes the cluster skip producer IDs.
+	// Elections must not depend on it: it misses a restore in place, and chown sets it.
 	copied bool
 	// intact means that the partition logs in the available directories have lost no data. This
 	// process, or a later one, reports that to the controller when it registers.
@@ -317,8 +321,6 @@ type seenDirectory struct {
 	// Mount is the last known MountID of its file system. Release 061cb47 didn't write it (see
 	// stillMounted).
 	Mount string `json:"mount,omitempty"`
-	// Lock is the last known FileID of its lock file, if any.
-	Lock string `json:"lock,omitempty"`
 	// Away is set when the node starts without this directory. It is cleared when the node next
 	// registers with the directory present.
 	Away bool `json:"away,omitempty"`
@@ -355,7 +357,7 @@ func (s *brokerState) updateSeen(dirs []DataDir) {
 			back := before && d.identity != nil && !d.identity.fresh
 			s.Seen = append(s.Seen, seenDirectory{ID: d.ID, Away: back})
 		}
-		seen(d.ID).Path, seen(d.ID).Mount, seen(d.ID).Lock = d.Path, env.MountID(s.disk, d.Path), lockID(s.disk, d.Path)
+		seen(d.ID).Path, seen(d.ID).Mount = d.Path, env.MountID(s.disk, d.Path)
 		if d.identity != nil && d.identity.fresh && s.holdsLogs(d.Path) {
 			// Only its meta.properties was deleted: this is the same directory under a new ID.
 			s.Seen = slices.DeleteFunc(s.Seen, func(old seenDirectory) bool { return old.Path == d.Path && old.ID != d.ID })
@@ -390,21 +392,6 @@ func (s *brokerState) stillMounted(disk env.Disk, dirs []DataDir) bool {
 	return true
 }
 
-// anyCopied reports whether any data directory has been replaced by a copy since the last process
-// ran. The copy may have been taken at any moment while that process ran, so it may lack data even
-// though the machine has not rebooted.
-func (s *brokerState) anyCopied(disk env.Disk, dirs []DataDir) bool {
-	return slices.ContainsFunc(dirs, func(d DataDir) bool {
-		return slices.ContainsFunc(s.Seen, func(was seenDirectory) bool {
-			return was.ID == d.ID && was.Lock != "" && was.Lock != lockID(disk, d.Path)
-		})
-	})
-}
-
-// lockID returns the file ID of a directory's lock file. That file is created once and never
-// written, so a different ID reveals that the directory was copied.
-func lockID(disk env.Disk, dir string) string { return env.FileID(disk, path.Join(dir, LockName)) }
-
 // holdsLogs reports whether a data directory contains partition logs.
 func (s *brokerState) holdsLogs(dir string) bool {
 	names, err := s.disk.List(dir)
@@ -426,13 +413,14 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	}
 	bootID := disk.BootID()
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
-	lock := lockID(disk, path.Dir(name))
+	unverified := err == nil && (!s.Clean || s.Unverified)
+	lock := env.FileID(disk, path.Join(path.Dir(name), LockName))
 	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file
 		s.Recent = slices.Clone(s.Incarnations)
 	}
 	recent := append(s.Recent, incarnation)
-	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs) || copied || s.anyCopied(disk, dirs)) {
+	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs)) {
 		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen}
 	}
 	s.Lock, s.copied, s.LastEpoch, s.Recent = lock, copied, lastEpoch, recent[max(len(recent)-recentMax, 0):]
@@ -446,7 +434,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 			s.Directories = append(s.Directories, id)
 		}
 	}
-	s.wasClean = s.Clean
+	s.wasClean, s.Unverified = s.Clean, unverified
 	s.Version, s.Clean, s.BootID, s.Directory = 1, false, bootID, id.directoryID
 	s.Incarnations = append(s.Incarnations, incarnation)
 	if extra := len(s.Incarnations) - decide.MaxPreviousIncarnations; extra > 0 {

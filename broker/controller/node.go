@@ -124,6 +124,9 @@ func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 	if c.keptLogs() {
 		req.UnknownTags.Set(decide.KeptLogsTag, nil)
 	}
+	if c.reinstated {
+		req.UnknownTags.Set(decide.ReinstatedTag, nil)
+	}
 	c.historyReport().attach(&req.UnknownTags)
 	client := kmsg.NewBrokerRegistrationRequestListener()
 	client.Name, client.Host, client.Port = "PLAINTEXT", c.cfg.Host, uint16(c.cfg.Port)
@@ -174,6 +177,9 @@ func (c *Controller) marks() (marks []string) {
 	}
 	if c.cfg.Logs != nil {
 		marks = append(marks, metadata.ReportsLogs)
+	}
+	if c.unverified.Load() {
+		marks = append(marks, metadata.UnverifiedLogs)
 	}
 	return marks
 }

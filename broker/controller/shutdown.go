@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -38,6 +39,7 @@ func (c *Controller) Shutdown(ctx context.Context) error {
 	if c.BrokerEpoch() < 0 {
 		return errNotRegistered // it leads nothing, and may never reach a controller
 	}
+	c.updateUnverified() // before the shutdown moves this node from ISRs to ELRs
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go c.watchQuorum(ctx, cancel)
@@ -48,6 +50,23 @@ func (c *Controller) Shutdown(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+// updateUnverified clears the consequences of an earlier unclean stop if no election can depend on
+// the logs that it left. Each replica has then either rejoined its ISR, or has to before it leads.
+func (c *Controller) updateUnverified() {
+	image := c.Current()
+	if !c.unverified.Load() || !c.isRegisteredIn(image) {
+		return
+	}
+	for topic := range image.AllTopics() {
+		for _, p := range topic.Partitions {
+			if p.LastKnownLeader == c.cfg.NodeID || slices.Contains(p.ELR, c.cfg.NodeID) {
+				return
+			}
+		}
+	}
+	c.unverified.Store(false)
 }
 
 // leave sends shutdown heartbeats until the active controller has moved all leaderships away from

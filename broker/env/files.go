@@ -64,6 +64,16 @@ func WriteFileAtomic(d Disk, name string, content []byte) error {
 	return d.SyncDir(path.Dir(name))
 }
 
+// SyncParent makes the entry of a data directory in its parent durable. It skips a parent that the
+// process may not read, and so can't sync. Such a parent belongs to an administrator, who has
+// created the entry.
+func SyncParent(d Disk, dir string) error {
+	if err := d.SyncDir(path.Dir(dir)); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	return nil
+}
+
 // Copy writes length bytes of f, starting at offset, to w through a buffer, and returns the number
 // of bytes written. It is the fallback for files that are not a Sender. It returns
 // io.ErrUnexpectedEOF if the file is too short.

@@ -47,6 +47,9 @@ const (
 	OnlyController = "node/only-controller"
 	// ReportsLogs marks a broker whose heartbeats describe its replicas of leaderless partitions.
 	ReportsLogs = "node/reports-logs"
+	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be
+	// distinguished from a backup that was taken while it ran.
+	UnverifiedLogs = "node/unverified-logs"
 )
 
 // Is reports whether a node registered with a flag, such as DialsOut or Controls.

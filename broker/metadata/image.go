@@ -139,8 +139,8 @@ type Partition struct {
 	LastKnownLeader int32
 	// Leader is the leader's node ID, or NoLeader. Invariant: a leader is a member of ISR.
 	Leader int32
-	// LeaderEpoch increases with every leader change, and whenever the controller itself shrinks
-	// the ISR.
+	// LeaderEpoch increases with every leader change, when a reassignment removes replicas, and when
+	// a running node loses its replica.
 	LeaderEpoch int32
 	// PartitionEpoch increases with every change to this struct. An AlterPartition request with an
 	// older epoch is stale.

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"sync/atomic"
 
@@ -89,7 +88,7 @@ func (d *logDir) prepare() error {
 	if err := m.cfg.Disk.MkdirAll(d.path); err != nil {
 		return err
 	}
-	if err := m.cfg.Disk.SyncDir(path.Dir(d.path)); err != nil {
+	if err := env.SyncParent(m.cfg.Disk, d.path); err != nil {
 		return err
 	}
 	names, err := m.cfg.Disk.List(d.path)

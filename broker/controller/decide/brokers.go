@@ -34,6 +34,9 @@ const (
 	// received. The controller uses it to reject a disk that has since been replaced. The field is
 	// absent for a new disk, and for a replaced disk that an operator has put back into service.
 	LastEpochTag = 1<<20 + 3
+	// ReinstatedTag is an empty tagged field. It means that an operator has put a replaced disk back
+	// into service.
+	ReinstatedTag = 1<<20 + 4
 )
 
 // RegisterBroker registers a process under its node ID. The process starts fenced. The node's
@@ -85,7 +88,24 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 		// registration. Nothing proves that this process has the data of those replicas.
 		p.leave(broker.ID, departure{lostData: true, lostDisk: !hasTag(&req.UnknownTags, LastEpochTag)})
 	}
+	if hasTag(&req.UnknownTags, ReinstatedTag) {
+		p.reinstate(broker.ID)
+	}
 	return resp
+}
+
+// reinstate makes a node the last known leader of the partitions that have no other replica. They
+// forgot it when its disk was replaced, and would otherwise never get a leader again.
+func (p *Plan) reinstate(id int32) {
+	for topic := range p.image().AllTopics() {
+		for index, partition := range topic.Partitions {
+			if slices.Equal(partition.Replicas, []int32{id}) && partition.LastKnownLeader != id {
+				next := *partition
+				next.LastKnownLeader, next.PartitionEpoch = id, next.PartitionEpoch+1
+				p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: int32(index), Partition: next})
+			}
+		}
+	}
 }
 
 func readRegistration(req *kmsg.BrokerRegistrationRequest) (*metadata.Broker, *kerr.Error) {
@@ -294,7 +314,14 @@ func (p *Plan) leave(id int32, how departure) {
 			if how.lostDisk {
 				c.lostDisk = []int32{id}
 			}
-			if p.commitOrSkip(topic, int32(index), c) && !how.fenced {
+			key := metadata.PartitionID{TopicID: topic.ID, Index: int32(index)}
+			left := p.leftISR[key]
+			if slices.Contains(partition.ISR, id) {
+				c.leftInBatch, left = left, append(left, id)
+			}
+			if skipped := p.commitOrSkip(topic, int32(index), c); !skipped {
+				p.leftISR[key] = without(left, c.lostData)
+			} else if !how.fenced {
 				p.withdraw(topic, int32(index), id, how)
 			}
 		}

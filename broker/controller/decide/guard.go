@@ -27,6 +27,7 @@ func (p *Plan) Guard(decision func()) error {
 	if err != nil {
 		p.records, p.topics, p.violation = p.records[:first], nil, nil
 		p.builder = p.replay()
+		clear(p.leftISR)
 	}
 	return err
 }

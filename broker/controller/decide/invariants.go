@@ -27,7 +27,8 @@ func (p *Plan) checkRecord(record metadata.Record) error {
 			return nil // the builder rejects it
 		}
 		old := topic.Partition(r.Index)
-		if defect := transitionDefect(image, old, &r.Partition); defect != "" {
+		left := p.leftISR[metadata.PartitionID{TopicID: r.TopicID, Index: r.Index}]
+		if defect := transitionDefect(image, old, &r.Partition, left); defect != "" {
 			return invariant.Violated("controller/partition-transition", "%s-%d: %s: from %+v to %+v", topic.Name, r.Index, defect, old, r.Partition)
 		}
 	case *metadata.TierRecord:
@@ -110,8 +111,8 @@ func partitionDefect(p *metadata.Partition) string {
 }
 
 // transitionDefect returns the rule that a partition record breaks, or "". old is nil for a new
-// partition.
-func transitionDefect(image *metadata.Image, old, next *metadata.Partition) string {
+// partition. leftInBatch is as in partitionChange.
+func transitionDefect(image *metadata.Image, old, next *metadata.Partition, leftInBatch []int32) string {
 	if old != nil && partitionDefect(old) != "" {
 		return ""
 	}
@@ -131,7 +132,7 @@ func transitionDefect(image *metadata.Image, old, next *metadata.Partition) stri
 		return ""
 	}
 	for _, node := range next.ELR {
-		if !slices.Contains(old.ISR, node) && !slices.Contains(old.ELR, node) {
+		if !slices.Contains(old.ISR, node) && !slices.Contains(old.ELR, node) && !slices.Contains(leftInBatch, node) {
 			return "a replica that was not in sync joins the ELR"
 		}
 	}

@@ -48,7 +48,7 @@ type partitionModel struct {
 	// logs holds the replicas' current log reports, by node. It is nil if this election doesn't
 	// compare logs.
 	logs                    map[int32]*ReplicaLog
-	registered              nodeSet
+	registered, unverified  nodeSet
 	timeout, uncleanTimeout time.Duration
 }
 
@@ -88,10 +88,11 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 		registered: nodeSet(old.Replicas).where(func(node int32) bool { return image.Brokers[node] != nil }),
 		timeout:    p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout,
 	}
-	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR)).has).minus(m.isr).minus(c.lostData))
+	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR, c.leftInBatch)).has).minus(m.isr).minus(c.lostData))
 
 	active := nodeSet(old.Replicas).where(image.Active)
 	reporting := active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.ReportsLogs) })
+	m.unverified = active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.UnverifiedLogs) })
 	if len(m.isr) == 0 && p.settings.Logs != nil && len(reporting) == len(active) {
 		m.logs = map[int32]*ReplicaLog{}
 		for _, node := range active {
@@ -176,13 +177,9 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 	if len(reported) == 0 {
 		return nil, noSource
 	}
-	newest := reported[0]
-	for _, node := range reported {
-		log, best := m.logs[node], m.logs[newest]
-		if log.LastEpoch() > best.LastEpoch() || log.LastEpoch() == best.LastEpoch() && log.EndOffset > best.EndOffset {
-			newest = node
-		}
-	}
+	newest := m.newest(reported)
+	// needsWitness is set if a candidate that may be incomplete must not be elected yet.
+	needsWitness := !m.unclean && len(eligible) < 2 && max(m.minISR, len(m.elr)) > 1 && len(m.registered.minus(reported)) > 0
 
 	// waits reports whether a candidate has to wait for the reports of other replicas.
 	waits := func(candidate int32, ignoresOffline bool, timeout time.Duration) bool {
@@ -192,16 +189,24 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		return len(m.registered.minus(reported)) > 0 && m.logs[candidate].Age < timeout
 	}
 	switch last := m.old.LastKnownLeader; {
+	case len(eligible.minus(m.unverified)) > 0:
+		if candidate := m.newest(eligible.minus(m.unverified)); !waits(candidate, m.requested, m.timeout) {
+			return m.bestLogs(candidate, reported), fromComparedELR
+		}
 	case len(eligible) > 0:
-		if !waits(eligible[0], m.requested, m.timeout) {
-			return m.bestLogs(eligible[0], reported), fromComparedELR
+		timeout := m.timeout
+		if len(reported) == 1 && !m.unclean {
+			timeout = m.uncleanTimeout
+		}
+		if candidate := m.newest(eligible); !needsWitness && !waits(candidate, m.requested, timeout) {
+			return m.bestLogs(candidate, reported), fromComparedELR
 		}
 	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last):
 		timeout := m.timeout
-		if m.hasELR {
+		if m.hasELR || m.unverified.has(last) && len(reported) == 1 {
 			timeout = m.uncleanTimeout
 		}
-		if waits(last, m.unclean, timeout) {
+		if needsWitness && (m.hasELR || m.unverified.has(last)) || waits(last, m.unclean, timeout) {
 			break
 		}
 		// A large gap in the leader epochs shows that metadata was lost (see DistrustISRs). The
@@ -215,6 +220,18 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		return m.bestLogs(newest, reported), fromAnyReplica
 	}
 	return nil, noSource
+}
+
+// newest returns the first of nodes whose log has the latest epoch and then the most records.
+func (m *partitionModel) newest(nodes nodeSet) int32 {
+	newest := nodes[0]
+	for _, node := range nodes {
+		log, best := m.logs[node], m.logs[newest]
+		if log.LastEpoch() > best.LastEpoch() || log.LastEpoch() == best.LastEpoch() && log.EndOffset > best.EndOffset {
+			newest = node
+		}
+	}
+	return newest
 }
 
 func (m *partitionModel) supersedes(a, b int32) bool {

@@ -120,8 +120,9 @@ func (e effect) registration(req *kmsg.BrokerRegistrationRequest, resp *kmsg.Bro
 		earlier := e.before.TopicByID(topic.ID)
 		for index, partition := range topic.Partitions {
 			wasEligible, isEligible := slices.Contains(earlier.Partitions[index].ELR, old.ID), slices.Contains(partition.ELR, old.ID)
+			reinstated := len(partition.Replicas) == 1 && hasTag(&req.UnknownTags, ReinstatedTag)
 			switch {
-			case lostData && isEligible, lostDisk && partition.LastKnownLeader == old.ID:
+			case lostData && isEligible, lostDisk && !reinstated && partition.LastKnownLeader == old.ID:
 				return fmt.Sprintf("node %d may have lost records, but %s-%d is %+v", old.ID, topic.Name, index, *partition)
 			case hasEpoch && wasEligible && !isEligible && partition.Leader == metadata.NoLeader:
 				return fmt.Sprintf("node %d has all its records, but left the ELR of %s-%d", old.ID, topic.Name, index)

@@ -70,6 +70,9 @@ func (m *modelWorld) restart(t *rapid.T, node int32, how restart) {
 	if m.reportsLogs {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: metadata.ReportsLogs})
 	}
+	if rapid.Bool().Draw(t, "crashed") {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: metadata.UnverifiedLogs})
+	}
 	m.request(t, req)
 	m.request(t, m.heartbeat(node))
 }

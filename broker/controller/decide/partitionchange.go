@@ -71,6 +71,10 @@ type partitionChange struct {
 	targetISR []int32
 	// replicas, adding and removing are the requested assignment.
 	replicas, adding, removing []int32
+	// leftInBatch lists the nodes that have left the ISR earlier in this batch with all their
+	// records. A batch is atomic, so nothing was committed without them, and they may join the ELR.
+	// After a crash of the whole cluster, any two members of the ISR can then elect a leader.
+	leftInBatch []int32
 	// lostData lists the nodes that may have lost records. They leave the ELR.
 	lostData []int32
 	// lostDisk lists the nodes that have lost all records. Such a node can't be the last known
@@ -174,7 +178,7 @@ func without(list, nodes []int32) []int32 {
 // eligible returns the ELR that results from the ISR change, before a leader is elected.
 func (c *partitionChange) eligible() []int32 {
 	var elr []int32
-	for _, node := range slices.Concat(c.old.ELR, c.old.ISR) {
+	for _, node := range slices.Concat(c.old.ELR, c.old.ISR, c.leftInBatch) {
 		if slices.Contains(c.replicas, node) && !slices.Contains(c.isr, node) && !slices.Contains(c.lostData, node) && !slices.Contains(elr, node) {
 			elr = append(elr, node)
 		}
@@ -281,6 +285,7 @@ func (p *Plan) full(topic *metadata.Topic, partition *metadata.Partition) func(n
 // commit builds the change, and adds it to the batch unless it is a no-op. It returns the resulting
 // partition, and reports whether it changed.
 func (p *Plan) commit(topic *metadata.Topic, index int32, c *partitionChange) (*metadata.Partition, bool) {
+	defer delete(p.leftISR, metadata.PartitionID{TopicID: topic.ID, Index: index})
 	if len(c.targetISR) == 0 {
 		c.recovery = p.recovery(topic.ID, index, c.old)
 	}

@@ -61,6 +61,9 @@ type Plan struct {
 	settings Settings
 	random   *rand.Rand
 	topics   map[string]config.Topic // resolved configs, by topic
+	// leftISR holds partitionChange.leftInBatch for each partition's next departure. Any other
+	// change of the partition deletes its entry.
+	leftISR map[metadata.PartitionID][]int32
 	// violation is the first invariant violation in the current call of Guard, or nil.
 	violation error
 	// skipped holds the violations of the changes that commitOrSkip has left out. skipping is set
@@ -73,7 +76,7 @@ type Plan struct {
 // topic IDs and replica placements. The same requests with the same random source produce the same
 // batch.
 func NewPlan(base *metadata.Image, settings Settings, random *rand.Rand) *Plan {
-	return &Plan{base: base, builder: metadata.NewBuilder(base), settings: settings, random: random}
+	return &Plan{base: base, builder: metadata.NewBuilder(base), settings: settings, random: random, leftISR: map[metadata.PartitionID][]int32{}}
 }
 
 // Batch returns the records to propose. A batch without records need not be proposed. If an

@@ -27,6 +27,9 @@ import (
 // The second rule waits for the reports of all registered replicas, up to a timeout that starts
 // with the candidate's report. If there is no candidate, only an unclean election chooses a leader.
 //
+// A candidate that did not stop cleanly may be incomplete. If the last ISR had other members, the
+// timeout applies only once one of them has reported (see waitLimit).
+//
 // Elections from the ISR, as in every failover of a running cluster, need no reports: a process
 // that restarts leaves the ISR when it registers.
 
@@ -45,8 +48,9 @@ type recovery struct {
 	// registered lists the replicas whose nodes are registered. The election waits for their log
 	// reports.
 	registered []int32
-	// timeout limits the wait for missing log reports if the candidate for leader is in the ELR.
-	// uncleanTimeout limits the wait for any other candidate.
+	// unverified lists the running replicas whose nodes did not stop cleanly.
+	unverified []int32
+	// timeout and uncleanTimeout limit the wait for missing log reports (see waitLimit).
 	timeout, uncleanTimeout time.Duration
 }
 
@@ -79,6 +83,9 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 		if !p.image().Brokers[node].Is(metadata.ReportsLogs) {
 			return nil
 		}
+		if p.image().Brokers[node].Is(metadata.UnverifiedLogs) {
+			r.unverified = append(r.unverified, node)
+		}
 		if log := p.settings.Logs(node, topicID, index); log != nil && log.PartitionEpoch == partition.PartitionEpoch {
 			r.logs[node] = log
 		}
@@ -97,21 +104,21 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 		return eligible[i], false
 	}
 	r.sortNewestFirst(reported)
+	r.sortNewestFirst(eligible)
 
-	awaited, timeout := r.registered, r.timeout
-	switch {
+	switch verified := without(eligible, r.unverified); {
+	case len(verified) > 0:
+		leader = verified[0]
 	case len(eligible) > 0:
 		leader = eligible[0]
 	case len(c.elr) == 0 && slices.Contains(reported, lastKnown):
 		leader, unclean = lastKnown, true
-		if !c.noELR {
-			timeout = r.uncleanTimeout
-		}
 	case c.election == electUnclean && len(reported) > 0:
 		leader, unclean = reported[0], true
 	default:
 		return metadata.NoLeader, false
 	}
+	awaited, timeout := r.registered, c.waitLimit(r, leader, eligible, reported)
 	if c.election == electUnclean && (unclean || c.requested) {
 		awaited, timeout = live, r.timeout // unclean election doesn't wait for offline replicas
 	}
@@ -134,6 +141,25 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 		return r.logs[node] != nil && r.logs[leader].Supersedes(&r.logs[node].Report)
 	})
 	return leader, unclean
+}
+
+// waitLimit returns how long a candidate waits for missing log reports. reported lists the replicas
+// that have sent theirs, and eligible the ELR members among them.
+func (c *partitionChange) waitLimit(r *recovery, candidate int32, eligible, reported []int32) time.Duration {
+	lostData := len(eligible) == 0 && !c.noELR
+	incomplete := lostData || slices.Contains(r.unverified, candidate)
+	switch {
+	case !incomplete, len(eligible) > 1, c.election == electUnclean:
+		return r.timeout
+	case len(c.elr) > 1, c.minISR > 1:
+		// Another replica has acknowledged the same records. If it has left the ELR, the metadata
+		// no longer shows which one, so it may be any that has not reported.
+		return math.MaxInt64
+	case lostData, len(reported) == 1:
+		// The candidate was the whole ISR, so no replica is known to have what it lacks.
+		return r.uncleanTimeout
+	}
+	return r.timeout
 }
 
 // ledInLostHistory reports whether another replica led the partition after the last known leader,
