@@ -27,6 +27,9 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 			if p.settings.Log.Compacted {
 				compacted[p.dataDir]++
 			}
+		} else if p.life.Offline() && p.dataDir.failed() == nil {
+			detail := fmt.Sprintf("%s: %v", p.life.State(), p.life.Cause())
+			byDir[p.dataDir] = append(byDir[p.dataDir], p.problem(problem.ReplicaFailed, 0, 0, detail))
 		}
 		p.mu.Unlock()
 	}

@@ -43,11 +43,19 @@ var disasters = map[string]func(*drill){
 		d.runBlock()
 		d.odradek("new\n", "produce", "--topic", "audit")
 
-		// Its new node returns with an empty disk.
+		// Its log can't be opened.
 		d.up(3)
-		d.stop(2)
-		d.shell("rm -r 2")
-		d.up(2)
+		d.stop(1)
+		d.shell("rm 1/audit-0/partition.metadata")
+		d.up(1)
+		d.symptom("a replica is offline", d.doctor)
+		d.runBlock()
+		d.odradek("again\n", "produce", "--topic", "audit")
+
+		// Its node returns with an empty disk.
+		d.stop(1)
+		d.shell("rm -r 1")
+		d.up(1)
 		d.awaitInSync()
 		d.symptom("no running replica is known to have all records", d.doctor)
 		d.shell(offlineAdvice.FindStringSubmatch(d.doctor())[1] + " --bootstrap-server " + d.bootstrap())

@@ -47,6 +47,9 @@ var problemTexts = map[problem.Kind]problemText{
 		"Check the object store's speed, remote.log.manager.copy.max.bytes.per.second and remote.log.manager.copier.thread.pool.size"},
 	problem.BackupFailed: {Warning, "the last backup failed or is incomplete",
 		"Remove the cause; the node retries by itself, or run odradek backup now"},
+	problem.ReplicaFailed: {Critical, "a replica is offline",
+		"Remove the cause; the node retries by itself, and fetches an unreadable log again if another replica leads. " +
+			"To give up this copy, stop the node, run mv TOPIC-PARTITION TOPIC-PARTITION.broken in that directory, and start the node"},
 	problem.StoreMismatch: {Warning, "the node does not use the cluster's object store, so it can't upload or read tiered records",
 		"Set the same remote.log.storage.url on all brokers, and restart those that you have changed"},
 }

@@ -76,7 +76,13 @@ func electLeadersCommand() *cobra.Command {
 		}
 		defer client.Close()
 		return remote.RetrierOf(command).Run(command, client, nil, func(out io.Writer) error {
-			return o.elect(command.Context(), client, int8(kind), partitions, out)
+			err := o.elect(command.Context(), client, int8(kind), partitions, out)
+			// A replica that was just started or assigned has yet to report its log. With several
+			// partitions, a retry would hide the elections that have succeeded.
+			if len(partitions) == 1 && errors.Is(err, kerr.EligibleLeadersNotAvailable) {
+				return fmt.Errorf("%w: %w", remote.ErrNoLeader, err)
+			}
+			return err
 		})
 	}
 	return command

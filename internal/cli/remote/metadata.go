@@ -79,7 +79,7 @@ func CheckLeaders(topic string, partitions []kmsg.MetadataResponseTopicPartition
 		return nil
 	}
 	slices.Sort(names)
-	return fmt.Errorf("%s: %w", strings.Join(names, ", "), errNoLeader)
+	return fmt.Errorf("%s: %w", strings.Join(names, ", "), ErrNoLeader)
 }
 
 // MinISRKey is the topic configuration key for the minimum ISR size.

@@ -48,11 +48,11 @@ func RetrierOf(command *cobra.Command) Retrier {
 	return Retrier{total, command.ErrOrStderr()}
 }
 
-// errNoLeader reports that a partition has no leader.
-var errNoLeader = errors.New("no leader is available")
+// ErrNoLeader reports that a partition has no leader.
+var ErrNoLeader = errors.New("no leader is available")
 
 // IsTransient reports whether a retry may succeed.
-func IsTransient(err error) bool { return errors.Is(err, errNoLeader) || passing.Is(err) }
+func IsTransient(err error) bool { return errors.Is(err, ErrNoLeader) || passing.Is(err) }
 
 // Do calls fn until it succeeds, fails permanently or the timeout expires. An unknown topic error
 // is normally permanent. It is retried if some broker knows all the given topics, because then the

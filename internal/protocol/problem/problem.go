@@ -55,6 +55,8 @@ const (
 	BackupFailed Kind = "backup_failed"
 	// StoreMismatch means that a broker has another object store than the cluster, or none.
 	StoreMismatch Kind = "store_mismatch"
+	// ReplicaFailed means that a replica is offline although its data directory works.
+	ReplicaFailed Kind = "replica_failed"
 )
 
 // Kinds lists the kinds that this release reports.
@@ -75,6 +77,7 @@ var Kinds = []Kind{
 	UploadLag,
 	BackupFailed,
 	StoreMismatch,
+	ReplicaFailed,
 }
 
 // Problem is a problem of one replica, or of a whole data directory if Topic is empty. Problems
