@@ -358,7 +358,7 @@ func (b *Broker) openController(ready <-chan struct{}) error {
 		Listen: listen, Advertise: advertise, DialsOut: b.dialsOut(), Controllers: voters(b.node),
 		Bootstrap: b.node.Bootstrap, Controls: b.node.Voter, JoinsVoters: b.node.JoinsVoters,
 		Host: clients.AdvertisedHost, Port: clients.AdvertisedPort, Endpoints: b.endpoints(), Rack: b.node.Rack, CordonedIndexed: b.cordoned, Ready: ready, Static: b.options.Static.Values(), Users: b.users.initial,
-		InitialLevel: metadata.LevelNamed(b.node.InitialMetadataVersion), StoreURL: b.node.Tiering.URL,
+		InitialLevel: metadata.LevelNamed(b.node.InitialMetadataVersion), StoreURL: b.node.Tiering.URL, RedirectsReads: b.node.Replicas.RackAwareReads,
 		Control: b.node.Control, Mutate: b.countMutation, LogDirs: b.describeDirs, Logs: b.logReporter(),
 		Logger: b.loggers.Logger("controller"), OnFailure: b.options.OnFailure,
 	})

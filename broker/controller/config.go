@@ -51,6 +51,8 @@ type Config struct {
 	// Endpoints are the advertised client addresses, one per listener.
 	Endpoints []metadata.Endpoint
 	Rack      string
+	// RedirectsReads is set if the broker sends consumers to followers in their racks.
+	RedirectsReads bool
 	// StoreURL names the object store of a broker, or is empty if it has none.
 	StoreURL string
 	// Cordoned returns the paths of the data directories that accept no new replicas, according to

@@ -178,6 +178,9 @@ func (c *Controller) marks() (marks []string) {
 	if c.cfg.Logs != nil {
 		marks = append(marks, metadata.ReportsLogs)
 	}
+	if c.cfg.RedirectsReads {
+		marks = append(marks, metadata.RedirectsReads)
+	}
 	if c.unverified.Load() {
 		marks = append(marks, metadata.UnverifiedLogs)
 	}

@@ -47,6 +47,8 @@ const (
 	OnlyController = "node/only-controller"
 	// ReportsLogs marks a broker whose heartbeats describe its replicas of leaderless partitions.
 	ReportsLogs = "node/reports-logs"
+	// RedirectsReads marks a broker that sends consumers to followers in their racks (KIP-392).
+	RedirectsReads = "node/redirects-reads"
 	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be
 	// distinguished from a backup that was taken while it ran.
 	UnverifiedLogs = "node/unverified-logs"

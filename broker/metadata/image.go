@@ -140,7 +140,7 @@ type Partition struct {
 	// Leader is the leader's node ID, or NoLeader. Invariant: a leader is a member of ISR.
 	Leader int32
 	// LeaderEpoch increases with every leader change, when a reassignment removes replicas, and when
-	// a running node loses its replica.
+	// the controller has to invalidate what the leader or consumers know about a follower.
 	LeaderEpoch int32
 	// PartitionEpoch increases with every change to this struct. An AlterPartition request with an
 	// older epoch is stale.

@@ -226,8 +226,8 @@ func (p *Partition) verifyState(before, now *snapshot) error {
 	switch {
 	case p.wasInSync && !p.life.Online() && !p.life.Retired():
 		return invariant.Violated("replica/lost-is-offline", "%s: counts as in sync in state %q", p, p.life.State())
-	case waiting > 0 && (p.lead == nil || now.leaderEpoch != before.leaderEpoch):
-		return invariant.Violated("replica/requests-end-with-epoch", "%s: %d requests wait in state %q, with leader %d in epoch %d after %d",
+	case waiting > 0 && (p.lead == nil || now.leaderEpoch > before.leaderEpoch+1):
+		return invariant.Violated("replica/requests-need-a-leader", "%s: %d requests wait in state %q, with leader %d in epoch %d after %d",
 			p, waiting, p.life.State(), p.leaderID, p.leaderEpoch, before.leaderEpoch)
 	case p.life.AwaitsRetry() && p.opener.retry == nil:
 		return invariant.Violated("replica/offline-is-retried", "%s: its log failed to open, and no further attempt is scheduled", p)

@@ -47,7 +47,7 @@ func TestLeaderGoesOfflineAfterViolation(t *testing.T) {
 		"acknowledged-is-committed":    func(p *Partition) { p.uncommitted.releaseAll(p.succeed) },
 		"append-waits-for-commit":      func(p *Partition) { p.uncommitted.waiting[0].result.LastOffset = 2 },
 		"queue-is-ordered":             func(p *Partition) { p.uncommitted.waiting[0].required++ },
-		"requests-end-with-epoch":      func(p *Partition) { p.lead = nil },
+		"requests-need-a-leader":       func(p *Partition) { p.lead = nil },
 		"role-matches-metadata":        func(p *Partition) { p.minLeaderEpoch = 1 },
 		"leader-epoch-in-log":          func(p *Partition) { p.lead.epoch++ },
 		"leader-has-settings":          func(p *Partition) { p.lead.minISR++ },

@@ -71,13 +71,16 @@ func (r *replication) observe(reg *metadata.Partition, self int32) roleChange {
 	return keepRole
 }
 
-// startEpoch makes the replica, whose log ends at offset end, the leader in reg's epoch.
+// startEpoch makes the replica, whose log ends at offset end, the leader in reg's epoch. If it was
+// the leader before, its log is unchanged, so appends keep waiting: failing them would make producers
+// repeat records that then commit. A deletion can be repeated safely.
 func (r *replication) startEpoch(reg *metadata.Partition, end int64, minISR int, now time.Time) {
-	if reg.LeaderEpoch > r.leaderEpoch {
-		r.failPending(kerr.NotLeaderForPartition)
-	}
+	r.deletions.releaseAll(func(a *PendingAppend) { r.complete(a, kerr.NotLeaderForPartition) })
 	r.lead = newLeaderState(reg.Leader, reg, end, minISR, r.lead, now)
 	r.leaderID, r.leaderEpoch = reg.Leader, reg.LeaderEpoch
+	if r.lead.underMinISR() {
+		r.failUncommitted()
+	}
 }
 
 // follow makes the replica a follower of leader, which may be metadata.NoLeader.

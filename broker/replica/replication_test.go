@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/broker/metadata"
 )
 
 func TestReplicatesAndAcknowledges(t *testing.T) {
@@ -48,6 +50,30 @@ func TestOnlyAcksAllWaitsForFollowers(t *testing.T) {
 		late.want(t, nil)
 		late.pending.Expire()
 		c.produce(2, 1, "follower", 1).want(t, kerr.NotLeaderForPartition)
+	})
+}
+
+func TestWaitingAppendSurvivesANewEpochOfItsLeader(t *testing.T) {
+	testCluster(t, 3, func(c *cluster) {
+		waiting := c.withUncommitted()
+		c.nodes[3].metadataPaused.Store(true) // a new epoch would restart its fetcher
+		c.elect(1, 1, 2, 3)
+		waiting.wantNone(t)
+		c.elect(1, 1, 2)
+		waiting.want(t, nil)
+	})
+}
+
+func TestLeaderThatMissedAnEpochForgetsItsFollowers(t *testing.T) {
+	testCluster(t, 3, func(c *cluster) {
+		waiting := c.withUncommitted()
+		c.nodes[2].metadataPaused.Store(true)
+		c.update(func(p *metadata.Partition) { p.ISR, p.LeaderEpoch = []int32{1, 2}, p.LeaderEpoch+2 })
+		c.settle()
+		waiting.want(t, kerr.NotLeaderForPartition)
+		if got := c.partition(1).HighWatermark(); got != 3 {
+			t.Errorf("high watermark = %d before node 2 has fetched again, want 3", got)
+		}
 	})
 }
 

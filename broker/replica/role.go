@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 )
@@ -85,6 +87,10 @@ func (p *Partition) becomeLeader(reg *metadata.Partition) {
 	p.manager.fetchers.remove(p)
 	if p.tiering.delayLeadership(reg) {
 		return
+	}
+	if reg.LeaderEpoch > p.leaderEpoch+1 {
+		// Another node may have led in between, and made the followers truncate.
+		p.stepDown(kerr.NotLeaderForPartition)
 	}
 	if err := cmp.Or(p.skipToTier(), p.acceptMissingTiered(), p.compactor.limitPurged()); err != nil {
 		p.fail(err)

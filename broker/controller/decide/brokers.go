@@ -318,6 +318,8 @@ func (p *Plan) leave(id int32, how departure) {
 			left := p.leftISR[key]
 			if slices.Contains(partition.ISR, id) {
 				c.leftInBatch, left = left, append(left, id)
+				leader := p.image().Brokers[partition.Leader]
+				c.endsEpoch = leader != nil && leader.Is(metadata.RedirectsReads)
 			}
 			if skipped := p.commitOrSkip(topic, int32(index), c); !skipped {
 				p.leftISR[key] = without(left, c.lostData)

@@ -78,7 +78,7 @@ func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory
 	switch {
 	case directory == LostDirectory:
 		c.targetISR = others
-		c.lostData, c.replicaLost = []int32{id}, true
+		c.lostData, c.endsEpoch = []int32{id}, true
 		c.acceptable = func(node int32) bool { return node != id && p.image().Active(node) }
 	case directory == FullDirectory:
 		if partition.Leader != id && len(others) >= min(c.minISR, len(partition.Replicas)) {

@@ -188,7 +188,7 @@ func checkChange(topic *metadata.Topic, index int32, c *partitionChange, next *m
 
 func changeDefect(c *partitionChange, next *metadata.Partition) string {
 	old := c.old
-	needsEpoch := next.Leader != old.Leader || !isSetWithin(old.Replicas, next.Replicas) || c.replicaLost && old.Leader != metadata.NoLeader
+	needsEpoch := next.Leader != old.Leader || !isSetWithin(old.Replicas, next.Replicas) || c.endsEpoch && old.Leader != metadata.NoLeader
 	switch step := next.LeaderEpoch - old.LeaderEpoch; {
 	case needsEpoch && step < 1:
 		return "the change needs a new leader epoch"

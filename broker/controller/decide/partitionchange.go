@@ -53,8 +53,7 @@ const (
 //   - A reassignment doesn't complete while fewer than min.insync.replicas replicas would remain in
 //     the ISR and ELR. Kafka requires only one, so it can reduce a record that min.insync.replicas
 //     replicas had acknowledged to a single copy.
-//   - The leader epoch also increases when a running node reports the loss of a replica (see
-//     replicaLost).
+//   - The leader epoch also increases for some changes of followers (see endsEpoch).
 type partitionChange struct {
 	old *metadata.Partition
 	// minISR is the topic's min.insync.replicas.
@@ -82,12 +81,15 @@ type partitionChange struct {
 	lostDisk []int32
 	// byLeader is set if the leader requested the change with AlterPartition.
 	byLeader bool
-	// replicaLost is set if a replica has lost records while its node keeps its broker epoch. The
-	// leader could add it to the ISR because of a fetch from before the loss, so a new leader epoch
-	// invalidates those fetches, even if the replica is not in the ISR now. Other followers leave the
-	// ISR within the epoch: they either keep their records, or return with a new broker epoch
-	// (KIP-903).
-	replicaLost bool
+	// endsEpoch starts a new leader epoch even if the leader stays. A follower normally leaves the
+	// ISR within the epoch, because it either keeps its records or returns with a new broker epoch
+	// (KIP-903). There are two exceptions:
+	//
+	//   - A running node has lost its replica. The leader could add it to the ISR because of a fetch
+	//     from before the loss, so this also applies to a replica outside the ISR.
+	//   - Consumers may be reading from a follower that has stopped. Without a new epoch, franz-go
+	//     keeps retrying that follower for 30 minutes.
+	endsEpoch bool
 	// requested is set if an operator requested the election.
 	requested bool
 	// recovery holds the replicas' log reports if targetISR is empty and logs can be compared. It
@@ -130,7 +132,7 @@ func (c *partitionChange) build() (metadata.Partition, bool) {
 	case len(next.ISR) == 0 && slices.Contains(c.replicas, c.old.Leader) && !slices.Contains(c.lostDisk, c.old.Leader):
 		next.LastKnownLeader = c.old.Leader
 	}
-	if leader != c.old.Leader || c.replicaLost && leader != metadata.NoLeader || lacks(c.replicas, c.old.Replicas) {
+	if leader != c.old.Leader || c.endsEpoch && leader != metadata.NoLeader || lacks(c.replicas, c.old.Replicas) {
 		next.LeaderEpoch++
 	}
 	if next.Equal(c.old) {
