@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"sort"
@@ -89,14 +88,11 @@ func loadAborted(disk env.Disk, dir string, base, count, bytesMax int64) ([]Abor
 // writeAborted durably writes a transaction index, or removes the file if the list is empty, since
 // an existing file may describe truncated records. The write is atomic: the recovery point may
 // still cover the old file, and a list that a crash has truncated would look valid.
-func (l *Log) writeAborted(name string, all []AbortedTxn) error {
+func (d *directory) writeAborted(name string, all []AbortedTxn) error {
 	if len(all) > 0 {
-		return env.WriteFileAtomic(l.disk, l.path(name), encodeAborted(all))
+		return env.WriteFileAtomic(d.disk, d.path(name), encodeAborted(all))
 	}
-	if err := l.disk.Remove(l.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return d.remove(name)
 }
 
 // AbortedTransactions returns the aborted transactions that a read_committed consumer must skip
@@ -108,7 +104,7 @@ func (l *Log) AbortedTransactions(from, end int64) ([]AbortedTxn, error) {
 	}
 	found, err := l.findAborted(from, end)
 	if err == nil {
-		err = l.checkAbortedLookup(from, end, found)
+		err = l.audit.checkAbortedLookup(from, end, found)
 	}
 	return found, err
 }
@@ -159,11 +155,11 @@ func (l *Log) abortedOf(s *segment, file *sharedFile) ([]AbortedTxn, error) {
 // abortedFrom finds the first segment that lists an aborted transaction with records before offset
 // end, and pins its file. The search starts at the segment that contains offset from. It returns
 // nil if there is no such segment.
-func (l *Log) abortedFrom(from, end int64) (*segment, *sharedFile, error) {
+func (l *segmentList) abortedFrom(from, end int64) (*segment, *sharedFile, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
-		return nil, nil, fmt.Errorf("%w: %s", ErrClosed, l.dir)
+		return nil, nil, l.errClosed()
 	}
 	s := l.nextSegment(&l.sealed.abortedFirst, from, end)
 	if s.nextOffset <= from || s.aborted.firsts.min() >= end {
@@ -175,7 +171,7 @@ func (l *Log) abortedFrom(from, end int64) (*segment, *sharedFile, error) {
 // appendAborted appends to found those aborted transactions of s that have a marker at or after
 // offset from and a record before offset end. next is the segment's end offset. ok is false if the
 // transactions are not in memory and the index file can't be read.
-func (l *Log) appendAborted(found []AbortedTxn, s *segment, from, end int64) (more []AbortedTxn, next int64, ok bool) {
+func (l *segmentList) appendAborted(found []AbortedTxn, s *segment, from, end int64) (more []AbortedTxn, next int64, ok bool) {
 	collect := func(block []AbortedTxn) {
 		for _, a := range block {
 			if a.LastOffset >= from && a.FirstOffset < end {
@@ -236,7 +232,7 @@ func (l *Log) correctAborted(from, end int64, derived []AbortedTxn) error {
 			return err
 		}
 		if all := append(abortedBefore(stored, from), own...); !slices.Equal(all, stored) {
-			if err := l.replaceAborted(s, all); err != nil {
+			if err := l.syncer.replaceAborted(s, all); err != nil {
 				return err
 			}
 		}
@@ -246,52 +242,37 @@ func (l *Log) correctAborted(from, end int64, derived []AbortedTxn) error {
 
 // replaceAborted replaces a segment's aborted transactions. It also rewrites the index file if the
 // recovery point covers it.
-func (l *Log) replaceAborted(s *segment, all []AbortedTxn) error {
-	if s.base <= l.recovery.base {
+func (sy *syncer) replaceAborted(s *segment, all []AbortedTxn) error {
+	if s.base <= sy.recovery.base {
 		s.hasIndexFiles = true
-		if err := l.writeAborted(segmentName(s.base, txnIndexSuffix), all); err != nil {
+		if err := sy.writeAborted(segmentName(s.base, txnIndexSuffix), all); err != nil {
 			return err
 		}
-		if err := l.disk.SyncDir(l.dir); err != nil {
+		if err := sy.disk.SyncDir(sy.dir); err != nil {
 			return err
 		}
 	}
-	l.logger.Warn("aborted transactions did not match their segment and were corrected", "dir", l.dir, "segment", s.base)
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	sy.logger.Warn("aborted transactions did not match their segment and were corrected", "dir", sy.dir, "segment", s.base)
+	sy.mu.Lock()
+	defer sy.mu.Unlock()
 	if s.aborted = summarizeAborted(all); s.index != nil {
 		s.index.aborted = all
 	}
-	l.summarize()
+	sy.summarize()
 	return nil
 }
 
-// recoverAborted rebuilds the aborted transactions of a segment of size bytes from its batches and
-// the producer state at its base offset.
-func (s *segment) recoverAborted(size int64, producers producerState) error {
+// recoverAborted rebuilds the aborted transactions of a segment from its batches and the producer
+// state at its base offset. The earlier segments must be loaded.
+func (ps *producerStore) recoverAborted(s *segment) error {
+	producers, err := ps.stateAt(s.base)
+	if err != nil {
+		return err
+	}
 	s.setAborted(nil)
-	return eachForProducers(s.file, 0, size, func(batch record.Batch) {
+	return s.eachBefore(s.size, noOffset, func(batch record.Batch) {
 		if a, ok := producers.applyBatch(batch); ok {
 			s.noteAborted(a)
 		}
 	})
-}
-
-// eachForProducers visits the batches in a file, starting at position, in order to rebuild producer
-// state. Bytes that look damaged are read twice, because a transient read error must not end up in
-// producer snapshots and indexes.
-func eachForProducers(file io.ReaderAt, position, size int64, visit func(record.Batch)) error {
-	scan := longScanner(file, position, size)
-	defer scan.release()
-	for {
-		batch, err := scan.checked()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		visit(batch)
-		scan.skip(batch)
-	}
 }

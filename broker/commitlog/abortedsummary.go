@@ -78,11 +78,11 @@ func (m *abortedSummary) overlapping(from, end int64) (ranges []abortedRange) {
 }
 
 // readAbortedBlocks reads blocks from the file of the segment at base, and passes each to visit.
-func (l *Log) readAbortedBlocks(base int64, ranges []abortedRange, visit func([]AbortedTxn)) error {
+func (d *directory) readAbortedBlocks(base int64, ranges []abortedRange, visit func([]AbortedTxn)) error {
 	if len(ranges) == 0 {
 		return nil
 	}
-	f, err := l.disk.Open(l.path(segmentName(base, txnIndexSuffix)), 0)
+	f, err := d.disk.Open(d.path(segmentName(base, txnIndexSuffix)), 0)
 	if err != nil {
 		return err
 	}

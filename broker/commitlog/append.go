@@ -95,18 +95,18 @@ func (l *Log) AppendAdmitted(a Admitted, leaderEpoch int32, guard Guard) (Append
 		return AppendInfo{}, fmt.Errorf("%w: %d after %d", ErrStaleLeaderEpoch, leaderEpoch, l.epochs.last())
 	}
 	cfg, nowMs := l.config.Load(), time.Now().UnixMilli()
-	l.expireProducers(nowMs, cfg)
+	l.producers.expireIfDue(nowMs, cfg)
 	if a.err != nil {
 		return AppendInfo{}, a.err
 	}
-	if known, ok, err := l.checkProducers(a, guard); err != nil || ok {
+	if known, ok, err := l.producers.checkBatches(a, guard); err != nil || ok {
 		if ok {
-			err = l.checkDuplicate(a, known)
+			err = l.audit.checkDuplicate(a, known)
 		}
 		known.LogStartOffset = l.startOffset
 		return known, err
 	}
-	if err := l.checkAdmission(a); err != nil {
+	if err := l.audit.checkAdmission(a); err != nil {
 		return AppendInfo{}, err
 	}
 	set := l.assign(a.batches, leaderEpoch, a.cfg, nowMs)
@@ -117,7 +117,7 @@ func (l *Log) AppendAdmitted(a Admitted, leaderEpoch int32, guard Guard) (Append
 }
 
 // assign writes offsets and the leader epoch into validated batches.
-func (l *Log) assign(batches []byte, leaderEpoch int32, cfg *Config, nowMs int64) appendSet {
+func (l *segmentList) assign(batches []byte, leaderEpoch int32, cfg *Config, nowMs int64) appendSet {
 	next := l.active().nextOffset
 	set := appendSet{batches: batches, first: next, maxTimestamp: record.NoTimestamp, appendTime: -1}
 	if cfg.MessageTimestampType == record.LogAppendTime {
@@ -155,7 +155,7 @@ func (l *Log) AppendFollower(batches []byte) (AppendInfo, error) {
 		return AppendInfo{}, err
 	}
 	cfg, nowMs := l.config.Load(), time.Now().UnixMilli()
-	l.expireProducers(nowMs, cfg)
+	l.producers.expireIfDue(nowMs, cfg)
 	start := l.startOffset
 	if first, _, err := record.Split(batches); err == nil && l.startsInside(first) {
 		if err := l.restart(first.BaseOffset()); err != nil {
@@ -177,13 +177,13 @@ func (l *Log) AppendFollower(batches []byte) (AppendInfo, error) {
 
 // startsInside reports whether the log is empty and starts inside the batch. A segment can't hold
 // offsets below its base, so the log must then restart at the batch's base offset.
-func (l *Log) startsInside(batch record.Batch) bool {
+func (l *segmentList) startsInside(batch record.Batch) bool {
 	end := l.active().nextOffset
 	return l.startOffset == end && batch.BaseOffset() < end && batch.LastOffset() >= end && batch.Verify() == nil
 }
 
 // validateReplicated checks that batches from the leader continue the log.
-func (l *Log) validateReplicated(batches []byte) (appendSet, error) {
+func (l *segmentList) validateReplicated(batches []byte) (appendSet, error) {
 	end, epoch := l.active().nextOffset, l.epochs.last()
 	next := end
 	set := appendSet{batches: batches, first: -1, maxTimestamp: record.NoTimestamp, appendTime: -1}
@@ -239,7 +239,7 @@ func (l *Log) write(set appendSet, cfg *Config, nowMs int64) error {
 		// bytes back. So the truncation must be durable.
 		cutErr := s.file.Truncate(s.size)
 		if cutErr == nil {
-			cutErr = l.syncFile(s)
+			cutErr = l.syncer.syncFile(s)
 		}
 		if cutErr != nil {
 			return l.fail("append", fmt.Errorf("%w; undoing the write also failed: %w", err, cutErr))
@@ -248,7 +248,7 @@ func (l *Log) write(set appendSet, cfg *Config, nowMs int64) error {
 	}
 	before := boundary{s.nextOffset, s.size}
 	l.publish(s, set, cfg, nowMs)
-	return l.checkAppended(set, before, cfg)
+	return l.audit.checkAppended(set, before, cfg)
 }
 
 func (l *Log) publish(s *segment, set appendSet, cfg *Config, nowMs int64) {
@@ -261,7 +261,7 @@ func (l *Log) publish(s *segment, set appendSet, cfg *Config, nowMs int64) {
 	for batch := range eachBatch(set.batches) {
 		s.catalog.add(batch)
 		l.addBatch(s, batch, cfg.IndexIntervalBytes)
-		l.endVerification(batch)
+		l.producers.endVerification(batch)
 	}
 }
 
@@ -279,7 +279,7 @@ func (l *Log) addBatch(s *segment, batch record.Batch, indexInterval int64) {
 	}
 }
 
-func (l *Log) info(set appendSet) AppendInfo {
+func (l *segmentList) info(set appendSet) AppendInfo {
 	return AppendInfo{FirstOffset: set.first, LastOffset: set.last, LogAppendTime: set.appendTime, LogStartOffset: l.startOffset}
 }
 
@@ -291,20 +291,20 @@ func (l *Log) ExpireProducers() {
 	}
 	defer l.writer.Unlock()
 	if l.usable() == nil {
-		l.expireProducers(time.Now().UnixMilli(), l.config.Load())
+		l.producers.expireIfDue(time.Now().UnixMilli(), l.config.Load())
 	}
 }
 
-func (l *Log) expireProducers(nowMs int64, cfg *Config) {
-	if nowMs-l.producers.purgedMs < cmp.Or(cfg.ProducerIDCheckMs, producerPurgeMs) {
+func (ps *producerStore) expireIfDue(nowMs int64, cfg *Config) {
+	if nowMs-ps.purgedMs < cmp.Or(cfg.ProducerIDCheckMs, producerPurgeMs) {
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.producers.purgedMs = nowMs
-	l.audit.noteExpiration(nowMs, cfg.ProducerIDExpirationMs)
-	l.producers.expire(nowMs, cfg.ProducerIDExpirationMs)
-	l.expireVerifications(nowMs, cfg.ProducerIDExpirationMs)
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	ps.purgedMs = nowMs
+	ps.audit.noteExpiration(nowMs, cfg.ProducerIDExpirationMs)
+	ps.expire(nowMs, cfg.ProducerIDExpirationMs)
+	ps.expireVerifications(nowMs, cfg.ProducerIDExpirationMs)
 }
 
 // eachBatch iterates over batches that have already been validated.

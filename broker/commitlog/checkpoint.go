@@ -99,8 +99,8 @@ func parseChecksummed(name string, content []byte, version *int) (line string, e
 }
 
 // readCheckpoint reads a file in the log's directory. ok is false if it does not exist.
-func (l *Log) readCheckpoint(name string) (content []byte, ok bool, err error) {
-	content, err = env.ReadFile(l.disk, l.path(name), checkpointSizeMax)
+func (d *directory) readCheckpoint(name string) (content []byte, ok bool, err error) {
+	content, err = env.ReadFile(d.disk, d.path(name), checkpointSizeMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, false, nil
 	}
@@ -109,11 +109,11 @@ func (l *Log) readCheckpoint(name string) (content []byte, ok bool, err error) {
 
 // readListed is like readCheckpoint, but skips the read if names, the directory listing, does not
 // contain the file.
-func (l *Log) readListed(name string, names []string) (content []byte, ok bool, err error) {
+func (d *directory) readListed(name string, names []string) (content []byte, ok bool, err error) {
 	if !slices.Contains(names, name) {
 		return nil, false, nil
 	}
-	return l.readCheckpoint(name)
+	return d.readCheckpoint(name)
 }
 
 // isLogFile reports whether name is that of a log's file.
@@ -124,17 +124,17 @@ func isLogFile(name string) bool {
 
 // writeRecoveryPoint makes r durable, together with all changes to the directory. After
 // env.ErrNoSpace the old recovery point still applies. The caller holds syncLock.
-func (l *Log) writeRecoveryPoint(r recoveryPoint) error {
+func (sy *syncer) writeRecoveryPoint(r recoveryPoint) error {
 	content := r.encode()
-	if err := l.checkCheckpoints(r, content); err != nil {
+	if err := sy.audit.checkCheckpoints(r, content); err != nil {
 		return err
 	}
-	err := env.WriteFileAtomic(l.disk, l.path(recoveryFile), content)
+	err := env.WriteFileAtomic(sy.disk, sy.path(recoveryFile), content)
 	if err == nil {
-		l.recovery, l.hasRecoveryFile = r, true
+		sy.recovery, sy.hasRecoveryFile = r, true
 		return nil
 	}
-	if there, ok, readErr := l.readCheckpoint(recoveryFile); readErr != nil || ok && bytes.Equal(there, content) {
+	if there, ok, readErr := sy.readCheckpoint(recoveryFile); readErr != nil || ok && bytes.Equal(there, content) {
 		// The new recovery point may have reached the disk. Don't wrap err, because env.ErrNoSpace
 		// would tell the caller that the old recovery point still applies.
 		return fmt.Errorf("recovery point: %v", err)

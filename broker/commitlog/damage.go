@@ -32,11 +32,21 @@ func (d Damage) err() error {
 	return fmt.Errorf("%w: offsets %d to %d in %s", ErrDamaged, d.StartOffset, d.EndOffset-1, d.File())
 }
 
+// damageTracker verifies segments, and records which parts of a log are damaged or missing. mu
+// guards its state.
+type damageTracker struct {
+	*segmentList
+	onDamage    func()
+	everDamaged bool // a segment has had damage recorded; spares Damage a walk over all segments
+
+	missingStart, missingEnd int64 // see MissingSegments
+}
+
 // Damage returns the known damage in the order of offsets. The log forgets it when it is closed.
 func (l *Log) Damage() (all []Damage) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	if !l.everDamaged {
+	if !l.damage.everDamaged {
 		return nil
 	}
 	for _, s := range l.segments {
@@ -45,35 +55,37 @@ func (l *Log) Damage() (all []Damage) {
 	return all
 }
 
-// noteDamage records damage that was found in a pinned segment, unless the segment has since been
+// note records damage that was found in a pinned segment, unless the segment has since been
 // truncated or replaced. d replaces any recorded ranges that it overlaps.
-func (l *Log) noteDamage(in *pinnedSegment, d Damage) {
-	l.mu.Lock()
+func (t *damageTracker) note(in *pinnedSegment, d Damage) {
+	t.mu.Lock()
 	s := in.segment
 	isNew := s.file == in.file && s.size >= in.size && !slices.Contains(s.damage, d)
 	if isNew {
 		all := slices.DeleteFunc(slices.Clone(s.damage), func(old Damage) bool { return old.Position <= d.end() && d.Position <= old.end() })
 		all = append(all, d)
 		slices.SortFunc(all, func(a, b Damage) int { return cmp.Compare(a.Position, b.Position) })
-		s.damage, l.everDamaged = all, true
+		s.damage, t.everDamaged = all, true
 	}
-	l.mu.Unlock()
+	t.mu.Unlock()
 	if isNew {
-		l.logger.Error("segment is damaged", "dir", l.dir, "file", d.File(), "position", d.Position, "bytes", d.Length,
+		t.logger.Error("segment is damaged", "dir", t.dir, "file", d.File(), "position", d.Position, "bytes", d.Length,
 			"firstOffset", d.StartOffset, "lastOffset", d.EndOffset-1)
-		l.onDamage()
+		t.onDamage()
 	}
 }
 
 // Suspect asks for the segment that holds offset to be verified by the next VerifySuspects.
-func (l *Log) Suspect(offset int64) {
-	l.mu.Lock()
-	s := l.segments[l.segmentAt(offset)]
+func (l *Log) Suspect(offset int64) { l.damage.suspect(offset) }
+
+func (t *damageTracker) suspect(offset int64) {
+	t.mu.Lock()
+	s := t.segments[t.segmentAt(offset)]
 	isNew := !s.suspect
 	s.suspect = true
-	l.mu.Unlock()
+	t.mu.Unlock()
 	if isNew {
-		l.onDamage()
+		t.onDamage()
 	}
 }
 
@@ -84,15 +96,15 @@ const suspectInterval = 5 * time.Minute
 
 // suspectIf schedules the view's segment for verification if err indicates corrupt data. It returns
 // err.
-func (v *view) suspectIf(err error) error {
+func (t *damageTracker) suspectIf(v *view, err error) error {
 	if err == nil || !isRecordError(err) {
 		return err
 	}
-	v.log.mu.RLock()
+	t.mu.RLock()
 	due := time.Since(v.segment.verifiedAt) >= suspectInterval
-	v.log.mu.RUnlock()
+	t.mu.RUnlock()
 	if due {
-		v.log.Suspect(v.base)
+		t.suspect(v.base)
 	}
 	return err
 }

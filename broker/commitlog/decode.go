@@ -29,6 +29,11 @@ const (
 	FileLeftover
 )
 
+var kindSuffixes = map[FileKind]string{
+	FileSegment: logSuffix, FileIndex: indexSuffix, FileTimeIndex: timeIndexSuffix, FileTxnIndex: txnIndexSuffix,
+	FileSnapshot: snapshotSuffix,
+}
+
 // KindOf classifies a file in a log's directory by name. It also returns the offset in the name, if
 // there is one.
 func KindOf(name string) (kind FileKind, offset int64) {
@@ -45,10 +50,7 @@ func KindOf(name string) (kind FileKind, offset int64) {
 	if isLeftover(name) {
 		return FileLeftover, 0
 	}
-	for suffix, kind := range map[string]FileKind{
-		logSuffix: FileSegment, indexSuffix: FileIndex, timeIndexSuffix: FileTimeIndex, txnIndexSuffix: FileTxnIndex,
-		snapshotSuffix: FileSnapshot,
-	} {
+	for kind, suffix := range kindSuffixes {
 		if offset, ok := parseSegmentName(name, suffix); ok {
 			return kind, offset
 		}
@@ -59,10 +61,7 @@ func KindOf(name string) (kind FileKind, offset int64) {
 // FileName returns the name of a segment's file. It panics if files of that kind have no offset in
 // their name.
 func FileName(kind FileKind, offset int64) string {
-	suffix := map[FileKind]string{
-		FileSegment: logSuffix, FileIndex: indexSuffix, FileTimeIndex: timeIndexSuffix, FileTxnIndex: txnIndexSuffix,
-		FileSnapshot: snapshotSuffix,
-	}[kind]
+	suffix := kindSuffixes[kind]
 	if suffix == "" {
 		panic(fmt.Sprintf("commitlog: files of kind %d have no offset", kind))
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"strconv"
 	"strings"
@@ -51,6 +50,9 @@ const (
 // indexSuffixes are the suffixes of a segment's index files.
 var indexSuffixes = [...]string{indexSuffix, timeIndexSuffix, txnIndexSuffix}
 
+// segmentSuffixes are the suffixes of all files of a segment.
+var segmentSuffixes = [...]string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix}
+
 func segmentName(base int64, suffix string) string { return fmt.Sprintf("%020d%s", base, suffix) }
 
 // parseSegmentName returns the base offset in the name of a file with the given suffix.
@@ -61,25 +63,6 @@ func parseSegmentName(name, suffix string) (base int64, ok bool) {
 	}
 	base, err := strconv.ParseInt(digits, 10, 64)
 	return base, err == nil && base >= 0
-}
-
-func (l *Log) path(name string) string { return l.dir + "/" + name }
-
-// writeSynced overwrites and syncs a file. It is not atomic, so it is only for files that the
-// recovery point does not cover yet.
-func (l *Log) writeSynced(name string, content []byte) error {
-	f, err := l.disk.Open(l.path(name), os.O_CREATE|os.O_TRUNC)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt(content, 0)
-	if err == nil {
-		err = f.Sync()
-	}
-	if closeErr := f.Close(); err == nil {
-		err = closeErr
-	}
-	return err
 }
 
 // RemoveDir deletes the directory of a log that is not open. It first renames the directory
@@ -143,11 +126,7 @@ func Used(disk env.Disk, dir string) (bool, error) {
 // Settled reports whether the log in dir has ever had a recovery point. A log without one may have
 // been created just before a power loss.
 func Settled(disk env.Disk, dir string) (bool, error) {
-	_, err := disk.Stat(dir + "/" + recoveryFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
+	return exists(disk, dir+"/"+recoveryFile)
 }
 
 // RemoveDeleted completes the deletions in root that a crash interrupted. Call it before opening
@@ -221,4 +200,12 @@ func LookInto(disk env.Disk, dir string) (c Contents, err error) {
 		c.Used = c.Used || ok && (err != nil || base > 0 || info.Size > 0)
 	}
 	return c, nil
+}
+
+func exists(disk env.Disk, name string) (bool, error) {
+	_, err := disk.Stat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -120,7 +120,7 @@ func TestCorruptReadIsNeverPersisted(t *testing.T) {
 			for _, suffix := range []string{indexSuffix, timeIndexSuffix, txnIndexSuffix} {
 				_ = disk.Remove(l.path(segmentName(0, suffix)))
 			}
-			for _, f := range l.snapshots {
+			for _, f := range l.producers.snapshots {
 				must(t, disk.Remove(l.path(segmentName(f, snapshotSuffix))))
 			}
 			again := openLog(t, garble(disk), cfg)

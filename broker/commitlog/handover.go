@@ -19,16 +19,16 @@ import (
 func (l *Log) ProducerSnapshot(offset int64) ([]byte, error) {
 	for {
 		truncations := l.Truncations()
-		if content, err := l.currentSnapshot(offset); content != nil || err != nil {
+		if content, err := l.producers.currentSnapshot(offset); content != nil || err != nil {
 			return content, err
 		}
-		r, err := l.replayProducers(offset)
+		r, err := l.producers.replayTo(offset)
 		l.mu.RLock()
 		closed, first := l.closed, l.segments[0].base
 		l.mu.RUnlock()
 		switch {
 		case closed:
-			return nil, fmt.Errorf("%w: %s", ErrClosed, l.dir)
+			return nil, l.errClosed()
 		case l.Truncations() != truncations:
 			return nil, fmt.Errorf("%w: truncated while reading the producer state at %d", ErrChanged, offset)
 		case err != nil:
@@ -45,20 +45,20 @@ func (l *Log) ProducerSnapshot(offset int64) ([]byte, error) {
 
 // currentSnapshot checks that offset is in the log. If the log ends there, it returns the snapshot
 // of the state in memory, and otherwise nil.
-func (l *Log) currentSnapshot(offset int64) ([]byte, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	switch first, end := l.segments[0].base, l.active().nextOffset; {
-	case l.closed:
-		return nil, fmt.Errorf("%w: %s", ErrClosed, l.dir)
+func (ps *producerStore) currentSnapshot(offset int64) ([]byte, error) {
+	ps.mu.RLock()
+	defer ps.mu.RUnlock()
+	switch first, end := ps.segments[0].base, ps.active().nextOffset; {
+	case ps.closed:
+		return nil, ps.errClosed()
 	case offset < first || offset > end:
 		return nil, fmt.Errorf("%w: %d is not between %d and %d", ErrOffsetOutOfRange, offset, first, end)
 	case offset < end:
 		return nil, nil
-	case l.producers.damaged:
+	case ps.damaged:
 		return nil, errProducersDamaged
 	}
-	return l.producers.snapshot(offset), nil
+	return ps.snapshot(offset), nil
 }
 
 // RestartWithProducers is like TruncateAndStartAt, but the empty log has the producer state in
@@ -90,17 +90,17 @@ func (l *Log) RestartWithProducers(offset int64, snapshot []byte) error {
 	if err := l.restart(offset); err != nil {
 		return err
 	}
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
-	l.expireReplayed(&state)
-	err = l.saveSnapshot(offset, state)
-	if l.hasSnapshot(offset) {
-		l.setProducers(state)
+	l.syncer.lock()
+	defer l.syncer.unlock()
+	l.producers.expireReplayed(&state)
+	err = l.producers.saveSnapshot(offset, state)
+	if l.producers.hasSnapshot(offset) {
+		l.producers.set(state)
 	}
 	if err != nil {
 		return l.failUnlessFull("store producer state", err)
 	}
-	return l.checkInvariants()
+	return l.audit.checkInvariants()
 }
 
 // LacksProducerState reports whether the log is empty and knows nothing about the producers of the
@@ -109,7 +109,7 @@ func (l *Log) LacksProducerState() bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	base := l.segments[0].base
-	return base > 0 && base == l.active().nextOffset && !l.hasSnapshot(base) && len(l.producers.producers) == 0
+	return base > 0 && base == l.active().nextOffset && !l.producers.hasSnapshot(base) && len(l.producers.producers) == 0
 }
 
 // EmptySnapshot returns the encoded state of a log that knows no producers at offset.

@@ -26,11 +26,11 @@ func TestRestartWithProducersContinuesAnotherLog(t *testing.T) {
 		l, disk := txnLog(t, "7d 7d 7d")
 		must(t, l.RestartWithProducers(offset, snapshot))
 		atStart := l.Producers()
-		checkProducers(t, "after a power loss", openLog(t, disk.AfterPowerLoss(memenv.Loss{}), l.configuration()), atStart)
+		checkBatches(t, "after a power loss", openLog(t, disk.AfterPowerLoss(memenv.Loss{}), l.configuration()), atStart)
 
 		copyRest(t, source, l)
-		checkProducers(t, "after copying", l, source.Producers())
-		checkProducers(t, "after a crash", openLog(t, disk.AfterKill(), l.configuration()), source.Producers())
+		checkBatches(t, "after copying", l, source.Producers())
+		checkBatches(t, "after a crash", openLog(t, disk.AfterKill(), l.configuration()), source.Producers())
 		want := slices.DeleteFunc(committed(t, source), func(at int64) bool { return at < offset })
 		if got := committed(t, l); !slices.Equal(got, want) {
 			t.Errorf("restart at %d: committed offsets are %v, want %v", offset, got, want)
@@ -39,7 +39,7 @@ func TestRestartWithProducersContinuesAnotherLog(t *testing.T) {
 		must(t, l.Close())
 		l = openLog(t, disk, l.configuration())
 		must(t, l.TruncateTo(offset))
-		checkProducers(t, "after a truncation", l, atStart)
+		checkBatches(t, "after a truncation", l, atStart)
 		if l.LacksProducerState() {
 			t.Errorf("restart at %d: the log lacks producer state after a truncation to its start", offset)
 		}
@@ -69,7 +69,7 @@ func TestInterruptedRestartIsDetectable(t *testing.T) {
 			case got.StartOffset() != 5 || got.EndOffset() != 5:
 				t.Fatalf("log %q, crash %d: offsets are %d to %d, want an empty log at 5", old, i, got.StartOffset(), got.EndOffset())
 			case !got.LacksProducerState():
-				checkProducers(t, "after a crash", got, l.Producers())
+				checkBatches(t, "after a crash", got, l.Producers())
 			}
 		}
 	}

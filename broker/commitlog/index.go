@@ -3,6 +3,7 @@ package commitlog
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"sort"
 
 	"odradek/broker/env"
@@ -69,23 +70,14 @@ func floor(n int, ok func(i int) bool) int {
 
 // floorOffset returns an indexed position at or before the batch that contains the relative offset.
 func (x *index) floorOffset(relative int64) int64 {
-	i := floor(len(x.offsets), func(i int) bool { return int64(x.offsets[i].offset) <= relative })
-	if i < 0 {
-		return 0
-	}
-	return int64(x.offsets[i].position)
+	return x.floorBoundary(math.MaxInt64, relative+1)
 }
 
 // floorBoundary returns the start of the last indexed batch that starts at or before position and
 // ends before the relative offset.
 func (x *index) floorBoundary(position, relative int64) int64 {
-	i := floor(len(x.offsets), func(i int) bool {
-		return int64(x.offsets[i].position) <= position && int64(x.offsets[i].offset) < relative
-	})
-	if i < 0 {
-		return 0
-	}
-	return int64(x.offsets[i].position)
+	e, _ := lastEntry(x.offsets, func(e indexEntry) bool { return int64(e.position) <= position && int64(e.offset) < relative })
+	return int64(e.position)
 }
 
 func (x *index) encodeOffsets() []byte {
@@ -166,19 +158,19 @@ func loadIndex(disk env.Disk, dir string, base, size, count, bytesMax int64) (in
 // loadSealed initializes a sealed segment of size bytes that ends at offset next. It reads only the
 // transaction index and the last time index entry. Other entries are validated when they are used;
 // see indexsearch.go.
-func (l *Log) loadSealed(s *segment, size, next int64) error {
-	info, err := l.disk.Stat(l.path(segmentName(s.base, indexSuffix)))
+func (d *directory) loadSealed(s *segment, size, next int64) error {
+	info, err := d.disk.Stat(d.path(segmentName(s.base, indexSuffix)))
 	if err != nil {
 		return err
 	}
 	if info.Size%indexEntrySize != 0 {
 		return fmt.Errorf("%w: offset index size %d is not a multiple of the entry size", errIndexDamaged, info.Size)
 	}
-	last, err := l.lastTime(s.base)
+	last, err := d.lastTime(s.base)
 	if err != nil {
 		return err
 	}
-	aborted, err := loadAborted(l.disk, l.dir, s.base, next-s.base, abortedBytesMax)
+	aborted, err := loadAborted(d.disk, d.dir, s.base, next-s.base, abortedBytesMax)
 	if err != nil {
 		return err
 	}
@@ -189,24 +181,13 @@ func (l *Log) loadSealed(s *segment, size, next int64) error {
 }
 
 // lastTime reads the last entry of a segment's time index.
-func (l *Log) lastTime(base int64) (timeEntry, error) {
-	f, err := l.disk.Open(l.path(segmentName(base, timeIndexSuffix)), 0)
-	if err != nil {
-		return timeEntry{}, err
+func (d *directory) lastTime(base int64) (timeEntry, error) {
+	var last [timeIndexEntrySize]byte
+	size, err := d.readEnd(segmentName(base, timeIndexSuffix), last[:])
+	if err == nil && (size == 0 || size%timeIndexEntrySize != 0) {
+		err = fmt.Errorf("%w: time index has invalid size %d", errIndexDamaged, size)
 	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return timeEntry{}, err
-	}
-	if size == 0 || size%timeIndexEntrySize != 0 {
-		return timeEntry{}, fmt.Errorf("%w: time index has invalid size %d", errIndexDamaged, size)
-	}
-	var entry [timeIndexEntrySize]byte
-	if n, err := f.ReadAt(entry[:], size-timeIndexEntrySize); n < len(entry) {
-		return timeEntry{}, err
-	}
-	return decodeTimeEntry(entry[:]), nil
+	return decodeTimeEntry(last[:]), err
 }
 
 // abortedBytesMax limits the size of a transaction index, in bytes. No segment can have that many

@@ -65,7 +65,7 @@ func (c *indexCheck) observe(batch record.Batch) {
 		c.lastTime, x.times = x.times[0], x.times[1:]
 	}
 	if c.open == nil && batch.IsTransactional() {
-		c.open, c.complete = c.log.openAt(s.base)
+		c.open, c.complete = c.log.producers.openAt(s.base)
 	}
 	if marker, txn, wasOpen := c.open.observe(batch); marker != nil && marker.Type == record.ControlAbort {
 		if c.hasAbort = true; wasOpen {
@@ -82,7 +82,7 @@ func (c *indexCheck) finish(read func(bytes int) error) (rebuilt int, err error)
 	if s.size != c.segment.size || s.nextOffset != c.segment.next {
 		return 0, nil
 	}
-	s.index.observeTime(s.base, s.maxTimestamp, s.maxTimestampOffset)
+	s.completeTimeIndex()
 	if c.hasAbort && (!c.complete || !slices.Equal(s.index.aborted, c.stored.aborted)) {
 		aborted, err := c.reconcileAborted(read)
 		if errors.Is(err, ErrDamaged) {
@@ -106,14 +106,14 @@ func (c *indexCheck) finish(read func(bytes int) error) (rebuilt int, err error)
 	if len(suffixes) == 0 {
 		return 0, nil
 	}
-	return c.log.replaceIndex(c.segment, s, suffixes)
+	return c.log.syncer.replaceIndex(c.segment, s, suffixes)
 }
 
 // reconcileAborted derives the segment's aborted transactions by replaying the batches that are in
 // the log now. If batches have been removed, a stored entry may start earlier than the remaining
 // batches of its transaction. Such an entry is kept if it makes consumers skip the same records.
 func (c *indexCheck) reconcileAborted(read func(bytes int) error) ([]AbortedTxn, error) {
-	s, from := c.segment, c.log.replayStart(c.segment.base)
+	s, from := c.segment, c.log.producers.replayStart(c.segment.base)
 	stored := map[int64]AbortedTxn{}
 	for _, a := range c.stored.aborted {
 		stored[a.LastOffset], from = a, max(min(from, a.FirstOffset, a.LastStableOffset), 0)
@@ -147,14 +147,14 @@ func (c *indexCheck) reconcileAborted(read func(bytes int) error) ([]AbortedTxn,
 
 // replaceIndex replaces a segment's index files that have the given suffixes, each atomically, and
 // returns their number. It does nothing if the segment has changed since it was pinned.
-func (l *Log) replaceIndex(pinned *pinnedSegment, rebuilt *segment, suffixes []string) (int, error) {
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
+func (sy *syncer) replaceIndex(pinned *pinnedSegment, rebuilt *segment, suffixes []string) (int, error) {
+	sy.lock()
+	defer sy.unlock()
 	s, x := pinned.segment, rebuilt.index
-	l.mu.RLock()
-	err := l.usable()
-	current := l.segments[l.segmentAt(s.base)] == s && s.file == pinned.file && s.size == pinned.size && s.durable()
-	l.mu.RUnlock()
+	sy.mu.RLock()
+	err := sy.usable()
+	current := sy.segments[sy.segmentAt(s.base)] == s && s.file == pinned.file && s.size == pinned.size && s.durable()
+	sy.mu.RUnlock()
 	if err != nil || !current {
 		return 0, err
 	}
@@ -162,21 +162,21 @@ func (l *Log) replaceIndex(pinned *pinnedSegment, rebuilt *segment, suffixes []s
 		name := segmentName(s.base, suffix)
 		switch suffix {
 		case indexSuffix:
-			err = env.WriteFileAtomic(l.disk, l.path(name), x.encodeOffsets())
+			err = env.WriteFileAtomic(sy.disk, sy.path(name), x.encodeOffsets())
 		case timeIndexSuffix:
-			err = env.WriteFileAtomic(l.disk, l.path(name), x.encodeTimes())
+			err = env.WriteFileAtomic(sy.disk, sy.path(name), x.encodeTimes())
 		default:
-			err = l.writeAborted(name, x.aborted)
+			err = sy.writeAborted(name, x.aborted)
 		}
 		if err != nil {
-			return i, l.failUnlessFull("rebuild "+name, err)
+			return i, sy.failUnlessFull("rebuild "+name, err)
 		}
-		l.logger.Warn("index file did not match its segment and was rebuilt", "dir", l.dir, "file", name)
+		sy.logger.Warn("index file did not match its segment and was rebuilt", "dir", sy.dir, "file", name)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	sy.mu.Lock()
+	defer sy.mu.Unlock()
 	s.maxTimestamp, s.maxTimestampOffset = rebuilt.maxTimestamp, rebuilt.maxTimestampOffset
-	l.keepLoaded(s, x)
-	l.hints.clear()
+	sy.keepLoaded(s, x)
+	sy.hints.clear()
 	return len(suffixes), nil
 }

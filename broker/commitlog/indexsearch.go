@@ -22,7 +22,7 @@ const (
 
 // searchIndexFile binary-searches an index file and returns the last entry for which before is
 // true. before must be true for a prefix of the entries and false for the rest.
-func searchIndexFile[E any](l *Log, name string, entrySize int64, decode func([]byte) E, before func(E) bool) (last E, found bool, err error) {
+func searchIndexFile[E any](l *segmentList, name string, entrySize int64, decode func([]byte) E, before func(E) bool) (last E, found bool, err error) {
 	f, err := l.disk.Open(l.path(name), 0)
 	if err != nil {
 		return last, false, err

@@ -24,9 +24,10 @@ import (
 // segment files still match the catalogs, and the mismatched state was not loaded from a file that
 // has no checksum.
 
-// audit is what the expensive assertions know about the log's history. Unless noted, its fields are
-// changed with writer and mu held, or during Open.
+// audit runs a log's assertions, and holds what they know about its history. Unless noted, its
+// fields are changed with writer and mu held, or during Open.
 type audit struct {
+	*Log
 	// loadedEnd is the offset before which indexes and epochs may have been loaded from files that
 	// have no checksum, and so may be corrupt. It becomes 0 once a check has found that they all
 	// match the batches.
@@ -58,94 +59,79 @@ type audit struct {
 	unsureHints atomic.Bool
 }
 
-func (a *audit) noteExpiration(nowMs, expirationMs int64) {
-	a.expiredUpToMs = max(a.expiredUpToMs, nowMs-expirationMs)
+func (au *audit) noteExpiration(nowMs, expirationMs int64) {
+	au.expiredUpToMs = max(au.expiredUpToMs, nowMs-expirationMs)
 }
 
 // notePromise records the recovery point that Open must honor, for checkOpened. It reads the
 // checkpoints independently of Open, and only if the expensive assertions are on. Without this
 // check, a bug that discards valid checkpoints would be hard to notice: it would only slow down
 // recovery, or lose state that can't be rebuilt from the batches.
-func (l *Log) notePromise(bases []int64, names []string) {
+func (au *audit) notePromise(bases []int64, names []string) {
 	if !invariant.Expensive() || len(bases) == 0 {
 		return
 	}
-	content, _, _ := l.readListed(recoveryFile, names)
+	content, _, _ := au.readListed(recoveryFile, names)
 	r, pointErr := decodeRecoveryPoint(content)
-	content, _, _ = l.readListed(epochFile, names)
+	content, _, _ = au.readListed(epochFile, names)
 	_, epochsErr := decodeEpochs(content)
 	start, startErr := int64(0), error(nil)
 	if slices.Contains(names, startFile) {
-		content, _, _ = l.readCheckpoint(startFile)
+		content, _, _ = au.readCheckpoint(startFile)
 		start, startErr = decodeStart(content)
 	}
 	if pointErr != nil || epochsErr != nil || startErr != nil || start > r.offset || r.base > r.offset {
 		return
 	}
-	if info, err := l.disk.Stat(l.path(segmentName(r.base, logSuffix))); err == nil && info.Size >= r.position {
-		l.audit.promised, l.audit.promisedLast = &r, r.base == bases[len(bases)-1]
+	if info, err := au.disk.Stat(au.path(segmentName(r.base, logSuffix))); err == nil && info.Size >= r.position {
+		au.promised, au.promisedLast = &r, r.base == bases[len(bases)-1]
 	}
 }
 
 // checkOpened checks that Open has trusted and kept everything before a valid recovery point, and
 // that the log is durable. It then runs the expensive assertions.
-func (l *Log) checkOpened() error {
-	s := l.active()
-	if r := l.audit.promised; r != nil && (l.audit.loadedEnd != r.offset || s.nextOffset < r.offset || l.audit.promisedLast && s.base != r.base) {
-		return l.violated("commitlog/recovery-point", "with recovery point %+v, Open has trusted the log up to %d, and ends in segment %d at %d", *r, l.audit.loadedEnd, s.base, s.nextOffset)
+func (au *audit) checkOpened() error {
+	s := au.active()
+	if r := au.promised; r != nil && (au.loadedEnd != r.offset || s.nextOffset < r.offset || au.promisedLast && s.base != r.base) {
+		return au.violated("commitlog/recovery-point", "with recovery point %+v, Open has trusted the log up to %d, and ends in segment %d at %d", *r, au.loadedEnd, s.base, s.nextOffset)
 	}
-	if l.synced.Load() != s.nextOffset {
-		return l.violated("commitlog/synced-is-durable", "the opened log ends at %d, but is synced up to %d", s.nextOffset, l.synced.Load())
+	if au.syncer.synced.Load() != s.nextOffset {
+		return au.violated("commitlog/synced-is-durable", "the opened log ends at %d, but is synced up to %d", s.nextOffset, au.syncer.synced.Load())
 	}
-	if err := l.checkDirectory(nil); err != nil {
+	if err := au.checkDirectory(nil); err != nil {
 		return err
 	}
-	return l.checkInvariants()
+	return au.checkInvariants()
 }
 
 // checkClosed checks that Close has left the log unusable and, unless it has failed, durable. The
 // caller holds writer and syncLock.
-func (l *Log) checkClosed() error {
-	end := l.active().nextOffset
-	checkpointed := l.recovery.clean && l.recovery.offset == end && l.synced.Load() == end
-	if !errors.Is(l.usable(), ErrClosed) || l.failed() == nil && end > 0 && !checkpointed {
-		return l.violated("commitlog/closed", "log (closed %t) ends at %d with recovery point %+v and synced offset %d", l.closed, end, l.recovery, l.synced.Load())
+func (au *audit) checkClosed() error {
+	end := au.active().nextOffset
+	checkpointed := au.syncer.recovery.clean && au.syncer.recovery.offset == end && au.syncer.synced.Load() == end
+	if !errors.Is(au.usable(), ErrClosed) || au.failed() == nil && end > 0 && !checkpointed {
+		return au.violated("commitlog/closed", "log (closed %t) ends at %d with recovery point %+v and synced offset %d", au.closed, end, au.syncer.recovery, au.syncer.synced.Load())
 	}
 	return nil
 }
 
 // noteRecoveryPoint records for the assertions up to which offsets Open loads indexes, epochs and
 // producer state from files instead of deriving them from batches.
-func (l *Log) noteRecoveryPoint() {
-	l.audit.loadedEnd = l.recovery.offset
-	if n := l.snapshotsUpTo(l.recovery.offset); l.recovery.noProducers {
-		l.audit.inheritedEnd = l.recovery.offset
+func (au *audit) noteRecoveryPoint() {
+	au.loadedEnd = au.syncer.recovery.offset
+	if n := au.producers.snapshotsUpTo(au.syncer.recovery.offset); au.syncer.recovery.noProducers {
+		au.inheritedEnd = au.syncer.recovery.offset
 	} else if n > 0 {
-		l.audit.inheritedEnd = l.snapshots[n-1]
+		au.inheritedEnd = au.producers.snapshots[n-1]
 	}
 }
 
 // noteEpochAssignment sets audit.distrusted if the arguments of AssignEpoch contradict the log's
 // batches. That can happen after the cluster's metadata was lost.
-func (l *Log) noteEpochAssignment(epoch int32, start int64) {
-	if epoch < l.epochs.last() || start != l.active().nextOffset {
-		l.audit.distrusted = true
+func (au *audit) noteEpochAssignment(epoch int32, start int64) {
+	if epoch < au.epochs.last() || start != au.active().nextOffset {
+		au.distrusted = true
 	}
-}
-
-// violated reports a violation and fails the log. From then on, reads fail too.
-func (l *Log) violated(name, format string, args ...any) error {
-	err := l.fail("assertion", invariant.Violated(name, "%s: %s", l.dir, fmt.Sprintf(format, args...)))
-	l.violation.CompareAndSwap(nil, &err)
-	return err
-}
-
-// firstViolation returns the error of the first assertion that has failed, or nil.
-func (l *Log) firstViolation() error {
-	if err := l.violation.Load(); err != nil {
-		return *err
-	}
-	return nil
 }
 
 // A discrepancy is a difference between the log's state and what its batches imply.
@@ -174,16 +160,16 @@ func (l *Log) CheckInvariants() error {
 	}
 	l.writer.Lock()
 	defer l.writer.Unlock()
-	return l.checkInvariants()
+	return l.audit.checkInvariants()
 }
 
 // checkInvariants is CheckInvariants for a caller that holds writer or is opening the log.
-func (l *Log) checkInvariants() error {
-	if !invariant.Expensive() || l.usable() != nil {
-		return l.firstViolation()
+func (au *audit) checkInvariants() error {
+	if !invariant.Expensive() || au.usable() != nil {
+		return au.firstViolation()
 	}
-	l.loadCatalogs()
-	return l.checkAgainstCatalogs()
+	au.loadCatalogs()
+	return au.checkAgainstCatalogs()
 }
 
 // appendsPerCheckMin is the lowest number of appends between two recomputations. The number grows
@@ -191,121 +177,121 @@ func (l *Log) checkInvariants() error {
 const appendsPerCheckMin = 8
 
 // checkAgainstCatalogs is checkInvariants without reading the catalogs that are missing.
-func (l *Log) checkAgainstCatalogs() error {
-	l.mu.RLock()
-	batches, complete := l.catalogedBatches()
-	d := l.compareSegments()
+func (au *audit) checkAgainstCatalogs() error {
+	au.mu.RLock()
+	batches, complete := au.catalogedBatches()
+	d := au.compareSegments()
 	if d == nil && complete {
-		d = l.compareProducers()
+		d = au.compareProducers()
 	}
-	l.mu.RUnlock()
-	l.audit.appendsUntilCheck = max(appendsPerCheckMin, batches/4)
+	au.mu.RUnlock()
+	au.appendsUntilCheck = max(appendsPerCheckMin, batches/4)
 	switch {
 	case d == nil && !complete:
 	case d == nil:
-		l.mu.Lock()
-		l.audit.loadedEnd = 0
-		l.mu.Unlock()
-	case d.loadedAt < l.audit.loadedEnd && !l.loadedWrongly(d):
-		l.mu.Lock()
-		l.audit.distrusted = true
-		l.mu.Unlock()
-		return l.checkAgainstCatalogs()
-	case l.filesMatchCatalogs():
-		return l.violated(d.name, "%s", d.detail)
+		au.mu.Lock()
+		au.loadedEnd = 0
+		au.mu.Unlock()
+	case d.loadedAt < au.loadedEnd && !au.loadedWrongly(d):
+		au.mu.Lock()
+		au.distrusted = true
+		au.mu.Unlock()
+		return au.checkAgainstCatalogs()
+	case au.filesMatchCatalogs():
+		return au.violated(d.name, "%s", d.detail)
 	}
 	return nil
 }
 
 // checkAppended checks the active segment after an append. before is the segment's end before the
 // append. The caller holds writer.
-func (l *Log) checkAppended(set appendSet, before boundary, cfg *Config) error {
-	s, first := l.active(), record.Batch(set.batches)
+func (au *audit) checkAppended(set appendSet, before boundary, cfg *Config) error {
+	s, first := au.active(), record.Batch(set.batches)
 	switch end := (boundary{s.nextOffset, s.size}); {
 	case set.first < before.offset || set.first != first.BaseOffset() || end != boundary{set.last + 1, before.position + int64(len(set.batches))}:
-		return l.violated("commitlog/append-extends-log", "%d bytes with offsets %d to %d moved the end from %v to %v", len(set.batches), set.first, set.last, before, end)
+		return au.violated("commitlog/append-extends-log", "%d bytes with offsets %d to %d moved the end from %v to %v", len(set.batches), set.first, set.last, before, end)
 	case s.sealed || before.position > 0 && s.size > cfg.SegmentBytes:
-		return l.violated("commitlog/segment-rolls", "segment %d (sealed %t) has grown to %d bytes, limit %d", s.base, s.sealed, s.size, cfg.SegmentBytes)
-	case l.epochs.last() < first.PartitionLeaderEpoch():
-		return l.violated("commitlog/epoch-history", "latest epoch is %d after a batch of epoch %d", l.epochs.last(), first.PartitionLeaderEpoch())
+		return au.violated("commitlog/segment-rolls", "segment %d (sealed %t) has grown to %d bytes, limit %d", s.base, s.sealed, s.size, cfg.SegmentBytes)
+	case au.epochs.last() < first.PartitionLeaderEpoch():
+		return au.violated("commitlog/epoch-history", "latest epoch is %d after a batch of epoch %d", au.epochs.last(), first.PartitionLeaderEpoch())
 	case !invariant.Expensive():
 		return nil
 	}
-	if l.audit.appendsUntilCheck--; l.audit.appendsUntilCheck > 0 {
+	if au.appendsUntilCheck--; au.appendsUntilCheck > 0 {
 		return nil
 	}
-	return l.checkAgainstCatalogs()
+	return au.checkAgainstCatalogs()
 }
 
 // checkTruncated checks the log after a truncation to offset, including the expensive assertions.
 // former holds the segments before it. The caller holds writer and syncLock.
-func (l *Log) checkTruncated(offset int64, former []*segment) error {
-	s, entries := l.active(), l.epochs.entries
+func (au *audit) checkTruncated(offset int64, former []*segment) error {
+	s, entries := au.active(), au.epochs.entries
 	end := s.nextOffset
 	switch {
-	case end > offset || l.startOffset > end:
-		return l.violated("commitlog/truncation-bounds", "log has offsets %d to %d after a truncation to %d", l.startOffset, end, offset)
-	case l.recovery.offset > end || l.recovery.clean || l.synced.Load() > end:
-		return l.violated("commitlog/recovery-point", "recovery point %+v and synced offset %d after a truncation to %d", l.recovery, l.synced.Load(), end)
+	case end > offset || au.startOffset > end:
+		return au.violated("commitlog/truncation-bounds", "log has offsets %d to %d after a truncation to %d", au.startOffset, end, offset)
+	case au.syncer.recovery.offset > end || au.syncer.recovery.clean || au.syncer.synced.Load() > end:
+		return au.violated("commitlog/recovery-point", "recovery point %+v and synced offset %d after a truncation to %d", au.syncer.recovery, au.syncer.synced.Load(), end)
 	case len(entries) > 0 && entries[len(entries)-1].start >= end:
-		return l.violated("commitlog/epoch-history", "epoch %v remains after a truncation to %d", entries[len(entries)-1], end)
+		return au.violated("commitlog/epoch-history", "epoch %v remains after a truncation to %d", entries[len(entries)-1], end)
 	case !invariant.Expensive():
 		return nil
 	}
-	l.mu.Lock()
-	l.audit.inheritedEnd, l.audit.repairedEnd = min(l.audit.inheritedEnd, end), min(l.audit.repairedEnd, end)
-	l.mu.Unlock()
-	if info, err := l.disk.Stat(s.file.name); err == nil && !s.allocated && info.Size > s.size {
-		return l.violated("commitlog/truncation-bounds", "file of segment %d has %d bytes after a truncation to %d", s.base, info.Size, s.size)
+	au.mu.Lock()
+	au.inheritedEnd, au.repairedEnd = min(au.inheritedEnd, end), min(au.repairedEnd, end)
+	au.mu.Unlock()
+	if info, err := au.disk.Stat(s.file.name); err == nil && !s.allocated && info.Size > s.size {
+		return au.violated("commitlog/truncation-bounds", "file of segment %d has %d bytes after a truncation to %d", s.base, info.Size, s.size)
 	}
-	if err := l.checkDirectory(former); err != nil {
+	if err := au.checkDirectory(former); err != nil {
 		return err
 	}
-	return l.checkInvariants()
+	return au.checkInvariants()
 }
 
 // checkRepaired runs the expensive assertions after the repair of a segment that ends at offset
 // end. The caller holds writer.
-func (l *Log) checkRepaired(end int64) error {
-	l.mu.Lock()
-	l.audit.repairedEnd = max(l.audit.repairedEnd, end)
-	l.mu.Unlock()
-	return l.checkInvariants()
+func (au *audit) checkRepaired(end int64) error {
+	au.mu.Lock()
+	au.repairedEnd = max(au.repairedEnd, end)
+	au.mu.Unlock()
+	return au.checkInvariants()
 }
 
 // checkSynced checks that an fsync has covered the first size bytes of a segment, before they count
 // as durable.
-func (l *Log) checkSynced(s *segment, size int64) error {
+func (au *audit) checkSynced(s *segment, size int64) error {
 	if written, flushed := s.file.written.Load(), s.file.flushed.Load(); flushed < min(size, written) {
-		return l.violated("commitlog/synced-is-durable", "%d bytes of segment %d count as durable, but fsync has covered %d", size, s.base, flushed)
+		return au.violated("commitlog/synced-is-durable", "%d bytes of segment %d count as durable, but fsync has covered %d", size, s.base, flushed)
 	}
 	return nil
 }
 
 // checkRecoveryAdvance checks that the recovery point may move to r, the end of segments. The
 // caller holds syncLock.
-func (l *Log) checkRecoveryAdvance(segments []*segment, r recoveryPoint) error {
+func (au *audit) checkRecoveryAdvance(segments []*segment, r recoveryPoint) error {
 	last := segments[len(segments)-1]
-	if r.offset < l.recovery.offset || r.offset != last.nextOffset || r.base != last.base || r.position != last.size || r.clean == last.sealed {
-		return l.violated("commitlog/recovery-point", "recovery point moves from %+v to %+v, but segment %d (sealed %t) ends at offset %d and position %d",
-			l.recovery, r, last.base, last.sealed, last.nextOffset, last.size)
+	if r.offset < au.syncer.recovery.offset || r.offset != last.nextOffset || r.base != last.base || r.position != last.size || r.clean == last.sealed {
+		return au.violated("commitlog/recovery-point", "recovery point moves from %+v to %+v, but segment %d (sealed %t) ends at offset %d and position %d",
+			au.syncer.recovery, r, last.base, last.sealed, last.nextOffset, last.size)
 	}
 	for _, s := range segments {
-		if err := l.checkSynced(s, s.size); err != nil {
+		if err := au.checkSynced(s, s.size); err != nil {
 			return err
 		}
-		if err := l.checkIndexFiles(s); err != nil {
+		if err := au.checkIndexFiles(s); err != nil {
 			return err
 		}
 	}
-	return l.checkEpochFile(r.offset)
+	return au.checkEpochFile(r.offset)
 }
 
 // checkDeletable checks that the first n segments have no readable records, and that the recovery
 // point does not refer to them. The caller holds writer and syncLock.
-func (l *Log) checkDeletable(n int) error {
-	if base := l.segments[n].base; base > l.startOffset || l.recovery != nothingTrusted && l.recovery.base < base {
-		return l.violated("commitlog/deletes-before-start", "segments before %d are deleted with start offset %d and recovery point %+v", base, l.startOffset, l.recovery)
+func (au *audit) checkDeletable(n int) error {
+	if base := au.segments[n].base; base > au.startOffset || au.syncer.recovery != nothingTrusted && au.syncer.recovery.base < base {
+		return au.violated("commitlog/deletes-before-start", "segments before %d are deleted with start offset %d and recovery point %+v", base, au.startOffset, au.syncer.recovery)
 	}
 	return nil
 }

@@ -117,18 +117,18 @@ func fileMatches(file io.ReaderAt, batches []batchInfo) bool {
 }
 
 // filesMatchCatalogs reports whether each segment has a catalog, and its file still matches it.
-func (l *Log) filesMatchCatalogs() bool {
+func (au *audit) filesMatchCatalogs() bool {
 	var files []*sharedFile
 	var lists [][]batchInfo
-	l.mu.RLock()
-	match := !l.closed
-	for _, s := range l.segments {
+	au.mu.RLock()
+	match := !au.closed
+	for _, s := range au.segments {
 		batches, ok := s.catalog.list()
 		if match = match && ok; match {
 			files, lists = append(files, s.file.pin()), append(lists, batches)
 		}
 	}
-	l.mu.RUnlock()
+	au.mu.RUnlock()
 	for i, file := range files {
 		match = match && fileMatches(file, lists[i])
 		file.release()
@@ -152,30 +152,30 @@ func spansSegment(batches []batchInfo, s *segment) bool {
 
 // loadCatalogs reads the catalogs and the transaction indexes that are not in memory, as far as
 // they are intact. The caller holds writer.
-func (l *Log) loadCatalogs() {
-	for _, s := range l.segments {
+func (au *audit) loadCatalogs() {
+	for _, s := range au.segments {
 		if s.catalog == nil {
 			batches, ok := readBatches(s.file, s.size)
 			if !ok || !spansSegment(batches, s) {
 				// The segment's offsets and epochs have no checksum, and may become corrupt on disk
 				// before a later call reads it successfully.
-				l.mu.Lock()
-				l.audit.loadedEnd = max(l.audit.loadedEnd, s.nextOffset)
-				l.mu.Unlock()
+				au.mu.Lock()
+				au.loadedEnd = max(au.loadedEnd, s.nextOffset)
+				au.mu.Unlock()
 				continue
 			}
-			l.mu.Lock()
+			au.mu.Lock()
 			s.catalog = &catalog{batches: batches}
-			l.mu.Unlock()
+			au.mu.Unlock()
 		}
-		l.mu.RLock()
+		au.mu.RLock()
 		_, known := s.knownAborted()
-		l.mu.RUnlock()
+		au.mu.RUnlock()
 		if !known {
-			aborted, _ := loadAborted(l.disk, l.dir, s.base, s.nextOffset-s.base, abortedBytesMax)
-			l.mu.Lock()
+			aborted, _ := loadAborted(au.disk, au.dir, s.base, s.nextOffset-s.base, abortedBytesMax)
+			au.mu.Lock()
 			s.catalog.aborted = aborted
-			l.mu.Unlock()
+			au.mu.Unlock()
 		}
 	}
 }
@@ -195,9 +195,9 @@ func (s *segment) knownAborted() (aborted []AbortedTxn, known bool) {
 
 // catalogedBatches counts the batches in the catalogs. complete reports whether every segment has
 // one. The caller holds mu.
-func (l *Log) catalogedBatches() (count int, complete bool) {
+func (au *audit) catalogedBatches() (count int, complete bool) {
 	complete = true
-	for _, s := range l.segments {
+	for _, s := range au.segments {
 		batches, ok := s.catalog.list()
 		count, complete = count+len(batches), complete && ok
 	}
@@ -205,8 +205,8 @@ func (l *Log) catalogedBatches() (count int, complete bool) {
 }
 
 // eachCataloged iterates over the batches of all catalogs. The caller holds mu.
-func (l *Log) eachCataloged(yield func(*batchInfo) bool) {
-	for _, s := range l.segments {
+func (au *audit) eachCataloged(yield func(*batchInfo) bool) {
+	for _, s := range au.segments {
 		batches, _ := s.catalog.list()
 		for i := range batches {
 			if !yield(&batches[i]) {
@@ -218,7 +218,7 @@ func (l *Log) eachCataloged(yield func(*batchInfo) bool) {
 
 // catalogPrefix builds the catalog of kept, the part of segment s that survives a truncation to
 // offset. It checks that kept has exactly the batches before offset. The caller holds writer.
-func (l *Log) catalogPrefix(s, kept *segment, offset int64) error {
+func (au *audit) catalogPrefix(s, kept *segment, offset int64) error {
 	batches, ok := s.catalog.list()
 	if !ok {
 		return nil
@@ -231,10 +231,10 @@ func (l *Log) catalogPrefix(s, kept *segment, offset int64) error {
 		kept.catalog = &catalog{batches: slices.Clone(batches[:n])}
 		return nil
 	} else if fileMatches(s.file, batches) {
-		return l.violated("commitlog/truncation-bounds", "truncation to %d keeps %d bytes of segment %d, want %d", offset, kept.size, s.base, size)
+		return au.violated("commitlog/truncation-bounds", "truncation to %d keeps %d bytes of segment %d, want %d", offset, kept.size, s.base, size)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.audit.distrusted = true
+	au.mu.Lock()
+	defer au.mu.Unlock()
+	au.distrusted = true
 	return nil
 }

@@ -16,73 +16,73 @@ import (
 // checkDirectory checks that each snapshot on disk is known to the log, and that no file remains of
 // the former segments that are no longer in the log. If former is nil, the log was just opened, and
 // every segment file must be in use. The caller holds syncLock, or is opening the log.
-func (l *Log) checkDirectory(former []*segment) error {
+func (au *audit) checkDirectory(former []*segment) error {
 	if !invariant.Expensive() {
 		return nil
 	}
-	names, err := l.disk.List(l.dir)
+	names, err := au.disk.List(au.dir)
 	if err != nil {
 		return nil
 	}
-	l.mu.RLock()
-	defer l.mu.RUnlock()
+	au.mu.RLock()
+	defer au.mu.RUnlock()
 	for _, name := range names {
 		stale := former == nil && slices.ContainsFunc([]string{cleanedSuffix, swapSuffix, deletedSuffix}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 		if offset, ok := parseSegmentName(name, snapshotSuffix); ok {
-			stale = !slices.Contains(l.snapshots, offset)
+			stale = !slices.Contains(au.producers.snapshots, offset)
 		}
-		for _, suffix := range []string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
-			if base, ok := parseSegmentName(name, suffix); ok && l.segments[l.segmentAt(max(base, l.segments[0].base))].base != base {
+		for _, suffix := range segmentSuffixes {
+			if base, ok := parseSegmentName(name, suffix); ok && au.segments[au.segmentAt(max(base, au.segments[0].base))].base != base {
 				stale = former == nil || slices.ContainsFunc(former, func(s *segment) bool { return s.base == base })
 			}
 		}
 		if stale {
-			return l.violated("commitlog/directory", "%s remains in a log with offsets %d to %d and the snapshots %v", name, l.segments[0].base, l.active().nextOffset, l.snapshots)
+			return au.violated("commitlog/directory", "%s remains in a log with offsets %d to %d and the snapshots %v", name, au.segments[0].base, au.active().nextOffset, au.producers.snapshots)
 		}
 	}
 	return nil
 }
 
 // checkSnapshot checks that a producer snapshot for offset decodes to the state that it encodes.
-func (l *Log) checkSnapshot(offset int64, content []byte) error {
+func (au *audit) checkSnapshot(offset int64, content []byte) error {
 	if !invariant.Expensive() {
 		return nil
 	}
 	if at, state, err := decodeSnapshot(content); err != nil || at != offset || !bytes.Equal(state.snapshot(at), content) {
-		return l.violated("commitlog/encoding", "the snapshot for offset %d decodes to another state at %d, with error %v", offset, at, err)
+		return au.violated("commitlog/encoding", "the snapshot for offset %d decodes to another state at %d, with error %v", offset, at, err)
 	}
 	return nil
 }
 
 // checkCheckpoints checks that the checkpoints can be decoded when r is stored as content. The
 // caller holds syncLock, or is opening the log.
-func (l *Log) checkCheckpoints(r recoveryPoint, content []byte) error {
+func (au *audit) checkCheckpoints(r recoveryPoint, content []byte) error {
 	if !invariant.Expensive() {
 		return nil
 	}
 	if got, err := decodeRecoveryPoint(content); err != nil || got != r {
-		return l.violated("commitlog/encoding", "recovery point %+v decodes to %+v, with error %v", r, got, err)
+		return au.violated("commitlog/encoding", "recovery point %+v decodes to %+v, with error %v", r, got, err)
 	}
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if got, err := decodeStart(encodeStart(l.startOffset)); err != nil || got != l.startOffset {
-		return l.violated("commitlog/encoding", "start offset %d decodes to %d, with error %v", l.startOffset, got, err)
+	au.mu.RLock()
+	defer au.mu.RUnlock()
+	if got, err := decodeStart(encodeStart(au.startOffset)); err != nil || got != au.startOffset {
+		return au.violated("commitlog/encoding", "start offset %d decodes to %d, with error %v", au.startOffset, got, err)
 	}
-	if got, err := decodeEpochs(l.epochs.encode()); !l.audit.distrusted && (err != nil || !slices.Equal(got, l.epochs.entries)) {
-		return l.violated("commitlog/encoding", "epochs %v decode to %v, with error %v", l.epochs.entries, got, err)
+	if got, err := decodeEpochs(au.epochs.encode()); !au.distrusted && (err != nil || !slices.Equal(got, au.epochs.entries)) {
+		return au.violated("commitlog/encoding", "epochs %v decode to %v, with error %v", au.epochs.entries, got, err)
 	}
 	return nil
 }
 
 // checkStartStored checks that the start offset checkpoint, if it can be read, has the log's start
 // offset. The caller holds writer.
-func (l *Log) checkStartStored() error {
+func (au *audit) checkStartStored() error {
 	if !invariant.Expensive() {
 		return nil
 	}
-	content, _, _ := l.readCheckpoint(startFile)
-	if stored, err := decodeStart(content); err == nil && stored != l.startOffset {
-		return l.violated("commitlog/start-file", "the log starts at %d, but its checkpoint has %d", l.startOffset, stored)
+	content, _, _ := au.readCheckpoint(startFile)
+	if stored, err := decodeStart(content); err == nil && stored != au.startOffset {
+		return au.violated("commitlog/start-file", "the log starts at %d, but its checkpoint has %d", au.startOffset, stored)
 	}
 	return nil
 }

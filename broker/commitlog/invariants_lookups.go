@@ -16,10 +16,11 @@ import (
 // lookupRepeats is how many times a wrong result must be reproduced to count as a violation.
 const lookupRepeats = 3
 
-// repeats calls lookup lookupRepeats times, and reports whether it returned problem each time.
-func repeats(problem string, lookup func() string) bool {
+// repeats calls lookup lookupRepeats times, and reports whether describe finds the same problem in
+// each result.
+func repeats[T any](problem string, lookup func() (T, error), describe func(T) string) bool {
 	for range lookupRepeats {
-		if lookup() != problem {
+		if again, err := lookup(); err != nil || describe(again) != problem {
 			return false
 		}
 	}
@@ -27,31 +28,25 @@ func repeats(problem string, lookup func() string) bool {
 }
 
 // checkRead checks the result of v.read.
-func (v *view) checkRead(from int64, limits ReadLimits, slice Slice) error {
+func (au *audit) checkRead(v *view, from int64, limits ReadLimits, slice Slice) error {
 	if !invariant.Expensive() {
 		return nil
 	}
-	l := v.log
 	if len(v.batches) == 0 || len(v.damage) > 0 {
-		l.audit.unsureHints.Store(true)
+		au.unsureHints.Store(true)
 		return nil
 	}
-	problem := v.describeWrongRead(from, limits, slice)
-	if problem == "" || v.startExact && l.audit.unsureHints.Load() {
+	describe := func(got Slice) string { return v.describeWrongRead(from, limits, got) }
+	problem := describe(slice)
+	if problem == "" || v.startExact && au.unsureHints.Load() {
 		return nil
 	}
-	repeated := repeats(problem, func() string {
-		again, err := v.read(from, limits)
-		if err != nil {
-			return ""
-		}
-		return v.describeWrongRead(from, limits, again)
-	})
+	repeated := repeats(problem, func() (Slice, error) { return v.read(from, limits) }, describe)
 	if !repeated || !fileMatches(v.file, v.batches) {
-		l.audit.unsureHints.Store(true)
+		au.unsureHints.Store(true)
 		return nil
 	}
-	return l.violated("commitlog/read-result", "%s", problem)
+	return au.violated("commitlog/read-result", "%s", problem)
 }
 
 // describeWrongRead describes what is wrong with got, the result of a read. It returns "" if got
@@ -79,29 +74,24 @@ func (v *view) describeWrongRead(from int64, limits ReadLimits, got Slice) strin
 }
 
 // checkAbortedLookup checks the result of findAborted against a scan of the transaction indexes.
-func (l *Log) checkAbortedLookup(from, end int64, found []AbortedTxn) error {
+func (au *audit) checkAbortedLookup(from, end int64, found []AbortedTxn) error {
 	if !invariant.Expensive() {
 		return nil
 	}
-	problem := l.describeWrongAborted(from, end, found)
-	if problem == "" || !repeats(problem, func() string {
-		again, err := l.findAborted(from, end)
-		if err != nil {
-			return ""
-		}
-		return l.describeWrongAborted(from, end, again)
-	}) {
+	describe := func(got []AbortedTxn) string { return au.describeWrongAborted(from, end, got) }
+	problem := describe(found)
+	if problem == "" || !repeats(problem, func() ([]AbortedTxn, error) { return au.findAborted(from, end) }, describe) {
 		return nil
 	}
-	return l.violated("commitlog/aborted-lookup", "%s", problem)
+	return au.violated("commitlog/aborted-lookup", "%s", problem)
 }
 
-func (l *Log) describeWrongAborted(from, end int64, got []AbortedTxn) string {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
+func (au *audit) describeWrongAborted(from, end int64, got []AbortedTxn) string {
+	au.mu.RLock()
+	defer au.mu.RUnlock()
 	var want []AbortedTxn
-	for i := len(l.segments) - 1; i >= 0 && l.segments[i].nextOffset > from; i-- {
-		entries, known := l.segments[i].knownAborted()
+	for i := len(au.segments) - 1; i >= 0 && au.segments[i].nextOffset > from; i-- {
+		entries, known := au.segments[i].knownAborted()
 		if !known {
 			return ""
 		}
@@ -121,87 +111,75 @@ func (l *Log) describeWrongAborted(from, end int64, got []AbortedTxn) string {
 }
 
 // checkTimeLookup checks the result of findTime.
-func (l *Log) checkTimeLookup(ts, end int64, found timestampMatch) error {
-	if !invariant.Expensive() {
-		return nil
-	}
-	return l.confirmTimeLookup(l.describeWrongTime(ts, end, found), func() string {
-		again, err := l.findTime(ts, end)
-		if err != nil {
-			return ""
-		}
-		return l.describeWrongTime(ts, end, again)
-	})
+func (au *audit) checkTimeLookup(ts, end int64, found timestampMatch) error {
+	return confirmTimeLookup(au, found, func() (timestampMatch, error) { return au.findTime(ts, end) },
+		func(got timestampMatch) string { return au.describeWrongTime(ts, end, got) })
 }
 
 // checkGreatestTimestamp checks the result of greatestTimestamp.
-func (l *Log) checkGreatestTimestamp(end, greatest int64) error {
+func (au *audit) checkGreatestTimestamp(end, greatest int64) error {
+	return confirmTimeLookup(au, greatest, func() (int64, error) { return au.greatestTimestamp(end) },
+		func(got int64) string { return au.describeWrongGreatest(end, got) })
+}
+
+func confirmTimeLookup[T any](au *audit, got T, lookup func() (T, error), describe func(T) string) error {
 	if !invariant.Expensive() {
 		return nil
 	}
-	return l.confirmTimeLookup(l.describeWrongGreatest(end, greatest), func() string {
-		again, err := l.greatestTimestamp(end)
-		if err != nil {
-			return ""
-		}
-		return l.describeWrongGreatest(end, again)
-	})
-}
-
-func (l *Log) confirmTimeLookup(problem string, lookup func() string) error {
-	if problem == "" || l.audit.unsureHints.Load() || !repeats(problem, lookup) || !l.filesMatchCatalogs() {
+	problem := describe(got)
+	if problem == "" || au.unsureHints.Load() || !repeats(problem, lookup, describe) || !au.filesMatchCatalogs() {
 		return nil
 	}
-	return l.violated("commitlog/time-lookup", "%s", problem)
+	return au.violated("commitlog/time-lookup", "%s", problem)
 }
 
 // timestampsReliable reports whether the segments' greatest timestamps are known to be right. The
 // caller holds mu.
-func (l *Log) timestampsReliable() bool {
-	return !l.audit.distrusted && l.audit.loadedEnd <= 0 &&
-		!slices.ContainsFunc(l.segments, func(s *segment) bool { return s.catalog == nil || s.maxTimestampUnknown })
+func (au *audit) timestampsReliable() bool {
+	return !au.distrusted && au.loadedEnd <= 0 &&
+		!slices.ContainsFunc(au.segments, func(s *segment) bool { return s.catalog == nil || s.maxTimestampUnknown })
 }
 
 // describeWrongTime describes what is wrong with got, the result of a search for timestamp ts
 // before offset end. It returns "" if got is a valid match and no earlier batch contains one.
-func (l *Log) describeWrongTime(ts, end int64, got timestampMatch) string {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if ts < 0 || !l.timestampsReliable() {
+func (au *audit) describeWrongTime(ts, end int64, got timestampMatch) string {
+	au.mu.RLock()
+	defer au.mu.RUnlock()
+	if ts < 0 || !au.timestampsReliable() {
 		return ""
 	}
-	for b := range l.eachCataloged {
+	for b := range au.eachCataloged {
 		if b.base <= got.offset && got.offset < b.next {
-			if got.offset >= l.startOffset && got.offset < end && got.timestamp >= ts && got.epoch == b.leaderEpoch {
+			if got.offset >= au.startOffset && got.offset < end && got.timestamp >= ts && got.epoch == b.leaderEpoch {
 				return ""
 			}
 			break
 		}
 		// A trusted producer's header may disagree with its records.
-		if b.base >= l.startOffset && b.next <= end && min(b.latestMs, b.recordsLatestMs) >= ts {
+		if b.base >= au.startOffset && b.next <= end && min(b.latestMs, b.recordsLatestMs) >= ts {
 			return fmt.Sprintf("the first record at time %d before offset %d is %+v, but the batch at %d has time %d", ts, end, got, b.base, b.latestMs)
 		}
 	}
 	if got == notFound {
 		return ""
 	}
-	return fmt.Sprintf("the first record at time %d from offset %d to %d is %+v, which does not match", ts, l.startOffset, end, got)
+	return fmt.Sprintf("the first record at time %d from offset %d to %d is %+v, which does not match", ts, au.startOffset, end, got)
 }
 
 // describeWrongGreatest describes what is wrong with got as the greatest timestamp before offset
 // end. It returns "" if no batch inside that range has a greater timestamp, and some batch that
 // overlaps the range could account for got.
-func (l *Log) describeWrongGreatest(end, got int64) string {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if !l.timestampsReliable() {
+func (au *audit) describeWrongGreatest(end, got int64) string {
+	au.mu.RLock()
+	defer au.mu.RUnlock()
+	if !au.timestampsReliable() {
 		return ""
 	}
 	least, most := int64(-1), int64(-1)
-	for b := range l.eachCataloged {
+	for b := range au.eachCataloged {
 		switch {
-		case b.records == 0 || b.next <= l.startOffset || b.base >= end:
-		case b.base < l.startOffset:
+		case b.records == 0 || b.next <= au.startOffset || b.base >= end:
+		case b.base < au.startOffset:
 			most = max(most, got) // partly deleted, so its header gives no bound
 		case b.next <= end:
 			least, most = max(least, b.latestMs), max(most, b.latestMs)
@@ -210,5 +188,5 @@ func (l *Log) describeWrongGreatest(end, got int64) string {
 	if least <= got && got <= most {
 		return ""
 	}
-	return fmt.Sprintf("the greatest timestamp from offset %d to %d is %d, want %d to %d", l.startOffset, end, got, least, most)
+	return fmt.Sprintf("the greatest timestamp from offset %d to %d is %d, want %d to %d", au.startOffset, end, got, least, most)
 }

@@ -54,10 +54,10 @@ type modelEnd struct {
 }
 
 // replayCatalogs builds the model. The caller holds writer and mu.
-func (l *Log) replayCatalogs() *replayModel {
-	next := l.segments[0].base
-	m := &replayModel{intactFrom: max(next, l.audit.repairedEnd), producers: map[int64]*modelProducer{}}
-	for b := range l.eachCataloged {
+func (au *audit) replayCatalogs() *replayModel {
+	next := au.segments[0].base
+	m := &replayModel{intactFrom: max(next, au.repairedEnd), producers: map[int64]*modelProducer{}}
+	for b := range au.eachCataloged {
 		recreated := b.isMarker && b.markerMs == record.NoTimestamp // by a repair
 		if int64(b.records) != b.next-b.base || recreated {
 			m.intactFrom = max(m.intactFrom, b.next)
@@ -66,10 +66,10 @@ func (l *Log) replayCatalogs() *replayModel {
 		}
 		next = b.next
 	}
-	for b := range l.eachCataloged {
+	for b := range au.eachCataloged {
 		if b.producerID != record.NoProducerID && (b.isMarker || !b.control) {
 			p := m.apply(b)
-			p.mayBeExpired = b.base < l.audit.inheritedEnd || p.lastTimestamp <= max(l.audit.expiredUpToMs, 0)
+			p.mayBeExpired = b.base < au.inheritedEnd || p.lastTimestamp <= max(au.expiredUpToMs, 0)
 			if p.mayBeExpired {
 				p.required, p.fencing = 0, nil
 			}
@@ -120,16 +120,16 @@ func (m *replayModel) agrees(got, want int64) bool {
 
 // compareProducers compares the producers, the transactions and the last stable offset with the
 // catalogs, which must be complete. The caller holds writer and mu.
-func (l *Log) compareProducers() *discrepancy {
-	if l.producers.damaged || slices.ContainsFunc(l.segments, func(s *segment) bool { return len(s.damage) > 0 }) {
+func (au *audit) compareProducers() *discrepancy {
+	if au.producers.damaged || slices.ContainsFunc(au.segments, func(s *segment) bool { return len(s.damage) > 0 }) {
 		return nil
 	}
-	m := l.replayCatalogs()
-	ids := slices.AppendSeq(slices.Collect(maps.Keys(m.producers)), maps.Keys(l.producers.producers))
+	m := au.replayCatalogs()
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(m.producers)), maps.Keys(au.producers.producers))
 	slices.Sort(ids)
 	var open []txn
 	for _, id := range slices.Compact(ids) {
-		p := l.producers.producers[id]
+		p := au.producers.producers[id]
 		if d := m.compareProducer(id, p); d != nil {
 			return d
 		}
@@ -137,13 +137,13 @@ func (l *Log) compareProducers() *discrepancy {
 			open = append(open, txn{id, p.txnFirstOffset, -1})
 		}
 	}
-	if d := compareOngoing(&l.producers.ongoing, open); d != nil {
+	if d := compareOngoing(&au.producers.ongoing, open); d != nil {
 		return d
 	}
-	if d := m.compareStable(&l.producers, l.audit.stableFrom, l.active().nextOffset); d != nil || l.audit.distrusted {
+	if d := m.compareStable(&au.producers.producerState, au.stableFrom, au.active().nextOffset); d != nil || au.distrusted {
 		return d
 	}
-	return m.compareAborted(l.segments)
+	return m.compareAborted(au.segments)
 }
 
 // compareProducer checks the state of a producer. got is nil if the log does not know it.
@@ -288,9 +288,9 @@ func (m *admissionModel) admits(b batchInfo, from origin) bool {
 	return allowed
 }
 
-// checkAdmission checks the batches that validation and checkProducers have accepted, if the
+// checkAdmission checks the batches that validation and checkBatches have accepted, if the
 // expensive assertions are on. The caller holds writer.
-func (l *Log) checkAdmission(a Admitted) error {
+func (au *audit) checkAdmission(a Admitted) error {
 	if !invariant.Expensive() {
 		return nil
 	}
@@ -299,17 +299,17 @@ func (l *Log) checkAdmission(a Admitted) error {
 	for batch := range eachBatch(a.batches) {
 		b := describeBatch(batch, 0)
 		if b.end > a.cfg.MaxMessageBytes || a.from == originClient && b.control || validated && b.recordsLatestMs > 0 && b.latestMs != b.recordsLatestMs {
-			return l.violated("commitlog/admission", "invalid batch %+v was accepted", b)
+			return au.violated("commitlog/admission", "invalid batch %+v was accepted", b)
 		}
 		if b.producerID == record.NoProducerID {
 			continue
 		}
 		m, ok := producers[b.producerID]
 		if !ok {
-			m = admissionOf(l.producers.producers[b.producerID])
+			m = admissionOf(au.producers.producers[b.producerID])
 		}
 		if before := m; !m.admits(b, a.from) {
-			return l.violated("commitlog/admission", "batch %+v was accepted from a producer with state %+v", b, before)
+			return au.violated("commitlog/admission", "batch %+v was accepted from a producer with state %+v", b, before)
 		}
 		producers[b.producerID] = m
 	}
@@ -319,12 +319,12 @@ func (l *Log) checkAdmission(a Admitted) error {
 // checkDuplicate checks that the offsets returned for a retried batch are those of the original
 // batch. It does nothing unless the expensive assertions are on and the original is still in the
 // log. The caller holds writer.
-func (l *Log) checkDuplicate(a Admitted, known AppendInfo) error {
-	if !invariant.Expensive() || l.producers.damaged {
+func (au *audit) checkDuplicate(a Admitted, known AppendInfo) error {
+	if !invariant.Expensive() || au.producers.damaged {
 		return nil
 	}
 	batch, rest, _ := record.Split(a.batches)
-	originals, _ := l.segments[l.segmentAt(known.FirstOffset)].catalog.list()
+	originals, _ := au.segments[au.segmentAt(known.FirstOffset)].catalog.list()
 	for i := range originals {
 		b := &originals[i]
 		if b.base > known.FirstOffset || b.next <= known.FirstOffset || b.records == 0 || b.control {
@@ -332,8 +332,8 @@ func (l *Log) checkDuplicate(a Admitted, known AppendInfo) error {
 		}
 		same := b.base == known.FirstOffset && b.producerID == batch.ProducerID() && b.producerEpoch == batch.ProducerEpoch() &&
 			b.firstSequence == batch.BaseSequence() && b.lastSequence == batch.LastSequence() && (len(rest) > 0 || b.last() == known.LastOffset)
-		if !same && l.filesMatchCatalogs() {
-			return l.violated("commitlog/duplicate", "batch %+v counts as a duplicate of offsets %d to %d, which have %+v", describeBatch(batch, 0), known.FirstOffset, known.LastOffset, *b)
+		if !same && au.filesMatchCatalogs() {
+			return au.violated("commitlog/duplicate", "batch %+v counts as a duplicate of offsets %d to %d, which have %+v", describeBatch(batch, 0), known.FirstOffset, known.LastOffset, *b)
 		}
 	}
 	return nil

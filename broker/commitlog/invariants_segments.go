@@ -13,14 +13,14 @@ import (
 
 // compareSegments compares the segments, their indexes and the epoch history with each other and
 // with the catalogs that exist. The caller holds writer and mu.
-func (l *Log) compareSegments() *discrepancy {
-	if d := l.compareLayout(); d != nil {
+func (au *audit) compareSegments() *discrepancy {
+	if d := au.compareLayout(); d != nil {
 		return d
 	}
-	for i, s := range l.segments {
-		d := l.compareSummaries(i)
+	for i, s := range au.segments {
+		d := au.compareSummaries(i)
 		if batches, ok := s.catalog.list(); ok && d == nil {
-			if d = compareExtent(s, batches); d == nil && !l.audit.distrusted {
+			if d = compareExtent(s, batches); d == nil && !au.distrusted {
 				d = compareIndex(s, batches)
 			}
 		}
@@ -28,38 +28,38 @@ func (l *Log) compareSegments() *discrepancy {
 			return d
 		}
 	}
-	if d := l.compareTail(); d != nil || l.audit.distrusted {
+	if d := au.compareTail(); d != nil || au.distrusted {
 		return d
 	}
-	return l.compareEpochs()
+	return au.compareEpochs()
 }
 
 // compareLayout checks the order and the states of the segments, and the offsets that refer to them.
-func (l *Log) compareLayout() *discrepancy {
-	end, size := l.active().nextOffset, int64(0)
-	for i, s := range l.segments[:len(l.segments)-1] {
+func (au *audit) compareLayout() *discrepancy {
+	end, size := au.active().nextOffset, int64(0)
+	for i, s := range au.segments[:len(au.segments)-1] {
 		// Segments before the start offset may be left over from an interrupted deletion.
-		if next := l.segments[i+1].base; !s.sealed || s.nextOffset > next || s.nextOffset < next && next > l.startOffset {
+		if next := au.segments[i+1].base; !s.sealed || s.nextOffset > next || s.nextOffset < next && next > au.startOffset {
 			return differs("commitlog/segments-contiguous", "segment %d (sealed %t) ends at %d, and the next starts at %d", s.base, s.sealed, s.nextOffset, next)
 		}
 		size += s.size
 	}
-	switch s, n := l.active(), len(l.snapshots); {
+	switch s, n := au.active(), len(au.producers.snapshots); {
 	case s.sealed || s.unsettled || s.index == nil:
 		return differs("commitlog/segments-contiguous", "active segment %d: sealed %t, unsettled %t, has index %t", s.base, s.sealed, s.unsettled, s.index != nil)
-	case l.startOffset < l.segments[0].base || l.startOffset > end || l.synced.Load() > end:
-		return differs("commitlog/offsets-in-log", "start offset %d and synced offset %d in segments from %d to %d", l.startOffset, l.synced.Load(), l.segments[0].base, end)
-	case l.sealed.size != size:
-		return differs("commitlog/summaries", "sealed segments have %d bytes, but the summary has %d", size, l.sealed.size)
-	case !slices.IsSorted(l.snapshots) || n > 0 && l.snapshots[n-1] > end:
-		return differs("commitlog/snapshots-in-log", "snapshots are at %v, and the log ends at %d", l.snapshots, end)
+	case au.startOffset < au.segments[0].base || au.startOffset > end || au.syncer.synced.Load() > end:
+		return differs("commitlog/offsets-in-log", "start offset %d and synced offset %d in segments from %d to %d", au.startOffset, au.syncer.synced.Load(), au.segments[0].base, end)
+	case au.sealed.size != size:
+		return differs("commitlog/summaries", "sealed segments have %d bytes, but the summary has %d", size, au.sealed.size)
+	case !slices.IsSorted(au.producers.snapshots) || n > 0 && au.producers.snapshots[n-1] > end:
+		return differs("commitlog/snapshots-in-log", "snapshots are at %v, and the log ends at %d", au.producers.snapshots, end)
 	}
 	return nil
 }
 
 // compareSummaries checks the summaries of the i-th segment against what they summarize.
-func (l *Log) compareSummaries(i int) *discrepancy {
-	s := l.segments[i]
+func (au *audit) compareSummaries(i int) *discrepancy {
+	s := au.segments[i]
 	if aborted, known := s.knownAborted(); known {
 		lowest := int64(math.MaxInt64)
 		for _, a := range aborted {
@@ -69,7 +69,7 @@ func (l *Log) compareSummaries(i int) *discrepancy {
 			return differs("commitlog/summaries", "segment %d has aborted transactions %v, but their summary is %+v", s.base, aborted, s.aborted)
 		}
 	}
-	if s == l.active() {
+	if s == au.active() {
 		return nil
 	}
 	latest := ^s.maxTimestamp
@@ -77,9 +77,9 @@ func (l *Log) compareSummaries(i int) *discrepancy {
 		latest = math.MinInt64
 	}
 	has := func(t *minTree, value int64) bool {
-		return t.levels != nil && len(t.levels[0]) == len(l.segments)-1 && t.levels[0][i] == value && t.min() <= value
+		return t.levels != nil && len(t.levels[0]) == len(au.segments)-1 && t.levels[0][i] == value && t.min() <= value
 	}
-	if !has(&l.sealed.latest, latest) || !has(&l.sealed.abortedFirst, s.aborted.firsts.min()) {
+	if !has(&au.sealed.latest, latest) || !has(&au.sealed.abortedFirst, s.aborted.firsts.min()) {
 		return differs("commitlog/summaries", "the summary of the sealed segments does not describe segment %d", s.base)
 	}
 	return nil
@@ -131,15 +131,15 @@ func compareIndex(s *segment, batches []batchInfo) *discrepancy {
 }
 
 // compareTail checks that the tail has the newest boundaries of the active segment.
-func (l *Log) compareTail() *discrepancy {
-	s := l.active()
+func (au *audit) compareTail() *discrepancy {
+	s := au.active()
 	batches, ok := s.catalog.list()
-	for age := 0; ok && age < max(min(l.tail.count, tailSize), 1); age++ {
+	for age := 0; ok && age < max(min(au.tail.count, tailSize), 1); age++ {
 		want := boundary{s.base, 0}
 		if i := len(batches) - 1 - age; i >= 0 {
 			want = boundary{batches[i].next, batches[i].end}
 		}
-		if l.tail.count == 0 || l.tail.ring[(l.tail.count-1-age)%tailSize] != want {
+		if au.tail.count == 0 || au.tail.ring[(au.tail.count-1-age)%tailSize] != want {
 			return differs("commitlog/tail", "the tail of segment %d lacks boundary %v, %d batches before the end", s.base, want, age)
 		}
 	}
@@ -148,23 +148,23 @@ func (l *Log) compareTail() *discrepancy {
 
 // compareEpochs checks that the epoch history is ordered, and has the epoch of each readable batch.
 // It may also have epochs without records.
-func (l *Log) compareEpochs() *discrepancy {
+func (au *audit) compareEpochs() *discrepancy {
 	const name = "commitlog/epoch-history"
-	entries, end := l.epochs.entries, l.active().nextOffset
-	previous := epochEntry{-1, l.startOffset - 1}
+	entries, end := au.epochs.entries, au.active().nextOffset
+	previous := epochEntry{-1, au.startOffset - 1}
 	for _, e := range entries {
 		if e.epoch <= previous.epoch || e.start <= previous.start || e.start > end {
-			return differs(name, "epochs %v in a log from %d to %d", entries, l.startOffset, end)
+			return differs(name, "epochs %v in a log from %d to %d", entries, au.startOffset, end)
 		}
 		previous = e
 	}
 	current := epochEntry{-1, -1}
-	for b := range l.eachCataloged {
+	for b := range au.eachCataloged {
 		for len(entries) > 0 && entries[0].start < b.next {
 			current, entries = entries[0], entries[1:]
 		}
-		if b.next > l.startOffset && b.leaderEpoch >= 0 && (current.epoch != b.leaderEpoch || current.start > max(b.base, l.startOffset)) {
-			return differsAt(b.base, name, "batch at offset %d has epoch %d, but the history is %v", b.base, b.leaderEpoch, l.epochs.entries)
+		if b.next > au.startOffset && b.leaderEpoch >= 0 && (current.epoch != b.leaderEpoch || current.start > max(b.base, au.startOffset)) {
+			return differsAt(b.base, name, "batch at offset %d has epoch %d, but the history is %v", b.base, b.leaderEpoch, au.epochs.entries)
 		}
 	}
 	return nil
@@ -173,41 +173,41 @@ func (l *Log) compareEpochs() *discrepancy {
 // loadedWrongly reports whether d concerns a segment whose aborted transactions in memory differ
 // from its transaction index file. In that case, corruption of the file can't explain d. The caller
 // holds writer.
-func (l *Log) loadedWrongly(d *discrepancy) bool {
+func (au *audit) loadedWrongly(d *discrepancy) bool {
 	if d.name != abortedInvariant {
 		return false
 	}
-	s := l.segments[l.segmentAt(d.loadedAt)]
-	stored, err := loadAborted(l.disk, l.dir, s.base, s.nextOffset-s.base, abortedBytesMax)
-	l.mu.RLock()
-	defer l.mu.RUnlock()
+	s := au.segments[au.segmentAt(d.loadedAt)]
+	stored, err := loadAborted(au.disk, au.dir, s.base, s.nextOffset-s.base, abortedBytesMax)
+	au.mu.RLock()
+	defer au.mu.RUnlock()
 	return err == nil && s.index == nil && !s.aborted.describes(stored)
 }
 
 // checkIndexFiles reads back the index files that were just written for a segment, if the expensive
 // assertions are on. The check can't wait for the next Open, when a wrongly written file would look
 // like disk corruption. The caller holds syncLock.
-func (l *Log) checkIndexFiles(s *segment) error {
-	writtenEarlier := l.recovery.clean && l.recovery.base == s.base && l.recovery.position == s.size
+func (au *audit) checkIndexFiles(s *segment) error {
+	writtenEarlier := au.syncer.recovery.clean && au.syncer.recovery.base == s.base && au.syncer.recovery.position == s.size
 	if !invariant.Expensive() || writtenEarlier {
 		return nil
 	}
-	l.mu.Lock()
-	x, intact := s.index, s.catalog != nil && !l.audit.distrusted
+	au.mu.Lock()
+	x, intact := s.index, s.catalog != nil && !au.distrusted
 	if x != nil && s.catalog != nil {
 		s.catalog.aborted = slices.Clone(x.aborted)
 	}
-	l.mu.Unlock()
+	au.mu.Unlock()
 	if x == nil {
 		return nil
 	}
-	stored, err := l.readBackIndex(s, x)
+	stored, err := au.readBackIndex(s, x)
 	if intact && (errors.Is(err, errIndexDamaged) || errors.Is(err, fs.ErrNotExist)) {
 		// Open would silently rebuild such files, so report them here. First rule out a transient
 		// read error or a removed directory.
-		_, again := l.readBackIndex(s, x)
-		if _, statErr := l.disk.Stat(s.file.name); statErr == nil && again != nil && again.Error() == err.Error() {
-			return l.violated("commitlog/index-files", "the index files of segment %d are unusable: %v", s.base, err)
+		_, again := au.readBackIndex(s, x)
+		if _, statErr := au.disk.Stat(s.file.name); statErr == nil && again != nil && again.Error() == err.Error() {
+			return au.violated("commitlog/index-files", "the index files of segment %d are unusable: %v", s.base, err)
 		}
 	}
 	if err != nil {
@@ -215,43 +215,43 @@ func (l *Log) checkIndexFiles(s *segment) error {
 	}
 	hasGreatest := s.maxTimestamp == record.NoTimestamp || len(x.times) > 0 && x.times[len(x.times)-1].timestamp == s.maxTimestamp
 	if !slices.Equal(stored.offsets, x.offsets) || !slices.Equal(stored.times, x.times) || !slices.Equal(stored.aborted, x.aborted) || !hasGreatest {
-		return l.violated("commitlog/index-files", "segment %d with greatest timestamp %d has index %v, but its files have %v", s.base, s.maxTimestamp, *x, stored)
+		return au.violated("commitlog/index-files", "segment %d with greatest timestamp %d has index %v, but its files have %v", s.base, s.maxTimestamp, *x, stored)
 	}
 	return nil
 }
 
 // readBackIndex loads a segment's index files. If the segment is stored without offset and time
 // index files, those entries are taken from x.
-func (l *Log) readBackIndex(s *segment, x *index) (index, error) {
+func (au *audit) readBackIndex(s *segment, x *index) (index, error) {
 	if !s.omitsIndexFiles(s.size) {
-		return loadIndex(l.disk, l.dir, s.base, s.size, s.nextOffset-s.base, math.MaxInt32)
+		return loadIndex(au.disk, au.dir, s.base, s.size, s.nextOffset-s.base, math.MaxInt32)
 	}
 	for _, suffix := range []string{indexSuffix, timeIndexSuffix} {
-		if _, err := l.disk.Stat(l.path(segmentName(s.base, suffix))); err == nil {
+		if _, err := au.disk.Stat(au.path(segmentName(s.base, suffix))); err == nil {
 			return index{}, fmt.Errorf("%w: an outdated %s file remains", errIndexDamaged, suffix)
 		}
 	}
-	aborted, err := loadAborted(l.disk, l.dir, s.base, s.nextOffset-s.base, abortedBytesMax)
+	aborted, err := loadAborted(au.disk, au.dir, s.base, s.nextOffset-s.base, abortedBytesMax)
 	return index{offsets: x.offsets, times: x.times, aborted: aborted}, err
 }
 
 // checkEpochFile checks that the epoch checkpoint covers the offsets before end, if the expensive
 // assertions are on. The caller holds syncLock.
-func (l *Log) checkEpochFile(end int64) error {
+func (au *audit) checkEpochFile(end int64) error {
 	if !invariant.Expensive() {
 		return nil
 	}
-	content, ok, _ := l.readCheckpoint(epochFile)
+	content, ok, _ := au.readCheckpoint(epochFile)
 	entries, err := decodeEpochs(content)
 	if !ok || err != nil {
 		return nil
 	}
 	stored := epochCache{entries: entries}
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	for _, e := range l.epochs.entries {
-		if e.start < end && stored.at(e.start) != e.epoch && !l.audit.distrusted {
-			return l.violated("commitlog/epoch-file", "epochs are %v, but the file has %v at recovery point %d", l.epochs.entries, entries, end)
+	au.mu.RLock()
+	defer au.mu.RUnlock()
+	for _, e := range au.epochs.entries {
+		if e.start < end && stored.at(e.start) != e.epoch && !au.distrusted {
+			return au.violated("commitlog/epoch-file", "epochs are %v, but the file has %v at recovery point %d", au.epochs.entries, entries, end)
 		}
 	}
 	return nil

@@ -30,9 +30,9 @@ func TestAssertionsFindWrongState(t *testing.T) {
 		operate func(l *Log) error // CheckInvariants if nil
 	}{
 		{"segments-contiguous", func(l *Log) { l.segments[0].nextOffset-- }, nil},
-		{"offsets-in-log", func(l *Log) { l.synced.Store(13) }, nil},
+		{"offsets-in-log", func(l *Log) { l.syncer.synced.Store(13) }, nil},
 		{"summaries", func(l *Log) { l.sealed.size++ }, nil},
-		{"snapshots-in-log", func(l *Log) { l.snapshots = append(l.snapshots, 13) }, nil},
+		{"snapshots-in-log", func(l *Log) { l.producers.snapshots = append(l.producers.snapshots, 13) }, nil},
 		{"segment-extent", func(l *Log) { l.active().size-- }, nil},
 		{"segment-timestamps", func(l *Log) { l.active().maxTimestamp++ }, nil},
 		{"offset-index", func(l *Log) { l.active().index.offsets[0].position++ }, nil},
@@ -63,22 +63,22 @@ func TestAssertionsFindWrongState(t *testing.T) {
 			_, err := l.AppendLeader(batchOf(t, 1, idempotent(3, 3, 0)), 0)
 			return err
 		}},
-		{"admission", func(*Log) {}, func(l *Log) error { return l.checkAdmission(l.Admit(batchOf(t, 1, idempotent(3, 3, 2)))) }},
+		{"admission", func(*Log) {}, func(l *Log) error { return l.audit.checkAdmission(l.Admit(batchOf(t, 1, idempotent(3, 3, 2)))) }},
 		{"segment-rolls", func(l *Log) { l.active().sealed = true }, appendOne},
 		{"synced-is-durable", func(l *Log) { l.active().syncedSize = l.active().size }, func(l *Log) error { return l.Sync(12) }},
-		{"recovery-point", func(l *Log) { l.recovery.offset = 20 }, roll},
+		{"recovery-point", func(l *Log) { l.syncer.recovery.offset = 20 }, roll},
 		{"index-files", func(l *Log) { l.active().maxTimestamp = 5 }, roll},
 		{"epoch-file", func(l *Log) { l.epochs.entries[0].epoch = 1 }, roll},
 		{"index-files", func(l *Log) { must(t, l.writeSynced(segmentName(4, indexSuffix), nil)) }, (*Log).Close},
-		{"recovery-point", func(l *Log) { l.audit.promised = &recoveryPoint{offset: 4} }, (*Log).checkOpened},
-		{"closed", func(*Log) {}, (*Log).checkClosed},
-		{"truncation-bounds", func(*Log) {}, func(l *Log) error { return l.checkTruncated(11, nil) }},
-		{"directory", func(l *Log) { must(t, l.writeSynced(segmentName(2, indexSuffix), nil)) }, func(l *Log) error { return l.checkDirectory(nil) }},
+		{"recovery-point", func(l *Log) { l.audit.promised = &recoveryPoint{offset: 4} }, func(l *Log) error { return l.audit.checkOpened() }},
+		{"closed", func(*Log) {}, func(l *Log) error { return l.audit.checkClosed() }},
+		{"truncation-bounds", func(*Log) {}, func(l *Log) error { return l.audit.checkTruncated(11, nil) }},
+		{"directory", func(l *Log) { must(t, l.writeSynced(segmentName(2, indexSuffix), nil)) }, func(l *Log) error { return l.audit.checkDirectory(nil) }},
 		{"directory", func(l *Log) { must(t, l.writeSynced(segmentName(11, snapshotSuffix), nil)) }, func(l *Log) error { return l.TruncateTo(10) }},
-		{"encoding", func(*Log) {}, func(l *Log) error { return l.writeSnapshot(12, l.producers.snapshot(11), l.writeSynced) }},
-		{"encoding", func(*Log) {}, func(l *Log) error { return l.checkCheckpoints(nothingTrusted, l.recovery.encode()) }},
-		{"start-file", func(l *Log) { must(t, l.writeStart(2)) }, (*Log).checkStartStored},
-		{"deletes-before-start", func(*Log) {}, func(l *Log) error { return l.checkDeletable(1) }},
+		{"encoding", func(*Log) {}, func(l *Log) error { return l.producers.writeSnapshot(12, l.producers.snapshot(11), l.writeSynced) }},
+		{"encoding", func(*Log) {}, func(l *Log) error { return l.audit.checkCheckpoints(nothingTrusted, l.syncer.recovery.encode()) }},
+		{"start-file", func(l *Log) { must(t, l.syncer.writeStart(2)) }, func(l *Log) error { return l.audit.checkStartStored() }},
+		{"deletes-before-start", func(*Log) {}, func(l *Log) error { return l.audit.checkDeletable(1) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l, _ := txnLog(t, auditedScript)
@@ -137,9 +137,9 @@ func TestWrongFilesAreNoViolation(t *testing.T) {
 func TestRecomputationCoversSegmentsWithoutSnapshot(t *testing.T) {
 	l, disk := sparseLog(t, twoOpenScript)
 	l = openLog(t, disk.Kill(), l.configuration())
-	_, state, _, err := l.newestSnapshot(8, 8)
+	_, state, _, err := l.producers.newestSnapshot(8, 8)
 	must(t, err)
-	l.setProducers(state)
+	l.producers.set(state)
 	strict.Expect(t, "commitlog/open-transactions")
 	if err := l.CheckInvariants(); !invariant.IsViolation(err) {
 		t.Errorf("error is %v, want a violation", err)

@@ -20,7 +20,8 @@ func TestLargeLogOpensWithoutBeingRead(t *testing.T) {
 	)
 	disk := memenv.NewDisk()
 	must(t, disk.MkdirAll(testDir))
-	l := &Log{disk: disk, dir: testDir}
+	l := &Log{}
+	l.disk, l.dir, l.syncer.segmentList, l.syncer.audit, l.audit.Log = disk, testDir, &l.segmentList, &l.audit, l
 	for i := range int64(segments) {
 		base := i * offsets
 		batch := batchAt(t, 1, 1_700_000_000_000+i, nil)
@@ -40,7 +41,7 @@ func TestLargeLogOpensWithoutBeingRead(t *testing.T) {
 		must(t, l.writeSynced(segmentName(base, timeIndexSuffix), x.encodeTimes()))
 	}
 	end := recoveryPoint{offset: segments * offsets, base: (segments - 1) * offsets, position: segmentBytes, clean: true, noProducers: true}
-	must(t, l.writeRecoveryPoint(end))
+	must(t, l.syncer.writeRecoveryPoint(end))
 	must(t, l.writeSynced(epochFile, epochsOf(epochEntry{0, 0}).encode()))
 
 	var ofRecords, ofIndexes, opened int64

@@ -61,7 +61,7 @@ type unmarkedCommit struct {
 // findLostMarkers does a dry run of the repair of s with the copies from supply. It returns the
 // offset ranges that would stay empty, and the markers to recreate in them, by offset.
 func (l *Log) findLostMarkers(ctx context.Context, s *pinnedSegment, supply CopyFunc) ([]gap, map[int64]lostMarker, error) {
-	from := l.replayStart(s.base)
+	from := l.producers.replayStart(s.base)
 	m, err := l.newMarkerSearch(from)
 	if err != nil {
 		return nil, nil, err
@@ -81,7 +81,7 @@ func (l *Log) findLostMarkers(ctx context.Context, s *pinnedSegment, supply Copy
 		}
 		return supply(d, add)
 	}
-	if m.gaps, err = l.eachRepaired(ctx, s, examine, observe); err != nil || len(m.gaps) == 0 {
+	if m.gaps, err = l.damage.eachRepaired(ctx, s, examine, observe); err != nil || len(m.gaps) == 0 {
 		return nil, nil, err
 	}
 	end := m.gaps[len(m.gaps)-1].end

@@ -1,7 +1,6 @@
 package commitlog
 
 import (
-	"encoding/binary"
 	"io"
 
 	"odradek/broker/record"
@@ -15,7 +14,7 @@ import (
 func (l *Log) MissingSegments() (start, end int64) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.missingStart, l.missingEnd
+	return l.damage.missingStart, l.damage.missingEnd
 }
 
 // AcceptMissingSegments accepts the loss of the missing segments' records, so that MissingSegments
@@ -28,24 +27,24 @@ func (l *Log) AcceptMissingSegments() error {
 		return err
 	}
 	l.mu.Lock()
-	l.missingStart, l.missingEnd = 0, 0
+	l.damage.missingStart, l.damage.missingEnd = 0, 0
 	l.mu.Unlock()
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
-	return l.writeStart(l.startOffset)
+	l.syncer.lock()
+	defer l.syncer.unlock()
+	return l.syncer.writeStart(l.startOffset)
 }
 
 // noteMissing records, during Open, that no segment has the offsets [start, end). Offsets before
 // the log's start offset are ignored.
-func (l *Log) noteMissing(start, end int64) {
-	if start = max(start, l.startOffset); start >= end {
+func (t *damageTracker) noteMissing(start, end int64) {
+	if start = max(start, t.startOffset); start >= end {
 		return
 	}
-	l.logger.Warn("segment files are missing", "dir", l.dir, "fromOffset", start, "toOffset", end-1)
-	if l.missingStart < l.missingEnd {
-		start, end = min(start, l.missingStart), max(end, l.missingEnd)
+	t.logger.Warn("segment files are missing", "dir", t.dir, "fromOffset", start, "toOffset", end-1)
+	if t.missingStart < t.missingEnd {
+		start, end = min(start, t.missingStart), max(end, t.missingEnd)
 	}
-	l.missingStart, l.missingEnd = start, end
+	t.missingStart, t.missingEnd = start, end
 }
 
 // checkSuccessor detects missing segment files after s, a sealed segment whose index was not
@@ -55,26 +54,29 @@ func (l *Log) noteMissing(start, end int64) {
 // If the last entry of either index refers to that last batch, no records are read. Otherwise
 // checkSuccessor reads the batch headers after the last index entry. Unreadable bytes don't prove
 // that a segment is missing; they are left to the scrub.
-func (l *Log) checkSuccessor(s *segment, next int64) {
+func (t *damageTracker) checkSuccessor(s *segment, next int64) {
 	if s.size == 0 {
-		l.noteMissing(s.base, next)
+		t.noteMissing(s.base, next)
 		s.nextOffset = next
 		return
 	}
 	if s.maxTimestampOffset == next-1 {
 		return
 	}
-	end, ok := l.endOfLastBatch(s, next, (*scanner).header)
+	end, ok := t.endOfLastBatch(s, next, (*scanner).header)
 	if !ok || end >= next {
 		return
 	}
-	if again, ok := l.endOfLastBatch(s, next, (*scanner).verified); ok && again == end { // the header may be damaged
-		l.noteMissing(end, next)
+	if again, ok := t.endOfLastBatch(s, next, (*scanner).verified); ok && again == end { // the header may be damaged
+		t.noteMissing(end, next)
 	}
 }
 
-func (l *Log) endOfLastBatch(s *segment, next int64, read func(*scanner) (record.Batch, error)) (end int64, ok bool) {
-	offset, position, err := l.lastIndexEntry(s.base)
+func (d *directory) endOfLastBatch(s *segment, next int64, read func(*scanner) (record.Batch, error)) (end int64, ok bool) {
+	var last [indexEntrySize]byte
+	_, err := d.readEnd(segmentName(s.base, indexSuffix), last[:])
+	e := decodeIndexEntry(last[:])
+	offset, position := s.base+int64(uint32(e.offset)), int64(uint32(e.position))
 	if err != nil || position >= s.size {
 		return 0, false
 	}
@@ -91,22 +93,4 @@ func (l *Log) endOfLastBatch(s *segment, next int64, read func(*scanner) (record
 		end = batch.LastOffset() + 1
 		scan.skip(batch)
 	}
-}
-
-// lastIndexEntry returns the last entry of a segment's offset index, or position 0 if it has none.
-func (l *Log) lastIndexEntry(base int64) (offset, position int64, err error) {
-	f, err := l.disk.Open(l.path(segmentName(base, indexSuffix)), 0)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil || size < indexEntrySize {
-		return 0, 0, err
-	}
-	var entry [indexEntrySize]byte
-	if n, err := f.ReadAt(entry[:], size-indexEntrySize); n < len(entry) {
-		return 0, 0, err
-	}
-	return base + int64(binary.BigEndian.Uint32(entry[:])), int64(binary.BigEndian.Uint32(entry[4:])), nil
 }

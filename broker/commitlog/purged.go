@@ -23,7 +23,7 @@ func (l *Log) SetPurgedOffset(offset int64) error {
 }
 
 // loadPurged reads the purged offset if names, the entries of the log's directory, include its file.
-func (l *Log) loadPurged(names []string) error {
+func (l *segmentList) loadPurged(names []string) error {
 	return env.Settle(func() ([]byte, bool, error) {
 		content, listed, err := l.readListed(PurgedFile, names)
 		if !listed {

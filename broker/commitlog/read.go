@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"sort"
 
 	"odradek/broker/env/sometimes"
 	"odradek/broker/record"
@@ -34,16 +33,17 @@ func (l *Log) Read(from int64, limits ReadLimits) (Slice, error) {
 	}
 	slice, err := view.read(from, limits)
 	if err == nil {
-		err = view.checkRead(from, limits, slice)
+		err = l.audit.checkRead(&view, from, limits, slice)
 	}
 	if err != nil || slice.length == 0 {
 		view.file.release()
-		return Slice{next: from}, view.suspectIf(err)
+		return Slice{next: from}, l.damage.suspectIf(&view, err)
 	}
 	if slice.open, err = view.file.borrow(); err != nil {
 		view.file.release()
 		return Slice{next: from}, err
 	}
+	slice.log = l
 	l.hints.remember(view.generation, view.base, slice.next, slice.position+int64(slice.length))
 	return slice, nil
 }
@@ -61,7 +61,7 @@ type view struct {
 	// startExact is set, that batch starts exactly there and no scan is needed.
 	start      int64
 	startExact bool
-	log        *Log
+	log        *segmentList
 	segment    *segment
 	damage     []Damage
 	batches    []batchInfo // of the segment's catalog, if it has one
@@ -94,9 +94,9 @@ func (l *Log) view(from, bound int64) (view, error) {
 
 // viewLocked is the part of view that needs no I/O. It returns a non-nil segment if the caller must
 // still look up view.start in that segment's index file.
-func (l *Log) viewLocked(from, bound int64) (view, *segment, error) {
+func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 	if l.closed {
-		return view{}, nil, fmt.Errorf("%w: %s", ErrClosed, l.dir)
+		return view{}, nil, l.errClosed()
 	}
 	if err := l.firstViolation(); err != nil {
 		return view{}, nil, err
@@ -141,12 +141,6 @@ func (l *Log) viewLocked(from, bound int64) (view, *segment, error) {
 	return v, nil, nil
 }
 
-// segmentAt returns the index of the last segment whose base is at most offset. The caller holds mu
-// or writer.
-func (l *Log) segmentAt(offset int64) int {
-	return max(0, sort.Search(len(l.segments), func(i int) bool { return l.segments[i].base > offset })-1)
-}
-
 func (v *view) read(from int64, limits ReadLimits) (Slice, error) {
 	start := v.start
 	if !v.startExact {
@@ -159,7 +153,7 @@ func (v *view) read(from int64, limits ReadLimits) (Slice, error) {
 	if err != nil {
 		return Slice{}, err
 	}
-	return Slice{file: v.file, position: start, length: int(end.position - start), next: end.offset, log: v.log}, nil
+	return Slice{file: v.file, position: start, length: int(end.position - start), next: end.offset}, nil
 }
 
 // seek scans from the indexed position to the first batch whose last offset is at least from.
@@ -222,7 +216,7 @@ func (v *view) end(start int64, limits ReadLimits) (boundary, error) {
 // neither the file position most nor the view's offset bound. If exact is false, b has only the
 // position of an earlier batch, from which the caller must scan. onDisk reports that the segment's
 // index is not in memory.
-func (l *Log) endHint(v *view, most int64) (b boundary, exact, onDisk bool) {
+func (l *segmentList) endHint(v *view, most int64) (b boundary, exact, onDisk bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	// The view's file is unchanged, but the segment may have been truncated or replaced since. The
@@ -266,7 +260,7 @@ func (l *Log) loadIndex(s *segment, file *sharedFile) error {
 		if err := rebuilt.rescan(size, cfg.IndexIntervalBytes); err != nil {
 			return err
 		}
-		if err := l.recoverAborted(&rebuilt, size); err != nil {
+		if err := l.producers.recoverAborted(&rebuilt); err != nil {
 			return err
 		}
 		x, err = *rebuilt.index, nil
@@ -281,21 +275,12 @@ func (l *Log) loadIndex(s *segment, file *sharedFile) error {
 
 // keepLoaded installs x as the in-memory index of the sealed segment s. It unloads the index that
 // was loaded before, because a log keeps only one. The caller holds mu.
-func (l *Log) keepLoaded(s *segment, x *index) {
+func (l *segmentList) keepLoaded(s *segment, x *index) {
 	if l.loaded != nil && l.loaded.sealed && l.loaded.durable() {
 		l.loaded.index = nil
 	}
 	s.index, s.aborted, l.loaded = x, summarizeAborted(x.aborted), s
 	l.summarize()
-}
-
-// recoverAborted is segment.recoverAborted for a sealed segment of a log that is in use.
-func (l *Log) recoverAborted(rebuilt *segment, size int64) error {
-	producers, err := l.producersAt(rebuilt.base)
-	if err != nil {
-		return err
-	}
-	return rebuilt.recoverAborted(size, producers)
 }
 
 // indexBytesMax returns the size limit for reading an index file. The configured limit may have
@@ -316,12 +301,12 @@ func (l *Log) EachBatch(from int64, visit func(record.Batch) bool) error {
 		start, err := v.seek(from)
 		if err != nil {
 			v.file.release()
-			return v.suspectIf(err)
+			return l.damage.suspectIf(&v, err)
 		}
 		next, again, err := v.each(start, visit)
 		v.file.release()
 		if err != nil || !again {
-			return v.suspectIf(err)
+			return l.damage.suspectIf(&v, err)
 		}
 		from = next
 	}

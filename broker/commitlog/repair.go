@@ -28,7 +28,7 @@ func (l *Log) Repair(ctx context.Context, base int64, supply CopyFunc) error {
 	if err := l.sealUpTo(base); err != nil {
 		return err
 	}
-	s, err := l.pinFirst(base, func(s *segment) bool { return s.base == base })
+	s, err := l.pinSegment(base)
 	if err == nil && s == nil {
 		err = fmt.Errorf("%w: no segment %d", ErrChanged, base)
 	}
@@ -46,7 +46,7 @@ func (l *Log) Repair(ctx context.Context, base int64, supply CopyFunc) error {
 	}
 	replacement.isRepair = true
 	r := repair{replacement, s, planned, markers}
-	gaps, err := l.eachRepaired(ctx, s, supply, r.add)
+	gaps, err := l.damage.eachRepaired(ctx, s, supply, r.add)
 	if err == nil {
 		err = r.bridge(s.next)
 	}
@@ -62,8 +62,8 @@ func (l *Log) Repair(ctx context.Context, base int64, supply CopyFunc) error {
 	}
 	l.writer.Lock()
 	defer l.writer.Unlock()
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
+	l.syncer.lock()
+	defer l.syncer.unlock()
 	if err := l.usable(); err != nil {
 		return err
 	}
@@ -72,12 +72,12 @@ func (l *Log) Repair(ctx context.Context, base int64, supply CopyFunc) error {
 	}
 	// The supplied batches may have been compacted, and a compacted segment needs a producer
 	// snapshot at its end. The repair succeeds even if the snapshot can't be written.
-	if s.next <= l.recovery.offset && l.segments[l.segmentAt(base)] == r.output && r.output.nextOffset == s.next {
-		if err := l.ensureSnapshot(s.next); err != nil && !errors.Is(err, ErrDamaged) {
+	if s.next <= l.syncer.recovery.offset && l.segments[l.segmentAt(base)] == r.output && r.output.nextOffset == s.next {
+		if err := l.producers.ensureSnapshot(s.next); err != nil && !errors.Is(err, ErrDamaged) {
 			l.logger.Warn("writing the producer snapshot after a repair failed", "dir", l.dir, "offset", s.next, "error", err)
 		}
 	}
-	return l.checkRepaired(s.next)
+	return l.audit.checkRepaired(s.next)
 }
 
 // sealUpTo makes the segment with the given base offset sealed and durable.
@@ -91,21 +91,21 @@ func (l *Log) sealUpTo(base int64) error {
 	if err != nil {
 		return err
 	}
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
+	l.syncer.lock()
+	defer l.syncer.unlock()
 	l.mu.RLock()
 	err = l.usable()
 	l.mu.RUnlock()
 	if err != nil {
 		return err
 	}
-	return l.seal()
+	return l.syncer.seal()
 }
 
 // HasLocalCopy reports whether Repair can fix a damaged range without another replica. That is the
 // case if the range is still intact in either the page cache or on the disk.
 func (l *Log) HasLocalCopy(d Damage) bool {
-	s, _ := l.pinFirst(d.Segment, func(s *segment) bool { return s.base == d.Segment })
+	s, _ := l.pinSegment(d.Segment)
 	if s == nil {
 		return false // the log is closed, or the segment is gone
 	}
@@ -133,7 +133,7 @@ func (s *pinnedSegment) eachIn(d Damage, file io.ReaderAt, visit func(record.Bat
 // eachRepaired visits the batches of the repaired segment in order: the intact ones, and a copy for
 // each damaged range. It returns the offset ranges for which the copies have no records, as
 // determined by eachSupplied.
-func (l *Log) eachRepaired(ctx context.Context, s *pinnedSegment, supply CopyFunc, visit func(record.Batch) error) (gaps []gap, err error) {
+func (t *damageTracker) eachRepaired(ctx context.Context, s *pinnedSegment, supply CopyFunc, visit func(record.Batch) error) (gaps []gap, err error) {
 	v := newVerifier(s, uncached{s.file})
 	defer v.release()
 	_, err = v.walk(s.start(), s.size,
@@ -144,7 +144,7 @@ func (l *Log) eachRepaired(ctx context.Context, s *pinnedSegment, supply CopyFun
 			return visit(batch)
 		},
 		func(d Damage) error {
-			if l.noteDamage(s, d); s.isIntact(d, s.file) {
+			if t.note(s, d); s.isIntact(d, s.file) {
 				return s.eachIn(d, s.file, visit)
 			}
 			found, err := eachSupplied(d, supply, visit)

@@ -1,9 +1,7 @@
 package commitlog
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"os"
 
@@ -70,7 +68,7 @@ func (r *Replacement) pin(base int64) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
-		return fmt.Errorf("%w: %s", ErrClosed, l.dir)
+		return l.errClosed()
 	}
 	i := l.segmentAt(base)
 	for j := i; j < len(l.segments)-1 && l.segments[j].durable() && l.segments[j].nextOffset <= r.next; j++ {
@@ -111,7 +109,7 @@ func (r *Replacement) Each(visit func(record.Batch) error) error {
 	for _, s := range r.pinned {
 		v := newVerifier(s, s.file)
 		_, err := v.walk(s.start(), s.size, visit, func(d Damage) error {
-			r.log.noteDamage(s, d)
+			r.log.damage.note(s, d)
 			return d.err()
 		})
 		v.release()
@@ -179,9 +177,9 @@ func (r *Replacement) Discard() {
 	if closed {
 		return // another log may own the directory by now; the next Open cleans up
 	}
-	for _, suffix := range [...]string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
+	for _, suffix := range segmentSuffixes {
 		name := segmentName(r.output.base, suffix) + cleanedSuffix
-		if err := r.log.disk.Remove(r.log.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := r.log.remove(name); err != nil {
 			r.log.logger.Warn("deleting a temporary file failed", "dir", r.log.dir, "file", name, "error", err)
 		}
 	}
@@ -201,14 +199,14 @@ func (r *Replacement) Commit() error {
 	}
 	l := r.log
 	l.writer.Lock()
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
+	l.syncer.lock()
+	defer l.syncer.unlock()
 	err := l.usable()
 	if err == nil && !r.current() {
 		err = fmt.Errorf("%w: %d to %d", ErrChanged, r.output.base, r.next)
 	}
 	if err == nil && !r.isRepair {
-		err = l.ensureSnapshot(r.next)
+		err = l.producers.ensureSnapshot(r.next)
 	}
 	for i := 0; err == nil && i < len(r.pinned); i++ {
 		err = r.pinned[i].file.keepOpen()
@@ -228,7 +226,7 @@ func (r *Replacement) Commit() error {
 	if err := r.finish(); err != nil {
 		return l.fail("replace segments", err)
 	}
-	return l.checkDirectory(r.replaced)
+	return l.audit.checkDirectory(r.replaced)
 }
 
 // complete makes the replacement's files durable under their ".cleaned" names.
@@ -241,7 +239,7 @@ func (r *Replacement) complete() error {
 	}
 	s := r.output
 	s.hasIndexFiles = true
-	s.index.observeTime(s.base, s.maxTimestamp, s.maxTimestampOffset)
+	s.completeTimeIndex()
 	if err := r.log.writeSynced(segmentName(s.base, indexSuffix)+cleanedSuffix, s.index.encodeOffsets()); err != nil {
 		return err
 	}
@@ -314,10 +312,10 @@ func (r *Replacement) finish() error {
 			return err
 		}
 	}
-	if err := l.pruneSnapshots(); err != nil {
+	if err := l.producers.pruneSnapshots(l.syncer.recovery.offset); err != nil {
 		return err
 	}
-	if err := l.placeReplacement(replacedRange{base: s.base, next: r.next, size: s.size}); err != nil {
+	if err := l.syncer.placeReplacement(replacedRange{base: s.base, next: r.next, size: s.size}); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -329,11 +327,11 @@ func (r *Replacement) finish() error {
 
 // removeReplaced deletes the files of a replaced segment, except for the log file whose name the
 // replacement takes over.
-func (l *Log) removeReplaced(base, taken int64) error {
+func (d *directory) removeReplaced(base, taken int64) error {
 	if base != taken {
-		return l.removeSegmentFiles(base)
+		return d.removeSegmentFiles(base)
 	}
-	return l.removeIndexFiles(base)
+	return d.removeFiles(base, indexSuffixes[:]...)
 }
 
 // replacedRange is a replacement's base offset, end offset, and size in bytes.
@@ -341,20 +339,20 @@ type replacedRange struct{ base, next, size int64 }
 
 // placeReplacement is the last step of a replacement. It makes the deletion of the replaced files
 // durable, and gives the log file its final name.
-func (l *Log) placeReplacement(r replacedRange) error {
-	if err := l.disk.SyncDir(l.dir); err != nil {
+func (sy *syncer) placeReplacement(r replacedRange) error {
+	if err := sy.disk.SyncDir(sy.dir); err != nil {
 		return err
 	}
-	if l.recovery.base >= r.base && l.recovery.base < r.next {
-		moved := l.recovery
+	if sy.recovery.base >= r.base && sy.recovery.base < r.next {
+		moved := sy.recovery
 		moved.base, moved.position = r.base, r.size
-		if err := l.writeRecoveryPoint(moved); err != nil {
+		if err := sy.writeRecoveryPoint(moved); err != nil {
 			return err
 		}
 	}
-	name := l.path(segmentName(r.base, logSuffix))
-	if err := l.disk.Rename(name+swapSuffix, name); err != nil {
+	name := sy.path(segmentName(r.base, logSuffix))
+	if err := sy.disk.Rename(name+swapSuffix, name); err != nil {
 		return err
 	}
-	return l.disk.SyncDir(l.dir)
+	return sy.disk.SyncDir(sy.dir)
 }

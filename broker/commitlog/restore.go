@@ -13,10 +13,12 @@ var errProducersDamaged = fmt.Errorf("%w: the producer state is unreliable until
 // CheckProducers returns an error that wraps ErrDamaged if the producer state was replayed from
 // damaged segments. The state and the transaction indexes may then be wrong. The log must not be
 // compacted in that case, because correcting them requires a replay of the original batches.
-func (l *Log) CheckProducers() error {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if l.producers.damaged {
+func (l *Log) CheckProducers() error { return l.producers.checkIntact() }
+
+func (ps *producerStore) checkIntact() error {
+	ps.mu.RLock()
+	defer ps.mu.RUnlock()
+	if ps.damaged {
 		return errProducersDamaged
 	}
 	return nil
@@ -25,7 +27,7 @@ func (l *Log) CheckProducers() error {
 // restoreProducers restores the producer state at offset end, where the log ends. Later snapshots
 // are removed, because they may describe truncated records.
 func (l *Log) restoreProducers(end int64) error {
-	if err := l.removeSnapshots(end); err != nil {
+	if err := l.producers.removeSnapshots(end); err != nil {
 		return err
 	}
 	return l.reloadProducers(end)
@@ -36,7 +38,7 @@ func (l *Log) restoreProducers(end int64) error {
 // because a crash after a repair loses that knowledge. The caller holds writer and syncLock, or is
 // opening the log.
 func (l *Log) reloadProducers(end int64) error {
-	r, err := l.replayProducers(end)
+	r, err := l.producers.replayTo(end)
 	if err != nil {
 		return err
 	}
@@ -46,16 +48,16 @@ func (l *Log) reloadProducers(end int64) error {
 			return err
 		}
 	}
-	l.expireReplayed(&state)
-	l.setProducers(state)
+	l.producers.expireReplayed(&state)
+	l.producers.set(state)
 	return nil
 }
 
 // expireReplayed removes the expired producers from a replayed state. The caller holds writer, or is
 // opening the log.
-func (l *Log) expireReplayed(state *producerState) {
-	nowMs, expirationMs := time.Now().UnixMilli(), l.config.Load().ProducerIDExpirationMs
-	l.audit.noteExpiration(nowMs, expirationMs)
+func (ps *producerStore) expireReplayed(state *producerState) {
+	nowMs, expirationMs := time.Now().UnixMilli(), ps.config.Load().ProducerIDExpirationMs
+	ps.audit.noteExpiration(nowMs, expirationMs)
 	state.expire(nowMs, expirationMs)
 }
 
@@ -73,48 +75,48 @@ func (l *Log) reloadDamagedProducers() error {
 
 // restoreProducersAtOpen is restoreProducers for the recovery point, which lies in the last of the
 // trusted segments.
-func (l *Log) restoreProducersAtOpen(trusted int) error {
-	l.noteRecoveryPoint()
-	if !l.recovery.noProducers && trusted > 0 {
-		return l.restoreProducers(l.recovery.offset)
+func (o *opener) restoreProducersAtOpen(trusted int) error {
+	o.audit.noteRecoveryPoint()
+	if !o.syncer.recovery.noProducers && trusted > 0 {
+		return o.restoreProducers(o.syncer.recovery.offset)
 	}
-	if trusted == 0 && len(l.segments) > 0 && l.hasSnapshot(l.segments[0].base) {
-		return l.restoreHeadProducers()
+	if trusted == 0 && len(o.segments) > 0 && o.producers.hasSnapshot(o.segments[0].base) {
+		return o.producers.restoreHead()
 	}
-	l.setProducers(newProducerState())
-	return l.removeSnapshots(l.recovery.offset)
+	o.producers.set(newProducerState())
+	return o.producers.removeSnapshots(o.syncer.recovery.offset)
 }
 
-// restoreHeadProducers loads the snapshot at the start of the first segment, and removes all others.
+// restoreHead loads the snapshot at the start of the first segment, and removes all others.
 // It is valid even without a recovery point: it depends on no record in the log, and nothing else
 // has the state that it holds.
-func (l *Log) restoreHeadProducers() error {
-	base := l.segments[0].base
-	_, state, ok, err := l.newestSnapshot(base, base)
+func (ps *producerStore) restoreHead() error {
+	base := ps.segments[0].base
+	_, state, ok, err := ps.newestSnapshot(base, base)
 	if err != nil {
 		return err
 	}
 	if !ok {
 		state = newProducerState()
 	}
-	l.expireReplayed(&state)
-	l.setProducers(state)
-	return l.removeSnapshotsIf(func(offset int64) bool { return !ok || offset != base })
+	ps.expireReplayed(&state)
+	ps.set(state)
+	return ps.removeSnapshotsIf(func(offset int64) bool { return !ok || offset != base })
 }
 
-func (l *Log) setProducers(s producerState) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s.purgedMs = l.producers.purgedMs
-	l.producers, l.audit.stableFrom = s, noOffset
+func (ps *producerStore) set(s producerState) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	s.purgedMs = ps.purgedMs
+	ps.producerState, ps.audit.stableFrom = s, noOffset
 }
 
-// producersAt returns the producer state at offset end, which must be the end of a segment. It
+// stateAt returns the producer state at offset end, which must be the end of a segment. It
 // loads the newest snapshot at or before end and replays the batches after it. A snapshot from
 // before the first segment is not used, because the batches in between are deleted. If the replay
 // meets damage, it records the damage and marks the state as damaged.
-func (l *Log) producersAt(end int64) (producerState, error) {
-	r, err := l.replayProducers(end)
+func (ps *producerStore) stateAt(end int64) (producerState, error) {
+	r, err := ps.replayTo(end)
 	return r.state, err
 }
 
@@ -127,12 +129,12 @@ type producerReplay struct {
 	missing bool         // segment files are missing
 }
 
-// replayProducers is producersAt with the details of the replay.
-func (l *Log) replayProducers(end int64) (r producerReplay, err error) {
-	l.mu.RLock()
-	start := l.segments[0].base
-	l.mu.RUnlock()
-	from, state, ok, err := l.newestSnapshot(start, end)
+// replayTo is stateAt with the details of the replay.
+func (ps *producerStore) replayTo(end int64) (r producerReplay, err error) {
+	ps.mu.RLock()
+	start := ps.segments[0].base
+	ps.mu.RUnlock()
+	from, state, ok, err := ps.newestSnapshot(start, end)
 	if err != nil {
 		return r, err
 	}
@@ -140,7 +142,7 @@ func (l *Log) replayProducers(end int64) (r producerReplay, err error) {
 		from, state = start, newProducerState()
 	}
 	next, compacted := from, false
-	err = l.replay(from, end, func(batch record.Batch) error {
+	err = ps.replay(from, end, func(batch record.Batch) error {
 		compacted = compacted || batch.BaseOffset() > next || batch.NumRecords() == 0
 		next = batch.NextOffset()
 		if a, ok := state.applyBatch(batch); ok {
@@ -153,10 +155,10 @@ func (l *Log) replayProducers(end int64) (r producerReplay, err error) {
 			return nil
 		}
 		state.damaged, next = true, d.EndOffset
-		return l.salvage(d, &state)
+		return ps.salvage(d, &state)
 	})
 	if err == nil && (compacted || next < end) && state.ongoing.firstOffset(from) < from {
-		err = l.recheckOngoing(&state, end)
+		err = ps.recheckOngoing(&state, end)
 	}
 	r.state, r.from, r.partial = state, from, compacted || next < end || !ok && from > 0
 	return r, err
@@ -165,13 +167,13 @@ func (l *Log) replayProducers(end int64) (r producerReplay, err error) {
 // salvage records damage that a replay has found. If the damaged range is a single data batch whose
 // header still matches the range's size and offsets, salvage applies that header to state. Most
 // damage is in the records, so the header is probably correct.
-func (l *Log) salvage(d Damage, state *producerState) error {
-	s, err := l.pinFirst(d.Segment, func(s *segment) bool { return s.base == d.Segment })
+func (ps *producerStore) salvage(d Damage, state *producerState) error {
+	s, err := ps.pinSegment(d.Segment)
 	if s == nil {
 		return err
 	}
 	defer s.file.release()
-	l.noteDamage(s, d)
+	ps.damage.note(s, d)
 	scan := lookupScanner(s.file, d.Position, s.size)
 	defer scan.release()
 	header, err := scan.header()
@@ -185,9 +187,9 @@ func (l *Log) salvage(d Damage, state *producerState) error {
 // recheckOngoing corrects the open transactions in state, which was replayed up to offset end
 // across compacted segments. Compaction removes a marker once no batch of its transaction is left.
 // Without this correction, a transaction that was open in the snapshot would stay open forever.
-func (l *Log) recheckOngoing(state *producerState, end int64) error {
+func (ps *producerStore) recheckOngoing(state *producerState, end int64) error {
 	open := txnTracker{}
-	err := l.replay(state.ongoing.firstOffset(end), end, func(batch record.Batch) error {
+	err := ps.replay(state.ongoing.firstOffset(end), end, func(batch record.Batch) error {
 		open.observe(batch)
 		return nil
 	}, func(d Damage) error {

@@ -33,7 +33,7 @@ func (l *Log) Segments() []SegmentInfo { return l.describeSegments(false) }
 // in the future does not keep its segment and all later ones on disk.
 func (l *Log) SegmentsByArrival() []SegmentInfo { return l.describeSegments(true) }
 
-func (l *Log) describeSegments(byArrival bool) []SegmentInfo {
+func (l *segmentList) describeSegments(byArrival bool) []SegmentInfo {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
@@ -74,16 +74,16 @@ func (l *Log) DropHead() (dropped int, err error) {
 			return 0, err
 		}
 	}
-	if s := l.segments[0]; !l.sealPending.Load() && (s == l.active() || s.nextOffset > l.startOffset) {
+	if s := l.segments[0]; !l.syncer.sealPending.Load() && (s == l.active() || s.nextOffset > l.startOffset) {
 		l.writer.Unlock()
 		return 0, nil
 	}
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
+	l.syncer.lock()
+	defer l.syncer.unlock()
 	head, err := l.detachHead()
 	var reloadErr error
 	if len(head) > 0 {
-		reloadErr = errors.Join(l.reloadDamagedProducers(), l.checkInvariants())
+		reloadErr = errors.Join(l.reloadDamagedProducers(), l.audit.checkInvariants())
 	}
 	l.writer.Unlock()
 	if err != nil || len(head) == 0 {
@@ -92,7 +92,7 @@ func (l *Log) DropHead() (dropped int, err error) {
 	if err := l.removeHead(head); err != nil {
 		return 0, l.fail("drop head", err)
 	}
-	return len(head), errors.Join(reloadErr, l.checkDirectory(head))
+	return len(head), errors.Join(reloadErr, l.audit.checkDirectory(head))
 }
 
 // detachHead removes the settled segments before the start offset from the segment list, and
@@ -100,11 +100,11 @@ func (l *Log) DropHead() (dropped int, err error) {
 // it removes the segments, it moves the recovery point past them, so that the producer information
 // in the recovery point stays valid. The caller holds writer and syncLock.
 func (l *Log) detachHead() ([]*segment, error) {
-	if l.sealPending.Load() {
-		if err := l.seal(); err != nil {
+	if l.syncer.sealPending.Load() {
+		if err := l.syncer.seal(); err != nil {
 			return nil, err
 		}
-		l.sealPending.Store(false)
+		l.syncer.sealPending.Store(false)
 	}
 	n := 0
 	for n < len(l.segments)-1 && l.segments[n].nextOffset <= l.startOffset && l.segments[n].durable() {
@@ -114,11 +114,11 @@ func (l *Log) detachHead() ([]*segment, error) {
 	if n == 0 {
 		return nil, nil
 	}
-	l.snapshotHead(head[n-1].nextOffset)
-	if err := l.moveRecoveryPointPast(head[n-1].nextOffset); err != nil {
+	l.producers.snapshotHead(head[n-1].nextOffset)
+	if err := l.syncer.moveRecoveryPointPast(head[n-1].nextOffset); err != nil {
 		return nil, l.failUnlessFull("drop head", err)
 	}
-	if err := l.checkDeletable(n); err != nil {
+	if err := l.audit.checkDeletable(n); err != nil {
 		return nil, err
 	}
 	l.mu.Lock()
@@ -143,10 +143,10 @@ func (l *Log) removeHead(head []*segment) error {
 		}
 		doomed = append(doomed, segmentName(s.base, logSuffix))
 	}
-	if err := l.scheduleDeletion(doomed); err != nil {
+	if err := l.syncer.scheduleDeletion(doomed); err != nil {
 		return err
 	}
-	if err := l.removeSnapshotsIf(func(offset int64) bool { return offset < end }); err != nil {
+	if err := l.producers.removeSnapshotsIf(func(offset int64) bool { return offset < end }); err != nil {
 		return err
 	}
 	for _, s := range head {
@@ -158,50 +158,50 @@ func (l *Log) removeHead(head []*segment) error {
 // moveRecoveryPointPast makes sure that the recovery point does not refer to a segment before
 // offset end, so that those segments can be deleted. Such a recovery point can only be at the end
 // of the last of them. It is moved to the start of the next segment.
-func (l *Log) moveRecoveryPointPast(end int64) error {
-	if l.recovery == nothingTrusted || l.recovery.base >= end {
+func (sy *syncer) moveRecoveryPointPast(end int64) error {
+	if sy.recovery == nothingTrusted || sy.recovery.base >= end {
 		return nil
 	}
-	return l.writeRecoveryPoint(recoveryPoint{offset: end, base: end})
+	return sy.writeRecoveryPoint(recoveryPoint{offset: end, base: end})
 }
 
 // scheduleDeletion deletes files after file.delete.delay.ms, or immediately if the disk is full.
 // Until then they have deletedSuffix, so that Open removes them.
-func (l *Log) scheduleDeletion(names []string) error {
-	delay := l.config.Load().FileDeleteDelayMs
-	if env.IsFull(l.disk, l.dir) {
+func (sy *syncer) scheduleDeletion(names []string) error {
+	delay := sy.config.Load().FileDeleteDelayMs
+	if env.IsFull(sy.disk, sy.dir) {
 		delay = 0
 	}
 	for i, name := range names {
 		var err error
 		if delay > 0 {
-			err = l.disk.Rename(l.path(name), l.path(name+deletedSuffix))
+			err = sy.disk.Rename(sy.path(name), sy.path(name+deletedSuffix))
 			names[i] = name + deletedSuffix
 		} else {
-			err = l.disk.Remove(l.path(name))
+			err = sy.disk.Remove(sy.path(name))
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
 	if delay > 0 {
-		time.AfterFunc(clamp.Duration(delay, time.Millisecond), func() { l.removeScheduled(names) })
+		time.AfterFunc(clamp.Duration(delay, time.Millisecond), func() { sy.removeScheduled(names) })
 	}
 	return nil
 }
 
-func (l *Log) removeScheduled(names []string) {
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
-	l.mu.RLock()
-	closed := l.closed
-	l.mu.RUnlock()
-	if closed || l.failed() != nil {
+func (sy *syncer) removeScheduled(names []string) {
+	sy.lock()
+	defer sy.unlock()
+	sy.mu.RLock()
+	closed := sy.closed
+	sy.mu.RUnlock()
+	if closed || sy.failed() != nil {
 		return // the next Open removes them
 	}
 	for _, name := range names {
-		if err := l.disk.Remove(l.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.logger.Warn("deleting a segment's file failed", "dir", l.dir, "file", name, "error", err)
+		if err := sy.remove(name); err != nil {
+			sy.logger.Warn("deleting a segment's file failed", "dir", sy.dir, "file", name, "error", err)
 		}
 	}
 }
@@ -209,22 +209,22 @@ func (l *Log) removeScheduled(names []string) {
 // sweepHead deletes, during Open, the segments before the start offset whose deletion was
 // interrupted or had not started. Segments after the recovery point or after the last snapshot
 // before the start offset stay until DropHead, because the producer state is replayed from them.
-func (l *Log) sweepHead(bases []int64) ([]int64, error) {
+func (o *opener) sweepHead(bases []int64) ([]int64, error) {
 	n := 0
-	for n+1 < len(bases) && bases[n+1] <= min(l.startOffset, l.recovery.offset) {
+	for n+1 < len(bases) && bases[n+1] <= min(o.startOffset, o.syncer.recovery.offset) {
 		n++
 	}
-	for n > 0 && !l.hasSnapshot(bases[n]) {
+	for n > 0 && !o.producers.hasSnapshot(bases[n]) {
 		n--
 	}
 	if n == 0 {
 		return bases, nil
 	}
-	if err := l.moveRecoveryPointPast(bases[n]); err != nil {
+	if err := o.syncer.moveRecoveryPointPast(bases[n]); err != nil {
 		return nil, err
 	}
 	for _, base := range bases[:n] {
-		if err := l.removeSegmentFiles(base); err != nil {
+		if err := o.removeSegmentFiles(base); err != nil {
 			return nil, err
 		}
 	}

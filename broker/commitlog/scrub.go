@@ -12,42 +12,6 @@ import (
 	"odradek/broker/record"
 )
 
-// pinnedSegment is a segment as it was at one moment. Its file stays readable and unchanged up to
-// size until it is released.
-type pinnedSegment struct {
-	segment          *segment
-	file             *sharedFile
-	base, next, size int64
-	epochs           epochCache
-}
-
-// pin pins a segment. The caller holds mu.
-func (l *Log) pin(s *segment) *pinnedSegment {
-	return &pinnedSegment{
-		segment: s, file: s.file.pin(), base: s.base, next: s.nextOffset, size: s.size,
-		epochs: l.epochs.between(s.base, s.nextOffset),
-	}
-}
-
-// pinFirst pins the first segment for which match returns true, starting with the segment that
-// contains offset from. It returns nil if there is none. match is called with mu held.
-func (l *Log) pinFirst(from int64, match func(*segment) bool) (*pinnedSegment, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if l.closed {
-		return nil, fmt.Errorf("%w: %s", ErrClosed, l.dir)
-	}
-	for _, s := range l.segments[l.segmentAt(from):] {
-		if s.nextOffset > from && match(s) {
-			return l.pin(s), nil
-		}
-	}
-	return nil, nil
-}
-
-func (s *pinnedSegment) start() boundary { return boundary{s.base, 0} }
-func (s *pinnedSegment) end() boundary   { return boundary{s.next, s.size} }
-
 // uncached reads a segment file directly from the disk, bypassing the page cache.
 type uncached struct{ file *sharedFile }
 
@@ -63,7 +27,7 @@ func (u uncached) ReadAt(p []byte, offset int64) (int, error) {
 // verifySegment reads the batches of s through file, starting at from, and records any damage. It
 // calls progress for each batch and each damaged range, with its end offset and its size in bytes.
 // If check is not nil, the intact batches are also passed to it.
-func (l *Log) verifySegment(s *pinnedSegment, file io.ReaderAt, from boundary, check *indexCheck, progress func(next int64, bytes int) error) error {
+func (t *damageTracker) verifySegment(s *pinnedSegment, file io.ReaderAt, from boundary, check *indexCheck, progress func(next int64, bytes int) error) error {
 	v := newVerifier(s, file)
 	defer v.release()
 	_, err := v.walk(from, s.size,
@@ -74,7 +38,7 @@ func (l *Log) verifySegment(s *pinnedSegment, file io.ReaderAt, from boundary, c
 			return progress(batch.NextOffset(), len(batch))
 		},
 		func(d Damage) error {
-			l.noteDamage(s, d)
+			t.note(s, d)
 			return progress(d.EndOffset, int(d.Length))
 		})
 	if err != nil {
@@ -101,11 +65,11 @@ func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (nex
 	}
 	defer s.file.release()
 	if from > s.base {
-		return s.next, 0, l.verifySegment(s, uncached{s.file}, l.intactBoundary(s, from), nil, progress)
+		return s.next, 0, l.damage.verifySegment(s, uncached{s.file}, l.intactBoundary(s, from), nil, progress)
 	}
 	check, err := l.newIndexCheck(s)
 	if err == nil {
-		err = l.verifySegment(s, uncached{s.file}, s.start(), check, progress)
+		err = l.damage.verifySegment(s, uncached{s.file}, s.start(), check, progress)
 	}
 	if err == nil {
 		rebuilt, err = check.finish(func(bytes int) error { return progress(s.base, bytes) })
@@ -116,7 +80,7 @@ func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (nex
 // intactBoundary returns a batch boundary at which the verification of offset from can start. It is
 // the start of an earlier indexed batch, if that batch is intact and matches the index. Otherwise
 // it is the start of the segment.
-func (l *Log) intactBoundary(s *pinnedSegment, from int64) boundary {
+func (l *segmentList) intactBoundary(s *pinnedSegment, from int64) boundary {
 	v := view{log: l, segment: s.segment, file: s.file, base: s.base, size: s.size}
 	at, _ := v.indexedBatch(from, math.MaxInt64)
 	scan := lookupScanner(s.file, at.position, s.size)
@@ -139,7 +103,7 @@ func (l *Log) Verify(from int64, maxBytes int) error {
 		return err
 	}
 	defer s.file.release()
-	err = l.verifySegment(s, s.file, l.intactBoundary(s, from), nil, func(next int64, bytes int) error {
+	err = l.damage.verifySegment(s, s.file, l.intactBoundary(s, from), nil, func(next int64, bytes int) error {
 		if next > from {
 			if maxBytes -= bytes; maxBytes < 0 {
 				return errVerified
@@ -161,7 +125,7 @@ func (l *Log) VerifySuspects(ctx context.Context) error {
 		if s == nil {
 			return err
 		}
-		err = l.verifySegment(s, s.file, s.start(), nil, func(int64, int) error { return ctx.Err() })
+		err = l.damage.verifySegment(s, s.file, s.start(), nil, func(int64, int) error { return ctx.Err() })
 		s.file.release()
 		if err != nil {
 			return err

@@ -19,8 +19,8 @@ const (
 // are made durable in the background; recovery does not depend on them until the recovery point has
 // passed it. The caller holds writer.
 func (l *Log) roll() error {
-	if l.sealingLags() {
-		if err := l.sealWithLock(); err != nil {
+	if l.syncer.sealingLags() {
+		if err := l.syncer.sealWithLock(); err != nil {
 			return err
 		}
 	}
@@ -31,71 +31,71 @@ func (l *Log) roll() error {
 	}
 	snapshot := l.producers.snapshotIfDue(old.nextOffset)
 	l.mu.Lock()
-	old.index.observeTime(old.base, old.maxTimestamp, old.maxTimestampOffset)
+	old.completeTimeIndex()
 	old.sealed, old.unsettled, old.snapshot = true, true, snapshot
 	l.segments = append(l.segments, next)
 	l.sealed.add(old)
 	l.tail.reset(next.base, 0)
 	l.mu.Unlock()
 	sometimes.Reached(sometimes.SegmentRolled)
-	l.requestSeal()
+	l.syncer.requestSeal()
 	return nil
 }
 
 // sealingLags reports whether the log has unsettledPerLogMax sealed segments that are not settled
 // yet. It checks only one segment, because the unsettled ones are always the newest.
-func (l *Log) sealingLags() bool {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	i := len(l.segments) - 1 - unsettledPerLogMax
-	return i >= 0 && !l.segments[i].durable()
+func (sy *syncer) sealingLags() bool {
+	sy.mu.RLock()
+	defer sy.mu.RUnlock()
+	i := len(sy.segments) - 1 - unsettledPerLogMax
+	return i >= 0 && !sy.segments[i].durable()
 }
 
 // requestSeal asks the log's background task to settle the sealed segments. If sealRequestsMax
 // requests are already pending on the node, it settles them synchronously instead. The caller holds
 // writer.
-func (l *Log) requestSeal() {
+func (sy *syncer) requestSeal() {
 	seal := func() {
-		if err := l.sealWithLock(); err != nil {
-			l.logger.Error("sealing log segments failed", "dir", l.dir, "error", err)
+		if err := sy.sealWithLock(); err != nil {
+			sy.logger.Error("sealing log segments failed", "dir", sy.dir, "error", err)
 		}
 	}
-	if l.files.sealRequests.Add(1) > sealRequestsMax {
-		l.files.sealRequests.Add(-1)
+	if sy.files.sealRequests.Add(1) > sealRequestsMax {
+		sy.files.sealRequests.Add(-1)
 		seal()
 		return
 	}
-	if l.sealRequests.Add(1) > 1 {
+	if sy.sealRequests.Add(1) > 1 {
 		return
 	}
-	l.sealing.Add(1)
-	l.background(func() {
-		defer l.sealing.Done()
-		for served := int32(1); served > 0; served = l.sealRequests.Add(-served) {
+	sy.sealing.Add(1)
+	sy.background(func() {
+		defer sy.sealing.Done()
+		for served := int32(1); served > 0; served = sy.sealRequests.Add(-served) {
 			seal()
-			l.files.sealRequests.Add(-served)
+			sy.files.sealRequests.Add(-served)
 		}
 	})
 }
 
-func (l *Log) sealWithLock() error {
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
-	if err := l.failed(); err != nil {
+func (sy *syncer) sealWithLock() error {
+	sy.lock()
+	defer sy.unlock()
+	if err := sy.failed(); err != nil {
 		return err
 	}
-	err := l.seal()
-	l.sealPending.Store(err != nil)
+	err := sy.seal()
+	sy.sealPending.Store(err != nil)
 	return err
 }
 
 // seal makes the sealed segments durable with their index files and snapshots, moves the recovery
 // point past them, and drops their indexes from memory. After a full disk it must be retried, which
 // writes the files again. The caller holds syncLock.
-func (l *Log) seal() error {
-	l.mu.RLock()
-	segments := l.segments[:len(l.segments)-1]
-	l.mu.RUnlock()
+func (sy *syncer) seal() error {
+	sy.mu.RLock()
+	segments := sy.segments[:len(sy.segments)-1]
+	sy.mu.RUnlock()
 	first := len(segments)
 	for first > 0 && !segments[first-1].durable() {
 		first--
@@ -105,171 +105,163 @@ func (l *Log) seal() error {
 		return nil
 	}
 	for _, s := range segments {
-		if err := l.trim(s); err != nil {
+		if err := sy.trimAndSync(s); err != nil {
 			return err
 		}
-		if s.syncedSize != s.size {
-			if err := l.syncFile(s); err != nil {
-				return err
-			}
-		}
-		if l.recovery.clean && l.recovery.base == s.base && l.recovery.position == s.size && s.size > indexlessBytesMax {
+		if sy.recovery.clean && sy.recovery.base == s.base && sy.recovery.position == s.size && s.size > indexlessBytesMax {
 			continue // a clean shutdown wrote its files; rewriting would only put them at risk
 		}
-		if _, err := l.writeIndexesAndSnapshot(s, s.snapshot); err != nil {
-			return l.failUnlessFull("seal", err)
+		if _, err := sy.writeIndexesAndSnapshot(s, s.snapshot); err != nil {
+			return sy.failUnlessFull("seal", err)
 		}
 	}
 	last := segments[len(segments)-1]
-	return l.advanceRecovery(segments, recoveryPoint{offset: last.nextOffset, base: last.base, position: last.size}, true)
+	return sy.advanceRecovery(segments, recoveryPoint{offset: last.nextOffset, base: last.base, position: last.size}, true)
 }
 
-// trim truncates the unused preallocated space of a segment that is sealed or whose log is closing.
-// The truncation is durable only after an fsync. The caller holds syncLock.
-func (l *Log) trim(s *segment) error {
-	if !s.allocated {
+// trimAndSync makes the file of a segment that is sealed, or whose log is closing, durable without
+// its unused preallocated space. The caller holds syncLock.
+func (sy *syncer) trimAndSync(s *segment) error {
+	if s.allocated {
+		if err := s.file.Truncate(s.size); err != nil {
+			return sy.fail("trim", err)
+		}
+		sy.mu.Lock()
+		s.allocated, s.syncedSize = false, -1
+		sy.mu.Unlock()
+	}
+	if s.syncedSize == s.size {
 		return nil
 	}
-	if err := s.file.Truncate(s.size); err != nil {
-		return l.fail("trim", err)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s.allocated, s.syncedSize = false, -1
-	return nil
+	return sy.syncFile(s)
 }
 
 // writeIndexesAndSnapshot durably writes a segment's index files. If snapshot is not nil, it also
 // writes that as the producer snapshot at the segment's end. A small active segment gets no offset
 // and time index files; existing ones are removed, because they may describe truncated records.
 // entries reports that files were created or removed, so the directory must be synced.
-func (l *Log) writeIndexesAndSnapshot(s *segment, snapshot []byte) (entries bool, err error) {
+func (sy *syncer) writeIndexesAndSnapshot(s *segment, snapshot []byte) (entries bool, err error) {
 	if s.index != nil && s.omitsIndexFiles(s.size) {
 		entries = s.hasIndexFiles || len(s.index.aborted) > 0
 		if entries {
-			if err := l.writeAborted(segmentName(s.base, txnIndexSuffix), s.index.aborted); err != nil {
+			if err := sy.writeAborted(segmentName(s.base, txnIndexSuffix), s.index.aborted); err != nil {
 				return true, err
 			}
 		}
 		if s.hasIndexFiles {
-			if err := l.removeFiles(s.base, indexSuffix, timeIndexSuffix); err != nil {
+			if err := sy.removeFiles(s.base, indexSuffix, timeIndexSuffix); err != nil {
 				return true, err
 			}
 		}
 		s.hasIndexFiles = len(s.index.aborted) > 0
 	} else if s.index != nil {
 		s.hasIndexFiles, entries = true, true
-		if err := l.writeSynced(segmentName(s.base, indexSuffix), s.index.encodeOffsets()); err != nil {
+		if err := sy.writeSynced(segmentName(s.base, indexSuffix), s.index.encodeOffsets()); err != nil {
 			return true, err
 		}
-		if err := l.writeSynced(segmentName(s.base, timeIndexSuffix), s.index.encodeTimes()); err != nil {
+		if err := sy.writeSynced(segmentName(s.base, timeIndexSuffix), s.index.encodeTimes()); err != nil {
 			return true, err
 		}
-		if err := l.writeAborted(segmentName(s.base, txnIndexSuffix), s.index.aborted); err != nil {
+		if err := sy.writeAborted(segmentName(s.base, txnIndexSuffix), s.index.aborted); err != nil {
 			return true, err
 		}
 	}
 	if snapshot == nil {
 		return entries, nil
 	}
-	return true, l.writeSnapshot(s.nextOffset, snapshot, l.writeSynced)
+	return true, sy.producers.writeSnapshot(s.nextOffset, snapshot, sy.writeSynced)
 }
 
 // advanceRecovery moves the recovery point to r, after the segments before it have been synced with
 // all their files. entries means that the directory has entries that are not durable yet. The
 // caller holds syncLock.
-func (l *Log) advanceRecovery(segments []*segment, r recoveryPoint, entries bool) error {
-	written, err := l.writeEpochs() // this also syncs the directory
+func (sy *syncer) advanceRecovery(segments []*segment, r recoveryPoint, entries bool) error {
+	written, err := sy.writeEpochs() // this also syncs the directory
 	if err != nil {
-		return l.failUnlessFull("epochs", err)
+		return sy.failUnlessFull("epochs", err)
 	}
 	if entries && !written {
-		err = l.syncEntries()
+		err = sy.syncEntries()
 	} else {
-		err = l.syncParentOnce()
+		err = sy.syncParentOnce()
 	}
 	if err != nil {
 		return err
 	}
-	if err := l.checkRecoveryAdvance(segments, r); err != nil {
+	if err := sy.audit.checkRecoveryAdvance(segments, r); err != nil {
 		return err
 	}
-	if err := l.writeRecoveryPoint(r); err != nil {
-		return l.failUnlessFull("recovery point", err)
+	if err := sy.writeRecoveryPoint(r); err != nil {
+		return sy.failUnlessFull("recovery point", err)
 	}
-	l.mu.Lock()
+	sy.mu.Lock()
 	for _, s := range segments {
 		s.syncedSize, s.entrySynced, s.unsettled, s.snapshot = s.size, true, false, nil
 		if s.sealed {
 			s.index = nil
 		}
 	}
-	l.mu.Unlock()
+	sy.mu.Unlock()
 	for _, s := range segments {
 		if s.sealed {
 			s.file.allowClose()
 		}
 	}
-	l.synced.Store(max(l.synced.Load(), r.offset))
+	sy.synced.Store(max(sy.synced.Load(), r.offset))
 	return nil
 }
 
 // checkpointEnd makes the whole log durable and moves the recovery point to its end. The caller
 // holds writer and syncLock.
-func (l *Log) checkpointEnd() error {
-	if err := l.seal(); err != nil {
+func (sy *syncer) checkpointEnd() error {
+	if err := sy.seal(); err != nil {
 		return err
 	}
-	s := l.active()
-	if s.nextOffset == 0 && !l.hasRecoveryFile {
+	s := sy.active()
+	if s.nextOffset == 0 && !sy.hasRecoveryFile {
 		return nil // the log has always been empty, and has no recovery point to correct
 	}
-	noProducers := len(l.producers.producers) == 0 && !l.producers.damaged
+	noProducers := len(sy.producers.producers) == 0 && !sy.producers.damaged
 	end := recoveryPoint{offset: s.nextOffset, base: s.base, position: s.size, clean: true, noProducers: noProducers}
-	if l.recovery == end {
+	if sy.recovery == end {
 		// The index files are trusted already: writing them again would only put them at risk.
-		if _, err := l.writeEpochs(); err != nil {
-			return l.failUnlessFull("epochs", err)
+		if _, err := sy.writeEpochs(); err != nil {
+			return sy.failUnlessFull("epochs", err)
 		}
 		return nil
 	}
-	if err := l.trim(s); err != nil {
+	if err := sy.trimAndSync(s); err != nil {
 		return err
 	}
-	if s.syncedSize != s.size {
-		if err := l.syncFile(s); err != nil {
-			return err
-		}
-	}
-	s.index.observeTime(s.base, s.maxTimestamp, s.maxTimestampOffset)
+	s.completeTimeIndex()
 	var snapshot []byte
-	if !noProducers && !l.producers.damaged {
-		snapshot, l.producers.replayBytes = l.producers.snapshot(s.nextOffset), 0
+	if !noProducers && !sy.producers.damaged {
+		snapshot, sy.producers.replayBytes = sy.producers.snapshot(s.nextOffset), 0
 	}
-	entries, err := l.writeIndexesAndSnapshot(s, snapshot)
+	entries, err := sy.writeIndexesAndSnapshot(s, snapshot)
 	if err != nil {
-		return l.failUnlessFull("checkpoint", err)
+		return sy.failUnlessFull("checkpoint", err)
 	}
-	return l.advanceRecovery([]*segment{s}, end, entries || !s.entrySynced)
+	return sy.advanceRecovery([]*segment{s}, end, entries || !s.entrySynced)
 }
 
 // writeEpochs durably writes the leader epoch history if it has changed, which also syncs the
 // directory. The caller holds syncLock.
-func (l *Log) writeEpochs() (written bool, err error) {
-	l.mu.Lock()
-	dirty, content := l.epochs.dirty || !l.epochs.written, []byte(nil)
+func (sy *syncer) writeEpochs() (written bool, err error) {
+	sy.mu.Lock()
+	dirty, content := sy.epochs.dirty || !sy.epochs.written, []byte(nil)
 	if dirty {
-		content, l.epochs.dirty, l.epochs.idle, l.epochs.written = l.epochs.encode(), false, false, true
+		content, sy.epochs.dirty, sy.epochs.idle, sy.epochs.written = sy.epochs.encode(), false, false, true
 	}
-	l.mu.Unlock()
+	sy.mu.Unlock()
 	if !dirty {
 		return false, nil
 	}
-	err = env.WriteFileAtomic(l.disk, l.path(epochFile), content)
+	err = env.WriteFileAtomic(sy.disk, sy.path(epochFile), content)
 	if err != nil {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.epochs.dirty = true
+		sy.mu.Lock()
+		defer sy.mu.Unlock()
+		sy.epochs.dirty = true
 	}
 	return true, err
 }

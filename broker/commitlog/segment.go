@@ -53,8 +53,8 @@ type segment struct {
 	hasIndexFiles bool   // index files may exist
 }
 
-func (l *Log) newSegment(base int64, file env.File, nowMs int64) *segment {
-	s := &segment{base: base, file: l.share(file, base), createdMs: nowMs, appendedMs: nowMs, jitter: rand.Float64()}
+func (d *directory) newSegment(base int64, file env.File, nowMs int64) *segment {
+	s := &segment{base: base, file: d.share(file, base), createdMs: nowMs, appendedMs: nowMs, jitter: rand.Float64()}
 	s.reset()
 	return s
 }
@@ -66,10 +66,10 @@ func (s *segment) reset() {
 	s.index, s.aborted = &index{}, abortedSummary{}
 }
 
-func (l *Log) createSegment(base int64) (*segment, error) {
-	cfg := l.config.Load()
+func (d *directory) createSegment(base int64) (*segment, error) {
+	cfg := d.config.Load()
 	// A file with this name can only be left over from a failed attempt.
-	f, err := env.OpenRecords(l.disk, l.path(segmentName(base, logSuffix)), os.O_CREATE|os.O_TRUNC)
+	f, err := env.OpenRecords(d.disk, d.path(segmentName(base, logSuffix)), os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return nil, fmt.Errorf("create segment %d: %w", base, err)
 	}
@@ -78,7 +78,7 @@ func (l *Log) createSegment(base int64) (*segment, error) {
 			return nil, fmt.Errorf("allocate segment %d: %w", base, errors.Join(err, f.Close()))
 		}
 	}
-	s := l.newSegment(base, f, time.Now().UnixMilli())
+	s := d.newSegment(base, f, time.Now().UnixMilli())
 	s.allocated, s.catalog = cfg.Preallocate, newCatalog()
 	return s, nil
 }
@@ -112,6 +112,11 @@ func (s *segment) observe(batch record.Batch, indexInterval int64) {
 	s.nextOffset = batch.NextOffset()
 }
 
+// completeTimeIndex adds the greatest timestamp to the time index, where Open looks for it.
+func (s *segment) completeTimeIndex() {
+	s.index.observeTime(s.base, s.maxTimestamp, s.maxTimestampOffset)
+}
+
 // shouldRoll reports whether the segment must be sealed before appending n bytes with the given
 // last offset and maximum timestamp, like Kafka's LogSegment.shouldRoll.
 func (s *segment) shouldRoll(n int, lastOffset, timestamp, nowMs int64, cfg *Config) bool {
@@ -134,17 +139,23 @@ func (s *segment) shouldRoll(n int, lastOffset, timestamp, nowMs int64, cfg *Con
 // does not rebuild the aborted transactions; see recoverAborted.
 func (s *segment) rescan(size, indexInterval int64) error {
 	s.reset()
+	return s.eachBefore(size, noOffset, func(batch record.Batch) { s.observe(batch, indexInterval) })
+}
+
+// eachBefore visits the batches in the first size bytes of the file that end before offset end.
+// Bytes that look damaged are read twice, so that a transient read error does not reach an index.
+func (s *segment) eachBefore(size, end int64, visit func(record.Batch)) error {
 	scan := longScanner(s.file, 0, size)
 	defer scan.release()
 	for {
 		batch, err := scan.checked()
-		if err == io.EOF {
+		if err == io.EOF || err == nil && batch.LastOffset() >= end {
 			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("segment %d: %w", s.base, err)
 		}
-		s.observe(batch, indexInterval)
+		visit(batch)
 		scan.skip(batch)
 	}
 }

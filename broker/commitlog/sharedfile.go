@@ -30,8 +30,8 @@ type sharedFile struct {
 }
 
 // share wraps the file of the segment at base. If f is nil, the file is opened on first use.
-func (l *Log) share(f env.File, base int64) *sharedFile {
-	s := &sharedFile{disk: l.disk, name: l.path(segmentName(base, logSuffix)), files: l.files, file: f}
+func (d *directory) share(f env.File, base int64) *sharedFile {
+	s := &sharedFile{disk: d.disk, name: d.path(segmentName(base, logSuffix)), files: d.files, file: f}
 	s.users.Store(1)
 	return s
 }

@@ -23,6 +23,18 @@ import (
 //   - A state that was replayed across damage is not written to a snapshot. Anything derived from
 //     that state therefore lies after the newest snapshot, and the next replay corrects it.
 
+// producerStore holds the producer state at the end of a log, and its snapshots. mu guards both.
+type producerStore struct {
+	*segmentList
+	damage *damageTracker
+	audit  *audit
+
+	producerState
+	snapshots []int64                // their offsets, sorted; changed under syncLock
+	verifying map[int64]verification // by producer id
+	guards    Guard                  // the last Guard that BeginVerification issued
+}
+
 // smallSnapshotBytes is the size up to which every segment gets a snapshot: about 100 producers.
 const smallSnapshotBytes = 16 << 10
 
@@ -41,15 +53,15 @@ func snapshotsAmong(names []string) (offsets []int64) {
 }
 
 // hasSnapshot reports whether there is a snapshot at an offset. The caller holds mu or syncLock.
-func (l *Log) hasSnapshot(offset int64) bool {
-	_, found := slices.BinarySearch(l.snapshots, offset)
+func (ps *producerStore) hasSnapshot(offset int64) bool {
+	_, found := slices.BinarySearch(ps.snapshots, offset)
 	return found
 }
 
 // snapshotsUpTo returns the number of snapshots at an offset or before. The caller holds mu or
 // syncLock.
-func (l *Log) snapshotsUpTo(offset int64) int {
-	return floor(len(l.snapshots), func(i int) bool { return l.snapshots[i] <= offset }) + 1
+func (ps *producerStore) snapshotsUpTo(offset int64) int {
+	return floor(len(ps.snapshots), func(i int) bool { return ps.snapshots[i] <= offset }) + 1
 }
 
 // snapshotIfDue returns the snapshot for the end of a segment at offset, or nil if it gets none.
@@ -63,40 +75,40 @@ func (s *producerState) snapshotIfDue(offset int64) []byte {
 }
 
 // writeSnapshot calls write to store content as the snapshot file for offset, and adds the offset
-// to l.snapshots. The caller holds syncLock.
-func (l *Log) writeSnapshot(offset int64, content []byte, write func(name string, content []byte) error) error {
-	if err := l.checkSnapshot(offset, content); err != nil {
+// to the list. The caller holds syncLock.
+func (ps *producerStore) writeSnapshot(offset int64, content []byte, write func(name string, content []byte) error) error {
+	if err := ps.audit.checkSnapshot(offset, content); err != nil {
 		return err
 	}
 	name := segmentName(offset, snapshotSuffix)
 	err := write(name, content)
 	if err != nil {
-		if _, statErr := l.disk.Stat(l.path(name)); errors.Is(statErr, fs.ErrNotExist) {
+		if _, statErr := ps.disk.Stat(ps.path(name)); errors.Is(statErr, fs.ErrNotExist) {
 			return err
 		}
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	i, found := slices.BinarySearch(l.snapshots, offset)
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	i, found := slices.BinarySearch(ps.snapshots, offset)
 	if !found {
-		l.snapshots = slices.Insert(l.snapshots, i, offset)
+		ps.snapshots = slices.Insert(ps.snapshots, i, offset)
 	}
 	return err
 }
 
 // newestSnapshot reads the newest usable snapshot between two offsets, inclusive.
-func (l *Log) newestSnapshot(least, most int64) (offset int64, s producerState, ok bool, err error) {
+func (ps *producerStore) newestSnapshot(least, most int64) (offset int64, s producerState, ok bool, err error) {
 	for ; ; most = offset - 1 {
-		l.mu.RLock()
+		ps.mu.RLock()
 		offset = -1
-		if n := l.snapshotsUpTo(most); n > 0 {
-			offset = l.snapshots[n-1]
+		if n := ps.snapshotsUpTo(most); n > 0 {
+			offset = ps.snapshots[n-1]
 		}
-		l.mu.RUnlock()
+		ps.mu.RUnlock()
 		if offset < max(least, 0) {
 			return 0, s, false, nil
 		}
-		content, err := env.ReadFile(l.disk, l.path(segmentName(offset, snapshotSuffix)), snapshotSizeMax)
+		content, err := env.ReadFile(ps.disk, ps.path(segmentName(offset, snapshotSuffix)), snapshotSizeMax)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return 0, s, false, err
 		}
@@ -104,7 +116,7 @@ func (l *Log) newestSnapshot(least, most int64) (offset int64, s producerState, 
 		if err == nil && at == offset {
 			return at, state, true, nil
 		}
-		l.logger.Warn("producer snapshot unusable", "dir", l.dir, "offset", offset, "error", err)
+		ps.logger.Warn("producer snapshot unusable", "dir", ps.dir, "offset", offset, "error", err)
 	}
 }
 
@@ -113,11 +125,11 @@ func (l *Log) newestSnapshot(least, most int64) (offset int64, s producerState, 
 // its next truncation or recovery, the log may then forget producer state that came only from the
 // deleted records. A new replica would not have that state either. The caller holds writer and
 // syncLock.
-func (l *Log) snapshotHead(end int64) {
-	if l.hasSnapshot(end) {
+func (ps *producerStore) snapshotHead(end int64) {
+	if ps.hasSnapshot(end) {
 		return
 	}
-	state, err := l.producersAt(end)
+	state, err := ps.stateAt(end)
 	if err == nil {
 		if state.damaged {
 			// The damaged segment is about to be deleted, so no later replay can improve this
@@ -128,69 +140,69 @@ func (l *Log) snapshotHead(end int64) {
 			}
 			state.ongoing = ongoingOf(state.producers)
 		}
-		err = l.saveSnapshot(end, state)
+		err = ps.saveSnapshot(end, state)
 	}
 	if err != nil {
-		l.logger.Warn("writing the producer snapshot for the new log start failed", "dir", l.dir, "offset", end, "error", err)
+		ps.logger.Warn("writing the producer snapshot for the new log start failed", "dir", ps.dir, "offset", end, "error", err)
 	}
 }
 
 // ensureSnapshot makes sure that there is a snapshot at offset end, the end of a settled segment. It
 // returns ErrDamaged if the state there can't be derived. The caller holds writer and syncLock.
-func (l *Log) ensureSnapshot(end int64) error {
-	if err := l.CheckProducers(); err != nil || l.hasSnapshot(end) {
+func (ps *producerStore) ensureSnapshot(end int64) error {
+	if err := ps.checkIntact(); err != nil || ps.hasSnapshot(end) {
 		return err
 	}
-	state, err := l.producersAt(end)
+	state, err := ps.stateAt(end)
 	if err != nil {
 		return err
 	}
 	if state.damaged {
 		return errProducersDamaged
 	}
-	return l.saveSnapshot(end, state)
+	return ps.saveSnapshot(end, state)
 }
 
 // saveSnapshot durably writes a replayed state as the snapshot at an offset. The caller holds
 // writer and syncLock.
-func (l *Log) saveSnapshot(offset int64, state producerState) error {
-	l.expireReplayed(&state)
-	return l.writeSnapshot(offset, state.snapshot(offset), func(name string, content []byte) error {
-		return env.WriteFileAtomic(l.disk, l.path(name), content)
+func (ps *producerStore) saveSnapshot(offset int64, state producerState) error {
+	ps.expireReplayed(&state)
+	return ps.writeSnapshot(offset, state.snapshot(offset), func(name string, content []byte) error {
+		return env.WriteFileAtomic(ps.disk, ps.path(name), content)
 	})
 }
 
 // pruneSnapshots removes the snapshots that are not at a segment boundary, except the newest one up
 // to the recovery point. Clean shutdowns and merged segments leave such snapshots behind. The
 // caller holds syncLock, or is opening the log.
-func (l *Log) pruneSnapshots() error {
-	n := l.snapshotsUpTo(l.recovery.offset)
-	return l.removeSnapshotsIf(func(offset int64) bool {
-		l.mu.RLock()
-		defer l.mu.RUnlock()
-		return n > 0 && offset < l.snapshots[n-1] && l.segments[l.segmentAt(offset)].base != offset
+func (ps *producerStore) pruneSnapshots(recoveryOffset int64) error {
+	n := ps.snapshotsUpTo(recoveryOffset)
+	return ps.removeSnapshotsIf(func(offset int64) bool {
+		ps.mu.RLock()
+		defer ps.mu.RUnlock()
+		return n > 0 && offset < ps.snapshots[n-1] && ps.segments[ps.segmentAt(offset)].base != offset
 	})
 }
 
 // removeSnapshots removes the producer snapshots past offset most.
-func (l *Log) removeSnapshots(most int64) error {
-	return l.removeSnapshotsIf(func(offset int64) bool { return offset > most })
+func (ps *producerStore) removeSnapshots(most int64) error {
+	return ps.removeSnapshotsIf(func(offset int64) bool { return offset > most })
 }
 
 // removeSnapshotsIf removes the snapshots whose offsets match. The caller holds syncLock, or is
 // opening the log.
-func (l *Log) removeSnapshotsIf(match func(offset int64) bool) (err error) {
-	kept := make([]int64, 0, len(l.snapshots))
-	for _, offset := range l.snapshots {
+func (ps *producerStore) removeSnapshotsIf(match func(offset int64) bool) (err error) {
+	kept := make([]int64, 0, len(ps.snapshots))
+	for _, offset := range ps.snapshots {
 		if err == nil && match(offset) {
-			if err = l.removeFiles(offset, snapshotSuffix); err == nil {
+			if err = ps.removeFiles(offset, snapshotSuffix); err == nil {
 				continue
 			}
 		}
 		kept = append(kept, offset)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.snapshots = kept
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	ps.snapshots = kept
 	return err
 }

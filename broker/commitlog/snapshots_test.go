@@ -35,7 +35,7 @@ func checkSnapshotBound(t *testing.T, when string, l *Log) {
 	}
 }
 
-func checkProducers(t *testing.T, when string, l *Log, want []ProducerInfo) {
+func checkBatches(t *testing.T, when string, l *Log, want []ProducerInfo) {
 	t.Helper()
 	if got := l.Producers(); !reflect.DeepEqual(got, want) {
 		t.Fatalf("%s: got %d producers, want %d, or they differ:\n%v\n%v", when, len(got), len(want), got, want)
@@ -71,7 +71,7 @@ func TestSnapshotsAreBoundedByTheLog(t *testing.T) {
 
 	want := l.Producers()
 	compact(t, l, func(record.Batch) bool { return false })
-	checkProducers(t, "after compaction and a crash", openLog(t, disk.Kill(), l.configuration()), want)
+	checkBatches(t, "after compaction and a crash", openLog(t, disk.Kill(), l.configuration()), want)
 }
 
 // TestRetentionKeepsProducersOfDeletedSegments crashes at each step of a deletion that ends at a
@@ -81,7 +81,7 @@ func TestRetentionKeepsProducersOfDeletedSegments(t *testing.T) {
 	l, disk := manyProducersLog(t, 200)
 	must(t, l.Sync(l.EndOffset()))
 	want, start := l.Producers(), l.active().base
-	if l.hasSnapshot(start) {
+	if l.producers.hasSnapshot(start) {
 		t.Fatalf("there is a snapshot at %d, want a segment without one", start)
 	}
 	must(t, l.AdvanceStart(start))
@@ -96,10 +96,10 @@ func TestRetentionKeepsProducersOfDeletedSegments(t *testing.T) {
 	must(t, err)
 	disk.SetHook(nil)
 	for _, survivor := range append(survivors, disk.AfterPowerLoss(memenv.Loss{})) {
-		checkProducers(t, "after a power loss", openLog(t, survivor, l.configuration()), want)
+		checkBatches(t, "after a power loss", openLog(t, survivor, l.configuration()), want)
 	}
 	must(t, l.TruncateTo(start))
-	checkProducers(t, "after a truncation", l, want[:start/10])
+	checkBatches(t, "after a truncation", l, want[:start/10])
 }
 
 func TestRetentionWorksIfItsSnapshotCannotBeWritten(t *testing.T) {
@@ -119,10 +119,10 @@ func TestRetentionWorksIfItsSnapshotCannotBeWritten(t *testing.T) {
 // sparseLog is txnLog with only the snapshot at offset 8, as if there were very many producers.
 func sparseLog(t *testing.T, script string) (*Log, *memenv.Disk) {
 	l, disk := txnLog(t, script)
-	l.sealing.Wait()
-	must(t, l.removeSnapshots(8))
-	if !slices.Equal(l.snapshots, []int64{8}) {
-		t.Fatalf("snapshots are %v, want one at offset 8", l.snapshots)
+	l.syncer.sealing.Wait()
+	must(t, l.producers.removeSnapshots(8))
+	if !slices.Equal(l.producers.snapshots, []int64{8}) {
+		t.Fatalf("snapshots are %v, want one at offset 8", l.producers.snapshots)
 	}
 	return l, disk
 }
@@ -132,8 +132,8 @@ const twoOpenScript = "1d 2d . . . . . . | 1c . | 3d 3a | ."
 
 func TestEverySegmentGetsASmallSnapshot(t *testing.T) {
 	l, _ := txnLog(t, twoOpenScript)
-	if want := []int64{8, 10, 12}; !slices.Equal(l.snapshots, want) {
-		t.Errorf("snapshots are %v, want %v", l.snapshots, want)
+	if want := []int64{8, 10, 12}; !slices.Equal(l.producers.snapshots, want) {
+		t.Errorf("snapshots are %v, want %v", l.producers.snapshots, want)
 	}
 }
 
@@ -143,7 +143,7 @@ func TestCompactedSegmentsEndWithASnapshot(t *testing.T) {
 	compact(t, l, func(batch record.Batch) bool { return batch.ProducerID() != 1 })
 	l = openLog(t, disk.Kill(), l.configuration())
 	for _, offset := range []int64{10, 12} {
-		if open, ok := l.openAt(offset); !ok || len(open) != 1 || open[2].first != 1 {
+		if open, ok := l.producers.openAt(offset); !ok || len(open) != 1 || open[2].first != 1 {
 			t.Errorf("snapshot at %d: exists %t with open transactions %v, want only that of producer 2", offset, ok, open)
 		}
 	}
@@ -161,7 +161,7 @@ func TestTruncationAfterCompactionKeepsSequences(t *testing.T) {
 	}
 	add(0, 0)
 	must(t, l.sealUpTo(l.active().base))
-	must(t, l.ensureSnapshot(l.EndOffset()))
+	must(t, l.producers.ensureSnapshot(l.EndOffset()))
 	add(1, 2)
 	appendBatch(t, l, 1, 0)
 	must(t, l.sealUpTo(l.active().base))
@@ -242,7 +242,7 @@ func TestDeletingDamageKeepsHealthyProducers(t *testing.T) {
 func TestReplayAcrossCompactionEndsTransactionsWithoutMarker(t *testing.T) {
 	l, disk := sparseLog(t, twoOpenScript)
 	compact(t, l, func(batch record.Batch) bool { return batch.ProducerID() != 1 })
-	must(t, l.removeSnapshots(8)) // as if they were damaged
+	must(t, l.producers.removeSnapshots(8)) // as if they were damaged
 	l = openLog(t, disk.Kill(), l.configuration())
 	if stable := l.LastStableOffset(l.EndOffset()); l.InTransaction(1) || stable != 1 {
 		t.Errorf("last stable offset is %d, want 1, where only producer 2 has an open transaction", stable)
@@ -268,14 +268,14 @@ func TestProducersReplayedFromDamageAreCorrectedByRepair(t *testing.T) {
 		t.Fatalf("damage is %v, want one range from offset 8", damage)
 	}
 	must(t, l.Repair(t.Context(), 8, func(_ Damage, add func(record.Batch) error) error { return add(marker) }))
-	checkProducers(t, "after the repair", l, want)
+	checkBatches(t, "after the repair", l, want)
 }
 
 func TestScrubRebuildsTransactionIndexWithoutSnapshotAtSegmentStart(t *testing.T) {
 	l, disk := sparseLog(t, "1d 2d . . . . . . | 3d . | 1a 3a 2c | .")
 	want := committed(t, l)
-	if rebuilt := scrubAll(t, l); rebuilt != 0 || l.hasSnapshot(10) {
-		t.Fatalf("%d files were rebuilt with snapshots %v, want none, and no snapshot at offset 10", rebuilt, l.snapshots)
+	if rebuilt := scrubAll(t, l); rebuilt != 0 || l.producers.hasSnapshot(10) {
+		t.Fatalf("%d files were rebuilt with snapshots %v, want none, and no snapshot at offset 10", rebuilt, l.producers.snapshots)
 	}
 	must(t, l.Close())
 	must(t, l.removeFiles(10, txnIndexSuffix))

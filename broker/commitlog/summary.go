@@ -5,7 +5,7 @@ import "math"
 // sealedSummary supports queries over all sealed segments of a log without visiting each.
 //
 // Invariant: the trees have one value for each segment but the active one, in order. Code that
-// changes the list of segments, or a sealed segment, calls Log.summarize before it releases mu.
+// changes the list of segments, or a sealed segment, calls summarize before it releases mu.
 type sealedSummary struct {
 	size int64
 	// abortedFirst holds the lowest first offset of each segment's aborted transactions.
@@ -26,7 +26,7 @@ func (m *sealedSummary) add(s *segment) {
 }
 
 // summarize recomputes the summary. The caller holds mu, or is opening the log.
-func (l *Log) summarize() {
+func (l *segmentList) summarize() {
 	l.sealed = sealedSummary{}
 	for _, s := range l.segments[:len(l.segments)-1] {
 		l.sealed.add(s)
@@ -36,7 +36,7 @@ func (l *Log) summarize() {
 // nextSegment returns the first sealed segment whose value in tree is below limit, starting with
 // the segment that contains offset from. If there is none, it returns the active segment. tree is
 // one of the trees of l.sealed. The caller holds mu.
-func (l *Log) nextSegment(tree *minTree, from, limit int64) *segment {
+func (l *segmentList) nextSegment(tree *minTree, from, limit int64) *segment {
 	if i, found := tree.next(l.segmentAt(from), limit); found {
 		return l.segments[i]
 	}

@@ -66,7 +66,7 @@ var notFound = timestampMatch{-1, -1, -1}
 func (l *Log) OffsetForTimestamp(ts, endOffset int64) (offset, timestamp int64, epoch int32, err error) {
 	found, err := l.findTime(ts, endOffset)
 	if err == nil {
-		err = l.checkTimeLookup(ts, endOffset, found)
+		err = l.audit.checkTimeLookup(ts, endOffset, found)
 	}
 	return found.offset, found.timestamp, found.epoch, err
 }
@@ -76,7 +76,7 @@ func (l *Log) OffsetForTimestamp(ts, endOffset int64) (offset, timestamp int64, 
 func (l *Log) MaxTimestamp(endOffset int64) (offset, timestamp int64, epoch int32, err error) {
 	greatest, err := l.greatestTimestamp(endOffset)
 	if err == nil {
-		err = l.checkGreatestTimestamp(endOffset, greatest)
+		err = l.audit.checkGreatestTimestamp(endOffset, greatest)
 	}
 	if err != nil || greatest == record.NoTimestamp {
 		return -1, -1, -1, err
@@ -105,7 +105,7 @@ func (l *Log) findTime(ts, endOffset int64) (timestampMatch, error) {
 
 // skipOlder returns the first offset, at or after from, in a segment that may have a timestamp of
 // at least ts.
-func (l *Log) skipOlder(from, ts int64) int64 {
+func (l *segmentList) skipOlder(from, ts int64) int64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return max(from, l.nextSegment(&l.sealed.latest, from, ^max(ts, record.NoTimestamp)+1).base)

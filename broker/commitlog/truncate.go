@@ -3,13 +3,12 @@ package commitlog
 import (
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"slices"
 
 	"odradek/broker/env"
 	"odradek/broker/env/sometimes"
+	"odradek/broker/record"
 )
 
 // TruncateTo durably removes every batch that contains offset or a later one, so that the log ends
@@ -31,22 +30,10 @@ func (l *Log) TruncateTo(offset int64) error {
 		l.epochs.truncateFromEnd(offset)
 		return nil
 	}
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
-	var err error
-	former := l.segments
 	if offset < l.segments[0].base {
-		err = l.restartAt(offset)
-	} else {
-		err = l.truncateWithin(offset)
+		return l.restart(offset)
 	}
-	if err == nil {
-		return l.checkTruncated(offset, former)
-	}
-	if err != nil && !errors.Is(err, errNothingDone) {
-		return l.fail("truncate", err)
-	}
-	return err
+	return l.truncate(offset, l.truncateWithin)
 }
 
 // Truncations returns the number of truncations that have removed records since Open. As long as it
@@ -78,15 +65,19 @@ func (l *Log) TruncateAndStartAt(offset int64) error {
 }
 
 // restart is TruncateAndStartAt for a caller that holds writer.
-func (l *Log) restart(offset int64) error {
-	l.syncLock.lock()
-	defer l.syncLock.unlock()
+func (l *Log) restart(offset int64) error { return l.truncate(offset, l.restartAt) }
+
+// truncate applies a truncation to offset, and fails the log if it is left incomplete. The caller
+// holds writer.
+func (l *Log) truncate(offset int64, apply func(offset int64) error) error {
+	l.syncer.lock()
+	defer l.syncer.unlock()
 	former := l.segments
-	err := l.restartAt(offset)
+	err := apply(offset)
 	if err == nil {
-		return l.checkTruncated(offset, former)
+		return l.audit.checkTruncated(offset, former)
 	}
-	if err != nil && !errors.Is(err, errNothingDone) {
+	if !errors.Is(err, errNothingDone) {
 		return l.fail("truncate", err)
 	}
 	return err
@@ -112,9 +103,9 @@ func (l *Log) advance(offset int64) error {
 	if end := l.active().nextOffset; offset > end {
 		return fmt.Errorf("%w: start at %d, end at %d", ErrOffsetOutOfRange, offset, end)
 	}
-	l.syncLock.lock()
-	err := l.writeStart(offset)
-	l.syncLock.unlock()
+	l.syncer.lock()
+	err := l.syncer.writeStart(offset)
+	l.syncer.unlock()
 	if err != nil {
 		return err
 	}
@@ -123,17 +114,17 @@ func (l *Log) advance(offset int64) error {
 	l.startOffset = offset
 	l.epochs.truncateFromStart(offset)
 	l.mu.Unlock()
-	return l.checkStartStored()
+	return l.audit.checkStartStored()
 }
 
 // writeStart makes the start offset durable. The caller holds syncLock.
-func (l *Log) writeStart(offset int64) error {
-	if !l.parentSynced {
-		if err := l.syncEntries(); err != nil {
+func (sy *syncer) writeStart(offset int64) error {
+	if !sy.parentSynced {
+		if err := sy.syncEntries(); err != nil {
 			return err
 		}
 	}
-	return env.WriteFileAtomic(l.disk, l.path(startFile), encodeStart(offset))
+	return env.WriteFileAtomic(sy.disk, sy.path(startFile), encodeStart(offset))
 }
 
 // truncateWithin is TruncateTo for an offset inside the log. It lowers the recovery point, then
@@ -150,7 +141,7 @@ func (l *Log) truncateWithin(offset int64) error {
 	if err != nil {
 		return err
 	}
-	if err := l.catalogPrefix(s, kept, offset); err != nil {
+	if err := l.audit.catalogPrefix(s, kept, offset); err != nil {
 		return err
 	}
 	end := kept.nextOffset
@@ -159,12 +150,12 @@ func (l *Log) truncateWithin(offset int64) error {
 		return err
 	}
 	kept.setAborted(abortedBefore(aborted, end))
-	if err := l.lowerRecoveryPoint(recoveryPoint{offset: end, base: s.base, position: kept.size}); err != nil {
+	if err := l.syncer.lowerRecoveryPoint(recoveryPoint{offset: end, base: s.base, position: kept.size}); err != nil {
 		return nothingDone(err)
 	}
 	sometimes.Reached(sometimes.TruncationBegun)
 	if l.startOffset > end {
-		if err := l.writeStart(end); err != nil {
+		if err := l.syncer.writeStart(end); err != nil {
 			return err
 		}
 	}
@@ -179,17 +170,17 @@ func (l *Log) truncateWithin(offset int64) error {
 	l.tail.reset(end, s.size)
 	l.hints.clear()
 	l.mu.Unlock()
-	l.synced.Store(min(l.synced.Load(), end))
+	l.syncer.synced.Store(min(l.syncer.synced.Load(), end))
 
 	err = l.removeSegments(dropped)
 	releaseAll(dropped)
 	if err != nil {
 		return err
 	}
-	if err := l.truncateFile(s); err != nil {
+	if err := l.syncer.truncateFile(s); err != nil {
 		return err
 	}
-	if err := l.syncEntries(); err != nil {
+	if err := l.syncer.syncEntries(); err != nil {
 		return err
 	}
 	s.syncedSize, s.entrySynced = s.size, true
@@ -200,19 +191,7 @@ func (l *Log) truncateWithin(offset int64) error {
 func (s *segment) prefix(offset, indexInterval int64) (*segment, error) {
 	kept := &segment{base: s.base, file: s.file}
 	kept.reset()
-	scan := longScanner(s.file, 0, s.size)
-	defer scan.release()
-	for {
-		batch, err := scan.checked()
-		if err == io.EOF || err == nil && batch.LastOffset() >= offset {
-			return kept, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("segment %d: %w", s.base, err)
-		}
-		kept.observe(batch, indexInterval)
-		scan.skip(batch)
-	}
+	return kept, s.eachBefore(s.size, offset, func(batch record.Batch) { kept.observe(batch, indexInterval) })
 }
 
 // reactivate makes the segment active again, with the state that prefix returned. The caller holds
@@ -228,38 +207,38 @@ func (s *segment) reactivate(kept *segment) {
 // past r. It writes the recovery point before it removes snapshots, because the old recovery point
 // depends on its snapshot. If a crash intervenes, Open removes the snapshots after the new recovery
 // point.
-func (l *Log) lowerRecoveryPoint(r recoveryPoint) error {
-	past := l.recovery.offset > r.offset
-	if past || l.recovery.clean {
+func (sy *syncer) lowerRecoveryPoint(r recoveryPoint) error {
+	past := sy.recovery.offset > r.offset
+	if past || sy.recovery.clean {
 		lower := r
 		// Clear the clean shutdown marker even if the recovery point does not move. After the
 		// truncation, the file may again end at the recovery point without that being durable yet.
 		if !past {
-			lower = l.recovery
+			lower = sy.recovery
 			lower.clean = false
 		}
-		if err := l.writeRecoveryPoint(lower); err != nil {
+		if err := sy.writeRecoveryPoint(lower); err != nil {
 			return err
 		}
-		return l.removeSnapshots(r.offset)
+		return sy.producers.removeSnapshots(r.offset)
 	}
-	if err := l.removeSnapshots(r.offset); err != nil {
+	if err := sy.producers.removeSnapshots(r.offset); err != nil {
 		return err
 	}
-	return l.disk.SyncDir(l.dir)
+	return sy.disk.SyncDir(sy.dir)
 }
 
 // truncateFile durably truncates the segment's file to the segment's size. If slices of it are in
 // use, they keep the old file, and the segment continues in a copy.
-func (l *Log) truncateFile(s *segment) error {
+func (sy *syncer) truncateFile(s *segment) error {
 	if !s.file.pinned() {
 		if err := s.file.Truncate(s.size); err != nil {
 			return err
 		}
-		return l.syncFile(s)
+		return sy.syncFile(s)
 	}
-	name := l.path(segmentName(s.base, logSuffix))
-	f, err := env.OpenRecords(l.disk, name+temporarySuffix, os.O_CREATE|os.O_TRUNC)
+	name := sy.path(segmentName(s.base, logSuffix))
+	f, err := env.OpenRecords(sy.disk, name+temporarySuffix, os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err
 	}
@@ -268,27 +247,27 @@ func (l *Log) truncateFile(s *segment) error {
 		err = f.Sync()
 	}
 	if err == nil {
-		err = l.disk.Rename(name+temporarySuffix, name)
+		err = sy.disk.Rename(name+temporarySuffix, name)
 	}
 	if err != nil {
 		_ = f.Close() // the earlier error is the one to report
 		return err
 	}
 	old := s.file
-	l.mu.Lock()
-	s.file = l.share(f, s.base)
-	l.mu.Unlock()
+	sy.mu.Lock()
+	s.file = sy.share(f, s.base)
+	sy.mu.Unlock()
 	old.release()
 	return nil
 }
 
 // removeSegments removes the files of segments, the newest first. They stay open.
-func (l *Log) removeSegments(segments []*segment) error {
+func (d *directory) removeSegments(segments []*segment) error {
 	for i := len(segments) - 1; i >= 0; i-- {
 		if err := segments[i].file.keepOpen(); err != nil {
 			return err
 		}
-		if err := l.removeSegmentFiles(segments[i].base); err != nil {
+		if err := d.removeSegmentFiles(segments[i].base); err != nil {
 			return err
 		}
 	}
@@ -302,25 +281,6 @@ func releaseAll(segments []*segment) {
 	}
 }
 
-func (l *Log) removeSegmentFiles(base int64) error {
-	if err := l.disk.Remove(l.path(segmentName(base, logSuffix))); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return l.removeIndexFiles(base)
-}
-
-func (l *Log) removeIndexFiles(base int64) error { return l.removeFiles(base, indexSuffixes[:]...) }
-
-// removeFiles removes a segment's files with the given suffixes, if they exist.
-func (l *Log) removeFiles(base int64, suffixes ...string) error {
-	for _, suffix := range suffixes {
-		if err := l.disk.Remove(l.path(segmentName(base, suffix))); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
-}
-
 // restartAt implements TruncateAndStartAt. If the start offset increases, it is written first.
 // Provided that it is past the log's end, a crash at any later step then makes Open produce the
 // same empty log. If the start offset decreases, it is written after the records are deleted,
@@ -329,11 +289,11 @@ func (l *Log) removeFiles(base int64, suffixes ...string) error {
 func (l *Log) restartAt(offset int64) error {
 	forward := offset > l.startOffset
 	if forward {
-		if err := l.writeStart(offset); err != nil {
+		if err := l.syncer.writeStart(offset); err != nil {
 			return err
 		}
 	}
-	if err := l.lowerRecoveryPoint(nothingTrusted); err != nil {
+	if err := l.syncer.lowerRecoveryPoint(nothingTrusted); err != nil {
 		if forward {
 			return err // the start offset has already changed
 		}
@@ -346,7 +306,7 @@ func (l *Log) restartAt(offset int64) error {
 		return err
 	}
 	if !forward {
-		if err := l.writeStart(offset); err != nil {
+		if err := l.syncer.writeStart(offset); err != nil {
 			return err
 		}
 	}
@@ -365,7 +325,7 @@ func (l *Log) restartAt(offset int64) error {
 	l.hints.clear()
 	l.mu.Unlock()
 	releaseAll(old)
-	l.setProducers(newProducerState())
-	l.synced.Store(offset)
+	l.producers.set(newProducerState())
+	l.syncer.synced.Store(offset)
 	return nil
 }

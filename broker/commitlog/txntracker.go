@@ -50,9 +50,9 @@ func (t txnTracker) firstOpen(limit int64) int64 {
 // openAt reads the producer snapshot at a segment's base offset and returns the transactions that
 // were open there. Compaction may have removed their batches since. ok is false if there is no
 // usable snapshot at that offset.
-func (l *Log) openAt(base int64) (open txnTracker, ok bool) {
+func (ps *producerStore) openAt(base int64) (open txnTracker, ok bool) {
 	open = txnTracker{}
-	_, state, ok, _ := l.newestSnapshot(base, base)
+	_, state, ok, _ := ps.newestSnapshot(base, base)
 	for t := range state.ongoing.all() {
 		open[t.producerID] = openTxn{first: t.first}
 	}
@@ -62,15 +62,15 @@ func (l *Log) openAt(base int64) (open txnTracker, ok bool) {
 // replayStart returns the offset at which a replay must start to see every batch of the
 // transactions that are open at base, a segment's base offset. Each such transaction either was
 // open in the last snapshot up to base, or began after that snapshot.
-func (l *Log) replayStart(base int64) int64 {
-	offset, state, _, _ := l.newestSnapshot(0, base)
+func (ps *producerStore) replayStart(base int64) int64 {
+	offset, state, _, _ := ps.newestSnapshot(0, base)
 	return state.ongoing.firstOffset(offset)
 }
 
 // replay scans the offsets [from, end). It calls visit for each intact batch and damaged for each
 // damaged range. end must be the base offset of a segment or lie beyond the log. visit may return
 // errVerified to stop early.
-func (l *Log) replay(from, end int64, visit func(record.Batch) error, damaged func(Damage) error) error {
+func (l *segmentList) replay(from, end int64, visit func(record.Batch) error, damaged func(Damage) error) error {
 	for from < end {
 		s, err := l.pinFirst(from, func(s *segment) bool { return s.base < end })
 		if s == nil {

@@ -120,7 +120,7 @@ func (c *unreadCount) isAborted(batch record.Batch) (aborted bool, err error) {
 }
 
 // viewWithoutLoading is like view, but never loads or rebuilds an index.
-func (l *Log) viewWithoutLoading(from, bound int64) (view, error) {
+func (l *segmentList) viewWithoutLoading(from, bound int64) (view, error) {
 	l.mu.RLock()
 	v, unloaded, err := l.viewLocked(from, bound)
 	l.mu.RUnlock()

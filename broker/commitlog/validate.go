@@ -93,10 +93,10 @@ func validate(batch record.Batch, from origin, cfg *Config) error {
 	return nil
 }
 
-// checkProducers validates the producer epochs and sequences of the batches without changing any
+// checkBatches validates the producer epochs and sequences of the batches without changing any
 // state. If they are all duplicates, ok is true and known has their original offsets. A mix of
 // duplicates and new batches is rejected, because no single response would be correct for it.
-func (l *Log) checkProducers(a Admitted, guard Guard) (known AppendInfo, ok bool, err error) {
+func (ps *producerStore) checkBatches(a Admitted, guard Guard) (known AppendInfo, ok bool, err error) {
 	from := a.from
 	// pending tracks the effect of these batches on their producers until they are in the log.
 	var few [2]pendingProducer
@@ -111,7 +111,7 @@ func (l *Log) checkProducers(a Admitted, guard Guard) (known AppendInfo, ok bool
 		}
 		at := findPending(pending, places, id)
 		if at < 0 {
-			before := l.producers.lookup(id)
+			before := ps.lookup(id)
 			pending = append(pending, pendingProducer{id: id, before: before, after: before})
 			at = len(pending) - 1
 			if at == pendingScanMax {
@@ -126,7 +126,7 @@ func (l *Log) checkProducers(a Admitted, guard Guard) (known AppendInfo, ok bool
 			if first, found := p.before.duplicate(batch); found {
 				if duplicates == 0 {
 					known = AppendInfo{FirstOffset: first.firstOffset(), LogAppendTime: -1, Duplicate: true}
-					if l.config.Load().MessageTimestampType == record.LogAppendTime {
+					if ps.config.Load().MessageTimestampType == record.LogAppendTime {
 						known.LogAppendTime = first.timestamp
 					}
 				}
@@ -135,7 +135,7 @@ func (l *Log) checkProducers(a Admitted, guard Guard) (known AppendInfo, ok bool
 				continue
 			}
 		}
-		if err := l.checkVerification(batch, &p.after, guard); err != nil {
+		if err := ps.checkVerification(batch, &p.after, guard); err != nil {
 			return AppendInfo{}, false, err
 		}
 		if err := p.check(batch, from); err != nil {

@@ -38,15 +38,15 @@ func (l *Log) BeginVerification(producerID int64, epoch int16, nowMs int64) (gua
 	if !l.config.Load().VerifyTransactions {
 		return Unverified, true
 	}
-	if begun, ok := l.verifying[producerID]; ok && begun.epoch == epoch {
+	if begun, ok := l.producers.verifying[producerID]; ok && begun.epoch == epoch {
 		return begun.guard, true
 	}
-	if l.verifying == nil {
-		l.verifying = map[int64]verification{}
+	if l.producers.verifying == nil {
+		l.producers.verifying = map[int64]verification{}
 	}
-	l.guards++
-	l.verifying[producerID] = verification{l.guards, epoch, math.MaxInt32, nowMs}
-	return l.guards, true
+	l.producers.guards++
+	l.producers.verifying[producerID] = verification{l.producers.guards, epoch, math.MaxInt32, nowMs}
+	return l.producers.guards, true
 }
 
 // ExpectSequence makes the log reject the producer's batches with higher sequence numbers until the
@@ -57,24 +57,24 @@ func (l *Log) BeginVerification(producerID int64, epoch int16, nowMs int64) (gua
 func (l *Log) ExpectSequence(producerID int64, epoch int16, sequence int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if v, ok := l.verifying[producerID]; ok && v.epoch == epoch && sequence < v.lowest {
+	if v, ok := l.producers.verifying[producerID]; ok && v.epoch == epoch && sequence < v.lowest {
 		v.lowest = sequence
-		l.verifying[producerID] = v
+		l.producers.verifying[producerID] = v
 	}
 }
 
 // checkVerification returns an error if the batch starts a transaction that has not been verified.
 // The caller holds writer.
-func (l *Log) checkVerification(batch record.Batch, after *producer, guard Guard) error {
-	if !batch.IsTransactional() || batch.IsControl() || !l.config.Load().VerifyTransactions {
+func (ps *producerStore) checkVerification(batch record.Batch, after *producer, guard Guard) error {
+	if !batch.IsTransactional() || batch.IsControl() || !ps.config.Load().VerifyTransactions {
 		return nil
 	}
 	if after.txnFirstOffset >= 0 && after.epoch == batch.ProducerEpoch() {
 		return nil
 	}
-	l.mu.RLock()
-	begun, ok := l.verifying[batch.ProducerID()]
-	l.mu.RUnlock()
+	ps.mu.RLock()
+	begun, ok := ps.verifying[batch.ProducerID()]
+	ps.mu.RUnlock()
 	if ok && begun.guard == guard && begun.epoch == batch.ProducerEpoch() {
 		if batch.BaseSequence() > begun.lowest {
 			return fmt.Errorf("%w: producer %d epoch %d sent %d before %d", ErrOutOfOrderSequence, batch.ProducerID(), begun.epoch, batch.BaseSequence(), begun.lowest)
@@ -86,18 +86,18 @@ func (l *Log) checkVerification(batch record.Batch, after *producer, guard Guard
 
 // endVerification removes a producer's pending verification when batch starts its transaction in
 // this log, or is a marker that ends it. The caller holds mu.
-func (l *Log) endVerification(batch record.Batch) {
-	if len(l.verifying) > 0 && batch.IsTransactional() {
-		delete(l.verifying, batch.ProducerID())
+func (ps *producerStore) endVerification(batch record.Batch) {
+	if len(ps.verifying) > 0 && batch.IsTransactional() {
+		delete(ps.verifying, batch.ProducerID())
 	}
 }
 
 // expireVerifications removes the pending verifications that began at least expirationMs ago. The
 // caller holds mu.
-func (l *Log) expireVerifications(nowMs, expirationMs int64) {
-	for id, v := range l.verifying {
+func (ps *producerStore) expireVerifications(nowMs, expirationMs int64) {
+	for id, v := range ps.verifying {
 		if nowMs-v.startedMs >= expirationMs {
-			delete(l.verifying, id)
+			delete(ps.verifying, id)
 		}
 	}
 }

@@ -91,7 +91,7 @@ func TestVerificationsExpire(t *testing.T) {
 		l.BeginVerification(1, 0, time.Now().UnixMilli())
 		time.Sleep(71 * time.Minute)
 		appendBatch(t, l, 1, 0)
-		if len(l.verifying) != 0 {
+		if len(l.producers.verifying) != 0 {
 			t.Error("a guard outlives its producer")
 		}
 	})
