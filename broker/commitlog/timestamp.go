@@ -18,8 +18,16 @@ const decompressedMax = 256 << 20
 func StampsOf(batch record.Batch) iter.Seq2[record.Stamp, error] {
 	return func(yield func(record.Stamp, error) bool) {
 		if batch.Codec() != record.None {
-			l, _, _ := enterLane(batch) // Stamps reports any error
+			l, body, err := enterLane(batch)
 			defer l.leave()
+			if l == ordinaryLane && err == nil { // otherwise Stamps reports the error
+				for r, err := range batch.SkimIn(body) {
+					if !yield(record.Stamp{Offset: r.Offset, Timestamp: r.Timestamp}, err) {
+						break
+					}
+				}
+				return
+			}
 		}
 		batch.Stamps(decompressedMax)(yield)
 	}
