@@ -99,6 +99,20 @@ func (d *directory) writeAborted(name string, all []AbortedTxn) error {
 // between the offsets from and end, sorted by first offset. These are the transactions with a
 // marker at or after from and a record before end. end must not exceed the last stable offset.
 func (l *Log) AbortedTransactions(from, end int64) ([]AbortedTxn, error) {
+	for {
+		rebuilds := l.indexRebuilds.Load()
+		found, err := l.indexedAborted(from, end)
+		if err == nil {
+			err = l.verifyAborted(from, end, found)
+		}
+		if err != nil || l.indexRebuilds.Load() == rebuilds {
+			return found, err
+		}
+	}
+}
+
+// indexedAborted is like AbortedTransactions, but trusts inherited indexes.
+func (l *Log) indexedAborted(from, end int64) ([]AbortedTxn, error) {
 	if err := l.firstViolation(); err != nil {
 		return nil, err
 	}
@@ -270,7 +284,7 @@ func (ps *producerStore) recoverAborted(s *segment) error {
 		return err
 	}
 	s.setAborted(nil)
-	return s.eachBefore(s.size, noOffset, func(batch record.Batch) {
+	return s.eachBefore(s.end(), noOffset, func(batch record.Batch) {
 		if a, ok := producers.applyBatch(batch); ok {
 			s.noteAborted(a)
 		}

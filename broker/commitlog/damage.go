@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"odradek/broker/record"
@@ -40,6 +41,10 @@ type damageTracker struct {
 	everDamaged bool // a segment has had damage recorded; spares Damage a walk over all segments
 
 	missingStart, missingEnd int64 // see MissingSegments
+
+	inheritedEnd  int64       // the offset up to which Open has trusted the log; see inherited.go
+	transactional atomic.Bool // the log is known to have transactions
+	indexLock     syncLock    // lets concurrent readers share the verification of an index
 }
 
 // Damage returns the known damage in the order of offsets. The log forgets it when it is closed.
@@ -60,7 +65,7 @@ func (l *Log) Damage() (all []Damage) {
 func (t *damageTracker) note(in *pinnedSegment, d Damage) {
 	t.mu.Lock()
 	s := in.segment
-	isNew := s.file == in.file && s.size >= in.size && !slices.Contains(s.damage, d)
+	isNew := in.current() && !slices.Contains(s.damage, d)
 	if isNew {
 		all := slices.DeleteFunc(slices.Clone(s.damage), func(old Damage) bool { return old.Position <= d.end() && d.Position <= old.end() })
 		all = append(all, d)
@@ -109,10 +114,10 @@ func (t *damageTracker) suspectIf(v *view, err error) error {
 	return err
 }
 
-// intactView is like view, but excludes known damage: the view covers only the run of intact
+// intactView is like verifiedView, but excludes damage: the view covers only the run of intact
 // batches that contains offset from. It returns ErrDamaged if from is in a damaged range.
-func (l *Log) intactView(from, bound int64) (view, error) {
-	v, err := l.view(from, bound)
+func (l *Log) intactView(from, bound int64, maxBytes int) (view, error) {
+	v, err := l.verifiedView(from, bound, maxBytes)
 	for _, d := range v.damage {
 		switch {
 		case from >= d.EndOffset:
@@ -121,7 +126,7 @@ func (l *Log) intactView(from, bound int64) (view, error) {
 			v.file.release()
 			return view{}, d.err()
 		default:
-			v.size, v.nextOffset = d.Position, d.StartOffset
+			v.size, v.nextOffset = min(v.size, d.Position), min(v.nextOffset, d.StartOffset)
 			return v, nil
 		}
 	}

@@ -60,7 +60,8 @@
 //
 // Bytes before the recovery point can still change on the medium. [Log.Scrub] and [Log.Verify] find
 // such damage and record it as ranges, which reads then reject, and [Log.Repair] rewrites a segment
-// with copies that the caller supplies.
+// with copies that the caller supplies. What Open has trusted is also verified before it is first
+// read (inherited.go).
 //
 // The order of locks is described at [Log].
 package commitlog

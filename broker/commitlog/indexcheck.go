@@ -8,7 +8,7 @@ import (
 	"odradek/broker/record"
 )
 
-// indexCheck verifies the index files of a sealed segment, which have no checksums, against the
+// indexCheck verifies the indexes of a segment, which have no checksums, against the
 // batches that the scrub reads.
 //
 // The offset and time indexes are checked entry by entry. They can't be compared with rebuilt ones,
@@ -37,6 +37,10 @@ func (l *Log) newIndexCheck(s *pinnedSegment) (*indexCheck, error) {
 	c := &indexCheck{log: l, segment: s, interval: cfg.IndexIntervalBytes, wrong: map[string]bool{}, lastTime: timeEntry{record.NoTimestamp, -1}}
 	c.rebuilt.base = s.base
 	c.rebuilt.reset()
+	if s.unwritten != nil {
+		c.stored = *s.unwritten
+		return c, nil
+	}
 	offsets, offsetsErr := env.ReadFile(l.disk, l.path(segmentName(s.base, indexSuffix)), indexBytesMax(cfg))
 	times, timesErr := env.ReadFile(l.disk, l.path(segmentName(s.base, timeIndexSuffix)), 2*indexBytesMax(cfg))
 	aborted, abortedErr := loadAborted(l.disk, l.dir, s.base, count, abortedBytesMax)
@@ -65,6 +69,7 @@ func (c *indexCheck) observe(batch record.Batch) {
 		c.lastTime, x.times = x.times[0], x.times[1:]
 	}
 	if c.open == nil && batch.IsTransactional() {
+		c.log.damage.transactional.Store(true)
 		c.open, c.complete = c.log.producers.openAt(s.base)
 	}
 	if marker, txn, wasOpen := c.open.observe(batch); marker != nil && marker.Type == record.ControlAbort {
@@ -74,39 +79,35 @@ func (c *indexCheck) observe(batch record.Batch) {
 	}
 }
 
-// finish rebuilds the index files that are wrong and returns their number. It does nothing unless
-// all batches were intact, because the index files of a damaged segment are rebuilt by its repair.
-// If finish has to read more batches, it calls read with the size of each.
-func (c *indexCheck) finish(read func(bytes int) error) (rebuilt int, err error) {
+// finish returns the suffixes of the indexes that are wrong. It returns none unless all batches
+// were intact, because the index files of a damaged segment are rebuilt by its repair. If finish
+// has to read more batches, it calls read with the size of each.
+func (c *indexCheck) finish(read func(bytes int) error) (suffixes []string, err error) {
 	s := &c.rebuilt
 	if s.size != c.segment.size || s.nextOffset != c.segment.next {
-		return 0, nil
+		return nil, nil
 	}
 	s.completeTimeIndex()
 	if c.hasAbort && (!c.complete || !slices.Equal(s.index.aborted, c.stored.aborted)) {
 		aborted, err := c.reconcileAborted(read)
 		if errors.Is(err, ErrDamaged) {
-			return 0, nil // an earlier segment has to be repaired first
+			return nil, nil // an earlier segment has to be repaired first
 		}
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		s.setAborted(aborted)
 	}
-	var suffixes []string
 	for i, mismatch := range [len(indexSuffixes)]bool{
 		len(c.stored.offsets) > 0,
-		len(c.stored.times) > 0 || c.lastTime.timestamp != s.maxTimestamp,
+		len(c.stored.times) > 0 || c.segment.settled && c.lastTime.timestamp != s.maxTimestamp,
 		!slices.Equal(s.index.aborted, c.stored.aborted),
 	} {
 		if mismatch || c.wrong[indexSuffixes[i]] {
 			suffixes = append(suffixes, indexSuffixes[i])
 		}
 	}
-	if len(suffixes) == 0 {
-		return 0, nil
-	}
-	return c.log.syncer.replaceIndex(c.segment, s, suffixes)
+	return suffixes, nil
 }
 
 // reconcileAborted derives the segment's aborted transactions by replaying the batches that are in
@@ -178,5 +179,6 @@ func (sy *syncer) replaceIndex(pinned *pinnedSegment, rebuilt *segment, suffixes
 	s.maxTimestamp, s.maxTimestampOffset = rebuilt.maxTimestamp, rebuilt.maxTimestampOffset
 	sy.keepLoaded(s, x)
 	sy.hints.clear()
+	sy.indexRebuilds.Add(1)
 	return len(suffixes), nil
 }

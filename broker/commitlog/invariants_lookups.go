@@ -36,6 +36,9 @@ func (au *audit) checkRead(v *view, from int64, limits ReadLimits, slice Slice) 
 		au.unsureHints.Store(true)
 		return nil
 	}
+	if len(v.unverified) > 0 {
+		limits.EndOffset = min(limits.EndOffset, v.nextOffset)
+	}
 	describe := func(got Slice) string { return v.describeWrongRead(from, limits, got) }
 	problem := describe(slice)
 	if problem == "" || v.startExact && au.unsureHints.Load() {

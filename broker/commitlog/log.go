@@ -13,7 +13,8 @@ import (
 //
 // Locks, in the order in which they are acquired:
 //
-//   - writer is held during every change of the log. Readers never wait for it.
+//   - damage.indexLock is held while a reader verifies an inherited index.
+//   - writer is held during every change of the log. Readers wait for it only to rebuild an index.
 //   - syncLock is held during fsyncs, and by truncations, because a file must not change during an
 //     fsync whose result is then trusted. Appends don't acquire it, so they continue during an
 //     fsync.

@@ -109,7 +109,7 @@ func (l *Log) newMarkerSearch(from int64) (*markerSearch, error) {
 		m.ongoing[t.producerID] = t.first
 	}
 	l.mu.RUnlock()
-	aborted, err := l.AbortedTransactions(from, math.MaxInt64)
+	aborted, err := l.indexedAborted(from, math.MaxInt64)
 	for _, a := range aborted {
 		m.aborted[a.ProducerID] = append(m.aborted[a.ProducerID], a)
 	}

@@ -51,36 +51,38 @@ func (t *damageTracker) noteMissing(start, end int64) {
 // loaded. next is the base offset of the following segment. The last batch of s must end there,
 // even if s was compacted.
 //
-// If the last entry of either index refers to that last batch, no records are read. Otherwise
-// checkSuccessor reads the batch headers after the last index entry. Unreadable bytes don't prove
-// that a segment is missing; they are left to the scrub.
-func (t *damageTracker) checkSuccessor(s *segment, next int64) {
+// It returns false if the batch headers after the last index entry end elsewhere. They are not read
+// if the last entry of either index refers to the offset before next, unless the log is compacted:
+// a merged segment may continue after such an entry (see obsolete.go).
+// Unreadable bytes don't prove that a segment is missing; they are left to the scrub.
+func (t *damageTracker) checkSuccessor(s *segment, next int64) bool {
 	if s.size == 0 {
 		t.noteMissing(s.base, next)
 		s.nextOffset = next
-		return
+		return false
 	}
-	if s.maxTimestampOffset == next-1 {
-		return
+	if s.maxTimestampOffset == next-1 && !t.config.Load().Compacted {
+		return true
 	}
 	end, ok := t.endOfLastBatch(s, next, (*scanner).header)
 	if !ok || end >= next {
-		return
+		return !ok || end == next
 	}
 	if again, ok := t.endOfLastBatch(s, next, (*scanner).verified); ok && again == end { // the header may be damaged
 		t.noteMissing(end, next)
 	}
+	return false
 }
 
 func (d *directory) endOfLastBatch(s *segment, next int64, read func(*scanner) (record.Batch, error)) (end int64, ok bool) {
 	var last [indexEntrySize]byte
 	_, err := d.readEnd(segmentName(s.base, indexSuffix), last[:])
 	e := decodeIndexEntry(last[:])
-	offset, position := s.base+int64(uint32(e.offset)), int64(uint32(e.position))
+	position := int64(uint32(e.position))
 	if err != nil || position >= s.size {
 		return 0, false
 	}
-	if position > 0 && offset == next-1 {
+	if position > 0 && s.base+int64(e.offset) == next-1 && !d.config.Load().Compacted {
 		return next, true
 	}
 	scan := lookupScanner(s.file, position, s.size)

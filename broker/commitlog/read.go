@@ -27,7 +27,7 @@ type ReadLimits struct {
 // Errors: ErrOffsetOutOfRange if from is not between the log's StartOffset and EndOffset,
 // ErrDamaged if from is in a damaged range, ErrClosed, and disk errors.
 func (l *Log) Read(from int64, limits ReadLimits) (Slice, error) {
-	view, err := l.intactView(from, limits.EndOffset)
+	view, err := l.intactView(from, limits.EndOffset, limits.MaxBytes)
 	if err != nil || view.file == nil {
 		return Slice{next: from}, err
 	}
@@ -59,12 +59,14 @@ type view struct {
 	generation int64
 	// start is the file position at which to begin scanning for the first requested batch. If
 	// startExact is set, that batch starts exactly there and no scan is needed.
-	start      int64
-	startExact bool
-	log        *segmentList
-	segment    *segment
-	damage     []Damage
-	batches    []batchInfo // of the segment's catalog, if it has one
+	start       int64
+	startExact  bool
+	log         *segmentList
+	segment     *segment
+	damage      []Damage
+	unverified  []extent
+	doubtsIndex bool        // the index entries near start are inherited
+	batches     []batchInfo // of the segment's catalog, if it has one
 
 	maxTimestamp, maxTimestampOffset int64
 	maxTimestampUnknown              bool
@@ -75,12 +77,13 @@ func (l *Log) view(from, bound int64) (view, error) {
 	for {
 		l.mu.RLock()
 		v, s, err := l.viewLocked(from, bound)
+		inMemory := s != nil && s.index != nil
 		l.mu.RUnlock()
 		if err != nil || s == nil {
 			return v, err
 		}
 		at, ok := v.indexedBatch(from+1, math.MaxInt64)
-		if ok {
+		if ok || inMemory {
 			v.start = at.position
 			return v, nil
 		}
@@ -93,7 +96,7 @@ func (l *Log) view(from, bound int64) (view, error) {
 }
 
 // viewLocked is the part of view that needs no I/O. It returns a non-nil segment if the caller must
-// still look up view.start in that segment's index file.
+// still look up view.start with indexedBatch, because the index is on disk or unverified.
 func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 	if l.closed {
 		return view{}, nil, l.errClosed()
@@ -116,6 +119,7 @@ func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 	s := l.segments[i]
 	v := view{file: s.file.pin(), base: s.base, size: s.size, nextOffset: s.nextOffset, bound: bound, log: l, segment: s, damage: s.damage,
 		maxTimestamp: s.maxTimestamp, maxTimestampOffset: s.maxTimestampOffset, maxTimestampUnknown: s.maxTimestampUnknown}
+	v.unverified, v.doubtsIndex = s.inherited.extents, from < s.inherited.indexEnd
 	v.batches, _ = s.catalog.list()
 	v.start, v.generation, v.startExact = l.hints.find(s.base, from)
 	if v.startExact {
@@ -134,7 +138,7 @@ func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 	if s.index == nil && s.size <= unindexedBytesMax {
 		return v, nil, nil
 	}
-	if s.index == nil {
+	if s.index == nil || v.doubtsIndex {
 		return v, s, nil
 	}
 	v.start = s.index.floorOffset(from - s.base)
@@ -215,7 +219,7 @@ func (v *view) end(start int64, limits ReadLimits) (boundary, error) {
 // endHint looks up, without I/O, where a read should end: the last batch boundary that exceeds
 // neither the file position most nor the view's offset bound. If exact is false, b has only the
 // position of an earlier batch, from which the caller must scan. onDisk reports that the segment's
-// index is not in memory.
+// index is not in memory, or is unverified.
 func (l *segmentList) endHint(v *view, most int64) (b boundary, exact, onDisk bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -232,7 +236,7 @@ func (l *segmentList) endHint(v *view, most int64) (b boundary, exact, onDisk bo
 			return b, true, false
 		}
 	}
-	if v.segment.index == nil {
+	if v.segment.index == nil || v.doubtsIndex {
 		return boundary{}, false, true
 	}
 	return boundary{position: v.segment.index.floorBoundary(most, v.bound-v.base)}, false, false
@@ -257,7 +261,7 @@ func (l *Log) loadIndex(s *segment, file *sharedFile) error {
 	if rebuild {
 		l.logger.Warn("rebuilding index", "dir", l.dir, "segment", s.base, "error", cmp.Or(err, errIndexDamaged))
 		rebuilt := segment{base: s.base, file: file}
-		if err := rebuilt.rescan(size, cfg.IndexIntervalBytes); err != nil {
+		if err := rebuilt.rescan(boundary{next, size}, cfg.IndexIntervalBytes); err != nil {
 			return err
 		}
 		if err := l.producers.recoverAborted(&rebuilt); err != nil {
@@ -294,7 +298,7 @@ func indexBytesMax(cfg *Config) int64 {
 // batch, it returns an error of package record.
 func (l *Log) EachBatch(from int64, visit func(record.Batch) bool) error {
 	for {
-		v, err := l.intactView(from, l.EndOffset())
+		v, err := l.intactView(from, l.EndOffset(), 4*scanWindow)
 		if err != nil || v.file == nil {
 			return err
 		}

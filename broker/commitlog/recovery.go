@@ -33,6 +33,9 @@ import (
 //     there are none.
 //  6. Sync what was recovered, and move the recovery point to the end (syncRecovered).
 //
+// If a segment does not end where the next one starts, Open starts again, and removes obsolete
+// segments after step 2 (obsolete.go).
+//
 // After a failed fsync, readable bytes are not necessarily on disk. The unsynced part is then
 // either rewritten or truncated: see syncFile and Options.Cut.
 //
@@ -50,6 +53,14 @@ import (
 // the first batch that is incomplete or damaged. After a clean one, no records are verified.
 func Open(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
 	opts = opts.withDefaults()
+	l, err := new(opener).run(disk, dir, cfg, opts)
+	if errors.Is(err, errMayOverlap) {
+		return (&opener{thorough: true}).run(disk, dir, cfg, opts)
+	}
+	return l, err
+}
+
+func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
 	l := &Log{onReadError: opts.OnReadError}
 	l.directory = directory{disk: disk, dir: dir, logger: opts.Logger, files: opts.Files}
 	l.damage = damageTracker{segmentList: &l.segmentList, onDamage: opts.OnDamage}
@@ -58,10 +69,10 @@ func Open(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
 		segmentList: &l.segmentList, producers: &l.producers, audit: &l.audit,
 		background: opts.Go, prerequisiteFile: opts.Beside, syncParent: opts.SyncParent, recovery: nothingTrusted,
 	}
-	l.audit.Log = l
+	l.audit.Log, o.Log = l, l
 	l.producers.purgedMs = time.Now().UnixMilli()
 	l.SetConfig(cfg)
-	err := (&opener{Log: l}).open(opts)
+	err := o.open(opts)
 	if err == nil {
 		err = l.producers.pruneSnapshots(l.syncer.recovery.offset)
 	}
@@ -82,6 +93,7 @@ type opener struct {
 	durableOffset    int64 // records before it are durable despite a failed fsync
 	truncateUnsynced bool  // truncate the log to durableOffset
 	rejectTorn       bool  // fail instead of truncating
+	thorough         bool  // remove obsolete segments first: see errMayOverlap
 }
 
 func (o *opener) open(opts Options) error {
@@ -108,6 +120,11 @@ func (o *opener) open(opts Options) error {
 		return err
 	}
 	o.truncateUnsynced, o.rejectTorn = syncFailed && opts.Cut, opts.Whole
+	if o.thorough {
+		if bases, err = o.removeObsolete(bases); err != nil {
+			return err
+		}
+	}
 	if bases, err = o.sweepHead(bases); err != nil {
 		return err
 	}
@@ -267,6 +284,7 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		if err := o.loadTrusted(i, sizes[i]); err != nil {
 			return false, err
 		}
+		o.damage.inherit(o.segments[i])
 	}
 	o.epochs.truncateFromEnd(max(o.syncer.recovery.offset, 0))
 	if err := o.restoreProducersAtOpen(trusted); err != nil {
@@ -339,12 +357,16 @@ func (o *opener) loadTrusted(i int, fileSize int64) error {
 		next = o.segments[i+1].base
 	}
 	if !last {
-		if err := o.loadSealed(s, size, next); err == nil {
-			o.damage.checkSuccessor(s, next)
+		err := o.loadSealed(s, size, next)
+		if err != nil && !errors.Is(err, errIndexDamaged) && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if contiguous := err == nil && o.damage.checkSuccessor(s, next); !contiguous && !o.thorough {
+			return errMayOverlap
+		}
+		if err == nil {
 			o.unloadIndex(s)
 			return nil
-		} else if !errors.Is(err, errIndexDamaged) && !errors.Is(err, fs.ErrNotExist) {
-			return err
 		}
 	}
 	var aborted []AbortedTxn
@@ -369,7 +391,7 @@ func (o *opener) loadTrusted(i int, fileSize int64) error {
 			o.logger.Warn("rebuilding index", "dir", o.dir, "segment", s.base, "error", err)
 		}
 	}
-	if err := s.rescan(size, cfg.IndexIntervalBytes); err != nil {
+	if err := s.rescan(boundary{next, size}, cfg.IndexIntervalBytes); err != nil {
 		return err
 	}
 	if timeless && s.maxTimestamp == record.NoTimestamp && s.nextOffset == next {
@@ -426,6 +448,9 @@ func (o *opener) verifySegments(first int, sizes []int64) error {
 	for i := first; i < len(o.segments); i++ {
 		s := o.segments[i]
 		if i > 0 && s.base != o.segments[i-1].nextOffset {
+			if !o.thorough {
+				return errMayOverlap
+			}
 			if s.base > o.startOffset {
 				if o.rejectTorn {
 					return fmt.Errorf("%w: segment %d follows offset %d", ErrTorn, s.base, o.segments[i-1].nextOffset)
@@ -446,6 +471,9 @@ func (o *opener) verifySegments(first int, sizes []int64) error {
 			return err
 		}
 		if s.size < sizes[i] {
+			if s.sealed && !o.thorough {
+				return errMayOverlap
+			}
 			if err := o.checkTruncatable(s); err != nil {
 				return err
 			}
@@ -521,7 +549,7 @@ func (o *opener) dropFrom(i int) error {
 	if s.index != nil {
 		return nil
 	}
-	if err := s.rescan(s.size, o.config.Load().IndexIntervalBytes); err != nil {
+	if err := s.rescan(s.end(), o.config.Load().IndexIntervalBytes); err != nil {
 		return err
 	}
 	return o.producers.recoverAborted(s)
@@ -543,6 +571,9 @@ func (o *opener) verify(s *segment, fileSize int64) error {
 		}
 		if err == nil {
 			err = o.continues(s, batch)
+		}
+		if err == nil {
+			err = o.precedes(s, &scan, batch)
 		}
 		switch {
 		case err == io.EOF, errors.Is(err, errStaleBatch), isRecordError(err):
@@ -572,6 +603,35 @@ func (o *opener) continues(s *segment, batch record.Batch) error {
 		}
 	}
 	return nil
+}
+
+// precedes returns record.ErrCorrupt if what follows batch shows that its offset or leader epoch is
+// too high. Recovery would otherwise keep the damaged batch and reject the next one.
+func (o *opener) precedes(s *segment, scan *scanner, batch record.Batch) error {
+	endOffset := int64(-1)
+	if s.sealed && o.thorough {
+		endOffset = o.segments[o.segmentAt(s.base)+1].base
+	}
+	damaged, err := scan.misplaced(batch, endOffset)
+	if epoch := batch.PartitionLeaderEpoch(); err == nil && !damaged && epoch > scan.epoch {
+		var next record.Batch
+		next, err = scan.peek(scan.pos + int64(len(batch)))
+		damaged = next != nil && next.BaseOffset() == batch.NextOffset() && scan.epoch <= next.PartitionLeaderEpoch() && next.PartitionLeaderEpoch() < epoch
+	}
+	if err != nil || !damaged {
+		return err
+	}
+	// Only an intact batch is evidence: a torn one must not remove its synced predecessor.
+	after := lookupScanner(s.file, scan.pos+int64(len(batch)), scan.end)
+	defer after.release()
+	switch next, err := after.verified(); {
+	case err == io.EOF, err == nil && (next.BaseOffset() < batch.NextOffset() || next.PartitionLeaderEpoch() < batch.PartitionLeaderEpoch()):
+		return fmt.Errorf("%w: batch at offset %d does not fit between its neighbours", record.ErrCorrupt, batch.BaseOffset())
+	case err == nil, isRecordError(err):
+		return nil
+	default:
+		return err
+	}
 }
 
 func isRecordError(err error) bool {

@@ -53,6 +53,9 @@ func (o *opener) completeReplacement(base int64, names []string) error {
 	if err != nil {
 		return err
 	}
+	if obsolete, err := o.isObsoleteSwap(r, names); err != nil || obsolete {
+		return err
+	}
 	o.logger.Info("completing an interrupted swap of cleaned segments", "dir", o.dir, "segment", base, "next", r.next)
 	sometimes.Reached(sometimes.SwapCompleted)
 	for _, name := range names {
@@ -88,7 +91,7 @@ func (o *opener) measureReplacement(base int64) (replacedRange, error) {
 	if err != nil {
 		return replacedRange{}, err
 	}
-	if err := s.rescan(size, o.config.Load().IndexIntervalBytes); err != nil {
+	if err := s.rescan(boundary{-1, size}, o.config.Load().IndexIntervalBytes); err != nil {
 		return replacedRange{}, err
 	}
 	return replacedRange{base: base, next: s.nextOffset, size: size}, nil

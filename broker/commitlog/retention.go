@@ -220,6 +220,9 @@ func (o *opener) sweepHead(bases []int64) ([]int64, error) {
 	if n == 0 {
 		return bases, nil
 	}
+	if !o.thorough {
+		return nil, errMayOverlap
+	}
 	if err := o.syncer.moveRecoveryPointPast(bases[n]); err != nil {
 		return nil, err
 	}

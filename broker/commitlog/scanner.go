@@ -76,6 +76,38 @@ func (s *scanner) header() (record.Batch, error) {
 	return b, nil
 }
 
+// peek returns a copy of the header at a position, or nil if there is none. It leaves the
+// scanner's window as it is.
+func (s *scanner) peek(position int64) (record.Batch, error) {
+	header := make(record.Batch, record.HeaderSize)
+	if position+record.HeaderSize > s.end {
+		return nil, nil
+	}
+	if at := position - s.heldAt; at >= 0 && at+record.HeaderSize <= int64(len(s.held)) {
+		copy(header, s.held[at:])
+	} else if n, err := s.file.ReadAt(header, position); n < len(header) && err != io.EOF {
+		return nil, err
+	}
+	if _, err := record.PeekSize(header); err != nil {
+		return nil, nil
+	}
+	return header, nil
+}
+
+// misplaced reports whether the base offset of batch, the one at pos, is certainly damaged: it does
+// not continue the previous batch, although its neighbours leave no gap. endOffset is the offset
+// after the file's last batch, or -1 if that is unknown.
+func (s *scanner) misplaced(batch record.Batch, endOffset int64) (bool, error) {
+	if batch.BaseOffset() == s.next {
+		return false, nil
+	}
+	following, err := s.peek(s.pos + int64(batch.Size()))
+	if following != nil {
+		endOffset = following.BaseOffset()
+	}
+	return endOffset == s.next+int64(batch.LastOffsetDelta())+1, err
+}
+
 // fullBatch returns the batch at pos with its records. It returns the same errors as header.
 func (s *scanner) fullBatch() (record.Batch, error) {
 	header, err := s.header()

@@ -47,7 +47,7 @@ func (t *damageTracker) verifySegment(s *pinnedSegment, file io.ReaderAt, from b
 	return nil
 }
 
-// Scrub verifies one sealed segment by reading it from the disk, bypassing the page cache. It picks
+// Scrub verifies one segment by reading it from the disk, bypassing the page cache. It picks
 // the first segment that has records at or after offset from, and starts near that offset. Damage
 // is recorded (see [Log.Damage]) and is not returned as an error. Scrub calls progress with the
 // offset that it has reached and the bytes read since the last call; an error from progress stops
@@ -56,10 +56,9 @@ func (t *damageTracker) verifySegment(s *pinnedSegment, file io.ReaderAt, from b
 // If Scrub has read the whole segment and found it intact, it rebuilds the index files that don't
 // match the batches. rebuilt is their number.
 //
-// next is the segment's end offset, even after an error. If no sealed segment is left, next equals
-// from.
+// next is the segment's end offset, even after an error. If no record is left, next equals from.
 func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (next int64, rebuilt int, err error) {
-	s, err := l.pinFirst(max(from, l.StartOffset()), (*segment).durable)
+	s, err := l.pinFirst(max(from, l.StartOffset()), func(s *segment) bool { return s.size > 0 })
 	if s == nil {
 		return from, 0, err
 	}
@@ -67,14 +66,52 @@ func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (nex
 	if from > s.base {
 		return s.next, 0, l.damage.verifySegment(s, uncached{s.file}, l.intactBoundary(s, from), nil, progress)
 	}
+	rebuilt, err = l.verifyWithIndexes(s, true, progress)
+	return s.next, rebuilt, err
+}
+
+// verifyWithIndexes verifies a whole segment, rebuilds the indexes that don't match its batches,
+// and returns their number. direct bypasses the page cache.
+func (l *Log) verifyWithIndexes(s *pinnedSegment, direct bool, progress func(next int64, bytes int) error) (rebuilt int, err error) {
+	var file io.ReaderAt = s.file
+	if direct {
+		file = uncached{s.file}
+	}
 	check, err := l.newIndexCheck(s)
 	if err == nil {
-		err = l.damage.verifySegment(s, uncached{s.file}, s.start(), check, progress)
+		err = l.damage.verifySegment(s, file, s.start(), check, progress)
 	}
-	if err == nil {
-		rebuilt, err = check.finish(func(bytes int) error { return progress(s.base, bytes) })
+	if err != nil {
+		return 0, err
 	}
-	return s.next, rebuilt, err
+	wrong, err := check.finish(func(bytes int) error { return progress(s.base, bytes) })
+	if len(wrong) > 0 && !s.settled {
+		// An index that is still growing can't be replaced.
+		if err := l.sealUpTo(s.base); err != nil {
+			return 0, err
+		}
+		if s, err = l.pinSegment(s.base); s == nil {
+			return 0, err
+		}
+		defer s.file.release()
+		return l.verifyWithIndexes(s, direct, progress)
+	}
+	if len(wrong) > 0 {
+		rebuilt, err = l.syncer.replaceIndex(s, &check.rebuilt, wrong)
+	}
+	if err != nil {
+		return rebuilt, err
+	}
+	var verified inheritance
+	if s.base < l.damage.inheritedEnd && l.damage.transactional.Load() {
+		verified.stable = l.producers.replayStart(s.next)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if s.current() {
+		s.segment.inherited = verified
+	}
+	return rebuilt, nil
 }
 
 // intactBoundary returns a batch boundary at which the verification of offset from can start. It is

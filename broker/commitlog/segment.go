@@ -42,6 +42,7 @@ type segment struct {
 	suspect bool
 	// verifiedAt is when VerifySuspects last verified the segment.
 	verifiedAt time.Time
+	inherited  inheritance
 
 	// The following fields are accessed under syncLock as well as under mu.
 	sealed        bool   // it receives no more appends
@@ -135,21 +136,31 @@ func (s *segment) shouldRoll(n int, lastOffset, timestamp, nowMs int64, cfg *Con
 	return waited > cfg.SegmentMs-jitter || int64(len(s.index.offsets)+1)*indexEntrySize > cfg.IndexBytesMax
 }
 
-// rescan rebuilds the segment's state from the first size bytes, which must be complete batches. It
-// does not rebuild the aborted transactions; see recoverAborted.
-func (s *segment) rescan(size, indexInterval int64) error {
+// rescan rebuilds the segment's state from the complete batches up to end, whose offset is -1 if it
+// is unknown. It does not rebuild the aborted transactions; see recoverAborted.
+func (s *segment) rescan(end boundary, indexInterval int64) error {
 	s.reset()
-	return s.eachBefore(size, noOffset, func(batch record.Batch) { s.observe(batch, indexInterval) })
+	return s.eachBefore(end, noOffset, func(batch record.Batch) { s.observe(batch, indexInterval) })
 }
 
-// eachBefore visits the batches in the first size bytes of the file that end before offset end.
-// Bytes that look damaged are read twice, so that a transient read error does not reach an index.
-func (s *segment) eachBefore(size, end int64, visit func(record.Batch)) error {
-	scan := longScanner(s.file, 0, size)
+func (s *segment) end() boundary { return boundary{s.nextOffset, s.size} }
+
+// eachBefore visits the batches before offset limit, in a file that ends at end. Indexes are built
+// from them, so bytes that look damaged are read twice, and a misplaced batch is visited with its
+// true offset.
+func (s *segment) eachBefore(end boundary, limit int64, visit func(record.Batch)) error {
+	scan := longScanner(s.file, 0, end.position)
+	scan.next = s.base
 	defer scan.release()
 	for {
 		batch, err := scan.checked()
-		if err == io.EOF || err == nil && batch.LastOffset() >= end {
+		if err == nil {
+			var misplaced bool
+			if misplaced, err = scan.misplaced(batch, end.offset); misplaced {
+				batch.SetBaseOffset(scan.next)
+			}
+		}
+		if err == io.EOF || err == nil && batch.LastOffset() >= limit {
 			return nil
 		}
 		if err != nil {

@@ -21,9 +21,10 @@ type segmentList struct {
 	tail        tail
 	loaded      *segment // the settled segment whose index is in memory, if any: see loadIndex
 
-	purged      atomic.Int64 // see PurgedOffset
-	truncations atomic.Int64
-	hints       hints
+	purged        atomic.Int64 // see PurgedOffset
+	truncations   atomic.Int64
+	indexRebuilds atomic.Int64
+	hints         hints
 }
 
 // active returns the segment that receives appends. The caller holds writer or mu.
@@ -68,14 +69,23 @@ type pinnedSegment struct {
 	file             *sharedFile
 	base, next, size int64
 	epochs           epochCache
+	settled          bool
+	// unwritten is the index if its files are not final, as in an active segment or a replacement
+	// that is being committed. Otherwise it is nil.
+	unwritten *index
 }
 
 // pin pins a segment. The caller holds mu.
 func (l *segmentList) pin(s *segment) *pinnedSegment {
-	return &pinnedSegment{
+	pinned := &pinnedSegment{
 		segment: s, file: s.file.pin(), base: s.base, next: s.nextOffset, size: s.size,
-		epochs: l.epochs.between(s.base, s.nextOffset),
+		epochs: l.epochs.between(s.base, s.nextOffset), settled: s.durable(),
 	}
+	if s.index != nil && (!pinned.settled || s != l.loaded) {
+		x := *s.index // entries are only appended
+		pinned.unwritten = &x
+	}
+	return pinned
 }
 
 // pinFirst pins the first segment for which match returns true, starting with the segment that
@@ -101,3 +111,6 @@ func (l *segmentList) pinSegment(base int64) (*pinnedSegment, error) {
 
 func (s *pinnedSegment) start() boundary { return boundary{s.base, 0} }
 func (s *pinnedSegment) end() boundary   { return boundary{s.next, s.size} }
+
+// current reports whether the segment was neither truncated nor replaced. The caller holds mu.
+func (s *pinnedSegment) current() bool { return s.segment.file == s.file && s.segment.size >= s.size }

@@ -3,6 +3,7 @@ package commitlog
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 
@@ -191,7 +192,7 @@ func (l *Log) truncateWithin(offset int64) error {
 func (s *segment) prefix(offset, indexInterval int64) (*segment, error) {
 	kept := &segment{base: s.base, file: s.file}
 	kept.reset()
-	return kept, s.eachBefore(s.size, offset, func(batch record.Batch) { kept.observe(batch, indexInterval) })
+	return kept, s.eachBefore(s.end(), offset, func(batch record.Batch) { kept.observe(batch, indexInterval) })
 }
 
 // reactivate makes the segment active again, with the state that prefix returned. The caller holds
@@ -200,6 +201,8 @@ func (s *segment) reactivate(kept *segment) {
 	s.size, s.nextOffset, s.index, s.aborted, s.catalog = kept.size, kept.nextOffset, kept.index, kept.aborted, kept.catalog
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.maxTimestampUnknown = kept.firstTimestamp, kept.maxTimestamp, kept.maxTimestampOffset, kept.maxTimestampUnknown
 	s.sealed, s.unsettled, s.allocated, s.snapshot = false, false, false, nil // its file is truncated next
+	s.inherited.exclude(extent{s.end(), boundary{noOffset, math.MaxInt64}})
+	s.inherited.stable = 0
 	s.damage = slices.DeleteFunc(slices.Clone(s.damage), func(d Damage) bool { return d.Position >= s.size || d.end() > s.size })
 }
 

@@ -114,7 +114,7 @@ func (c *unreadCount) isAborted(batch record.Batch) (aborted bool, err error) {
 		return a.ProducerID == batch.ProducerID() && a.FirstOffset <= batch.BaseOffset() && batch.BaseOffset() <= a.LastOffset
 	}
 	if !slices.ContainsFunc(c.aborted, contains) {
-		c.aborted, err = c.log.AbortedTransactions(batch.BaseOffset(), batch.NextOffset())
+		c.aborted, err = c.log.indexedAborted(batch.BaseOffset(), batch.NextOffset())
 	}
 	return slices.ContainsFunc(c.aborted, contains), err
 }

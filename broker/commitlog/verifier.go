@@ -95,7 +95,7 @@ func (v *verifier) confirmedEnd(at boundary) (boundary, error) {
 // the given boundary. If there is none, it returns the end of the segment.
 func (v *verifier) endOfDamage(at boundary) (boundary, error) {
 	from := at.position + 1
-	header, err := v.header(at.position)
+	header, err := v.scan.peek(at.position)
 	if err != nil {
 		return at, err
 	}
@@ -175,7 +175,7 @@ func (v *verifier) matchesHistory(batch record.Batch) bool {
 // uses the header of the next batch to decide whether this batch is corrupt.
 func (v *verifier) checkInContext(batch record.Batch, at boundary) error {
 	position := at.position + int64(len(batch))
-	next, err := v.header(position)
+	next, err := v.scan.peek(position)
 	if err != nil {
 		return err
 	}
@@ -190,24 +190,6 @@ func (v *verifier) checkInContext(batch record.Batch, at boundary) error {
 		return fmt.Errorf("%w: batch at offset %d has leader epoch %d", record.ErrCorrupt, batch.BaseOffset(), epoch)
 	}
 	return nil
-}
-
-// header returns a copy of the header at a position, or nil if there is none. It leaves the
-// scanner's window as it is.
-func (v *verifier) header(position int64) (record.Batch, error) {
-	header := make(record.Batch, record.HeaderSize)
-	if position+record.HeaderSize > v.segment.size {
-		return nil, nil
-	}
-	if at := position - v.scan.heldAt; at >= 0 && at+record.HeaderSize <= int64(len(v.scan.held)) {
-		copy(header, v.scan.held[at:])
-	} else if n, err := v.scan.file.ReadAt(header, position); n < len(header) && err != io.EOF {
-		return nil, err
-	}
-	if _, err := record.PeekSize(header); err != nil {
-		return nil, nil
-	}
-	return header, nil
 }
 
 // checkIfLarge checks the CRC of the batch at the scanner's position if it claims to be large.
