@@ -24,20 +24,27 @@ const (
 
 // checkDecay rejects plans in which decay may destroy the last copy of a batch or go unnoticed.
 func (p *Plan) checkDecay() error {
-	if !p.Schedule.has(Decay) {
+	kind := Decay
+	if p.Schedule.has(DecayActive) {
+		kind = DecayActive
+	}
+	if !p.Schedule.has(kind) {
 		return nil
 	}
 	value := p.Cluster.Config[scrubIntervalKey]
 	if ms, err := strconv.ParseInt(value, 10, 64); err != nil || ms > scrubIntervalMax.Milliseconds() {
-		return fmt.Errorf("%s: cluster.config must set %s to at most %d, got %q", Decay, scrubIntervalKey, scrubIntervalMax.Milliseconds(), value)
+		return fmt.Errorf("%s: cluster.config must set %s to at most %d, got %q", kind, scrubIntervalKey, scrubIntervalMax.Milliseconds(), value)
 	}
 	for _, f := range p.Schedule {
-		if f.Kind.has(losesSyncedData|discardsReplicas|byOperator) || f.Kind == OldVersion {
-			return fmt.Errorf("%s cannot be combined with %s, which may destroy the last intact copy of a batch", Decay, f.Kind)
+		// The other copies of an active segment may be unsynced, and an index can only be rebuilt
+		// from intact batches.
+		endangersActive := kind == DecayActive && (f.Kind.has(losesUnsyncedData) || f.Kind == Decay)
+		if endangersActive || f.Kind.has(losesSyncedData|discardsReplicas|byOperator) || f.Kind == OldVersion {
+			return fmt.Errorf("%s cannot be combined with %s, which may destroy the last intact copy of a batch", kind, f.Kind)
 		}
 	}
 	if len(p.Reassignments)+len(p.Operations)+len(p.Left()) > 0 {
-		return fmt.Errorf("%s cannot be combined with reassignments, operations or nodes that stay down, which may destroy the last intact copy of a batch", Decay)
+		return fmt.Errorf("%s cannot be combined with reassignments, operations or nodes that stay down, which may destroy the last intact copy of a batch", kind)
 	}
 	return nil
 }

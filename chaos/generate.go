@@ -56,10 +56,14 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 		generateTenant(&p)
 		generateExtremes(&p)
 		generateMisconfigurations(&p)
+		generateStoppedFaults(&p)
 		return p
 	}
 	generateTenant(&p)
 	generateExtremes(&p)
+	if focusOf(seed) != nil {
+		generateStoppedFaults(&p)
+	}
 	return p
 }
 

@@ -256,7 +256,7 @@ func addColdLeaders(r *rand.Rand, p *Plan) {
 }
 
 func addTieredMoves(r *rand.Rand, p *Plan) {
-	if p.Cluster.Dirs == 0 && len(p.Operations) == 0 && !p.Schedule.has(Decay) && !p.Schedule.destroysData() {
+	if p.Cluster.Dirs == 0 && len(p.Operations) == 0 && !p.Schedule.has(Decay) && !p.Schedule.has(DecayActive) && !p.Schedule.destroysData() {
 		p.Cluster.Dirs = 2
 		addReplicaMoves(r, p)
 	}

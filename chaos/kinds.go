@@ -213,6 +213,16 @@ func kindSpecs() []kindSpec {
 			apply: actionOf(Disks.FlipBit), undo: actionOf(Processes.Start),
 		},
 		{
+			kind: CopyTwice, on: onProcess, traits: clean,
+			doc:   "stop the process cleanly and add to its logs the segment files that only their latest backup has, like a second rsync without --delete",
+			apply: actionOf(Processes.Stop), undo: actionOf(StoppedNodes.CopyOverBackup),
+		},
+		{
+			kind: DecayActive, on: onProcess, traits: clean, minNodes: 2,
+			doc:   "stop the process cleanly and flip a bit that no checksum covers in each active segment: in a base offset, a leader epoch or the transaction index",
+			apply: actionOf(Processes.Stop), undo: actionOf(StoppedNodes.DecayActive),
+		},
+		{
 			kind: MissingDir, on: onProcess, traits: losesSyncedData | restarts,
 			doc: "restart the process with log directory number dir empty, as if it were not mounted; when the fault ends, restart it with the " +
 				"original directory",

@@ -149,7 +149,7 @@ func (c *Cluster) checkRepaired(now clock.Time) error {
 	return c.eachDecayedLog(func(p history.Partition, number int, log []byte) {
 		intact, next := 0, int64(0)
 		for base, batch := range batches(log) {
-			if !hasValidCRC(batch) {
+			if !hasValidCRC(batch) || slices.ContainsFunc(c.decayed, func(b StoredBatch) bool { return b.Partition == p && bytes.Equal(b.Content, batch) }) {
 				break
 			}
 			intact, next = intact+len(batch), lastOffset(base, batch)+1

@@ -21,8 +21,7 @@ const (
 	decayCheckInterval, decayCheckTime = 500 * time.Millisecond, 6 * time.Second
 	// checksumAt is the position of a batch's CRC. Of the bytes before it, only framingBytes are
 	// corrupted. The base offset and leader epoch are spared: clients cannot detect wrong values
-	// there, so the checks would fail until the scrubber repairs them. The tests of package
-	// commitlog cover those fields.
+	// there, so the checks would fail until the scrubber repairs them. DecayActive covers those.
 	checksumAt = 17
 )
 
@@ -60,6 +59,12 @@ func (t *Target) Decay(act chaos.Act) error {
 			}
 		}
 	}
+	t.watchCopies()
+	return nil
+}
+
+// watchCopies schedules the checks for copies of corrupt batches.
+func (t *Target) watchCopies() {
 	for after := decayCheckInterval; after <= decayCheckTime; after += decayCheckInterval {
 		at := t.Simulation.Now().Add(after)
 		t.Simulation.At(at, func() {
@@ -68,7 +73,6 @@ func (t *Target) Decay(act chaos.Act) error {
 			}
 		})
 	}
-	return nil
 }
 
 // decay flips one bit of a stored batch.
@@ -78,8 +82,12 @@ func (t *Target) decay(at check.StoredBatch, framing bool, random *rand.Rand) {
 		position = framingBytes[random.IntN(len(framingBytes))]
 	}
 	mask := byte(1) << random.IntN(8)
+	t.onHealthyDisk(t.node(at.Node), func(d *disksim.Disk) error { return t.flipInBatch(d, at, position, mask) })
+}
+
+func (t *Target) flipInBatch(d *disksim.Disk, at check.StoredBatch, position int64, mask byte) error {
 	at.Content = slices.Clone(at.Content)
 	at.Content[position] ^= mask
 	t.Checks.Decayed(at)
-	t.onHealthyDisk(t.node(at.Node), func(d *disksim.Disk) error { return t.flipBits(d, at.File, at.Position+position, mask) })
+	return t.flipBits(d, at.File, at.Position+position, mask)
 }

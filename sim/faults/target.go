@@ -68,6 +68,7 @@ var _ interface {
 	chaos.Machines
 	chaos.Disks
 	chaos.Media
+	chaos.StoppedNodes
 	chaos.Leaderships
 	chaos.Operators
 	chaos.Configurations

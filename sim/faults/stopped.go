@@ -1,0 +1,110 @@
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"odradek/chaos"
+	"odradek/sim/check"
+	"odradek/sim/disksim"
+)
+
+// changeAndStart changes the disks of the nodes that have stopped by now, and starts all nodes.
+func (t *Target) changeAndStart(act chaos.Act, change func(number int, d *disksim.Disk) error) error {
+	for _, number := range act.Nodes {
+		if n := t.node(number); !n.Running() {
+			t.onHealthyDisk(n, func(d *disksim.Disk) error { return change(number, d) })
+		}
+	}
+	return t.Start(act)
+}
+
+// CopyOverBackup implements chaos.StoppedNodes.
+func (t *Target) CopyOverBackup(act chaos.Act) error {
+	return t.changeAndStart(act, func(number int, d *disksim.Disk) (err error) {
+		if backup := t.disks.backups[t.node(number)]; backup != nil {
+			for _, dir := range t.Dirs {
+				for _, partition := range t.View.PartitionNames() {
+					err = errors.Join(err, t.addOldFiles(d, backup, path.Join(dir, partition)))
+				}
+			}
+		}
+		return err
+	})
+}
+
+// addOldFiles copies the files that a log has only in backup and that are named after an offset. It
+// does nothing unless both disks have the log, for the same topic ID.
+func (t *Target) addOldFiles(d, backup *disksim.Disk, log string) error {
+	owner, err := contentOf(d, path.Join(log, "partition.metadata"))
+	if before, _ := contentOf(backup, path.Join(log, "partition.metadata")); err != nil || owner == "" || owner != before {
+		return nil
+	}
+	files, err := backup.List(log)
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		name := path.Join(log, file.Name)
+		if _, err := d.Stat(name); err == nil || !strings.HasPrefix(file.Name, "0") {
+			continue
+		}
+		content, err := contentOf(backup, name)
+		if err == nil {
+			err = t.writeSynced(d, name, disksim.OpenFlags{Create: true}, content)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return t.syncDir(d, log)
+}
+
+func contentOf(d *disksim.Disk, name string) (string, error) {
+	info, err := d.Stat(name)
+	if err != nil || info.Size == 0 {
+		return "", err
+	}
+	f, err := d.Open(name, disksim.OpenFlags{})
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	content := make([]byte, info.Size)
+	_, err = f.ReadAt(content, 0)
+	return string(content), err
+}
+
+// uncoveredBytes are positions in a batch's base offset and leader epoch.
+var uncoveredBytes = []int64{0, 5, 6, 7, 12, 15}
+
+// An entry of a transaction index has abortedEntryBytes. The lowest byte of its producer ID is at
+// abortedProducerAt.
+const abortedEntryBytes, abortedProducerAt = 34, 9
+
+// DecayActive implements chaos.StoppedNodes. It damages a segment's transaction index if it has
+// one, and otherwise a batch, on one replica only.
+func (t *Target) DecayActive(act chaos.Act) error {
+	random := t.Simulation.Generator(fmt.Sprintf("decay %d", act.Index))
+	t.watchCopies()
+	segments, flipped := map[int][]check.ActiveSegment{}, map[string]bool{}
+	for _, number := range act.Nodes {
+		segments[number] = t.Checks.ActiveSegments(number)
+	}
+	return t.changeAndStart(act, func(number int, d *disksim.Disk) (err error) {
+		for _, s := range segments[number] {
+			index, mask := strings.TrimSuffix(s.File, ".log")+".txnindex", byte(1)<<random.IntN(8)
+			if info, statErr := d.Stat(index); statErr == nil {
+				t.Checks.Decayed(check.StoredBatch{Partition: s.Partition, Node: number, File: index})
+				entry := random.Int64N(info.Size / abortedEntryBytes)
+				err = errors.Join(err, t.flipBits(d, index, entry*abortedEntryBytes+abortedProducerAt, mask))
+			} else if name := s.Partition.String(); len(s.Batches) > 0 && !flipped[name] {
+				flipped[name] = true
+				err = errors.Join(err, t.flipInBatch(d, s.Batches[random.IntN(len(s.Batches))], uncoveredBytes[random.IntN(len(uncoveredBytes))], mask))
+			}
+		}
+		return err
+	})
+}
