@@ -190,6 +190,12 @@ func (p *Partition) read(req FetchRequest, plan *readPlan) (done bool) {
 
 // readLog returns result with the log's records from req.Offset up to end.
 func (p *Partition) readLog(log *commitlog.Log, req *FetchRequest, end int64, result FetchResult) FetchResult {
+	if req.fromFollower() && req.Offset < result.HighWatermark && req.MaxBytes > 0 {
+		// Old records may have decayed, and a follower can't tell a wrong offset from a gap.
+		if err := log.Verify(req.Offset, req.MaxBytes); err != nil {
+			return p.readFailed(log, err)
+		}
+	}
 	slice, readErr := log.Read(req.Offset, commitlog.ReadLimits{MaxBytes: req.MaxBytes, EndOffset: end, AtLeastOne: req.AtLeastOne})
 	if readErr != nil {
 		return p.readFailed(log, readErr)

@@ -87,6 +87,9 @@ func TestCostOfAThousandPartitions(t *testing.T) {
 		if now := runtime.NumGoroutine(); now > goroutines+10 {
 			t.Errorf("%d goroutines with %d partitions, %d without", now, partitions, goroutines)
 		}
+		counts.wantPer(t, "a scrub pass", partitions, map[memenv.Kind]int{memenv.OpRead: 1})
+		time.Sleep(time.Minute)
+		synctest.Wait()
 		counts.wantPer(t, "a minute", partitions, nil)
 		n.stop()
 		counts.wantPer(t, "stop", partitions, map[memenv.Kind]int{

@@ -87,7 +87,7 @@ func (m *Manager) ScrubTotals() ScrubTotals {
 	return ScrubTotals{c.bytes.Load(), c.passes.Load(), c.repaired.Load(), c.discarded.Load(), c.indexes.Load()}
 }
 
-// scrubber verifies the sealed segments of one data directory. Each pass visits the directory's
+// scrubber verifies the segments of one data directory. Each pass visits the directory's
 // partitions in name order. The position within the pass is checkpointed, so that all data is
 // covered even if the node restarts before a pass can finish.
 type scrubber struct {
@@ -190,7 +190,7 @@ func (s *scrubber) scrubPartition(p *Partition, from int64) {
 			attempt++
 			s.pause(scrubRetryPause)
 		case next == from:
-			from = end // only the active segment is left
+			from = end // the rest was truncated or deleted
 		default:
 			from, attempt = next, 1
 		}

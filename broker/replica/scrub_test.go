@@ -88,6 +88,29 @@ func TestDisabledScrubReadsNothingAndIsReported(t *testing.T) {
 	})
 }
 
+func TestFollowerThatCatchesUpGetsNoWrongOffset(t *testing.T) {
+	testCluster(t, 2, func(c *cluster) {
+		c.create(topicID, 1, 2)
+		c.produce(1, 1, "value", 1)
+		c.settle()
+		f, err := c.nodes[1].disk.Open(fmt.Sprintf("data/t-0/%020d.log", 0), 0)
+		if err == nil {
+			_, err = f.WriteAt([]byte{1}, 5)
+			err = errors.Join(err, f.Close())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.nodes[2].stop() // it must not supply a copy
+		p, _ := c.nodes[1].manager.Partition(topicID, 0)
+		got := p.readLog(p.Log(), &FetchRequest{ReplicaID: 2, MaxBytes: 1 << 20}, 1, FetchResult{HighWatermark: 1})
+		if got.Slice != nil || len(p.Log().Damage()) != 1 {
+			t.Errorf("got %+v and damage %v, want no records and one damaged range", got, p.Log().Damage())
+		}
+		c.nodes[2].start()
+	})
+}
+
 func TestRefetchDetectorFindsStuckReaderAmongOthers(t *testing.T) {
 	var d refetchDetector
 	now := time.Now
