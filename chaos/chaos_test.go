@@ -82,6 +82,9 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 		if k.OnStore() {
 			continue // see TestTieredPlansHaveEveryFeature
 		}
+		if k == CopyTwice || k == DecayActive {
+			continue // see TestSeedsChangeFilesOfStoppedNodes
+		}
 		if k == Misconfigure {
 			continue // see TestFirstSeedsHaveExtremeSettings
 		}

@@ -36,10 +36,8 @@ func (p *Plan) checkDecay() error {
 		return fmt.Errorf("%s: cluster.config must set %s to at most %d, got %q", kind, scrubIntervalKey, scrubIntervalMax.Milliseconds(), value)
 	}
 	for _, f := range p.Schedule {
-		// The other copies of an active segment may be unsynced, and an index can only be rebuilt
-		// from intact batches.
-		endangersActive := kind == DecayActive && (f.Kind.has(losesUnsyncedData) || f.Kind == Decay)
-		if endangersActive || f.Kind.has(losesSyncedData|discardsReplicas|byOperator) || f.Kind == OldVersion {
+		// An index can only be rebuilt from intact batches, so the two kinds exclude each other.
+		if kind == DecayActive && f.Kind == Decay || f.Kind.has(losesSyncedData|discardsReplicas|byOperator) || f.Kind == OldVersion {
 			return fmt.Errorf("%s cannot be combined with %s, which may destroy the last intact copy of a batch", kind, f.Kind)
 		}
 	}

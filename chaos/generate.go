@@ -48,6 +48,8 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 		p = disasterOf(seed).plan(seed, total)
 	case hasMigration(seed, total):
 		return DrawMigration(seed, total)
+	case seed%stoppedEvery == stoppedRemainder:
+		return generateStopped(seed, total)
 	case replicationFocusOf(seed) != nil:
 		p = replicationFocusOf(seed).generate(seed, total)
 	default:
@@ -56,14 +58,10 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 		generateTenant(&p)
 		generateExtremes(&p)
 		generateMisconfigurations(&p)
-		generateStoppedFaults(&p)
 		return p
 	}
 	generateTenant(&p)
 	generateExtremes(&p)
-	if focusOf(seed) != nil {
-		generateStoppedFaults(&p)
-	}
 	return p
 }
 

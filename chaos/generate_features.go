@@ -39,6 +39,8 @@ func Gather(plan Plan) Plan {
 		return plan.clone()
 	}
 	r, gathered := Stream(plan.Seed, "gather"), plan.clone()
+	// This fault rules out several features: see checkDecay.
+	gathered.Schedule = slices.DeleteFunc(gathered.Schedule, func(f Fault) bool { return f.Kind == DecayActive })
 	for _, f := range features {
 		if !f.has(&gathered) {
 			f.add(r, &gathered)

@@ -1,6 +1,10 @@
 package chaos
 
-import "strconv"
+import (
+	"math/rand/v2"
+	"strconv"
+	"time"
+)
 
 // These faults change the files of a node that was stopped cleanly. Neither may lose a record.
 const (
@@ -15,31 +19,24 @@ type StoppedNodes interface {
 	DecayActive(Act) error
 }
 
-// stoppedSeeds is the fraction of plans that get each of these faults, if their others allow it.
-const stoppedSeeds = 0.5
+// One seed in stoppedEvery has these faults. Few ordinary plans would allow DecayActive.
+const stoppedEvery, stoppedRemainder = 27, 8
 
-// generateStoppedFaults adds the faults late in the run, when the logs have a history.
-func generateStoppedFaults(p *Plan) {
-	if len(p.Schedule) == 0 || p.Gentle() || p.Schedule.destroysData() || len(p.Promises().MayLoseAcksAll) > 0 ||
-		len(p.ReplicaMoves)+len(p.Operations)+len(p.Left()) > 0 {
-		return
-	}
-	r := Stream(p.Seed, "stopped")
+// generateStopped generates a plan with transactions and compaction. The faults hit all nodes, so
+// that affected replicas have to lead.
+func generateStopped(seed uint64, total time.Duration) Plan {
+	f := focus{name: "stopped", probes: []string{"segments-half-replaced", "segment-rolled"}, add: func(r *rand.Rand, p *Plan) {
+		gatherCompaction(r, p)
+		addCopiers(r, p)
+		addTransactors(r, p)
+	}}
+	p, r := f.generate(seed, total), Stream(seed, "stopped")
+	p.Cluster.Config[scrubIntervalKey] = strconv.FormatInt(scrubIntervalMax.Milliseconds(), 10)
 	percent := func(least, most int) Duration { return p.Phases.Faults / 100 * Duration(between(r, least, most)) }
-	outage := func(kind Kind) Fault {
-		return Fault{At: p.Phases.Calm + percent(60, 80), For: percent(10, 19), Kind: kind, Target: Node(between(r, 1, p.Cluster.Nodes))}
-	}
-	if f := outage(CopyTwice); r.Float64() < stoppedSeeds {
-		p.adoptFaults([]Fault{{At: p.Phases.Calm + percent(0, 40), Kind: Backup, Target: f.Target}, f})
-	}
-	if f := outage(DecayActive); r.Float64() < stoppedSeeds {
-		if r.IntN(2) == 0 {
-			f.Target = Everyone // so that a damaged replica leads
-		}
-		candidate := p.clone()
-		candidate.Cluster.Config[scrubIntervalKey] = strconv.FormatInt(scrubIntervalMax.Milliseconds(), 10)
-		if candidate.adoptFaults([]Fault{f}) {
-			*p = candidate
-		}
-	}
+	p.adoptFaults([]Fault{
+		{At: p.Phases.Calm + percent(5, 25), Kind: Backup, Target: Everyone},
+		{At: p.Phases.Calm + percent(45, 55), For: percent(10, 15), Kind: CopyTwice, Target: Everyone},
+		{At: p.Phases.Calm + percent(75, 80), For: percent(10, 19), Kind: DecayActive, Target: Everyone},
+	})
+	return p
 }

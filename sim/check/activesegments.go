@@ -48,7 +48,8 @@ func (c *Cluster) ActiveSegments(number int) (all []ActiveSegment) {
 func (c *Cluster) repairable(at StoredBatch, segment []byte) (found []StoredBatch) {
 	topic, replicas := at.Partition.Topic, c.View.partitions[at.Partition].line.Replicas
 	mirrored := slices.ContainsFunc(c.Plan.Mirrors, func(m chaos.Mirror) bool { return m.To == topic })
-	if len(replicas) < 2 || mirrored || c.Plan.Compacts(topic) || c.Plan.Trims(topic) || c.Plan.TrimsLocally(topic) {
+	mayLoseCopies := slices.ContainsFunc(c.Plan.Schedule, func(f chaos.Fault) bool { return f.Kind.LosesUnsynced() || f.Kind == chaos.PowerAtPoint })
+	if len(replicas) < 2 || mayLoseCopies || mirrored || c.Plan.Compacts(topic) || c.Plan.Trims(topic) || c.Plan.TrimsLocally(topic) {
 		return nil
 	}
 	for _, at.Content = range batches(segment) {
