@@ -19,7 +19,7 @@ type Scrub struct {
 var scrubKeys = table(func(s *Scrub) []Key {
 	return []Key{
 		{Name: "log.scrub.enable", Field: &s.Enabled, Type: Boolean, Default: "true", Importance: Medium, Agreement: Own, Dynamic: true, WhenSet: true,
-			Doc: "Enables the background verification of sealed segments. Damage that a fetch or the cleaner finds is repaired in either case."},
+			Doc: "Enables the background verification of segments. Damage that a fetch or the cleaner finds is repaired in either case."},
 		{Name: "log.scrub.io.max.bytes.per.second", Field: &s.BytesPerSecondMax, Type: Long, Default: "8388608", Rule: atLeast(1), Importance: Medium, Agreement: Own, Dynamic: true, WhenSet: true,
 			Doc: "Highest average rate at which the scrub reads, in all data directories together."},
 		{Name: "log.scrub.interval.ms", Field: &s.Interval, Type: Long, Default: "86400000", Rule: atLeast(1), Importance: Low, Agreement: Own, Dynamic: true, WhenSet: true,

@@ -83,7 +83,7 @@ var (
 	DiskFull = define(Metric{Name: "odradek_disk_full", Part: "Storage", Labels: []string{"dir"},
 		Help: "1 while records are rejected because a data directory is full."})
 	ScrubBytes = define(Metric{Name: "odradek_scrub_bytes_total", Kind: Counter, Part: "Storage",
-		Help: "Bytes of sealed segments that the scrub has verified."})
+		Help: "Bytes of segments that the scrub has verified."})
 	ScrubPasses = define(Metric{Name: "odradek_scrub_passes_total", Kind: Counter, Part: "Storage",
 		Help: "Completed scrub passes, each over one data directory."})
 	SegmentsRepaired = define(Metric{Name: "odradek_segments_repaired_total", Kind: Counter, Part: "Storage",
