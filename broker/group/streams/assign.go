@@ -90,7 +90,7 @@ func Assign(members []Member, c *Configuration, standbys int) []Roles {
 			tasks = append(tasks, task{id, index})
 		}
 	}
-	// Interleave the subtopologies so that each member gets tasks of each, because their costs may
+	// Interleave the subtopologies so that each member keeps tasks of each, because their costs may
 	// differ widely.
 	slices.SortStableFunc(tasks, func(a, b task) int { return cmp.Compare(a.index, b.index) })
 	if len(candidates) > 0 && c.Ready {
@@ -156,6 +156,8 @@ func assignActive(candidates []*candidate, tasks []task) {
 	}
 	unassigned := slices.DeleteFunc(slices.Clone(tasks), had(func(p *candidate) Tasks { return p.Had.Active }))
 	unassigned = slices.DeleteFunc(unassigned, had(func(p *candidate) Tasks { return p.Had.Standby }))
+	// The rest are assigned in turn, so only adjacent tasks are sure to go to different members.
+	slices.SortStableFunc(unassigned, func(a, b task) int { return cmp.Compare(a.subtopology, b.subtopology) })
 	for _, t := range unassigned {
 		give(t, slices.MinFunc(candidates, func(a, b *candidate) int { return cmp.Compare(a.load, b.load) }))
 	}

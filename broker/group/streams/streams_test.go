@@ -207,3 +207,19 @@ func TestTasksAreLimitedByThePartitions(t *testing.T) {
 		}
 	}
 }
+
+// A member that gets all tasks of an expensive subtopology limits the whole application.
+func TestNewTasksOfEachSubtopologyAreSpreadEvenly(t *testing.T) {
+	c := &Configuration{Ready: true, Tasks: map[string]int32{"a": 12, "b": 12, "c": 12, "d": 12}}
+	var members []Member
+	for _, id := range []string{"1", "2", "3", "4"} {
+		members = append(members, Member{ID: id, Process: id})
+		for i, roles := range Assign(members, c, 0) {
+			for subtopology, count := range c.Tasks {
+				if got, want := len(roles.Active[subtopology]), int(count)/len(members); got != want {
+					t.Errorf("member %d of %d has %d tasks of subtopology %s, want %d", i+1, len(members), got, subtopology, want)
+				}
+			}
+		}
+	}
+}
