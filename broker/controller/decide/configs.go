@@ -116,6 +116,12 @@ func (p *Plan) checkResource(resource metadata.ConfigResource, times, index int)
 	}
 	switch resource.Type {
 	case metadata.ResourceTopic:
+		if resource.Name == "" {
+			return failf(kerr.InvalidRequest, "A topic resource needs a name. Set defaults for topics on the brokers.")
+		}
+		if p.image().Topic(resource.Name) == nil {
+			return checkTopicName(resource.Name)
+		}
 	case metadata.ResourceBroker:
 		if resource.Name == "" {
 			return nil

@@ -38,3 +38,14 @@ func TestDynamicBrokerConfigValidation(t *testing.T) {
 		}
 	}
 }
+
+func TestAlterConfigsValidatesTopicName(t *testing.T) {
+	for name, want := range map[string]*kerr.Error{"": kerr.InvalidRequest, "a b": kerr.InvalidTopicException, "absent": kerr.UnknownTopicOrPartition} {
+		topic := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: name}
+		newWorld().decide(t, func(p *Plan) {
+			if got := p.IncrementalAlterConfigs(setConfig(topic, "retention.ms", "1")).Resources[0]; got.ErrorCode != want.Code {
+				t.Errorf("topic %q: got error code %d, want %s", name, got.ErrorCode, want.Message)
+			}
+		})
+	}
+}
