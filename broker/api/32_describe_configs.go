@@ -108,7 +108,7 @@ func (h *Handler) entriesOf(c call, img *metadata.Image, requested *kmsg.Describ
 		if err := h.checkOwnID(name); err != nil {
 			return nil, err
 		}
-		return h.layers(img).DescribeBroker(), nil
+		return withBrokerID(h.layers(img).DescribeBroker()), nil
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		return h.describeLoggers(c, name)
 	case kmsg.ConfigResourceTypeGroupConfig:
@@ -129,6 +129,14 @@ func (h *Handler) entriesOf(c call, img *metadata.Image, requested *kmsg.Describ
 		return config.DescribeClientMetrics(img.Config(metadata.ConfigResource{Type: metadata.ResourceClientMetrics, Name: name})), nil
 	}
 	return nil, configErrorf(kerr.InvalidRequest, "Unsupported resource type: %d", requested.ResourceType)
+}
+
+// withBrokerID describes node.id under its old name too, as Kafka does.
+func withBrokerID(entries []config.Entry) []config.Entry {
+	entry := entries[slices.IndexFunc(entries, func(e config.Entry) bool { return e.Key.Name == "node.id" })]
+	key := *entry.Key
+	key.Name, entry.Key = "broker.id", &key
+	return append(entries, entry)
 }
 
 // notesOf describes the notes that a request asks for by name. Notes are internal configuration

@@ -228,3 +228,12 @@ func TestListConfigResourcesOmitsSeparateControllers(t *testing.T) {
 		t.Errorf("got %+v, want brokers 1 and 3", got)
 	}
 }
+
+func TestBrokerConfigsIncludeBrokerID(t *testing.T) {
+	req := describeConfigsOf(kmsg.ConfigResourceTypeBroker, "1")
+	req.Resources[0].ConfigNames = []string{"node.id", "broker.id"}
+	configs := do[*kmsg.DescribeConfigsResponse](newFixture(t), 4, req).Resources[0].Configs
+	if len(configs) != 2 || *configs[0].Value != *configs[1].Value {
+		t.Errorf("described %+v, want node.id and broker.id with the same value", configs)
+	}
+}
