@@ -308,6 +308,28 @@ func testDelegationTokens(t *testing.T) {
 	}
 }
 
+// A job cancels its token when it finishes, which may be after the token has expired.
+func TestExpiredDelegationTokenCanOnlyBeRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startWithUsers(t, `user_ann="sesame"`, config.Property{Key: "sasl.enabled.mechanisms", Value: "PLAIN"},
+			config.Property{Key: "delegation.token.secret.key", Value: "secret"})
+		ann := c.client(kgo.SeedBrokers("node1:9094"), kgo.SASL(plain.Auth{User: "ann", Pass: "sesame"}.AsMechanism()))
+		token, err := (&kmsg.CreateDelegationTokenRequest{MaxLifetimeMillis: 1000}).RequestWith(t.Context(), ann)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		expire := kmsg.ExpireDelegationTokenRequest{HMAC: token.HMAC, ExpiryPeriodMillis: 1}
+		if resp, err := expire.RequestWith(t.Context(), ann); err != nil || resp.ErrorCode != kerr.DelegationTokenExpired.Code {
+			t.Errorf("changing the expiry time returned %+v and error %v, want DELEGATION_TOKEN_EXPIRED", resp, err)
+		}
+		expire.ExpiryPeriodMillis = -1
+		if resp, err := expire.RequestWith(t.Context(), ann); err != nil || resp.ErrorCode != 0 || resp.ExpiryTimestamp <= token.MaxTimestamp {
+			t.Errorf("removing the token returned %+v and error %v, want success and the current time", resp, err)
+		}
+	})
+}
+
 // The warning at startup names exactly the listeners that other machines can reach without
 // authentication.
 func TestUnauthenticatedListenersLogWarning(t *testing.T) {

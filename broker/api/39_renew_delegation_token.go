@@ -13,7 +13,7 @@ import (
 // owner and renewers may do so.
 func (h *Handler) renewDelegationToken(ctx context.Context, c call, req *kmsg.RenewDelegationTokenRequest) *kmsg.RenewDelegationTokenResponse {
 	resp := kmsg.NewPtrRenewDelegationTokenResponse()
-	expiresMs, err := h.rescheduleToken(c, req.HMAC, func(t metadata.Token, now time.Time) int64 {
+	expiresMs, err := h.rescheduleToken(c, req.HMAC, false, func(t metadata.Token, now time.Time) int64 {
 		return min(t.MaxMs, deadlineMs(now, req.RenewTimeMillis, h.node.Tokens.Renewal))
 	}, func(t metadata.Token) (int16, error) {
 		forward := *req

@@ -13,10 +13,10 @@ import (
 // expires it immediately. Only the token's owner and renewers may do so.
 func (h *Handler) expireDelegationToken(ctx context.Context, c call, req *kmsg.ExpireDelegationTokenRequest) *kmsg.ExpireDelegationTokenResponse {
 	resp := kmsg.NewPtrExpireDelegationTokenResponse()
-	expiresMs, err := h.rescheduleToken(c, req.HMAC, func(t metadata.Token, now time.Time) int64 {
+	expiresMs, err := h.rescheduleToken(c, req.HMAC, req.ExpiryPeriodMillis < 0, func(t metadata.Token, now time.Time) int64 {
 		switch left := t.MaxMs - now.UnixMilli(); {
 		case req.ExpiryPeriodMillis < 0:
-			return req.ExpiryPeriodMillis
+			return now.UnixMilli()
 		case req.ExpiryPeriodMillis < left:
 			return now.UnixMilli() + req.ExpiryPeriodMillis
 		}

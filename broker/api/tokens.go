@@ -24,7 +24,7 @@ func checkTokenAccess(c call) error {
 }
 
 // ownToken returns the token with the given HMAC, if the client may change it.
-func (h *Handler) ownToken(c call, secret []byte, now time.Time) (t metadata.Token, err error) {
+func (h *Handler) ownToken(c call, secret []byte) (t metadata.Token, err error) {
 	if err := checkTokenAccess(c); err != nil {
 		return t, err
 	}
@@ -35,10 +35,7 @@ func (h *Handler) ownToken(c call, secret []byte, now time.Time) (t metadata.Tok
 		if !hmac.Equal(sasl.TokenHMAC(h.node.Tokens.Secret, t.ID), secret) {
 			continue
 		}
-		switch {
-		case t.Expired(now):
-			return t, kerr.DelegationTokenExpired
-		case !c.isPrincipal(t.Owner) && !slices.ContainsFunc(t.Renewers, c.isPrincipal):
+		if !c.isPrincipal(t.Owner) && !slices.ContainsFunc(t.Renewers, c.isPrincipal) {
 			return t, kerr.DelegationTokenOwnerMismatch
 		}
 		return t, nil
@@ -48,12 +45,15 @@ func (h *Handler) ownToken(c call, secret []byte, now time.Time) (t metadata.Tok
 
 // rescheduleToken changes the expiry time of the delegation token whose HMAC is secret, if the
 // client may change it. expiry computes the new time. store sends the updated token to the active
-// controller and returns the response's error code.
-func (h *Handler) rescheduleToken(c call, secret []byte, expiry func(t metadata.Token, now time.Time) int64, store func(metadata.Token) (int16, error)) (expiresMs int64, err error) {
+// controller and returns the response's error code. An expired token can only be removed.
+func (h *Handler) rescheduleToken(c call, secret []byte, remove bool, expiry func(t metadata.Token, now time.Time) int64, store func(metadata.Token) (int16, error)) (expiresMs int64, err error) {
 	now := time.Now()
-	t, err := h.ownToken(c, secret, now)
+	t, err := h.ownToken(c, secret)
 	if err != nil {
 		return -1, err
+	}
+	if t.Expired(now) && !remove {
+		return -1, kerr.DelegationTokenExpired
 	}
 	t.ExpiresMs = expiry(t, now)
 	code, err := store(t)
