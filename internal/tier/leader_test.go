@@ -192,6 +192,27 @@ func TestCompactedSegmentsReplaceTheirCopies(t *testing.T) {
 	})
 }
 
+func TestRecopyKeepsRecordsThatLocalRetentionDeletesMeanwhile(t *testing.T) {
+	withFixture(t, func(_ *config.Tiering, p *Policy) { p.Compacted, p.Delete = true, false }, func(t *testing.T, f *fixture) {
+		f.overwriteKeys()
+		pass(1)
+		want := len(f.readAll())
+		for range cap(f.node.uploaders) {
+			testutil.Must(t, f.node.uploaders.acquire(t.Context()))
+		}
+		f.compact(f.state().End)
+		pass(1) // the upload is chosen, and waits for its turn
+		f.evict()
+		for range cap(f.node.uploaders) {
+			f.node.uploaders.release()
+		}
+		pass(1)
+		if got := len(f.readAll()); got != want {
+			t.Errorf("the tier has %d batches, want all %d", got, want)
+		}
+	})
+}
+
 func TestRateLimitsApplyToUploadsAndDownloads(t *testing.T) {
 	withFixture(t, func(c *config.Tiering, _ *Policy) { c.CopyBytesPerSecondMax, c.FetchBytesPerSecondMax = 10, 100 }, func(t *testing.T, f *fixture) {
 		f.fill(100)

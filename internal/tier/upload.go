@@ -18,7 +18,7 @@ const (
 	commitSegments = 32
 )
 
-// errLogChanged means that compaction or a truncation interfered with the start of an upload.
+// errLogChanged means that compaction, retention or a truncation interfered with the start of an upload.
 var errLogChanged = errors.New("the log changed while its segments were being opened")
 
 // upload describes the copying of the offsets in [from, to), which replace a manifest's segments
@@ -164,6 +164,9 @@ func (l *Leader) upload(log *commitlog.Log, m *format.Manifest, u upload) error 
 	defer releaseSources(sources)
 	if err != nil {
 		return err
+	}
+	if !extends && log.StartOffset() > u.from {
+		return errLogChanged // the segments to replace now have the only copy of some records
 	}
 	if len(m.Segments) == 0 {
 		// The deleted records may have later epochs than this log, after an unclean election.

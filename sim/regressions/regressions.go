@@ -378,6 +378,12 @@ var Bugs = []Bug{
 		Cause: "each element of a request was charged 1 KiB, so the write of 40 acknowledgements exceeded the whole budget",
 		Fixed: "wire: charge ordinary requests only their decoded size",
 	},
+	{
+		Name:  "recopy-loses-evicted-records",
+		Seen:  "a compacted, tiered topic loses records, and deleted keys return",
+		Cause: "local retention deleted records while their second upload waited, and the empty result replaced the tiered segments",
+		Fixed: "tier: never replace segments whose local records are gone",
+	},
 }
 
 // Plan reads the plan that shows the bug.
