@@ -147,13 +147,21 @@ func (r *renewer) use(ctx context.Context, nth int) error {
 			return err
 		}
 	}
-	r.awaitMetadata(ctx)
+	if err := r.awaitMetadata(ctx); err != nil {
+		return err
+	}
 	return FinalRead(ctx, &each, chaos.Cluster{Topics: []chaos.Topic{r.plan.Topic}}, nil, nil)
 }
 
 // awaitMetadata waits until every responsive node knows the new ID of the re-created topic. Readers
 // select topics by name, and an isolated node may still lead the deleted topic of that name.
-func (r *renewer) awaitMetadata(ctx context.Context) {
+func (r *renewer) awaitMetadata(ctx context.Context) error {
+	// With an older client, a node that has closed an idle connection would seem unresponsive.
+	client, err := r.Process.client()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
 	behind := func(node *kgo.Broker) bool {
 		limited, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
@@ -163,8 +171,9 @@ func (r *renewer) awaitMetadata(ctx context.Context) {
 		resp, err := req.RequestWith(limited, node)
 		return err == nil && len(resp.Topics) == 1 && resp.Topics[0].TopicID != r.id
 	}
-	for slices.ContainsFunc(r.client.SeedBrokers(), behind) && pause.For(ctx, retryBackoffMax) {
+	for slices.ContainsFunc(client.SeedBrokers(), behind) && pause.For(ctx, retryBackoffMax) {
 	}
+	return nil
 }
 
 // send sends a record. franz-go keeps using a deleted topic's ID until the topic is purged from the
