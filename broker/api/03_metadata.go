@@ -141,7 +141,7 @@ func (h *Handler) metadataOf(c call, req *kmsg.MetadataRequest, img *metadata.Im
 		part := &result.Partitions[i]
 		part.Default()
 		part.Partition, part.LeaderEpoch = int32(i), p.LeaderEpoch
-		part.Leader, part.Replicas, part.ISR, part.OfflineReplicas = p.Leader, p.Replicas, p.ISR, c.offline(img, p.Replicas)
+		part.Leader, part.Replicas, part.ISR, part.OfflineReplicas = p.Leader, p.Replicas, reportedISR(img, p), c.offline(img, p.Replicas)
 		if _, found := c.endpoint(img, p.Leader); !found {
 			part.Leader, part.ErrorCode = metadata.NoLeader, kerr.LeaderNotAvailable.Code
 			if c.Version >= 6 && img.Alive(p.Leader) {
@@ -166,4 +166,13 @@ func removeDeadReplicas(img *metadata.Image, part *kmsg.MetadataResponseTopicPar
 		part.ErrorCode = kerr.ReplicaNotAvailable.Code
 	}
 	part.Replicas, part.ISR = replicas, isr
+}
+
+// reportedISR returns the ISR that clients see. Without eligible leader replicas, Kafka keeps the
+// last leader of an offline partition in its ISR, which tells operators which node has to return.
+func reportedISR(img *metadata.Image, p *metadata.Partition) []int32 {
+	if len(p.ISR) == 0 && p.LastKnownLeader >= 0 && img.FeatureLevel(metadata.EligibleLeaderReplicas) == 0 {
+		return []int32{p.LastKnownLeader}
+	}
+	return p.ISR
 }

@@ -110,7 +110,7 @@ func describePartition(c call, img *metadata.Image, topic *metadata.Topic, index
 	p := topic.Partitions[index]
 	result := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 	result.Partition, result.LeaderID, result.LeaderEpoch = index, p.Leader, p.LeaderEpoch
-	result.Replicas, result.ISR, result.OfflineReplicas = p.Replicas, p.ISR, c.offline(img, p.Replicas)
+	result.Replicas, result.ISR, result.OfflineReplicas = p.Replicas, reportedISR(img, p), c.offline(img, p.Replicas)
 	// These must be empty rather than null, or Java's admin client fails.
 	result.EligibleLeaderReplicas, result.LastKnownELR = append([]int32{}, p.ELR...), []int32{}
 	if p.LastKnownLeader >= 0 {
