@@ -32,6 +32,8 @@ public final class Runner implements TestExecutionListener {
     /** The lines of expected.tsv, by test: the test, its result and the reason. */
     private static final Map<String, String[]> EXPECTED = new HashMap<>();
     private static final List<String> UNEXPECTED = new ArrayList<>();
+    /** After a class's name, makes group.protocol=streams the default of Kafka Streams. */
+    private static final String STREAMS = "@streams";
     private static PrintStream results;
 
     /** Each argument is CLASS or CLASS#METHOD[,METHOD…], with a full or simple class name. */
@@ -55,7 +57,7 @@ public final class Runner implements TestExecutionListener {
             List<String> matches = groups.keySet().stream().filter(c -> ("." + c).endsWith("." + name)).toList();
             for (String type : matches.isEmpty() ? List.of(name) : matches) {
                 String job = type + argument.substring(name.length());
-                jobs.computeIfAbsent(Objects.requireNonNullElse(groups.get(type), job), key -> new ArrayList<>()).add(job);
+                jobs.computeIfAbsent(Objects.requireNonNullElse(groups.get(type), job.replace(STREAMS, "")), key -> new ArrayList<>()).add(job);
             }
         }
         ExecutorService lanes = Executors.newFixedThreadPool(Integer.getInteger("lanes", 1));
@@ -74,6 +76,12 @@ public final class Runner implements TestExecutionListener {
         return Files.readAllLines(HOME.resolve(file)).stream().filter(l -> !l.isBlank() && !l.startsWith("#")).map(l -> l.split("\t+", columns)).toList();
     }
 
+    /** An entry without a case number applies to all cases of its method. */
+    private static String[] expected(String type, String test) {
+        String name = type.substring(type.lastIndexOf('.') + 1) + "#" + test;
+        return EXPECTED.getOrDefault(name, EXPECTED.getOrDefault(name.split("\\[")[0], new String[] {name, "passed", ""}));
+    }
+
     private static void run(String job) {
         String[] parts = job.split("#");
         Set<String> unmatched = new TreeSet<>(parts.length > 1 ? List.of(parts[1].split(",")) : List.of());
@@ -82,14 +90,15 @@ public final class Runner implements TestExecutionListener {
             String method = source.getMethodName();
             if (parts.length > 1 && !List.of(parts[1].split(",")).contains(method) || !usesCluster(source)) return FilterResult.excluded("");
             unmatched.remove(method);
-            String[] entry = EXPECTED.get(source.getJavaClass().getSimpleName() + "#" + method);
-            boolean excluded = entry != null && entry[1].equals("excluded");
+            String[] entry = expected(parts[0], method);
+            boolean excluded = entry[1].equals("excluded");
             if (excluded) record(parts[0], method, "skipped", "excluded", entry[2], 0);
             return FilterResult.includedIf(!excluded);
         };
+        Thread.currentThread().setContextClassLoader(parts[0].endsWith(STREAMS) ? new StreamsLoader() : Runner.class.getClassLoader());
         try {
             LauncherFactory.create(LauncherConfig.builder().enablePostDiscoveryFilterAutoRegistration(false).build())
-                .execute(LauncherDiscoveryRequestBuilder.request().selectors(DiscoverySelectors.selectClass(parts[0])).filters(filter)
+                .execute(LauncherDiscoveryRequestBuilder.request().selectors(DiscoverySelectors.selectClass(parts[0].replace(STREAMS, ""))).filters(filter)
                     .configurationParameter("junit.jupiter.execution.timeout.default", "180 s")
                     .configurationParameter("junit.jupiter.params.displayname.default", "{displayName}.{argumentsWithNames}").build(), new Runner(parts[0]));
             for (String method : unmatched) record(parts[0], method, "failed", "", "no such test", 0);
@@ -133,7 +142,7 @@ public final class Runner implements TestExecutionListener {
 
     @Override
     public void executionStarted(TestIdentifier test) {
-        Case.CURRENT.set(new Case(Case.CURRENT.get()));
+        Case.CURRENT.set(new Case(Case.CURRENT.get(), expected(type, name(test))[1].startsWith("failed")));
     }
 
     @Override
@@ -148,7 +157,9 @@ public final class Runner implements TestExecutionListener {
         double seconds = (System.nanoTime() - current.start) / 1e9;
         Throwable failure = result.getThrowable().orElse(null);
         try {
-            if (failure == null) {
+            if (!current.deferred.isEmpty() && (failure == null || rootCause(failure) instanceof Case.NotApplicable)) {
+                record(type, name(test), "failed at " + current.deferred.keySet(), "", current.deferred.values().toString(), seconds);
+            } else if (failure == null) {
                 if (test.isTest()) record(type, name(test), "passed", "", "", seconds);
             } else if (rootCause(failure) instanceof Case.NotApplicable reason) {
                 record(type, name(test), "skipped", reason.category, reason.getMessage(), seconds);
@@ -159,8 +170,15 @@ public final class Runner implements TestExecutionListener {
             } else {
                 record(type, name(test), "failed", "", failure.toString(), seconds);
             }
-            if (failure != null) report(test, failure, current);
+            if (failure != null || !current.deferred.isEmpty()) report(test, failure, current);
+            if (type.contains(".connect.") && current.parent != null) {
+                // Later tests of the class may reuse the cluster.
+                current.parent.nodes.addAll(current.nodes);
+                current.parent.restPorts.addAll(current.restPorts);
+                return;
+            }
             for (Node node : current.nodes) node.discard();
+            Guard.PORTS.removeAll(current.restPorts);
         } catch (Exception e) {
             e.printStackTrace(CONSOLE);
         }
@@ -170,7 +188,8 @@ public final class Runner implements TestExecutionListener {
         String file = (type.substring(type.lastIndexOf('.') + 1) + "." + name(test)).replaceAll("[^\\w.]+", "_") + ".txt";
         try (PrintWriter writer = new PrintWriter(OUT.resolve("failures").resolve(file).toFile())) {
             writer.println(test.getDisplayName());
-            failure.printStackTrace(writer);
+            current.deferred.values().forEach(assertion -> assertion.printStackTrace(writer));
+            if (failure != null) failure.printStackTrace(writer);
             for (Case c = current; c != null; c = c.parent) {
                 for (Node node : c.nodes) {
                     if (Files.exists(node.log)) writer.printf("%n=== node %d%n%s%n%s", node.id, Files.readString(Path.of(node.log + ".properties")), Files.readString(node.log));
@@ -190,12 +209,12 @@ public final class Runner implements TestExecutionListener {
     }
 
     private static synchronized void record(String type, String test, String result, String category, String cause, double seconds) {
-        COUNTS.merge(result, 1, Integer::sum);
+        COUNTS.merge(result.split(" ")[0], 1, Integer::sum);
         cause = cause.replaceAll("\\s+", " ");
         results.printf(Locale.ROOT, "%s\t%s\t%s\t%s\t%s\t%.1f%n", type, test, result, category, cause.substring(0, Math.min(cause.length(), 400)), seconds);
         String name = type.substring(type.lastIndexOf('.') + 1) + "#" + test;
         CONSOLE.printf("%-7s %s%n", result, name);
-        String expected = EXPECTED.containsKey(name) ? EXPECTED.get(name)[1].replace("excluded", "skipped") : "passed";
+        String expected = expected(type, test)[1].replace("excluded", "skipped");
         // The file describes odradek. On Kafka, only a failure is unexpected.
         if (ODRADEK == null) expected = result.equals("skipped") ? result : "passed";
         if (!result.equals(expected)) UNEXPECTED.add("unexpected: " + name + " " + result + ", expected " + expected);

@@ -30,6 +30,7 @@ import org.apache.kafka.common.message.MetadataResponseData.MetadataResponseTopi
 import org.apache.kafka.common.network.ListenerName;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.*;
+import org.apache.kafka.common.security.token.delegation.internals.DelegationTokenCache;
 import org.apache.kafka.controller.Controller;
 import org.apache.kafka.controller.ResultOrError;
 import org.apache.kafka.coordinator.group.GroupCoordinator;
@@ -38,6 +39,8 @@ import org.apache.kafka.metadata.BrokerState;
 import org.apache.kafka.metadata.KRaftMetadataCache;
 import org.apache.kafka.metadata.LeaderAndIsr;
 import org.apache.kafka.metadata.LeaderRecoveryState;
+import org.apache.kafka.raft.KafkaRaftClient;
+import org.apache.kafka.raft.LeaderAndEpoch;
 import org.apache.kafka.raft.LogOffsetMetadata;
 import org.apache.kafka.raft.RaftLog;
 import org.apache.kafka.server.BrokerLifecycleManager;
@@ -96,6 +99,8 @@ public final class StandIns {
             case "logManager" -> logManager(node);
             case "authorizerPlugin" -> authorizer(node);
             case "controller" -> controller(node.cluster);
+            case "tokenCache" -> standIn(DelegationTokenCache.class, (m, b) -> !m.equals("tokens") ? UNKNOWN
+                : new DescribeDelegationTokenResponse(node.call(new DescribeDelegationTokenRequestData().setOwners(null), 3)).tokens().stream().map(t -> t.tokenInfo()).toList());
             case "lifecycleManager" -> standIn(BrokerLifecycleManager.class,
                 (m, b) -> m.equals("initialUnfenceFuture") ? CompletableFuture.completedFuture(null) : UNKNOWN);
             case "dataPlaneRequestProcessor" -> standIn(KafkaApis.class, (m, b) -> switch (m) {
@@ -113,11 +118,15 @@ public final class StandIns {
                     "segment.bytes", node.config.getInt("offsets.topic.segment.bytes").toString()));
                 return topic;
             });
-            // Tests compare these two offsets to wait until all brokers have the latest metadata. Here that is a pause.
-            case "raftManager" -> standIn(KafkaRaftManager.class, (m, b) -> !m.equals("raftLog") ? UNKNOWN : standIn(RaftLog.class, (n, c) -> {
-                Thread.sleep(100);
-                return n.equals("endOffset") ? new LogOffsetMetadata(1) : UNKNOWN;
-            }));
+            case "raftManager" -> standIn(KafkaRaftManager.class, (m, b) -> switch (m) {
+                case "client" -> standIn(KafkaRaftClient.class, (n, c) -> n.equals("leaderAndEpoch") ? quorumLeader(node.cluster) : UNKNOWN);
+                // Tests compare this offset with the loader's to wait until all brokers have the latest metadata. Here that is a pause.
+                case "raftLog" -> standIn(RaftLog.class, (n, c) -> {
+                    Thread.sleep(100);
+                    return n.equals("endOffset") ? new LogOffsetMetadata(1) : UNKNOWN;
+                });
+                default -> UNKNOWN;
+            });
             case "loader" -> standIn(MetadataLoader.class, (m, b) -> m.equals("lastAppliedOffset") ? Long.MAX_VALUE : UNKNOWN);
             default -> throw new Case.NotApplicable("internals", "calls " + self.getClass().getSimpleName() + "." + method);
         };
@@ -151,6 +160,7 @@ public final class StandIns {
         return standIn(KRaftMetadataCache.class, (m, a) -> switch (m) {
             case "hasAliveBroker" -> metadata(node, List.of()).brokers().find((int) a[0]) != null;
             case "getAliveBrokerNodes" -> aliveBrokers(node, a[0]);
+            case "getAliveBrokerNode" -> aliveBrokers(node, a[1]).stream().filter(n -> a[0].equals(n.id())).findAny();
             case "numPartitions" -> topic(node, a[0]).map(t -> t.partitions().size());
             case "getTopicId" -> topic(node, a[0]).map(MetadataResponseTopic::topicId).orElse(Uuid.ZERO_UUID);
             case "getAllTopics" -> topicIds(node).keySet();
@@ -158,12 +168,23 @@ public final class StandIns {
             case "contains" -> (a[0] instanceof TopicPartition tp ? partition(node, tp.topic(), tp.partition()) : topic(node, a[0])).isPresent();
             case "getLeaderAndIsr" -> partition(node, a[0], a[1])
                 .map(p -> new LeaderAndIsr(p.leaderId(), p.leaderEpoch(), p.isrNodes(), LeaderRecoveryState.RECOVERED, 0));
+            case "getPartitionReplicaEndpoints" -> {
+                TopicPartition tp = (TopicPartition) a[0];
+                List<Integer> replicas = partition(node, tp.topic(), tp.partition()).orElseThrow().replicaNodes();
+                yield aliveBrokers(node, a[1]).stream().filter(n -> replicas.contains(n.id())).collect(Collectors.toMap(n -> n.id(), n -> n));
+            }
             case "getPartitionLeaderEndpoint" -> {
                 var alive = aliveBrokers(node, a[2]);
                 yield partition(node, a[0], a[1]).map(p -> alive.stream().filter(n -> n.id() == p.leaderId()).findAny().orElse(org.apache.kafka.common.Node.noNode()));
             }
             default -> UNKNOWN;
         });
+    }
+
+    private static LeaderAndEpoch quorumLeader(Node.Cluster cluster) throws IOException {
+        DescribeQuorumResponseData response = cluster.anyBroker().call(DescribeQuorumRequest.singletonRequest(new TopicPartition("__cluster_metadata", 0)), 2);
+        var quorum = response.topics().get(0).partitions().get(0);
+        return new LeaderAndEpoch(quorum.leaderId() < 0 ? OptionalInt.empty() : OptionalInt.of(quorum.leaderId()), quorum.leaderEpoch());
     }
 
     private static Controller controller(Node.Cluster cluster) {
@@ -180,6 +201,7 @@ public final class StandIns {
     private static ReplicaManager replicaManager(Node node) {
         return standIn(ReplicaManager.class, (m, a) -> switch (m) {
             case "logManager" -> logManager(node);
+            case "metadataCache" -> metadataCache(node);
             case "localLog" -> log(node, (TopicPartition) a[0]);
             case "onlinePartition" -> {
                 TopicPartition tp = (TopicPartition) a[0];
@@ -212,6 +234,7 @@ public final class StandIns {
             case "dir" -> directory;
             case "parentDir" -> directory.getParent();
             case "logStartOffset" -> logStartOffset(node, tp);
+            case "highWatermark" -> node.ready ? fetch(node, tp, 0).highWatermark() : UNKNOWN;
             case "logEndOffset" -> offset(node, tp, ListOffsetsRequest.LATEST_TIMESTAMP);
             default -> UNKNOWN;
         }));
@@ -223,9 +246,13 @@ public final class StandIns {
         Node other = node.cluster.nodes.stream().filter(n -> n.id == leader && n.ready).findAny().orElse(node);
         Object start = offset(other, tp, ListOffsetsRequest.EARLIEST_TIMESTAMP);
         if (other == node || start == UNKNOWN || !node.ready) return node.ready ? start : UNKNOWN;
+        return fetch(node, tp, (long) start).logStartOffset();
+    }
+
+    private static FetchResponseData.PartitionData fetch(Node node, TopicPartition tp, long offset) throws IOException {
         FetchResponseData response = node.call(new FetchRequestData().setTopics(List.of(new FetchRequestData.FetchTopic().setTopic(tp.topic())
-            .setPartitions(List.of(new FetchRequestData.FetchPartition().setPartition(tp.partition()).setFetchOffset((long) start))))), 12);
-        return response.responses().get(0).partitions().get(0).logStartOffset();
+            .setPartitions(List.of(new FetchRequestData.FetchPartition().setPartition(tp.partition()).setFetchOffset(offset))))), 12);
+        return response.responses().get(0).partitions().get(0);
     }
 
     private static Object offset(Node node, TopicPartition tp, long timestamp) throws IOException {
