@@ -48,7 +48,7 @@ HELP_GROUPS := Build and install=help|build|install|uninstall|release|docs|clean
   Simulate and run=sim|sims|regressions|found|mutants.*|chaos|cluster;$\
   Test=test|test-.*|check|lint|race|properties|drawn|fuzz.*|vulncheck|counts;$\
   Test end to end=e2e|day-two|scale|.*-test|console-images;$\
-  Check compatibility with Kafka=compat.*|differential.*|franz-go|kafka-tests;$\
+  Check compatibility with Kafka=compat.*|differential.*|franz-go|kafka-tests.*;$\
   Measure=bench.*|growth|speed;$\
   Other=.*
 
@@ -163,7 +163,7 @@ test: build ## run unit and property tests, a real cluster, the data of releases
 	$(GO_TEST_SHORT) ./...
 
 test-all: ## run all tests that make test does not, and list the results; installs the Debian packages that they need
-	@.ci/targets lint test-long counts fuzz-corpora race e2e tiering-test compat-nojava examples-test metrics-test package-test arm64-test vulncheck
+	@.ci/targets lint test-long counts fuzz-corpora race e2e tiering-test compat-nojava kafka-tests-ci examples-test metrics-test package-test arm64-test vulncheck
 
 test-long: build ## run the tests that need other builds or many simulations, such as the regression plans
 	$(GO_TEST) $(call TESTS_WITH,testing.Short)
@@ -283,6 +283,9 @@ franz-go: build ## run franz-go's own integration tests on three nodes: RECORDS=
 
 kafka-tests: bin/odradek ## run Apache Kafka's own integration tests on odradek: ONLY="Class Class#method,method …"
 	@compat/kafka-tests/run . $(ONLY)
+
+kafka-tests-ci: bin/odradek ## run the selection of these tests in compat/kafka-tests/ci.txt
+	@compat/kafka-tests/run . $$(grep '^[A-Za-z]' compat/kafka-tests/ci.txt)
 
 bench-peer: bin/odradek ## compare with Kafka, in alternating runs: PEER=directory of its scripts, ROWS="produce_1KB_rf1 …" ROUNDS=3 WARMUP=30 KEEP=directory PUBLISH=file.md
 	@$(if $(ROWS),ROWS="$(ROWS)") $(if $(ROUNDS),ROUNDS=$(ROUNDS)) $(if $(KEEP),KEEP=$(KEEP)) $(if $(PUBLISH),PUBLISH=$(PUBLISH)) bench/turns ours=bin/odradek peer=$(PEER)/kafka-cluster
