@@ -65,8 +65,9 @@ func TestReplacedLogYieldsItsSpaceUnlessItIsTheLastCopy(t *testing.T) {
 		c.elect(metadata.NoLeader, 1)
 		d.expireTruncated(time.Now().AddDate(1, 0, 0), true)
 		c.wantSetAside(2, 1)
+		c.nodes[1].stop() // so that node 2 stays out of sync
 		c.elect(1, 1)
-		d.expireTruncated(time.Now(), false)
+		d.expireTruncated(time.Now().AddDate(1, 0, 0), false)
 		c.wantSetAside(2, 1)
 		d.expireTruncated(time.Now(), true)
 		c.wantSetAside(2, 0)

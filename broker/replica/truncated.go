@@ -229,8 +229,8 @@ func (d *logDir) findTruncated(names []string) {
 }
 
 // expireTruncated deletes the "-truncated" directories whose retention has passed, and the redundant
-// ones if space is needed. A replaced log may be the last copy while its partition has no leader,
-// and is kept then.
+// ones if space is needed. A replaced log may have the last copy of some records, so it does not expire
+// until its replica is in sync.
 func (d *logDir) expireTruncated(now time.Time, needsSpace bool) {
 	cfg := &d.manager.cfg
 	d.truncations.each(func(dir string, kept truncation) {
@@ -241,10 +241,11 @@ func (d *logDir) expireTruncated(now time.Time, needsSpace bool) {
 		if kept.Refetched && reg != nil && reg.Leader == metadata.NoLeader {
 			return
 		}
+		refetching := kept.Refetched && d.manager.hosts(reg) && !slices.Contains(reg.ISR, cfg.NodeID)
 		reason := "log.truncated.retention.ms has passed"
 		if needsSpace && kept.Redundant && reg != nil && len(without(reg.ISR, []int32{cfg.NodeID})) > 0 {
 			reason = "the disk space is needed, and another replica has them"
-		} else if now.Sub(kept.Time) < cfg.TruncatedRetention {
+		} else if refetching || now.Sub(kept.Time) < cfg.TruncatedRetention {
 			return
 		}
 		if err := env.RemoveAll(cfg.Disk, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
