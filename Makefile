@@ -184,7 +184,7 @@ vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL o
 	  echo "vulncheck: nothing was checked, because the database can't be reached"
 
 race: bin/go.work ## run native tests under the race detector
-	$(GO_TEST_SHORT) -race ./broker/... ./internal/tier/... ./internal/mirror/... ./internal/registry/... ./chaos/... ./linearizability/... ./cmd/...
+	$(GO_TEST_SHORT) -timeout 30m -race ./broker/... ./internal/tier/... ./internal/mirror/... ./internal/registry/... ./chaos/... ./linearizability/... ./cmd/...
 
 # The property test runs with bounds checks, because the emulator needs memory for all address space
 # that was ever reserved.
