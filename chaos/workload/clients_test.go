@@ -113,7 +113,8 @@ func historyOfAHealthyBrokerPasses(t *testing.T) {
 	if err := workload.Setup(ctx, w.process("setup-again"), cluster); err != nil {
 		t.Errorf("setup failed for existing topics: %v", err)
 	}
-	w.runClients(ctx, 1500*time.Millisecond)
+	// The producers have a tick at 1.5 s. A deadline at the same instant would race with it.
+	w.runClients(ctx, 1501*time.Millisecond)
 	if err := workload.FinalRead(ctx, w.process("final-reader"), cluster, nil, nil); err != nil {
 		t.Fatal(err)
 	}
