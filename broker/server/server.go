@@ -135,8 +135,14 @@ func (s *Server) Accepted() uint64 { return s.accepted.Load() }
 // Refused returns how many connections were closed because the client did not authenticate.
 func (s *Server) Refused() uint64 { return s.refused.Load() }
 
-// Start starts accepting connections.
-func (s *Server) Start() { s.running.Go(s.accept) }
+// Start starts accepting connections. It does nothing after Close has been called.
+func (s *Server) Start() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closed {
+		s.running.Go(s.accept)
+	}
+}
 
 // Close stops accepting connections and requests, cancels the handlers' contexts, waits up to
 // DrainMax for the responses to earlier requests, and closes the connections. It returns when no

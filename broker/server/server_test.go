@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/env/memenv"
 	"odradek/broker/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -195,6 +197,33 @@ func TestReplyAfterCloseIsReleased(t *testing.T) {
 		if n := records.released.Load(); n != 1 {
 			t.Errorf("the late reply was released %d times", n)
 		}
+	})
+}
+
+// unusedListener fails the test if the server accepts from it.
+type unusedListener struct {
+	net.Listener
+	t *testing.T
+}
+
+func (l unusedListener) Accept() (net.Conn, error) {
+	l.t.Error("a closed server called Accept")
+	return l.Listener.Accept()
+}
+
+// A node starts its servers when it is registered, which can happen while it closes.
+func TestStartAfterCloseDoesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := Open(Config{Net: memenv.NewNet(), Address: testAddress})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.listener = unusedListener{s.listener, t}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		s.Start()
+		synctest.Wait()
 	})
 }
 
