@@ -195,6 +195,19 @@ func TestImpossibleOperationChangesNothing(t *testing.T) {
 	}
 }
 
+func TestSurveyTakesNodesFromTheController(t *testing.T) {
+	ctx, c, o := startFourNodes(t)
+	stale, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, o.Client)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stale.Brokers = stale.Brokers[:1]
+	c.Inject(brokertest.Fault{Key: kmsg.DescribeCluster, Times: 1, Respond: func(kmsg.Request) kmsg.Response { return stale }})
+	if nodes := survey(ctx, t, o).Nodes; len(nodes) != 4 {
+		t.Errorf("got nodes %+v after a stale response, want 4", nodes)
+	}
+}
+
 // TestDecommissionAndReplace removes a running voter, and then a node that is permanently down.
 func TestDecommissionAndReplace(t *testing.T) {
 	ctx, c, o := startFourNodes(t)

@@ -110,6 +110,7 @@ func Survey(ctx context.Context, client *kgo.Client) (*Cluster, error) {
 	if err := c.loadNodes(ctx, client); err != nil {
 		return nil, err
 	}
+	c.refreshNodes(ctx)
 	if err := c.loadPartitions(ctx, client); err != nil {
 		return nil, err
 	}
@@ -235,6 +236,17 @@ func (c *Cluster) loadNodes(ctx context.Context, client *kgo.Client) error {
 		c.source = nodeOf(client, c.Controller)
 	}
 	return nil
+}
+
+// refreshNodes replaces the nodes with those that the active controller lists, if it responds.
+// Another node may not know yet that a node is down, and a plan would then move replicas to it.
+func (c *Cluster) refreshNodes(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+	if resp, err := describeCluster(ctx, c.source); err == nil {
+		c.Nodes = nil
+		c.setNodes(resp)
+	}
 }
 
 func (c *Cluster) setNodes(resp *kmsg.DescribeClusterResponse) {
