@@ -98,6 +98,8 @@ type Topic struct {
 	Partitions        []Partition       `json:"partitions"`
 
 	offsets []backup.Offset
+	// losses describes, by partition, the records that the store lacks.
+	losses []string
 }
 
 // planner holds the inputs of a Plan.

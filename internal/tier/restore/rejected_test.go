@@ -62,6 +62,32 @@ func TestRestoreContinuesPastRejectedItems(t *testing.T) {
 	})
 }
 
+// A topic's owner can delete its objects after the last backup, by disabling tiering.
+func TestTopicWithMissingObjectsDoesNotStopOthers(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		source, series := startSource(t, s, brokertest.Topic("audit", 1, tiertest.Tiered))
+		source.Produce(nil, "audit", 0, "x")
+		source.Backup()
+		must(t, source.Close())
+		audit := newestBackup(t, s, series).Topics[0]
+		for _, key := range tiertest.Keys(t, s, audit.ID.Partition(series.ClusterID, 0).Prefix(), "") {
+			must(t, s.Delete(t.Context(), key))
+		}
+		c := tiertest.Start(t, s)
+		for range 2 { // A rerun must fail too.
+			result, err := mustPlan(t, s, c, restore.Options{}).Execute(t.Context(), restore.Target{Client: c.Client})
+			must(t, err)
+			wantText(t, result.Failures, "topic audit", "--allow-missing")
+		}
+		c.WantRecords("orders", 0, "0:a", "1:b", "2:c")
+		wantOffsets(t, c, "billing", "orders-0:2")
+		wantText(t, mustRestore(t, s, c, restore.Options{AllowMissing: true}).Missing, "audit-0: records are missing")
+		c.Produce(nil, "audit", 0, "new")
+		c.WantRecords("audit", 0, "1:new")
+	})
+}
+
 func TestPartitionThatDoesNotServeIsReported(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := &store.Memory{}

@@ -24,13 +24,17 @@ func (p *planner) planTopics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var untiered []string
 	for _, saved := range selected {
 		t, err := p.planTopic(ctx, saved)
 		if err != nil {
 			return fmt.Errorf("topic %s: %w", saved.Name, err)
 		}
-		if p.Topics = append(p.Topics, t); !t.Tiered {
+		p.Topics = append(p.Topics, t)
+	}
+	p.checkLosses()
+	var untiered []string
+	for _, t := range p.Topics {
+		if !t.Tiered {
 			untiered = append(untiered, t.Name)
 		}
 	}
@@ -164,16 +168,34 @@ func (p *planner) loadPartitions(ctx context.Context, t *Topic, saved backup.Top
 		return err
 	}
 	for i, err := range errs {
-		if err == nil || t.Restored {
-			continue
-		}
-		if text := strings.ReplaceAll(err.Error(), "\n", "; "); p.options.AllowMissing {
-			p.missf("%s-%d: %s.", t.Name, i, text)
-		} else {
-			p.problemf("%s-%d: %s. --allow-missing restores what is left.", t.Name, i, text)
+		if err != nil && !t.Restored {
+			t.losses = append(t.losses, fmt.Sprintf("%s-%d: %s", t.Name, i, strings.ReplaceAll(err.Error(), "\n", "; ")))
 		}
 	}
 	return nil
+}
+
+// checkLosses reports the records that the store lacks. Without AllowMissing, it removes their
+// topics from the plan, so that they don't stop the others: a topic's owner can delete its objects
+// after the last backup. If no topic would be left, the restore is not possible.
+func (p *planner) checkLosses() {
+	isComplete := func(t *Topic) bool { return len(t.losses) == 0 }
+	continues := slices.ContainsFunc(p.Topics, isComplete)
+	for _, t := range p.Topics {
+		for _, loss := range t.losses {
+			switch {
+			case p.options.AllowMissing:
+				p.missf("%s.", loss)
+			case continues:
+				p.rejectf("The topic %s, because of %s. --allow-missing restores what is left.", t.Name, loss)
+			default:
+				p.problemf("%s. --allow-missing restores what is left.", loss)
+			}
+		}
+	}
+	if continues && !p.options.AllowMissing {
+		p.Topics = slices.DeleteFunc(p.Topics, func(t *Topic) bool { return !isComplete(t) })
+	}
 }
 
 // noteLosses reports the transactions and group offsets that reach past a topic's records.
