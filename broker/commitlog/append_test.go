@@ -160,3 +160,13 @@ func TestRollUsesClockWithoutTimestamps(t *testing.T) {
 		}
 	})
 }
+
+func TestSizeLimitsDoNotApplyToMarkers(t *testing.T) {
+	l, _ := newLog(t, func(c *Config) { c.MaxMessageBytes, c.SegmentBytes = 0, 14 })
+	for producer := range int64(2) {
+		_, err := l.AppendMarker(markerBatch(t, producer, false), 0, false)
+		must(t, err)
+	}
+	_, err := l.AppendCoordinator(batchOf(t, 1, nil), 0, 0)
+	wantErr(t, err, ErrRecordListTooLarge)
+}

@@ -298,7 +298,7 @@ func (au *audit) checkAdmission(a Admitted) error {
 	validated := a.from == originClient && !a.cfg.TrustProducers && a.cfg.MessageTimestampType == record.CreateTime
 	for batch := range eachBatch(a.batches) {
 		b := describeBatch(batch, 0)
-		if b.end > a.cfg.MaxMessageBytes || a.from == originClient && b.control || validated && b.recordsLatestMs > 0 && b.latestMs != b.recordsLatestMs {
+		if b.end > a.cfg.MaxMessageBytes && !b.control || a.from == originClient && b.control || validated && b.recordsLatestMs > 0 && b.latestMs != b.recordsLatestMs {
 			return au.violated("commitlog/admission", "invalid batch %+v was accepted", b)
 		}
 		if b.producerID == record.NoProducerID {

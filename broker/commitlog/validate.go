@@ -39,7 +39,7 @@ func admit(batches []byte, from origin, cfg *Config, nowMs int64) (stored []byte
 	if len(batches) == 0 {
 		return nil, fmt.Errorf("%w: no batch", record.ErrInvalid)
 	}
-	if int64(len(batches)) > cfg.SegmentBytes {
+	if int64(len(batches)) > cfg.SegmentBytes && !isMarker(batches, from) {
 		return nil, fmt.Errorf("%w: %d bytes", ErrRecordListTooLarge, len(batches))
 	}
 	var count int64
@@ -79,9 +79,15 @@ func admit(batches []byte, from origin, cfg *Config, nowMs int64) (stored []byte
 	return stored, nil
 }
 
+// isMarker reports whether an append is a transaction marker. The topic's size limits don't apply to
+// it, because its transaction is already decided and could otherwise never complete.
+func isMarker(batch record.Batch, from origin) bool {
+	return from != originClient && len(batch) >= record.HeaderSize && batch.IsControl()
+}
+
 // validate checks a batch's size and header.
 func validate(batch record.Batch, from origin, cfg *Config) error {
-	if int64(len(batch)) > cfg.MaxMessageBytes {
+	if int64(len(batch)) > cfg.MaxMessageBytes && !isMarker(batch, from) {
 		return fmt.Errorf("%w: %d bytes", ErrMessageTooLarge, len(batch))
 	}
 	if err := batch.Validate(); err != nil {
