@@ -284,6 +284,16 @@ func TestVerifyFindsEveryDamagedObject(t *testing.T) {
 	})
 }
 
+func TestVerifyFailsWithoutAnyBackup(t *testing.T) {
+	s := tiertest.Load(t, "../restore/testdata/bucket-1")
+	for _, key := range tiertest.Keys(t, s, "", backup.Suffix) {
+		must(t, s.Delete(t.Context(), key))
+	}
+	if v := verify(t, s, false); len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "no intact backup") {
+		t.Errorf("got problems %q, want only the missing backup", v.Problems)
+	}
+}
+
 func TestVerifyToleratesARunningCluster(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := &tiertest.Store{}

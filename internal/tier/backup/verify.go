@@ -100,7 +100,7 @@ func (v *Verification) checkSeries(ctx context.Context, s store.Store, series Se
 		}
 	}
 	if newest == nil {
-		v.notef("cluster %s has no intact backup, so only its tiered records can be restored", series)
+		v.problemf("cluster %s has no intact backup, so only its tiered records can be restored", series)
 		return nil, nil
 	}
 	for _, gap := range newest.Gaps {
