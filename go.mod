@@ -45,6 +45,7 @@ require (
 	golang.org/x/tools v0.53.0 // package loading, for the tests in internal/rules
 	google.golang.org/genproto v0.0.0-20261202194610-22e8acf14972 // the google/type files that Protobuf schemas import
 	google.golang.org/protobuf v1.36.12 // Protobuf descriptors
+	gopkg.in/ini.v1 v1.67.3 // AWS profiles
 	pgregory.net/rapid v1.3.0 // property tests
 	software.sslmate.com/src/go-pkcs12 v0.8.0 // PKCS12 key stores
 )
@@ -89,7 +90,6 @@ require (
 	golang.org/x/telemetry v0.0.0-20261116191925-e77a43154acb // indirect
 	golang.org/x/time v0.15.0 // indirect
 	golang.org/x/vuln v1.8.0 // indirect
-	gopkg.in/ini.v1 v1.67.3 // indirect
 	honnef.co/go/tools v0.8.2 // indirect
 )
 

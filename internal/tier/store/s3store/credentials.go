@@ -60,6 +60,9 @@ func static(name, accessKey, secretKey, token string) source {
 // profile reads a profile of AWS's shared configuration files.
 func profile(name setting) source {
 	return source{fmt.Sprintf("the AWS profile %q (%s)", name.value, name.name), func(c *credentials.CredContext) (credentials.Value, error) {
+		if command := credentialProcess(name.value); command != "" {
+			return runProcess(c.Context, command)
+		}
 		value, err := (&credentials.FileAWSCredentials{Profile: name.value}).RetrieveWithCredContext(c)
 		var unreadable *fs.PathError
 		switch {

@@ -88,8 +88,8 @@ func (k *keyring) renew() error {
 	return nil
 }
 
-// retrieve gets credentials from the source. It abandons a source that ignores the deadline, as a
-// profile's credential_process does, so that the next renewal can try again.
+// retrieve gets credentials from the source. It abandons a source that outlasts the deadline, as a
+// credential_process does if its children keep running, so that the next renewal can try again.
 func (k *keyring) retrieve() (credentials.Value, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), renewTimeout)
 	defer cancel()
