@@ -3,6 +3,8 @@ package operate
 import (
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -99,6 +101,12 @@ func assignment(key string, value *string) configChange {
 
 // alterConfigs changes keys of a resource atomically.
 func alterConfigs(ctx context.Context, client kmsg.Requestor, r resource, changes ...configChange) error {
+	for _, change := range changes {
+		// A broker would close the connection, which looks like a failure that is worth a retry.
+		if change.Value != nil && len(*change.Value) > math.MaxInt16 {
+			return fmt.Errorf("%s would be longer than %d bytes: %w", change.Name, math.MaxInt16, kerr.InvalidConfig)
+		}
+	}
 	req, one := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewIncrementalAlterConfigsRequestResource()
 	one.ResourceType, one.ResourceName, one.Configs = r.kind, r.name, changes
 	req.Resources = append(req.Resources, one)

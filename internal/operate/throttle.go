@@ -168,8 +168,8 @@ func (t *Throttler) set(ctx context.Context, s *resourceThrottles, values map[st
 	}
 	var err error
 	if s.storesUndo {
-		// This fails with INVALID_CONFIG if the node supports undo records, but forwards the
-		// request to a controller of an older release.
+		// This fails with INVALID_CONFIG if the record is too long, or if the node supports undo
+		// records but forwards the request to a controller of an older release.
 		err = alterConfigs(ctx, t.Client, s.resource, append(changes, s.undo.change())...)
 	}
 	if !s.storesUndo || errors.Is(err, kerr.InvalidConfig) {

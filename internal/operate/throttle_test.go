@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -41,6 +42,25 @@ func setOwnThrottles(ctx context.Context, t *testing.T, o *operate.Operation) []
 		t.Fatalf("got throttles %q and error %v, want four", own, err)
 	}
 	return own
+}
+
+func TestDrainRestoresListThatExceedsAnUndoRecord(t *testing.T) {
+	ctx, c, o := startFourNodes(t)
+	items := make([]string, 4096) // 32,767 bytes with the commas
+	for i := range items {
+		items[i] = fmt.Sprintf("%d:9", 10_000+i)
+	}
+	if err := c.CreateTopic("long", 4, "leader.replication.throttled.replicas="+strings.Join(items, ",")); err != nil {
+		t.Fatal(err)
+	}
+	own := throttles(ctx, t, o)
+	o.Throttle = 100_000_000
+	if _, err := o.Drain(ctx, 4); err != nil {
+		t.Fatal(err)
+	}
+	if after := throttles(ctx, t, o); len(own) != 1 || !slices.Equal(after, own) {
+		t.Errorf("after the drain: got %.100q, want %.100q", after, own)
+	}
 }
 
 func TestDrainRestoresOwnThrottles(t *testing.T) {
