@@ -215,22 +215,28 @@ func (s *Switch) stop(ctx context.Context) error {
 	return nil
 }
 
-// drain waits until the source no longer changes, and the mirror has caught up with it.
+// drain waits until the source no longer changes, and the mirror has caught up with it. It limits
+// the wait for open transactions, because one client could otherwise keep all topics read-only.
 func (s *Switch) drain(ctx context.Context) error {
 	if err := s.record(ctx, draining, nil); err != nil {
 		return err
 	}
 	var previous offsetSet
+	settledAt := time.Now()
 	for caughtUp := false; ; {
 		var state sourceState
 		err := s.timeout.retry(ctx, func(ctx context.Context) (err error) {
 			state, err = s.fencedSource(ctx)
 			return err
 		})
+		settled := len(state.unsettled) == 0
 		switch {
 		case err != nil:
 			return err
-		case !state.settled || !maps.Equal(previous, state.ends):
+		case !settled && s.entry.Fence != manual && time.Since(settledAt) >= s.stallLimit():
+			return fmt.Errorf("after %v, the source still has open transactions or unreplicated records in %s (use --wait to wait longer)",
+				s.stallLimit(), summarize(state.unsettled))
+		case !settled || !maps.Equal(previous, state.ends):
 			previous, caughtUp = state.ends, false
 			if !pause.For(ctx, s.entry.Fence.quietTime()) {
 				return ctx.Err()
@@ -242,13 +248,13 @@ func (s *Switch) drain(ctx context.Context) error {
 			if err := s.catchUp(ctx); err != nil {
 				return err
 			}
-			caughtUp = true
+			caughtUp, settledAt = true, time.Now()
 		}
 	}
 }
 
-// stallFactor is how long a mirror may make no progress, as a multiple of the retry timeout.
-const stallFactor = 4
+// stallLimit returns how long a step may make no progress.
+func (s *Switch) stallLimit() time.Duration { return 4 * max(time.Duration(s.timeout), attemptMin) }
 
 // catchUp calls Link.CatchUp, but fails if the mirror makes no progress for too long. Otherwise a
 // failed target would leave the source read-only indefinitely.
@@ -257,7 +263,7 @@ func (s *Switch) catchUp(ctx context.Context) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancel(nil)
-	limit := stallFactor * max(time.Duration(s.timeout), attemptMin)
+	limit := s.stallLimit()
 	watching.Go(func() {
 		// Count progress only up to the source end offset first seen for each partition. Otherwise
 		// partitions that keep receiving records would hide a stalled one.

@@ -228,7 +228,12 @@ func (s *Switch) planTopics(ctx context.Context, v *survey) error {
 		}
 		source, target := v.source[name], v.target[name]
 		if s.link.belongsToTarget(source.mirrorSource(), source.id, target.mirrorSource()) {
-			s.notef("topic %s is left as it is: the source's topic is a read-only copy of the target's", name)
+			if _, exists := v.target[name]; exists {
+				s.notef("topic %s is left as it is: the source's topic is a read-only copy of the target's", name)
+			} else {
+				s.problemf("topic %s is marked as a copy of the target's (%s), but the target has no such topic: leave it out with --exclude, "+
+					"or run odradek mirror promote for it at the source, so that it is copied", name, config.MirrorSource)
+			}
 			continue
 		}
 		moved := movedTopic{Name: name, Source: SourceOf(s.link.sourceID, source.id), Previous: source.mirrorSource()}

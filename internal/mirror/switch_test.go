@@ -132,6 +132,16 @@ func TestSwitchFailsAndLeavesSourceWritable(t *testing.T) {
 			testutil.Must(m.t, errors.Join(m.source.CreateTopic("_schemas", 1), m.target.CreateTopic("_schemas", 1)))
 			m.wantWritable(m.target, "_schemas", true)
 		}},
+		"marked as a copy of a missing topic": {want: "the target has no such topic", before: func(m migration) {
+			cluster, err := m.target.admin.BrokerMetadata(m.t.Context())
+			testutil.Must(m.t, errors.Join(err, m.source.CreateTopic("marked", 1, "mirror.source="+mirror.SourceOf(cluster.Cluster, kadm.TopicID{2}))))
+		}},
+		"open transaction": {want: "open transactions or unreplicated records in orders-1", before: func(m migration) {
+			client := m.source.connect(kgo.TransactionalID("open"), kgo.TransactionTimeout(15*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			defer client.Close()
+			testutil.Must(m.t, client.BeginTransaction())
+			testutil.Must(m.t, client.ProduceSync(m.t.Context(), &kgo.Record{Topic: "orders", Partition: 1}).FirstErr())
+		}},
 		"gap":                     {want: "--accept-gaps", before: func(m migration) { m.makeGap() }},
 		"topic created meanwhile": {during: func(m migration) { testutil.Must(m.t, m.source.CreateTopic("late", 1)) }, want: "late was created during the switch"},
 		"setting that can't be copied": {want: "retention.ms", during: func(m migration) {

@@ -22,8 +22,9 @@ import (
 type sourceState struct {
 	topics topicSet
 	ends   offsetSet
-	// settled is false while a transaction is open, or a record is not yet replicated.
-	settled bool
+	// unsettled lists the partitions with an open transaction, or a record that is not yet
+	// replicated.
+	unsettled []follow.Partition
 }
 
 // fencedSource returns the source's topics and end offsets. It fails if a leader does not block
@@ -48,7 +49,7 @@ func (s *Switch) fencedSource(ctx context.Context) (state sourceState, err error
 	if state.ends, err = listOffsets(ctx, client, state.topics, logEnd); err != nil {
 		return state, err
 	}
-	state.settled = maps.Equal(stable, state.ends)
+	state.unsettled = slices.DeleteFunc(state.ends.partitions(), func(p follow.Partition) bool { return stable[p] == state.ends[p] })
 	// List the topics again from a leader that enforces the fence. Its metadata includes every
 	// topic and partition that was created before the fence.
 	leaders, err := state.topics.leaders()
