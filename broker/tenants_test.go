@@ -21,8 +21,8 @@ import (
 	"odradek/internal/base/testutil"
 )
 
-// withTenant runs a test with a super user, and with a user who may do everything with the topics
-// and groups whose names start with "eve". The topic "eve" exists.
+// withTenant runs a test with a super user, and with a user who may do everything with the topics,
+// groups and transactional IDs whose names start with "eve". The topic "eve" exists.
 func withTenant(t *testing.T, test func(ctx context.Context, t *testing.T, admin, eve *kgo.Client)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), testMax)
@@ -34,7 +34,7 @@ func withTenant(t *testing.T, test func(ctx context.Context, t *testing.T, admin
 		admin := c.client(kgo.SeedBrokers("node1:9092"))
 		create(ctx, t, admin, "eve", []int32{1})
 		_, err := kadm.NewClient(admin).CreateACLs(ctx,
-			kadm.NewACLs().Allow("User:eve").Topics("eve").Groups("eve").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternPrefixed))
+			kadm.NewACLs().Allow("User:eve").Topics("eve").Groups("eve").TransactionalIDs("eve").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternPrefixed))
 		testutil.Must(t, err)
 		time.Sleep(time.Second)
 		test(ctx, t, admin, c.client(kgo.SeedBrokers("node1:9094"), kgo.MaxVersions(nil), kgo.SASL(plain.Auth{User: "eve", Pass: "eve"}.AsMechanism())))
@@ -79,6 +79,29 @@ func TestReservedTopicKeysNeedClusterPermission(t *testing.T) {
 		if err := outcome(kadm.NewClient(eve).AlterTopicConfigsState(ctx, goal, "eve")); err != nil {
 			t.Errorf("writing back the current value: got error %v, want none", err)
 		}
+	})
+}
+
+func TestOffsetsCannotJoinAnotherTransaction(t *testing.T) {
+	withTenant(t, func(ctx context.Context, t *testing.T, admin, eve *kgo.Client) {
+		testutil.Must(t, commitOne(ctx, eve, "eve"))
+		producer, err := (&kmsg.InitProducerIDRequest{TransactionalID: new("ann"), TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1}).RequestWith(ctx, admin)
+		testutil.Must(t, err)
+		added, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: "ann", ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch, Group: "eve"}).RequestWith(ctx, admin)
+		testutil.Must(t, errors.Join(err, kerr.ErrorForCode(added.ErrorCode)))
+		commit := func(client *kgo.Client, transactionalID string) error {
+			resp, err := (&kmsg.TxnOffsetCommitRequest{
+				TransactionalID: transactionalID, Group: "eve", ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch, Generation: -1,
+				Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "eve", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 2}}}},
+			}).RequestWith(ctx, client.Broker(1))
+			testutil.Must(t, err)
+			return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		}
+		testutil.Must(t, commit(admin, "ann"))
+		if err := commit(eve, "eve"); !errors.Is(err, kerr.InvalidProducerIDMapping) {
+			t.Errorf("a commit with another transaction's producer ID: got error %v, want INVALID_PRODUCER_ID_MAPPING", err)
+		}
+		testutil.Must(t, commit(admin, "ann"))
 	})
 }
 

@@ -72,18 +72,21 @@ func (h *Handler) txnOffsetCommit(ctx context.Context, c call, req *kmsg.TxnOffs
 func (h *Handler) enlistGroup(ctx context.Context, c call, req *kmsg.TxnOffsetCommitRequest) (coord.Producer, *kerr.Error) {
 	producer := coord.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
 	adds := c.Version >= versionCommitAdds
-	for range verifyRoundsMax {
+	for round := range verifyRoundsMax {
 		index, guard, needed, err := h.Groups.BeginVerification(req.Group, req.ProducerID, req.ProducerEpoch)
 		if err != nil {
 			return producer, err.(*kerr.Error)
 		}
-		if !needed || guard == producer.Guard || guard == commitlog.Unverified && !adds {
+		// The log may have an open transaction of this producer ID, but only the transaction
+		// coordinator knows whether it belongs to the authorized transactional ID.
+		checksOwner := !needed && round == 0 && h.ACLs != nil
+		if !checksOwner && (!needed || guard == producer.Guard || guard == commitlog.Unverified && !adds) {
 			break
 		}
 		producer.Guard = guard
 		errs := h.callTxnCoordinator(ctx, enlist.Request{
 			Claim:  txn.Claim{TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, ProducerEpoch: req.ProducerEpoch},
-			Verify: !adds, Partitions: []txn.Partition{{Topic: GroupTopic, Index: index}},
+			Verify: !adds || checksOwner, Partitions: []txn.Partition{{Topic: GroupTopic, Index: index}},
 		})
 		if errs[0] != nil {
 			return producer, toCoordinatorError(verificationError(errs[0], c.Version >= versionCommitAbortable, adds))
