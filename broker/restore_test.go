@@ -36,11 +36,7 @@ func TestRestoredReplicaIsNotElected(t *testing.T) {
 				if p := a.partition("t"); p.Leader != metadata.NoLeader {
 					s.t.Fatalf("node %d was elected before the wait for the other replicas had ended", p.Leader)
 				}
-				s.up(c) // it is not eligible, but has everything
-				if minISR == "1" {
-					s.wantValues("t", 0, 10)
-				}
-				s.up(b)
+				s.up(c, b) // node 3 is not eligible, but has everything
 				s.awaitInSync(a, "t")
 				s.write("t", 10, 12)
 				s.wantValues("t", 0, 12)
@@ -84,6 +80,31 @@ func TestRestoredReplicaWaitsForAnotherMemberOfTheISR(t *testing.T) {
 	})
 }
 
+// The last ISR has only the restored replica, and the replica that left it last is absent.
+func TestRestoredReplicaWaitsForAllOthersIfItWasTheWholeISR(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"] = "1"
+		a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+		s.up(s.add(9, "controller"), a, b, c)
+		s.create("t", 1, 2, 3)
+		s.write("t", 0, 5)
+		backup := a.backUp()
+		s.down(c)
+		s.write("t", 5, 10)
+		s.down(b, a)
+
+		a.disk = backup
+		s.up(a, c)
+		time.Sleep(6 * time.Minute)
+		if p := a.partition("t"); p.Leader != metadata.NoLeader {
+			s.t.Fatalf("node %d was elected although only node 2 has all records", p.Leader)
+		}
+		s.up(b)
+		s.awaitInSync(a, "t")
+		s.wantValues("t", 0, 10)
+	})
+}
+
 func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {
 	for absent := range 3 {
 		onSite(t, []int{1, 2, 3}, func(s *site) {
@@ -100,17 +121,23 @@ func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {
 	}
 }
 
-func TestOnlyReplicaLeadsWhenItsVolumeReturns(t *testing.T) {
+func TestOnlyInSyncReplicaLeadsWhenItsVolumeReturns(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
-		a := s.add(1, "broker")
-		s.up(s.add(9, "controller"), a)
+		s.settings["min.insync.replicas"] = "1"
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("replicated", 1, 2)
+		s.write("replicated", 0, 5)
+		s.down(b)
+		s.write("replicated", 5, 10)
 		s.create("t", 1)
 		s.create("empty", 1)
 		s.write("t", 0, 5)
 		s.down(a)
 		volume := a.disk
 		a.disk = memenv.NewDisk()
-		s.up(a)
+		s.up(a, b)
+		time.Sleep(time.Minute)
 		s.down(a)
 
 		a.disk = volume
@@ -119,6 +146,7 @@ func TestOnlyReplicaLeadsWhenItsVolumeReturns(t *testing.T) {
 		testutil.Must(s.t, a.disk.Remove("data/replaced"))
 		s.up(a)
 		s.wantValues("t", 0, 5)
+		s.wantValues("replicated", 0, 10)
 		s.write("empty", 0, 1)
 	})
 }

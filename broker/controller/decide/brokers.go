@@ -94,12 +94,14 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 	return resp
 }
 
-// reinstate makes a node the last known leader of the partitions that have no other replica. They
-// forgot it when its disk was replaced, and would otherwise never get a leader again.
+// reinstate makes a node the last known leader of its partitions that have no candidate. They
+// forgot it when its disk was replaced, and would otherwise never get a leader again. Like any
+// replica that may have lost records, it leads only after the logs have been compared.
 func (p *Plan) reinstate(id int32) {
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {
-			if slices.Equal(partition.Replicas, []int32{id}) && partition.LastKnownLeader != id {
+			hasCandidate := len(partition.ISR)+len(partition.ELR) > 0 || partition.LastKnownLeader != metadata.NoLeader
+			if !hasCandidate && slices.Contains(partition.Replicas, id) {
 				next := *partition
 				next.LastKnownLeader, next.PartitionEpoch = id, next.PartitionEpoch+1
 				p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: int32(index), Partition: next})

@@ -195,7 +195,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		}
 	case len(eligible) > 0:
 		timeout := m.timeout
-		if len(reported) == 1 && !m.unclean {
+		if len(eligible) == 1 && !m.unclean {
 			timeout = m.uncleanTimeout
 		}
 		if candidate := m.newest(eligible); !needsWitness && !waits(candidate, m.requested, timeout) {
@@ -203,7 +203,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		}
 	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last):
 		timeout := m.timeout
-		if m.hasELR || m.unverified.has(last) && len(reported) == 1 {
+		if m.hasELR || m.unverified.has(last) {
 			timeout = m.uncleanTimeout
 		}
 		if needsWitness && (m.hasELR || m.unverified.has(last)) || waits(last, m.unclean, timeout) {

@@ -27,8 +27,8 @@ import (
 // The second rule waits for the reports of all registered replicas, up to a timeout that starts
 // with the candidate's report. If there is no candidate, only an unclean election chooses a leader.
 //
-// A candidate that did not stop cleanly may be incomplete. If the last ISR had other members, the
-// timeout applies only once one of them has reported (see waitLimit).
+// A candidate that did not stop cleanly may be incomplete. The timeout then applies only once
+// another member of the last ISR has reported (see waitLimit).
 //
 // Elections from the ISR, as in every failover of a running cluster, need no reports: a process
 // that restarts leaves the ISR when it registers.
@@ -118,7 +118,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	default:
 		return metadata.NoLeader, false
 	}
-	awaited, timeout := r.registered, c.waitLimit(r, leader, eligible, reported)
+	awaited, timeout := r.registered, c.waitLimit(r, leader, eligible)
 	if c.election == electUnclean && (unclean || c.requested) {
 		awaited, timeout = live, r.timeout // unclean election doesn't wait for offline replicas
 	}
@@ -143,9 +143,9 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	return leader, unclean
 }
 
-// waitLimit returns how long a candidate waits for missing log reports. reported lists the replicas
-// that have sent theirs, and eligible the ELR members among them.
-func (c *partitionChange) waitLimit(r *recovery, candidate int32, eligible, reported []int32) time.Duration {
+// waitLimit returns how long a candidate waits for missing log reports. eligible lists the ELR
+// members that have sent theirs.
+func (c *partitionChange) waitLimit(r *recovery, candidate int32, eligible []int32) time.Duration {
 	lostData := len(eligible) == 0 && !c.noELR
 	incomplete := lostData || slices.Contains(r.unverified, candidate)
 	switch {
@@ -155,11 +155,10 @@ func (c *partitionChange) waitLimit(r *recovery, candidate int32, eligible, repo
 		// Another replica has acknowledged the same records. If it has left the ELR, the metadata
 		// no longer shows which one, so it may be any that has not reported.
 		return math.MaxInt64
-	case lostData, len(reported) == 1:
-		// The candidate was the whole ISR, so no replica is known to have what it lacks.
-		return r.uncleanTimeout
 	}
-	return r.timeout
+	// The candidate was the whole ISR. Any absent replica may have left it just before, and so may
+	// have records that the reported ones lack.
+	return r.uncleanTimeout
 }
 
 // ledInLostHistory reports whether another replica led the partition after the last known leader,
