@@ -92,6 +92,9 @@ type Options struct {
 	// Beside optionally names a file that the caller keeps in the log's directory. The log syncs
 	// that file before any of its own data counts as durable.
 	Beside string
+	// Owner optionally identifies the log's topic, without using a period. Open fails with ErrMixed,
+	// before it changes the log, if the directory has files that were written for another owner.
+	Owner string
 	// Files limits the open files of all logs that share it. Nil gives the log its own limit.
 	Files *Files
 	// SyncParent makes the directory entry of the log's directory durable. Nil syncs the parent

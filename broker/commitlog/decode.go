@@ -27,6 +27,7 @@ const (
 	FileRecoveryPoint
 	FileFailedSync
 	FileLeftover
+	FileEpochChecksum
 )
 
 var kindSuffixes = map[FileKind]string{
@@ -49,6 +50,9 @@ func KindOf(name string) (kind FileKind, offset int64) {
 	}
 	if isLeftover(name) {
 		return FileLeftover, 0
+	}
+	if _, ok := parseEpochChecksum(name); ok {
+		return FileEpochChecksum, 0
 	}
 	for kind, suffix := range kindSuffixes {
 		if offset, ok := parseSegmentName(name, suffix); ok {

@@ -197,7 +197,7 @@ func LookInto(disk env.Disk, dir string) (c Contents, err error) {
 		c.Log, c.Bytes = true, c.Bytes+info.Size
 		digits, _, ok := strings.Cut(name, logSuffix) // a pending replacement of a segment counts too
 		base, err := strconv.ParseInt(digits, 10, 64)
-		c.Used = c.Used || ok && (err != nil || base > 0 || info.Size > 0)
+		c.Used = c.Used || ok && !strings.HasPrefix(name, epochFile) && (err != nil || base > 0 || info.Size > 0)
 	}
 	return c, nil
 }

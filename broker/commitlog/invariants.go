@@ -75,12 +75,13 @@ func (au *audit) notePromise(bases []int64, names []string) {
 	r, pointErr := decodeRecoveryPoint(content)
 	content, _, _ = au.readListed(epochFile, names)
 	_, epochsErr := decodeEpochs(content)
+	checksumErr := VerifyEpochs(content, names)
 	start, startErr := int64(0), error(nil)
 	if slices.Contains(names, startFile) {
 		content, _, _ = au.readCheckpoint(startFile)
 		start, startErr = decodeStart(content)
 	}
-	if pointErr != nil || epochsErr != nil || startErr != nil || start > r.offset || r.base > r.offset {
+	if pointErr != nil || epochsErr != nil || checksumErr != nil || startErr != nil || start > r.offset || r.base > r.offset {
 		return
 	}
 	if info, err := au.disk.Stat(au.path(segmentName(r.base, logSuffix))); err == nil && info.Size >= r.position {

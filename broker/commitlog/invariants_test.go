@@ -126,6 +126,7 @@ func TestWrongFilesAreNoViolation(t *testing.T) {
 	} {
 		l, disk := txnLog(t, auditedScript)
 		must(t, errors.Join(l.Close(), env.WriteFileAtomic(disk, l.path(name), content)))
+		must(t, l.remove(l.syncer.epochChecksums[0].name())) // as in a log of an earlier release
 		if l = openLog(t, disk, l.configuration()); !l.audit.distrusted {
 			t.Errorf("the assertions trust a wrong %s, want them to notice and skip it", name)
 		}

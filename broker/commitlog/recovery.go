@@ -67,7 +67,7 @@ func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log,
 	l.producers = producerStore{segmentList: &l.segmentList, damage: &l.damage, audit: &l.audit, producerState: newProducerState()}
 	l.syncer = syncer{
 		segmentList: &l.segmentList, producers: &l.producers, audit: &l.audit,
-		background: opts.Go, prerequisiteFile: opts.Beside, syncParent: opts.SyncParent, recovery: nothingTrusted,
+		background: opts.Go, prerequisiteFile: opts.Beside, owner: opts.Owner, syncParent: opts.SyncParent, recovery: nothingTrusted,
 	}
 	l.audit.Log, o.Log = l, l
 	l.producers.purgedMs = time.Now().UnixMilli()
@@ -99,6 +99,9 @@ type opener struct {
 func (o *opener) open(opts Options) error {
 	names, err := o.list()
 	if err != nil {
+		return err
+	}
+	if err := VerifyOwner(opts.Owner, names); err != nil {
 		return err
 	}
 	bases, err := o.sweep(names)
@@ -252,9 +255,11 @@ func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	o.epochs.written = ok
+	o.epochs.written, o.syncer.epochChecksums = ok, epochChecksumsAmong(names)
 	if ok {
-		o.epochs.entries, err = decodeEpochs(content)
+		if err = VerifyEpochs(content, names); err == nil {
+			o.epochs.entries, err = decodeEpochs(content)
+		}
 	}
 	if !ok || err != nil {
 		// The epoch checkpoint is always written before the recovery point, so it should be usable

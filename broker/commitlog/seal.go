@@ -257,11 +257,16 @@ func (sy *syncer) writeEpochs() (written bool, err error) {
 	if !dirty {
 		return false, nil
 	}
-	err = env.WriteFileAtomic(sy.disk, sy.path(epochFile), content)
+	checksum := newEpochChecksum(sy.owner, content)
+	if err = sy.addEpochChecksum(checksum); err == nil {
+		err = env.WriteFileAtomic(sy.disk, sy.path(epochFile), content)
+	}
 	if err != nil {
 		sy.mu.Lock()
 		defer sy.mu.Unlock()
 		sy.epochs.dirty = true
+		return true, err
 	}
-	return true, err
+	sy.keepEpochChecksum(checksum)
+	return true, nil
 }

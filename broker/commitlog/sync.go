@@ -19,14 +19,16 @@ type syncer struct {
 	audit            *audit
 	background       func(f func())
 	prerequisiteFile string
+	owner            string
 	syncParent       func() error
 
-	syncLock                      // held to change the following fields
-	synced          atomic.Int64  // everything before it is durable
-	recovery        recoveryPoint // as stored on disk
-	hasRecoveryFile bool          // the recovery point file exists
-	parentSynced    bool          // the directory entry of dir is durable
-	sealPending     atomic.Bool   // sealing failed and must be retried
+	syncLock                        // held to change the following fields
+	synced          atomic.Int64    // everything before it is durable
+	recovery        recoveryPoint   // as stored on disk
+	hasRecoveryFile bool            // the recovery point file exists
+	parentSynced    bool            // the directory entry of dir is durable
+	epochChecksums  []epochChecksum // the files that may exist
+	sealPending     atomic.Bool     // sealing failed and must be retried
 
 	syncFailed atomic.Bool // an fsync has failed
 	sealing    sync.WaitGroup

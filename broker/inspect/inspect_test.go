@@ -144,6 +144,9 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 		info, err := disk.Stat(name)
 		testutil.Must(t, err)
 		kind, _ := commitlog.KindOf(base)
+		if kind == commitlog.FileEpochChecksum {
+			continue // it is empty
+		}
 		isText, before := strings.HasSuffix(base, "-checkpoint"), dumpOf(t, disk, name)
 		var starts []int64
 		if kind == commitlog.FileSegment {

@@ -10,6 +10,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
+	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/broker/replica"
 )
@@ -94,7 +95,11 @@ func (p *partition) checkOwner() error {
 		return err
 	}
 	p.report.Files++
-	if _, err := replica.DecodePartitionMetadata(content); err != nil {
+	topicID, err := replica.DecodePartitionMetadata(content)
+	if err == nil {
+		err = commitlog.VerifyOwner(metadata.FormatID(topicID), p.names)
+	}
+	if err != nil {
 		p.report.file(p.path(commitlog.OwnerFile), "%v", err)
 	}
 	return nil
@@ -114,7 +119,9 @@ func (p *partition) readCheckpoints() error {
 		p.report.Files++
 		switch kind {
 		case commitlog.FileEpochs:
-			p.epochs, err = commitlog.DecodeEpochs(content)
+			if err = commitlog.VerifyEpochs(content, p.names); err == nil {
+				p.epochs, err = commitlog.DecodeEpochs(content)
+			}
 		case commitlog.FileStartOffset:
 			p.start, err = commitlog.DecodeStartOffset(content)
 		case commitlog.FileRecoveryPoint:

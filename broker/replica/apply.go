@@ -106,10 +106,10 @@ func (m *Manager) applyPartition(topic *metadata.Topic, index int32, settings fu
 		p = m.addPartition(topic, index)
 		resolved := settings()
 		p.update(func() { p.register(reg, resolved) })
-		p.dataDir.jobs.add(p.opener.open)
-		if p.duplicateErr != nil && m.cfg.OnStorageFailure != nil {
-			m.cfg.OnStorageFailure(p.duplicateErr)
+		if err := p.duplicateErr(); err != nil && len(reg.Replicas) == 1 && m.cfg.OnStorageFailure != nil {
+			m.cfg.OnStorageFailure(err)
 		}
+		p.dataDir.jobs.add(p.opener.open)
 	case configsChanged:
 		resolved := settings()
 		p.update(func() { p.register(reg, resolved) })

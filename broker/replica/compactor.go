@@ -47,9 +47,10 @@ func (c *compactor) restore() {
 func (c *compactor) truncated(end int64) { c.firstDirty = min(c.firstDirty, end) }
 
 // repaired compacts a segment again, because its copy may come from a less compacted replica. It
-// also ends the backoff, which the damage may have caused. c.mu is held.
+// also forgets the last failure, which the damage may have caused. c.mu is held.
 func (c *compactor) repaired(base int64) {
 	c.firstDirty, c.retryAt, c.backoff = min(c.firstDirty, base), time.Time{}, 0
+	c.recordOutcome(problem.CleanerFailed, nil)
 	if dataDir := c.dataDir; c.settings.Log.Compacted {
 		c.manager.spawn(func() { c.manager.cleaner.save(dataDir) })
 	}

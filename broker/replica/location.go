@@ -48,8 +48,9 @@ type location struct {
 	// exist. strayDir is the log's directory if it was set aside as a stray.
 	expected bool
 	strayDir string
-	// duplicateErr is set if two data directories have the log. Neither is opened then.
-	duplicateErr error
+	// duplicates are the directories of the log's copies in other data directories. It is unknown
+	// which copy is the newest, so none is opened.
+	duplicates []string
 	// promoteDir is the directory of a future log that has replaced the current log but has not
 	// been renamed yet. promoteIncomplete is set if that log may lack records.
 	promoteDir        string
@@ -82,8 +83,8 @@ type standing struct {
 // openLog returns errLost, unless s.lossReported shows that the controller already knows.
 func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Options) (*commitlog.Log, error) {
 	disk := l.manager.cfg.Disk
-	if l.duplicateErr != nil {
-		return nil, l.duplicateErr
+	if err := l.duplicateErr(); err != nil {
+		return nil, fmt.Errorf("%w: %w", errUnreadableLog, err)
 	}
 	if l.promoteDir != "" && l.promoteIncomplete && s.reliedOn {
 		return nil, fmt.Errorf("the log is missing, and %s may be incomplete: %w", l.promoteDir, errLost)
@@ -113,7 +114,7 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	if errors.Is(err, commitlog.ErrTorn) {
 		err = errors.Join(err, errLost)
 	} else if err != nil && !env.Passes(err) && !errors.Is(err, fs.ErrPermission) {
-		if found, _ := commitlog.LookInto(disk, l.dir); found.Used {
+		if found, _ := commitlog.LookInto(disk, l.dir); found.Used || found.Foreign || errors.Is(err, commitlog.ErrMixed) {
 			err = fmt.Errorf("%w: %w", errUnreadableLog, err)
 		}
 	}

@@ -151,9 +151,9 @@ type Manager struct {
 	// strays holds the logs that were renamed to "-stray" earlier, by topic ID and partition index.
 	found  map[string][]foundLog
 	strays map[partitionKey][]asideLog
-	// duplicateErr holds the names of partitions that have logs in two data directories. Those logs
+	// duplicated holds the names of partitions that have logs in two data directories. Those logs
 	// are left unchanged.
-	duplicateErr map[string]bool
+	duplicated map[string]bool
 	// unassigned holds the replicas that were removed from this node while it was down. It doesn't
 	// change once complete is set.
 	unassigned map[partitionKey]bool
@@ -190,19 +190,19 @@ type partitionKey struct {
 // NewManager returns a Manager without partitions. Apply adds them.
 func NewManager(cfg ManagerConfig) (*Manager, error) {
 	m := &Manager{
-		cfg:          cfg.withDefaults(),
-		ready:        make(chan struct{}),
-		partitions:   make(map[partitionKey]*Partition),
-		dirOwners:    make(map[string]*location),
-		found:        make(map[string][]foundLog),
-		strays:       make(map[partitionKey][]asideLog),
-		duplicateErr: make(map[string]bool),
-		unassigned:   make(map[partitionKey]bool),
-		preferred:    make(map[string]*logDir),
-		discarded:    make(map[partitionKey]bool),
-		futures:      make(map[partitionKey][]asideLog),
-		leaderless:   newLeaderless(),
-		led:          make(ledIndex),
+		cfg:        cfg.withDefaults(),
+		ready:      make(chan struct{}),
+		partitions: make(map[partitionKey]*Partition),
+		dirOwners:  make(map[string]*location),
+		found:      make(map[string][]foundLog),
+		strays:     make(map[partitionKey][]asideLog),
+		duplicated: make(map[string]bool),
+		unassigned: make(map[partitionKey]bool),
+		preferred:  make(map[string]*logDir),
+		discarded:  make(map[partitionKey]bool),
+		futures:    make(map[partitionKey][]asideLog),
+		leaderless: newLeaderless(),
+		led:        make(ledIndex),
 
 		leaderlessEpochs: make(map[partitionKey]int32),
 	}

@@ -212,6 +212,9 @@ func (o *opener) recover() {
 // setAsideRejected renames the closed log after fetchAgain, to make way for an empty one. log is nil
 // if it was never open.
 func (o *opener) setAsideRejected(log *commitlog.Log) error {
+	if err := o.setAsideDuplicates(); err != nil {
+		return err
+	}
 	dir, err := commitlog.SetAside(o.manager.cfg.Disk, o.dir, commitlog.DirTruncated)
 	if err != nil {
 		return err

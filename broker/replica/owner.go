@@ -27,11 +27,8 @@ var errPartitionMetadata = errors.New("malformed " + metadataFile)
 // formatPartitionMetadata encodes Kafka's partition.metadata, which ties a log directory to a topic
 // ID and not just to a name.
 func formatPartitionMetadata(topicID metadata.UUID) []byte {
-	return fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", encodeID(topicID))
+	return fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", metadata.FormatID(topicID))
 }
-
-// encodeID formats a topic ID as Kafka does.
-func encodeID(id metadata.UUID) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
 func parsePartitionMetadata(content []byte) (metadata.UUID, error) {
 	version, id := "", ""
@@ -114,9 +111,9 @@ func (l *location) claimDir(lossReported, hasOtherLeader bool) (belongs bool, er
 	case err == nil && l.manager.unassigned[partitionKey{owner, l.index}]:
 		return false, commitlog.RemoveDir(disk, l.dir)
 	case err == nil && l.manager.image.Load().TopicByID(owner) == nil:
-		return false, l.manager.freeName(l.dir, "its name is needed, and its topic id "+encodeID(owner)+" is not in the cluster's metadata")
+		return false, l.manager.freeName(l.dir, "its name is needed, and its topic id "+metadata.FormatID(owner)+" is not in the cluster's metadata")
 	case err == nil:
-		err = fmt.Errorf("%w: topic id %s belongs to another topic", errPartitionMetadata, encodeID(owner))
+		err = fmt.Errorf("%w: topic id %s belongs to another topic", errPartitionMetadata, metadata.FormatID(owner))
 	}
 	found, inspectErr := commitlog.LookInto(disk, l.dir)
 	switch {

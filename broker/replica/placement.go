@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
@@ -19,9 +20,6 @@ type foundLog struct {
 	owner metadata.UUID
 	used  bool
 	bytes int64
-	// duplicateErr is set if another data directory has the same log and it is unknown which one is
-	// newer.
-	duplicateErr error
 }
 
 // asideLog is a stray log or a future log. Unlike a current log, its directory is not named
@@ -91,8 +89,9 @@ func (m *Manager) findAside(d *logDir, names []string) {
 //     directory was missing.
 //   - Of two logs with the same topic ID, the one in a directory that was missing is outdated, and
 //     is set aside.
-//   - If it is unknown which of the two is newer, the node stops with ErrTwoCopies once the
-//     partition is assigned to it. Kafka does the same, because a wrong guess would lose records.
+//   - If it is unknown which of the two is newer, neither is opened, because a wrong guess would
+//     lose records. The replica is fetched again like any unreadable log. If the partition has no
+//     other replica, the node stops with ErrTwoCopies, as Kafka does.
 func (m *Manager) findCopies() error {
 	for name, logs := range m.found {
 		if len(logs) < 2 {
@@ -120,10 +119,7 @@ func (m *Manager) findCopies() error {
 				newer, older = log, other
 			}
 			if newer.dataDir.returned == older.dataDir.returned {
-				other.duplicateErr = fmt.Errorf("%w: %s/%s (%d bytes) and %s (%d bytes) are logs of the same partition. Move the one that you don't need out of "+
-					"the data directories, and start the node again", ErrTwoCopies, other.dataDir.path, name, other.bytes, dir, log.bytes)
-				log.duplicateErr = other.duplicateErr
-				continue
+				continue // see takeFound
 			}
 			if err := m.setAside(older.dataDir.path+"/"+name, commitlog.Contents{Log: true, Bytes: older.bytes}, "its data directory was missing for a while, and "+
 				newer.dataDir.path+" has a newer log of the partition"); err != nil {
@@ -155,10 +151,37 @@ func (m *Manager) takeFound(l *location) *logDir {
 	}
 	delete(m.found, name)
 	best := slices.MinFunc(logs, func(a, b foundLog) int { return cmp.Compare(rank(a), rank(b)) })
-	if best.owner == topicID && best.duplicateErr != nil {
-		l.duplicateErr, m.duplicateErr[name] = best.duplicateErr, true
+	for _, log := range logs {
+		if rank(log) == 0 && log.dataDir != best.dataDir {
+			l.duplicates, m.duplicated[name] = append(l.duplicates, log.dataDir.path+"/"+name), true
+		}
 	}
 	return best.dataDir
+}
+
+// duplicateErr returns ErrTwoCopies if other data directories have the log too.
+func (l *location) duplicateErr() error {
+	if len(l.duplicates) == 0 {
+		return nil
+	}
+	var copies []string
+	for _, dir := range append([]string{l.dir}, l.duplicates...) {
+		found, _ := commitlog.LookInto(l.manager.cfg.Disk, dir)
+		copies = append(copies, fmt.Sprintf("%s (%d bytes)", dir, found.Bytes))
+	}
+	return fmt.Errorf("%w: %s are logs of the same partition. Move the one that you don't need out of the data directories, and start the node again",
+		ErrTwoCopies, strings.Join(copies, " and "))
+}
+
+// setAsideDuplicates renames the log's other copies, once the replica may discard records.
+func (l *location) setAsideDuplicates() error {
+	for ; len(l.duplicates) > 0; l.duplicates = l.duplicates[1:] {
+		found, _ := commitlog.LookInto(l.manager.cfg.Disk, l.duplicates[0])
+		if err := l.manager.setAside(l.duplicates[0], found, "the partition had two logs on this node, and is fetched again"); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // chooseDataDir returns the data directory for a partition's log. In order of preference, that is:

@@ -93,8 +93,9 @@ func TestCostOfAThousandPartitions(t *testing.T) {
 		counts.wantPer(t, "a minute", partitions, nil)
 		n.stop()
 		counts.wantPer(t, "stop", partitions, map[memenv.Kind]int{
-			memenv.OpSync: 4, // partition.metadata, the segment, the epochs, the recovery point
-			memenv.OpOpen: 3, memenv.OpWrite: 2, memenv.OpRename: 2,
+			memenv.OpSync:  4, // partition.metadata, the segment, the epochs, the recovery point
+			memenv.OpOpen:  4, // partition.metadata, the epochs, their checksum, the recovery point
+			memenv.OpWrite: 2, memenv.OpRename: 2,
 			memenv.OpSyncDir: 3, // the partition's directory twice, and at most once its parent
 		})
 		n.start()

@@ -132,7 +132,7 @@ func (m *Manager) unusedFutures() (unused []asideLog) {
 func (m *Manager) reserveDir(l *location) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.dirOwners[l.dir] != nil || m.duplicateErr[l.String()] {
+	if m.dirOwners[l.dir] != nil || m.duplicated[l.String()] {
 		return false
 	}
 	m.dirOwners[l.dir] = l
@@ -160,7 +160,7 @@ func (l *location) classifyUnused() (remove, stray bool) {
 	owner, _, err := readOwner(l.manager.cfg.Disk, l.dir, metadata.UUID{})
 	if err == nil && l.manager.unassigned[partitionKey{owner, l.index}] {
 		logger.Info("deleting log: its topic was deleted or the replica was moved while this node was down", "dir", l.dir,
-			"topicID", encodeID(owner), "bytes", found.Bytes)
+			"topicID", metadata.FormatID(owner), "bytes", found.Bytes)
 		return true, false
 	}
 	if !found.Used && !found.Foreign {

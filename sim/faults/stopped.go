@@ -85,7 +85,7 @@ var uncoveredBytes = []int64{0, 5, 6, 7, 12, 15}
 const abortedEntryBytes, abortedProducerAt = 34, 9
 
 // DecayActive implements chaos.StoppedNodes. It damages a segment's transaction index if it has
-// one, and otherwise a batch, on one replica only.
+// one. Otherwise it damages a batch on one replica, and the epoch checkpoint on the others.
 func (t *Target) DecayActive(act chaos.Act) error {
 	random := t.Simulation.Generator(fmt.Sprintf("decay %d", act.Index))
 	t.watchCopies()
@@ -103,8 +103,19 @@ func (t *Target) DecayActive(act chaos.Act) error {
 			} else if name := s.Partition.String(); len(s.Batches) > 0 && !flipped[name] {
 				flipped[name] = true
 				err = errors.Join(err, t.flipInBatch(d, s.Batches[random.IntN(len(s.Batches))], uncoveredBytes[random.IntN(len(uncoveredBytes))], mask))
+			} else if flipped[name] {
+				err = errors.Join(err, t.changeEpochStart(d, path.Dir(s.File)+"/leader-epoch-checkpoint"))
 			}
 		}
 		return err
 	})
+}
+
+// changeEpochStart changes the last digit of an epoch checkpoint, if the file exists.
+func (t *Target) changeEpochStart(d *disksim.Disk, file string) error {
+	info, err := d.Stat(file)
+	if err != nil {
+		return nil
+	}
+	return t.flipBits(d, file, info.Size-int64(len("0\n")), 1)
 }

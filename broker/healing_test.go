@@ -1,0 +1,117 @@
+package broker
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/env"
+	"odradek/broker/env/memenv"
+	"odradek/internal/base/testutil"
+)
+
+func TestChangedEpochCheckpointIsRebuilt(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		s.down(b, a)
+		const file = "data/t-0/leader-epoch-checkpoint"
+		content, err := env.ReadFile(a.disk, file, 1<<10)
+		testutil.Must(s.t, err)
+		testutil.Must(s.t, env.WriteFileAtomic(a.disk, file, bytes.Replace(content, []byte("\n0 0\n"), []byte("\n8 0\n"), 1)))
+
+		s.up(a)
+		s.await("node 1 leads", func() bool { return a.partition("t").Leader == 1 })
+		s.up(b)
+		s.awaitInSync(a, "t")
+		s.wantValues("t", 0, 5)
+		if aside := entriesWith(b, "data", "-truncated"); len(aside) > 0 || !strings.Contains(a.logged(), "CRC mismatch") {
+			s.t.Errorf("node 2 has set aside %v; want nothing, and a warning of node 1", aside)
+		}
+	})
+}
+
+func TestUnusableDirectoryIsFetchedAgain(t *testing.T) {
+	for name, spoil := range map[string]func(t *testing.T, disk *memenv.Disk){
+		"a directory instead of the segment": func(t *testing.T, disk *memenv.Disk) {
+			segment := fmt.Sprintf("data/t-0/%020d.log", 0)
+			testutil.Must(t, errors.Join(disk.Remove(segment), disk.MkdirAll(segment)))
+		},
+		"a copy in another data directory": func(t *testing.T, disk *memenv.Disk) {
+			names, err := disk.List("data/t-0")
+			testutil.Must(t, errors.Join(err, disk.MkdirAll("second/t-0")))
+			for _, name := range names {
+				content, err := env.ReadFile(disk, "data/t-0/"+name, 1<<20)
+				testutil.Must(t, errors.Join(err, env.WriteFileAtomic(disk, "second/t-0/"+name, content)))
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				s.settings["min.insync.replicas"] = "1"
+				a, b := s.add(1, "broker"), s.add(2, "broker")
+				s.up(s.add(9, "controller"), a, b)
+				s.create("t", 1, 2)
+				s.write("t", 0, 5)
+				a.settings["log.dirs"] = "data,second"
+				s.down(a)
+				s.up(a)
+				s.down(a)
+				spoil(s.t, a.disk)
+				s.up(a)
+				s.awaitInSync(b, "t")
+				s.down(b, a)
+				s.up(a)
+				s.wantValues("t", 0, 5)
+			})
+		})
+	}
+}
+
+func TestRecordsOfADeletedTopicDoNotReturnWithACopy(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.create("alone", 1)
+		for _, topic := range []string{"t", "alone"} {
+			for n := 901; n <= 903; n++ {
+				s.write(topic, n, n+1)
+			}
+		}
+		firstPass := a.backUp()
+		s.withClient(func(ctx context.Context, client *kgo.Client) {
+			deleted, err := kadm.NewClient(client).DeleteTopics(ctx, "t", "alone")
+			testutil.Must(s.t, errors.Join(err, deleted.Error()))
+		})
+		s.create("t", 1, 2)
+		s.create("alone", 1)
+		s.write("t", 0, 1)
+		s.write("alone", 0, 1)
+		s.down(b, a)
+		copyTree(s.t, a.disk, firstPass, "data")
+
+		a.disk = firstPass
+		s.up(a, b)
+		s.awaitInSync(b, "t")
+		s.write("t", 1, 2)
+		time.Sleep(time.Second) // node 1 learns the high watermark
+		s.down(b)
+		s.wantValues("t", 0, 2)
+		time.Sleep(time.Minute)
+		problems := fmt.Sprint(a.broker.replicas.Problems())
+		if !strings.Contains(problems, commitlog.ErrMixed.Error()) {
+			s.t.Errorf("the only replica of a mixed log reports %s; want it offline", problems)
+		}
+	})
+}
