@@ -23,7 +23,7 @@ import (
 func TestSeaweedFS(t *testing.T) {
 	w := startSeaweed(t)
 	var stores atomic.Int32
-	for _, checksum := range []string{"none", "crc32c"} {
+	for _, checksum := range []string{"auto", "none", "crc32c"} {
 		t.Run("checksum-"+checksum, func(t *testing.T) {
 			settings := w.settings()
 			settings.Checksum = checksum

@@ -10,7 +10,7 @@ import (
 // another returns a valid value for a key that differs from its default.
 func another(t *testing.T, k *Key) any {
 	number, _ := strconv.ParseFloat(k.Default, 64)
-	for _, text := range []string{"true", "false", "range", "disabled", "gzip", "requested", "TLSv1.3", "User:ann", "RULE:a/b/", standardAuthorizer, strconv.FormatInt(int64(number)+1, 10), strconv.FormatInt(int64(number)-1, 10), "0.5", "7", ":9404", "https://a", "some", "t-0:1-2", "4.2", "10.0.0.0/8", "file:///a", "path", "none"} {
+	for _, text := range []string{"true", "false", "range", "disabled", "gzip", "sse-s3", "requested", "TLSv1.3", "User:ann", "RULE:a/b/", standardAuthorizer, strconv.FormatInt(int64(number)+1, 10), strconv.FormatInt(int64(number)-1, 10), "0.5", "7", ":9404", "https://a", "some", "t-0:1-2", "4.2", "10.0.0.0/8", "file:///a", "path", "none"} {
 		if value, err := k.parse(text); err == nil && text != k.Default {
 			return value
 		}

@@ -19,6 +19,9 @@ const (
 	S3AddressingKey   = s3Prefix + "addressing.style"
 	S3CAFileKey       = s3Prefix + "ca.file"
 	S3ChecksumKey     = s3Prefix + "checksum"
+	S3EncryptionKey   = s3Prefix + "encryption"
+	S3KMSKeyIDKey     = s3Prefix + "kms.key.id"
+	S3StorageClassKey = s3Prefix + "storage.class"
 	S3AccessKey       = s3Prefix + "access.key"
 	S3SecretKey       = s3Prefix + "secret.key"
 	S3SessionTokenKey = s3Prefix + "session.token"
@@ -39,7 +42,11 @@ type S3 struct {
 	Region     string
 	Addressing string // "path" or "virtual"; anything else chooses by endpoint
 	CAFile     string
-	Checksum   string // "crc32c" or "none"; anything else chooses by endpoint
+	Checksum   string // "crc32c" or "none"; anything else chooses the strongest check that works
+
+	Encryption   string // "sse-s3" or "sse-kms"; anything else leaves it to the bucket
+	KMSKeyID     string // only with "sse-kms"
+	StorageClass string
 
 	// At most one source of credentials is set: the keys, the profile or the instance role.
 	AccessKey    string
@@ -47,6 +54,17 @@ type S3 struct {
 	SessionToken string
 	Profile      string
 	InstanceRole bool
+}
+
+// BucketOnlyKey returns the key of a setting that a directory can't honour, or "" if none is set.
+func (s S3) BucketOnlyKey() string {
+	switch {
+	case s.Encryption == "sse-s3" || s.Encryption == "sse-kms":
+		return S3EncryptionKey
+	case s.StorageClass != "":
+		return S3StorageClassKey
+	}
+	return ""
 }
 
 var s3Keys = table(func(s *S3) []Key {
@@ -60,7 +78,13 @@ var s3Keys = table(func(s *S3) []Key {
 		{Name: S3CAFileKey, Field: &s.CAFile, Type: String, Null: true, Importance: Low, Agreement: Own, WhenSet: true,
 			Doc: "PEM file with certificate authorities that are trusted for the endpoint, in addition to the system's. When unset, it is $AWS_CA_BUNDLE."},
 		{Name: S3ChecksumKey, Field: &s.Checksum, Type: String, Default: "auto", Rule: oneOf("auto", "crc32c", "none"), Importance: Low, Agreement: Own, WhenSet: true,
-			Doc: "Checksum with which the service verifies each upload. auto is crc32c for Amazon S3, and none for other services, because not all of them support it."},
+			Doc: "Checksum with which the service verifies each upload. auto uses crc32c if the service supports it, and otherwise compares each object's ETag with its MD5 if the service's ETags allow that."},
+		{Name: S3EncryptionKey, Field: &s.Encryption, Type: String, Default: "default", Rule: oneOf("default", "sse-s3", "sse-kms"), Importance: Medium, Agreement: Own, WhenSet: true,
+			Doc: "Server-side encryption that is requested for each new object: with the service's keys (sse-s3), or with a key of its key management service (sse-kms). default leaves it to the bucket."},
+		{Name: S3KMSKeyIDKey, Field: &s.KMSKeyID, Type: String, Null: true, Rule: kmsKeyRule, Importance: Medium, Agreement: Own, WhenSet: true,
+			Doc: "Key for sse-kms. When unset, the service uses its default key."},
+		{Name: S3StorageClassKey, Field: &s.StorageClass, Type: String, Null: true, Rule: storageClassRule, Importance: Low, Agreement: Own, WhenSet: true,
+			Doc: "Storage class of new objects, such as STANDARD_IA. When unset, the service uses its default class."},
 		{Name: S3AccessKey, Field: &s.AccessKey, Type: Password, Null: true, Importance: High, Agreement: Own, WhenSet: true,
 			Doc: "Access key ID for the object store. If no credentials are set, they come from $AWS_ACCESS_KEY_ID, $AWS_WEB_IDENTITY_TOKEN_FILE or the default profile."},
 		{Name: S3SecretKey, Field: &s.SecretKey, Type: Password, Null: true, Importance: High, Agreement: Own, WhenSet: true,
@@ -161,7 +185,26 @@ func ParseEndpoint(text string) (*url.URL, error) {
 var (
 	storeURLRule = parsedBy(storeURLForms, ParseStoreURL)
 	endpointRule = parsedBy("https://HOST[:PORT] or http://HOST[:PORT]", ParseEndpoint)
+
+	kmsKeyRule       = parsedBy("a key's ID, alias or ARN", parseHeaderWord)
+	storageClassRule = parsedBy("a class other than GLACIER and DEEP_ARCHIVE", parseStorageClass)
 )
+
+// parseHeaderWord accepts text that can be sent in an HTTP header as it is.
+func parseHeaderWord(text string) (string, error) {
+	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return "", errors.New("it must be printable ASCII without spaces")
+	}
+	return text, nil
+}
+
+// parseStorageClass accepts unknown classes, because services define their own.
+func parseStorageClass(text string) (string, error) {
+	if strings.EqualFold(text, "GLACIER") || strings.EqualFold(text, "DEEP_ARCHIVE") {
+		return "", errors.New("objects of an archive class can't be read without being restored first: use a class with immediate access, such as GLACIER_IR")
+	}
+	return parseHeaderWord(text)
+}
 
 // parsedBy allows the empty string, and the strings that parse accepts.
 func parsedBy[T any](text string, parse func(string) (T, error)) Rule {
@@ -175,9 +218,14 @@ func parsedBy[T any](text string, parse func(string) (T, error)) Rule {
 
 // checkStore rejects contradictory settings of the object store.
 func (l Layers) checkStore(n *Node) error {
+	location, _ := ParseStoreURL(n.Tiering.URL)
 	switch s := n.S3; {
 	case l.Static[storeEnableKey] == "false" && n.Tiering.URL != "":
 		return invalid(storeEnableKey, "it is false, but %s enables tiered storage: remove one of them", StoreURLKey)
+	case s.KMSKeyID != "" && s.Encryption != "sse-kms":
+		return invalid(S3KMSKeyIDKey, "it needs %s=sse-kms", S3EncryptionKey)
+	case location.Dir != "" && s.BucketOnlyKey() != "":
+		return invalid(s.BucketOnlyKey(), "it needs an s3:// store, but %s is a directory", StoreURLKey)
 	case s.AccessKey != "" && s.SecretKey == "":
 		return invalid(S3AccessKey, "%s must be set too", S3SecretKey)
 	case s.AccessKey == "" && s.SecretKey != "":
@@ -199,7 +247,7 @@ func (s *Static) storeWarnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("%s has no effect, and topics can't be tiered: Kafka's storage plug-ins cannot be loaded. Set %s to %s",
 			storeEnableKey, StoreURLKey, storeURLForms))
 	}
-	if location, _ := ParseStoreURL(s.node.Tiering.URL); location.Bucket == "" && s.node.S3 != (S3{Addressing: "auto", Checksum: "auto"}) {
+	if location, _ := ParseStoreURL(s.node.Tiering.URL); location.Bucket == "" && s.node.S3 != (S3{Addressing: "auto", Checksum: "auto", Encryption: "default"}) {
 		warnings = append(warnings, fmt.Sprintf("the keys %s* have no effect, because %s is not an s3:// URL", s3Prefix, StoreURLKey))
 	}
 	return warnings

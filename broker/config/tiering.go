@@ -22,6 +22,8 @@ type Tiering struct {
 
 	DeletedTopicRetention time.Duration
 	BackupInterval        time.Duration
+	PeriodicBackupsKept   int32
+	ManualBackupsKept     int32
 }
 
 var tieringKeys = table(func(t *Tiering) []Key {
@@ -54,6 +56,10 @@ var tieringKeys = table(func(t *Tiering) []Key {
 			Doc: "Time for which the objects of a deleted topic are kept, so that the topic can be restored."},
 		{Name: "remote.backup.interval.ms", Field: &t.BackupInterval, Type: Long, Default: "300000", Rule: atLeast(1), Importance: Medium, Agreement: Own, WhenSet: true,
 			Doc: "Interval at which topics, settings, ACLs, users, quotas, group offsets and schemas are saved in the object store."},
+		{Name: "remote.backup.periodic.retention.count", Field: &t.PeriodicBackupsKept, Type: Int, Default: "24", Rule: atLeast(1), Importance: Low, Agreement: Own, WhenSet: true,
+			Doc: "Number of periodic backups that are kept. The newest complete one is kept in any case."},
+		{Name: "remote.backup.manual.retention.count", Field: &t.ManualBackupsKept, Type: Int, Default: "8", Rule: atLeast(1), Importance: Low, Agreement: Own, WhenSet: true,
+			Doc: "Number of backups by odradek backup now that are kept. The newest complete one is kept in any case."},
 	}
 })
 

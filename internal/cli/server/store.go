@@ -25,7 +25,7 @@ type objectStore struct {
 func openStore(node config.Node, logger *slog.Logger) (s *objectStore, err error) {
 	s = &objectStore{node: node, logger: logger.With("url", node.Tiering.URL), ready: make(chan struct{})}
 	if node.Tiering.URL != "" {
-		s.store, err = open.Store(node.Tiering.URL, open.Settings{S3: node.S3, MayCreate: s.mayCreate})
+		s.store, err = open.Store(node.Tiering.URL, open.Settings{S3: node.S3, MayCreate: s.mayCreate, Logger: s.logger})
 	}
 	return s, err
 }

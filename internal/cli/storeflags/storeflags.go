@@ -56,6 +56,11 @@ func (f *Flags) Open(url string) (store.Store, error) {
 	if url = cmp.Or(url, node.Tiering.URL); url == "" {
 		return nil, fmt.Errorf("no object store: give its URL, or set %s in the file of --%s-config", config.StoreURLKey, f.name)
 	}
+	if location, _ := config.ParseStoreURL(url); location.Dir != "" && node.Tiering.URL != "" {
+		// The S3 settings belong to the store that they name, as in a restore from a directory into
+		// the bucket of a broker's file.
+		node.S3 = config.S3{}
+	}
 	opened, err := open.Store(url, open.Settings{S3: node.S3})
 	if err != nil {
 		return nil, err

@@ -42,6 +42,12 @@ type Store interface {
 	Prefixes(ctx context.Context, prefix string) ([]string, error)
 }
 
+// Bucket is implemented by the stores that can be configured to keep deleted objects.
+type Bucket interface {
+	// Versioned reports whether deleted objects may remain as noncurrent versions.
+	Versioned(ctx context.Context) (bool, error)
+}
+
 // Object describes a stored object.
 type Object struct {
 	Key  string

@@ -3,8 +3,10 @@
 package open
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 
 	"odradek/broker/config"
@@ -19,6 +21,8 @@ type Settings struct {
 	// MayCreate reports whether a file:// store may be created because its directory is missing or
 	// empty. If it is nil, the store must exist. Buckets are never created.
 	MayCreate func(context.Context) bool
+	// Logger may be nil.
+	Logger *slog.Logger
 }
 
 // Store returns the store at url, without deadlines. It does not access the store, so it fails only
@@ -29,12 +33,15 @@ func Store(url string, settings Settings) (store.Store, error) {
 		return nil, fmt.Errorf("invalid object store %q: %w", config.RedactURL(url), err)
 	}
 	if dir := location.Dir; dir != "" {
+		if key := settings.S3.BucketOnlyKey(); key != "" {
+			return nil, fmt.Errorf("%s is set, but it needs an s3:// store, and %s is a directory", key, url)
+		}
 		if filepath.VolumeName(dir[1:]) != "" { // file:///C:/directory, on Windows
 			dir = dir[1:]
 		}
 		return dirstore.New(filepath.FromSlash(dir), settings.MayCreate), nil
 	}
-	bucket, err := s3store.New(location, settings.S3)
+	bucket, err := s3store.New(location, settings.S3, cmp.Or(settings.Logger, slog.New(slog.DiscardHandler)))
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -42,7 +43,7 @@ func lookup(value, key string, variables ...string) setting {
 }
 
 // New returns the store at a location. It sends no request, and fails only if a setting is invalid.
-func New(location config.StoreURL, settings config.S3) (*Store, error) {
+func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*Store, error) {
 	endpoint := lookup(settings.Endpoint, config.S3EndpointKey, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
 	endpoint.value = cmp.Or(endpoint.value, amazonEndpoint)
 	address, err := config.ParseEndpoint(endpoint.value)
@@ -56,12 +57,16 @@ func New(location config.StoreURL, settings config.S3) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	encryption, err := serverSideEncryption(settings)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", config.S3EncryptionKey, err)
+	}
 	region := lookup(settings.Region, config.S3RegionKey, "AWS_REGION", "AWS_DEFAULT_REGION").value
 	keys := newKeyring(chooseSource(settings, region), transport)
 	client, err := minio.NewCore(address.Host, &minio.Options{
 		Creds:        keys.signer,
 		Secure:       address.Scheme == "https",
-		Transport:    transport,
+		Transport:    confirmingTransport{transport},
 		Region:       region,
 		BucketLookup: map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}[settings.Addressing],
 		MaxRetries:   1, // the number of attempts
@@ -71,10 +76,12 @@ func New(location config.StoreURL, settings config.S3) (*Store, error) {
 	}
 	// Use the same host names as AWS's tools, for which firewalls and VPC endpoints are set up.
 	client.SetS3EnableDualstack(false)
-	return &Store{
+	s := &Store{
 		client: client, keys: keys, bucket: location.Bucket, prefix: location.Prefix, endpoint: endpoint,
-		checksum: settings.Checksum == "crc32c" || settings.Checksum != "none" && s3utils.IsAmazonEndpoint(*address),
-	}, nil
+		encryption: encryption, storageClass: settings.StorageClass, logger: logger, probing: make(chan struct{}, 1),
+	}
+	s.check.Store(configuredCheck(settings.Checksum, s3utils.IsAmazonEndpoint(*address)))
+	return s, nil
 }
 
 // newTransport returns an HTTP/1.1 transport, with which concurrent transfers have separate

@@ -36,6 +36,8 @@ func (s *Store) explain(ctx context.Context, err error) error {
 		keys := s.keys.current.Load()
 		message := redact(strings.TrimSuffix(response.Message, "."), keys.SecretAccessKey, keys.SessionToken)
 		return fmt.Errorf("bucket %s at %s: %s (%s)%s", s.bucket, s.endpoint.value, response.Code, message, s.advice(response))
+	case errors.Is(err, errNotEncrypted):
+		return fmt.Errorf("%s: %w", s.endpoint.value, errNotEncrypted)
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case response.StatusCode >= http.StatusInternalServerError:
@@ -60,7 +62,10 @@ func (s *Store) advice(response minio.ErrorResponse) string {
 	case minio.InvalidAccessKeyID, minio.SignatureDoesNotMatch, "InvalidToken", "ExpiredToken":
 		return ": check " + s.keys.source.name
 	case minio.AccessDenied:
-		return ": check " + s.keys.source.name + ", and the permissions to list the bucket and to get, put and delete its objects"
+		return ": check " + s.keys.source.name + ", and the permissions to list the bucket and to get, put and delete its objects" +
+			"; if its policy requires encryption, check " + config.S3EncryptionKey
+	case "InvalidStorageClass":
+		return ": check " + config.S3StorageClassKey
 	case minio.AuthorizationHeaderMalformed, minio.InvalidRegion, "PermanentRedirect", "IllegalLocationConstraintException":
 		if response.Region != "" {
 			return ": set " + config.S3RegionKey + "=" + response.Region
@@ -69,9 +74,15 @@ func (s *Store) advice(response minio.ErrorResponse) string {
 	case "RequestTimeTooSkewed":
 		return ": check this machine's clock"
 	case minio.NotImplemented, "InvalidArgument", "XAmzContentSHA256Mismatch":
-		if s.checksum {
-			return ": if the service does not support checksums, set " + config.S3ChecksumKey + "=none"
+		if s.encryption != nil {
+			return ": check that the service supports the values of " + config.S3EncryptionKey + " and " + config.S3ChecksumKey
 		}
+		if s.check.Load() == checkCRC32C {
+			return ": if the service does not support checksums, check " + config.S3ChecksumKey
+		}
+	}
+	if strings.HasPrefix(strings.ToLower(response.Code), "kms") {
+		return ": check " + config.S3KMSKeyIDKey + ", and the permissions to use that key"
 	}
 	return ""
 }

@@ -1,24 +1,28 @@
 // Package s3store implements an object store on Amazon S3 and compatible services, for s3:// URLs.
 // It must not be linked into simulations.
 //
-// Each call is one HTTP request, or one per page of a listing, and is not retried. Bodies are
+// Each call is one HTTP request, or one per page of a listing, and is not retried. Only the first
+// upload may be preceded by others, which find out how the service can verify it. Bodies are
 // streamed and not signed, because SHA-256 would cost more CPU time than the rest of an upload.
 package s3store
 
 import (
 	"cmp"
 	"context"
+	"crypto/md5"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 
-	"odradek/broker/config"
 	"odradek/internal/tier/store"
 )
 
@@ -28,7 +32,12 @@ type Store struct {
 	keys           *keyring
 	bucket, prefix string
 	endpoint       setting
-	checksum       bool // uploads end with a CRC-32C, for the service to verify
+	encryption     encrypt.ServerSide // nil for the bucket's default
+	storageClass   string             // empty for the bucket's default
+	logger         *slog.Logger
+
+	check   atomic.Value  // of type check
+	probing chan struct{} // held while the check is determined
 }
 
 // Put implements store.Store.
@@ -36,36 +45,40 @@ func (s *Store) Put(ctx context.Context, key string, source io.Reader, size int6
 	if err := s.keys.ensure(ctx); err != nil {
 		return err
 	}
-	options := minio.PutObjectOptions{DisableContentSha256: true}
-	if s.checksum && size > 0 {
+	check, err := s.currentCheck(ctx)
+	if err != nil {
+		return err
+	}
+	options, digest := s.putOptions(), md5.New()
+	if check == checkETag {
+		source = io.TeeReader(source, digest)
+	} else if check == checkCRC32C && size > 0 {
 		options.Checksum = minio.ChecksumCRC32C
 	}
 	body := store.NewBody(source, size)
 	result, err := s.client.PutObject(ctx, s.bucket, s.prefix+key, body, size, "", "", options)
-	if err := cmp.Or(body.Release(), s.explain(ctx, err)); err != nil {
+	switch err := cmp.Or(body.Release(), s.explain(ctx, err)); {
+	case errors.Is(err, errNotEncrypted):
+		return s.discard(ctx, key, err)
+	case err != nil:
 		return err
-	}
-	if result.ETag == "" {
+	case result.ETag == "":
 		return s.notS3("the response to an upload has no ETag")
-	}
-	if options.Checksum.IsSet() && result.ChecksumCRC32C == "" {
+	case check == checkETag:
+		return s.verifyETag(ctx, key, result.ETag, digest.Sum(nil))
+	case options.Checksum.IsSet() && result.ChecksumCRC32C == "":
 		return s.verifySize(ctx, key, size)
 	}
 	return nil
 }
 
-// verifySize checks an upload whose checksum the service has not confirmed. A service that does not
-// support checksums may store their framing as part of the object, which is then deleted.
-func (s *Store) verifySize(ctx context.Context, key string, size int64) error {
-	stored, err := s.client.StatObject(ctx, s.bucket, s.prefix+key, minio.StatObjectOptions{})
-	if err != nil {
-		return fmt.Errorf("verify the upload: %w", err)
-	}
-	if stored.Size == size {
-		return nil
-	}
-	err = fmt.Errorf("the service stored %d bytes instead of %d, so it does not support checksums: set %s=none", stored.Size, size, config.S3ChecksumKey)
-	return errors.Join(err, s.Delete(ctx, key))
+func (s *Store) putOptions() minio.PutObjectOptions {
+	return minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: s.encryption, StorageClass: s.storageClass}
+}
+
+// discard deletes an object that was not stored as requested, and returns the reason.
+func (s *Store) discard(ctx context.Context, key string, reason error) error {
+	return errors.Join(reason, s.Delete(ctx, key))
 }
 
 // Get implements store.Store.
@@ -104,10 +117,13 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	if err := s.keys.ensure(ctx); err != nil {
 		return err
 	}
+	// A copy inherits neither the encryption nor the storage class of its source.
+	target := minio.CopyDestOptions{Bucket: s.bucket, Object: s.prefix + to, Encryption: s.encryption}
+	if s.storageClass != "" {
+		target.ReplaceMetadata, target.UserMetadata = true, map[string]string{"X-Amz-Storage-Class": s.storageClass}
+	}
 	// Unlike the method of Core, this one notices an error in a response with status 200.
-	result, err := s.client.Client.CopyObject(ctx,
-		minio.CopyDestOptions{Bucket: s.bucket, Object: s.prefix + to},
-		minio.CopySrcOptions{Bucket: s.bucket, Object: s.prefix + from})
+	result, err := s.client.Client.CopyObject(ctx, target, minio.CopySrcOptions{Bucket: s.bucket, Object: s.prefix + from})
 	if err == nil && result.ETag == "" {
 		return s.notS3("the response to a copy has no ETag")
 	}
@@ -124,6 +140,15 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 		return nil
 	}
 	return err
+}
+
+// Versioned implements store.Bucket. Suspending versioning does not remove the existing versions.
+func (s *Store) Versioned(ctx context.Context) (bool, error) {
+	if err := s.keys.ensure(ctx); err != nil {
+		return false, err
+	}
+	versioning, err := s.client.GetBucketVersioning(ctx, s.bucket)
+	return versioning.Enabled() || versioning.Suspended(), s.explain(ctx, err)
 }
 
 // List implements store.Store.

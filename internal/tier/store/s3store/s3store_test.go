@@ -11,6 +11,7 @@ import (
 	"hash/crc32"
 	"io"
 	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -80,13 +81,14 @@ func respond(status int, body string) http.HandlerFunc {
 	}
 }
 
+// withKeys returns settings with which no probe precedes the first upload.
 func withKeys(endpoint string) config.S3 {
-	return config.S3{Endpoint: endpoint, Region: "eu-test-1", AccessKey: "the-access-key", SecretKey: secretKey, SessionToken: sessionToken}
+	return config.S3{Endpoint: endpoint, Region: "eu-test-1", Checksum: "none", AccessKey: "the-access-key", SecretKey: secretKey, SessionToken: sessionToken}
 }
 
 func newStore(t *testing.T, prefix string, settings config.S3) *Store {
 	t.Helper()
-	s, err := New(config.StoreURL{Bucket: s3test.Bucket, Prefix: prefix}, settings)
+	s, err := New(config.StoreURL{Bucket: s3test.Bucket, Prefix: prefix}, settings, slog.New(slog.DiscardHandler))
 	testutil.Must(t, err)
 	if host := s.client.EndpointURL().Hostname(); host != "127.0.0.1" && host != "::1" {
 		t.Fatalf("the endpoint is %s, want a loopback address", host)
@@ -133,7 +135,7 @@ func TestConforms(t *testing.T) {
 		t.Run("prefix="+prefix, func(t *testing.T) {
 			storetest.Run(t, func(t *testing.T) store.Store {
 				settings := withKeys(serve(t, s3test.Handler(t)).URL)
-				if prefix != "" {
+				if settings.Checksum = "auto"; prefix != "" {
 					testutil.Must(t, store.PutBytes(t.Context(), newStore(t, "", settings), "some/prefixed/neighbour", nil))
 				}
 				return newStore(t, prefix, settings)
@@ -284,9 +286,18 @@ func TestServiceThatStoresTheChecksumFramingIsDetected(t *testing.T) {
 	settings := withKeys(serve(t, s3test.Handler(t)).URL)
 	settings.Checksum = "crc32c"
 	s := newStore(t, "", settings)
-	expectError(t, "Put", store.PutBytes(t.Context(), s, "key", []byte("content")), config.S3ChecksumKey+"=none")
+	expectError(t, "Put", store.PutBytes(t.Context(), s, "key", []byte("content")), config.S3ChecksumKey+"=auto")
 	if _, err := s.Get(t.Context(), "key", 0, -1); !errors.Is(err, store.ErrNotFound) {
 		t.Errorf("Get of the garbled object returned error %v, want ErrNotFound", err)
+	}
+}
+
+func TestVersionedReportsTheBucketsConfiguration(t *testing.T) {
+	for status, want := range map[string]bool{"": false, "<Status>Enabled</Status>": true, "<Status>Suspended</Status>": true} {
+		s := newStore(t, "", withKeys(serve(t, respond(200, "<VersioningConfiguration>"+status+"</VersioningConfiguration>")).URL))
+		if got, err := s.Versioned(t.Context()); got != want || err != nil {
+			t.Errorf("with %q, Versioned = %t, %v; want %t", status, got, err, want)
+		}
 	}
 }
 
@@ -299,7 +310,7 @@ func TestCAFileMakesAnEndpointTrusted(t *testing.T) {
 	expectError(t, "Put", store.PutBytes(t.Context(), newStore(t, "", settings), "key", []byte("x")), config.S3CAFileKey)
 
 	settings.CAFile = filepath.Join(t.TempDir(), "ca.pem")
-	_, err := New(config.StoreURL{Bucket: s3test.Bucket}, settings)
+	_, err := New(config.StoreURL{Bucket: s3test.Bucket}, settings, nil)
 	expectError(t, "New with a missing file", err, config.S3CAFileKey)
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: service.Certificate().Raw})
 	testutil.Must(t, os.WriteFile(settings.CAFile, append([]byte("\ufeff"), certificate...), 0o600))
@@ -310,7 +321,7 @@ func TestAddressingStyleSelectsHostOrPath(t *testing.T) {
 	for style, want := range map[string]string{"auto": "localhost:1/bucket/key", "path": "localhost:1/bucket/key", "virtual": "bucket.localhost:1/key"} {
 		settings := withKeys("http://localhost:1")
 		settings.Addressing = style
-		s, err := New(config.StoreURL{Bucket: s3test.Bucket}, settings)
+		s, err := New(config.StoreURL{Bucket: s3test.Bucket}, settings, nil)
 		testutil.Must(t, err)
 		testutil.Must(t, s.keys.ensure(t.Context()))
 		// With a region set, presigning builds the request's URL without sending anything.
