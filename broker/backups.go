@@ -10,6 +10,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
 	"odradek/broker/share/state"
+	"odradek/internal/protocol/problem"
 	"odradek/internal/tier/backup"
 	"odradek/internal/tier/store"
 )
@@ -25,9 +26,25 @@ func (b *Broker) openBackups() {
 		},
 	}
 	if b.tiers != nil {
-		cfg.Store = store.WithTimeout(b.options.Store, b.node.Tiering.Timeout)
+		cfg.Store = b.tiers.Store()
+		cfg.Bucket, _ = b.options.Store.(store.Bucket)
 	}
 	b.backups = backup.NewService(cfg, b.ready)
+}
+
+// backupProblems returns the problems of the backups and purges for which this node is responsible.
+func (b *Broker) backupProblems() (found []problem.Problem) {
+	if err := b.backups.Status().Err; err != nil {
+		found = append(found, problem.Problem{Kind: problem.BackupFailed, Detail: oneLine(err)})
+	}
+	purges := b.backups.PurgeStatus()
+	for _, err := range purges.Failures {
+		found = append(found, problem.Problem{Kind: problem.PurgeFailed, Detail: oneLine(err)})
+	}
+	if purges.Versioned {
+		found = append(found, problem.Problem{Kind: problem.BucketVersioned, Detail: b.node.Tiering.URL})
+	}
+	return found
 }
 
 // backupLeader implements backup.Leader.

@@ -51,10 +51,7 @@ func (b *Broker) tierProblems() (found []problem.Problem) {
 		detail := fmt.Sprintf("for %v: %s", time.Since(p.Since).Round(time.Second), oneLine(p.Err))
 		found = append(found, problem.Problem{Kind: problem.TieringFailed, Topic: p.Topic, Partition: p.Partition, Detail: detail})
 	}
-	if err := b.backups.Status().Err; err != nil {
-		found = append(found, problem.Problem{Kind: problem.BackupFailed, Detail: oneLine(err)})
-	}
-	return found
+	return append(found, b.backupProblems()...)
 }
 
 // oneLine returns the text of an error without the line feeds that errors.Join inserts.

@@ -109,8 +109,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} reports {{ $labels.kind }} for {{ $value }} replicas'
-          description: Logs may grow without bound. `odradek doctor` names the partitions and the causes.
+          summary: '{{ $labels.instance }} reports {{ $labels.kind }} for {{ $value }} replicas or topics'
+          description: Logs or the object store may grow without bound. `odradek doctor` names the partitions and the causes.
 
       - alert: OdradekBackgroundWorkDisabled
         expr: odradek_storage_problems{kind=~".*_disabled"} > 0

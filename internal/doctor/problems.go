@@ -47,6 +47,10 @@ var problemTexts = map[problem.Kind]problemText{
 		"Check the object store's speed, remote.log.manager.copy.max.bytes.per.second and remote.log.manager.copier.thread.pool.size"},
 	problem.BackupFailed: {Warning, "the last backup failed or is incomplete",
 		"Remove the cause; the node retries by itself, or run odradek backup now"},
+	problem.PurgeFailed: {Warning, "deleted topics or old backups can't be removed from the object store",
+		"Check the node's permission to delete objects, and the bucket's retention rules; the node retries by itself"},
+	problem.BucketVersioned: {Advice, "the bucket is versioned, so it keeps the records and backups that the cluster deletes",
+		"Make sure that a lifecycle rule expires noncurrent versions and delete markers"},
 	problem.ReplicaFailed: {Critical, "a replica is offline",
 		"Remove the cause; the node retries by itself, and fetches an unreadable log again if another replica leads. " +
 			"To give up this copy, stop the node, run mv TOPIC-PARTITION TOPIC-PARTITION.broken in that directory, and start the node"},

@@ -53,6 +53,10 @@ const (
 	UploadLag Kind = "upload_lag"
 	// BackupFailed means that the last periodic backup failed or is incomplete.
 	BackupFailed Kind = "backup_failed"
+	// PurgeFailed means that the objects of a deleted topic, or old backups, could not be deleted.
+	PurgeFailed Kind = "purge_failed"
+	// BucketVersioned means that the object store keeps the objects that are deleted.
+	BucketVersioned Kind = "bucket_versioned"
 	// StoreMismatch means that a broker has another object store than the cluster, or none.
 	StoreMismatch Kind = "store_mismatch"
 	// ReplicaFailed means that a replica is offline although its data directory works.
@@ -76,6 +80,8 @@ var Kinds = []Kind{
 	TieringFailed,
 	UploadLag,
 	BackupFailed,
+	PurgeFailed,
+	BucketVersioned,
 	StoreMismatch,
 	ReplicaFailed,
 }

@@ -90,6 +90,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func TestRotationKeepsManualAndCompleteBackups(t *testing.T) {
+	const periodicKept, manualKept = 5, 2
 	var names []Name // oldest first
 	add := func(n int, manual, partial bool) []Name {
 		for range n {
@@ -101,7 +102,7 @@ func TestRotationKeepsManualAndCompleteBackups(t *testing.T) {
 	want := []Name{partial[0], complete[0], manual[0]}
 	newestFirst := slices.Clone(names)
 	slices.Reverse(newestFirst)
-	if got := expired(newestFirst); !slices.Equal(got, want) {
+	if got := expired(newestFirst, periodicKept, manualKept); !slices.Equal(got, want) {
 		t.Errorf("expired = %v, want %v", got, want)
 	}
 }

@@ -1,12 +1,12 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -16,12 +16,19 @@ import (
 	"odradek/internal/tier/store"
 )
 
-// purger deletes the objects of deleted topics after their grace period.
+// purger deletes the objects of deleted topics after their grace period. A topic's tombstone stays
+// in the metadata until its objects are gone, so a failure recurs, and is reported, after a restart.
 type purger struct {
-	cfg *Config
-	// emptySince holds the time from which all listings of a topic's prefix have been empty.
-	emptySince map[metadata.UUID]time.Time
-	failing    bool
+	cfg    *Config
+	topics map[metadata.UUID]purge
+}
+
+// purge is the result of the last attempt to purge a topic.
+type purge struct {
+	// emptySince is the time from which all listings of the topic's prefix have been empty, or zero.
+	emptySince time.Time
+	err        error
+	retryAt    time.Time
 }
 
 const (
@@ -31,64 +38,96 @@ const (
 	quietTimeouts = 10
 	// deleters is the number of concurrent deletions.
 	deleters = 8
+	// Each failed deletion delays a topic's next attempt by failureDelay, up to retryDelayMax, so
+	// that a large topic does not flood a store that rejects all deletions.
+	failureDelay  = 100 * time.Millisecond
+	retryDelayMax = time.Hour
 )
 
-func (p *purger) purgeExpired(ctx context.Context) {
+// purgeExpired makes one attempt for each topic that is due, and returns an error for each topic
+// whose last attempt failed.
+func (p *purger) purgeExpired(ctx context.Context) (failures []error) {
 	img := p.cfg.Controller.Current()
-	emptySince := map[metadata.UUID]time.Time{}
-	var failure error
+	topics := map[metadata.UUID]purge{}
 	for topic := range img.DeletedTopics() {
-		start := time.Now()
-		if start.Sub(time.UnixMilli(topic.DeletedAtMs)) < p.cfg.Tiering.DeletedTopicRetention {
+		if time.Since(time.UnixMilli(topic.DeletedAtMs)) < p.cfg.Tiering.DeletedTopicRetention {
 			continue
 		}
-		found, err := deleteObjects(ctx, p.cfg.Store, format.TopicPrefix(img.ClusterID, topic.ID))
-		if err == nil && found > 0 {
-			p.cfg.Logger.Info("deleted the objects of a deleted topic", "topic", topic.Name, "id", TopicID(topic.ID), "objects", found)
-		} else if err == nil {
-			since, wasEmpty := p.emptySince[topic.ID]
-			if !wasEmpty {
-				since = time.Now()
-			}
-			if emptySince[topic.ID] = since; start.Sub(since)/quietTimeouts >= p.cfg.Tiering.Timeout {
-				err = p.forget(ctx, topic.ID)
-			}
+		before := p.topics[topic.ID]
+		after := before
+		if !time.Now().Before(before.retryAt) {
+			after = p.purgeTopic(ctx, img.ClusterID, topic.ID, topic.Name, before.emptySince)
 		}
-		if err != nil {
-			failure = fmt.Errorf("topic %s: %w", topic.Name, err)
+		if topics[topic.ID] = after; after.err == nil || ctx.Err() != nil {
+			continue
+		}
+		failures = append(failures, fmt.Errorf("deleted topic %s: %w", topic.Name, after.err))
+		if before.err == nil {
+			p.cfg.Logger.Warn("purging a deleted topic failed, and will be retried", "topic", topic.Name, "id", TopicID(topic.ID), "error", after.err)
 		}
 	}
-	if failure != nil && !p.failing && ctx.Err() == nil {
-		p.cfg.Logger.Warn("purging a deleted topic failed, and will be retried", "error", failure)
+	p.topics = topics
+	return failures
+}
+
+func (p *purger) purgeTopic(ctx context.Context, clusterID string, id metadata.UUID, name string, emptySince time.Time) purge {
+	start := time.Now()
+	sizes, err := store.Sizes(ctx, p.cfg.Store, format.TopicPrefix(clusterID, id))
+	if err != nil {
+		return purge{err: err}
 	}
-	p.emptySince, p.failing = emptySince, failure != nil
+	if len(sizes) > 0 {
+		if failed, err := deleteObjects(ctx, p.cfg.Store, slices.Sorted(maps.Keys(sizes))); err != nil {
+			return purge{err: err, retryAt: time.Now().Add(min(time.Duration(failed)*failureDelay, retryDelayMax))}
+		}
+		p.cfg.Logger.Info("deleted the objects of a deleted topic", "topic", name, "id", TopicID(id), "objects", len(sizes))
+		return purge{}
+	}
+	if emptySince.IsZero() {
+		emptySince = time.Now()
+	}
+	if start.Sub(emptySince)/quietTimeouts >= p.cfg.Tiering.Timeout {
+		err = p.forget(ctx, id)
+	}
+	return purge{emptySince: emptySince, err: err}
 }
 
 func (p *purger) forget(ctx context.Context, id metadata.UUID) error {
 	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
 	defer cancel()
-	return p.cfg.Controller.ForgetDeletedTopic(ctx, id)
+	if err := p.cfg.Controller.ForgetDeletedTopic(ctx, id); err != nil {
+		return fmt.Errorf("remove it from the metadata: %w", err)
+	}
+	return nil
 }
 
-// deleteObjects deletes the objects below prefix, and returns how many it found. Manifests go first,
-// so that an interruption leaves none that refers to missing segments.
-func deleteObjects(ctx context.Context, s store.Store, prefix string) (found int, err error) {
-	sizes, err := store.Sizes(ctx, s, prefix)
-	if err != nil {
-		return 0, err
-	}
-	keys := slices.Sorted(maps.Keys(sizes))
+// deleteObjects tries to delete every key, even if others fail, and returns the number of failures.
+// Manifests go first, so that an interruption leaves none that refers to missing segments.
+func deleteObjects(ctx context.Context, s store.Store, keys []string) (failed int, err error) {
+	var mu sync.Mutex
 	for _, manifests := range []bool{true, false} {
-		group, groupCtx := errgroup.WithContext(ctx)
+		var group errgroup.Group
 		group.SetLimit(deleters)
 		for _, key := range keys {
-			if strings.HasSuffix(key, format.ManifestSuffix) == manifests && groupCtx.Err() == nil {
-				group.Go(func() error { return s.Delete(groupCtx, key) })
+			if strings.HasSuffix(key, format.ManifestSuffix) != manifests || ctx.Err() != nil {
+				continue
 			}
+			group.Go(func() error {
+				if err := s.Delete(ctx, key); err != nil {
+					mu.Lock()
+					defer mu.Unlock()
+					failed++
+					return fmt.Errorf("%s: %w", key, err)
+				}
+				return nil
+			})
 		}
-		if err := cmp.Or(group.Wait(), ctx.Err()); err != nil {
-			return 0, fmt.Errorf("delete the objects below %s: %w", prefix, err)
+		if first := group.Wait(); err == nil {
+			err = first
 		}
 	}
-	return len(keys), nil
+	if err != nil {
+		return failed, fmt.Errorf("%d of %d objects could not be deleted, such as %w", failed, len(keys), err)
+	}
+	return 0, ctx.Err()
 }

@@ -55,8 +55,9 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 	} else if err := s.put(ctx, series, b, previous, content, img.Version, !o.SkipUploads); err != nil {
 		return nil, err
 	} else {
-		s.deleteExpired(ctx, series, names)
+		names = slices.Insert(names, 0, b.Name)
 	}
+	s.schedulePruning(series, names)
 	return newReport(series, b, uploads), nil
 }
 
@@ -103,17 +104,6 @@ func (s *Service) put(ctx context.Context, series Series, b, previous *Backup, c
 	}
 	s.last = b
 	return nil
-}
-
-// deleteExpired deletes old backups after s.last was written. The next backup repeats a deletion
-// that fails.
-func (s *Service) deleteExpired(ctx context.Context, series Series, older []Name) {
-	for _, name := range expired(append([]Name{s.last.Name}, older...)) {
-		if err := s.cfg.Store.Delete(ctx, series.Prefix()+string(name)); err != nil {
-			s.cfg.Logger.Warn("deleting an old backup failed", "key", series.Prefix()+string(name), "error", err)
-			return
-		}
-	}
 }
 
 // addGap records that a partition of an internal topic could not be read, and that b has the

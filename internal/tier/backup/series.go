@@ -49,17 +49,11 @@ func (n Name) Manual() bool { return strings.Contains(string(n), "-manual") }
 // Partial reports whether the backup has gaps.
 func (n Name) Partial() bool { return strings.Contains(string(n), "-partial") }
 
-// The number of backups that a series keeps. Periodic backups do not displace manual ones, whose
-// group offsets match the uploaded records.
-const (
-	periodicKept = 24
-	manualKept   = 8
-)
-
 // expired returns the backups to delete from a series whose names are given newest first. The
-// newest complete backup of each kind is always kept.
-func expired(names []Name) (old []Name) {
-	left := map[bool]int{false: periodicKept, true: manualKept}
+// newest complete backup of each kind is always kept. Periodic backups do not displace manual ones,
+// whose group offsets match the uploaded records.
+func expired(names []Name, periodicKept, manualKept int32) (old []Name) {
+	left := map[bool]int32{false: periodicKept, true: manualKept}
 	hasComplete := map[bool]bool{}
 	for _, name := range names {
 		kind := name.Manual()

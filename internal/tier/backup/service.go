@@ -34,7 +34,9 @@ type Controller interface {
 type Config struct {
 	NodeID int32
 	// Store is nil if the broker has none. Otherwise its requests must have timeouts.
-	Store      store.Store
+	Store store.Store
+	// Bucket is nil unless the store can be versioned.
+	Bucket     store.Bucket
 	Tiering    config.Tiering
 	Controller Controller
 	// Net connects to the brokers, with this node's identity.
@@ -66,10 +68,17 @@ type Service struct {
 	// oversizedAt is when the last periodic backup that left out items started. Such a backup is
 	// expensive, and an early retry would not help. Only saveIfDue uses it.
 	oversizedAt time.Time
+	// expiredKeys holds the backups that prune deletes next.
+	expiredKeys chan []string
+	// versioningCheckedAt is only used by checkVersioning.
+	versioningCheckedAt time.Time
 
-	mu     sync.Mutex
-	runs   []*run // the latest requested backups, oldest first
-	status Status
+	mu        sync.Mutex
+	runs      []*run // the latest requested backups, oldest first
+	status    Status
+	purgeErrs []error
+	pruneErr  error
+	versioned bool
 }
 
 // Status describes a broker's periodic backups. It is zero while another broker makes them.
@@ -80,15 +89,36 @@ type Status struct {
 	Err error
 }
 
+// PurgeStatus describes the deletion of deleted topics and old backups. It is zero while another
+// broker is responsible for that.
+type PurgeStatus struct {
+	// Failures has an error for each deleted topic whose last purge failed, and one if old backups
+	// could not be deleted.
+	Failures []error
+	// Versioned is set if the store is known to keep the objects that are deleted.
+	Versioned bool
+}
+
 // NewService returns a Service, whose periodic work starts when ready is closed. The caller must
 // Close it.
 func NewService(cfg Config, ready <-chan struct{}) *Service {
-	s := &Service{cfg: cfg, saving: make(chan struct{}, 1)}
+	s := &Service{cfg: cfg, saving: make(chan struct{}, 1), expiredKeys: make(chan []string, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if cfg.Store != nil {
 		p := &purger{cfg: &s.cfg}
 		s.background.Go(func() { s.repeat(ready, s.saveIfDue) })
-		s.background.Go(func() { s.repeat(ready, p.purgeExpired) })
+		s.background.Go(s.prune)
+		s.background.Go(func() {
+			s.repeat(ready, func(ctx context.Context) {
+				failures := p.purgeExpired(ctx)
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				s.purgeErrs = failures
+			})
+		})
+	}
+	if cfg.Bucket != nil {
+		s.background.Go(func() { s.repeat(ready, s.checkVersioning) })
 	}
 	return s
 }
@@ -109,6 +139,20 @@ func (s *Service) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.status
+}
+
+// PurgeStatus returns the state of the deletions.
+func (s *Service) PurgeStatus() PurgeStatus {
+	if !s.isResponsible() {
+		return PurgeStatus{}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	status := PurgeStatus{slices.Clone(s.purgeErrs), s.versioned}
+	if s.pruneErr != nil {
+		status.Failures = append(status.Failures, s.pruneErr)
+	}
+	return status
 }
 
 // repeat calls task regularly while this broker is responsible for the cluster-wide jobs.
