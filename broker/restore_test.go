@@ -105,6 +105,34 @@ func TestRestoredReplicaWaitsForAllOthersIfItWasTheWholeISR(t *testing.T) {
 	})
 }
 
+func TestRestoredDataDirectoryUndoesACleanStop(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		a.settings["metadata.log.dir"] = "metadata"
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		s.down(a)
+		s.up(a)
+		s.awaitInSync(b, "t")
+		backup := a.backUp()
+		s.write("t", 5, 10)
+		s.down(b, a)
+
+		copyTree(s.t, a.disk, backup, "metadata")
+		a.disk = backup
+		s.up(a)
+		time.Sleep(time.Minute)
+		s.up(b)
+		s.awaitInSync(b, "t")
+		s.wantValues("t", 0, 10)
+
+		s.down(b, a)
+		s.up(a)
+		s.await("node 1 leads after a clean stop", func() bool { return a.partition("t").Leader == 1 })
+	})
+}
+
 func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {
 	for absent := range 3 {
 		onSite(t, []int{1, 2, 3}, func(s *site) {

@@ -536,6 +536,7 @@ func (c *Controller) Close(clean bool) error {
 		if clean && err == nil {
 			c.updateUnverified()
 			c.state.Unverified = c.unverified.Load()
+			c.state.markCleanStop(c.usableDirs())
 			err = c.state.stoppedCleanly()
 		}
 	})

@@ -276,6 +276,9 @@ type brokerState struct {
 	BootID string `json:"boot_id"`
 	// Clean means that the last process closed its logs.
 	Clean bool `json:"clean"`
+	// StoppedBy is the content of the files that the last clean stop wrote (see cleanStopName).
+	// Earlier releases didn't write it.
+	StoppedBy string `json:"stopped_by,omitempty"`
 	// Unverified means that a process did not stop cleanly, and that a partition may still depend on
 	// the logs that it left (see metadata.UnverifiedLogs). It outlasts clean restarts, which would
 	// otherwise make a restored backup look complete.
@@ -413,7 +416,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	}
 	bootID := disk.BootID()
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
-	unverified := err == nil && (!s.Clean || s.Unverified)
+	unverified := err == nil && (!s.Clean || s.Unverified || s.hasOlderDir(disk, dirs))
 	lock := env.FileID(disk, path.Join(path.Dir(name), LockName))
 	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file
