@@ -41,6 +41,42 @@ func TestChangedEpochCheckpointIsRebuilt(t *testing.T) {
 	})
 }
 
+// The replica is stale, so it must neither win the election nor stay out of the ISR.
+func TestChangedHeaderOfTheLastBatchIsHealed(t *testing.T) {
+	for field, position := range map[string]int64{"base offset": 6, "leader epoch": 14} {
+		for _, othersRestart := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/the others restart=%v", field, othersRestart), func(t *testing.T) {
+				onSite(t, []int{9}, func(s *site) {
+					a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+					s.up(s.add(9, "controller"), a, b, c)
+					s.create("t", 2, 3, 1)
+					s.write("t", 0, 5)
+					s.write("t", 5, 6)
+					time.Sleep(10 * time.Second) // for the high watermark checkpoint
+					crashed := a.backUp()
+					s.down(a)
+					s.write("t", 6, 300)
+					a.disk = crashed
+					f, err := crashed.Open(fmt.Sprintf("data/t-0/%020d.log", 5), 0)
+					testutil.Must(s.t, err)
+					_, err = f.WriteAt([]byte{1}, position)
+					testutil.Must(s.t, errors.Join(err, f.Close()))
+					if othersRestart {
+						s.down(b, c)
+						s.up(a, b, c)
+					} else {
+						s.up(a)
+					}
+					s.awaitInSync(b, "t")
+					time.Sleep(time.Second) // node 1 learns the high watermark
+					s.down(b, c)
+					s.wantValues("t", 0, 300)
+				})
+			})
+		}
+	}
+}
+
 func TestUnusableDirectoryIsFetchedAgain(t *testing.T) {
 	for name, spoil := range map[string]func(t *testing.T, disk *memenv.Disk){
 		"a directory instead of the segment": func(t *testing.T, disk *memenv.Disk) {

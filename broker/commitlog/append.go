@@ -38,6 +38,7 @@ type appendSet struct {
 	first, last  int64  // offsets, inclusive
 	maxTimestamp int64
 	appendTime   int64 // -1 if the records keep their own timestamps
+	hasGap       bool  // offsets are skipped before one of the batches
 }
 
 // AppendLeader appends a producer's concatenated batches at the end of the log. It modifies batches
@@ -213,6 +214,7 @@ func (l *segmentList) validateReplicated(batches []byte) (appendSet, error) {
 		if set.first < 0 {
 			set.first = batch.BaseOffset()
 		}
+		set.hasGap = set.hasGap || batch.BaseOffset() > next
 		latest, _ := batch.LatestTimestamp()
 		set.maxTimestamp = max(set.maxTimestamp, latest)
 		next, epoch, rest = batch.NextOffset(), batch.PartitionLeaderEpoch(), tail
@@ -233,6 +235,11 @@ func (l *Log) write(set appendSet, cfg *Config, nowMs int64) error {
 		}
 	}
 	s := l.active()
+	if set.hasGap {
+		if err := l.permitGaps(s); err != nil {
+			return fmt.Errorf("append at %d: %w", set.first, err)
+		}
+	}
 	if _, err := s.file.WriteAt(set.batches, s.size); err != nil {
 		// Part of the data may have been written, and recovery would treat complete batches in it
 		// as appended. Overwriting them is not enough, because a power loss can bring the older

@@ -76,7 +76,7 @@ type Options struct {
 	// It has no effect if no fsync has failed.
 	Cut bool
 	// Whole makes Open fail with ErrTorn, before it changes the log, if recovery would have to
-	// truncate it. It is for a replica that is assumed to have lost no records.
+	// truncate it, or has lost its start or purged offset. It is for a replica that is assumed to have lost no records.
 	Whole bool
 	// Failed is set when a log is reopened after a failure in the same process. It is the previous
 	// Log, which must be closed. Open learns from it whether an fsync had failed.
@@ -92,7 +92,7 @@ type Options struct {
 	// Beside optionally names a file that the caller keeps in the log's directory. The log syncs
 	// that file before any of its own data counts as durable.
 	Beside string
-	// Owner optionally identifies the log's topic, without using a period. Open fails with ErrMixed,
+	// Owner optionally identifies the log's partition, without using a period. Open fails with ErrMixed,
 	// before it changes the log, if the directory has files that were written for another owner.
 	Owner string
 	// Files limits the open files of all logs that share it. Nil gives the log its own limit.

@@ -28,6 +28,7 @@ const (
 	FileFailedSync
 	FileLeftover
 	FileEpochChecksum
+	FileGaps
 )
 
 var kindSuffixes = map[FileKind]string{
@@ -45,6 +46,8 @@ func KindOf(name string) (kind FileKind, offset int64) {
 		return FileStartOffset, 0
 	case recoveryFile:
 		return FileRecoveryPoint, 0
+	case gapFile:
+		return FileGaps, 0
 	case failedSyncFile:
 		return FileFailedSync, 0
 	}

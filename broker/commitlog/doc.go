@@ -15,7 +15,8 @@
 //	00000000000000000000.txnindex   aborted transactions, if there are any; format in aborted.go
 //	00000000000000000042.snapshot   producers as of offset 42; format in producersnapshot.go, scheduled in snapshots.go
 //	leader-epoch-checkpoint         Kafka's text: version 0, number of entries, lines "epoch start-offset"
-//	leader-epoch-checkpoint.*.crc   empty; its name has the topic ID and that file's CRC-32C (epochchecksum.go)
+//	leader-epoch-checkpoint.*.crc   empty; its name has the partition and that file's CRC-32C (epochchecksum.go)
+//	gap-checkpoint                  text: version 1, segment, CRC-32C; see gaps.go
 //	purged-offset-checkpoint        text: version 1, offset, CRC-32C; see Log.PurgedOffset
 //	log-start-offset-checkpoint     text: version 1, offset, CRC-32C of the lines before in hex
 //	recovery-point-checkpoint       text: version 2, "offset segment position clean no-producers", CRC-32C likewise

@@ -20,11 +20,12 @@ import (
 //
 // The owner in the name exposes a directory that was copied over the log of a deleted topic with
 // the same name. The old segments and checkpoints could otherwise pass for part of the new log.
+// It also exposes a log that was put in the place of another partition's.
 
 const epochChecksumSuffix = ".crc"
 
 // ErrMixed means that a log's directory has files of another log.
-var ErrMixed = errors.New("the directory has files of a deleted topic with the same name")
+var ErrMixed = errors.New("the directory has files of another partition, or of a deleted topic with the same name")
 
 // epochChecksum is what the name of a checksum file says.
 type epochChecksum struct{ owner, crc string }
@@ -68,7 +69,7 @@ func VerifyEpochs(content []byte, names []string) error {
 func VerifyOwner(owner string, names []string) error {
 	for _, c := range epochChecksumsAmong(names) {
 		if owner != "" && c.owner != "" && c.owner != owner {
-			return fmt.Errorf("%w, such as %s. Copy it again into an empty directory, or delete that topic's files", ErrMixed, c.name())
+			return fmt.Errorf("%w: see %s. Copy the right log into an empty directory", ErrMixed, c.name())
 		}
 	}
 	return nil

@@ -37,7 +37,7 @@ var (
 	// in the meantime.
 	ErrChanged = errors.New("segments have changed")
 	// ErrTorn means that recovery would have to truncate an incomplete, corrupt or non-contiguous
-	// end of the log, and that Options.Whole forbids this.
+	// end of the log, or drop a damaged start or purged offset, and that Options.Whole forbids this.
 	ErrTorn = errors.New("log is torn")
 	// ErrStorage means that a disk error has left the content of the files unknown. Every later
 	// append, truncation and sync returns it until the log is reopened. The error of a failed

@@ -31,6 +31,7 @@ const (
 	recoveryFile = "recovery-point-checkpoint"
 	startFile    = "log-start-offset-checkpoint"
 	epochFile    = "leader-epoch-checkpoint"
+	gapFile      = "gap-checkpoint"
 	// failedSyncFile records that an fsync of this log has failed since the machine booted. It need
 	// not be durable.
 	failedSyncFile = "failed-sync"

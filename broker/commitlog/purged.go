@@ -22,18 +22,16 @@ func (l *Log) SetPurgedOffset(offset int64) error {
 	return err
 }
 
-// loadPurged reads the purged offset if names, the entries of the log's directory, include its file.
-func (l *segmentList) loadPurged(names []string) error {
-	return env.Settle(func() ([]byte, bool, error) {
-		content, listed, err := l.readListed(PurgedFile, names)
-		if !listed {
-			return nil, true, err
+// loadPurged reads the purged offset. If its file is damaged, every sealed segment counts as
+// purged: that may make a follower fetch the log again, but can't revive a deleted key.
+func (o *opener) loadPurged(names []string, bases []int64) error {
+	offset, damaged, err := o.readOffset(PurgedFile, names)
+	if err == nil && damaged {
+		if len(bases) > 0 {
+			offset = bases[len(bases)-1]
 		}
-		offset, err := decodeStart(content)
-		if err != nil {
-			l.logger.Warn("purged offset checkpoint unusable", "dir", l.dir, "error", err)
-		}
-		l.purged.Store(offset)
-		return content, err == nil, nil
-	})
+		err = env.WriteFileAtomic(o.disk, o.path(PurgedFile), encodeStart(offset))
+	}
+	o.purged.Store(offset)
+	return err
 }

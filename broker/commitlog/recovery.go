@@ -108,7 +108,8 @@ func (o *opener) open(opts Options) error {
 	if err != nil {
 		return err
 	}
-	if err := o.loadPurged(names); err != nil {
+	o.rejectTorn = opts.Whole
+	if err := o.loadPurged(names, bases); err != nil {
 		return err
 	}
 	o.audit.notePromise(bases, names)
@@ -122,7 +123,7 @@ func (o *opener) open(opts Options) error {
 	if err != nil {
 		return err
 	}
-	o.truncateUnsynced, o.rejectTorn = syncFailed && opts.Cut, opts.Whole
+	o.truncateUnsynced = syncFailed && opts.Cut
 	if o.thorough {
 		if bases, err = o.removeObsolete(bases); err != nil {
 			return err
@@ -232,15 +233,14 @@ func isLeftover(name string) bool {
 // readCheckpoints reads the checkpoint files. A missing or damaged file is not an error: recovery
 // then reads more of the log.
 func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
-	content, hasStart, err := o.readListed(startFile, names)
+	var damaged bool
+	if o.startOffset, damaged, err = o.readOffset(startFile, names); err == nil && damaged {
+		err = o.remove(startFile) // the log starts with its first segment, until a leader corrects that
+	}
 	if err != nil {
 		return false, err
 	}
-	if hasStart {
-		if o.startOffset, err = decodeStart(content); err != nil {
-			o.logger.Warn("log start offset checkpoint unusable", "dir", o.dir, "error", err)
-		}
-	}
+	hasStart = slices.Contains(names, startFile)
 	content, ok, err := o.readListed(recoveryFile, names)
 	if err != nil {
 		return false, err
@@ -270,6 +270,28 @@ func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 		o.syncer.recovery, o.epochs.dirty = nothingTrusted, true
 	}
 	return hasStart, nil
+}
+
+// readOffset reads a checkpoint with one offset, which is 0 if the file is missing or damaged. No
+// other file of the log has that offset, so damage is ErrTorn if Options.Whole is set.
+func (o *opener) readOffset(name string, names []string) (offset int64, damaged bool, err error) {
+	err = env.Settle(func() ([]byte, bool, error) {
+		content, listed, err := o.readListed(name, names)
+		if !listed {
+			return nil, true, err
+		}
+		offset, err = decodeStart(content)
+		damaged = err != nil
+		return content, !damaged, nil
+	})
+	switch {
+	case err != nil || !damaged:
+		return offset, false, err
+	case o.rejectTorn:
+		return 0, true, fmt.Errorf("%w: %s is damaged", ErrTorn, name)
+	}
+	o.logger.Warn("checkpoint unusable", "dir", o.dir, "file", name)
+	return 0, true, nil
 }
 
 // loadSegments opens the segments and determines where the log ends. clean reports that the log was
@@ -579,6 +601,9 @@ func (o *opener) verify(s *segment, fileSize int64) error {
 		}
 		if err == nil {
 			err = o.precedes(s, &scan, batch)
+		}
+		if err == nil {
+			err = o.checkLastGap(s, &scan, batch)
 		}
 		switch {
 		case err == io.EOF, errors.Is(err, errStaleBatch), isRecordError(err):

@@ -43,6 +43,8 @@ type segment struct {
 	// verifiedAt is when VerifySuspects last verified the segment.
 	verifiedAt time.Time
 	inherited  inheritance
+	// permitsGaps means that gapFile is known to cover the segment. It is guarded by Log.writer.
+	permitsGaps bool
 
 	// The following fields are accessed under syncLock as well as under mu.
 	sealed        bool   // it receives no more appends

@@ -10,7 +10,6 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
-	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/broker/replica"
 )
@@ -96,8 +95,8 @@ func (p *partition) checkOwner() error {
 	}
 	p.report.Files++
 	topicID, err := replica.DecodePartitionMetadata(content)
-	if err == nil {
-		err = commitlog.VerifyOwner(metadata.FormatID(topicID), p.names)
+	if kind, _, index := commitlog.ParseDirName(path.Base(p.dir)); err == nil && kind != commitlog.DirOther {
+		err = commitlog.VerifyOwner(replica.LogOwner(topicID, index), p.names)
 	}
 	if err != nil {
 		p.report.file(p.path(commitlog.OwnerFile), "%v", err)

@@ -21,6 +21,9 @@ var errDiverged = errors.New("leader reports a divergence that truncation doesn'
 // errForeignBatch means that a fetched batch has a later leader epoch than the fetch request.
 var errForeignBatch = errors.New("fetched batch is from a later leader epoch")
 
+// errFutureEpoch means that the log ends with a leader epoch that has not started yet.
+var errFutureEpoch = errors.New("the last batch has a later leader epoch than the partition")
+
 // position is the state of a follower's log that it reports in a fetch request.
 type position struct {
 	offset         int64 // log end offset
@@ -248,6 +251,8 @@ func (p *Partition) truncate(to int64) error {
 //   - If this log ends after the leader's, as after an unclean election, it is truncated.
 //   - If it ends before the leader's starts, retention has deleted the records in between, and this
 //     log is discarded. If they are tiered, it restarts at the tier's end.
+//   - If its last record has a later epoch than the leader, that epoch is damaged, and no checksum
+//     covers it. The log is fetched again.
 //   - Otherwise the leader's log has changed meanwhile, and the fetch is retried.
 func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd int64) error {
 	return p.updateErr(func() error {
@@ -269,6 +274,9 @@ func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd
 			p.manager.cfg.Logger.Info("log ends before the leader's start: fetching from the leader's start", "partition", p.String(), "logEndOffset", current.offset, "leaderStartOffset", leaderStart)
 			sometimes.Reached(sometimes.StartedOver)
 			return p.resetLog(leaderStart)
+		case p.log.EpochAt(current.offset-1) > current.leaderEpoch:
+			p.fetchAgain(errFutureEpoch)
+			return errFutureEpoch
 		}
 		return nil
 	})

@@ -146,7 +146,8 @@ func (l *location) provideDir(s standing) (belongs bool, err error) {
 		l.strayDir = ""
 		return true, l.dataDir.root.sync()
 	case l.expected && len(m.cfg.Missing) > 0 && !s.otherLeader:
-		return false, fmt.Errorf("%w, and a directory that this node used before is missing: %s. Add it to log.dirs and restart the node, or delete the topic",
+		return false, fmt.Errorf("%w, and a directory that this node used before is missing: %s. Mount it, or add it to log.dirs, and restart the node. "+
+			"To give up its records, reassign the partition to another node before an unclean election, or delete the topic",
 			errMissing, strings.Join(m.cfg.Missing, ", "))
 	}
 	if err := l.createDir(); err != nil {

@@ -12,7 +12,6 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env/sometimes"
-	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/broker/replica/internal/lifecycle"
 	"odradek/internal/base/invariant"
@@ -208,7 +207,7 @@ func (mv *mover) openFuture(f *future) error {
 			return err
 		}
 	}
-	log, err := commitlog.Open(disk, f.dir, settings.Log, commitlog.Options{Owner: metadata.FormatID(mv.topicID), Logger: mv.manager.cfg.Logger, Files: mv.manager.cfg.OpenFiles})
+	log, err := commitlog.Open(disk, f.dir, settings.Log, commitlog.Options{Owner: LogOwner(mv.topicID, mv.index), Logger: mv.manager.cfg.Logger, Files: mv.manager.cfg.OpenFiles})
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,11 @@ func formatPartitionMetadata(topicID metadata.UUID) []byte {
 	return fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", metadata.FormatID(topicID))
 }
 
+// LogOwner returns the commitlog.Options.Owner of a partition's logs.
+func LogOwner(topicID metadata.UUID, index int32) string {
+	return fmt.Sprintf("%s-%d", metadata.FormatID(topicID), index)
+}
+
 func parsePartitionMetadata(content []byte) (metadata.UUID, error) {
 	version, id := "", ""
 	for line := range strings.Lines(string(content)) {

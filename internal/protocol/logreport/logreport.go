@@ -75,8 +75,9 @@ func (r *Report) Supersedes(other *Report) bool {
 	case r.Partial && !other.Partial && other.EndOffset > 0:
 		return false
 	case last >= 0 && r.epochAt(r.HighWatermark-1) > last:
-		// r has a committed record from an epoch after the other log's last epoch.
-		return true
+		// r has a committed record from an epoch after the other log's last epoch. That
+		// record must follow the other's committed records. Otherwise its epoch is damaged.
+		return r.HighWatermark > other.HighWatermark
 	case r.HighWatermark > other.EndOffset:
 		return r.LastEpoch() >= last || r.LastEpoch() < 0
 	}

@@ -1,0 +1,61 @@
+package commitlog
+
+import (
+	"errors"
+	"testing"
+
+	"odradek/broker/env"
+	"odradek/broker/env/memenv"
+)
+
+// crashCopy returns a disk with the files of a log that is still open.
+func crashCopy(t *testing.T, disk env.Disk) *memenv.Disk {
+	crashed := newDisk()
+	must(t, crashed.MkdirAll(testDir))
+	addMissing(t, crashed, copyFiles(t, disk))
+	return crashed
+}
+
+func TestLastBatchFollowsOnlyAGapThatWasAppended(t *testing.T) {
+	l, disk := newLog(t, nil)
+	appendBatch(t, l, 2, 0)
+	before := l.active().size
+	appendBatch(t, l, 3, 0)
+
+	damaged := crashCopy(t, disk)
+	f, err := damaged.Open(l.path(segmentName(0, logSuffix)), 0)
+	must(t, err)
+	_, err = f.WriteAt([]byte{1}, before+6) // adds 256 to the base offset
+	must(t, errors.Join(err, f.Close()))
+	_, err = Open(damaged, testDir, l.configuration(), Options{Whole: true})
+	wantErr(t, err, ErrTorn)
+	if end := openLog(t, damaged, l.configuration()).EndOffset(); end != 2 {
+		t.Errorf("the damaged log ends at %d, want 2", end)
+	}
+
+	batch := batchOf(t, 1, nil)
+	batch.SetBaseOffset(300)
+	batch.SetPartitionLeaderEpoch(0)
+	_, err = l.AppendFollower(batch)
+	must(t, err)
+	if end := openLog(t, crashCopy(t, disk), l.configuration()).EndOffset(); end != 301 {
+		t.Errorf("the log with a gap ends at %d, want 301", end)
+	}
+}
+
+func TestDamagedOffsetCheckpointIsALoss(t *testing.T) {
+	for _, name := range []string{startFile, PurgedFile} {
+		l, disk := txnLog(t, ". . | . . | .")
+		must(t, errors.Join(l.AdvanceStart(1), l.SetPurgedOffset(2), l.Close()))
+		must(t, env.WriteFileAtomic(disk, l.path(name), []byte("1\n3\n00000000\n")))
+		_, err := Open(disk, testDir, l.configuration(), Options{Whole: true})
+		wantErr(t, err, ErrTorn)
+		must(t, openLog(t, disk, l.configuration()).Close())
+
+		l, err = Open(disk, testDir, l.configuration(), Options{Whole: true})
+		must(t, err)
+		if purged := l.PurgedOffset(); name == PurgedFile && purged != 4 {
+			t.Errorf("the purged offset is %d after damage, want the active segment's base, 4", purged)
+		}
+	}
+}
