@@ -20,7 +20,7 @@ func StampsOf(batch record.Batch) iter.Seq2[record.Stamp, error] {
 		if batch.Codec() != record.None {
 			l, body, err := enterLane(batch)
 			defer l.leave()
-			if l == ordinaryLane && err == nil { // otherwise Stamps reports the error
+			if l != hugeLane && err == nil { // otherwise Stamps reports the error
 				for r, err := range batch.SkimIn(body) {
 					if !yield(record.Stamp{Offset: r.Offset, Timestamp: r.Timestamp}, err) {
 						break

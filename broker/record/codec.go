@@ -52,12 +52,13 @@ func (c Codec) String() string {
 var (
 	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 	lz4Readers  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
-	zstdReaders = sync.Pool{New: func() any {
-		r, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
-			zstd.WithDecoderMaxWindow(zstdWindowMax))
-		return must(r, err)
-	}}
+	zstdReaders = sync.Pool{New: func() any { return newZstdReader() }}
 )
+
+func newZstdReader() *zstd.Decoder {
+	return must(zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
+		zstd.WithDecoderMaxWindow(zstdWindowMax), zstd.WithDecodeAllCapLimit(true)))
+}
 
 // must panics on err. It is for constructors whose options are constants.
 func must[T any](value T, err error) T {
@@ -69,7 +70,7 @@ func must[T any](value T, err error) T {
 
 // Decompress returns the decompressed src, or src itself if the codec is None. It returns
 // ErrTooLarge if the result exceeds limit bytes, and ErrCorrupt for invalid input. Memory use is
-// bounded by limit plus the codec's window, regardless of the sizes declared in src.
+// bounded by 1.25 times limit plus 8 MiB for the codec, regardless of the sizes declared in src.
 func Decompress(codec Codec, src []byte, limit int) ([]byte, error) {
 	switch codec {
 	case None:
@@ -79,8 +80,16 @@ func Decompress(codec Codec, src []byte, limit int) ([]byte, error) {
 		return src, nil
 	case Snappy:
 		return decompressSnappy(src, limit)
+	case Zstd:
+		layout, err := scanZstd(src)
+		if err != nil {
+			return nil, err
+		}
+		if !layout.isStreamed() {
+			return decodeZstd(src, make([]byte, 0, layout.capacity(limit)), limit)
+		}
 	}
-	r, done, err := decompressor(codec, src, limit)
+	r, done, err := openStream(codec, src)
 	if err != nil {
 		return nil, err
 	}
@@ -89,9 +98,22 @@ func Decompress(codec Codec, src []byte, limit int) ([]byte, error) {
 }
 
 // decompressor returns a reader of the decompressed src, which is valid until done is called.
-// Snappy blocks cannot be streamed, so snappy input is decompressed up front, into at most limit
-// bytes. That is acceptable because snappy expands only by a small factor.
+// Snappy, and zstd with a large window, are decompressed up front, into at most limit bytes.
 func decompressor(codec Codec, src []byte, limit int) (r io.Reader, done func(), err error) {
+	streamed := codec != Snappy
+	if codec == Zstd {
+		layout, err := scanZstd(src)
+		streamed = err == nil && layout.isStreamed()
+	}
+	if streamed {
+		return openStream(codec, src)
+	}
+	body, err := Decompress(codec, src, limit)
+	return bytes.NewReader(body), func() {}, err
+}
+
+// openStream is like decompressor, for input that can be streamed.
+func openStream(codec Codec, src []byte) (r io.Reader, done func(), err error) {
 	switch codec {
 	case None:
 		return bytes.NewReader(src), func() {}, nil
@@ -102,9 +124,6 @@ func decompressor(codec Codec, src []byte, limit int) (r io.Reader, done func(),
 			return nil, nil, corrupt(codec, err)
 		}
 		return r, func() { gzipReaders.Put(r) }, nil
-	case Snappy:
-		body, err := decompressSnappy(src, limit)
-		return bytes.NewReader(body), func() {}, err
 	case LZ4:
 		r := lz4Readers.Get().(*lz4.Reader)
 		r.Reset(bytes.NewReader(src))
@@ -141,13 +160,18 @@ func corrupt(codec Codec, err error) error { return fmt.Errorf("%w: %s: %w", Err
 // readBounded reads r to EOF, and fails at the first byte past limit. sourceSize is a hint for the
 // initial buffer size.
 func readBounded(codec Codec, r io.Reader, sourceSize, limit int) ([]byte, error) {
-	buf := bytes.NewBuffer(make([]byte, 0, min(sourceSize*4+bytes.MinRead, limit+bytes.MinRead)))
-	n, err := buf.ReadFrom(io.LimitReader(r, int64(limit)+1))
-	if n > int64(limit) {
-		return nil, tooLarge(codec, limit)
+	ceiling := limit + bytes.MinRead
+	buf := make([]byte, 0, min(sourceSize*4+bytes.MinRead, ceiling))
+	for {
+		buf = grow(buf, 1, ceiling)
+		n, err := r.Read(buf[len(buf):cap(buf)])
+		switch buf = buf[:len(buf)+n]; {
+		case len(buf) > limit:
+			return nil, tooLarge(codec, limit)
+		case err == io.EOF:
+			return buf, nil
+		case err != nil:
+			return nil, corrupt(codec, err)
+		}
 	}
-	if err != nil {
-		return nil, corrupt(codec, err)
-	}
-	return buf.Bytes(), nil
 }

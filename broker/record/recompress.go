@@ -16,7 +16,7 @@ func (b Batch) Body(limit int) ([]byte, error) { return Decompress(b.Codec(), b[
 // Snappy uses snappy-java's framing, as in Kafka. The delete horizon bit is cleared, because
 // producers may not set it. The error is ErrTooLarge or a codec error.
 func (b Batch) Recompressed(c Compression, body []byte) (Batch, error) {
-	out := make([]byte, HeaderSize, HeaderSize+len(body)/2)
+	out := make([]byte, HeaderSize, HeaderSize+min(len(body)/2, LargeBytesMax))
 	copy(out, b[:HeaderSize])
 	var err error
 	if c.Codec == Snappy {

@@ -74,19 +74,31 @@ func cutXerial(src []byte) (block, rest []byte, err error) {
 
 // appendSnappyBlock appends one decompressed block to out, which may grow to limit bytes.
 func appendSnappyBlock(out, block []byte, limit int) ([]byte, error) {
-	size, err := snappy.DecodedLen(block)
+	size, err := snappySize(block, len(out), limit)
 	if err != nil {
-		return nil, corrupt(Snappy, err)
-	}
-	if size > limit-len(out) {
-		return nil, fmt.Errorf("%w: snappy, more than %d bytes", ErrTooLarge, limit)
-	}
-	decoded, err := snappy.Decode(nil, block)
-	if err != nil {
-		return nil, corrupt(Snappy, err)
+		return nil, err
 	}
 	if out == nil {
-		return decoded, nil
+		out = make([]byte, 0, size) // most input has one block
 	}
-	return append(out, decoded...), nil
+	out = grow(out, size, limit)
+	if _, err := snappy.Decode(out[len(out):len(out)+size], block); err != nil {
+		return nil, corrupt(Snappy, err)
+	}
+	return out[:len(out)+size], nil
+}
+
+// snappySize returns the decompressed size that a block declares, if it is possible and fits in
+// limit after the used bytes.
+func snappySize(block []byte, used, limit int) (int, error) {
+	size, err := snappy.DecodedLen(block)
+	switch {
+	case err != nil:
+		return 0, corrupt(Snappy, err)
+	case size > limit-used:
+		return 0, tooLarge(Snappy, limit)
+	case size > len(block)*snappyRatioMax:
+		return 0, fmt.Errorf("%w: snappy: %d bytes cannot decompress to %d", ErrCorrupt, len(block), size)
+	}
+	return size, nil
 }

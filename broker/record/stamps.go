@@ -14,9 +14,9 @@ type Stamp struct{ Offset, Timestamp int64 }
 // stampBytesMax is the most bytes that precede a record's key: the attributes and two varints.
 const stampBytesMax = 1 + 10 + 10
 
-// Stamps yields the offsets and timestamps of the records in order. It streams the records, so it
-// needs no memory beyond the codec's window or one snappy block. limit and the errors are as for
-// Records. The batch must have passed Verify.
+// Stamps yields the offsets and timestamps of the records in order. It streams the records, except
+// for snappy and for zstd with a window above 8 MiB. limit and the errors are as for Records.
+// The batch must have passed Verify.
 func (b Batch) Stamps(limit int) iter.Seq2[Stamp, error] {
 	return func(yield func(Stamp, error) bool) {
 		body, done, err := decompressor(b.Codec(), b[HeaderSize:], limit)

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
+	"math"
 	"sync"
 
 	"github.com/klauspost/compress/snappy"
@@ -21,21 +21,24 @@ const (
 	readMin = 16 << 10
 	// largeWindowsMax limits how many windows may exceed windowSize at a time.
 	largeWindowsMax = 4
+	// pieceMax is the most space that a decompressor requests past the limit: one lz4 block.
+	pieceMax = 4 << 20
 )
 
 // window is a sliding buffer that holds the decompressed bytes of a batch while they are scanned.
 type window struct {
 	pooled []byte // empty, with a capacity of windowSize
 	data   []byte
-	limit  int // maximum total, in bytes
-	total  int // bytes decompressed so far
-	large  bool
+	limit  int  // maximum total, in bytes
+	total  int  // bytes decompressed so far
+	large  bool // holds a place in largeWindows
+	huge   bool // holds hugeSlot
 }
 
 var (
 	windows = sync.Pool{New: func() any { return &window{pooled: make([]byte, 0, windowSize)} }}
 	// largeWindows is a semaphore that limits the windows that have outgrown their pooled buffer. A
-	// goroutine that holds it never blocks on anything else.
+	// goroutine that holds it blocks on nothing but hugeSlot.
 	largeWindows = make(chan struct{}, largeWindowsMax)
 )
 
@@ -46,6 +49,10 @@ func newWindow(limit int) *window {
 }
 
 func (w *window) release() {
+	if w.huge {
+		<-hugeSlot
+		w.huge = false
+	}
 	if w.large {
 		<-largeWindows
 		w.large = false
@@ -66,7 +73,12 @@ func (w *window) markLarge() {
 func (w *window) reserve(n int) []byte {
 	if cap(w.data)-len(w.data) < n {
 		w.markLarge()
-		w.data = slices.Grow(w.data, n)
+		capacity := grownCapacity(cap(w.data), len(w.data)+n, w.limit+min(pieceMax, math.MaxInt-w.limit))
+		if capacity > LargeBytesMax && !w.huge {
+			hugeSlot <- struct{}{}
+			w.huge = true
+		}
+		w.data = append(make([]byte, 0, capacity), w.data...)
 	}
 	return w.data[len(w.data):cap(w.data)]
 }
@@ -106,9 +118,18 @@ func unpack(codec Codec, src []byte, w *window) (from unpacker, done func(), err
 		if whole, err := w.addZstd(src); whole || err != nil {
 			return unpacked{}, func() {}, err
 		}
-		w.markLarge() // the streaming decoder allocates up to zstdWindowMax
+		layout, err := scanZstd(src)
+		if err != nil {
+			return nil, nil, err
+		}
+		if !layout.isStreamed() {
+			all, err := decodeZstd(src, w.reserve(layout.capacity(w.limit))[:0], w.limit)
+			w.data = all
+			return unpacked{}, func() {}, err
+		}
+		w.markLarge() // the streaming decoder allocates up to zstdStreamedWindowMax
 	}
-	r, done, err := decompressor(codec, src, w.limit)
+	r, done, err := openStream(codec, src)
 	return &stream{r, codec}, done, err
 }
 
@@ -178,14 +199,9 @@ func (s *snappyBlocks) next(w *window) error {
 			return cmp.Or(err, io.EOF)
 		}
 	}
-	size, err := snappy.DecodedLen(block)
-	switch {
-	case err != nil:
-		return corrupt(Snappy, err)
-	case size > w.limit:
-		return tooLarge(Snappy, w.limit)
-	case size > len(block)*snappyRatioMax:
-		return fmt.Errorf("%w: snappy: %d bytes cannot decompress to %d", ErrCorrupt, len(block), size)
+	size, err := snappySize(block, w.total, w.limit)
+	if err != nil {
+		return err
 	}
 	if _, err := snappy.Decode(w.reserve(size), block); err != nil {
 		return corrupt(Snappy, err)
