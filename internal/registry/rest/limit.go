@@ -1,14 +1,11 @@
 package rest
 
 import (
-	"context"
 	"math"
 	"net/http"
 	"runtime"
-	"sync"
 
-	"golang.org/x/sync/semaphore"
-
+	"odradek/internal/base/fair"
 	"odradek/internal/registry/store"
 )
 
@@ -25,78 +22,30 @@ const (
 // limits holds the semaphores that bound the memory and CPU use of expensive requests. Cheap
 // requests acquire none of them.
 type limits struct {
-	bodies  *fairSemaphore // counts bytes
-	workers *fairSemaphore
+	bodies  *fair.Semaphore // counts bytes
+	workers *fair.Semaphore
 	// writers allows each user one write request at a time in the registry's write queue. A write
 	// therefore waits for at most one write from each other user.
-	writers *fairSemaphore
+	writers *fair.Semaphore
 }
 
 func newLimits() *limits {
 	workers := int64(min(max(runtime.GOMAXPROCS(0)/2, 2), workersMax))
 	return &limits{
-		bodies:  newFairSemaphore(bodiesBytesMax, userBodiesBytesMax),
-		workers: newFairSemaphore(workers, workers/2),
-		writers: newFairSemaphore(math.MaxInt64, 1),
+		bodies:  fair.NewSemaphore(bodiesBytesMax, userBodiesBytesMax),
+		workers: fair.NewSemaphore(workers, workers/2),
+		writers: fair.NewSemaphore(math.MaxInt64, 1),
 	}
-}
-
-// fairSemaphore is a weighted semaphore with a per-user limit (the share). A request first waits
-// for capacity within its user's share, and only then for the total, so one user's backlog does not
-// delay other users.
-type fairSemaphore struct {
-	total *semaphore.Weighted
-	share int64
-
-	mu    sync.Mutex
-	users map[string]*userShare // only users with requests in progress
-}
-
-type userShare struct {
-	share    *semaphore.Weighted
-	requests int // waiting or admitted
-}
-
-func newFairSemaphore(total, share int64) *fairSemaphore {
-	return &fairSemaphore{total: semaphore.NewWeighted(total), share: share, users: map[string]*userShare{}}
 }
 
 var errBusy = &store.Error{Code: http.StatusServiceUnavailable, Text: "The schema registry is busy with other requests. Try again later"}
 
-// acquire waits until amount units are available to the named user, and returns a function that
-// releases them. amount must not exceed g.share.
-func (g *fairSemaphore) acquire(ctx context.Context, name string, amount int64) (release func(), err error) {
-	user := g.count(name, 1)
-	if user.share.Acquire(ctx, amount) != nil {
-		g.count(name, -1)
+// acquire waits until amount units of a semaphore are available to the call's user, and returns a
+// function that releases them.
+func (c *call) acquire(from *fair.Semaphore, amount int64) (release func(), err error) {
+	release, ok := from.Acquire(c.Context(), c.user(), amount)
+	if !ok {
 		return nil, errBusy
 	}
-	releaseShare := func() {
-		user.share.Release(amount)
-		g.count(name, -1)
-	}
-	if g.total.Acquire(ctx, amount) != nil {
-		releaseShare()
-		return nil, errBusy
-	}
-	return func() {
-		g.total.Release(amount)
-		releaseShare()
-	}, nil
-}
-
-// count adds delta to the number of a user's requests in progress, and returns the user's entry.
-// The entry is created on demand, and deleted when the number reaches zero.
-func (g *fairSemaphore) count(name string, delta int) *userShare {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	user := g.users[name]
-	if user == nil {
-		user = &userShare{share: semaphore.NewWeighted(g.share)}
-		g.users[name] = user
-	}
-	if user.requests += delta; user.requests == 0 {
-		delete(g.users, name)
-	}
-	return user
+	return release, nil
 }

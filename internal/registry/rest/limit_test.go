@@ -1,53 +1,18 @@
 package rest
 
 import (
-	"context"
-	"errors"
 	"testing"
-	"testing/synctest"
-)
 
-func TestOneUserCannotTakeAllSlots(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newFairSemaphore(2, 1)
-		ctx, cancel := context.WithCancel(t.Context())
-		admitted := make(chan func(), 10)
-		enter := func(user string) {
-			if leave, err := g.acquire(ctx, user, 1); err == nil {
-				admitted <- leave
-			} else if !errors.Is(err, errBusy) {
-				t.Errorf("got the error %v, want %v", err, errBusy)
-			}
-		}
-		for i, each := range []struct {
-			user string
-			want int
-		}{{"eve", 1}, {"eve", 1}, {"eve", 1}, {"ann", 2}, {"bob", 2}} {
-			go enter(each.user)
-			if synctest.Wait(); len(admitted) != each.want {
-				t.Fatalf("after request %d, by %s: %d are admitted, want %d", i, each.user, len(admitted), each.want)
-			}
-		}
-		(<-admitted)() // Eve's slot goes to bob, not to her own backlog.
-		synctest.Wait()
-		cancel()
-		if synctest.Wait(); g.users["bob"] == nil {
-			t.Error("bob was not admitted before eve's backlog")
-		}
-		for len(admitted) > 0 {
-			(<-admitted)()
-		}
-		if len(g.users) != 0 {
-			t.Errorf("the semaphore still tracks %d users, want 0", len(g.users))
-		}
-	})
-}
+	"odradek/internal/base/fair"
+)
 
 func TestCheapReadsContinueWhileWorkersAreBusy(t *testing.T) {
 	t.Parallel()
 	f := start(t, tenants)
 	f.run(step{"POST root /subjects/a/versions", body(`"int"`), 200, ""})
-	f.api.limits.workers.total.TryAcquire(2 * f.api.limits.workers.share)
-	f.api.limits.bodies.total.TryAcquire(bodiesBytesMax)
+	for range workersMax {
+		f.api.limits.workers.TryAcquire(fair.Everyone, 1)
+	}
+	f.api.limits.bodies.TryAcquire(fair.Everyone, bodiesBytesMax)
 	f.run(step{"GET root /schemas/ids/1", "", 200, "int"}, step{"DELETE root /subjects/a", "", 200, "[1]"})
 }

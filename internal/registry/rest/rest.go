@@ -192,7 +192,7 @@ func (c *call) execute(r *route) (response any, err error) {
 	// compares it without blocking other writers.
 	err = c.api.Registry.Query(c.Context(), func(s *store.State) error {
 		if c.isExpensive() {
-			release, err := c.api.limits.workers.acquire(c.Context(), c.user(), 1)
+			release, err := c.acquire(c.api.limits.workers, 1)
 			if err != nil {
 				return err
 			}
@@ -203,7 +203,7 @@ func (c *call) execute(r *route) (response any, err error) {
 	if !r.action.writes || err == nil && len(records) == 0 || !mayPassOnCurrentState(err) {
 		return response, err
 	}
-	release, err := c.api.limits.writers.acquire(c.Context(), c.user(), 1)
+	release, err := c.acquire(c.api.limits.writers, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -264,7 +264,7 @@ func (c *call) readBody(w http.ResponseWriter) (release func(), err error) {
 	if size < 0 {
 		size = bodyMax
 	}
-	if release, err = c.api.limits.bodies.acquire(c.Context(), c.user(), size); err != nil {
+	if release, err = c.acquire(c.api.limits.bodies, size); err != nil {
 		return nil, err
 	}
 	// Restart the read deadline, because time spent waiting for memory must not count against the
