@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/group"
+	"odradek/internal/protocol/paging"
 )
 
 // filterValuesMax limits the filters of ListGroups and ListTransactions. A coordinator compares
@@ -47,6 +48,9 @@ func (h *Handler) listGroups(_ context.Context, c call, req *kmsg.ListGroupsRequ
 		if resp.ErrorCode != 0 {
 			resp.Groups = nil
 		}
+		resp.Groups = paging.Cut(resp.Groups, &req.UnknownTags, &resp.UnknownTags, func(g kmsg.ListGroupsResponseGroup) (string, int) {
+			return g.Group, len(g.ProtocolType)
+		})
 		c.reply(resp)
 	}
 	onError := func(_ int, err *kerr.Error) any { return err }

@@ -11,6 +11,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/txn"
 	"odradek/internal/base/pattern"
+	"odradek/internal/protocol/paging"
 )
 
 // ListTransactions, key 66, versions 0 to 2, returns the transactional IDs that this node
@@ -66,7 +67,9 @@ func (h *Handler) listTransactions(ctx context.Context, c call, req *kmsg.ListTr
 		c.Disconnect(ctx.Err())
 		return
 	}
-	resp.TransactionStates = all
+	resp.TransactionStates = paging.Cut(all, &req.UnknownTags, &resp.UnknownTags, func(t kmsg.ListTransactionsResponseTransactionState) (string, int) {
+		return t.TransactionalID, 0
+	})
 	c.reply(resp)
 }
 

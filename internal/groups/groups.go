@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/base/passing"
+	"odradek/internal/protocol/paging"
 )
 
 // Share is the type of share groups, whose offsets are managed with separate APIs.
@@ -173,20 +175,49 @@ func typeName(name string) string {
 // List returns the groups of all coordinators, sorted by ID.
 func List(ctx context.Context, client *kgo.Client) ([]Listed, error) {
 	listed := []Listed{}
-	for _, shard := range client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
-		if shard.Err != nil {
-			return nil, shard.Err
+	newRequest := func(tags kmsg.Tags) kmsg.Request { return &kmsg.ListGroupsRequest{UnknownTags: tags} }
+	err := paging.List(ctx, client, newRequest, func(node int32, page *kmsg.ListGroupsResponse) (kmsg.Tags, int16) {
+		for _, g := range page.Groups {
+			listed = append(listed, Listed{kadm.ListedGroup{Coordinator: node, Group: g.Group, ProtocolType: g.ProtocolType, State: g.GroupState}, typeName(g.GroupType)})
 		}
-		resp := shard.Resp.(*kmsg.ListGroupsResponse)
-		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-			return nil, err
-		}
-		for _, g := range resp.Groups {
-			listed = append(listed, Listed{kadm.ListedGroup{Coordinator: shard.Meta.NodeID, Group: g.Group, ProtocolType: g.ProtocolType, State: g.GroupState}, typeName(g.GroupType)})
-		}
+		return page.UnknownTags, page.ErrorCode
+	})
+	if err != nil {
+		return nil, err
 	}
 	slices.SortFunc(listed, func(a, b Listed) int { return strings.Compare(a.Group, b.Group) })
 	return listed, nil
+}
+
+// ListByID is like List, but returns a map.
+func ListByID(ctx context.Context, client *kgo.Client) (kadm.ListedGroups, error) {
+	listed, err := List(ctx, client)
+	byID := make(kadm.ListedGroups, len(listed))
+	for _, g := range listed {
+		byID[g.Group] = g.ListedGroup
+	}
+	return byID, err
+}
+
+// FetchOffsets returns the committed offsets of any number of groups. A group whose offsets don't
+// fit in a response gets an error that wraps kerr.MessageTooLarge, and does not affect the others.
+func FetchOffsets(ctx context.Context, client *kgo.Client, ids []string) kadm.FetchOffsetsResponses {
+	all := kadm.FetchOffsetsResponses{}
+	_ = paging.InParts(ids, func(part []string) error { // Each group has its own error.
+		fetched := kadm.NewClient(client).FetchManyOffsets(ctx, part...)
+		for id, each := range fetched {
+			if !paging.IsTooLarge(each.Err) {
+				continue
+			}
+			if len(part) > 1 {
+				return each.Err
+			}
+			fetched[id] = kadm.FetchOffsetsResponse{Group: id, Err: fmt.Errorf("its offsets don't fit in a response: %w", kerr.MessageTooLarge)}
+		}
+		maps.Copy(all, fetched)
+		return nil
+	})
+	return all
 }
 
 func stringOrEmpty(s *string) string {

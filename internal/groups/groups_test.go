@@ -2,12 +2,16 @@ package groups
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
 	"odradek/internal/base/passing"
@@ -71,4 +75,65 @@ func TestResetOffsets(t *testing.T) {
 	if listed, err := List(t.Context(), client); err != nil || len(listed) != 1 || listed[0].Group != "g" || listed[0].Type == "" {
 		t.Errorf("List = %+v, %v, want only group g, with a type", listed, err)
 	}
+}
+
+// startReadingAtMost starts a cluster, and a client that reads responses of at most limit bytes.
+func startReadingAtMost(t *testing.T, limit int32) *kgo.Client {
+	c := brokertest.Start(t, brokertest.InMemory(), brokertest.Topic("t", 20))
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial), kgo.FetchMaxBytes(limit), kgo.BrokerMaxReadBytes(limit))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client
+}
+
+func TestListExceedsTheLimitOfAResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count = 320
+		client := startReadingAtMost(t, 9<<20)
+		for i := range count {
+			join := kmsg.NewPtrJoinGroupRequest()
+			join.Group, join.ProtocolType, join.InstanceID = fmt.Sprintf("g%03d", i), strings.Repeat("p", 32767), new("static")
+			join.SessionTimeoutMillis, join.Protocols = 1_800_000, []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
+			if resp, err := join.RequestWith(t.Context(), client); err != nil || resp.ErrorCode != 0 {
+				t.Fatalf("joining group %d: %+v, %v", i, resp, err)
+			}
+		}
+		if _, err := kadm.NewClient(client).ListGroups(t.Context()); err == nil {
+			t.Error("one response holds all groups, want it too large")
+		}
+		listed, err := List(t.Context(), client)
+		if err != nil || len(listed) != count {
+			t.Fatalf("got %d groups and the error %v, want %d", len(listed), err, count)
+		}
+		for i, g := range listed {
+			if want := fmt.Sprintf("g%03d", i); g.Group != want {
+				t.Fatalf("group %d is %s, want %s", i, g.Group, want)
+			}
+		}
+	})
+}
+
+func TestGroupWithOversizedOffsetsFailsAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := startReadingAtMost(t, 50_000)
+		partitions := map[string]int32{"a": 8, "b": 8, "bad": 20, "c": 1}
+		for group, count := range partitions {
+			var offsets kadm.Offsets
+			for index := range count {
+				offsets.Add(kadm.Offset{Topic: "t", Partition: index, At: 1, Metadata: strings.Repeat("m", 4000)})
+			}
+			if err := kadm.NewClient(client).CommitAllOffsets(t.Context(), group, offsets); err != nil {
+				t.Fatal(err)
+			}
+		}
+		fetched := FetchOffsets(t.Context(), client, []string{"a", "b", "bad", "c"})
+		for group, count := range partitions {
+			got := fetched[group]
+			if group == "bad" && !passing.IsRejection(got.Err) || group != "bad" && len(got.Fetched["t"]) != int(count) {
+				t.Errorf("group %s: got %d offsets and the error %v, want only the group bad rejected", group, len(got.Fetched["t"]), got.Err)
+			}
+		}
+	})
 }

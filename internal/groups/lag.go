@@ -66,10 +66,7 @@ func ProgressOfAll(ctx context.Context, client *kgo.Client, listed []Listed) (ma
 			committers = append(committers, l.Group)
 		}
 	}
-	var fetched kadm.FetchOffsetsResponses
-	if len(committers) > 0 {
-		fetched = kadm.NewClient(client).FetchManyOffsets(ctx, committers...)
-	}
+	fetched := FetchOffsets(ctx, client, committers)
 	rows, errs := make([][]Row, len(listed)), make([]error, len(listed))
 	slots := make(chan struct{}, describesMax)
 	var running sync.WaitGroup

@@ -10,9 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/base/passing"
+	"odradek/internal/groups"
 	"odradek/internal/mirror/follow"
 )
 
@@ -38,11 +40,11 @@ func (l *Link) aclScope(ctx context.Context, topics []string) (map[aclResource]a
 	if len(topics) == 0 {
 		return scope, nil
 	}
-	theirs, err := l.groupUsage(ctx, l.source, setOf(topics))
+	theirs, err := l.groupUsage(ctx, l.sourceClient, setOf(topics))
 	if err != nil {
 		return nil, fmt.Errorf("groups of the source: %w", err)
 	}
-	ours, err := l.groupUsage(ctx, l.target, setOf(topics))
+	ours, err := l.groupUsage(ctx, l.targetClient, setOf(topics))
 	if err != nil {
 		return nil, fmt.Errorf("groups of the target: %w", err)
 	}
@@ -81,8 +83,8 @@ func groupMode(source, target groupUse, named bool) aclMode {
 }
 
 // groupUsage describes a cluster's selected groups.
-func (l *Link) groupUsage(ctx context.Context, admin *kadm.Client, mirrored map[string]bool) (map[string]groupUse, error) {
-	listed, err := admin.ListGroups(ctx)
+func (l *Link) groupUsage(ctx context.Context, client *kgo.Client, mirrored map[string]bool) (map[string]groupUse, error) {
+	listed, err := groups.ListByID(ctx, client)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +92,7 @@ func (l *Link) groupUsage(ctx context.Context, admin *kadm.Client, mirrored map[
 	if len(listed) == 0 {
 		return nil, nil
 	}
-	fetched, usage := admin.FetchManyOffsets(ctx, listed.Groups()...), map[string]groupUse{}
+	fetched, usage := groups.FetchOffsets(ctx, client, listed.Groups()), map[string]groupUse{}
 	for name, group := range listed {
 		err := fetched[name].Err
 		if err != nil && !passing.IsRejection(err) {

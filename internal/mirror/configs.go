@@ -16,6 +16,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/internal/mirror/stall"
+	"odradek/internal/protocol/paging"
 )
 
 const (
@@ -192,7 +193,7 @@ func describeSettings(ctx context.Context, client kmsg.Requestor, topics []strin
 	for _, name := range topics {
 		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
 	}
-	response, err := request.RequestWith(ctx, client)
+	response, err := paging.DescribeConfigs(ctx, client, request)
 	stall.Progress(ctx)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/internal/base/quote"
+	"odradek/internal/groups"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/stall"
 )
@@ -67,7 +68,7 @@ type groupView struct {
 // readPositions fetches the committed offsets of the selected groups in the given topics from both
 // clusters, and compares them.
 func (l *Link) readPositions(ctx context.Context, topics []string, translate translator) (v groupView, err error) {
-	listed, err := l.source.ListGroups(ctx)
+	listed, err := groups.ListByID(ctx, l.sourceClient)
 	if err != nil {
 		return v, fmt.Errorf("groups of the source: %w", err)
 	}
@@ -86,7 +87,7 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 	if len(names) == 0 || len(topics) == 0 {
 		return v, nil
 	}
-	theirs, ours := l.source.FetchManyOffsets(ctx, names...), l.target.FetchManyOffsets(ctx, names...)
+	theirs, ours := groups.FetchOffsets(ctx, l.sourceClient, names), groups.FetchOffsets(ctx, l.targetClient, names)
 	stall.Progress(ctx)
 	positions, failed := map[string][]groupPosition{}, map[string]error{}
 	for _, name := range names {

@@ -18,6 +18,7 @@ import (
 	"odradek/internal/base/pause"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/stall"
+	"odradek/internal/protocol/paging"
 )
 
 // A switch inspects clusters with the raw protocol requests in this file. It can't use kadm, which
@@ -102,7 +103,7 @@ func describeTopics(ctx context.Context, broker kmsg.Requestor, filter func(stri
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: keys,
 		})
 	}
-	response, err := request.RequestWith(ctx, broker)
+	response, err := paging.DescribeConfigs(ctx, broker, request)
 	if err != nil {
 		return nil, err
 	}

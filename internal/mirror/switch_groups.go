@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"odradek/internal/groups"
 	"odradek/internal/mirror/follow"
 )
 
@@ -45,7 +46,7 @@ func (s *Switch) planGroups(ctx context.Context, v *survey) error {
 
 // targetGroups returns the selected groups that exist on the target, and whether each has members.
 func (l *Link) targetGroups(ctx context.Context) (map[string]bool, error) {
-	listed, err := l.target.ListGroups(ctx)
+	listed, err := groups.ListByID(ctx, l.targetClient)
 	if err != nil {
 		return nil, fmt.Errorf("groups of the target: %w", err)
 	}

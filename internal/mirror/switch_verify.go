@@ -14,6 +14,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/record"
 	"odradek/internal/base/pause"
+	"odradek/internal/groups"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/transact"
 )
@@ -347,12 +348,12 @@ func (s *Switch) prepareHandOver(ctx context.Context) error {
 	} else if err := l.probeFinish(ctx, s.Topics); err != nil {
 		return err
 	}
-	groups, err := l.source.ListGroups(ctx)
+	listed, err := groups.ListByID(ctx, l.sourceClient)
 	if err != nil {
 		return fmt.Errorf("groups of the source: %w", err)
 	}
 	s.result.Consuming = nil
-	for _, group := range groups.Sorted() {
+	for _, group := range listed.Sorted() {
 		if l.options.Selection.Group(group.Group) && group.State != "Empty" && group.State != "Dead" {
 			s.result.Consuming = append(s.result.Consuming, group.Group)
 		}

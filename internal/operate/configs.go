@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/wire"
+	"odradek/internal/protocol/paging"
 )
 
 // resource is a topic, a broker, or the defaults of all brokers.
@@ -68,7 +70,7 @@ func describeConfigs(ctx context.Context, node kmsg.Requestor, resources []resou
 		one.ResourceType, one.ResourceName, one.ConfigNames = r.kind, r.name, keys
 		req.Resources = append(req.Resources, one)
 	}
-	resp, err := req.RequestWith(ctx, node)
+	resp, err := paging.DescribeConfigs(ctx, node, req)
 	if err != nil {
 		return nil, err
 	}
@@ -103,8 +105,8 @@ func assignment(key string, value *string) configChange {
 func alterConfigs(ctx context.Context, client kmsg.Requestor, r resource, changes ...configChange) error {
 	for _, change := range changes {
 		// A broker would close the connection, which looks like a failure that is worth a retry.
-		if change.Value != nil && len(*change.Value) > math.MaxInt16 {
-			return fmt.Errorf("%s would be longer than %d bytes: %w", change.Name, math.MaxInt16, kerr.InvalidConfig)
+		if change.Value != nil && len(*change.Value) > wire.StringBytesMax {
+			return fmt.Errorf("%s would be longer than %d bytes: %w", change.Name, wire.StringBytesMax, kerr.InvalidConfig)
 		}
 	}
 	req, one := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewIncrementalAlterConfigsRequestResource()

@@ -24,6 +24,7 @@ import (
 	"odradek/internal/doctor"
 	"odradek/internal/groups"
 	"odradek/internal/operate"
+	"odradek/internal/protocol/paging"
 	"odradek/internal/protocol/problem"
 )
 
@@ -183,7 +184,7 @@ func (e *examination) describe(ctx context.Context, node kmsg.Requestor, kind km
 		resource.ResourceType, resource.ResourceName, resource.ConfigNames = kind, name, keys
 		req.Resources = append(req.Resources, resource)
 	}
-	resp, err := req.RequestWith(ctx, node)
+	resp, err := paging.DescribeConfigs(ctx, node, req)
 	if err != nil {
 		return nil, err
 	}

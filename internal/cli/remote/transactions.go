@@ -14,26 +14,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/cli/cmdutil"
+	"odradek/internal/protocol/paging"
 )
 
 // ListTransactions queries every broker for the transactions that it coordinates. It returns those
 // that have run for more than longerMs (-1 for all) and belong to one of the given producer IDs
 // (empty for all).
 func ListTransactions(ctx context.Context, client *kgo.Client, longerMs int64, producers []int64) ([]kadm.ListedTransaction, error) {
-	req := kmsg.NewPtrListTransactionsRequest()
-	req.DurationFilterMillis, req.ProducerIDFilters = longerMs, producers
+	newRequest := func(tags kmsg.Tags) kmsg.Request {
+		req := kmsg.NewPtrListTransactionsRequest()
+		req.DurationFilterMillis, req.ProducerIDFilters, req.UnknownTags = longerMs, producers, tags
+		return req
+	}
 	listed := []kadm.ListedTransaction{}
-	for _, shard := range client.RequestSharded(ctx, req) {
-		if shard.Err != nil {
-			return nil, shard.Err
+	err := paging.List(ctx, client, newRequest, func(node int32, page *kmsg.ListTransactionsResponse) (kmsg.Tags, int16) {
+		for _, t := range page.TransactionStates {
+			listed = append(listed, kadm.ListedTransaction{Coordinator: node, TxnID: t.TransactionalID, ProducerID: t.ProducerID, State: t.TransactionState})
 		}
-		resp := shard.Resp.(*kmsg.ListTransactionsResponse)
-		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-			return nil, err
-		}
-		for _, t := range resp.TransactionStates {
-			listed = append(listed, kadm.ListedTransaction{Coordinator: shard.Meta.NodeID, TxnID: t.TransactionalID, ProducerID: t.ProducerID, State: t.TransactionState})
-		}
+		return page.UnknownTags, page.ErrorCode
+	})
+	if err != nil {
+		return nil, err
 	}
 	slices.SortFunc(listed, func(a, b kadm.ListedTransaction) int { return strings.Compare(a.TxnID, b.TxnID) })
 	return listed, nil
@@ -101,27 +102,29 @@ func DescribeProducers(ctx context.Context, client *kgo.Client, broker int32, pa
 // transaction is hanging if it is open in the partition, its producer last wrote there before the
 // given time, and no coordinator lists the partition in a transaction of that producer.
 func FindHanging(ctx context.Context, client *kgo.Client, broker int32, before time.Time, partitions []Partition) ([]ActiveProducer, error) {
-	const chunkSize = 500 // partitions per request
 	open := []ActiveProducer{}
-	for part := range slices.Chunk(partitions, chunkSize) {
+	err := paging.InParts(partitions, func(part []Partition) error {
 		producers, err := DescribeProducers(ctx, client, broker, part...)
-		if err != nil {
-			return nil, err
-		}
 		for _, p := range producers {
 			if p.CurrentTransactionStartOffset >= 0 && p.LastTimestamp < before.UnixMilli() {
 				open = append(open, p)
 			}
 		}
-	}
-	if len(open) == 0 {
-		return open, nil
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	var producers []int64
 	for _, p := range open {
 		producers = append(producers, p.ProducerID)
 	}
-	listed, err := ListTransactions(ctx, client, -1, producers)
+	var listed []kadm.ListedTransaction
+	err = paging.InParts(producers, func(part []int64) error { // A broker limits the values of a filter.
+		found, err := ListTransactions(ctx, client, -1, part)
+		listed = append(listed, found...)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
