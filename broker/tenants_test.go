@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"odradek/broker/config"
@@ -23,14 +24,14 @@ import (
 
 // withTenant runs a test with a super user, and with a user who may do everything with the topics,
 // groups and transactional IDs whose names start with "eve". The topic "eve" exists.
-func withTenant(t *testing.T, test func(ctx context.Context, t *testing.T, admin, eve *kgo.Client)) {
+func withTenant(t *testing.T, test func(ctx context.Context, t *testing.T, admin, eve *kgo.Client), more ...config.Property) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), testMax)
 		defer cancel()
-		c := startWithUsers(t, `user_eve="eve"`,
+		c := startWithUsers(t, `user_eve="eve"`, append(more,
 			config.Property{Key: "sasl.enabled.mechanisms", Value: "PLAIN"}, config.Property{Key: "super.users", Value: "User:ANONYMOUS"},
 			config.Property{Key: "authorizer.class.name", Value: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
-			config.Property{Key: "group.streams.initial.rebalance.delay.ms", Value: "0"})
+			config.Property{Key: "group.streams.initial.rebalance.delay.ms", Value: "0"})...)
 		admin := c.client(kgo.SeedBrokers("node1:9092"))
 		create(ctx, t, admin, "eve", []int32{1})
 		_, err := kadm.NewClient(admin).CreateACLs(ctx,
@@ -103,6 +104,37 @@ func TestOffsetsCannotJoinAnotherTransaction(t *testing.T) {
 		}
 		testutil.Must(t, commit(admin, "ann"))
 	})
+}
+
+func TestTransactionOwnerIsCheckedWithoutPartitionVerification(t *testing.T) {
+	withTenant(t, func(ctx context.Context, t *testing.T, admin, eve *kgo.Client) {
+		testutil.Must(t, commitOne(ctx, eve, "eve"))
+		producer, err := (&kmsg.InitProducerIDRequest{TransactionalID: new("ann"), TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1}).RequestWith(ctx, admin)
+		testutil.Must(t, err)
+		commit := func(client *kgo.Client, transactionalID string) error {
+			resp, err := (&kmsg.TxnOffsetCommitRequest{
+				TransactionalID: transactionalID, Group: "eve", ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch, Generation: -1,
+				Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "eve", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 2}}}},
+			}).RequestWith(ctx, client.Broker(1))
+			testutil.Must(t, err)
+			return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		}
+		// Version 5 adds the partition, and so always reaches the transaction coordinator.
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 4)
+		older := func(client *kgo.Client) *kgo.Client {
+			older, err := kgo.NewClient(append(client.Opts(), kgo.MaxVersions(versions))...)
+			testutil.Must(t, err)
+			t.Cleanup(older.Close)
+			return older
+		}
+		if err := commit(older(eve), "eve"); !errors.Is(err, kerr.InvalidProducerIDMapping) {
+			t.Errorf("a commit with another transaction's producer ID: got error %v, want INVALID_PRODUCER_ID_MAPPING", err)
+		}
+		if err := commit(older(admin), "ann"); err != nil {
+			t.Errorf("the owner's commit without AddOffsetsToTxn: got error %v, want it accepted unverified", err)
+		}
+	}, config.Property{Key: "transaction.partition.verification.enable", Value: "false"})
 }
 
 func TestGroupWithALongIDStoresNothing(t *testing.T) {

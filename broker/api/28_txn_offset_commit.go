@@ -77,10 +77,11 @@ func (h *Handler) enlistGroup(ctx context.Context, c call, req *kmsg.TxnOffsetCo
 		if err != nil {
 			return producer, err.(*kerr.Error)
 		}
-		// The log may have an open transaction of this producer ID, but only the transaction
-		// coordinator knows whether it belongs to the authorized transactional ID.
-		checksOwner := !needed && round == 0 && h.ACLs != nil
-		if !checksOwner && (!needed || guard == producer.Guard || guard == commitlog.Unverified && !adds) {
+		verified := !needed || guard == producer.Guard || guard == commitlog.Unverified && !adds
+		// Even if the log needs no verification, only the transaction coordinator knows whether the
+		// producer ID belongs to the authorized transactional ID.
+		checksOwner := verified && round == 0 && h.ACLs != nil
+		if verified && !checksOwner {
 			break
 		}
 		producer.Guard = guard
@@ -88,7 +89,8 @@ func (h *Handler) enlistGroup(ctx context.Context, c call, req *kmsg.TxnOffsetCo
 			Claim:  txn.Claim{TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, ProducerEpoch: req.ProducerEpoch},
 			Verify: !adds || checksOwner, Partitions: []txn.Partition{{Topic: GroupTopic, Index: index}},
 		})
-		if errs[0] != nil {
+		// TRANSACTION_ABORTABLE means that the owner is right, but has not added the partition.
+		if errs[0] != nil && (!checksOwner || errs[0] != kerr.TransactionAbortable) {
 			return producer, toCoordinatorError(verificationError(errs[0], c.Version >= versionCommitAbortable, adds))
 		}
 	}
