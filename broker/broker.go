@@ -308,7 +308,7 @@ func (b *Broker) openServer(listener config.Listener, handler server.Handler) (*
 	if err != nil {
 		return nil, err
 	}
-	budget, nodeBudget := b.budgets.forListener(b.isInterBrokerOnly(listener))
+	budget, nodeBudget, unread := b.budgets.forListener(b.isInterBrokerOnly(listener))
 	s, err := server.Open(server.Config{
 		Net: network, Address: listener.Address(), ListenerName: listener.Name,
 		Handler: handler, Versions: api.Versions(), Logger: b.loggers.Logger("server"),
@@ -316,6 +316,7 @@ func (b *Broker) openServer(listener config.Listener, handler server.Handler) (*
 		Authentication: b.authentication(listener, tokens),
 		Budget:         budget,
 		NodeBudget:     nodeBudget,
+		Unread:         unread,
 		FrameBytesMax:  int(b.node.RequestBytesMax),
 		IdleMax:        b.node.ConnectionIdle,
 		Detain:         func(ip string) time.Duration { return b.quotas.Connection(ip, time.Now()) },

@@ -4,17 +4,25 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/wire"
+	"odradek/internal/base/unread"
 )
 
 // requestShare sets the default limit on the memory that client requests may hold. The limit is the
 // process's memory divided by this number.
 const requestShare = 2
 
-// budgets limit the memory that requests hold. Other nodes have a separate budget, so that they
-// never wait for clients.
-type budgets struct{ clients, nodes *wire.Budget }
+// unreadBytesMin is the lowest limit on unread responses, which is otherwise half of the limit on
+// requests. It exceeds the default of fetch.max.bytes.
+const unreadBytesMin = 64 << 20
 
-// newBudgets creates the memory budgets for requests. It uses the configured limit if there is one,
+// budgets limit the memory that requests and unread responses hold. Other nodes have separate
+// budgets, so that they never wait for clients.
+type budgets struct {
+	clients, nodes             *wire.Budget
+	clientsUnread, nodesUnread *unread.Table
+}
+
+// newBudgets creates the memory budgets. It uses the configured limit if there is one,
 // and otherwise derives the limit from the machine's memory. If the machine's memory is unknown
 // too, there is no limit.
 func newBudgets(node *config.Node, disk env.Disk) budgets {
@@ -26,14 +34,18 @@ func newBudgets(node *config.Node, disk env.Disk) budgets {
 		}
 		limit = max(machine.MemoryMax()/requestShare, int64(node.RequestBytesMax))
 	}
-	return budgets{clients: wire.NewBudget(limit), nodes: wire.NewBudget(limit)}
+	unreadLimit := max(limit/2, unreadBytesMin)
+	return budgets{
+		clients: wire.NewBudget(limit), nodes: wire.NewBudget(limit),
+		clientsUnread: unread.NewTable(unreadLimit), nodesUnread: unread.NewTable(unreadLimit),
+	}
 }
 
 // forListener returns the budgets of a listener. On a dedicated inter-broker listener, all requests
 // count against the nodes' budget.
-func (b budgets) forListener(forNodes bool) (requests, nodes *wire.Budget) {
+func (b budgets) forListener(forNodes bool) (requests, nodes *wire.Budget, responses *unread.Table) {
 	if forNodes {
-		return b.nodes, b.nodes
+		return b.nodes, b.nodes, b.nodesUnread
 	}
-	return b.clients, b.nodes
+	return b.clients, b.nodes, b.clientsUnread
 }

@@ -110,6 +110,9 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 		size := recordBytes(&r.results[i])
 		bytes += size
 		left -= size
+		if r.results[i].Tiered && r.call.isBacklogged() {
+			left = 0 // Unlike local records, these stay in memory until the client has read them.
+		}
 	}
 	return bytes, urgent
 }

@@ -125,6 +125,7 @@ type Handler struct {
 	sessions      *sessionCache
 	ids           producerIDs
 	creating      creations
+	listings      listingSlots
 	shareSessions shareSessions
 	// largeShareFetches is limited by largeShareFetchesMax.
 	largeShareFetches atomic.Int32
@@ -150,7 +151,7 @@ func New(c Config) *Handler {
 	if c.Quotas == nil {
 		c.Quotas = quota.New(quota.Config{})
 	}
-	h := &Handler{Config: c, node: c.Static.Node(), versions: Versions()}
+	h := &Handler{Config: c, node: c.Static.Node(), versions: Versions(), listings: newListingSlots()}
 	h.customAuthorizer = c.ACLs == nil && c.Authorizer != nil
 	if h.Authorizer == nil {
 		h.Authorizer = AllowAll
@@ -210,6 +211,15 @@ func (h *Handler) handle(ctx context.Context, c call, req kmsg.Request) {
 		c.Disconnect(errStaleACLs)
 		return
 	}
+	if slots := h.listings[c.Key]; slots != nil {
+		h.runListing(ctx, c, req, slots)
+	} else {
+		h.run(ctx, c, req)
+	}
+}
+
+// run calls the handler of the request's API.
+func (h *Handler) run(ctx context.Context, c call, req kmsg.Request) {
 	limitRepetitions(req)
 	c.meter = h.newMeter(c)
 	handlerByKey[c.Key].handle(h, withMeter(ctx, c.meter), c, req)
@@ -244,6 +254,12 @@ func (c call) reply(resp kmsg.Response) {
 	encoded := wire.EncodeResponse(c.Header, resp)
 	encoded.Mute = wait
 	c.Reply(encoded)
+}
+
+// isBacklogged reports whether the response should hold little memory; see server.Call.Backlogged.
+func (c call) isBacklogged() bool {
+	served, ok := c.replier.(interface{ Backlogged() bool })
+	return ok && served.Backlogged()
 }
 
 // noReply completes a request that has no response.

@@ -110,3 +110,8 @@ func (c *Call) Following() *Call { return c.conn.following() }
 // Release releases the request's bytes before the call is complete, for example while an appended
 // produce request waits for replication. Calling it again, or after completion, does nothing.
 func (c *Call) Release() { c.conn.releaseFrame(c) }
+
+// Backlogged reports whether unread responses are near their limit (Config.Unread), and some are
+// this user's. A handler that can choose should then build a small response, so that the user's slow
+// connections need not be closed.
+func (c *Call) Backlogged() bool { return c.conn.server.config.Unread.Backlogged(c.Principal.Name) }

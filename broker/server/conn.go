@@ -12,6 +12,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/sasl"
 	"odradek/broker/wire"
+	"odradek/internal/base/unread"
 )
 
 // Reasons for closing a connection, other than errors from the peer or a handler.
@@ -43,11 +44,13 @@ type conn struct {
 	wake          chan struct{} // wakes the writer: the head call is complete, or the reader is done
 	capacityFreed chan struct{} // wakes the reader: a response was written or a frame released
 	reaper        *time.Timer
+	holder        unread.Holder // the connection's entry in Config.Unread
 
-	mu         sync.Mutex
-	queue      queue
-	mutedUntil time.Time
-	readErr    error // why the reader stopped; nil while it runs
+	mu           sync.Mutex
+	queue        queue
+	waitingBytes int // size of the frame that waits for capacity in queue
+	mutedUntil   time.Time
+	readErr      error // why the reader stopped; nil while it runs
 	// handling is the first call of the running handler. Its response is sent when the handler
 	// returns.
 	handling  *Call
@@ -71,6 +74,7 @@ func newConn(s *Server, nc net.Conn, id uint64) *conn {
 		wake:          make(chan struct{}, 1),
 		capacityFreed: make(chan struct{}, 1),
 	}
+	c.holder.Close = func() { c.close(errUnread) }
 	c.reader = wire.NewFrameReader(loginReader{c}, s.pool, s.config.FrameBytesMax)
 	if a := s.authentication.Load(); a != nil {
 		c.failureDelay = a.FailureDelay
@@ -108,6 +112,7 @@ func (c *conn) close(reason error) {
 	}
 	c.closed = true
 	c.reaper.Stop()
+	c.reportProgress(c.queue.responseBytes)
 	var unsent []wire.Response
 	for call := c.queue.head; call != nil; call = call.next {
 		if !call.response.IsZero() {
@@ -116,7 +121,7 @@ func (c *conn) close(reason error) {
 	}
 	c.mu.Unlock()
 	for _, response := range unsent {
-		c.releaseResponse(response)
+		response.Release()
 	}
 	if reason != io.EOF && reason != errDrained {
 		c.logger().Debug("connection ended", "reason", reason)
@@ -138,7 +143,20 @@ func (c *conn) drain() { c.net.SetReadDeadline(time.Unix(1, 0)) }
 func (c *conn) progressed() {
 	c.mu.Lock()
 	c.progress++
+	c.reportProgress(c.queue.responseBytes)
 	c.mu.Unlock()
+}
+
+// reportProgress updates Config.Unread after a write, or after the connection has closed. before is
+// the earlier value of queue.responseBytes. The caller holds mu.
+func (c *conn) reportProgress(before int) {
+	switch {
+	case before <= unread.OrdinaryBytesMax:
+	case c.closed:
+		c.server.config.Unread.Progress(&c.holder, 0)
+	default:
+		c.server.config.Unread.Progress(&c.holder, c.queue.responseBytes)
+	}
 }
 
 // mute delays the next request by d.
@@ -170,8 +188,9 @@ func (c *conn) complete(call *Call, response wire.Response, closeErr error) {
 	if !ended {
 		call.response, call.closeErr = response, closeErr
 		if !response.IsZero() {
-			c.queue.bytes += response.MemoryLen()
-			c.server.config.Budget.Add(response.MemoryLen())
+			size := response.MemoryLen()
+			c.queue.responseBytes += size
+			c.server.config.Unread.Hold(&c.holder, call.Principal.Name, size, c.queue.responseBytes)
 		}
 		if mutedUntil.After(c.mutedUntil) {
 			c.mutedUntil = mutedUntil
@@ -190,13 +209,6 @@ func (c *conn) complete(call *Call, response wire.Response, closeErr error) {
 	case wake:
 		signal(c.wake)
 	}
-}
-
-// releaseResponse releases a response, and returns the memory that conn.complete charged for it to
-// the budget.
-func (c *conn) releaseResponse(response wire.Response) {
-	c.server.config.Budget.Add(-response.MemoryLen())
-	response.Release()
 }
 
 func (c *conn) releaseFrame(call *Call) {

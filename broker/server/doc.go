@@ -20,7 +20,8 @@
 //
 // All connections share a memory budget (Config.Budget). A request that is still arriving waits for
 // memory while its bytes stay in the socket, and connections that hold memory without making
-// progress are closed (conn.reap).
+// progress are closed (conn.reap). Responses have a separate limit (Config.Unread), so that a client
+// that does not read them delays no request of another.
 //
 // Until a client has completed its TLS handshake and SASL exchange, its connection has tighter
 // limits and stays outside the budget: see login.go.

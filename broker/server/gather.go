@@ -51,6 +51,13 @@ func (g *gather) finish() {
 
 // bytes adds b, which must not be modified until the next flush.
 func (g *gather) bytes(b []byte) error {
+	for ; len(b) > sendPieceBytes; b = b[sendPieceBytes:] {
+		g.seal()
+		g.pieces = append(g.pieces, b[:sendPieceBytes])
+		if err := g.flush(); err != nil {
+			return err
+		}
+	}
 	if len(b) <= copyBytesMax || !g.vectored && len(b) <= scratchBytes {
 		room, err := g.reserve(len(b))
 		copy(room, b)

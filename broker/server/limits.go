@@ -39,8 +39,8 @@ const (
 	// is read into the scratch buffer and sent in one write with the surrounding bytes.
 	sendfileBytesMin = 128 << 10
 
-	// sendPieceBytes limits the size of one sendfile call, so that the idle check (conn.reap) sees
-	// progress during a large response.
+	// sendPieceBytes limits the size of one sendfile call or of one piece in a write, so that the
+	// idle check (conn.reap) and Config.Unread see progress during a large response.
 	sendPieceBytes = 1 << 20
 
 	// reapIntervalMax is the longest interval between checks for idle or slow connections.
@@ -53,9 +53,13 @@ const (
 	// faster, and most clients time out a request after 30 seconds.
 	arrivalRateMin = 1 << 10
 
-	// unreadBytesMax limits the bytes that a connection may queue for a peer that is not reading,
-	// while memory is scarce.
-	unreadBytesMax = 64 << 10
+	// stalledBytesMax limits the bytes of requests that a connection may hold while its peer is not
+	// reading and memory is scarce.
+	stalledBytesMax = 64 << 10
+
+	// pipelinedBytesMax is the size of a connection's unsent responses above which its next request
+	// waits. A client that pipelines requests is thus slowed down before Config.Unread closes it.
+	pipelinedBytesMax = 1 << 20
 
 	// mutePollInterval is how often a throttled connection checks whether other requests are
 	// waiting for the memory that its next request holds.

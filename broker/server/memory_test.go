@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"odradek/broker/wire"
+	"odradek/internal/base/unread"
 )
 
 // budgetSampler records the peak usage of a budget.
@@ -149,34 +150,55 @@ func TestMutedConnectionReleasesWantedMemory(t *testing.T) {
 	})
 }
 
-// Unread responses count toward the budget, and their connections are closed when memory is scarce.
-func TestUnreadResponsesCountTowardBudget(t *testing.T) {
+// Clients that don't read lose their connections as soon as their responses exceed the limit. A slow
+// reader gets its response, and no memory is taken from requests.
+func TestUnreadResponsesAreLimited(t *testing.T) {
+	const size, limit = 4 << 20, 40 << 20
 	synctest.Test(t, func(t *testing.T) {
-		budget := wire.NewBudget(10_000_000)
-		_, network := start(t, Config{Budget: budget, Handler: handlerFunc(func(_ context.Context, call *Call) {
-			call.Reply(wire.BareResponse(make([]byte, 200_000)))
+		var held atomic.Int64
+		budget, content := wire.NewBudget(limit), make([]byte, size)
+		_, network := start(t, Config{Budget: budget, Unread: unread.NewTable(limit), Handler: handlerFunc(func(_ context.Context, call *Call) {
+			response := wire.BareResponse(content)
+			held.Add(size)
+			response.OnRelease(func() { held.Add(-size) })
+			call.Reply(response)
 		})})
-		for range 40 {
-			c := dial(t, network)
-			go func() {
-				for i := range int32(1000) {
-					if _, err := c.Write(heartbeat(i)); err != nil {
-						return
-					}
-				}
-			}()
+		slow := dial(t, network)
+		slow.send(heartbeat(1))
+		const clients = 16
+		for i := range clients {
+			dial(t, network).send(append(heartbeat(1), heartbeat(2)...))
+			if _, err := io.CopyN(io.Discard, slow, size/clients); err != nil {
+				t.Fatalf("the slow reader, after %d stalled connections: %v", i+1, err)
+			}
+			if synctest.Wait(); held.Load() > limit+size || budget.Scarce() {
+				t.Fatalf("%d stalled connections hold %d bytes, and %d of the requests' budget; want at most %d", i+1, held.Load(), budget.Used(), limit+size)
+			}
 		}
-		synctest.Wait()
-		if used := budget.Used(); used < 5_000_000 || used > 20_000_000 {
-			t.Errorf("%d bytes are held, want between 5 and 20 MB", used)
-		}
-		time.Sleep(2 * time.Minute)
-		if budget.Scarce() {
-			t.Errorf("%d bytes are still held", budget.Used())
+		if held.Load() < limit/2 {
+			t.Errorf("%d bytes are held, want connections closed only above %d", held.Load(), limit)
 		}
 		time.Sleep(2 * DefaultIdleMax)
+		if held.Load() != 0 {
+			t.Errorf("%d bytes are held by connections that are idle for long", held.Load())
+		}
+	})
+}
+
+// A request that waits behind an unread response does not keep scarce memory.
+func TestStalledConnectionReleasesItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		budget := wire.NewBudget(3 << 20)
+		_, network := start(t, Config{Budget: budget, Handler: handlerFunc(func(_ context.Context, call *Call) {
+			call.Reply(wire.BareResponse(make([]byte, 4<<20)))
+		})})
+		dial(t, network).send(append(heartbeat(1), produceOf(2, make([]byte, 2_000_000))...))
+		if synctest.Wait(); !budget.Scarce() {
+			t.Fatalf("only %d bytes are held", budget.Used())
+		}
+		time.Sleep(3 * reapIntervalMax)
 		if used := budget.Used(); used != 0 {
-			t.Errorf("%d bytes are held by connections that are idle for long", used)
+			t.Errorf("%d bytes are still held", used)
 		}
 	})
 }

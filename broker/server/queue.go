@@ -1,12 +1,13 @@
 package server
 
 // queue holds a connection's calls in request order, from when they are read until their responses
-// are written. Invariant: count is the number of queued calls, and bytes is the total size of their
-// unreleased frames and in-memory responses.
+// are written. Invariant: count is the number of queued calls, bytes is the total size of their
+// unreleased frames, and responseBytes that of their responses in memory.
 type queue struct {
-	head, tail *Call
-	count      int
-	bytes      int
+	head, tail    *Call
+	count         int
+	bytes         int
+	responseBytes int
 }
 
 func (q *queue) push(c *Call) {
@@ -25,7 +26,7 @@ func (q *queue) ready() bool { return q.head != nil && q.head.completed }
 
 // take moves completed calls from the head of the queue to batch, up to gatherCallsMax and
 // gatherBytesMax. It stops after a call that closes the connection. The calls stay included in
-// q.count and q.bytes until settle is called.
+// q.count and q.responseBytes until settle is called.
 func (q *queue) take(batch []*Call) []*Call {
 	bytes := 0
 	for q.ready() && len(batch) < gatherCallsMax && bytes < gatherBytesMax {
@@ -64,12 +65,12 @@ func (q *queue) small() bool {
 	return true
 }
 
-// settle subtracts calls whose responses have been written from q.count and q.bytes.
+// settle subtracts calls whose responses have been written from q.count and q.responseBytes.
 func (q *queue) settle(batch []*Call) {
 	for _, c := range batch {
 		q.count--
 		if !c.response.IsZero() {
-			q.bytes -= c.response.MemoryLen()
+			q.responseBytes -= c.response.MemoryLen()
 		}
 	}
 }
@@ -77,5 +78,5 @@ func (q *queue) settle(batch []*Call) {
 // hasCapacity reports whether a request of size bytes may be queued. An empty queue accepts any
 // size.
 func (q *queue) hasCapacity(size, countMax, bytesMax int) bool {
-	return q.count == 0 || q.count < countMax && q.bytes+size <= bytesMax
+	return q.count == 0 || q.count < countMax && q.bytes+q.responseBytes+size <= bytesMax && q.responseBytes <= pipelinedBytesMax
 }

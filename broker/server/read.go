@@ -87,6 +87,10 @@ func (c *conn) awaitQueueCapacity(frame wire.Frame) bool {
 		c.mu.Lock()
 		hasRoom := c.queue.hasCapacity(len(frame.Bytes), config.InFlightMax, bytesMax)
 		mutedUntil := c.mutedUntil
+		c.waitingBytes = 0
+		if !hasRoom {
+			c.waitingBytes = len(frame.Bytes)
+		}
 		c.mu.Unlock()
 		var unmuted <-chan time.Time
 		if !mutedUntil.IsZero() {

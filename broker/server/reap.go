@@ -19,7 +19,7 @@ type snapshot struct {
 // That is the case if:
 //   - it has been idle for IdleMax,
 //   - a partially received request arrives too slowly, or
-//   - memory is scarce and the peer does not read its responses.
+//   - memory is scarce, and it holds requests while the peer does not read its responses.
 //
 // A connection is not idle while a request waits for its handler or for memory.
 func (c *conn) reap() {
@@ -36,7 +36,7 @@ func (c *conn) reap() {
 	switch {
 	case c.lastCheck.isSlow(last, config.IdleMax):
 		reason = errSlow
-	case scarce && still && c.writing && c.queue.bytes > unreadBytesMax:
+	case scarce && still && c.writing && c.queue.bytes+c.waitingBytes > stalledBytesMax:
 		reason = errUnread
 	case now.Sub(c.lastCheck.lastActive) >= config.IdleMax:
 		reason = errIdle

@@ -15,6 +15,7 @@ import (
 	"odradek/broker/metrics"
 	"odradek/broker/wire"
 	"odradek/internal/base/logins"
+	"odradek/internal/base/unread"
 )
 
 // Config configures a Server. Zero fields have defaults.
@@ -30,9 +31,12 @@ type Config struct {
 	// Authentication configures SASL; nil disables it. SetAuthentication changes it.
 	Authentication *Authentication
 
-	// Budget limits the memory of all connections' requests and responses, and NodeBudget that of
-	// requests from other nodes (see wire.Pool). Servers may share them. nil means no limit.
+	// Budget limits the memory of all connections' requests, and NodeBudget that of requests from
+	// other nodes (see wire.Pool). Servers may share them. nil means no limit.
 	Budget, NodeBudget *wire.Budget
+	// Unread limits the memory of responses that are not sent yet. Servers may share it. nil means
+	// no limit.
+	Unread *unread.Table
 
 	FrameBytesMax       int // socket.request.max.bytes; default wire.FrameBytesMax
 	ConnectionsMax      int // max.connections; default unlimited

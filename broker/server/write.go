@@ -57,11 +57,13 @@ func (c *conn) releaseWritten(batch []*Call) {
 	c.mu.Lock()
 	c.writing = c.unsent != nil
 	c.progress++
+	before := c.queue.responseBytes
 	c.queue.settle(batch)
+	c.reportProgress(before)
 	c.mu.Unlock()
 	for i, call := range batch {
 		if !call.response.IsZero() {
-			c.releaseResponse(call.response)
+			call.response.Release()
 		}
 		batch[i] = nil
 	}

@@ -53,8 +53,7 @@ func (b *Budget) Used() int64 { return b.used.Load() }
 // memory that is only an optimization.
 func (b *Budget) Scarce() bool { return b != nil && b.used.Load() > b.max/2 }
 
-// Add counts bytes that are already allocated, such as those of a response. A negative number
-// releases them.
+// Add counts bytes that are already allocated, without waiting. A negative number releases them.
 func (b *Budget) Add(bytes int) {
 	if b == nil || bytes == 0 {
 		return

@@ -132,8 +132,16 @@ func (r Response) SliceLenMax() int {
 	return n
 }
 
-// MemoryLen is the number of bytes held in memory, which excludes slices.
-func (r Response) MemoryLen() int { return len(r.bytes) }
+// MemoryLen is the number of bytes held in memory, which excludes slices other than Bytes.
+func (r Response) MemoryLen() int {
+	n := len(r.bytes)
+	for _, s := range r.slices {
+		if inMemory, ok := s.slice.(Bytes); ok {
+			n += len(inMemory)
+		}
+	}
+	return n
+}
 
 // Each calls fn for the response's pieces in order, each either bytes or a slice, until fn fails.
 func (r Response) Each(fn func(bytes []byte, slice Slice) error) error {

@@ -5,6 +5,9 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
+
+	"odradek/internal/base/unread"
 )
 
 // limitedListener bounds the number of open connections. It never makes a new connection wait,
@@ -12,7 +15,8 @@ import (
 // important connection; see [limitedListener.compare].
 type limitedListener struct {
 	net.Listener
-	max int
+	max    int
+	unread *unread.Table
 
 	mu     sync.Mutex
 	open   map[*conn]struct{}
@@ -23,7 +27,7 @@ type limitedListener struct {
 }
 
 func limit(inner net.Listener, connectionsMax int) *limitedListener {
-	return &limitedListener{Listener: inner, max: connectionsMax, open: map[*conn]struct{}{}, byHost: map[netip.Addr]int{}}
+	return &limitedListener{Listener: inner, max: connectionsMax, unread: unread.NewTable(unreadBytesMax), open: map[*conn]struct{}{}, byHost: map[netip.Addr]int{}}
 }
 
 // conn is a connection of a limitedListener.
@@ -31,6 +35,8 @@ type conn struct {
 	net.Conn
 	listener *limitedListener
 	host     netip.Addr
+	holder   unread.Holder
+	user     atomic.Value // the name of the latest request's user, as a string
 
 	// Guarded by listener.mu.
 	busy bool // whether an authenticated request is in progress
@@ -45,6 +51,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	c := &conn{Conn: inner, listener: l, host: ParseAddress(inner.RemoteAddr().String())}
+	c.holder.Close = func() { c.Close() }
 	if evicted := l.add(c); evicted != nil {
 		go evicted.Conn.Close() // closing a TLS connection can block on its peer
 	}
@@ -119,6 +126,25 @@ func (c *conn) setBusy(busy bool) {
 	l.clock++
 	c.lastUsed = l.clock
 	l.setBusy(c, busy)
+}
+
+// Write implements net.Conn. A handler encodes its response in memory and writes it in one call, so
+// p is what the client has left unread.
+func (c *conn) Write(p []byte) (written int, err error) {
+	if len(p) <= unread.OrdinaryBytesMax {
+		return c.Conn.Write(p)
+	}
+	user, _ := c.user.Load().(string)
+	table := c.listener.unread
+	table.Hold(&c.holder, user, len(p), len(p))
+	defer table.Progress(&c.holder, 0)
+	for written < len(p) && err == nil {
+		var n int
+		n, err = c.Conn.Write(p[written:min(written+writePieceBytes, len(p))])
+		written += n
+		table.Progress(&c.holder, len(p))
+	}
+	return written, err
 }
 
 // Close implements net.Conn.

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -79,3 +81,41 @@ func TestBusyConnectionsDoNotEvictAProbe(t *testing.T) {
 		t.Error("a new connection was evicted by the next one, because all others are busy")
 	}
 }
+
+func TestUnreadResponsesCloseConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, response := limit(nil, 100), make([]byte, unreadBytesMax/4)
+		results := make(chan error, 10)
+		respond := func(user string) net.Conn {
+			client, server := net.Pipe()
+			t.Cleanup(func() { client.Close() })
+			l.Listener = acceptedConn{conn: server}
+			c, _ := l.Accept()
+			c.(*conn).user.Store(user)
+			go func() {
+				_, err := c.Write(response)
+				results <- err
+			}()
+			synctest.Wait()
+			return client
+		}
+		ann := respond("ann")
+		for range 8 {
+			respond("eve")
+		}
+		if closed := len(results); closed != 3 || !errors.Is(<-results, io.ErrClosedPipe) {
+			t.Errorf("%d of 8 stalled connections were closed, want 3", closed)
+		}
+		if _, err := io.CopyN(io.Discard, ann, int64(len(response))); err != nil {
+			t.Errorf("another user's response: %v", err)
+		}
+	})
+}
+
+// acceptedConn is a listener that returns one connection.
+type acceptedConn struct {
+	net.Listener
+	conn net.Conn
+}
+
+func (l acceptedConn) Accept() (net.Conn, error) { return l.conn, nil }

@@ -77,6 +77,11 @@ func (g *Gate) Handler(routes []Route) (http.Handler, error) {
 			return
 		}
 		if c := connOf(r); c != nil {
+			user := anonymous
+			if route.Access != Login {
+				user = VisitorOf(admitted.Context()).Principal
+			}
+			c.user.Store(user.Name)
 			c.setBusy(route.Access == Client || route.Access == Session)
 			defer c.setBusy(false)
 		}

@@ -25,6 +25,10 @@ const (
 	readTimeout    = 10 * time.Second
 	writeTimeout   = time.Minute
 	idleTimeout    = 2 * time.Minute
+	// unreadBytesMax limits the responses that clients have not read; see package unread. They are
+	// written in pieces of writePieceBytes, so that a slow client shows progress.
+	unreadBytesMax  = 64 << 20
+	writePieceBytes = 256 << 10
 )
 
 // Server serves a handler until Close.
