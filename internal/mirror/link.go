@@ -245,10 +245,16 @@ func (l *Link) CatchUp(ctx context.Context) error {
 	err := l.catchUp(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(l.skipped)) {
+		if errors.Is(l.skipped[name], errMarked) {
+			err = errors.Join(err, fmt.Errorf("topic %s: %w", name, errMarked))
+		}
+	}
 	return errors.Join(err, l.failedItems)
 }
 
-// catchUp is like CatchUp, but does not fail for settings and groups, which a switch compares itself.
+// catchUp is like CatchUp, but does not fail for settings, groups and errMarked, which a switch
+// checks itself.
 func (l *Link) catchUp(ctx context.Context) error {
 	if err := l.awaitSync(ctx); err != nil {
 		return err
@@ -296,7 +302,7 @@ func (l *Link) catchUp(ctx context.Context) error {
 	}
 	skipped := l.Skipped()
 	for _, name := range slices.Sorted(maps.Keys(skipped)) {
-		if err := skipped[name]; !errors.Is(err, errPaused) && !errors.Is(err, errOrdinary) && !errors.Is(err, errSwitched) {
+		if err := skipped[name]; !errors.Is(err, errPaused) && !errors.Is(err, errOrdinary) && !errors.Is(err, errSwitched) && !errors.Is(err, errMarked) {
 			failures = append(failures, fmt.Errorf("topic %s: %w", name, err))
 		}
 	}

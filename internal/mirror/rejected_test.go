@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/mirror"
 )
 
 func TestCatchUpFailsForOversizedBatch(t *testing.T) {
@@ -103,5 +104,22 @@ func TestCatchUpCopiesTheRestAndFailsForRejectedItems(t *testing.T) {
 				t.Errorf("expected topic good to get the retention that was rejected for topic bad, got %s", c.MaybeValue())
 			}
 		}
+	})
+}
+
+func TestCatchUpFailsForFalselyMarkedTopic(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source, target := startSide(t, brokertest.Topic("bad", 1), brokertest.Topic("good", 1)), startSide(t)
+		source.appendValues("good", "v", 2)
+		cluster, err := target.admin.BrokerMetadata(t.Context())
+		target.check(nil, err)
+		source.setConfig("bad", "mirror.source", mirror.SourceOf(cluster.Cluster, kadm.TopicID{1}))
+		catchUp(t, source, target, func(_ *mirror.Link, err error) {
+			if err == nil || !strings.Contains(err.Error(), "topic bad: its mirror.source") {
+				t.Errorf("expected an error that names the marked topic, got %v", err)
+			}
+		})
+		wantSame(t, source, target, "good", 1)
 	})
 }

@@ -36,6 +36,11 @@ var (
 	errSwitched = errors.New("the target has taken it over")
 )
 
+// errMarked means that a topic's mirror.source claims that it is a copy of a topic on the target,
+// and nothing on the target confirms that. Any user who may alter the topic can set the key.
+var errMarked = errors.New("its " + config.MirrorSource + " marks it as a copy of a topic that the target does not have: " +
+	"leave it out with --exclude, or run odradek mirror promote for it at the source, so that it is copied")
+
 // errPending means that a round must be repeated because of a temporary error.
 var errPending = errors.New("a cluster is not ready")
 
@@ -162,6 +167,9 @@ func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicV
 	case view.finished[name]:
 		return topic, errSwitched
 	case l.belongsToTarget(valueOf(theirs, config.MirrorSource), from.ID, valueOf(view.ours[name].Configs, config.MirrorSource)):
+		if !view.target.Topics.Has(name) || valueOf(theirs, config.MirrorSource) != SourceOf(l.targetID, to.ID) {
+			return topic, errMarked
+		}
 		return topic, errSwitched
 	case !view.target.Topics.Has(name):
 		settings.target = view.defaults()
