@@ -6,7 +6,9 @@ import (
 	"errors"
 	"regexp"
 	"regexp/syntax"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // ErrTooExpensive means that a regular expression exceeds its budget.
@@ -16,7 +18,7 @@ var ErrTooExpensive = errors.New("expression too large")
 const (
 	byteSteps         = 20
 	unicodeClassSteps = 2_000
-	foldedRangeSteps  = 20_000
+	foldedRuneSteps   = 2 // for each character of a range, if case is ignored
 	instructionSteps  = 20
 )
 
@@ -70,7 +72,7 @@ func charge(expression string, spend func(steps int) bool) (size int, err error)
 	steps := byteSteps*len(expression) + unicodeClassSteps*strings.Count(strings.ToLower(expression), `\p`)
 	mayIgnoreCase := strings.Count(expression, "(?") > strings.Count(expression, "(?:")
 	if _, classes, ok := strings.Cut(expression, "["); ok && mayIgnoreCase {
-		steps += foldedRangeSteps * strings.Count(classes, "-")
+		steps += foldedRuneSteps * rangeRunes(classes)
 	}
 	if !spend(steps) {
 		return 0, ErrTooExpensive
@@ -83,6 +85,34 @@ func charge(expression string, spend func(steps int) bool) (size int, err error)
 		return 0, ErrTooExpensive
 	}
 	return size, nil
+}
+
+// foldedRuneMax is above the last character that has a case.
+const foldedRuneMax = 0x1f000
+
+// rangeRunes returns an upper bound of the characters that the parser visits to add the other cases
+// to the ranges in text. It takes every hyphen for a range.
+func rangeRunes(text string) (runes int) {
+	for {
+		before, after, found := strings.Cut(text, "-")
+		if !found {
+			return runes
+		}
+		low, _ := utf8.DecodeLastRuneInString(before)
+		if low < utf8.RuneSelf || low == utf8.RuneError {
+			low = 0 // it may be the end of an escape
+		}
+		high, _ := utf8.DecodeRuneInString(after)
+		if digits, ok := strings.CutPrefix(after, `\x{`); ok {
+			end := len(digits) - len(strings.TrimLeft(digits, "0123456789abcdefABCDEF"))
+			value, _ := strconv.ParseUint(digits[:end], 16, 21) // the maximum, if it is out of range
+			high = rune(value)
+		} else if high == '\\' {
+			high = 0o777 // the largest of the other escapes
+		}
+		runes += max(int(min(high, foldedRuneMax)-low), 0)
+		text = after
+	}
 }
 
 func programSize(tree *syntax.Regexp) int {

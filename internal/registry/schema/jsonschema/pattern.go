@@ -35,6 +35,10 @@ func checkPattern(expression string) error {
 	return nil
 }
 
+// compileWeight converts the steps of package pattern to those of a comparison. It limits the
+// compiled patterns that a comparison holds to about 25 MiB.
+const compileWeight = 2
+
 // matcher is a compiled pattern of patternProperties.
 type matcher struct {
 	compiled *regexp.Regexp // nil if the pattern uses syntax that Go lacks, such as (?!...)
@@ -49,7 +53,8 @@ func (c *comparison) matchesName(expression, name string) bool {
 	}
 	m, ok := c.matchers[expression]
 	if !ok {
-		m.compiled, m.size, _ = pattern.Compile(expression, c.Spend) // see matcher.compiled
+		spend := func(steps int) bool { return c.Spend(compileWeight * steps) }
+		m.compiled, m.size, _ = pattern.Compile(expression, spend) // see matcher.compiled
 		c.matchers[expression] = m
 	}
 	return m.compiled != nil && c.Spend(m.size*(1+len(name)/16)) && m.compiled.MatchString(name)
