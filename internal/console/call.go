@@ -150,10 +150,11 @@ func (c *Console) dispatch(w http.ResponseWriter, r *http.Request, h handler) (a
 		return nil, httpError(http.StatusForbidden, "The header "+csrfHeader+" is missing.")
 	}
 	if h.access == web.Session && (r.ContentLength < 0 || r.ContentLength > loginBodyMax) {
-		if err := c.uploads.Acquire(r.Context(), 1); err != nil {
-			return nil, err
+		release, ok := c.uploads.Acquire(r.Context(), call.slotUser(), 1)
+		if !ok {
+			return nil, r.Context().Err()
 		}
-		defer c.uploads.Release(1)
+		defer release()
 	}
 	// Read the body for every method, and before the read deadline is cleared below, so that the
 	// deadline still limits slow uploads.
@@ -167,6 +168,13 @@ func (c *Console) dispatch(w http.ResponseWriter, r *http.Request, h handler) (a
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
 		call.Request = r.WithContext(ctx)
+	}
+	if h.access == web.Session && r.Method == http.MethodGet && !h.isLong {
+		release, ok := c.reads.Acquire(call.Context(), call.User, 1)
+		if !ok {
+			return nil, errBusy
+		}
+		defer release()
 	}
 	var response any
 	err = passing.Retry(call.Context(), retryTimeout, func() (err error) {

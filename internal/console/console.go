@@ -36,6 +36,7 @@ import (
 	"odradek/broker/acl"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/base/fair"
 	"odradek/internal/doctor"
 	"odradek/internal/web"
 	"odradek/reports"
@@ -80,11 +81,10 @@ type Console struct {
 	Options
 	provider  *http.Client
 	discovery discovery
-	// exchanges limits the concurrent OAuth authorization code exchanges. uploads limits the
-	// concurrent requests with large bodies.
-	exchanges, uploads *semaphore.Weighted
-	sessions           sessions
-	searches           chan struct{} // semaphore for the searches in progress
+	exchanges *semaphore.Weighted // limits the concurrent OAuth authorization code exchanges
+	sessions  sessions
+	// These limit the concurrent searches, requests with large bodies, and GET requests.
+	searches, uploads, reads *fair.Semaphore
 }
 
 // searchesMax limits the concurrent searches of a node.
@@ -101,9 +101,9 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 // New returns a Console.
 func New(options Options) *Console {
 	return &Console{
-		Options: options, searches: make(chan struct{}, searchesMax),
-		exchanges: semaphore.NewWeighted(exchangesMax), uploads: semaphore.NewWeighted(uploadsMax),
-		provider: &http.Client{Transport: options.ProviderTransport, Timeout: providerTimeout},
+		Options: options, searches: newSlots(searchesMax), uploads: newSlots(uploadsMax), reads: newReadSlots(),
+		exchanges: semaphore.NewWeighted(exchangesMax),
+		provider:  &http.Client{Transport: options.ProviderTransport, Timeout: providerTimeout},
 	}
 }
 

@@ -8,15 +8,13 @@ import (
 	"reflect"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"odradek/internal/console/browse"
 )
 
 // exportsMax is how many exports the process serves at a time.
 const exportsMax = 2
 
-var exports = semaphore.NewWeighted(exportsMax)
+var exports = newSlots(exportsMax)
 
 // exportRecords sends all records that a search finds, as JSON Lines. The search is passed as JSON
 // in the query parameter "search", not in a POST body, so that the export can be a link. Browsers
@@ -40,10 +38,11 @@ func exportRecords(c *call) (any, error) {
 	if params.Filter.All() {
 		matches = nil
 	}
-	if !exports.TryAcquire(1) {
+	release, ok := exports.TryAcquire(c.slotUser(), 1)
+	if !ok {
 		return nil, errBusy
 	}
-	defer exports.Release(1)
+	defer release()
 	topic, err := browse.Open(c.Context(), c.client, params.Topic, params.Partitions)
 	if err != nil {
 		return nil, err

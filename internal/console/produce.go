@@ -54,10 +54,11 @@ func (w formData) serialize(c *call, r *kgo.Record, part serde.Part, message str
 	if c.schemas == nil {
 		return errNoRegistry
 	}
-	if largeRequests.Acquire(c.Context(), 1) != nil {
+	release, ok := largeRequests.Acquire(c.Context(), c.slotUser(), 1)
+	if !ok {
 		return errBusy
 	}
-	defer largeRequests.Release(1)
+	defer release()
 	encoder, err := c.schemas.serde().Encoder(c.Context(), part, serde.Selection{Subject: part.Subject(r.Topic), Message: message})
 	if err == nil {
 		err = encoder.Encode(c.Context(), r)

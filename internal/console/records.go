@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/semaphore"
 
 	"odradek/internal/console/browse"
 	"odradek/internal/serde"
@@ -36,17 +35,18 @@ const writeMax = 30 * time.Second
 // or all versions of a subject in memory. Searches are limited separately, by searchesMax.
 const largeRequestsMax = 4
 
-var largeRequests = semaphore.NewWeighted(largeRequestsMax)
+var largeRequests = newSlots(largeRequestsMax)
 
 // limited wraps a handler so that it runs while holding the largeRequests semaphore. The response
 // is written before the semaphore is released, so that slow clients can't make responses accumulate
 // in memory.
 func limited(handle func(*call) (any, error)) func(*call) (any, error) {
 	return func(c *call) (any, error) {
-		if largeRequests.Acquire(c.Context(), 1) != nil {
+		release, ok := largeRequests.Acquire(c.Context(), c.slotUser(), 1)
+		if !ok {
 			return nil, errBusy
 		}
-		defer largeRequests.Release(1)
+		defer release()
 		response, err := handle(c)
 		if err == nil && response != nil {
 			_ = http.NewResponseController(c.out).SetWriteDeadline(time.Now().Add(writeMax))
@@ -103,12 +103,12 @@ func searchRecords(c *call) (any, error) {
 	if err != nil {
 		return nil, httpError(http.StatusBadRequest, err.Error())
 	}
-	select {
-	case c.console.searches <- struct{}{}:
-		defer func() { <-c.console.searches }()
-	default:
-		return nil, httpError(http.StatusServiceUnavailable, "This node is already running "+strconv.Itoa(searchesMax)+" searches. Try again later, or use another node.")
+	release, ok := c.console.searches.TryAcquire(c.slotUser(), 1)
+	if !ok {
+		return nil, httpError(http.StatusServiceUnavailable,
+			fmt.Sprintf("This node is already running %d searches, or %d of yours. Try again later, or use another node.", searchesMax, searchesMax/2))
 	}
+	defer release()
 	topic, err := browse.Open(c.Context(), c.client, params.Topic, params.Partitions)
 	if err != nil {
 		return nil, err

@@ -101,19 +101,35 @@ func TestProduceUpToTheTopicsLimit(t *testing.T) {
 func TestLargeRequestsWaitForASlot(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	c, running := &call{Request: httptest.NewRequestWithContext(ctx, "GET", "/", nil)}, 0
+	c, running := &call{Request: httptest.NewRequestWithContext(ctx, "GET", "/", nil), session: &session{User: "ANONYMOUS"}}, 0
 	var nested func(*call) (any, error)
 	nested = limited(func(c *call) (any, error) {
 		if running++; running == largeRequestsMax {
 			cancel() // The next request gives up instead of waiting.
-			if largeRequests.TryAcquire(1) {
+			if release, ok := largeRequests.TryAcquire("ann", 1); ok {
 				t.Errorf("a slot is free while %d requests are in progress, want none", running)
-				largeRequests.Release(1)
+				release()
 			}
 		}
 		return nested(c)
 	})
 	if _, err := nested(c); !errors.Is(err, errBusy) || running != largeRequestsMax {
 		t.Errorf("got %v after %d requests, want errBusy after %d", err, running, largeRequestsMax)
+	}
+}
+
+func TestOneUserCannotHoldAllSearches(t *testing.T) {
+	c := New(Options{})
+	defer c.Close()
+	held := func(user string) (count int) {
+		for {
+			if _, ok := c.searches.TryAcquire((&call{session: &session{User: user}}).slotUser(), 1); !ok {
+				return count
+			}
+			count++
+		}
+	}
+	if eve, ann := held("eve"), held("ann"); eve != searchesMax/2 || ann != searchesMax/2 {
+		t.Errorf("two users got %d and %d searches, want %d each", eve, ann, searchesMax/2)
 	}
 }
