@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -183,7 +184,7 @@ func TestImpossibleOperationChangesNothing(t *testing.T) {
 		{"without node 4 there are only 2", func() (operate.Result, error) {
 			c.Node(3).Kill()
 			testutil.Eventually(t, "node 3 to be fenced", func() bool { return !survey(ctx, t, o).Node(3).Up })
-			return o.Drain(ctx, 4)
+			return o.Decommission(ctx, 4)
 		}},
 	} {
 		if moved, err := refused.do(); !errors.Is(err, operate.ErrRefused) || !strings.Contains(err.Error(), refused.why) || moved.Partitions > 0 {
@@ -193,6 +194,25 @@ func TestImpossibleOperationChangesNothing(t *testing.T) {
 	if survey(ctx, t, o).Node(4).Cordoned {
 		t.Error("a rejected operation cordoned node 4")
 	}
+}
+
+func TestDrainMovesTheOthersAndFailsForAStuckTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, _, o := startFourNodes(t)
+		if _, err := kadm.NewClient(o.Client).CreateTopic(ctx, 1, 4, nil, "everywhere"); err != nil {
+			t.Fatal(err)
+		}
+		moved, err := o.Drain(ctx, 4)
+		if err == nil || !strings.Contains(err.Error(), "everywhere-0 needs 4") || moved.Partitions == 0 {
+			t.Errorf("got %+v, %v, want some moves and an error that names everywhere-0", moved, err)
+		}
+		if n := survey(ctx, t, o).Node(4); n.Replicas != 1 {
+			t.Errorf("node 4 = %+v, want only the stuck replica", n)
+		}
+		if _, err := o.Drain(ctx, 4); !errors.Is(err, operate.ErrRefused) {
+			t.Errorf("a drain that can move nothing: got %v, want ErrRefused", err)
+		}
+	})
 }
 
 func TestSurveyTakesNodesFromTheController(t *testing.T) {

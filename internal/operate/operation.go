@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/balance"
 	"odradek/broker/config"
 	"odradek/internal/base/pause"
 	"odradek/internal/readonly"
@@ -67,7 +68,7 @@ func (o *Operation) Balance(ctx context.Context) (Result, error) {
 }
 
 // Drain moves all leaderships and then all replicas away from a node, and cordons the node until
-// [Operation.Undrain] is called.
+// [Operation.Undrain] is called. If some replicas can't be moved, it moves the others and then fails.
 func (o *Operation) Drain(ctx context.Context, node int32) (Result, error) {
 	return o.run(ctx, func(pl *planner) (*Plan, error) { return pl.drain(ctx, node) })
 }
@@ -229,7 +230,11 @@ func (o *Operation) survey(ctx context.Context, required ...int32) (c *Cluster, 
 // by an earlier command that was killed.
 func (o *Operation) settle(ctx context.Context, plan *Plan) (total Result, err error) {
 	throttler, rejected := &Throttler{Client: o.Client}, rejections{}
+	var stuck []balance.Stuck
 	defer func() {
+		if len(stuck) > 0 && plan.Node != noNode {
+			err = errors.Join(err, fmt.Errorf("node %d still has replicas: %s", plan.Node, reasons(stuck)))
+		}
 		err = errors.Join(err, rejected.err())
 		if throttler.active || len(plan.Throttles) > 0 {
 			err = errors.Join(err, o.release(ctx, throttler))
@@ -247,6 +252,7 @@ func (o *Operation) settle(ctx context.Context, plan *Plan) (total Result, err e
 		if err != nil {
 			return total, err
 		}
+		stuck = nil
 		c, err := o.survey(ctx)
 		if err != nil || plan.Node != noNode && c.Node(plan.Node) == nil {
 			return total, err // The node was removed, or is not a broker and has no replicas left.
@@ -255,6 +261,7 @@ func (o *Operation) settle(ctx context.Context, plan *Plan) (total Result, err e
 		if err != nil {
 			return total, err
 		}
+		stuck = next.Stuck
 		moves, started = c.leaderlessLast(rejected.remaining(next.Moves)), c.inProgress(plan.Node)
 	}
 	if plan.Node == noNode {

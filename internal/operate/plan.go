@@ -31,6 +31,8 @@ type Plan struct {
 	// that are already running, which it only waits for. If the cluster changes in the meantime,
 	// the operation plans further moves.
 	Moves, InProgress []balance.Move
+	// Stuck lists the replicas that no other node can host. A drain moves the others, and then fails.
+	Stuck []balance.Stuck
 	// Throttles lists the throttles that earlier commands have set. The operation removes them once
 	// no reassignment needs them.
 	Throttles []Throttle
@@ -65,6 +67,7 @@ func (p *Plan) Steps() (steps []string) {
 	add(p.Uncordon, "node %d is uncordoned and unpinned, so that it can get replicas", p.Node)
 	add(len(p.InProgress) > 0, "%d reassignments in progress are waited for", len(p.InProgress))
 	add(len(p.Throttles) > 0, "%d throttle settings of earlier commands are removed once their reassignments are complete", len(p.Throttles))
+	add(len(p.Stuck) > 0, "%d replicas stay on node %d, so the command will fail: %s", len(p.Stuck), p.Node, reasons(p.Stuck))
 	add(p.RemoveVoter, "node %d is removed from the voters of the metadata quorum", p.Node)
 	add(p.Unregister, "node %d is unregistered", p.Node)
 	return steps
@@ -154,11 +157,7 @@ func drainPlan(c *Cluster, node int32, successors map[int32]int32) *Plan {
 	n := c.Node(node)
 	return &Plan{Cluster: c, Node: node, Cordon: n.Up, Pin: !n.Up && !n.NoBroker && c.supportsPins, replan: func(c *Cluster) (balance.Plan, error) {
 		nodes, partitions := c.planned(node)
-		plan := balance.Drain(nodes, partitions, successors)
-		if len(plan.Stuck) > 0 {
-			return plan, refuse("%s", reasons(plan.Stuck))
-		}
-		return plan, c.checkLastCopies(node)
+		return balance.Drain(nodes, partitions, successors), c.checkLastCopies(node)
 	}}
 }
 
@@ -193,9 +192,16 @@ func (pl *planner) checkControllerRole(ctx context.Context, old, successor int32
 	return nil
 }
 
-// addMoves fills in the plan's Moves, InProgress and Throttles.
+// addMoves fills in the plan's Moves, InProgress, Stuck and Throttles. A stuck replica rules out the
+// removal of its node, but not a drain that can move others: any tenant can create such a topic.
 func (pl *planner) addMoves(ctx context.Context, plan *Plan) error {
 	moves, err := plan.replan(plan.Cluster)
+	if plan.Node != noNode {
+		plan.Stuck = moves.Stuck
+	}
+	if len(plan.Stuck) > 0 && (plan.Unregister || len(moves.Moves) == 0) {
+		return refuse("%s", reasons(plan.Stuck))
+	}
 	if err != nil {
 		return err
 	}

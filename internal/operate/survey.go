@@ -110,7 +110,6 @@ func Survey(ctx context.Context, client *kgo.Client) (*Cluster, error) {
 	if err := c.loadNodes(ctx, client); err != nil {
 		return nil, err
 	}
-	c.refreshNodes(ctx)
 	if err := c.loadPartitions(ctx, client); err != nil {
 		return nil, err
 	}
@@ -226,27 +225,24 @@ func describeCluster(ctx context.Context, node kmsg.Requestor) (*kmsg.DescribeCl
 	return resp, kerr.ErrorForCode(resp.ErrorCode)
 }
 
+// loadNodes loads the nodes that the active controller lists, or those of any node if it does not
+// respond. Another node may not know yet that a node is down, and a plan would then move replicas to
+// it. The first request finds the controller.
 func (c *Cluster) loadNodes(ctx context.Context, client *kgo.Client) error {
 	resp, err := describeCluster(ctx, client)
 	if err != nil {
 		return err
 	}
+	if c.source = client; resp.ControllerID >= 0 {
+		c.source = nodeOf(client, resp.ControllerID)
+		ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+		defer cancel()
+		if latest, err := describeCluster(ctx, c.source); err == nil {
+			resp = latest
+		}
+	}
 	c.setNodes(resp)
-	if c.source = client; c.Controller >= 0 {
-		c.source = nodeOf(client, c.Controller)
-	}
 	return nil
-}
-
-// refreshNodes replaces the nodes with those that the active controller lists, if it responds.
-// Another node may not know yet that a node is down, and a plan would then move replicas to it.
-func (c *Cluster) refreshNodes(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
-	defer cancel()
-	if resp, err := describeCluster(ctx, c.source); err == nil {
-		c.Nodes = nil
-		c.setNodes(resp)
-	}
 }
 
 func (c *Cluster) setNodes(resp *kmsg.DescribeClusterResponse) {

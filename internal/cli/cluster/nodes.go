@@ -169,6 +169,8 @@ func (o *nodeOptions) approve(command *cobra.Command) func(*operate.Plan) error 
 			return err
 		}
 		switch {
+		case o.dryRun && len(plan.Stuck) > 0:
+			return fmt.Errorf("dry run: nothing was changed, and %d replicas can't leave node %d", len(plan.Stuck), plan.Node)
 		case o.dryRun:
 			return errDryRun
 		case o.yes:
