@@ -247,7 +247,7 @@ func (l *Link) CatchUp(ctx context.Context) error {
 	defer l.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(l.skipped)) {
 		if errors.Is(l.skipped[name], errMarked) {
-			err = errors.Join(err, fmt.Errorf("topic %s: %w", name, errMarked))
+			err = errors.Join(err, fmt.Errorf("topic %s: %w", name, l.skipped[name]))
 		}
 	}
 	return errors.Join(err, l.failedItems)

@@ -37,7 +37,7 @@ var (
 )
 
 // errMarked means that a topic's mirror.source claims that it is a copy of a topic on the target,
-// and nothing on the target confirms that. Any user who may alter the topic can set the key.
+// and neither the target nor a switch confirms that. Any user who may alter the topic can set the key.
 var errMarked = errors.New("its " + config.MirrorSource + " marks it as a copy of a topic that the target does not have: " +
 	"leave it out with --exclude, or run odradek mirror promote for it at the source, so that it is copied")
 
@@ -65,9 +65,10 @@ type topicView struct {
 	target       kadm.Metadata
 	theirs, ours describedSettings
 	finished     map[string]bool
-	// defaults and resumer are read when the first topic needs them.
+	// defaults, resumer and switches are read when the first topic needs them.
 	defaults func() []kadm.Config
 	resumer  func() (*transact.Resumer, error)
+	switches func() (*switchHistory, error)
 }
 
 // syncTopics gives the target a mirror of each selected topic, with the source's partitions and
@@ -128,6 +129,7 @@ func (l *Link) viewTopics(ctx context.Context, source kadm.TopicDetails) (view t
 	// does not override them again.
 	view.finished, err = l.finishedTopics(ctx, source)
 	view.defaults = sync.OnceValue(func() []kadm.Config { return l.targetDefaults(ctx) })
+	view.switches = sync.OnceValues(func() (*switchHistory, error) { return switchLog{client: l.sourceClient}.read(ctx) })
 	view.resumer = sync.OnceValues(func() (*transact.Resumer, error) {
 		stored, err := l.positions.Load(ctx)
 		if err != nil {
@@ -167,10 +169,7 @@ func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicV
 	case view.finished[name]:
 		return topic, errSwitched
 	case l.belongsToTarget(valueOf(theirs, config.MirrorSource), from.ID, valueOf(view.ours[name].Configs, config.MirrorSource)):
-		if !view.target.Topics.Has(name) || valueOf(theirs, config.MirrorSource) != SourceOf(l.targetID, to.ID) {
-			return topic, errMarked
-		}
-		return topic, errSwitched
+		return topic, l.explainMark(from, valueOf(theirs, config.MirrorSource), view)
 	case !view.target.Topics.Has(name):
 		settings.target = view.defaults()
 		settings.replicas = cmp.Or(max(l.options.ReplicationFactor, 0), min(from.Partitions.NumReplicas(), len(view.target.Brokers)))
@@ -205,6 +204,22 @@ func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicV
 // release was killed during a switch, and that switch can then be repeated.
 func (l *Link) belongsToTarget(theirs string, id kadm.TopicID, ours string) bool {
 	return strings.HasPrefix(theirs, l.targetID+"/") && ours != SourceOf(l.sourceID, id)
+}
+
+// explainMark returns why a topic for which belongsToTarget is true is not copied. mark is its
+// mirror.source. That is genuine if it names a topic that the target has, or if a switch has set it.
+func (l *Link) explainMark(from kadm.TopicDetail, mark string, view topicView) error {
+	if to, exists := view.target.Topics[from.Topic]; exists && mark == SourceOf(l.targetID, to.ID) {
+		return errSwitched
+	}
+	history, err := view.switches()
+	if err != nil {
+		return fmt.Errorf("%w (%w)", errMarked, err)
+	}
+	if c, known := history.moved[from.Topic]; known && c.Source == SourceOf(l.sourceID, from.ID) && mark == c.owner.finalSource(*c.movedTopic) {
+		return errSwitched
+	}
+	return errMarked
 }
 
 // checkIdentity checks that the target's topic is the mirror of the source's topic, and not an
