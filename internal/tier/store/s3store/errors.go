@@ -35,13 +35,13 @@ func (s *Store) explain(ctx context.Context, err error) error {
 	case ok:
 		keys := s.keys.current.Load()
 		message := redact(strings.TrimSuffix(response.Message, "."), keys.SecretAccessKey, keys.SessionToken)
-		return fmt.Errorf("bucket %s at %s: %s (%s)%s", s.bucket, s.endpoint.value, response.Code, message, s.advice(response))
+		return markThrottled(response, fmt.Errorf("bucket %s at %s: %s (%s)%s", s.bucket, s.endpoint.value, response.Code, message, s.advice(response)))
 	case errors.Is(err, errNotEncrypted):
 		return fmt.Errorf("%s: %w", s.endpoint.value, errNotEncrypted)
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case response.StatusCode >= http.StatusInternalServerError:
-		return fmt.Errorf("%s is unavailable: HTTP status %d", s.endpoint.value, response.StatusCode)
+	case response.StatusCode >= http.StatusInternalServerError, response.StatusCode == http.StatusTooManyRequests:
+		return markThrottled(response, fmt.Errorf("%s is unavailable: HTTP status %d", s.endpoint.value, response.StatusCode))
 	case response.StatusCode != 0:
 		// The body is not quoted, because an error page may repeat the request's headers.
 		return s.notS3(fmt.Sprintf("HTTP status %d without an S3 error", response.StatusCode))

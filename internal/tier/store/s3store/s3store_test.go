@@ -199,6 +199,7 @@ func TestErrorsNameTheSettingToCheck(t *testing.T) {
 		{400, document("InvalidToken", "<Message>bad token "+sessionToken+"</Message>"), "bad token [hidden]"},
 		{400, document("AuthorizationHeaderMalformed", "<Region>eu-west-9</Region>"), config.S3RegionKey + "=eu-west-9"},
 		{503, document("SlowDown", ""), "SlowDown"},
+		{429, "too many requests", "HTTP status 429"},
 		{502, "bad gateway", "HTTP status 502"},
 		{404, "<html>no such page</html>", config.S3EndpointKey},
 		{404, "", config.S3EndpointKey},
@@ -210,6 +211,9 @@ func TestErrorsNameTheSettingToCheck(t *testing.T) {
 			results := callAll(t.Context(), newStore(t, "", withKeys(service.URL)))
 			for call, err := range results {
 				expectError(t, call, err, c.want)
+				if want := c.status == 503 || c.status == 429; errors.Is(err, store.ErrThrottled) != want {
+					t.Errorf("%s returned %v, want ErrThrottled: %t", call, err, want)
+				}
 			}
 			if got := len(service.take()); got != len(results) {
 				t.Errorf("%d calls sent %d requests, want no retries", len(results), got)
