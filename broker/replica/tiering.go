@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/commitlog/cleaner"
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/internal/protocol/problem"
 	"odradek/internal/tier"
@@ -234,7 +236,18 @@ func (tr *tiering) status(epoch int32) tier.Status {
 			Tiered: s.Tiering.Enabled, CopyDisabled: s.Tiering.CopyDisabled, Compacted: s.Log.Compacted,
 			Delete: s.Retention.Delete, Retention: s.Retention.Limits, LocalRetention: s.Tiering.Local, SegmentMs: s.Log.SegmentMs,
 		},
+		Origin: tr.origin(),
 	}
+}
+
+// origin returns what the partition's manifests record about its cluster and topic.
+func (tr *tiering) origin() (o format.Origin) {
+	img := tr.manager.image.Load()
+	o.Series, _, _ = strings.Cut(img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker})[config.BackupSeries], ",")
+	if topic := img.TopicByID(tr.topicID); topic != nil {
+		o.Partitions = int32(len(topic.Partitions))
+	}
+	return o
 }
 
 // Flush uploads the partition's records up to the last stable offset, including those of the active

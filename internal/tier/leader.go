@@ -40,6 +40,7 @@ type Status struct {
 	HighWatermark    int64
 	LastStableOffset int64
 	Policy           Policy
+	Origin           format.Origin
 }
 
 // Policy holds the topic settings that concern tiering.

@@ -108,7 +108,7 @@ func (l *Leader) step(st Status, current *format.Manifest) (changed bool, err er
 		return true, l.commitStart(start)
 	}
 	next := current.Successor(st.Tier.Version+1, l.epoch)
-	next.Topic = l.topic
+	next.Topic, next.Origin = l.topic, st.Origin
 	next.AdvanceStart(start)
 	// Deleted records are dropped in a commit of their own, because uploads fail in a full store.
 	var edit *upload

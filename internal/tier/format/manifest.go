@@ -28,6 +28,7 @@ type Manifest struct {
 	// Topic is the topic's name, for a restore of a topic that no backup lists.
 	Topic   string `json:"topic"`
 	Version int64  `json:"version"`
+	Origin
 	// LeaderEpoch is the epoch in which the manifest was written, and CreatedMs the time.
 	LeaderEpoch int32 `json:"leader_epoch"`
 	CreatedMs   int64 `json:"created_ms"`
