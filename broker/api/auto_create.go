@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/broker/config"
+	"odradek/broker/metadata"
 	"odradek/broker/quota"
 )
 
@@ -70,7 +72,10 @@ func (h *Handler) autoCreate(c call, name string) error {
 	if !h.authorize(c, OpCreate, ResourceCluster, clusterName, acl.Tried) && !h.authorizeTopic(c, OpCreate, name) {
 		return kerr.TopicAuthorizationFailed
 	}
-	h.createInBackground(h.newTopic(name, h.Controller.Image()), h.quotaEntity(c))
+	// An empty topic would take the name of one that a restore is about to create.
+	if img := h.Controller.Image(); img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker})[config.RestoreRunning] != "true" {
+		h.createInBackground(h.newTopic(name, img), h.quotaEntity(c))
+	}
 	return kerr.UnknownTopicOrPartition
 }
 

@@ -19,6 +19,10 @@ const (
 	// BackupSeries, set for all brokers, distinguishes this cluster's backups from those of other
 	// clusters with the same ID. Brokers append a random ID if it is empty, and use the first one.
 	BackupSeries = "internal.backup.series"
+	// RestoreSource, set for all brokers, names the cluster from which a restore is incomplete.
+	RestoreSource = "internal.restore.source"
+	// RestoreRunning, set for all brokers, is true until that restore has created its topics.
+	RestoreRunning = "internal.restore.running"
 )
 
 const throttleUndoDoc = "Replication throttles that a command has set here, and the values to restore when its reassignments are complete."
@@ -35,10 +39,14 @@ var brokerNoteKeys = []Key{
 	{Name: ThrottleUndo, Type: String, Null: true, Importance: Low, Agreement: Own, Dynamic: true, Internal: true, Doc: throttleUndoDoc},
 	{Name: BackupSeries, Type: List, Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
 		Doc: "Random ID under which the cluster stores its backups. The first backup sets it."},
+	{Name: RestoreSource, Type: String, Null: true, Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
+		Doc: "Cluster from which a restore has started and has not completed."},
+	{Name: RestoreRunning, Type: Boolean, Default: "false", Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
+		Doc: "Keeps clients from creating topics automatically. A restore sets it until it has created its topics."},
 }
 
 // Notes lists the names of all notes.
-var Notes = []string{PinnedTopic, PinnedNodes, ThrottleUndo, BackupSeries}
+var Notes = []string{PinnedTopic, PinnedNodes, ThrottleUndo, BackupSeries, RestoreSource, RestoreRunning}
 
 // DescribeNotes describes the notes that are requested in names. set holds the resource's settings.
 // A note that is not set is described with a null value, so that the client can tell that this node

@@ -35,6 +35,7 @@ var dryRuns = []struct {
 	// unconfirmed marks a line that is not a dry run, and fails for lack of confirmation.
 	unconfirmed bool
 }{
+	{line: "backup remove --cluster fYn54MwcRi-XasTIFr6Lcg file://STORE", want: "Nothing was changed"},
 	{line: "cluster balance --dry-run --throttle 1MiB --bootstrap-server MAIN", want: "pinned topics are moved: t"},
 	{line: "cluster balance --throttle 1MiB --bootstrap-server MAIN", want: "partitions change", unconfirmed: true},
 	{line: "cluster drain 2 --dry-run --yes --throttle 1MiB --bootstrap-server MAIN", want: "node 2 is cordoned"},

@@ -108,8 +108,10 @@ func (p *Plan) ordinaryTopic(want *kmsg.CreateTopicsRequestTopic) (*newTopic, *f
 		}
 		topic.configs[c.Name] = *c.Value
 	}
-	if f := p.tierByDefault(want.Topic, topic.configs); f != nil {
-		return nil, f
+	if !restored.IsTopic(want) { // a restored topic is not new, and stays untiered if it was
+		if f := p.tierByDefault(want.Topic, topic.configs); f != nil {
+			return nil, f
+		}
 	}
 	f := p.checkCombination(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: want.Topic}, topic.configs)
 	if f != nil {

@@ -19,8 +19,8 @@ import (
 
 // Command returns `odradek backup`.
 func Command() *cobra.Command {
-	command := &cobra.Command{Use: "backup", Short: "Back up a cluster to its object store, and list or verify the backups there"}
-	command.AddCommand(nowCommand(), listCommand(), verifyCommand())
+	command := &cobra.Command{Use: "backup", Short: "Back up a cluster to its object store, and list, verify or remove the backups there"}
+	command.AddCommand(nowCommand(), listCommand(), verifyCommand(), removeCommand())
 	return command
 }
 

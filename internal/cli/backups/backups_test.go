@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -100,4 +101,18 @@ func TestLabeledLinesEscapeControlCharacters(t *testing.T) {
 	if want := `Failed: group a\x0a\x1b[2J` + "\n"; out.String() != want {
 		t.Errorf("printed %q, want %q", out.String(), want)
 	}
+}
+
+func TestRemoveShowsItsPlanBeforeItDeletes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		testutil.Must(t, os.CopyFS(dir, os.DirFS("../../tier/restore/testdata/bucket-1")))
+		line := "backup remove file://" + dir + " --cluster "
+		run(t, line+"typo", 2, "has no cluster typo")
+		run(t, line+"fYn54MwcRi-XasTIFr6Lcg", 0, "payments", "Deletes: 3 topics", "Nothing was changed")
+		run(t, "backup verify file://"+dir, 0)
+		run(t, line+"fYn54MwcRi-XasTIFr6Lcg --execute", 0, "deleted_objects=")
+		run(t, "backup list file://"+dir, 2, "no backups and no tiered records")
+	})
 }

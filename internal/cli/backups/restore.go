@@ -57,7 +57,7 @@ func RestoreCommand() *cobra.Command {
 	flags.Int16Var(&o.ReplicationFactor, "replication-factor", 0, "replication factor of all topics (default: the source's, at most the number of brokers)")
 	flags.StringArrayVar(&o.settings, "config", nil, "set a key for all restored topics, KEY=VALUE; may be repeated")
 	flags.StringSliceVar(&o.Skip, "skip", nil, "parts to leave out: "+strings.Join(restore.Parts, ", "))
-	flags.BoolVar(&o.AllowMissing, "allow-missing", false, "restore what is left of partitions whose objects are missing or corrupt")
+	flags.BoolVar(&o.AllowMissing, "allow-missing", false, "rebuild partitions whose objects are missing or corrupt from the segments that are left")
 	flags.BoolVar(&o.execute, "execute", false, "perform the restore; without this flag, only the plan is shown")
 	cmdutil.OutputFlag(flags, &o.output)
 	cmdutil.Require(command, "from")

@@ -37,6 +37,7 @@ func (o *storeOptions) open(command *cobra.Command, arguments []string) (store.S
 	if err != nil {
 		return nil, nil, err
 	}
+	s = store.WithBackoff(s)
 	series, err := backup.SelectSeries(command.Context(), s, o.cluster)
 	return s, series, err
 }
@@ -179,7 +180,7 @@ func verifyCommand() *cobra.Command {
 	var records bool
 	command := &cobra.Command{
 		Use:   "verify [URL]",
-		Short: "Check the backups and tiered records in an object store; exits with 1 if any is damaged",
+		Short: "Check the backups and tiered records in an object store; exits with 1 if a restore would be incomplete",
 		Long: "Checks the checksums of all backups, manifests and indexes, that each partition's segments exist with the right sizes and without gaps or overlaps, and that they reach the offsets in the newest backup.\n" +
 			"It needs no cluster, and changes nothing. The cluster may be running.",
 		Example: "  odradek backup verify file:///var/lib/odradek-store\n  odradek backup verify --records --store-config server.properties",
@@ -192,7 +193,7 @@ func verifyCommand() *cobra.Command {
 			return err
 		}
 		progress := newProgress(command)
-		v, err := backup.Verify(command.Context(), s, backup.VerifyOptions{Series: series, Records: records, Progress: func(v *backup.Verification) {
+		v, err := backup.Verify(command.Context(), s, backup.VerifyOptions{Series: series, Selector: o.cluster, Records: records, Progress: func(v *backup.Verification) {
 			progress.printf("verified %s, %s", count(v.Partitions, "partition"), size(v.Bytes))
 		}})
 		if err != nil {

@@ -1,6 +1,6 @@
 // Package backup saves what a cluster needs besides its tiered records: topics, settings, ACLs,
-// users, quotas, group offsets and schemas. It also purges the objects of deleted topics, and
-// verifies a store.
+// users, quotas, group offsets and schemas. It also purges the objects of deleted topics,
+// verifies a store, and removes the objects of a cluster that no longer exists.
 //
 // # Objects
 //
@@ -36,6 +36,8 @@ type Backup struct {
 	// Name is the name of the object. Saving and loading set it.
 	Name      Name   `json:"-"`
 	ClusterID string `json:"cluster_id"`
+	// IntervalMs is the remote.backup.interval.ms of the broker that made the backup, or 0.
+	IntervalMs int64 `json:"interval_ms,omitempty"`
 	// Gaps lists what could not be read when the backup was made, or did not fit.
 	Gaps []Gap `json:"gaps,omitempty"`
 

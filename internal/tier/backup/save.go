@@ -43,6 +43,7 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 		return nil, err
 	}
 	b := fromImage(img, s.cfg.Layers(img))
+	b.IntervalMs = s.cfg.Tiering.BackupInterval.Milliseconds()
 	offsets.addTo(b, previous)
 	s.addSchemas(ctx, b, previous)
 	content, err := b.encodeWithin(format.DocumentBytesMax, offsets.shards)

@@ -26,9 +26,9 @@ func StoredTopics(ctx context.Context, s store.Store, clusterID string) ([]Topic
 	return ids, nil
 }
 
-// partitionsMax bounds the partition indexes that are recognized in keys, so that a foreign key
+// PartitionsMax bounds the partition indexes that are recognized in keys, so that a foreign key
 // can't make a restore allocate without limit.
-const partitionsMax = 1 << 20
+const PartitionsMax = 1 << 20
 
 // StoredPartitions returns the partitions of a topic that have, or recently had, objects in a
 // store, by increasing index.
@@ -39,7 +39,7 @@ func StoredPartitions(ctx context.Context, s store.Store, clusterID string, topi
 	}
 	var partitions []format.Partition
 	for _, name := range names {
-		if index, err := strconv.Atoi(name); err == nil && index >= 0 && index < partitionsMax && strconv.Itoa(index) == name {
+		if index, err := strconv.Atoi(name); err == nil && index >= 0 && index < PartitionsMax && strconv.Itoa(index) == name {
 			partitions = append(partitions, topic.Partition(clusterID, index))
 		}
 	}

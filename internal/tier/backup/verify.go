@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,6 +14,9 @@ import (
 type VerifyOptions struct {
 	// Series limits the check to these series and their clusters' topics.
 	Series []Series
+	// Selector is the one that has selected Series. Clusters that have the same ID as one of those,
+	// but have lost their backups, are checked too if it matches them.
+	Selector string
 	// Records makes it download all records, and check their CRCs, offsets and leader epochs.
 	Records bool
 	// Progress is called after each topic, with the counts so far. It may be nil.
@@ -59,71 +61,70 @@ func (v *Verification) add(other *Verification) {
 func Verify(ctx context.Context, s store.Store, o VerifyOptions) (*Verification, error) {
 	v := &Verification{Problems: []string{}, Notes: []string{}}
 	var clusters []string
-	saved := map[string][]Topic{} // the topics in the newest backups, by cluster ID
 	for _, series := range o.Series {
-		newest, err := v.checkSeries(ctx, s, series)
-		if err != nil {
-			return nil, err
-		}
 		if !slices.Contains(clusters, series.ClusterID) {
 			clusters = append(clusters, series.ClusterID)
 		}
-		if newest != nil {
-			saved[series.ClusterID] = append(saved[series.ClusterID], newest.Topics...)
-		}
 	}
 	for _, cluster := range clusters {
-		if err := v.checkCluster(ctx, s, cluster, saved[cluster], o); err != nil {
+		if err := v.checkCluster(ctx, s, cluster, o); err != nil {
 			return nil, err
 		}
 	}
 	return v, nil
 }
 
-// checkSeries verifies every backup of a series, and returns the newest intact one, or nil.
-func (v *Verification) checkSeries(ctx context.Context, s store.Store, series Series) (newest *Backup, err error) {
-	names, err := series.List(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		b, corrupt, err := series.FirstIntact(ctx, s, []Name{name})
+// checkBackups verifies every backup of a cluster.
+func (v *Verification) checkBackups(ctx context.Context, s store.Store, h *Holding) error {
+	for _, name := range h.Backups {
+		b, corrupt, err := h.Series.FirstIntact(ctx, s, []Name{name})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, err := range corrupt {
 			v.problemf("%v", err)
 		}
 		if b != nil {
 			v.Backups++
-			newest = cmp.Or(newest, b)
 		}
 	}
-	if newest == nil {
-		v.problemf("cluster %s has no intact backup, so only its tiered records can be restored", series)
-		return nil, nil
+	if h.Backup.Name == "" {
+		v.problemf("cluster %s has no intact backup, so only its tiered records can be restored", h.Series)
 	}
-	for _, gap := range newest.Gaps {
-		v.notef("the newest backup of %s is incomplete: %s", series, gap)
+	for _, gap := range h.Backup.Gaps {
+		report := v.problemf
+		if gap.AsOfMs != 0 && !gap.LeftOut {
+			report = v.notef // the backup has an older copy of that part
+		}
+		report("the newest backup of %s is incomplete: %s", h.Series, gap)
 	}
-	return newest, nil
+	return nil
 }
 
-func (v *Verification) checkCluster(ctx context.Context, s store.Store, cluster string, topics []Topic, o VerifyOptions) error {
-	stored, err := StoredTopics(ctx, s, cluster)
+// checkCluster verifies the selected clusters that have the given ID.
+func (v *Verification) checkCluster(ctx context.Context, s store.Store, cluster string, o VerifyOptions) error {
+	inv, err := TakeInventory(ctx, s, cluster, "")
 	if err != nil {
 		return err
 	}
-	hasObjects, listed := map[TopicID]bool{}, (&Backup{Topics: topics}).topicsByID()
-	for _, id := range stored {
-		if hasObjects[id] = true; listed[id] == nil {
-			topics = append(topics, Topic{ID: id})
+	var topics []Topic
+	for _, h := range inv.Holdings {
+		if slices.Contains(o.Series, h.Series) || len(h.Backups) == 0 && h.Series.Matches(o.Selector) {
+			if err := v.checkBackups(ctx, s, h); err != nil {
+				return err
+			}
+			topics = append(topics, h.Topics()...)
 		}
 	}
+	for _, id := range inv.Nameless {
+		topics = append(topics, Topic{ID: id})
+	}
+	checked := map[TopicID]bool{}
 	for _, t := range topics {
-		if !hasObjects[t.ID] && !slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Active }) {
+		if checked[t.ID] || !inv.Stored[t.ID] && !slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Active }) {
 			continue
 		}
+		checked[t.ID] = true
 		result, err := verifyTopic(ctx, s, cluster, t, o.Records)
 		if err != nil {
 			return err

@@ -3,7 +3,9 @@ package backup
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"odradek/broker/commitlog"
@@ -68,6 +70,9 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 		v.problemf("%s: the backup has offsets %d to %d, but no manifest has them; this is expected only if the topic was deleted, or tiering disabled, since the backup",
 			prefix, end, c.saved.End-1)
 	}
+	if m.Name == "" && c.saved.Version == 0 && slices.ContainsFunc(slices.Collect(maps.Keys(sizes)), isSegment) {
+		v.notef("%s has segments but no manifest, as during a first upload; if the manifest is lost, restore --allow-missing finds them", prefix)
+	}
 	if err := c.checkManifest(ctx, v, m, sizes); err != nil {
 		return nil, err
 	}
@@ -79,6 +84,8 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 	}
 	return v, nil
 }
+
+func isSegment(key string) bool { return strings.HasSuffix(key, format.LogSuffix) }
 
 // checkManifest checks what m refers to. format.Load has already excluded gaps and overlaps.
 func (c *partitionCheck) checkManifest(ctx context.Context, v *Verification, m *format.Manifest, sizes map[string]int64) error {

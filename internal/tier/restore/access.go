@@ -19,7 +19,7 @@ import (
 // planUsers plans to create the users that the target does not have. Existing ones keep their
 // passwords, because the operator and the nodes log in with them.
 func (p *planner) planUsers(ctx context.Context) error {
-	saved := p.source.backup.Users
+	saved := p.source.Backup.Users
 	if len(saved) == 0 {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (p *Plan) restoreUsers(ctx context.Context, client *kgo.Client, result *Res
 }
 
 func (p *planner) planACLs(ctx context.Context) error {
-	saved := p.source.backup.ACLs
+	saved := p.source.Backup.ACLs
 	if len(saved) == 0 {
 		return nil
 	}

@@ -28,20 +28,33 @@ var (
 func (p *planner) adaptTopic(t *Topic) {
 	removeKeys(t.Settings, internalKeys)
 	if removed := removeKeys(t.Settings, nodeKeys); len(removed) > 0 {
-		p.changef("%s: settings that refer to the source's nodes are dropped: %s.", t.Name, strings.Join(removed, ", "))
+		t.remarks.changef("%s: settings that refer to the source's nodes are dropped: %s.", t.Name, strings.Join(removed, ", "))
 	}
 	if len(removeKeys(t.Settings, mirrorKeys)) > 0 {
-		p.changef("%s: it was a mirror, and becomes an ordinary topic.", t.Name)
+		t.remarks.changef("%s: it was a mirror, and becomes an ordinary topic.", t.Name)
 	}
 	if !p.source.isListed(t.SourceID) {
 		t.Settings["retention.ms"], t.Settings["retention.bytes"] = "-1", "-1"
 		t.ReplicationFactor = int16(min(p.cluster.brokers, 3))
-		p.warnf("%s is not in the backup, so its settings are unknown, and it may have had more than %d partitions. It gets unlimited retention.", t.Name, len(t.Partitions))
+		t.remarks.warnf("%s is not in the backup, so its settings are unknown, and it may have had more than %d partitions. It gets unlimited retention.", t.Name, len(t.Partitions))
 	}
 	maps.Copy(t.Settings, p.options.Settings)
 	p.keepRetention(t)
 	p.adaptReplication(t)
 	p.warnOfRetention(t)
+	if p.hasPolicy(t, "compact") && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Bytes > 0 }) {
+		t.remarks.warnf("%s: its restored records are not compacted any more, so a tombstone or a newer value no longer erases a restored value. "+
+			"\"Erase restored values\" in docs/tiered-storage.md shows how to delete them.", t.Name)
+	}
+}
+
+// retentionValue returns the value that a retention key will have for a topic.
+func (p *planner) retentionValue(t *Topic, key string) string {
+	return strings.TrimSpace(cmp.Or(t.Settings[key], p.topicDefault(key)))
+}
+
+func (p *planner) hasPolicy(t *Topic, policy string) bool {
+	return slices.ContainsFunc(strings.Split(p.retentionValue(t, "cleanup.policy"), ","), func(s string) bool { return strings.TrimSpace(s) == policy })
 }
 
 // removeKeys deletes keys from settings, and returns those that were set.
@@ -59,14 +72,14 @@ func removeKeys(settings map[string]string, keys []string) (removed []string) {
 func (p *planner) keepRetention(t *Topic) {
 	var added []string
 	for _, key := range backup.RetentionKeys {
-		value, known := p.source.backup.TopicDefaults[key]
+		value, known := p.source.Backup.TopicDefaults[key]
 		if _, set := t.Settings[key]; !set && known && value != p.topicDefault(key) {
 			t.Settings[key] = value
 			added = append(added, key+"="+value)
 		}
 	}
 	if len(added) > 0 {
-		p.changef("%s: it gets %s, because the target's default differs from the source's.", t.Name, strings.Join(added, ", "))
+		t.remarks.changef("%s: it gets %s, because the target's default differs from the source's.", t.Name, strings.Join(added, ", "))
 	}
 }
 
@@ -90,25 +103,24 @@ func (p *planner) adaptReplication(t *Topic) {
 	original := t.ReplicationFactor
 	t.ReplicationFactor = cmp.Or(p.options.ReplicationFactor, int16(min(int(original), p.cluster.brokers)))
 	if p.options.ReplicationFactor == 0 && t.ReplicationFactor < original {
-		p.changef("%s: the replication factor drops from %d to %d, the number of the target's brokers.", t.Name, original, t.ReplicationFactor)
+		t.remarks.changef("%s: the replication factor drops from %d to %d, the number of the target's brokers.", t.Name, original, t.ReplicationFactor)
 	}
 	minISR, _ := strconv.Atoi(strings.TrimSpace(cmp.Or(t.Settings[minISRKey], p.clusterSettings()[minISRKey])))
 	if _, chosen := p.options.Settings[minISRKey]; !chosen && t.ReplicationFactor < original && minISR > int(t.ReplicationFactor) {
 		t.Settings[minISRKey] = strconv.Itoa(int(t.ReplicationFactor))
-		p.changef("%s: %s drops from %d to %d, its replication factor.", t.Name, minISRKey, minISR, t.ReplicationFactor)
+		t.remarks.changef("%s: %s drops from %d to %d, its replication factor.", t.Name, minISRKey, minISR, t.ReplicationFactor)
 	}
 }
 
 // warnOfRetention warns if the target would delete some of a topic's segments immediately.
 func (p *planner) warnOfRetention(t *Topic) {
-	value := func(key string) string { return strings.TrimSpace(cmp.Or(t.Settings[key], p.topicDefault(key))) }
 	limit := func(key string) int64 {
-		if n, err := strconv.ParseInt(value(key), 10, 64); err == nil {
+		if n, err := strconv.ParseInt(p.retentionValue(t, key), 10, 64); err == nil {
 			return n
 		}
 		return -1
 	}
-	if !slices.ContainsFunc(strings.Split(value("cleanup.policy"), ","), func(s string) bool { return strings.TrimSpace(s) == "delete" }) {
+	if !p.hasPolicy(t, "delete") {
 		return
 	}
 	ms, bytes, now := limit("retention.ms"), limit("retention.bytes"), time.Now().UnixMilli()
@@ -130,7 +142,7 @@ func (p *planner) warnOfRetention(t *Topic) {
 		}
 	}
 	if expired > 0 {
-		p.warnf("%s: retention (retention.ms=%d, retention.bytes=%d) will immediately delete %d of its %d restored bytes. "+
+		t.remarks.warnf("%s: retention (retention.ms=%d, retention.bytes=%d) will immediately delete %d of its %d restored bytes. "+
 			"--config retention.ms=-1 --config retention.bytes=-1 keeps them.", t.Name, ms, bytes, expired, total)
 	}
 }

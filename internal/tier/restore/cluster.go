@@ -52,7 +52,7 @@ func describeTarget(ctx context.Context, client *kgo.Client) (*targetState, erro
 
 // planCluster plans everything that does not belong to a topic.
 func (p *planner) planCluster(ctx context.Context) error {
-	b := p.source.backup
+	b := p.source.Backup
 	if b.Name == "" {
 		p.missf("Everything except tiered records, because the source has no intact backup.")
 	} else {
@@ -82,10 +82,10 @@ func (p *planner) planCluster(ctx context.Context) error {
 // planSettings keeps the saved settings that the target accepts. It may reject some, for example
 // those of a listener that it does not have.
 func (p *planner) planSettings(ctx context.Context) error {
-	if omitted := p.source.backup.Omitted; len(omitted) > 0 {
+	if omitted := p.source.Backup.Omitted; len(omitted) > 0 {
 		p.missf("Secret settings, which backups do not hold: %s.", strings.Join(omitted, ", "))
 	}
-	for _, s := range p.source.backup.Settings {
+	for _, s := range p.source.Backup.Settings {
 		s.Values = maps.Clone(s.Values)
 		if n, _ := strconv.Atoi(strings.TrimSpace(s.Values[minISRKey])); s.Type == metadata.ResourceBroker && n > p.cluster.brokers {
 			s.Values[minISRKey] = strconv.Itoa(p.cluster.brokers)
@@ -139,6 +139,10 @@ func alterSettings(ctx context.Context, client *kgo.Client, s backup.Settings, v
 	for _, key := range slices.Sorted(maps.Keys(s.Values)) {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(s.Values[key])})
 	}
+	return alterConfigs(ctx, client, resource, validateOnly)
+}
+
+func alterConfigs(ctx context.Context, client *kgo.Client, resource kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources, req.ValidateOnly = []kmsg.IncrementalAlterConfigsRequestResource{resource}, validateOnly
 	return retryRequest(ctx, func() error {

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -45,14 +47,15 @@ type copier struct {
 }
 
 // copyTopic writes the objects of t with a new topic ID, and returns the tiers of its partitions.
-func (c *copier) copyTopic(ctx context.Context, t *Topic, clusterID string, id backup.TopicID, resumed bool) ([]metadata.Tier, error) {
+// existing holds the sizes of the objects that an earlier run has written with that ID.
+func (c *copier) copyTopic(ctx context.Context, t *Topic, series backup.Series, id backup.TopicID, existing map[string]int64) ([]metadata.Tier, error) {
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(storeRequests)
 	for i, p := range t.Partitions {
 		for s := 0; p.manifest != nil && s < len(p.manifest.Segments) && groupCtx.Err() == nil; s++ {
 			group.Go(func() error {
 				segment := p.manifest.Segments[s]
-				if err := retry(groupCtx, func() error { return c.copySegment(groupCtx, p.source, id.Partition(clusterID, i), segment, resumed) }); err != nil {
+				if err := c.copySegment(groupCtx, &p, id.Partition(series.ClusterID, i), segment, existing); err != nil {
 					return err
 				}
 				c.copied(segment.Size)
@@ -77,7 +80,7 @@ func (c *copier) copyTopic(ctx context.Context, t *Topic, clusterID string, id b
 		}
 		group.Go(func() (err error) {
 			tiers[i], err = retried(groupCtx, func() (metadata.Tier, error) {
-				return p.saveManifest(groupCtx, c.to, id.Partition(clusterID, i), t.Name)
+				return p.saveManifest(groupCtx, c.to, id.Partition(series.ClusterID, i), t.Name, format.Origin{Series: series.ID, Partitions: int32(len(t.Partitions))})
 			})
 			return err
 		})
@@ -85,42 +88,57 @@ func (c *copier) copyTopic(ctx context.Context, t *Topic, clusterID string, id b
 	return tiers, group.Wait()
 }
 
-// copySegment copies the two objects of a segment. The index is last, so that its presence shows
-// that an earlier run has copied both.
-func (c *copier) copySegment(ctx context.Context, from, to format.Partition, s format.Segment, resumed bool) error {
-	if resumed {
-		if _, err := format.LoadIndex(ctx, c.to, to, s); !format.IsDamage(err) {
+// copySegment copies those of a segment's two objects that are not among the existing ones.
+func (c *copier) copySegment(ctx context.Context, p *Partition, to format.Partition, s format.Segment, existing map[string]int64) (err error) {
+	size, hasLog := existing[to.Prefix()+s.Stem+format.LogSuffix]
+	_, hasIndex := existing[to.Prefix()+s.Stem+format.IndexSuffix]
+	if hasLog = hasLog && size == s.Size; hasLog && hasIndex {
+		return nil
+	}
+	part, isExcerpt := p.excerpts[s.Stem]
+	if !isExcerpt {
+		part.stem = s.Stem
+		if part.index, err = retried(ctx, func() (*format.Index, error) { return format.LoadIndex(ctx, c.from, p.source, s) }); err != nil {
 			return err
 		}
 	}
-	index, err := format.LoadIndex(ctx, c.from, from, s)
-	if err != nil {
-		return err
-	}
-	fromKey, toKey := from.Prefix()+s.Stem+format.LogSuffix, to.Prefix()+s.Stem+format.LogSuffix
-	if c.sameStore {
-		err = c.to.Copy(ctx, fromKey, toKey)
-	} else {
-		err = c.to.Put(ctx, toKey, format.NewSegmentReader(ctx, c.from, from, s, index), s.Size)
-	}
+	fromKey, toKey := p.source.Prefix()+part.stem+format.LogSuffix, to.Prefix()+s.Stem+format.LogSuffix
+	err = retry(ctx, func() error {
+		switch {
+		case hasLog:
+			return nil
+		case c.sameStore && !isExcerpt:
+			return c.to.Copy(ctx, fromKey, toKey)
+		}
+		return store.Backoff(ctx, func() error { return c.to.Put(ctx, toKey, part.open(ctx, c.from, p.source), s.Size) })
+	})
 	if err != nil {
 		return fmt.Errorf("copy %s to %s: %w", fromKey, toKey, err)
 	}
-	return format.SaveIndex(ctx, c.to, to, s, index)
+	return retry(ctx, func() error { return format.SaveIndex(ctx, c.to, to, s, part.index) })
+}
+
+// open returns a reader that downloads and verifies the excerpt.
+func (e excerpt) open(ctx context.Context, s store.Store, source format.Partition) io.Reader {
+	chunks := slices.Clone(e.index.Chunks)
+	for i := range chunks {
+		chunks[i].Position += e.position
+	}
+	return format.NewSegmentReader(ctx, s, source, format.Segment{Stem: e.stem}, &format.Index{Chunks: chunks})
 }
 
 // saveManifest writes the first manifest of a restored partition whose segments have been copied.
 //
 // Its snapshot has no producers. The target may have given their IDs to other clients, whose
 // records would then be rejected, or be dropped as duplicates.
-func (p *Partition) saveManifest(ctx context.Context, s store.Store, to format.Partition, topic string) (metadata.Tier, error) {
+func (p *Partition) saveManifest(ctx context.Context, s store.Store, to format.Partition, topic string, origin format.Origin) (metadata.Tier, error) {
 	old := p.manifest.Successor(1, p.restoredEpoch())
 	m := &format.Manifest{
-		Topic: topic, Version: old.Version, LeaderEpoch: old.LeaderEpoch, Start: old.Start, End: old.End,
+		Topic: topic, Origin: origin, Version: old.Version, LeaderEpoch: old.LeaderEpoch, Start: old.Start, End: old.End,
 		LastEpoch: old.LastEpoch, Epochs: old.Epochs, Aborted: old.Aborted, Segments: old.Segments,
 	}
-	if len(p.open) > 0 {
-		if err := abort(ctx, s, to, m, p.open); err != nil {
+	if len(p.open) > 0 || m.End < p.End {
+		if err := p.appendClosingSegment(ctx, s, to, m); err != nil {
 			return metadata.Tier{}, err
 		}
 	}
@@ -131,19 +149,32 @@ func (p *Partition) saveManifest(ctx context.Context, s store.Store, to format.P
 	return m.Tier(), nil
 }
 
-// abort appends a segment to m that has an abort marker for each producer's open transaction.
-func abort(ctx context.Context, s store.Store, to format.Partition, m *format.Manifest, open []commitlog.SnapshotProducer) error {
-	const chunkBytes = 1 << 20
-	b := format.NewBuilder(m.End, m.End+int64(len(open)), m.LeaderEpoch, chunkBytes)
+// appendClosingSegment appends a segment to m that has an abort marker for each open transaction. If
+// the last offsets are lost and no transaction is open, the last of them gets a marker that ends
+// nothing. A consumer's position could otherwise not reach the end of the partition.
+func (p *Partition) appendClosingSegment(ctx context.Context, s store.Store, to format.Partition, m *format.Manifest) error {
+	b := format.NewBuilder(m.End, p.End+int64(len(p.open)), m.LeaderEpoch, chunkBytes)
 	var content []byte
-	for i, producer := range open {
+	if len(p.open) == 0 {
+		batch, err := record.MarkerBatch(record.Marker{Type: record.ControlAbort}, 0, 0, m.Segments[len(m.Segments)-1].MaxTimestamp)
+		if err != nil {
+			return err
+		}
+		batch.SetBaseOffset(p.End - 1)
+		batch.SetPartitionLeaderEpoch(m.Epochs.At(p.End - 1))
+		if err := b.Add(batch); err != nil {
+			return err
+		}
+		content = batch
+	}
+	for i, producer := range p.open {
 		// The timestamp is that of an existing record, so that lookups by time are unchanged.
 		marker := record.Marker{Type: record.ControlAbort, CoordinatorEpoch: max(producer.CoordinatorEpoch, 0)}
 		batch, err := record.MarkerBatch(marker, producer.ID, producer.Epoch, producer.LastTimestamp)
 		if err != nil {
 			return err
 		}
-		batch.SetBaseOffset(m.End + int64(i))
+		batch.SetBaseOffset(p.End + int64(i))
 		batch.SetPartitionLeaderEpoch(m.LeaderEpoch)
 		if err := b.Add(batch); err != nil {
 			return err
@@ -158,6 +189,6 @@ func abort(ctx context.Context, s store.Store, to format.Partition, m *format.Ma
 		return err
 	}
 	m.ReplaceFrom(len(m.Segments), []format.Segment{b.Segment})
-	m.Epochs, m.LastEpoch = m.Epochs.With(b.Epochs...), m.LeaderEpoch
+	m.Epochs, m.LastEpoch = m.Epochs.With(b.Epochs...), b.Epochs[len(b.Epochs)-1].Epoch
 	return nil
 }

@@ -49,6 +49,10 @@ func (r *Result) failf(format string, args ...any) {
 	r.Failures = append(r.Failures, fmt.Sprintf(format, args...))
 }
 
+func (r *Result) notef(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
 // Execute carries out the plan. After an error or an interruption, make a new plan and execute it.
 // An item that the target rejects, or whose objects are damaged, is only added to Result.Failures.
 //
@@ -59,13 +63,16 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 		return nil, fmt.Errorf("the restore is not possible: %s", strings.Join(p.Problems, " "))
 	}
 	client, result := target.Client, &Result{Failures: slices.Clone(p.rejected)}
-	c := &copier{from: p.from, to: target.Store}
-	if target.Store == nil {
-		c.to, c.sameStore = p.from, true
+	c := &copier{from: p.from, to: p.from, sameStore: target.Store == nil}
+	if !c.sameStore {
+		c.to = store.WithBackoff(target.Store)
 	}
 	series, err := checkStore(ctx, client, c.to)
 	if err != nil {
 		return nil, err
+	}
+	if err := p.recordStart(ctx, client, result); err != nil {
+		return nil, fmt.Errorf("record the start of the restore: %w", err)
 	}
 	c.copied = p.progress(target.Progress, result)
 	var topics []*Topic // those that exist on the target
@@ -76,8 +83,10 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 		{"settings", p.restoreSettings},
 		{"schemas", p.restoreSchemas},
 		{"topics", func(ctx context.Context, client *kgo.Client, result *Result) (err error) {
-			topics, err = p.restoreTopics(ctx, client, c, series, result)
-			return err
+			if topics, err = p.restoreTopics(ctx, client, c, series, result); err != nil {
+				return err
+			}
+			return p.setNotes(ctx, client, note{Name: config.RestoreRunning})
 		}},
 		{"group offsets", func(ctx context.Context, client *kgo.Client, result *Result) error {
 			return restoreOffsets(ctx, client, topics, result)
@@ -90,6 +99,12 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 			return nil, fmt.Errorf("restore the %s: %w", step.what, err)
 		}
 	}
+	if len(result.Failures) == 0 {
+		// The restored ACLs may have locked the operator out.
+		if err := p.setNotes(ctx, client, note{Name: config.RestoreSource}); err != nil {
+			result.notef("The target still has the setting %s, which only lets this restore be repeated: %v.", config.RestoreSource, err)
+		}
+	}
 	if _, err := backup.Now(ctx, client, backup.Options{SkipUploads: true}, nil); err != nil {
 		result.Notes = append(result.Notes, fmt.Sprintf("The restored state will not be saved until the cluster's next periodic backup: %v.", err))
 	}
@@ -99,7 +114,16 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 // checkStore verifies that s is the cluster's store, by reading a backup that the cluster has
 // written. Otherwise, the restored topics would refer to objects that the brokers can't find.
 func checkStore(ctx context.Context, client *kgo.Client, s store.Store) (backup.Series, error) {
-	report, err := retried(ctx, func() (*backup.Report, error) { return backup.Now(ctx, client, backup.Options{SkipUploads: true}, nil) })
+	var report *backup.Report
+	err := retry(ctx, func() error {
+		return store.Backoff(ctx, func() (err error) {
+			// The broker's error arrives as text.
+			if report, err = backup.Now(ctx, client, backup.Options{SkipUploads: true}, nil); err != nil && strings.Contains(err.Error(), store.ErrThrottled.Error()) {
+				return messageError{store.ErrThrottled, err.Error()}
+			}
+			return err
+		})
+	})
 	if err != nil {
 		return backup.Series{}, fmt.Errorf("the target cluster can't write to its store: %w", err)
 	}
@@ -144,15 +168,17 @@ func (p *Plan) restoreTopics(ctx context.Context, client *kgo.Client, c *copier,
 			created = append(created, t)
 			continue
 		}
-		id, resumed, err := p.chooseID(ctx, c.to, t, series, stored)
+		id, existing, err := p.chooseID(ctx, c.to, t, series, stored)
 		var tiers []metadata.Tier
 		if err == nil {
-			tiers, err = c.copyTopic(ctx, t, series.ClusterID, id, resumed)
+			tiers, err = c.copyTopic(ctx, t, series, id, existing)
 		}
 		if err == nil {
 			err = create(ctx, client, t.restoredRequest(id, tiers, p.nextProducerID), false)
 		}
 		switch {
+		case errors.Is(err, kerr.TopicAlreadyExists):
+			result.failf("%s", nameTaken(t))
 		case passing.IsRejection(err), format.IsDamage(err):
 			result.failf("The topic %s and its group offsets were not restored: %v.", t.Name, err)
 		case err != nil:
@@ -165,9 +191,9 @@ func (p *Plan) restoreTopics(ctx context.Context, client *kgo.Client, c *copier,
 	return created, nil
 }
 
-// chooseID returns the ID with which an interrupted run has copied some of a topic's objects, or else
-// a new one. stored lists the target's topics in its store s.
-func (p *Plan) chooseID(ctx context.Context, s store.Store, t *Topic, series backup.Series, stored []backup.TopicID) (id backup.TopicID, resumed bool, err error) {
+// chooseID returns the ID with which an interrupted run has copied some of a topic's objects, and the
+// sizes of those, or else a new ID. stored lists the target's topics in its store s.
+func (p *Plan) chooseID(ctx context.Context, s store.Store, t *Topic, series backup.Series, stored []backup.TopicID) (id backup.TopicID, existing map[string]int64, err error) {
 	for _, id := range stored {
 		if !isCopy(id, t.SourceID, t.Name, series) || slices.Contains(p.Target.Deleted, id) {
 			continue
@@ -177,10 +203,10 @@ func (p *Plan) chooseID(ctx context.Context, s store.Store, t *Topic, series bac
 			return store.Sizes(ctx, s, format.TopicPrefix(series.ClusterID, metadata.UUID(id)))
 		})
 		if err != nil || len(objects) > 0 {
-			return id, true, err
+			return id, objects, err
 		}
 	}
-	return newCopyID(t.SourceID, t.Name, series), false, nil
+	return newCopyID(t.SourceID, t.Name, series), nil, nil
 }
 
 // request returns the part of a CreateTopics request that creates t without records.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
+	"strings"
 
 	"odradek/broker/commitlog"
 	"odradek/internal/tier/backup"
@@ -26,71 +26,85 @@ type Partition struct {
 	UploadedMs int64 `json:"uploaded_ms"`
 
 	source format.Partition
-	// manifest lists the segments that end after Start. It is nil if there are no records.
+	// manifest lists the segments that end after Start. It is nil if there are no records. It ends
+	// before End if the last offsets are lost.
 	manifest *format.Manifest
 	// open holds the producers of the open transactions, by first offset.
 	open []commitlog.SnapshotProducer
 	// leaderEpoch is the highest one that the source is known to have reached.
 	leaderEpoch int32
 	producerIDs []int64
+	// siblings is the number of the topic's partitions according to the manifest, or 0.
+	siblings int32
+	// orphans counts the segments from End on, which no manifest lists.
+	orphans int
+	// excerpts holds, by stem, the segments of manifest that are a part of an object of the source.
+	excerpts map[string]excerpt
+	// hasGaps is set if offsets after the first restored record are lost.
+	hasGaps bool
+}
+
+// excerpt is the part of a .log object that starts at position, and has the chunks of index.
+type excerpt struct {
+	stem     string
+	position int64
+	index    *format.Index
 }
 
 // errIncomplete means that the store lacks records that it once had.
 var errIncomplete = errors.New("records are missing from the store")
 
-// loadPartition finds the records of a partition, whose state in the backup is saved. If the error
-// wraps errIncomplete, the result has the records that are left. With verify, it downloads all
-// records, and treats corrupt segments as missing.
-func loadPartition(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, verify bool) (Partition, error) {
-	var intact map[string]bool
-	if verify {
-		intact = map[string]bool{}
-	}
-	return retried(ctx, func() (Partition, error) { return tryLoadPartition(ctx, s, source, saved, intact) })
-}
-
-// tryLoadPartition is one attempt of loadPartition. intact holds the stems of the segments that
-// earlier attempts have verified. It is nil if none is to be verified.
-func tryLoadPartition(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, intact map[string]bool) (Partition, error) {
-	p := Partition{Start: saved.Start, source: source, leaderEpoch: saved.LeaderEpoch}
-	m, loss, err := chooseManifest(ctx, s, source, saved)
-	if err != nil {
+// loadPartition finds the records of a partition, whose state in the backup is saved. The error wraps
+// errIncomplete if some are missing. With salvage, it downloads all records, and the result has all
+// that are left.
+func loadPartition(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, salvage bool) (Partition, error) {
+	var sizes map[string]int64
+	var m *format.Manifest
+	p, err := retried(ctx, func() (p Partition, err error) {
+		p = Partition{Start: saved.Start, source: source, leaderEpoch: saved.LeaderEpoch}
+		if sizes, err = store.Sizes(ctx, s, source.Prefix()); err != nil {
+			return p, err
+		}
+		var loss error
+		if m, loss, err = chooseManifest(ctx, s, source, saved, sizes); err == nil && m != nil {
+			err = p.use(m)
+		}
+		if err != nil {
+			return p, err
+		}
+		if p.End = max(p.End, p.Start); p.End < saved.End {
+			loss = errors.Join(fmt.Errorf("the backup has the offsets %d to %d, but no manifest does", p.End, saved.End-1), loss)
+			p.End = saved.End
+		}
+		if loss != nil {
+			return p, fmt.Errorf("%w: %w", errIncomplete, loss)
+		}
+		return p, nil
+	})
+	disabled := m == nil && saved.Version > 0 && !saved.Active // any objects were being deleted
+	if disabled || err != nil && !errors.Is(err, errIncomplete) {
 		return p, err
 	}
-	if m != nil && intact != nil {
-		if corrupt, err := lastCorrupt(ctx, s, source, m.Segments[m.SegmentAt(saved.Start):], intact); format.IsDamage(err) {
-			loss = errors.Join(loss, fmt.Errorf("%w, so the offsets before %d can't be restored", err, corrupt.Next))
-			m = m.Successor(m.Version, m.LeaderEpoch)
-			m.AdvanceStart(corrupt.Next)
-		} else if err != nil {
-			return p, err
-		}
+	if !salvage {
+		_, names := segmentNames(sizes, source, format.LogSuffix)
+		p.orphans = len(slices.DeleteFunc(names, func(n format.Name) bool { return n.Number < p.End }))
+		return p, err
 	}
-	if m != nil {
-		if err := p.use(m); err != nil {
-			return p, err
-		}
+	gaps, err := p.salvage(ctx, s, sizes, cmp.Or(m, &format.Manifest{}))
+	if err != nil || len(gaps) == 0 {
+		return p, err
 	}
-	if p.End = max(p.End, p.Start); p.End < saved.End {
-		loss = errors.Join(fmt.Errorf("the backup has the offsets %d to %d, but the store does not", p.End, saved.End-1), loss)
-		if p.manifest == nil {
-			p.Start, p.End = saved.End, saved.End // so that new records do not get the lost offsets
-		}
+	p.hasGaps = p.manifest != nil && gaps[len(gaps)-1].from > p.Start
+	var ranges []string
+	for _, g := range gaps {
+		ranges = append(ranges, g.String())
 	}
-	if loss != nil {
-		return p, fmt.Errorf("%w: %w", errIncomplete, loss)
-	}
-	return p, nil
+	return p, fmt.Errorf("%w: the offsets %s", errIncomplete, strings.Join(ranges, ", "))
 }
 
-// chooseManifest returns a partition's newest manifest whose segments all exist. If there is none, it
-// returns the newest readable one, starting after its last missing segment, or nil. loss describes
-// the damage.
-func chooseManifest(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition) (m *format.Manifest, loss, err error) {
-	sizes, err := store.Sizes(ctx, s, source.Prefix())
-	if err != nil {
-		return nil, nil, err
-	}
+// chooseManifest returns the newest manifest in a listing whose segments all exist. If there is none,
+// it returns the newest readable one, or nil. loss describes the damage.
+func chooseManifest(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, sizes map[string]int64) (m *format.Manifest, loss, err error) {
 	var corrupt error
 	for _, name := range saved.Manifests(sizes, source) {
 		candidate, err := format.Load(ctx, s, source, name)
@@ -108,9 +122,7 @@ func chooseManifest(ctx context.Context, s store.Store, source format.Partition,
 			return candidate, corrupt, nil
 		}
 		if m == nil {
-			loss = errors.Join(loss, fmt.Errorf("segment %s%s is missing or truncated, so the offsets before %d can't be restored", source.Prefix(), missing.Stem, missing.Next))
-			m = candidate.Successor(candidate.Version, candidate.LeaderEpoch)
-			m.AdvanceStart(missing.Next)
+			m, loss = candidate, errors.Join(loss, fmt.Errorf("segment %s%s, with the offsets %d to %d, is missing or truncated", source.Prefix(), missing.Stem, missing.Base, missing.Next-1))
 		}
 	}
 	return m, loss, nil
@@ -128,29 +140,10 @@ func lastMissing(segments []format.Segment, sizes map[string]int64, source forma
 	return nil
 }
 
-// lastCorrupt downloads segments from the last to the first, and returns the first that fails. It
-// skips those in intact, and adds those that succeed.
-func lastCorrupt(ctx context.Context, s store.Store, source format.Partition, segments []format.Segment, intact map[string]bool) (format.Segment, error) {
-	for _, segment := range slices.Backward(segments) {
-		if intact[segment.Stem] {
-			continue
-		}
-		index, err := format.LoadIndex(ctx, s, source, segment)
-		if err == nil {
-			_, err = io.Copy(io.Discard, format.NewSegmentReader(ctx, s, source, segment, index))
-		}
-		if err != nil {
-			return segment, err
-		}
-		intact[segment.Stem] = true
-	}
-	return format.Segment{}, nil
-}
-
 // use takes the partition's records from a manifest. The backup's start offset is kept if it is
 // higher, because the quorum commits a deletion before any manifest shows it.
 func (p *Partition) use(m *format.Manifest) error {
-	p.leaderEpoch, p.UploadedMs = max(p.leaderEpoch, m.LeaderEpoch), m.CreatedMs
+	p.leaderEpoch, p.UploadedMs, p.siblings = max(p.leaderEpoch, m.LeaderEpoch), m.CreatedMs, m.Partitions
 	m = m.Successor(m.Version, m.LeaderEpoch)
 	m.AdvanceStart(p.Start)
 	if p.Start, p.End = m.Start, m.End; p.Start >= p.End {
@@ -166,7 +159,7 @@ func (p *Partition) use(m *format.Manifest) error {
 			p.open = append(p.open, producer)
 		}
 	}
-	slices.SortFunc(p.open, func(a, b commitlog.SnapshotProducer) int { return cmp.Compare(a.TxnFirstOffset, b.TxnFirstOffset) })
+	slices.SortFunc(p.open, byFirstOffset)
 	p.manifest, p.Bytes, p.Aborted = m, m.Bytes(), len(p.open)
 	return nil
 }

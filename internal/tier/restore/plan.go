@@ -16,6 +16,7 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/internal/tier/backup"
+	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 )
 
@@ -36,8 +37,8 @@ type Options struct {
 	Settings map[string]string
 	// Skip lists the Parts to leave out.
 	Skip []string
-	// AllowMissing restores what is left of partitions whose objects are missing or corrupt. The plan
-	// then downloads all records to find the corrupt ones.
+	// AllowMissing rebuilds each partition from the segments that exist, whatever else is missing or
+	// corrupt. The plan then downloads all records.
 	AllowMissing bool
 }
 
@@ -68,12 +69,7 @@ type Plan struct {
 	Topics []*Topic       `json:"topics"`
 	// Summary counts what will be restored.
 	Summary backup.Summary `json:"summary"`
-	// Missing says what will not be restored, and Changes what will differ from the source.
-	Missing []string `json:"missing"`
-	Changes []string `json:"changes"`
-	// Warnings need the operator's attention. Problems prevent the restore.
-	Warnings []string `json:"warnings"`
-	Problems []string `json:"problems"`
+	Remarks
 
 	from store.Store
 	// content holds what will be restored besides the topics.
@@ -83,6 +79,18 @@ type Plan struct {
 	nextProducerID int64
 	// rejected holds the failures that are known before the plan is executed.
 	rejected []string
+	// recordsProgress is set if the target's notes show how far the restore is (see progress.go).
+	recordsProgress bool
+}
+
+// Remarks are the sentences that describe a plan.
+type Remarks struct {
+	// Missing says what will not be restored, and Changes what will differ from the source.
+	Missing []string `json:"missing"`
+	Changes []string `json:"changes"`
+	// Warnings need the operator's attention. Problems prevent the restore.
+	Warnings []string `json:"warnings"`
+	Problems []string `json:"problems"`
 }
 
 // Topic is a topic of a Plan.
@@ -100,6 +108,8 @@ type Topic struct {
 	offsets []backup.Offset
 	// losses describes, by partition, the records that the store lacks.
 	losses []string
+	// remarks are added to the plan's only if the topic stays in the plan.
+	remarks Remarks
 }
 
 // planner holds the inputs of a Plan.
@@ -117,7 +127,8 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	p := &planner{Plan: &Plan{from: from}, options: o, client: client}
+	p := &planner{Plan: &Plan{from: store.WithBackoff(from)}, options: o, client: client}
+	p.recordsProgress = p.wholeCluster()
 	var err error
 	if p.Target, err = backup.Describe(ctx, client); err != nil {
 		return nil, fmt.Errorf("describe the target cluster: %w", err)
@@ -128,10 +139,14 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 	if p.source, err = p.findSource(ctx); err != nil {
 		return nil, err
 	}
-	b := p.source.backup
-	p.Source, p.Backup, p.nextProducerID = p.source.series, b.Name, b.NextProducerID
-	for _, err := range p.source.corrupt {
+	b := p.source.Backup
+	p.Source, p.Backup, p.nextProducerID = p.source.Series, b.Name, b.NextProducerID
+	for _, err := range p.source.Corrupt {
 		p.warnf("A newer backup is ignored: %v.", err)
+	}
+	if p.Source != p.Target.Series && p.Source.ClusterID == p.Target.Series.ClusterID {
+		p.warnf("The source and the target have the same cluster ID, so in one store, the directory %s has the objects of both. Never delete that directory. "+
+			"`odradek backup remove --cluster %s` deletes only the source's objects.", format.ClusterPrefix(p.Source.ClusterID), p.Source)
 	}
 	if p.Target.StoreURL == "" {
 		p.problemf("The target cluster has no object store: set remote.log.storage.url on its brokers.")
@@ -170,24 +185,29 @@ func (p *Plan) summarize() {
 	p.Summary = content.Summary()
 }
 
-func (p *Plan) missf(format string, args ...any) {
-	p.Missing = append(p.Missing, fmt.Sprintf(format, args...))
+func (r *Remarks) missf(text string, args ...any) {
+	r.Missing = append(r.Missing, fmt.Sprintf(text, args...))
 }
 
 // rejectf reports an item that the target rejects. The restore continues without it, and then fails.
-func (p *Plan) rejectf(format string, args ...any) {
-	p.missf(format, args...)
-	p.rejected = append(p.rejected, fmt.Sprintf(format, args...))
+func (p *Plan) rejectf(text string, args ...any) {
+	p.missf(text, args...)
+	p.rejected = append(p.rejected, fmt.Sprintf(text, args...))
 }
 
-func (p *Plan) changef(format string, args ...any) {
-	p.Changes = append(p.Changes, fmt.Sprintf(format, args...))
+func (r *Remarks) changef(text string, args ...any) {
+	r.Changes = append(r.Changes, fmt.Sprintf(text, args...))
 }
 
-func (p *Plan) warnf(format string, args ...any) {
-	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+func (r *Remarks) warnf(text string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(text, args...))
 }
 
-func (p *Plan) problemf(format string, args ...any) {
-	p.Problems = append(p.Problems, fmt.Sprintf(format, args...))
+func (r *Remarks) problemf(text string, args ...any) {
+	r.Problems = append(r.Problems, fmt.Sprintf(text, args...))
+}
+
+func (r *Remarks) add(other Remarks) {
+	r.Missing, r.Changes = append(r.Missing, other.Missing...), append(r.Changes, other.Changes...)
+	r.Warnings, r.Problems = append(r.Warnings, other.Warnings...), append(r.Problems, other.Problems...)
 }

@@ -66,7 +66,7 @@ func TestRestoreContinuesPastRejectedItems(t *testing.T) {
 func TestTopicWithMissingObjectsDoesNotStopOthers(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := &store.Memory{}
-		source, series := startSource(t, s, brokertest.Topic("audit", 1, tiertest.Tiered))
+		source, series := startSource(t, s, brokertest.Topic("audit", 1, tiertest.Tiered, "leader.replication.throttled.replicas=0:1"))
 		source.Produce(nil, "audit", 0, "x")
 		source.Backup()
 		must(t, source.Close())
@@ -76,7 +76,11 @@ func TestTopicWithMissingObjectsDoesNotStopOthers(t *testing.T) {
 		}
 		c := tiertest.Start(t, s)
 		for range 2 { // A rerun must fail too.
-			result, err := mustPlan(t, s, c, restore.Options{}).Execute(t.Context(), restore.Target{Client: c.Client})
+			plan := mustPlan(t, s, c, restore.Options{})
+			if changes := strings.Join(plan.Changes, " "); strings.Contains(changes, "audit") {
+				t.Errorf("the plan has the changes %q, want none for a topic that it leaves out", changes)
+			}
+			result, err := plan.Execute(t.Context(), restore.Target{Client: c.Client})
 			must(t, err)
 			wantText(t, result.Failures, "topic audit", "--allow-missing")
 		}

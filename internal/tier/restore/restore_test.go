@@ -280,7 +280,7 @@ func TestRestoreCombinesBackupWithManifests(t *testing.T) {
 			}
 			return nil
 		})
-		_, err = source.Admin.UpdatePartitions(t.Context(), 2, "orders")
+		_, err = source.Admin.UpdatePartitions(t.Context(), 4, "orders")
 		must(t, errors.Join(err, source.CreateTopic("late", 1, tiertest.Tiered)))
 		source.Produce(source.NewClient(), "orders", 1, "added")
 		source.Produce(nil, "late", 0, "z")
@@ -296,11 +296,12 @@ func TestRestoreCombinesBackupWithManifests(t *testing.T) {
 		short := mustPlan(t, s, c, restore.Options{Settings: map[string]string{"retention.ms": "1000"}})
 		wantText(t, short.Warnings, "orders: retention (retention.ms=1000, retention.bytes=-1) will immediately delete")
 		plan := mustRestore(t, s, c, restore.Options{})
-		wantText(t, plan.Warnings, "late is not in the backup")
+		wantText(t, plan.Warnings, "late is not in the backup", "It gets the 4 partitions")
 		wantText(t, plan.Changes, "orders: it gets retention.ms=-1")
 		time.Sleep(5 * time.Second)
 		c.WantRecords("orders", 0, "2:c")
 		c.WantRecords("orders", 1, "0:added")
+		c.Produce(nil, "orders", 3, "in the last partition")
 		c.WantRecords("late", 0, "0:z")
 	})
 }
@@ -316,12 +317,17 @@ func TestDamagedPartitionNeedsConsent(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		damage func(*testing.T, store.Store)
-		want   []string
+		// missing is part of the plan, as a warning if no record is missing.
+		missing string
+		want    []string
 	}{
-		"missing segment":   {remove(format.LogSuffix, 1), []string{"2:c", "3:new"}},
-		"truncated segment": {truncate(format.LogSuffix), []string{"1:b", "2:c", "3:new"}},
-		"missing manifest":  {remove(format.ManifestSuffix, 0), []string{"3:new"}},
-		"corrupt manifest":  {truncate(format.ManifestSuffix), []string{"3:new"}},
+		"missing first segment": {remove(format.LogSuffix, 0), "the offsets 0 to 0", []string{"1:b", "2:c", "3:new"}},
+		"missing segment":       {remove(format.LogSuffix, 1), "the offsets 1 to 1", []string{"0:a", "2:c", "3:new"}},
+		"missing last segment":  {remove(format.LogSuffix, 2), "the offsets 2 to 2", []string{"0:a", "1:b", "3:new"}},
+		"truncated segment":     {truncate(format.LogSuffix), "the offsets 0 to 0", []string{"1:b", "2:c", "3:new"}},
+		"missing index":         {remove(format.IndexSuffix, 1), "", []string{"0:a", "1:b", "2:c", "3:new"}},
+		"missing manifest":      {remove(format.ManifestSuffix, 0), "rebuilt from its segments", []string{"0:a", "1:b", "2:c", "3:new"}},
+		"corrupt manifest":      {truncate(format.ManifestSuffix), "rebuilt from its segments", []string{"0:a", "1:b", "2:c", "3:new"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -333,7 +339,10 @@ func TestDamagedPartitionNeedsConsent(t *testing.T) {
 				c := tiertest.Start(t, s)
 				_, err := mustPlan(t, s, c, restore.Options{}).Execute(t.Context(), restore.Target{Client: c.Client})
 				wantError(t, err, "--allow-missing")
-				wantText(t, mustRestore(t, s, c, restore.Options{AllowMissing: true}).Missing, "orders-0: records are missing")
+				plan := mustRestore(t, s, c, restore.Options{AllowMissing: true})
+				wantText(t, slices.Concat(plan.Missing, plan.Warnings), test.missing)
+				c.WantRecords("orders", 0, test.want[:len(test.want)-1]...) // a consumer reaches the end
+				wantIntact(t, s, c)
 				c.Produce(nil, "orders", 0, "new")
 				c.WantRecords("orders", 0, test.want...)
 			})
@@ -374,7 +383,7 @@ func TestRestoreContinuesPastCorruptSegmentWithConsent(t *testing.T) {
 		_, err = plan.Execute(t.Context(), target)
 		must(t, err)
 		c.Produce(nil, "orders", 0, "new")
-		c.WantRecords("orders", 0, "2:c", "3:new")
+		c.WantRecords("orders", 0, "0:a", "2:c", "3:new")
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/internal/base/pause"
+	"odradek/internal/tier/store"
 )
 
 // A request to the store is tried attemptsMax times, with pauses that start at firstPause and double.
@@ -17,11 +18,13 @@ const (
 	firstPause  = 100 * time.Millisecond
 )
 
-// retry calls fn until it succeeds. It retries every error: even a missing or corrupt object may be
-// the result of a stale listing, a running cluster's deletions, or a faulty download.
+// retry calls fn until it succeeds. Even a missing or corrupt object may be the result of a stale
+// listing, a running cluster's deletions, or a faulty download. Only throttling is not retried,
+// because store.Backoff has already waited for it to end.
 func retry(ctx context.Context, fn func() error) error {
 	for attempt := 1; ; attempt++ {
-		if err := fn(); err == nil || attempt == attemptsMax || !pause.For(ctx, firstPause<<(attempt-1)) {
+		err := fn()
+		if err == nil || errors.Is(err, store.ErrThrottled) || attempt == attemptsMax || !pause.For(ctx, firstPause<<(attempt-1)) {
 			return err
 		}
 	}

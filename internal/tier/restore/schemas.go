@@ -20,7 +20,7 @@ import (
 // planSchemas plans to write the registry's records that the target lacks. Two registries can't be
 // merged, because they give the same IDs to different schemas.
 func (p *planner) planSchemas(ctx context.Context) error {
-	saved := p.source.backup.Schemas
+	saved := p.source.Backup.Schemas
 	if len(saved) == 0 {
 		return nil
 	}
@@ -64,6 +64,7 @@ func (p *planner) planSchemasTopic() *Topic {
 	}
 	removeKeys(t.Settings, slices.Concat(internalKeys, nodeKeys, mirrorKeys, []string{config.RemoteStorage}))
 	p.adaptReplication(t)
+	p.add(t.remarks)
 	return t
 }
 

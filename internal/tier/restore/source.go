@@ -3,59 +3,65 @@ package restore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"odradek/broker/metadata"
 	"odradek/internal/tier/backup"
-	"odradek/internal/tier/store"
+	"odradek/internal/tier/format"
 )
 
 // source is a cluster that can be restored.
 type source struct {
-	series backup.Series
-	// backup is empty, and has no name, if the series has no intact backup.
-	backup *backup.Backup
-	// corrupt has the errors of newer backups.
-	corrupt []error
-	// unlisted holds the topics that have manifests but are in no backup of the cluster ID. Only
-	// their IDs and names are set.
-	unlisted []backup.Topic
-	// uploadedMs holds the time of a manifest of each unlisted topic.
-	uploadedMs map[backup.TopicID]int64
-	// unusedCopies holds the unlisted topics that a restore has copied, and that no broker is known to
-	// have led. That restore may have been abandoned before it created them.
-	unusedCopies map[backup.TopicID]bool
+	*backup.Holding
 	// stored holds the topics that may have objects.
 	stored map[backup.TopicID]bool
+	// nameless lists the topics that may be this cluster's, and of which only segments are left.
+	nameless []backup.TopicID
 }
 
-// topics returns the listed topics, followed by the unlisted ones.
-func (s *source) topics() []backup.Topic { return slices.Concat(s.backup.Topics, s.unlisted) }
+// manifestOf returns a manifest of a topic that the backup lacks, or nil.
+func (s *source) manifestOf(id backup.TopicID) *format.Manifest {
+	if i := slices.IndexFunc(s.Unlisted, func(t backup.UnlistedTopic) bool { return t.ID == id }); i >= 0 {
+		return s.Unlisted[i].Manifest
+	}
+	return nil
+}
 
 func (s *source) isListed(id backup.TopicID) bool {
-	_, unlisted := s.uploadedMs[id]
-	return !unlisted
+	return s.manifestOf(id) == nil && !slices.Contains(s.nameless, id)
 }
 
-// matching returns the topics with a name or ID.
+// uploadedMs returns the time of a manifest of a topic that the backup lacks, or 0.
+func (s *source) uploadedMs(id backup.TopicID) int64 {
+	if m := s.manifestOf(id); m != nil {
+		return m.CreatedMs
+	}
+	return 0
+}
+
+// isUnusedCopy reports whether a restore has copied an unlisted topic, and no broker is known to have
+// led it. That restore may have been abandoned before it created the topic.
+func (s *source) isUnusedCopy(id backup.TopicID) bool {
+	m := s.manifestOf(id)
+	return m != nil && m.Version == 1 && m.LeaderEpoch >= epochMargin
+}
+
+// matching returns the topics with a name or ID. A nameless topic gets its ID as its name.
 func (s *source) matching(selector string) []backup.Topic {
-	return slices.DeleteFunc(s.topics(), func(t backup.Topic) bool { return t.Name != selector && t.ID.String() != selector })
+	topics := s.Topics()
+	for _, id := range s.nameless {
+		topics = append(topics, backup.Topic{ID: id, Name: id.String()})
+	}
+	return slices.DeleteFunc(topics, func(t backup.Topic) bool { return t.Name != selector && t.ID.String() != selector })
 }
 
 func (s *source) isEmpty() bool {
-	summary := s.backup.Summary()
+	summary := s.Backup.Summary()
 	summary.Settings = 0 // every cluster has some
-	return summary == backup.Summary{} && len(s.unlisted) == 0
-}
-
-func (s *source) String() string {
-	if s.backup.Name == "" {
-		return fmt.Sprintf("%s (no backup, %d tiered topics)", s.series, len(s.unlisted))
-	}
-	return fmt.Sprintf("%s (backup of %s, %d topics)", s.series, backup.FormatTime(s.backup.Name.TimeMs()), s.backup.Summary().Topics+len(s.unlisted))
+	return summary == backup.Summary{} && len(s.Unlisted) == 0
 }
 
 // findSource returns the one cluster in the store that fits the options.
@@ -67,9 +73,9 @@ func (p *planner) findSource(ctx context.Context) (*source, error) {
 	o := &p.options
 	fits := slices.DeleteFunc(slices.Clone(all), func(s *source) bool {
 		lacks := func(selector string) bool { return len(s.matching(selector)) == 0 }
-		return !s.series.Matches(o.Cluster) ||
-			o.Backup != "" && o.Backup != s.backup.Name ||
-			p.wholeCluster() && s.series == p.Target.Series ||
+		return !s.Series.Matches(o.Cluster) ||
+			o.Backup != "" && o.Backup != s.Backup.Name ||
+			p.wholeCluster() && s.Series == p.Target.Series ||
 			slices.ContainsFunc(o.Topics, lacks)
 	})
 	// Every new cluster that was pointed at the store has left a backup.
@@ -78,7 +84,7 @@ func (p *planner) findSource(ctx context.Context) (*source, error) {
 	}
 	// A rerun also finds the target's own copies of the topics.
 	if len(fits) > 1 && !p.wholeCluster() {
-		fits = slices.DeleteFunc(fits, func(s *source) bool { return s.series == p.Target.Series && p.hasOnlyCopies(s, all) })
+		fits = slices.DeleteFunc(fits, func(s *source) bool { return s.Series == p.Target.Series && p.hasOnlyCopies(s, all) })
 	}
 	switch {
 	case len(fits) == 1:
@@ -97,7 +103,7 @@ func (p *planner) hasOnlyCopies(target *source, all []*source) bool {
 	for _, selector := range p.options.Topics {
 		for _, t := range target.matching(selector) {
 			isOriginal := func(original backup.Topic) bool { return isCopy(t.ID, original.ID, t.Name, p.Target.Series) }
-			if p.cluster.topics[t.Name] != t.ID || !slices.ContainsFunc(all, func(s *source) bool { return slices.ContainsFunc(s.topics(), isOriginal) }) {
+			if p.cluster.topics[t.Name] != t.ID || !slices.ContainsFunc(all, func(s *source) bool { return slices.ContainsFunc(s.Topics(), isOriginal) }) {
 				return false
 			}
 		}
@@ -138,84 +144,45 @@ func (p *planner) loadSources(ctx context.Context) ([]*source, error) {
 		all = slices.DeleteFunc(all, func(s backup.Series) bool { return s.ClusterID != chosen })
 	}
 	var sources []*source
-	for _, series := range all {
-		s, err := retried(ctx, func() (*source, error) { return p.loadSource(ctx, series) })
+	for _, series := range slices.CompactFunc(all, func(a, b backup.Series) bool { return a.ClusterID == b.ClusterID }) {
+		inv, err := retried(ctx, func() (*backup.Inventory, error) {
+			return backup.TakeInventory(ctx, p.from, series.ClusterID, p.options.Backup)
+		})
 		if err != nil {
 			return nil, err
 		}
-		sources = append(sources, s)
-	}
-	for _, s := range sources {
-		if err := retry(ctx, func() error { return p.findUnlisted(ctx, s, sources) }); err != nil {
-			return nil, err
+		for _, h := range inv.Holdings {
+			sources = append(sources, &source{h, inv.Stored, slices.Clone(inv.Nameless)})
 		}
 	}
+	p.dropTargetTopics(sources)
 	return sources, nil
 }
 
-func (p *planner) loadSource(ctx context.Context, series backup.Series) (*source, error) {
-	names, err := series.List(ctx, p.from)
-	if err != nil {
-		return nil, err
+// dropTargetTopics removes from the sources' unlisted topics the copies that an interrupted restore
+// has left, and from those of other clusters the target's own topics.
+func (p *planner) dropTargetTopics(sources []*source) {
+	var originals []backup.Topic
+	for _, s := range sources {
+		originals = append(originals, s.Topics()...)
 	}
-	s := &source{series: series}
-	if chosen := p.options.Backup; chosen != "" && series.ID != "" {
-		// The listing may be stale.
-		if s.backup, err = series.Load(ctx, p.from, chosen); !errors.Is(err, store.ErrNotFound) {
-			return s, err
-		}
+	inTarget := map[backup.TopicID]bool{}
+	for _, id := range slices.Concat(slices.Collect(maps.Values(p.cluster.topics)), p.Target.Deleted) {
+		inTarget[id] = true
 	}
-	s.backup, s.corrupt, err = series.FirstIntact(ctx, p.from, names)
-	s.backup = cmp.Or(s.backup, &backup.Backup{})
-	return s, err
-}
-
-// findUnlisted finds the topics that were created after the backup. Manifests do not name their
-// series, so it excludes the topics of other series with the same cluster ID, and the copies that an
-// interrupted restore has left.
-func (p *planner) findUnlisted(ctx context.Context, s *source, all []*source) error {
-	ids, err := backup.StoredTopics(ctx, p.from, s.series.ClusterID)
-	if err != nil {
-		return err
+	for _, s := range sources {
+		// name is empty if it is unknown.
+		drops := func(id backup.TopicID, name string) bool {
+			if inTarget[id] {
+				return s.Series != p.Target.Series
+			}
+			return slices.ContainsFunc(originals, func(t backup.Topic) bool {
+				return isCopy(id, t.ID, cmp.Or(name, p.options.Rename, t.Name), p.Target.Series)
+			})
+		}
+		s.Unlisted = slices.DeleteFunc(s.Unlisted, func(t backup.UnlistedTopic) bool {
+			return t.Manifest.Topic == metadata.SchemasTopic || drops(t.ID, t.Manifest.Topic)
+		})
+		s.nameless = slices.DeleteFunc(s.nameless, func(id backup.TopicID) bool { return drops(id, "") })
 	}
-	known := map[backup.TopicID]bool{}
-	for _, other := range all {
-		for _, t := range other.backup.Topics {
-			known[t.ID] = true
-		}
-	}
-	if s.series != p.Target.Series {
-		for _, id := range p.cluster.topics {
-			known[id] = true
-		}
-		for _, id := range p.Target.Deleted {
-			known[id] = true
-		}
-	}
-	s.unlisted, s.uploadedMs, s.stored = nil, map[backup.TopicID]int64{}, map[backup.TopicID]bool{}
-	s.unusedCopies = map[backup.TopicID]bool{}
-	for _, id := range ids {
-		if s.stored[id] = true; known[id] {
-			continue
-		}
-		m, err := backup.AnyManifest(ctx, p.from, s.series.ClusterID, id)
-		if err != nil {
-			return err
-		}
-		if m != nil && m.Topic != metadata.SchemasTopic {
-			s.unlisted, s.uploadedMs[id] = append(s.unlisted, backup.Topic{ID: id, Name: m.Topic}), m.CreatedMs
-			s.unusedCopies[id] = m.Version == 1 && m.LeaderEpoch >= epochMargin
-		}
-	}
-	var originals []backup.TopicID
-	for _, other := range all {
-		for _, t := range other.topics() {
-			originals = append(originals, t.ID)
-		}
-	}
-	s.unlisted = slices.DeleteFunc(s.unlisted, func(t backup.Topic) bool {
-		exists := p.cluster.topics[t.Name] == t.ID || slices.Contains(p.Target.Deleted, t.ID)
-		return !exists && slices.ContainsFunc(originals, func(id backup.TopicID) bool { return isCopy(t.ID, id, t.Name, p.Target.Series) })
-	})
-	return nil
 }

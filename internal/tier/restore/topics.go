@@ -32,9 +32,15 @@ func (p *planner) planTopics(ctx context.Context) error {
 		p.Topics = append(p.Topics, t)
 	}
 	p.checkLosses()
+	if err := p.checkNames(ctx); err != nil {
+		return err
+	}
+	if err := p.validateTopics(ctx); err != nil {
+		return err
+	}
 	var untiered []string
 	for _, t := range p.Topics {
-		if !t.Tiered {
+		if p.add(t.remarks); !t.Tiered {
 			untiered = append(untiered, t.Name)
 		}
 	}
@@ -44,26 +50,25 @@ func (p *planner) planTopics(ctx context.Context) error {
 	if len(untiered) > 0 {
 		p.missf("All records of the topics that were not tiered, which are created empty: %s.", strings.Join(untiered, ", "))
 	}
-	p.checkNames()
-	return p.validateTopics(ctx)
+	return nil
 }
 
 // selectTopics returns the source's topics to restore, sorted by name.
 func (p *planner) selectTopics() ([]backup.Topic, error) {
 	byName := map[string]backup.Topic{}
 	if p.wholeCluster() {
-		for _, t := range p.source.topics() {
+		for _, t := range p.source.Topics() {
 			other, taken := byName[t.Name]
 			switch {
 			case t.Deleted():
 				p.missf("The deleted topic %s, which --topic %s restores.", t.Name, t.ID)
 				continue
-			case p.source.unusedCopies[t.ID]:
+			case p.source.isUnusedCopy(t.ID):
 				p.missf("The topic %s of a restore that did not finish, which --topic %s restores.", t.Name, t.ID)
 				continue
 			case taken:
 				// t is unlisted. It has replaced the other topic, unless it is left from an older one.
-				if p.source.uploadedMs[t.ID] < max(p.Backup.TimeMs(), p.source.uploadedMs[other.ID]) {
+				if p.source.uploadedMs(t.ID) < max(p.Backup.TimeMs(), p.source.uploadedMs(other.ID)) {
 					t, other = other, t
 				}
 				p.missf("An earlier topic with the name %s, which --topic %s restores.", t.Name, other.ID)
@@ -71,6 +76,9 @@ func (p *planner) selectTopics() ([]backup.Topic, error) {
 			byName[t.Name] = t
 		}
 		delete(byName, metadata.SchemasTopic)
+		for _, id := range p.source.nameless {
+			p.missf("The segments of a topic that no backup or manifest names, which --topic %s --as NAME --allow-missing restores.", id)
+		}
 	}
 	for _, selector := range p.options.Topics {
 		t, err := p.selectTopic(selector)
@@ -105,6 +113,9 @@ func (p *planner) selectTopic(selector string) (backup.Topic, error) {
 	if found[0].Name == metadata.SchemasTopic {
 		return backup.Topic{}, fmt.Errorf("%s is restored only with the whole cluster", metadata.SchemasTopic)
 	}
+	if slices.Contains(p.source.nameless, found[0].ID) && !p.options.AllowMissing {
+		return backup.Topic{}, fmt.Errorf("only segments are left of the topic %s; --allow-missing restores them", selector)
+	}
 	return found[0], nil
 }
 
@@ -119,7 +130,7 @@ func (p *planner) planTopic(ctx context.Context, saved backup.Topic) (*Topic, er
 	for _, partition := range t.Partitions {
 		t.Tiered = t.Tiered || partition.End > 0 // tiering was enabled after the backup
 		for _, id := range partition.producerIDs {
-			if id < p.source.backup.NextProducerID+producerIDLeadMax {
+			if id < p.source.Backup.NextProducerID+producerIDLeadMax {
 				p.nextProducerID = max(p.nextProducerID, id+1)
 			}
 		}
@@ -136,6 +147,9 @@ func (p *planner) planTopic(ctx context.Context, saved backup.Topic) (*Topic, er
 	if t.ReplicationFactor = saved.ReplicationFactor; !t.Restored {
 		p.adaptTopic(t)
 		p.noteLosses(t)
+		if before := len(saved.Partitions); before > 0 && before < len(t.Partitions) {
+			t.remarks.warnf("%s has grown from %d partitions since the backup. It gets the %d partitions that its uploads show, but may have had more.", t.Name, before, len(t.Partitions))
+		}
 	}
 	return t, nil
 }
@@ -167,6 +181,11 @@ func (p *planner) loadPartitions(ctx context.Context, t *Topic, saved backup.Top
 	if err := loads.Wait(); err != nil {
 		return err
 	}
+	count := len(t.Partitions)
+	for _, partition := range t.Partitions {
+		count = max(count, min(int(partition.siblings), backup.PartitionsMax))
+	}
+	t.Partitions = append(t.Partitions, make([]Partition, count-len(t.Partitions))...)
 	for i, err := range errs {
 		if err != nil && !t.Restored {
 			t.losses = append(t.losses, fmt.Sprintf("%s-%d: %s", t.Name, i, strings.ReplaceAll(err.Error(), "\n", "; ")))
@@ -198,14 +217,23 @@ func (p *planner) checkLosses() {
 	}
 }
 
-// noteLosses reports the transactions and group offsets that reach past a topic's records.
+// noteLosses reports the consequences of the records and objects that a topic lacks.
 func (p *planner) noteLosses(t *Topic) {
 	aborted := 0
-	for _, partition := range t.Partitions {
+	for i, partition := range t.Partitions {
 		aborted += partition.Aborted
+		if partition.orphans > 0 {
+			t.remarks.warnf("%s-%d: no manifest lists its last segments (%d), because an upload did not finish or a manifest is lost. --allow-missing restores them too.", t.Name, i, partition.orphans)
+		}
+		if partition.manifest != nil && partition.UploadedMs == 0 {
+			t.remarks.warnf("%s-%d has no intact manifest, and is rebuilt from its segments. Its last segments may be lost unnoticed, and records that were deleted after the backup may return.", t.Name, i)
+		}
+		if partition.hasGaps && p.hasPolicy(t, "compact") {
+			t.remarks.warnf("%s-%d: a key whose latest value or tombstone is lost gets an older value back.", t.Name, i)
+		}
 	}
 	if aborted > 0 {
-		p.missf("%s: transactions that were not completely uploaded are aborted: %d.", t.Name, aborted)
+		t.remarks.missf("%s: transactions that were not completely uploaded are aborted: %d.", t.Name, aborted)
 	}
 	var groups []string
 	for _, o := range t.offsets {
@@ -214,12 +242,13 @@ func (p *planner) noteLosses(t *Topic) {
 		}
 	}
 	if groups = slices.Compact(groups); len(groups) > 0 {
-		p.changef("%s: offsets after the restored records move back to their end, for the groups %s.", t.Name, strings.Join(groups, ", "))
+		t.remarks.changef("%s: offsets after the restored records move back to their end, for the groups %s.", t.Name, strings.Join(groups, ", "))
 	}
 }
 
-// checkNames reports the target's topics that are in the way.
-func (p *planner) checkNames() {
+// checkNames reports the target's topics that are in the way. They don't stop a restore that has
+// already started, because clients can create topics at any time.
+func (p *planner) checkNames(ctx context.Context) error {
 	foreign := maps.Clone(p.cluster.topics)
 	for _, t := range p.Topics {
 		if _, exists := foreign[t.Name]; exists && !t.Restored && !p.wholeCluster() {
@@ -231,7 +260,32 @@ func (p *planner) checkNames() {
 	maps.DeleteFunc(foreign, func(name string, _ backup.TopicID) bool {
 		return backup.IsCoordinatorTopic(name) || name == metadata.SchemasTopic
 	})
-	if p.wholeCluster() && len(foreign) > 0 {
-		p.problemf("The target cluster is not empty: it has the topics %s. --topic restores single topics into it.", strings.Join(slices.Sorted(maps.Keys(foreign)), ", "))
+	if !p.wholeCluster() || len(foreign) == 0 {
+		return nil
 	}
+	names := strings.Join(slices.Sorted(maps.Keys(foreign)), ", ")
+	unfinished, err := unfinishedRestore(ctx, p.client)
+	if err != nil {
+		return fmt.Errorf("describe the target cluster: %w", err)
+	}
+	if unfinished != p.Source.String() {
+		p.problemf("The target cluster is not empty: it has the topics %s. If clients have created them, stop the clients and delete the topics. "+
+			"--topic restores single topics into any cluster.", names)
+		return nil
+	}
+	p.warnf("Topics that were created since the restore started are kept: %s.", names)
+	p.Topics = slices.DeleteFunc(p.Topics, func(t *Topic) bool {
+		_, taken := foreign[t.Name]
+		if taken {
+			p.rejectf("%s", nameTaken(t))
+		}
+		return taken
+	})
+	return nil
+}
+
+// nameTaken explains why a topic is not restored if a client has created one with its name.
+func nameTaken(t *Topic) string {
+	return fmt.Sprintf("The topic %s and its group offsets, because a client has created a topic with that name. "+
+		"Stop its clients, delete it and repeat the command, or use --topic %s --as NAME.", t.Name, t.SourceName)
 }

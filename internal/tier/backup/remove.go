@@ -1,0 +1,217 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"odradek/internal/base/clamp"
+	"odradek/internal/base/pause"
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// Removal is a plan to delete the objects of a cluster that no longer exists.
+//
+// Nothing in a store shows that an idle cluster is running, because it writes no backup while its
+// state is unchanged. Execute therefore adds a backup that differs slightly from the newest one. A
+// running cluster of any release finds it at its next periodic backup, and writes another.
+type Removal struct {
+	Series Series `json:"series"`
+	// Backup is the newest intact backup, or empty.
+	Backup  Name           `json:"backup"`
+	Backups int            `json:"backups"`
+	Topics  []RemovedTopic `json:"topics"`
+	// Kept describes what stays in the cluster ID's directory.
+	Kept []string `json:"kept"`
+	// Wait is how long Execute waits for the cluster to write something.
+	Wait time.Duration `json:"wait_ns"`
+
+	store   store.Store
+	holding *Holding
+}
+
+// RemovedTopic is a topic of a Removal.
+type RemovedTopic struct {
+	// Name is empty if it is unknown.
+	Name    string  `json:"name"`
+	ID      TopicID `json:"id"`
+	Objects int     `json:"objects"`
+	Bytes   int64   `json:"bytes"`
+
+	keys []string
+}
+
+// ErrRunning means that a cluster has written to the store while its removal was waiting.
+var ErrRunning = errors.New("the cluster is running")
+
+const (
+	// defaultInterval is assumed for a backup that does not record its interval. It is the default
+	// of remote.backup.interval.ms.
+	defaultInterval = 5 * time.Minute
+	// backupTimeMax is the time that a periodic backup needs if it waits for unavailable partitions.
+	backupTimeMax = controllerTimeout + 2*readTimeout
+	// removers is the number of concurrent deletions.
+	removers = 16
+)
+
+// PlanRemoval plans to delete the one cluster that matches selector. It changes nothing.
+func PlanRemoval(ctx context.Context, s store.Store, selector string) (*Removal, error) {
+	clusterID, _, _ := strings.Cut(selector, "/")
+	if _, err := SelectSeries(ctx, s, clusterID); err != nil {
+		return nil, err
+	}
+	inv, err := TakeInventory(ctx, s, clusterID, "")
+	if err != nil {
+		return nil, err
+	}
+	matches := slices.DeleteFunc(slices.Clone(inv.Holdings), func(h *Holding) bool { return !h.Series.Matches(selector) })
+	if len(matches) != 1 {
+		var list string
+		for _, h := range inv.Holdings {
+			list += "\n  " + h.String()
+		}
+		return nil, fmt.Errorf("%s matches %d clusters; choose one of these with --cluster:%s", selector, len(matches), list)
+	}
+	h := matches[0]
+	// A broker checks at least once per interval whether a backup is due.
+	interval := cmp.Or(clamp.Duration(h.Backup.IntervalMs, time.Millisecond), defaultInterval)
+	r := &Removal{
+		Series: h.Series, Backup: h.Backup.Name, Backups: len(h.Backups), Topics: []RemovedTopic{}, Kept: []string{},
+		Wait: 2*interval + backupTimeMax, store: s, holding: h,
+	}
+	for _, t := range r.ownTopics(inv) {
+		sizes, err := store.Sizes(ctx, s, t.ID.prefix(clusterID))
+		if err != nil {
+			return nil, err
+		}
+		removed := RemovedTopic{Name: t.Name, ID: t.ID, Objects: len(sizes), keys: slices.Sorted(maps.Keys(sizes))}
+		for _, size := range sizes {
+			removed.Bytes += size
+		}
+		r.Topics = append(r.Topics, removed)
+	}
+	return r, nil
+}
+
+// ownTopics returns the stored topics that can't be another cluster's, and adds the rest to r.Kept.
+func (r *Removal) ownTopics(inv *Inventory) (own []Topic) {
+	shared := map[TopicID]bool{}
+	for _, other := range inv.Holdings {
+		if other != r.holding {
+			r.Kept = append(r.Kept, fmt.Sprintf("Cluster %s, which has the same cluster ID.", other))
+			for _, t := range other.Topics() {
+				shared[t.ID] = true
+			}
+		}
+	}
+	topics := r.holding.Topics()
+	for _, id := range inv.Nameless {
+		topics, shared[id] = append(topics, Topic{ID: id}), len(inv.Holdings) > 1
+	}
+	for _, t := range topics {
+		switch {
+		case !inv.Stored[t.ID]:
+		case shared[t.ID]:
+			r.Kept = append(r.Kept, fmt.Sprintf("The topic in %s, which may be another cluster's.", t.ID.prefix(r.Series.ClusterID)))
+		default:
+			own = append(own, t)
+		}
+	}
+	return own
+}
+
+// Execute waits for r.Wait, and then deletes the objects. If the cluster writes anything meanwhile,
+// it deletes nothing and returns an error that wraps ErrRunning. It returns the number of objects that
+// it has deleted. After another error, a new plan continues the removal.
+func (r *Removal) Execute(ctx context.Context) (deleted int, err error) {
+	before, err := r.provoke(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if !pause.For(ctx, r.Wait) {
+		return 0, ctx.Err()
+	}
+	// Meanwhile, running clusters with the same ID have listed their new topics in a backup.
+	now, err := PlanRemoval(ctx, r.store, r.Series.String())
+	if err != nil {
+		return 0, err
+	}
+	if now.Series != r.Series {
+		return 0, fmt.Errorf("%w: it has started the series %s", ErrRunning, now.Series)
+	}
+	topics, backups := now.keys()
+	if i := slices.IndexFunc(slices.Concat(backups, topics), func(key string) bool { return !before[key] }); i >= 0 {
+		return 0, fmt.Errorf("%w: it has just written %s", ErrRunning, slices.Concat(backups, topics)[i])
+	}
+	// Manifests and backups go last, because they show a repeated removal which topics are the
+	// cluster's.
+	isManifest := func(key string) bool { return strings.HasSuffix(key, format.ManifestSuffix) }
+	segments := slices.DeleteFunc(slices.Clone(topics), isManifest)
+	manifests := slices.DeleteFunc(topics, func(key string) bool { return !isManifest(key) })
+	for _, keys := range [][]string{segments, manifests, backups} {
+		if err := removeAll(ctx, r.store, keys); err != nil {
+			return deleted, err
+		}
+		deleted += len(keys)
+	}
+	return deleted, nil
+}
+
+// keys returns the keys of the planned objects.
+func (r *Removal) keys() (topics, backups []string) {
+	for _, t := range r.Topics {
+		topics = append(topics, t.keys...)
+	}
+	for _, name := range r.holding.Backups {
+		backups = append(backups, r.Series.Prefix()+string(name))
+	}
+	return topics, backups
+}
+
+// provoke makes a running cluster write a backup, and returns the keys that the cluster has written
+// before. A cluster whose backups are missing or corrupt writes one anyway.
+func (r *Removal) provoke(ctx context.Context) (known map[string]bool, err error) {
+	known = map[string]bool{}
+	for _, key := range slices.Concat(r.keys()) {
+		known[key] = true
+	}
+	if r.Backup == "" {
+		return known, nil
+	}
+	// A restore from this copy only skips one more producer ID.
+	changed, newest := *r.holding.Backup, r.holding.Backups[0]
+	changed.NextProducerID++
+	content, err := changed.Encode()
+	if err != nil {
+		return nil, err
+	}
+	var version uint64
+	if _, err := fmt.Sscanf(string(newest), "%d-", &version); err != nil {
+		return nil, fmt.Errorf("the name of the backup %s: %w", newest, err)
+	}
+	key := r.Series.Prefix() + string(newName(version, newest.TimeMs()+1, false, r.Backup.Partial()))
+	known[key] = true
+	return known, store.PutBytes(ctx, r.store, key, content)
+}
+
+func removeAll(ctx context.Context, s store.Store, keys []string) error {
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(removers)
+	for i := 0; i < len(keys) && groupCtx.Err() == nil; i++ {
+		group.Go(func() error {
+			if err := s.Delete(groupCtx, keys[i]); err != nil {
+				return fmt.Errorf("delete %s: %w", keys[i], err)
+			}
+			return nil
+		})
+	}
+	return cmp.Or(group.Wait(), ctx.Err())
+}

@@ -1,0 +1,174 @@
+package restore
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"odradek/broker/record"
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// chunkBytes is the size of the chunks of the segments that a restore writes.
+const chunkBytes = 1 << 20
+
+// survivor is a .log object that the store still has.
+type survivor struct {
+	// Segment has the size of the object, which may be truncated.
+	format.Segment
+	leaderEpoch int32
+	// inManifest is set if the partition's manifest lists the segment.
+	inManifest bool
+	index      *format.Index
+	// indexLost is set if index was derived from the batches, and so lacks the aborted transactions.
+	indexLost bool
+	// from is the first offset that the object can still provide. It moves past damaged chunks.
+	from int64
+}
+
+// outranks reports whether s is a better source than other for an offset that both have. Two
+// uploads of a range differ only if compaction has changed it, and the larger one then has more.
+func (s *survivor) outranks(other *survivor) bool {
+	if s.inManifest != other.inManifest {
+		return s.inManifest
+	}
+	return cmp.Or(cmp.Compare(s.leaderEpoch, other.leaderEpoch), cmp.Compare(s.Size, other.Size)) > 0
+}
+
+// segmentNames returns the stems of the objects with a suffix in a partition's listing, by first
+// offset.
+func segmentNames(sizes map[string]int64, source format.Partition, suffix string) (stems []string, names []format.Name) {
+	for _, key := range slices.Sorted(maps.Keys(sizes)) {
+		name := strings.TrimPrefix(key, source.Prefix())
+		if parsed, ok := format.ParseName(name); ok && parsed.Suffix == suffix {
+			stems, names = append(stems, strings.TrimSuffix(name, suffix)), append(names, parsed)
+		}
+	}
+	return stems, names
+}
+
+// findSurvivors returns the .log objects of a listing by first offset, and the highest offset that
+// any index shows the partition to have reached. m is the partition's manifest, which may be empty.
+func findSurvivors(ctx context.Context, s store.Store, source format.Partition, sizes map[string]int64, m *format.Manifest) (found []*survivor, end int64, err error) {
+	indexes := map[string]*format.Index{}
+	stems, _ := segmentNames(sizes, source, format.IndexSuffix)
+	for _, stem := range stems {
+		index, err := unlessDamaged(ctx, func() (*format.Index, error) {
+			content, err := store.GetBytes(ctx, s, source.Prefix()+stem+format.IndexSuffix, format.DocumentBytesMax)
+			if err != nil {
+				return nil, err
+			}
+			return format.DecodeIndex(content)
+		})
+		if err != nil {
+			return nil, 0, err
+		}
+		if index != nil {
+			indexes[stem], end = index, max(end, indexEnd(index))
+		}
+	}
+	listed := map[string]format.Segment{}
+	for _, segment := range m.Segments {
+		listed[segment.Stem] = segment
+	}
+	stems, names := segmentNames(sizes, source, format.LogSuffix)
+	for i, stem := range stems {
+		each := &survivor{leaderEpoch: names[i].LeaderEpoch, index: indexes[stem]}
+		if each.Segment, each.inManifest = listed[stem]; !each.inManifest {
+			each.Segment = format.Segment{Stem: stem, Base: names[i].Number, Next: math.MaxInt64}
+			// A batch's CRC omits its offset. Without an index, only the next object limits it.
+			if later := slices.IndexFunc(names[i:], func(n format.Name) bool { return n.Number > each.Base }); later >= 0 {
+				each.Next = names[i+later].Number
+			}
+		}
+		each.from, each.Size = each.Base, sizes[source.Prefix()+stem+format.LogSuffix]
+		if each.indexLost = each.index == nil; each.indexLost {
+			if err := each.rebuildIndex(ctx, s, source); err != nil {
+				return nil, 0, err
+			}
+		}
+		// Compaction can leave offsets without records at the end of a segment. Only the manifest
+		// and an intact index together show that those were not lost.
+		if !each.inManifest || each.indexLost {
+			each.Next = indexEnd(each.index)
+		}
+		found = append(found, each)
+	}
+	slices.SortStableFunc(found, func(a, b *survivor) int { return cmp.Compare(a.Base, b.Base) })
+	return found, end, nil
+}
+
+// indexEnd returns the offset after the last batch of an index, or 0.
+func indexEnd(index *format.Index) int64 {
+	if len(index.Chunks) == 0 {
+		return 0
+	}
+	return index.Chunks[len(index.Chunks)-1].Next
+}
+
+// rebuildIndex downloads the object, and indexes its batches up to the first damaged one.
+func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source format.Partition) error {
+	key := source.Prefix() + s.Stem + format.LogSuffix
+	s.index = &format.Index{}
+	_, err := unlessDamaged(ctx, func() (*format.Index, error) {
+		body, err := from.Get(ctx, key, 0, -1)
+		if err != nil {
+			return nil, err
+		}
+		defer body.Close()
+		index, err := indexBatches(body, s.Segment)
+		if indexEnd(index) > indexEnd(s.index) {
+			s.index = index
+		}
+		return index, err
+	})
+	if err != nil {
+		return fmt.Errorf("get %s: %w", key, err)
+	}
+	return nil
+}
+
+// indexBatches returns the index of a segment's content. After an error, it covers the batches
+// before the one that failed.
+func indexBatches(content io.Reader, s format.Segment) (*format.Index, error) {
+	b, in := format.NewBuilder(s.Base, s.Next, 0, chunkBytes), bufio.NewReader(content)
+	var batch []byte
+	for left := s.Size; left > 0; left -= int64(len(batch)) {
+		header, err := in.Peek(int(min(left, record.HeaderSize)))
+		if err != nil {
+			return &b.Index, err
+		}
+		size, err := record.PeekSize(header)
+		if err != nil || int64(size) > left {
+			return &b.Index, fmt.Errorf("%w: no batch at position %d", format.ErrCorrupt, b.Segment.Size)
+		}
+		batch = slices.Grow(batch[:0], size)[:size]
+		if _, err := io.ReadFull(in, batch); err != nil {
+			return &b.Index, err
+		}
+		if err := b.Add(batch); err != nil {
+			return &b.Index, fmt.Errorf("%w: %v", format.ErrCorrupt, err)
+		}
+	}
+	return &b.Index, nil
+}
+
+// unlessDamaged returns the result of a download, or the zero value if two downloads in a row find
+// the object missing or corrupt.
+func unlessDamaged[T any](ctx context.Context, download func() (T, error)) (T, error) {
+	return retried(ctx, func() (none T, _ error) {
+		for range 2 {
+			if result, err := download(); !format.IsDamage(err) {
+				return result, err
+			}
+		}
+		return none, nil
+	})
+}
