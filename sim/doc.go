@@ -183,6 +183,8 @@
 //   - restore-failed: the new cluster could not be restored, written to or read.
 //   - restore-loses-records, restore-differs: a covered or tiered record is missing, or has another
 //     offset.
+//   - restore-omits-stored: a record is missing although the store, which has lost other objects,
+//     still has its segment.
 //   - restore-tears-transaction: a transaction is partly visible in a partition, or an aborted one
 //     is visible.
 //   - restore-moves-group: a group's offset is older than the backup, or beyond the restored records.

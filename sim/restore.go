@@ -70,7 +70,10 @@ func (r *run) restore() error {
 		return err
 	}
 	r.restoration.failure = "the restore did not finish"
-	r.start(r.add("10.0.1.253", r.tasks.restorer()))
+	task := r.tasks.restorer()
+	task.Seed, task.Interruptions, task.LostObjects = r.plan.Seed, r.plan.Restore.Interruptions, r.checks.LoseObjects()
+	r.restoration.Lost = task.LostObjects
+	r.start(r.add("10.0.1.253", task))
 	return r.simulation.Run(r.simulation.Now().Add(restoreTime))
 }
 

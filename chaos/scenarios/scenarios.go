@@ -193,9 +193,9 @@ var All = []Scenario{
 	{
 		Name: "restore-cluster", Title: "all nodes lost, and a restore from the object store",
 		Happens: "A backup is taken under load while the store is unreliable. Seconds later, with transactions open, every node is wiped. " +
-			"A new cluster is restored from the store.",
-		Expected: "Every record that the backup covered or that was tiered later has its old offset. No transaction is partly visible in a " +
-			"partition, groups resume within the restored records, and the new cluster accepts writes.",
+			"The store loses some objects of one topic. A new cluster is restored from it, with three interruptions.",
+		Expected: "Every record that the store still has is restored at its old offset. Unless its records were lost, no transaction is partly " +
+			"visible in a partition. Groups resume within the restored records, and the new cluster accepts writes.",
 		Source: Source{"Disaster recovery (etcd)", "https://etcd.io/docs/current/op-guide/recovery/",
 			"A cluster that has permanently lost its quorum is recreated from a snapshot, which may lack the latest writes."},
 	},

@@ -5,13 +5,18 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/chaos"
 	"odradek/chaos/workload"
 	"odradek/internal/base/pause"
 	"odradek/internal/tier/backup"
@@ -62,17 +67,13 @@ func backUp(ctx context.Context, p *workload.Process, at time.Time) error {
 // restoreAndRead restores a new cluster from a store. It then writes to every partition under each
 // of its replicas, and reads everything.
 func restoreAndRead(ctx context.Context, p *workload.Process, task guest.Task, from store.Store) error {
-	err := repeatCommand(ctx, p, func(client *kgo.Client) error {
-		plan, err := restore.NewPlan(ctx, from, client, restore.Options{})
-		if err != nil {
+	for _, key := range task.LostObjects {
+		if err := from.Delete(ctx, key); err != nil {
 			return err
 		}
-		result, err := plan.Execute(ctx, restore.Target{Client: client})
-		if err == nil && len(result.Failures) > 0 {
-			return fmt.Errorf("the restore is incomplete: %s", strings.Join(result.Failures, " "))
-		}
-		return err
-	})
+	}
+	o := restorer{store: from, random: chaos.Stream(task.Seed, "interruptions"), interruptions: task.Interruptions, damaged: len(task.LostObjects) > 0}
+	err := repeatCommand(ctx, p, func(client *kgo.Client) error { return o.attempt(ctx, client) })
 	if err == nil {
 		err = workload.Succeed(ctx, p, task.Cluster, nil, nil)
 	}
@@ -83,4 +84,56 @@ func restoreAndRead(ctx context.Context, p *workload.Process, task guest.Task, f
 		err = workload.FinalView(ctx, p, task.Cluster)
 	}
 	return err
+}
+
+// restorer is an operator who repeats a restore until it is complete.
+type restorer struct {
+	store  store.Store
+	random *rand.Rand
+	// interruptions is the number of attempts that have yet to be interrupted.
+	interruptions int
+	// damaged is set if the store has lost objects. Only then does the operator follow the advice to
+	// use --allow-missing.
+	damaged bool
+	options restore.Options
+}
+
+// interruptionDelayMax lets an interruption that follows a topic's last copy hit a later step.
+const interruptionDelayMax = 200 * time.Millisecond
+
+func (r *restorer) attempt(ctx context.Context, client *kgo.Client) error {
+	plan, err := restore.NewPlan(ctx, r.store, client, r.options)
+	if err != nil {
+		return err
+	}
+	if r.followsAdvice(slices.Concat(plan.Warnings, plan.Problems)) {
+		return errors.New("the plan advises --allow-missing")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	target := restore.Target{Client: client}
+	if r.interruptions > 0 {
+		r.interruptions--
+		share, delay := r.random.Float64(), time.Duration(math.Pow(r.random.Float64(), 4)*float64(interruptionDelayMax))
+		target.Progress = func(copied, total int64) {
+			if float64(copied) >= share*float64(total) {
+				time.AfterFunc(delay, cancel)
+			}
+		}
+	}
+	result, err := plan.Execute(ctx, target)
+	if err == nil && len(result.Failures) > 0 {
+		r.followsAdvice(result.Failures)
+		return fmt.Errorf("the restore is incomplete: %s", strings.Join(result.Failures, " "))
+	}
+	return err
+}
+
+// followsAdvice starts to use --allow-missing if the lines advise it, and reports whether it did.
+func (r *restorer) followsAdvice(lines []string) bool {
+	if !r.damaged || r.options.AllowMissing || !strings.Contains(strings.Join(lines, " "), "--allow-missing") {
+		return false
+	}
+	r.options.AllowMissing = true
+	return true
 }

@@ -18,6 +18,8 @@ type Restore struct {
 	Before, After *history.Table
 	// Covered is what the backup has reported.
 	Covered []guest.Coverage
+	// Lost holds the keys of the objects that the store has lost (see Cluster.LoseObjects).
+	Lost []string
 }
 
 // restoredPartition is a partition of the new cluster.
@@ -30,6 +32,8 @@ type restoredPartition struct {
 	visible map[string]bool
 	// sends lists the acknowledged sends of the destroyed cluster with offsets in [start, end).
 	sends []*history.SendOp
+	// lost holds the offsets of the segments that the store has lost.
+	lost offsetRanges
 }
 
 func (r Restore) partition(p history.Partition) *restoredPartition {
@@ -79,6 +83,7 @@ func (c *Cluster) Restored(now clock.Time, r Restore) {
 			uploaded = max(uploaded, offset+1)
 		}
 		restored.sends = slices.DeleteFunc(restored.sends, func(s *history.SendOp) bool { return s.Offset >= uploaded })
+		c.checkStoredRecords(now, r, restored)
 		c.checkCovered(now, r, restored)
 		c.checkRestoredRecords(now, r.Before, restored)
 		if !c.Plan.Compacts(p.Topic) {
@@ -112,6 +117,8 @@ func (c *Cluster) checkCovered(now clock.Time, r Restore, p *restoredPartition) 
 	if t := c.tierOf(p.Partition); t != nil {
 		last = t.current()
 	}
+	// Nothing shows that the last segments existed, if the manifest is lost with them.
+	last.Start, last.End = p.lost.firstAfter(last.Start), p.lost.endBefore(last.End)
 	if end := max(covered.End, last.End); p.end < end || p.start < covered.Start || p.start > last.Start && !c.Plan.Trims(p.Topic) {
 		c.violateTier(now, "restore-loses-records", p.Partition, "the offsets %d to %d were restored, but the backup covered %d to %d, and the tier had %d to %d",
 			p.start, p.end, covered.Start, covered.End, last.Start, last.End)
@@ -158,7 +165,16 @@ func (c *Cluster) checkRestoredTransactions(now clock.Time, before *history.Tabl
 		followed := slices.ContainsFunc(p.sends, func(later *history.SendOp) bool {
 			return later.Process == s.Process && later.Txn != s.Txn && later.Offset > s.Offset
 		})
-		if txn.Committed() && followed && !shown(s) {
+		// Lost offsets up to the producer's next transaction may have had records or the marker.
+		first, next := s.Offset, p.end
+		for _, other := range p.sends {
+			if other.Txn == s.Txn {
+				first = min(first, other.Offset)
+			} else if other.Process == s.Process && other.Offset > s.Offset {
+				next = min(next, other.Offset)
+			}
+		}
+		if txn.Committed() && followed && !shown(s) && !p.lost.overlaps(first, next) {
 			c.violateTier(now, "restore-loses-records", p.Partition, "read_committed does not return offset %d of the committed transaction %s", s.Offset, txn.Name)
 		}
 		if !shown(s) {
@@ -169,7 +185,8 @@ func (c *Cluster) checkRestoredTransactions(now clock.Time, before *history.Tabl
 		}
 		for _, i := range txn.Sends {
 			other := &before.Sends[i]
-			if at, ok := other.Place(); ok && at == p.Partition && other.Offset >= p.start && !shown(other) {
+			if at, ok := other.Place(); ok && at == p.Partition && other.Offset >= p.start && !shown(other) &&
+				!p.lost.overlaps(min(s.Offset, other.Offset), max(s.Offset, other.Offset)+1) {
 				c.violateTier(now, "restore-tears-transaction", p.Partition, "read_committed returns offset %d of the transaction %s, but not offset %d", s.Offset, txn.Name, other.Offset)
 			}
 		}
@@ -181,7 +198,7 @@ func (c *Cluster) checkRestoredTransactions(now clock.Time, before *history.Tabl
 func (c *Cluster) checkRestoredOffsets(now clock.Time, r Restore, p *restoredPartition) {
 	tiered := int64(0)
 	if t := c.tierOf(p.Partition); t != nil {
-		tiered = t.current().End
+		tiered = p.lost.endBefore(t.current().End)
 	}
 	for _, group := range c.Plan.GroupNames() {
 		least, most, got := int64(-1), int64(-1), int64(-1)

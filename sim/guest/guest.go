@@ -107,6 +107,10 @@ type Task struct {
 	Timeless  []string          `json:"timeless,omitempty"` // topics that may have records without a timestamp
 	// BackupNs is when RoleBackup acts, relative to the start of the simulation.
 	BackupNs int64 `json:"backup_ns,omitempty"`
+	// RoleRestore first deletes the LostObjects from the store, and then interrupts its restore
+	// Interruptions times.
+	LostObjects   []string `json:"lost_objects,omitempty"`
+	Interruptions int      `json:"interruptions,omitempty"`
 	// Migration is for RoleMigrator, and PeerSeeds are the brokers of the second cluster.
 	Migration *chaos.Migration `json:"migration,omitempty"`
 	PeerSeeds []string         `json:"peer_seeds,omitempty"`
