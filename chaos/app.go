@@ -81,7 +81,10 @@ func (a *App) AddImpliedTopics() {
 		names = append(names, input.Topic)
 	}
 	for _, pipeline := range a.Pipelines {
-		names = append(names, pipeline.From, pipeline.To)
+		names = append(names, pipeline.From)
+		for _, target := range pipeline.Targets() {
+			names = append(names, target.Topic)
+		}
 	}
 	for _, name := range names {
 		if !a.hasTopic(name) {

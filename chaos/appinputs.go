@@ -1,8 +1,10 @@
 package chaos
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 )
@@ -16,6 +18,11 @@ type Input struct {
 	Count int    `json:"count,omitempty"`
 	Key   string `json:"key,omitempty"`
 	Value string `json:"value,omitempty"`
+	// KeyBase64 and ValueBase64 replace a template with bytes that are the same in every record.
+	KeyBase64   string `json:"key_base64,omitempty"`
+	ValueBase64 string `json:"value_base64,omitempty"`
+	// Headers are added to every record, generated or listed. Their values are templates.
+	Headers map[string]string `json:"headers,omitempty"`
 	// Records must be empty if Count is set.
 	Records []InputRecord `json:"records,omitempty"`
 }
@@ -24,6 +31,11 @@ type Input struct {
 type InputRecord struct {
 	Key   *string `json:"key"`
 	Value *string `json:"value"`
+	// KeyBase64 and ValueBase64 replace Key and Value, which a plan can store only if they are UTF-8.
+	KeyBase64   string `json:"key_base64,omitempty"`
+	ValueBase64 string `json:"value_base64,omitempty"`
+	// Headers override those of the input. The pointer keeps the type comparable.
+	Headers *map[string]string `json:"headers,omitempty"`
 }
 
 // DefaultInput returns the input that a user gets by naming only its topic.
@@ -44,21 +56,55 @@ func (in Input) Len() int { return in.Count + len(in.Records) }
 
 // Record returns the key and value of the record with an index from 0 to Len()-1.
 func (in Input) Record(index int) (key, value []byte) {
-	if in.Count == 0 {
-		return nullable(in.Records[index].Key), nullable(in.Records[index].Value)
-	}
-	number := strconv.Itoa(index + 1)
-	if in.Key != "" {
-		key = []byte(strings.ReplaceAll(in.Key, "{n}", number))
-	}
-	return key, []byte(strings.ReplaceAll(in.Value, "{n}", number))
+	key, value, _ = in.decodeRecord(index) // a valid input has no error
+	return key, value
 }
 
-func nullable(text *string) []byte {
-	if text == nil {
-		return nil
+// RecordHeaders returns the headers of the record with an index from 0 to Len()-1.
+func (in Input) RecordHeaders(index int) map[string]string {
+	headers := map[string]string{}
+	for name, template := range in.Headers {
+		headers[name] = expandTemplate(template, index)
 	}
-	return []byte(*text)
+	if in.Count == 0 && in.Records[index].Headers != nil {
+		maps.Copy(headers, *in.Records[index].Headers)
+	}
+	return headers
+}
+
+func expandTemplate(template string, index int) string {
+	return strings.ReplaceAll(template, "{n}", strconv.Itoa(index+1))
+}
+
+func (in Input) decodeRecord(index int) (key, value []byte, err error) {
+	r := InputRecord{KeyBase64: in.KeyBase64, ValueBase64: in.ValueBase64}
+	if in.Count == 0 {
+		r = in.Records[index]
+	} else if r.Value = new(expandTemplate(in.Value, index)); in.Key != "" {
+		r.Key = new(expandTemplate(in.Key, index))
+	}
+	if key, err = decodePart("key", r.Key, r.KeyBase64); err != nil {
+		return nil, nil, err
+	}
+	value, err = decodePart("value", r.Value, r.ValueBase64)
+	return key, value, err
+}
+
+// decodePart returns a key or value that is given as text, in base64, or not at all.
+func decodePart(name string, text *string, encoded string) ([]byte, error) {
+	switch {
+	case encoded == "" && text == nil:
+		return nil, nil
+	case encoded == "":
+		return []byte(*text), nil
+	case text != nil && *text != "":
+		return nil, fmt.Errorf("%s cannot be combined with %[1]s_base64", name)
+	}
+	data, err := base64.StdEncoding.DecodeString(encoded)
+	if err != nil {
+		return nil, fmt.Errorf("the binary %s: %w", name, err)
+	}
+	return data, nil
 }
 
 // checkInputs validates the inputs. The cluster has the app's topics.
@@ -76,22 +122,28 @@ func (a *App) checkInputs(c *Cluster) error {
 	return nil
 }
 
-// check validates the input, and returns the size of its keys and values. It stops counting once
+// check validates the input, and returns the size of its records. It stops counting once
 // the size exceeds InputBytesMax.
 func (in Input) check(c *Cluster) (bytes int, err error) {
 	topic := c.topic(in.Topic)
 	switch {
 	case topic == nil:
 		return 0, fmt.Errorf("the app has no topic %q", in.Topic)
-	case len(in.Records) > 0 && (in.Count != 0 || in.Key+in.Value != ""):
+	case len(in.Records) > 0 && (in.Count != 0 || in.Key+in.Value+in.KeyBase64+in.ValueBase64 != ""):
 		return 0, errors.New("records cannot be combined with count, key or value")
 	case in.Len() < 1 || in.Len() > InputRecordsMax:
 		return 0, fmt.Errorf("the number of records must be between 1 and %d, got %d", InputRecordsMax, in.Len())
 	}
 	compacted := c.compacts(*topic)
 	for i := 0; i < in.Len() && bytes <= InputBytesMax; i++ {
-		key, value := in.Record(i)
+		key, value, err := in.decodeRecord(i)
+		if err != nil {
+			return 0, fmt.Errorf("record %d: %w", i+1, err)
+		}
 		size := len(key) + len(value)
+		for name, text := range in.RecordHeaders(i) {
+			size += len(name) + len(text)
+		}
 		if size > inputRecordBytesMax {
 			return 0, fmt.Errorf("record %d has %d bytes; the maximum is %d", i+1, size, inputRecordBytesMax)
 		}

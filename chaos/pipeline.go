@@ -7,14 +7,27 @@ import (
 	"strings"
 )
 
-// A Pipeline declares that a user's program carries every key of one topic to another.
+// A Pipeline declares that a user's program carries every record of one topic to another.
 type Pipeline struct {
 	From       string      `json:"from"`
 	To         string      `json:"to"`
 	Guarantees []Guarantee `json:"guarantees"`
+	// These fields complete the two ends; see End.
+	FromID    Field  `json:"from_id,omitempty"`
+	FromWhere Filter `json:"from_where,omitempty"`
+	ToID      Field  `json:"to_id,omitempty"`
+	ToWhere   Filter `json:"to_where,omitempty"`
+	// Or lists the targets that an input may reach instead of To, such as a dead-letter topic.
+	Or []End `json:"or,omitempty"`
 }
 
-// A Guarantee is what a Pipeline promises for each key.
+// Source returns the end that holds the inputs.
+func (p Pipeline) Source() End { return End{p.From, p.FromID, p.FromWhere} }
+
+// Targets returns the ends of which an input must reach one: To, and then its alternatives.
+func (p Pipeline) Targets() []End { return append([]End{{p.To, p.ToID, p.ToWhere}}, p.Or...) }
+
+// A Guarantee is what a Pipeline promises for each input.
 type Guarantee string
 
 // The guarantees of a pipeline.
@@ -39,28 +52,55 @@ func ParsePipeline(text string) (Pipeline, error) {
 	return p, p.Validate()
 }
 
-// String returns the pipeline in the format of ParsePipeline.
+// String returns the pipeline in the format of ParsePipeline, or as its Entry if that format cannot
+// express it.
 func (p Pipeline) String() string {
+	if !p.Source().ByKey() || !p.Targets()[0].ByKey() || len(p.Or) > 0 {
+		return p.Entry()
+	}
+	return p.From + ":" + p.To + ":" + p.joinGuarantees(",")
+}
+
+// Entry returns the pipeline as it is written in a services file, on one line.
+func (p Pipeline) Entry() string {
+	text := fmt.Sprintf("{from: %s, to: %s", p.Source(), p.Targets()[0])
+	if len(p.Or) > 0 {
+		ends := make([]string, len(p.Or))
+		for i, e := range p.Or {
+			ends[i] = e.String()
+		}
+		text += ", or: [" + strings.Join(ends, ", ") + "]"
+	}
+	return text + ", guarantees: [" + p.joinGuarantees(", ") + "]}"
+}
+
+func (p Pipeline) joinGuarantees(separator string) string {
 	names := make([]string, len(p.Guarantees))
 	for i, g := range p.Guarantees {
 		names[i] = string(g)
 	}
-	return p.From + ":" + p.To + ":" + strings.Join(names, ",")
+	return strings.Join(names, separator)
 }
 
 // Has reports whether the pipeline declares a guarantee.
 func (p Pipeline) Has(g Guarantee) bool { return slices.Contains(p.Guarantees, g) }
 
-// Validate checks the names of the topics and guarantees. The topics need not be in the plan,
-// because a program may create its own.
+// Validate checks the names of the topics, fields and guarantees. The topics need not be in the
+// plan, because a program may create its own.
 func (p Pipeline) Validate() error {
-	for _, topic := range []string{p.From, p.To} {
-		if !topicName().MatchString(topic) {
-			return fmt.Errorf("from and to must be topic names, got %q", topic)
-		}
+	if err := p.Source().check(); err != nil {
+		return err
 	}
-	if p.From == p.To {
-		return fmt.Errorf("from and to must be different topics, got %q twice", p.From)
+	if len(p.Or) > alternativesMax {
+		return fmt.Errorf("or may list at most %d targets, got %d", alternativesMax, len(p.Or))
+	}
+	for _, target := range p.Targets() {
+		if err := target.check(); err != nil {
+			return err
+		}
+		if target.Topic == p.From {
+			return fmt.Errorf("from and to must be different topics, got %q twice", p.From)
+		}
 	}
 	if len(p.Guarantees) == 0 {
 		return fmt.Errorf("at least one guarantee is required: %s, %s or %s", AtLeastOnce, ExactlyOnce, InOrder)
@@ -73,8 +113,11 @@ func (p Pipeline) Validate() error {
 	return nil
 }
 
-// pipelinesMax is the maximum number of pipelines of an app.
-const pipelinesMax = 64
+// The maximum number of pipelines of an app, and of alternatives of a pipeline.
+const (
+	pipelinesMax    = 64
+	alternativesMax = 16
+)
 
 func checkPipelines(pipelines []Pipeline) error {
 	if len(pipelines) > pipelinesMax {

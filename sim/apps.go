@@ -40,15 +40,15 @@ type instance struct {
 	lastLookup int      // the value of apps.lookups when the service's name last resolved to it
 	stopped    bool     // the simulation has stopped the process, or has sent it SIGTERM
 	finished   bool     // it is not restarted any more
-	stderr     []string // the start of the process's panic, or else its last lines
+	output     []string // the start of the process's panic, or else its last lines
 	panicked   bool
 	spun       bool
 	lateErrors int // exits with an error after the heal phase
 }
 
 const (
-	// appStderrLinesMax limits how many lines of a failed instance's standard error are quoted.
-	appStderrLinesMax = 10
+	// appOutputLinesMax limits how many lines of a failed instance's output are quoted.
+	appOutputLinesMax = 10
 	// appQuietTime is how long the cluster runs without the app before its replicas are compared.
 	appQuietTime = 5 * time.Second
 	// appPollInterval is how often the end of the run checks on the instances.
@@ -234,7 +234,7 @@ func (r *run) terminate(in *instance) {
 // already running.
 func (r *run) startApp(in *instance) {
 	if r.progress.topicsCreated && !in.stopped && !in.finished && !in.Running() {
-		in.stderr, in.panicked = nil, false
+		in.output, in.panicked = nil, false
 		r.start(in.Node, nil)
 	}
 }
@@ -243,13 +243,18 @@ func (r *run) startApp(in *instance) {
 func (in *instance) recordStderr(line string) {
 	switch {
 	case strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: "):
-		in.stderr, in.panicked = []string{line}, true
+		in.output, in.panicked = []string{line}, true
 	case !in.panicked:
-		in.stderr = append(in.stderr, line)
-		in.stderr = in.stderr[max(0, len(in.stderr)-appStderrLinesMax):]
-	case len(in.stderr) < appStderrLinesMax && line != "":
-		in.stderr = append(in.stderr, line)
+		in.recordLine(line)
+	case len(in.output) < appOutputLinesMax && line != "":
+		in.output = append(in.output, line)
 	}
+}
+
+// recordLine keeps the last lines of the standard output and standard error.
+func (in *instance) recordLine(line string) {
+	in.output = append(in.output, line)
+	in.output = in.output[max(0, len(in.output)-appOutputLinesMax):]
 }
 
 // appEnded handles the exit of an instance. A panic is always a violation. Many services exit with
@@ -280,7 +285,7 @@ func (r *run) appEnded(in *instance, exit host.Exit) {
 		words += fmt.Sprintf(", %d times after the cluster had healed", in.lateErrors)
 	}
 	in.finished = true
-	r.violate("app-died", strings.Join(append([]string{words}, in.stderr...), "\n    "))
+	r.violate("app-died", strings.Join(append([]string{words}, in.output...), "\n    "))
 }
 
 // finishApp continues the run past the plan's end for as long as the app's own timeouts and its
@@ -342,6 +347,9 @@ func (r *run) appStdout(n *host.Node, at clock.Time, line []byte) {
 		r.apps.assertions.record(n.Name(), at, assertion)
 	} else {
 		r.log(n.Name(), at, string(line))
+		if in := r.apps.find(n); in != nil && !in.panicked {
+			in.recordLine(string(line))
+		}
 		r.traffic.observer.Logged(at.Sub(0), n.Name(), line)
 	}
 }
@@ -367,10 +375,6 @@ func (r *run) checkApp() {
 		return
 	}
 	r.result.CheckRecords(&r.plan)
-	if len(r.result.Assertions) == 0 && activity.Total.Produced+activity.Total.Fetched == 0 {
-		r.result.Report.Unknown = append(r.result.Report.Unknown,
-			"the program produced and fetched no records; --app-input gives it records to read")
-	}
 }
 
 // appSpinHint explains the usual causes of a spinning app.

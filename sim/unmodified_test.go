@@ -123,7 +123,7 @@ func TestUnmodifiedProgram(t *testing.T) {
 		{"busy-wait", verdict.Pass, nil, "all busy waits ended"},
 		{"poll", verdict.Fail, []string{"spins"}, "in main.pollForever"},
 		{"panic", verdict.Fail, []string{"app-died"}, "code 2\n    panic: assignment to entry in nil map"},
-		{"fail", verdict.Fail, []string{"app-died"}, "3 times after the cluster had healed"},
+		{"fail", verdict.Fail, []string{"app-died"}, "3 times after the cluster had healed\n    no configuration"},
 		{"fail-once", verdict.Pass, nil, "app-1 exited with code 1"},
 		{"ignore", verdict.Fail, []string{"app-stop-hangs"}, "30s after SIGTERM, although the cluster was healthy\n    goroutines of app-1:\n      goroutine 1 ["},
 		{"unsubscribe", verdict.Pass, nil, "app-1 exited with code 143"},

@@ -361,14 +361,13 @@ func (a *appRun) check() {
 		r.Report.Unknown = append(r.Report.Unknown, "a process that does not descend from any instance produced records or committed offsets; "+
 			"kills do not reach a container or a daemon")
 	}
-	switch {
-	case !a.tap.running():
-		r.Report.Unknown = append(r.Report.Unknown, "no instance connected to the cluster; its addresses are in $"+chaos.BootstrapVariables[0]+" and in {bootstrap}")
-	case r.App.Total.Produced+r.App.Total.Fetched == 0:
-		r.Report.Unknown = append(r.Report.Unknown, "the program produced and fetched no records; --app-input gives it records to read")
-		fallthrough
-	default:
+	if a.tap.running() {
 		r.CheckRecords(&a.plan)
+	} else {
+		r.Report.Unknown = append(r.Report.Unknown, "no instance connected to the cluster; its addresses are in $"+chaos.BootstrapVariables[0]+" and in {bootstrap}")
+	}
+	if len(r.Violations)+len(r.Report.Unknown) == 0 && !findings.FaultReached(log) {
+		r.Report.Unknown = append(r.Report.Unknown, "no fault reached the program; use another --seed or a longer --for")
 	}
 	if r.Verdict = r.Report.Verdict(); len(r.Violations) > 0 {
 		r.Verdict = verdict.Fail

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -64,6 +65,10 @@ func scheduleInputs(inputs []chaos.Input, topic chaos.AppTopic, length time.Dura
 			record := kgo.Record{Topic: topic.Name, Partition: int32(i % topic.Partitions)}
 			if record.Key, record.Value = input.Record(i); record.Key != nil {
 				record.Partition = int32(byKey.Partition(&record, topic.Partitions))
+			}
+			headers := input.RecordHeaders(i)
+			for _, name := range slices.Sorted(maps.Keys(headers)) {
+				record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: []byte(headers[name])})
 			}
 			due := length * time.Duration(i) / time.Duration(input.Len())
 			queues[record.Partition] = append(queues[record.Partition], scheduledRecord{due, record})

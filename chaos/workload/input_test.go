@@ -50,7 +50,7 @@ func TestInputsArriveOnceAndInOrderDespiteLostResponses(t *testing.T) {
 			conn, err := healthy.Dial(ctx, network, address)
 			return forgetful{conn, time.Now()}, err
 		}
-		inputs := []chaos.Input{{Topic: "orders", Count: count, Key: "order-{n}", Value: "{n} created"}, {Topic: "orders", Count: count, Key: "order-{n}", Value: "{n} paid"}}
+		inputs := []chaos.Input{{Topic: "orders", Count: count, Key: "order-{n}", Value: "{n} created"}, {Topic: "orders", Count: count, Key: "order-{n}", ValueBase64: "/wA=", Headers: map[string]string{"event": "paid-{n}"}}}
 		testutil.Must(t, workload.ProduceInputs(ctx, input, inputs, topics, start.Add(length)))
 
 		reader, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.Dialer(healthy.Dial), kgo.ConsumeTopics("orders"))
@@ -62,13 +62,16 @@ func TestInputsArriveOnceAndInOrderDespiteLostResponses(t *testing.T) {
 		for reading.Err() == nil {
 			reader.PollFetches(reading).EachRecord(func(r *kgo.Record) {
 				values[string(r.Key)] += string(r.Value) + ";"
+				for _, header := range r.Headers {
+					values[string(r.Key)] += header.Key + "=" + string(header.Value)
+				}
 				if r.Timestamp.Sub(start) >= length/2 {
 					late++
 				}
 			})
 		}
 		for n := 1; n <= count; n++ {
-			if got, want := values[fmt.Sprint("order-", n)], fmt.Sprintf("%d created;%d paid;", n, n); got != want {
+			if got, want := values[fmt.Sprint("order-", n)], fmt.Sprintf("%d created;\xff\x00;event=paid-%d", n, n); got != want {
 				t.Errorf("order-%d has the values %q, want %q", n, got, want)
 			}
 		}

@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"odradek/chaos"
+	"odradek/internal/apps/findings"
 	"odradek/internal/apps/report"
 	"odradek/reports"
 	"odradek/sim"
@@ -14,6 +17,7 @@ import (
 // addApp makes the page of a run with an app about that program.
 func addApp(run *reports.Run, result *sim.Result, seen *sim.Recording) {
 	report.Add(run, result.Traffic, result.Findings)
+	run.Figures = appFigures(result, result.FaultCount())
 	// The app may have created topics of its own.
 	plan := result.Plan
 	plan.Cluster = plan.ClusterWithAppTopics()
@@ -28,6 +32,29 @@ func addApp(run *reports.Run, result *sim.Result, seen *sim.Recording) {
 	run.Lines = slices.DeleteFunc(run.Lines, func(l reports.Line) bool {
 		return l.Who == "setup" || l.Who == "exit" && strings.HasPrefix(l.Text, "setup ") // it only creates the topics
 	})
+}
+
+// appFigures returns the counts of a run with an app, from the same sources as the terminal.
+func appFigures(r *sim.Result, faults int) (all []reports.Figure) {
+	add := func(name string, n int) {
+		all = append(all, reports.Figure{Name: name, Value: humanize.Comma(int64(n))})
+	}
+	add("violations", r.Count())
+	add("instances", len(r.Plan.App.AllInstances()))
+	inputs := 0
+	for _, in := range r.Plan.App.Inputs {
+		inputs += in.Len()
+	}
+	if inputs > 0 {
+		add("input records", inputs)
+	}
+	if r.App != nil {
+		add("starts", r.App.Starts)
+		add("records fetched", r.App.Total.Fetched)
+		add("records produced", r.App.Total.Produced)
+	}
+	add("faults", faults)
+	return all
 }
 
 // extendLastPhase adapts the last phase to an app. It has no final read, and lasts as long as the
@@ -45,6 +72,7 @@ func describeApp(plan *chaos.Plan, result *sim.Result) []reports.Fact {
 		{Name: "Topics", Words: each(plan.Cluster.Topics, describeTopic)},
 		{Name: "Input", Words: each(app.Inputs, func(_ int, in chaos.Input) string { return count(in.Len(), "record") + " to " + in.Topic })},
 		{Name: "Expected", Words: each(app.Pipelines, func(_ int, p chaos.Pipeline) string { return p.String() })},
+		{Name: "Coverage", Words: each(result.Coverage, func(_ int, c findings.Coverage) string { return c.String() })},
 		{Name: "Assertions", Words: each(result.Assertions, func(_ int, a sim.Assertion) string { return a.String() })},
 		{Name: "Cluster", Words: describeCluster(&plan.Cluster)},
 		{Name: "Extreme settings", Words: plan.DescribeExtremes()},

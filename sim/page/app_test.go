@@ -32,6 +32,11 @@ func TestPageOfAnAppHasNoBuiltInWorkload(t *testing.T) {
 	if len(run.Violations) != 1 || len(run.App.Instances) != 1 || len(run.Lines) != 1 {
 		t.Errorf("got %+v, %+v and %+v, want one violation, one instance and its line", run.Violations, run.App.Instances, run.Lines)
 	}
+	for _, f := range run.Figures {
+		if (f.Name == "faults" || f.Name == "violations") && !strings.Contains(result.Line()+" ", " "+f.Name+"="+f.Value+" ") {
+			t.Errorf("the page counts %s %s, want the number in %q", f.Value, f.Name, result.Line())
+		}
+	}
 	if last := run.Phases[len(run.Phases)-1]; last.To != run.Length {
 		t.Errorf("the last phase ends at %d, want the end of the run, %d", last.To, run.Length)
 	}

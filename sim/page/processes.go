@@ -25,6 +25,7 @@ func OfProcesses(result *sim.Result, command string) reports.Run {
 		Open:       result.Report.Unknown,
 	}
 	report.Add(&run, result.Traffic, result.Findings)
+	run.Figures = appFigures(result, len(result.Traffic.Faults))
 	extendLastPhase(&run)
 	return run
 }

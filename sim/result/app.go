@@ -39,12 +39,20 @@ func AppFaults(plan *chaos.Plan) int {
 // CheckRecords adds the findings about the records of the plan's app, from r.Traffic. Those that are
 // not warnings are also violations.
 func (r *Result) CheckRecords(plan *chaos.Plan) {
-	found, unknown := findings.CheckPlan(r.Traffic, plan)
-	r.Findings, r.Report.Unknown = found, append(r.Report.Unknown, unknown...)
-	for _, f := range found {
+	outcome := findings.CheckPlan(r.Traffic, plan, len(r.Assertions) > 0)
+	r.Findings, r.Coverage, r.Report.Unknown = outcome.Findings, outcome.Coverage, append(r.Report.Unknown, outcome.Unknown...)
+	for _, f := range r.Findings {
 		if !f.Warning {
 			r.Violations = append(r.Violations, Violation{Kind: f.Kind, At: f.At.Round(time.Millisecond), Words: findings.Summary(f)})
 		}
+	}
+	// If the traffic is incomplete, its own reason explains more, such as a failed login.
+	if r.App != nil && r.App.Total == (AppTraffic{}) && len(r.Assertions) == 0 && (len(r.Traffic.Incomplete) == 0 || len(outcome.Unknown) == 0) {
+		reason := "the program produced and fetched no records; --app-input gives it records to read"
+		if inputs := plan.App.Inputs; len(inputs) > 0 {
+			reason = "the program produced and fetched no records; check that it reads the topic " + inputs[0].Topic
+		}
+		r.Report.Unknown = append(r.Report.Unknown, reason)
 	}
 }
 
@@ -57,7 +65,7 @@ func AppChecks(pipelines []chaos.Pipeline) string {
 func ProcessChecks(pipelines []chaos.Pipeline) string { return describeChecks("crashes", pipelines) }
 
 func describeChecks(failures string, pipelines []chaos.Pipeline) string {
-	text := "checked for: lost records, records skipped by a commit, " + failures + ", crash loops, an ignored SIGTERM\n"
+	text := "checked for: lost records, records skipped by a commit, stuck consumers, " + failures + ", crash loops, an ignored SIGTERM\n"
 	if len(pipelines) == 0 {
 		return text + "not checked: whether every input has its output; declare that with --expect FROM:TO:at-least-once"
 	}

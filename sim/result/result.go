@@ -68,7 +68,12 @@ type Result struct {
 	// Findings describe what happened to an app's records. Each one that is not a warning is also in
 	// Violations.
 	Findings []traffic.Finding
+	// Coverage states how many of an app's records each pipeline and group could be judged on.
+	Coverage []findings.Coverage
 }
+
+// FaultCount returns the number of faults in a simulation, including those of the app's instances.
+func (r *Result) FaultCount() int { return len(r.Faults) + AppFaults(&r.Plan) }
 
 // Count returns the number of violations, including those in the history.
 func (r *Result) Count() int { return len(r.Violations) + r.Report.Total() }
@@ -95,13 +100,16 @@ func (r *Result) Kinds() []string {
 // Line returns the last line that `odradek sim --seed` prints.
 func (r *Result) Line() string {
 	return fmt.Sprintf("seed=%d verdict=%s hash=%016x virtual=%.4gs wall=%.1fs operations=%d faults=%d violations=%d",
-		r.Seed, r.Verdict, r.Hash, r.Virtual.Seconds(), r.Wall.Seconds(), r.Operations, len(r.Faults)+AppFaults(&r.Plan), r.Count())
+		r.Seed, r.Verdict, r.Hash, r.Virtual.Seconds(), r.Wall.Seconds(), r.Operations, r.FaultCount(), r.Count())
 }
 
-// Explain writes the findings, the violations with their evidence, the exceptions that were granted,
-// and the reasons for an unknown verdict.
+// Explain writes the coverage, the findings, the violations with their evidence, the exceptions that
+// were granted, and the reasons for an unknown verdict.
 func (r *Result) Explain(w io.Writer) {
 	counts := map[string]int{}
+	for _, c := range r.Coverage {
+		fmt.Fprintln(w, c)
+	}
 	findings.Print(w, r.Findings)
 	for _, v := range r.Violations {
 		if slices.ContainsFunc(r.Findings, func(f traffic.Finding) bool { return f.Kind == v.Kind && !f.Warning }) {

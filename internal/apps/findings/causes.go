@@ -9,17 +9,25 @@ import (
 	"odradek/internal/apps/traffic"
 )
 
-// sendsWithKey returns the attempts to produce a key to any topic, in time order.
-func (x *index) sendsWithKey(key []byte) (sends []*send) {
+// sendsWhere returns the attempts to produce to any topic that satisfy a condition, in time order.
+func (x *index) sendsWhere(condition func(*send) bool) (sends []*send) {
 	for _, t := range x.sortedTopics {
 		for _, s := range t.sends {
-			if bytes.Equal(s.content.key, key) {
+			if condition(s) {
 				sends = append(sends, s)
 			}
 		}
 	}
 	slices.SortStableFunc(sends, func(a, b *send) int { return cmp.Compare(a.Sent, b.Sent) })
 	return sends
+}
+
+// sendsOf returns the attempts to produce an item to any topic, in time order.
+func (x *index) sendsOf(f *flow, it *item) []*send {
+	return x.sendsWhere(func(s *send) bool {
+		found, _ := f.lookup(s.partition.topic, s.record())
+		return found == it
+	})
 }
 
 // consumed reports whether any consumer has fetched from the topic.
@@ -31,32 +39,31 @@ func (t *topic) consumed() bool {
 
 // explainMissing describes an input without an output, and diagnoses the cause.
 func (x *index) explainMissing(f *flow, input *stored) traffic.Finding {
-	k := f.byKey[string(input.content.key)]
+	it := f.itemOf[input]
 	finding := traffic.Finding{At: input.producedAt()}
-	sends := x.sendsWithKey(input.content.key)
-	if len(k.outputs) > 0 {
-		finding.Text = describeCounts(f, k)
-		deliveries := k.deliveries()
+	sends := x.sendsOf(f, it)
+	if len(it.outputs) > 0 {
+		finding.Text = describeCounts(f, it)
+		deliveries := it.deliveries()
 		i := slices.IndexFunc(deliveries, func(d *delivery) bool { return len(d.outputs) == 0 })
 		if i < 0 {
-			finding.Advice = "The key repeats, so the log does not show which of its records is missing. Give each input a unique key to find the cause."
+			finding.Advice = "The ID repeats, so the log does not show which of its records is missing. Give each input a unique ID to find the cause."
 			finding.Story = x.briefStory(nil, []*stored{input})
 			return finding
 		}
 		input = deliveries[i].input
 		sends = slices.DeleteFunc(sends, func(s *send) bool { return !bytes.Equal(s.content.value, input.content.value) })
 	} else {
-		finding.Text = fmt.Sprintf("%s (%s) never reached %s", input.content, input, f.To)
+		finding.Text = fmt.Sprintf("%s (%s) never reached %s", f.describe(it), input, f.targetNames())
 	}
 	var evidence []traffic.Step
-	switch {
-	case len(f.to.partitions) == 0:
+	switch finding.Client, finding.Advice = f.diagnoseDiverted(sends); {
+	case finding.Advice != "":
+	case len(f.targets[0].topic.partitions) == 0:
 		finding.Advice = fmt.Sprintf("Topic %s does not exist. Check its name, and create it before the program starts.", f.To)
-	case len(f.to.records(false)) > 0 && !slices.ContainsFunc(f.keys, func(k *keyed) bool { return len(k.outputs) > 0 }):
-		finding.Advice = fmt.Sprintf("No record of %s has a key of %s. A pipeline is checked by key, so each output needs the key of its input.", f.To, f.From)
 	default:
 		last, attempt := lastHop(f, input, sends)
-		finding.Client, finding.Advice, evidence = x.diagnoseMissing(last, attempt)
+		finding.Client, finding.Advice, evidence = x.diagnoseMissing(f, last, attempt)
 	}
 	finding.Story = x.briefStory(sends, []*stored{input}, evidence...)
 	return finding
@@ -65,7 +72,10 @@ func (x *index) explainMissing(f *flow, input *stored) traffic.Finding {
 // lastHop follows an input through intermediate topics. It returns the last record that was stored,
 // and the last attempt to produce an output for that record, if there was one.
 func lastHop(f *flow, input *stored, sends []*send) (last *stored, attempt *send) {
-	onPath := map[*topic]bool{f.from: false, f.to: true} // a topic that nobody reads is a dead end
+	onPath := map[*topic]bool{f.from: false} // a topic that nobody reads is a dead end
+	for _, t := range f.targets {
+		onPath[t.topic] = true
+	}
 	last = input
 	for _, s := range sends {
 		t := s.partition.topic
@@ -87,9 +97,9 @@ func lastHop(f *flow, input *stored, sends []*send) (last *stored, attempt *send
 // diagnoseMissing returns the instance that is responsible for a record without an output, the
 // advice, and the steps that the story needs to support it. attempt is the last attempt to produce
 // that output, or nil.
-func (x *index) diagnoseMissing(r *stored, attempt *send) (client, advice string, evidence []traffic.Step) {
+func (x *index) diagnoseMissing(f *flow, r *stored, attempt *send) (client, advice string, evidence []traffic.Step) {
 	commit := r.commitPast(func(c *traffic.Commit) bool { return attempt == nil || c.Client == attempt.Client })
-	stall := x.newStall(r)
+	stall := x.newStall(r, x.consumersOf(r.partition.topic), "")
 	if s := attempt; s != nil {
 		switch first := s.firstOfProcess(); {
 		case s.lost():
@@ -107,7 +117,7 @@ func (x *index) diagnoseMissing(r *stored, attempt *send) (client, advice string
 	}
 	switch later := r.fetchPast(); {
 	case len(r.fetches) > 0 && commit != nil:
-		return commit.Client, x.diagnoseDropped(r, attempt, commit), nil
+		return commit.Client, x.diagnoseDropped(f, r, attempt, commit), nil
 	case len(r.fetches) > 0:
 		client = r.fetches[len(r.fetches)-1].Client
 		return client, fmt.Sprintf("%s fetched %s, but neither finished it nor committed past it. %s", client, r, stall.advice()), stall.steps
@@ -146,11 +156,11 @@ func (r *stored) fetchPast() *traffic.Fetch {
 }
 
 // diagnoseDropped returns the advice for a record that was fetched and committed, but has no output.
-func (x *index) diagnoseDropped(r *stored, attempt *send, commit *traffic.Commit) (advice string) {
+func (x *index) diagnoseDropped(f *flow, r *stored, attempt *send, commit *traffic.Commit) (advice string) {
 	client := commit.Client
 	process := x.processAt(client, commit.Sent)
 	switch {
-	case !x.continuedPast(r, client, process) && process != nil && process.To > 0 && process.To < commit.Sent+aftermath:
+	case !x.continuedPast(f, r, client, process) && process != nil && process.To > 0 && process.To < commit.Sent+aftermath:
 		advice = fmt.Sprintf("%s committed past %s before it had produced the output, and then its process ended (%s). ", client, r, process.End)
 		return advice + x.adviseOnPowerLoss(process) + x.advise(client, commitAfterOutput)
 	case attempt != nil:
@@ -180,14 +190,17 @@ func (x *index) anyConsumer(r *stored) string {
 }
 
 // continuedPast reports whether a process produced an output for a later record of r's partition.
-func (x *index) continuedPast(r *stored, client string, process *traffic.Process) bool {
-	later := map[string]bool{}
+func (x *index) continuedPast(f *flow, r *stored, client string, process *traffic.Process) bool {
+	later := map[*item]bool{}
 	for _, other := range slices.Backward(r.partition.committed) {
-		later[string(other.content.key)] = other.offset > r.offset // the first record of a key decides
+		if it, _ := f.lookup(r.partition.topic, other.record()); it != nil {
+			later[it] = other.offset > r.offset // the first record of an ID decides
+		}
 	}
 	for _, t := range x.sortedTopics {
 		if t != r.partition.topic && slices.ContainsFunc(t.sends, func(s *send) bool {
-			return s.Client == client && s.process == process && s.accepted() && later[string(s.content.key)]
+			it, _ := f.lookup(t, s.record())
+			return s.Client == client && s.process == process && s.accepted() && later[it]
 		}) {
 			return true
 		}
@@ -195,34 +208,39 @@ func (x *index) continuedPast(r *stored, client string, process *traffic.Process
 	return false
 }
 
-func describeCounts(f *flow, k *keyed) string {
-	return fmt.Sprintf("%s is %s in %s, but %s in %s", k.outputs[0].content, formatTimes(len(k.inputs)), f.From, formatTimes(len(k.outputs)), f.To)
+func describeCounts(f *flow, it *item) string {
+	return fmt.Sprintf("%s is %s in %s, but %s in %s", f.describe(it), formatTimes(len(it.inputs)), f.From, formatTimes(len(it.outputs)), f.targetNames())
 }
 
-// explainDuplicate describes a key with too many outputs, and diagnoses the cause.
-func (x *index) explainDuplicate(f *flow, k *keyed) traffic.Finding {
-	finding := traffic.Finding{At: k.outputs[len(k.inputs)].producedAt(), Text: describeCounts(f, k)}
-	sends := x.sendsWithKey(k.outputs[0].content.key)
-	if r, client := x.abortedInput(k); r != nil {
+// explainDuplicate describes an ID with too many outputs, and diagnoses the cause.
+func (x *index) explainDuplicate(f *flow, it *item) traffic.Finding {
+	finding := traffic.Finding{At: it.outputs[len(it.inputs)].producedAt(), Text: describeCounts(f, it)}
+	sends := x.sendsOf(f, it)
+	if r, client := x.abortedInput(it); r != nil {
 		finding.Advice = fmt.Sprintf("%s fetched %s, whose transaction was never committed. %s", client, r, x.advise(client, readCommitted))
-		if len(k.inputs) > 1 {
+		if len(it.inputs) > 1 {
 			sends = nil // most are those of other records
 		}
 		finding.Client, finding.Story = client, x.briefStory(sends, []*stored{r})
 		return finding
 	}
-	deliveries := k.deliveries()
+	deliveries := it.deliveries()
 	i := slices.IndexFunc(deliveries, func(d *delivery) bool { return len(d.outputs) > 1 })
 	if i < 0 {
-		finding.Advice = "The log does not show which of the key's records was duplicated. Give each input a unique key to find the cause."
-		finding.Story = x.briefStory(nil, []*stored{k.outputs[len(k.inputs)]})
+		finding.Advice = "The log does not show which of the ID's records was duplicated. Give each input a unique ID to find the cause."
+		finding.Story = x.briefStory(nil, []*stored{it.outputs[len(it.inputs)]})
 		return finding
 	}
 	d := deliveries[i]
-	if len(k.inputs) > 1 {
+	if len(it.inputs) > 1 {
 		sends = slices.DeleteFunc(sends, func(s *send) bool { return !bytes.Equal(s.content.value, d.input.content.value) })
 	}
 	finding.Story = x.briefStory(sends, nil)
+	if a, b := d.outputs[0], d.outputs[1]; a.partition.topic != b.partition.topic {
+		finding.Advice = fmt.Sprintf("The program wrote both %s and %s, which are alternatives. Look for an attempt that counted as failed although it took effect, "+
+			"and for a record that was processed again with another result.", a, b)
+		return finding
+	}
 	input, first, second := firstDuplication(d, sends)
 	if first != nil && second != nil {
 		finding.At, finding.Client, finding.Advice = second.Sent, first.Client, x.diagnoseDuplicate(input, first, second)
@@ -232,15 +250,15 @@ func (x *index) explainDuplicate(f *flow, k *keyed) traffic.Finding {
 
 // abortedInput returns an aborted input that a consumer has processed, and that consumer. The log
 // assumes that a client drops aborted records with read_committed, but kafka-go does not.
-func (x *index) abortedInput(k *keyed) (*stored, string) {
-	for _, r := range k.abortedInputs {
+func (x *index) abortedInput(it *item) (*stored, string) {
+	for _, r := range it.abortedInputs {
 		if fetch := r.uncommittedFetch(); fetch != nil {
 			return r, fetch.Client
 		}
 	}
-	if len(k.abortedInputs) > 0 {
-		if client := x.anyConsumer(k.abortedInputs[0]); x.library(client) == kafkaGo {
-			return k.abortedInputs[0], client
+	if len(it.abortedInputs) > 0 {
+		if client := x.anyConsumer(it.abortedInputs[0]); x.library(client) == kafkaGo {
+			return it.abortedInputs[0], client
 		}
 	}
 	return nil, ""

@@ -19,6 +19,7 @@ import (
 const (
 	AcknowledgedLost  = "acknowledged-lost"
 	CommitSkipped     = "commit-skipped"
+	ConsumerStuck     = "consumer-stuck"
 	PipelineMissing   = "pipeline-missing"
 	PipelineDuplicate = "pipeline-duplicate"
 	PipelineReordered = "pipeline-reordered"
@@ -33,46 +34,76 @@ const (
 	NotChecked     = "not-checked"
 )
 
-// Check returns the findings of a run: at most one per kind and topic, group or pipeline. unknown
-// lists the reasons why a pipeline could not be judged, in which case the run must not pass.
-func Check(log *traffic.Log, pipelines []chaos.Pipeline) (found []traffic.Finding, unknown []string) {
+// An Outcome is the result of all checks of a run.
+type Outcome struct {
+	// Findings has at most one entry per kind and topic, group or pipeline.
+	Findings []traffic.Finding
+	// Unknown lists the reasons why records could not be judged, in which case the run must not pass.
+	Unknown []string
+	// Coverage has an entry for each pipeline, and for each group and topic outside of pipelines.
+	Coverage []Coverage
+}
+
+// check applies the checks that do not depend on a plan. backlogs enables that of the groups'
+// backlogs.
+func check(log *traffic.Log, pipelines []chaos.Pipeline, backlogs bool) (o Outcome) {
 	if reason := uncheckable(log); reason != "" {
 		for _, p := range pipelines {
-			unknown = append(unknown, fmt.Sprintf("pipeline %s was not checked: %s", p, reason))
+			o.Unknown = append(o.Unknown, fmt.Sprintf("pipeline %s was not checked: %s", p, reason))
 		}
-		return []traffic.Finding{{Kind: NotChecked, Warning: true, Text: "the program's records were not checked: " + reason}}, unknown
+		o.Findings = []traffic.Finding{{Kind: NotChecked, Warning: true, Text: "the program's records were not checked: " + reason}}
+		return o
 	}
 	x := newIndex(log)
 	for _, check := range []func(*topic) []traffic.Finding{x.checkLoss, x.checkCommits, x.checkRetries, x.checkAbortedReads} {
 		for _, t := range x.sortedTopics {
-			found = append(found, check(t)...)
+			o.Findings = append(o.Findings, check(t)...)
 		}
 	}
 	for _, p := range pipelines {
-		violated, reasons := x.checkPipeline(p)
-		found = append(found, violated...)
+		violated, reasons, coverage := x.checkPipeline(p)
+		o.Findings, o.Coverage = append(o.Findings, violated...), append(o.Coverage, coverage)
 		for _, reason := range reasons {
-			unknown = append(unknown, fmt.Sprintf("pipeline %s could not be judged: %s", p, reason))
+			o.Unknown = append(o.Unknown, fmt.Sprintf("pipeline %s could not be judged: %s", p, reason))
 		}
 	}
-	return found, unknown
+	if backlogs {
+		x.checkBacklogs(pipelines, &o)
+	}
+	return o
 }
 
-// CheckPlan is Check for the run of a plan with an app. If the plan's faults go beyond what any
-// program can survive, a violated pipeline makes the verdict unknown instead of failing the run. So
-// does a log that cannot be checked, unless the program has assertions of its own.
-func CheckPlan(log *traffic.Log, plan *chaos.Plan) (found []traffic.Finding, unknown []string) {
-	found, unknown = Check(log, plan.App.Pipelines)
-	if len(unknown) == 0 && uncheckable(log) != "" && plan.App.AllUnmodified() {
-		unknown = append(unknown, "the program has no assertions, and its records could not be checked")
+// CheckPlan checks the run of a plan with an app. asserts reports whether the program has made
+// assertions of its own. If it has not, and no input could be judged, the verdict is unknown.
+//
+// If the plan's faults go beyond what any program can survive, a violated pipeline or a backlog makes
+// the verdict unknown instead of failing the run. A program that uses package sim/app may stop
+// consuming whenever it has finished, so it has no backlog.
+func CheckPlan(log *traffic.Log, plan *chaos.Plan, asserts bool) Outcome {
+	app := plan.App
+	o := check(log, app.Pipelines, app.AllUnmodified())
+	if reason := uncheckable(log); len(o.Unknown) == 0 && reason != "" && app.AllUnmodified() {
+		o.Unknown = append(o.Unknown, "the program has no assertions, and its records could not be checked: "+reason)
 	}
-	for i, f := range found {
-		if slices.Contains([]string{PipelineMissing, PipelineDuplicate, PipelineReordered}, f.Kind) && plan.ExcusesPipelines() {
-			found[i].Warning = true
-			unknown = append(unknown, fmt.Sprintf("%s may not be the program's fault: the plan can destroy committed data, or does not let the cluster recover", f.Kind))
+	for i, f := range o.Findings {
+		if slices.Contains([]string{ConsumerStuck, PipelineMissing, PipelineDuplicate, PipelineReordered}, f.Kind) && plan.ExcusesPipelines() {
+			o.Findings[i].Warning = true
+			o.Unknown = append(o.Unknown, fmt.Sprintf("%s may not be the program's fault: the plan can destroy committed data, or does not let the cluster recover", f.Kind))
 		}
 	}
-	return found, unknown
+	judged := slices.ContainsFunc(o.Coverage, func(c Coverage) bool { return c.Judged > 0 })
+	if len(app.Inputs) > 0 && len(o.Unknown) == 0 && !judged && !asserts && transferred(log) {
+		o.Unknown = append(o.Unknown, fmt.Sprintf("no input could be judged, because no group committed one and no pipeline is declared; "+
+			"if the program writes to a topic, add --expect %s:TOPIC:at-least-once", app.Inputs[0].Topic))
+	}
+	return o
+}
+
+// transferred reports whether the program has produced or fetched any record. If not, its run has a
+// more specific reason for an unknown verdict.
+func transferred(log *traffic.Log) bool {
+	return slices.ContainsFunc(log.Fetches, func(f traffic.Fetch) bool { return !f.Follower }) ||
+		slices.ContainsFunc(log.Produces, func(p traffic.Produce) bool { return p.Client != traffic.InputClient })
 }
 
 // uncheckable returns the reason why the absence of a record or event proves nothing, or "".

@@ -27,12 +27,17 @@ func runCases(t *testing.T, guarantees string, cases []checkCase) {
 		testutil.Must(t, err)
 		pipelines = append(pipelines, p)
 	}
-	failing := []string{AcknowledgedLost, CommitSkipped, PipelineMissing, PipelineDuplicate, PipelineReordered}
+	runPipelineCases(t, pipelines, false, cases)
+}
+
+func runPipelineCases(t *testing.T, pipelines []chaos.Pipeline, backlogs bool, cases []checkCase) {
+	failing := []string{AcknowledgedLost, CommitSkipped, ConsumerStuck, PipelineMissing, PipelineDuplicate, PipelineReordered}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRun()
 			c.build(r)
-			found, unknown := Check(r.finish(), pipelines)
+			outcome := check(r.finish(), pipelines, backlogs)
+			found, unknown := outcome.Findings, outcome.Unknown
 			var kinds []string
 			for _, f := range found {
 				kinds = append(kinds, f.Kind)
@@ -49,11 +54,14 @@ func runCases(t *testing.T, guarantees string, cases []checkCase) {
 				kinds = append(kinds, "unknown")
 				fmt.Fprintln(&out, reason)
 			}
+			for _, coverage := range outcome.Coverage {
+				fmt.Fprintln(&out, coverage)
+			}
 			if got := strings.Join(kinds, " "); got != c.kinds || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), c.text) {
 				t.Errorf("got the kinds %q, want %q and the text %q in:\n%s", got, c.kinds, c.text, &out)
 			}
-			if again, _ := Check(&r.Log, pipelines); !reflect.DeepEqual(again, found) {
-				t.Errorf("a second check found %+v, want %+v", again, found)
+			if again := check(&r.Log, pipelines, backlogs); !reflect.DeepEqual(again, outcome) {
+				t.Errorf("a second check found %+v, want %+v", again, outcome)
 			}
 		})
 	}
@@ -291,7 +299,7 @@ func TestAtLeastOnce(t *testing.T) {
 			r.commit("app-2", invoices0, 1)
 			r.kill("app-2")
 		}},
-		{"the program changes keys", PipelineMissing, "No record of payments has a key of orders", func(r *run) {
+		{"the program changes keys", "unknown", "no key in payments equals a key in orders; give each input a unique ID", func(r *run) {
 			r.consumeAB()
 			r.output("app-1", "x", "y")
 		}},
@@ -333,8 +341,8 @@ func TestAtLeastOnce(t *testing.T) {
 		}},
 		{"an empty source", "unknown", "orders has no records", func(*run) {}},
 		{"a missing source", "unknown", "orders does not exist", func(r *run) { r.Final = map[traffic.Partition]traffic.Contents{} }},
-		{"inputs without keys", "unknown", "records of orders have no keys", func(r *run) { r.input("") }},
-		{"outputs without keys", "unknown", "records of payments have no keys", func(r *run) {
+		{"inputs without keys", "unknown", "records of orders have no key", func(r *run) { r.input("") }},
+		{"outputs without keys", "unknown", "no key in payments equals", func(r *run) {
 			r.input("a")
 			r.output("app-1", "")
 		}},
@@ -459,7 +467,7 @@ func TestInOrder(t *testing.T) {
 			r.produce("app-1", payments0, "a", value("2"))
 			r.produce("app-1", payments0, "a", value("1"))
 		}},
-		{"one key with changed values", "unknown", "needs unique keys", func(r *run) {
+		{"one key with changed values", "unknown", "the key is not unique in 1 of the 2 inputs", func(r *run) {
 			r.produce("input", orders0, "a", value("1"))
 			r.produce("input", orders0, "a", value("2"))
 			r.produce("app-1", payments0, "a", value("2"))
@@ -490,12 +498,12 @@ func TestDestructivePlanExcusesAPipeline(t *testing.T) {
 	r.consumeAB()
 	pipeline := chaos.Pipeline{From: "orders", To: "payments", Guarantees: []chaos.Guarantee{chaos.AtLeastOnce}}
 	plan := chaos.WithAppOf(chaos.DrawUnfocused(1, chaos.RunDefault), chaos.App{Instances: 1, Pipelines: []chaos.Pipeline{pipeline}})
-	if found, unknown := CheckPlan(r.finish(), &plan); len(found) != 1 || found[0].Warning || unknown != nil {
-		t.Errorf("got %+v and the reasons %q, want one failure", found, unknown)
+	if o := CheckPlan(r.finish(), &plan, false); len(o.Findings) != 1 || o.Findings[0].Warning || o.Unknown != nil {
+		t.Errorf("got %+v, want one failure", o)
 	}
 	plan.Schedule = chaos.Schedule{{At: plan.Phases.Calm, Kind: chaos.WipeDisk, Target: "all"}}
-	if found, unknown := CheckPlan(r.finish(), &plan); len(found) != 1 || !found[0].Warning || len(unknown) != 1 {
-		t.Errorf("with all disks wiped: got %+v and the reasons %q, want a warning and an unknown verdict", found, unknown)
+	if o := CheckPlan(r.finish(), &plan, false); len(o.Findings) != 1 || !o.Findings[0].Warning || len(o.Unknown) != 1 {
+		t.Errorf("with all disks wiped: got %+v, want a warning and an unknown verdict", o)
 	}
 }
 
@@ -505,7 +513,7 @@ func TestUncheckedProgramWithoutAssertionsDoesNotPass(t *testing.T) {
 	r.Incomplete = []string{"too many records"}
 	for _, unmodified := range []bool{true, false} {
 		plan := chaos.Plan{App: &chaos.App{Instances: 1, Unmodified: unmodified}}
-		if _, unknown := CheckPlan(r.finish(), &plan); (len(unknown) > 0) != unmodified {
+		if unknown := CheckPlan(r.finish(), &plan, false).Unknown; (len(unknown) > 0) != unmodified {
 			t.Errorf("unmodified=%t: got the reasons %q, want one only for an unmodified program", unmodified, unknown)
 		}
 	}
@@ -519,7 +527,7 @@ func TestStoryOfAFrequentKeyHasOneRecord(t *testing.T) {
 		r.produce("app-1", payments0, "a", value(fmt.Sprint("out ", i)))
 	}
 	r.output("app-1", "a")
-	found, _ := Check(r.finish(), []chaos.Pipeline{{From: "orders", To: "payments", Guarantees: []chaos.Guarantee{chaos.ExactlyOnce}}})
+	found := check(r.finish(), []chaos.Pipeline{{From: "orders", To: "payments", Guarantees: []chaos.Guarantee{chaos.ExactlyOnce}}}, false).Findings
 	if len(found) != 1 || found[0].Story[len(found[0].Story)-1].Text != "in the log: payments/0@50" {
 		t.Errorf("got %+v, want one finding with the story of payments/0@50", found)
 	}
@@ -538,7 +546,7 @@ func BenchmarkCheck(b *testing.B) {
 			r.fetch("app-1", orders0, 0, int64(records))
 			pipelines := []chaos.Pipeline{{From: "orders", To: "payments", Guarantees: []chaos.Guarantee{chaos.ExactlyOnce, chaos.InOrder}}}
 			for b.Loop() {
-				Check(r.finish(), pipelines)
+				check(r.finish(), pipelines, true)
 			}
 		})
 	}

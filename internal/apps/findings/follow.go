@@ -68,7 +68,7 @@ func (x *index) selected(selector Selector) (sends []*send, records []*stored) {
 				}
 			}
 		}
-		return x.sendsWithKey(key), records
+		return x.sendsWhere(func(s *send) bool { return bytes.Equal(s.content.key, key) }), records
 	}
 	p := x.partitions[selector.Partition]
 	if p == nil {

@@ -3,12 +3,12 @@ package findings
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/chaos"
 	"odradek/internal/apps/traffic"
 )
 
@@ -108,14 +108,17 @@ const quotedBytesMax = 60
 
 // String names a record by its key, or by its value if it has no key.
 func (c *content) String() string {
-	name, data := "key ", c.key
-	if len(data) == 0 {
-		name, data = "value ", c.value
+	if len(c.key) == 0 {
+		return describeField(chaos.ValueField, c.value)
 	}
+	return describeField(chaos.KeyField, c.key)
+}
+
+func describeField(field chaos.Field, data []byte) string {
 	if len(data) > quotedBytesMax {
-		return name + strconv.Quote(string(data[:quotedBytesMax])) + "…"
+		return fmt.Sprintf("%s %q…", field, data[:quotedBytesMax])
 	}
-	return name + strconv.Quote(string(data))
+	return fmt.Sprintf("%s %q", field, data)
 }
 
 func (p *partition) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.Index) }

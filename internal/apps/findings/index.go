@@ -50,7 +50,8 @@ type partition struct {
 }
 
 // A content is a distinct pair of key and value in a topic. Timestamps do not identify a record,
-// because sarama and kafka-go assign a new one to each attempt.
+// because sarama and kafka-go assign a new one to each attempt. Neither do headers, which may hold
+// the trace of an attempt.
 type content struct {
 	key, value []byte
 	sends      []*send
@@ -66,6 +67,7 @@ type send struct {
 	content   *content
 	partition *partition
 	process   *traffic.Process // nil if the client is not an instance
+	headers   traffic.Headers
 	timestamp int64
 	offset    int64   // -1 if unknown
 	stored    *stored // nil if this attempt left no record in the final log
@@ -77,11 +79,20 @@ type send struct {
 type stored struct {
 	content   *content
 	partition *partition
+	headers   traffic.Headers
 	offset    int64
 	timestamp int64
 	aborted   bool
 	origin    *send            // nil if it was not observed
 	fetches   []*traffic.Fetch // by consumers
+}
+
+func (s *send) record() traffic.Record {
+	return traffic.Record{Key: s.content.key, Value: s.content.value, Headers: s.headers}
+}
+
+func (r *stored) record() traffic.Record {
+	return traffic.Record{Key: r.content.key, Value: r.content.value, Headers: r.headers}
 }
 
 func newIndex(log *traffic.Log) *index {
@@ -175,7 +186,7 @@ func (x *index) addFinal() {
 		p, final := x.partition(id), x.log.Final[id]
 		add := func(records []traffic.Record, aborted bool) (added []*stored) {
 			for _, r := range records {
-				s := &stored{content: x.content(p.topic, r), partition: p, offset: r.Offset, timestamp: r.Timestamp, aborted: aborted}
+				s := &stored{content: x.content(p.topic, r), partition: p, headers: r.Headers, offset: r.Offset, timestamp: r.Timestamp, aborted: aborted}
 				p.at[r.Offset], s.content.stored, added = s, append(s.content.stored, s), append(added, s)
 			}
 			return added
@@ -190,7 +201,7 @@ func (x *index) addSends() {
 		p, process := x.partition(produce.Partition), x.processAt(produce.Client, produce.Sent)
 		x.end = max(x.end, produce.Sent, produce.Answered)
 		for n, r := range produce.Records {
-			s := &send{Produce: produce, content: x.content(p.topic, r), partition: p, process: process, timestamp: r.Timestamp, offset: -1}
+			s := &send{Produce: produce, content: x.content(p.topic, r), partition: p, process: process, headers: r.Headers, timestamp: r.Timestamp, offset: -1}
 			s.first = s
 			if s.acknowledged() && produce.BaseOffset >= 0 {
 				s.offset = produce.BaseOffset + int64(n)

@@ -13,21 +13,21 @@ type delivery struct {
 	outputs []*stored
 }
 
-// deliveries matches the outputs of a key to its inputs. If the key has several inputs, that is
+// deliveries matches the outputs of an ID to its inputs. If the ID has several inputs, that is
 // possible only if the program copies their values, and those differ.
-func (k *keyed) deliveries() []*delivery {
-	if len(k.inputs) == 1 {
-		return []*delivery{{k.inputs[0], k.outputs}}
+func (it *item) deliveries() []*delivery {
+	if len(it.inputs) == 1 {
+		return []*delivery{{it.inputs[0], it.outputs}}
 	}
 	byValue := map[string]*delivery{}
 	var all []*delivery
-	for _, r := range k.inputs {
+	for _, r := range it.inputs {
 		if byValue[string(r.content.value)] == nil {
 			d := &delivery{input: r}
 			byValue[string(r.content.value)], all = d, append(all, d)
 		}
 	}
-	for _, r := range k.outputs {
+	for _, r := range it.outputs {
 		d := byValue[string(r.content.value)]
 		if d == nil {
 			return nil
@@ -41,10 +41,12 @@ func (k *keyed) deliveries() []*delivery {
 // two records are compared only if they share both their source and their target partition.
 // Duplicates are allowed: a record counts where it arrives first, and the overtaking record is
 // excused if it is repeated afterwards, as it is when a consumer replays from its committed offset.
+// Alternatives are not ordered.
 func (x *index) checkOrder(f *flow) (_ *traffic.Finding, unknown string) {
 	deliveryOf := map[*stored]*delivery{}
-	for _, k := range f.keys {
-		for _, d := range k.deliveries() {
+	for _, it := range f.items {
+		for _, d := range it.deliveries() {
+			d.outputs = slices.DeleteFunc(slices.Clone(d.outputs), func(r *stored) bool { return r.partition.Topic != f.To })
 			for _, r := range d.outputs {
 				deliveryOf[r] = d
 			}
@@ -52,7 +54,7 @@ func (x *index) checkOrder(f *flow) (_ *traffic.Finding, unknown string) {
 	}
 	var late, early *delivery
 	compared, count := 0, 0
-	for _, target := range f.to.partitions {
+	for _, target := range f.targets[0].topic.partitions {
 		highest := map[*partition]*delivery{} // by source partition
 		for _, r := range target.committed {
 			d := deliveryOf[r]
@@ -78,7 +80,7 @@ func (x *index) checkOrder(f *flow) (_ *traffic.Finding, unknown string) {
 		finding.Kind, finding.Count = PipelineReordered, count
 		return &finding, ""
 	case compared == 0:
-		return nil, fmt.Sprintf("no two records of one partition of %s could be identified in one partition of %s; in-order needs unique keys, or values that are copied unchanged", f.From, f.To)
+		return nil, fmt.Sprintf("no two records of one partition of %s could be identified in one partition of %s; in-order needs unique IDs, or values that are copied unchanged", f.From, f.To)
 	}
 	return nil, ""
 }
@@ -97,7 +99,7 @@ func (x *index) explainOrder(f *flow, late, early *delivery) traffic.Finding {
 	finding := traffic.Finding{
 		At: a.producedAt(),
 		Text: fmt.Sprintf("%s (%s) precedes %s (%s), but follows it in %s: %s and %s",
-			late.input.content, late.input, early.input.content, early.input, f.To, a, b),
+			f.describe(f.itemOf[late.input]), late.input, f.describe(f.itemOf[early.input]), early.input, f.To, a, b),
 		Advice: "The program produced the later record first. Process the records of a partition one after another, and do not continue past one that failed.",
 		Story:  x.briefStory(nil, []*stored{a, b}),
 	}

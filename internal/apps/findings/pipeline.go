@@ -18,112 +18,19 @@ const (
 	backlogLatency = graceTime / 2
 )
 
-// A flow is a pipeline with the records of both topics, grouped by key.
-type flow struct {
-	chaos.Pipeline
-	from, to *topic
-	keys     []*keyed // in the order of their first input
-	byKey    map[string]*keyed
-}
+// cutoff returns the time after which a new record need not be processed any more.
+func (x *index) cutoff() time.Duration { return cmp.Or(x.log.Stopped, x.end) - graceTime }
 
-// A keyed holds the records of one key in time order.
-type keyed struct {
-	inputs, outputs []*stored // committed records
-	abortedInputs   []*stored
-}
-
-func byTime(a, b *stored) int { return cmp.Compare(a.producedAt(), b.producedAt()) }
-
-// records returns the topic's committed or aborted records in time order.
-func (t *topic) records(aborted bool) (records []*stored) {
-	for _, p := range t.partitions {
-		if aborted {
-			records = append(records, p.aborted...)
-		} else {
-			records = append(records, p.committed...)
-		}
-	}
-	slices.SortStableFunc(records, byTime)
-	return records
-}
-
-// newFlow groups the records of a pipeline. It returns a reason instead if they cannot be compared.
-func (x *index) newFlow(p chaos.Pipeline) (*flow, string) {
-	f := &flow{Pipeline: p, from: x.topics[p.From], to: cmp.Or(x.topics[p.To], &topic{name: p.To}), byKey: map[string]*keyed{}}
-	if f.from == nil {
-		return nil, fmt.Sprintf("topic %s does not exist", p.From)
-	}
-	for _, t := range []*topic{f.from, f.to} {
-		if reason := t.removals(p); reason != "" {
-			return nil, reason
-		}
-	}
-	inputs, outputs := f.from.records(false), f.to.records(false)
-	hasKey := func(r *stored) bool { return len(r.content.key) > 0 }
-	switch {
-	case len(inputs) == 0:
-		return nil, fmt.Sprintf("topic %s has no records", p.From)
-	case !slices.ContainsFunc(inputs, hasKey):
-		return nil, fmt.Sprintf("the records of %s have no keys", p.From)
-	case len(outputs) > 0 && !slices.ContainsFunc(outputs, hasKey):
-		return nil, fmt.Sprintf("the records of %s have no keys", p.To)
-	}
-	for _, r := range slices.Concat(inputs, f.from.records(true)) {
-		if !hasKey(r) {
-			continue
-		}
-		k := f.byKey[string(r.content.key)]
-		if k == nil {
-			k = &keyed{}
-			f.byKey[string(r.content.key)], f.keys = k, append(f.keys, k)
-		}
-		if r.aborted {
-			k.abortedInputs = append(k.abortedInputs, r)
-		} else {
-			k.inputs = append(k.inputs, r)
-		}
-	}
-	for _, r := range outputs {
-		if k := f.byKey[string(r.content.key)]; k != nil {
-			k.outputs = append(k.outputs, r)
-		}
-	}
-	return f, ""
-}
-
-// removals returns a reason if the brokers have removed records that a pipeline's checks need.
-// Compaction keeps every key that has no tombstone, which is enough for at-least-once.
-func (t *topic) removals(p chaos.Pipeline) string {
-	compacted := slices.ContainsFunc(t.partitions, func(p *partition) bool { return p.final != nil && p.final.Compacted })
-	startMoved := slices.ContainsFunc(t.partitions, func(p *partition) bool { return p.final != nil && p.final.StartOffset > 0 })
-	switch {
-	case startMoved && !compacted:
-		return fmt.Sprintf("retention or DeleteRecords has removed records of %s", t.name)
-	case startMoved && !t.keepsEveryKey(): // compaction can remove the first batches too
-		return fmt.Sprintf("compaction or retention has removed keys of %s", t.name)
-	case !compacted || !slices.ContainsFunc(t.sends, (*send).removed):
-		return ""
-	}
-	if p.Has(chaos.ExactlyOnce) || p.Has(chaos.InOrder) || slices.ContainsFunc(t.sends, func(s *send) bool { return s.content.value == nil }) {
-		return fmt.Sprintf("compaction has removed records of %s", t.name)
-	}
-	return ""
-}
-
-// keepsEveryKey reports whether each removed record has left a committed record with the same key.
-func (t *topic) keepsEveryKey() bool {
-	kept := map[string]bool{}
-	for _, r := range t.records(false) {
-		kept[string(r.content.key)] = true
-	}
-	return !slices.ContainsFunc(t.sends, func(s *send) bool { return s.removed() && !kept[string(s.content.key)] })
+// faultsAfter reports whether a fault was active after a time.
+func (x *index) faultsAfter(at time.Duration) bool {
+	return slices.ContainsFunc(x.log.Faults, func(f traffic.Fault) bool { return max(f.From, f.To) > at })
 }
 
 // checkPipeline returns the violations of a pipeline, and the reasons why it cannot pass otherwise.
-func (x *index) checkPipeline(p chaos.Pipeline) (found []traffic.Finding, unknown []string) {
+func (x *index) checkPipeline(p chaos.Pipeline) (found []traffic.Finding, unknown []string, _ Coverage) {
 	f, reason := x.newFlow(p)
-	if f == nil {
-		return nil, []string{reason}
+	if reason != "" {
+		return nil, []string{reason}, pipelineCoverage(p, 0, len(f.inputs))
 	}
 	add := func(finding *traffic.Finding, reason string) {
 		if finding != nil {
@@ -143,21 +50,26 @@ func (x *index) checkPipeline(p chaos.Pipeline) (found []traffic.Finding, unknow
 	}
 	for _, t := range x.sortedTopics {
 		if len(found) > 0 && slices.ContainsFunc(t.partitions, func(p *partition) bool { return p.damaged }) {
-			return nil, []string{fmt.Sprintf("%s, but the cluster has lost committed records of %s, which no program can prevent", found[0].Text, t.name)}
+			reason := fmt.Sprintf("%s, but the cluster has lost committed records of %s, which no program can prevent", found[0].Text, t.name)
+			return nil, []string{reason}, pipelineCoverage(p, 0, len(f.inputs))
 		}
 	}
-	return found, unknown
+	judged, reason := x.countJudged(f)
+	if len(found) == 0 && reason != "" {
+		unknown = []string{reason} // the other reasons may be its consequences
+	}
+	return found, unknown, pipelineCoverage(p, judged, len(f.inputs))
 }
 
-// expected returns the inputs of a key that each need an output. Copies that a retry or reprocessing
+// expected returns the inputs of an ID that each need an output. Copies that a retry or reprocessing
 // has left in the source count once, because the program may discard them.
-func (f *flow) expected(k *keyed) []*stored {
-	if len(k.inputs) <= 1 || !f.Has(chaos.ExactlyOnce) {
-		return k.inputs[:min(1, len(k.inputs))]
+func (f *flow) expected(it *item) []*stored {
+	if len(it.inputs) <= 1 || !f.Has(chaos.ExactlyOnce) {
+		return it.inputs[:min(1, len(it.inputs))]
 	}
 	var distinct []*stored
 	seen := map[*content]bool{}
-	for _, r := range k.inputs {
+	for _, r := range it.inputs {
 		if !seen[r.content] || r.content.deliberate {
 			seen[r.content], distinct = true, append(distinct, r)
 		}
@@ -168,15 +80,15 @@ func (f *flow) expected(k *keyed) []*stored {
 // checkDelivery finds the inputs that have no output. The inputs at the end of a partition are
 // excused while the program is still working through a backlog, or faults are still active.
 func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
-	cutoff := cmp.Or(x.log.Stopped, x.end) - graceTime
-	busy := slices.ContainsFunc(x.log.Faults, func(fault traffic.Fault) bool { return max(fault.From, fault.To) > cutoff })
+	cutoff := x.cutoff()
+	busy := x.faultsAfter(cutoff)
 	passed := map[*partition]int64{} // the offset after the last input that had arrived by the cutoff
 	arrived := 0
-	for _, k := range f.keys {
-		expected := f.expected(k)
-		for i, r := range expected[:min(len(expected), len(k.outputs))] {
+	for _, it := range f.items {
+		expected := f.expected(it)
+		for i, r := range expected[:min(len(expected), len(it.outputs))] {
 			arrived++
-			if at := k.outputs[i].producedAt(); at <= cutoff {
+			if at := it.outputs[i].producedAt(); at <= cutoff {
 				passed[r.partition] = max(passed[r.partition], r.offset+1)
 			} else if at-r.producedAt() > backlogLatency {
 				busy = true
@@ -185,9 +97,9 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 	}
 	var missing []*stored
 	pending := 0
-	for _, k := range f.keys {
-		expected := f.expected(k)
-		for _, r := range expected[min(len(expected), len(k.outputs)):] {
+	for _, it := range f.items {
+		expected := f.expected(it)
+		for _, r := range expected[min(len(expected), len(it.outputs)):] {
 			switch {
 			case r.origin == nil:
 			case r.producedAt() > cutoff && r.origin.Client != traffic.InputClient:
@@ -195,7 +107,7 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 			case r.producedAt() > cutoff || busy && r.offset >= passed[r.partition]:
 				pending++
 			default:
-				missing = append(missing, r)
+				missing, it.missing = append(missing, r), true
 			}
 		}
 	}
@@ -207,18 +119,18 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 	case pending > 0:
 		return nil, fmt.Sprintf("the program had not caught up when the run ended, with %d of the records of %s still to do; use less input or a longer run", pending, f.From)
 	case arrived == 0:
-		return nil, fmt.Sprintf("no key reached %s, and the records of %s were produced less than %v before the end", f.To, f.From, graceTime)
+		return nil, fmt.Sprintf("no input reached %s, and the records of %s were produced less than %v before the end", f.To, f.From, graceTime)
 	}
 	return nil, ""
 }
 
-// checkDuplicates finds the keys that have more outputs than inputs.
+// checkDuplicates finds the IDs that have more outputs than inputs.
 func (x *index) checkDuplicates(f *flow) *traffic.Finding {
-	var first *keyed
+	var first *item
 	count := 0
-	for _, k := range f.keys {
-		if extra := len(k.outputs) - len(k.inputs); extra > 0 {
-			first, count = cmp.Or(first, k), count+extra
+	for _, it := range f.items {
+		if extra := len(it.outputs) - len(it.inputs); extra > 0 {
+			first, count = cmp.Or(first, it), count+extra
 		}
 	}
 	if first == nil {

@@ -20,17 +20,17 @@ const progressTime = 30 * time.Second
 func ExtendDeadline(log *traffic.Log, pipelines []chaos.Pipeline, deadline time.Duration) time.Duration {
 	extended := deadline
 	for _, p := range pipelines {
-		needed := inputsByKey(log, p.From, deadline-graceTime)
+		needed, targets := inputsByID(log, p.Source(), deadline-graceTime), p.Targets()
 		var last time.Duration
 		for _, produce := range log.Produces {
-			if produce.Partition.Topic != p.To || !(&send{Produce: &produce}).accepted() {
+			if !(&send{Produce: &produce}).accepted() {
 				continue
 			}
 			for _, r := range produce.Records {
-				if key := string(r.Key); needed[key] > 0 {
+				if id := outputID(targets, produce.Partition.Topic, r); needed[id] > 0 {
 					last = produce.Sent
-					if needed[key]--; needed[key] == 0 {
-						delete(needed, key)
+					if needed[id]--; needed[id] == 0 {
+						delete(needed, id)
 					}
 				}
 			}
@@ -46,17 +46,18 @@ func ExtendDeadline(log *traffic.Log, pipelines []chaos.Pipeline, deadline time.
 	return extended
 }
 
-// inputsByKey counts the distinct records of each key that were sent to a topic up to a time.
-func inputsByKey(log *traffic.Log, topic string, until time.Duration) map[string]int {
+// inputsByID counts the distinct records of each ID that were sent to a source up to a time.
+func inputsByID(log *traffic.Log, source chaos.End, until time.Duration) map[string]int {
 	counts, seen := map[string]int{}, map[[2]string]bool{}
 	for _, produce := range log.Produces {
-		if produce.Partition.Topic != topic || produce.Sent > until && produce.Client != traffic.InputClient {
+		if produce.Partition.Topic != source.Topic || produce.Sent > until && produce.Client != traffic.InputClient {
 			continue
 		}
 		for _, r := range produce.Records {
-			if id := [2]string{string(r.Key), string(r.Value)}; len(r.Key) > 0 && !seen[id] {
-				seen[id] = true
-				counts[id[0]]++
+			id, _ := identify(source, r)
+			if input := [2]string{id, string(r.Value)}; id != "" && !seen[input] {
+				seen[input] = true
+				counts[id]++
 			}
 		}
 	}

@@ -35,45 +35,64 @@ func Settled(log *traffic.Log, pipelines []chaos.Pipeline, now time.Duration) bo
 	return !slices.ContainsFunc(pipelines, func(p chaos.Pipeline) bool { return !x.complete(p) }) && x.groupsCaughtUp()
 }
 
-// mayBeComplete reports whether an output was sent for every key of a pipeline's source, and whether
-// the outputs are transactional if the pipeline is exactly-once.
-func mayBeComplete(log *traffic.Log, p chaos.Pipeline) bool {
-	sent := map[string]bool{}
-	for _, produce := range log.Produces {
-		if produce.Partition.Topic != p.To {
+// outputID returns the ID of a record if it is an output of a pipeline, and otherwise "".
+func outputID(targets []chaos.End, topic string, r traffic.Record) string {
+	for _, end := range targets {
+		if end.Topic != topic {
 			continue
 		}
-		if p.Has(chaos.ExactlyOnce) && !produce.Transactional {
-			return false
+		if id, selected := identify(end, r); selected {
+			return id
 		}
+	}
+	return ""
+}
+
+// mayBeComplete reports whether an output was sent for every ID of a pipeline's source, and whether
+// the outputs are transactional if the pipeline is exactly-once.
+func mayBeComplete(log *traffic.Log, p chaos.Pipeline) bool {
+	sent, targets := map[string]bool{}, p.Targets()
+	for _, produce := range log.Produces {
 		for _, r := range produce.Records {
-			sent[string(r.Key)] = true
+			id := outputID(targets, produce.Partition.Topic, r)
+			if sent[id] = true; id != "" && p.Has(chaos.ExactlyOnce) && !produce.Transactional {
+				return false
+			}
 		}
 	}
 	return !slices.ContainsFunc(log.Produces, func(produce traffic.Produce) bool {
-		return produce.Partition.Topic == p.From && slices.ContainsFunc(produce.Records, func(r traffic.Record) bool { return !sent[string(r.Key)] })
+		return produce.Partition.Topic == p.From && slices.ContainsFunc(produce.Records, func(r traffic.Record) bool {
+			id, selected := identify(p.Source(), r)
+			return selected && !sent[id]
+		})
 	})
 }
 
-// complete reports whether every input that may have been appended has an accepted output.
+// complete reports whether every input that may have been appended has an accepted output. An input
+// without an ID is not awaited, because it cannot be judged.
 func (x *index) complete(p chaos.Pipeline) bool {
-	from, to := x.topics[p.From], x.topics[p.To]
-	if from == nil || to == nil || len(from.sends) == 0 {
+	from := x.topics[p.From]
+	if from == nil {
 		return false
 	}
-	needed := map[string]int{}
+	needed, targets := map[string]int{}, p.Targets()
 	for _, s := range from.sends {
-		if s == s.content.sends[0] || s.content.deliberate && s.first == s {
-			needed[string(s.content.key)]++
+		if id, _ := identify(p.Source(), s.record()); id != "" && (needed[id] == 0 || s == s.content.sends[0] || s.content.deliberate && s.first == s) {
+			needed[id]++
 		}
 	}
-	for _, s := range to.sends {
-		key := string(s.content.key)
-		if !s.accepted() || s.retry != nil {
-			continue
-		}
-		if needed[key]--; needed[key] <= 0 || !p.Has(chaos.ExactlyOnce) && !p.Has(chaos.InOrder) {
-			delete(needed, key)
+	if len(needed) == 0 {
+		return false
+	}
+	for _, t := range x.sortedTopics {
+		for _, s := range t.sends {
+			if !s.accepted() || s.retry != nil {
+				continue
+			}
+			id := outputID(targets, t.name, s.record())
+			if needed[id]--; needed[id] <= 0 || !p.Has(chaos.ExactlyOnce) && !p.Has(chaos.InOrder) {
+				delete(needed, id)
+			}
 		}
 	}
 	return len(needed) == 0

@@ -19,13 +19,14 @@ type stall struct {
 	exited bool
 }
 
-func (x *index) newStall(r *stored) *stall {
-	s, consumers, since := &stall{}, x.consumersOf(r.partition.topic), r.producedAt()
+// newStall describes some consumers of a record. Unless group is "", it ignores other groups.
+func (x *index) newStall(r *stored, consumers map[string]bool, group string) *stall {
+	s, since := &stall{}, r.producedAt()
 	fetchedAt := s.addLastFetch(x, consumers)
 	if len(r.fetches) > 0 {
 		fetchedAt = r.fetches[len(r.fetches)-1].Sent
 	}
-	s.addOwner(x, r.partition)
+	s.addOwner(x, r.partition, group)
 	s.exited = s.addExits(x, consumers) > max(since, fetchedAt)
 	return s
 }
@@ -82,13 +83,13 @@ func (s *stall) addLastFetch(x *index, consumers map[string]bool) time.Duration 
 
 // addOwner adds the partition's latest owner. The log does not show that a session expires, so a
 // consumer that has stopped its heartbeats still appears as an owner.
-func (s *stall) addOwner(x *index, p *partition) {
+func (s *stall) addOwner(x *index, p *partition, group string) {
 	var owners []traffic.Assignment // in the order in which they received the partition
 	var released *traffic.Assignment
 	for _, a := range x.log.Assignments {
 		i := slices.IndexFunc(owners, func(o traffic.Assignment) bool { return o.Client == a.Client && o.Group == a.Group })
 		switch owns := slices.Contains(a.Partitions, p.Partition); {
-		case !beforeStop(x.log, a.At):
+		case !beforeStop(x.log, a.At) || group != "" && a.Group != group:
 		case owns && i < 0:
 			owners = append(owners, a)
 		case !owns && i >= 0:

@@ -111,7 +111,7 @@ func TestAdviceOnAMissingOutputFollowsTheEvidence(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRun()
 			c.build(r)
-			found, _ := Check(r.finish(), []chaos.Pipeline{{From: "orders", To: "payments", Guarantees: []chaos.Guarantee{chaos.AtLeastOnce}}})
+			found := check(r.finish(), []chaos.Pipeline{{From: "orders", To: "payments", Guarantees: []chaos.Guarantee{chaos.AtLeastOnce}}}, true).Findings
 			var out strings.Builder
 			Print(&out, found)
 			text := strings.Join(strings.Fields(out.String()), " ")
@@ -136,7 +136,7 @@ func TestStoryShowsOneTruncationOfTwoCopies(t *testing.T) {
 	r.Truncations = []traffic.Truncation{{At: r.tick(), Broker: "node-1", Partition: orders0}}
 	x := newIndex(r.finish())
 	var out strings.Builder
-	PrintStory(&out, x.briefStory(x.sendsWithKey([]byte("a")), nil))
+	PrintStory(&out, x.briefStory(x.sendsWhere(func(s *send) bool { return string(s.content.key) == "a" }), nil))
 	if got := strings.Count(out.String(), "truncates"); got != 1 {
 		t.Errorf("got %d truncations, want 1 in:\n%s", got, &out)
 	}

@@ -8,15 +8,13 @@ import (
 	"strings"
 	"time"
 
-	humanize "github.com/dustin/go-humanize"
-
 	"odradek/chaos"
 	"odradek/internal/apps/traffic"
 	"odradek/reports"
 )
 
 // Add makes a run's page about the program. It adds the findings, instances, topics and groups, and
-// replaces the figures and operations. If the run has no Nodes, it also adds what the log shows of
+// replaces the operations. If the run has no Nodes, it also adds what the log shows of
 // the brokers. The caller sets the rest, at least Title, Verdict and Length.
 func Add(run *reports.Run, log *traffic.Log, findings []traffic.Finding) {
 	app := &reports.App{Instances: instances(log), Topics: topics(log), Consumed: consumed(log)}
@@ -42,7 +40,6 @@ func Add(run *reports.Run, log *traffic.Log, findings []traffic.Finding) {
 	run.App, run.Violations = app, append(failures, others...)
 	run.Operations, run.Seconds, run.Latencies = operations(log), nil, nil
 	linkEvidence(run)
-	run.Figures = figures(run, log)
 	for _, reason := range log.Incomplete {
 		run.Notes = append(run.Notes, "the timeline is incomplete: "+reason)
 	}
@@ -102,38 +99,6 @@ func endAt(d time.Duration) reports.Time {
 		return reports.Never
 	}
 	return at(d)
-}
-
-func figures(run *reports.Run, log *traffic.Log) []reports.Figure {
-	var input, produced, fetched int
-	for _, p := range log.Produces {
-		switch {
-		case p.Acks != 0 && (p.Answered == 0 || p.Error != 0):
-		case p.Client == traffic.InputClient:
-			input += len(p.Records)
-		default:
-			produced += len(p.Records)
-		}
-	}
-	for _, f := range log.Fetches {
-		if !f.Follower {
-			fetched += len(f.Records)
-		}
-	}
-	var all []reports.Figure
-	add := func(name string, n int) {
-		all = append(all, reports.Figure{Name: name, Value: humanize.Comma(int64(n))})
-	}
-	add("violations", len(run.Violations))
-	add("instances", len(run.App.Instances))
-	add("starts", len(log.Processes))
-	if input > 0 {
-		add("input records", input)
-	}
-	add("records fetched", fetched)
-	add("records produced", produced)
-	add("faults", len(log.Faults))
-	return all
 }
 
 // compareMachines orders names such as "app-2" and "app-10" by service and number.

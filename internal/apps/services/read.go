@@ -69,6 +69,7 @@ func read(name string, open opener) (*File, error) {
 	}
 	r := &reader{document: document{name: name}, open: open, file: File{Sources: map[string]Source{}}, nodes: map[string]*yaml.Node{}}
 	root := r.parse(text)
+	r.rejectCompose(root)
 	sections := r.fields(root, "the file", "services", "topics", "inputs", "pipelines")
 	for _, e := range r.entries(sections["services"], "services") {
 		r.addService(e)
@@ -180,15 +181,15 @@ func (r *reader) addImpliedTopics(n *yaml.Node) {
 const listMax = 64
 
 func (r *reader) addInput(n *yaml.Node) {
-	fields := r.fields(n, "an input", "topic", "count", "key", "value", "file")
+	fields := r.fields(n, "an input", "topic", "count", "key", "value", "headers", "file")
 	app := &r.file.App
 	input := chaos.DefaultInput(r.text(fields["topic"], "topic"))
 	input.Count = r.number(fields["count"], "count", input.Count)
 	if fields["key"] != nil {
-		input.Key = r.text(fields["key"], "key")
+		input.Key, input.KeyBase64 = r.textOrBinary(fields["key"], "key")
 	}
 	if fields["value"] != nil {
-		input.Value = r.text(fields["value"], "value")
+		input.Value, input.ValueBase64 = r.textOrBinary(fields["value"], "value")
 	}
 	switch {
 	case r.err != nil:
@@ -202,6 +203,7 @@ func (r *reader) addInput(n *yaml.Node) {
 	case fields["file"] != nil:
 		input = chaos.Input{Topic: input.Topic, Records: r.readRecords(fields["file"])}
 	}
+	input.Headers = r.settings(fields["headers"], "headers")
 	app.Inputs = append(app.Inputs, input)
 	r.remember("inputs", len(app.Inputs), n)
 	r.addImpliedTopics(n)
@@ -225,21 +227,15 @@ func (r *reader) readRecords(n *yaml.Node) []chaos.InputRecord {
 }
 
 func (r *reader) addPipeline(n *yaml.Node) {
-	fields := r.fields(n, "a pipeline", "from", "to", "guarantees")
 	app := &r.file.App
-	pipeline := chaos.Pipeline{From: r.text(fields["from"], "from"), To: r.text(fields["to"], "to")}
-	for _, guarantee := range r.texts(fields["guarantees"], "guarantees") {
-		pipeline.Guarantees = append(pipeline.Guarantees, chaos.Guarantee(guarantee))
-	}
-	if pipeline.From == "" || pipeline.To == "" || len(pipeline.Guarantees) == 0 {
-		r.fail(n, "a pipeline must have from, to and guarantees")
-	}
-	if len(app.Pipelines) == listMax {
-		r.fail(n, "the file may have at most %d pipelines", listMax)
-	}
-	if r.err == nil {
+	for _, pipeline := range r.pipelines(n) {
+		if len(app.Pipelines) == listMax {
+			r.fail(n, "the file may have at most %d pipelines", listMax)
+		}
+		if r.err != nil {
+			return
+		}
 		app.Pipelines = append(app.Pipelines, pipeline)
-		r.remember("pipelines", len(app.Pipelines), n)
 		r.addImpliedTopics(n)
 	}
 }

@@ -108,7 +108,16 @@ func TestErrorsNameTheFileAndLine(t *testing.T) {
 		{one + "# caf\xe9", "", ":3: some characters are in a legacy code page"},
 		{one + "#" + strings.Repeat("x", fileBytesMax), "", ": the file is larger than"},
 		{one + "Topics: {}", "", `:3: unknown key "Topics" in the file; the keys are services, topics`},
-		{one + "  b:\n    image: redis", "", `:4: unknown key "image" in service b`},
+		{one + "  b:\n    ports: [80]", "", `:4: unknown key "ports" in service b`},
+		{one + "  b:\n    ports: [80]\n    image: redis", "", `:5: the key "image" belongs to a Compose file, but --services needs`},
+		{"version: '3'\n" + one, "", `:1: the key "version" belongs to a Compose file`},
+		{one + "inputs:\n  - {topic: t, value: !!binary '%'}", "", ":4: record 1: the binary value: illegal base64"},
+		{one + "inputs:\n  - {topic: t, headers: {h: !!binary AA==}}", "", ":4: h must be text"},
+		{one + "pipelines:\n  - {from: {topic: t, id: body.id}, to: u, guarantees: [in-order]}", "", ":4: a field must be key, value, header.NAME"},
+		{one + "pipelines:\n  - {from: t, to: {id: key}, guarantees: [in-order]}", "", ":4: to must have a topic"},
+		{one + "pipelines:\n  - {from: t, to: u, or: t, guarantees: [in-order]}", "", ":4: from and to must be different"},
+		{listed, `{"value":"a","value_base64":"AA=="}`, ":4: record 1: value cannot be combined with value_base64"},
+		{listed, `{"value":"a","headers":{"n":1}}`, ":4: deploy/users.jsonl:1: key_base64 and value_base64 must be strings, and headers"},
 		{one + "  a: {package: .}", "", `:3: services has the key "a" twice`},
 		{one + "  b:", "", ":3: service b must have either a package or a command"},
 		{one + "  b: {package: ., command: [x]}", "", ":3: service b must have either"},
@@ -145,6 +154,7 @@ func TestErrorsNameTheFileAndLine(t *testing.T) {
 // Every file is either rejected, or gives a valid plan.
 func FuzzRead(f *testing.F) {
 	f.Add(example, exampleRecords)
+	f.Add(identified, identifiedRecords)
 	f.Add("services: {a: &a {<<: [*a]}}", "")
 	base := chaos.DrawUnfocused(1, chaos.RunDefault)
 	f.Fuzz(func(t *testing.T, services, records string) {

@@ -44,14 +44,30 @@ func parseRecord(line []byte) (chaos.InputRecord, error) {
 		return chaos.InputRecord{}, fmt.Errorf("%w; %s", syntax, form)
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if name != "key" && name != "value" {
+		if !slices.Contains([]string{"key", "value", "key_base64", "value_base64", "headers"}, name) {
 			return chaos.InputRecord{}, fmt.Errorf("unknown field %q; %s", name, form)
 		}
 	}
-	if err != nil || fields["value"] == nil {
+	if err != nil || fields["value"] == nil && fields["value_base64"] == nil {
 		return chaos.InputRecord{}, errors.New(form)
 	}
-	return chaos.InputRecord{Key: recordText(fields["key"]), Value: recordText(fields["value"])}, nil
+	var optional struct {
+		KeyBase64   string             `json:"key_base64"`
+		ValueBase64 string             `json:"value_base64"`
+		Headers     *map[string]string `json:"headers"`
+	}
+	if json.Unmarshal(line, &optional) != nil {
+		return chaos.InputRecord{}, errors.New("key_base64 and value_base64 must be strings, and headers an object of strings")
+	}
+	record := chaos.InputRecord{
+		Key: recordText(fields["key"]), Value: recordText(fields["value"]),
+		KeyBase64: optional.KeyBase64, ValueBase64: optional.ValueBase64, Headers: optional.Headers,
+	}
+	// An empty string is the base64 of no bytes, which is not a tombstone.
+	if record.Value == nil && record.ValueBase64 == "" && recordText(fields["value_base64"]) != nil {
+		record.Value = new("")
+	}
+	return record, nil
 }
 
 // recordText returns the content of a JSON string, nil for null or a missing field, and the JSON text

@@ -93,7 +93,20 @@ func (d *document) text(n *yaml.Node, what string) string {
 	if n = d.expect(n, yaml.ScalarNode, what); n == nil {
 		return ""
 	}
+	if n.ShortTag() == binaryTag {
+		d.fail(n, "%s must be text; only the key and value of an input can be %s", what, binaryTag)
+	}
 	return n.Value
+}
+
+const binaryTag = "!!binary"
+
+// textOrBinary is text for a value that may be binary, which it returns in base64 instead.
+func (d *document) textOrBinary(n *yaml.Node, what string) (text, base64 string) {
+	if value := d.expect(n, yaml.ScalarNode, what); value != nil && value.ShortTag() == binaryTag {
+		return "", strings.Join(strings.Fields(value.Value), "")
+	}
+	return d.text(n, what), ""
 }
 
 // number returns an integer, or otherwise if the value is missing.

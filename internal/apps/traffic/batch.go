@@ -108,6 +108,9 @@ func (o *Observer) records(b *batch, spend func(size int) bool) ([]Record, error
 			timestamp = b.MaxTimestamp
 		}
 		records[i] = Record{Offset: offset, Timestamp: timestamp, Key: r.VarintBytes(), Value: r.VarintBytes()}
+		if r.Varint() > 0 {
+			records[i].Headers = r.Src
+		}
 		if !r.Ok() {
 			return nil, errMalformed
 		}

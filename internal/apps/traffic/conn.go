@@ -15,6 +15,9 @@ const (
 	frameBytesMax = 128 << 20
 	// pendingMax limits the requests of a connection that await a response.
 	pendingMax = 10_000
+	// tlsHandshake is the first two bytes of a TLS connection: the record type and the major version.
+	tlsHandshake = 0x1603
+	usePlaintext = "configure the program with security.protocol=PLAINTEXT for the test"
 )
 
 // A Conn observes one connection to a broker. It needs no cleanup when the connection closes.
@@ -75,7 +78,9 @@ func (c *Conn) split(buffer *[]byte, data []byte, onFrame func([]byte)) {
 	}
 	for len(data) >= prefixBytes && !c.broken {
 		size := binary.BigEndian.Uint32(data)
-		if size > frameBytesMax {
+		if size>>16 == tlsHandshake {
+			c.abandon("it is not plaintext Kafka protocol but TLS, which the test cluster does not offer; " + usePlaintext)
+		} else if size > frameBytesMax {
 			c.abandon("a message is too large, or is not plaintext Kafka protocol")
 		} else if end := prefixBytes + int(size); end <= len(data) {
 			onFrame(data[prefixBytes:end])
@@ -110,6 +115,9 @@ var observedKeys = []kmsg.Key{
 func (c *Conn) onRequest(at time.Duration, frame []byte) {
 	r := kbin.Reader{Src: frame}
 	key, version, correlation := r.Int16(), r.Int16(), r.Int32()
+	if kmsg.Key(key) == kmsg.SASLHandshake && c.process.instance {
+		c.observer.MarkIncomplete(c.client + " tried to authenticate with SASL, but the test cluster has no authentication; " + usePlaintext)
+	}
 	if !r.Ok() || !slices.Contains(observedKeys, kmsg.Key(key)) || c.fromBroker && kmsg.Key(key) != kmsg.Fetch {
 		return
 	}

@@ -58,6 +58,7 @@ type Record struct {
 	Offset     int64
 	Timestamp  int64 // in milliseconds since the Unix epoch
 	Key, Value []byte
+	Headers    Headers
 }
 
 // A Produce is one attempt to append a batch.

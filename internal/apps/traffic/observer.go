@@ -26,7 +26,7 @@ const (
 	defaultBytesMax = 256 << 20
 	// eventBytes and recordBytes are the approximate sizes of an event and of a Record.
 	eventBytes  = 192
-	recordBytes = 64
+	recordBytes = 88
 	// incompleteMax limits the number of reasons in Log.Incomplete.
 	incompleteMax = 20
 	// lineBytesMax limits the length of a Line, and outputBytesMax the size of all of them.
@@ -53,6 +53,7 @@ type Observer struct {
 
 // A process holds the state that ends with a machine's process.
 type process struct {
+	instance     bool // it runs the user's program
 	ended        bool
 	sessions     map[sessionKey]fetchOffsets
 	groups       map[string]*membership
@@ -83,6 +84,7 @@ func (o *Observer) MarkIncomplete(reason string) {
 
 // Started records the start of an instance's process.
 func (o *Observer) Started(at time.Duration, service, instance string) {
+	o.process(instance).instance = true
 	if o.reserve(at, eventBytes) {
 		o.log.Processes = append(o.log.Processes, Process{Service: service, Instance: instance, From: at})
 	}

@@ -36,10 +36,11 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	progress := newProgress(command.ErrOrStderr(), int(last-first+1)/int(max(shard.Of, 1)))
 	campaign := o.newCampaign(first, last, program)
 	campaign.Shard, campaign.Known = shard, results.known
-	examples := findingExamples{}
+	examples, judged := findingExamples{}, coverageTotals{}
 	campaign.Done = func(seed uint64, r *sim.Result, err error) bool {
 		printSimulation(out, seed, r, err)
 		examples.add(r)
+		judged.add(r)
 		results.write(sim.RecordOf(seed, r, err))
 		progress.step()
 		return results.err == nil
@@ -50,6 +51,7 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 		return fmt.Errorf("--results: %w", err)
 	}
 	examples.print(out)
+	judged.print(out)
 	for _, differs := range tally.Differ {
 		fmt.Fprintln(out, differs)
 	}

@@ -10,7 +10,9 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/apps/findings"
+	"odradek/internal/apps/services"
 	"odradek/internal/apps/traffic"
+	"odradek/internal/base/quote"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
@@ -20,15 +22,15 @@ import (
 type expectFlag []chaos.Pipeline
 
 func (e *expectFlag) register(flags *pflag.FlagSet) {
-	flags.Var(e, "expect", "check that the program carries every key of one topic to another, as FROM:TO:GUARANTEE[,GUARANTEE] "+
-		"with at-least-once, exactly-once or in-order; may be repeated")
+	flags.Var(e, "expect", "check that the program carries every record of one topic to another, as FROM:TO:GUARANTEE[,GUARANTEE] "+
+		"with at-least-once, exactly-once or in-order, or as an entry of a services file in braces; may be repeated")
 }
 
 // Set implements pflag.Value.
 func (e *expectFlag) Set(text string) error {
-	p, err := chaos.ParsePipeline(text)
+	pipelines, err := services.ParsePipelines(text)
 	if err == nil {
-		*e = append(*e, p)
+		*e = append(*e, pipelines...)
 	}
 	return err
 }
@@ -39,7 +41,7 @@ func (*expectFlag) Type() string { return "pipeline" }
 // String returns the flags as they appear in a replay command.
 func (e *expectFlag) String() (words string) {
 	for _, p := range *e {
-		words += " --expect " + p.String()
+		words += " --expect " + quote.Shell(p.String())
 	}
 	return words
 }
@@ -107,6 +109,25 @@ func (o *simOptions) pipelines() []chaos.Pipeline {
 		return plan.App.Pipelines
 	}
 	return nil
+}
+
+// coverageTotals sums the coverage of a campaign's runs, by subject.
+type coverageTotals map[string]findings.Coverage
+
+// add adds the coverage of a result, which may be nil.
+func (t coverageTotals) add(r *sim.Result) {
+	if r == nil {
+		return
+	}
+	for _, c := range r.Coverage {
+		t[c.Subject] = findings.Coverage{Subject: c.Subject, Judged: t[c.Subject].Judged + c.Judged, Total: t[c.Subject].Total + c.Total}
+	}
+}
+
+func (t coverageTotals) print(out io.Writer) {
+	for _, subject := range slices.Sorted(maps.Keys(t)) {
+		fmt.Fprintln(out, t[subject])
+	}
 }
 
 // findingExamples holds one finding of each kind in a campaign, so that advice is printed only once.

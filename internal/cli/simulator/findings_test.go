@@ -26,6 +26,13 @@ func TestExpectIsStoredInThePlanAndInReplayCommands(t *testing.T) {
 	}
 }
 
+func TestExpectAcceptsAnEntryOfAServicesFile(t *testing.T) {
+	const want = "{from: {topic: orders, id: value.id}, to: payments, or: [rejected], guarantees: [at-least-once]}"
+	if got := withAppFlags(t, "--app", ".", "--expect", want).app.flags(); !strings.HasSuffix(got, " --expect '"+want+"'") {
+		t.Errorf("got the replay flags %q, want --expect '%s'", got, want)
+	}
+}
+
 func TestExpectAndFollowRejectMistakes(t *testing.T) {
 	for want, args := range map[string][]string{
 		"need --app":         {"--expect", "a:b:in-order"},

@@ -48,7 +48,8 @@ func main() {
 		var counts map[string]int
 		counts["orders"]++
 	case "fail":
-		log.Fatal("no configuration")
+		fmt.Println("no configuration")
+		os.Exit(1)
 	case "fail-once":
 		if _, err := os.Stat("started"); err != nil {
 			check(os.WriteFile("started", nil, 0o644))

@@ -1,0 +1,95 @@
+package chaos
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// An End is the source or a target of a Pipeline: where its records are, and how they are identified.
+type End struct {
+	Topic string `json:"topic"`
+	// ID is the field that is equal in an input and its output. The default is KeyField.
+	ID    Field  `json:"id,omitempty"`
+	Where Filter `json:"where,omitempty"`
+}
+
+// A Filter selects the records in which every listed field has the given text.
+type Filter map[Field]string
+
+// A Field names a part of a record: "key", "value", "header.NAME", or a member of a key or value
+// that is a JSON object, such as "value.order.id".
+type Field string
+
+// The parts of a record, with one of which every Field starts.
+const (
+	KeyField    Field = "key"
+	ValueField  Field = "value"
+	HeaderField Field = "header"
+)
+
+// Split returns the part of the record, and the header's name or the path of the JSON member.
+func (f Field) Split() (part Field, path string) {
+	name, path, _ := strings.Cut(string(f), ".")
+	return Field(name), path
+}
+
+func (f Field) check() error {
+	part, path := f.Split()
+	switch {
+	case f == KeyField || f == ValueField:
+	case part == HeaderField && path != "":
+	case (part == KeyField || part == ValueField) && !slices.Contains(strings.Split(path, "."), ""):
+	default:
+		return fmt.Errorf("a field must be key, value, header.NAME, or a JSON member such as value.order.id, got %q", f)
+	}
+	return nil
+}
+
+// IDField returns ID, or its default.
+func (e End) IDField() Field { return cmp.Or(e.ID, KeyField) }
+
+// ByKey reports whether the end has all records of its topic, identified by their keys.
+func (e End) ByKey() bool { return e.IDField() == KeyField && len(e.Where) == 0 }
+
+func (e End) check() error {
+	if !topicName().MatchString(e.Topic) {
+		return fmt.Errorf("from and to must be topic names, got %q", e.Topic)
+	}
+	for _, field := range append(slices.Sorted(maps.Keys(e.Where)), e.IDField()) {
+		if err := field.check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// String returns the end as it is written in a services file.
+func (e End) String() string {
+	if e.ByKey() {
+		return yamlScalar(e.Topic)
+	}
+	text := "{topic: " + yamlScalar(e.Topic)
+	if e.IDField() != KeyField {
+		text += ", id: " + yamlScalar(string(e.ID))
+	}
+	if len(e.Where) > 0 {
+		var conditions []string
+		for _, field := range slices.Sorted(maps.Keys(e.Where)) {
+			conditions = append(conditions, yamlScalar(string(field))+": "+yamlScalar(e.Where[field]))
+		}
+		text += ", where: {" + strings.Join(conditions, ", ") + "}"
+	}
+	return text + "}"
+}
+
+// yamlScalar quotes text unless YAML reads it literally. YAML has the escape sequences of Go.
+func yamlScalar(text string) string {
+	if topicName().MatchString(text) && text[0] != '-' && !strings.EqualFold(text, "null") {
+		return text
+	}
+	return strconv.Quote(text)
+}

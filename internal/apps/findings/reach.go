@@ -1,0 +1,27 @@
+package findings
+
+import (
+	"slices"
+
+	"odradek/internal/apps/traffic"
+)
+
+// FaultReached reports whether any fault has hit a running instance, or a broker with which a running
+// instance exchanges records.
+func FaultReached(log *traffic.Log) bool {
+	links := map[[2]string]bool{} // by client and broker
+	for _, p := range log.Produces {
+		links[[2]string{p.Client, p.Broker}] = true
+	}
+	for _, f := range log.Fetches {
+		links[[2]string{f.Client, f.Broker}] = true
+	}
+	return slices.ContainsFunc(log.Faults, func(f traffic.Fault) bool {
+		return slices.ContainsFunc(log.Processes, func(p traffic.Process) bool {
+			running := p.From <= max(f.From, f.To) && (p.To == 0 || p.To >= f.From)
+			return running && slices.ContainsFunc(f.Machines, func(machine string) bool {
+				return machine == p.Instance || links[[2]string{p.Instance, machine}]
+			})
+		})
+	})
+}
