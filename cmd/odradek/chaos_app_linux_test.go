@@ -87,6 +87,11 @@ func TestChaosFindsDuplicateOfACommand(t *testing.T) {
 	r := odradek(t, "", "chaos", "--plan", plan, "--dir", t.TempDir(), "--app", "--instances", "1", "--app-input", "orders:5",
 		"--expect", "orders:payments:exactly-once", "--", "sh", "-c", program+" -count 5 -twice key-3; exit")
 	wantOutput(t, r, 1, "pipeline-duplicate", "key-3", "app-1", "-- sh -c '"+program, "verdict=fail")
+
+	// The plan has no faults, so a correct program proves nothing.
+	r = odradek(t, "", "chaos", "--plan", plan, "--dir", t.TempDir(), "--app", "--instances", "1", "--app-input", "orders:5",
+		"--expect", "orders:payments:exactly-once", "--", program, "-count", "5")
+	wantOutput(t, r, 3, "judged 5 of 5 inputs", "no fault reached the program", "verdict=unknown")
 }
 
 func TestChaosQuotesACommandThatCannotStart(t *testing.T) {
