@@ -92,6 +92,7 @@ func addTiering(p *Plan) {
 	})
 	p.generateTierBuggify(r)
 	p.generateStoreFaults()
+	p.generateStoreLosses()
 	p.fitRecords()
 }
 
@@ -356,7 +357,7 @@ func (p *Plan) generateStoreFaults() {
 	}
 	for _, row := range storeKinds() {
 		on, interval, length := swarm.Float64() < storeOn, span(swarm, intervalMin, intervalMax/2), span(swarm, storeLengthMin, lengthMax)
-		if !on {
+		if !on || row.kind.DestroysObjects() {
 			continue
 		}
 		gen := &generator{r: Stream(p.Seed, "faults/"+string(row.kind)), cluster: &p.Cluster, end: p.Phases.FaultsEnd()}
@@ -364,10 +365,50 @@ func (p *Plan) generateStoreFaults() {
 	}
 }
 
+// storeLosses is the fraction of tiered plans whose store loses objects, if they allow it.
+const storeLosses = 0.4
+
+// generateStoreLosses destroys objects of some plans. Their topics get their local limits just after
+// the last such fault, so that the replicas want to delete records before a sweep has noticed it.
+func (p *Plan) generateStoreLosses() {
+	r := Stream(p.Seed, "store-losses")
+	if r.Float64() >= storeLosses {
+		return
+	}
+	candidate := p.clone()
+	last := p.Phases.Calm + p.Phases.Faults/100*Duration(between(r, 40, 80))
+	affected := false
+	for i := range candidate.Cluster.Topics {
+		t := &candidate.Cluster.Topics[i]
+		if !p.Tiers(t.Name) || t.Name == sparseTopic || t.Name == uncleanTopic {
+			continue
+		}
+		for _, key := range []string{localAgeKey, localBytesKey} {
+			if limit := t.Config[key]; limit != "" {
+				delete(t.Config, key)
+				change := TopicChange{At: last + millis(between(r, 50, 500)), Topic: t.Name, Config: map[string]string{key: limit}}
+				candidate.Side.TopicChanges = append(candidate.Side.TopicChanges, change)
+			}
+		}
+		affected = affected || candidate.MayDestroyObjects(t.Name, last)
+	}
+	slices.SortStableFunc(candidate.Side.TopicChanges, func(a, b TopicChange) int { return int(a.At - b.At) })
+	for i := range between(r, 1, 3) {
+		f := Fault{At: last - (last-p.Phases.Calm)/3*Duration(i), Target: Everyone}
+		if f.Kind = weighted(r, []option[Kind]{{StoreLose, 35}, {StoreDamage, 40}, {StoreReplace, 25}}); f.Kind != StoreReplace {
+			f.Params.Share = float64(between(r, 1, 5)) / 10
+		}
+		candidate.Schedule = append(candidate.Schedule, f)
+	}
+	if candidate.Schedule.sort(); affected {
+		p.adopt(candidate)
+	}
+}
+
 // storeFault chooses the target and the parameters of a fault of the object store.
 func (gen *generator) storeFault(k Kind) (Selector, Params) {
 	var p Params
-	if k != StoreOutage && k != StoreStaleList && gen.coin() {
+	if !slices.Contains([]Kind{StoreOutage, StoreStaleList, StoreRetain, StoreThrottle, StoreImpatient}, k) && gen.coin() {
 		p.Share = gen.fraction(1, 2)
 	}
 	if (k == StoreError || k == StoreSlow || k == StoreHang) && gen.coin() {
@@ -381,7 +422,11 @@ func (gen *generator) storeFault(k Kind) (Selector, Params) {
 		if gen.r.IntN(3) == 0 {
 			p.Delay.Distribution = "exponential"
 		}
-	case StoreLate:
+	case StoreThrottle:
+		p.Delay = &Delay{Distribution: "constant", Mean: millis(between(gen.r, 5, 200))}
+	case StoreImpatient:
+		p.Delay = &Delay{Distribution: "constant", Mean: millis(between(gen.r, 100, 2000))}
+	case StoreLate, StoreRetain:
 		p.Delay = &Delay{Distribution: "constant", Mean: millis(between(gen.r, 200, 8000))}
 	}
 	if gen.coin() {

@@ -7,7 +7,7 @@ import (
 )
 
 // The faults of the object store (Cluster.ObjectStore). Their targets are the nodes whose requests
-// they affect. None of them changes or loses a stored object.
+// they affect. None of these changes or loses a stored object.
 const (
 	StoreOutage    Kind = "store-outage"
 	StoreError     Kind = "store-error"
@@ -17,6 +17,17 @@ const (
 	StoreLate      Kind = "store-late"
 	StoreCorrupt   Kind = "store-corrupt"
 	StoreStaleList Kind = "store-stale-list"
+	StoreRetain    Kind = "store-retain"
+	StoreThrottle  Kind = "store-throttle"
+	StoreImpatient Kind = "store-impatient"
+)
+
+// The faults that destroy stored objects. They spare the partitions of which they could destroy the
+// last copy of a record (Plan.MayDestroyObjects), so they weaken no guarantee.
+const (
+	StoreLose    Kind = "store-lose"
+	StoreDamage  Kind = "store-damage"
+	StoreReplace Kind = "store-replace"
 )
 
 // StoreOps lists the values of op, a parameter of the store's faults. Without it, a fault affects
@@ -47,16 +58,28 @@ func storeKinds() []kindSpec {
 		{kind: StoreLate, params: []param{delay, writeOp, share}, doc: "return an error for the targets' uploads and deletions, and apply them after a delay"},
 		{kind: StoreCorrupt, params: []param{share}, doc: "truncate the targets' downloads, or flip a bit in them; the objects stay intact"},
 		{kind: StoreStaleList, doc: "make the targets' listings return the objects that existed when the fault began"},
+		{kind: StoreRetain, params: []param{delay}, doc: "reject the targets' deletions of objects that are younger than a delay"},
+		{kind: StoreThrottle, params: []param{delay}, doc: "reject a target's store requests with the status 503 for a delay after each accepted one"},
+		{kind: StoreImpatient, params: []param{delay}, doc: "close the targets' uploads when they have been silent for a delay"},
+		{kind: StoreLose, params: []param{share}, doc: "delete a fraction (share, default: all) of the objects whose records every replica has"},
+		{kind: StoreDamage, params: []param{share}, doc: "truncate a fraction (share, default: all) of those objects, or flip a bit in them"},
+		{kind: StoreReplace, doc: "delete all of those objects, and the backups"},
 	}
 	for i := range rows {
 		r := &rows[i]
-		r.on, r.traits, r.apply, r.undo = onStore, gentle, actionOf(ObjectStores.SetStore), actionOf(ObjectStores.SetStore)
+		r.on, r.traits, r.apply = onStore, gentle, actionOf(ObjectStores.SetStore)
+		if !r.kind.DestroysObjects() {
+			r.undo = r.apply
+		}
 	}
 	return rows
 }
 
 // OnStore reports whether k acts only on the object store.
 func (k Kind) OnStore() bool { return k.acts(onStore) }
+
+// DestroysObjects reports whether k loses or damages stored objects.
+func (k Kind) DestroysObjects() bool { return k == StoreLose || k == StoreDamage || k == StoreReplace }
 
 // checkStore rejects tiered topics and store faults in a plan without an object store.
 func (p *Plan) checkStore() error {

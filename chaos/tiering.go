@@ -136,3 +136,18 @@ func (p *Plan) KeepsAtLeast(topic string) (age time.Duration, bytes int64, ok bo
 // dropsTier reports whether a version of a topic has turned tiering off, which deletes the records
 // that are only in the object store.
 func (t Topic) dropsTier() bool { return !t.tiered() && t.Config[deleteTierKey] == "true" }
+
+// MayDestroyObjects reports whether a topic's records must survive the loss of their objects at a
+// given time, provided that all replicas have them then. They need not if replicas may be removed or
+// overruled, or if the topic has a local limit: a replica can't notice a loss that falls between its
+// confirmation of records and their deletion.
+func (p *Plan) MayDestroyObjects(topic string, at Duration) bool {
+	t := p.Cluster.topic(topic)
+	if t == nil || t.Config["unclean.leader.election.enable"] == "true" || len(p.Reassignments)+len(p.Operations) > 0 || p.Restore != nil {
+		return false
+	}
+	limits := func(config map[string]string) bool { return config[localAgeKey] != "" || config[localBytesKey] != "" }
+	return !limits(t.Config) && !slices.ContainsFunc(p.Side.TopicChanges, func(c TopicChange) bool {
+		return c.Topic == topic && c.At <= at && limits(c.Config)
+	})
+}

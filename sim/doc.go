@@ -175,6 +175,8 @@
 //   - tier-gap: at the end, a replica's log starts after the end of the tier.
 //   - not-uploaded: at the end, records from before the middle of the heal phase are not tiered.
 //   - not-deleted: at the end, the tier or a replica has a segment that retention covers.
+//   - last-copy-deleted: at the end, no replica has the records of a segment that a fault destroyed.
+//   - not-uploaded-again: at the end, the committed manifest needs an object that a fault lost.
 //   - object-orphaned: at the end, an object has been unused for longer than a sweep takes.
 //
 // After a restore (chaos.ClusterRestore):

@@ -44,6 +44,9 @@ func (r *run) storeStdout(at clock.Time, line []byte) {
 	change, err := r.store.journal.Read(line)
 	switch {
 	case change == nil:
+	case change.Destroyed:
+		r.log("store", at, fmt.Sprintf("destroy %s, lost: %t", change.Key, change.Deleted))
+		r.checks.ObjectDestroyed(change.Key, change.Deleted)
 	case change.Deleted:
 		r.log("store", at, "delete "+change.Key)
 		r.checks.ObjectDeleted(at, change.Key)

@@ -4,14 +4,21 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/commitlog"
+	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/config"
+	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/internal/base/testutil"
+	"odradek/internal/tier"
+	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 )
 
@@ -88,4 +95,87 @@ func TestStoreRequestsPerGiB(t *testing.T) {
 			t.Errorf("a GiB took %.1f GETs, want between %.0f, which reads every chunk from the store, and %d", gets, chunks, getsMax)
 		}
 	})
+}
+
+// tieredHistory starts a node that leads one partition with the given number of tiered segments.
+// The returned function appends a record, and waits until it is uploaded.
+func tieredHistory(f *fixture, segments int) (upload func()) {
+	objects, partition := new(store.Memory), format.Partition{ClusterID: "counts"}
+	log, err := commitlog.Open(f.count.newDisk(), "/log", commitlog.DefaultConfig(), commitlog.Options{})
+	testutil.Must(f, err)
+	testutil.Must(f, log.TruncateAndStartAt(int64(segments)))
+	m := &format.Manifest{}
+	for m.End < int64(segments) {
+		var added []format.Segment
+		for base := m.End; base < min(m.End+128, int64(segments)); base++ {
+			s := format.Segment{Stem: format.NewStem(base, 0), Base: base, Next: base + 1, Size: 1, MaxTimestamp: time.Now().UnixMilli()}
+			for _, suffix := range []string{format.LogSuffix, format.IndexSuffix} {
+				testutil.Must(f, store.PutBytes(f.Context(), objects, partition.Prefix()+s.Stem+suffix, []byte{0}))
+			}
+			added = append(added, s)
+		}
+		m = m.Successor(m.Version+1, 0)
+		m.ReplaceFrom(len(m.Segments), added)
+		testutil.Must(f, m.Save(f.Context(), objects, partition))
+	}
+
+	var mu sync.Mutex
+	var leader *tier.Leader
+	state := m.Tier()
+	settings := config.Defaults().Tiering
+	settings.TaskInterval, settings.CopyLagMax = time.Second, time.Second
+	node := tier.NewNode(tier.Config{Store: objects, Tiering: settings, Logger: slog.New(slog.DiscardHandler),
+		Commit: func(_ context.Context, change metadata.TierChange) error {
+			mu.Lock()
+			defer mu.Unlock()
+			state, _ = state.Apply(change)
+			leader.Wake()
+			return nil
+		}})
+	f.Cleanup(func() {
+		node.Close()
+		testutil.Must(f, log.Close())
+	})
+	policy := tier.Policy{
+		Tiered: true, Delete: true, SegmentMs: 1 << 40,
+		Retention: cleaner.Retention{Ms: 1 << 40, Bytes: 1 << 40}, LocalRetention: cleaner.Retention{Ms: -1, Bytes: -1},
+	}
+	status := func() tier.Status {
+		mu.Lock()
+		defer mu.Unlock()
+		return tier.Status{Log: log, Tier: state, HighWatermark: log.EndOffset(), LastStableOffset: log.EndOffset(), Policy: policy}
+	}
+	mu.Lock()
+	leader = node.Lead(tier.Leadership{Partition: partition, Epoch: 1, Status: status})
+	mu.Unlock()
+	return func() {
+		b := record.NewBuilder()
+		b.Append(record.Record{Timestamp: time.Now().UnixMilli()})
+		batch, err := b.Build()
+		testutil.Must(f, err)
+		_, err = log.AppendLeader(batch, 1)
+		testutil.Must(f, err)
+		time.Sleep(3500 * time.Millisecond)
+		if end := status().Tier.End; end != log.EndOffset() {
+			f.Fatalf("the tier ends at offset %d with the problems %v, want %d", end, node.Problems(), log.EndOffset())
+		}
+	}
+}
+
+// The sizes are a year and ten years of hourly segments, divided by 8 to keep the test quick. Both
+// leave the same number of segments outside of pages.
+const shortHistory, longHistory = 8*128 + 64, 85*128 + 64
+
+func TestGrowthOfTieredUploadWithHistory(t *testing.T) {
+	growth{small: shortHistory, large: longHistory, prepare: func(f *fixture, segments int) func(int) {
+		upload := tieredHistory(f, segments)
+		return func(int) { upload() }
+	}}.check(t)
+}
+
+func TestGrowthOfIdleTierWithHistory(t *testing.T) {
+	growth{small: 1, large: shortHistory, maxRatio: 1, prepare: func(f *fixture, segments int) func(int) {
+		tieredHistory(f, segments)()
+		return func(int) { time.Sleep(time.Second) }
+	}}.check(t)
 }

@@ -141,7 +141,9 @@ func (r *fetchRun) offsetsAdvanced(i int, again bool) bool {
 	if !again && !r.session.incremental {
 		entry.sentHighWatermark = result.HighWatermark // a full response always includes it
 	}
-	return result.LogStartOffset > entry.logStartOffset ||
+	// A follower that is slow to adopt the offset would otherwise fetch in a busy loop.
+	isNews := !result.StartMayLag || r.session.incremental && result.LogStartOffset != entry.sentLogStartOffset
+	return result.LogStartOffset > entry.logStartOffset && isNews ||
 		r.notifyHighWatermark[i] && result.HighWatermark > entry.sentHighWatermark
 }
 

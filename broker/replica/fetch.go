@@ -58,6 +58,9 @@ type FetchResult struct {
 	Slice wire.Slice
 	// Tiered reports that the records come from the object store.
 	Tiered bool
+	// StartMayLag reports that a follower may keep the records before LogStartOffset for any time,
+	// because it must first confirm that the object store has them.
+	StartMayLag bool
 	// Download is set if there are no records because they are being downloaded from the object
 	// store. The reader repeats the fetch when that has finished; a Watch does not wait for it.
 	Download *tier.Pending
@@ -282,7 +285,7 @@ func failedFetch(err *kerr.Error) FetchResult {
 func (p *replicaState) withOffsets(result FetchResult) FetchResult {
 	result.HighWatermark = p.highWatermark
 	result.LastStableOffset = p.lastStableOffset()
-	result.LogStartOffset = p.log.StartOffset()
+	result.LogStartOffset, result.StartMayLag = p.log.StartOffset(), p.isTiered()
 	return result
 }
 

@@ -166,6 +166,7 @@ func (p *Partition) followOffsets(highWatermark, logStartOffset int64) error {
 // followStart adopts the leader's log start offset if all records before it are committed here.
 // p.mu is held.
 func (p *Partition) followStart(logStartOffset int64) error {
+	logStartOffset = p.tiering.followedStart(logStartOffset)
 	if logStartOffset > p.log.StartOffset() && logStartOffset <= p.highWatermark {
 		if err := p.log.AdvanceStart(logStartOffset); err != nil {
 			return p.storageError(err)

@@ -86,6 +86,9 @@ func (p *Partition) verifyReplicated(at position, resp *kmsg.FetchResponseTopicP
 	if resp.LogStartOffset <= wantMark {
 		wantStart = max(wantStart, resp.LogStartOffset)
 	}
+	if p.isTiered() && max(before.start, min(wantStart, p.tier.Start)) <= start {
+		wantStart = min(wantStart, start) // it keeps the tiered records that are not confirmed yet
+	}
 	if p.highWatermark != wantMark || start != wantStart || p.caughtUp != (end >= resp.HighWatermark) {
 		return invariant.Violated("replica/follower-adopts-offsets", "%s: log start %d, high watermark %d, caught up %t; want %d and %d for the leader's %d and %d, with log end %d",
 			p, start, p.highWatermark, p.caughtUp, wantStart, wantMark, resp.LogStartOffset, resp.HighWatermark, end)

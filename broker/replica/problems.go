@@ -49,10 +49,7 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 
 // problems returns the problems of an online replica. p.mu is held.
 func (p *Partition) problems() (found []problem.Problem) {
-	found = p.repairer.problems()
-	if err := p.tiering.restart.failure; err != nil && p.tiering.isRestarting() {
-		found = append(found, p.problem(problem.TieringFailed, 0, 0, err.Error()))
-	}
+	found = append(p.repairer.problems(), p.tiering.problems()...)
 	for _, kind := range problem.Kinds {
 		if err := p.failures[kind]; err != nil {
 			found = append(found, p.problem(kind, 0, 0, err.Error()))

@@ -76,7 +76,9 @@ func (p *Partition) applyRetention(now time.Time) error {
 		}
 		if p.lead != nil && p.isTiered() {
 			err = p.trimLocal(now)
-		} else if p.lead != nil && p.settings.Retention.Delete {
+		} else if p.lead == nil {
+			err = p.trimFollower()
+		} else if p.settings.Retention.Delete {
 			start := p.settings.Retention.Limits.NewStart(p.log.Segments(), p.log.StartOffset(), p.highWatermark, now.UnixMilli())
 			if start > p.log.StartOffset() {
 				p.manager.cfg.Logger.Info("deleting records by retention", "partition", p.String(), "from", p.log.StartOffset(), "to", start)

@@ -243,8 +243,9 @@ func (s *fetchServer) read(req *kmsg.FetchRequest, session *serverSession, i int
 	part.DivergingEpoch, part.PurgedOffset = result.DivergingEpoch, result.PurgedOffset
 	part.Records = result.Slice
 	sent, known := session.sent[partitionKey{session.topics[i], rp.Partition}]
-	interesting = part.DivergingEpoch != nil || result.Slice != nil || result.LogStartOffset > rp.LogStartOffset
-	return part, interesting, !known || sent != result.HighWatermark, result.Throttled
+	startLags := result.LogStartOffset > rp.LogStartOffset
+	interesting = part.DivergingEpoch != nil || result.Slice != nil || startLags && !result.StartMayLag
+	return part, interesting, !known || startLags || sent != result.HighWatermark, result.Throttled
 }
 
 func (s *fetchServer) listOffsets(req *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {

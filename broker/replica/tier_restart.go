@@ -9,6 +9,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/internal/base/pause"
+	"odradek/internal/tier"
 )
 
 // Restarting at the tier's end
@@ -178,14 +179,15 @@ func (tr *tiering) startRestart() {
 	ctx, cancel := context.WithCancel(tr.manager.ctx)
 	tr.restart.cancel = cancel
 	t, node := tr.tier, tr.manager.cfg.Tiers
+	start, end := tr.log.StartOffset(), tr.log.EndOffset()
 	tr.manager.spawn(func() {
 		defer cancel()
-		snapshot, err := []byte(nil), errNoStore
+		restart, err := tier.Restart{}, errNoStore
 		if node != nil {
-			snapshot, err = node.Producers(ctx, tr.tierPartition(), t)
+			restart, err = node.PrepareRestart(ctx, tr.tierPartition(), t, start, end)
 		}
 		if err == nil {
-			err = tr.updateErr(func() error { return tr.finishRestart(ctx, t, snapshot) })
+			err = tr.updateErr(func() error { return tr.finishRestart(ctx, t, restart) })
 		}
 		if err != nil && pause.For(ctx, restartBackoff) {
 			tr.update(func() { tr.failRestart(ctx, t, err) })
@@ -195,14 +197,14 @@ func (tr *tiering) startRestart() {
 
 // finishRestart restarts the log at the end of t, unless that has become unnecessary.
 // tr.mu is held.
-func (tr *tiering) finishRestart(ctx context.Context, t metadata.Tier, snapshot []byte) error {
+func (tr *tiering) finishRestart(ctx context.Context, t metadata.Tier, restart tier.Restart) error {
 	if ctx.Err() != nil {
 		return nil // the role has changed
 	}
 	// A follower can start at an earlier end and fetch the rest. Insisting on the latest one could
 	// make it chase the uploads forever.
 	if !tr.tier.Empty() && (t.End == tr.tier.End || t.End < tr.tier.End && tr.log.EndOffset() <= t.End) {
-		if err := tr.host.restartLog(t.End, snapshot); err != nil {
+		if err := tr.host.restartLog(t.End, restart); err != nil {
 			return err
 		}
 	}
@@ -247,10 +249,15 @@ func (p *Partition) resumeRole(elected bool) {
 }
 
 // restartLog replaces the log by an empty one that starts at the given offset. p.mu is held.
-func (p *Partition) restartLog(at int64, snapshot []byte) error {
+func (p *Partition) restartLog(at int64, restart tier.Restart) error {
+	from := restart.FirstMissing // this log may have the last copy of those records
 	if p.tiering.contradictsTier() {
 		// The log diverges from the tier in this epoch at the latest.
-		_, from := p.log.EpochEndOffset(p.log.EpochAt(at-1) - 1)
+		if _, diverged := p.log.EpochEndOffset(p.log.EpochAt(at-1) - 1); from < 0 || diverged < from {
+			from = max(diverged, 0)
+		}
+	}
+	if from >= 0 {
 		if err := p.backup.setAsideBefore(from); err != nil {
 			return err
 		}
@@ -260,7 +267,7 @@ func (p *Partition) restartLog(at int64, snapshot []byte) error {
 	}
 	p.manager.cfg.Logger.Info("starting the log at the end of the tiered records", "partition", p.String(), "offset", at, "logEndOffset", p.log.EndOffset())
 	p.readers.wakeAll()
-	err := p.log.RestartWithProducers(at, snapshot)
+	err := p.log.RestartWithProducers(at, restart.Producers)
 	// The log may have been emptied even if that failed.
 	start, end, _ := p.log.Bounds()
 	p.mover.truncated(0)

@@ -28,7 +28,8 @@ import (
 // what the metadata shows to be committed:
 //
 //   - The leader advances its local start to the logical start, and further as local retention
-//     allows, but never past Tier.Next.
+//     allows, but never past Tier.Next, or past what the store is confirmed to have
+//     (tier_confirm.go).
 //   - DeleteRecords and mirrors request a new logical start, and wait until the metadata has it.
 //   - A log that doesn't continue the tiered records restarts at their end (tier_restart.go).
 //
@@ -54,7 +55,7 @@ type TopicTiering struct {
 type tiering struct {
 	*replicaState
 	host interface {
-		restartLog(at int64, snapshot []byte) error
+		restartLog(at int64, restart tier.Restart) error
 		resumeRole(elected bool)
 		runRetention()
 		YieldLeadership()
@@ -69,6 +70,10 @@ type tiering struct {
 	trimQueued bool
 	restart    tierRestart
 	stable     tierStable
+
+	confirmation tierConfirmation
+	// yieldedFor is the end of the last lost records for which the replica has yielded leadership.
+	yieldedFor int64
 }
 
 // isTiered reports whether the partition's logical start is in the metadata. p.mu is held.
@@ -126,6 +131,9 @@ func (p *Partition) reconcileTier(before metadata.Tier) {
 		}
 	}
 	if p.lead == nil {
+		if p.tiering.keepsUnconfirmed() {
+			p.tiering.scheduleTrim()
+		}
 		return
 	}
 	if p.tiering.isBehindTier() {
@@ -205,7 +213,12 @@ func (tr *tiering) updateLeader() {
 		tr.epoch = epoch
 		tr.leader = node.Lead(tier.Leadership{
 			Partition: tr.tierPartition(), Name: tr.topic, Epoch: epoch, Status: func() tier.Status { return tr.status(epoch) },
+			Damaged: func() { tr.update(tr.yieldForRepair) },
 		})
+		if tr.confirmation.reset(); tr.confirmation.previous != nil {
+			tr.confirmation.previous.ReportTo(tr.leader)
+			tr.confirmation.previous = nil
+		}
 	}
 }
 
@@ -213,6 +226,7 @@ func (tr *tiering) stopLeader() {
 	if tr.leader != nil {
 		tr.leader.Stop()
 		tr.leader = nil
+		tr.confirmation.reset()
 	}
 }
 
@@ -220,6 +234,7 @@ func (tr *tiering) stopLeader() {
 func (tr *tiering) stop() {
 	tr.stopLeader()
 	tr.restart.reset()
+	tr.confirmation.reset()
 }
 
 // status implements tier.Leadership.Status for a leader epoch.
@@ -285,7 +300,7 @@ func (p *Partition) requestStart(offset int64) error {
 // scheduleTrim applies local retention in the background, so that disk space is freed as soon as
 // records are uploaded. tr.mu is held.
 func (tr *tiering) scheduleTrim() {
-	if tr.trimQueued || !tr.isTiered() {
+	if tr.trimQueued || !tr.hasUsedTier() {
 		return
 	}
 	tr.trimQueued = true
@@ -310,7 +325,7 @@ func (p *Partition) trimLocal(now time.Time) error {
 		}
 	}
 	var err error
-	if start > before {
+	if start = p.tiering.confirmedStart(start); start > before {
 		p.manager.cfg.Logger.Debug("deleting local records", "partition", p.String(), "from", before, "to", start)
 		if err = p.advanceStart(start); err != nil {
 			p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the local start offset to %d: %w", start, err))

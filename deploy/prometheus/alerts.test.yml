@@ -54,6 +54,7 @@ tests:
       - {series: 'odradek_offsets_without_intact_copy{instance="a", range="t-0:10-19"}', values: 10x30}
       - {series: 'odradek_segments_repaired_total{instance="a"}', values: 0x10 1x20}
       - {series: 'odradek_invariant_violations_total{instance="a", component="controller"}', values: _x10 1x20}
+      - {series: 'odradek_storage_problems{instance="a", kind="tier_damaged"}', values: 1x30}
       - {series: 'odradek_tier_upload_lag_seconds{instance="a"}', values: 0+60x30}
       - {series: 'odradek_object_store_requests_total{instance="a", operation="get"}', values: 0+100x30}
       - {series: 'odradek_object_store_errors_total{instance="a", operation="get"}', values: 0+50x30}
@@ -91,6 +92,7 @@ tests:
           - {labels: '{alertname="OdradekProduceSlow", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekQuorumLag", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekReplicasOffline", severity="warning"}', value: 1}
+          - {labels: '{alertname="OdradekTierDamaged", severity="critical"}', value: 1}
           - {labels: '{alertname="OdradekUploadLag", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekObjectStoreErrors", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekBackupFails", severity="warning"}', value: 1}

@@ -127,6 +127,14 @@ groups:
           summary: '{{ $labels.instance }} truncated records that may have been acknowledged'
           description: A copy is kept for log.truncated.retention.ms. `odradek doctor` names the offsets and the directory.
 
+      - alert: OdradekTierDamaged
+        expr: odradek_storage_problems{kind="tier_damaged"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} misses tiered records in the object store'
+          description: A restore would lack them. `odradek doctor` names the offsets, and whether the replica keeps them.
+
       - alert: OdradekUploadLag
         expr: odradek_tier_upload_lag_seconds > 900
         for: 1m

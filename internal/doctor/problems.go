@@ -43,6 +43,9 @@ var problemTexts = map[problem.Kind]problemText{
 		"If the disk is full, free some space: the replica stays out of sync until then"},
 	problem.TieringFailed: {Warning, "tiering fails, so local logs grow and tiered records may be unreadable",
 		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms"},
+	problem.TierDamaged: {Critical, "the object store has lost tiered records, so a restore would lack them and local logs grow",
+		"A leader that keeps the records uploads them again, so make such a replica the leader. Otherwise put the objects back, " +
+			"or give the records up by deleting those before the first offset that a replica keeps"},
 	problem.UploadLag: {Warning, "uploads to the object store are behind, so local logs grow and a restore would lack these records",
 		"Check the object store's speed, remote.log.manager.copy.max.bytes.per.second and remote.log.manager.copier.thread.pool.size"},
 	problem.BackupFailed: {Warning, "the last backup failed or is incomplete",

@@ -3,6 +3,7 @@ package simstore
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -23,12 +24,9 @@ type Client struct {
 
 // Put implements store.Store.
 func (c *Client) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	content := make([]byte, size)
-	if _, err := io.ReadFull(body, content); err != nil {
-		return err
-	}
-	_, _, err := c.call(ctx, request{Op: opPut, Key: key, Size: size}, content)
-	return err
+	checked := store.NewBody(body, size)
+	_, _, err := c.call(ctx, request{Op: opPut, Key: key, Size: size}, checked)
+	return cmp.Or(checked.Release(), err)
 }
 
 // Get implements store.Store.
@@ -75,12 +73,12 @@ func (c *Client) Prefixes(ctx context.Context, prefix string) ([]string, error) 
 }
 
 // call sends a request, and returns the response with its content if its status is statusOK.
-func (c *Client) call(ctx context.Context, req request, content []byte) (response, []byte, error) {
+func (c *Client) call(ctx context.Context, req request, body io.Reader) (response, []byte, error) {
 	if err := ctx.Err(); err != nil {
 		return response{}, nil, err
 	}
 	req.Node = c.Node
-	resp, content, err := c.exchange(ctx, req, content)
+	resp, content, err := c.exchange(ctx, req, body)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		err = ctx.Err()
@@ -96,15 +94,20 @@ func (c *Client) call(ctx context.Context, req request, content []byte) (respons
 	return resp, content, err
 }
 
-func (c *Client) exchange(ctx context.Context, req request, content []byte) (resp response, _ []byte, err error) {
+func (c *Client) exchange(ctx context.Context, req request, body io.Reader) (resp response, content []byte, err error) {
 	conn, err := c.Dial(ctx)
 	if err != nil {
 		return resp, nil, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if err := writeMessage(conn, req, content); err != nil {
+	if err := writeMessage(conn, req, nil); err != nil {
 		return resp, nil, err
+	}
+	if req.Size > 0 { // the body is read while the request is open, as by an HTTP client
+		if _, err := io.CopyN(conn, body, req.Size); err != nil {
+			return resp, nil, err
+		}
 	}
 	in := bufio.NewReader(conn)
 	if err := readHeader(in, &resp); err != nil {

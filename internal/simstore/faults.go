@@ -2,7 +2,9 @@ package simstore
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -12,24 +14,72 @@ import (
 	"odradek/internal/tier/store"
 )
 
-// FaultsLine returns the input for [Server.FollowFaults] that replaces the active faults.
-func FaultsLine(active chaos.InForce) (string, error) {
-	line, err := json.Marshal(active)
+// instruction is a line of the input of [Server.FollowFaults]. It replaces the active faults, unless
+// it has a destruction.
+type instruction struct {
+	Active      chaos.InForce
+	Destruction *Destruction
+}
+
+func (i instruction) line() (string, error) {
+	line, err := json.Marshal(i)
 	return string(line) + "\n", err
 }
 
-// FollowFaults applies each line of [FaultsLine] from input, until input ends.
+// FaultsLine returns the input for [Server.FollowFaults] that replaces the active faults.
+func FaultsLine(active chaos.InForce) (string, error) { return instruction{Active: active}.line() }
+
+// Destruction is a fault that loses or damages stored objects.
+type Destruction struct {
+	Kind chaos.Kind
+	// It affects the fraction Share of the objects below Prefixes, or all of them if Share is 0.
+	Share    float64
+	Prefixes []string
+}
+
+// DestructionLine returns the input for [Server.FollowFaults] that carries out d.
+func DestructionLine(d Destruction) (string, error) { return instruction{Destruction: &d}.line() }
+
+// FollowFaults applies each line of [FaultsLine] or [DestructionLine] from input, until input ends.
 func (s *Server) FollowFaults(input io.Reader) error {
 	in := bufio.NewReader(input)
 	for {
-		var active chaos.InForce
-		if err := readHeader(in, &active); err == io.EOF {
+		var next instruction
+		if err := readHeader(in, &next); err == io.EOF {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		s.setFaults(active)
+		if next.Destruction == nil {
+			s.setFaults(next.Active)
+		} else if err := s.destroy(*next.Destruction); err != nil {
+			return err
+		}
 	}
+}
+
+func (s *Server) destroy(d Destruction) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ctx := context.Background()
+	for _, object := range s.list("") {
+		affected := d.Kind == chaos.StoreReplace && strings.Contains(object.Key, "/backups/") ||
+			slices.ContainsFunc(d.Prefixes, func(prefix string) bool { return strings.HasPrefix(object.Key, prefix) })
+		loses := d.Kind != chaos.StoreDamage
+		if !affected || !loses && object.Size == 0 || d.Share > 0 && s.random.Float64() >= d.Share {
+			continue
+		}
+		content, err := s.read(object.Key, 0, -1)
+		if loses {
+			err = errors.Join(err, s.objects.Delete(ctx, object.Key))
+		} else {
+			err = errors.Join(err, store.PutBytes(ctx, &s.objects, object.Key, s.damage(content)))
+		}
+		if err := errors.Join(err, writeChange(s.journal, Change{Key: object.Key, Deleted: loses, Destroyed: true})); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Server) setFaults(active chaos.InForce) {
@@ -82,9 +132,28 @@ func (s *Server) chooseEffects(req request) (e effects) {
 			e.lostReply = true
 		case f.Kind == chaos.StoreCorrupt:
 			e.corrupt = true
+		case f.Kind == chaos.StoreRetain && op == opDelete && time.Since(s.storedAt[req.Key]) < p.Delay.Mean.D():
+			e.status = statusForbidden
+		case f.Kind == chaos.StoreThrottle && time.Since(s.acceptedAt[req.Node]) < p.Delay.Mean.D():
+			e.status = statusSlowDown
 		}
 	}
+	if e.status == 0 {
+		s.acceptedAt[req.Node] = time.Now()
+	}
 	return e
+}
+
+// patience returns the deadline for the content of a node's request, or the zero time.
+func (s *Server) patience(node int) (deadline time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for f := range s.faults.On(node) {
+		if f.Kind == chaos.StoreImpatient {
+			deadline = time.Now().Add(f.Params.Delay.Mean.D())
+		}
+	}
+	return deadline
 }
 
 // damage truncates content, or flips one of its bits in place.

@@ -8,19 +8,23 @@ import (
 	"slices"
 )
 
-// Change is the creation or deletion of an object.
+// Change is the creation, deletion or destruction of an object.
 type Change struct {
 	Key     string
 	Deleted bool
-	Content []byte
+	// Destroyed is set if a fault has deleted the object, or else damaged it.
+	Destroyed bool
+	Content   []byte
 }
 
-// A journal has the line "delete KEY" for a deletion. For a creation, it has the content in lines
-// of the form "part BASE64", followed by "put KEY". partBytes keeps lines below the simulator's
-// limit.
+// A journal has the line "delete KEY" for a deletion, and "lose KEY" or "damage KEY" for a
+// destruction. For a creation, it has the content in lines of the form "part BASE64", followed by
+// "put KEY". partBytes keeps lines below the simulator's limit.
 const (
-	linePart  = "part"
-	partBytes = 48 << 10
+	linePart   = "part"
+	lineLose   = "lose"
+	lineDamage = "damage"
+	partBytes  = 48 << 10
 )
 
 func writeChange(journal io.Writer, c Change) error {
@@ -29,7 +33,12 @@ func writeChange(journal io.Writer, c Change) error {
 		text = append(base64.StdEncoding.AppendEncode(append(text, linePart+" "...), part), '\n')
 	}
 	op := opPut
-	if c.Deleted {
+	switch {
+	case c.Destroyed && c.Deleted:
+		op = lineLose
+	case c.Destroyed:
+		op = lineDamage
+	case c.Deleted:
 		op = opDelete
 	}
 	_, err := journal.Write(fmt.Appendf(text, "%s %s\n", op, c.Key))
@@ -47,6 +56,8 @@ func (r *JournalReader) Read(line []byte) (_ *Change, err error) {
 	case linePart:
 		r.content, err = base64.StdEncoding.AppendDecode(r.content, rest)
 		return nil, err
+	case lineLose, lineDamage:
+		return &Change{Key: string(rest), Deleted: op == lineLose, Destroyed: true}, nil
 	case opPut, opDelete:
 		change := &Change{Key: string(rest), Deleted: op == opDelete, Content: r.content}
 		r.content = nil

@@ -28,9 +28,11 @@ const (
 
 // The statuses of a response, as in HTTP. A fault may return others.
 const (
-	statusOK       = 200
-	statusNotFound = 404
-	statusInternal = 500
+	statusOK        = 200
+	statusForbidden = 403
+	statusNotFound  = 404
+	statusInternal  = 500
+	statusSlowDown  = 503
 )
 
 type request struct {

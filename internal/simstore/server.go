@@ -24,11 +24,18 @@ type Server struct {
 	faults  chaos.InForce
 	// listings holds all objects as of the start of each stale-list fault, by the fault's index.
 	listings map[int][]store.Object
+	// storedAt has the time of each object's creation, and acceptedAt that of each node's last request
+	// that no fault has rejected.
+	storedAt   map[string]time.Time
+	acceptedAt map[int]time.Time
 }
 
 // NewServer returns an empty store. seed determines which requests its faults affect.
 func NewServer(seed uint64, journal io.Writer) *Server {
-	return &Server{journal: journal, random: chaos.Stream(seed, "store"), listings: map[int][]store.Object{}}
+	return &Server{
+		journal: journal, random: chaos.Stream(seed, "store"),
+		listings: map[int][]store.Object{}, storedAt: map[string]time.Time{}, acceptedAt: map[int]time.Time{},
+	}
 }
 
 // Serve handles requests until the listener fails.
@@ -52,9 +59,14 @@ func (s *Server) handle(conn net.Conn) {
 		return
 	}
 	body := make([]byte, req.Size)
-	if _, err := io.ReadFull(in, body); err != nil {
-		return
+	for rest := body; len(rest) > 0; {
+		_ = conn.SetReadDeadline(s.patience(req.Node)) // Read notices a closed connection
+		n, err := in.Read(rest)
+		if rest = rest[n:]; err != nil {
+			return
+		}
 	}
+	_ = conn.SetReadDeadline(time.Time{}) // it fails only if the client has left
 	e := s.chooseEffects(req)
 	time.Sleep(e.delay)
 	resp, content := response{Status: statusInternal}, []byte(nil)
@@ -111,6 +123,7 @@ func (s *Server) execute(req request, body []byte, e effects) (resp response, co
 }
 
 func (s *Server) put(key string, content []byte) error {
+	s.storedAt[key] = time.Now()
 	return errors.Join(store.PutBytes(context.Background(), &s.objects, key, content), writeChange(s.journal, Change{Key: key, Content: content}))
 }
 

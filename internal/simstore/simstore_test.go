@@ -93,3 +93,54 @@ func FuzzJournal(f *testing.F) {
 		}
 	})
 }
+
+// slowReader pauses for two seconds before each read.
+type slowReader struct{ io.Reader }
+
+func (r slowReader) Read(p []byte) (int, error) {
+	time.Sleep(2 * time.Second)
+	return r.Reader.Read(p)
+}
+
+func TestFaultsThatDependOnTime(t *testing.T) {
+	put := func(s store.Store) error { return store.PutBytes(context.Background(), s, "key", []byte("a")) }
+	remove := func(s store.Store) error { return s.Delete(context.Background(), "key") }
+	for kind, c := range map[chaos.Kind]struct{ rejected, accepted func(store.Store) error }{
+		chaos.StoreRetain:   {remove, remove},
+		chaos.StoreThrottle: {put, put},
+		chaos.StoreImpatient: {func(s store.Store) error {
+			return s.Put(context.Background(), "slow", slowReader{strings.NewReader("a")}, 1)
+		}, put},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server := NewServer(1, io.Discard)
+			second := chaos.Params{Delay: &chaos.Delay{Distribution: "constant", Mean: chaos.Duration(time.Second)}}
+			server.setFaults(chaos.InForce{{Nodes: []int{1}, Fault: chaos.Fault{Kind: kind, Params: second}}})
+			client := connect(server, 1)
+			testutil.Must(t, put(client))
+			first := c.rejected(client)
+			time.Sleep(time.Second)
+			if later := c.accepted(client); first == nil || later != nil {
+				t.Errorf("%s: got the errors %v and %v, want only the first", kind, first, later)
+			}
+		})
+	}
+}
+
+func TestDestructionSparesOtherPrefixes(t *testing.T) {
+	for _, kind := range []chaos.Kind{chaos.StoreLose, chaos.StoreDamage, chaos.StoreReplace} {
+		var journal strings.Builder
+		server := NewServer(1, &journal)
+		line, err := DestructionLine(Destruction{Kind: kind, Prefixes: []string{"a/"}})
+		testutil.Must(t, errors.Join(err, server.put("a/key", []byte("intact")), server.put("b/key", []byte("intact"))))
+		journal.Reset()
+		testutil.Must(t, server.FollowFaults(strings.NewReader(line)))
+		a, _ := server.read("a/key", 0, -1)
+		b, _ := server.read("b/key", 0, -1)
+		change, err := new(JournalReader).Read([]byte(strings.TrimSpace(journal.String())))
+		testutil.Must(t, err)
+		if string(a) == "intact" || string(b) != "intact" || change.Key != "a/key" || !change.Destroyed || change.Deleted == (kind == chaos.StoreDamage) {
+			t.Errorf("%s left %q and %q with the change %+v, want only the first destroyed", kind, a, b, change)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package tier
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,11 +17,9 @@ const bodyBufferBytes = 1 << 20
 // verifiedBody reads a slice of the log for an upload. It passes on only batches that it has
 // verified in the same buffer, because the uploaded copy will be the only one.
 type verifiedBody struct {
-	ctx     context.Context
 	log     *commitlog.Log
 	slice   commitlog.Slice
 	builder *format.Builder
-	rate    *rateLimiter
 
 	// mu lets finish wait for a Read. An HTTP client may still be reading when its request has failed.
 	mu       sync.Mutex
@@ -32,8 +29,8 @@ type verifiedBody struct {
 	err      error  // of the log
 }
 
-func newVerifiedBody(ctx context.Context, log *commitlog.Log, slice commitlog.Slice, b *format.Builder, rate *rateLimiter) *verifiedBody {
-	return &verifiedBody{ctx: ctx, log: log, slice: slice, builder: b, rate: rate, buffer: make([]byte, min(slice.Len(), bodyBufferBytes))}
+func newVerifiedBody(log *commitlog.Log, slice commitlog.Slice, b *format.Builder) *verifiedBody {
+	return &verifiedBody{log: log, slice: slice, builder: b, buffer: make([]byte, min(slice.Len(), bodyBufferBytes))}
 }
 
 func (v *verifiedBody) Read(p []byte) (int, error) {
@@ -48,9 +45,6 @@ func (v *verifiedBody) Read(p []byte) (int, error) {
 		}
 		if v.err = v.fill(); v.err != nil {
 			return 0, v.err
-		}
-		if err := v.rate.wait(v.ctx, int64(len(v.verified))); err != nil {
-			return 0, err
 		}
 	}
 	n := copy(p, v.verified)

@@ -69,9 +69,6 @@ func (l *Leader) commitManifest(before metadata.Tier, m *format.Manifest) error 
 		l.schedule.sweepAt = time.Time{}
 		return fmt.Errorf("manifest %d was not committed, because the partition's tier changed to version %d", m.Version, after.Version)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.lagSince = time.Now()
 	return nil
 }
 

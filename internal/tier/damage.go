@@ -1,56 +1,229 @@
 package tier
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"slices"
 
 	"odradek/internal/tier/format"
 )
 
-// damage is a part of a segment that a download found missing or corrupt. Consumers only get a
-// retriable error, so the leader must report it.
+// Loss is a range of tiered records that can't be read from the store, because an object is missing
+// or corrupt.
+type Loss struct {
+	// Start and End delimit the offsets. End is exclusive.
+	Start, End int64
+	// Cause describes the first such object.
+	Cause error
+}
+
+func (l *Loss) Error() string {
+	return fmt.Sprintf("the object store lacks offsets %d to %d: %v", l.Start, l.End-1, l.Cause)
+}
+
+func (l *Loss) Unwrap() error { return l.Cause }
+
+// damage is a segment that was found missing or corrupt.
 type damage struct {
 	segment format.Segment
-	chunk   *format.Chunk // nil for the index
+	err     error
+	// chunk is the one whose download failed, or nil for the index.
+	chunk *format.Chunk
+	// swept is set if a sweep has found the damage. Only a sweep then finds that it is gone.
+	swept bool
 }
 
-// noteDamage remembers a download whose error shows damage, for recheckDamage.
-func (l *Leader) noteDamage(err error, segment format.Segment, chunk *format.Chunk) {
-	if format.IsDamage(err) {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if l.damage == nil {
-			l.damage = &damage{segment, chunk}
-		}
+// recheck repeats the download that found the damage.
+func (d damage) recheck(ctx context.Context, n *Node, p format.Partition) (err error) {
+	if d.chunk == nil {
+		_, err = format.LoadIndex(ctx, n.store, p, d.segment)
+	} else {
+		_, err = format.VerifyChunks(ctx, n.store, p, d.segment, []format.Chunk{*d.chunk})
 	}
+	return err
 }
 
-// recheckDamage repeats the download that found damage, and returns an error if it fails again. The
-// damage is forgotten once that succeeds, or the committed manifest m no longer has the segment.
-func (l *Leader) recheckDamage(m *format.Manifest) error {
-	l.mu.Lock()
-	d := l.damage
-	l.mu.Unlock()
-	if d == nil {
-		return nil
+// damageList is what a leader knows to be wrong with the objects of the committed manifest.
+type damageList struct {
+	segments []damage // in the order of their offsets
+	// manifest is set if the object manifestName or one of its pages is damaged.
+	manifest     *Loss
+	manifestName string
+	// start is the log start offset.
+	start int64
+	// beyondRepair is set if the leader can't upload any of the segments again, and blocksUploads if
+	// it can neither load nor rebuild the manifest.
+	beyondRepair, blocksUploads bool
+}
+
+func (d *damageList) isEmpty() bool { return len(d.segments) == 0 && d.manifest == nil }
+
+// search returns the position of a segment in the list, and whether it is there.
+func (d *damageList) search(s format.Segment) (int, bool) {
+	return slices.BinarySearchFunc(d.segments, s, func(each damage, s format.Segment) int {
+		return cmp.Or(cmp.Compare(each.segment.Next, s.Next), cmp.Compare(each.segment.Stem, s.Stem))
+	})
+}
+
+// add adds damage to the list, and reports whether it is new.
+func (d *damageList) add(found damage) bool {
+	i, known := d.search(found.segment)
+	if !known {
+		d.segments, d.beyondRepair = slices.Insert(d.segments, i, found), false
 	}
-	if i := m.SegmentAt(d.segment.Next - 1); i < len(m.Segments) && m.Segments[i].Stem == d.segment.Stem {
-		if err := l.node.readers.acquire(l.ctx); err != nil {
-			return err
-		}
-		defer l.node.readers.release()
-		var err error
-		if d.chunk == nil {
-			_, err = format.LoadIndex(l.ctx, l.node.store, l.partition, d.segment)
+	return !known
+}
+
+// losses returns the damaged ranges, and merges adjacent segments.
+func (d *damageList) losses() (losses []Loss) {
+	for _, each := range d.segments {
+		if n := len(losses); n > 0 && losses[n-1].End >= each.segment.Base {
+			losses[n-1].End = each.segment.Next
 		} else {
-			_, err = format.LoadChunk(l.ctx, l.node.store, l.partition, d.segment, *d.chunk)
+			losses = append(losses, Loss{max(each.segment.Base, d.start), each.segment.Next, each.err})
 		}
-		if err != nil {
-			return fmt.Errorf("consumers can't read offsets %d to %d: %w; put an intact copy of the object back, or delete the records before offset %d",
-				d.segment.Base, d.segment.Next-1, err, d.segment.Next)
-		}
+	}
+	if d.manifest != nil {
+		losses = append(losses, *d.manifest)
+	}
+	return losses
+}
+
+func (d *damageList) firstLoss() *Loss {
+	if losses := d.losses(); len(losses) > 0 {
+		return &losses[0]
+	}
+	return nil
+}
+
+// Losses returns the records that the store is known to lack, and that have not been uploaded again.
+func (l *Leader) Losses() []Loss {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.damage.losses()
+}
+
+// noteDamage handles a download that may have found damage. One lost object is seldom alone, so it
+// also requests a sweep.
+func (l *Leader) noteDamage(d damage) {
+	if !format.IsDamage(d.err) {
+		return
+	}
+	l.mu.Lock()
+	added := l.damage.add(d)
+	if added {
+		l.checksRequested++
+	}
+	l.mu.Unlock()
+	if added {
+		l.Wake()
+	}
+}
+
+// noteManifestDamage handles the error of a request for one of m's documents.
+func (l *Leader) noteManifestDamage(m *format.Manifest, err error) {
+	if !format.IsDamage(err) {
+		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.damage = nil
+	if l.manifests.committed == m {
+		l.damage.manifest, l.damage.manifestName, l.rest = &Loss{m.Start, max(m.Start, m.End), err}, m.Name, rest{}
+	}
+}
+
+func (l *Leader) isManifestDamaged() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.damage.manifest != nil
+}
+
+// forgetDamage removes the damage of objects that the partition no longer needs. m is its committed
+// manifest.
+func (l *Leader) forgetDamage(st Status, m *format.Manifest) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d := &l.damage
+	if d.blocksUploads || d.manifestName != m.Name {
+		d.manifest = nil
+	}
+	d.start, d.blocksUploads = st.Tier.Start, false
+	d.segments = slices.DeleteFunc(d.segments, func(each damage) bool { return each.segment.Next <= d.start || indexOf(m, each.segment) < 0 })
+}
+
+// indexOf returns the index of a segment in m, or -1.
+func indexOf(m *format.Manifest, s format.Segment) int {
+	if i := m.SegmentAt(s.Next - 1); i < len(m.Segments) && m.Segments[i].Stem == s.Stem {
+		return i
+	}
+	return -1
+}
+
+// findMissing compares a listing with the segments of m from offset start on, and reports whether
+// all exist. If it can tell, it completes the checks up to the given number.
+func (l *Leader) findMissing(stored listing, m *format.Manifest, start, check int64) (intact bool, err error) {
+	for _, name := range m.Documents() {
+		if err := stored.checkObject(l.ctx, name); format.IsDamage(err) {
+			l.noteManifestDamage(m, err)
+			break
+		} else if err != nil {
+			return false, err
+		}
+	}
+	l.mu.Lock()
+	before := damageList{segments: slices.Clone(l.damage.segments)}
+	l.mu.Unlock()
+	var found []damage
+	for _, s := range m.Segments[m.SegmentAt(start):] {
+		// Known damage needs no further request while the listing shows it.
+		if i, known := before.search(s); known && before.segments[i].swept && !(stored.has(s.Stem+format.LogSuffix) && stored.has(s.Stem+format.IndexSuffix)) {
+			found = append(found, before.segments[i])
+		} else if err := stored.checkSegment(l.ctx, s); format.IsDamage(err) {
+			found = append(found, damage{segment: s, err: err, swept: true})
+		} else if err != nil {
+			return false, err
+		}
+	}
+	if len(found) > len(before.segments) {
+		l.node.cfg.Logger.Error("segments are missing from the object store", "partition", l.String(), "segments", len(found), "error", found[0].err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	earlier := l.damage.segments
+	l.damage.segments, l.damage.beyondRepair, l.checksDone = found, false, check
+	for _, d := range earlier {
+		if !d.swept {
+			l.damage.add(d)
+		}
+	}
+	return len(found) == 0, nil
+}
+
+// recheckDamage repeats the downloads that have found damage, and forgets it if they succeed.
+func (l *Leader) recheckDamage() error {
+	l.mu.Lock()
+	all := slices.Clone(l.damage.segments)
+	l.mu.Unlock()
+	for _, d := range all {
+		if d.swept {
+			continue
+		}
+		if err := l.node.readers.acquire(l.ctx); err != nil {
+			return err
+		}
+		err := d.recheck(l.ctx, l.node, l.partition)
+		l.node.readers.release()
+		if format.IsDamage(err) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		l.mu.Lock()
+		if i, known := l.damage.search(d.segment); known {
+			l.damage.segments = slices.Delete(l.damage.segments, i, i+1)
+		}
+		l.mu.Unlock()
+	}
 	return nil
 }

@@ -17,13 +17,17 @@
 //   - A leader deletes only objects of its own or an earlier epoch, and only while none of its
 //     proposals has an unknown outcome. No later manifest can refer to such an object, so deletion
 //     does not depend on any clock.
+//   - The metadata proves only that an object once existed. A replica deletes local records after
+//     it, or the leader just before, has read them back from the store ([Confirmer]).
 //
 // # Structure
 //
 // [Node] holds what a node's partitions share: the store, limits, and caches (cache.go). A Leader
 // has no goroutine while it is idle. When it is woken, it runs the steps in maintain.go, which
-// upload (upload.go), apply retention (retention.go), commit (commit.go), and delete garbage
-// (sweep.go). Reads (read.go, search.go) run independently of those steps.
+// upload (upload.go), apply retention (retention.go), commit (commit.go), compare the store with
+// the manifest and delete garbage (sweep.go), and upload again what the store has lost (damage.go,
+// repair.go). Reads (read.go, search.go) and confirmations (confirm.go) run independently of those
+// steps.
 //
 // Package format defines the objects, and package store the interface to the object store.
 package tier

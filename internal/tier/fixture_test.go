@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"log/slog"
 	"math"
 	"strings"
@@ -41,6 +42,9 @@ type faults struct {
 	commitLost bool
 	// full makes uploads fail at their index, and manifestRejected makes Commit reject manifests.
 	full, manifestRejected bool
+	// undeletable is the suffix of the objects that can't be deleted, and staleList makes listings empty.
+	undeletable string
+	staleList   bool
 }
 
 // fixture is a partition's leader with its log, its committed state and a store. It runs in a
@@ -113,10 +117,36 @@ func (f *fixture) Put(ctx context.Context, key string, body io.Reader, size int6
 	if these.put || these.hang || these.full && strings.HasSuffix(key, format.IndexSuffix) {
 		return errInjected
 	}
-	if err := f.Memory.Put(ctx, key, body, size); err != nil || !these.putApplied {
+	if err := f.Memory.Put(ctx, key, impatientReader{body}, size); err != nil || !these.putApplied {
 		return err
 	}
 	return errInjected
+}
+
+// impatientReader fails if a read takes as long as a server waits on a silent connection.
+type impatientReader struct{ io.Reader }
+
+func (r impatientReader) Read(p []byte) (int, error) {
+	start := time.Now()
+	n, err := r.Reader.Read(p)
+	if time.Since(start) > 5*time.Second {
+		return 0, errors.New("the connection was silent for too long")
+	}
+	return n, err
+}
+
+func (f *fixture) Delete(ctx context.Context, key string) error {
+	if suffix := f.injected().undeletable; suffix != "" && strings.HasSuffix(key, suffix) {
+		return errInjected
+	}
+	return f.Memory.Delete(ctx, key)
+}
+
+func (f *fixture) List(ctx context.Context, prefix string) iter.Seq2[store.Object, error] {
+	if f.injected().staleList {
+		prefix = "none/"
+	}
+	return f.Memory.List(ctx, prefix)
 }
 
 func (f *fixture) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {

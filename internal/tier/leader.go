@@ -30,6 +30,9 @@ type Leadership struct {
 	Epoch int32
 	// Status returns the replica's current state. It is called without any lock of this package.
 	Status func() Status
+	// Damaged, if set, is called after each round that has left records damaged. It is called
+	// without any lock of this package.
+	Damaged func()
 }
 
 // Status is the state of a leader's replica at one moment.
@@ -66,6 +69,7 @@ type Leader struct {
 	topic     string
 	epoch     int32
 	status    func() Status
+	damaged   func()
 	ctx       context.Context
 	cancel    context.CancelFunc
 	element   *list.Element // in node.leaders
@@ -88,8 +92,11 @@ type Leader struct {
 	manifests manifests
 	// compactionUploaded is the result of CompactionUploaded.
 	compactionUploaded bool
-	// damage is the first that a download has found, or nil.
-	damage *damage
+	damage             damageList
+	// Flush increments checksRequested. checksDone is its value at the start of the last sweep that
+	// compared the store with the manifest.
+	checksRequested, checksDone int64
+	rest                        rest
 
 	failure      error
 	failingSince time.Time
@@ -100,7 +107,8 @@ type Leader struct {
 
 // Lead starts to maintain a partition. The caller stops the Leader when the epoch ends.
 func (n *Node) Lead(of Leadership) *Leader {
-	l := &Leader{node: n, partition: of.Partition, topic: of.Name, epoch: of.Epoch, status: of.Status}
+	l := &Leader{node: n, partition: of.Partition, topic: of.Name, epoch: of.Epoch, status: of.Status, damaged: of.Damaged}
+	l.schedule.inheritedEnd = -1
 	l.ctx, l.cancel = context.WithCancel(n.ctx)
 	n.mu.Lock()
 	l.element = n.leaders.PushBack(l)
@@ -135,10 +143,14 @@ func (l *Leader) Wake() {
 const flushRetry = 500 * time.Millisecond
 
 // Flush uploads all records below the current last stable offset, including those of the active
-// segment, and returns the offset before which all records are tiered. It retries until ctx is
-// done, and then returns the last failure.
+// segment, and returns the offset before which all records are tiered. It also compares the store
+// with the manifest, and returns a *Loss for damage that it can't repair. It retries other failures
+// until ctx is done, and then returns the last one.
 func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
-	target := int64(-1)
+	l.mu.Lock()
+	l.checksRequested++
+	target, check := int64(-1), l.checksRequested
+	l.mu.Unlock()
 	for attempt := 0; ; attempt++ {
 		progressed := l.progressed.Next()
 		st, err := l.currentStatus()
@@ -151,13 +163,21 @@ func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
 		if target < 0 {
 			target = st.LastStableOffset
 		}
-		if st.Tier.Next() >= target || st.Tier.LogStart(st.Log.StartOffset()) >= target {
-			return max(st.Tier.Next(), target), nil
-		}
+		uploaded := st.Tier.Next() >= target || st.Tier.LogStart(st.Log.StartOffset()) >= target
 		l.mu.Lock()
 		l.flushTo = max(l.flushTo, target)
-		failure := l.failure
+		checked, failure := l.checksDone >= check, l.failure
+		intact, loss := l.damage.isEmpty(), l.damage.firstLoss()
+		final := l.damage.blocksUploads || uploaded && checked && l.damage.beyondRepair
 		l.mu.Unlock()
+		switch {
+		case uploaded && checked && intact:
+			return max(st.Tier.Next(), target), nil
+		case loss != nil && final && attempt > 0:
+			return 0, loss
+		case loss != nil:
+			failure = errors.Join(loss, failure)
+		}
 		if attempt > 0 && !pause.For(ctx, flushRetry) || ctx.Err() != nil {
 			return 0, errors.Join(failure, ctx.Err())
 		}

@@ -1,8 +1,10 @@
 package tier
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -360,5 +362,107 @@ func TestRaisedRateLimitReleasesWaitingUploads(t *testing.T) {
 		if tier := f.state(); tier.End < 90 {
 			t.Errorf("the tier is %+v, want the upload to finish at the new rate", tier)
 		}
+	})
+}
+
+func TestRateLimitDoesNotPauseInsideARequest(t *testing.T) {
+	withFixture(t, func(c *config.Tiering, _ *Policy) { c.CopyBytesPerSecondMax = 10 }, func(t *testing.T, f *fixture) {
+		f.fill(50)
+		pass(600)
+		f.expectEnd("at a low rate", f.activeBase())
+		if failed := f.node.Stats().Errors[Put]; failed > 0 {
+			t.Errorf("%d uploads failed, want none", failed)
+		}
+	})
+}
+
+func TestLargeUploadIsSpreadOverItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limiter, start := newRateLimiter(), time.Now()
+		limiter.setRate(1 << 20)
+		_, err := io.ReadAll(impatientReader{&pacedBody{ctx: t.Context(), body: bytes.NewReader(make([]byte, 8<<20)), limiter: limiter}})
+		if took := time.Since(start); err != nil || took < 7*time.Second || took > 9*time.Second {
+			t.Errorf("8 MiB at 1 MiB/s took %v of simulated time with the error %v, want 8s", took, err)
+		}
+	})
+}
+
+func TestFailedUploadsDoNotUseUpTheRate(t *testing.T) {
+	withFixture(t, func(c *config.Tiering, _ *Policy) { c.CopyBytesPerSecondMax = 1 }, func(t *testing.T, f *fixture) {
+		f.inject(faults{put: true})
+		f.fill(15)
+		pass(3)
+		f.inject(faults{})
+		pass(2)
+		f.expectEnd("after the failures", f.activeBase())
+	})
+}
+
+func TestUndeletableObjectBlocksNoOther(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.inject(faults{undeletable: format.ManifestSuffix})
+		f.fill(30)
+		f.flush()
+		f.leader.AdvanceStart(30)
+		for range 2 { // a new leader reports the failure too
+			pass(2)
+			if segments, problems := f.keys(format.LogSuffix), f.node.Problems(); len(segments) > 0 || len(problems) != 1 {
+				t.Fatalf("got the segments %v and the problems %v, want only a problem", segments, problems)
+			}
+			f.elect()
+		}
+		f.flush() // garbage is no reason for a backup to fail
+		f.inject(faults{})
+		pass(2)
+		if stored, used := f.objects(); stored != used || len(f.node.Problems()) > 0 {
+			t.Errorf("the store has %d objects with the problems %v, want %d and none", stored, f.node.Problems(), used)
+		}
+	})
+}
+
+func TestElectionsDoNotPostponeAnUpload(t *testing.T) {
+	for _, ahead := range []time.Duration{0, time.Hour} {
+		withFixture(t, func(c *config.Tiering, _ *Policy) { c.CopyLagMax = 10 * taskInterval }, func(t *testing.T, f *fixture) {
+			f.append(-1, time.Now().Add(ahead).UnixMilli(), "key")
+			for range 2 {
+				pass(6)
+				f.elect()
+			}
+			pass(1)
+			f.expectEnd("after two elections", 1)
+		})
+	}
+}
+
+func TestUploadLagSurvivesElections(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.inject(faults{put: true})
+		f.fill(30)
+		for range 3 {
+			pass(20)
+			f.elect()
+		}
+		pass(1)
+		if lag := f.node.Stats().Lag; lag < 60*taskInterval || lag > 61*taskInterval {
+			t.Errorf("the lag is %v, want the 61 intervals since the segment was sealed", lag)
+		}
+	})
+}
+
+func TestIdlePartitionRunsNoRounds(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		pass(1)
+		progressed := f.leader.progressed.Next()
+		pass(100)
+		select {
+		case <-progressed:
+			t.Error("a round has run, want none before the next sweep")
+		default:
+		}
+		f.fill(30)
+		pass(1)
+		f.expectEnd("after more records", f.activeBase())
 	})
 }

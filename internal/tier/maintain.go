@@ -2,12 +2,11 @@ package tier
 
 import (
 	"errors"
-	"fmt"
+	"math"
 	"time"
 
 	"odradek/broker/env/sometimes"
 	"odradek/internal/tier/format"
-	"odradek/internal/tier/store"
 )
 
 // schedule records when a leader's periodic tasks are due.
@@ -22,6 +21,16 @@ type schedule struct {
 	recopyAt time.Time
 	// waitingSince is when stable records were first seen waiting in the active segment, or zero.
 	waitingSince time.Time
+	// inheritedEnd is the log's end offset when the leader started, or -1 before its first round.
+	inheritedEnd int64
+	// uploaded is set once this leader has committed new records.
+	uploaded bool
+	// steppedAt is when the last step started.
+	steppedAt time.Time
+	// expiryMs is when retention deletes the oldest segment.
+	expiryMs int64
+	// rebuilt holds the progress of rebuildManifest, or is nil.
+	rebuilt *format.Manifest
 }
 
 // maintain runs rounds of maintenance for as long as Wake requests them.
@@ -30,6 +39,9 @@ func (l *Leader) maintain() {
 		err := l.round()
 		if l.ctx.Err() == nil && !errors.Is(err, ErrStopped) {
 			l.recordOutcome(err)
+			if l.damaged != nil && len(l.Losses()) > 0 {
+				l.damaged()
+			}
 		}
 		l.progressed.Send()
 	}
@@ -39,6 +51,9 @@ func (l *Leader) startRound() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.maintaining, l.again = l.again && l.ctx.Err() == nil, false
+	if l.maintaining {
+		l.rest = rest{}
+	}
 	return l.maintaining
 }
 
@@ -57,50 +72,61 @@ func (l *Leader) recordOutcome(err error) {
 	}
 }
 
-// round commits new manifests until the tier is up to date, and then deletes garbage if that is
-// due. It also fails for as long as a segment is known to be damaged.
+// round commits new manifests until the tier is up to date. Sweeps run between the commits, because
+// a round never ends while producers outpace the uploads.
 func (l *Leader) round() error {
-	for {
+	var sweepErr error
+	for maySweep, swept := false, false; ; {
 		st, err := l.currentStatus()
 		if err != nil {
 			return err
 		}
+		logStart, logBytes := st.Log.StartOffset(), st.Log.Size()
 		l.recordLag(st)
-		current, err := l.awaitManifest(l.ctx, st.Tier)
-		if errors.Is(err, store.ErrNotFound) || err == nil && hasGap(st) && !l.schedule.searched {
-			adopted, adoptErr := l.adoptNewest(st)
-			l.schedule.searched = adoptErr == nil
-			if adopted {
-				continue
-			}
-			if err = errors.Join(err, adoptErr); errors.Is(err, store.ErrNotFound) {
-				err = fmt.Errorf("%w; if the store has lost its objects permanently, disable tiering for the topic and enable it again", err)
-			}
-		}
+		current, err := l.committedManifest(st)
 		if err != nil {
 			return err
+		}
+		if current == nil {
+			continue
+		}
+		l.forgetDamage(st, current)
+		if maySweep && !swept && l.isSweepDue(st) && (sweepErr == nil || l.isCheckRequested()) {
+			sweepErr, swept = l.sweep(st, current), true
+			continue
 		}
 		changed, err := l.step(st, current)
-		if err != nil {
+		switch {
+		case err != nil:
+			return errors.Join(err, sweepErr)
+		case changed:
+			// Only an upload with nothing left to sweep shows that an earlier failure is over.
+			if swept = false; sweepErr != nil || l.status().Tier.End > st.Tier.End && !l.isSweepDue(st) {
+				l.recordOutcome(sweepErr)
+			}
+			l.progressed.Send()
+		case maySweep || !l.isSweepDue(st):
+			if err = errors.Join(sweepErr, l.recheckDamage()); err == nil {
+				l.startResting(st, logStart, logBytes)
+			}
 			return err
 		}
-		if !changed {
-			return errors.Join(l.sweepIfDue(st, current), l.recheckDamage(current))
-		}
-		l.progressed.Send()
+		maySweep = true
 	}
 }
 
 // step makes at most one change to the tier, and reports whether it did.
 func (l *Leader) step(st Status, current *format.Manifest) (changed bool, err error) {
 	if !st.Policy.Tiered {
+		l.schedule.expiryMs = math.MaxInt64
 		return false, nil
 	}
-	l.schedule.sweptDisabled = false
-	start, err := retainedStart(st, current, time.Now())
+	l.schedule.sweptDisabled, l.schedule.steppedAt = false, time.Now()
+	start, expiryMs, err := retainedStart(st, current, time.Now())
 	if err != nil {
 		return false, err
 	}
+	l.schedule.expiryMs = expiryMs
 	// A log that starts above 0 commits its start before its first upload. A later leader would
 	// otherwise see a gap, and adopt a manifest that this one considers garbage.
 	if start > st.Tier.Start {
@@ -112,23 +138,27 @@ func (l *Leader) step(st Status, current *format.Manifest) (changed bool, err er
 	next.AdvanceStart(start)
 	// Deleted records are dropped in a commit of their own, because uploads fail in a full store.
 	var edit *upload
-	if trimmed := len(current.Segments) > 0 && next.Start > current.Start; !trimmed {
+	if trimmed := len(current.Segments) > 0 && next.Start > current.Start; l.isManifestDamaged() {
+		next.DetachPages()
+	} else if !trimmed {
 		if edit, err = l.chooseUpload(st, next); edit == nil {
 			return false, err
 		}
 	}
 	if err := l.write(st, next, edit); err != nil {
 		l.schedule.sweepAt = time.Time{} // some objects may have been written
-		_ = l.sweepIfDue(st, current)    // after a failure, it stays due
-		return false, err
+		return false, errors.Join(err, l.sweep(st, current))
 	}
 	sometimes.Reached(sometimes.ManifestSaved)
 	if err := l.commitManifest(st.Tier, next); err != nil {
 		return false, err
 	}
 	sometimes.Reached(sometimes.ManifestCommitted)
-	if edit != nil && edit.from < current.End {
+	if edit != nil && edit.from < current.End && st.Policy.Compacted {
 		l.setCompactionUploaded(st.Policy.limitsLocalLog())
+	}
+	if next.End > current.End {
+		l.resetLag()
 	}
 	l.deleteReplaced(current, next)
 	return true, nil
@@ -151,24 +181,4 @@ func (l *Leader) write(st Status, m *format.Manifest, edit *upload) error {
 		return err
 	}
 	return m.Save(l.ctx, l.node.store, l.partition)
-}
-
-// recordLag updates the leader's statistics.
-func (l *Leader) recordLag(st Status) {
-	var bytes int64
-	if st.Policy.Tiered && !st.Policy.CopyDisabled {
-		due := l.dueEnd(st, time.Now())
-		for _, s := range st.Log.Segments() {
-			// This estimates the part of a segment that is due from its share of the offsets.
-			if offsets := min(s.Next, due) - max(s.Base, st.Tier.Next()); offsets > 0 {
-				bytes += int64(float64(s.Size) * float64(offsets) / float64(s.Next-s.Base))
-			}
-		}
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.lagBytes == 0 {
-		l.lagSince = time.Now()
-	}
-	l.lagBytes, l.tieredBytes = bytes, st.Tier.Bytes
 }

@@ -40,11 +40,13 @@ type Node struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 
-	uploaders, readers  semaphore
-	copyRate, fetchRate rateLimiter
-	chunks              *cache[[]byte]
-	indexes             *cache[*format.Index]
-	downloadLog         loggers.Limiter
+	uploaders, readers, confirmers semaphore
+	// confirmRate has the limit of copyRate, so that confirmations keep up with the uploads.
+	copyRate, fetchRate, confirmRate *rateLimiter
+
+	chunks      *cache[[]byte]
+	indexes     *cache[*format.Index]
+	downloadLog loggers.Limiter
 
 	mu         sync.Mutex
 	leaders    list.List // of *Leader, in the order in which they started
@@ -53,7 +55,10 @@ type Node struct {
 
 // NewNode returns a Node. It does not contact the store.
 func NewNode(cfg Config) *Node {
-	n := &Node{cfg: cfg, uploaders: make(semaphore, cfg.Uploaders), readers: make(semaphore, cfg.Readers)}
+	n := &Node{
+		cfg: cfg, uploaders: make(semaphore, cfg.Uploaders), readers: make(semaphore, cfg.Readers), confirmers: make(semaphore, cfg.Uploaders),
+		copyRate: newRateLimiter(), fetchRate: newRateLimiter(), confirmRate: newRateLimiter(),
+	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.store = countedStore{store.WithTimeout(cfg.Store, cfg.Timeout), &n.counters}
 	n.SetRates(cfg.CopyBytesPerSecondMax, cfg.FetchBytesPerSecondMax)
@@ -62,7 +67,9 @@ func NewNode(cfg Config) *Node {
 	n.spawn(func() {
 		for pause.For(n.ctx, cfg.TaskInterval) {
 			for _, l := range n.allLeaders() {
-				l.Wake()
+				if !l.isIdle() {
+					l.Wake()
+				}
 			}
 		}
 	})
@@ -72,6 +79,7 @@ func NewNode(cfg Config) *Node {
 // SetRates limits uploads and downloads, in bytes per second.
 func (n *Node) SetRates(upload, download int64) {
 	n.copyRate.setRate(upload)
+	n.confirmRate.setRate(upload)
 	n.fetchRate.setRate(download)
 }
 
@@ -107,13 +115,41 @@ func (n *Node) allLeaders() []*Leader {
 	return all
 }
 
-// Producers downloads the producer snapshot at t.End, with which a replica starts its log there.
-func (n *Node) Producers(ctx context.Context, p format.Partition, t metadata.Tier) ([]byte, error) {
+// Restart is what a replica needs to discard its log, and start an empty one at the tier's end.
+type Restart struct {
+	// Producers is the producer snapshot at that offset.
+	Producers []byte
+	// FirstMissing is the first of the log's offsets that the store has lost, or -1.
+	FirstMissing int64
+}
+
+// PrepareRestart returns the Restart at t.End of a log with the offsets in [start, end). It looks
+// for their objects, but does not download them, because that would keep the replica out of sync.
+func (n *Node) PrepareRestart(ctx context.Context, p format.Partition, t metadata.Tier, start, end int64) (Restart, error) {
 	m, err := n.loadManifest(ctx, p, t)
 	if err != nil {
-		return nil, err
+		return Restart{}, err
 	}
-	return m.Producers, nil
+	restart := Restart{Producers: m.Producers, FirstMissing: -1}
+	if start = max(start, t.Start); start >= end {
+		return restart, nil
+	}
+	stored, err := n.list(ctx, p)
+	if err != nil {
+		return Restart{}, err
+	}
+	for _, s := range m.Segments[m.SegmentAt(start):] {
+		if s.Base >= end {
+			break
+		}
+		if err := stored.checkSegment(ctx, s); format.IsDamage(err) {
+			restart.FirstMissing = max(s.Base, start)
+			break
+		} else if err != nil {
+			return Restart{}, err
+		}
+	}
+	return restart, nil
 }
 
 // loadManifest downloads the manifest that t names.

@@ -103,6 +103,7 @@ func TestDamagedSegmentIsReportedUntilItIsReplacedOrDeleted(t *testing.T) {
 		withFixture(t, nil, func(t *testing.T, f *fixture) {
 			f.fill(3)
 			f.flush()
+			f.evict()
 			m, err := f.leader.manifest(f.state())
 			testutil.Must(t, err)
 			key := partition.Prefix() + m.Segments[0].Stem + suffix
@@ -111,8 +112,8 @@ func TestDamagedSegmentIsReportedUntilItIsReplacedOrDeleted(t *testing.T) {
 			wantProblems := func(when string, want int) {
 				t.Helper()
 				pass(2)
-				if got := f.node.Problems(); len(got) != want {
-					t.Fatalf("%s %s: the problems are %v, want %d", when, key, got, want)
+				if got := f.leader.Losses(); len(got) != want {
+					t.Fatalf("%s %s: the losses are %v, want %d", when, key, got, want)
 				}
 			}
 			loseObject := func() {

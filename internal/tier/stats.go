@@ -61,8 +61,7 @@ func (n *Node) Stats() Stats {
 	return s
 }
 
-// Problem is a partition whose last attempt to upload, apply retention or delete objects failed, or
-// that has a damaged segment.
+// Problem is a partition whose last attempt to upload, apply retention or delete objects failed.
 type Problem struct {
 	Topic     string
 	Partition int32

@@ -1,6 +1,8 @@
 package tier
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,50 +13,94 @@ import (
 	"odradek/internal/tier/store"
 )
 
+// deleteTimeoutsMax is the number of timeouts after which further deletions are left to the next
+// sweep. A store that does not respond would otherwise take one timeout for each object.
+const deleteTimeoutsMax = 2
+
 // deleteReplaced deletes the objects of a manifest that its committed successor does not use. It
 // leaves what it can't delete to the next sweep.
 func (l *Leader) deleteReplaced(replaced, committed *format.Manifest) {
-	if l.deleteUnused(replaced.Objects(), committed) != nil {
+	if l.deleteObjects(replaced.Superseded(committed)) != nil {
 		l.schedule.sweepAt = time.Time{}
 	}
 }
 
-// deleteUnused deletes the named objects that the committed manifest does not use, in order.
-func (l *Leader) deleteUnused(names []string, committed *format.Manifest) error {
-	used := make(map[string]bool)
-	for _, name := range committed.Objects() {
-		used[name] = true
-	}
+// deleteObjects deletes the named objects in order, and continues after one that it can't delete.
+func (l *Leader) deleteObjects(names []string) error {
+	var first error
+	left, timeouts := len(names), 0
 	for _, name := range names {
-		if used[name] {
+		err := l.node.store.Delete(l.ctx, l.partition.Prefix()+name)
+		if err == nil {
+			left--
 			continue
 		}
-		if err := l.node.store.Delete(l.ctx, l.partition.Prefix()+name); err != nil {
-			return fmt.Errorf("delete %s%s: %w", l.partition.Prefix(), name, err)
+		first = cmp.Or(first, fmt.Errorf("delete %s%s: %w", l.partition.Prefix(), name, err))
+		if errors.Is(err, store.ErrTimeout) {
+			timeouts++
 		}
+		if timeouts == deleteTimeoutsMax || l.ctx.Err() != nil {
+			break
+		}
+	}
+	if first != nil {
+		return fmt.Errorf("%d of %d unused objects remain: %w", left, len(names), first)
 	}
 	return nil
 }
 
-// sweepIfDue deletes the partition's objects that can never be committed: those of failed uploads
-// and of earlier leaders. It runs at the start of an epoch, after a failure, and periodically,
-// because a request may take effect long after it has failed, and a listing may be stale.
-func (l *Leader) sweepIfDue(st Status, committed *format.Manifest) error {
+// isSweepDue reports whether to sweep. That is at the start of an epoch, after a failure, for
+// Flush, and periodically, because a request may take effect long after it has failed, a listing
+// may be stale, and the store may lose objects at any time.
+func (l *Leader) isSweepDue(st Status) bool {
 	disabled := !st.Policy.Tiered && !l.schedule.sweptDisabled
-	if time.Now().Before(l.schedule.sweepAt) && !disabled {
-		return nil
-	}
+	return disabled || !time.Now().Before(l.schedule.sweepAt) || l.isCheckRequested()
+}
+
+// isCheckRequested reports whether Flush or a reader that has met damage waits for a sweep.
+func (l *Leader) isCheckRequested() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.checksDone < l.checksRequested
+}
+
+// sweep lists the partition's objects. It notes those that the committed manifest lacks in the
+// store, and deletes those that can never be committed. After a failure, it stays due.
+func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	if err := l.node.uploaders.acquire(l.ctx); err != nil {
 		return err
 	}
 	defer l.node.uploaders.release()
-	sizes, err := store.Sizes(l.ctx, l.node.store, l.partition.Prefix())
+	l.mu.Lock()
+	check := l.checksRequested
+	l.mu.Unlock()
+	l.schedule.sweepAt = time.Time{}
+	stored, err := l.node.list(l.ctx, l.partition)
 	if err != nil {
 		return err
 	}
+	intact, err := l.findMissing(stored, committed, st.Tier.Start, check)
+	if err := errors.Join(err, l.deleteGarbage(st, stored, committed)); err != nil {
+		return err
+	}
+	interval := l.node.cfg.SweepInterval
+	if !intact { // an operator may put the objects back
+		interval = min(interval, l.node.cfg.TaskInterval)
+	}
+	l.schedule.sweepAt = time.Now().Add(interval)
+	l.schedule.sweptDisabled = !st.Policy.Tiered && !st.Tier.Active
+	return nil
+}
+
+// deleteGarbage deletes the listed objects of failed uploads and of earlier leaders. It consumes
+// the listing.
+func (l *Leader) deleteGarbage(st Status, stored listing, committed *format.Manifest) error {
+	for _, name := range committed.Objects() {
+		delete(stored.sizes, stored.prefix+name)
+	}
 	var manifests, others []string
-	for _, key := range slices.Sorted(maps.Keys(sizes)) {
-		name := strings.TrimPrefix(key, l.partition.Prefix())
+	for _, key := range slices.Sorted(maps.Keys(stored.sizes)) {
+		name := strings.TrimPrefix(key, stored.prefix)
 		parsed, ok := format.ParseName(name)
 		switch {
 		case !ok || parsed.LeaderEpoch > l.epoch: // not ours, or a successor's
@@ -66,11 +112,6 @@ func (l *Leader) sweepIfDue(st Status, committed *format.Manifest) error {
 			manifests = append(manifests, name)
 		}
 	}
-	// Manifests go first, so that a restore never finds one whose segments are missing.
-	if err := l.deleteUnused(append(manifests, others...), committed); err != nil {
-		return err
-	}
-	l.schedule.sweepAt = time.Now().Add(l.node.cfg.SweepInterval)
-	l.schedule.sweptDisabled = !st.Policy.Tiered && !st.Tier.Active
-	return nil
+	// Manifests go first, so that a restore seldom finds one whose segments are missing.
+	return l.deleteObjects(append(manifests, others...))
 }

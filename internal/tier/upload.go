@@ -22,14 +22,14 @@ const (
 var errLogChanged = errors.New("the log changed while its segments were being opened")
 
 // upload describes the copying of the offsets in [from, to), which replace a manifest's segments
-// from index at on.
+// with indexes in [at, end). It extends the manifest if there are none.
 type upload struct {
-	at       int
+	at, end  int
 	from, to int64
 }
 
 // chooseUpload returns the upload that is due for the manifest m, or nil. New records take
-// precedence over compacted ones.
+// precedence over compacted ones, and damaged ones over both.
 func (l *Leader) chooseUpload(st Status, m *format.Manifest) (*upload, error) {
 	if !st.Policy.limitsLocalLog() || len(m.Segments) == 0 {
 		l.setCompactionUploaded(st.Policy.limitsLocalLog())
@@ -37,10 +37,13 @@ func (l *Leader) chooseUpload(st Status, m *format.Manifest) (*upload, error) {
 	if st.Policy.CopyDisabled {
 		return nil, nil
 	}
+	if repair, err := l.chooseRepair(st, m); repair != nil || err != nil {
+		return repair, err
+	}
 	now := time.Now()
 	from := max(m.Start, m.End)
 	if due := l.dueEnd(st, now); due > from {
-		return &upload{len(m.Segments), from, min(due, commitLimit(st.Log.Segments(), from))}, nil
+		return &upload{len(m.Segments), len(m.Segments), from, min(due, commitLimit(st.Log.Segments(), from))}, nil
 	}
 	if !st.Policy.Compacted {
 		return nil, nil
@@ -105,19 +108,24 @@ func (l *Leader) dueEnd(st Status, now time.Time) int64 {
 		return end
 	}
 	if l.schedule.waitingSince.IsZero() {
-		l.schedule.waitingSince = now
+		l.schedule.waitingSince = l.arrivalOf(st, end, now)
 	}
 	l.mu.Lock()
 	flushing := l.flushTo > end
 	l.mu.Unlock()
 	waited := now.Sub(l.schedule.waitingSince)
-	overdue := waited >= min(l.node.cfg.CopyLagMax, clamp.Duration(st.Policy.SegmentMs, time.Millisecond))
+	overdue := waited >= l.waitMax(st)
 	expired := st.Policy.LocalRetention.NewStart(segments, 0, st.LastStableOffset, now.UnixMilli()) > end
 	// The minimum wait keeps records with old timestamps from becoming one object each.
 	if flushing || (overdue || expired) && waited >= l.node.cfg.TaskInterval/2 {
 		return st.LastStableOffset
 	}
 	return end
+}
+
+// waitMax returns how long stable records may wait in the active segment.
+func (l *Leader) waitMax(st Status) time.Duration {
+	return min(l.node.cfg.CopyLagMax, clamp.Duration(st.Policy.SegmentMs, time.Millisecond))
 }
 
 // commitLimit returns the offset at which an upload that starts at from reaches commitBytes or
@@ -142,7 +150,7 @@ func chooseRecopy(st Status, m *format.Manifest) *upload {
 	if at < 0 || st.LastStableOffset < m.End {
 		return nil
 	}
-	return &upload{at, max(m.Segments[at].Base, m.Start), m.End}
+	return &upload{at, len(m.Segments), max(m.Segments[at].Base, m.Start), m.End}
 }
 
 // upload copies a range of the log to the store, and records it in m.
@@ -186,7 +194,7 @@ func (l *Leader) upload(log *commitlog.Log, m *format.Manifest, u upload) error 
 			}
 		}
 	}
-	m.ReplaceFrom(u.at, segments)
+	m.ReplaceFrom(u.at, append(segments, m.Segments[u.end:]...))
 	if extends {
 		l.schedule.waitingSince = time.Time{}
 	} else {
@@ -198,18 +206,24 @@ func (l *Leader) upload(log *commitlog.Log, m *format.Manifest, u upload) error 
 // uploadSegment writes the two objects of a segment.
 func (l *Leader) uploadSegment(log *commitlog.Log, from source) (*format.Builder, error) {
 	b := format.NewBuilder(from.base, from.next, l.epoch, int64(l.node.cfg.ChunkBytes))
-	body := newVerifiedBody(l.ctx, log, from.slice, b, &l.node.copyRate)
+	size, limiter := int64(from.slice.Len()), l.node.copyRate
+	if err := limiter.wait(l.ctx, size); err != nil {
+		return nil, err
+	}
+	body := newVerifiedBody(log, from.slice, b)
 	key := l.partition.Prefix() + b.Segment.Stem + format.LogSuffix
-	err := l.node.store.Put(l.ctx, key, body, int64(from.slice.Len()))
-	if readErr := body.finish(); readErr != nil {
+	err := l.node.store.Put(l.ctx, key, &pacedBody{ctx: l.ctx, body: body, limiter: limiter}, size)
+	readErr := body.finish()
+	limiter.refund(size - b.Segment.Size)
+	if readErr != nil {
 		// Verify records any damage, so that it is repaired from another replica.
 		return nil, errors.Join(readErr, log.Verify(max(b.Next, log.StartOffset()), bodyBufferBytes))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("put %s: %w", key, err)
 	}
-	if b.Segment.Size != int64(from.slice.Len()) {
-		return nil, fmt.Errorf("put %s: the store read only %d of %d bytes", key, b.Segment.Size, from.slice.Len())
+	if b.Segment.Size != size {
+		return nil, fmt.Errorf("put %s: the store read only %d of %d bytes", key, b.Segment.Size, size)
 	}
 	b.Index.Aborted = from.aborted
 	return b, format.SaveIndex(l.ctx, l.node.store, l.partition, b.Segment, &b.Index)

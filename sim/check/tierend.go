@@ -82,6 +82,7 @@ func (c *Cluster) checkTiers(now clock.Time) {
 		leader := c.localSegments(c.Brokers[line.Leader-1], p)
 		c.checkUploaded(now, t, leader)
 		c.checkTierRetention(now, t)
+		c.checkDestroyed(now, t)
 		for _, number := range line.ISR {
 			c.checkLocalLog(now, t, c.Brokers[number-1], number == line.Leader, leader)
 		}
@@ -176,7 +177,7 @@ func (c *Cluster) checkOrphans(now clock.Time) {
 	for _, key := range slices.Sorted(maps.Keys(c.tiers.objects)) {
 		o := c.tiers.objects[key]
 		t, name := c.ownerOf(key)
-		if _, ours := format.ParseName(name); o.deleted || !ours || t == nil || slices.Contains(t.needs(), name) {
+		if _, ours := format.ParseName(name); o.deleted || o.lost || !ours || t == nil || slices.Contains(t.needs(), name) {
 			continue
 		}
 		since := max(o.unusedSince, clock.Time(c.Plan.Phases.FaultsEnd()).Add(recoveryTime))

@@ -33,6 +33,8 @@ type tiers struct {
 type object struct {
 	content []byte
 	deleted bool
+	// destroyed is set if a fault has damaged or lost the object, and lost in the second case.
+	destroyed, lost bool
 	// unusedSince is when the object was stored, or when its partition stopped referring to it.
 	unusedSince clock.Time
 }

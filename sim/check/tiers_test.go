@@ -81,6 +81,18 @@ func TestTierViolations(t *testing.T) {
 		"a needed object is deleted": {func(c *tieredCluster) {
 			c.ObjectDeleted(0, c.location.Prefix()+c.commit(ab, cd).Segments[0].Stem+format.IndexSuffix)
 		}, []string{"object-missing"}},
+		"the last copy is deleted": {func(c *tieredCluster) {
+			c.ObjectDestroyed(c.location.Prefix()+c.commit(ab, cd).Segments[1].Stem+format.LogSuffix, false)
+			c.checkTiers(late)
+		}, []string{"last-copy-deleted"}},
+		"the replicas keep a damaged segment": {func(c *tieredCluster) {
+			c.ObjectDestroyed(c.location.Prefix()+c.commit(ab, cd, ef).Segments[2].Stem+format.LogSuffix, false)
+			c.checkDestroyed(late, c.tierOf(t0))
+		}, nil},
+		"a lost segment stays lost": {func(c *tieredCluster) {
+			c.ObjectDestroyed(c.location.Prefix()+c.commit(ab, cd, ef).Segments[2].Stem+format.LogSuffix, true)
+			c.checkDestroyed(late, c.tierOf(t0))
+		}, []string{"not-uploaded-again"}},
 		"an object is written again": {func(c *tieredCluster) {
 			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Name, nil))
 		}, []string{"object-overwritten"}},

@@ -15,6 +15,9 @@ func (t *Target) SetStore(act chaos.Act) error {
 		return t.SetLinks(act)
 	}
 	line, err := simstore.FaultsLine(slices.DeleteFunc(slices.Clone(t.active), func(a chaos.Act) bool { return !a.Fault.Kind.OnStore() }))
+	if f := act.Fault; f.Kind.DestroysObjects() {
+		line, err = simstore.DestructionLine(simstore.Destruction{Kind: f.Kind, Share: f.Params.Share, Prefixes: t.Checks.RedundantTiers(f.At)})
+	}
 	if err == nil {
 		t.Store.Say(line)
 	}

@@ -49,6 +49,9 @@ const (
 	// TieringFailed means that a leader's last attempt to upload, apply retention or delete objects
 	// failed.
 	TieringFailed Kind = "tiering_failed"
+	// TierDamaged means that an object with a range of tiered records is missing or corrupt, and has
+	// not been uploaded again.
+	TierDamaged Kind = "tier_damaged"
 	// UploadLag means that records have been due for upload for a long time.
 	UploadLag Kind = "upload_lag"
 	// BackupFailed means that the last periodic backup failed or is incomplete.
@@ -78,6 +81,7 @@ var Kinds = []Kind{
 	SegmentDamaged,
 	RecordsLost,
 	TieringFailed,
+	TierDamaged,
 	UploadLag,
 	BackupFailed,
 	PurgeFailed,

@@ -33,6 +33,7 @@ func TestManifestSurvivesEditsAndPaging(t *testing.T) {
 		var want []Segment
 		m := &Manifest{}
 		for version := range rapid.Int64Range(1, 5).Draw(t, "versions") {
+			before := m
 			m = m.Successor(version+1, 1)
 			m.AdvanceStart(m.Start + rapid.Int64Range(0, 2000).Draw(t, "deleted"))
 			want = slices.DeleteFunc(want, func(s Segment) bool { return s.Next <= m.Start })
@@ -44,6 +45,11 @@ func TestManifestSurvivesEditsAndPaging(t *testing.T) {
 			m.ReplaceFrom(at, added)
 			want = append(want[:at], added...)
 			testutil.Must(t, m.Save(t.Context(), &s, partition))
+			used := m.Objects()
+			unused := slices.DeleteFunc(before.Objects(), func(name string) bool { return slices.Contains(used, name) })
+			if got := before.Superseded(m); !slices.Equal(got, unused) || m.Bytes() != sizeOf(want) {
+				t.Fatalf("%d objects are superseded and %d bytes remain, want %d and %d", len(got), m.Bytes(), len(unused), sizeOf(want))
+			}
 
 			loaded, err := Load(t.Context(), &s, partition, m.Name)
 			testutil.Must(t, err)
@@ -57,7 +63,7 @@ func TestManifestSurvivesEditsAndPaging(t *testing.T) {
 func TestAppendDoesNotRewritePages(t *testing.T) {
 	var s store.Memory
 	m := &Manifest{Version: 1}
-	m.ReplaceFrom(0, segmentsFrom(0, 10*pageSegments, 1))
+	m.ReplaceFrom(0, segmentsFrom(0, (mergedPages-1)*pageSegments, 1))
 	testutil.Must(t, m.Save(t.Context(), &s, partition))
 	before, _ := store.Sizes(t.Context(), &s, "")
 	m = m.Successor(2, 1)
@@ -67,6 +73,39 @@ func TestAppendDoesNotRewritePages(t *testing.T) {
 	after, _ := store.Sizes(t.Context(), &s, "")
 	if size := after[partition.Prefix()+m.Name]; len(after) != len(before)+1 || size > 2000 {
 		t.Errorf("the append wrote %d objects and a manifest of %d bytes, want only a small manifest", len(after)-len(before), size)
+	}
+}
+
+func TestPagesAreMerged(t *testing.T) {
+	var s store.Memory
+	m := &Manifest{}
+	for version := range int64(80) {
+		before := m
+		m = m.Successor(version+1, 1)
+		m.ReplaceFrom(len(m.Segments), segmentsFrom(m.End, pageSegments, 1))
+		testutil.Must(t, m.Save(t.Context(), &s, partition))
+		for _, name := range before.Superseded(m) {
+			testutil.Must(t, s.Delete(t.Context(), partition.Prefix()+name))
+		}
+	}
+	loaded, err := Load(t.Context(), &s, partition, m.Name)
+	testutil.Must(t, err)
+	stored, _ := store.Sizes(t.Context(), &s, "")
+	if !slices.Equal(loaded.Segments, m.Segments) || len(stored) != len(m.Documents()) || len(stored) > 2*mergedPages {
+		t.Errorf("the store has %d segments in %d objects, want %d in at most %d", len(loaded.Segments), len(stored), len(m.Segments), 2*mergedPages)
+	}
+}
+
+func TestSuccessorsDoNotChangeEachOther(t *testing.T) {
+	m := &Manifest{}
+	for range 5 { // this leaves spare capacity
+		m.ReplaceFrom(len(m.Segments), segmentsFrom(m.End, 1, 1))
+	}
+	first, second, added := m.Successor(1, 1), m.Successor(1, 2), segmentsFrom(m.End, 1, 1)
+	first.ReplaceFrom(5, added)
+	second.ReplaceFrom(5, segmentsFrom(m.End, 1, 2))
+	if first.Segments[5] != added[0] {
+		t.Errorf("the first successor ends with %+v, want %+v", first.Segments[5], added[0])
 	}
 }
 

@@ -3,6 +3,7 @@ package format
 import (
 	"slices"
 	"sort"
+	"sync/atomic"
 
 	"odradek/broker/metadata"
 )
@@ -49,6 +50,9 @@ type Manifest struct {
 
 	// pages locates the leading Segments in page objects. The others are in the manifest's object.
 	pages []pageRange
+	// spareUsed is shared with the successors, which share the array of Segments too. The first one
+	// that appends sets it, and may use the array's spare capacity. If it is nil, none may.
+	spareUsed *atomic.Bool
 }
 
 // pageRange selects the segments with indexes in [From, To) of a page.
@@ -56,13 +60,25 @@ type pageRange struct {
 	Name string `json:"name"`
 	From int    `json:"from"`
 	To   int    `json:"to"`
+	// bytes is the total size of those segments.
+	bytes int64
 }
 
-// Successor returns a copy of m that can be edited and saved as another version.
+func (p pageRange) length() int { return p.To - p.From }
+
+func sizeOf(segments []Segment) (n int64) {
+	for _, s := range segments {
+		n += s.Size
+	}
+	return n
+}
+
+// Successor returns a copy of m that can be edited and saved as another version. The two
+// share their segments, so only the methods of Manifest may edit those.
 func (m *Manifest) Successor(version int64, leaderEpoch int32) *Manifest {
 	next := *m
 	next.Name, next.Version, next.LeaderEpoch = "", version, leaderEpoch
-	next.Segments, next.pages, next.Aborted = slices.Clone(m.Segments), slices.Clone(m.pages), slices.Clone(m.Aborted)
+	next.pages, next.Aborted = slices.Clone(m.pages), slices.Clone(m.Aborted)
 	return &next
 }
 
@@ -73,10 +89,19 @@ func (m *Manifest) SegmentAt(offset int64) int {
 
 // Bytes returns the total size of the segments.
 func (m *Manifest) Bytes() (n int64) {
-	for _, s := range m.Segments {
-		n += s.Size
+	for _, p := range m.pages {
+		n += p.bytes
 	}
-	return n
+	return n + sizeOf(m.tail())
+}
+
+// tail returns the segments that are in no page.
+func (m *Manifest) tail() []Segment {
+	tail := m.Segments
+	for _, p := range m.pages {
+		tail = tail[p.length():]
+	}
+	return tail
 }
 
 // AdvanceStart moves Start forward, and removes everything that ends at or before it.
@@ -84,13 +109,13 @@ func (m *Manifest) AdvanceStart(start int64) {
 	m.Start = max(m.Start, start)
 	m.Epochs = m.Epochs.From(m.Start)
 	m.Aborted = slices.DeleteFunc(m.Aborted, func(a AbortedTxn) bool { return a.LastOffset < m.Start })
-	n := m.SegmentAt(m.Start)
-	m.Segments = m.Segments[n:]
-	for n > 0 && len(m.pages) > 0 {
+	dropped := m.Segments[:m.SegmentAt(m.Start)]
+	m.Segments = m.Segments[len(dropped):]
+	for len(dropped) > 0 && len(m.pages) > 0 {
 		first := &m.pages[0]
-		dropped := min(n, first.To-first.From)
-		first.From, n = first.From+dropped, n-dropped
-		if first.From == first.To {
+		n := min(len(dropped), first.length())
+		first.From, first.bytes, dropped = first.From+n, first.bytes-sizeOf(dropped[:n]), dropped[n:]
+		if first.length() == 0 {
 			m.pages = m.pages[1:]
 		}
 	}
@@ -98,20 +123,29 @@ func (m *Manifest) AdvanceStart(start int64) {
 
 // ReplaceFrom replaces the segments from index i on. With i = len(m.Segments), it appends.
 func (m *Manifest) ReplaceFrom(i int, segments []Segment) {
-	m.Segments = append(m.Segments[:i], segments...)
+	kept := m.Segments[:i]
+	if i < len(m.Segments) || m.spareUsed == nil || m.spareUsed.Swap(true) {
+		kept = slices.Clip(kept)
+	}
+	m.Segments, m.spareUsed = append(kept, segments...), new(atomic.Bool)
 	m.End = segments[len(segments)-1].Next
 	var pages []pageRange
 	for _, p := range m.pages {
-		p.To = min(p.To, p.From+i)
-		if i -= p.To - p.From; p.From < p.To {
+		if len(kept) < p.length() {
+			p.To, p.bytes = p.From+len(kept), sizeOf(kept)
+		}
+		if kept = kept[p.length():]; p.length() > 0 {
 			pages = append(pages, p)
 		}
 	}
 	m.pages = pages
 }
 
-// Objects returns the names of all objects that m consists of or refers to, starting with its own.
-func (m *Manifest) Objects() []string {
+// DetachPages makes the next Save write new pages instead of referring to the existing ones.
+func (m *Manifest) DetachPages() { m.pages = nil }
+
+// Documents returns the names of the objects that m consists of: its own, and those of its pages.
+func (m *Manifest) Documents() []string {
 	if m.Name == "" {
 		return nil
 	}
@@ -119,6 +153,36 @@ func (m *Manifest) Objects() []string {
 	for _, p := range m.pages {
 		names = append(names, p.Name)
 	}
+	return names
+}
+
+// Superseded returns the names of m's objects that its saved successor does not use, starting with
+// m's own. Its cost does not depend on the number of segments that the two share in memory.
+func (m *Manifest) Superseded(successor *Manifest) []string {
+	documents := successor.Documents()
+	names := slices.DeleteFunc(m.Documents(), func(name string) bool { return slices.Contains(documents, name) })
+	rest := successor.Segments
+	for i := range m.Segments {
+		s := &m.Segments[i]
+		for len(rest) > 0 && rest[0].Next < s.Next {
+			rest = rest[1:]
+		}
+		if len(rest) > 0 && s == &rest[0] {
+			break // the successor has appended in place, so it has all further segments
+		}
+		if len(rest) == 0 || rest[0].Stem != s.Stem {
+			names = append(names, s.Stem+IndexSuffix, s.Stem+LogSuffix)
+		}
+	}
+	return names
+}
+
+// Objects returns the names of all objects that m consists of or refers to, starting with its own.
+func (m *Manifest) Objects() []string {
+	if m.Name == "" {
+		return nil
+	}
+	names := m.Documents()
 	for _, s := range m.Segments {
 		names = append(names, s.Stem+IndexSuffix, s.Stem+LogSuffix)
 	}

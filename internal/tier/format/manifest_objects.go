@@ -14,9 +14,15 @@ import (
 	"odradek/internal/tier/store"
 )
 
-// pageSegments is the number of segments in a new page. A commit rewrites fewer than that many,
-// and one reference per page.
-const pageSegments = 128
+const (
+	// pageSegments is the number of segments in a new page. A commit rewrites fewer than that many,
+	// and one reference per page.
+	pageSegments = 128
+	// mergedPages pages of similar length are merged into one, so that the references stay few. That
+	// happens at most mergeLevels times to a segment, which limits the size of a page.
+	mergedPages = 8
+	mergeLevels = 2
+)
 
 // manifestDocument is the content of a .manifest object.
 type manifestDocument struct {
@@ -28,26 +34,58 @@ type manifestDocument struct {
 
 // Save stores m under a new name, after the pages that it needs.
 func (m *Manifest) Save(ctx context.Context, s store.Store, p Partition) error {
-	if err := m.validate(); err != nil {
+	tail := m.tail()
+	if err := m.validate(len(m.Segments) - len(tail)); err != nil {
 		return err
-	}
-	tail := m.Segments
-	for _, page := range m.pages {
-		tail = tail[page.To-page.From:]
 	}
 	size := pageSegments
 	if buggify.Fires(buggify.SmallPages) {
 		size = 3
 	}
+	if err := m.mergePages(ctx, s, p); err != nil {
+		return err
+	}
 	for ; len(tail) >= size; tail = tail[size:] {
-		name := NewStem(tail[0].Base, m.LeaderEpoch) + PageSuffix
-		if err := saveDocument(ctx, s, p.Prefix()+name, "page", tail[:size]); err != nil {
+		page, err := m.savePage(ctx, s, p, tail[:size])
+		if err != nil {
 			return err
 		}
-		m.pages = append(m.pages, pageRange{name, 0, size})
+		m.pages = append(m.pages, page)
 	}
 	m.Name, m.CreatedMs = NewStem(m.Version, m.LeaderEpoch)+ManifestSuffix, time.Now().UnixMilli()
 	return saveDocument(ctx, s, p.Prefix()+m.Name, "manifest", manifestDocument{m, m.pages, tail})
+}
+
+func (m *Manifest) savePage(ctx context.Context, s store.Store, p Partition, segments []Segment) (pageRange, error) {
+	page := pageRange{Name: NewStem(segments[0].Base, m.LeaderEpoch) + PageSuffix, To: len(segments), bytes: sizeOf(segments)}
+	return page, saveDocument(ctx, s, p.Prefix()+page.Name, "page", segments)
+}
+
+// mergePages merges the first run of mergedPages pages that have the same level, if there is one.
+func (m *Manifest) mergePages(ctx context.Context, s store.Store, p Partition) error {
+	first, from, to := 0, 0, 0 // the run's first page, and its segments
+	for i, page := range m.pages {
+		if page.level() != m.pages[first].level() {
+			first, from = i, to
+		}
+		if to += page.length(); i+1-first < mergedPages || page.level() >= mergeLevels {
+			continue
+		}
+		merged, err := m.savePage(ctx, s, p, m.Segments[from:to])
+		if err == nil {
+			m.pages = slices.Replace(m.pages, first, i+1, merged)
+		}
+		return err
+	}
+	return nil
+}
+
+// level returns the number of merges that a page of this length takes.
+func (p pageRange) level() (level int) {
+	for length := pageSegments; length < p.length(); length *= mergedPages {
+		level++
+	}
+	return level
 }
 
 // Load downloads and verifies a manifest with its pages.
@@ -57,7 +95,7 @@ func Load(ctx context.Context, s store.Store, p Partition, name string) (*Manife
 		return nil, err
 	}
 	m := doc.Manifest
-	for _, page := range doc.Pages {
+	for i, page := range doc.Pages {
 		var segments []Segment
 		if hasSuffix(page.Name, PageSuffix) {
 			if err := loadDocument(ctx, s, p.Prefix()+page.Name, "page", &segments); err != nil {
@@ -68,19 +106,24 @@ func Load(ctx context.Context, s store.Store, p Partition, name string) (*Manife
 			return nil, fmt.Errorf("%s: %w: page %q has no segments %d to %d", p.Prefix()+name, ErrCorrupt, page.Name, page.From, page.To)
 		}
 		m.Segments = append(m.Segments, segments[page.From:page.To]...)
+		doc.Pages[i].bytes = sizeOf(segments[page.From:page.To])
 	}
 	m.Segments, m.pages = append(m.Segments, doc.Tail...), doc.Pages
-	if err := m.validate(); err != nil {
+	if err := m.validate(0); err != nil {
 		return nil, fmt.Errorf("%s: %w", p.Prefix()+name, err)
 	}
 	return m, nil
 }
 
-// validate checks that the segments cover the offsets from Start to End exactly once.
-func (m *Manifest) validate() error {
+// validate checks that the segments cover the offsets from Start to End exactly once. The
+// first valid segments are known to be in order.
+func (m *Manifest) validate(valid int) error {
 	next := m.Start
-	for i, s := range m.Segments {
-		if s.Base > next || i > 0 && s.Base < next || s.Next <= next || s.Size < 0 || !hasSuffix(s.Stem+LogSuffix, LogSuffix) {
+	if valid > 0 {
+		next = m.Segments[valid-1].Next
+	}
+	for i, s := range m.Segments[valid:] {
+		if s.Base > next || valid+i > 0 && s.Base < next || s.Next <= next || s.Size < 0 || !hasSuffix(s.Stem+LogSuffix, LogSuffix) {
 			return fmt.Errorf("%w: segment %q, with offsets %d to %d, does not continue the manifest at offset %d", ErrCorrupt, s.Stem, s.Base, s.Next, next)
 		}
 		next = s.Next

@@ -27,7 +27,8 @@ import (
 // unreliableStore is a store whose uploads and downloads can fail or hang.
 type unreliableStore struct {
 	store.Memory
-	down, hangs atomic.Bool
+	down, hangs  atomic.Bool
+	segmentReads atomic.Int64
 }
 
 func (s *unreliableStore) await(ctx context.Context) error {
@@ -50,6 +51,9 @@ func (s *unreliableStore) Put(ctx context.Context, key string, body io.Reader, s
 func (s *unreliableStore) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
 	if err := s.await(ctx); err != nil {
 		return nil, err
+	}
+	if strings.HasSuffix(key, ".log") {
+		s.segmentReads.Add(1)
 	}
 	return s.Memory.Get(ctx, key, offset, length)
 }

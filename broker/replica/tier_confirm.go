@@ -1,0 +1,167 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"odradek/internal/protocol/problem"
+	"odradek/internal/tier"
+)
+
+// Deleting the local copy of tiered records
+//
+// The store may have lost what the metadata shows to be tiered. A replica therefore deletes records
+// that are still part of the partition only after they were read back from the store.
+//
+// The leader does that before it advances its local start. A follower that watches this happen
+// relies on it, so that each record is normally downloaded once. Any other follower confirms the
+// records itself: it may have been away, or its leader may never have had them.
+//
+// Only leaders upload. One that lacks the lost records yields to the other in-sync replicas if one
+// of them has them.
+
+// watchedTimeMax is the longest time within which a follower must have seen the leader's local start
+// move, to rely on the leader's confirmation.
+const watchedTimeMax = 5 * time.Second
+
+// tierConfirmation is the state of the confirmations during one role.
+type tierConfirmation struct {
+	confirmer *tier.Confirmer // nil until it is needed
+	// previous is the last confirmer of an earlier role, or nil.
+	previous *tier.Confirmer
+	// leaderStart is the leader's local start in the last response. answeredAt has the times of the
+	// last two responses, the later one first.
+	leaderStart int64
+	answeredAt  [2]time.Time
+}
+
+func (c *tierConfirmation) reset() {
+	if c.confirmer != nil {
+		c.confirmer.Stop()
+	}
+	*c = tierConfirmation{previous: cmp.Or(c.confirmer, c.previous)}
+}
+
+// confirmedStart returns how far the local start may advance towards wanted. If that is less, local
+// retention runs again when more is confirmed. tr.mu is held.
+func (tr *tiering) confirmedStart(wanted int64) int64 {
+	from := max(tr.log.StartOffset(), tr.tier.Start)
+	if wanted <= from {
+		return wanted
+	}
+	c, node := &tr.confirmation, tr.manager.cfg.Tiers
+	if node == nil || tr.lead != nil && tr.leader == nil {
+		return from
+	}
+	if c.confirmer == nil {
+		notify := func() { tr.update(tr.scheduleTrim) }
+		if tr.leader != nil {
+			c.confirmer = tr.leader.Confirmer(notify)
+		} else {
+			c.confirmer = node.Confirmer(tr.tierPartition(), notify)
+		}
+	}
+	return c.confirmer.Confirm(tr.tier, from, wanted)
+}
+
+// followedStart returns the local start that a follower may adopt, given the leader's in a response.
+// tr.mu is held.
+func (tr *tiering) followedStart(leaderStart int64) int64 {
+	c := &tr.confirmation
+	if !tr.isTiered() {
+		c.leaderStart, c.answeredAt = leaderStart, [2]time.Time{}
+		return leaderStart
+	}
+	// The last response may have been delayed, but the leader sent it after the one before had arrived.
+	now := time.Now()
+	watched := now.Sub(c.answeredAt[1]) < watchedTimeMax && tr.log.StartOffset() >= c.leaderStart
+	c.leaderStart, c.answeredAt = leaderStart, [2]time.Time{now, c.answeredAt[0]}
+	if watched || leaderStart > tr.highWatermark {
+		return leaderStart
+	}
+	return tr.confirmedStart(leaderStart)
+}
+
+// keepsUnconfirmed reports whether a follower has committed records before its leader's local start.
+// tr.mu is held.
+func (tr *tiering) keepsUnconfirmed() bool {
+	start := tr.confirmation.leaderStart
+	return tr.lead == nil && tr.log.StartOffset() < start && start <= tr.highWatermark
+}
+
+// trimFollower deletes those of such records that have been confirmed or deleted since the leader's
+// last response. p.mu is held.
+func (p *Partition) trimFollower() error {
+	if !p.tiering.keepsUnconfirmed() {
+		return nil
+	}
+	start := p.tiering.confirmation.leaderStart
+	if p.isTiered() {
+		start = p.tiering.confirmedStart(start)
+	}
+	if start <= p.log.StartOffset() {
+		return nil
+	}
+	if err := p.log.AdvanceStart(start); err != nil {
+		return p.storageError(err)
+	}
+	p.readers.unparkAll()
+	p.manager.fetchers.assign(p, p.leaderID) // its position has changed
+	return nil
+}
+
+// yieldForRepair asks for another leader if an in-sync follower has lost records that this log
+// lacks. It does so once for each loss, because the controller may elect a replica that lacks them
+// too. tr.mu is held.
+func (tr *tiering) yieldForRepair() {
+	if tr.leader == nil || tr.settings.Tiering.CopyDisabled {
+		return
+	}
+	for _, loss := range tr.leader.Losses() {
+		hasRecords := func(f *progress) bool {
+			return 0 <= f.logStartOffset && f.logStartOffset <= loss.Start && slices.Contains(tr.lead.isr.committed, f.id)
+		}
+		if loss.Start < tr.log.StartOffset() && loss.End > tr.yieldedFor && slices.ContainsFunc(tr.lead.followers, hasRecords) {
+			tr.manager.cfg.Logger.Warn("yielding to a replica that has records which the object store has lost", "partition", tr.String(), "error", &loss)
+			tr.yieldedFor = loss.End
+			tr.host.YieldLeadership()
+			return
+		}
+	}
+}
+
+// lossesMax limits the number of a partition's losses that are reported.
+const lossesMax = 10
+
+// problems returns the problems of the replica's use of the store. tr.mu is held.
+func (tr *tiering) problems() (found []problem.Problem) {
+	if err := tr.restart.failure; err != nil && tr.isRestarting() {
+		found = append(found, tr.problem(problem.TieringFailed, 0, 0, err.Error()))
+	}
+	var losses []tier.Loss
+	if tr.leader != nil {
+		losses = tr.leader.Losses()
+	}
+	localStart := tr.log.StartOffset()
+	if c := tr.confirmation.confirmer; c != nil && (tr.lead != nil || tr.keepsUnconfirmed()) {
+		err := c.Failure(tr.tier, localStart)
+		if loss, lost := errors.AsType[*tier.Loss](err); lost && tr.lead == nil {
+			losses = append(losses, *loss)
+		} else if !lost && err != nil {
+			found = append(found, tr.problem(problem.TieringFailed, 0, 0, "confirm local records before their deletion: "+err.Error()))
+		}
+	}
+	for _, loss := range losses[:min(len(losses), lossesMax)] {
+		local := "this replica lacks them"
+		if localStart <= loss.Start {
+			local = "this replica keeps them"
+		} else if localStart < loss.End {
+			local = fmt.Sprintf("this replica keeps those from %d", localStart)
+		}
+		found = append(found, tr.problem(problem.TierDamaged, loss.Start, loss.End, fmt.Sprintf("%s; %v", local, loss.Cause)))
+	}
+	return found
+}

@@ -1,0 +1,223 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"odradek/broker/metadata"
+	"odradek/internal/base/pause"
+	"odradek/internal/tier/format"
+)
+
+const (
+	// confirmTime is the time after which a confirmation ends with its current segment, so that its
+	// first result is still recent. It is also the shortest time for which the result is valid.
+	confirmTime = time.Second
+	// confirmRequestBytes is the size from which chunks are verified in a further request.
+	confirmRequestBytes = 16 << 20
+)
+
+// errTierChanged means that the records to confirm were deleted meanwhile.
+var errTierChanged = errors.New("the manifest no longer has the records")
+
+// Confirmer reads tiered records back from the store, so that a replica may delete its copy of
+// them. A listing would not do: it may be stale, and does not show a damaged object. Its methods
+// never block, and may be called with the replica's lock held.
+type Confirmer struct {
+	node      *Node
+	partition format.Partition
+	leader    *Leader // nil on a follower
+	ctx       context.Context
+	cancel    context.CancelFunc
+	notify    func()
+
+	mu      sync.Mutex
+	running bool
+	last    confirmation
+}
+
+// confirmation is the outcome of one attempt.
+type confirmation struct {
+	// The offsets in [from, to) were intact. If err is set, the attempt then failed.
+	from, to int64
+	err      error
+	// damage is set if err is about a segment.
+	damage *damage
+	// version is that of the Tier, and at is when the attempt ended.
+	version int64
+	at      time.Time
+	// manifest is kept for the next attempt if this one has left records to confirm.
+	manifest *format.Manifest
+}
+
+// Confirmer returns the Confirmer of a follower. It calls notify when Confirm may return more than
+// before. The caller stops it when the role ends.
+func (n *Node) Confirmer(p format.Partition, notify func()) *Confirmer {
+	c := &Confirmer{node: n, partition: p, notify: notify}
+	c.ctx, c.cancel = context.WithCancel(n.ctx)
+	return c
+}
+
+// Confirmer is like Node.Confirmer, but the leader repairs the damage that the result finds.
+func (l *Leader) Confirmer(notify func()) *Confirmer {
+	c := l.node.Confirmer(l.partition, notify)
+	c.leader = l
+	return c
+}
+
+// ReportTo passes the damage that the confirmer has found last to a new leader.
+func (c *Confirmer) ReportTo(l *Leader) {
+	c.mu.Lock()
+	d := c.last.damage
+	c.mu.Unlock()
+	if d != nil {
+		l.noteDamage(*d)
+	}
+}
+
+// Stop cancels the confirmer's work. It does not wait for it.
+func (c *Confirmer) Stop() { c.cancel() }
+
+// Confirm returns the offset in [from, to] up to which the records starting at from were recently
+// intact in the store. If there are none, it starts to confirm them. from is at least t.Start.
+func (c *Confirmer) Confirm(t metadata.Tier, from, to int64) int64 {
+	if to = min(to, t.End); from >= to {
+		return from
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last, interval := c.last, c.node.cfg.TaskInterval
+	age := time.Since(last.at)
+	confirmed := from
+	if last.from <= from && from < last.to && age < max(interval, confirmTime) {
+		confirmed = min(to, last.to)
+	}
+	// A leader also waits after its repair, or a store that damages every object would keep it busy.
+	backsOff := last.err != nil && age < interval && (last.version == t.Version || c.leader != nil && last.damage != nil)
+	if confirmed < to && !c.running && !backsOff {
+		c.running = c.node.spawn(func() { c.run(t, confirmed, to, last) })
+	}
+	return confirmed
+}
+
+// Failure returns why the records at an offset could not be confirmed, or nil. It is a *Loss if the
+// store lacks them. Objects of an earlier Tier than t may have been replaced, and don't count.
+func (c *Confirmer) Failure(t metadata.Tier, offset int64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch last := c.last; {
+	case last.err == nil || last.version != t.Version:
+		return nil
+	case last.damage != nil && offset < last.damage.segment.Next:
+		return &Loss{max(last.damage.segment.Base, t.Start), last.damage.segment.Next, last.err}
+	case last.damage != nil:
+		return nil
+	case format.IsDamage(last.err):
+		return &Loss{offset, t.End, last.err}
+	default:
+		return last.err
+	}
+}
+
+func (c *Confirmer) run(t metadata.Tier, from, to int64, previous confirmation) {
+	result := confirmation{from: from, to: from, version: t.Version}
+	if result.err = c.node.confirmers.acquire(c.ctx); result.err == nil {
+		result.err = c.verify(t, to, previous, &result)
+		c.node.confirmers.release()
+	}
+	if c.ctx.Err() != nil {
+		return
+	}
+	result.at = time.Now()
+	c.mu.Lock()
+	c.running, c.last = false, result
+	c.mu.Unlock()
+	if c.leader != nil && result.damage != nil {
+		c.leader.noteDamage(*result.damage)
+	}
+	c.notify()
+	if result.err != nil && pause.For(c.ctx, c.node.cfg.TaskInterval) {
+		c.notify()
+	}
+}
+
+// verify advances result.to towards to.
+func (c *Confirmer) verify(t metadata.Tier, to int64, previous confirmation, result *confirmation) error {
+	m, err := c.verifiedManifest(t, result.from, to, previous.manifest)
+	if err != nil {
+		return err
+	}
+	started := time.Now()
+	for _, s := range m.Segments[m.SegmentAt(result.from):] {
+		if s.Base >= to {
+			break
+		}
+		if time.Since(started) >= confirmTime && result.to > result.from {
+			result.manifest = m
+			break
+		}
+		var d damage
+		if known := previous.damage; known != nil && known.segment.Stem == s.Stem {
+			d = *known
+			d.err = d.recheck(c.ctx, c.node, c.partition) // this spares the download of the other chunks
+		}
+		if d.err == nil {
+			d = c.verifySegment(s, result.to)
+		}
+		if format.IsDamage(d.err) {
+			result.damage = &d
+		}
+		if d.err != nil {
+			return d.err
+		}
+		result.to = s.Next
+	}
+	if result.to == result.from {
+		return errTierChanged
+	}
+	return nil
+}
+
+// verifiedManifest returns the manifest that t names or a later one, and verifies that the store has
+// its part for the offsets in [from, to). cached is an earlier result, or nil.
+func (c *Confirmer) verifiedManifest(t metadata.Tier, from, to int64, cached *format.Manifest) (m *format.Manifest, err error) {
+	switch {
+	case c.leader != nil:
+		if m, err = c.leader.awaitManifest(c.ctx, t); err != nil {
+			return nil, err
+		}
+		err = m.VerifyDocuments(c.ctx, c.node.store, c.partition, from, to)
+		if c.leader.noteManifestDamage(m, err); format.IsDamage(err) {
+			c.leader.Wake()
+		}
+		return m, err
+	case cached != nil && cached.Name == t.Manifest:
+		return cached, cached.VerifyDocuments(c.ctx, c.node.store, c.partition, from, from+1)
+	}
+	return c.node.loadManifest(c.ctx, c.partition, t)
+}
+
+// verifySegment downloads a segment's index, and its chunks from an offset on. The result's err is
+// nil if they are intact.
+func (c *Confirmer) verifySegment(s format.Segment, from int64) damage {
+	x, err := format.LoadIndex(c.ctx, c.node.store, c.partition, s)
+	if err != nil {
+		return damage{segment: s, err: err}
+	}
+	for chunks := x.Chunks[x.ChunkAt(from):]; len(chunks) > 0; {
+		n, bytes := 0, int64(0)
+		for ; n < len(chunks) && bytes < confirmRequestBytes; n++ {
+			bytes += chunks[n].Size
+		}
+		if err := c.node.confirmRate.wait(c.ctx, bytes); err != nil {
+			return damage{segment: s, err: err}
+		}
+		if intact, err := format.VerifyChunks(c.ctx, c.node.store, c.partition, s, chunks[:n]); err != nil {
+			return damage{segment: s, chunk: &chunks[intact], err: err}
+		}
+		chunks = chunks[n:]
+	}
+	return damage{}
+}

@@ -1,0 +1,65 @@
+package integration
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"odradek/broker/brokertest"
+	"odradek/broker/replica"
+	"odradek/internal/tier/tiertest"
+)
+
+// lose deletes the objects whose keys end with suffix.
+func (c *tieredCluster) lose(suffix string) {
+	for _, key := range tiertest.Keys(c.t, c.store, "", suffix) {
+		if !strings.Contains(key, "/backups/") {
+			c.must(c.store.Delete(c.ctx(), key))
+		}
+	}
+}
+
+func TestLeaderYieldsToAReplicaThatHasLostRecords(t *testing.T) {
+	runTiered(t, 3, func(c *tieredCluster) {
+		c.create([]int32{1}, "remote.storage.enable=true")
+		c.produce(0, 5)
+		c.awaitOffset(replica.TimestampLatestTiered, 3)
+		c.reassign(1, 2)
+		c.store.down.Store(true) // neither replica notices the loss before the election
+		c.lose(".log")
+		c.reassign(2, 1)
+		c.awaitLocalStart(4)
+		c.store.down.Store(false)
+		c.awaitSegments(4)
+		c.configure(offloading...)
+		c.awaitLocalRecords(1, "data", 1)
+		c.wantLog(0, 5)
+	})
+}
+
+func TestClusterMovesToAnEmptyBucket(t *testing.T) {
+	runTiered(t, 1, func(c *tieredCluster) {
+		c.create([]int32{1}, "remote.storage.enable=true")
+		c.produce(0, 5)
+		c.awaitOffset(replica.TimestampLatestTiered, 3)
+		c.must(c.Node(1).Shutdown())
+		c.lose("")
+		c.must(c.Node(1).Start())
+		c.configure(offloading...)
+		c.awaitLocalStart(4)
+		c.wantLog(0, 5)
+	})
+}
+
+func TestFollowersRelyOnTheLeadersConfirmation(t *testing.T) {
+	runTiered(t, 3, func(c *tieredCluster) {
+		c.create([]int32{1, 2, 3}, offloading...)
+		c.produce(0, 5)
+		c.awaitLocalRecords(2, "data", 1)
+		c.awaitLocalRecords(3, "data", 1)
+		time.Sleep(time.Second)
+		if got := c.store.segmentReads.Load(); got != 4 {
+			c.t.Errorf("the replicas downloaded %d segments, want each of the 4 once", got)
+		}
+	}, brokertest.Set("remote.log.manager.task.interval.ms", "500"))
+}

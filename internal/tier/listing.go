@@ -1,0 +1,55 @@
+package tier
+
+import (
+	"context"
+	"fmt"
+
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// listing is the result of listing a partition's objects. It may be stale.
+type listing struct {
+	store  store.Store
+	prefix string
+	sizes  map[string]int64 // by key
+}
+
+func (n *Node) list(ctx context.Context, p format.Partition) (listing, error) {
+	prefix := p.Prefix()
+	sizes, err := store.Sizes(ctx, n.store, prefix)
+	return listing{n.store, prefix, sizes}, err
+}
+
+// has reports whether the object with a name is listed.
+func (l listing) has(name string) bool {
+	_, listed := l.sizes[l.prefix+name]
+	return listed
+}
+
+// checkObject returns an error that wraps store.ErrNotFound if an object does not exist. It asks
+// the store for one that is not listed.
+func (l listing) checkObject(ctx context.Context, name string) error {
+	if l.has(name) {
+		return nil
+	}
+	body, err := l.store.Get(ctx, l.prefix+name, 0, -1)
+	if err != nil {
+		return fmt.Errorf("get %s%s: %w", l.prefix, name, err)
+	}
+	_ = body.Close() // the object exists, and its content is not needed
+	return nil
+}
+
+// checkSegment returns an error that satisfies format.IsDamage if an object of a segment is
+// missing, or its records have the wrong size.
+func (l listing) checkSegment(ctx context.Context, s format.Segment) error {
+	name := s.Stem + format.LogSuffix
+	if size, listed := l.sizes[l.prefix+name]; listed && size != s.Size {
+		return fmt.Errorf("%s%s: %w: it has %d bytes, want %d", l.prefix, name, format.ErrCorrupt, size, s.Size)
+	}
+	if err := l.checkObject(ctx, name); err != nil {
+		return err
+	}
+	return l.checkObject(ctx, s.Stem+format.IndexSuffix)
+}

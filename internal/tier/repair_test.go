@@ -1,0 +1,203 @@
+package tier
+
+import (
+	"bytes"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"odradek/broker/config"
+	"odradek/broker/record"
+	"odradek/internal/base/testutil"
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// keys returns the sorted keys of the objects with a suffix.
+func (f *fixture) keys(suffix string) []string {
+	sizes, err := store.Sizes(f.node.ctx, &f.Memory, "")
+	testutil.Must(f.t, err)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(key string) bool { return !strings.HasSuffix(key, suffix) })
+}
+
+func (f *fixture) lose(keys ...string) {
+	for _, key := range keys {
+		testutil.Must(f.t, f.Memory.Delete(f.node.ctx, key))
+	}
+}
+
+func (f *fixture) edit(key string, edit func([]byte) []byte) {
+	content, err := store.GetBytes(f.node.ctx, &f.Memory, key, 1<<20)
+	testutil.Must(f.t, err)
+	testutil.Must(f.t, store.PutBytes(f.node.ctx, &f.Memory, key, edit(content)))
+}
+
+func flipLast(content []byte) []byte {
+	content[len(content)-1] ^= 1
+	return content
+}
+
+// expectIntact checks that a new leader without local records reads all batches from an offset on.
+func (f *fixture) expectIntact(from int64) {
+	f.t.Helper()
+	f.evict()
+	f.elect()
+	pass(1)
+	if got := f.readAll(); !slices.EqualFunc(got, f.batches[from:], func(a, b record.Batch) bool { return bytes.Equal(a, b) }) {
+		f.t.Fatalf("the tier has %d batches, want the %d that were appended", len(got), len(f.batches[from:]))
+	}
+	if stored, used := f.objects(); stored != used || len(f.leader.Losses())+len(f.node.Problems()) > 0 {
+		f.t.Fatalf("got %d objects, the losses %v and the problems %v, want %d objects only", stored, f.leader.Losses(), f.node.Problems(), used)
+	}
+}
+
+var mishaps = map[string]func(*fixture){
+	"segment lost":       func(f *fixture) { f.lose(f.keys(format.LogSuffix)[1]) },
+	"index lost":         func(f *fixture) { f.lose(f.keys(format.IndexSuffix)[1]) },
+	"segment truncated":  func(f *fixture) { f.edit(f.keys(format.LogSuffix)[1], func(b []byte) []byte { return b[:300] }) },
+	"manifest lost":      func(f *fixture) { f.lose(f.keys(format.ManifestSuffix)...) },
+	"bucket replaced":    func(f *fixture) { f.lose(f.keys("")...) },
+	"segment corrupted":  func(f *fixture) { f.edit(f.keys(format.LogSuffix)[1], flipLast) },
+	"index corrupted":    func(f *fixture) { f.edit(f.keys(format.IndexSuffix)[1], flipLast) },
+	"manifest corrupted": func(f *fixture) { f.edit(f.keys(format.ManifestSuffix)[0], flipLast) },
+}
+
+func TestSweepUploadsLostObjectsAgain(t *testing.T) {
+	for name, mishap := range mishaps {
+		if strings.HasSuffix(name, "corrupted") {
+			continue // a listing does not show that
+		}
+		for _, variant := range []string{"periodic", "flush", "election", "compacted"} {
+			t.Run(name+"/"+variant, func(t *testing.T) {
+				withFixture(t, func(c *config.Tiering, p *Policy) {
+					c.SweepInterval, p.Compacted = 10*taskInterval, variant == "compacted"
+				}, func(t *testing.T, f *fixture) {
+					f.fill(400) // more than one commit repairs
+					f.flush()
+					f.leader.AdvanceStart(3)
+					pass(1)
+					switch mishap(f); variant {
+					case "flush":
+						f.flush()
+					case "election":
+						f.elect()
+						pass(1)
+					default:
+						pass(11)
+					}
+					f.expectIntact(3)
+				})
+			})
+		}
+	}
+}
+
+func TestRecordsAreConfirmedOnlyOnceTheyAreIntact(t *testing.T) {
+	for name, mishap := range mishaps {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, nil, func(t *testing.T, f *fixture) {
+				f.fill(30)
+				f.flush()
+				mishap(f)
+				follower := f.node.Confirmer(partition, func() {})
+				for range 3 {
+					if got := follower.Confirm(f.state(), 10, 30); got > 10 {
+						t.Fatalf("a follower confirmed the offsets from 10 up to %d, want none", got)
+					}
+					pass(1)
+				}
+				if _, lost := errors.AsType[*Loss](follower.Failure(f.state(), 10)); !lost {
+					t.Errorf("the follower's failure is %v, want a Loss", follower.Failure(f.state(), 10))
+				}
+				confirmed := make(chan struct{}, 100)
+				leader := f.leader.Confirmer(func() { confirmed <- struct{}{} })
+				for from := int64(0); from < 30; {
+					if from = leader.Confirm(f.state(), from, 30); from < 30 {
+						<-confirmed
+					}
+				}
+				f.expectIntact(0)
+			})
+		})
+	}
+}
+
+func TestConfirmationExpires(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		c := f.leader.Confirmer(func() {})
+		c.Confirm(f.state(), 0, 30)
+		pass(0)
+		fresh := c.Confirm(f.state(), 0, 30)
+		pass(2)
+		if old := c.Confirm(f.state(), 0, 30); fresh != 30 || old != 0 {
+			t.Errorf("the confirmation reached offset %d, and later %d, want 30 and 0", fresh, old)
+		}
+	})
+}
+
+func TestStaleListingIsNoLoss(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		before := f.state()
+		f.inject(faults{staleList: true})
+		if f.flush(); f.state() != before {
+			t.Errorf("the tier changed from %+v to %+v, want no upload", before, f.state())
+		}
+	})
+}
+
+func TestLossWithoutLocalCopyIsReportedUntilItIsDeleted(t *testing.T) {
+	for _, elect := range []bool{false, true} { // a new leader has no copy of the manifest
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			f.fill(20)
+			f.flush()
+			f.evict()
+			f.fill(20)
+			f.flush()
+			if f.lose(f.keys("")...); elect {
+				f.elect()
+			}
+			_, err := f.leader.Flush(t.Context())
+			if loss, _ := errors.AsType[*Loss](err); loss == nil || loss.Start != 0 || loss.End != 20 || len(f.leader.Losses()) != 1 {
+				t.Fatalf("Flush returned %v with the losses %v, want the loss of offsets 0 to 19", err, f.leader.Losses())
+			}
+			f.leader.AdvanceStart(20)
+			pass(2)
+			f.flush()
+			f.expectIntact(20)
+		})
+	}
+}
+
+// An operator may copy the objects to a new bucket after the brokers have switched to it.
+func TestObjectsCanBePutBack(t *testing.T) {
+	for _, elect := range []bool{false, true} {
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			f.fill(30)
+			f.flush()
+			f.evict()
+			old := map[string][]byte{}
+			for _, key := range f.keys("") {
+				f.edit(key, func(content []byte) []byte { old[key] = content; return content })
+				f.lose(key)
+			}
+			if f.fill(30); elect {
+				f.elect()
+			}
+			if _, err := f.leader.Flush(t.Context()); !format.IsDamage(err) {
+				t.Fatalf("Flush returned %v, want the loss", err)
+			}
+			for key, content := range old {
+				testutil.Must(t, store.PutBytes(t.Context(), &f.Memory, key, content))
+			}
+			pass(3)
+			f.flush()
+			f.expectIntact(0)
+		})
+	}
+}

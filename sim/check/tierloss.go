@@ -1,0 +1,61 @@
+package check
+
+import (
+	"slices"
+
+	"odradek/chaos"
+	"odradek/internal/tier/format"
+	"odradek/sim/clock"
+	"odradek/sim/host"
+)
+
+// RedundantTiers returns the prefixes of the partitions whose objects a fault may destroy at a time
+// of the plan, because every replica has all of their records.
+func (c *Cluster) RedundantTiers(at chaos.Duration) (prefixes []string) {
+	for _, p := range c.View.order {
+		t := c.tierOf(p)
+		if t == nil || !c.Plan.MayDestroyObjects(p.Topic, at) {
+			continue
+		}
+		lacksRecords := func(number int32) bool { return !c.hasLocally(c.Brokers[number-1], t, t.current().Start) }
+		if !slices.ContainsFunc(c.View.partitions[p].line.Replicas, lacksRecords) {
+			prefixes = append(prefixes, t.location.Prefix())
+		}
+	}
+	return prefixes
+}
+
+// hasLocally reports whether a node's replica starts at or before an offset, and is not empty.
+func (c *Cluster) hasLocally(n *host.Node, t *tieredPartition, offset int64) bool {
+	segments := c.localSegments(n, t.Partition)
+	return len(segments) > 0 && baseOffset(segments[0]) <= offset && len(segments[0].content) > 0
+}
+
+// ObjectDestroyed is called when a fault has lost or damaged an object.
+func (c *Cluster) ObjectDestroyed(key string, lost bool) {
+	if o := c.tiers.objects[key]; o != nil {
+		o.destroyed, o.lost = true, lost
+	}
+}
+
+// checkDestroyed checks the destroyed objects that a partition still needs. A replica must have
+// their records. Only a damaged object may remain, because nothing has to read it.
+func (c *Cluster) checkDestroyed(now clock.Time, t *tieredPartition) {
+	state := t.current()
+	for _, name := range t.needs() {
+		o := c.tiers.objects[t.location.Prefix()+name]
+		if o == nil || !o.destroyed {
+			continue
+		}
+		from := state.Start
+		if parsed, _ := format.ParseName(name); parsed.Suffix != format.ManifestSuffix {
+			from = max(from, parsed.Number)
+		}
+		switch {
+		case from < state.End && !slices.ContainsFunc(c.Brokers, func(n *host.Node) bool { return c.hasLocally(n, t, from) }):
+			c.violateTier(now, "last-copy-deleted", t.Partition, "no replica has offset %d any more, although a fault has destroyed %s", from, name)
+		case o.lost && c.Plan.Uploads(t.Topic):
+			c.violateTier(now, "not-uploaded-again", t.Partition, "the committed manifest %s needs %s, which a fault has lost", state.Manifest, name)
+		}
+	}
+}
