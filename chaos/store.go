@@ -68,7 +68,9 @@ func storeKinds() []kindSpec {
 	for i := range rows {
 		r := &rows[i]
 		r.on, r.traits, r.apply = onStore, gentle, actionOf(ObjectStores.SetStore)
-		if !r.kind.DestroysObjects() {
+		if r.kind.DestroysObjects() {
+			r.traits |= instant
+		} else {
 			r.undo = r.apply
 		}
 	}
