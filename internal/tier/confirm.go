@@ -110,6 +110,8 @@ func (c *Confirmer) Failure(t metadata.Tier, offset int64) error {
 	switch last := c.last; {
 	case last.err == nil || last.version != t.Version:
 		return nil
+	case !c.running && time.Since(last.at) > 2*c.node.cfg.TaskInterval+confirmTime:
+		return nil // the replica has not tried again, so it no longer wants to delete them
 	case last.damage != nil && offset < last.damage.segment.Next:
 		return &Loss{max(last.damage.segment.Base, t.Start), last.damage.segment.Next, last.err}
 	case last.damage != nil:

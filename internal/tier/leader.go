@@ -178,7 +178,8 @@ func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
 		case loss != nil:
 			failure = errors.Join(loss, failure)
 		}
-		if attempt > 0 && !pause.For(ctx, flushRetry) || ctx.Err() != nil {
+		awaitsSweep := uploaded && failure == nil
+		if attempt > 0 && !awaitsSweep && !pause.For(ctx, flushRetry) || ctx.Err() != nil {
 			return 0, errors.Join(failure, ctx.Err())
 		}
 		l.Wake()

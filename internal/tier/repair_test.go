@@ -139,6 +139,22 @@ func TestConfirmationExpires(t *testing.T) {
 	})
 }
 
+func TestFailedConfirmationIsReportedWhileItIsWanted(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		f.inject(faults{get: true})
+		c := f.leader.Confirmer(func() {})
+		c.Confirm(f.state(), 0, 30)
+		pass(1)
+		first := c.Failure(f.state(), 0)
+		pass(3)
+		if later := c.Failure(f.state(), 0); !errors.Is(first, errInjected) || later != nil {
+			t.Errorf("the failure was %v, and later %v, want the store's error and none", first, later)
+		}
+	})
+}
+
 func TestStaleListingIsNoLoss(t *testing.T) {
 	withFixture(t, nil, func(t *testing.T, f *fixture) {
 		f.fill(30)
