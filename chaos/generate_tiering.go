@@ -408,6 +408,9 @@ func (p *Plan) generateStoreLosses() {
 // storeFault chooses the target and the parameters of a fault of the object store.
 func (gen *generator) storeFault(k Kind) (Selector, Params) {
 	var p Params
+	if k.DestroysObjects() {
+		return Everyone, p
+	}
 	if !slices.Contains([]Kind{StoreOutage, StoreStaleList, StoreRetain, StoreThrottle, StoreImpatient}, k) && gen.coin() {
 		p.Share = gen.fraction(1, 2)
 	}

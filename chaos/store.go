@@ -69,7 +69,7 @@ func storeKinds() []kindSpec {
 		r := &rows[i]
 		r.on, r.traits, r.apply = onStore, gentle, actionOf(ObjectStores.SetStore)
 		if r.kind.DestroysObjects() {
-			r.traits |= instant
+			r.traits, r.targets = r.traits|instant, everyNode
 		} else {
 			r.undo = r.apply
 		}
