@@ -92,7 +92,7 @@ func (l *Leader) rebuildManifest(st Status) error {
 	t := st.Tier
 	if l.schedule.rebuilt == nil || st.Policy.Compacted { // see chooseRecopy
 		l.node.cfg.Logger.Warn("uploading all records again, because the object store has lost the manifest", "partition", l.String(), "manifest", t.Manifest)
-		l.schedule.rebuilt = &format.Manifest{Topic: l.topic, End: min(t.Start, t.End), LastEpoch: t.LastEpoch}
+		l.schedule.rebuilt = &format.Manifest{Topic: l.topic, Origin: st.Origin, End: min(t.Start, t.End), LastEpoch: t.LastEpoch}
 	}
 	if err := l.node.uploaders.acquire(l.ctx); err != nil {
 		return err
