@@ -50,7 +50,10 @@ func TestClientsSeeTheSameAsWithKafka(t *testing.T) {
 func inMemory(t *testing.T) cluster {
 	c := brokertest.Start(t, brokertest.InMemory(), brokertest.Nodes(2), brokertest.TieredStorage(),
 		brokertest.Set("log.dirs", "first,second"), brokertest.Set("log.retention.check.interval.ms", "200"),
-		brokertest.Set("transaction.state.log.num.partitions", "1"), brokertest.Set("transaction.state.log.min.isr", "1"))
+		brokertest.Set("transaction.state.log.num.partitions", "1"), brokertest.Set("transaction.state.log.min.isr", "1"),
+		// Kafka has no deadline for the active segment. The records are an hour old, so by default a
+		// new leader would upload them at once.
+		brokertest.Set("remote.log.copy.lag.max.ms", "86400000"))
 	return cluster{[]kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial)}, func() error {
 		c.Node(1).Kill()
 		c.Node(2).Kill()
