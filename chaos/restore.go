@@ -13,9 +13,9 @@ type ClusterRestore struct {
 	BackupAt Duration `json:"backup_at"`
 	// Interruptions is how often the restore is stopped and started again.
 	Interruptions int `json:"interruptions,omitempty"`
-	// LostShare is the share of one topic's segments and indexes that the store loses in the
+	// LostPercent is the percentage of one topic's segments and indexes that the store loses in the
 	// disaster. If it is positive, half of that topic's partitions also lose their manifests.
-	LostShare float64 `json:"lost_share,omitempty"`
+	LostPercent int `json:"lost_percent,omitempty"`
 }
 
 func (r *ClusterRestore) check(p *Plan) error {
@@ -30,8 +30,8 @@ func (r *ClusterRestore) check(p *Plan) error {
 		return fmt.Errorf("restore: phases.read must be 0, because the new cluster is read instead, got %s", p.Phases.Read)
 	case r.BackupAt < p.Phases.Calm || r.BackupAt >= p.Phases.End():
 		return fmt.Errorf("restore: backup_at must be between %s and %s, got %s", p.Phases.Calm, p.Phases.End(), r.BackupAt)
-	case r.Interruptions < 0 || r.LostShare < 0 || r.LostShare > 1:
-		return fmt.Errorf("restore: interruptions must not be negative, and lost_share must be between 0 and 1, got %d and %v", r.Interruptions, r.LostShare)
+	case r.Interruptions < 0 || r.LostPercent < 0 || r.LostPercent > 100:
+		return fmt.Errorf("restore: interruptions must not be negative, and lost_percent must be between 0 and 100, got %d and %d", r.Interruptions, r.LostPercent)
 	}
 	return nil
 }

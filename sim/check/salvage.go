@@ -15,8 +15,8 @@ import (
 // LoseObjects chooses the objects that the store loses before a restore (chaos.ClusterRestore), and
 // returns their keys. Their deletion is then no violation.
 func (c *Cluster) LoseObjects() (keys []string) {
-	share, topics := c.Plan.Restore.LostShare, c.Plan.Cluster.Topics
-	if share == 0 || len(topics) == 0 {
+	percent, topics := c.Plan.Restore.LostPercent, c.Plan.Cluster.Topics
+	if percent == 0 || len(topics) == 0 {
 		return nil
 	}
 	random := chaos.Stream(c.Plan.Seed, "lost objects")
@@ -32,7 +32,7 @@ func (c *Cluster) LoseObjects() (keys []string) {
 			if o.deleted || !strings.HasPrefix(key, t.location.Prefix()) {
 				continue
 			}
-			lost := random.Float64() < share
+			lost := random.IntN(100) < percent
 			if strings.HasSuffix(key, format.ManifestSuffix) {
 				lost = losesManifests
 			}
