@@ -291,7 +291,10 @@ func (b *Broker) lock(dir string) error {
 func (b *Broker) logDirs() []replica.LogDir {
 	dirs := make([]replica.LogDir, len(b.dirs))
 	for i, d := range b.dirs {
-		dirs[i] = replica.LogDir{Path: d.Path, ID: d.ID, Err: d.Err, Vital: d.Path == b.node.MetadataDir, Returned: slices.Contains(b.controller.Returned(), d.ID), Reserve: b.reserves.byDir[d.Path]}
+		dirs[i] = replica.LogDir{
+			Path: d.Path, ID: d.ID, Err: d.Err, Vital: d.Path == b.node.MetadataDir, Reserve: b.reserves.byDir[d.Path],
+			Returned: slices.Contains(b.controller.Returned(), d.ID), Replaced: b.controller.Replaces(d),
+		}
 	}
 	return dirs
 }

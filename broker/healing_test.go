@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/internal/base/testutil"
+	"odradek/internal/protocol/problem"
 )
 
 func TestChangedEpochCheckpointIsRebuilt(t *testing.T) {
@@ -148,6 +150,52 @@ func TestRecordsOfADeletedTopicDoNotReturnWithACopy(t *testing.T) {
 		problems := fmt.Sprint(a.broker.replicas.Problems())
 		if !strings.Contains(problems, commitlog.ErrMixed.Error()) {
 			s.t.Errorf("the only replica of a mixed log reports %s; want it offline", problems)
+		}
+	})
+}
+
+func TestFollowerThatCannotRollLeavesTheISR(t *testing.T) {
+	onSite(t, []int{1, 2, 3}, func(s *site) {
+		a, b, _ := s.three()
+		s.create("t", 1, 2, 3)
+		s.write("t", 0, 1)
+		b.disk.SetHook(func(op memenv.Op) error {
+			if op.Kind == memenv.OpOpen && op.Name == fmt.Sprintf("data/t-0/%020d.log", 1) {
+				return &fs.PathError{Op: "open", Path: op.Name, Err: fs.ErrPermission}
+			}
+			return nil
+		})
+		start := time.Now()
+		s.write("t", 1, 2)
+		if waited := time.Since(start); waited > 5*time.Second {
+			s.t.Errorf("the write took %v of virtual time", waited)
+		}
+		time.Sleep(10 * time.Second)
+		epoch := a.partition("t").LeaderEpoch
+		time.Sleep(time.Minute)
+		if found := b.broker.replicas.Problems(); len(found) != 1 || found[0].Kind != problem.ReplicationFailed || a.partition("t").LeaderEpoch != epoch {
+			s.t.Errorf("node 2 reports %+v in %+v, want a failed replication in epoch %d", found, a.partition("t"), epoch)
+		}
+		b.disk.SetHook(nil)
+		s.awaitInSync(a, "t")
+		if found := b.broker.replicas.Problems(); len(found) > 0 {
+			s.t.Errorf("node 2 still reports %+v", found)
+		}
+	})
+}
+
+func TestEmptyMountPointIsReported(t *testing.T) {
+	onSite(t, []int{1}, func(s *site) {
+		a := s.add(1, "broker,controller")
+		a.settings["log.dirs"] = "data,second"
+		for start, want := range []int{0, 1, 0} {
+			s.up(a)
+			if found := a.broker.replicas.Problems(); len(found) != want || want > 0 && found[0].Kind != problem.DirectoryReplaced {
+				s.t.Errorf("at start %d the node reports %+v, want %d replaced directories", start, found, want)
+			}
+			if s.down(a); start == 0 {
+				testutil.Must(s.t, env.RemoveAll(a.disk, "second"))
+			}
 		}
 	})
 }

@@ -59,3 +59,22 @@ func TestDamagedOffsetCheckpointIsALoss(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupThatIsCopiedOverALogLowersItsPurgedOffset(t *testing.T) {
+	l, disk := txnLog(t, ". . | .")
+	must(t, l.Close())
+	backup := copyFiles(t, disk)
+	l = openLog(t, disk, l.configuration())
+	for range 3 {
+		appendBatch(t, l, 1, 0)
+		must(t, l.sealUpTo(l.active().base))
+	}
+	compactTo(t, l, 5, 4)
+	must(t, errors.Join(l.SetPurgedOffset(5), l.Close()))
+	for name, content := range backup {
+		must(t, env.WriteFileAtomic(disk, name, content))
+	}
+	if l = openLog(t, disk, l.configuration()); l.EndOffset() != 3 || l.PurgedOffset() != 3 {
+		t.Errorf("the log ends at %d and is purged up to %d, want 3 and 3", l.EndOffset(), l.PurgedOffset())
+	}
+}

@@ -556,6 +556,13 @@ func (o *opener) dropTo(i int) error {
 
 // dropFrom removes the i-th segment and those after it, the newest first.
 func (o *opener) dropFrom(i int) error {
+	if 0 < i && i < len(o.segments) {
+		// The purged offset may belong with these segments only, as after a backup was copied over the
+		// log. What remains may have values whose tombstones are gone.
+		if err := o.SetPurgedOffset(min(o.PurgedOffset(), o.segments[i-1].nextOffset)); err != nil {
+			return err
+		}
+	}
 	for j := len(o.segments) - 1; j >= i; j-- {
 		s := o.segments[j]
 		o.logger.Warn("deleting segment after the end of the log", "dir", o.dir, "segment", s.base)

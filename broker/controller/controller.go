@@ -364,6 +364,13 @@ func (c *Controller) MissingDirectories() []string {
 	return missing
 }
 
+// Replaces reports whether a data directory was empty at this start, and another one had its path
+// before. The disk was replaced, or its volume is not mounted.
+func (c *Controller) Replaces(d DataDir) bool {
+	return d.identity != nil && d.identity.fresh &&
+		slices.ContainsFunc(c.state.Seen, func(seen seenDirectory) bool { return seen.Path == d.Path && seen.ID != d.ID })
+}
+
 // Returned returns the data directories that are present now, but were missing at this node's last
 // registration. Their logs may be outdated.
 func (c *Controller) Returned() []metadata.UUID { return c.returnedDirs }

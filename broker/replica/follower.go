@@ -3,6 +3,8 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,6 +14,7 @@ import (
 	"odradek/broker/env/sometimes"
 	"odradek/broker/record"
 	"odradek/broker/wire"
+	"odradek/internal/protocol/problem"
 )
 
 // errDiverged means that the leader reports a divergence, but truncating changed nothing in this
@@ -103,6 +106,7 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 		}
 		p.dataDir.recordWrite(err)
 		p.outOfSpace = errors.Is(err, env.ErrNoSpace)
+		p.recordReplication(err)
 		if err != nil {
 			// The end offset of an empty log may have moved back.
 			p.setHighWatermark(min(p.highWatermark, p.log.EndOffset()))
@@ -124,6 +128,23 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 	}
 	p.require(p.verifyReplicated(at, resp, len(batches) > 0))
 	return invalid
+}
+
+// recordReplication handles the result of storing fetched records. After a disk error that leaves
+// the log usable, such as a failure to create a segment, a member of the ISR goes offline. Writes
+// would otherwise wait for it until replica.lag.time.max.ms has passed. p.mu is held.
+func (p *Partition) recordReplication(err error) {
+	if _, isDiskError := errors.AsType[*fs.PathError](err); !isDiskError || env.Passes(err) {
+		p.recordOutcome(problem.ReplicationFailed, nil)
+		return
+	}
+	if p.failures[problem.ReplicationFailed] == nil {
+		p.manager.cfg.Logger.Error("storing fetched records failed", "partition", p.String(), "error", err)
+	}
+	p.recordOutcome(problem.ReplicationFailed, err)
+	if slices.Contains(p.registration.ISR, p.manager.cfg.NodeID) {
+		p.fail(err)
+	}
 }
 
 // validPrefix returns the leading complete batches of fetched whose epoch is at most leaderEpoch,

@@ -24,6 +24,8 @@ type LogDir struct {
 	// Returned is set if the directory is back after being missing when the node last registered.
 	// If another directory has a log of the same partition, the other log is newer.
 	Returned bool
+	// Replaced is set if the directory is new, and another one had its path before.
+	Replaced bool
 	// Reserve is the directory's reserved disk space, which also reports when the disk is full. If
 	// it is nil, the directory is never considered full.
 	Reserve *room.Reserve
@@ -41,6 +43,7 @@ type logDir struct {
 	id         metadata.UUID
 	vital      bool
 	returned   bool
+	replaced   bool
 	root       dirSyncer
 	checkpoint *checkpointer
 	scrubber   *scrubber
@@ -63,7 +66,7 @@ type logDir struct {
 }
 
 func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
-	d := &logDir{manager: m, path: cfg.Path, absolute: env.AbsolutePath(m.cfg.Disk, cfg.Path), id: cfg.ID, vital: cfg.Vital, returned: cfg.Returned, reserve: cfg.Reserve}
+	d := &logDir{manager: m, path: cfg.Path, absolute: env.AbsolutePath(m.cfg.Disk, cfg.Path), id: cfg.ID, vital: cfg.Vital, returned: cfg.Returned, replaced: cfg.Replaced, reserve: cfg.Reserve}
 	d.checkpoint = &checkpointer{dataDir: d}
 	d.scrubber = &scrubber{dataDir: d, checkpoint: scrubCheckpoint{dataDir: d}}
 	d.jobs = &jobs{limit: int(m.cfg.RecoveryThreads), spawn: m.spawn}

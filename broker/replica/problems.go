@@ -36,6 +36,9 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 	scrub, _ := m.scrub.get()
 	for _, d := range m.dirs {
 		byDir[d] = slices.Concat(byDir[d], d.truncatedProblems(), d.strayProblems())
+		if d.replaced {
+			byDir[d] = append(byDir[d], problem.Problem{Kind: problem.DirectoryReplaced, Detail: "reported until the node restarts"})
+		}
 		if !scrub.Enabled {
 			byDir[d] = append(byDir[d], problem.Problem{Kind: problem.ScrubDisabled, Detail: "log.scrub.enable=false"})
 		}

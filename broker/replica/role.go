@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/problem"
 )
 
 // register applies newer metadata to the partition. While the log is still being opened, it only
@@ -85,6 +86,7 @@ func (p *Partition) assumeRole(reg *metadata.Partition) {
 // confirmed the rest. p.mu is held.
 func (p *Partition) becomeLeader(reg *metadata.Partition) {
 	p.manager.fetchers.remove(p)
+	p.recordOutcome(problem.ReplicationFailed, nil)
 	if p.tiering.delayLeadership(reg) {
 		return
 	}

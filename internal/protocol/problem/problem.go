@@ -38,6 +38,11 @@ const (
 	// SetAsideFailed means that a follower failed to save a copy of records that it has to
 	// truncate.
 	SetAsideFailed Kind = "set_aside_failed"
+	// ReplicationFailed means that a follower's disk rejected the last records that it fetched.
+	ReplicationFailed Kind = "replication_failed"
+	// DirectoryReplaced means that a data directory was empty when the node started, although the
+	// node has used its path before.
+	DirectoryReplaced Kind = "directory_replaced"
 	// ScrubFailed means that the last scrub of a replica could not read one of its segments.
 	ScrubFailed Kind = "scrub_failed"
 	// ScrubDisabled means that the segments of a directory are not verified in the background.
@@ -76,6 +81,8 @@ var Kinds = []Kind{
 	LogSetAside,
 	StrayLog,
 	SetAsideFailed,
+	ReplicationFailed,
+	DirectoryReplaced,
 	ScrubFailed,
 	ScrubDisabled,
 	SegmentDamaged,
