@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,7 +14,6 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
-	"odradek/broker/record"
 	"odradek/internal/tier/backup"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
@@ -88,13 +88,8 @@ func (c *copier) copyTopic(ctx context.Context, t *Topic, series backup.Series, 
 	return tiers, group.Wait()
 }
 
-// copySegment copies those of a segment's two objects that are not among the existing ones.
+// copySegment puts a segment of p into the target's store.
 func (c *copier) copySegment(ctx context.Context, p *Partition, to format.Partition, s format.Segment, existing map[string]int64) (err error) {
-	size, hasLog := existing[to.Prefix()+s.Stem+format.LogSuffix]
-	_, hasIndex := existing[to.Prefix()+s.Stem+format.IndexSuffix]
-	if hasLog = hasLog && size == s.Size; hasLog && hasIndex {
-		return nil
-	}
 	part, isExcerpt := p.excerpts[s.Stem]
 	if !isExcerpt {
 		part.stem = s.Stem
@@ -102,24 +97,61 @@ func (c *copier) copySegment(ctx context.Context, p *Partition, to format.Partit
 			return err
 		}
 	}
-	fromKey, toKey := p.source.Prefix()+part.stem+format.LogSuffix, to.Prefix()+s.Stem+format.LogSuffix
-	err = retry(ctx, func() error {
-		switch {
-		case hasLog:
-			return nil
-		case c.sameStore && !isExcerpt:
-			return c.to.Copy(ctx, fromKey, toKey)
+	fromKey := p.source.Prefix() + part.stem + format.LogSuffix
+	err = saveSegment(ctx, c.to, to, s, part.index, existing, func(key string) error {
+		if c.sameStore && !isExcerpt {
+			return c.to.Copy(ctx, fromKey, key)
 		}
-		return store.Backoff(ctx, func() error { return c.to.Put(ctx, toKey, part.open(ctx, c.from, p.source), s.Size) })
+		return store.Backoff(ctx, func() error { return c.to.Put(ctx, key, part.open(ctx, c.from, p.source), s.Size) })
+	})
+	if err != nil && part.markers == nil {
+		return fmt.Errorf("copy %s: %w", fromKey, err)
+	}
+	return err
+}
+
+// saveSegment stores a segment's .log object with writeLog, and its index. It reads both back,
+// because the source may be removed next. It keeps those of the existing objects that are intact.
+func saveSegment(ctx context.Context, s store.Store, to format.Partition, segment format.Segment, index *format.Index, existing map[string]int64, writeLog func(key string) error) error {
+	key := to.Prefix() + segment.Stem
+	size, hasLog := existing[key+format.LogSuffix]
+	err := writeVerified(ctx, hasLog && size == segment.Size, func() error { return writeLog(key + format.LogSuffix) }, func() (err error) {
+		if len(index.Chunks) > 0 {
+			_, err = format.VerifyChunks(ctx, s, to, segment, index.Chunks)
+		}
+		return err
 	})
 	if err != nil {
-		return fmt.Errorf("copy %s to %s: %w", fromKey, toKey, err)
+		return err
 	}
-	return retry(ctx, func() error { return format.SaveIndex(ctx, c.to, to, s, part.index) })
+	_, hasIndex := existing[key+format.IndexSuffix]
+	return writeVerified(ctx, hasIndex, func() error { return format.SaveIndex(ctx, s, to, segment, index) }, func() error {
+		_, err := format.LoadIndex(ctx, s, to, segment)
+		return err
+	})
+}
+
+// writeVerified writes an object, unless it exists and is intact, and verifies it.
+func writeVerified(ctx context.Context, exists bool, write, verify func() error) error {
+	return retry(ctx, func() error {
+		if exists {
+			if err := verify(); !format.IsDamage(err) {
+				return err
+			}
+		}
+		if err := write(); err != nil {
+			return err
+		}
+		exists = true
+		return verify()
+	})
 }
 
 // open returns a reader that downloads and verifies the excerpt.
 func (e excerpt) open(ctx context.Context, s store.Store, source format.Partition) io.Reader {
+	if e.markers != nil {
+		return bytes.NewReader(e.markers)
+	}
 	chunks := slices.Clone(e.index.Chunks)
 	for i := range chunks {
 		chunks[i].Position += e.position
@@ -146,46 +178,31 @@ func (p *Partition) saveManifest(ctx context.Context, s store.Store, to format.P
 	if err := m.Save(ctx, s, to); err != nil {
 		return metadata.Tier{}, err
 	}
-	return m.Tier(), nil
+	_, err := format.Load(ctx, s, to, m.Name)
+	return m.Tier(), err
 }
 
 // appendClosingSegment appends a segment to m that has an abort marker for each open transaction. If
 // the last offsets are lost and no transaction is open, the last of them gets a marker that ends
 // nothing. A consumer's position could otherwise not reach the end of the partition.
-func (p *Partition) appendClosingSegment(ctx context.Context, s store.Store, to format.Partition, m *format.Manifest) error {
+func (p *Partition) appendClosingSegment(ctx context.Context, s store.Store, to format.Partition, m *format.Manifest) (err error) {
 	b := format.NewBuilder(m.End, p.End+int64(len(p.open)), m.LeaderEpoch, chunkBytes)
 	var content []byte
 	if len(p.open) == 0 {
-		batch, err := record.MarkerBatch(record.Marker{Type: record.ControlAbort}, 0, 0, m.Segments[len(m.Segments)-1].MaxTimestamp)
-		if err != nil {
+		end := txnEnd{offset: p.End - 1}
+		end.LastTimestamp = m.Segments[len(m.Segments)-1].MaxTimestamp
+		if content, err = end.appendTo(b, nil, m.Epochs.At(end.offset)); err != nil {
 			return err
 		}
-		batch.SetBaseOffset(p.End - 1)
-		batch.SetPartitionLeaderEpoch(m.Epochs.At(p.End - 1))
-		if err := b.Add(batch); err != nil {
-			return err
-		}
-		content = batch
 	}
 	for i, producer := range p.open {
-		// The timestamp is that of an existing record, so that lookups by time are unchanged.
-		marker := record.Marker{Type: record.ControlAbort, CoordinatorEpoch: max(producer.CoordinatorEpoch, 0)}
-		batch, err := record.MarkerBatch(marker, producer.ID, producer.Epoch, producer.LastTimestamp)
-		if err != nil {
+		end := txnEnd{SnapshotProducer: producer, offset: p.End + int64(i)}
+		if content, err = end.appendTo(b, content, m.LeaderEpoch); err != nil {
 			return err
 		}
-		batch.SetBaseOffset(p.End + int64(i))
-		batch.SetPartitionLeaderEpoch(m.LeaderEpoch)
-		if err := b.Add(batch); err != nil {
-			return err
-		}
-		content = append(content, batch...)
-		m.Aborted = append(m.Aborted, format.AbortedTxn{ProducerID: producer.ID, FirstOffset: producer.TxnFirstOffset, LastOffset: batch.BaseOffset()})
+		m.Aborted = append(m.Aborted, format.AbortedTxn{ProducerID: producer.ID, FirstOffset: producer.TxnFirstOffset, LastOffset: end.offset})
 	}
-	if err := store.PutBytes(ctx, s, to.Prefix()+b.Segment.Stem+format.LogSuffix, content); err != nil {
-		return err
-	}
-	if err := format.SaveIndex(ctx, s, to, b.Segment, &b.Index); err != nil {
+	if err := saveSegment(ctx, s, to, b.Segment, &b.Index, nil, func(key string) error { return store.PutBytes(ctx, s, key, content) }); err != nil {
 		return err
 	}
 	m.ReplaceFrom(len(m.Segments), []format.Segment{b.Segment})

@@ -38,7 +38,7 @@ type Partition struct {
 	siblings int32
 	// orphans counts the segments from End on, which no manifest lists.
 	orphans int
-	// excerpts holds, by stem, the segments of manifest that are a part of an object of the source.
+	// excerpts holds, by stem, the segments of manifest that differ from the source's.
 	excerpts map[string]excerpt
 	// hasGaps is set if offsets after the first restored record are lost.
 	hasGaps bool
@@ -49,6 +49,8 @@ type excerpt struct {
 	stem     string
 	position int64
 	index    *format.Index
+	// markers, if set, is the content instead. The restore has generated it.
+	markers []byte
 }
 
 // errIncomplete means that the store lacks records that it once had.

@@ -17,14 +17,17 @@ import (
 // It reads the partition once, in the order of offsets, and takes each chunk from the best object
 // that has an intact copy. Objects can overlap, because failed uploads and compaction leave some for
 // a while. Offsets that no object has become part of the previous segment, like those that compaction
-// has removed, so readers skip them and all other records keep their offsets.
+// has removed, so readers skip them and all other records keep their offsets. Only the markers
+// of transactions are put there.
 type salvage struct {
 	store  store.Store
 	source format.Partition
 	// next is the first offset that is neither restored nor known to be lost.
-	next   int64
-	pieces []*piece
-	gaps   []gap
+	next int64
+	// batchEnd is the offset after the last batch, or 0.
+	batchEnd int64
+	pieces   []*piece
+	gaps     []gap
 	// afterGap is set if offsets are lost since the last batch.
 	afterGap bool
 	txns     *transactions
@@ -35,6 +38,8 @@ type piece struct {
 	*format.Builder
 	object   *survivor
 	position int64
+	// markers is the content of a piece of added markers, which has no object.
+	markers []byte
 }
 
 // gap is a range of lost offsets, [from, end).
@@ -49,11 +54,12 @@ func (p *Partition) salvage(ctx context.Context, from store.Store, sizes map[str
 	if err != nil {
 		return nil, err
 	}
-	s := &salvage{store: from, source: p.source, next: p.Start, txns: newTransactions(m.Aborted)}
+	listed := slices.Clone(m.Aborted)
 	for _, each := range survivors {
 		p.leaderEpoch, end = max(p.leaderEpoch, each.leaderEpoch), max(end, each.Next)
-		s.txns.noteListed(each.index.Aborted)
+		listed = append(listed, each.index.Aborted...)
 	}
+	s := &salvage{store: from, source: p.source, next: p.Start, txns: newTransactions(listed)}
 	if err := s.read(ctx, survivors); err != nil {
 		return nil, err
 	}
@@ -61,14 +67,23 @@ func (p *Partition) salvage(ctx context.Context, from store.Store, sizes map[str
 	if p.End = max(p.End, end, s.next); s.next < p.End {
 		s.skipTo(p.End)
 	}
-	p.manifest, p.excerpts, p.open, p.Bytes, p.Aborted = nil, map[string]excerpt{}, nil, 0, 0
+	if s.afterGap {
+		s.txns.interrupt(gap{s.batchEnd, p.End})
+	}
+	p.manifest, p.excerpts, p.open, p.Bytes, p.Aborted = nil, map[string]excerpt{}, s.txns.finish(p.End, p.open), 0, 0
 	if len(s.pieces) == 0 {
 		p.Start = p.End
 		return s.gaps, nil
 	}
-	p.Start = s.pieces[0].Segment.Base
-	p.manifest = s.manifest(m, p.excerpts)
-	p.open, p.producerIDs = s.txns.stillOpen(), append(p.producerIDs, slices.Collect(maps.Keys(s.txns.producers))...)
+	p.Start, p.producerIDs = s.pieces[0].Segment.Base, append(p.producerIDs, slices.Collect(maps.Keys(s.txns.producers))...)
+	epochs := m.Epochs
+	for _, each := range s.pieces {
+		epochs = epochs.With(each.Epochs...)
+	}
+	if err := s.insertMarkers(epochs, p.leaderEpoch); err != nil {
+		return nil, err
+	}
+	p.manifest = s.manifest(epochs, p.excerpts)
 	p.Bytes, p.Aborted = p.manifest.Bytes(), len(p.open)
 	return s.gaps, nil
 }
@@ -142,52 +157,82 @@ func (s *salvage) readChunk(ctx context.Context, o *survivor) (err error) {
 
 // take appends the batch at a position of o, and reports whether it was valid there.
 func (s *salvage) take(o *survivor, position int64, batch record.Batch) bool {
-	var last *piece
-	if n := len(s.pieces); n > 0 {
-		if last = s.pieces[n-1]; batch.BaseOffset() < last.Next {
-			return false
-		}
-	}
-	p := last
-	if last == nil || last.object != o || last.position+last.Segment.Size != position {
-		p = &piece{format.NewBuilder(s.next, math.MaxInt64, o.leaderEpoch, chunkBytes), o, position}
-	}
-	if p.Add(batch) != nil {
+	if batch.BaseOffset() < s.batchEnd || batch.Verify() != nil {
 		return false
 	}
-	if p != last {
-		s.pieces = append(s.pieces, p)
-	}
 	if s.afterGap {
-		s.txns.interrupt(s.next)
+		s.txns.interrupt(gap{s.batchEnd, min(s.next, batch.BaseOffset())})
 	}
-	s.txns.add(batch, o.indexLost)
-	s.next, s.afterGap = batch.NextOffset(), false
+	if s.txns.add(batch, o.indexLost) {
+		if err := s.pieceFor(o, position).Add(batch); err != nil {
+			panic(err) // the batch is intact, and follows the previous one
+		}
+	}
+	s.next, s.batchEnd, s.afterGap = batch.NextOffset(), batch.NextOffset(), false
 	return true
 }
 
+// pieceFor returns the last piece if the batch at a position of o continues it, or else adds one.
+func (s *salvage) pieceFor(o *survivor, position int64) *piece {
+	if n := len(s.pieces); n > 0 && !s.afterGap {
+		if last := s.pieces[n-1]; last.object == o && last.position+last.Segment.Size == position && last.Next == s.batchEnd {
+			return last
+		}
+	}
+	p := &piece{Builder: format.NewBuilder(s.next, math.MaxInt64, o.leaderEpoch, chunkBytes), object: o, position: position}
+	s.pieces = append(s.pieces, p)
+	return p
+}
+
+// insertMarkers puts the added markers between the pieces. leaderEpoch names their objects.
+func (s *salvage) insertMarkers(epochs format.Epochs, leaderEpoch int32) (err error) {
+	var pieces []*piece
+	rest := s.pieces
+	for _, marker := range s.txns.added {
+		for ; len(rest) > 0 && rest[0].Segment.Base < marker.offset; rest = rest[1:] {
+			pieces = append(pieces, rest[0])
+		}
+		if pieces[len(pieces)-1].object != nil { // a marker follows records
+			pieces = append(pieces, &piece{Builder: format.NewBuilder(marker.offset, math.MaxInt64, leaderEpoch, chunkBytes)})
+		}
+		p := pieces[len(pieces)-1]
+		if p.markers, err = marker.appendTo(p.Builder, p.markers, epochs.At(marker.offset)); err != nil {
+			return err
+		}
+	}
+	s.pieces = append(pieces, rest...)
+	return nil
+}
+
 // manifest returns the manifest of the pieces, and adds those that are not a whole object with its
-// index to excerpts. old is the partition's manifest, which may be empty.
-func (s *salvage) manifest(old *format.Manifest, excerpts map[string]excerpt) *format.Manifest {
+// index to excerpts.
+func (s *salvage) manifest(epochs format.Epochs, excerpts map[string]excerpt) *format.Manifest {
 	last := s.pieces[len(s.pieces)-1]
-	m := &format.Manifest{Start: s.pieces[0].Segment.Base, End: last.Next, Epochs: old.Epochs, Aborted: s.txns.unlisted}
+	m := &format.Manifest{Start: s.pieces[0].Segment.Base, End: last.Next, Epochs: epochs, LastEpoch: last.Epochs[len(last.Epochs)-1].Epoch}
+	aborted, overlapping := s.txns.aborted, []format.AbortedTxn(nil)
 	for i, p := range s.pieces {
 		segment, o := p.Segment, p.object
 		if segment.Next = m.End; i+1 < len(s.pieces) {
 			segment.Next = s.pieces[i+1].Segment.Base
 		}
-		if o.inManifest {
+		overlapping = slices.DeleteFunc(overlapping, func(a format.AbortedTxn) bool { return a.LastOffset < segment.Base })
+		for ; len(aborted) > 0 && aborted[0].FirstOffset < segment.Next; aborted = aborted[1:] {
+			overlapping = append(overlapping, aborted[0])
+		}
+		p.Index.Aborted = slices.Clone(overlapping)
+		if o != nil && o.inManifest {
 			segment.CreatedMs = o.CreatedMs
 		}
-		if !o.indexLost && segment.Base == o.Base && segment.Size == o.Size && p.Next == indexEnd(o.index) {
+		switch {
+		case o == nil:
+			excerpts[segment.Stem] = excerpt{index: &p.Index, markers: p.markers}
+		case !o.indexLost && segment.Base == o.Base && segment.Size == o.Size && p.Next == indexEnd(o.index) && slices.Equal(overlapping, o.index.Aborted):
 			segment.Stem = o.Stem
-		} else {
-			p.Index.Aborted = o.index.Aborted
-			excerpts[segment.Stem] = excerpt{o.Stem, p.position, &p.Index}
+		default:
+			excerpts[segment.Stem] = excerpt{stem: o.Stem, position: p.position, index: &p.Index}
 		}
-		m.Segments, m.Epochs = append(m.Segments, segment), m.Epochs.With(p.Epochs...)
+		m.Segments = append(m.Segments, segment)
 	}
-	m.LastEpoch = last.Epochs[len(last.Epochs)-1].Epoch
 	m.AdvanceStart(m.Start)
 	return m
 }

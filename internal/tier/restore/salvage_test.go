@@ -129,14 +129,11 @@ func TestSalvageNeverShowsAbortedRecords(t *testing.T) {
 			"all-but-segments":   {append([]string{manifest}, indexes...), []string{"0:plain", "3:committed", "5:last"}},
 			"abort-marker":       {[]string{logs[1]}, []string{"0:plain", "5:last"}},
 			"abort-marker-index": {[]string{manifest, indexes[0], logs[1], indexes[1]}, []string{"0:plain", "5:last"}},
-			"commit-marker":      {[]string{logs[2]}, []string{"0:plain"}},
+			"commit-marker":      {[]string{logs[2]}, []string{"0:plain", "3:committed"}},
 		} {
 			s := clone(t, original)
 			deleteKeys(t, s, test.lost...)
-			plan := mustPlan(t, s, c, restore.Options{Topics: []string{"t"}, Rename: name, AllowMissing: true})
-			_, err := plan.Execute(t.Context(), restore.Target{Client: c.Client, Store: to})
-			must(t, err)
-			c.WantRecords(name, 0, test.want...)
+			wantSalvaged(t, s, to, c, name, test.want...)
 		}
 		wantIntact(t, to, c)
 	})
