@@ -48,9 +48,10 @@ var problemTexts = map[problem.Kind]problemText{
 			"and mount the volume: the mount would hide those records"},
 	problem.TieringFailed: {Warning, "tiering fails, so local logs grow and tiered records may be unreadable",
 		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms"},
-	problem.TierDamaged: {Critical, "the object store has lost tiered records, so a restore would lack them and local logs grow",
-		"A leader that keeps the records uploads them again, so make such a replica the leader. Otherwise put the objects back, " +
-			"or give the records up by deleting those before the first offset that a replica keeps"},
+	problem.TierDamaged: {Critical, "objects of tiered records are missing or damaged, so the records may be unreadable and local logs grow",
+		"A leader that keeps the records uploads them again, so make such a replica the leader. Otherwise " +
+			"odradek restore --from URL --topic TOPIC --as NEW --allow-missing copies what is left to a new topic: all uploaded records, if only an index or a manifest is lost. " +
+			"To repair this topic instead, put the objects back, or give the records up by deleting those before the first offset that a replica keeps"},
 	problem.UploadLag: {Warning, "uploads to the object store are behind, so local logs grow and a restore would lack these records",
 		"Check the object store's speed, remote.log.manager.copy.max.bytes.per.second and remote.log.manager.copier.thread.pool.size"},
 	problem.BackupFailed: {Warning, "the last backup failed or is incomplete",

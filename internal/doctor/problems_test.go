@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"odradek/internal/protocol/problem"
@@ -24,5 +26,15 @@ func TestEveryProblemKindHasText(t *testing.T) {
 		if _, ok := problemTexts[kind]; !ok {
 			t.Errorf("problemTexts has no row for %s", kind)
 		}
+	}
+}
+
+func TestDamagedTierAdvisesRestoreBeforeDeletion(t *testing.T) {
+	c := healthy()
+	c.Nodes[1].Dirs[0].Problems = []problem.Problem{{Kind: problem.TierDamaged, Topic: "a", EndOffset: 10}}
+	text := fmt.Sprint(ExamineCluster(c))
+	restore, deletion := strings.Index(text, "--as NEW --allow-missing"), strings.Index(text, "by deleting")
+	if restore < 0 || deletion < restore {
+		t.Errorf("the findings are %s, want a restore with --allow-missing before the deletion of records", text)
 	}
 }
