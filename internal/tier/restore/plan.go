@@ -2,8 +2,9 @@
 //
 // [NewPlan] reads the store and the cluster, and changes neither. [Plan.Execute] copies each topic's
 // objects below the target cluster's own prefix, so that no cluster depends on another's objects,
-// verifies the copies, and creates the topic with its tiers in one request. Brokers download nothing until records
-// are read. Every step checks what already exists, so an interrupted restore can be run again.
+// verifies the copies, and creates the topic with its tiers in one request. Brokers download nothing
+// until records are read. Every step checks what already exists, so an interrupted restore can be
+// run again.
 package restore
 
 import (
