@@ -83,6 +83,7 @@ func newFixture(t testutil.TB, configure func(*config.Tiering, *Policy)) *fixtur
 	testutil.Must(t, err)
 	f.node = NewNode(Config{Store: f, Tiering: settings, Commit: f.commit, Logger: slog.New(slog.DiscardHandler)})
 	f.elect()
+	synctest.Wait() // a first round that overlaps with appends could split a segment
 	return f
 }
 

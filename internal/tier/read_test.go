@@ -84,6 +84,7 @@ func TestChangedBaseOffsetIsNotServed(t *testing.T) {
 	withFixture(t, nil, func(t *testing.T, f *fixture) {
 		f.fill(3)
 		f.flush()
+		f.evict() // or the leader would repair the object
 		for object := range f.List(t.Context(), "") {
 			if strings.HasSuffix(object.Key, format.LogSuffix) {
 				content, err := store.GetBytes(t.Context(), f, object.Key, object.Size)
