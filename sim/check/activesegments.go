@@ -58,7 +58,11 @@ func (c *Cluster) repairable(at StoredBatch, segment []byte) (found []StoredBatc
 	}
 	for _, number := range replicas {
 		log, _ := ReadLog(c.Brokers[number-1].Disk(), c.Plan.AllLogDirs(guest.DataDir), at.Partition.String()) // an unreadable log has no copy
-		found = slices.DeleteFunc(found, func(b StoredBatch) bool { return !bytes.Contains(log, b.Content) })
+		found = slices.DeleteFunc(found, func(b StoredBatch) bool {
+			// A changed offset could make a batch equal to the duplicate that a retry has left, and
+			// the checks would then take that one for the damage.
+			return !bytes.Contains(log, b.Content) || bytes.Count(log, b.Content[crcAt:]) > 1
+		})
 	}
 	return found
 }
