@@ -93,7 +93,8 @@ func killLeaderUnderKcat(t *testing.T, c *cluster) {
 	topic := createTopicLedBy(t, c, "killed-kcat", victim)
 	written := make(chan error, 1)
 	go func() { written <- kcatProduce(c, in, topic, "none") }()
-	for endOffset(t, admin, topic) < int64(len(in.index)/4) {
+	var stored int64
+	for ; stored < int64(len(in.index)/4); stored = endOffset(t, admin, topic) {
 		select {
 		case err := <-written:
 			t.Fatalf("kcat exited before the leader was killed: %v", err)
@@ -101,7 +102,8 @@ func killLeaderUnderKcat(t *testing.T, c *cluster) {
 		}
 	}
 	c.kill(t, victim)
-	t.Logf("node %d killed after %d of %d lines", victim, endOffset(t, admin, topic), len(in.index))
+	t.Logf("node %d killed after %d of %d lines", victim, stored, len(in.index))
+	testutil.EventuallyWithin(t, gapMax, "another node to lead", func() bool { return leaderOf(t, admin, topic) != victim })
 	if err := c.up(); err != nil {
 		t.Fatal(err)
 	}
