@@ -407,6 +407,8 @@ func (b *Broker) openReplicas() error {
 		TopicSettings:    b.topicSettings,
 		Complete:         b.isRegisteredIn,
 		Missing:          b.controller.MissingDirectories(),
+		MetadataDir:      b.node.MetadataDir,
+		UnrecordedGaps:   b.controller.UnrecordedGaps(),
 		Intact:           b.controller.Intact(),
 		OnStorageFailure: b.options.OnFailure,
 		OpenFiles:        b.openFiles,

@@ -199,3 +199,47 @@ func TestEmptyMountPointIsReported(t *testing.T) {
 		}
 	})
 }
+
+func TestOutdatedLogOnAReturningVolumeDoesNotLead(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		a.settings["metadata.log.dir"], s.settings["min.insync.replicas"] = "metadata", "1"
+		s.up(s.add(9, "controller"), a, b)
+		s.create("alone", 1, 2)
+		s.create("shared", 1, 2)
+		s.write("alone", 0, 5)
+		s.write("shared", 0, 5)
+		s.down(a)
+		testutil.Must(s.t, a.disk.Rename("data", "volume"))
+		s.up(a)
+		s.awaitInSync(b, "alone")
+		s.awaitInSync(b, "shared")
+		s.withClient(func(ctx context.Context, client *kgo.Client) {
+			var move kadm.AlterPartitionAssignmentsReq
+			move.Assign("alone", 0, []int32{1})
+			results, err := kadm.NewClient(client).AlterPartitionAssignments(ctx, move)
+			testutil.Must(s.t, errors.Join(err, results.Error()))
+		})
+		s.write("alone", 5, 10)
+		s.write("shared", 5, 10)
+
+		s.down(a)
+		testutil.Must(s.t, errors.Join(a.disk.Rename("data", "hidden"), a.disk.Rename("volume", "data")))
+		var mark string
+		for range 2 { // the node no longer knows at the second start that the volume was missing
+			s.up(a)
+			s.awaitInSync(b, "shared")
+			time.Sleep(time.Minute)
+			problems := fmt.Sprint(a.broker.replicas.Problems())
+			_, mark, _ = strings.Cut(problems, "and delete ")
+			if mark, _, _ = strings.Cut(mark, ". "); mark == "" || strings.Contains(problems, "shared") {
+				s.t.Fatalf("node 1 reports %s; want only the outdated log of the topic without another replica", problems)
+			}
+			s.down(a)
+		}
+		testutil.Must(s.t, errors.Join(env.RemoveAll(a.disk, "data/alone-0"), a.disk.Rename("hidden/alone-0", "data/alone-0"), a.disk.Remove(mark)))
+		s.up(a)
+		s.wantValues("alone", 0, 10)
+		s.wantValues("shared", 0, 10)
+	})
+}

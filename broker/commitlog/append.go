@@ -214,7 +214,7 @@ func (l *segmentList) validateReplicated(batches []byte) (appendSet, error) {
 		if set.first < 0 {
 			set.first = batch.BaseOffset()
 		}
-		set.hasGap = set.hasGap || batch.BaseOffset() > next
+		set.hasGap = set.hasGap || hasGap(batch, next)
 		latest, _ := batch.LatestTimestamp()
 		set.maxTimestamp = max(set.maxTimestamp, latest)
 		next, epoch, rest = batch.NextOffset(), batch.PartitionLeaderEpoch(), tail

@@ -70,14 +70,16 @@ func compressionOf(c config.Topic) record.Compression {
 type Options struct {
 	// Logger receives recovery events and errors of background tasks. Nil discards them.
 	Logger *slog.Logger
-	// Cut selects how Open recovers after an fsync of this log has failed. If it is set, Open
-	// truncates everything that no successful fsync covers. Otherwise Open rewrites the bytes that
-	// are still readable. Set it for a replica that can fetch those records from its leader again.
-	// It has no effect if no fsync has failed.
+	// Cut is for a replica that can fetch its records from its leader again. Open then truncates
+	// records that are readable but doubtful: after a failed fsync, those that no successful fsync
+	// covers, and compacted segments that are newer than the recovery point. Otherwise it keeps them.
 	Cut bool
-	// Whole makes Open fail with ErrTorn, before it changes the log, if recovery would have to
-	// truncate it, or has lost its start or purged offset. It is for a replica that is assumed to have lost no records.
+	// Whole is for a replica that is assumed to have lost no records. Open then fails with ErrTorn,
+	// before it changes the log, if it would truncate it or finds the start or purged offset damaged.
 	Whole bool
+	// AnyGap makes Open accept all unused offsets after the recovery point. It is for a log that was
+	// left open by a release that did not record the gaps that it appended.
+	AnyGap bool
 	// Failed is set when a log is reopened after a failure in the same process. It is the previous
 	// Log, which must be closed. Open learns from it whether an fsync had failed.
 	Failed *Log

@@ -6,6 +6,7 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/record"
 )
 
 // crashCopy returns a disk with the files of a log that is still open.
@@ -32,6 +33,19 @@ func TestLastBatchFollowsOnlyAGapThatWasAppended(t *testing.T) {
 	if end := openLog(t, damaged, l.configuration()).EndOffset(); end != 2 {
 		t.Errorf("the damaged log ends at %d, want 2", end)
 	}
+
+	// An earlier release may have appended that gap.
+	earlier := crashCopy(t, disk)
+	f, err = earlier.Open(l.path(segmentName(0, logSuffix)), 0)
+	must(t, err)
+	_, err = f.WriteAt([]byte{1}, before+6)
+	must(t, errors.Join(err, f.Close()))
+	upgraded, err := Open(earlier, testDir, l.configuration(), Options{Whole: true, AnyGap: true})
+	must(t, err)
+	if end := upgraded.EndOffset(); end != 261 {
+		t.Errorf("the log of an earlier release ends at %d, want 261", end)
+	}
+	must(t, upgraded.Close())
 
 	batch := batchOf(t, 1, nil)
 	batch.SetBaseOffset(300)
@@ -75,6 +89,37 @@ func TestBackupThatIsCopiedOverALogLowersItsPurgedOffset(t *testing.T) {
 		must(t, env.WriteFileAtomic(disk, name, content))
 	}
 	if l = openLog(t, disk, l.configuration()); l.EndOffset() != 3 || l.PurgedOffset() != 3 {
+		t.Errorf("the log ends at %d and is purged up to %d, want 3 and 3", l.EndOffset(), l.PurgedOffset())
+	}
+}
+
+func TestCompactedSegmentsAfterACopiedBackupAreFetchedAgain(t *testing.T) {
+	l, disk := txnLog(t, ". . | .")
+	must(t, l.Close())
+	backup := copyFiles(t, disk)
+	l = openLog(t, disk, l.configuration())
+	for range 2 {
+		must(t, l.sealUpTo(l.active().base))
+		appendBatch(t, l, 1, 0)
+		appendBatch(t, l, 1, 0)
+	}
+	r, err := l.Replace(3, 5, 1<<10)
+	must(t, err)
+	must(t, l.EachBatch(4, func(batch record.Batch) bool { must(t, r.Append(batch)); return false }))
+	must(t, errors.Join(r.Commit(), l.SetPurgedOffset(4), l.Close()))
+	for name, content := range backup {
+		must(t, env.WriteFileAtomic(disk, name, content))
+	}
+
+	_, err = Open(disk, testDir, l.configuration(), Options{Whole: true})
+	wantErr(t, err, ErrTorn)
+	if end := openLog(t, crashCopy(t, disk), l.configuration()).EndOffset(); end != 7 {
+		t.Errorf("the only copy ends at %d, want 7", end)
+	}
+	l, err = Open(disk, testDir, l.configuration(), Options{Cut: true})
+	must(t, err)
+	defer l.Close()
+	if l.EndOffset() != 3 || l.PurgedOffset() != 3 {
 		t.Errorf("the log ends at %d and is purged up to %d, want 3 and 3", l.EndOffset(), l.PurgedOffset())
 	}
 }

@@ -10,6 +10,9 @@ const PurgedFile = "purged-offset-checkpoint"
 // transaction markers. The log only stores it: see package replica.
 func (l *Log) PurgedOffset() int64 { return l.purged.Load() }
 
+// AssumePurgedOffset sets the purged offset of a log that has none, until the log is closed.
+func (l *Log) AssumePurgedOffset(offset int64) { l.purged.CompareAndSwap(0, offset) }
+
 // SetPurgedOffset changes the purged offset durably. Calls must not overlap.
 func (l *Log) SetPurgedOffset(offset int64) error {
 	if offset == l.purged.Load() {

@@ -93,6 +93,8 @@ type opener struct {
 	durableOffset    int64 // records before it are durable despite a failed fsync
 	truncateUnsynced bool  // truncate the log to durableOffset
 	rejectTorn       bool  // fail instead of truncating
+	fetchable        bool  // see Options.Cut
+	anyGap           bool  // see Options.AnyGap
 	thorough         bool  // remove obsolete segments first: see errMayOverlap
 }
 
@@ -108,7 +110,7 @@ func (o *opener) open(opts Options) error {
 	if err != nil {
 		return err
 	}
-	o.rejectTorn = opts.Whole
+	o.rejectTorn, o.fetchable, o.anyGap = opts.Whole, opts.Cut, opts.AnyGap
 	if err := o.loadPurged(names, bases); err != nil {
 		return err
 	}
@@ -230,8 +232,8 @@ func isLeftover(name string) bool {
 	return false
 }
 
-// readCheckpoints reads the checkpoint files. A missing or damaged file is not an error: recovery
-// then reads more of the log.
+// readCheckpoints reads the checkpoint files. If the recovery point or the epochs are missing or
+// damaged, recovery reads more of the log. For the start offset, see readOffset.
 func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 	var damaged bool
 	if o.startOffset, damaged, err = o.readOffset(startFile, names); err == nil && damaged {
@@ -610,7 +612,7 @@ func (o *opener) verify(s *segment, fileSize int64) error {
 			err = o.precedes(s, &scan, batch)
 		}
 		if err == nil {
-			err = o.checkLastGap(s, &scan, batch)
+			err = o.checkGap(s, &scan, batch)
 		}
 		switch {
 		case err == io.EOF, errors.Is(err, errStaleBatch), isRecordError(err):

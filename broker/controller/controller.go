@@ -364,6 +364,10 @@ func (c *Controller) MissingDirectories() []string {
 	return missing
 }
 
+// UnrecordedGaps reports whether a process of release 2eaa27a2 or earlier did not stop cleanly, and
+// no later process has. Those releases did not record the gaps that they appended to a log.
+func (c *Controller) UnrecordedGaps() bool { return !c.state.GapsRecorded }
+
 // Replaces reports whether a data directory was empty at this start, and another one had its path
 // before. The disk was replaced, or its volume is not mounted.
 func (c *Controller) Replaces(d DataDir) bool {

@@ -100,7 +100,11 @@ func TestBrokerStateGolden(t *testing.T) {
 	if err := errors.Join(s.registered(12), s.stoppedCleanly()); err != nil {
 		t.Fatal(err)
 	}
-	text := golden(t, disk, brokerStateName, "broker.state_v1_recent")
+	text := golden(t, disk, brokerStateName, "broker.state_v1_gaps")
+	third, err := os.ReadFile("testdata/broker.state_v1_recent")
+	if err != nil {
+		t.Fatal(err)
+	}
 	second, err := os.ReadFile("testdata/broker.state_v1_seen")
 	if err != nil {
 		t.Fatal(err)
@@ -109,9 +113,15 @@ func TestBrokerStateGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for what, text := range map[string]string{"this release": text, "the first release": string(first), "the second release": string(second)} {
+	for what, text := range map[string]string{"this release": text, "the first release": string(first), "the second release": string(second), "the third release": string(third)} {
+		killed := diskWithFile(t, brokerStateName, strings.Replace(text, `"clean":true`, `"clean":false`, 1))
+		for range 2 {
+			if s, err := openBrokerState(identityOn(killed), metadata.UUID{10}, dataDirs(directory)); err != nil || s.GapsRecorded != (what == "this release") {
+				t.Errorf("after a crash of %s: state = %+v, %v; only this release records gaps", what, s, err)
+			}
+		}
 		back, err := openBrokerState(identityOn(diskWithFile(t, brokerStateName, text)), metadata.UUID{10}, dataDirs(directory))
-		if err != nil || !back.intact || back.BrokerEpoch != 12 || back.LastEpoch != 12 || !reflect.DeepEqual(back.Incarnations, []metadata.UUID{{9}, {10}}) {
+		if err != nil || !back.GapsRecorded || !back.intact || back.BrokerEpoch != 12 || back.LastEpoch != 12 || !reflect.DeepEqual(back.Incarnations, []metadata.UUID{{9}, {10}}) {
 			t.Errorf("file of %s: state = %+v, %v; want intact logs, epoch 12 and both incarnations", what, back, err)
 		}
 		// A file with an unknown version is ignored, so the node may have lost data.

@@ -283,6 +283,8 @@ type brokerState struct {
 	// the logs that it left (see metadata.UnverifiedLogs). It outlasts clean restarts, which would
 	// otherwise make a restored backup look complete.
 	Unverified bool `json:"unverified,omitempty"`
+	// GapsRecorded is the opposite of Controller.UnrecordedGaps. Earlier releases drop it.
+	GapsRecorded bool `json:"gaps_recorded,omitempty"`
 	// Directories lists the directories that held the node's replicas.
 	Directories []metadata.UUID `json:"directories"`
 	// Directory is the ID of the directory that holds this file. Release 061cb47 didn't write it.
@@ -417,6 +419,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	bootID := disk.BootID()
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
 	unverified := err == nil && (!s.Clean || s.Unverified || s.hasOlderDir(disk, dirs))
+	gapsRecorded := s.GapsRecorded || s.Clean || err != nil
 	lock := env.FileID(disk, path.Join(path.Dir(name), LockName))
 	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file
@@ -437,7 +440,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 			s.Directories = append(s.Directories, id)
 		}
 	}
-	s.wasClean, s.Unverified = s.Clean, unverified
+	s.wasClean, s.Unverified, s.GapsRecorded = s.Clean, unverified, gapsRecorded
 	s.Version, s.Clean, s.BootID, s.Directory = 1, false, bootID, id.directoryID
 	s.Incarnations = append(s.Incarnations, incarnation)
 	if extra := len(s.Incarnations) - decide.MaxPreviousIncarnations; extra > 0 {

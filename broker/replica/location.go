@@ -101,6 +101,9 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 			return nil, err
 		}
 	}
+	if err := l.checkOutdated(s.otherLeader || !belongs); err != nil {
+		return nil, err
+	}
 	reliedOn := !s.lossReported && belongs
 	if reliedOn {
 		if failed, err := commitlog.SyncFailed(disk, l.dir); err != nil || failed {
@@ -109,7 +112,7 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	}
 	opts.Beside, opts.SyncParent, opts.RunSync = metadataFile, l.dataDir.root.sync, l.dataDir.jobs.runBlocking
 	opts.Cut = s.lossReported && s.otherLeader
-	opts.Whole = reliedOn && l.manager.cfg.Intact
+	opts.Whole, opts.AnyGap = reliedOn && l.manager.cfg.Intact, l.manager.cfg.UnrecordedGaps
 	log, err := commitlog.Open(disk, l.dir, cfg, opts)
 	if errors.Is(err, commitlog.ErrTorn) {
 		err = errors.Join(err, errLost)
@@ -147,8 +150,13 @@ func (l *location) provideDir(s standing) (belongs bool, err error) {
 		return true, l.dataDir.root.sync()
 	case l.expected && len(m.cfg.Missing) > 0 && !s.otherLeader:
 		return false, fmt.Errorf("%w, and a directory that this node used before is missing: %s. Mount it, or add it to log.dirs, and restart the node. "+
+			"If a volume was mounted over it, copy the log from under the mount point. "+
 			"To give up its records, reassign the partition to another node before an unclean election, or delete the topic",
 			errMissing, strings.Join(m.cfg.Missing, ", "))
+	case l.expected && len(m.cfg.Missing) > 0:
+		if err := l.markOutdated(); err != nil {
+			return false, err
+		}
 	}
 	if err := l.createDir(); err != nil {
 		return false, fmt.Errorf("create %s: %w", l.dir, err)

@@ -54,6 +54,10 @@ type ManagerConfig struct {
 	// Missing lists the data directories that this node used before and that are not in Dirs.
 	// Replicas that can't be found may be there.
 	Missing []string
+	// MetadataDir, if set, is where the node remembers which logs in missing directories are outdated.
+	MetadataDir string
+	// UnrecordedGaps is set if an earlier release may have left logs open: see commitlog.Options.AnyGap.
+	UnrecordedGaps bool
 	// OnStorageFailure, if set, is called when the directory with the metadata log, or the last
 	// working directory, has failed. The process should then exit. After a restart, the node
 	// recovers its logs and registers again, so the cluster does not rely on the records that the
@@ -135,6 +139,8 @@ type Manager struct {
 	// strayLogs is the set of paths of stray logs that have records, which are reported to
 	// operators.
 	strayLogs sync.Map
+	// outdated has the sorted names of the marks that existed at startup: see outdated.go.
+	outdated []string
 
 	// ready is closed when the logs of all partitions in the first complete image (see
 	// ManagerConfig.Complete) are open.
@@ -227,7 +233,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		m.dirs = append(m.dirs, d)
 	}
 	m.dropNonLogs()
-	if err := m.findCopies(); err != nil {
+	if err := errors.Join(m.findCopies(), m.findOutdated()); err != nil {
 		return nil, err
 	}
 	m.moves = &jobs{limit: cmp.Or(max(int(m.cfg.MoveThreads), 0), len(m.dirs)), spawn: m.spawn}

@@ -157,8 +157,8 @@ var errLost = errors.New("the replica may have lost records")
 // temporary nor a matter of permissions.
 var errUnreadableLog = errors.New("the log is unreadable")
 
-// errMissing means that a log was not found and may be in a missing data directory.
-var errMissing = errors.New("no data directory has the log")
+// errMissing means that the current log was not found and may be in a missing data directory.
+var errMissing = errors.New("no data directory has the current log")
 
 // deleteLog deletes the log of a deleted replica.
 func (o *opener) deleteLog() {
