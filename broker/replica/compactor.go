@@ -41,6 +41,7 @@ type compactor struct {
 // restore loads the checkpoint of a log that has just been opened. c.mu is held.
 func (c *compactor) restore() {
 	c.firstDirty = min(max(c.manager.cleaner.take(c.name()), c.firstDirty), c.log.EndOffset())
+	c.log.AssumePurgedOffset(c.firstDirty)
 }
 
 // truncated records that the log was truncated to end. c.mu is held.
@@ -131,11 +132,15 @@ func (c *compactor) clean(plan cleaner.Plan) {
 	// This round runs even if compaction has just been disabled.
 	cfg, threads := shared.cfg, max(shared.threads(), 1)
 	shared.mu.Unlock()
-	result, err := cleaner.Clean(ctx, log, plan, policy, cleaner.Options{
-		MapBytes: cfg.DedupeBytes / int64(threads), LoadFactor: cfg.LoadFactor,
-		BufferBytes: int(cfg.BufferBytes) / threads, Throttle: shared.throttle.wait, NowMs: time.Now().UnixMilli(),
-		BeforePurge: c.beforePurge,
-	})
+	var result cleaner.Result
+	err := c.beforePurge(nothingPurged)
+	if err == nil {
+		result, err = cleaner.Clean(ctx, log, plan, policy, cleaner.Options{
+			MapBytes: cfg.DedupeBytes / int64(threads), LoadFactor: cfg.LoadFactor,
+			BufferBytes: int(cfg.BufferBytes) / threads, Throttle: shared.throttle.wait, NowMs: time.Now().UnixMilli(),
+			BeforePurge: c.beforePurge,
+		})
+	}
 	c.update(func() { c.finish(log, plan, result, err, cfg.Backoff) })
 	if err == nil && result.NextDirty > plan.FirstDirty {
 		shared.progressed(c.currentDataDir())

@@ -23,6 +23,11 @@ import (
 // A leader keeps the tombstones that an advancing follower has yet to fetch, so that a slow copy
 // finishes. It keeps none for a follower that is fenced or stalled.
 
+// nothingPurged is the purged offset that a log gets before its first compaction. If a compacted log
+// has none, it is from an earlier release or has lost the file, and its whole clean part counts as
+// purged.
+const nothingPurged = 1
+
 // errMissedDeletes means that a follower may have values that were deleted.
 var errMissedDeletes = errors.New("the leader has removed tombstones or transaction markers that this replica has not fetched")
 

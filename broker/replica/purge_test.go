@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/env/memenv"
+	"odradek/internal/base/testutil"
 )
 
 // createWithValue creates a compacted partition whose tombstones expire quickly, with one key.
@@ -38,6 +40,12 @@ func TestAbsentFollowerDoesNotReviveDeletedKey(t *testing.T) {
 		"same leader": func(*cluster) {},
 		"new leader":  func(c *cluster) { c.elect(2, 1, 2) },
 		"power loss":  func(c *cluster) { c.nodes[1].crash(true); c.nodes[1].start(); c.elect(1, 1) },
+		"leader without its purged offset": func(c *cluster) {
+			c.nodes[1].stop()
+			testutil.Must(c.t, c.nodes[1].disk.Remove("data/t-0/"+commitlog.PurgedFile))
+			c.nodes[1].start()
+			c.elect(1, 1)
+		},
 		"leader that copied the compacted log": func(c *cluster) {
 			c.nodes[2].stop()
 			c.elect(1, 1)
