@@ -104,18 +104,19 @@ func (t *Target) DecayActive(act chaos.Act) error {
 				flipped[name] = true
 				err = errors.Join(err, t.flipInBatch(d, s.Batches[random.IntN(len(s.Batches))], uncoveredBytes[random.IntN(len(uncoveredBytes))], mask))
 			} else if flipped[name] {
-				err = errors.Join(err, t.changeEpochStart(d, path.Dir(s.File)+"/leader-epoch-checkpoint"))
+				err = errors.Join(err, t.raiseLastEpoch(d, path.Dir(s.File)+"/leader-epoch-checkpoint"))
 			}
 		}
 		return err
 	})
 }
 
-// changeEpochStart changes the last digit of an epoch checkpoint, if the file exists.
-func (t *Target) changeEpochStart(d *disksim.Disk, file string) error {
-	info, err := d.Stat(file)
-	if err != nil {
+// raiseLastEpoch changes the first digit of the last epoch in a checkpoint to 9, if there is one.
+func (t *Target) raiseLastEpoch(d *disksim.Disk, file string) error {
+	content, _ := contentOf(d, file)
+	at := strings.LastIndexByte(strings.TrimSuffix(content, "\n"), '\n') + 1
+	if !strings.Contains(content[at:], " ") || content[at] == '9' {
 		return nil
 	}
-	return t.flipBits(d, file, info.Size-int64(len("0\n")), 1)
+	return t.flipBits(d, file, int64(at), content[at]^'9')
 }
