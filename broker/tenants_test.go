@@ -157,6 +157,31 @@ func TestGroupWithALongIDStoresNothing(t *testing.T) {
 	})
 }
 
+func TestDeletionLargerThanASegmentRemovesAllOffsets(t *testing.T) {
+	withTenant(t, func(ctx context.Context, t *testing.T, admin, eve *kgo.Client) {
+		const partitions = 40
+		topic, adm := "eve"+strings.Repeat("t", 246), kadm.NewClient(admin)
+		_, err := adm.CreateTopic(ctx, partitions, 1, nil, topic)
+		testutil.Must(t, err)
+		time.Sleep(time.Second)
+		var offsets kadm.Offsets
+		for i := range int32(partitions) {
+			offsets.AddOffset(topic, i, 1, -1)
+		}
+		for i := range 40 { // 1.2 MB of tombstones
+			testutil.Must(t, kadm.NewClient(eve).CommitAllOffsets(ctx, "eve"+strings.Repeat("g", 500)+strconv.Itoa(i), offsets))
+		}
+		testutil.Must(t, commitOne(ctx, admin, "other"))
+		deleted, err := adm.DeleteTopics(ctx, topic, "eve")
+		testutil.Must(t, errors.Join(err, deleted.Error()))
+		time.Sleep(time.Second)
+		create(ctx, t, admin, "eve", []int32{1})
+		if left, err := adm.FetchOffsets(ctx, "other"); err != nil || len(left) > 0 {
+			t.Errorf("another group has the offsets %v of a deleted topic (error %v)", left, err)
+		}
+	}, config.Property{Key: "offsets.topic.num.partitions", Value: "1"}, config.Property{Key: "offsets.topic.segment.bytes", Value: "1048576"})
+}
+
 func TestSmallRequestsCauseLittleWork(t *testing.T) {
 	withTenant(t, func(ctx context.Context, t *testing.T, _, eve *kgo.Client) {
 		testutil.Must(t, commitOne(ctx, eve, "eve"))

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,31 +14,44 @@ import (
 // mass deletions.
 const batchBytesMax = 256 << 10
 
-// encode encodes the records of e as batches, and returns the number of records.
-func (s *shard[M]) encode(e Effects, now time.Time) (batches []byte, count int64, err error) {
+// cutBatch returns the records of the first batch, and the others.
+func cutBatch(records []Record) (batch, rest []Record) {
+	size := 0
+	for i, r := range records {
+		if size += len(r.Key) + len(r.Value); i > 0 && size > batchBytesMax {
+			return records[:i], records[i:]
+		}
+	}
+	return records, nil
+}
+
+// isDeletion reports whether e only deletes state. An append must fit into a segment, but a deletion
+// can cover any amount of state, so it is appended one batch at a time.
+func (e *Effects) isDeletion() bool {
+	return !e.Applied && e.Producer == nil && !slices.ContainsFunc(e.Records, func(r Record) bool { return r.Value != nil })
+}
+
+// encode encodes records as batches.
+func (s *shard[M]) encode(producer *Producer, records []Record, now time.Time) (batches []byte, err error) {
 	b := record.NewBuilder()
 	b.Codec = s.runtime.cfg.Codec
-	if e.Producer != nil {
+	if producer != nil {
 		// A coordinator does not assign sequence numbers to records that it writes for a producer.
-		b.Transactional, b.ProducerID, b.ProducerEpoch, b.BaseSequence = true, e.Producer.ID, e.Producer.Epoch, 0
+		b.Transactional, b.ProducerID, b.ProducerEpoch, b.BaseSequence = true, producer.ID, producer.Epoch, 0
 	}
-	size := 0
-	flush := func() error {
-		batch, err := b.Build()
-		batches = append(batches, batch...)
-		size = 0
-		return err
-	}
-	for _, r := range e.Records {
-		if size > 0 && size+len(r.Key)+len(r.Value) > batchBytesMax {
-			if err := flush(); err != nil {
-				return nil, 0, err
-			}
+	for len(records) > 0 {
+		var next []Record
+		next, records = cutBatch(records)
+		for _, r := range next {
+			b.Append(record.Record{Timestamp: now.UnixMilli(), Key: r.Key, Value: r.Value})
 		}
-		b.Append(record.Record{Timestamp: now.UnixMilli(), Key: r.Key, Value: r.Value})
-		size += len(r.Key) + len(r.Value)
+		batch, err := b.Build()
+		if err != nil {
+			return nil, err
+		}
+		batches = append(batches, batch...)
 	}
-	return batches, int64(len(e.Records)), flush()
+	return batches, nil
 }
 
 // coordinatorError maps an append error to the error that a coordinator returns to its callers. The

@@ -27,7 +27,8 @@ type Reply struct {
 // Effects are the output of a machine for one request or timer: the records to append and the
 // replies to send.
 type Effects struct {
-	// Records are appended atomically.
+	// Records are appended atomically. If all are tombstones and none was applied, a failure may leave
+	// the first of them appended and applied.
 	Records []Record
 	// Producer, if set, makes Records part of that producer's transaction. They are then applied
 	// with ReplayPending.

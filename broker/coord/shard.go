@@ -196,13 +196,17 @@ func (s *shard[M]) perform(e Effects, now time.Time) {
 			return
 		}
 	}
-	if len(e.Records) > 0 {
-		if err := s.append(e, now); err != nil {
+	for rest, isDeletion := e.Records, e.isDeletion(); len(rest) > 0; {
+		records := rest
+		if rest = nil; isDeletion {
+			records, rest = cutBatch(records)
+		}
+		if err := s.append(e.Producer, records, now); err != nil {
 			s.handleAppendError(e, err, now)
 			return
 		}
 		if !e.Applied {
-			for _, r := range e.Records {
+			for _, r := range records {
 				s.replay(e.Producer, r)
 			}
 		}
@@ -241,17 +245,18 @@ func (s *shard[M]) handleAppendError(e Effects, err *kerr.Error, now time.Time) 
 	failAll(e.Replies, err)
 }
 
-// append appends the records of e to the log. It returns a coordinator error.
-func (s *shard[M]) append(e Effects, now time.Time) *kerr.Error {
-	batches, count, err := s.encode(e, now)
+// append appends records to the log, for a producer unless that is nil. It returns a coordinator
+// error.
+func (s *shard[M]) append(producer *Producer, records []Record, now time.Time) *kerr.Error {
+	batches, err := s.encode(producer, records, now)
 	if err != nil {
 		s.runtime.cfg.Logger.Error("encoding a coordinator's records failed", "topic", s.runtime.cfg.Topic, "partition", s.index, "error", err)
 		return kerr.UnknownServerError
 	}
-	a := &pendingAppend[M]{shard: s, end: s.appended + count}
+	a := &pendingAppend[M]{shard: s, end: s.appended + int64(len(records))}
 	var guard commitlog.Guard
-	if e.Producer != nil {
-		guard = e.Producer.Guard
+	if producer != nil {
+		guard = producer.Guard
 	}
 	s.partition.AppendInEpoch(batches, s.epoch, guard, a.done)
 	if err := a.markReturned(); err != nil {
