@@ -111,12 +111,21 @@ func (c *checker) refreshAsync() {
 	}()
 }
 
+// secondsMax is far in the future. The parser takes much later times for the past, because they
+// overflow.
+const secondsMax = 1 << 53
+
 // Check implements secure.TokenChecker.
 func (c *checker) Check(token string) (*sasl.Identity, error) {
 	claims := jwt.MapClaims{}
 	parsed, err := c.parser.ParseWithClaims(token, claims, c.key)
 	if err != nil {
 		return nil, err
+	}
+	for _, name := range []string{"nbf", "iat"} {
+		if seconds, _ := claims[name].(float64); seconds > secondsMax {
+			return nil, jwt.ErrTokenNotValidYet
+		}
 	}
 	user, _ := claims[c.settings.UserClaim].(string)
 	expires, err := parsed.Claims.GetExpirationTime()

@@ -98,6 +98,7 @@ func TestCheckValidatesTokens(t *testing.T) {
 		"expired":                       {idp.token(jwt.MapClaims{"exp": ago(time.Minute)}), "expired"},
 		"for ever":                      {idp.token(jwt.MapClaims{"exp": nil}), "exp"},
 		"of tomorrow":                   {idp.token(jwt.MapClaims{"iat": ago(-time.Minute)}), "before issued"},
+		"valid after an overflow":       {idp.token(jwt.MapClaims{"nbf": 1e30}), "not valid yet"},
 		"another audience":              {idp.token(jwt.MapClaims{"aud": "x"}), "audience"},
 		"another issuer":                {idp.token(jwt.MapClaims{"iss": "x"}), "issuer"},
 		"nobody":                        {idp.token(jwt.MapClaims{"sub": nil}), "no sub claim"},
