@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/config"
+	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/quota"
 )
@@ -27,6 +29,8 @@ type creations struct {
 	names map[string]bool
 	// failures holds the error of each topic's last failed attempt.
 	failures map[string]string
+	// warnings limits the log, because a small streams heartbeat can repeat a thousand creations.
+	warnings loggers.Limiter
 }
 
 // begin registers the creation of a topic. It returns false if that topic is already being created
@@ -116,7 +120,7 @@ func (h *Handler) create(topic kmsg.CreateTopicsRequestTopic, who quota.Who) err
 		}
 	}
 	if err != nil {
-		h.Logger.Warn("creating a topic for a client failed", "topic", topic.Topic, "error", err)
+		h.creating.warnings.Log(h.Logger, slog.LevelWarn, "creating a topic for a client failed", "topic", topic.Topic, "error", err)
 	}
 	return err
 }

@@ -13,7 +13,7 @@ const (
 	limiterPeriod = 10 * time.Second
 )
 
-// Limiter limits the rate of log records that an unauthenticated peer can cause. The zero value is
+// Limiter limits the rate of log records that a peer can cause. The zero value is
 // ready to use, and it is safe for concurrent use.
 type Limiter struct {
 	mu         sync.Mutex
