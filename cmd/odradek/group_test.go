@@ -44,6 +44,9 @@ func TestGroupCommand(t *testing.T) {
 		{line: "group --delete-offsets --group h --topic gone", want: "topic gone: UNKNOWN_TOPIC", fails: true},
 		{line: "group --describe --all-groups --members --state", want: "only one of", fails: true},
 	})
+	execute(t, "", "group", "--reset-offsets", "--group", "a\nb", "--topic", "t", "--to-latest", "--execute", "--bootstrap-server", c.Bootstrap()[0])
+	runSteps(t, c, []step{{line: "group --list", want: "a\\x0ab\ng\n"}})
+	execute(t, "", "group", "--delete", "--group", "a\nb", "--bootstrap-server", c.Bootstrap()[0])
 	plan := filepath.Join(t.TempDir(), "plan.csv")
 	r := execute(t, "", "group", "--reset-offsets", "--group", "g", "--group", "h", "--all-topics", "--to-earliest", "--export", "--dry-run", "--bootstrap-server", c.Bootstrap()[0])
 	if r.stdout != "g,t,0,0\nh,t,0,0\n" || r.stderr != "" {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/groups"
@@ -209,7 +210,7 @@ func (o groupOptions) showList(out io.Writer, listed []groups.Listed) error {
 	}
 	if !o.states.isSet && !o.types.isSet {
 		for _, g := range listed {
-			fmt.Fprintln(out, g.Group)
+			fmt.Fprintln(out, quote.Line(g.Group))
 		}
 		return nil
 	}

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
+	"odradek/internal/cli/remote"
 	"odradek/internal/groups"
 )
 
@@ -26,22 +29,29 @@ type groupView struct {
 }
 
 // show describes the groups. The JSON output is an object for a single --group, and a list
-// otherwise.
+// otherwise. With --all-groups, a group that can't be described does not hide the others.
 func (o groupOptions) show(ctx context.Context, client *kgo.Client, out io.Writer) error {
 	views := []groupView{}
+	var failed []error
 	for _, id := range o.groups {
 		g, err := groups.Describe(ctx, client, id)
-		if err != nil {
-			return err
-		}
 		view := groupView{describedGroup: g}
-		if !o.members && !o.states.isSet {
-			if view.Partitions, err = groups.Progress(ctx, client, g); err != nil {
-				return err
-			}
+		if err == nil && !o.members && !o.states.isSet {
+			view.Partitions, err = groups.Progress(ctx, client, g)
 		}
-		views = append(views, view)
+		switch {
+		case err == nil:
+			views = append(views, view)
+		case !o.allGroups || remote.IsTransient(err) || ctx.Err() != nil:
+			return err
+		default:
+			failed = append(failed, errors.New(err.Error())) // a retrier would unwrap it, and lose the name
+		}
 	}
+	return errors.Join(o.write(out, views), errors.Join(failed...))
+}
+
+func (o groupOptions) write(out io.Writer, views []groupView) error {
 	if o.output != "json" {
 		return o.print(out, views)
 	}
@@ -77,7 +87,7 @@ func (o groupOptions) print(out io.Writer, views []groupView) error {
 
 func (o groupOptions) printOffsets(out io.Writer, g groupView) error {
 	if len(g.Members) == 0 {
-		fmt.Fprintf(out, "Consumer group '%s' has no active members.\n", g.Group)
+		fmt.Fprintf(out, "Consumer group '%s' has no active members.\n", quote.Line(g.Group))
 	}
 	columns := []string{"GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID"}
 	if o.verbose {
