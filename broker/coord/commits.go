@@ -66,21 +66,6 @@ func (c *commits) advance(offset int64) {
 	}
 }
 
-// failUpTo fails the replies that wait for offset or an earlier one. Their records are in the log,
-// but it is unknown when they will be committed.
-func (c *commits) failUpTo(offset int64) {
-	c.mu.Lock()
-	n := 0
-	for n < len(c.waiting) && c.waiting[n].offset <= offset {
-		n++
-	}
-	due := c.dequeue(n, time.Now())
-	c.mu.Unlock()
-	for _, each := range due {
-		failAll(each.replies, kerr.CoordinatorNotAvailable)
-	}
-}
-
 // close fails all current and future replies with err.
 func (c *commits) close(err *kerr.Error) {
 	c.mu.Lock()

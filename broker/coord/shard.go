@@ -304,13 +304,6 @@ func (a *pendingAppend[M]) done(result replica.AppendResult) {
 		// Another writer appended to this partition, so the machine has missed records.
 		s.runtime.cfg.Logger.Error("another writer appended to a coordinator's partition", "topic", s.runtime.cfg.Topic, "partition", s.index, "offset", result.LastOffset)
 		s.fail()
-	case late && result.Err == kerr.NotEnoughReplicasAfterAppend:
-		s.commits.failUpTo(a.end)
-		s.runtime.spawn(func() {
-			if s.awaitCommitted(s.partition, a.end) {
-				s.commits.advance(a.end)
-			}
-		})
 	case late:
 		s.fail()
 	}

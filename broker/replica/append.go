@@ -205,8 +205,7 @@ func (p *Partition) afterAppend(a *PendingAppend, acks int16, info commitlog.App
 	if waiting {
 		p.uncommitted.release(p.highWatermark, p.succeed)
 		if buggify.Fires(buggify.ForsakeAppend) {
-			// Like a real ISR change, this runs after Append has returned.
-			time.AfterFunc(injectedFailureDelay, func() { p.update(p.failUncommitted) })
+			time.AfterFunc(injectedFailureDelay, func() { a.abandon(kerr.NotEnoughReplicasAfterAppend) })
 		}
 		return true
 	}

@@ -221,7 +221,7 @@ func (p *Partition) verifyLagCheck(now time.Time) error {
 func (p *Partition) verifyWaiting(now *snapshot) error {
 	if q := p.uncommitted.waiting; len(q) > 0 {
 		first, last := q[0].result.LastOffset, q[len(q)-1].result.LastOffset
-		if inSync := len(p.lead.isr.committed); first < now.highWatermark || last >= now.end || inSync < p.lead.minISR && inSync < len(p.lead.replicas) {
+		if first < now.highWatermark || last >= now.end {
 			return invariant.Violated("replica/append-waits-for-commit", "%s: appends wait for offsets %d to %d; high watermark %d, log end %d, ISR %v",
 				p, first, last, now.highWatermark, now.end, p.lead.isr.committed)
 		}

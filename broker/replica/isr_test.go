@@ -79,7 +79,6 @@ func TestHighWatermarkStopsBelowMinISR(t *testing.T) {
 		c.stall(3)
 		waiting := c.produce(1, -1, "b", 1)
 		time.Sleep(46 * time.Second)
-		waiting.want(t, kerr.NotEnoughReplicasAfterAppend)
 		c.wantISR(1)
 		c.produce(1, -1, "refused", 1).want(t, kerr.NotEnoughReplicas)
 		c.produce(1, 1, "taken", 1).want(t, nil)
@@ -90,6 +89,7 @@ func TestHighWatermarkStopsBelowMinISR(t *testing.T) {
 		c.unstall(2)
 		time.Sleep(time.Second)
 		c.wantISR(1, 2)
+		waiting.want(t, nil)
 		if hw := c.partition(1).HighWatermark(); hw != 3 {
 			t.Errorf("high watermark is %d, want 3", hw)
 		}

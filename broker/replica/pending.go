@@ -27,12 +27,14 @@ type PendingAppend struct {
 
 // Expire fails the append with REQUEST_TIMED_OUT unless it has completed. The records stay in the
 // log and may still be committed.
-func (a *PendingAppend) Expire() {
+func (a *PendingAppend) Expire() { a.abandon(kerr.RequestTimedOut) }
+
+func (a *PendingAppend) abandon(err *kerr.Error) {
 	p := a.partition
 	p.update(func() {
 		if a.queue != nil {
 			a.queue.remove(a)
-			p.complete(a, kerr.RequestTimedOut)
+			p.complete(a, err)
 		}
 	})
 }

@@ -78,9 +78,7 @@ func (r *replication) startEpoch(reg *metadata.Partition, end int64, minISR int,
 	r.deletions.releaseAll(func(a *PendingAppend) { r.complete(a, kerr.NotLeaderForPartition) })
 	r.lead = newLeaderState(reg.Leader, reg, end, minISR, r.lead, now)
 	r.leaderID, r.leaderEpoch = reg.Leader, reg.LeaderEpoch
-	if r.lead.underMinISR() {
-		r.failUncommitted()
-	}
+	r.noteStalled()
 }
 
 // follow makes the replica a follower of leader, which may be metadata.NoLeader.
@@ -148,11 +146,11 @@ func (r *replication) failPending(err *kerr.Error) {
 	r.deletions.releaseAll(fail)
 }
 
-// failUncommitted fails the appends that wait for the high watermark with
-// NOT_ENOUGH_REPLICAS_AFTER_APPEND. The records stay in the log and may still be committed.
-func (r *replication) failUncommitted() {
-	r.uncommitted.releaseAll(func(a *PendingAppend) {
+// noteStalled tells a simulation if appends wait while the ISR is too small to commit them. As in
+// Kafka, they wait until their requests time out: they commit if a follower returns, and a producer
+// would repeat them after an error.
+func (r *replication) noteStalled() {
+	if r.lead.underMinISR() && len(r.uncommitted.waiting) > 0 {
 		sometimes.Reached(sometimes.AppendOutlivedISR)
-		r.complete(a, kerr.NotEnoughReplicasAfterAppend)
-	})
+	}
 }

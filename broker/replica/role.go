@@ -137,15 +137,11 @@ func (p *Partition) becomeFollower(reg *metadata.Partition) {
 	p.manager.fetchers.assign(p, reg.Leader)
 }
 
-// isrChanged handles a newly committed ISR or a changed min.insync.replicas. If the ISR is now too
-// small, it fails the waiting appends, which would otherwise time out because the high watermark
-// can't advance (KIP-966). p.mu is held.
+// isrChanged handles a newly committed ISR or a changed min.insync.replicas. p.mu is held.
 func (p *Partition) isrChanged() {
 	p.readers.unparkAll()
 	p.recheckFollowers(time.Now())
-	if p.lead.underMinISR() {
-		p.failUncommitted()
-	}
+	p.noteStalled()
 	p.watchLag()
 }
 

@@ -19,8 +19,7 @@ const (
 	// ISROfOne: the leader of a partition with several replicas learns that it is the only one in
 	// sync.
 	ISROfOne Probe = "isr-of-one"
-	// AppendOutlivedISR: the ISR shrank below its minimum size after an append, and the producer
-	// gets an error.
+	// AppendOutlivedISR: the ISR shrank below its minimum size while an append was waiting for it.
 	AppendOutlivedISR Probe = "append-outlived-isr"
 	// ELRElection: a leader was elected from the eligible leader replicas, outside the ISR
 	// (KIP-966).
