@@ -161,6 +161,9 @@ func Open(cfg Config) (*Controller, error) {
 	if err == nil {
 		c.state, err = openBrokerState(c.identity, c.incarnation, c.usableDirs())
 	}
+	if err == nil && c.reinstated {
+		err = c.state.noteReplacement(cfg.Dir)
+	}
 	if err == nil {
 		for _, seen := range c.state.Seen {
 			if seen.Away && slices.Contains(c.state.available, seen.ID) {
@@ -358,7 +361,11 @@ func (c *Controller) MissingDirectories() []string {
 	var missing []string
 	for _, seen := range c.state.Seen {
 		if !slices.ContainsFunc(c.cfg.DataDirs, func(d DataDir) bool { return d.ID == seen.ID || d.Err != nil && d.Path == seen.Path }) {
-			missing = append(missing, strings.TrimSpace(seen.Path+" (directory.id "+seen.ID.String()+")"))
+			name := "directory.id " + seen.ID.String()
+			if seen.ID == replacementID {
+				name = "the directory that had replaced this one"
+			}
+			missing = append(missing, strings.TrimSpace(seen.Path+" ("+name+")"))
 		}
 	}
 	return missing

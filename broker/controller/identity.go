@@ -378,6 +378,19 @@ func (s *brokerState) updateSeen(dirs []DataDir) {
 	}
 }
 
+// replacementID stands in brokerState.Seen for a directory that took the place of this one.
+var replacementID metadata.UUID
+
+// noteReplacement records that the node has run on another directory instead of dir. That one is
+// now missing, and may have the only logs of some partitions.
+func (s *brokerState) noteReplacement(dir string) error {
+	if slices.ContainsFunc(s.Seen, func(seen seenDirectory) bool { return seen.ID == replacementID }) {
+		return nil
+	}
+	s.Seen = append(s.Seen, seenDirectory{ID: replacementID, Path: dir, Away: true})
+	return s.save()
+}
+
 // stillMounted reports whether the file systems of all previously used directories in dirs have
 // stayed mounted since the last process ran. If they have, even unsynced writes have survived.
 //

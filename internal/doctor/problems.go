@@ -44,7 +44,7 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.ReplicationFailed: {Warning, "a follower can't store the records that it fetches, so it is out of sync",
 		"Remove the cause, such as the directory's permissions; the node retries by itself"},
 	problem.DirectoryReplaced: {Advice, "a data directory was empty when its node started, so its volume may not be mounted",
-		"If the disk was replaced, there is nothing to do. Otherwise stop the node, move what it has written since to another data directory, " +
+		"If the disk was replaced, replicas that have a leader are fetched again. Otherwise stop the node, move what it has written since to another data directory, " +
 			"and mount the volume: the mount would hide those records"},
 	problem.TieringFailed: {Warning, "tiering fails, so local logs grow and tiered records may be unreadable",
 		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms"},
