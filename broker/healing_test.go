@@ -243,3 +243,32 @@ func TestOutdatedLogOnAReturningVolumeDoesNotLead(t *testing.T) {
 		s.wantValues("shared", 0, 10)
 	})
 }
+
+// Node 1 alone has the last records, and the others have the damaged one.
+func TestOnlyCopyOfLaterRecordsSurvivesDamage(t *testing.T) {
+	for _, crashed := range []bool{false, true} {
+		onSite(t, []int{9}, func(s *site) {
+			s.settings["min.insync.replicas"] = "1"
+			a, b := s.add(1, "broker"), s.add(2, "broker")
+			s.up(s.add(9, "controller"), a, b)
+			s.withClient(func(ctx context.Context, client *kgo.Client) { create(ctx, s.t, client, "t", []int32{1, 2}) })
+			s.write("t", 0, 5)
+			s.down(b)
+			s.write("t", 5, 10)
+			time.Sleep(10 * time.Second) // for the high watermark checkpoint
+			if crashed {
+				disk := a.disk.Kill()
+				a.close()
+				a.disk = disk
+			} else {
+				s.down(a)
+			}
+			f, err := a.disk.Open(fmt.Sprintf("data/t-0/%020d.log", 0), 0)
+			testutil.Must(s.t, err)
+			_, err = f.WriteAt([]byte{7}, 16) // the first batch's magic byte
+			testutil.Must(s.t, errors.Join(err, f.Close()))
+			s.up(a, b)
+			s.wantValues("t", 0, 10)
+		})
+	}
+}

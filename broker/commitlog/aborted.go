@@ -284,9 +284,15 @@ func (ps *producerStore) recoverAborted(s *segment) error {
 		return err
 	}
 	s.setAborted(nil)
-	return s.eachBefore(s.end(), noOffset, func(batch record.Batch) {
+	transactional, skipped := producers.ongoing.firstOffset(noOffset) != noOffset, false
+	err = s.eachBefore(s.end(), noOffset, func(batch record.Batch) {
+		transactional = transactional || batch.IsTransactional()
 		if a, ok := producers.applyBatch(batch); ok {
 			s.noteAborted(a)
 		}
-	})
+	}, func(boundary) { skipped = true })
+	if err == nil && skipped && transactional {
+		return fmt.Errorf("segment %d: %w: its damaged bytes may have been an abort marker", s.base, record.ErrCorrupt)
+	}
+	return err
 }

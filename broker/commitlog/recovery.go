@@ -43,8 +43,8 @@ import (
 //
 //   - The recovery point advances only after everything that it covers is durable, and moves back
 //     before any of that is truncated. So a crash during recovery only makes the next Open repeat it.
-//   - Damage after the recovery point ends the log. Damage before it is never truncated, but left
-//     to the scrub and to Repair.
+//   - Damage after the recovery point ends the log, unless it is before Options.Committed. Other
+//     damage is never truncated, but left to the scrub and to Repair.
 //   - Bytes count as damaged only if two reads return the same ones (scanner.verified).
 //   - When Open returns, a power loss can no longer remove any record that it has recovered.
 
@@ -95,6 +95,7 @@ type opener struct {
 	rejectTorn       bool  // fail instead of truncating
 	fetchable        bool  // see Options.Cut
 	anyGap           bool  // see Options.AnyGap
+	committed        int64 // see Options.Committed
 	thorough         bool  // remove obsolete segments first: see errMayOverlap
 }
 
@@ -126,6 +127,9 @@ func (o *opener) open(opts Options) error {
 		return err
 	}
 	o.truncateUnsynced = syncFailed && opts.Cut
+	if !syncFailed && !opts.Cut && !opts.Whole {
+		o.committed = opts.Committed
+	}
 	if o.thorough {
 		if bases, err = o.removeObsolete(bases); err != nil {
 			return err
@@ -615,8 +619,14 @@ func (o *opener) verify(s *segment, fileSize int64) error {
 			err = o.checkGap(s, &scan, batch)
 		}
 		switch {
-		case err == io.EOF, errors.Is(err, errStaleBatch), isRecordError(err):
+		case err == io.EOF:
 			return nil
+		case errors.Is(err, errStaleBatch), isRecordError(err):
+			if skipped, err := o.skipCommitted(s, fileSize); err != nil || !skipped {
+				return err
+			}
+			scan.pos, scan.next = s.size, s.nextOffset
+			continue
 		case err != nil:
 			return err
 		}

@@ -142,20 +142,40 @@ func (s *segment) shouldRoll(n int, lastOffset, timestamp, nowMs int64, cfg *Con
 // is unknown. It does not rebuild the aborted transactions; see recoverAborted.
 func (s *segment) rescan(end boundary, indexInterval int64) error {
 	s.reset()
-	return s.eachBefore(end, noOffset, func(batch record.Batch) { s.observe(batch, indexInterval) })
+	skip := s.skipTo
+	if end.offset < 0 {
+		skip = nil
+	}
+	return s.eachBefore(end, noOffset, func(batch record.Batch) { s.observe(batch, indexInterval) }, skip)
 }
 
 func (s *segment) end() boundary { return boundary{s.nextOffset, s.size} }
 
 // eachBefore visits the batches before offset limit, in a file that ends at end. Indexes are built
 // from them, so bytes that look damaged are read twice, and a misplaced batch is visited with its
-// true offset.
-func (s *segment) eachBefore(end boundary, limit int64, visit func(record.Batch)) error {
+// true offset. So is a damaged batch whose header is usable. Other damage is an error, unless skip is
+// set: it is then called with the end of each damaged range before limit.
+func (s *segment) eachBefore(end boundary, limit int64, visit func(record.Batch), skip func(boundary)) error {
 	scan := longScanner(s.file, 0, end.position)
 	scan.next = s.base
 	defer scan.release()
 	for {
-		batch, err := scan.checked()
+		batch, err := scan.verified()
+		if isRecordError(err) && skip != nil {
+			switch after, unusable, err := s.unusableUpTo(&scan, end); {
+			case err != nil:
+				return fmt.Errorf("segment %d: %w", s.base, err)
+			case unusable && after.offset > limit:
+				return nil
+			case unusable:
+				skip(after)
+				scan.pos, scan.next = after.position, after.offset
+				continue
+			}
+		}
+		if isRecordError(err) {
+			batch, err = scan.fullBatch()
+		}
 		if err == nil {
 			var misplaced bool
 			if misplaced, err = scan.misplaced(batch, end.offset); misplaced {

@@ -192,7 +192,7 @@ func (l *Log) truncateWithin(offset int64) error {
 func (s *segment) prefix(offset, indexInterval int64) (*segment, error) {
 	kept := &segment{base: s.base, file: s.file}
 	kept.reset()
-	return kept, s.eachBefore(s.end(), offset, func(batch record.Batch) { kept.observe(batch, indexInterval) })
+	return kept, s.eachBefore(s.end(), offset, func(batch record.Batch) { kept.observe(batch, indexInterval) }, kept.skipTo)
 }
 
 // reactivate makes the segment active again, with the state that prefix returned. The caller holds

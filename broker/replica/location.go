@@ -113,6 +113,9 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	opts.Beside, opts.SyncParent, opts.RunSync = metadataFile, l.dataDir.root.sync, l.dataDir.jobs.runBlocking
 	opts.Cut = s.lossReported && s.otherLeader
 	opts.Whole, opts.AnyGap = reliedOn && l.manager.cfg.Intact, l.manager.cfg.UnrecordedGaps
+	if l.manager.cfg.Intact && belongs {
+		opts.Committed = l.dataDir.checkpoint.peek(l.name())
+	}
 	log, err := commitlog.Open(disk, l.dir, cfg, opts)
 	if errors.Is(err, commitlog.ErrTorn) {
 		err = errors.Join(err, errLost)
@@ -151,7 +154,7 @@ func (l *location) provideDir(s standing) (belongs bool, err error) {
 	case l.expected && len(m.cfg.Missing) > 0 && !s.otherLeader:
 		return false, fmt.Errorf("%w, and a directory that this node used before is missing: %s. Mount it, or add it to log.dirs, and restart the node. "+
 			"If a volume was mounted over it, copy the log from under the mount point. "+
-			"To give up its records, reassign the partition to another node before an unclean election, or delete the topic",
+			"To give up its records, assign the partition to another node (odradek reassign --execute --additional) and then request an unclean election, or delete the topic",
 			errMissing, strings.Join(m.cfg.Missing, ", "))
 	case l.expected && len(m.cfg.Missing) > 0:
 		if err := l.markOutdated(); err != nil {

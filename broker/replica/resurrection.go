@@ -235,8 +235,9 @@ func (r *repair) checkResurrection(ctx context.Context, d commitlog.Damage, copi
 			aborted: map[int64][]commitlog.AbortedTxn{}, suspects: map[string]error{}, copied: map[string]bool{}, unmarked: map[int64]bool{},
 		}
 		from := max(d.StartOffset, r.log.StartOffset())
-		// A tombstone before firstDirty has already removed the older values from this log.
-		if c.sparse = slices.Contains(copied.sparse, source) && d.EndOffset > r.firstDirty; c.sparse {
+		// A tombstone before firstDirty has already removed the older values from this log. But a file
+		// that lacks its end may be an earlier version from a backup, which still has them.
+		if c.sparse = slices.Contains(copied.sparse, source) && (d.EndOffset > r.firstDirty || d.Length == 0); c.sparse {
 			from = r.log.StartOffset()
 		}
 		c.source = &sourceCursor{source: source, log: r.log, offset: from, end: r.stableOffset}

@@ -1,0 +1,87 @@
+package commitlog
+
+import (
+	"io"
+	"math"
+
+	"odradek/broker/record"
+)
+
+// A damaged batch must not cost the intact ones after it, which may be the only copies. So where the
+// log derives its state from the batches, it continues after the damage, and leaves that to Repair.
+
+// intactAfter returns the start of the first intact batch after the damaged one that starts at the
+// boundary at, in a segment that ends at end. If there is none, it returns end.
+func (s *segment) intactAfter(at, end boundary) (boundary, error) {
+	v := newVerifier(&pinnedSegment{base: s.base, next: end.offset, size: end.position}, s.file)
+	defer v.release()
+	return v.endOfDamage(at)
+}
+
+// unusableUpTo is called if the batch at the scanner's position is damaged. unusable reports that its
+// header does not lead to the next intact batch either, which starts at after. A header with offsets
+// beyond end is left to the caller, because it shows that segments overlap.
+func (s *segment) unusableUpTo(scan *scanner, end boundary) (after boundary, unusable bool, err error) {
+	if after, err = s.intactAfter(boundary{scan.next, scan.pos}, end); err != nil {
+		return after, false, err
+	}
+	header, _ := scan.header()
+	switch {
+	case header == nil:
+		return after, true, nil
+	case after == end && header.BaseOffset() >= end.offset:
+		return after, false, nil
+	}
+	return after, scan.pos+int64(header.Size()) != after.position || header.NextOffset() > after.offset, nil
+}
+
+// skipTo extends the segment across damage.
+func (s *segment) skipTo(after boundary) {
+	s.size, s.nextOffset, s.maxTimestampUnknown = after.position, after.offset, true
+}
+
+// skipCommitted is called when recovery finds no valid batch at the end of s. If that is damage in
+// committed records and not the end of the log, skipCommitted adds the damaged range to the log and
+// returns true. See Options.Committed.
+func (o *opener) skipCommitted(s *segment, fileSize int64) (bool, error) {
+	at := s.end()
+	if at.offset >= o.committed || s.sealed && !o.thorough {
+		return false, nil
+	}
+	after, found, err := o.resumption(s, fileSize)
+	if err != nil || !found || after.offset <= at.offset {
+		return false, err
+	}
+	// If the damaged batch began an epoch, the history must have that epoch for its copy to be valid.
+	first, next := make(record.Batch, record.HeaderSize), make(record.Batch, record.HeaderSize)
+	if _, err := s.file.ReadAt(first, at.position); err != nil && err != io.EOF {
+		return false, err
+	}
+	if _, err := s.file.ReadAt(next, after.position); err != nil && err != io.EOF {
+		return false, err
+	}
+	if epoch := min(first.PartitionLeaderEpoch(), next.PartitionLeaderEpoch()); epoch > o.epochs.last() {
+		o.epochs.assign(epoch, at.offset)
+		o.epochs.markUsed()
+	}
+	s.skipTo(after)
+	o.producers.damaged, o.audit.distrusted = true, true
+	return true, o.producers.salvage(Damage{
+		Segment: s.base, Position: at.position, Length: after.position - at.position, StartOffset: at.offset, EndOffset: after.offset,
+	}, &o.producers.producerState)
+}
+
+// resumption returns where the log continues after the damage at the end of s, if it does.
+func (o *opener) resumption(s *segment, fileSize int64) (after boundary, found bool, err error) {
+	if s.sealed {
+		after, err = s.intactAfter(s.end(), boundary{o.segments[o.segmentAt(s.base)+1].base, fileSize})
+		return after, true, err
+	}
+	// The end offset is unknown. A batch is confirmed by the next one, and the last by the commit.
+	for _, end := range []int64{s.base + math.MaxInt32, o.committed} {
+		if after, err = s.intactAfter(s.end(), boundary{end, fileSize}); err != nil || after.position < fileSize {
+			return after, true, err
+		}
+	}
+	return after, false, nil
+}
