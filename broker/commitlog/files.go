@@ -196,9 +196,12 @@ func LookInto(disk env.Disk, dir string) (c Contents, err error) {
 			continue
 		}
 		c.Log, c.Bytes = true, c.Bytes+info.Size
-		digits, _, ok := strings.Cut(name, logSuffix) // a pending replacement of a segment counts too
-		base, err := strconv.ParseInt(digits, 10, 64)
-		c.Used = c.Used || ok && !strings.HasPrefix(name, epochFile) && (err != nil || base > 0 || info.Size > 0)
+		kind, base := KindOf(name)
+		for kind == FileLeftover { // a pending replacement of a segment counts too
+			name = name[:strings.LastIndexByte(name, '.')]
+			kind, base = KindOf(name)
+		}
+		c.Used = c.Used || kind == FileSegment && (base > 0 || info.Size > 0)
 	}
 	return c, nil
 }
