@@ -23,6 +23,7 @@ type Cluster struct {
 	Groups          []Group
 	Transactions    []Transaction
 	Throttles       []Throttle
+	Restore         Restore
 	// Level is the cluster's metadata.version, and Newest is the highest version that all nodes
 	// support.
 	Level, Newest int16
@@ -118,7 +119,7 @@ var clusterChecks = []func(*Cluster) []Finding{
 	noController, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
 	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
-	reportedProblems,
+	unfinishedRestore, reportedProblems,
 }
 
 // ExamineCluster returns the findings for a cluster, the most urgent first.

@@ -88,6 +88,7 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 	}{
 		{"the settings of topics", false, e.topicSettings},
 		{"replication throttles", cluster.Controller < 0, e.throttles},
+		{"unfinished restores", false, e.restore},
 		{"consumer groups", unreachable, e.groups},
 		{"open transactions", unreachable, e.transactions},
 		{"the upgrade", unreachable, e.upgrade},
@@ -256,6 +257,21 @@ func (e *examination) topicSettings(ctx context.Context) error {
 				}
 			case "unclean.leader.election.enable":
 				topic.Unclean = strings.EqualFold(value, "true")
+			}
+		}
+	}
+	return err
+}
+
+func (e *examination) restore(ctx context.Context) error {
+	resources, err := e.describe(ctx, e.cluster.Source(), kmsg.ConfigResourceTypeBroker, []string{""}, []string{config.RestoreSource, config.RestoreRunning})
+	for _, r := range resources {
+		for _, c := range r.Configs {
+			switch value := cmdutil.Deref(c.Value); c.Name {
+			case config.RestoreSource:
+				e.snapshot.Restore.Source = value
+			case config.RestoreRunning:
+				e.snapshot.Restore.BlocksTopics = value == "true"
 			}
 		}
 	}

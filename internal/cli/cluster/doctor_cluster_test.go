@@ -43,3 +43,27 @@ func TestDoctorContinuesPastRejectedItems(t *testing.T) {
 		}
 	})
 }
+
+func TestDoctorReportsAnAbandonedRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.Start(t, brokertest.InMemory())
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial))
+		testutil.Must(t, err)
+		defer client.Close()
+		const want = "the restore of cluster old/1 has not completed, so clients can't create topics automatically. " +
+			"Unless it is still running, finish it: odradek restore --from URL --cluster old/1 --execute. Or give it up: odradek config"
+		for _, op := range []kadm.IncrementalOp{kadm.SetConfig, kadm.DeleteConfig} {
+			responses, err := kadm.NewClient(client).AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{
+				{Op: op, Name: "internal.restore.source", Value: new("old/1")}, {Op: op, Name: "internal.restore.running", Value: new("true")},
+			})
+			testutil.Must(t, err)
+			testutil.Must(t, responses[0].Err)
+			synctest.Wait()
+			findings, err := Examine(t.Context(), client, false)
+			testutil.Must(t, err)
+			if got := fmt.Sprint(findings); op == kadm.SetConfig && !strings.Contains(got, want) || op == kadm.DeleteConfig && strings.Contains(got, "restore") {
+				t.Errorf("after %v, the findings are %s, want %q only while the notes are set", op, got, want)
+			}
+		}
+	})
+}
