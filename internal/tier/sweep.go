@@ -1,7 +1,6 @@
 package tier
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,12 +9,7 @@ import (
 	"time"
 
 	"odradek/internal/tier/format"
-	"odradek/internal/tier/store"
 )
-
-// deleteTimeoutsMax is the number of timeouts after which further deletions are left to the next
-// sweep. A store that does not respond would otherwise take one timeout for each object.
-const deleteTimeoutsMax = 2
 
 // deleteReplaced deletes the objects of a manifest that its committed successor does not use. It
 // leaves what it can't delete to the next sweep.
@@ -25,28 +19,14 @@ func (l *Leader) deleteReplaced(replaced, committed *format.Manifest) {
 	}
 }
 
-// deleteObjects deletes the named objects in order, and continues after one that it can't delete.
+// deleteObjects deletes the partition's objects with the given names.
 func (l *Leader) deleteObjects(names []string) error {
-	var first error
-	left, timeouts := len(names), 0
-	for _, name := range names {
-		err := l.node.store.Delete(l.ctx, l.partition.Prefix()+name)
-		if err == nil {
-			left--
-			continue
-		}
-		first = cmp.Or(first, fmt.Errorf("delete %s%s: %w", l.partition.Prefix(), name, err))
-		if errors.Is(err, store.ErrTimeout) {
-			timeouts++
-		}
-		if timeouts == deleteTimeoutsMax || l.ctx.Err() != nil {
-			break
-		}
+	keys := make([]string, len(names))
+	for i, name := range names {
+		keys[i] = l.partition.Prefix() + name
 	}
-	if first != nil {
-		return fmt.Errorf("%d of %d unused objects remain: %w", left, len(names), first)
-	}
-	return nil
+	_, err := format.DeleteObjects(l.ctx, l.node.store, keys)
+	return err
 }
 
 // isSweepDue reports whether to sweep. That is at the start of an epoch, after a failure, for
@@ -98,20 +78,17 @@ func (l *Leader) deleteGarbage(st Status, stored listing, committed *format.Mani
 	for _, name := range committed.Objects() {
 		delete(stored.sizes, stored.prefix+name)
 	}
-	var manifests, others []string
+	var garbage []string
 	for _, key := range slices.Sorted(maps.Keys(stored.sizes)) {
 		name := strings.TrimPrefix(key, stored.prefix)
 		parsed, ok := format.ParseName(name)
 		switch {
 		case !ok || parsed.LeaderEpoch > l.epoch: // not ours, or a successor's
-		case parsed.Suffix != format.ManifestSuffix:
-			others = append(others, name)
-		case parsed.Number > st.Tier.Version+1:
+		case parsed.Suffix == format.ManifestSuffix && parsed.Number > st.Tier.Version+1:
 			return fmt.Errorf("%s is newer than the committed version %d, so the cluster's metadata may have been restored from an older copy: no object of the partition is deleted", key, st.Tier.Version)
 		default:
-			manifests = append(manifests, name)
+			garbage = append(garbage, name)
 		}
 	}
-	// Manifests go first, so that a restore seldom finds one whose segments are missing.
-	return l.deleteObjects(append(manifests, others...))
+	return l.deleteObjects(garbage)
 }

@@ -110,7 +110,12 @@ func TestRemoveShowsItsPlanBeforeItDeletes(t *testing.T) {
 		testutil.Must(t, os.CopyFS(dir, os.DirFS("../../tier/restore/testdata/bucket-1")))
 		line := "backup remove file://" + dir + " --cluster "
 		run(t, line+"typo", 2, "has no cluster typo")
-		run(t, line+"fYn54MwcRi-XasTIFr6Lcg", 0, "payments", "Deletes: 3 topics", "Nothing was changed")
+		before, _ := filepath.Glob(dir + "/*/*/*/*")
+		run(t, line+"fYn54MwcRi-XasTIFr6Lcg", 0, "payments", "Warning: A cluster that is only stopped", "Deletes: 3 topics", "Nothing was changed")
+		run(t, line+"fYn54MwcRi-XasTIFr6Lcg --output json", 0, `"warning":"A cluster that is only stopped`)
+		if after, _ := filepath.Glob(dir + "/*/*/*/*"); len(before) == 0 || !slices.Equal(after, before) {
+			t.Errorf("the store has %v without --execute, want %v", after, before)
+		}
 		run(t, "backup verify file://"+dir, 0)
 		run(t, line+"fYn54MwcRi-XasTIFr6Lcg --execute", 0, "deleted_objects=")
 		run(t, "backup list file://"+dir, 2, "no backups and no tiered records")

@@ -1,6 +1,10 @@
 package backup
 
-import "fmt"
+import (
+	"fmt"
+
+	"odradek/internal/tier/format"
+)
 
 // schedulePruning passes the expired backups of a series to prune. names are its backups, newest
 // first, and the first is known to be intact. The caller holds s.saving.
@@ -27,7 +31,7 @@ func (s *Service) prune() {
 		case <-s.ctx.Done():
 			return
 		}
-		_, err := deleteObjects(s.ctx, s.cfg.Store, keys)
+		_, err := format.DeleteObjects(s.ctx, s.cfg.Store, keys)
 		if s.ctx.Err() != nil {
 			return
 		}

@@ -5,11 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"odradek/broker/metadata"
 	"odradek/internal/tier/format"
@@ -36,8 +32,6 @@ const (
 	// multiple of the store's timeout. A listing may be stale, and an upload that started before the
 	// topic was deleted may still arrive. Nothing would delete such an object afterwards.
 	quietTimeouts = 10
-	// deleters is the number of concurrent deletions.
-	deleters = 8
 	// Each failed deletion delays a topic's next attempt by failureDelay, up to retryDelayMax, so
 	// that a large topic does not flood a store that rejects all deletions.
 	failureDelay  = 100 * time.Millisecond
@@ -77,7 +71,7 @@ func (p *purger) purgeTopic(ctx context.Context, clusterID string, id metadata.U
 		return purge{err: err}
 	}
 	if len(sizes) > 0 {
-		if failed, err := deleteObjects(ctx, p.cfg.Store, slices.Sorted(maps.Keys(sizes))); err != nil {
+		if failed, err := format.DeleteObjects(ctx, p.cfg.Store, slices.Sorted(maps.Keys(sizes))); err != nil {
 			return purge{err: err, retryAt: time.Now().Add(min(time.Duration(failed)*failureDelay, retryDelayMax))}
 		}
 		p.cfg.Logger.Info("deleted the objects of a deleted topic", "topic", name, "id", TopicID(id), "objects", len(sizes))
@@ -99,35 +93,4 @@ func (p *purger) forget(ctx context.Context, id metadata.UUID) error {
 		return fmt.Errorf("remove it from the metadata: %w", err)
 	}
 	return nil
-}
-
-// deleteObjects tries to delete every key, even if others fail, and returns the number of failures.
-// Manifests go first, so that an interruption leaves none that refers to missing segments.
-func deleteObjects(ctx context.Context, s store.Store, keys []string) (failed int, err error) {
-	var mu sync.Mutex
-	for _, manifests := range []bool{true, false} {
-		var group errgroup.Group
-		group.SetLimit(deleters)
-		for _, key := range keys {
-			if strings.HasSuffix(key, format.ManifestSuffix) != manifests || ctx.Err() != nil {
-				continue
-			}
-			group.Go(func() error {
-				if err := s.Delete(ctx, key); err != nil {
-					mu.Lock()
-					defer mu.Unlock()
-					failed++
-					return fmt.Errorf("%s: %w", key, err)
-				}
-				return nil
-			})
-		}
-		if first := group.Wait(); err == nil {
-			err = first
-		}
-	}
-	if err != nil {
-		return failed, fmt.Errorf("%d of %d objects could not be deleted, such as %w", failed, len(keys), err)
-	}
-	return 0, ctx.Err()
 }

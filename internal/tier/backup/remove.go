@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"odradek/internal/base/clamp"
 	"odradek/internal/base/pause"
 	"odradek/internal/tier/format"
@@ -33,6 +31,8 @@ type Removal struct {
 	Kept []string `json:"kept"`
 	// Wait is how long Execute waits for the cluster to write something.
 	Wait time.Duration `json:"wait_ns"`
+	// Warning states what the wait can't show.
+	Warning string `json:"warning"`
 
 	store   store.Store
 	holding *Holding
@@ -49,6 +49,10 @@ type RemovedTopic struct {
 	keys []string
 }
 
+// RemovalWarning is part of every plan, because nothing in a store shows that a cluster is lost.
+const RemovalWarning = "A cluster that is only stopped, or can't reach the store, looks the same as a lost one, and would lose its tiered records permanently. " +
+	"Use --execute only if this cluster will never run again."
+
 // ErrRunning means that a cluster has written to the store while its removal was waiting.
 var ErrRunning = errors.New("the cluster is running")
 
@@ -58,8 +62,6 @@ const (
 	defaultInterval = 5 * time.Minute
 	// backupTimeMax is the time that a periodic backup needs if it waits for unavailable partitions.
 	backupTimeMax = controllerTimeout + 2*readTimeout
-	// removers is the number of concurrent deletions.
-	removers = 16
 )
 
 // PlanRemoval plans to delete the one cluster that matches selector. It changes nothing.
@@ -85,7 +87,7 @@ func PlanRemoval(ctx context.Context, s store.Store, selector string) (*Removal,
 	interval := cmp.Or(clamp.Duration(h.Backup.IntervalMs, time.Millisecond), defaultInterval)
 	r := &Removal{
 		Series: h.Series, Backup: h.Backup.Name, Backups: len(h.Backups), Topics: []RemovedTopic{}, Kept: []string{},
-		Wait: 2*interval + backupTimeMax, store: s, holding: h,
+		Wait: 2*interval + backupTimeMax, Warning: RemovalWarning, store: s, holding: h,
 	}
 	for _, t := range r.ownTopics(inv) {
 		sizes, err := store.Sizes(ctx, s, t.ID.prefix(clusterID))
@@ -157,10 +159,10 @@ func (r *Removal) Execute(ctx context.Context) (deleted int, err error) {
 	segments := slices.DeleteFunc(slices.Clone(topics), isManifest)
 	manifests := slices.DeleteFunc(topics, func(key string) bool { return !isManifest(key) })
 	for _, keys := range [][]string{segments, manifests, backups} {
-		if err := removeAll(ctx, r.store, keys); err != nil {
+		remaining, err := format.DeleteObjects(ctx, r.store, keys)
+		if deleted += len(keys) - remaining; err != nil {
 			return deleted, err
 		}
-		deleted += len(keys)
 	}
 	return deleted, nil
 }
@@ -200,18 +202,4 @@ func (r *Removal) provoke(ctx context.Context) (known map[string]bool, err error
 	key := r.Series.Prefix() + string(newName(version, newest.TimeMs()+1, false, r.Backup.Partial()))
 	known[key] = true
 	return known, store.PutBytes(ctx, r.store, key, content)
-}
-
-func removeAll(ctx context.Context, s store.Store, keys []string) error {
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(removers)
-	for i := 0; i < len(keys) && groupCtx.Err() == nil; i++ {
-		group.Go(func() error {
-			if err := s.Delete(groupCtx, keys[i]); err != nil {
-				return fmt.Errorf("delete %s: %w", keys[i], err)
-			}
-			return nil
-		})
-	}
-	return cmp.Or(group.Wait(), ctx.Err())
 }

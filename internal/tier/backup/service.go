@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/internal/base/pause"
 	"odradek/internal/protocol/backuprpc"
+	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 )
 
@@ -250,10 +250,7 @@ func (s *Service) currentImage(ctx context.Context) (*metadata.Image, error) {
 	return img, nil
 }
 
-func seriesOf(img *metadata.Image) Series {
-	first, _, _ := strings.Cut(img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker})[config.BackupSeries], ",")
-	return Series{img.ClusterID, first}
-}
+func seriesOf(img *metadata.Image) Series { return Series{img.ClusterID, format.SeriesID(img)} }
 
 // Handle executes a call that the caller has authorized.
 func (s *Service) Handle(ctx context.Context, op backuprpc.Operation, body []byte) ([]byte, error) {
