@@ -36,7 +36,7 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.RecordsSetAside: {Warning, "records that may have been acknowledged are missing from the leader, and were truncated and set aside",
 		"Read them with odradek log dump, produce again what is needed, and delete the directory"},
 	problem.LogSetAside: {Advice, "an incomplete, damaged or outdated log was set aside and is fetched again from the leader",
-		"When the replica is in sync, delete the directory to free its space"},
+		"When the replica is in sync, delete the directory to free its space; for a tiered topic, first run odradek backup verify --records"},
 	problem.StrayLog: {Advice, "logs with records are kept that the cluster's metadata does not assign to the node",
 		"After a restore of the controllers they may be the only copies; otherwise delete the directories"},
 	problem.SetAsideFailed: {Warning, "records that may have been acknowledged can't be set aside before they are truncated",
@@ -49,8 +49,8 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.TieringFailed: {Warning, "tiering fails, so local logs grow and tiered records may be unreadable",
 		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms"},
 	problem.TierDamaged: {Critical, "objects of tiered records are missing or damaged, so the records may be unreadable and local logs grow",
-		"A leader that keeps the records uploads them again, so make such a replica the leader. Otherwise " +
-			"odradek restore --from URL --topic TOPIC --as NEW --allow-missing copies what is left to a new topic: all uploaded records, if only an index or a manifest is lost. " +
+		"The leader rebuilds a lost index or manifest, and uploads the records again if it keeps them, so make such a replica the leader. Otherwise " +
+			"odradek restore --from URL --topic TOPIC --as NEW --allow-missing copies what is left to a new topic. " +
 			"To repair this topic instead, put the objects back, or give the records up by deleting those before the first offset that a replica keeps"},
 	problem.UploadLag: {Warning, "uploads to the object store are behind, so local logs grow and a restore would lack these records",
 		"Check the object store's speed, remote.log.manager.copy.max.bytes.per.second and remote.log.manager.copier.thread.pool.size"},

@@ -31,6 +31,9 @@ type schedule struct {
 	expiryMs int64
 	// rebuilt holds the progress of rebuildManifest, or is nil.
 	rebuilt *format.Manifest
+	// recovery holds the progress of recoverManifest, or is nil.
+	recovery     *recovery
+	scanFailures scanFailures
 }
 
 // maintain runs rounds of maintenance for as long as Wake requests them.
@@ -140,7 +143,7 @@ func (l *Leader) step(st Status, current *format.Manifest) (changed bool, err er
 	var edit *upload
 	if trimmed := len(current.Segments) > 0 && next.Start > current.Start; l.isManifestDamaged() {
 		next.DetachPages()
-	} else if !trimmed {
+	} else if !trimmed && !l.rebuildIndexes(st, next) {
 		if edit, err = l.chooseUpload(st, next); edit == nil {
 			return false, err
 		}

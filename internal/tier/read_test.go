@@ -107,6 +107,7 @@ func TestDamagedSegmentIsReportedUntilItIsReplacedOrDeleted(t *testing.T) {
 			f.evict()
 			m, err := f.leader.manifest(f.state())
 			testutil.Must(t, err)
+			f.locked(func() { f.policy.CopyDisabled = suffix == format.IndexSuffix }) // or the index is rebuilt
 			key := partition.Prefix() + m.Segments[0].Stem + suffix
 			content, err := store.GetBytes(t.Context(), f, key, 1<<20)
 			testutil.Must(t, err)

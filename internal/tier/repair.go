@@ -53,7 +53,7 @@ func (l *Leader) chooseRepair(st Status, m *format.Manifest) (*upload, error) {
 func (l *Leader) committedManifest(st Status) (*format.Manifest, error) {
 	current, err := l.awaitManifest(l.ctx, st.Tier)
 	if err == nil {
-		l.schedule.rebuilt = nil
+		l.schedule.rebuilt, l.schedule.recovery = nil, nil
 	}
 	lost := format.IsDamage(err)
 	if !lost && (err != nil || !hasGap(st) || l.schedule.searched) {
@@ -69,21 +69,31 @@ func (l *Leader) committedManifest(st Status) (*format.Manifest, error) {
 	case !lost:
 		return current, nil
 	}
-	// A new manifest turns all other objects into garbage. They may be the only copy of the records
-	// that the log lacks, and an operator may still put the old manifest back.
 	t := st.Tier
 	complete := t.Empty() || st.Log.StartOffset() <= t.Start
-	blocked := !complete || !st.Policy.Tiered || st.Policy.CopyDisabled && !t.Empty()
+	blocked := !st.Policy.Tiered || st.Policy.CopyDisabled && !t.Empty()
 	l.mu.Lock()
 	l.damage.manifest, l.damage.manifestName, l.damage.blocksUploads = &Loss{t.Start, t.Next(), err}, t.Manifest, blocked
 	if !complete {
 		l.damage.manifest.End = min(t.End, st.Log.StartOffset())
 	}
 	l.mu.Unlock()
-	if blocked {
+	switch {
+	case blocked:
 		return nil, err
+	case complete:
+		return nil, l.rebuildManifest(st)
 	}
-	return nil, l.rebuildManifest(st)
+	// If that fails, no object is deleted. They may be the only copy of the records that the log
+	// lacks, and an operator may still put the old manifest back.
+	recoverErr := l.recoverManifest(st)
+	if recoverErr == nil {
+		return nil, nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.damage.blocksUploads = format.IsDamage(recoverErr)
+	return nil, errors.Join(err, recoverErr)
 }
 
 // rebuildManifest uploads all tiered records again, and commits them. The controller does not let

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/config"
 	"odradek/broker/record"
 	"odradek/internal/base/testutil"
@@ -214,6 +215,124 @@ func TestObjectsCanBePutBack(t *testing.T) {
 			pass(3)
 			f.flush()
 			f.expectIntact(0)
+		})
+	}
+}
+
+// abortedOffsets returns the offsets of the tiered batches that a read_committed consumer skips.
+func (f *fixture) abortedOffsets() (offsets []int64) {
+	for _, batch := range f.readAll() {
+		at := batch.BaseOffset()
+		records, err := f.read(ReadRequest{Offset: at, End: at + 1, AtLeastOne: true, Committed: true})
+		testutil.Must(f.t, err)
+		if !batch.IsControl() && slices.ContainsFunc(records.Aborted, func(a commitlog.AbortedTxn) bool { return a.ProducerID == batch.ProducerID() }) {
+			offsets = append(offsets, at)
+		}
+	}
+	return offsets
+}
+
+// fillTransactions writes transactions that span segments, and leaves the last markers untiered.
+func (f *fixture) fillTransactions() {
+	for round := range 4 {
+		for range 4 {
+			f.append(1, 1000, "a")
+			f.append(2, 1000, "b")
+			f.fill(2)
+		}
+		f.finish(1, []record.ControlType{record.ControlAbort, record.ControlCommit}[round%2])
+		if round == 3 {
+			f.append(1, 1000, "open") // the last stable offset stops here
+		}
+		f.finish(2, []record.ControlType{record.ControlCommit, record.ControlAbort}[round%2])
+	}
+}
+
+func TestLostDescriptionsAreDerivedFromTheSegments(t *testing.T) {
+	for name, mishap := range map[string]func(*fixture){
+		"indexes lost":       func(f *fixture) { f.lose(f.keys(format.IndexSuffix)...) },
+		"index corrupted":    mishaps["index corrupted"],
+		"manifest lost":      mishaps["manifest lost"],
+		"manifest corrupted": mishaps["manifest corrupted"],
+		"only segments left": func(f *fixture) { f.lose(append(f.keys(format.IndexSuffix), f.keys(format.ManifestSuffix)...)...) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, nil, func(t *testing.T, f *fixture) {
+				f.fillTransactions()
+				f.flush()
+				f.leader.AdvanceStart(3)
+				pass(1)
+				before, err := format.Load(t.Context(), &f.Memory, partition, f.state().Manifest)
+				testutil.Must(t, err)
+				want := f.abortedOffsets()
+				f.evict()
+				mishap(f)
+				f.node.indexes = newCache[*format.Index](f.node, indexBytesMin)
+				f.elect()
+				pass(1)
+				_, _ = f.read(ReadRequest{Offset: before.Segments[1].Base, End: before.End, AtLeastOne: true}) // only a read finds a corrupt index
+				pass(1)
+				f.batches = f.batches[:before.End]
+				f.expectIntact(3)
+				if got := f.abortedOffsets(); len(want) == 0 || !slices.Equal(got, want) {
+					t.Errorf("the aborted offsets are %v, want %v", got, want)
+				}
+				after, err := format.Load(t.Context(), &f.Memory, partition, f.state().Manifest)
+				testutil.Must(t, err)
+				sameTime := func(a, b format.Segment) bool { return a.MaxTimestamp == b.MaxTimestamp }
+				sameEpoch := func(a, b format.Epoch) bool { return a.Epoch == b.Epoch && max(a.Start, 3) == max(b.Start, 3) }
+				if !slices.EqualFunc(after.Epochs, before.Epochs, sameEpoch) || !bytes.Equal(after.Producers, before.Producers) || !slices.EqualFunc(after.Segments, before.Segments, sameTime) {
+					t.Errorf("the manifest is %+v, want the epochs, producers and timestamps of %+v", after, before)
+				}
+			})
+		})
+	}
+}
+
+// A restore lists the transactions that it aborts only in the manifest.
+func TestRecoveredManifestHasAbortsThatIndexesLack(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.append(1, 1000, "a")
+		f.fill(20)
+		f.finish(1, record.ControlAbort)
+		f.flush()
+		f.evict()
+		f.edit(f.keys(format.IndexSuffix)[0], func(content []byte) []byte {
+			index, err := format.DecodeIndex(content)
+			testutil.Must(t, err)
+			content, err = format.EncodeDocument("index", format.Index{Chunks: index.Chunks})
+			testutil.Must(t, err)
+			return content
+		})
+		f.lose(f.keys(format.ManifestSuffix)...)
+		f.elect()
+		f.flush()
+		if got := f.abortedOffsets(); !slices.Equal(got, []int64{0}) {
+			t.Errorf("the aborted offsets are %v, want 0", got)
+		}
+	})
+}
+
+func TestNothingIsDerivedFromDamagedSegments(t *testing.T) {
+	for _, names := range [][]string{{"manifest lost", "segment lost"}, {"manifest lost", "segment corrupted"}, {"index lost", "segment corrupted"}} {
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			f.fill(30)
+			f.flush()
+			f.evict()
+			for _, name := range names {
+				mishaps[name](f)
+			}
+			state, keys := f.state(), f.keys("")
+			f.elect()
+			if _, err := f.leader.Flush(t.Context()); !format.IsDamage(err) {
+				t.Fatalf("%v: Flush returned %v, want the loss", names, err)
+			}
+			pass(2)
+			downloaded := f.node.Stats().DownloadedBytes
+			pass(5)
+			if again := f.node.Stats().DownloadedBytes - downloaded; f.state() != state || !slices.Equal(f.keys(""), keys) || again > 0 {
+				t.Errorf("%v: got the tier %+v, the objects %v and %d more downloaded bytes, want no change", names, f.state(), f.keys(""), again)
+			}
 		})
 	}
 }

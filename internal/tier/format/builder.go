@@ -1,8 +1,11 @@
 package format
 
 import (
+	"bufio"
 	"fmt"
 	"hash/crc32"
+	"io"
+	"slices"
 	"time"
 
 	"odradek/broker/commitlog"
@@ -58,6 +61,44 @@ func (b *Builder) Add(batch record.Batch) error {
 	b.Segment.MaxTimestamp = max(b.Segment.MaxTimestamp, c.MaxTimestamp)
 	b.Next = c.Next
 	return nil
+}
+
+// AddAll adds the batches in the next size bytes of content, and passes each to visit, which must not
+// keep it. After an error, the builder has the batches before the one that failed.
+func (b *Builder) AddAll(content io.Reader, size int64, visit func(record.Batch)) error {
+	in := bufio.NewReader(content)
+	var batch []byte
+	for left := size; left > 0; left -= int64(len(batch)) {
+		header, err := in.Peek(int(min(left, record.HeaderSize)))
+		if err != nil {
+			return err
+		}
+		n, err := record.PeekSize(header)
+		if err != nil || int64(n) > left {
+			return fmt.Errorf("%w: no batch at position %d", ErrCorrupt, b.Segment.Size)
+		}
+		batch = slices.Grow(batch[:0], n)[:n]
+		if _, err := io.ReadFull(in, batch); err != nil {
+			return err
+		}
+		if err := b.Add(batch); err != nil {
+			return fmt.Errorf("%w: %v", ErrCorrupt, err)
+		}
+		visit(batch)
+	}
+	return nil
+}
+
+// markerBytesMax limits the decompressed size of a control batch.
+const markerBytesMax = 64 << 10
+
+// IsAbort reports whether a control batch is an abort marker.
+func IsAbort(batch record.Batch) bool {
+	for r, err := range batch.Records(markerBytesMax) {
+		marker, ok, _ := record.ParseMarker(r) // ok is false after an error
+		return err == nil && ok && marker.Type == record.ControlAbort
+	}
+	return false
 }
 
 // maxTimestamp returns the greatest timestamp of a batch's readable records.

@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"fmt"
@@ -138,26 +137,8 @@ func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source fo
 // indexBatches returns the index of a segment's content. After an error, it covers the batches
 // before the one that failed.
 func indexBatches(content io.Reader, s format.Segment) (*format.Index, error) {
-	b, in := format.NewBuilder(s.Base, s.Next, 0, chunkBytes), bufio.NewReader(content)
-	var batch []byte
-	for left := s.Size; left > 0; left -= int64(len(batch)) {
-		header, err := in.Peek(int(min(left, record.HeaderSize)))
-		if err != nil {
-			return &b.Index, err
-		}
-		size, err := record.PeekSize(header)
-		if err != nil || int64(size) > left {
-			return &b.Index, fmt.Errorf("%w: no batch at position %d", format.ErrCorrupt, b.Segment.Size)
-		}
-		batch = slices.Grow(batch[:0], size)[:size]
-		if _, err := io.ReadFull(in, batch); err != nil {
-			return &b.Index, err
-		}
-		if err := b.Add(batch); err != nil {
-			return &b.Index, fmt.Errorf("%w: %v", format.ErrCorrupt, err)
-		}
-	}
-	return &b.Index, nil
+	b := format.NewBuilder(s.Base, s.Next, 0, chunkBytes)
+	return &b.Index, b.AddAll(content, s.Size, func(record.Batch) {})
 }
 
 // unlessDamaged returns the result of a download, or the zero value if two downloads in a row find

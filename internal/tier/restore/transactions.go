@@ -11,9 +11,6 @@ import (
 	"odradek/internal/tier/format"
 )
 
-// markerBytesMax limits the decompressed size of a control batch.
-const markerBytesMax = 64 << 10
-
 // transactions makes the transactions of a salvaged partition consistent.
 //
 // Consumers skip a producer's records from the start of an aborted transaction until they read its
@@ -96,7 +93,7 @@ func (t *transactions) add(batch record.Batch, indexLost bool) (keep bool) {
 	}
 	producer := commitlog.SnapshotProducer{ID: id, Epoch: batch.ProducerEpoch(), LastTimestamp: batch.MaxTimestamp(), TxnFirstOffset: -1}
 	if batch.IsControl() {
-		return t.addMarker(&txnEnd{producer, offset, !isAbort(batch)})
+		return t.addMarker(&txnEnd{producer, offset, !format.IsAbort(batch)})
 	}
 	parts := t.open[id]
 	if len(parts) == 0 || parts[len(parts)-1].gaps < len(t.gaps) {
@@ -134,14 +131,6 @@ func (t *transactions) listedAbort(id, offset int64) int64 {
 		return listed[i-1].LastOffset
 	}
 	return -1
-}
-
-func isAbort(batch record.Batch) bool {
-	for r, err := range batch.Records(markerBytesMax) {
-		marker, ok, _ := record.ParseMarker(r) // ok is false after an error
-		return err == nil && ok && marker.Type == record.ControlAbort
-	}
-	return false
 }
 
 // resolve assigns each of a producer's parts to last, the marker that follows them, or to a marker

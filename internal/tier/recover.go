@@ -1,0 +1,149 @@
+package tier
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"odradek/broker/metadata"
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// errUnrecoverable means that a lost manifest can't be derived from the objects that are left.
+var errUnrecoverable = fmt.Errorf("the segments in the store are not those of the lost manifest: %w", store.ErrNotFound)
+
+// recovery is the progress of deriving a lost manifest. It outlasts a failed request.
+type recovery struct {
+	// listed holds the segments as the listing shows them, and scanned the complete descriptions of
+	// the first ones.
+	listed, scanned []format.Segment
+	epochs          format.Epochs
+	open            openTxns
+	// aborted holds the transactions for format.Manifest.Aborted.
+	aborted []format.AbortedTxn
+}
+
+// recoverManifest derives the lost manifest from the .log objects, and commits it. The result turns
+// all other objects into garbage, so it must have exactly the lost one's segments.
+func (l *Leader) recoverManifest(st Status) error {
+	t := st.Tier
+	if hasGap(st) {
+		return errUnrecoverable // segments after the tier's end may have the only copy of some records
+	}
+	if err := l.node.uploaders.acquire(l.ctx); err != nil {
+		return err
+	}
+	r, err := l.scanTier(t)
+	l.node.uploaders.release()
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(r.aborted, byFirstOffset)
+	m := &format.Manifest{
+		Topic: l.topic, Origin: st.Origin, Version: t.Version + 1, LeaderEpoch: l.epoch,
+		LastEpoch: t.LastEpoch, Epochs: r.epochs, Aborted: slices.Clone(r.aborted),
+	}
+	m.ReplaceFrom(0, r.scanned)
+	m.AdvanceStart(t.Start)
+	if err := st.Log.CheckProducers(); err != nil {
+		return err
+	}
+	if m.Producers, err = st.Log.ProducerSnapshot(t.End); err != nil {
+		return fmt.Errorf("producer state at offset %d: %w", t.End, err)
+	}
+	if err := l.write(st, m, nil); err != nil {
+		return err
+	}
+	l.schedule.sweepAt = time.Time{} // indexes may be lost too
+	return l.commitManifest(t, m)
+}
+
+// scanTier scans the segments of t that an earlier call has not.
+func (l *Leader) scanTier(t metadata.Tier) (*recovery, error) {
+	stored, err := l.node.list(l.ctx, l.partition)
+	if err != nil {
+		return nil, err
+	}
+	listed := stored.segmentsOf(t)
+	if listed == nil {
+		return nil, errUnrecoverable
+	}
+	// If some of the size is that of deleted records, an expired object could make up for a lost one.
+	live := slices.IndexFunc(listed, func(s format.Segment) bool { return s.Next > t.Start })
+	listed, allowsGaps := listed[live:], live == 0
+	r := l.schedule.recovery
+	if r == nil || !slices.Equal(r.listed, listed) {
+		l.node.cfg.Logger.Warn("reading all tiered records, because the object store has lost the manifest", "partition", l.String(), "manifest", t.Manifest)
+		r = &recovery{listed: listed, open: openTxns{}}
+		l.schedule.recovery = r
+	}
+	for _, s := range listed[len(r.scanned):] {
+		if err := l.unlessFailed(s, func() error { return l.recoverSegment(r, s, allowsGaps) }); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// recoverSegment adds the next segment to r, or leaves r unchanged.
+func (l *Leader) recoverSegment(r *recovery, s format.Segment, allowsGaps bool) error {
+	found, err := l.scanSegment(s)
+	if err != nil {
+		return err
+	}
+	if found.Next < s.Next && !allowsGaps {
+		return errUnrecoverable
+	}
+	var aborted, unlisted []format.AbortedTxn
+	open := maps.Clone(r.open)
+	for _, e := range found.events {
+		aborted = open.apply(e, aborted)
+	}
+	// A restore aborts transactions with markers in a later segment, and lists them only in the
+	// manifest.
+	earlier := format.Manifest{Segments: r.scanned}
+	for _, a := range aborted {
+		if i := earlier.SegmentAt(a.FirstOffset); i < len(r.scanned) {
+			index, err := format.LoadIndex(l.ctx, l.node.store, l.partition, r.scanned[i])
+			if err != nil && !format.IsDamage(err) {
+				return err
+			}
+			if index == nil || !slices.ContainsFunc(index.Aborted, func(each format.AbortedTxn) bool { return each.LastOffset == a.LastOffset }) {
+				unlisted = append(unlisted, a)
+			}
+		}
+	}
+	s.MaxTimestamp, s.CreatedMs = found.Segment.MaxTimestamp, found.Segment.CreatedMs
+	r.scanned, r.epochs, r.open, r.aborted = append(r.scanned, s), r.epochs.With(found.Epochs...), open, append(r.aborted, unlisted...)
+	return nil
+}
+
+// segmentsOf returns the last listed segments before t.End, if they reach back to t.Start and have
+// exactly the size that t records. Otherwise an object is missing, or is left from a failed upload,
+// and it returns nil.
+func (l listing) segmentsOf(t metadata.Tier) (segments []format.Segment) {
+	next, bytes := t.End, int64(0)
+	for _, key := range slices.Backward(slices.Sorted(maps.Keys(l.sizes))) {
+		name := strings.TrimPrefix(key, l.prefix)
+		parsed, ok := format.ParseName(name)
+		if !ok || parsed.Suffix != format.LogSuffix || parsed.Number >= t.End {
+			continue
+		}
+		if parsed.Number == next {
+			return nil // two objects have the same first offset
+		}
+		if next <= t.Start && bytes >= t.Bytes {
+			break
+		}
+		segments = append(segments, format.Segment{Stem: strings.TrimSuffix(name, format.LogSuffix), Base: parsed.Number, Next: next, Size: l.sizes[key]})
+		next, bytes = parsed.Number, bytes+l.sizes[key]
+	}
+	if next > t.Start || bytes != t.Bytes {
+		return nil
+	}
+	slices.Reverse(segments)
+	return segments
+}
