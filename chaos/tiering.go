@@ -138,12 +138,12 @@ func (p *Plan) KeepsAtLeast(topic string) (age time.Duration, bytes int64, ok bo
 func (t Topic) dropsTier() bool { return !t.tiered() && t.Config[deleteTierKey] == "true" }
 
 // MayDestroyObjects reports whether a topic's records must survive the loss of their objects at a
-// given time, provided that all replicas have them then. They need not if replicas may be removed or
+// given time, provided that all replicas have them then. They need not if replicas may be
 // overruled, or if the topic has a local limit: a replica can't notice a loss that falls between its
 // confirmation of records and their deletion.
 func (p *Plan) MayDestroyObjects(topic string, at Duration) bool {
 	t := p.Cluster.topic(topic)
-	if t == nil || t.Config["unclean.leader.election.enable"] == "true" || len(p.Reassignments)+len(p.Operations) > 0 || p.Restore != nil {
+	if t == nil || t.Config["unclean.leader.election.enable"] == "true" || p.Restore != nil {
 		return false
 	}
 	limits := func(config map[string]string) bool { return config[localAgeKey] != "" || config[localBytesKey] != "" }

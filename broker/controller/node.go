@@ -173,7 +173,7 @@ func (c *Controller) marks() (marks []string) {
 		marks = append(marks, metadata.OnlyController)
 	}
 	if c.cfg.Host != "" && c.cfg.StoreURL != "" {
-		marks = append(marks, metadata.StoreMark(c.cfg.StoreURL))
+		marks = append(marks, metadata.StoreMark(c.cfg.StoreURL), metadata.ConfirmsTier)
 	}
 	if c.cfg.Logs != nil {
 		marks = append(marks, metadata.ReportsLogs)

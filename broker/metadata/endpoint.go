@@ -47,6 +47,9 @@ const (
 	OnlyController = "node/only-controller"
 	// ReportsLogs marks a broker whose heartbeats describe its replicas of leaderless partitions.
 	ReportsLogs = "node/reports-logs"
+	// ConfirmsTier marks a broker that, as a leader, checks the object store before a reassignment
+	// removes replicas of a tiered partition.
+	ConfirmsTier = "node/confirms-tier"
 	// RedirectsReads marks a broker that sends consumers to followers in their racks (KIP-392).
 	RedirectsReads = "node/redirects-reads"
 	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be

@@ -96,10 +96,7 @@ func (s *alterSender) exchange(req *kmsg.AlterPartitionRequest) (map[partitionKe
 
 // request builds a request from the proposals that newer metadata has not superseded.
 func (s *alterSender) request(batch []proposal) *kmsg.AlterPartitionRequest {
-	req := kmsg.NewPtrAlterPartitionRequest()
-	req.Version = 3
-	req.BrokerID = s.manager.cfg.NodeID
-	req.BrokerEpoch = s.manager.cfg.Controller.BrokerEpoch()
+	req := s.newRequest()
 	topics := make(map[metadata.UUID]int)
 	for _, pr := range batch {
 		if !pr.partition.isPending(pr.change) {
@@ -113,21 +110,35 @@ func (s *alterSender) request(batch []proposal) *kmsg.AlterPartitionRequest {
 			topic.TopicID = pr.partition.topicID
 			req.Topics = append(req.Topics, topic)
 		}
-		partition := kmsg.NewAlterPartitionRequestTopicPartition()
-		partition.Partition = pr.partition.index
-		partition.LeaderEpoch = pr.change.leaderEpoch
-		partition.PartitionEpoch = pr.change.partitionEpoch
-		for i, id := range pr.change.isr {
-			member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
-			member.BrokerID, member.BrokerEpoch = id, pr.change.brokerEpochs[i]
-			if id == req.BrokerID {
-				member.BrokerEpoch = req.BrokerEpoch
-			}
-			partition.NewEpochISR = append(partition.NewEpochISR, member)
-		}
-		req.Topics[at].Partitions = append(req.Topics[at].Partitions, partition)
+		req.Topics[at].Partitions = append(req.Topics[at].Partitions, pr.change.encode(req, pr.partition.index))
 	}
 	return req
+}
+
+// newRequest returns an empty request from this node.
+func (s *alterSender) newRequest() *kmsg.AlterPartitionRequest {
+	req := kmsg.NewPtrAlterPartitionRequest()
+	req.Version = 3
+	req.BrokerID = s.manager.cfg.NodeID
+	req.BrokerEpoch = s.manager.cfg.Controller.BrokerEpoch()
+	return req
+}
+
+// encode returns the change of the partition with the given index as a part of req.
+func (c *isrChange) encode(req *kmsg.AlterPartitionRequest, index int32) kmsg.AlterPartitionRequestTopicPartition {
+	partition := kmsg.NewAlterPartitionRequestTopicPartition()
+	partition.Partition = index
+	partition.LeaderEpoch = c.leaderEpoch
+	partition.PartitionEpoch = c.partitionEpoch
+	for i, id := range c.isr {
+		member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
+		member.BrokerID, member.BrokerEpoch = id, c.brokerEpochs[i]
+		if id == req.BrokerID {
+			member.BrokerEpoch = req.BrokerEpoch
+		}
+		partition.NewEpochISR = append(partition.NewEpochISR, member)
+	}
+	return partition
 }
 
 // isPending reports whether change is still waiting for a response.

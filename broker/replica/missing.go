@@ -71,9 +71,10 @@ func (d *logDir) findDeletedLogs() {
 
 // resolvePartial handles a log with missing segments, once the leader's log start offset is known.
 // If the leader has deleted those records too, it accepts the gap. Otherwise it fetches the whole
-// log again. p.mu is held.
+// log again. So it does if they are tiered: it might have to keep the records before the gap, and as
+// a leader it would then skip the missing ones. p.mu is held.
 func (p *Partition) resolvePartial(leaderStart int64) error {
-	if _, end := p.log.MissingSegments(); leaderStart >= end {
+	if _, end := p.log.MissingSegments(); leaderStart >= end && (p.tier.Empty() || p.tier.Start >= end) {
 		return p.acceptMissing()
 	}
 	p.fetchAgain(errPartial)

@@ -44,7 +44,7 @@ func newPartition(id identity) *Partition {
 	p.compactor = compactor{replicaState: s, tiering: &p.tiering, mover: &p.mover}
 	p.repairer = repairer{replicaState: s, compactor: &p.compactor, readers: &p.readers, tiering: &p.tiering}
 	p.mover = mover{replicaState: s, host: p, compactor: &p.compactor}
-	p.tiering = tiering{replicaState: s, host: p, readers: &p.readers}
+	p.tiering = tiering{replicaState: s, host: p, readers: &p.readers, backup: &p.backup}
 	p.opener = opener{replicaState: s, host: p, compactor: &p.compactor, attempted: make(chan struct{})}
 	return p
 }

@@ -141,6 +141,11 @@ func (tr *tiering) problems() (found []problem.Problem) {
 	if err := tr.restart.failure; err != nil && tr.isRestarting() {
 		found = append(found, tr.problem(problem.TieringFailed, 0, 0, err.Error()))
 	}
+	if r := &tr.removal; r.confirmer != nil {
+		if err := r.confirmer.Failure(tr.tier, r.next); err != nil {
+			found = append(found, tr.problem(problem.TieringFailed, 0, 0, "a reassignment waits until the store has the records of the old replicas: "+err.Error()))
+		}
+	}
 	var losses []tier.Loss
 	if tr.leader != nil {
 		losses = tr.leader.Losses()

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -73,20 +75,123 @@ func TestFollowerKeepsTheLastCopyAndUploadsItAsLeader(t *testing.T) {
 	})
 }
 
+// wantOffsetsSetAside checks the offsets of the only directory that a node has set aside.
+func (c *cluster) wantOffsetsSetAside(id int32, start, end int64) {
+	c.t.Helper()
+	found := c.nodes[id].manager.dirs[0].truncatedProblems()
+	if len(found) != 1 || found[0].StartOffset != start || found[0].EndOffset != end {
+		c.t.Fatalf("node %d has set aside %+v, want the offsets %d to %d", id, found, start, end)
+	}
+}
+
+// offloadPastFollower stops node 2 at offset 3, and makes node 1 delete its local records up to offset 5.
+func (c *cluster) offloadPastFollower() {
+	c.create(topicID, 1, 2)
+	c.produceEach(1, "a", "b", "c")
+	c.flush(1)
+	c.nodes[2].stop()
+	c.elect(1, 1)
+	c.produceEach(1, "d", "e", "f")
+	c.offload(1)
+}
+
 func TestRestartSetsAsideRecordsThatTheStoreHasLost(t *testing.T) {
+	for name, mishap := range map[string]func(*cluster){
+		"lost":    func(c *cluster) { testutil.Must(c.t, c.store.Delete(c.t.Context(), c.segmentObject(1).Key)) },
+		"corrupt": func(c *cluster) { c.corruptObject(1) },
+		"corrupt, and no high watermark": func(c *cluster) {
+			c.corruptObject(1)
+			testutil.Must(c.t, c.nodes[2].disk.Remove("data/replication-offset-checkpoint"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testTiered(t, 2, func(c *cluster) {
+				c.offloadPastFollower()
+				mishap(c)
+				c.nodes[2].start()
+				time.Sleep(10 * time.Second)
+				c.wantLocal(2, 6, 6)
+				c.wantOffsetsSetAside(2, 1, 3)
+			})
+		})
+	}
+}
+
+func TestSetAsideRecordsExpireOnlyIfTheStoreHasThem(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.offloadPastFollower()
+		c.keys.TruncatedRetention = time.Minute
+		key := c.segmentObject(1).Key
+		intact, err := store.GetBytes(c.t.Context(), c.store, key, 1<<20)
+		testutil.Must(c.t, errors.Join(err, c.store.Delete(c.t.Context(), key)))
+		c.nodes[2].start()
+		time.Sleep(3 * c.keys.RetentionCheck)
+		c.wantOffsetsSetAside(2, 1, 3)
+		testutil.Must(c.t, store.PutBytes(c.t.Context(), c.store, key, intact))
+		time.Sleep(2 * c.keys.RetentionCheck)
+		if c.reportsProblem(2, problem.RecordsSetAside) {
+			c.t.Error("the records are still set aside, want them deleted because the store has them again")
+		}
+	})
+}
+
+// removeSegment deletes a segment file of a stopped node.
+func (c *cluster) removeSegment(id int32, base int) {
+	testutil.Must(c.t, c.nodes[id].disk.Remove(fmt.Sprintf("data/t-0/%020d.log", base)))
+}
+
+func TestLeaderConfirmsTheRecordsBeforeItsMissingSegments(t *testing.T) {
+	testTiered(t, 1, func(c *cluster) {
+		c.create(topicID, 1)
+		c.produceEach(1, "a", "b", "c", "d", "e")
+		c.flush(1)
+		c.nodes[1].stop()
+		c.removeSegment(1, 2)
+		c.corruptObject(1)
+		c.nodes[1].start()
+		time.Sleep(10 * time.Second)
+		c.wantLocal(1, 3, 5)
+		c.wantOffsetsSetAside(1, 1, 3)
+		c.wantConsumed(1, 2, "c", "d", "e")
+	})
+}
+
+// A follower can't delete the records before its gap, and must not take the gap for compaction's.
+func TestFollowerWithUnconfirmedRecordsKeepsNoGap(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
 		c.create(topicID, 1, 2)
-		c.produceEach(1, "a", "b")
+		c.produceEach(1, "a", "b", "c", "d", "e")
+		c.flush(1)
 		c.nodes[2].stop()
 		c.elect(1, 1)
-		c.produceEach(1, "c", "d", "e")
 		c.offload(1)
-		testutil.Must(c.t, c.store.Delete(c.t.Context(), c.segmentObject(0).Key))
+		c.removeSegment(2, 2)
+		c.corruptObject(0)
 		c.nodes[2].start()
-		time.Sleep(5 * time.Second)
-		c.wantLocal(2, 5, 5)
-		if !c.reportsProblem(2, problem.RecordsSetAside) {
-			c.t.Error("the follower has discarded the last copy of offset 0, want it set aside")
-		}
+		time.Sleep(10 * time.Second)
+		c.settings.Tiering.Local.Bytes = -1
+		c.configure("local.retention.bytes", "-1")
+		c.elect(2, 1, 2)
+		c.wantConsumed(2, 1, "b", "c", "d", "e")
+		c.wantOffsetsSetAside(2, 0, 5)
+	})
+}
+
+func TestFollowerWithOutdatedTierSetsAsideWhatItCannotConfirm(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.create(topicID, 1, 2)
+		c.produceEach(1, "a", "b", "c")
+		c.flush(1)
+		c.nodes[2].metadataPaused.Store(true)
+		c.elect(1, 1)
+		elected := c.nodes[1].manager.image.Load()
+		c.produceEach(1, "d", "e", "f")
+		c.offload(1)
+		c.corruptObject(1)
+		follower := c.nodes[2].manager
+		follower.Apply(elected, metadata.Diff(follower.image.Load(), elected))
+		time.Sleep(20 * time.Second)
+		c.wantLocal(2, 5, 6)
+		c.wantOffsetsSetAside(2, 0, 3)
 	})
 }

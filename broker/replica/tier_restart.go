@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"odradek/broker/record"
 	"odradek/internal/base/pause"
 	"odradek/internal/tier"
+	"odradek/internal/tier/format"
 )
 
 // Restarting at the tier's end
@@ -22,6 +24,10 @@ import (
 // The producer state is downloaded in the background. Meanwhile a follower does not fetch, and an
 // elected replica does not lead. A replica that has the tier's last record never needs the store,
 // so an outage delays neither its replication nor its election.
+//
+// The tiered records that a restart discards are first read back from the store. From the first
+// damaged segment on, they are set aside (tier_aside.go). An elected replica that lacks segment files
+// does the same for the records before the gap, and then continues after it.
 //
 // A follower decides when it gets a response from the leader. By then it has truncated the records
 // that diverge from the leader's log, and it knows the leader's local start.
@@ -46,6 +52,8 @@ type tierRestart struct {
 	delaysLeadership bool
 	// failure is the error of the last attempt, or nil.
 	failure error
+	// intactEnd is the offset up to which earlier attempts have confirmed the log's records.
+	intactEnd int64
 	// staleSince is when the follower first found the leader's local start past Tier.Next, or zero.
 	staleSince time.Time
 }
@@ -85,11 +93,31 @@ func (tr *tiering) isBehindTier() bool {
 	return !tr.tier.Empty() && tr.log.EndOffset() < tr.tier.End || tr.contradictsTier()
 }
 
-// delayLeadership checks whether an elected replica must restart before it can lead. If so, it
-// starts that, and leaves the replica without a role. tr.mu is held.
-func (tr *tiering) delayLeadership(reg *metadata.Partition) (delayed bool) {
+// mustRestartToLead reports whether an elected replica must restart its log. tr.mu is held.
+func (tr *tiering) mustRestartToLead() bool {
 	interrupted := tr.lead == nil && !tr.tier.Empty() && tr.log.EndOffset() == tr.tier.End && tr.log.LacksProducerState()
-	delayed = interrupted || tr.isBehindTier()
+	return interrupted || tr.isBehindTier()
+}
+
+// beforeGap returns the range of tiered records that acceptMissingTiered would delete, which may be
+// empty. tr.mu is held.
+func (tr *tiering) beforeGap() (from, to int64) {
+	start, end := tr.log.MissingSegments()
+	if start >= end || start >= tr.tier.End {
+		return 0, 0
+	}
+	from = max(tr.tier.Start, tr.log.StartOffset())
+	if segments := tr.log.Segments(); len(segments) > 0 {
+		from = max(from, segments[0].Base)
+	}
+	return from, min(end, tr.tier.End)
+}
+
+// delayLeadership checks whether an elected replica must discard records before it can lead. If so,
+// it starts that, and leaves the replica without a role. tr.mu is held.
+func (tr *tiering) delayLeadership(reg *metadata.Partition) (delayed bool) {
+	from, to := tr.beforeGap()
+	delayed = from < to || tr.mustRestartToLead()
 	if !delayed || !tr.restart.delaysLeadership {
 		tr.stop()
 	}
@@ -116,6 +144,19 @@ func (p *Partition) acceptMissingTiered() error {
 	return p.acceptMissing()
 }
 
+// skipMissing deletes the records of beforeGap, given their inspection. p.mu is held.
+func (p *Partition) skipMissing(found tier.Inspection) error {
+	if _, to := p.tiering.beforeGap(); found.Lost {
+		if err := p.backup.setAside(found.IntactEnd, to); err != nil {
+			return err
+		}
+	}
+	if err := cmp.Or(p.skipToTier(), p.acceptMissingTiered()); err != nil {
+		return p.storageError(err)
+	}
+	return nil
+}
+
 // checkContinuesTier returns errRestarting if a follower must restart before it appends what the
 // leader has sent. The leader has found no divergence, and its log starts at leaderStart. tr.mu is
 // held.
@@ -137,8 +178,8 @@ func (tr *tiering) checkContinuesTier(leaderStart int64) error {
 	return errRestarting
 }
 
-// checkSkipsTier returns errRestarting if a follower whose log ends before the leader's local start
-// must not simply continue there. tr.mu is held.
+// checkSkipsTier returns an error if a follower whose log ends before the leader's local start must
+// not simply continue there. tr.mu is held.
 func (tr *tiering) checkSkipsTier(leaderStart int64) error {
 	r := &tr.restart
 	if tr.isTiered() && leaderStart > tr.tier.Next() {
@@ -150,8 +191,12 @@ func (tr *tiering) checkSkipsTier(leaderStart int64) error {
 		}
 	}
 	r.staleSince = time.Time{}
-	if tr.tier.Empty() || leaderStart > tr.tier.End {
+	switch start, end, _ := tr.log.Bounds(); {
+	case tr.tier.Empty() || leaderStart > tr.tier.End && start >= tr.tier.End:
 		return nil
+	case leaderStart > tr.tier.End:
+		// The manifest of an outdated Tier is deleted, so nothing can be confirmed.
+		return tr.backup.setAside(tr.tier.Start, end)
 	}
 	return tr.restartUnlessLeaderHasAll(leaderStart)
 }
@@ -179,37 +224,54 @@ func (tr *tiering) startRestart() {
 	ctx, cancel := context.WithCancel(tr.manager.ctx)
 	tr.restart.cancel = cancel
 	t, node := tr.tier, tr.manager.cfg.Tiers
-	start, end := tr.log.StartOffset(), tr.log.EndOffset()
+	from, to, _ := tr.log.Bounds()
+	skipsGap := tr.restart.delaysLeadership && !tr.mustRestartToLead()
+	if skipsGap {
+		from, to = tr.beforeGap()
+	}
+	from = max(from, tr.restart.intactEnd)
 	tr.manager.spawn(func() {
 		defer cancel()
-		restart, err := tier.Restart{}, errNoStore
+		found, err := tier.Inspection{}, errNoStore
 		if node != nil {
-			restart, err = node.PrepareRestart(ctx, tr.tierPartition(), t, start, end)
+			found, err = node.Inspect(ctx, tr.tierPartition(), t, from, to)
 		}
-		if err == nil {
-			err = tr.updateErr(func() error { return tr.finishRestart(ctx, t, restart) })
+		if skipsGap && format.IsDamage(err) { // only a leader can replace a lost manifest
+			found.Lost, err = true, nil
 		}
+		tr.update(func() {
+			if ctx.Err() != nil {
+				return // the role has changed
+			}
+			if tr.restart.intactEnd = found.IntactEnd; err == nil {
+				err = tr.finishRestart(t, found, skipsGap)
+			}
+		})
 		if err != nil && pause.For(ctx, restartBackoff) {
 			tr.update(func() { tr.failRestart(ctx, t, err) })
 		}
 	})
 }
 
-// finishRestart restarts the log at the end of t, unless that has become unnecessary.
-// tr.mu is held.
-func (tr *tiering) finishRestart(ctx context.Context, t metadata.Tier, restart tier.Restart) error {
-	if ctx.Err() != nil {
-		return nil // the role has changed
-	}
-	// A follower can start at an earlier end and fetch the rest. Insisting on the latest one could
-	// make it chase the uploads forever.
-	if !tr.tier.Empty() && (t.End == tr.tier.End || t.End < tr.tier.End && tr.log.EndOffset() <= t.End) {
-		if err := tr.host.restartLog(t.End, restart); err != nil {
-			return err
+// finishRestart restarts the log at the end of t, or skips its missing segments, unless that has
+// become unnecessary. tr.mu is held.
+func (tr *tiering) finishRestart(t metadata.Tier, found tier.Inspection, skipsGap bool) (err error) {
+	switch {
+	case tr.tier.Empty() || (found.Lost || skipsGap) && t.Version != tr.tier.Version:
+		// The segment may have been replaced. The next attempt continues with it.
+	case skipsGap:
+		err = tr.host.skipMissing(found)
+	case t.End == tr.tier.End || t.End < tr.tier.End && tr.log.EndOffset() <= t.End:
+		// A follower can start at an earlier end and fetch the rest. Insisting on the latest one could
+		// make it chase the uploads forever.
+		if err = tr.host.restartLog(t.End, found); err == nil {
+			tr.restart.intactEnd = 0
 		}
 	}
-	tr.resumeAfterRestart(nil)
-	return nil
+	if err == nil {
+		tr.resumeAfterRestart(nil)
+	}
+	return err
 }
 
 // failRestart ends an attempt that failed with err. tr.mu is held.
@@ -249,25 +311,28 @@ func (p *Partition) resumeRole(elected bool) {
 }
 
 // restartLog replaces the log by an empty one that starts at the given offset. p.mu is held.
-func (p *Partition) restartLog(at int64, restart tier.Restart) error {
-	from := restart.FirstMissing // this log may have the last copy of those records
+func (p *Partition) restartLog(at int64, found tier.Inspection) error {
+	from := p.log.EndOffset()
 	if p.tiering.contradictsTier() {
 		// The log diverges from the tier in this epoch at the latest.
-		if _, diverged := p.log.EpochEndOffset(p.log.EpochAt(at-1) - 1); from < 0 || diverged < from {
-			from = max(diverged, 0)
-		}
+		_, diverged := p.log.EpochEndOffset(p.log.EpochAt(at-1) - 1)
+		from = max(diverged, 0)
 	}
-	if from >= 0 {
-		if err := p.backup.setAsideBefore(from); err != nil {
-			return err
-		}
+	var asideErr error
+	if found.Lost { // this log may have the last copy of those records
+		asideErr = p.backup.setAside(min(from, found.IntactEnd), p.log.EndOffset())
+	} else {
+		asideErr = p.backup.setAsideBefore(from)
+	}
+	if asideErr != nil {
+		return asideErr
 	}
 	if err := p.tiering.verifyRestart(at); !p.require(err) {
 		return err
 	}
 	p.manager.cfg.Logger.Info("starting the log at the end of the tiered records", "partition", p.String(), "offset", at, "logEndOffset", p.log.EndOffset())
 	p.readers.wakeAll()
-	err := p.log.RestartWithProducers(at, restart.Producers)
+	err := p.log.RestartWithProducers(at, found.Producers)
 	// The log may have been emptied even if that failed.
 	start, end, _ := p.log.Bounds()
 	p.mover.truncated(0)

@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/commitlog/cleaner"
-	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/internal/protocol/problem"
 	"odradek/internal/tier"
@@ -32,6 +30,7 @@ import (
 //     (tier_confirm.go).
 //   - DeleteRecords and mirrors request a new logical start, and wait until the metadata has it.
 //   - A log that doesn't continue the tiered records restarts at their end (tier_restart.go).
+//   - A reassignment removes replicas only with the leader's consent (tier_removal.go).
 //
 // A leader's Tier is never older than its leader epoch, because the controller accepts changes only
 // from the current leader. A follower's may be, so its local start can be past its Tier.Next.
@@ -51,16 +50,20 @@ type TopicTiering struct {
 	Local cleaner.Retention
 }
 
+func (t TopicTiering) limitsLocalLog() bool { return t.Local.Ms >= 0 || t.Local.Bytes >= 0 }
+
 // tiering connects one replica to the object store.
 type tiering struct {
 	*replicaState
 	host interface {
-		restartLog(at int64, restart tier.Restart) error
+		restartLog(at int64, found tier.Inspection) error
+		skipMissing(found tier.Inspection) error
 		resumeRole(elected bool)
 		runRetention()
 		YieldLeadership()
 	}
 	readers interface{ wakeAll() }
+	backup  interface{ setAside(from, end int64) error }
 
 	// leader maintains the tiered records during epoch. It is set while this node leads a
 	// partition that is or was tiered, provided that the node has a store.
@@ -72,6 +75,7 @@ type tiering struct {
 	stable     tierStable
 
 	confirmation tierConfirmation
+	removal      tierRemoval
 	// yieldedFor is the end of the last lost records for which the replica has yielded leadership.
 	yieldedFor int64
 }
@@ -83,8 +87,7 @@ func (p *replicaState) isTiered() bool { return p.settings.Tiering.Enabled || p.
 // does unless it limits the local log, because only a complete log can drop tombstones. p.mu is
 // held.
 func (p *replicaState) keepsWholeLog() bool {
-	local := p.settings.Tiering.Local
-	return p.settings.Log.Compacted && local.Ms < 0 && local.Bytes < 0
+	return p.settings.Log.Compacted && !p.settings.Tiering.limitsLocalLog()
 }
 
 // logStart returns the log start offset that clients see. p.mu is held and the log is open.
@@ -150,6 +153,7 @@ func (p *Partition) reconcileTier(before metadata.Tier) {
 	}
 	p.releaseDeletions()
 	p.tiering.updateLeader()
+	p.tiering.advanceRemoval()
 	p.tiering.scheduleTrim()
 }
 
@@ -226,6 +230,7 @@ func (tr *tiering) stopLeader() {
 	if tr.leader != nil {
 		tr.leader.Stop()
 		tr.leader = nil
+		tr.removal.reset()
 		tr.confirmation.reset()
 	}
 }
@@ -258,7 +263,7 @@ func (tr *tiering) status(epoch int32) tier.Status {
 // origin returns what the partition's manifests record about its cluster and topic.
 func (tr *tiering) origin() (o format.Origin) {
 	img := tr.manager.image.Load()
-	o.Series, _, _ = strings.Cut(img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker})[config.BackupSeries], ",")
+	o.Series = format.SeriesID(img)
 	if topic := img.TopicByID(tr.topicID); topic != nil {
 		o.Partitions = int32(len(topic.Partitions))
 	}

@@ -58,6 +58,8 @@ type truncation struct {
 type truncations struct {
 	mu    sync.Mutex
 	byDir map[string]truncation
+	// checks holds the state of the directories that wait for the object store: see tier_aside.go.
+	checks map[string]asideCheck
 }
 
 func (t *truncations) add(dir string, kept truncation) {
@@ -73,6 +75,7 @@ func (t *truncations) remove(dir string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.byDir, dir)
+	delete(t.checks, dir)
 }
 
 // each calls visit for every directory, in the order of their names and without the lock.
@@ -104,16 +107,22 @@ type truncationBackup struct {
 	copied  truncation // the completed copy that no truncation has used yet
 }
 
-// setAsideBefore must be called before the log is truncated to the offset to. It returns nil if the
-// truncation may proceed. If records that may be committed must first be copied to a "-truncated"
-// directory, it returns errSettingAside, and the caller retries later. The copy runs in the
-// background, because there may be many records. b.mu is held.
+// setAsideBefore must be called before the log is truncated to the offset to. It is like setAside
+// for the records that may be committed. b.mu is held.
 func (b *truncationBackup) setAsideBefore(to int64) error {
-	to = max(to, b.log.StartOffset())
-	kept := truncation{Topic: b.topic, Partition: b.index, StartOffset: to, EndOffset: b.log.EndOffset(), HighWatermark: b.highWatermark}
-	maybeCommitted := to < b.highWatermark || b.log.EpochAt(to) < b.leaderlessEpoch
+	if to = max(to, b.log.StartOffset()); to >= b.highWatermark && b.log.EpochAt(to) >= b.leaderlessEpoch {
+		return nil
+	}
+	return b.setAside(to, b.log.EndOffset())
+}
+
+// setAside returns nil if the records in [from, end) may be discarded. If they must first be copied
+// to a "-truncated" directory, it returns errSettingAside, and the caller retries later. The copy
+// runs in the background, because there may be many records. b.mu is held.
+func (b *truncationBackup) setAside(from, end int64) error {
+	kept := truncation{Topic: b.topic, Partition: b.index, StartOffset: max(from, b.log.StartOffset()), EndOffset: end, HighWatermark: b.highWatermark}
 	switch {
-	case to >= kept.EndOffset || !maybeCommitted || b.manager.cfg.TruncatedRetention == 0:
+	case kept.StartOffset >= end || b.manager.cfg.TruncatedRetention == 0:
 		return nil
 	case b.copied == kept:
 		b.copied = truncation{}
@@ -248,12 +257,14 @@ func (d *logDir) expireTruncated(now time.Time, needsSpace bool) {
 		} else if refetching || now.Sub(kept.Time) < cfg.TruncatedRetention {
 			return
 		}
-		if err := env.RemoveAll(cfg.Disk, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			cfg.Logger.Warn("deleting records that were set aside failed", "dir", dir, "error", err)
-			return
-		}
-		cfg.Logger.Info("deleted records that were set aside: "+reason, "dir", dir)
-		d.truncations.remove(dir)
+		d.whenTierIsIntact(dir, kept, func() {
+			if err := env.RemoveAll(cfg.Disk, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				cfg.Logger.Warn("deleting records that were set aside failed", "dir", dir, "error", err)
+				return
+			}
+			cfg.Logger.Info("deleted records that were set aside: "+reason, "dir", dir)
+			d.truncations.remove(dir)
+		})
 	})
 }
 
@@ -273,6 +284,9 @@ func (d *logDir) truncatedProblems() (found []problem.Problem) {
 			p.Kind = problem.LogSetAside
 		} else if kept.HighWatermark > kept.StartOffset {
 			p.Detail = fmt.Sprintf("committed up to %d; %s", kept.HighWatermark-1, p.Detail)
+		}
+		if _, _, tiered := d.manager.tierOf(kept); tiered {
+			p.Detail += ", and until the object store is confirmed to have them: they may be the last copy"
 		}
 		found = append(found, p)
 	})

@@ -166,7 +166,7 @@ func (c *Confirmer) verify(t metadata.Tier, to int64, previous confirmation, res
 			d.err = d.recheck(c.ctx, c.node, c.partition) // this spares the download of the other chunks
 		}
 		if d.err == nil {
-			d = c.verifySegment(s, result.to)
+			d = c.node.verifySegment(c.ctx, c.partition, s, result.to)
 		}
 		if format.IsDamage(d.err) {
 			result.damage = &d
@@ -203,23 +203,23 @@ func (c *Confirmer) verifiedManifest(t metadata.Tier, from, to int64, cached *fo
 
 // verifySegment downloads a segment's index, and its chunks from an offset on. The result's err is
 // nil if they are intact.
-func (c *Confirmer) verifySegment(s format.Segment, from int64) damage {
-	x, err := format.LoadIndex(c.ctx, c.node.store, c.partition, s)
+func (n *Node) verifySegment(ctx context.Context, p format.Partition, s format.Segment, from int64) damage {
+	x, err := format.LoadIndex(ctx, n.store, p, s)
 	if err != nil {
 		return damage{segment: s, err: err}
 	}
 	for chunks := x.Chunks[x.ChunkAt(from):]; len(chunks) > 0; {
-		n, bytes := 0, int64(0)
-		for ; n < len(chunks) && bytes < confirmRequestBytes; n++ {
-			bytes += chunks[n].Size
+		count, bytes := 0, int64(0)
+		for ; count < len(chunks) && bytes < confirmRequestBytes; count++ {
+			bytes += chunks[count].Size
 		}
-		if err := c.node.confirmRate.wait(c.ctx, bytes); err != nil {
+		if err := n.confirmRate.wait(ctx, bytes); err != nil {
 			return damage{segment: s, err: err}
 		}
-		if intact, err := format.VerifyChunks(c.ctx, c.node.store, c.partition, s, chunks[:n]); err != nil {
+		if intact, err := format.VerifyChunks(ctx, n.store, p, s, chunks[:count]); err != nil {
 			return damage{segment: s, chunk: &chunks[intact], err: err}
 		}
-		chunks = chunks[n:]
+		chunks = chunks[count:]
 	}
 	return damage{}
 }

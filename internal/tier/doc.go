@@ -26,8 +26,8 @@
 // has no goroutine while it is idle. When it is woken, it runs the steps in maintain.go, which
 // upload (upload.go), apply retention (retention.go), commit (commit.go), compare the store with
 // the manifest and delete garbage (sweep.go), and upload again what the store has lost (damage.go,
-// repair.go). Reads (read.go, search.go) and confirmations (confirm.go) run independently of those
-// steps.
+// repair.go) or derive it from the remaining objects (scan.go). Reads (read.go, search.go) and
+// confirmations (confirm.go, inspect.go) run independently of those steps.
 //
 // Package format defines the objects, and package store the interface to the object store.
 package tier

@@ -115,43 +115,6 @@ func (n *Node) allLeaders() []*Leader {
 	return all
 }
 
-// Restart is what a replica needs to discard its log, and start an empty one at the tier's end.
-type Restart struct {
-	// Producers is the producer snapshot at that offset.
-	Producers []byte
-	// FirstMissing is the first of the log's offsets that the store has lost, or -1.
-	FirstMissing int64
-}
-
-// PrepareRestart returns the Restart at t.End of a log with the offsets in [start, end). It looks
-// for their objects, but does not download them, because that would keep the replica out of sync.
-func (n *Node) PrepareRestart(ctx context.Context, p format.Partition, t metadata.Tier, start, end int64) (Restart, error) {
-	m, err := n.loadManifest(ctx, p, t)
-	if err != nil {
-		return Restart{}, err
-	}
-	restart := Restart{Producers: m.Producers, FirstMissing: -1}
-	if start = max(start, t.Start); start >= end {
-		return restart, nil
-	}
-	stored, err := n.list(ctx, p)
-	if err != nil {
-		return Restart{}, err
-	}
-	for _, s := range m.Segments[m.SegmentAt(start):] {
-		if s.Base >= end {
-			break
-		}
-		if err := stored.checkSegment(ctx, s); format.IsDamage(err) {
-			restart.FirstMissing = max(s.Base, start)
-			break
-		} else if err != nil {
-			return Restart{}, err
-		}
-	}
-	return restart, nil
-}
-
 // loadManifest downloads the manifest that t names.
 func (n *Node) loadManifest(ctx context.Context, p format.Partition, t metadata.Tier) (*format.Manifest, error) {
 	if err := n.readers.acquire(ctx); err != nil {

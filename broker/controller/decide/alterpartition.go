@@ -56,6 +56,7 @@ func (p *Plan) alterOne(leader int32, topic *metadata.Topic, want *kmsg.AlterPar
 	}
 	c := p.change(topic, partition)
 	c.targetISR, c.byLeader = isr, true
+	c.awaitsConsent = c.awaitsConsent && (lacks(isr, partition.ISR) || lacks(partition.ISR, isr))
 	next, _ := p.commit(topic, want.Partition, c)
 	if next.Leader != leader {
 		result.ErrorCode = kerr.NewLeaderElected.Code

@@ -40,6 +40,8 @@ type partitionModel struct {
 	replicas, adding, removing nodeSet
 	isr, elr                   nodeSet
 	lostDisk                   nodeSet
+	// held lists the replicas that a reassignment must not remove yet.
+	held nodeSet
 
 	minISR                                int
 	hasELR, unclean, requested, preferred bool
@@ -88,6 +90,9 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 		registered: nodeSet(old.Replicas).where(func(node int32) bool { return image.Brokers[node] != nil }),
 		timeout:    p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout,
 	}
+	if c.awaitsConsent {
+		m.held = nodeSet(old.Replicas).minus(old.Adding)
+	}
 	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR, c.leftInBatch)).has).minus(m.isr).minus(c.lostData))
 
 	active := nodeSet(old.Replicas).where(image.Active)
@@ -124,7 +129,8 @@ func (m *partitionModel) keepsEnoughCopies(copies, replicas nodeSet) bool {
 // completeReassignment completes a reassignment if that is safe.
 func (m *partitionModel) completeReassignment() {
 	target, isr := m.replicas.minus(m.removing), m.isr.minus(m.removing)
-	if len(m.adding)+len(m.removing) > 0 && len(m.adding.minus(isr)) == 0 && len(isr) > 0 && m.keepsEnoughCopies(slices.Concat(m.isr, m.elr), target) {
+	ready := len(m.adding)+len(m.removing) > 0 && len(m.adding.minus(isr)) == 0 && len(m.held.minus(target)) == 0
+	if ready && len(isr) > 0 && m.keepsEnoughCopies(slices.Concat(m.isr, m.elr), target) {
 		m.replicas, m.isr, m.adding, m.removing = target, isr, nil, nil
 		m.setELR(m.elr.where(target.has))
 	}

@@ -53,6 +53,8 @@ const (
 //   - A reassignment doesn't complete while fewer than min.insync.replicas replicas would remain in
 //     the ISR and ELR. Kafka requires only one, so it can reduce a record that min.insync.replicas
 //     replicas had acknowledged to a single copy.
+//   - A reassignment removes replicas of a tiered partition only with the leader's consent (see
+//     awaitsConsent).
 //   - The leader epoch also increases for some changes of followers (see endsEpoch).
 type partitionChange struct {
 	old *metadata.Partition
@@ -81,6 +83,10 @@ type partitionChange struct {
 	lostDisk []int32
 	// byLeader is set if the leader requested the change with AlterPartition.
 	byLeader bool
+	// awaitsConsent keeps a reassignment from removing the original replicas. An in-sync replica may
+	// lack tiered records, so they may have the last copy of some that the object store has lost. The
+	// leader checks that, and consents with an AlterPartition request that leaves the ISR as it is.
+	awaitsConsent bool
 	// endsEpoch starts a new leader epoch even if the leader stays. A follower normally leaves the
 	// ISR within the epoch, because it either keeps its records or returns with a new broker epoch
 	// (KIP-903). There are two exceptions:
@@ -149,6 +155,9 @@ func (c *partitionChange) build() (metadata.Partition, bool) {
 // replicas to remove can be dropped safely (see dispensable).
 func (c *partitionChange) finishReassignment() {
 	if len(c.adding)+len(c.removing) == 0 || lacks(c.isr, c.adding) || !c.dispensable(c.removing) {
+		return
+	}
+	if c.awaitsConsent && lacks(c.old.Adding, c.removing) {
 		return
 	}
 	sometimes.Reached(sometimes.ReassignmentDecided)
@@ -269,6 +278,7 @@ func (p *Plan) change(topic *metadata.Topic, partition *metadata.Partition) *par
 		adding:     partition.Adding,
 		removing:   partition.Removing,
 	}
+	c.awaitsConsent = settings.Tiered && p.confirmsTier(topic, partition)
 	if settings.UncleanLeaderElection {
 		c.election = electUnclean
 	}

@@ -88,6 +88,16 @@ func (p *Plan) forgetTopic(sender *metadata.Broker, id metadata.UUID) *failure {
 	return nil
 }
 
+// confirmsTier reports whether a partition has tiered records, and each of its replicas would confirm
+// them as the leader. Brokers of earlier releases don't, so a reassignment must not wait for them.
+func (p *Plan) confirmsTier(topic *metadata.Topic, partition *metadata.Partition) bool {
+	image := p.image()
+	unable := func(node int32) bool {
+		return image.Brokers[node] != nil && !image.Brokers[node].Is(metadata.ConfirmsTier)
+	}
+	return !image.Tier(topic.ID, int32(slices.Index(topic.Partitions, partition))).Empty() && !slices.ContainsFunc(partition.Replicas, unable)
+}
+
 // isInternalTopic reports whether a topic holds the state of one of the cluster's own services.
 func isInternalTopic(name string) bool { return fixedPartitions[name] != "" }
 

@@ -292,3 +292,45 @@ func FuzzTierRequest(f *testing.F) {
 		w.send(t, req) // fails the test if the decision violates an invariant
 	})
 }
+
+func TestReassignmentOfATieredPartitionWaitsForTheLeader(t *testing.T) {
+	for _, confirms := range []bool{true, false} { // brokers of an earlier release never consent
+		w := newTieredWorld(t)
+		for id := int32(1); confirms && id <= 3; id++ {
+			w.restartWith(t, id, metadata.StoreMark(storeURL), metadata.ConfirmsTier)
+		}
+		expectFailure(t, "creating the topic", w.createFrom(t, topicRequest("t", tiered)), "")
+		expectFailure(t, "uploading", w.send(t, w.upload("t", "first", 10)), "")
+		partition := func() *metadata.Partition { return w.image.Topics["t"].Partitions[0] }
+		old := partition().Leader
+		reassign := func(target []int32) {
+			req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+			req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: target}}}}
+			w.request(t, req)
+		}
+		proposeBoth := func() {
+			req := kmsg.NewPtrAlterPartitionRequest()
+			req.Version, req.BrokerID, req.BrokerEpoch = 2, old, w.image.Brokers[old].Epoch
+			req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: w.image.Topics["t"].ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{
+				{LeaderEpoch: partition().LeaderEpoch, PartitionEpoch: partition().PartitionEpoch, NewISR: []int32{old, old%3 + 1}},
+			}}}
+			w.request(t, req)
+		}
+		wantReplicas := func(when string, want ...int32) {
+			t.Helper()
+			if got := partition().Replicas; !reflect.DeepEqual(got, want) {
+				t.Fatalf("confirms=%t: the replicas %s are %v, want %v", confirms, when, got, want)
+			}
+		}
+		reassign([]int32{old%3 + 1})
+		if proposeBoth(); confirms {
+			wantReplicas("when the new one is in sync", old%3+1, old)
+			reassign(nil)
+			wantReplicas("after a cancellation", old)
+			reassign([]int32{old%3 + 1})
+			proposeBoth()
+			proposeBoth()
+		}
+		wantReplicas("in the end", old%3+1)
+	}
+}

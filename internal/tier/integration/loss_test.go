@@ -1,12 +1,14 @@
 package integration
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"odradek/broker/brokertest"
 	"odradek/broker/replica"
+	"odradek/internal/tier/store"
 	"odradek/internal/tier/tiertest"
 )
 
@@ -62,4 +64,37 @@ func TestFollowersRelyOnTheLeadersConfirmation(t *testing.T) {
 			c.t.Errorf("the replicas downloaded %d segments, want each of the 4 once", got)
 		}
 	}, brokertest.Set("remote.log.manager.task.interval.ms", "500"))
+}
+
+// corruptSegment changes a byte of the second tiered segment, which no listing shows.
+func (c *tieredCluster) corruptSegment() {
+	key := slices.Sorted(slices.Values(tiertest.Keys(c.t, c.store, "", ".log")))[1]
+	content, err := store.GetBytes(c.ctx(), c.store, key, 1<<20)
+	c.must(err)
+	content[len(content)-1] ^= 1
+	c.must(store.PutBytes(c.ctx(), c.store, key, content))
+}
+
+func TestReassignmentRepairsTheTierBeforeItRemovesReplicas(t *testing.T) {
+	for name, test := range map[string]struct{ before, after [][]int32 }{
+		"leader is replaced":  {nil, [][]int32{{2}}},
+		"leader is removed":   {[][]int32{{1, 2}}, [][]int32{{2}}},
+		"follower is removed": {[][]int32{{1, 2}}, [][]int32{{2, 1}, {2}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runTiered(t, 3, func(c *tieredCluster) {
+				c.create([]int32{1}, "remote.storage.enable=true")
+				c.produce(0, 5)
+				c.awaitOffset(replica.TimestampLatestTiered, 3)
+				for _, replicas := range test.before {
+					c.reassign(replicas...)
+				}
+				c.corruptSegment()
+				for _, replicas := range test.after {
+					c.reassign(replicas...)
+				}
+				c.wantLog(0, 5)
+			}, brokertest.Set("remote.log.manager.task.interval.ms", "500"))
+		})
+	}
 }
