@@ -384,6 +384,12 @@ var Bugs = []Bug{
 		Cause: "local retention deleted records while their second upload waited, and the empty result replaced the tiered segments",
 		Fixed: "tier: never replace segments whose local records are gone",
 	},
+	{
+		Name:  "tier-last-replica-removed",
+		Seen:  "tiered records whose object was damaged are lost when their partition is reassigned",
+		Cause: "the new replica started at the end of the tier, and the old one was deleted without a check of the store",
+		Fixed: "replica: confirm the store before any replica discards tiered records",
+	},
 }
 
 // Plan reads the plan that shows the bug.
