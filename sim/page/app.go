@@ -71,6 +71,7 @@ func describeApp(plan *chaos.Plan, result *sim.Result) []reports.Fact {
 		{Name: "Services", Words: each(app.AllServices(), describeService)},
 		{Name: "Topics", Words: each(plan.Cluster.Topics, describeTopic)},
 		{Name: "Input", Words: each(app.Inputs, func(_ int, in chaos.Input) string { return count(in.Len(), "record") + " to " + in.Topic })},
+		{Name: "HTTP requests", Words: findings.SummarizeCalls(result.Traffic)},
 		{Name: "Expected", Words: each(app.Pipelines, func(_ int, p chaos.Pipeline) string { return p.String() })},
 		{Name: "Coverage", Words: each(result.Coverage, func(_ int, c findings.Coverage) string { return c.String() })},
 		{Name: "Assertions", Words: each(result.Assertions, func(_ int, a sim.Assertion) string { return a.String() })},

@@ -78,7 +78,7 @@ func (x *index) checkBacklogs(pipelines []chaos.Pipeline, o *Outcome) {
 			}
 			// A pipeline shows what was processed, so the commits of its groups do not matter. If it
 			// misses records, its own finding describes the stall.
-			inPipeline := x.inPipeline(s, pipelines)
+			inPipeline := x.inPipeline(s, pipelines) || len(all) == 1 && x.feedsSink(t, pipelines)
 			if inPipeline && explained || len(all) == 1 && explained && isSource(t, pipelines) {
 				continue
 			}
@@ -99,6 +99,12 @@ func (x *index) checkBacklogs(pipelines []chaos.Pipeline, o *Outcome) {
 
 func isSource(t *topic, pipelines []chaos.Pipeline) bool {
 	return slices.ContainsFunc(pipelines, func(p chaos.Pipeline) bool { return p.From == t.name })
+}
+
+// feedsSink reports whether a topic is the source of a pipeline that ends in a sink. The log does not
+// show which of several groups writes to the sink.
+func (x *index) feedsSink(t *topic, pipelines []chaos.Pipeline) bool {
+	return slices.ContainsFunc(pipelines, func(p chaos.Pipeline) bool { return p.From == t.name && endsInSink(x.log, p) })
 }
 
 // inPipeline reports whether a subscription may be a step of a pipeline: its members produce

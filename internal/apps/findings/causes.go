@@ -37,8 +37,13 @@ func (t *topic) consumed() bool {
 	})
 }
 
+const adviseOnRepeatedID = "The ID repeats, so the log does not show which of its records is missing. Give each input a unique ID to find the cause."
+
 // explainMissing describes an input without an output, and diagnoses the cause.
 func (x *index) explainMissing(f *flow, input *stored) traffic.Finding {
+	if input.call != nil {
+		return x.explainUnpublished(f, input)
+	}
 	it := f.itemOf[input]
 	finding := traffic.Finding{At: input.producedAt()}
 	sends := x.sendsOf(f, it)
@@ -47,7 +52,7 @@ func (x *index) explainMissing(f *flow, input *stored) traffic.Finding {
 		deliveries := it.deliveries()
 		i := slices.IndexFunc(deliveries, func(d *delivery) bool { return len(d.outputs) == 0 })
 		if i < 0 {
-			finding.Advice = "The ID repeats, so the log does not show which of its records is missing. Give each input a unique ID to find the cause."
+			finding.Advice = adviseOnRepeatedID
 			finding.Story = x.briefStory(nil, []*stored{input})
 			return finding
 		}
@@ -63,7 +68,8 @@ func (x *index) explainMissing(f *flow, input *stored) traffic.Finding {
 		finding.Advice = fmt.Sprintf("Topic %s does not exist. Check its name, and create it before the program starts.", f.To)
 	default:
 		last, attempt := lastHop(f, input, sends)
-		finding.Client, finding.Advice, evidence = x.diagnoseMissing(f, last, attempt)
+		finding.Client, finding.Advice, evidence = x.diagnoseMissing(f, it, last, attempt)
+		evidence = append(evidence, x.externalEvidence(f, it, last)...)
 	}
 	finding.Story = x.briefStory(sends, []*stored{input}, evidence...)
 	return finding
@@ -97,7 +103,7 @@ func lastHop(f *flow, input *stored, sends []*send) (last *stored, attempt *send
 // diagnoseMissing returns the instance that is responsible for a record without an output, the
 // advice, and the steps that the story needs to support it. attempt is the last attempt to produce
 // that output, or nil.
-func (x *index) diagnoseMissing(f *flow, r *stored, attempt *send) (client, advice string, evidence []traffic.Step) {
+func (x *index) diagnoseMissing(f *flow, it *item, r *stored, attempt *send) (client, advice string, evidence []traffic.Step) {
 	commit := r.commitPast(func(c *traffic.Commit) bool { return attempt == nil || c.Client == attempt.Client })
 	stall := x.newStall(r, x.consumersOf(r.partition.topic), "")
 	if s := attempt; s != nil {
@@ -116,6 +122,8 @@ func (x *index) diagnoseMissing(f *flow, r *stored, attempt *send) (client, advi
 		}
 	}
 	switch later := r.fetchPast(); {
+	case len(r.fetches) > 0 && commit != nil && attempt == nil && f.targets[0].topic.sink != nil:
+		return commit.Client, x.diagnoseUnwritten(f, it, r, commit), nil
 	case len(r.fetches) > 0 && commit != nil:
 		return commit.Client, x.diagnoseDropped(f, r, attempt, commit), nil
 	case len(r.fetches) > 0:
@@ -209,7 +217,7 @@ func (x *index) continuedPast(f *flow, r *stored, client string, process *traffi
 }
 
 func describeCounts(f *flow, it *item) string {
-	return fmt.Sprintf("%s is %s in %s, but %s in %s", f.describe(it), formatTimes(len(it.inputs)), f.From, formatTimes(len(it.outputs)), f.targetNames())
+	return fmt.Sprintf("%s is %s in %s, but %s in %s", f.describe(it), formatTimes(len(it.inputs)+f.unaccepted(it)), f.From, formatTimes(len(it.outputs)), f.targetNames())
 }
 
 // explainDuplicate describes an ID with too many outputs, and diagnoses the cause.
@@ -224,6 +232,9 @@ func (x *index) explainDuplicate(f *flow, it *item) traffic.Finding {
 		finding.Client, finding.Story = client, x.briefStory(sends, []*stored{r})
 		return finding
 	}
+	if len(it.outputs) > 1 && (f.from.external() || slices.ContainsFunc(it.outputs, func(r *stored) bool { return r.partition.topic.external() })) {
+		return x.explainExternalDuplicate(f, it)
+	}
 	deliveries := it.deliveries()
 	i := slices.IndexFunc(deliveries, func(d *delivery) bool { return len(d.outputs) > 1 })
 	if i < 0 {
@@ -237,8 +248,7 @@ func (x *index) explainDuplicate(f *flow, it *item) traffic.Finding {
 	}
 	finding.Story = x.briefStory(sends, nil)
 	if a, b := d.outputs[0], d.outputs[1]; a.partition.topic != b.partition.topic {
-		finding.Advice = fmt.Sprintf("The program wrote both %s and %s, which are alternatives. Look for an attempt that counted as failed although it took effect, "+
-			"and for a record that was processed again with another result.", a, b)
+		finding.Advice = adviseOnAlternatives(a, b)
 		return finding
 	}
 	input, first, second := firstDuplication(d, sends)
@@ -246,6 +256,11 @@ func (x *index) explainDuplicate(f *flow, it *item) traffic.Finding {
 		finding.At, finding.Client, finding.Advice = second.Sent, first.Client, x.diagnoseDuplicate(input, first, second)
 	}
 	return finding
+}
+
+func adviseOnAlternatives(a, b *stored) string {
+	return fmt.Sprintf("The program wrote both %s and %s, which are alternatives. Look for an attempt that counted as failed although it took effect, "+
+		"and for a record that was processed again with another result.", a, b)
 }
 
 // abortedInput returns an aborted input that a consumer has processed, and that consumer. The log
@@ -256,7 +271,7 @@ func (x *index) abortedInput(it *item) (*stored, string) {
 			return r, fetch.Client
 		}
 	}
-	if len(it.abortedInputs) > 0 {
+	if len(it.abortedInputs) > 0 && it.abortedInputs[0].call == nil {
 		if client := x.anyConsumer(it.abortedInputs[0]); x.library(client) == kafkaGo {
 			return it.abortedInputs[0], client
 		}

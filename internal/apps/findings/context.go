@@ -122,10 +122,14 @@ func (s *story) addFaults(ended []*traffic.Process) {
 		if named < briefFaultsMax && (suspected || slices.ContainsFunc(s.troubled, explains)) {
 			importance, named = essential, named+1
 		}
-		text := f.Text
-		if f.To > f.From {
-			text += fmt.Sprintf(" (until %s)", formatTime(f.To))
-		}
-		s.steps = append(s.steps, rankedStep{traffic.Step{At: f.From, Text: text, Fault: true}, importance})
+		s.steps = append(s.steps, rankedStep{faultStep(f), importance})
 	}
+}
+
+func faultStep(f traffic.Fault) traffic.Step {
+	text := f.Text
+	if f.To > f.From {
+		text += fmt.Sprintf(" (until %s)", formatTime(f.To))
+	}
+	return traffic.Step{At: f.From, Text: text, Fault: true}
 }

@@ -17,15 +17,15 @@ const registryPrefixBytes = 5
 // reports whether it passes the end's filter.
 func identify(end chaos.End, r traffic.Record) (id string, selected bool) {
 	for field, want := range end.Where {
-		if fieldText(field, r) != want {
+		if FieldText(field, r) != want {
 			return "", false
 		}
 	}
-	return fieldText(end.IDField(), r), true
+	return FieldText(end.IDField(), r), true
 }
 
-// fieldText returns the text of a record's field, or "" if the record does not have it.
-func fieldText(field chaos.Field, r traffic.Record) string {
+// FieldText returns the text of a record's field, or "" if the record does not have it.
+func FieldText(field chaos.Field, r traffic.Record) string {
 	part, path := field.Split()
 	data := r.Value
 	switch part {

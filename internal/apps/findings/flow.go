@@ -53,12 +53,12 @@ func (t *topic) records(aborted bool) (records []*stored) {
 
 // newFlow groups the records of a pipeline. It also returns a reason if they cannot be compared.
 func (x *index) newFlow(p chaos.Pipeline) (*flow, string) {
-	f := &flow{Pipeline: p, from: x.topics[p.From], byID: map[string]*item{}, itemOf: map[*stored]*item{}}
+	f := &flow{Pipeline: p, from: x.pipelineEnd(p.From), byID: map[string]*item{}, itemOf: map[*stored]*item{}}
 	if f.from == nil {
 		return f, fmt.Sprintf("topic %s does not exist", p.From)
 	}
 	f.addOutputs(x, f.addInputs())
-	reason := f.from.removals(p, p.Source())
+	reason := cmp.Or(f.unusableEnd(), f.from.removals(p, p.Source()))
 	for _, t := range f.targets {
 		reason = cmp.Or(reason, t.topic.removals(p, t.End))
 	}
@@ -81,7 +81,7 @@ func (f *flow) addInputs() (excluded map[string]bool) {
 	for _, r := range slices.Concat(f.from.records(false), f.from.records(true)) {
 		id, selected := identify(f.Source(), r.record())
 		if !selected {
-			excluded[fieldText(f.Source().IDField(), r.record())] = true
+			excluded[FieldText(f.Source().IDField(), r.record())] = true
 		} else if !r.aborted {
 			f.inputs = append(f.inputs, r)
 		}
@@ -106,7 +106,7 @@ func (f *flow) addInputs() (excluded map[string]bool) {
 func (f *flow) addOutputs(x *index, excluded map[string]bool) {
 	assigned := map[*stored]bool{} // two targets may select the same record
 	for _, end := range f.Targets() {
-		t := &target{End: end, topic: cmp.Or(x.topics[end.Topic], &topic{name: end.Topic})}
+		t := &target{End: end, topic: cmp.Or(x.pipelineEnd(end.Topic), &topic{name: end.Topic})}
 		f.targets = append(f.targets, t)
 		for _, r := range t.topic.records(false) {
 			id, selected := identify(end, r.record())

@@ -131,7 +131,7 @@ func TestFieldText(t *testing.T) {
 	for field, want := range map[chaos.Field]string{
 		"key": `{"id":"k"}`, "key.id": "k", "value.a.id": "9007199254740993", "value.s": "é", "value.none": "", "value.s.x": "", "header.id": "",
 	} {
-		if got := fieldText(field, r); got != want {
+		if got := FieldText(field, r); got != want {
 			t.Errorf("%s: got %q, want %q", field, got, want)
 		}
 	}
@@ -143,7 +143,7 @@ func FuzzFields(f *testing.F) {
 	f.Fuzz(func(t *testing.T, key, value, headers []byte) {
 		r := traffic.Record{Key: key, Value: value, Headers: headers}
 		for field, want := range allFields(r) {
-			if got := fieldText(field, r); got != want {
+			if got := FieldText(field, r); got != want {
 				t.Errorf("%s: got %q, want %q", field, got, want)
 			}
 		}

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"odradek/internal/apps/traffic"
@@ -51,7 +53,12 @@ func (s Selector) String() string {
 // Follow returns the complete story of the selected records in time order, or nil if there are none.
 func Follow(log *traffic.Log, selector Selector) []traffic.Step {
 	x := newIndex(log)
-	return x.newStory(x.selected(selector)).all()
+	sends, records := x.selected(selector)
+	// Outside Kafka, any field may hold the key.
+	external := x.externalSteps(func(_ string, r traffic.Record) bool {
+		return selector.Key != "" && slices.Contains(slices.Collect(maps.Values(allFields(r))), selector.Key)
+	})
+	return x.newStory(sends, records, external...).all()
 }
 
 // selected returns the attempts and the stored records that a selector matches.

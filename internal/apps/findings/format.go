@@ -125,4 +125,10 @@ func (p *partition) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.Ind
 
 func (p *partition) position(offset int64) string { return fmt.Sprintf("%s@%d", p, offset) }
 
-func (r *stored) String() string { return r.partition.position(r.offset) }
+// String returns the position of a record, or the name of its sink or HTTP source.
+func (r *stored) String() string {
+	if t := r.partition.topic; t.external() {
+		return t.name
+	}
+	return r.partition.position(r.offset)
+}

@@ -31,6 +31,9 @@ type topic struct {
 	partitions []*partition // sorted
 	sends      []*send      // in time order
 	contents   map[string]*content
+	// One of these is set for an end of a pipeline that is not a Kafka topic.
+	sink   *traffic.Sink
+	source *traffic.Source
 }
 
 type partition struct {
@@ -85,6 +88,9 @@ type stored struct {
 	aborted   bool
 	origin    *send            // nil if it was not observed
 	fetches   []*traffic.Fetch // by consumers
+	// A record of a sink or an HTTP source has no origin, but a time, and a call unless it is a row.
+	at   time.Duration
+	call *traffic.Call
 }
 
 func (s *send) record() traffic.Record {
@@ -318,7 +324,7 @@ func (s *send) removed() bool { return s.accepted() && s.stored == nil && !s.los
 // producedAt returns when the record was sent, or 0 if that was not observed.
 func (r *stored) producedAt() time.Duration {
 	if r.origin == nil {
-		return 0
+		return r.at
 	}
 	return r.origin.Sent
 }

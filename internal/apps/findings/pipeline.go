@@ -58,7 +58,11 @@ func (x *index) checkPipeline(p chaos.Pipeline) (found []traffic.Finding, unknow
 	if len(found) == 0 && reason != "" {
 		unknown = []string{reason} // the other reasons may be its consequences
 	}
-	return found, unknown, pipelineCoverage(p, judged, len(f.inputs))
+	total := len(f.inputs)
+	for _, it := range f.items {
+		total += f.unaccepted(it)
+	}
+	return found, unknown, pipelineCoverage(p, judged, total)
 }
 
 // expected returns the inputs of an ID that each need an output. Copies that a retry or reprocessing
@@ -88,10 +92,11 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 		expected := f.expected(it)
 		for i, r := range expected[:min(len(expected), len(it.outputs))] {
 			arrived++
-			if at := it.outputs[i].producedAt(); at <= cutoff {
+			switch at := it.outputs[i].producedAt(); {
+			case at > cutoff:
+				busy = busy || at-r.producedAt() > backlogLatency
+			case r.call == nil: // HTTP requests have no order
 				passed[r.partition] = max(passed[r.partition], r.offset+1)
-			} else if at-r.producedAt() > backlogLatency {
-				busy = true
 			}
 		}
 	}
@@ -101,8 +106,8 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 		expected := f.expected(it)
 		for _, r := range expected[min(len(expected), len(it.outputs)):] {
 			switch {
-			case r.origin == nil:
-			case r.producedAt() > cutoff && r.origin.Client != traffic.InputClient:
+			case r.origin == nil && r.call == nil:
+			case r.producedAt() > cutoff && r.origin != nil && r.origin.Client != traffic.InputClient:
 				// A program that feeds the source itself always has records in flight.
 			case r.producedAt() > cutoff || busy && r.offset >= passed[r.partition]:
 				pending++
@@ -129,7 +134,7 @@ func (x *index) checkDuplicates(f *flow) *traffic.Finding {
 	var first *item
 	count := 0
 	for _, it := range f.items {
-		if extra := len(it.outputs) - len(it.inputs); extra > 0 {
+		if extra := len(it.outputs) - len(it.inputs) - f.unaccepted(it); extra > 0 {
 			first, count = cmp.Or(first, it), count+extra
 		}
 	}

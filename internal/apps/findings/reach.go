@@ -1,14 +1,20 @@
 package findings
 
 import (
+	"net/http"
 	"slices"
 
 	"odradek/internal/apps/traffic"
 )
 
 // FaultReached reports whether any fault has hit a running instance, or a broker with which a running
-// instance exchanges records.
+// instance exchanges records, or a call to an endpoint.
 func FaultReached(log *traffic.Log) bool {
+	for _, sink := range log.Sinks {
+		if slices.ContainsFunc(sink.Calls, func(c traffic.Call) bool { return c.Status != http.StatusOK }) {
+			return true
+		}
+	}
 	links := map[[2]string]bool{} // by client and broker
 	for _, p := range log.Produces {
 		links[[2]string{p.Client, p.Broker}] = true

@@ -26,6 +26,11 @@ func Settled(log *traffic.Log, pipelines []chaos.Pipeline, now time.Duration) bo
 		slices.ContainsFunc(log.Processes, func(p traffic.Process) bool { return max(p.From, p.To) > since }) {
 		return false
 	}
+	isExternal := func(p chaos.Pipeline) bool { return endsInSink(log, p) || sourceNamed(log, p.From) != nil }
+	if slices.ContainsFunc(pipelines, func(p chaos.Pipeline) bool { return isExternal(p) && !completeExternally(log, p, since) }) {
+		return false
+	}
+	pipelines = slices.DeleteFunc(slices.Clone(pipelines), isExternal)
 	// A program that lost a record or has no transactions is polled until its timeouts expire, so
 	// these cases are decided without the index, which is expensive to build.
 	if slices.ContainsFunc(pipelines, func(p chaos.Pipeline) bool { return !mayBeComplete(log, p) }) {

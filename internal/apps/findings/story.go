@@ -113,7 +113,7 @@ func (x *index) newStory(sends []*send, records []*stored, evidence ...traffic.S
 	for _, r := range records {
 		s.place(placeKey{r.content, r.partition, r.offset}, r.producedAt())
 	}
-	if len(s.partitions) == 0 {
+	if len(s.partitions)+len(evidence) == 0 {
 		return s
 	}
 	for _, p := range s.partitions {

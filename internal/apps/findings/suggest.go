@@ -23,6 +23,10 @@ func (f *flow) adviseOnIDs() string {
 	if fromID != "" && p.Entry() != f.Entry() {
 		return "the records match if you declare the pipeline as " + p.Entry()
 	}
+	if sink := f.targets[0].topic.sink; sink != nil && len(sink.Rows) > 0 {
+		return fmt.Sprintf("give each input a unique ID, name it as in {topic: %s, id: value.FIELD}, and let the command of %s print only that on each line; it printed %.60q",
+			f.From, sink.Name, sink.Rows[0].Text)
+	}
 	p.FromID, p.ToID = "value.FIELD", "header.NAME"
 	return "give each input a unique ID that its output carries too, and name the two fields, as in " + p.Entry()
 }

@@ -40,7 +40,10 @@ func (o *Observer) FinishFaults(end time.Duration, app *chaos.App) {
 			o.AddFault(Fault{From: k.At.D(), To: k.End().D(), Kind: kind, Machines: []string{name}, Text: kind + " " + name})
 		}
 		for _, f := range app.NetworkFaults {
-			o.AddFault(Fault{From: f.At.D(), To: f.End().D(), Kind: string(f.Kind), Machines: f.Machines(app), Text: f.Effect()})
+			o.AddFault(Fault{
+				From: f.At.D(), To: f.End().D(), Kind: string(f.Kind), Machines: f.Machines(app), Text: f.Effect(),
+				BeyondCluster: f.Peer != chaos.PeerBrokers && !slices.Contains(o.config.Brokers, f.Peer),
+			})
 		}
 	}
 	o.log.Faults = slices.DeleteFunc(o.log.Faults, func(f Fault) bool { return f.From > end })

@@ -21,6 +21,9 @@ type Log struct {
 	Leaders     []Leader
 	Processes   []Process
 	Faults      []Fault
+	// Sinks and Sources are the ends of pipelines that are not topics.
+	Sinks   []Sink
+	Sources []Source
 	// Lines is the output of the instances, up to a size limit. Checks do not depend on it.
 	Lines []Line
 	// Final holds each partition of the program's topics at the end of the run. It is nil if the run
@@ -157,6 +160,8 @@ type Fault struct {
 	Kind     string        // a short label, such as "kill" or "isolate"
 	Machines []string      // the machines that it affects
 	Text     string
+	// BeyondCluster is set if the fault affects the links of Machines[0] to something other than brokers.
+	BeyondCluster bool
 }
 
 // Contents are the records of a partition at the end of the run.

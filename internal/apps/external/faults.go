@@ -1,0 +1,46 @@
+package external
+
+import (
+	"time"
+
+	"odradek/chaos"
+)
+
+// The faults of a link are a few seconds apart, and too short to expel a consumer from its group.
+const (
+	linkPauseMax = 6 * time.Second
+	linkFaultMin = 300 * time.Millisecond
+	linkFaultMax = 2 * time.Second
+	linkDelayMax = 500 * time.Millisecond
+)
+
+// LinkFaults generates the faults of the links between some instances and a dependency or endpoint.
+//
+// A cut ends with a reset. Without one, TCP would deliver everything in the end, and no write would
+// be lost or take effect without its response.
+func LinkFaults(plan *chaos.Plan, peer string, instances []string) (faults []chaos.NetworkFault) {
+	if len(instances) == 0 {
+		return nil
+	}
+	r := chaos.Stream(plan.Seed, "links-"+peer)
+	between := func(low, high time.Duration) chaos.Duration {
+		return chaos.Duration((low + time.Duration(r.Int64N(int64(high-low)))).Truncate(time.Millisecond))
+	}
+	kinds := []chaos.NetworkFaultKind{chaos.NetworkCutIn, chaos.NetworkCutIn, chaos.NetworkPartition, chaos.NetworkDelay}
+	for at := plan.Phases.Calm; ; {
+		f := chaos.NetworkFault{
+			At: at + between(0, linkPauseMax), For: between(linkFaultMin, linkFaultMax),
+			Kind: kinds[r.IntN(len(kinds))], Instance: instances[r.IntN(len(instances))], Peer: peer,
+		}
+		if at = f.End(); at > plan.Phases.FaultsEnd() {
+			return faults
+		}
+		if f.Kind == chaos.NetworkDelay {
+			f.Delay = between(linkDelayMax/10, linkDelayMax)
+			faults = append(faults, f)
+			continue
+		}
+		// The reset must come while the data is still held back.
+		faults = append(faults, f, chaos.NetworkFault{At: at - chaos.Duration(linkFaultMin/3), Kind: chaos.NetworkReset, Instance: f.Instance, Peer: peer})
+	}
+}

@@ -1,0 +1,123 @@
+package external
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"odradek/chaos"
+)
+
+// Validate returns the first error in the configuration, or in its use by a valid app. The error
+// starts with the entry's path, such as "sinks[2]".
+func (c Config) Validate(app *chaos.App) error {
+	// The names share the rules and the namespace of services, because addresses and stories use both.
+	var names chaos.App
+	for _, s := range app.AllServices() {
+		names.Services = append(names.Services, chaos.Service{Name: s.Name, Instances: 1})
+	}
+	addName := func(name string, env map[string]string) error {
+		names.Services = append(names.Services, chaos.Service{Name: name, Instances: 1, Env: env})
+		if err := names.Validate(); err != nil {
+			_, text, _ := strings.Cut(err.Error(), ": ")
+			return errors.New(strings.Replace(text, "service name", "name", 1))
+		}
+		if c.IsEnd(name) && slices.ContainsFunc(app.Topics, func(t chaos.AppTopic) bool { return t.Name == name }) {
+			return fmt.Errorf("a topic has the name %s too, so a pipeline could mean either", name)
+		}
+		return nil
+	}
+	for i, d := range c.Dependencies {
+		if err := cmp.Or(addName(d.Name, d.Env), d.validate()); err != nil {
+			return fmt.Errorf("dependencies[%d]: %w", i, err)
+		}
+	}
+	for i, s := range c.Sinks {
+		if err := cmp.Or(addName(s.Name, nil), s.validate(app)); err != nil {
+			return fmt.Errorf("sinks[%d]: %w", i, err)
+		}
+	}
+	for i, r := range c.Requests {
+		if err := cmp.Or(addName(r.Name, nil), r.validate(app)); err != nil {
+			return fmt.Errorf("requests[%d]: %w", i, err)
+		}
+	}
+	for i, p := range app.Pipelines {
+		if err := c.validatePipeline(p); err != nil {
+			return fmt.Errorf("pipelines[%d]: %w", i, err)
+		}
+	}
+	return nil
+}
+
+func (d Dependency) validate() error {
+	if len(d.Command)+len(d.Ready)+len(d.Setup) == 0 {
+		return fmt.Errorf("dependency %s must have a command, ready or setup", d.Name)
+	}
+	return nil
+}
+
+func (s Sink) validate(app *chaos.App) error {
+	isTarget := func(p chaos.Pipeline) bool {
+		return slices.ContainsFunc(p.Targets(), func(e chaos.End) bool { return e.Topic == s.Name })
+	}
+	switch command := strings.Join(s.Command, " "); {
+	case (len(s.Command) == 0) == (s.Endpoint == nil):
+		return fmt.Errorf("sink %s must have either a command or http", s.Name)
+	case s.Endpoint != nil: // without a pipeline, it still serves the program
+		return chaos.Pipeline{From: "a", To: "b", ToID: s.Endpoint.IdempotencyKey, Guarantees: []chaos.Guarantee{chaos.AtLeastOnce}}.Validate()
+	case strings.Contains(command, "{port}") || strings.Contains(command, "{instance}"):
+		return errors.New("a sink has no {port} or {instance}: write {port:NAME} or {address:NAME} for those of a dependency")
+	case !slices.ContainsFunc(app.Pipelines, isTarget):
+		return fmt.Errorf("no pipeline ends in sink %s: add one, such as {from: TOPIC, to: %[1]s, guarantees: [at-least-once]}", s.Name)
+	}
+	return nil
+}
+
+// httpToken matches a method or the name of a header (RFC 9110, section 5.6.2).
+var httpToken = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
+
+func (r Requests) validate(app *chaos.App) error {
+	in := r.Templates
+	_, pathErr := url.ParseRequestURI(in.Key)
+	switch {
+	case !slices.ContainsFunc(app.AllServices(), func(s chaos.Service) bool { return s.Name == r.Service }):
+		return fmt.Errorf("service must be the name of a service, got %q", r.Service)
+	case !httpToken.MatchString(r.Method):
+		return fmt.Errorf("method must be an HTTP method, got %q", r.Method)
+	case !strings.HasPrefix(in.Key, "/") || strings.Contains(in.Key, " ") || pathErr != nil:
+		return fmt.Errorf("path must be the path of a URL, such as /orders, got %q", in.Key)
+	case in.Count < 1 || in.Count > requestsMax:
+		return fmt.Errorf("count must be between 1 and %d, got %d", requestsMax, in.Count)
+	case in.Count*len(in.Value) > chaos.InputBytesMax:
+		return fmt.Errorf("the bodies together may have at most %d bytes", chaos.InputBytesMax)
+	case !slices.ContainsFunc(app.Pipelines, func(p chaos.Pipeline) bool { return p.From == r.Name }):
+		return fmt.Errorf("no pipeline starts at the requests %s: add one, such as {from: {topic: %[1]s, id: value.id}, to: TOPIC, guarantees: [at-least-once]}", r.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(in.Headers)) {
+		if !httpToken.MatchString(name) || strings.ContainsAny(in.Headers[name], "\r\n\x00") {
+			return fmt.Errorf("%q with the value %q is not a valid HTTP header", name, in.Headers[name])
+		}
+	}
+	return nil
+}
+
+func (c Config) validatePipeline(p chaos.Pipeline) error {
+	if c.sink(p.From) != nil {
+		return fmt.Errorf("a pipeline cannot start at the sink %s", p.From)
+	}
+	for _, e := range append(p.Targets(), p.Source()) {
+		switch {
+		case e.Topic != p.From && c.isSource(e.Topic):
+			return fmt.Errorf("a pipeline cannot end in the requests %s", e.Topic)
+		case c.IsEnd(e.Topic) && p.Has(chaos.InOrder):
+			return fmt.Errorf("%s can be checked only between topics, and %s is not one", chaos.InOrder, e.Topic)
+		}
+	}
+	return nil
+}
