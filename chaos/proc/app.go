@@ -1,6 +1,7 @@
 package proc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,13 +12,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
+	"odradek/internal/apps/external"
 	"odradek/internal/apps/findings"
 	"odradek/internal/apps/traffic"
 	"odradek/linearizability/history"
@@ -31,10 +32,45 @@ type AppOptions struct {
 	Programs Programs
 	Broker   string // the broker's program, run as `BROKER serve …`
 	Dir      string // an empty directory for the data and logs of nodes and instances
+	// External holds the dependencies, sinks and HTTP requests of a services file.
+	External external.Config
+	// Port, unless it is 0, is a port of 127.0.0.1 that reaches the running brokers in turn.
+	Port int
 	// OnFault is called with each step of the cluster's schedule, and OnEvent with a description of
 	// what happens to the instances. Both are required, and there is one call at a time.
 	OnFault func(chaos.Outcome)
 	OnEvent func(text string)
+}
+
+// Check returns an error if real processes cannot run the app as it is described.
+func (o *AppOptions) Check() error {
+	return o.Programs.check(o.Plan.App, o.External)
+}
+
+// AddLinkFaults adds faults of the links between the instances and the dependencies and endpoints
+// whose addresses they are given. Only RunApp accepts the resulting plan.
+func (o *AppOptions) AddLinkFaults() {
+	app := *o.Plan.App
+	for _, peer := range o.External.Listeners() {
+		var clients []string
+		for _, in := range app.AllInstances() {
+			if slices.Contains(external.Addressed(o.Programs.texts(in.Service)), peer) {
+				clients = append(clients, in.Name)
+			}
+		}
+		app.NetworkFaults = slices.Concat(app.NetworkFaults, external.LinkFaults(&o.Plan, peer, clients))
+	}
+	o.Plan.App = &app
+}
+
+// checkPlan validates the plan, except for the faults of AddLinkFaults, whose peers it does not know.
+func (o *AppOptions) checkPlan() error {
+	plan, app := o.Plan, *o.Plan.App
+	app.NetworkFaults = slices.DeleteFunc(slices.Clone(app.NetworkFaults), func(f chaos.NetworkFault) bool {
+		return slices.Contains(o.External.Listeners(), f.Peer)
+	})
+	plan.App = &app
+	return checkPlan(&plan)
 }
 
 // unidentified is the name of the processes that connect to a broker, but belong neither to an
@@ -44,12 +80,18 @@ const unidentified = "(unidentified)"
 // appRun is the state of a run whose clients are a user's programs.
 type appRun struct {
 	*run
-	programs  Programs
-	onEvent   func(string)
-	watchdog  *watchdog
-	tap       *tap
-	instances []*instance
-	relays    []*relay // in front of instances
+	programs     Programs
+	external     external.Config
+	onEvent      func(string)
+	watchdog     *watchdog
+	tap          *tap
+	instances    []*instance
+	dependencies []*dependency
+	hasRegistry  bool     // the nodes serve a schema registry
+	relays       []*relay // except those of the nodes' listeners
+	// By name, backends holds where dependencies and endpoints listen, and addresses the values of
+	// {address:NAME}. Both are complete before any command runs.
+	backends, addresses map[string]string
 
 	// registry is held while a process or connection exists that owner cannot identify yet.
 	registry   sync.Mutex
@@ -64,11 +106,19 @@ type appRun struct {
 // or when this process dies. Errors wrap ErrHarness.
 func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 	plan := options.Plan
-	if err := errors.Join(checkPlan(&plan), options.Programs.Check(plan.App)); err != nil {
+	if err := errors.Join(options.checkPlan(), options.Check()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
-	a := &appRun{programs: options.Programs, onEvent: options.OnEvent, tap: newTap(&plan), inputPorts: map[[2]int]bool{}}
-	a.run = &run{plan: plan, app: a, options: Options{Plan: plan, Program: options.Broker, Dir: options.Dir}}
+	dir, err := filepath.Abs(options.Dir)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
+	}
+	a := &appRun{
+		programs: options.Programs, external: options.External, onEvent: options.OnEvent, tap: newTap(&plan),
+		hasRegistry: options.Programs.usesRegistry(plan.App, options.External),
+		backends:    map[string]string{}, addresses: map[string]string{}, inputPorts: map[[2]int]bool{},
+	}
+	a.run = &run{plan: plan, app: a, options: Options{Plan: plan, Program: options.Broker, Dir: dir}}
 	a.writer = history.NewLineWriter(&a.text)
 	a.options.Told = func(step chaos.Outcome) {
 		a.tap.with(func(o *traffic.Observer, now time.Duration) { o.AddStep(now, step, &plan) })
@@ -77,7 +127,7 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 		options.OnFault(step)
 	}
 	began := time.Now()
-	if err := a.execute(ctx); err != nil {
+	if err := a.execute(ctx, options.Port); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
 	a.check()
@@ -86,18 +136,21 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 }
 
 // execute starts the cluster, runs the app on it, and stops everything.
-func (a *appRun) execute(ctx context.Context) (err error) {
+func (a *appRun) execute(ctx context.Context, port int) (err error) {
 	if a.watchdog, err = startWatchdog(); err != nil {
 		return err
 	}
 	defer a.watchdog.close()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	// A dependency that exits ends the run, because the program cannot be blamed for what follows.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	runner, err := a.prepare()
 	if err != nil {
 		return err
 	}
 	defer func() {
+		err = cmp.Or(context.Cause(ctx), err)
+		a.stopDependencies()
 		for _, r := range a.relays {
 			r.refuse()
 		}
@@ -105,7 +158,10 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 	}()
 	go a.watch.run(ctx)
 	go a.tap.followLeaders(ctx, a.watch)
-	if err := a.addInstances(); err != nil {
+	if err := errors.Join(a.addMachines(), a.addSinks(ctx)); err != nil {
+		return err
+	}
+	if err := a.addRelays(port); err != nil {
 		return err
 	}
 	if err := a.cluster.start(); err != nil {
@@ -116,9 +172,19 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 	}); err != nil {
 		return fmt.Errorf("the topics were not created: %w", err)
 	}
+	if err := a.cluster.awaitRegistry(ctx); err != nil {
+		return err
+	}
+	for _, d := range a.dependencies {
+		if err := d.start(ctx, cancel); err != nil {
+			return err
+		}
+	}
+	a.readSinks(ctx, true)
 	if err := a.runInstances(ctx, runner); err != nil {
 		return err
 	}
+	a.readSinks(ctx, false)
 	if err := runUntil(ctx, time.Now().Add(Patience), a.readContents); err != nil {
 		a.tap.with(func(o *traffic.Observer, _ time.Duration) {
 			o.MarkIncomplete("the topics could not be listed: " + err.Error())
@@ -128,59 +194,41 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 		o.FinishFaults(now, a.plan.App)
 		a.outcome.Virtual = now
 	})
-	return ctx.Err()
-}
-
-// clientNames returns the names of the clients that relays tell apart.
-func (a *appRun) clientNames() []string {
-	return append(slices.Clone(a.tap.instances), traffic.InputClient, unidentified)
-}
-
-// addInstances prepares the instances' directories, addresses and commands, but starts nothing.
-func (a *appRun) addInstances() error {
-	addresses := map[string]string{}
-	for _, spec := range a.plan.App.AllInstances() {
-		dir, err := filepath.Abs(filepath.Join(a.options.Dir, spec.Name))
-		if err != nil {
-			return err
-		}
-		in := &instance{Instance: spec, run: a, logName: dir + ".log"}
-		if in.address, err = freeAddress(); err != nil {
-			return err
-		}
-		values := chaos.Placeholders{
-			Bootstrap: strings.Join(a.seeds, ","), Instance: spec.Name, Dir: dir, Port: in.address[strings.LastIndexByte(in.address, ':')+1:],
-			Address: func(name string) string { return addresses[name] },
-		}
-		in.command = func() *exec.Cmd { return a.programs[spec.Service.Name].command(spec.Service, values) }
-		a.instances = append(a.instances, in)
-		if err := os.Mkdir(dir, 0o755); err != nil {
-			return err
-		}
-	}
-	for _, name := range a.programs.addressed(a.plan.App) {
-		r := &relay{links: a.cluster.links, route: a.balance(name), owner: a.cluster.owner}
-		if err := r.listen(); err != nil {
-			return err
-		}
-		a.relays, addresses[name] = append(a.relays, r), r.address
-	}
 	return nil
 }
 
-// balance returns the route of {address:NAME}, which selects the running instances in turn.
-func (a *appRun) balance(name string) func() (int, string) {
-	targets := slices.DeleteFunc(slices.Clone(a.instances), func(in *instance) bool { return in.Name != name && in.Service.Name != name })
-	var turns atomic.Uint64
-	return func() (int, string) {
-		var in *instance
-		for range targets {
-			if in = targets[turns.Add(1)%uint64(len(targets))]; in.process.Load() != nil {
-				break
-			}
+// clientNames returns the names of the machines, other than nodes, that relays tell apart.
+func (a *appRun) clientNames() []string {
+	return slices.Concat(a.tap.instances, a.external.Listeners(), []string{traffic.InputClient, unidentified})
+}
+
+// addMachines prepares the directories, addresses and commands of the instances and dependencies, but
+// starts nothing.
+func (a *appRun) addMachines() error {
+	prepare := func(name string) (address string, values chaos.Placeholders, err error) {
+		if address, err = freeAddress(); err != nil {
+			return "", values, err
 		}
-		return a.cluster.links.number(in.Name), in.address
+		values = a.placeholders(name, address)
+		return address, values, os.Mkdir(values.Dir, 0o755)
 	}
+	for _, spec := range a.plan.App.AllInstances() {
+		address, values, err := prepare(spec.Name)
+		if err != nil {
+			return err
+		}
+		command := func() *exec.Cmd { return a.programs[spec.Service.Name].command(spec.Service, values) }
+		a.instances = append(a.instances, &instance{Instance: spec, run: a, address: address, logName: values.Dir + ".log", command: command})
+	}
+	for _, spec := range a.external.Dependencies {
+		address, values, err := prepare(spec.Name)
+		if err != nil {
+			return err
+		}
+		a.dependencies = append(a.dependencies, &dependency{Dependency: spec, run: a, address: address, values: values, logName: values.Dir + ".log"})
+		a.backends[spec.Name] = address
+	}
+	return nil
 }
 
 // owner returns the name of the client that has a socket open, or "" for the run's own requests.
@@ -236,6 +284,9 @@ func (a *appRun) runInstances(ctx context.Context, runner *chaos.Runner) error {
 		phases, ctx := errgroup.WithContext(ctx)
 		phases.Go(func() error { return a.runFaults(ctx, runner) })
 		phases.Go(func() error { return a.produceInputs(ctx) })
+		for _, requests := range a.external.Requests {
+			phases.Go(func() error { return a.sendRequests(ctx, requests) })
+		}
 		for _, f := range a.plan.App.NetworkFaults {
 			phases.Go(func() error {
 				a.playNetworkFault(ctx, f)
@@ -245,6 +296,10 @@ func (a *appRun) runInstances(ctx context.Context, runner *chaos.Runner) error {
 		if err := phases.Wait(); err != nil {
 			return err
 		}
+		all.Go(func() error {
+			a.pollSinks(finish)
+			return nil
+		})
 		a.awaitRecovery(finish)
 		a.tap.with(func(o *traffic.Observer, now time.Duration) { o.Log().Stopped = now })
 		stop()
@@ -262,6 +317,10 @@ func (a *appRun) awaitFirstConnection(ctx context.Context) bool {
 		case <-a.tap.started:
 			return true
 		case <-time.After(watchEvery):
+		}
+		if a.servesRequests() { // it may connect only when it has something to produce
+			a.tap.with(func(*traffic.Observer, time.Duration) { a.tap.start() })
+			return true
 		}
 	}
 	if a.tap.running() { // a short program may have connected and finished since the last check
@@ -359,12 +418,12 @@ func (a *appRun) check() {
 	if slices.ContainsFunc(log.Produces, func(p traffic.Produce) bool { return p.Client == unidentified }) ||
 		slices.ContainsFunc(log.Commits, func(c traffic.Commit) bool { return c.Client == unidentified }) {
 		r.Report.Unknown = append(r.Report.Unknown, "a process that does not descend from any instance produced records or committed offsets; "+
-			"kills do not reach a container or a daemon")
+			"kills do not reach a container, a daemon or a dependency")
 	}
-	if a.tap.running() {
+	if a.tap.connected {
 		r.CheckRecords(&a.plan)
 	} else {
-		r.Report.Unknown = append(r.Report.Unknown, "no instance connected to the cluster; its addresses are in $"+chaos.BootstrapVariables[0]+" and in {bootstrap}")
+		r.Report.Unknown = append(r.Report.Unknown, "no instance connected to the cluster; its addresses are in $"+chaos.BootstrapVariables[0]+" and in {bootstrap}, and --port gives it a fixed one")
 	}
 	if len(r.Violations)+len(r.Report.Unknown) == 0 && !findings.FaultReached(log) {
 		r.Report.Unknown = append(r.Report.Unknown, "no fault reached the program; use another --seed or a longer --for")

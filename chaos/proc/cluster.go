@@ -67,6 +67,12 @@ func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(st
 				return c, err
 			}
 		}
+		if app != nil && app.hasRegistry {
+			var err error
+			if n.registry, err = freeAddress(); err != nil {
+				return c, err
+			}
+		}
 		c.children.all, c.bootstrap = append(c.children.all, n), append(c.bootstrap, n.listeners[forClients].advertised)
 	}
 	began := time.Now()
@@ -134,6 +140,9 @@ func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string, at chaos.Dura
 	settings["advertised.listeners"] = "PLAINTEXT://" + n.listeners[forClients].advertised
 	settings["controller.listener.names"] = "CONTROLLER"
 	settings["controller.quorum.voters"] = strings.Join(voters, ",")
+	if n.registry != "" {
+		settings["schema.registry.enable"], settings["metrics.listen"] = "true", n.registry
+	}
 	data := strings.Join(plan.Cluster.LogDirs(filepath.Join(dir, fmt.Sprint(n.number))), ",")
 	arguments := []string{"serve", "--faults-on-stdin", "--node-id", fmt.Sprint(n.number), "--data", data}
 	for _, key := range slices.Sorted(maps.Keys(settings)) {

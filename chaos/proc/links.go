@@ -195,6 +195,18 @@ func (l *links) remove(c *relayed) {
 	l.mu.Unlock()
 }
 
+// clientAt returns the name of the client for which a relay has opened a connection from an address.
+func (l *links) clientAt(address string) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for c := range l.conns {
+		if c.far.LocalAddr().String() == address && c.from != chaos.Clients {
+			return l.name(c.from)
+		}
+	}
+	return unidentified
+}
+
 // reset aborts every connection that the fault affects, so that both ends see a reset.
 func (l *links) reset(act chaos.Act) {
 	l.resetLinks(func(from, to int) bool { return l.hits(act, from, to) })

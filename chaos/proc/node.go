@@ -29,6 +29,7 @@ type node struct {
 	hosts     *hosts // nil without network namespaces
 	watchdog  *watchdog
 	listeners [2]listener
+	registry  string          // where its schema registry listens; empty without one
 	arguments func() []string // returns the arguments for a start at this time
 	logName   string
 	relays    []*relay

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/internal/apps/external"
 )
 
 // A Program is the command of a service.
@@ -25,62 +26,111 @@ type Programs map[string]Program
 
 // texts returns everything of a service that may contain placeholders.
 func (p Programs) texts(s chaos.Service) []string {
-	return slices.Concat(p[s.Name].Command, s.Args, slices.Sorted(maps.Values(s.Env)))
+	return settingsOf(slices.Concat(p[s.Name].Command, s.Args), s.Env)
 }
 
-// addressed returns the names in the {address:NAME} placeholders of all services.
-func (p Programs) addressed(app *chaos.App) (names []string) {
-	collect := chaos.Placeholders{Address: func(name string) string {
-		names = append(names, name)
-		return ""
-	}}
+func settingsOf(words []string, env map[string]string) []string {
+	return slices.Concat(words, slices.Sorted(maps.Values(env)))
+}
+
+func usesPort(texts []string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, "{port}") })
+}
+
+// addressed returns the names in the {address:NAME} and {port:NAME} placeholders of all commands.
+func (p Programs) addressed(app *chaos.App, c external.Config) []string {
+	var texts []string
 	for _, s := range app.AllServices() {
-		for _, text := range p.texts(s) {
-			collect.Expand(text)
-		}
+		texts = append(texts, p.texts(s)...)
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	for _, d := range c.Dependencies {
+		texts = append(texts, settingsOf(slices.Concat(d.Command, d.Ready, d.Setup), d.Env)...)
+	}
+	for _, s := range c.Sinks {
+		texts = append(texts, s.Command...)
+	}
+	return external.Addressed(texts)
 }
 
-// Check returns an error if real processes cannot run the app as it is described.
-func (p Programs) Check(app *chaos.App) error {
+// hasAddress reports whether a name is that of a service, an instance, a dependency or an endpoint.
+func hasAddress(app *chaos.App, c external.Config, name string) bool {
+	return len(instancesNamed(app, name)) > 0 || slices.Contains(c.Listeners(), name)
+}
+
+// usesRegistry reports whether a command is given the address of the cluster's schema registry.
+func (p Programs) usesRegistry(app *chaos.App, c external.Config) bool {
+	return slices.Contains(p.addressed(app, c), external.Registry) && !hasAddress(app, c, external.Registry)
+}
+
+// Check is [AppOptions.Check] for an app that has only services.
+func (p Programs) Check(app *chaos.App) error { return p.check(app, external.Config{}) }
+
+func (p Programs) check(app *chaos.App, c external.Config) error {
 	if !canIdentifyOwners {
 		return errors.New("a program can run on a real cluster only on Linux, where /proc shows which process owns a connection")
 	}
-	for _, name := range p.addressed(app) {
-		if len(instancesNamed(app, name)) == 0 {
-			return fmt.Errorf("{address:%s}: no service or instance has this name", name)
+	for _, name := range p.addressed(app, c) {
+		if !hasAddress(app, c, name) && name != external.Registry {
+			return fmt.Errorf("{address:%s}: no service or instance has this name, nor a dependency with a command or a sink with http", name)
 		}
 	}
 	for _, s := range app.AllServices() {
-		if err := p.checkService(app, s); err != nil {
+		if err := cmp.Or(p[s.Name].check(), checkHostNames(app, c, p.texts(s))); err != nil {
 			return fmt.Errorf("service %s: %w", s.Name, err)
+		}
+		if slices.ContainsFunc(c.Requests, func(r external.Requests) bool { return r.Service == s.Name }) && !usesPort(p.texts(s)) {
+			return fmt.Errorf("service %s: it must listen on {port} to receive its requests", s.Name)
+		}
+	}
+	for _, d := range c.Dependencies {
+		for _, command := range [][]string{d.Command, d.Ready, d.Setup} {
+			if len(command) == 0 {
+				continue
+			}
+			if err := (Program{command, d.Dir}).check(); err != nil {
+				return fmt.Errorf("dependency %s: %w", d.Name, err)
+			}
+		}
+	}
+	for _, s := range c.Sinks {
+		if s.Endpoint != nil && !slices.Contains(p.addressed(app, c), s.Name) {
+			return fmt.Errorf("sink %s: no program knows its address: pass http://{address:%[1]s} in an argument or in the environment", s.Name)
+		}
+		if s.Endpoint != nil {
+			continue
+		}
+		if err := cmp.Or(Program{s.Command, s.Dir}.check(), checkHostNames(app, c, s.Command)); err != nil {
+			return fmt.Errorf("sink %s: %w", s.Name, err)
 		}
 	}
 	return nil
 }
 
-// hostName matches the host of a URL, or of an address with an unprivileged port.
-var hostName = regexp.MustCompile(`://([\w.-]+)|(?:^|[=,@\s])([\w.-]+):\d{4,5}\b`)
-
-func (p Programs) checkService(app *chaos.App, s chaos.Service) error {
-	program := p[s.Name]
-	if len(program.Command) == 0 {
+// check returns an error unless the program is executable.
+func (p Program) check() error {
+	if len(p.Command) == 0 {
 		return errors.New("it has no command")
 	}
-	name := program.Command[0]
+	name := p.Command[0]
 	if strings.Contains(name, "/") && !filepath.IsAbs(name) {
-		name = cmp.Or(program.Dir, ".") + "/" + name
+		name = cmp.Or(p.Dir, ".") + "/" + name
 	}
-	if _, err := exec.LookPath(name); err != nil {
-		return err
-	}
-	for _, text := range p.texts(s) {
+	_, err := exec.LookPath(name)
+	return err
+}
+
+// hostName matches the host of a URL, or of an address with an unprivileged port.
+var hostName = regexp.MustCompile(`://(?:[^/@\s]*@)?([\w.-]*)|(?:^|[=,@\s])([\w.-]+):\d{4,5}\b`)
+
+func checkHostNames(app *chaos.App, c external.Config, texts []string) error {
+	for _, text := range texts {
 		for _, match := range hostName.FindAllStringSubmatch(text, -1) {
-			if host := match[1] + match[2]; len(instancesNamed(app, host)) > 0 {
+			switch host := match[1] + match[2]; {
+			case len(instancesNamed(app, host)) > 0:
 				return fmt.Errorf("%q uses the host name %s, which only a simulation resolves: "+
 					"write {address:%[2]s} in place of its host and port, and let %[2]s listen on {port}", text, host)
+			case hasAddress(app, c, host):
+				return fmt.Errorf("%q uses the host name %s, which does not resolve: write {address:%[2]s} in place of its host and port", text, host)
 			}
 		}
 	}
@@ -99,7 +149,7 @@ var defaultBootstrap = regexp.MustCompile(`(^|[^\w.-])(?:127\.0\.0\.1|localhost|
 // interpreters and virtual machines depend on that.
 func (p Program) command(s chaos.Service, values chaos.Placeholders) *exec.Cmd {
 	expand := func(text string) string {
-		return values.Expand(defaultBootstrap.ReplaceAllString(text, "${1}{bootstrap}"))
+		return external.Expand(values, defaultBootstrap.ReplaceAllString(text, "${1}{bootstrap}"))
 	}
 	var words []string
 	for _, word := range slices.Concat(p.Command, s.Args) {
@@ -139,7 +189,7 @@ func (p Programs) Playable(plan chaos.Plan) (_ chaos.Plan, changes []string) {
 	note(powerLosses, "power losses of instances become kills, which keep unsynced files: %d")
 
 	var relayed []string // the instances and services that have a relay in front of them
-	for _, name := range p.addressed(&app) {
+	for _, name := range p.addressed(&app, external.Config{}) {
 		for _, in := range instancesNamed(&app, name) {
 			relayed = append(relayed, in.Name, in.Service.Name)
 		}

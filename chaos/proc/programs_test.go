@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
+	"odradek/internal/apps/external"
 	"odradek/internal/base/testutil"
 )
 
@@ -26,6 +27,24 @@ func TestCommandReceivesItsAddresses(t *testing.T) {
 		if !slices.Contains(command.Environ(), want) {
 			t.Errorf("the environment lacks %s", want)
 		}
+	}
+}
+
+func TestLinksToAddressedDependenciesHaveFaults(t *testing.T) {
+	app := chaos.App{Services: []chaos.Service{
+		{Name: "a", Instances: 1, Args: []string{"postgresql://postgres@127.0.0.1:{port:postgres}/"}}, {Name: "b", Instances: 1},
+	}}
+	o := AppOptions{
+		Plan: chaos.WithAppOf(chaos.DrawForApp(1, chaos.RunDefault), app), Programs: Programs{"a": {Command: []string{"go"}}},
+		External: external.Config{Dependencies: []external.Dependency{{Name: "postgres", Command: []string{"go"}}, {Name: "unused", Command: []string{"go"}}}},
+	}
+	planned := len(o.Plan.App.NetworkFaults)
+	o.AddLinkFaults()
+	testutil.Must(t, o.checkPlan())
+	testutil.Must(t, checkHostNames(&app, o.External, app.Services[0].Args)) // the user's name is no host name
+	added := o.Plan.App.NetworkFaults[planned:]
+	if len(added) == 0 || slices.ContainsFunc(added, func(f chaos.NetworkFault) bool { return f.Instance != "a-1" || f.Peer != "postgres" }) {
+		t.Errorf("got the faults %v, want some, all between a-1 and postgres", added)
 	}
 }
 

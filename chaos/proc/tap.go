@@ -13,17 +13,18 @@ import (
 
 // A tap feeds the relayed connections to a traffic.Observer, and holds the clock of an app's run.
 //
-// The clock starts when the first instance connects to a broker. A program that needs a long time
-// to start would otherwise miss the faults.
+// The clock starts when the first instance connects to a broker, or is ready for its HTTP requests. A
+// program that needs a long time to start would otherwise miss the faults.
 type tap struct {
 	instances []string
 	started   chan struct{} // closed when the clock starts
 
-	mu       sync.Mutex
-	origin   time.Time // constant once started is closed
-	observer *traffic.Observer
-	activity result.AppActivity
-	closed   bool // the log has been handed over, so nothing may change it
+	mu        sync.Mutex
+	origin    time.Time // constant once started is closed
+	observer  *traffic.Observer
+	activity  result.AppActivity
+	connected bool // an instance has connected to a broker
+	closed    bool // the log has been handed over, so nothing may change it
 }
 
 func newTap(plan *chaos.Plan) *tap {
@@ -55,6 +56,14 @@ func (t *tap) now() time.Duration {
 		return 1
 	}
 	return max(time.Since(t.origin), 1)
+}
+
+// start starts the clock, unless it is running. t.mu must be held.
+func (t *tap) start() {
+	if t.origin.IsZero() {
+		t.origin = time.Now()
+		close(t.started)
+	}
 }
 
 // running reports whether the clock has started.
@@ -107,9 +116,9 @@ type tappedConn struct {
 
 func (t *tap) connect(client, broker string) (c *tappedConn) {
 	t.with(func(o *traffic.Observer, _ time.Duration) {
-		if t.origin.IsZero() && slices.Contains(t.instances, client) {
-			t.origin = time.Now()
-			close(t.started)
+		if slices.Contains(t.instances, client) {
+			t.connected = true
+			t.start()
 		}
 		c = &tappedConn{t, o.Connect(client, broker)}
 	})

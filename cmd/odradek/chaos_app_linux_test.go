@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -77,6 +78,52 @@ func TestChaosPassesCorrectServices(t *testing.T) {
 	}
 }
 
+const shopServices = `services:
+  shop: {package: %q}
+dependencies:
+  disk: {command: [sleep, "600"], setup: [touch, "{dir}/ledger"]}
+sinks:
+  ledger: {command: [cat, "{dir}/disk/ledger"]}
+  provider: {http: {idempotency_key: header.Order-ID}}
+requests:
+  checkouts: {service: shop, method: PUT, path: "/orders/order-{n}", count: 20}
+pipelines:
+  - {from: checkouts, to: [orders, {topic: provider, id: header.Order-ID}, ledger], guarantees: [at-least-once]}
+`
+
+// unusedFixedPort returns a port that the kernel does not assign to the listeners of other tests.
+func unusedFixedPort(t *testing.T) string {
+	for port := 16400; port < 16500; port++ {
+		if listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+			listener.Close()
+			return fmt.Sprint(port)
+		}
+	}
+	t.Fatal("no free port")
+	return ""
+}
+
+// Each request passes through a topic and an endpoint into a file.
+func TestChaosFollowsRequestsIntoSinks(t *testing.T) {
+	plan := shortAppPlan(t, 1, &chaos.App{
+		Services: []chaos.Service{{Name: "shop", Instances: 1, Env: map[string]string{
+			"LISTEN": "127.0.0.1:{port}", "LEDGER": "{dir}/../disk/ledger", "PROVIDER": "http://127.0.0.1:{port:provider}", "REGISTRY": "http://{address:schema-registry}",
+		}}},
+		NetworkFaults: []chaos.NetworkFault{{At: appSecond, For: appSecond, Kind: chaos.NetworkDelay, Delay: appSecond / 100, Instance: "shop-1", Peer: chaos.PeerAll}},
+	})
+	source, err := filepath.Abs("testdata/shop")
+	testutil.Must(t, err)
+	file := filepath.Join(t.TempDir(), "services.yaml")
+	testutil.Must(t, os.WriteFile(file, fmt.Appendf(nil, shopServices, source), 0o644))
+	port := unusedFixedPort(t)
+
+	r := odradek(t, "", "chaos", "--services", file, "--plan", plan, "--port", port, "--app-env", "BROKER=127.0.0.1:"+port,
+		"--expect", "{from: checkouts, to: [orders, {topic: provider, id: header.Order-ID}, ledger], guarantees: [at-least-once]}")
+	wantOutput(t, r, 0, "checkouts: 20 requests", "provider: ", "inputs of pipeline checkouts:ledger:at-least-once", "verdict=pass")
+
+	wantOutput(t, odradek(t, "", "sim", "--services", file), 2, "a simulation does not support dependencies", " chaos --services "+file)
+}
+
 // The program is a child of the command, so its connections are found through the process tree.
 func TestChaosFindsDuplicateOfACommand(t *testing.T) {
 	plan := shortAppPlan(t, 1, nil)
@@ -142,6 +189,7 @@ func TestChaosRejectsWhatItCannotRun(t *testing.T) {
 		"--app ./billing":                     "needs a command after --",
 		"-- true":                             "needs --app",
 		"--report run.html":                   "--report needs --app or --services",
+		"--port 9092":                         "--port needs --app or --services",
 		"--app --hosts -- true":               "hosts",
 		"--app -- ./no-such-program":          "no-such-program",
 		"--app -- true {address:stock}":       "no service or instance has this name",

@@ -18,7 +18,7 @@ func (d *document) rejectCompose(root *yaml.Node) {
 	reject := func(e entry) {
 		d.fail(e.key, "the key %q belongs to a Compose file, but --services needs a file of its own: odradek runs programs instead of containers, "+
 			"and provides the brokers. List only your own services, each with `package: ./DIRECTORY` for Go or `command: [PROGRAM, ARGUMENT]`, "+
-			"and copy their environment. Add inputs and pipelines as docs/services.md describes, and start databases separately", e.name)
+			"and copy their environment. Add inputs, pipelines, and dependencies such as a database, as docs/services.md describes", e.name)
 	}
 	for _, section := range d.entries(root, "the file") {
 		if slices.Contains(composeSections, section.name) {

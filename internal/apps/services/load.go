@@ -34,17 +34,29 @@ func (p Programs) Close() (err error) {
 }
 
 // errCommand means that a simulation was asked to run a service that is not a Go package.
-var errCommand = errors.New("a simulation runs only Go packages and .wasm files; run a service that has a command with odradek chaos --services")
+var errCommand = errors.New("a simulation runs only Go packages and .wasm files, not a command")
+
+// CheckSimulation returns an error if only real processes can run the services.
+func (f *File) CheckSimulation(o Overrides) error {
+	app := f.override(f.App, o)
+	if what := f.External.Unsimulated(&app); what != "" {
+		return fmt.Errorf("a simulation does not support %s", what)
+	}
+	for _, s := range app.AllServices() {
+		if f.Sources[s.Name].Package == "" {
+			return f.Locate(s.Name, errCommand)
+		}
+	}
+	return nil
+}
 
 // Load builds and compiles the programs for simulations, and records in f.App which of them use
 // package sim/app. Call it before Plan. Slow steps are announced on log.
 func (f *File) Load(ctx context.Context, log io.Writer) (Programs, error) {
-	all := f.App.AllServices()
-	for _, s := range all {
-		if f.Sources[s.Name].Package == "" {
-			return nil, f.Locate(s.Name, errCommand)
-		}
+	if err := f.CheckSimulation(Overrides{}); err != nil {
+		return nil, err
 	}
+	all := f.App.AllServices()
 	scratch, err := os.MkdirTemp("", "odradek-app-")
 	if err != nil {
 		return nil, err

@@ -33,8 +33,13 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 		return base, errors.New("a user's program cannot be combined with a migration, which needs the built-in clients")
 	}
 	if base.App == nil {
-		plan := chaos.WithAppOf(base, f.override(f.App, o))
-		return plan, plan.Validate()
+		// WithAppOf would add a topic for every end of a pipeline, even for a sink.
+		app := f.override(f.App, o)
+		pipelines := app.Pipelines
+		app.Pipelines = nil
+		plan := chaos.WithAppOf(base, app)
+		plan.App.Pipelines = pipelines
+		return plan, f.validate(&plan)
 	}
 	for _, s := range base.App.AllServices() {
 		if _, known := f.Sources[s.Name]; !known {
@@ -44,7 +49,24 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 	app := f.override(*base.App, o)
 	app.DropOrphanedFaults()
 	base.App = &app
-	return base, base.Validate()
+	return base, f.validate(&base)
+}
+
+func (f *File) validate(plan *chaos.Plan) error {
+	if err := plan.Validate(); err != nil {
+		return err
+	}
+	return f.External.Validate(plan.App)
+}
+
+// addImpliedTopics adds the topics that only inputs and pipelines name.
+func (f *File) addImpliedTopics(app *chaos.App) {
+	before := len(app.Topics)
+	app.AddImpliedTopics()
+	if len(app.Topics) > before {
+		implied := slices.DeleteFunc(app.Topics[before:], func(t chaos.AppTopic) bool { return f.External.IsEnd(t.Name) })
+		app.Topics = app.Topics[:before+len(implied)]
+	}
 }
 
 // override applies the overrides to the app of the file, or to that of a saved plan.
@@ -69,7 +91,8 @@ func (f *File) override(app chaos.App, o Overrides) chaos.App {
 	app.Topics = merge(app.Topics, o.Topics, func(t chaos.AppTopic) string { return t.Name })
 	app.Inputs = merge(app.Inputs, o.Inputs, func(in chaos.Input) string { return in.Topic })
 	app.Pipelines = merge(app.Pipelines, o.Pipelines, func(p chaos.Pipeline) string { return p.From + " " + p.To })
-	app.AddImpliedTopics()
+	app.Pipelines = f.External.FoldHeaders(app.Pipelines)
+	f.addImpliedTopics(&app)
 	return app
 }
 

@@ -70,12 +70,21 @@ func read(name string, open opener) (*File, error) {
 	r := &reader{document: document{name: name}, open: open, file: File{Sources: map[string]Source{}}, nodes: map[string]*yaml.Node{}}
 	root := r.parse(text)
 	r.rejectCompose(root)
-	sections := r.fields(root, "the file", "services", "topics", "inputs", "pipelines")
+	sections := r.fields(root, "the file", "services", "topics", "inputs", "pipelines", "dependencies", "sinks", "requests")
 	for _, e := range r.entries(sections["services"], "services") {
 		r.addService(e)
 	}
 	if len(r.file.App.Services) == 0 {
 		r.fail(root, "the file must define at least one service under the key services")
+	}
+	for _, e := range r.entries(sections["dependencies"], "dependencies") {
+		r.addDependency(e)
+	}
+	for _, e := range r.entries(sections["sinks"], "sinks") {
+		r.addSink(e)
+	}
+	for _, e := range r.entries(sections["requests"], "requests") {
+		r.addRequests(e)
 	}
 	for _, e := range r.entries(sections["topics"], "topics") {
 		r.addTopic(e)
@@ -98,6 +107,9 @@ func (r *reader) validate() {
 		return
 	}
 	err := r.file.App.Validate()
+	if err == nil {
+		err = r.file.External.Validate(&r.file.App)
+	}
 	if err == nil {
 		return
 	}
@@ -171,7 +183,7 @@ func (r *reader) addTopic(e entry) {
 func (r *reader) addImpliedTopics(n *yaml.Node) {
 	app := &r.file.App
 	before := len(app.Topics)
-	app.AddImpliedTopics()
+	r.file.addImpliedTopics(app)
 	for i := before; i < len(app.Topics); i++ {
 		r.remember("topics", i+1, n)
 	}
@@ -236,6 +248,7 @@ func (r *reader) addPipeline(n *yaml.Node) {
 			return
 		}
 		app.Pipelines = append(app.Pipelines, pipeline)
+		r.remember("pipelines", len(app.Pipelines), n)
 		r.addImpliedTopics(n)
 	}
 }

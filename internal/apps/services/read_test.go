@@ -154,6 +154,7 @@ func TestErrorsNameTheFileAndLine(t *testing.T) {
 // Every file is either rejected, or gives a valid plan.
 func FuzzRead(f *testing.F) {
 	f.Add(example, exampleRecords)
+	f.Add(withExternals, "")
 	f.Add(identified, identifiedRecords)
 	f.Add("services: {a: &a {<<: [*a]}}", "")
 	base := chaos.DrawUnfocused(1, chaos.RunDefault)

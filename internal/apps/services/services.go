@@ -13,6 +13,7 @@ import (
 	"fmt"
 
 	"odradek/chaos"
+	"odradek/internal/apps/external"
 )
 
 // A File describes a user's services.
@@ -22,6 +23,8 @@ type File struct {
 	App chaos.App
 	// Sources holds the program of each service, by the service's name.
 	Sources map[string]Source
+	// External holds the dependencies, sinks and requests, which plans do not store either.
+	External external.Config
 	// Checksum identifies the builds of all programs. Load sets it.
 	Checksum string
 }

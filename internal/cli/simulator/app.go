@@ -126,6 +126,12 @@ func (a *appOptions) load(ctx context.Context, log io.Writer) (err error) {
 	if a.file == nil {
 		return nil
 	}
+	if err := a.file.CheckSimulation(a.spec); err != nil {
+		if a.servicesFile == "" {
+			return fmt.Errorf("%w; odradek chaos --app does, with real processes", err)
+		}
+		return fmt.Errorf("%w; run the file with real processes: %s chaos%s", err, programPath(), a.flags())
+	}
 	if a.programs, err = a.file.Load(ctx, log); err != nil && a.servicesFile == "" {
 		return fmt.Errorf("--app %s: %w", a.source, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -31,6 +32,7 @@ type chaosAppOptions struct {
 	command    []string // the arguments after --
 	follow     followFlag
 	reportFile string
+	port       int
 }
 
 // notDeterministic is printed before every run of a user's programs on real processes.
@@ -43,6 +45,7 @@ func (a *chaosAppOptions) register(command *cobra.Command) {
 	a.registerSettings(flags)
 	a.follow.register(flags)
 	flags.StringVar(&a.reportFile, "report", "", "write an HTML page that shows the run of --app or --services to this file")
+	flags.IntVar(&a.port, "port", 0, "port of 127.0.0.1 that also reaches the cluster of --app or --services, such as 9092 for a program with a fixed address; 0: none")
 	for _, other := range []string{"target", "hosts", "history"} {
 		command.MarkFlagsMutuallyExclusive("app", other)
 		command.MarkFlagsMutuallyExclusive("services", other)
@@ -53,6 +56,8 @@ func (a *chaosAppOptions) register(command *cobra.Command) {
 func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
 	flags := command.Flags()
 	switch {
+	case a.port < 0 || a.port > math.MaxUint16:
+		return fmt.Errorf("--port must be between 1 and %d, got %d", math.MaxUint16, a.port)
 	case a.enabled && (len(args) == 0 || command.ArgsLenAtDash() != 0):
 		return errors.New("--app needs a command after --, as in: odradek chaos --app -- python3 service.py")
 	case a.enabled:
@@ -60,7 +65,7 @@ func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
 	case len(args) > 0:
 		return fmt.Errorf("unexpected argument %q: a command needs --app", args[0])
 	case a.servicesFile == "":
-		for _, name := range []string{"instances", "app-arg", "follow", "report"} {
+		for _, name := range []string{"instances", "app-arg", "follow", "report", "port"} {
 			if flags.Changed(name) {
 				return fmt.Errorf("--%s needs --app or --services", name)
 			}
@@ -71,7 +76,7 @@ func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
 
 // runApp runs the user's programs on real processes.
 func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
-	options, out := proc.AppOptions{}, command.OutOrStdout()
+	options, out := proc.AppOptions{External: o.app.file.External, Port: o.app.port}, command.OutOrStdout()
 	if options.Plan, err = o.plan(); err != nil {
 		return err
 	}
@@ -91,7 +96,7 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 	if options.Programs, err = o.app.file.Native(command.Context(), scratch); err != nil {
 		return err
 	}
-	if err := options.Programs.Check(options.Plan.App); err != nil {
+	if err := options.Check(); err != nil {
 		return err
 	}
 	if entries, _ := os.ReadDir(o.dir); len(entries) > 0 {
@@ -110,6 +115,7 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 
 	var notes []string
 	options.Plan, notes = options.Programs.Playable(options.Plan)
+	options.AddLinkFaults()
 	notes = append(notes, notDeterministic)
 	describePlan(out, &options.Plan)
 	fmt.Fprintln(out, strings.Join(notes, "\n"))
@@ -134,6 +140,9 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 
 func (o *chaosOptions) printAppResult(out io.Writer, r *sim.Result) {
 	fmt.Fprintln(out, r.App)
+	for _, line := range findings.SummarizeCalls(r.Traffic) {
+		fmt.Fprintln(out, line)
+	}
 	if r.App.Total != (result.AppTraffic{}) && len(r.Traffic.Incomplete) == 0 {
 		fmt.Fprintln(out, result.ProcessChecks(r.Plan.App.Pipelines))
 	}
@@ -158,6 +167,9 @@ func (o *chaosOptions) writeAppPage(to io.Writer, r *sim.Result, notes []string)
 func (o *chaosOptions) repeatCommand(seed uint64) string {
 	selection := simOptions{planFile: o.planFile, scenario: o.scenario, length: o.length}
 	words := programPath() + " chaos " + selection.selectionFlags(seed)
+	if o.app.port != 0 {
+		words += fmt.Sprintf(" --port %d", o.app.port)
+	}
 	if !o.app.enabled {
 		return words + o.app.flags()
 	}

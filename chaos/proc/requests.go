@@ -1,0 +1,83 @@
+package proc
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/apps/external"
+	"odradek/internal/apps/traffic"
+)
+
+// requestTimeout is how long the built-in client waits for the response to an HTTP request.
+const requestTimeout = 10 * time.Second
+
+// sendRequests spreads HTTP requests over the time until the faults end, and over the running
+// instances of their service. It sends each once, without waiting for earlier responses.
+func (a *appRun) sendRequests(ctx context.Context, spec external.Requests) error {
+	// The transport uses no proxy, follows no redirect, and never repeats a request on a new connection.
+	transport := &http.Transport{DisableKeepAlives: true}
+	route := a.balance(spec.Service)
+	var calls []traffic.Call // guarded by the tap
+	var inFlight sync.WaitGroup
+	defer func() {
+		inFlight.Wait()
+		slices.SortStableFunc(calls, func(a, b traffic.Call) int { return cmp.Compare(a.Sent, b.Sent) })
+		a.tap.with(func(o *traffic.Observer, _ time.Duration) {
+			o.Log().Sources = append(o.Log().Sources, traffic.Source{Name: spec.Name, Calls: calls})
+		})
+	}()
+	count := spec.Templates.Len()
+	for i := 0; i < count && a.sleepUntil(ctx, a.plan.Phases.FaultsEnd()*chaos.Duration(i)/chaos.Duration(count)); i++ {
+		machine, address := route()
+		path, body := spec.Templates.Record(i)
+		request, err := http.NewRequest(spec.Method, "http://"+address+string(path), bytes.NewReader(body))
+		if err != nil {
+			return err
+		}
+		request.Header.Set("Content-Type", "application/json")
+		for name, value := range spec.Templates.RecordHeaders(i) {
+			request.Header.Set(name, value)
+		}
+		request.Host = request.Header.Get("Host")
+		call := external.NewCall(a.cluster.links.name(machine), request, body)
+		call.Sent = a.tap.now()
+		inFlight.Go(func() {
+			call.Status, call.Error = roundTrip(ctx, transport, request)
+			a.tap.with(func(o *traffic.Observer, now time.Duration) {
+				call.Answered, call.Effective = now, call.Status/100 == 2
+				o.AddCall(&calls, call)
+			})
+		})
+	}
+	return nil
+}
+
+// roundTrip returns the status of a request's response, or the reason why it has none.
+func roundTrip(ctx context.Context, transport *http.Transport, request *http.Request) (status int, failure string) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	response, err := transport.RoundTrip(request.WithContext(ctx))
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		err = op.Err // without the addresses, which mean nothing to the user
+	}
+	if err != nil {
+		return 0, err.Error()
+	}
+	response.Body.Close()
+	return response.StatusCode, ""
+}
+
+// servesRequests reports whether an instance that is to receive HTTP requests accepts connections.
+func (a *appRun) servesRequests() bool {
+	return slices.ContainsFunc(a.instances, func(in *instance) bool {
+		return slices.ContainsFunc(a.external.Requests, func(r external.Requests) bool { return r.Service == in.Service.Name }) && probe(in.address) == nil
+	})
+}
