@@ -1,8 +1,18 @@
 services:
-  scoring:
-    command: [.venv/bin/python, scoring.py]
+  ledger:
+    command: [.venv/bin/python, ledger.py]
     instances: 2
+    environment:
+      DATABASE_URL: &url "postgresql://postgres@{address:db}/postgres"
+dependencies:
+  db:
+    command: [./postgres, "{dir}", "{port}"]
+    ready: [pg_isready, -d, *url]
+    setup: [psql, *url, -Xc, "CREATE TABLE entries (id uuid PRIMARY KEY, order_id text)"]
+sinks:
+  entries:
+    command: [psql, *url, -XAtc, "SELECT order_id FROM entries"]
 inputs:
-  - {topic: orders, count: 200, key: "order-{n}", value: '{"order":{n}}'}
+  - {topic: orders, count: 200, key: "order-{n}"}
 pipelines:
-  - {from: orders, to: scores, guarantees: [at-least-once]}
+  - {from: orders, to: entries, guarantees: [exactly-once]}
