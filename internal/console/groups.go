@@ -110,6 +110,10 @@ type lagView struct {
 // lagsMax is the maximum number of partitions shown for a group.
 const lagsMax = 1000
 
+// memberBytesMax limits the client ID that is repeated for each partition. The list of members has the
+// whole ID.
+const memberBytesMax = 256
+
 func describeGroup(c *call) (any, error) {
 	g, err := groups.Describe(c.Context(), c.client, c.text("name"))
 	if err != nil {
@@ -130,6 +134,9 @@ func describeGroup(c *call) (any, error) {
 	now := time.Now().UnixMilli()
 	for i, r := range rows {
 		each := lagView{Topic: r.Topic, Partition: r.Partition, Current: r.Current, End: r.End, Lag: r.Lag, BehindMs: -1, Member: r.ClientID}
+		if len(each.Member) > memberBytesMax {
+			each.Member = strings.ToValidUTF8(each.Member[:memberBytesMax], "") + "…"
+		}
 		switch {
 		case r.Lag == 0:
 			each.BehindMs = 0

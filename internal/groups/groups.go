@@ -86,14 +86,12 @@ func describeClassic(ctx context.Context, client *kgo.Client, id string) (Group,
 		return Group{}, kerr.GroupIDNotFound
 	}
 	g := Group{Type: "Classic", State: d.State, Coordinator: coordinatorText(d.Coordinator), Assignor: d.Protocol, Epoch: -1, AssignmentEpoch: -1}
-	for _, m := range d.Members {
-		each := Member{m.MemberID, m.ClientHost, m.ClientID, kadm.TopicsSet{}, stringOrEmpty(m.InstanceID), -1, nil}
-		if assigned, ok := m.Assigned.AsConsumer(); ok {
-			for _, t := range assigned.Topics {
-				each.Partitions.Add(t.Topic, t.Partitions...)
-			}
-		}
-		g.Members = append(g.Members, each)
+	assigned, err := classicAssignments(ctx, client, d.Members)
+	if err != nil {
+		return Group{}, err
+	}
+	for i, m := range d.Members {
+		g.Members = append(g.Members, Member{m.MemberID, m.ClientHost, m.ClientID, assigned[i], stringOrEmpty(m.InstanceID), -1, nil})
 	}
 	return g, nil
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -56,6 +57,10 @@ func Progress(ctx context.Context, client *kgo.Client, g Group) ([]Row, error) {
 // describesMax is the number of groups that ProgressOfAll describes concurrently.
 const describesMax = 16
 
+// uncommittedMax limits the rows of ProgressOfAll for partitions without a committed offset. Many
+// groups can claim the same partitions at almost no cost to a broker.
+const uncommittedMax = 100_000
+
 // ProgressOfAll is like Progress for many groups, but needs fewer requests. It returns the rows by
 // group ID. If some groups can't be queried, it returns the rows of the others together with an
 // error.
@@ -70,10 +75,21 @@ func ProgressOfAll(ctx context.Context, client *kgo.Client, listed []Listed) (ma
 	rows, errs := make([][]Row, len(listed)), make([]error, len(listed))
 	slots := make(chan struct{}, describesMax)
 	var running sync.WaitGroup
+	var uncommitted atomic.Int64
 	for i, l := range listed {
 		slots <- struct{}{}
 		running.Go(func() {
 			rows[i], errs[i] = rowsOfListed(ctx, client, l, fetched[l.Group])
+			var n int64
+			for _, row := range rows[i] {
+				if row.Current == backlog.NoCommit {
+					n++
+				}
+			}
+			if n > 0 && uncommitted.Add(n) > uncommittedMax {
+				uncommitted.Add(-n)
+				rows[i], errs[i] = nil, fmt.Errorf("group %s: the groups have more than %d assigned partitions without a committed offset", l.Group, uncommittedMax)
+			}
 			<-slots
 		})
 	}
