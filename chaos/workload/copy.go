@@ -218,8 +218,10 @@ func FinalView(ctx context.Context, p *Process, cluster chaos.Cluster) error {
 	if err != nil {
 		return err
 	}
+	// If retention overtakes the reader, it resumes only when its waiting fetch returns. By default,
+	// retention would have advanced again by then.
 	client, err := p.client(kgo.ConsumeTopics(topics...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(groupMaxWait))
 	if err != nil {
 		return err
 	}
