@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"odradek/internal/protocol/problem"
 )
 
 // offlineState is a reason why a partition has no leader.
@@ -12,15 +14,41 @@ type offlineState int
 const (
 	allReplicasDown offlineState = iota
 	someReplicasDown
+	allReplicasOffline
 	noCompleteReplica
 )
 
-func (c *Cluster) offlineState(p *Partition) offlineState {
+// replicaID names a replica.
+type replicaID struct {
+	node      int32
+	topic     string
+	partition int32
+}
+
+// offlineReplicas returns the replicas that running nodes report as offline.
+func (c *Cluster) offlineReplicas() map[replicaID]bool {
+	offline := map[replicaID]bool{}
+	for _, n := range c.Nodes {
+		for _, d := range n.Dirs {
+			for _, p := range d.Problems {
+				if p.Kind == problem.ReplicaFailed {
+					offline[replicaID{n.ID, p.Topic, p.Partition}] = true
+				}
+			}
+		}
+	}
+	return offline
+}
+
+func (c *Cluster) offlineState(topic string, p *Partition, offline map[replicaID]bool) offlineState {
 	switch down := slices.DeleteFunc(slices.Clone(p.Replicas), c.isUp); len(down) {
 	case len(p.Replicas):
 		return allReplicasDown
 	case 0:
-		return noCompleteReplica
+		if slices.ContainsFunc(p.Replicas, func(id int32) bool { return !offline[replicaID{id, topic, p.Index}] }) {
+			return noCompleteReplica
+		}
+		return allReplicasOffline
 	}
 	return someReplicasDown
 }
@@ -28,11 +56,12 @@ func (c *Cluster) offlineState(p *Partition) offlineState {
 // noLeader returns a finding for each state that leaderless partitions are in. Its commands lose
 // records, so they name only the first of those partitions.
 func noLeader(c *Cluster) (found []Finding) {
+	offline := c.offlineReplicas()
 	for state := allReplicasDown; state <= noCompleteReplica; state++ {
 		var topic string
 		var first *Partition
 		names, outOfSync := c.partitions(func(t *Topic, p *Partition) bool {
-			matches := p.Leader < 0 && c.offlineState(p) == state
+			matches := p.Leader < 0 && c.offlineState(t.Name, p, offline) == state
 			if matches && first == nil {
 				topic, first = t.Name, p
 			}
@@ -42,19 +71,25 @@ func noLeader(c *Cluster) (found []Finding) {
 			continue
 		}
 		// Without a leader, no replica can catch up, so running nodes are not the cause.
-		reason, remedy := c.explainOutOfSync(slices.DeleteFunc(outOfSync, c.isUp))
+		reason, remedy := c.explainOutOfSync(slices.DeleteFunc(slices.Clone(outOfSync), c.isUp))
 		each := plural(len(names), "", ", for each partition")
 		elect := fmt.Sprintf("odradek elect-leaders --election-type unclean --topic %s --partition %d", topic, first.Index)
+		giveUp := ". If the replicas are permanently lost, delete the topic"
+		if reassign := c.reassignCommand(topic, first); reassign != "" {
+			giveUp += ", or continue without their records" + each + ": " + reassign + " && " + elect
+		}
 		switch state {
 		case allReplicasDown:
-			remedy += ". If the replicas are permanently lost, delete the topic, or continue without their records" + each + ": " +
-				c.reassignCommand(topic, first) + " && " + elect
+			remedy += giveUp
+		case allReplicasOffline:
+			reason = "no replica can open its log"
+			remedy = "Remove the cause that is reported for the offline replicas" + giveUp
 		case someReplicasDown:
 			reason += ", and may have records that the running replicas lack"
 			remedy += ". To accept the loss of such records instead" + each + ": " + elect
 		case noCompleteReplica:
 			reason = "no running replica is known to have all records"
-			remedy = "Repair offline replicas, and mount missing volumes. To continue with the newest available log instead" + each + ": " + elect
+			remedy = "Check " + nodes(slices.Sorted(slices.Values(outOfSync))) + " for offline replicas, and for a start on an empty directory because a volume was not mounted. To continue with the newest available log instead" + each + ": " + elect
 		}
 		what := fmt.Sprintf("%d %s offline (%s): %s", len(names), plural(len(names), "partition is", "partitions are"), list(names), reason)
 		found = append(found, Finding{Critical, what, remedy})
@@ -62,14 +97,18 @@ func noLeader(c *Cluster) (found []Finding) {
 	return found
 }
 
-// reassignCommand returns a shell command that moves a partition to running brokers.
+// reassignCommand returns a shell command that moves a partition to other running brokers, or ""
+// if there are none.
 func (c *Cluster) reassignCommand(topic string, p *Partition) string {
 	var targets []string
 	for _, n := range c.Nodes {
 		usable := len(n.Dirs) == 0 || slices.ContainsFunc(n.Dirs, func(d Dir) bool { return !d.Failed && !d.Cordoned })
-		if !n.Down && usable && len(targets) < len(p.Replicas)-len(p.Adding) {
+		if !n.Down && usable && !slices.Contains(p.Replicas, n.ID) && len(targets) < len(p.Replicas)-len(p.Adding) {
 			targets = append(targets, fmt.Sprint(n.ID))
 		}
+	}
+	if len(targets) == 0 {
+		return ""
 	}
 	return fmt.Sprintf(`echo '{"version":1,"partitions":[{"topic":%q,"partition":%d,"replicas":[%s]}]}' > move.json`, topic, p.Index, strings.Join(targets, ",")) +
 		" && odradek reassign --execute --additional --reassignment-json-file move.json"
