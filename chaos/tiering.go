@@ -52,7 +52,7 @@ func (p *Plan) Tiers(topic string) bool {
 }
 
 // TrimsLocally reports whether a topic's replicas may lack records that the object store has. That
-// needs no local retention, because a new replica starts at the end of the tier.
+// needs no local retention, because a replica that is behind may start at the end of the tier.
 func (p *Plan) TrimsLocally(topic string) bool {
 	return slices.ContainsFunc(p.versionsOf(topic), func(t Topic) bool {
 		return t.tiered() && (p.Cluster.deletes(t) || t.Config[localAgeKey] != "" || t.Config[localBytesKey] != "")
@@ -140,13 +140,17 @@ func (t Topic) dropsTier() bool { return !t.tiered() && t.Config[deleteTierKey] 
 // MayDestroyObjects reports whether a topic's records must survive the loss of their objects at a
 // given time, provided that all replicas have them then. They need not if replicas may be
 // overruled, or if the topic has a local limit: a replica can't notice a loss that falls between its
-// confirmation of records and their deletion.
+// confirmation of records and their deletion. A limit that no run reaches does not count. With it,
+// a plan makes new replicas start at the end of the tier.
 func (p *Plan) MayDestroyObjects(topic string, at Duration) bool {
 	t := p.Cluster.topic(topic)
 	if t == nil || t.Config["unclean.leader.election.enable"] == "true" || p.Restore != nil {
 		return false
 	}
-	limits := func(config map[string]string) bool { return config[localAgeKey] != "" || config[localBytesKey] != "" }
+	const unreached = "1099511627776"
+	limits := func(config map[string]string) bool {
+		return config[localAgeKey] != "" || config[localBytesKey] != "" && config[localBytesKey] != unreached
+	}
 	return !limits(t.Config) && !slices.ContainsFunc(p.Side.TopicChanges, func(c TopicChange) bool {
 		return c.Topic == topic && c.At <= at && limits(c.Config)
 	})

@@ -50,6 +50,7 @@ func TestLeaderRepairsTheTierBeforeItDeletesLocalRecords(t *testing.T) {
 // The new leader has started at the end of the tier, so it has never confirmed the earlier records.
 func TestFollowerKeepsTheLastCopyAndUploadsItAsLeader(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
+		c.settings.Tiering.Local.Bytes = 1 << 40 // a new replica then starts at the end of the tier
 		c.create(topicID, 1)
 		c.produceEach(1, "a", "b", "c")
 		c.flush(1)

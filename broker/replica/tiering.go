@@ -83,12 +83,9 @@ type tiering struct {
 // isTiered reports whether the partition's logical start is in the metadata. p.mu is held.
 func (p *replicaState) isTiered() bool { return p.settings.Tiering.Enabled || p.tier.Active }
 
-// keepsWholeLog reports whether every replica should have all records locally. A compacted topic
-// does unless it limits the local log, because only a complete log can drop tombstones. p.mu is
-// held.
-func (p *replicaState) keepsWholeLog() bool {
-	return p.settings.Log.Compacted && !p.settings.Tiering.limitsLocalLog()
-}
+// keepsWholeLog reports whether every replica should have all records locally. Otherwise a new
+// replica starts at the tier's end, and once it leads, the others delete what it lacks. p.mu is held.
+func (p *replicaState) keepsWholeLog() bool { return !p.settings.Tiering.limitsLocalLog() }
 
 // logStart returns the log start offset that clients see. p.mu is held and the log is open.
 func (p *replicaState) logStart() int64 {

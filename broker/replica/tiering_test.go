@@ -324,6 +324,7 @@ func TestUnrepairableRecordsAreReadFromTheTier(t *testing.T) {
 
 func TestReportComparesALogThatStartsAtTheEndOfTheTier(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
+		c.settings.Tiering.Local.Bytes = 1 << 40 // a new replica then starts at the end of the tier
 		c.create(topicID, 1)
 		c.produceEach(1, "a", "b")
 		c.flush(1)

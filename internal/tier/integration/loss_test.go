@@ -23,7 +23,7 @@ func (c *tieredCluster) lose(suffix string) {
 
 func TestLeaderYieldsToAReplicaThatHasLostRecords(t *testing.T) {
 	runTiered(t, 3, func(c *tieredCluster) {
-		c.create([]int32{1}, "remote.storage.enable=true")
+		c.create([]int32{1}, "remote.storage.enable=true", unreachedLimit)
 		c.produce(0, 5)
 		c.awaitOffset(replica.TimestampLatestTiered, 3)
 		c.reassign(1, 2)
@@ -83,7 +83,7 @@ func TestReassignmentRepairsTheTierBeforeItRemovesReplicas(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			runTiered(t, 3, func(c *tieredCluster) {
-				c.create([]int32{1}, "remote.storage.enable=true")
+				c.create([]int32{1}, "remote.storage.enable=true", unreachedLimit)
 				c.produce(0, 5)
 				c.awaitOffset(replica.TimestampLatestTiered, 3)
 				for _, replicas := range test.before {

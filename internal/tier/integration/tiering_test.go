@@ -48,11 +48,25 @@ func TestTieredActiveSegmentIsOffloaded(t *testing.T) {
 	})
 }
 
+// unreachedLimit deletes no local records, but makes new replicas start at the end of the tier.
+const unreachedLimit = "local.retention.bytes=1099511627776"
+
+func TestAddedReplicaHasAllRecordsWithoutALocalLimit(t *testing.T) {
+	runTiered(t, 3, func(c *tieredCluster) {
+		c.create([]int32{1}, "remote.storage.enable=true")
+		c.produce(0, 5)
+		c.awaitOffset(replica.TimestampLatestTiered, 3)
+		c.reassign(2)
+		c.configure("remote.storage.enable=false", "remote.log.delete.on.disable=true")
+		c.wantLog(0, 5)
+	})
+}
+
 func TestTieredReplicasStartAtTheEndOfTheTier(t *testing.T) {
 	for name, replicas := range map[string][]int32{"expand": {3, 1, 2}, "shrink": {2}, "move": {3}} {
 		t.Run(name, func(t *testing.T) {
 			runTiered(t, 3, func(c *tieredCluster) {
-				c.create([]int32{1, 2}, "remote.storage.enable=true")
+				c.create([]int32{1, 2}, "remote.storage.enable=true", unreachedLimit)
 				c.produce(0, 4)
 				c.send(c.newClient(), &kgo.Record{Key: []byte(keyAt(4)), Value: segmentFiller})
 				c.awaitOffset(replica.TimestampLatestTiered, 3)
@@ -462,7 +476,7 @@ func TestSlowStoreDelaysNoOtherPartition(t *testing.T) {
 
 func TestNewReplicaCopiesFromTheLeaderDuringAStoreOutage(t *testing.T) {
 	runTiered(t, 3, func(c *tieredCluster) {
-		c.create([]int32{1}, "remote.storage.enable=true")
+		c.create([]int32{1}, "remote.storage.enable=true", unreachedLimit)
 		c.produce(0, 4)
 		c.awaitOffset(replica.TimestampLatestTiered, 2)
 		c.store.down.Store(true)
