@@ -19,7 +19,7 @@ import (
 // ErrStopped means that the node no longer leads the partition in the Leader's epoch.
 var ErrStopped = errors.New("the partition's leadership has ended")
 
-// ErrNotCopying means that the topic is not tiered, or has remote.log.copy.disable set.
+// ErrNotCopying means that the topic is not tiered.
 var ErrNotCopying = errors.New("uploads are disabled for the topic")
 
 // Leadership identifies a partition that the node leads in one epoch.
@@ -90,6 +90,8 @@ type Leader struct {
 	// flushTo is the offset up to which records are uploaded even from the active segment.
 	flushTo   int64
 	manifests manifests
+	// extending is the committed manifest while an upload for its successor waits or runs, or nil.
+	extending *format.Manifest
 	// compactionUploaded is the result of CompactionUploaded.
 	compactionUploaded bool
 	damage             damageList
@@ -145,7 +147,7 @@ const flushRetry = 500 * time.Millisecond
 // Flush uploads all records below the current last stable offset, including those of the active
 // segment, and returns the offset before which all records are tiered. It also compares the store
 // with the manifest, and returns a *Loss for damage that it can't repair. It retries other failures
-// until ctx is done, and then returns the last one.
+// until ctx is done, and then returns the last one. With remote.log.copy.disable, it only compares.
 func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
 	l.mu.Lock()
 	l.checksRequested++
@@ -157,10 +159,12 @@ func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if !st.Policy.Tiered || st.Policy.CopyDisabled {
+		if !st.Policy.Tiered {
 			return 0, ErrNotCopying
 		}
-		if target < 0 {
+		if st.Policy.CopyDisabled {
+			target = 0
+		} else if target < 0 {
 			target = st.LastStableOffset
 		}
 		uploaded := st.Tier.Next() >= target || st.Tier.LogStart(st.Log.StartOffset()) >= target
@@ -168,11 +172,14 @@ func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
 		l.flushTo = max(l.flushTo, target)
 		checked, failure := l.checksDone >= check, l.failure
 		intact, loss := l.damage.isEmpty(), l.damage.firstLoss()
-		final := l.damage.blocksUploads || uploaded && checked && l.damage.beyondRepair
+		beyondRepair := l.damage.beyondRepair || st.Policy.CopyDisabled && l.damage.manifest == nil
+		final := l.damage.blocksUploads || uploaded && checked && beyondRepair
 		l.mu.Unlock()
 		switch {
 		case uploaded && checked && intact:
 			return max(st.Tier.Next(), target), nil
+		case loss != nil && final && attempt > 0 && st.Policy.CopyDisabled:
+			return 0, fmt.Errorf("%w; nothing is repaired while remote.log.copy.disable is set", loss)
 		case loss != nil && final && attempt > 0:
 			return 0, loss
 		case loss != nil:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -67,9 +68,8 @@ func TestCopyDisabledUploadsNothing(t *testing.T) {
 		f.fill(30)
 		pass(2)
 		f.expectEnd("with remote.log.copy.disable", 0)
-		if _, err := f.leader.Flush(t.Context()); !errors.Is(err, ErrNotCopying) {
-			t.Errorf("Flush returned %v, want ErrNotCopying", err)
-		}
+		f.flush()
+		f.expectEnd("after Flush", 0)
 	})
 }
 
@@ -464,5 +464,25 @@ func TestIdlePartitionRunsNoRounds(t *testing.T) {
 		f.fill(30)
 		pass(1)
 		f.expectEnd("after more records", f.activeBase())
+	})
+}
+
+func TestRetentionDoesNotWaitForAnUpload(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		f.node.SetRates(1, math.MaxInt64)
+		f.fill(60)
+		pass(2)
+		f.locked(func() { f.policy.Retention.Ms = 1000 })
+		pass(2)
+		if got := f.state(); got.Start < 30 || got.End != 30 {
+			t.Errorf("the tier is %+v, want its 30 records to expire while the upload waits", got)
+		}
+		f.node.SetRates(math.MaxInt64, math.MaxInt64)
+		pass(2)
+		if keys := f.keys(format.LogSuffix); len(keys) > 0 {
+			t.Errorf("after the upload, the store has the segments %v, want none", keys)
+		}
 	})
 }

@@ -148,7 +148,11 @@ func (l *Leader) step(st Status, current *format.Manifest) (changed bool, err er
 			return false, err
 		}
 	}
-	if err := l.write(st, next, edit); err != nil {
+	if edit != nil {
+		l.setExtending(current)
+	}
+	err = l.write(st, next, edit)
+	if l.setExtending(nil); err != nil {
 		l.schedule.sweepAt = time.Time{} // some objects may have been written
 		return false, errors.Join(err, l.sweep(st, current))
 	}

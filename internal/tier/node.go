@@ -68,6 +68,7 @@ func NewNode(cfg Config) *Node {
 		for pause.For(n.ctx, cfg.TaskInterval) {
 			for _, l := range n.allLeaders() {
 				if !l.isIdle() {
+					l.retainDuringUpload()
 					l.Wake()
 				}
 			}

@@ -336,3 +336,18 @@ func TestNothingIsDerivedFromDamagedSegments(t *testing.T) {
 		})
 	}
 }
+
+func TestReadingBackRepairsEveryDamage(t *testing.T) {
+	for name, mishap := range mishaps {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, nil, func(t *testing.T, f *fixture) {
+				f.fill(30)
+				f.flush()
+				mishap(f)
+				_, err := f.leader.VerifyAndFlush(t.Context())
+				testutil.Must(t, err)
+				f.expectIntact(0)
+			})
+		})
+	}
+}

@@ -36,6 +36,31 @@ func retainedStart(st Status, m *format.Manifest, now time.Time) (start, expiryM
 	}
 }
 
+func (l *Leader) setExtending(m *format.Manifest) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.extending = m
+}
+
+// retainDuringUpload applies retention while an upload holds up the round, which a low rate limit
+// can make it do for hours. The round deletes the objects afterwards.
+func (l *Leader) retainDuringUpload() {
+	l.mu.Lock()
+	m := l.extending
+	l.mu.Unlock()
+	if m == nil {
+		return
+	}
+	st, err := l.currentStatus()
+	if err != nil || !st.Policy.Tiered || st.Tier.Manifest != m.Name {
+		return
+	}
+	// The round's next step meets and reports any error too.
+	if start, _, err := retainedStart(st, m, time.Now()); err == nil && start > st.Tier.Start {
+		l.AdvanceStart(start)
+	}
+}
+
 // oldestSegments describes the first count segments of m that have records from start on. Unless
 // that is complete, one more element stands for all the others.
 func oldestSegments(m *format.Manifest, start int64, count int, now time.Time) (segments []commitlog.SegmentInfo, complete bool) {

@@ -31,13 +31,14 @@ func nowCommand() *cobra.Command {
 		Use:   "now",
 		Short: "Upload all committed records of tiered topics, and save the cluster's metadata",
 		Long: "Saves the group offsets, makes the leaders of tiered topics upload everything up to the last stable offset, and then saves topics, settings, ACLs, users, quotas and schemas.\n" +
-			"Reports what the backup covers. Exits with 1 if a partition could not be uploaded, if offsets or schemas could not be read, or if an item did not fit. Needs ALTER on the cluster.",
+			"Reports what the backup covers. Exits with 1 if a partition could not be uploaded or has lost records, if offsets or schemas could not be read, or if an item did not fit. Needs ALTER on the cluster.",
 		Example: "  odradek backup now --bootstrap-server localhost:9092",
 		Args:    cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)
 	command.Flags().DurationVar(&o.UploadTimeout, "upload-timeout", backup.DefaultUploadTimeout, "how long to wait for the uploads")
 	command.Flags().DurationVar(&o.TransactionWait, "transaction-wait", 10*time.Second, "how long to wait for open transactions to end")
+	command.Flags().BoolVar(&o.ReadBack, "records", false, "also make the leaders download all tiered records, and upload damaged ones again")
 	cmdutil.OutputFlag(command.Flags(), &output)
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if o.UploadTimeout <= 0 || o.TransactionWait < 0 {

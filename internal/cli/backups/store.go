@@ -218,6 +218,9 @@ func printVerification(out io.Writer, v *backup.Verification, records bool) erro
 		fmt.Fprintf(out, "Note: no current manifest refers to %s (%s), as during uploads and deletions\n", count(v.Unreferenced, "object"), size(v.UnreferencedBytes))
 	}
 	printLabeled(out, "Problem", v.Problems)
+	if len(v.Problems) > 0 {
+		fmt.Fprintln(out, "If the cluster is running, `odradek backup now --records` uploads again what its leaders still have.")
+	}
 	read := "not_read"
 	if records {
 		read = fmt.Sprint(v.Records)

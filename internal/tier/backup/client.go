@@ -24,6 +24,9 @@ func Now(ctx context.Context, client *kgo.Client, o Options, progress func(pendi
 	req := runRequest{rand.Uint64(), o}
 	for {
 		resp, err := ask[runResponse](ctx, client, backuprpc.Run, req)
+		if resp.Report != nil && o.ReadBack && !resp.Report.ReadBack {
+			return nil, fmt.Errorf("the broker has saved a backup, but %w", errNoReadBack)
+		}
 		if err != nil || resp.Report != nil {
 			return resp.Report, err
 		}

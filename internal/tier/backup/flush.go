@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,8 +21,9 @@ type Leader interface {
 	// Offsets returns the last stable offset, and a high watermark that is at least as recent.
 	Offsets() (lastStable, highWatermark int64, err error)
 	// Flush uploads the records below the last stable offset, and returns the offset before which all
-	// records are tiered.
-	Flush(ctx context.Context) (end int64, err error)
+	// records are tiered. It fails if the store has lost some. With readBack, it downloads them to
+	// find out.
+	Flush(ctx context.Context, readBack bool) (end int64, err error)
 }
 
 // flushRequest is the body of backuprpc.Flush.
@@ -29,21 +31,29 @@ type flushRequest struct {
 	Partitions      []partitionKey `json:"partitions"`
 	Timeout         time.Duration  `json:"timeout_ns"`
 	TransactionWait time.Duration  `json:"transaction_wait_ns"`
+	ReadBack        bool           `json:"read_back,omitempty"`
 }
 
 // uploadResult is the result of backuprpc.Flush for a partition.
 type uploadResult struct {
 	// Unstable counts the offsets that were not uploaded because a transaction stayed open.
 	Unstable int64 `json:"unstable"`
+	// ReadBack confirms flushRequest.ReadBack, which older releases ignore.
+	ReadBack bool `json:"read_back,omitempty"`
 	failure
 }
 
-// flushAll makes the leaders of the tiered partitions in img upload their records.
+var (
+	errNoReadBack = errors.New("its release can't read records back")
+	errOtherStore = errors.New("its remote.log.storage.url differs from that of the broker that saves the backup")
+)
+
+// flushAll makes the leaders of the tiered partitions in img check the store and upload their records.
 func (s *Service) flushAll(ctx context.Context, img *metadata.Image, o Options, pending *atomic.Int64) map[partitionKey]uploadResult {
 	var keys []partitionKey
 	layers := s.cfg.Layers(img)
 	for topic := range img.AllTopics() {
-		if t := layers.Topic(img.TopicConfig(topic.Name)); t.Tiered && !t.CopyDisabled && topic.Name != metadata.SchemasTopic {
+		if t := layers.Topic(img.TopicConfig(topic.Name)); t.Tiered && topic.Name != metadata.SchemasTopic {
 			keys = append(keys, keysOf(topic)...)
 		}
 	}
@@ -54,9 +64,15 @@ func (s *Service) flushAll(ctx context.Context, img *metadata.Image, o Options, 
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	return forLeaders(ctx, s, keys, func(_ context.Context, node int32, keys []partitionKey) ([]uploadResult, error) {
+		if !s.sharesStore(node) {
+			return nil, errOtherStore
+		}
 		ctx, cancel := context.WithDeadline(s.ctx, deadline.Add(patience))
 		defer cancel()
-		results, err := call[[]uploadResult](ctx, s, node, backuprpc.Flush, flushRequest{keys, time.Until(deadline), o.TransactionWait})
+		results, err := call[[]uploadResult](ctx, s, node, backuprpc.Flush, flushRequest{keys, time.Until(deadline), o.TransactionWait, o.ReadBack})
+		if o.ReadBack && slices.ContainsFunc(results, func(r uploadResult) bool { return !r.failed() && !r.ReadBack }) {
+			return nil, errNoReadBack
+		}
 		for _, result := range results {
 			if !result.failed() {
 				pending.Add(-1)
@@ -64,6 +80,13 @@ func (s *Service) flushAll(ctx context.Context, img *metadata.Image, o Options, 
 		}
 		return results, err
 	}, func(err error) uploadResult { return uploadResult{failure: failure{err.Error()}} })
+}
+
+// sharesStore reports false if a broker is known to have another store than this one.
+func (s *Service) sharesStore(node int32) bool {
+	brokers := s.cfg.Controller.Current().Brokers
+	own, other := brokers[s.cfg.NodeID], brokers[node]
+	return own == nil || other == nil || other.Store() == "" || own.Store() == other.Store()
 }
 
 func (s *Service) flushLocal(ctx context.Context, req flushRequest) ([]uploadResult, error) {
@@ -80,17 +103,17 @@ func (s *Service) flushLocal(ctx context.Context, req flushRequest) ([]uploadRes
 			results[i].Error = err.Error()
 			continue
 		}
-		flushes.Go(func() { results[i] = flush(ctx, leader, min(req.TransactionWait, req.Timeout/2)) })
+		flushes.Go(func() { results[i] = flush(ctx, leader, min(req.TransactionWait, req.Timeout/2), req.ReadBack) })
 	}
 	flushes.Wait()
 	return results, nil
 }
 
-func flush(ctx context.Context, leader Leader, transactionWait time.Duration) uploadResult {
+func flush(ctx context.Context, leader Leader, transactionWait time.Duration, readBack bool) uploadResult {
 	wanted, err := awaitTransactions(ctx, leader, transactionWait)
 	var end int64
 	if err == nil {
-		end, err = leader.Flush(ctx)
+		end, err = leader.Flush(ctx, readBack)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("the upload did not finish in time: %w", err)
@@ -98,7 +121,7 @@ func flush(ctx context.Context, leader Leader, transactionWait time.Duration) up
 	if err != nil {
 		return uploadResult{failure: failure{strings.ReplaceAll(err.Error(), "\n", "; ")}}
 	}
-	return uploadResult{Unstable: max(wanted-end, 0)}
+	return uploadResult{Unstable: max(wanted-end, 0), ReadBack: readBack}
 }
 
 // transactionPoll is the interval at which the last stable offset is checked.

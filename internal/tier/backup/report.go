@@ -2,6 +2,8 @@ package backup
 
 import "odradek/broker/metadata"
 
+const copyDisableKey = "remote.log.copy.disable"
+
 // Report describes what a backup covers.
 type Report struct {
 	Series  Series  `json:"series"`
@@ -16,6 +18,8 @@ type Report struct {
 	NotUploaded []string `json:"not_uploaded"`
 	// Omitted names the secret settings that were left out.
 	Omitted []string `json:"omitted"`
+	// ReadBack confirms Options.ReadBack, which older releases ignore.
+	ReadBack bool `json:"read_back,omitempty"`
 }
 
 // Coverage describes the records of a partition that are in the store.
@@ -46,20 +50,30 @@ func (r *Report) Failures() int {
 	return n
 }
 
-func newReport(series Series, b *Backup, uploads map[partitionKey]uploadResult) *Report {
+// newReport describes b. before is the metadata from which the partitions to upload were chosen: a
+// topic whose uploads were enabled later is not covered.
+func newReport(series Series, b *Backup, before *metadata.Image, uploads map[partitionKey]uploadResult) *Report {
 	r := &Report{Series: series, Name: b.Name, Summary: b.Summary(), Gaps: b.Gaps, Omitted: b.Omitted}
 	for _, t := range b.Topics {
+		earlier := t
+		if before.TopicByID(metadata.UUID(t.ID)) != nil {
+			earlier.Settings = before.TopicConfig(t.Name)
+		}
+		copyDisabled := t.Enabled(copyDisableKey) || earlier.Enabled(copyDisableKey)
 		switch {
 		case t.Deleted() || t.Name == metadata.SchemasTopic:
 			continue
-		case !t.Tiered():
+		case !t.Tiered() || !earlier.Tiered():
 			r.NotTiered = append(r.NotTiered, t.Name)
 			continue
-		case t.Enabled("remote.log.copy.disable"):
+		case copyDisabled:
 			r.NotUploaded = append(r.NotUploaded, t.Name)
 		}
 		for i, p := range t.Partitions {
 			upload := uploads[partitionKey{t.ID, int32(i)}]
+			if copyDisabled {
+				upload.Unstable = 0 // no transaction is the reason
+			}
 			r.Partitions = append(r.Partitions, Coverage{t.Name, int32(i), p.Start, max(p.Start, p.End), p.Bytes, upload.Unstable, upload.Error})
 		}
 	}

@@ -19,6 +19,8 @@ type Options struct {
 	UploadTimeout time.Duration `json:"upload_timeout_ns"`
 	// TransactionWait limits the wait for open transactions to end.
 	TransactionWait time.Duration `json:"transaction_wait_ns"`
+	// ReadBack makes the leaders download and verify all tiered records, and repair the damage.
+	ReadBack bool `json:"read_back,omitempty"`
 }
 
 // DefaultUploadTimeout is the default of Options.UploadTimeout.

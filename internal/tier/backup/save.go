@@ -36,6 +36,7 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 
 	offsets := s.collectOffsets(ctx, img)
 	var uploads map[partitionKey]uploadResult
+	before := img
 	if !o.SkipUploads {
 		uploads = s.flushAll(ctx, img, o, pending)
 	}
@@ -59,7 +60,9 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 		names = slices.Insert(names, 0, b.Name)
 	}
 	s.schedulePruning(series, names)
-	return newReport(series, b, uploads), nil
+	report := newReport(series, b, before, uploads)
+	report.ReadBack = o.ReadBack
+	return report, nil
 }
 
 // previous returns the newest backup of the series, or nil. names may be stale.
