@@ -2,9 +2,11 @@ package backups
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -90,6 +92,9 @@ func (o *restoreOptions) run(command *cobra.Command) error {
 		return err
 	}
 	out := cmdutil.Escaped(command.OutOrStdout())
+	if !o.execute && slices.ContainsFunc(plan.Topics, func(t *restore.Topic) bool { return t.Restored }) {
+		o.addShortfalls(command.Context(), plan)
+	}
 	if !o.execute || len(plan.Problems) > 0 {
 		return o.showPlan(out, plan)
 	}
@@ -123,6 +128,19 @@ func (o *restoreOptions) targetStore(plan *restore.Plan) (store.Store, error) {
 		return nil, nil
 	}
 	return o.fromStore.Open(url)
+}
+
+// addShortfalls adds what the topics of an earlier run lack to a plan that is not executed. Such a
+// plan is still shown without access to the target's store.
+func (o *restoreOptions) addShortfalls(ctx context.Context, plan *restore.Plan) {
+	var shortfalls []string
+	to, err := o.targetStore(plan)
+	if err == nil {
+		shortfalls, err = plan.Shortfalls(ctx, to)
+	}
+	if plan.Missing = append(plan.Missing, shortfalls...); err != nil {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("The topics that are already restored were not compared with their source: %v.", err))
+	}
 }
 
 // showPlan prints a plan that is not executed.

@@ -51,9 +51,6 @@ func TakeInventory(ctx context.Context, s store.Store, clusterID string, chosen 
 	if err != nil {
 		return nil, fmt.Errorf("list the backups of cluster %s: %w", clusterID, err)
 	}
-	if len(ids) == 0 {
-		ids = []string{""}
-	}
 	inv, listed := &Inventory{Stored: map[TopicID]bool{}}, map[TopicID]bool{}
 	for _, id := range ids {
 		h, err := loadHolding(ctx, s, Series{clusterID, id}, chosen)
@@ -87,8 +84,12 @@ func TakeInventory(ctx context.Context, s store.Store, clusterID string, chosen 
 			unnamed = append(unnamed, UnlistedTopic{id, m})
 		}
 	}
+	// Named topics come first, so that a holding without a series never gets one of them.
 	for _, t := range slices.Concat(named, unnamed) {
 		inv.assign(clusterID, t)
+	}
+	if len(inv.Holdings) == 0 {
+		inv.Holdings = []*Holding{{Series: Series{ClusterID: clusterID}, Backup: &Backup{}}}
 	}
 	return inv, nil
 }
@@ -98,7 +99,7 @@ func loadHolding(ctx context.Context, s store.Store, series Series, chosen Name)
 	if h.Backups, err = series.List(ctx, s); err != nil {
 		return nil, err
 	}
-	if chosen != "" && series.ID != "" {
+	if chosen != "" {
 		// The listing may be stale.
 		if h.Backup, err = series.Load(ctx, s, chosen); !errors.Is(err, store.ErrNotFound) {
 			return h, err
@@ -135,7 +136,7 @@ func (inv *Inventory) assign(clusterID string, t UnlistedTopic) {
 	}
 	if !owned {
 		series := Series{clusterID, t.Manifest.Series}
-		if series.ID == "" {
+		if series.ID == "" && len(inv.Holdings) > 0 {
 			series.ID = unknownSeries
 		}
 		inv.Holdings = append(inv.Holdings, &Holding{Series: series, Backup: &Backup{}, Unlisted: []UnlistedTopic{t}})
@@ -144,7 +145,7 @@ func (inv *Inventory) assign(clusterID string, t UnlistedTopic) {
 
 // mayOwn reports whether the cluster can have written a manifest of a topic that its backup lacks.
 func (h *Holding) mayOwn(m *format.Manifest) bool {
-	if m.Series != "" && h.Series.ID != "" {
+	if m.Series != "" {
 		return m.Series == h.Series.ID
 	}
 	// If the topic were this cluster's and older than its backups, they would list it.

@@ -182,6 +182,16 @@ func SelectSeries(ctx context.Context, s store.Store, selector string) ([]Series
 	if selected := slices.DeleteFunc(slices.Clone(all), func(s Series) bool { return !s.Matches(selector) }); len(selected) > 0 {
 		return selected, nil
 	}
+	if clusterID, _, hasSeries := strings.Cut(selector, "/"); hasSeries {
+		// Only manifests show a series that has lost its backups.
+		inv, err := TakeInventory(ctx, s, clusterID, "")
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(inv.Holdings, func(h *Holding) bool { return h.Series.Matches(selector) }); i >= 0 {
+			return []Series{inv.Holdings[i].Series}, nil
+		}
+	}
 	return nil, fmt.Errorf("the store has no cluster %s; it has %v", selector, all)
 }
 

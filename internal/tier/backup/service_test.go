@@ -323,3 +323,75 @@ func TestVerifyToleratesARunningCluster(t *testing.T) {
 		}
 	})
 }
+
+func TestBackupChecksTheStoreWhileUploadsAreDisabled(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c := tiertest.Start(t, s, orders)
+		disableUploads := func(value string) {
+			_, err := c.Admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "remote.log.copy.disable", Value: &value}}, "orders")
+			must(t, err)
+			time.Sleep(time.Second)
+		}
+		c.Produce(nil, "orders", 0, "a")
+		c.Backup()
+		disableUploads("true")
+		c.Produce(nil, "orders", 0, "b")
+		if got := c.Backup().Partitions[0]; got.End != 1 || got.Unstable != 0 {
+			t.Errorf("the backup covers %+v, want only the first record, and no open transaction", got)
+		}
+		must(t, s.Delete(t.Context(), tiertest.Keys(t, s, "", format.LogSuffix)[0]))
+		report, err := backup.Now(t.Context(), c.Client, backup.Options{}, nil)
+		if must(t, err); !strings.Contains(report.Partitions[0].Error, "lacks offsets 0 to 0") {
+			t.Errorf("the report is %+v, want the loss of offset 0", report)
+		}
+		disableUploads("false")
+		c.Backup()
+	})
+}
+
+func TestBackupThatReadsBackRepairsAChangedByte(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c := tiertest.Start(t, s, orders)
+		c.Produce(nil, "orders", 0, "a")
+		c.Backup()
+		tiertest.Edit(t, s, tiertest.Keys(t, s, "", format.LogSuffix)[0], func(b []byte) []byte { b[len(b)-1]++; return b })
+		report, err := backup.Now(t.Context(), c.Client, backup.Options{ReadBack: true}, nil)
+		must(t, err)
+		if v := verify(t, s, true); report.Failures()+len(v.Problems) > 0 || v.Records != 1 {
+			t.Errorf("the report is %+v and Verify = %+v, want one intact record", report, v)
+		}
+	})
+}
+
+// No backup shows the uploads, as if the cluster was lost soon after them.
+func TestVerifyFailsIfTheNewestManifestIsLost(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &tiertest.Store{}
+		c := tiertest.Start(t, s, orders)
+		first := c.Backup()
+		s.Intercept(func(operation, key string) error {
+			if operation == "delete" && strings.HasSuffix(key, format.ManifestSuffix) {
+				return errInjected
+			}
+			return nil
+		})
+		for _, value := range []string{"a", "b"} {
+			c.Produce(nil, "orders", 0, value)
+			c.Backup()
+		}
+		must(t, c.Close())
+		for _, key := range tiertest.Keys(t, s, "", backup.Suffix) {
+			if key != first.Key() {
+				must(t, s.Memory.Delete(t.Context(), key))
+			}
+		}
+		for _, key := range slices.Backward(tiertest.Keys(t, s, "", format.ManifestSuffix)) {
+			must(t, s.Memory.Delete(t.Context(), key))
+			if v := verify(t, s, false); len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "--allow-missing") {
+				t.Errorf("without %s, got the problems %q, want the segments that no manifest lists", key, v.Problems)
+			}
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"odradek/broker/metadata"
 	"odradek/internal/tier/format"
@@ -73,6 +74,20 @@ func (p Partition) Manifests(sizes map[string]int64, of format.Partition) []stri
 		parsed, _ := format.ParseName(name)
 		return p.IsLeftover(parsed.Number)
 	})
+}
+
+// UnlistedSegments counts the segments in a listing of the partition that start at or after end, up
+// to which its manifest or the backup reaches. Those that disabling tiering has left don't count.
+func (p Partition) UnlistedSegments(sizes map[string]int64, of format.Partition, hasManifest bool, end int64) (count int) {
+	if !hasManifest && p.Version > 0 && !p.Active {
+		return 0
+	}
+	for key := range sizes {
+		if name, ok := format.ParseName(strings.TrimPrefix(key, of.Prefix())); ok && name.Suffix == format.LogSuffix && name.Number >= end {
+			count++
+		}
+	}
+	return count
 }
 
 // AnyManifest returns one of a topic's manifests, or nil if it has none that is intact.

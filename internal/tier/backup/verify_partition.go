@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +22,13 @@ const (
 	checksMax    = 10
 )
 
+// An upload saves its manifest after its segments. Segments that no manifest lists are therefore a
+// problem only if that is still so after uploadPolls pauses of uploadPause.
+const (
+	uploadPause = time.Second
+	uploadPolls = 10
+)
+
 // VerifyPartition checks the objects of a partition. saved is its state in the newest backup, or
 // zero. With records, it downloads all records. It returns an error only if the store fails.
 func VerifyPartition(ctx context.Context, s store.Store, p format.Partition, saved Partition, records bool) (*Verification, error) {
@@ -30,8 +36,14 @@ func VerifyPartition(ctx context.Context, s store.Store, p format.Partition, sav
 	var before []string
 	for attempt := 1; ; attempt++ {
 		v, err := c.run(ctx)
-		if err != nil || len(v.Problems) == 0 || slices.Equal(v.Problems, before) || attempt == checksMax {
-			return v, err
+		if err != nil {
+			return nil, err
+		}
+		if len(v.Problems) == 0 {
+			return v, c.checkUnlisted(ctx, v)
+		}
+		if slices.Equal(v.Problems, before) || attempt == checksMax {
+			return v, nil
 		}
 		if before = v.Problems; !pause.For(ctx, recheckPause) {
 			return nil, ctx.Err()
@@ -46,6 +58,11 @@ type partitionCheck struct {
 	records   bool
 	// intact holds the segments that have passed, by stem, so that they are downloaded only once.
 	intact map[string]segmentCounts
+	// manifest is the name of the one that the last run has checked, or empty, and end its end offset.
+	manifest string
+	end      int64
+	// unlisted is the number of segments from end on.
+	unlisted int
 }
 
 type segmentCounts struct{ batches, records int64 }
@@ -66,13 +83,12 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 			return nil, err
 		}
 	}
-	if end := max(m.Start, m.End, c.saved.Start); end < c.saved.End {
+	end := max(m.Start, m.End, c.saved.Start)
+	if end < c.saved.End {
 		v.problemf("%s: the backup has offsets %d to %d, but no manifest has them; this is expected only if the topic was deleted, or tiering disabled, since the backup",
 			prefix, end, c.saved.End-1)
 	}
-	if m.Name == "" && c.saved.Version == 0 && slices.ContainsFunc(slices.Collect(maps.Keys(sizes)), isSegment) {
-		v.notef("%s has segments but no manifest, as during a first upload; if the manifest is lost, restore --allow-missing finds them", prefix)
-	}
+	c.manifest, c.end, c.unlisted = m.Name, end, c.saved.UnlistedSegments(sizes, c.partition, m.Name != "", end)
 	if err := c.checkManifest(ctx, v, m, sizes); err != nil {
 		return nil, err
 	}
@@ -83,6 +99,30 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 		v.Unreferenced, v.UnreferencedBytes = v.Unreferenced+1, v.UnreferencedBytes+size
 	}
 	return v, nil
+}
+
+// checkUnlisted reports the segments that a plain restore would leave out, unless a leader is still
+// saving manifests.
+func (c *partitionCheck) checkUnlisted(ctx context.Context, v *Verification) error {
+	for poll := 0; c.unlisted > 0; poll++ {
+		if poll == uploadPolls {
+			v.problemf("%s: no manifest lists its segments from offset %d on (%d), so only restore --allow-missing finds them; a manifest is lost, or an upload has not finished",
+				c.partition.Prefix(), c.end, c.unlisted)
+			break
+		}
+		if !pause.For(ctx, uploadPause) {
+			return ctx.Err()
+		}
+		sizes, err := store.Sizes(ctx, c.store, c.partition.Prefix())
+		if err != nil {
+			return err
+		}
+		if names := c.saved.Manifests(sizes, c.partition); len(names) > 0 && names[0] != c.manifest {
+			break
+		}
+		c.unlisted = c.saved.UnlistedSegments(sizes, c.partition, c.manifest != "", c.end)
+	}
+	return nil
 }
 
 func isSegment(key string) bool { return strings.HasSuffix(key, format.LogSuffix) }

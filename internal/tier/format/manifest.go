@@ -44,6 +44,9 @@ type Manifest struct {
 	// Aborted lists the transactions that a restore has aborted. The indexes of their segments were
 	// written earlier, and lack them.
 	Aborted []AbortedTxn `json:"aborted,omitempty"`
+	// Restored lists the offsets that a restore has provided, if one has created the partition. It
+	// lets a repeated restore tell lost offsets from those that compaction or retention has removed.
+	Restored []Range `json:"restored,omitempty"`
 	// Segments lists all segments that end after Start. Invariant: each starts where the previous
 	// one ends, the first at or before Start, and the last ends at End.
 	Segments []Segment `json:"-"`
@@ -53,6 +56,12 @@ type Manifest struct {
 	// spareUsed is shared with the successors, which share the array of Segments too. The first one
 	// that appends sets it, and may use the array's spare capacity. If it is nil, none may.
 	spareUsed *atomic.Bool
+}
+
+// Range is the offsets in [Start, End).
+type Range struct {
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
 }
 
 // pageRange selects the segments with indexes in [From, To) of a page.

@@ -167,7 +167,7 @@ func (p *Partition) saveManifest(ctx context.Context, s store.Store, to format.P
 	old := p.manifest.Successor(1, p.restoredEpoch())
 	m := &format.Manifest{
 		Topic: topic, Origin: origin, Version: old.Version, LeaderEpoch: old.LeaderEpoch, Start: old.Start, End: old.End,
-		LastEpoch: old.LastEpoch, Epochs: old.Epochs, Aborted: old.Aborted, Segments: old.Segments,
+		LastEpoch: old.LastEpoch, Epochs: old.Epochs, Aborted: old.Aborted, Segments: old.Segments, Restored: p.ranges(),
 	}
 	if len(p.open) > 0 || m.End < p.End {
 		if err := p.appendClosingSegment(ctx, s, to, m); err != nil {

@@ -105,6 +105,12 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 			result.notef("The target still has the setting %s, which only lets this restore be repeated: %v.", config.RestoreSource, err)
 		}
 	}
+	// These come last, because no repetition can resolve them.
+	shortfalls, err := p.shortfalls(ctx, c.to)
+	if err != nil {
+		return nil, err
+	}
+	result.Failures = append(result.Failures, shortfalls...)
 	if _, err := backup.Now(ctx, client, backup.Options{SkipUploads: true}, nil); err != nil {
 		result.Notes = append(result.Notes, fmt.Sprintf("The restored state will not be saved until the cluster's next periodic backup: %v.", err))
 	}

@@ -26,6 +26,7 @@ type Partition struct {
 	UploadedMs int64 `json:"uploaded_ms"`
 
 	source format.Partition
+	saved  backup.Partition
 	// manifest lists the segments that end after Start. It is nil if there are no records. It ends
 	// before End if the last offsets are lost.
 	manifest *format.Manifest
@@ -40,8 +41,13 @@ type Partition struct {
 	orphans int
 	// excerpts holds, by stem, the segments of manifest that differ from the source's.
 	excerpts map[string]excerpt
-	// hasGaps is set if offsets after the first restored record are lost.
-	hasGaps bool
+	// gaps holds the lost offsets that a salvage has found.
+	gaps []gap
+}
+
+// hasGaps reports whether offsets after the first restored record are lost.
+func (p *Partition) hasGaps() bool {
+	return p.manifest != nil && len(p.gaps) > 0 && p.gaps[len(p.gaps)-1].from > p.Start
 }
 
 // excerpt is the part of a .log object that starts at position, and has the chunks of index.
@@ -63,7 +69,7 @@ func loadPartition(ctx context.Context, s store.Store, source format.Partition, 
 	var sizes map[string]int64
 	var m *format.Manifest
 	p, err := retried(ctx, func() (p Partition, err error) {
-		p = Partition{Start: saved.Start, source: source, leaderEpoch: saved.LeaderEpoch}
+		p = Partition{Start: saved.Start, source: source, saved: saved, leaderEpoch: saved.LeaderEpoch}
 		if sizes, err = store.Sizes(ctx, s, source.Prefix()); err != nil {
 			return p, err
 		}
@@ -88,15 +94,14 @@ func loadPartition(ctx context.Context, s store.Store, source format.Partition, 
 		return p, err
 	}
 	if !salvage {
-		_, names := segmentNames(sizes, source, format.LogSuffix)
-		p.orphans = len(slices.DeleteFunc(names, func(n format.Name) bool { return n.Number < p.End }))
+		p.orphans = saved.UnlistedSegments(sizes, source, m != nil, p.End)
 		return p, err
 	}
 	gaps, err := p.salvage(ctx, s, sizes, cmp.Or(m, &format.Manifest{}))
 	if err != nil || len(gaps) == 0 {
 		return p, err
 	}
-	p.hasGaps = p.manifest != nil && gaps[len(gaps)-1].from > p.Start
+	p.gaps = gaps
 	var ranges []string
 	for _, g := range gaps {
 		ranges = append(ranges, g.String())

@@ -82,6 +82,8 @@ type Plan struct {
 	rejected []string
 	// recordsProgress is set if the target's notes show how far the restore is (see progress.go).
 	recordsProgress bool
+	// allowMissing is Options.AllowMissing.
+	allowMissing bool
 }
 
 // Remarks are the sentences that describe a plan.
@@ -106,7 +108,9 @@ type Topic struct {
 	Settings          map[string]string `json:"settings"`
 	Partitions        []Partition       `json:"partitions"`
 
-	offsets []backup.Offset
+	// existingID is the ID of the target's topic if Restored is set.
+	existingID backup.TopicID
+	offsets    []backup.Offset
 	// losses describes, by partition, the records that the store lacks.
 	losses []string
 	// remarks are added to the plan's only if the topic stays in the plan.
@@ -128,7 +132,7 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	p := &planner{Plan: &Plan{from: store.WithBackoff(from)}, options: o, client: client}
+	p := &planner{Plan: &Plan{from: store.WithBackoff(from), allowMissing: o.AllowMissing}, options: o, client: client}
 	p.recordsProgress = p.wholeCluster()
 	var err error
 	if p.Target, err = backup.Describe(ctx, client); err != nil {

@@ -130,7 +130,8 @@ func (s *salvage) skipTo(resume int64) {
 	s.next, s.afterGap = resume, true
 }
 
-// readChunk takes the chunk of o that has the offset s.next, or moves o past it if it is damaged.
+// readChunk takes the chunk of o that has the offset s.next, or moves o past it if it is lost. It
+// replaces a damaged chunk by its intact and lost parts.
 func (s *salvage) readChunk(ctx context.Context, o *survivor) (err error) {
 	i := o.index.ChunkAt(s.next)
 	if i == len(o.index.Chunks) {
@@ -139,10 +140,13 @@ func (s *salvage) readChunk(ctx context.Context, o *survivor) (err error) {
 	}
 	chunk := o.index.Chunks[i]
 	var rest []byte
-	if chunk.Position+chunk.Size <= o.Size {
+	if chunk.Size > 0 && chunk.Position+chunk.Size <= o.Size {
 		if rest, err = unlessDamaged(ctx, func() ([]byte, error) { return format.LoadChunk(ctx, s.store, s.source, o.Segment, chunk) }); err != nil {
 			return err
 		}
+	}
+	if chunk.Size > 0 && rest == nil {
+		return o.splitChunk(ctx, s.store, s.source, i)
 	}
 	for position := chunk.Position; len(rest) > 0; {
 		var batch record.Batch
@@ -226,7 +230,7 @@ func (s *salvage) manifest(epochs format.Epochs, excerpts map[string]excerpt) *f
 		switch {
 		case o == nil:
 			excerpts[segment.Stem] = excerpt{index: &p.Index, markers: p.markers}
-		case !o.indexLost && segment.Base == o.Base && segment.Size == o.Size && p.Next == indexEnd(o.index) && slices.Equal(overlapping, o.index.Aborted):
+		case !o.indexLost && !o.damaged && segment.Base == o.Base && segment.Size == o.Size && p.Next == indexEnd(o.index) && slices.Equal(overlapping, o.index.Aborted):
 			segment.Stem = o.Stem
 		default:
 			excerpts[segment.Stem] = excerpt{stem: o.Stem, position: p.position, index: &p.Index}

@@ -98,7 +98,7 @@ func splitSegment(t *testing.T, s store.Store, bases ...int64) {
 	var segments []format.Segment
 	bounds := slices.Concat([]int64{0}, bases, []int64{m.End})
 	for i, next := range bounds[1:] {
-		b := format.NewBuilder(bounds[i], next, 0, 1)
+		b := format.NewBuilder(bounds[i], next, 0, 300)
 		for b.Next < next {
 			batch, _, err := record.Split(content[b.Segment.Size:])
 			must(t, cmp.Or(err, b.Add(batch)))
@@ -214,5 +214,31 @@ func TestTopicOfWhichOnlySegmentsAreLeftIsRestoredByID(t *testing.T) {
 		wantError(t, err, "--allow-missing")
 		mustRestore(t, s, c, restore.Options{Topics: []string{id}, Rename: "late", AllowMissing: true})
 		c.WantRecords("late", 0, "0:z")
+	})
+}
+
+func TestRerunReportsOffsetsThatTheStoreHasAgain(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		original, to := &store.Memory{}, &store.Memory{}
+		source, _ := startSource(t, original)
+		stop(t, source)
+		c := tiertest.Start(t, to)
+		for i, key := range tiertest.Keys(t, original, "", format.LogSuffix) {
+			damaged, name := clone(t, original), fmt.Sprint("without-", i)
+			tiertest.Edit(t, damaged, key, func(b []byte) []byte { b[len(b)-1]++; return b })
+			failures := func(from store.Store, allowMissing bool) []string {
+				plan := mustPlan(t, from, c, restore.Options{Topics: []string{"orders"}, Rename: name, AllowMissing: allowMissing})
+				result, err := plan.Execute(t.Context(), restore.Target{Client: c.Client, Store: to})
+				must(t, err)
+				return result.Failures
+			}
+			if got := slices.Concat(failures(damaged, true), failures(damaged, true), failures(damaged, false)); len(got) > 0 {
+				t.Errorf("%s: got the failures %q while the segment is corrupt, want none", name, got)
+			}
+			c.Produce(nil, name, 0, "new")
+			c.Backup()
+			time.Sleep(2 * time.Second) // for the deletion of the restore's manifest
+			wantText(t, failures(original, false), fmt.Sprintf("without the offsets %d to %d,", i, i), "--as NAME")
+		}
 	})
 }

@@ -106,3 +106,27 @@ func TestRemovalDeletesOnlyTheLostCluster(t *testing.T) {
 		wantIntact(t, s, c)
 	})
 }
+
+func TestClustersWithoutBackupsStayApart(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c, lost := startSuccessor(t, s, false)
+		must(t, c.CreateTopic("own", 1, tiertest.Tiered))
+		c.Produce(nil, "own", 0, "a")
+		second := c.Backup().Series
+		stop(t, c)
+		deleteKeys(t, s, tiertest.Keys(t, s, "", backup.Suffix)...)
+		third := tiertest.Start(t, &store.Memory{})
+		_, err := makePlan(t, s, third, restore.Options{})
+		wantError(t, err, "choose one with --cluster")
+		for series, want := range map[backup.Series]int{lost: 2, second: 1} {
+			if plan := mustPlan(t, s, third, restore.Options{Cluster: series.String()}); len(plan.Topics) != want {
+				t.Errorf("the plan for %s has %d topics, want %d", series, len(plan.Topics), want)
+			}
+			selected, err := backup.SelectSeries(t.Context(), s, series.String())
+			if must(t, err); !slices.Equal(selected, []backup.Series{series}) {
+				t.Errorf("%s selects %v, want only itself", series, selected)
+			}
+		}
+	})
+}

@@ -25,7 +25,12 @@ type survivor struct {
 	leaderEpoch int32
 	// inManifest is set if the partition's manifest lists the segment.
 	inManifest bool
-	index      *format.Index
+	// epochs is the manifest's history if inManifest is set.
+	epochs format.Epochs
+	// index has a chunk of size 0 for each range of offsets that the object is known to have lost.
+	index *format.Index
+	// damaged is set if a chunk did not match its checksum.
+	damaged bool
 	// indexLost is set if index was derived from the batches, and so lacks the aborted transactions.
 	indexLost bool
 	// from is the first offset that the object can still provide. It moves past damaged chunks.
@@ -80,7 +85,9 @@ func findSurvivors(ctx context.Context, s store.Store, source format.Partition, 
 	stems, names := segmentNames(sizes, source, format.LogSuffix)
 	for i, stem := range stems {
 		each := &survivor{leaderEpoch: names[i].LeaderEpoch, index: indexes[stem]}
-		if each.Segment, each.inManifest = listed[stem]; !each.inManifest {
+		if each.Segment, each.inManifest = listed[stem]; each.inManifest {
+			each.epochs = m.Epochs
+		} else {
 			each.Segment = format.Segment{Stem: stem, Base: names[i].Number, Next: math.MaxInt64}
 			// A batch's CRC omits its offset. Without an index, only the next object limits it.
 			if later := slices.IndexFunc(names[i:], func(n format.Name) bool { return n.Number > each.Base }); later >= 0 {
@@ -112,7 +119,7 @@ func indexEnd(index *format.Index) int64 {
 	return index.Chunks[len(index.Chunks)-1].Next
 }
 
-// rebuildIndex downloads the object, and indexes its batches up to the first damaged one.
+// rebuildIndex downloads the object, and indexes its intact batches.
 func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source format.Partition) error {
 	key := source.Prefix() + s.Stem + format.LogSuffix
 	s.index = &format.Index{}
@@ -131,7 +138,7 @@ func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source fo
 	if err != nil {
 		return fmt.Errorf("get %s: %w", key, err)
 	}
-	return nil
+	return s.indexRest(ctx, from, source)
 }
 
 // indexBatches returns the index of a segment's content. After an error, it covers the batches

@@ -122,7 +122,7 @@ func (p *planner) selectTopic(selector string) (backup.Topic, error) {
 func (p *planner) planTopic(ctx context.Context, saved backup.Topic) (*Topic, error) {
 	t := &Topic{Name: cmp.Or(p.options.Rename, saved.Name), SourceName: saved.Name, SourceID: saved.ID, Tiered: saved.Tiered()}
 	if id, exists := p.cluster.topics[t.Name]; exists {
-		t.Restored = isCopy(id, saved.ID, t.Name, p.Target.Series)
+		t.Restored, t.existingID = isCopy(id, saved.ID, t.Name, p.Target.Series), id
 	}
 	if err := p.loadPartitions(ctx, t, saved); err != nil {
 		return nil, err
@@ -228,7 +228,7 @@ func (p *planner) noteLosses(t *Topic) {
 		if partition.manifest != nil && partition.UploadedMs == 0 {
 			t.remarks.warnf("%s-%d has no intact manifest, and is rebuilt from its segments. Its last segments may be lost unnoticed, and records that were deleted after the backup may return.", t.Name, i)
 		}
-		if partition.hasGaps && p.hasPolicy(t, "compact") {
+		if partition.hasGaps() && p.hasPolicy(t, "compact") {
 			t.remarks.warnf("%s-%d: a key whose latest value or tombstone is lost gets an older value back.", t.Name, i)
 		}
 	}

@@ -1,0 +1,94 @@
+package restore
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"odradek/broker/record"
+	"odradek/internal/base/testutil"
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+)
+
+// batchAt returns a batch with one record.
+func batchAt(t testing.TB, offset int64, value []byte) record.Batch {
+	b := record.NewBuilder()
+	b.Append(record.Record{Timestamp: 1, Value: value})
+	batch, err := b.Build()
+	testutil.Must(t, err)
+	batch.SetBaseOffset(offset)
+	batch.SetPartitionLeaderEpoch(2)
+	return batch
+}
+
+// salvageChunk salvages a segment of one chunk with the given batches, whose object has content.
+func salvageChunk(t *testing.T, batches []record.Batch, content []byte, withIndex, withManifest bool) (restored []byte) {
+	ctx, s, p := t.Context(), &store.Memory{}, Partition{}
+	b := format.NewBuilder(0, batches[len(batches)-1].NextOffset(), 2, chunkBytes)
+	for _, batch := range batches {
+		testutil.Must(t, b.Add(batch))
+	}
+	testutil.Must(t, store.PutBytes(ctx, s, p.source.Prefix()+b.Segment.Stem+format.LogSuffix, content))
+	if withIndex {
+		testutil.Must(t, format.SaveIndex(ctx, s, p.source, b.Segment, &b.Index))
+	}
+	m := &format.Manifest{}
+	if withManifest {
+		m.Segments, m.Epochs = []format.Segment{b.Segment}, b.Epochs
+	}
+	sizes, err := store.Sizes(ctx, s, "")
+	testutil.Must(t, err)
+	_, err = p.salvage(ctx, s, sizes, m)
+	if testutil.Must(t, err); p.manifest == nil {
+		return nil
+	}
+	for _, segment := range p.manifest.Segments {
+		restored = append(restored, content[p.excerpts[segment.Stem].position:][:segment.Size]...)
+	}
+	return restored
+}
+
+func TestChangedByteLosesOnlyItsBatch(t *testing.T) {
+	var batches []record.Batch
+	for offset := range int64(4) {
+		// Each value is a batch that would fit in its place.
+		batches = append(batches, batchAt(t, offset, batchAt(t, offset, nil)))
+	}
+	content, size := []byte(slices.Concat(batches...)), len(batches[0])
+	for at := range content {
+		want := slices.Concat(content[:at/size*size], content[at/size*size+size:])
+		for _, has := range []struct{ index, manifest bool }{{true, true}, {true, false}, {false, true}} {
+			if field := at % size; !has.index && (field < 8 || 12 <= field && field < 16) {
+				continue // only an index covers the offset and the leader epoch
+			}
+			for _, bit := range []byte{1, 0x80} {
+				changed := slices.Clone(content)
+				changed[at] ^= bit
+				if got := salvageChunk(t, batches, changed, has.index, has.manifest); !bytes.Equal(got, want) {
+					t.Fatalf("%+v, byte %d of batch %d ^ %#x: restored %d bytes, want the %d of the other batches", has, at%size, at/size, bit, len(got), len(want))
+				}
+			}
+		}
+		if got := salvageChunk(t, batches, content[:at], true, true); !bytes.Equal(got, content[:at/size*size]) {
+			t.Fatalf("truncated to %d bytes: restored %d, want the %d complete batches", at, len(got), at/size)
+		}
+	}
+}
+
+func FuzzFindBatches(f *testing.F) {
+	f.Add([]byte(slices.Concat(batchAt(f, 0, nil)[1:], batchAt(f, 1, nil))))
+	f.Fuzz(func(t *testing.T, content []byte) {
+		found, skipped := findBatches(content, 100)
+		end, size := 0, 0
+		for _, b := range found {
+			if b.position < end || b.Verify() != nil {
+				t.Fatalf("the batch at %d is invalid, or overlaps the one that ends at %d", b.position, end)
+			}
+			end, size = b.position+len(b.Batch), size+len(b.Batch)
+		}
+		if skipped != (size < len(content)) {
+			t.Errorf("skipped is %v, but the batches have %d of %d bytes", skipped, size, len(content))
+		}
+	})
+}
