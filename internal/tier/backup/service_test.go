@@ -395,3 +395,21 @@ func TestVerifyFailsIfTheNewestManifestIsLost(t *testing.T) {
 		}
 	})
 }
+
+func TestTopicThatIsTieredDuringABackupIsNotCovered(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &tiertest.Store{}
+		c := tiertest.Start(t, s, orders, brokertest.Topic("late", 1))
+		c.Produce(nil, "orders", 0, "a")
+		c.Produce(nil, "late", 0, "b")
+		s.Intercept(func(_, key string) (err error) {
+			if strings.HasSuffix(key, format.LogSuffix) {
+				_, err = c.Admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "remote.storage.enable", Value: new("true")}}, "late")
+			}
+			return err
+		})
+		if report := c.Backup(); report.Summary.TieredTopics != 2 || !slices.Equal(report.NotTiered, []string{"late"}) {
+			t.Errorf("the report is %+v, want two tiered topics, of which late is not covered", report)
+		}
+	})
+}
