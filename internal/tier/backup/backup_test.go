@@ -154,3 +154,22 @@ func TestUploadWaitsForMarkersOfEarlierTransactions(t *testing.T) {
 		})
 	}
 }
+
+// fixedController has only an image.
+type fixedController struct {
+	Controller
+	img *metadata.Image
+}
+
+func (c fixedController) Current() *metadata.Image { return c.img }
+
+func TestLeaderWithAnotherStoreIsRecognized(t *testing.T) {
+	img := metadata.NewImage()
+	for id, url := range []string{"file:///a", "file:///a", "file:///b"} {
+		img.Brokers[int32(id)] = &metadata.Broker{Features: []metadata.FeatureRange{{Name: metadata.StoreMark(url)}}}
+	}
+	s := &Service{cfg: Config{Controller: fixedController{img: img}}}
+	if same, other := s.sharesStore(1), s.sharesStore(2); !same || other {
+		t.Errorf("sharesStore is %v for the same URL and %v for another, want true and false", same, other)
+	}
+}
