@@ -46,6 +46,10 @@ func TestHostileInputStaysWithinBudget(t *testing.T) {
 	// The contents and the type of one Any, in two occurrences of its field.
 	splitAny := append(protobufField(2, protobufField(2, bytes.Repeat([]byte{0x1a, 0}, 400_000))), protobufField(2, protobufField(1, []byte("/shop.Order")))...)
 	const twins = `{"type":"record","name":"A","fields":[{"name":"x","type":["null","A",{"type":"record","name":"B","fields":[{"name":"x","type":["null","A","B"]}]}]}]}`
+	var manyNames []string
+	for i := range 2000 {
+		manyNames = append(manyNames, fmt.Sprint("p", i))
+	}
 	for _, test := range []struct {
 		name, language, schema string
 		payload                []byte // decoded if text is empty
@@ -71,6 +75,9 @@ func TestHostileInputStaysWithinBudget(t *testing.T) {
 		{name: "many objects", language: "PROTOBUF", schema: shopProto, text: `{"parts":[` + strings.Repeat("{},", 300_000) + `{}]}`, mostMiB: 8},
 		{name: "deep JSON", language: "JSON", schema: `{}`, text: strings.Repeat("[", 5000) + strings.Repeat("]", 5000), mostMiB: 8},
 		{name: "huge pattern", language: "JSON", schema: `{"pattern":"(?:` + longName[:3000] + `){1000}"}`, text: `"a"`, mostMiB: 8},
+		{name: "slow pattern", language: "JSON", schema: `{"pattern":"` + strings.Repeat("(a?){1000}", 5) + `b"}`, text: `"` + strings.Repeat("a", 200_000) + `"`, mostMiB: 16},
+		{name: "many dependencies", language: "JSON", schema: `{"items":{"dependencies":{"a":["` + strings.Join(manyNames, `","`) + `"]}}}`,
+			text: `[` + strings.Repeat(`{"a":1},`, 5000) + `{}]`, mostMiB: 80},
 		{name: "reused subschemas", language: "JSON", schema: doublingJSONSchema(`"$ref":"#/$defs/d0"`, "allOf", "true"), text: `1`, mostMiB: 16},
 		{name: "reused failures under not", language: "JSON", schema: doublingJSONSchema(`"not":{"$ref":"#/$defs/d0"}`, "anyOf", "false"), text: `1`, mostMiB: 16},
 		{name: "reused subschemas in 2020-12", language: "JSON", text: `1`, mostMiB: 16,

@@ -24,7 +24,8 @@ const validatorURL = "registry:///"
 // Validation can take exponential time if each subschema refers to the next one twice, and the
 // jsonschema library has no limit. However, the library checks a subschema's "format" before it
 // descends into nested subschemas. The validator uses that as a hook: it gives each subschema a
-// custom format that charges the upcoming work to a budget, and fails once the budget is spent.
+// custom format that charges the upcoming work to a budget. Once that is spent, a panic ends the
+// validation, because the library would continue with the other subschemas after an error.
 type validator struct {
 	root *jsonschema.Schema
 
@@ -49,7 +50,8 @@ func newValidator(s *source) (*validator, error) {
 	compiler.UseLoader(referenceLoader(s.references))
 	// All patterns share a budget. The library compiles each of them twice.
 	budget := pattern.Budget(4 * pattern.StepsMax)
-	compiler.UseRegexpEngine(func(text string) (jsonschema.Regexp, error) { return compilePattern(text, &budget), nil })
+	v := &validator{}
+	compiler.UseRegexpEngine(func(text string) (jsonschema.Regexp, error) { return v.compilePattern(text, &budget), nil })
 	compiler.RegisterVocabulary(&jsonschema.Vocabulary{URL: validatorURL, Compile: func(c *jsonschema.CompilerContext, _ map[string]any) (jsonschema.SchemaExt, error) {
 		subschemas[c.Enqueue(nil)] = true
 		return nil, nil
@@ -58,7 +60,6 @@ func newValidator(s *source) (*validator, error) {
 	if err := compiler.AddResource(validatorURL, document); err != nil {
 		return nil, err
 	}
-	v := &validator{}
 	if v.root, err = compiler.Compile(validatorURL); err != nil {
 		return nil, err
 	}
@@ -113,12 +114,44 @@ type uncheckedPattern string
 func (p uncheckedPattern) String() string        { return string(p) }
 func (uncheckedPattern) MatchString(string) bool { return true }
 
-func compilePattern(text string, budget *pattern.Budget) jsonschema.Regexp {
-	compiled, _, err := pattern.Compile(text, budget.Spend)
+// meteredPattern charges each match. size is an estimate of the number of instructions.
+type meteredPattern struct {
+	*regexp.Regexp
+	size      int64
+	validator *validator
+}
+
+func (p meteredPattern) MatchString(text string) bool {
+	p.validator.charge(int64(len(text)) * (1 + p.size/8))
+	return p.Regexp.MatchString(text)
+}
+
+func (v *validator) compilePattern(text string, budget *pattern.Budget) jsonschema.Regexp {
+	compiled, size, err := pattern.Compile(text, budget.Spend)
 	if err != nil {
 		return uncheckedPattern(text)
 	}
-	return compiled
+	return meteredPattern{compiled, int64(size), v}
+}
+
+// stopValidation is the value with which charge panics.
+type stopValidation struct{}
+
+// charge ends the validation if its budget is spent or its context is done.
+func (v *validator) charge(cost int64) {
+	if v.remaining -= cost; v.remaining < 0 || v.ctx.Err() != nil {
+		panic(stopValidation{})
+	}
+}
+
+// validate returns nil if charge has ended the validation.
+func (v *validator) validate(value any) error {
+	defer func() {
+		if cause := recover(); cause != nil && cause != (stopValidation{}) {
+			panic(cause)
+		}
+	}()
+	return v.root.Validate(value)
 }
 
 // checkNumbers rejects numbers such as 1e999999, which the library would expand to all their digits.
@@ -147,7 +180,15 @@ func checkNumbers(value any) error {
 // meter installs the budget hook in a subschema (see validator), so that each value validated
 // against it is charged to v.remaining.
 func (v *validator) meter(s *jsonschema.Schema) {
-	fixedCost := 16 * len(s.Required)
+	names := len(s.Required)
+	for _, dependency := range s.Dependencies {
+		required, _ := dependency.([]string)
+		names += len(required)
+	}
+	for _, required := range s.DependentRequired {
+		names += len(required)
+	}
+	fixedCost := 16 * names
 	// The library searches the enum before it calls the format hook. Move the enum into an allOf,
 	// so that the search is charged first.
 	if s.Enum != nil {
@@ -160,20 +201,14 @@ func (v *validator) meter(s *jsonschema.Schema) {
 		metered.Name = format.Name
 	}
 	metered.Validate = func(value any) error {
-		cost, children := int64(fixedCost), 0
+		children := 0
 		switch typed := value.(type) {
 		case map[string]any:
 			children = len(typed) * (1 + len(s.PatternProperties))
 		case []any:
 			children = len(typed)
-		case string:
-			if s.Pattern != nil {
-				cost += int64(len(typed)) * int64(1+len(s.Pattern.String())/64)
-			}
 		}
-		if v.remaining -= cost + int64(steps+children)*v.stepCost; v.remaining < 0 || v.ctx.Err() != nil {
-			return ErrTooExpensive
-		}
+		v.charge(int64(fixedCost) + int64(steps+children)*v.stepCost)
 		if format != nil {
 			return format.Validate(value)
 		}
@@ -195,12 +230,10 @@ func (v *validator) encode(ctx context.Context, to, text []byte, limit int) ([]b
 	// the path to its value.
 	depth, _ := measure(text)
 	v.ctx, v.remaining, v.stepCost = ctx, int64(limit), int64(scalarBytes+16*depth)
-	err = v.root.Validate(value)
+	err = v.validate(value)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	// Check the budget even if err is nil: inside "not", a failure of the budget hook counts as
-	// success.
 	if v.remaining < 0 {
 		return nil, overBudget(limit)
 	}
