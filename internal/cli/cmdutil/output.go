@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/pflag"
+
+	"odradek/internal/base/quote"
 )
 
 // Format is a value of --output.
@@ -54,7 +56,7 @@ var cellEscaper = strings.NewReplacer("\t", `\t`, "\n", `\n`, "\v", `\v`, "\f", 
 func (t Table) Row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, cell := range cells {
-		texts[i] = cellEscaper.Replace(fmt.Sprint(cell))
+		texts[i] = quote.Line(cellEscaper.Replace(fmt.Sprint(cell)))
 		if _, isText := cell.(string); texts[i] == "" || !isText && texts[i] == "-1" {
 			texts[i] = "-"
 		}
