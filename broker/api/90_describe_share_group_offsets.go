@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/coord"
 	"odradek/broker/group"
 	"odradek/broker/group/assign"
 	"odradek/broker/metadata"
@@ -77,6 +78,10 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 			if found.Partition(key.Partition) == nil {
 				summaries[i].StartOffset = -1 // uninitialized, as Kafka reports it
 				return nil
+			}
+			// The client repeats the request, so don't wait for an election, which may never come.
+			if states := img.Topic(ShareTopic); states != nil && !img.Alive(states.Partitions[coord.PartitionFor(ShareKey(key), int32(len(states.Partitions)))].Leader) {
+				return kerr.CoordinatorNotAvailable
 			}
 			if summaries[i], err = h.ShareStore.Summary(ctx, key); err == nil && c.Version >= 1 {
 				lags[i] = h.shareLag(ctx, key, topic.Topic, summaries[i])
