@@ -270,8 +270,15 @@ func (tr *tiering) origin() (o format.Origin) {
 // Flush uploads the partition's records up to the last stable offset, including those of the active
 // segment, and returns the offset before which all records are tiered. It retries until ctx is
 // done. The error is a *kerr.Error if this node doesn't lead the partition, and otherwise as for
-// tier.Leader.Flush. With readBack, it first verifies all tiered records.
-func (p *Partition) Flush(ctx context.Context, readBack bool) (end int64, err error) {
+// tier.Leader.Flush.
+func (p *Partition) Flush(ctx context.Context) (end int64, err error) { return p.flush(ctx, false) }
+
+// VerifyAndFlush is like Flush, but first downloads and verifies all tiered records.
+func (p *Partition) VerifyAndFlush(ctx context.Context) (end int64, err error) {
+	return p.flush(ctx, true)
+}
+
+func (p *Partition) flush(ctx context.Context, readBack bool) (end int64, err error) {
 	p.mu.Lock()
 	kafkaErr, leader, tiered := p.checkReadable(-1, true), p.tiering.leader, p.isTiered()
 	p.mu.Unlock()

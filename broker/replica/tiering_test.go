@@ -65,7 +65,7 @@ func (c *cluster) flush(leader int32) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
 	defer cancel()
-	_, err := c.partition(leader).Flush(ctx, false)
+	_, err := c.partition(leader).Flush(ctx)
 	testutil.Must(c.t, err)
 	time.Sleep(time.Second)
 }

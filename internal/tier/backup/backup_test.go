@@ -136,7 +136,9 @@ func (l *scriptedLeader) Offsets() (lastStable, highWatermark int64, err error) 
 	return now[0], now[1], nil
 }
 
-func (l *scriptedLeader) Flush(context.Context, bool) (int64, error) { return (*l)[0][0], nil }
+func (l *scriptedLeader) Flush(context.Context) (int64, error) { return (*l)[0][0], nil }
+
+func (l *scriptedLeader) VerifyAndFlush(ctx context.Context) (int64, error) { return l.Flush(ctx) }
 
 func TestUploadWaitsForMarkersOfEarlierTransactions(t *testing.T) {
 	for name, test := range map[string]struct {

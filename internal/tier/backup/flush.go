@@ -21,9 +21,10 @@ type Leader interface {
 	// Offsets returns the last stable offset, and a high watermark that is at least as recent.
 	Offsets() (lastStable, highWatermark int64, err error)
 	// Flush uploads the records below the last stable offset, and returns the offset before which all
-	// records are tiered. It fails if the store has lost some. With readBack, it downloads them to
-	// find out.
-	Flush(ctx context.Context, readBack bool) (end int64, err error)
+	// records are tiered. It fails if the store has lost some.
+	Flush(ctx context.Context) (end int64, err error)
+	// VerifyAndFlush is like Flush, but downloads the records to find out.
+	VerifyAndFlush(ctx context.Context) (end int64, err error)
 }
 
 // flushRequest is the body of backuprpc.Flush.
@@ -112,8 +113,10 @@ func (s *Service) flushLocal(ctx context.Context, req flushRequest) ([]uploadRes
 func flush(ctx context.Context, leader Leader, transactionWait time.Duration, readBack bool) uploadResult {
 	wanted, err := awaitTransactions(ctx, leader, transactionWait)
 	var end int64
-	if err == nil {
-		end, err = leader.Flush(ctx, readBack)
+	if err == nil && readBack {
+		end, err = leader.VerifyAndFlush(ctx)
+	} else if err == nil {
+		end, err = leader.Flush(ctx)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("the upload did not finish in time: %w", err)
