@@ -77,7 +77,7 @@ func TestHostileInputStaysWithinBudget(t *testing.T) {
 		{name: "huge pattern", language: "JSON", schema: `{"pattern":"(?:` + longName[:3000] + `){1000}"}`, text: `"a"`, mostMiB: 8},
 		{name: "slow pattern", language: "JSON", schema: `{"pattern":"` + strings.Repeat("(a?){1000}", 5) + `b"}`, text: `"` + strings.Repeat("a", 200_000) + `"`, mostMiB: 16},
 		{name: "many dependencies", language: "JSON", schema: `{"items":{"dependencies":{"a":["` + strings.Join(manyNames, `","`) + `"]}}}`,
-			text: `[` + strings.Repeat(`{"a":1},`, 5000) + `{}]`, mostMiB: 80},
+			text: `[` + strings.Repeat(`{"a":1},`, 5000) + `{}]`, mostMiB: 32},
 		{name: "reused subschemas", language: "JSON", schema: doublingJSONSchema(`"$ref":"#/$defs/d0"`, "allOf", "true"), text: `1`, mostMiB: 16},
 		{name: "reused failures under not", language: "JSON", schema: doublingJSONSchema(`"not":{"$ref":"#/$defs/d0"}`, "anyOf", "false"), text: `1`, mostMiB: 16},
 		{name: "reused subschemas in 2020-12", language: "JSON", text: `1`, mostMiB: 16,

@@ -180,15 +180,15 @@ func checkNumbers(value any) error {
 // meter installs the budget hook in a subschema (see validator), so that each value validated
 // against it is charged to v.remaining.
 func (v *validator) meter(s *jsonschema.Schema) {
-	names := len(s.Required)
+	dependents := 0
 	for _, dependency := range s.Dependencies {
 		required, _ := dependency.([]string)
-		names += len(required)
+		dependents += len(required)
 	}
 	for _, required := range s.DependentRequired {
-		names += len(required)
+		dependents += len(required)
 	}
-	fixedCost := 16 * names
+	fixedCost := 16*len(s.Required) + 64*dependents
 	// The library searches the enum before it calls the format hook. Move the enum into an allOf,
 	// so that the search is charged first.
 	if s.Enum != nil {
