@@ -73,7 +73,7 @@ func (c *Controller) register(ctx context.Context) bool {
 			return false
 		case kerr.InconsistentClusterID:
 			c.fail(fmt.Errorf("node %d belongs to cluster %s according to %s, but the active controller belongs to another cluster: check log.dirs and controller.quorum.voters: %w",
-				c.cfg.NodeID, c.knownClusterID(), c.identity.name, err))
+				c.cfg.NodeID, c.KnownClusterID(), c.identity.name, err))
 			return false
 		case kerr.InvalidRegistration:
 			c.fail(fmt.Errorf("registration of node %d refused: check that no other node has this node.id or a copy of the data directory (%s): %w", c.cfg.NodeID, c.identity.name, err))
@@ -100,7 +100,7 @@ func (c *Controller) register(ctx context.Context) bool {
 func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.BrokerID = c.cfg.NodeID
-	req.ClusterID = c.knownClusterID()
+	req.ClusterID = c.KnownClusterID()
 	req.IncarnationID = c.incarnation
 	req.LogDirs = [][16]byte{c.identity.directoryID}
 	for _, id := range directoryIDs(c.usableDirs()) {
@@ -193,8 +193,8 @@ func (c *Controller) hasControllerRole() bool {
 	return c.cfg.Controls || listed || len(c.cfg.Controllers)+len(c.cfg.Bootstrap) == 0
 }
 
-// knownClusterID returns the cluster ID from meta.properties, or else the configured one.
-func (c *Controller) knownClusterID() string {
+// KnownClusterID returns the cluster ID from meta.properties, or else the configured one.
+func (c *Controller) KnownClusterID() string {
 	if id := c.identity.cluster(); id != "" {
 		return id
 	}

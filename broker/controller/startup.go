@@ -116,7 +116,7 @@ func (c *Controller) queryVoters(ctx context.Context) voterCheck {
 // problemWith explains why the node at a voter's address is not the expected voter. It returns ""
 // if it is.
 func (c *Controller) problemWith(id int32, who hello, err error) string {
-	own := c.knownClusterID()
+	own := c.KnownClusterID()
 	switch {
 	case err != nil:
 		return err.Error()

@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -17,6 +18,8 @@ const (
 	confirmTime = time.Second
 	// confirmRequestBytes is the size from which chunks are verified in a further request.
 	confirmRequestBytes = 16 << 20
+	// confirmDelayMax is the time from which a confirmation that the rate limit delays is reported.
+	confirmDelayMax = time.Minute
 )
 
 // errTierChanged means that the records to confirm were deleted meanwhile.
@@ -36,6 +39,8 @@ type Confirmer struct {
 	mu      sync.Mutex
 	running bool
 	last    confirmation
+	// busySince is when the first of the attempts started that have followed each other since.
+	busySince time.Time
 }
 
 // confirmation is the outcome of one attempt.
@@ -97,6 +102,9 @@ func (c *Confirmer) Confirm(t metadata.Tier, from, to int64) int64 {
 	// A leader also waits after its repair, or a store that damages every object would keep it busy.
 	backsOff := last.err != nil && age < interval && (last.version == t.Version || c.leader != nil && last.damage != nil)
 	if confirmed < to && !c.running && !backsOff {
+		if last.manifest == nil || age >= max(interval, confirmTime) {
+			c.busySince = time.Now()
+		}
 		c.running = c.node.spawn(func() { c.run(t, confirmed, to, last) })
 	}
 	return confirmed
@@ -109,6 +117,9 @@ func (c *Confirmer) Failure(t metadata.Tier, offset int64) error {
 	defer c.mu.Unlock()
 	switch last := c.last; {
 	case last.err == nil || last.version != t.Version:
+		if delay := time.Since(c.busySince); c.running && delay >= confirmDelayMax && c.node.confirmRate.isExhausted() {
+			return fmt.Errorf("remote.log.manager.copy.max.bytes.per.second has delayed reading them back for %v", delay.Round(time.Second))
+		}
 		return nil
 	case !c.running && time.Since(last.at) > 2*c.node.cfg.TaskInterval+confirmTime:
 		return nil // the replica has not tried again, so it no longer wants to delete them

@@ -98,7 +98,9 @@ type Leader struct {
 	// Flush increments checksRequested. checksDone is its value at the start of the last sweep that
 	// compared the store with the manifest.
 	checksRequested, checksDone int64
-	rest                        rest
+	// displaced is the last result of checkDisplaced.
+	displaced error
+	rest      rest
 
 	failure      error
 	failingSince time.Time
@@ -170,12 +172,14 @@ func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
 		uploaded := st.Tier.Next() >= target || st.Tier.LogStart(st.Log.StartOffset()) >= target
 		l.mu.Lock()
 		l.flushTo = max(l.flushTo, target)
-		checked, failure := l.checksDone >= check, l.failure
+		checked, failure, displaced := l.checksDone >= check, l.failure, l.displaced
 		intact, loss := l.damage.isEmpty(), l.damage.firstLoss()
 		beyondRepair := l.damage.beyondRepair || st.Policy.CopyDisabled && l.damage.manifest == nil
 		final := l.damage.blocksUploads || uploaded && checked && beyondRepair
 		l.mu.Unlock()
 		switch {
+		case uploaded && checked && displaced != nil:
+			return 0, displaced
 		case uploaded && checked && intact:
 			return max(st.Tier.Next(), target), nil
 		case loss != nil && final && attempt > 0 && st.Policy.CopyDisabled:

@@ -82,6 +82,13 @@ func (r *rateLimiter) wait(ctx context.Context, bytes int64) error {
 	}
 }
 
+// isExhausted reports whether a transfer would have to wait.
+func (r *rateLimiter) isExhausted() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Until(r.free) >= pauseMin
+}
+
 // refund returns the time of bytes that were admitted but not transferred.
 func (r *rateLimiter) refund(bytes int64) {
 	r.mu.Lock()

@@ -351,3 +351,37 @@ func TestReadingBackRepairsEveryDamage(t *testing.T) {
 		})
 	}
 }
+
+func TestConfirmationThatTheRateLimitDelaysIsReported(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		f.node.SetRates(1, 1)
+		c := f.leader.Confirmer(func() {})
+		c.Confirm(f.state(), 0, 30)
+		pass(10)
+		early := c.Failure(f.state(), 0)
+		pass(60)
+		late := c.Failure(f.state(), 0)
+		f.node.SetRates(1<<30, 1)
+		pass(1)
+		if after := c.Failure(f.state(), 0); early != nil || late == nil || after != nil {
+			t.Errorf("the failures were %v, %v and %v, want one only after a minute under the limit", early, late, after)
+		}
+	})
+}
+
+func TestFlushFailsWhileAManifestFromBeforeARollbackOutranksItsOwn(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(10)
+		f.flush()
+		abandoned := partition.Prefix() + format.NewStem(1, 5) + format.ManifestSuffix
+		testutil.Must(t, f.Copy(t.Context(), partition.Prefix()+f.state().Manifest, abandoned))
+		f.fill(10)
+		if _, err := f.leader.Flush(t.Context()); err == nil || !strings.Contains(err.Error(), abandoned) || f.state().End != 20 {
+			t.Errorf("Flush = %v at offset %d, want an error that names %s, and offset 20", err, f.state().End, abandoned)
+		}
+		testutil.Must(t, f.Delete(t.Context(), abandoned))
+		f.flush()
+	})
+}

@@ -59,7 +59,11 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	if err != nil {
 		return err
 	}
+	displaced := l.checkDisplaced(st, stored)
 	intact, err := l.findMissing(stored, committed, st.Tier.Start, check)
+	if displaced != nil {
+		return errors.Join(err, displaced)
+	}
 	if err := errors.Join(err, l.deleteGarbage(st, stored, committed)); err != nil {
 		return err
 	}
@@ -70,6 +74,24 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	l.schedule.sweepAt = time.Now().Add(interval)
 	l.schedule.sweptDisabled = !st.Policy.Tiered && !st.Tier.Active
 	return nil
+}
+
+// checkDisplaced returns an error, and notes it for Flush, if a listed manifest outranks every one that
+// this leader can write next. A restore would then ignore the leader's uploads. That manifest may
+// list the only copy of records that a rollback has undone, so only the operator may remove it.
+func (l *Leader) checkDisplaced(st Status, stored listing) (err error) {
+	if names := format.ManifestsAmong(stored.sizes, l.partition); len(names) > 0 {
+		newest, _ := format.ParseName(names[0])
+		if newest.LeaderEpoch > l.epoch || newest.LeaderEpoch == l.epoch && newest.Number > st.Tier.Version+1 {
+			err = fmt.Errorf("%s%s is newer than the committed version %d in leader epoch %d, so a restore would ignore this leader's uploads, and no object of the partition is deleted. "+
+				"If the cluster's disks were rolled back, save that manifest's records with `odradek restore --topic %s --as NAME`, and then delete it",
+				stored.prefix, names[0], st.Tier.Version, l.epoch, l.topic)
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.displaced = err
+	return err
 }
 
 // deleteGarbage deletes the listed objects of failed uploads and of earlier leaders. It consumes

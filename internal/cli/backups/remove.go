@@ -22,7 +22,7 @@ func removeCommand() *cobra.Command {
 		Use:   "remove [URL]",
 		Short: "Delete the backups and tiered records of a cluster that no longer exists",
 		Long: "Deletes one cluster's objects from an object store, and keeps those of other clusters, even if they have the same cluster ID. Without --execute, it only shows the plan.\n" +
-			"Before it deletes anything, it waits for two of the cluster's backup intervals. If the cluster writes to the store meanwhile, as a running one does, it deletes nothing and exits with 1.\n" +
+			"Before it deletes anything, it announces the removal in the store, and waits for two of the cluster's backup intervals and 150 seconds. If a broker objects or the cluster writes to the store meanwhile, it deletes nothing and exits with 1.\n" +
 			backup.RemovalWarning,
 		Example: "  odradek backup remove --cluster YYkOkvrOTpWf2H8yPuTSKw/2be939a518e1bd94 file:///var/lib/odradek-store",
 	}
@@ -84,7 +84,7 @@ func printRemoval(out io.Writer, plan *backup.Removal) error {
 		}
 	}
 	printLabeled(out, "Keeps", plan.Kept)
-	printLabeled(out, "Warning", []string{plan.Warning})
+	printLabeled(out, "Warning", append([]string{plan.Warning}, plan.Unreadable...))
 	_, err := fmt.Fprintf(out, "Deletes: %s and %s, unless the cluster writes to the store within %v.\n", count(len(plan.Topics), "topic"), count(plan.Backups, "backup"), plan.Wait)
 	return err
 }

@@ -11,7 +11,8 @@
 // SERIES is a random ID in the cluster's metadata. A cluster that is rebuilt with the same cluster
 // ID starts a new series, and only ever deletes backups of its own. VERSION is the metadata version
 // and TIME the Unix time in milliseconds, both with leading zeros, so that the newest backup has the
-// greatest name even if the brokers' clocks differ.
+// greatest name even if the brokers' clocks differ. Neither is ever lower than in the greatest existing
+// name, because the metadata version decreases if a cluster's disks are rolled back.
 //
 // # Order
 //
@@ -81,6 +82,7 @@ type Topic struct {
 	ID                TopicID           `json:"id"`
 	Name              string            `json:"name"`
 	DeletedAtMs       int64             `json:"deleted_at_ms,omitempty"`
+	PurgeAtMs         int64             `json:"purge_at_ms,omitempty"`
 	ReplicationFactor int16             `json:"replication_factor"`
 	Settings          map[string]string `json:"settings,omitempty"`
 	Partitions        []Partition       `json:"partitions"`

@@ -118,7 +118,7 @@ func TestSecretsAreNotSaved(t *testing.T) {
 		metadata.Token{ID: "hidden"}.Record(false),
 	}})
 	testutil.Must(t, err)
-	b := fromImage(img, config.Layers{})
+	b := fromImage(img, config.Layers{}, config.Tiering{})
 	content, err := b.Encode()
 	if testutil.Must(t, err); strings.Contains(string(content), "hidden") || !slices.Equal(b.Omitted, []string{secretKey}) || b.Summary().Settings != 1 {
 		t.Errorf("the backup is %s, want one setting, and only the name of %s", content, secretKey)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
@@ -13,9 +14,10 @@ import (
 //
 // It omits the settings of single brokers, which describe machines and hold their keys, and
 // delegation tokens, which depend on a secret in the brokers' files.
-func fromImage(img *metadata.Image, layers config.Layers) *Backup {
+func fromImage(img *metadata.Image, layers config.Layers, tiering config.Tiering) *Backup {
 	b := &Backup{ClusterID: img.ClusterID, TopicDefaults: topicDefaults(layers), NextProducerID: img.NextProducerID}
-	b.addTopics(img)
+	b.IntervalMs = tiering.BackupInterval.Milliseconds()
+	b.addTopics(img, tiering.DeletedTopicRetention)
 	b.addSettings(img)
 	for acl := range img.AllACLs() {
 		b.ACLs = append(b.ACLs, ACL{
@@ -49,7 +51,7 @@ func IsCoordinatorTopic(name string) bool {
 	return name == metadata.GroupTopic || name == metadata.TransactionTopic || name == metadata.ShareTopic
 }
 
-func (b *Backup) addTopics(img *metadata.Image) {
+func (b *Backup) addTopics(img *metadata.Image, deletedRetention time.Duration) {
 	for topic := range img.AllTopics() {
 		if IsCoordinatorTopic(topic.Name) {
 			continue
@@ -63,7 +65,7 @@ func (b *Backup) addTopics(img *metadata.Image) {
 	}
 	for topic := range img.DeletedTopics() {
 		t := Topic{
-			ID: TopicID(topic.ID), Name: topic.Name, DeletedAtMs: max(topic.DeletedAtMs, 1),
+			ID: TopicID(topic.ID), Name: topic.Name, DeletedAtMs: max(topic.DeletedAtMs, 1), PurgeAtMs: topic.DeletedAtMs + deletedRetention.Milliseconds(),
 			ReplicationFactor: topic.ReplicationFactor, Settings: topic.Configs,
 		}
 		for _, tier := range topic.Tiers {

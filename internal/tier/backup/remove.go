@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -19,8 +20,9 @@ import (
 // Removal is a plan to delete the objects of a cluster that no longer exists.
 //
 // Nothing in a store shows that an idle cluster is running, because it writes no backup while its
-// state is unchanged. Execute therefore adds a backup that differs slightly from the newest one. A
-// running cluster of any release finds it at its next periodic backup, and writes another.
+// state is unchanged. Execute therefore writes a challenge (see challenge.go). For the first release
+// with tiered storage, which ignores those, it also adds a backup that differs slightly from the
+// newest one. Such a cluster finds it at its next periodic backup, and writes another.
 type Removal struct {
 	Series Series `json:"series"`
 	// Backup is the newest intact backup, or empty.
@@ -33,9 +35,13 @@ type Removal struct {
 	Wait time.Duration `json:"wait_ns"`
 	// Warning states what the wait can't show.
 	Warning string `json:"warning"`
+	// Unreadable describes the corrupt backups that are newer than Backup.
+	Unreadable []string `json:"unreadable"`
 
 	store   store.Store
 	holding *Holding
+	// interval is the cluster's backup interval, as far as it is known.
+	interval time.Duration
 }
 
 // RemovedTopic is a topic of a Removal.
@@ -50,7 +56,7 @@ type RemovedTopic struct {
 }
 
 // RemovalWarning is part of every plan, because nothing in a store shows that a cluster is lost.
-const RemovalWarning = "A cluster that is only stopped, or can't reach the store, looks the same as a lost one, and would lose its tiered records permanently. " +
+const RemovalWarning = "A cluster that is only stopped, or none of whose brokers can read and write the store, looks the same as a lost one, and would lose its tiered records permanently. " +
 	"Use --execute only if this cluster will never run again."
 
 // ErrRunning means that a cluster has written to the store while its removal was waiting.
@@ -62,6 +68,10 @@ const (
 	defaultInterval = 5 * time.Minute
 	// backupTimeMax is the time that a periodic backup needs if it waits for unavailable partitions.
 	backupTimeMax = controllerTimeout + 2*readTimeout
+	// objectionPoll is how often a removal looks for objections.
+	objectionPoll = 5 * time.Second
+	// withdrawTimeout limits the time for deleting a challenge.
+	withdrawTimeout = 10 * time.Second
 )
 
 // PlanRemoval plans to delete the one cluster that matches selector. It changes nothing.
@@ -85,9 +95,15 @@ func PlanRemoval(ctx context.Context, s store.Store, selector string) (*Removal,
 	h := matches[0]
 	// A broker checks at least once per interval whether a backup is due.
 	interval := cmp.Or(clamp.Duration(h.Backup.IntervalMs, time.Millisecond), defaultInterval)
+	if len(h.Corrupt) > 0 {
+		interval = max(interval, defaultInterval) // it may have been raised since the intact backup
+	}
 	r := &Removal{
 		Series: h.Series, Backup: h.Backup.Name, Backups: len(h.Backups), Topics: []RemovedTopic{}, Kept: []string{},
-		Wait: 2*interval + backupTimeMax, Warning: RemovalWarning, store: s, holding: h,
+		Wait: max(challengeWait, 2*interval+backupTimeMax), Warning: RemovalWarning, Unreadable: []string{}, store: s, holding: h, interval: interval,
+	}
+	for _, err := range h.Corrupt {
+		r.Unreadable = append(r.Unreadable, fmt.Sprintf("A newer backup is unreadable, so the cluster's backup interval is unknown, and %v is assumed: %v.", interval, err))
 	}
 	for _, t := range r.ownTopics(inv) {
 		sizes, err := store.Sizes(ctx, s, t.ID.prefix(clusterID))
@@ -134,12 +150,26 @@ func (r *Removal) ownTopics(inv *Inventory) (own []Topic) {
 // it deletes nothing and returns an error that wraps ErrRunning. It returns the number of objects that
 // it has deleted. After another error, a new plan continues the removal.
 func (r *Removal) Execute(ctx context.Context) (deleted int, err error) {
+	challenge := fmt.Sprintf("%s%016x%s", r.Series.challengePrefix(), rand.Uint64(), challengeSuffix)
+	defer func() {
+		if err == nil {
+			challenge = r.Series.challengePrefix() // also those of removals that were killed
+		}
+		r.withdraw(ctx, challenge)
+	}()
+	ids := fmt.Appendln(nil, r.Series.ID)
+	for _, t := range r.Topics {
+		ids = fmt.Appendln(ids, t.ID)
+	}
+	if err := store.PutBytes(ctx, r.store, challenge, ids); err != nil {
+		return 0, err
+	}
 	before, err := r.provoke(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if !pause.For(ctx, r.Wait) {
-		return 0, ctx.Err()
+	if err := r.awaitObjection(ctx, challenge); err != nil {
+		return 0, err
 	}
 	// Meanwhile, running clusters with the same ID have listed their new topics in a backup.
 	now, err := PlanRemoval(ctx, r.store, r.Series.String())
@@ -167,6 +197,40 @@ func (r *Removal) Execute(ctx context.Context) (deleted int, err error) {
 	return deleted, nil
 }
 
+// awaitObjection returns nil if no broker objects to a challenge within r.Wait. A failed request ends
+// the wait, because the store may have failed the brokers too. Time during which the store throttles
+// or delays a request does not count.
+func (r *Removal) awaitObjection(ctx context.Context, challenge string) error {
+	var keys []string
+	for left := r.Wait; left > 0; left -= objectionPoll {
+		if !pause.For(ctx, objectionPoll) {
+			return ctx.Err()
+		}
+		sizes, err := store.Sizes(ctx, r.store, removalsPrefix(r.Series.ClusterID))
+		if err != nil {
+			return fmt.Errorf("wait for the cluster's brokers: %w", err)
+		}
+		keys = slices.Sorted(maps.Keys(sizes))
+		if node := objector(keys, challenge); node != "" {
+			return fmt.Errorf("%w: its broker %s has objected", ErrRunning, node)
+		}
+	}
+	if !slices.Contains(keys, challenge) {
+		return fmt.Errorf("the store does not list %s, so a running cluster could not have objected", challenge)
+	}
+	return nil
+}
+
+// withdraw deletes the challenges and objections whose keys start with prefix, even if ctx is done.
+// It ignores failures, because such objects affect no other removal.
+func (r *Removal) withdraw(ctx context.Context, prefix string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
+	defer cancel()
+	sizes, _ := store.Sizes(ctx, r.store, removalsPrefix(r.Series.ClusterID))
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(key string) bool { return !strings.HasPrefix(key, prefix) })
+	_, _ = format.DeleteObjects(ctx, r.store, keys)
+}
+
 // keys returns the keys of the planned objects.
 func (r *Removal) keys() (topics, backups []string) {
 	for _, t := range r.Topics {
@@ -191,15 +255,12 @@ func (r *Removal) provoke(ctx context.Context) (known map[string]bool, err error
 	// A restore from this copy only skips one more producer ID.
 	changed, newest := *r.holding.Backup, r.holding.Backups[0]
 	changed.NextProducerID++
+	changed.IntervalMs = r.interval.Milliseconds() // so that a repeated removal waits as long
 	content, err := changed.Encode()
 	if err != nil {
 		return nil, err
 	}
-	var version uint64
-	if _, err := fmt.Sscanf(string(newest), "%d-", &version); err != nil {
-		return nil, fmt.Errorf("the name of the backup %s: %w", newest, err)
-	}
-	key := r.Series.Prefix() + string(newName(version, newest.TimeMs()+1, false, r.Backup.Partial()))
+	key := r.Series.Prefix() + string(newName(newest.version(), newest.TimeMs()+1, false, r.Backup.Partial()))
 	known[key] = true
 	return known, store.PutBytes(ctx, r.store, key, content)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // save makes a backup, in the order that the package comment explains. It keeps the number of
-// partitions that are being uploaded in pending, which may be nil with o.SkipUploads.
+// partitions that are being uploaded in pending, which is nil for a periodic backup.
 func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*Report, error) {
 	select {
 	case s.saving <- struct{}{}:
@@ -43,8 +43,7 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 	if img, err = s.currentImage(ctx); err != nil {
 		return nil, err
 	}
-	b := fromImage(img, s.cfg.Layers(img))
-	b.IntervalMs = s.cfg.Tiering.BackupInterval.Milliseconds()
+	b := fromImage(img, s.cfg.Layers(img), s.cfg.Tiering)
 	offsets.addTo(b, previous)
 	s.addSchemas(ctx, b, previous)
 	content, err := b.encodeWithin(format.DocumentBytesMax, offsets.shards)
@@ -52,9 +51,15 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 		return nil, err
 	}
 
-	if o.SkipUploads && len(names) > 0 && previous != nil && names[0] == previous.Name && sameContent(b, previous) {
+	upToDate := o.SkipUploads && len(names) > 0 && previous != nil && names[0] == previous.Name && sameContent(b, previous)
+	if requested := pending != nil; upToDate && (requested || time.Since(s.readBackAt) >= s.cfg.Tiering.SweepInterval) {
+		if upToDate, err = s.readBack(ctx, series, previous.Name); err != nil {
+			return nil, err
+		}
+	}
+	if upToDate {
 		b = previous
-	} else if err := s.put(ctx, series, b, previous, content, img.Version, !o.SkipUploads); err != nil {
+	} else if err := s.put(ctx, series, b, names, content, img.Version, !o.SkipUploads); err != nil {
 		return nil, err
 	} else {
 		names = slices.Insert(names, 0, b.Name)
@@ -80,6 +85,19 @@ func (s *Service) previous(ctx context.Context, series Series, names []Name) (*B
 	return s.last, err
 }
 
+// readBack reports whether a backup is intact in the store. An idle cluster would otherwise rely on a
+// corrupt one indefinitely.
+func (s *Service) readBack(ctx context.Context, series Series, name Name) (intact bool, err error) {
+	b, corrupt, err := series.FirstIntact(ctx, s.cfg.Store, []Name{name})
+	for _, err := range corrupt {
+		s.cfg.Logger.Warn("replacing a corrupt backup", "error", err)
+	}
+	if b != nil {
+		s.readBackAt = time.Now()
+	}
+	return b != nil, err
+}
+
 // sameContent compares two backups, except for the reasons why parts could not be read.
 func sameContent(a, b *Backup) bool {
 	digest := func(b Backup) ([sha256.Size]byte, error) {
@@ -97,12 +115,17 @@ func sameContent(a, b *Backup) bool {
 	return errX == nil && errY == nil && x == y
 }
 
-func (s *Service) put(ctx context.Context, series Series, b, previous *Backup, content []byte, version uint64, manual bool) error {
-	timeMs := time.Now().UnixMilli()
-	if previous != nil {
-		timeMs = max(timeMs, previous.Name.TimeMs()+1) // another broker's clock may be ahead
+// put stores b under a name that is greater than the listed ones, even if those are corrupt, another
+// broker's clock is ahead, or the metadata was rolled back.
+func (s *Service) put(ctx context.Context, series Series, b *Backup, listed []Name, content []byte, version uint64, manual bool) error {
+	var greatest Name
+	if len(listed) > 0 {
+		greatest = listed[0]
 	}
-	b.Name = newName(version, timeMs, manual, len(b.Gaps) > 0)
+	if s.last != nil {
+		greatest = max(greatest, s.last.Name) // the listing may be stale
+	}
+	b.Name = newName(max(version, greatest.version()), max(time.Now().UnixMilli(), greatest.TimeMs()+1), manual, len(b.Gaps) > 0)
 	if err := store.PutBytes(ctx, s.cfg.Store, series.Prefix()+string(b.Name), content); err != nil {
 		return err
 	}

@@ -35,6 +35,13 @@ func newName(version uint64, timeMs int64, manual, partial bool) Name {
 	return Name(name + Suffix)
 }
 
+// version returns the first part of the name, or 0 if the name is empty.
+func (n Name) version() uint64 {
+	digits, _, _ := strings.Cut(string(n), "-")
+	version, _ := strconv.ParseUint(digits, 10, 64)
+	return version
+}
+
 // TimeMs returns the time of the backup, in Unix milliseconds.
 func (n Name) TimeMs() int64 {
 	_, rest, _ := strings.Cut(string(n), "-")

@@ -26,6 +26,7 @@ import (
 // Controller is the part of *controller.Controller that a Service uses.
 type Controller interface {
 	Current() *metadata.Image
+	KnownClusterID() string
 	Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	ForgetDeletedTopic(ctx context.Context, id metadata.UUID) error
 }
@@ -61,10 +62,12 @@ type Service struct {
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 
-	// saving is held while a backup is made, and guards last.
+	// saving is held while a backup is made, and guards last and readBackAt.
 	saving chan struct{}
 	// last is the newest backup that this process has written or read, or nil.
 	last *Backup
+	// readBackAt is when the newest backup was last found intact in the store.
+	readBackAt time.Time
 	// oversizedAt is when the last periodic backup that left out items started. Such a backup is
 	// expensive, and an early retry would not help. Only saveIfDue uses it.
 	oversizedAt time.Time
@@ -108,6 +111,7 @@ func NewService(cfg Config, ready <-chan struct{}) *Service {
 		p := &purger{cfg: &s.cfg}
 		s.background.Go(func() { s.repeat(ready, s.saveIfDue) })
 		s.background.Go(s.prune)
+		s.background.Go(s.watchChallenges)
 		s.background.Go(func() {
 			s.repeat(ready, func(ctx context.Context) {
 				failures := p.purgeExpired(ctx)

@@ -413,3 +413,52 @@ func TestTopicThatIsTieredDuringABackupIsNotCovered(t *testing.T) {
 		}
 	})
 }
+
+func TestLatestBackupWinsAfterARollback(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c := tiertest.Start(t, s, orders)
+		first := c.Backup()
+		abandoned := fmt.Sprintf("%s%020d-%015d-%016x.backup", first.Series.Prefix(), 1000, time.Now().Add(time.Hour).UnixMilli(), 0)
+		must(t, s.Copy(t.Context(), first.Key(), abandoned))
+		c.Commit("billing", "orders", 0, 1)
+		c.Backup()
+		if b := newest(t, s, first.Series); len(b.Topics[0].Offsets) != 1 {
+			t.Errorf("the newest backup is %s, want the one with the later commit", b.Name)
+		}
+	})
+}
+
+func TestIdleClusterReplacesCorruptBackup(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c := tiertest.Start(t, s, everySecond, orders, brokertest.Set("remote.log.sweep.interval.ms", "2000"))
+		series := c.Backup().Series
+		time.Sleep(5 * time.Second)
+		for _, key := range tiertest.Keys(t, s, "", backup.Suffix) {
+			tiertest.Edit(t, s, key, flipLastByte)
+		}
+		time.Sleep(10 * time.Second)
+		if _, err := series.Load(t.Context(), s, list(t, s, series)[0]); err != nil {
+			t.Errorf("loading the newest backup failed with %v, want an intact one", err)
+		}
+	})
+}
+
+func TestVerifyExcusesDeletedTopicOnlyOnceItsPurgeIsDue(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c := tiertest.Start(t, s, orders, brokertest.Set("remote.log.deleted.topic.retention.ms", "3600000"))
+		c.Produce(nil, "orders", 0, "a")
+		c.Backup()
+		_, err := c.Admin.DeleteTopic(t.Context(), "orders")
+		must(t, err)
+		c.Backup()
+		must(t, errors.Join(c.Close(), s.Delete(t.Context(), tiertest.Keys(t, s, "", format.LogSuffix)[0])))
+		before := verify(t, s, false)
+		time.Sleep(time.Hour)
+		if after := verify(t, s, false); len(before.Problems) != 1 || len(after.Problems) != 0 {
+			t.Errorf("got the problems %q, and %q once the purge is due; want one and none", before.Problems, after.Problems)
+		}
+	})
+}

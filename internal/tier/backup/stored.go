@@ -76,6 +76,28 @@ func (p Partition) Manifests(sizes map[string]int64, of format.Partition) []stri
 	})
 }
 
+// Displacement describes it if the partition's newest manifest is from a history that a rollback of the
+// cluster's disks has abandoned, and otherwise returns "". Such a manifest outranks the backup's own,
+// although it was written earlier. A true successor can seem older too if clocks differ, but it
+// normally still has the last segment.
+func (p Partition) Displacement(ctx context.Context, s store.Store, of format.Partition, sizes map[string]int64, newest *format.Manifest) (string, error) {
+	if _, listed := sizes[of.Prefix()+p.Manifest]; !listed || newest.Name == "" || newest.Name == p.Manifest {
+		return "", nil
+	}
+	own, err := format.Load(ctx, s, of, p.Manifest)
+	if format.IsDamage(err) {
+		return "", nil // it is being deleted
+	}
+	if err != nil || own.CreatedMs <= newest.CreatedMs || len(own.Segments) == 0 || slices.Contains(newest.Segments, own.Segments[len(own.Segments)-1]) {
+		return "", err
+	}
+	if names := p.Manifests(sizes, of); slices.Index(names, p.Manifest) < slices.Index(names, newest.Name) {
+		return "", nil // the caller has passed over the backup's
+	}
+	return fmt.Sprintf("%s%s outranks the backup's manifest but is older, as after a rollback of the cluster's disks. "+
+		"A restore returns the records from before the rollback; to get those of the backup, move that object away", of.Prefix(), newest.Name), nil
+}
+
 // UnlistedSegments counts the segments in a listing of the partition that start at or after end, up
 // to which its manifest or the backup reaches. Those that disabling tiering has left don't count.
 func (p Partition) UnlistedSegments(sizes map[string]int64, of format.Partition, hasManifest bool, end int64) (count int) {

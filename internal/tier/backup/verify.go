@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -129,7 +130,7 @@ func (v *Verification) checkCluster(ctx context.Context, s store.Store, cluster 
 		if err != nil {
 			return err
 		}
-		if t.Deleted() && len(result.Problems) > 0 {
+		if len(result.Problems) > 0 && t.isPurgeDue(result.Partitions > 0) {
 			v.notef("the deleted topic %s (%s) is incomplete, as it is once its purge has started: %s", t.Name, t.ID, result.Problems[0])
 			result.Problems = nil
 		}
@@ -138,6 +139,19 @@ func (v *Verification) checkCluster(ctx context.Context, s store.Store, cluster 
 		}
 	}
 	return nil
+}
+
+// defaultDeletedRetention is the default of remote.log.deleted.topic.retention.ms.
+const defaultDeletedRetention = 24 * time.Hour
+
+// isPurgeDue reports whether the cluster may have started to purge the topic. If the backup lacks that
+// time, the default holds for as long as the topic has a manifest, which a purge deletes first.
+func (t *Topic) isPurgeDue(hasManifest bool) bool {
+	dueMs := t.PurgeAtMs
+	if dueMs == 0 && hasManifest {
+		dueMs = t.DeletedAtMs + defaultDeletedRetention.Milliseconds()
+	}
+	return t.Deleted() && time.Now().UnixMilli() >= dueMs
 }
 
 // verifiers is the number of partitions that are verified concurrently.

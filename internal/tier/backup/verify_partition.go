@@ -83,6 +83,11 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 			return nil, err
 		}
 	}
+	if displacement, err := c.saved.Displacement(ctx, c.store, c.partition, sizes, m); err != nil {
+		return nil, err
+	} else if displacement != "" {
+		v.problemf("%s", displacement)
+	}
 	end := max(m.Start, m.End, c.saved.Start)
 	if end < c.saved.End {
 		v.problemf("%s: the backup has offsets %d to %d, but no manifest has them; this is expected only if the topic was deleted, or tiering disabled, since the backup",

@@ -22,6 +22,8 @@ import (
 type targetState struct {
 	brokers int
 	topics  map[string]backup.TopicID
+	// replicas holds the number of replicas of one partition of each topic.
+	replicas map[string]int
 	// schemasLeader is the leader of the schema registry's topic, if that exists.
 	schemasLeader int32
 }
@@ -35,13 +37,14 @@ func describeTarget(ctx context.Context, client *kgo.Client) (*targetState, erro
 	if err != nil {
 		return nil, err
 	}
-	state := &targetState{brokers: len(resp.Brokers), topics: map[string]backup.TopicID{}, schemasLeader: metadata.NoLeader}
+	state := &targetState{brokers: len(resp.Brokers), topics: map[string]backup.TopicID{}, replicas: map[string]int{}, schemasLeader: metadata.NoLeader}
 	for _, t := range resp.Topics {
 		if t.Topic == nil {
 			continue
 		}
 		state.topics[*t.Topic] = t.TopicID
 		for _, p := range t.Partitions {
+			state.replicas[*t.Topic] = len(p.Replicas)
 			if *t.Topic == metadata.SchemasTopic && p.Partition == 0 {
 				state.schemasLeader = p.Leader
 			}

@@ -67,7 +67,7 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 	if !c.sameStore {
 		c.to = store.WithBackoff(target.Store)
 	}
-	series, err := checkStore(ctx, client, c.to)
+	series, current, err := checkStore(ctx, client, c.to)
 	if err != nil {
 		return nil, err
 	}
@@ -106,11 +106,11 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 		}
 	}
 	// These come last, because no repetition can resolve them.
-	shortfalls, err := p.shortfalls(ctx, c.to)
+	shortfalls, err := p.shortfalls(ctx, c.to, current, true)
 	if err != nil {
 		return nil, err
 	}
-	result.Failures = append(result.Failures, shortfalls...)
+	result.Failures = slices.Concat(result.Failures, p.unapplied, shortfalls)
 	if _, err := backup.Now(ctx, client, backup.Options{SkipUploads: true}, nil); err != nil {
 		result.Notes = append(result.Notes, fmt.Sprintf("The restored state will not be saved until the cluster's next periodic backup: %v.", err))
 	}
@@ -118,8 +118,9 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 }
 
 // checkStore verifies that s is the cluster's store, by reading a backup that the cluster has
-// written. Otherwise, the restored topics would refer to objects that the brokers can't find.
-func checkStore(ctx context.Context, client *kgo.Client, s store.Store) (backup.Series, error) {
+// written. Otherwise, the restored topics would refer to objects that the brokers can't find. It
+// returns the cluster's series and that backup.
+func checkStore(ctx context.Context, client *kgo.Client, s store.Store) (backup.Series, *backup.Backup, error) {
 	var report *backup.Report
 	err := retry(ctx, func() error {
 		return store.Backoff(ctx, func() (err error) {
@@ -131,13 +132,13 @@ func checkStore(ctx context.Context, client *kgo.Client, s store.Store) (backup.
 		})
 	})
 	if err != nil {
-		return backup.Series{}, fmt.Errorf("the target cluster can't write to its store: %w", err)
+		return backup.Series{}, nil, fmt.Errorf("the target cluster can't write to its store: %w", err)
 	}
-	_, err = retried(ctx, func() (*backup.Backup, error) { return report.Series.Load(ctx, s, report.Name) })
+	current, err := retried(ctx, func() (*backup.Backup, error) { return report.Series.Load(ctx, s, report.Name) })
 	if errors.Is(err, store.ErrNotFound) {
-		return backup.Series{}, fmt.Errorf("this is not the target cluster's store, because it lacks that cluster's backup; --to gives the store's URL as seen from here: %w", err)
+		return backup.Series{}, nil, fmt.Errorf("this is not the target cluster's store, because it lacks that cluster's backup; --to gives the store's URL as seen from here: %w", err)
 	}
-	return report.Series, err
+	return report.Series, current, err
 }
 
 // progress returns a function that adds copied bytes to result and reports the sum.

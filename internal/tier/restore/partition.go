@@ -43,6 +43,8 @@ type Partition struct {
 	excerpts map[string]excerpt
 	// gaps holds the lost offsets that a salvage has found.
 	gaps []gap
+	// displacement is the result of backup.Partition.Displacement.
+	displacement string
 }
 
 // hasGaps reports whether offsets after the first restored record are lost.
@@ -75,7 +77,9 @@ func loadPartition(ctx context.Context, s store.Store, source format.Partition, 
 		}
 		var loss error
 		if m, loss, err = chooseManifest(ctx, s, source, saved, sizes); err == nil && m != nil {
-			err = p.use(m)
+			if p.displacement, err = saved.Displacement(ctx, s, source, sizes, m); err == nil {
+				err = p.use(m)
+			}
 		}
 		if err != nil {
 			return p, err

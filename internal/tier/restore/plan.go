@@ -80,6 +80,8 @@ type Plan struct {
 	nextProducerID int64
 	// rejected holds the failures that are known before the plan is executed.
 	rejected []string
+	// unapplied holds the failures for options that the topics of an earlier run lack.
+	unapplied []string
 	// recordsProgress is set if the target's notes show how far the restore is (see progress.go).
 	recordsProgress bool
 	// allowMissing is Options.AllowMissing.

@@ -4,53 +4,114 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"golang.org/x/sync/errgroup"
 
 	"odradek/internal/tier/backup"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 )
 
-// Shortfalls describes the offsets that the source's store has, and that an earlier run has not
-// restored. A restore never changes an existing topic, so it can't add them. to is as Target.Store.
+// checkOptionsHold reports the options that a topic of an earlier run does not have. A restore never
+// changes an existing topic, so it can't apply them.
+func (p *planner) checkOptionsHold(ctx context.Context, t *Topic) error {
+	report := func(option, command string) {
+		text := fmt.Sprintf("%s is not applied to %s, because an earlier run has created it. Use `odradek %s`, or delete the topic and repeat the command.", option, t.Name, command)
+		p.Missing, p.unapplied = append(p.Missing, text), append(p.unapplied, text)
+	}
+	if want := int(p.options.ReplicationFactor); want > 0 && want != p.cluster.replicas[t.Name] {
+		report(fmt.Sprint("--replication-factor ", want), "reassign")
+	}
+	if len(p.options.Settings) == 0 {
+		return nil
+	}
+	var current kadm.ResourceConfig
+	err := retryRequest(ctx, func() error {
+		described, err := kadm.NewClient(p.client).DescribeTopicConfigs(ctx, t.Name)
+		if err == nil {
+			current, err = described.On(t.Name, func(c *kadm.ResourceConfig) error { return c.Err })
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("describe it in the target cluster: %w", err)
+	}
+	normalize := func(value string) string { return strings.ToLower(strings.ReplaceAll(value, " ", "")) }
+	for _, key := range slices.Sorted(maps.Keys(p.options.Settings)) {
+		want := p.options.Settings[key]
+		if !slices.ContainsFunc(current.Configs, func(c kadm.Config) bool { return c.Key == key && normalize(c.MaybeValue()) == normalize(want) }) {
+			report("--config "+key+"="+want, "config --alter")
+		}
+	}
+	return nil
+}
+
+// DeletedSince is part of each shortfall that is about records which the target itself has deleted.
+const DeletedSince = "retention or a client has deleted since"
+
+// Shortfalls describes the records that the source's store has, and that the topics of an earlier run
+// lack. Unlike Execute, it does not download their copies. to is as Target.Store.
 func (p *Plan) Shortfalls(ctx context.Context, to store.Store) ([]string, error) {
 	if to == nil {
 		to = p.from
 	} else {
 		to = store.WithBackoff(to)
 	}
-	if names, err := p.Target.Series.List(ctx, to); err != nil {
+	names, err := p.Target.Series.List(ctx, to)
+	if err != nil {
 		return nil, err
-	} else if len(names) == 0 {
+	}
+	current, _, err := p.Target.Series.FirstIntact(ctx, to, names)
+	if err != nil {
+		return nil, err
+	} else if current == nil {
 		return nil, errors.New("the store has no backup of the target cluster; --to gives its store's URL as seen from here")
 	}
-	return p.shortfalls(ctx, to)
+	return p.shortfalls(ctx, to, current, false)
 }
 
-func (p *Plan) shortfalls(ctx context.Context, to store.Store) (found []string, err error) {
+// shortfalls implements Shortfalls. current is the target's newest backup. With records, it downloads
+// the copies, because the source may be removed next.
+func (p *Plan) shortfalls(ctx context.Context, to store.Store, current *backup.Backup, records bool) (found []string, err error) {
 	for _, t := range p.Topics {
-		for i := 0; i < len(t.Partitions) && t.Restored; i++ {
-			lacking, err := p.unrestored(ctx, &t.Partitions[i], to, t.existingID.Partition(p.Target.Series.ClusterID, i))
-			if err != nil {
-				return nil, fmt.Errorf("compare %s-%d with its source: %w", t.Name, i, err)
-			}
-			var ranges []string
-			for _, r := range lacking {
-				ranges = append(ranges, gap{r.Start, r.End}.String())
-			}
-			if len(ranges) > 0 {
-				found = append(found, fmt.Sprintf("%s-%d was restored without the offsets %s, which the store now has. A restore can't add them to an existing topic: "+
-					"use --topic %s --as NAME, or delete %s and repeat the command, which loses the records that were written to it since.",
-					t.Name, i, strings.Join(ranges, ", "), t.SourceID, t.Name))
+		if !t.Restored {
+			continue
+		}
+		states := make([]backup.Partition, len(t.Partitions))
+		if i := slices.IndexFunc(current.Topics, func(each backup.Topic) bool { return each.ID == t.existingID }); i >= 0 {
+			copy(states, current.Topics[i].Partitions)
+		}
+		results := make([][]string, len(t.Partitions))
+		var checks errgroup.Group
+		checks.SetLimit(storeRequests)
+		for i, state := range states {
+			checks.Go(func() (err error) {
+				if results[i], err = p.compare(ctx, &t.Partitions[i], to, t.existingID.Partition(p.Target.Series.ClusterID, i), state, records); err != nil {
+					return fmt.Errorf("compare %s-%d with its source: %w", t.Name, i, err)
+				}
+				return nil
+			})
+		}
+		if err := checks.Wait(); err != nil {
+			return nil, err
+		}
+		for i, result := range results {
+			for _, text := range result {
+				found = append(found, fmt.Sprintf("%s-%d %s A restore can't add records to an existing topic: "+
+					"use --topic %s --as NAME, or delete %s and repeat the command, which loses the records that were written to it since.", t.Name, i, text, t.SourceID, t.Name))
 			}
 		}
 	}
 	return found, nil
 }
 
-// unrestored returns the offsets of which source has intact records, and which its copy did not get.
-func (p *Plan) unrestored(ctx context.Context, source *Partition, to store.Store, copied format.Partition) ([]format.Range, error) {
+// compare describes what the copy of source lacks. state is the copy's in the target's backup.
+func (p *Plan) compare(ctx context.Context, source *Partition, to store.Store, copied format.Partition, state backup.Partition, records bool) (found []string, err error) {
 	wanted := format.Range{Start: source.Start, End: source.End}
 	if p.allowMissing && source.orphans > 0 {
 		wanted.End = math.MaxInt64
@@ -58,13 +119,26 @@ func (p *Plan) unrestored(ctx context.Context, source *Partition, to store.Store
 	if wanted.Start >= wanted.End {
 		return nil, nil
 	}
-	restored, err := retried(ctx, func() ([]format.Range, error) { return restoredRanges(ctx, to, copied) })
+	v, err := retried(ctx, func() (*backup.Verification, error) { return backup.VerifyPartition(ctx, to, copied, state, records) })
+	if err != nil {
+		return nil, err
+	} else if len(v.Problems) > 0 {
+		return []string{fmt.Sprintf("is damaged in the target's store, so keep the source (problem 1 of %d: %s).", len(v.Problems), v.Problems[0])}, nil
+	}
+	m, err := retried(ctx, func() (*format.Manifest, error) { return newestManifest(ctx, to, copied) })
 	if err != nil {
 		return nil, err
 	}
+	restored := m.Restored
+	if restored == nil { // an earlier release has restored it, or its leader has rebuilt the manifest
+		restored = []format.Range{{Start: m.Start, End: m.End}}
+	}
+	if deleted := intersect(restored, []format.Range{{Start: wanted.Start, End: min(wanted.End, max(m.Start, state.Start))}}); len(deleted) > 0 {
+		found = append(found, fmt.Sprintf("lacks the offsets %s, which %s they were restored; --config retention.ms=-1 --config retention.bytes=-1 keeps them in a new topic.", describeRanges(deleted), DeletedSince))
+	}
 	lacking := subtract([]format.Range{wanted}, restored)
 	if len(lacking) == 0 {
-		return nil, nil
+		return found, nil
 	}
 	// A listing does not show whether an object is still corrupt.
 	saved := source.saved
@@ -73,23 +147,31 @@ func (p *Plan) unrestored(ctx context.Context, source *Partition, to store.Store
 	if err != nil && !errors.Is(err, errIncomplete) {
 		return nil, err
 	}
-	return subtract(lacking, subtract(lacking, intact.ranges())), nil
+	if lacking = intersect(lacking, intact.ranges()); len(lacking) > 0 {
+		found = append(found, fmt.Sprintf("was restored without the offsets %s, which the store now has.", describeRanges(lacking)))
+	}
+	return found, nil
 }
 
-// restoredRanges returns the offsets that a restore has provided for a partition of the target.
-func restoredRanges(ctx context.Context, s store.Store, p format.Partition) ([]format.Range, error) {
+// newestManifest returns the manifest of a partition of the target. It is empty if there is none.
+func newestManifest(ctx context.Context, s store.Store, p format.Partition) (*format.Manifest, error) {
 	sizes, err := store.Sizes(ctx, s, p.Prefix())
 	if err != nil {
 		return nil, err
 	}
 	m, loss, err := chooseManifest(ctx, s, p, backup.Partition{}, sizes)
-	switch {
-	case m == nil:
-		return nil, errors.Join(loss, err)
-	case m.Restored == nil: // an earlier release has restored it, or its leader has rebuilt the manifest
-		return []format.Range{{Start: m.Start, End: m.End}}, nil
+	if m == nil {
+		return &format.Manifest{}, errors.Join(loss, err)
 	}
-	return m.Restored, nil
+	return m, nil
+}
+
+func describeRanges(ranges []format.Range) string {
+	var parts []string
+	for _, r := range ranges {
+		parts = append(parts, gap{r.Start, r.End}.String())
+	}
+	return strings.Join(parts, ", ")
 }
 
 // ranges returns the offsets that p restores.
@@ -119,3 +201,6 @@ func subtract(ranges, removed []format.Range) (rest []format.Range) {
 	}
 	return rest
 }
+
+// intersect returns the offsets that are in both a and b. Both are in order.
+func intersect(a, b []format.Range) []format.Range { return subtract(a, subtract(a, b)) }

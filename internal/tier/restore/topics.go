@@ -150,6 +150,8 @@ func (p *planner) planTopic(ctx context.Context, saved backup.Topic) (*Topic, er
 		if before := len(saved.Partitions); before > 0 && before < len(t.Partitions) {
 			t.remarks.warnf("%s has grown from %d partitions since the backup. It gets the %d partitions that its uploads show, but may have had more.", t.Name, before, len(t.Partitions))
 		}
+	} else if err := p.checkOptionsHold(ctx, t); err != nil {
+		return nil, err
 	}
 	return t, nil
 }
@@ -222,6 +224,9 @@ func (p *planner) noteLosses(t *Topic) {
 	aborted := 0
 	for i, partition := range t.Partitions {
 		aborted += partition.Aborted
+		if partition.displacement != "" {
+			t.remarks.warnf("%s-%d: %s.", t.Name, i, partition.displacement)
+		}
 		if partition.orphans > 0 {
 			t.remarks.warnf("%s-%d: no manifest lists its last segments (%d), because an upload did not finish or a manifest is lost. --allow-missing restores them too.", t.Name, i, partition.orphans)
 		}

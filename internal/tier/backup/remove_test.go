@@ -1,0 +1,88 @@
+package backup_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"odradek/broker/brokertest"
+	"odradek/internal/tier/backup"
+	"odradek/internal/tier/format"
+	"odradek/internal/tier/store"
+	"odradek/internal/tier/tiertest"
+)
+
+func flipLastByte(b []byte) []byte { b[len(b)-1]++; return b }
+
+// Neither cluster can write a backup, and its only live broker may not be the one that makes them.
+func TestRemovalSparesClusterThatWritesNoBackup(t *testing.T) {
+	for name, restarts := range map[string]bool{"quorum lost": false, "restarted without quorum": true} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := &store.Memory{}
+				c := tiertest.Start(t, s, brokertest.Nodes(2), orders)
+				c.Produce(nil, "orders", 0, "a")
+				series := c.Backup().Series
+				if c.Node(1).Kill(); restarts {
+					c.Node(2).Kill()
+					must(t, c.Node(2).Start())
+				}
+				removal, err := backup.PlanRemoval(t.Context(), s, series.String())
+				must(t, err)
+				if deleted, err := removal.Execute(t.Context()); deleted != 0 || !errors.Is(err, backup.ErrRunning) || !strings.Contains(err.Error(), "broker 2") {
+					t.Errorf("the removal deleted %d objects, with the error %v; want none, and the objection of broker 2", deleted, err)
+				}
+				if left := tiertest.Keys(t, s, series.ClusterID+"/removals/", ""); len(left) > 0 {
+					t.Errorf("the removal has left %v, want nothing", left)
+				}
+			})
+		})
+	}
+}
+
+func TestRemovalOfLostClusterDistrustsTheStore(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &tiertest.Store{}
+		c := tiertest.Start(t, s, everySecond, orders)
+		c.Produce(nil, "orders", 0, "a")
+		c.Backup()
+		series := c.Backup().Series
+		must(t, c.Close())
+		tiertest.Edit(t, s, series.Prefix()+string(list(t, s, series)[0]), flipLastByte)
+		plan := func() *backup.Removal {
+			r, err := backup.PlanRemoval(t.Context(), s, series.String())
+			if must(t, err); r.Wait < 10*time.Minute {
+				t.Errorf("the removal waits for %v, want at least two default intervals", r.Wait)
+			}
+			return r
+		}
+		if got := plan().Unreadable; len(got) != 1 {
+			t.Errorf("the plan reports the unreadable backups %q, want one", got)
+		}
+		for name, hook := range map[string]tiertest.Hook{
+			"can't be written": func(operation, key string) error {
+				if operation == "put" && strings.HasSuffix(key, ".challenge") {
+					return errInjected
+				}
+				return nil
+			},
+			"disappears": func(operation, _ string) error {
+				if keys := tiertest.Keys(t, s, "", ".challenge"); operation == "put" && len(keys) > 0 {
+					return s.Memory.Delete(t.Context(), keys[0])
+				}
+				return nil
+			},
+		} {
+			s.Intercept(hook)
+			if deleted, err := plan().Execute(t.Context()); deleted != 0 || err == nil || len(tiertest.Keys(t, s, "", format.LogSuffix)) != 1 {
+				t.Errorf("the challenge %s: the removal deleted %d objects, with the error %v; want none, and an error", name, deleted, err)
+			}
+		}
+		s.Intercept(nil)
+		_, err := plan().Execute(t.Context())
+		if left := tiertest.Keys(t, s, "", ""); err != nil || len(left) > 0 {
+			t.Errorf("the removal has left %v, with the error %v; want nothing", left, err)
+		}
+	})
+}
