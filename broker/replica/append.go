@@ -153,7 +153,7 @@ func (p *Partition) checkAppend(acks int16) *kerr.Error {
 	if kafkaErr := p.checkOnline(); kafkaErr != nil {
 		return kafkaErr
 	}
-	if p.lead == nil {
+	if p.lead == nil || p.tiering.leader != nil && p.tiering.leader.Adopting() {
 		return kerr.NotLeaderForPartition
 	}
 	if acks == -1 && (p.lead.underMinISR() || buggify.Fires(buggify.RefuseAppend)) {

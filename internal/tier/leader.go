@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"odradek/broker/commitlog"
@@ -76,6 +77,7 @@ type Leader struct {
 	// woken is sent by Wake, and progressed after each change of the tier and each round of
 	// maintenance. A round never ends while producers outpace the uploads.
 	woken, progressed broadcast.Signal
+	adopting          atomic.Bool
 
 	// schedule is used only by the goroutine that maintains the partition.
 	schedule schedule

@@ -172,6 +172,30 @@ func TestLeaderAdoptsCommitsThatMetadataLost(t *testing.T) {
 	}
 }
 
+func TestManifestWithOtherRecordsIsNotAdopted(t *testing.T) {
+	for _, written := range []int{10, 30} { // fewer and more than the manifest has
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			f.fill(20)
+			f.flush()
+			old := f.state()
+			f.fill(20)
+			f.flush()
+			f.leader.Stop()
+			pass(1)
+			testutil.Must(t, f.log.TruncateTo(old.End))
+			f.fill(written)
+			f.locked(func() { f.tier = old })
+			f.elect()
+			pass(2)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if _, err := f.leader.Flush(ctx); err == nil || !strings.Contains(err.Error(), "has other records") || f.state() != old {
+				t.Errorf("Flush = %v with the tier %+v, want an error about other records and %+v", err, f.state(), old)
+			}
+		})
+	}
+}
+
 func TestCompactedSegmentsReplaceTheirCopies(t *testing.T) {
 	withFixture(t, func(_ *config.Tiering, p *Policy) { p.Compacted, p.Delete = true, false }, func(t *testing.T, f *fixture) {
 		f.overwriteKeys()
