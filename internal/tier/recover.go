@@ -67,13 +67,14 @@ func (l *Leader) scanTier(t metadata.Tier) (*recovery, error) {
 	if err != nil {
 		return nil, err
 	}
-	listed := stored.segmentsOf(t)
+	listed, complete := stored.segmentsOf(t)
 	if listed == nil {
 		return nil, errUnrecoverable
 	}
 	// If some of the size is that of deleted records, an expired object could make up for a lost one.
+	// Unless the size proves that none is lost, the offsets must.
 	live := slices.IndexFunc(listed, func(s format.Segment) bool { return s.Next > t.Start })
-	listed, allowsGaps := listed[live:], live == 0
+	listed, allowsGaps := listed[live:], complete && live == 0
 	r := l.schedule.recovery
 	if r == nil || !slices.Equal(r.listed, listed) {
 		l.node.cfg.Logger.Warn("reading all tiered records, because the object store has lost the manifest", "partition", l.String(), "manifest", t.Manifest)
@@ -122,9 +123,9 @@ func (l *Leader) recoverSegment(r *recovery, s format.Segment, allowsGaps bool) 
 }
 
 // segmentsOf returns the last listed segments before t.End, if they reach back to t.Start and have
-// exactly the size that t records. Otherwise an object is missing, or is left from a failed upload,
-// and it returns nil.
-func (l listing) segmentsOf(t metadata.Tier) (segments []format.Segment) {
+// at most the size that t records. Otherwise an object is missing, or is left from a failed upload,
+// and it returns nil. Unless they are complete, an object is lost, possibly one with deleted records.
+func (l listing) segmentsOf(t metadata.Tier) (segments []format.Segment, complete bool) {
 	next, bytes := t.End, int64(0)
 	for _, key := range slices.Backward(slices.Sorted(maps.Keys(l.sizes))) {
 		name := strings.TrimPrefix(key, l.prefix)
@@ -133,7 +134,7 @@ func (l listing) segmentsOf(t metadata.Tier) (segments []format.Segment) {
 			continue
 		}
 		if parsed.Number == next {
-			return nil // two objects have the same first offset
+			return nil, false // two objects have the same first offset
 		}
 		if next <= t.Start && bytes >= t.Bytes {
 			break
@@ -141,9 +142,9 @@ func (l listing) segmentsOf(t metadata.Tier) (segments []format.Segment) {
 		segments = append(segments, format.Segment{Stem: strings.TrimSuffix(name, format.LogSuffix), Base: parsed.Number, Next: next, Size: l.sizes[key]})
 		next, bytes = parsed.Number, bytes+l.sizes[key]
 	}
-	if next > t.Start || bytes != t.Bytes {
-		return nil
+	if next > t.Start || bytes > t.Bytes || len(segments) == 0 {
+		return nil, false
 	}
 	slices.Reverse(segments)
-	return segments
+	return segments, bytes == t.Bytes
 }

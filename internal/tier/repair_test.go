@@ -385,3 +385,30 @@ func TestFlushFailsWhileAManifestFromBeforeARollbackOutranksItsOwn(t *testing.T)
 		f.flush()
 	})
 }
+
+func TestManifestIsDerivedOnceLostRecordsAreDeleted(t *testing.T) {
+	for lost := range 2 {
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			for range 3 {
+				f.fill(20)
+				f.flush()
+			}
+			before := f.state()
+			m, err := format.Load(t.Context(), &f.Memory, partition, before.Manifest)
+			testutil.Must(t, err)
+			f.evict()
+			f.lose(append(f.keys(format.ManifestSuffix), partition.Prefix()+m.Segments[lost].Stem+format.LogSuffix)...)
+			f.elect()
+			pass(2)
+			if f.state() != before {
+				t.Fatalf("the tier became %+v although segment %d is lost", f.state(), lost)
+			}
+			start := m.Segments[lost].Next
+			f.leader.AdvanceStart(start)
+			pass(2)
+			if got := int64(len(f.readAll())); got != before.End-start {
+				t.Errorf("%d records are readable after segment %d, want %d", got, lost, before.End-start)
+			}
+		})
+	}
+}
