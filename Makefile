@@ -33,9 +33,10 @@ PREFIX ?= /usr/local
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64
 
 # The version that a release reports. Go's own version stamp depends on the kind of checkout.
-# Without a tag, the version is the commit's time and hash.
+# Without a tag, it is a development version of the next release, with the commit's time and hash.
+NEXT_VERSION = $(shell sed -n 's/^const nextVersion = "\(.*\)"/\1/p' cmd/odradek/version.go)
 VERSION ?= $(shell git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null | sed s/^v// | grep . || \
-  TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=0.0.0-%cd-%h 2>/dev/null || echo 0.0.0)
+  TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=$(NEXT_VERSION)-dev.%cd-%h 2>/dev/null || echo $(NEXT_VERSION)-dev)
 COMMIT ?= $(shell git describe --always --dirty=-changed --abbrev=40 --exclude '*' 2>/dev/null || echo unknown)
 COMMIT_TIME ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
 HOST = $(shell go env GOHOSTOS)-$(shell go env GOHOSTARCH)
@@ -326,7 +327,7 @@ tiering-test: bin/go.work ## test tiered storage on SeaweedFS, and kill it and b
 bin/seaweedfs/bin/weed:
 	micromamba create -y -q -p "$(CURDIR)/bin/seaweedfs" -c conda-forge seaweedfs=4.18
 
-examples-test: build ## run the examples of docs/stream-and-batch.md, docs/any-language.md and docs/your-own-program.md; installs Java, Maven, PostgreSQL and Python's venv (Debian) if missing
+examples-test: build ## run the examples of docs/stream-and-batch.md and docs/testing-a-service.md; installs Java, Maven, PostgreSQL and Python's venv (Debian) if missing
 	@command -v javac >/dev/null && command -v mvn >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends default-jdk-headless maven; }
 	@python3 -c 'import ensurepip' 2>/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends python3-venv; }
 	@ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || { apt-get update -q && apt-get install -y -q --no-install-recommends postgresql; }

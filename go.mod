@@ -6,7 +6,7 @@ go 1.26.0
 require (
 	github.com/google/uuid v1.6.0 // topic, directory and incarnation ids
 	github.com/hashicorp/go-hclog v1.6.3 // raft's logger interface, adapted to slog
-	github.com/hashicorp/raft v1.8.0 // the metadata quorum
+	github.com/hashicorp/raft v1.7.3 // the metadata quorum
 	github.com/klauspost/compress v1.20.3 // gzip, snappy and zstd
 	github.com/pierrec/lz4/v4 v4.1.33 // lz4
 	github.com/tidwall/btree v1.8.2 // persistent trees of the metadata image and the schema registry
@@ -57,12 +57,13 @@ require (
 
 require (
 	github.com/BurntSushi/toml v1.6.0 // indirect
+	github.com/armon/go-metrics v0.4.1 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/fatih/color v1.19.0 // indirect
 	github.com/go-jose/go-jose/v4 v4.1.8 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
-	github.com/hashicorp/go-metrics v0.7.0 // indirect
+	github.com/hashicorp/go-metrics v0.5.4 // indirect
 	github.com/hashicorp/go-msgpack/v2 v2.1.5 // indirect
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect

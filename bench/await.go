@@ -2,13 +2,13 @@ package bench
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
-	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/bench/internal/rawconn"
+	"odradek/internal/base/passing"
 )
 
 // awaitInterval is the delay between attempts to reach a node that is not ready.
@@ -27,17 +27,10 @@ func Await(ctx context.Context, address string) error {
 // connects with DialAuthenticated.
 func (o Options) Await(ctx context.Context) error {
 	w := &wire{viaAuthenticated: o.DialAuthenticated}
-	for {
-		err := w.checkReady(ctx, o.BootstrapServers[0])
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-time.After(awaitInterval):
-		case <-ctx.Done():
-			return fmt.Errorf("%w (last error: %w)", context.Cause(ctx), err)
-		}
+	if err := passing.Repeat(ctx, awaitInterval, func() error { return w.checkReady(ctx, o.BootstrapServers[0]) }); err != nil {
+		return fmt.Errorf("%w (last error: %w)", context.Cause(ctx), err)
 	}
+	return nil
 }
 
 func (w *wire) checkReady(ctx context.Context, address string) error {
@@ -50,37 +43,16 @@ func (w *wire) checkReady(ctx context.Context, address string) error {
 	defer stop()
 	metadata := kmsg.NewPtrMetadataRequest()
 	metadata.Version, metadata.Topics = 1, []kmsg.MetadataRequestTopic{}
-	if _, err := roundTrip(conn, &kmsg.ApiVersionsRequest{}); err != nil {
+	reader := rawconn.Reader{In: conn}
+	if err := reader.RoundTrip(conn, &kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{}, frameBytesMax); err != nil {
 		return err
 	}
-	response, err := roundTrip(conn, metadata)
-	if err != nil {
+	var response kmsg.MetadataResponse
+	if err := reader.RoundTrip(conn, metadata, &response, frameBytesMax); err != nil {
 		return err
 	}
-	if len(response.(*kmsg.MetadataResponse).Brokers) == 0 {
+	if len(response.Brokers) == 0 {
 		return fmt.Errorf("%s does not know any broker yet", address)
 	}
 	return nil
-}
-
-// roundTrip sends a request in a non-flexible version and reads the response.
-func roundTrip(conn net.Conn, req kmsg.Request) (kmsg.Response, error) {
-	if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)); err != nil {
-		return nil, err
-	}
-	var head [8]byte
-	if _, err := io.ReadFull(conn, head[:]); err != nil {
-		return nil, err
-	}
-	size := binary.BigEndian.Uint32(head[:])
-	if size < 4 || size > frameBytesMax {
-		return nil, fmt.Errorf("invalid response size of %d bytes", size)
-	}
-	body := make([]byte, size-4)
-	if _, err := io.ReadFull(conn, body); err != nil {
-		return nil, err
-	}
-	response := req.ResponseKind()
-	response.SetVersion(req.GetVersion())
-	return response, response.ReadFrom(body)
 }

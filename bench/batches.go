@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
+
+	"odradek/internal/protocol/fetchrpc"
 )
 
 // produceTimeout is the timeout in Produce requests: how long the leader may wait for its
@@ -218,8 +220,8 @@ func (r *run) consumeBatches(ctx context.Context) error {
 	return nil
 }
 
-// fetchWaitMs is how long the broker may delay a fetch that has no records.
-const fetchWaitMs = 500
+// fetchWait is how long the broker may delay a fetch that has no records.
+const fetchWait = 500 * time.Millisecond
 
 // fetchAll reads partitions from one broker to their end offsets, with one request in flight for
 // each.
@@ -260,22 +262,17 @@ func (r *run) fetchAll(ctx context.Context, address string, from []*partitionCur
 }
 
 func (r *run) fetchRequest(p *partitionCursor) *kmsg.FetchRequest {
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = fetchWaitMs, 1, r.MaxFetchBytes
-	topic, partition := kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
-	topic.Topic, topic.TopicID = p.topic, p.topicID
-	partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p.partition, p.next, r.MaxFetchBytes
-	topic.Partitions = append(topic.Partitions, partition)
-	req.Topics = append(req.Topics, topic)
+	req := fetchrpc.Request(fetchWait, fetchrpc.From{Topic: p.topic, TopicID: p.topicID, Partition: p.partition, Offset: p.next, MaxBytes: r.MaxFetchBytes})
+	req.MaxBytes = r.MaxFetchBytes
 	return req
 }
 
 // handleFetch counts the records in a fetch response, and advances the cursor.
 func (r *run) handleFetch(p *partitionCursor, response *kmsg.FetchResponse, check bool) error {
-	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return fmt.Errorf("fetch response lacks the partition (%w)", kerr.ErrorForCode(response.ErrorCode))
+	one, err := fetchrpc.Partition(response)
+	if err != nil {
+		return err
 	}
-	one := &response.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(one.ErrorCode); err != nil {
 		return err
 	}

@@ -5,11 +5,11 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
-	"io"
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/bench/internal/rawconn"
 )
 
 // link is a connection to one broker for the "batches" client. A single goroutine pipelines
@@ -22,8 +22,8 @@ type link struct {
 	versions  map[int16]int16 // the broker's highest version of each API key
 	stop      func() bool
 
-	lastSent, lastReceived int32  // the last correlation IDs sent and received
-	frame                  []byte // the buffer of the last response
+	lastSent  int32          // the last correlation ID sent
+	responses rawconn.Reader // reads from in
 }
 
 const (
@@ -48,6 +48,7 @@ func (r *run) openLink(ctx context.Context, address string) (*link, error) {
 		conn: conn.(*countedConn), in: bufio.NewReaderSize(conn, linkReadBytes),
 		formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID("odradek-bench")), versions: map[int16]int16{},
 	}
+	l.responses.In = l.in
 	l.stop = context.AfterFunc(ctx, func() { conn.Close() })
 	response := kmsg.NewPtrApiVersionsResponse()
 	if err := errors.Join(l.send(net.Buffers{l.request(kmsg.NewPtrApiVersionsRequest())}), l.receive(response, responseSlackBytes)); err != nil {
@@ -88,35 +89,8 @@ func (l *link) send(pieces net.Buffers) error {
 // receive waits for the next response and decodes it. The response's byte slices are valid until
 // the next call.
 func (l *link) receive(response kmsg.Response, bytesMax int32) error {
-	var size [4]byte
-	if _, err := io.ReadFull(l.in, size[:]); err != nil {
-		return err
-	}
-	n := int(int32(binary.BigEndian.Uint32(size[:])))
-	if n < 4 || n > int(bytesMax)+responseSlackBytes {
-		return fmt.Errorf("invalid response size of %d bytes", n)
-	}
-	if n > cap(l.frame) {
-		l.frame = make([]byte, n)
-	}
-	frame := l.frame[:n]
-	if _, err := io.ReadFull(l.in, frame); err != nil {
-		return err
-	}
-	l.lastReceived++
-	if id := int32(binary.BigEndian.Uint32(frame)); id != l.lastReceived {
-		return fmt.Errorf("got a response with correlation ID %d, want %d", id, l.lastReceived)
-	}
 	response.SetVersion(min(l.versions[response.Key()], response.MaxVersion()))
-	body := frame[4:]
-	if response.IsFlexible() && response.Key() != kmsg.ApiVersions.Int16() {
-		tags, n := binary.Uvarint(body)
-		if n <= 0 || tags != 0 {
-			return errors.New("unexpected tagged fields in the response header")
-		}
-		body = body[n:]
-	}
-	return response.ReadFrom(body)
+	return l.responses.Receive(response, int(bytesMax)+responseSlackBytes)
 }
 
 // responseBuffered reports whether a complete response is buffered, so that receive would not

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
+
+	"odradek/internal/base/pause"
 )
 
 // Options specify the cluster on which a workload runs, and how progress is reported.
@@ -161,9 +163,7 @@ func (r *run) awaitLeaders(ctx context.Context, client *kgo.Client) error {
 				return nil
 			}
 		}
-		select {
-		case <-time.After(metadataAgeMin):
-		case <-ctx.Done():
+		if !pause.For(ctx, metadataAgeMin) {
 			return fmt.Errorf("topics: %w", context.Cause(ctx))
 		}
 	}

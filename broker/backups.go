@@ -26,7 +26,7 @@ func (b *Broker) openBackups() {
 		},
 	}
 	if b.tiers != nil {
-		cfg.Store = b.tiers.Store()
+		cfg.Store, cfg.Suspects = b.tiers.Store(), b.tiers.Suspects
 		cfg.Bucket, _ = b.options.Store.(store.Bucket)
 	}
 	b.backups = backup.NewService(cfg, b.ready)

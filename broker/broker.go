@@ -130,10 +130,10 @@ func Start(o Options) (*Broker, error) {
 }
 
 func (b *Broker) start() error {
-	if err := b.openTiers(); err != nil {
+	if err := b.openDirs(); err != nil {
 		return err
 	}
-	if err := b.openDirs(); err != nil {
+	if err := b.openTiers(); err != nil {
 		return err
 	}
 	if err := b.openNetworks(); err != nil {

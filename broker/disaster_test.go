@@ -32,7 +32,7 @@ import (
 // operator would.
 type site struct {
 	t        *testing.T
-	network  *latentNet
+	network  *memenv.Net
 	settings map[string]string // shared by all machines
 	machines []*machine
 }
@@ -54,7 +54,7 @@ type machine struct {
 // onSite runs a test on a site whose voters are the given nodes.
 func onSite(t *testing.T, voters []int, test func(s *site)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{t: t, network: &latentNet{Net: memenv.NewNet()}, settings: map[string]string{"min.insync.replicas": "2"}}
+		s := &site{t: t, network: memenv.NewNet(), settings: map[string]string{"min.insync.replicas": "2"}}
 		s.nameVoters("node", voters...)
 		defer func() {
 			for _, m := range s.machines {

@@ -19,9 +19,20 @@ func (b *Broker) openTiers() error {
 	}
 	b.tiers = tier.NewNode(tier.Config{
 		Store: b.options.Store, Tiering: b.node.Tiering, Logger: b.loggers.Logger("replica"),
+		Disk: b.disk, Dir: b.node.MetadataDir, IsDeleted: b.isTopicDeleted,
 		Commit: func(ctx context.Context, change metadata.TierChange) error {
 			return b.controller.CommitTier(ctx, change)
 		},
 	})
 	return nil
+}
+
+// isTopicDeleted reports whether the metadata lacks a topic, once the node has caught up with it.
+func (b *Broker) isTopicDeleted(id metadata.UUID) bool {
+	select {
+	case <-b.ready:
+		return b.controller.Current().TopicByID(id) == nil
+	default:
+		return false
+	}
 }

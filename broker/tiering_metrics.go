@@ -51,6 +51,12 @@ func (b *Broker) tierProblems() (found []problem.Problem) {
 		detail := fmt.Sprintf("for %v: %s", time.Since(p.Since).Round(time.Second), oneLine(p.Err))
 		found = append(found, problem.Problem{Kind: problem.TieringFailed, Topic: p.Topic, Partition: p.Partition, Detail: detail})
 	}
+	for _, err := range b.tiers.FailingRequests() {
+		found = append(found, problem.Problem{Kind: problem.StoreFailed, Detail: oneLine(err)})
+	}
+	if err := b.tiers.UnstoredMarks(); err != nil {
+		found = append(found, problem.Problem{Kind: problem.StoreFailed, Detail: oneLine(err)})
+	}
 	return append(found, b.backupProblems()...)
 }
 

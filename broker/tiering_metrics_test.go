@@ -75,7 +75,7 @@ func TestStoreOutageAppearsInMetricsAndProblems(t *testing.T) {
 		expect("during the outage", map[string]bool{
 			"odradek_tier_upload_lag_bytes": true, "odradek_tier_upload_lag_seconds": true, "odradek_tier_size_bytes": false,
 			"odradek_object_store_errors_total put": true, "odradek_object_store_errors_total get": false,
-		}, map[problem.Kind]string{problem.TieringFailed: "access denied", problem.BackupFailed: "access denied", problem.UploadLag: "bytes"})
+		}, map[problem.Kind]string{problem.TieringFailed: "access denied", problem.StoreFailed: "access denied", problem.BackupFailed: "access denied", problem.UploadLag: "bytes"})
 
 		bucket.rejects.Store(false)
 		time.Sleep(2 * time.Minute)

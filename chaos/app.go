@@ -25,6 +25,9 @@ type App struct {
 	Inputs        []Input        `json:"inputs,omitempty"`
 	Kills         []Kill         `json:"kills,omitempty"`
 	NetworkFaults []NetworkFault `json:"network_faults,omitempty"`
+	// Peers names the machines other than brokers and instances that a network fault may select, such
+	// as a database. A services file defines them.
+	Peers []string `json:"peers,omitempty"`
 	// Pipelines are checked at the end of the run.
 	Pipelines []Pipeline `json:"pipelines,omitempty"`
 }

@@ -12,7 +12,8 @@ type NetworkFault struct {
 	For      Duration         `json:"for,omitzero"` // zero for NetworkReset
 	Kind     NetworkFaultKind `json:"kind"`
 	Instance string           `json:"instance"` // for example "billing-2"
-	// Peer is PeerAll, PeerBrokers, a broker such as "node-2", a service, or an instance.
+	// Peer is PeerAll, PeerBrokers, a broker such as "node-2", a service, an instance, or one of
+	// App.Peers.
 	Peer  string   `json:"peer"`
 	Delay Duration `json:"delay,omitzero"` // for NetworkDelay, in each direction
 }
@@ -99,7 +100,8 @@ func (f NetworkFault) hasValidPeer(a *App, nodes int) bool {
 			return true
 		}
 	}
-	return f.Peer == PeerAll || f.Peer == PeerBrokers || a.hasService(f.Peer) || f.Peer != f.Instance && a.hasInstance(f.Peer)
+	return f.Peer == PeerAll || f.Peer == PeerBrokers || a.hasService(f.Peer) || slices.Contains(a.Peers, f.Peer) ||
+		f.Peer != f.Instance && a.hasInstance(f.Peer)
 }
 
 func (f NetworkFault) check(a *App, c *Cluster, phases Phases) error {

@@ -12,9 +12,9 @@ import (
 // At on, the simulator's random choices depend on the branch, and no further fault or kill starts.
 // Faults and kills that are in progress continue, and end as planned.
 //
-// Later faults are dropped, not replaced by random ones, so that a branch shows what the past has
-// already determined. A frequent bug would be triggered again by almost any new schedule. Dropping
-// faults also keeps every plan valid and within its durability limits.
+// Later faults are dropped, not replaced by random ones, so that a branch shows whether the events
+// before At already cause a failure. Almost any new schedule would trigger a frequent bug again.
+// Dropping faults also keeps every plan valid and within its durability limits.
 type Branch struct {
 	At     Duration `json:"at"`
 	Number int      `json:"number"` // distinguishes the branches of one moment; counted from 1
@@ -49,9 +49,9 @@ func (b *Branch) check() error {
 	return nil
 }
 
-// WithoutDroppedKills returns the plan without the kills and the app's network faults that its branch
-// drops. The schedule's dropped faults must stay in the plan until the branch starts, because the
-// schedule also determines the brokers' arguments and the clients: see [Runner.DropPending].
+// WithoutDroppedKills returns the plan without the app's kills and network faults that start at or
+// after the branch. It does not change the schedule, which also determines the brokers' arguments
+// and the clients. [Runner.DropPending] drops those faults when the branch starts.
 func (p Plan) WithoutDroppedKills() Plan {
 	if p.Branch == nil || p.App == nil {
 		return p
@@ -67,7 +67,7 @@ func (p Plan) WithoutDroppedKills() Plan {
 // as planned. It returns the faults that remain part of the run.
 func (r *Runner) DropPending() Schedule {
 	r.closed = true
-	// A node that starts with the older build has done so before its fault's first step.
+	// A fault that starts a node with the older build is in effect even before its first step.
 	r.steps = slices.DeleteFunc(r.steps, func(s Step) bool {
 		_, active := r.hit[s.Index]
 		return !active && !r.schedule[s.Index].beginsOlder()

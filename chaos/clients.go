@@ -20,7 +20,7 @@ type Producer struct {
 	Keys             int      `json:"keys"`              // distinct keys, chosen uniformly; 0 sends records without a key
 	MaxInFlight      int      `json:"max_in_flight"`     // produce requests per connection
 	Compression      string   `json:"compression,omitempty"`
-	// maximum request size, which must fit a batch; 0 is no limit
+	// RequestBytes is the maximum request size, which must fit a batch; 0 is no limit.
 	RequestBytes int     `json:"request_bytes,omitempty"`
 	Tombstones   float64 `json:"tombstones,omitempty"` // fraction of records without a value; needs keys
 	Library      string  `json:"library,omitempty"`    // one of Libraries, whose batches it imitates

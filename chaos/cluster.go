@@ -294,8 +294,8 @@ func (c *Cluster) allDurable() bool {
 	return !slices.ContainsFunc(c.Topics, func(t Topic) bool { return !c.Durable(t) })
 }
 
-// duration returns the value of a broker setting that is given in milliseconds. If the key is not
-// set, it returns the argument otherwise.
+// duration returns the value of a broker setting that is given in milliseconds. otherwise is the
+// default for a key that is not set.
 func (c *Cluster) duration(key string, otherwise time.Duration) Duration {
 	ms, err := strconv.Atoi(c.Config[key])
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 )
 
 // ConformanceParts is the number of parts into which the scripted requests are divided (see
-// Plan.Conformance). Any ConformanceParts consecutive seeds play all of them.
+// Plan.Conformance). Any ConformanceParts consecutive seeds cover all parts.
 const ConformanceParts = 28
 
 func (p *Plan) checkConformance() error {

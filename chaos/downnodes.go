@@ -18,8 +18,9 @@ import "slices"
 //     replica may be on the failed node, and waiting for it would be correct.
 //   - (d) No replica is moved, because the failed node could be the source or the destination.
 //
-// A simulation also waives progress if the failed node had just won a comparison of logs, or if a
-// crashed replica needs its log for one. A plan can't predict either (check.View.AwaitsDownNode).
+// A simulation also waives progress if the controller had just chosen the failed node by comparing
+// the replicas' logs, or if such a comparison needs the failed node's log after another replica has
+// crashed. A plan cannot predict either case (see check.View.AwaitsDownNode).
 //
 // Of the kinds with the trait mayStay, the generator only uses crashes. In franz-go, requests to an
 // unresponsive node block other requests, including metadata refreshes, each for a full timeout.

@@ -127,8 +127,8 @@ func generateCopiers(r *rand.Rand, p *Plan) {
 	}
 }
 
-// generateCopierProtocol switches the copiers to the consumer protocol if another group uses it, since
-// the brokers' timeouts for that protocol are then short enough for a run.
+// generateCopierProtocol switches the copiers to the consumer protocol if another group uses it.
+// Only such plans shorten the brokers' timeouts for that protocol enough to fit a run.
 func generateCopierProtocol(p *Plan) {
 	if slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Protocol == ConsumerProtocol }) {
 		for i := range p.Copiers {

@@ -17,8 +17,8 @@ var diskFamilies = []family{
 	{kind: FullDisk, probability: diskOn},
 	{kind: BitRot, probability: diskOn},
 	{name: "rotten-restart", probability: diskOn, serial: true, generate: (*generator).corruptRestart},
-	// This family must precede the others that wipe a disk. It needs its wipe, and a plan keeps
-	// only the first wipe that is generated.
+	// This family must precede the others that wipe a disk. Only a wipe repairs its damage, and a
+	// plan keeps only the first wipe that is generated.
 	{name: "lying-disk", probability: 0.9, serial: true, generate: (*generator).misdirectingDisk},
 	{kind: WipeDisk, probability: 0.6, serial: true},
 	{kind: OldDisk, probability: 0.9, serial: true},

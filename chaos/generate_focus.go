@@ -215,9 +215,10 @@ func addExpiringTombstones(p *Plan) {
 	})
 }
 
-// focusDisks adds clients that write, re-read and trim logs. Nodes keep a single log directory,
-// because a node with several must be restarted to recover a failed one. In half of the plans all
-// nodes are killed at the end of the fault phase, which exposes state that was only in memory.
+// focusDisks adds clients that write, re-read and delete records. Nodes keep a single log
+// directory, because a node with several must be restarted to recover a failed one. In half of the
+// plans all nodes are killed at the end of the fault phase, which exposes state that was only in
+// memory.
 func focusDisks(r *rand.Rand, p *Plan) {
 	addRewind(r, p)
 	if r.IntN(2) == 0 {

@@ -203,7 +203,7 @@ func addShares(r *rand.Rand, p *Plan) {
 	config["group.share.min.heartbeat.interval.ms"] = "100"
 	config["group.share.heartbeat.interval.ms"] = strconv.Itoa(session / 4)
 	config["group.share.assignment.interval.ms"] = strconv.Itoa(between(r, 0, 1000))
-	// the default of 50 partitions would dominate the brokers' work
+	// The default of 50 partitions would dominate the brokers' work.
 	if config["offsets.topic.num.partitions"] == "" {
 		config["offsets.topic.num.partitions"] = strconv.Itoa(between(r, 1, 2))
 	}

@@ -116,8 +116,8 @@ func (p *Plan) addLastingFaults(r *rand.Rand, parts int, event func(*generator) 
 	}
 }
 
-// focusSlowReplicas keeps replicas at the edge of replica.lag.time.max.ms. Their sessions are several
-// times as long, so they leave and rejoin ISRs without being fenced.
+// focusSlowReplicas keeps the lag of replicas close to replica.lag.time.max.ms. The session timeout
+// is several times as long, so they leave and rejoin ISRs without being fenced.
 func focusSlowReplicas(r *rand.Rand, p *Plan) {
 	addLogUsers(r, p)
 	lag := between(r, 600, 1500)

@@ -112,7 +112,7 @@ type keyRange struct {
 // keyLimits narrows the ranges from which random values are chosen, in every plan. Values of topic
 // and group keys last for the entire run, so their ranges must also let the clients make progress.
 var keyLimits = []keyRange{
-	// A node does not start with other values. Some must also fit keyOrders.
+	// A node rejects other values at startup. Some keys must also satisfy keyOrders.
 	{"broker.session.timeout.ms", valueRange{2, unbounded}},
 	{"broker.heartbeat.interval.ms", valueRange{1, math.MaxInt32 / 2}},
 	{"controller.quorum.*.timeout.ms replica.lag.time.max.ms replica.fetch.wait.max.ms replica.socket.timeout.ms", valueRange{1, unbounded}},

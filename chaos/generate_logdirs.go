@@ -67,7 +67,7 @@ func generateMovesOfIsolatedLeaders(r *rand.Rand, p *Plan) {
 		if err != nil || target.topic == "" || f.Kind != Isolate || f.For < p.Cluster.session() {
 			continue
 		}
-		// the first directory holds the quorum's log
+		// The destination is never the first directory, which holds the metadata log.
 		at, dir := f.End()-millis(between(r, 100, 1500)), between(r, 2, p.Cluster.Dirs)
 		for node := range p.Cluster.Nodes {
 			there := ReplicaMove{At: at, Topic: target.topic, Partition: target.partition, Node: node + 1, Dir: dir}

@@ -16,7 +16,7 @@ const (
 	migrationHeal = 30 * time.Second
 )
 
-// hasMigration reports whether an ordinary seed has a migration.
+// hasMigration reports whether a seed has a migration, provided that it has no focus.
 func hasMigration(seed uint64, total time.Duration) bool {
 	return seed%migrationEvery == migrationRemainder && total >= RunDefault
 }

@@ -80,7 +80,7 @@ func (p *Plan) addOperations(r *rand.Rand, at Duration, joined int) {
 		p.Cluster.Nodes++
 		operation.Do, operation.With = ReplaceNode, p.Cluster.Nodes
 	}
-	// balance first, so that even a new node has replicas
+	// Balance first, so that even a new node has replicas to move.
 	if operation.Do == DecommissionNode || operation.Do == ReplaceNode {
 		p.Operations = append(p.Operations, NodeOperation{At: at, Do: BalanceNodes})
 		operation.At += millis(between(r, 1000, 6000))

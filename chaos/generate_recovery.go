@@ -167,9 +167,9 @@ func (gen *generator) outage(kind Kind, params Params, victims ...int) []Fault {
 
 func (gen *generator) restoreOne() []Fault { return gen.outage(Restore, Params{}, gen.lost) }
 
-// restoreBeforePeerReturns restores a broker while the other one stays down for longer than any
-// timeout of an election. It lowers the replication factor, so that some partitions have no replica
-// on the controller, which keeps running.
+// restoreBeforePeerReturns restores one broker from a backup while the other stays down for longer
+// than any election timeout. It lowers the replication factor, so that some partitions have no
+// replica on the controller, which keeps running.
 func (gen *generator) restoreBeforePeerReturns() []Fault {
 	for i := range gen.cluster.Topics {
 		gen.cluster.Topics[i].ReplicationFactor = 2

@@ -62,8 +62,8 @@ func reassign(r *rand.Rand, p *Plan, topics []Topic) {
 		least := max(2, p.Cluster.MinInsyncReplicas(t))
 		nodes, factor, cancel := r.Perm(p.Cluster.Nodes), between(r, min(least, p.Cluster.Nodes), p.Cluster.Nodes), r.IntN(6) == 0
 		if t.ReplicationFactor < 2 {
-			// A single replica must stay where it is, because the schedule only spares the node
-			// that holds it.
+			// Do not move a partition's only replica: the schedule protects only its original node from
+			// data loss.
 			continue
 		}
 		if !cancel {
@@ -114,7 +114,7 @@ func addUncleanTopic(r *rand.Rand, p *Plan) {
 		Topics: topics, Acks: "all", Idempotent: true, BatchBytes: 1 << 14, RecordsPerSecond: 15, ValueBytes: 100, MaxInFlight: 5,
 	})
 	p.Consumers = slices.Clone(p.Consumers)
-	for range 2 { // a consumer that polls rarely finds the log regrown past its position
+	for range 2 { // between two rare polls, the log can be truncated and grow past the consumer's position
 		p.Consumers = append(p.Consumers, Consumer{Topics: topics, MaxBytes: 1 << 20, MaxWait: millis(300), Pause: millis(between(r, 2000, 4000))})
 	}
 }

@@ -92,7 +92,8 @@ func generateTenant(p *Plan) {
 	if len(p.Shares) == 0 {
 		candidate.configureShareTopic(r)
 	}
-	// The first transactor keeps its ID in use, in the shard that also stores the tenant's longest ones.
+	// The first transactor keeps one transactional ID for the entire run. With a single partition,
+	// that ID shares its log with the tenant's very long IDs.
 	first, config := &candidate.Side.Transactors[0], candidate.Cluster.Config
 	first.Renames, first.Away = 0, min(first.Away, millis(2000))
 	config["transaction.state.log.num.partitions"] = "1"

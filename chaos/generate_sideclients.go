@@ -141,7 +141,7 @@ func addHang(r *rand.Rand, p *Plan) {
 	if i := slices.IndexFunc(p.Groups, func(g Group) bool { return !g.Quit }); i >= 0 {
 		g := &p.Groups[i]
 		g.Hang, g.Rebalance = float64(between(r, 1, 4))/100, millis(between(r, 800, 2500))
-		// a new member only gets a partition if another has several
+		// A joining member only receives a partition if another member has several.
 		if t := &p.Cluster.Topics[0]; len(p.Mirrors) == 0 {
 			t.Partitions = max(t.Partitions, between(r, 3, 5))
 		}

@@ -37,13 +37,13 @@ func (p *Plan) mayTier() bool {
 	return !rollback && p.Migration == nil
 }
 
-// tieringAdditions lists what a tiered plan may get in addition to the clients and faults that it
-// has anyway. Each is the precondition of a bug that another system had, and would otherwise be too
-// rare in combination with the others.
+// tieringAdditions lists the optional clients and faults that are added to a tiered plan. Each is
+// the precondition of a bug in another system. Without this list, a plan would rarely have several
+// of them at once.
 var tieringAdditions = []struct {
 	name  string
 	share float64
-	kills bool // it stops processes
+	kills bool // it stops processes, so it requires mayRestart
 	add   func(*rand.Rand, *Plan)
 }{
 	{"transactions", 0.35, false, addTieredTransactions},
@@ -62,7 +62,7 @@ var tieringAdditions = []struct {
 func addTiering(p *Plan) {
 	r := Stream(p.Seed, "tiering")
 	p.Cluster.ObjectStore = true
-	delete(p.Cluster.Config, InitialVersion) // older versions have no tiers
+	delete(p.Cluster.Config, InitialVersion) // older metadata versions do not support tiered storage
 	p.Cluster.generateTierSettings(r)
 	restarts := p.mayRestart()
 	for _, each := range tieringAdditions {
@@ -226,7 +226,7 @@ const sparseTopic = "sparse"
 // addSparseCompaction adds a compacted topic with so many keys that most tombstones are a key's last
 // record. They expire while the values that they delete are only in the tier.
 func addSparseCompaction(r *rand.Rand, p *Plan) {
-	if len(p.Cluster.Quotas) > 0 { // they fit the existing producers
+	if len(p.Cluster.Quotas) > 0 { // the quotas are sized for the existing producers
 		return
 	}
 	t := p.Cluster.similarTopic(sparseTopic, 1)
@@ -241,7 +241,8 @@ func addSparseCompaction(r *rand.Rand, p *Plan) {
 	})
 }
 
-// addColdLeaders changes leaders while downloads fail, so that they have no manifest and no cache.
+// addColdLeaders changes leaders while downloads fail, so that the new leaders have neither the
+// manifest nor cached data.
 func addColdLeaders(r *rand.Rand, p *Plan) {
 	if len(p.Reassignments) > 0 {
 		return
@@ -293,7 +294,8 @@ func (p *Plan) mayRestart() bool {
 	return focusOf(p.Seed) == nil && slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.TakesProcess() })
 }
 
-// addUncleanElections makes a replica lead that lacks records which are already tiered.
+// addUncleanElections adds faults that elect a replica whose log lacks records that are already
+// tiered.
 func addUncleanElections(r *rand.Rand, p *Plan) {
 	if p.Cluster.Nodes < voters || len(p.Left()) > 0 || p.hasLongFullDisk() {
 		return
@@ -322,8 +324,8 @@ func addWipe(r *rand.Rand, p *Plan) {
 	p.Succession = true
 }
 
-// addOutageUntilFull makes the store unreachable for all nodes, whose disks then fill up because
-// they may not delete anything.
+// addOutageUntilFull makes the store unreachable for all nodes. Their disks then fill up, because
+// they may not delete segments that have not been uploaded.
 func addOutageUntilFull(r *rand.Rand, p *Plan) {
 	if len(p.Left()) > 0 || p.Schedule.has(FullDisk) || p.configures("log.dir.reserve.bytes") {
 		return
@@ -337,8 +339,8 @@ func addOutageUntilFull(r *rand.Rand, p *Plan) {
 const (
 	// storeOn is the probability that a tiered plan has a kind of store fault.
 	storeOn = 0.3
-	// The mean length of a store fault is between storeLengthMin and lengthMax. Uploads are a second
-	// apart, so a shorter fault would seldom meet one.
+	// The mean length of a store fault is between storeLengthMin and lengthMax. Uploads are about a
+	// second apart, so a shorter fault would seldom affect one.
 	storeLengthMin = 2 * time.Second
 )
 
@@ -348,7 +350,7 @@ func (p *Plan) generateStoreFaults() {
 	switch swarm.IntN(8) {
 	case 0:
 		return
-	case 1: // every download takes longer than the reader of old records waits
+	case 1: // every download outlasts the fetch wait of the consumer that addTiering adds
 		delete(p.Cluster.Config, readersKey)
 		delete(p.Cluster.Config, cacheKey)
 		slow := Params{Op: "get", Delay: &Delay{Distribution: "constant", Mean: millis(between(swarm, 320, 400))}}
@@ -365,11 +367,12 @@ func (p *Plan) generateStoreFaults() {
 	}
 }
 
-// storeLosses is the fraction of tiered plans whose store loses objects, if they allow it.
+// storeLosses is the fraction of tiered plans that try to add faults that destroy objects.
 const storeLosses = 0.4
 
-// generateStoreLosses destroys objects of some plans. Their topics get their local limits just after
-// the last such fault, so that the replicas want to delete records before a sweep has noticed it.
+// generateStoreLosses adds faults that destroy objects to some plans. It postpones the topics'
+// local retention limits until just after the last such fault. Replicas then try to delete local
+// records before a sweep has detected the loss.
 func (p *Plan) generateStoreLosses() {
 	r := Stream(p.Seed, "store-losses")
 	if r.Float64() >= storeLosses {
@@ -420,7 +423,7 @@ func (gen *generator) storeFault(k Kind) (Selector, Params) {
 	switch k {
 	case StoreError:
 		p.Status = storeStatuses[gen.r.IntN(len(storeStatuses))]
-	case StoreSlow: // longer than the wait of most fetches, and sometimes than the store's timeout
+	case StoreSlow: // longer than most fetches wait, and sometimes longer than the store's timeout
 		p.Delay = &Delay{Distribution: "constant", Mean: millis(between(gen.r, 350, 700))}
 		if gen.r.IntN(3) == 0 {
 			p.Delay.Distribution = "exponential"

@@ -38,7 +38,7 @@ func generateTriggered(p *Plan) {
 	gen := p.generator(Stream(p.Seed, "faults/"+triggered.title()))
 	separation := max(triggerInterval, p.Phases.Faults.D()/addedMax)
 	for _, f := range gen.events(triggered, p.Phases.Calm, separation, span(swarm, lengthMin, lengthMax)) {
-		// in some clusters only one node may lose power
+		// In some clusters only one node may lose power, so fall back to that node.
 		for _, target := range []Selector{f.Target, Node(gen.lost)} {
 			f.Target = target
 			candidate := *p

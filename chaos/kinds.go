@@ -219,7 +219,7 @@ func kindSpecs() []kindSpec {
 		},
 		{
 			kind: DecayActive, on: onProcess, traits: clean, minNodes: 2,
-			doc:   "stop the process cleanly and flip a bit that no checksum covers in each active segment: in a base offset, a leader epoch or the transaction index",
+			doc:   "stop the process cleanly and flip a bit that no checksum covers in each active segment: in a base offset, a leader epoch or the transaction index; in a compacted log, in a base offset after a gap",
 			apply: actionOf(Processes.Stop), undo: actionOf(StoppedNodes.DecayActive),
 		},
 		{

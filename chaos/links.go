@@ -91,9 +91,9 @@ func half(node int, bridge []int, n int) int {
 	return 1
 }
 
-// ringDistance counts the steps between two nodes on the ring of their numbers. A node that sees
-// the neighbours up to ceil((n/2)/2) steps away on either side sees at least n/2 others, which with
-// itself is a majority.
+// ringDistance returns the number of steps between two nodes on the ring of node numbers. A node
+// that reaches its neighbours up to ceil((n/2)/2) steps away on either side reaches at least n/2
+// others, and forms a majority with them.
 func ringDistance(a, b, n int) int {
 	d := (a - b + n) % n
 	return min(d, n-d)

@@ -184,7 +184,7 @@ func (m *Migration) check(p *Plan) error {
 		}
 		for _, each := range move.Interruptions {
 			if each.Step < 0 || each.Step > switchSteps || each.Writes < 0 {
-				return fmt.Errorf("moves[%d]: an interruption needs a step between 0 and %d and at least 0 writes, got %d and %d", i, switchSteps, each.Step, each.Writes)
+				return fmt.Errorf("moves[%d]: an interruption's step must be between 0 and %d, and its writes must not be negative, got %d and %d", i, switchSteps, each.Step, each.Writes)
 			}
 		}
 	}

@@ -33,7 +33,7 @@ type Params struct {
 	Dir    int      `json:"dir,omitempty"`    // counted from 1
 
 	Segments string `json:"segments,omitempty"` // which segments of a log are deleted
-	// restore as new files, like cp, instead of rolling back a snapshot
+	// NewFiles restores a backup as new files, like cp, instead of rolling back a snapshot.
 	NewFiles bool   `json:"new_files,omitempty"`
 	Swap     bool   `json:"swap,omitempty"`     // nodes get each other's addresses instead of new ones
 	Order    string `json:"order,omitempty"`    // how log.dirs changes

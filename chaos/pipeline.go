@@ -14,18 +14,22 @@ type Pipeline struct {
 	Guarantees []Guarantee `json:"guarantees"`
 	// These fields complete the two ends; see End.
 	FromID    Field  `json:"from_id,omitempty"`
+	FromMatch string `json:"from_match,omitempty"`
 	FromWhere Filter `json:"from_where,omitempty"`
 	ToID      Field  `json:"to_id,omitempty"`
+	ToMatch   string `json:"to_match,omitempty"`
 	ToWhere   Filter `json:"to_where,omitempty"`
 	// Or lists the targets that an input may reach instead of To, such as a dead-letter topic.
 	Or []End `json:"or,omitempty"`
 }
 
 // Source returns the end that holds the inputs.
-func (p Pipeline) Source() End { return End{p.From, p.FromID, p.FromWhere} }
+func (p Pipeline) Source() End { return End{p.From, p.FromID, p.FromWhere, p.FromMatch} }
 
 // Targets returns the ends of which an input must reach one: To, and then its alternatives.
-func (p Pipeline) Targets() []End { return append([]End{{p.To, p.ToID, p.ToWhere}}, p.Or...) }
+func (p Pipeline) Targets() []End {
+	return append([]End{{p.To, p.ToID, p.ToWhere, p.ToMatch}}, p.Or...)
+}
 
 // A Guarantee is what a Pipeline promises for each input.
 type Guarantee string

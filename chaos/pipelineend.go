@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // An End is the source or a target of a Pipeline: where its records are, and how they are identified.
@@ -15,6 +17,9 @@ type End struct {
 	// ID is the field that is equal in an input and its output. The default is KeyField.
 	ID    Field  `json:"id,omitempty"`
 	Where Filter `json:"where,omitempty"`
+	// Match is a regular expression for the bytes of the field ID, in which each byte is a character.
+	// If it is set, the ID is its first group, or else the whole match.
+	Match string `json:"match,omitempty"`
 }
 
 // A Filter selects the records in which every listed field has the given text.
@@ -53,7 +58,7 @@ func (f Field) check() error {
 func (e End) IDField() Field { return cmp.Or(e.ID, KeyField) }
 
 // ByKey reports whether the end has all records of its topic, identified by their keys.
-func (e End) ByKey() bool { return e.IDField() == KeyField && len(e.Where) == 0 }
+func (e End) ByKey() bool { return e.IDField() == KeyField && len(e.Where) == 0 && e.Match == "" }
 
 func (e End) check() error {
 	if !topicName().MatchString(e.Topic) {
@@ -63,6 +68,12 @@ func (e End) check() error {
 		if err := field.check(); err != nil {
 			return err
 		}
+	}
+	if strings.ContainsFunc(e.Match, func(c rune) bool { return c > unicode.MaxASCII }) {
+		return fmt.Errorf(`match must be ASCII; write other bytes as in '\xff', in single quotes, got %q`, e.Match)
+	}
+	if _, err := regexp.Compile(e.Match); err != nil {
+		return fmt.Errorf("match must be a regular expression: %w", err)
 	}
 	return nil
 }
@@ -75,6 +86,9 @@ func (e End) String() string {
 	text := "{topic: " + yamlScalar(e.Topic)
 	if e.IDField() != KeyField {
 		text += ", id: " + yamlScalar(string(e.ID))
+	}
+	if e.Match != "" {
+		text += ", match: " + yamlScalar(e.Match)
 	}
 	if len(e.Where) > 0 {
 		var conditions []string

@@ -110,7 +110,7 @@ func (p *Plan) checkVoters() error {
 			case f.Kind == OldVersion, f.Stays:
 				return fmt.Errorf("voter_changes cannot be combined with %s or with faults that stay", OldVersion)
 			case f.Kind.has(hidesLoss) && (err != nil || slices.Contains(target.nodes, c.Node)):
-				return fmt.Errorf("voter_changes[%d]: the disk of node %d loses written data (%s)", i, c.Node, f.Kind)
+				return fmt.Errorf("voter_changes[%d]: the voter status of node %d cannot change, because %s may make it forget acknowledged entries", i, c.Node, f.Kind)
 			case f.Kind == WipeDisk && c.Remove && c.Node <= voters:
 				return fmt.Errorf("voter_changes[%d]: nodes 1 to %d cannot be removed if a disk is wiped", i, voters)
 			}

@@ -13,7 +13,7 @@ import (
 // was synced: restore, delete-segments, replace and lose-quorum. Their targets are the victims. A
 // record that was acknowledged with acks=all survives if
 //
-//	(a) the victims, together with the nodes that lose power, are named by number and are fewer
+//	(a) the victims, together with the nodes that lose power, are selected by number and are fewer
 //	    than min.insync.replicas, so that an intact replica has the record;
 //	(b) no other fault damages a disk;
 //	(c) the intact replicas are available when a victim returns. The controller may wait for
@@ -21,8 +21,8 @@ import (
 //	    and must not start again until the victim has caught up. After a quorum recovery, the wait
 //	    starts with the survivor. This does not apply if the only victim is a restored node that
 //	    is not a voter: its partitions wait for another replica without a limit;
-//	(d) if a voter is restored after a fault that may have left a running replica behind, no
-//	    fault acts when the voter starts. The restored ISRs may list that replica, and the
+//	(d) if a voter is restored after a fault that may have made a running replica lag, no other
+//	    fault is active when the voter starts. The restored ISRs may list that replica, and the
 //	    controller only distrusts them if it hears from a node with newer metadata in time.
 //
 // Committed metadata may be lost as well: see [Plan.MetadataRollback].
@@ -220,9 +220,9 @@ func (p *Plan) delaysIntactReplicas(lost Fault) bool {
 }
 
 // hidesStaleISR reports whether restoring a voter from a backup may bring back stale ISRs without
-// the controller noticing. That requires an earlier fault that may have left a running replica
-// behind, and a fault that is active when the voter restarts. The second fault may keep the
-// controller from hearing from a node with newer metadata.
+// the controller noticing. That requires an earlier fault that may have made a running replica lag,
+// and a fault that is active when the voter restarts. The second fault may keep the controller from
+// hearing from a node with newer metadata.
 func (p *Plan) hidesStaleISR(restore Fault) bool {
 	lags := func(f Fault) bool { return f.At < restore.End() && !f.Kind.KeepsDown() && !f.Kind.acts(onBackup) }
 	hides := func(f Fault) bool { return f.Lasts() && f.overlaps(restore.At+restore.For, restore.End()+returnMargin) }
@@ -276,7 +276,7 @@ func (p *Plan) changesMetadata() bool {
 func (p *Plan) checkOperatorFault(index int) error {
 	f := p.Schedule[index]
 	if f.After.waits() && (f.Kind.has(exclusive) || f.Kind == LoseQuorum) {
-		return errors.New("after is not allowed")
+		return errors.New("after is not allowed: this kind of fault cannot be triggered by a probe")
 	}
 	if p.Cluster.Quorum.Single && (f.Stays || f.Kind == WipeDisk || f.Kind == ReplaceHung) && f.Target.numbers(&p.Cluster)[0] == 1 {
 		return fmt.Errorf("node 1 is the only voter; use %s to lose it", LoseQuorum)
@@ -292,7 +292,7 @@ func (p *Plan) checkOperatorFault(index int) error {
 	}
 	for i, other := range p.Schedule {
 		if i != index && other.Kind != Backup && other.overlaps(f.At-quietTime, f.End()) {
-			return fmt.Errorf("no other fault may act from %s before its start to its end, but schedule[%d] does", quietTime, i)
+			return fmt.Errorf("no other fault may be active during this one or in the %s before it, but schedule[%d] is", quietTime, i)
 		}
 	}
 	return nil

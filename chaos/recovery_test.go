@@ -66,7 +66,7 @@ func TestInvalidOperatorFaultsAreRejected(t *testing.T) {
 	schedule := func(faults ...Fault) func(*Plan) { return func(p *Plan) { p.Schedule = faults } }
 	for want, change := range map[string]func(*Plan){
 		"for must be at least 12s":                schedule(during(10, 15, Clone, Node(1))),
-		"but schedule[1] does":                    schedule(during(15, 35, ReplaceHung, Node(1)), during(8, 10, Crash, Node(2))),
+		"but schedule[1] is":                      schedule(during(15, 35, ReplaceHung, Node(1)), during(8, 10, Crash, Node(2))),
 		"at least half of the voters":             schedule(lostQuorum(Node(1), 2)),
 		"survivor must be the remaining voter":    schedule(lostQuorum(Nodes(1, 2), 4)),
 		"is one of the lost nodes":                schedule(lostQuorum(Nodes(1, 2, 3), 3)),

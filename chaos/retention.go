@@ -28,8 +28,8 @@ func (c *Cluster) compacts(t Topic) bool { return c.hasPolicy(t, "compact") }
 
 func (c *Cluster) deletes(t Topic) bool { return c.hasPolicy(t, "delete") }
 
-// millisSetting returns, in nanoseconds, a topic setting that is given in milliseconds. If the
-// setting is absent or longer than any run, it returns the argument otherwise.
+// millisSetting returns, in nanoseconds, a topic setting that is given in milliseconds. otherwise
+// is the default for a setting that is absent or longer than any run.
 func (c *Cluster) millisSetting(t Topic, topicKey, brokerKey string, otherwise time.Duration) int64 {
 	ms, err := strconv.ParseInt(c.setting(t, topicKey, brokerKey, ""), 10, 64)
 	if err != nil || ms > int64(runMax/time.Millisecond) {
@@ -159,12 +159,12 @@ func (p *Plan) Cleans(topic string) (c Compaction, ok bool) {
 	if t == nil {
 		t = &Topic{Name: topic, Config: map[string]string{"cleanup.policy": "compact"}}
 	}
-	// misdirected writes damage logs permanently
+	// Misdirected writes damage logs permanently, so compaction cannot be verified with them.
 	if c.Backoff, ok = p.cleanupInterval(t, "log.cleaner.backoff.ms"); !ok || !p.Cluster.compacts(*t) || p.Schedule.has(Misdirected) {
 		return c, false
 	}
-	// With a small offset map, a compaction pass may stop in the middle of a segment. The check
-	// would then take that segment for uncompacted.
+	// With a small offset map, a compaction pass may stop in the middle of a segment. The check would
+	// then report that segment as uncompacted.
 	if p.configures("log.cleaner.dedupe.buffer.size") || p.configures("log.cleaner.io.buffer.load.factor") {
 		return c, false
 	}

@@ -11,10 +11,11 @@ import (
 
 // # Extreme settings
 //
-// Some values of a configuration key only change how the broker works, such as a tiny buffer. A
-// plan keeps those for the entire run, in the "config" of its cluster, topics or groups, and lists
-// them in [Plan.Extremes]. Every check applies, except where [Plan.Promises] follows the value: a
-// short retention may delete records, and a short producer expiration may duplicate them.
+// Some values of a configuration key, such as a tiny buffer, change how the broker works but do not
+// stop it from working. A plan keeps those for the entire run, in the "config" of its cluster,
+// topics or groups, and lists them in [Plan.Extremes]. Every check applies, unless [Plan.Promises]
+// relaxes it for the value: a short retention may delete records, and a short producer ID
+// expiration may duplicate them.
 //
 // Other values keep a correct broker from working, such as a session timeout of 2 ms. These are
 // faults, of the kind [Misconfigure]. As under any fault, no safety check or assertion may fail,

@@ -22,15 +22,15 @@ const (
 	StoreImpatient Kind = "store-impatient"
 )
 
-// The faults that destroy stored objects. They spare the partitions of which they could destroy the
-// last copy of a record (Plan.MayDestroyObjects), so they weaken no guarantee.
+// The faults that destroy stored objects. They skip partitions in which they could destroy the last
+// copy of a record (see Plan.MayDestroyObjects), so they weaken no guarantee.
 const (
 	StoreLose    Kind = "store-lose"
 	StoreDamage  Kind = "store-damage"
 	StoreReplace Kind = "store-replace"
 )
 
-// StoreOps lists the values of op, a parameter of the store's faults. Without it, a fault affects
+// StoreOps lists the values of op, a parameter of the store's faults. A fault without op affects
 // all requests.
 var StoreOps = []string{"put", "get", "delete", "list"}
 

@@ -8,7 +8,7 @@ import (
 
 // A Tenant is a second user of the cluster, who may use only the names with one prefix. Until the
 // faults end, it sends requests of all APIs and versions with extreme values, and with the names of
-// the other clients' resources. Nothing that it does excuses a violation of their guarantees.
+// the other clients' resources. All guarantees of the other clients must still hold.
 //
 // It needs the listener and the authorizer of a plan with ACL changes (see RightsChange).
 type Tenant struct {

@@ -28,7 +28,8 @@ const (
 
 func (t Topic) tiered() bool { return t.Config[tieredKey] == "true" }
 
-// versionsOf returns the versions of a topic of the cluster, a mirror or a renewer, or else nil.
+// versionsOf is like versions, but looks up the topic by name among the cluster's topics, the
+// mirrors and the renewers. It returns nil for an unknown topic.
 func (p *Plan) versionsOf(topic string) []Topic {
 	if t := p.Cluster.topic(topic); t != nil {
 		return p.versions(*t)
@@ -51,16 +52,17 @@ func (p *Plan) Tiers(topic string) bool {
 	return slices.ContainsFunc(p.versionsOf(topic), Topic.tiered)
 }
 
-// TrimsLocally reports whether a topic's replicas may lack records that the object store has. That
-// needs no local retention, because a replica that is behind may start at the end of the tier.
+// TrimsLocally reports whether a topic's replicas may lack records that the object store has. This
+// can happen even without local retention, because a lagging replica may restart its log at the end
+// of the tiered data.
 func (p *Plan) TrimsLocally(topic string) bool {
 	return slices.ContainsFunc(p.versionsOf(topic), func(t Topic) bool {
 		return t.tiered() && (p.Cluster.deletes(t) || t.Config[localAgeKey] != "" || t.Config[localBytesKey] != "")
 	})
 }
 
-// Uploads reports whether a topic's records must be in the object store by the end of the run: it
-// is tiered then, and the brokers' intervals are short enough.
+// Uploads reports whether a topic's records must be in the object store by the end of the run. They
+// must if uploads are enabled in its final settings, and the brokers' intervals are short enough.
 func (p *Plan) Uploads(topic string) bool {
 	t := p.Cluster.topic(topic)
 	if t == nil {
@@ -71,13 +73,13 @@ func (p *Plan) Uploads(topic string) bool {
 	return last.tiered() && last.Config[copyDisabledKey] != "true" && p.TierDelay()+p.Cluster.duration(copyLagKey, time.Hour).D() <= 6*time.Second
 }
 
-// TierDelay returns how long a leader may wait before it looks for records to upload or to delete.
+// TierDelay returns how long a leader may wait before it checks for records to upload or to delete.
 func (p *Plan) TierDelay() time.Duration {
 	return p.Cluster.duration(tierIntervalKey, 30*time.Second).D()
 }
 
-// SweepDelay returns how long brokers may wait before they delete an object that is not needed, of
-// an existing topic or of a deleted one.
+// SweepDelay returns how long brokers may wait before they delete an unused object. If topicDeleted
+// is set, it includes the time for which the objects of a deleted topic are retained.
 func (p *Plan) SweepDelay(topicDeleted bool) time.Duration {
 	delay := p.TierDelay() + p.Cluster.duration(sweepIntervalKey, time.Hour).D()
 	if topicDeleted {
@@ -107,9 +109,9 @@ func (p *Plan) RetainsLocally(topic string) (limits Limits, ok bool) {
 	return limits, ok
 }
 
-// KeepsAtLeast returns the lowest retention limits that a topic ever has, with the age reduced by
-// as much as a clock can be ahead. A limit that is never set is math.MaxInt64. ok is false if the
-// plan does not determine when the topic's log start offset advances.
+// KeepsAtLeast returns the lowest retention limits that a topic has during the run. The age is
+// reduced by the most that a clock can be ahead. A limit that is never set is math.MaxInt64. ok is
+// false if the plan does not determine when the topic's log start offset advances.
 func (p *Plan) KeepsAtLeast(topic string) (age time.Duration, bytes int64, ok bool) {
 	t := p.Cluster.topic(topic)
 	if t == nil || p.App != nil {
@@ -137,11 +139,12 @@ func (p *Plan) KeepsAtLeast(topic string) (age time.Duration, bytes int64, ok bo
 // that are only in the object store.
 func (t Topic) dropsTier() bool { return !t.tiered() && t.Config[deleteTierKey] == "true" }
 
-// MayDestroyObjects reports whether a topic's records must survive the loss of their objects at a
-// given time, provided that all replicas have them then. They need not if replicas may be
-// overruled, or if the topic has a local limit: a replica can't notice a loss that falls between its
-// confirmation of records and their deletion. A limit that no run reaches does not count. With it,
-// a plan makes new replicas start at the end of the tier.
+// MayDestroyObjects reports whether a fault may destroy a topic's objects at the given time,
+// provided that every replica has their records. It may not if the topic allows unclean elections,
+// or if the plan restores the cluster from the store. Nor may it once the topic has a local
+// retention limit: a replica cannot detect a loss between verifying an upload and deleting its
+// local copy. The limit unreached is exempt. No run reaches it; plans set it only to make new
+// replicas start at the end of the tiered data.
 func (p *Plan) MayDestroyObjects(topic string, at Duration) bool {
 	t := p.Cluster.topic(topic)
 	if t == nil || t.Config["unclean.leader.election.enable"] == "true" || p.Restore != nil {

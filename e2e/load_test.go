@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -60,6 +61,11 @@ func startLoad(t *testing.T, topic string, options []kgo.Opt) *load {
 	if _, err := kadm.NewClient(producer).CreateTopic(t.Context(), loadPartitions, clusterNodes, nil, topic); err != nil {
 		t.Fatal(err)
 	}
+	// The producer fails its records if a leader learns of the topic a few retries too late.
+	testutil.EventuallyWithin(t, eventTimeout, "every leader to know the topic", func() bool {
+		ends, err := kadm.NewClient(producer).ListEndOffsets(t.Context(), topic)
+		return err == nil && ends.Error() == nil && len(ends[topic]) == loadPartitions
+	})
 	writing, stop := context.WithCancel(t.Context())
 	reading, leave := context.WithCancel(t.Context())
 	l.stopProducer, l.stopConsumers = stop, leave
@@ -126,7 +132,7 @@ func (l *load) acknowledged(r *kgo.Record, n uint64, err error) {
 	}
 	l.last[r.Partition] = now
 	if err != nil {
-		l.failures = append(l.failures, err)
+		l.failures = append(l.failures, fmt.Errorf("record %d: %w", n, err))
 		return
 	}
 	l.acked[position{r.Partition, r.Offset}] = n

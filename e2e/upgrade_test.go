@@ -137,7 +137,7 @@ func (c *mixedCluster) start(t *testing.T, id int, build string) {
 		"serve", "--data", filepath.Join(c.dir, strconv.Itoa(id)), "--node-id", strconv.Itoa(id), "--listen", c.address(id), "--controllers", strings.Join(voters, ","),
 		"--set", "default.replication.factor=3", "--set", "min.insync.replicas=2", "--set", "group.initial.rebalance.delay.ms=0",
 	}
-	if build == program || c.oldHasACLs { // release 061cb47 rejects these keys
+	if build == program || c.oldHasACLs { // release 0.1.0 rejects these keys
 		arguments = append(arguments, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS")
 	}
 	log, err := os.OpenFile(c.logFile(id), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)

@@ -1,8 +1,11 @@
 package sim
 
 import (
+	"slices"
+
 	"odradek/internal/apps/findings"
 	"odradek/internal/apps/traffic"
+	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )
 
@@ -17,7 +20,7 @@ func (r *run) appSettled(now clock.Time) bool {
 		return false
 	}
 	a.nextSettledCheck = now.Add(findings.QuietTime)
-	return findings.Settled(r.traffic.observer.Log(), r.plan.App.Pipelines, now.Sub(0))
+	return findings.Settled(r.decodeRecords(r.traffic.observer.Log()), r.plan.App.Pipelines, now.Sub(0))
 }
 
 // appNeedsTime reports whether the app's timeouts, which count from recovering, have yet to expire,
@@ -28,7 +31,20 @@ func (r *run) appNeedsTime(now, recovering clock.Time) bool {
 	if now < max(deadline, a.extendedDeadline) {
 		return true
 	}
-	extended := findings.ExtendDeadline(r.traffic.observer.Log(), r.plan.App.Pipelines, deadline.Sub(0))
+	extended := findings.ExtendDeadline(r.decodeRecords(r.traffic.observer.Log()), r.plan.App.Pipelines, deadline.Sub(0))
 	a.extendedDeadline = min(clock.Time(extended), recovering.Add(traffic.RecoveryMax))
 	return now < a.extendedDeadline
+}
+
+// endsUnavailable reports whether the cluster waits for a node that the plan leaves down, and is right
+// to do so.
+func (r *run) endsUnavailable() bool {
+	left := r.plan.Left()
+	if len(left) == 0 || r.plan.Promises().Progress {
+		return r.view.AwaitsDownNode(left)
+	}
+	return r.apps.input != nil && !r.apps.inputDone || slices.ContainsFunc(r.view.AllPartitions(), func(p history.Partition) bool {
+		line, _ := r.view.Partition(p.Topic, int(p.Index))
+		return line.Leader < 1 || slices.Contains(left, int(line.Leader))
+	})
 }

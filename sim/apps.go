@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/external"
 	"odradek/internal/apps/findings"
+	"odradek/internal/apps/supervision"
 	"odradek/sim/app"
 	"odradek/sim/clock"
-	"odradek/sim/disksim"
 	"odradek/sim/host"
 	"odradek/sim/result"
 )
@@ -31,24 +32,30 @@ type apps struct {
 	lookups    int         // names of services that were resolved
 	input      *host.Node  // produces the input records; nil if there are none
 	inputDone  bool        // all input records were acknowledged
+	launched   bool        // the dependencies are ready, and the instances have been started
+
+	commands     map[*host.Node]*commandMachine // those of the dependencies and sinks
+	dependencies []*dependency
+	sinks        []*sinkReader
+	senders      []*requestSender
+	registry     *host.Node   // nil until a program looks for the schema registry
+	schemas      http.Handler // the registry's API; nil until a program or an input needs it
+	localPorts   []string     // the NAME of each {port:NAME}, from firstLocalPort on
 }
 
 // An instance is the machine that runs one copy of an app.
 type instance struct {
 	*host.Node
 	service    chaos.Service
-	lastLookup int      // the value of apps.lookups when the service's name last resolved to it
-	stopped    bool     // the simulation has stopped the process, or has sent it SIGTERM
-	finished   bool     // it is not restarted any more
-	output     []string // the start of the process's panic, or else its last lines
-	panicked   bool
+	lastLookup int  // the value of apps.lookups when the service's name last resolved to it
+	stopped    bool // the simulation has stopped the process, or has sent it SIGTERM
+	finished   bool // it is not restarted any more
+	output     supervision.Output
+	supervisor supervision.Supervisor
 	spun       bool
-	lateErrors int // exits with an error after the heal phase
 }
 
 const (
-	// appOutputLinesMax limits how many lines of a failed instance's output are quoted.
-	appOutputLinesMax = 10
 	// appQuietTime is how long the cluster runs without the app before its replicas are compared.
 	appQuietTime = 5 * time.Second
 	// appPollInterval is how often the end of the run checks on the instances.
@@ -89,109 +96,54 @@ func (r *run) addInstance(spec chaos.Instance) error {
 	if program == nil {
 		return fmt.Errorf("the plan requires a program for %s: pass it with --app or --services", spec.Service.Name)
 	}
-	spec.Service = appPlaceholders(spec.Name).Apply(spec.Service)
+	values := r.placeholders(spec.Name)
+	spec.Service.Args = expandAll(values, spec.Service.Args)
 	args := r.tasks.app(spec).Args()
 	if spec.Service.Unmodified {
 		args = append([]string{spec.Service.Name}, spec.Service.Args...)
 	}
-	n, err := r.simulation.AddNode(host.NodeConfig{
-		Name: spec.Name, IP: fmt.Sprintf("10.0.2.%d", len(r.apps.instances)+1), Args: args, Env: appEnv(spec.Name, spec.Service.Env),
-		Program: program, Redirect: r.redirectApp, Alias: r.apps.resolve,
-	})
+	n, err := r.addAppMachine(spec.Name, len(r.apps.instances)+1, appEnv(values, spec.Service.Env), "")
 	if err != nil {
 		return err
 	}
-	r.apps.instances, r.target.Instances = append(r.apps.instances, &instance{Node: n, service: spec.Service}), append(r.target.Instances, n)
-	return formatAppDisk(n.Disk())
-}
-
-// appPlaceholders returns the values of an instance's placeholders. Each instance has its own
-// machine, so all can use the same port.
-func appPlaceholders(instance string) chaos.Placeholders {
-	const port = "8080"
-	return chaos.Placeholders{
-		Bootstrap: bootstrapAddresses[0], Instance: instance, Dir: "/data", Port: port,
-		Address: func(name string) string { return name + ":" + port },
-	}
-}
-
-// formatAppDisk creates the directories that programs expect, and makes them durable.
-func formatAppDisk(disk *disksim.Disk) error {
-	// Hardly any program syncs the parents of its data directory, and on Linux it need not. SQLite
-	// syncs no directory at all when it is built for wasip1.
-	params := disk.Params()
-	params.SyncPath = true
-	disk.SetParams(params)
-	if err := errors.Join(disk.Mkdir("/tmp"), disk.Mkdir("/home"), disk.Mkdir("/data")); err != nil {
-		return err
-	}
-	root, err := disk.Open("/", disksim.OpenFlags{Directory: true})
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	return root.BeginSync(0).Complete()
-}
-
-// resolve translates the name of a service to that of one of its running instances, each in turn.
-// It returns any other name unchanged. As in Compose, a service without a running instance therefore
-// does not resolve.
-func (a *apps) resolve(name string) string {
-	var next *instance
-	for _, in := range a.instances {
-		if in.service.Name == name && in.Running() && (next == nil || in.lastLookup < next.lastLookup) {
-			next = in
+	n.SetProgram(program)
+	n.SetArgs(args)
+	in := &instance{Node: n, service: spec.Service, supervisor: supervision.Supervisor{Name: spec.Name, Strict: !spec.Service.Unmodified}}
+	r.apps.instances, r.target.Instances = append(r.apps.instances, in), append(r.target.Instances, n)
+	for _, file := range r.options.External.Files[spec.Service.Name] {
+		// A real process finds the original in its working directory.
+		if err := errors.Join(writeFile(n.Disk(), "/"+file.Name, file.Content), writeFile(n.Disk(), appDir+"/"+file.Name, values.Expand(file.Content))); err != nil {
+			return fmt.Errorf("copy %s to %s: %w", file.Name, spec.Name, err)
 		}
 	}
-	if next == nil {
-		return name
-	}
-	a.lookups++
-	next.lastLookup = a.lookups
-	return next.Name()
+	return nil
 }
 
-// redirectApp translates an address that an instance dials. Programs that use package sim/app dial
-// names without looking them up.
-func (r *run) redirectApp(address string) string {
-	if name, port, ok := strings.Cut(address, ":"); ok {
-		address = r.apps.resolve(name) + ":" + port
+// addAppMachine adds a machine for a program of the user. Its {port} on loopback reaches the machine
+// named portOwner, unless that is "".
+func (r *run) addAppMachine(name string, number int, env []string, portOwner string) (n *host.Node, err error) {
+	redirect := func(address string) string { return r.redirectApp(n, portOwner, address) }
+	n, err = r.simulation.AddNode(host.NodeConfig{Name: name, IP: fmt.Sprintf("10.0.2.%d", number), Env: env, Redirect: redirect, Alias: r.resolve})
+	if err != nil {
+		return nil, err
 	}
-	return r.redirectBootstrap(address)
+	return n, formatAppDisk(n.Disk())
 }
 
-// appEnv returns an instance's environment. The user's variables override the defaults.
-func appEnv(name string, own map[string]string) []string {
-	values := map[string]string{"GOGC": "200", "HOME": "/home", "HOSTNAME": name}
+// appEnv returns the environment of a user's program. Its own variables override the defaults.
+func appEnv(placeholders external.Placeholders, own map[string]string) []string {
+	values := map[string]string{"GOGC": "200", "HOME": "/home", "HOSTNAME": placeholders.Instance}
 	for _, key := range chaos.BootstrapVariables {
-		values[key] = bootstrapAddresses[0]
+		values[key] = placeholders.Bootstrap
 	}
 	for _, key := range slices.Sorted(maps.Keys(own)) {
-		values[key] = own[key]
+		values[key] = placeholders.Expand(own[key])
 	}
 	var env []string
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		env = append(env, key+"="+values[key])
 	}
 	return env
-}
-
-// bootstrapAddresses reach the cluster from every instance.
-var bootstrapAddresses = []string{"127.0.0.1:9092", "localhost:9092", "[::1]:9092"}
-
-// redirectBootstrap acts as a load balancer for the bootstrap addresses: it selects the running
-// brokers in turn. With a fixed broker, a node that stays down would lock out a correct program.
-func (r *run) redirectBootstrap(address string) string {
-	if !slices.Contains(bootstrapAddresses, address) {
-		return address
-	}
-	for range r.brokers {
-		r.apps.bootstraps++
-		if n := r.brokers[r.apps.bootstraps%len(r.brokers)]; n.Running() {
-			return fmt.Sprintf("%s:%d", n.IP(), brokerPort)
-		}
-	}
-	return address // nothing listens there, so the connection is refused
 }
 
 // scheduleKills schedules the plan's kills and restarts of app instances, and their network faults.
@@ -230,62 +182,49 @@ func (r *run) terminate(in *instance) {
 	}
 }
 
-// startApp starts an instance if the topics exist, unless it is stopped, has finished, or is
+// launchApp starts the instances, and the clients that depend on them.
+func (r *run) launchApp() {
+	r.apps.launched = true
+	if len(r.apps.dependencies) > 0 && r.simulation.Now() >= clock.Time(r.plan.Phases.FaultsEnd()) {
+		r.result.Report.Unknown = append(r.result.Report.Unknown, "the dependencies were not ready before the faults had ended; use a longer --for")
+	}
+	for _, in := range r.apps.instances {
+		r.startApp(in)
+	}
+	for _, s := range r.apps.senders {
+		s.start()
+	}
+}
+
+// startApp starts an instance once the app is launched, unless it is stopped, has finished, or is
 // already running.
 func (r *run) startApp(in *instance) {
-	if r.progress.topicsCreated && !in.stopped && !in.finished && !in.Running() {
-		in.output, in.panicked = nil, false
+	if r.apps.launched && !in.stopped && !in.finished && !in.Running() {
+		in.output = supervision.Output{}
 		r.start(in.Node, nil)
 	}
 }
 
-// recordStderr keeps the lines that best explain a failure of the instance.
-func (in *instance) recordStderr(line string) {
-	switch {
-	case strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: "):
-		in.output, in.panicked = []string{line}, true
-	case !in.panicked:
-		in.recordLine(line)
-	case len(in.output) < appOutputLinesMax && line != "":
-		in.output = append(in.output, line)
-	}
-}
-
-// recordLine keeps the last lines of the standard output and standard error.
-func (in *instance) recordLine(line string) {
-	in.output = append(in.output, line)
-	in.output = in.output[max(0, len(in.output)-appOutputLinesMax):]
-}
-
-// appEnded handles the exit of an instance. A panic is always a violation. Many services exit with
-// an error when the cluster is unavailable and rely on a supervisor, so an unmodified program is
-// restarted unless it keeps failing after the cluster has healed.
+// appEnded handles the exit of an instance.
 func (r *run) appEnded(in *instance, exit host.Exit) {
-	const panicCode = 2 // the exit code of Go's runtime
-	words := fmt.Sprintf("%s %s", in.Name(), exit)
-	switch {
-	case errors.Is(exit.Err, host.ErrSpin): // reported when the simulation returns the error
+	if errors.Is(exit.Err, host.ErrSpin) { // reported when the simulation returns the error
 		in.spun = true
 		return
-	case exit.Reason == host.Faulted || in.panicked && exit.Code == panicCode:
-	case in.stopped || exit.Reason != host.Exited:
-		return
-	case exit.Code == 0:
-		in.finished = true
-		return
-	case in.service.Unmodified:
-		if r.simulation.Now() >= clock.Time(r.plan.Phases.HealEnd()) {
-			in.lateErrors++
-		}
-		if in.lateErrors < chaos.AppLateErrorsMax {
-			r.apps.restarts++
-			r.simulation.After(chaos.AppRestartDelay, func() { r.startApp(in) })
-			return
-		}
-		words += fmt.Sprintf(", %d times after the cluster had healed", in.lateErrors)
 	}
-	in.finished = true
-	r.violate("app-died", strings.Join(append([]string{words}, in.output...), "\n    "))
+	action, text := in.supervisor.Decide(supervision.Exit{
+		Description: exit.String(), Code: int(exit.Code), Crashed: exit.Reason == host.Faulted, Requested: in.stopped || exit.Reason != host.Exited,
+		Healed: r.simulation.Now() >= clock.Time(r.plan.Phases.HealEnd()),
+	}, in.output)
+	switch action {
+	case supervision.Finish:
+		in.finished = true
+	case supervision.Restart:
+		r.apps.restarts++
+		r.simulation.After(chaos.AppRestartDelay, func() { r.startApp(in) })
+	case supervision.Fail:
+		in.finished = true
+		r.violate(supervision.Died, text)
+	}
 }
 
 // finishApp continues the run past the plan's end for as long as the app's own timeouts and its
@@ -296,13 +235,18 @@ func (r *run) finishApp() error {
 		return nil
 	}
 	planned := clock.Time(r.plan.Phases.End())
-	if err := r.awaitInput(); err != nil {
+	if err := cmp.Or(r.awaitInput(), r.awaitRequests()); err != nil {
 		return err
 	}
+	var nextPoll clock.Time
 	recovering := r.simulation.Now().Add(reconnectTime(r.plan.App))
 	err := r.runWhile(func(now clock.Time) bool {
+		if r.apps.launched && now >= nextPoll {
+			nextPoll = now.Add(external.SinkPoll)
+			r.readSinks(func() {})
+		}
 		active := slices.ContainsFunc(r.apps.instances, func(in *instance) bool { return !in.finished })
-		return active && r.progress.topicsCreated && !r.appSettled(now) && r.appNeedsTime(now, recovering)
+		return active && r.apps.launched && !r.appSettled(now) && r.appNeedsTime(now, recovering)
 	})
 	if err != nil {
 		return err
@@ -321,9 +265,12 @@ func (r *run) finishApp() error {
 	}
 	for _, in := range r.apps.instances {
 		if in.Running() && in.service.Unmodified {
-			r.violate("app-stop-hangs", fmt.Sprintf("%s was still running %v after SIGTERM, although the cluster was healthy", in.Name(), chaos.AppStopTime))
+			r.violate(supervision.StopHangs, in.supervisor.DescribeHang())
 		}
 		in.Crash()
+	}
+	if err := r.readSinksFinally(); err != nil {
+		return err
 	}
 	deadline = r.simulation.Now().Add(appQuietTime)
 	err = r.runWhile(func(now clock.Time) bool { return now < deadline })
@@ -347,8 +294,8 @@ func (r *run) appStdout(n *host.Node, at clock.Time, line []byte) {
 		r.apps.assertions.record(n.Name(), at, assertion)
 	} else {
 		r.log(n.Name(), at, string(line))
-		if in := r.apps.find(n); in != nil && !in.panicked {
-			in.recordLine(string(line))
+		if in := r.apps.find(n); in != nil {
+			in.output.Add(string(line))
 		}
 		r.traffic.observer.Logged(at.Sub(0), n.Name(), line)
 	}
@@ -360,14 +307,21 @@ func (r *run) checkApp() {
 	if r.plan.App == nil {
 		return
 	}
-	r.checkInput()
-	r.apps.assertions.checkPending()
+	unavailable := r.endsUnavailable()
+	if !unavailable {
+		r.checkInput()
+		r.apps.assertions.checkPending()
+	}
 	r.result.Assertions = r.apps.assertions.all
 	activity := &result.AppActivity{ErrorExits: r.apps.restarts, Total: r.apps.traffic.total, AfterFaults: r.apps.traffic.afterFaults}
 	for _, in := range r.apps.instances {
 		activity.Starts += in.Starts()
 	}
 	r.result.App = activity
+	if unavailable {
+		r.result.SkipRecords(&r.plan)
+		return
+	}
 	output, unconnected := findings.Unconnected(r.result.Traffic)
 	if unconnected && (len(r.result.Assertions) == 0 || len(r.plan.App.Pipelines) > 0) {
 		r.result.Report.Unknown = append(r.result.Report.Unknown, "no instance sent a request to the cluster, so the program "+

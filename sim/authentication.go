@@ -2,6 +2,8 @@ package sim
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"odradek/chaos/workload"
@@ -14,9 +16,20 @@ const reauthenticationMs = 5000
 // nodeUser is both the user name and the password with which nodes authenticate to each other.
 const nodeUser = "node"
 
-// authenticate adds the settings that require authentication on all of a node's listeners. It does
-// nothing in plans with an app, because apps have no credentials.
+// authenticate adds the settings that require authentication on all of a node's listeners. In plans
+// with an app, only its services file can require that.
 func (t tasks) authenticate(settings map[string]string) {
+	if t.login != nil {
+		listeners := []string{"PLAINTEXT"}
+		if t.plan.Cluster.ClientListener {
+			listeners = append(listeners, "CLIENTS")
+		}
+		own := t.login.Settings(listeners...)
+		for _, key := range slices.Sorted(maps.Keys(own)) {
+			settings[key] = own[key]
+		}
+		return
+	}
 	mechanism := t.plan.Cluster.Mechanism
 	if mechanism == "" || t.plan.App != nil {
 		return

@@ -17,7 +17,7 @@ func (r *run) scheduleBranch() {
 	}
 }
 
-// startBranch changes the randomness of the rest of the run, and drops the faults that have not
+// startBranch reseeds the simulation for the rest of the run, and drops the faults that have not
 // started.
 func (r *run) startBranch() {
 	name := r.plan.Branch.String()

@@ -65,6 +65,9 @@ func (r *run) build() error {
 		return err
 	}
 	r.traffic = newTrafficTap(r)
+	if err := r.addExternal(); err != nil {
+		return err
+	}
 	var err error
 	r.runner, err = chaos.NewRunner(r.plan.Schedule, r.plan.Cluster.Nodes, r.target)
 	return err
@@ -73,7 +76,7 @@ func (r *run) build() error {
 // brokerTask returns a broker's task for a start at the current time.
 func (r *run) brokerTask(number int, layout faults.Layout) guest.Task {
 	now := chaos.Duration(r.simulation.Now())
-	task := tasks{&r.plan, layout}.broker(number, now)
+	task := tasks{&r.plan, layout, r.tasks.login}.broker(number, now)
 	if now >= r.plan.Phases.FaultsEnd() {
 		task.Cluster.Buggify = nil
 	}
@@ -117,7 +120,7 @@ func (r *run) stored(at clock.Time, node string, p history.Partition, offset int
 	}
 }
 
-// sent is called with everything that machines write to connections.
+// sent is called with all data that any machine writes to a connection.
 func (r *run) sent(at clock.Time, from, to netsim.End, data []byte) {
 	r.answers.Sent(at, from, to, data)
 	r.traffic.sent(at, from, to, data)

@@ -31,6 +31,7 @@ type Campaign struct {
 	// Services holds the programs of the app's services, as in Options. Draw must then return plans
 	// that have the app.
 	Services map[string]*host.Program
+	External External // as in Options
 	// Coverage, if not nil, collects the code that the brokers reach. It must have been created for
 	// Program.
 	Coverage *coverage.Campaign
@@ -58,6 +59,7 @@ func (c *Campaign) simulate(seed uint64, trace io.Writer) (*Result, error) {
 		draw = chaos.DrawFor
 	}
 	options := Options{Plan: draw(seed, cmp.Or(c.For, chaos.RunDefault)), Program: c.Program, Older: c.Older, Services: c.Services, Trace: trace, Coverage: c.Coverage}
+	options.External = c.External
 	if c.Older != nil {
 		options.Plan = chaos.WithVersions(options.Plan)
 	}

@@ -57,8 +57,8 @@ func (r *run) clientEnded(n *host.Node, exit host.Exit) {
 			r.progress.waiting++
 			r.start(client, nil)
 		}
-		for _, instance := range r.apps.instances {
-			r.startApp(instance)
+		if r.plan.App != nil {
+			r.startDependencies(r.apps.dependencies)
 		}
 		if r.apps.input != nil {
 			r.start(r.apps.input, nil)

@@ -121,7 +121,7 @@
 //   - stop-hangs: a broker did not stop on request.
 //   - node-left-empty: a cluster with automatic balancing has a node without replicas.
 //   - isr-not-full: a partition has no leader, a replica is missing from its ISR, or its ISR
-//     contains a node that the plan leaves broken.
+//     contains a node that stays down.
 //   - reassignment-not-ended: a reassignment has made no progress for eight seconds.
 //   - voters-differ: the quorum's voters are not the requested ones, or a node is listed twice.
 //   - metadata-behind: a broker lacks metadata that another one reported three seconds earlier.
@@ -163,7 +163,7 @@
 //
 // In a plan with an object store:
 //
-//   - object-overwritten: a key was written twice.
+//   - object-overwritten: a key was written twice, other than a segment with the same content.
 //   - object-missing: an object that a committed manifest needs was deleted, or never existed.
 //   - tier-disorder: a committed manifest has a gap, an overlap or a corrupt batch, or contradicts
 //     the metadata.
@@ -204,7 +204,7 @@
 //   - pipeline-missing, pipeline-duplicate, pipeline-reordered: a declared pipeline is violated.
 //
 // Package internal/apps/findings also reports warnings, which do not fail a run: retry-duplicate,
-// retry-reordered, aborted-read, cluster-lost and not-checked (docs/program-checks.md).
+// retry-reordered, aborted-read, cluster-lost and not-checked (docs/services.md).
 //
 // Some faults can make the quorum lose committed metadata (chaos.Plan.MetadataRollback). From the
 // first such fault until five seconds after the fault phase, the metadata of different processes is

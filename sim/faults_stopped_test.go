@@ -30,3 +30,14 @@ func TestDecayedActiveSegmentsAreRepaired(t *testing.T) {
 		t.Errorf("%d segments were repaired, want 3", repairs)
 	}
 }
+
+func TestOffsetShiftedIntoAGapIsRepaired(t *testing.T) {
+	plan := smallPlan(chaos.Fault{At: seconds(6), For: seconds(1.5), Kind: chaos.DecayActive, Target: chaos.Node(2)})
+	topic := plan.Cluster.Topics[0].Config
+	topic["cleanup.policy"], topic["min.cleanable.dirty.ratio"], topic["segment.ms"] = "compact", "0.01", "500"
+	plan.Cluster.Config["log.cleaner.backoff.ms"], plan.Cluster.Config["log.scrub.interval.ms"] = "300", "1000"
+	o := observe(t, plan)
+	if o.pass(); !strings.Contains(o.log.String(), "segment repaired") {
+		t.Error("no segment was repaired")
+	}
+}

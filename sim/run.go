@@ -32,6 +32,7 @@ type Options struct {
 	App     *host.Program // the program of the plan's app
 	// Services holds the programs of the app's services by name. The others run App.
 	Services map[string]*host.Program
+	External External  // the other parts of a services file
 	Trace    io.Writer // receives every host call
 	// Requests receives all broker requests and responses, in the format of package requests.
 	Requests io.Writer
@@ -39,7 +40,8 @@ type Options struct {
 	Log      io.Writer // receives guest logs and faults, with timestamps
 	// Recording, if not nil, is filled with the timeline of the run.
 	Recording *Recording
-	// Traffic fills Result.Traffic for the built-in clients. A plan with an app always does.
+	// Traffic makes the run fill Result.Traffic for the built-in clients. It is always filled for a
+	// plan with an app.
 	Traffic bool
 	// Coverage, if not nil, collects the code that the brokers reach. Program must then have
 	// coverage counters, and Older must be nil.
@@ -109,7 +111,7 @@ func newRun(options Options) (*run, error) {
 	// The checks cover the app's topics. The built-in clients must not read them, because their
 	// records are not in the history.
 	r.plan.Cluster = r.plan.ClusterWithAppTopics()
-	r.tasks, r.duplicates = tasks{plan: &r.options.Plan}, check.NewDuplicates(r)
+	r.tasks, r.duplicates = tasks{plan: &r.options.Plan, login: options.External.Login}, check.NewDuplicates(r)
 	r.view, r.processes, r.apps = check.NewView(r.plan.Cluster.Nodes, r), check.NewProcesses(r), apps{assertions: assertions{report: r}}
 	r.rights, r.offices = check.NewRights(&r.plan), check.NewOffices(&r.plan, r)
 	r.calm, r.absent = check.NewCalm(&r.plan), check.NewAbsent(&r.plan, r.view, r)
@@ -127,7 +129,7 @@ func (r *run) execute() (*Result, error) {
 	err := r.runPhases()
 	r.result.Hash, r.result.Calls = r.simulation.Hash(), r.simulation.Calls()
 	r.result.Virtual = time.Duration(r.simulation.Now())
-	r.result.Traffic = r.traffic.finish()
+	r.result.Traffic = r.decodeRecords(r.traffic.finish())
 	switch {
 	case errors.Is(err, host.ErrSpin): // a bug in the guest; the incomplete run cannot be checked
 		r.violate("spins", r.describeSpin(err))
@@ -261,8 +263,8 @@ func (r *run) noteEnd(o chaos.Outcome) {
 	}
 }
 
-// heal ends the fault phase. It undoes every fault and starts every broker, except those that the
-// plan leaves broken.
+// heal ends the fault phase. It undoes every fault and starts every broker, except those that stay
+// down (chaos.Plan.Left).
 func (r *run) heal() {
 	if err := r.checks.Look(r.simulation.Now()); err != nil {
 		r.fail(err)
@@ -309,6 +311,8 @@ func (r *run) exited(n *host.Node, exit host.Exit) {
 		r.peerEnded(n, exit)
 	case r.apps.has(n):
 		r.appEnded(r.apps.find(n), exit)
+	case r.apps.commands[n] != nil:
+		r.commandEnded(r.apps.commands[n], exit)
 	default:
 		r.clientEnded(n, exit)
 	}
@@ -445,6 +449,10 @@ func (r *run) stdout(n *host.Node, at clock.Time, line []byte) {
 		r.appStdout(n, at, line)
 		return
 	}
+	if m := r.apps.commands[n]; m != nil {
+		r.commandStdout(m, at, line)
+		return
+	}
 	if r.conformance.has(n) {
 		r.conformanceStdout(n, at, line)
 		return
@@ -480,8 +488,11 @@ func (r *run) stderr(n *host.Node, at clock.Time, line []byte) {
 	}
 	r.log(n.Name(), at, string(line))
 	if in := r.apps.find(n); in != nil {
-		in.recordStderr(string(line))
+		in.output.Add(string(line))
 		r.traffic.observer.Logged(at.Sub(0), n.Name(), line)
+	}
+	if m := r.apps.commands[n]; m != nil {
+		m.output.Add(string(line))
 	}
 	if r.target.IsBroker(n) {
 		r.processes.Logged(n, at, line)

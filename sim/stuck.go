@@ -11,7 +11,8 @@ import (
 // stuckKinds are the kinds of violation in which a process does not finish something.
 var stuckKinds = []string{"stop-hangs", "app-stop-hangs", "no-progress", "reader-stuck", "switch-stuck", "unanswered"}
 
-// dumpsMax limits the number of machines whose stacks the violations of a run include.
+// dumpsMax is the maximum number of machines whose goroutine stacks are included in a run's
+// violations.
 const dumpsMax = 3
 
 // stuckStacks returns the goroutine stacks of the processes that a violation reports as stuck, on

@@ -8,6 +8,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
+	"odradek/internal/apps/external"
 	"odradek/sim/clock"
 	"odradek/sim/faults"
 	"odradek/sim/guest"
@@ -19,6 +20,7 @@ import (
 type tasks struct {
 	plan   *chaos.Plan
 	layout faults.Layout
+	login  *external.Login // of the plan's app; may be nil
 }
 
 // The brokers' ports. If clients have their own listener, it is on brokerPort, and the inter-broker
@@ -93,6 +95,9 @@ func (t tasks) listen(settings map[string]string, number int) {
 // client returns the task of a client with the deadline until.
 func (t tasks) client(role, name string, until chaos.Duration) guest.Task {
 	task := guest.Task{Role: role, Name: name, StartNs: clock.Epoch, UntilNs: int64(until), Seed: t.plan.Seed, Cluster: t.plan.Cluster}
+	if t.login != nil {
+		task.Cluster.Mechanism = external.OwnMechanism
+	}
 	for number := 1; number <= t.plan.Cluster.Nodes; number++ {
 		host := t.layout.Address(number)
 		if t.plan.Schedule.ChangesAddresses() {
@@ -106,7 +111,7 @@ func (t tasks) client(role, name string, until chaos.Duration) guest.Task {
 // setup returns the task of the client that creates the topics.
 func (t tasks) setup() guest.Task {
 	task := t.client(guest.RoleSetup, "setup", t.plan.Phases.HealEnd())
-	task.Cluster = t.plan.ClusterWithAppTopics()
+	task.Cluster.Topics = t.plan.ClusterWithAppTopics().Topics
 	return task
 }
 

@@ -36,7 +36,7 @@ func newTrafficTap(r *run) *trafficTap {
 	for _, n := range r.brokers {
 		t.brokers = append(t.brokers, n.Name())
 	}
-	config := traffic.Config{Brokers: t.brokers, Settings: r.plan.Cluster.Config}
+	config := traffic.Config{Brokers: t.brokers, Settings: r.plan.Cluster.Config, SASL: r.tasks.login != nil}
 	if r.plan.App != nil {
 		config.Count = r.apps.traffic.count
 	}
@@ -55,7 +55,7 @@ func (t *trafficTap) sent(at clock.Time, from, to netsim.End, data []byte) {
 	case t == nil:
 	case t.isListener(to):
 		if t.run.plan.App != nil && from.Host == finalReaderName {
-			return // it is no part of the user's program
+			return // the final reader is not part of the user's program
 		}
 		key := [2]netsim.End{from, to}
 		if c := t.conns[key]; c == nil || c.Orphaned() { // a later process may reuse the port

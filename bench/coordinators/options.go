@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/bench"
+	"odradek/internal/base/passing"
 )
 
 // Options specify the cluster to measure, and where results are reported.
@@ -61,15 +62,8 @@ func pause(ctx context.Context, d time.Duration) error {
 // retryTimeout is how long a newly created resource may take to become visible.
 const retryTimeout = 30 * time.Second
 
-// retry calls do until it succeeds, fails with a non-retriable error, or retryTimeout passes.
+// retry calls do until it succeeds, fails with a non-retriable error, or retryTimeout passes. A
+// connection error is not retried, because all nodes are meant to be running.
 func retry(ctx context.Context, do func() error) error {
-	for began := time.Now(); ; {
-		err := do()
-		if err == nil || !kerr.IsRetriable(err) || time.Since(began) > retryTimeout {
-			return err
-		}
-		if err := pause(ctx, pollInterval); err != nil {
-			return err
-		}
-	}
+	return passing.RetryUnless(ctx, func(err error) bool { return !kerr.IsRetriable(err) }, retryTimeout, pollInterval, do)
 }

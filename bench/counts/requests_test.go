@@ -28,7 +28,7 @@ var (
 	elements   = flag.Int("elements", 1000, "length of the long arrays in requests")
 )
 
-// requestBounds is the rule of docs/security.md: what a request may cost for each of its bytes, for
+// requestBounds is the rule of the package comment: what a request may cost for each of its bytes, for
 // each of its array elements, and for each resource: a partition that it creates or deletes, or a
 // configuration that it describes. The fixed part covers the tenant's state in this test. The order
 // is that of tenantWorld.totals.

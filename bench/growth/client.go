@@ -181,13 +181,6 @@ func (r *run) sendProduce(leader int, topics ...kmsg.ProduceRequestTopic) error 
 	return nil
 }
 
-// fetchTopic returns the part of a fetch request that reads partition 0 of a topic.
-func fetchTopic(topic string, offset int64, maxBytes int32) kmsg.FetchRequestTopic {
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.FetchOffset, p.PartitionMaxBytes = offset, maxBytes
-	return kmsg.FetchRequestTopic{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}
-}
-
 // fetch sends a fetch request to node 1, and returns the response and the size of its records. It
 // fails the experiment if the response has an error or no records.
 func (r *run) fetch(req *kmsg.FetchRequest) (resp *kmsg.FetchResponse, recordBytes int) {

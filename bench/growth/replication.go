@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/protocol/fetchrpc"
 )
 
 const (
@@ -152,16 +154,13 @@ func measureSession(r *run) {
 		r.settle()
 		busy, records := topics[0], encodeBatch(noProducer, time.Now(), 100)
 
-		req := kmsg.NewPtrFetchRequest()
-		req.MinBytes, req.MaxWaitMillis = 1, 30_000
+		var all []fetchrpc.From
 		for _, name := range topics {
-			topic := fetchTopic(name, 0, 1)
-			for index := 1; index < r.scaled(topicPartitions); index++ {
-				topic.Partitions = append(topic.Partitions, topic.Partitions[0])
-				topic.Partitions[index].Partition = int32(index)
+			for index := range int32(r.scaled(topicPartitions)) {
+				all = append(all, fetchrpc.From{Topic: name, Partition: index, MaxBytes: 1})
 			}
-			req.Topics = append(req.Topics, topic)
 		}
+		req := fetchrpc.Request(30*time.Second, all...)
 		// Start the fetch session at the end of each log. The end offsets can differ, because the
 		// setup retries its writes.
 		ends, _ := r.fetch(req)
@@ -185,7 +184,9 @@ func measureSession(r *run) {
 			})
 			offset++
 			req.SessionEpoch++
-			req.Topics = []kmsg.FetchRequestTopic{fetchTopic(busy, offset, 1<<20)}
+			req.Topics = req.Topics[:1] // the busy partition is the first
+			req.Topics[0].Partitions = req.Topics[0].Partitions[:1]
+			req.Topics[0].Partitions[0].FetchOffset = offset
 		}
 		r.warmUp(exchange)
 		r.report("record", size, r.cpuMsPerCall(exchange))

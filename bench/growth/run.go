@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"odradek/internal/base/pause"
 )
 
 // run is the execution of one experiment (row) on one broker (side). Like testing.T, it handles a
@@ -81,14 +83,12 @@ func (r *run) scaled(size int) int { return max(size/r.shrink, 1) }
 func (r *run) twoSizes(small int) []int { return []int{r.scaled(small), 10 * r.scaled(small)} }
 
 func (r *run) sleep(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-r.ctx.Done():
-	}
+	pause.For(r.ctx, d)
 	r.must(nil)
 }
 
 // retry calls attempt until it succeeds. If the row times out first, the last error is reported.
+// Every error is retried, because rows use it to wait for nodes that are starting.
 func (r *run) retry(attempt func() error) {
 	var last error
 	for {

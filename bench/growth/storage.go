@@ -13,6 +13,7 @@ import (
 
 	"odradek/bench"
 	"odradek/bench/compare"
+	"odradek/internal/protocol/fetchrpc"
 )
 
 // smallSegments is the smallest segment size that Kafka accepts.
@@ -38,8 +39,7 @@ func measureReaders(r *run) {
 		read := func() {
 			turn++
 			reader := turn % readers
-			req := kmsg.NewPtrFetchRequest()
-			req.Topics = append(req.Topics, fetchTopic(topic, int64(reader%2*perSegment+positions[reader]), 1<<20))
+			req := fetchrpc.Request(0, fetchrpc.From{Topic: topic, Offset: int64(reader%2*perSegment + positions[reader]), MaxBytes: 1 << 20})
 			_, recordBytes := r.fetch(req)
 			positions[reader] = (positions[reader] + recordBytes/len(records)) % perSegment
 		}
@@ -72,8 +72,7 @@ func measureSegments(r *run) {
 			r.must(fmt.Errorf("the partition has %d segments, want %d", files, size))
 		}
 		r.startNodes()
-		req := kmsg.NewPtrFetchRequest()
-		req.Topics = append(req.Topics, fetchTopic(topic, int64(size/2), 1024))
+		req := fetchrpc.Request(0, fetchrpc.From{Topic: topic, Offset: int64(size / 2), MaxBytes: 1024})
 		r.retry(func() error {
 			resp, err := req.RequestWith(r.ctx, r.client.Broker(1))
 			if err != nil {
@@ -107,10 +106,9 @@ func measureAborts(r *run) {
 		count = size
 		r.settle()
 		read := func() {
-			req := kmsg.NewPtrFetchRequest()
-			req.IsolationLevel, req.MinBytes, req.MaxWaitMillis = readCommitted, 1, 10_000
 			// Each transaction has two offsets: its record and its marker.
-			req.Topics = append(req.Topics, fetchTopic(topic, random.Int64N(int64(2*size)), 16<<10))
+			req := fetchrpc.Request(10*time.Second, fetchrpc.From{Topic: topic, Offset: random.Int64N(int64(2 * size)), MaxBytes: 16 << 10})
+			req.IsolationLevel = readCommitted
 			r.fetch(req)
 		}
 		r.warmUp(read)

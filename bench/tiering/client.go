@@ -4,15 +4,16 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"io"
 	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/bench/internal/rawconn"
+	"odradek/internal/protocol/fetchrpc"
 )
 
 const (
@@ -54,19 +55,17 @@ func read(address, topic string, end int64) (bytes int64, err error) {
 		return 0, err
 	}
 	defer conn.Close()
-	req, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	partition.PartitionMaxBytes = fetchBytes
-	req.Version, req.MaxWaitMillis, req.MinBytes = fetchVersion, 500, 1
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	req := fetchrpc.Request(500*time.Millisecond, fetchrpc.From{Topic: topic, MaxBytes: fetchBytes})
+	req.Version = fetchVersion
 	offset := &req.Topics[0].Partitions[0].FetchOffset
-	buffer := make([]byte, 2*fetchBytes)
+	reader, resp := rawconn.Reader{In: conn, Buffer: make([]byte, 2*fetchBytes)}, new(kmsg.FetchResponse)
 	for size := int64(1); *offset < end; bytes += size {
 		if size > 0 {
 			if err := conn.SetDeadline(time.Now().Add(stallTime)); err != nil {
 				return 0, err
 			}
 		}
-		batches, err := fetch(conn, req, buffer)
+		batches, err := fetch(conn, &reader, req, resp)
 		if err == nil {
 			size, *offset, err = skipBatches(batches, *offset, end)
 		}
@@ -77,31 +76,15 @@ func read(address, topic string, end int64) (bytes int64, err error) {
 	return bytes, nil
 }
 
-// fetch returns the batches for a request of one partition. They are part of buffer.
-func fetch(conn net.Conn, req *kmsg.FetchRequest, buffer []byte) ([]byte, error) {
-	if _, err := conn.Write(new(kmsg.RequestFormatter).AppendRequest(nil, req, 1)); err != nil {
+// fetch returns the batches for a request of one partition. They are part of the reader's buffer.
+func fetch(conn net.Conn, reader *rawconn.Reader, req *kmsg.FetchRequest, resp *kmsg.FetchResponse) ([]byte, error) {
+	if err := reader.RoundTrip(conn, req, resp, len(reader.Buffer)); err != nil {
 		return nil, err
 	}
-	var header [8]byte // the size and the correlation ID
-	if _, err := io.ReadFull(conn, header[:]); err != nil {
+	result, err := fetchrpc.Partition(resp)
+	if err != nil {
 		return nil, err
 	}
-	size := int(binary.BigEndian.Uint32(header[:])) - 4
-	if size < 0 || size > len(buffer) {
-		return nil, fmt.Errorf("unexpected response size of %d bytes", size)
-	}
-	buffer = buffer[:size]
-	if _, err := io.ReadFull(conn, buffer); err != nil {
-		return nil, err
-	}
-	resp := kmsg.FetchResponse{Version: fetchVersion}
-	if err := resp.ReadFrom(buffer); err != nil {
-		return nil, err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.Join(errors.New("the response lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
-	}
-	result := resp.Topics[0].Partitions[0]
 	return result.RecordBatches, kerr.ErrorForCode(result.ErrorCode)
 }
 

@@ -13,4 +13,14 @@
 // A [Table] is an immutable index of the ACLs in the metadata. A decision takes no lock and
 // allocates nothing. Both making a decision and adding an ACL take time logarithmic in the number
 // of ACLs. An [Authorizer] holds the current table and writes the audit log.
+//
+// # Legacy principals
+//
+// Releases up to 0.2.0 did not escape = and # in a certificate's subject, encoded attributes such
+// as the email address differently, and differed in details of mapping rules. While
+// ssl.principal.legacy.names.enable is set, a certificate for which this matters has both names.
+// ACLs and super.users for either apply, and a deny rule for either wins. The legacy name's quota
+// applies until the current name has one. The legacy name is the only one if no mapping rule
+// matches the current spelling. Delegation tokens stay valid; new ones belong to the name that the
+// ACLs use, and are denied while the ACLs use both.
 package acl

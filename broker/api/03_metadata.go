@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/topicname"
 )
 
 // Metadata, key 3, versions 0 to 13, returns the live brokers and the topics with their leaders,
@@ -120,7 +121,7 @@ func (h *Handler) metadataByName(c call, req *kmsg.MetadataRequest, img *metadat
 		result.ErrorCode = kerr.TopicAuthorizationFailed.Code
 	case topic != nil:
 		return h.metadataOf(c, req, img, topic)
-	case !validTopicName(name):
+	case !topicname.Valid(name):
 		result.ErrorCode = kerr.InvalidTopicException.Code
 	case (c.Version < 4 || req.AllowAutoTopicCreation) && h.node.AutoCreateTopics:
 		result.ErrorCode = codeOf(h.autoCreate(c, name))

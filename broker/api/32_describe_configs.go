@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/topicname"
 )
 
 // describedGroupsMax limits the groups of a DescribeConfigs request. Unlike a topic, a group need
@@ -92,7 +93,7 @@ func (h *Handler) entriesOf(c call, img *metadata.Image, requested *kmsg.Describ
 		switch {
 		case !h.authorizeTopic(c, OpDescribeConfigs, name):
 			return nil, kerr.TopicAuthorizationFailed
-		case !validTopicName(name):
+		case !topicname.Valid(name):
 			return nil, configErrorf(kerr.InvalidTopicException, "Topic name is invalid: %q", name)
 		case img.Topic(name) == nil:
 			return nil, kerr.UnknownTopicOrPartition

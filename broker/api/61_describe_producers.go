@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/topicname"
 )
 
 // DescribeProducers, key 61, version 0, returns the producer state of a leader or follower replica,
@@ -20,7 +21,7 @@ func (h *Handler) describeProducers(_ context.Context, c call, req *kmsg.Describ
 		result.Topic = requested.Topic
 		var topic *metadata.Topic
 		err := error(kerr.InvalidTopicException)
-		if validTopicName(requested.Topic) {
+		if topicname.Valid(requested.Topic) {
 			topic, err = h.topicFor(c, OpRead, img, false, metadata.UUID{}, requested.Topic)
 		}
 		for _, index := range requested.Partitions {

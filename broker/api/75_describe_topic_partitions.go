@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/topicname"
 )
 
 // DescribeTopicPartitions, key 75, version 0, returns one page of partitions with their eligible
@@ -89,7 +90,7 @@ func (h *Handler) describeTopic(c call, img *metadata.Image, name string, first 
 	case !h.authorizeTopic(c, OpDescribe, name):
 		result.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		return result
-	case topic == nil && !validTopicName(name):
+	case topic == nil && !topicname.Valid(name):
 		result.ErrorCode = kerr.InvalidTopicException.Code
 	case topic == nil:
 		result.ErrorCode = kerr.UnknownTopicOrPartition.Code

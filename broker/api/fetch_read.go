@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/replica"
+	"odradek/broker/wire"
 	"odradek/internal/tier"
 )
 
@@ -104,6 +105,9 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 			LogStartOffset: entry.logStartOffset, MaxBytes: max(min(int(entry.bytesMax), left), 0), AtLeastOne: bytes == 0,
 			Isolation: r.isolation, ReplicaID: r.replicaID, ReplicaEpoch: r.epoch, AllowFollower: r.call.Version >= 11, Rack: r.req.Rack,
 			Again: again, Repair: r.repair, Subscription: r.session.subscriptionOf(entry), NotifyHighWatermark: r.notifyHighWatermark[i],
+		}
+		if r.repair {
+			request.ReplacedLog = wire.RepairSourceOf(r.req)
 		}
 		r.results[i], r.handedOff[i] = r.partitions[i].Fetch(request), false
 		urgent = r.isUrgent(i, again) || urgent

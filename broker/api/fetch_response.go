@@ -73,7 +73,7 @@ func (r *fetchRun) partitionResponse(entry *fetchEntry, i int) wire.FetchPartiti
 	part.ErrorCode = codeFor(r.call, result.Err)
 	r.countError(part.ErrorCode)
 	part.HighWatermark, part.LastStableOffset, part.LogStartOffset = result.HighWatermark, result.LastStableOffset, result.LogStartOffset
-	part.DivergingEpoch, part.PurgedOffset = result.DivergingEpoch, result.PurgedOffset
+	part.DivergingEpoch, part.PurgedOffset, part.ReplacedLogs = result.DivergingEpoch, result.PurgedOffset, result.ReplacedLogs
 	part.PreferredReadReplica = result.PreferredReadReplica
 	if pointsToLeader(result) {
 		part.CurrentLeader = &wire.LeaderAndEpoch{LeaderID: result.CurrentLeaderID, LeaderEpoch: result.CurrentLeaderEpoch}

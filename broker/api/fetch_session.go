@@ -15,6 +15,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
 	"odradek/broker/server"
+	"odradek/internal/protocol/topicname"
 )
 
 // Fetch sessions (KIP-227)
@@ -273,8 +274,8 @@ const scratchKeysMax = 1024
 // namesImpossibleTopic reports whether a request has a name that is too long for a topic. A session
 // would keep that name, and hash it for each partition.
 func namesImpossibleTopic(req *kmsg.FetchRequest) bool {
-	return slices.ContainsFunc(req.Topics, func(t kmsg.FetchRequestTopic) bool { return len(t.Topic) > topicNameBytesMax }) ||
-		slices.ContainsFunc(req.ForgottenTopics, func(t kmsg.FetchRequestForgottenTopic) bool { return len(t.Topic) > topicNameBytesMax })
+	return slices.ContainsFunc(req.Topics, func(t kmsg.FetchRequestTopic) bool { return len(t.Topic) > topicname.BytesMax }) ||
+		slices.ContainsFunc(req.ForgottenTopics, func(t kmsg.FetchRequestForgottenTopic) bool { return len(t.Topic) > topicname.BytesMax })
 }
 
 // find returns a user's session and marks it as used, or returns nil.

@@ -9,25 +9,6 @@ import (
 	"odradek/broker/metadata"
 )
 
-// topicNameBytesMax is Kafka's limit, which keeps a partition's directory name, "topic-index", a
-// valid file name.
-const topicNameBytesMax = 249
-
-// validTopicName reports whether name is a legal topic name: letters, digits, dots, dashes and
-// underscores.
-func validTopicName(name string) bool {
-	if name == "" || name == "." || name == ".." || len(name) > topicNameBytesMax {
-		return false
-	}
-	for i := range len(name) {
-		c := name[i]
-		if !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-') {
-			return false
-		}
-	}
-	return true
-}
-
 // findTopic looks up a topic by name or, if byID is set, by ID. It returns the corresponding Kafka
 // error for an unknown topic.
 func findTopic(img *metadata.Image, byID bool, id metadata.UUID, name string) (*metadata.Topic, error) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// otherModuleTest is a test in another module, as shown in docs/your-own-program.md.
+// otherModuleTest is a test in another module, as shown in docs/testing-a-service.md.
 const otherModuleTest = `package shop
 
 import (

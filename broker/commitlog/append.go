@@ -240,6 +240,9 @@ func (l *Log) write(set appendSet, cfg *Config, nowMs int64) error {
 			return fmt.Errorf("append at %d: %w", set.first, err)
 		}
 	}
+	if err := l.syncer.noteEpochOf(set.batches); err != nil {
+		return l.failUnlessFull("record leader epoch", err)
+	}
 	if _, err := s.file.WriteAt(set.batches, s.size); err != nil {
 		// Part of the data may have been written, and recovery would treat complete batches in it
 		// as appended. Overwriting them is not enough, because a power loss can bring the older
@@ -262,6 +265,7 @@ func (l *Log) publish(s *segment, set appendSet, cfg *Config, nowMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.appendedMs = nowMs
+	s.fresh.observe(s.size, nowMs)
 	if l.audit.stableFrom == noOffset {
 		l.audit.stableFrom = set.first
 	}

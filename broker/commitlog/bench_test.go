@@ -109,6 +109,9 @@ func BenchmarkRead(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
+			if where != "tail" {
+				l.active().fresh = freshness{} // so that reads check headers
+			}
 			buf := make([]byte, 1<<20)
 			end := l.EndOffset()
 			from := int64(0)

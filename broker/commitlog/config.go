@@ -84,6 +84,12 @@ type Options struct {
 	// AnyGap makes Open accept all unused offsets after the recovery point. It is for a log that was
 	// left open by a release that did not record the gaps that it appended.
 	AnyGap bool
+	// AnyEpoch makes Open keep a last batch whose leader epoch may be damaged (epochnote.go). It is
+	// for such a log too, and for one that is never compared with another replica's.
+	AnyEpoch bool
+	// SetAside, if set, may move segment files out of the log before Open deletes them because they
+	// follow a hole that a power loss can explain. They have intact records in [start, end).
+	SetAside func(files []string, start, end int64) error
 	// Failed is set when a log is reopened after a failure in the same process. It is the previous
 	// Log, which must be closed. Open learns from it whether an fsync had failed.
 	Failed *Log

@@ -22,6 +22,9 @@ type Damage struct {
 	Position, Length int64
 	// StartOffset and EndOffset delimit the records that those bytes held; EndOffset is exclusive.
 	StartOffset, EndOffset int64
+	// Outdated means that the file is an earlier version of a compacted segment. Length is then not
+	// that of the lost batches.
+	Outdated bool
 }
 
 // File returns the name of the segment file in the log's directory.
@@ -62,10 +65,10 @@ func (l *Log) Damage() (all []Damage) {
 
 // note records damage that was found in a pinned segment, unless the segment has since been
 // truncated or replaced. d replaces any recorded ranges that it overlaps.
-func (t *damageTracker) note(in *pinnedSegment, d Damage) {
+func (t *damageTracker) note(in *pinnedSegment, d Damage) (isNew bool) {
 	t.mu.Lock()
 	s := in.segment
-	isNew := in.current() && !slices.Contains(s.damage, d)
+	isNew = in.current() && !slices.Contains(s.damage, d)
 	if isNew {
 		all := slices.DeleteFunc(slices.Clone(s.damage), func(old Damage) bool { return old.Position <= d.end() && d.Position <= old.end() })
 		all = append(all, d)
@@ -78,6 +81,7 @@ func (t *damageTracker) note(in *pinnedSegment, d Damage) {
 			"firstOffset", d.StartOffset, "lastOffset", d.EndOffset-1)
 		t.onDamage()
 	}
+	return isNew
 }
 
 // Suspect asks for the segment that holds offset to be verified by the next VerifySuspects.

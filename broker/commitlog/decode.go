@@ -29,6 +29,8 @@ const (
 	FileLeftover
 	FileEpochChecksum
 	FileGaps
+	FileDigests
+	FileEpochNote
 )
 
 var kindSuffixes = map[FileKind]string{
@@ -48,6 +50,8 @@ func KindOf(name string) (kind FileKind, offset int64) {
 		return FileRecoveryPoint, 0
 	case gapFile:
 		return FileGaps, 0
+	case DigestFile:
+		return FileDigests, 0
 	case failedSyncFile:
 		return FileFailedSync, 0
 	}
@@ -56,6 +60,9 @@ func KindOf(name string) (kind FileKind, offset int64) {
 	}
 	if _, ok := parseEpochChecksum(name); ok {
 		return FileEpochChecksum, 0
+	}
+	if _, ok := parseEpochNote(name); ok {
+		return FileEpochNote, 0
 	}
 	for kind, suffix := range kindSuffixes {
 		if offset, ok := parseSegmentName(name, suffix); ok {

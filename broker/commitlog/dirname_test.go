@@ -64,7 +64,7 @@ func FuzzParseDirName(f *testing.F) {
 	})
 }
 
-// Interrupted deletions are completed, including those of release 061cb47. Unrelated directories
+// Interrupted deletions are completed, including those of release 0.1.0. Unrelated directories
 // with similar names stay.
 func TestRemoveDeleted(t *testing.T) {
 	disk := memenv.NewDisk()

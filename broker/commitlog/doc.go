@@ -16,6 +16,8 @@
 //	00000000000000000042.snapshot   producers as of offset 42; format in producersnapshot.go, scheduled in snapshots.go
 //	leader-epoch-checkpoint         Kafka's text: version 0, number of entries, lines "epoch start-offset"
 //	leader-epoch-checkpoint.*.crc   empty; its name has the partition and that file's CRC-32C (epochchecksum.go)
+//	leader-epoch-7-from-42          empty; the epoch of the last batches, while the log is open (epochnote.go)
+//	segment-digest-checkpoint       text: sums of the batch headers of compacted segments (digestfile.go)
 //	gap-checkpoint                  text: version 1, segment, CRC-32C; see gaps.go
 //	purged-offset-checkpoint        text: version 1, offset, CRC-32C; see Log.PurgedOffset
 //	log-start-offset-checkpoint     text: version 1, offset, CRC-32C of the lines before in hex
@@ -49,7 +51,8 @@
 //
 // After an unclean stop, Open reads from the recovery point, batch by batch, for as long as CRC,
 // offsets and leader epochs continue the log. It truncates the file there, deletes later segments,
-// and makes the rest durable before anything relies on it. recovery.go describes the steps.
+// and makes the rest durable before anything relies on it. recovery.go describes the steps. A
+// missing file does not end the log, unless a power loss can explain it (missing.go).
 //
 // # Durability
 //
@@ -63,7 +66,65 @@
 // Bytes before the recovery point can still change on the medium. [Log.Scrub] and [Log.Verify] find
 // such damage and record it as ranges, which reads then reject, and [Log.Repair] rewrites a segment
 // with copies that the caller supplies. What Open has trusted is also verified before it is first
-// read (inherited.go).
+// read (inherited.go), and reads compare the batch headers that they return (headercheck.go).
+//
+// A batch is intact if its CRC is valid, its base offset fits between its neighbours, and its
+// leader epoch matches the epoch history. The CRC covers neither of the last two. Damage counts
+// only if repeated reads agree on it. On Linux the scrub reads with O_DIRECT, so it tests the
+// medium, and leaves the page cache as it is.
+//
+// Index files have no checksums. A lookup uses an entry only if its batch agrees with it. The scrub
+// compares the files with the batches of each intact segment, and replaces those that are wrong
+// (indexcheck.go); an active segment is rolled first. It derives aborted transactions from the
+// nearest earlier producer snapshot. In a log with transactions, the first read_committed fetch
+// that depends on a .txnindex from before the start waits for the same comparison. Open rebuilds
+// only what is evidently wrong, such as a missing .index.
+//
+// A repair recreates the transaction markers that its copy lacks, because a replica that copies the
+// log later needs them (markers.go). Abort markers come from the transaction index, and a finished
+// transaction that is not in it was committed. The repair waits if a transaction that was open at
+// the gap still is, or if more markers are missing than offsets. If the producer state was itself
+// replayed from the damage, an aborted transaction that spans the gap may include a committed one.
+// Its commit marker is recreated if the damaged bytes still show it, and the repair is rejected if
+// they may have been a marker.
+//
+// Detection has these limits:
+//
+//   - Records that change while the node runs are served until the scrub or a client's CRC check
+//     finds them. A changed base offset or leader epoch is not, unless the node's reads exceed the
+//     budget in headercheck.go, or the offset stays within a gap of a segment over 256 KiB.
+//     Searches by timestamp don't verify batches.
+//   - Two changes after the recovery point of a log that was not closed cleanly are never detected:
+//     of a base offset within a gap that a follower or mirror has copied, and of a leader epoch to
+//     that of a neighbouring batch, except in the last batch (epochnote.go).
+//   - A compacted segment of release 0.3.0 or earlier has no digest (digest.go) until it is
+//     scrubbed or compacted again.
+//   - A segment without gaps has no stored digest, so another log's file with the same offsets and
+//     leader epochs passes for it. The time index is no evidence against such a file: it has no
+//     checksum, so a difference more likely means that the index is wrong.
+//   - A pass that resumes within a segment leaves its index files to the next pass. Index files are
+//     read through the page cache, and one that only lacks entries that speed up lookups is
+//     accepted.
+//   - A .txnindex can't be verified while its batches are damaged. If an abort marker is discarded
+//     and its entry is lost too, its transaction counts as committed.
+//   - A leader-epoch-checkpoint of release 0.3.0 or earlier has no checksum until its next epoch is
+//     written.
+//
+// # Producer snapshots
+//
+// Producer state is recovered from the newest snapshot and the batches after it. A snapshot is
+// written at a clean stop and at a segment's end. With more than about 100 producers, a segment
+// gets one only once the log has grown by 151 bytes per producer, so that snapshots are never much
+// larger than the log.
+//
+// Compaction first writes the snapshot at the end of the segments that it rewrites, so a replay
+// never crosses compacted records. Retention first writes one for the new first segment, while
+// appends wait. On a full disk it deletes the segments anyway, and a crash may then lose the state
+// of producers whose records are all deleted.
+//
+// State that was replayed from a damaged segment is not written to snapshots, and compaction waits
+// until the repair has derived it again. If retention deletes that segment first, the snapshot
+// keeps the producers that could be read, without open transactions.
 //
 // The order of locks is described at [Log].
 package commitlog

@@ -150,7 +150,7 @@ func RemoveDeleted(disk env.Disk, root string) error {
 }
 
 // isDeleted reports whether a directory belongs to a log whose deletion has started. It also
-// accepts names of the form "topic-3-delete", which release 061cb47 uses. An unrelated directory
+// accepts names of the form "topic-3-delete", which release 0.1.0 uses. An unrelated directory
 // could have such a name too, so in that case the directory must contain only log files.
 func isDeleted(disk env.Disk, root, name string) (bool, error) {
 	kind, _, _ := ParseDirName(name)

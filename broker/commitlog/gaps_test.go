@@ -74,6 +74,30 @@ func TestDamagedOffsetCheckpointIsALoss(t *testing.T) {
 	}
 }
 
+func TestDigestFileCorrectsPurgedOffset(t *testing.T) {
+	for name, test := range map[string]struct{ copied, stored, assumed, want int64 }{
+		"outdated":                         {copied: 3, stored: 1, assumed: 4, want: 3},
+		"newer than the copy":              {copied: 2, stored: 3, want: 3},
+		"lowered after an incomplete copy": {copied: 9, stored: 5, want: 5},
+		"missing":                          {copied: 3, want: 3},
+		"missing, with an outdated copy":   {copied: 3, assumed: 4, want: 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, disk := txnLog(t, ". . | . . | .")
+			must(t, l.SetPurgedOffset(test.copied))
+			compactTo(t, l, 4, 3)
+			must(t, errors.Join(l.Close(), l.remove(PurgedFile)))
+			if test.stored > 0 {
+				must(t, env.WriteFileAtomic(disk, l.path(PurgedFile), encodeStart(test.stored)))
+			}
+			l = openLog(t, disk, l.configuration())
+			if l.AssumePurgedOffset(test.assumed); l.PurgedOffset() != test.want {
+				t.Errorf("the purged offset is %d, want %d", l.PurgedOffset(), test.want)
+			}
+		})
+	}
+}
+
 func TestBackupThatIsCopiedOverALogLowersItsPurgedOffset(t *testing.T) {
 	l, disk := txnLog(t, ". . | .")
 	must(t, l.Close())

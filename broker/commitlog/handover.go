@@ -117,3 +117,18 @@ func EmptySnapshot(offset int64) []byte {
 	state := newProducerState()
 	return state.snapshot(offset)
 }
+
+// ForgetProducers returns a snapshot that has only the open transactions of the given one, and no
+// batch that a later one could be taken to repeat.
+func ForgetProducers(snapshot []byte) ([]byte, error) {
+	offset, state, err := decodeSnapshot(snapshot)
+	if err != nil {
+		return nil, err
+	}
+	for id, p := range state.producers {
+		if p.count = 0; p.txnFirstOffset < 0 {
+			delete(state.producers, id)
+		}
+	}
+	return state.snapshot(offset), nil
+}

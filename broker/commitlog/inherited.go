@@ -56,6 +56,13 @@ func (t *damageTracker) inherit(s *segment) {
 func (l *Log) verifiedView(from, bound int64, maxBytes int) (view, error) {
 	for {
 		v, err := l.view(from, bound)
+		if v.digestUnchecked {
+			err = l.damage.checkDigestOf(&v)
+			if v.file.release(); err != nil {
+				return view{}, err
+			}
+			continue
+		}
 		i := sort.Search(len(v.unverified), func(i int) bool { return v.unverified[i].end.offset > from })
 		if i > 0 {
 			v.start = max(v.start, v.unverified[i-1].end.position)

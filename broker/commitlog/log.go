@@ -147,7 +147,10 @@ func (l *Log) Close() error {
 	defer l.syncer.unlock()
 	var err error
 	if l.failed() == nil {
-		err = l.syncer.checkpointEnd()
+		if err = l.syncer.checkpointEnd(); err == nil {
+			l.syncer.notes.current = false
+			l.syncer.removeOldEpochNotes()
+		}
 	}
 	l.releaseFiles()
 	if err != nil {

@@ -2,13 +2,15 @@ package commitlog
 
 import (
 	"io"
+	"slices"
 
 	"odradek/broker/record"
 )
 
 // MissingSegments returns the offset range [start, end) for which Open found no segment files, for
 // example because they were deleted by hand. start equals end if none was missing. The log is
-// usable regardless: reads skip the missing offsets.
+// usable regardless. Missing offsets become [Damage] when they are verified, and those at the start
+// of the log immediately.
 //
 // Missing segments at the end of the log are reported differently: see Options.Whole.
 func (l *Log) MissingSegments() (start, end int64) {
@@ -18,20 +20,134 @@ func (l *Log) MissingSegments() (start, end int64) {
 }
 
 // AcceptMissingSegments accepts the loss of the missing segments' records, so that MissingSegments
-// no longer reports them. A later Open still reports segments that are missing after the start
-// offset.
+// no longer reports them. If the first segments are missing, the log then starts after them. A later
+// Open still reports segments that are missing after the start offset.
 func (l *Log) AcceptMissingSegments() error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
 	if err := l.usable(); err != nil {
 		return err
 	}
+	head := l.missingHead()
+	if head != nil {
+		if err := l.advance(head.nextOffset); err != nil {
+			return err
+		}
+	}
 	l.mu.Lock()
 	l.damage.missingStart, l.damage.missingEnd = 0, 0
+	if head != nil {
+		head.damage = nil
+	}
 	l.mu.Unlock()
 	l.syncer.lock()
 	defer l.syncer.unlock()
 	return l.syncer.writeStart(l.startOffset)
+}
+
+// DeferMissingSegments leaves the missing records to Repair. MissingSegments no longer reports them,
+// but unlike after AcceptMissingSegments, they still belong to the log.
+func (l *Log) DeferMissingSegments() error {
+	if _, ok := l.MissingHead(); !ok {
+		return l.AcceptMissingSegments()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.damage.missingStart, l.damage.missingEnd = 0, 0
+	return nil
+}
+
+// MissingHead returns the damage that stands for the log's first segments, if they are missing.
+func (l *Log) MissingHead() (d Damage, ok bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if s := l.missingHead(); s != nil {
+		return Damage{Segment: s.base, StartOffset: s.base, EndOffset: s.nextOffset}, true
+	}
+	return Damage{}, false
+}
+
+// missingHead returns the segment with the start offset if it is sealed and its file is empty, and
+// otherwise nil. The caller holds mu or writer.
+func (l *segmentList) missingHead() *segment {
+	if s := l.segments[l.segmentAt(l.startOffset)]; s.sealed && s.size == 0 {
+		return s
+	}
+	return nil
+}
+
+// bridgeMissing prepares a log for loading if it lacks segments that were durable, so that neither a
+// crash nor retention explains their absence. It returns the base offsets of the segments.
+//
+// If the recovery point is at the end of a missing segment, it moves to the start of the next, so
+// that the others remain trusted. If the first segments are missing, an empty file takes their place,
+// which keeps the start offset and the leader epochs for a repair. Both the start offset and the
+// epoch history must show that the log began earlier, because either may be outdated.
+func (o *opener) bridgeMissing(bases []int64, names []string) ([]int64, error) {
+	r := &o.syncer.recovery
+	if !slices.Contains(bases, r.base) && slices.Contains(bases, r.offset) {
+		*r = recoveryPoint{offset: r.offset, base: r.offset, noProducers: r.noProducers}
+	}
+	if len(bases) == 0 || len(o.epochs.entries) == 0 {
+		return bases, nil
+	}
+	start := max(o.startOffset, o.epochs.entries[0].start)
+	if start >= min(bases[0], r.offset) {
+		return bases, nil
+	}
+	base := start
+	for _, name := range names { // the start offset may be within the segment, and within a batch
+		if kind, offset := KindOf(name); (kind == FileIndex || kind == FileSnapshot) && offset <= start {
+			base = offset
+		}
+	}
+	o.startOffset = start
+	return slices.Insert(bases, 0, base), o.writeSynced(segmentName(base, logSuffix), nil)
+}
+
+// noteMissingHead records, at the end of Open, the missing first segments as damage.
+func (l *Log) noteMissingHead() {
+	if d, ok := l.MissingHead(); ok {
+		l.missingHead().damage, l.damage.everDamaged = []Damage{d}, true
+	}
+}
+
+// crossHole is called if recovery finds that the i-th segment starts after the end of the previous
+// one. It reports whether the log continues there, which it does if a crash can't explain the hole:
+// the first missing record was durable, or committed on a machine that has kept running.
+func (o *opener) crossHole(i int) bool {
+	before, next := o.segments[i-1], o.segments[i].base
+	if before.nextOffset >= min(next, max(o.durableOffset, o.committed)) {
+		return false
+	}
+	o.extendOverMissing(before, next)
+	return true
+}
+
+// extendOverMissing makes s end at next, because no file has the offsets in between.
+func (o *opener) extendOverMissing(s *segment, next int64) {
+	o.damage.noteMissing(s.nextOffset, next)
+	s.nextOffset, s.snapshot, s.catalog = next, nil, nil
+}
+
+// setAsideFrom passes the files of the i-th segment and those after it to Options.SetAside, if they
+// have records.
+func (o *opener) setAsideFrom(i int) error {
+	var files []string
+	start, end := o.segments[i].base, int64(0)
+	for _, s := range o.segments[i:] {
+		found, err := o.survey(s.base, logSuffix)
+		if err != nil {
+			return err
+		}
+		if found.end > s.base {
+			files, end = append(files, s.file.name), found.end
+		}
+	}
+	if len(files) == 0 || o.setAside == nil {
+		return nil
+	}
+	return o.setAside(files, start, end)
 }
 
 // noteMissing records, during Open, that no segment has the offsets [start, end). Offsets before
@@ -56,11 +172,6 @@ func (t *damageTracker) noteMissing(start, end int64) {
 // a merged segment may continue after such an entry (see obsolete.go).
 // Unreadable bytes don't prove that a segment is missing; they are left to the scrub.
 func (t *damageTracker) checkSuccessor(s *segment, next int64) bool {
-	if s.size == 0 {
-		t.noteMissing(s.base, next)
-		s.nextOffset = next
-		return false
-	}
 	if s.maxTimestampOffset == next-1 && !t.config.Load().Compacted {
 		return true
 	}

@@ -11,7 +11,9 @@ const PurgedFile = "purged-offset-checkpoint"
 func (l *Log) PurgedOffset() int64 { return l.purged.Load() }
 
 // AssumePurgedOffset sets the purged offset of a log that has none, until the log is closed.
-func (l *Log) AssumePurgedOffset(offset int64) { l.purged.CompareAndSwap(0, offset) }
+func (l *Log) AssumePurgedOffset(offset int64) {
+	l.purged.CompareAndSwap(0, max(offset, l.purgedFloor))
+}
 
 // SetPurgedOffset changes the purged offset durably. Calls must not overlap.
 func (l *Log) SetPurgedOffset(offset int64) error {
@@ -37,4 +39,15 @@ func (o *opener) loadPurged(names []string, bases []int64) error {
 	}
 	o.purged.Store(offset)
 	return err
+}
+
+// restorePurged corrects a PurgedFile that is older than the segments, as one from a backup is. Such
+// a file is valid, but would let a follower miss a tombstone. So DigestFile, which is written after
+// each compaction, has a copy of the offset. purgedFloor is that copy, limited to the end of the last
+// segment that it describes: the offset may have been lowered to the end of the log since.
+func (o *opener) restorePurged() error {
+	if o.PurgedOffset() == 0 {
+		return nil // left to AssumePurgedOffset, because the copy may be outdated too
+	}
+	return o.SetPurgedOffset(max(o.PurgedOffset(), o.purgedFloor))
 }

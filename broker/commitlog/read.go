@@ -26,12 +26,22 @@ type ReadLimits struct {
 //
 // Errors: ErrOffsetOutOfRange if from is not between the log's StartOffset and EndOffset,
 // ErrDamaged if from is in a damaged range, ErrClosed, and disk errors.
-func (l *Log) Read(from int64, limits ReadLimits) (Slice, error) {
+func (l *Log) Read(from int64, limits ReadLimits) (Slice, error) { return l.read(from, limits, false) }
+
+// read implements Read. verified means that the batches have just been verified.
+func (l *Log) read(from int64, limits ReadLimits, verified bool) (Slice, error) {
 	view, err := l.intactView(from, limits.EndOffset, limits.MaxBytes)
 	if err != nil || view.file == nil {
 		return Slice{next: from}, err
 	}
 	slice, err := view.read(from, limits)
+	if err == nil && !verified && view.doubtsHeaders(from, slice) {
+		err = l.verifyDoubted(&view, from, slice)
+		if view.file.release(); err != nil {
+			return Slice{next: from}, err
+		}
+		return l.read(from, limits, true)
+	}
 	if err == nil {
 		err = l.audit.checkRead(&view, from, limits, slice)
 	}
@@ -67,6 +77,10 @@ type view struct {
 	unverified  []extent
 	doubtsIndex bool        // the index entries near start are inherited
 	batches     []batchInfo // of the segment's catalog, if it has one
+
+	digest          digest // not known unless the segment needs one
+	digestUnchecked bool
+	fresh           freshness
 
 	maxTimestamp, maxTimestampOffset int64
 	maxTimestampUnknown              bool
@@ -121,6 +135,9 @@ func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 		maxTimestamp: s.maxTimestamp, maxTimestampOffset: s.maxTimestampOffset, maxTimestampUnknown: s.maxTimestampUnknown}
 	v.unverified, v.doubtsIndex = s.inherited.extents, from < s.inherited.indexEnd
 	v.batches, _ = s.catalog.list()
+	if v.fresh = s.fresh; s.needsDigest() {
+		v.digest, v.digestUnchecked = s.digest, s.digestUnchecked
+	}
 	v.start, v.generation, v.startExact = l.hints.find(s.base, from)
 	if v.startExact {
 		return v, nil, nil

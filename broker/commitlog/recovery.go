@@ -77,6 +77,7 @@ func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log,
 		err = l.producers.pruneSnapshots(l.syncer.recovery.offset)
 	}
 	if err == nil {
+		l.noteMissingHead()
 		l.summarize()
 		err = l.audit.checkOpened()
 	}
@@ -95,8 +96,11 @@ type opener struct {
 	rejectTorn       bool  // fail instead of truncating
 	fetchable        bool  // see Options.Cut
 	anyGap           bool  // see Options.AnyGap
+	anyEpoch         bool  // see Options.AnyEpoch
 	committed        int64 // see Options.Committed
 	thorough         bool  // remove obsolete segments first: see errMayOverlap
+
+	setAside func(files []string, start, end int64) error // see Options.SetAside
 }
 
 func (o *opener) open(opts Options) error {
@@ -111,7 +115,8 @@ func (o *opener) open(opts Options) error {
 	if err != nil {
 		return err
 	}
-	o.rejectTorn, o.fetchable, o.anyGap = opts.Whole, opts.Cut, opts.AnyGap
+	o.rejectTorn, o.fetchable, o.anyGap, o.setAside = opts.Whole, opts.Cut, opts.AnyGap, opts.SetAside
+	o.anyEpoch, o.syncer.notes.files = opts.AnyEpoch, epochNotesAmong(names)
 	if err := o.loadPurged(names, bases); err != nil {
 		return err
 	}
@@ -136,6 +141,9 @@ func (o *opener) open(opts Options) error {
 		}
 	}
 	if bases, err = o.sweepHead(bases); err != nil {
+		return err
+	}
+	if bases, err = o.bridgeMissing(bases, names); err != nil {
 		return err
 	}
 	clean, err := o.loadSegments(bases, names)
@@ -180,8 +188,11 @@ func (o *opener) open(opts Options) error {
 // loss must not remove any of it.
 func (o *opener) syncRecovered(syncFailed bool) error {
 	o.syncer.recovery = nothingTrusted
-	if err := o.syncer.checkpointEnd(); err != nil || !syncFailed {
+	if err := o.syncer.checkpointEnd(); err != nil {
 		return err
+	}
+	if o.syncer.removeOldEpochNotes(); !syncFailed {
+		return nil
 	}
 	return o.remove(failedSyncFile)
 }
@@ -307,6 +318,13 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 	if err != nil {
 		return false, err
 	}
+	digests, purged, err := o.readDigests(names)
+	if err == nil {
+		err = o.reconcileRecoveryPoint(digests, sizes)
+	}
+	if err != nil {
+		return false, err
+	}
 	durableEnd := o.syncer.recovery.offset
 	trusted := o.trustedSegments(sizes)
 	if o.rejectTorn && trusted == 0 && durableEnd > o.startOffset && (len(bases) == 0 || bases[0] < durableEnd) {
@@ -317,9 +335,20 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		if err := o.loadTrusted(i, sizes[i]); err != nil {
 			return false, err
 		}
-		o.damage.inherit(o.segments[i])
+		s := o.segments[i]
+		if d, ok := digests[span{s.base, s.nextOffset}]; ok {
+			s.digest, s.digestUnchecked = d, true
+			o.purgedFloor = min(purged, s.nextOffset)
+		}
+		o.damage.inherit(s)
+	}
+	if err := o.restorePurged(); err != nil {
+		return false, err
 	}
 	o.epochs.truncateFromEnd(max(o.syncer.recovery.offset, 0))
+	if err := o.restoreStart(trusted); err != nil {
+		return false, err
+	}
 	if err := o.restoreProducersAtOpen(trusted); err != nil {
 		return false, err
 	}
@@ -333,6 +362,32 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		first++ // it has nothing after the recovery point
 	}
 	return false, o.verifySegments(first, sizes)
+}
+
+// restoreStart corrects a start offset whose checkpoint is missing or outdated. The epoch history
+// begins with the first batch unless records were deleted, and is stored after the start offset.
+func (o *opener) restoreStart(trusted int) error {
+	if trusted == 0 || len(o.epochs.entries) == 0 || len(o.syncer.epochChecksums) == 0 {
+		return nil
+	}
+	start := o.epochs.entries[0].start
+	if start <= max(o.startOffset, o.segments[0].base) {
+		return nil
+	}
+	s := o.segments[0]
+	scan := lookupScanner(s.file, 0, s.size)
+	defer scan.release()
+	first, err := scan.verified()
+	if err != nil && err != io.EOF && !isRecordError(err) {
+		return err
+	}
+	// Before a first batch that follows a gap, it is unknown whether records were deleted.
+	if err != nil || first.BaseOffset() >= start || first.PartitionLeaderEpoch() < 0 || first.BaseOffset() > s.base && !s.needsDigest() {
+		return nil
+	}
+	o.logger.Warn("log start offset checkpoint is outdated", "dir", o.dir, "stored", o.startOffset, "offset", start)
+	o.startOffset = start
+	return o.syncer.writeStart(start)
 }
 
 // openSegments builds the list of segments and returns the sizes of their files. The file of a
@@ -389,6 +444,14 @@ func (o *opener) loadTrusted(i int, fileSize int64) error {
 	} else {
 		next = o.segments[i+1].base
 	}
+	if !last && size == 0 {
+		if !o.thorough {
+			return errMayOverlap
+		}
+		o.extendOverMissing(s, next)
+		o.unloadIndex(s)
+		return nil
+	}
 	if !last {
 		err := o.loadSealed(s, size, next)
 		if err != nil && !errors.Is(err, errIndexDamaged) && !errors.Is(err, fs.ErrNotExist) {
@@ -436,8 +499,7 @@ func (o *opener) loadTrusted(i int, fileSize int64) error {
 		o.logger.Warn("rebuilding index", "dir", o.dir, "segment", s.base, "error", errNoTimes)
 	}
 	if !last && s.nextOffset < next {
-		o.damage.noteMissing(s.nextOffset, next)
-		s.nextOffset = next
+		o.extendOverMissing(s, next)
 	}
 	if s.nextOffset != next {
 		return fmt.Errorf("%w: segment %d ends at %d, not %d", record.ErrCorrupt, s.base, s.nextOffset, next)
@@ -476,17 +538,20 @@ func (o *opener) unloadIndex(s *segment) {
 
 // verifySegments verifies the batches after the recovery point, starting in the segment with index
 // first. The log ends before the first batch that is incomplete, damaged or not contiguous. The
-// rest of that segment and all later segments are removed.
+// rest of that segment and all later segments are removed. For a hole between segments, see crossHole.
 func (o *opener) verifySegments(first int, sizes []int64) error {
 	for i := first; i < len(o.segments); i++ {
 		s := o.segments[i]
-		if i > 0 && s.base != o.segments[i-1].nextOffset {
+		if i > 0 && s.base != o.segments[i-1].nextOffset && !(o.thorough && s.base > o.startOffset && o.crossHole(i)) {
 			if !o.thorough {
 				return errMayOverlap
 			}
 			if s.base > o.startOffset {
 				if o.rejectTorn {
 					return fmt.Errorf("%w: segment %d follows offset %d", ErrTorn, s.base, o.segments[i-1].nextOffset)
+				}
+				if err := o.setAsideFrom(i); err != nil {
+					return err
 				}
 				return o.dropFrom(i)
 			}
@@ -617,6 +682,9 @@ func (o *opener) verify(s *segment, fileSize int64) error {
 		}
 		if err == nil {
 			err = o.checkGap(s, &scan, batch)
+		}
+		if err == nil {
+			err = o.checkEpoch(&scan, batch)
 		}
 		switch {
 		case err == io.EOF:

@@ -17,6 +17,27 @@ import (
 // range.
 type CopyFunc func(d Damage, add func(record.Batch) error) error
 
+// CopySize is the size of the copy of a damaged range.
+type CopySize struct {
+	Bytes int64
+	empty int64 // the bytes of batches without records
+}
+
+// Add counts a batch of the copy.
+func (s *CopySize) Add(batch record.Batch) {
+	s.Bytes += int64(len(batch))
+	if batch.NumRecords() == 0 {
+		s.empty += int64(len(batch))
+	}
+}
+
+// Matches reports whether the copy has exactly the size of the damaged range, and so has its
+// records. It also does if batches without records make the difference: compaction leaves one at
+// the end of a segment, and replicas end their segments at different offsets.
+func (s CopySize) Matches(d Damage) bool {
+	return d.Length > 0 && !d.Outdated && (s.Bytes == d.Length || s.Bytes-s.empty == d.Length)
+}
+
 // Repair rewrites the segment with the given base offset. It keeps the intact batches, and replaces
 // each damaged range with the batches from supply. An active segment is sealed first. The new
 // segment is installed as a [Replacement], so a crash leaves either the old or the new segment, and
@@ -36,6 +57,9 @@ func (l *Log) Repair(ctx context.Context, base int64, supply CopyFunc) error {
 		return err
 	}
 	defer s.file.release()
+	if err := l.damage.checkDigest(s, s.file); err != nil {
+		return err
+	}
 	planned, markers, err := l.findLostMarkers(ctx, s, supply)
 	if err != nil {
 		return err
@@ -155,11 +179,11 @@ func (t *damageTracker) eachRepaired(ctx context.Context, s *pinnedSegment, supp
 }
 
 // eachSupplied visits the batches that supply provides for a damaged range, and returns the offset
-// ranges that they leave empty. It returns none if the batches have the same total size as the
-// damaged range. A marker batch that compaction has emptied counts as a gap, since this log may
-// still need the marker.
+// ranges that they leave empty. It returns none if their size matches that of the damaged
+// range. A marker batch that compaction has emptied counts as a gap, since this log may still need
+// the marker.
 func eachSupplied(d Damage, supply CopyFunc, visit func(record.Batch) error) (gaps []gap, err error) {
-	next, size := d.StartOffset, int64(0)
+	next, size := d.StartOffset, CopySize{}
 	leaveOut := func(end int64) {
 		if end > next {
 			gaps = append(gaps, gap{next, end})
@@ -174,10 +198,11 @@ func eachSupplied(d Damage, supply CopyFunc, visit func(record.Batch) error) (ga
 		} else {
 			leaveOut(batch.BaseOffset())
 		}
-		next, size = batch.NextOffset(), size+int64(len(batch))
+		next = batch.NextOffset()
+		size.Add(batch)
 		return visit(batch)
 	})
-	if leaveOut(d.EndOffset); size == d.Length && size > 0 {
+	if leaveOut(d.EndOffset); size.Matches(d) {
 		return nil, err
 	}
 	return gaps, err

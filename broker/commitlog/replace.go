@@ -107,12 +107,20 @@ func (r *Replacement) unpin() {
 // and returns ErrDamaged.
 func (r *Replacement) Each(visit func(record.Batch) error) error {
 	for _, s := range r.pinned {
-		v := newVerifier(s, s.file)
-		_, err := v.walk(s.start(), s.size, visit, func(d Damage) error {
+		v, found := newVerifier(s, s.file), digest{known: true}
+		_, err := v.walk(s.start(), s.size, func(batch record.Batch) error {
+			found.add(batch)
+			return visit(batch)
+		}, func(d Damage) error {
 			r.log.damage.note(s, d)
 			return d.err()
 		})
 		v.release()
+		if err == nil && found != s.digest {
+			if err = r.log.damage.checkDigest(s, s.file); s.mismatch.Length > 0 {
+				err = s.mismatch.err()
+			}
+		}
 		if err != nil {
 			return fmt.Errorf("segment %d: %w", s.base, err)
 		}
@@ -207,6 +215,10 @@ func (r *Replacement) Commit() error {
 	}
 	if err == nil && !r.isRepair {
 		err = l.producers.ensureSnapshot(r.next)
+	}
+	if err == nil && r.isRepair {
+		// A repair may add records, which the old digest would take for an outdated file.
+		err = l.syncer.writeDigests(l.syncer.recovery.offset, r.output)
 	}
 	for i := 0; err == nil && i < len(r.pinned); i++ {
 		err = r.pinned[i].file.keepOpen()
@@ -325,7 +337,10 @@ func (r *Replacement) finish() error {
 	s.index = nil
 	l.mu.Unlock()
 	s.file.allowClose()
-	return nil
+	if err := l.syncer.writeDigests(l.syncer.recovery.offset, s); !env.Passes(err) {
+		return err
+	}
+	return nil // the next seal or Close stores the digest
 }
 
 // removeReplaced deletes the files of a replaced segment, except for the log file whose name the

@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,8 +29,14 @@ func (u uncached) ReadAt(p []byte, offset int64) (int, error) {
 // calls progress for each batch and each damaged range, with its end offset and its size in bytes.
 // If check is not nil, the intact batches are also passed to it.
 func (t *damageTracker) verifySegment(s *pinnedSegment, file io.ReaderAt, from boundary, check *indexCheck, progress func(next int64, bytes int) error) error {
+	if s.digestUnchecked {
+		if err := t.checkDigest(s, s.file); err != nil {
+			return fmt.Errorf("verify segment %d: %w", s.base, err)
+		}
+	}
 	v := newVerifier(s, file)
 	defer v.release()
+	var newDamage bool
 	_, err := v.walk(from, s.size,
 		func(batch record.Batch) error {
 			if check != nil {
@@ -38,9 +45,12 @@ func (t *damageTracker) verifySegment(s *pinnedSegment, file io.ReaderAt, from b
 			return progress(batch.NextOffset(), len(batch))
 		},
 		func(d Damage) error {
-			t.note(s, d)
+			newDamage = t.note(s, d) || newDamage
 			return progress(d.EndOffset, int(d.Length))
 		})
+	if newDamage { // the batches before it may be those of an earlier version
+		err = cmp.Or(t.checkDigest(s, file), err)
+	}
 	if err != nil {
 		return fmt.Errorf("verify segment %d: %w", s.base, err)
 	}
@@ -80,6 +90,13 @@ func (l *Log) verifyWithIndexes(s *pinnedSegment, direct bool, progress func(nex
 	check, err := l.newIndexCheck(s)
 	if err == nil {
 		err = l.damage.verifySegment(s, file, s.start(), check, progress)
+	}
+	if err == nil && check.rebuilt.size == s.size && check.rebuilt.digest != s.digest {
+		if !s.digest.known {
+			l.damage.adoptDigest(s, check.rebuilt.digest)
+		} else if err = l.damage.checkDigest(s, file); s.mismatch.Length > 0 {
+			return 0, err // the repair rebuilds the indexes
+		}
 	}
 	if err != nil {
 		return 0, err

@@ -180,6 +180,9 @@ func (sy *syncer) advanceRecovery(segments []*segment, r recoveryPoint, entries 
 	if err != nil {
 		return sy.failUnlessFull("epochs", err)
 	}
+	if err := sy.writeDigests(r.offset, segments...); err != nil {
+		return sy.failUnlessFull("digests", err)
+	}
 	if entries && !written {
 		err = sy.syncEntries()
 	} else {
@@ -227,6 +230,9 @@ func (sy *syncer) checkpointEnd() error {
 		// The index files are trusted already: writing them again would only put them at risk.
 		if _, err := sy.writeEpochs(); err != nil {
 			return sy.failUnlessFull("epochs", err)
+		}
+		if err := sy.writeDigests(end.offset); err != nil {
+			return sy.failUnlessFull("digests", err)
 		}
 		return nil
 	}

@@ -43,6 +43,12 @@ type segment struct {
 	// verifiedAt is when VerifySuspects last verified the segment.
 	verifiedAt time.Time
 	inherited  inheritance
+	digest     digest
+	// digestUnchecked means that digest was loaded, and not compared with the file yet.
+	digestUnchecked bool
+	// mismatch is the damage that only digest shows. Its Length is 0 if there is none.
+	mismatch Damage
+	fresh    freshness
 	// permitsGaps means that gapFile is known to cover the segment. It is guarded by Log.writer.
 	permitsGaps bool
 
@@ -66,7 +72,7 @@ func (d *directory) newSegment(base int64, file env.File, nowMs int64) *segment 
 func (s *segment) reset() {
 	s.size, s.nextOffset = 0, s.base
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.maxTimestampUnknown = record.NoTimestamp, record.NoTimestamp, -1, false
-	s.index, s.aborted = &index{}, abortedSummary{}
+	s.index, s.aborted, s.digest = &index{}, abortedSummary{}, digest{known: true}
 }
 
 func (d *directory) createSegment(base int64) (*segment, error) {
@@ -111,6 +117,7 @@ func (s *segment) observe(batch record.Batch, indexInterval int64) {
 		s.maxTimestamp, s.maxTimestampOffset = timestamp, batch.LastOffset()
 	}
 	s.index.observe(s.base, batch, s.size, indexInterval, s.maxTimestamp, s.maxTimestampOffset)
+	s.digest.add(batch)
 	s.size += int64(batch.Size())
 	s.nextOffset = batch.NextOffset()
 }
@@ -142,6 +149,7 @@ func (s *segment) shouldRoll(n int, lastOffset, timestamp, nowMs int64, cfg *Con
 // is unknown. It does not rebuild the aborted transactions; see recoverAborted.
 func (s *segment) rescan(end boundary, indexInterval int64) error {
 	s.reset()
+	s.digest.known = end.position == 0 // the batches may be damaged
 	skip := s.skipTo
 	if end.offset < 0 {
 		skip = nil
@@ -226,7 +234,7 @@ func (s *segment) useIndex(x index, size, nextOffset int64) error {
 	} else if err != nil {
 		return err
 	}
-	s.size, s.nextOffset, s.index = size, nextOffset, &x
+	s.size, s.nextOffset, s.index, s.digest = size, nextOffset, &x, digest{}
 	s.setAborted(x.aborted)
 	return nil
 }

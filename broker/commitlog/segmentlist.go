@@ -22,6 +22,7 @@ type segmentList struct {
 	loaded      *segment // the settled segment whose index is in memory, if any: see loadIndex
 
 	purged        atomic.Int64 // see PurgedOffset
+	purgedFloor   int64        // see restorePurged; constant after Open
 	truncations   atomic.Int64
 	indexRebuilds atomic.Int64
 	hints         hints
@@ -70,6 +71,9 @@ type pinnedSegment struct {
 	base, next, size int64
 	epochs           epochCache
 	settled          bool
+	digest           digest
+	digestUnchecked  bool
+	mismatch         Damage
 	// unwritten is the index if its files are not final, as in an active segment or a replacement
 	// that is being committed. Otherwise it is nil.
 	unwritten *index
@@ -80,6 +84,7 @@ func (l *segmentList) pin(s *segment) *pinnedSegment {
 	pinned := &pinnedSegment{
 		segment: s, file: s.file.pin(), base: s.base, next: s.nextOffset, size: s.size,
 		epochs: l.epochs.between(s.base, s.nextOffset), settled: s.durable(),
+		digest: s.digest, digestUnchecked: s.digestUnchecked, mismatch: s.mismatch,
 	}
 	if s.index != nil && (!pinned.settled || s != l.loaded) {
 		x := *s.index // entries are only appended

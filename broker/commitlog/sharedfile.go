@@ -176,6 +176,15 @@ func (s *sharedFile) WriteAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
+func (s *sharedFile) size() (int64, error) {
+	f, err := s.borrow()
+	if err != nil {
+		return 0, err
+	}
+	defer s.giveBack()
+	return f.Size()
+}
+
 func (s *sharedFile) Truncate(size int64) error {
 	f, err := s.borrow()
 	if err != nil {

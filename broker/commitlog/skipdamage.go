@@ -38,6 +38,7 @@ func (s *segment) unusableUpTo(scan *scanner, end boundary) (after boundary, unu
 // skipTo extends the segment across damage.
 func (s *segment) skipTo(after boundary) {
 	s.size, s.nextOffset, s.maxTimestampUnknown = after.position, after.offset, true
+	s.digest.known = false
 }
 
 // skipCommitted is called when recovery finds no valid batch at the end of s. If that is damage in

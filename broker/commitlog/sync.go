@@ -29,6 +29,10 @@ type syncer struct {
 	parentSynced    bool            // the directory entry of dir is durable
 	epochChecksums  []epochChecksum // the files that may exist
 	sealPending     atomic.Bool     // sealing failed and must be retried
+	hasDigestFile   bool            // DigestFile may exist
+	storedDigests   []byte          // its content, or nil if that is unknown
+
+	notes epochNotes
 
 	syncFailed atomic.Bool // an fsync has failed
 	sealing    sync.WaitGroup
@@ -90,7 +94,7 @@ func (sy *syncer) syncSegments() error {
 	}
 	sy.mu.RUnlock()
 
-	entriesSynced := sy.parentSynced
+	entriesSynced := !sy.notes.unsynced.Swap(false) && sy.parentSynced
 	for i, s := range unsynced {
 		entriesSynced = entriesSynced && s.entrySynced
 		if s.syncedSize == sizes[i] {

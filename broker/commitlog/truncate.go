@@ -184,6 +184,7 @@ func (l *Log) truncateWithin(offset int64) error {
 	if err := l.syncer.syncEntries(); err != nil {
 		return err
 	}
+	l.syncer.renewEpochNote()
 	s.syncedSize, s.entrySynced = s.size, true
 	return l.restoreProducers(end)
 }
@@ -202,7 +203,10 @@ func (s *segment) reactivate(kept *segment) {
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.maxTimestampUnknown = kept.firstTimestamp, kept.maxTimestamp, kept.maxTimestampOffset, kept.maxTimestampUnknown
 	s.sealed, s.unsettled, s.allocated, s.snapshot = false, false, false, nil // its file is truncated next
 	s.inherited.exclude(extent{s.end(), boundary{noOffset, math.MaxInt64}})
-	s.inherited.stable = 0
+	s.inherited.stable, s.digest, s.digestUnchecked, s.fresh = 0, digest{known: s.size == 0}, false, freshness{}
+	if s.mismatch.end() > s.size {
+		s.mismatch = Damage{}
+	}
 	s.damage = slices.DeleteFunc(slices.Clone(s.damage), func(d Damage) bool { return d.Position >= s.size || d.end() > s.size })
 }
 

@@ -26,8 +26,8 @@ const (
 // The CRC of a batch does not cover its base offset and leader epoch, so they are checked
 // separately. The epoch is compared with the log's epoch history. The base offset must equal the
 // end of the previous batch. If it is higher, as in the gaps that compaction and mirrors leave, it
-// must be consistent with the header of the next batch. The only damage that goes undetected is a
-// corrupted offset that still lies within such a gap.
+// must be consistent with the header of the next batch. A corrupted offset that still lies within
+// such a gap is found only by the segment's digest (digest.go).
 type verifier struct {
 	segment *pinnedSegment
 	scan    scanner
@@ -45,6 +45,13 @@ func (v *verifier) release() { v.scan.release() }
 // is valid until visit returns.
 func (v *verifier) walk(at boundary, limit int64, visit func(record.Batch) error, damaged func(Damage) error) (boundary, error) {
 	for end := v.segment.end(); at != end && at.position <= limit; {
+		if d := v.segment.mismatch; d.Position <= at.position && at.position < d.end() {
+			if err := damaged(d); err != nil {
+				return at, err
+			}
+			at = boundary{d.EndOffset, d.end()}
+			continue
+		}
 		batch, err := v.intact(at)
 		if err == nil {
 			if err := visit(batch); err != nil {

@@ -2,8 +2,8 @@ package config
 
 import "time"
 
-// This file keeps source compatibility with two releases. Release 061cb47 declared the fields of
-// Node, ShareGroup and StreamsGroup directly. Release bb256b8 moved 33 of them into embedded
+// This file keeps source compatibility with two releases. Release 0.1.0 declared the fields of
+// Node, ShareGroup and StreamsGroup directly. Release 0.2.0 moved 33 of them into embedded
 // structs. A composite literal cannot name a promoted field, so these fields exist in both places,
 // and literals written against either release compile.
 //

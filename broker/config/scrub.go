@@ -25,7 +25,7 @@ var scrubKeys = table(func(s *Scrub) []Key {
 		{Name: "log.scrub.interval.ms", Field: &s.Interval, Type: Long, Default: "86400000", Rule: atLeast(1), Importance: Low, Agreement: Own, Dynamic: true, WhenSet: true,
 			Doc: "Shortest time between the starts of two scrub passes over a data directory. A node also starts or resumes a pass when it starts."},
 		{Name: "log.repair.discard", Field: &s.Discard, Type: List, Default: "", Rule: offsetRanges, Importance: Low, Agreement: Own, Dynamic: true, WhenSet: true,
-			Doc: "Offset ranges whose records are permanently dropped if they are damaged and no replica has an intact copy, such as orders-0:1200-1299. Both offsets are inclusive."},
+			Doc: "Offset ranges whose records are permanently dropped if they are damaged and neither a replica nor the object store has an intact copy, such as orders-0:1200-1299. Both offsets are inclusive."},
 	}
 })
 

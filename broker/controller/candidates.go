@@ -9,7 +9,7 @@ import (
 // judgeByLog rewrites vote requests so that Raft judges a candidate only by its term and its log,
 // as section 4.1 of the Raft dissertation requires.
 //
-// hashicorp/raft (v1.8.0) rejects a candidate that is not a voter in the recipient's latest
+// hashicorp/raft (v1.7.3) rejects a candidate that is not a voter in the recipient's latest
 // configuration. That can block elections permanently. Suppose that a lagging voter is needed for a
 // majority, and that only recently added voters have the latest entries. The lagging voter doesn't
 // know these voters, so it rejects them. Without a leader, it never learns of them either.

@@ -6,7 +6,7 @@ import (
 	"odradek/broker/controller/raftstore"
 )
 
-// The keys of hashicorp/raft's StableStore (api.go and raft.go, v1.8.0). They are part of the
+// The keys of hashicorp/raft's StableStore (api.go and raft.go, v1.7.3). They are part of the
 // on-disk format, so they are stable.
 var (
 	currentTermKey  = []byte("CurrentTerm")

@@ -6,7 +6,7 @@ import (
 )
 
 // applyLegacyFields copies the settings from the top-level fields of Config into Config.Control.
-// Programs written against release 061cb47, which had no Control, set those fields.
+// Programs written against release 0.1.0, which had no Control, set those fields.
 func (c *Config) applyLegacyFields() {
 	// These fields exist in both Config and the embedded Control. The unqualified name selects the
 	// field of Config.

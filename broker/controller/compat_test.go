@@ -7,7 +7,7 @@ import (
 	"odradek/broker/config"
 )
 
-// A Config written for release 061cb47 must have the same effect as one that uses Control.
+// A Config written for release 0.1.0 must have the same effect as one that uses Control.
 func TestLegacyConfigFieldsOverrideControl(t *testing.T) {
 	got := Config{
 		NumPartitions: 2, ReplicationFactor: 3, SessionTimeout: 4, HeartbeatInterval: 5, FetchTimeout: 6, ElectionTimeout: 7, RebalanceInterval: 8,

@@ -74,7 +74,7 @@ type Config struct {
 	InitialLevel int16
 	// Control holds the controller settings. The zero value selects the defaults.
 	config.Control
-	// These fields are kept for programs written against release 061cb47, which had no Control. A
+	// These fields are kept for programs written against release 0.1.0, which had no Control. A
 	// non-zero value overrides the corresponding setting in Control (see compat.go).
 	NumPartitions                                                                       int32
 	ReplicationFactor                                                                   int16

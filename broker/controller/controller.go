@@ -83,6 +83,7 @@ type Controller struct {
 	plain         atomic.Pointer[plainImage]
 	applied       atomic.Uint64 // index of the last entry that the image includes
 	epoch         atomic.Int64
+	voterEpoch    atomic.Int64              // see noteVoter
 	session       atomic.Int64              // the session timeout, as a time.Duration; 0 while this node is fenced
 	upToDate      atomic.Pointer[time.Time] // see UpToDate; nil until first known
 	catchingUp    atomic.Bool               // set while catchUp waits for a metadata version
@@ -194,6 +195,7 @@ func Open(cfg Config) (*Controller, error) {
 	c.Watch(c.checkDeliveries())
 	c.Watch(c.checkCluster)
 	c.Watch(c.checkVoters())
+	c.Watch(c.noteVoter)
 	c.Watch(c.checkBrokerRole())
 	return c, nil
 }
@@ -371,7 +373,7 @@ func (c *Controller) MissingDirectories() []string {
 	return missing
 }
 
-// UnrecordedGaps reports whether a process of release 2eaa27a2 or earlier did not stop cleanly, and
+// UnrecordedGaps reports whether a process of release 0.3.0 or earlier did not stop cleanly, and
 // no later process has. Those releases did not record the gaps that they appended to a log.
 func (c *Controller) UnrecordedGaps() bool { return !c.state.GapsRecorded }
 

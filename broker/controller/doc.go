@@ -29,6 +29,17 @@
 // a cluster is created, membership.go for how members are added and removed, and voters.go for how
 // the set of voters is chosen.
 //
+// The voter with the lowest ID creates a new cluster, after every other voter has reported that it
+// belongs to none. All voters must therefore be up once. In return, a node that later loses its
+// disk rejoins its cluster instead of creating a second one.
+//
+// The configuration defines the voters until an operator adds or removes one by request. Until
+// then, a voter that has left permanently is removed when most others are restarted without it in
+// controller.quorum.voters. Afterwards the metadata lists the voters. The active controller
+// reconciles the quorum with that list one member at a time, so a change survives a failover. A
+// voter evaluates a candidate only by its term and log, because it may not have the latest
+// membership change.
+//
 // # Detecting failed processes
 //
 // Each node keeps a session alive with heartbeats (sessions.go), but a crash is usually detected
@@ -58,4 +69,38 @@
 // rollback.go detects a quorum that was restored from a backup, replaced.go detects two processes
 // with the same node ID, and survey.go finds voters whose address has changed. recover.go rebuilds
 // a quorum that has lost its majority.
+//
+// Raft and the ISR both assume that a disk never reverts to an older state. These mechanisms handle
+// one that does:
+//
+//   - Branches. Each active controller starts a branch of the metadata's history with a random ID
+//     (metadata/history.go). A node whose branch and version the quorum lacks is ahead of a
+//     restore.
+//   - Floors. After metadata was lost, the controller skips the leader epochs and producer IDs that
+//     logs and clients may still have (decide/rollback.go).
+//   - Probation. A controller whose process is new waits briefly for the running brokers. If one is
+//     ahead, it distrusts every ISR and has all logs compared (probation.go).
+//   - Generations. A recovered quorum starts a new range of Raft terms, which old voters can't
+//     enter (generation.go).
+//
+// # Images
+//
+// Each batch produces an immutable image and a delta that lists what changed. Images consist of
+// persistent B-trees, so a change takes logarithmic time, and consecutive images share nearly all
+// their memory. Subscribers visit only what the delta lists. When they fall behind, as at startup,
+// the queue keeps the batches and not their images.
+//
+// # Cluster-wide settings
+//
+// Three settings determine durability: min.insync.replicas governs acknowledgements and elections,
+// unclean.leader.election.enable permits data loss, and log.flush.interval.messages determines when
+// a replica counts as synced. The metadata therefore stores one value of each, which the first
+// active controller takes from its configuration file. A node whose file differs logs a warning.
+// For other keys, config.Key.Agreement states whether nodes may differ.
+//
+// # Idle traffic
+//
+// With the default settings, the quorum's leader sends a heartbeat to each voter every 0.2 to 0.4
+// seconds, and to each other node every 0.6 to 0.8 seconds. It sends the commit index about every 2
+// seconds, and immediately after a change. Each node sends a broker heartbeat every 2 seconds.
 package controller

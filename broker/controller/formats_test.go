@@ -109,7 +109,7 @@ func TestBrokerStateGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, err := os.ReadFile("testdata/broker.state_v1") // as written by release 061cb47
+	first, err := os.ReadFile("testdata/broker.state_v1") // as written by release 0.1.0
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestBrokerStateGolden(t *testing.T) {
 	}
 }
 
-// Release 061cb47 recorded no mounts. A node that was killed before its upgrade still has all its
+// Release 0.1.0 recorded no mounts. A node that was killed before its upgrade still has all its
 // writes, unless the machine has rebooted.
 func TestNodeKilledBeforeUpgradeKeepsIntactLogs(t *testing.T) {
 	first, err := os.ReadFile("testdata/broker.state_v1")

@@ -10,7 +10,7 @@ import (
 // once the controller is closing. Don't wait on a raft.Future directly: if Raft shuts down while
 // the operation is queued for the state machine, the future never completes.
 //
-// Raft's futures (v1.8.0, deferError) stop waiting when their ShutdownCh is closed, but Raft leaves
+// Raft's futures (v1.7.3, deferError) stop waiting when their ShutdownCh is closed, but Raft leaves
 // that field nil for these operations. Setting it takes reflection, because the types are
 // unexported. A future that is not a pointer has already failed.
 func (c *Controller) awaitFuture(future raft.Future) error {

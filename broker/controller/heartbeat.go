@@ -24,7 +24,7 @@ const heartbeatsPerLease = 8
 //
 // So a heartbeat goes to the main loop like any other call. This type responds only if the loop
 // doesn't accept the heartbeat in time, and only if this node already follows the sender in that
-// term. No Raft state has to change in that case. This is correct as long as Raft (v1.8.0):
+// term. No Raft state has to change in that case. This is correct as long as Raft (v1.7.3):
 //
 //   - uses heartbeat responses only for the leader's lease and for VerifyLeader (replication.go,
 //     heartbeat). A response implies nothing about this node's disk, and commits nothing.

@@ -57,7 +57,7 @@ type identity struct {
 	clusterID string // empty until the node has joined a cluster
 	unsaved   bool   // the last save failed because the disk was full
 	// short means that directory.id is written in Kafka's base64 form instead of the standard UUID
-	// form. Release 061cb47 can read only the standard form. So short is set only once the
+	// form. Release 0.1.0 can read only the standard form. So short is set only once the
 	// cluster's metadata.MetadataVersion rules out a downgrade to that release.
 	short bool
 }
@@ -110,7 +110,7 @@ func (id *identity) restore(dir string) error {
 		return err
 	}
 	if err == nil && json.Unmarshal(content, &s) == nil && s.Directory == (metadata.UUID{}) && len(s.Directories) == 1 {
-		s.Directory = s.Directories[0] // release 061cb47 stored only the replica directories
+		s.Directory = s.Directories[0] // release 0.1.0 stored only the replica directories
 	}
 	if s.Directory == (metadata.UUID{}) {
 		return fmt.Errorf("%w: %s is missing, without which the metadata quorum (log in %s) can't identify this node. Restore the file from a backup. "+
@@ -287,9 +287,9 @@ type brokerState struct {
 	GapsRecorded bool `json:"gaps_recorded,omitempty"`
 	// Directories lists the directories that held the node's replicas.
 	Directories []metadata.UUID `json:"directories"`
-	// Directory is the ID of the directory that holds this file. Release 061cb47 didn't write it.
+	// Directory is the ID of the directory that holds this file. Release 0.1.0 didn't write it.
 	Directory metadata.UUID `json:"directory,omitzero"`
-	// Seen lists all data directories that the node has used. Release 061cb47 didn't write it.
+	// Seen lists all data directories that the node has used. Release 0.1.0 didn't write it.
 	Seen []seenDirectory `json:"seen_directories,omitempty"`
 
 	// Lock is the FileID of the lock file next to this one. Earlier releases didn't write it.
@@ -323,7 +323,7 @@ type brokerState struct {
 type seenDirectory struct {
 	ID   metadata.UUID `json:"id"`
 	Path string        `json:"path"` // last known path; may be empty
-	// Mount is the last known MountID of its file system. Release 061cb47 didn't write it (see
+	// Mount is the last known MountID of its file system. Release 0.1.0 didn't write it (see
 	// stillMounted).
 	Mount string `json:"mount,omitempty"`
 	// Away is set when the node starts without this directory. It is cleared when the node next
@@ -358,7 +358,7 @@ func (s *brokerState) updateSeen(dirs []DataDir) {
 	for _, d := range dirs {
 		if seen(d.ID) == nil {
 			// A directory that is not new but is not listed must have been missing before: release
-			// 061cb47 dropped missing directories from this file.
+			// 0.1.0 dropped missing directories from this file.
 			back := before && d.identity != nil && !d.identity.fresh
 			s.Seen = append(s.Seen, seenDirectory{ID: d.ID, Away: back})
 		}
@@ -394,7 +394,7 @@ func (s *brokerState) noteReplacement(dir string) error {
 // stillMounted reports whether the file systems of all previously used directories in dirs have
 // stayed mounted since the last process ran. If they have, even unsynced writes have survived.
 //
-// Release 061cb47 recorded no mounts, and assumed that they had stayed. stillMounted assumes the
+// Release 0.1.0 recorded no mounts, and assumed that they had stayed. stillMounted assumes the
 // same for a file written by that release, because a node that was killed just before its upgrade
 // may have the only copy of a partition.
 func (s *brokerState) stillMounted(disk env.Disk, dirs []DataDir) bool {

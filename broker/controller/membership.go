@@ -93,7 +93,7 @@ func (m *membership) reconcile(ctx context.Context) error {
 			return m.c.handOverNow()
 		}
 		m.c.cfg.Logger.Info("quorum: "+step.action, "member", step.id, "address", step.address)
-		if err := m.apply(step); err != nil {
+		if err := m.apply(ctx, step, servers); err != nil {
 			return err
 		}
 		m.c.listener.book.forget(m.c.raft.GetConfiguration().Configuration())
@@ -102,21 +102,40 @@ func (m *membership) reconcile(ctx context.Context) error {
 	return nil
 }
 
-func (m *membership) apply(step *memberStep) error {
+func (m *membership) apply(ctx context.Context, step *memberStep, servers []raft.Server) error {
 	if step.action == removeMember {
 		m.c.transport.forget(step.id)
 	} else {
 		m.c.transport.expect(step.id)
 	}
+	moves := slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == step.id && s.Address != step.address })
+	if !moves || step.id == serverID(m.c.identity.directoryID) {
+		return m.c.awaitFuture(m.propose(step))
+	}
+	var change raft.Future
+	err := m.c.transport.whileHeld(ctx, step.id, func() error {
+		change = m.propose(step)
+		// The change may need the held member to commit, so it is awaited later. Raft's main loop
+		// has the new address by the time that it handles another request.
+		return m.c.awaitFuture(m.c.raft.VerifyLeader())
+	})
+	if err != nil {
+		return err
+	}
+	return m.c.awaitFuture(change)
+}
+
+// propose returns when Raft's main loop has received a change.
+func (m *membership) propose(step *memberStep) raft.Future {
 	switch step.action {
 	case removeMember:
-		return m.c.awaitFuture(m.c.raft.RemoveServer(step.id, 0, 0))
+		return m.c.raft.RemoveServer(step.id, 0, 0)
 	case removeVote:
-		return m.c.awaitFuture(m.c.raft.DemoteVoter(step.id, 0, 0))
+		return m.c.raft.DemoteVoter(step.id, 0, 0)
 	case addVoter:
-		return m.c.awaitFuture(m.c.raft.AddVoter(step.id, step.address, 0, 0))
+		return m.c.raft.AddVoter(step.id, step.address, 0, 0)
 	}
-	return m.c.awaitFuture(m.c.raft.AddNonvoter(step.id, step.address, 0, 0))
+	return m.c.raft.AddNonvoter(step.id, step.address, 0, 0)
 }
 
 // surplusVoter returns the Raft configuration change that demotes a node which should no longer be

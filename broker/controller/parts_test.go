@@ -237,7 +237,7 @@ func TestBrokerStateTracksMissingAndReturnedDirectories(t *testing.T) {
 	if err != nil || len(s.Seen) != 3 {
 		t.Errorf("seen directories = %+v, %v; want 3", s.Seen, err)
 	}
-	// Release 061cb47 kept no list, so a directory that was absent from its last registration may
+	// Release 0.1.0 kept no list, so a directory that was absent from its last registration may
 	// be outdated too.
 	old := `{"version":1,"broker_epoch":1,"incarnations":[],"boot_id":"boot-1","clean":true,"directories":["0a000000-0000-0000-0000-000000000000"]}`
 	disk = diskWithFile(t, brokerStateName, old)

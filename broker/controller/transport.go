@@ -1,16 +1,19 @@
 package controller
 
 import (
-	"errors"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"odradek/internal/base/broadcast"
 )
 
-// transport wraps Raft's network transport, and changes it in five ways:
+// transport wraps Raft's network transport, and changes it in six ways:
 //
 //  1. Connections are addressed to a member, not just to an address: the dialer names the member,
 //     and any other node closes the connection. This matters when a node loses its disk and returns
@@ -24,6 +27,7 @@ import (
 //  3. Heartbeats don't wait for the disk (see heartbeats).
 //  4. Candidates are judged only by their term and log (see judgeByLog).
 //  5. An idle quorum sends less traffic (see pacer).
+//  6. Replication to a member pauses while its address changes (see whileHeld).
 type transport struct {
 	*raft.NetworkTransport
 	adapt func(raft.RPC) // modifies a call before Raft's main loop receives it
@@ -41,6 +45,10 @@ type transport struct {
 	removed map[raft.ServerID]bool // members removed during the current leadership
 	tenure  int                    // incremented whenever this node stops leading
 	closed  bool
+
+	replicating map[raft.ServerID]int // replication calls in progress
+	held        raft.ServerID         // the member whose replication calls may not return, if any
+	holdChanged broadcast.Signal      // signaled when a call begins or held changes
 }
 
 // storePause is the backoff before resending entries that a member could not store.
@@ -61,7 +69,7 @@ type pipeline struct {
 // raftTimeout closes the pipeline, and Raft continues without pipelining.
 //
 // A redundant request (see pacer.redundant) is not sent, and the returned raft.AppendFuture is nil.
-// That is safe because Raft (v1.8.0, pipelineSend) ignores the returned value, and receives
+// That is safe because Raft (v1.7.3, pipelineSend) ignores the returned value, and receives
 // responses from Consumer.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if p.transport.pacer.redundant(p.member, req, &p.last, time.Now()) {
@@ -90,6 +98,7 @@ func newTransport(
 	t := &transport{
 		NetworkTransport: inner, pacer: pacer, adapt: adapt, calls: make(chan raft.RPC), done: make(chan struct{}),
 		waiting: map[raft.ServerID]chan struct{}{}, open: map[*pipeline]struct{}{}, removed: map[raft.ServerID]bool{},
+		replicating: map[raft.ServerID]int{},
 	}
 	beats := &heartbeats{calls: t.calls, timeout: timeout, respond: respond, done: t.done}
 	inner.SetHeartbeatHandler(func(call raft.RPC) {
@@ -155,6 +164,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		}
 		return err
 	}
+	defer t.beginReplication(id)()
 	sending := t.replicatesTo(id)
 	err := t.appendNow(id, target, req, resp)
 	if err != nil && !t.IsShutdown() {
@@ -182,15 +192,30 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	}
 	p := &pipeline{AppendPipeline: inner, transport: t, member: id}
 	t.mu.Lock()
-	if !t.closed {
+	defer t.mu.Unlock()
+	switch {
+	case t.closed:
+		err = raft.ErrTransportShutdown
+	case t.held == id:
+		err = raft.ErrPipelineReplicationNotSupported
+	default:
 		t.open[p] = struct{}{}
+		return p, nil
 	}
-	closed := t.closed
+	_ = inner.Close() // the connection was never used
+	return nil, err
+}
+
+// closePipelines closes the open pipelines that match. Raft continues without pipelining.
+func (t *transport) closePipelines(match func(*pipeline) bool) {
+	t.mu.Lock()
+	open := slices.Collect(maps.Keys(t.open))
 	t.mu.Unlock()
-	if closed {
-		return nil, errors.Join(raft.ErrTransportShutdown, inner.Close())
+	for _, p := range open {
+		if match(p) {
+			_ = p.Close() // the connection is being abandoned
+		}
 	}
-	return p, nil
 }
 
 // RequestVote implements raft.Transport.
@@ -205,6 +230,7 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 
 // InstallSnapshot implements raft.Transport.
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	defer t.beginReplication(id)()
 	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), req, resp, data)
 }
 
@@ -301,14 +327,8 @@ func (t *transport) releaseAll() {
 		close(ch)
 		delete(t.waiting, id)
 	}
-	var open []*pipeline
-	for p := range t.open {
-		open = append(open, p)
-	}
 	t.mu.Unlock()
-	for _, p := range open {
-		_ = p.Close() // the connection is being abandoned
-	}
+	t.closePipelines(func(*pipeline) bool { return true })
 	t.pacer.reset()
 }
 

@@ -246,6 +246,13 @@ func (c *Controller) checkVoters() func(*metadata.Image, *metadata.Delta) {
 	}
 }
 
+// noteVoter is a subscriber that records the last registration with which this node was a voter.
+func (c *Controller) noteVoter(image *metadata.Image, _ *metadata.Delta) {
+	if self := image.Brokers[c.cfg.NodeID]; self != nil && slices.Contains(image.Voters, c.cfg.NodeID) {
+		c.voterEpoch.Store(self.Epoch)
+	}
+}
+
 // joinVoters implements controller.quorum.auto.join.enable when the voter list is stored in the
 // metadata: it asks the active controller to make this node a voter. It returns once the node is a
 // voter. So if the node is removed later, it doesn't rejoin until it is restarted.
@@ -256,13 +263,13 @@ func (c *Controller) joinVoters(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		image := c.Current()
+		image, _ := c.dispatch.changed() // one that noteVoter has seen
 		if !c.isRegisteredIn(image) {
 			continue
 		}
-		if image.Voters == nil || slices.Contains(image.Voters, c.cfg.NodeID) {
-			// Without a voter list, the registration has already asked for voter status. If the
-			// list has this node, it is already a voter.
+		if image.Voters == nil || c.voterEpoch.Load() == c.epoch.Load() {
+			// Without a voter list, the registration has already asked for voter status. If a list
+			// has had this process, it is a voter or was removed on purpose.
 			return
 		}
 		req := kmsg.NewPtrAddRaftVoterRequest()

@@ -275,6 +275,22 @@ func TestAutoJoinAddsVoterOncePerProcess(t *testing.T) {
 	})
 }
 
+func TestAutoJoinDoesNotUndoRemovalRightAfterStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, 1)
+		defer c.close()
+		c.start(2, nil, withBootstrapServers(1))
+		c.waitAlive(time.Minute)
+		c.change(c.nodes[1], 2)
+		c.start(3, nil, withBootstrapServers(1), func(cfg *Config) { cfg.JoinsVoters = true })
+		c.waitAlive(time.Minute)
+		c.change(c.nodes[1], 3)
+		c.change(c.nodes[1], -3)
+		time.Sleep(10 * time.Second)
+		c.waitVoters(1, 2)
+	})
+}
+
 // A controller-only node is never unfenced, so it is promoted once it reports that it has caught
 // up.
 func TestControllerOnlyNodeCanBecomeVoter(t *testing.T) {

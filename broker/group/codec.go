@@ -96,6 +96,16 @@ func (f *fields) tags(visit func(number uint32, content *fields)) {
 	}
 }
 
+// taggedInt64 decodes tagged fields and returns the one with a number, or 0 if it is missing.
+func (f *fields) taggedInt64(want uint32) (v int64) {
+	f.tags(func(number uint32, content *fields) {
+		if number == want {
+			v = content.Int64()
+		}
+	})
+	return v
+}
+
 func (f *fields) strings() []string {
 	var list []string
 	for n := f.CompactArrayLen(); n > 0 && f.Ok(); n-- {

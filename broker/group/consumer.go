@@ -1,9 +1,7 @@
 package group
 
 import (
-	"cmp"
 	"hash/fnv"
-	"maps"
 	"slices"
 	"time"
 
@@ -32,8 +30,8 @@ import (
 //   - A partition has at most one owner. A member owns it until it confirms the revocation or is
 //     removed from the group.
 //   - A member is removed if its session expires or it does not revoke partitions within its
-//     rebalance timeout (consumer_leave.go). A member that sends the wrong epoch is fenced and must
-//     rejoin.
+//     rebalance timeout (heartbeat_sessions.go). A member that sends the wrong epoch is fenced and
+//     must rejoin.
 //   - A heartbeat changes the stored state only through the records that it returns
 //     (consumer_heartbeat.go). Everything except timers is in the log, so members continue after a
 //     failover without a rebalance.
@@ -75,21 +73,14 @@ type partition struct {
 
 // consumerMember is a member of a consumer group. It is immutable: an update replaces it.
 type consumerMember struct {
-	id               string
-	instance         *string
-	rack             *string
-	client           Client
-	topics           []string // sorted
-	regex            string   // "" when there is none
-	rebalanceTimeout time.Duration
-	assignor         *string
+	baseMember
+	instance *string
+	topics   []string // sorted
+	regex    string   // "" when there is none
+	assignor *string
 	// classic is the member's classic protocol metadata, or nil if it uses the consumer protocol.
 	classic *classicMetadata
 
-	// epoch is the epoch of the member's current assignment. previous is the member's prior epoch,
-	// which it may still send if the response with the new epoch was lost.
-	epoch, previous int32
-	state           memberState
 	// assigned holds the partitions that the member may use, and revoking those that it still has
 	// to revoke. Invariant: the two are disjoint, and disjoint from those of all other members.
 	assigned, revoking assign.Partitions
@@ -107,19 +98,10 @@ type classicMetadata struct {
 // consumerGroup is a KIP-848 group. All fields except seen and regexCache are derived from the
 // group's records, and change only when a record is replayed.
 type consumerGroup struct {
-	// epoch is the group epoch. It increases whenever a member, a subscription or a topic changes.
-	// hash is the hash of the subscribed topics at that epoch.
-	epoch int32
-	hash  int64
-	// target is the target assignment of each member, computed for assignmentEpoch at time
-	// assignedMs.
-	target          map[string]assign.Partitions
-	assignmentEpoch int32
-	assignedMs      int64
-	members         map[string]*consumerMember
-	static          map[string]string            // member IDs by instance ID
-	owners          map[partition]string         // the member that is assigned or still revoking each partition
-	regexes         map[string]regularExpression // the topics that each regular expression matches
+	baseGroup[*consumerMember, assign.Partitions]
+	static  map[string]string            // member IDs by instance ID
+	owners  map[partition]string         // the member that is assigned or still revoking each partition
+	regexes map[string]regularExpression // the topics that each regular expression matches
 
 	// topics counts, for each topic, the members that subscribe to it by name plus the regular
 	// expressions that match it. regexUsers counts the members that subscribe with each regular
@@ -142,30 +124,17 @@ type regularExpression struct {
 
 func newConsumerGroup() *consumerGroup {
 	return &consumerGroup{
-		epoch: firstEpoch, target: map[string]assign.Partitions{}, members: map[string]*consumerMember{}, static: map[string]string{},
+		baseGroup: newBaseGroup[*consumerMember, assign.Partitions](), static: map[string]string{},
 		owners: map[partition]string{}, regexes: map[string]regularExpression{}, topics: counts[string]{}, regexUsers: counts[string]{},
 	}
 }
 
 func newConsumerMember(id string) *consumerMember {
-	return &consumerMember{id: id, assigned: assign.Partitions{}, revoking: assign.Partitions{}, assignedEpochs: map[partition]int32{}}
+	return &consumerMember{baseMember: baseMember{id: id}, assigned: assign.Partitions{}, revoking: assign.Partitions{}, assignedEpochs: map[partition]int32{}}
 }
 
-// state returns the group's state, using Kafka's names.
-func (c *consumerGroup) state() State {
-	switch {
-	case len(c.members) == 0:
-		return Empty
-	case c.epoch > c.assignmentEpoch:
-		return Assigning
-	}
-	for _, m := range c.members {
-		if m.state != memberStable || m.epoch != c.assignmentEpoch {
-			return Reconciling
-		}
-	}
-	return Stable
-}
+func (c *consumerGroup) groupType() *groupType { return consumerType }
+func (c *consumerGroup) invalidateTopics()     { c.seen, c.regexCache = 0, regexCache{} }
 
 // put adds a member, or replaces the one with the same ID.
 func (c *consumerGroup) put(m *consumerMember) {
@@ -195,6 +164,19 @@ func (c *consumerGroup) remove(id string) {
 		delete(c.static, *m.instance)
 	}
 	delete(c.members, id)
+}
+
+func (c *consumerGroup) clearAssignment(id string) {
+	next := *c.members[id]
+	next.epoch, next.previous, next.state = 0, 0, memberStable
+	next.assigned, next.revoking, next.assignedEpochs = assign.Partitions{}, assign.Partitions{}, map[partition]int32{}
+	c.put(&next)
+}
+
+func (c *consumerGroup) removeRegex(expression string) {
+	c.topics.replace(c.regexes[expression].topics, nil)
+	delete(c.regexes, expression)
+	delete(c.regexCache.matchers, expression)
 }
 
 // resubscribe updates c.topics and c.regexUsers when the member before is replaced by after. before
@@ -250,11 +232,6 @@ func (m *consumerMember) subscribedTo(img *metadata.Image, regex regularExpressi
 		_, matched := slices.BinarySearch(regex.topics, topic.Name)
 		return named || matched
 	}
-}
-
-// sortedMembers returns the members ordered by ID.
-func sortedMembers(members map[string]*consumerMember) []*consumerMember {
-	return slices.SortedFunc(maps.Values(members), func(a, b *consumerMember) int { return cmp.Compare(a.id, b.id) })
 }
 
 // hashTopics hashes topic IDs and partition counts. It returns 0 for no topics.

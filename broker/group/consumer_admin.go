@@ -31,15 +31,12 @@ type ConsumerTimes = config.ConsumerTimes
 func (m *Machine) DescribeConsumer(to coord.Caller, id string) coord.Effects {
 	resp := kmsg.NewConsumerGroupDescribeResponseGroup()
 	resp.Group = id
-	c := m.consumerOf(id)
-	if c == nil {
-		message := "Group " + id + " not found."
-		if m.groups[id] != nil {
-			message = "Group " + id + " is not a consumer group."
-		}
-		resp.ErrorCode, resp.ErrorMessage = kerr.GroupIDNotFound.Code, &message
+	g, err := m.findGroup(consumerType, id)
+	if err != nil {
+		resp.ErrorCode, resp.ErrorMessage = err.code.Code, &err.text
 		return coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}}
 	}
+	c := g.consumer
 	resp.State, resp.Epoch, resp.AssignmentEpoch = string(c.state()), c.epoch, c.assignmentEpoch
 	members := sortedMembers(c.members)
 	resp.AssignorName = m.preferredAssignor(members)

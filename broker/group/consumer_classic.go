@@ -77,7 +77,7 @@ func (m *Machine) joinClassicMember(g *group, r *joinRequest, classic *classicMe
 		return undone
 	}
 	b.subscribe()
-	if b.replaced != nil && m.maybeDowngrade(g, &e, r.now, []*consumerMember{b.replaced}, b.member) {
+	if b.replaced != nil && m.maybeDowngrade(g, &e, r.now, []string{b.replaced.id}, b.member) {
 		resp.Generation, resp.Protocol = g.generation, g.protocol
 		return m.reschedule(g, e, r.now)
 	}
@@ -189,7 +189,7 @@ func (m *Machine) heartbeatConsumer(g *group, req *kmsg.HeartbeatRequest, now ti
 // must rejoin. An existing deadline is kept.
 func (m *Machine) startRejoinTimeout(g *group, each *consumerMember, now time.Time) {
 	if _, pending := g.revocations[each.id]; !pending {
-		g.startRevocation(each.id, revocation{now.Add(each.rebalanceTimeout), each.epoch})
+		g.startRevocation(each.base(), now)
 	}
 }
 

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,19 +10,8 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
-	"odradek/broker/metadata"
 	"odradek/internal/base/pattern"
 )
-
-// requestError is an error code with the message for the response.
-type requestError struct {
-	code *kerr.Error
-	text string
-}
-
-func requestErrorf(code *kerr.Error, format string, args ...any) *requestError {
-	return &requestError{code, fmt.Sprintf(format, args...)}
-}
 
 // ConsumerHeartbeat handles ConsumerGroupHeartbeat, with which a member joins, reports its
 // subscription and owned partitions, receives its assignment, or leaves. The response is a
@@ -149,38 +137,32 @@ func checkExpression(req *kmsg.ConsumerGroupHeartbeatRequest) *requestError {
 // beat is the state of one consumer heartbeat while it is processed. It describes the group as it
 // will be once the heartbeat's records are applied.
 type beat struct {
-	m          *Machine
-	g          *group
+	baseBeat
 	c          *consumerGroup
 	req        *kmsg.ConsumerGroupHeartbeatRequest
 	client     Client
 	authorized func(topic string) bool // nil allows all topics
 	scanned    map[string]scanResult   // see RegexScan
-	now        time.Time
-	img        *metadata.Image
 	// classic is the member's classic protocol metadata, or nil if it uses the consumer protocol.
 	classic *classicMetadata
 	// upgrades is set if this heartbeat converts a non-empty classic group.
 	upgrades bool
 
-	records []coord.Record
-	id      string
+	id string
 	// member is the sender's state, including the changes in b.records.
 	member *consumerMember
 	// target is the member's target assignment. replaced is the previous incarnation of a static
 	// member that rejoins with this heartbeat, or nil.
 	target   assign.Partitions
 	replaced *consumerMember
-	// size, topics and regexUsers are the group's member count and subscription counts, including
-	// the changes in b.records. regexChanges holds the regular expressions that b.records changes;
-	// a nil value marks a deletion.
-	size               int
+	// topics and regexUsers are the group's subscription counts, including the changes in
+	// b.records. regexChanges holds the regular expressions that b.records changes; a nil value
+	// marks a deletion.
 	topics, regexUsers pendingCounts
 	regexChanges       map[string]*regularExpression
 	// changed is set if the member's subscription has changed.
-	changed                bool
-	epoch, assignmentEpoch int32
-	hash                   int64
+	changed bool
+	hash    int64
 }
 
 // newBeat starts processing a heartbeat, and looks up or creates its group. An empty classic group
@@ -188,14 +170,14 @@ type beat struct {
 func (m *Machine) newBeat(client Client, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) (*beat, *requestError) {
 	joining := req.MemberEpoch == epochJoin
 	g := m.groups[req.Group]
-	b := &beat{m: m, req: req, client: client, now: now, img: m.cfg.Image(), id: req.MemberID}
+	b := &beat{baseBeat: baseBeat{m: m, now: now, img: m.cfg.Image()}, req: req, client: client, id: req.MemberID}
 	switch {
 	case g == nil && !joining:
 		return nil, requestErrorf(kerr.GroupIDNotFound, "Consumer group %s not found.", req.Group)
 	case g != nil && g.consumer != nil:
 		b.c = g.consumer
 	case g != nil && (!joining || g.isHeartbeatGroup()):
-		return nil, requestErrorf(kerr.GroupIDNotFound, "Group %s is not a consumer group.", req.Group)
+		return nil, consumerType.wrongType(req.Group)
 	case g != nil && !g.empty():
 		upgraded, err := m.upgraded(g)
 		if err != nil {
@@ -224,9 +206,8 @@ func (m *Machine) newBeat(client Client, req *kmsg.ConsumerGroupHeartbeatRequest
 
 // start initializes the beat's view of the group.
 func (b *beat) start() {
-	b.size, b.target = len(b.c.members), b.c.target[b.id]
-	b.topics.stored, b.regexUsers.stored = b.c.topics, b.c.regexUsers
-	b.epoch, b.assignmentEpoch, b.hash = b.c.epoch, b.c.assignmentEpoch, b.c.hash
+	b.startFrom(&b.c.groupEpochs, len(b.c.members))
+	b.hash, b.target, b.topics.stored, b.regexUsers.stored = b.c.hash, b.c.target[b.id], b.c.topics, b.c.regexUsers
 }
 
 // replaceMember updates the beat's member count and subscription counts when the member before is
@@ -242,23 +223,19 @@ func (b *beat) replaceMember(before, after *consumerMember) {
 	b.regexUsers.replace(before.expressions(), after.expressions())
 }
 
-func (b *beat) write(records ...coord.Record) {
-	b.records = append(b.records, records...)
-}
-
 // findOrAddMember looks up and validates the member, or creates it.
 func (b *beat) findOrAddMember() *requestError {
 	joining := b.req.MemberEpoch == epochJoin
 	known := b.c.members[b.id]
 	if known == nil && len(b.c.members) >= b.m.cfg.Consumer.SizeMax {
-		return requestErrorf(kerr.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", b.m.cfg.Consumer.SizeMax)
+		return consumerType.full(b.m.cfg.Consumer.SizeMax)
 	}
 	if b.req.InstanceID != nil {
 		return b.findOrAddStaticMember(joining)
 	}
 	switch {
 	case known == nil && !joining:
-		return requestErrorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", b.id, b.g.id)
+		return unknownMember(b.id, b.g.id)
 	case known == nil:
 		b.member = newConsumerMember(b.id)
 		return nil
@@ -269,7 +246,7 @@ func (b *beat) findOrAddMember() *requestError {
 		// protocol.
 		return nil
 	}
-	return known.checkEpoch(b.req.MemberEpoch, b.req.Topics)
+	return b.checkEpoch()
 }
 
 func (b *beat) findOrAddStaticMember(joining bool) *requestError {
@@ -304,7 +281,7 @@ func (b *beat) findOrAddStaticMember(joining bool) *requestError {
 	if b.classic != nil {
 		return nil
 	}
-	return existing.checkEpoch(b.req.MemberEpoch, b.req.Topics)
+	return b.checkEpoch()
 }
 
 // replaceStatic transfers the assignment of a static member that has left to its new incarnation.
@@ -317,23 +294,14 @@ func (b *beat) replaceStatic(old *consumerMember) {
 		b.dropUnusedRegexes(overwritten.expressions())
 	}
 	b.replaced, b.target = old, b.c.target[old.id]
-	b.write(tombstone(key(keyConsumerCurrent, b.g.id, old.id)), tombstone(key(keyConsumerTarget, b.g.id, old.id)), tombstone(key(keyConsumerMember, b.g.id, old.id)))
-	b.write(next.record(b.g.id), consumerTargetRecord(b.g.id, b.id, b.target), next.currentAssignmentRecord(b.g.id))
+	b.records = consumerType.appendMemberTombstones(b.records, b.g.id, old.id)
+	b.write(next.record(b.g.id), consumerType.targetRecord(b.g.id, b.id, b.target), next.currentAssignmentRecord(b.g.id))
 	b.member = &next
 	b.g.dropSession(old.id)
 }
 
-// checkEpoch fences a member that sends the wrong epoch. The member's previous epoch is also
-// accepted, because the response with the new epoch may have been lost. In that case, every
-// partition that the member reports as owned must still be assigned to it.
-func (m *consumerMember) checkEpoch(epoch int32, owned []kmsg.ConsumerGroupHeartbeatRequestTopic) *requestError {
-	switch {
-	case epoch > m.epoch:
-		return requestErrorf(kerr.FencedMemberEpoch, "The consumer group member has a greater member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", epoch, m.epoch)
-	case epoch < m.epoch && (epoch != m.previous || owned == nil || !m.assignedAll(owned)):
-		return requestErrorf(kerr.FencedMemberEpoch, "The consumer group member has a smaller member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", epoch, m.epoch)
-	}
-	return nil
+func (b *beat) checkEpoch() *requestError {
+	return consumerType.checkEpoch(b.member.base(), b.req.MemberEpoch, func() bool { return b.req.Topics != nil && b.member.assignedAll(b.req.Topics) })
 }
 
 func (m *consumerMember) assignedAll(owned []kmsg.ConsumerGroupHeartbeatRequestTopic) bool {
@@ -371,22 +339,26 @@ func (b *beat) hasOwner(p partition) bool {
 
 // schedule extends the member's session, and starts or cancels its revocation deadline.
 func (b *beat) schedule() {
-	b.g.extendSession(b.id, b.now.Add(b.m.sessionTimeout(b.g, b.member)))
-	pending, revoking := b.g.revocations[b.id]
-	switch {
-	case b.classic != nil: // a classic member must still send SyncGroup
-		b.g.startRevocation(b.id, revocation{b.now.Add(b.member.rebalanceTimeout), b.member.epoch})
-	case b.member.state != memberUnrevoked:
-		b.g.endRevocation(b.id)
-	case !revoking || pending.epoch != b.member.epoch:
-		b.g.startRevocation(b.id, revocation{b.now.Add(b.member.rebalanceTimeout), b.member.epoch})
+	b.g.extendSession(b.id, b.now.Add(b.m.consumerSessionTimeout(b.g, b.member)))
+	if b.classic != nil { // a classic member must still send SyncGroup
+		b.g.startRevocation(b.member.base(), b.now)
+	} else {
+		b.g.updateRevocation(b.member.base(), b.now)
 	}
+}
+
+// consumerSessionTimeout returns a member's session timeout. Classic members choose their own.
+func (m *Machine) consumerSessionTimeout(g *group, each *consumerMember) time.Duration {
+	if each.classic != nil {
+		return each.classic.sessionTimeout
+	}
+	return m.cfg.Consumer.Times(g.id).SessionTimeout
 }
 
 func (b *beat) response(before *consumerMember) *kmsg.ConsumerGroupHeartbeatResponse {
 	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch = &b.member.id, b.member.epoch
-	resp.HeartbeatIntervalMillis = millis(b.interval())
+	resp.HeartbeatIntervalMillis = millis(b.interval(b.m.cfg.Consumer.Times(b.g.id).HeartbeatInterval, b.member.state == memberUnreleased))
 	fullRequest := b.req.RebalanceTimeoutMillis != -1 && (b.req.SubscribedTopicNames != nil || b.req.SubscribedTopicRegex != nil) && b.req.Topics != nil
 	if b.req.MemberEpoch == epochJoin || fullRequest || before != b.member && !before.assigned.Equal(b.member.assigned) {
 		assignment := kmsg.NewConsumerGroupHeartbeatResponseAssignment()

@@ -40,15 +40,10 @@ func consumerGroupRecord(group string, epoch int32, hash int64) coord.Record {
 	return coord.Record{Key: key(keyConsumerGroup, group), Value: v}
 }
 
-func consumerTargetEpochRecord(group string, epoch int32, atMs int64) coord.Record {
-	v := kbin.AppendInt32(value(), epoch)
-	v = appendTags(v, tag{tagAssignmentTime, kbin.AppendInt64(nil, atMs)})
-	return coord.Record{Key: key(keyConsumerTargetEpoch, group), Value: v}
-}
-
-func consumerTargetRecord(group, member string, target assign.Partitions) coord.Record {
+// targetRecord encodes the target assignment of a member of a consumer or share group.
+func (t *groupType) targetRecord(group, member string, target assign.Partitions) coord.Record {
 	v := appendTags(appendPartitions(value(), target, nil))
-	return coord.Record{Key: key(keyConsumerTarget, group, member), Value: v}
+	return coord.Record{Key: key(t.target, group, member), Value: v}
 }
 
 func consumerRegexRecord(group, expression string, r regularExpression) coord.Record {
@@ -113,17 +108,6 @@ func (m *consumerMember) currentAssignmentRecord(group string) coord.Record {
 	return coord.Record{Key: key(keyConsumerCurrent, group, m.id), Value: appendTags(v)}
 }
 
-// consumerOrNew returns the consumer group with an ID, and creates it if necessary. After
-// compaction, a group's records may appear in any order.
-func (m *Machine) consumerOrNew(id string) *consumerGroup {
-	g := m.groupOrNew(id)
-	if g.consumer == nil {
-		g.reset()
-		g.consumer = newConsumerGroup()
-	}
-	return g.consumer
-}
-
 // consumerOf returns the consumer group with the given ID, or nil.
 func (m *Machine) consumerOf(id string) *consumerGroup {
 	if g := m.groups[id]; g != nil {
@@ -132,100 +116,32 @@ func (m *Machine) consumerOf(id string) *consumerGroup {
 	return nil
 }
 
-func (m *Machine) replayConsumer(kind int16, r coord.Record) error {
-	switch kind {
-	case keyConsumerGroup, keyConsumerTargetEpoch:
-		names, err := keyNames(r.Key, 1)
-		if err != nil {
-			return err
-		}
-		if kind == keyConsumerGroup {
-			return m.replayConsumerGroup(names[0], r.Value)
-		}
-		return m.replayConsumerTargetEpoch(names[0], r.Value)
-	}
-	names, err := keyNames(r.Key, 2)
-	if err != nil {
-		return err
-	}
-	switch kind {
-	case keyConsumerMember:
-		return m.replayConsumerMember(names[0], names[1], r.Value)
+// consumer replays a value that is specific to consumer groups.
+func (r *replay) consumer(f *fields) error {
+	switch r.kind {
+	case keyConsumerGroup:
+		epoch, hash := f.Int32(), f.taggedInt64(tagMetadataHash)
+		return r.apply(f, "consumer group", func(g *group) { g.consumer.epoch, g.consumer.hash = epoch, hash })
 	case keyConsumerRegex:
-		return m.replayConsumerRegex(names[0], names[1], r.Value)
+		regex := regularExpression{topics: f.strings(), version: f.Int64(), atMs: f.Int64()}
+		slices.Sort(regex.topics)
+		f.tags(nil)
+		return r.apply(f, "regular expression", func(g *group) {
+			g.consumer.topics.replace(g.consumer.regexes[r.name].topics, regex.topics)
+			g.consumer.regexes[r.name] = regex
+		})
 	case keyConsumerTarget:
-		return m.replayConsumerTarget(names[0], names[1], r.Value)
+		target := f.partitions(nil)
+		f.tags(nil)
+		return r.apply(f, "target", func(g *group) { g.consumer.target[r.name] = target })
+	case keyConsumerMember:
+		return r.group().consumer.replayMember(f, r.name)
 	}
-	return m.replayConsumerCurrent(names[0], names[1], r.Value)
+	return r.group().consumer.replayCurrent(f, r.name)
 }
 
-func (m *Machine) replayConsumerGroup(id string, v []byte) error {
-	if v == nil {
-		if g := m.groups[id]; g != nil && g.consumer != nil {
-			g.reset()
-			m.dropIfUnused(g)
-		}
-		return nil
-	}
-	f, err := readFields(v)
-	if err != nil {
-		return err
-	}
-	epoch, hash := f.Int32(), int64(0)
-	f.tags(func(number uint32, content *fields) {
-		if number == tagMetadataHash {
-			hash = content.Int64()
-		}
-	})
-	if err := f.done("consumer group"); err != nil {
-		return err
-	}
-	c := m.consumerOrNew(id)
-	c.epoch, c.hash = epoch, hash
-	return nil
-}
-
-func (m *Machine) replayConsumerTargetEpoch(id string, v []byte) error {
-	if v == nil {
-		if c := m.consumerOf(id); c != nil {
-			c.assignmentEpoch, c.assignedMs = 0, 0
-		}
-		return nil
-	}
-	f, err := readFields(v)
-	if err != nil {
-		return err
-	}
-	epoch, atMs := f.Int32(), int64(0)
-	f.tags(func(number uint32, content *fields) {
-		if number == tagAssignmentTime {
-			atMs = content.Int64()
-		}
-	})
-	if err := f.done("target assignment epoch"); err != nil {
-		return err
-	}
-	c := m.consumerOrNew(id)
-	c.assignmentEpoch, c.assignedMs = epoch, atMs
-	return nil
-}
-
-func (m *Machine) replayConsumerMember(id, member string, v []byte) error {
-	if v == nil {
-		if c := m.consumerOf(id); c != nil {
-			c.remove(member)
-		}
-		return nil
-	}
-	f, err := readFields(v)
-	if err != nil {
-		return err
-	}
-	next := newConsumerMember(member)
-	c := m.consumerOrNew(id)
-	if before := c.members[member]; before != nil {
-		*next = *before
-	}
+func (c *consumerGroup) replayMember(f *fields, id string) error {
+	next := copyOrNew(c.members, id, newConsumerMember)
 	next.instance, next.rack = f.CompactNullableString(), f.CompactNullableString()
 	next.client = Client{f.CompactString(), f.CompactString()}
 	next.topics, next.regex, next.classic = f.strings(), "", nil
@@ -246,72 +162,8 @@ func (m *Machine) replayConsumerMember(id, member string, v []byte) error {
 	return nil
 }
 
-func (m *Machine) replayConsumerRegex(id, expression string, v []byte) error {
-	if v == nil {
-		if c := m.consumerOf(id); c != nil {
-			c.topics.replace(c.regexes[expression].topics, nil)
-			delete(c.regexes, expression)
-			delete(c.regexCache.matchers, expression)
-		}
-		return nil
-	}
-	f, err := readFields(v)
-	if err != nil {
-		return err
-	}
-	r := regularExpression{topics: f.strings(), version: f.Int64(), atMs: f.Int64()}
-	f.tags(nil)
-	if err := f.done("regular expression"); err != nil {
-		return err
-	}
-	slices.Sort(r.topics)
-	c := m.consumerOrNew(id)
-	c.topics.replace(c.regexes[expression].topics, r.topics)
-	c.regexes[expression] = r
-	return nil
-}
-
-func (m *Machine) replayConsumerTarget(id, member string, v []byte) error {
-	if v == nil {
-		if c := m.consumerOf(id); c != nil {
-			delete(c.target, member)
-		}
-		return nil
-	}
-	f, err := readFields(v)
-	if err != nil {
-		return err
-	}
-	target := f.partitions(nil)
-	f.tags(nil)
-	if err := f.done("target"); err != nil {
-		return err
-	}
-	m.consumerOrNew(id).target[member] = target
-	return nil
-}
-
-func (m *Machine) replayConsumerCurrent(id, member string, v []byte) error {
-	if v == nil {
-		// This tombstone is written together with the tombstone of the member record. If that one
-		// was replayed first, the member is already gone.
-		if c := m.consumerOf(id); c != nil && c.members[member] != nil {
-			next := *c.members[member]
-			next.epoch, next.previous, next.state = 0, 0, memberStable
-			next.assigned, next.revoking, next.assignedEpochs = assign.Partitions{}, assign.Partitions{}, map[partition]int32{}
-			c.put(&next)
-		}
-		return nil
-	}
-	f, err := readFields(v)
-	if err != nil {
-		return err
-	}
-	next := newConsumerMember(member)
-	c := m.consumerOrNew(id)
-	if before := c.members[member]; before != nil {
-		*next = *before
-	}
+func (c *consumerGroup) replayCurrent(f *fields, id string) error {
+	next := copyOrNew(c.members, id, newConsumerMember)
 	next.epoch, next.previous, next.state = f.Int32(), f.Int32(), memberState(f.Int8())
 	next.assignedEpochs = map[partition]int32{}
 	epochs := func(topic metadata.UUID, list []int32, number uint32, content *fields) {

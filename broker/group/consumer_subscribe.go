@@ -3,7 +3,6 @@ package group
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"odradek/broker/group/assign"
 )
@@ -50,15 +49,10 @@ func (b *beat) currentHash() int64 {
 // update applies the fields of a heartbeat. Omitted fields keep their values.
 func (m *consumerMember) update(b *beat) {
 	req := b.req
-	m.client, m.classic = b.client, b.classic
+	m.updateBase(b.client, req.RackID, req.RebalanceTimeoutMillis)
+	m.classic = b.classic
 	if req.InstanceID != nil {
 		m.instance = req.InstanceID
-	}
-	if req.RackID != nil {
-		m.rack = req.RackID
-	}
-	if req.RebalanceTimeoutMillis != -1 {
-		m.rebalanceTimeout = duration(req.RebalanceTimeoutMillis)
 	}
 	if req.ServerAssignor != nil {
 		m.assignor = req.ServerAssignor
@@ -80,21 +74,14 @@ func sortedTopics(names []string) []string {
 
 // sameMetadata reports whether two members have the same member record.
 func (m *consumerMember) sameMetadata(other *consumerMember) bool {
-	same := func(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
-	return same(m.instance, other.instance) && same(m.rack, other.rack) && m.client == other.client &&
-		slices.Equal(m.topics, other.topics) && m.regex == other.regex && m.rebalanceTimeout == other.rebalanceTimeout &&
-		same(m.assignor, other.assignor) && m.classic.equal(other.classic)
+	return m.sameBase(other.base()) && sameValue(m.instance, other.instance) && slices.Equal(m.topics, other.topics) &&
+		m.regex == other.regex && sameValue(m.assignor, other.assignor) && m.classic.equal(other.classic)
 }
 
-// updateTarget computes a new target assignment if the current one is older than the group epoch.
-// It does so at most once per assignment interval, so that a burst of joins does not cause one
-// reassignment per member (KIP-1263).
+// updateTarget computes a new target assignment if the current one is older than the group epoch,
+// at most once per assignment interval.
 func (b *beat) updateTarget() {
-	if b.epoch <= b.c.assignmentEpoch {
-		return
-	}
-	interval := b.m.cfg.Consumer.Times(b.g.id).AssignmentInterval
-	if b.c.assignmentEpoch > 0 && tooSoon(b.now, b.c.assignedMs, interval) {
+	if b.epoch <= b.assignmentEpoch || b.tooSoon(b.m.cfg.Consumer.Times(b.g.id).AssignmentInterval) {
 		return
 	}
 	all := maps.Clone(b.c.members)
@@ -120,18 +107,10 @@ func (b *beat) updateTarget() {
 			b.target, had = target, had || b.replaced != nil
 		}
 		if !had || !members[i].Owned.Equal(target) {
-			b.write(consumerTargetRecord(b.g.id, id, target))
+			b.write(consumerType.targetRecord(b.g.id, id, target))
 		}
 	}
-	b.assignmentEpoch = b.epoch
-	b.write(consumerTargetEpochRecord(b.g.id, b.epoch, b.now.UnixMilli()))
-}
-
-// tooSoon reports whether less than interval has passed since lastMs. A lastMs in the future was
-// written by a clock that was ahead, and is ignored.
-func tooSoon(now time.Time, lastMs int64, interval time.Duration) bool {
-	passed := now.Sub(time.UnixMilli(lastMs))
-	return passed >= 0 && passed < interval
+	b.finishTarget(consumerType)
 }
 
 // assignor returns the server-side assignor with a name, or nil if it is unknown or not enabled.

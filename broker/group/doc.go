@@ -14,7 +14,8 @@
 //   - Streams groups (streams.go, KIP-1071) work like consumer groups, but assign tasks instead of
 //     partitions.
 //
-// The last three use only heartbeat requests, and are called heartbeat groups here.
+// The last three use only heartbeat requests, and are called heartbeat groups here. They share
+// the member life cycle (heartbeat_group.go).
 //
 // # Migration
 //
@@ -22,6 +23,22 @@
 // upgraded when the first member joins with the consumer protocol (migrate_upgrade.go). Its other
 // members keep using the classic protocol (consumer_classic.go). The group is downgraded again when
 // the last consumer protocol member leaves (migrate_downgrade.go).
+//
+// # Cost
+//
+// Summaries and indexes are updated as records are replayed, so that most work does not depend on
+// the number of members, groups or topics:
+//
+//   - A member that joins, leaves or sends a heartbeat visits its own subscription and partitions,
+//     and all topics of the group only if that set changes.
+//   - A new target assignment visits the whole group, at most once per assignment interval.
+//   - A topic that is created, deleted or resized visits no group. Its name is appended to a
+//     bounded log, which each group reads at its next heartbeat.
+//   - A new regular expression, a newly loaded group, or a group that is behind that log visits all
+//     topic names once, without the shard's lock.
+//   - The topics that a group's regular expressions match are authorized again after an ACL change,
+//     and every ten minutes.
+//   - Expiration visits the groups that are old enough, and those without offsets.
 //
 // # Stored state
 //

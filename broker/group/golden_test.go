@@ -38,9 +38,9 @@ func reencode(t *testing.T, m *Machine, r coord.Record) coord.Record {
 	case keyConsumerRegex:
 		return consumerRegexRecord(g.id, names[1], c.regexes[names[1]])
 	case keyConsumerTargetEpoch:
-		return consumerTargetEpochRecord(g.id, c.assignmentEpoch, c.assignedMs)
+		return consumerType.targetEpochRecord(g.id, c.assignmentEpoch, c.assignedMs)
 	case keyConsumerTarget:
-		return consumerTargetRecord(g.id, names[1], c.target[names[1]])
+		return consumerType.targetRecord(g.id, names[1], c.target[names[1]])
 	case keyConsumerCurrent:
 		return c.members[names[1]].currentAssignmentRecord(g.id)
 	case keyShareGroup:
@@ -48,9 +48,9 @@ func reencode(t *testing.T, m *Machine, r coord.Record) coord.Record {
 	case keyShareMember:
 		return s.members[names[1]].record(g.id)
 	case keyShareTargetEpoch:
-		return shareTargetEpochRecord(g.id, s.assignmentEpoch, s.assignedMs)
+		return shareType.targetEpochRecord(g.id, s.assignmentEpoch, s.assignedMs)
 	case keyShareTarget:
-		return shareTargetRecord(g.id, names[1], s.target[names[1]])
+		return shareType.targetRecord(g.id, names[1], s.target[names[1]])
 	case keyShareCurrent:
 		return s.members[names[1]].currentAssignmentRecord(g.id)
 	case keyShareInitialized:
@@ -62,7 +62,7 @@ func reencode(t *testing.T, m *Machine, r coord.Record) coord.Record {
 	case keyStreamsMember:
 		return s.members[names[1]].record(g.id)
 	case keyStreamsTargetEpoch:
-		return streamsTargetEpochRecord(g.id, s.assignmentEpoch, s.assignedMs)
+		return streamsType.targetEpochRecord(g.id, s.assignmentEpoch, s.assignedMs)
 	case keyStreamsTarget:
 		return streamsTargetRecord(g.id, names[1], s.target[names[1]])
 	case keyStreamsCurrent:

@@ -32,12 +32,9 @@ func heartbeatInterval(configured time.Duration, members int, waiting bool, assi
 	return min(max(elapsed, shortest), configured)
 }
 
-func (b *beat) interval() time.Duration {
-	waiting := b.member.state == memberUnreleased || b.epoch > b.assignmentEpoch || b.assignmentEpoch > b.c.assignmentEpoch
-	return heartbeatInterval(b.m.cfg.Consumer.Times(b.g.id).HeartbeatInterval, b.size, waiting, b.c.assignedMs, b.now)
-}
-
-func (b *shareBeat) interval() time.Duration {
-	waiting := b.epoch > b.assignmentEpoch || b.assignmentEpoch > b.s.assignmentEpoch
-	return heartbeatInterval(b.m.cfg.Share.Times(b.g.id).HeartbeatInterval, b.size, waiting, b.s.assignedMs, b.now)
+// interval returns the heartbeat interval for the beat's response. blocked is set if the member
+// waits for something other than a target assignment.
+func (b *baseBeat) interval(configured time.Duration, blocked bool) time.Duration {
+	waiting := blocked || b.epoch > b.assignmentEpoch || b.assignmentEpoch > b.stored.assignmentEpoch
+	return heartbeatInterval(configured, b.size, waiting, b.stored.assignedMs, b.now)
 }

@@ -135,26 +135,16 @@ func (m *Machine) checkGroup(g *group) {
 // checkMembers checks that a group's members, epochs and assignments are consistent with each
 // other.
 func (g *group) checkMembers() error {
-	switch {
-	case g.consumer != nil:
-		return g.consumer.checkMembers()
-	case g.share != nil:
-		return g.share.checkMembers()
-	case g.streams != nil:
-		return g.streams.checkMembers()
+	if h := g.heartbeatGroup(); h != nil {
+		return h.checkMembers()
 	}
 	return g.checkClassicMembers()
 }
 
 // checkIndexes compares the state that is maintained incrementally with a computation from scratch.
 func (g *group) checkIndexes() error {
-	switch {
-	case g.consumer != nil:
-		return g.consumer.checkIndexes()
-	case g.share != nil:
-		return g.share.checkIndexes()
-	case g.streams != nil:
-		return g.streams.checkIndexes()
+	if h := g.heartbeatGroup(); h != nil {
+		return h.checkIndexes()
 	}
 	return g.checkClassicIndexes()
 }
@@ -201,11 +191,11 @@ func (m *Machine) CheckReplayed(replayed coord.Machine) error {
 func (g *group) durableState() []any {
 	switch c, s, t := g.consumer, g.share, g.streams; {
 	case c != nil:
-		return []any{TypeConsumer, c.epoch, c.hash, c.assignmentEpoch, c.assignedMs, c.target, c.members, c.regexes}
+		return []any{TypeConsumer, c.baseGroup, c.regexes}
 	case s != nil:
-		return []any{TypeShare, s.epoch, s.hash, s.assignmentEpoch, s.assignedMs, s.target, s.members, s.initialized}
+		return []any{TypeShare, s.baseGroup, s.initialized}
 	case t != nil:
-		return []any{TypeStreams, t.epoch, t.hash, t.assignmentEpoch, t.assignedMs, t.target, t.members, t.validated, t.standbys, t.topology}
+		return []any{TypeStreams, t.baseGroup, t.validated, t.standbys, t.topology}
 	}
 	return nil
 }

@@ -197,7 +197,7 @@ func (b *beat) checkRequestApplied(before *consumerMember) error {
 	case b.epoch != b.c.epoch+1 && (b.epoch != b.c.epoch || resubscribed || b.hash != b.c.hash):
 		return fmt.Errorf("the group epoch went from %d to %d; subscription changed: %t", b.c.epoch, b.epoch, resubscribed)
 	}
-	return b.m.checkSessionExtended(b.g, b.id, b.now.Add(b.m.sessionTimeout(b.g, after)), b.img)
+	return b.m.checkSessionExtended(b.g, b.id, b.now.Add(b.m.consumerSessionTimeout(b.g, after)), b.img)
 }
 
 // reported returns the partitions that the request reports as owned.

@@ -26,13 +26,8 @@ func isDue(at, now time.Time) bool { return !at.IsZero() && !now.Before(at) }
 
 // memberIDs returns the sorted IDs of the members, whatever the group's type.
 func (g *group) memberIDs() []string {
-	switch {
-	case g.consumer != nil:
-		return sortedKeys(g.consumer.members)
-	case g.share != nil:
-		return sortedKeys(g.share.members)
-	case g.streams != nil:
-		return sortedKeys(g.streams.members)
+	if h := g.heartbeatGroup(); h != nil {
+		return h.memberIDs()
 	}
 	return sortedKeys(g.byID)
 }

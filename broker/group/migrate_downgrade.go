@@ -12,20 +12,12 @@ import (
 	"odradek/broker/group/assign"
 )
 
-// removeConsumers removes members from a consumer group. The group is downgraded if all remaining
-// members use the classic protocol.
-func (m *Machine) removeConsumers(g *group, e *coord.Effects, now time.Time, leaving ...*consumerMember) {
-	if !m.maybeDowngrade(g, e, now, leaving) {
-		e.Records = m.fenceConsumers(g, leaving...)
-	}
-}
-
 // maybeDowngrade downgrades g if only classic members remain once the leaving members are replaced
 // by the joining ones, which must be classic. It reports whether it did.
-func (m *Machine) maybeDowngrade(g *group, e *coord.Effects, now time.Time, leaving []*consumerMember, joining ...*consumerMember) bool {
+func (m *Machine) maybeDowngrade(g *group, e *coord.Effects, now time.Time, leaving []string, joining ...*consumerMember) bool {
 	remaining := map[string]*consumerMember{}
 	for id, each := range g.consumer.members {
-		if slices.Contains(leaving, each) {
+		if slices.Contains(leaving, id) {
 			continue
 		}
 		if each.classic == nil {
@@ -39,8 +31,8 @@ func (m *Machine) maybeDowngrade(g *group, e *coord.Effects, now time.Time, leav
 	if !m.cfg.Consumer.Downgrade || len(remaining) == 0 || len(remaining) > m.cfg.SizeMax {
 		return false
 	}
-	for _, each := range leaving {
-		g.dropSession(each.id) // they get a new session if the append fails
+	for _, id := range leaving {
+		g.dropSession(id) // they get a new session if the append fails
 	}
 	m.downgrade(g, e, now, sortedMembers(remaining))
 	return true
@@ -84,10 +76,8 @@ func (m *Machine) downgrade(g *group, e *coord.Effects, now time.Time, members [
 
 // tombstones returns the records that delete a consumer group and its members.
 func (c *consumerGroup) tombstones(id string) (records []coord.Record) {
-	for _, each := range sortedMembers(c.members) {
-		for _, kind := range []int16{keyConsumerCurrent, keyConsumerTarget, keyConsumerMember} {
-			records = append(records, tombstone(key(kind, id, each.id)))
-		}
+	for _, member := range c.memberIDs() {
+		records = consumerType.appendMemberTombstones(records, id, member)
 	}
 	for _, expression := range sortedKeys(c.regexes) {
 		records = append(records, tombstone(key(keyConsumerRegex, id, expression)))

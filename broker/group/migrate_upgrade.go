@@ -16,7 +16,7 @@ import (
 func (m *Machine) upgraded(g *group) (*consumerGroup, *requestError) {
 	switch {
 	case !m.cfg.Consumer.Upgrade:
-		return nil, requestErrorf(kerr.GroupIDNotFound, "Group %s is not a consumer group.", g.id)
+		return nil, consumerType.wrongType(g.id)
 	case g.protocolType != consumerProtocol:
 		return nil, requestErrorf(kerr.GroupIDNotFound, "Cannot upgrade classic group %s to consumer group because the group does not use the consumer embedded protocol.", g.id)
 	case len(g.members) > m.cfg.Consumer.SizeMax:
@@ -86,9 +86,9 @@ func (c *consumerGroup) records(id string) []coord.Record {
 	}
 	records = append(records, consumerGroupRecord(id, c.epoch, c.hash))
 	for _, each := range members {
-		records = append(records, consumerTargetRecord(id, each.id, c.target[each.id]))
+		records = append(records, consumerType.targetRecord(id, each.id, c.target[each.id]))
 	}
-	records = append(records, consumerTargetEpochRecord(id, c.assignmentEpoch, c.assignedMs))
+	records = append(records, consumerType.targetEpochRecord(id, c.assignmentEpoch, c.assignedMs))
 	for _, each := range members {
 		records = append(records, each.currentAssignmentRecord(id))
 	}

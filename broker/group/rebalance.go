@@ -198,13 +198,8 @@ func (m *Machine) recordDepartures(g *group, e *coord.Effects) {
 
 // tick handles a group's expired timers.
 func (m *Machine) tick(g *group, now time.Time) coord.Effects {
-	switch {
-	case g.share != nil:
-		return m.tickShare(g, now)
-	case g.streams != nil:
-		return m.tickStreams(g, now)
-	case g.consumer != nil:
-		return m.tickConsumer(g, now)
+	if g.isHeartbeatGroup() {
+		return m.tickHeartbeatGroup(g, now)
 	}
 	var e coord.Effects
 	due := func(t time.Time) bool { return !t.IsZero() && !t.After(now) }

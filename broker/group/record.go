@@ -109,11 +109,11 @@ func (m *Machine) Replay(r coord.Record) error {
 	case keyGroupMetadata:
 		return m.replayGroup(r)
 	case keyConsumerGroup, keyConsumerMember, keyConsumerTargetEpoch, keyConsumerTarget, keyConsumerCurrent, keyConsumerRegex:
-		return m.replayConsumer(version, r)
+		return m.replayHeartbeatGroup(consumerType, version, r)
 	case keyShareGroup, keyShareMember, keyShareTargetEpoch, keyShareTarget, keyShareCurrent, keyShareInitialized:
-		return m.replayShare(version, r)
+		return m.replayHeartbeatGroup(shareType, version, r)
 	case keyStreamsGroup, keyStreamsMember, keyStreamsTargetEpoch, keyStreamsTarget, keyStreamsCurrent, keyStreamsTopology:
-		return m.replayStreams(version, r)
+		return m.replayHeartbeatGroup(streamsType, version, r)
 	}
 	return nil
 }

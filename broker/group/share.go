@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -46,22 +45,14 @@ type ShareConfig struct {
 
 // shareMember is a member of a share group. It is immutable: an update replaces it.
 type shareMember struct {
-	id              string
-	rack            *string
-	client          Client
-	topics          []string // sorted
-	epoch, previous int32
-	assigned        assign.Partitions
+	baseMember
+	topics   []string // sorted
+	assigned assign.Partitions
 }
 
 // shareGroup is a KIP-932 group. All fields except seen are derived from the group's records.
 type shareGroup struct {
-	epoch           int32
-	hash            int64
-	target          map[string]assign.Partitions
-	assignmentEpoch int32
-	assignedMs      int64
-	members         map[string]*shareMember
+	baseGroup[*shareMember, assign.Partitions]
 	// initialized holds the topics and partitions that the group has ever used. The share
 	// coordinator may have state for them.
 	initialized map[metadata.UUID]initializedTopic
@@ -80,11 +71,15 @@ type initializedTopic struct {
 }
 
 func newShareGroup() *shareGroup {
-	return &shareGroup{
-		epoch: firstEpoch, target: map[string]assign.Partitions{}, members: map[string]*shareMember{}, initialized: map[metadata.UUID]initializedTopic{},
-		topics: counts[string]{},
-	}
+	return &shareGroup{baseGroup: newBaseGroup[*shareMember, assign.Partitions](), initialized: map[metadata.UUID]initializedTopic{}, topics: counts[string]{}}
 }
+
+func newShareMember(id string) *shareMember {
+	return &shareMember{baseMember: baseMember{id: id}, assigned: assign.Partitions{}}
+}
+
+func (s *shareGroup) groupType() *groupType { return shareType }
+func (s *shareGroup) invalidateTopics()     { s.seen = 0 }
 
 func (s *shareGroup) state() State {
 	if len(s.members) == 0 {
@@ -93,9 +88,20 @@ func (s *shareGroup) state() State {
 	return Stable
 }
 
-func sortedShareMembers(members map[string]*shareMember) []*shareMember {
-	return slices.SortedFunc(maps.Values(members), func(a, b *shareMember) int { return cmp.Compare(a.id, b.id) })
+func (s *shareGroup) remove(id string) {
+	if m := s.members[id]; m != nil {
+		s.topics.replace(m.topics, nil)
+		delete(s.members, id)
+	}
 }
+
+func (s *shareGroup) setAssignment(id string, epoch, previous int32, assigned assign.Partitions) {
+	next := copyOrNew(s.members, id, newShareMember)
+	next.epoch, next.previous, next.assigned = epoch, previous, assigned
+	s.members[id] = next
+}
+
+func (s *shareGroup) clearAssignment(id string) { s.setAssignment(id, 0, 0, assign.Partitions{}) }
 
 // shareOf returns the share group with an ID, or nil.
 func (m *Machine) shareOf(id string) *shareGroup {
@@ -107,19 +113,11 @@ func (m *Machine) shareOf(id string) *shareGroup {
 
 // shareBeat is the state of one share heartbeat while it is processed.
 type shareBeat struct {
-	m       *Machine
-	g       *group
-	s       *shareGroup
-	img     *metadata.Image
-	now     time.Time
-	records []coord.Record
-
-	member          *shareMember
-	size            int           // the group's size, including this member
-	topics          pendingCounts // the group's topics, with this member's new subscription
-	epoch           int32
-	assignmentEpoch int32
-	target          assign.Partitions
+	baseBeat
+	s      *shareGroup
+	member *shareMember
+	topics pendingCounts // the group's topics, with this member's new subscription
+	target assign.Partitions
 }
 
 // ShareHeartbeat handles ShareGroupHeartbeat, with which a member joins, subscribes, receives its
@@ -153,7 +151,7 @@ func (m *Machine) shareHeartbeat(to coord.Caller, client Client, req *kmsg.Share
 	b.reconcile()
 	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch = &b.member.id, b.member.epoch
-	resp.HeartbeatIntervalMillis = millis(b.interval())
+	resp.HeartbeatIntervalMillis = millis(b.interval(m.cfg.Share.Times(b.g.id).HeartbeatInterval, false))
 	// A member that sends an old epoch missed the response with its assignment, so send it again.
 	// Kafka does not, because its own client sends a full request after an error. Other clients
 	// just repeat the same request.
@@ -206,43 +204,35 @@ func checkShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) *requestError {
 func (m *Machine) newShareBeat(req *kmsg.ShareGroupHeartbeatRequest, now time.Time) (*shareBeat, *requestError) {
 	joining := req.MemberEpoch == epochJoin
 	g := m.groups[req.GroupID]
-	b := &shareBeat{m: m, img: m.cfg.Image(), now: now}
+	b := &shareBeat{baseBeat: baseBeat{m: m, img: m.cfg.Image(), now: now}}
 	switch {
 	case g == nil && !joining:
 		return nil, requestErrorf(kerr.GroupIDNotFound, "Share group %s not found.", req.GroupID)
 	case g != nil && g.share != nil:
 		b.s = g.share
 	case g != nil:
-		return nil, requestErrorf(kerr.GroupIDNotFound, "Group %s is not a share group.", req.GroupID)
+		return nil, shareType.wrongType(req.GroupID)
 	default:
 		b.s = newShareGroup()
 	}
 	b.g = m.groupOrNew(req.GroupID)
-	b.size, b.topics.stored, b.epoch, b.assignmentEpoch = len(b.s.members), b.s.topics, b.s.epoch, b.s.assignmentEpoch
+	b.startFrom(&b.s.groupEpochs, len(b.s.members))
+	b.topics.stored = b.s.topics
 	return b, nil
 }
 
 func (b *shareBeat) findOrAddMember(req *kmsg.ShareGroupHeartbeatRequest) *requestError {
 	joining := req.MemberEpoch == epochJoin
-	known := b.s.members[req.MemberID]
-	switch {
-	case known == nil && len(b.s.members) >= b.m.cfg.Share.SizeMax:
-		return requestErrorf(kerr.GroupMaxSizeReached, "The share group has reached its maximum capacity of %d members.", b.m.cfg.Share.SizeMax)
-	case known == nil && !joining:
-		return requestErrorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", req.MemberID, b.g.id)
-	case known == nil:
-		b.member = &shareMember{id: req.MemberID, assigned: assign.Partitions{}}
+	switch b.member = b.s.members[req.MemberID]; {
+	case b.member == nil && b.size >= b.m.cfg.Share.SizeMax:
+		return shareType.full(b.m.cfg.Share.SizeMax)
+	case b.member == nil && !joining:
+		return unknownMember(req.MemberID, b.g.id)
+	case b.member == nil:
+		b.member = newShareMember(req.MemberID)
 		b.size++
-		return nil
-	}
-	b.member = known
-	switch {
-	case joining:
-		return nil
-	case req.MemberEpoch > known.epoch:
-		return requestErrorf(kerr.FencedMemberEpoch, "The share group member has a greater member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", req.MemberEpoch, known.epoch)
-	case req.MemberEpoch < known.epoch && req.MemberEpoch != known.previous:
-		return requestErrorf(kerr.FencedMemberEpoch, "The share group member has a smaller member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", req.MemberEpoch, known.epoch)
+	case !joining:
+		return shareType.checkEpoch(b.member.base(), req.MemberEpoch, func() bool { return true }) // it owns nothing
 	}
 	return nil
 }
@@ -251,22 +241,16 @@ func (b *shareBeat) findOrAddMember(req *kmsg.ShareGroupHeartbeatRequest) *reque
 // subscription or the subscribed topics have changed.
 func (b *shareBeat) subscribe(client Client, req *kmsg.ShareGroupHeartbeatRequest) {
 	next := *b.member
-	next.client = client
-	if req.RackID != nil {
-		next.rack = req.RackID
-	}
+	next.updateBase(client, req.RackID, -1)
 	if req.SubscribedTopicNames != nil {
-		next.topics = slices.Clone(req.SubscribedTopicNames)
-		slices.Sort(next.topics)
-		next.topics = slices.Compact(next.topics)
+		next.topics = sortedTopics(req.SubscribedTopicNames)
 	}
 	before, changed := b.member, !slices.Equal(next.topics, b.member.topics)
 	_, exists := b.s.members[next.id]
-	sameRack := next.rack == before.rack || next.rack != nil && before.rack != nil && *next.rack == *before.rack
-	if !exists || changed || !sameRack || next.client != before.client {
+	if !exists || changed || !next.sameBase(before.base()) {
 		b.topics.replace(before.topics, next.topics)
 		b.member = &next
-		b.records = append(b.records, next.record(b.g.id))
+		b.write(next.record(b.g.id))
 	}
 	hash := b.s.hash
 	var topics []assign.Topic
@@ -277,7 +261,7 @@ func (b *shareBeat) subscribe(client Client, req *kmsg.ShareGroupHeartbeatReques
 	b.s.seen = b.m.changes.version
 	if changed || hash != b.s.hash {
 		b.epoch++
-		b.records = append(b.records, shareGroupRecord(b.g.id, b.epoch, hash))
+		b.write(shareGroupRecord(b.g.id, b.epoch, hash))
 	}
 	if len(topics) > 0 {
 		b.markInitialized(topics)
@@ -296,7 +280,7 @@ func (b *shareBeat) markInitialized(topics []assign.Topic) {
 		initialized[topic.ID] = known
 	}
 	if added {
-		b.records = append(b.records, initializedRecord(b.g.id, initialized))
+		b.write(initializedRecord(b.g.id, initialized))
 	}
 }
 
@@ -304,27 +288,25 @@ func (b *shareBeat) markInitialized(topics []assign.Topic) {
 // at most once per assignment interval.
 func (b *shareBeat) updateTarget() {
 	b.target = b.s.target[b.member.id]
-	interval := b.m.cfg.Share.Times(b.g.id).AssignmentInterval
-	if b.epoch <= b.assignmentEpoch || b.assignmentEpoch > 0 && tooSoon(b.now, b.s.assignedMs, interval) {
+	if b.epoch <= b.assignmentEpoch || b.tooSoon(b.m.cfg.Share.Times(b.g.id).AssignmentInterval) {
 		return
 	}
 	all := maps.Clone(b.s.members)
 	all[b.member.id] = b.member
-	ordered, ids := sortedShareMembers(all), newTopicIDCache(b.img, nil)
+	ordered, ids := sortedMembers(all), newTopicIDCache(b.img, nil)
 	members := make([]assign.Member, len(ordered))
 	for i, m := range ordered {
 		members[i] = assign.Member{ID: m.id, Topics: ids.lookup(m.topics, ""), Owned: b.s.target[m.id]}
 	}
 	for i, target := range assign.Simple(members, existingTopics(b.img, b.topics.keys())) {
 		if before, had := b.s.target[ordered[i].id]; !had || !before.Equal(target) {
-			b.records = append(b.records, shareTargetRecord(b.g.id, ordered[i].id, target))
+			b.write(shareType.targetRecord(b.g.id, ordered[i].id, target))
 		}
 		if ordered[i].id == b.member.id {
 			b.target = target
 		}
 	}
-	b.assignmentEpoch = b.epoch
-	b.records = append(b.records, shareTargetEpochRecord(b.g.id, b.epoch, b.now.UnixMilli()))
+	b.finishTarget(shareType)
 }
 
 // reconcile gives the member its target assignment.
@@ -338,57 +320,30 @@ func (b *shareBeat) reconcile() {
 		next.assigned = assign.Partitions{}
 	}
 	b.member = &next
-	b.records = append(b.records, next.currentAssignmentRecord(b.g.id))
+	b.write(next.currentAssignmentRecord(b.g.id))
 }
 
 func (m *Machine) shareLeave(to coord.Caller, req *kmsg.ShareGroupHeartbeatRequest, now time.Time) coord.Effects {
-	s := m.shareOf(req.GroupID)
-	switch {
-	case m.groups[req.GroupID] == nil:
-		return rejectShare(to, requestErrorf(kerr.GroupIDNotFound, "Group %s not found.", req.GroupID))
-	case s == nil:
-		return rejectShare(to, requestErrorf(kerr.GroupIDNotFound, "Group %s is not a share group.", req.GroupID))
-	case s.members[req.MemberID] == nil:
-		return rejectShare(to, requestErrorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", req.MemberID, req.GroupID))
+	g, err := m.findGroup(shareType, req.GroupID)
+	if err != nil {
+		return rejectShare(to, err)
 	}
-	g := m.groups[req.GroupID]
 	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch = &req.MemberID, req.MemberEpoch
-	e := coord.Effects{Records: m.fenceShare(g, s.members[req.MemberID]), Replies: []coord.Reply{{To: to, Response: resp}}, Refused: m.undo(g, to, rejectShare)}
-	return m.reschedule(g, e, now)
+	return m.leaveHeartbeatGroup(to, g, req.MemberID, resp, rejectShare, now)
 }
 
-// fenceShare returns the records that remove members and bump the group epoch.
-func (m *Machine) fenceShare(g *group, leaving ...*shareMember) (records []coord.Record) {
+// shareEpochWithout returns the record that bumps the group epoch when members leave.
+func (m *Machine) shareEpochWithout(g *group, leaving []string) coord.Record {
 	s := g.share
 	topics, hash := pendingCounts{stored: s.topics}, s.hash
-	for _, each := range leaving {
-		g.dropSession(each.id)
-		topics.replace(each.topics, nil)
-		for _, kind := range []int16{keyShareCurrent, keyShareTarget, keyShareMember} {
-			records = append(records, tombstone(key(kind, g.id, each.id)))
-		}
+	for _, id := range leaving {
+		topics.replace(s.members[id].topics, nil)
 	}
 	if topics.keysChanged() || m.changes.affects(s.seen, s.topics) {
 		hash = hashTopics(existingTopics(m.cfg.Image(), topics.keys()))
 	}
-	return append(records, shareGroupRecord(g.id, s.epoch+1, hash))
-}
-
-// tickShare removes the members whose session has expired.
-func (m *Machine) tickShare(g *group, now time.Time) coord.Effects {
-	var expired []*shareMember
-	for _, id := range g.deadlines.Due(now) {
-		if each := g.share.members[id]; each != nil {
-			expired = append(expired, each)
-		} else {
-			g.dropSession(id)
-		}
-	}
-	if len(expired) == 0 {
-		return coord.Effects{}
-	}
-	return coord.Effects{Records: m.fenceShare(g, expired...), Refused: m.undo(g, nil, nil)}
+	return shareGroupRecord(g.id, s.epoch+1, hash)
 }
 
 // DescribeShare handles ShareGroupDescribe for one group. The response is a
@@ -396,17 +351,14 @@ func (m *Machine) tickShare(g *group, now time.Time) coord.Effects {
 func (m *Machine) DescribeShare(to coord.Caller, id string) coord.Effects {
 	resp := kmsg.NewShareGroupDescribeResponseGroup()
 	resp.GroupID = id
-	s := m.shareOf(id)
-	if s == nil {
-		message := "Group " + id + " not found."
-		if m.groups[id] != nil {
-			message = "Group " + id + " is not a share group."
-		}
-		resp.ErrorCode, resp.ErrorMessage = kerr.GroupIDNotFound.Code, &message
+	g, err := m.findGroup(shareType, id)
+	if err != nil {
+		resp.ErrorCode, resp.ErrorMessage = err.code.Code, &err.text
 		return coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}}
 	}
+	s := g.share
 	resp.GroupState, resp.GroupEpoch, resp.AssignmentEpoch, resp.Assignor = string(s.state()), s.epoch, s.assignmentEpoch, AssignorSimple
-	for _, each := range sortedShareMembers(s.members) {
+	for _, each := range sortedMembers(s.members) {
 		one := kmsg.NewShareGroupDescribeResponseGroupMember()
 		one.MemberID, one.RackID, one.MemberEpoch = each.id, each.rack, each.epoch
 		one.ClientID, one.ClientHost, one.SubscribedTopicNames = each.client.ID, each.client.Host, each.topics
@@ -443,14 +395,11 @@ type ShareTopic struct {
 // state. The response is a ShareTopics.
 func (m *Machine) ShareState(to coord.Caller, id string) coord.Effects {
 	response := ShareTopics{Topics: map[metadata.UUID]ShareTopic{}}
-	switch s := m.shareOf(id); {
-	case m.groups[id] == nil:
-		response.Err, response.Message, response.Missing = kerr.GroupIDNotFound, "Group "+id+" not found.", true
-	case s == nil:
-		response.Err, response.Message = kerr.GroupIDNotFound, "Group "+id+" is not a share group."
-	default:
-		response.Empty = len(s.members) == 0
-		for topic, initialized := range s.initialized {
+	if g, err := m.findGroup(shareType, id); err != nil {
+		response.Err, response.Message, response.Missing = err.code, err.text, m.groups[id] == nil
+	} else {
+		response.Empty = g.empty()
+		for topic, initialized := range g.share.initialized {
 			response.Topics[topic] = ShareTopic{initialized.name, initialized.partitions}
 		}
 	}
@@ -478,13 +427,13 @@ func (m *Machine) ForgetShareTopics(to coord.Caller, id string, topics []metadat
 func (m *Machine) BeginShareTopic(to coord.Caller, id string, topic metadata.UUID) coord.Effects {
 	response := ShareTopics{}
 	g, known := m.groups[id], m.cfg.Image().TopicByID(topic)
-	b := &shareBeat{m: m, g: g, s: m.shareOf(id), img: m.cfg.Image()}
+	b := &shareBeat{baseBeat: baseBeat{m: m, g: g, img: m.cfg.Image()}, s: m.shareOf(id)}
 	switch {
 	case g == nil:
 		b.g, b.s = newGroup(id), newShareGroup()
 		// The empty assignment gets timestamp 0, so that the first member does not have to wait for
 		// the assignment interval.
-		b.records = []coord.Record{shareGroupRecord(id, b.s.epoch, b.s.hash), shareTargetEpochRecord(id, b.s.epoch, 0)}
+		b.records = []coord.Record{shareGroupRecord(id, b.s.epoch, b.s.hash), shareType.targetEpochRecord(id, b.s.epoch, 0)}
 	case b.s == nil:
 		response.Err = kerr.GroupIDNotFound
 	case len(b.s.members) > 0:

@@ -25,18 +25,6 @@ func shareGroupRecord(group string, epoch int32, hash int64) coord.Record {
 	return coord.Record{Key: key(keyShareGroup, group), Value: v}
 }
 
-func shareTargetEpochRecord(group string, epoch int32, atMs int64) coord.Record {
-	r := consumerTargetEpochRecord(group, epoch, atMs)
-	r.Key = key(keyShareTargetEpoch, group)
-	return r
-}
-
-func shareTargetRecord(group, member string, target assign.Partitions) coord.Record {
-	r := consumerTargetRecord(group, member, target)
-	r.Key = key(keyShareTarget, group, member)
-	return r
-}
-
 func (m *shareMember) record(group string) coord.Record {
 	v := kbin.AppendCompactNullableString(value(), m.rack)
 	v = kbin.AppendCompactString(kbin.AppendCompactString(v, m.client.ID), m.client.Host)
@@ -78,121 +66,43 @@ func (f *fields) initializedTopics(initialized map[metadata.UUID]initializedTopi
 	}
 }
 
-// shareOrNew returns the share group with an ID, and creates it if necessary.
-func (m *Machine) shareOrNew(id string) *shareGroup {
-	g := m.groupOrNew(id)
-	if g.share == nil {
-		g.reset()
-		g.share = newShareGroup()
-	}
-	return g.share
+func (s *shareGroup) tombstones(id string) []coord.Record {
+	return []coord.Record{tombstone(key(keyShareInitialized, id)), tombstone(key(keyShareTargetEpoch, id)), tombstone(key(keyShareGroup, id))}
 }
 
-func (m *Machine) replayShare(kind int16, r coord.Record) error {
-	n := 2
-	if kind == keyShareGroup || kind == keyShareTargetEpoch || kind == keyShareInitialized {
-		n = 1
-	}
-	names, err := keyNames(r.Key, n)
-	if err != nil {
-		return err
-	}
-	if r.Value == nil {
-		m.replayShareTombstone(kind, names)
-		return nil
-	}
-	f, err := readFields(r.Value)
-	if err != nil {
-		return err
-	}
-	switch kind {
+// share replays a value that is specific to share groups.
+func (r *replay) share(f *fields) error {
+	switch r.kind {
 	case keyShareGroup:
 		epoch, hash := f.Int32(), f.Int64()
 		f.tags(nil)
-		return m.applyShare(f, "share group", names[0], func(s *shareGroup) { s.epoch, s.hash = epoch, hash })
-	case keyShareTargetEpoch:
-		epoch, atMs := f.Int32(), int64(0)
-		f.tags(func(number uint32, content *fields) {
-			if number == tagAssignmentTime {
-				atMs = content.Int64()
-			}
-		})
-		return m.applyShare(f, "target assignment epoch", names[0], func(s *shareGroup) { s.assignmentEpoch, s.assignedMs = epoch, atMs })
+		return r.apply(f, "share group", func(g *group) { g.share.epoch, g.share.hash = epoch, hash })
 	case keyShareInitialized:
 		initialized := map[metadata.UUID]initializedTopic{}
 		f.initializedTopics(initialized, true)
 		f.initializedTopics(initialized, true)
 		f.initializedTopics(initialized, false)
 		f.tags(nil)
-		return m.applyShare(f, "share-partitions", names[0], func(s *shareGroup) { s.initialized = initialized })
+		return r.apply(f, "share-partitions", func(g *group) { g.share.initialized = initialized })
 	case keyShareTarget:
 		target := f.partitions(nil)
 		f.tags(nil)
-		return m.applyShare(f, "target", names[0], func(s *shareGroup) { s.target[names[1]] = target })
+		return r.apply(f, "target", func(g *group) { g.share.target[r.name] = target })
 	case keyShareMember:
 		rack, client := f.CompactNullableString(), Client{f.CompactString(), f.CompactString()}
 		topics := f.strings()
 		slices.Sort(topics)
 		f.tags(nil)
-		return m.applyShare(f, "member", names[0], func(s *shareGroup) {
-			next := s.memberOrNew(names[1])
-			s.topics.replace(next.topics, topics)
+		return r.apply(f, "member", func(g *group) {
+			next := copyOrNew(g.share.members, r.name, newShareMember)
+			g.share.topics.replace(next.topics, topics)
 			next.rack, next.client, next.topics = rack, client, topics
-			s.members[names[1]] = next
+			g.share.members[r.name] = next
 		})
 	}
 	epoch, previous := f.Int32(), f.Int32()
 	f.Int8()
 	assigned := f.partitions(nil)
 	f.tags(nil)
-	return m.applyShare(f, "assignment", names[0], func(s *shareGroup) {
-		next := s.memberOrNew(names[1])
-		next.epoch, next.previous, next.assigned = epoch, previous, assigned
-		s.members[names[1]] = next
-	})
-}
-
-// applyShare applies change to a group if the record was decoded without error.
-func (m *Machine) applyShare(f *fields, what, id string, change func(*shareGroup)) error {
-	if err := f.done(what); err != nil {
-		return err
-	}
-	change(m.shareOrNew(id))
-	return nil
-}
-
-func (s *shareGroup) memberOrNew(id string) *shareMember {
-	if before := s.members[id]; before != nil {
-		next := *before
-		return &next
-	}
-	return &shareMember{id: id, assigned: assign.Partitions{}}
-}
-
-func (m *Machine) replayShareTombstone(kind int16, names []string) {
-	s := m.shareOf(names[0])
-	if s == nil {
-		return
-	}
-	switch kind {
-	case keyShareGroup:
-		g := m.groups[names[0]]
-		g.reset()
-		m.dropIfUnused(g)
-	case keyShareTargetEpoch:
-		s.assignmentEpoch, s.assignedMs = 0, 0
-	case keyShareInitialized:
-		s.initialized = map[metadata.UUID]initializedTopic{}
-	case keyShareTarget:
-		delete(s.target, names[1])
-	case keyShareMember:
-		s.topics.replace(s.memberOrNew(names[1]).topics, nil)
-		delete(s.members, names[1])
-	case keyShareCurrent:
-		if s.members[names[1]] != nil {
-			next := s.memberOrNew(names[1])
-			next.epoch, next.previous, next.assigned = 0, 0, assign.Partitions{}
-			s.members[names[1]] = next
-		}
-	}
+	return r.apply(f, "assignment", func(g *group) { g.share.setAssignment(r.name, epoch, previous, assigned) })
 }

@@ -119,7 +119,7 @@ func describeShareState(s *shareGroup) string {
 		return "nothing"
 	}
 	text := fmt.Sprintf("epoch %d hash %d assignment %d at %d", s.epoch, s.hash, s.assignmentEpoch, s.assignedMs)
-	for _, m := range sortedShareMembers(s.members) {
+	for _, m := range sortedMembers(s.members) {
 		text += fmt.Sprintf("\n%s %v: %d<-%d %s target %s", m.id, m.topics, m.epoch, m.previous, formatPartitions(m.assigned), formatPartitions(s.target[m.id]))
 	}
 	var parts []string

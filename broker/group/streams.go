@@ -1,11 +1,6 @@
 package group
 
 import (
-	"cmp"
-	"maps"
-	"slices"
-	"time"
-
 	"odradek/broker/config"
 	"odradek/broker/group/streams"
 	"odradek/broker/metadata"
@@ -53,11 +48,8 @@ type streamsTask struct {
 // streamsMember is a member of a streams group, which is one thread of an application. It is
 // immutable: an update replaces it.
 type streamsMember struct {
-	id               string
-	rack             *string
-	client           Client
-	rebalanceTimeout time.Duration
-	topologyEpoch    int32
+	baseMember
+	topologyEpoch int32
 	// process is the ID of the application process that runs the thread.
 	process string
 	// endpoint is where the process serves interactive queries, or nil.
@@ -65,8 +57,6 @@ type streamsMember struct {
 	tags     []streams.Config
 
 	// The remaining fields are like those of consumerMember, with tasks instead of partitions.
-	epoch, previous    int32
-	state              memberState
 	assigned, revoking streams.Roles
 	assignedEpochs     map[streamsTask]int32 // active tasks only
 }
@@ -79,20 +69,15 @@ type streamsEndpoint struct {
 // streamsGroup is a KIP-1071 group. The fields declared before seen are derived from the group's
 // records.
 type streamsGroup struct {
-	epoch int32
-	hash  int64
+	baseGroup[*streamsMember, streams.Roles]
 	// validated and standbys describe the group when its epoch was last bumped. validated is the
 	// topology epoch if the topology was ready, and -1 otherwise. standbys is the configured number
 	// of standby replicas.
-	validated       int32
-	standbys        int
-	topology        *streams.Topology // nil until the first member sends it
-	target          map[string]streams.Roles
-	assignmentEpoch int32
-	assignedMs      int64
-	members         map[string]*streamsMember
-	holdings        holdings // of all members
-	withEndpoint    int      // number of members that have an endpoint
+	validated    int32
+	standbys     int
+	topology     *streams.Topology // nil until the first member sends it
+	holdings     holdings          // of all members
+	withEndpoint int               // number of members that have an endpoint
 	// readers holds the IDs of the subtopologies that read each topic.
 	readers map[string][]string
 
@@ -114,11 +99,11 @@ type streamsGroup struct {
 const notValidated int32 = -1
 
 func newStreamsGroup() *streamsGroup {
-	return &streamsGroup{
-		epoch: firstEpoch, validated: notValidated, target: map[string]streams.Roles{}, members: map[string]*streamsMember{},
-		holdings: newHoldings(),
-	}
+	return &streamsGroup{baseGroup: newBaseGroup[*streamsMember, streams.Roles](), validated: notValidated, holdings: newHoldings()}
 }
+
+func (s *streamsGroup) groupType() *groupType { return streamsType }
+func (s *streamsGroup) invalidateTopics()     { s.configured = nil }
 
 // put adds a member, or replaces the one with the same ID.
 func (s *streamsGroup) put(m *streamsMember) {
@@ -132,6 +117,13 @@ func (s *streamsGroup) remove(id string) {
 	delete(s.members, id)
 }
 
+func (s *streamsGroup) clearAssignment(id string) {
+	next := *s.members[id]
+	next.epoch, next.previous, next.state = 0, 0, memberStable
+	next.assigned, next.revoking, next.assignedEpochs = streams.NoRoles(), streams.NoRoles(), map[streamsTask]int32{}
+	s.put(&next)
+}
+
 // count updates s.holdings and s.withEndpoint for a member that is added (n = 1) or removed (n =
 // -1). The member may be nil.
 func (s *streamsGroup) count(m *streamsMember, n int) {
@@ -142,25 +134,15 @@ func (s *streamsGroup) count(m *streamsMember, n int) {
 }
 
 func newStreamsMember(id string) *streamsMember {
-	return &streamsMember{id: id, assigned: streams.NoRoles(), revoking: streams.NoRoles(), assignedEpochs: map[streamsTask]int32{}}
+	return &streamsMember{baseMember: baseMember{id: id}, assigned: streams.NoRoles(), revoking: streams.NoRoles(), assignedEpochs: map[streamsTask]int32{}}
 }
 
 // state returns the group's state, using Kafka's names.
 func (s *streamsGroup) state() State {
-	switch {
-	case len(s.members) == 0:
-		return Empty
-	case s.validated == notValidated:
+	if len(s.members) > 0 && s.validated == notValidated {
 		return NotReady
-	case s.epoch > s.assignmentEpoch:
-		return Assigning
 	}
-	for _, m := range s.members {
-		if m.state != memberStable || m.epoch != s.assignmentEpoch {
-			return Reconciling
-		}
-	}
-	return Stable
+	return s.baseGroup.state()
 }
 
 // reads reports whether any of the group's tasks reads a topic.
@@ -178,10 +160,6 @@ func (s *streamsGroup) setTopology(t *streams.Topology) {
 			s.readers[topic] = append(s.readers[topic], sub.ID)
 		}
 	}
-}
-
-func sortedStreamsMembers(members map[string]*streamsMember) []*streamsMember {
-	return slices.SortedFunc(maps.Values(members), func(a, b *streamsMember) int { return cmp.Compare(a.id, b.id) })
 }
 
 // streamsOf returns the streams group with an ID, or nil.

@@ -13,15 +13,12 @@ import (
 func (m *Machine) DescribeStreams(to coord.Caller, id string) coord.Effects {
 	resp := kmsg.NewStreamsGroupDescribeResponseGroup()
 	resp.Group = id
-	s := m.streamsOf(id)
-	if s == nil {
-		message := "Group " + id + " not found."
-		if m.groups[id] != nil {
-			message = "Group " + id + " is not a streams group."
-		}
-		resp.ErrorCode, resp.ErrorMessage = kerr.GroupIDNotFound.Code, &message
+	g, err := m.findGroup(streamsType, id)
+	if err != nil {
+		resp.ErrorCode, resp.ErrorMessage = err.code.Code, &err.text
 		return coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}}
 	}
+	s := g.streams
 	resp.State, resp.Epoch, resp.AssignmentEpoch = string(s.state()), s.epoch, s.assignmentEpoch
 	if s.topology != nil {
 		var sizes map[string]int32
@@ -30,7 +27,7 @@ func (m *Machine) DescribeStreams(to coord.Caller, id string) coord.Effects {
 		}
 		resp.Topology = describedTopology(s.topology, sizes)
 	}
-	for _, each := range sortedStreamsMembers(s.members) {
+	for _, each := range sortedMembers(s.members) {
 		one := kmsg.NewStreamsGroupDescribeResponseGroupMember()
 		one.MemberID, one.MemberEpoch, one.RackID, one.ClientID, one.ClientHost = each.id, each.epoch, each.rack, each.client.ID, each.client.Host
 		one.TopologyEpoch, one.ProcessID = each.topologyEpoch, each.process

@@ -12,7 +12,6 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
 	"odradek/broker/group/streams"
-	"odradek/broker/metadata"
 )
 
 // StreamsAnswer is the response to StreamsHeartbeat, together with the internal topics that the
@@ -60,12 +59,26 @@ func (m *Machine) streamsHeartbeat(to coord.Caller, client Client, req *kmsg.Str
 	b.updateTarget()
 	b.reconcile()
 	e := coord.Effects{Records: b.records, Replies: []coord.Reply{{To: to, Response: b.response(before)}}}
-	b.schedule()
+	b.g.extendSession(b.member.id, now.Add(b.times.SessionTimeout))
+	b.g.updateRevocation(b.member.base(), now)
 	e.Postcondition = b.check(before, e.Replies[0].Response)
 	if len(b.records) > 0 {
 		e.Refused = m.undo(b.g, to, rejectStreams)
 	}
 	return m.reschedule(b.g, e, now)
+}
+
+func (m *Machine) streamsLeave(to coord.Caller, req *kmsg.StreamsGroupHeartbeatRequest, now time.Time) coord.Effects {
+	g, err := m.findGroup(streamsType, req.Group)
+	if err != nil {
+		return rejectStreams(to, err)
+	}
+	if req.ShutdownApplication && g.streams.members[req.MemberID] != nil {
+		g.streams.shutdownMember = req.MemberID
+	}
+	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
+	resp.MemberID, resp.MemberEpoch, resp.Status = req.MemberID, req.MemberEpoch, []kmsg.StreamsGroupHeartbeatResponseStatus{}
+	return m.leaveHeartbeatGroup(to, g, req.MemberID, StreamsAnswer{StreamsGroupHeartbeatResponse: resp}, rejectStreams, now)
 }
 
 func rejectStreams(to coord.Caller, err *requestError) coord.Effects {
@@ -136,41 +149,35 @@ func checkChangelogs(t *kmsg.StreamsGroupHeartbeatRequestTopology) *requestError
 // streamsBeat is the state of one streams heartbeat while it is processed. It describes the group
 // as it will be once the heartbeat's records are applied.
 type streamsBeat struct {
-	m       *Machine
-	g       *group
-	s       *streamsGroup
-	req     *kmsg.StreamsGroupHeartbeatRequest
-	client  Client
-	now     time.Time
-	img     *metadata.Image
-	times   StreamsTimes
-	records []coord.Record
+	baseBeat
+	s      *streamsGroup
+	req    *kmsg.StreamsGroupHeartbeatRequest
+	client Client
+	times  StreamsTimes
 
 	member     *streamsMember
-	size       int // the group's size, including this member
 	topology   *streams.Topology
 	configured *streams.Configuration
 	// changed is set if the group epoch must be bumped.
 	changed bool
 	// delayed is the reason why the target assignment is delayed, or "" if it is not.
-	delayed                string
-	epoch, assignmentEpoch int32
-	hash                   int64
-	target                 streams.Roles
+	delayed string
+	hash    int64
+	target  streams.Roles
 }
 
 // newStreamsBeat looks up or creates the group. It replaces an empty classic or consumer group.
 func (m *Machine) newStreamsBeat(client Client, req *kmsg.StreamsGroupHeartbeatRequest, now time.Time) (*streamsBeat, *requestError) {
 	joining := req.MemberEpoch == epochJoin
 	g := m.groups[req.Group]
-	b := &streamsBeat{m: m, req: req, client: client, now: now, img: m.cfg.Image(), times: m.cfg.Streams.Times(req.Group).Reconciled()}
+	b := &streamsBeat{baseBeat: baseBeat{m: m, now: now, img: m.cfg.Image()}, req: req, client: client, times: m.cfg.Streams.Times(req.Group).Reconciled()}
 	switch {
 	case g == nil && !joining:
 		return nil, requestErrorf(kerr.GroupIDNotFound, "Streams group %s not found.", req.Group)
 	case g != nil && g.streams != nil:
 		b.s = g.streams
 	case g != nil && (!joining || !g.empty() || g.share != nil):
-		return nil, requestErrorf(kerr.GroupIDNotFound, "Group %s is not a streams group.", req.Group)
+		return nil, streamsType.wrongType(req.Group)
 	default:
 		if g != nil && (g.persisted || g.isHeartbeatGroup()) {
 			b.records = g.tombstones()
@@ -178,34 +185,28 @@ func (m *Machine) newStreamsBeat(client Client, req *kmsg.StreamsGroupHeartbeatR
 		b.s = newStreamsGroup()
 	}
 	b.g = m.groupOrNew(req.Group)
-	b.size, b.topology, b.epoch, b.assignmentEpoch = len(b.s.members), b.s.topology, b.s.epoch, b.s.assignmentEpoch
+	b.startFrom(&b.s.groupEpochs, len(b.s.members))
+	b.topology = b.s.topology
 	return b, nil
 }
 
-func (b *streamsBeat) write(records ...coord.Record) { b.records = append(b.records, records...) }
-
-// findOrAddMember looks up and validates the member, or creates it.
+// findOrAddMember looks up and validates the member, or creates it. Unlike in consumer and share
+// groups, an unknown member takes precedence over a full group.
 func (b *streamsBeat) findOrAddMember() *requestError {
 	joining := b.req.MemberEpoch == epochJoin
-	known := b.s.members[b.req.MemberID]
-	switch {
-	case known == nil && !joining:
-		return requestErrorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", b.req.MemberID, b.g.id)
-	case known == nil && len(b.s.members) >= b.m.cfg.Streams.SizeMax:
-		return requestErrorf(kerr.GroupMaxSizeReached, "The streams group has reached its maximum capacity of %d members.", b.m.cfg.Streams.SizeMax)
-	case known == nil:
+	switch b.member = b.s.members[b.req.MemberID]; {
+	case b.member == nil && !joining:
+		return unknownMember(b.req.MemberID, b.g.id)
+	case b.member == nil && b.size >= b.m.cfg.Streams.SizeMax:
+		return streamsType.full(b.m.cfg.Streams.SizeMax)
+	case b.member == nil:
 		b.member = newStreamsMember(b.req.MemberID)
 		b.size++
-		return nil
-	}
-	b.member = known
-	epoch := b.req.MemberEpoch
-	switch owned := b.owned(); {
-	case joining:
-	case epoch > known.epoch:
-		return requestErrorf(kerr.FencedMemberEpoch, "The streams group member has a greater member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", epoch, known.epoch)
-	case epoch < known.epoch && (epoch != known.previous || owned == nil || !within(*owned, known.assigned)):
-		return requestErrorf(kerr.FencedMemberEpoch, "The streams group member has a smaller member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", epoch, known.epoch)
+	case !joining:
+		return streamsType.checkEpoch(b.member.base(), b.req.MemberEpoch, func() bool {
+			owned := b.owned()
+			return owned != nil && within(*owned, b.member.assigned)
+		})
 	}
 	return nil
 }
@@ -254,7 +255,7 @@ func (b *streamsBeat) configure() *requestError {
 		}
 	}
 	if b.topology == nil { // its record was deleted or never written
-		return requestErrorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", b.req.MemberID, b.g.id)
+		return unknownMember(b.req.MemberID, b.g.id)
 	}
 	if s := b.s; b.changed || s.configured == nil || b.m.changes.affects(s.seen, s.topics) {
 		configured, names := streams.Configure(b.topology, partitionCounts(b.img)), b.topology.Topics()
@@ -282,13 +283,7 @@ func (b *streamsBeat) configure() *requestError {
 // updateMember applies the member's metadata from the request. Omitted fields keep their values.
 func (b *streamsBeat) updateMember() {
 	req, next := b.req, *b.member
-	next.client = b.client
-	if req.RackID != nil {
-		next.rack = req.RackID
-	}
-	if req.RebalanceTimeoutMillis != -1 {
-		next.rebalanceTimeout = duration(req.RebalanceTimeoutMillis)
-	}
+	next.updateBase(b.client, req.RackID, req.RebalanceTimeoutMillis)
 	if req.Topology != nil {
 		next.topologyEpoch = req.Topology.Epoch
 	}
@@ -313,10 +308,8 @@ func (b *streamsBeat) updateMember() {
 
 // sameMetadata reports whether two members have the same member record.
 func (m *streamsMember) sameMetadata(other *streamsMember) bool {
-	same := func(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
-	sameEndpoint := m.endpoint == other.endpoint || m.endpoint != nil && other.endpoint != nil && *m.endpoint == *other.endpoint
-	return same(m.rack, other.rack) && m.client == other.client && m.rebalanceTimeout == other.rebalanceTimeout && m.topologyEpoch == other.topologyEpoch &&
-		m.process == other.process && sameEndpoint && slices.Equal(m.tags, other.tags)
+	return m.sameBase(other.base()) && m.topologyEpoch == other.topologyEpoch && m.process == other.process &&
+		sameValue(m.endpoint, other.endpoint) && slices.Equal(m.tags, other.tags)
 }
 
 // maybeBumpEpoch bumps the group epoch if anything that the assignment depends on has changed.
@@ -347,7 +340,7 @@ func (b *streamsBeat) updateTarget() {
 		b.delayed = "initial rebalance delay"
 		b.assignmentEpoch, b.target = max(1, b.s.assignmentEpoch), streams.NoRoles()
 		return
-	case b.s.assignmentEpoch > 0 && tooSoon(b.now, b.s.assignedMs, b.times.AssignmentInterval):
+	case b.tooSoon(b.times.AssignmentInterval):
 		b.delayed = "assignment interval"
 		return
 	}
@@ -364,39 +357,20 @@ func (b *streamsBeat) updateTarget() {
 			b.target = target
 		}
 	}
-	b.assignmentEpoch = b.epoch
-	b.write(streamsTargetEpochRecord(b.g.id, b.epoch, b.now.UnixMilli()))
+	b.finishTarget(streamsType)
 }
 
 // sortedMembers returns the members as they will be after the beat's records, ordered by ID.
 func (b *streamsBeat) sortedMembers() []*streamsMember {
 	all := maps.Clone(b.s.members)
 	all[b.member.id] = b.member
-	return sortedStreamsMembers(all)
-}
-
-// schedule extends the member's session, and starts or cancels its revocation deadline.
-func (b *streamsBeat) schedule() {
-	id := b.member.id
-	b.g.extendSession(id, b.now.Add(b.times.SessionTimeout))
-	pending, revoking := b.g.revocations[id]
-	switch {
-	case b.member.state != memberUnrevoked:
-		b.g.endRevocation(id)
-	case !revoking || pending.epoch != b.member.epoch:
-		b.g.startRevocation(id, revocation{b.now.Add(b.member.rebalanceTimeout), b.member.epoch})
-	}
-}
-
-// interval returns the heartbeat interval for the response.
-func (b *streamsBeat) interval() time.Duration {
-	waiting := b.member.state == memberUnreleased || b.epoch > b.assignmentEpoch || b.assignmentEpoch > b.s.assignmentEpoch || len(b.configured.Missing) > 0
-	return heartbeatInterval(b.times.HeartbeatInterval, b.size, waiting, b.s.assignedMs, b.now)
+	return sortedMembers(all)
 }
 
 func (b *streamsBeat) response(before *streamsMember) StreamsAnswer {
 	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
-	resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = b.member.id, b.member.epoch, millis(b.interval())
+	interval := b.interval(b.times.HeartbeatInterval, b.member.state == memberUnreleased || len(b.configured.Missing) > 0)
+	resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = b.member.id, b.member.epoch, millis(interval)
 	if b.req.MemberEpoch == epochJoin || b.missedAssignment() || before != b.member && !before.assigned.Equal(b.member.assigned) {
 		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = taskIDs(b.member.assigned.Active), taskIDs(b.member.assigned.Standby), taskIDs(b.member.assigned.Warmup)
 		if b.member.endpoint != nil {

@@ -44,11 +44,6 @@ func streamsGroupRecord(group string, epoch int32, hash int64, validated int32, 
 	return coord.Record{Key: key(keyStreamsGroup, group), Value: appendTags(v, tags...)}
 }
 
-func streamsTargetEpochRecord(group string, epoch int32, atMs int64) coord.Record {
-	v := appendTags(kbin.AppendInt32(value(), epoch), tag{tagAssignmentTime, kbin.AppendInt64(nil, atMs)})
-	return coord.Record{Key: key(keyStreamsTargetEpoch, group), Value: v}
-}
-
 func streamsTargetRecord(group, member string, target streams.Roles) coord.Record {
 	v := value()
 	target.Each(func(tasks streams.Tasks) { v = appendTasks(v, tasks, nil) })
@@ -138,6 +133,10 @@ func (m *streamsMember) currentAssignmentRecord(group string) coord.Record {
 
 func streamsTopologyRecord(group string, t *streams.Topology) coord.Record {
 	return coord.Record{Key: key(keyStreamsTopology, group), Value: encodeTopology(t)}
+}
+
+func (s *streamsGroup) tombstones(id string) []coord.Record {
+	return []coord.Record{tombstone(key(keyStreamsTopology, id)), tombstone(key(keyStreamsTargetEpoch, id)), tombstone(key(keyStreamsGroup, id))}
 }
 
 func encodeTopology(t *streams.Topology) []byte {

@@ -172,7 +172,7 @@ func describeStreamsState(s *streamsGroup) string {
 	if s.topology != nil {
 		text += " reads " + strings.Join(s.topology.Topics(), "+")
 	}
-	for _, m := range sortedStreamsMembers(s.members) {
+	for _, m := range sortedMembers(s.members) {
 		text += fmt.Sprintf("\n%s process=%s: %d<-%d %d %s revoking %s since %v target %s", m.id, m.process, m.epoch, m.previous, m.state,
 			formatRoles(m.assigned), formatRoles(m.revoking), m.assignedEpochs, formatRoles(s.target[m.id]))
 	}
@@ -259,7 +259,7 @@ func (d *streamsModel) check(t *rapid.T) {
 		return
 	}
 	active, held := map[streamsTask]string{}, map[string]string{}
-	for _, m := range sortedStreamsMembers(s.members) {
+	for _, m := range sortedMembers(s.members) {
 		all := m.assigned.With(m.revoking)
 		for id, list := range all.Active {
 			for _, index := range list {

@@ -25,13 +25,13 @@ func TestEachUncommitted(t *testing.T) {
 			g.members = []*member{{assignment: classic.AppendTo(nil)}, {assignment: classic.AppendTo(nil)}, {assignment: []byte("\x00\x00\x7f")}, {}}
 		},
 		"consumer": func(g *group) {
-			g.consumer = &consumerGroup{members: map[string]*consumerMember{"m": {assigned: assign.Partitions{topic.ID: assigned}}}}
+			g.consumer = newConsumerGroup()
+			g.consumer.members["m"] = &consumerMember{assigned: assign.Partitions{topic.ID: assigned}}
 		},
 		"streams": func(g *group) {
-			g.streams = &streamsGroup{
-				topology: &streams.Topology{Subtopologies: []streams.Subtopology{{ID: "0", Sources: []string{"t"}}}},
-				members:  map[string]*streamsMember{"m": {assigned: streams.Roles{Active: streams.Tasks{"0": assigned}, Standby: streams.Tasks{"0": {3}}}}},
-			}
+			g.streams = newStreamsGroup()
+			g.streams.topology = &streams.Topology{Subtopologies: []streams.Subtopology{{ID: "0", Sources: []string{"t"}}}}
+			g.streams.members["m"] = &streamsMember{assigned: streams.Roles{Active: streams.Tasks{"0": assigned}, Standby: streams.Tasks{"0": {3}}}}
 		},
 	} {
 		g := newGroup("g")

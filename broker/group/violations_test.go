@@ -69,7 +69,7 @@ func TestCorruptStateIsFound(t *testing.T) {
 		{"size-limit", "joining", func(w *world, g *group) { w.machine.checkAdmission(g, 2, 3, 2) }, ""},
 		{"change-log", "share", func(w *world, _ *group) { w.machine.changes.names++ }, ""},
 		{"single-owner", "consumer", func(w *world, g *group) {
-			(&beat{m: w.machine, g: g, c: g.consumer, id: "b", member: g.consumer.members["a"], records: w.log, req: w.consumerRequest(params{})}).check()
+			(&beat{baseBeat: baseBeat{m: w.machine, g: g, records: w.log}, c: g.consumer, id: "b", member: g.consumer.members["a"], req: w.consumerRequest(params{})}).check()
 		}, ""},
 		{"records-replayed", "share", func(w *world, _ *group) {
 			e := w.machine.ShareHeartbeat(caller{w, "b"}, Client{}, shareRequest(params{"group": "share", "id": "b", "topics": "t"}), w.now)

@@ -67,7 +67,7 @@ func (i *Image) FeatureLevel(name string) int16 {
 
 // Supports reports whether a node supports a level of a feature. A node that doesn't list the
 // feature supports only level 0. The exception is MetadataVersion: a node that doesn't list it runs
-// release 061cb47, and supports only Level42.
+// release 0.1.0, and supports only Level42.
 func (b *Broker) Supports(feature string, level int16) bool {
 	at := slices.IndexFunc(b.Features, func(r FeatureRange) bool { return r.Name == feature })
 	switch {

@@ -19,7 +19,7 @@ const MetadataVersion = "metadata.version"
 // The levels of MetadataVersion. The numbers are Kafka's, and its tools print them as the version
 // in each name.
 const (
-	// Level42 covers everything that release 061cb47 can read. It is never stored as a
+	// Level42 covers everything that release 0.1.0 can read. It is never stored as a
 	// FeatureRecord. That release doesn't list MetadataVersion among its features, and rejects
 	// nodes that lack a finalized feature, so it would reject its own nodes.
 	Level42 int16 = 29
@@ -74,7 +74,7 @@ func LevelBrings(from, to int16) (news []string) {
 	return news
 }
 
-// recordLevels holds the minimum level for writing each kind of record. Release 061cb47 can read
+// recordLevels holds the minimum level for writing each kind of record. Release 0.1.0 can read
 // the kinds that are not listed.
 var recordLevels = map[kind]int16{
 	kindACL: Level43, kindVoters: Level43,

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// releasedKinds holds the kinds of records that release 061cb47 can read, each with the latest
+// releasedKinds holds the kinds of records that release 0.1.0 can read, each with the latest
 // layout that it knows.
 var releasedKinds = map[kind]uint64{
 	kindCluster: 0, kindBroker: 1, kindBrokerState: 0, kindRemoveBroker: 0, kindTopic: 0, kindRemoveTopic: 0, kindPartition: 1,

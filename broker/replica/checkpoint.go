@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"maps"
 	"strconv"
@@ -23,6 +24,21 @@ const (
 	checkpointBytesMax = 300 << 20
 )
 
+// A changed digit in a checkpoint does harm. With a high watermark that is too high, a leader serves
+// uncommitted records, recovery keeps a torn write as damage, and a complete replica counts as lost.
+//
+// Kafka's format has no checksum, so the last entry is that of a topic with an illegal name, and its
+// offset is the CRC-32 of the lines before it. Release 0.3.0 and earlier keep that entry when they
+// write the file again, but without the plus sign. Only an entry with the sign is verified.
+const (
+	checksumTopic  = "#crc32"
+	checksumPrefix = checksumTopic + " 0 +"
+)
+
+func checksumLine(lines []byte) []byte {
+	return fmt.Appendf(nil, "%s%d\n", checksumPrefix, crc32.ChecksumIEEE(lines))
+}
+
 // errCheckpoint reports a malformed checkpoint file.
 var errCheckpoint = errors.New("malformed checkpoint")
 
@@ -33,7 +49,7 @@ type partitionName struct {
 }
 
 // formatCheckpoint encodes offsets in Kafka's format: a version, the number of entries, and one
-// line per entry with topic, partition and offset.
+// line per entry with topic, partition and offset. The last entry is the checksum.
 func formatCheckpoint(offsets map[partitionName]int64) []byte {
 	entries := make([]checkpointEntry, 0, len(offsets))
 	for name, offset := range offsets {
@@ -50,16 +66,19 @@ type checkpointEntry struct {
 // formatEntries is like formatCheckpoint. The entries must have distinct names.
 func formatEntries(entries []checkpointEntry) []byte {
 	const typicalLineBytes = 32
-	b := fmt.Appendf(make([]byte, 0, typicalLineBytes*len(entries)), "0\n%d\n", len(entries))
+	b := fmt.Appendf(make([]byte, 0, typicalLineBytes*len(entries)), "0\n%d\n", len(entries)+1)
 	for _, e := range entries {
 		b = append(append(b, e.topic...), ' ')
 		b = append(strconv.AppendInt(b, int64(e.index), 10), ' ')
 		b = append(strconv.AppendInt(b, e.offset, 10), '\n')
 	}
-	return b
+	return append(b, checksumLine(b)...)
 }
 
 func parseCheckpoint(content []byte) (map[partitionName]int64, error) {
+	if at := bytes.Index(content, []byte("\n"+checksumPrefix)) + 1; at > 0 && !bytes.Equal(content[at:], checksumLine(content[:at])) {
+		return nil, fmt.Errorf("%w: CRC mismatch", errCheckpoint)
+	}
 	lines := bufio.NewScanner(bytes.NewReader(content))
 	if !lines.Scan() || lines.Text() != "0" {
 		return nil, fmt.Errorf("%w: unsupported version %q", errCheckpoint, lines.Text())
@@ -87,6 +106,7 @@ func parseCheckpoint(content []byte) (map[partitionName]int64, error) {
 	if lines.Err() != nil || len(offsets) != count {
 		return nil, fmt.Errorf("%w: found %d entries, expected %d", errCheckpoint, len(offsets), count)
 	}
+	delete(offsets, partitionName{checksumTopic, 0})
 	return offsets, nil
 }
 

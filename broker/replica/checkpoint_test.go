@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 
 func TestCheckpointUsesKafkaFormat(t *testing.T) {
 	offsets := map[partitionName]int64{{"a.topic", 3}: 12}
-	const golden = "0\n1\na.topic 3 12\n" // as Kafka's OffsetCheckpointFile writes it
+	const golden = "0\n2\na.topic 3 12\n#crc32 0 +310389719\n"
 	if got := string(formatCheckpoint(offsets)); got != golden {
 		t.Errorf("formatCheckpoint = %q, want %q", got, golden)
 	}
@@ -46,8 +47,37 @@ func TestMalformedCheckpointsAreRejected(t *testing.T) {
 	}
 }
 
+func TestFlippedBitChangesNoCheckpointedOffset(t *testing.T) {
+	offsets := map[partitionName]int64{{"a", 0}: 120, {"a", 1}: 7}
+	content := formatCheckpoint(offsets)
+	for bit := range 8 * len(content) {
+		damaged := slices.Clone(content)
+		damaged[bit/8] ^= 1 << (bit % 8)
+		got, err := parseCheckpoint(damaged)
+		for name, want := range offsets {
+			if err == nil && got[name] != want {
+				t.Errorf("%q has offset %d for %v, want %d or an error", damaged, got[name], name, want)
+			}
+		}
+	}
+}
+
+func TestCheckpointsOfReleasesAreAccepted(t *testing.T) {
+	want := map[partitionName]int64{{"a", 0}: 5}
+	for name, content := range map[string]string{
+		"before an upgrade":        "0\n1\na 0 5\n",
+		"after a downgrade":        "0\n2\na 0 5\n#crc32 0 123\n",
+		"with an unopened replica": "0\n2\n#crc32 0 123\na 0 5\n",
+	} {
+		if got, err := parseCheckpoint([]byte(content)); err != nil || !maps.Equal(got, want) {
+			t.Errorf("%s: parseCheckpoint = %v, %v; want %v", name, got, err, want)
+		}
+	}
+}
+
 func FuzzCheckpoint(f *testing.F) {
 	f.Add([]byte("0\n1\na 0 1\n"))
+	f.Add(formatCheckpoint(map[partitionName]int64{{"a", 0}: 1}))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		offsets, err := parseCheckpoint(content)
 		if err != nil {

@@ -48,15 +48,12 @@ type copier struct {
 
 // copySummary describes the copy of a range.
 type copySummary struct {
-	bytes int64
-	sum   uint32 // of the batches' CRCs, to recognize the same copy again
+	size commitlog.CopySize
+	sum  uint32 // of the batches' CRCs, to recognize the same copy again
 	// suppliers are the sources that provided part of the range. sparse are the suppliers whose
 	// part had offset gaps, as after compaction.
 	suppliers, sparse []copySource
 }
-
-// isExact reports whether the copy has exactly the size of the damaged range.
-func (s copySummary) isExact(d commitlog.Damage) bool { return s.bytes == d.Length && d.Length > 0 }
 
 // rangeCopy is the progress of copying one range.
 type rangeCopy struct {
@@ -101,7 +98,7 @@ func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 		return nil, copied, err
 	}
 	switch {
-	case r.isExact(d):
+	case r.size.Matches(d):
 		return nil, r.copySummary, nil // the missing offsets were gaps: the topic was compacted once
 	case uncertain != nil:
 		return nil, copied, uncertain
@@ -114,7 +111,8 @@ func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 // could not be read.
 func (r *rangeCopy) step(ctx context.Context) (resume int64, unknown, err error) {
 	from, resume := r.next, r.damage.EndOffset
-	for _, source := range r.sources {
+	for i := 0; i < len(r.sources); i++ { // a read may add sources
+		source := r.sources[i]
 		batches, next, sourceErr := source.read(ctx, from)
 		if sourceErr == nil && len(batches) > 0 {
 			records := r.records
@@ -174,7 +172,8 @@ func (r *rangeCopy) accept(batches []byte) (resume int64, sourceErr, err error) 
 		}
 		r.noteCopied(batch)
 		r.next, r.floor = batch.NextOffset(), batch.NextOffset()
-		r.bytes, r.records, r.sum = r.bytes+int64(len(batch)), r.records+int64(batch.NumRecords()), r.sum+batch.CRC()
+		r.size.Add(batch)
+		r.records, r.sum = r.records+int64(batch.NumRecords()), r.sum+batch.CRC()
 	}
 	return end, nil, nil
 }

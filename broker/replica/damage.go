@@ -2,7 +2,6 @@ package replica
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -66,7 +65,7 @@ func (m *Manager) reportDamage() {
 			return
 		}
 		again = nil
-		damaged := slices.DeleteFunc(m.damagedPartitions(), func(p *Partition) bool { return p.Log() == nil })
+		damaged := slices.DeleteFunc(m.damagedPartitions(), func(p *Partition) bool { return !p.hasCompleteLog() })
 		if len(damaged) == 0 {
 			continue
 		}
@@ -75,6 +74,14 @@ func (m *Manager) reportDamage() {
 		}
 		again = time.After(damageReportInterval)
 	}
+}
+
+// hasCompleteLog reports whether the log is open and not partial (missing.go). A partial log is
+// already reported as lost, and a report of its damage would outlast its replacement.
+func (p *Partition) hasCompleteLog() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.life.Online() && !p.partialLog()
 }
 
 // YieldLeadership asks the controller to elect another in-sync replica, and returns immediately. It
@@ -94,16 +101,19 @@ func (rp *repairer) problems() (found []problem.Problem) {
 		if d.StartOffset < d.EndOffset && d.EndOffset <= rp.log.StartOffset() {
 			continue // these records are deleted
 		}
-		outcome := rp.outcomes[d]
+		outcome, where := rp.outcomes[d], "in "+d.File()
+		if d.Outdated {
+			where += ", which is from before a compaction; to use it although deleted keys may return, stop the node and delete " + commitlog.DigestFile
+		}
 		for _, lost := range outcome.lost {
-			found = append(found, rp.problem(problem.RecordsLost, lost.start, lost.end, "in "+d.File()))
+			found = append(found, rp.problem(problem.RecordsLost, lost.start, lost.end, where))
 		}
 		if len(outcome.lost) == 0 {
 			status := "repair in progress"
 			if outcome.err != nil {
 				status = outcome.err.Error()
 			}
-			found = append(found, rp.problem(problem.SegmentDamaged, d.StartOffset, d.EndOffset, fmt.Sprintf("in %s: %s", d.File(), status)))
+			found = append(found, rp.problem(problem.SegmentDamaged, d.StartOffset, d.EndOffset, where+": "+status))
 		}
 	}
 	return found
@@ -126,7 +136,7 @@ func (rp *repairer) damagedFetch() FetchResult {
 func (rp *repairer) serve(req *FetchRequest) FetchResult {
 	rp.mu.Lock()
 	result, log, unusable := emptyFetchResult, rp.log, rp.checkOnline()
-	if unusable == nil && rp.partialLog() {
+	if unusable == nil && rp.hidesMissing(req.Offset) {
 		// The missing records would be mistaken for a compaction gap.
 		unusable = kerr.KafkaStorageError
 	}

@@ -44,6 +44,8 @@ type FetchRequest struct {
 	AllowFollower bool
 	// Repair marks the fetch of a replica that repairs its own log. Only Offset and MaxBytes apply.
 	Repair bool
+	// ReplacedLog names the log that a repair fetch reads, if that is not the current one.
+	ReplacedLog string
 	// Subscription, if set, is registered with the partition ("parked") when there is nothing to
 	// read. The fetch session can then skip the partition until it changes; see FetchResult.Parked.
 	Subscription *Subscription
@@ -94,6 +96,8 @@ type FetchResult struct {
 	CurrentLeaderEpoch int32
 	// PurgedOffset is set for a follower that reads below it: see wire.PurgedOffsetOf.
 	PurgedOffset int64
+	// ReplacedLogs is set for a repair fetch: see wire.ReplacedLogsOf.
+	ReplacedLogs string
 }
 
 func (r *FetchRequest) fromFollower() bool { return r.ReplicaID >= 0 }
@@ -107,7 +111,7 @@ func (r *FetchRequest) fromFollower() bool { return r.ReplicaID >= 0 }
 // epoch. It rejects them by their leader epoch; see follower.go.
 func (p *Partition) Fetch(req FetchRequest) FetchResult {
 	if req.Repair {
-		return p.repairer.serve(&req)
+		return p.repairer.serveRepair(&req)
 	}
 	for {
 		if sub := req.Subscription; sub != nil && sub.readers != &p.readers {

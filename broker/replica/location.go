@@ -116,6 +116,9 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	if l.manager.cfg.Intact && belongs {
 		opts.Committed = l.dataDir.checkpoint.peek(l.name())
 	}
+	if !s.otherLeader && l.manager.cfg.TruncatedRetention > 0 {
+		opts.SetAside = l.setAsideSegments
+	}
 	log, err := commitlog.Open(disk, l.dir, cfg, opts)
 	if errors.Is(err, commitlog.ErrTorn) {
 		err = errors.Join(err, errLost)

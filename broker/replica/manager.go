@@ -74,7 +74,7 @@ type ManagerConfig struct {
 	// Scrub configures scrub and repair. Nil selects the defaults.
 	Scrub *config.Scrub
 
-	// Release 061cb47 had these fields instead of Replicas and Compaction. Non-zero values override
+	// Release 0.1.0 had these fields instead of Replicas and Compaction. Non-zero values override
 	// those structs; see released.go.
 	RackAwareReads                                                                  bool
 	ReplicaLagTimeMax, FetchWaitMax, FetchBackoff, SocketTimeout                    time.Duration
@@ -145,6 +145,8 @@ type Manager struct {
 	// ready is closed when the logs of all partitions in the first complete image (see
 	// ManagerConfig.Complete) are open.
 	ready chan struct{}
+
+	asideReader commitlog.ClosedReader // reads the replaced logs for repairs
 
 	mu         sync.RWMutex
 	partitions map[partitionKey]*Partition

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 
 	"odradek/broker/commitlog"
@@ -19,7 +20,9 @@ import (
 //
 //   - The leader still has the missing records. The log is set aside and fetched again.
 //   - The leader has deleted them too. Nothing is missing any more.
-//   - No replica has a better log, and this one is elected. The records are lost.
+//   - No replica has a better log, and this one is elected. The missing records count as damage,
+//     and are repaired from the other replicas (repair.go). If they are the log's first and no
+//     replica has any of them, the log starts after them.
 //
 // Until then, a replica with a partial log fetches from offset 0, so that it can't join the ISR.
 
@@ -86,16 +89,80 @@ func (p *replicaState) fetchAgain(cause error) { p.owner.takeOffline(lifecycle.R
 
 // acceptMissing accepts the loss of the missing records. p.mu is held.
 func (p *Partition) acceptMissing() error {
-	if err := p.log.AcceptMissingSegments(); err != nil && !env.Passes(err) {
+	err := p.log.AcceptMissingSegments()
+	p.setHighWatermark(max(p.highWatermark, p.log.StartOffset()))
+	if err != nil && !env.Passes(err) {
 		return p.storageError(err)
 	}
 	return nil
 }
 
-// leadWithMissing accepts the loss of the missing records, because this replica was elected. p.mu
+// leadWithMissing leaves the missing records to the repair, because this replica was elected. p.mu
 // is held.
 func (p *Partition) leadWithMissing() error {
 	start, end := p.log.MissingSegments()
-	p.manager.cfg.Logger.Error("leading with missing segment files: their records are lost", "partition", p.String(), "fromOffset", start, "toOffset", end-1)
-	return p.acceptMissing()
+	p.manager.cfg.Logger.Error("leading with missing segment files: their records are lost unless another replica has them",
+		"partition", p.String(), "fromOffset", start, "toOffset", end-1)
+	if err := p.log.DeferMissingSegments(); err != nil && !env.Passes(err) {
+		return p.storageError(err)
+	}
+	if head, ok := p.log.MissingHead(); ok {
+		// Only committed records are repaired, and followers can't fetch these to commit them.
+		p.setHighWatermark(max(p.highWatermark, head.EndOffset))
+	}
+	p.log.Suspect(start)
+	p.log.Suspect(end - 1)
+	return nil
+}
+
+// skipLostHead makes a leader's log start after its missing first segments, once every replica has
+// confirmed that it has none of their records. Before that, the followers would delete their copies.
+// rp.mu is held.
+func (rp *repairer) skipLostHead(log *commitlog.Log, outcomes map[commitlog.Damage]repairOutcome) {
+	if !rp.life.Online() || rp.log != log || rp.lead == nil {
+		return
+	}
+	d, ok := log.MissingHead()
+	lost := outcomes[d].lost
+	if !ok || len(lost) != 1 || lost[0].start > log.StartOffset() || lost[0].end < d.EndOffset || d.EndOffset > rp.highWatermark {
+		return
+	}
+	if err := log.AcceptMissingSegments(); err != nil {
+		rp.manager.cfg.Logger.Warn("advancing the log start offset failed", "partition", rp.String(), "error", rp.storageError(err))
+		return
+	}
+	rp.manager.cfg.Logger.Error("no replica has the missing first segments: their records are lost", "partition", rp.String(), "logStartOffset", d.EndOffset)
+	delete(outcomes, d)
+	rp.readers.wakeAll()
+}
+
+// hidesMissing reports whether a read at offset would skip missing records without an error. p.mu
+// is held and the log is open.
+func (p *replicaState) hidesMissing(offset int64) bool {
+	start, end := p.log.MissingSegments()
+	if head, ok := p.log.MissingHead(); ok {
+		start = head.EndOffset
+	}
+	return start <= offset && offset < end
+}
+
+// setAsideSegments implements commitlog.Options.SetAside, with a "-truncated" directory.
+func (l *location) setAsideSegments(files []string, start, end int64) error {
+	disk := l.manager.cfg.Disk
+	dir := l.dataDir.path + "/" + commitlog.DirName(commitlog.DirTruncated, l.topic, l.index)
+	if err := disk.MkdirAll(dir); err != nil {
+		return err
+	}
+	if err := l.dataDir.root.sync(); err != nil {
+		return err
+	}
+	if err := l.dataDir.keepTruncated(dir, truncation{Topic: l.topic, Partition: l.index, StartOffset: start, EndOffset: end}); err != nil {
+		return err
+	}
+	for _, file := range files {
+		if err := disk.Rename(file, dir+"/"+path.Base(file)); err != nil {
+			return err
+		}
+	}
+	return disk.SyncDir(dir)
 }

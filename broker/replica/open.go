@@ -68,7 +68,7 @@ func (o *opener) attempt() (*commitlog.Log, error) {
 	o.mu.Lock()
 	life, logConfig, reg := o.life, o.settings.Log, o.registration
 	s := standing{lossReported: life.MayDiscard(), otherLeader: o.hasOtherLeader()}
-	opts.Failed = o.log
+	opts.Failed, opts.AnyEpoch = o.log, cfg.UnrecordedGaps || len(reg.Replicas) == 1
 	o.mu.Unlock()
 	s.reliedOn = o.expected && !s.lossReported && cfg.Intact && (slices.Contains(reg.ISR, cfg.NodeID) || slices.Contains(reg.ELR, cfg.NodeID))
 

@@ -1,8 +1,12 @@
 package replica
 
 import (
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
 )
@@ -70,6 +74,20 @@ func TestReplacedLogYieldsItsSpaceUnlessItIsTheLastCopy(t *testing.T) {
 		d.expireTruncated(time.Now().AddDate(1, 0, 0), false)
 		c.wantSetAside(2, 1)
 		d.expireTruncated(time.Now(), true)
+		time.Sleep(time.Minute)
+		c.wantSetAside(2, 1) // the leader can't show that it has the records
+		if found := d.truncatedProblems(); len(found) > 0 && !strings.HasPrefix(found[0].Detail, "keep ") {
+			t.Errorf("the directory is reported as %q, want the advice to keep it", found[0].Detail)
+		}
+		c.mu.Lock()
+		c.rejectAlter = func(*kmsg.AlterPartitionRequest) int16 { return kerr.IneligibleReplica.Code }
+		c.mu.Unlock()
+		c.nodes[1].start()
+		c.settle()
+		c.elect(1, 1)
+		c.wantISR(1)
+		d.expireTruncated(time.Now(), true)
+		time.Sleep(time.Second)
 		c.wantSetAside(2, 0)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/record"
 	"odradek/broker/wire"
 )
 
@@ -25,25 +26,30 @@ const peerTimeout = 10 * time.Second
 type peer struct {
 	partition *identity
 	id        int32
-	conn      *wire.Conn // nil until the first read
-	failure   error      // connection error; no reconnect is tried during this repair attempt
+	// replacedLog names the log that is read, if that is not the node's current one.
+	replacedLog string
+	// onReplacedLog is called for each replaced log that a response to read lists.
+	onReplacedLog func(id int32, name string)
+	conn          *wire.Conn // nil until the first read
+	failure       error      // connection error; no reconnect is tried during this repair attempt
 }
 
-func (s *peer) String() string { return fmt.Sprintf("node %d", s.id) }
+func (s *peer) String() string {
+	if s.replacedLog != "" {
+		return fmt.Sprintf("%s on node %d", s.replacedLog, s.id)
+	}
+	return fmt.Sprintf("node %d", s.id)
+}
 
 // read implements copySource.
 func (s *peer) read(ctx context.Context, offset int64) (batches []byte, resume int64, err error) {
-	var resp *kmsg.FetchResponse
-	if s.failure == nil {
-		resp, s.failure = s.fetch(ctx, offset)
+	part, err := s.fetchPartition(ctx, offset)
+	if err != nil {
+		return nil, 0, err
 	}
-	if s.failure != nil {
-		return nil, 0, s.failure
+	for _, name := range wire.ReplacedLogsOf(part) {
+		s.onReplacedLog(s.id, name)
 	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, 0, errors.Join(errors.New("fetch response lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
-	}
-	part := &resp.Topics[0].Partitions[0]
 	switch err := kerr.ErrorForCode(part.ErrorCode); {
 	case err == nil:
 		// Clone the batches: the connection reuses its buffer, and a resurrectionCheck alternates
@@ -53,9 +59,47 @@ func (s *peer) read(ctx context.Context, offset int64) (batches []byte, resume i
 		return nil, part.DivergingEpoch.EndOffset, nil
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		return nil, part.LogStartOffset, nil
+	case errors.Is(err, kerr.InconsistentTopicID) && s.replacedLog != "":
+		return nil, 0, errUnconfirmed
 	default:
 		return nil, 0, err
 	}
+}
+
+// readToEnd has the node verify and send its log from offset, or from its start if that is later.
+// After an error, it returns the offset that failed.
+func (s *peer) readToEnd(ctx context.Context, offset int64) (int64, error) {
+	for {
+		part, err := s.fetchPartition(ctx, offset)
+		if err != nil {
+			return offset, err
+		}
+		if part.ErrorCode == kerr.OffsetOutOfRange.Code && part.LogStartOffset > offset {
+			offset = part.LogStartOffset
+			continue
+		}
+		from := offset
+		for batch, rest, err := record.Split(part.RecordBatches); err == nil; batch, rest, err = record.Split(rest) {
+			offset = batch.NextOffset()
+		}
+		if offset <= from || offset >= part.HighWatermark {
+			return offset, kerr.ErrorForCode(part.ErrorCode)
+		}
+	}
+}
+
+func (s *peer) fetchPartition(ctx context.Context, offset int64) (*kmsg.FetchResponseTopicPartition, error) {
+	var resp *kmsg.FetchResponse
+	if s.failure == nil {
+		resp, s.failure = s.fetch(ctx, offset)
+	}
+	if s.failure != nil {
+		return nil, s.failure
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return nil, errors.Join(errors.New("fetch response lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
+	}
+	return &resp.Topics[0].Partitions[0], nil
 }
 
 func (s *peer) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponse, error) {
@@ -69,7 +113,7 @@ func (s *peer) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponse, er
 	topic.TopicID, topic.Partitions = s.partition.topicID, []kmsg.FetchRequestTopicPartition{part}
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.MaxBytes, req.SessionEpoch, req.Topics = fetchVersion, maxBytes, -1, []kmsg.FetchRequestTopic{topic}
-	wire.MarkRepair(req)
+	wire.MarkRepairFrom(req, s.replacedLog)
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	resp, err := s.conn.Do(ctx, req)

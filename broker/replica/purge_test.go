@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"odradek/broker/commitlog"
+	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/internal/base/testutil"
 )
@@ -73,6 +74,31 @@ func TestAbsentFollowerDoesNotReviveDeletedKey(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOutdatedPurgedOffsetDoesNotReviveDeletedKey(t *testing.T) {
+	const file = "data/t-0/" + commitlog.PurgedFile
+	testCluster(t, 2, func(c *cluster) {
+		c.createWithValue(1, 2)
+		c.churn()
+		leader := c.nodes[1]
+		backup, err := env.ReadFile(leader.disk, file, 100)
+		testutil.Must(c.t, err)
+		c.nodes[2].stop()
+		c.elect(1, 1)
+		c.write("erased", "")
+		c.churn()
+		c.wantErased(1)
+
+		leader.stop()
+		testutil.Must(c.t, env.WriteFileAtomic(leader.disk, file, backup))
+		leader.start()
+		c.elect(1, 1)
+		c.nodes[2].start()
+		time.Sleep(time.Minute)
+		c.wantISR(1, 2)
+		c.wantErased(2)
+	})
 }
 
 func TestAbsentFollowerKeepsItsLogIfItMissedNoTombstone(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 // Windows is the number and the length of the samples over which a rate is measured.
 type Windows = config.Windows
 
-// CleanerConfig is the form of config.Cleaner in release 061cb47. Zero values select the defaults.
+// CleanerConfig is the form of config.Cleaner in release 0.1.0. Zero values select the defaults.
 type CleanerConfig struct {
 	Disabled       bool
 	Threads        int
@@ -34,7 +34,7 @@ func (c CleanerConfig) settings() config.Cleaner {
 // SetCleaner is like SetCompaction, for a CleanerConfig.
 func (m *Manager) SetCleaner(c CleanerConfig) { m.SetCompaction(c.settings()) }
 
-// applyLegacyFields applies the fields that release 061cb47 had instead of Replicas.
+// applyLegacyFields applies the fields that release 0.1.0 had instead of Replicas.
 func (c *ManagerConfig) applyLegacyFields() {
 	// Both structs have these fields. The unqualified name refers to the one in ManagerConfig.
 	c.RackAwareReads = c.RackAwareReads || c.Replicas.RackAwareReads

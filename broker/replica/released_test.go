@@ -7,7 +7,7 @@ import (
 	"odradek/broker/config"
 )
 
-// A ManagerConfig that was written for release 061cb47 has the same effect as one with Replicas and
+// A ManagerConfig that was written for release 0.1.0 has the same effect as one with Replicas and
 // Compaction.
 func TestLegacyConfigFieldsStillApply(t *testing.T) {
 	got := ManagerConfig{

@@ -22,10 +22,11 @@ const repairBackoffMin, repairBackoffMax = 250 * time.Millisecond, time.Minute
 //     suspicious fetch. From then on it rejects reads of that range and serves the rest.
 //  2. The node reports the replica to the controller, which prefers other leaders (damage.go). The
 //     replica stays in the ISR, because its other records are still valid.
-//  3. A dry run fetches each damaged range of the segment from the other replicas (copier.go), so
-//     that no segment is rewritten needlessly.
+//  3. A dry run fetches each damaged range of the segment from the other replicas (copier.go) or
+//     from replaced logs (replaced.go), so that no segment is rewritten needlessly.
 //  4. If every offset has an intact copy, or the operator allows discarding it, the segment is
 //     rewritten with the copies and swapped in. Otherwise the attempt is repeated later.
+//     Offsets that the object store has are copied from there, not discarded (tier_salvage.go).
 //
 // In a compacted topic, a copy that differs from what was lost must also pass a resurrectionCheck.
 // If it fails, a follower fetches the whole log again, provided that the leader's is intact.
@@ -93,13 +94,16 @@ func (rp *repairer) repairRound() {
 		rp.repairLog(log, damage, outcomes)
 		dataDir.scrubber.checkpoint.save()
 	}
-	rp.update(func() { rp.finishRound(log, outcomes, err != nil || len(outcomes) > 0) })
+	rp.update(func() { rp.finishRound(log, outcomes, err == nil) })
 }
 
 // repairLog repairs the segments that have damage, and adds the ranges that remain to outcomes.
 func (rp *repairer) repairLog(log *commitlog.Log, damage []commitlog.Damage, outcomes map[commitlog.Damage]repairOutcome) {
 	r := rp.newRepair(log)
 	defer r.close()
+	for _, replaced := range rp.replacedLogs() {
+		r.copier.sources = append(r.copier.sources, replaced)
+	}
 	for len(damage) > 0 {
 		n := 1
 		for n < len(damage) && damage[n].Segment == damage[0].Segment {
@@ -126,10 +130,11 @@ func (rp *repairer) repairLog(log *commitlog.Log, damage []commitlog.Damage, out
 	}
 }
 
-// finishRound stores and logs the outcomes of a round, and schedules the next if this one failed.
-// rp.mu is held.
-func (rp *repairer) finishRound(log *commitlog.Log, outcomes map[commitlog.Damage]repairOutcome, failed bool) {
+// finishRound stores and logs the outcomes of a round, and schedules the next unless the log was
+// verified and no damage remains. rp.mu is held.
+func (rp *repairer) finishRound(log *commitlog.Log, outcomes map[commitlog.Damage]repairOutcome, verified bool) {
 	logger := rp.manager.cfg.Logger
+	rp.skipLostHead(log, outcomes)
 	if !rp.life.Online() {
 		return
 	}
@@ -147,7 +152,7 @@ func (rp *repairer) finishRound(log *commitlog.Log, outcomes map[commitlog.Damag
 	if rp.retry != nil {
 		rp.retry.Stop()
 	}
-	if !failed {
+	if verified && len(outcomes) == 0 {
 		rp.backoff = 0
 		return
 	}
@@ -161,6 +166,7 @@ type repair struct {
 	log      *commitlog.Log
 	peers    []*peer
 	copier   copier
+	asksTier bool // the object store is one of the copier's sources
 	// accepted maps damaged ranges to the checksum of a copy that has passed checkResurrection or
 	// that the operator allows. An identical copy is not checked again.
 	accepted map[commitlog.Damage]uint32
@@ -183,13 +189,20 @@ func (rp *repairer) newRepair(log *commitlog.Log) *repair {
 	if reg := rp.registration; reg != nil {
 		// In-sync replicas come first: they are the most likely to be reachable and complete.
 		for _, id := range slices.Concat(reg.ISR, reg.Replicas) {
-			if id != rp.manager.cfg.NodeID && !slices.ContainsFunc(r.peers, func(known *peer) bool { return known.id == id }) {
-				source := &peer{partition: &rp.identity, id: id}
-				r.peers, r.copier.sources = append(r.peers, source), append(r.copier.sources, source)
+			if id != rp.manager.cfg.NodeID {
+				r.addPeer(id, "")
 			}
 		}
 	}
 	return r
+}
+
+// addPeer makes a log on another node a source, unless it is one already.
+func (r *repair) addPeer(id int32, replacedLog string) {
+	if !slices.ContainsFunc(r.peers, func(known *peer) bool { return known.id == id && known.replacedLog == replacedLog }) {
+		source := &peer{partition: &r.repairer.identity, id: id, replacedLog: replacedLog, onReplacedLog: r.addPeer}
+		r.peers, r.copier.sources = append(r.peers, source), append(r.copier.sources, source)
+	}
 }
 
 func (r *repair) close() {
@@ -204,6 +217,9 @@ func (r *repair) dryRun(d commitlog.Damage) repairOutcome {
 		return repairOutcome{}
 	}
 	lost, err := r.copy(r.repairer.manager.ctx, d, func(record.Batch) error { return nil })
+	if errors.Is(err, errTierNotAsked) {
+		return r.dryRun(d)
+	}
 	if errors.Is(err, errNoIntactCopy) {
 		return repairOutcome{err, lost}
 	}
@@ -211,7 +227,8 @@ func (r *repair) dryRun(d commitlog.Damage) repairOutcome {
 }
 
 // copy fetches a damaged range and returns the offsets of which no replica has an intact copy. It
-// fails with errNoIntactCopy unless the operator allows discarding all of them.
+// fails with errNoIntactCopy unless the operator allows discarding all of them. Before any are
+// discarded, it adds the object store to the sources, and fails once with errTierNotAsked.
 func (r *repair) copy(ctx context.Context, d commitlog.Damage, add func(record.Batch) error) (lost []offsetRange, err error) {
 	cfg, _ := r.repairer.manager.scrub.get()
 	mayDiscard := func(start, end int64) bool { return cfg.MayDiscard(r.repairer.String(), start, end-1) }
@@ -230,7 +247,10 @@ func (r *repair) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 			return lost, errNoIntactCopy
 		}
 	}
-	if sum, checked := r.accepted[d]; r.compacted && !copied.isExact(d) && !(checked && sum == copied.sum) {
+	if len(lost) > 0 && r.addTier(lost[0].start) {
+		return nil, errTierNotAsked
+	}
+	if sum, checked := r.accepted[d]; r.compacted && !copied.size.Matches(d) && !(checked && sum == copied.sum) {
 		if err := r.checkResurrection(ctx, d, copied); err != nil && !mayDiscard(d.StartOffset, d.EndOffset) {
 			return nil, err
 		}

@@ -231,7 +231,7 @@ func (r *repair) checkResurrection(ctx context.Context, d commitlog.Damage, copi
 	}
 	for _, source := range copied.suppliers {
 		c := &resurrectionCheck{
-			damage: d, larger: copied.bytes > d.Length,
+			damage: d, larger: copied.size.Bytes > d.Length || d.Outdated,
 			aborted: map[int64][]commitlog.AbortedTxn{}, suspects: map[string]error{}, copied: map[string]bool{}, unmarked: map[int64]bool{},
 		}
 		from := max(d.StartOffset, r.log.StartOffset())

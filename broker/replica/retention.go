@@ -35,6 +35,7 @@ func (m *Manager) scheduleRetention(after time.Duration) {
 func (m *Manager) runRetention() {
 	m.applyRetentionWhere(func(*Partition) bool { return true })
 	for _, d := range m.dirs {
+		d.putBackAside()
 		d.expireTruncated(time.Now(), false)
 		d.findDeletedLogs()
 	}

@@ -81,7 +81,7 @@ func TestCostOfAThousandPartitions(t *testing.T) {
 			}
 			p.Append(batch("v", 1), -1, func(AppendResult) {})
 		}
-		counts.wantPer(t, "write", partitions, map[memenv.Kind]int{memenv.OpWrite: 1})
+		counts.wantPer(t, "write", partitions, map[memenv.Kind]int{memenv.OpWrite: 1, memenv.OpOpen: 1}) // the note of the first epoch
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if now := runtime.NumGoroutine(); now > goroutines+10 {
@@ -95,7 +95,7 @@ func TestCostOfAThousandPartitions(t *testing.T) {
 		counts.wantPer(t, "stop", partitions, map[memenv.Kind]int{
 			memenv.OpSync:  4, // partition.metadata, the segment, the epochs, the recovery point
 			memenv.OpOpen:  4, // partition.metadata, the epochs, their checksum, the recovery point
-			memenv.OpWrite: 2, memenv.OpRename: 2,
+			memenv.OpWrite: 2, memenv.OpRename: 2, memenv.OpRemove: 1,
 			memenv.OpSyncDir: 3, // the partition's directory twice, and at most once its parent
 		})
 		n.start()

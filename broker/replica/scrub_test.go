@@ -207,6 +207,37 @@ func TestCopierAcceptsOnlyVerifiedBatches(t *testing.T) {
 	}
 }
 
+// Offsets 1 and 2 are a gap of compaction, but the source can't confirm that: it is damaged there.
+func TestCopyWithAnExtraEmptyBatchIsComplete(t *testing.T) {
+	source := &partlyDamagedSource{sourceOf("---111"), 3}
+	empty, err := source.batches[0].Compacted(nil, record.NoDeleteHorizon)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source.batches[0] = empty
+	size := int64(len(source.batches[1]))
+	for length, want := range map[int64]string{size: "[]", size + int64(len(empty)): "[]", 2 * size: "[1-2]"} {
+		copier := copier{log: epochOne{}, sources: []copySource{source}, gaps: true}
+		lost, _, err := copier.copy(t.Context(), commitlog.Damage{StartOffset: 1, EndOffset: 5, Length: length}, func(record.Batch) error { return nil })
+		if got := fmt.Sprint(lost); err != nil || got != want {
+			t.Errorf("%d damaged bytes: lost %s with error %v, want %s", length, got, err, want)
+		}
+	}
+}
+
+// partlyDamagedSource is a replica that knows that it is damaged below an offset.
+type partlyDamagedSource struct {
+	*fixedSource
+	intactFrom int64
+}
+
+func (s *partlyDamagedSource) read(ctx context.Context, offset int64) (batches []byte, resume int64, err error) {
+	if offset < s.intactFrom {
+		return nil, s.intactFrom, nil
+	}
+	return s.fixedSource.read(ctx, offset)
+}
+
 func FuzzScrubCheckpoint(f *testing.F) {
 	golden := []byte("0\nscrub orders 3 52000\ndamage orders 1 1200\n")
 	if state, err := decodeScrubState(golden); err != nil || !bytes.Equal(state.encode(), golden) {

@@ -233,7 +233,7 @@ func (s *fetchServer) read(req *kmsg.FetchRequest, session *serverSession, i int
 	result := p.Fetch(FetchRequest{
 		Offset: rp.FetchOffset, CurrentLeaderEpoch: rp.CurrentLeaderEpoch, LastFetchedEpoch: rp.LastFetchedEpoch, LogStartOffset: rp.LogStartOffset,
 		MaxBytes: int(rp.PartitionMaxBytes), AtLeastOne: true, Isolation: LogEnd, ReplicaID: req.ReplicaState.ID, ReplicaEpoch: req.ReplicaState.Epoch,
-		Again: again,
+		Again: again, Repair: wire.IsRepair(req),
 	})
 	if result.Err != nil {
 		part.ErrorCode = result.Err.(*kerr.Error).Code

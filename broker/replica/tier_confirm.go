@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"odradek/internal/protocol/problem"
@@ -20,8 +21,8 @@ import (
 // relies on it, so that each record is normally downloaded once. Any other follower confirms the
 // records itself: it may have been away, or its leader may never have had them.
 //
-// Only leaders upload. One that lacks the lost records yields to the other in-sync replicas if one
-// of them has them.
+// A follower puts a lost object back if it has exactly its batches. Only a leader can replace one by
+// other batches, so a leader that lacks the lost records yields to an in-sync replica that has them.
 
 // watchedTimeMax is the longest time within which a follower must have seen the leader's local start
 // move, to rely on the leader's confirmation.
@@ -62,9 +63,24 @@ func (tr *tiering) confirmedStart(wanted int64) int64 {
 			c.confirmer = tr.leader.Confirmer(notify)
 		} else {
 			c.confirmer = node.Confirmer(tr.tierPartition(), notify)
+			c.confirmer.PutBackFrom(tr.localCopy())
 		}
 	}
 	return c.confirmer.Confirm(tr.tier, from, wanted)
+}
+
+// localCopy returns the log as a source for lost objects. It has no records while uploads are
+// disabled. tr.mu is held, but not when the result is used.
+func (tr *tiering) localCopy() *tier.LocalCopy {
+	log := tr.log
+	return &tier.LocalCopy{EachBatch: log.EachBatch, Bounds: func() (start, end int64) {
+		tr.mu.Lock()
+		defer tr.mu.Unlock()
+		if tr.settings.Tiering.uploads() {
+			start, end, _ = log.Bounds()
+		}
+		return start, end
+	}}
 }
 
 // followedStart returns the local start that a follower may adopt, given the leader's in a response.
@@ -159,14 +175,38 @@ func (tr *tiering) problems() (found []problem.Problem) {
 			found = append(found, tr.problem(problem.TieringFailed, 0, 0, "confirm local records before their deletion: "+err.Error()))
 		}
 	}
-	for _, loss := range losses[:min(len(losses), lossesMax)] {
+	for i, loss := range losses[:min(len(losses), lossesMax)] {
 		local := "this replica lacks them"
 		if localStart <= loss.Start {
 			local = "this replica keeps them"
 		} else if localStart < loss.End {
 			local = fmt.Sprintf("this replica keeps those from %d", localStart)
 		}
+		switch {
+		case tr.settings.Tiering.CopyDisabled:
+			local += "; nothing is repaired while remote.log.copy.disable is set"
+		case loss.Manifest:
+			local += "; their manifest is damaged but they may be intact, so delete none after the last offset that a restore lists as missing"
+		case tr.lead != nil && loss.Start < localStart:
+			local += "; " + describeDeletion(tr.tier.Start, losses[:i+1], min(loss.End, localStart))
+		}
 		found = append(found, tr.problem(problem.TierDamaged, loss.Start, loss.End, fmt.Sprintf("%s; %v", local, loss.Cause)))
 	}
 	return found
+}
+
+// describeDeletion describes how to give up the last of the losses, which are in order, by moving the
+// log start offset from start to end.
+func describeDeletion(start int64, losses []tier.Loss, end int64) string {
+	var intact []string
+	for _, loss := range losses {
+		if start < loss.Start {
+			intact = append(intact, fmt.Sprintf("%d to %d", start, loss.Start-1))
+		}
+		start = max(start, loss.End)
+	}
+	if len(intact) == 0 {
+		return fmt.Sprintf("delete-records at offset %d gives them up, and no intact earlier records", end)
+	}
+	return fmt.Sprintf("delete-records at offset %d gives them up, and also deletes the intact offsets %s", end, strings.Join(intact, " and "))
 }

@@ -11,6 +11,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/internal/base/testutil"
 	"odradek/internal/protocol/problem"
+	"odradek/internal/tier"
 	"odradek/internal/tier/store"
 )
 
@@ -48,7 +49,7 @@ func TestLeaderRepairsTheTierBeforeItDeletesLocalRecords(t *testing.T) {
 }
 
 // The new leader has started at the end of the tier, so it has never confirmed the earlier records.
-func TestFollowerKeepsTheLastCopyAndUploadsItAsLeader(t *testing.T) {
+func TestFollowerPutsTheLastCopyBack(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
 		c.settings.Tiering.Local.Bytes = 1 << 40 // a new replica then starts at the end of the tier
 		c.create(topicID, 1)
@@ -60,6 +61,30 @@ func TestFollowerKeepsTheLastCopyAndUploadsItAsLeader(t *testing.T) {
 		c.elect(2, 1, 2)
 		c.produceEach(2, "d")
 		time.Sleep(2 * time.Minute)
+		c.wantLocal(1, 3, 4)
+		c.wantConsumed(2, 0, "a", "b", "c", "d")
+	})
+}
+
+// disableCopy sets remote.log.copy.disable, with which no replica puts an object back.
+func (c *cluster) disableCopy(disabled bool) {
+	c.settings.Tiering.CopyDisabled = disabled
+	c.configure("remote.log.copy.disable", fmt.Sprint(disabled))
+}
+
+func TestFollowerKeepsTheLastCopyWhileUploadsAreDisabled(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.settings.Tiering.Local.Bytes = 1 << 40
+		c.create(topicID, 1)
+		c.produceEach(1, "a", "b", "c")
+		c.flush(1)
+		c.update(func(p *metadata.Partition) { p.Replicas = []int32{1, 2} })
+		time.Sleep(time.Second)
+		c.disableCopy(true)
+		c.corruptObject(1)
+		c.elect(2, 1, 2)
+		c.produceEach(2, "d")
+		time.Sleep(2 * time.Minute)
 		c.wantLocal(1, 1, 4)
 		problems := c.nodes[1].manager.Problems()
 		if !slices.ContainsFunc(problems, func(p problem.Problem) bool {
@@ -67,13 +92,23 @@ func TestFollowerKeepsTheLastCopyAndUploadsItAsLeader(t *testing.T) {
 		}) {
 			c.t.Errorf("the follower reports %+v, want damage of the tier at offset 1", problems)
 		}
-		c.elect(1, 1, 2)
-		time.Sleep(time.Second)
-		c.elect(2, 1, 2)
-		time.Sleep(time.Second)
+		c.disableCopy(false)
+		time.Sleep(2 * time.Minute)
 		c.wantLocal(1, 3, 4)
 		c.wantConsumed(2, 0, "a", "b", "c", "d")
 	})
+}
+
+func TestDeletionAdviceNamesTheIntactRecordsThatItDeletes(t *testing.T) {
+	losses := []tier.Loss{{Start: 10, End: 20}, {Start: 30, End: 40}}
+	for got, want := range map[string]string{
+		describeDeletion(10, losses[:1], 20): "delete-records at offset 20 gives them up, and no intact earlier records",
+		describeDeletion(5, losses, 35):      "delete-records at offset 35 gives them up, and also deletes the intact offsets 5 to 9 and 20 to 29",
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
 }
 
 // wantOffsetsSetAside checks the offsets of the only directory that a node has set aside.
@@ -96,7 +131,7 @@ func (c *cluster) offloadPastFollower() {
 	c.offload(1)
 }
 
-func TestRestartSetsAsideRecordsThatTheStoreHasLost(t *testing.T) {
+func TestRestartPutsBackOrSetsAsideRecordsThatTheStoreHasLost(t *testing.T) {
 	for name, mishap := range map[string]func(*cluster){
 		"lost":    func(c *cluster) { testutil.Must(c.t, c.store.Delete(c.t.Context(), c.segmentObject(1).Key)) },
 		"corrupt": func(c *cluster) { c.corruptObject(1) },
@@ -112,7 +147,21 @@ func TestRestartSetsAsideRecordsThatTheStoreHasLost(t *testing.T) {
 				c.nodes[2].start()
 				time.Sleep(10 * time.Second)
 				c.wantLocal(2, 6, 6)
+				c.wantConsumed(1, 0, "a", "b", "c", "d", "e", "f")
+			})
+		})
+		t.Run(name+", uploads disabled", func(t *testing.T) {
+			testTiered(t, 2, func(c *cluster) {
+				c.offloadPastFollower()
+				c.disableCopy(true)
+				mishap(c)
+				c.nodes[2].start()
+				time.Sleep(10 * time.Second)
+				c.wantLocal(2, 6, 6)
 				c.wantOffsetsSetAside(2, 1, 3)
+				c.disableCopy(false)
+				time.Sleep(2 * c.keys.RetentionCheck)
+				c.wantConsumed(1, 0, "a", "b", "c", "d", "e", "f")
 			})
 		})
 	}
@@ -121,6 +170,7 @@ func TestRestartSetsAsideRecordsThatTheStoreHasLost(t *testing.T) {
 func TestSetAsideRecordsExpireOnlyIfTheStoreHasThem(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
 		c.offloadPastFollower()
+		c.disableCopy(true)
 		c.keys.TruncatedRetention = time.Minute
 		key := c.segmentObject(1).Key
 		intact, err := store.GetBytes(c.t.Context(), c.store, key, 1<<20)
@@ -146,6 +196,7 @@ func TestLeaderConfirmsTheRecordsBeforeItsMissingSegments(t *testing.T) {
 		c.create(topicID, 1)
 		c.produceEach(1, "a", "b", "c", "d", "e")
 		c.flush(1)
+		c.disableCopy(true)
 		c.nodes[1].stop()
 		c.removeSegment(1, 2)
 		c.corruptObject(1)
@@ -166,6 +217,7 @@ func TestFollowerWithUnconfirmedRecordsKeepsNoGap(t *testing.T) {
 		c.nodes[2].stop()
 		c.elect(1, 1)
 		c.offload(1)
+		c.disableCopy(true)
 		c.removeSegment(2, 2)
 		c.corruptObject(0)
 		c.nodes[2].start()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/internal/base/pause"
@@ -25,9 +26,10 @@ import (
 // elected replica does not lead. A replica that has the tier's last record never needs the store,
 // so an outage delays neither its replication nor its election.
 //
-// The tiered records that a restart discards are first read back from the store. From the first
-// damaged segment on, they are set aside (tier_aside.go). An elected replica that lacks segment files
-// does the same for the records before the gap, and then continues after it.
+// The tiered records that a restart discards are first read back from the store, and lost objects
+// are put back. From the first segment that stays damaged, they are set aside (tier_aside.go). An
+// elected replica that lacks segment files does the same for the records before the gap, and then
+// continues after it.
 //
 // A follower decides when it gets a response from the leader. By then it has truncated the records
 // that diverge from the leader's log, and it knows the leader's local start.
@@ -223,21 +225,23 @@ func (tr *tiering) startRestart() {
 	}
 	ctx, cancel := context.WithCancel(tr.manager.ctx)
 	tr.restart.cancel = cancel
-	t, node := tr.tier, tr.manager.cfg.Tiers
+	t, node, local := tr.tier, tr.manager.cfg.Tiers, tr.localCopy()
 	from, to, _ := tr.log.Bounds()
 	skipsGap := tr.restart.delaysLeadership && !tr.mustRestartToLead()
 	if skipsGap {
 		from, to = tr.beforeGap()
 	}
 	from = max(from, tr.restart.intactEnd)
+	// If the manifest stays lost, a replica without an alternative leads without the producer state.
+	isLastResort := tr.restart.delaysLeadership && len(tr.registration.ISR) == 1 && format.IsDamage(tr.restart.failure)
 	tr.manager.spawn(func() {
 		defer cancel()
 		found, err := tier.Inspection{}, errNoStore
 		if node != nil {
-			found, err = node.Inspect(ctx, tr.tierPartition(), t, from, to)
+			found, err = node.Inspect(ctx, tr.tierPartition(), t, from, to, local)
 		}
-		if skipsGap && format.IsDamage(err) { // only a leader can replace a lost manifest
-			found.Lost, err = true, nil
+		if (skipsGap || isLastResort) && format.IsDamage(err) { // only a leader can replace a lost manifest
+			found.Lost, found.Producers, err = true, commitlog.EmptySnapshot(t.End), nil
 		}
 		tr.update(func() {
 			if ctx.Err() != nil {

@@ -52,6 +52,8 @@ type TopicTiering struct {
 
 func (t TopicTiering) limitsLocalLog() bool { return t.Local.Ms >= 0 || t.Local.Bytes >= 0 }
 
+func (t TopicTiering) uploads() bool { return t.Enabled && !t.CopyDisabled }
+
 // tiering connects one replica to the object store.
 type tiering struct {
 	*replicaState

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"odradek/broker/commitlog"
@@ -60,6 +61,8 @@ type truncations struct {
 	byDir map[string]truncation
 	// checks holds the state of the directories that wait for the object store: see tier_aside.go.
 	checks map[string]asideCheck
+	// puttingBack is set while putBackAside runs.
+	puttingBack atomic.Bool
 }
 
 func (t *truncations) add(dir string, kept truncation) {
@@ -239,33 +242,44 @@ func (d *logDir) findTruncated(names []string) {
 
 // expireTruncated deletes the "-truncated" directories whose retention has passed, and the redundant
 // ones if space is needed. A replaced log may have the last copy of some records, so it does not expire
-// until its replica is in sync.
+// until its replica is in sync, and yields its space before that only to a leader without damage.
 func (d *logDir) expireTruncated(now time.Time, needsSpace bool) {
 	cfg := &d.manager.cfg
 	d.truncations.each(func(dir string, kept truncation) {
-		var reg *metadata.Partition
-		if topic := d.manager.image.Load().Topic(kept.Topic); topic != nil {
-			reg = topic.Partition(kept.Partition)
-		}
+		topicID, reg, refetching := d.manager.replicaOf(kept)
 		if kept.Refetched && reg != nil && reg.Leader == metadata.NoLeader {
 			return
 		}
-		refetching := kept.Refetched && d.manager.hosts(reg) && !slices.Contains(reg.ISR, cfg.NodeID)
 		reason := "log.truncated.retention.ms has passed"
 		if needsSpace && kept.Redundant && reg != nil && len(without(reg.ISR, []int32{cfg.NodeID})) > 0 {
 			reason = "the disk space is needed, and another replica has them"
 		} else if refetching || now.Sub(kept.Time) < cfg.TruncatedRetention {
 			return
 		}
-		d.whenTierIsIntact(dir, kept, func() {
+		remove := func() {
 			if err := env.RemoveAll(cfg.Disk, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				cfg.Logger.Warn("deleting records that were set aside failed", "dir", dir, "error", err)
 				return
 			}
 			cfg.Logger.Info("deleted records that were set aside: "+reason, "dir", dir)
 			d.truncations.remove(dir)
-		})
+		}
+		if !refetching {
+			d.whenTierIsIntact(dir, kept, remove)
+			return
+		}
+		leader := &peer{partition: &identity{manager: d.manager, topicID: topicID, index: kept.Partition}, id: reg.Leader}
+		d.whenLeaderIsIntact(dir, leader, func() { d.whenTierIsIntact(dir, kept, remove) })
 	})
+}
+
+// replicaOf returns the partition of records that are set aside, or nil if it no longer exists.
+// refetching is set for a replaced log whose replica is not in sync.
+func (m *Manager) replicaOf(kept truncation) (topicID metadata.UUID, reg *metadata.Partition, refetching bool) {
+	if topic := m.image.Load().Topic(kept.Topic); topic != nil {
+		topicID, reg = topic.ID, topic.Partition(kept.Partition)
+	}
+	return topicID, reg, kept.Refetched && m.hosts(reg) && !slices.Contains(reg.ISR, m.cfg.NodeID)
 }
 
 // truncatedProblems reports the "-truncated" directories that an operator has not deleted.
@@ -285,7 +299,9 @@ func (d *logDir) truncatedProblems() (found []problem.Problem) {
 		} else if kept.HighWatermark > kept.StartOffset {
 			p.Detail = fmt.Sprintf("committed up to %d; %s", kept.HighWatermark-1, p.Detail)
 		}
-		if _, _, tiered := d.manager.tierOf(kept); tiered {
+		if _, _, refetching := d.manager.replicaOf(kept); refetching {
+			p.Detail = fmt.Sprintf("keep %s: the replica is not in sync, so it may have the last intact copy of some records", dir)
+		} else if _, _, tiered := d.manager.tierOf(kept); tiered {
 			p.Detail += ", and until the object store is confirmed to have them: they may be the last copy"
 		}
 		found = append(found, p)

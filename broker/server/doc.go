@@ -30,4 +30,33 @@
 // is closed after the responses to all earlier requests. The worst result of any client input is a
 // closed connection and one debug log line. Nothing is read while a handler blocks, so a client
 // that disconnects during a long poll is noticed only when the response is written.
+//
+// # Unread responses
+//
+// Beyond Config.Unread, connections of the user who holds the most are closed, starting with the
+// one that has gone longest without reading. Clients without a login count as one user. A dedicated
+// inter-broker listener has a separate limit. These do not count: records that are sent from files,
+// connections that hold at most 64 KiB, and each user's largest response, so that a response of any
+// size can be delivered. When half of the limit is in use, users who hold part of it get tiered
+// records of one partition per fetch.
+//
+// While more than half of the request budget is in use, a connection is also closed if it holds
+// requests and its client has stopped reading.
+//
+// # Limits before authentication
+//
+//	time                        30 seconds, also to re-authenticate; 5 on the controller port
+//	TLS handshake               64 KiB
+//	request size                16 KiB, or sasl.server.max.receive.size for an OAuth token
+//	requests                    16, including ApiVersions
+//	bytes of all such requests  16 MiB
+//	connections                 1,024; 128 on the controller port
+//	log lines about rejections  10 in 10 seconds, and the rest at DEBUG
+//
+// When the bytes, the connections or max.connections run out, an old unauthenticated connection of
+// the host that holds the most is closed. A host with at most 8 pending logins gets at least a
+// second for each, and new connections wait meanwhile.
+//
+// In all log records, a value is shortened to 2 KiB, and the audit log's denials of User:ANONYMOUS
+// have the same rate limit as rejections.
 package server

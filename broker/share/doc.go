@@ -7,6 +7,10 @@
 // fetch until that node loses leadership. Its [Window] tracks the records in flight and does no I/O
 // (window.go).
 //
+// Records that have used half of their deliveries are redelivered in ever smaller sets, and finally
+// one per partition and fetch, so that a record that always fails is archived alone. A new leader
+// loads the stored state, and fences its predecessor with its leader epoch.
+//
 // # Invariants
 //
 //   - A record is acquired by at most one member at a time.

@@ -52,6 +52,7 @@ type FetchPartition struct {
 	CurrentLeader        *LeaderAndEpoch      // v12+, nil is none
 	Records              Slice                // nil is none
 	PurgedOffset         int64                // v12+, 0 is none; see PurgedOffsetOf
+	ReplacedLogs         string               // v12+, empty is none; see ReplacedLogsOf
 }
 
 // purgedTag is the number of the tagged field for FetchPartition.PurgedOffset, which Kafka lacks.
@@ -199,6 +200,9 @@ func (e *encoder) partitionTags(p *FetchPartition) {
 	if p.PurgedOffset > 0 {
 		count++
 	}
+	if p.ReplacedLogs != "" {
+		count++
+	}
 	e.uvarint(count)
 	if d := p.DivergingEpoch; d != nil {
 		e.uvarint(0)
@@ -218,5 +222,10 @@ func (e *encoder) partitionTags(p *FetchPartition) {
 		e.uvarint(purgedTag)
 		e.uvarint(8)
 		e.int64(p.PurgedOffset)
+	}
+	if p.ReplacedLogs != "" {
+		e.uvarint(repairTag)
+		e.uvarint(len(p.ReplacedLogs))
+		e.bytes = append(e.bytes, p.ReplacedLogs...)
 	}
 }

@@ -1,8 +1,13 @@
 package wire
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"strings"
 
-// repairTag is the number of the empty tagged field that MarkRepair adds to a Fetch request.
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// repairTag is the number of the tagged field that MarkRepair adds to a Fetch request. In a
+// partition of the response, it holds FetchPartition.ReplacedLogs: names that each end in a slash.
 const repairTag = 0x726570
 
 // MarkRepair tags a Fetch request as coming from a node that is repairing its own replica. The
@@ -16,6 +21,32 @@ const repairTag = 0x726570
 // A receiver that does not support the tag treats the request as a consumer's fetch, which has no
 // effect on replication.
 func MarkRepair(req *kmsg.FetchRequest) { req.UnknownTags.Set(repairTag, nil) }
+
+// MarkRepairFrom is like MarkRepair, but requests the records from one of the logs that
+// ReplacedLogsOf has returned, or from the current log if replacedLog is empty. The receiver treats
+// missing offsets like damaged ones. It returns INCONSISTENT_TOPIC_ID instead of records that may
+// belong to another topic.
+func MarkRepairFrom(req *kmsg.FetchRequest, replacedLog string) {
+	req.UnknownTags.Set(repairTag, []byte(replacedLog))
+}
+
+// RepairSourceOf returns the log that MarkRepairFrom has named.
+func RepairSourceOf(req *kmsg.FetchRequest) string { return repairField(&req.UnknownTags) }
+
+// ReplacedLogsOf returns the names of the earlier logs of a partition that the sender has set aside.
+// Only the response to a repair fetch from the current log has them.
+func ReplacedLogsOf(p *kmsg.FetchResponseTopicPartition) []string {
+	return strings.FieldsFunc(repairField(&p.UnknownTags), func(r rune) bool { return r == '/' })
+}
+
+func repairField(tags *kmsg.Tags) (content string) {
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == repairTag {
+			content = string(value)
+		}
+	})
+	return content
+}
 
 // IsRepair reports whether MarkRepair has marked a request.
 func IsRepair(req *kmsg.FetchRequest) (marked bool) {

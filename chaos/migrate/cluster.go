@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/internal/base/clamp"
+	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
 )
 
@@ -84,20 +86,16 @@ func keyOf(request []byte) kmsg.Key { return kmsg.Key(binary.BigEndian.Uint16(re
 
 // isRejection reports whether a broker has rejected a request with a permanent error.
 func isRejection(err error) bool {
-	var code *kerr.Error
-	return errors.As(err, &code) && !code.Retriable && !errors.Is(err, kerr.InvalidReplicationFactor)
+	return passing.IsPermanent(err) && !errors.Is(err, kerr.InvalidReplicationFactor)
 }
 
 // persist calls fn until it succeeds, is rejected, or ctx is done.
 func persist(ctx context.Context, fn func(context.Context) error) error {
-	for {
+	return passing.RetryUnless(ctx, isRejection, clamp.Forever, retryPause, func() error {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
-		err := fn(attempt)
-		cancel()
-		if err == nil || isRejection(err) || !pause.For(ctx, retryPause) {
-			return err
-		}
-	}
+		defer cancel()
+		return fn(attempt)
+	})
 }
 
 // topicState identifies a topic and its size.

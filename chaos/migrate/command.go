@@ -148,7 +148,7 @@ func (o *operator) startMirror(ctx context.Context) (kill func()) {
 		for ctx.Err() == nil {
 			if link, err := mirror.Open(ctx, options); err == nil {
 				defer link.Close()
-				_ = link.Run(ctx) // a switch toward Kafka takes over
+				_ = link.Run(ctx) // fails when a switch to Kafka takes over the copying
 				return
 			}
 			pause.For(ctx, retryPause)

@@ -86,7 +86,8 @@ func (o *operator) write(ctx context.Context, r *rand.Rand, transactional bool) 
 	}
 }
 
-// transact writes a transaction that stays open for a while, and aborts some.
+// transact writes one transaction and keeps it open for a random time. It aborts about a third of
+// the transactions.
 func (o *operator) transact(ctx context.Context, r *rand.Rand, client *kgo.Client) error {
 	if err := client.BeginTransaction(); err != nil {
 		return err
@@ -144,7 +145,7 @@ func (o *operator) change(ctx context.Context, r *rand.Rand, change chaos.Source
 			err = o.source.create(ctx, name, 1+r.Int32N(2))
 		}
 	case change == chaos.GrowTopic && topic.partitions < partitionsMax:
-		_ = persist(ctx, func(ctx context.Context) error { // a repetition is rejected
+		_ = persist(ctx, func(ctx context.Context) error { // ignore the error: a retry of a successful request is rejected
 			responses, err := o.source.admin.UpdatePartitions(ctx, int(topic.partitions)+1, name)
 			return errors.Join(err, responses.Error())
 		})
@@ -238,7 +239,7 @@ func (o *operator) trim(ctx context.Context, r *rand.Rand, topic string, index i
 	}
 	before, err := o.source.records(ctx, topic, index)
 	if err != nil {
-		return nil // it is not worth waiting for
+		return nil // skip this change instead of retrying the read
 	}
 	end = max(end-r.Int64N(3), 0)
 	o.logf("delete the records of %s-%d before offset %d at %s", topic, index, end, o.source.name)

@@ -118,7 +118,7 @@ func (c *cluster) records(ctx context.Context, topic string, index int32) (recor
 	return records, nil
 }
 
-// probe writes a record to every partition, and notes which ones reject it.
+// probe writes a record to every partition, and sets WriteError for those that reject it.
 func (o *operator) probe(ctx context.Context, c *cluster, topics map[string]*Topic) error {
 	producer, err := c.producer()
 	if err != nil {

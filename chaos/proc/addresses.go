@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 
@@ -15,37 +16,59 @@ import (
 
 // placeholders returns the values for the commands of an instance or a dependency, which listens at an
 // address.
-func (a *appRun) placeholders(name, address string) chaos.Placeholders {
-	return chaos.Placeholders{
-		Bootstrap: strings.Join(a.seeds, ","), Instance: name, Dir: filepath.Join(a.options.Dir, name), Port: external.Port(address),
-		Address: func(name string) string { return a.addresses[name] },
+func (a *appRun) placeholders(name, address string) external.Placeholders {
+	return external.Placeholders{
+		Placeholders: chaos.Placeholders{
+			Bootstrap: strings.Join(a.seeds, ","), Instance: name, Dir: filepath.Join(a.options.Dir, name), Port: external.Port(address),
+			Address: func(name string) string { return a.addresses[name] },
+		},
+		CA: filepath.Join(a.options.Dir, caFile), LocalPort: func(name string) string { return external.Port(a.addresses[name]) },
 	}
 }
 
 // addRelays puts a relay in front of everything that an {address:NAME} names, and one in front of the
-// brokers if port is not 0.
+// brokers for each of the cluster's fixed addresses, and for port unless it is 0.
 func (a *appRun) addRelays(port int) error {
 	add := func(r *relay) error {
 		r.links, r.owner, a.relays = a.cluster.links, a.cluster.owner, append(a.relays, r)
 		return r.listen()
 	}
+	toBrokers := func(address string) *relay {
+		route := a.cluster.balance(func(n *node) string { return n.listeners[forClients].bound })
+		return &relay{address: address, route: route, observe: a.cluster.observe, security: a.security}
+	}
 	for _, name := range a.programs.addressed(a.plan.App, a.external) {
 		r := &relay{route: a.balance(name)}
-		if backend, ok := a.backends[name]; ok {
+		switch backend, ok := a.backends[name]; {
+		case ok:
 			r.route = func() (int, string) { return a.cluster.links.number(name), backend }
-		} else if name == external.Registry && a.hasRegistry {
-			r.route = a.cluster.balance(func(n *node) string { return n.registry })
+			if slices.ContainsFunc(a.external.Sinks, func(s external.Sink) bool { return s.Name == name }) {
+				r.security = a.security
+			}
+		case name == external.Brokers:
+			r = toBrokers("")
+		case name == external.Registry && a.hasRegistry:
+			r.route, r.security = a.cluster.balance(func(n *node) string { return n.registry }), a.security
 		}
 		if err := add(r); err != nil {
 			return err
 		}
 		a.addresses[name] = r.address
 	}
-	if port == 0 {
-		return nil
+	var ports []string
+	for _, address := range a.external.Addresses {
+		ports = append(ports, external.Port(address))
 	}
-	route := a.cluster.balance(func(n *node) string { return n.listeners[forClients].bound })
-	return add(&relay{address: fmt.Sprintf("127.0.0.1:%d", port), route: route, observe: a.cluster.observe})
+	if port != 0 {
+		ports = append(ports, strconv.Itoa(port))
+	}
+	slices.Sort(ports)
+	for _, port := range slices.Compact(ports) {
+		if err := add(toBrokers("127.0.0.1:" + port)); err != nil {
+			return fmt.Errorf("a fixed address of the cluster is not available: %w", err)
+		}
+	}
+	return nil
 }
 
 // inTurn returns a function that selects the running targets in turn, or any if none is running.
@@ -90,6 +113,9 @@ func (c *cluster) awaitRegistry(ctx context.Context) error {
 		request, err := http.NewRequest(http.MethodGet, "http://"+n.registry+"/subjects", nil)
 		if err != nil {
 			return err
+		}
+		if login := c.app.external.Login; login != nil {
+			request.SetBasicAuth(login.User, login.Password)
 		}
 		if err := awaitSuccess(ctx, func() error {
 			if status, failure := roundTrip(ctx, transport, request); status != http.StatusOK {

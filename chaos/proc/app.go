@@ -20,7 +20,9 @@ import (
 	"odradek/chaos/workload"
 	"odradek/internal/apps/external"
 	"odradek/internal/apps/findings"
+	"odradek/internal/apps/supervision"
 	"odradek/internal/apps/traffic"
+	"odradek/internal/base/pause"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim/result"
@@ -32,8 +34,10 @@ type AppOptions struct {
 	Programs Programs
 	Broker   string // the broker's program, run as `BROKER serve …`
 	Dir      string // an empty directory for the data and logs of nodes and instances
-	// External holds the dependencies, sinks and HTTP requests of a services file.
+	// External holds the parts of a services file that plans do not store.
 	External external.Config
+	// Serde registers External.Schemas, and decodes records. It may be nil if there are no such schemas.
+	Serde external.Serde
 	// Port, unless it is 0, is a port of 127.0.0.1 that reaches the running brokers in turn.
 	Port int
 	// OnFault is called with each step of the cluster's schedule, and OnEvent with a description of
@@ -47,32 +51,6 @@ func (o *AppOptions) Check() error {
 	return o.Programs.check(o.Plan.App, o.External)
 }
 
-// AddLinkFaults adds faults of the links between the instances and the dependencies and endpoints
-// whose addresses they are given. Only RunApp accepts the resulting plan.
-func (o *AppOptions) AddLinkFaults() {
-	app := *o.Plan.App
-	for _, peer := range o.External.Listeners() {
-		var clients []string
-		for _, in := range app.AllInstances() {
-			if slices.Contains(external.Addressed(o.Programs.texts(in.Service)), peer) {
-				clients = append(clients, in.Name)
-			}
-		}
-		app.NetworkFaults = slices.Concat(app.NetworkFaults, external.LinkFaults(&o.Plan, peer, clients))
-	}
-	o.Plan.App = &app
-}
-
-// checkPlan validates the plan, except for the faults of AddLinkFaults, whose peers it does not know.
-func (o *AppOptions) checkPlan() error {
-	plan, app := o.Plan, *o.Plan.App
-	app.NetworkFaults = slices.DeleteFunc(slices.Clone(app.NetworkFaults), func(f chaos.NetworkFault) bool {
-		return slices.Contains(o.External.Listeners(), f.Peer)
-	})
-	plan.App = &app
-	return checkPlan(&plan)
-}
-
 // unidentified is the name of the processes that connect to a broker, but belong neither to an
 // instance nor to the run itself.
 const unidentified = "(unidentified)"
@@ -82,6 +60,7 @@ type appRun struct {
 	*run
 	programs     Programs
 	external     external.Config
+	serde        external.Serde
 	onEvent      func(string)
 	watchdog     *watchdog
 	tap          *tap
@@ -89,6 +68,8 @@ type appRun struct {
 	dependencies []*dependency
 	hasRegistry  bool     // the nodes serve a schema registry
 	relays       []*relay // except those of the nodes' listeners
+	security     *security
+	launcher     []string // precedes the command of each instance; see clusterHosts
 	// By name, backends holds where dependencies and endpoints listen, and addresses the values of
 	// {address:NAME}. Both are complete before any command runs.
 	backends, addresses map[string]string
@@ -99,6 +80,9 @@ type appRun struct {
 
 	output  sync.Mutex // serializes the callbacks, and guards outcome
 	outcome result.Result
+
+	inputErr    error // why the cluster did not accept all input records
+	unavailable bool  // see endsUnavailable
 }
 
 // RunApp runs a user's programs against a real cluster, injects the plan's faults into both, and
@@ -106,7 +90,7 @@ type appRun struct {
 // or when this process dies. Errors wrap ErrHarness.
 func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 	plan := options.Plan
-	if err := errors.Join(options.checkPlan(), options.Check()); err != nil {
+	if err := errors.Join(checkPlan(&plan), options.Check()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
 	dir, err := filepath.Abs(options.Dir)
@@ -114,11 +98,14 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
 	a := &appRun{
-		programs: options.Programs, external: options.External, onEvent: options.OnEvent, tap: newTap(&plan),
-		hasRegistry: options.Programs.usesRegistry(plan.App, options.External),
-		backends:    map[string]string{}, addresses: map[string]string{}, inputPorts: map[[2]int]bool{},
+		programs: options.Programs, external: options.External, onEvent: options.OnEvent, tap: newTap(&plan, options.External.Login != nil),
+		hasRegistry: options.Programs.usesRegistry(plan.App, options.External), serde: options.Serde,
+		backends: map[string]string{}, addresses: map[string]string{}, inputPorts: map[[2]int]bool{},
 	}
 	a.run = &run{plan: plan, app: a, options: Options{Plan: plan, Program: options.Broker, Dir: dir}}
+	if a.external.Login != nil {
+		a.options.ClientOptions = workload.Login(external.OwnMechanism)
+	}
 	a.writer = history.NewLineWriter(&a.text)
 	a.options.Told = func(step chaos.Outcome) {
 		a.tap.with(func(o *traffic.Observer, now time.Duration) { o.AddStep(now, step, &plan) })
@@ -144,6 +131,12 @@ func (a *appRun) execute(ctx context.Context, port int) (err error) {
 	// A dependency that exits ends the run, because the program cannot be blamed for what follows.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	if a.security, err = newSecurity(a); err != nil {
+		return err
+	}
+	if a.launcher, err = clusterHosts(a.external.Addresses, a.options.Dir); err != nil {
+		return err
+	}
 	runner, err := a.prepare()
 	if err != nil {
 		return err
@@ -164,6 +157,9 @@ func (a *appRun) execute(ctx context.Context, port int) (err error) {
 	if err := a.addRelays(port); err != nil {
 		return err
 	}
+	if err := a.copyFiles(); err != nil {
+		return err
+	}
 	if err := a.cluster.start(); err != nil {
 		return err
 	}
@@ -175,6 +171,11 @@ func (a *appRun) execute(ctx context.Context, port int) (err error) {
 	if err := a.cluster.awaitRegistry(ctx); err != nil {
 		return err
 	}
+	if len(a.external.Schemas) > 0 {
+		if err := a.serde.Register(ctx, a.callRegistry, a.external.Schemas); err != nil {
+			return err
+		}
+	}
 	for _, d := range a.dependencies {
 		if err := d.start(ctx, cancel); err != nil {
 			return err
@@ -185,10 +186,13 @@ func (a *appRun) execute(ctx context.Context, port int) (err error) {
 		return err
 	}
 	a.readSinks(ctx, false)
-	if err := runUntil(ctx, time.Now().Add(Patience), a.readContents); err != nil {
-		a.tap.with(func(o *traffic.Observer, _ time.Duration) {
-			o.MarkIncomplete("the topics could not be listed: " + err.Error())
-		})
+	if a.unavailable = a.endsUnavailable(); !a.unavailable {
+		if err := runUntil(ctx, time.Now().Add(Patience), a.readContents); err != nil {
+			a.tap.with(func(o *traffic.Observer, _ time.Duration) {
+				o.MarkIncomplete("the topics could not be listed: " + err.Error())
+			})
+		}
+		a.decodeRecords(ctx, Patience) // the nodes are gone when the checks run
 	}
 	a.tap.with(func(o *traffic.Observer, now time.Duration) {
 		o.FinishFaults(now, a.plan.App)
@@ -205,7 +209,7 @@ func (a *appRun) clientNames() []string {
 // addMachines prepares the directories, addresses and commands of the instances and dependencies, but
 // starts nothing.
 func (a *appRun) addMachines() error {
-	prepare := func(name string) (address string, values chaos.Placeholders, err error) {
+	prepare := func(name string) (address string, values external.Placeholders, err error) {
 		if address, err = freeAddress(); err != nil {
 			return "", values, err
 		}
@@ -217,8 +221,12 @@ func (a *appRun) addMachines() error {
 		if err != nil {
 			return err
 		}
-		command := func() *exec.Cmd { return a.programs[spec.Service.Name].command(spec.Service, values) }
-		a.instances = append(a.instances, &instance{Instance: spec, run: a, address: address, logName: values.Dir + ".log", command: command})
+		program := a.programs[spec.Service.Name]
+		program.Command = slices.Concat(a.launcher, program.Command)
+		a.instances = append(a.instances, &instance{
+			Instance: spec, run: a, address: address, logName: values.Dir + ".log", supervisor: supervision.Supervisor{Name: spec.Name},
+			command: func() *exec.Cmd { return program.command(spec.Service, values) },
+		})
 	}
 	for _, spec := range a.external.Dependencies {
 		address, values, err := prepare(spec.Name)
@@ -227,6 +235,20 @@ func (a *appRun) addMachines() error {
 		}
 		a.dependencies = append(a.dependencies, &dependency{Dependency: spec, run: a, address: address, values: values, logName: values.Dir + ".log"})
 		a.backends[spec.Name] = address
+	}
+	return nil
+}
+
+// copyFiles gives each instance the configuration files of its service, with the placeholders replaced.
+func (a *appRun) copyFiles() error {
+	for _, in := range a.instances {
+		values := a.placeholders(in.Name, in.address)
+		for _, file := range a.external.Files[in.Service.Name] {
+			name := filepath.Join(values.Dir, filepath.FromSlash(file.Name))
+			if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(expand(values, file.Content)), 0o600)); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
@@ -328,7 +350,7 @@ func (a *appRun) awaitFirstConnection(ctx context.Context) bool {
 	}
 	for _, in := range a.instances {
 		if failures := in.failures.Load(); failures >= chaos.AppLateErrorsMax {
-			a.violate("app-died", fmt.Sprintf("%s exited with an error %d times, and no instance connected to the cluster", in.Name, failures))
+			a.violate(supervision.Died, fmt.Sprintf("%s exited with an error %d times, and no instance connected to the cluster", in.Name, failures))
 		}
 	}
 	return false
@@ -356,7 +378,7 @@ func (a *appRun) produceInputs(ctx context.Context) error {
 	defer cancel()
 	err := workload.ProduceInputs(limited, client, app.Inputs, app.Topics, a.started.Add(phases.FaultsEnd().D()))
 	if err != nil && ctx.Err() == nil && limited.Err() != nil {
-		a.violate("no-progress", "the cluster did not accept all input records: "+err.Error())
+		a.inputErr = fmt.Errorf("the cluster did not accept all input records: %w", err)
 		return nil
 	}
 	return err
@@ -366,23 +388,32 @@ func (a *appRun) produceInputs(ctx context.Context) error {
 const recoveryPoll = time.Second
 
 // awaitRecovery waits for the app to finish its work after the faults: until its pipelines are
-// complete, or for as long as its own timeouts require.
+// complete, until it is idle with everything committed, or for as long as its own timeouts require.
 func (a *appRun) awaitRecovery(ctx context.Context) {
 	phases := a.plan.Phases
 	planned := max(phases.End().D(), a.tap.now()+phases.Read.D()) // the input may have been late
 	active := func(in *instance) bool { return !in.finished.Load() }
-	for announced := false; ctx.Err() == nil && slices.ContainsFunc(a.instances, active); sleep(ctx, recoveryPoll) {
+	for announced := false; ctx.Err() == nil && slices.ContainsFunc(a.instances, active); pause.For(ctx, recoveryPoll) {
+		a.decodeRecords(ctx, registryTimeout)
 		var left time.Duration
+		var idle bool
+		var cause string
 		a.tap.with(func(o *traffic.Observer, now time.Duration) {
 			if now < phases.HealEnd().D() || !findings.Settled(o.Log(), a.plan.App.Pipelines, now) {
-				left = planned + o.RecoveryTime() - now
+				left, cause = planned+o.RecoveryTime()-now, o.RecoveryCause()
+				idle = now >= planned && findings.Idle(o.Log(), phases.FaultsEnd().D(), now)
 			}
 		})
 		if left <= 0 {
 			return
 		}
+		if idle {
+			a.notifyAt(fmt.Sprintf("the run is shortened by %v: every group has committed all records and the program has been idle for %v, "+
+				"so the clients' timeouts are not awaited, and a later output is not seen", left.Round(time.Second), findings.IdleTime))
+			return
+		}
 		if !announced && a.tap.now() >= planned {
-			a.notifyAt(fmt.Sprintf("waiting up to %v for the clients' session, rebalance and transaction timeouts", left.Round(time.Second)))
+			a.notifyAt(fmt.Sprintf("waiting up to %v for the clients' timeouts, mainly %s", left.Round(time.Second), cause))
 			announced = true
 		}
 	}
@@ -415,14 +446,25 @@ func (a *appRun) check() {
 		kind, words, _ := strings.Cut(text, ": ")
 		r.Violations = append(r.Violations, result.Violation{Kind: kind, Words: words})
 	}
-	if slices.ContainsFunc(log.Produces, func(p traffic.Produce) bool { return p.Client == unidentified }) ||
-		slices.ContainsFunc(log.Commits, func(c traffic.Commit) bool { return c.Client == unidentified }) {
+	isOutsider := func(client string, sent time.Duration) bool { return client == unidentified && sent > beforeStart } // a setup may prepare topics
+	if slices.ContainsFunc(log.Produces, func(p traffic.Produce) bool { return isOutsider(p.Client, p.Sent) }) ||
+		slices.ContainsFunc(log.Commits, func(c traffic.Commit) bool { return isOutsider(c.Client, c.Sent) }) {
 		r.Report.Unknown = append(r.Report.Unknown, "a process that does not descend from any instance produced records or committed offsets; "+
 			"kills do not reach a container, a daemon or a dependency")
 	}
-	if a.tap.connected {
+	switch {
+	case a.inputErr == nil || a.unavailable:
+	case a.plan.Promises().Progress:
+		r.Violations = append(r.Violations, result.Violation{Kind: "no-progress", At: r.Virtual.Round(time.Millisecond), Words: a.inputErr.Error()})
+	default:
+		r.Report.Unknown = append(r.Report.Unknown, a.inputErr.Error())
+	}
+	switch {
+	case a.unavailable:
+		r.SkipRecords(&a.plan)
+	case a.tap.connected:
 		r.CheckRecords(&a.plan)
-	} else {
+	default:
 		r.Report.Unknown = append(r.Report.Unknown, "no instance connected to the cluster; its addresses are in $"+chaos.BootstrapVariables[0]+" and in {bootstrap}, and --port gives it a fixed one")
 	}
 	if len(r.Violations)+len(r.Report.Unknown) == 0 && !findings.FaultReached(log) {

@@ -14,6 +14,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
+	"odradek/internal/base/pause"
 	"odradek/linearizability/history"
 )
 
@@ -209,7 +210,7 @@ func (r *run) catchUp(ctx context.Context) {
 		return
 	}
 	_ = runUntil(ctx, r.membersLimit(), func(ctx context.Context) error {
-		for ; ctx.Err() == nil; sleep(ctx, catchUpEvery) {
+		for ; ctx.Err() == nil; pause.For(ctx, catchUpEvery) {
 			var responses buffer
 			client := r.process("caught-up")
 			client.History = history.NewRecorder(history.NewLineWriter(&responses), "caught-up", func() int64 { return 0 })
@@ -251,16 +252,6 @@ func (r *run) collect(lines []byte) (*history.Table, error) {
 		return nil, err
 	}
 	return history.Collect(bytes.NewReader(append(header, lines...)))
-}
-
-// sleep waits for d, or until ctx is done.
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // cleanUp deletes what the run has created on an external cluster.

@@ -99,6 +99,9 @@ func (c *cluster) listener(n *node, l *listener, port int) (err error) {
 	r := &relay{links: c.links, route: func() (int, string) { return n.number, l.bound }, owner: c.owner}
 	if l == &n.listeners[forClients] {
 		r.observe = c.observe
+		if c.app != nil {
+			r.security = c.app.security
+		}
 	}
 	if err := r.listen(); err != nil {
 		return err
@@ -140,6 +143,9 @@ func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string, at chaos.Dura
 	settings["advertised.listeners"] = "PLAINTEXT://" + n.listeners[forClients].advertised
 	settings["controller.listener.names"] = "CONTROLLER"
 	settings["controller.quorum.voters"] = strings.Join(voters, ",")
+	if c.app != nil && c.app.external.Login != nil {
+		maps.Copy(settings, c.app.external.Login.Settings("PLAINTEXT"))
+	}
 	if n.registry != "" {
 		settings["schema.registry.enable"], settings["metrics.listen"] = "true", n.registry
 	}

@@ -15,6 +15,8 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/apps/traffic"
+	"odradek/internal/base/pause"
+	"odradek/internal/protocol/fetchrpc"
 )
 
 const (
@@ -91,7 +93,7 @@ func (l *partitionLog) read(ctx context.Context, w *watch, end int64, settleBy t
 		case ctx.Err() != nil:
 			return errors.Join(err, ctx.Err())
 		case l.next == before:
-			sleep(ctx, watchEvery)
+			pause.For(ctx, watchEvery)
 		}
 	}
 }
@@ -104,19 +106,12 @@ func (l *partitionLog) fetch(ctx context.Context, leader *kgo.Broker) (highWater
 			return 0, 0, err
 		}
 	}
-	part := kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.FetchOffset, part.PartitionMaxBytes = l.partition.Index, l.next, fetchBytesMax
-	req := kmsg.NewPtrFetchRequest()
+	req := fetchrpc.Request(0, fetchrpc.From{Topic: l.partition.Topic, TopicID: l.id, Partition: l.partition.Index, Offset: l.next, MaxBytes: fetchBytesMax})
 	req.MaxBytes = fetchBytesMax
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: l.partition.Topic, TopicID: l.id, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	resp, err := req.RequestWith(ctx, leader)
+	got, err := fetchrpc.Send(ctx, leader, req)
 	if err != nil {
 		return 0, 0, err
 	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return 0, 0, fmt.Errorf("the fetch response does not have the partition (error code %d)", resp.ErrorCode)
-	}
-	got := resp.Topics[0].Partitions[0]
 	if got.ErrorCode == kerr.OffsetOutOfRange.Code { // retention has overtaken the read
 		l.batches, l.next = nil, 0
 	}

@@ -14,6 +14,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/apps/external"
+	"odradek/internal/base/pause"
 )
 
 // dependencyStopMax is how long a dependency may take to exit. A database that is killed right away
@@ -26,7 +27,7 @@ type dependency struct {
 	external.Dependency
 	run     *appRun
 	address string // where it listens, if it uses {port}
-	values  chaos.Placeholders
+	values  external.Placeholders
 	logName string
 	process *tree // nil without a command
 }
@@ -45,32 +46,19 @@ func (d *dependency) start(ctx context.Context, abort context.CancelCauseFunc) e
 		}
 		go func() {
 			<-d.process.exited
-			abort(d.exitError())
+			abort(d.ExitError(describeExit(d.process.command.ProcessState), lastOutput(d.logName, 0)))
 		}()
 	}
 	if err := d.awaitReady(ctx); err != nil {
-		lines, _ := lastOutput(d.logName, 0)
-		if len(d.Command) > 0 && len(lines) > 0 {
-			err = fmt.Errorf("%w\n%s", err, quote("the dependency's last output:", lines))
-		}
-		return fmt.Errorf("dependency %s was not ready after %v: %w", d.Name, Patience, err)
+		return d.NotReadyError(err, lastOutput(d.logName, 0))
 	}
 	if len(d.Setup) > 0 {
-		if err := d.run.runToEnd(ctx, d.command(d.Setup), d.values.Dir+".setup.log", Patience); err != nil {
-			return fmt.Errorf("the setup of dependency %s %w", d.Name, err)
+		if err := d.run.runToEnd(ctx, d.command(d.Setup), d.values.Dir+".setup.log", external.DependencyWaitMax); err != nil {
+			return d.SetupError(err)
 		}
 	}
 	return nil
 }
-
-// exitError describes the exit of the dependency's command.
-func (d *dependency) exitError() error {
-	lines, _ := lastOutput(d.logName, 0)
-	return errors.New(quote(fmt.Sprintf("dependency %s %s, but must run in the foreground until the end", d.Name, describeExit(d.process.command.ProcessState)), lines))
-}
-
-// readyPoll is the pause between two checks of a dependency that is not ready.
-const readyPoll = 200 * time.Millisecond
 
 // awaitReady repeats the readiness check until it succeeds. Without one, a dependency that uses {port}
 // is ready when it accepts connections.
@@ -78,20 +66,20 @@ func (d *dependency) awaitReady(ctx context.Context) error {
 	return awaitSuccess(ctx, func() error {
 		switch {
 		case len(d.Ready) > 0:
-			if err := d.run.runToEnd(ctx, d.command(d.Ready), d.values.Dir+".ready.log", Patience); err != nil {
+			if err := d.run.runToEnd(ctx, d.command(d.Ready), d.values.Dir+".ready.log", external.DependencyWaitMax); err != nil {
 				return fmt.Errorf("its check %w", err)
 			}
-		case len(d.Command) > 0 && usesPort(settingsOf(d.Command, d.Env)):
+		case d.ListensOnPort():
 			return probe(d.address)
 		}
 		return nil
 	})
 }
 
-// awaitSuccess repeats a check until it succeeds. It returns the last error after Patience, or when
-// ctx is done.
+// awaitSuccess repeats a check until it succeeds. It returns the last error after
+// external.DependencyWaitMax, or when ctx is done.
 func awaitSuccess(ctx context.Context, check func() error) error {
-	for limit := time.Now().Add(Patience); ; sleep(ctx, readyPoll) {
+	for limit := time.Now().Add(external.DependencyWaitMax); ; pause.For(ctx, external.ReadyPoll) {
 		if err := check(); err == nil || ctx.Err() != nil || time.Now().After(limit) {
 			return err
 		}
@@ -162,6 +150,5 @@ func (a *appRun) runToEnd(ctx context.Context, command *exec.Cmd, logName string
 	case <-ctx.Done():
 		how = "was interrupted"
 	}
-	lines, _ := lastOutput(logName, logStart)
-	return errors.New(quote(how, lines))
+	return errors.New(lastOutput(logName, logStart).Quote(how))
 }

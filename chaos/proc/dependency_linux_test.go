@@ -55,7 +55,7 @@ func TestOutputOfAFailedSinkCommandDoesNotCount(t *testing.T) {
 		{"echo a; sleep 600 &", 50 * time.Millisecond, nil, "did not finish within"}, // the child may still print rows
 	} {
 		rows, err := newTestRun(t).readSink(t.Context(), external.Sink{Name: "ledger", Command: shell(c.script)}, c.limit)
-		if !slices.Equal(rows, c.rows) || (err == nil) != (c.err == "") || err != nil && !strings.HasPrefix(err.Error(), c.err) {
+		if !slices.Equal(rows, c.rows) || (err == nil) != (c.err == "") || err != nil && !strings.HasPrefix(err.Error(), "its command "+c.err) {
 			t.Errorf("%s: got %q and the error %v, want %q and %q", c.script, rows, err, c.rows, c.err)
 		}
 	}

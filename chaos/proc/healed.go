@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"odradek/internal/base/pause"
 )
 
 // checkHealed waits for the state that a cluster must reach once all faults are undone: every
@@ -17,7 +19,7 @@ func (r *run) checkHealed(ctx context.Context) error {
 		topics = append(topics, topic.Name)
 	}
 	admin := kadm.NewClient(r.watch.client)
-	for ; ; sleep(ctx, watchEvery) {
+	for ; ; pause.For(ctx, watchEvery) {
 		r.watch.refresh(ctx, admin, topics...)
 		violations := r.healthViolations()
 		if len(violations) == 0 {
@@ -59,4 +61,16 @@ func (r *run) healthViolations() (found []violation) {
 		}
 	}
 	return found
+}
+
+// endsUnavailable reports whether the plan leaves a node down, and the remaining ones do not accept
+// the input or do not lead every partition.
+func (a *appRun) endsUnavailable() bool {
+	left := a.plan.Left()
+	unavailable := a.inputErr != nil
+	metadata, _ := a.watch.last()
+	metadata.Topics.EachPartition(func(p kadm.PartitionDetail) {
+		unavailable = unavailable || p.Leader < 0 || slices.Contains(left, int(p.Leader))
+	})
+	return len(left) > 0 && unavailable
 }

@@ -14,11 +14,13 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/supervision"
 	"odradek/internal/apps/traffic"
+	"odradek/internal/base/pause"
 )
 
 // An instance supervises one copy of a service: it starts the command, plays the plan's kills on it,
-// and restarts it after an error. The rules are those of a simulation.
+// and restarts it after an error.
 type instance struct {
 	chaos.Instance
 	run     *appRun
@@ -31,8 +33,8 @@ type instance struct {
 	finished atomic.Bool          // it is not restarted any more
 
 	// Only supervise uses these fields.
-	logStart     int64 // where the output of the latest process starts
-	lateFailures int   // exits with an error after the heal phase
+	logStart   int64 // where the output of the latest process starts
+	supervisor supervision.Supervisor
 }
 
 // supervise runs the instance until finish is done, and then stops it gracefully. finish must be
@@ -60,7 +62,7 @@ func (in *instance) supervise(ctx, finish context.Context) error {
 	limit, cancel := context.WithTimeout(ctx, chaos.AppStopTime)
 	defer cancel()
 	if !in.terminate(limit) && ctx.Err() == nil {
-		in.run.violate("app-stop-hangs", fmt.Sprintf("%s was still running %v after SIGTERM, although the cluster was healthy", in.Name, chaos.AppStopTime))
+		in.run.violate(supervision.StopHangs, in.supervisor.DescribeHang())
 	}
 	return nil
 }
@@ -75,8 +77,8 @@ func (in *instance) keepRunning(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-in.process.Load().exited:
-			if in.onExit() {
-				sleep(ctx, chaos.AppRestartDelay)
+			if in.onExit(false) == supervision.Restart {
+				pause.For(ctx, chaos.AppRestartDelay)
 			} else {
 				in.finished.Store(true)
 			}
@@ -128,9 +130,6 @@ func (in *instance) start() error {
 	return nil
 }
 
-// panicCode is the exit code of Go's runtime.
-const panicCode = 2
-
 // terminate sends SIGTERM, and reports whether all processes have exited before ctx is done. A panic
 // during the shutdown is a violation.
 func (in *instance) terminate(ctx context.Context) bool {
@@ -142,12 +141,7 @@ func (in *instance) terminate(ctx context.Context) bool {
 	if !process.waitUntil(ctx.Done()) {
 		return false
 	}
-	state := process.command.ProcessState
-	how := describeExit(state)
-	in.reap(how)
-	if lines, panicked := lastOutput(in.logName, in.logStart); panicked && state.ExitCode() == panicCode {
-		in.run.violate("app-died", quote(in.Name+" "+how, lines))
-	}
+	in.onExit(true)
 	return true
 }
 
@@ -161,33 +155,26 @@ func (in *instance) reap(how string) {
 	}
 }
 
-// onExit handles an exit that nothing has requested, and reports whether to restart the instance.
-// Many services exit with an error when the cluster is unavailable, and rely on a supervisor. That
-// is a violation only if it continues after the cluster has healed. A crash always is one.
-func (in *instance) onExit() (restart bool) {
+// onExit handles the exit of the instance's process, which SIGTERM may have requested.
+func (in *instance) onExit(requested bool) supervision.Action {
 	state := in.process.Load().command.ProcessState
-	how := describeExit(state)
-	in.reap(how)
-	if state.Success() {
-		in.run.notifyAt(in.Name + " " + how + ", and is not restarted")
-		return false
+	exit := supervision.Exit{
+		Description: describeExit(state), Code: state.ExitCode(), Crashed: !state.Exited() && !requested, Requested: requested,
+		Healed: in.run.tap.now() >= in.run.plan.Phases.HealEnd().D(),
 	}
-	lines, panicked := lastOutput(in.logName, in.logStart)
-	if in.run.tap.now() >= in.run.plan.Phases.HealEnd().D() {
-		in.lateFailures++
-	}
-	switch {
-	case !state.Exited() || panicked && state.ExitCode() == panicCode:
-	case in.lateFailures >= chaos.AppLateErrorsMax:
-		how += fmt.Sprintf(", %d times after the cluster had healed", in.lateFailures)
-	default:
+	in.reap(exit.Description)
+	action, text := in.supervisor.Decide(exit, lastOutput(in.logName, in.logStart))
+	switch action {
+	case supervision.Finish:
+		in.run.notifyAt(text)
+	case supervision.Restart:
 		in.run.tap.with(func(*traffic.Observer, time.Duration) { in.run.tap.activity.ErrorExits++ })
-		in.run.notifyAt(quote(in.Name+" "+how+", and is restarted", lines))
+		in.run.notifyAt(text)
 		in.failures.Add(1)
-		return true
+	case supervision.Fail:
+		in.run.violate(supervision.Died, text)
 	}
-	in.run.violate("app-died", quote(in.Name+" "+how, lines))
-	return false
+	return action
 }
 
 func describeExit(state *os.ProcessState) string {
@@ -197,41 +184,21 @@ func describeExit(state *os.ProcessState) string {
 	return fmt.Sprintf("ended by a signal (%s)", strings.TrimPrefix(state.String(), "signal: "))
 }
 
-func quote(text string, lines []string) string {
-	return strings.Join(append([]string{text}, lines...), "\n    ")
-}
+// outputBytesMax limits the output that is searched when a process exits.
+const outputBytesMax = 64 << 10
 
-// Limits of the output that is searched and quoted when an instance exits.
-const (
-	outputBytesMax = 64 << 10
-	outputLinesMax = 10
-	lineRunesMax   = 300
-)
-
-// lastOutput returns the lines of a log, from an offset on, that best explain an exit: the start of
-// a Go panic, or else the last lines. Of a Java stack trace, it keeps only the innermost frames.
-func lastOutput(name string, from int64) (lines []string, panicked bool) {
+// lastOutput returns the output in a log, from an offset on.
+func lastOutput(name string, from int64) (output supervision.Output) {
 	file, err := os.Open(name)
 	if err != nil {
-		return []string{err.Error()}, false
+		output.Add(err.Error())
+		return output
 	}
 	defer file.Close()
 	size, _ := file.Seek(0, io.SeekEnd) // after an error, there is nothing to quote
 	text, _ := io.ReadAll(io.NewSectionReader(file, max(from, size-outputBytesMax), outputBytesMax))
-	inTrace := false
 	for line := range strings.Lines(string(text)) {
-		line = strings.TrimRight(line, "\r\n")
-		isFrame := strings.HasPrefix(line, "\tat ")
-		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
-			lines, panicked = nil, true
-		}
-		if line != "" && (!isFrame || !inTrace) {
-			lines = append(lines, fmt.Sprintf("%.*s", lineRunesMax, line))
-		}
-		inTrace = isFrame
+		output.Add(strings.TrimRight(line, "\r\n"))
 	}
-	if panicked {
-		return lines[:min(len(lines), outputLinesMax)], true
-	}
-	return lines[max(0, len(lines)-outputLinesMax):], false
+	return output
 }

@@ -13,7 +13,7 @@ import (
 
 func TestPanicDuringShutdownIsAViolation(t *testing.T) {
 	for output, want := range map[string]int{"panic: send on closed channel": 1, "context canceled": 0} {
-		a := &appRun{tap: newTap(&chaos.Plan{App: &chaos.App{Instances: 1}})}
+		a := &appRun{run: &run{}, tap: newTap(&chaos.Plan{App: &chaos.App{Instances: 1}}, false)}
 		in := &instance{Instance: chaos.Instance{Name: "app-1"}, run: a, logName: filepath.Join(t.TempDir(), "log")}
 		in.command = func() *exec.Cmd {
 			return exec.Command("sh", "-c", `trap 'echo "$0"; exit 2' TERM; echo ready; while :; do sleep 1; done`, output)

@@ -226,6 +226,10 @@ func (l *links) resetLinks(affected func(from, to int) bool) {
 
 // abort closes a connection so that its peer sees a reset.
 func abort(conn net.Conn) {
+	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		abort(wrapper.NetConn())
+		return
+	}
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0) // fails only if the connection is already closed
 	}

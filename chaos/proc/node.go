@@ -61,6 +61,9 @@ func (n *node) start() error {
 		process = n.hosts.command(n.number, n.program, arguments...)
 	}
 	process.Stdout, process.Stderr = log, log
+	if n.watchdog != nil { // the kernel sends SIGHUP to an orphaned process group that has a paused member
+		process.SysProcAttr = ownGroup()
+	}
 	if n.control, err = process.StdinPipe(); err != nil {
 		return err
 	}

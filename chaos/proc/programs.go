@@ -24,42 +24,24 @@ type Program struct {
 // Programs holds the program of each service, by the service's name.
 type Programs map[string]Program
 
-// texts returns everything of a service that may contain placeholders.
-func (p Programs) texts(s chaos.Service) []string {
-	return settingsOf(slices.Concat(p[s.Name].Command, s.Args), s.Env)
-}
-
-func settingsOf(words []string, env map[string]string) []string {
-	return slices.Concat(words, slices.Sorted(maps.Values(env)))
-}
-
-func usesPort(texts []string) bool {
-	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, "{port}") })
-}
-
-// addressed returns the names in the {address:NAME} and {port:NAME} placeholders of all commands.
-func (p Programs) addressed(app *chaos.App, c external.Config) []string {
-	var texts []string
+// texts returns everything of the services, dependencies and sinks that may contain placeholders.
+func (p Programs) texts(app *chaos.App, c external.Config) []string {
+	texts := c.Texts()
 	for _, s := range app.AllServices() {
-		texts = append(texts, p.texts(s)...)
+		texts = append(texts, c.ServiceTexts(s, p[s.Name].Command)...)
 	}
-	for _, d := range c.Dependencies {
-		texts = append(texts, settingsOf(slices.Concat(d.Command, d.Ready, d.Setup), d.Env)...)
-	}
-	for _, s := range c.Sinks {
-		texts = append(texts, s.Command...)
-	}
-	return external.Addressed(texts)
+	return texts
 }
 
-// hasAddress reports whether a name is that of a service, an instance, a dependency or an endpoint.
-func hasAddress(app *chaos.App, c external.Config, name string) bool {
-	return len(instancesNamed(app, name)) > 0 || slices.Contains(c.Listeners(), name)
+// addressed returns the names in all {address:NAME} and {port:NAME} placeholders.
+func (p Programs) addressed(app *chaos.App, c external.Config) []string {
+	return external.Addressed(p.texts(app, c))
 }
 
-// usesRegistry reports whether a command is given the address of the cluster's schema registry.
+// usesRegistry reports whether an input has a schema, or a command is given the address of the
+// cluster's schema registry.
 func (p Programs) usesRegistry(app *chaos.App, c external.Config) bool {
-	return slices.Contains(p.addressed(app, c), external.Registry) && !hasAddress(app, c, external.Registry)
+	return len(c.Schemas) > 0 || slices.Contains(p.addressed(app, c), external.Registry) && !c.HasAddress(app, external.Registry)
 }
 
 // Check is [AppOptions.Check] for an app that has only services.
@@ -69,37 +51,29 @@ func (p Programs) check(app *chaos.App, c external.Config) error {
 	if !canIdentifyOwners {
 		return errors.New("a program can run on a real cluster only on Linux, where /proc shows which process owns a connection")
 	}
-	for _, name := range p.addressed(app, c) {
-		if !hasAddress(app, c, name) && name != external.Registry {
-			return fmt.Errorf("{address:%s}: no service or instance has this name, nor a dependency with a command or a sink with http", name)
-		}
+	if err := c.CheckAddressed(app, p.texts(app, c)); err != nil {
+		return err
 	}
 	for _, s := range app.AllServices() {
-		if err := cmp.Or(p[s.Name].check(), checkHostNames(app, c, p.texts(s))); err != nil {
+		// A configuration file may hold host names that the environment overrides.
+		settings := external.Config{}.ServiceTexts(s, p[s.Name].Command)
+		if err := cmp.Or(p[s.Name].check(), checkHostNames(app, c, settings)); err != nil {
 			return fmt.Errorf("service %s: %w", s.Name, err)
 		}
-		if slices.ContainsFunc(c.Requests, func(r external.Requests) bool { return r.Service == s.Name }) && !usesPort(p.texts(s)) {
+		if slices.ContainsFunc(c.Requests, func(r external.Requests) bool { return r.Service == s.Name }) && !external.UsesPort(c.ServiceTexts(s, p[s.Name].Command)) {
 			return fmt.Errorf("service %s: it must listen on {port} to receive its requests", s.Name)
 		}
 	}
-	for _, d := range c.Dependencies {
-		for _, command := range [][]string{d.Command, d.Ready, d.Setup} {
-			if len(command) == 0 {
-				continue
-			}
-			if err := (Program{command, d.Dir}).check(); err != nil {
-				return fmt.Errorf("dependency %s: %w", d.Name, err)
-			}
+	for command := range c.Commands() {
+		if err := (Program{*command.Words, command.Dir}).check(); err != nil {
+			return fmt.Errorf("%s: %w", command.Owner, err)
 		}
 	}
 	for _, s := range c.Sinks {
 		if s.Endpoint != nil && !slices.Contains(p.addressed(app, c), s.Name) {
 			return fmt.Errorf("sink %s: no program knows its address: pass http://{address:%[1]s} in an argument or in the environment", s.Name)
 		}
-		if s.Endpoint != nil {
-			continue
-		}
-		if err := cmp.Or(Program{s.Command, s.Dir}.check(), checkHostNames(app, c, s.Command)); err != nil {
+		if err := checkHostNames(app, c, s.Command); err != nil {
 			return fmt.Errorf("sink %s: %w", s.Name, err)
 		}
 	}
@@ -129,7 +103,7 @@ func checkHostNames(app *chaos.App, c external.Config, texts []string) error {
 			case len(instancesNamed(app, host)) > 0:
 				return fmt.Errorf("%q uses the host name %s, which only a simulation resolves: "+
 					"write {address:%[2]s} in place of its host and port, and let %[2]s listen on {port}", text, host)
-			case hasAddress(app, c, host):
+			case c.HasAddress(app, host):
 				return fmt.Errorf("%q uses the host name %s, which does not resolve: write {address:%[2]s} in place of its host and port", text, host)
 			}
 		}
@@ -142,18 +116,17 @@ func instancesNamed(app *chaos.App, name string) []chaos.Instance {
 	return slices.DeleteFunc(app.AllInstances(), func(in chaos.Instance) bool { return in.Name != name && in.Service.Name != name })
 }
 
-// defaultBootstrap matches the addresses that reach the cluster in a simulation.
-var defaultBootstrap = regexp.MustCompile(`(^|[^\w.-])(?:127\.0\.0\.1|localhost|\[::1\]):9092\b`)
+// expand replaces the placeholders in text, and the fixed addresses that a simulation resolves.
+func expand(values external.Placeholders, text string) string {
+	return values.Expand(external.ReplaceUsualAddresses(text))
+}
 
 // command returns the command of an instance. It inherits this process's environment, because
 // interpreters and virtual machines depend on that.
-func (p Program) command(s chaos.Service, values chaos.Placeholders) *exec.Cmd {
-	expand := func(text string) string {
-		return external.Expand(values, defaultBootstrap.ReplaceAllString(text, "${1}{bootstrap}"))
-	}
+func (p Program) command(s chaos.Service, values external.Placeholders) *exec.Cmd {
 	var words []string
 	for _, word := range slices.Concat(p.Command, s.Args) {
-		words = append(words, expand(word))
+		words = append(words, expand(values, word))
 	}
 	command := exec.Command(words[0], words[1:]...)
 	command.Dir = p.Dir
@@ -163,20 +136,25 @@ func (p Program) command(s chaos.Service, values chaos.Placeholders) *exec.Cmd {
 		command.Env = append(command.Env, name+"="+values.Bootstrap)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Env)) {
-		command.Env = append(command.Env, name+"="+expand(s.Env[name])) // the last value of a name wins
+		command.Env = append(command.Env, name+"="+expand(values, s.Env[name])) // the last value of a name wins
 	}
 	return command
 }
 
 // Playable returns the plan of an app with only the faults that real processes support, and a
 // sentence for each kind of change.
-func (p Programs) Playable(plan chaos.Plan) (_ chaos.Plan, changes []string) {
+func (p Programs) Playable(plan chaos.Plan) (chaos.Plan, []string) {
+	return (&AppOptions{Plan: plan, Programs: p}).Playable()
+}
+
+// Playable is [Programs.Playable] for the options' plan, with the addresses that External adds.
+func (o *AppOptions) Playable() (_ chaos.Plan, changes []string) {
 	note := func(count int, text string) {
 		if count > 0 {
 			changes = append(changes, fmt.Sprintf(text, count))
 		}
 	}
-	plan, skipped := Playable(plan, false)
+	plan, skipped := Playable(o.Plan, false)
 	note(skipped, "faults of the brokers that only a simulation can inject are skipped: %d")
 
 	app, powerLosses := *plan.App, 0
@@ -189,7 +167,7 @@ func (p Programs) Playable(plan chaos.Plan) (_ chaos.Plan, changes []string) {
 	note(powerLosses, "power losses of instances become kills, which keep unsynced files: %d")
 
 	var relayed []string // the instances and services that have a relay in front of them
-	for _, name := range p.addressed(&app, external.Config{}) {
+	for _, name := range o.Programs.addressed(&app, o.External) {
 		for _, in := range instancesNamed(&app, name) {
 			relayed = append(relayed, in.Name, in.Service.Name)
 		}

@@ -14,37 +14,36 @@ import (
 
 func TestCommandReceivesItsAddresses(t *testing.T) {
 	service := chaos.Service{
-		Args: []string{"--brokers=localhost:9092", "localhost:90921", `{"dir":"{dir}"}`},
+		Args: []string{"--brokers=localhost:9092", "localhost:90921", `{"dir":"{dir}"}`, "kafka:9092,broker-2:29092", "my-kafka:9092", "schema-registry:8081"},
 		Env:  map[string]string{"KAFKA_BROKERS": "kafka://{bootstrap}", "STOCK": "{address:stock}", "URL": "PLAINTEXT://localhost:9092", "JSON": `{"b":"127.0.0.1:9092"}`},
 	}
-	command := Program{Command: []string{"run", "{instance}:{port}"}}.command(service, chaos.Placeholders{
+	command := Program{Command: []string{"run", "{instance}:{port}"}}.command(service, external.Placeholders{Placeholders: chaos.Placeholders{
 		Bootstrap: "a:1,b:2", Instance: "app-2", Dir: "/d", Port: "7", Address: strings.ToUpper,
-	})
-	if want := []string{"run", "app-2:7", "--brokers=a:1,b:2", "localhost:90921", `{"dir":"/d"}`}; !slices.Equal(command.Args, want) {
+	}})
+	if want := []string{"run", "app-2:7", "--brokers=BROKERS", "localhost:90921", `{"dir":"/d"}`, "BROKERS,BROKERS", "my-kafka:9092", "SCHEMA-REGISTRY"}; !slices.Equal(command.Args, want) {
 		t.Errorf("got the arguments %q, want %q", command.Args, want)
 	}
-	for _, want := range []string{"KAFKA_BOOTSTRAP_SERVERS=a:1,b:2", "KAFKA_BROKERS=kafka://a:1,b:2", "STOCK=STOCK", "HOSTNAME=app-2", "URL=PLAINTEXT://a:1,b:2", `JSON={"b":"a:1,b:2"}`} {
+	for _, want := range []string{"KAFKA_BOOTSTRAP_SERVERS=a:1,b:2", "KAFKA_BROKERS=kafka://a:1,b:2", "STOCK=STOCK", "HOSTNAME=app-2", "URL=PLAINTEXT://BROKERS", `JSON={"b":"BROKERS"}`} {
 		if !slices.Contains(command.Environ(), want) {
 			t.Errorf("the environment lacks %s", want)
 		}
 	}
 }
 
-func TestLinksToAddressedDependenciesHaveFaults(t *testing.T) {
-	app := chaos.App{Services: []chaos.Service{
-		{Name: "a", Instances: 1, Args: []string{"postgresql://postgres@127.0.0.1:{port:postgres}/"}}, {Name: "b", Instances: 1},
-	}}
-	o := AppOptions{
-		Plan: chaos.WithAppOf(chaos.DrawForApp(1, chaos.RunDefault), app), Programs: Programs{"a": {Command: []string{"go"}}},
-		External: external.Config{Dependencies: []external.Dependency{{Name: "postgres", Command: []string{"go"}}, {Name: "unused", Command: []string{"go"}}}},
-	}
-	planned := len(o.Plan.App.NetworkFaults)
-	o.AddLinkFaults()
-	testutil.Must(t, o.checkPlan())
-	testutil.Must(t, checkHostNames(&app, o.External, app.Services[0].Args)) // the user's name is no host name
-	added := o.Plan.App.NetworkFaults[planned:]
-	if len(added) == 0 || slices.ContainsFunc(added, func(f chaos.NetworkFault) bool { return f.Instance != "a-1" || f.Peer != "postgres" }) {
-		t.Errorf("got the faults %v, want some, all between a-1 and postgres", added)
+func TestUserInURLIsNoHostName(t *testing.T) {
+	c := external.Config{Dependencies: []external.Dependency{{Name: "postgres", Command: []string{"go"}}}}
+	testutil.Must(t, checkHostNames(&chaos.App{Instances: 1}, c, []string{"postgresql://postgres@127.0.0.1:{port:postgres}/"}))
+}
+
+func TestClusterNamesResolveOnlyToLoopback(t *testing.T) {
+	for hosts, want := range map[string]string{
+		"127.0.0.1 localhost kafka\n":              "",
+		"127.0.0.1 localhost # kafka\n":            "127.0.0.1 kafka\n127.0.0.1 localhost\n",
+		"127.0.0.1 kafka\n192.0.2.1 kafka other\n": "127.0.0.1 kafka\n192.0.2.1 other\n",
+	} {
+		if got, changed := withLoopbackNames(hosts, []string{"kafka"}); changed != (want != "") || changed && got != want {
+			t.Errorf("%q: got %q (changed: %t), want %q", hosts, got, changed, want)
+		}
 	}
 }
 
@@ -68,18 +67,11 @@ func TestFaultsBetweenInstancesNeedARelay(t *testing.T) {
 	}
 }
 
-func TestLastOutputExplainsAnExit(t *testing.T) {
+func TestLastOutputSkipsEarlierProcesses(t *testing.T) {
 	const earlier = "panic: in an earlier process\n"
-	for output, want := range map[string]string{
-		"start\nException: a\n\tat inner\n\tat outer\n": "start|Exception: a|\tat inner",
-		"start\npanic: b\n\ngoroutine 1\n":              "panic: b|goroutine 1",
-		"first\n" + strings.Repeat("x\r\n", 10):         "x|x|x|x|x|x|x|x|x|x",
-	} {
-		name := filepath.Join(t.TempDir(), "log")
-		testutil.Must(t, os.WriteFile(name, []byte(earlier+output), 0o644))
-		lines, panicked := lastOutput(name, int64(len(earlier)))
-		if got := strings.Join(lines, "|"); got != want || panicked != strings.HasPrefix(want, "panic") {
-			t.Errorf("got %q (panicked: %t), want %q", got, panicked, want)
-		}
+	name := filepath.Join(t.TempDir(), "log")
+	testutil.Must(t, os.WriteFile(name, []byte(earlier+"a\r\nb"), 0o644))
+	if got := lastOutput(name, int64(len(earlier))).Lines; !slices.Equal(got, []string{"a", "b"}) {
+		t.Errorf("got the lines %q, want a and b", got)
 	}
 }

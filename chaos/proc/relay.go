@@ -25,6 +25,8 @@ type relay struct {
 	owner func(local, remote int) int
 	// observe, if not nil, returns the observer of a new connection, or nil.
 	observe func(from, to int) *tappedConn
+	// security, if not nil, lets a user's programs use TLS. Their protocol must start with a request.
+	security *security
 
 	mu       sync.Mutex
 	listener net.Listener
@@ -88,7 +90,7 @@ func (r *relay) serve(near net.Conn) {
 			return
 		}
 	}
-	far, err := net.DialTimeout("tcp", backend, time.Second)
+	far, err := net.DialTimeout("tcp", backend, Patience) // a busy server is no fault of the plan
 	if err != nil {
 		abort(near)
 		return
@@ -96,6 +98,13 @@ func (r *relay) serve(near net.Conn) {
 	c := &relayed{from: from, to: to, near: near, far: far}
 	r.links.add(c)
 	defer r.links.remove(c)
+	if r.security != nil && from > r.links.nodes {
+		if near, err = r.security.accept(near, r.links.name(from)); err != nil {
+			abort(c.near)
+			abort(far)
+			return
+		}
+	}
 	var both sync.WaitGroup
 	both.Go(func() { r.pump(from, to, near, far, tapped.request) })
 	both.Go(func() { r.pump(to, from, far, near, tapped.response) })
@@ -175,7 +184,7 @@ func (r *relay) deliver(from, to int, way <-chan chunk, dst net.Conn) {
 		abort(dst)
 		return
 	}
-	if tcp, ok := dst.(*net.TCPConn); ok {
-		_ = tcp.CloseWrite() // if the connection has failed, its reader will notice
+	if stream, ok := dst.(interface{ CloseWrite() error }); ok {
+		_ = stream.CloseWrite() // if the connection has failed, its reader will notice
 	}
 }

@@ -1,8 +1,6 @@
 package proc
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -16,9 +14,6 @@ import (
 	"odradek/internal/apps/traffic"
 )
 
-// requestTimeout is how long the built-in client waits for the response to an HTTP request.
-const requestTimeout = 10 * time.Second
-
 // sendRequests spreads HTTP requests over the time until the faults end, and over the running
 // instances of their service. It sends each once, without waiting for earlier responses.
 func (a *appRun) sendRequests(ctx context.Context, spec external.Requests) error {
@@ -29,30 +24,21 @@ func (a *appRun) sendRequests(ctx context.Context, spec external.Requests) error
 	var inFlight sync.WaitGroup
 	defer func() {
 		inFlight.Wait()
-		slices.SortStableFunc(calls, func(a, b traffic.Call) int { return cmp.Compare(a.Sent, b.Sent) })
 		a.tap.with(func(o *traffic.Observer, _ time.Duration) {
-			o.Log().Sources = append(o.Log().Sources, traffic.Source{Name: spec.Name, Calls: calls})
+			o.Log().Sources = append(o.Log().Sources, spec.Source(calls))
 		})
 	}()
-	count := spec.Templates.Len()
-	for i := 0; i < count && a.sleepUntil(ctx, a.plan.Phases.FaultsEnd()*chaos.Duration(i)/chaos.Duration(count)); i++ {
+	for i := 0; i < spec.Templates.Len() && a.sleepUntil(ctx, chaos.Duration(spec.Due(i, 0, a.plan.Phases.FaultsEnd().D()))); i++ {
 		machine, address := route()
-		path, body := spec.Templates.Record(i)
-		request, err := http.NewRequest(spec.Method, "http://"+address+string(path), bytes.NewReader(body))
+		request, call, err := spec.New(i, a.cluster.links.name(machine), address)
 		if err != nil {
 			return err
 		}
-		request.Header.Set("Content-Type", "application/json")
-		for name, value := range spec.Templates.RecordHeaders(i) {
-			request.Header.Set(name, value)
-		}
-		request.Host = request.Header.Get("Host")
-		call := external.NewCall(a.cluster.links.name(machine), request, body)
 		call.Sent = a.tap.now()
 		inFlight.Go(func() {
 			call.Status, call.Error = roundTrip(ctx, transport, request)
 			a.tap.with(func(o *traffic.Observer, now time.Duration) {
-				call.Answered, call.Effective = now, call.Status/100 == 2
+				call.Answered = now
 				o.AddCall(&calls, call)
 			})
 		})
@@ -62,7 +48,7 @@ func (a *appRun) sendRequests(ctx context.Context, spec external.Requests) error
 
 // roundTrip returns the status of a request's response, or the reason why it has none.
 func roundTrip(ctx context.Context, transport *http.Transport, request *http.Request) (status int, failure string) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, external.RequestTimeout)
 	defer cancel()
 	response, err := transport.RoundTrip(request.WithContext(ctx))
 	if op, ok := errors.AsType[*net.OpError](err); ok {

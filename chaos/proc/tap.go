@@ -8,6 +8,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/apps/traffic"
+	"odradek/internal/base/pause"
 	"odradek/sim/result"
 )
 
@@ -27,12 +28,12 @@ type tap struct {
 	closed    bool // the log has been handed over, so nothing may change it
 }
 
-func newTap(plan *chaos.Plan) *tap {
+func newTap(plan *chaos.Plan, sasl bool) *tap {
 	t := &tap{started: make(chan struct{})}
 	for _, in := range plan.App.AllInstances() {
 		t.instances = append(t.instances, in.Name)
 	}
-	config := traffic.Config{Settings: plan.Cluster.Config}
+	config := traffic.Config{Settings: plan.Cluster.Config, SASL: sasl}
 	for number := 1; number <= plan.Cluster.Nodes; number++ {
 		config.Brokers = append(config.Brokers, result.NodeName(number))
 	}
@@ -49,13 +50,16 @@ func newTap(plan *chaos.Plan) *tap {
 	return t
 }
 
-// now returns the time of the run. It is positive even before the clock starts, because a time of
-// zero means "never" in a traffic.Log.
+// beforeStart is the time until the clock starts. It is positive, because a time of zero means "never"
+// in a traffic.Log.
+const beforeStart time.Duration = 1
+
+// now returns the time of the run.
 func (t *tap) now() time.Duration {
 	if !t.running() {
-		return 1
+		return beforeStart
 	}
-	return max(time.Since(t.origin), 1)
+	return max(time.Since(t.origin), beforeStart)
 }
 
 // start starts the clock, unless it is running. t.mu must be held.
@@ -83,7 +87,7 @@ func (t *tap) at(ctx context.Context, at chaos.Duration) (context.Context, conte
 		defer cancel()
 		select {
 		case <-t.started:
-			sleep(ctx, at.D()-t.now())
+			pause.For(ctx, at.D()-t.now())
 		case <-ctx.Done():
 		}
 	}()
@@ -139,7 +143,7 @@ func (c *tappedConn) response(data []byte) {
 
 // followLeaders records the topics and leaders that the watch sees, until ctx is done.
 func (t *tap) followLeaders(ctx context.Context, w *watch) {
-	for ; ctx.Err() == nil; sleep(ctx, watchEvery) {
+	for ; ctx.Err() == nil; pause.For(ctx, watchEvery) {
 		metadata, _ := w.last()
 		t.with(func(o *traffic.Observer, now time.Duration) {
 			for name, topic := range metadata.Topics {

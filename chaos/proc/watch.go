@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/internal/base/pause"
 )
 
 // watchEvery is the interval between metadata requests. A fault that targets a leader may therefore
@@ -38,10 +40,7 @@ func (w *watch) run(ctx context.Context) {
 	defer w.client.Close()
 	for ctx.Err() == nil {
 		w.refresh(ctx, admin)
-		select {
-		case <-time.After(watchEvery):
-		case <-ctx.Done():
-		}
+		pause.For(ctx, watchEvery)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/chaos"
-	"odradek/internal/base/pause"
+	"odradek/internal/base/passing"
 )
 
 // CleanUp deletes the groups and topics that a plan's clients created on a cluster. It retries
@@ -31,11 +31,7 @@ func CleanUp(ctx context.Context, p *Process, plan *chaos.Plan) (left error) {
 	var mu sync.Mutex
 	retry := func(what string, try func() error) {
 		deletions.Go(func() {
-			err := try()
-			for err != nil && pause.For(ctx, retryBackoffMax) {
-				err = try()
-			}
-			if err != nil {
+			if err := passing.Repeat(ctx, retryBackoffMax, try); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
 				left = errors.Join(left, fmt.Errorf("%s: %w", what, err))

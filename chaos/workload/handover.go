@@ -10,7 +10,8 @@ import (
 	"odradek/internal/operate"
 )
 
-// handOverMax limits the duration of a hand-over. Leaderships that have not moved by then stay.
+// handOverMax limits the duration of a hand-over. Partitions that have no new leader by then keep
+// their current one.
 const handOverMax = 2 * time.Second
 
 // HandOver reads node numbers, one per line, and moves each node's leaderships to other nodes,
@@ -35,7 +36,7 @@ func HandOver(ctx context.Context, p *Process, nodes io.Reader) error {
 		select {
 		case node := <-requested:
 			attempt, cancel := context.WithTimeout(ctx, handOverMax)
-			// if this fails, the leaders stay
+			// The error is ignored: a failed hand-over leaves the current leaders in place.
 			_ = (&operate.Operation{Client: client}).HandOver(attempt, node)
 			cancel()
 		case <-ctx.Done():

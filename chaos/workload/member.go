@@ -55,6 +55,7 @@ type member struct {
 	dialer     *dialer
 	until      time.Time // planned end of the last incarnation
 	client     *kgo.Client
+	abort      context.CancelFunc // cancels all requests of the client
 	membership membership
 	invalid    bool // its positions are unreliable, which ends the incarnation
 
@@ -119,7 +120,9 @@ func (m *member) groupOptions() []kgo.Opt {
 
 func (m *member) run(ctx context.Context) (err error) {
 	session := m.plan.Session.D()
-	m.client, err = m.Process.client(append(m.groupOptions(),
+	var requests context.Context
+	requests, m.abort = context.WithCancel(context.Background())
+	m.client, err = m.Process.client(append(m.groupOptions(), kgo.WithContext(requests),
 		kgo.ConsumerGroup(m.plan.Name), kgo.ConsumeTopics(m.plan.Topics...),
 		kgo.SessionTimeout(session), kgo.HeartbeatInterval(session/3), kgo.RebalanceTimeout(cmp.Or(m.plan.Rebalance.D(), session)),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
@@ -156,7 +159,7 @@ func (m *member) runAsZombie() {
 		m.poll(ctx)
 	}
 	m.dialer.cut()
-	m.client.Close()
+	m.close()
 }
 
 // leave ends the incarnation. It notifies the coordinator, except for a fraction of incarnations
@@ -173,6 +176,15 @@ func (m *member) leave() {
 	} else {
 		_ = m.client.LeaveGroupContext(ctx) // no check depends on the result
 	}
+	m.close()
+}
+
+// close stops the client immediately, as the exit of its process would. Close alone would wait for
+// a join that is in progress, and then abandon the new generation. A member that was stopped during
+// the faults could thus stall its group long after them.
+func (m *member) close() {
+	m.abort()
+	_ = m.client.LeaveGroupContext(context.Background()) // sends nothing, but waits for onRevoked
 	m.client.Close()
 }
 
@@ -230,8 +242,7 @@ func (m *member) onRevoked(partitions map[string][]int32) {
 	m.recordAssignment()
 }
 
-// recordAssignment records the member's current partitions, whose positions are unknown from here
-// on.
+// recordAssignment records the member's current partitions in the history, with unknown positions.
 func (m *member) recordAssignment() {
 	event := history.Event{Op: history.Assign, Positions: []history.Position{}}
 	for _, at := range slices.SortedFunc(maps.Keys(m.owned), topicPartition.compare) {

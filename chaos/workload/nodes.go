@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
 	"odradek/internal/operate"
 )
@@ -21,14 +22,9 @@ func OperateNodes(ctx context.Context, p *Process, operations []chaos.NodeOperat
 	defer client.Close()
 	for _, each := range operations {
 		pause.For(ctx, time.Until(start.Add(each.At.D())))
-		for {
-			err := operateOnce(ctx, &operate.Operation{Client: client}, each)
-			if err == nil {
-				break
-			}
-			if !pause.For(ctx, retryBackoffMax) {
-				return fmt.Errorf("%s: %w", each, err)
-			}
+		attempt := func() error { return operateOnce(ctx, &operate.Operation{Client: client}, each) }
+		if err := passing.Repeat(ctx, retryBackoffMax, attempt); err != nil {
+			return fmt.Errorf("%s: %w", each, err)
 		}
 	}
 	return nil

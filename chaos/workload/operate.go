@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos"
+	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
 )
 
@@ -44,14 +45,8 @@ func Operate(ctx context.Context, p *Process, moves []chaos.Reassignment, replic
 func sendInOrder(ctx context.Context, admin *kadm.Client, queue []adminRequest, start time.Time) error {
 	for _, w := range queue {
 		pause.For(ctx, time.Until(start.Add(w.at.D())))
-		for {
-			err := w.send(ctx, admin)
-			if err == nil {
-				break
-			}
-			if !pause.For(ctx, retryBackoffMax) {
-				return fmt.Errorf("%s: %w", w.description, err)
-			}
+		if err := passing.Repeat(ctx, retryBackoffMax, func() error { return w.send(ctx, admin) }); err != nil {
+			return fmt.Errorf("%s: %w", w.description, err)
 		}
 	}
 	return nil

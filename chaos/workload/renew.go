@@ -156,7 +156,8 @@ func (r *renewer) use(ctx context.Context, nth int) error {
 // awaitMetadata waits until every responsive node knows the new ID of the re-created topic. Readers
 // select topics by name, and an isolated node may still lead the deleted topic of that name.
 func (r *renewer) awaitMetadata(ctx context.Context) error {
-	// With an older client, a node that has closed an idle connection would seem unresponsive.
+	// Use a new client. An existing one may have idle connections that a node has closed, which would
+	// make that node seem unresponsive.
 	client, err := r.Process.client()
 	if err != nil {
 		return err

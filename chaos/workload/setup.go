@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/internal/base/clamp"
+	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
 )
 
@@ -107,12 +109,8 @@ func configureGroup(ctx context.Context, client *kgo.Client, group string, setti
 	for key, value := range settings {
 		values[key] = &value
 	}
-	for {
-		err := alterGroup(ctx, client, group, values)
-		if err == nil || errors.Is(err, kerr.InvalidConfig) || !pause.For(ctx, retryBackoffMax) {
-			return err
-		}
-	}
+	invalid := func(err error) bool { return errors.Is(err, kerr.InvalidConfig) }
+	return passing.RetryUnless(ctx, invalid, clamp.Forever, retryBackoffMax, func() error { return alterGroup(ctx, client, group, values) })
 }
 
 // alterGroup makes one attempt to change a group's settings. A nil value deletes the setting.

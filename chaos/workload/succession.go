@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/chaos"
-	"odradek/internal/base/pause"
+	"odradek/internal/base/passing"
 	"odradek/linearizability/history"
 )
 
@@ -62,7 +62,8 @@ type succession struct {
 	sent           int
 }
 
-// rotate moves each partition's leadership to its next replica. Where that fails, the leader stays.
+// rotate moves each partition's leadership to its next replica. It ignores errors, which leave the
+// current leader in place.
 func (s *succession) rotate(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, successorMax/2)
 	defer cancel()
@@ -119,14 +120,8 @@ func (s *succession) reinitProducers(ctx context.Context) error {
 		return fmt.Errorf("list transactions: %w", err)
 	}
 	for _, id := range listed.TransactionalIDs() {
-		for {
-			err := initProducer(ctx, s.client, id, -1, -1)
-			if err == nil {
-				break
-			}
-			if !pause.For(ctx, retryBackoffMin) {
-				return fmt.Errorf("cannot reinitialize transactional ID %s: %w", id, errors.Join(err, ctx.Err()))
-			}
+		if err := passing.Repeat(ctx, retryBackoffMin, func() error { return initProducer(ctx, s.client, id, -1, -1) }); err != nil {
+			return fmt.Errorf("cannot reinitialize transactional ID %s: %w", id, errors.Join(err, ctx.Err()))
 		}
 	}
 	return nil

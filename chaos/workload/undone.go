@@ -10,8 +10,8 @@ import (
 	"odradek/linearizability/history"
 )
 
-// MemberMargin is how long members of groups continue after the producers have stopped, to read to
-// the end.
+// MemberMargin is how long group members keep running after the producers have stopped, so that
+// they can catch up.
 const MemberMargin = chaos.Duration(3e9)
 
 // Undone returns one description for each partition in which a group has not caught up by the end

@@ -13,6 +13,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/pause"
+	"odradek/internal/protocol/fetchrpc"
 	"odradek/linearizability/history"
 )
 
@@ -118,24 +119,13 @@ func (w *waiter) poll(ctx context.Context) error {
 
 // fetch fetches from the leader at the current position, and returns the next position.
 func (w *waiter) fetch(ctx context.Context) (fetched kgo.FetchPartition, next int64, err error) {
-	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = w.at.partition, w.position, waiterBytesMax
-	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic, topic.TopicID, topic.Partitions = w.at.topic, w.topic, []kmsg.FetchRequestTopicPartition{partition}
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.Topics = int32(w.maxWait.Milliseconds()), 1, waiterBytesMax, []kmsg.FetchRequestTopic{topic}
-	resp, err := w.client.Broker(int(w.leader)).Request(ctx, req)
+	req := fetchrpc.Request(w.maxWait, fetchrpc.From{Topic: w.at.topic, TopicID: w.topic, Partition: w.at.partition, Offset: w.position, MaxBytes: waiterBytesMax})
+	req.MinBytes, req.MaxBytes = 1, waiterBytesMax
+	response, err := fetchrpc.Send(ctx, w.client.Broker(int(w.leader)), req)
 	if err != nil {
 		return fetched, 0, err
 	}
-	response := resp.(*kmsg.FetchResponse)
-	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-		return fetched, 0, err
-	}
-	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return fetched, 0, fmt.Errorf("no response for %s-%d", w.at.topic, w.at.partition)
-	}
 	opts := kgo.ProcessFetchPartitionOpts{Topic: w.at.topic, Partition: w.at.partition, Offset: w.position, KeepControlRecords: true}
-	fetched, next = kgo.ProcessFetchPartition(opts, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	fetched, next = kgo.ProcessFetchPartition(opts, response, kgo.DefaultDecompressor(), nil)
 	return fetched, next, fetched.Err
 }

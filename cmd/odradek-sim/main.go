@@ -1,6 +1,6 @@
 // Command odradek-sim provides only the sim and check subcommands of odradek, with the same flags,
 // output and exit codes. `make sim` uses it to avoid compiling the native broker, the schema
-// registry, the console and their dependencies.
+// registry, the console and their dependencies. A simulated program therefore finds no schema registry.
 package main
 
 import (

@@ -28,6 +28,7 @@ import (
 	"odradek/broker/secure/tlstest"
 	"odradek/broker/wire"
 	"odradek/internal/base/testutil"
+	"odradek/internal/protocol/fetchrpc"
 )
 
 // The topic "vault" has one record and one schema, and both contain the word classified.
@@ -219,9 +220,8 @@ func (c *tenantClient) request(req kmsg.Request) string {
 }
 
 func (c *tenantClient) fetch() string {
-	req, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	partition.PartitionMaxBytes = 1 << 20
-	req.Version, req.Topics = 11, []kmsg.FetchRequestTopic{{Topic: "vault", Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	req := fetchrpc.Request(0, fetchrpc.From{Topic: "vault", MaxBytes: 1 << 20})
+	req.Version = 11
 	return c.request(req)
 }
 

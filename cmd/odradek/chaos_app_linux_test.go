@@ -79,16 +79,20 @@ func TestChaosPassesCorrectServices(t *testing.T) {
 }
 
 const shopServices = `services:
-  shop: {package: %q}
+  shop: {package: %q, files: [provider.txt]}
+cluster:
+  sasl: {user: shop, password: secret}
+  addresses: ["localhost:%s"]
 dependencies:
   disk: {command: [sleep, "600"], setup: [touch, "{dir}/ledger"]}
 sinks:
   ledger: {command: [cat, "{dir}/disk/ledger"]}
+  journal: {file: journal}
   provider: {http: {idempotency_key: header.Order-ID}}
 requests:
   checkouts: {service: shop, method: PUT, path: "/orders/order-{n}", count: 20}
 pipelines:
-  - {from: checkouts, to: [orders, {topic: provider, id: header.Order-ID}, ledger], guarantees: [at-least-once]}
+  - {from: checkouts, to: [orders, {topic: provider, id: header.Order-ID}, ledger, journal], guarantees: [at-least-once]}
 `
 
 // unusedFixedPort returns a port that the kernel does not assign to the listeners of other tests.
@@ -103,25 +107,28 @@ func unusedFixedPort(t *testing.T) string {
 	return ""
 }
 
-// Each request passes through a topic and an endpoint into a file.
+// Each request passes through a topic and an endpoint into files, with SASL and TLS.
 func TestChaosFollowsRequestsIntoSinks(t *testing.T) {
 	plan := shortAppPlan(t, 1, &chaos.App{
 		Services: []chaos.Service{{Name: "shop", Instances: 1, Env: map[string]string{
-			"LISTEN": "127.0.0.1:{port}", "LEDGER": "{dir}/../disk/ledger", "PROVIDER": "http://127.0.0.1:{port:provider}", "REGISTRY": "http://{address:schema-registry}",
+			"LISTEN": "127.0.0.1:{port}", "LEDGER": "{dir}/../disk/ledger", "DIR": "{dir}", "SSL_CERT_FILE": "{ca}",
+			"REGISTRY": "http://shop:secret@schema-registry:8081",
 		}}},
 		NetworkFaults: []chaos.NetworkFault{{At: appSecond, For: appSecond, Kind: chaos.NetworkDelay, Delay: appSecond / 100, Instance: "shop-1", Peer: chaos.PeerAll}},
 	})
 	source, err := filepath.Abs("testdata/shop")
 	testutil.Must(t, err)
 	file := filepath.Join(t.TempDir(), "services.yaml")
-	testutil.Must(t, os.WriteFile(file, fmt.Appendf(nil, shopServices, source), 0o644))
 	port := unusedFixedPort(t)
+	testutil.Must(t, os.WriteFile(file, fmt.Appendf(nil, shopServices, source, port), 0o644))
+	testutil.Must(t, os.WriteFile(filepath.Join(filepath.Dir(file), "provider.txt"), []byte("https://127.0.0.1:{port:provider}"), 0o644))
 
 	r := odradek(t, "", "chaos", "--services", file, "--plan", plan, "--port", port, "--app-env", "BROKER=127.0.0.1:"+port,
-		"--expect", "{from: checkouts, to: [orders, {topic: provider, id: header.Order-ID}, ledger], guarantees: [at-least-once]}")
-	wantOutput(t, r, 0, "checkouts: 20 requests", "provider: ", "inputs of pipeline checkouts:ledger:at-least-once", "verdict=pass")
+		"--expect", "{from: checkouts, to: [orders, {topic: provider, id: header.Order-ID}, ledger, journal], guarantees: [at-least-once]}")
+	wantOutput(t, r, 0, "checkouts: 20 requests", "provider: ", "inputs of pipeline checkouts:ledger:at-least-once",
+		"inputs of pipeline checkouts:journal:at-least-once", "verdict=pass")
 
-	wantOutput(t, odradek(t, "", "sim", "--services", file), 2, "a simulation does not support dependencies", " chaos --services "+file)
+	wantOutput(t, odradek(t, "", "sim", "--services", file), 2, "dependency disk: a simulation runs only", " chaos --services "+file)
 }
 
 // The program is a child of the command, so its connections are found through the process tree.
@@ -145,6 +152,16 @@ func TestChaosQuotesACommandThatCannotStart(t *testing.T) {
 	r := odradek(t, "", "chaos", "--plan", shortAppPlan(t, 1, nil), "--dir", t.TempDir(), "--app", "--instances", "1", "--",
 		"sh", "-c", "echo {instance} lacks a module; exit 7")
 	wantOutput(t, r, 1, "exited with code 7", "\n    app-1 lacks a module\n", "app-died", "no instance connected")
+}
+
+func TestChaosRunsSeveralSeeds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes")
+	}
+	t.Parallel()
+	dir := t.TempDir()
+	r := odradek(t, "", "chaos", "--seeds", "2..3", "--dir", dir, "--app", "--instances", "1", "--", "true")
+	wantOutput(t, r, 3, "seed=2 verdict=unknown", filepath.Join(dir, "seed-3"), "unknown: seeds [2 3]", "seeds=2 passed=0 failed=0 unknown=2\n")
 }
 
 // Neither brokers, nor instances, nor their children outlive the command.
@@ -190,6 +207,8 @@ func TestChaosRejectsWhatItCannotRun(t *testing.T) {
 		"-- true":                             "needs --app",
 		"--report run.html":                   "--report needs --app or --services",
 		"--port 9092":                         "--port needs --app or --services",
+		"--seeds 1..2":                        "--seeds needs --app or --services",
+		"--app --seeds 2 -- true":             "--seeds must be a range",
 		"--app --hosts -- true":               "hosts",
 		"--app -- ./no-such-program":          "no-such-program",
 		"--app -- true {address:stock}":       "no service or instance has this name",

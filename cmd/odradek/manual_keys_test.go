@@ -100,10 +100,14 @@ func ignoredKeys() string {
 			topicKeys = append(topicKeys, key.Name)
 		}
 	}
+	topics := ""
+	if len(topicKeys) > 0 {
+		topics = "Topics accept these keys without effect: " + codeList(topicKeys) + ".\n\n"
+	}
 	return "\n### Ignored keys\nA node accepts these keys, and names them in a warning:\n\n" + codeList(config.IgnoredKeys()) + "\n\n" +
 		"The same applies to unknown keys that begin with `ssl.`, `sasl.`, `rsm.config.`, `rlmm.config.` or `metrics.jmx.`, and to all keys with the prefix `listener.name.NAME.` except those of TLS and SASL. " +
 		"In particular, `max.connections` and `max.connection.creation.rate` apply only to a whole node.\n\n" +
-		"Topics accept these keys without effect: " + codeList(topicKeys) + ".\n\n" +
+		topics +
 		"Client and mirror files accept these keys. They do not affect connections; `odradek produce` and `odradek consume` use some of them:\n\n" +
 		codeList(config.IgnoredClientKeys()) + "\n\n"
 }

@@ -189,9 +189,13 @@ def _():
     resource = ConfigResource(ResourceType.TOPIC, name, incremental_configs=[
         ConfigEntry("max.message.bytes", "12345", incremental_operation=AlterConfigOpType.SET)])
     admin.incremental_alter_configs([resource])[resource].result(PATIENCE)
-    config = admin.describe_configs([ConfigResource(ResourceType.TOPIC, name)])
-    entries = list(config.values())[0].result(PATIENCE)
-    same((entries["max.message.bytes"].value, entries["retention.ms"].value), ("12345", "86400000"))
+
+    def value(key):
+        config = admin.describe_configs([ConfigResource(ResourceType.TOPIC, name)])
+        return list(config.values())[0].result(PATIENCE)[key].value
+
+    until(lambda: value("max.message.bytes") == "12345")  # on Kafka too, a broker may respond before it has the change
+    same(value("retention.ms"), "86400000")
     described = admin.describe_cluster().result(PATIENCE)
     same(len(described.nodes), 3)
     from confluent_kafka import TopicCollection

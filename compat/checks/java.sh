@@ -138,6 +138,7 @@ verifiable() {
 
 compatibility() {
   local topic; topic=$(fresh java-compat)
+  tool TopicCommand --delete --if-exists --topic newtopic # the test creates it, and runs once per client version
   timeout 120 "$PEER/kafka-tool" ClientCompatibilityTest --bootstrap-server "$BOOTSTRAP" --topic "$topic" --num-cluster-nodes 3 \
     --offsets-for-times-supported true --cluster-id-supported true --expect-record-too-large-exception false \
     --create-topics-supported true --describe-acls-supported true --describe-configs-supported true --idempotent-producer-supported true

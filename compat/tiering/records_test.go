@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,6 +14,7 @@ import (
 
 	"odradek/broker/record"
 	"odradek/internal/base/testutil"
+	"odradek/internal/protocol/fetchrpc"
 )
 
 // valueBytes makes two records fit into a segment of the smallest size that Kafka allows.
@@ -217,13 +219,12 @@ type read struct {
 func (p *player) fetch(offset int64, r read) (result kmsg.FetchResponseTopicPartition) {
 	p.t.Helper()
 	p.atLeader("fetch", func(leader *kgo.Broker, id [16]byte) error {
-		req, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = p.partition, offset, cmp.Or(r.maxBytes, 16<<20)
-		req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 200, 1, partition.PartitionMaxBytes
+		from := fetchrpc.From{Topic: p.topic, TopicID: id, Partition: p.partition, Offset: offset, MaxBytes: cmp.Or(r.maxBytes, 16<<20)}
+		req := fetchrpc.Request(200*time.Millisecond, from)
+		req.MaxBytes = from.MaxBytes
 		if r.committed {
 			req.IsolationLevel = 1
 		}
-		req.Topics = []kmsg.FetchRequestTopic{{Topic: p.topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 		resp, err := req.RequestWith(p.ctx, leader)
 		if err != nil || resp.ErrorCode != 0 {
 			return cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))

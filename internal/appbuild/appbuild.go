@@ -2,8 +2,8 @@
 //
 // Programs are compiled for GOOS=wasip1 with the user's own toolchain. That port of the standard
 // library has no sockets, signals, host name or time zones, so a build overlay connects those parts
-// to the simulated kernel (package sim/host). The overlay also adds a simple form of preemption.
-// The toolchain's files are not modified.
+// to the simulated kernel (package sim/host). The overlay also adds a simple form of preemption, and
+// skips TLS on connections to the simulator's own machines. The toolchain's files are not modified.
 package appbuild
 
 import (
@@ -15,13 +15,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
-	"strings"
 )
 
 // Build compiles the main package in dir, and writes the WebAssembly program to the file output.
-// If a package does not compile, the error names it and quotes the compiler.
+// The error names every package that does not compile, and quotes the compiler. It matches
+// ErrPlatform if the program may still build for this machine.
 func Build(ctx context.Context, dir, output string) error {
 	if info, err := os.Stat(dir); err != nil {
 		return err
@@ -45,12 +43,12 @@ func Build(ctx context.Context, dir, output string) error {
 	if err != nil {
 		return fmt.Errorf("adapt the standard library of %s: %w", tools.GOVERSION, err)
 	}
-	var events, stderr bytes.Buffer
-	build := tools.command(ctx, dir, "build", "-json", "-trimpath", "-buildvcs=false", "-overlay", overlay, "-o", output, ".")
-	build.Stdout, build.Stderr = &events, &stderr
+	var stderr bytes.Buffer
+	build := tools.command(ctx, dir, "build", "-trimpath", "-buildvcs=false", "-overlay", overlay, "-o", output, ".")
+	build.Stderr = &stderr
 	if err := build.Run(); err != nil {
-		if failures := describeFailures(events.Bytes()); failures != "" {
-			return errors.New(failures)
+		if failures := tools.explainFailure(ctx, dir, overlay, scratch); failures != nil {
+			return failures
 		}
 		return fmt.Errorf("go build: %w\n%s", err, bytes.TrimSpace(stderr.Bytes()))
 	}
@@ -104,39 +102,4 @@ func (t toolchain) command(ctx context.Context, dir string, args ...string) *exe
 	command.Dir = dir
 	command.Env = append(command.Environ(), "GOROOT="+t.GOROOT, "GOTOOLCHAIN=local", "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
 	return command
-}
-
-// platformError matches the compiler's messages for code that exists only on other platforms.
-const platformError = `undefined: |build constraints exclude all Go files|missing function body`
-
-// describeFailures lists the packages that failed in the output of go build -json, each with the
-// compiler's messages. It returns "" if there are none.
-func describeFailures(events []byte) string {
-	messages := map[string]string{}
-	var failed []string
-	for decoder := json.NewDecoder(bytes.NewReader(events)); ; {
-		var event struct{ ImportPath, Action, Output string }
-		if decoder.Decode(&event) != nil {
-			break
-		}
-		messages[event.ImportPath] += event.Output
-		if event.Action == "build-fail" && !slices.Contains(failed, event.ImportPath) {
-			failed = append(failed, event.ImportPath)
-		}
-	}
-	slices.Sort(failed)
-	var lines []string
-	for _, path := range failed {
-		message := strings.TrimSpace(strings.TrimPrefix(messages[path], "# "+path+"\n"))
-		if path == "." { // the directory has no package
-			return message
-		}
-		lines = append(lines, fmt.Sprintf("package %s does not build for WebAssembly (GOOS=wasip1):\n    %s", path, strings.ReplaceAll(message, "\n", "\n    ")))
-	}
-	text := strings.Join(lines, "\n")
-	if regexp.MustCompile(platformError).MatchString(text) {
-		text += "\nIf it builds for your machine, it probably needs cgo, assembly or system calls such as mmap and flock, which WebAssembly lacks. " +
-			"Replace it in files with the constraint //go:build wasip1."
-	}
-	return text
 }

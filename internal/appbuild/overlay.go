@@ -20,11 +20,12 @@ var overlayFiles embed.FS
 // additions maps paths under GOROOT/src to the overlay files that are added there, or that replace
 // the toolchain's file.
 var additions = map[string]string{
-	"net/odradek_wasip1.go":     "net.go.txt",
-	"os/odradek_wasip1.go":      "os.go.txt",
-	"os/signal/signal_unix.go":  "signal.go.txt",
-	"runtime/odradek_wasip1.go": "runtime.go.txt",
-	"time/zoneinfo_wasip1.go":   "time.go.txt",
+	"crypto/tls/odradek_wasip1.go": "tls.go.txt",
+	"net/odradek_wasip1.go":        "net.go.txt",
+	"os/odradek_wasip1.go":         "os.go.txt",
+	"os/signal/signal_unix.go":     "signal.go.txt",
+	"runtime/odradek_wasip1.go":    "runtime.go.txt",
+	"time/zoneinfo_wasip1.go":      "time.go.txt",
 }
 
 // renames frees the names of the functions that the additions define. The rest of each file stays
@@ -61,6 +62,13 @@ var preemptionPoints = []edits.Edit{
 	appendTo("sync/rwmutex.go", "func (rw *RWMutex) RLock() {", " runtime.PreemptionPoint();"),
 }
 
+// plaintextPoints bypass the handshake and the record layer. See overlay/tls.go.txt.
+var plaintextPoints = []edits.Edit{
+	appendTo("crypto/tls/conn.go", "func (c *Conn) handshakeContext(ctx context.Context) (ret error) {", " if c.skipsTLS() { return nil };"),
+	appendTo("crypto/tls/conn.go", "func (c *Conn) Read(b []byte) (int, error) {", " if c.skipsTLS() { return c.conn.Read(b) };"),
+	appendTo("crypto/tls/conn.go", "func (c *Conn) Write(b []byte) (int, error) {", " if c.skipsTLS() { return c.conn.Write(b) };"),
+}
+
 // appendTo adds code to the end of a line, so the line numbers in stacks stay correct.
 func appendTo(file, line, code string) edits.Edit {
 	return edits.Edit{File: file, Old: line, New: line + code}
@@ -70,7 +78,7 @@ func appendTo(file, line, code string) edits.Edit {
 // -overlay.
 func writeOverlay(goroot, dir string) (string, error) {
 	src := filepath.Join(goroot, "src")
-	texts, err := edits.Apply(src, slices.Concat(renames, preemptionPoints))
+	texts, err := edits.Apply(src, slices.Concat(renames, preemptionPoints, plaintextPoints))
 	if err != nil {
 		return "", fmt.Errorf("this release of Go is not supported: %w", err)
 	}

@@ -22,6 +22,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/apps/schemas"
+	"odradek/internal/apps/simregistry"
 	"odradek/internal/cli/admin"
 	"odradek/internal/cli/backups"
 	"odradek/internal/cli/benchmark"
@@ -55,7 +57,7 @@ func Root(release, build string) *cobra.Command {
 	command.AddCommand(records.Commands()...)
 	command.AddCommand(clusterCommand(), cluster.QuorumCommand(), cluster.DoctorCommand(), local.SecureCommand())
 	command.AddCommand(mirroring.Command(), backups.Command(), backups.RestoreCommand(), logs.Command())
-	command.AddCommand(simulator.Commands()...)
+	command.AddCommand(simulator.Commands(simregistry.New, schemas.Serde{})...)
 	command.AddCommand(benchmark.Command(), manpage.Command())
 	addCompletions(command)
 	return command

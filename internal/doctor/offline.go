@@ -89,12 +89,27 @@ func noLeader(c *Cluster) (found []Finding) {
 			remedy += ". To accept the loss of such records instead" + each + ": " + elect
 		case noCompleteReplica:
 			reason = "no running replica is known to have all records"
-			remedy = "Check " + nodes(slices.Sorted(slices.Values(outOfSync))) + " for offline replicas, and for a start on an empty directory because a volume was not mounted. To continue with the newest available log instead" + each + ": " + elect
+			remedy = "Check " + c.nodesWithDirs(slices.Sorted(slices.Values(outOfSync))) + " for offline replicas, and for a start on an empty directory because a volume was not mounted. To continue with the newest available log instead" + each + ": " + elect
 		}
 		what := fmt.Sprintf("%d %s offline (%s): %s", len(names), plural(len(names), "partition is", "partitions are"), list(names), reason)
 		found = append(found, Finding{Critical, what, remedy})
 	}
 	return found
+}
+
+// nodesWithDirs formats nodes with their data directories, as in "node 1 (/a, /b), node 2 (/a)".
+func (c *Cluster) nodesWithDirs(ids []int32) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		var paths []string
+		for _, d := range c.node(id).Dirs {
+			paths = append(paths, d.Path)
+		}
+		if names[i] = fmt.Sprint("node ", id); len(paths) > 0 {
+			names[i] += " (" + list(paths) + ")"
+		}
+	}
+	return list(names)
 }
 
 // reassignCommand returns a shell command that moves a partition to other running brokers, or ""

@@ -12,8 +12,8 @@ func TestOfflineReplicasAreReplacedBeforeAnElection(t *testing.T) {
 	failed := Node{ID: 1, Dirs: []Dir{{Problems: []problem.Problem{{Kind: problem.ReplicaFailed, Topic: "t"}}}}}
 	for want, nodes := range map[string][]Node{
 		`"replicas":[2]}]}' > move.json && odradek reassign`: {failed, {ID: 2}},
-		"delete the topic$":   {failed},
-		"Check node 1 for of": {{ID: 1}, {ID: 2}},
+		"delete the topic$":     {failed},
+		"Check node 1 (/a) for": {{ID: 1, Dirs: []Dir{{Path: "/a"}}}, {ID: 2}},
 	} {
 		c := &Cluster{Nodes: nodes, Topics: []Topic{{Name: "t", Partitions: []Partition{{Leader: -1, Replicas: []int32{1}}}}}}
 		if found := noLeader(c); len(found) != 1 || !strings.Contains(found[0].Remedy+"$", want) {

@@ -34,11 +34,12 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.MoveFailed: {Warning, "a move to another data directory failed",
 		"Remove the cause and repeat the move, or dismiss the failure by moving the replica to the directory that it is in"},
 	problem.RecordsSetAside: {Warning, "records that may have been acknowledged are missing from the leader, and were truncated and set aside",
-		"Read them with odradek log dump, produce again what is needed, and delete the directory"},
+		"Read them with odradek log dump, produce again what is needed, and delete the directory. " +
+			"For a tiered topic, first run odradek backup verify --records: the topic still has the tiered records that pass, and the directory may have the last copy of the others"},
 	problem.LogSetAside: {Advice, "an incomplete, damaged or outdated log was set aside and is fetched again from the leader",
-		"When the replica is in sync, delete the directory to free its space; for a tiered topic, first run odradek backup verify --records"},
+		"Keep the directory until the replica is in sync and the partition has no damage. Then delete it to free its space; for a tiered topic, only if odradek backup verify --records finds no problem"},
 	problem.StrayLog: {Advice, "logs with records are kept that the cluster's metadata does not assign to the node",
-		"After a restore of the controllers they may be the only copies; otherwise delete the directories"},
+		"After a restore of the controllers they may be the only copies; otherwise delete the directories, those of a tiered topic only if odradek backup verify --records finds no problem"},
 	problem.SetAsideFailed: {Warning, "records that may have been acknowledged can't be set aside before they are truncated",
 		"If the disk is full, free some space: the replica stays out of sync until then"},
 	problem.ReplicationFailed: {Warning, "a follower can't store the records that it fetches, so it is out of sync",
@@ -48,10 +49,14 @@ var problemTexts = map[problem.Kind]problemText{
 			"and mount the volume: the mount would hide those records"},
 	problem.TieringFailed: {Warning, "tiering fails, so local logs grow and tiered records may be unreadable",
 		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms"},
+	problem.StoreFailed: {Warning, "requests to the object store keep failing, so tiered records may be unreadable",
+		"Check the object store, the node's credentials and permissions for it, and that no lifecycle rule has archived the object"},
 	problem.TierDamaged: {Critical, "objects of tiered records are missing or damaged, so the records may be unreadable and local logs grow",
-		"The leader rebuilds a lost index or manifest, and uploads the records again if it keeps them, so make such a replica the leader. Otherwise " +
-			"odradek restore --from URL --topic TOPIC --as NEW --allow-missing copies what is left to a new topic. " +
-			"To repair this topic instead, put the objects back, or give the records up by deleting those before the first offset that a replica keeps"},
+		"Start the replicas that are down, and run odradek backup now: replicas upload again what they keep, " +
+			"or within log.retention.check.interval.ms what they have set aside, and the leader rebuilds a lost index or manifest. " +
+			"If a follower keeps the records and that does not help, make it the leader. Otherwise put the objects back if you can. If you can't, first save what is left with " +
+			"odradek restore --from URL --topic TOPIC --as NEW --allow-missing --execute. " +
+			"Only then give the records up with odradek delete-records, at exactly the offset that the leader reports: a higher one deletes intact records"},
 	problem.UploadLag: {Warning, "uploads to the object store are behind, so local logs grow and a restore would lack these records",
 		"Check the object store's speed, remote.log.manager.copy.max.bytes.per.second and remote.log.manager.copier.thread.pool.size"},
 	problem.BackupFailed: {Warning, "the last backup failed or is incomplete",

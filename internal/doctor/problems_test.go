@@ -33,7 +33,7 @@ func TestDamagedTierAdvisesRestoreBeforeDeletion(t *testing.T) {
 	c := healthy()
 	c.Nodes[1].Dirs[0].Problems = []problem.Problem{{Kind: problem.TierDamaged, Topic: "a", EndOffset: 10}}
 	text := fmt.Sprint(ExamineCluster(c))
-	restore, deletion := strings.Index(text, "--as NEW --allow-missing"), strings.Index(text, "by deleting")
+	restore, deletion := strings.Index(text, "--as NEW --allow-missing"), strings.Index(text, "delete-records")
 	if restore < 0 || deletion < restore {
 		t.Errorf("the findings are %s, want a restore with --allow-missing before the deletion of records", text)
 	}

@@ -3,12 +3,13 @@ package groups
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/protocol/topicname"
 )
 
 // A member writes the assignment of a classic group, and no broker checks it. Four bytes of it become
@@ -17,8 +18,6 @@ import (
 // uncheckedMax is the number of partitions up to which an assignment is shown without asking whether
 // they exist. That includes topics that were just deleted, or that the user may not describe.
 const uncheckedMax = 1000
-
-var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // classicAssignments returns the partitions of each member.
 func classicAssignments(ctx context.Context, client *kgo.Client, members []kadm.DescribedGroupMember) ([]kadm.TopicsSet, error) {
@@ -29,7 +28,7 @@ func classicAssignments(ctx context.Context, client *kgo.Client, members []kadm.
 			continue
 		}
 		for _, t := range assignment.Topics {
-			if topicName.MatchString(t.Topic) && len(t.Partitions) > 0 {
+			if topicname.Valid(t.Topic) && len(t.Partitions) > 0 {
 				assigned[i], names[t.Topic], count = append(assigned[i], t), true, count+len(t.Partitions)
 			}
 		}

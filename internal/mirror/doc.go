@@ -14,4 +14,39 @@
 // A [Switch] moves the topics' producers and consumers to the target. It blocks writes to the
 // source (the fence), waits for the mirror to catch up, verifies the copy, and then promotes the
 // target's topics to ordinary, writable topics.
+//
+// # Mirror topics
+//
+// On odradek, a topic with mirror.source accepts only Produce requests with a tagged field
+// (internal/protocol/placed), and appends their batches at the source's offsets. Each request
+// states the expected log end offset, so neither a retry nor an election can duplicate or skip a
+// record. Replication, transactions and recovery work as for any topic, because their state is
+// derived from the batches. The source's producer IDs are remapped, because the target assigns the
+// same IDs to its own producers. The log start offset follows the source's, so retention does not
+// apply, but compaction does.
+//
+// Other targets store the positions in the topic odradek-mirror-NAME. The mirror lowers its
+// segment.bytes to 16 MiB if permitted, so that it is compacted early. Positions that release 0.2.0
+// stored have no topic IDs. The last copied record is compared instead, so a re-created topic goes
+// unnoticed if that record was deleted.
+//
+// # Rejected items
+//
+// An item that a cluster rejects is reported, and everything else is copied. While an ACL is
+// rejected, no DENY is removed from its resource; while a DENY is rejected, no ALLOW is added
+// either. A batch that an odradek target rejects is retried. One that does not fit in a request of
+// 100 MiB stops its partition until the mirror is restarted. A topic whose mirror.source marks it
+// as a copy of a topic that the target does not have is not copied, and is a failure unless a
+// switch has moved it.
+//
+// A copied position is deleted only if the source's coordinator reports that it is deleted, and not
+// after the topic was switched, promoted, or deleted at the source.
+//
+// # The fence on Kafka
+//
+// The fence is an ACL that denies Write to User:*. With allow.everyone.if.no.acl.found, a topic's
+// first ACL would lock out its consumers, so a topic without ACLs also gets one that allows All.
+// Kafka hides that setting. It is inferred only for Kafka's own authorizers, and only if the user
+// has DescribeConfigs on the cluster and is not a super user. Neither ACL is copied. A switch that
+// is repeated after the target's topic was deleted takes both over, and leaves them if it fails.
 package mirror

@@ -212,8 +212,7 @@ func permanentf(format string, args ...any) error {
 
 // isPermanent reports whether a retry would fail in the same way.
 func isPermanent(err error) bool {
-	var code *kerr.Error
-	return errors.As(err, new(permanentError)) || errors.As(err, &code) && !code.Retriable
+	return errors.As(err, new(permanentError)) || passing.IsPermanent(err)
 }
 
 const (

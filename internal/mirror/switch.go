@@ -322,6 +322,7 @@ func (s *Switch) check(ctx context.Context) (err error) {
 }
 
 // compare is Link.CompareTopics, repeated after a transient error such as a leader change.
+// It limits attempts instead of time, because one comparison can take longer than any timeout.
 func (s *Switch) compare(ctx context.Context, topics []string) (int64, error) {
 	const attempts = 3
 	for attempt := 1; ; attempt++ {

@@ -362,7 +362,7 @@ const (
 )
 
 // retry calls do until it succeeds, fails permanently, or ctx is done. Network errors and
-// controller elections are retried.
+// controller elections are retried. Unlike passing.RetryUnless, it reports each wait as progress.
 func (o *Operation) retry(ctx context.Context, do func(context.Context) error) error {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, attemptMax)
@@ -382,8 +382,7 @@ func (o *Operation) retry(ctx context.Context, do func(context.Context) error) e
 
 // isRetriable reports whether a request that failed with err may succeed later.
 func isRetriable(err error) bool {
-	var code *kerr.Error
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return code.Retriable
 	}
 	return !errors.Is(err, ErrRefused) && !errors.Is(err, errRepeatCommand) && !errors.Is(err, kgo.ErrClientClosed) && !errors.Is(err, readonly.ErrWrite)

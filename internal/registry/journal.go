@@ -15,6 +15,7 @@ import (
 
 	"odradek/internal/base/broadcast"
 	"odradek/internal/base/pause"
+	"odradek/internal/protocol/fetchrpc"
 	"odradek/internal/registry/store"
 )
 
@@ -177,26 +178,21 @@ func (j *journal) skipGap(ctx context.Context, from int64) error {
 	if err != nil {
 		return err
 	}
-	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.FetchOffset, partition.PartitionMaxBytes = max(from, start), 1 // returns one batch
-	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic, topic.TopicID, topic.Partitions = Topic, j.topicID, []kmsg.FetchRequestTopicPartition{partition}
-	req := kmsg.NewPtrFetchRequest()
-	req.SessionEpoch, req.Topics = -1, []kmsg.FetchRequestTopic{topic}
-	resp, err := j.requestLeader(ctx, req)
+	first := fetchrpc.From{Topic: Topic, TopicID: j.topicID, Offset: max(from, start), MaxBytes: 1} // returns one batch
+	resp, err := j.requestLeader(ctx, fetchrpc.Request(0, first))
 	if err != nil {
 		return err
 	}
-	topics := resp.(*kmsg.FetchResponse).Topics
-	if len(topics) != 1 || len(topics[0].Partitions) != 1 {
-		return errIncomplete
+	partition, err := fetchrpc.Partition(resp.(*kmsg.FetchResponse))
+	if err != nil {
+		return err
 	}
-	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: partition.FetchOffset}
-	fetched, to := kgo.ProcessFetchPartition(options, &topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: first.Offset}
+	fetched, to := kgo.ProcessFetchPartition(options, partition, kgo.DefaultDecompressor(), nil)
 	if fetched.Err != nil || len(fetched.Records) > 0 {
 		return fetched.Err
 	}
-	if len(topics[0].Partitions[0].RecordBatches) == 0 {
+	if len(partition.RecordBatches) == 0 {
 		to = max(to, fetched.HighWatermark)
 	}
 	j.mu.Lock()

@@ -97,6 +97,7 @@ type Registry struct {
 	replicas int
 	logger   *slog.Logger
 	journal  atomic.Pointer[journal] // nil until the topic is loaded
+	memory   *memory                 // replaces the journal; nil unless InMemory created the registry
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 }
@@ -181,6 +182,9 @@ func (r *Registry) withJournal(ctx context.Context, action func(*journal) error)
 // with a not-found or access-denied error, Query catches up with the topic and runs it again. A
 // schema registered on one node is therefore immediately available on all nodes.
 func (r *Registry) Query(ctx context.Context, query func(*store.State) error) error {
+	if r.memory != nil {
+		return r.memory.change(func(s *store.State) ([]store.Record, error) { return nil, query(s) })
+	}
 	return r.withJournal(ctx, func(j *journal) error {
 		state := j.state()
 		err := query(state)
@@ -200,5 +204,8 @@ func (r *Registry) Query(ctx context.Context, query func(*store.State) error) er
 // Change calls decide with the current state and writes the records that it returns. If another
 // registry writes concurrently, decide is called again; only the last result takes effect.
 func (r *Registry) Change(ctx context.Context, decide func(*store.State) ([]store.Record, error)) error {
+	if r.memory != nil {
+		return r.memory.change(decide)
+	}
 	return r.withJournal(ctx, func(j *journal) error { return j.change(ctx, decide) })
 }

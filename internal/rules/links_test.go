@@ -13,6 +13,7 @@ var (
 	markdownLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading      = regexp.MustCompile(`(?m)^#+ (.+)$`)
 	makeCommand  = regexp.MustCompile("(?m)(?:^    |`)make ([a-z][a-z0-9-]*)")
+	releaseRow   = regexp.MustCompile(`(?m)^\| (\d+\.\d+\.\d+) \| ([0-9a-f]{7,}) \|`)
 	makeTarget   = regexp.MustCompile(`(?m)^([a-z][a-z0-9-]*):`)
 )
 
@@ -56,6 +57,36 @@ func TestMakeTargetsExist(t *testing.T) {
 			if !targets[command[1]] {
 				t.Errorf("%s: the Makefile has no target %s", path, command[1])
 			}
+		}
+	}
+}
+
+// TestManualNamesReleasesByVersion checks that only the table in upgrading.md has the commits of
+// the releases.
+func TestManualNamesReleasesByVersion(t *testing.T) {
+	all := pages(t)
+	releases := releaseRow.FindAllStringSubmatch(all["../../docs/upgrading.md"], -1)
+	if len(releases) == 0 {
+		t.Fatal("docs/upgrading.md has no table of releases")
+	}
+	for path, text := range all {
+		if !strings.HasPrefix(path, "../../docs/") && path != "../../README.md" {
+			continue
+		}
+		for _, release := range releases {
+			if strings.Contains(strings.Replace(text, release[0], "", 1), release[2]) {
+				t.Errorf("%s names the commit %s, want the version %s", path, release[2], release[1])
+			}
+		}
+	}
+}
+
+// TestReadmeListsEveryPage checks that the index is complete.
+func TestReadmeListsEveryPage(t *testing.T) {
+	all := pages(t)
+	for path := range all {
+		if name, ok := strings.CutPrefix(path, "../../docs/"); ok && !strings.Contains(all["../../README.md"], "](docs/"+name+")") {
+			t.Errorf("README.md has no link to docs/%s", name)
 		}
 	}
 }

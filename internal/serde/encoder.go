@@ -88,6 +88,11 @@ func (c *Codec) Encoder(ctx context.Context, part Part, selected Selection) (*En
 	return e, nil
 }
 
+// Register adds a schema to a subject unless it is there already, and returns its ID.
+func (c *Codec) Register(ctx context.Context, subject string, d Definition) (SchemaID, error) {
+	return c.registry.register(ctx, subject, d)
+}
+
 func (c *Codec) fetchSelected(ctx context.Context, selected Selection) (s *source, err error) {
 	id := SchemaID{ID: selected.ID}
 	if selected.Register != nil {

@@ -20,7 +20,8 @@ type Cluster struct {
 	Brokers []*host.Node // Brokers[i] is node i+1
 	LogDirs []string
 	Reports []guest.Line // the latest report of each partition
-	// HighWatermark returns what a node's latest process has returned in a leader epoch.
+	// HighWatermark returns the high watermark that a node's latest process has sent in its responses
+	// during a leader epoch. known is false if it has sent none.
 	HighWatermark func(node string, topicID [16]byte, index, epoch int32) (offset int64, known bool)
 }
 
@@ -72,14 +73,14 @@ func Read(c Cluster) *State {
 	return s
 }
 
-// topicID returns the ID of a reported topic, or zero for a build that reports none.
+// topicID returns the topic ID in a report, or uuid.Nil if the broker's build does not report IDs.
 func topicID(report guest.Line) uuid.UUID {
 	id, _ := uuid.Parse(report.TopicID)
 	return id
 }
 
-// readPartition reads a partition's replicas. It also returns the leader's log or, if there is
-// none, the longest one, and the node that has it. best is nil if no replica has a log.
+// readPartition reads a partition's replicas. best is the leader's log or, if the leader has none,
+// the log with the highest end offset. It is on node bestNode, and is nil if no replica has a log.
 func (c Cluster) readPartition(report guest.Line, disks []disk) (p Partition, best *partitionLog, bestNode int32) {
 	p = Partition{
 		TopicPartition: TopicPartition{report.Topic, report.Partition}, Leader: report.Leader,

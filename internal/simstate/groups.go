@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The record types of __consumer_offsets that all kinds of group have, or classic groups.
+// The record types in __consumer_offsets for committed offsets and for classic group metadata.
+// heartbeatRecords lists those of the other group types.
 const (
 	keyOffsetOld = 0
 	keyOffset    = 1
@@ -43,7 +44,8 @@ type offsetKey struct {
 // commit is a committed offset, and the position of its record in the log.
 type commit struct{ offset, position int64 }
 
-// readGroups returns the groups in a log. After an error, they are those of the preceding records.
+// readGroups returns the groups in a partition of __consumer_offsets. If a record is invalid, it
+// returns the error together with the groups as of the preceding record.
 func readGroups(log *partitionLog, topics map[uuid.UUID]string) ([]Group, error) {
 	l := groupLog{topics, map[groupKey]*storedGroup{}, map[offsetKey]commit{}, map[int64]map[offsetKey]commit{}}
 	err := log.eachRecord(func(batch *kmsg.RecordBatch, record kmsg.Record) error {
@@ -91,7 +93,8 @@ func (l *groupLog) replayOffset(batch *kmsg.RecordBatch, record kmsg.Record) err
 	return nil
 }
 
-// endTransaction applies a marker. Of two commits, the one that is later in the log wins.
+// endTransaction applies a transaction marker to a producer's pending offsets. A pending offset
+// does not replace a committed offset whose record is later in the log.
 func (l *groupLog) endTransaction(producer int64, committed bool) {
 	for at, c := range l.pending[producer] {
 		if committed && c.position >= l.offsets[at].position {
@@ -113,7 +116,7 @@ func (l *groupLog) replayClassic(id string, content []byte) error {
 	}
 	g := &storedGroup{value.Generation, map[string]*Member{}}
 	for _, stored := range value.Members {
-		if stored.SessionTimeoutMillis == 0 { // this marks a member that has left
+		if stored.SessionTimeoutMillis == 0 { // a session timeout of 0 marks a member that has left
 			continue
 		}
 		m := &Member{ID: stored.MemberID, ClientID: stored.ClientID, Host: stored.ClientHost, Assignment: []string{}}
@@ -178,7 +181,8 @@ func (l *groupLog) replayHeartbeatGroup(record kmsg.Record) error {
 	return errors.Join(key.Complete(), value.Complete())
 }
 
-// decodeMember decodes the start of a member's metadata or current assignment into m.
+// decodeMember decodes the leading fields of a member's metadata record or, if isAssignment is set,
+// of its current assignment record into m.
 func (l *groupLog) decodeMember(m *Member, value *kbin.Reader, kind string, isAssignment bool) {
 	if !isAssignment {
 		if kind != "share" {
@@ -222,7 +226,8 @@ func (l *groupLog) decodeAssignment(value *kbin.Reader, kind string) []string {
 	return names
 }
 
-// list returns the groups. One that only has offsets is an empty classic group, as in Kafka.
+// list returns the groups, sorted by ID. A group that only has committed offsets is listed as an
+// empty classic group, as in Kafka.
 func (l *groupLog) list() []Group {
 	byID := map[string]*Group{}
 	group := func(id string) *Group {

@@ -46,8 +46,8 @@ type partitionLog struct {
 	damage     string // describes the first bytes that are not a valid batch
 }
 
-// readLog returns a partition's log, or nil if the disk has none. The log of a deleted topic with
-// the same name does not count.
+// readLog returns a partition's log, or nil if the disk has none. It skips the log of a deleted
+// topic with the same name.
 func (d disk) readLog(logDirs []string, p TopicPartition, topicID uuid.UUID) *partitionLog {
 	for _, logDir := range logDirs {
 		dir := logDir + "/" + p.Name()

@@ -26,7 +26,7 @@ type State struct {
 	Transactions []Transaction  `json:"transactions"` // only the open ones
 	// Unknown explains which groups and transactions may be missing or outdated.
 	Unknown []string `json:"unknown"`
-	// Violations are those that were found so far. Most checks run only at the end.
+	// Violations lists the violations found so far. Most checks run only at the end.
 	Violations []string `json:"violations"`
 }
 
@@ -52,8 +52,8 @@ type Machine struct {
 	Starts        int            `json:"starts"`
 	UnsyncedBytes int64          `json:"unsynced_bytes"`
 	UnsyncedFiles []UnsyncedFile `json:"unsynced_files"`
-	// Goroutines is nil if the machine has no process, if its stacks were not requested, or if
-	// StacksUnavailable gives a reason.
+	// Goroutines is nil if the machine has no process, if its stacks were not requested, or if they
+	// could not be read. In the last case, StacksUnavailable holds the error.
 	Goroutines        []goroutines.Stack `json:"goroutines,omitempty"`
 	StacksUnavailable string             `json:"stacks_unavailable,omitempty"`
 }
@@ -117,8 +117,8 @@ type Member struct {
 	ID       string `json:"id"`
 	ClientID string `json:"client_id"`
 	Host     string `json:"host"`
-	// Assignment has the names of partitions or, in a streams group, of active tasks. Revoking has
-	// those that the member must give up.
+	// Assignment names the member's partitions or, in a streams group, its active tasks. Revoking
+	// names those that are pending revocation.
 	Assignment []string `json:"assignment"`
 	Revoking   []string `json:"revoking,omitempty"`
 }
@@ -127,7 +127,8 @@ type Member struct {
 type Offset struct {
 	TopicPartition
 	Offset int64 `json:"offset"`
-	// PendingProducer is set if the commit takes effect only when that producer's transaction does.
+	// PendingProducer is the producer ID of the open transaction that contains this offset, or nil if
+	// the offset is already committed.
 	PendingProducer *int64 `json:"pending_producer,omitempty"`
 }
 

@@ -18,7 +18,7 @@ type transactions struct {
 	unfinished  []unfinished
 }
 
-// unfinished is a producer's sequence of transactional batches that no marker follows.
+// unfinished is a transaction that has batches in a partition's log, but no marker yet.
 type unfinished struct {
 	TransactionPartition
 	producer int64

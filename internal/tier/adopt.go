@@ -3,7 +3,9 @@ package tier
 import (
 	"errors"
 	"fmt"
+	"slices"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/record"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
@@ -29,13 +31,61 @@ func (l *Leader) adoptNewest(st Status) (adopted bool, err error) {
 	if err != nil || newest.Version <= st.Tier.Version || newest.End < st.Tier.End || newest.LeaderEpoch > l.epoch {
 		return false, err
 	}
+	return l.adopt(&format.Manifest{}, newest)
+}
+
+// adoptContinuation is adopt for a manifest that ends after the log. If the store lacks some of its
+// segments, those of the committed manifest must be able to replace them.
+//
+// A lost index is rebuilt after the adoption. It matters only in a segment that starts before the
+// partition's end, because the histories can't be compared without it.
+func (l *Leader) adoptContinuation(st Status, stored listing, committed, m *format.Manifest) (adopted bool, err error) {
+	isLost := func(s format.Segment) bool {
+		return !stored.has(s.Stem+format.LogSuffix) || !stored.has(s.Stem+format.IndexSuffix) && s.Base < partitionEnd(st)
+	}
+	if slices.ContainsFunc(m.Segments, isLost) {
+		later := m.Segments[m.SegmentAt(committed.End):]
+		if slices.ContainsFunc(later, isLost) || later[0].Base != committed.End {
+			return false, nil
+		}
+		// Once the committed segments are part of m, adopt would compare them with themselves.
+		own, err := l.ownBatchAt(st, committed, committed.End-1)
+		if err != nil {
+			return false, err
+		}
+		if outcome, err := l.compare(own, m, committed.End-1); err != nil || outcome == differs {
+			return false, err
+		}
+		name := m.Name
+		m = m.Successor(m.Version, m.LeaderEpoch)
+		m.ReplaceFrom(0, slices.Concat(committed.Segments, later))
+		m.AdvanceStart(committed.Start)
+		m.Name = name
+	}
+	return l.adopt(committed, m)
+}
+
+// adopt commits a copy of m, unless that may replace records of the log by others. It reports whether
+// it did. committed is empty if the committed manifest is not available.
+func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) {
 	l.adopting.Store(true)
 	defer l.adopting.Store(false)
-	if err := l.checkSameHistory(newest); err != nil {
+	st, err := l.currentStatus()
+	if err != nil {
 		return false, err
 	}
-	l.node.cfg.Logger.Warn("adopting a manifest that is newer than the metadata", "partition", l.String(), "manifest", newest.Name, "committedVersion", st.Tier.Version)
-	m := newest.Successor(newest.Version+1, l.epoch)
+	if same, err := l.isSameHistory(st, committed, m); !same {
+		return false, err
+	}
+	l.node.cfg.Logger.Warn("adopting a manifest that is newer than the metadata", "partition", l.String(), "manifest", m.Name, "committedVersion", st.Tier.Version)
+	m = m.Successor(max(m.Version, st.Tier.Version)+1, l.epoch)
+	// The coordinators were rolled back with the log, and issue the same producer IDs and epochs again.
+	// A new batch would then be acknowledged as a duplicate, and not be written.
+	if m.End > st.Log.EndOffset() {
+		if m.Producers, err = commitlog.ForgetProducers(m.Producers); err != nil {
+			return false, fmt.Errorf("the producers of the adopted manifest: %w", err)
+		}
+	}
 	if err := m.Save(l.ctx, l.node.store, l.partition); err != nil {
 		return false, err
 	}
@@ -47,43 +97,72 @@ func (l *Leader) adoptNewest(st Status) (adopted bool, err error) {
 // because the manifest may have other records at the same offsets.
 func (l *Leader) Adopting() bool { return l.adopting.Load() }
 
-// checkSameHistory returns an error if m has other records than the log at the last committed offset
-// that both have. That happens if the disks were rolled back, and producers wrote before the leader
-// found m. The leader epochs may then be equal too.
-func (l *Leader) checkSameHistory(m *format.Manifest) error {
-	st, err := l.currentStatus()
-	if err != nil {
-		return err
-	}
+// isSameHistory reports whether m has the partition's record at the last offset that both reach. It
+// does not if the disks were rolled back, and producers wrote before the leader found m. The leader
+// epochs may be equal even then.
+//
+// If m has deleted that offset, the record must be older than m and than this leader's epoch.
+func (l *Leader) isSameHistory(st Status, committed, m *format.Manifest) (bool, error) {
 	// Uncommitted records count if they are this leader's, because they may be acknowledged any time.
-	offset := min(st.Log.EndOffset(), m.End) - 1
-	if st.Log.EpochAt(offset) != l.epoch {
+	offset := min(max(st.Log.EndOffset(), committed.End), m.End) - 1
+	isOwn := st.Log.EpochAt(offset) == l.epoch
+	if !isOwn && m.End <= st.Log.EndOffset() {
 		offset = min(offset, st.HighWatermark-1)
 	}
-	if offset < max(st.Tier.End, st.Log.StartOffset()) {
-		return nil
+	own, err := l.ownBatchAt(st, committed, offset)
+	if err != nil || own == nil {
+		return err == nil, err
 	}
-	var local record.Batch
+	outcome, err := l.compare(own, m, offset)
+	if outcome == incomparable && m.End > st.Log.EndOffset() {
+		return err == nil && !isOwn && own.MaxTimestamp() < m.CreatedMs, err
+	}
+	return err == nil && outcome != differs, err
+}
+
+// comparison is the outcome of compare.
+type comparison int
+
+const (
+	incomparable comparison = iota // one of the two has lost or deleted the offset
+	equal
+	differs
+)
+
+// ownBatchAt returns at least the header of the partition's first batch that ends after offset, from
+// the committed manifest or else from the log. It returns nil if neither has that offset.
+func (l *Leader) ownBatchAt(st Status, committed *format.Manifest, offset int64) (own record.Batch, err error) {
+	if offset < st.Tier.Start {
+		return nil, nil
+	}
+	if own, err = l.batchAt(committed, offset); own != nil || err != nil && !format.IsDamage(err) {
+		return own, err
+	}
+	if offset < st.Log.StartOffset() || offset >= st.Log.EndOffset() {
+		return nil, nil
+	}
 	err = st.Log.EachBatch(offset, func(batch record.Batch) bool {
-		local = append(local, batch[:record.HeaderSize]...)
+		own = append(own, batch[:record.HeaderSize]...)
 		return false
 	})
-	if err != nil || local == nil {
-		return err
+	return own, err
+}
+
+// compare compares the result of ownBatchAt with the batch that m has at the same offset.
+func (l *Leader) compare(own record.Batch, m *format.Manifest, offset int64) (comparison, error) {
+	if own == nil {
+		return incomparable, nil
 	}
 	stored, err := l.batchAt(m, offset)
 	switch {
 	case err != nil && !format.IsDamage(err):
-		return err
-	case stored == nil, stored.BaseOffset() > offset, local.BaseOffset() > offset:
-		return nil // one of them has lost or deleted that offset
-	case stored.BaseOffset() == local.BaseOffset() && stored.CRC() == local.CRC():
-		return nil
-	case st.Policy.Compacted && stored.BaseOffset() == local.BaseOffset() && stored.ProducerID() == local.ProducerID() && isRewritten(stored, local):
-		return nil
+		return incomparable, err
+	case stored == nil, stored.BaseOffset() > offset, own.BaseOffset() > offset:
+		return incomparable, nil
+	case stored.BaseOffset() == own.BaseOffset() && (stored.CRC() == own.CRC() || stored.ProducerID() == own.ProducerID() && isRewritten(stored, own)):
+		return equal, nil
 	}
-	return fmt.Errorf("%s%s has other records at offset %d than the log, so the cluster's disks may have been rolled back. Uploads have stopped, and no record is deleted. "+
-		"Save that manifest's records with `odradek restore --topic %s --as NAME`, and then delete it", l.partition.Prefix(), m.Name, offset, l.topic)
+	return differs, nil
 }
 
 // isRewritten reports whether compaction can explain that two batches differ.
@@ -99,7 +178,7 @@ func (l *Leader) batchAt(m *format.Manifest, offset int64) (record.Batch, error)
 	if i == len(m.Segments) {
 		return nil, nil
 	}
-	return await(l.ctx, func() (record.Batch, error) {
+	batch, err := await(l.ctx, func() (record.Batch, error) {
 		x, err := l.node.indexes.get(l.indexDownload(m.Segments[i]))
 		if err != nil || x.ChunkAt(offset) == len(x.Chunks) {
 			return nil, err
@@ -114,4 +193,16 @@ func (l *Leader) batchAt(m *format.Manifest, offset int64) (record.Batch, error)
 		}
 		return records.Batches, nil
 	})
+	if err == nil || format.IsDamage(err) {
+		return batch, err
+	}
+	// A truncated object fails like a broken connection. Only its size tells them apart.
+	stored, checkErr := l.node.list(l.ctx, l.partition)
+	if checkErr == nil {
+		checkErr = stored.checkSegment(l.ctx, m.Segments[i])
+	}
+	if format.IsDamage(checkErr) {
+		return nil, checkErr
+	}
+	return nil, err
 }

@@ -35,6 +35,10 @@ type Confirmer struct {
 	ctx       context.Context
 	cancel    context.CancelFunc
 	notify    func()
+	local     *LocalCopy // from which a follower puts objects back, or nil
+	// marked is the object that an attempt has marked last, at markedAt. Only attempts use them.
+	marked   string
+	markedAt time.Time
 
 	mu      sync.Mutex
 	running bool
@@ -71,6 +75,9 @@ func (l *Leader) Confirmer(notify func()) *Confirmer {
 	c.leader = l
 	return c
 }
+
+// PutBackFrom makes a follower's confirmer put lost objects back. Call it before Confirm.
+func (c *Confirmer) PutBackFrom(local *LocalCopy) { c.local = local }
 
 // ReportTo passes the damage that the confirmer has found last to a new leader.
 func (c *Confirmer) ReportTo(l *Leader) {
@@ -124,11 +131,11 @@ func (c *Confirmer) Failure(t metadata.Tier, offset int64) error {
 	case !c.running && time.Since(last.at) > 2*c.node.cfg.TaskInterval+confirmTime:
 		return nil // the replica has not tried again, so it no longer wants to delete them
 	case last.damage != nil && offset < last.damage.segment.Next:
-		return &Loss{max(last.damage.segment.Base, t.Start), last.damage.segment.Next, last.err}
+		return &Loss{Start: max(last.damage.segment.Base, t.Start), End: last.damage.segment.Next, Cause: last.err}
 	case last.damage != nil:
 		return nil
 	case format.IsDamage(last.err):
-		return &Loss{offset, t.End, last.err}
+		return &Loss{offset, t.End, last.err, true}
 	default:
 		return last.err
 	}
@@ -148,7 +155,7 @@ func (c *Confirmer) run(t metadata.Tier, from, to int64, previous confirmation) 
 	c.running, c.last = false, result
 	c.mu.Unlock()
 	if c.leader != nil && result.damage != nil {
-		c.leader.noteDamage(*result.damage)
+		c.leader.markDamage(c.ctx, *result.damage)
 	}
 	c.notify()
 	if result.err != nil && pause.For(c.ctx, c.node.cfg.TaskInterval) {
@@ -160,6 +167,7 @@ func (c *Confirmer) run(t metadata.Tier, from, to int64, previous confirmation) 
 func (c *Confirmer) verify(t metadata.Tier, to int64, previous confirmation, result *confirmation) error {
 	m, err := c.verifiedManifest(t, result.from, to, previous.manifest)
 	if err != nil {
+		c.mark(t.Manifest, err)
 		return err
 	}
 	started := time.Now()
@@ -179,8 +187,14 @@ func (c *Confirmer) verify(t metadata.Tier, to int64, previous confirmation, res
 		if d.err == nil {
 			d = c.node.verifySegment(c.ctx, c.partition, s, result.to)
 		}
+		if format.IsDamage(d.err) && c.node.putBack(c.ctx, c.partition, m, s, c.local) {
+			d = c.node.verifySegment(c.ctx, c.partition, s, result.to)
+		}
 		if format.IsDamage(d.err) {
 			result.damage = &d
+			c.mark(s.Stem+format.LogSuffix, d.err)
+			// Later objects need not wait for this one. The next attempt repeats a failed listing.
+			_ = c.node.putBackListed(c.ctx, c.partition, m, s.Next, c.local)
 		}
 		if d.err != nil {
 			return d.err
@@ -219,7 +233,12 @@ func (n *Node) verifySegment(ctx context.Context, p format.Partition, s format.S
 	if err != nil {
 		return damage{segment: s, err: err}
 	}
-	for chunks := x.Chunks[x.ChunkAt(from):]; len(chunks) > 0; {
+	return n.verifyChunks(ctx, p, s, x.Chunks[x.ChunkAt(from):])
+}
+
+// verifyChunks downloads consecutive chunks of a segment. The result's err is nil if they are intact.
+func (n *Node) verifyChunks(ctx context.Context, p format.Partition, s format.Segment, chunks []format.Chunk) damage {
+	for len(chunks) > 0 {
 		count, bytes := 0, int64(0)
 		for ; count < len(chunks) && bytes < confirmRequestBytes; count++ {
 			bytes += chunks[count].Size

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"odradek/internal/tier/format"
 )
@@ -16,6 +18,8 @@ type Loss struct {
 	Start, End int64
 	// Cause describes the first such object.
 	Cause error
+	// Manifest is set if that is the manifest or a page, so that the records may be intact.
+	Manifest bool
 }
 
 func (l *Loss) Error() string {
@@ -32,6 +36,8 @@ type damage struct {
 	chunk *format.Chunk
 	// swept is set if a sweep has found the damage. Only a sweep then finds that it is gone.
 	swept bool
+	// logListed is set once a later sweep has seen the .log object, which may have been put back.
+	logListed bool
 }
 
 // recheck repeats the download that found the damage.
@@ -81,7 +87,7 @@ func (d *damageList) losses() (losses []Loss) {
 		if n := len(losses); n > 0 && losses[n-1].End >= each.segment.Base {
 			losses[n-1].End = each.segment.Next
 		} else {
-			losses = append(losses, Loss{max(each.segment.Base, d.start), each.segment.Next, each.err})
+			losses = append(losses, Loss{Start: max(each.segment.Base, d.start), End: each.segment.Next, Cause: each.err})
 		}
 	}
 	if d.manifest != nil {
@@ -90,11 +96,22 @@ func (d *damageList) losses() (losses []Loss) {
 	return losses
 }
 
-func (d *damageList) firstLoss() *Loss {
-	if losses := d.losses(); len(losses) > 0 {
+// asError returns nil, or an error that wraps the first *Loss and names the other damaged segments' offsets.
+func (d *damageList) asError() error {
+	losses := d.losses()
+	if len(losses) == 0 {
+		return nil
+	}
+	var others []string
+	for _, loss := range losses[1:] {
+		if !loss.Manifest {
+			others = append(others, fmt.Sprintf("%d to %d", loss.Start, loss.End-1))
+		}
+	}
+	if len(others) == 0 {
 		return &losses[0]
 	}
-	return nil
+	return fmt.Errorf("%w; it also lacks offsets %s", &losses[0], strings.Join(others, ", "))
 }
 
 // Losses returns the records that the store is known to lack, and that have not been uploaded again.
@@ -121,6 +138,21 @@ func (l *Leader) noteDamage(d damage) {
 	}
 }
 
+// markDamage is like noteDamage, but first marks new corruption. An upload may delay the sweep that
+// would otherwise do that.
+func (l *Leader) markDamage(ctx context.Context, d damage) {
+	if d.err == nil {
+		return
+	}
+	l.mu.Lock()
+	_, known := l.damage.search(d.segment)
+	l.mu.Unlock()
+	if !known {
+		l.node.markCorrupt(ctx, l.partition, d.segment.Stem+format.LogSuffix, d.err)
+	}
+	l.noteDamage(d)
+}
+
 // noteManifestDamage handles the error of a request for one of m's documents.
 func (l *Leader) noteManifestDamage(m *format.Manifest, err error) {
 	if !format.IsDamage(err) {
@@ -129,7 +161,7 @@ func (l *Leader) noteManifestDamage(m *format.Manifest, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.manifests.committed == m {
-		l.damage.manifest, l.damage.manifestName, l.rest = &Loss{m.Start, max(m.Start, m.End), err}, m.Name, rest{}
+		l.damage.manifest, l.damage.manifestName, l.rest = &Loss{m.Start, max(m.Start, m.End), err, true}, m.Name, rest{}
 	}
 }
 
@@ -145,11 +177,18 @@ func (l *Leader) forgetDamage(st Status, m *format.Manifest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	d := &l.damage
+	segments, manifest := len(d.segments), d.manifest
 	if d.blocksUploads || d.manifestName != m.Name {
 		d.manifest = nil
 	}
+	if i := m.SegmentAt(st.Tier.Start); d.start != st.Tier.Start && i < len(m.Segments) {
+		delete(l.schedule.scanFailures.byStem, m.Segments[i].Stem) // its damage may be deleted now
+	}
 	d.start, d.blocksUploads = st.Tier.Start, false
 	d.segments = slices.DeleteFunc(d.segments, func(each damage) bool { return each.segment.Next <= d.start || indexOf(m, each.segment) < 0 })
+	if len(d.segments) < segments || d.manifest != manifest {
+		l.schedule.sweepAt = time.Time{} // their marks are garbage now
+	}
 }
 
 // indexOf returns the index of a segment in m, or -1.
@@ -160,29 +199,39 @@ func indexOf(m *format.Manifest, s format.Segment) int {
 	return -1
 }
 
-// findMissing compares a listing with the segments of m from offset start on, and reports whether
-// all exist. If it can tell, it completes the checks up to the given number.
+// findMissing compares a listing with the segments of m from offset start on, and verifies those
+// that are marked. It reports whether the listing shows no damage. If it can tell, it completes the
+// checks up to the given number.
 func (l *Leader) findMissing(stored listing, m *format.Manifest, start, check int64) (intact bool, err error) {
-	for _, name := range m.Documents() {
-		if err := stored.checkObject(l.ctx, name); format.IsDamage(err) {
-			l.noteManifestDamage(m, err)
-			break
-		} else if err != nil {
-			return false, err
-		}
+	if err := stored.checkDocuments(l.ctx, l.partition, m, l.isCheckRequested()); format.IsDamage(err) {
+		l.noteManifestDamage(m, err)
+	} else if err != nil {
+		return false, err
 	}
 	l.mu.Lock()
 	before := damageList{segments: slices.Clone(l.damage.segments)}
 	l.mu.Unlock()
-	var found []damage
+	var found, marked []damage
 	for _, s := range m.Segments[m.SegmentAt(start):] {
 		// Known damage needs no further request while the listing shows it.
 		if i, known := before.search(s); known && before.segments[i].swept && !(stored.has(s.Stem+format.LogSuffix) && stored.has(s.Stem+format.IndexSuffix)) {
-			found = append(found, before.segments[i])
+			d := before.segments[i]
+			if !d.logListed && stored.has(s.Stem+format.LogSuffix) {
+				d.logListed = true
+				delete(l.schedule.scanFailures.byStem, s.Stem)
+			}
+			found = append(found, d)
 		} else if err := stored.checkSegment(l.ctx, s); format.IsDamage(err) {
 			found = append(found, damage{segment: s, err: err, swept: true})
 		} else if err != nil {
 			return false, err
+		} else if stored.isMarked(s) && (!known || before.segments[i].swept) {
+			if d := l.node.inspectSegment(l.ctx, l.partition, s, s.Base); format.IsDamage(d.err) {
+				l.node.cfg.Logger.Error("a segment in the object store is damaged", "partition", l.String(), "error", d.err)
+				marked = append(marked, d)
+			} else if d.err != nil {
+				return false, d.err
+			}
 		}
 	}
 	if len(found) > len(before.segments) {
@@ -190,9 +239,9 @@ func (l *Leader) findMissing(stored listing, m *format.Manifest, start, check in
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	earlier := l.damage.segments
+	downloaded := append(marked, l.damage.segments...)
 	l.damage.segments, l.damage.beyondRepair, l.checksDone = found, false, check
-	for _, d := range earlier {
+	for _, d := range downloaded {
 		if !d.swept {
 			l.damage.add(d)
 		}
@@ -200,7 +249,8 @@ func (l *Leader) findMissing(stored listing, m *format.Manifest, start, check in
 	return len(found) == 0, nil
 }
 
-// recheckDamage repeats the downloads that have found damage, and forgets it if they succeed.
+// recheckDamage repeats the downloads that have found damage. If one succeeds, it verifies the whole
+// segment, and forgets the damage unless that finds more.
 func (l *Leader) recheckDamage() error {
 	l.mu.Lock()
 	all := slices.Clone(l.damage.segments)
@@ -219,9 +269,15 @@ func (l *Leader) recheckDamage() error {
 		} else if err != nil {
 			return err
 		}
+		now := l.node.inspectSegment(l.ctx, l.partition, d.segment, d.segment.Base)
+		if now.err != nil && !format.IsDamage(now.err) {
+			return now.err
+		}
 		l.mu.Lock()
-		if i, known := l.damage.search(d.segment); known {
-			l.damage.segments = slices.Delete(l.damage.segments, i, i+1)
+		if i, known := l.damage.search(d.segment); known && now.err != nil {
+			l.damage.segments[i] = now
+		} else if known {
+			l.damage.segments, l.schedule.sweepAt = slices.Delete(l.damage.segments, i, i+1), time.Time{}
 		}
 		l.mu.Unlock()
 	}

@@ -45,6 +45,8 @@ type faults struct {
 	// undeletable is the suffix of the objects that can't be deleted, and staleList makes listings empty.
 	undeletable string
 	staleList   bool
+	// stalled is a key whose deletion gets no response.
+	stalled string
 }
 
 // fixture is a partition's leader with its log, its committed state and a store. It runs in a
@@ -79,9 +81,11 @@ func newFixture(t testutil.TB, configure func(*config.Tiering, *Policy)) *fixtur
 	logConfig := commitlog.DefaultConfig()
 	logConfig.SegmentBytes, logConfig.FileDeleteDelayMs, logConfig.VerifyTransactions = 1000, 0, false
 	var err error
-	f.log, err = commitlog.Open(memenv.NewDisk(), "/log", logConfig, commitlog.Options{})
+	disk := memenv.NewDisk()
+	f.log, err = commitlog.Open(disk, "/log", logConfig, commitlog.Options{})
 	testutil.Must(t, err)
-	f.node = NewNode(Config{Store: f, Tiering: settings, Commit: f.commit, Logger: slog.New(slog.DiscardHandler)})
+	testutil.Must(t, disk.MkdirAll("/node"))
+	f.node = NewNode(Config{Store: f, Tiering: settings, Commit: f.commit, Logger: slog.New(slog.DiscardHandler), Disk: disk, Dir: "/node"})
 	f.elect()
 	synctest.Wait() // a first round that overlaps with appends could split a segment
 	return f
@@ -137,6 +141,10 @@ func (r impatientReader) Read(p []byte) (int, error) {
 }
 
 func (f *fixture) Delete(ctx context.Context, key string) error {
+	if key == f.injected().stalled {
+		<-ctx.Done()
+		return ctx.Err()
+	}
 	if suffix := f.injected().undeletable; suffix != "" && strings.HasSuffix(key, suffix) {
 		return errInjected
 	}

@@ -18,10 +18,11 @@ func (l *Leader) startResting(st Status, logStart, logBytes int64) {
 	if recopyAt := l.schedule.recopyAt; st.Policy.Compacted && recopyAt.After(l.schedule.steppedAt) && recopyAt.Before(r.until) {
 		r.until = recopyAt
 	}
+	waits := st.hasBacklog()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	awaitsLocalLimit := st.Policy.Compacted && st.Policy.limitsLocalLog() && logStart <= st.Tier.Start && !l.compactionUploaded
-	if l.schedule.waitingSince.IsZero() && l.damage.isEmpty() && !awaitsLocalLimit {
+	if !waits && l.damage.isEmpty() && !awaitsLocalLimit {
 		l.rest = r
 	}
 }

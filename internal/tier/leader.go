@@ -103,6 +103,7 @@ type Leader struct {
 	// displaced is the last result of checkDisplaced.
 	displaced error
 	rest      rest
+	backlog   backlog
 
 	failure      error
 	failingSince time.Time
@@ -114,7 +115,7 @@ type Leader struct {
 // Lead starts to maintain a partition. The caller stops the Leader when the epoch ends.
 func (n *Node) Lead(of Leadership) *Leader {
 	l := &Leader{node: n, partition: of.Partition, topic: of.Name, epoch: of.Epoch, status: of.Status, damaged: of.Damaged}
-	l.schedule.inheritedEnd = -1
+	l.backlog.inheritedEnd = -1
 	l.ctx, l.cancel = context.WithCancel(n.ctx)
 	n.mu.Lock()
 	l.element = n.leaders.PushBack(l)
@@ -175,7 +176,7 @@ func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
 		l.mu.Lock()
 		l.flushTo = max(l.flushTo, target)
 		checked, failure, displaced := l.checksDone >= check, l.failure, l.displaced
-		intact, loss := l.damage.isEmpty(), l.damage.firstLoss()
+		intact, loss := l.damage.isEmpty(), l.damage.asError()
 		beyondRepair := l.damage.beyondRepair || st.Policy.CopyDisabled && l.damage.manifest == nil
 		final := l.damage.blocksUploads || uploaded && checked && beyondRepair
 		l.mu.Unlock()

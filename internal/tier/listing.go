@@ -13,12 +13,27 @@ type listing struct {
 	store  store.Store
 	prefix string
 	sizes  map[string]int64 // by key
+	// marks is the result of format.MarksAmong.
+	marks map[string][]string
+	// unstored has the objects for which this node has a mark that the store lacks.
+	unstored []string
 }
 
 func (n *Node) list(ctx context.Context, p format.Partition) (listing, error) {
+	var unstored []string
+	for _, m := range n.unstored.all() { // first, so that a mark that is stored meanwhile is not missed
+		if m.Partition == p {
+			unstored = append(unstored, m.Object)
+		}
+	}
 	prefix := p.Prefix()
 	sizes, err := store.Sizes(ctx, n.store, prefix)
-	return listing{n.store, prefix, sizes}, err
+	return listing{n.store, prefix, sizes, format.MarksAmong(sizes, p), unstored}, err
+}
+
+// checkObject is listing.checkObject without a listing.
+func (n *Node) checkObject(ctx context.Context, p format.Partition, name string) error {
+	return listing{store: n.store, prefix: p.Prefix()}.checkObject(ctx, name)
 }
 
 // has reports whether the object with a name is listed.

@@ -19,12 +19,6 @@ type schedule struct {
 	searched bool
 	// recopyAt is the earliest time for the next upload of compacted segments.
 	recopyAt time.Time
-	// waitingSince is when stable records were first seen waiting in the active segment, or zero.
-	waitingSince time.Time
-	// inheritedEnd is the log's end offset when the leader started, or -1 before its first round.
-	inheritedEnd int64
-	// uploaded is set once this leader has committed new records.
-	uploaded bool
 	// steppedAt is when the last step started.
 	steppedAt time.Time
 	// expiryMs is when retention deletes the oldest segment.
@@ -34,6 +28,9 @@ type schedule struct {
 	// recovery holds the progress of recoverManifest, or is nil.
 	recovery     *recovery
 	scanFailures scanFailures
+	deletions    deletions
+	// reviews holds the manifests of the last sweep, except the committed one, by name.
+	reviews map[string]review
 }
 
 // maintain runs rounds of maintenance for as long as Wake requests them.
@@ -143,7 +140,7 @@ func (l *Leader) step(st Status, current *format.Manifest) (changed bool, err er
 	var edit *upload
 	if trimmed := len(current.Segments) > 0 && next.Start > current.Start; l.isManifestDamaged() {
 		next.DetachPages()
-	} else if !trimmed && !l.rebuildIndexes(st, next) {
+	} else if !trimmed && !l.rebuildSegments(st, next) {
 		if edit, err = l.chooseUpload(st, next); edit == nil {
 			return false, err
 		}
@@ -164,19 +161,20 @@ func (l *Leader) step(st Status, current *format.Manifest) (changed bool, err er
 	if edit != nil && edit.from < current.End && st.Policy.Compacted {
 		l.setCompactionUploaded(st.Policy.limitsLocalLog())
 	}
-	if next.End > current.End {
-		l.resetLag()
-	}
 	l.deleteReplaced(current, next)
 	return true, nil
 }
 
 // write uploads segments as edit describes, if it is not nil, and then saves the manifest m.
 func (l *Leader) write(st Status, m *format.Manifest, edit *upload) error {
-	if err := l.node.uploaders.acquire(l.ctx); err != nil {
+	slots := l.node.uploaders
+	if edit == nil {
+		slots = l.node.sweepers
+	}
+	if err := slots.acquire(l.ctx); err != nil {
 		return err
 	}
-	defer l.node.uploaders.release()
+	defer slots.release()
 	if edit != nil {
 		if err := l.upload(st.Log, m, *edit); err != nil {
 			return err

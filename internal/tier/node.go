@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"odradek/broker/config"
+	"odradek/broker/env"
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/internal/base/pause"
@@ -23,6 +24,11 @@ type Config struct {
 	// have been applied.
 	Commit func(context.Context, metadata.TierChange) error
 	Logger *slog.Logger
+	// Dir is the directory on Disk for marksFile. Without a Disk, marks are kept only in memory.
+	Disk env.Disk
+	Dir  string
+	// IsDeleted, if set, reports whether a topic is known to be deleted.
+	IsDeleted func(topicID metadata.UUID) bool
 }
 
 // Indexes get one part in indexShare of the cache, and at least indexBytesMin. They have their own
@@ -41,12 +47,15 @@ type Node struct {
 	cancel   context.CancelFunc
 
 	uploaders, readers, confirmers semaphore
+	// sweepers limits listings and the writes of only a manifest, which must not wait for uploads.
+	sweepers semaphore
 	// confirmRate has the limit of copyRate, so that confirmations keep up with the uploads.
 	copyRate, fetchRate, confirmRate *rateLimiter
 
 	chunks      *cache[[]byte]
 	indexes     *cache[*format.Index]
 	downloadLog loggers.Limiter
+	unstored    unstoredMarks
 
 	mu         sync.Mutex
 	leaders    list.List // of *Leader, in the order in which they started
@@ -57,21 +66,25 @@ type Node struct {
 func NewNode(cfg Config) *Node {
 	n := &Node{
 		cfg: cfg, uploaders: make(semaphore, cfg.Uploaders), readers: make(semaphore, cfg.Readers), confirmers: make(semaphore, cfg.Uploaders),
-		copyRate: newRateLimiter(), fetchRate: newRateLimiter(), confirmRate: newRateLimiter(),
+		sweepers: make(semaphore, cfg.Uploaders), copyRate: newRateLimiter(), fetchRate: newRateLimiter(), confirmRate: newRateLimiter(),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.counters.failures.memory = failureMemory + cfg.Timeout
 	n.store = countedStore{store.WithTimeout(cfg.Store, cfg.Timeout), &n.counters}
 	n.SetRates(cfg.CopyBytesPerSecondMax, cfg.FetchBytesPerSecondMax)
 	n.chunks = newCache[[]byte](n, cfg.CacheBytes-cfg.CacheBytes/indexShare)
 	n.indexes = newCache[*format.Index](n, max(cfg.CacheBytes/indexShare, indexBytesMin))
+	n.loadMarks()
 	n.spawn(func() {
 		for pause.For(n.ctx, cfg.TaskInterval) {
 			for _, l := range n.allLeaders() {
 				if !l.isIdle() {
 					l.retainDuringUpload()
+					l.recordLagDuringRound()
 					l.Wake()
 				}
 			}
+			n.retryMarks()
 		}
 	})
 	return n

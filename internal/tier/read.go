@@ -139,7 +139,7 @@ func (l *Leader) indexDownload(s format.Segment) download[*format.Index] {
 	return download[*format.Index]{key: cacheKey{stem: s.Stem}, load: func(ctx context.Context) (*format.Index, int64, error) {
 		x, err := format.LoadIndex(ctx, l.node.store, l.partition, s)
 		if err != nil {
-			l.noteDamage(damage{segment: s, err: err})
+			l.markDamage(ctx, damage{segment: s, err: err})
 			return nil, 0, err
 		}
 		size := cap(x.Chunks)*int(unsafe.Sizeof(format.Chunk{})) + cap(x.Aborted)*int(unsafe.Sizeof(format.AbortedTxn{}))
@@ -153,7 +153,7 @@ func (l *Leader) chunkDownload(s format.Segment, c format.Chunk) download[[]byte
 			return nil, 0, err
 		}
 		batches, err := format.LoadChunk(ctx, l.node.store, l.partition, s, c)
-		l.noteDamage(damage{segment: s, chunk: &c, err: err})
+		l.markDamage(ctx, damage{segment: s, chunk: &c, err: err})
 		return batches, c.Size, err
 	}}
 }

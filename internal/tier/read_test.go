@@ -19,6 +19,7 @@ func TestSequentialReadDownloadsEachChunkOnce(t *testing.T) {
 	withFixture(t, nil, func(t *testing.T, f *fixture) {
 		f.fill(100)
 		f.flush()
+		before := f.node.Stats().Requests[Get]
 		f.readAll()
 		m, err := f.leader.manifest(f.state())
 		testutil.Must(t, err)
@@ -28,7 +29,7 @@ func TestSequentialReadDownloadsEachChunkOnce(t *testing.T) {
 			testutil.Must(t, err)
 			want += int64(len(x.Chunks))
 		}
-		if got := f.node.Stats().Requests[Get]; got != want {
+		if got := f.node.Stats().Requests[Get] - before; got != want {
 			t.Errorf("the read made %d GET requests, want %d: one per index and chunk", got, want)
 		}
 	})

@@ -31,15 +31,11 @@ func (l *Leader) readBack(ctx context.Context) error {
 		} else if s.Next <= st.Tier.Start {
 			continue
 		}
-		if err := l.node.confirmers.acquire(ctx); err != nil {
-			return err
-		}
-		d := l.node.verifySegment(ctx, l.partition, s, s.Base)
-		l.node.confirmers.release()
+		d := l.node.inspectSegment(ctx, l.partition, s, s.Base)
 		if d.err != nil && !format.IsDamage(d.err) {
 			return d.err
 		}
-		l.noteDamage(d)
+		l.markDamage(ctx, d)
 	}
 	// Uploads may have replaced the manifest meanwhile.
 	if m, err = l.currentManifest(ctx); err != nil || m.Name == "" {

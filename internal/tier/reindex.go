@@ -15,9 +15,10 @@ import (
 // errIndexIntact means that a segment's damage is in its records, which no new index repairs.
 var errIndexIntact = errors.New("the index is intact")
 
-// rebuildIndexes replaces segments of m that have lost only their index, and whose records the log
-// lacks. It reports whether it did. A failure leaves the damage reported, and delays no upload.
-func (l *Leader) rebuildIndexes(st Status, m *format.Manifest) bool {
+// rebuildSegments replaces segments of m that have lost only their index or deleted records, and whose
+// records the log lacks. It reports whether it did. A failure leaves the damage reported, and delays
+// no upload.
+func (l *Leader) rebuildSegments(st Status, m *format.Manifest) bool {
 	l.mu.Lock()
 	damaged := slices.Clone(l.damage.segments)
 	l.mu.Unlock()
@@ -26,11 +27,15 @@ func (l *Leader) rebuildIndexes(st Status, m *format.Manifest) bool {
 	var bytes int64
 	for _, d := range damaged {
 		i := indexOf(m, d.segment)
-		if st.Policy.CopyDisabled || i < 0 || d.chunk != nil || max(d.segment.Base, m.Start) >= st.Log.StartOffset() {
+		if st.Policy.CopyDisabled || i < 0 || d.chunk != nil && d.segment.Base >= m.Start || max(d.segment.Base, m.Start) >= st.Log.StartOffset() {
 			continue
 		}
+		rebuild := func() (format.Segment, error) { return l.rebuildIndex(st, m, i) }
+		if d.chunk != nil {
+			rebuild = func() (format.Segment, error) { return l.dropDeleted(m, i) }
+		}
 		var replacement format.Segment
-		if l.unlessFailed(d.segment, func() (err error) { replacement, err = l.rebuildIndex(st, m, i); return err }) != nil {
+		if l.unlessFailed(d.segment, func() (err error) { replacement, err = rebuild(); return err }) != nil {
 			continue
 		}
 		if rest == nil {
@@ -75,19 +80,26 @@ func (l *Leader) rebuildIndex(st Status, m *format.Manifest, i int) (copied form
 	}
 	copied = s
 	copied.Stem = found.Segment.Stem
-	l.schedule.sweepAt = time.Time{} // the copy is garbage unless it is committed
-	prefix := l.partition.Prefix()
-	if err := n.store.Copy(l.ctx, prefix+s.Stem+format.LogSuffix, prefix+copied.Stem+format.LogSuffix); err != nil {
-		return copied, fmt.Errorf("copy %s%s%s: %w", prefix, s.Stem, format.LogSuffix, err)
-	}
-	if err := format.SaveIndex(l.ctx, n.store, l.partition, copied, &found.Index); err != nil {
+	original := l.partition.Prefix() + s.Stem + format.LogSuffix
+	if err := l.saveReplacement(copied, &found.Index, func(key string) error { return n.store.Copy(l.ctx, original, key) }); err != nil {
 		return copied, err
-	}
-	if d := n.verifySegment(l.ctx, l.partition, copied, s.Base); d.err != nil { // the commit deletes the original
-		return copied, d.err
 	}
 	n.cfg.Logger.Warn("rebuilt an index that the object store has lost", "partition", l.String(), "from", s.Base, "to", s.Next)
 	return copied, nil
+}
+
+// saveReplacement stores a segment, whose .log object put creates. It reads the segment back, because
+// the commit deletes the original.
+func (l *Leader) saveReplacement(s format.Segment, index *format.Index, put func(key string) error) error {
+	l.schedule.sweepAt = time.Time{} // the objects are garbage unless they are committed
+	key := l.partition.Prefix() + s.Stem + format.LogSuffix
+	if err := put(key); err != nil {
+		return fmt.Errorf("copy a segment to %s: %w", key, err)
+	}
+	if err := format.SaveIndex(l.ctx, l.node.store, l.partition, s, index); err != nil {
+		return err
+	}
+	return l.node.verifySegment(l.ctx, l.partition, s, s.Base).err
 }
 
 // abortedIn returns the aborted transactions that have records in a segment with the given events.

@@ -73,7 +73,7 @@ func (l *Leader) committedManifest(st Status) (*format.Manifest, error) {
 	complete := t.Empty() || st.Log.StartOffset() <= t.Start
 	blocked := !st.Policy.Tiered || st.Policy.CopyDisabled && !t.Empty()
 	l.mu.Lock()
-	l.damage.manifest, l.damage.manifestName, l.damage.blocksUploads = &Loss{t.Start, t.Next(), err}, t.Manifest, blocked
+	l.damage.manifest, l.damage.manifestName, l.damage.blocksUploads = &Loss{t.Start, t.Next(), err, true}, t.Manifest, blocked
 	if !complete {
 		l.damage.manifest.End = min(t.End, st.Log.StartOffset())
 	}

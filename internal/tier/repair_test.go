@@ -352,6 +352,22 @@ func TestReadingBackRepairsEveryDamage(t *testing.T) {
 	}
 }
 
+func TestFlushRepairsAManifestThatHasItsPredecessorsContent(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		var old []byte
+		f.fill(10)
+		f.flush()
+		f.edit(f.keys(format.ManifestSuffix)[0], func(b []byte) []byte { old = slices.Clone(b); return b })
+		f.fill(10)
+		f.flush()
+		f.edit(f.keys(format.ManifestSuffix)[0], func([]byte) []byte { return old })
+		f.flush()
+		if m, err := format.Newest(t.Context(), &f.Memory, partition); err != nil || m.End != 20 {
+			t.Errorf("the store's manifest is %+v (%v), want one that ends at 20", m, err)
+		}
+	})
+}
+
 func TestConfirmationThatTheRateLimitDelaysIsReported(t *testing.T) {
 	withFixture(t, nil, func(t *testing.T, f *fixture) {
 		f.fill(30)

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -34,8 +35,8 @@ type Stats struct {
 	CacheBytes                     int64
 	// TieredBytes is the size of the tiered records of the partitions that the node leads.
 	TieredBytes int64
-	// LagBytes is the size of their records that are due for upload, and Lag is the longest time for
-	// which a partition has had such records without completing an upload.
+	// LagBytes is the size of their records that are due for upload, and Lag is the time for which the
+	// oldest of them has been due.
 	LagBytes int64
 	Lag      time.Duration
 }
@@ -85,18 +86,26 @@ func (n *Node) Problems() (problems []Problem) {
 type counters struct {
 	requests, errors     [Operations]atomic.Int64
 	uploaded, downloaded atomic.Int64
+	failures             failures
 }
 
-// count counts a request, and returns its error.
-func (c *counters) count(op Operation, err error) error {
+// isFailure reports whether a request has failed because of the store.
+func isFailure(err error) bool {
+	return err != nil && err != io.EOF && !errors.Is(err, store.ErrNotFound) && !errors.Is(err, context.Canceled)
+}
+
+// count counts a request that has ended, and returns its error.
+func (c *counters) count(op Operation, key string, err error) error {
 	c.requests[op].Add(1)
-	return c.countError(op, err)
+	return c.finish(op, key, err)
 }
 
-func (c *counters) countError(op Operation, err error) error {
-	if err != nil && err != io.EOF && !errors.Is(err, store.ErrNotFound) && !errors.Is(err, context.Canceled) {
+// finish notes the outcome of a request, and returns its error.
+func (c *counters) finish(op Operation, key string, err error) error {
+	if isFailure(err) {
 		c.errors[op].Add(1)
 	}
+	c.failures.record(op, key, err)
 	return err
 }
 
@@ -111,48 +120,60 @@ func (s countedStore) Put(ctx context.Context, key string, body io.Reader, size 
 	if err == nil {
 		s.counters.uploaded.Add(size)
 	}
-	return s.counters.count(Put, err)
+	return s.counters.count(Put, key, err)
 }
 
 func (s countedStore) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
 	body, err := s.store.Get(ctx, key, offset, length)
-	if s.counters.count(Get, err) != nil {
-		return nil, err
+	if err != nil {
+		return nil, s.counters.count(Get, key, err)
 	}
-	return countedBody{body, s.counters}, nil
+	s.counters.requests[Get].Add(1)
+	return &countedBody{ReadCloser: body, counters: s.counters, key: key}, nil
 }
 
+// countedBody finishes its request when it is closed.
 type countedBody struct {
 	io.ReadCloser
 	counters *counters
+	key      string
+	err      error // the first one of Read
 }
 
-func (b countedBody) Read(p []byte) (int, error) {
+func (b *countedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.counters.downloaded.Add(int64(n))
-	return n, b.counters.countError(Get, err)
+	b.err = cmp.Or(b.err, err)
+	return n, err
+}
+
+func (b *countedBody) Close() error {
+	_ = b.counters.finish(Get, b.key, b.err) // Read has returned it
+	return b.ReadCloser.Close()
 }
 
 func (s countedStore) Copy(ctx context.Context, from, to string) error {
-	return s.counters.count(Copy, s.store.Copy(ctx, from, to))
+	return s.counters.count(Copy, to, s.store.Copy(ctx, from, to))
 }
 
 func (s countedStore) Delete(ctx context.Context, key string) error {
-	return s.counters.count(Delete, s.store.Delete(ctx, key))
+	return s.counters.count(Delete, key, s.store.Delete(ctx, key))
 }
 
 func (s countedStore) List(ctx context.Context, prefix string) iter.Seq2[store.Object, error] {
 	return func(yield func(store.Object, error) bool) {
 		s.counters.requests[List].Add(1)
+		var last error
 		for object, err := range s.store.List(ctx, prefix) {
-			if !yield(object, s.counters.countError(List, err)) {
-				return
+			if last = err; !yield(object, err) {
+				break
 			}
 		}
+		_ = s.counters.finish(List, prefix, last) // it was yielded
 	}
 }
 
 func (s countedStore) Prefixes(ctx context.Context, prefix string) ([]string, error) {
 	names, err := s.store.Prefixes(ctx, prefix)
-	return names, s.counters.count(List, err)
+	return names, s.counters.count(List, prefix, err)
 }

@@ -11,24 +11,6 @@ import (
 	"odradek/internal/tier/format"
 )
 
-// deleteReplaced deletes the objects of a manifest that its committed successor does not use. It
-// leaves what it can't delete to the next sweep.
-func (l *Leader) deleteReplaced(replaced, committed *format.Manifest) {
-	if l.deleteObjects(replaced.Superseded(committed)) != nil {
-		l.schedule.sweepAt = time.Time{}
-	}
-}
-
-// deleteObjects deletes the partition's objects with the given names.
-func (l *Leader) deleteObjects(names []string) error {
-	keys := make([]string, len(names))
-	for i, name := range names {
-		keys[i] = l.partition.Prefix() + name
-	}
-	_, err := format.DeleteObjects(l.ctx, l.node.store, keys)
-	return err
-}
-
 // isSweepDue reports whether to sweep. That is at the start of an epoch, after a failure, for
 // Flush, and periodically, because a request may take effect long after it has failed, a listing
 // may be stale, and the store may lose objects at any time.
@@ -47,10 +29,10 @@ func (l *Leader) isCheckRequested() bool {
 // sweep lists the partition's objects. It notes those that the committed manifest lacks in the
 // store, and deletes those that can never be committed. After a failure, it stays due.
 func (l *Leader) sweep(st Status, committed *format.Manifest) error {
-	if err := l.node.uploaders.acquire(l.ctx); err != nil {
+	if err := l.node.sweepers.acquire(l.ctx); err != nil {
 		return err
 	}
-	defer l.node.uploaders.release()
+	defer l.node.sweepers.release()
 	l.mu.Lock()
 	check := l.checksRequested
 	l.mu.Unlock()
@@ -59,12 +41,30 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	if err != nil {
 		return err
 	}
-	displaced := l.checkDisplaced(st, stored)
+	kept, err := l.reviewManifests(st, stored, committed)
+	if errors.Is(err, errAdopted) {
+		l.Wake()
+		return nil
+	} else if err != nil {
+		return err
+	}
+	displaced := l.checkDisplaced(st, stored, kept)
 	intact, err := l.findMissing(stored, committed, st.Tier.Start, check)
+	var obsoleteMarks []string
+	if err == nil { // otherwise, some marks may not have been verified
+		obsoleteMarks, err = l.updateMarks(stored)
+	}
 	if displaced != nil {
 		return errors.Join(err, displaced)
 	}
-	if err := errors.Join(err, l.deleteGarbage(st, stored, committed)); err != nil {
+	garbage, garbageErr := l.findGarbage(st, stored, committed)
+	if garbageErr != nil {
+		return errors.Join(err, garbageErr)
+	}
+	if !l.deleteObjects(append(garbage, obsoleteMarks...)) {
+		return errors.Join(err, l.schedule.deletions.failure)
+	}
+	if l.schedule.deletions.failure = nil; err != nil {
 		return err
 	}
 	interval := l.node.cfg.SweepInterval
@@ -76,11 +76,13 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	return nil
 }
 
-// checkDisplaced returns an error, and notes it for Flush, if a listed manifest outranks every one that
-// this leader can write next. A restore would then ignore the leader's uploads. That manifest may
-// list the only copy of records that a rollback has undone, so only the operator may remove it.
-func (l *Leader) checkDisplaced(st Status, stored listing) (err error) {
-	if names := format.ManifestsAmong(stored.sizes, l.partition); len(names) > 0 {
+// checkDisplaced returns an error, and notes it for Flush, if reviewManifests has kept a manifest, or
+// one outranks all that this leader can write next. A restore would then ignore the leader's uploads.
+// Either may list the only copy of records that a rollback has undone, so only the operator may remove it.
+func (l *Leader) checkDisplaced(st Status, stored listing, kept string) (err error) {
+	if kept != "" {
+		err = l.abandonedError(kept)
+	} else if names := format.ManifestsAmong(stored.sizes, l.partition); len(names) > 0 {
 		newest, _ := format.ParseName(names[0])
 		if newest.LeaderEpoch > l.epoch || newest.LeaderEpoch == l.epoch && newest.Number > st.Tier.Version+1 {
 			err = fmt.Errorf("%s%s is newer than the committed version %d in leader epoch %d, so a restore would ignore this leader's uploads, and no object of the partition is deleted. "+
@@ -88,29 +90,34 @@ func (l *Leader) checkDisplaced(st Status, stored listing) (err error) {
 				stored.prefix, names[0], st.Tier.Version, l.epoch, l.topic)
 		}
 	}
+	if err == nil && st.Policy.Tiered {
+		err = l.checkSegmentsBeyondEnd(st, stored)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.displaced = err
 	return err
 }
 
-// deleteGarbage deletes the listed objects of failed uploads and of earlier leaders. It consumes
-// the listing.
-func (l *Leader) deleteGarbage(st Status, stored listing, committed *format.Manifest) error {
+// findGarbage returns the names of the listed objects of failed uploads and of earlier leaders. It
+// consumes the listing.
+func (l *Leader) findGarbage(st Status, stored listing, committed *format.Manifest) (garbage []string, err error) {
 	for _, name := range committed.Objects() {
 		delete(stored.sizes, stored.prefix+name)
 	}
-	var garbage []string
+	for _, mark := range format.AbandonedAmong(stored.sizes, l.partition) {
+		garbage = append(garbage, mark.Name)
+	}
 	for _, key := range slices.Sorted(maps.Keys(stored.sizes)) {
 		name := strings.TrimPrefix(key, stored.prefix)
 		parsed, ok := format.ParseName(name)
 		switch {
 		case !ok || parsed.LeaderEpoch > l.epoch: // not ours, or a successor's
 		case parsed.Suffix == format.ManifestSuffix && parsed.Number > st.Tier.Version+1:
-			return fmt.Errorf("%s is newer than the committed version %d, so the cluster's metadata may have been restored from an older copy: no object of the partition is deleted", key, st.Tier.Version)
+			return nil, fmt.Errorf("%s is newer than the committed version %d, so the cluster's metadata may have been restored from an older copy: no object of the partition is deleted", key, st.Tier.Version)
 		default:
 			garbage = append(garbage, name)
 		}
 	}
-	return l.deleteObjects(garbage)
+	return garbage, nil
 }

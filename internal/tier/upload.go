@@ -97,23 +97,19 @@ func (l *Leader) setCompactionUploaded(uploaded bool) {
 // records before it should not wait any longer.
 func (l *Leader) dueEnd(st Status, now time.Time) int64 {
 	segments := st.Log.SegmentsByArrival()
-	end := max(st.Tier.Next(), st.Tier.LogStart(st.Log.StartOffset()))
+	end := st.untieredStart()
 	for _, s := range segments {
 		if !s.Active && s.Next <= st.LastStableOffset {
 			end = max(end, s.Next)
 		}
 	}
 	if end >= st.LastStableOffset {
-		l.schedule.waitingSince = time.Time{}
 		return end
-	}
-	if l.schedule.waitingSince.IsZero() {
-		l.schedule.waitingSince = l.arrivalOf(st, end, now)
 	}
 	l.mu.Lock()
 	flushing := l.flushTo > end
 	l.mu.Unlock()
-	waited := now.Sub(l.schedule.waitingSince)
+	waited := now.Sub(l.arrivalOf(st, end, now))
 	overdue := waited >= l.waitMax(st)
 	expired := st.Policy.LocalRetention.NewStart(segments, 0, st.LastStableOffset, now.UnixMilli()) > end
 	// The minimum wait keeps records with old timestamps from becoming one object each.
@@ -195,9 +191,7 @@ func (l *Leader) upload(log *commitlog.Log, m *format.Manifest, u upload) error 
 		}
 	}
 	m.ReplaceFrom(u.at, append(segments, m.Segments[u.end:]...))
-	if extends {
-		l.schedule.waitingSince = time.Time{}
-	} else {
+	if !extends {
 		l.schedule.recopyAt = time.Now().Add(l.node.cfg.RecopyInterval)
 	}
 	return nil

@@ -47,6 +47,21 @@ var sideCases = []testCase{
 		s.Poll("c", 1, "b")
 		s.Final("f", "a", "b")
 	}, want: []verdict.Kind{verdict.WrongTime}, words: `started at offset 1, but "a" at offset 0 is from`},
+	{name: "wrong-time: retention has not removed the newer record", promises: vanishing(history.Vanishing{Head: true}), play: func(s *historytest.Script) {
+		s.Put("p", "a", 0)
+		s.Put("p", "b", 1)
+		since(s, "c", longAgo)
+		s.Poll("c", 1, "b")
+		s.Final("f", "a", "b")
+	}, want: []verdict.Kind{verdict.WrongTime}, words: `started at offset 1, but "a" at offset 0 is from`},
+	{name: "no reader learns where retention has moved the start", promises: history.Promises{Vanishing: []history.Vanishing{{Topic: "t", Head: true}}}, play: func(s *historytest.Script) {
+		s.Put("p", "a", 0)
+		s.Put("p", "b", 1)
+		s.Assign("r", 0, false)
+		s.Poll("r", 0, "a")
+		since(s, "c", longAgo)
+		s.Poll("c", 1, "b")
+	}, allowed: []string{validate.Retained}},
 	{name: "wrong-time: with a record that is older", play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		since(s, "c", inAMoment)

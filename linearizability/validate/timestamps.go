@@ -61,6 +61,11 @@ func (c *checker) checkLookup(assign *history.ReadStep, i int) {
 			c.report.Allow(name)
 			continue
 		}
+		// Only a final reader learns where the log starts, and the partition may have no leader by then.
+		if promise := c.promises.Vanish(l.name.Topic); newer && l.endLookup == nil && promise.Head && step.Done-s.Invoked >= promise.HeadAfter {
+			c.report.Allow(Retained)
+			continue
+		}
 		c.violate(verdict.WrongTime, l, fmt.Sprintf("%s asked for the first record since %d and started at offset %d, but %q at offset %d is from %d",
 			step.Process, assign.Since, step.Offset, c.table.Value(found.value), offset, s.Invoked), c.read(i, step.Offset), s.Events(c.table)[0])
 		return

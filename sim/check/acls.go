@@ -47,7 +47,8 @@ func (r *Rights) Take(line []byte) error {
 	return nil
 }
 
-// Unproved returns why the run proves nothing about ACLs, or "" if it does prove something.
+// Unproved returns the reason why the run did not exercise the plan's ACLs, or "" if it did or the
+// plan has none.
 func (r *Rights) Unproved() string {
 	answered := func(allowed bool) bool {
 		return slices.ContainsFunc(r.decisions, func(a workload.RightsEvent) bool { return a.Allowed == allowed })

@@ -61,8 +61,8 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 	}
 }
 
-// ClockError returns the most by which faults can have falsified a duration that was measured with
-// the nodes' wall clocks, from the given time until now.
+// ClockError returns the maximum error that clock faults can have caused in a duration that nodes
+// measured with their wall clocks, between the given time and now.
 func (c *Calm) ClockError(from clock.Time) (sum time.Duration) {
 	for _, index := range slices.Sorted(maps.Keys(c.clockFaults)) {
 		if f := c.clockFaults[index]; f.ended == 0 || f.ended >= from {

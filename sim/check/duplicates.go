@@ -33,7 +33,7 @@ func NewDuplicates(report Reporter) *Duplicates {
 	return &Duplicates{report: report, epochs: map[int32]uint64{}}
 }
 
-// Add registers a machine whose process has the ID of another node from now on.
+// Add starts checking a machine whose process duplicates the ID of the given node.
 func (d *Duplicates) Add(machine *host.Node, number int) {
 	d.all = append(d.all, &duplicate{machine: machine, number: int32(number), epoch: d.epochs[int32(number)]})
 }

@@ -52,11 +52,11 @@ func (v *View) checkEligible(node string, at clock.Time) {
 	}
 }
 
-// AwaitsDownNode reports whether a partition has to wait for one of the nodes that stay down. That
-// happens if the node was elected among several eligible replicas, and failed before any other had
-// rejoined the ISR. The others lose their eligibility in such an election if their logs are shorter,
-// because they may have been restored from a backup. It also happens if the only candidate may be
-// incomplete (see awaitsComparison).
+// AwaitsDownNode reports whether a partition has to wait for one of the nodes in left, which stay
+// down. That happens if such a node was elected from several eligible leader replicas, and failed
+// before any other replica had rejoined the ISR. In that election, replicas with shorter logs lose
+// their eligibility, because they may have been restored from a backup. It also happens if the only
+// candidate's log may be incomplete (see awaitsComparison).
 func (v *View) AwaitsDownNode(left []int) bool {
 	return len(left) > 0 && slices.ContainsFunc(v.order, func(p history.Partition) bool {
 		now := v.partitions[p].line
@@ -76,8 +76,9 @@ func (v *View) AwaitsDownNode(left []int) bool {
 	})
 }
 
-// awaitsComparison reports whether a partition has no leader because its only candidate has crashed
-// or lost records, and needs the log of a node that stays down.
+// awaitsComparison reports whether a leaderless partition needs the log of a node that stays down.
+// The controller must compare the replicas' logs if there is no eligible leader replica, or if the
+// only available one has crashed.
 func (v *View) awaitsComparison(line guest.Line, left []int) bool {
 	isLeft := func(id int32) bool { return slices.Contains(left, int(id)) }
 	if line.Leader >= 0 || !slices.ContainsFunc(line.Replicas, isLeft) {

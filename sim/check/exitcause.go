@@ -8,10 +8,10 @@ import (
 	"odradek/sim/host"
 )
 
-// exitedByBug reports whether a broker died of a programming error, which neither a disk failure
-// nor a lack of memory excuses. Only a deliberate exit is excused: returning an error, or panicking
-// with the disk's error, as raft does when it cannot write its log. Reading corrupt bytes and then
-// indexing past the end of a slice is a bug.
+// exitedByBug reports whether a broker exited because of a programming error. A disk failure or a
+// lack of memory justifies only a deliberate exit: returning an error, or panicking with the disk's
+// error, as raft does when it cannot write its log. Reading corrupt bytes and then indexing past
+// the end of a slice is a bug.
 func exitedByBug(exit host.Exit, panicLines []string) bool {
 	if exit.Reason == host.Faulted {
 		return true

@@ -14,8 +14,8 @@ import (
 // writes must be acknowledged, brokers that were asked to stop must have stopped, automatic
 // balancing must have left no node empty, and replicas must be equal byte for byte.
 //
-// Nodes that the plan leaves broken are exempt, and are not expected in any ISR. stuck describes
-// why the clients have not finished, and is empty if they have.
+// Nodes that stay down are exempt, and are not expected in any ISR. stuck describes why the clients
+// have not finished, and is empty if they have.
 func (c *Cluster) Healed(now clock.Time, table *history.Table, stuck string) error {
 	if stuck != "" {
 		c.violate(now, "no-progress", stuck)

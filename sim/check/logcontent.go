@@ -198,8 +198,9 @@ func missingKey(one, other contents, start int64, revives bool) string {
 	return ""
 }
 
-// revivedKey describes the first key that the log before had deleted, and whose latest record in the
-// log after is an older value with an offset in [start, end). It returns "" if there is none.
+// revivedKey compares two versions of a log, before and after a change. It describes the first key
+// that was deleted before the change, but afterwards has an older value at an offset in [start,
+// end). It returns "" if there is none.
 func revivedKey(before, after []byte, start, end int64) string {
 	old, oldErr := readContents(before)
 	now, nowErr := readContents(after)

@@ -105,9 +105,9 @@ func (c *Cluster) uncommitted(leader *quorumLog, logs []quorumLog, entry uint64)
 	return c.withoutMajority(leader, logs, newest, entry)
 }
 
-// withoutMajority returns "" if a majority of the voters in the configuration of have the given
-// entry of the leader's log. Otherwise it describes the shortfall. A node whose disk was swapped or
-// damaged counts as having the entry.
+// withoutMajority returns "" if a majority of the configuration's voters have the given entry of
+// the leader's log. Otherwise it describes the shortfall. A node whose disk was swapped or damaged
+// counts as having the entry.
 func (c *Cluster) withoutMajority(leader *quorumLog, logs []quorumLog, of configuration, entry uint64) string {
 	have := 0
 	for _, address := range of.voters {

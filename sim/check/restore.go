@@ -16,7 +16,7 @@ type Restore struct {
 	// Before is the history of the destroyed cluster. After is that of a client that has written to
 	// every partition of the new cluster, and has then read it with both isolation levels.
 	Before, After *history.Table
-	// Covered is what the backup has reported.
+	// Covered holds the offsets that the backup has reported for each partition.
 	Covered []guest.Coverage
 	// Lost holds the keys of the objects that the store has lost (see Cluster.LoseObjects).
 	Lost []string
@@ -93,8 +93,9 @@ func (c *Cluster) Restored(now clock.Time, r Restore) {
 	}
 }
 
-// checkCovered checks that the backup has covered everything that was acknowledged before it, and
-// that a partition has all offsets that were covered or tiered later.
+// checkCovered checks that the backup covered every record that was acknowledged before it started.
+// It also checks that the restored partition has all offsets that the backup covered or that were
+// tiered afterwards.
 func (c *Cluster) checkCovered(now clock.Time, r Restore, p *restoredPartition) {
 	i := slices.IndexFunc(r.Covered, func(each guest.Coverage) bool { return each.Topic == p.Topic && each.Partition == p.Index })
 	if i < 0 {
@@ -103,7 +104,7 @@ func (c *Cluster) checkCovered(now clock.Time, r Restore, p *restoredPartition) 
 	}
 	covered := r.Covered[i]
 	if !slices.ContainsFunc(r.Before.Sends, func(s history.SendOp) bool { return s.Txn >= 0 && s.Asked.Topic == p.Topic }) {
-		covered.Unstable = 0 // only an open transaction excuses records
+		covered.Unstable = 0 // only an open transaction may keep acknowledged records out of a backup
 	}
 	for i := range r.Before.Sends {
 		s := &r.Before.Sends[i]
@@ -117,7 +118,8 @@ func (c *Cluster) checkCovered(now clock.Time, r Restore, p *restoredPartition) 
 	if t := c.tierOf(p.Partition); t != nil {
 		last = t.current()
 	}
-	// Nothing shows that the last segments existed, if the manifest is lost with them.
+	// Lost segments at either end of the tier are not expected. If the manifest is lost too, the
+	// restore cannot detect that they existed.
 	last.Start, last.End = p.lost.firstAfter(last.Start), p.lost.endBefore(last.End)
 	if end := max(covered.End, last.End); p.end < end || p.start < covered.Start || p.start > last.Start && !c.Plan.Trims(p.Topic) {
 		c.violateTier(now, "restore-loses-records", p.Partition, "the offsets %d to %d were restored, but the backup covered %d to %d, and the tier had %d to %d",
@@ -165,7 +167,8 @@ func (c *Cluster) checkRestoredTransactions(now clock.Time, before *history.Tabl
 		followed := slices.ContainsFunc(p.sends, func(later *history.SendOp) bool {
 			return later.Process == s.Process && later.Txn != s.Txn && later.Offset > s.Offset
 		})
-		// Lost offsets up to the producer's next transaction may have had records or the marker.
+		// Lost segments before the producer's next transaction may have held this transaction's records
+		// or its marker.
 		first, next := s.Offset, p.end
 		for _, other := range p.sends {
 			if other.Txn == s.Txn {
@@ -193,8 +196,9 @@ func (c *Cluster) checkRestoredTransactions(now clock.Time, before *history.Tabl
 	}
 }
 
-// checkRestoredOffsets checks that each group resumes no earlier than it had committed before the
-// backup, and no later than it ever tried to, but in any case within the restored records.
+// checkRestoredOffsets checks each group's restored offset. It must be at least the last offset
+// committed before the backup, and at most the highest offset that the group ever tried to commit.
+// Both bounds are limited to the restored records.
 func (c *Cluster) checkRestoredOffsets(now clock.Time, r Restore, p *restoredPartition) {
 	tiered := int64(0)
 	if t := c.tierOf(p.Partition); t != nil {

@@ -47,14 +47,14 @@ func (c *Cluster) LoseObjects() (keys []string) {
 // offsetRange is the offsets in [from, end).
 type offsetRange struct{ from, end int64 }
 
-// offsetRanges is ordered, and has no overlaps.
+// offsetRanges is a sorted list of disjoint ranges.
 type offsetRanges []offsetRange
 
 func (rs offsetRanges) overlaps(from, end int64) bool {
 	return slices.ContainsFunc(rs, func(r offsetRange) bool { return r.from < end && from < r.end })
 }
 
-// firstAfter returns the first offset from the given one on that is in no range.
+// firstAfter returns the lowest offset at or after the given one that is in no range.
 func (rs offsetRanges) firstAfter(offset int64) int64 {
 	for _, r := range rs {
 		if r.from <= offset && offset < r.end {
@@ -64,7 +64,7 @@ func (rs offsetRanges) firstAfter(offset int64) int64 {
 	return offset
 }
 
-// endBefore returns end, less the offsets of the ranges that lead up to it.
+// endBefore returns the highest end offset at or before end whose preceding offset is in no range.
 func (rs offsetRanges) endBefore(end int64) int64 {
 	for _, r := range slices.Backward(rs) {
 		if r.from < end && end <= r.end {

@@ -10,8 +10,8 @@ func (v *View) ReportedEpoch(node string, p history.Partition) int32 {
 	return v.last[nodeKey{p, node}].epoch
 }
 
-// LedSince reports whether a node is known to have led a partition in every partition epoch from the
-// given one, and has seen each leader epoch.
+// LedSince reports whether a node is known to have led a partition in every partition epoch since
+// from, without skipping a leader epoch.
 func (v *View) LedSince(node string, p history.Partition, from int32) bool {
 	for epoch := from; epoch <= max(from, v.partitions[p].line.PartitionEpoch); epoch++ {
 		report, known := v.byEpoch[epochKey{p, epoch}]

@@ -36,8 +36,8 @@ func (c *Cluster) readWholeLog(n *host.Node, p history.Partition) (replica, erro
 	return replica{n.Name(), log}, err
 }
 
-// WholeLog returns a partition's log as a node would serve it: the tiered batches before the node's
-// own, followed by those.
+// WholeLog returns a partition's log as a node would serve it: the tiered batches that precede the
+// node's local log, followed by the local log.
 func (c *Cluster) WholeLog(n *host.Node, p history.Partition) ([]byte, error) {
 	log, err := ReadLog(n.Disk(), c.Plan.AllLogDirs(guest.DataDir), p.String())
 	if err != nil {
@@ -56,8 +56,9 @@ func (c *Cluster) WholeLog(n *host.Node, p history.Partition) ([]byte, error) {
 	return log, nil
 }
 
-// withTier adds to the replicas of a tiered partition the log that consists of its whole tier, and
-// the rest of the first replica.
+// withTier appends the object store as one more replica of a tiered partition, so that it is
+// compared with the others. Its log consists of all tiered batches, followed by the first replica's
+// batches after the end of the tier.
 func (c *Cluster) withTier(p history.Partition, replicas []replica) []replica {
 	t := c.tierOf(p)
 	if t == nil || len(replicas) == 0 || t.current().Start >= t.current().End {
@@ -118,7 +119,7 @@ func (c *Cluster) checkTierRetention(now clock.Time, t *tieredPartition) {
 	}
 	s := t.manifest.Segments[first]
 	oldest, rest := splitAt(t.log, s.Next)
-	// Records that were written late, such as markers, have not been considered yet.
+	// Retention may not have accounted for recently written records yet, such as markers.
 	settled := now.Sub(0) - c.Plan.TierDelay() - deletionTime
 	size := int64(0)
 	for _, batch := range batches(rest) {
@@ -134,9 +135,10 @@ func (c *Cluster) checkTierRetention(now clock.Time, t *tieredPartition) {
 	}
 }
 
-// checkLocalLog checks that a replica continues the tier without a gap, and that it has deleted the
-// tiered segments that local retention covers. As for total retention, the limits are checked on
-// the leader. A follower must delete such a segment once its leader has deleted those offsets.
+// checkLocalLog checks that there is no gap between the tier and a replica's local log, and that
+// the replica has deleted the tiered segments that exceed local retention. As in checkRetention,
+// the limits are checked only on the leader. A follower must delete a segment once its leader has
+// deleted the same offsets.
 func (c *Cluster) checkLocalLog(now clock.Time, t *tieredPartition, n *host.Node, leads bool, leader []namedFile) {
 	segments, state := c.localSegments(n, t.Partition), t.current()
 	if len(segments) == 0 {
@@ -172,7 +174,7 @@ func (c *Cluster) checkLocalLog(now clock.Time, t *tieredPartition, n *host.Node
 	}
 }
 
-// checkOrphans reports objects of partitions that have long been unused.
+// checkOrphans reports objects that have been unused for longer than a sweep takes.
 func (c *Cluster) checkOrphans(now clock.Time) {
 	for _, key := range slices.Sorted(maps.Keys(c.tiers.objects)) {
 		o := c.tiers.objects[key]
@@ -184,8 +186,23 @@ func (c *Cluster) checkOrphans(now clock.Time) {
 		if slices.Contains(t.manifest.Objects(), name) { // the log start offset has passed it
 			since = max(since, t.states[len(t.states)-1].at)
 		}
-		if unused := now.Sub(since); unused > c.Plan.SweepDelay(t.current().Deleted)+deletionTime {
+		if unused := now.Sub(since); unused > c.Plan.SweepDelay(t.current().Deleted)+deletionTime && !c.keepsLostRecords(t) {
 			c.violateTier(now, "object-orphaned", t.Partition, "%s still exists, but has been unused since %v", name, time.Duration(o.unusedSince))
 		}
 	}
+}
+
+// keepsLostRecords reports whether a leader has marked a manifest as the last copy of records that the
+// plan allows the partition to lose. It then deletes no object until an operator has saved them.
+func (c *Cluster) keepsLostRecords(t *tieredPartition) bool {
+	if t.current().Deleted || !slices.Contains(c.Plan.Promises().MayLoseAcksAll, t.Topic) {
+		return false
+	}
+	stored := map[string]int64{}
+	for _, key := range slices.Sorted(maps.Keys(c.tiers.objects)) {
+		if o := c.tiers.objects[key]; !o.deleted && !o.lost && strings.HasPrefix(key, t.location.Prefix()) {
+			stored[key] = int64(len(o.content))
+		}
+	}
+	return slices.ContainsFunc(format.AbandonedAmong(stored, t.location), func(a format.Abandoned) bool { return stored[t.location.Prefix()+a.Manifest] > 0 })
 }

@@ -9,8 +9,8 @@ import (
 	"odradek/sim/host"
 )
 
-// RedundantTiers returns the prefixes of the partitions whose objects a fault may destroy at a time
-// of the plan, because every replica has all of their records.
+// RedundantTiers returns the key prefixes of the partitions whose objects a fault may destroy at
+// the given time, because every replica has all of their records locally.
 func (c *Cluster) RedundantTiers(at chaos.Duration) (prefixes []string) {
 	for _, p := range c.View.order {
 		t := c.tierOf(p)
@@ -38,8 +38,9 @@ func (c *Cluster) ObjectDestroyed(key string, lost bool) {
 	}
 }
 
-// checkDestroyed checks the destroyed objects that a partition still needs. A replica must have
-// their records. Only a damaged object may remain, because nothing has to read it.
+// checkDestroyed checks the objects that a fault has destroyed but that a partition still needs.
+// Some replica must have their records. A lost object must have been uploaded again. A damaged one
+// may remain, because the broker need not have read it.
 func (c *Cluster) checkDestroyed(now clock.Time, t *tieredPartition) {
 	state := t.current()
 	for _, name := range t.needs() {

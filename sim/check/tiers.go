@@ -25,7 +25,8 @@ type tiers struct {
 	// wrongly deleted.
 	archive    *store.Memory
 	partitions map[string]*tieredPartition // by prefix
-	// unexplained holds the moves of log start offsets that only DeleteRecords can justify.
+	// unexplained holds the advances of log start offsets that retention does not allow. StartMoves
+	// later compares them with the DeleteRecords requests.
 	unexplained []startMove
 	reported    map[string]bool // by kind of violation and partition
 }
@@ -33,7 +34,8 @@ type tiers struct {
 type object struct {
 	content []byte
 	deleted bool
-	// destroyed is set if a fault has damaged or lost the object, and lost in the second case.
+	// destroyed is set if a fault has damaged or deleted the object. lost is also set if the fault
+	// deleted it.
 	destroyed, lost bool
 	// unusedSince is when the object was stored, or when its partition stopped referring to it.
 	unusedSince clock.Time
@@ -42,7 +44,7 @@ type object struct {
 type tieredPartition struct {
 	history.Partition
 	location format.Partition
-	version  uint64 // of the metadata that had the latest state
+	version  uint64 // metadata version of the latest state
 	states   []tierState
 	manifest *format.Manifest // empty if the state has none
 	log      []byte           // the batches of the manifest's segments
@@ -94,7 +96,8 @@ func (c *Cluster) violateTier(at clock.Time, kind string, p history.Partition, t
 
 // ObjectStored is called when the store has created an object.
 func (c *Cluster) ObjectStored(at clock.Time, key string, content []byte) error {
-	if c.tiers.objects[key] != nil {
+	// Any replica may put a segment back, with the same content.
+	if o := c.tiers.objects[key]; o != nil && !(strings.HasSuffix(key, format.LogSuffix) && bytes.Equal(o.content, content)) {
 		c.violate(at, "object-overwritten", "the object "+key+" was written a second time")
 	}
 	c.tiers.objects[key] = &object{content: content, unusedSince: at}
@@ -102,7 +105,8 @@ func (c *Cluster) ObjectStored(at clock.Time, key string, content []byte) error 
 }
 
 // ObjectDeleted is called when the store has executed a deletion. A broker reports the state of its
-// tiers before it deletes anything, so the latest report is at least as new as what it acted on.
+// tiers before it deletes anything, so the latest report is at least as new as the state on which
+// the deletion was based.
 func (c *Cluster) ObjectDeleted(at clock.Time, key string) {
 	o := c.tiers.objects[key]
 	if o == nil || o.deleted {

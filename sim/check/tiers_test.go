@@ -93,9 +93,30 @@ func TestTierViolations(t *testing.T) {
 			c.ObjectDestroyed(c.location.Prefix()+c.commit(ab, cd, ef).Segments[2].Stem+format.LogSuffix, true)
 			c.checkDestroyed(late, c.tierOf(t0))
 		}, []string{"not-uploaded-again"}},
+		"a lost segment is put back": {func(c *tieredCluster) {
+			key := c.location.Prefix() + c.commit(ab, cd, ef).Segments[2].Stem + format.LogSuffix
+			c.ObjectDestroyed(key, true)
+			testutil.Must(t, c.ObjectStored(0, key, c.tiers.objects[key].content))
+			c.checkDestroyed(late, c.tierOf(t0))
+		}, nil},
+		"a segment is put back with other bytes": {func(c *tieredCluster) {
+			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Segments[0].Stem+format.LogSuffix, cd))
+		}, []string{"object-overwritten"}},
 		"an object is written again": {func(c *tieredCluster) {
 			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Name, nil))
 		}, []string{"object-overwritten"}},
+		"an abandoned manifest stays, although no record may be lost": {func(c *tieredCluster) {
+			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Name+".1"+format.AbandonedSuffix, nil))
+			c.commit(ab, cd)
+			c.checkTiers(late)
+		}, []string{"object-orphaned"}},
+		"an abandoned manifest stays after an unclean election": {func(c *tieredCluster) {
+			c.Plan.Cluster.Topics[0].Config["unclean.leader.election.enable"] = "true"
+			c.Plan.Schedule = chaos.Schedule{{Kind: chaos.Crash, Target: chaos.Node(1)}}
+			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Name+".1"+format.AbandonedSuffix, nil))
+			c.commit(ab, cd)
+			c.checkOrphans(late)
+		}, nil},
 		"a replaced manifest stays":      {func(c *tieredCluster) { c.commit(ab); c.commit(ab, cd); c.checkTiers(late) }, []string{"object-orphaned"}},
 		"offsets are missing":            {func(c *tieredCluster) { c.commit(ab, ef) }, []string{"tier-disorder"}},
 		"a tiered record changes":        {func(c *tieredCluster) { c.commit(ab); c.commit(epochBatch(0, 0, "xy")) }, []string{"tier-differs", "logs-fork"}},

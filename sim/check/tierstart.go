@@ -19,9 +19,9 @@ type startMove struct {
 	detail string
 }
 
-// checkStartMove checks that retention allows a partition's new log start offset: what remains has
-// at least retention.bytes, or the last deleted batch is older than retention.ms. The history's
-// checks cover the age of earlier batches. previous is the tier's log before the change.
+// checkStartMove checks that retention allows a partition's new log start offset: either at least
+// retention.bytes remain, or the last deleted batch is older than retention.ms. The checks of the
+// history cover the age of earlier batches. previous is the tier's log before the change.
 func (c *Cluster) checkStartMove(at clock.Time, t *tieredPartition, previous []byte) error {
 	age, limit, ok := c.Plan.KeepsAtLeast(t.Topic)
 	if !ok {

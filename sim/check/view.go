@@ -221,7 +221,7 @@ func (v *View) checkPartition(a nodeReport) {
 }
 
 // checkMove reports a reassignment that removed a replica before all new replicas were in sync. If
-// the leader changes to a node outside the ISR in the same step, the ISR starts afresh and is not
+// the leader changes to a node outside the ISR in the same step, the ISR is reset and is not
 // checked.
 func (v *View) checkMove(p history.Partition, a nodeReport) {
 	before, known := v.byEpoch[epochKey{p, a.line.PartitionEpoch - 1}]
@@ -265,8 +265,8 @@ func comparePartitions(a, b history.Partition) int {
 }
 
 // unhealthyPartitions lists the partitions, including internal ones, that have no leader, have an
-// incomplete ISR, or have other replicas than the last reassignment requested. A node that is left
-// broken must not lead, and may be missing from the ISR.
+// incomplete ISR, or have other replicas than the last reassignment requested. A node that stays
+// down must not lead, and may be missing from the ISR.
 func (v *View) unhealthyPartitions(plan *chaos.Plan) []string {
 	var found []string
 	left := plan.Left()
@@ -326,7 +326,7 @@ func sameNodes(have []int32, want []int, ordered bool) bool {
 }
 
 // laggingBrokers lists the brokers that lack a partition epoch that was reported before the given
-// time. Nodes that are left broken are exempt.
+// time. Nodes that stay down are exempt.
 func (v *View) laggingBrokers(before time.Duration, left []int) []string {
 	var found []string
 	for _, p := range v.order {

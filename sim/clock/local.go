@@ -50,7 +50,7 @@ func (l *Local) Step(d time.Duration) { l.offset += int64(d) }
 // Span converts a duration on this node's clock, local nanoseconds, to simulated time. It rounds
 // up, so that the monotonic clock advances by at least local.
 func (l *Local) Span(local uint64) time.Duration {
-	const longest = uint64(1) << 60 // 36 years, which is as good as forever
+	const longest = uint64(1) << 60 // 36 years, longer than any run
 	d := int64(min(local, longest))
 	if l.driftPPM == 0 {
 		return time.Duration(d)

@@ -110,7 +110,7 @@ func parseLayout(text string) (*Layout, error) {
 
 // add adds a function to the layout, unless it belongs to a command or a test helper package.
 func (l *Layout) add(k key, f Function) {
-	if strings.HasPrefix(f.Package, "odradek/cmd/") || strings.HasSuffix(f.Package, "test") { // the guest's own, and broker/env/envtest
+	if strings.HasPrefix(f.Package, "odradek/cmd/") || strings.HasSuffix(f.Package, "test") { // the guest's main package, and broker/env/envtest
 		return
 	}
 	f.first = l.Blocks

@@ -17,7 +17,7 @@ import (
 //	                  strings: their number, and each with its length
 //	                  functions: blocks, name, file, and 5 numbers for each block; whether it is a literal
 //
-// Integers are little-endian, and from the strings on of variable length (ULEB128).
+// Fixed-size integers are little-endian. Those in the strings and functions are ULEB128.
 const (
 	metaMagic         = "\x00cvm"
 	metaVersion       = 1

@@ -21,7 +21,7 @@ const counterHeader = 3
 // read adds the blocks that a process reached, given its whole memory.
 func (l *Layout) read(memory []byte, to Reached) {
 	if l.address+l.size > len(memory) {
-		return // it ended before it had counters
+		return // the process exited before its counters were allocated
 	}
 	counters := memory[l.address : l.address+l.size]
 	at := func(i int) uint32 { return binary.LittleEndian.Uint32(counters[4*i:]) }

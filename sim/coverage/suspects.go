@@ -65,14 +65,14 @@ type Failure struct {
 
 // Failures returns all failures, the most frequent first.
 func (c *Campaign) Failures() []Failure {
-	had := map[string][]int{} // by kind: simulations
+	had := map[string][]int{} // for each kind, the indexes of the simulations that had it
 	for i, s := range c.Simulations() {
 		for _, kind := range s.Kinds {
 			had[kind] = append(had[kind], i)
 		}
 	}
 	var all []Failure
-	place := map[string]int{} // by simulations
+	place := map[string]int{} // index in all, keyed by the set of simulations
 	for _, kind := range slices.Sorted(maps.Keys(had)) {
 		same := fmt.Sprint(had[kind])
 		i, known := place[same]

@@ -57,8 +57,8 @@ type Disk struct {
 	params   Params
 	faults   Faults
 	failures uint64 // calls that faults have failed or corrupted
-	full     uint64 // the part of those that failed for lack of space
-	silent   uint64 // the part of those that were misdirected
+	full     uint64 // failures that were caused by a full disk
+	silent   uint64 // failures that were misdirected writes
 	root     *inode
 	nextID   uint64
 	boots    uint64

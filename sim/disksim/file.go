@@ -42,7 +42,8 @@ func (f *File) ReadAt(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-// maxFileSize limits a file, so that a wild offset cannot exhaust the host's memory.
+// maxFileSize limits a file's size, so that a write at a huge offset cannot exhaust the host's
+// memory.
 const maxFileSize = 1 << 36
 
 // WriteAt writes p, or as much of it as fits on the disk.

@@ -60,7 +60,7 @@ func (c change) touchesAny(dirs []*inode) bool {
 	return slices.ContainsFunc(c, func(e edit) bool { return slices.Contains(dirs, e.dir) })
 }
 
-// linksAny reports whether the change gives one of the files or directories its name.
+// linksAny reports whether the change creates a directory entry for one of the nodes.
 func (c change) linksAny(nodes []*inode) bool {
 	return slices.ContainsFunc(c, func(e edit) bool { return slices.Contains(nodes, e.node) })
 }

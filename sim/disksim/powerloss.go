@@ -12,8 +12,8 @@ func (d *Disk) PowerLoss() {
 	d.settle(d.root)
 }
 
-// Remount loses what was not durable, as PowerLoss does, while the machine keeps running: the file
-// system failed and is mounted again.
+// Remount simulates a file system that fails and is mounted again while the machine keeps running.
+// It loses unsynced data, as PowerLoss does.
 func (d *Disk) Remount() {
 	d.PowerLoss()
 	d.mounts++

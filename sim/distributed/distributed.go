@@ -150,8 +150,8 @@ func (m *Member) publish(ctx context.Context, client *kgo.Client, part int32, r 
 	return client.ProduceSync(ctx, &kgo.Record{Topic: m.Topic, Partition: part, Value: value}).FirstErr()
 }
 
-// Outcomes reads the results that are currently in the topic, sorted by seed. A seed has several
-// results if they differ.
+// Outcomes reads the results that are currently in the topic, sorted by seed. A seed appears
+// several times if its runs had different hashes.
 func (m *Member) Outcomes(ctx context.Context) ([]campaign.Record, error) {
 	client, err := kgo.NewClient(append(slices.Clone(m.Options), kgo.ConsumeTopics(m.Topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 	if err != nil {

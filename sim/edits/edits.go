@@ -40,7 +40,7 @@ func Apply(root string, all []Edit) (map[string]string, error) {
 			text = string(content)
 		}
 		if n := strings.Count(text, edit.Old); n != 1 {
-			return nil, fmt.Errorf("%w: %d places in %s have its lines, not 1", ErrStale, n, edit.File)
+			return nil, fmt.Errorf("%w: the lines to replace occur %d times in %s, expected exactly once", ErrStale, n, edit.File)
 		}
 		changed[edit.File] = strings.Replace(text, edit.Old, edit.New, 1)
 	}
@@ -51,7 +51,7 @@ func Apply(root string, all []Edit) (map[string]string, error) {
 func Parse(file string, lines []string, start int) (Edit, int, error) {
 	edit := Edit{File: file}
 	if start >= len(lines) || lines[start] != "<<<<" {
-		return edit, 0, errors.New("<<<< is expected after a file")
+		return edit, 0, errors.New("expected <<<< on the line after the file name")
 	}
 	var block []string
 	for i := start + 1; i < len(lines); i++ {

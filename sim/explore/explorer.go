@@ -17,7 +17,7 @@ const drawnShare = 0.3
 
 // A Universe is a simulation to run, and where its plan comes from.
 type Universe struct {
-	Number int // from 1 on
+	Number int // counted from 1
 	Plan   chaos.Plan
 	Parent int // the simulation whose faults it inherits, or 0
 }

@@ -22,7 +22,7 @@ func (t *Target) watchFull(act chaos.Act) {
 	for _, before := range []time.Duration{yieldTime + 2*time.Second, yieldTime} {
 		t.Simulation.After(act.Fault.For.D()-before, func() {
 			for i, n := range t.Brokers {
-				// The first call stores the count of failed writes. The second leaves the number
+				// The first call stores the total of failed writes. The second replaces it with the number
 				// that failed in the two seconds between the calls.
 				refused[i] = n.Disk().Full() - refused[i]
 			}

@@ -12,7 +12,7 @@ import (
 // faults need it.
 const HandOverClient = "hand-over"
 
-var errNoHandOverClient = errors.New("no client " + HandOverClient)
+var errNoHandOverClient = errors.New("the simulation has no client named " + HandOverClient)
 
 // HandOver implements chaos.Leaderships. It sends the node numbers to the client, one per line.
 func (t *Target) HandOver(act chaos.Act) error {

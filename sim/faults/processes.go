@@ -61,8 +61,9 @@ func (t *Target) Ended(n *host.Node, byItself bool) error {
 	return nil
 }
 
-// resourceFailures counts a node's disk errors and failed memory allocations. A full disk does not
-// justify an exit. A misdirected write justifies only one that names the damaged file.
+// resourceFailures counts the disk errors and failed memory allocations that justify a node's exit.
+// It excludes a full disk, which never does, and misdirected writes, which do only if the exit
+// message names the damaged file.
 func resourceFailures(n *host.Node) uint64 {
 	disk := n.Disk()
 	return disk.Struck() - disk.Full() - disk.Misdirected() + n.Starved()

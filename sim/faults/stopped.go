@@ -35,8 +35,8 @@ func (t *Target) CopyOverBackup(act chaos.Act) error {
 	})
 }
 
-// addOldFiles copies the files that a log has only in backup and that are named after an offset. It
-// does nothing unless both disks have the log, for the same topic ID.
+// addOldFiles copies a log's segment files (those named after an offset) from backup to d, if d
+// lacks them. It does nothing unless both disks have the log, with the same topic ID.
 func (t *Target) addOldFiles(d, backup *disksim.Disk, log string) error {
 	owner, err := contentOf(d, path.Join(log, "partition.metadata"))
 	if before, _ := contentOf(backup, path.Join(log, "partition.metadata")); err != nil || owner == "" || owner != before {
@@ -77,15 +77,20 @@ func contentOf(d *disksim.Disk, name string) (string, error) {
 	return string(content), err
 }
 
-// uncoveredBytes are positions in a batch's base offset and leader epoch.
+// uncoveredBytes are positions in a batch's base offset and leader epoch, which its checksum does
+// not cover.
 var uncoveredBytes = []int64{0, 5, 6, 7, 12, 15}
 
-// An entry of a transaction index has abortedEntryBytes. The lowest byte of its producer ID is at
-// abortedProducerAt.
+// lowestOffsetByte is the position of the lowest byte of a batch's base offset.
+const lowestOffsetByte = 7
+
+// abortedEntryBytes is the size of an entry of a transaction index. abortedProducerAt is the
+// position of the lowest byte of its producer ID.
 const abortedEntryBytes, abortedProducerAt = 34, 9
 
 // DecayActive implements chaos.StoppedNodes. It damages a segment's transaction index if it has
-// one. Otherwise it damages a batch on one replica, and the epoch checkpoint on the others.
+// one. Otherwise it damages a batch on one replica, and the epoch checkpoint on the others. In a
+// compacted log, it moves a batch of one replica into the gap before it.
 func (t *Target) DecayActive(act chaos.Act) error {
 	random := t.Simulation.Generator(fmt.Sprintf("decay %d", act.Index))
 	t.watchCopies()
@@ -96,11 +101,14 @@ func (t *Target) DecayActive(act chaos.Act) error {
 	return t.changeAndStart(act, func(number int, d *disksim.Disk) (err error) {
 		for _, s := range segments[number] {
 			index, mask := strings.TrimSuffix(s.File, ".log")+".txnindex", byte(1)<<random.IntN(8)
-			if info, statErr := d.Stat(index); statErr == nil {
+			if name := s.Partition.String(); len(s.AfterGap) > 0 && !flipped[name] {
+				flipped[name] = true
+				err = errors.Join(err, t.flipInBatch(d, s.AfterGap[random.IntN(len(s.AfterGap))], lowestOffsetByte, 1))
+			} else if info, statErr := d.Stat(index); statErr == nil {
 				t.Checks.Decayed(check.StoredBatch{Partition: s.Partition, Node: number, File: index})
 				entry := random.Int64N(info.Size / abortedEntryBytes)
 				err = errors.Join(err, t.flipBits(d, index, entry*abortedEntryBytes+abortedProducerAt, mask))
-			} else if name := s.Partition.String(); len(s.Batches) > 0 && !flipped[name] {
+			} else if len(s.Batches) > 0 && !flipped[name] {
 				flipped[name] = true
 				err = errors.Join(err, t.flipInBatch(d, s.Batches[random.IntN(len(s.Batches))], uncoveredBytes[random.IntN(len(uncoveredBytes))], mask))
 			} else if flipped[name] {

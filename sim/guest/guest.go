@@ -41,12 +41,12 @@ const (
 	RoleApp        = "app"        // an instance of a user's program (package sim/app)
 )
 
-// The roles for the part of the scripted requests in Task.Number (chaos.Plan.Conformance).
+// The roles for scripted requests (chaos.Plan.Conformance). Task.Number selects the part to run.
 const (
 	// RoleScripts sends the requests, and exits with an error at the first wrong response. It writes
 	// a line to have its broker restarted, and reads a line once the broker is ready again.
 	RoleScripts = "scripts"
-	// RoleScriptsBroker is a broker that adds the settings which the part needs.
+	// RoleScriptsBroker is a broker with the additional settings that the selected part needs.
 	RoleScriptsBroker = "scripts-broker"
 )
 
@@ -240,8 +240,9 @@ type Tier struct {
 	Manifest  string `json:"manifest,omitempty"`
 }
 
-// Coverage is what a backup reports about a partition: the store has the offsets in [Start, End),
-// and an open transaction has kept the next Unstable offsets from being uploaded.
+// Coverage is what a backup reports about a partition. The store has the offsets in [Start, End).
+// Unstable is the number of offsets after End that were not uploaded because of an open
+// transaction.
 type Coverage struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`

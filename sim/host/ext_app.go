@@ -1,6 +1,9 @@
 package host
 
-import "strings"
+import (
+	"net/netip"
+	"strings"
+)
 
 // The calls that users' programs need in addition to those of the broker.
 
@@ -18,6 +21,9 @@ func resolve(p *process, s []uint64) errno {
 	}
 	if p.node.alias != nil {
 		name = p.node.alias(name)
+		if _, err := netip.ParseAddr(name); err == nil {
+			return p.putText(s[2], s[3], s[4], name)
+		}
 	}
 	machine := p.sim.net.Host(name)
 	if machine == nil {

@@ -47,7 +47,7 @@ type NodeConfig struct {
 	Program *Program
 	// Redirect, if not nil, translates the "host:port" of each connection that the node opens.
 	Redirect func(address string) string
-	// Alias, if not nil, translates each host name that the node looks up.
+	// Alias, if not nil, translates each host name that the node looks up, to a name or an IP address.
 	Alias func(name string) string
 }
 

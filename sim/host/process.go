@@ -41,7 +41,8 @@ type process struct {
 	args   callArgs // arguments of the current call, for the trace
 	params []uint64 // its raw parameters, by which package goroutines finds the calling frame
 	reason Reason
-	// endAfter is why the process ends after the current call, or Alive.
+	// endAfter is the reason for which the process is killed after the current call, or Alive if no
+	// kill is pending.
 	endAfter Reason
 	code     uint32
 	fault    error

@@ -54,7 +54,7 @@ func ParseClasses(content []byte) (Classes, error) {
 	return classes, nil
 }
 
-// check returns an error if a class is for a mutant other than these.
+// check returns an error if c classifies a mutant that is not in ids.
 func (c Classes) check(ids []string) error {
 	for _, id := range slices.Sorted(maps.Keys(c)) {
 		if !slices.Contains(ids, id) {

@@ -48,10 +48,10 @@
 //
 // # Random mutants
 //
-// The checks were written with the known mutants in view. A [Sample] measures them on bugs that
-// nobody chose (`odradek mutants --random`). It generates more mutants than it needs, builds one
-// guest with all of them, and runs each seed without a mutant. That shows which mutants a seed
-// reaches, and whether the mutated code would behave differently there. The sample consists of the
-// first mutants that are reached. Each runs only with the seeds in which it would differ, and with
-// the unit tests of its package. A [Report] has the shares that were detected.
+// The checks were written with the known mutants in mind. A [Sample] measures them on randomly
+// generated bugs instead (`odradek mutants --random`). It generates more mutants than it needs,
+// builds one guest with all of them, and runs each seed without a mutant. That shows which mutants
+// a seed reaches, and whether the mutated code would behave differently there. The sample consists
+// of the first mutants that are reached. Each runs only with the seeds in which it would differ,
+// and with the unit tests of its package. A [Report] gives the fractions that were detected.
 package mutants

@@ -20,8 +20,8 @@ type Trial struct {
 // Gain measures whether exploration finds mutants in fewer simulations than generated plans do.
 // Each mutant is hunted from several first seeds, far enough apart that no two trials use the same
 // plan. A trial that finds nothing counts as one simulation more than it ran. done is called with
-// each trial, one call at a time. The trials are returned in the order of the mutants; the errors
-// are those of Run.
+// each trial, one call at a time. The trials are returned in the order of the mutants. Gain fails
+// in the same cases as Run.
 func (h *Hunt) Gain(ctx context.Context, starts int, done func(Trial)) ([]Trial, error) {
 	trials := make([][]Trial, len(h.Mutants))
 	var mu sync.Mutex

@@ -120,13 +120,15 @@ type planKey struct {
 	seed uint64
 	// migration is set for mutants of the mirror, because no other plan runs the mirror's commands.
 	migration bool
-	// tiered is set for mutants of tiered storage, so that no seed is wasted on them.
+	// tiered is set for mutants of tiered storage, so that no seed is wasted on a plan without tiered
+	// topics.
 	tiered bool
 	// restore is set for mutants of backup and restore, which only one scenario runs.
 	restore bool
 }
 
-// The prefixes of the names of the mutants of tiered storage, and of backup and restore.
+// The name prefixes of mutants that need special plans: tiered storage, a second tenant, or backup
+// and restore.
 const (
 	tierPrefix    = "tier-"
 	tenantPrefix  = "tenant-"

@@ -20,16 +20,17 @@ type Outcome struct {
 	// Reached counts the seeds that execute the mutant's code. Differed counts those that were run
 	// because that code behaves differently in them, and Changed those whose trace then changed.
 	Reached, Differed, Changed int
-	// Simulation is how the simulation of Seed failed, and Detail its first violation. It is empty
-	// if no simulation detected the mutant.
+	// Simulation describes how the simulation of Seed failed, and Detail is its first violation. Both
+	// are empty if no simulation detected the mutant.
 	Simulation, Detail string
 	Seed               uint64
 	// Test is the unit test that failed, or how the tests failed. It is empty if they passed.
 	Test string
 }
 
-// isReal reports whether the mutant is known to be a bug. One that fails a simulation is, unless it
-// is classified otherwise. A unit test proves less, because it may fix details that do not matter.
+// isReal reports whether the mutant is known to be a bug: it is classified as real, or it is
+// unclassified and fails a simulation. A failing unit test is not enough, because it may assert
+// irrelevant details.
 func (o Outcome) isReal() bool {
 	return o.Class.Name == classReal || o.Class.Name == "" && o.Simulation != ""
 }
@@ -154,9 +155,24 @@ func (p Page) SampleMarkdown(r *Report) string {
 			"*Real* bugs are the others, including every unclassified mutant that a simulation detected.\n\n")
 	}
 	b.WriteString("A run that hangs, takes more than five times the original's CPU time plus 10 s, or exhausts its memory is *cut off*, and counts as a detection. " +
-		"So does an *incomplete* simulation, in which a client or a check could not continue.\n")
+		"So does an *incomplete* simulation, in which a client or a check could not continue.\n\n")
+	r.writeCauses(&b)
 	r.writeOutcomes(&b)
 	return b.String()
+}
+
+// writeCauses separates the detections by a check from those by a run that did not finish.
+func (r *Report) writeCauses(b *strings.Builder) {
+	b.WriteString("| detected by | unit tests | simulations |\n|---|---|---|\n")
+	row := func(name string, matches func(failure string) bool) {
+		of := func(failure func(Outcome) string) string {
+			return share{r.count(func(o Outcome) bool { return matches(failure(o)) }), len(r.Outcomes)}.String()
+		}
+		b.WriteString(tableRow(name, of(func(o Outcome) string { return o.Test }), of(func(o Outcome) string { return o.Simulation })))
+	}
+	row("a failed check or a panic", func(failure string) bool { return failure != "" && failure != cutOff && failure != incomplete })
+	row("a run that was cut off", func(failure string) bool { return failure == cutOff })
+	row("an incomplete run", func(failure string) bool { return failure == incomplete })
 }
 
 func (r *Report) writeOutcomes(b *strings.Builder) {

@@ -44,3 +44,21 @@ func TestRealBugsAreReportedOnlyIfAllMissedMutantsHaveAClass(t *testing.T) {
 	check("mutants=5 measured=4 tests=1 simulations=1 either=2 unclassified=0 real=3 real_tests=1 real_simulations=1 real_either=2",
 		"| **real bugs** | 1 of 3, 33 % (6 to 79) | 1 of 3, 33 % (6 to 79) | 2 of 3, 67 % (21 to 94) |", "model-labelled")
 }
+
+func TestPageSeparatesChecksFromUnfinishedRuns(t *testing.T) {
+	page := Page{}.SampleMarkdown(&Report{Size: 4, Outcomes: []Outcome{
+		{ID: "a", Simulation: "lost-write", Test: cutOff},
+		{ID: "b", Simulation: cutOff, Test: cutOff},
+		{ID: "c", Simulation: incomplete, Test: "TestC"},
+		{ID: "d", Simulation: incomplete},
+	}})
+	for _, want := range []string{
+		tableRow("a failed check or a panic", share{1, 4}.String(), share{1, 4}.String()),
+		tableRow("a run that was cut off", share{2, 4}.String(), share{1, 4}.String()),
+		tableRow("an incomplete run", share{0, 4}.String(), share{2, 4}.String()),
+	} {
+		if !strings.Contains(page, want) {
+			t.Errorf("%q is missing in\n%s", want, page)
+		}
+	}
+}

@@ -18,14 +18,14 @@ import (
 	"odradek/sim/mutants/internal/mutate"
 )
 
-// SampleSizeMax limits a sample, whose candidates must all have a number in one guest.
+// SampleSizeMax is the largest sample whose candidates all fit in one guest (see schemataMax).
 const SampleSizeMax = (schemataMax - spareCandidates) / 2
 
 // A sample has twice as many candidates as it needs, and spareCandidates more, because simulations
 // do not reach all of them.
 const spareCandidates = 40
 
-// sampledPackages are the packages that decide about data.
+// sampledPackages are the packages in which a bug can lose or corrupt data.
 var sampledPackages = []string{
 	"./broker/commitlog/...", "./broker/controller/...", "./broker/coord/...", "./broker/group/...",
 	"./broker/replica/...", "./broker/share/...", "./broker/txn/...",
@@ -155,7 +155,8 @@ func (m *measurement) parallel(ctx context.Context, count int, do func(ctx conte
 	return cmp.Or(group.Wait(), context.Cause(ctx))
 }
 
-// runControls runs each seed without a mutant. A seed that fails then proves nothing.
+// runControls runs each seed without a mutant. Seeds that fail these control runs are left out,
+// because they prove nothing about a mutant.
 func (m *measurement) runControls(ctx context.Context) error {
 	count := int(m.Last - m.First + 1)
 	fmt.Fprintf(m.Log, "running %d seeds without a mutant\n", count)

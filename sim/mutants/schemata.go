@@ -21,7 +21,7 @@ type schemata struct {
 	root    string
 	members []Mutant
 	files   map[string]*schemaFile
-	timed   bool // the environment variable also says when the mutant is removed (timed.go)
+	timed   bool // the environment variable also gives the time at which the mutant is removed (timed.go)
 }
 
 // schemaFile is a source file and the code that schemata adds to it.
@@ -31,7 +31,8 @@ type schemaFile struct {
 	functions []string         // the changed functions
 }
 
-// schemataMax limits the number of mutants to the digits that selected writes.
+// schemataMax limits the number of mutants, because selected writes their numbers with three
+// digits.
 const schemataMax = 999
 
 // selected returns the environment variable that selects a mutant by number; 0 selects none. Its
@@ -146,9 +147,9 @@ const (
 	selectorName = mutate.SelectorName
 )
 
-// selector generates the selector package. A process reports names[n-1] the first time that it asks
-// whether mutant n is enabled, so a run without mutants shows which ones it could have found.
-// Clients other than the migrator do not report, because their output is a history.
+// selector generates the selector package. A process reports names[n-1] the first time that it
+// checks whether mutant n is enabled, so a run without mutants shows which ones it reaches. Clients
+// other than the migrator do not report, because their output is a history.
 func selector(names []string, timed bool) string {
 	var b strings.Builder
 	roles := []string{guest.RoleBroker, guest.RoleRecover, guest.RoleMigrator}

@@ -20,8 +20,9 @@ type Score struct {
 	Kinds   []string   // the kinds of violation in that simulation
 	Seeds   int        // number of seeds tried
 	Virtual time.Duration
-	// Together is set if the mutant shared its program with others. Only then is it known in how
-	// many simulations one of its functions Ran, and how many it Changed.
+	// Together is set if the mutant shared its program with others. Ran and Changed are valid only in
+	// that case. Ran counts the simulations that executed one of the mutant's functions, and Changed
+	// those whose hash it changed.
 	Together     bool
 	Ran, Changed int
 	// Broken lists the seeds whose simulation could not be completed, each with the reason. They do
@@ -51,7 +52,7 @@ func (s *Score) record(seed uint64, result *sim.Result, err error) {
 	s.Found, s.Seed, s.Plan, s.Kinds = true, seed, result.Plan, kinds
 }
 
-// discard withdraws a find.
+// discard revokes a find, and lists its seed in Missed with the reason.
 func (s *Score) discard(why string) {
 	s.Missed = append(s.Missed, fmt.Sprintf("seed %d: %s", s.Seed, why))
 	s.Found, s.Seed, s.Plan, s.Kinds = false, 0, chaos.Plan{}, nil

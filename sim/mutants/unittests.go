@@ -39,7 +39,7 @@ func (u *unitTests) run(ctx context.Context, pkg string, mutant int) (runResult,
 	if err != nil {
 		return runResult{}, err
 	}
-	// Only wall time reveals a deadlock.
+	// A deadlock uses no CPU time, so wall time is limited too.
 	return u.execute(ctx, pkg, binary.file, mutant, cpuMax(binary.original.CPU), 3*binary.original.Wall+time.Minute)
 }
 

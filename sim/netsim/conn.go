@@ -101,8 +101,8 @@ func (c *Conn) Status() error {
 	return nil
 }
 
-// takeError returns the connection's error on the first call. Later calls return the argument
-// after.
+// takeError returns the connection's error the first time that it is called. Later calls return the
+// fallback error in the parameter after.
 func (c *Conn) takeError(after error) error {
 	if c.errReported {
 		return after

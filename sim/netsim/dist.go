@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Dist is a distribution of delays: Base, plus an exponential delay with mean Mean, plus Tail in
-// TailPPM of a million samples (which makes it bimodal). The zero value is no delay.
+// Dist is a distribution of delays: Base, plus an exponential delay with mean Mean, plus Tail with
+// a probability of TailPPM parts per million (which makes it bimodal). The zero value is no delay.
 //
 // Sampling uses only integer arithmetic, so it gives the same results on every machine.
 type Dist struct {
@@ -23,8 +23,8 @@ func Constant(d time.Duration) Dist { return Dist{Base: d} }
 // Exponential returns base plus an exponential distribution with the given mean.
 func Exponential(base, mean time.Duration) Dist { return Dist{Base: base, Mean: mean} }
 
-// Bimodal returns a distribution that is base+tail in tailPPM of a million samples, and otherwise
-// base.
+// Bimodal returns a distribution that is base+tail with a probability of tailPPM parts per million,
+// and otherwise base.
 func Bimodal(base, tail time.Duration, tailPPM uint32) Dist {
 	return Dist{Base: base, Tail: tail, TailPPM: tailPPM}
 }

@@ -124,6 +124,9 @@ func (h *Host) Listen(address string) (*Listener, error) {
 	return l, nil
 }
 
+// Listening reports whether the host has a listener on a port.
+func (h *Host) Listening(port uint16) bool { return h.listener(port) != nil }
+
 func (h *Host) listener(port uint16) *Listener {
 	for _, l := range h.listeners {
 		if l.port == port {

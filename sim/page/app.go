@@ -51,7 +51,7 @@ func appFigures(r *sim.Result, faults int) (all []reports.Figure) {
 	if r.App != nil {
 		add("starts", r.App.Starts)
 		add("records fetched", r.App.Total.Fetched)
-		add("records produced", r.App.Total.Produced)
+		add("records acknowledged or sent with acks=0", r.App.Total.Produced)
 	}
 	add("faults", faults)
 	return all

@@ -70,7 +70,7 @@ func faults(plan *chaos.Plan, steps []chaos.Outcome) []reports.Fault {
 		} else if o.Fault.Stays {
 			f.To = at(plan.Phases.End().D())
 		} else if o.Fault.For > 0 {
-			f.To = at(plan.Phases.FaultsEnd().D()) // unless its end follows
+			f.To = at(plan.Phases.FaultsEnd().D()) // overwritten by the fault's undo step, if it has one
 			open[o.Index] = len(all)
 		}
 		all = append(all, f)

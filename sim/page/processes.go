@@ -9,8 +9,8 @@ import (
 )
 
 // OfProcesses builds the report's data for a run of an app on real processes (proc.RunApp). Such a
-// run has no recording, so the page shows the brokers only as far as their traffic does. command
-// plays the same faults again.
+// run has no recording, so the page shows only what the brokers' traffic reveals. command is the
+// command line that repeats the faults.
 func OfProcesses(result *sim.Result, command string) reports.Run {
 	plan := result.Plan
 	plan.Cluster = plan.ClusterWithAppTopics()

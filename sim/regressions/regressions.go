@@ -7,9 +7,9 @@
 //
 // Then add a row to the table below. `bin/odradek sim --plan FILE` runs one plan.
 //
-// Changes of the broker change the timing of a plan, so one that needs a coincidence soon passes even
-// with its bug. Prefer a small plan that forces the bug. A mutant in sim/mutants/testdata with the
-// plan's name makes a test confirm that it still does.
+// Changes to the broker alter a plan's timing, so a plan that depends on a coincidence soon passes
+// even with its bug. Prefer a small plan that forces the bug. If sim/mutants/testdata has a mutant
+// with the plan's name, a test confirms that the plan still exposes it.
 package regressions
 
 import (
@@ -389,6 +389,18 @@ var Bugs = []Bug{
 		Seen:  "tiered records whose object was damaged are lost when their partition is reassigned",
 		Cause: "the new replica started at the end of the tier, and the old one was deleted without a check of the store",
 		Fixed: "replica: confirm the store before any replica discards tiered records",
+	},
+	{
+		Name:  "gap-damaged-on-every-replica",
+		Seen:  "the replicas of a compacted partition are never repaired, although each batch has an intact copy",
+		Cause: "a gap of compaction was next to damage on every replica, and a batch without records made each copy larger than the damage",
+		Fixed: "replica: ignore empty batches when a copy is compared with damage",
+	},
+	{
+		Name:  "truncated-segment-blocks-sweeps",
+		Seen:  "a tiered partition's garbage is never deleted, and its objects are no longer checked",
+		Cause: "an uncommitted manifest listed a truncated segment, whose download was retried like one with a broken connection",
+		Fixed: "tier: treat a truncated segment as damage when comparing manifests",
 	},
 }
 

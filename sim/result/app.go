@@ -2,10 +2,13 @@ package result
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"odradek/chaos"
 	"odradek/internal/apps/findings"
+	"odradek/internal/apps/supervision"
 )
 
 // AppActivity is what the instances of a user's program did, as observed from outside.
@@ -41,19 +44,36 @@ func AppFaults(plan *chaos.Plan) int {
 func (r *Result) CheckRecords(plan *chaos.Plan) {
 	outcome := findings.CheckPlan(r.Traffic, plan, len(r.Assertions) > 0)
 	r.Findings, r.Coverage, r.Report.Unknown = outcome.Findings, outcome.Coverage, append(r.Report.Unknown, outcome.Unknown...)
+	failed := false
 	for _, f := range r.Findings {
 		if !f.Warning {
+			failed = true
 			r.Violations = append(r.Violations, Violation{Kind: f.Kind, At: f.At.Round(time.Millisecond), Words: findings.Summary(f)})
 		}
 	}
 	// If the traffic is incomplete, its own reason explains more, such as a failed login.
-	if r.App != nil && r.App.Total == (AppTraffic{}) && len(r.Assertions) == 0 && (len(r.Traffic.Incomplete) == 0 || len(outcome.Unknown) == 0) {
+	if !failed && r.App != nil && r.App.Total == (AppTraffic{}) && len(r.Assertions) == 0 && (len(r.Traffic.Incomplete) == 0 || len(outcome.Unknown) == 0) {
 		reason := "the program produced and fetched no records; --app-input gives it records to read"
 		if inputs := plan.App.Inputs; len(inputs) > 0 {
 			reason = "the program produced and fetched no records; check that it reads the topic " + inputs[0].Topic
 		}
 		r.Report.Unknown = append(r.Report.Unknown, reason)
 	}
+}
+
+// SkipRecords replaces CheckRecords if the cluster ends unavailable because the plan leaves nodes
+// down. It removes the violations that a correct program can have while it waits for the cluster.
+func (r *Result) SkipRecords(plan *chaos.Plan) {
+	r.Violations = slices.DeleteFunc(r.Violations, func(v Violation) bool {
+		return v.At >= plan.Phases.FaultsEnd().D() && slices.Contains([]string{supervision.Died, supervision.StopHangs}, v.Kind)
+	})
+	var names []string
+	for _, number := range plan.Left() {
+		names = append(names, NodeName(number))
+	}
+	reason := "the cluster is unavailable at the end, because the plan leaves " + strings.Join(names, " and ") + " down"
+	r.Traffic.Incomplete = append(r.Traffic.Incomplete, reason)
+	r.Report.Unknown = append(r.Report.Unknown, "the program was not judged: "+reason)
 }
 
 // AppChecks states what a verdict means for a program without assertions, in two lines.
@@ -78,6 +98,6 @@ func describeChecks(failures string, pipelines []chaos.Pipeline) string {
 
 // String summarizes the activity in one line.
 func (a *AppActivity) String() string {
-	return fmt.Sprintf("app: %d starts, %d exits with an error; %d records produced and %d fetched, %d and %d of them after the faults",
+	return fmt.Sprintf("app: %d starts, %d exits with an error; %d records produced (acknowledged, or sent with acks=0) and %d fetched, %d and %d of them after the faults",
 		a.Starts, a.ErrorExits, a.Total.Produced, a.Total.Fetched, a.AfterFaults.Produced, a.AfterFaults.Fetched)
 }

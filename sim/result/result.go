@@ -68,7 +68,7 @@ type Result struct {
 	// Findings describe what happened to an app's records. Each one that is not a warning is also in
 	// Violations.
 	Findings []traffic.Finding
-	// Coverage states how many of an app's records each pipeline and group could be judged on.
+	// Coverage reports, for each pipeline and group, how many of an app's records could be checked.
 	Coverage []findings.Coverage
 }
 

@@ -55,8 +55,8 @@ type Outcome struct {
 // Sealed describes the shortest prefix of the schedule with which the plan still fails. The last
 // fault of that prefix decides the outcome.
 type Sealed struct {
-	// Faults is the length of the prefix, and Of that of the schedule. 0 means that the plan fails
-	// without any fault.
+	// Faults is the number of faults in the prefix, or 0 if the plan fails without any. Of is the
+	// number in the entire schedule.
 	Faults, Of int
 	// By is the prefix's last fault.
 	By chaos.Fault

@@ -5,6 +5,10 @@
 // Both first make a plan from descriptions of the segments, without I/O, and then execute it.
 // Package replica decides when to call them, and stores how far a log has been cleaned.
 //
+// A violated assertion in a plan deletes nothing, but does not take the partition offline. The plan
+// is computed from the list of segments alone, so the log is intact, and reopening it would change
+// nothing.
+//
 // # Compaction
 //
 // A log has a clean part, from its start to the first dirty offset, and a dirty part after it. The

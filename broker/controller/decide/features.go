@@ -34,7 +34,7 @@ func (p *Plan) UpdateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeatu
 		}
 		next[update.Feature] = update.MaxVersionLevel
 	}
-	// Release 061cb47 doesn't support kraft.version. Enabling it before the upgrade is finalized
+	// Release 0.1.0 doesn't support kraft.version. Enabling it before the upgrade is finalized
 	// would lock out nodes of that release, which must still be able to join.
 	if next[metadata.KRaftVersion] > 0 && next[metadata.MetadataVersion] < metadata.Level43 {
 		resp.ErrorCode, resp.ErrorMessage = failf(kerr.InvalidUpdateVersion, "The update failed for all features since the following feature had an error: "+

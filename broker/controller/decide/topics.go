@@ -10,12 +10,10 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/internal/protocol/restored"
+	"odradek/internal/protocol/topicname"
 )
 
 const (
-	// topicNameMax is the maximum length of a topic name in bytes. It leaves space for a dash and a
-	// partition index in a directory name of 255 bytes.
-	topicNameMax = 249
 	// partitionsPerRequestMax limits the partitions that one request may create, like Kafka's
 	// MAX_PARTITIONS_PER_BATCH, because a batch must fit into one entry of the metadata log.
 	partitionsPerRequestMax = 10_000
@@ -138,8 +136,8 @@ func checkTopicName(name string) *failure {
 		return failf(kerr.InvalidTopicException, "Topic name is invalid: the empty string is not allowed")
 	case name == "." || name == "..":
 		return failf(kerr.InvalidTopicException, "Topic name is invalid: '%s' is not allowed", name)
-	case len(name) > topicNameMax:
-		return failf(kerr.InvalidTopicException, "Topic name is invalid: the length of '%s' is longer than the max allowed length %d", name, topicNameMax)
+	case len(name) > topicname.BytesMax:
+		return failf(kerr.InvalidTopicException, "Topic name is invalid: the length of '%s' is longer than the max allowed length %d", name, topicname.BytesMax)
 	}
 	for i := range len(name) {
 		c := name[i]

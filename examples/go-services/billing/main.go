@@ -1,19 +1,21 @@
-// Command billing produces a payment for every order, with franz-go.
+// Command billing charges every order at a payment provider over HTTP, with franz-go.
 //
-// It has a bug: it relies on the idempotent producer to charge each order once. Idempotence removes
-// only the duplicates of the producer's own retries. If an instance dies after it has produced a
-// payment and before it has committed the order's offset, the order is charged again.
+// It has a bug: it retries a charge that failed, although a charge without a response may have been
+// executed. An order is also charged again if an instance dies before it has committed the offset.
 //
-// With FIXED=1, the payments and the offsets are committed in one transaction.
+// With FIXED=1, it sends the order as the idempotency key, so the provider ignores a repeated charge.
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log"
+	"net/http"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -21,66 +23,42 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	options := []kgo.Opt{
-		kgo.SeedBrokers("localhost:9092"),
-		kgo.ConsumerGroup("billing"),
-		kgo.ConsumeTopics("orders"),
-		kgo.DefaultProduceTopic("payments"),
-	}
-	run := bill
-	if os.Getenv("FIXED") == "1" {
-		run = billInTransactions
-	}
-	if err := run(ctx, options); err != nil && ctx.Err() == nil {
-		log.Fatal(err)
-	}
-}
-
-func payments(orders kgo.Fetches) (records []*kgo.Record) {
-	for order := range orders.RecordsAll() {
-		records = append(records, &kgo.Record{Key: order.Key, Value: fmt.Appendf(nil, `{"paid":%s}`, order.Value)})
-	}
-	return records
-}
-
-func bill(ctx context.Context, options []kgo.Opt) error {
-	client, err := kgo.NewClient(options...)
+	client, err := kgo.NewClient(kgo.SeedBrokers(os.Getenv("BROKER")), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.AutoCommitMarks())
 	if err != nil {
-		return err
+		log.Fatal(err)
 	}
 	defer client.Close()
 	for ctx.Err() == nil {
-		orders := client.PollFetches(ctx)
-		if err := client.ProduceSync(ctx, payments(orders)...).FirstErr(); err != nil {
-			return fmt.Errorf("produce payments: %w", err)
+		for order := range client.PollFetches(ctx).RecordsAll() {
+			for err := charge(ctx, order); err != nil; err = charge(ctx, order) {
+				if ctx.Err() != nil {
+					return
+				}
+				log.Printf("%s: %v", order.Key, err)
+				time.Sleep(200 * time.Millisecond)
+			}
+			client.MarkCommitRecords(order)
 		}
 	}
-	return nil
 }
 
-func billInTransactions(ctx context.Context, options []kgo.Opt) error {
-	instance, err := os.Hostname()
+var provider = &http.Client{Timeout: 2 * time.Second}
+
+func charge(ctx context.Context, order *kgo.Record) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("PROVIDER_URL")+"/charges", bytes.NewReader(order.Value))
 	if err != nil {
 		return err
 	}
-	session, err := kgo.NewGroupTransactSession(append(options, kgo.TransactionalID(instance), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
+	if os.Getenv("FIXED") == "1" {
+		request.Header.Set("Idempotency-Key", string(order.Key))
+	}
+	response, err := provider.Do(request)
 	if err != nil {
 		return err
 	}
-	defer session.Close()
-	for ctx.Err() == nil {
-		orders := session.PollFetches(ctx)
-		if orders.NumRecords() == 0 {
-			continue
-		}
-		if err := session.Begin(); err != nil {
-			return fmt.Errorf("begin a transaction: %w", err)
-		}
-		produced := session.ProduceSync(ctx, payments(orders)...).FirstErr() == nil
-		// After an abort, the session fetches the same orders again.
-		if _, err := session.End(ctx, kgo.TransactionEndTry(produced)); err != nil {
-			return fmt.Errorf("end a transaction: %w", err)
-		}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("charge: %s", response.Status)
 	}
 	return nil
 }

@@ -2,7 +2,11 @@ services:
   billing:
     package: .
     instances: 2
+    environment: {BROKER: "kafka:9092", PROVIDER_URL: "http://{address:provider}"}
+sinks:
+  provider:
+    http: {idempotency_key: header.Idempotency-Key}
 inputs:
-  - {topic: orders, count: 100, key: "order-{n}", value: '{"order":{n}}'}
+  - {topic: orders, count: 100, key: "order-{n}", value: '{"order":"order-{n}"}'}
 pipelines:
-  - {from: orders, to: payments, guarantees: [exactly-once]}
+  - {from: orders, to: {topic: provider, id: value.order}, guarantees: [exactly-once]}

@@ -1,11 +1,16 @@
 package external
 
 import (
+	"bytes"
+	"compress/gzip"
+	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
@@ -24,16 +29,34 @@ type Endpoint struct {
 
 // NewCall returns the call of a request, without its times and outcome.
 func NewCall(instance string, request *http.Request, body []byte) traffic.Call {
+	header := request.Header
+	if strings.EqualFold(header.Get("Content-Encoding"), "gzip") {
+		if plain, ok := gunzip(body); ok {
+			body, header = plain, header.Clone()
+			header.Del("Content-Encoding")
+		}
+	}
+	key, _ := url.PathUnescape(path.Base(request.URL.EscapedPath())) // an escaped path is valid
 	var headers []byte
-	for _, name := range slices.Sorted(maps.Keys(request.Header)) {
-		for _, value := range request.Header[name] {
+	for _, name := range slices.Sorted(maps.Keys(header)) {
+		for _, value := range header[name] {
 			headers = kbin.AppendVarintString(kbin.AppendVarintString(headers, strings.ToLower(name)), value)
 		}
 	}
 	return traffic.Call{
 		Instance: instance, Method: request.Method, Path: request.URL.Path,
-		Record: traffic.Record{Key: []byte(path.Base(request.URL.Path)), Value: body, Headers: headers},
+		Record: traffic.Record{Key: []byte(key), Value: body, Headers: headers},
 	}
+}
+
+// gunzip decompresses a body, unless it is invalid or exceeds CallBytesMax.
+func gunzip(body []byte) (plain []byte, ok bool) {
+	reader, err := gzip.NewReader(bytes.NewReader(body))
+	if err != nil {
+		return nil, false
+	}
+	plain, err = io.ReadAll(io.LimitReader(reader, CallBytesMax+1))
+	return plain, err == nil && len(plain) <= CallBytesMax
 }
 
 // In the fault phase, two calls of every faultCycle fail. A fixed cycle instead of chance ensures that
@@ -46,10 +69,12 @@ const (
 
 // A Provider decides the outcome of the calls to one endpoint.
 type Provider struct {
-	key      chaos.Field
-	phases   chaos.Phases
-	exposed  int                // the calls in the fault phase so far
-	executed map[[2]string]bool // by path and idempotency key
+	key    chaos.Field
+	phases chaos.Phases
+	// The calls in the fault phase so far. Each kind has its own cycle, so that a program that alternates
+	// between them gets both faults for both.
+	writes, lookups int
+	executed        map[[2]string]bool // by path and idempotency key
 }
 
 // NewProvider returns the state of an endpoint that has had no calls.
@@ -57,24 +82,38 @@ func NewProvider(e Endpoint, phases chaos.Phases) *Provider {
 	return &Provider{key: foldHeader(e.IdempotencyKey), phases: phases, executed: map[[2]string]bool{}}
 }
 
-// Sink returns the endpoint's empty entry for a log.
-func (p *Provider) Sink(name string) traffic.Sink {
-	return traffic.Sink{Name: name, Endpoint: true, IdempotencyKey: p.key}
+// CallBytesMax limits the body of a request to an endpoint.
+const CallBytesMax = 16 << 20
+
+// Serve handles a request that has arrived at a time, and adds it to the calls of a sink in the log.
+// It returns the status of the response, or 0 if the response is lost.
+func (p *Provider) Serve(o *traffic.Observer, sink int, now time.Duration, call traffic.Call) (status int) {
+	// Requests that only read are no outputs.
+	if slices.Contains([]string{http.MethodGet, http.MethodHead, http.MethodOptions}, call.Method) {
+		status = p.nextStatus(&p.lookups, now)
+		o.Log().Sinks[sink].CountLookup(status)
+		return status
+	}
+	call.Sent, call.Answered = now, now
+	p.Handle(&call)
+	o.AddCall(&o.Log().Sinks[sink].Calls, call)
+	return call.Status
+}
+
+// Respond writes a response with a status other than 0.
+func (e *Endpoint) Respond(w http.ResponseWriter, status int) {
+	if status != http.StatusOK {
+		w.WriteHeader(status)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write([]byte(e.Response)) // the call has taken effect either way
 }
 
 // Handle sets the Status and Effective of a call that has arrived at c.Sent.
 func (p *Provider) Handle(c *traffic.Call) {
-	c.Status = http.StatusOK
-	if c.Sent >= p.phases.Calm.D() && c.Sent < p.phases.FaultsEnd().D() {
-		turn := p.exposed % faultCycle
-		p.exposed++
-		switch turn {
-		case lostResponse:
-			c.Status = 0
-		case unavailable:
-			c.Status = http.StatusServiceUnavailable
-			return
-		}
+	if c.Status = p.nextStatus(&p.writes, c.Sent); c.Status == http.StatusServiceUnavailable {
+		return
 	}
 	c.Effective = true
 	if p.key == "" {
@@ -83,4 +122,20 @@ func (p *Provider) Handle(c *traffic.Call) {
 	if key := [2]string{c.Path, findings.FieldText(p.key, c.Record)}; key[1] != "" {
 		c.Effective, p.executed[key] = !p.executed[key], true
 	}
+}
+
+// nextStatus advances a cycle of faults, and returns the status for a call, or 0 to lose its response.
+func (p *Provider) nextStatus(calls *int, now time.Duration) int {
+	if now < p.phases.Calm.D() || now >= p.phases.FaultsEnd().D() {
+		return http.StatusOK
+	}
+	turn := *calls % faultCycle
+	*calls++
+	switch turn {
+	case lostResponse:
+		return 0
+	case unavailable:
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusOK
 }

@@ -1,14 +1,13 @@
 // Package external describes the parts of a run that are outside Kafka and outside the program under
-// test: dependencies such as a database, sinks in which pipelines end, and HTTP requests as inputs.
-// It decides their behaviour and their faults, but does no I/O. Package proc runs them.
+// test: dependencies such as a database, sinks in which pipelines end, HTTP requests as inputs,
+// configuration files, and the addresses and login of the cluster. It decides their behaviour and
+// their faults, but does no I/O. Packages sim and proc run them.
 //
-// Plans do not store these parts. A pipeline names a sink or a series of requests as it names a
+// Plans store only the faults of these parts. A pipeline names a sink or a series of requests as it names a
 // topic.
 package external
 
 import (
-	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,6 +19,18 @@ type Config struct {
 	Dependencies []Dependency
 	Sinks        []Sink
 	Requests     []Requests
+	Files        map[string][]File // by service
+	// Addresses holds further values of HOST:PORT that reach the cluster.
+	Addresses []string
+	Login     *Login // nil if the cluster requires no authentication
+	// Schemas holds those of the inputs, in the order of their registration.
+	Schemas []Schema `json:",omitempty"`
+}
+
+// A File is a configuration file, of which each instance of a service gets a copy.
+type File struct {
+	Name    string // relative to the services file, with slashes
+	Content string
 }
 
 // A Dependency is ready before the services start, and is never killed.
@@ -32,23 +43,14 @@ type Dependency struct {
 	Dir                   string // the working directory
 }
 
-// A Sink is a target of pipelines. Either Command or Endpoint is set.
+// A Sink is a target of pipelines. One of Command, File and Endpoint is set.
 type Sink struct {
 	Name     string
 	Command  []string // prints the stored IDs; see ParseRows
 	Dir      string   // the working directory
+	File     string   // holds the stored IDs; relative to {dir} of each instance, with slashes
 	Endpoint *Endpoint
 }
-
-// Requests are HTTP requests to a service, which are a source of pipelines.
-type Requests struct {
-	Name, Service, Method string
-	// Templates generates the requests. The key of a record is the path, and its value the body.
-	Templates chaos.Input
-}
-
-// requestsMax limits the requests of a source. All those of ten seconds may be in flight at once.
-const requestsMax = 10_000
 
 // Registry is the NAME in the {address:NAME} of the cluster's schema registry, unless the file gives
 // that name to something else.
@@ -116,55 +118,4 @@ func foldHeader(f chaos.Field) chaos.Field {
 		return chaos.Field(strings.ToLower(string(f)))
 	}
 	return f
-}
-
-// portOf matches {port:NAME}, for programs that have separate settings for a host and a port.
-var portOf = regexp.MustCompile(`\{port:([^{}\s]+)\}`)
-
-// Expand replaces the placeholders in text, including those that only real processes have.
-func Expand(values chaos.Placeholders, text string) string {
-	return values.Expand(portOf.ReplaceAllStringFunc(text, func(match string) string {
-		return Port(values.Address(portOf.FindStringSubmatch(match)[1]))
-	}))
-}
-
-// Port returns the port of HOST:PORT.
-func Port(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
-
-// Addressed returns the names in the {address:NAME} and {port:NAME} of some texts, sorted.
-func Addressed(texts []string) (names []string) {
-	collect := chaos.Placeholders{Address: func(name string) string {
-		names = append(names, name)
-		return ""
-	}}
-	for _, text := range texts {
-		Expand(collect, text)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// Unsimulated returns the first part of the configuration, or placeholder in a setting of the app,
-// that a simulation lacks. It returns "" if there is none.
-func (c Config) Unsimulated(app *chaos.App) string {
-	switch {
-	case len(c.Dependencies) > 0:
-		return "dependencies"
-	case len(c.Sinks) > 0:
-		return "sinks"
-	case len(c.Requests) > 0:
-		return "requests"
-	}
-	services := app.AllServices()
-	hasRegistry := slices.ContainsFunc(services, func(s chaos.Service) bool { return s.Name == Registry })
-	for _, s := range services {
-		settings := fmt.Sprint(s.Args, s.Env)
-		if match := portOf.FindString(settings); match != "" {
-			return match
-		}
-		if placeholder := "{address:" + Registry + "}"; !hasRegistry && strings.Contains(settings, placeholder) {
-			return placeholder
-		}
-	}
-	return ""
 }

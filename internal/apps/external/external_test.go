@@ -1,6 +1,9 @@
 package external
 
 import (
+	"bytes"
+	"compress/gzip"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -9,6 +12,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/findings"
 	"odradek/internal/apps/traffic"
 	"odradek/internal/base/testutil"
 )
@@ -45,6 +49,21 @@ func handle(p *Provider, at time.Duration, path, key string) traffic.Call {
 	return call
 }
 
+func TestCallIsDecoded(t *testing.T) {
+	var body bytes.Buffer
+	w := gzip.NewWriter(&body)
+	_, err := w.Write([]byte("plain"))
+	testutil.Must(t, errors.Join(err, w.Close()))
+	request := httptest.NewRequest(http.MethodPut, "/orders/a%2F7", nil)
+	request.Header.Set("Content-Encoding", "gzip")
+	if r := NewCall("app-1", request, body.Bytes()).Record; string(r.Key) != "a/7" || string(r.Value) != "plain" || len(r.Headers) > 0 {
+		t.Errorf("got the key %q, the value %q and the headers %q, want a/7, plain and none", r.Key, r.Value, r.Headers)
+	}
+	if r := NewCall("app-1", request, []byte("invalid")).Record; len(r.Headers) == 0 {
+		t.Error("an invalid body has lost its Content-Encoding, so it would count as decoded")
+	}
+}
+
 func TestProviderExecutesEachKeyOnce(t *testing.T) {
 	p := NewProvider(Endpoint{IdempotencyKey: "header.Idempotency-Key"}, phases)
 	for i, c := range []struct {
@@ -71,6 +90,25 @@ func TestProviderFailsOnlyInTheFaultPhase(t *testing.T) {
 	for range faultCycle {
 		if call := handle(p, phases.FaultsEnd().D(), "/", ""); call.Status != http.StatusOK {
 			t.Errorf("got the status %d after the faults, want 200", call.Status)
+		}
+	}
+}
+
+func TestLookupsFailAndAreCountedButAreNoOutputs(t *testing.T) {
+	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodOptions} {
+		p, o := NewProvider(Endpoint{}, phases), traffic.NewObserver(traffic.Config{})
+		log := o.Log()
+		log.Sinks = []traffic.Sink{{Name: "api", Endpoint: true}}
+		var statuses []int
+		for range 6 {
+			statuses = append(statuses, p.Serve(o, 0, phases.Calm.D(), traffic.Call{Method: method}))
+		}
+		if !slices.Equal(statuses, []int{0, 200, 200, 200, 200, 503}) || len(log.Sinks[0].Calls) > 0 || !findings.FaultReached(log) {
+			t.Errorf("%s: got the statuses %v and the calls %v, want both faults to reach the program, and no calls", method, statuses, log.Sinks[0].Calls)
+		}
+		want := "api: 6 requests, 0 executed, 6 read-only; 1 responses lost, 1 requests rejected with 503"
+		if got := findings.SummarizeCalls(log); !slices.Equal(got, []string{want}) {
+			t.Errorf("%s: got the summary %q, want %q", method, got, want)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package external
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"odradek/chaos"
@@ -13,6 +15,24 @@ const (
 	linkFaultMax = 2 * time.Second
 	linkDelayMax = 500 * time.Millisecond
 )
+
+// AddLinkFaults adds faults of the links between the instances of a plan's app and the dependencies
+// and endpoints whose addresses they are given. command returns the command line of a service, or nil.
+func (c Config) AddLinkFaults(plan *chaos.Plan, command func(service string) []string) {
+	app := *plan.App
+	app.Peers = c.Listeners()
+	for _, peer := range app.Peers {
+		var clients []string
+		for _, in := range app.AllInstances() {
+			if slices.Contains(Addressed(c.ServiceTexts(in.Service, command(in.Service.Name))), peer) {
+				clients = append(clients, in.Name)
+			}
+		}
+		app.NetworkFaults = slices.Concat(app.NetworkFaults, LinkFaults(plan, peer, clients))
+	}
+	slices.SortStableFunc(app.NetworkFaults, func(a, b chaos.NetworkFault) int { return cmp.Compare(a.At, b.At) })
+	plan.App = &app
+}
 
 // LinkFaults generates the faults of the links between some instances and a dependency or endpoint.
 //

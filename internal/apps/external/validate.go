@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net/url"
 	"regexp"
@@ -47,6 +48,20 @@ func (c Config) Validate(app *chaos.App) error {
 			return fmt.Errorf("requests[%d]: %w", i, err)
 		}
 	}
+	for i, address := range c.Addresses {
+		err := validateAddress(address)
+		if host, _, _ := strings.Cut(address, ":"); err == nil && c.HasAddress(app, strings.ToLower(host)) {
+			err = fmt.Errorf("the address %s has the name of another machine", address)
+		}
+		if err != nil {
+			return fmt.Errorf("addresses[%d]: %w", i, err)
+		}
+	}
+	if c.Login != nil {
+		if err := c.Login.validate(); err != nil {
+			return fmt.Errorf("sasl[0]: %w", err)
+		}
+	}
 	for i, p := range app.Pipelines {
 		if err := c.validatePipeline(p); err != nil {
 			return fmt.Errorf("pipelines[%d]: %w", i, err)
@@ -67,8 +82,10 @@ func (s Sink) validate(app *chaos.App) error {
 		return slices.ContainsFunc(p.Targets(), func(e chaos.End) bool { return e.Topic == s.Name })
 	}
 	switch command := strings.Join(s.Command, " "); {
-	case (len(s.Command) == 0) == (s.Endpoint == nil):
-		return fmt.Errorf("sink %s must have either a command or http", s.Name)
+	case len(slices.DeleteFunc([]bool{len(s.Command) > 0, s.File != "", s.Endpoint != nil}, func(set bool) bool { return !set })) != 1:
+		return fmt.Errorf("sink %s must have either a command, a file or http", s.Name)
+	case s.File != "" && (!fs.ValidPath(s.File) || strings.Contains(s.File, "{")):
+		return fmt.Errorf("file must be a path within the {dir} of an instance, such as ledger.txt, got %q", s.File)
 	case s.Endpoint != nil: // without a pipeline, it still serves the program
 		return chaos.Pipeline{From: "a", To: "b", ToID: s.Endpoint.IdempotencyKey, Guarantees: []chaos.Guarantee{chaos.AtLeastOnce}}.Validate()
 	case strings.Contains(command, "{port}") || strings.Contains(command, "{instance}"):
@@ -92,16 +109,34 @@ func (r Requests) validate(app *chaos.App) error {
 		return fmt.Errorf("method must be an HTTP method, got %q", r.Method)
 	case !strings.HasPrefix(in.Key, "/") || strings.Contains(in.Key, " ") || pathErr != nil:
 		return fmt.Errorf("path must be the path of a URL, such as /orders, got %q", in.Key)
-	case in.Count < 1 || in.Count > requestsMax:
-		return fmt.Errorf("count must be between 1 and %d, got %d", requestsMax, in.Count)
+	case in.Len() < 1 || in.Len() > requestsMax:
+		return fmt.Errorf("count must be between 1 and %d, got %d requests", requestsMax, in.Len())
 	case in.Count*len(in.Value) > chaos.InputBytesMax:
 		return fmt.Errorf("the bodies together may have at most %d bytes", chaos.InputBytesMax)
 	case !slices.ContainsFunc(app.Pipelines, func(p chaos.Pipeline) bool { return p.From == r.Name }):
 		return fmt.Errorf("no pipeline starts at the requests %s: add one, such as {from: {topic: %[1]s, id: value.id}, to: TOPIC, guarantees: [at-least-once]}", r.Name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(in.Headers)) {
-		if !httpToken.MatchString(name) || strings.ContainsAny(in.Headers[name], "\r\n\x00") {
-			return fmt.Errorf("%q with the value %q is not a valid HTTP header", name, in.Headers[name])
+	if err := validateHeaders(in.Headers); err != nil {
+		return err
+	}
+	for i, record := range in.Records {
+		err := validateHeaders(in.RecordHeaders(i))
+		if _, body := in.Record(i); record.Key != nil || record.KeyBase64 != "" {
+			err = errors.New("a request has no key")
+		} else if body == nil && record.ValueBase64 != "" {
+			err = errors.New("value_base64 must be valid base64, and cannot be combined with value")
+		}
+		if err != nil {
+			return fmt.Errorf("record %d of the file: %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+func validateHeaders(headers map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		if !httpToken.MatchString(name) || strings.ContainsAny(headers[name], "\r\n\x00") {
+			return fmt.Errorf("%q with the value %q is not a valid HTTP header", name, headers[name])
 		}
 	}
 	return nil

@@ -85,11 +85,17 @@ var (
 		sarama:  "Consumer.IsolationLevel = sarama.ReadCommitted",
 		kafkaGo: "the Reader returns aborted records even with kafka.ReadCommitted, so read this topic with another library",
 	}}
-	commitAfterOutput = remedy{"Commit an offset only after the record's output is acknowledged (enable.auto.commit=false).", map[library]string{
+	commitAfterOutput = remedy{"Commit an offset only after the record's output is acknowledged, not automatically.", map[library]string{
 		franzGo:    "kgo.DisableAutoCommit(), and CommitRecords after ProduceSync has succeeded",
 		sarama:     "call MarkMessage only after the output is acknowledged",
 		kafkaGo:    "use FetchMessage, then WriteMessages without Async, then CommitMessages; ReadMessage commits before it returns",
-		librdkafka: "commit after the delivery report, or set enable.auto.offset.store=false and store the offset then",
+		librdkafka: "set enable.auto.commit=false and commit after the delivery report, or set enable.auto.offset.store=false and store the offset then",
+	}}
+	commitAfterWrite = remedy{"Commit an offset only after the record's write has succeeded, not automatically.", map[library]string{
+		franzGo:    "kgo.DisableAutoCommit(), and CommitRecords after the write",
+		sarama:     "call MarkMessage only after the write",
+		kafkaGo:    "use FetchMessage, and CommitMessages after the write; ReadMessage commits before it returns",
+		librdkafka: "set enable.auto.offset.store=false, and store the offset after the write",
 	}}
 	handleProduceErrors = remedy{"Check the result of every produce call, and retry or exit instead of committing the input.", map[library]string{
 		franzGo:    "check ProduceSync(...).FirstErr(), or the error that the promise receives",

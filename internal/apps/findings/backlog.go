@@ -84,14 +84,25 @@ func (x *index) checkBacklogs(pipelines []chaos.Pipeline, o *Outcome) {
 			}
 			b := x.measureBacklog(s, inPipeline)
 			if !inPipeline && b.total > 0 {
-				o.Coverage = append(o.Coverage, Coverage{fmt.Sprintf("records of %s by the commits of group %s", t.name, s.group), b.committed + len(b.stuck), b.total})
+				subject := fmt.Sprintf("records of %s by the commits of group %s", t.name, s.group)
+				o.Coverage = append(o.Coverage, Coverage{Subject: subject, Judged: len(b.committed) + len(b.stuck), Total: b.total, Late: x.countLate(b.committed)})
+			}
+			// A pipeline shows nothing about the records that need no output. A correct program may
+			// commit them late, so they can't fail the run either.
+			unjudged := !inPipeline
+			if inPipeline && len(b.stuck) == 0 && isPartlyRequired(t, pipelines) {
+				byCommits := x.measureBacklog(s, false)
+				b.doubtful, unjudged = byCommits.doubtful+len(byCommits.stuck), true
 			}
 			switch {
 			case len(b.stuck) > 0:
 				o.Findings = append(o.Findings, x.explainBacklog(s, b.stuck))
-			case b.doubtful > 0 && !inPipeline:
-				o.Unknown = append(o.Unknown, fmt.Sprintf("group %s had not committed %d of the %d records of %s at the end, but may be slow or commit in batches; "+
-					"commit before the program exits, or use less input or a longer run", s.group, b.doubtful, b.total, t.name))
+			case b.doubtful > 0 && unjudged:
+				cause := ", but may be slow or commit in batches; commit before the program exits, or use less input or a longer run"
+				if dead := x.describeDead(t); dead != "" {
+					cause = "; " + dead
+				}
+				o.Unknown = append(o.Unknown, fmt.Sprintf("group %s had not committed %d of the %d records of %s at the end%s", s.group, b.doubtful, b.total, t.name, cause))
 			}
 		}
 	}
@@ -99,6 +110,14 @@ func (x *index) checkBacklogs(pipelines []chaos.Pipeline, o *Outcome) {
 
 func isSource(t *topic, pipelines []chaos.Pipeline) bool {
 	return slices.ContainsFunc(pipelines, func(p chaos.Pipeline) bool { return p.From == t.name })
+}
+
+// isPartlyRequired reports whether a topic is a source, but no pipeline requires an output for all of
+// its records.
+func isPartlyRequired(t *topic, pipelines []chaos.Pipeline) bool {
+	return isSource(t, pipelines) && !slices.ContainsFunc(pipelines, func(p chaos.Pipeline) bool {
+		return p.From == t.name && len(p.FromWhere) == 0 && (p.Has(chaos.AtLeastOnce) || p.Has(chaos.ExactlyOnce))
+	})
 }
 
 // feedsSink reports whether a topic is the source of a pipeline that ends in a sink. The log does not
@@ -118,7 +137,7 @@ func (x *index) inPipeline(s *subscription, pipelines []chaos.Pipeline) bool {
 // A backlog classifies the records of a subscription at the end of the run.
 type backlog struct {
 	total     int
-	committed int       // fetched and committed
+	committed []*stored // fetched and committed
 	stuck     []*stored // a consumer that works would have fetched or committed them
 	doubtful  int       // not committed, although the group commits, but that proves nothing
 }
@@ -146,7 +165,7 @@ func (x *index) measureBacklog(s *subscription, ignoreCommits bool) (b backlog) 
 			switch b.total++; {
 			case r.offset < positions[p]:
 				if slices.ContainsFunc(r.fetches, func(f *traffic.Fetch) bool { return s.members[f.Client] }) {
-					b.committed++
+					b.committed = append(b.committed, r)
 				}
 			case r.origin == nil || r.producedAt() > cutoff && r.origin.Client != traffic.InputClient:
 			case r.producedAt() > cutoff || p.damaged || r.offset >= fetched && !positioned:

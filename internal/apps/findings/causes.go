@@ -75,6 +75,28 @@ func (x *index) explainMissing(f *flow, input *stored) traffic.Finding {
 	return finding
 }
 
+// describeOtherCause returns a sentence if some missing inputs were never fetched and others were
+// committed, because the story of the earliest explains only one of these kinds. Otherwise it returns "".
+func describeOtherCause(missing []*stored) string {
+	var unfetched, committed []*stored
+	for _, r := range missing {
+		if len(r.fetches) == 0 {
+			unfetched = append(unfetched, r)
+		} else if r.commitPast(succeeded) != nil {
+			committed = append(committed, r)
+		}
+	}
+	if len(unfetched) == 0 || len(committed) == 0 {
+		return ""
+	}
+	other := unfetched
+	if len(earliest(missing).fetches) == 0 {
+		other = committed
+	}
+	return fmt.Sprintf(" The missing records have several causes: %d never fetched, and %d fetched and committed. For the other kind, use --follow %s",
+		len(unfetched), len(committed), earliest(other))
+}
+
 // lastHop follows an input through intermediate topics. It returns the last record that was stored,
 // and the last attempt to produce an output for that record, if there was one.
 func lastHop(f *flow, input *stored, sends []*send) (last *stored, attempt *send) {
@@ -168,11 +190,14 @@ func (x *index) diagnoseDropped(f *flow, r *stored, attempt *send, commit *traff
 	client := commit.Client
 	process := x.processAt(client, commit.Sent)
 	switch {
-	case !x.continuedPast(f, r, client, process) && process != nil && process.To > 0 && process.To < commit.Sent+aftermath:
+	case !commit.Transactional && !x.continuedPast(f, r, client, process) && process != nil && process.To > 0 && process.To < commit.Sent+aftermath:
 		advice = fmt.Sprintf("%s committed past %s before it had produced the output, and then its process ended (%s). ", client, r, process.End)
 		return advice + x.adviseOnPowerLoss(process) + x.advise(client, commitAfterOutput)
 	case attempt != nil:
 		return fmt.Sprintf("%s got no response for its output, and gave up. %s", client, x.advise(client, handleProduceErrors))
+	}
+	if commit.Transactional {
+		return fmt.Sprintf("%s committed past %s in a transaction that has no output for it. Look for an error that is ignored, and abort the transaction instead.", client, r)
 	}
 	return fmt.Sprintf("%s committed past %s, and never sent an output for it. Look for an error that is ignored, such as a failed produce or HTTP call, "+
 		"and for records that are dropped in a rebalance: a commit covers all earlier records of the partition. %s", client, r, x.advise(client, commitAfterOutput))

@@ -1,6 +1,6 @@
 // Package findings reports what went wrong with the records of a user's program, and tells the story
 // of a single record. It works only on a [traffic.Log], so it serves simulations and real clusters
-// alike. docs/program-checks.md defines each check.
+// alike. docs/services.md defines each check.
 //
 // A false alarm is worse than a missing check. What a correct program may do is at most a warning,
 // and what the log cannot prove is not reported.
@@ -61,7 +61,7 @@ func check(log *traffic.Log, pipelines []chaos.Pipeline, backlogs bool) (o Outco
 		}
 	}
 	for _, p := range pipelines {
-		violated, reasons, coverage := x.checkPipeline(p)
+		violated, reasons, coverage := x.checkPipeline(p, pipelines)
 		o.Findings, o.Coverage = append(o.Findings, violated...), append(o.Coverage, coverage)
 		for _, reason := range reasons {
 			o.Unknown = append(o.Unknown, fmt.Sprintf("pipeline %s could not be judged: %s", p, reason))
@@ -69,6 +69,11 @@ func check(log *traffic.Log, pipelines []chaos.Pipeline, backlogs bool) (o Outco
 	}
 	if backlogs {
 		x.checkBacklogs(pipelines, &o)
+	}
+	if len(o.Unknown) > 0 || slices.ContainsFunc(o.Findings, func(f traffic.Finding) bool { return !f.Warning }) {
+		for i := range o.Coverage {
+			o.Coverage[i].Late, o.Coverage[i].Unaccepted = 0, 0
+		}
 	}
 	return o
 }
@@ -91,6 +96,7 @@ func CheckPlan(log *traffic.Log, plan *chaos.Plan, asserts bool) Outcome {
 			o.Unknown = append(o.Unknown, fmt.Sprintf("%s may not be the program's fault: the plan can destroy committed data, or does not let the cluster recover", f.Kind))
 		}
 	}
+	o.addUnserved(log)
 	judged := slices.ContainsFunc(o.Coverage, func(c Coverage) bool { return c.Judged > 0 })
 	if len(app.Inputs) > 0 && len(o.Unknown) == 0 && !judged && !asserts && transferred(log) {
 		o.Unknown = append(o.Unknown, fmt.Sprintf("no input could be judged, because no group committed one and no pipeline is declared; "+

@@ -288,7 +288,29 @@ func TestAtLeastOnce(t *testing.T) {
 			r.produce("app-1", payments0, "a", aborted)
 			r.output("app-1", "b")
 		}},
-		{"never fetched", PipelineMissing, "No consumer fetched orders/0@0", func(r *run) { r.input("a") }},
+		{"never fetched", PipelineMissing, "No consumer fetched orders/0@0", func(r *run) {
+			r.input("a")
+			r.assign("app-1", orders0) // at the latest offset
+		}},
+		{"committed at the latest offset", PipelineMissing, "auto.offset.reset=earliest", func(r *run) {
+			r.input("a")
+			r.commit("app-1", orders0, 1)
+		}},
+		{"never started to consume", "unknown", "never started to consume orders; look in its log for an address that it cannot reach, another topic name, or a start that takes longer than the run judged 0 of 1", func(r *run) {
+			r.input("a")
+			r.fetch("node-2", orders0, 0, 1).Follower = true
+		}},
+		{"several causes, of which the first is a reset", PipelineMissing, "2 never fetched, and 1 fetched and committed. For the other kind, use --follow orders/0@3", func(r *run) {
+			r.input("a", "b", "c", "d")
+			r.fetch("app-1", orders0, 2, 4)
+			r.output("app-1", "c")
+			r.commit("app-1", orders0, 4)
+		}},
+		{"several causes, of which the first is a drop", PipelineMissing, "1 never fetched, and 2 fetched and committed. For the other kind, use --follow orders/0@2", func(r *run) {
+			r.consumeAB()
+			r.commit("app-1", orders0, 2)
+			r.input("c")
+		}},
 		{"stuck", PipelineMissing, "neither finished it nor committed past it", func(r *run) { r.consumeAB() }},
 		{"lost by the second service", PipelineMissing, "app-2 committed past invoices/0@0", func(r *run) {
 			r.input("a")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"odradek/chaos"
@@ -93,6 +94,8 @@ func (f *flow) unusableEnd() string {
 	for _, t := range f.targets {
 		if sink := t.topic.sink; sink != nil && sink.Failure != "" {
 			return fmt.Sprintf("sink %s could not be read: %s", sink.Name, sink.Failure)
+		} else if reason := unreadableCall(sink); reason != "" {
+			return reason
 		}
 	}
 	for _, it := range f.items {
@@ -105,6 +108,26 @@ func (f *flow) unusableEnd() string {
 	if source := f.from.source; source != nil && len(source.Calls) > 0 && len(f.from.records(false)) == 0 {
 		c := source.Calls[len(source.Calls)-1]
 		return fmt.Sprintf("no request was accepted with a status of 2xx; to the last one, %s %s, %s %s", c.Method, c.Path, c.Instance, describeResponse(&c))
+	}
+	return ""
+}
+
+// unreadableCall returns a reason if an endpoint has not understood a call, or "". sink may be nil.
+func unreadableCall(sink *traffic.Sink) string {
+	if sink == nil {
+		return ""
+	}
+	key := sink.IdempotencyKey
+	for _, c := range sink.Calls {
+		if encoding := FieldText(chaos.HeaderField+".content-encoding", c.Record); encoding != "" && !strings.EqualFold(encoding, "identity") {
+			return fmt.Sprintf("sink %s cannot decode a body with Content-Encoding %q; turn off the client's compression, or use gzip", sink.Name, encoding)
+		}
+		if key == "" || FieldText(key, c.Record) != "" {
+			continue
+		}
+		if ids, _ := batchIDs(chaos.End{ID: key}, c.Record); slices.ContainsFunc(ids, func(id string) bool { return id != "" }) {
+			return fmt.Sprintf("the idempotency_key of sink %s is within a batch, but applies only to whole requests; remove it, and declare at-least-once", sink.Name)
+		}
 	}
 	return ""
 }
@@ -123,8 +146,8 @@ func completeExternally(log *traffic.Log, p chaos.Pipeline, since time.Duration)
 	var inputs []traffic.Record
 	delivered, targets := map[string]bool{}, p.Targets()
 	deliver := func(end string, r traffic.Record, at time.Duration) {
-		if at <= since {
-			delivered[outputID(targets, end, r)] = true
+		for _, id := range outputIDs(targets, end, r) {
+			delivered[id] = delivered[id] || at <= since
 		}
 	}
 	for _, produce := range log.Produces {
@@ -232,8 +255,12 @@ func SummarizeCalls(log *traffic.Log) (lines []string) {
 	}
 	for _, s := range log.Sinks {
 		if executed, byStatus := count(s.Calls); s.Endpoint {
-			lines = append(lines, fmt.Sprintf("%s: %d requests, %d executed; %d responses lost, %d requests rejected with 503",
-				s.Name, len(s.Calls), executed, byStatus[0], byStatus[http.StatusServiceUnavailable]))
+			lookups := 0
+			for status, n := range s.Lookups {
+				lookups, byStatus[status] = lookups+n, byStatus[status]+n
+			}
+			lines = append(lines, fmt.Sprintf("%s: %d requests, %d executed, %d read-only; %d responses lost, %d requests rejected with 503",
+				s.Name, len(s.Calls)+lookups, executed, lookups, byStatus[0], byStatus[http.StatusServiceUnavailable]))
 		}
 	}
 	return lines
@@ -243,7 +270,7 @@ func SummarizeCalls(log *traffic.Log) (lines []string) {
 // it adds the faults that may have hit the write of a consumed record, which may be nil.
 func (x *index) externalEvidence(f *flow, it *item, consumed *stored) []traffic.Step {
 	ends := append(f.Targets(), f.Source())
-	steps := x.externalSteps(func(end string, r traffic.Record) bool { return outputID(ends, end, r) == it.id })
+	steps := x.externalSteps(func(end string, r traffic.Record) bool { return slices.Contains(outputIDs(ends, end, r), it.id) })
 	if consumed == nil || !endsInSink(x.log, f.Pipeline) {
 		return steps
 	}

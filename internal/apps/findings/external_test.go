@@ -53,10 +53,29 @@ func TestSinkWithACommand(t *testing.T) {
 			r.commit("app-1", orders0, 1)
 			r.read("order_id", "b", "a", "(2 rows)")
 		}},
-		{"killed after the commit", PipelineMissing, "app-1 committed past orders/0@1 before it was in ledger, and then its process ended (killed)", func(r *run) {
+		{"killed after the commit", PipelineMissing, "Likely cause: app-1 committed past orders/0@1 before it was in ledger, and then its process ended (killed)", func(r *run) {
 			r.consumeAB()
 			r.commit("app-1", orders0, 2)
 			r.kill("app-1")
+			r.read("a")
+		}},
+		{"the sink reads a topic that has lost it", AcknowledgedLost + " " + PipelineMissing, "Likely cause: at 1.400s, app-1 produced a record to payments/0 with acks=1", func(r *run) {
+			r.consumeAB()
+			r.produce("app-1", payments0, "", acks1, gone)
+			r.commit("app-1", orders0, 2)
+			r.kill("app-1")
+			r.read("a")
+		}},
+		{"losses that do not fit", AcknowledgedLost + " " + PipelineMissing, "(killed). Commit an offset only after the record's write has succeeded, not automatically. In sarama: call MarkMessage", func(r *run) {
+			r.Software = map[string]string{"app-1": "sarama"}
+			r.produce("app-1", payments0, "before the fetch", acks1, gone)
+			r.consumeAB()
+			r.produce("app-2", payments0, "of another instance", acks1, gone)
+			r.produce("app-1", payments0, "a", acks1, gone)
+			r.commit("app-1", orders0, 2)
+			r.kill("app-1")
+			r.now += time.Minute
+			r.produce("app-1", payments0, "much later", acks1, gone)
 			r.read("a")
 		}},
 		{"an ignored error, and a kill that is not the cause", PipelineMissing, "Look for a failed write whose error is ignored", func(r *run) {
@@ -82,7 +101,7 @@ func TestSinkWithACommand(t *testing.T) {
 			r.fetch("app-2", orders0, 0, 2)
 			r.read("a", "a", "b")
 		}},
-		{"written again by a retry", PipelineDuplicate, "Look for a retry of a write", func(r *run) {
+		{"written again by a retry", PipelineDuplicate, "Likely cause: app-1 wrote it again without a restart or rebalance. Look for a retry of a write", func(r *run) {
 			r.consumeAB()
 			r.read("a", "b", "b")
 		}},
@@ -197,6 +216,11 @@ func TestHTTPRequestsAsInputs(t *testing.T) {
 			r.checkout("a", http.StatusOK)
 			r.checkout("a", http.StatusOK)
 			r.read("a")
+		}},
+		{"the sink reads a topic that has lost it", AcknowledgedLost + " " + PipelineMissing, "Likely cause: at 1.200s, app-1 produced a record", func(r *run) {
+			r.checkout("a", http.StatusOK)
+			r.produce("app-1", payments0, "", acks1, gone)
+			r.read()
 		}},
 		{"a later step loses it", PipelineMissing, "app-2 committed past orders/0@0, which is not in ledger", func(r *run) {
 			for _, id := range []string{"a", "b"} {

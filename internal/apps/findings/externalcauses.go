@@ -1,17 +1,18 @@
 package findings
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"odradek/internal/apps/traffic"
 )
 
 // The remedies for effects outside Kafka, which no setting of a client covers.
 const (
-	commitAfterWrite  = "Commit an offset only after the record's write has succeeded (enable.auto.commit=false)."
 	writeIdempotently = "Make the write idempotent, for example with a unique key and ON CONFLICT DO NOTHING, " +
 		"or store the offset in the same database transaction. A Kafka transaction does not cover the write."
 	callIdempotently = "Make the call idempotent with a key that is the same in every attempt: derive it from the record, " +
@@ -20,6 +21,9 @@ const (
 		"write the record to an outbox table in the same transaction, and produce it from there."
 )
 
+// likelyCause introduces a cause that is inferred, because the log does not show the writes to a sink.
+const likelyCause = "Likely cause: "
+
 // calls returns the calls of an item to the flow's endpoints, whether they took effect or not.
 func (f *flow) calls(it *item) (calls []*stored) {
 	for _, t := range f.targets {
@@ -27,7 +31,7 @@ func (f *flow) calls(it *item) (calls []*stored) {
 			continue
 		}
 		for _, r := range slices.Concat(t.topic.records(false), t.topic.records(true)) {
-			if id, _ := identify(t.End, r.record()); id == it.id && r.call != nil {
+			if ids, _ := batchIDs(t.End, r.record()); slices.Contains(ids, it.id) && r.call != nil {
 				calls = append(calls, r)
 			}
 		}
@@ -50,12 +54,18 @@ func (x *index) diagnoseUnwritten(f *flow, it *item, r *stored, commit *traffic.
 			last.call.Instance, last.partition.topic.sink.IdempotencyKey, last)
 	}
 	if sink := f.targets[0].topic; len(sink.records(false)) == 0 {
-		hint := "Check that its command prints what the program writes"
+		hint := "Check that its command prints what the program writes, and that a restart does not empty it"
 		if sink.sink.Endpoint {
 			hint = "Check that the program calls {address:" + sink.name + "}"
 		}
 		return fmt.Sprintf("%s committed past %s, but sink %s is empty. %s, and look for errors in the program's log.", client, r, sink.name, hint)
 	}
+	if i := slices.IndexFunc(r.fetches, func(fetch *traffic.Fetch) bool { return fetch.Client == client }); i >= 0 {
+		if advice := x.diagnoseLostSend(f, it, client, r.fetches[i].Answered, commit.Sent); advice != "" {
+			return advice
+		}
+	}
+	fix := x.advise(client, commitAfterWrite)
 	// Writes to a sink have no known author, unless only one process has fetched the record.
 	continued := slices.ContainsFunc(r.partition.committed, func(later *stored) bool {
 		other, _ := f.lookup(r.partition.topic, later.record())
@@ -63,10 +73,29 @@ func (x *index) diagnoseUnwritten(f *flow, it *item, r *stored, commit *traffic.
 			!slices.ContainsFunc(later.fetches, func(fetch *traffic.Fetch) bool { return x.processAt(fetch.Client, fetch.Sent) != process })
 	})
 	if !continued && process != nil && process.To > 0 && process.To < commit.Sent+aftermath && beforeStop(x.log, process.To) {
-		return fmt.Sprintf("%s committed past %s before it was in %s, and then its process ended (%s). %s", client, r, f.To, process.End, commitAfterWrite)
+		return likelyCause + fmt.Sprintf("%s committed past %s before it was in %s, and then its process ended (%s). %s", client, r, f.To, process.End, fix)
 	}
 	return fmt.Sprintf("%s committed past %s, which is not in %s. Look for a failed write whose error is ignored, and for records that are dropped "+
-		"in a rebalance or at shutdown. %s", client, r, f.To, commitAfterWrite)
+		"in a rebalance or at shutdown. %s", client, r, f.To, fix)
+}
+
+// diagnoseLostSend returns the advice if an instance has produced a record that was acknowledged and
+// lost, while it handled an item or shortly afterwards. Otherwise it returns "". A sink may be filled
+// from a topic in which the item cannot be identified.
+func (x *index) diagnoseLostSend(f *flow, it *item, client string, from, to time.Duration) string {
+	lost := x.sendsWhere(func(s *send) bool {
+		if s.Client != client || s.Sent < from || s.Sent > to+aftermath || s.partition.damaged || !s.lostPermanently() {
+			return false
+		}
+		owner, _ := f.lookup(s.partition.topic, s.record())
+		return owner == nil || owner == it
+	})
+	if len(lost) == 0 || !endsInSink(x.log, f.Pipeline) {
+		return ""
+	}
+	s := lost[max(0, slices.IndexFunc(lost, func(s *send) bool { return bytes.Contains(s.content.value, []byte(it.id)) }))]
+	return likelyCause + fmt.Sprintf("at %s, %s produced a record to %s with %s, which was lost (see %s). %s",
+		formatTime(s.Sent), client, s.partition, formatAcks(s.Acks), AcknowledgedLost, x.advise(client, requireAllAcks))
 }
 
 // explainUnpublished describes an accepted HTTP request without an output, and diagnoses the cause.
@@ -93,21 +122,24 @@ func (x *index) explainUnpublished(f *flow, request *stored) traffic.Finding {
 		consumed, attempt = lastHop(f, sends[published].stored, sends)
 		finding.Client, finding.Advice, evidence = x.diagnoseMissing(f, it, consumed, attempt)
 	default:
-		finding.Advice, evidence = x.diagnoseUnpublished(call, sends)
+		finding.Advice, evidence = x.diagnoseUnpublished(f, it, call, sends)
 	}
 	finding.Story = x.briefStory(sends, nil, append(evidence, x.externalEvidence(f, it, consumed)...)...)
 	return finding
 }
 
 // diagnoseUnpublished returns the advice for a request of which no attempt to produce has succeeded.
-func (x *index) diagnoseUnpublished(call *traffic.Call, sends []*send) (advice string, evidence []traffic.Step) {
+func (x *index) diagnoseUnpublished(f *flow, it *item, call *traffic.Call, sends []*send) (advice string, evidence []traffic.Step) {
 	var last *send
 	if len(sends) > 0 {
 		last = sends[len(sends)-1]
 	}
+	lostSend := x.diagnoseLostSend(f, it, call.Instance, call.Sent, call.Answered)
 	switch process := x.processAt(call.Instance, call.Sent); {
 	case last != nil && last.lost():
 		return fmt.Sprintf("%s produced the record with %s, and it was lost. %s", last.Client, formatAcks(last.Acks), x.advise(last.Client, requireAllAcks)), nil
+	case lostSend != "":
+		return lostSend, nil
 	case process != nil && process.To > 0 && process.To < call.Answered+aftermath && beforeStop(x.log, process.To):
 		return fmt.Sprintf("%s responded before the record was in Kafka, and then its process ended (%s). %s", call.Instance, process.End, respondAfterOutput),
 			[]traffic.Step{endStep(process)}
@@ -144,7 +176,7 @@ func (x *index) explainExternalDuplicate(f *flow, it *item) traffic.Finding {
 			"Let consumers discard duplicates by their ID, and expect only at-least-once."
 	case !sink.Endpoint:
 		finding.Client, finding.Advice = x.diagnoseRewrite(consumed)
-		finding.Advice += " " + writeIdempotently
+		finding.Advice = likelyCause + finding.Advice + " " + writeIdempotently
 		if last != nil { // the time of a row is only that of the read that showed it
 			finding.At = last.fetches[len(last.fetches)-1].Answered
 		}

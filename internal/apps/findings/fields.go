@@ -21,13 +21,28 @@ func identify(end chaos.End, r traffic.Record) (id string, selected bool) {
 			return "", false
 		}
 	}
-	return FieldText(end.IDField(), r), true
+	return recordID(end, r), true
+}
+
+// recordID is identify without the filter.
+func recordID(end chaos.End, r traffic.Record) string {
+	text := FieldText(end.IDField(), r)
+	from, to := locateID(end, text)
+	return text[from:to]
+}
+
+// nameID names the ID of an end in a message, such as "key" or "match in value".
+func nameID(end chaos.End) string {
+	if end.Match != "" {
+		return "match in " + string(end.IDField())
+	}
+	return string(end.IDField())
 }
 
 // FieldText returns the text of a record's field, or "" if the record does not have it.
 func FieldText(field chaos.Field, r traffic.Record) string {
 	part, path := field.Split()
-	data := r.Value
+	data, decoding := r.Value, r.Decoded.Value
 	switch part {
 	case chaos.HeaderField:
 		text := ""
@@ -38,11 +53,12 @@ func FieldText(field chaos.Field, r traffic.Record) string {
 		}
 		return text
 	case chaos.KeyField:
-		data = r.Key
+		data, decoding = r.Key, r.Decoded.Key
 	}
 	if path == "" {
 		return string(data)
 	}
+	data = asJSON(data, decoding)
 	for name := range strings.SplitSeq(path, ".") {
 		data = jsonMembers(data)[name]
 	}
@@ -93,7 +109,7 @@ func allFields(r traffic.Record) map[chaos.Field]string {
 			}
 		}
 	}
-	addMembers(chaos.KeyField, r.Key, 1)
-	addMembers(chaos.ValueField, r.Value, 1)
+	addMembers(chaos.KeyField, asJSON(r.Key, r.Decoded.Key), 1)
+	addMembers(chaos.ValueField, asJSON(r.Value, r.Decoded.Value), 1)
 	return fields
 }

@@ -17,7 +17,12 @@ type flow struct {
 	inputs  []*stored // the committed records of the source that pass its filter, in time order
 	items   []*item   // in the order of their first input
 	byID    map[string]*item
-	itemOf  map[*stored]*item // by input; an input without an ID has no entry
+	itemOf  map[*stored]*item   // by input; an input without an ID has no entry
+	itemsIn map[*stored][]*item // by output, in the order of its batch
+	// excluded holds the records of the source that its filter excludes.
+	excluded []*stored
+	// filtersArray is set if only an element of an array passes the source's filter.
+	filtersArray bool
 }
 
 // A target is an end of a pipeline that receives outputs.
@@ -33,6 +38,7 @@ type item struct {
 	id              string
 	inputs, outputs []*stored // committed records
 	abortedInputs   []*stored
+	tombstones      int  // those that the source's consumers have written, which are not inputs
 	missing         bool // checkDelivery has reported one of the inputs
 }
 
@@ -53,35 +59,49 @@ func (t *topic) records(aborted bool) (records []*stored) {
 
 // newFlow groups the records of a pipeline. It also returns a reason if they cannot be compared.
 func (x *index) newFlow(p chaos.Pipeline) (*flow, string) {
-	f := &flow{Pipeline: p, from: x.pipelineEnd(p.From), byID: map[string]*item{}, itemOf: map[*stored]*item{}}
+	f := &flow{Pipeline: p, from: x.pipelineEnd(p.From), byID: map[string]*item{}, itemOf: map[*stored]*item{}, itemsIn: map[*stored][]*item{}}
 	if f.from == nil {
 		return f, fmt.Sprintf("topic %s does not exist", p.From)
 	}
-	f.addOutputs(x, f.addInputs())
-	reason := cmp.Or(f.unusableEnd(), f.from.removals(p, p.Source()))
+	excluded := f.addInputs(x)
+	f.addOutputs(x, excluded)
+	reason := cmp.Or(f.unusableEnd(), f.undecodable(), f.from.removals(p, p.Source()))
 	for _, t := range f.targets {
 		reason = cmp.Or(reason, t.topic.removals(p, t.End))
 	}
 	switch {
 	case reason != "":
 		return f, reason
+	case f.filtersArray:
+		return f, fmt.Sprintf("the filter of %s has an array on its path, which only outputs may have", p.From)
 	case len(f.inputs) == 0 && len(f.from.records(false)) > 0:
 		return f, fmt.Sprintf("no record of %s passes the filter", p.From)
 	case len(f.inputs) == 0:
 		return f, fmt.Sprintf("topic %s has no records", p.From)
 	case len(f.itemOf) == 0:
-		return f, fmt.Sprintf("the records of %s have no %s; %s", p.From, p.Source().IDField(), f.adviseOnIDs())
+		return f, fmt.Sprintf("the records of %s have no %s; %s", p.From, nameID(p.Source()), f.adviseOnIDs())
 	}
-	return f, f.mismatch()
+	return f, cmp.Or(f.partialMatch(excluded), f.mismatch(), f.sharesExcludedID())
 }
 
 // addInputs groups the records of the source. It returns the IDs of those that the filter excludes.
-func (f *flow) addInputs() (excluded map[string]bool) {
+func (f *flow) addInputs(x *index) (excluded map[string]bool) {
 	excluded = map[string]bool{}
+	consumers := x.consumersOf(f.from)
 	for _, r := range slices.Concat(f.from.records(false), f.from.records(true)) {
 		id, selected := identify(f.Source(), r.record())
+		if r.origin != nil && r.origin.isOwnTombstone(consumers) {
+			if it := f.byID[id]; it != nil && !r.aborted {
+				it.tombstones++
+			}
+			continue
+		}
 		if !selected {
-			excluded[FieldText(f.Source().IDField(), r.record())] = true
+			_, selected = batchIDs(f.Source(), r.record())
+			f.filtersArray = f.filtersArray || selected
+		}
+		if !selected {
+			excluded[recordID(f.Source(), r.record())], f.excluded = true, append(f.excluded, r)
 		} else if !r.aborted {
 			f.inputs = append(f.inputs, r)
 		}
@@ -102,21 +122,39 @@ func (f *flow) addInputs() (excluded map[string]bool) {
 	return excluded
 }
 
+// isOwnTombstone reports whether one of a topic's consumers deletes a key of that topic, as a
+// scheduler does when it has finished a job. Such a record is not an input.
+func (s *send) isOwnTombstone(consumers map[string]bool) bool {
+	return s.content.value == nil && consumers[s.Client]
+}
+
+// forwardedTombstones returns how many outputs may be copies of the consumers' own tombstones.
+func (it *item) forwardedTombstones() (n int) {
+	for _, r := range it.outputs {
+		if r.content.value == nil {
+			n++
+		}
+	}
+	return min(n, it.tombstones)
+}
+
 // addOutputs assigns the records of the targets to their inputs.
 func (f *flow) addOutputs(x *index, excluded map[string]bool) {
-	assigned := map[*stored]bool{} // two targets may select the same record
 	for _, end := range f.Targets() {
 		t := &target{End: end, topic: cmp.Or(x.pipelineEnd(end.Topic), &topic{name: end.Topic})}
 		f.targets = append(f.targets, t)
 		for _, r := range t.topic.records(false) {
-			id, selected := identify(end, r.record())
+			ids, selected := batchIDs(end, r.record())
 			if !selected {
 				continue
 			}
-			it := f.byID[id]
-			t.records, t.matched = append(t.records, r), t.matched || it != nil || id != "" && excluded[id]
-			if it != nil && !assigned[r] {
-				it.outputs, assigned[r] = append(it.outputs, r), true
+			t.records = append(t.records, r)
+			taken := f.itemsIn[r] != nil // two targets may select the same record
+			for _, id := range ids {
+				it := f.byID[id]
+				if t.matched = t.matched || it != nil || id != "" && excluded[id]; it != nil && !taken {
+					it.outputs, f.itemsIn[r] = append(it.outputs, r), append(f.itemsIn[r], it)
+				}
 			}
 		}
 	}
@@ -131,7 +169,10 @@ func (f *flow) mismatch() string {
 	incomplete := slices.ContainsFunc(f.items, func(it *item) bool { return len(it.outputs) < len(it.inputs) })
 	for _, t := range f.targets {
 		if incomplete && len(t.records) > 0 && !t.matched {
-			return fmt.Sprintf("no %s in %s equals a %s in %s; %s", t.IDField(), t.Topic, f.Source().IDField(), f.From, f.adviseOnIDs())
+			if len(t.Where) > 0 {
+				return fmt.Sprintf("no %s that passes the filter of %s equals a %s in %s; check the filter first; otherwise, %s", nameID(t.End), t.Topic, nameID(f.Source()), f.From, f.adviseOnIDs())
+			}
+			return fmt.Sprintf("no %s in %s equals a %s in %s; %s", nameID(t.End), t.Topic, nameID(f.Source()), f.From, f.adviseOnIDs())
 		}
 	}
 	switch to := f.targets[0]; {
@@ -171,9 +212,9 @@ func (t *topic) keepsEveryKey() bool {
 	return !slices.ContainsFunc(t.sends, func(s *send) bool { return s.removed() && !kept[string(s.content.key)] })
 }
 
-// lookup returns the item to which a record of any topic belongs, and the field that holds its ID. A
+// lookup returns the item to which a record of any topic belongs, and the end that identifies it. A
 // topic that is not an end of the pipeline may have the ID in the field of any end, or in the key.
-func (f *flow) lookup(t *topic, r traffic.Record) (*item, chaos.Field) {
+func (f *flow) lookup(t *topic, r traffic.Record) (*item, chaos.End) {
 	ends := append(f.Targets(), f.Source())
 	isEnd := slices.ContainsFunc(ends, func(e chaos.End) bool { return e.Topic == t.name })
 	for _, end := range append(ends, chaos.End{}) {
@@ -183,10 +224,10 @@ func (f *flow) lookup(t *topic, r traffic.Record) (*item, chaos.Field) {
 			continue
 		}
 		if id, _ := identify(end, r); f.byID[id] != nil {
-			return f.byID[id], end.IDField()
+			return f.byID[id], end
 		}
 	}
-	return nil, ""
+	return nil, chaos.End{}
 }
 
 // describe names an item by the field that identifies its inputs, such as `key "order-8"`.

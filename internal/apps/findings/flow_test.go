@@ -2,6 +2,7 @@ package findings
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -148,4 +149,60 @@ func FuzzFields(f *testing.F) {
 			}
 		}
 	})
+}
+
+func tombstone(a *attempt) { a.Records[0].Value = nil }
+
+func TestOwnTombstonesAreNotInputs(t *testing.T) {
+	schedule := func(r *run) {
+		r.consumeAB()
+		r.output("app-1", "a", "b")
+		r.produce("app-1", orders0, "a", tombstone)
+	}
+	runCases(t, "exactly-once,in-order", []checkCase{
+		{"they need no output", "", "judged 2 of 2", schedule},
+		{"they may be forwarded", "", "judged 2 of 2", func(r *run) {
+			schedule(r)
+			r.produce("app-1", payments0, "a", tombstone)
+		}},
+		{"they hide no duplicate", PipelineDuplicate, "once in orders, but twice", func(r *run) {
+			schedule(r)
+			r.output("app-1", "a")
+		}},
+		{"one of the input needs an output", PipelineMissing, `key "c"`, func(r *run) {
+			schedule(r)
+			r.produce(traffic.InputClient, orders0, "c", tombstone)
+		}},
+		{"one of an upstream service needs an output", PipelineMissing, `key "c"`, func(r *run) {
+			r.Processes[1].Service = "shop"
+			schedule(r)
+			r.produce("app-2", orders0, "c", tombstone)
+		}},
+	})
+	r := newRun()
+	if schedule(r); !Settled(&r.Log, pipeline("orders", "payments", "", chaos.InOrder), r.now+QuietTime) {
+		t.Error("the run waits for the output of a tombstone")
+	}
+}
+
+func TestCoverageReportsAWeakPass(t *testing.T) {
+	for _, c := range []struct {
+		early, outputs int64
+		want           bool
+	}{{1, 3, true}, {2, 3, false}, {1, 2, false}} {
+		r := newRun()
+		r.input("a", "b", "c")
+		r.fetch("app-1", orders0, 0, c.early)
+		r.kill("app-1")
+		r.fetch("app-1", orders0, 0, 3)
+		r.output("app-1", []string{"a", "b", "c"}[:c.outputs]...)
+		r.commit("app-1", orders0, 3)
+		const weak = "; 2 were fetched only after the faults, so a pass is weak"
+		if o := check(r.finish(), pipeline("orders", "payments", "", chaos.AtLeastOnce), true); strings.Contains(o.Coverage[0].String(), weak) != c.want || o.Unknown != nil {
+			t.Errorf("%+v: got the coverage %q and the reasons %q", c, o.Coverage, o.Unknown)
+		}
+		if o := check(r.finish(), nil, true); strings.Contains(o.Coverage[0].String(), weak) != (c.early == 1) {
+			t.Errorf("%+v without a pipeline: got the coverage %q", c, o.Coverage)
+		}
+	}
 }

@@ -71,6 +71,7 @@ type send struct {
 	partition *partition
 	process   *traffic.Process // nil if the client is not an instance
 	headers   traffic.Headers
+	decoded   traffic.Decoded
 	timestamp int64
 	offset    int64   // -1 if unknown
 	stored    *stored // nil if this attempt left no record in the final log
@@ -83,6 +84,7 @@ type stored struct {
 	content   *content
 	partition *partition
 	headers   traffic.Headers
+	decoded   traffic.Decoded
 	offset    int64
 	timestamp int64
 	aborted   bool
@@ -94,11 +96,11 @@ type stored struct {
 }
 
 func (s *send) record() traffic.Record {
-	return traffic.Record{Key: s.content.key, Value: s.content.value, Headers: s.headers}
+	return traffic.Record{Key: s.content.key, Value: s.content.value, Headers: s.headers, Decoded: s.decoded}
 }
 
 func (r *stored) record() traffic.Record {
-	return traffic.Record{Key: r.content.key, Value: r.content.value, Headers: r.headers}
+	return traffic.Record{Key: r.content.key, Value: r.content.value, Headers: r.headers, Decoded: r.decoded}
 }
 
 func newIndex(log *traffic.Log) *index {
@@ -192,7 +194,7 @@ func (x *index) addFinal() {
 		p, final := x.partition(id), x.log.Final[id]
 		add := func(records []traffic.Record, aborted bool) (added []*stored) {
 			for _, r := range records {
-				s := &stored{content: x.content(p.topic, r), partition: p, headers: r.Headers, offset: r.Offset, timestamp: r.Timestamp, aborted: aborted}
+				s := &stored{content: x.content(p.topic, r), partition: p, headers: r.Headers, decoded: r.Decoded, offset: r.Offset, timestamp: r.Timestamp, aborted: aborted}
 				p.at[r.Offset], s.content.stored, added = s, append(s.content.stored, s), append(added, s)
 			}
 			return added
@@ -207,7 +209,7 @@ func (x *index) addSends() {
 		p, process := x.partition(produce.Partition), x.processAt(produce.Client, produce.Sent)
 		x.end = max(x.end, produce.Sent, produce.Answered)
 		for n, r := range produce.Records {
-			s := &send{Produce: produce, content: x.content(p.topic, r), partition: p, process: process, headers: r.Headers, timestamp: r.Timestamp, offset: -1}
+			s := &send{Produce: produce, content: x.content(p.topic, r), partition: p, process: process, headers: r.Headers, decoded: r.Decoded, timestamp: r.Timestamp, offset: -1}
 			s.first = s
 			if s.acknowledged() && produce.BaseOffset >= 0 {
 				s.offset = produce.BaseOffset + int64(n)

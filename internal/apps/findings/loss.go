@@ -12,17 +12,10 @@ func (x *index) checkLoss(t *topic) (found []traffic.Finding) {
 	var byProgram, byCluster []*send
 	seen := map[*content]bool{}
 	for _, s := range t.sends {
-		// A client that retries has not received the acknowledgement.
-		if !s.lost() || s.retry != nil {
+		if !s.lostPermanently() || seen[s.content] && !s.content.deliberate {
 			continue
 		}
-		if c := s.content; !c.deliberate {
-			// After a restart, the program may have produced the record again.
-			again := seen[c] || len(c.stored) > 0 || slices.ContainsFunc(c.sends, (*send).removed)
-			if seen[c] = true; again {
-				continue
-			}
-		}
+		seen[s.content] = true
 		if s.partition.damaged {
 			byCluster = append(byCluster, s)
 		} else {
@@ -46,6 +39,13 @@ func (x *index) checkLoss(t *topic) (found []traffic.Finding) {
 		})
 	}
 	return found
+}
+
+// lostPermanently reports whether an attempt was lost, and no other one replaces it. A client that
+// retries has not received the acknowledgement, and a restarted program may produce the record again.
+func (s *send) lostPermanently() bool {
+	c := s.content
+	return s.lost() && s.retry == nil && (c.deliberate || len(c.stored) == 0 && !slices.ContainsFunc(c.sends, (*send).removed))
 }
 
 func describeLoss(s *send) string {

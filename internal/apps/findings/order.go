@@ -43,33 +43,41 @@ func (it *item) deliveries() []*delivery {
 // excused if it is repeated afterwards, as it is when a consumer replays from its committed offset.
 // Alternatives are not ordered.
 func (x *index) checkOrder(f *flow) (_ *traffic.Finding, unknown string) {
-	deliveryOf := map[*stored]*delivery{}
+	type element struct { // of a batch
+		output *stored
+		item   *item
+	}
+	deliveryOf := map[element]*delivery{}
 	for _, it := range f.items {
 		for _, d := range it.deliveries() {
 			d.outputs = slices.DeleteFunc(slices.Clone(d.outputs), func(r *stored) bool { return r.partition.Topic != f.To })
 			for _, r := range d.outputs {
-				deliveryOf[r] = d
+				deliveryOf[element{r, it}] = d
 			}
 		}
 	}
 	var late, early *delivery
-	compared, count := 0, 0
+	compared, count, arrived := 0, 0, map[*delivery]bool{}
 	for _, target := range f.targets[0].topic.partitions {
 		highest := map[*partition]*delivery{} // by source partition
 		for _, r := range target.committed {
-			d := deliveryOf[r]
-			if d == nil || d.outputs[0] != r {
-				continue
-			}
-			ahead := highest[d.input.partition]
-			if ahead != nil {
-				compared++
-			}
-			if ahead == nil || ahead.input.offset < d.input.offset {
-				highest[d.input.partition] = d
-			} else if !ahead.outputs[len(ahead.outputs)-1].follows(r) {
-				if count++; late == nil || byTime(r, late.outputs[0]) < 0 {
-					late, early = d, ahead
+			items := f.itemsIn[r]
+			for i, it := range items {
+				d := deliveryOf[element{r, it}]
+				if d == nil || d.outputs[0] != r || arrived[d] {
+					continue
+				}
+				arrived[d] = true
+				ahead := highest[d.input.partition]
+				if ahead != nil {
+					compared++
+				}
+				if ahead == nil || ahead.input.offset < d.input.offset {
+					highest[d.input.partition] = d
+				} else if !ahead.outputs[len(ahead.outputs)-1].follows(r) && !slices.Contains(items[i+1:], f.itemOf[ahead.input]) {
+					if count++; late == nil || byTime(r, late.outputs[0]) < 0 {
+						late, early = d, ahead
+					}
 				}
 			}
 		}

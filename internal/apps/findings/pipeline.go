@@ -27,9 +27,12 @@ func (x *index) faultsAfter(at time.Duration) bool {
 }
 
 // checkPipeline returns the violations of a pipeline, and the reasons why it cannot pass otherwise.
-func (x *index) checkPipeline(p chaos.Pipeline) (found []traffic.Finding, unknown []string, _ Coverage) {
+func (x *index) checkPipeline(p chaos.Pipeline, all []chaos.Pipeline) (found []traffic.Finding, unknown []string, _ Coverage) {
 	f, reason := x.newFlow(p)
-	if reason != "" {
+	if reason == "" && x.neverConsumed(f) {
+		reason = fmt.Sprintf("the program never started to consume %s; look in its log for an address that it cannot reach, another topic name, or a start that takes longer than the run", p.From)
+	}
+	if reason = cmp.Or(reason, x.sharedIDs(f, all)); reason != "" {
 		return nil, []string{reason}, pipelineCoverage(p, 0, len(f.inputs))
 	}
 	add := func(finding *traffic.Finding, reason string) {
@@ -62,7 +65,17 @@ func (x *index) checkPipeline(p chaos.Pipeline) (found []traffic.Finding, unknow
 	for _, it := range f.items {
 		total += f.unaccepted(it)
 	}
-	return found, unknown, pipelineCoverage(p, judged, total)
+	coverage := pipelineCoverage(p, judged, total)
+	coverage.Late, coverage.Unaccepted = x.countLate(f.inputs), total-len(f.inputs)
+	return found, unknown, coverage
+}
+
+// neverConsumed reports whether nothing shows that the program has started to work on a source topic,
+// which suggests a mistake in the setup. A consumer that starts at the latest offset may fetch nothing
+// either, but its group has an assignment or a commit.
+func (x *index) neverConsumed(f *flow) bool {
+	return !f.from.external() && !transferred(x.log) && len(x.subscriptions(f.from)) == 0 &&
+		!slices.ContainsFunc(f.items, func(it *item) bool { return len(it.outputs) > 0 })
 }
 
 // expected returns the inputs of an ID that each need an output. Copies that a retry or reprocessing
@@ -120,9 +133,11 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 	case len(missing) > 0:
 		finding := x.explainMissing(f, earliest(missing))
 		finding.Kind, finding.Count = PipelineMissing, len(missing)
+		finding.Advice += describeOtherCause(missing)
 		return &finding, ""
 	case pending > 0:
-		return nil, fmt.Sprintf("the program had not caught up when the run ended, with %d of the records of %s still to do; use less input or a longer run", pending, f.From)
+		return nil, fmt.Sprintf("the program had not caught up when the run ended, with %d of the records of %s still to do; %s",
+			pending, f.From, cmp.Or(x.describeDead(f.from), "use less input or a longer run"))
 	case arrived == 0:
 		return nil, fmt.Sprintf("no input reached %s, and the records of %s were produced less than %v before the end", f.To, f.From, graceTime)
 	}
@@ -134,7 +149,7 @@ func (x *index) checkDuplicates(f *flow) *traffic.Finding {
 	var first *item
 	count := 0
 	for _, it := range f.items {
-		if extra := len(it.outputs) - len(it.inputs) - f.unaccepted(it); extra > 0 {
+		if extra := len(it.outputs) - len(it.inputs) - f.unaccepted(it) - it.forwardedTombstones(); extra > 0 {
 			first, count = cmp.Or(first, it), count+extra
 		}
 	}

@@ -27,9 +27,11 @@ func ExtendDeadline(log *traffic.Log, pipelines []chaos.Pipeline, deadline time.
 				continue
 			}
 			for _, r := range produce.Records {
-				if id := outputID(targets, produce.Partition.Topic, r); needed[id] > 0 {
-					last = produce.Sent
-					if needed[id]--; needed[id] == 0 {
+				for _, id := range outputIDs(targets, produce.Partition.Topic, r) {
+					if needed[id] > 0 {
+						last = produce.Sent
+					}
+					if needed[id]--; needed[id] <= 0 {
 						delete(needed, id)
 					}
 				}

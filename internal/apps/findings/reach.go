@@ -11,7 +11,8 @@ import (
 // instance exchanges records, or a call to an endpoint.
 func FaultReached(log *traffic.Log) bool {
 	for _, sink := range log.Sinks {
-		if slices.ContainsFunc(sink.Calls, func(c traffic.Call) bool { return c.Status != http.StatusOK }) {
+		if sink.Lookups[0]+sink.Lookups[http.StatusServiceUnavailable] > 0 ||
+			slices.ContainsFunc(sink.Calls, func(c traffic.Call) bool { return c.Status != http.StatusOK }) {
 			return true
 		}
 	}

@@ -21,9 +21,7 @@ const QuietTime = 5 * time.Second
 // stalled instance, which may still write a duplicate when its timeout expires.
 func Settled(log *traffic.Log, pipelines []chaos.Pipeline, now time.Duration) bool {
 	since := now - QuietTime
-	if len(pipelines) == 0 || len(log.Incomplete) > 0 || len(log.Produces) == 0 || log.Produces[len(log.Produces)-1].Sent > since ||
-		len(log.Assignments) > 0 && log.Assignments[len(log.Assignments)-1].At > since ||
-		slices.ContainsFunc(log.Processes, func(p traffic.Process) bool { return max(p.From, p.To) > since }) {
+	if len(pipelines) == 0 || len(log.Incomplete) > 0 || len(log.Produces) == 0 || activeSince(log, since) || awaitsDecoding(log, pipelines) {
 		return false
 	}
 	isExternal := func(p chaos.Pipeline) bool { return endsInSink(log, p) || sourceNamed(log, p.From) != nil }
@@ -40,17 +38,45 @@ func Settled(log *traffic.Log, pipelines []chaos.Pipeline, now time.Duration) bo
 	return !slices.ContainsFunc(pipelines, func(p chaos.Pipeline) bool { return !x.complete(p) }) && x.groupsCaughtUp()
 }
 
-// outputID returns the ID of a record if it is an output of a pipeline, and otherwise "".
-func outputID(targets []chaos.End, topic string, r traffic.Record) string {
+// IdleTime is how long nothing must have happened before a program counts as idle.
+const IdleTime = progressTime
+
+// Idle reports whether a run on real processes, where waiting is expensive, can stop although it is not
+// Settled: every group has committed all records and has its partitions assigned, and nothing has
+// happened for IdleTime since the faults ended. An output that the program holds back for longer
+// is missed.
+func Idle(log *traffic.Log, faultsEnd, now time.Duration) bool {
+	since := now - IdleTime
+	if since < faultsEnd || len(log.Assignments) == 0 || len(log.Incomplete) > 0 || activeSince(log, since) {
+		return false
+	}
+	for _, sink := range log.Sinks {
+		if slices.ContainsFunc(sink.Rows, func(r traffic.Row) bool { return r.By > since }) || len(sink.Calls) > 0 && sink.Calls[len(sink.Calls)-1].Sent > since {
+			return false
+		}
+	}
+	return newIndex(log).groupsCaughtUp()
+}
+
+// activeSince reports whether a record was produced, a partition assigned, or a process started or
+// ended after a time.
+func activeSince(log *traffic.Log, since time.Duration) bool {
+	return len(log.Produces) > 0 && log.Produces[len(log.Produces)-1].Sent > since ||
+		len(log.Assignments) > 0 && log.Assignments[len(log.Assignments)-1].At > since ||
+		slices.ContainsFunc(log.Processes, func(p traffic.Process) bool { return max(p.From, p.To) > since })
+}
+
+// outputIDs returns the IDs of a record if it is an output of a pipeline.
+func outputIDs(targets []chaos.End, topic string, r traffic.Record) []string {
 	for _, end := range targets {
 		if end.Topic != topic {
 			continue
 		}
-		if id, selected := identify(end, r); selected {
-			return id
+		if ids, selected := batchIDs(end, r); selected {
+			return ids
 		}
 	}
-	return ""
+	return nil
 }
 
 // mayBeComplete reports whether an output was sent for every ID of a pipeline's source, and whether
@@ -59,16 +85,17 @@ func mayBeComplete(log *traffic.Log, p chaos.Pipeline) bool {
 	sent, targets := map[string]bool{}, p.Targets()
 	for _, produce := range log.Produces {
 		for _, r := range produce.Records {
-			id := outputID(targets, produce.Partition.Topic, r)
-			if sent[id] = true; id != "" && p.Has(chaos.ExactlyOnce) && !produce.Transactional {
-				return false
+			for _, id := range outputIDs(targets, produce.Partition.Topic, r) {
+				if sent[id] = true; id != "" && p.Has(chaos.ExactlyOnce) && !produce.Transactional {
+					return false
+				}
 			}
 		}
 	}
 	return !slices.ContainsFunc(log.Produces, func(produce traffic.Produce) bool {
 		return produce.Partition.Topic == p.From && slices.ContainsFunc(produce.Records, func(r traffic.Record) bool {
-			id, selected := identify(p.Source(), r)
-			return selected && !sent[id]
+			id, _ := identify(p.Source(), r)
+			return id != "" && !sent[id]
 		})
 	})
 }
@@ -80,8 +107,11 @@ func (x *index) complete(p chaos.Pipeline) bool {
 	if from == nil {
 		return false
 	}
-	needed, targets := map[string]int{}, p.Targets()
+	needed, targets, consumers := map[string]int{}, p.Targets(), x.consumersOf(from)
 	for _, s := range from.sends {
+		if s.isOwnTombstone(consumers) {
+			continue
+		}
 		if id, _ := identify(p.Source(), s.record()); id != "" && (needed[id] == 0 || s == s.content.sends[0] || s.content.deliberate && s.first == s) {
 			needed[id]++
 		}
@@ -94,9 +124,10 @@ func (x *index) complete(p chaos.Pipeline) bool {
 			if !s.accepted() || s.retry != nil {
 				continue
 			}
-			id := outputID(targets, t.name, s.record())
-			if needed[id]--; needed[id] <= 0 || !p.Has(chaos.ExactlyOnce) && !p.Has(chaos.InOrder) {
-				delete(needed, id)
+			for _, id := range outputIDs(targets, t.name, s.record()) {
+				if needed[id]--; needed[id] <= 0 || !p.Has(chaos.ExactlyOnce) && !p.Has(chaos.InOrder) {
+					delete(needed, id)
+				}
 			}
 		}
 	}

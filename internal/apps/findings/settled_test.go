@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/traffic"
 )
 
 func TestSettled(t *testing.T) {
@@ -36,6 +37,31 @@ func TestSettled(t *testing.T) {
 		r.Final = nil
 		pipelines := []chaos.Pipeline{{From: "orders", To: "payments", Guarantees: []chaos.Guarantee{c.guarantee}}}
 		if got := Settled(&r.Log, pipelines, r.now+c.wait); got != c.want {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestIdleNeedsAllCommitsAndNoActivity(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		after func(r *run)
+		wait  time.Duration
+		want  bool
+	}{
+		{"everything is committed", func(*run) {}, IdleTime, true},
+		{"too soon", func(*run) {}, IdleTime - time.Second, false},
+		{"an input is not committed", func(r *run) { r.input("b") }, IdleTime, false},
+		{"a partition has no owner", func(r *run) { r.assign("app-1", orders0) }, IdleTime, false},
+		{"a sink still grows", func(r *run) { r.Sinks = []traffic.Sink{{Rows: []traffic.Row{{By: r.now + time.Second}}}} }, IdleTime, false},
+	} {
+		r := newRun()
+		r.assign("app-1", orders0, orders1)
+		r.input("a")
+		r.fetch("app-1", orders0, 0, 1)
+		r.commit("app-1", orders0, 1)
+		c.after(r)
+		if got := Idle(&r.Log, r.now, r.now+c.wait); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
 		}
 	}

@@ -131,6 +131,25 @@ func (s *stall) addExits(x *index, consumers map[string]bool) time.Duration {
 	return p.To
 }
 
+// describeDead describes the last exit of a service that had no instance left when the run ended, or
+// returns "". A service that does not consume the topic may finish without an error.
+func (x *index) describeDead(t *topic) string {
+	consumers, running := x.consumersOf(t), map[string]bool{}
+	for _, p := range x.log.Processes {
+		running[p.Service] = running[p.Service] || p.To == 0 || !beforeStop(x.log, p.To)
+	}
+	var last traffic.Process
+	for _, p := range x.log.Processes {
+		if !running[p.Service] && p.To > last.To && (consumers[p.Instance] || p.End != "exited with code 0") {
+			last = p
+		}
+	}
+	if last.To == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the process of %s ended at %s (%s), and no instance of its service ran afterwards", last.Instance, formatTime(last.To), last.End)
+}
+
 // exitedOnItsOwn reports whether a process exited without having been killed or sent SIGTERM.
 func exitedOnItsOwn(log *traffic.Log, p traffic.Process) bool {
 	return strings.HasPrefix(p.End, "exited") && beforeStop(log, p.To) && !slices.ContainsFunc(log.Faults, func(f traffic.Fault) bool {

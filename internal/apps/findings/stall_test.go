@@ -50,7 +50,10 @@ func TestAdviceOnAMissingOutputFollowsTheEvidence(t *testing.T) {
 			r.fetch("app-1", orders0, 1, 2)
 			r.output("app-1", "b")
 		}, []string{"instead of seeking"}, []string{reset}},
-		{"nothing consumes", func(r *run) { r.input("a") }, []string{"never fetched a record", "No group assigned orders/0"}, []string{reset}},
+		{"the program only produces", func(r *run) {
+			r.input("a")
+			r.produce("app-1", invoices0, "heartbeat")
+		}, []string{"never fetched a record", "No group assigned orders/0"}, []string{reset}},
 		{"the loop has ended", func(r *run) {
 			stopConsuming(r)
 			r.now += time.Minute
@@ -158,4 +161,25 @@ func TestUnconnected(t *testing.T) {
 	expect(`app-2 last logged "lookup kafka: no such host"`, true)
 	r.Software["app-1"] = "" // a request without a client ID
 	expect("", false)
+}
+
+func TestBacklogOfADeadServiceNamesTheInstance(t *testing.T) {
+	die := func(instances int) func(*run) {
+		return func(r *run) {
+			r.subscribe(2)
+			r.output("app-1", "a")
+			r.commit("app-1", orders0, 1)
+			for i := range instances {
+				r.Processes[i].To, r.Processes[i].End = r.tick(), "exited with code 2"
+			}
+			r.Stopped = r.tick()
+		}
+	}
+	const dead = "; the process of app-2 ended at 2.200s (exited with code 2), and no instance of its service ran afterwards judged"
+	for _, pipelines := range [][]chaos.Pipeline{nil, pipeline("orders", "payments", "", chaos.AtLeastOnce)} {
+		runPipelineCases(t, pipelines, true, []checkCase{
+			{"all instances", "unknown", dead, die(2)},
+			{"one of two", "unknown", "use less input", die(1)},
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -14,14 +15,20 @@ import (
 func (f *flow) adviseOnIDs() string {
 	p, unique := f.Pipeline, uniqueFields(f.inputs)
 	fromID, toID := bestFields(unique, f.targets[0].records)
-	p.FromID, p.ToID, p.Or = fromID, toID, slices.Clone(p.Or)
+	p.FromID, p.ToID, p.FromMatch, p.ToMatch, p.Or = fromID, toID, "", "", slices.Clone(p.Or)
 	for i, t := range f.targets[1:] {
 		if _, id := bestFields(map[chaos.Field]map[string]bool{fromID: unique[fromID]}, t.records); id != "" {
-			p.Or[i].ID = id
+			p.Or[i].ID, p.Or[i].Match = id, ""
 		}
 	}
 	if fromID != "" && p.Entry() != f.Entry() {
 		return "the records match if you declare the pipeline as " + p.Entry()
+	}
+	for _, t := range f.targets {
+		if r := f.findEmbeddedID(t); r != nil {
+			end := chaos.End{Topic: t.Topic, ID: chaos.ValueField, Where: t.Where, Match: "REGEXP"}
+			return fmt.Sprintf("the value of %s contains an input's ID; extract it with a regular expression, as in %s", r, end)
+		}
 	}
 	if sink := f.targets[0].topic.sink; sink != nil && len(sink.Rows) > 0 {
 		return fmt.Sprintf("give each input a unique ID, name it as in {topic: %s, id: value.FIELD}, and let the command of %s print only that on each line; it printed %.60q",
@@ -29,6 +36,20 @@ func (f *flow) adviseOnIDs() string {
 	}
 	p.FromID, p.ToID = "value.FIELD", "header.NAME"
 	return "give each input a unique ID that its output carries too, and name the two fields, as in " + p.Entry()
+}
+
+// findEmbeddedID returns an output whose value contains the ID of an input, or nil. It examines only
+// targets that match no input, and no rows, because their command can print the ID alone.
+func (f *flow) findEmbeddedID(t *target) *stored {
+	if sink := t.topic.sink; t.matched || sink != nil && !sink.Endpoint {
+		return nil
+	}
+	for _, r := range t.records[:min(len(t.records), sampleMax)] {
+		if slices.ContainsFunc(f.items[:min(len(f.items), sampleMax)], func(it *item) bool { return bytes.Contains(r.content.value, []byte(it.id)) }) {
+			return r
+		}
+	}
+	return nil
 }
 
 // uniqueFields returns the fields in which all records differ, each with the set of its texts.
@@ -103,8 +124,8 @@ func (f *flow) diagnoseDiverted(sends []*send) (client, advice string) {
 			continue
 		}
 		p := f.Pipeline
-		_, field := f.lookup(t, s.record())
-		p.Or = append(slices.Clone(p.Or), chaos.End{Topic: t.name, ID: field})
+		_, end := f.lookup(t, s.record())
+		p.Or = append(slices.Clone(p.Or), chaos.End{Topic: t.name, ID: end.ID, Match: end.Match})
 		return s.Client, fmt.Sprintf("%s wrote it to %s instead. If that is intended, as for a dead-letter topic, declare the pipeline as %s", s.Client, s.stored, p.Entry())
 	}
 	return "", ""

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,7 +47,12 @@ func TestExternalErrorsNameTheLine(t *testing.T) {
 		{"db: {", "shop: {", `:4: duplicate name "shop"`},
 		{"db: {", "node-1: {", `:4: the name "node-1" has the form of an instance`},
 		{"{command: [postgres], ready: [pg_isready], setup: [psql]}", "", ":4: dependency db must have a command"},
-		{"ledger: {command: [psql]}", "ledger:", ":6: sink ledger must have either a command or http"},
+		{"ledger: {command: [psql]}", "ledger:", ":6: sink ledger must have either a command, a file or http"},
+		{"ledger: {command: [psql]}", "ledger: {file: ../x}", ":6: file must be a path within"},
+		{"{package: .}", "{package: ., files: [../x]}", ":2: each item of files must be a path within"},
+		{"requests:", "cluster: {addresses: [kafka]}\nrequests:", ":9: an address must be a host name"},
+		{"requests:", "cluster: {addresses: ['db:9092']}\nrequests:", ":9: the address db:9092 has the name of another machine"},
+		{"requests:", "cluster: {sasl: {user: a, password: 'x,y'}}\nrequests:", ":9: the password of a must"},
 		{"ledger: {command: [psql]}", `ledger: {command: [psql, "{port}"]}`, ":6: a sink has no {port}"},
 		{"to: ledger", "to: leger", ":6: no pipeline ends in sink ledger"},
 		{"http:", "http: {idempotency_key: Idempotency-Key}", ":7: a field must be"},
@@ -65,22 +71,62 @@ func TestExternalErrorsNameTheLine(t *testing.T) {
 	}
 }
 
-func TestSimulationRejectsWhatOnlyRealProcessesHave(t *testing.T) {
-	const one = "services:\n  a: {package: .}\n"
-	const pipeline = "pipelines: [{from: in, to: out, guarantees: [at-least-once]}]\n"
-	for _, c := range []struct{ file, arg, want string }{
-		{one + "dependencies: {db: {setup: [x]}}", "", "dependencies"},
-		{one + pipeline + "sinks: {out: {command: [x]}}", "", "sinks"},
-		{one + pipeline + "requests: {in: {service: a, path: /}}", "", "requests"},
-		{one, "{port:a}", "{port:a}"},
-		{one, "{address:schema-registry}", "{address:schema-registry}"},
-		{one + "  schema-registry: {package: .}", "{address:schema-registry}", ""},
-	} {
-		file, err := readFiles(c.file, "")
+func TestRequestsTakeTheirBodiesFromAFile(t *testing.T) {
+	text := strings.Replace(withExternals, "path: /orders", `path: "/orders/{n}", file: users.jsonl, headers: {A: "a{n}", B: b}`, 1)
+	file, err := readFiles(text, `{"value":{"id":1}}`+"\n"+`{"value_base64":"AP8=","headers":{"B":"own"}}`)
+	testutil.Must(t, err)
+	requests := file.External.Requests[0]
+	var got []string
+	for i := range requests.Templates.Len() {
+		request, call, err := requests.New(i, "shop-1", "shop-1:80")
 		testutil.Must(t, err)
-		err = file.CheckSimulation(Overrides{Args: []string{c.arg}})
-		if (err == nil) != (c.want == "") || err != nil && !strings.HasSuffix(err.Error(), "does not support "+c.want) {
-			t.Errorf("%s: got the error %v, want one about %q", c.file, err, c.want)
+		got = append(got, strings.Join([]string{call.Path, request.Header.Get("A"), request.Header.Get("B"), string(call.Record.Value)}, " "))
+	}
+	if want := []string{`/orders/1 a1 b {"id":1}`, "/orders/2 a2 own \x00\xff"}; !slices.Equal(got, want) {
+		t.Errorf("got the requests %q, want %q", got, want)
+	}
+	for line, want := range map[string]string{
+		`{"key":"k","value":1}`:             "a request has no key",
+		`{"value_base64":"?"}`:              "value_base64 must be valid",
+		`{"value":1,"value_base64":"AP8="}`: "cannot be combined with value",
+		`{"value":1,"headers":{"a b":"c"}}`: "not a valid HTTP header",
+	} {
+		if _, err := readFiles(text, line); err == nil || !strings.Contains(err.Error(), ":10: record 1 of the file: ") || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got the error %v, want %q for record 1", line, err, want)
 		}
+	}
+	if _, err := readFiles(strings.Replace(text, "file:", "count: 1, file:", 1), `{"value":1}`); err == nil || !strings.Contains(err.Error(), "cannot have a count") {
+		t.Errorf("got the error %v, want one about the count", err)
+	}
+}
+
+func TestSimulationRunsOnlyGoCommands(t *testing.T) {
+	for command, want := range map[string]string{"[go, run, ./redis, x]": "", "[redis-server]": "dependency db: a simulation runs only", "[go, run, main.go]": "not go"} {
+		file, err := readFiles("services:\n  a: {package: .}\ndependencies: {db: {command: "+command+"}}", "")
+		testutil.Must(t, err)
+		if err := file.CheckSimulation(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got the error %v, want %q", command, err, want)
+		}
+	}
+}
+
+func TestPlanStoresFaultsOfLinksToAddressedDependencies(t *testing.T) {
+	file, err := readFiles(`services:
+  a: {package: ., args: ["{port:db}"]}
+  b: {package: .}
+dependencies: {db: {command: [x]}, unused: {command: [x]}}`, "")
+	testutil.Must(t, err)
+	plan, err := file.Plan(chaos.DrawForApp(1, chaos.RunDefault), Overrides{})
+	testutil.Must(t, err)
+	replayed, err := file.Plan(plan, Overrides{})
+	testutil.Must(t, err)
+	links := map[string]bool{}
+	for _, f := range replayed.App.NetworkFaults {
+		if slices.Contains(plan.App.Peers, f.Peer) {
+			links[f.Instance+" "+f.Peer] = true
+		}
+	}
+	if len(links) != 1 || !links["a-1 db"] || !slices.Equal(replayed.App.NetworkFaults, plan.App.NetworkFaults) {
+		t.Errorf("got faults of the links %v, want only a-1 to db, and the same faults in a replay", links)
 	}
 }

@@ -8,18 +8,20 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"odradek/chaos"
 	"odradek/internal/appbuild"
+	"odradek/internal/apps/external"
 	"odradek/sim"
 	"odradek/sim/host"
 )
 
-// Programs holds the compiled program of each service, for sim.Options.Services. Services with the
-// same package share a program.
+// Programs holds the compiled programs of the services and commands, for sim.Options.Services. Those
+// with the same package share a program.
 type Programs map[string]*host.Program
 
 // Close frees the programs. No simulation may be running them.
@@ -37,44 +39,60 @@ func (p Programs) Close() (err error) {
 var errCommand = errors.New("a simulation runs only Go packages and .wasm files, not a command")
 
 // CheckSimulation returns an error if only real processes can run the services.
-func (f *File) CheckSimulation(o Overrides) error {
-	app := f.override(f.App, o)
-	if what := f.External.Unsimulated(&app); what != "" {
-		return fmt.Errorf("a simulation does not support %s", what)
-	}
-	for _, s := range app.AllServices() {
+func (f *File) CheckSimulation() error {
+	for _, s := range f.App.AllServices() {
 		if f.Sources[s.Name].Package == "" {
 			return f.Locate(s.Name, errCommand)
+		}
+	}
+	for command := range f.External.Commands() {
+		if _, _, ok := external.GoPackage(*command.Words); !ok {
+			return fmt.Errorf("%s: a simulation runs only commands of the form [go, run, ./DIRECTORY, ARGUMENT], not %s", command.Owner, (*command.Words)[0])
 		}
 	}
 	return nil
 }
 
 // Load builds and compiles the programs for simulations, and records in f.App which of them use
-// package sim/app. Call it before Plan. Slow steps are announced on log.
+// package sim/app. Call it before Plan. Slow steps are announced on log. The error covers all programs
+// that do not build.
 func (f *File) Load(ctx context.Context, log io.Writer) (Programs, error) {
-	if err := f.CheckSimulation(Overrides{}); err != nil {
+	if err := f.CheckSimulation(); err != nil {
 		return nil, err
 	}
-	all := f.App.AllServices()
 	scratch, err := os.MkdirTemp("", "odradek-app-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(scratch)
 	programs, unmodified, builds := Programs{}, map[string]bool{}, sha256.New()
-	for i, s := range all {
-		source := f.Sources[s.Name].Package
-		if same := slices.IndexFunc(all[:i], func(other chaos.Service) bool { return f.Sources[other.Name].Package == source }); same >= 0 {
-			programs[s.Name], unmodified[s.Name] = programs[all[same].Name], unmodified[all[same].Name]
-			continue
+	loaded := map[string]string{} // the first name of each source
+	load := func(name, source string) error {
+		if same, ok := loaded[source]; ok {
+			if programs[same] != nil {
+				programs[name], unmodified[name] = programs[same], unmodified[same]
+			}
+			return nil
 		}
-		program, wasm, err := loadProgram(ctx, source, filepath.Join(scratch, s.Name+".wasm"), log)
-		if err != nil {
-			return nil, errors.Join(f.Locate(s.Name, err), programs.Close())
+		loaded[source] = name
+		program, wasm, err := loadProgram(ctx, source, filepath.Join(scratch, path.Base(name)+".wasm"), log)
+		if err == nil {
+			programs[name], unmodified[name] = program, !appbuild.ExpectsTask(wasm)
+			builds.Write(wasm)
 		}
-		programs[s.Name], unmodified[s.Name] = program, !appbuild.ExpectsTask(wasm)
-		builds.Write(wasm)
+		return err
+	}
+	for _, s := range f.App.AllServices() {
+		err = errors.Join(err, f.Locate(s.Name, load(s.Name, f.Sources[s.Name].Package)))
+	}
+	for command := range f.External.Commands() {
+		dir, _, _ := external.GoPackage(*command.Words)
+		if failure := load(dir, resolvePath(command.Dir, dir)); failure != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", command.Owner, failure))
+		}
+	}
+	if err != nil {
+		return nil, errors.Join(err, programs.Close())
 	}
 	changeServices(&f.App, func(s *chaos.Service) { s.Unmodified = unmodified[s.Name] })
 	f.Checksum = fmt.Sprintf("%.8x", builds.Sum(nil))

@@ -8,11 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"odradek/chaos"
 	"odradek/chaos/proc"
 	"odradek/internal/appbuild"
+	"odradek/internal/apps/external"
 )
 
 // ForCommand describes a single service, named chaos.AppService, that runs a command line.
@@ -22,28 +24,45 @@ func ForCommand(command []string, instances int) *File {
 	return file
 }
 
-// Native returns the services' programs for real processes. It builds Go packages for this machine,
-// into the directory scratch. Services with the same package share a program.
-func (f *File) Native(ctx context.Context, scratch string) (proc.Programs, error) {
+// Native returns the services' programs and the external parts for real processes. It builds Go
+// packages for this machine, each once, into the directory scratch.
+func (f *File) Native(ctx context.Context, scratch string) (proc.Programs, external.Config, error) {
+	config := f.External
 	scratch, err := filepath.Abs(scratch)
 	if err != nil {
-		return nil, err
+		return nil, config, err
 	}
-	programs, built := proc.Programs{}, map[string]string{}
+	built := map[string]string{}
+	build := func(dir, name string) (program string, err error) {
+		if built[dir] == "" {
+			built[dir] = filepath.Join(scratch, name)
+			err = buildNative(ctx, dir, built[dir])
+		}
+		return built[dir], err
+	}
+	programs := proc.Programs{}
 	for _, s := range f.App.AllServices() {
 		source := f.Sources[s.Name]
 		if source.Package != "" {
-			if built[source.Package] == "" {
-				built[source.Package] = filepath.Join(scratch, s.Name)
-				if err := buildNative(ctx, source.Package, built[source.Package]); err != nil {
-					return nil, f.Locate(s.Name, err)
-				}
+			program, err := build(source.Package, s.Name)
+			if err != nil {
+				return nil, config, f.Locate(s.Name, err)
 			}
-			source.Command = []string{built[source.Package]}
+			source.Command = []string{program}
 		}
 		programs[s.Name] = proc.Program{Command: source.Command, Dir: source.Dir}
 	}
-	return programs, nil
+	config.Dependencies, config.Sinks = slices.Clone(config.Dependencies), slices.Clone(config.Sinks)
+	for command := range config.Commands() {
+		if dir, args, ok := external.GoPackage(*command.Words); ok {
+			program, err := build(resolvePath(command.Dir, dir), fmt.Sprintf("command.%d", len(built)))
+			if err != nil {
+				return nil, config, fmt.Errorf("%s: %w", command.Owner, err)
+			}
+			*command.Words = append([]string{program}, args...)
+		}
+	}
+	return programs, config, nil
 }
 
 func buildNative(ctx context.Context, dir, output string) error {

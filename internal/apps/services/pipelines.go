@@ -25,7 +25,7 @@ func ParsePipelines(text string) ([]chaos.Pipeline, error) {
 func (d *document) pipelines(n *yaml.Node) (all []chaos.Pipeline) {
 	fields := d.fields(n, "a pipeline", "from", "to", "or", "guarantees")
 	from := d.end(fields["from"], "from")
-	p := chaos.Pipeline{From: from.Topic, FromID: from.ID, FromWhere: from.Where, Or: d.ends(fields["or"], "or")}
+	p := chaos.Pipeline{From: from.Topic, FromID: from.ID, FromMatch: from.Match, FromWhere: from.Where, Or: d.ends(fields["or"], "or")}
 	for _, guarantee := range d.texts(fields["guarantees"], "guarantees") {
 		p.Guarantees = append(p.Guarantees, chaos.Guarantee(guarantee))
 	}
@@ -34,7 +34,7 @@ func (d *document) pipelines(n *yaml.Node) (all []chaos.Pipeline) {
 		d.fail(n, "a pipeline must have from, to and guarantees")
 	}
 	for _, to := range targets {
-		p.To, p.ToID, p.ToWhere = to.Topic, to.ID, to.Where
+		p.To, p.ToID, p.ToMatch, p.ToWhere = to.Topic, to.ID, to.Match, to.Where
 		if err := p.Validate(); err != nil {
 			d.fail(n, "%w", err)
 		}
@@ -62,8 +62,8 @@ func (d *document) end(n *yaml.Node, what string) chaos.End {
 	if value := d.resolve(n); value == nil || value.Kind == yaml.ScalarNode {
 		return chaos.End{Topic: d.text(n, what)}
 	}
-	fields := d.fields(n, what, "topic", "id", "where")
-	end := chaos.End{Topic: d.text(fields["topic"], "topic"), ID: chaos.Field(d.text(fields["id"], "id"))}
+	fields := d.fields(n, what, "topic", "id", "match", "where")
+	end := chaos.End{Topic: d.text(fields["topic"], "topic"), ID: chaos.Field(d.text(fields["id"], "id")), Match: d.text(fields["match"], "match")}
 	if end.Topic == "" {
 		d.fail(n, "%s must have a topic", what)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 
 	"odradek/chaos"
@@ -16,9 +17,9 @@ inputs:
   - {topic: orders, count: 2, key: !!binary /wA=, value: "v{n}", headers: {order-id: "o-{n}"}}
   - {topic: users, file: users.jsonl, headers: {source: test, n: "{n}"}}
 pipelines:
-  - from: {topic: orders, id: header.order-id, where: {value.state: "paid, in full", value.void: "null"}}
-    to: [{topic: payments, id: value.order.id}, audit]
-    or: rejected
+  - from: {topic: orders, id: header.order-id, match: 'o-(\d+)', where: {value.state: "paid, in full", value.void: "null"}}
+    to: [{topic: payments, id: value.order.id, match: '\xff(.+)'}, audit]
+    or: {topic: rejected, match: "[0-9]+"}
     guarantees: [at-least-once]
 `
 
@@ -52,15 +53,25 @@ func TestIDsFiltersAndBinaryInputsSurviveASavedPlan(t *testing.T) {
 
 	payments := chaos.Pipeline{
 		From: "orders", FromID: "header.order-id", FromWhere: chaos.Filter{"value.state": "paid, in full", "value.void": "null"},
-		To: "payments", ToID: "value.order.id", Or: []chaos.End{{Topic: "rejected"}}, Guarantees: []chaos.Guarantee{chaos.AtLeastOnce},
+		To: "payments", ToID: "value.order.id", Or: []chaos.End{{Topic: "rejected", Match: "[0-9]+"}}, Guarantees: []chaos.Guarantee{chaos.AtLeastOnce},
+		FromMatch: `o-(\d+)`, ToMatch: `\xff(.+)`,
 	}
 	audit := payments
-	audit.To, audit.ToID = "audit", ""
+	audit.To, audit.ToID, audit.ToMatch = "audit", "", ""
 	if want := []chaos.Pipeline{payments, audit}; !reflect.DeepEqual(plan.App.Pipelines, want) || len(plan.App.Topics) != 5 {
 		t.Errorf("got the pipelines %v and the topics %v, want %v and five topics", plan.App.Pipelines, plan.App.Topics, want)
 	}
 	if again, err := ParsePipelines(payments.String()); err != nil || !reflect.DeepEqual(again, []chaos.Pipeline{payments}) {
 		t.Errorf("%s was parsed as %v with the error %v, want the same pipeline", payments, again, err)
+	}
+}
+
+func TestInvalidMatchIsRejected(t *testing.T) {
+	for match, want := range map[string]string{`'('`: "match must be a regular expression", `"\xff"`: "match must be ASCII"} {
+		_, err := readFiles(strings.Replace(identified, `"[0-9]+"`, match, 1), identifiedRecords)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got the error %v, want %q", match, err, want)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -39,11 +40,17 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 		app.Pipelines = nil
 		plan := chaos.WithAppOf(base, app)
 		plan.App.Pipelines = pipelines
+		f.External.AddLinkFaults(&plan, func(service string) []string { return f.Sources[service].Command })
 		return plan, f.validate(&plan)
 	}
 	for _, s := range base.App.AllServices() {
 		if _, known := f.Sources[s.Name]; !known {
 			return base, fmt.Errorf("the plan runs the service %s, for which no program was given: pass the --app or --services that it was saved with", s.Name)
+		}
+	}
+	for _, peer := range base.App.Peers {
+		if !slices.Contains(f.External.Listeners(), peer) {
+			return base, fmt.Errorf("the plan has faults of the links to %s, which is no dependency or HTTP sink: pass the --services that it was saved with", peer)
 		}
 	}
 	app := f.override(*base.App, o)
@@ -56,7 +63,11 @@ func (f *File) validate(plan *chaos.Plan) error {
 	if err := plan.Validate(); err != nil {
 		return err
 	}
-	return f.External.Validate(plan.App)
+	texts := f.External.Texts()
+	for _, s := range plan.App.AllServices() {
+		texts = append(texts, f.External.ServiceTexts(s, f.Sources[s.Name].Command)...)
+	}
+	return cmp.Or(f.External.Validate(plan.App), f.External.CheckAddressed(plan.App, texts))
 }
 
 // addImpliedTopics adds the topics that only inputs and pipelines name.

@@ -52,6 +52,20 @@ func (open opener) readText(name string, bytesMax int) ([]byte, error) {
 	return text, nil
 }
 
+// readBytes returns the content of a file unchanged.
+func (open opener) readBytes(name string, bytesMax int) ([]byte, error) {
+	file, err := open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	content, err := io.ReadAll(io.LimitReader(file, int64(bytesMax)+1))
+	if err == nil && len(content) > bytesMax {
+		err = fmt.Errorf("%s: the file is larger than %d bytes", name, bytesMax)
+	}
+	return content, err
+}
+
 // A reader builds a File from a YAML document.
 type reader struct {
 	document
@@ -70,7 +84,7 @@ func read(name string, open opener) (*File, error) {
 	r := &reader{document: document{name: name}, open: open, file: File{Sources: map[string]Source{}}, nodes: map[string]*yaml.Node{}}
 	root := r.parse(text)
 	r.rejectCompose(root)
-	sections := r.fields(root, "the file", "services", "topics", "inputs", "pipelines", "dependencies", "sinks", "requests")
+	sections := r.fields(root, "the file", "services", "topics", "inputs", "pipelines", "dependencies", "sinks", "requests", "cluster")
 	for _, e := range r.entries(sections["services"], "services") {
 		r.addService(e)
 	}
@@ -86,6 +100,7 @@ func read(name string, open opener) (*File, error) {
 	for _, e := range r.entries(sections["requests"], "requests") {
 		r.addRequests(e)
 	}
+	r.readCluster(sections["cluster"])
 	for _, e := range r.entries(sections["topics"], "topics") {
 		r.addTopic(e)
 	}
@@ -126,15 +141,18 @@ func (r *reader) remember(list string, length int, n *yaml.Node) {
 }
 
 // path converts a path in the file to one that is valid in the working directory.
-func (r *reader) path(name string) string {
+func (r *reader) path(name string) string { return resolvePath(filepath.Dir(r.name), name) }
+
+// resolvePath returns the path of a name that is absolute, or relative to dir.
+func resolvePath(dir, name string) string {
 	if filepath.IsAbs(name) {
 		return filepath.Clean(name)
 	}
-	return filepath.Join(filepath.Dir(r.name), name)
+	return filepath.Join(dir, name)
 }
 
 func (r *reader) addService(e entry) {
-	fields := r.fields(e.value, "service "+e.name, "package", "command", "instances", "args", "environment")
+	fields := r.fields(e.value, "service "+e.name, "package", "command", "instances", "args", "environment", "files")
 	source := Source{Command: r.texts(fields["command"], "command"), Dir: filepath.Dir(r.name), position: r.position(e.key)}
 	if name := r.text(fields["package"], "package"); name != "" {
 		source.Package = r.path(name)
@@ -148,6 +166,7 @@ func (r *reader) addService(e entry) {
 		Args: r.texts(fields["args"], "args"), Env: r.environment(fields["environment"]),
 	})
 	r.file.Sources[e.name] = source
+	r.addFiles(e.name, fields["files"])
 	r.remember("services", len(app.Services), e.key)
 }
 
@@ -193,7 +212,7 @@ func (r *reader) addImpliedTopics(n *yaml.Node) {
 const listMax = 64
 
 func (r *reader) addInput(n *yaml.Node) {
-	fields := r.fields(n, "an input", "topic", "count", "key", "value", "headers", "file")
+	fields := r.fields(n, "an input", "topic", "count", "key", "value", "headers", "file", "schema")
 	app := &r.file.App
 	input := chaos.DefaultInput(r.text(fields["topic"], "topic"))
 	input.Count = r.number(fields["count"], "count", input.Count)
@@ -217,6 +236,9 @@ func (r *reader) addInput(n *yaml.Node) {
 	}
 	input.Headers = r.settings(fields["headers"], "headers")
 	app.Inputs = append(app.Inputs, input)
+	if fields["schema"] != nil {
+		r.addSchema(fields["schema"])
+	}
 	r.remember("inputs", len(app.Inputs), n)
 	r.addImpliedTopics(n)
 }

@@ -3,10 +3,11 @@
 // package. The package builds the programs for a simulation, and adds the services to a plan:
 //
 //	file, err := services.Read("services.yaml") // or services.ForPackage("./billing", 3)
+//	err = file.EncodeInputs(schemas.Serde{})
 //	programs, err := file.Load(ctx, os.Stderr)
 //	defer programs.Close()
 //	plan, err := file.Plan(chaos.DrawForApp(seed, chaos.RunDefault), services.Overrides{})
-//	result, err := sim.Run(sim.Options{Plan: plan, Program: guest, Services: programs})
+//	result, err := sim.Run(sim.Options{Plan: plan, Program: guest, Services: programs, External: sim.External{Config: file.External}})
 package services
 
 import (
@@ -23,10 +24,12 @@ type File struct {
 	App chaos.App
 	// Sources holds the program of each service, by the service's name.
 	Sources map[string]Source
-	// External holds the dependencies, sinks and requests, which plans do not store either.
+	// External holds the other sections of the file, which plans do not store either.
 	External external.Config
 	// Checksum identifies the builds of all programs. Load sets it.
 	Checksum string
+
+	unencoded []schemaInput // the inputs that await EncodeInputs
 }
 
 // A Source is the program of a service. Either Package or Command is set.

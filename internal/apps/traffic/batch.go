@@ -114,6 +114,7 @@ func (o *Observer) records(b *batch, spend func(size int) bool) ([]Record, error
 		if !r.Ok() {
 			return nil, errMalformed
 		}
+		records[i].MarkEncoded()
 	}
 	o.decoded[digest] = records
 	return records, nil

@@ -17,7 +17,6 @@ const (
 	pendingMax = 10_000
 	// tlsHandshake is the first two bytes of a TLS connection: the record type and the major version.
 	tlsHandshake = 0x1603
-	usePlaintext = "configure the program with security.protocol=PLAINTEXT for the test"
 )
 
 // A Conn observes one connection to a broker. It needs no cleanup when the connection closes.
@@ -28,6 +27,7 @@ type Conn struct {
 	fromBroker          bool
 	requests, responses []byte // the incomplete message in each direction
 	pending             []pendingRequest
+	saslTokens          int  // the messages without a header that are still to follow SASLHandshake v0
 	closed              bool // by the client
 	broken              bool // the bytes are not Kafka's protocol
 }
@@ -79,7 +79,7 @@ func (c *Conn) split(buffer *[]byte, data []byte, onFrame func([]byte)) {
 	for len(data) >= prefixBytes && !c.broken {
 		size := binary.BigEndian.Uint32(data)
 		if size>>16 == tlsHandshake {
-			c.abandon("it is not plaintext Kafka protocol but TLS, which the test cluster does not offer; " + usePlaintext)
+			c.abandon("it is not plaintext Kafka protocol but TLS, which a .wasm file cannot use; pass the program's directory instead")
 		} else if size > frameBytesMax {
 			c.abandon("a message is too large, or is not plaintext Kafka protocol")
 		} else if end := prefixBytes + int(size); end <= len(data) {
@@ -115,8 +115,13 @@ var observedKeys = []kmsg.Key{
 func (c *Conn) onRequest(at time.Duration, frame []byte) {
 	r := kbin.Reader{Src: frame}
 	key, version, correlation := r.Int16(), r.Int16(), r.Int32()
-	if kmsg.Key(key) == kmsg.SASLHandshake && c.process.instance {
-		c.observer.MarkIncomplete(c.client + " tried to authenticate with SASL, but the test cluster has no authentication; " + usePlaintext)
+	if kmsg.Key(key) == kmsg.SASLHandshake && c.process.instance && !c.observer.config.SASL {
+		c.observer.MarkIncomplete(c.client + " tried to authenticate with SASL, but the test cluster has no users; " +
+			"add `cluster: {sasl: {user: NAME, password: PASSWORD}}` to a services file")
+	}
+	if r.Ok() && c.process.instance && !c.checkVersion(kmsg.Key(key), version, frame) {
+		c.identify("", nil)
+		return
 	}
 	if !r.Ok() || !slices.Contains(observedKeys, kmsg.Key(key)) || c.fromBroker && kmsg.Key(key) != kmsg.Fetch {
 		return

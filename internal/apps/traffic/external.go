@@ -14,11 +14,21 @@ type Sink struct {
 	Endpoint       bool
 	IdempotencyKey chaos.Field
 	Calls          []Call
+	// Lookups counts the GET, HEAD and OPTIONS requests by their status. They are not among the Calls.
+	Lookups map[int]int
 	// Rows are the lines that the sink's command printed when it last succeeded, which was at ReadAt.
 	Rows   []Row
 	ReadAt time.Duration
 	// Failure is the reason why the sink's present contents are unknown, or "".
 	Failure string
+}
+
+// CountLookup counts a request that only reads. status is 0 if its response was lost.
+func (s *Sink) CountLookup(status int) {
+	if s.Lookups == nil {
+		s.Lookups = map[int]int{}
+	}
+	s.Lookups[status]++
 }
 
 // A Row is an ID in a sink that a command reads. It was stored between the reads at After and By. By
@@ -47,6 +57,15 @@ func (s *Sink) SetRows(at time.Duration, texts []string) {
 		}
 	}
 	s.ReadAt, s.Failure = at, ""
+}
+
+// SetRead records the outcome of a read, like SetRows.
+func (s *Sink) SetRead(at time.Duration, texts []string, err error) {
+	if err != nil {
+		s.Failure = err.Error()
+	} else {
+		s.SetRows(at, texts)
+	}
 }
 
 // A Source is a series of HTTP requests that the built-in client has sent to a service.

@@ -32,6 +32,8 @@ type Log struct {
 	// Incomplete lists the reasons why events are missing, such as a size limit or an undecodable
 	// batch. The absence of an event then proves nothing.
 	Incomplete []string
+	// Unserved holds the first request of each API that the brokers rejected for its version.
+	Unserved []Unserved
 	// Stopped is when the program was told to stop at the end of the run; 0 if that is not known.
 	Stopped time.Duration
 	// Software identifies the client library on each machine: the software name of its ApiVersions
@@ -62,6 +64,7 @@ type Record struct {
 	Timestamp  int64 // in milliseconds since the Unix epoch
 	Key, Value []byte
 	Headers    Headers
+	Decoded    Decoded
 }
 
 // A Produce is one attempt to append a batch.

@@ -13,6 +13,8 @@ type Config struct {
 	Brokers []string
 	// Settings are the brokers' settings that differ from the defaults.
 	Settings map[string]string
+	// SASL is set if the instances can authenticate.
+	SASL bool
 	// BytesMax limits the approximate memory use of the events, and separately that of Log.Final.
 	// It defaults to 256 MiB.
 	BytesMax int

@@ -169,7 +169,7 @@ func TestProduceIsRecordedInEveryVersion(t *testing.T) {
 		}
 		expect(t, fmt.Sprint("version ", version), all[0], Produce{
 			Client: "app-1", Broker: "node-1", ClientID: "test", Sent: time.Second, Answered: 4 * time.Second, Partition: orders, Acks: -1, ProducerID: 7, BaseOffset: 40,
-			Records: []Record{{-1, 1000, []byte("a"), []byte("value"), nil}, {-1, 1001, []byte("b"), []byte("value"), nil}},
+			Records: []Record{{-1, 1000, []byte("a"), []byte("value"), nil, Decoded{}}, {-1, 1001, []byte("b"), []byte("value"), nil, Decoded{}}},
 		})
 		expect(t, "error and offset of the rejected batch", []int64{int64(all[1].Error), all[1].BaseOffset}, []int64{6, -1})
 		expect(t, "response time with acks=0", all[2].Answered, time.Duration(0))
@@ -450,6 +450,21 @@ func TestRecoveryTimeFollowsTheClientsTimeouts(t *testing.T) {
 		s.request(s.Connect("app-1", "node-1"), c.request)
 		if got := s.RecoveryTime(); got != c.want {
 			t.Errorf("after %+v: got %v, want %v", c.request, got, c.want)
+		}
+	}
+}
+
+func TestRecoveryCauseNamesTheLongestTimeout(t *testing.T) {
+	for want, request := range map[string]kmsg.Request{
+		"5m0s (max.poll.interval.ms)":  &kmsg.JoinGroupRequest{Version: 5, SessionTimeoutMillis: 6000, RebalanceTimeoutMillis: 300_000},
+		"10s (session.timeout.ms)":     &kmsg.JoinGroupRequest{Version: 0, SessionTimeoutMillis: 10_000},
+		"45s, which the brokers set":   &kmsg.ShareGroupHeartbeatRequest{Version: 1},
+		"40s (transaction.timeout.ms)": &kmsg.InitProducerIDRequest{TransactionalID: kmsg.StringPtr("t"), TransactionTimeoutMillis: 40_000},
+	} {
+		s := newScript(Config{})
+		s.request(s.Connect("app-1", "node-1"), request)
+		if got := s.RecoveryCause(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want it to contain %q", got, want)
 		}
 	}
 }

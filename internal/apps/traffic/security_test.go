@@ -15,7 +15,7 @@ func TestSASLAndTLSOfAnInstanceAreNamed(t *testing.T) {
 		want   string
 	}{
 		{"app-1", login, "app-1 tried to authenticate with SASL"},
-		{"app-1", []byte{0x16, 3, 1, 2, 0}, "TLS, which the test cluster does not offer"},
+		{"app-1", []byte{0x16, 3, 1, 2, 0}, "TLS, which a .wasm file cannot use"},
 		{"producer-1", login, ""}, // the built-in clients log in if the plan requires it
 	} {
 		s := newScript(Config{})

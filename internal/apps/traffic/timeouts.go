@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"fmt"
 	"strconv"
 	"time"
 
@@ -11,7 +12,10 @@ import (
 const RecoveryMax = 15 * time.Minute
 
 // timeouts holds the longest timeouts that any client has used.
-type timeouts struct{ session, rebalance, transaction time.Duration }
+type timeouts struct {
+	session, rebalance, transaction time.Duration
+	clientSession                   time.Duration // the longest session that a client has chosen itself
+}
 
 // RecoveryTime returns how long correct clients may be blocked after the last fault. A rebalance can
 // wait until its own timeout, or until a killed member's session expires. It can then assign
@@ -22,10 +26,26 @@ func (o *Observer) RecoveryTime() time.Duration {
 	return min(max(t.rebalance, t.session)+t.session+t.transaction, RecoveryMax)
 }
 
+// RecoveryCause names the timeout that contributes most to RecoveryTime, with its setting in the Java
+// client and librdkafka.
+func (o *Observer) RecoveryCause() string {
+	t := o.timeouts
+	switch sessions := 2 * t.session; {
+	case t.transaction > max(t.rebalance, sessions):
+		return fmt.Sprintf("a producer's transaction timeout of %v (transaction.timeout.ms)", t.transaction)
+	case t.rebalance > t.session:
+		return fmt.Sprintf("a consumer's rebalance timeout of %v (max.poll.interval.ms)", t.rebalance)
+	case t.session > t.clientSession:
+		return fmt.Sprintf("the session timeout of %v, which the brokers set for this group protocol", t.session)
+	}
+	return fmt.Sprintf("a consumer's session timeout of %v (session.timeout.ms)", t.session)
+}
+
 func (t *timeouts) observe(req kmsg.Request, settings map[string]string) {
 	millis := func(ms int32) time.Duration { return time.Duration(ms) * time.Millisecond }
 	switch req := req.(type) {
 	case *kmsg.JoinGroupRequest:
+		t.clientSession = max(t.clientSession, millis(req.SessionTimeoutMillis))
 		t.session, t.rebalance = max(t.session, millis(req.SessionTimeoutMillis)), max(t.rebalance, millis(req.RebalanceTimeoutMillis))
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		t.session, t.rebalance = max(t.session, groupSession(settings, "consumer")), max(t.rebalance, millis(req.RebalanceTimeoutMillis))

@@ -1,5 +1,6 @@
 // Package passing identifies the transient errors of a cluster that is starting, electing a leader
-// or moving a coordinator. The request had no effect, and may succeed if it is retried.
+// or moving a coordinator. The request had no effect, and may succeed if it is retried. It also
+// has the retry loop of clients, and the wider rule for requests that are safe to repeat.
 package passing
 
 import (
@@ -10,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/internal/base/clamp"
 	"odradek/internal/base/pause"
 )
 
@@ -21,6 +23,13 @@ var transientErrors = []error{
 // Is reports whether err is transient.
 func Is(err error) bool {
 	return slices.ContainsFunc(transientErrors, func(each error) bool { return errors.Is(err, each) })
+}
+
+// IsPermanent reports whether err is a Kafka error that is not retriable. An idempotent request may
+// be repeated after any other error, including a timeout or a broken connection.
+func IsPermanent(err error) bool {
+	code, ok := errors.AsType[*kerr.Error](err)
+	return ok && !code.Retriable
 }
 
 // IsRejection reports whether a cluster has permanently rejected one item, such as a topic or a
@@ -36,10 +45,22 @@ const retryBackoff = 100 * time.Millisecond
 // Retry calls fn until it returns anything but a transient error, the timeout expires, or ctx is
 // done. It returns the result of the last call.
 func Retry(ctx context.Context, timeout time.Duration, fn func() error) error {
+	return RetryUnless(ctx, func(err error) bool { return !Is(err) }, timeout, retryBackoff, fn)
+}
+
+// RetryUnless calls fn until it succeeds, its error is permanent, the timeout expires, or ctx is
+// done. It waits for backoff between calls, and returns the result of the last one.
+func RetryUnless(ctx context.Context, permanent func(error) bool, timeout, backoff time.Duration, fn func() error) error {
 	for start := time.Now(); ; {
 		err := fn()
-		if !Is(err) || time.Since(start) > timeout || !pause.For(ctx, retryBackoff) {
+		if err == nil || permanent(err) || time.Since(start) > timeout || !pause.For(ctx, backoff) {
 			return err
 		}
 	}
+}
+
+// Repeat calls fn until it succeeds or ctx is done, whatever its error. It is for harnesses that
+// must complete a step while faults are injected, and returns the result of the last call.
+func Repeat(ctx context.Context, backoff time.Duration, fn func() error) error {
+	return RetryUnless(ctx, func(error) bool { return false }, clamp.Forever, backoff, fn)
 }

@@ -79,6 +79,16 @@ func TestBackupAndRestore(t *testing.T) {
 	run(t, "restore --execute --from "+url+at, 0, "Already restored: orders, plain.", "restored_topics=0 copied_bytes=0 failed=0\n")
 	run(t, "backup verify --records file://"+targetDir, 0, "records=1 problems=0\n")
 
+	// Only deleting a corrupt backup ends its report, so that is the advice.
+	manual, err := filepath.Glob(dir + "/*/backups/*/*-manual.backup")
+	testutil.Must(t, err)
+	older := filepath.Join(filepath.Dir(manual[0]), "00000000000000000000-000000000000001-0000000000000001-manual.backup")
+	testutil.Must(t, os.WriteFile(older, []byte("corrupt"), 0o600))
+	if out := run(t, "backup verify "+url, 1, filepath.Base(older), "delete the corrupt object"); strings.Contains(out, "backup now --records") {
+		t.Errorf("got\n%s\nwant no advice to upload records again", out)
+	}
+	testutil.Must(t, os.Remove(older))
+
 	segments, err := filepath.Glob(dir + "/*/*/*/*.log")
 	testutil.Must(t, errors.Join(err, os.Remove(segments[0])))
 	run(t, "backup verify "+url, 1, "Problem: orders-0: offsets 0 to 0: ", "problems=1\n")

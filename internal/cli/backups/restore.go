@@ -87,6 +87,7 @@ func (o *restoreOptions) run(command *cobra.Command) error {
 		return err
 	}
 	defer client.Close()
+	o.TargetStore = o.targetStore
 	plan, err := restore.NewPlan(command.Context(), from, client, o.Options)
 	if err != nil {
 		return err
@@ -98,7 +99,7 @@ func (o *restoreOptions) run(command *cobra.Command) error {
 	if !o.execute || len(plan.Problems) > 0 {
 		return o.showPlan(out, plan)
 	}
-	to, err := o.targetStore(plan)
+	to, err := o.targetStore(plan.Target.StoreURL)
 	if err != nil {
 		return err
 	}
@@ -118,8 +119,8 @@ func (o *restoreOptions) run(command *cobra.Command) error {
 }
 
 // targetStore opens the target cluster's store. It returns nil if that is the store of --from.
-func (o *restoreOptions) targetStore(plan *restore.Plan) (store.Store, error) {
-	url := cmp.Or(o.to, plan.Target.StoreURL)
+func (o *restoreOptions) targetStore(brokersURL string) (store.Store, error) {
+	url := cmp.Or(o.to, brokersURL)
 	if o.toStore.IsSet() {
 		return o.toStore.Open(url)
 	}
@@ -134,7 +135,7 @@ func (o *restoreOptions) targetStore(plan *restore.Plan) (store.Store, error) {
 // plan is still shown without access to the target's store.
 func (o *restoreOptions) addShortfalls(ctx context.Context, plan *restore.Plan) {
 	var shortfalls []string
-	to, err := o.targetStore(plan)
+	to, err := o.targetStore(plan.Target.StoreURL)
 	if err == nil {
 		shortfalls, err = plan.Shortfalls(ctx, to)
 	}

@@ -218,7 +218,10 @@ func printVerification(out io.Writer, v *backup.Verification, records bool) erro
 		fmt.Fprintf(out, "Note: no current manifest refers to %s (%s), as during uploads and deletions\n", count(v.Unreferenced, "object"), size(v.UnreferencedBytes))
 	}
 	printLabeled(out, "Problem", v.Problems)
-	if len(v.Problems) > 0 {
+	if v.CorruptBackups > 0 {
+		fmt.Fprintln(out, "A corrupt backup can't be repaired, and no other backup depends on it. Make sure that `odradek backup list` shows a newer one, which `odradek backup now` saves, and delete the corrupt object.")
+	}
+	if len(v.Problems) > v.CorruptBackups+v.Nameless+v.Deleted {
 		fmt.Fprintln(out, "If the cluster is running, `odradek backup now --records` uploads again what its leaders still have.")
 	}
 	read := "not_read"

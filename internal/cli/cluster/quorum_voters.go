@@ -114,24 +114,16 @@ func findMember(members []quorumMember, id int32) *quorumMember {
 // retry calls step with a fresh description of the quorum until step succeeds, fails permanently,
 // or --wait expires. Meanwhile, it prints what it is waiting for.
 func (v voterEditor) retry(step func(*quorumState) error) error {
-	w := remote.Wait{Retrier: remote.RetrierOf(v.command), Start: time.Now()}
-	for {
-		quorum, err := operate.DescribeQuorum(v.command.Context(), v.client)
-		if err == nil {
-			err = step(quorum)
-		}
-		if err == nil || !remote.IsTransient(err) && !errors.Is(err, kerr.RequestTimedOut) && !errors.Is(err, errPending) {
-			return err
-		}
-		if err := w.Observe(err); err != nil {
-			return err
-		}
-		select {
-		case <-v.command.Context().Done():
-			return err
-		case <-time.After(remote.RetryInterval):
-		}
+	retriable := func(err error) bool {
+		return remote.IsTransient(err) || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, errPending)
 	}
+	return remote.RetrierOf(v.command).While(v.command.Context(), retriable, func() error {
+		quorum, err := operate.DescribeQuorum(v.command.Context(), v.client)
+		if err != nil {
+			return err
+		}
+		return step(quorum)
+	})
 }
 
 // add makes a controller a voter as soon as it has joined the cluster and caught up.

@@ -154,7 +154,7 @@ func fetchUpgradeStatus(ctx context.Context, client *kgo.Client) (*upgradeStatus
 }
 
 // queryNode queries a node for its supported levels and the cluster's finalized level. Release
-// 061cb47 reports neither, and supports only metadata.Level42.
+// Release 0.1.0 reports neither, and supports only metadata.Level42.
 func (s *upgradeStatus) queryNode(ctx context.Context, client *kgo.Client, node *upgradeNode) error {
 	ctx, cancel := context.WithTimeout(ctx, remote.QueryTimeout)
 	defer cancel()

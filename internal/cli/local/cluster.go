@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/base/pause"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/setup"
@@ -298,11 +299,9 @@ func awaitNode(ctx context.Context, node clusterNode, admin *kadm.Client, state 
 		if err == nil && len(brokers) == len(state.Nodes) {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !pause.For(ctx, readyPollInterval) {
 			return fmt.Errorf("node %d has found %d of %d nodes after %v: %w; see its log, %s", node.ID, len(brokers), len(state.Nodes), readyTimeout,
 				errors.Join(err, ctx.Err()), logName(dir, node.ID))
-		case <-time.After(readyPollInterval):
 		}
 	}
 }

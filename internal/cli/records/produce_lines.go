@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/base/pause"
 	"odradek/internal/base/textfile"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
@@ -244,12 +245,7 @@ func (p *lineProducer) hasFailed() bool {
 // --wait, and nil when ctx is done.
 func (p *lineProducer) watch(ctx context.Context, retrier remote.Retrier) error {
 	w, before := remote.Wait{Retrier: retrier}, 0
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(remote.RetryInterval):
-		}
+	for pause.For(ctx, remote.RetryInterval) {
 		p.mu.Lock()
 		written, pending := p.linesAcked, p.linesRead-p.linesAcked
 		p.mu.Unlock()
@@ -262,6 +258,7 @@ func (p *lineProducer) watch(ctx context.Context, retrier remote.Retrier) error 
 			return err
 		}
 	}
+	return nil
 }
 
 // stallCause returns the most likely reason why records are not acknowledged.

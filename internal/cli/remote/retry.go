@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"odradek/internal/base/clamp"
 	"odradek/internal/base/passing"
+	"odradek/internal/base/pause"
 	"odradek/internal/cli/cmdutil"
 )
 
@@ -58,25 +60,31 @@ func IsTransient(err error) bool { return errors.Is(err, ErrNoLeader) || passing
 // is normally permanent. It is retried if some broker knows all the given topics, because then the
 // responding broker's metadata is merely stale.
 func (p Retrier) Do(ctx context.Context, client *kgo.Client, topics []string, fn func() error) error {
+	retriable := func(err error) bool {
+		unknown := errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID)
+		return IsTransient(err) || unknown && AnyBrokerKnows(ctx, client, topics)
+	}
+	return p.While(ctx, retriable, func() error {
+		err := fn()
+		if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
+			// Unwrap the error, so that its message does not name the sharded request.
+			return shards.Errs[0].Err
+		}
+		return err
+	})
+}
+
+// While calls fn for as long as it fails with a retriable error, up to the timeout. Meanwhile, it
+// prints what it is waiting for.
+func (p Retrier) While(ctx context.Context, retriable func(error) bool, fn func() error) error {
 	w := Wait{Retrier: p, Start: time.Now()}
 	for {
 		err := fn()
-		var shards *kadm.ShardErrors
-		if errors.As(err, &shards) && len(shards.Errs) > 0 {
-			// Unwrap the error, so that its message does not name the sharded request.
-			err = shards.Errs[0].Err
-		}
-		unknown := errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID)
-		if err == nil || !IsTransient(err) && !(unknown && AnyBrokerKnows(ctx, client, topics)) {
+		if err == nil || !retriable(err) {
 			return err
 		}
-		if err := w.Observe(err); err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(RetryInterval):
+		if expired := w.Observe(err); expired != nil || !pause.For(ctx, RetryInterval) {
+			return cmp.Or(expired, err)
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"odradek/chaos"
+	"odradek/internal/appbuild"
+	"odradek/internal/apps/findings"
 	"odradek/internal/apps/services"
 	"odradek/internal/base/quote"
 	"odradek/sim"
@@ -29,6 +31,7 @@ type appOptions struct {
 	file                *services.File     // set by parse; nil without a program
 	spec                services.Overrides // the flags that override the file or a saved plan; set by parse
 	programs            services.Programs  // set by load
+	external            sim.External       // its Config is set by load
 }
 
 func (a *appOptions) register(flags *pflag.FlagSet) {
@@ -57,6 +60,9 @@ func (a *appOptions) parse(flags *pflag.FlagSet) (err error) {
 	case a.servicesFile != "":
 		a.source = a.servicesFile
 		if a.file, err = services.Read(a.servicesFile); err != nil {
+			return err
+		}
+		if err := a.file.EncodeInputs(a.external.Serde); err != nil {
 			return err
 		}
 	case a.source != "":
@@ -126,16 +132,25 @@ func (a *appOptions) load(ctx context.Context, log io.Writer) (err error) {
 	if a.file == nil {
 		return nil
 	}
-	if err := a.file.CheckSimulation(a.spec); err != nil {
-		if a.servicesFile == "" {
-			return fmt.Errorf("%w; odradek chaos --app does, with real processes", err)
-		}
-		return fmt.Errorf("%w; run the file with real processes: %s chaos%s", err, programPath(), a.flags())
+	if err := a.file.CheckSimulation(); err != nil {
+		return fmt.Errorf("%w; run the file with real processes: %s", err, a.chaosCommand())
 	}
 	if a.programs, err = a.file.Load(ctx, log); err != nil && a.servicesFile == "" {
-		return fmt.Errorf("--app %s: %w", a.source, err)
+		err = fmt.Errorf("--app %s: %w", a.source, err)
 	}
+	if errors.Is(err, appbuild.ErrPlatform) {
+		err = fmt.Errorf("%w\nreal processes have no such limits: %s", err, a.chaosCommand())
+	}
+	a.external.Config = a.file.External
 	return err
+}
+
+// chaosCommand returns the command line that runs the same programs on real processes.
+func (a *appOptions) chaosCommand() string {
+	if a.servicesFile != "" {
+		return programPath() + " chaos" + a.flags()
+	}
+	return fmt.Sprintf("%s chaos --app%s -- go run -C %s .", programPath(), strings.TrimPrefix(a.flags(), a.sourceFlag()), quote.Shell(a.source))
 }
 
 func (a *appOptions) close() error { return a.programs.Close() }
@@ -184,6 +199,9 @@ func printAppActivity(out io.Writer, r *sim.Result) {
 		return
 	}
 	fmt.Fprintln(out, r.App)
+	for _, line := range findings.SummarizeCalls(r.Traffic) {
+		fmt.Fprintln(out, line)
+	}
 	if r.Plan.App.AllUnmodified() && len(r.Traffic.Incomplete) == 0 { // otherwise a warning follows
 		fmt.Fprintln(out, result.AppChecks(r.Plan.App.Pipelines))
 	}

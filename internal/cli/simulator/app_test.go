@@ -96,7 +96,7 @@ func TestAppFlagErrors(t *testing.T) {
 		`already has a topic named "a"`:  {"--app", ".", "--app-topic", "a", "--app-topic", "a"},
 		"instances must be between 1 an": {"--app", ".", "--instances", "2000000000"},
 	} {
-		command := simCommand()
+		command := simCommand(nil, nil)
 		command.SetArgs(args)
 		command.SetOut(io.Discard)
 		command.SetErr(io.Discard)
@@ -132,6 +132,29 @@ func TestReplayCommandsNameTheInvokedProgram(t *testing.T) {
 	} {
 		if got := replayProgram(invoked); got != want {
 			t.Errorf("%s: got %s, want %s", invoked, got, want)
+		}
+	}
+}
+
+func TestFailedBuildPrintsTheChaosCommand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the runtime for wasip1")
+	}
+	t.Setenv("GOWORK", "off")
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{
+		"go.mod":        "module example.com/shop\n\ngo 1.26\n",
+		"main.go":       "package main\nimport \"syscall\"\nfunc main() { _ = syscall.Mmap }\n",
+		"services.yaml": "services: {shop: {package: .}}\n",
+	} {
+		testutil.Must(t, os.WriteFile(name, []byte(text), 0o644))
+	}
+	for flags, want := range map[string]string{
+		"--services services.yaml --app-env A=1": " chaos --services services.yaml --app-env A=1",
+		"--app . --app-input orders":             " chaos --app --app-input orders -- go run -C . .",
+	} {
+		if err := withAppFlags(t, strings.Fields(flags)...).app.load(t.Context(), io.Discard); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("%s: got the error %v, want one that ends with %q", flags, err, want)
 		}
 	}
 }

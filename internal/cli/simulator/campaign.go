@@ -70,7 +70,7 @@ func (o *simOptions) newCampaign(first, last uint64, program *host.Program) sim.
 	}
 	return sim.Campaign{
 		First: first, Last: last, For: o.length, Draw: draw, Jobs: o.jobs, Rerun: o.rerun, Program: program, Older: o.oldGuest,
-		Services: o.app.programs, Coverage: o.coverage,
+		Services: o.app.programs, External: o.app.external, Coverage: o.coverage,
 	}
 }
 

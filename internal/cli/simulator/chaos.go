@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/proc"
 	"odradek/chaos/scenarios"
+	"odradek/internal/apps/external"
 	"odradek/internal/cli/remote"
 	"odradek/linearizability/verdict"
 )
@@ -30,8 +32,9 @@ type chaosOptions struct {
 	app         chaosAppOptions
 }
 
-func chaosCommand() *cobra.Command {
+func chaosCommand(serde external.Serde) *cobra.Command {
 	var o chaosOptions
+	o.app.external.Serde = serde
 	command := &cobra.Command{
 		Use:   "chaos",
 		Short: "Run a seed's faults against real broker processes and check the result as in a simulation",
@@ -41,6 +44,7 @@ func chaosCommand() *cobra.Command {
 			"  odradek chaos --scenario isolated-leader\n" +
 			"  odradek chaos --target 127.0.0.1:9092,127.0.0.1:9093 --for 60s\n" +
 			"  odradek chaos --app --app-input orders --expect orders:payments:at-least-once -- python3 billing.py\n" +
+			"  odradek chaos --services services.yaml --seeds 1..5\n" +
 			"  odradek chaos --services services.yaml --seed 7 --report /tmp/7.html",
 		Args: cobra.ArbitraryArgs, // the command of --app
 	}
@@ -100,8 +104,12 @@ func (o *chaosOptions) plan() (chaos.Plan, error) {
 	if o.length < chaos.RunMin {
 		return chaos.Plan{}, fmt.Errorf("--for must be at least %v, got %v", chaos.RunMin, o.length)
 	}
+	generate := chaos.DrawUnfocused
+	if o.app.file != nil {
+		generate = chaos.DrawForApp
+	}
 	for seed := o.seed; seed < o.seed+seedSearchMax; seed++ {
-		if plan := chaos.DrawUnfocused(seed, o.length); o.nodes == 0 || plan.Cluster.Nodes == o.nodes {
+		if plan := generate(seed, o.length); o.nodes == 0 || plan.Cluster.Nodes == o.nodes {
 			return plan, nil
 		}
 	}
@@ -158,7 +166,7 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 	result.Explain(out)
 	err = o.releaseDir(out, options.Dir, result.Verdict)
 	fmt.Fprintln(out, result.Line())
-	return err
+	return cmp.Or(err, verdictError(result.Verdict))
 }
 
 // makeDir creates the directory of --dir, or a temporary one.
@@ -169,8 +177,7 @@ func (o *chaosOptions) makeDir() (string, error) {
 	return o.dir, os.MkdirAll(o.dir, 0o755)
 }
 
-// releaseDir removes a temporary directory after a pass, and otherwise names the directory. It returns
-// the error that carries the verdict's exit code.
+// releaseDir removes a temporary directory after a pass, and otherwise names the directory.
 func (o *chaosOptions) releaseDir(out io.Writer, dir string, v verdict.Verdict) error {
 	switch {
 	case dir == "":
@@ -179,7 +186,7 @@ func (o *chaosOptions) releaseDir(out io.Writer, dir string, v verdict.Verdict) 
 	default:
 		return os.RemoveAll(dir)
 	}
-	return verdictError(v)
+	return nil
 }
 
 // openHistory creates the file of --history. It returns nil without the flag.

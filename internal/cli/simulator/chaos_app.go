@@ -2,11 +2,13 @@ package simulator
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -33,6 +35,7 @@ type chaosAppOptions struct {
 	follow     followFlag
 	reportFile string
 	port       int
+	seeds      string
 }
 
 // notDeterministic is printed before every run of a user's programs on real processes.
@@ -46,6 +49,10 @@ func (a *chaosAppOptions) register(command *cobra.Command) {
 	a.follow.register(flags)
 	flags.StringVar(&a.reportFile, "report", "", "write an HTML page that shows the run of --app or --services to this file")
 	flags.IntVar(&a.port, "port", 0, "port of 127.0.0.1 that also reaches the cluster of --app or --services, such as 9092 for a program with a fixed address; 0: none")
+	flags.StringVar(&a.seeds, "seeds", "", "run --app or --services with each of these seeds, one after another: A..B, both included")
+	for _, other := range []string{"seed", "plan", "nodes", "report"} {
+		command.MarkFlagsMutuallyExclusive("seeds", other)
+	}
 	for _, other := range []string{"target", "hosts", "history"} {
 		command.MarkFlagsMutuallyExclusive("app", other)
 		command.MarkFlagsMutuallyExclusive("services", other)
@@ -65,7 +72,7 @@ func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
 	case len(args) > 0:
 		return fmt.Errorf("unexpected argument %q: a command needs --app", args[0])
 	case a.servicesFile == "":
-		for _, name := range []string{"instances", "app-arg", "follow", "report", "port"} {
+		for _, name := range []string{"instances", "app-arg", "follow", "report", "port", "seeds"} {
 			if flags.Changed(name) {
 				return fmt.Errorf("--%s needs --app or --services", name)
 			}
@@ -76,14 +83,16 @@ func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
 
 // runApp runs the user's programs on real processes.
 func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
-	options, out := proc.AppOptions{External: o.app.file.External, Port: o.app.port}, command.OutOrStdout()
-	if options.Plan, err = o.plan(); err != nil {
-		return err
-	}
-	if options.Plan.App == nil { // a plan from a file already has the programs
-		if options.Plan, err = o.app.apply(options.Plan); err != nil {
+	first, last := o.seed, o.seed
+	if o.app.seeds != "" {
+		if first, last, err = parseSeedRange(o.app.seeds); err != nil {
 			return err
 		}
+		o.seed = first
+	}
+	options := proc.AppOptions{Port: o.app.port, Serde: o.app.external.Serde}
+	if options.Plan, err = o.appPlan(); err != nil {
+		return err
 	}
 	if options.Broker, err = os.Executable(); err != nil {
 		return err
@@ -93,7 +102,7 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	if options.Programs, err = o.app.file.Native(command.Context(), scratch); err != nil {
+	if options.Programs, options.External, err = o.app.file.Native(command.Context(), scratch); err != nil {
 		return err
 	}
 	if err := options.Check(); err != nil {
@@ -102,20 +111,66 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 	if entries, _ := os.ReadDir(o.dir); len(entries) > 0 {
 		return fmt.Errorf("--dir %s is not empty: the records of an earlier run would distort the checks", o.dir)
 	}
+	if o.app.seeds != "" {
+		return o.runAppSeeds(command, options, first, last)
+	}
+	v, err := o.runAppOnce(command, options)
+	return cmp.Or(err, verdictError(v))
+}
+
+func (o *chaosOptions) appPlan() (chaos.Plan, error) {
+	plan, err := o.plan()
+	if err != nil || plan.App != nil { // a plan from a file already has the programs
+		return plan, err
+	}
+	return o.app.apply(plan)
+}
+
+// runAppSeeds runs the seeds one after another, because parallel runs would slow each other down and
+// could not share fixed ports.
+func (o *chaosOptions) runAppSeeds(command *cobra.Command, options proc.AppOptions, first, last uint64) (err error) {
+	out, overall := command.OutOrStdout(), verdict.Pass
+	seeds, runs := map[verdict.Verdict][]uint64{}, 0
+	for one := *o; one.seed >= first && one.seed <= last; one.seed++ {
+		if o.dir != "" {
+			one.dir = filepath.Join(o.dir, fmt.Sprint("seed-", one.seed))
+		}
+		if options.Plan, err = one.appPlan(); err != nil {
+			return err
+		}
+		v, err := one.runAppOnce(command, options)
+		if err != nil {
+			return fmt.Errorf("seed %d: %w", one.seed, err)
+		}
+		seeds[v], runs = append(seeds[v], one.seed), runs+1
+		fmt.Fprintln(out)
+	}
+	for _, v := range []verdict.Verdict{verdict.Unknown, verdict.Fail} {
+		if len(seeds[v]) > 0 {
+			overall = v
+			fmt.Fprintf(out, "%s: seeds %v; play the first again: %s\n", v, seeds[v], o.repeatCommand(seeds[v][0]))
+		}
+	}
+	fmt.Fprintf(out, "seeds=%d passed=%d failed=%d unknown=%d\n", runs, len(seeds[verdict.Pass]), len(seeds[verdict.Fail]), len(seeds[verdict.Unknown]))
+	return verdictError(overall)
+}
+
+// runAppOnce runs one plan, and prints its result.
+func (o *chaosOptions) runAppOnce(command *cobra.Command, options proc.AppOptions) (v verdict.Verdict, err error) {
+	out := command.OutOrStdout()
 	var reportFile *os.File
 	if o.app.reportFile != "" {
 		if reportFile, err = os.Create(o.app.reportFile); err != nil {
-			return err
+			return v, err
 		}
 		defer func() { err = errors.Join(err, reportFile.Close()) }()
 	}
 	if options.Dir, err = o.makeDir(); err != nil {
-		return err
+		return v, err
 	}
 
 	var notes []string
-	options.Plan, notes = options.Programs.Playable(options.Plan)
-	options.AddLinkFaults()
+	options.Plan, notes = options.Playable()
 	notes = append(notes, notDeterministic)
 	describePlan(out, &options.Plan)
 	fmt.Fprintln(out, strings.Join(notes, "\n"))
@@ -125,17 +180,17 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 		err = errors.New("interrupted")
 	}
 	if err != nil {
-		return fmt.Errorf("%w (logs and data: %s)", err, options.Dir)
+		return v, fmt.Errorf("%w (logs and data: %s)", err, options.Dir)
 	}
 	o.printAppResult(out, r)
 	if reportFile != nil {
 		if err := o.writeAppPage(reportFile, r, notes); err != nil {
-			return err
+			return v, err
 		}
 	}
 	err = o.releaseDir(out, options.Dir, r.Verdict)
 	fmt.Fprintf(out, "seed=%d verdict=%s wall=%.1fs faults=%d violations=%d\n", r.Seed, r.Verdict, r.Wall.Seconds(), len(r.Traffic.Faults), r.Count())
-	return err
+	return r.Verdict, err
 }
 
 func (o *chaosOptions) printAppResult(out io.Writer, r *sim.Result) {

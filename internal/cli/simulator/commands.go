@@ -3,18 +3,23 @@
 package simulator
 
 import (
+	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/apps/external"
 	"odradek/internal/base/quote"
+	"odradek/sim"
 )
 
 // Commands returns `odradek sim`, `chaos`, `check` and `mutants`.
-func Commands() []*cobra.Command {
-	return []*cobra.Command{simCommand(), chaosCommand(), checkCommand(), mutantsCommand()}
+func Commands(newRegistry sim.RegistryFactory, serde external.Serde) []*cobra.Command {
+	return []*cobra.Command{simCommand(newRegistry, serde), chaosCommand(serde), checkCommand(), mutantsCommand()}
 }
 
 // standaloneName is the name of the program that has only the commands of Standalone.
@@ -29,7 +34,10 @@ func Standalone() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	command.AddCommand(simCommand(), checkCommand())
+	noRegistry := func(func() time.Time) (http.Handler, error) {
+		return nil, errors.New(standaloneName + " has none; run the same command with odradek")
+	}
+	command.AddCommand(simCommand(noRegistry, nil), checkCommand())
 	return command
 }
 

@@ -120,7 +120,8 @@ func (t coverageTotals) add(r *sim.Result) {
 		return
 	}
 	for _, c := range r.Coverage {
-		t[c.Subject] = findings.Coverage{Subject: c.Subject, Judged: t[c.Subject].Judged + c.Judged, Total: t[c.Subject].Total + c.Total}
+		sum := t[c.Subject]
+		t[c.Subject] = findings.Coverage{Subject: c.Subject, Judged: sum.Judged + c.Judged, Total: sum.Total + c.Total, Late: sum.Late + c.Late, Unaccepted: sum.Unaccepted + c.Unaccepted}
 	}
 }
 

@@ -40,7 +40,7 @@ func TestExpectAndFollowRejectMistakes(t *testing.T) {
 		"got an empty":       {"--follow", ""},
 		"[follow seeds] wer": {"--follow", "k1", "--seeds", "1..2"},
 	} {
-		command := simCommand()
+		command := simCommand(nil, nil)
 		command.SetArgs(args)
 		command.SetOut(io.Discard)
 		command.SetErr(io.Discard)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 
 	"github.com/spf13/cobra"
 
@@ -75,7 +76,11 @@ func (r *resultsFile) resumeAt(intactBytes int64) error {
 func (o *simOptions) resultsHeader() (header sim.ResultsHeader, err error) {
 	header = sim.ResultsHeader{Version: sim.ResultsVersion, For: o.length.String(), Standard: o.standard, Migration: o.migration, Tiered: o.tiered}
 	if o.app.file != nil {
-		settings, err := json.Marshal([]any{o.app.file.App, o.app.spec})
+		parts := []any{o.app.file.App, o.app.spec}
+		if !reflect.ValueOf(o.app.file.External).IsZero() { // results of earlier releases stay valid
+			parts = append(parts, o.app.file.External)
+		}
+		settings, err := json.Marshal(parts)
 		if err != nil {
 			return header, err
 		}

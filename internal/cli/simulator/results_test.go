@@ -22,7 +22,7 @@ func TestCampaignManifestMatchesFlags(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^ +- (--\S+)$`).FindAllStringSubmatch(string(text), -1) {
 		arguments = append(arguments, strings.ReplaceAll(m[1], "$(SHARD)", "3"))
 	}
-	command := simCommand()
+	command := simCommand(nil, nil)
 	if err := command.ParseFlags(arguments); err != nil || len(arguments) != 4 {
 		t.Fatalf("got the arguments %q and error %v, want four valid flags", arguments, err)
 	}

@@ -27,7 +27,9 @@ func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, fai
 	search := &shrink.Search{
 		Failing: failing, Jobs: o.jobs, RunsMax: o.shrinkRuns,
 		Run: func(plan chaos.Plan) (*sim.Result, error) {
-			return runInterruptibly(command.Context(), sim.Options{Plan: plan, Program: options.Program, Older: options.Older, Services: options.Services, Coverage: options.Coverage})
+			return runInterruptibly(command.Context(), sim.Options{
+				Plan: plan, Program: options.Program, Older: options.Older, Services: options.Services, External: options.External, Coverage: options.Coverage,
+			})
 		},
 		Done: done,
 	}

@@ -16,6 +16,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/scenarios"
+	"odradek/internal/apps/external"
 	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
@@ -61,8 +62,9 @@ type simOptions struct {
 	coverage                       *coverage.Campaign // nil without --coverage
 }
 
-func simCommand() *cobra.Command {
+func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Command {
 	var o simOptions
+	o.app.external.NewRegistry, o.app.external.Serde = newRegistry, serde
 	command := &cobra.Command{
 		Use:   "sim",
 		Short: "Run simulated clusters, with clients and faults generated from a seed, and check the result",
@@ -293,7 +295,7 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 	if err != nil {
 		return err
 	}
-	options := sim.Options{Plan: plan, Program: program, Older: o.oldGuest, Services: o.app.programs, Coverage: o.coverage}
+	options := sim.Options{Plan: plan, Program: program, Older: o.oldGuest, Services: o.app.programs, External: o.app.external, Coverage: o.coverage}
 	options.Traffic = o.follow.set
 	var report io.Writer
 	var files []*os.File

@@ -24,7 +24,7 @@ func TestWhyFlagsAreRejectedBeforeAnythingRuns(t *testing.T) {
 		"--why --plan " + saved:         "already the branch 0s/1",
 		"--branch 1s/1 --plan " + saved: "already the branch 0s/1",
 	} {
-		command := simCommand()
+		command := simCommand(nil, nil)
 		command.SetArgs(strings.Fields(args))
 		command.SetOut(io.Discard)
 		command.SetErr(io.Discard)

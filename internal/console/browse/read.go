@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/base/pause"
+	"odradek/internal/protocol/fetchrpc"
 )
 
 // These limits on fetch requests protect the memory of the node that serves the console.
@@ -185,18 +186,12 @@ func (f *fetcher) run(ctx context.Context) error {
 }
 
 func (f *fetcher) request() *kmsg.FetchRequest {
-	req, topic := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopic()
-	req.MaxBytes, req.MaxWaitMillis, req.SessionEpoch = responseMax, int32(f.wait.Milliseconds()), -1
-	if f.wait > 0 {
-		req.MinBytes = 1
-	}
-	topic.Topic, topic.TopicID = f.topic.name, f.topic.id
+	var from []fetchrpc.From
 	for _, index := range f.partitions {
-		partition := kmsg.NewFetchRequestTopicPartition()
-		partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = index, f.left.of(index).From, partitionMax
-		topic.Partitions = append(topic.Partitions, partition)
+		from = append(from, fetchrpc.From{Topic: f.topic.name, TopicID: f.topic.id, Partition: index, Offset: f.left.of(index).From, MaxBytes: partitionMax})
 	}
-	req.Topics = append(req.Topics, topic)
+	req := fetchrpc.Request(f.wait, from...)
+	req.MaxBytes = responseMax
 	return req
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/base/pause"
+	"odradek/internal/protocol/fetchrpc"
 	"odradek/internal/protocol/placed"
 )
 
@@ -251,21 +252,12 @@ func (c *Copier) fetch(ctx context.Context, f *fetch) {
 }
 
 func fetchRequest(f *fetch) *kmsg.FetchRequest {
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(f.wait.Milliseconds()), 1, responseBytes
-	topicIndex := map[string]int{}
+	from := make([]fetchrpc.From, len(f.parts))
 	for i, p := range f.parts {
-		at, ok := topicIndex[p.Topic]
-		if !ok {
-			topic := kmsg.NewFetchRequestTopic()
-			topic.Topic, topic.TopicID = p.Topic, p.id
-			at = len(req.Topics)
-			topicIndex[p.Topic], req.Topics = at, append(req.Topics, topic)
-		}
-		part := kmsg.NewFetchRequestTopicPartition()
-		part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.Index, f.from[i], p.bytes
-		req.Topics[at].Partitions = append(req.Topics[at].Partitions, part)
+		from[i] = fetchrpc.From{Topic: p.Topic, TopicID: p.id, Partition: p.Index, Offset: f.from[i], MaxBytes: p.bytes}
 	}
+	req := fetchrpc.Request(f.wait, from...)
+	req.MinBytes, req.MaxBytes = 1, responseBytes
 	return req
 }
 

@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
 	"odradek/internal/mirror/stall"
+	"odradek/internal/protocol/fetchrpc"
 )
 
 // Bounds are a partition's log start offset and high watermark.
@@ -89,17 +91,7 @@ func fetchCommitted(ctx context.Context, client *kgo.Client, p Partition, from i
 	}
 	req := fetchRequest(&fetch{wait: fetchWait, parts: []*part{{Partition: p, id: id, bytes: PartBytes}}, from: []int64{from}})
 	req.IsolationLevel = 1
-	resp, err := req.RequestWith(ctx, client.Broker(int(leader)))
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the fetch response does not have the requested partition")
-	}
-	return &resp.Topics[0].Partitions[0], nil
+	return fetchrpc.Send(ctx, client.Broker(int(leader)), req)
 }
 
 // leaderOf returns a partition's leader and its topic's ID.
@@ -123,12 +115,12 @@ func leaderOf(ctx context.Context, client *kgo.Client, p Partition) (leader int3
 	return -1, id, kerr.LeaderNotAvailable
 }
 
-// retry makes up to scanTries attempts, unless the error is permanent.
+// retry makes up to scanTries attempts, unless the error is permanent. A missing topic is
+// a result that callers act on.
 func retry(ctx context.Context, attempt func() error) error {
 	for failures := 1; ; failures++ {
 		err := attempt()
-		var code *kerr.Error
-		permanent := errors.As(err, &code) && (!code.Retriable || code == kerr.UnknownTopicOrPartition)
+		permanent := passing.IsPermanent(err) || errors.Is(err, kerr.UnknownTopicOrPartition)
 		if err == nil || permanent || failures == scanTries || !pause.For(ctx, min(pauseMin<<failures, pauseMax)) {
 			return err
 		}

@@ -26,10 +26,12 @@ const (
 	Offsets Operation = 3
 	// Flush makes a broker upload the partitions that it leads.
 	Flush Operation = 4
+	// Suspects returns the partitions with corruption that only a broker may know of.
+	Suspects Operation = 5
 )
 
 // BetweenBrokers reports whether only brokers send the operation.
-func (o Operation) BetweenBrokers() bool { return o == Offsets || o == Flush }
+func (o Operation) BetweenBrokers() bool { return o == Offsets || o == Flush || o == Suspects }
 
 // ErrUnsupported means that the broker has ignored a call.
 var ErrUnsupported = errors.New("the broker does not support backups: it is Kafka, or an older release of odradek")

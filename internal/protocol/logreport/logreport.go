@@ -72,7 +72,9 @@ func (r *Report) epochAt(offset int64) int32 {
 func (r *Report) Supersedes(other *Report) bool {
 	last := other.LastEpoch()
 	switch {
-	case r.Partial && !other.Partial && other.EndOffset > 0:
+	case r.Partial && !other.Partial && other.EndOffset > 0 && r.HighWatermark <= other.EndOffset:
+		// As the leader, r would first have to repair its log from the other. That is worthwhile
+		// only if the other certainly lacks committed records.
 		return false
 	case last >= 0 && r.epochAt(r.HighWatermark-1) > last:
 		// r has a committed record from an epoch after the other log's last epoch. That

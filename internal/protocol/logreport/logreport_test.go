@@ -42,7 +42,8 @@ func TestSupersedes(t *testing.T) {
 		{"longer than a log whose records are all deleted", logOf(1, 1, 1), trimmed(Report{HighWatermark: 1, EndOffset: 1}), false, false},
 		{"complete up to the high watermark", logOf(1, 1, 1), partial(logOf(2, 1, 1, 1)), true, false},
 		{"complete and equally long", logOf(2, 1, 1), partial(logOf(2, 1, 1)), true, false},
-		{"complete but shorter", logOf(1, 1), partial(logOf(2, 1, 1)), false, false},
+		{"complete but without a committed record", logOf(1, 1), partial(logOf(2, 1, 1)), false, true},
+		{"complete but without an uncommitted record", logOf(1, 1), partial(logOf(1, 1, 1)), true, false},
 		{"partial against empty", partial(logOf(2, 1, 1)), logOf(0), true, false},
 	} {
 		if got, reversed := c.log.Supersedes(&c.other), c.other.Supersedes(&c.log); got != c.want || reversed != c.reversed {

@@ -26,7 +26,7 @@ const (
 	RetentionFailed Kind = "retention_failed"
 	// MoveFailed means that the last move of a replica to another directory failed.
 	MoveFailed Kind = "move_failed"
-	// RecordsSetAside means that a follower truncated records that may have been committed, and
+	// RecordsSetAside means that a replica truncated records that may have been committed, and
 	// keeps a copy.
 	RecordsSetAside Kind = "records_set_aside"
 	// LogSetAside means that an incomplete, damaged or outdated log was replaced by a copy of the
@@ -54,6 +54,8 @@ const (
 	// TieringFailed means that a leader's last attempt to upload, apply retention or delete objects
 	// failed.
 	TieringFailed Kind = "tiering_failed"
+	// StoreFailed means that some of a node's requests to the object store keep failing.
+	StoreFailed Kind = "store_failed"
 	// TierDamaged means that an object with a range of tiered records is missing or corrupt, and has
 	// not been uploaded again.
 	TierDamaged Kind = "tier_damaged"
@@ -88,6 +90,7 @@ var Kinds = []Kind{
 	SegmentDamaged,
 	RecordsLost,
 	TieringFailed,
+	StoreFailed,
 	TierDamaged,
 	UploadLag,
 	BackupFailed,

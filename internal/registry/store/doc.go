@@ -23,4 +23,27 @@
 //
 // A schema ID is unique within its context. Schemas with the same type, text, references, metadata
 // and rules have the same ID under all subjects of a context.
+//
+// # Settings
+//
+//	alias                redirects a subject; not inherited from a context or the global settings
+//	normalize            normalizes schemas before they are registered or looked up
+//	compatibilityPolicy  LENIENT lets a JSON Schema add and remove properties, and restrict
+//	                     additionalProperties
+//	compatibilityGroup   names a metadata property; only versions with equal values are compared
+//	validateFields       rejects top-level fields that start with $$ or are in confluent:reserved,
+//	                     and requires a new version to keep the reserved names
+//	validateNewSchemas   false accepts schemas that fail the stricter checks
+//	default*, override*  merged into each new version's metadata and rules; overrides win
+//
+// # Limits
+//
+// The subjects that a schema references have at most 256 KiB in total, and the metadata and rules
+// that a version inherits at most 64 KiB. A comparison lists at most 100 reasons for each
+// direction, of 2 KiB each. Imported IDs above 2,000,000,000 do not affect the IDs of new schemas.
+//
+// Apart from the schemas and records that it may read, a request to the registry or the console
+// allocates at most 300 times its size plus 8 MiB. It returns and stores at most 16 times its size
+// plus 128 KiB. Comparing JSON Schemas can take another 25 MiB in each direction, to compile their
+// patternProperties.
 package store

@@ -33,13 +33,19 @@ type flushRequest struct {
 	Timeout         time.Duration  `json:"timeout_ns"`
 	TransactionWait time.Duration  `json:"transaction_wait_ns"`
 	ReadBack        bool           `json:"read_back,omitempty"`
+	// Suspects are the partitions that are read back even without ReadBack.
+	Suspects []partitionKey `json:"suspects,omitempty"`
+}
+
+func (r *flushRequest) readsBack(key partitionKey) bool {
+	return r.ReadBack || slices.Contains(r.Suspects, key)
 }
 
 // uploadResult is the result of backuprpc.Flush for a partition.
 type uploadResult struct {
 	// Unstable counts the offsets that were not uploaded because a transaction stayed open.
 	Unstable int64 `json:"unstable"`
-	// ReadBack confirms flushRequest.ReadBack, which older releases ignore.
+	// ReadBack confirms that the records were read back. Older releases ignore the request for that.
 	ReadBack bool `json:"read_back,omitempty"`
 	failure
 }
@@ -60,6 +66,7 @@ func (s *Service) flushAll(ctx context.Context, img *metadata.Image, o Options, 
 	}
 	pending.Store(int64(len(keys)))
 	defer pending.Store(0)
+	suspects := s.collectSuspects(ctx, img)
 	deadline := time.Now().Add(cmp.Or(o.UploadTimeout, DefaultUploadTimeout))
 	// The leaders stop at the deadline, and report which of their partitions have finished.
 	ctx, cancel := context.WithDeadline(ctx, deadline)
@@ -70,9 +77,13 @@ func (s *Service) flushAll(ctx context.Context, img *metadata.Image, o Options, 
 		}
 		ctx, cancel := context.WithDeadline(s.ctx, deadline.Add(patience))
 		defer cancel()
-		results, err := call[[]uploadResult](ctx, s, node, backuprpc.Flush, flushRequest{keys, time.Until(deadline), o.TransactionWait, o.ReadBack})
-		if o.ReadBack && slices.ContainsFunc(results, func(r uploadResult) bool { return !r.failed() && !r.ReadBack }) {
-			return nil, errNoReadBack
+		req := flushRequest{Partitions: keys, Timeout: time.Until(deadline), TransactionWait: o.TransactionWait, ReadBack: o.ReadBack}
+		req.Suspects = slices.DeleteFunc(slices.Clone(keys), func(key partitionKey) bool { return !suspects[key] })
+		results, err := call[[]uploadResult](ctx, s, node, backuprpc.Flush, req)
+		for i, result := range results[:min(len(results), len(keys))] {
+			if !result.failed() && !result.ReadBack && req.readsBack(keys[i]) {
+				return nil, errNoReadBack
+			}
 		}
 		for _, result := range results {
 			if !result.failed() {
@@ -104,7 +115,7 @@ func (s *Service) flushLocal(ctx context.Context, req flushRequest) ([]uploadRes
 			results[i].Error = err.Error()
 			continue
 		}
-		flushes.Go(func() { results[i] = flush(ctx, leader, min(req.TransactionWait, req.Timeout/2), req.ReadBack) })
+		flushes.Go(func() { results[i] = flush(ctx, leader, min(req.TransactionWait, req.Timeout/2), req.readsBack(key)) })
 	}
 	flushes.Wait()
 	return results, nil

@@ -138,6 +138,31 @@ func TestPruningKeepsTheConfiguredNumbersAndReportsFailures(t *testing.T) {
 	})
 }
 
+func TestPruningKeepsTheBackupsOfAnAbandonedHistory(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c := tiertest.Start(t, s, orders, brokertest.Set("remote.backup.manual.retention.count", "1"), brokertest.Set("remote.log.sweep.interval.ms", "10000"))
+		backUp := func() (manual []backup.Name) {
+			series := c.Backup().Series
+			time.Sleep(time.Second)
+			return slices.DeleteFunc(list(t, s, series), func(n backup.Name) bool { return !n.Manual() })
+		}
+		unled := format.Partition{ClusterID: c.Backup().Series.ClusterID} // no sweep deletes its mark
+		last := backUp()[0]                                               // this search finds no mark
+		must(t, format.MarkAbandoned(t.Context(), s, unled, format.NewStem(1, 0)+format.ManifestSuffix))
+		time.Sleep(time.Second)
+		for range 3 {
+			if got := backUp(); len(got) != 2 || got[1] != last {
+				t.Fatalf("with a mark, the manual backups are %v, want the newest and %s", got, last)
+			}
+		}
+		must(t, s.Delete(t.Context(), tiertest.Keys(t, s, "", format.AbandonedSuffix)[0]))
+		if got := backUp(); len(got) != 1 {
+			t.Errorf("without the mark, the manual backups are %v, want only the newest", got)
+		}
+	})
+}
+
 // bucket is a store that responds to the query for versioning with its fields.
 type bucket struct {
 	store.Memory

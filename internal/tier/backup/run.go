@@ -21,6 +21,9 @@ type Options struct {
 	TransactionWait time.Duration `json:"transaction_wait_ns"`
 	// ReadBack makes the leaders download and verify all tiered records, and repair the damage.
 	ReadBack bool `json:"read_back,omitempty"`
+	// Probe, if set, makes the backup fail unless the broker finds the object that WithProbe has
+	// stored. Release 0.3.0 ignores it.
+	Probe uint64 `json:"probe,omitempty"`
 }
 
 // DefaultUploadTimeout is the default of Options.UploadTimeout.

@@ -25,6 +25,9 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 		return nil, err
 	}
 	series := seriesOf(img)
+	if err := s.findProbe(ctx, series.ClusterID, o.Probe); err != nil {
+		return nil, err
+	}
 	names, err := series.List(ctx, s.cfg.Store)
 	if err != nil {
 		return nil, err

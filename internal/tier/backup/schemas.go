@@ -12,6 +12,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/broker/wire"
+	"odradek/internal/protocol/fetchrpc"
 )
 
 type schemaRecords struct {
@@ -101,19 +102,13 @@ func listSchemasOffset(ctx context.Context, leader kmsg.Requestor, timestamp int
 }
 
 func fetchSchemas(ctx context.Context, leader kmsg.Requestor, topic TopicID, offset int64) ([]byte, error) {
-	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.FetchOffset, partition.PartitionMaxBytes = offset, schemaFetchBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.SessionEpoch, req.MinBytes, req.MaxWaitMillis = 13, -1, 1, int32(pollWait.Milliseconds())
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: metadata.SchemasTopic, TopicID: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
-	resp, err := req.RequestWith(ctx, leader)
+	req := fetchrpc.Request(pollWait, fetchrpc.From{Topic: metadata.SchemasTopic, TopicID: topic, Offset: offset, MaxBytes: schemaFetchBytes})
+	req.Version = 13
+	partition, err := fetchrpc.Send(ctx, leader, req)
 	if err != nil {
 		return nil, err
 	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errNoPartition
-	}
-	return resp.Topics[0].Partitions[0].RecordBatches, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+	return partition.RecordBatches, kerr.ErrorForCode(partition.ErrorCode)
 }
 
 // compactedLog collects records. It clears the value of a record when a later one has its key.

@@ -49,7 +49,10 @@ type Config struct {
 	Offsets func(ctx context.Context, partition int32) ([]TopicOffset, error)
 	// Leader returns a partition of which this broker has a replica.
 	Leader func(topicID metadata.UUID, index int32) (Leader, error)
-	Logger *slog.Logger
+	// Suspects returns the partitions with corruption that this broker has not marked in the store.
+	// It is nil if Store is.
+	Suspects func() []format.Partition
+	Logger   *slog.Logger
 }
 
 // Service makes a broker's backups, and handles the calls of package backuprpc.
@@ -71,8 +74,8 @@ type Service struct {
 	// oversizedAt is when the last periodic backup that left out items started. Such a backup is
 	// expensive, and an early retry would not help. Only saveIfDue uses it.
 	oversizedAt time.Time
-	// expiredKeys holds the backups that prune deletes next.
-	expiredKeys chan []string
+	// prunings holds the backups that prune deletes next.
+	prunings chan pruning
 	// versioningCheckedAt is only used by checkVersioning.
 	versioningCheckedAt time.Time
 
@@ -105,7 +108,7 @@ type PurgeStatus struct {
 // NewService returns a Service, whose periodic work starts when ready is closed. The caller must
 // Close it.
 func NewService(cfg Config, ready <-chan struct{}) *Service {
-	s := &Service{cfg: cfg, saving: make(chan struct{}, 1), expiredKeys: make(chan []string, 1)}
+	s := &Service{cfg: cfg, saving: make(chan struct{}, 1), prunings: make(chan pruning, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if cfg.Store != nil {
 		p := &purger{cfg: &s.cfg}
@@ -270,6 +273,8 @@ func (s *Service) Handle(ctx context.Context, op backuprpc.Operation, body []byt
 		return serve(ctx, body, s.localOffsets)
 	case backuprpc.Flush:
 		return serve(ctx, body, s.flushLocal)
+	case backuprpc.Suspects:
+		return serve(ctx, body, s.localSuspects)
 	}
 	return nil, fmt.Errorf("unknown backup operation %d: %w", op, kerr.UnsupportedVersion)
 }

@@ -180,7 +180,7 @@ func TestCallsNeedPermissions(t *testing.T) {
 		wantAllowed := func(client *kgo.Client, want ...backuprpc.Operation) {
 			t.Helper()
 			var got []backuprpc.Operation
-			for op := backuprpc.Describe; op <= backuprpc.Flush; op++ {
+			for op := backuprpc.Describe; op <= backuprpc.Suspects; op++ {
 				resp, err := client.Broker(1).Request(t.Context(), backuprpc.Request(op, []byte("malformed")))
 				if err == nil {
 					_, err = backuprpc.Result(resp.(*kmsg.AlterReplicaLogDirsResponse))
@@ -350,17 +350,85 @@ func TestBackupChecksTheStoreWhileUploadsAreDisabled(t *testing.T) {
 	})
 }
 
+func TestBackupNamesEveryLostRange(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c := tiertest.Start(t, s, orders)
+		for _, value := range []string{"a", "b", "c"} {
+			c.Produce(nil, "orders", 0, value)
+			c.Backup()
+		}
+		_, err := c.Admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "remote.log.copy.disable", Value: new("true")}}, "orders")
+		must(t, err)
+		time.Sleep(time.Second)
+		keys := tiertest.Keys(t, s, "", format.LogSuffix)
+		must(t, s.Delete(t.Context(), keys[0]))
+		must(t, s.Delete(t.Context(), keys[2]))
+		report, err := backup.Now(t.Context(), c.Client, backup.Options{}, nil)
+		must(t, err)
+		if got := report.Partitions[0].Error; !strings.Contains(got, "offsets 0 to 0") || !strings.Contains(got, "offsets 2 to 2") {
+			t.Errorf("got the error %q, want the loss of the offsets 0 and 2", got)
+		}
+	})
+}
+
 func TestBackupThatReadsBackRepairsAChangedByte(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := &store.Memory{}
 		c := tiertest.Start(t, s, orders)
 		c.Produce(nil, "orders", 0, "a")
 		c.Backup()
-		tiertest.Edit(t, s, tiertest.Keys(t, s, "", format.LogSuffix)[0], func(b []byte) []byte { b[len(b)-1]++; return b })
+		tiertest.Edit(t, s, tiertest.Keys(t, s, "", format.LogSuffix)[0], flipLast)
 		report, err := backup.Now(t.Context(), c.Client, backup.Options{ReadBack: true}, nil)
 		must(t, err)
 		if v := verify(t, s, true); report.Failures()+len(v.Problems) > 0 || v.Records != 1 {
 			t.Errorf("the report is %+v and Verify = %+v, want one intact record", report, v)
+		}
+	})
+}
+
+func flipLast(b []byte) []byte { b[len(b)-1]++; return b }
+
+func TestBackupRepairsACorruptManifest(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		c := tiertest.Start(t, s, orders)
+		c.Produce(nil, "orders", 0, "a")
+		c.Backup()
+		tiertest.Edit(t, s, tiertest.Keys(t, s, "", format.ManifestSuffix)[0], func(b []byte) []byte { b[len(b)/2]++; return b })
+		c.Backup()
+		if v := verify(t, s, true); len(v.Problems) > 0 || v.Records != 1 {
+			t.Errorf("Verify = %+v, want one intact record", v)
+		}
+	})
+}
+
+func TestBackupFailsIfOnlyAFollowerKnowsOfCorruption(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &tiertest.Store{}
+		c := tiertest.Start(t, s, brokertest.Nodes(3), brokertest.Set("log.retention.check.interval.ms", "1000"),
+			brokertest.Topic("orders", 1, tiertest.Tiered, "segment.ms=1000", "local.retention.ms=20000"))
+		for _, value := range []string{"a", "b"} {
+			c.Produce(nil, "orders", 0, value)
+			time.Sleep(2 * time.Second)
+			c.Backup()
+		}
+		follower := c.Node(c.Leader("orders", 0).ID%3 + 1)
+		must(t, follower.Shutdown())
+		time.Sleep(30 * time.Second) // the other replicas delete their copies
+		tiertest.Edit(t, s, tiertest.Keys(t, s, "", format.LogSuffix)[0], flipLast)
+		s.Intercept(func(operation, key string) error {
+			if operation == "put" && !strings.HasSuffix(key, backup.Suffix) {
+				return errInjected
+			}
+			return nil
+		})
+		must(t, follower.Start())
+		time.Sleep(10 * time.Second)
+		report, err := backup.Now(t.Context(), c.Client, backup.Options{UploadTimeout: 5 * time.Second}, nil)
+		must(t, err)
+		if got := report.Partitions[0].Error; !strings.Contains(got, "lacks offsets 0 to 0") {
+			t.Errorf("the partition's error is %q, want the corrupt offsets", got)
 		}
 	})
 }

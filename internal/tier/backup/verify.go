@@ -40,6 +40,12 @@ type Verification struct {
 	// Problems lists what would keep a restore from being complete. Notes are for information.
 	Problems []string `json:"problems"`
 	Notes    []string `json:"notes"`
+	// CorruptBackups counts the problems that are a corrupt backup, which nothing repairs.
+	CorruptBackups int `json:"-"`
+	// Nameless counts the problems of topics that no backup or manifest names.
+	Nameless int `json:"-"`
+	// Deleted counts the problems of deleted topics, which have no leaders to repair them.
+	Deleted int `json:"-"`
 }
 
 func (v *Verification) problemf(format string, args ...any) {
@@ -85,7 +91,7 @@ func (v *Verification) checkBackups(ctx context.Context, s store.Store, h *Holdi
 		for _, err := range corrupt {
 			v.problemf("%v", err)
 		}
-		if b != nil {
+		if v.CorruptBackups += len(corrupt); b != nil {
 			v.Backups++
 		}
 	}
@@ -133,6 +139,16 @@ func (v *Verification) checkCluster(ctx context.Context, s store.Store, cluster 
 		if len(result.Problems) > 0 && t.isPurgeDue(result.Partitions > 0) {
 			v.notef("the deleted topic %s (%s) is incomplete, as it is once its purge has started: %s", t.Name, t.ID, result.Problems[0])
 			result.Problems = nil
+		}
+		if len(result.Problems) > 0 && t.Deleted() {
+			v.Deleted += len(result.Problems)
+			v.notef("the topic %s (%s) is deleted, so no broker repairs it. Its problems end when it is purged", t.Name, t.ID)
+		}
+		if len(result.Problems) > 0 && slices.Contains(inv.Nameless, t.ID) {
+			v.Nameless += len(result.Problems)
+			v.notef("no backup or manifest names the topic in %s. If a restore into this cluster has failed or was interrupted, these are the copies of that unfinished restore: "+
+				"repeat it until it succeeds, or give it up, keep its source, and delete that directory. "+
+				"Otherwise, `odradek restore --topic %s --as NAME --allow-missing` saves the records", t.ID.prefix(cluster), t.ID)
 		}
 		if v.add(result); o.Progress != nil {
 			o.Progress(v)

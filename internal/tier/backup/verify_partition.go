@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +31,8 @@ const (
 )
 
 // VerifyPartition checks the objects of a partition. saved is its state in the newest backup, or
-// zero. With records, it downloads all records. It returns an error only if the store fails.
+// zero. With records, it downloads all records, and otherwise those that a broker has marked as
+// damaged. It returns an error only if the store fails.
 func VerifyPartition(ctx context.Context, s store.Store, p format.Partition, saved Partition, records bool) (*Verification, error) {
 	c := partitionCheck{store: s, partition: p, saved: saved, records: records, intact: map[string]segmentCounts{}}
 	var before []string
@@ -69,11 +71,13 @@ type segmentCounts struct{ batches, records int64 }
 
 func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 	v, prefix := &Verification{}, c.partition.Prefix()
-	sizes, err := store.Sizes(ctx, c.store, prefix)
+	history, err := ListHistory(ctx, c.store, c.partition, math.MaxInt64)
 	if err != nil {
 		return nil, err
+	} else if history.Warning != "" {
+		v.problemf("%s", history.Warning)
 	}
-	m := &format.Manifest{}
+	sizes, m := history.Sizes, &format.Manifest{}
 	if names := c.saved.Manifests(sizes, c.partition); len(names) > 0 {
 		v.Partitions++
 		if m, err = format.Load(ctx, c.store, c.partition, names[0]); format.IsDamage(err) {
@@ -100,8 +104,10 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 	for _, name := range m.Objects() {
 		delete(sizes, prefix+name)
 	}
-	for _, size := range sizes {
-		v.Unreferenced, v.UnreferencedBytes = v.Unreferenced+1, v.UnreferencedBytes+size
+	for key, size := range sizes {
+		if !strings.HasSuffix(key, format.MarkSuffix) && !strings.HasSuffix(key, format.AbandonedSuffix) {
+			v.Unreferenced, v.UnreferencedBytes = v.Unreferenced+1, v.UnreferencedBytes+size
+		}
 	}
 	return v, nil
 }
@@ -111,7 +117,7 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 func (c *partitionCheck) checkUnlisted(ctx context.Context, v *Verification) error {
 	for poll := 0; c.unlisted > 0; poll++ {
 		if poll == uploadPolls {
-			v.problemf("%s: no manifest lists its segments from offset %d on (%d), so only restore --allow-missing finds them; a manifest is lost, or an upload has not finished",
+			v.problemf("%s: no manifest lists its segments from offset %d on (%d), so a restore can leave them out unless it has --allow-missing; a manifest is lost, or an upload has not finished",
 				c.partition.Prefix(), c.end, c.unlisted)
 			break
 		}
@@ -143,6 +149,7 @@ func (c *partitionCheck) checkManifest(ctx context.Context, v *Verification, m *
 	} else if offset != m.End {
 		v.problemf("%s%s: the producer snapshot is for offset %d, want %d", prefix, m.Name, offset, m.End)
 	}
+	marks := format.MarksAmong(sizes, c.partition)
 	for _, s := range m.Segments {
 		counts, passed := c.intact[s.Stem]
 		key := prefix + s.Stem + format.LogSuffix
@@ -154,7 +161,7 @@ func (c *partitionCheck) checkManifest(ctx context.Context, v *Verification, m *
 		case size != s.Size:
 			err = fmt.Errorf("%s: %w: it has %d bytes, want %d", key, format.ErrCorrupt, size, s.Size)
 		default:
-			counts, err = c.checkSegment(ctx, m, s)
+			counts, err = c.checkSegment(ctx, m, s, c.records || marks[s.Stem+format.LogSuffix] != nil)
 		}
 		if format.IsDamage(err) {
 			v.problemf("offsets %d to %d: %v", max(s.Base, m.Start), s.Next-1, err)
@@ -168,9 +175,9 @@ func (c *partitionCheck) checkManifest(ctx context.Context, v *Verification, m *
 	return nil
 }
 
-func (c *partitionCheck) checkSegment(ctx context.Context, m *format.Manifest, s format.Segment) (counts segmentCounts, err error) {
+func (c *partitionCheck) checkSegment(ctx context.Context, m *format.Manifest, s format.Segment, records bool) (counts segmentCounts, err error) {
 	index, err := format.LoadIndex(ctx, c.store, c.partition, s)
-	if err != nil || !c.records {
+	if err != nil || !records {
 		return counts, err
 	}
 	b := format.NewBuilder(s.Base, s.Next, 0, s.Size)

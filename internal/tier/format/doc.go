@@ -20,4 +20,49 @@
 //
 // CHECKSUM is the CRC-32C of the JSON in eight hexadecimal digits. Readers ignore unknown fields,
 // and reject unknown versions.
+//
+// KIND is the suffix, and VERSION is 1. Times are Unix milliseconds, binary values are base64, and
+// next and end are exclusive. Fields marked with ? may be absent.
+//
+//	index     chunks      ranges of whole batches, in which the segment is downloaded:
+//	                      next, position, size, crc (CRC-32C), max_timestamp
+//	          aborted     transactions that overlap the segment: producer, first, last (the marker)
+//	manifest  topic, version, leader_epoch, created_ms
+//	          series?     the cluster's backup series
+//	          partitions? the number of the topic's partitions
+//	          start, end, last_epoch
+//	          epochs      the start of each leader epoch
+//	          producers   the producer snapshot at end, as in a local .snapshot file
+//	          aborted     transactions that a restore has aborted, which the indexes may lack
+//	          restored?   the start and end of each range of offsets that a restore has provided
+//	          pages       older segments: the elements from up to to of the page with that name
+//	          segments    newer segments: stem (the name without a suffix), base, next, size,
+//	                      max_timestamp, created_ms
+//	page      an array of segments
+//	backup    topics      id, name, replication_factor, settings, deleted_at_ms, purge_at_ms?,
+//	                      partitions (committed start, end and manifest), the groups' offsets
+//	          topic_defaults, settings
+//	          omitted     the names of secret settings
+//	          interval_ms?
+//	          acls, users, quotas, next_producer_id, with the numeric codes of Kafka's protocol
+//	          schemas     the latest value and timestamp of each key in _schemas
+//	          gaps        parts that could not be read, with as_of_ms, the time of the copy that
+//	                      replaces each; or with left_out, an item that did not fit
+//	          packed_groups  the id (base64) and offsets of each group whose ID is not UTF-8, or
+//	                      has more than 512 bytes in JSON and several offsets. A gap with partition
+//	                      -1 makes releases without this field report them as missing.
+//
+// A partition's newest manifest has the highest epoch, and then the highest version. The partition
+// starts at the greater of its manifest's and its backup's start. Package backup describes the keys
+// of backups. The tests verify and restore a store of version 1 in internal/tier/restore/testdata.
+//
+// # Other objects
+//
+//	CLUSTER/removals/SERIES.RANDOM.challenge                        a series and topic IDs, one per line
+//	CLUSTER/removals/SERIES.RANDOM.challenge.NODE-RANDOM.objection  a running broker's response
+//	CLUSTER/TOPIC-ID/PARTITION/OBJECT.RANDOM.damaged                marks a corrupt object
+//	CLUSTER/TOPIC-ID/PARTITION/MANIFEST.MILLISECONDS.abandoned      marks a manifest of lost records
+//	CLUSTER/RANDOM.probe                                            tests a restore's target store
+//
+// Except for a challenge, only their names matter. A probe that is left can be deleted.
 package format

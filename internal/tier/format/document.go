@@ -19,6 +19,17 @@ func IsDamage(err error) bool {
 	return errors.Is(err, store.ErrNotFound) || errors.Is(err, ErrCorrupt)
 }
 
+// UnlessDamaged returns the result of a download, or the zero value if two downloads in a row find the
+// object missing or corrupt. The first may have been corrupted in transit.
+func UnlessDamaged[T any](download func() (T, error)) (none T, _ error) {
+	for range 2 {
+		if result, err := download(); !IsDamage(err) {
+			return result, err
+		}
+	}
+	return none, nil
+}
+
 // DocumentBytesMax limits the size of a document that is read.
 const DocumentBytesMax = 512 << 20
 

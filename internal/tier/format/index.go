@@ -30,6 +30,11 @@ type Chunk struct {
 	MaxTimestamp int64  `json:"max_timestamp"`
 }
 
+// Matches reports whether content has the chunk's size and checksum.
+func (c Chunk) Matches(content []byte) bool {
+	return int64(len(content)) == c.Size && crc32.Checksum(content, castagnoli) == c.Checksum
+}
+
 // AbortedTxn is a transaction whose records read_committed consumers skip.
 type AbortedTxn struct {
 	ProducerID  int64 `json:"producer"`
@@ -92,7 +97,7 @@ func LoadChunk(ctx context.Context, s store.Store, p Partition, segment Segment,
 	if err := store.GetRange(ctx, s, key, c.Position, batches); err != nil {
 		return nil, err
 	}
-	if crc32.Checksum(batches, castagnoli) != c.Checksum {
+	if !c.Matches(batches) {
 		return nil, fmt.Errorf("%s: %w: checksum mismatch in the %d bytes at %d", key, ErrCorrupt, c.Size, c.Position)
 	}
 	return batches, nil

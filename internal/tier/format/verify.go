@@ -2,10 +2,10 @@ package format
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"odradek/internal/tier/store"
 )
@@ -13,14 +13,21 @@ import (
 // VerifyDocuments downloads and verifies the objects of m that list the segments with offsets in
 // [from, to): its own, and their pages.
 func (m *Manifest) VerifyDocuments(ctx context.Context, s store.Store, p Partition, from, to int64) error {
-	if err := loadDocument(ctx, s, p.Prefix()+m.Name, "manifest", new(json.RawMessage)); err != nil {
+	// A checksum does not show that another object was copied over this one.
+	var stored Manifest
+	if err := loadDocument(ctx, s, p.Prefix()+m.Name, "manifest", &stored); err != nil {
 		return err
+	} else if stored.Version != m.Version || stored.CreatedMs != m.CreatedMs || stored.End != m.End {
+		return fmt.Errorf("%s%s: %w: it has the content of another manifest", p.Prefix(), m.Name, ErrCorrupt)
 	}
 	segments := m.Segments
 	for _, page := range m.pages {
 		if segments[0].Base < to && from < segments[page.length()-1].Next {
-			if err := loadDocument(ctx, s, p.Prefix()+page.Name, "page", new(json.RawMessage)); err != nil {
+			var listed []Segment
+			if err := loadDocument(ctx, s, p.Prefix()+page.Name, "page", &listed); err != nil {
 				return err
+			} else if len(listed) < page.To || !slices.Equal(listed[page.From:page.To], segments[:page.length()]) {
+				return fmt.Errorf("%s%s: %w: it has the content of another page", p.Prefix(), page.Name, ErrCorrupt)
 			}
 		}
 		segments = segments[page.length():]

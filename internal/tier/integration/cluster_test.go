@@ -21,6 +21,7 @@ import (
 	"odradek/broker/replica"
 	_ "odradek/internal/base/invariant/strict"
 	"odradek/internal/base/testutil"
+	"odradek/internal/protocol/fetchrpc"
 	"odradek/internal/tier/store"
 )
 
@@ -260,14 +261,11 @@ func (c *tieredCluster) fetch(node *brokertest.Node, change func(*kmsg.FetchRequ
 	c.t.Helper()
 	topics, err := c.admin.ListTopics(c.ctx(), tieredTopic)
 	c.must(err)
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes = 20_000, 1
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: tieredTopic, TopicID: topics[tieredTopic].ID}}
+	var from []fetchrpc.From
 	for i, offset := range offsets {
-		part := kmsg.NewFetchRequestTopicPartition()
-		part.Partition, part.FetchOffset, part.PartitionMaxBytes = int32(i), offset, 1<<20
-		req.Topics[0].Partitions = append(req.Topics[0].Partitions, part)
+		from = append(from, fetchrpc.From{Topic: tieredTopic, TopicID: topics[tieredTopic].ID, Partition: int32(i), Offset: offset, MaxBytes: 1 << 20})
 	}
+	req := fetchrpc.Request(20*time.Second, from...)
 	if change != nil {
 		change(req)
 	}

@@ -39,6 +39,21 @@ func TestLeaderYieldsToAReplicaThatHasLostRecords(t *testing.T) {
 	})
 }
 
+func TestReplicaWithoutRecordsLeadsAndRebuildsALostManifest(t *testing.T) {
+	runTiered(t, 3, func(c *tieredCluster) {
+		c.create([]int32{1, 2}, "remote.storage.enable=true", "unclean.leader.election.enable=true", "min.insync.replicas=1")
+		c.must(c.Node(2).Shutdown())
+		c.produce(0, 5)
+		c.awaitOffset(replica.TimestampLatestTiered, 3)
+		c.must(c.Node(1).Shutdown())
+		c.lose(".manifest")
+		c.must(c.Node(2).Start())
+		c.awaitLocalStart(4)
+		c.produce(4, 6)
+		c.wantLog(0, 6)
+	})
+}
+
 func TestClusterMovesToAnEmptyBucket(t *testing.T) {
 	runTiered(t, 1, func(c *tieredCluster) {
 		c.create([]int32{1}, "remote.storage.enable=true")

@@ -39,7 +39,7 @@ func (p *Partition) restoredEpoch() int32 {
 
 // copier copies the objects of a topic.
 type copier struct {
-	from, to store.Store
+	to store.Store
 	// sameStore is set if objects can be copied without downloading them.
 	sameStore bool
 	// copied is called, possibly concurrently, with the size of each segment that is in place.
@@ -93,7 +93,7 @@ func (c *copier) copySegment(ctx context.Context, p *Partition, to format.Partit
 	part, isExcerpt := p.excerpts[s.Stem]
 	if !isExcerpt {
 		part.stem = s.Stem
-		if part.index, err = retried(ctx, func() (*format.Index, error) { return format.LoadIndex(ctx, c.from, p.source, s) }); err != nil {
+		if part.index, err = retried(ctx, func() (*format.Index, error) { return format.LoadIndex(ctx, p.from, p.source, s) }); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func (c *copier) copySegment(ctx context.Context, p *Partition, to format.Partit
 		if c.sameStore && !isExcerpt {
 			return c.to.Copy(ctx, fromKey, key)
 		}
-		return store.Backoff(ctx, func() error { return c.to.Put(ctx, key, part.open(ctx, c.from, p.source), s.Size) })
+		return store.Backoff(ctx, func() error { return c.to.Put(ctx, key, part.open(ctx, p.from, p.source), s.Size) })
 	})
 	if err != nil && part.markers == nil {
 		return fmt.Errorf("copy %s: %w", fromKey, err)

@@ -63,7 +63,7 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 		return nil, fmt.Errorf("the restore is not possible: %s", strings.Join(p.Problems, " "))
 	}
 	client, result := target.Client, &Result{Failures: slices.Clone(p.rejected)}
-	c := &copier{from: p.from, to: p.from, sameStore: target.Store == nil}
+	c := &copier{to: p.from, sameStore: target.Store == nil}
 	if !c.sameStore {
 		c.to = store.WithBackoff(target.Store)
 	}
@@ -118,27 +118,42 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 }
 
 // checkStore verifies that s is the cluster's store, by reading a backup that the cluster has
-// written. Otherwise, the restored topics would refer to objects that the brokers can't find. It
-// returns the cluster's series and that backup.
+// written, and by letting the cluster read a new object. Otherwise, the restored topics would refer
+// to objects that the brokers can't find. It returns the cluster's series and that backup.
 func checkStore(ctx context.Context, client *kgo.Client, s store.Store) (backup.Series, *backup.Backup, error) {
-	var report *backup.Report
-	err := retry(ctx, func() error {
-		return store.Backoff(ctx, func() (err error) {
-			// The broker's error arrives as text.
-			if report, err = backup.Now(ctx, client, backup.Options{SkipUploads: true}, nil); err != nil && strings.Contains(err.Error(), store.ErrThrottled.Error()) {
-				return messageError{store.ErrThrottled, err.Error()}
-			}
-			return err
-		})
-	})
+	const advice = "--to gives the store's URL as seen from here"
+	report, err := retried(ctx, func() (*backup.Report, error) { return saveState(ctx, client, 0) })
 	if err != nil {
 		return backup.Series{}, nil, fmt.Errorf("the target cluster can't write to its store: %w", err)
 	}
 	current, err := retried(ctx, func() (*backup.Backup, error) { return report.Series.Load(ctx, s, report.Name) })
 	if errors.Is(err, store.ErrNotFound) {
-		return backup.Series{}, nil, fmt.Errorf("this is not the target cluster's store, because it lacks that cluster's backup; --to gives the store's URL as seen from here: %w", err)
+		return backup.Series{}, nil, fmt.Errorf("this is not the target cluster's store, because it lacks that cluster's backup; %s: %w", advice, err)
+	} else if err != nil {
+		return backup.Series{}, nil, err
 	}
-	return report.Series, current, err
+	err = retry(ctx, func() error {
+		return backup.WithProbe(ctx, s, report.Series.ClusterID, func(probe uint64) error {
+			_, err := saveState(ctx, client, probe)
+			return err
+		})
+	})
+	if err != nil {
+		return backup.Series{}, nil, fmt.Errorf("check that this is the target cluster's store, and not a copy of it (%s): %w", advice, err)
+	}
+	return report.Series, current, nil
+}
+
+// saveState makes the cluster save a backup without uploads. probe is as backup.Options.Probe.
+func saveState(ctx context.Context, client *kgo.Client, probe uint64) (report *backup.Report, err error) {
+	err = store.Backoff(ctx, func() (err error) {
+		// The broker's error arrives as text.
+		if report, err = backup.Now(ctx, client, backup.Options{SkipUploads: true, Probe: probe}, nil); err != nil && strings.Contains(err.Error(), store.ErrThrottled.Error()) {
+			return messageError{store.ErrThrottled, err.Error()}
+		}
+		return err
+	})
+	return report, err
 }
 
 // progress returns a function that adds copied bytes to result and reports the sum.
@@ -175,7 +190,7 @@ func (p *Plan) restoreTopics(ctx context.Context, client *kgo.Client, c *copier,
 			created = append(created, t)
 			continue
 		}
-		id, existing, err := p.chooseID(ctx, c.to, t, series, stored)
+		id, existing, err := p.chooseID(ctx, c.to, t, series, stored, result)
 		var tiers []metadata.Tier
 		if err == nil {
 			tiers, err = c.copyTopic(ctx, t, series, id, existing)
@@ -196,24 +211,6 @@ func (p *Plan) restoreTopics(ctx context.Context, client *kgo.Client, c *copier,
 		}
 	}
 	return created, nil
-}
-
-// chooseID returns the ID with which an interrupted run has copied some of a topic's objects, and the
-// sizes of those, or else a new ID. stored lists the target's topics in its store s.
-func (p *Plan) chooseID(ctx context.Context, s store.Store, t *Topic, series backup.Series, stored []backup.TopicID) (id backup.TopicID, existing map[string]int64, err error) {
-	for _, id := range stored {
-		if !isCopy(id, t.SourceID, t.Name, series) || slices.Contains(p.Target.Deleted, id) {
-			continue
-		}
-		// An empty prefix may be that of a topic that was restored, deleted and purged.
-		objects, err := retried(ctx, func() (map[string]int64, error) {
-			return store.Sizes(ctx, s, format.TopicPrefix(series.ClusterID, metadata.UUID(id)))
-		})
-		if err != nil || len(objects) > 0 {
-			return id, objects, err
-		}
-	}
-	return newCopyID(t.SourceID, t.Name, series), nil, nil
 }
 
 // request returns the part of a CreateTopics request that creates t without records.
@@ -260,7 +257,7 @@ func (p *planner) validateTopics(ctx context.Context) error {
 			continue
 		}
 		err := p.validateTopic(ctx, t)
-		if known, ok := errors.AsType[*kerr.Error](err); ok && !known.Retriable {
+		if passing.IsPermanent(err) {
 			rejected[t] = err
 		} else if err != nil {
 			return fmt.Errorf("validate topic %s: %w", t.Name, err)

@@ -25,6 +25,8 @@ type Partition struct {
 	// UploadedMs is the time of the last upload, or 0.
 	UploadedMs int64 `json:"uploaded_ms"`
 
+	// from has the objects of source.
+	from   store.Store
 	source format.Partition
 	saved  backup.Partition
 	// manifest lists the segments that end after Start. It is nil if there are no records. It ends
@@ -43,8 +45,16 @@ type Partition struct {
 	excerpts map[string]excerpt
 	// gaps holds the lost offsets that a salvage has found.
 	gaps []gap
+	// doubtful is as in salvage.
+	doubtful gap
 	// displacement is the result of backup.Partition.Displacement.
 	displacement string
+	// history is the result of backup.ListHistory, without the listing.
+	history backup.History
+	// uncertain is as in transactions.
+	uncertain []gap
+	// passedOver is the name of a newer manifest than the one that is used, or empty.
+	passedOver string
 }
 
 // hasGaps reports whether offsets after the first restored record are lost.
@@ -66,17 +76,22 @@ var errIncomplete = errors.New("records are missing from the store")
 
 // loadPartition finds the records of a partition, whose state in the backup is saved. The error wraps
 // errIncomplete if some are missing. With salvage, it downloads all records, and the result has all
-// that are left.
-func loadPartition(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, salvage bool) (Partition, error) {
+// that are left in the source, or among the copies of the earlier run. So it does for a partition
+// that has segments but no manifest, unless the backup shows a loss.
+func loadPartition(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, backupMs int64, earlier earlierRun, salvage bool) (Partition, error) {
 	var sizes map[string]int64
 	var m *format.Manifest
 	p, err := retried(ctx, func() (p Partition, err error) {
-		p = Partition{Start: saved.Start, source: source, saved: saved, leaderEpoch: saved.LeaderEpoch}
-		if sizes, err = store.Sizes(ctx, s, source.Prefix()); err != nil {
+		p = Partition{Start: saved.Start, from: s, source: source, saved: saved, leaderEpoch: max(saved.LeaderEpoch, earlier.sourceEpoch(source.Index))}
+		if p.history, err = backup.ListHistory(ctx, s, source, backupMs); err != nil {
 			return p, err
 		}
+		sizes, p.history.Sizes = p.history.Sizes, nil
 		var loss error
 		if m, loss, err = chooseManifest(ctx, s, source, saved, sizes); err == nil && m != nil {
+			if newest := saved.Manifests(sizes, source)[0]; newest != m.Name {
+				p.passedOver = newest
+			}
 			if p.displacement, err = saved.Displacement(ctx, s, source, sizes, m); err == nil {
 				err = p.use(m)
 			}
@@ -97,20 +112,70 @@ func loadPartition(ctx context.Context, s store.Store, source format.Partition, 
 	if disabled || err != nil && !errors.Is(err, errIncomplete) {
 		return p, err
 	}
-	if !salvage {
-		p.orphans = saved.UnlistedSegments(sizes, source, m != nil, p.End)
+	// Without any manifest, a listing does not show whether it is lost or the first upload did not
+	// finish. The segments are restored in both cases, and the second must not fail a restore.
+	orphans := saved.UnlistedSegments(sizes, source, m != nil, p.End)
+	if onlySegments := err == nil && m == nil && orphans > 0; !salvage && !onlySegments {
+		if p.orphans = orphans; err != nil {
+			return p, err
+		}
+		if earlier.exceeds(&p) {
+			return p, fmt.Errorf("%w: an interrupted restore has copied offsets from %d on, which no manifest of the source lists", errIncomplete, p.End)
+		}
+		return p, p.checkMarked(ctx, sizes)
+	}
+	m, unsalvaged := cmp.Or(m, &format.Manifest{}), p
+	if p.gaps, err = p.salvage(ctx, sizes, m); err != nil {
 		return p, err
 	}
-	gaps, err := p.salvage(ctx, s, sizes, cmp.Or(m, &format.Manifest{}))
-	if err != nil || len(gaps) == 0 {
+	if unsalvaged.from, sizes, err = earlier.fillIn(ctx, &p, s, sizes); sizes != nil {
+		p = unsalvaged
+		p.gaps, err = p.salvage(ctx, sizes, m)
+	}
+	// Retention and compaction can leave gaps in an unfinished upload, so those are no failure.
+	if err != nil || len(p.gaps) == 0 || !salvage {
 		return p, err
 	}
-	p.gaps = gaps
+	return p, fmt.Errorf("%w: the offsets %s", errIncomplete, describeGaps(p.gaps))
+}
+
+func describeGaps(gaps []gap) string {
 	var ranges []string
 	for _, g := range gaps {
 		ranges = append(ranges, g.String())
 	}
-	return p, fmt.Errorf("%w: the offsets %s", errIncomplete, strings.Join(ranges, ", "))
+	return strings.Join(ranges, ", ")
+}
+
+// checkMarked downloads the segments that a broker has marked as damaged in a listing. The error wraps
+// errIncomplete if some still are.
+func (p *Partition) checkMarked(ctx context.Context, sizes map[string]int64) error {
+	if p.manifest == nil {
+		return nil
+	}
+	marks := format.MarksAmong(sizes, p.source)
+	var losses []error
+	for _, s := range p.manifest.Segments {
+		if marks[s.Stem+format.LogSuffix] == nil && marks[s.Stem+format.IndexSuffix] == nil {
+			continue
+		}
+		intact, err := unlessDamaged(ctx, func() (bool, error) {
+			index, err := format.LoadIndex(ctx, p.from, p.source, s)
+			if err == nil && len(index.Chunks) > 0 {
+				_, err = format.VerifyChunks(ctx, p.from, p.source, s, index.Chunks)
+			}
+			return err == nil, err
+		})
+		if err != nil {
+			return err
+		} else if !intact {
+			losses = append(losses, fmt.Errorf("segment %s%s, with the offsets %s, is corrupt", p.source.Prefix(), s.Stem, gap{s.Base, s.Next}))
+		}
+	}
+	if len(losses) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", errIncomplete, errors.Join(losses...))
 }
 
 // chooseManifest returns the newest manifest in a listing whose segments all exist. If there is none,

@@ -25,7 +25,7 @@ import (
 type Options struct {
 	// Cluster selects the source, as CLUSTER-ID or CLUSTER-ID/SERIES.
 	Cluster string
-	// Backup names the backup to use instead of the newest. Records are always the newest.
+	// Backup names the backup to use instead of the newest. Records are the newest of its history.
 	Backup backup.Name
 	// Topics selects topics by name or ID, including deleted ones. Only they and their group offsets
 	// are then restored, and the target need not be empty.
@@ -41,6 +41,9 @@ type Options struct {
 	// AllowMissing rebuilds each partition from the segments that exist, whatever else is missing or
 	// corrupt. The plan then downloads all records.
 	AllowMissing bool
+	// TargetStore returns what will be Target.Store, given the URL that the target's brokers have. If
+	// it is nil, the copies of an interrupted run are searched in the source's store.
+	TargetStore func(url string) (store.Store, error)
 }
 
 // Parts lists what can be left out of a restore.
@@ -113,6 +116,8 @@ type Topic struct {
 	// existingID is the ID of the target's topic if Restored is set.
 	existingID backup.TopicID
 	offsets    []backup.Offset
+	// earlier is the interrupted run whose copies the plan has considered, or zero.
+	earlier earlierRun
 	// losses describes, by partition, the records that the store lacks.
 	losses []string
 	// remarks are added to the plan's only if the topic stays in the plan.
@@ -126,6 +131,9 @@ type planner struct {
 	client  *kgo.Client
 	source  *source
 	cluster *targetState
+	// to is the target's store, and targetTopics lists the target's topics in it.
+	to           store.Store
+	targetTopics []backup.TopicID
 }
 
 // NewPlan plans to restore from a store into the cluster of client. It sends only requests that
@@ -163,6 +171,7 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 			return nil, err
 		}
 	}
+	p.listTarget(ctx)
 	if err := p.planTopics(ctx); err != nil {
 		return nil, err
 	}

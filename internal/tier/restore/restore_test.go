@@ -141,7 +141,7 @@ func TestInterruptedRestoreContinues(t *testing.T) {
 				c := tiertest.Start(t, to)
 				var done atomic.Int32
 				to.Intercept(func(operation, key string) error {
-					if operation == "put" && !strings.HasSuffix(key, backup.Suffix) && done.Add(1) > writes {
+					if operation == "put" && !strings.HasSuffix(key, backup.Suffix) && !strings.HasSuffix(key, ".probe") && done.Add(1) > writes {
 						return errInjected
 					}
 					return nil
@@ -274,8 +274,8 @@ func TestRestoreCombinesBackupWithManifests(t *testing.T) {
 		backups := tiertest.Keys(t, s, series.Prefix(), "")
 		manifest := tiertest.Keys(t, s, "", format.ManifestSuffix)[0]
 		stale := strings.TrimSuffix(manifest, path.Base(manifest))
-		s.Intercept(func(_, key string) error {
-			if strings.HasPrefix(key, stale) {
+		s.Intercept(func(operation, key string) error {
+			if operation != "get" && strings.HasPrefix(key, stale) {
 				return errInjected
 			}
 			return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
 	"odradek/internal/tier/store"
 )
@@ -45,15 +46,7 @@ const clusterPatience = time.Minute
 
 // retryRequest calls fn until it succeeds or returns a Kafka error that is not retriable.
 func retryRequest(ctx context.Context, fn func() error) error {
-	for start := time.Now(); ; {
-		err := fn()
-		if known, ok := errors.AsType[*kerr.Error](err); err == nil || ok && !known.Retriable {
-			return err
-		}
-		if time.Since(start) > clusterPatience || !pause.For(ctx, firstPause) {
-			return err
-		}
-	}
+	return passing.RetryUnless(ctx, passing.IsPermanent, clusterPatience, firstPause, fn)
 }
 
 // responseError returns the error for a response's code and message, or nil.

@@ -28,6 +28,8 @@ type salvage struct {
 	batchEnd int64
 	pieces   []*piece
 	gaps     []gap
+	// doubtful spans the gaps that no index confirms, and the batch after the last. It may be zero.
+	doubtful gap
 	// afterGap is set if offsets are lost since the last batch.
 	afterGap bool
 	txns     *transactions
@@ -49,8 +51,8 @@ func (g gap) String() string { return fmt.Sprintf("%d to %d", g.from, g.end-1) }
 
 // salvage replaces the content of p by everything that the objects of a listing have from p.Start on.
 // m is the partition's manifest, which may be empty. It returns the lost offsets.
-func (p *Partition) salvage(ctx context.Context, from store.Store, sizes map[string]int64, m *format.Manifest) ([]gap, error) {
-	survivors, end, err := findSurvivors(ctx, from, p.source, sizes, m)
+func (p *Partition) salvage(ctx context.Context, sizes map[string]int64, m *format.Manifest) ([]gap, error) {
+	survivors, end, err := findSurvivors(ctx, p.from, p.source, sizes, m, p.saved.End)
 	if err != nil {
 		return nil, err
 	}
@@ -59,10 +61,11 @@ func (p *Partition) salvage(ctx context.Context, from store.Store, sizes map[str
 		p.leaderEpoch, end = max(p.leaderEpoch, each.leaderEpoch), max(end, each.Next)
 		listed = append(listed, each.index.Aborted...)
 	}
-	s := &salvage{store: from, source: p.source, next: p.Start, txns: newTransactions(listed)}
+	s := &salvage{store: p.from, source: p.source, next: p.Start, txns: newTransactions(listed)}
 	if err := s.read(ctx, survivors); err != nil {
 		return nil, err
 	}
+	p.doubtful = s.doubtful
 	// New records must not get the offsets of lost ones.
 	if p.End = max(p.End, end, s.next); s.next < p.End {
 		s.skipTo(p.End)
@@ -71,7 +74,7 @@ func (p *Partition) salvage(ctx context.Context, from store.Store, sizes map[str
 		s.txns.interrupt(gap{s.batchEnd, p.End})
 	}
 	p.manifest, p.excerpts, p.open, p.Bytes, p.Aborted = nil, map[string]excerpt{}, s.txns.finish(p.End, p.open), 0, 0
-	if len(s.pieces) == 0 {
+	if p.uncertain = s.txns.uncertain; len(s.pieces) == 0 {
 		p.Start = p.End
 		return s.gaps, nil
 	}
@@ -80,7 +83,7 @@ func (p *Partition) salvage(ctx context.Context, from store.Store, sizes map[str
 	for _, each := range s.pieces {
 		epochs = epochs.With(each.Epochs...)
 	}
-	if err := s.insertMarkers(epochs, p.leaderEpoch); err != nil {
+	if err := s.insertMarkers(epochs, p.restoredEpoch()); err != nil {
 		return nil, err
 	}
 	p.manifest = s.manifest(epochs, p.excerpts)
@@ -163,6 +166,12 @@ func (s *salvage) readChunk(ctx context.Context, o *survivor) (err error) {
 func (s *salvage) take(o *survivor, position int64, batch record.Batch) bool {
 	if batch.BaseOffset() < s.batchEnd || batch.Verify() != nil {
 		return false
+	}
+	if o.indexLost && batch.BaseOffset() > s.next {
+		if s.doubtful.end == 0 {
+			s.doubtful.from = s.next
+		}
+		s.doubtful.end = batch.NextOffset()
 	}
 	if s.afterGap {
 		s.txns.interrupt(gap{s.batchEnd, min(s.next, batch.BaseOffset())})

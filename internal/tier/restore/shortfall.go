@@ -51,6 +51,36 @@ func (p *planner) checkOptionsHold(ctx context.Context, t *Topic) error {
 	return nil
 }
 
+// noteEarlierLosses lists the offsets that an earlier run has left out of t. losses holds the errors
+// of loadPartition, by partition. As in that run, a loss is no failure.
+func (p *planner) noteEarlierLosses(ctx context.Context, t *Topic, losses []error) {
+	restored := make([][]format.Range, len(losses))
+	var loads errgroup.Group
+	loads.SetLimit(storeRequests)
+	for i := 0; i < len(losses) && slices.Contains(p.targetTopics, t.existingID); i++ {
+		loads.Go(func() error {
+			m, err := retried(ctx, func() (*format.Manifest, error) {
+				return newestManifest(ctx, p.to, t.existingID.Partition(p.Target.Series.ClusterID, i))
+			})
+			if err == nil {
+				restored[i] = m.Restored
+			}
+			return err
+		})
+	}
+	if err := loads.Wait(); err != nil {
+		t.remarks.warnf("The offsets that %s was restored without are unknown: %v.", t.Name, err)
+	}
+	for i, loss := range losses {
+		lacking := subtract([]format.Range{{Start: t.Partitions[i].Start, End: t.Partitions[i].End}}, restored[i])
+		if restored[i] != nil && len(lacking) > 0 {
+			t.remarks.missf("%s-%d: the offsets %s, which the earlier run has not restored.", t.Name, i, describeRanges(lacking))
+		} else if restored[i] == nil && loss != nil { // no manifest says what was restored
+			t.remarks.missf("%s-%d may lack what its source lacks: %s.", t.Name, i, strings.ReplaceAll(loss.Error(), "\n", "; "))
+		}
+	}
+}
+
 // DeletedSince is part of each shortfall that is about records which the target itself has deleted.
 const DeletedSince = "retention or a client has deleted since"
 
@@ -143,7 +173,7 @@ func (p *Plan) compare(ctx context.Context, source *Partition, to store.Store, c
 	// A listing does not show whether an object is still corrupt.
 	saved := source.saved
 	saved.Start = lacking[0].Start
-	intact, err := loadPartition(ctx, p.from, source.source, saved, true)
+	intact, err := loadPartition(ctx, p.from, source.source, saved, p.Backup.TimeMs(), earlierRun{}, true)
 	if err != nil && !errors.Is(err, errIncomplete) {
 		return nil, err
 	}

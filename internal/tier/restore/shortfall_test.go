@@ -1,10 +1,14 @@
 package restore_test
 
 import (
+	"encoding/binary"
+	"errors"
+	"fmt"
 	"path"
 	"testing"
 	"time"
 
+	"odradek/broker/brokertest"
 	"odradek/internal/tier/backup"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/restore"
@@ -59,5 +63,114 @@ func TestManifestFromBeforeARollbackIsReported(t *testing.T) {
 		must(t, err)
 		wantText(t, v.Problems, abandoned+" outranks")
 		wantText(t, mustPlan(t, s, tiertest.Start(t, &store.Memory{}), restore.Options{AllowMissing: true}).Warnings, abandoned+" outranks")
+	})
+}
+
+func TestBackupSelectsOneOfTwoHistories(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		source := tiertest.Start(t, s, brokertest.Topic("orders", 1, tiertest.Tiered))
+		source.Produce(nil, "orders", 0, "old")
+		before := source.Backup()
+		// The source gets the objects of another history, which has more records.
+		other := &store.Memory{}
+		abandoned := tiertest.Start(t, other, brokertest.Topic("orders", 1, tiertest.Tiered))
+		abandoned.Produce(nil, "orders", 0, "x", "y")
+		abandoned.Backup()
+		dir, own := path.Dir(tiertest.Keys(t, s, "", format.ManifestSuffix)[0]), tiertest.Keys(t, other, "", format.ManifestSuffix)[0]
+		for _, key := range tiertest.Keys(t, other, path.Dir(own), "") {
+			content, err := store.GetBytes(t.Context(), other, key, 1<<20)
+			must(t, errors.Join(err, store.PutBytes(t.Context(), s, path.Join(dir, path.Base(key)), content)))
+		}
+		time.Sleep(time.Second)
+		report, err := backup.Now(t.Context(), source.Client, backup.Options{UploadTimeout: time.Second}, nil)
+		must(t, err)
+		wantText(t, []string{report.Partitions[0].Error}, "has records that the partition lacks")
+		stop(t, source)
+
+		c := tiertest.Start(t, &store.Memory{})
+		for name, test := range map[string]struct {
+			backup backup.Name
+			end    int64
+		}{"earlier": {before.Name, 2}, "later": {report.Name, 1}} {
+			plan := mustPlan(t, s, c, restore.Options{Backup: test.backup, AllowMissing: true})
+			wantText(t, plan.Warnings, "as after a rollback")
+			if got := plan.Topics[0].Partitions[0].End; got != test.end {
+				t.Errorf("with the %s backup, the partition ends at %d, want %d", name, got, test.end)
+			}
+		}
+	})
+}
+
+func TestSalvageNeverMixesTwoHistories(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		ctx, original := t.Context(), &store.Memory{}
+		source := tiertest.Start(t, original, brokertest.Topic("orders", 1, tiertest.Tiered))
+		var report *backup.Report
+		for _, value := range []string{"common", "latest"} {
+			source.Produce(nil, "orders", 0, value)
+			report = source.Backup()
+		}
+		stop(t, source)
+		p := newestBackup(t, original, report.Series).Topics[0].ID.Partition(report.Series.ClusterID, 0)
+		current, err := format.Newest(ctx, original, p)
+		must(t, err)
+
+		// The abandoned history has a copy of the first segment, and other records at offsets 1 and 2.
+		first, err := store.GetBytes(ctx, original, p.Prefix()+current.Segments[0].Stem+format.LogSuffix, 1<<20)
+		must(t, err)
+		var segments []format.Segment
+		for offset := range int64(3) {
+			b := format.NewBuilder(offset, offset+1, 1, 1<<20)
+			binary.BigEndian.PutUint64(first, uint64(offset))
+			must(t, b.Add(first))
+			must(t, store.PutBytes(ctx, original, p.Prefix()+b.Segment.Stem+format.LogSuffix, first))
+			must(t, format.SaveIndex(ctx, original, p, b.Segment, &b.Index))
+			segments = append(segments, b.Segment)
+		}
+		abandoned := current.Successor(9, 1)
+		abandoned.ReplaceFrom(0, segments)
+		abandoned.End = 3
+		must(t, abandoned.Save(ctx, original, p))
+		must(t, format.MarkAbandoned(ctx, original, p, abandoned.Name))
+		later := fmt.Sprintf("%s%020d-%015d-%016x.backup", report.Series.Prefix(), 1<<20, time.Now().UnixMilli()+1, 0)
+		must(t, original.Copy(ctx, report.Key(), later))
+		names, err := report.Series.List(ctx, original)
+		must(t, err)
+
+		to := &store.Memory{}
+		c, common := tiertest.Start(t, to), current.Segments[0].Stem
+		for name, test := range map[string]struct {
+			lost []string
+			// want is nil if the restore must be refused.
+			want    []string
+			warning string
+		}{
+			"common-segment":     {[]string{common + format.LogSuffix}, []string{"0:common", "1:latest"}, "as after a rollback"},
+			"common-and-index":   {[]string{common + format.LogSuffix, common + format.IndexSuffix}, []string{"1:latest"}, string(names[1])},
+			"later-segment":      {[]string{current.Segments[1].Stem + format.LogSuffix}, []string{"0:common"}, string(names[1])},
+			"abandoned-manifest": {[]string{abandoned.Name}, []string{"0:common", "1:latest"}, "that no manifest lists (3)"},
+			"current-manifest":   {lost: []string{current.Name}},
+			"both-manifests":     {lost: []string{current.Name, abandoned.Name}},
+		} {
+			s := clone(t, original)
+			for _, object := range test.lost {
+				deleteKeys(t, s, p.Prefix()+object)
+			}
+			o := restore.Options{Topics: []string{"orders"}, Rename: name, AllowMissing: true}
+			if test.want == nil {
+				plan, err := makePlan(t, s, c, o)
+				must(t, err)
+				wantText(t, plan.Problems, "no manifest tells them apart")
+				continue
+			}
+			plan := mustPlan(t, s, c, o)
+			wantText(t, plan.Warnings, test.warning)
+			result, err := plan.Execute(ctx, restore.Target{Client: c.Client, Store: to})
+			if must(t, err); len(result.Failures) > 0 {
+				t.Fatalf("%s: the restore has the failures %q, want none", name, result.Failures)
+			}
+			c.WantRecords(name, 0, test.want...)
+		}
 	})
 }

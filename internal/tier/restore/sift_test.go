@@ -39,7 +39,8 @@ func salvageChunk(t *testing.T, batches []record.Batch, content []byte, withInde
 	}
 	sizes, err := store.Sizes(ctx, s, "")
 	testutil.Must(t, err)
-	_, err = p.salvage(ctx, s, sizes, m)
+	p.from = s
+	_, err = p.salvage(ctx, sizes, m)
 	if testutil.Must(t, err); p.manifest == nil {
 		return nil
 	}
@@ -91,4 +92,37 @@ func FuzzFindBatches(f *testing.F) {
 			t.Errorf("skipped is %v, but the batches have %d of %d bytes", skipped, size, len(content))
 		}
 	})
+}
+
+func TestCorruptOffsetWithoutIndexIsDroppedOrReported(t *testing.T) {
+	for name, test := range map[string]struct {
+		corrupt       int
+		savedEnd, end int64
+		lost          []gap
+		doubtful      gap
+	}{
+		"first":                  {0, 0, 4, []gap{{0, 1}}, gap{}},
+		"middle":                 {1, 0, 4, []gap{{1, 2}}, gap{}},
+		"last":                   {3, 4, 4, []gap{{3, 4}}, gap{}},
+		"last, after the backup": {3, 0, 260, nil, gap{3, 260}},
+	} {
+		var content []byte
+		for i := range 4 {
+			batch := batchAt(t, int64(i), nil)
+			if i == test.corrupt {
+				batch[6] ^= 1
+			}
+			content = append(content, batch...)
+		}
+		ctx, s := t.Context(), &store.Memory{}
+		p := Partition{from: s, End: test.savedEnd}
+		p.saved.End = test.savedEnd
+		testutil.Must(t, store.PutBytes(ctx, s, p.source.Prefix()+format.NewStem(0, 2)+format.LogSuffix, content))
+		sizes, err := store.Sizes(ctx, s, "")
+		testutil.Must(t, err)
+		lost, err := p.salvage(ctx, sizes, &format.Manifest{})
+		if testutil.Must(t, err); p.End != test.end || !slices.Equal(lost, test.lost) || p.doubtful != test.doubtful {
+			t.Errorf("%s: got the end %d, the lost offsets %v and the doubtful ones %v, want %d, %v and %v", name, p.End, lost, p.doubtful, test.end, test.lost, test.doubtful)
+		}
+	}
 }

@@ -59,18 +59,13 @@ func segmentNames(sizes map[string]int64, source format.Partition, suffix string
 }
 
 // findSurvivors returns the .log objects of a listing by first offset, and the highest offset that
-// any index shows the partition to have reached. m is the partition's manifest, which may be empty.
-func findSurvivors(ctx context.Context, s store.Store, source format.Partition, sizes map[string]int64, m *format.Manifest) (found []*survivor, end int64, err error) {
+// any index shows the partition to have reached. m is the partition's manifest, which may be empty,
+// and savedEnd its end in the backup.
+func findSurvivors(ctx context.Context, s store.Store, source format.Partition, sizes map[string]int64, m *format.Manifest, savedEnd int64) (found []*survivor, end int64, err error) {
 	indexes := map[string]*format.Index{}
 	stems, _ := segmentNames(sizes, source, format.IndexSuffix)
 	for _, stem := range stems {
-		index, err := unlessDamaged(ctx, func() (*format.Index, error) {
-			content, err := store.GetBytes(ctx, s, source.Prefix()+stem+format.IndexSuffix, format.DocumentBytesMax)
-			if err != nil {
-				return nil, err
-			}
-			return format.DecodeIndex(content)
-		})
+		index, err := unlessDamaged(ctx, func() (*format.Index, error) { return loadAnyIndex(ctx, s, source, stem) })
 		if err != nil {
 			return nil, 0, err
 		}
@@ -96,7 +91,7 @@ func findSurvivors(ctx context.Context, s store.Store, source format.Partition, 
 		}
 		each.from, each.Size = each.Base, sizes[source.Prefix()+stem+format.LogSuffix]
 		if each.indexLost = each.index == nil; each.indexLost {
-			if err := each.rebuildIndex(ctx, s, source); err != nil {
+			if err := each.rebuildIndex(ctx, s, source, savedEnd); err != nil {
 				return nil, 0, err
 			}
 		}
@@ -111,6 +106,15 @@ func findSurvivors(ctx context.Context, s store.Store, source format.Partition, 
 	return found, end, nil
 }
 
+// loadAnyIndex downloads an index without comparing it with a manifest's segment.
+func loadAnyIndex(ctx context.Context, s store.Store, p format.Partition, stem string) (*format.Index, error) {
+	content, err := store.GetBytes(ctx, s, p.Prefix()+stem+format.IndexSuffix, format.DocumentBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	return format.DecodeIndex(content)
+}
+
 // indexEnd returns the offset after the last batch of an index, or 0.
 func indexEnd(index *format.Index) int64 {
 	if len(index.Chunks) == 0 {
@@ -120,16 +124,20 @@ func indexEnd(index *format.Index) int64 {
 }
 
 // rebuildIndex downloads the object, and indexes its intact batches.
-func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source format.Partition) error {
+func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source format.Partition, savedEnd int64) error {
 	key := source.Prefix() + s.Stem + format.LogSuffix
 	s.index = &format.Index{}
+	limit := s.Next
 	_, err := unlessDamaged(ctx, func() (*format.Index, error) {
 		body, err := from.Get(ctx, key, 0, -1)
 		if err != nil {
 			return nil, err
 		}
 		defer body.Close()
-		index, err := indexBatches(body, s.Segment)
+		index, misplaced, err := indexBatches(body, s.Segment, savedEnd)
+		if limit = s.Next; misplaced {
+			limit = min(limit, savedEnd)
+		}
 		if indexEnd(index) > indexEnd(s.index) {
 			s.index = index
 		}
@@ -138,25 +146,39 @@ func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source fo
 	if err != nil {
 		return fmt.Errorf("get %s: %w", key, err)
 	}
+	s.Next = limit
 	return s.indexRest(ctx, from, source)
 }
 
-// indexBatches returns the index of a segment's content. After an error, it covers the batches
-// before the one that failed.
-func indexBatches(content io.Reader, s format.Segment) (*format.Index, error) {
+// indexBatches returns the index of a segment's content. After an error, it covers the batches before
+// the one that failed.
+//
+// A batch's CRC omits its offset, so the last of them is omitted if it follows a gap and there is
+// evidence against it: the next one has failed, or it is misplaced. That means that its gap is the
+// only one, and that the content would end exactly at savedEnd without it.
+func indexBatches(content io.Reader, s format.Segment, savedEnd int64) (index *format.Index, misplaced bool, err error) {
 	b := format.NewBuilder(s.Base, s.Next, 0, chunkBytes)
-	return &b.Index, b.AddAll(content, s.Size, func(record.Batch) {})
+	// before and after are the last chunk without and with the latest batch, which skips some offsets.
+	before, after := format.Chunk{}, format.Chunk{Next: s.Base}
+	var skipped, gaps int64
+	err = b.AddAll(content, s.Size, func(batch record.Batch) {
+		before, after = after, b.Index.Chunks[len(b.Index.Chunks)-1]
+		if skipped = batch.BaseOffset() - before.Next; skipped > 0 {
+			gaps++
+		}
+	})
+	if misplaced = err == nil && skipped > 0 && gaps == 1 && b.Next-skipped == savedEnd; misplaced {
+		err = fmt.Errorf("%w: the last batch ends at offset %d, want %d", format.ErrCorrupt, b.Next, savedEnd)
+	}
+	if index = &b.Index; err != nil && skipped > 0 {
+		if index.Chunks = index.Chunks[:len(index.Chunks)-1]; before.Size > 0 && before.Position == after.Position {
+			index.Chunks = append(index.Chunks, before)
+		}
+	}
+	return index, misplaced, err
 }
 
-// unlessDamaged returns the result of a download, or the zero value if two downloads in a row find
-// the object missing or corrupt.
+// unlessDamaged is format.UnlessDamaged with retries after failures of the store.
 func unlessDamaged[T any](ctx context.Context, download func() (T, error)) (T, error) {
-	return retried(ctx, func() (none T, _ error) {
-		for range 2 {
-			if result, err := download(); !format.IsDamage(err) {
-				return result, err
-			}
-		}
-		return none, nil
-	})
+	return retried(ctx, func() (T, error) { return format.UnlessDamaged(download) })
 }

@@ -19,7 +19,7 @@ func FuzzIndexBatches(f *testing.F) {
 	f.Add([]byte(slices.Concat(batch, batch))) // the second one repeats an offset
 	f.Add([]byte(batch[:len(batch)-1]))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		index, err := indexBatches(bytes.NewReader(content), format.Segment{Next: math.MaxInt64, Size: int64(len(content))})
+		index, _, err := indexBatches(bytes.NewReader(content), format.Segment{Next: math.MaxInt64, Size: int64(len(content))}, 1)
 		var covered int64
 		for _, c := range index.Chunks {
 			covered += c.Size

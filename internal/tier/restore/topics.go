@@ -165,6 +165,18 @@ func (p *planner) loadPartitions(ctx context.Context, t *Topic, saved backup.Top
 			return err
 		}
 	}
+	if !t.Restored {
+		runs, err := p.earlierRuns(ctx, p.to, t, p.Target.Series, p.targetTopics)
+		if err != nil {
+			return err
+		} else if len(runs) > 0 {
+			t.earlier = runs[0]
+		}
+	}
+	// The source may have lost every object of a partition that the backup does not show as tiered.
+	if count := t.earlier.partitions(); count > 0 {
+		partitions, hasObjects = slices.Concat(partitions, make([]backup.Partition, max(count-len(partitions), 0))), true
+	}
 	t.Partitions = make([]Partition, len(partitions))
 	errs := make([]error, len(partitions))
 	var loads errgroup.Group
@@ -172,7 +184,7 @@ func (p *planner) loadPartitions(ctx context.Context, t *Topic, saved backup.Top
 	for i, state := range partitions {
 		if t.Partitions[i].leaderEpoch = state.LeaderEpoch; hasObjects {
 			loads.Go(func() error {
-				t.Partitions[i], errs[i] = loadPartition(ctx, p.from, saved.ID.Partition(cluster, i), state, p.options.AllowMissing && !t.Restored)
+				t.Partitions[i], errs[i] = loadPartition(ctx, p.from, saved.ID.Partition(cluster, i), state, p.Backup.TimeMs(), t.earlier, p.options.AllowMissing && !t.Restored)
 				if errors.Is(errs[i], errIncomplete) {
 					return nil
 				}
@@ -188,6 +200,9 @@ func (p *planner) loadPartitions(ctx context.Context, t *Topic, saved backup.Top
 		count = max(count, min(int(partition.siblings), backup.PartitionsMax))
 	}
 	t.Partitions = append(t.Partitions, make([]Partition, count-len(t.Partitions))...)
+	if t.Restored {
+		p.noteEarlierLosses(ctx, t, errs)
+	}
 	for i, err := range errs {
 		if err != nil && !t.Restored {
 			t.losses = append(t.losses, fmt.Sprintf("%s-%d: %s", t.Name, i, strings.ReplaceAll(err.Error(), "\n", "; ")))
@@ -227,11 +242,33 @@ func (p *planner) noteLosses(t *Topic) {
 		if partition.displacement != "" {
 			t.remarks.warnf("%s-%d: %s.", t.Name, i, partition.displacement)
 		}
+		if h := partition.history; h.Ambiguous {
+			t.remarks.problemf("%s-%d: %s.", t.Name, i, h.Warning)
+		} else if earlier := slices.IndexFunc(p.source.Backups, func(n backup.Name) bool { return n.TimeMs() < h.AbandonedMs }); earlier >= 0 {
+			t.remarks.warnf("%s-%d: %s. The newest backup that returns them is %s.", t.Name, i, h.Warning, p.source.Backups[earlier])
+		} else if h.Warning != "" {
+			t.remarks.warnf("%s-%d: %s.", t.Name, i, h.Warning)
+		} else if partition.saved.Version == 0 && 0 < partition.UploadedMs && partition.UploadedMs < p.Backup.TimeMs() {
+			t.remarks.warnf("%s-%d was uploaded before the backup, which shows no upload. If the cluster's disks were rolled back, these are the records from before the rollback.", t.Name, i)
+		}
+		if len(partition.uncertain) > 0 {
+			t.remarks.missf("%s-%d: transactional records among the offsets %s. Their markers may be among the lost offsets, so they are aborted although they may have been committed.",
+				t.Name, i, describeGaps(partition.uncertain))
+		}
+		if partition.passedOver != "" {
+			t.remarks.warnf("%s-%d: the newer manifest %s is ignored, because it or an object that it lists is missing or corrupt. Unless an upload had failed, its last records may be lost.", t.Name, i, partition.passedOver)
+		}
+		if partition.doubtful.end > 0 {
+			t.remarks.warnf("%s-%d: the offsets %s have gaps that no index confirms. Unless compaction has left them, a batch there has a corrupt offset, and is restored at that offset.", t.Name, i, partition.doubtful)
+		}
 		if partition.orphans > 0 {
-			t.remarks.warnf("%s-%d: no manifest lists its last segments (%d), because an upload did not finish or a manifest is lost. --allow-missing restores them too.", t.Name, i, partition.orphans)
+			t.remarks.warnf("%s-%d: no manifest lists its last segments (%d), because an upload did not finish or a manifest is lost. --allow-missing restores them too, but only in the run that creates the topic.", t.Name, i, partition.orphans)
 		}
 		if partition.manifest != nil && partition.UploadedMs == 0 {
 			t.remarks.warnf("%s-%d has no intact manifest, and is rebuilt from its segments. Its last segments may be lost unnoticed, and records that were deleted after the backup may return.", t.Name, i)
+		}
+		if len(partition.gaps) > 0 && !p.options.AllowMissing {
+			t.remarks.missf("%s-%d: the offsets %s, which no segment has. They are lost, or were deleted before their upload.", t.Name, i, describeGaps(partition.gaps))
 		}
 		if partition.hasGaps() && p.hasPolicy(t, "compact") {
 			t.remarks.warnf("%s-%d: a key whose latest value or tombstone is lost gets an older value back.", t.Name, i)

@@ -38,6 +38,8 @@ type transactions struct {
 	// of the restored log. finish sorts both.
 	added   []*txnEnd
 	aborted []format.AbortedTxn
+	// uncertain holds the offsets of the parts that are aborted after a gap, without evidence for that.
+	uncertain []gap
 }
 
 // txnPart is a sequence of a producer's batches without a marker or a gap between them.
@@ -47,6 +49,8 @@ type txnPart struct {
 	gaps int
 	// committed is set if an index covers one of its batches, and no list has it as aborted.
 	committed bool
+	// next is the offset after its last batch.
+	next int64
 	// abortOffset is the offset of its marker if it is listed as aborted, or else -1.
 	abortOffset int64
 }
@@ -102,7 +106,7 @@ func (t *transactions) add(batch record.Batch, indexLost bool) (keep bool) {
 		t.open[id] = parts
 	}
 	part := &parts[len(parts)-1]
-	part.Epoch, part.LastTimestamp = producer.Epoch, producer.LastTimestamp
+	part.Epoch, part.LastTimestamp, part.next = producer.Epoch, producer.LastTimestamp, batch.NextOffset()
 	part.committed = part.committed || !indexLost && part.abortOffset < 0
 	return true
 }
@@ -137,6 +141,7 @@ func (t *transactions) listedAbort(id, offset int64) int64 {
 // that it adds. It may turn last into an abort.
 func (t *transactions) resolve(parts []txnPart, last *txnEnd) {
 	end, added := last, len(t.added)
+	ends := make([]*txnEnd, len(parts))
 	for i, part := range slices.Backward(parts) {
 		gaps, next := t.gaps[part.gaps:], last.offset
 		if i+1 < len(parts) {
@@ -151,6 +156,12 @@ func (t *transactions) resolve(parts []txnPart, last *txnEnd) {
 			t.joined = append(t.joined, joinedPart{part.SnapshotProducer, gaps, end})
 		}
 		end.TxnFirstOffset, end.commit = part.TxnFirstOffset, end.commit && part.committed
+		ends[i] = end
+	}
+	for i, part := range parts {
+		if !ends[i].commit && part.abortOffset < 0 && (part.gaps < len(t.gaps) || part.committed && i > 0) {
+			t.uncertain = append(t.uncertain, gap{part.TxnFirstOffset, part.next})
+		}
 	}
 	for _, end := range t.added[added:] {
 		t.list(end)
@@ -211,6 +222,7 @@ func (t *transactions) finish(logEnd int64, cut []commitlog.SnapshotProducer) (o
 		t.list(&txnEnd{SnapshotProducer: producer, offset: logEnd + int64(i)})
 	}
 	slices.SortFunc(t.aborted, abortedByFirstOffset)
+	slices.SortFunc(t.uncertain, func(a, b gap) int { return cmp.Compare(a.from, b.from) })
 	slices.SortFunc(t.added, func(a, b *txnEnd) int { return cmp.Compare(a.offset, b.offset) })
 	return open
 }

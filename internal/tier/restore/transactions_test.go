@@ -131,6 +131,7 @@ func TestSalvageAbortsWhenNoOffsetIsFreeForAMarker(t *testing.T) {
 		writeScript(t, s, []string{"x", "y", "x-", "y", "y+", "x", "x+", "x", "x+"}, 2, 3)
 		deleteKeys(t, s, append(tiertest.Keys(t, s, "", format.IndexSuffix), tiertest.Keys(t, s, "", format.LogSuffix)[1])...)
 		c := tiertest.Start(t, to)
+		wantText(t, mustPlan(t, s, c, restore.Options{AllowMissing: true}).Missing, "transactional records among the offsets 0 to 0, 1 to 1, 5 to 5.")
 		// y takes the offset. The commit marker at 6 must not reveal the record at 0.
 		wantSalvaged(t, s, to, c, "u", "3:y", "7:x")
 		wantIntact(t, to, c)

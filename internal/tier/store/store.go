@@ -18,9 +18,9 @@ var ErrNotFound = errors.New("object not found")
 // Store is an object store. Its methods are safe for concurrent use, and return when their context
 // is done.
 //
-// Keys are paths with "/" as the separator, relative to the store's URL. Callers never write a key
-// twice, so a store needs no conditional writes. A call that has failed may still take effect, even
-// after it has returned.
+// Keys are paths with "/" as the separator, relative to the store's URL. Callers write a key
+// again only with the same content, to replace a lost or corrupt object, so a store needs no
+// conditional writes. A call that has failed may still take effect, even after it has returned.
 type Store interface {
 	// Put durably stores the next size bytes of body. The object appears completely or not at all.
 	// If body fails or ends early, there is no object.

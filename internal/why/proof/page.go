@@ -13,7 +13,7 @@ const introduction = `# Does --why name the true cause?
 
 Generated on %s. The section of each bug names the commit at which it was measured.
 
-    make mutants-why PUBLISH=reports/published/why.md
+    make mutants-why PUBLISH=why.md
 
 Each row is a known bug (sim/mutants). The failing run is the first seed that finds it with ` + "`--for %v`" + `. ` +
 	"[`--why`](../../docs/simulator.md#find-the-moment-that-caused-a-failure)" + ` then ran with its default limit of %d branches. The column "runs" counts them; each moment takes one more run, for its events.

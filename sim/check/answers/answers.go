@@ -2,12 +2,13 @@
 // every response on the simulated network, so it needs no client of its own, and also covers
 // requests between brokers.
 //
-// There are two groups of checks. Values that a broker has returned must not regress: offsets
-// (offsets.go), committed offsets (commits.go), epochs and generations (epochs.go), producer IDs
-// (producers.go) and departures from groups (departures.go). And whatever has started must finish:
-// requests (timeouts.go), retriable errors (errors.go) and revocations (revocations.go).
-// In plans with only valid requests, each response must also fit its request (validity.go).
-// A leader must not claim that it has lost its leadership (needless.go).
+// There are two main groups of checks. First, values that a broker has returned must not regress:
+// offsets (offsets.go), committed offsets (commits.go), epochs and generations (epochs.go),
+// producer IDs (producers.go) and departures from groups (departures.go). Second, nothing may stay
+// pending indefinitely: requests (timeouts.go), retriable errors (errors.go) and revocations
+// (revocations.go). In addition, a leader must not claim that it has lost its leadership
+// (needless.go), and in plans with only valid requests, each response must match its request
+// (validity.go).
 //
 // Two responses are compared only if the second request was sent after the first response. A
 // response counts even if it is lost in transit, because its content was true when it was sent.

@@ -47,8 +47,9 @@ type commit struct {
 	decided int64
 }
 
-// effectiveAt returns when the commit was known to be visible to requests for stable offsets, or to
-// all requests.
+// effectiveAt returns the time from which the commit is known to be visible, or 0 if there is none
+// yet. If stable is set, it considers only requests for stable offsets, which see a transaction's
+// commit earlier.
 func (c *commit) effectiveAt(stable bool) int64 {
 	if stable && c.done == 0 {
 		return c.decided
@@ -99,7 +100,7 @@ type keptInTransaction struct {
 	all []*commit // in request order
 }
 
-// onTxnCommitRequest records offsets that count once their transaction is committed.
+// onTxnCommitRequest records offsets that take effect once their transaction is committed.
 func (c *commits) onTxnCommitRequest(e *requests.Exchange, req *kmsg.TxnOffsetCommitRequest) {
 	kept := keptInTransaction{TxnOffsetCommitRequest: req}
 	for i := range req.Topics {

@@ -132,7 +132,7 @@ func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code
 		limit += t.timeouts.rebalances
 	}
 	if is && now.Sub(max(first, calm)) > limit && !t.View.AwaitsDownNode(t.Plan.Left()) {
-		t.since[key] = now // report it again only after the same time
+		t.since[key] = now // do not report it again until the limit has passed once more
 		t.violate("error-lasts", e.Answered, "%s: %s requests have returned only errors since %v, long after the last fault; the latest was %s from %s",
 			key.name, kmsg.NameForKey(e.Key), first.Sub(0), fmt.Sprint(kerr.ErrorForCode(code)), e.Server.Host)
 	}

@@ -13,9 +13,9 @@ import (
 // needlessErrors checks that a leader does not fail a write with NOT_LEADER_OR_FOLLOWER. The producer
 // would send the records again, and without idempotence they would be stored twice.
 //
-// A node takes up and gives up a leadership at slightly other times than it reports the metadata. So
-// an error counts only between two writes that the same process has accepted, and only if the
-// partition had no other leader in between.
+// A node does not become or stop being the leader at exactly the time at which it reports the
+// metadata change. An error therefore counts only between two writes that the same process has
+// accepted, and only if the partition had no other leader in between.
 type needlessErrors struct {
 	*Answers
 	accepted map[processPartition]acceptedWrite

@@ -225,8 +225,8 @@ func (o *offsets) onListOffsetsResponse(e *requests.Exchange, resp *kmsg.ListOff
 	}
 }
 
-// recreated reports whether the plan re-creates a topic, so that its name may refer to an ID that
-// no response has contained yet.
+// recreated reports whether the plan re-creates a topic. Its name may then refer to a topic ID that
+// has not appeared in any response yet.
 func (o *offsets) recreated(topic string) bool {
 	return slices.ContainsFunc(o.Plan.Side.Renewers, func(r chaos.Renewer) bool { return r.Topic.Name == topic })
 }

@@ -74,8 +74,8 @@ func (p *producers) ended(e *requests.Exchange, resp *kmsg.EndTxnResponse) {
 	const bumping = 5 // from this version on, every transaction bumps the epoch (KIP-890)
 	req := e.Kept.(*kmsg.EndTxnRequest)
 	id := req.TransactionalID
-	// From this response on, or from that of its retry, the type commits checks the transaction's
-	// offsets.
+	// The transaction is no longer pending. The commits check covers its offsets from this response
+	// on or, if it is an error, from the response to the retry.
 	p.unstable.ends(id)
 	if resp.ErrorCode != 0 {
 		p.ownerships.onResponse(e, id, req.ProducerID, req.ProducerEpoch, resp.ErrorCode)

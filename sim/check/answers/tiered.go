@@ -38,15 +38,16 @@ type tieredFetch struct {
 }
 
 const (
-	// reportDelay is how long after a broker has acted on a change of a tier the change may be
-	// reported.
+	// reportDelay is the maximum time between a broker acting on a change to a partition's tier and
+	// the report of that change.
 	reportDelay = time.Second
-	// A read may wait for this many requests to the store, one after the other: its own for a
-	// manifest, an index and a chunk, and those of other readers.
+	// requestsPerRead is the number of sequential store requests for which a read may wait: its own
+	// for a manifest, an index and a chunk, and those of other readers.
 	requestsPerRead = 6
-	// cacheWait is how long a download may wait for memory that another one holds.
+	// cacheWait is how long a download may wait for cache memory that another download holds.
 	cacheWait = 2 * time.Second
-	// A reader that pauses for longer than pauseMax may find that its download has been evicted.
+	// pauseMax is the longest pause between fetches that continues a stall. After a longer one, the
+	// reader's download may have been evicted from the cache.
 	pauseMax = time.Second
 )
 
@@ -96,8 +97,8 @@ func (t *tieredReads) checkStall(key reader, f tieredFetch) {
 	}
 }
 
-// isTiered reports whether a fetch's offset was tiered from its request until some time after its
-// response.
+// isTiered reports whether a fetch's offset stayed tiered from its request until its response, and
+// for the given duration afterwards.
 func (t *tieredReads) isTiered(f tieredFetch, after time.Duration) bool {
 	start, end := t.TieredRange(f.topic, f.index, clock.Time(f.Sent), clock.Time(f.Answered).Add(after))
 	return start <= f.offset && f.offset < end
@@ -106,7 +107,7 @@ func (t *tieredReads) isTiered(f tieredFetch, after time.Duration) bool {
 // ended reports the first fetch that was wrongly rejected.
 func (t *tieredReads) ended() {
 	for _, f := range t.outOfRange {
-		// A replica that is behind may not have reached the offset, and then returns this error too.
+		// A lagging replica legitimately returns this error for an offset that it has not reached.
 		if t.isTiered(f, reportDelay) && f.offset < t.offsets.knownEnd(f.Server.Host, f.partitionID, f.Sent) {
 			t.violate("tiered-out-of-range", f.Answered, "%s responded to %s that offset %d of %s is out of range, although it is in the object store",
 				f.Server.Host, f.Client.Host, f.offset, t.String(f.partitionID))

@@ -23,10 +23,11 @@ type validity struct {
 	pending   map[*requests.Exchange]kmsg.Request
 	fields    map[reflect.Type][]int // caches relevantFields
 	reported  map[string]bool        // by kind of violation and API
+	protocols storedProtocols
 }
 
-// rejections lists the errors that blame the request. An error is allowed in a plan that sets a
-// configuration key which contains one of its words.
+// rejections maps the errors that blame the request to space-separated substrings of configuration
+// keys. An error is allowed if the plan sets a key that contains one of them.
 var rejections = map[*kerr.Error]string{
 	kerr.InvalidRequest: "", kerr.UnsupportedVersion: "", kerr.UnsupportedForMessageFormat: "", kerr.UnsupportedCompressionType: "",
 	kerr.InvalidRequiredAcks: "", kerr.InvalidTopicException: "", kerr.InvalidGroupID: "", kerr.InconsistentGroupProtocol: "",
@@ -53,8 +54,8 @@ var partitionAPIs = []kmsg.Key{
 	kmsg.OffsetForLeaderEpoch, kmsg.AddPartitionsToTxn, kmsg.AlterPartitionAssignments, kmsg.DescribeProducers,
 }
 
-// checkedAPIs are those for which the simulated clients and brokers never provoke one of the
-// rejections. That excludes, for example, changes of voters and reads of missing share state.
+// checkedAPIs lists the APIs in which no simulated client or broker legitimately gets an error from
+// rejections. That excludes, for example, voter changes and reads of missing share state.
 var checkedAPIs = slices.Concat(partitionAPIs, []kmsg.Key{
 	kmsg.Fetch, kmsg.Metadata, kmsg.FindCoordinator, kmsg.OffsetFetch, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup,
 	kmsg.DescribeGroups, kmsg.ListGroups, kmsg.DeleteGroups, kmsg.ConsumerGroupHeartbeat, kmsg.ConsumerGroupDescribe,
@@ -67,7 +68,7 @@ var checkedAPIs = slices.Concat(partitionAPIs, []kmsg.Key{
 func newValidity(a *Answers) validity {
 	v := validity{
 		Answers: a, enabled: a.Plan.ValidRequests && a.Plan.App == nil && a.Plan.Migration == nil, forbidden: map[int16]bool{},
-		pending: map[*requests.Exchange]kmsg.Request{}, fields: map[reflect.Type][]int{}, reported: map[string]bool{},
+		pending: map[*requests.Exchange]kmsg.Request{}, fields: map[reflect.Type][]int{}, reported: map[string]bool{}, protocols: storedProtocols{},
 	}
 	keys := brokerKeys(a.Plan)
 	for err, words := range rejections {
@@ -76,7 +77,8 @@ func newValidity(a *Answers) validity {
 	return v
 }
 
-// brokerKeys returns a text that contains every broker key which the plan sets at any time.
+// brokerKeys returns one string that contains every broker key that the plan sets at any time, for
+// substring searches.
 func brokerKeys(p *chaos.Plan) string {
 	keys := slices.Sorted(maps.Keys(p.Cluster.Config))
 	for _, own := range p.Cluster.Own {
@@ -103,8 +105,9 @@ func (v *validity) onResponse(e *requests.Exchange, resp kmsg.Response) {
 		return
 	}
 	delete(v.pending, e)
+	v.protocols.onResponse(v.coordinatorOf(e), req, resp)
 	body := reflect.ValueOf(resp).Elem()
-	if code := v.forbiddenCode(kmsg.Key(e.Key), body); code != 0 && !v.mayReject(req, code) {
+	if code := v.forbiddenCode(kmsg.Key(e.Key), body); code != 0 && !v.mayReject(e, req, code) {
 		v.reportOnce("valid-rejected", e, fmt.Sprint(kerr.ErrorForCode(code)))
 	}
 	if code := body.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {
@@ -121,9 +124,9 @@ func (v *validity) onResponse(e *requests.Exchange, resp kmsg.Response) {
 	}
 }
 
-// mayReject reports whether a request is one of the few with which a simulated client deserves one
-// of the rejections.
-func (v *validity) mayReject(req kmsg.Request, code int16) bool {
+// mayReject reports whether a request is one of the few for which an error from rejections is the
+// correct response.
+func (v *validity) mayReject(e *requests.Exchange, req kmsg.Request, code int16) bool {
 	switch req := req.(type) {
 	case *kmsg.ProduceRequest:
 		// A mirror's batches carry offsets, and are invalid once the mirror is promoted.
@@ -131,6 +134,8 @@ func (v *validity) mayReject(req kmsg.Request, code int16) bool {
 	case *kmsg.CreateTopicsRequest:
 		// A mirror topic needs a metadata version that a new cluster may not have reached yet.
 		return len(v.Plan.Mirrors) > 0 && code == kerr.UnsupportedVersion.Code
+	case *kmsg.JoinGroupRequest:
+		return code == kerr.InconsistentGroupProtocol.Code && v.protocols.mayExclude(v.coordinatorOf(e), req)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		// franz-go omits the instance ID when a static member leaves, which Kafka rejects too.
 		const epochLeaveStatic = -2

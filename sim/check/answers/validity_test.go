@@ -49,6 +49,38 @@ func TestStaticMemberThatLeavesWithoutItsIDMayBeRejected(t *testing.T) {
 	c.expect("valid-rejected")
 }
 
+// Kafka 4.3 rejects the member in the first case too.
+func TestLoadedGroupMayRejectAMemberWithoutItsStoredProtocol(t *testing.T) {
+	for name, c := range map[string]struct {
+		node              int
+		offered, replaced string
+		want              []string
+	}{
+		"another coordinator":      {2, "sticky", "", nil},
+		"the same coordinator":     {1, "sticky", "", []string{"valid-rejected"}},
+		"the protocol is offered":  {2, "range", "", []string{"valid-rejected"}},
+		"the record was rewritten": {2, "sticky", "sticky", []string{"valid-rejected"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := newCluster(t, validRequests)
+			join := func(protocols ...string) *kmsg.JoinGroupRequest {
+				req := &kmsg.JoinGroupRequest{Version: 9, Group: "g", ProtocolType: "consumer"}
+				for _, name := range protocols {
+					req.Protocols = append(req.Protocols, kmsg.JoinGroupRequestProtocol{Name: name})
+				}
+				return req
+			}
+			cluster.exchange(1, 1, join("range", "sticky"), &kmsg.JoinGroupResponse{Generation: 1, Protocol: ptr("range"), MemberID: "a", LeaderID: "b"})
+			if c.replaced != "" {
+				cluster.exchange(1, 2, &kmsg.SyncGroupRequest{Version: 5, Group: "g", Generation: 2}, &kmsg.SyncGroupResponse{Protocol: &c.replaced})
+			}
+			cluster.expect()
+			cluster.exchange(c.node, 3, join(c.offered), &kmsg.JoinGroupResponse{ErrorCode: kerr.InconsistentGroupProtocol.Code})
+			cluster.expect(c.want...)
+		})
+	}
+}
+
 func TestResponseMustCoverTheRequestedPartitions(t *testing.T) {
 	c := newCluster(t, validRequests)
 	req := &kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: 0}, {Partition: 1}}}}}

@@ -35,6 +35,14 @@ func main() {
 		greet()
 	case "call":
 		call()
+	case "shop":
+		shop()
+	case "store":
+		store()
+	case "ask":
+		fmt.Print(get(flag.Arg(0)))
+	case "cat":
+		os.Stdout.Write(must(os.ReadFile(flag.Arg(0))))
 	case "keep":
 		keep(flag.Arg(0))
 	case "busy-wait":

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/broker/config"
+	"odradek/internal/base/pause"
 	"odradek/internal/tier/store"
 )
 
@@ -48,9 +49,7 @@ func Await(ctx context.Context, s store.Store, logger *slog.Logger) {
 			return
 		}
 		logger.Error("the object store is unavailable; uploads, backups and reads of tiered records fail meanwhile", "error", err, "retry_in", backoff)
-		select {
-		case <-time.After(backoff):
-		case <-ctx.Done():
+		if !pause.For(ctx, backoff) {
 			return
 		}
 	}

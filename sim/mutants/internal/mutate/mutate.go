@@ -80,8 +80,8 @@ func Draw(ctx context.Context, root string, patterns []string, seed uint64, coun
 }
 
 // compiles reports whether the mutant compiles, both as an edit and as a schema. The edit may leave
-// a variable or an import unused, or a function without a final return. Nobody could commit such a
-// bug.
+// a variable or an import unused, or a function without a final return. The compiler would catch
+// such a bug, so it is not a useful mutant.
 func (m Mutant) compiles() bool {
 	text := m.file.text
 	return m.file.compilesAs(text[:m.start]+m.New+text[m.start+len(m.Old):]) && m.file.compilesAs(withSchemata(m.file, []Mutant{m}))

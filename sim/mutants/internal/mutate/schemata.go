@@ -51,8 +51,8 @@ func Schemata(all []Mutant) map[string]string {
 
 // withSchemata returns a file's text with the schemata of those mutants that are in it.
 func withSchemata(f *file, all []Mutant) string {
-	// Patches at the same offset are sorted by rank: schemata end, innermost first, and then others
-	// begin, outermost first.
+	// Patches at the same offset are sorted by rank. Closing text comes first, from the innermost
+	// schema outward, and then opening text, from the outermost inward.
 	type patch struct {
 		offset, length, rank int
 		text                 string

@@ -138,8 +138,9 @@ func (f *finder) withOperator(e *ast.BinaryExpr, operator token.Token) string {
 	return fmt.Sprintf("%s %s %s", f.source(e.X), operator, f.source(e.Y))
 }
 
-// boundaries maps each ordering to the one that differs only for equal operands. The original
-// behaves like that one if equal operands compare as tie instead of 0.
+// boundaries maps each comparison operator to the one that differs only for equal operands, such as
+// < to <=. When the mutant is enabled, the helper Compare returns tie instead of 0 for equal
+// operands, which makes the original operator behave like the shifted one.
 var boundaries = map[token.Token]struct {
 	shifted token.Token
 	tie     int
@@ -190,9 +191,9 @@ func (f *finder) drop(statement ast.Stmt, parent ast.Node) {
 	f.add(f.mutant(Drop, statement, statement.Pos(), "", schema{before: "if !" + call("On") + differs + ") { ", after: " }"}))
 }
 
-// isComparable reports whether comparing the two sides of an assignment is harmless, and shows
-// whether the assignment changes anything. That is not so for an element of a map, which may be
-// absent.
+// isComparable reports whether the two sides of an assignment can be compared without side effects,
+// to detect whether the assignment changes anything. Indexed targets do not qualify, because a map
+// element may be absent.
 func (f *finder) isComparable(s *ast.AssignStmt) bool {
 	if s.Tok != token.ASSIGN || len(s.Lhs) != 1 || !f.isPure(s.Lhs[0]) || !f.isPure(s.Rhs[0]) {
 		return false
@@ -241,7 +242,7 @@ func (f *finder) swap(e ast.Expr, parent ast.Node) {
 	f.add(variants...)
 }
 
-// isOperand reports whether its parent only reads an expression's value.
+// isOperand reports whether the parent node only reads the value of e.
 func isOperand(e ast.Expr, parent ast.Node) bool {
 	switch p := parent.(type) {
 	case *ast.BinaryExpr, *ast.CallExpr, *ast.ReturnStmt, *ast.IndexExpr, *ast.SliceExpr, *ast.CompositeLit:

@@ -1,0 +1,130 @@
+package commitlog
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"odradek/broker/env"
+	"odradek/broker/record"
+)
+
+// DigestFile stores the digests of the segments that have gaps. Its lines are the version, a copy of
+// the purged offset (see restorePurged), one line "base next batches records crcs offsets weighted"
+// per segment, and the CRC-32C of those. A log without the file is accepted as it is.
+const DigestFile = "segment-digest-checkpoint"
+
+const (
+	digestFileVersion = 2
+	digestFormat      = "%d %d %d %d %d %d %d"
+)
+
+// span is the offsets [base, next) of a segment.
+type span struct{ base, next int64 }
+
+// encodeDigests returns the file for the segments that end at or before offset end.
+func encodeDigests(segments []*segment, end, purged int64) []byte {
+	out := fmt.Appendf(nil, "%d\n%d\n", digestFileVersion, purged)
+	for _, s := range segments {
+		if d := s.digest; s.nextOffset <= end && s.needsDigest() {
+			out = fmt.Appendf(out, digestFormat+"\n", s.base, s.nextOffset, d.batches, d.records, d.crcs, d.offsets, d.weighted)
+		}
+	}
+	return appendChecksum(out)
+}
+
+func decodeDigests(content []byte) (digests map[span]digest, purged int64, err error) {
+	const checksumLineSize = 9
+	text := content[:max(len(content)-checksumLineSize, 0)]
+	if !bytes.Equal(appendChecksum(slices.Clip(text)), content) {
+		return nil, 0, fmt.Errorf("%w: %s: CRC mismatch", errCheckpointDamaged, DigestFile)
+	}
+	lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+	if lines[0] != fmt.Sprint(digestFileVersion) {
+		return nil, 0, fmt.Errorf("%w: %s has unsupported version %q", errCheckpointDamaged, DigestFile, lines[0])
+	}
+	if len(lines) < 2 || !scanLine(lines[1], "%d", &purged) {
+		return nil, 0, fmt.Errorf("%w: %s has no purged offset", errCheckpointDamaged, DigestFile)
+	}
+	digests = map[span]digest{}
+	for _, line := range lines[2:] {
+		at, d := span{}, digest{known: true}
+		if !scanLine(line, digestFormat, &at.base, &at.next, &d.batches, &d.records, &d.crcs, &d.offsets, &d.weighted) {
+			return nil, 0, fmt.Errorf("%w: %s has invalid entry %q", errCheckpointDamaged, DigestFile, line)
+		}
+		digests[at] = d
+	}
+	return digests, purged, nil
+}
+
+// readDigests returns the stored digests and their purged offset. The digests of a damaged file are
+// derived again by the scrub.
+func (o *opener) readDigests(names []string) (digests map[span]digest, purged int64, err error) {
+	content, ok, err := o.readListed(DigestFile, names)
+	if !ok {
+		return nil, 0, err
+	}
+	o.syncer.hasDigestFile, o.syncer.storedDigests = true, content
+	digests, purged, err = decodeDigests(content)
+	if err != nil {
+		o.logger.Warn("checkpoint unusable", "dir", o.dir, "file", DigestFile)
+	}
+	return digests, purged, nil
+}
+
+// reconcileRecoveryPoint handles a recovery point and a compacted segment of which one is an earlier
+// version. The rest of the file would otherwise be truncated like a torn write.
+func (o *opener) reconcileRecoveryPoint(digests map[span]digest, sizes []int64) error {
+	r := &o.syncer.recovery
+	i := o.segmentAt(r.base)
+	if i+1 >= len(o.segments) || o.segments[i].base != r.base || sizes[i] < r.position {
+		return nil
+	}
+	next := o.segments[i+1].base
+	stored, ok := digests[span{r.base, next}]
+	if !ok {
+		return nil
+	}
+	if next == r.offset {
+		r.position = sizes[i] // the segment is outdated, which its digest will show
+		return nil
+	}
+	fits := r.position == 0
+	found, err := headerDigest(o.segments[i].file, sizes[i], func(header record.Batch, position int64) {
+		fits = fits || position+int64(header.Size()) == r.position && header.NextOffset() == r.offset
+	})
+	if found == stored && !fits {
+		o.logger.Warn("recovery point is from before a compaction: recovering the whole log", "dir", o.dir, "offset", r.offset)
+		*r, o.audit.promised = nothingTrusted, nil
+	}
+	return err
+}
+
+// writeDigests durably stores the digests of the segments up to offset end, if they have changed. The
+// segments in changed take the place of those with the same base offsets.
+//
+// A compacted log has the file even if it lists nothing, so that a backup that is copied over the
+// log replaces it along with the segments. The caller holds syncLock.
+func (sy *syncer) writeDigests(end int64, changed ...*segment) error {
+	sy.mu.RLock()
+	content := sy.storedDigests
+	needed := sy.hasDigestFile || sy.config.Load().Compacted || slices.ContainsFunc(changed, (*segment).needsDigest)
+	if needed {
+		segments := slices.Clone(sy.segments)
+		for _, s := range changed {
+			segments[sy.segmentAt(s.base)] = s
+		}
+		content = encodeDigests(segments, end, sy.purged.Load())
+	}
+	sy.mu.RUnlock()
+	if bytes.Equal(content, sy.storedDigests) {
+		return nil
+	}
+	sy.hasDigestFile, sy.storedDigests = true, nil
+	err := env.WriteFileAtomic(sy.disk, sy.path(DigestFile), content)
+	if err == nil {
+		sy.storedDigests = content
+	}
+	return err
+}

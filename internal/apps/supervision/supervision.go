@@ -1,0 +1,108 @@
+// Package supervision holds the rules by which the instances of a user's program are restarted or
+// found dead. Simulations and real processes both follow them. It does no I/O.
+package supervision
+
+import (
+	"fmt"
+	"strings"
+
+	"odradek/chaos"
+)
+
+// The kinds of violation that an instance's process can cause.
+const (
+	Died      = "app-died"
+	StopHangs = "app-stop-hangs"
+)
+
+// An Exit describes how a process has ended.
+type Exit struct {
+	Description string // such as "exited with code 1"
+	Code        int
+	Crashed     bool // it has no exit code, because of a signal or a trap
+	Requested   bool // a fault or the end of the run has stopped it
+	Healed      bool // the heal phase was over
+}
+
+// An Action is what follows an exit.
+type Action int
+
+// The actions.
+const (
+	None    Action = iota // whatever requested the exit also schedules the restart
+	Finish                // the program is done, and is not restarted
+	Restart               // after chaos.AppRestartDelay
+	Fail                  // a violation of the kind Died; the program is not restarted
+)
+
+// panicCode is the exit code of Go's runtime.
+const panicCode = 2
+
+// A Supervisor decides about the exits of one instance.
+type Supervisor struct {
+	Name string
+	// Strict makes every exit with an error a violation, as package sim/app promises.
+	Strict     bool
+	lateErrors int // exits with an error after the heal phase
+}
+
+// Decide returns what follows an exit, and a description that quotes the process's output.
+//
+// Many services exit with an error when the cluster is unavailable, and rely on a supervisor. That is
+// a violation only if it continues after the cluster has healed. A crash or a panic always is one.
+func (s *Supervisor) Decide(exit Exit, output Output) (Action, string) {
+	text := s.Name + " " + exit.Description
+	switch {
+	case exit.Crashed || output.panicked && exit.Code == panicCode:
+		return Fail, output.Quote(text)
+	case exit.Requested:
+		return None, text
+	case exit.Code == 0:
+		return Finish, text + ", and is not restarted"
+	case s.Strict:
+		return Fail, output.Quote(text)
+	}
+	if exit.Healed {
+		s.lateErrors++
+	}
+	if s.lateErrors < chaos.AppLateErrorsMax {
+		return Restart, output.Quote(text + ", and is restarted")
+	}
+	return Fail, output.Quote(fmt.Sprintf("%s, %d times after the cluster had healed", text, s.lateErrors))
+}
+
+// DescribeHang returns the text of a violation of the kind StopHangs.
+func (s *Supervisor) DescribeHang() string {
+	return fmt.Sprintf("%s was still running %v after SIGTERM, although the cluster was healthy", s.Name, chaos.AppStopTime)
+}
+
+// Limits of the output that is quoted.
+const (
+	linesMax     = 10
+	lineRunesMax = 300
+)
+
+// Output keeps the lines of a process that best explain its exit: the start of a Go panic, or else the
+// last lines. Of a Java stack trace, it keeps only the innermost frames.
+type Output struct {
+	Lines             []string
+	panicked, inTrace bool
+}
+
+// Add adds the next line, without its line ending.
+func (o *Output) Add(line string) {
+	isFrame := strings.HasPrefix(line, "\tat ")
+	if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") {
+		o.Lines, o.panicked = nil, true
+	}
+	if line != "" && !(isFrame && o.inTrace) && !(o.panicked && len(o.Lines) == linesMax) {
+		o.Lines = append(o.Lines, fmt.Sprintf("%.*s", lineRunesMax, line))
+		o.Lines = o.Lines[max(0, len(o.Lines)-linesMax):]
+	}
+	o.inTrace = isFrame
+}
+
+// Quote returns text, followed by the lines, indented.
+func (o Output) Quote(text string) string {
+	return strings.Join(append([]string{text}, o.Lines...), "\n    ")
+}

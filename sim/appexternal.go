@@ -1,0 +1,115 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/apps/external"
+	"odradek/internal/apps/traffic"
+	"odradek/sim/clock"
+	"odradek/sim/host"
+)
+
+// External holds the parts of a services file that plans do not store. Each command must have the
+// form that external.GoPackage accepts, and Options.Services must have its program under the name of
+// its directory.
+type External struct {
+	external.Config
+	NewRegistry RegistryFactory // nil if the schema registry's name should not resolve
+	// Serde registers Config.Schemas, and decodes records. It may be nil if there are no such schemas.
+	Serde external.Serde
+}
+
+// A RegistryFactory returns the schema registry of a run, which must be deterministic and must not
+// block.
+type RegistryFactory func(now func() time.Time) (http.Handler, error)
+
+// addExternal adds the machines of the app's dependencies, sinks and requests.
+func (r *run) addExternal() (err error) {
+	if r.plan.App == nil {
+		return nil
+	}
+	c := r.options.External
+	for command := range c.Commands() {
+		if dir, _, _ := external.GoPackage(*command.Words); r.options.Services[dir] == nil {
+			return fmt.Errorf("%s has no program for the command %q", command.Owner, *command.Words)
+		}
+	}
+	if len(c.Schemas) > 0 {
+		if err := r.openRegistry(); err != nil {
+			return fmt.Errorf("start the schema registry: %w", err)
+		}
+	}
+	r.apps.commands = map[*host.Node]*commandMachine{}
+	for _, spec := range c.Dependencies {
+		err = errors.Join(err, r.addDependency(spec))
+	}
+	for _, spec := range c.Sinks {
+		err = errors.Join(err, r.addSink(spec))
+	}
+	for _, spec := range c.Requests {
+		err = errors.Join(err, r.addRequests(spec))
+	}
+	return err
+}
+
+// addBuiltIn adds a machine without a process, whose sockets the simulator itself uses.
+func (r *run) addBuiltIn(name string) (*host.Node, error) {
+	number := len(r.simulation.Nodes())
+	return r.simulation.AddNode(host.NodeConfig{Name: name, IP: fmt.Sprintf("10.1.%d.%d", number>>8, number&0xff)})
+}
+
+// registryAddress returns the IP address of the schema registry, or a name that does not resolve. The
+// machine is added at the first call, so that runs which do not use it do not show it.
+func (r *run) registryAddress() string {
+	if r.options.External.NewRegistry == nil {
+		return external.Registry
+	}
+	if r.apps.registry == nil {
+		if err := r.addRegistry(); err != nil {
+			r.fail(fmt.Errorf("start the schema registry: %w", err))
+			return external.Registry
+		}
+	}
+	return r.apps.registry.IP().String()
+}
+
+// openRegistry creates the registry's API with the schemas of the inputs, unless it exists.
+func (r *run) openRegistry() (err error) {
+	if r.apps.schemas != nil {
+		return nil
+	}
+	c := r.options.External
+	r.apps.schemas, err = c.NewRegistry(func() time.Time { return time.Unix(0, clock.Epoch+int64(r.simulation.Now())) })
+	if err != nil || len(c.Schemas) == 0 {
+		return err
+	}
+	return c.Serde.Register(context.Background(), external.HandlerTransport(r.apps.schemas), c.Schemas)
+}
+
+// decodeRecords decodes the records of a log that are encoded with a schema. The requests bypass the
+// simulated network, so they do not affect the run.
+func (r *run) decodeRecords(log *traffic.Log) *traffic.Log {
+	if serde := r.options.External.Serde; serde != nil && r.apps.schemas != nil && log != nil {
+		serde.Decode(context.Background(), external.HandlerTransport(r.apps.schemas), log.Undecoded())
+	}
+	return log
+}
+
+func (r *run) addRegistry() (err error) {
+	if err := r.openRegistry(); err != nil {
+		return err
+	}
+	if r.apps.registry, err = r.addBuiltIn("schema.registry"); err != nil { // no name in a services file has a dot
+		return err
+	}
+	serve := func(w http.ResponseWriter, request *http.Request, _ []byte) bool {
+		r.apps.schemas.ServeHTTP(w, request)
+		return true
+	}
+	return errors.Join(r.serveHTTP(r.apps.registry, appPort, serve), r.serveHTTP(r.apps.registry, registryPort, serve), r.target.SetLinks(chaos.Act{}))
+}

@@ -1,0 +1,49 @@
+package answers
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/sim/requests"
+)
+
+// storedProtocols tracks the protocols that the record of a classic group may have. The record has
+// only the selected protocol, so a coordinator that loads it knows of no other that the members
+// support. Like Kafka's, it then rejects a member without that protocol until the others rejoin.
+type storedProtocols map[string]map[string]coordinatorProcess // by group and protocol: who selected it
+
+// coordinatorProcess is a machine, and how often it had been started.
+type coordinatorProcess struct {
+	host   string
+	starts int
+}
+
+func (a *Answers) coordinatorOf(e *requests.Exchange) coordinatorProcess {
+	return coordinatorProcess{e.Server.Host, a.processes[e.Server.Host]}
+}
+
+func (s storedProtocols) onResponse(by coordinatorProcess, req kmsg.Request, resp kmsg.Response) {
+	switch resp := resp.(type) {
+	case *kmsg.JoinGroupResponse:
+		if group := req.(*kmsg.JoinGroupRequest).Group; resp.ErrorCode == 0 && resp.Protocol != nil {
+			if s[group] == nil {
+				s[group] = map[string]coordinatorProcess{}
+			}
+			s[group][*resp.Protocol] = by
+		}
+	case *kmsg.SyncGroupResponse:
+		if resp.ErrorCode == 0 && resp.Protocol != nil { // the record has replaced the earlier ones
+			maps.DeleteFunc(s[req.(*kmsg.SyncGroupRequest).Group], func(name string, _ coordinatorProcess) bool { return name != *resp.Protocol })
+		}
+	}
+}
+
+// mayExclude reports whether a coordinator may have loaded a protocol that a request does not offer.
+func (s storedProtocols) mayExclude(by coordinatorProcess, req *kmsg.JoinGroupRequest) bool {
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(s[req.Group])), func(name string) bool {
+		offered := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return p.Name == name })
+		return !offered && s[req.Group][name] != by
+	})
+}
