@@ -72,10 +72,12 @@ func (l *Leader) reviewManifest(st Status, stored listing, committed *format.Man
 			end = s.Next
 		}
 	}
-	if end <= st.Tier.Start {
+	// A later epoch shows a successor or another history, even if no record is left to compare.
+	isLater := m.LeaderEpoch > l.epoch
+	if end == 0 || end <= st.Tier.Start && !isLater {
 		return true, nil
 	}
-	if end > partitionEnd(st) && m.LeaderEpoch <= l.epoch {
+	if end > partitionEnd(st) && !isLater {
 		if adopted, err := l.adoptContinuation(st, stored, committed, m); err != nil || adopted {
 			return false, cmp.Or(err, errAdopted)
 		}
@@ -91,11 +93,11 @@ func (l *Leader) reviewManifest(st Status, stored listing, committed *format.Man
 	switch outcome, err := l.compare(own, m, offset); {
 	case err != nil:
 		return false, err
-	case outcome != differs && end <= partitionEnd(st):
+	case end <= partitionEnd(st) && (outcome == equal || outcome == incomparable && !isLater):
 		return true, nil
-	case m.LeaderEpoch > l.epoch && committed.Version == seenAt:
+	case isLater && committed.Version == seenAt:
 		return false, nil // it may be a successor's, until this leader has committed another manifest
-	case m.LeaderEpoch > l.epoch && outcome == equal:
+	case isLater && outcome == equal:
 		return false, nil // a later leader can adopt it
 	}
 	l.node.cfg.Logger.Error("a manifest has records that the partition lacks", "partition", l.String(), "manifest", name)

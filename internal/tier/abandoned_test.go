@@ -104,6 +104,22 @@ func TestAbandonedRecordsAreKeptUntilTheirManifestIsDeleted(t *testing.T) {
 	}
 }
 
+func TestManifestOfALaterEpochIsKeptWithoutRecordsToCompare(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		keys := f.rollBack(0, 3)
+		f.fill(30)
+		f.locked(func() { f.tier.Start = 50 })
+		f.elect()
+		pass(1)
+		for range 4 {
+			f.fill(1)
+			f.expectKept("after an upload", keys)
+			pass(1)
+			f.elect()
+		}
+	})
+}
+
 func TestManifestThatStartsAfterTheLogIsAdoptedOnlyWithoutNewRecords(t *testing.T) {
 	for _, written := range []int{0, 5} {
 		withFixture(t, nil, func(t *testing.T, f *fixture) {
