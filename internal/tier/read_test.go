@@ -144,17 +144,21 @@ func TestInterleavedReadsKeepTheirChunks(t *testing.T) {
 		m, err := f.leader.manifest(f.state())
 		testutil.Must(t, err)
 		unread := slices.Clone(m.Segments)
+		started := map[string]bool{} // by stem; a segment is one chunk
 		for len(unread) > 0 {
 			for i, s := range unread {
 				if records, err := f.leader.Read(f.state(), ReadRequest{Offset: s.Base, End: 400, AtLeastOne: true}); err == nil {
-					unread[i].Base = records.NextOffset
+					unread[i].Base, started[s.Stem] = records.NextOffset, true
+				} else if started[s.Stem] {
+					t.Fatalf("the read at offset %d returned %q, want the rest of a cached chunk", s.Base, err)
 				}
 				time.Sleep(time.Millisecond)
 			}
 			unread = slices.DeleteFunc(unread, func(s format.Segment) bool { return s.Base == s.Next })
 		}
-		if got, want := f.node.Stats().Requests[Get], int64(2*len(m.Segments)); got > want+want/10 {
-			t.Errorf("the reads made %d GET requests, want about %d: one per index and chunk, and some read-ahead", got, want)
+		// The amount of read-ahead depends on the order of goroutines.
+		if got, limit := f.node.Stats().Requests[Get], int64(3*len(m.Segments)); got > limit {
+			t.Errorf("the reads made %d GET requests, want at most %d: per segment, its index, its chunk and one read-ahead", got, limit)
 		}
 	})
 }
