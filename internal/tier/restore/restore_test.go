@@ -220,6 +220,9 @@ func TestRerunKeepsNewRecordsAndOffsets(t *testing.T) {
 				t.Errorf("%+v: the plan is from %s with %+v, want the source and a topic that is already restored", o, plan.Source, plan.Topics[0])
 			}
 		}
+		c.Backup()
+		_, err := makePlan(t, s, c, restore.Options{Topics: []string{"orders"}, Rename: "saved"})
+		wantError(t, err, "the target") // its topic has a record that the source lacks
 		for _, key := range tiertest.Keys(t, s, format.ClusterPrefix(series.ClusterID), "") {
 			must(t, s.Memory.Delete(t.Context(), key))
 		}

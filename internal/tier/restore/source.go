@@ -82,19 +82,20 @@ func (p *planner) findSource(ctx context.Context) (*source, error) {
 	if slices.ContainsFunc(fits, func(s *source) bool { return !s.isEmpty() }) {
 		fits = slices.DeleteFunc(fits, (*source).isEmpty)
 	}
-	// A rerun also finds the target's own copies of the topics.
-	if len(fits) > 1 && !p.wholeCluster() {
+	// A rerun also finds the target's own copies of the topics, unless it gives them another name.
+	// Then a copy is as likely to be meant as its original, and may have newer records.
+	if len(fits) > 1 && !p.wholeCluster() && (o.Rename == "" || o.Rename == o.Topics[0]) {
 		fits = slices.DeleteFunc(fits, func(s *source) bool { return s.Series == p.Target.Series && p.hasOnlyCopies(s, all) })
 	}
 	switch {
 	case len(fits) == 1:
 		return fits[0], nil
 	case len(fits) > 1:
-		return nil, fmt.Errorf("the store has several clusters; choose one with --cluster:%s", listSources(fits))
+		return nil, fmt.Errorf("the store has several clusters; choose one with --cluster:%s", p.listSources(fits))
 	case len(all) == 0:
 		return nil, backup.ErrEmptyStore
 	}
-	return nil, fmt.Errorf("the store has no %s; it has:%s", o.describeSource(), listSources(all))
+	return nil, fmt.Errorf("the store has no %s; it has:%s", o.describeSource(), p.listSources(all))
 }
 
 // hasOnlyCopies reports whether the selected topics of the target are live copies of topics in other
@@ -125,9 +126,12 @@ func (o *Options) describeSource() string {
 	return text
 }
 
-func listSources(sources []*source) (text string) {
+func (p *planner) listSources(sources []*source) (text string) {
 	for _, s := range sources {
 		text += "\n  " + s.String()
+		if s.Series == p.Target.Series {
+			text += ": the target"
+		}
 	}
 	return text
 }
