@@ -199,6 +199,52 @@ func TestRecoveryFromBrokerKeepsMetadataNewerThanBackup(t *testing.T) {
 	}
 }
 
+func TestEmptyVotersJoinAQuorumRecoveredFromAnObserver(t *testing.T) {
+	const voters, servers = "controller.quorum.voters", "controller.quorum.bootstrap.servers"
+	lists := map[string]string{voters: "1@node1:9093,2@node2:9093,3@node3:9093", servers: "node1:9093,node2:9093,node3:9093"}
+	for _, test := range []struct {
+		roles, key, votersKey string
+		want                  []int32
+	}{
+		{"broker", voters, voters, []int32{1, 2, 3}},
+		{"broker", servers, servers, []int32{1, 2, 3}},
+		{"broker,controller", servers, servers, []int32{1, 2, 3, 4}},
+		{"broker,controller", servers, voters, []int32{4}},
+	} {
+		t.Run(fmt.Sprintf("%s with %s, voters with %s", test.roles, test.key, test.votersKey), func(t *testing.T) {
+			onSite(t, []int{1, 2, 3}, func(s *site) {
+				delete(s.settings, voters)
+				var lost []*machine
+				for id := 1; id <= 3; id++ {
+					m := s.add(id, "broker,controller")
+					m.settings[test.votersKey] = lists[test.votersKey]
+					lost = append(lost, m)
+				}
+				observer := s.add(4, test.roles)
+				observer.settings[test.key] = lists[test.key]
+				s.up(s.machines...)
+				cluster := observer.image().ClusterID
+				for _, m := range s.machines {
+					m.close()
+				}
+				observer.recoverQuorum()
+				s.up(observer)
+				time.Sleep(10*time.Second + 10*time.Millisecond)
+				for _, m := range lost {
+					m.disk = memenv.NewDisk()
+				}
+				s.up(lost...)
+				for _, m := range lost {
+					if got := m.image().ClusterID; got != cluster {
+						s.t.Fatalf("node %d is in cluster %q, want %q", m.id, got, cluster)
+					}
+				}
+				s.awaitVoters(observer, test.want...)
+			})
+		})
+	}
+}
+
 func TestQuorumRecoversAfterLosingMajority(t *testing.T) {
 	for _, key := range []string{"voters", "bootstrap.servers"} {
 		t.Run(key, func(t *testing.T) {

@@ -53,11 +53,11 @@ func (c *Controller) formCluster(ctx context.Context) {
 // bootstrapCluster creates the cluster with its initial voters.
 //
 // If all voters have lost their disks, none of them knows that a cluster already exists. The
-// cluster's running brokers do know, and they keep contacting the voters' addresses. A single voter
-// has no other voters to wait for, and could bootstrap before any broker reaches it. So it first
-// listens for brokers for bootstrapGrace.
+// cluster's other running nodes do know, and they keep contacting the voters' addresses. Voters that
+// start together could bootstrap before any of those reaches them, so this node first listens for
+// bootstrapGrace.
 func (c *Controller) bootstrapCluster(ctx context.Context, configuration raft.Configuration) {
-	if len(configuration.Servers) == 1 && len(c.cfg.Controllers)+len(c.cfg.Bootstrap) > 0 {
+	if len(c.cfg.Controllers)+len(c.cfg.Bootstrap) > 0 {
 		select {
 		case <-time.After(time.Until(c.listener.since.Add(bootstrapGrace))):
 		case <-ctx.Done():

@@ -32,7 +32,7 @@ const (
 	// surveyInterval is the time between two surveys. It also delays the first survey after the
 	// loss of a leader, so that a normal election triggers none.
 	surveyInterval = time.Second
-	// bootstrapGrace is how long a single voter listens for nodes of an existing cluster before it
+	// bootstrapGrace is how long a voter listens for nodes of an existing cluster before it
 	// bootstraps a new cluster. Such nodes try to contact the voter every retryMax.
 	bootstrapGrace = 2*retryMax + 100*time.Millisecond
 	// leaderlessNotice is how long a node is without a leader before it logs the reason.
@@ -78,8 +78,8 @@ func (c *Controller) surveyPeers(ctx context.Context) {
 	for {
 		leaderChanged, interval := c.leaderChanged.Next(), surveyInterval
 		leads := c.raft.State() == raft.Leader
-		if leads && !c.hasControllerRole() {
-			interval = retryMax // reach the new voters within their bootstrapGrace
+		if c.seeksVoters() {
+			interval = retryMax // reach them within their bootstrapGrace
 		}
 		var due <-chan time.Time
 		if leads || c.leaderAddress() == "" {
@@ -99,6 +99,16 @@ func (c *Controller) surveyPeers(ctx context.Context) {
 	}
 }
 
+// seeksVoters reports whether the quorum was recovered from this node, which is still its only
+// voter or leads it without the controller role. The configurations of the lost voters may not list
+// this node, so it has to contact them before they form a new cluster.
+func (c *Controller) seeksVoters() bool {
+	if c.raft.State() == raft.Leader && !c.hasControllerRole() {
+		return true
+	}
+	return generation(c.raft.CurrentTerm()) > 0 && c.voterRank("") >= 0 && len(c.otherVoters()) == 0
+}
+
 // surveyTargets returns the addresses to survey.
 func (c *Controller) surveyTargets() (targets []string) {
 	servers := c.raft.GetConfiguration().Configuration().Servers
@@ -108,9 +118,7 @@ func (c *Controller) surveyTargets() (targets []string) {
 				targets = append(targets, dialable(servers[i].Address))
 			}
 		}
-		// A leader without the controller role is a broker from which the quorum was recovered. No
-		// other node's configuration lists it, so it has to contact the controllers itself.
-		if !c.hasControllerRole() {
+		if c.seeksVoters() {
 			targets = append(targets, c.seeds()...)
 		}
 	} else if len(servers) > 1 || len(c.cfg.Controllers)+len(c.cfg.Bootstrap) > 0 {

@@ -72,7 +72,8 @@ func recoverQuorum(out io.Writer, dir string, execute bool) error {
 	if err := recovery.Execute(); err != nil {
 		return fmt.Errorf("recovery failed; keep the node stopped and repeat the command: %w", err)
 	}
-	fmt.Fprintf(out, "Node %d is now the only voter. Start it, then the other nodes. The configured voters rejoin the quorum when they have caught up.\n", recovery.NodeID)
+	fmt.Fprintf(out, "Node %d is now the only voter. Start it, then the other nodes. The configured voters rejoin the quorum when they have caught up. "+
+		"Add any that remain observers with odradek quorum add-controller.\n", recovery.NodeID)
 	return nil
 }
 
