@@ -38,9 +38,9 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "chaos",
 		Short: "Run a seed's faults against real broker processes and check the result as in a simulation",
-		Example: "  odradek chaos --nodes 3 --for 60s --seed 7\n" +
+		Example: "  odradek chaos --nodes 3 --for 60s --seed 1\n" +
 			"  odradek chaos --plan plan.json --history /tmp/chaos.history\n" +
-			"  odradek chaos --seed 7 --hosts\n" +
+			"  odradek chaos --seed 1 --hosts\n" +
 			"  odradek chaos --scenario isolated-leader\n" +
 			"  odradek chaos --target 127.0.0.1:9092,127.0.0.1:9093 --for 60s\n" +
 			"  odradek chaos --app --app-input orders --expect orders:payments:at-least-once -- python3 billing.py\n" +
