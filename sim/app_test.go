@@ -41,14 +41,21 @@ func built(t *testing.T, pkg string, usesApp bool) *host.Program {
 	return program
 }
 
-// appPlan kills two workers alternately, about once a second, and has no other faults.
+// appPlan kills two workers alternately. The kills are further apart than the workers' session
+// timeout, so that their group works in between. Their links are slow, so that a kill is likely to
+// come between two requests that belong together.
 func appPlan(args ...string) chaos.Plan {
 	plan := smallPlan()
-	plan.Phases = chaos.Phases{Calm: seconds(4), Faults: seconds(12), Heal: seconds(6), Read: seconds(3)}
+	plan.Phases = chaos.Phases{Calm: seconds(4), Faults: seconds(20), Heal: seconds(6), Read: seconds(3)}
 	plan = chaos.WithApp(plan, 3, args)
 	plan.App.Kills, plan.App.NetworkFaults = nil, nil
-	for i := range 9 {
-		plan.App.Kills = append(plan.App.Kills, chaos.Kill{At: seconds(5.03 + 1.17*float64(i)), For: seconds(0.4), Instance: 2 + i%2})
+	for _, worker := range plan.App.AllInstances()[1:] {
+		plan.App.NetworkFaults = append(plan.App.NetworkFaults, chaos.NetworkFault{
+			At: seconds(5), For: seconds(18), Kind: chaos.NetworkDelay, Instance: worker.Name, Peer: chaos.PeerBrokers, Delay: seconds(0.05),
+		})
+	}
+	for i := range 6 {
+		plan.App.Kills = append(plan.App.Kills, chaos.Kill{At: seconds(6.03 + 3.17*float64(i)), For: seconds(0.4), Instance: 2 + i%2})
 	}
 	return plan
 }
