@@ -219,7 +219,7 @@ func kindSpecs() []kindSpec {
 		},
 		{
 			kind: DecayActive, on: onProcess, traits: clean, minNodes: 2,
-			doc:   "stop the process cleanly and flip a bit that no checksum covers in each active segment: in a base offset, a leader epoch or the transaction index; in a compacted log, in a base offset after a gap",
+			doc:   "stop the process cleanly and flip a bit that no checksum covers in each active segment: in a base offset, a leader epoch or the transaction index; in a compacted log, in a base offset after a gap. In partition 1, replace the first batch by another valid one",
 			apply: actionOf(Processes.Stop), undo: actionOf(StoppedNodes.DecayActive),
 		},
 		{

@@ -26,8 +26,11 @@ func TestDecayedActiveSegmentsAreRepaired(t *testing.T) {
 	plan.Cluster.Topics[0].Config["internal.segment.bytes"] = "1048576"
 	o := observe(t, plan)
 	o.pass()
-	if repairs := strings.Count(o.log.String(), "segment repaired"); repairs != 3 {
-		t.Errorf("%d segments were repaired, want 3", repairs)
+	if repairs := strings.Count(o.log.String(), "segment repaired"); repairs != 2 {
+		t.Errorf("%d segments were repaired, want 2", repairs)
+	}
+	if !strings.Contains(o.log.String(), "does not start with the records that were written to it") {
+		t.Error("the node did not notice the segment of another log")
 	}
 }
 

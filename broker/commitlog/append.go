@@ -243,6 +243,11 @@ func (l *Log) write(set appendSet, cfg *Config, nowMs int64) error {
 	if err := l.syncer.noteEpochOf(set.batches); err != nil {
 		return l.failUnlessFull("record leader epoch", err)
 	}
+	if s.size == 0 {
+		if err := l.forgetFirstBatches(); err != nil {
+			return l.failUnlessFull("remove the notes of truncated segments", err)
+		}
+	}
 	if _, err := s.file.WriteAt(set.batches, s.size); err != nil {
 		// Part of the data may have been written, and recovery would treat complete batches in it
 		// as appended. Overwriting them is not enough, because a power loss can bring the older
@@ -257,7 +262,9 @@ func (l *Log) write(set appendSet, cfg *Config, nowMs int64) error {
 		return fmt.Errorf("append at %d: %w", set.first, err)
 	}
 	before := boundary{s.nextOffset, s.size}
-	l.publish(s, set, cfg, nowMs)
+	if l.publish(s, set, cfg, nowMs); before.position == 0 {
+		l.noteFirstBatch(set.batches)
+	}
 	return l.audit.checkAppended(set, before, cfg)
 }
 

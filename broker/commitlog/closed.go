@@ -104,7 +104,7 @@ func (s *pinnedSegment) storedMismatch(d *directory, names []string, file env.Fi
 	if !ok {
 		return Damage{}, err
 	}
-	digests, _, _ := decodeDigests(content) // none after an error
+	digests, _ := decodeDigests(content) // none after an error
 	if s.digest, ok = digests[span{s.base, s.next}]; !ok {
 		return Damage{}, nil
 	}

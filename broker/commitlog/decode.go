@@ -31,6 +31,8 @@ const (
 	FileGaps
 	FileDigests
 	FileEpochNote
+	FileFirstBatchNote
+	FilePurgedNote
 )
 
 var kindSuffixes = map[FileKind]string{
@@ -63,6 +65,12 @@ func KindOf(name string) (kind FileKind, offset int64) {
 	}
 	if _, ok := parseEpochNote(name); ok {
 		return FileEpochNote, 0
+	}
+	if n, ok := parseFirstBatchNote(name); ok {
+		return FileFirstBatchNote, n.base
+	}
+	if offset, ok := parsePurgedNote(name); ok {
+		return FilePurgedNote, offset
 	}
 	for kind, suffix := range kindSuffixes {
 		if offset, ok := parseSegmentName(name, suffix); ok {

@@ -10,13 +10,13 @@ import (
 	"odradek/broker/record"
 )
 
-// DigestFile stores the digests of the segments that have gaps. Its lines are the version, a copy of
-// the purged offset (see restorePurged), one line "base next batches records crcs offsets weighted"
-// per segment, and the CRC-32C of those. A log without the file is accepted as it is.
+// DigestFile stores the digests of the segments that have gaps. Its lines are the version, one line
+// "base next batches records crcs offsets weighted" per segment, and the CRC-32C of those. A log
+// without the file is accepted as it is.
 const DigestFile = "segment-digest-checkpoint"
 
 const (
-	digestFileVersion = 2
+	digestFileVersion = 3
 	digestFormat      = "%d %d %d %d %d %d %d"
 )
 
@@ -24,8 +24,8 @@ const (
 type span struct{ base, next int64 }
 
 // encodeDigests returns the file for the segments that end at or before offset end.
-func encodeDigests(segments []*segment, end, purged int64) []byte {
-	out := fmt.Appendf(nil, "%d\n%d\n", digestFileVersion, purged)
+func encodeDigests(segments []*segment, end int64) []byte {
+	out := fmt.Appendf(nil, "%d\n", digestFileVersion)
 	for _, s := range segments {
 		if d := s.digest; s.nextOffset <= end && s.needsDigest() {
 			out = fmt.Appendf(out, digestFormat+"\n", s.base, s.nextOffset, d.batches, d.records, d.crcs, d.offsets, d.weighted)
@@ -34,43 +34,39 @@ func encodeDigests(segments []*segment, end, purged int64) []byte {
 	return appendChecksum(out)
 }
 
-func decodeDigests(content []byte) (digests map[span]digest, purged int64, err error) {
+func decodeDigests(content []byte) (digests map[span]digest, err error) {
 	const checksumLineSize = 9
 	text := content[:max(len(content)-checksumLineSize, 0)]
 	if !bytes.Equal(appendChecksum(slices.Clip(text)), content) {
-		return nil, 0, fmt.Errorf("%w: %s: CRC mismatch", errCheckpointDamaged, DigestFile)
+		return nil, fmt.Errorf("%w: %s: CRC mismatch", errCheckpointDamaged, DigestFile)
 	}
 	lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 	if lines[0] != fmt.Sprint(digestFileVersion) {
-		return nil, 0, fmt.Errorf("%w: %s has unsupported version %q", errCheckpointDamaged, DigestFile, lines[0])
-	}
-	if len(lines) < 2 || !scanLine(lines[1], "%d", &purged) {
-		return nil, 0, fmt.Errorf("%w: %s has no purged offset", errCheckpointDamaged, DigestFile)
+		return nil, fmt.Errorf("%w: %s has unsupported version %q", errCheckpointDamaged, DigestFile, lines[0])
 	}
 	digests = map[span]digest{}
-	for _, line := range lines[2:] {
+	for _, line := range lines[1:] {
 		at, d := span{}, digest{known: true}
 		if !scanLine(line, digestFormat, &at.base, &at.next, &d.batches, &d.records, &d.crcs, &d.offsets, &d.weighted) {
-			return nil, 0, fmt.Errorf("%w: %s has invalid entry %q", errCheckpointDamaged, DigestFile, line)
+			return nil, fmt.Errorf("%w: %s has invalid entry %q", errCheckpointDamaged, DigestFile, line)
 		}
 		digests[at] = d
 	}
-	return digests, purged, nil
+	return digests, nil
 }
 
-// readDigests returns the stored digests and their purged offset. The digests of a damaged file are
-// derived again by the scrub.
-func (o *opener) readDigests(names []string) (digests map[span]digest, purged int64, err error) {
+// readDigests returns the stored digests. Those of a damaged file are derived again by the scrub.
+func (o *opener) readDigests(names []string) (digests map[span]digest, err error) {
 	content, ok, err := o.readListed(DigestFile, names)
 	if !ok {
-		return nil, 0, err
+		return nil, err
 	}
 	o.syncer.hasDigestFile, o.syncer.storedDigests = true, content
-	digests, purged, err = decodeDigests(content)
+	digests, err = decodeDigests(content)
 	if err != nil {
 		o.logger.Warn("checkpoint unusable", "dir", o.dir, "file", DigestFile)
 	}
-	return digests, purged, nil
+	return digests, nil
 }
 
 // reconcileRecoveryPoint handles a recovery point and a compacted segment of which one is an earlier
@@ -115,7 +111,7 @@ func (sy *syncer) writeDigests(end int64, changed ...*segment) error {
 		for _, s := range changed {
 			segments[sy.segmentAt(s.base)] = s
 		}
-		content = encodeDigests(segments, end, sy.purged.Load())
+		content = encodeDigests(segments, end)
 	}
 	sy.mu.RUnlock()
 	if bytes.Equal(content, sy.storedDigests) {

@@ -43,6 +43,15 @@ func (d *directory) writeSynced(name string, content []byte) error {
 	return err
 }
 
+// createEmpty creates a file whose name is its only content. Its directory entry is not durable.
+func (d *directory) createEmpty(name string) error {
+	f, err := d.disk.Open(d.path(name), os.O_CREATE)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
 // readEnd fills p with the last bytes of a file, unless it is shorter, and returns its size.
 func (d *directory) readEnd(name string, p []byte) (size int64, err error) {
 	f, err := d.disk.Open(d.path(name), 0)

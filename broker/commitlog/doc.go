@@ -17,9 +17,11 @@
 //	leader-epoch-checkpoint         Kafka's text: version 0, number of entries, lines "epoch start-offset"
 //	leader-epoch-checkpoint.*.crc   empty; its name has the partition and that file's CRC-32C (epochchecksum.go)
 //	leader-epoch-7-from-42          empty; the epoch of the last batches, while the log is open (epochnote.go)
+//	first-batch-42-9f3c01aa         empty; the CRC of the batch that starts segment 42 (firstbatch.go)
 //	segment-digest-checkpoint       text: sums of the batch headers of compacted segments (digestfile.go)
 //	gap-checkpoint                  text: version 1, segment, CRC-32C; see gaps.go
 //	purged-offset-checkpoint        text: version 1, offset, CRC-32C; see Log.PurgedOffset
+//	purged-before-42                empty; that offset again, which exposes an older copy of the file (purged.go)
 //	log-start-offset-checkpoint     text: version 1, offset, CRC-32C of the lines before in hex
 //	recovery-point-checkpoint       text: version 2, "offset segment position clean no-producers", CRC-32C likewise
 //
@@ -99,9 +101,8 @@
 //     that of a neighbouring batch, except in the last batch (epochnote.go).
 //   - A compacted segment of release 0.3.0 or earlier has no digest (digest.go) until it is
 //     scrubbed or compacted again.
-//   - A segment without gaps has no stored digest, so another log's file with the same offsets and
-//     leader epochs passes for it. The time index is no evidence against such a file: it has no
-//     checksum, so a difference more likely means that the index is wrong.
+//   - Another log's segment file is recognized by its first batch (firstbatch.go). That is not
+//     possible if the batch is a marker or was compacted, or if release 0.3.0 or earlier wrote it.
 //   - A pass that resumes within a segment leaves its index files to the next pass. Index files are
 //     read through the page cache, and one that only lacks entries that speed up lookups is
 //     accepted.

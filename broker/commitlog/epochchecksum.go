@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"os"
 	"slices"
 	"strings"
 )
@@ -78,14 +77,10 @@ func VerifyOwner(owner string, names []string) error {
 // addEpochChecksum creates the checksum file of a checkpoint that is about to be written. The
 // caller holds syncLock.
 func (sy *syncer) addEpochChecksum(c epochChecksum) error {
-	f, err := sy.disk.Open(sy.path(c.name()), os.O_CREATE)
-	if err != nil {
-		return err
-	}
 	if !slices.Contains(sy.epochChecksums, c) {
 		sy.epochChecksums = append(sy.epochChecksums, c)
 	}
-	if err := f.Close(); err != nil || len(sy.epochChecksums) == 1 {
+	if err := sy.createEmpty(c.name()); err != nil || len(sy.epochChecksums) == 1 {
 		return err // without an older checksum, a power loss can't cause a mismatch
 	}
 	return sy.disk.SyncDir(sy.dir)

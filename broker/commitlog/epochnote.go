@@ -2,7 +2,6 @@ package commitlog
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -82,11 +81,7 @@ func (sy *syncer) noteEpoch(n epochNote) error {
 	if !slices.Contains(notes.files, n) {
 		notes.files = append(notes.files, n)
 	}
-	f, err := sy.disk.Open(sy.path(n.name()), os.O_CREATE)
-	if err == nil {
-		err = f.Close()
-	}
-	if err != nil {
+	if err := sy.createEmpty(n.name()); err != nil {
 		return err
 	}
 	notes.current = true

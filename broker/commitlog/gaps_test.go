@@ -74,25 +74,30 @@ func TestDamagedOffsetCheckpointIsALoss(t *testing.T) {
 	}
 }
 
-func TestDigestFileCorrectsPurgedOffset(t *testing.T) {
-	for name, test := range map[string]struct{ copied, stored, assumed, want int64 }{
-		"outdated":                         {copied: 3, stored: 1, assumed: 4, want: 3},
-		"newer than the copy":              {copied: 2, stored: 3, want: 3},
-		"lowered after an incomplete copy": {copied: 9, stored: 5, want: 5},
-		"missing":                          {copied: 3, want: 3},
-		"missing, with an outdated copy":   {copied: 3, assumed: 4, want: 4},
+func TestNoteExposesAnOutdatedPurgedOffset(t *testing.T) {
+	for name, test := range map[string]struct{ stored, assumed, want, missingEnd int64 }{
+		"current":                       {stored: 3, assumed: 4, want: 3},
+		"outdated":                      {stored: 1, assumed: 4, want: 3, missingEnd: 3},
+		"newer than the note":           {stored: 4, want: 4},
+		"missing":                       {want: 3},
+		"missing, with a later cleaner": {assumed: 4, want: 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, disk := txnLog(t, ". . | . . | .")
-			must(t, l.SetPurgedOffset(test.copied))
-			compactTo(t, l, 4, 3)
-			must(t, errors.Join(l.Close(), l.remove(PurgedFile)))
+			must(t, errors.Join(l.SetPurgedOffset(9), l.SetPurgedOffset(3), l.Close(), l.remove(PurgedFile)))
 			if test.stored > 0 {
 				must(t, env.WriteFileAtomic(disk, l.path(PurgedFile), encodeStart(test.stored)))
 			}
-			l = openLog(t, disk, l.configuration())
-			if l.AssumePurgedOffset(test.assumed); l.PurgedOffset() != test.want {
-				t.Errorf("the purged offset is %d, want %d", l.PurgedOffset(), test.want)
+			for run, wantEnd := range []int64{test.missingEnd, test.missingEnd, 0} {
+				l = openLog(t, disk, l.configuration())
+				l.AssumePurgedOffset(test.assumed)
+				if _, end := l.MissingSegments(); l.PurgedOffset() != test.want || end != wantEnd {
+					t.Errorf("run %d: the purged offset is %d, and records before %d are missing; want %d and %d", run, l.PurgedOffset(), end, test.want, wantEnd)
+				}
+				if run == 1 {
+					must(t, l.AcceptMissingSegments())
+				}
+				must(t, l.Close())
 			}
 		})
 	}

@@ -30,9 +30,11 @@ type Log struct {
 	producers producerStore
 	syncer    syncer
 	audit     audit
+	purged    purgeState
 
-	writer      sync.Mutex
-	onReadError func(*Log, error)
+	writer       sync.Mutex
+	firstBatches firstBatchNotes // guarded by writer
+	onReadError  func(*Log, error)
 }
 
 // SetConfig replaces the configuration.

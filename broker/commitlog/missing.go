@@ -10,7 +10,8 @@ import (
 // MissingSegments returns the offset range [start, end) for which Open found no segment files, for
 // example because they were deleted by hand. start equals end if none was missing. The log is
 // usable regardless. Missing offsets become [Damage] when they are verified, and those at the start
-// of the log immediately.
+// of the log immediately. The range also has the offsets whose tombstones may be missing because older
+// files were copied over the log (purged.go).
 //
 // Missing segments at the end of the log are reported differently: see Options.Whole.
 func (l *Log) MissingSegments() (start, end int64) {
@@ -40,6 +41,9 @@ func (l *Log) AcceptMissingSegments() error {
 		head.damage = nil
 	}
 	l.mu.Unlock()
+	if err := l.acceptOutdatedPurged(); err != nil {
+		return err
+	}
 	l.syncer.lock()
 	defer l.syncer.unlock()
 	return l.syncer.writeStart(l.startOffset)

@@ -302,14 +302,20 @@ func TestHeaderChecksOmitFreshBatchesAndKeepTheirBudget(t *testing.T) {
 }
 
 func FuzzDecodeDigests(f *testing.F) {
-	f.Add([]byte("2\n5\n0 9 2 3 77 8 14\n"))
+	f.Add([]byte("3\n0 9 2 3 77 8 14\n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		digests, _, err := decodeDigests(appendChecksum(slices.Clone(text)))
+		digests, err := decodeDigests(appendChecksum(slices.Clone(text)))
 		if err == nil && len(digests) > bytes.Count(text, []byte("\n")) {
 			t.Errorf("%q decodes to %d digests", text, len(digests))
 		}
 		if n, ok := parseEpochNote(string(text)); ok && n.name() != string(text) {
 			t.Errorf("%q decodes to %v", text, n)
+		}
+		if n, ok := parseFirstBatchNote(string(text)); ok && n.name() != string(text) {
+			t.Errorf("%q decodes to %v", text, n)
+		}
+		if offset, ok := parsePurgedNote(string(text)); ok && purgedNoteName(offset) != string(text) {
+			t.Errorf("%q decodes to %d", text, offset)
 		}
 	})
 }

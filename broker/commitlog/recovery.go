@@ -78,6 +78,7 @@ func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log,
 	}
 	if err == nil {
 		l.noteMissingHead()
+		l.noteOutdatedPurged()
 		l.summarize()
 		err = l.audit.checkOpened()
 	}
@@ -116,7 +117,7 @@ func (o *opener) open(opts Options) error {
 		return err
 	}
 	o.rejectTorn, o.fetchable, o.anyGap, o.setAside = opts.Whole, opts.Cut, opts.AnyGap, opts.SetAside
-	o.anyEpoch, o.syncer.notes.files = opts.AnyEpoch, epochNotesAmong(names)
+	o.anyEpoch, o.syncer.notes.files, o.firstBatches = opts.AnyEpoch, epochNotesAmong(names), firstBatchNotesAmong(names)
 	if err := o.loadPurged(names, bases); err != nil {
 		return err
 	}
@@ -136,6 +137,10 @@ func (o *opener) open(opts Options) error {
 		o.committed = opts.Committed
 	}
 	if o.thorough {
+		// Another log's segment must not make the ones that it overlaps obsolete.
+		if err := VerifyFirstBatches(o.disk, o.dir, names); err != nil {
+			return err
+		}
 		if bases, err = o.removeObsolete(bases); err != nil {
 			return err
 		}
@@ -318,7 +323,7 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 	if err != nil {
 		return false, err
 	}
-	digests, purged, err := o.readDigests(names)
+	digests, err := o.readDigests(names)
 	if err == nil {
 		err = o.reconcileRecoveryPoint(digests, sizes)
 	}
@@ -338,11 +343,10 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		s := o.segments[i]
 		if d, ok := digests[span{s.base, s.nextOffset}]; ok {
 			s.digest, s.digestUnchecked = d, true
-			o.purgedFloor = min(purged, s.nextOffset)
 		}
 		o.damage.inherit(s)
 	}
-	if err := o.restorePurged(); err != nil {
+	if err := o.checkFirstBatches(sizes); err != nil {
 		return false, err
 	}
 	o.epochs.truncateFromEnd(max(o.syncer.recovery.offset, 0))

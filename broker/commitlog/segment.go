@@ -23,10 +23,11 @@ type segment struct {
 	size       int64 // bytes of complete batches; the rest of the file is not part of the log
 	nextOffset int64 // Invariant: base <= nextOffset, the offset after the last batch
 
-	firstTimestamp      int64 // of the first batch, for segment.ms; record.NoTimestamp if there is none
-	maxTimestamp        int64 // record.NoTimestamp when there is none
-	maxTimestampOffset  int64 // last offset of the first batch with maxTimestamp
-	maxTimestampUnknown bool  // a record may be later than maxTimestamp: see record.Batch.LatestTimestamp
+	firstCRC            uint32 // of the first batch
+	firstTimestamp      int64  // of the first batch, for segment.ms; record.NoTimestamp if there is none
+	maxTimestamp        int64  // record.NoTimestamp when there is none
+	maxTimestampOffset  int64  // last offset of the first batch with maxTimestamp
+	maxTimestampUnknown bool   // a record may be later than maxTimestamp: see record.Batch.LatestTimestamp
 	createdMs           int64
 	appendedMs          int64   // when it was last appended to, or opened
 	jitter              float64 // fraction of segment.jitter.ms subtracted from segment.ms, in [0, 1)
@@ -110,7 +111,7 @@ func (s *segment) durable() bool {
 func (s *segment) observe(batch record.Batch, indexInterval int64) {
 	timestamp, known := batch.LatestTimestamp()
 	if s.size == 0 {
-		s.firstTimestamp = timestamp
+		s.firstTimestamp, s.firstCRC = timestamp, batch.CRC()
 	}
 	s.maxTimestampUnknown = s.maxTimestampUnknown || !known
 	if timestamp > s.maxTimestamp && batch.NumRecords() > 0 { // compaction leaves empty batches
@@ -221,7 +222,7 @@ func (s *segment) useIndex(x index, size, nextOffset int64) error {
 	}
 	if err == nil {
 		oldest, known := batch.LatestTimestamp()
-		s.firstTimestamp, s.maxTimestampUnknown = oldest, !known
+		s.firstTimestamp, s.firstCRC, s.maxTimestampUnknown = oldest, batch.CRC(), !known
 		if s.firstTimestamp > s.maxTimestamp && (batch.NumRecords() > 0 || len(x.times) == 0) {
 			if _, err = first.verified(); err == nil {
 				return errNoTimes

@@ -21,8 +21,6 @@ type segmentList struct {
 	tail        tail
 	loaded      *segment // the settled segment whose index is in memory, if any: see loadIndex
 
-	purged        atomic.Int64 // see PurgedOffset
-	purgedFloor   int64        // see restorePurged; constant after Open
 	truncations   atomic.Int64
 	indexRebuilds atomic.Int64
 	hints         hints

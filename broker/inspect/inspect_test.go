@@ -144,7 +144,7 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 		info, err := disk.Stat(name)
 		testutil.Must(t, err)
 		kind, _ := commitlog.KindOf(base)
-		if kind == commitlog.FileEpochChecksum {
+		if kind == commitlog.FileEpochChecksum || kind == commitlog.FileFirstBatchNote {
 			continue // it is empty
 		}
 		isText, before := strings.HasSuffix(base, "-checkpoint"), dumpOf(t, disk, name)

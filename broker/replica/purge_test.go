@@ -77,28 +77,38 @@ func TestAbsentFollowerDoesNotReviveDeletedKey(t *testing.T) {
 }
 
 func TestOutdatedPurgedOffsetDoesNotReviveDeletedKey(t *testing.T) {
-	const file = "data/t-0/" + commitlog.PurgedFile
-	testCluster(t, 2, func(c *cluster) {
-		c.createWithValue(1, 2)
-		c.churn()
-		leader := c.nodes[1]
-		backup, err := env.ReadFile(leader.disk, file, 100)
-		testutil.Must(c.t, err)
-		c.nodes[2].stop()
-		c.elect(1, 1)
-		c.write("erased", "")
-		c.churn()
-		c.wantErased(1)
+	const leader = 1
+	for _, restored := range []int32{leader, 2} {
+		testCluster(t, 3, func(c *cluster) {
+			c.createWithValue(1, 2, 3)
+			c.churn()
+			n, backup := c.nodes[restored], map[string][]byte{}
+			for _, name := range []string{commitlog.PurgedFile, commitlog.DigestFile} {
+				content, err := env.ReadFile(n.disk, "data/t-0/"+name, 1000)
+				testutil.Must(c.t, err)
+				backup["data/t-0/"+name] = content
+			}
+			c.nodes[3].stop()
+			c.elect(leader, 1, 2)
+			c.write("erased", "")
+			c.churn()
 
-		leader.stop()
-		testutil.Must(c.t, env.WriteFileAtomic(leader.disk, file, backup))
-		leader.start()
-		c.elect(1, 1)
-		c.nodes[2].start()
-		time.Sleep(time.Minute)
-		c.wantISR(1, 2)
-		c.wantErased(2)
-	})
+			n.stop()
+			for name, content := range backup {
+				testutil.Must(c.t, env.WriteFileAtomic(n.disk, name, content))
+			}
+			n.start()
+			time.Sleep(time.Minute)
+			c.elect(leader, leader)
+			c.nodes[3].start()
+			time.Sleep(time.Minute)
+			c.wantISR(1, 2, 3)
+			c.wantErased(3)
+			if restored != leader {
+				c.wantSetAside(restored, 1) // its older segments may be from the backup too
+			}
+		})
+	}
 }
 
 func TestAbsentFollowerKeepsItsLogIfItMissedNoTombstone(t *testing.T) {

@@ -81,7 +81,7 @@ func TestCostOfAThousandPartitions(t *testing.T) {
 			}
 			p.Append(batch("v", 1), -1, func(AppendResult) {})
 		}
-		counts.wantPer(t, "write", partitions, map[memenv.Kind]int{memenv.OpWrite: 1, memenv.OpOpen: 1}) // the note of the first epoch
+		counts.wantPer(t, "write", partitions, map[memenv.Kind]int{memenv.OpWrite: 1, memenv.OpOpen: 2}) // the notes of the first epoch and the first batch
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if now := runtime.NumGoroutine(); now > goroutines+10 {

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
+	"odradek/broker/record"
 	"odradek/chaos"
 	"odradek/sim/check"
 	"odradek/sim/disksim"
@@ -90,7 +92,8 @@ const abortedEntryBytes, abortedProducerAt = 34, 9
 
 // DecayActive implements chaos.StoppedNodes. It damages a segment's transaction index if it has
 // one. Otherwise it damages a batch on one replica, and the epoch checkpoint on the others. In a
-// compacted log, it moves a batch of one replica into the gap before it.
+// compacted log, it moves a batch of one replica into the gap before it. In a topic's second
+// partition, it makes the segment of one replica another log's, if it can.
 func (t *Target) DecayActive(act chaos.Act) error {
 	random := t.Simulation.Generator(fmt.Sprintf("decay %d", act.Index))
 	t.watchCopies()
@@ -104,6 +107,9 @@ func (t *Target) DecayActive(act chaos.Act) error {
 			if name := s.Partition.String(); len(s.AfterGap) > 0 && !flipped[name] {
 				flipped[name] = true
 				err = errors.Join(err, t.flipInBatch(d, s.AfterGap[random.IntN(len(s.AfterGap))], lowestOffsetByte, 1))
+			} else if len(s.Batches) > 0 && !flipped[name] && s.Partition.Index == 1 && startsWithRecords(s.Batches[0]) {
+				flipped[name] = true
+				err = errors.Join(err, t.replaceBatch(d, s.Batches[0]))
 			} else if info, statErr := d.Stat(index); statErr == nil {
 				t.Checks.Decayed(check.StoredBatch{Partition: s.Partition, Node: number, File: index})
 				entry := random.Int64N(info.Size / abortedEntryBytes)
@@ -117,6 +123,25 @@ func (t *Target) DecayActive(act chaos.Act) error {
 		}
 		return err
 	})
+}
+
+// startsWithRecords reports whether a batch is the first of its segment, and is no marker.
+func startsWithRecords(b check.StoredBatch) bool {
+	return b.Position == 0 && !record.Batch(b.Content).IsControl()
+}
+
+// replaceBatch puts another valid batch of the same size in the place of a stored one.
+func (t *Target) replaceBatch(d *disksim.Disk, at check.StoredBatch) (err error) {
+	original, other := at.Content, record.Batch(slices.Clone(at.Content))
+	other.SetMaxTimestamp(other.MaxTimestamp() + 1)
+	at.Content = other
+	t.Checks.Decayed(at)
+	for i := range record.HeaderSize {
+		if mask := original[i] ^ other[i]; mask != 0 {
+			err = errors.Join(err, t.flipBits(d, at.File, at.Position+int64(i), mask))
+		}
+	}
+	return err
 }
 
 // raiseLastEpoch changes the first digit of the last epoch in a checkpoint to 9, if there is one.

@@ -1,0 +1,73 @@
+package commitlog
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"odradek/broker/env"
+)
+
+func TestSegmentOfAnotherLogIsRejected(t *testing.T) {
+	other, otherDisk := newLog(t, nil)
+	for _, records := range []int{2, 2, 5} {
+		appendBatch(t, other, records, 0)
+		must(t, other.sealUpTo(other.active().base))
+	}
+	foreign := copyFiles(t, otherDisk)
+	for _, base := range []int64{0, 2, 4} {
+		for _, clean := range []bool{true, false} {
+			l, disk := txnLog(t, ". . | . . | . .")
+			if must(t, l.Sync(6)); clean {
+				must(t, l.Close())
+			} else {
+				disk = crashCopy(t, disk)
+			}
+			file := l.path(segmentName(base, logSuffix))
+			must(t, env.WriteFileAtomic(disk, file, foreign[file]))
+			_, err := Open(disk, testDir, l.configuration(), inline)
+			wantErr(t, err, ErrMixed)
+			wantErr(t, VerifyFirstBatches(disk, testDir, names(t, disk)), ErrMixed)
+
+			advised := err.Error()[strings.LastIndexByte(err.Error(), ' ')+1:]
+			must(t, disk.Remove(l.path(advised)))
+			openLog(t, disk, l.configuration())
+		}
+	}
+}
+
+func TestLongerSegmentOfAnotherLogMakesNoneObsolete(t *testing.T) {
+	other, otherDisk := newLog(t, nil)
+	for range 3 {
+		appendBatch(t, other, 2, 0)
+	}
+	l, disk := txnLog(t, ". . | . . | . . | .")
+	must(t, l.Close())
+	file, before := l.path(segmentName(0, logSuffix)), names(t, disk)
+	must(t, env.WriteFileAtomic(disk, file, copyFiles(t, otherDisk)[file]))
+	_, err := Open(disk, testDir, l.configuration(), inline)
+	if wantErr(t, err, ErrMixed); !slices.Equal(names(t, disk), before) {
+		t.Errorf("the files are %v, want %v", names(t, disk), before)
+	}
+}
+
+func TestNotesOfFirstBatchesFollowTheLog(t *testing.T) {
+	l, disk := txnLog(t, ". . | . . | . .")
+	for i := range int64(20) {
+		must(t, l.TruncateTo(l.EndOffset()-2))
+		for range 2 {
+			must(t, l.sealUpTo(l.active().base))
+			_, err := l.AppendLeader(batchAt(t, 2, 2000+i, nil), 0)
+			must(t, err)
+		}
+		must(t, l.AdvanceStart(l.EndOffset()-4))
+		_, err := l.DropHead()
+		must(t, errors.Join(err, l.Sync(l.EndOffset())))
+		openLog(t, crashCopy(t, disk), l.configuration())
+	}
+	notes := slices.DeleteFunc(names(t, disk), func(name string) bool { return !strings.HasPrefix(name, firstBatchPrefix) })
+	if len(notes) < 2 || len(notes) > 10 {
+		t.Errorf("two segments have the notes %v", notes)
+	}
+}
