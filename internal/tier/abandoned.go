@@ -1,134 +1,124 @@
 package tier
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
 	"odradek/internal/tier/format"
 )
 
-// A manifest other than the committed one is normally garbage: its commit has failed, or a successor
-// has replaced it. After a rollback of the cluster's disks or an unclean election, it may instead list
-// the only copy of some records. Its name does not show which, so a sweep compares its records with
-// the partition's before it deletes anything.
-
-// review is what a leader has learned about a manifest that is not the committed one.
-type review struct {
-	// garbage is set if the manifest has no record that the partition lacks.
-	garbage bool
-	// seenAt is the committed version when the manifest was first listed.
-	seenAt int64
-}
-
-// errAdopted means that a sweep has committed another manifest, so that its listing is outdated.
-var errAdopted = errors.New("a manifest was adopted")
-
-// reviewManifests returns the name of a listed manifest whose objects must be kept, or "". It adopts
-// one that continues the log instead, and then returns errAdopted.
-func (l *Leader) reviewManifests(st Status, stored listing, committed *format.Manifest) (kept string, err error) {
-	before := l.schedule.reviews
-	if l.schedule.reviews = nil; !st.Policy.Tiered {
-		return "", nil // the operator has asked for the deletion of all objects
-	}
-	marks := format.AbandonedAmong(stored.sizes, l.partition)
-	for _, name := range format.ManifestsAmong(stored.sizes, l.partition) {
-		if name == committed.Name {
-			continue
-		}
-		r, known := before[name]
-		if !known {
-			r.seenAt = committed.Version
-		}
-		if !r.garbage && !slices.ContainsFunc(marks, func(a format.Abandoned) bool { return a.Manifest == name }) {
-			if r.garbage, err = l.reviewManifest(st, stored, committed, name, r.seenAt); err != nil {
-				return "", err
-			}
-		}
-		if l.schedule.reviews == nil {
-			l.schedule.reviews = map[string]review{}
-		}
-		if l.schedule.reviews[name] = r; !r.garbage {
-			kept = cmp.Or(kept, name)
-		}
-	}
-	return kept, nil
-}
-
-// reviewManifest reports whether a manifest is garbage. Otherwise it adopts or marks it, if it can.
-func (l *Leader) reviewManifest(st Status, stored listing, committed *format.Manifest, name string, seenAt int64) (garbage bool, err error) {
-	m, err := format.UnlessDamaged(func() (*format.Manifest, error) { return format.Load(l.ctx, l.node.store, l.partition, name) })
-	if m == nil {
-		return err == nil, err
-	}
-	if m.Version == 1 && m.Restored != nil {
-		return true, nil // an interrupted restore has left it
-	}
-	var end int64 // of the records that only m lists
-	for _, s := range m.Segments {
-		if indexOf(committed, s) < 0 && stored.has(s.Stem+format.LogSuffix) {
-			end = s.Next
-		}
-	}
-	// A later epoch shows a successor or another history, even if no record is left to compare.
-	isLater := m.LeaderEpoch > l.epoch
-	if end == 0 || end <= st.Tier.Start && !isLater {
-		return true, nil
-	}
-	if end > partitionEnd(st) && !isLater {
-		if adopted, err := l.adoptContinuation(st, stored, committed, m); err != nil || adopted {
-			return false, cmp.Or(err, errAdopted)
-		}
-	}
-	if st, err = l.currentStatus(); err != nil {
-		return false, err
-	}
-	offset := min(end, max(st.HighWatermark, st.Tier.End)) - 1
-	own, err := l.ownBatchAt(st, committed, offset)
+// separateHistories reviews a listing, marks an abandoned history that it finds, and removes those that
+// are marked from the listing. It returns the objects and marks that an operator has given up. kept
+// explains why no object of the partition may be deleted, or is nil.
+func (l *Leader) separateHistories(st Status, stored listing, committed *format.Manifest) (discarded []string, kept, err error) {
+	all := maps.Clone(stored.sizes)
+	marks, err := format.OmitAbandoned(l.ctx, l.node.store, l.partition, stored.sizes)
 	if err != nil {
-		return false, err
+		return nil, nil, err
 	}
-	switch outcome, err := l.compare(own, m, offset); {
-	case err != nil:
-		return false, err
-	case end <= partitionEnd(st) && (outcome == equal || outcome == incomparable && !isLater):
-		return true, nil
-	case isLater && committed.Version == seenAt:
-		return false, nil // it may be a successor's, until this leader has committed another manifest
-	case isLater && outcome == equal:
-		return false, nil // a later leader can adopt it
-	}
-	l.node.cfg.Logger.Error("a manifest has records that the partition lacks", "partition", l.String(), "manifest", name)
-	return false, format.MarkAbandoned(l.ctx, l.node.store, l.partition, name)
-}
-
-func partitionEnd(st Status) int64 { return max(st.Log.EndOffset(), st.Tier.End) }
-
-// checkSegmentsBeyondEnd returns an error if a listed segment starts at an offset that the partition
-// has not reached. Its manifest may be lost, so it is not garbage.
-func (l *Leader) checkSegmentsBeyondEnd(st Status, stored listing) error {
-	var first string
-	end := partitionEnd(st)
-	for key := range stored.sizes {
-		if !strings.HasSuffix(key, format.LogSuffix) || first != "" && key > first {
+	for _, mark := range marks {
+		if isCommitted(mark, committed) { // the disks have returned to that history
+			if !l.deleteObjects([]string{mark.Name}) {
+				return nil, nil, errors.Join(fmt.Errorf("the outdated mark %s%s is not deleted yet", stored.prefix, mark.Name), l.schedule.deletions.failure)
+			}
+			return nil, nil, errListingOutdated
+		}
+		// With tiering disabled, the operator has asked for the deletion of all objects.
+		if !mark.Discarded && st.Policy.Tiered {
+			kept = l.abandonedError(mark)
 			continue
 		}
-		if name, ok := format.ParseName(strings.TrimPrefix(key, stored.prefix)); ok && name.LeaderEpoch <= l.epoch && name.Number >= end {
-			first = key
+		left := slices.DeleteFunc(mark.Own, func(name string) bool { _, listed := all[stored.prefix+name]; return !listed })
+		if discarded = append(discarded, left...); len(left) == 0 {
+			discarded = append(discarded, mark.Name) // last, or its objects would be marked again
 		}
 	}
-	if first == "" {
-		return nil
+	if !st.Policy.Tiered {
+		return discarded, nil, nil
 	}
-	return fmt.Errorf("%s has records after the partition's end, as after a rollback of the cluster's disks, so no object of the partition is deleted until producers reach that offset. "+
-		"Save them with `odradek restore --topic %s --as NAME --allow-missing`", first, l.topic)
+	r := &reviewer{Leader: l, st: st, stored: stored, committed: committed}
+	if err := r.run(); err != nil {
+		return nil, nil, err
+	}
+	switch name, v := r.worst(); {
+	case v == abandoned:
+		mark, err := r.describeAbandoned()
+		if err == nil {
+			l.node.cfg.Logger.Error("the object store has records that the partition lacks", "partition", l.String(), "object", name)
+			err = mark.Save(l.ctx, l.node.store, l.partition)
+		}
+		if kept = l.abandonedError(mark); err != nil {
+			kept = fmt.Errorf("%s%s has records that the partition lacks, and marking it has failed: %w", stored.prefix, name, err)
+		}
+	case v > garbage && kept == nil:
+		kept = fmt.Errorf("%s%s is from a later leader epoch than %d, as after a rollback of the cluster's disks, so no object of the partition is deleted. "+
+			"A leader with that epoch adopts it, if no records are written before. To get its records now, use `odradek restore --topic %s --as NAME`",
+			stored.prefix, name, l.epoch, l.topic)
+	}
+	return discarded, kept, nil
 }
 
-// abandonedError explains what to do about a manifest that reviewManifests keeps.
-func (l *Leader) abandonedError(name string) error {
-	return fmt.Errorf("%s%s has records that the partition lacks, as after a rollback of the cluster's disks, so no object of the partition is deleted. "+
-		"Save them with `odradek restore --topic %s --as NAME --backup BACKUP`, with a backup from before the rollback or the one that a plan without --backup names, and then delete that manifest",
-		l.partition.Prefix(), name, l.topic)
+// isCommitted reports whether the committed manifest uses one of a mark's own objects.
+func isCommitted(mark format.Abandoned, committed *format.Manifest) bool {
+	return slices.ContainsFunc(committed.Objects(), func(name string) bool {
+		_, found := slices.BinarySearch(mark.Own, name)
+		return found
+	})
+}
+
+// describeAbandoned returns the mark for the objects that a review has found to be abandoned.
+func (r *reviewer) describeAbandoned() (mark format.Abandoned, err error) {
+	isOwn := map[string]bool{}
+	add := func(s format.Segment, own bool) {
+		isOwn[s.Stem+format.LogSuffix], isOwn[s.Stem+format.IndexSuffix] = own, own
+	}
+	others := r.stored.segmentsExcept(r.committed)
+	first := slices.IndexFunc(others, func(s format.Segment) bool { return r.reviews[s.Stem+format.LogSuffix].verdict == abandoned })
+	for i, s := range others {
+		if own := r.reviews[s.Stem+format.LogSuffix].verdict == abandoned; own || i < first && len(r.manifests) == 0 {
+			add(s, own)
+		}
+	}
+	if len(r.manifests) == 0 { // only the offsets show which committed segments precede the history's own
+		for _, s := range r.committed.Segments[:r.committed.SegmentAt(others[first].Base)] {
+			add(s, false)
+		}
+	}
+	for _, m := range r.manifests {
+		for _, name := range m.Documents() {
+			isOwn[name] = !slices.Contains(r.committed.Documents(), name)
+		}
+		// A segment from before the histories diverge can replace a lost one of either.
+		outcome := format.Equal
+		for _, s := range m.Segments {
+			if indexOf(r.committed, s) >= 0 {
+				add(s, false)
+				continue
+			}
+			if outcome == format.Equal {
+				if outcome, err = r.compareAt(r.st, r.committed, m, s.Next-1); err != nil {
+					return mark, err
+				}
+			}
+			add(s, outcome != format.Equal)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(isOwn)) {
+		if isOwn[name] {
+			mark.Own = append(mark.Own, name)
+		} else {
+			mark.Shared = append(mark.Shared, name)
+		}
+	}
+	return mark, nil
+}
+
+// abandonedError explains what to do about a mark.
+func (l *Leader) abandonedError(mark format.Abandoned) error {
+	return fmt.Errorf("%s%s marks records that the partition lacks, as after a rollback of the cluster's disks, so no object of the partition is deleted. "+
+		"Save them with `odradek restore --topic %s --as NAME --backup BACKUP --allow-missing`, with a backup from before the rollback or the one that a plan without --backup names. "+
+		"Then rename the mark to %s, which deletes them",
+		l.partition.Prefix(), mark.Name, l.topic, mark.DiscardedName())
 }

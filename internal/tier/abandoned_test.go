@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"errors"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -40,18 +41,44 @@ func (f *fixture) rollBack(uploaded, elections int) (keys []string) {
 	return keys
 }
 
+// expectKept checks that the store has the objects, and that Flush explains why.
 func (f *fixture) expectKept(when string, keys []string) {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if _, err := f.leader.Flush(ctx); err == nil || !strings.Contains(err.Error(), keys[0]) {
-		f.t.Fatalf("%s, Flush = %v, want an error that names %s", when, err, keys[0])
+	if _, err := f.leader.Flush(ctx); err == nil || !strings.Contains(err.Error(), "as after a rollback") {
+		f.t.Fatalf("%s, Flush = %v, want an error about a rollback", when, err)
 	}
 	stored := f.keys("")
 	for _, key := range keys {
 		if !slices.Contains(stored, key) {
 			f.t.Fatalf("%s, %s is deleted", when, key)
 		}
+	}
+}
+
+// mark returns the partition's only mark.
+func (f *fixture) mark() format.Abandoned {
+	f.t.Helper()
+	sizes, err := store.Sizes(f.node.ctx, &f.Memory, "")
+	testutil.Must(f.t, err)
+	marks, err := format.LoadAbandoned(f.node.ctx, &f.Memory, partition, sizes)
+	if err != nil || len(marks) != 1 {
+		f.t.Fatalf("the marks are %+v (%v), want one", marks, err)
+	}
+	return marks[0]
+}
+
+// discard renames the mark, and checks that only the committed objects remain.
+func (f *fixture) discard() {
+	f.t.Helper()
+	mark := f.mark()
+	testutil.Must(f.t, f.Copy(f.node.ctx, partition.Prefix()+mark.Name, partition.Prefix()+mark.DiscardedName()))
+	f.lose(partition.Prefix() + mark.Name)
+	f.flush()
+	pass(2)
+	if stored, used := f.objects(); stored != used {
+		f.t.Fatalf("the store has %v, want only the %d committed objects", f.keys(""), used)
 	}
 }
 
@@ -76,32 +103,74 @@ func TestRollbackLosesNoUploadedRecord(t *testing.T) {
 	}
 }
 
-func TestAbandonedRecordsAreKeptUntilTheirManifestIsDeleted(t *testing.T) {
+func TestAbandonedRecordsAreKeptUntilTheyAreDiscarded(t *testing.T) {
 	for _, written := range []int{10, 30} { // fewer and more than the manifest has
 		for _, elections := range []int{0, 3} {
-			withFixture(t, nil, func(t *testing.T, f *fixture) {
-				keys := f.rollBack(0, elections)
-				f.fill(written)
-				f.elect()
-				f.expectKept("after the rollback", keys)
-				f.fill(30)
-				f.expectKept("after another upload", keys)
-				f.leader.AdvanceStart(50) // no record is left to compare
-				for range 4 {
-					pass(1)
+			for _, manifestLost := range []string{"never", "before the mark", "after the mark"} {
+				withFixture(t, nil, func(t *testing.T, f *fixture) {
+					keys := f.rollBack(0, elections)
+					manifest, keys := keys[0], keys[1:]
+					if manifestLost == "before the mark" {
+						f.lose(manifest)
+					}
+					f.fill(written)
 					f.elect()
-					f.expectKept("after an election", keys)
-				}
-				testutil.Must(t, f.Delete(t.Context(), keys[0]))
-				f.flush()
-				m, err := f.leader.manifest(f.state())
-				testutil.Must(t, err)
-				if got := f.keys(""); len(got) != len(m.Objects()) {
-					t.Errorf("the store has %v, want only %v", got, m.Objects())
-				}
-			})
+					f.expectKept("after the rollback", keys)
+					f.fill(30)
+					f.expectKept("after another upload", keys)
+					if manifestLost == "after the mark" {
+						f.lose(manifest)
+					}
+					f.leader.AdvanceStart(50) // no record is left to compare
+					for range 4 {
+						pass(1)
+						f.elect()
+						f.expectKept("after an election", keys)
+					}
+					mark, last := f.mark(), path.Base(keys[len(keys)-1])
+					for _, key := range keys {
+						if name := path.Base(key); !slices.Contains(mark.Own, name) && (name == last || !slices.Contains(mark.Shared, name)) {
+							t.Errorf("with the manifest lost %s, the mark %+v lacks %s", manifestLost, mark, name)
+						}
+					}
+					f.discard()
+				})
+			}
 		}
 	}
+}
+
+func TestMarkPrecedesTheFirstUpload(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		keys := f.rollBack(0, 0)
+		f.fill(30)
+		f.inject(faults{full: true})
+		f.lose(keys[0])
+		f.elect()
+		pass(1)
+		mark := f.mark()
+		for _, name := range slices.Concat(mark.Own, mark.Shared) {
+			if !slices.Contains(keys, partition.Prefix()+name) {
+				t.Errorf("the mark lists %s, which was written after the rollback", name)
+			}
+		}
+	})
+}
+
+func TestMarkEndsIfTheDisksReturnToItsHistory(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(20)
+		f.flush()
+		m, err := f.leader.manifest(f.state())
+		testutil.Must(t, err)
+		mark := format.Abandoned{Own: slices.Sorted(slices.Values(m.Objects()))}
+		testutil.Must(t, mark.Save(t.Context(), &f.Memory, partition))
+		testutil.Must(t, f.Copy(t.Context(), partition.Prefix()+mark.Name, partition.Prefix()+mark.DiscardedName()))
+		f.flush()
+		if stored, used := f.objects(); stored != used {
+			t.Errorf("the store has %v, want only the %d committed objects", f.keys(""), used)
+		}
+	})
 }
 
 func TestManifestOfALaterEpochIsKeptWithoutRecordsToCompare(t *testing.T) {
@@ -120,10 +189,10 @@ func TestManifestOfALaterEpochIsKeptWithoutRecordsToCompare(t *testing.T) {
 	})
 }
 
-func TestManifestThatStartsAfterTheLogIsAdoptedOnlyWithoutNewRecords(t *testing.T) {
-	for _, written := range []int{0, 5} {
+func TestManifestThatStartsAfterTheLogIsAdoptedOnlyIfAllRecordsWereUploaded(t *testing.T) {
+	for _, test := range []struct{ uploaded, written int }{{20, 0}, {10, 0}, {20, 5}} {
 		withFixture(t, nil, func(t *testing.T, f *fixture) {
-			keys := f.rollBack(10, 0)
+			keys := f.rollBack(test.uploaded, 0)
 			m, err := format.Newest(t.Context(), &f.Memory, partition)
 			testutil.Must(t, err)
 			trimmed := m.Successor(m.Version+1, m.LeaderEpoch)
@@ -133,14 +202,17 @@ func TestManifestThatStartsAfterTheLogIsAdoptedOnlyWithoutNewRecords(t *testing.
 				t.Fatalf("the manifest starts at %d, want it to start after the log", trimmed.Start)
 			}
 			pass(1)
-			f.fill(written)
+			for range test.written {
+				f.append(-1, 1, "an old timestamp")
+			}
 			f.elect()
 			pass(2)
-			if written > 0 {
-				f.expectKept("after new records", []string{partition.Prefix() + trimmed.Name})
+			want := test.uploaded == 20 && test.written == 0
+			if !want {
+				f.expectKept("with records that can't be compared", []string{partition.Prefix() + trimmed.Name})
 			}
-			if adopted := f.state().End == 40; adopted != (written == 0) {
-				t.Errorf("after %d new records, the tier is %+v", written, f.state())
+			if adopted := f.state().End == 40; adopted != want {
+				t.Errorf("with %+v, the tier is %+v", test, f.state())
 			}
 		})
 	}

@@ -49,11 +49,8 @@ func (l *Leader) adoptContinuation(st Status, stored listing, committed, m *form
 			return false, nil
 		}
 		// Once the committed segments are part of m, adopt would compare them with themselves.
-		own, err := l.ownBatchAt(st, committed, committed.End-1)
-		if err != nil {
-			return false, err
-		}
-		if outcome, err := l.compare(own, m, committed.End-1); err != nil || outcome == differs {
+		outcome, err := l.compareAt(st, committed, m, committed.End-1)
+		if err != nil || outcome != format.Equal && !continues(m, committed) {
 			return false, err
 		}
 		name := m.Name
@@ -100,34 +97,43 @@ func (l *Leader) Adopting() bool { return l.adopting.Load() }
 // isSameHistory reports whether m has the partition's record at the last offset that both reach. It
 // does not if the disks were rolled back, and producers wrote before the leader found m. The leader
 // epochs may be equal even then.
-//
-// If m has deleted that offset, the record must be older than m and than this leader's epoch.
 func (l *Leader) isSameHistory(st Status, committed, m *format.Manifest) (bool, error) {
 	// Uncommitted records count if they are this leader's, because they may be acknowledged any time.
 	offset := min(max(st.Log.EndOffset(), committed.End), m.End) - 1
-	isOwn := st.Log.EpochAt(offset) == l.epoch
-	if !isOwn && m.End <= st.Log.EndOffset() {
+	if st.Log.EpochAt(offset) != l.epoch && m.End <= st.Log.EndOffset() {
 		offset = min(offset, st.HighWatermark-1)
 	}
-	own, err := l.ownBatchAt(st, committed, offset)
-	if err != nil || own == nil {
-		return err == nil, err
+	switch outcome, err := l.compareAt(st, committed, m, offset); {
+	case err != nil || outcome == format.Differs:
+		return false, err
+	case outcome == format.Equal || offset < st.Tier.Start:
+		return true, nil
+	case offset < st.Tier.End:
+		return continues(m, committed), nil // the log has no records of its own
+	default:
+		// A replica deletes and compacts only records whose upload it has seen committed.
+		return outcome == format.FirstLacks || hasGap(st) && m.End <= st.Log.EndOffset(), nil
 	}
-	outcome, err := l.compare(own, m, offset)
-	if outcome == incomparable && m.End > st.Log.EndOffset() {
-		return err == nil && !isOwn && own.MaxTimestamp() < m.CreatedMs, err
-	}
-	return err == nil && outcome != differs, err
 }
 
-// comparison is the outcome of compare.
-type comparison int
+// continues reports whether m has the last segment of committed, if that has any.
+func continues(m, committed *format.Manifest) bool {
+	n := len(committed.Segments)
+	return n == 0 || indexOf(m, committed.Segments[n-1]) >= 0
+}
 
-const (
-	incomparable comparison = iota // one of the two has lost or deleted the offset
-	equal
-	differs
-)
+// compareAt compares the partition's record at an offset with that of m.
+func (l *Leader) compareAt(st Status, committed, m *format.Manifest, offset int64) (format.Comparison, error) {
+	own, err := l.ownBatchAt(st, committed, offset)
+	if err != nil || own == nil {
+		return format.FirstLacks, err
+	}
+	stored, err := l.batchAt(m, offset)
+	if format.IsDamage(err) {
+		err = nil
+	}
+	return format.Compare(own, stored, offset), err
+}
 
 // ownBatchAt returns at least the header of the partition's first batch that ends after offset, from
 // the committed manifest or else from the log. It returns nil if neither has that offset.
@@ -146,30 +152,6 @@ func (l *Leader) ownBatchAt(st Status, committed *format.Manifest, offset int64)
 		return false
 	})
 	return own, err
-}
-
-// compare compares the result of ownBatchAt with the batch that m has at the same offset.
-func (l *Leader) compare(own record.Batch, m *format.Manifest, offset int64) (comparison, error) {
-	if own == nil {
-		return incomparable, nil
-	}
-	stored, err := l.batchAt(m, offset)
-	switch {
-	case err != nil && !format.IsDamage(err):
-		return incomparable, err
-	case stored == nil, stored.BaseOffset() > offset, own.BaseOffset() > offset:
-		return incomparable, nil
-	case stored.BaseOffset() == own.BaseOffset() && (stored.CRC() == own.CRC() || stored.ProducerID() == own.ProducerID() && isRewritten(stored, own)):
-		return equal, nil
-	}
-	return differs, nil
-}
-
-// isRewritten reports whether compaction can explain that two batches differ.
-func isRewritten(a, b record.Batch) bool {
-	_, horizonA := a.DeleteHorizonMs()
-	_, horizonB := b.DeleteHorizonMs()
-	return a.LastOffsetDelta() == b.LastOffsetDelta() && (horizonA || horizonB || min(a.NumRecords(), b.NumRecords()) <= a.LastOffsetDelta())
 }
 
 // batchAt returns the first batch of m that ends after offset, or nil if its segment has none.

@@ -86,7 +86,8 @@ func (l *Leader) deleteReplaced(replaced, committed *format.Manifest) {
 	l.mu.Lock()
 	displaced := l.displaced != nil
 	l.mu.Unlock()
-	if displaced || !l.deleteObjects(replaced.Superseded(committed)) {
+	if names := replaced.Superseded(committed); displaced || !l.schedule.reviewed || !l.deleteObjects(names) {
+		l.disown(names...)
 		l.schedule.sweepAt = time.Time{}
 	}
 }

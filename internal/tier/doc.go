@@ -85,11 +85,11 @@
 // deleted, and the attempt is repeated with each sweep. If the only in-sync replica lacks the tier's
 // last record too, the producer state is lost, so a producer's retry may be stored twice.
 //
-// If the metadata was restored from an older copy, a leader adopts the store's newest manifest,
-// unless that has a higher leader epoch or other records than the log. No object of the partition is
-// deleted while such a manifest exists (abandoned.go). If the manifest has deleted the offset of the
-// log's last record, only that record's epoch and timestamp show whether it was written after the
-// rollback.
+// If the metadata was restored from an older copy, a leader adopts the store's newest manifest if that
+// provably continues the log (adopt.go). Before its first upload, it compares all uncommitted manifests
+// and segments with the partition (review.go), and lists those with other records in a mark
+// (abandoned.go). No object of the partition is deleted until an operator has discarded that mark.
+// Objects of a later epoch may be a successor's, so they are marked only after another commit.
 //
 // # Backups, removals and restores
 //

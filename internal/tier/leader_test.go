@@ -189,7 +189,7 @@ func TestManifestWithOtherRecordsIsNotAdopted(t *testing.T) {
 			pass(2)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			if _, err := f.leader.Flush(ctx); err == nil || !strings.Contains(err.Error(), "has records that the partition lacks") || f.state().End != f.log.EndOffset() {
+			if _, err := f.leader.Flush(ctx); err == nil || !strings.Contains(err.Error(), "marks records that the partition lacks") || f.state().End != f.log.EndOffset() {
 				t.Errorf("Flush = %v with the tier %+v, want an error about other records, and the log's records uploaded", err, f.state())
 			}
 		})

@@ -3,6 +3,9 @@ package tier
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
+	"strings"
 
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
@@ -40,6 +43,29 @@ func (n *Node) checkObject(ctx context.Context, p format.Partition, name string)
 func (l listing) has(name string) bool {
 	_, listed := l.sizes[l.prefix+name]
 	return listed
+}
+
+// segmentsExcept returns the listed segments that m lacks, by first offset. Next is only an estimate:
+// the first offset of a later segment, or math.MaxInt64.
+func (l listing) segmentsExcept(m *format.Manifest) (segments []format.Segment) {
+	known := make(map[string]bool, len(m.Segments))
+	for _, s := range m.Segments {
+		known[s.Stem] = true
+	}
+	for key, size := range l.sizes {
+		if stem, isLog := strings.CutSuffix(strings.TrimPrefix(key, l.prefix), format.LogSuffix); isLog && !known[stem] {
+			if name, ok := format.ParseName(stem + format.LogSuffix); ok {
+				segments = append(segments, format.Segment{Stem: stem, Base: name.Number, Next: math.MaxInt64, Size: size})
+			}
+		}
+	}
+	slices.SortFunc(segments, func(a, b format.Segment) int { return strings.Compare(a.Stem, b.Stem) })
+	for i := len(segments) - 2; i >= 0; i-- {
+		if segments[i].Next = segments[i+1].Base; segments[i].Next == segments[i].Base {
+			segments[i].Next = segments[i+1].Next
+		}
+	}
+	return segments
 }
 
 // checkObject returns an error that wraps store.ErrNotFound if an object does not exist. It asks

@@ -29,8 +29,10 @@ type schedule struct {
 	recovery     *recovery
 	scanFailures scanFailures
 	deletions    deletions
-	// reviews holds the manifests of the last sweep, except the committed one, by name.
-	reviews map[string]review
+	// reviews holds the listed manifests and segments that are not committed, by name. reviewed is set
+	// once a sweep has judged them all.
+	reviews  map[string]review
+	reviewed bool
 }
 
 // maintain runs rounds of maintenance for as long as Wake requests them.
@@ -73,10 +75,11 @@ func (l *Leader) recordOutcome(err error) {
 }
 
 // round commits new manifests until the tier is up to date. Sweeps run between the commits, because
-// a round never ends while producers outpace the uploads.
+// a round never ends while producers outpace the uploads. The first one precedes them, so that it marks
+// an abandoned history before the store has segments of another.
 func (l *Leader) round() error {
 	var sweepErr error
-	for maySweep, swept := false, false; ; {
+	for maySweep, swept := !l.schedule.reviewed, false; ; {
 		st, err := l.currentStatus()
 		if err != nil {
 			return err

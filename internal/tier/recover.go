@@ -64,6 +64,9 @@ func (l *Leader) recoverManifest(st Status) error {
 // scanTier scans the segments of t that an earlier call has not.
 func (l *Leader) scanTier(t metadata.Tier) (*recovery, error) {
 	stored, err := l.node.list(l.ctx, l.partition)
+	if err == nil {
+		_, err = format.OmitAbandoned(l.ctx, l.node.store, l.partition, stored.sizes)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -41,8 +41,8 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	if err != nil {
 		return err
 	}
-	kept, err := l.reviewManifests(st, stored, committed)
-	if errors.Is(err, errAdopted) {
+	discarded, kept, err := l.separateHistories(st, stored, committed)
+	if errors.Is(err, errListingOutdated) {
 		l.Wake()
 		return nil
 	} else if err != nil {
@@ -61,14 +61,14 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	if garbageErr != nil {
 		return errors.Join(err, garbageErr)
 	}
-	if !l.deleteObjects(append(garbage, obsoleteMarks...)) {
+	if !l.deleteObjects(slices.Concat(garbage, obsoleteMarks, discarded)) {
 		return errors.Join(err, l.schedule.deletions.failure)
 	}
 	if l.schedule.deletions.failure = nil; err != nil {
 		return err
 	}
 	interval := l.node.cfg.SweepInterval
-	if !intact { // an operator may put the objects back
+	if !intact || len(discarded) > 0 { // an operator may put the objects back, and a mark is deleted last
 		interval = min(interval, l.node.cfg.TaskInterval)
 	}
 	l.schedule.sweepAt = time.Now().Add(interval)
@@ -76,22 +76,11 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	return nil
 }
 
-// checkDisplaced returns an error, and notes it for Flush, if reviewManifests has kept a manifest, or
-// one outranks all that this leader can write next. A restore would then ignore the leader's uploads.
-// Either may list the only copy of records that a rollback has undone, so only the operator may remove it.
-func (l *Leader) checkDisplaced(st Status, stored listing, kept string) (err error) {
-	if kept != "" {
-		err = l.abandonedError(kept)
-	} else if names := format.ManifestsAmong(stored.sizes, l.partition); len(names) > 0 {
-		newest, _ := format.ParseName(names[0])
-		if newest.LeaderEpoch > l.epoch || newest.LeaderEpoch == l.epoch && newest.Number > st.Tier.Version+1 {
-			err = fmt.Errorf("%s%s is newer than the committed version %d in leader epoch %d, so a restore would ignore this leader's uploads, and no object of the partition is deleted. "+
-				"If the cluster's disks were rolled back, save that manifest's records with `odradek restore --topic %s --as NAME`, and then delete it",
-				stored.prefix, names[0], st.Tier.Version, l.epoch, l.topic)
-		}
-	}
-	if err == nil && st.Policy.Tiered {
-		err = l.checkSegmentsBeyondEnd(st, stored)
+// checkDisplaced returns kept, or else an error if a manifest outranks all that this leader can write
+// next, because a restore would then ignore its uploads. It notes the result for Flush.
+func (l *Leader) checkDisplaced(st Status, stored listing, kept error) (err error) {
+	if err = kept; err == nil {
+		err = l.checkOutranked(st, stored)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -99,14 +88,23 @@ func (l *Leader) checkDisplaced(st Status, stored listing, kept string) (err err
 	return err
 }
 
+func (l *Leader) checkOutranked(st Status, stored listing) error {
+	if names := format.ManifestsAmong(stored.sizes, l.partition); len(names) > 0 {
+		newest, _ := format.ParseName(names[0])
+		if newest.LeaderEpoch > l.epoch || newest.LeaderEpoch == l.epoch && newest.Number > st.Tier.Version+1 {
+			return fmt.Errorf("%s%s is newer than the committed version %d in leader epoch %d, so a restore would ignore this leader's uploads, and no object of the partition is deleted. "+
+				"If the cluster's disks were rolled back, save that manifest's records with `odradek restore --topic %s --as NAME`, and then delete it",
+				stored.prefix, names[0], st.Tier.Version, l.epoch, l.topic)
+		}
+	}
+	return nil
+}
+
 // findGarbage returns the names of the listed objects of failed uploads and of earlier leaders. It
 // consumes the listing.
 func (l *Leader) findGarbage(st Status, stored listing, committed *format.Manifest) (garbage []string, err error) {
 	for _, name := range committed.Objects() {
 		delete(stored.sizes, stored.prefix+name)
-	}
-	for _, mark := range format.AbandonedAmong(stored.sizes, l.partition) {
-		garbage = append(garbage, mark.Name)
 	}
 	for _, key := range slices.Sorted(maps.Keys(stored.sizes)) {
 		name := strings.TrimPrefix(key, stored.prefix)

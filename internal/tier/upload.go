@@ -204,6 +204,7 @@ func (l *Leader) uploadSegment(log *commitlog.Log, from source) (*format.Builder
 	if err := limiter.wait(l.ctx, size); err != nil {
 		return nil, err
 	}
+	l.disown(b.Segment.Stem + format.LogSuffix) // in case it is not committed
 	body := newVerifiedBody(log, from.slice, b)
 	key := l.partition.Prefix() + b.Segment.Stem + format.LogSuffix
 	err := l.node.store.Put(l.ctx, key, &pacedBody{ctx: l.ctx, body: body, limiter: limiter}, size)

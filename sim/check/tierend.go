@@ -192,17 +192,14 @@ func (c *Cluster) checkOrphans(now clock.Time) {
 	}
 }
 
-// keepsLostRecords reports whether a leader has marked a manifest as the last copy of records that the
+// keepsLostRecords reports whether a leader has marked objects as the last copy of records that the
 // plan allows the partition to lose. It then deletes no object until an operator has saved them.
 func (c *Cluster) keepsLostRecords(t *tieredPartition) bool {
 	if t.current().Deleted || !slices.Contains(c.Plan.Promises().MayLoseAcksAll, t.Topic) {
 		return false
 	}
-	stored := map[string]int64{}
-	for _, key := range slices.Sorted(maps.Keys(c.tiers.objects)) {
-		if o := c.tiers.objects[key]; !o.deleted && !o.lost && strings.HasPrefix(key, t.location.Prefix()) {
-			stored[key] = int64(len(o.content))
-		}
-	}
-	return slices.ContainsFunc(format.AbandonedAmong(stored, t.location), func(a format.Abandoned) bool { return stored[t.location.Prefix()+a.Manifest] > 0 })
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(c.tiers.objects)), func(key string) bool {
+		_, isMark := format.ParseAbandoned(strings.TrimPrefix(key, t.location.Prefix()))
+		return isMark && !c.tiers.objects[key].deleted && !c.tiers.objects[key].lost
+	})
 }

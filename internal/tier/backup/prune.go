@@ -60,9 +60,9 @@ func (s *Service) prune() {
 	}
 }
 
-// markSearch is the result of the last search for the marks of abandoned manifests. Only a backup that
-// is older than such a mark restores the manifest's records (see ListHistory), so those that are left
-// when it is found stay until the operator has deleted the manifest, and its leader the mark.
+// markSearch is the result of the last search for the marks of abandoned histories. Only a backup that
+// is older than such a mark restores its records (see ListHistory), so those that are left when it is
+// found stay until the operator has discarded it.
 //
 // A search lists all objects of the cluster, so it is not repeated for each backup. The backup that
 // was the newest at the last search is older than any later mark, and is not deleted without another.
@@ -81,9 +81,9 @@ func (m *markSearch) deletable(ctx context.Context, s store.Store, p pruning, in
 		found := markSearch{at: time.Now(), newest: p.newest}
 		for object, err := range s.List(ctx, format.ClusterPrefix(p.series.ClusterID)) {
 			if err != nil {
-				return nil, fmt.Errorf("search for abandoned manifests: %w", err)
+				return nil, fmt.Errorf("search for abandoned records: %w", err)
 			}
-			if mark, ok := format.ParseAbandoned(path.Base(object.Key)); ok {
+			if mark, ok := format.ParseAbandoned(path.Base(object.Key)); ok && !mark.Discarded {
 				found.markedMs = max(found.markedMs, mark.MarkedMs)
 			}
 		}

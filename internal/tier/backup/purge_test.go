@@ -149,7 +149,7 @@ func TestPruningKeepsTheBackupsOfAnAbandonedHistory(t *testing.T) {
 		}
 		unled := format.Partition{ClusterID: c.Backup().Series.ClusterID} // no sweep deletes its mark
 		last := backUp()[0]                                               // this search finds no mark
-		must(t, format.MarkAbandoned(t.Context(), s, unled, format.NewStem(1, 0)+format.ManifestSuffix))
+		must(t, new(format.Abandoned).Save(t.Context(), s, unled))
 		time.Sleep(time.Second)
 		for range 3 {
 			if got := backUp(); len(got) != 2 || got[1] != last {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -105,7 +106,7 @@ func (c *partitionCheck) run(ctx context.Context) (*Verification, error) {
 		delete(sizes, prefix+name)
 	}
 	for key, size := range sizes {
-		if !strings.HasSuffix(key, format.MarkSuffix) && !strings.HasSuffix(key, format.AbandonedSuffix) {
+		if _, isMark := format.ParseAbandoned(path.Base(key)); !isMark && !strings.HasSuffix(key, format.MarkSuffix) {
 			v.Unreferenced, v.UnreferencedBytes = v.Unreferenced+1, v.UnreferencedBytes+size
 		}
 	}

@@ -1,8 +1,10 @@
 package format
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,44 +12,79 @@ import (
 	"odradek/internal/tier/store"
 )
 
-// AbandonedSuffix ends the name of the mark MANIFEST.MILLISECONDS.abandoned. At that time, a leader
-// has found that the manifest has records which the partition does not, as after a rollback of the
-// cluster's disks. Compaction and retention can remove that evidence, so the mark preserves the
-// finding. Only its name matters.
-const AbandonedSuffix = ".abandoned"
+// AbandonedSuffix ends the name of the mark MILLISECONDS.abandoned. At that time, a leader has found
+// objects with records that the partition lacks, as after a rollback of the cluster's disks.
+// Compaction and retention can remove that evidence, so the mark preserves the finding.
+//
+// An operator gives those records up by renaming the mark to end in DiscardedSuffix. A deletion would
+// not do, because the store can lose an object.
+const (
+	AbandonedSuffix = ".abandoned"
+	DiscardedSuffix = ".discarded"
+)
 
-// Abandoned is the mark of an abandoned manifest.
+// Abandoned is the mark of a history that the partition has left.
 type Abandoned struct {
-	// Name and Manifest are the names of the mark and of its manifest.
-	Name, Manifest string
-	MarkedMs       int64
+	Name      string `json:"-"`
+	MarkedMs  int64  `json:"-"`
+	Discarded bool   `json:"-"`
+	// Own names the objects that only this history may use, and Shared its other objects. Both are
+	// sorted, and are empty if the mark is corrupt.
+	Own    []string `json:"own"`
+	Shared []string `json:"shared"`
 }
 
-// MarkAbandoned stores the mark of a manifest.
-func MarkAbandoned(ctx context.Context, s store.Store, p Partition, manifest string) error {
-	key := fmt.Sprintf("%s%s.%d%s", p.Prefix(), manifest, time.Now().UnixMilli(), AbandonedSuffix)
-	return store.PutBytes(ctx, s, key, []byte("odradek abandoned 1\n"))
+// Save stores a as a new mark.
+func (a *Abandoned) Save(ctx context.Context, s store.Store, p Partition) error {
+	a.MarkedMs = time.Now().UnixMilli()
+	a.Name = fmt.Sprint(a.MarkedMs, AbandonedSuffix)
+	return saveDocument(ctx, s, p.Prefix()+a.Name, "abandoned", a)
 }
 
-// AbandonedAmong returns the marks in a listing of p, in no particular order. Their manifests may
-// have been deleted.
-func AbandonedAmong(sizes map[string]int64, p Partition) (marks []Abandoned) {
-	prefix := p.Prefix()
-	for key := range sizes {
-		if mark, ok := ParseAbandoned(strings.TrimPrefix(key, prefix)); ok {
-			marks = append(marks, mark)
-		}
-	}
-	return marks
-}
+// DiscardedName returns the name with which the mark counts as discarded.
+func (a Abandoned) DiscardedName() string { return fmt.Sprint(a.MarkedMs, DiscardedSuffix) }
 
 // ParseAbandoned parses the name of a mark. ok is false if it is another object's.
 func ParseAbandoned(name string) (mark Abandoned, ok bool) {
-	rest, isMark := strings.CutSuffix(name, AbandonedSuffix)
-	dot := strings.LastIndexByte(rest, '.')
-	if !isMark || dot < 0 || !hasSuffix(rest[:dot], ManifestSuffix) {
-		return Abandoned{}, false
+	digits, suffix, _ := strings.Cut(name, ".")
+	ms, err := strconv.ParseInt(digits, 10, 64)
+	mark = Abandoned{Name: name, MarkedMs: ms, Discarded: "."+suffix == DiscardedSuffix}
+	return mark, err == nil && strconv.FormatInt(ms, 10) == digits && (mark.Discarded || "."+suffix == AbandonedSuffix)
+}
+
+// LoadAbandoned downloads the marks in a listing of p, the oldest first.
+func LoadAbandoned(ctx context.Context, s store.Store, p Partition, sizes map[string]int64) (marks []Abandoned, err error) {
+	prefix := p.Prefix()
+	for key := range sizes {
+		if !strings.HasSuffix(key, AbandonedSuffix) && !strings.HasSuffix(key, DiscardedSuffix) {
+			continue
+		}
+		if mark, ok := ParseAbandoned(strings.TrimPrefix(key, prefix)); ok {
+			_, mark.Discarded = sizes[prefix+mark.DiscardedName()] // it may have been copied instead of renamed
+			marks = append(marks, mark)
+		}
 	}
-	ms, err := strconv.ParseInt(rest[dot+1:], 10, 64)
-	return Abandoned{name, rest[:dot], ms}, err == nil
+	slices.SortFunc(marks, func(a, b Abandoned) int {
+		return cmp.Or(cmp.Compare(a.MarkedMs, b.MarkedMs), cmp.Compare(a.Name, b.Name))
+	})
+	for i := range marks {
+		if _, err := UnlessDamaged(func() (bool, error) {
+			return true, loadDocument(ctx, s, prefix+marks[i].Name, "abandoned", &marks[i])
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return marks, nil
+}
+
+// OmitAbandoned removes the objects that only an abandoned history may use from a listing of p, and
+// returns the marks.
+func OmitAbandoned(ctx context.Context, s store.Store, p Partition, sizes map[string]int64) ([]Abandoned, error) {
+	marks, err := LoadAbandoned(ctx, s, p, sizes)
+	for _, mark := range marks {
+		for _, name := range mark.Own {
+			delete(sizes, p.Prefix()+name)
+		}
+	}
+	return marks, err
 }

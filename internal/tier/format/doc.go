@@ -61,8 +61,10 @@
 //	CLUSTER/removals/SERIES.RANDOM.challenge                        a series and topic IDs, one per line
 //	CLUSTER/removals/SERIES.RANDOM.challenge.NODE-RANDOM.objection  a running broker's response
 //	CLUSTER/TOPIC-ID/PARTITION/OBJECT.RANDOM.damaged                marks a corrupt object
-//	CLUSTER/TOPIC-ID/PARTITION/MANIFEST.MILLISECONDS.abandoned      marks a manifest of lost records
+//	CLUSTER/TOPIC-ID/PARTITION/MILLISECONDS.abandoned               lists the objects of lost records
+//	CLUSTER/TOPIC-ID/PARTITION/MILLISECONDS.discarded               the same, renamed by an operator
 //	CLUSTER/RANDOM.probe                                            tests a restore's target store
 //
-// Except for a challenge, only their names matter. A probe that is left can be deleted.
+// The list of objects is a document of the kind abandoned, with the arrays own and shared ([Abandoned]).
+// Of the others, except for a challenge, only the names matter. A probe that is left can be deleted.
 package format

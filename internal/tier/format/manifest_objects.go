@@ -136,9 +136,13 @@ func (m *Manifest) validate(valid int) error {
 
 // Newest returns a partition's latest manifest whose objects all exist, or an error that wraps
 // store.ErrNotFound if there is none. It does not know whether that manifest was committed. One
-// that was not still contains only records that were committed when it was written.
+// that was not still contains only records that were committed when it was written. Those that are
+// marked as abandoned don't count.
 func Newest(ctx context.Context, s store.Store, p Partition) (*Manifest, error) {
 	sizes, err := store.Sizes(ctx, s, p.Prefix())
+	if err == nil {
+		_, err = OmitAbandoned(ctx, s, p, sizes)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -27,17 +27,14 @@ func FuzzMarksAmong(f *testing.F) {
 	})
 }
 
-func FuzzAbandonedAmong(f *testing.F) {
-	manifest := NewStem(7, 1) + ManifestSuffix
-	for _, name := range []string{manifest + ".12" + AbandonedSuffix, manifest + AbandonedSuffix, manifest, AbandonedSuffix} {
+func FuzzParseAbandoned(f *testing.F) {
+	for _, name := range []string{"12" + AbandonedSuffix, "12" + DiscardedSuffix, "012" + AbandonedSuffix, AbandonedSuffix} {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		var p Partition
-		for _, mark := range AbandonedAmong(map[string]int64{p.Prefix() + name: 1}, p) {
-			if _, isObject := ParseName(name); isObject || mark.Name != name || !hasSuffix(mark.Manifest, ManifestSuffix) {
-				t.Errorf("got %+v for %q, want the mark of a manifest", mark, name)
-			}
+		mark, ok := ParseAbandoned(name)
+		if _, isObject := ParseName(name); ok && (isObject || mark.Name != name || mark.Discarded != (name == mark.DiscardedName())) {
+			t.Errorf("got %+v for %q, want a mark with that name", mark, name)
 		}
 	})
 }

@@ -45,8 +45,10 @@ type Partition struct {
 	excerpts map[string]excerpt
 	// gaps holds the lost offsets that a salvage has found.
 	gaps []gap
-	// doubtful is as in salvage.
-	doubtful gap
+	// doubtful and unlisted are as in salvage.
+	doubtful, unlisted gap
+	// conflict is the result of findConflict.
+	conflict string
 	// displacement is the result of backup.Partition.Displacement.
 	displacement string
 	// history is the result of backup.ListHistory, without the listing.

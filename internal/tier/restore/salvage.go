@@ -30,6 +30,8 @@ type salvage struct {
 	gaps     []gap
 	// doubtful spans the gaps that no index confirms, and the batch after the last. It may be zero.
 	doubtful gap
+	// unlisted spans the offsets from objects that the manifest does not list. It may be zero.
+	unlisted gap
 	// afterGap is set if offsets are lost since the last batch.
 	afterGap bool
 	txns     *transactions
@@ -49,12 +51,26 @@ type gap struct{ from, end int64 }
 
 func (g gap) String() string { return fmt.Sprintf("%d to %d", g.from, g.end-1) }
 
+// extend makes g span a later range too.
+func (g *gap) extend(from, end int64) {
+	if g.end == 0 {
+		g.from = from
+	}
+	g.end = end
+}
+
 // salvage replaces the content of p by everything that the objects of a listing have from p.Start on.
 // m is the partition's manifest, which may be empty. It returns the lost offsets.
 func (p *Partition) salvage(ctx context.Context, sizes map[string]int64, m *format.Manifest) ([]gap, error) {
 	survivors, end, err := findSurvivors(ctx, p.from, p.source, sizes, m, p.saved.End)
+	if err == nil {
+		survivors, err = p.oneHistory(ctx, survivors)
+	}
 	if err != nil {
 		return nil, err
+	}
+	if p.conflict != "" {
+		end = 0 // the indexes may be those of the other history
 	}
 	listed := slices.Clone(m.Aborted)
 	for _, each := range survivors {
@@ -65,7 +81,7 @@ func (p *Partition) salvage(ctx context.Context, sizes map[string]int64, m *form
 	if err := s.read(ctx, survivors); err != nil {
 		return nil, err
 	}
-	p.doubtful = s.doubtful
+	p.doubtful, p.unlisted = s.doubtful, s.unlisted
 	// New records must not get the offsets of lost ones.
 	if p.End = max(p.End, end, s.next); s.next < p.End {
 		s.skipTo(p.End)
@@ -168,10 +184,10 @@ func (s *salvage) take(o *survivor, position int64, batch record.Batch) bool {
 		return false
 	}
 	if o.indexLost && batch.BaseOffset() > s.next {
-		if s.doubtful.end == 0 {
-			s.doubtful.from = s.next
-		}
-		s.doubtful.end = batch.NextOffset()
+		s.doubtful.extend(s.next, batch.NextOffset())
+	}
+	if !o.inManifest {
+		s.unlisted.extend(s.next, batch.NextOffset())
 	}
 	if s.afterGap {
 		s.txns.interrupt(gap{s.batchEnd, min(s.next, batch.BaseOffset())})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"testing"
 	"time"
 
@@ -85,7 +86,7 @@ func TestBackupSelectsOneOfTwoHistories(t *testing.T) {
 		time.Sleep(time.Second)
 		report, err := backup.Now(t.Context(), source.Client, backup.Options{UploadTimeout: time.Second}, nil)
 		must(t, err)
-		wantText(t, []string{report.Partitions[0].Error}, "has records that the partition lacks")
+		wantText(t, []string{report.Partitions[0].Error}, "marks records that the partition lacks")
 		stop(t, source)
 
 		c := tiertest.Start(t, &store.Memory{})
@@ -132,26 +133,31 @@ func TestSalvageNeverMixesTwoHistories(t *testing.T) {
 		abandoned.ReplaceFrom(0, segments)
 		abandoned.End = 3
 		must(t, abandoned.Save(ctx, original, p))
-		must(t, format.MarkAbandoned(ctx, original, p, abandoned.Name))
+		mark := format.Abandoned{Own: abandoned.Objects(), Shared: abandoned.Objects()[1:3]}
+		mark.Own = slices.Delete(mark.Own, 1, 3)
+		must(t, mark.Save(ctx, original, p))
 		later := fmt.Sprintf("%s%020d-%015d-%016x.backup", report.Series.Prefix(), 1<<20, time.Now().UnixMilli()+1, 0)
 		must(t, original.Copy(ctx, report.Key(), later))
 		names, err := report.Series.List(ctx, original)
 		must(t, err)
 
 		to := &store.Memory{}
-		c, common := tiertest.Start(t, to), current.Segments[0].Stem
+		c, common, both := tiertest.Start(t, to), current.Segments[0].Stem, []string{"0:common", "1:latest"}
 		for name, test := range map[string]struct {
 			lost []string
 			// want is nil if the restore must be refused.
 			want    []string
 			warning string
 		}{
-			"common-segment":     {[]string{common + format.LogSuffix}, []string{"0:common", "1:latest"}, "as after a rollback"},
-			"common-and-index":   {[]string{common + format.LogSuffix, common + format.IndexSuffix}, []string{"1:latest"}, string(names[1])},
-			"later-segment":      {[]string{current.Segments[1].Stem + format.LogSuffix}, []string{"0:common"}, string(names[1])},
-			"abandoned-manifest": {[]string{abandoned.Name}, []string{"0:common", "1:latest"}, "that no manifest lists (3)"},
-			"current-manifest":   {lost: []string{current.Name}},
-			"both-manifests":     {lost: []string{current.Name, abandoned.Name}},
+			"common-segment":     {[]string{common + format.LogSuffix}, both, "as after a rollback"},
+			"common-and-index":   {[]string{common + format.LogSuffix, common + format.IndexSuffix}, both, string(names[1])},
+			"later-segment":      {[]string{current.Segments[1].Stem + format.LogSuffix}, both[:1], string(names[1])},
+			"abandoned-manifest": {[]string{abandoned.Name}, both, string(names[1])},
+			"current-manifest":   {[]string{current.Name}, both, string(names[1])},
+			"both-manifests":     {[]string{current.Name, abandoned.Name}, both, string(names[1])},
+			"mark":               {[]string{mark.Name}, []string{"0:common", "1:common", "2:common"}, "different records at offset 1"},
+			"mark-and-abandoned": {[]string{mark.Name, abandoned.Name}, both, "different records at offset 1"},
+			"mark-and-both":      {lost: []string{mark.Name, abandoned.Name, current.Name}},
 		} {
 			s := clone(t, original)
 			for _, object := range test.lost {

@@ -242,9 +242,16 @@ func (p *planner) noteLosses(t *Topic) {
 		if partition.displacement != "" {
 			t.remarks.warnf("%s-%d: %s.", t.Name, i, partition.displacement)
 		}
-		if h := partition.history; h.Ambiguous {
-			t.remarks.problemf("%s-%d: %s.", t.Name, i, h.Warning)
-		} else if earlier := slices.IndexFunc(p.source.Backups, func(n backup.Name) bool { return n.TimeMs() < h.AbandonedMs }); earlier >= 0 {
+		switch hasManifest := partition.UploadedMs > 0; {
+		case partition.conflict != "" && hasManifest:
+			t.remarks.warnf("%s-%d: %s. Only the segments of the newest manifest are restored. To get the others, move that manifest and its own segments away.", t.Name, i, partition.conflict)
+		case partition.conflict != "":
+			t.remarks.problemf("%s-%d: %s, and no manifest tells them apart. Put a manifest back, or move the segments of one history away.", t.Name, i, partition.conflict)
+		case partition.unlisted.end > 0 && hasManifest:
+			t.remarks.warnf("%s-%d: records among the offsets %s are from segments that its manifest does not list. If the cluster's disks were ever rolled back, they may be from the other side of the rollback.", t.Name, i, partition.unlisted)
+		}
+		h := partition.history
+		if earlier := slices.IndexFunc(p.source.Backups, func(n backup.Name) bool { return n.TimeMs() < h.AbandonedMs }); earlier >= 0 {
 			t.remarks.warnf("%s-%d: %s. The newest backup that returns them is %s.", t.Name, i, h.Warning, p.source.Backups[earlier])
 		} else if h.Warning != "" {
 			t.remarks.warnf("%s-%d: %s.", t.Name, i, h.Warning)
@@ -265,7 +272,7 @@ func (p *planner) noteLosses(t *Topic) {
 			t.remarks.warnf("%s-%d: no manifest lists its last segments (%d), because an upload did not finish or a manifest is lost. --allow-missing restores them too, but only in the run that creates the topic.", t.Name, i, partition.orphans)
 		}
 		if partition.manifest != nil && partition.UploadedMs == 0 {
-			t.remarks.warnf("%s-%d has no intact manifest, and is rebuilt from its segments. Its last segments may be lost unnoticed, and records that were deleted after the backup may return.", t.Name, i)
+			t.remarks.warnf("%s-%d has no intact manifest, and is rebuilt from its segments. Its last segments may be lost unnoticed, records that were deleted after the backup may return, and a rollback of the cluster's disks may go unnoticed.", t.Name, i)
 		}
 		if len(partition.gaps) > 0 && !p.options.AllowMissing {
 			t.remarks.missf("%s-%d: the offsets %s, which no segment has. They are lost, or were deleted before their upload.", t.Name, i, describeGaps(partition.gaps))
