@@ -118,15 +118,15 @@ func EmptySnapshot(offset int64) []byte {
 	return state.snapshot(offset)
 }
 
-// ForgetProducers returns a snapshot that has only the open transactions of the given one, and no
-// batch that a later one could be taken to repeat.
-func ForgetProducers(snapshot []byte) ([]byte, error) {
-	offset, state, err := decodeSnapshot(snapshot)
+// ForgetProducers returns a snapshot at offset that has only the open transactions of the given one that
+// began before end, and no batch that a later one could be taken to repeat.
+func ForgetProducers(snapshot []byte, end, offset int64) ([]byte, error) {
+	_, state, err := decodeSnapshot(snapshot)
 	if err != nil {
 		return nil, err
 	}
 	for id, p := range state.producers {
-		if p.count = 0; p.txnFirstOffset < 0 {
+		if p.count = 0; p.txnFirstOffset < 0 || p.txnFirstOffset >= end {
 			delete(state.producers, id)
 		}
 	}

@@ -25,8 +25,7 @@ func (l *Leader) separateHistories(st Status, stored listing, committed *format.
 			}
 			return nil, nil, errListingOutdated
 		}
-		// With tiering disabled, the operator has asked for the deletion of all objects.
-		if !mark.Discarded && st.Policy.Tiered {
+		if !mark.Discarded {
 			kept = l.abandonedError(mark)
 			continue
 		}
@@ -34,9 +33,6 @@ func (l *Leader) separateHistories(st Status, stored listing, committed *format.
 		if discarded = append(discarded, left...); len(left) == 0 {
 			discarded = append(discarded, mark.Name) // last, or its objects would be marked again
 		}
-	}
-	if !st.Policy.Tiered {
-		return discarded, nil, nil
 	}
 	r := &reviewer{Leader: l, st: st, stored: stored, committed: committed}
 	if err := r.run(); err != nil {
@@ -54,10 +50,29 @@ func (l *Leader) separateHistories(st Status, stored listing, committed *format.
 		}
 	case v > garbage && kept == nil:
 		kept = fmt.Errorf("%s%s is from a later leader epoch than %d, as after a rollback of the cluster's disks, so no object of the partition is deleted. "+
-			"A leader with that epoch adopts it, if no records are written before. To get its records now, use `odradek restore --topic %s --as NAME`",
+			"To adopt it, keep producers stopped, and restart the partition's leader until it has reached the epoch in that name. "+
+			"To get its records as another topic, use `odradek restore --topic %s --as NAME`",
 			stored.prefix, name, l.epoch, l.topic)
 	}
 	return discarded, kept, nil
+}
+
+// markWithoutManifest is separateHistories for a partition that can't be swept, because its manifest is
+// lost. A rollback may be the reason. It reports whether it has adopted another manifest.
+func (l *Leader) markWithoutManifest(st Status) (adopted bool, err error) {
+	if err := l.node.sweepers.acquire(l.ctx); err != nil {
+		return false, err
+	}
+	defer l.node.sweepers.release()
+	stored, err := l.node.list(l.ctx, l.partition)
+	if err != nil {
+		return false, err
+	}
+	_, kept, err := l.separateHistories(st, stored, &format.Manifest{Version: st.Tier.Version})
+	if errors.Is(err, errListingOutdated) {
+		return true, nil
+	}
+	return false, errors.Join(err, l.setDisplaced(kept))
 }
 
 // isCommitted reports whether the committed manifest uses one of a mark's own objects.
@@ -93,12 +108,15 @@ func (r *reviewer) describeAbandoned() (mark format.Abandoned, err error) {
 		// A segment from before the histories diverge can replace a lost one of either.
 		outcome := format.Equal
 		for _, s := range m.Segments {
-			if indexOf(r.committed, s) >= 0 {
+			if r.isShared(s) {
 				add(s, false)
 				continue
 			}
 			if outcome == format.Equal {
-				if outcome, err = r.compareAt(r.st, r.committed, m, s.Next-1); err != nil {
+				if outcome, err = r.compareAt(r.st, r.committed, m, s.Next-1); err == nil && outcome == format.Equal {
+					outcome, err = r.compareWithin(m, s.Base, s.Next)
+				}
+				if err != nil {
 					return mark, err
 				}
 			}

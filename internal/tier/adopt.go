@@ -53,6 +53,9 @@ func (l *Leader) adoptContinuation(st Status, stored listing, committed, m *form
 		if err != nil || outcome != format.Equal && !continues(m, committed) {
 			return false, err
 		}
+		if differs, err := l.differsWithin(st, committed, m, 0, committed.End); err != nil || differs {
+			return false, err
+		}
 		name := m.Name
 		m = m.Successor(m.Version, m.LeaderEpoch)
 		m.ReplaceFrom(0, slices.Concat(committed.Segments, later))
@@ -65,21 +68,25 @@ func (l *Leader) adoptContinuation(st Status, stored listing, committed, m *form
 // adopt commits a copy of m, unless that may replace records of the log by others. It reports whether
 // it did. committed is empty if the committed manifest is not available.
 func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) {
-	l.adopting.Store(true)
 	defer l.adopting.Store(false)
-	st, err := l.currentStatus()
-	if err != nil {
-		return false, err
-	}
-	if same, err := l.isSameHistory(st, committed, m); !same {
-		return false, err
+	var st Status
+	for _, final := range []bool{false, true} { // appends wait only for the second pass
+		compared := st.HighWatermark
+		l.adopting.Store(final)
+		if st, err = l.currentStatus(); err != nil {
+			return false, err
+		}
+		if same, err := l.isSameHistory(st, committed, m); !same {
+			return false, err
+		}
+		if differs, err := l.differsWithin(st, committed, m, compared, m.End); err != nil || differs {
+			return false, err
+		}
 	}
 	l.node.cfg.Logger.Warn("adopting a manifest that is newer than the metadata", "partition", l.String(), "manifest", m.Name, "committedVersion", st.Tier.Version)
 	m = m.Successor(max(m.Version, st.Tier.Version)+1, l.epoch)
-	// The coordinators were rolled back with the log, and issue the same producer IDs and epochs again.
-	// A new batch would then be acknowledged as a duplicate, and not be written.
-	if m.End > st.Log.EndOffset() {
-		if m.Producers, err = commitlog.ForgetProducers(m.Producers); err != nil {
+	if end := st.Log.EndOffset(); m.End > end {
+		if err := l.endProducers(m, end); err != nil {
 			return false, fmt.Errorf("the producers of the adopted manifest: %w", err)
 		}
 	}
@@ -88,6 +95,34 @@ func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) 
 	}
 	err = l.commitManifest(st.Tier, m)
 	return err == nil, err
+}
+
+// endProducers adapts m to coordinators that were rolled back with a log that ends at logEnd. They issue
+// the same producer IDs and epochs again, so a new batch could be taken for a duplicate. They also never
+// end a transaction that began later, so it is aborted, as in a restore.
+func (l *Leader) endProducers(m *format.Manifest, logEnd int64) error {
+	_, open, err := commitlog.DecodeSnapshot(m.Producers)
+	if err != nil {
+		return err
+	}
+	if open = slices.DeleteFunc(open, func(p commitlog.SnapshotProducer) bool { return p.TxnFirstOffset < logEnd }); len(open) > 0 {
+		b, epoch := format.NewBuilder(m.End, m.End+int64(len(open)), l.epoch, int64(l.node.cfg.ChunkBytes)), m.Epochs.At(m.End)
+		var content []byte
+		for _, p := range open {
+			m.Aborted = append(m.Aborted, format.AbortedTxn{ProducerID: p.ID, FirstOffset: p.TxnFirstOffset, LastOffset: b.Next})
+			if content, err = b.AddMarker(content, record.ControlAbort, p, b.Next, epoch); err != nil {
+				return err
+			}
+		}
+		if err := l.saveReplacement(b.Segment, &b.Index, func(key string) error { return store.PutBytes(l.ctx, l.node.store, key, content) }); err != nil {
+			return err
+		}
+		slices.SortFunc(m.Aborted, byFirstOffset)
+		m.ReplaceFrom(len(m.Segments), []format.Segment{b.Segment})
+		m.LastEpoch = epoch
+	}
+	m.Producers, err = commitlog.ForgetProducers(m.Producers, logEnd, m.End)
+	return err
 }
 
 // Adopting reports whether the leader is adopting a manifest. The replica must then append nothing,
@@ -120,71 +155,4 @@ func (l *Leader) isSameHistory(st Status, committed, m *format.Manifest) (bool, 
 func continues(m, committed *format.Manifest) bool {
 	n := len(committed.Segments)
 	return n == 0 || indexOf(m, committed.Segments[n-1]) >= 0
-}
-
-// compareAt compares the partition's record at an offset with that of m.
-func (l *Leader) compareAt(st Status, committed, m *format.Manifest, offset int64) (format.Comparison, error) {
-	own, err := l.ownBatchAt(st, committed, offset)
-	if err != nil || own == nil {
-		return format.FirstLacks, err
-	}
-	stored, err := l.batchAt(m, offset)
-	if format.IsDamage(err) {
-		err = nil
-	}
-	return format.Compare(own, stored, offset), err
-}
-
-// ownBatchAt returns at least the header of the partition's first batch that ends after offset, from
-// the committed manifest or else from the log. It returns nil if neither has that offset.
-func (l *Leader) ownBatchAt(st Status, committed *format.Manifest, offset int64) (own record.Batch, err error) {
-	if offset < st.Tier.Start {
-		return nil, nil
-	}
-	if own, err = l.batchAt(committed, offset); own != nil || err != nil && !format.IsDamage(err) {
-		return own, err
-	}
-	if offset < st.Log.StartOffset() || offset >= st.Log.EndOffset() {
-		return nil, nil
-	}
-	err = st.Log.EachBatch(offset, func(batch record.Batch) bool {
-		own = append(own, batch[:record.HeaderSize]...)
-		return false
-	})
-	return own, err
-}
-
-// batchAt returns the first batch of m that ends after offset, or nil if its segment has none.
-func (l *Leader) batchAt(m *format.Manifest, offset int64) (record.Batch, error) {
-	i := m.SegmentAt(offset)
-	if i == len(m.Segments) {
-		return nil, nil
-	}
-	batch, err := await(l.ctx, func() (record.Batch, error) {
-		x, err := l.node.indexes.get(l.indexDownload(m.Segments[i]))
-		if err != nil || x.ChunkAt(offset) == len(x.Chunks) {
-			return nil, err
-		}
-		chunk, err := l.node.chunks.get(l.chunkDownload(m.Segments[i], x.Chunks[x.ChunkAt(offset)]))
-		if err != nil {
-			return nil, err
-		}
-		records, err := selectBatches(chunk, ReadRequest{Offset: offset, End: m.End, AtLeastOne: true})
-		if err != nil || len(records.Batches) == 0 {
-			return nil, err
-		}
-		return records.Batches, nil
-	})
-	if err == nil || format.IsDamage(err) {
-		return batch, err
-	}
-	// A truncated object fails like a broken connection. Only its size tells them apart.
-	stored, checkErr := l.node.list(l.ctx, l.partition)
-	if checkErr == nil {
-		checkErr = stored.checkSegment(l.ctx, m.Segments[i])
-	}
-	if format.IsDamage(checkErr) {
-		return nil, checkErr
-	}
-	return nil, err
 }

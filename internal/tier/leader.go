@@ -100,7 +100,7 @@ type Leader struct {
 	// Flush increments checksRequested. checksDone is its value at the start of the last sweep that
 	// compared the store with the manifest.
 	checksRequested, checksDone int64
-	// displaced is the last result of checkDisplaced.
+	// displaced explains why no object may be deleted, or is nil.
 	displaced error
 	rest      rest
 	backlog   backlog
@@ -188,7 +188,7 @@ func (l *Leader) Flush(ctx context.Context) (end int64, err error) {
 		case loss != nil && final && attempt > 0 && st.Policy.CopyDisabled:
 			return 0, fmt.Errorf("%w; nothing is repaired while remote.log.copy.disable is set", loss)
 		case loss != nil && final && attempt > 0:
-			return 0, loss
+			return 0, errors.Join(loss, displaced)
 		case loss != nil:
 			failure = errors.Join(loss, failure)
 		}

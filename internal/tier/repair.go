@@ -90,6 +90,12 @@ func (l *Leader) committedManifest(st Status) (*format.Manifest, error) {
 	if recoverErr == nil {
 		return nil, nil
 	}
+	if format.IsDamage(recoverErr) {
+		if adopted, adoptErr = l.markWithoutManifest(st); adopted {
+			return nil, nil
+		}
+		err = errors.Join(err, adoptErr)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.damage.blocksUploads = format.IsDamage(recoverErr)

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -37,6 +38,8 @@ type review struct {
 	verdict verdict
 	// seenAt is the committed version when the object was first listed.
 	seenAt int64
+	// equalTo is the offset before which a manifest is known to have no other records than the partition.
+	equalTo int64
 }
 
 // errListingOutdated means that a sweep has adopted a manifest or deleted a mark, and must start again.
@@ -69,14 +72,14 @@ func (r *reviewer) run() error {
 	r.reviews = map[string]review{}
 	for _, name := range format.ManifestsAmong(r.stored.sizes, r.partition) {
 		if name != r.committed.Name {
-			if err := r.record(name, func() (verdict, error) { return r.reviewManifest(name) }); err != nil {
+			if err := r.record(name, func(state *review) (verdict, error) { return r.reviewManifest(name, state) }); err != nil {
 				return err
 			}
 		}
 	}
 	for _, s := range r.stored.segmentsExcept(r.committed) {
 		if name := s.Stem + format.LogSuffix; r.reviews[name].verdict == unreviewed {
-			if err := r.record(name, func() (verdict, error) { return r.reviewSegment(s) }); err != nil {
+			if err := r.record(name, func(state *review) (verdict, error) { return r.reviewSegment(s, state) }); err != nil {
 				return err
 			}
 		}
@@ -88,22 +91,27 @@ func (r *reviewer) run() error {
 }
 
 // record stores the result of judge, unless an earlier sweep has found the object to be garbage.
-func (r *reviewer) record(name string, judge func() (verdict, error)) (err error) {
+func (r *reviewer) record(name string, judge func(*review) (verdict, error)) (err error) {
 	each, known := r.schedule.reviews[name]
 	if !known {
 		each.seenAt = r.committed.Version
 	}
-	if r.reviews[name] = each; each.verdict != garbage {
-		each.verdict, err = judge()
+	if each.verdict != garbage {
+		each.verdict, err = judge(&each)
 	}
 	r.reviews[name] = each
 	return err
 }
 
 // isContested reports whether an object that is being reviewed may be a successor's.
-func (r *reviewer) isContested(name string) bool {
+func (r *reviewer) isContested(name string, state *review) bool {
 	parsed, _ := format.ParseName(name)
-	return parsed.LeaderEpoch > r.epoch && r.reviews[name].seenAt == r.committed.Version
+	return parsed.LeaderEpoch > r.epoch && state.seenAt == r.committed.Version
+}
+
+// isShared reports whether the committed manifest has a segment. If that is lost, the offsets decide.
+func (r *reviewer) isShared(s format.Segment) bool {
+	return indexOf(r.committed, s) >= 0 || r.committed.Name == "" && s.Next <= r.st.Tier.End
 }
 
 // worst returns an object with the highest verdict, preferably a manifest.
@@ -118,17 +126,20 @@ func (r *reviewer) worst() (name string, v verdict) {
 }
 
 // reviewManifest judges a manifest, and also its segments if it can be compared with the partition.
-func (r *reviewer) reviewManifest(name string) (v verdict, err error) {
+func (r *reviewer) reviewManifest(name string, state *review) (v verdict, err error) {
+	if parsed, _ := format.ParseName(name); !r.st.Policy.Tiered && parsed.Number <= r.st.Tier.Version {
+		return garbage, nil // the operator has asked for its deletion
+	}
 	m, err := format.UnlessDamaged(func() (*format.Manifest, error) { return format.Load(r.ctx, r.node.store, r.partition, name) })
 	if m == nil {
 		return garbage, err
 	}
 	own := slices.DeleteFunc(slices.Clone(m.Segments), func(s format.Segment) bool {
-		return indexOf(r.committed, s) >= 0 || !r.stored.has(s.Stem+format.LogSuffix)
+		return r.isShared(s) || !r.stored.has(s.Stem+format.LogSuffix)
 	})
 	if len(own) == 0 || m.Version == 1 && m.Restored != nil { // an interrupted restore leaves the latter
 		v = garbage
-	} else if v, err = r.compareManifest(m, own[len(own)-1].Next); err != nil || v == unreviewed {
+	} else if v, err = r.compareManifest(m, own[len(own)-1].Next, state); err != nil || v == unreviewed {
 		return garbage, err
 	}
 	if v == abandoned {
@@ -136,20 +147,20 @@ func (r *reviewer) reviewManifest(name string) (v verdict, err error) {
 	}
 	for _, s := range own {
 		name := s.Stem + format.LogSuffix
-		r.reviews[name] = review{max(v, r.reviews[name].verdict), r.committed.Version}
+		r.reviews[name] = review{verdict: max(v, r.reviews[name].verdict), seenAt: state.seenAt}
 	}
 	return v, nil
 }
 
 // compareManifest judges a manifest whose own segments reach up to end, or adopts it. The result is
 // unreviewed if each segment has to be judged by itself.
-func (r *reviewer) compareManifest(m *format.Manifest, end int64) (_ verdict, err error) {
+func (r *reviewer) compareManifest(m *format.Manifest, end int64, state *review) (_ verdict, err error) {
 	// A later epoch shows a successor or another history, even if no record is left to compare.
 	isLater := m.LeaderEpoch > r.epoch
 	if end <= r.st.Tier.Start && !isLater {
 		return garbage, nil
 	}
-	if end > partitionEnd(r.st) && !isLater {
+	if end > partitionEnd(r.st) && !isLater && r.st.Policy.Tiered {
 		if adopted, err := r.adoptContinuation(r.st, r.stored, r.committed, m); err != nil || adopted {
 			return unreviewed, cmp.Or(err, errListingOutdated)
 		}
@@ -157,7 +168,14 @@ func (r *reviewer) compareManifest(m *format.Manifest, end int64) (_ verdict, er
 	if r.st, err = r.currentStatus(); err != nil {
 		return unreviewed, err
 	}
-	outcome, err := r.compareAt(r.st, r.committed, m, min(end, max(r.st.HighWatermark, r.st.Tier.End))-1)
+	common := min(end, max(r.st.HighWatermark, r.st.Tier.End))
+	outcome, err := r.compareAt(r.st, r.committed, m, common-1)
+	// A predecessor of the committed manifest may list a whole generation of a compacted partition.
+	if mayPrecede := !isLater && m.Version <= r.st.Tier.Version && end <= r.st.Tier.End; err == nil && outcome == format.Equal && !mayPrecede {
+		if outcome, err = r.compareWithin(m, state.equalTo, common); err == nil && outcome == format.Equal {
+			state.equalTo = common
+		}
+	}
 	switch isCovered := end <= partitionEnd(r.st); {
 	case err != nil:
 		return unreviewed, err
@@ -165,7 +183,7 @@ func (r *reviewer) compareManifest(m *format.Manifest, end int64) (_ verdict, er
 		return garbage, nil
 	case isCovered && outcome == format.SecondLacks && !isLater:
 		return unreviewed, nil
-	case r.isContested(m.Name):
+	case r.isContested(m.Name, state):
 		return contested, nil
 	case isLater && outcome == format.Equal:
 		return adoptable, nil
@@ -173,12 +191,22 @@ func (r *reviewer) compareManifest(m *format.Manifest, end int64) (_ verdict, er
 	return abandoned, nil
 }
 
-// reviewSegment judges a segment that no intact manifest vouches for.
-func (r *reviewer) reviewSegment(s format.Segment) (verdict, error) {
-	if s.Next <= r.st.Tier.Start {
-		return garbage, nil
+// compareWithin returns format.Differs if m has other records among the offsets in [from, end).
+func (r *reviewer) compareWithin(m *format.Manifest, from, end int64) (format.Comparison, error) {
+	if differs, err := r.differsWithin(r.st, r.committed, m, from, end); err != nil || !differs {
+		return format.Equal, err
 	}
-	if r.isContested(s.Stem + format.LogSuffix) {
+	return format.Differs, nil
+}
+
+// reviewSegment judges a segment that no intact manifest vouches for.
+func (r *reviewer) reviewSegment(s format.Segment, state *review) (verdict, error) {
+	switch {
+	case s.Next <= r.st.Tier.Start,
+		r.committed.Name == "" && s.Base < r.st.Tier.End, // the lost manifest may list it
+		!r.st.Policy.Tiered && s.Base < partitionEnd(r.st):
+		return garbage, nil
+	case r.isContested(s.Stem+format.LogSuffix, state):
 		return contested, nil
 	}
 	// No checksum covers a batch's offset, so a second download must confirm a difference.
@@ -190,31 +218,35 @@ func (r *reviewer) reviewSegment(s format.Segment) (verdict, error) {
 	return abandoned, nil
 }
 
-// lacksRecordsOf downloads a segment, and reports whether the partition lacks its last intact records.
-// Markers don't count, because each run of a restore writes its own.
-func (r *reviewer) lacksRecordsOf(s format.Segment) (bool, error) {
+// comparedBatches is the number of a segment's batch headers that are compared at a time.
+const comparedBatches = 10000
+
+// lacksRecordsOf downloads a segment, and reports whether the partition lacks some of its intact records.
+func (r *reviewer) lacksRecordsOf(s format.Segment) (lacks bool, err error) {
 	if err := r.node.confirmRate.wait(r.ctx, s.Size); err != nil {
 		return false, err
 	}
+	var run []record.Batch
+	compare := func() {
+		if len(run) > 0 && !lacks && err == nil {
+			lacks, err = r.differsFrom(r.st, r.committed, run)
+		}
+		run = run[:0]
+	}
 	key := r.partition.Prefix() + s.Stem + format.LogSuffix
-	var last record.Batch
-	body, err := r.node.store.Get(r.ctx, key, 0, -1)
-	if err == nil {
+	body, readErr := r.node.store.Get(r.ctx, key, 0, -1)
+	if readErr == nil {
 		defer body.Close()
-		err = format.NewBuilder(s.Base, math.MaxInt64, r.epoch, math.MaxInt64).AddAll(body, s.Size, func(batch record.Batch) {
-			if !batch.IsControl() {
-				last = append(last[:0], batch[:record.HeaderSize]...)
+		readErr = format.NewBuilder(s.Base, math.MaxInt64, r.epoch, math.MaxInt64).AddAll(body, s.Size, func(batch record.Batch) {
+			lacks = lacks || !batch.IsControl() && batch.LastOffset() >= partitionEnd(r.st)
+			if run = append(run, bytes.Clone(batch[:record.HeaderSize])); len(run) == comparedBatches {
+				compare()
 			}
 		})
 	}
-	if err != nil && !format.IsDamage(err) {
-		return false, fmt.Errorf("read %s: %w", key, err)
+	if readErr != nil && !format.IsDamage(readErr) {
+		return false, fmt.Errorf("read %s: %w", key, readErr)
 	}
-	if last == nil || last.LastOffset() >= partitionEnd(r.st) {
-		return last != nil, nil
-	}
-	own, err := r.ownBatchAt(r.st, r.committed, last.LastOffset())
-	return format.Compare(own, last, last.LastOffset()) == format.Differs, err
+	compare()
+	return lacks, err
 }
-
-func partitionEnd(st Status) int64 { return max(st.Log.EndOffset(), st.Tier.End) }

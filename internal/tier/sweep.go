@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -48,7 +49,7 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	} else if err != nil {
 		return err
 	}
-	displaced := l.checkDisplaced(st, stored, kept)
+	displaced := l.setDisplaced(cmp.Or(kept, l.checkOutranked(st, stored)))
 	intact, err := l.findMissing(stored, committed, st.Tier.Start, check)
 	var obsoleteMarks []string
 	if err == nil { // otherwise, some marks may not have been verified
@@ -76,18 +77,16 @@ func (l *Leader) sweep(st Status, committed *format.Manifest) error {
 	return nil
 }
 
-// checkDisplaced returns kept, or else an error if a manifest outranks all that this leader can write
-// next, because a restore would then ignore its uploads. It notes the result for Flush.
-func (l *Leader) checkDisplaced(st Status, stored listing, kept error) (err error) {
-	if err = kept; err == nil {
-		err = l.checkOutranked(st, stored)
-	}
+// setDisplaced notes for Flush why no object may be deleted, and returns that.
+func (l *Leader) setDisplaced(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.displaced = err
 	return err
 }
 
+// checkOutranked returns an error if a manifest outranks all that this leader can write next, because a
+// restore would then ignore its uploads.
 func (l *Leader) checkOutranked(st Status, stored listing) error {
 	if names := format.ManifestsAmong(stored.sizes, l.partition); len(names) > 0 {
 		newest, _ := format.ParseName(names[0])

@@ -20,6 +20,8 @@ type History struct {
 	Warning string
 	// AbandonedMs is set if the listing omits an abandoned history. Older backups select that one.
 	AbandonedMs int64
+	// IsAbandoned is set if the listing is that of an abandoned history.
+	IsAbandoned bool
 }
 
 // ListHistory lists the objects of a partition for a backup that was made at backupMs. A backup
@@ -41,7 +43,7 @@ func ListHistory(ctx context.Context, s store.Store, p format.Partition, backupM
 			h.Warning += "The mark is corrupt, so a restore may return either these or the later records"
 		case backupMs < mark.MarkedMs:
 			h.Warning += "This backup is older, so they are restored; a later backup returns the later records instead"
-			h.Sizes, h.AbandonedMs = selectAbandoned(all, mark), 0
+			h.Sizes, h.AbandonedMs, h.IsAbandoned = selectAbandoned(all, mark), 0, true
 			return h, nil
 		default:
 			h.Warning += "A restore with a later backup omits them; --backup with an earlier one returns them instead of the later records"

@@ -89,6 +89,18 @@ func (b *Builder) AddAll(content io.Reader, size int64, visit func(record.Batch)
 	return nil
 }
 
+// AddMarker adds a marker that ends a producer's transaction, and appends it to the segment's content.
+// Its timestamp is that of an existing record, so that lookups by time are unchanged.
+func (b *Builder) AddMarker(content []byte, outcome record.ControlType, of commitlog.SnapshotProducer, offset int64, leaderEpoch int32) ([]byte, error) {
+	batch, err := record.MarkerBatch(record.Marker{Type: outcome, CoordinatorEpoch: max(of.CoordinatorEpoch, 0)}, of.ID, of.Epoch, of.LastTimestamp)
+	if err != nil {
+		return nil, err
+	}
+	batch.SetBaseOffset(offset)
+	batch.SetPartitionLeaderEpoch(leaderEpoch)
+	return append(content, batch...), b.Add(batch)
+}
+
 // markerBytesMax limits the decompressed size of a control batch.
 const markerBytesMax = 64 << 10
 

@@ -24,15 +24,9 @@ func findConflict(ctx context.Context, s store.Store, p format.Partition, surviv
 			if a.inManifest && b.inManifest {
 				continue
 			}
-			first, err := a.batchesAt(ctx, s, p, min(a.Next, b.Next)-1)
-			if err != nil {
+			if offset, found, err := firstDifference(ctx, s, p, a, b); err != nil {
 				return "", err
-			}
-			second, err := b.batchesAt(ctx, s, p, min(a.Next, b.Next)-1)
-			if err != nil {
-				return "", err
-			}
-			if offset, found := firstDifference(first, second); found {
+			} else if found {
 				return fmt.Sprintf("%s%s%s and %s%s have different records at offset %d, as after a rollback of the cluster's disks",
 					p.Prefix(), a.Stem, format.LogSuffix, b.Stem, format.LogSuffix, offset), nil
 			}
@@ -41,41 +35,35 @@ func findConflict(ctx context.Context, s store.Store, p format.Partition, surviv
 	return "", nil
 }
 
-// batchesAt returns the intact batches of the last chunk that starts at or before offset. It omits
-// markers, because a restore may have written them.
-func (s *survivor) batchesAt(ctx context.Context, from store.Store, p format.Partition, offset int64) (batches []record.Batch, err error) {
-	for i := min(s.index.ChunkAt(offset), len(s.index.Chunks)-1); i >= 0 && len(batches) == 0; i-- {
-		chunk := s.index.Chunks[i]
-		if chunk.Size == 0 || chunk.Position+chunk.Size > s.Size {
-			continue
-		}
-		rest, err := unlessDamaged(ctx, func() ([]byte, error) { return format.LoadChunk(ctx, from, p, s.Segment, chunk) })
-		if err != nil {
-			return nil, err
-		}
-		for batch, rest, err := record.Split(rest); err == nil; batch, rest, err = record.Split(rest) {
-			if !batch.IsControl() {
-				batches = append(batches, batch)
+// firstDifference compares the intact chunks of two survivors, of which b does not start before a.
+func firstDifference(ctx context.Context, s store.Store, p format.Partition, a, b *survivor) (offset int64, found bool, err error) {
+	var runs [2][]record.Batch
+	var ends [2]int64
+	for from := b.Base; from < min(a.Next, b.Next) && !found; from = min(ends[0], ends[1]) {
+		for i, each := range []*survivor{a, b} {
+			if ends[i] <= from {
+				if runs[i], ends[i], err = each.chunkAt(ctx, s, p, from); err != nil {
+					return 0, false, err
+				}
 			}
 		}
+		offset, found = format.FirstDifference(runs[0], runs[1])
 	}
-	return batches, nil
+	return offset, found, nil
 }
 
-// firstDifference returns an offset at which two runs of batches have different records.
-func firstDifference(a, b []record.Batch) (offset int64, found bool) {
-	for len(a) > 0 && len(b) > 0 {
-		if offset = max(a[0].BaseOffset(), b[0].BaseOffset()); a[0].NextOffset() <= offset {
-			a = a[1:]
-		} else if b[0].NextOffset() <= offset {
-			b = b[1:]
-		} else if format.Compare(a[0], b[0], offset) == format.Differs {
-			return offset, true
-		} else {
-			a, b = a[1:], b[1:]
-		}
+// chunkAt returns the batches from offset to the end of its chunk, unless that is damaged, and that end.
+func (s *survivor) chunkAt(ctx context.Context, from store.Store, p format.Partition, offset int64) (_ []record.Batch, end int64, err error) {
+	i := s.index.ChunkAt(offset)
+	if i == len(s.index.Chunks) {
+		return nil, s.Next, nil
 	}
-	return 0, false
+	var content []byte
+	chunk := s.index.Chunks[i]
+	if chunk.Size > 0 && chunk.Position+chunk.Size <= s.Size {
+		content, err = unlessDamaged(ctx, func() ([]byte, error) { return format.LoadChunk(ctx, from, p, s.Segment, chunk) })
+	}
+	return format.BatchesFrom(content, offset), chunk.Next, err
 }
 
 // oneHistory returns the survivors that a salvage may use, and notes a conflict among them. After a

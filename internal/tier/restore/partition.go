@@ -55,6 +55,8 @@ type Partition struct {
 	history backup.History
 	// uncertain is as in transactions.
 	uncertain []gap
+	// version is that of the manifest, or 0.
+	version int64
 	// passedOver is the name of a newer manifest than the one that is used, or empty.
 	passedOver string
 }
@@ -221,7 +223,7 @@ func lastMissing(segments []format.Segment, sizes map[string]int64, source forma
 // use takes the partition's records from a manifest. The backup's start offset is kept if it is
 // higher, because the quorum commits a deletion before any manifest shows it.
 func (p *Partition) use(m *format.Manifest) error {
-	p.leaderEpoch, p.UploadedMs, p.siblings = max(p.leaderEpoch, m.LeaderEpoch), m.CreatedMs, m.Partitions
+	p.leaderEpoch, p.UploadedMs, p.siblings, p.version = max(p.leaderEpoch, m.LeaderEpoch), m.CreatedMs, m.Partitions, m.Version
 	m = m.Successor(m.Version, m.LeaderEpoch)
 	m.AdvanceStart(p.Start)
 	if p.Start, p.End = m.Start, m.End; p.Start >= p.End {

@@ -31,6 +31,7 @@ func (p *planner) planTopics(ctx context.Context) error {
 		}
 		p.Topics = append(p.Topics, t)
 	}
+	p.noteMixedHistories()
 	p.checkLosses()
 	if err := p.checkNames(ctx); err != nil {
 		return err
@@ -239,25 +240,7 @@ func (p *planner) noteLosses(t *Topic) {
 	aborted := 0
 	for i, partition := range t.Partitions {
 		aborted += partition.Aborted
-		if partition.displacement != "" {
-			t.remarks.warnf("%s-%d: %s.", t.Name, i, partition.displacement)
-		}
-		switch hasManifest := partition.UploadedMs > 0; {
-		case partition.conflict != "" && hasManifest:
-			t.remarks.warnf("%s-%d: %s. Only the segments of the newest manifest are restored. To get the others, move that manifest and its own segments away.", t.Name, i, partition.conflict)
-		case partition.conflict != "":
-			t.remarks.problemf("%s-%d: %s, and no manifest tells them apart. Put a manifest back, or move the segments of one history away.", t.Name, i, partition.conflict)
-		case partition.unlisted.end > 0 && hasManifest:
-			t.remarks.warnf("%s-%d: records among the offsets %s are from segments that its manifest does not list. If the cluster's disks were ever rolled back, they may be from the other side of the rollback.", t.Name, i, partition.unlisted)
-		}
-		h := partition.history
-		if earlier := slices.IndexFunc(p.source.Backups, func(n backup.Name) bool { return n.TimeMs() < h.AbandonedMs }); earlier >= 0 {
-			t.remarks.warnf("%s-%d: %s. The newest backup that returns them is %s.", t.Name, i, h.Warning, p.source.Backups[earlier])
-		} else if h.Warning != "" {
-			t.remarks.warnf("%s-%d: %s.", t.Name, i, h.Warning)
-		} else if partition.saved.Version == 0 && 0 < partition.UploadedMs && partition.UploadedMs < p.Backup.TimeMs() {
-			t.remarks.warnf("%s-%d was uploaded before the backup, which shows no upload. If the cluster's disks were rolled back, these are the records from before the rollback.", t.Name, i)
-		}
+		p.noteHistory(t, i)
 		if len(partition.uncertain) > 0 {
 			t.remarks.missf("%s-%d: transactional records among the offsets %s. Their markers may be among the lost offsets, so they are aborted although they may have been committed.",
 				t.Name, i, describeGaps(partition.uncertain))

@@ -227,20 +227,13 @@ func (t *transactions) finish(logEnd int64, cut []commitlog.SnapshotProducer) (o
 	return open
 }
 
-// appendTo adds the marker to a segment, whose content it returns. Its timestamp is that of an
-// existing record, so that lookups by time are unchanged.
+// appendTo adds the marker to a segment, whose content it returns.
 func (e *txnEnd) appendTo(b *format.Builder, content []byte, leaderEpoch int32) ([]byte, error) {
-	marker := record.Marker{Type: record.ControlAbort, CoordinatorEpoch: max(e.CoordinatorEpoch, 0)}
+	outcome := record.ControlAbort
 	if e.commit {
-		marker.Type = record.ControlCommit
+		outcome = record.ControlCommit
 	}
-	batch, err := record.MarkerBatch(marker, e.ID, e.Epoch, e.LastTimestamp)
-	if err != nil {
-		return nil, err
-	}
-	batch.SetBaseOffset(e.offset)
-	batch.SetPartitionLeaderEpoch(leaderEpoch)
-	return append(content, batch...), b.Add(batch)
+	return b.AddMarker(content, outcome, e.SnapshotProducer, e.offset, leaderEpoch)
 }
 
 func byFirstOffset(a, b commitlog.SnapshotProducer) int {
