@@ -49,16 +49,32 @@ const (
 	movedAway = "moved"
 )
 
-// chooseFence returns the strongest fence that the source supports and permits.
-func (l *Link) chooseFence(ctx context.Context) (fence, error) {
+// chooseFence returns the strongest fence that the source supports and permits for the topics.
+func (l *Link) chooseFence(ctx context.Context, topics []string) (fence, error) {
 	supported, err := supportsMirrors(ctx, l.source)
 	if supported || err != nil && !isPermanent(err) {
 		return readOnly, err
+	}
+	if err != nil { // the user may have permissions only for these topics
+		responses, err := validateReadOnly(ctx, l.source, topics)
+		if err != nil || slices.ContainsFunc(responses, func(r kadm.AlterConfigsResponse) bool { return r.Err == nil }) {
+			return readOnly, err
+		}
 	}
 	if _, err := describeACLs(ctx, l.sourceClient); !isPermanent(err) {
 		return byACL, err
 	}
 	return manual, nil
+}
+
+// validateReadOnly asks whether the fence readOnly can be set on the topics, and changes nothing.
+func validateReadOnly(ctx context.Context, source *kadm.Client, topics []string) (kadm.AlterConfigsResponses, error) {
+	change := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: config.MirrorSource, Value: kadm.StringPtr(switchingPrefix + "plan")}}
+	responses, err := source.ValidateAlterTopicConfigs(ctx, change, topics...)
+	if err != nil {
+		return nil, fmt.Errorf("test AlterConfigs on topics: %w", err)
+	}
+	return responses, nil
 }
 
 // raiseFence makes the topics of a switch read-only at the source.

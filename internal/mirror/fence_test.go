@@ -177,6 +177,13 @@ func TestPlanNamesMissingPermissions(t *testing.T) {
 	}
 }
 
+func TestSourceBecomesReadOnlyWithoutPermissionForTheProbe(t *testing.T) {
+	inMigration(t, withACLs, features{}, func(t *testing.T, m migration) {
+		m.source.withhold(kadm.OpCreate, "odradek-mirror-question")
+		m.wantLine(m.plan(mirror.SwitchOptions{}).Steps, "read-only")
+	})
+}
+
 func TestDeniedFenceLeavesNothingToUndo(t *testing.T) {
 	inMigration(t, kafkaWithACLs, features{}, func(t *testing.T, m migration) {
 		m.failAt(1, func() {

@@ -182,6 +182,9 @@ func supportsMirrors(ctx context.Context, admin *kadm.Client) (bool, error) {
 	if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.InvalidRequest) {
 		return false, nil
 	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return false, fmt.Errorf("the user needs Create on topic %s, which is never created, to test for mirror topics: %w", probeTopic, err)
+	}
 	return err == nil, withMessage(err, response.ErrMessage)
 }
 

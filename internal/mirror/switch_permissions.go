@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/config"
 )
 
 // permits reports whether a bit set of authorized operations includes op. A negative value means
@@ -98,10 +97,9 @@ func (s *Switch) missingForFence(ctx context.Context) (missing []string, err err
 			missing = append(missing, "Alter on the cluster")
 		}
 	case readOnly:
-		change := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: config.MirrorSource, Value: kadm.StringPtr(switchingPrefix + "plan")}}
-		responses, err := s.link.source.ValidateAlterTopicConfigs(ctx, change, s.Topics...)
+		responses, err := validateReadOnly(ctx, s.link.source, s.Topics)
 		if err != nil {
-			return nil, fmt.Errorf("test AlterConfigs on topics: %w", err)
+			return nil, err
 		}
 		for _, response := range responses {
 			if errors.Is(response.Err, kerr.TopicAuthorizationFailed) {

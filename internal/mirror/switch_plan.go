@@ -113,7 +113,7 @@ func (s *Switch) plan(ctx context.Context) (err error) {
 		if err := s.planTopics(ctx, &v); err != nil || len(s.Topics) == 0 {
 			return err
 		}
-		if s.entry.Fence, err = s.link.chooseFence(ctx); err == nil && s.entry.Fence == byACL {
+		if s.entry.Fence, err = s.link.chooseFence(ctx, s.Topics); err == nil && s.entry.Fence == byACL {
 			err = s.planRules(ctx, v.history)
 		}
 		if err != nil {
