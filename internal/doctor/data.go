@@ -2,6 +2,8 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"odradek/broker/metadata"
 	"odradek/internal/base/quote"
@@ -56,6 +58,10 @@ func dirFormat(d *Data) []Finding {
 func damage(d *Data) []Finding {
 	if len(d.Damage) == 0 {
 		return nil
+	}
+	if i := slices.IndexFunc(d.Damage, func(each string) bool { return strings.Contains(each, "__cluster_metadata/") }); i >= 0 {
+		return []Finding{{Critical, "the metadata log is damaged, so the node may not start: " + d.Damage[i],
+			"Unless only its last entry is torn, follow \"The metadata log is damaged\" in docs/recovery.md. List all damage: odradek log verify " + quote.Shell(d.Path)}}
 	}
 	return []Finding{{Warning, fmt.Sprintf("files are damaged in %d %s, first %s", len(d.Damage), plural(len(d.Damage), "place", "places"), d.Damage[0]),
 		"List all damage: odradek log verify " + quote.Shell(d.Path) + ". A starting node only truncates a damaged end of a log and rebuilds the indexes of a segment whose .index is missing or whose .txnindex is malformed. " +

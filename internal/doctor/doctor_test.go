@@ -121,6 +121,7 @@ func TestDataFindings(t *testing.T) {
 		{"a later format", func(d *Data) { d.Identity["version"] = "2" }, []string{`critical: meta.properties in /data has version "2"`}},
 		{"later metadata", func(d *Data) { d.Level = 99 }, []string{"critical: the metadata in /data has metadata.version level 99"}},
 		{"damage", func(d *Data) { d.Damage = []string{"a", "b"} }, []string{"warning: files are damaged in 2 places, first a"}},
+		{"metadata damage", func(d *Data) { d.Damage = []string{"a", "d/__cluster_metadata/b"} }, []string{"critical: the metadata log is damaged"}},
 		{"full", func(d *Data) { d.Usable = 0 }, []string{"critical: the disk of /data is 100% full"}},
 		{"in use", func(d *Data) { d.InUse = true }, []string{"advice: a running node uses /data"}},
 		{"strays", func(d *Data) { d.Strays = []string{"x"} }, []string{"advice: 1 log is kept"}},

@@ -263,7 +263,7 @@ func (j *journal) describe(ctx context.Context) (*kmsg.MetadataResponseTopic, er
 func (j *journal) leader(ctx context.Context) (int32, error) {
 	topic, err := j.describe(ctx)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || err == nil && topic.TopicID != j.topicID {
-		j.stop(errors.New("the topic was deleted or replaced"))
+		j.stop(errors.New("the topic was deleted or replaced, or is too new for this broker to know it"))
 		return 0, errReloading
 	}
 	if err != nil {
