@@ -290,6 +290,84 @@ func TestTruncatedSegmentOfAnUncommittedManifestDoesNotBlockSweeps(t *testing.T)
 	})
 }
 
+func TestEqualLastRecordDoesNotHideAnotherHistory(t *testing.T) {
+	for _, later := range []int{0, 5} { // records of the abandoned history after the equal one
+		for _, manifestLost := range []bool{false, true} {
+			withFixture(t, nil, func(t *testing.T, f *fixture) {
+				f.append(-1, 1, "old")
+				f.append(-1, 1, "same")
+				f.fill(later)
+				f.flush()
+				f.leader.Stop()
+				pass(1)
+				keys := f.keys(format.LogSuffix)
+				if manifestLost {
+					f.lose(f.keys(format.ManifestSuffix)...)
+				}
+				testutil.Must(t, f.log.TruncateTo(0))
+				f.locked(func() { f.tier = metadata.Tier{} })
+				f.append(-1, 1, "new")
+				f.append(-1, 1, "same")
+				f.elect()
+				f.expectKept("after other records", keys)
+				if got := f.readAll(); len(got) != 2 || got[0].CRC() != f.batches[len(f.batches)-2].CRC() {
+					t.Errorf("the tier has %d batches, want the two new ones", len(got))
+				}
+			})
+		}
+	}
+}
+
+func TestRollbackToDisabledTieringKeepsLaterUploads(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		keys := f.rollBack(0, 0)
+		f.locked(func() { f.policy.Tiered = false })
+		f.elect()
+		pass(2)
+		if mark, stored := f.mark(), f.keys(""); len(stored) != len(keys)+1 {
+			t.Errorf("the store has %v, want %v and %s", stored, keys, mark.Name)
+		}
+	})
+}
+
+func TestRollbackIsMarkedWhileTheCommittedManifestIsLost(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		keys := f.rollBack(10, 0)
+		f.lose(keys[2])
+		f.evict()
+		f.fill(5)
+		f.elect()
+		pass(2)
+		if mark := f.mark(); !slices.Contains(mark.Own, path.Base(keys[0])) {
+			t.Errorf("the mark is %+v, want it to list %s", mark, keys[0])
+		}
+	})
+}
+
+func TestAdoptionAbortsTransactionsThatNoCoordinatorKnows(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.append(7, 1, "ends after the upload")
+		f.append(8, 1, "holds the last stable offset")
+		f.finish(7, record.ControlCommit)
+		f.flush()
+		f.leader.Stop()
+		pass(1)
+		testutil.Must(t, f.log.TruncateTo(0))
+		f.locked(func() { f.tier = metadata.Tier{} })
+		f.elect()
+		pass(2)
+		m, err := f.leader.manifest(f.state())
+		testutil.Must(t, err)
+		end, producers, err := commitlog.DecodeSnapshot(m.Producers)
+		if want := []format.AbortedTxn{{ProducerID: 7, LastOffset: 1}}; err != nil || end != 2 || len(producers) > 0 || !slices.Equal(m.Aborted, want) {
+			t.Errorf("the adopted manifest ends at %d with the producers %+v (%v) and aborts %v, want 2, none and %v", end, producers, err, m.Aborted, want)
+		}
+		if batches := f.readAll(); len(batches) != 2 || !format.IsAbort(batches[1]) {
+			t.Errorf("the tier has %d batches, want a record and an abort marker", len(batches))
+		}
+	})
+}
+
 func TestAdoptionForgetsTheProducersOfTheLostHistory(t *testing.T) {
 	withFixture(t, nil, func(t *testing.T, f *fixture) {
 		f.append(7, time.Now().UnixMilli(), "key")

@@ -70,7 +70,7 @@ func TestManifestFromBeforeARollbackIsReported(t *testing.T) {
 func TestBackupSelectsOneOfTwoHistories(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := &store.Memory{}
-		source := tiertest.Start(t, s, brokertest.Topic("orders", 1, tiertest.Tiered))
+		source := tiertest.Start(t, s, brokertest.Topic("orders", 1, tiertest.Tiered), brokertest.Topic("unmarked", 1, tiertest.Tiered))
 		source.Produce(nil, "orders", 0, "old")
 		before := source.Backup()
 		// The source gets the objects of another history, which has more records.
@@ -84,6 +84,7 @@ func TestBackupSelectsOneOfTwoHistories(t *testing.T) {
 			must(t, errors.Join(err, store.PutBytes(t.Context(), s, path.Join(dir, path.Base(key)), content)))
 		}
 		time.Sleep(time.Second)
+		source.Produce(nil, "unmarked", 0, "later")
 		report, err := backup.Now(t.Context(), source.Client, backup.Options{UploadTimeout: time.Second}, nil)
 		must(t, err)
 		wantText(t, []string{report.Partitions[0].Error}, "marks records that the partition lacks")
@@ -95,7 +96,9 @@ func TestBackupSelectsOneOfTwoHistories(t *testing.T) {
 			end    int64
 		}{"earlier": {before.Name, 2}, "later": {report.Name, 1}} {
 			plan := mustPlan(t, s, c, restore.Options{Backup: test.backup, AllowMissing: true})
-			wantText(t, plan.Warnings, "as after a rollback")
+			if wantText(t, plan.Warnings, "as after a rollback"); name == "earlier" {
+				wantText(t, plan.Warnings, "unmarked-0 has lost nothing in the rollback")
+			}
 			if got := plan.Topics[0].Partitions[0].End; got != test.end {
 				t.Errorf("with the %s backup, the partition ends at %d, want %d", name, got, test.end)
 			}
