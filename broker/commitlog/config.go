@@ -79,7 +79,7 @@ type Options struct {
 	Whole bool
 	// Committed is an offset before which no write can be torn, because the records were committed
 	// and the machine has not crashed. Open keeps the intact batches after damage there, which may be
-	// the only copies. It is ignored with Cut or Whole, and after a failed fsync.
+	// the only copies. It is ignored with Whole, and after a failed fsync.
 	Committed int64
 	// AnyGap makes Open accept all unused offsets after the recovery point. It is for a log that was
 	// left open by a release that did not record the gaps that it appended.

@@ -74,6 +74,13 @@ func VerifyOwner(owner string, names []string) error {
 	return nil
 }
 
+// IsOwnedBy reports whether names, the entries of a log's directory, show that only a log with this
+// Options.Owner has used it. They show nothing before the log's first checkpoint.
+func IsOwnedBy(owner string, names []string) bool {
+	found := epochChecksumsAmong(names)
+	return len(found) > 0 && !slices.ContainsFunc(found, func(c epochChecksum) bool { return c.owner != owner })
+}
+
 // addEpochChecksum creates the checksum file of a checkpoint that is about to be written. The
 // caller holds syncLock.
 func (sy *syncer) addEpochChecksum(c epochChecksum) error {

@@ -122,6 +122,27 @@ func TestBackupThatIsCopiedOverALogLowersItsPurgedOffset(t *testing.T) {
 	}
 }
 
+func TestSegmentsThatAreReplacedByABackupLowerThePurgedOffset(t *testing.T) {
+	l, disk := txnLog(t, ". . | . . | .")
+	must(t, errors.Join(l.SetPurgedOffset(4), l.Close()))
+	must(t, errors.Join(l.removeSegmentFiles(2), l.removeSegmentFiles(4)))
+	if l = openLog(t, disk, l.configuration()); l.EndOffset() != 2 || l.PurgedOffset() != 2 {
+		t.Errorf("the log ends at %d and is purged up to %d, want 2 and 2", l.EndOffset(), l.PurgedOffset())
+	}
+}
+
+func TestMissingFirstSegmentKeepsItsEpochsIfTheWholeLogIsRecovered(t *testing.T) {
+	l, disk := txnLog(t, ". . . .")
+	must(t, l.sealUpTo(0))
+	appendBatch(t, l, 1, 1)
+	must(t, l.Sync(5))
+	disk = crashCopy(t, disk)
+	must(t, env.WriteFileAtomic(disk, l.path(segmentName(0, logSuffix)), nil))
+	if l = openLog(t, disk, l.configuration()); l.EpochAt(0) != 0 || l.EpochAt(4) != 1 {
+		t.Errorf("the offsets 0 and 4 have the epochs %d and %d, want 0 and 1", l.EpochAt(0), l.EpochAt(4))
+	}
+}
+
 func TestCompactedSegmentsAfterACopiedBackupAreFetchedAgain(t *testing.T) {
 	l, disk := txnLog(t, ". . | .")
 	must(t, l.Close())

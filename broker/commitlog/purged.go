@@ -115,6 +115,10 @@ func (o *opener) loadPurged(names []string, bases []int64) (err error) {
 	return err
 }
 
+// lowerPurged limits the purged offset to the end of a log that has lost its later segments. What remains
+// may be from a backup, and have values whose tombstones are gone.
+func (o *opener) lowerPurged(end int64) error { return o.SetPurgedOffset(min(o.PurgedOffset(), end)) }
+
 // noteOutdatedPurged reports, at the end of Open, the offsets that were purged after an outdated
 // PurgedFile was written as missing. The log may lack tombstones among them that it needs.
 func (l *Log) noteOutdatedPurged() {

@@ -133,7 +133,7 @@ func (o *opener) open(opts Options) error {
 		return err
 	}
 	o.truncateUnsynced = syncFailed && opts.Cut
-	if !syncFailed && !opts.Cut && !opts.Whole {
+	if !syncFailed && !opts.Whole {
 		o.committed = opts.Committed
 	}
 	if o.thorough {
@@ -349,7 +349,12 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 	if err := o.checkFirstBatches(sizes); err != nil {
 		return false, err
 	}
-	o.epochs.truncateFromEnd(max(o.syncer.recovery.offset, 0))
+	known := max(o.syncer.recovery.offset, 0)
+	if len(sizes) > 1 && sizes[0] == 0 {
+		// No batch shows the epochs of missing first segments, and a repair accepts no copy without them.
+		known = max(known, min(durableEnd, bases[1]))
+	}
+	o.epochs.truncateFromEnd(known)
 	if err := o.restoreStart(trusted); err != nil {
 		return false, err
 	}
@@ -365,7 +370,10 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 	if trusted > 0 && o.segments[first].sealed && sizes[first] == o.syncer.recovery.position {
 		first++ // it has nothing after the recovery point
 	}
-	return false, o.verifySegments(first, sizes)
+	if err := o.verifySegments(first, sizes); err != nil || len(o.segments) == 0 || o.active().nextOffset >= durableEnd {
+		return false, err
+	}
+	return false, o.lowerPurged(o.active().nextOffset)
 }
 
 // restoreStart corrects a start offset whose checkpoint is missing or outdated. The epoch history
@@ -632,9 +640,7 @@ func (o *opener) dropTo(i int) error {
 // dropFrom removes the i-th segment and those after it, the newest first.
 func (o *opener) dropFrom(i int) error {
 	if 0 < i && i < len(o.segments) {
-		// The purged offset may belong with these segments only, as after a backup was copied over the
-		// log. What remains may have values whose tombstones are gone.
-		if err := o.SetPurgedOffset(min(o.PurgedOffset(), o.segments[i-1].nextOffset)); err != nil {
+		if err := o.lowerPurged(o.segments[i-1].nextOffset); err != nil {
 			return err
 		}
 	}

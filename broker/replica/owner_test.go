@@ -33,6 +33,35 @@ func (n *node) setOwner(content []byte) {
 	}
 }
 
+// removeEpochChecksums leaves the log as release 0.3.0 wrote it, with no other file that names its topic.
+func (n *node) removeEpochChecksums() {
+	names, err := n.disk.List("data/t-0")
+	for _, name := range names {
+		if kind, _ := commitlog.KindOf(name); kind == commitlog.FileEpochChecksum {
+			err = errors.Join(err, n.disk.Remove("data/t-0/"+name))
+		}
+	}
+	if err != nil {
+		n.cluster.t.Fatal(err)
+	}
+}
+
+func TestLogWithoutItsTopicIDIsRecognizedByItsEpochChecksum(t *testing.T) {
+	testCluster(t, 2, func(c *cluster) {
+		c.create(topicID, 1, 2)
+		c.produce(1, -1, "a", 5).want(t, nil)
+		c.nodes[1].stop()
+		c.nodes[1].setOwner(nil)
+		c.nodes[1].start()
+		time.Sleep(time.Minute)
+		c.wantISR(1, 2)
+		names, err := c.nodes[1].disk.List("data")
+		if err != nil || slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "-stray") }) {
+			t.Errorf("the data directory has %v (%v), want no stray log", names, err)
+		}
+	})
+}
+
 // A flipped bit in partition.metadata is harmless, because the rest of the ID identifies the topic.
 func TestSlightlyDamagedTopicIDIsRecognized(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
@@ -82,6 +111,7 @@ func TestOnlyReplicaWithUnknownTopicIsKeptOffline(t *testing.T) {
 		for what, content := range unclaimed(c) {
 			c.nodes[1].stop()
 			c.nodes[1].setOwner(content)
+			c.nodes[1].removeEpochChecksums()
 			c.nodes[1].start()
 			time.Sleep(time.Minute)
 			c.settle()
@@ -113,6 +143,7 @@ func TestLogWithUnknownTopicIsFetchedAgain(t *testing.T) {
 			losses := c.losses
 			c.nodes[1].stop()
 			c.nodes[1].setOwner(content)
+			c.nodes[1].removeEpochChecksums()
 			c.nodes[1].start()
 			time.Sleep(time.Minute)
 			c.settle()
@@ -155,6 +186,7 @@ func TestDirectoryWithoutLogIsRecreated(t *testing.T) {
 			c.create(topicID, 1)
 			c.nodes[1].crash(false)
 			c.nodes[1].setOwner(content)
+			c.nodes[1].removeEpochChecksums()
 			c.nodes[1].start()
 			c.settle()
 			c.produce(1, -1, "a", 1).want(t, nil)
