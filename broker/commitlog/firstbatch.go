@@ -91,9 +91,21 @@ func (notes firstBatchNotes) check(base int64, file io.ReaderAt, size int64) err
 	if err != nil || !isForeign(batch) {
 		return nil
 	}
-	return fmt.Errorf("%w: %s does not start with the records that were written to it. Restore the right file, or delete this one. To use it anyway, delete %s",
-		ErrMixed, segmentName(base, logSuffix), notes[0].name())
+	return &ForeignSegmentError{File: segmentName(base, logSuffix), note: notes[0].name()}
 }
+
+// ForeignSegmentError is the ErrMixed for a segment file of another log.
+type ForeignSegmentError struct {
+	// File is its name in the log's directory.
+	File string
+	note string
+}
+
+func (e *ForeignSegmentError) Error() string {
+	return fmt.Sprintf("%s does not start with the records that were written to it. Restore the right file, or delete this one. To use it anyway, delete %s", e.File, e.note)
+}
+
+func (e *ForeignSegmentError) Unwrap() error { return ErrMixed }
 
 // checkFirstBatches checks the segments before recovery changes any. It does not read those again that
 // were loaded with the right CRC.

@@ -76,6 +76,7 @@ type standing struct {
 	lossReported bool // the controller knows that records may be lost
 	reliedOn     bool // the controller relies on the records from before the node started
 	otherLeader  bool // missing records can be fetched
+	replicated   bool // the partition has other replicas
 }
 
 // openLog opens the log. It creates the directory if that is missing, and recreates it if it
@@ -119,10 +120,10 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	if !s.otherLeader && l.manager.cfg.TruncatedRetention > 0 {
 		opts.SetAside = l.setAsideSegments
 	}
-	log, err := commitlog.Open(disk, l.dir, cfg, opts)
+	log, err := l.openOwnSegments(cfg, s, opts)
 	if errors.Is(err, commitlog.ErrTorn) {
 		err = errors.Join(err, errLost)
-	} else if err != nil && !env.Passes(err) && !errors.Is(err, fs.ErrPermission) {
+	} else if err != nil && !errors.Is(err, errLost) && !env.Passes(err) && !errors.Is(err, fs.ErrPermission) {
 		if found, _ := commitlog.LookInto(disk, l.dir); found.Used || found.Foreign || errors.Is(err, commitlog.ErrMixed) {
 			err = fmt.Errorf("%w: %w", errUnreadableLog, err)
 		}
@@ -131,6 +132,26 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 		err = l.checkComplete(log, opts.Whole)
 	}
 	return log, err
+}
+
+// openOwnSegments is commitlog.Open. If other replicas may have the records that another log's segment
+// file has replaced, it renames that file, so that they count as missing (missing.go).
+func (l *location) openOwnSegments(cfg commitlog.Config, s standing, opts commitlog.Options) (*commitlog.Log, error) {
+	for disk := l.manager.cfg.Disk; ; {
+		log, err := commitlog.Open(disk, l.dir, cfg, opts)
+		foreign, ok := errors.AsType[*commitlog.ForeignSegmentError](err)
+		switch {
+		case !ok || !s.replicated:
+			return log, err
+		case !s.lossReported:
+			return nil, errors.Join(err, errLost)
+		}
+		file := l.dir + "/" + foreign.File
+		if err := errors.Join(disk.Rename(file, file+".foreign"), disk.SyncDir(l.dir)); err != nil {
+			return nil, err
+		}
+		l.manager.cfg.Logger.Warn("renamed a segment file of another log", "partition", l.String(), "file", file+".foreign")
+	}
 }
 
 // provideDir creates the directory of a partition that has none. If the partition has a stray log,

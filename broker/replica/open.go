@@ -67,7 +67,7 @@ func (o *opener) attempt() (*commitlog.Log, error) {
 	cfg, opts := &o.manager.cfg, o.host.logOptions()
 	o.mu.Lock()
 	life, logConfig, reg := o.life, o.settings.Log, o.registration
-	s := standing{lossReported: life.MayDiscard(), otherLeader: o.hasOtherLeader()}
+	s := standing{lossReported: life.MayDiscard(), otherLeader: o.hasOtherLeader(), replicated: len(reg.Replicas) > 1}
 	opts.Failed, opts.AnyEpoch = o.log, cfg.UnrecordedGaps || len(reg.Replicas) == 1
 	o.mu.Unlock()
 	s.reliedOn = o.expected && !s.lossReported && cfg.Intact && (slices.Contains(reg.ISR, cfg.NodeID) || slices.Contains(reg.ELR, cfg.NodeID))
