@@ -99,28 +99,32 @@ func (r *reviewer) describeAbandoned() (mark format.Abandoned, err error) {
 	if len(r.manifests) == 0 { // only the offsets show which committed segments precede the history's own
 		for _, s := range r.committed.Segments[:r.committed.SegmentAt(others[first].Base)] {
 			add(s, false)
+			mark.SharedEnd = s.Next
 		}
 	}
-	for _, m := range r.manifests {
+	for i, m := range r.manifests {
 		for _, name := range m.Documents() {
 			isOwn[name] = !slices.Contains(r.committed.Documents(), name)
 		}
 		// A segment from before the histories diverge can replace a lost one of either.
-		outcome := format.Equal
+		outcome, sharedEnd := format.Equal, int64(0)
 		for _, s := range m.Segments {
-			if r.isShared(s) {
-				add(s, false)
-				continue
-			}
-			if outcome == format.Equal {
+			if outcome == format.Equal && !r.isShared(s) {
 				if outcome, err = r.compareAt(r.st, r.committed, m, s.Next-1); err == nil && outcome == format.Equal {
 					outcome, err = r.compareWithin(m, s.Base, s.Next)
+				} else if !r.stored.has(s.Stem+format.LogSuffix) && s.Next <= r.reviews[m.Name].seenEnd {
+					outcome = format.Equal // it is lost, and its offsets were tiered before the rollback
 				}
 				if err != nil {
 					return mark, err
 				}
 			}
-			add(s, outcome != format.Equal)
+			if add(s, outcome != format.Equal && !r.isShared(s)); outcome == format.Equal {
+				sharedEnd = s.Next
+			}
+		}
+		if i == 0 || sharedEnd < mark.SharedEnd {
+			mark.SharedEnd = sharedEnd
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(isOwn)) {

@@ -330,6 +330,18 @@ func TestRollbackToDisabledTieringKeepsLaterUploads(t *testing.T) {
 	})
 }
 
+func TestDamagedManifestDoesNotReplaceALogThatCannotRepairIt(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		keys := f.rollBack(0, 0)
+		f.edit(keys[2], flipLast)
+		f.locked(func() { f.policy.CopyDisabled = true })
+		f.elect()
+		if f.expectKept("with uploads disabled", keys); f.state().End != 0 {
+			t.Errorf("the tier is %+v, want no adoption", f.state())
+		}
+	})
+}
+
 func TestRollbackIsMarkedWhileTheCommittedManifestIsLost(t *testing.T) {
 	withFixture(t, nil, func(t *testing.T, f *fixture) {
 		keys := f.rollBack(10, 0)

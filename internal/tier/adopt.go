@@ -68,6 +68,9 @@ func (l *Leader) adoptContinuation(st Status, stored listing, committed, m *form
 // adopt commits a copy of m, unless that may replace records of the log by others. It reports whether
 // it did. committed is empty if the committed manifest is not available.
 func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) {
+	if keeps, err := l.keepsLogReadable(m); !keeps {
+		return false, err
+	}
 	defer l.adopting.Store(false)
 	var st Status
 	for _, final := range []bool{false, true} { // appends wait only for the second pass
@@ -95,6 +98,29 @@ func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) 
 	}
 	err = l.commitManifest(st.Tier, m)
 	return err == nil, err
+}
+
+// keepsLogReadable reports whether the local records stay readable if m is adopted. The replica sets its
+// log aside if m is longer, and can't repair a segment from there while uploads are disabled.
+func (l *Leader) keepsLogReadable(m *format.Manifest) (bool, error) {
+	st, err := l.currentStatus()
+	if err != nil || !st.Policy.CopyDisabled || m.End <= st.Log.EndOffset() {
+		return err == nil, err
+	}
+	start, end, _ := st.Log.Bounds()
+	for _, s := range m.Segments[m.SegmentAt(start):] {
+		if max(s.Base, start) >= end {
+			break
+		}
+		intact, err := format.UnlessDamaged(func() (bool, error) {
+			err := l.node.verifySegment(l.ctx, l.partition, s, start).err
+			return err == nil, err
+		})
+		if !intact {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // endProducers adapts m to coordinators that were rolled back with a log that ends at logEnd. They issue

@@ -36,8 +36,8 @@ const (
 // review is the state of an object that the committed manifest does not use.
 type review struct {
 	verdict verdict
-	// seenAt is the committed version when the object was first listed.
-	seenAt int64
+	// seenAt and seenEnd are the committed version and end when the object was first listed.
+	seenAt, seenEnd int64
 	// equalTo is the offset before which a manifest is known to have no other records than the partition.
 	equalTo int64
 }
@@ -94,7 +94,7 @@ func (r *reviewer) run() error {
 func (r *reviewer) record(name string, judge func(*review) (verdict, error)) (err error) {
 	each, known := r.schedule.reviews[name]
 	if !known {
-		each.seenAt = r.committed.Version
+		each.seenAt, each.seenEnd = r.committed.Version, r.st.Tier.End
 	}
 	if each.verdict != garbage {
 		each.verdict, err = judge(&each)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
@@ -20,8 +21,8 @@ type History struct {
 	Warning string
 	// AbandonedMs is set if the listing omits an abandoned history. Older backups select that one.
 	AbandonedMs int64
-	// IsAbandoned is set if the listing is that of an abandoned history.
-	IsAbandoned bool
+	// Abandoned is the mark if the listing is that of an abandoned history, or nil.
+	Abandoned *format.Abandoned
 }
 
 // ListHistory lists the objects of a partition for a backup that was made at backupMs. A backup
@@ -43,8 +44,8 @@ func ListHistory(ctx context.Context, s store.Store, p format.Partition, backupM
 			h.Warning += "The mark is corrupt, so a restore may return either these or the later records"
 		case backupMs < mark.MarkedMs:
 			h.Warning += "This backup is older, so they are restored; a later backup returns the later records instead"
-			h.Sizes, h.AbandonedMs, h.IsAbandoned = selectAbandoned(all, mark), 0, true
-			return h, nil
+			h.Sizes, h.AbandonedMs, h.Abandoned = all, 0, &mark
+			return h, selectAbandoned(ctx, s, p, h.Sizes, mark)
 		default:
 			h.Warning += "A restore with a later backup omits them; --backup with an earlier one returns them instead of the later records"
 			h.AbandonedMs = mark.MarkedMs
@@ -53,13 +54,27 @@ func ListHistory(ctx context.Context, s store.Store, p format.Partition, backupM
 	return h, err
 }
 
-// selectAbandoned removes the objects that a marked history does not use from a listing.
-func selectAbandoned(sizes map[string]int64, mark format.Abandoned) map[string]int64 {
-	used := slices.Sorted(slices.Values(slices.Concat(mark.Own, mark.Shared)))
-	maps.DeleteFunc(sizes, func(key string, _ int64) bool {
-		_, isUsed := slices.BinarySearch(used, path.Base(key))
-		_, ours := format.ParseName(path.Base(key))
-		return ours && !isUsed
-	})
-	return sizes
+// selectAbandoned removes the objects that a marked history can't use from a listing. It can use any
+// segment from before the histories diverge, which may have replaced a lost one.
+func selectAbandoned(ctx context.Context, s store.Store, p format.Partition, sizes map[string]int64, mark format.Abandoned) error {
+	used := map[string]bool{}
+	for _, name := range slices.Concat(mark.Own, mark.Shared) {
+		used[name] = true
+	}
+	for _, key := range slices.Sorted(maps.Keys(sizes)) { // an index precedes its segment
+		name := path.Base(key)
+		parsed, ours := format.ParseName(name)
+		if stem, isIndex := strings.CutSuffix(name, format.IndexSuffix); ours && isIndex && !used[name] && parsed.Number < mark.SharedEnd {
+			index, err := format.UnlessDamaged(func() (*format.Index, error) { return format.LoadAnyIndex(ctx, s, p, stem) })
+			if err != nil {
+				return err
+			}
+			used[name] = index != nil && index.End() <= mark.SharedEnd
+			used[stem+format.LogSuffix] = used[stem+format.LogSuffix] || used[name]
+		}
+		if ours && !used[name] {
+			delete(sizes, key)
+		}
+	}
+	return nil
 }

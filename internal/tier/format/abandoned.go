@@ -32,6 +32,8 @@ type Abandoned struct {
 	// sorted, and are empty if the mark is corrupt.
 	Own    []string `json:"own"`
 	Shared []string `json:"shared"`
+	// SharedEnd is an offset before which both histories have the same records.
+	SharedEnd int64 `json:"shared_end"`
 }
 
 // Save stores a as a new mark.

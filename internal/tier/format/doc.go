@@ -65,6 +65,6 @@
 //	CLUSTER/TOPIC-ID/PARTITION/MILLISECONDS.discarded               the same, renamed by an operator
 //	CLUSTER/RANDOM.probe                                            tests a restore's target store
 //
-// The list of objects is a document of the kind abandoned, with the arrays own and shared ([Abandoned]).
+// The list of objects is a document of the kind abandoned, with own, shared and shared_end ([Abandoned]).
 // Of the others, except for a challenge, only the names matter. A probe that is left can be deleted.
 package format

@@ -48,6 +48,14 @@ func (x *Index) ChunkAt(offset int64) int {
 	return sort.Search(len(x.Chunks), func(i int) bool { return x.Chunks[i].Next > offset })
 }
 
+// End returns the offset after the last batch, or 0.
+func (x *Index) End() int64 {
+	if len(x.Chunks) == 0 {
+		return 0
+	}
+	return x.Chunks[len(x.Chunks)-1].Next
+}
+
 // DecodeIndex parses an .index object.
 func DecodeIndex(content []byte) (*Index, error) {
 	x := &Index{}
@@ -69,9 +77,9 @@ func SaveIndex(ctx context.Context, s store.Store, p Partition, segment Segment,
 	return saveDocument(ctx, s, p.Prefix()+segment.Stem+IndexSuffix, "index", x)
 }
 
-// LoadIndex downloads the index of a segment, and verifies that it describes that segment.
-func LoadIndex(ctx context.Context, s store.Store, p Partition, segment Segment) (*Index, error) {
-	key := p.Prefix() + segment.Stem + IndexSuffix
+// LoadAnyIndex downloads an index without comparing it with a manifest's segment.
+func LoadAnyIndex(ctx context.Context, s store.Store, p Partition, stem string) (*Index, error) {
+	key := p.Prefix() + stem + IndexSuffix
 	content, err := store.GetBytes(ctx, s, key, DocumentBytesMax)
 	if err != nil {
 		return nil, err
@@ -80,6 +88,16 @@ func LoadIndex(ctx context.Context, s store.Store, p Partition, segment Segment)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
+	return x, nil
+}
+
+// LoadIndex downloads the index of a segment, and verifies that it describes that segment.
+func LoadIndex(ctx context.Context, s store.Store, p Partition, segment Segment) (*Index, error) {
+	x, err := LoadAnyIndex(ctx, s, p, segment.Stem)
+	if err != nil {
+		return nil, err
+	}
+	key := p.Prefix() + segment.Stem + IndexSuffix
 	var last Chunk
 	if len(x.Chunks) > 0 {
 		last = x.Chunks[len(x.Chunks)-1]

@@ -31,7 +31,7 @@ type earlierRun struct {
 // topics in its store s.
 func (p *Plan) earlierRuns(ctx context.Context, s store.Store, t *Topic, series backup.Series, stored []backup.TopicID) (runs []earlierRun, err error) {
 	for _, id := range stored {
-		if !isCopy(id, t.SourceID, t.Name, series) || slices.Contains(p.Target.Deleted, id) {
+		if !t.hasCopyID(id, series) || slices.Contains(p.Target.Deleted, id) {
 			continue
 		}
 		sizes, err := retried(ctx, func() (map[string]int64, error) {
@@ -167,16 +167,16 @@ func (r earlierRun) fillIn(ctx context.Context, p *Partition, from store.Store, 
 // it matches its index.
 func (r earlierRun) checkCopy(ctx context.Context, p *Partition, from store.Store, s format.Segment) (needed, intact bool, err error) {
 	index, err := unlessDamaged(ctx, func() (*format.Index, error) {
-		index, err := loadAnyIndex(ctx, r.store, r.partition(p), s.Stem)
+		index, err := format.LoadAnyIndex(ctx, r.store, r.partition(p), s.Stem)
 		if format.IsDamage(err) { // the run may have stopped before it copied the index
-			return loadAnyIndex(ctx, from, p.source, s.Stem)
+			return format.LoadAnyIndex(ctx, from, p.source, s.Stem)
 		}
 		return index, err
 	})
 	if index == nil {
 		return true, false, err
 	}
-	end := indexEnd(index)
+	end := index.End()
 	if end <= p.End && !slices.ContainsFunc(p.gaps, func(g gap) bool { return s.Base < g.end && g.from < end }) {
 		return false, false, nil
 	}
@@ -203,5 +203,5 @@ func (p *Plan) chooseID(ctx context.Context, s store.Store, t *Topic, series bac
 		directory := strings.TrimSuffix(format.TopicPrefix(series.ClusterID, metadata.UUID(run.id)), "/")
 		result.notef("The copies of an interrupted restore of %s stay in %s, because they may have records that the source has lost.", t.Name, directory)
 	}
-	return newCopyID(t.SourceID, t.Name, series), nil, err
+	return t.newCopyID(series), nil, err
 }

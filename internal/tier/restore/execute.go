@@ -284,7 +284,7 @@ func (p *planner) validateTopic(ctx context.Context, t *Topic) error {
 	for i, partition := range t.Partitions {
 		tiers[i] = metadata.Tier{Active: partition.End > 0, Start: partition.End}
 	}
-	return create(ctx, p.client, t.restoredRequest(newCopyID(t.SourceID, t.Name, p.Target.Series), tiers, 0), true)
+	return create(ctx, p.client, t.restoredRequest(t.newCopyID(p.Target.Series), tiers, 0), true)
 }
 
 // rejectsOptions reports whether the options change t, and the target rejects it even without its

@@ -116,6 +116,8 @@ type Topic struct {
 	// existingID is the ID of the target's topic if Restored is set.
 	existingID backup.TopicID
 	offsets    []backup.Offset
+	// abandonedMs is the time of the mark if the topic gets the records of an abandoned history, or 0.
+	abandonedMs int64
 	// earlier is the interrupted run whose copies the plan has considered, or zero.
 	earlier earlierRun
 	// losses describes, by partition, the records that the store lacks.

@@ -6,6 +6,8 @@ import (
 	"odradek/internal/tier/backup"
 )
 
+func isAbandoned(p Partition) bool { return p.history.Abandoned != nil }
+
 // noteHistory reports the signs that a partition has records from both sides of a rollback.
 func (p *planner) noteHistory(t *Topic, i int) {
 	partition := &t.Partitions[i]
@@ -33,8 +35,7 @@ func (p *planner) noteHistory(t *Topic, i int) {
 // noteMixedHistories warns of the partitions that may have records from after a rollback, if the plan
 // returns the abandoned records of others. Only a partition that has lost records gets a mark.
 func (p *planner) noteMixedHistories() {
-	isAbandoned := func(each Partition) bool { return each.history.IsAbandoned }
-	if !slices.ContainsFunc(p.Topics, func(t *Topic) bool { return slices.ContainsFunc(t.Partitions, isAbandoned) }) {
+	if !slices.ContainsFunc(p.Topics, func(t *Topic) bool { return t.abandonedMs > 0 }) {
 		return
 	}
 	for _, t := range p.Topics {

@@ -255,7 +255,7 @@ func (s *salvage) manifest(epochs format.Epochs, excerpts map[string]excerpt) *f
 		switch {
 		case o == nil:
 			excerpts[segment.Stem] = excerpt{index: &p.Index, markers: p.markers}
-		case !o.indexLost && !o.damaged && segment.Base == o.Base && segment.Size == o.Size && p.Next == indexEnd(o.index) && slices.Equal(overlapping, o.index.Aborted):
+		case !o.indexLost && !o.damaged && segment.Base == o.Base && segment.Size == o.Size && p.Next == o.index.End() && slices.Equal(overlapping, o.index.Aborted):
 			segment.Stem = o.Stem
 		default:
 			excerpts[segment.Stem] = excerpt{stem: o.Stem, position: p.position, index: &p.Index}

@@ -136,7 +136,7 @@ func TestSalvageNeverMixesTwoHistories(t *testing.T) {
 		abandoned.ReplaceFrom(0, segments)
 		abandoned.End = 3
 		must(t, abandoned.Save(ctx, original, p))
-		mark := format.Abandoned{Own: abandoned.Objects(), Shared: abandoned.Objects()[1:3]}
+		mark := format.Abandoned{Own: abandoned.Objects(), Shared: abandoned.Objects()[1:3], SharedEnd: 1}
 		mark.Own = slices.Delete(mark.Own, 1, 3)
 		must(t, mark.Save(ctx, original, p))
 		later := fmt.Sprintf("%s%020d-%015d-%016x.backup", report.Series.Prefix(), 1<<20, time.Now().UnixMilli()+1, 0)
@@ -181,5 +181,17 @@ func TestSalvageNeverMixesTwoHistories(t *testing.T) {
 			}
 			c.WantRecords(name, 0, test.want...)
 		}
+
+		// The older backup selects the abandoned history, whose first segment the other can replace.
+		s := clone(t, original)
+		deleteKeys(t, s, p.Prefix()+segments[0].Stem)
+		o := restore.Options{Topics: []string{"orders"}, Rename: "common-segment", Backup: names[len(names)-1], AllowMissing: true}
+		plan, err := makePlan(t, s, c, o)
+		must(t, err)
+		wantText(t, plan.Problems, "already has a topic common-segment")
+		o.Rename = "earlier"
+		_, err = mustPlan(t, s, c, o).Execute(ctx, restore.Target{Client: c.Client, Store: to})
+		must(t, err)
+		c.WantRecords("earlier", 0, "0:common", "1:common", "2:common")
 	})
 }

@@ -27,6 +27,13 @@ func (s *survivor) splitChunk(ctx context.Context, from store.Store, source form
 	if err != nil {
 		return err
 	}
+	var intact int64
+	for _, part := range parts {
+		intact += part.Size
+	}
+	if intact == chunk.Size { // the checksum is wrong although no batch is, so they are not the segment's
+		parts = nil
+	}
 	if len(parts) == 0 || parts[len(parts)-1].Next < chunk.Next {
 		parts = append(parts, format.Chunk{Next: chunk.Next})
 	}

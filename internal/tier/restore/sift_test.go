@@ -77,6 +77,14 @@ func TestChangedByteLosesOnlyItsBatch(t *testing.T) {
 	}
 }
 
+func TestIntactBatchesOfAnotherSegmentAreNotRestored(t *testing.T) {
+	batches := []record.Batch{batchAt(t, 0, []byte("own")), batchAt(t, 1, []byte("own"))}
+	other := slices.Concat(batchAt(t, 0, []byte("not")), batchAt(t, 1, []byte("not")))
+	if got := salvageChunk(t, batches, other, true, true); len(got) > 0 {
+		t.Errorf("restored %d bytes, want none", len(got))
+	}
+}
+
 func FuzzFindBatches(f *testing.F) {
 	f.Add([]byte(slices.Concat(batchAt(f, 0, nil)[1:], batchAt(f, 1, nil))))
 	f.Fuzz(func(t *testing.T, content []byte) {

@@ -65,12 +65,12 @@ func findSurvivors(ctx context.Context, s store.Store, source format.Partition, 
 	indexes := map[string]*format.Index{}
 	stems, _ := segmentNames(sizes, source, format.IndexSuffix)
 	for _, stem := range stems {
-		index, err := unlessDamaged(ctx, func() (*format.Index, error) { return loadAnyIndex(ctx, s, source, stem) })
+		index, err := unlessDamaged(ctx, func() (*format.Index, error) { return format.LoadAnyIndex(ctx, s, source, stem) })
 		if err != nil {
 			return nil, 0, err
 		}
 		if index != nil {
-			indexes[stem], end = index, max(end, indexEnd(index))
+			indexes[stem], end = index, max(end, index.End())
 		}
 	}
 	listed := map[string]format.Segment{}
@@ -98,29 +98,12 @@ func findSurvivors(ctx context.Context, s store.Store, source format.Partition, 
 		// Compaction can leave offsets without records at the end of a segment. Only the manifest
 		// and an intact index together show that those were not lost.
 		if !each.inManifest || each.indexLost {
-			each.Next = indexEnd(each.index)
+			each.Next = each.index.End()
 		}
 		found = append(found, each)
 	}
 	slices.SortStableFunc(found, func(a, b *survivor) int { return cmp.Compare(a.Base, b.Base) })
 	return found, end, nil
-}
-
-// loadAnyIndex downloads an index without comparing it with a manifest's segment.
-func loadAnyIndex(ctx context.Context, s store.Store, p format.Partition, stem string) (*format.Index, error) {
-	content, err := store.GetBytes(ctx, s, p.Prefix()+stem+format.IndexSuffix, format.DocumentBytesMax)
-	if err != nil {
-		return nil, err
-	}
-	return format.DecodeIndex(content)
-}
-
-// indexEnd returns the offset after the last batch of an index, or 0.
-func indexEnd(index *format.Index) int64 {
-	if len(index.Chunks) == 0 {
-		return 0
-	}
-	return index.Chunks[len(index.Chunks)-1].Next
 }
 
 // rebuildIndex downloads the object, and indexes its intact batches.
@@ -138,7 +121,7 @@ func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source fo
 		if limit = s.Next; misplaced {
 			limit = min(limit, savedEnd)
 		}
-		if indexEnd(index) > indexEnd(s.index) {
+		if index.End() > s.index.End() {
 			s.index = index
 		}
 		return index, err

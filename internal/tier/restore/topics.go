@@ -25,7 +25,7 @@ func (p *planner) planTopics(ctx context.Context) error {
 		return err
 	}
 	for _, saved := range selected {
-		t, err := p.planTopic(ctx, saved)
+		t, err := p.planTopic(ctx, saved, 0)
 		if err != nil {
 			return fmt.Errorf("topic %s: %w", saved.Name, err)
 		}
@@ -120,13 +120,18 @@ func (p *planner) selectTopic(selector string) (backup.Topic, error) {
 	return found[0], nil
 }
 
-func (p *planner) planTopic(ctx context.Context, saved backup.Topic) (*Topic, error) {
-	t := &Topic{Name: cmp.Or(p.options.Rename, saved.Name), SourceName: saved.Name, SourceID: saved.ID, Tiered: saved.Tiered()}
+// planTopic assumes that the backup selects the history that abandonedMs identifies, and starts again
+// if the partitions show another.
+func (p *planner) planTopic(ctx context.Context, saved backup.Topic, abandonedMs int64) (*Topic, error) {
+	t := &Topic{Name: cmp.Or(p.options.Rename, saved.Name), SourceName: saved.Name, SourceID: saved.ID, Tiered: saved.Tiered(), abandonedMs: abandonedMs}
 	if id, exists := p.cluster.topics[t.Name]; exists {
-		t.Restored, t.existingID = isCopy(id, saved.ID, t.Name, p.Target.Series), id
+		t.Restored, t.existingID = t.hasCopyID(id, p.Target.Series), id
 	}
 	if err := p.loadPartitions(ctx, t, saved); err != nil {
 		return nil, err
+	}
+	if i := slices.IndexFunc(t.Partitions, isAbandoned); i >= 0 && abandonedMs == 0 {
+		return p.planTopic(ctx, saved, t.Partitions[i].history.Abandoned.MarkedMs)
 	}
 	for _, partition := range t.Partitions {
 		t.Tiered = t.Tiered || partition.End > 0 // tiering was enabled after the backup
