@@ -342,6 +342,21 @@ func TestDamagedManifestDoesNotReplaceALogThatCannotRepairIt(t *testing.T) {
 	})
 }
 
+func TestAdoptionWaitsForTheRetentionThatARollbackHasUndone(t *testing.T) {
+	for _, uploaded := range []int{0, 10} {
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			keys := f.rollBack(uploaded, 0)
+			f.locked(func() { f.policy.Retention.Ms = 1 })
+			f.elect()
+			f.expectKept("with the snapshot's retention", keys)
+			f.locked(func() { f.policy.Retention.Ms = -1 })
+			if f.flush(); f.state().End != 40 || f.state().Start > 20 {
+				t.Errorf("with the later retention, the tier is %+v, want at least the offsets 20 to 39", f.state())
+			}
+		})
+	}
+}
+
 func TestRollbackIsMarkedWhileTheCommittedManifestIsLost(t *testing.T) {
 	withFixture(t, nil, func(t *testing.T, f *fixture) {
 		keys := f.rollBack(10, 0)

@@ -86,6 +86,10 @@ func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) 
 			return false, err
 		}
 	}
+	if was := m.Retention; was != nil && was.Exceeds(*st.Policy.retention()) {
+		return false, fmt.Errorf("%s%s continues the partition, as after a rollback of the cluster's disks, but the topic's retention is now shorter and could delete its records. "+
+			"To adopt it, set retention.ms=%d and retention.bytes=%d again", l.partition.Prefix(), m.Name, was.Ms, was.Bytes)
+	}
 	l.node.cfg.Logger.Warn("adopting a manifest that is newer than the metadata", "partition", l.String(), "manifest", m.Name, "committedVersion", st.Tier.Version)
 	m = m.Successor(max(m.Version, st.Tier.Version)+1, l.epoch)
 	if end := st.Log.EndOffset(); m.End > end {

@@ -62,6 +62,13 @@ type Policy struct {
 
 func (p Policy) limitsLocalLog() bool { return p.LocalRetention.Ms >= 0 || p.LocalRetention.Bytes >= 0 }
 
+func (p Policy) retention() *format.Retention {
+	if !p.Delete {
+		return &format.Retention{Ms: -1, Bytes: -1}
+	}
+	return &format.Retention{Ms: p.Retention.Ms, Bytes: p.Retention.Bytes}
+}
+
 // Leader maintains and reads the tiered records of a partition during one leader epoch. Methods
 // without a context never block, and may be called with the replica's lock held.
 type Leader struct {

@@ -188,5 +188,6 @@ func (l *Leader) write(st Status, m *format.Manifest, edit *upload) error {
 	if _, err := l.currentStatus(); err != nil {
 		return err
 	}
+	m.Retention = st.Policy.retention()
 	return m.Save(l.ctx, l.node.store, l.partition)
 }

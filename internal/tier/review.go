@@ -176,7 +176,7 @@ func (r *reviewer) compareManifest(m *format.Manifest, end int64, state *review)
 			state.equalTo = common
 		}
 	}
-	switch isCovered := end <= partitionEnd(r.st); {
+	switch isCovered := end <= r.st.Tier.End || end <= partitionEnd(r.st) && !hasGap(r.st); {
 	case err != nil:
 		return unreviewed, err
 	case isCovered && (outcome == format.Equal || outcome == format.FirstLacks && !isLater):

@@ -30,6 +30,7 @@
 //	manifest  topic, version, leader_epoch, created_ms
 //	          series?     the cluster's backup series
 //	          partitions? the number of the topic's partitions
+//	          retention?  the topic's ms and bytes, which are negative if they delete nothing
 //	          start, end, last_epoch
 //	          epochs      the start of each leader epoch
 //	          producers   the producer snapshot at end, as in a local .snapshot file

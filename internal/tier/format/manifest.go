@@ -47,6 +47,8 @@ type Manifest struct {
 	// Restored lists the offsets that a restore has provided, if one has created the partition. It
 	// lets a repeated restore tell lost offsets from those that compaction or retention has removed.
 	Restored []Range `json:"restored,omitempty"`
+	// Retention is the topic's when the manifest was written. It is nil in release 0.3.0.
+	Retention *Retention `json:"retention,omitempty"`
 	// Segments lists all segments that end after Start. Invariant: each starts where the previous
 	// one ends, the first at or before Start, and the last ends at End.
 	Segments []Segment `json:"-"`
@@ -56,6 +58,18 @@ type Manifest struct {
 	// spareUsed is shared with the successors, which share the array of Segments too. The first one
 	// that appends sets it, and may use the array's spare capacity. If it is nil, none may.
 	spareUsed *atomic.Bool
+}
+
+// Retention holds the limits that delete a topic's records. A negative one is none.
+type Retention struct {
+	Ms    int64 `json:"ms"`
+	Bytes int64 `json:"bytes"`
+}
+
+// Exceeds reports whether r keeps records that other deletes.
+func (r Retention) Exceeds(other Retention) bool {
+	exceeds := func(limit, other int64) bool { return other >= 0 && (limit < 0 || limit > other) }
+	return exceeds(r.Ms, other.Ms) || exceeds(r.Bytes, other.Bytes)
 }
 
 // Range is the offsets in [Start, End).
