@@ -402,6 +402,12 @@ var Bugs = []Bug{
 		Cause: "an uncommitted manifest listed a truncated segment, whose download was retried like one with a broken connection",
 		Fixed: "tier: treat a truncated segment as damage when comparing manifests",
 	},
+	{
+		Name:  "foreign-segment-blocks-election",
+		Seen:  "a partition stays without a leader after one replica got another log's segment file",
+		Cause: "that log never opened, so it was never reported, and the election waited for its report",
+		Fixed: "replica: treat another log's segment as missing if there are replicas",
+	},
 }
 
 // Plan reads the plan that shows the bug.
