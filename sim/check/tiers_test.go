@@ -106,14 +106,16 @@ func TestTierViolations(t *testing.T) {
 			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Name, nil))
 		}, []string{"object-overwritten"}},
 		"an abandoned manifest stays, although no record may be lost": {func(c *tieredCluster) {
-			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Name+".1"+format.AbandonedSuffix, nil))
+			c.commit(ab)
+			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+"1"+format.AbandonedSuffix, nil))
 			c.commit(ab, cd)
 			c.checkTiers(late)
 		}, []string{"object-orphaned"}},
 		"an abandoned manifest stays after an unclean election": {func(c *tieredCluster) {
 			c.Plan.Cluster.Topics[0].Config["unclean.leader.election.enable"] = "true"
 			c.Plan.Schedule = chaos.Schedule{{Kind: chaos.Crash, Target: chaos.Node(1)}}
-			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Name+".1"+format.AbandonedSuffix, nil))
+			c.commit(ab)
+			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+"1"+format.AbandonedSuffix, nil))
 			c.commit(ab, cd)
 			c.checkOrphans(late)
 		}, nil},

@@ -1,13 +1,14 @@
 package faults
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"path"
 	"slices"
 	"strings"
 
-	"odradek/broker/record"
 	"odradek/chaos"
 	"odradek/sim/check"
 	"odradek/sim/disksim"
@@ -125,18 +126,23 @@ func (t *Target) DecayActive(act chaos.Act) error {
 	})
 }
 
+// The positions of a batch's attributes, with which the bytes begin that its checksum covers, and of its
+// maximum timestamp. controlFlag is in the second byte of the attributes.
+const attributesAt, maxTimestampAt, controlFlag = 21, 35, 0x20
+
 // startsWithRecords reports whether a batch is the first of its segment, and is no marker.
 func startsWithRecords(b check.StoredBatch) bool {
-	return b.Position == 0 && !record.Batch(b.Content).IsControl()
+	return b.Position == 0 && b.Content[attributesAt+1]&controlFlag == 0
 }
 
 // replaceBatch puts another valid batch of the same size in the place of a stored one.
 func (t *Target) replaceBatch(d *disksim.Disk, at check.StoredBatch) (err error) {
-	original, other := at.Content, record.Batch(slices.Clone(at.Content))
-	other.SetMaxTimestamp(other.MaxTimestamp() + 1)
+	original, other := at.Content, slices.Clone(at.Content)
+	binary.BigEndian.PutUint64(other[maxTimestampAt:], binary.BigEndian.Uint64(other[maxTimestampAt:])+1)
+	binary.BigEndian.PutUint32(other[checksumAt:], crc32.Checksum(other[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
 	at.Content = other
 	t.Checks.Decayed(at)
-	for i := range record.HeaderSize {
+	for i := range other {
 		if mask := original[i] ^ other[i]; mask != 0 {
 			err = errors.Join(err, t.flipBits(d, at.File, at.Position+int64(i), mask))
 		}
