@@ -46,7 +46,7 @@ var disasters = map[string]func(*drill){
 		// Its log can't be opened.
 		d.up(3)
 		d.stop(1)
-		d.shell("rm 1/audit-0/partition.metadata")
+		d.shell("rm 1/audit-0/partition.metadata 1/audit-0/*.crc") // all that names its topic
 		d.up(1)
 		d.symptom("a replica is offline", d.doctor)
 		d.runBlock()
