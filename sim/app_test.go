@@ -42,8 +42,8 @@ func built(t *testing.T, pkg string, usesApp bool) *host.Program {
 }
 
 // appPlan kills two workers alternately. The kills are further apart than the workers' session
-// timeout, so that their group works in between. Their links are slow, so that a kill is likely to
-// come between two requests that belong together.
+// timeout and a rebalance, so that their group works in between. Their links are slow, so that a kill
+// is likely to come between two requests that belong together.
 func appPlan(args ...string) chaos.Plan {
 	plan := smallPlan()
 	plan.Phases = chaos.Phases{Calm: seconds(4), Faults: seconds(20), Heal: seconds(6), Read: seconds(3)}
@@ -54,8 +54,8 @@ func appPlan(args ...string) chaos.Plan {
 			At: seconds(5), For: seconds(18), Kind: chaos.NetworkDelay, Instance: worker.Name, Peer: chaos.PeerBrokers, Delay: seconds(0.05),
 		})
 	}
-	for i := range 6 {
-		plan.App.Kills = append(plan.App.Kills, chaos.Kill{At: seconds(6.03 + 3.17*float64(i)), For: seconds(0.4), Instance: 2 + i%2})
+	for i := range 5 {
+		plan.App.Kills = append(plan.App.Kills, chaos.Kill{At: seconds(6.03 + 4.17*float64(i)), For: seconds(0.4), Instance: 2 + i%2})
 	}
 	return plan
 }
