@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -69,15 +68,21 @@ func (h *Handler) initTransactional(c call, req *kmsg.InitProducerIDRequest, don
 
 // producerIDs is the unused remainder of this node's current block of producer IDs.
 type producerIDs struct {
-	mu        sync.Mutex
+	// turn is a lock that is held during a request to the controller. Waiting for a sync.Mutex can't
+	// be canceled, and stops the clock of a testing/synctest bubble.
+	turn      chan struct{}
 	from, end int64
 }
 
 // next returns an unused producer ID. If the block is exhausted it requests a new one from the
 // controller, and concurrent callers wait for that.
 func (p *producerIDs) next(ctx context.Context, h *Handler) (int64, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	select {
+	case p.turn <- struct{}{}:
+		defer func() { <-p.turn }()
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
 	if p.from == p.end {
 		req := kmsg.NewPtrAllocateProducerIDsRequest()
 		req.BrokerID, req.BrokerEpoch = h.NodeID, h.Controller.BrokerEpoch()

@@ -161,6 +161,7 @@ func New(c Config) *Handler {
 			return h.Quotas.MutateAll(who, sizes, force, time.Now())
 		}
 	}
+	h.ids.turn = make(chan struct{}, 1)
 	h.shareSessions.max = int(h.node.Shares.SessionsMax)
 	h.sessions = newSessionCache(int(h.node.FetchSessionsMax))
 	h.ctx, h.cancel = context.WithCancel(context.Background())

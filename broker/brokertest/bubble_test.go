@@ -2,9 +2,12 @@ package brokertest_test
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/brokertest"
 )
@@ -33,4 +36,37 @@ func TestStartWaitsForNoTimer(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The clock of a bubble stops while a goroutine waits for a sync.Mutex, so none may be held during a
+// request to another node.
+func TestConcurrentCallsWaitForASlowNetwork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.Start(t, brokertest.InMemory(), brokertest.Nodes(3), brokertest.Topic("t", 3))
+		node := c.Node(c.Controller().ID%3 + 1)
+		node.SlowNetwork(100 * time.Millisecond)
+		var calls sync.WaitGroup
+		for i := range 20 {
+			client, err := kgo.NewClient(kgo.SeedBrokers(node.Address()), kgo.Dialer(c.Dial))
+			if err != nil {
+				t.Fatal(err)
+			}
+			calls.Go(func() {
+				defer client.Close()
+				time.Sleep(time.Duration(i) * 10 * time.Millisecond)
+				if _, _, err := client.ProducerID(t.Context()); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		calls.Wait()
+		for range 2 {
+			calls.Go(func() {
+				if err := node.Shutdown(); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		calls.Wait()
+	})
 }

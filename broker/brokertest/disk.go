@@ -8,7 +8,8 @@ import (
 )
 
 // SlowDisk delays each of the node's reads, writes and syncs by delay. A delay of 0 restores normal
-// speed.
+// speed. In a synctest bubble, send one request at a time: logs hold a sync.Mutex during disk
+// operations, and waiting for one stops the bubble's clock.
 func (n *Node) SlowDisk(delay time.Duration) {
 	n.setHook(func(op memenv.Op) error {
 		switch op.Kind {

@@ -28,8 +28,9 @@ type Node struct {
 	// metadata is signalled when the process gets new metadata or stops.
 	metadata broadcast.Signal
 
-	// lifecycleMu serializes starting and stopping the process.
-	lifecycleMu sync.Mutex
+	// lifecycle serializes starting and stopping the process. It is a channel, because waiting for a
+	// sync.Mutex stops the clock of a synctest bubble.
+	lifecycle chan struct{}
 
 	mu           sync.Mutex
 	broker       *broker.Broker // nil if the process is not running
@@ -43,7 +44,7 @@ type Node struct {
 }
 
 func newNode(c *Cluster, id int) *Node {
-	n := &Node{ID: id, cluster: c, disk: memenv.NewDisk(), address: "127.0.0.1:0"}
+	n := &Node{ID: id, cluster: c, disk: memenv.NewDisk(), address: "127.0.0.1:0", lifecycle: make(chan struct{}, 1)}
 	if c.options.inMemory {
 		n.address = fmt.Sprintf("%s:9092", hostName(id))
 	}
@@ -65,12 +66,16 @@ func (n *Node) running() *broker.Broker {
 	return n.broker
 }
 
+func (n *Node) lockLifecycle() (unlock func()) {
+	n.lifecycle <- struct{}{}
+	return func() { <-n.lifecycle }
+}
+
 // Start restarts the process after Kill, PowerLoss or Shutdown, at the same address and with the
 // data that its disk kept. It returns once the process is listening; use AwaitReady to wait until
 // it can lead. It does nothing if the node is running.
 func (n *Node) Start() error {
-	n.lifecycleMu.Lock()
-	defer n.lifecycleMu.Unlock()
+	defer n.lockLifecycle()()
 	if n.running() != nil {
 		return nil
 	}
@@ -158,8 +163,7 @@ func (n *Node) PowerLoss() {
 // will use. The old broker is then closed normally to stop its goroutines. That has no visible
 // effect, because its connections are closed and its disk is discarded.
 func (n *Node) crash(remains func(*memenv.Disk) *memenv.Disk) {
-	n.lifecycleMu.Lock()
-	defer n.lifecycleMu.Unlock()
+	defer n.lockLifecycle()()
 	n.mu.Lock()
 	b := n.broker
 	n.broker, n.killed = nil, true
@@ -181,8 +185,7 @@ const shutdownMax = 10 * time.Second
 // Shutdown stops the node gracefully: it transfers its leaderships, if another node can take them,
 // and closes its logs.
 func (n *Node) Shutdown() error {
-	n.lifecycleMu.Lock()
-	defer n.lifecycleMu.Unlock()
+	defer n.lockLifecycle()()
 	b := n.running()
 	if b == nil {
 		return nil

@@ -27,7 +27,9 @@ type peer struct {
 	next    uint32
 	waiting map[uint32]chan responseFrame
 	err     error
-	writeMu sync.Mutex
+	// writing is a lock that is held while a request is written. Waiting for a sync.Mutex would
+	// stop the clock of a testing/synctest bubble.
+	writing chan struct{}
 }
 
 func dialPeer(ctx context.Context, network env.Net, address string, broken func()) (*peer, error) {
@@ -37,7 +39,7 @@ func dialPeer(ctx context.Context, network env.Net, address string, broken func(
 	if err != nil {
 		return nil, err
 	}
-	p := &peer{conn: conn, broken: broken, waiting: map[uint32]chan responseFrame{}}
+	p := &peer{conn: conn, broken: broken, waiting: map[uint32]chan responseFrame{}, writing: make(chan struct{}, 1)}
 	if _, err := conn.Write([]byte{streamRequests}); err != nil {
 		conn.Close()
 		return nil, err
@@ -106,10 +108,10 @@ func (p *peer) call(ctx context.Context, key, version int16, body []byte) (respo
 	p.waiting[f.correlation] = to
 	p.mu.Unlock()
 
-	p.writeMu.Lock()
+	p.writing <- struct{}{}
 	p.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	_, err := p.conn.Write(f.append(nil))
-	p.writeMu.Unlock()
+	<-p.writing
 	if err != nil {
 		p.fail(err)
 	}
