@@ -13,11 +13,11 @@
 //	00000000000000000000.timeindex  time index: entries of 12 bytes, big-endian
 //	                                  timestamp int64 | relative offset int32: no record before it is later
 //	00000000000000000000.txnindex   aborted transactions, if there are any; format in aborted.go
+//	00000000000000000000.*.first    empty; its name has the partition and the first batch's CRC (firstbatch.go)
 //	00000000000000000042.snapshot   producers as of offset 42; format in producersnapshot.go, scheduled in snapshots.go
 //	leader-epoch-checkpoint         Kafka's text: version 0, number of entries, lines "epoch start-offset"
 //	leader-epoch-checkpoint.*.crc   empty; its name has the partition and that file's CRC-32C (epochchecksum.go)
 //	leader-epoch-7-from-42          empty; the epoch of the last batches, while the log is open (epochnote.go)
-//	first-batch-42-9f3c01aa         empty; the CRC of the batch that starts segment 42 (firstbatch.go)
 //	segment-digest-checkpoint       text: sums of the batch headers of compacted segments (digestfile.go)
 //	gap-checkpoint                  text: version 1, segment, CRC-32C; see gaps.go
 //	purged-offset-checkpoint        text: version 1, offset, CRC-32C; see Log.PurgedOffset

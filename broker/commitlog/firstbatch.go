@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 	"sort"
+	"strconv"
 	"strings"
 
 	"odradek/broker/env"
@@ -18,36 +19,45 @@ import (
 // as from the wrong backup, would pass for intact records. So an empty file has the CRC of each
 // segment's first batch in its name, and Open compares the two:
 //
-//	first-batch-<base offset>-<CRC in hex>
+//	<base offset in 20 digits>.<Options.Owner>.<CRC in hex>.first
+//
+// The name makes it one of the segment's files, which are copied and deleted together. A note that
+// was copied from another log is ignored.
 //
 // The note is created after the batch is written, and needs no fsync, because a segment without one
 // is trusted. It is durably removed before other records get that offset. Compaction and repair need
 // not update it, because batches that they may have rewritten are not compared.
 
-const (
-	firstBatchPrefix = "first-batch-"
-	firstBatchFormat = firstBatchPrefix + "%d-%x"
-)
+const firstBatchSuffix = ".first"
 
 // firstBatchNote states the CRC of the batch that starts the segment with a base offset.
 type firstBatchNote struct {
-	base int64
-	crc  uint32
+	base  int64
+	owner string
+	crc   uint32
 }
 
-func (n firstBatchNote) name() string { return fmt.Sprintf(firstBatchFormat, n.base, n.crc) }
+func (n firstBatchNote) name() string {
+	return segmentName(n.base, fmt.Sprintf(".%s.%08x%s", n.owner, n.crc, firstBatchSuffix))
+}
 
 func parseFirstBatchNote(name string) (n firstBatchNote, ok bool) {
-	ok = strings.HasPrefix(name, firstBatchPrefix) && scanLine(name, firstBatchFormat, &n.base, &n.crc)
-	return n, ok && n.name() == name
+	if !strings.HasSuffix(name, firstBatchSuffix) || strings.Count(name, ".") != 3 {
+		return n, false
+	}
+	parts := strings.Split(name, ".")
+	base, ok := parseSegmentName(parts[0], "")
+	crc, err := strconv.ParseUint(parts[2], 16, 32)
+	n = firstBatchNote{base, parts[1], uint32(crc)}
+	return n, ok && err == nil && n.name() == name
 }
 
 // firstBatchNotes holds the notes that may exist, in the order of their base offsets.
 type firstBatchNotes []firstBatchNote
 
-func firstBatchNotesAmong(names []string) (notes firstBatchNotes) {
+func firstBatchNotesAmong(owner string, names []string) (notes firstBatchNotes) {
 	for _, name := range names {
-		if n, ok := parseFirstBatchNote(name); ok {
+		if n, ok := parseFirstBatchNote(name); ok && n.owner == owner {
 			notes = append(notes, n)
 		}
 	}
@@ -65,6 +75,10 @@ func (notes firstBatchNotes) of(base int64) firstBatchNotes {
 	return notes[notes.from(base):notes.from(base+1)]
 }
 
+func (notes firstBatchNotes) has(base int64, crc uint32) bool {
+	return slices.ContainsFunc(notes.of(base), func(n firstBatchNote) bool { return n.crc == crc })
+}
+
 // identifiesSegment reports whether the first batch of the segment at base has the CRC that it had
 // when it was produced. A repair recreates markers with other timestamps.
 func identifiesSegment(header record.Batch, base int64) bool {
@@ -79,7 +93,7 @@ func (notes firstBatchNotes) check(base int64, file io.ReaderAt, size int64) err
 		return nil
 	}
 	isForeign := func(b record.Batch) bool {
-		return identifiesSegment(b, base) && !slices.Contains(notes, firstBatchNote{base, b.CRC()})
+		return identifiesSegment(b, base) && !notes.has(base, b.CRC())
 	}
 	scan := lookupScanner(file, 0, size)
 	defer scan.release()
@@ -111,7 +125,7 @@ func (e *ForeignSegmentError) Unwrap() error { return ErrMixed }
 // were loaded with the right CRC.
 func (o *opener) checkFirstBatches(sizes []int64) error {
 	for i, s := range o.segments {
-		if s.size == 0 || !slices.Contains(o.firstBatches.of(s.base), firstBatchNote{s.base, s.firstCRC}) {
+		if s.size == 0 || !o.firstBatches.has(s.base, s.firstCRC) {
 			if err := o.firstBatches.check(s.base, s.file, sizes[i]); err != nil {
 				return err
 			}
@@ -121,9 +135,9 @@ func (o *opener) checkFirstBatches(sizes []int64) error {
 }
 
 // VerifyFirstBatches returns ErrMixed if a segment file in a log's directory is another log's. names
-// are the entries of the directory.
-func VerifyFirstBatches(disk env.Disk, dir string, names []string) error {
-	notes := firstBatchNotesAmong(names)
+// are the entries of the directory, and owner is the log's Options.Owner.
+func VerifyFirstBatches(disk env.Disk, dir, owner string, names []string) error {
+	notes := firstBatchNotesAmong(owner, names)
 	for _, name := range names {
 		base, ok := parseSegmentName(name, logSuffix)
 		if !ok || len(notes.of(base)) == 0 {
@@ -176,7 +190,7 @@ func (l *Log) noteFirstBatch(header record.Batch) {
 			return l.segments[l.segmentAt(n.base)].base != n.base && l.remove(n.name()) == nil
 		})
 	}
-	n := firstBatchNote{l.active().base, header.CRC()}
+	n := firstBatchNote{l.active().base, l.syncer.owner, header.CRC()}
 	if !identifiesSegment(header, n.base) {
 		return
 	}

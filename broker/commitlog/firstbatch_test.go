@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"odradek/broker/env"
+	"odradek/broker/record"
 )
 
 func TestSegmentOfAnotherLogIsRejected(t *testing.T) {
@@ -26,9 +27,11 @@ func TestSegmentOfAnotherLogIsRejected(t *testing.T) {
 			}
 			file := l.path(segmentName(base, logSuffix))
 			must(t, env.WriteFileAtomic(disk, file, foreign[file]))
+			copied := firstBatchNote{base, "other", record.Batch(foreign[file]).CRC()}
+			must(t, env.WriteFileAtomic(disk, l.path(copied.name()), nil))
 			_, err := Open(disk, testDir, l.configuration(), inline)
 			wantErr(t, err, ErrMixed)
-			wantErr(t, VerifyFirstBatches(disk, testDir, names(t, disk)), ErrMixed)
+			wantErr(t, VerifyFirstBatches(disk, testDir, "", names(t, disk)), ErrMixed)
 
 			advised := err.Error()[strings.LastIndexByte(err.Error(), ' ')+1:]
 			must(t, disk.Remove(l.path(advised)))
@@ -66,7 +69,7 @@ func TestNotesOfFirstBatchesFollowTheLog(t *testing.T) {
 		must(t, errors.Join(err, l.Sync(l.EndOffset())))
 		openLog(t, crashCopy(t, disk), l.configuration())
 	}
-	notes := slices.DeleteFunc(names(t, disk), func(name string) bool { return !strings.HasPrefix(name, firstBatchPrefix) })
+	notes := slices.DeleteFunc(names(t, disk), func(name string) bool { return !strings.HasSuffix(name, firstBatchSuffix) })
 	if len(notes) < 2 || len(notes) > 10 {
 		t.Errorf("two segments have the notes %v", notes)
 	}

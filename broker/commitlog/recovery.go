@@ -117,7 +117,7 @@ func (o *opener) open(opts Options) error {
 		return err
 	}
 	o.rejectTorn, o.fetchable, o.anyGap, o.setAside = opts.Whole, opts.Cut, opts.AnyGap, opts.SetAside
-	o.anyEpoch, o.syncer.notes.files, o.firstBatches = opts.AnyEpoch, epochNotesAmong(names), firstBatchNotesAmong(names)
+	o.anyEpoch, o.syncer.notes.files, o.firstBatches = opts.AnyEpoch, epochNotesAmong(names), firstBatchNotesAmong(opts.Owner, names)
 	if err := o.loadPurged(names, bases); err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (o *opener) open(opts Options) error {
 	}
 	if o.thorough {
 		// Another log's segment must not make the ones that it overlaps obsolete.
-		if err := VerifyFirstBatches(o.disk, o.dir, names); err != nil {
+		if err := VerifyFirstBatches(o.disk, o.dir, opts.Owner, names); err != nil {
 			return err
 		}
 		if bases, err = o.removeObsolete(bases); err != nil {

@@ -94,14 +94,15 @@ func (p *partition) checkOwner() error {
 		return err
 	}
 	p.report.Files++
-	if err := commitlog.VerifyFirstBatches(p.disk, p.dir, p.names); errors.Is(err, commitlog.ErrMixed) {
-		p.report.file(p.dir, "%v", err)
-	} else if err != nil {
-		return err
-	}
 	topicID, err := replica.DecodePartitionMetadata(content)
 	if kind, _, index := commitlog.ParseDirName(path.Base(p.dir)); err == nil && kind != commitlog.DirOther {
-		err = commitlog.VerifyOwner(replica.LogOwner(topicID, index), p.names)
+		owner := replica.LogOwner(topicID, index)
+		if err := commitlog.VerifyFirstBatches(p.disk, p.dir, owner, p.names); errors.Is(err, commitlog.ErrMixed) {
+			p.report.file(p.dir, "%v", err)
+		} else if err != nil {
+			return err
+		}
+		err = commitlog.VerifyOwner(owner, p.names)
 	}
 	if err != nil {
 		p.report.file(p.path(commitlog.OwnerFile), "%v", err)
