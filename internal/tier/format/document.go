@@ -43,21 +43,24 @@ func EncodeDocument(kind string, value any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(fmt.Appendf(nil, "odradek %s %d %08x\n", kind, documentVersion, crc32.Checksum(body, castagnoli)), body...), nil
+	return append([]byte(documentHeader(kind, body)+"\n"), body...), nil
+}
+
+func documentHeader(kind string, body []byte) string {
+	return fmt.Sprintf("odradek %s %d %08x", kind, documentVersion, crc32.Checksum(body, castagnoli))
 }
 
 // DecodeDocument verifies a document of the given kind, and stores its content in value.
 func DecodeDocument(kind string, content []byte, value any) error {
 	header, body, _ := bytes.Cut(content, []byte("\n"))
 	var version int
-	var checksum uint32
-	if _, err := fmt.Sscanf(string(header[:min(len(header), 64)]), "odradek "+kind+" %d %x", &version, &checksum); err != nil {
+	if _, err := fmt.Sscanf(string(header[:min(len(header), 64)]), "odradek "+kind+" %d %x", &version, new(uint32)); err != nil {
 		return fmt.Errorf("%w: it does not start with the header of a %s", ErrCorrupt, kind)
 	}
 	if version != documentVersion {
 		return fmt.Errorf("the %s has format version %d, but this release reads only version %d", kind, version, documentVersion)
 	}
-	if crc32.Checksum(body, castagnoli) != checksum {
+	if string(header) != documentHeader(kind, body) {
 		return fmt.Errorf("%w: checksum mismatch in the %s", ErrCorrupt, kind)
 	}
 	if err := json.Unmarshal(body, value); err != nil {

@@ -152,6 +152,20 @@ func TestDocumentHeader(t *testing.T) {
 	}
 }
 
+func TestEveryFlippedBitOfADocumentIsDetected(t *testing.T) {
+	for value := range 50 {
+		content, err := EncodeDocument("index", value)
+		testutil.Must(t, err)
+		for bit := range 8 * len(content) {
+			content[bit/8] ^= 1 << (bit % 8)
+			if DecodeDocument("index", content, new(int)) == nil {
+				t.Fatalf("%q is accepted", content)
+			}
+			content[bit/8] ^= 1 << (bit % 8)
+		}
+	}
+}
+
 func TestEpochEndOffset(t *testing.T) {
 	history := Epochs{{2, 10}, {5, 20}}
 	for epoch, want := range map[int32]Epoch{1: {1, 10}, 2: {2, 20}, 4: {2, 20}, 5: {5, -1}, 6: {5, -1}} {
