@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 	"strings"
 
 	"odradek/broker/record"
@@ -209,10 +210,17 @@ func (r *reviewer) reviewSegment(s format.Segment, state *review) (verdict, erro
 	case r.isContested(s.Stem+format.LogSuffix, state):
 		return contested, nil
 	}
-	// No checksum covers a batch's offset, so a second download must confirm a difference.
-	for i := 0; i < 2 && s.Base < partitionEnd(r.st); i++ {
-		if lacks, err := r.lacksRecordsOf(s); err != nil || !lacks {
-			return garbage, err
+	// A download may be corrupted in transit, so only an intact one without a difference decides alone.
+	for found, missed := 0, 0; found < 2 && s.Base < partitionEnd(r.st); {
+		switch lacks, intact, err := r.lacksRecordsOf(s, found > 0); {
+		case err != nil:
+			return unreviewed, err
+		case lacks:
+			found++
+		case intact || missed > 0:
+			return garbage, nil
+		default:
+			missed++
 		}
 	}
 	return abandoned, nil
@@ -221,10 +229,20 @@ func (r *reviewer) reviewSegment(s format.Segment, state *review) (verdict, erro
 // comparedBatches is the number of a segment's batch headers that are compared at a time.
 const comparedBatches = 10000
 
-// lacksRecordsOf downloads a segment, and reports whether the partition lacks some of its intact records.
-func (r *reviewer) lacksRecordsOf(s format.Segment) (lacks bool, err error) {
+// lacksRecordsOf downloads a segment, and reports whether the partition lacks some of the records before
+// the first damage, and whether there is no damage.
+//
+// A batch's CRC does not cover its offset, so a gap is due either to compaction or to damage. With
+// checkGaps, which can cost another download, the two are told apart.
+func (r *reviewer) lacksRecordsOf(s format.Segment, checkGaps bool) (lacks, intact bool, err error) {
 	if err := r.node.confirmRate.wait(r.ctx, s.Size); err != nil {
-		return false, err
+		return false, false, err
+	}
+	damagedFrom, indexed := int64(math.MaxInt64), true
+	if checkGaps {
+		if damagedFrom, indexed, err = r.firstDamagedChunk(s); err != nil {
+			return false, false, err
+		}
 	}
 	var run []record.Batch
 	compare := func() {
@@ -233,20 +251,54 @@ func (r *reviewer) lacksRecordsOf(s format.Segment) (lacks bool, err error) {
 		}
 		run = run[:0]
 	}
+	next, position, misplaced := s.Base, int64(0), false
+	visit := func(batch record.Batch) {
+		if batch.BaseOffset() != next && !misplaced && !lacks && err == nil {
+			if misplaced = position >= damagedFrom; !indexed {
+				var own record.Batch
+				own, err = r.ownBatchAt(r.st, r.committed, next)
+				misplaced = own != nil && own.CRC() == batch.CRC() && own.BaseOffset() != batch.BaseOffset()
+			}
+		}
+		if next, position = batch.NextOffset(), position+int64(len(batch)); misplaced {
+			return
+		}
+		lacks = lacks || !batch.IsControl() && batch.LastOffset() >= partitionEnd(r.st)
+		if run = append(run, bytes.Clone(batch[:record.HeaderSize])); len(run) == comparedBatches {
+			compare()
+		}
+	}
 	key := r.partition.Prefix() + s.Stem + format.LogSuffix
 	body, readErr := r.node.store.Get(r.ctx, key, 0, -1)
 	if readErr == nil {
 		defer body.Close()
-		readErr = format.NewBuilder(s.Base, math.MaxInt64, r.epoch, math.MaxInt64).AddAll(body, s.Size, func(batch record.Batch) {
-			lacks = lacks || !batch.IsControl() && batch.LastOffset() >= partitionEnd(r.st)
-			if run = append(run, bytes.Clone(batch[:record.HeaderSize])); len(run) == comparedBatches {
-				compare()
-			}
-		})
+		readErr = format.NewBuilder(s.Base, math.MaxInt64, r.epoch, math.MaxInt64).AddAll(body, s.Size, visit)
 	}
 	if readErr != nil && !format.IsDamage(readErr) {
-		return false, fmt.Errorf("read %s: %w", key, readErr)
+		return false, false, fmt.Errorf("read %s: %w", key, readErr)
 	}
 	compare()
-	return lacks, err
+	return lacks, readErr == nil && !misplaced, err
+}
+
+// firstDamagedChunk returns the position of the first chunk of a segment that does not match its index, or
+// math.MaxInt64. indexed is false if the index can't be used.
+func (r *reviewer) firstDamagedChunk(s format.Segment) (position int64, indexed bool, err error) {
+	x, err := format.UnlessDamaged(func() (*format.Index, error) { return format.LoadAnyIndex(r.ctx, r.node.store, r.partition, s.Stem) })
+	if x == nil {
+		return math.MaxInt64, false, err
+	}
+	// The chunks of a truncated object can't be requested.
+	complete := sort.Search(len(x.Chunks), func(i int) bool { return x.Chunks[i].Position+x.Chunks[i].Size > s.Size })
+	var intact int
+	for attempt := 0; attempt < 2 && intact < complete; attempt++ {
+		more, err := format.VerifyChunks(r.ctx, r.node.store, r.partition, s, x.Chunks[intact:complete])
+		if intact += more; err != nil && !format.IsDamage(err) {
+			return 0, true, err
+		}
+	}
+	if intact == complete {
+		return math.MaxInt64, true, nil
+	}
+	return x.Chunks[intact].Position, true, nil
 }
