@@ -290,6 +290,35 @@ func TestTruncatedSegmentOfAnUncommittedManifestDoesNotBlockSweeps(t *testing.T)
 	})
 }
 
+// A batch's CRC does not cover its offset.
+func TestDamagedOffsetInAnUncommittedSegmentIsNoOtherHistory(t *testing.T) {
+	for _, indexed := range []bool{true, false} {
+		for _, bit := range []int{1, 3, 40} {
+			withFixture(t, nil, func(t *testing.T, f *fixture) {
+				f.fill(20)
+				f.flush()
+				segment := f.keys(format.LogSuffix)[0]
+				content, err := store.GetBytes(t.Context(), &f.Memory, segment, 1<<20)
+				testutil.Must(t, err)
+				stem := partition.Prefix() + format.NewStem(0, f.epoch)
+				if indexed {
+					index := strings.TrimSuffix(segment, format.LogSuffix) + format.IndexSuffix
+					testutil.Must(t, f.Copy(t.Context(), index, stem+format.IndexSuffix))
+				}
+				second := format.BatchesFrom(content, 1)[0]
+				second.SetBaseOffset(second.BaseOffset() ^ 1<<bit)
+				testutil.Must(t, store.PutBytes(t.Context(), &f.Memory, stem+format.LogSuffix, content))
+				f.elect()
+				pass(2)
+				f.flush()
+				if stored, used := f.objects(); stored != used {
+					t.Errorf("with bit %d flipped, the store has %v, want only the %d committed objects", bit, f.keys(""), used)
+				}
+			})
+		}
+	}
+}
+
 func TestEqualLastRecordDoesNotHideAnotherHistory(t *testing.T) {
 	for _, later := range []int{0, 5} { // records of the abandoned history after the equal one
 		for _, manifestLost := range []bool{false, true} {
@@ -369,6 +398,27 @@ func TestRollbackIsMarkedWhileTheCommittedManifestIsLost(t *testing.T) {
 			t.Errorf("the mark is %+v, want it to list %s", mark, keys[0])
 		}
 	})
+}
+
+func TestAdoptionRejectsAppendsOnlyIfTheManifestEndsAfterTheLog(t *testing.T) {
+	for written, want := range map[int64]bool{20: true, 40: false} {
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			f.fill(10)
+			f.flush()
+			snapshot := f.state()
+			f.fill(30)
+			f.flush()
+			f.leader.Stop()
+			pass(1)
+			testutil.Must(t, f.log.TruncateTo(written))
+			f.locked(func() { f.tier = snapshot })
+			f.inject(faults{manifestRejected: true})
+			f.elect()
+			if pass(1); len(f.keys(format.ManifestSuffix)) != 2 || f.leader.Adopting() != want {
+				t.Errorf("with %d records and the manifests %v, Adopting = %v, want %v", written, f.keys(format.ManifestSuffix), !want, want)
+			}
+		})
+	}
 }
 
 func TestAdoptionAbortsTransactionsThatNoCoordinatorKnows(t *testing.T) {

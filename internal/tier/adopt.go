@@ -73,9 +73,9 @@ func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) 
 	}
 	defer l.adopting.Store(false)
 	var st Status
-	for _, final := range []bool{false, true} { // appends wait only for the second pass
+	for _, final := range []bool{false, true} { // appends are rejected only from the second pass on
 		compared := st.HighWatermark
-		l.adopting.Store(final)
+		l.adopting.Store(final && m.End > st.Log.EndOffset())
 		if st, err = l.currentStatus(); err != nil {
 			return false, err
 		}
@@ -155,8 +155,8 @@ func (l *Leader) endProducers(m *format.Manifest, logEnd int64) error {
 	return err
 }
 
-// Adopting reports whether the leader is adopting a manifest. The replica must then append nothing,
-// because the manifest may have other records at the same offsets.
+// Adopting reports whether the leader is adopting a manifest that ends after the log. The replica must
+// then append nothing, because the manifest has other records at the same offsets.
 func (l *Leader) Adopting() bool { return l.adopting.Load() }
 
 // isSameHistory reports whether m has the partition's record at the last offset that both reach. It

@@ -408,6 +408,18 @@ var Bugs = []Bug{
 		Cause: "that log never opened, so it was never reported, and the election waited for its report",
 		Fixed: "replica: treat another log's segment as missing if there are replicas",
 	},
+	{
+		Name:  "damaged-offset-marks-history",
+		Seen:  "no object of a partition is deleted any more, as after a rollback that has not happened",
+		Cause: "a replaced segment had a damaged offset, which no batch's CRC covers, so it seemed to have other records",
+		Fixed: "tier: tell damaged offsets from the records of another history",
+	},
+	{
+		Name:  "adoption-rejects-writes",
+		Seen:  "a leader fails a write with NOT_LEADER_OR_FOLLOWER, although it stays the leader",
+		Cause: "it rejected appends while it adopted a manifest, even if that ended before the log",
+		Fixed: "tier: accept writes while adopting a manifest within the log",
+	},
 }
 
 // Plan reads the plan that shows the bug.
