@@ -401,8 +401,14 @@ func TestFastClocksShortenGuaranteedRetention(t *testing.T) {
 			t.Errorf("schedule %v: got %+v, want head %vs, lag %vs, tombstones %vs", c.schedule, got, c.head, c.lag, c.tombstones)
 		}
 	}
-	delete(config, "retention.ms")
 	p.Schedule = nil
+	for topic, want := range map[string]Duration{"t0": 0, "other": seconds(7)} {
+		p.Producers = []Producer{{Topics: []string{topic}, Library: Librdkafka}}
+		if got := p.Promises().Vanish("t0"); got.CompactedAfter != int64(want) {
+			t.Errorf("with records without timestamps in %s, got %+v, want lag %v", topic, got, want)
+		}
+	}
+	delete(config, "retention.ms")
 	if got := p.Promises().Vanish("t0"); got.Head {
 		t.Errorf("default retention may delete records within a run: %+v", got)
 	}

@@ -79,7 +79,8 @@ func (p *Plan) Promises() history.Promises {
 		}
 		if v := p.vanishing(t, p.Schedule.clockAheadMax()); v.Head || v.Compacted {
 			if slices.Contains(p.Timeless(), t.Name) {
-				v.HeadAfter = 0 // a record without a timestamp is deleted with the rest of its segment
+				// As in Kafka, a record without a timestamp is as old as the others of its segment.
+				v.HeadAfter, v.CompactedAfter = 0, 0
 			}
 			out.Vanishing = append(out.Vanishing, v)
 		}
