@@ -63,6 +63,10 @@ var mishaps = map[string]func(*fixture){
 	"segment corrupted":  func(f *fixture) { f.edit(f.keys(format.LogSuffix)[1], flipLast) },
 	"index corrupted":    func(f *fixture) { f.edit(f.keys(format.IndexSuffix)[1], flipLast) },
 	"manifest corrupted": func(f *fixture) { f.edit(f.keys(format.ManifestSuffix)[0], flipLast) },
+	"index replaced, so corrupted": func(f *fixture) {
+		keys := f.keys(format.IndexSuffix)
+		testutil.Must(f.t, f.Copy(f.node.ctx, keys[0], keys[1]))
+	},
 }
 
 func TestSweepUploadsLostObjectsAgain(t *testing.T) {

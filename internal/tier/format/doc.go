@@ -24,7 +24,8 @@
 // KIND is the suffix, and VERSION is 1. Times are Unix milliseconds, binary values are base64, and
 // next and end are exclusive. Fields marked with ? may be absent.
 //
-//	index     chunks      ranges of whole batches, in which the segment is downloaded:
+//	index     stem?       the object's name without its suffix
+//	          chunks      ranges of whole batches, in which the segment is downloaded:
 //	                      next, position, size, crc (CRC-32C), max_timestamp
 //	          aborted     transactions that overlap the segment: producer, first, last (the marker)
 //	manifest  topic, version, leader_epoch, created_ms

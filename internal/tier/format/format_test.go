@@ -166,6 +166,27 @@ func TestEveryFlippedBitOfADocumentIsDetected(t *testing.T) {
 	}
 }
 
+func TestIndexOfAnotherSegmentIsCorrupt(t *testing.T) {
+	segment := Segment{Stem: NewStem(100, 1), Base: 100, Next: 200, Size: 70}
+	chunks := func(next int64) []Chunk { return []Chunk{{Next: next, Size: 70}} }
+	for _, c := range []struct {
+		index   Index
+		corrupt bool
+	}{
+		{Index{Stem: segment.Stem, Chunks: chunks(200)}, false},
+		{Index{Stem: NewStem(100, 1), Chunks: chunks(200)}, true},
+		{Index{Chunks: chunks(101)}, false},
+		{Index{Chunks: chunks(100)}, true},
+		{Index{Chunks: chunks(300)}, true},
+	} {
+		var s store.Memory
+		testutil.Must(t, saveDocument(t.Context(), &s, partition.Prefix()+segment.Stem+IndexSuffix, "index", c.index))
+		if _, err := LoadIndex(t.Context(), &s, partition, segment); errors.Is(err, ErrCorrupt) != c.corrupt {
+			t.Errorf("LoadIndex of %+v = %v, want corrupt = %v", c.index, err, c.corrupt)
+		}
+	}
+}
+
 func TestEpochEndOffset(t *testing.T) {
 	history := Epochs{{2, 10}, {5, 20}}
 	for epoch, want := range map[int32]Epoch{1: {1, 10}, 2: {2, 20}, 4: {2, 20}, 5: {5, -1}, 6: {5, -1}} {

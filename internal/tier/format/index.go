@@ -12,6 +12,9 @@ import (
 
 // Index describes the content of a segment's .log object.
 type Index struct {
+	// Stem is that of the segment, and exposes an index that was copied over another. SaveIndex sets
+	// it. The indexes of release 0.3.0 have none.
+	Stem string `json:"stem,omitempty"`
 	// Chunks divide the object without gaps, in the order of their offsets.
 	Chunks []Chunk `json:"chunks"`
 	// Aborted lists the aborted transactions that overlap the segment, by first offset. Their
@@ -74,7 +77,7 @@ func DecodeIndex(content []byte) (*Index, error) {
 
 // SaveIndex stores the index of a segment.
 func SaveIndex(ctx context.Context, s store.Store, p Partition, segment Segment, x *Index) error {
-	return saveDocument(ctx, s, p.Prefix()+segment.Stem+IndexSuffix, "index", x)
+	return saveDocument(ctx, s, p.Prefix()+segment.Stem+IndexSuffix, "index", Index{segment.Stem, x.Chunks, x.Aborted})
 }
 
 // LoadAnyIndex downloads an index without comparing it with a manifest's segment.
@@ -87,6 +90,10 @@ func LoadAnyIndex(ctx context.Context, s store.Store, p Partition, stem string) 
 	x, err := DecodeIndex(content)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	name, _ := ParseName(stem + IndexSuffix)
+	if x.Stem != "" && x.Stem != stem || len(x.Chunks) > 0 && x.Chunks[0].Next <= name.Number {
+		return nil, fmt.Errorf("%s: %w: it has the content of another index", key, ErrCorrupt)
 	}
 	return x, nil
 }

@@ -62,20 +62,25 @@ func segmentNames(sizes map[string]int64, source format.Partition, suffix string
 // any index shows the partition to have reached. m is the partition's manifest, which may be empty,
 // and savedEnd its end in the backup.
 func findSurvivors(ctx context.Context, s store.Store, source format.Partition, sizes map[string]int64, m *format.Manifest, savedEnd int64) (found []*survivor, end int64, err error) {
+	listed := map[string]format.Segment{}
+	for _, segment := range m.Segments {
+		listed[segment.Stem] = segment
+	}
 	indexes := map[string]*format.Index{}
 	stems, _ := segmentNames(sizes, source, format.IndexSuffix)
 	for _, stem := range stems {
-		index, err := unlessDamaged(ctx, func() (*format.Index, error) { return format.LoadAnyIndex(ctx, s, source, stem) })
+		index, err := unlessDamaged(ctx, func() (*format.Index, error) {
+			if segment, ok := listed[stem]; ok {
+				return format.LoadIndex(ctx, s, source, segment)
+			}
+			return format.LoadAnyIndex(ctx, s, source, stem)
+		})
 		if err != nil {
 			return nil, 0, err
 		}
 		if index != nil {
 			indexes[stem], end = index, max(end, index.End())
 		}
-	}
-	listed := map[string]format.Segment{}
-	for _, segment := range m.Segments {
-		listed[segment.Stem] = segment
 	}
 	stems, names := segmentNames(sizes, source, format.LogSuffix)
 	for i, stem := range stems {
