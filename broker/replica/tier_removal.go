@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/metadata"
 	"odradek/internal/tier"
 )
 
@@ -58,15 +59,31 @@ func (tr *tiering) advanceRemoval() {
 		r.from, r.next = from, from
 	}
 	if r.next = r.confirmer.Confirm(tr.tier, r.next, to); r.next >= to && !r.consenting {
-		req := tr.consent()
-		r.consenting = tr.manager.spawn(func() {
-			// The metadata shows the outcome. Until then, the request is repeated.
-			if _, err := tr.manager.alter.exchange(req); err != nil {
-				tr.manager.cfg.Logger.Debug("consenting to the removal of replicas failed", "partition", tr.String(), "error", err)
-			}
-			tr.update(func() { r.consenting = false })
-		})
+		req, t := tr.consent(), tr.tier
+		r.consenting = tr.manager.spawn(func() { tr.sendConsent(req, t, from, to) })
 	}
+}
+
+// sendConsent sends req, unless the store has lost some of the confirmed offsets in [from, to) since.
+// The metadata shows the outcome. Until then, the request is repeated.
+func (tr *tiering) sendConsent(req *kmsg.AlterPartitionRequest, t metadata.Tier, from, to int64) {
+	end, err := to, error(nil)
+	if from < to {
+		end, err = tr.manager.cfg.Tiers.Recheck(tr.manager.ctx, tr.tierPartition(), t, from, to)
+	}
+	lost := err == nil && end < to
+	if err == nil && !lost {
+		_, err = tr.manager.alter.exchange(req)
+	}
+	if err != nil {
+		tr.manager.cfg.Logger.Debug("consenting to the removal of replicas failed", "partition", tr.String(), "error", err)
+	}
+	tr.update(func() {
+		// A newer manifest may have replaced the objects.
+		if tr.removal.consenting = false; lost && tr.tier.Version == t.Version {
+			tr.removal.next = min(tr.removal.next, end)
+		}
+	})
 }
 
 // awaitsConsent reports whether a reassignment meets the controller's other conditions for removing

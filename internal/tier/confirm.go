@@ -13,9 +13,12 @@ import (
 )
 
 const (
-	// confirmTime is the time after which a confirmation ends with its current segment, so that its
-	// first result is still recent. It is also the shortest time for which the result is valid.
+	// confirmTime is the time after which a confirmation starts no further segment, so that its first
+	// result is still recent. It is also the shortest time for which the result is valid.
 	confirmTime = time.Second
+	// confirmAgeMax is how long a verified segment waits for later ones, which a rate limit or a slow
+	// store may delay.
+	confirmAgeMax = 3 * confirmTime
 	// confirmRequestBytes is the size from which chunks are verified in a further request.
 	confirmRequestBytes = 16 << 20
 	// confirmDelayMax is the time from which a confirmation that the rate limit delays is reported.
@@ -170,31 +173,30 @@ func (c *Confirmer) verify(t metadata.Tier, to int64, previous confirmation, res
 		c.mark(t.Manifest, err)
 		return err
 	}
-	started := time.Now()
-	for _, s := range m.Segments[m.SegmentAt(result.from):] {
+	ctx, started := c.ctx, time.Now()
+	for i, s := range m.Segments[m.SegmentAt(result.from):] {
 		if s.Base >= to {
 			break
 		}
-		if time.Since(started) >= confirmTime && result.to > result.from {
+		if i > 0 && time.Since(started) >= confirmTime {
 			result.manifest = m
 			break
 		}
-		var d damage
-		if known := previous.damage; known != nil && known.segment.Stem == s.Stem {
-			d = *known
-			d.err = d.recheck(c.ctx, c.node, c.partition) // this spares the download of the other chunks
+		if i == 1 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, confirmAgeMax)
+			defer cancel()
 		}
-		if d.err == nil {
-			d = c.node.verifySegment(c.ctx, c.partition, s, result.to)
-		}
-		if format.IsDamage(d.err) && c.node.putBack(c.ctx, c.partition, m, s, c.local) {
-			d = c.node.verifySegment(c.ctx, c.partition, s, result.to)
+		d := c.verifySegment(ctx, m, s, result.to, previous.damage)
+		if d.err != nil && i > 0 && ctx.Err() != nil { // the next attempt starts with this segment
+			result.manifest = m
+			break
 		}
 		if format.IsDamage(d.err) {
 			result.damage = &d
 			c.mark(s.Stem+format.LogSuffix, d.err)
 			// Later objects need not wait for this one. The next attempt repeats a failed listing.
-			_ = c.node.putBackListed(c.ctx, c.partition, m, s.Next, c.local)
+			_ = c.node.putBackListed(ctx, c.partition, m, s.Next, c.local)
 		}
 		if d.err != nil {
 			return d.err
@@ -205,6 +207,22 @@ func (c *Confirmer) verify(t metadata.Tier, to int64, previous confirmation, res
 		return errTierChanged
 	}
 	return nil
+}
+
+// verifySegment verifies a segment of m from an offset on, and puts it back if it can. known is the
+// damage that the previous attempt has found, or nil.
+func (c *Confirmer) verifySegment(ctx context.Context, m *format.Manifest, s format.Segment, from int64, known *damage) (d damage) {
+	if known != nil && known.segment.Stem == s.Stem {
+		d = *known
+		d.err = d.recheck(ctx, c.node, c.partition) // this spares the download of the other chunks
+	}
+	if d.err == nil {
+		d = c.node.verifySegment(ctx, c.partition, s, from)
+	}
+	if format.IsDamage(d.err) && c.node.putBack(ctx, c.partition, m, s, c.local) {
+		d = c.node.verifySegment(ctx, c.partition, s, from)
+	}
+	return d
 }
 
 // verifiedManifest returns the manifest that t names or a later one, and verifies that the store has

@@ -2,6 +2,7 @@ package tier
 
 import (
 	"context"
+	"time"
 
 	"odradek/broker/metadata"
 	"odradek/internal/tier/format"
@@ -29,6 +30,51 @@ func (n *Node) Inspect(ctx context.Context, p format.Partition, t metadata.Tier,
 		return found, err
 	}
 	found.Producers = m.Producers
+	first, started := found.IntactEnd, time.Now()
+	err = n.inspectSegments(ctx, p, m, to, local, &found)
+	if time.Since(started) > confirmAgeMax && found.IntactEnd > first {
+		end, listErr := n.listedEnd(ctx, p, m, first, found.IntactEnd)
+		if listErr != nil {
+			return Inspection{IntactEnd: first}, listErr
+		}
+		found.IntactEnd, found.Lost = end, found.Lost || end < found.IntactEnd
+	}
+	return found, err
+}
+
+// Recheck is for records in [from, to) that were confirmed one segment after another, so that the first
+// may have been lost meanwhile. It returns the offset up to which a listing still shows them.
+func (n *Node) Recheck(ctx context.Context, p format.Partition, t metadata.Tier, from, to int64) (end int64, err error) {
+	m, err := n.loadManifest(ctx, p, t)
+	if format.IsDamage(err) {
+		return from, nil
+	} else if err != nil {
+		return 0, err
+	}
+	return n.listedEnd(ctx, p, m, from, to)
+}
+
+// listedEnd is Recheck for a manifest.
+func (n *Node) listedEnd(ctx context.Context, p format.Partition, m *format.Manifest, from, to int64) (end int64, err error) {
+	stored, err := n.list(ctx, p)
+	if err != nil {
+		return 0, err
+	}
+	for _, s := range m.Segments[m.SegmentAt(from):] {
+		if s.Base >= to {
+			break
+		}
+		if err := stored.checkSegment(ctx, s); format.IsDamage(err) {
+			return max(from, s.Base), nil
+		} else if err != nil {
+			return 0, err
+		}
+	}
+	return to, nil
+}
+
+// inspectSegments advances found.IntactEnd towards to.
+func (n *Node) inspectSegments(ctx context.Context, p format.Partition, m *format.Manifest, to int64, local *LocalCopy, found *Inspection) error {
 	for _, s := range m.Segments[m.SegmentAt(found.IntactEnd):] {
 		if found.IntactEnd >= to {
 			break
@@ -41,11 +87,11 @@ func (n *Node) Inspect(ctx context.Context, p format.Partition, t metadata.Tier,
 			n.markCorrupt(ctx, p, s.Stem+format.LogSuffix, d.err)
 			break
 		} else if d.err != nil {
-			return found, d.err
+			return d.err
 		}
 		found.IntactEnd = s.Next
 	}
-	return found, nil
+	return nil
 }
 
 // inspectSegment is like verifySegment, but waits for its turn, and downloads a damaged segment twice.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
@@ -140,6 +141,41 @@ func TestConfirmationExpires(t *testing.T) {
 		pass(2)
 		if old := c.Confirm(f.state(), 0, 30); fresh != 30 || old != 0 {
 			t.Errorf("the confirmation reached offset %d, and later %d, want 30 and 0", fresh, old)
+		}
+	})
+}
+
+func TestSegmentThatIsLostDuringASlowConfirmationIsNotConfirmed(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		f.node.SetRates(10, 1)
+		c := f.node.Confirmer(partition, func() {})
+		c.Confirm(f.state(), 0, 30)
+		pass(10)
+		f.lose(f.keys(format.LogSuffix)[0])
+		for range 300 {
+			if end := c.Confirm(f.state(), 0, 30); end > 0 {
+				t.Fatalf("the records up to offset %d are confirmed, want none", end)
+			}
+			pass(1)
+		}
+	})
+}
+
+func TestSegmentThatIsLostDuringASlowInspectionIsReported(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		f.node.SetRates(10, 1)
+		time.AfterFunc(10*time.Second, func() { f.lose(f.keys(format.LogSuffix)[0]) })
+		if found, err := f.node.Inspect(t.Context(), partition, f.state(), 0, 30, nil); err != nil || !found.Lost || found.IntactEnd != 0 {
+			t.Errorf("Inspect = %+v, %v, want a loss at offset 0", found, err)
+		}
+		for from, want := range map[int64]int64{3: 3, 29: 30} {
+			if end, err := f.node.Recheck(t.Context(), partition, f.state(), from, 30); err != nil || end != want {
+				t.Errorf("Recheck from offset %d = %d, %v, want %d", from, end, err, want)
+			}
 		}
 	})
 }
@@ -377,7 +413,8 @@ func TestConfirmationThatTheRateLimitDelaysIsReported(t *testing.T) {
 		f.fill(30)
 		f.flush()
 		f.node.SetRates(1, 1)
-		c := f.leader.Confirmer(func() {})
+		var c *Confirmer
+		c = f.leader.Confirmer(func() { c.Confirm(f.state(), 0, 30) }) // as a replica does
 		c.Confirm(f.state(), 0, 30)
 		pass(10)
 		early := c.Failure(f.state(), 0)
