@@ -22,6 +22,8 @@ type Builder struct {
 	Epochs Epochs
 	// Next is the offset after the last batch, or Segment.Base if there is none.
 	Next int64
+	// AcceptsEpoch, if not nil, checks the leader epoch of each batch.
+	AcceptsEpoch func(record.Batch) bool
 
 	chunkBytes int64
 }
@@ -47,6 +49,9 @@ func (b *Builder) Add(batch record.Batch) error {
 	overlaps := b.Segment.Size > 0 && batch.BaseOffset() < b.Next
 	if overlaps || batch.NextOffset() <= b.Next || batch.NextOffset() > b.Segment.Next {
 		return fmt.Errorf("%w: offsets %d to %d are not between %d and %d", record.ErrCorrupt, batch.BaseOffset(), batch.LastOffset(), b.Next, b.Segment.Next)
+	}
+	if b.AcceptsEpoch != nil && !b.AcceptsEpoch(batch) {
+		return fmt.Errorf("%w: the batch at offset %d can't have leader epoch %d", record.ErrCorrupt, batch.BaseOffset(), batch.PartitionLeaderEpoch())
 	}
 	if n := len(b.Index.Chunks); n == 0 || b.Index.Chunks[n-1].Size >= b.chunkBytes {
 		b.Index.Chunks = append(b.Index.Chunks, Chunk{Position: b.Segment.Size, MaxTimestamp: record.NoTimestamp})

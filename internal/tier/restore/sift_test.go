@@ -59,9 +59,9 @@ func TestChangedByteLosesOnlyItsBatch(t *testing.T) {
 	content, size := []byte(slices.Concat(batches...)), len(batches[0])
 	for at := range content {
 		want := slices.Concat(content[:at/size*size], content[at/size*size+size:])
-		for _, has := range []struct{ index, manifest bool }{{true, true}, {true, false}, {false, true}} {
-			if field := at % size; !has.index && (field < 8 || 12 <= field && field < 16) {
-				continue // only an index covers the offset and the leader epoch
+		for _, has := range []struct{ index, manifest bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
+			if !has.index && at%size < 8 {
+				continue // only an index covers the offset
 			}
 			for _, bit := range []byte{1, 0x80} {
 				changed := slices.Clone(content)
@@ -82,6 +82,31 @@ func TestIntactBatchesOfAnotherSegmentAreNotRestored(t *testing.T) {
 	other := slices.Concat(batchAt(t, 0, []byte("not")), batchAt(t, 1, []byte("not")))
 	if got := salvageChunk(t, batches, other, true, true); len(got) > 0 {
 		t.Errorf("restored %d bytes, want none", len(got))
+	}
+}
+
+// The manifest is from before a compaction that has removed a value and its tombstone at offset 3.
+func TestLaterCompactionIsNotJoinedToAnEarlierOne(t *testing.T) {
+	ctx, s := t.Context(), &store.Memory{}
+	p := Partition{from: s}
+	upload := func(offsets ...int64) format.Segment {
+		b := format.NewBuilder(0, offsets[len(offsets)-1]+1, 2, chunkBytes)
+		var content []byte
+		for _, offset := range offsets {
+			batch := batchAt(t, offset, nil)
+			testutil.Must(t, b.Add(batch))
+			content = append(content, batch...)
+		}
+		testutil.Must(t, store.PutBytes(ctx, s, p.source.Prefix()+b.Segment.Stem+format.LogSuffix, content))
+		testutil.Must(t, format.SaveIndex(ctx, s, p.source, b.Segment, &b.Index))
+		return b.Segment
+	}
+	earlier, later := upload(0, 1, 2), upload(1, 4)
+	sizes, err := store.Sizes(ctx, s, "")
+	testutil.Must(t, err)
+	lost, err := p.salvage(ctx, sizes, &format.Manifest{End: 3, Segments: []format.Segment{earlier}})
+	if testutil.Must(t, err); len(lost) > 0 || len(p.manifest.Segments) != 1 || p.manifest.Segments[0].Stem != later.Stem {
+		t.Errorf("got the segments %+v and the lost offsets %v, want only the later segment", p.manifest.Segments, lost)
 	}
 }
 

@@ -25,6 +25,8 @@ type survivor struct {
 	leaderEpoch int32
 	// inManifest is set if the partition's manifest lists the segment.
 	inManifest bool
+	// spansEnd is set if the object has offsets both before and after the manifest's end.
+	spansEnd bool
 	// epochs is the manifest's history if inManifest is set.
 	epochs format.Epochs
 	// index has a chunk of size 0 for each range of offsets that the object is known to have lost.
@@ -39,7 +41,13 @@ type survivor struct {
 
 // outranks reports whether s is a better source than other for an offset that both have. Two
 // uploads of a range differ only if compaction has changed it, and the larger one then has more.
+//
+// An object that spans the manifest's end is from a later compaction. Its last part is needed anyway,
+// and may lack the tombstones for values that the manifest's segments still have.
 func (s *survivor) outranks(other *survivor) bool {
+	if s.spansEnd != other.spansEnd {
+		return s.spansEnd
+	}
 	if s.inManifest != other.inManifest {
 		return s.inManifest
 	}
@@ -105,6 +113,7 @@ func findSurvivors(ctx context.Context, s store.Store, source format.Partition, 
 		if !each.inManifest || each.indexLost {
 			each.Next = each.index.End()
 		}
+		each.spansEnd = !each.indexLost && each.Base < m.End && m.End < each.Next
 		found = append(found, each)
 	}
 	slices.SortStableFunc(found, func(a, b *survivor) int { return cmp.Compare(a.Base, b.Base) })
@@ -122,7 +131,7 @@ func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source fo
 			return nil, err
 		}
 		defer body.Close()
-		index, misplaced, err := indexBatches(body, s.Segment, savedEnd)
+		index, misplaced, err := s.indexBatches(body, savedEnd)
 		if limit = s.Next; misplaced {
 			limit = min(limit, savedEnd)
 		}
@@ -138,14 +147,24 @@ func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source fo
 	return s.indexRest(ctx, from, source)
 }
 
-// indexBatches returns the index of a segment's content. After an error, it covers the batches before
-// the one that failed.
+// mayHaveEpoch reports whether a batch of the object can have its leader epoch, which its CRC omits.
+func (s *survivor) mayHaveEpoch(batch record.Batch) bool {
+	epoch := batch.PartitionLeaderEpoch()
+	if want := s.epochs.At(batch.LastOffset()); want >= 0 {
+		return epoch == want
+	}
+	return 0 <= epoch && epoch <= s.leaderEpoch
+}
+
+// indexBatches returns the index of the object's content. After an error, it covers the batches before
+// the one that failed, or that has an impossible leader epoch.
 //
 // A batch's CRC omits its offset, so the last of them is omitted if it follows a gap and there is
 // evidence against it: the next one has failed, or it is misplaced. That means that its gap is the
 // only one, and that the content would end exactly at savedEnd without it.
-func indexBatches(content io.Reader, s format.Segment, savedEnd int64) (index *format.Index, misplaced bool, err error) {
+func (s *survivor) indexBatches(content io.Reader, savedEnd int64) (index *format.Index, misplaced bool, err error) {
 	b := format.NewBuilder(s.Base, s.Next, 0, chunkBytes)
+	b.AcceptsEpoch = s.mayHaveEpoch
 	// before and after are the last chunk without and with the latest batch, which skips some offsets.
 	before, after := format.Chunk{}, format.Chunk{Next: s.Base}
 	var skipped, gaps int64

@@ -19,7 +19,8 @@ func FuzzIndexBatches(f *testing.F) {
 	f.Add([]byte(slices.Concat(batch, batch))) // the second one repeats an offset
 	f.Add([]byte(batch[:len(batch)-1]))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		index, _, err := indexBatches(bytes.NewReader(content), format.Segment{Next: math.MaxInt64, Size: int64(len(content))}, 1)
+		s := survivor{Segment: format.Segment{Next: math.MaxInt64, Size: int64(len(content))}, leaderEpoch: 2}
+		index, _, err := s.indexBatches(bytes.NewReader(content), 1)
 		var covered int64
 		for _, c := range index.Chunks {
 			covered += c.Size

@@ -267,6 +267,8 @@ func (p *planner) noteLosses(t *Topic) {
 		}
 		if partition.hasGaps() && p.hasPolicy(t, "compact") {
 			t.remarks.warnf("%s-%d: a key whose latest value or tombstone is lost gets an older value back.", t.Name, i)
+		} else if partition.unlisted.end > 0 && p.hasPolicy(t, "compact") {
+			t.remarks.warnf("%s-%d: no manifest shows that its segments are from the same compaction, so a deleted key may get its value back.", t.Name, i)
 		}
 	}
 	if aborted > 0 {
