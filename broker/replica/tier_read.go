@@ -66,7 +66,7 @@ func (tr *tiering) prepareTieredFetch(req *FetchRequest) (FetchResult, int64, *k
 		return failed, 0, kerr.OffsetOutOfRange
 	case req.Offset < localStart && tr.leaderID == metadata.NoLeader:
 		return emptyFetchResult, 0, kerr.NotLeaderForPartition
-	case req.Offset < localStart && tr.lead == nil:
+	case tr.lead == nil && (req.Offset < localStart || end < req.Offset && req.Offset < tr.tier.End):
 		result.PreferredReadReplica = tr.leaderID
 		return result, 0, nil
 	}

@@ -194,6 +194,23 @@ func TestFollowerWithOutdatedTier(t *testing.T) {
 	})
 }
 
+func TestFollowerRedirectsATieredOffsetThatItHasNotReached(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.create(topicID, 1, 2)
+		c.produceEach(1, "a", "b", "c")
+		c.flush(1)
+		follower := c.partition(2)
+		follower.mu.Lock()
+		follower.tier.End += 10 // as if the log had lost its end
+		_, _, err := follower.prepareFetch(&FetchRequest{ReplicaID: -1, Offset: 5, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, AllowFollower: true})
+		follower.tier.End -= 10
+		follower.mu.Unlock()
+		if err != nil {
+			c.t.Errorf("the follower returned %v, want a redirect", err)
+		}
+	})
+}
+
 func TestInterruptedRestartIsRepeated(t *testing.T) {
 	testTiered(t, 1, func(c *cluster) {
 		c.create(topicID, 1)

@@ -420,6 +420,12 @@ var Bugs = []Bug{
 		Cause: "it rejected appends while it adopted a manifest, even if that ended before the log",
 		Fixed: "tier: accept writes while adopting a manifest within the log",
 	},
+	{
+		Name:  "empty-follower-out-of-range",
+		Seen:  "a follower tells a consumer that a tiered offset is out of range",
+		Cause: "it had lost its log, and redirected only the offsets before its local start",
+		Fixed: "replica: redirect a tiered offset that a follower has not reached",
+	},
 }
 
 // Plan reads the plan that shows the bug.
