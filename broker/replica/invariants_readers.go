@@ -89,7 +89,8 @@ func (p *Partition) verifyFetchError(req *FetchRequest, err error) error {
 // verifyRedirect verifies that a consumer is redirected to an in-sync follower that has its offset,
 // or to the leader for tiered records.
 func (p *Partition) verifyRedirect(req *FetchRequest, to int32) error {
-	if p.lead == nil && to == p.leaderID && p.isTiered() && req.Offset < p.log.StartOffset() {
+	start, end, _ := p.log.Bounds()
+	if p.lead == nil && to == p.leaderID && p.isTiered() && (req.Offset < start || end < req.Offset && req.Offset < p.tier.End) {
 		return nil
 	}
 	if p.lead != nil && req.ReplicaID < 0 && req.AllowFollower && slices.Contains(p.lead.isr.committed, to) {

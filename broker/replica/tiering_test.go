@@ -202,11 +202,9 @@ func TestFollowerRedirectsATieredOffsetThatItHasNotReached(t *testing.T) {
 		follower := c.partition(2)
 		follower.mu.Lock()
 		follower.tier.End += 10 // as if the log had lost its end
-		_, _, err := follower.prepareFetch(&FetchRequest{ReplicaID: -1, Offset: 5, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, AllowFollower: true})
-		follower.tier.End -= 10
 		follower.mu.Unlock()
-		if err != nil {
-			c.t.Errorf("the follower returned %v, want a redirect", err)
+		if got := c.consumerFetch(2, 5); got.Err != nil || got.PreferredReadReplica != 1 {
+			c.t.Errorf("the follower returned %+v, want a redirect to node 1", got)
 		}
 	})
 }
