@@ -101,6 +101,9 @@ func selectBatches(chunk []byte, req ReadRequest) (Records, error) {
 }
 
 // abortedWithin returns the transactions of the lists that overlap the offsets in [from, end).
+//
+// Each is returned once, or consumers would drop the producer's next transaction too. Only its marker
+// identifies it, because a rebuilt index has the first offset within its segment.
 func abortedWithin(from, end int64, lists ...[]format.AbortedTxn) (found []commitlog.AbortedTxn) {
 	for _, list := range lists {
 		for _, a := range list {
@@ -109,8 +112,15 @@ func abortedWithin(from, end int64, lists ...[]format.AbortedTxn) (found []commi
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b commitlog.AbortedTxn) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
-	return slices.Compact(found)
+	byFirst := func(a, b commitlog.AbortedTxn) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) }
+	slices.SortFunc(found, func(a, b commitlog.AbortedTxn) int {
+		return cmp.Or(cmp.Compare(a.LastOffset, b.LastOffset), byFirst(a, b))
+	})
+	found = slices.CompactFunc(found, func(a, b commitlog.AbortedTxn) bool {
+		return a.LastOffset == b.LastOffset && a.ProducerID == b.ProducerID
+	})
+	slices.SortFunc(found, byFirst)
+	return found
 }
 
 // readAhead starts to download the chunks that follow chunk c of the first segment, whose index is

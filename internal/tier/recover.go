@@ -27,7 +27,7 @@ type recovery struct {
 }
 
 // recoverManifest derives the lost manifest from the .log objects, and commits it. The result turns
-// all other objects into garbage, so it must have exactly the lost one's segments.
+// all other objects into garbage, so it must have all the records of the lost one.
 func (l *Leader) recoverManifest(st Status) error {
 	t := st.Tier
 	if hasGap(st) {
@@ -72,7 +72,9 @@ func (l *Leader) scanTier(t metadata.Tier) (*recovery, error) {
 	}
 	listed, complete := stored.segmentsOf(t)
 	if listed == nil {
-		return nil, errUnrecoverable
+		if err := l.unlessFailed(format.Segment{Stem: t.Manifest}, func() (err error) { listed, err = l.chainSegments(stored, t); return err }); err != nil {
+			return nil, err
+		}
 	}
 	// If some of the size is that of deleted records, an expired object could make up for a lost one.
 	// Unless the size proves that none is lost, the offsets must.
@@ -90,6 +92,35 @@ func (l *Leader) scanTier(t metadata.Tier) (*recovery, error) {
 		}
 	}
 	return r, nil
+}
+
+// chainSegments is for a listing that may have leftovers of failed uploads. It returns segments from
+// t.Start to t.End, each of which ends exactly where the next starts according to its index.
+func (l *Leader) chainSegments(stored listing, t metadata.Tier) (chain []format.Segment, err error) {
+	byNext := map[int64]format.Segment{} // the last segment of a chain from t.Start, by its end
+	for _, s := range stored.segmentsExcept(&format.Manifest{}) {
+		if _, follows := byNext[s.Base]; !follows && s.Base > t.Start || s.Base >= t.End || format.IsDamage(l.schedule.scanFailures.byStem[s.Stem]) {
+			continue
+		}
+		s.Next = t.End
+		index, err := format.UnlessDamaged(func() (*format.Index, error) { return format.LoadIndex(l.ctx, l.node.store, l.partition, s) })
+		if err != nil {
+			return nil, err
+		}
+		if index != nil && index.End() > t.Start {
+			s.Next = index.End()
+			byNext[s.Next] = s
+		}
+	}
+	for next := t.End; next > t.Start || len(chain) == 0; {
+		s, found := byNext[next]
+		if !found {
+			return nil, errUnrecoverable
+		}
+		chain, next = append(chain, s), s.Base
+	}
+	slices.Reverse(chain)
+	return chain, nil
 }
 
 // recoverSegment adds the next segment to r, or leaves r unchanged.

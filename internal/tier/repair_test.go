@@ -353,6 +353,40 @@ func TestRecoveredManifestHasAbortsThatIndexesLack(t *testing.T) {
 	})
 }
 
+func TestTransactionThatTheManifestAndARebuiltIndexListIsReturnedOnce(t *testing.T) {
+	manifest := []format.AbortedTxn{{ProducerID: 1, FirstOffset: 5, LastOffset: 31}}
+	index := []format.AbortedTxn{{ProducerID: 2, FirstOffset: 29, LastOffset: 33}, {ProducerID: 1, FirstOffset: 30, LastOffset: 31}}
+	if got := abortedWithin(30, 40, index, manifest); len(got) != 2 || got[0].FirstOffset != 5 || got[1].FirstOffset != 29 {
+		t.Errorf("got the transactions %+v, want those that start at 5 and 29", got)
+	}
+}
+
+func TestLeftoverDoesNotPreventTheRecoveryOfAManifest(t *testing.T) {
+	for name, change := range map[string]func([]byte) []byte{"intact": slices.Clone[[]byte], "corrupt": flipLast, "truncated": func(b []byte) []byte { return b[:100] }} {
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			f.fill(40)
+			f.flush()
+			f.evict()
+			m, err := f.leader.manifest(f.state())
+			testutil.Must(t, err)
+			leftover := m.Segments[1]
+			index, err := format.LoadIndex(t.Context(), &f.Memory, partition, leftover)
+			testutil.Must(t, err)
+			leftover.Stem = leftover.Stem[:len(leftover.Stem)-16] + strings.Repeat("f", 16) // sorts last
+			key := partition.Prefix() + leftover.Stem + format.LogSuffix
+			testutil.Must(t, f.Copy(t.Context(), f.keys(format.LogSuffix)[1], key))
+			testutil.Must(t, format.SaveIndex(t.Context(), &f.Memory, partition, leftover, index))
+			f.edit(key, change)
+			f.lose(f.keys(format.ManifestSuffix)...)
+			f.elect()
+			pass(5)
+			if f.flush(); len(f.readAll()) != 40 || slices.ContainsFunc(f.keys(format.LogSuffix), func(k string) bool { return k == key && name != "intact" }) {
+				t.Errorf("%s: the tier is %+v with the objects %v, want all 40 records and no damaged object", name, f.state(), f.keys(""))
+			}
+		})
+	}
+}
+
 func TestNothingIsDerivedFromDamagedSegments(t *testing.T) {
 	for _, names := range [][]string{{"manifest lost", "segment lost"}, {"manifest lost", "segment corrupted"}, {"index lost", "segment corrupted"}} {
 		withFixture(t, nil, func(t *testing.T, f *fixture) {
