@@ -59,6 +59,15 @@ func (x *Index) End() int64 {
 	return x.Chunks[len(x.Chunks)-1].Next
 }
 
+// Size returns the size of the .log object.
+func (x *Index) Size() int64 {
+	if len(x.Chunks) == 0 {
+		return 0
+	}
+	last := x.Chunks[len(x.Chunks)-1]
+	return last.Position + last.Size
+}
+
 // DecodeIndex parses an .index object.
 func DecodeIndex(content []byte) (*Index, error) {
 	x := &Index{}
@@ -105,12 +114,8 @@ func LoadIndex(ctx context.Context, s store.Store, p Partition, segment Segment)
 		return nil, err
 	}
 	key := p.Prefix() + segment.Stem + IndexSuffix
-	var last Chunk
-	if len(x.Chunks) > 0 {
-		last = x.Chunks[len(x.Chunks)-1]
-	}
-	if size := last.Position + last.Size; size != segment.Size || last.Next > segment.Next {
-		return nil, fmt.Errorf("%s: %w: it covers %d bytes up to offset %d, but the manifest has %d bytes up to offset %d", key, ErrCorrupt, size, last.Next, segment.Size, segment.Next)
+	if x.Size() != segment.Size || x.End() > segment.Next {
+		return nil, fmt.Errorf("%s: %w: it covers %d bytes up to offset %d, but the manifest has %d bytes up to offset %d", key, ErrCorrupt, x.Size(), x.End(), segment.Size, segment.Next)
 	}
 	return x, nil
 }

@@ -62,10 +62,16 @@ func (g *gap) extend(from, end int64) {
 // salvage replaces the content of p by everything that the objects of a listing have from p.Start on.
 // m is the partition's manifest, which may be empty. It returns the lost offsets.
 func (p *Partition) salvage(ctx context.Context, sizes map[string]int64, m *format.Manifest) ([]gap, error) {
-	survivors, end, err := findSurvivors(ctx, p.from, p.source, sizes, m, p.saved.End)
-	if err == nil {
-		survivors, err = p.oneHistory(ctx, survivors)
+	return p.salvageAs(ctx, sizes, m, nil)
+}
+
+// salvageAs is salvage with a result of findMisnamed, or nil if none is known yet.
+func (p *Partition) salvageAs(ctx context.Context, sizes map[string]int64, m *format.Manifest, misnamed map[string]string) ([]gap, error) {
+	all, end, err := p.findSurvivors(ctx, sizes, m, misnamed)
+	if err != nil {
+		return nil, err
 	}
+	survivors, err := p.oneHistory(ctx, slices.Clone(all))
 	if err != nil {
 		return nil, err
 	}
@@ -80,6 +86,13 @@ func (p *Partition) salvage(ctx context.Context, sizes map[string]int64, m *form
 	s := &salvage{store: p.from, source: p.source, next: p.Start, txns: newTransactions(listed)}
 	if err := s.read(ctx, survivors); err != nil {
 		return nil, err
+	}
+	if misnamed == nil {
+		if misnamed, err = findMisnamed(ctx, p.from, p.source, sizes, all); err != nil {
+			return nil, err
+		} else if len(misnamed) > 0 {
+			return p.salvageAs(ctx, sizes, m, misnamed)
+		}
 	}
 	p.doubtful, p.unlisted = s.doubtful, s.unlisted
 	// New records must not get the offsets of lost ones.

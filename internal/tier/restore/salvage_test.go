@@ -194,6 +194,37 @@ func TestSalvageTakesEachChunkFromAnyIntactCopy(t *testing.T) {
 	})
 }
 
+func TestSalvageFindsSegmentsUnderOtherNames(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		original, to := &store.Memory{}, &store.Memory{}
+		source := tiertest.Start(t, original, brokertest.Topic("t", 1, tiertest.Tiered))
+		var want []string
+		for i := range 9 {
+			source.Produce(nil, "t", 0, fmt.Sprint(i))
+			want = append(want, fmt.Sprintf("%d:%d", i, i))
+		}
+		source.Backup()
+		stop(t, source)
+		splitSegment(t, original, 3, 6)
+		c, keys := tiertest.Start(t, to), tiertest.Keys(t, original, "", format.LogSuffix)
+		spare := path.Dir(keys[1]) + "/" + format.NewStem(3, 0) + format.LogSuffix
+		for name, moves := range map[string][][2]string{
+			"renamed": {{keys[1], spare}},
+			"swapped": {{keys[1], spare}, {keys[2], keys[1]}, {spare, keys[2]}},
+		} {
+			s := clone(t, original)
+			for _, move := range moves {
+				must(t, s.Copy(t.Context(), move[0], move[1]))
+				deleteKeys(t, s, move[0])
+			}
+			_, err := mustPlan(t, s, c, restore.Options{Topics: []string{"t"}, Rename: name, AllowMissing: true}).Execute(t.Context(), restore.Target{Client: c.Client, Store: to})
+			must(t, err)
+			c.WantRecords(name, 0, want...)
+		}
+		wantIntact(t, to, c)
+	})
+}
+
 func TestTopicOfWhichOnlySegmentsAreLeftIsRestoredByID(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := &store.Memory{}

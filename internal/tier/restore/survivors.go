@@ -31,7 +31,7 @@ type survivor struct {
 	epochs format.Epochs
 	// index has a chunk of size 0 for each range of offsets that the object is known to have lost.
 	index *format.Index
-	// damaged is set if a chunk did not match its checksum.
+	// damaged is set if a chunk did not match its checksum, or the object has another segment's name.
 	damaged bool
 	// indexLost is set if index was derived from the batches, and so lacks the aborted transactions.
 	indexLost bool
@@ -68,8 +68,9 @@ func segmentNames(sizes map[string]int64, source format.Partition, suffix string
 
 // findSurvivors returns the .log objects of a listing by first offset, and the highest offset that
 // any index shows the partition to have reached. m is the partition's manifest, which may be empty,
-// and savedEnd its end in the backup.
-func findSurvivors(ctx context.Context, s store.Store, source format.Partition, sizes map[string]int64, m *format.Manifest, savedEnd int64) (found []*survivor, end int64, err error) {
+// and misnamed is a result of findMisnamed.
+func (p *Partition) findSurvivors(ctx context.Context, sizes map[string]int64, m *format.Manifest, misnamed map[string]string) (found []*survivor, end int64, err error) {
+	s, source := p.from, p.source
 	listed := map[string]format.Segment{}
 	for _, segment := range m.Segments {
 		listed[segment.Stem] = segment
@@ -91,20 +92,22 @@ func findSurvivors(ctx context.Context, s store.Store, source format.Partition, 
 		}
 	}
 	stems, names := segmentNames(sizes, source, format.LogSuffix)
-	for i, stem := range stems {
-		each := &survivor{leaderEpoch: names[i].LeaderEpoch, index: indexes[stem]}
+	for i, object := range stems {
+		stem := cmp.Or(misnamed[object], object)
+		name, _ := format.ParseName(stem + format.LogSuffix)
+		each := &survivor{leaderEpoch: name.LeaderEpoch, index: indexes[stem], damaged: stem != object}
 		if each.Segment, each.inManifest = listed[stem]; each.inManifest {
 			each.epochs = m.Epochs
 		} else {
-			each.Segment = format.Segment{Stem: stem, Base: names[i].Number, Next: math.MaxInt64}
+			each.Segment = format.Segment{Base: name.Number, Next: math.MaxInt64}
 			// A batch's CRC omits its offset. Without an index, only the next object limits it.
 			if later := slices.IndexFunc(names[i:], func(n format.Name) bool { return n.Number > each.Base }); later >= 0 {
 				each.Next = names[i+later].Number
 			}
 		}
-		each.from, each.Size = each.Base, sizes[source.Prefix()+stem+format.LogSuffix]
+		each.Stem, each.from, each.Size = object, each.Base, sizes[source.Prefix()+object+format.LogSuffix]
 		if each.indexLost = each.index == nil; each.indexLost {
-			if err := each.rebuildIndex(ctx, s, source, savedEnd); err != nil {
+			if err := each.rebuildIndex(ctx, s, source, p.saved.End); err != nil {
 				return nil, 0, err
 			}
 		}
