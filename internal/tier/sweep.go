@@ -92,7 +92,7 @@ func (l *Leader) checkOutranked(st Status, stored listing) error {
 		newest, _ := format.ParseName(names[0])
 		if newest.LeaderEpoch > l.epoch || newest.LeaderEpoch == l.epoch && newest.Number > st.Tier.Version+1 {
 			return fmt.Errorf("%s%s is newer than the committed version %d in leader epoch %d, so a restore would ignore this leader's uploads, and no object of the partition is deleted. "+
-				"If the cluster's disks were rolled back, save that manifest's records with `odradek restore --topic %s --as NAME`, and then delete it",
+				"If `odradek backup verify` reports it as corrupt, delete it. If the cluster's disks were rolled back, save that manifest's records with `odradek restore --topic %s --as NAME`, and then delete it",
 				stored.prefix, names[0], st.Tier.Version, l.epoch, l.topic)
 		}
 	}

@@ -29,6 +29,7 @@
 //	                      next, position, size, crc (CRC-32C), max_timestamp
 //	          aborted     transactions that overlap the segment: producer, first, last (the marker)
 //	manifest  topic, version, leader_epoch, created_ms
+//	          owner?      the partition, as TOPIC-ID/PARTITION
 //	          series?     the cluster's backup series
 //	          partitions? the number of the topic's partitions
 //	          retention?  the topic's ms and bytes, which are negative if they delete nothing

@@ -187,6 +187,17 @@ func TestIndexOfAnotherSegmentIsCorrupt(t *testing.T) {
 	}
 }
 
+func TestManifestOfAnotherPartitionIsCorrupt(t *testing.T) {
+	var s store.Memory
+	m, other := &Manifest{Version: 1}, partition
+	other.Index++
+	testutil.Must(t, m.Save(t.Context(), &s, other))
+	testutil.Must(t, s.Copy(t.Context(), other.Prefix()+m.Name, partition.Prefix()+m.Name))
+	if _, err := Load(t.Context(), &s, partition, m.Name); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("Load = %v, want ErrCorrupt", err)
+	}
+}
+
 func TestEpochEndOffset(t *testing.T) {
 	history := Epochs{{2, 10}, {5, 20}}
 	for epoch, want := range map[int32]Epoch{1: {1, 10}, 2: {2, 20}, 4: {2, 20}, 5: {5, -1}, 6: {5, -1}} {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"odradek/broker/env/buggify"
+	"odradek/broker/metadata"
 	"odradek/internal/tier/store"
 )
 
@@ -27,10 +28,16 @@ const (
 // manifestDocument is the content of a .manifest object.
 type manifestDocument struct {
 	*Manifest
+	// Owner is the partition, and exposes a manifest that was copied from another. It is empty in
+	// release 0.3.0.
+	Owner string      `json:"owner,omitempty"`
 	Pages []pageRange `json:"pages,omitempty"`
 	// Tail has the segments after those in pages.
 	Tail []Segment `json:"segments"`
 }
+
+// owner identifies a partition in any cluster's directory.
+func (p Partition) owner() string { return fmt.Sprintf("%s/%d", metadata.FormatID(p.TopicID), p.Index) }
 
 // Save stores m under a new name, after the pages that it needs.
 func (m *Manifest) Save(ctx context.Context, s store.Store, p Partition) error {
@@ -53,7 +60,7 @@ func (m *Manifest) Save(ctx context.Context, s store.Store, p Partition) error {
 		m.pages = append(m.pages, page)
 	}
 	m.Name, m.CreatedMs = NewStem(m.Version, m.LeaderEpoch)+ManifestSuffix, time.Now().UnixMilli()
-	return saveDocument(ctx, s, p.Prefix()+m.Name, "manifest", manifestDocument{m, m.pages, tail})
+	return saveDocument(ctx, s, p.Prefix()+m.Name, "manifest", manifestDocument{m, p.owner(), m.pages, tail})
 }
 
 func (m *Manifest) savePage(ctx context.Context, s store.Store, p Partition, segments []Segment) (pageRange, error) {
@@ -93,6 +100,9 @@ func Load(ctx context.Context, s store.Store, p Partition, name string) (*Manife
 	doc := manifestDocument{Manifest: &Manifest{Name: name}}
 	if err := loadDocument(ctx, s, p.Prefix()+name, "manifest", &doc); err != nil {
 		return nil, err
+	}
+	if doc.Owner != "" && doc.Owner != p.owner() {
+		return nil, fmt.Errorf("%s: %w: it belongs to partition %s of topic %q", p.Prefix()+name, ErrCorrupt, doc.Owner, doc.Topic)
 	}
 	m := doc.Manifest
 	for i, page := range doc.Pages {
