@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -40,6 +41,10 @@ func (l *Leader) separateHistories(st Status, stored listing, committed *format.
 	}
 	switch name, v := r.worst(); {
 	case v == abandoned:
+		// Records that were deleted during the review are missing from the log, but not lost.
+		if now, err := l.currentStatus(); err != nil || now.Tier.Start != st.Tier.Start {
+			return nil, nil, cmp.Or(err, errListingOutdated)
+		}
 		mark, err := r.describeAbandoned()
 		if err == nil {
 			l.node.cfg.Logger.Error("the object store has records that the partition lacks", "partition", l.String(), "object", name)

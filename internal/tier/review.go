@@ -43,7 +43,8 @@ type review struct {
 	equalTo int64
 }
 
-// errListingOutdated means that a sweep has adopted a manifest or deleted a mark, and must start again.
+// errListingOutdated means that a sweep must start again, because it has adopted a manifest or deleted a
+// mark, or because the log start offset has moved.
 var errListingOutdated = errors.New("the listing is outdated")
 
 // reviewer reviews the objects of one listing.

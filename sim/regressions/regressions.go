@@ -426,6 +426,12 @@ var Bugs = []Bug{
 		Cause: "it had lost its log, and redirected only the offsets before its local start",
 		Fixed: "replica: redirect a tiered offset that a follower has not reached",
 	},
+	{
+		Name:  "deletion-during-review",
+		Seen:  "no object of a partition is deleted any more, as after a rollback that has not happened",
+		Cause: "records were deleted while a sweep compared an uncommitted manifest, so the log seemed to have lost them",
+		Fixed: "tier: review again if the log start offset has moved",
+	},
 }
 
 // Plan reads the plan that shows the bug.
