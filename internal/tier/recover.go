@@ -95,22 +95,27 @@ func (l *Leader) scanTier(t metadata.Tier) (*recovery, error) {
 }
 
 // chainSegments is for a listing that may have leftovers of failed uploads. It returns segments from
-// t.Start to t.End, each of which ends exactly where the next starts according to its index.
+// t.Start to t.End, each of which ends exactly where the next starts.
 func (l *Leader) chainSegments(stored listing, t metadata.Tier) (chain []format.Segment, err error) {
 	byNext := map[int64]format.Segment{} // the last segment of a chain from t.Start, by its end
+	contents := map[format.Range][]format.Chunk{}
 	for _, s := range stored.segmentsExcept(&format.Manifest{}) {
 		if _, follows := byNext[s.Base]; !follows && s.Base > t.Start || s.Base >= t.End || format.IsDamage(l.schedule.scanFailures.byStem[s.Stem]) {
 			continue
 		}
 		s.Next = t.End
-		index, err := format.UnlessDamaged(func() (*format.Index, error) { return format.LoadIndex(l.ctx, l.node.store, l.partition, s) })
+		index, err := format.UnlessDamaged(func() (*format.Index, error) { return l.loadOrDeriveIndex(s) })
 		if err != nil {
 			return nil, err
+		} else if index == nil || index.End() <= t.Start {
+			continue
 		}
-		if index != nil && index.End() > t.Start {
-			s.Next = index.End()
-			byNext[s.Next] = s
+		s.Next = index.End()
+		offsets := format.Range{Start: s.Base, End: s.Next}
+		if other, found := contents[offsets]; found && !slices.Equal(other, index.Chunks) {
+			return nil, errUnrecoverable // nothing shows which of the two is right
 		}
+		byNext[s.Next], contents[offsets] = s, index.Chunks
 	}
 	for next := t.End; next > t.Start || len(chain) == 0; {
 		s, found := byNext[next]
@@ -121,6 +126,17 @@ func (l *Leader) chainSegments(stored listing, t metadata.Tier) (chain []format.
 	}
 	slices.Reverse(chain)
 	return chain, nil
+}
+
+func (l *Leader) loadOrDeriveIndex(s format.Segment) (*format.Index, error) {
+	if index, err := format.LoadIndex(l.ctx, l.node.store, l.partition, s); !format.IsDamage(err) {
+		return index, err
+	}
+	found, err := l.scanSegment(s)
+	if err != nil {
+		return nil, err
+	}
+	return &found.Index, nil
 }
 
 // recoverSegment adds the next segment to r, or leaves r unchanged.

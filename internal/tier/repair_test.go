@@ -2,7 +2,9 @@ package tier
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -362,7 +364,7 @@ func TestTransactionThatTheManifestAndARebuiltIndexListIsReturnedOnce(t *testing
 }
 
 func TestLeftoverDoesNotPreventTheRecoveryOfAManifest(t *testing.T) {
-	for name, change := range map[string]func([]byte) []byte{"intact": slices.Clone[[]byte], "corrupt": flipLast, "truncated": func(b []byte) []byte { return b[:100] }} {
+	for name, change := range map[string]func([]byte) []byte{"intact": slices.Clone[[]byte], "corrupt": flipLast, "truncated": func(b []byte) []byte { return b[:100] }, "without indexes": slices.Clone[[]byte]} {
 		withFixture(t, nil, func(t *testing.T, f *fixture) {
 			f.fill(40)
 			f.flush()
@@ -376,12 +378,57 @@ func TestLeftoverDoesNotPreventTheRecoveryOfAManifest(t *testing.T) {
 			key := partition.Prefix() + leftover.Stem + format.LogSuffix
 			testutil.Must(t, f.Copy(t.Context(), f.keys(format.LogSuffix)[1], key))
 			testutil.Must(t, format.SaveIndex(t.Context(), &f.Memory, partition, leftover, index))
-			f.edit(key, change)
+			if f.edit(key, change); name == "without indexes" {
+				f.lose(f.keys(format.IndexSuffix)...)
+			}
 			f.lose(f.keys(format.ManifestSuffix)...)
 			f.elect()
 			pass(5)
-			if f.flush(); len(f.readAll()) != 40 || slices.ContainsFunc(f.keys(format.LogSuffix), func(k string) bool { return k == key && name != "intact" }) {
+			if f.flush(); len(f.readAll()) != 40 || slices.ContainsFunc(f.keys(format.LogSuffix), func(k string) bool { return k == key && (name == "corrupt" || name == "truncated") }) {
 				t.Errorf("%s: the tier is %+v with the objects %v, want all 40 records and no damaged object", name, f.state(), f.keys(""))
+			}
+		})
+	}
+}
+
+// copyFromOtherPartition stores a segment with other records than s, and another partition's index.
+func (f *fixture) copyFromOtherPartition(s format.Segment, stem string) {
+	content, err := store.GetBytes(f.node.ctx, &f.Memory, partition.Prefix()+s.Stem+format.LogSuffix, 1<<20)
+	testutil.Must(f.t, err)
+	b, other := format.NewBuilder(s.Base, s.Next, f.epoch, int64(f.node.cfg.ChunkBytes)), partition
+	for _, batch := range format.BatchesFrom(content, 0) {
+		batch[len(batch)-2] ^= 1
+		binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
+		testutil.Must(f.t, b.Add(batch))
+	}
+	other.Index, s.Stem = other.Index+1, stem
+	testutil.Must(f.t, format.SaveIndex(f.node.ctx, &f.Memory, other, s, &b.Index))
+	testutil.Must(f.t, f.Copy(f.node.ctx, other.Prefix()+stem+format.IndexSuffix, partition.Prefix()+stem+format.IndexSuffix))
+	testutil.Must(f.t, store.PutBytes(f.node.ctx, &f.Memory, partition.Prefix()+stem+format.LogSuffix, content))
+}
+
+func TestSegmentOfAnotherPartitionIsNeverUsed(t *testing.T) {
+	for _, overwritten := range []bool{true, false} {
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			f.fill(40)
+			f.flush()
+			f.evict()
+			m, err := f.leader.manifest(f.state())
+			testutil.Must(t, err)
+			s := m.Segments[1]
+			if overwritten {
+				f.copyFromOtherPartition(s, s.Stem)
+				if _, err := f.leader.VerifyAndFlush(t.Context()); !format.IsDamage(err) {
+					t.Errorf("VerifyAndFlush = %v, want a loss", err)
+				}
+				return
+			}
+			f.copyFromOtherPartition(s, s.Stem[:len(s.Stem)-16]+strings.Repeat("f", 16))
+			f.lose(f.keys(format.ManifestSuffix)...)
+			f.elect()
+			pass(5)
+			if m, err = f.leader.manifest(f.state()); err != nil || m.Segments[1].Stem != s.Stem {
+				t.Errorf("got the manifest %+v (%v), want one with the segment %s", m, err, s.Stem)
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -69,6 +70,9 @@ func (l *Leader) scanSegment(s format.Segment) (scan, error) {
 	case !format.IsDamage(err):
 		return scan{}, err
 	default:
+		if foreign, err := format.IsForeign(l.ctx, n.store, l.partition, s); err != nil || foreign {
+			return scan{}, cmp.Or(err, fmt.Errorf("%s: %w: it belongs to another partition", key, format.ErrCorrupt))
+		}
 		body, err := n.store.Get(l.ctx, key, 0, -1)
 		if err != nil {
 			return scan{}, fmt.Errorf("get %s: %w", key, err)

@@ -24,12 +24,13 @@
 // KIND is the suffix, and VERSION is 1. Times are Unix milliseconds, binary values are base64, and
 // next and end are exclusive. Fields marked with ? may be absent.
 //
-//	index     stem?       the object's name without its suffix
+//	index     owner?      the partition, as TOPIC-ID/PARTITION
+//	          stem?       the object's name without its suffix
 //	          chunks      ranges of whole batches, in which the segment is downloaded:
 //	                      next, position, size, crc (CRC-32C), max_timestamp
 //	          aborted     transactions that overlap the segment: producer, first, last (the marker)
 //	manifest  topic, version, leader_epoch, created_ms
-//	          owner?      the partition, as TOPIC-ID/PARTITION
+//	          owner?      as in an index
 //	          series?     the cluster's backup series
 //	          partitions? the number of the topic's partitions
 //	          retention?  the topic's ms and bytes, which are negative if they delete nothing

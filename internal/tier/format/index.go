@@ -12,9 +12,10 @@ import (
 
 // Index describes the content of a segment's .log object.
 type Index struct {
-	// Stem is that of the segment, and exposes an index that was copied over another. SaveIndex sets
-	// it. The indexes of release 0.3.0 have none.
-	Stem string `json:"stem,omitempty"`
+	// Owner is the partition and Stem the segment. They expose an index that was copied from another.
+	// SaveIndex sets them. The indexes of release 0.3.0 have neither.
+	Owner string `json:"owner,omitempty"`
+	Stem  string `json:"stem,omitempty"`
 	// Chunks divide the object without gaps, in the order of their offsets.
 	Chunks []Chunk `json:"chunks"`
 	// Aborted lists the aborted transactions that overlap the segment, by first offset. Their
@@ -86,11 +87,38 @@ func DecodeIndex(content []byte) (*Index, error) {
 
 // SaveIndex stores the index of a segment.
 func SaveIndex(ctx context.Context, s store.Store, p Partition, segment Segment, x *Index) error {
-	return saveDocument(ctx, s, p.Prefix()+segment.Stem+IndexSuffix, "index", Index{segment.Stem, x.Chunks, x.Aborted})
+	return saveDocument(ctx, s, p.Prefix()+segment.Stem+IndexSuffix, "index", Index{p.owner(), segment.Stem, x.Chunks, x.Aborted})
 }
 
 // LoadAnyIndex downloads an index without comparing it with a manifest's segment.
 func LoadAnyIndex(ctx context.Context, s store.Store, p Partition, stem string) (*Index, error) {
+	x, err := downloadIndex(ctx, s, p, stem)
+	if err != nil {
+		return nil, err
+	}
+	name, _ := ParseName(stem + IndexSuffix)
+	if x.isForeignTo(p) || x.Stem != "" && x.Stem != stem || len(x.Chunks) > 0 && x.Chunks[0].Next <= name.Number {
+		return nil, fmt.Errorf("%s%s%s: %w: it has the content of another index", p.Prefix(), stem, IndexSuffix, ErrCorrupt)
+	}
+	return x, nil
+}
+
+func (x *Index) isForeignTo(p Partition) bool { return x.Owner != "" && x.Owner != p.owner() }
+
+// IsForeign reports whether a segment's .log object was copied from another partition, together with its
+// index. Its batches are then intact, but must not be used.
+func IsForeign(ctx context.Context, s store.Store, p Partition, segment Segment) (bool, error) {
+	return UnlessDamaged(func() (bool, error) {
+		x, err := downloadIndex(ctx, s, p, segment.Stem)
+		if err != nil || !x.isForeignTo(p) || x.Size() == 0 || x.Chunks[0].Size > segment.Size {
+			return false, err
+		}
+		_, err = VerifyChunks(ctx, s, p, segment, x.Chunks[:1])
+		return err == nil, err
+	})
+}
+
+func downloadIndex(ctx context.Context, s store.Store, p Partition, stem string) (*Index, error) {
 	key := p.Prefix() + stem + IndexSuffix
 	content, err := store.GetBytes(ctx, s, key, DocumentBytesMax)
 	if err != nil {
@@ -99,10 +127,6 @@ func LoadAnyIndex(ctx context.Context, s store.Store, p Partition, stem string) 
 	x, err := DecodeIndex(content)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
-	}
-	name, _ := ParseName(stem + IndexSuffix)
-	if x.Stem != "" && x.Stem != stem || len(x.Chunks) > 0 && x.Chunks[0].Next <= name.Number {
-		return nil, fmt.Errorf("%s: %w: it has the content of another index", key, ErrCorrupt)
 	}
 	return x, nil
 }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -124,10 +125,23 @@ type withCopies struct {
 }
 
 func (s withCopies) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
-	if copied, ok := s.copies[key]; ok {
+	copied, ok := s.copies[key]
+	if !ok {
+		return s.Store.Get(ctx, key, offset, length)
+	} else if !strings.HasSuffix(key, format.IndexSuffix) {
 		return s.run.store.Get(ctx, copied, offset, length)
 	}
-	return s.Store.Get(ctx, key, offset, length)
+	// The index names the copy's partition and segment, and would be rejected under this key.
+	content, err := store.GetBytes(ctx, s.run.store, copied, format.DocumentBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	index, err := format.DecodeIndex(content)
+	if err != nil {
+		return nil, err
+	}
+	content, err = format.EncodeDocument("index", format.Index{Chunks: index.Chunks, Aborted: index.Aborted})
+	return io.NopCloser(bytes.NewReader(content)), err
 }
 
 // fillIn returns the source's store and listing, with the copies that may have offsets which p

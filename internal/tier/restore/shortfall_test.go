@@ -2,6 +2,7 @@ package restore_test
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -81,6 +82,12 @@ func TestBackupSelectsOneOfTwoHistories(t *testing.T) {
 		dir, own := path.Dir(tiertest.Keys(t, s, "", format.ManifestSuffix)[0]), tiertest.Keys(t, other, "", format.ManifestSuffix)[0]
 		for _, key := range tiertest.Keys(t, other, path.Dir(own), "") {
 			content, err := store.GetBytes(t.Context(), other, key, 1<<20)
+			if kind := path.Ext(key)[1:]; kind != "log" { // a real history belongs to the same partition
+				var fields map[string]json.RawMessage
+				must(t, errors.Join(err, format.DecodeDocument(kind, content, &fields)))
+				delete(fields, "owner")
+				content, err = format.EncodeDocument(kind, fields)
+			}
 			must(t, errors.Join(err, store.PutBytes(t.Context(), s, path.Join(dir, path.Base(key)), content)))
 		}
 		time.Sleep(time.Second)

@@ -107,6 +107,11 @@ func (p *Partition) findSurvivors(ctx context.Context, sizes map[string]int64, m
 		}
 		each.Stem, each.from, each.Size = object, each.Base, sizes[source.Prefix()+object+format.LogSuffix]
 		if each.indexLost = each.index == nil; each.indexLost {
+			if foreign, err := retried(ctx, func() (bool, error) { return format.IsForeign(ctx, s, source, each.Segment) }); err != nil {
+				return nil, 0, err
+			} else if foreign {
+				continue
+			}
 			if err := each.rebuildIndex(ctx, s, source, p.saved.End); err != nil {
 				return nil, 0, err
 			}
