@@ -47,6 +47,8 @@ type Partition struct {
 	gaps []gap
 	// doubtful and unlisted are as in salvage.
 	doubtful, unlisted gap
+	// unusable is the first object that may have records from End on which a salvage can't use, or empty.
+	unusable string
 	// conflict is the result of findConflict.
 	conflict string
 	// displacement is the result of backup.Partition.Displacement.

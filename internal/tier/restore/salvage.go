@@ -99,6 +99,10 @@ func (p *Partition) salvageAs(ctx context.Context, sizes map[string]int64, m *fo
 	if p.End = max(p.End, end, s.next); s.next < p.End {
 		s.skipTo(p.End)
 	}
+	p.unusable = ""
+	if i := slices.IndexFunc(all, func(o *survivor) bool { return o.hasUnusableEnd() && max(o.Base, o.Next) >= p.End }); i >= 0 {
+		p.unusable = p.source.Prefix() + all[i].Stem + format.LogSuffix
+	}
 	if s.afterGap {
 		s.txns.interrupt(gap{s.batchEnd, p.End})
 	}

@@ -225,6 +225,33 @@ func TestSalvageFindsSegmentsUnderOtherNames(t *testing.T) {
 	})
 }
 
+func TestUnusableSegmentsAfterTheBackupAreListed(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		original := &store.Memory{}
+		source := tiertest.Start(t, original, brokertest.Topic("t", 2, tiertest.Tiered))
+		early := source.Backup()
+		source.Produce(nil, "t", 0, "a")
+		source.Produce(nil, "t", 1, "b")
+		source.Backup()
+		stop(t, source)
+		deleteKeys(t, original, tiertest.Keys(t, original, "", format.ManifestSuffix)...)
+		c, logs, indexes := tiertest.Start(t, &store.Memory{}), tiertest.Keys(t, original, "", format.LogSuffix), tiertest.Keys(t, original, "", format.IndexSuffix)
+		for _, foreign := range []bool{true, false} {
+			s := clone(t, original)
+			if foreign {
+				must(t, cmp.Or(s.Copy(t.Context(), logs[1], logs[0]), s.Copy(t.Context(), indexes[1], indexes[0])))
+			} else {
+				deleteKeys(t, s, indexes[0])
+				tiertest.Edit(t, s, logs[0], func(content []byte) []byte { return content[:len(content)-1] })
+			}
+			plan := mustPlan(t, s, c, restore.Options{Backup: early.Name, AllowMissing: true})
+			if wantText(t, plan.Missing, "t-0: the offsets from 0 on, because "+logs[0]); plan.Topics[0].Partitions[0].End != 0 {
+				t.Errorf("the plan restores %+v, want no records", plan.Topics[0].Partitions[0])
+			}
+		}
+	})
+}
+
 func TestTopicOfWhichOnlySegmentsAreLeftIsRestoredByID(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := &store.Memory{}

@@ -54,6 +54,11 @@ func (s *survivor) outranks(other *survivor) bool {
 	return cmp.Or(cmp.Compare(s.leaderEpoch, other.leaderEpoch), cmp.Compare(s.Size, other.Size)) > 0
 }
 
+// hasUnusableEnd reports whether the object ends with records whose offsets are unknown.
+func (s *survivor) hasUnusableEnd() bool {
+	return s.indexLost && !s.inManifest && (s.Size == 0 || s.index.Size() < s.Size)
+}
+
 // segmentNames returns the stems of the objects with a suffix in a partition's listing, by first
 // offset.
 func segmentNames(sizes map[string]int64, source format.Partition, suffix string) (stems []string, names []format.Name) {
@@ -107,11 +112,6 @@ func (p *Partition) findSurvivors(ctx context.Context, sizes map[string]int64, m
 		}
 		each.Stem, each.from, each.Size = object, each.Base, sizes[source.Prefix()+object+format.LogSuffix]
 		if each.indexLost = each.index == nil; each.indexLost {
-			if foreign, err := retried(ctx, func() (bool, error) { return format.IsForeign(ctx, s, source, each.Segment) }); err != nil {
-				return nil, 0, err
-			} else if foreign {
-				continue
-			}
 			if err := each.rebuildIndex(ctx, s, source, p.saved.End); err != nil {
 				return nil, 0, err
 			}
@@ -128,10 +128,13 @@ func (p *Partition) findSurvivors(ctx context.Context, sizes map[string]int64, m
 	return found, end, nil
 }
 
-// rebuildIndex downloads the object, and indexes its intact batches.
+// rebuildIndex downloads the object, and indexes its intact batches, unless they are another partition's.
 func (s *survivor) rebuildIndex(ctx context.Context, from store.Store, source format.Partition, savedEnd int64) error {
 	key := source.Prefix() + s.Stem + format.LogSuffix
 	s.index = &format.Index{}
+	if foreign, err := retried(ctx, func() (bool, error) { return format.IsForeign(ctx, from, source, s.Segment) }); foreign || err != nil {
+		return err
+	}
 	limit := s.Next
 	_, err := unlessDamaged(ctx, func() (*format.Index, error) {
 		body, err := from.Get(ctx, key, 0, -1)

@@ -250,6 +250,9 @@ func (p *planner) noteLosses(t *Topic) {
 			t.remarks.missf("%s-%d: transactional records among the offsets %s. Their markers may be among the lost offsets, so they are aborted although they may have been committed.",
 				t.Name, i, describeGaps(partition.uncertain))
 		}
+		if partition.unusable != "" {
+			t.remarks.missf("%s-%d: the offsets from %d on, because %s is corrupt or belongs to another partition.", t.Name, i, partition.End, partition.unusable)
+		}
 		if partition.passedOver != "" {
 			t.remarks.warnf("%s-%d: the newer manifest %s is ignored, because it or an object that it lists is missing or corrupt. Unless an upload had failed, its last records may be lost.", t.Name, i, partition.passedOver)
 		}
