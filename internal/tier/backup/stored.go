@@ -99,13 +99,19 @@ func (p Partition) Displacement(ctx context.Context, s store.Store, of format.Pa
 }
 
 // UnlistedSegments counts the segments in a listing of the partition that start at or after end, up
-// to which its manifest or the backup reaches. Those that disabling tiering has left don't count.
+// to which its manifest or the backup reaches. An index counts for its segment, because it is written
+// last. Those that disabling tiering has left don't count.
 func (p Partition) UnlistedSegments(sizes map[string]int64, of format.Partition, hasManifest bool, end int64) (count int) {
 	if !hasManifest && p.Version > 0 && !p.Active {
 		return 0
 	}
 	for key := range sizes {
-		if name, ok := format.ParseName(strings.TrimPrefix(key, of.Prefix())); ok && name.Suffix == format.LogSuffix && name.Number >= end {
+		name, ok := format.ParseName(strings.TrimPrefix(key, of.Prefix()))
+		if !ok || name.Number < end {
+			continue
+		}
+		_, hasLog := sizes[strings.TrimSuffix(key, name.Suffix)+format.LogSuffix]
+		if name.Suffix == format.LogSuffix || name.Suffix == format.IndexSuffix && !hasLog {
 			count++
 		}
 	}

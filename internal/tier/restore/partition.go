@@ -45,8 +45,8 @@ type Partition struct {
 	excerpts map[string]excerpt
 	// gaps holds the lost offsets that a salvage has found.
 	gaps []gap
-	// doubtful and unlisted are as in salvage.
-	doubtful, unlisted gap
+	// doubtful, unlisted and unindexed are as in salvage.
+	doubtful, unlisted, unindexed gap
 	// unusable is the first object that may have records from End on which a salvage can't use, or empty.
 	unusable string
 	// conflict is the result of findConflict.

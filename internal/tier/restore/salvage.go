@@ -32,6 +32,8 @@ type salvage struct {
 	doubtful gap
 	// unlisted spans the offsets from objects that the manifest does not list. It may be zero.
 	unlisted gap
+	// unindexed spans the offsets from objects without an index. It may be zero.
+	unindexed gap
 	// afterGap is set if offsets are lost since the last batch.
 	afterGap bool
 	txns     *transactions
@@ -94,7 +96,7 @@ func (p *Partition) salvageAs(ctx context.Context, sizes map[string]int64, m *fo
 			return p.salvageAs(ctx, sizes, m, misnamed)
 		}
 	}
-	p.doubtful, p.unlisted = s.doubtful, s.unlisted
+	p.doubtful, p.unlisted, p.unindexed = s.doubtful, s.unlisted, s.unindexed
 	// New records must not get the offsets of lost ones.
 	if p.End = max(p.End, end, s.next); s.next < p.End {
 		s.skipTo(p.End)
@@ -202,6 +204,9 @@ func (s *salvage) take(o *survivor, position int64, batch record.Batch) bool {
 	}
 	if o.indexLost && batch.BaseOffset() > s.next {
 		s.doubtful.extend(s.next, batch.NextOffset())
+	}
+	if o.indexLost {
+		s.unindexed.extend(s.next, batch.NextOffset())
 	}
 	if !o.inManifest {
 		s.unlisted.extend(s.next, batch.NextOffset())

@@ -249,6 +249,10 @@ func TestUnusableSegmentsAfterTheBackupAreListed(t *testing.T) {
 				t.Errorf("the plan restores %+v, want no records", plan.Topics[0].Partitions[0])
 			}
 		}
+		deleteKeys(t, original, logs[0], indexes[1])
+		plan := mustPlan(t, original, c, restore.Options{Backup: early.Name})
+		wantText(t, plan.Missing, "t-0: the offsets 0 to 0, which no segment has")
+		wantText(t, plan.Warnings, "t-1: records among the offsets 0 to 0 are from segments without an index")
 	})
 }
 

@@ -256,6 +256,9 @@ func (p *planner) noteLosses(t *Topic) {
 		if partition.passedOver != "" {
 			t.remarks.warnf("%s-%d: the newer manifest %s is ignored, because it or an object that it lists is missing or corrupt. Unless an upload had failed, its last records may be lost.", t.Name, i, partition.passedOver)
 		}
+		if partition.unindexed.end > 0 {
+			t.remarks.warnf("%s-%d: records among the offsets %s are from segments without an index, so nothing confirms that they are this partition's.", t.Name, i, partition.unindexed)
+		}
 		if partition.doubtful.end > 0 {
 			t.remarks.warnf("%s-%d: the offsets %s have gaps that no index confirms. Unless compaction has left them, a batch there has a corrupt offset, and is restored at that offset.", t.Name, i, partition.doubtful)
 		}
