@@ -114,9 +114,10 @@ func (c countedConn) Write(request []byte) (int, error) {
 	return n, err
 }
 
-// selection selects the migration's topics and groups.
+// selection selects the migration's topics and groups. The topics are one pattern, because a plain
+// name would have to exist.
 func selection() mirror.Selection {
-	s, err := mirror.NewSelection(chaos.MigratedPrefix+".*,"+chaos.SchemasTopic, "", chaos.MigratedPrefix+".*")
+	s, err := mirror.NewSelection(chaos.MigratedPrefix+".*|"+chaos.SchemasTopic, "", chaos.MigratedPrefix+".*")
 	if err != nil {
 		panic(err) // the patterns are constant
 	}

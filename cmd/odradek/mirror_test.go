@@ -44,7 +44,17 @@ func TestMirrorCommands(t *testing.T) {
 	if r := odradek(t, "x\n", "produce", "--topic", "orders", "--bootstrap-server", to); r.code == 0 || !strings.Contains(r.stderr, "POLICY_VIOLATION") {
 		t.Errorf("producing to a mirror: got %+v, want a failure and %q", r, "POLICY_VIOLATION")
 	}
+	expectFailure := func(want string, args ...string) {
+		t.Helper()
+		if r := odradek(t, "", append([]string{"mirror", "--to", to}, args...)...); r.code == 0 || !strings.Contains(r.stderr, want) {
+			t.Errorf("mirror %v: got %+v, want a failure and %q", args, r, want)
+		}
+	}
+	expectFailure("no topic to mirror for typo", "status", "--from", from, "--topics", "orders,typo")
+	expectFailure("no topic to mirror for typo", "switch", "--from", from, "--topics", "orders,typo", "--execute")
+	expectFailure("no mirror for typo", "resume", "--topics", "orders,typo")
 	expect(mustRun(t, "", "mirror", "pause", "--to", to), "paused: orders")
+	expectFailure("topic orders: the mirror is paused", "--from", from, "--once")
 	expect(mustRun(t, "", "mirror", "status", "--from", from, "--to", to), "paused")
 	expect(mustRun(t, "", "mirror", "resume", "--to", to), "resumed: orders")
 	expect(mustRun(t, "", "mirror", "switch", "--from", from, "--to", to), "1 topics: orders", "4. promote", "Nothing was changed")

@@ -114,7 +114,7 @@ func TestACLsAreNarrowedAndRevokedAcrossRestarts(t *testing.T) {
 			t.Fatal(err)
 		}
 		source.revoke(prefixed)
-		mirrorOnce(t, source, target, "orders")
+		migration{t, source, target}.wantOrdinary("orders")
 		target.expectACLs("ALLOW User:eve GROUP LITERAL billing", "ALLOW User:eve TOPIC LITERAL orders")
 	})
 }

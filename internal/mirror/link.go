@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/config"
-	"odradek/internal/base/pause"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/store"
 	"odradek/internal/mirror/transact"
@@ -81,7 +79,7 @@ type Link struct {
 	uncopiedACLs []string
 	denied       error // why the last round failed, if a permission is missing
 	synced       int   // number of successful rounds
-	// failedItems names the settings and groups that the last successful round could not copy, and
+	// failedItems names the missing topics, settings and groups that the last successful round could not copy, and
 	// failedACLs the ACLs.
 	failedItems, failedACLs error
 }
@@ -240,122 +238,6 @@ func (l *Link) Run(ctx context.Context) error {
 	}
 }
 
-// CatchUp waits until the target has every record that the source had at the time of the call, and
-// group offsets are copied. Run must be active. If a topic, partition, setting, group or ACL can't
-// be copied, CatchUp waits for all others and then fails. Topics that are paused, promoted or
-// switched do not count as failures.
-func (l *Link) CatchUp(ctx context.Context) error {
-	err := l.catchUp(ctx)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(l.skipped)) {
-		if errors.Is(l.skipped[name], errMarked) {
-			err = errors.Join(err, fmt.Errorf("topic %s: %w", name, l.skipped[name]))
-		}
-	}
-	return errors.Join(err, l.failedItems)
-}
-
-// catchUp is like CatchUp, but does not fail for settings, groups and errMarked, which a switch
-// checks itself.
-func (l *Link) catchUp(ctx context.Context) error {
-	if err := l.awaitSync(ctx); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	topics, followed := l.topics, l.followed
-	l.mu.Unlock()
-	listed, err := follow.ListBounds(ctx, l.sourceClient, topics)
-	if err != nil {
-		return fmt.Errorf("end offsets of the source's partitions: %w", err)
-	}
-	var failures []error
-	ends := map[follow.Partition]int64{}
-	for _, topic := range topics {
-		for index := range max(listed.Partitions(topic), followed[topic].Partitions) {
-			p := follow.Partition{Topic: topic, Index: index}
-			if bounds, err := listed.Of(p); err != nil {
-				failures = append(failures, fmt.Errorf("source: %w", err))
-			} else {
-				ends[p] = bounds.End
-			}
-		}
-	}
-	for len(ends) > 0 {
-		for _, s := range l.Status() {
-			end, waiting := ends[s.Partition]
-			if waiting && s.End < end && s.Stopped {
-				failures = append(failures, fmt.Errorf("%s: %w", s.Partition, s.Err))
-			}
-			if s.End >= end || s.Stopped {
-				delete(ends, s.Partition)
-			}
-		}
-		if !l.stillFollows(followed) {
-			// A topic was deleted, paused or promoted, so the end offsets are obsolete. Start
-			// again.
-			return l.catchUp(ctx)
-		}
-		if len(ends) > 0 && !pause.For(ctx, catchUpInterval) {
-			return ctx.Err()
-		}
-	}
-	if err := l.awaitSync(ctx); err != nil {
-		return err
-	}
-	skipped := l.Skipped()
-	for _, name := range slices.Sorted(maps.Keys(skipped)) {
-		if err := skipped[name]; !errors.Is(err, errPaused) && !errors.Is(err, errOrdinary) && !errors.Is(err, errSwitched) && !errors.Is(err, errMarked) {
-			failures = append(failures, fmt.Errorf("topic %s: %w", name, err))
-		}
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return errors.Join(append(failures, l.failedACLs)...)
-}
-
-// stillFollows reports whether all of these topics are still copied.
-func (l *Link) stillFollows(topics map[string]follow.Topic) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for name, topic := range topics {
-		if now, ok := l.followed[name]; !ok || now.ID != topic.ID {
-			return false
-		}
-	}
-	return true
-}
-
-// catchUpInterval is the polling interval of callers that wait for progress.
-const catchUpInterval = 100 * time.Millisecond
-
-// awaitSync waits until a sync round that started after the call has succeeded.
-func (l *Link) awaitSync(ctx context.Context) error {
-	l.mu.Lock()
-	before := l.synced
-	l.denied = nil
-	l.mu.Unlock()
-	for {
-		l.mu.Lock()
-		done, denied := l.synced, l.denied
-		l.mu.Unlock()
-		if denied != nil {
-			return denied
-		}
-		// Wait for two rounds, because the first may have started before the call.
-		if done >= before+2 {
-			return nil
-		}
-		select {
-		case l.syncNow <- struct{}{}:
-		default:
-		}
-		if !pause.For(ctx, catchUpInterval) {
-			return ctx.Err()
-		}
-	}
-}
-
 // sync runs one sync round: it synchronizes topics, settings, group offsets and ACLs. Records are
 // copied separately, by the copier.
 func (l *Link) sync(ctx context.Context) error {
@@ -377,7 +259,7 @@ func (l *Link) sync(ctx context.Context) error {
 	failedGroups, groupsErr := l.syncGroups(ctx)
 	rejectedACLs := rejectedRules{}
 	aclsErr := l.syncACLs(ctx, round.mirrored, rejectedACLs)
-	failed := append(round.failedSettings, failedGroups...)
+	failed := append(round.failed, failedGroups...)
 	for _, err := range slices.Concat(failed, rejectedACLs.Unwrap()) {
 		l.notify("%v", err)
 	}

@@ -123,3 +123,21 @@ func TestCatchUpFailsForFalselyMarkedTopic(t *testing.T) {
 		wantSame(t, source, target, "good", 1)
 	})
 }
+
+func TestCatchUpFailsForMissingTopic(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source, target := startSide(t, brokertest.Topic("good", 1)), startSide(t)
+		source.appendValues("good", "v", 2)
+		expectOnlyBadFails(t, source, target, "no topic to mirror for bad")
+	})
+}
+
+func TestCatchUpFailsForOrdinaryTopic(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source, target := startSide(t, brokertest.Topic("bad", 1), brokertest.Topic("good", 1)), startSide(t, brokertest.Topic("bad", 1))
+		source.appendValues("good", "v", 2)
+		expectOnlyBadFails(t, source, target, "topic bad: the target has an ordinary topic")
+	})
+}

@@ -3,6 +3,7 @@ package mirror
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"odradek/internal/mirror/transact"
@@ -14,6 +15,8 @@ type Selection struct {
 	topics, exclude, groups *regexp.Regexp
 	// namedGroups are the entries of the list of groups that are plain names, not patterns.
 	namedGroups []string
+	// topicEntries are the entries of the list of topics.
+	topicEntries []string
 }
 
 // NewSelection parses the lists. An empty list matches nothing.
@@ -26,13 +29,22 @@ func NewSelection(topics, exclude, groups string) (s Selection, err error) {
 			return s, fmt.Errorf("--%s %q: %w", list.flag, list.text, err)
 		}
 	}
-	for pattern := range strings.SplitSeq(groups, ",") {
-		name := strings.ReplaceAll(strings.TrimSpace(pattern), `\.`, ".")
-		if name != "" && !strings.ContainsAny(name, `\+*?()|[]{}^$`) {
+	for entry := range strings.SplitSeq(groups, ",") {
+		if name := plainName(entry); name != "" {
 			s.namedGroups = append(s.namedGroups, name)
 		}
 	}
+	s.topicEntries = strings.Split(topics, ",")
 	return s, nil
+}
+
+// plainName returns the name that an entry of a list is, or "" if it is a pattern.
+func plainName(entry string) string {
+	name := strings.ReplaceAll(strings.TrimSpace(entry), `\.`, ".")
+	if strings.ContainsAny(name, `\+*?()|[]{}^$`) {
+		return ""
+	}
+	return name
 }
 
 func wholeNames(list string) (*regexp.Regexp, error) {
@@ -57,6 +69,31 @@ func matches(pattern *regexp.Regexp, name string) bool {
 // are.
 func (s Selection) Topic(name string) bool {
 	return matches(s.topics, name) && !matches(s.exclude, name) && !strings.HasPrefix(name, "__") && !strings.HasPrefix(name, transact.StatePrefix)
+}
+
+// Unmatched returns the entries of the list of topics that are probably mistakes, given the selected
+// topics that exist. These are the plain names that select nothing and are not excluded, and also the
+// patterns if no topic is selected at all. The default, which selects all topics, is never returned.
+func (s Selection) Unmatched(selected []string) (entries []string) {
+	for _, entry := range s.topicEntries {
+		entry = strings.TrimSpace(entry)
+		name := plainName(entry)
+		if entry == "" || entry == ".*" || len(selected) > 0 && (name == "" || matches(s.exclude, name)) {
+			continue
+		}
+		if pattern, _ := wholeNames(entry); !slices.ContainsFunc(selected, pattern.MatchString) { // NewSelection has checked the error
+			entries = append(entries, entry)
+		}
+	}
+	return entries
+}
+
+// checkSource returns an error if some entries are [Selection.Unmatched] among the source's selected topics.
+func (s Selection) checkSource(selected []string) error {
+	if entries := s.Unmatched(selected); len(entries) > 0 {
+		return permanentf("the source has no topic to mirror for %s: it does not exist, is internal or excluded, or the user may not describe it", strings.Join(entries, ", "))
+	}
+	return nil
 }
 
 // Group reports whether the positions of a group are copied.

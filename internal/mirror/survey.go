@@ -65,7 +65,11 @@ func Survey(ctx context.Context, source, target []kgo.Opt, s Selection, name str
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
-	offsets, err := l.readOffsets(ctx, slices.DeleteFunc(topics.Names(), func(name string) bool { return !s.Topic(name) }))
+	selected := slices.DeleteFunc(topics.Names(), func(name string) bool { return !s.Topic(name) })
+	if err := s.checkSource(selected); err != nil {
+		return nil, err
+	}
+	offsets, err := l.readOffsets(ctx, selected)
 	if err != nil {
 		return nil, err
 	}

@@ -214,11 +214,14 @@ func (s *Switch) planInterrupted(v *survey) {
 // planTopics classifies every selected topic: it will be switched, it was switched earlier, or it
 // has a problem that blocks the switch.
 func (s *Switch) planTopics(ctx context.Context, v *survey) error {
+	if err := s.link.options.Selection.checkSource(v.source.names()); err != nil {
+		s.problemf("%v", err)
+	}
 	mirrored := false
 	s.selected = map[string]kadm.TopicID{}
 	for _, name := range v.source.names() {
 		s.selected[name] = v.source[name].id
-		switched, err := s.wasSwitched(ctx, v, name)
+		switched, err := s.link.wasSwitched(ctx, v, name)
 		if err != nil {
 			return err
 		}
@@ -273,11 +276,11 @@ func (s *Switch) planTopics(ctx context.Context, v *survey) error {
 
 // wasSwitched reports whether an earlier switch has moved a topic to this target, and the source's
 // topic is unchanged since.
-func (s *Switch) wasSwitched(ctx context.Context, v *survey, name string) (bool, error) {
+func (l *Link) wasSwitched(ctx context.Context, v *survey, name string) (bool, error) {
 	c, known := v.history.claims[name]
 	source, target := v.source[name], v.target[name]
 	switch {
-	case !known || c.Source != SourceOf(s.link.sourceID, source.id) || c.Target != SourceOf(s.link.targetID, target.id) || c.released:
+	case !known || c.Source != SourceOf(l.sourceID, source.id) || c.Target != SourceOf(l.targetID, target.id) || c.released:
 		return false, nil
 	case c.owner.Phase == committed:
 		return true, nil
@@ -286,7 +289,7 @@ func (s *Switch) wasSwitched(ctx context.Context, v *survey, name string) (bool,
 	case c.owner.Fence == readOnly:
 		return source.mirrorSource() == c.owner.finalSource(*c.movedTopic), nil
 	}
-	ends, err := listOffsets(ctx, s.link.sourceClient, topicSet{name: source}, logEnd)
+	ends, err := listOffsets(ctx, l.sourceClient, topicSet{name: source}, logEnd)
 	return ends.sums()[name] == c.End, err
 }
 

@@ -105,7 +105,7 @@ func TestSchemasWithOnlyNoopRecordsAreReplaced(t *testing.T) {
 				noop := &kgo.Record{Topic: "_schemas", Key: []byte(`{"keytype":"NOOP","magic":0}`), Value: test.value}
 				testutil.Must(m.t, m.target.client.ProduceSync(t.Context(), noop).FirstErr())
 				if test.value != nil {
-					m.copyOnce()
+					m.wantOrdinary("_schemas")
 					m.wantProblem("its own _schemas")
 					return
 				}

@@ -63,6 +63,16 @@ func (m migration) copyOnce() {
 	testutil.Must(m.t, link.CatchUp(m.t.Context()))
 }
 
+// wantOrdinary mirrors a topic, and expects a failure because it is not a mirror on the target.
+func (m migration) wantOrdinary(topic string) {
+	m.t.Helper()
+	link, kill := run(m.t, m.source, m.target, topic)
+	defer kill()
+	if err, want := link.CatchUp(m.t.Context()), "topic "+topic+": the target has an ordinary topic of this name"; err == nil || err.Error() != want {
+		m.t.Errorf("the mirror returned %v, want %q", err, want)
+	}
+}
+
 // execute runs a switch, and calls atStep at the start of each step.
 func (m migration) execute(o mirror.SwitchOptions, atStep func(int)) (*mirror.SwitchResult, error) {
 	link, err := mirror.Open(m.t.Context(), mirror.Options{Source: m.source.options(), Target: m.target.options(), Selection: selection(m.t, ".*")})
@@ -208,13 +218,23 @@ func TestSwitchCopiesNewTopicsAndCanBeRepeated(t *testing.T) {
 	})
 }
 
+func TestSwitchedTopicIsNoFailureUntilItsSourceChanges(t *testing.T) {
+	inMigration(t, features{kafka: true}, features{}, func(t *testing.T, m migration) {
+		_, err := m.execute(mirror.SwitchOptions{}, nil)
+		testutil.Must(m.t, err)
+		m.copyOnce()
+		m.wantWritable(m.source, "orders", true)
+		m.wantOrdinary("orders")
+	})
+}
+
 func TestEmptySchemasBecomeAMirrorOnce(t *testing.T) {
 	inMigration(t, features{}, features{}, func(t *testing.T, m migration) {
 		testutil.Must(m.t, errors.Join(m.source.CreateTopic("_schemas", 1), m.target.CreateTopic("_schemas", 1)))
 		m.copyOnce()
 		m.wantWritable(m.target, "_schemas", false)
 		testutil.Must(m.t, mirror.Promote(t.Context(), m.target.client, "_schemas"))
-		m.copyOnce()
+		m.wantOrdinary("_schemas")
 		m.wantWritable(m.target, "_schemas", true)
 	})
 }

@@ -29,7 +29,7 @@ func SourceOf(cluster string, topic kadm.TopicID) string {
 	return cluster + "/" + id
 }
 
-// Reasons for not copying a topic that are not failures of the mirror.
+// Reasons for not copying a topic that are expected while a mirror runs.
 var (
 	errPaused   = errors.New("the mirror is paused")
 	errOrdinary = errors.New("the target has an ordinary topic of this name")
@@ -56,8 +56,9 @@ type topicRound struct {
 	mirrored []string
 	// pending is set if a topic had a temporary error.
 	pending bool
-	// failedSettings has an error for each topic whose records are copied, but not all settings.
-	failedSettings []error
+	// failed has an error for each topic whose records are copied, but not all settings, and one if
+	// the selection names topics that the source does not have.
+	failed []error
 }
 
 // topicView holds the metadata and settings that one sync round has read from both clusters.
@@ -79,6 +80,9 @@ func (l *Link) syncTopics(ctx context.Context) (round topicRound, err error) {
 		return round, fmt.Errorf("topics of the source: %w", err)
 	}
 	maps.DeleteFunc(source, func(name string, _ kadm.TopicDetail) bool { return !l.options.Selection.Topic(name) })
+	if err := l.options.Selection.checkSource(source.Names()); err != nil {
+		round.failed = append(round.failed, err)
+	}
 	if len(source) == 0 {
 		return round, nil
 	}
@@ -188,7 +192,7 @@ func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicV
 	if err := l.updateSettings(ctx, name, settings); isTemporary(err) {
 		round.pending = true
 	} else if err != nil {
-		round.failedSettings = append(round.failedSettings, fmt.Errorf("topic %s: its settings can't be copied: %w", name, err))
+		round.failed = append(round.failed, fmt.Errorf("topic %s: its settings can't be copied: %w", name, err))
 	}
 	if valueOf(settings.target, config.MirrorPaused) == "true" {
 		return topic, errPaused

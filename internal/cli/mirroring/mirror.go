@@ -286,7 +286,8 @@ func printMirrorStatus(out io.Writer, topics []mirror.TopicState) error {
 	return nil
 }
 
-// withMirrors connects to the target and calls do with the selected mirror topics.
+// withMirrors connects to the target and calls do with the selected mirror topics. It then fails if
+// --topics names others too.
 func (o *mirrorOptions) withMirrors(command *cobra.Command, do func(client *kgo.Client, topics []string) error) error {
 	selection, err := o.selection()
 	if err != nil {
@@ -308,7 +309,14 @@ func (o *mirrorOptions) withMirrors(command *cobra.Command, do func(client *kgo.
 	if len(mirrors) == 0 {
 		return errors.New("the target has no such mirrors")
 	}
-	return do(client, slices.Sorted(maps.Keys(mirrors)))
+	topics := slices.Sorted(maps.Keys(mirrors))
+	if err := do(client, topics); err != nil {
+		return err
+	}
+	if entries := selection.Unmatched(topics); len(entries) > 0 {
+		return fmt.Errorf("the target has no mirror for %s", strings.Join(entries, ", "))
+	}
+	return nil
 }
 
 func mirrorPauseCommand(paused bool) *cobra.Command {
