@@ -162,6 +162,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 		a.offsets.onListOffsetsResponse(e, resp)
 	case *kmsg.OffsetCommitResponse:
 		a.commits.committed(e, resp)
+		a.revocations.committed(e, resp)
 	case *kmsg.OffsetDeleteResponse:
 		a.commits.deleted(e, resp)
 	case *kmsg.DeleteGroupsResponse:

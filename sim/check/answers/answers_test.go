@@ -498,7 +498,7 @@ func TestDepartedMemberIsNotListed(t *testing.T) {
 
 // A member that does not release revoked partitions must be removed in time.
 func TestMembersMustReleaseOrBeRemoved(t *testing.T) {
-	for _, fenced := range []bool{true, false} {
+	for _, event := range []string{"fenced", "reloaded", "none"} {
 		c := newCluster(t)
 		beat := func(at float64, code int16, told ...int32) {
 			resp := &kmsg.StreamsGroupHeartbeatResponse{ErrorCode: code, MemberEpoch: 3, StandbyTasks: []kmsg.TaskIDs{}, WarmupTasks: []kmsg.TaskIDs{}}
@@ -516,14 +516,23 @@ func TestMembersMustReleaseOrBeRemoved(t *testing.T) {
 			beat(at, 0)
 		}
 		c.expect()
-		if fenced {
+		if event == "fenced" {
 			beat(8, kerr.FencedMemberEpoch.Code)
 			beat(9, 0, 0)
 			c.expect()
 			continue
 		}
-		beat(8, 0)
-		beat(9, 0)
+		from := 8.0
+		if event == "reloaded" { // the timeout starts again
+			c.exchange(1, 7.5, &kmsg.OffsetCommitRequest{Group: "g"}, &kmsg.OffsetCommitResponse{Topics: []kmsg.OffsetCommitResponseTopic{
+				{Topic: "t", Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: kerr.NotCoordinator.Code}}}}})
+			for ; from < 13; from++ {
+				beat(from, 0)
+			}
+			c.expect()
+		}
+		beat(from, 0)
+		beat(from+1, 0)
 		c.expect("kept-too-long")
 	}
 }

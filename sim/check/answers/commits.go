@@ -80,11 +80,12 @@ func (c *commits) begin(e *requests.Exchange, group, topic string, id topicID, i
 
 // keptCommit is the state kept for an OffsetCommit request: its commits, in request order.
 type keptCommit struct {
-	all []*commit
+	group string
+	all   []*commit
 }
 
 func (c *commits) onCommitRequest(e *requests.Exchange, req *kmsg.OffsetCommitRequest) {
-	kept := keptCommit{}
+	kept := keptCommit{group: req.Group}
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/sim/requests"
@@ -16,6 +17,15 @@ import (
 type revocations struct {
 	*Answers
 	of map[member]*memberState
+	// reloaded holds the time at which each shard last returned NOT_COORDINATOR. A shard whose append
+	// has failed does so and loads its log again, which restarts the timeouts of its groups.
+	reloaded map[shard]int64
+}
+
+// shard is a partition of __consumer_offsets on a node.
+type shard struct {
+	node  string
+	index int
 }
 
 type member struct{ group, id string }
@@ -43,7 +53,27 @@ const (
 	lateFor = int64(500 * time.Millisecond)
 )
 
-func newRevocations(a *Answers) revocations { return revocations{a, map[member]*memberState{}} }
+func newRevocations(a *Answers) revocations {
+	return revocations{a, map[member]*memberState{}, map[shard]int64{}}
+}
+
+func (r *revocations) shardOf(e *requests.Exchange, group string) shard {
+	return shard{e.Server.Host, partitionFor(group, max(r.View.Partitions(offsetsTopic), 1))}
+}
+
+func (r *revocations) noteReload(e *requests.Exchange, group string, code int16) {
+	if code == kerr.NotCoordinator.Code {
+		r.reloaded[r.shardOf(e, group)] = e.Answered
+	}
+}
+
+func (r *revocations) committed(e *requests.Exchange, resp *kmsg.OffsetCommitResponse) {
+	for _, topic := range resp.Topics {
+		for _, part := range topic.Partitions {
+			r.noteReload(e, e.Kept.(keptCommit).group, part.ErrorCode)
+		}
+	}
+}
 
 func (r *revocations) consumer(e *requests.Exchange, resp *kmsg.ConsumerGroupHeartbeatResponse) {
 	req := e.Kept.(*kmsg.ConsumerGroupHeartbeatRequest)
@@ -88,6 +118,7 @@ func tasks(all []task, of string, indexes []int32) []task {
 // onHeartbeat checks the response to a heartbeat. owned and assigned are nil, and timeout is -1, if
 // the request or response omits them because they have not changed.
 func (r *revocations) onHeartbeat(e *requests.Exchange, who member, timeout int32, owned, assigned []task, epoch int32, code int16) {
+	r.noteReload(e, who.group, code)
 	m := r.of[who]
 	if code != 0 || epoch < 0 {
 		if m != nil { // later responses need not repeat an unchanged assignment
@@ -105,7 +136,7 @@ func (r *revocations) onHeartbeat(e *requests.Exchange, who member, timeout int3
 	if owned != nil {
 		m.owned = owned
 	}
-	if assigned != nil && !slices.Equal(assigned, m.assigned) || epoch != m.epoch {
+	if assigned != nil && !slices.Equal(assigned, m.assigned) || epoch != m.epoch || r.reloaded[r.shardOf(e, who.group)] > m.since {
 		m.since, m.late = 0, 0 // the timeout restarts
 	}
 	if assigned != nil {
