@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 
 	"odradek/internal/tier/format"
@@ -16,7 +17,7 @@ type Inventory struct {
 	Holdings []*Holding
 	// Stored holds the topics that may have objects.
 	Stored map[TopicID]bool
-	// Nameless lists the topics that have segments, but no intact manifest and no entry in a backup.
+	// Nameless lists the topics that have objects, but no intact manifest and no entry in a backup.
 	Nameless []TopicID
 }
 
@@ -116,7 +117,7 @@ func (inv *Inventory) addNameless(ctx context.Context, s store.Store, clusterID 
 		if err != nil {
 			return fmt.Errorf("list the objects of topic %s: %w", id, err)
 		}
-		if isSegment(object.Key) {
+		if _, ours := format.ParseName(path.Base(object.Key)); ours {
 			inv.Nameless = append(inv.Nameless, id)
 			break
 		}

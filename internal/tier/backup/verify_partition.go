@@ -137,8 +137,6 @@ func (c *partitionCheck) checkUnlisted(ctx context.Context, v *Verification) err
 	return nil
 }
 
-func isSegment(key string) bool { return strings.HasSuffix(key, format.LogSuffix) }
-
 // checkManifest checks what m refers to. format.Load has already excluded gaps and overlaps.
 func (c *partitionCheck) checkManifest(ctx context.Context, v *Verification, m *format.Manifest, sizes map[string]int64) error {
 	if len(m.Segments) == 0 {

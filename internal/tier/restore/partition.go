@@ -47,7 +47,7 @@ type Partition struct {
 	gaps []gap
 	// doubtful, unlisted and unindexed are as in salvage.
 	doubtful, unlisted, unindexed gap
-	// unusable is the first object that may have records from End on which a salvage can't use, or empty.
+	// unusable is the result of firstUnusable.
 	unusable string
 	// conflict is the result of findConflict.
 	conflict string

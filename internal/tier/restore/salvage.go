@@ -101,10 +101,7 @@ func (p *Partition) salvageAs(ctx context.Context, sizes map[string]int64, m *fo
 	if p.End = max(p.End, end, s.next); s.next < p.End {
 		s.skipTo(p.End)
 	}
-	p.unusable = ""
-	if i := slices.IndexFunc(all, func(o *survivor) bool { return o.hasUnusableEnd() && max(o.Base, o.Next) >= p.End }); i >= 0 {
-		p.unusable = p.source.Prefix() + all[i].Stem + format.LogSuffix
-	}
+	p.unusable = p.firstUnusable(sizes, all, m.Name == "" && len(s.pieces) == 0)
 	if s.afterGap {
 		s.txns.interrupt(gap{s.batchEnd, p.End})
 	}
@@ -124,6 +121,26 @@ func (p *Partition) salvageAs(ctx context.Context, sizes map[string]int64, m *fo
 	p.manifest = s.manifest(epochs, p.excerpts)
 	p.Bytes, p.Aborted = p.manifest.Bytes(), len(p.open)
 	return s.gaps, nil
+}
+
+// firstUnusable returns the key of an object in a listing that is evidence of records from p.End on, or
+// "". A salvage lists the offsets that it lacks before p.End, and so this accounts for every other object
+// that it could not use. nothingUsed means that neither a manifest nor a record was usable.
+func (p *Partition) firstUnusable(sizes map[string]int64, objects []*survivor, nothingUsed bool) string {
+	prefix := p.source.Prefix()
+	if i := slices.IndexFunc(objects, func(o *survivor) bool { return o.hasUnusableEnd() && max(o.Base, o.Next) >= p.End }); i >= 0 {
+		return prefix + objects[i].Stem + format.LogSuffix
+	}
+	for _, suffix := range []string{format.LogSuffix, format.IndexSuffix} {
+		stems, names := segmentNames(sizes, p.source, suffix)
+		if i := slices.IndexFunc(names, func(n format.Name) bool { return n.Number >= p.End }); i >= 0 && p.conflict == "" {
+			return prefix + stems[i] + suffix
+		}
+	}
+	if names := p.saved.Manifests(sizes, p.source); nothingUsed && len(names) > 0 {
+		return prefix + names[0]
+	}
+	return ""
 }
 
 // read takes all chunks that it can from pending, which is ordered by first offset.

@@ -245,7 +245,7 @@ func TestUnusableSegmentsAfterTheBackupAreListed(t *testing.T) {
 				tiertest.Edit(t, s, logs[0], func(content []byte) []byte { return content[:len(content)-1] })
 			}
 			plan := mustPlan(t, s, c, restore.Options{Backup: early.Name, AllowMissing: true})
-			if wantText(t, plan.Missing, "t-0: the offsets from 0 on, because "+logs[0]); plan.Topics[0].Partitions[0].End != 0 {
+			if wantText(t, plan.Missing, "t-0: any offsets from 0 on, because "+logs[0]); plan.Topics[0].Partitions[0].End != 0 {
 				t.Errorf("the plan restores %+v, want no records", plan.Topics[0].Partitions[0])
 			}
 		}
@@ -276,6 +276,53 @@ func TestTopicOfWhichOnlySegmentsAreLeftIsRestoredByID(t *testing.T) {
 		wantError(t, err, "--allow-missing")
 		mustRestore(t, s, c, restore.Options{Topics: []string{id}, Rename: "late", AllowMissing: true})
 		c.WantRecords("late", 0, "0:z")
+	})
+}
+
+// Whichever objects are left of an upload that no backup lists, intact or not, its loss is reported.
+func TestAnyRemainderOfAnUploadIsReported(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		original := &store.Memory{}
+		source := tiertest.Start(t, original)
+		withoutTopic := source.Backup()
+		must(t, source.CreateTopic("t", 1, tiertest.Tiered))
+		withTopic := source.Backup()
+		source.Produce(nil, "t", 0, "a")
+		source.Backup()
+		stop(t, source)
+		c := tiertest.Start(t, &store.Memory{})
+		suffixes := []string{format.LogSuffix, format.IndexSuffix, format.ManifestSuffix}
+		for _, last := range []*backup.Report{withoutTopic, withTopic} {
+			for states := 1; states < 27; states++ { // each suffix's objects are missing, corrupt or intact
+				s, rest := clone(t, original), states
+				deleteKeys(t, s, slices.DeleteFunc(tiertest.Keys(t, s, last.Series.Prefix(), backup.Suffix), func(key string) bool {
+					return path.Base(key) <= string(last.Name)+backup.Suffix
+				})...)
+				for _, suffix := range suffixes {
+					for _, key := range tiertest.Keys(t, s, "", suffix) {
+						switch rest % 3 {
+						case 0:
+							deleteKeys(t, s, key)
+						case 1:
+							tiertest.Edit(t, s, key, func(content []byte) []byte { return content[:len(content)-1] })
+						}
+					}
+					rest /= 3
+				}
+				plan := mustPlan(t, s, c, restore.Options{AllowMissing: true})
+				restored := len(plan.Topics) == 1 && plan.Topics[0].Partitions[0].Bytes > 0
+				reported := slices.ContainsFunc(plan.Missing, func(text string) bool {
+					return strings.HasPrefix(text, "t-0: ") || strings.Contains(text, "no backup or manifest names")
+				})
+				if !restored && !reported {
+					t.Errorf("backup %s, states %d: the record is neither restored nor among %q", last.Name, states, plan.Missing)
+				}
+				v, err := backup.Verify(t.Context(), s, backup.VerifyOptions{Series: []backup.Series{last.Series}, Records: true})
+				if must(t, err); (len(v.Problems) == 0) != (states == 26) {
+					t.Errorf("backup %s, states %d: Verify has the problems %q", last.Name, states, v.Problems)
+				}
+			}
+		}
 	})
 }
 

@@ -78,6 +78,9 @@ func (p *planner) noteEarlierLosses(ctx context.Context, t *Topic, losses []erro
 		} else if restored[i] == nil && loss != nil { // no manifest says what was restored
 			t.remarks.missf("%s-%d may lack what its source lacks: %s.", t.Name, i, strings.ReplaceAll(loss.Error(), "\n", "; "))
 		}
+		if n, source := len(restored[i]), &t.Partitions[i]; n > 0 && source.orphans > 0 && restored[i][n-1].End <= source.End {
+			t.remarks.missf("%s-%d: the offsets from %d on, which no manifest lists and the earlier run has not restored.", t.Name, i, source.End)
+		}
 	}
 }
 

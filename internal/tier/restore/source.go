@@ -18,7 +18,7 @@ type source struct {
 	*backup.Holding
 	// stored holds the topics that may have objects.
 	stored map[backup.TopicID]bool
-	// nameless lists the topics that may be this cluster's, and of which only segments are left.
+	// nameless lists the topics that may be this cluster's, and that no backup or intact manifest names.
 	nameless []backup.TopicID
 }
 

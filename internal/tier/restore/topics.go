@@ -78,7 +78,7 @@ func (p *planner) selectTopics() ([]backup.Topic, error) {
 		}
 		delete(byName, metadata.SchemasTopic)
 		for _, id := range p.source.nameless {
-			p.missf("The segments of a topic that no backup or manifest names, which --topic %s --as NAME --allow-missing restores.", id)
+			p.missf("A topic that no backup or manifest names. --topic %s --as NAME --allow-missing restores what is left of it.", id)
 		}
 	}
 	for _, selector := range p.options.Topics {
@@ -115,7 +115,7 @@ func (p *planner) selectTopic(selector string) (backup.Topic, error) {
 		return backup.Topic{}, fmt.Errorf("%s is restored only with the whole cluster", metadata.SchemasTopic)
 	}
 	if slices.Contains(p.source.nameless, found[0].ID) && !p.options.AllowMissing {
-		return backup.Topic{}, fmt.Errorf("only segments are left of the topic %s; --allow-missing restores them", selector)
+		return backup.Topic{}, fmt.Errorf("no intact manifest is left of the topic %s; --allow-missing restores what is left of it", selector)
 	}
 	return found[0], nil
 }
@@ -251,7 +251,7 @@ func (p *planner) noteLosses(t *Topic) {
 				t.Name, i, describeGaps(partition.uncertain))
 		}
 		if partition.unusable != "" {
-			t.remarks.missf("%s-%d: the offsets from %d on, because %s is corrupt or belongs to another partition.", t.Name, i, partition.End, partition.unusable)
+			t.remarks.missf("%s-%d: any offsets from %d on, because %s is corrupt or belongs to another partition.", t.Name, i, partition.End, partition.unusable)
 		}
 		if partition.passedOver != "" {
 			t.remarks.warnf("%s-%d: the newer manifest %s is ignored, because it or an object that it lists is missing or corrupt. Unless an upload had failed, its last records may be lost.", t.Name, i, partition.passedOver)
@@ -263,7 +263,7 @@ func (p *planner) noteLosses(t *Topic) {
 			t.remarks.warnf("%s-%d: the offsets %s have gaps that no index confirms. Unless compaction has left them, a batch there has a corrupt offset, and is restored at that offset.", t.Name, i, partition.doubtful)
 		}
 		if partition.orphans > 0 {
-			t.remarks.warnf("%s-%d: no manifest lists its last segments (%d), because an upload did not finish or a manifest is lost. --allow-missing restores them too, but only in the run that creates the topic.", t.Name, i, partition.orphans)
+			t.remarks.warnf("%s-%d: no manifest lists its last segments (%d), because an upload did not finish or a manifest is lost. --allow-missing restores what is left of them, but only in the run that creates the topic.", t.Name, i, partition.orphans)
 		}
 		if partition.manifest != nil && partition.UploadedMs == 0 {
 			t.remarks.warnf("%s-%d has no intact manifest, and is rebuilt from its segments. Its last segments may be lost unnoticed, records that were deleted after the backup may return, and a rollback of the cluster's disks may go unnoticed.", t.Name, i)
