@@ -1,6 +1,9 @@
 package replica
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// refetchesMax is the number of fetches of the same offset after which the records are
@@ -22,30 +25,40 @@ type refetchDetector struct {
 	nextCheck time.Time
 }
 
-// refetches tracks the most frequent offset among a reader's recent fetches, with the Boyer-Moore
-// majority vote algorithm. All consumers share one entry, and the algorithm keeps the fetches of
-// other consumers from hiding one that is stuck.
+// refetches tracks the most frequent offsets among a reader's recent fetches, with the Misra-Gries
+// algorithm. It keeps a stuck consumer from being hidden by the fetches of others, or by its own
+// prefetches after each restart.
 type refetches struct {
 	replicaID int32
-	offset    int64
-	count     int
+	frequent  [4]offsetCount
+}
+
+type offsetCount struct {
+	offset int64
+	count  int
+}
+
+// add counts a fetch, and reports whether its offset has reached refetchesMax.
+func (r *refetches) add(offset int64) bool {
+	i := slices.IndexFunc(r.frequent[:], func(c offsetCount) bool { return c.offset == offset })
+	if i < 0 {
+		i = slices.IndexFunc(r.frequent[:], func(c offsetCount) bool { return c.count == 0 })
+	}
+	if i < 0 {
+		for j := range r.frequent {
+			r.frequent[j].count--
+		}
+		return false
+	}
+	r.frequent[i] = offsetCount{offset, (r.frequent[i].count + 1) % refetchesMax}
+	return r.frequent[i].count == 0
 }
 
 // observe counts a fetch that returns records, and reports whether they should be verified.
 func (d *refetchDetector) observe(replicaID int32, offset int64, now func() time.Time) bool {
-	r := d.reader(max(replicaID, -1))
-	switch {
-	case r.offset == offset:
-		r.count++
-	case r.count > 1:
-		r.count--
-	default:
-		r.offset, r.count = offset, 1
-	}
-	if r.count < refetchesMax {
+	if !d.reader(max(replicaID, -1)).add(offset) {
 		return false
 	}
-	r.count = 0
 	t := now()
 	if t.Before(d.nextCheck) {
 		return false

@@ -128,6 +128,11 @@ func TestRefetchDetectorFindsStuckReaderAmongOthers(t *testing.T) {
 	if !slices.Equal(suspected, []int64{5}) {
 		t.Errorf("suspected offsets %v, want 5 once", suspected)
 	}
+	d = refetchDetector{}
+	restarts := []int64{0, 5, 10, 0, 5, 10, 0, 5, 10} // a consumer that prefetches, and fails at its first batch
+	if i := slices.IndexFunc(restarts, func(offset int64) bool { return d.observe(-1, offset, now) }); i != 6 {
+		t.Errorf("suspected fetch %d, want the third one of offset 0", i)
+	}
 }
 
 // fixedSource is a replica with one batch per offset, in the given leader epochs. It does not
