@@ -272,7 +272,9 @@ func (l *Log) publish(s *segment, set appendSet, cfg *Config, nowMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.appendedMs = nowMs
-	s.fresh.observe(s.size, nowMs)
+	if s.fresh.observe(s.size, nowMs); s.size == 0 {
+		s.notedCRC = identifyingCRC(set.batches, s.base)
+	}
 	if l.audit.stableFrom == noOffset {
 		l.audit.stableFrom = set.first
 	}

@@ -71,7 +71,7 @@ func (t *damageTracker) checkDigest(s *pinnedSegment, file io.ReaderAt) error {
 	t.mu.Lock()
 	s.digestUnchecked, s.mismatch = false, cmp.Or(d, s.mismatch)
 	if s.current() {
-		s.segment.digestUnchecked, s.segment.mismatch = false, cmp.Or(d, s.segment.mismatch)
+		s.segment.digestUnchecked, s.segment.mismatch = false, cmp.Or(d, s.segment.mismatch, s.mismatch)
 	}
 	t.mu.Unlock()
 	if d.Length > 0 {

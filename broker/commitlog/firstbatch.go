@@ -21,6 +21,8 @@ import (
 //
 //	<base offset in 20 digits>.<Options.Owner>.<CRC in hex>.first
 //
+// Reads and verifications compare them too, because a file can be overwritten while the log is open.
+//
 // The name makes it one of the segment's files, which are copied and deleted together. A note that
 // was copied from another log is ignored.
 //
@@ -86,6 +88,19 @@ func identifiesSegment(header record.Batch, base int64) bool {
 	return header.BaseOffset() == base && !header.IsControl() && !hasHorizon && header.NumRecords() > header.LastOffsetDelta()
 }
 
+// identifyingCRC returns the CRC of a segment's first batch if that identifies the segment, or else 0.
+func identifyingCRC(header record.Batch, base int64) uint32 {
+	if !identifiesSegment(header, base) {
+		return 0
+	}
+	return header.CRC()
+}
+
+// contradictsNote reports whether a segment's first batch is not the one with segment.notedCRC.
+func contradictsNote(header record.Batch, base int64, noted uint32) bool {
+	return noted != 0 && header.CRC() != noted && identifiesSegment(header, base)
+}
+
 // check returns ErrMixed if a segment's file starts with an intact batch that its notes contradict.
 func (notes firstBatchNotes) check(base int64, file io.ReaderAt, size int64) error {
 	notes = notes.of(base)
@@ -125,6 +140,9 @@ func (e *ForeignSegmentError) Unwrap() error { return ErrMixed }
 // were loaded with the right CRC.
 func (o *opener) checkFirstBatches(sizes []int64) error {
 	for i, s := range o.segments {
+		if notes := o.firstBatches.of(s.base); len(notes) == 1 {
+			s.notedCRC = notes[0].crc
+		}
 		if s.size == 0 || !o.firstBatches.has(s.base, s.firstCRC) {
 			if err := o.firstBatches.check(s.base, s.file, sizes[i]); err != nil {
 				return err

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"odradek/broker/env"
 	"odradek/broker/record"
@@ -38,6 +40,42 @@ func TestSegmentOfAnotherLogIsRejected(t *testing.T) {
 			openLog(t, disk, l.configuration())
 		}
 	}
+}
+
+func TestSegmentThatIsOverwrittenWhileOpenIsDamaged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fill := func(timestamp int64) (*Log, env.Disk) {
+			l, disk := newLog(t, nil)
+			for range 2 {
+				must(t, l.sealUpTo(l.active().base))
+				_, err := l.AppendLeader(batchAt(t, 2, timestamp, nil), 0)
+				must(t, err)
+			}
+			return l, disk
+		}
+		_, otherDisk := fill(1)
+		foreign := copyFiles(t, otherDisk)
+		for _, base := range []int64{0, 2} {
+			for _, reopen := range []bool{true, false} {
+				l, disk := fill(2)
+				if reopen {
+					must(t, l.Close())
+					l = openLog(t, disk, l.configuration())
+				}
+				name := l.path(segmentName(base, logSuffix))
+				file, err := disk.Open(name, 0)
+				must(t, err)
+				_, err = file.WriteAt(foreign[name], 0)
+				must(t, errors.Join(err, file.Close()))
+				time.Sleep(2 * freshMs * time.Millisecond)
+				_, err = l.Read(base, ReadLimits{MaxBytes: 1 << 20, EndOffset: 4})
+				wantErr(t, err, ErrDamaged)
+				if got := l.Damage(); len(got) != 1 || got[0].StartOffset != base || got[0].EndOffset != base+2 {
+					t.Errorf("segment %d, reopened %t: got the damage %v, want all of its offsets", base, reopen, got)
+				}
+			}
+		}
+	})
 }
 
 func TestLongerSegmentOfAnotherLogMakesNoneObsolete(t *testing.T) {

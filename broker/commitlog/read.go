@@ -80,6 +80,7 @@ type view struct {
 
 	digest          digest // not known unless the segment needs one
 	digestUnchecked bool
+	notedCRC        uint32
 	fresh           freshness
 
 	maxTimestamp, maxTimestampOffset int64
@@ -131,7 +132,7 @@ func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 		i++ // only the first segments can have gaps between them
 	}
 	s := l.segments[i]
-	v := view{file: s.file.pin(), base: s.base, size: s.size, nextOffset: s.nextOffset, bound: bound, log: l, segment: s, damage: s.damage,
+	v := view{file: s.file.pin(), base: s.base, size: s.size, nextOffset: s.nextOffset, bound: bound, log: l, segment: s, damage: s.damage, notedCRC: s.notedCRC,
 		maxTimestamp: s.maxTimestamp, maxTimestampOffset: s.maxTimestampOffset, maxTimestampUnknown: s.maxTimestampUnknown}
 	v.unverified, v.doubtsIndex = s.inherited.extents, from < s.inherited.indexEnd
 	v.batches, _ = s.catalog.list()

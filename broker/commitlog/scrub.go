@@ -48,7 +48,7 @@ func (t *damageTracker) verifySegment(s *pinnedSegment, file io.ReaderAt, from b
 			newDamage = t.note(s, d) || newDamage
 			return progress(d.EndOffset, int(d.Length))
 		})
-	if newDamage { // the batches before it may be those of an earlier version
+	if newDamage { // the batches before it may be those of an earlier version, or of another log
 		err = cmp.Or(t.checkDigest(s, file), err)
 	}
 	if err != nil {

@@ -47,7 +47,9 @@ type segment struct {
 	digest     digest
 	// digestUnchecked means that digest was loaded, and not compared with the file yet.
 	digestUnchecked bool
-	// mismatch is the damage that only digest shows. Its Length is 0 if there is none.
+	// notedCRC is the CRC in the segment's firstBatchNote, or 0 if that is unknown.
+	notedCRC uint32
+	// mismatch is the damage that only digest or notedCRC shows. Its Length is 0 if there is none.
 	mismatch Damage
 	fresh    freshness
 	// permitsGaps means that gapFile is known to cover the segment. It is guarded by Log.writer.

@@ -71,6 +71,7 @@ type pinnedSegment struct {
 	settled          bool
 	digest           digest
 	digestUnchecked  bool
+	notedCRC         uint32
 	mismatch         Damage
 	// unwritten is the index if its files are not final, as in an active segment or a replacement
 	// that is being committed. Otherwise it is nil.
@@ -82,7 +83,7 @@ func (l *segmentList) pin(s *segment) *pinnedSegment {
 	pinned := &pinnedSegment{
 		segment: s, file: s.file.pin(), base: s.base, next: s.nextOffset, size: s.size,
 		epochs: l.epochs.between(s.base, s.nextOffset), settled: s.durable(),
-		digest: s.digest, digestUnchecked: s.digestUnchecked, mismatch: s.mismatch,
+		digest: s.digest, digestUnchecked: s.digestUnchecked, notedCRC: s.notedCRC, mismatch: s.mismatch,
 	}
 	if s.index != nil && (!pinned.settled || s != l.loaded) {
 		x := *s.index // entries are only appended

@@ -53,6 +53,10 @@ func (v *verifier) walk(at boundary, limit int64, visit func(record.Batch) error
 			continue
 		}
 		batch, err := v.intact(at)
+		if s := v.segment; err == nil && at.position == 0 && contradictsNote(batch, s.base, s.notedCRC) {
+			s.mismatch = s.between(at, end)
+			continue
+		}
 		if err == nil {
 			if err := visit(batch); err != nil {
 				return at, err
