@@ -50,8 +50,9 @@ func TestMirrorCommands(t *testing.T) {
 			t.Errorf("mirror %v: got %+v, want a failure and %q", args, r, want)
 		}
 	}
-	expectFailure("no topic to mirror for typo", "status", "--from", from, "--topics", "orders,typo")
-	expectFailure("no topic to mirror for typo", "switch", "--from", from, "--topics", "orders,typo", "--execute")
+	expectFailure(`no topic to mirror for "typo"`, "status", "--from", from, "--topics", "orders,typo")
+	expectFailure(`no topic to mirror for "typo"`, "switch", "--from", from, "--topics", "orders,typo", "--execute")
+	expectFailure("no group typo", "--from", from, "--groups", "typo", "--once")
 	expectFailure("no mirror for typo", "resume", "--topics", "orders,typo")
 	expect(mustRun(t, "", "mirror", "pause", "--to", to), "paused: orders")
 	expectFailure("topic orders: the mirror is paused", "--from", from, "--once")

@@ -20,7 +20,7 @@ import (
 // be copied, CatchUp waits for all others and then fails. So it does for a topic that is paused or
 // promoted, but not for one that a switch has moved.
 func (l *Link) CatchUp(ctx context.Context) error {
-	failures := []error{l.catchUp(ctx)}
+	failures := []error{l.catchUp(ctx), l.checkNamedGroups(ctx)}
 	skipped := l.Skipped()
 	switched, err := l.switchedTopics(ctx, skipped)
 	for _, name := range slices.Sorted(maps.Keys(skipped)) {

@@ -129,7 +129,7 @@ func TestCatchUpFailsForMissingTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, target := startSide(t, brokertest.Topic("good", 1)), startSide(t)
 		source.appendValues("good", "v", 2)
-		expectOnlyBadFails(t, source, target, "no topic to mirror for bad")
+		expectOnlyBadFails(t, source, target, `no topic to mirror for "bad"`)
 	})
 }
 

@@ -1,11 +1,15 @@
 package mirror
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/groups"
 	"odradek/internal/mirror/transact"
 )
 
@@ -20,16 +24,16 @@ type Selection struct {
 }
 
 // NewSelection parses the lists. An empty list matches nothing.
-func NewSelection(topics, exclude, groups string) (s Selection, err error) {
+func NewSelection(topics, exclude, groupList string) (s Selection, err error) {
 	for _, list := range []struct {
 		flag, text string
 		to         **regexp.Regexp
-	}{{"topics", topics, &s.topics}, {"exclude", exclude, &s.exclude}, {"groups", groups, &s.groups}} {
+	}{{"topics", topics, &s.topics}, {"exclude", exclude, &s.exclude}, {"groups", groupList, &s.groups}} {
 		if *list.to, err = wholeNames(list.text); err != nil {
 			return s, fmt.Errorf("--%s %q: %w", list.flag, list.text, err)
 		}
 	}
-	for entry := range strings.SplitSeq(groups, ",") {
+	for entry := range strings.SplitSeq(groupList, ",") {
 		if name := plainName(entry); name != "" {
 			s.namedGroups = append(s.namedGroups, name)
 		}
@@ -72,17 +76,19 @@ func (s Selection) Topic(name string) bool {
 }
 
 // Unmatched returns the entries of the list of topics that are probably mistakes, given the selected
-// topics that exist. These are the plain names that select nothing and are not excluded, and also the
-// patterns if no topic is selected at all. The default, which selects all topics, is never returned.
+// topics that exist: the plain names that select nothing and are not excluded. If no topic is selected
+// at all, it returns every entry, unless the selection is the default.
 func (s Selection) Unmatched(selected []string) (entries []string) {
+	if len(selected) == 0 && (s.exclude != nil || !slices.Equal(s.topicEntries, []string{".*"})) {
+		return s.topicEntries
+	}
 	for _, entry := range s.topicEntries {
-		entry = strings.TrimSpace(entry)
 		name := plainName(entry)
-		if entry == "" || entry == ".*" || len(selected) > 0 && (name == "" || matches(s.exclude, name)) {
+		if name == "" || matches(s.exclude, name) {
 			continue
 		}
 		if pattern, _ := wholeNames(entry); !slices.ContainsFunc(selected, pattern.MatchString) { // NewSelection has checked the error
-			entries = append(entries, entry)
+			entries = append(entries, name)
 		}
 	}
 	return entries
@@ -91,10 +97,46 @@ func (s Selection) Unmatched(selected []string) (entries []string) {
 // checkSource returns an error if some entries are [Selection.Unmatched] among the source's selected topics.
 func (s Selection) checkSource(selected []string) error {
 	if entries := s.Unmatched(selected); len(entries) > 0 {
-		return permanentf("the source has no topic to mirror for %s: it does not exist, is internal or excluded, or the user may not describe it", strings.Join(entries, ", "))
+		return permanentf("the source has no topic to mirror for %q: it does not exist, is internal or excluded, or the user may not describe it", strings.Join(entries, ","))
 	}
 	return nil
 }
 
 // Group reports whether the positions of a group are copied.
 func (s Selection) Group(name string) bool { return matches(s.groups, name) }
+
+// checkNamedGroups returns an error if the selection names groups of which the source has neither
+// offsets nor ACLs. A name is useful without offsets, because it gets the ACLs that apply to it.
+func (l *Link) checkNamedGroups(ctx context.Context) error {
+	if len(l.options.Selection.namedGroups) == 0 {
+		return nil
+	}
+	listed, err := groups.ListByID(ctx, l.sourceClient)
+	if err != nil {
+		return fmt.Errorf("groups of the source: %w", err)
+	}
+	rules, err := describeACLs(ctx, l.sourceClient)
+	if err != nil && !isPermanent(err) {
+		return fmt.Errorf("ACLs of the source: %w", err)
+	}
+	var unknown []string
+	for _, name := range l.options.Selection.namedGroups {
+		if pattern, _ := wholeNames(name); slices.ContainsFunc(listed.Groups(), pattern.MatchString) { // NewSelection has checked the error
+			continue
+		}
+		if slices.ContainsFunc(sortedRules(rules), func(r rule) bool { return r.appliesToGroup(name) }) {
+			l.notify("group %s does not exist on the source, so only ACLs are copied for it", name)
+		} else {
+			unknown = append(unknown, name)
+		}
+	}
+	if len(unknown) > 0 {
+		return permanentf("the source has no group %s, or the user may not describe it", strings.Join(unknown, ", "))
+	}
+	return nil
+}
+
+func (r rule) appliesToGroup(name string) bool {
+	prefixed := r.pattern == kmsg.ACLResourcePatternTypePrefixed
+	return r.resource == kmsg.ACLResourceTypeGroup && (r.name == name || prefixed && strings.HasPrefix(name, r.name) || !prefixed && r.name == "*")
+}

@@ -11,6 +11,7 @@ func TestUnmatchedEntries(t *testing.T) {
 		{"a, typo", "", "a", "typo"},
 		{"a,b", "b", "a", ""},
 		{"a", "a", "", "a"},
+		{".*", ".*", "", ".*"},
 		{`a\.b,later-.*`, "", "a.b", ""},
 		{"typo-.*", "", "", "typo-.*"},
 		{"a,__consumer_offsets", "", "a", "__consumer_offsets"},
@@ -19,6 +20,9 @@ func TestUnmatchedEntries(t *testing.T) {
 		if got := strings.Join(s.Unmatched(strings.Fields(test.selected)), " "); err != nil || got != test.want {
 			t.Errorf("%+v: got %q and the error %v", test, got, err)
 		}
+	}
+	if s, err := NewSelection("", "", ""); err != nil || s.checkSource(nil) == nil {
+		t.Errorf("got the error %v, want an empty list to be reported by checkSource", err)
 	}
 }
 

@@ -2,9 +2,12 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/internal/groups"
 	"odradek/internal/mirror/follow"
@@ -39,6 +42,44 @@ func (s *Switch) planGroups(ctx context.Context, v *survey) error {
 				s.problemf("%v", p.difference(active[group]))
 				blocked = blocked || !p.unexplained
 			}
+		}
+	}
+	return nil
+}
+
+// planSelectedGroups adds to the plan the selected groups that the source does not have, that the user
+// may not describe, or that an earlier switch has left behind. The last are a problem only if the
+// selection names them, because the default selects those too that were left out on purpose.
+func (s *Switch) planSelectedGroups(ctx context.Context) error {
+	if err := s.link.checkNamedGroups(ctx); errors.As(err, new(permanentError)) {
+		s.problemf("%v", err)
+	} else if err != nil {
+		return err
+	}
+	v, err := s.link.readPositions(ctx, slices.Concat(s.Topics, s.Switched), func(follow.Partition, int64) (int64, bool) { return 0, false })
+	if err != nil {
+		return err
+	}
+	for _, group := range slices.Sorted(maps.Keys(v.failed)) {
+		if errors.Is(v.failed[group], kerr.GroupAuthorizationFailed) {
+			s.problemf("the users of both clusters need Describe on group %s, unless --groups leaves it out: %v", group, v.failed[group])
+		}
+	}
+	switched := setOf(s.Switched)
+	for _, group := range slices.Sorted(maps.Keys(v.positions)) {
+		var behind []string
+		for _, p := range v.positions[group] {
+			if p.got < 0 && switched[p.Topic] {
+				behind = append(behind, fmt.Sprintf("%s, at offset %d on the source", p.Partition, p.source))
+			}
+		}
+		report := s.notef
+		if slices.Contains(s.link.options.Selection.namedGroups, group) {
+			report = s.problemf
+		}
+		if len(behind) > 0 {
+			report("group %s has no position on the target in partitions that were switched earlier, and are no longer copied (%s): "+
+				"set it there with odradek group --reset-offsets", group, summarize(behind))
 		}
 	}
 	return nil

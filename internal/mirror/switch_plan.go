@@ -110,7 +110,10 @@ func (s *Switch) plan(ctx context.Context) (err error) {
 		if v.journalDenied {
 			s.problemf("the user of the source needs Read on topic %s, to find earlier switches", JournalTopic)
 		}
-		if err := s.planTopics(ctx, &v); err != nil || len(s.Topics) == 0 {
+		if err := s.planTopics(ctx, &v); err != nil {
+			return err
+		}
+		if err := s.planSelectedGroups(ctx); err != nil || len(s.Topics) == 0 {
 			return err
 		}
 		if s.entry.Fence, err = s.link.chooseFence(ctx, s.Topics); err == nil && s.entry.Fence == byACL {

@@ -141,3 +141,30 @@ func TestSlowCheckReportsItsProgress(t *testing.T) {
 		}
 	})
 }
+
+func TestSwitchReportsGroupsThatItCannotMove(t *testing.T) {
+	inMigration(t, features{}, features{}, func(t *testing.T, m migration) {
+		withGroups := func(groups string) *mirror.Switch {
+			selected, err := mirror.NewSelection(".*", "", groups)
+			testutil.Must(t, err)
+			link, err := mirror.Open(t.Context(), mirror.Options{Source: m.source.options(), Target: m.target.options(), Selection: selected})
+			testutil.Must(t, err)
+			t.Cleanup(link.Close)
+			s, err := link.PlanSwitch(t.Context(), mirror.SwitchOptions{Wait: 2 * time.Second})
+			testutil.Must(t, err)
+			return s
+		}
+		m.source.commitOffset("billing", "orders", 1)
+		m.wantLine(withGroups("billing,biling").Problems, "the source has no group biling,")
+
+		fault := m.source.Inject(brokertest.Fault{Key: kmsg.OffsetFetch, Error: kerr.GroupAuthorizationFailed})
+		m.wantLine(withGroups(".*").Problems, "need Describe on group billing")
+		fault.Remove()
+
+		_, err := withGroups("").Execute(t.Context(), func(int, string) {})
+		testutil.Must(t, err)
+		const want = "group billing has no position on the target in partitions that were switched earlier"
+		m.wantLine(withGroups(".*").Notes, want)
+		m.wantLine(withGroups("billing").Problems, want)
+	})
+}
