@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
+	"strings"
 
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
@@ -117,7 +117,8 @@ func (inv *Inventory) addNameless(ctx context.Context, s store.Store, clusterID 
 		if err != nil {
 			return fmt.Errorf("list the objects of topic %s: %w", id, err)
 		}
-		if _, ours := format.ParseName(path.Base(object.Key)); ours {
+		_, name, _ := strings.Cut(strings.TrimPrefix(object.Key, id.prefix(clusterID)), "/") // after the partition
+		if _, ours := format.ParseName(name); ours {
 			inv.Nameless = append(inv.Nameless, id)
 			break
 		}

@@ -86,3 +86,22 @@ func TestRemovalOfLostClusterDistrustsTheStore(t *testing.T) {
 		}
 	})
 }
+
+func TestRootOfAnotherStoreIsNoCluster(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, parent := &store.Memory{}, &store.Memory{}
+		c := tiertest.Start(t, s, orders)
+		c.Produce(nil, "orders", 0, "a")
+		c.Backup()
+		for _, key := range tiertest.Keys(t, s, "", "") {
+			content, err := store.GetBytes(t.Context(), s, key, format.DocumentBytesMax)
+			must(t, errors.Join(err, store.PutBytes(t.Context(), parent, "prod/"+key, content)))
+		}
+		if r, err := backup.PlanRemoval(t.Context(), parent, "prod"); !errors.Is(err, backup.ErrEmptyStore) {
+			t.Errorf("PlanRemoval = %+v, %v; want ErrEmptyStore", r, err)
+		}
+		if inv, err := backup.TakeInventory(t.Context(), parent, "prod", ""); err != nil || len(inv.Nameless) > 0 {
+			t.Errorf("TakeInventory = %+v, %v; want no topics", inv, err)
+		}
+	})
+}

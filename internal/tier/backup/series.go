@@ -111,15 +111,25 @@ func FindSeries(ctx context.Context, s store.Store) ([]Series, error) {
 		if len(ids) > 0 {
 			continue
 		}
-		topics, err := StoredTopics(ctx, s, cluster)
-		if err != nil {
+		if tiered, err := hasPartitions(ctx, s, cluster); err != nil {
 			return nil, err
-		}
-		if len(topics) > 0 {
+		} else if tiered {
 			all = append(all, Series{ClusterID: cluster})
 		}
 	}
 	return all, nil
+}
+
+// hasPartitions reports whether a store has a partition of a cluster. Topics alone don't show that a
+// directory is a cluster's: it may be the root of another store, because cluster IDs look like topic IDs.
+func hasPartitions(ctx context.Context, s store.Store, clusterID string) (bool, error) {
+	topics, err := StoredTopics(ctx, s, clusterID)
+	for _, id := range topics {
+		if partitions, err := StoredPartitions(ctx, s, clusterID, id); err != nil || len(partitions) > 0 {
+			return err == nil, err
+		}
+	}
+	return false, err
 }
 
 // List returns the names of the series' backups, newest first.
@@ -203,4 +213,4 @@ func SelectSeries(ctx context.Context, s store.Store, selector string) ([]Series
 }
 
 // ErrEmptyStore means that no cluster has written to a store.
-var ErrEmptyStore = errors.New("the store has no backups and no tiered records; its URL must be a cluster's remote.log.storage.url")
+var ErrEmptyStore = errors.New("the store has no backups and no tiered records; its URL must be a cluster's remote.log.storage.url, including any prefix")
