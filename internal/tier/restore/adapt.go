@@ -40,6 +40,12 @@ func (p *planner) adaptTopic(t *Topic) {
 	}
 	maps.Copy(t.Settings, p.options.Settings)
 	p.keepRetention(t)
+	if strings.EqualFold(strings.TrimSpace(t.Settings["remote.log.copy.disable"]), "true") {
+		// Without uploads, no other value is valid, and the target's default may be one.
+		for _, key := range []string{"local.retention.ms", "local.retention.bytes"} {
+			t.Settings[key] = cmp.Or(t.Settings[key], strconv.Itoa(config.FollowRetention))
+		}
+	}
 	p.adaptReplication(t)
 	p.warnOfRetention(t)
 	if p.hasPolicy(t, "compact") && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Bytes > 0 }) {

@@ -89,7 +89,7 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 			return p.setNotes(ctx, client, note{Name: config.RestoreRunning})
 		}},
 		{"group offsets", func(ctx context.Context, client *kgo.Client, result *Result) error {
-			return restoreOffsets(ctx, client, topics, result)
+			return p.restoreOffsets(ctx, client, topics, result)
 		}},
 		{"users", p.restoreUsers},
 		{"quotas", p.restoreQuotas},

@@ -87,8 +87,8 @@ type Plan struct {
 	unapplied []string
 	// recordsProgress is set if the target's notes show how far the restore is (see progress.go).
 	recordsProgress bool
-	// allowMissing is Options.AllowMissing.
-	allowMissing bool
+	// allowMissing is Options.AllowMissing, and backupChosen is set if there is an Options.Backup.
+	allowMissing, backupChosen bool
 }
 
 // Remarks are the sentences that describe a plan.
@@ -144,7 +144,7 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	p := &planner{Plan: &Plan{from: store.WithBackoff(from), allowMissing: o.AllowMissing}, options: o, client: client}
+	p := &planner{Plan: &Plan{from: store.WithBackoff(from), allowMissing: o.AllowMissing, backupChosen: o.Backup != ""}, options: o, client: client}
 	p.recordsProgress = p.wholeCluster()
 	var err error
 	if p.Target, err = backup.Describe(ctx, client); err != nil {
@@ -176,6 +176,12 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 	p.listTarget(ctx)
 	if err := p.planTopics(ctx); err != nil {
 		return nil, err
+	}
+	if p.Backup == "" && len(p.Topics)+len(p.Problems) == 0 {
+		p.problemf("The source has no intact backup, and no topic that this command can restore.")
+	}
+	if slices.ContainsFunc(p.Topics, func(t *Topic) bool { return t.Restored && len(t.offsets) > 0 }) {
+		p.changef("Groups keep the offsets that they have in topics that are already restored. The result lists those that differ from the backup's.")
 	}
 	if p.nextProducerID += producerIDMargin; p.Source == p.Target.Series {
 		p.nextProducerID = 0 // the cluster continues its own IDs

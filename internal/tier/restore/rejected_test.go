@@ -103,3 +103,30 @@ func TestPartitionThatDoesNotServeIsReported(t *testing.T) {
 		wantText(t, result.Failures, "orders-0 does not serve")
 	})
 }
+
+func TestLaterTopicReplacesOneThatCollidesWithIt(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		source := tiertest.Start(t, s, brokertest.Topic("a.b", 1, tiertest.Tiered))
+		early := source.Backup()
+		deleteTopic(t, source, "a.b")
+		must(t, source.CreateTopic("a_b", 1, tiertest.Tiered))
+		source.Produce(nil, "a_b", 0, "z")
+		source.Backup()
+		stop(t, source)
+		c := tiertest.Start(t, s)
+		wantText(t, mustRestore(t, s, c, restore.Options{Backup: early.Name}).Missing, "An earlier topic with the name a.b")
+		c.WantRecords("a_b", 0, "0:z")
+	})
+}
+
+func TestTopicWithoutUploadsIgnoresTheTargetsLocalRetention(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := &store.Memory{}
+		source, _ := startSource(t, s)
+		stop(t, source)
+		c := tiertest.Start(t, s, brokertest.Set("log.local.retention.ms", "3600000"))
+		mustRestore(t, s, c, restore.Options{Settings: map[string]string{"remote.log.copy.disable": "true"}})
+		c.WantRecords("orders", 0, "0:a", "1:b", "2:c")
+	})
+}

@@ -216,8 +216,12 @@ func TestRerunKeepsNewRecordsAndOffsets(t *testing.T) {
 		c.Produce(nil, "orders", 0, "d")
 		c.Commit("billing", "orders", 0, 4)
 		for _, o := range []restore.Options{{}, {Topics: []string{"orders"}}} {
-			if plan := mustRestore(t, s, c, o); !plan.Topics[0].Restored || plan.Source != series {
+			plan := mustPlan(t, s, c, o)
+			if !plan.Topics[0].Restored || plan.Source != series {
 				t.Errorf("%+v: the plan is from %s with %+v, want the source and a topic that is already restored", o, plan.Source, plan.Topics[0])
+			}
+			if result, err := plan.Execute(t.Context(), restore.Target{Client: c.Client}); err != nil || len(result.Failures) > 0 || len(result.Notes) != 1 {
+				t.Errorf("%+v: the restore returned %+v and %v, want only the note about the group's offset", o, result, err)
 			}
 		}
 		c.Backup()

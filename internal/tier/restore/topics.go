@@ -54,12 +54,16 @@ func (p *planner) planTopics(ctx context.Context) error {
 	return nil
 }
 
+// collisionKey is the same for topic names that can't exist together.
+func collisionKey(name string) string { return strings.ReplaceAll(name, ".", "_") }
+
 // selectTopics returns the source's topics to restore, sorted by name.
 func (p *planner) selectTopics() ([]backup.Topic, error) {
 	byName := map[string]backup.Topic{}
 	if p.wholeCluster() {
+		names := map[string]string{} // by collisionKey
 		for _, t := range p.source.Topics() {
-			other, taken := byName[t.Name]
+			other, taken := byName[names[collisionKey(t.Name)]]
 			switch {
 			case t.Deleted():
 				p.missf("The deleted topic %s, which --topic %s restores.", t.Name, t.ID)
@@ -67,14 +71,15 @@ func (p *planner) selectTopics() ([]backup.Topic, error) {
 			case p.source.isUnusedCopy(t.ID):
 				p.missf("The topic %s of a restore that did not finish, which --topic %s restores.", t.Name, t.ID)
 				continue
-			case taken:
-				// t is unlisted. It has replaced the other topic, unless it is left from an older one.
+			case taken && !p.source.isListed(t.ID):
+				delete(byName, other.Name)
+				// t has replaced the other topic, unless it is left from an older one.
 				if p.source.uploadedMs(t.ID) < max(p.Backup.TimeMs(), p.source.uploadedMs(other.ID)) {
 					t, other = other, t
 				}
-				p.missf("An earlier topic with the name %s, which --topic %s restores.", t.Name, other.ID)
+				p.missf("An earlier topic with the name %s, which --topic %s restores.", other.Name, other.ID)
 			}
-			byName[t.Name] = t
+			byName[t.Name], names[collisionKey(t.Name)] = t, t.Name
 		}
 		delete(byName, metadata.SchemasTopic)
 		for _, id := range p.source.nameless {
