@@ -112,7 +112,7 @@ func TestCopyOfTheTargetsStoreIsRejected(t *testing.T) {
 	})
 }
 
-func TestPlanWarnsOfANewerManifestThatLacksSegments(t *testing.T) {
+func TestPlanReportsANewerManifestThatLacksSegments(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := &tiertest.Store{}
 		s.Intercept(func(operation, _ string) error {
@@ -124,8 +124,15 @@ func TestPlanWarnsOfANewerManifestThatLacksSegments(t *testing.T) {
 		source, _ := startSource(t, s)
 		stop(t, source)
 		s.Intercept(nil)
-		deleteKeys(t, s, tiertest.Keys(t, s, "", format.LogSuffix)[2], tiertest.Keys(t, s, "", "-manual"+backup.Suffix)[2])
-		wantText(t, mustPlan(t, s, tiertest.Start(t, &store.Memory{}), restore.Options{}).Warnings, "orders-0: the newer manifest")
+		deleteKeys(t, s, tiertest.Keys(t, s, "", format.IndexSuffix)[2], tiertest.Keys(t, s, "", "-manual"+backup.Suffix)[2])
+		c := tiertest.Start(t, &store.Memory{})
+		wantText(t, mustPlan(t, s, c, restore.Options{}).Problems, "the offsets 2 to 2", "--allow-missing")
+		if plan := mustPlan(t, s, c, restore.Options{AllowMissing: true}); plan.Topics[0].Partitions[0].End != 3 {
+			t.Errorf("the plan restores %+v, want all 3 records", plan.Topics[0].Partitions[0])
+		}
+
+		deleteKeys(t, s, tiertest.Keys(t, s, "", format.LogSuffix)[2])
+		wantText(t, mustPlan(t, s, c, restore.Options{}).Warnings, "orders-0: the newer manifest")
 	})
 }
 

@@ -184,8 +184,10 @@ func (p *Partition) checkMarked(ctx context.Context, sizes map[string]int64) err
 	return fmt.Errorf("%w: %w", errIncomplete, errors.Join(losses...))
 }
 
-// chooseManifest returns the newest manifest in a listing whose segments all exist. If there is none,
-// it returns the newest readable one, or nil. loss describes the damage.
+// chooseManifest returns the newest readable manifest in a listing, or nil. loss describes the damage.
+//
+// It prefers an older one whose segments all exist if nothing is left of what the newest adds to it.
+// That is so if the newest has arrived after its upload had timed out and was cleaned up.
 func chooseManifest(ctx context.Context, s store.Store, source format.Partition, saved backup.Partition, sizes map[string]int64) (m *format.Manifest, loss, err error) {
 	var corrupt error
 	for _, name := range saved.Manifests(sizes, source) {
@@ -200,7 +202,9 @@ func chooseManifest(ctx context.Context, s store.Store, source format.Partition,
 		}
 		missing := lastMissing(candidate.Segments[candidate.SegmentAt(saved.Start):], sizes, source)
 		if missing == nil {
-			// A newer manifest that lacks objects was never committed, and is being deleted.
+			if m != nil && slices.ContainsFunc(m.Segments[m.SegmentAt(candidate.End):], func(s format.Segment) bool { return hasObject(s, sizes, source) }) {
+				break
+			}
 			return candidate, corrupt, nil
 		}
 		if m == nil {
@@ -208,6 +212,13 @@ func chooseManifest(ctx context.Context, s store.Store, source format.Partition,
 		}
 	}
 	return m, loss, nil
+}
+
+// hasObject reports whether a listing shows any object of a segment.
+func hasObject(s format.Segment, sizes map[string]int64, source format.Partition) bool {
+	_, hasLog := sizes[source.Prefix()+s.Stem+format.LogSuffix]
+	_, hasIndex := sizes[source.Prefix()+s.Stem+format.IndexSuffix]
+	return hasLog || hasIndex
 }
 
 // lastMissing returns the last segment whose objects a listing does not show, or nil.
