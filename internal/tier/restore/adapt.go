@@ -40,12 +40,6 @@ func (p *planner) adaptTopic(t *Topic) {
 	}
 	maps.Copy(t.Settings, p.options.Settings)
 	p.keepRetention(t)
-	if strings.EqualFold(strings.TrimSpace(t.Settings["remote.log.copy.disable"]), "true") {
-		// Without uploads, no other value is valid, and the target's default may be one.
-		for _, key := range []string{"local.retention.ms", "local.retention.bytes"} {
-			t.Settings[key] = cmp.Or(t.Settings[key], strconv.Itoa(config.FollowRetention))
-		}
-	}
 	p.adaptReplication(t)
 	p.warnOfRetention(t)
 	if p.hasPolicy(t, "compact") && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Bytes > 0 }) {
@@ -90,9 +84,15 @@ func (p *planner) keepRetention(t *Topic) {
 }
 
 // topicDefault returns the target's default of a retention key once the cluster's settings are
-// restored. The first fallback of a key takes precedence, and has the same unit.
+// restored.
 func (p *planner) topicDefault(key string) string {
-	return cmp.Or(p.clusterSettings()[config.Lookup(config.ScopeTopic, key).Fallbacks[0].Name], p.Target.TopicDefaults[key])
+	return cmp.Or(p.restoredDefault(key), p.Target.TopicDefaults[key])
+}
+
+// restoredDefault returns the default of a topic key among the settings that will be restored, or "".
+// The first fallback of a key takes precedence, and has the same unit.
+func (p *planner) restoredDefault(key string) string {
+	return p.clusterSettings()[config.Lookup(config.ScopeTopic, key).Fallbacks[0].Name]
 }
 
 // clusterSettings returns the cluster-wide settings that will be restored.

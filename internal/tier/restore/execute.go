@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -245,54 +244,6 @@ func create(ctx context.Context, client *kgo.Client, topic kmsg.CreateTopicsRequ
 		}
 		return responseError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 	})
-}
-
-// validateTopics asks the target whether it would create the topics, and removes those that it
-// rejects from the plan. A rejection prevents the restore only if the operator's options cause it, or
-// if no topic is left.
-func (p *planner) validateTopics(ctx context.Context) error {
-	rejected := map[*Topic]error{}
-	for _, t := range p.Topics {
-		if _, exists := p.cluster.topics[t.Name]; exists || p.Target.StoreURL == "" {
-			continue
-		}
-		err := p.validateTopic(ctx, t)
-		if passing.IsPermanent(err) {
-			rejected[t] = err
-		} else if err != nil {
-			return fmt.Errorf("validate topic %s: %w", t.Name, err)
-		}
-	}
-	all := len(rejected) == len(p.Topics)
-	p.Topics = slices.DeleteFunc(p.Topics, func(t *Topic) bool {
-		switch err := rejected[t]; {
-		case err == nil:
-		case all || p.rejectsOptions(ctx, *t):
-			p.problemf("%s: the target rejects the topic: %v.", t.Name, err)
-		default:
-			p.rejectf("The topic %s, which the target rejects: %v.", t.Name, err)
-			return true
-		}
-		return false
-	})
-	return nil
-}
-
-func (p *planner) validateTopic(ctx context.Context, t *Topic) error {
-	// Active tiers make the target check that the settings allow the records to be restored.
-	tiers := make([]metadata.Tier, len(t.Partitions))
-	for i, partition := range t.Partitions {
-		tiers[i] = metadata.Tier{Active: partition.End > 0, Start: partition.End}
-	}
-	return create(ctx, p.client, t.restoredRequest(t.newCopyID(p.Target.Series), tiers, 0), true)
-}
-
-// rejectsOptions reports whether the options change t, and the target rejects it even without its
-// saved name and settings.
-func (p *planner) rejectsOptions(ctx context.Context, t Topic) bool {
-	t.Name, t.Settings = "odradek-restore-probe", map[string]string{config.RemoteStorage: strconv.FormatBool(t.Tiered)}
-	maps.Copy(t.Settings, p.options.Settings)
-	return (len(p.options.Settings) > 0 || p.options.ReplicationFactor > 0) && p.validateTopic(ctx, &t) != nil
 }
 
 // awaitLeaders waits until every partition of topics has a leader that has reached the restored

@@ -2,9 +2,12 @@ package restore_test
 
 import (
 	"crypto/rand"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -129,4 +132,31 @@ func TestTopicWithoutUploadsIgnoresTheTargetsLocalRetention(t *testing.T) {
 		mustRestore(t, s, c, restore.Options{Settings: map[string]string{"remote.log.copy.disable": "true"}})
 		c.WantRecords("orders", 0, "0:a", "1:b", "2:c")
 	})
+}
+
+func TestTopicsAreValidatedWithTheRestoredDefaults(t *testing.T) {
+	const day = 24 * 60 * 60 * 1000
+	for _, test := range []struct{ local, total, want int64 }{{30 * day, 90 * day, 30 * day}, {3 * day, day, -2}} {
+		t.Run(fmt.Sprint(test.local), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := &store.Memory{}
+				source, _ := startSource(t, s)
+				setDefault := func(ms int64) {
+					responses, err := source.Admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "log.retention.ms", Value: new(fmt.Sprint(ms))}})
+					must(t, errors.Join(err, responses[0].Err))
+				}
+				setDefault(90 * day)
+				responses, err := source.Admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "local.retention.ms", Value: new(fmt.Sprint(test.local))}}, "orders")
+				must(t, errors.Join(err, responses[0].Err))
+				setDefault(test.total)
+				source.Backup()
+				stop(t, source)
+				c := tiertest.Start(t, s)
+				if got := mustRestore(t, s, c, restore.Options{}).Topics[0].Settings["local.retention.ms"]; got != fmt.Sprint(test.want) {
+					t.Errorf("local.retention.ms is %s, want %d", got, test.want)
+				}
+				c.WantRecords("orders", 0, "0:a", "1:b", "2:c")
+			})
+		})
+	}
 }
