@@ -190,3 +190,39 @@ func (l *Log) VerifySuspects(ctx context.Context) error {
 		from = s.next
 	}
 }
+
+// StoredStart returns the first offset of the segment files, which may be before StartOffset.
+func (l *Log) StoredStart() int64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if l.closed {
+		return l.startOffset
+	}
+	return l.segments[0].base
+}
+
+// EachStoredBatch is like EachBatch, but from may be as low as StoredStart, and damaged batches are
+// skipped.
+func (l *Log) EachStoredBatch(from int64, visit func(record.Batch) bool) error {
+	for {
+		s, err := l.pinFirst(from, func(*segment) bool { return true })
+		if s == nil {
+			return err
+		}
+		v := newVerifier(s, s.file)
+		_, err = v.walk(l.intactBoundary(s, from), s.size, func(batch record.Batch) error {
+			if batch.NextOffset() > from && !visit(batch) {
+				return errVerified
+			}
+			return nil
+		}, func(Damage) error { return nil })
+		v.release()
+		s.file.release()
+		if errors.Is(err, errVerified) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		from = s.next
+	}
+}

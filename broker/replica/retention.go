@@ -88,6 +88,7 @@ func (p *Partition) applyRetention(now time.Time) error {
 				}
 			}
 		}
+		p.tiering.putBackLeftover()
 		// Call this for its side effect: it makes the log forget transactions that are fully
 		// replicated. On a follower, no fetch triggers that.
 		p.lastStableOffset()

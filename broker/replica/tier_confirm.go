@@ -129,11 +129,20 @@ func (p *Partition) trimFollower() error {
 	return nil
 }
 
+// handleLosses looks for other copies of the records that the leader could not upload again. tr.mu is
+// held.
+func (tr *tiering) handleLosses() {
+	if tr.leader != nil {
+		tr.putBackLeftover()
+		tr.yieldForRepair()
+	}
+}
+
 // yieldForRepair asks for another leader if an in-sync follower has lost records that this log
 // lacks. It does so once for each loss, because the controller may elect a replica that lacks them
-// too. tr.mu is held.
+// too. tr.mu is held and tr.leader is set.
 func (tr *tiering) yieldForRepair() {
-	if tr.leader == nil || tr.settings.Tiering.CopyDisabled {
+	if tr.settings.Tiering.CopyDisabled {
 		return
 	}
 	for _, loss := range tr.leader.Losses() {

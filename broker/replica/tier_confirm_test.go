@@ -66,6 +66,30 @@ func TestFollowerPutsTheLastCopyBack(t *testing.T) {
 	})
 }
 
+// Node 1 adopts the local start of a new leader, which is within its only segment.
+func TestDeletedRecordsInARemainingFileArePutBack(t *testing.T) {
+	for _, leader := range []int32{1, 2} {
+		t.Run(fmt.Sprint(leader), func(t *testing.T) {
+			testTiered(t, 2, func(c *cluster) {
+				c.settings.Tiering.Local.Bytes, c.settings.Log.SegmentBytes = 1<<40, 1<<20
+				c.create(topicID, 1)
+				c.produceEach(1, "a", "b")
+				c.flush(1)
+				c.produceEach(1, "c")
+				c.update(func(p *metadata.Partition) { p.Replicas = []int32{1, 2} })
+				time.Sleep(time.Second)
+				c.elect(2, 1, 2)
+				time.Sleep(time.Minute)
+				c.wantLocal(1, 2, 3)
+				c.elect(leader, 1, 2)
+				testutil.Must(t, c.store.Delete(t.Context(), c.segmentObject(0).Key))
+				time.Sleep(2 * c.nodes[1].manager.cfg.Tiers.SweepInterval())
+				c.wantConsumed(leader, 0, "a", "b", "c")
+			})
+		})
+	}
+}
+
 // disableCopy sets remote.log.copy.disable, with which no replica puts an object back.
 func (c *cluster) disableCopy(disabled bool) {
 	c.settings.Tiering.CopyDisabled = disabled

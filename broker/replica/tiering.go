@@ -78,6 +78,7 @@ type tiering struct {
 
 	confirmation tierConfirmation
 	removal      tierRemoval
+	leftover     tierLeftover
 	// yieldedFor is the end of the last lost records for which the replica has yielded leadership.
 	yieldedFor int64
 }
@@ -216,7 +217,7 @@ func (tr *tiering) updateLeader() {
 		tr.epoch = epoch
 		tr.leader = node.Lead(tier.Leadership{
 			Partition: tr.tierPartition(), Name: tr.topic, Epoch: epoch, Status: func() tier.Status { return tr.status(epoch) },
-			Damaged: func() { tr.update(tr.yieldForRepair) },
+			Damaged: func() { tr.update(tr.handleLosses) },
 		})
 		if tr.confirmation.reset(); tr.confirmation.previous != nil {
 			tr.confirmation.previous.ReportTo(tr.leader)

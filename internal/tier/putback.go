@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"odradek/broker/metadata"
 	"odradek/broker/record"
@@ -100,6 +101,9 @@ func (n *Node) PutBack(ctx context.Context, p format.Partition, t metadata.Tier,
 	}
 	return n.putBackListed(ctx, p, m, t.Start, local)
 }
+
+// SweepInterval returns how often a partition's objects are compared with its manifest.
+func (n *Node) SweepInterval() time.Duration { return n.cfg.SweepInterval }
 
 // putBackListed is PutBack for the segments of m from an offset on.
 func (n *Node) putBackListed(ctx context.Context, p format.Partition, m *format.Manifest, from int64, local *LocalCopy) error {
