@@ -18,6 +18,9 @@ import (
 type retriableErrors struct {
 	*Answers
 	since map[subject]clock.Time // the start of an unbroken series of such errors
+	// ended holds when the request was sent that last ended a series of a group or transactional ID. A
+	// late response to an earlier one, as from a former coordinator, does not start another.
+	ended map[subject]int64
 }
 
 // subject is an API and the partition, group or transactional ID that a request is about.
@@ -40,7 +43,7 @@ var inProgress = map[int16]bool{
 }
 
 func newRetriableErrors(a *Answers) retriableErrors {
-	return retriableErrors{Answers: a, since: map[subject]clock.Time{}}
+	return retriableErrors{Answers: a, since: map[subject]clock.Time{}, ended: map[subject]int64{}}
 }
 
 // onResponse checks the error code of each subject in a response.
@@ -107,7 +110,13 @@ func (t *retriableErrors) partition(e *requests.Exchange, topic string, id topic
 }
 
 func (t *retriableErrors) observe(e *requests.Exchange, about string, code int16) {
-	t.observeSubject(e, subject{key: e.Key, name: about}, code)
+	key := subject{key: e.Key, name: about}
+	if !inProgress[code] {
+		t.ended[key] = e.Sent
+	} else if e.Sent < t.ended[key] {
+		return
+	}
+	t.observeSubject(e, key, code)
 }
 
 func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code int16) {
