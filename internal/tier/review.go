@@ -116,6 +116,12 @@ func (r *reviewer) isShared(s format.Segment) bool {
 	return indexOf(r.committed, s) >= 0 || r.committed.Name == "" && s.Next <= r.st.Tier.End
 }
 
+// wasDisabled reports whether tiering is disabled, or has committed nothing since it was. The log may
+// then have deleted records that the earlier objects have, without a change of Tier.Start.
+func (r *reviewer) wasDisabled() bool {
+	return !r.st.Policy.Tiered || !r.st.Tier.Active && r.st.Tier.Version > 0
+}
+
 // worst returns an object with the highest verdict, preferably a manifest.
 func (r *reviewer) worst() (name string, v verdict) {
 	rank := func(name string) string { return fmt.Sprint(strings.HasSuffix(name, format.ManifestSuffix), name) }
@@ -129,7 +135,7 @@ func (r *reviewer) worst() (name string, v verdict) {
 
 // reviewManifest judges a manifest, and also its segments if it can be compared with the partition.
 func (r *reviewer) reviewManifest(name string, state *review) (v verdict, err error) {
-	if parsed, _ := format.ParseName(name); !r.st.Policy.Tiered && parsed.Number <= r.st.Tier.Version {
+	if parsed, _ := format.ParseName(name); r.wasDisabled() && parsed.Number <= r.st.Tier.Version {
 		return garbage, nil // the operator has asked for its deletion
 	}
 	m, err := format.UnlessDamaged(func() (*format.Manifest, error) { return format.Load(r.ctx, r.node.store, r.partition, name) })
@@ -206,7 +212,7 @@ func (r *reviewer) reviewSegment(s format.Segment, state *review) (verdict, erro
 	switch {
 	case s.Next <= r.st.Tier.Start,
 		r.committed.Name == "" && s.Base < r.st.Tier.End, // the lost manifest may list it
-		!r.st.Policy.Tiered && s.Base < partitionEnd(r.st):
+		r.wasDisabled() && s.Base < partitionEnd(r.st):
 		return garbage, nil
 	case r.isContested(s.Stem+format.LogSuffix, state):
 		return contested, nil

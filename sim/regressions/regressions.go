@@ -432,6 +432,12 @@ var Bugs = []Bug{
 		Cause: "records were deleted while a sweep compared an uncommitted manifest, so the log seemed to have lost them",
 		Fixed: "tier: review again if the log start offset has moved",
 	},
+	{
+		Name:  "tier-enabled-again-before-sweep",
+		Seen:  "no object of a partition is deleted any more, as after a rollback that has not happened",
+		Cause: "tiering was disabled, retention deleted records, and it was enabled again before a sweep had deleted their objects",
+		Fixed: "tier: delete the leftovers if tiering is enabled again at once",
+	},
 }
 
 // Plan reads the plan that shows the bug.
