@@ -11,7 +11,7 @@ import (
 )
 
 // ErrCorrupt means that an object, or the copy of it that was received, is not what was written.
-var ErrCorrupt = errors.New("corrupt object")
+var ErrCorrupt = store.ErrCorrupt
 
 // IsDamage reports whether an error means that an object is missing or corrupt, as opposed to a
 // failure of the store.

@@ -15,6 +15,10 @@ import (
 // failure, such as a missing bucket or a denied request, may be mapped to it.
 var ErrNotFound = errors.New("object not found")
 
+// ErrCorrupt means that an object is not what was written. A store returns it if it has an object, but
+// has repeatedly failed to read it while it was otherwise working.
+var ErrCorrupt = errors.New("corrupt object")
+
 // Store is an object store. Its methods are safe for concurrent use, and return when their context
 // is done.
 //

@@ -83,6 +83,14 @@ func (s *Store) discard(ctx context.Context, key string, reason error) error {
 
 // Get implements store.Store.
 func (s *Store) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
+	body, err := s.get(ctx, key, offset, length)
+	if err != nil {
+		return nil, err
+	}
+	return &download{body, ctx, s, key, offset}, nil
+}
+
+func (s *Store) get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
 	if err := s.keys.ensure(ctx); err != nil {
 		return nil, err
 	}
@@ -96,6 +104,8 @@ func (s *Store) Get(ctx context.Context, key string, offset, length int64) (io.R
 	body, _, header, err := s.client.GetObject(ctx, s.bucket, s.prefix+key, options)
 	if response, ok := serviceError(err); ok && response.Code == minio.InvalidRange {
 		return http.NoBody, nil
+	} else if s.isUnreadable(ctx, key, err) {
+		return nil, unreadable(err)
 	} else if err != nil {
 		return nil, s.explain(ctx, err)
 	}
