@@ -647,7 +647,8 @@ func TestRetriableErrorsMustNotPersist(t *testing.T) {
 	late := newCluster(t) // node 2 responds after a later request has succeeded
 	late.ask(2, 6.9, &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"g"}})
 	find(late, 7, 0)
-	late.answer(2, 7.1, &kmsg.FindCoordinatorResponse{Version: 4, Coordinators: []kmsg.FindCoordinatorResponseCoordinator{{Key: "g", ErrorCode: loading}}})
+	late.correlation--
+	late.answer(2, 7.6, &kmsg.FindCoordinatorResponse{Version: 4, Coordinators: []kmsg.FindCoordinatorResponseCoordinator{{Key: "g", ErrorCode: loading}}})
 	find(late, 13, loading)
 	late.expect()
 	find(c, 13, loading)
