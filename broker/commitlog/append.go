@@ -273,7 +273,7 @@ func (l *Log) publish(s *segment, set appendSet, cfg *Config, nowMs int64) {
 	defer l.mu.Unlock()
 	s.appendedMs = nowMs
 	if s.fresh.observe(s.size, nowMs); s.size == 0 {
-		s.notedCRC = identifyingCRC(set.batches, s.base)
+		s.notedCRC = record.Batch(set.batches).CRC()
 	}
 	if l.audit.stableFrom == noOffset {
 		l.audit.stableFrom = set.first

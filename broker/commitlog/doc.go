@@ -101,8 +101,9 @@
 //     that of a neighbouring batch, except in the last batch (epochnote.go).
 //   - A compacted segment of release 0.3.0 or earlier has no digest (digest.go) until it is
 //     scrubbed or compacted again.
-//   - Another log's segment file is recognized by its first batch (firstbatch.go). That is not
-//     possible if the batch is a marker or was compacted, or if release 0.3.0 or earlier wrote it.
+//   - Another log's segment file is recognized by its first batch (foreignsegment.go). That is not
+//     possible if it replaces a file of release 0.3.0 or earlier, and not certain if the batch was
+//     compacted.
 //   - A pass that resumes within a segment leaves its index files to the next pass. Index files are
 //     read through the page cache, and one that only lacks entries that speed up lookups is
 //     accepted.

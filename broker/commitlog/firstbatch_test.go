@@ -29,7 +29,7 @@ func TestSegmentOfAnotherLogIsRejected(t *testing.T) {
 			}
 			file := l.path(segmentName(base, logSuffix))
 			must(t, env.WriteFileAtomic(disk, file, foreign[file]))
-			copied := firstBatchNote{base, "other", record.Batch(foreign[file]).CRC()}
+			copied := firstBatchNote{base: base, owner: "other", crc: record.Batch(foreign[file]).CRC()}
 			must(t, env.WriteFileAtomic(disk, l.path(copied.name()), nil))
 			_, err := Open(disk, testDir, l.configuration(), inline)
 			wantErr(t, err, ErrMixed)
@@ -110,5 +110,37 @@ func TestNotesOfFirstBatchesFollowTheLog(t *testing.T) {
 	notes := slices.DeleteFunc(names(t, disk), func(name string) bool { return !strings.HasSuffix(name, firstBatchSuffix) })
 	if len(notes) < 2 || len(notes) > 10 {
 		t.Errorf("two segments have the notes %v", notes)
+	}
+}
+
+func TestCompactedSegmentWithoutNoteIsUnknown(t *testing.T) {
+	l, disk := txnLog(t, ". . . . . . | .")
+	for first := range int64(5) {
+		compactTo(t, l, 6, []int64{1, 2, 3, 4, 5}[first:]...)
+		if got := openLog(t, crashCopy(t, disk), l.configuration()).UnknownSegment(); got != "" {
+			t.Fatalf("%s is unknown after compaction %d", got, first)
+		}
+	}
+	must(t, l.Close())
+	notes := firstBatchNotesAmong("", names(t, disk)).of(0)
+	if len(notes) != notesPerSegmentMax {
+		t.Errorf("the segment has the notes %v", notes)
+	}
+	for _, n := range notes {
+		if n.rewritten {
+			must(t, disk.Remove(l.path(n.name())))
+		}
+	}
+	fetchable := inline
+	fetchable.Cut = true
+	_, err := Open(disk, testDir, l.configuration(), fetchable)
+	wantErr(t, err, ErrMixed)
+
+	for _, want := range []string{segmentName(0, logSuffix), ""} {
+		l = openLog(t, disk, l.configuration())
+		if got := l.UnknownSegment(); got != want {
+			t.Errorf("the unknown segment is %q, want %q", got, want)
+		}
+		must(t, errors.Join(l.AcceptUnknownSegments(), l.Close()))
 	}
 }

@@ -96,7 +96,7 @@ func (v *view) compareHeaders(from int64, slice Slice) (reads int, consistent bo
 		switch base := header.BaseOffset(); {
 		case base < max(v.base, scan.next), header.LastOffset() >= v.nextOffset, scan.pos == slice.position && header.LastOffset() < from:
 			return reads, false
-		case scan.pos == 0 && contradictsNote(header, v.base, v.notedCRC):
+		case scan.pos == 0 && contradictsNote(header, v.notedCRC):
 			return reads, false
 		case !gaps && (first && base > from || !first && base > scan.next):
 			return reads, false

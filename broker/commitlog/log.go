@@ -35,6 +35,8 @@ type Log struct {
 	writer       sync.Mutex
 	firstBatches firstBatchNotes // guarded by writer
 	onReadError  func(*Log, error)
+
+	unknownSegments []*segment // guarded by mu; see foreignsegment.go
 }
 
 // SetConfig replaces the configuration.

@@ -220,6 +220,9 @@ func (r *Replacement) Commit() error {
 		// A repair may add records, which the old digest would take for an outdated file.
 		err = l.syncer.writeDigests(l.syncer.recovery.offset, r.output)
 	}
+	if err == nil {
+		err = r.noteReplacement()
+	}
 	for i := 0; err == nil && i < len(r.pinned); i++ {
 		err = r.pinned[i].file.keepOpen()
 	}
@@ -281,7 +284,7 @@ func (r *Replacement) current() bool {
 // have their final names. The caller holds writer and syncLock.
 func (r *Replacement) install() {
 	l, s := r.log, r.output
-	s.sealed, s.syncedSize, s.entrySynced = true, s.size, true
+	s.sealed, s.syncedSize, s.entrySynced, s.notedCRC = true, s.size, true, s.firstCRC
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	i := l.segmentAt(s.base)

@@ -47,7 +47,7 @@ type segment struct {
 	digest     digest
 	// digestUnchecked means that digest was loaded, and not compared with the file yet.
 	digestUnchecked bool
-	// notedCRC is the CRC in the segment's firstBatchNote, or 0 if that is unknown.
+	// notedCRC is the CRC that the first batch must have, or 0 if that is unknown.
 	notedCRC uint32
 	// mismatch is the damage that only digest or notedCRC shows. Its Length is 0 if there is none.
 	mismatch Damage

@@ -53,7 +53,7 @@ func (v *verifier) walk(at boundary, limit int64, visit func(record.Batch) error
 			continue
 		}
 		batch, err := v.intact(at)
-		if s := v.segment; err == nil && at.position == 0 && contradictsNote(batch, s.base, s.notedCRC) {
+		if s := v.segment; err == nil && at.position == 0 && contradictsNote(batch, s.notedCRC) {
 			s.mismatch = s.between(at, end)
 			continue
 		}

@@ -98,7 +98,7 @@ func (c *compactor) consider(now time.Time) (plan cleaner.Plan, due bool) {
 	if !due {
 		c.recordOutcome(problem.CleanerFailed, nil) // retention may have deleted the cause
 	}
-	return plan, due && !c.running && !c.mover.isMoving() && !now.Before(c.retryAt)
+	return plan, due && !c.running && !c.mover.isMoving() && !c.hasUnknownSegment() && !now.Before(c.retryAt)
 }
 
 func (c *compactor) begin() (ok bool) {

@@ -86,7 +86,7 @@ func (r *logReporter) refresh() {
 	report := &logreport.Report{
 		TopicID: r.topicID, Partition: r.index, LeaderEpoch: reg.LeaderEpoch, PartitionEpoch: reg.PartitionEpoch,
 		StartOffset: start, HighWatermark: r.highWatermark, EndOffset: end, LatestEpoch: latest,
-		Current: r.wasInSync, Partial: r.partialLog(),
+		Current: r.wasInSync, Partial: r.mayLackRecords(),
 	}
 	for next := end; next > start && next >= r.highWatermark && len(report.Epochs) < logreport.EpochsMax; {
 		epoch := r.log.EpochAt(next - 1)
@@ -106,6 +106,9 @@ func (r *logReporter) refresh() {
 	r.manager.leaderless.add(r)
 }
 
+// mayLackRecords reports whether the log may lack records before its end. r.mu is held.
+func (r *logReporter) mayLackRecords() bool { return r.partialLog() || r.hasUnknownSegment() }
+
 // verify compares the report on which the controller bases an election with the log.
 func (r *logReporter) verify(before, now *snapshot) error {
 	reg, report := r.registration, now.report
@@ -119,7 +122,7 @@ func (r *logReporter) verify(before, now *snapshot) error {
 		report.StartOffset == now.start && report.HighWatermark == now.highWatermark && report.EndOffset == now.end &&
 		report.LatestEpoch == now.lastEpoch && report.Current == r.wasInSync
 	if report != before.report {
-		ok = ok && report.Partial == r.partialLog() && r.hasEpochs(report.Epochs, now) && r.manager.leaderless.has(r)
+		ok = ok && report.Partial == r.mayLackRecords() && r.hasEpochs(report.Epochs, now) && r.manager.leaderless.has(r)
 	}
 	if !ok {
 		return invariant.Violated("replica/report-matches-log", "%s: report %+v; log from %d to %d in epoch %d, high watermark %d, leaderless in epoch %d",

@@ -128,30 +128,13 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 			err = fmt.Errorf("%w: %w", errUnreadableLog, err)
 		}
 	}
+	if err == nil && reliedOn && s.replicated && log.UnknownSegment() != "" {
+		err = errors.Join(unknownSegmentError(log), errLost, log.Close())
+	}
 	if err == nil && reliedOn {
 		err = l.checkComplete(log, opts.Whole)
 	}
 	return log, err
-}
-
-// openOwnSegments is commitlog.Open. If other replicas may have the records that another log's segment
-// file has replaced, it renames that file, so that they count as missing (missing.go).
-func (l *location) openOwnSegments(cfg commitlog.Config, s standing, opts commitlog.Options) (*commitlog.Log, error) {
-	for disk := l.manager.cfg.Disk; ; {
-		log, err := commitlog.Open(disk, l.dir, cfg, opts)
-		foreign, ok := errors.AsType[*commitlog.ForeignSegmentError](err)
-		switch {
-		case !ok || !s.replicated:
-			return log, err
-		case !s.lossReported:
-			return nil, errors.Join(err, errLost)
-		}
-		file := l.dir + "/" + foreign.File
-		if err := errors.Join(disk.Rename(file, file+".foreign"), disk.SyncDir(l.dir)); err != nil {
-			return nil, err
-		}
-		l.manager.cfg.Logger.Warn("renamed a segment file of another log", "partition", l.String(), "file", file+".foreign")
-	}
 }
 
 // provideDir creates the directory of a partition that has none. If the partition has a stray log,

@@ -104,6 +104,9 @@ func (p *Partition) becomeLeader(reg *metadata.Partition) {
 			return
 		}
 	}
+	if p.hasUnknownSegment() {
+		p.acceptUnknownSegments()
+	}
 	end := p.log.EndOffset()
 	if err := p.log.AssignEpoch(reg.LeaderEpoch, end); err != nil {
 		p.leaderID, p.leaderEpoch = reg.Leader, reg.LeaderEpoch
@@ -130,11 +133,14 @@ func (p *Partition) becomeFollower(reg *metadata.Partition) {
 	p.follow(reg.Leader, reg.LeaderEpoch)
 	p.manager.cfg.Logger.Debug("following", "partition", p.String(), "leader", reg.Leader, "leaderEpoch", reg.LeaderEpoch, "logEndOffset", p.log.EndOffset())
 	p.readers.wakeAll()
-	if reg.Leader == metadata.NoLeader {
+	switch {
+	case reg.Leader == metadata.NoLeader:
 		p.manager.fetchers.remove(p)
-		return
+	case p.hasUnknownSegment():
+		p.fail(unknownSegmentError(p.log))
+	default:
+		p.manager.fetchers.assign(p, reg.Leader)
 	}
-	p.manager.fetchers.assign(p, reg.Leader)
 }
 
 // isrChanged handles a newly committed ISR or a changed min.insync.replicas. p.mu is held.

@@ -108,9 +108,9 @@ func (t *Target) DecayActive(act chaos.Act) error {
 			if name := s.Partition.String(); len(s.AfterGap) > 0 && !flipped[name] {
 				flipped[name] = true
 				err = errors.Join(err, t.flipInBatch(d, s.AfterGap[random.IntN(len(s.AfterGap))], lowestOffsetByte, 1))
-			} else if len(s.Batches) > 0 && !flipped[name] && s.Partition.Index == 1 && startsWithRecords(s.Batches[0]) {
+			} else if len(s.Batches) > 0 && !flipped[name] && s.Partition.Index == 1 && s.Batches[0].Position == 0 {
 				flipped[name] = true
-				err = errors.Join(err, t.replaceBatch(d, s.Batches[0]))
+				err = errors.Join(err, t.replaceBatch(d, s.Batches[0], mask&0x0f != 0))
 			} else if info, statErr := d.Stat(index); statErr == nil {
 				t.Checks.Decayed(check.StoredBatch{Partition: s.Partition, Node: number, File: index})
 				entry := random.Int64N(info.Size / abortedEntryBytes)
@@ -127,17 +127,16 @@ func (t *Target) DecayActive(act chaos.Act) error {
 }
 
 // The positions of a batch's attributes, with which the bytes begin that its checksum covers, and of its
-// maximum timestamp. controlFlag is in the second byte of the attributes.
-const attributesAt, maxTimestampAt, controlFlag = 21, 35, 0x20
+// maximum timestamp. deleteHorizonFlag is in the second byte of the attributes.
+const attributesAt, maxTimestampAt, deleteHorizonFlag = 21, 35, 0x40
 
-// startsWithRecords reports whether a batch is the first of its segment, and is no marker.
-func startsWithRecords(b check.StoredBatch) bool {
-	return b.Position == 0 && b.Content[attributesAt+1]&controlFlag == 0
-}
-
-// replaceBatch puts another valid batch of the same size in the place of a stored one.
-func (t *Target) replaceBatch(d *disksim.Disk, at check.StoredBatch) (err error) {
+// replaceBatch puts another valid batch of the same size in the place of a stored one. If compacted is
+// set, that batch looks like a result of compaction.
+func (t *Target) replaceBatch(d *disksim.Disk, at check.StoredBatch, compacted bool) (err error) {
 	original, other := at.Content, slices.Clone(at.Content)
+	if compacted {
+		other[attributesAt+1] |= deleteHorizonFlag
+	}
 	binary.BigEndian.PutUint64(other[maxTimestampAt:], binary.BigEndian.Uint64(other[maxTimestampAt:])+1)
 	binary.BigEndian.PutUint32(other[checksumAt:], crc32.Checksum(other[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
 	at.Content = other

@@ -34,7 +34,7 @@ type Report struct {
 	// and has lost no records since then. This is the only proof that its files were not replaced
 	// by an older copy.
 	Current bool
-	// Partial is set if segments before the end of the log are missing.
+	// Partial is set if segments before the end of the log are missing, or may be from another log.
 	Partial bool
 }
 
