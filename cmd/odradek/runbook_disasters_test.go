@@ -89,6 +89,10 @@ var disasters = map[string]func(*drill){
 		d.symptom("segment is damaged", d.logOf(1))
 		d.symptom("segment repaired", d.logOf(1))
 		d.symptom("no replica has an intact copy", d.doctor)
+		r := odradek(d.t, "", "consume", "--bootstrap-server", d.bootstrap(), "--topic", "orders", "--partition", "0", "--offset", "100", "--timeout-ms", "2000")
+		if want := "orders-0: the next records can't be read"; r.code == 0 || !strings.Contains(r.stderr, want) {
+			d.t.Errorf("consuming the damaged records: got %+v, want a failure with %q", r, want)
+		}
 		d.runBlock()
 		d.runBlock()
 		for id := 1; id <= 3; id++ {

@@ -33,8 +33,8 @@ var problemTexts = map[problem.Kind]problemText{
 		"Remove the cause; the node retries every log.retention.check.interval.ms"},
 	problem.MoveFailed: {Warning, "a move to another data directory failed",
 		"Remove the cause and repeat the move, or dismiss the failure by moving the replica to the directory that it is in"},
-	problem.RecordsSetAside: {Warning, "records that may have been acknowledged are missing from the leader, and were truncated and set aside",
-		"Read them with odradek log dump, produce again what is needed, and delete the directory. " +
+	problem.RecordsSetAside: {Warning, "records that may have been acknowledged were truncated and set aside, and the leader may lack them",
+		"Read them with odradek log dump, produce again what the topic lacks, and delete the directory. " +
 			"For a tiered topic, first run odradek backup verify --records: the topic still has the tiered records that pass, and the directory may have the last copy of the others"},
 	problem.LogSetAside: {Advice, "an incomplete, damaged or outdated log was set aside and is fetched again from the leader",
 		"Keep the directory until the replica is in sync and the partition has no damage. Then delete it to free its space; for a tiered topic, only if odradek backup verify --records finds no problem"},

@@ -2,6 +2,7 @@ package records
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -183,7 +184,7 @@ func (o *consumeOptions) clientOptions(command *cobra.Command, r *remote.Cluster
 	if err != nil {
 		return nil, err
 	}
-	options := []kgo.Opt{kgo.ConsumeResetOffset(start), kgo.BrokerMaxReadBytes(recordsize.Max)}
+	options := []kgo.Opt{kgo.ConsumeResetOffset(start), kgo.BrokerMaxReadBytes(recordsize.Max), kgo.KeepRetryableFetchErrors()}
 	switch level := r.Setting(command, "isolation-level", "isolation.level"); level {
 	case "read_committed":
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -265,11 +266,14 @@ const leaderCheckInterval = time.Second
 // cases:
 //   - the partitions have never all had a leader when --wait expires;
 //   - a partition has no leader when --timeout-ms expires.
+//
+// A timeout is also an error if a leader could not read a partition's next records.
 func (o *consumeOptions) print(command *cobra.Command, client *kgo.Client) error {
 	out := bufio.NewWriterSize(cmdutil.Escaped(command.OutOrStdout()), 1<<20)
 	defer out.Flush()
 	w := remote.Wait{Retrier: remote.RetrierOf(command)}
 	last, lastCheck := time.Now(), time.Now()
+	failures := fetchErrors{unreadable: map[string]error{}}
 	for printed := 0; ; {
 		slice := leaderCheckInterval
 		if o.timeoutMs > 0 {
@@ -281,7 +285,7 @@ func (o *consumeOptions) print(command *cobra.Command, client *kgo.Client) error
 		if command.Context().Err() != nil {
 			return nil
 		}
-		if err := fetches.Err(); err != nil && !errors.Is(err, context.DeadlineExceeded) && !remote.IsTransient(err) {
+		if err := failures.observe(fetches); err != nil {
 			return err
 		}
 		records := fetches.Records()
@@ -306,7 +310,7 @@ func (o *consumeOptions) print(command *cobra.Command, client *kgo.Client) error
 		unavailable := o.checkAvailable(command.Context(), client)
 		lastCheck = time.Now()
 		if timedOut {
-			return unavailable
+			return cmp.Or(unavailable, failures.unread())
 		}
 		if unavailable == nil {
 			// Once all partitions have been available, the consumer waits out any later outage.
