@@ -33,6 +33,7 @@ const (
 	FileEpochNote
 	FileFirstBatchNote
 	FilePurgedNote
+	FileStartNote
 )
 
 var kindSuffixes = map[FileKind]string{
@@ -71,6 +72,9 @@ func KindOf(name string) (kind FileKind, offset int64) {
 	}
 	if offset, ok := parsePurgedNote(name); ok {
 		return FilePurgedNote, offset
+	}
+	if n, ok := parseStartNote(name); ok {
+		return FileStartNote, n.offset
 	}
 	for kind, suffix := range kindSuffixes {
 		if offset, ok := parseSegmentName(name, suffix); ok {

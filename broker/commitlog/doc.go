@@ -23,6 +23,7 @@
 //	purged-offset-checkpoint        text: version 1, offset, CRC-32C; see Log.PurgedOffset
 //	purged-before-42                empty; that offset again, which exposes an older copy of the file (purged.go)
 //	log-start-offset-checkpoint     text: version 1, offset, CRC-32C of the lines before in hex
+//	log-start-42.*                  empty; its name has that offset and the partition (startnote.go)
 //	recovery-point-checkpoint       text: version 2, "offset segment position clean no-producers", CRC-32C likewise
 //
 // Three suffixes mark temporary states. A cleaned segment that replaces others has .cleaned while

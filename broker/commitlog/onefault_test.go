@@ -22,6 +22,7 @@ type faultSubject struct {
 	running, stopped map[string][]byte
 	earlier          []map[string][]byte // its files at earlier times
 	batches          []record.Batch
+	start            int64
 	crashed          bool // the log that is being checked was not closed
 }
 
@@ -32,7 +33,8 @@ func newFaultSubject(t *testing.T, seed uint64) *faultSubject {
 	s.cfg.Compacted = seed%2 == 0
 	appendSome := func(n int) {
 		for range n {
-			appendBatch(t, l, 1+rng.IntN(3), epoch)
+			_, err := l.AppendLeader(batchAt(t, 1+rng.IntN(3), 1000+int64(seed), nil), epoch)
+			must(t, err)
 		}
 		s.earlier = append(s.earlier, copyFiles(t, disk))
 	}
@@ -67,7 +69,7 @@ func newFaultSubject(t *testing.T, seed uint64) *faultSubject {
 	for batch := range eachBatch(readAll(t, l, l.StartOffset(), 1<<20)) {
 		s.batches = append(s.batches, batch)
 	}
-	s.running = copyFiles(t, disk)
+	s.running, s.start = copyFiles(t, disk), l.StartOffset()
 	must(t, l.Close())
 	s.stopped = copyFiles(t, disk)
 	return s
@@ -175,6 +177,24 @@ func TestFaultInOneFileIsNeverServed(t *testing.T) {
 	}
 }
 
+// The same holds if the file comes from another log. Then no record may be hidden either.
+func TestFileOfAnotherLogIsNeverUsed(t *testing.T) {
+	subjects := []*faultSubject{newFaultSubject(t, 0), newFaultSubject(t, 1), newFaultSubject(t, 2)}
+	for i, s := range subjects {
+		for j, other := range subjects {
+			for state, files := range map[string]map[string][]byte{"stopped": s.stopped, "crashed": s.running} {
+				for name, content := range other.stopped {
+					if i != j && len(content) > 0 {
+						t.Run(fmt.Sprintf("%d %s %s of %d", i, state, strings.TrimPrefix(name, testDir+"/"), j), func(t *testing.T) {
+							s.check(t, state, files, name, content)
+						})
+					}
+				}
+			}
+		}
+	}
+}
+
 func (s *faultSubject) check(t *testing.T, state string, files map[string][]byte, name string, changed []byte) {
 	disk, files := newDisk(), maps.Clone(files)
 	s.crashed = state == "crashed"
@@ -196,8 +216,11 @@ func (s *faultSubject) check(t *testing.T, state string, files map[string][]byte
 	}
 	must(t, err)
 	defer l.Close()
-	if start, end := l.MissingSegments(); start < end {
+	if start, end := l.MissingSegments(); start < end || l.UnknownSegment() != "" {
 		return // likewise
+	}
+	if l.StartOffset() > s.start {
+		t.Fatalf("the log starts at %d, want %d", l.StartOffset(), s.start)
 	}
 	if lossReported && len(changed) < len(s.running[name]) && strings.HasSuffix(name, logSuffix) {
 		return // the log has reverted to that version, and its purged offset with it
@@ -312,6 +335,9 @@ func FuzzDecodeDigests(f *testing.F) {
 			t.Errorf("%q decodes to %v", text, n)
 		}
 		if n, ok := parseFirstBatchNote(string(text)); ok && n.name() != string(text) {
+			t.Errorf("%q decodes to %v", text, n)
+		}
+		if n, ok := parseStartNote(string(text)); ok && n.name() != string(text) {
 			t.Errorf("%q decodes to %v", text, n)
 		}
 		if offset, ok := parsePurgedNote(string(text)); ok && purgedNoteName(offset) != string(text) {

@@ -289,6 +289,9 @@ func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 		}
 		o.syncer.recovery, o.epochs.dirty = nothingTrusted, true
 	}
+	if o.syncer.startNotes = startNotesAmong(names); o.isForeignStart() {
+		return hasStart, o.discardForeignStart()
+	}
 	return hasStart, nil
 }
 

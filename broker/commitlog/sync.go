@@ -28,6 +28,7 @@ type syncer struct {
 	hasRecoveryFile bool            // the recovery point file exists
 	parentSynced    bool            // the directory entry of dir is durable
 	epochChecksums  []epochChecksum // the files that may exist
+	startNotes      []startNote     // likewise
 	sealPending     atomic.Bool     // sealing failed and must be retried
 	hasDigestFile   bool            // DigestFile may exist
 	storedDigests   []byte          // its content, or nil if that is unknown

@@ -118,16 +118,6 @@ func (l *Log) advance(offset int64) error {
 	return l.audit.checkStartStored()
 }
 
-// writeStart makes the start offset durable. The caller holds syncLock.
-func (sy *syncer) writeStart(offset int64) error {
-	if !sy.parentSynced {
-		if err := sy.syncEntries(); err != nil {
-			return err
-		}
-	}
-	return env.WriteFileAtomic(sy.disk, sy.path(startFile), encodeStart(offset))
-}
-
 // truncateWithin is TruncateTo for an offset inside the log. It lowers the recovery point, then
 // updates what readers see, and then removes and truncates the files, newest first. A crash in
 // between leaves a log that ends between the new end and the old. The caller holds writer and

@@ -94,7 +94,8 @@ const abortedEntryBytes, abortedProducerAt = 34, 9
 // DecayActive implements chaos.StoppedNodes. It damages a segment's transaction index if it has
 // one. Otherwise it damages a batch on one replica, and the epoch checkpoint on the others. In a
 // compacted log, it moves a batch of one replica into the gap before it. In a topic's second
-// partition, it makes the segment of one replica another log's, if it can.
+// partition, it makes the segment of one replica another log's, if it can. In its first partition,
+// the other replicas get another log's start offset instead of a damaged epoch.
 func (t *Target) DecayActive(act chaos.Act) error {
 	random := t.Simulation.Generator(fmt.Sprintf("decay %d", act.Index))
 	t.watchCopies()
@@ -118,6 +119,8 @@ func (t *Target) DecayActive(act chaos.Act) error {
 			} else if len(s.Batches) > 0 && !flipped[name] {
 				flipped[name] = true
 				err = errors.Join(err, t.flipInBatch(d, s.Batches[random.IntN(len(s.Batches))], uncoveredBytes[random.IntN(len(uncoveredBytes))], mask))
+			} else if flipped[name] && s.Partition.Index == 0 && len(s.Batches) > 0 {
+				err = errors.Join(err, t.replaceStart(d, s.Batches[len(s.Batches)-1]))
 			} else if flipped[name] {
 				err = errors.Join(err, t.raiseLastEpoch(d, path.Dir(s.File)+"/leader-epoch-checkpoint"))
 			}
@@ -147,6 +150,16 @@ func (t *Target) replaceBatch(d *disksim.Disk, at check.StoredBatch, compacted b
 		}
 	}
 	return err
+}
+
+// replaceStart gives the log of a batch a valid start offset checkpoint that hides the records before it.
+func (t *Target) replaceStart(d *disksim.Disk, at check.StoredBatch) error {
+	dir, text := path.Dir(at.File), fmt.Sprintf("1\n%d\n", binary.BigEndian.Uint64(at.Content))
+	text += fmt.Sprintf("%08x\n", crc32.Checksum([]byte(text), crc32.MakeTable(crc32.Castagnoli)))
+	if err := t.writeSynced(d, dir+"/log-start-offset-checkpoint", disksim.OpenFlags{Create: true, Truncate: true}, text); err != nil {
+		return err
+	}
+	return t.syncDir(d, dir)
 }
 
 // raiseLastEpoch changes the first digit of the last epoch in a checkpoint to 9, if there is one.
