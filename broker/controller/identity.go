@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"path"
 	"slices"
 	"strconv"
@@ -412,11 +413,22 @@ func (s *brokerState) stillMounted(disk env.Disk, dirs []DataDir) bool {
 
 // holdsLogs reports whether a data directory contains partition logs.
 func (s *brokerState) holdsLogs(dir string) bool {
-	names, err := s.disk.List(dir)
-	return err == nil && slices.ContainsFunc(names, func(name string) bool {
-		_, err := s.disk.Stat(path.Join(dir, name, "partition.metadata"))
-		return err == nil
-	})
+	for range s.logsIn(dir) {
+		return true
+	}
+	return false
+}
+
+// logsIn yields the names of the logs in a data directory, and none if it can't be listed.
+func (s *brokerState) logsIn(dir string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		names, _ := s.disk.List(dir)
+		for _, name := range names {
+			if _, err := s.disk.Stat(path.Join(dir, name, "partition.metadata")); err == nil && !yield(name) {
+				return
+			}
+		}
+	}
 }
 
 // openBrokerState reads broker.state as the previous process left it. It then rewrites the file

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -123,6 +124,8 @@ func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 	}
 	if c.keptLogs() {
 		req.UnknownTags.Set(decide.KeptLogsTag, nil)
+	} else if logs := c.survivingLogs(); len(logs) > 0 {
+		req.UnknownTags.Set(decide.SurvivingLogsTag, []byte(strings.Join(logs, "/")))
 	}
 	if c.reinstated {
 		req.UnknownTags.Set(decide.ReinstatedTag, nil)
@@ -156,6 +159,16 @@ func (c *Controller) keptLogs() bool {
 		return d.identity == nil || d.identity.cluster() == "" && !c.state.holdsLogs(d.Path)
 	}
 	return c.identity.cluster() == "" && len(c.cfg.DataDirs) > 0 && !slices.ContainsFunc(c.cfg.DataDirs, isNew)
+}
+
+// survivingLogs returns the names of the logs that a node with a new metadata directory has.
+func (c *Controller) survivingLogs() (logs []string) {
+	for _, d := range c.cfg.DataDirs {
+		if c.identity.cluster() == "" && d.identity != nil {
+			logs = slices.AppendSeq(logs, c.state.logsIn(d.Path))
+		}
+	}
+	return logs
 }
 
 // marks returns the flags with which the node registers.

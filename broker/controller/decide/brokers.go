@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,6 +38,9 @@ const (
 	// ReinstatedTag is an empty tagged field. It means that an operator has put a replaced disk back
 	// into service.
 	ReinstatedTag = 1<<20 + 4
+	// SurvivingLogsTag is for a node with a new metadata directory that has kept only some directories
+	// with replicas. It lists the logs in those as topic-partition, separated by slashes.
+	SurvivingLogsTag = 1<<20 + 5
 )
 
 // RegisterBroker registers a process under its node ID. The process starts fenced. The node's
@@ -80,8 +84,9 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 	if old != nil {
 		p.cordon(broker, old.Cordoned) // until a heartbeat changes it
 		p.leave(broker.ID, departure{
-			lostData: !intact(req, old, broker),
-			lostDisk: old.DirectoryID != broker.DirectoryID && !hasTag(&req.UnknownTags, KeptLogsTag),
+			lostData:  !intact(req, old, broker),
+			lostDisk:  old.DirectoryID != broker.DirectoryID && !hasTag(&req.UnknownTags, KeptLogsTag),
+			surviving: survivingLogs(req),
 		})
 	} else if broker.Is(metadata.ReportsLogs) {
 		// The node ID is not registered, but partitions may still list it from an earlier
@@ -92,6 +97,25 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 		p.reinstate(broker.ID)
 	}
 	return resp
+}
+
+// logNames is a set of partitions by the names of their directories.
+type logNames map[string]bool
+
+func (n logNames) has(topic *metadata.Topic, index int) bool {
+	return len(n) > 0 && n[topic.Name+"-"+strconv.Itoa(index)]
+}
+
+func survivingLogs(req *kmsg.BrokerRegistrationRequest) logNames {
+	names := logNames{}
+	req.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == SurvivingLogsTag {
+			for name := range strings.SplitSeq(string(value), "/") {
+				names[name] = true
+			}
+		}
+	})
+	return names
 }
 
 // reinstate makes a node the last known leader of its partitions that have no candidate. They
@@ -291,9 +315,11 @@ func (p *Plan) cordon(broker *metadata.Broker, cordoned bool) {
 }
 
 // departure describes the state of a node that is being removed from its ISRs. lostData means that
-// the node may have lost some records. lostDisk means that it has lost all of them.
+// the node may have lost some records. lostDisk means that it has lost all of them, except in the
+// surviving logs.
 type departure struct {
 	lostData, lostDisk bool
+	surviving          logNames
 	// fenced is set if the node keeps its registration. A partition that it fails to leave may be
 	// unavailable, but loses nothing.
 	fenced bool
@@ -308,7 +334,8 @@ func (p *Plan) leave(id int32, how departure) {
 			if !slices.Contains(partition.Replicas, id) {
 				continue
 			}
-			c := p.change(topic, partition)
+			how, c := how, p.change(topic, partition)
+			how.lostDisk = how.lostDisk && !how.surviving.has(topic, index)
 			c.targetISR = slices.DeleteFunc(slices.Clone(partition.ISR), func(n int32) bool { return n == id })
 			if how.lostData {
 				c.lostData = []int32{id}

@@ -112,7 +112,7 @@ func (e effect) registration(req *kmsg.BrokerRegistrationRequest, resp *kmsg.Bro
 	})
 	hasEpoch := sameDisk && req.PreviousBrokerEpoch == old.Epoch
 	lostData := !hasEpoch && !(sameDisk && listsPredecessor)
-	lostDisk := !sameDisk && !hasTag(&req.UnknownTags, KeptLogsTag)
+	lostDisk, surviving := !sameDisk && !hasTag(&req.UnknownTags, KeptLogsTag), survivingLogs(req)
 	if lostData && e.settings.Running != nil && e.settings.Running(old) {
 		return fmt.Sprintf("a second process replaced the running node %d", old.ID)
 	}
@@ -122,7 +122,7 @@ func (e effect) registration(req *kmsg.BrokerRegistrationRequest, resp *kmsg.Bro
 			wasEligible, isEligible := slices.Contains(earlier.Partitions[index].ELR, old.ID), slices.Contains(partition.ELR, old.ID)
 			reinstated := len(partition.Replicas) == 1 && hasTag(&req.UnknownTags, ReinstatedTag)
 			switch {
-			case lostData && isEligible, lostDisk && !reinstated && partition.LastKnownLeader == old.ID:
+			case lostData && isEligible, lostDisk && !surviving.has(topic, index) && !reinstated && partition.LastKnownLeader == old.ID:
 				return fmt.Sprintf("node %d may have lost records, but %s-%d is %+v", old.ID, topic.Name, index, *partition)
 			case hasEpoch && wasEligible && !isEligible && partition.Leader == metadata.NoLeader:
 				return fmt.Sprintf("node %d has all its records, but left the ELR of %s-%d", old.ID, topic.Name, index)
