@@ -214,12 +214,7 @@ func TestOutdatedLogOnAReturningVolumeDoesNotLead(t *testing.T) {
 		s.up(a)
 		s.awaitInSync(b, "alone")
 		s.awaitInSync(b, "shared")
-		s.withClient(func(ctx context.Context, client *kgo.Client) {
-			var move kadm.AlterPartitionAssignmentsReq
-			move.Assign("alone", 0, []int32{1})
-			results, err := kadm.NewClient(client).AlterPartitionAssignments(ctx, move)
-			testutil.Must(s.t, errors.Join(err, results.Error()))
-		})
+		s.reassign("alone", 1)
 		s.write("alone", 5, 10)
 		s.write("shared", 5, 10)
 
@@ -271,4 +266,68 @@ func TestOnlyCopyOfLaterRecordsSurvivesDamage(t *testing.T) {
 			s.wantValues("t", 0, 10)
 		})
 	}
+}
+
+func (s *site) reassign(topic string, replicas ...int32) {
+	s.t.Helper()
+	s.withClient(func(ctx context.Context, client *kgo.Client) {
+		var move kadm.AlterPartitionAssignmentsReq
+		move.Assign(topic, 0, replicas)
+		results, err := kadm.NewClient(client).AlterPartitionAssignments(ctx, move)
+		testutil.Must(s.t, errors.Join(err, results.Error()))
+	})
+}
+
+func TestReplicaThatWasGivenUpKeepsItsRecords(t *testing.T) {
+	for _, running := range []bool{false, true} {
+		onSite(t, []int{9}, func(s *site) {
+			s.settings["min.insync.replicas"] = "1"
+			a, b := s.add(1, "broker"), s.add(2, "broker")
+			s.up(s.add(9, "controller"), a, b)
+			s.create("t", 1)
+			s.create("moved", 1, 2)
+			s.write("t", 0, 5)
+			s.write("moved", 0, 5)
+			s.down(a)
+			if running { // with a log that can't be opened
+				testutil.Must(s.t, a.disk.MkdirAll(fmt.Sprintf("data/t-0/%020d.log", 5)))
+				s.up(a)
+			}
+			s.reassign("moved", 2)
+			s.reassign("t", 2)
+			time.Sleep(10 * time.Second) // node 2 creates its log
+			s.electUnclean("t")
+			if !running {
+				s.up(a)
+			}
+			time.Sleep(10 * time.Second)
+			found := a.broker.replicas.Problems()
+			if len(found) != 1 || found[0].Kind != problem.StrayLog || !strings.HasPrefix(found[0].Detail, "t-0.") {
+				s.t.Fatalf("running %t: the node reports %+v, want only a stray log of t-0", running, found)
+			}
+			if info, err := a.disk.Stat(fmt.Sprintf("data/%s/%020d.log", found[0].Detail, 0)); err != nil || info.Size == 0 {
+				s.t.Errorf("running %t: the kept segment has %d bytes, error %v", running, info.Size, err)
+			}
+		})
+	}
+}
+
+func TestLogsOnTheSecondDiskLeadAfterTheFirstIsReplaced(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a := s.add(1, "broker")
+		a.settings["log.dirs"] = "data,second"
+		s.up(s.add(9, "controller"), a)
+		for _, topic := range []string{"lost", "kept"} {
+			s.create(topic, 1)
+			s.write(topic, 0, 5)
+		}
+		s.down(a)
+		_, err := a.disk.Stat("second/kept-0")
+		testutil.Must(s.t, errors.Join(err, env.RemoveAll(a.disk, "data")))
+		s.up(a)
+		s.wantValues("kept", 0, 5)
+		if p := a.partition("lost"); p.Leader != -1 {
+			s.t.Errorf("the partition of the replaced disk is %+v, want no leader", p)
+		}
+	})
 }

@@ -18,6 +18,7 @@ func (m *Manager) Apply(img *metadata.Image, delta *metadata.Delta) {
 	before := m.image.Swap(img)
 	m.mu.Lock()
 	complete, closed := m.complete, m.closed
+	m.notePassedOver(before, img, delta)
 	if !complete {
 		m.noteUnassigned(before, img, delta)
 		m.noteLeaderless(img, delta)
@@ -144,13 +145,17 @@ func (m *Manager) addPartition(topic *metadata.Topic, index int32) *Partition {
 // removePartition removes a partition and schedules the deletion of its log.
 func (m *Manager) removePartition(p *Partition) {
 	m.mu.Lock()
-	if key := (p.key()); m.partitions[key] == p {
+	key := p.key()
+	passedOver := m.passedOver[key]
+	delete(m.passedOver, key)
+	if m.partitions[key] == p {
 		delete(m.partitions, key)
 		m.sorted = nil
 		p.dataDir.hosted--
 	}
 	m.mu.Unlock()
 	m.led.update(p, nil)
+	p.update(func() { p.opener.passedOver = passedOver })
 	p.retire(lifecycle.Delete)
 }
 

@@ -165,6 +165,8 @@ type Manager struct {
 	// unassigned holds the replicas that were removed from this node while it was down. It doesn't
 	// change once complete is set.
 	unassigned map[partitionKey]bool
+	// passedOver holds the replicas that have not been in sync since another was elected uncleanly.
+	passedOver map[partitionKey]bool
 	// leaderlessEpochs has the last leader epoch in which a partition had no leader while this node
 	// was down.
 	leaderlessEpochs map[partitionKey]int32
@@ -206,6 +208,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		strays:     make(map[partitionKey][]asideLog),
 		duplicated: make(map[string]bool),
 		unassigned: make(map[partitionKey]bool),
+		passedOver: make(map[partitionKey]bool),
 		preferred:  make(map[string]*logDir),
 		discarded:  make(map[partitionKey]bool),
 		futures:    make(map[partitionKey][]asideLog),

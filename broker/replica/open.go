@@ -37,6 +37,7 @@ type opener struct {
 	retry       *time.Timer   // nil unless the last attempt failed
 	unreadable  int           // consecutive attempts that failed with errUnreadableLog
 	recoveredAt time.Time     // when the log was last reopened after a loss
+	passedOver  bool          // the log of the removed replica is kept; see Manager.passedOver
 }
 
 // open opens the log and assumes the role that the latest metadata assigns.
@@ -163,6 +164,10 @@ var errMissing = errors.New("no data directory has the current log")
 // deleteLog deletes the log of a deleted replica.
 func (o *opener) deleteLog() {
 	defer o.compactor.suspend()()
+	if o.passedOver {
+		o.releaseDir(o.keepRemoved())
+		return
+	}
 	err := commitlog.ErrClosed
 	if o.log != nil {
 		err = o.log.Delete()

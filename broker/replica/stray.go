@@ -20,8 +20,41 @@ import (
 // A log with records is deleted in only two cases: its replica is removed while the node runs, or
 // the metadata that the node replays at startup shows that it was removed (see Manager.unassigned).
 // Every other such log is renamed to end in "-stray" and kept, as in Kafka
-// (LogManager.addStrayLog). An entry that is not a log is left unchanged, unless a partition needs
-// its name.
+// (LogManager.addStrayLog). So is that of a removed replica which an unclean election has passed
+// over, because it may have records that the new leader lacks. An entry that is not a log is left
+// unchanged, unless a partition needs its name.
+
+// notePassedOver updates Manager.passedOver for a delta. m.mu is held.
+func (m *Manager) notePassedOver(before, after *metadata.Image, delta *metadata.Delta) {
+	for _, changed := range delta.Topics {
+		topic := before.TopicByID(changed.ID)
+		if topic == nil {
+			continue
+		}
+		if changed.Deleted {
+			for index := range topic.Partitions {
+				delete(m.passedOver, partitionKey{changed.ID, int32(index)})
+			}
+			continue
+		}
+		for _, index := range changed.Partitions {
+			key, old, now := partitionKey{changed.ID, index}, topic.Partition(index), after.TopicByID(changed.ID).Partition(index)
+			if slices.Contains(now.ISR, m.cfg.NodeID) {
+				delete(m.passedOver, key)
+			} else if m.hosts(old) && electedUncleanly(old, now) {
+				m.passedOver[key] = true
+			}
+		}
+	}
+}
+
+// electedUncleanly reports whether a partition has a new leader that was not known to have all
+// committed records. That may also be the case if the two states are many changes apart.
+func electedUncleanly(old, now *metadata.Partition) bool {
+	completesMove := old.Leader != metadata.NoLeader && slices.Contains(old.Adding, now.Leader)
+	return now.Leader != metadata.NoLeader && now.Leader != old.LastKnownLeader && !completesMove &&
+		!slices.Contains(old.ISR, now.Leader) && !slices.Contains(old.ELR, now.Leader)
+}
 
 // noteUnassigned records the replicas that a delta removes from this node while the metadata is
 // still incomplete. Their topic was deleted, or they were reassigned, while the node was down, so
@@ -38,7 +71,7 @@ func (m *Manager) noteUnassigned(before, after *metadata.Image, delta *metadata.
 			switch now := after.TopicByID(id); {
 			case now != nil && m.hosts(now.Partition(key.index)):
 				delete(m.unassigned, key)
-			case m.hosts(partition):
+			case m.hosts(partition) && !m.passedOver[key]:
 				m.unassigned[key] = true
 			}
 		}
@@ -142,6 +175,7 @@ func (m *Manager) reserveDir(l *location) bool {
 // The usual reasons for setting a log aside.
 const (
 	reasonUnknown    = "the cluster's metadata does not assign it to this node"
+	reasonPassedOver = "its replica was removed after an unclean election, and may have the only copy of records"
 	reasonNameNeeded = "its name is needed for a partition"
 )
 
@@ -171,6 +205,16 @@ func (l *location) classifyUnused() (remove, stray bool) {
 		logger.Error("renaming an unused log failed", "dir", l.dir, "error", err)
 	}
 	return false, err == nil
+}
+
+// keepRemoved closes the log of a removed replica, and sets it aside unless it is empty.
+func (o *opener) keepRemoved() error {
+	if o.log != nil {
+		if err := o.log.Close(); err != nil && !errors.Is(err, commitlog.ErrClosed) {
+			o.manager.cfg.Logger.Warn("closing a removed log failed", "partition", o.String(), "error", err)
+		}
+	}
+	return o.manager.freeName(o.dir, reasonPassedOver)
 }
 
 // setAside renames a directory to end in "-stray", and logs a warning.
