@@ -331,3 +331,48 @@ func TestLogsOnTheSecondDiskLeadAfterTheFirstIsReplaced(t *testing.T) {
 		}
 	})
 }
+
+func TestLastCopyIsRepairedBeforeTheOthersAreRemoved(t *testing.T) {
+	remove := func(base int) func(*site, *machine) {
+		return func(s *site, m *machine) { testutil.Must(s.t, m.disk.Remove(fmt.Sprintf("data/t-0/%020d.log", base))) }
+	}
+	for name, spoil := range map[string]func(*site, *machine){
+		"damaged batch": func(_ *site, m *machine) { m.damageBatch(1) }, "oldest segment deleted": remove(0), "newest segment deleted": remove(6),
+	} {
+		for kept := range 2 { // the leader, and the follower
+			t.Run(fmt.Sprint(name, " on node ", kept+1), func(t *testing.T) {
+				onSite(t, []int{9}, func(s *site) {
+					s.settings["min.insync.replicas"] = "1"
+					brokers := []*machine{s.add(1, "broker"), s.add(2, "broker")}
+					s.up(s.add(9, "controller"), brokers[0], brokers[1])
+					s.create("t", 1, 2)
+					for n := 0; n < 9; n += 3 {
+						s.write("t", n, n+3)
+					}
+					time.Sleep(time.Minute)
+					m := brokers[kept]
+					spoil(s, m)
+					s.reassign("t", int32(m.id))
+					s.await("the reassignment has completed", func() bool { return len(m.partition("t").Replicas) == 1 })
+					s.down(brokers...)
+					s.up(m)
+					s.wantValues("t", 0, 9)
+				})
+			})
+		}
+	}
+}
+
+func TestDamageWithoutACopyDoesNotBlockAReassignment(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 3)
+		s.write("t", 3, 6)
+		a.damageBatch(1)
+		b.damageBatch(1)
+		s.reassign("t", 2)
+		s.await("the reassignment has completed", func() bool { return len(b.partition("t").Replicas) == 1 })
+	})
+}

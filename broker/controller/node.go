@@ -189,7 +189,7 @@ func (c *Controller) marks() (marks []string) {
 		marks = append(marks, metadata.StoreMark(c.cfg.StoreURL), metadata.ConfirmsTier)
 	}
 	if c.cfg.Logs != nil {
-		marks = append(marks, metadata.ReportsLogs)
+		marks = append(marks, metadata.ReportsLogs, metadata.VerifiesLastCopy)
 	}
 	if c.cfg.RedirectsReads {
 		marks = append(marks, metadata.RedirectsReads)

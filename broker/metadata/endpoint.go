@@ -50,6 +50,9 @@ const (
 	// ConfirmsTier marks a broker that, as a leader, checks the object store before a reassignment
 	// removes replicas of a tiered partition.
 	ConfirmsTier = "node/confirms-tier"
+	// VerifiesLastCopy marks a broker that verifies its replica of a partition before a reassignment
+	// removes all others.
+	VerifiesLastCopy = "node/verifies-last-copy"
 	// RedirectsReads marks a broker that sends consumers to followers in their racks (KIP-392).
 	RedirectsReads = "node/redirects-reads"
 	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be

@@ -51,7 +51,7 @@
 //	readers           waiting fetches              watch.go, subscription.go
 //	syncer            fsyncs                       sync.go
 //	compactor         compaction                   compactor.go, purge.go
-//	repairer          damaged ranges               repair.go, damage.go
+//	repairer          damaged ranges               repair.go, damage.go, lastcopy.go
 //	mover             moves between directories    move.go, swap.go
 //	tiering           the object store             tiering.go, tier_*.go
 //	truncationBackup  copies of truncated records  truncated.go

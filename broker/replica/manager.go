@@ -130,9 +130,10 @@ type Manager struct {
 	// unscannedImages counts the images since verifyImage last compared one. Only Apply uses it.
 	unscannedImages int
 
-	scrub    scrubSettings
-	scrubbed scrubCounters
-	repairs  *jobs
+	scrub      scrubSettings
+	scrubbed   scrubCounters
+	repairs    *jobs
+	lastCopies *jobs // see lastcopy.go
 	// damageFound wakes reportDamage.
 	damageFound chan struct{}
 
@@ -229,6 +230,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 	m.cleaner.throttle.bytesPerSecond = m.cfg.Compaction.BytesPerSecondMax
 	m.trims = &jobs{limit: 1, spawn: m.spawn}
 	m.scrub.set(*m.cfg.Scrub)
+	m.lastCopies = &jobs{limit: 1, spawn: m.spawn}
 	m.repairs, m.damageFound = &jobs{limit: 1, spawn: m.spawn}, make(chan struct{}, 1)
 	for _, cfg := range m.cfg.Dirs {
 		d, err := m.openDir(cfg)

@@ -48,6 +48,7 @@ type repairer struct {
 	outcomes map[commitlog.Damage]repairOutcome
 	backoff  time.Duration // after the last round, if that failed
 	retry    *time.Timer   // nil before the first failure
+	lastCopy lastCopyCheck
 }
 
 // repairOutcome is the reason why a damaged range was not repaired.

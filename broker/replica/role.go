@@ -62,6 +62,7 @@ func (p *Partition) configure(settings TopicSettings) {
 // is open.
 func (p *Partition) assumeRole(reg *metadata.Partition) {
 	defer p.reporter.refresh()
+	defer p.repairer.watchLastCopy()
 	// Unpark the subscriptions first, because that updates the followers' progress, which applying
 	// reg may reset.
 	p.readers.unparkAll()

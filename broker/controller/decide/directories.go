@@ -23,8 +23,12 @@ var FullDirectory = metadata.UUID{15: 2}
 // report has no effect on an older controller.
 var DamagedDirectory = metadata.UUID{15: 3}
 
+// verifiedDirectory is a special directory ID by which a node reports that it has verified a replica,
+// which a reassignment makes the only one.
+var verifiedDirectory = metadata.UUID{15: 4}
+
 // AssignReplicasToDirs handles a node's report of its replicas' directories. Only the node itself
-// tracks where its replicas are, so the controller distinguishes just four cases:
+// tracks where its replicas are, so the controller distinguishes just five cases:
 //
 //   - LostDirectory: the replica's disk failed, and acknowledged records may be lost. The replica
 //     leaves the ISR and the ELR, and loses its leadership. The node stays unfenced.
@@ -33,6 +37,7 @@ var DamagedDirectory = metadata.UUID{15: 3}
 //     acknowledgements would otherwise wait until it is found to lag.
 //   - DamagedDirectory: the replica stays in the ISR, but leads only if no other member can (see
 //     Settings.Full).
+//   - verifiedDirectory: the reassignment may remove the other replicas.
 //   - Any other ID: the replica is healthy again, and may be elected if there is no leader.
 func (p *Plan) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) *kmsg.AssignReplicasToDirsResponse {
 	resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
@@ -88,6 +93,8 @@ func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory
 		}
 	case directory == DamagedDirectory && partition.Leader == id:
 		// Nothing to set: p.commit elects a leader, and prefers an undamaged member of the ISR.
+	case directory == verifiedDirectory && partition.Reassigning():
+		c.verified = []int32{id}
 	case partition.Leader != metadata.NoLeader:
 		return nil
 	}

@@ -90,7 +90,9 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 		registered: nodeSet(old.Replicas).where(func(node int32) bool { return image.Brokers[node] != nil }),
 		timeout:    p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout,
 	}
-	if c.awaitsConsent {
+	target := m.replicas.minus(m.removing)
+	unverified := c.verifies != nil && len(target) == 1 && len(m.adding) == 0 && len(target.where(c.verifies).minus(c.verified)) == 1
+	if c.awaitsConsent || unverified && len(m.removing.where(m.usable)) > 0 {
 		m.held = nodeSet(old.Replicas).minus(old.Adding)
 	}
 	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR, c.leftInBatch)).has).minus(m.isr).minus(c.lostData))

@@ -54,7 +54,7 @@ const (
 //     the ISR and ELR. Kafka requires only one, so it can reduce a record that min.insync.replicas
 //     replicas had acknowledged to a single copy.
 //   - A reassignment removes replicas of a tiered partition only with the leader's consent (see
-//     awaitsConsent).
+//     awaitsConsent), and leaves a single replica of another only once that is verified (see verifies).
 //   - The leader epoch also increases for some changes of followers (see endsEpoch).
 type partitionChange struct {
 	old *metadata.Partition
@@ -87,6 +87,11 @@ type partitionChange struct {
 	// lack tiered records, so they may have the last copy of some that the object store has lost. The
 	// leader checks that, and consents with an AlterPartition request that leaves the ISR as it is.
 	awaitsConsent bool
+	// verifies reports whether a node verifies its replica before a reassignment makes it the only
+	// one. The removed replicas are kept for repairs until that node is in verified, unless none of them
+	// is running. It is nil if the leader's consent is needed instead.
+	verifies func(node int32) bool
+	verified []int32
 	// endsEpoch starts a new leader epoch even if the leader stays. A follower normally leaves the
 	// ISR within the epoch, because it either keeps its records or returns with a new broker epoch
 	// (KIP-903). There are two exceptions:
@@ -157,7 +162,7 @@ func (c *partitionChange) finishReassignment() {
 	if len(c.adding)+len(c.removing) == 0 || lacks(c.isr, c.adding) || !c.dispensable(c.removing) {
 		return
 	}
-	if c.awaitsConsent && lacks(c.old.Adding, c.removing) {
+	if (c.awaitsConsent || c.awaitsVerification()) && lacks(c.old.Adding, c.removing) {
 		return
 	}
 	sometimes.Reached(sometimes.ReassignmentDecided)
@@ -165,6 +170,12 @@ func (c *partitionChange) finishReassignment() {
 	c.replicas = without(c.replicas, c.removing)
 	c.elr = c.elrIfUnderMinISR(without(c.elr, c.removing))
 	c.adding, c.removing = nil, nil
+}
+
+func (c *partitionChange) awaitsVerification() bool {
+	kept := without(c.replicas, c.removing)
+	return c.verifies != nil && len(kept) == 1 && len(c.adding) == 0 && c.verifies(kept[0]) && lacks(c.verified, kept) &&
+		slices.ContainsFunc(c.removing, c.acceptable)
 }
 
 // dispensable reports whether the replicas on nodes can be removed safely. At least one other
@@ -278,7 +289,12 @@ func (p *Plan) change(topic *metadata.Topic, partition *metadata.Partition) *par
 		adding:     partition.Adding,
 		removing:   partition.Removing,
 	}
-	c.awaitsConsent = settings.Tiered && p.confirmsTier(topic, partition)
+	if c.awaitsConsent = settings.Tiered && p.confirmsTier(topic, partition); !c.awaitsConsent {
+		c.verifies = func(node int32) bool {
+			broker := p.image().Brokers[node]
+			return broker != nil && broker.Is(metadata.VerifiesLastCopy)
+		}
+	}
 	if settings.UncleanLeaderElection {
 		c.election = electUnclean
 	}

@@ -1,0 +1,89 @@
+package replica
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+	"time"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/metadata"
+)
+
+// A reassignment that keeps only one of a partition's replicas deletes the copies from which that one
+// could be repaired. Its damage may be unknown, until the next scrub. So the controller waits until
+// the remaining replica has read its whole log, and has repaired what the others can supply. A replica
+// that a reassignment adds needs no such check, because the leader verifies what it copies.
+
+// verifiedDirectory is a reserved directory ID. A node assigns a replica to it in AssignReplicasToDirs
+// to report that it needs nothing from the replicas that are being removed.
+var verifiedDirectory = metadata.UUID{15: 4}
+
+// lastCopyCheck is the state of that check.
+type lastCopyCheck struct {
+	scheduled bool
+	scrubbed  *commitlog.Log // the log that was read during this reassignment
+}
+
+// becomesLastCopy reports whether a reassignment keeps only this replica. rp.mu is held.
+func (rp *repairer) becomesLastCopy() bool {
+	reg := rp.registration
+	return rp.life.Online() && len(reg.Adding) == 0 && len(reg.Removing) > 0 && len(reg.Replicas) == len(reg.Removing)+1 &&
+		!slices.Contains(reg.Removing, rp.manager.cfg.NodeID)
+}
+
+// watchLastCopy starts the check if the registration requires it. rp.mu is held.
+func (rp *repairer) watchLastCopy() {
+	if c := &rp.lastCopy; !rp.becomesLastCopy() {
+		c.scrubbed = nil
+	} else if !c.scheduled {
+		c.scheduled = true
+		rp.manager.lastCopies.add(rp.checkLastCopy)
+	}
+}
+
+// checkLastCopy reports the replica as verified if it is. It repeats until the reassignment has ended.
+func (rp *repairer) checkLastCopy() {
+	m := rp.manager
+	var log, scrubbed *commitlog.Log
+	rp.update(func() {
+		if rp.lastCopy.scheduled = rp.becomesLastCopy(); rp.lastCopy.scheduled {
+			log, scrubbed = rp.log, rp.lastCopy.scrubbed
+		}
+	})
+	if log == nil {
+		return
+	}
+	err := log.VerifyFilesExist()
+	if errors.Is(err, fs.ErrNotExist) {
+		rp.update(func() { rp.failIfCurrent(log, err) })
+	}
+	for from, end := log.StartOffset(), log.EndOffset(); err == nil && log != scrubbed && from < end; {
+		var next int64
+		if next, _, err = log.Scrub(from, func(int64, int) error { return m.ctx.Err() }); next == from {
+			break
+		}
+		from = next
+	}
+	var verified bool
+	rp.update(func() {
+		if err == nil && rp.log == log && rp.becomesLastCopy() {
+			rp.lastCopy.scrubbed, verified = log, !rp.partialLog() && !rp.hasRepairableDamage()
+		}
+	})
+	if p := m.hosted(rp.topicID, rp.index); verified && p != nil {
+		err = m.reportAs(verifiedDirectory, p)
+	}
+	if err != nil && !rp.failOnViolation(log, err) && m.ctx.Err() == nil {
+		m.cfg.Logger.Warn("verifying the replica that a reassignment keeps failed", "partition", rp.String(), "error", err)
+	}
+	time.AfterFunc(removalRetry, func() { m.lastCopies.add(rp.checkLastCopy) })
+}
+
+// hasRepairableDamage reports whether another replica may have a copy of damaged records. rp.mu is held.
+func (rp *repairer) hasRepairableDamage() bool {
+	return slices.ContainsFunc(rp.damage(), func(d commitlog.Damage) bool {
+		lost := rp.outcomes[d].lost
+		return d.EndOffset > rp.log.StartOffset() && (len(lost) != 1 || lost[0].start > max(d.StartOffset, rp.log.StartOffset()) || lost[0].end < d.EndOffset)
+	})
+}
