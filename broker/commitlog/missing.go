@@ -20,22 +20,6 @@ func (l *Log) MissingSegments() (start, end int64) {
 	return l.damage.missingStart, l.damage.missingEnd
 }
 
-// VerifyFilesExist returns fs.ErrNotExist if a segment's file was deleted while the log is open. Reads
-// don't notice that while they have the file open.
-func (l *Log) VerifyFilesExist() error {
-	l.syncer.lock() // no file is renamed or deleted meanwhile
-	defer l.syncer.unlock()
-	for _, s := range l.Segments() {
-		if s.Size == 0 {
-			continue
-		}
-		if _, err := l.disk.Stat(l.path(segmentName(s.Base, logSuffix))); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // AcceptMissingSegments accepts the loss of the missing segments' records, so that MissingSegments
 // no longer reports them. If the first segments are missing, the log then starts after them. A later
 // Open still reports segments that are missing after the start offset.

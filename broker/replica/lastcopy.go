@@ -1,8 +1,8 @@
 package replica
 
 import (
+	"context"
 	"errors"
-	"io/fs"
 	"slices"
 	"time"
 
@@ -54,16 +54,12 @@ func (rp *repairer) checkLastCopy() {
 	if log == nil {
 		return
 	}
-	err := log.VerifyFilesExist()
-	if errors.Is(err, fs.ErrNotExist) {
-		rp.update(func() { rp.failIfCurrent(log, err) })
+	var err error
+	if log != scrubbed {
+		err = scrubWhole(m.ctx, log)
 	}
-	for from, end := log.StartOffset(), log.EndOffset(); err == nil && log != scrubbed && from < end; {
-		var next int64
-		if next, _, err = log.Scrub(from, func(int64, int) error { return m.ctx.Err() }); next == from {
-			break
-		}
-		from = next
+	if errors.Is(err, commitlog.ErrFileReplaced) {
+		rp.update(func() { rp.failIfCurrent(log, err) })
 	}
 	var verified bool
 	rp.update(func() {
@@ -78,6 +74,21 @@ func (rp *repairer) checkLastCopy() {
 		m.cfg.Logger.Warn("verifying the replica that a reassignment keeps failed", "partition", rp.String(), "error", err)
 	}
 	time.AfterFunc(removalRetry, func() { m.lastCopies.add(rp.checkLastCopy) })
+}
+
+// scrubWhole records all damage of a log, and checks that the next start will find the same files.
+func scrubWhole(ctx context.Context, log *commitlog.Log) error {
+	if err := log.CompareFiles(ctx); err != nil {
+		return err
+	}
+	for from, end := log.StartOffset(), log.EndOffset(); from < end; {
+		next, _, err := log.Scrub(from, func(int64, int) error { return ctx.Err() })
+		if err != nil || next == from {
+			return err
+		}
+		from = next
+	}
+	return nil
 }
 
 // hasRepairableDamage reports whether another replica may have a copy of damaged records. rp.mu is held.
