@@ -410,6 +410,7 @@ func (b *Broker) openReplicas() error {
 		MetadataDir:      b.node.MetadataDir,
 		UnrecordedGaps:   b.controller.UnrecordedGaps(),
 		Intact:           b.controller.Intact(),
+		StoppedCleanly:   b.controller.StoppedCleanly(),
 		OnStorageFailure: b.options.OnFailure,
 		OpenFiles:        b.openFiles,
 		Traffic:          b.metrics.traffic,

@@ -338,6 +338,13 @@ func TestLastCopyIsRepairedBeforeTheOthersAreRemoved(t *testing.T) {
 	}
 	for name, spoil := range map[string]func(*site, *machine){
 		"damaged batch": func(_ *site, m *machine) { m.damageBatch(1) }, "oldest segment deleted": remove(0), "newest segment deleted": remove(6),
+		"segment replaced by a rename": func(s *site, m *machine) {
+			name := fmt.Sprintf("data/t-0/%020d.log", 3)
+			content, err := env.ReadFile(m.disk, name, 1<<20)
+			testutil.Must(s.t, err)
+			content[len(content)-1]++
+			testutil.Must(s.t, env.WriteFileAtomic(m.disk, name, content))
+		},
 	} {
 		for kept := range 2 { // the leader, and the follower
 			t.Run(fmt.Sprint(name, " on node ", kept+1), func(t *testing.T) {
@@ -374,5 +381,24 @@ func TestDamageWithoutACopyDoesNotBlockAReassignment(t *testing.T) {
 		b.damageBatch(1)
 		s.reassign("t", 2)
 		s.await("the reassignment has completed", func() bool { return len(b.partition("t").Replicas) == 1 })
+	})
+}
+
+func TestLogThatWasRestoredAloneDoesNotLead(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"] = "2"
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		backup := a.backUp()
+		s.write("t", 5, 10)
+		s.down(b, a)
+		testutil.Must(s.t, errors.Join(env.RemoveAll(a.disk, "data/t-0"), a.disk.Remove("data/replication-offset-checkpoint")))
+		copyTree(s.t, backup, a.disk, "data/t-0")
+		s.up(a)
+		time.Sleep(time.Minute)
+		s.up(b)
+		s.wantValues("t", 0, 10)
 	})
 }

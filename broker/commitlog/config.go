@@ -77,6 +77,9 @@ type Options struct {
 	// Whole is for a replica that is assumed to have lost no records. Open then fails with ErrTorn,
 	// before it changes the log, if it would truncate it or finds the start or purged offset damaged.
 	Whole bool
+	// Closed is for a log that is known to have been closed. With Whole, Open then fails with ErrTorn if
+	// it has records and was not, like a copy that was taken while it was open.
+	Closed bool
 	// Committed is an offset before which no write can be torn, because the records were committed
 	// and the machine has not crashed. Open keeps the intact batches after damage there, which may be
 	// the only copies. It is ignored with Whole, and after a failed fsync.

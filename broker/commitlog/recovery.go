@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -97,6 +98,7 @@ type opener struct {
 	anyGap           bool  // see Options.AnyGap
 	anyEpoch         bool  // see Options.AnyEpoch
 	committed        int64 // see Options.Committed
+	closedAt         int64 // the end of the log when it was last closed; math.MaxInt64 if that is unreadable
 	thorough         bool  // remove obsolete segments first: see errMayOverlap
 
 	setAside func(files []string, start, end int64) error // see Options.SetAside
@@ -152,6 +154,9 @@ func (o *opener) open(opts Options) error {
 	clean, err := o.loadSegments(bases, names)
 	if err != nil {
 		return err
+	}
+	if opts.Closed && opts.Whole && len(o.segments) > 0 && o.active().nextOffset > o.closedAt {
+		return fmt.Errorf("%w: the node stopped cleanly, but the log was left open, as in a backup", ErrTorn)
 	}
 	if syncFailed {
 		clean = false
@@ -269,6 +274,9 @@ func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 	if ok {
 		if o.syncer.recovery, err = decodeRecoveryPoint(content); err != nil {
 			o.logger.Warn("recovery point checkpoint unusable", "dir", o.dir, "error", err)
+			o.closedAt = math.MaxInt64
+		} else if o.syncer.recovery.clean {
+			o.closedAt = o.syncer.recovery.offset
 		}
 	}
 	content, ok, err = o.readListed(epochFile, names)

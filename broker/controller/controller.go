@@ -500,6 +500,10 @@ func (c *Controller) catchUp(ctx context.Context, sentAt time.Time, version uint
 // were closed cleanly, or the machine has not rebooted.
 func (c *Controller) Intact() bool { return c.state.intact }
 
+// StoppedCleanly reports whether the node's previous process closed all logs, so that the node
+// registers without metadata.UnverifiedLogs.
+func (c *Controller) StoppedCleanly() bool { return c.state.wasClean && !c.unverified.Load() }
+
 // Incarnation returns the random ID of this process.
 func (c *Controller) Incarnation() metadata.UUID { return c.incarnation }
 

@@ -114,6 +114,7 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	opts.Beside, opts.SyncParent, opts.RunSync = metadataFile, l.dataDir.root.sync, l.dataDir.jobs.runBlocking
 	opts.Cut = s.lossReported && s.otherLeader
 	opts.Whole, opts.AnyGap = reliedOn && l.manager.cfg.Intact, l.manager.cfg.UnrecordedGaps
+	opts.Closed = s.reliedOn && s.replicated && l.manager.cfg.StoppedCleanly
 	if l.manager.cfg.Intact && belongs {
 		opts.Committed = l.dataDir.checkpoint.peek(l.name())
 	}

@@ -51,6 +51,8 @@ type ManagerConfig struct {
 	// Intact is set if the node tells the controller that its logs have lost no records. A log that
 	// turns out to be incomplete must then be reported as lost before it is truncated.
 	Intact bool
+	// StoppedCleanly is set if the controller also relies on all logs having been closed.
+	StoppedCleanly bool
 	// Missing lists the data directories that this node used before and that are not in Dirs.
 	// Replicas that can't be found may be there.
 	Missing []string
