@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
+
+	"odradek/broker/record"
 )
 
 // The format of the epoch checkpoint is Kafka's and has no room for a checksum, although a wrong
@@ -59,6 +61,30 @@ func VerifyEpochs(content []byte, names []string) error {
 	stored, crc := epochChecksumsAmong(names), newEpochChecksum("", content).crc
 	if len(stored) > 0 && !slices.ContainsFunc(stored, func(c epochChecksum) bool { return c.crc == crc }) {
 		return fmt.Errorf("%w: %s: CRC mismatch", errCheckpointDamaged, epochFile)
+	}
+	return nil
+}
+
+// errOutdatedEpochs ends an attempt to open a log whose epoch checkpoint was restored from a backup
+// together with its checksum. The later batches would otherwise count as damaged.
+var errOutdatedEpochs = errors.New(epochFile + " is older than the segments")
+
+// checkEpochsCurrent returns errOutdatedEpochs if the last trusted batch has a later epoch than the
+// checkpoint. It reads that segment only if the checksum of another version exists too.
+func (o *opener) checkEpochsCurrent(trusted []*segment) error {
+	if len(o.syncer.epochChecksums) < 2 {
+		return nil
+	}
+	for _, s := range slices.Backward(trusted) {
+		if s.size == 0 {
+			continue
+		}
+		var last int32
+		found, err := headerDigest(s.file, s.size, func(header record.Batch, _ int64) { last = header.PartitionLeaderEpoch() })
+		if found.known && last > o.epochs.last() {
+			return errOutdatedEpochs
+		}
+		return err
 	}
 	return nil
 }

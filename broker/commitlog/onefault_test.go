@@ -265,6 +265,24 @@ func TestStaleDigestsAreNotDamage(t *testing.T) {
 	}
 }
 
+func TestEpochCheckpointThatWasRestoredWithItsChecksumIsRebuilt(t *testing.T) {
+	l, disk := newLog(t, nil)
+	appendBatch(t, l, 1, 0)
+	must(t, l.Close())
+	backup := copyFiles(t, disk)
+	l = openLog(t, disk, l.configuration())
+	appendBatch(t, l, 1, 1)
+	must(t, l.Close())
+	for name, content := range backup {
+		if strings.Contains(name, epochFile) {
+			must(t, env.WriteFileAtomic(disk, name, content))
+		}
+	}
+	if l = openLog(t, disk, l.configuration()); l.EndOffset() != 2 || l.EpochAt(1) != 1 {
+		t.Errorf("the log ends at %d, and has the epochs %v", l.EndOffset(), l.epochs.entries)
+	}
+}
+
 func TestShiftedOffsetDamagesOnlyItsBatch(t *testing.T) {
 	s, disk := newFaultSubject(t, 0), newDisk()
 	first := record.Batch(s.stopped[testDir+"/"+segmentName(0, logSuffix)])

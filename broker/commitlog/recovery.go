@@ -54,7 +54,10 @@ func Open(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
 	opts = opts.withDefaults()
 	l, err := new(opener).run(disk, dir, cfg, opts)
 	if errors.Is(err, errMayOverlap) {
-		return (&opener{thorough: true}).run(disk, dir, cfg, opts)
+		l, err = (&opener{thorough: true}).run(disk, dir, cfg, opts)
+	}
+	if errors.Is(err, errOutdatedEpochs) {
+		return (&opener{thorough: true, outdatedEpochs: true}).run(disk, dir, cfg, opts)
 	}
 	return l, err
 }
@@ -100,6 +103,7 @@ type opener struct {
 	committed        int64 // see Options.Committed
 	closedAt         int64 // the end of the log when it was last closed; math.MaxInt64 if that is unreadable
 	thorough         bool  // remove obsolete segments first: see errMayOverlap
+	outdatedEpochs   bool  // rebuild the epoch history: see errOutdatedEpochs
 
 	setAside func(files []string, start, end int64) error // see Options.SetAside
 }
@@ -284,7 +288,9 @@ func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 		return false, err
 	}
 	o.epochs.written, o.syncer.epochChecksums = ok, epochChecksumsAmong(names)
-	if ok {
+	if o.outdatedEpochs {
+		err, o.audit.promised = errOutdatedEpochs, nil
+	} else if ok {
 		if err = VerifyEpochs(content, names); err == nil {
 			o.epochs.entries, err = decodeEpochs(content)
 		}
@@ -356,6 +362,9 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		o.damage.inherit(s)
 	}
 	if err := o.checkFirstBatches(sizes); err != nil {
+		return false, err
+	}
+	if err := o.checkEpochsCurrent(o.segments[:trusted]); err != nil {
 		return false, err
 	}
 	known := max(o.syncer.recovery.offset, 0)
