@@ -47,7 +47,7 @@ type partitionLog struct {
 	reads   []op  // sorted by offset after link
 	maybes  []int // sends with an unknown outcome that no reader saw
 	// loose is set if offsets beyond the frontier may hold records that can't be identified, such
-	// as duplicates from retries.
+	// as duplicates from retries, or transaction markers.
 	loose bool
 	// unexplained counts the offsets beyond the frontier that precede a known append but have no
 	// known record.
@@ -97,6 +97,7 @@ func (l *partitionLog) firstUnexplained() int {
 // one at each other offset where a reader saw its record.
 func (l *partitionLog) addSend(t *history.Table, p history.Promises, i int, seenAnywhere []bool) {
 	s := &t.Sends[i]
+	l.loose = l.loose || s.Txn >= 0
 	if s.Outcome == history.Fail {
 		return
 	}

@@ -125,6 +125,11 @@ func TestHandWrittenHistories(t *testing.T) {
 			s.Put("p", "c", 2)
 			s.Lost("q", s.Send("q", 0, "b", all, true), history.Info)
 		}, want: verdict.Fail, words: `has a place for the append of "c" at offset 2`},
+		{name: "an unread offset may be a transaction marker", play: func(s *historytest.Script) {
+			s.Acked("p", s.Begin("p", history.Event{Op: history.Send, Topic: "t", Value: "a", Acks: all, Idempotent: true, Txn: "x"}), 0, 0)
+			s.Put("p", "c", 2)
+			s.Lost("q", s.Send("q", 0, "b", all, true), history.Info)
+		}, want: verdict.Pass},
 		{name: "one fork does not fill two offsets", play: func(s *historytest.Script) {
 			s.Put("p", "a", 0)
 			s.Lost("q", s.Send("q", 0, "b", all, true), history.Info)
