@@ -83,6 +83,7 @@ type renewer struct {
 	former   map[kadm.TopicID]bool // IDs of all incarnations so far
 	sent     int
 	replaced atomic.Bool // the producer learned that its topic was deleted
+	written  atomic.Bool // the producer has written to the current incarnation
 }
 
 func (r *renewer) newProducer() (*kgo.Client, error) {
@@ -136,17 +137,16 @@ func (r *renewer) use(ctx context.Context, nth int) error {
 	each.ends = map[int32]int64{}
 	lasts := min(time.Duration(r.random.ExpFloat64()*float64(r.plan.Lasts)), time.Until(r.until)-renewMargin)
 	for end := time.Now().Add(lasts); time.Now().Before(end) && pause.For(ctx, renewPause); {
-		r.send(&each)
-	}
-	flush, cancel := context.WithTimeout(ctx, deliveryTimeout)
-	defer cancel()
-	if r.producer.Flush(flush) != nil { // buffered records must not reach the next incarnation
-		r.producer.Close()
-		var err error
-		if r.producer, err = r.newProducer(); err != nil {
+		if err := r.send(ctx, &each); err != nil {
 			return err
 		}
 	}
+	if !r.flush(ctx) { // buffered records must not reach the next incarnation
+		if err := r.replaceProducer(); err != nil {
+			return err
+		}
+	}
+	r.written.Store(false)
 	if err := r.awaitMetadata(ctx); err != nil {
 		return err
 	}
@@ -179,8 +179,17 @@ func (r *renewer) awaitMetadata(ctx context.Context) error {
 
 // send sends a record. franz-go keeps using a deleted topic's ID until the topic is purged from the
 // client. Like a real application, send purges it after an error has revealed the deletion.
-func (r *renewer) send(as *Process) {
-	if r.replaced.Swap(false) {
+//
+// A lagging node can cause that error for the current incarnation too. A purge would then reset the
+// sequence numbers, and the leader would take the next batch for a duplicate. So a producer that has
+// written to this incarnation is replaced instead.
+func (r *renewer) send(ctx context.Context, as *Process) error {
+	if replaced := r.replaced.Swap(false); replaced && r.written.Swap(false) {
+		r.flush(ctx) // the records that remain have an unknown outcome
+		if err := r.replaceProducer(); err != nil {
+			return err
+		}
+	} else if replaced {
 		r.producer.PurgeTopicsFromProducing(r.plan.Topic.Name)
 	}
 	value := as.Name + "-" + strconv.Itoa(r.sent)
@@ -188,6 +197,24 @@ func (r *renewer) send(as *Process) {
 	id := as.invoke(history.Event{Op: history.Send, Topic: r.plan.Topic.Name, Partition: -1, Value: value, Acks: history.AcksAll, Idempotent: true})
 	r.producer.Produce(context.Background(), &kgo.Record{Value: padded(value, renewValue)}, func(record *kgo.Record, err error) {
 		r.replaced.CompareAndSwap(false, errors.Is(err, kerr.UnknownTopicID))
+		r.written.CompareAndSwap(false, err == nil)
 		as.delivered(id, record, err)
 	})
+	return nil
+}
+
+// flush reports whether the producer has delivered or failed all its records in time.
+func (r *renewer) flush(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+	return r.producer.Flush(ctx) == nil
+}
+
+func (r *renewer) replaceProducer() error {
+	producer, err := r.newProducer()
+	if err == nil {
+		r.producer.Close()
+		r.producer = producer
+	}
+	return err
 }

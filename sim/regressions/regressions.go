@@ -438,6 +438,18 @@ var Bugs = []Bug{
 		Cause: "tiering was disabled, retention deleted records, and it was enabled again before a sweep had deleted their objects",
 		Fixed: "tier: delete the leftovers if tiering is enabled again at once",
 	},
+	{
+		Name:  "unread-marker-is-a-gap",
+		Seen:  "a partition whose transactions were deleted by retention before anyone read them is not linearizable",
+		Cause: "the model tried to fill the offsets of transaction markers with sends whose outcome was unknown",
+		Fixed: "linearizability: allow unread gaps for transaction markers",
+	},
+	{
+		Name:  "purge-resets-sequence",
+		Seen:  "two records of a re-created topic are acknowledged at offset 0",
+		Cause: "an isolated node made the client purge a topic that it had written to, which reset its sequence numbers",
+		Fixed: "workload: replace a producer that has written to a re-created topic",
+	},
 }
 
 // Plan reads the plan that shows the bug.
