@@ -84,6 +84,9 @@ type Options struct {
 	// and the machine has not crashed. Open keeps the intact batches after damage there, which may be
 	// the only copies. It is ignored with Whole, and after a failed fsync.
 	Committed int64
+	// WritesKept is set if the machine has not crashed, so that only the last write can be torn. Open
+	// then also keeps the intact batches that follow damage after Committed.
+	WritesKept bool
 	// AnyGap makes Open accept all unused offsets after the recovery point. It is for a log that was
 	// left open by a release that did not record the gaps that it appended.
 	AnyGap bool

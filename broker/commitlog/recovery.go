@@ -101,6 +101,7 @@ type opener struct {
 	anyGap           bool  // see Options.AnyGap
 	anyEpoch         bool  // see Options.AnyEpoch
 	committed        int64 // see Options.Committed
+	writesKept       bool  // see Options.WritesKept
 	closedAt         int64 // the end of the log when it was last closed; math.MaxInt64 if that is unreadable
 	thorough         bool  // remove obsolete segments first: see errMayOverlap
 	outdatedEpochs   bool  // rebuild the epoch history: see errOutdatedEpochs
@@ -138,7 +139,7 @@ func (o *opener) open(opts Options) error {
 	}
 	o.truncateUnsynced = syncFailed && opts.Cut
 	if !syncFailed && !opts.Whole {
-		o.committed = opts.Committed
+		o.committed, o.writesKept = opts.Committed, opts.WritesKept
 	}
 	if o.thorough {
 		// Another log's segment must not make the ones that it overlaps obsolete.

@@ -162,7 +162,7 @@ func (o *opener) verify(s *segment, fileSize int64) error {
 		case err == io.EOF:
 			return nil
 		case errors.Is(err, errStaleBatch), isRecordError(err):
-			if skipped, err := o.skipCommitted(s, fileSize); err != nil || !skipped {
+			if skipped, err := o.skipDamage(s, fileSize); err != nil || !skipped {
 				return err
 			}
 			scan.pos, scan.next = s.size, s.nextOffset

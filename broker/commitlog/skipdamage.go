@@ -1,6 +1,8 @@
 package commitlog
 
 import (
+	"bytes"
+	"encoding/binary"
 	"io"
 	"math"
 
@@ -41,23 +43,32 @@ func (s *segment) skipTo(after boundary) {
 	s.digest.known = false
 }
 
-// skipCommitted is called when recovery finds no valid batch at the end of s. If that is damage in
-// committed records and not the end of the log, skipCommitted adds the damaged range to the log and
-// returns true. See Options.Committed.
-func (o *opener) skipCommitted(s *segment, fileSize int64) (bool, error) {
+// skipDamage is called when recovery finds no valid batch at the end of s. If that is damage and not
+// the end of the log, skipDamage adds the damaged range to the log and returns true. See
+// Options.Committed and Options.WritesKept.
+func (o *opener) skipDamage(s *segment, fileSize int64) (bool, error) {
 	at := s.end()
-	if at.offset >= o.committed || s.sealed && !o.thorough {
+	mayBeLast := at.offset >= o.committed
+	if mayBeLast && !o.writesKept || s.sealed && !o.thorough {
 		return false, nil
 	}
-	after, found, err := o.resumption(s, fileSize)
-	if err != nil || !found || after.offset <= at.offset {
-		return false, err
-	}
-	// If the damaged batch began an epoch, the history must have that epoch for its copy to be valid.
 	first, next := make(record.Batch, record.HeaderSize), make(record.Batch, record.HeaderSize)
 	if _, err := s.file.ReadAt(first, at.position); err != nil && err != io.EOF {
 		return false, err
 	}
+	if mayBeLast && bytes.Count(first, []byte{0}) == len(first) {
+		return false, nil // preallocated space
+	}
+	after, found, err := o.resumption(s, first, fileSize)
+	if err != nil || !found || after.offset <= at.offset {
+		return false, err
+	}
+	if mayBeLast {
+		if torn, err := s.isTorn(first, at, after); err != nil || torn {
+			return false, err
+		}
+	}
+	// If the damaged batch began an epoch, the history must have that epoch for its copy to be valid.
 	if _, err := s.file.ReadAt(next, after.position); err != nil && err != io.EOF {
 		return false, err
 	}
@@ -72,15 +83,36 @@ func (o *opener) skipCommitted(s *segment, fileSize int64) (bool, error) {
 	}, &o.producers.producerState)
 }
 
-// resumption returns where the log continues after the damage at the end of s, if it does.
-func (o *opener) resumption(s *segment, fileSize int64) (after boundary, found bool, err error) {
+// isTorn reports whether header, at the boundary at, is that of an interrupted write. What looks like
+// a batch at after is then part of a record's value.
+func (s *segment) isTorn(header record.Batch, at, after boundary) (bool, error) {
+	size := after.position - at.position
+	if size < record.HeaderSize {
+		return true, nil
+	}
+	if header.BaseOffset() != at.offset || int64(header.Size()) <= size {
+		return false, nil
+	}
+	// The batch is complete if only its length is wrong.
+	batch := make(record.Batch, size)
+	if _, err := s.file.ReadAt(batch, at.position); err != nil && err != io.EOF {
+		return false, err
+	}
+	binary.BigEndian.PutUint32(batch[record.LogOverhead-4:], uint32(size-record.LogOverhead))
+	return batch.Verify() != nil, nil
+}
+
+// resumption returns where the log continues after the damaged batch at the end of s, if it does.
+func (o *opener) resumption(s *segment, header record.Batch, fileSize int64) (after boundary, found bool, err error) {
 	if s.sealed {
 		after, err = s.intactAfter(s.end(), boundary{o.segments[o.segmentAt(s.base)+1].base, fileSize})
 		return after, true, err
 	}
-	// The end offset is unknown. A batch is confirmed by the next one, and the last by the commit.
-	for _, end := range []int64{s.base + math.MaxInt32, o.committed} {
-		if after, err = s.intactAfter(s.end(), boundary{end, fileSize}); err != nil || after.position < fileSize {
+	// The end offset is unknown. A batch is confirmed by the next one. The last is confirmed by the
+	// commit, or by the number of offsets in the damaged header.
+	limit, following := s.base+math.MaxInt32, s.nextOffset+int64(max(header.LastOffsetDelta(), 0))+1
+	for _, offsets := range [][2]int64{{s.nextOffset, limit}, {s.nextOffset, o.committed}, {following, limit}} {
+		if after, err = s.intactAfter(boundary{offsets[0], s.size}, boundary{offsets[1], fileSize}); err != nil || after.position < fileSize {
 			return after, true, err
 		}
 	}

@@ -116,7 +116,7 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	opts.Whole, opts.AnyGap = reliedOn && l.manager.cfg.Intact, l.manager.cfg.UnrecordedGaps
 	opts.Closed = s.reliedOn && s.replicated && l.manager.cfg.StoppedCleanly
 	if l.manager.cfg.Intact && belongs {
-		opts.Committed = l.dataDir.checkpoint.peek(l.name())
+		opts.Committed, opts.WritesKept = l.dataDir.checkpoint.peek(l.name()), true
 	}
 	if !s.otherLeader && l.manager.cfg.TruncatedRetention > 0 {
 		opts.SetAside = l.setAsideSegments
