@@ -65,14 +65,23 @@ func replaceFollowersLog(s *site, deleted string, whileDown func(follower *machi
 // repairRetryMax is the longest pause between two attempts to repair a log.
 const repairRetryMax = time.Minute
 
-func TestLeaderIsRepairedFromLogThatMissedTombstone(t *testing.T) {
-	onSite(t, []int{9}, func(s *site) {
-		leader := replaceFollowersLog(s, "c", func(*machine) {})
-		if got, want := leader.latestValues(), []string{"a=1", "b=1", "z=3"}; !slices.Equal(got, want) {
-			s.t.Errorf("the leader has %v, want %v", got, want)
-		}
-		s.awaitInSync(leader, "t")
-	})
+// makeUnopenable puts a directory with the name of a segment file into t-0.
+func (m *machine) makeUnopenable() {
+	testutil.Must(m.site.t, m.disk.MkdirAll(fmt.Sprintf("data/t-0/%020d.log", 99)))
+}
+
+func TestLeaderIsRepairedFromReplacedLog(t *testing.T) {
+	for name, whileDown := range map[string]func(*machine){"it missed a tombstone": func(*machine) {}, "it could not be opened": (*machine).makeUnopenable} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				leader := replaceFollowersLog(s, "c", whileDown)
+				if got, want := leader.latestValues(), []string{"a=1", "b=1", "z=3"}; !slices.Equal(got, want) {
+					s.t.Errorf("the leader has %v, want %v", got, want)
+				}
+				s.awaitInSync(leader, "t")
+			})
+		})
+	}
 }
 
 func TestUnusableCopyInReplacedLogIsReported(t *testing.T) {
@@ -81,8 +90,11 @@ func TestUnusableCopyInReplacedLogIsReported(t *testing.T) {
 		whileDown           func(*machine)
 	}{
 		{"it has a deleted key", "b", "needed for comparison", func(*machine) {}},
-		{"it could not be opened", "c", "could not be opened", func(m *machine) {
-			testutil.Must(m.site.t, m.disk.MkdirAll(fmt.Sprintf("data/t-0/%020d.log", 99)))
+		{"its owner is unknown", "c", "could not be opened", func(m *machine) {
+			m.makeUnopenable()
+			for _, note := range entriesWith(m, "data/t-0", ".first") {
+				testutil.Must(m.site.t, m.disk.Remove("data/t-0/"+note))
+			}
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -38,15 +38,8 @@ func (r *ClosedReader) Read(disk env.Disk, dir string, offset, end int64, maxByt
 	if err != nil || offset >= end {
 		return nil, math.MaxInt64, err
 	}
-	s := &pinnedSegment{base: -1, next: end}
-	for _, name := range names {
-		if base, ok := parseSegmentName(name, logSuffix); ok && base <= offset {
-			s.base = max(s.base, base)
-		} else if ok {
-			s.next = min(s.next, base)
-		}
-	}
-	if s.base < 0 {
+	s := &pinnedSegment{}
+	if s.base, s.next = segmentAround(names, offset, end); s.base < 0 {
 		return nil, s.next, nil
 	}
 	read := closedRead{file: dir + "/" + segmentName(s.base, logSuffix), next: offset}
@@ -95,6 +88,20 @@ func (r *ClosedReader) Read(disk env.Disk, dir string, offset, end int64, maxByt
 		r.last.Store(&read)
 	}
 	return batches, resume, nil
+}
+
+// segmentAround returns the base offset of the segment file for offset among names, or -1. next is
+// that of the following file, and at most end.
+func segmentAround(names []string, offset, end int64) (base, next int64) {
+	base, next = -1, end
+	for _, name := range names {
+		if start, ok := parseSegmentName(name, logSuffix); ok && start <= offset {
+			base = max(base, start)
+		} else if ok {
+			next = min(next, start)
+		}
+	}
+	return base, next
 }
 
 // storedMismatch returns the damage that the digest in the directory shows, or the zero Damage. Like

@@ -132,19 +132,38 @@ func VerifyFirstBatches(disk env.Disk, dir, owner string, names []string) error 
 		if !ok || len(notes.of(base)) == 0 {
 			continue
 		}
-		file, err := disk.Open(dir+"/"+name, 0)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		} else if err != nil {
-			return err
-		}
-		size, err := file.Size()
-		if err == nil {
-			_, err = notes.check(base, file, size)
-		}
-		if err := errors.Join(err, file.Close()); err != nil {
+		if _, err := notes.checkFile(disk, dir, base); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
 	return nil
+}
+
+// IsOwnSegment reports whether the segment file for offset, in the directory of a log that is not open,
+// is known to have been written by a log with this Options.Owner.
+func IsOwnSegment(disk env.Disk, dir, owner string, offset int64) (bool, error) {
+	names, err := disk.List(dir)
+	base, _ := segmentAround(names, offset, offset)
+	if err != nil || base < 0 {
+		return false, err
+	}
+	found, err := firstBatchNotesAmong(owner, names).checkFile(disk, dir, base)
+	if errors.Is(err, ErrMixed) {
+		return false, nil
+	}
+	return found.crc != 0 && !found.unknown, err
+}
+
+// checkFile is check for a file that is not open.
+func (notes firstBatchNotes) checkFile(disk env.Disk, dir string, base int64) (firstBatch, error) {
+	file, err := disk.Open(dir+"/"+segmentName(base, logSuffix), 0)
+	if err != nil {
+		return firstBatch{}, err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return firstBatch{}, err
+	}
+	return notes.check(base, file, size)
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/wire"
 )
 
@@ -26,8 +28,9 @@ type replacedLog struct {
 	manager *Manager
 	dir     string
 	end     int64
+	owner   string // the partition's commitlog.Options.Owner
 	// confirmed is set if the log was open as this partition's. Otherwise it may have been rejected
-	// because it has files of an earlier topic with the same name.
+	// because it has files of an earlier topic with the same name, so each file must prove its owner.
 	confirmed bool
 }
 
@@ -43,7 +46,7 @@ func (p *identity) replacedLogs() (logs []*replacedLog) {
 			if errors.Is(err, fs.ErrNotExist) || err == nil && owner != p.topicID {
 				return
 			}
-			log := &replacedLog{manager: p.manager, dir: dir, end: math.MaxInt64, confirmed: opened && err == nil}
+			log := &replacedLog{manager: p.manager, dir: dir, end: math.MaxInt64, owner: LogOwner(p.topicID, p.index), confirmed: opened && err == nil}
 			if opened {
 				log.end = kept.EndOffset
 			}
@@ -59,7 +62,9 @@ func (l *replacedLog) String() string { return path.Base(l.dir) }
 func (l *replacedLog) read(_ context.Context, offset int64) (batches []byte, resume int64, err error) {
 	batches, resume, err = l.manager.asideReader.Read(l.manager.cfg.Disk, l.dir, offset, l.end, l.manager.copyBytes())
 	if len(batches) > 0 && !l.confirmed {
-		return nil, 0, errUnconfirmed
+		if own, err := commitlog.IsOwnSegment(l.manager.cfg.Disk, l.dir, l.owner, offset); err != nil || !own {
+			return nil, 0, cmp.Or(err, errUnconfirmed)
+		}
 	}
 	return batches, resume, err
 }
