@@ -26,6 +26,7 @@ import (
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 	"odradek/internal/base/testutil"
+	"odradek/internal/tier/store"
 )
 
 // site is an in-memory cluster in virtual time. Tests stop, copy and restore its machines as an
@@ -35,6 +36,7 @@ type site struct {
 	network  *memenv.Net
 	settings map[string]string // shared by all machines
 	machines []*machine
+	store    store.Store // nil without tiered storage
 }
 
 // machine has a disk, a host name and possibly a running node.
@@ -164,7 +166,7 @@ func (m *machine) tryStart() (err error) {
 	m.failure = nil
 	m.mu.Unlock()
 	m.broker, err = Start(Options{
-		Env: env.Env{Net: m.site.network, Disk: m.disk}, Static: static, Logger: slog.New(slog.NewTextHandler(m, nil)), PanicIsFatal: true,
+		Env: env.Env{Net: m.site.network, Disk: m.disk}, Store: m.site.store, Static: static, Logger: slog.New(slog.NewTextHandler(m, nil)), PanicIsFatal: true,
 		OnFailure: func(err error) {
 			m.mu.Lock()
 			defer m.mu.Unlock()

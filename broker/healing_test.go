@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/commitlog"
+	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/internal/base/testutil"
@@ -368,6 +369,48 @@ func TestLastCopyIsRepairedBeforeTheOthersAreRemoved(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestLastCopyOfRecordsThatAreNotUploadedIsRepaired(t *testing.T) {
+	for kept := range 2 { // the leader, and the follower
+		onSite(t, []int{9}, func(s *site) {
+			bucket := &rejectingStore{}
+			s.store = bucket
+			s.settings["min.insync.replicas"], s.settings[config.TierNewTopics] = "1", "true"
+			s.settings["remote.log.storage.url"] = "file:///bucket"
+			brokers := []*machine{s.add(1, "broker"), s.add(2, "broker")}
+			s.up(s.add(9, "controller"), brokers[0], brokers[1])
+			s.create("t", 1, 2)
+			s.write("t", 0, 3)
+			time.Sleep(time.Minute)
+			bucket.rejects.Store(true)
+			s.write("t", 3, 6)
+			m := brokers[kept]
+			m.damageBatch(4)
+			s.reassign("t", int32(m.id))
+			s.await("the reassignment has completed", func() bool { return len(m.partition("t").Replicas) == 1 })
+			s.wantValues("t", 0, 6)
+		})
+	}
+}
+
+// No high watermark checkpoint covers the damage, and each replica has the other's damaged batch.
+func TestDamageInTheLastRecordsBeforeACrashIsRepaired(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 9)
+		a.damageBatch(2)
+		b.damageBatch(5)
+		diskA, diskB := a.disk.Kill(), b.disk.Kill()
+		a.close()
+		b.close()
+		a.disk, b.disk = diskA, diskB
+		s.up(a, b)
+		s.awaitInSync(a, "t")
+		s.wantValues("t", 0, 9)
+	})
 }
 
 func TestDamageWithoutACopyDoesNotBlockAReassignment(t *testing.T) {

@@ -66,9 +66,9 @@ type active struct {
 	balancer    *balancer
 	members     *membership
 
-	tokensChecked time.Time // time of the last scan for expired delegation tokens
-	logs          logReports
-	full, damaged reportedReplicas
+	tokensChecked           time.Time // time of the last scan for expired delegation tokens
+	logs                    logReports
+	full, damaged, verified reportedReplicas
 	// reportedAt holds when each recent report arrived. Only the expensive assertions use it.
 	reportedAt map[replicaReport]time.Time
 }
@@ -87,6 +87,7 @@ func newActive(ctx context.Context, c *Controller) *active {
 		full:    reportedReplicas{},
 		damaged: reportedReplicas{},
 
+		verified:   reportedReplicas{},
 		reportedAt: map[replicaReport]time.Time{},
 	}
 }
@@ -175,6 +176,7 @@ func (a *active) processBatch(batch []*pending) {
 			if req, ok := p.req.(*kmsg.AssignReplicasToDirsRequest); ok {
 				a.full.record(req, decide.FullDirectory, now.Add(fullExpiry))
 				a.damaged.record(req, decide.DamagedDirectory, now.Add(damageExpiry))
+				a.verified.record(req, decide.VerifiedDirectory, now.Add(verifiedExpiry))
 			}
 		}
 		image := a.c.Current()
@@ -518,7 +520,7 @@ func (a *active) newPlan(image *metadata.Image, now time.Time) *decide.Plan {
 		Members: func() []decide.Member { return a.c.members(a.sessions.nodes, now) }, InitialLevel: cfg.InitialLevel,
 		Running: func(broker *metadata.Broker) bool { return a.running(broker, now) },
 		Logs:    a.logs.at(image, now), RecoveryTimeout: cfg.LeaderRecoveryTimeout, UncleanRecoveryTimeout: cfg.UncleanRecoveryTimeout,
-		Now: now,
+		Verified: a.verified.at(now), Now: now,
 	}, a.c.random)
 }
 

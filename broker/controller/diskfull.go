@@ -17,6 +17,8 @@ const (
 	// damageExpiry is how long a damage report stays valid. It is shorter, because most damage is
 	// repaired within seconds.
 	damageExpiry = 5 * time.Second
+	// verifiedExpiry is how long a replica counts as verified. Nodes repeat the report twice a second.
+	verifiedExpiry = 2 * time.Second
 	// yieldInterval is how long the quorum leader's disk must be full before the leader tries to
 	// transfer its leadership. It is also the time between two attempts.
 	yieldInterval = time.Second
@@ -39,12 +41,12 @@ type replicaKey struct {
 	index int32
 }
 
-// reportedReplicas holds the replicas that nodes have reported as full, or as damaged, and when
+// reportedReplicas holds the replicas that nodes have reported as full, damaged or verified, and when
 // each report expires. It is soft state: nodes repeat their reports.
 type reportedReplicas map[replicaKey]time.Time
 
 // record marks the replicas that req assigns to directory as reported until the given time.
-// directory is one of the special IDs decide.FullDirectory and decide.DamagedDirectory.
+// directory is one of the special IDs of package decide.
 func (f reportedReplicas) record(req *kmsg.AssignReplicasToDirsRequest, directory metadata.UUID, until time.Time) {
 	for _, d := range req.Directories {
 		if d.ID != directory {

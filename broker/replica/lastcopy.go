@@ -94,7 +94,7 @@ func scrubWhole(ctx context.Context, log *commitlog.Log) error {
 // hasRepairableDamage reports whether another replica may have a copy of damaged records. rp.mu is held.
 func (rp *repairer) hasRepairableDamage() bool {
 	return slices.ContainsFunc(rp.damage(), func(d commitlog.Damage) bool {
-		lost := rp.outcomes[d].lost
-		return d.EndOffset > rp.log.StartOffset() && (len(lost) != 1 || lost[0].start > max(d.StartOffset, rp.log.StartOffset()) || lost[0].end < d.EndOffset)
+		start := max(d.StartOffset, rp.log.StartOffset())
+		return d.EndOffset > rp.log.StartOffset() && !rp.outcomes[d].lostAll(start, d.EndOffset)
 	})
 }

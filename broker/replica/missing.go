@@ -123,8 +123,7 @@ func (rp *repairer) skipLostHead(log *commitlog.Log, outcomes map[commitlog.Dama
 		return
 	}
 	d, ok := log.MissingHead()
-	lost := outcomes[d].lost
-	if !ok || len(lost) != 1 || lost[0].start > log.StartOffset() || lost[0].end < d.EndOffset || d.EndOffset > rp.highWatermark {
+	if !ok || !outcomes[d].lostAll(log.StartOffset(), d.EndOffset) || d.EndOffset > rp.highWatermark {
 		return
 	}
 	if err := log.AcceptMissingSegments(); err != nil {

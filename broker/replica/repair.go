@@ -57,6 +57,11 @@ type repairOutcome struct {
 	lost []offsetRange // ranges for which every other replica has confirmed that it has no intact copy
 }
 
+// lostAll reports whether no replica has any of the offsets in [start, end).
+func (o repairOutcome) lostAll(start, end int64) bool {
+	return len(o.lost) == 1 && o.lost[0].start <= start && o.lost[0].end >= end
+}
+
 var (
 	errUncommitted  = errors.New("the records are not known to be committed yet")
 	errNoIntactCopy = errors.New("no replica has an intact copy")

@@ -57,6 +57,12 @@ func (p *Plan) alterOne(leader int32, topic *metadata.Topic, want *kmsg.AlterPar
 	c := p.change(topic, partition)
 	c.targetISR, c.byLeader = isr, true
 	c.awaitsConsent = c.awaitsConsent && (lacks(isr, partition.ISR) || lacks(partition.ISR, isr))
+	for _, node := range isr {
+		// A tiered partition needs both the consent and a report, which comes in another request.
+		if p.settings.Verified != nil && p.settings.Verified(node, topic.ID, want.Partition) {
+			c.verified = append(c.verified, node)
+		}
+	}
 	next, _ := p.commit(topic, want.Partition, c)
 	if next.Leader != leader {
 		result.ErrorCode = kerr.NewLeaderElected.Code

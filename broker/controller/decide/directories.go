@@ -23,9 +23,9 @@ var FullDirectory = metadata.UUID{15: 2}
 // report has no effect on an older controller.
 var DamagedDirectory = metadata.UUID{15: 3}
 
-// verifiedDirectory is a special directory ID by which a node reports that it has verified a replica,
+// VerifiedDirectory is a special directory ID by which a node reports that it has verified a replica,
 // which a reassignment makes the only one.
-var verifiedDirectory = metadata.UUID{15: 4}
+var VerifiedDirectory = metadata.UUID{15: 4}
 
 // AssignReplicasToDirs handles a node's report of its replicas' directories. Only the node itself
 // tracks where its replicas are, so the controller distinguishes just five cases:
@@ -37,7 +37,7 @@ var verifiedDirectory = metadata.UUID{15: 4}
 //     acknowledgements would otherwise wait until it is found to lag.
 //   - DamagedDirectory: the replica stays in the ISR, but leads only if no other member can (see
 //     Settings.Full).
-//   - verifiedDirectory: the reassignment may remove the other replicas.
+//   - VerifiedDirectory: the reassignment may remove the other replicas.
 //   - Any other ID: the replica is healthy again, and may be elected if there is no leader.
 func (p *Plan) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) *kmsg.AssignReplicasToDirsResponse {
 	resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
@@ -93,7 +93,7 @@ func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory
 		}
 	case directory == DamagedDirectory && partition.Leader == id:
 		// Nothing to set: p.commit elects a leader, and prefers an undamaged member of the ISR.
-	case directory == verifiedDirectory && partition.Reassigning():
+	case directory == VerifiedDirectory && partition.Reassigning():
 		c.verified = []int32{id}
 	case partition.Leader != metadata.NoLeader:
 		return nil

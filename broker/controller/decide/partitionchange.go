@@ -54,7 +54,7 @@ const (
 //     the ISR and ELR. Kafka requires only one, so it can reduce a record that min.insync.replicas
 //     replicas had acknowledged to a single copy.
 //   - A reassignment removes replicas of a tiered partition only with the leader's consent (see
-//     awaitsConsent), and leaves a single replica of another only once that is verified (see verifies).
+//     awaitsConsent), and leaves a single replica only once that is verified (see verifies).
 //   - The leader epoch also increases for some changes of followers (see endsEpoch).
 type partitionChange struct {
 	old *metadata.Partition
@@ -89,7 +89,7 @@ type partitionChange struct {
 	awaitsConsent bool
 	// verifies reports whether a node verifies its replica before a reassignment makes it the only
 	// one. The removed replicas are kept for repairs until that node is in verified, unless none of them
-	// is running. It is nil if the leader's consent is needed instead.
+	// is running. It may be nil.
 	verifies func(node int32) bool
 	verified []int32
 	// endsEpoch starts a new leader epoch even if the leader stays. A follower normally leaves the
@@ -289,11 +289,10 @@ func (p *Plan) change(topic *metadata.Topic, partition *metadata.Partition) *par
 		adding:     partition.Adding,
 		removing:   partition.Removing,
 	}
-	if c.awaitsConsent = settings.Tiered && p.confirmsTier(topic, partition); !c.awaitsConsent {
-		c.verifies = func(node int32) bool {
-			broker := p.image().Brokers[node]
-			return broker != nil && broker.Is(metadata.VerifiesLastCopy)
-		}
+	c.awaitsConsent = settings.Tiered && p.confirmsTier(topic, partition)
+	c.verifies = func(node int32) bool {
+		broker := p.image().Brokers[node]
+		return broker != nil && broker.Is(metadata.VerifiesLastCopy)
 	}
 	if settings.UncleanLeaderElection {
 		c.election = electUnclean

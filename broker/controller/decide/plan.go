@@ -36,6 +36,8 @@ type Settings struct {
 	// Full reports whether a replica should lead only if no other can, because it is out of disk
 	// space or damaged. It may be nil.
 	Full func(node int32, topic metadata.UUID, index int32) bool
+	// Verified reports whether a replica was recently assigned to VerifiedDirectory. It may be nil.
+	Verified func(node int32, topic metadata.UUID, index int32) bool
 	// InitialLevel is the level of metadata.MetadataVersion for a new cluster. Zero selects the
 	// latest.
 	InitialLevel int16
