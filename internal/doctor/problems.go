@@ -25,10 +25,10 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.ScrubDisabled: {Advice, "the scrub is disabled, so damage in old segments is found only when they are read",
 		"Set log.scrub.enable=true"},
 	problem.SegmentDamaged: {Warning, "a segment is damaged and not repaired yet",
-		"The node retries by itself; start the other replicas if they are down, and check the disk"},
+		"The node retries by itself; start the other replicas if they are down, and check the disk. " +
+			"If a copy is rejected because it \"could bring deleted records back\" or a log is \"needed for comparison\", you can accept that risk for all of these offsets: " + discardCommand},
 	problem.RecordsLost: {Critical, "records are damaged and no replica has an intact copy, which blocks their readers and compaction",
-		"Restore the segment file from a backup while the node is stopped, or discard the records: " +
-			"odradek config --alter --entity-type brokers --entity-default --add-config log.repair.discard=TOPIC-PARTITION:FIRST-LAST"},
+		"Restore the segment file from a backup while the node is stopped, or discard the records: " + discardCommand},
 	problem.RetentionFailed: {Warning, "retention can't delete old segments",
 		"Remove the cause; the node retries every log.retention.check.interval.ms"},
 	problem.MoveFailed: {Warning, "a move to another data directory failed",
@@ -66,11 +66,13 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.BucketVersioned: {Advice, "the bucket is versioned, so it keeps the records and backups that the cluster deletes",
 		"Make sure that a lifecycle rule expires noncurrent versions and delete markers"},
 	problem.ReplicaFailed: {Critical, "a replica is offline",
-		"Remove the cause; the node retries by itself, and fetches an unreadable log again if another replica leads. " +
-			"To give up this copy, stop the node, run mv TOPIC-PARTITION TOPIC-PARTITION.broken in that directory, and start the node"},
+		"Do what the error says, or remove its cause; the node retries by itself, and fetches an unreadable log again if another replica leads. " +
+			"To give up a log that can't be read, stop the node, run mv TOPIC-PARTITION TOPIC-PARTITION.broken in that directory, and start the node"},
 	problem.StoreMismatch: {Warning, "the node does not use the cluster's object store, so it can't upload or read tiered records",
 		"Set the same remote.log.storage.url on all brokers, and restart those that you have changed"},
 }
+
+const discardCommand = "odradek config --alter --entity-type brokers --entity-default --add-config log.repair.discard=TOPIC-PARTITION:FIRST-LAST"
 
 // unknownProblem returns generic text for a kind of problem that this release does not know, as
 // reported by a node of a later release.
