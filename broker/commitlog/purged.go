@@ -128,6 +128,14 @@ func (l *Log) noteOutdatedPurged() {
 	}
 }
 
+// MayLackTombstones reports whether MissingSegments includes the offsets of noteOutdatedPurged, which
+// Repair does not restore.
+func (l *Log) MayLackTombstones() bool {
+	l.purged.mu.Lock()
+	defer l.purged.mu.Unlock()
+	return l.purged.isOutdated()
+}
+
 // acceptOutdatedPurged replaces an outdated PurgedFile.
 func (l *Log) acceptOutdatedPurged() error {
 	l.purged.mu.Lock()

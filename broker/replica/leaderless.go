@@ -87,6 +87,7 @@ func (r *logReporter) refresh() {
 		TopicID: r.topicID, Partition: r.index, LeaderEpoch: reg.LeaderEpoch, PartitionEpoch: reg.PartitionEpoch,
 		StartOffset: start, HighWatermark: r.highWatermark, EndOffset: end, LatestEpoch: latest,
 		Current: r.wasInSync, Partial: r.mayLackRecords(),
+		Repairable: r.partialLog() && !r.hasUnknownSegment() && !r.log.MayLackTombstones(),
 	}
 	for next := end; next > start && next >= r.highWatermark && len(report.Epochs) < logreport.EpochsMax; {
 		epoch := r.log.EpochAt(next - 1)

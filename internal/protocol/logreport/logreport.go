@@ -36,6 +36,9 @@ type Report struct {
 	Current bool
 	// Partial is set if segments before the end of the log are missing, or may be from another log.
 	Partial bool
+	// Repairable is set if the log is Partial only because segment files are missing, so that a repair
+	// from the other replicas can complete it.
+	Repairable bool
 }
 
 // Epoch is a leader epoch and the offset of its first record.
@@ -74,8 +77,9 @@ func (r *Report) Supersedes(other *Report) bool {
 	switch {
 	case r.Partial && !other.Partial && other.EndOffset > 0 && r.HighWatermark <= other.EndOffset:
 		// As the leader, r would first have to repair its log from the other. That is worthwhile
-		// only if the other certainly lacks committed records.
-		return false
+		// if the other may lack committed records, which an outdated high watermark does not rule
+		// out. A log that no repair completes needs that proof.
+		return r.Repairable && r.extends(other)
 	case last >= 0 && r.epochAt(r.HighWatermark-1) > last:
 		// r has a committed record from an epoch after the other log's last epoch. That
 		// record must follow the other's committed records. Otherwise its epoch is damaged.
@@ -85,16 +89,23 @@ func (r *Report) Supersedes(other *Report) bool {
 	}
 	if mark := other.HighWatermark; other.Partial && !r.Partial {
 		// The other log lacks segments, so it has certainly lost committed records. Prefer r if it
-		// reaches the other's high watermark. The other replica's records after that point are set
-		// aside.
-		return r.HighWatermark >= mark || r.EndOffset >= mark && r.epochAt(mark-1) == other.epochAt(mark-1)
+		// reaches the other's high watermark, unless the first case applies in reverse. The other
+		// replica's records after that point are set aside.
+		reaches := r.HighWatermark >= mark || r.EndOffset >= mark && r.epochAt(mark-1) == other.epochAt(mark-1)
+		return reaches && !(other.Repairable && other.extends(r))
 	}
 	if last < 0 {
 		// The other log has no record whose epoch could be compared. If r starts earlier, it may
 		// have diverged in the range that the other log has deleted.
 		return r.EndOffset > other.EndOffset && r.StartOffset >= other.StartOffset
 	}
-	return r.EndOffset > other.EndOffset && r.epochAt(other.EndOffset-1) == last
+	return r.extends(other)
+}
+
+// extends reports whether r has the last record of other, and more after it.
+func (r *Report) extends(other *Report) bool {
+	last := other.LastEpoch()
+	return last >= 0 && r.EndOffset > other.EndOffset && r.epochAt(other.EndOffset-1) == last
 }
 
 // tag identifies the tagged field of BrokerHeartbeat that holds the reports. Its content is a
@@ -103,7 +114,8 @@ func (r *Report) Supersedes(other *Report) bool {
 //	entry: COMPACT_BYTES that hold
 //	    topic ID UUID, partition INT32, leader epoch INT32, partition epoch INT32,
 //	    start offset INT64, high watermark INT64, end offset INT64, latest epoch INT32,
-//	    current BOOLEAN, partial BOOLEAN, count INT8, count times (epoch INT32, start offset INT64)
+//	    current BOOLEAN, partial BOOLEAN, count INT8, count times (epoch INT32, start offset INT64),
+//	    repairable BOOLEAN, which earlier releases omit
 //
 // Readers ignore further bytes in an entry, so that later releases can add fields.
 const tag = 0x6c6f67
@@ -131,7 +143,7 @@ func Attach(req *kmsg.BrokerHeartbeatRequest, reports []Report) {
 		for _, e := range r.Epochs {
 			entry = kbin.AppendInt64(kbin.AppendInt32(entry, e.Epoch), e.StartOffset)
 		}
-		content = kbin.AppendCompactBytes(content, entry)
+		content = kbin.AppendCompactBytes(content, kbin.AppendBool(entry, r.Repairable))
 	}
 	if len(content) > 0 {
 		req.UnknownTags.Set(tag, content)
@@ -156,6 +168,7 @@ func Attached(req *kmsg.BrokerHeartbeatRequest) (reports []Report) {
 		for range entry.Int8() {
 			r.Epochs = append(r.Epochs, Epoch{entry.Int32(), entry.Int64()})
 		}
+		r.Repairable = len(entry.Src) > 0 && entry.Bool()
 		if !entry.Ok() {
 			break
 		}

@@ -22,6 +22,7 @@ func logOf(highWatermark int64, epochs ...int32) Report {
 
 func TestSupersedes(t *testing.T) {
 	partial := func(r Report) Report { r.Partial = true; return r }
+	repairable := func(r Report) Report { r.Repairable = true; return partial(r) }
 	trimmed := func(r Report) Report { r.StartOffset = 1; return r }
 	for _, c := range []struct {
 		name     string
@@ -44,6 +45,9 @@ func TestSupersedes(t *testing.T) {
 		{"complete and equally long", logOf(2, 1, 1), partial(logOf(2, 1, 1)), true, false},
 		{"complete but without a committed record", logOf(1, 1), partial(logOf(2, 1, 1)), false, true},
 		{"complete but without an uncommitted record", logOf(1, 1), partial(logOf(1, 1, 1)), true, false},
+		{"complete but shorter than a repairable log", logOf(1, 1), repairable(logOf(0, 1, 1)), false, true},
+		{"complete and as long as a repairable log", logOf(1, 1, 1), repairable(logOf(0, 1, 1)), true, false},
+		{"complete and diverged from a repairable log", logOf(1, 1, 2), repairable(logOf(1, 1, 1, 1)), true, false},
 		{"partial against empty", partial(logOf(2, 1, 1)), logOf(0), true, false},
 	} {
 		if got, reversed := c.log.Supersedes(&c.other), c.other.Supersedes(&c.log); got != c.want || reversed != c.reversed {
@@ -53,7 +57,7 @@ func TestSupersedes(t *testing.T) {
 }
 
 func FuzzAttached(f *testing.F) {
-	reports := []Report{logOf(1, 1, 1, 4), {TopicID: [16]byte{1}, Partition: 2, LeaderEpoch: 3, PartitionEpoch: 4, LatestEpoch: -1, Current: true}}
+	reports := []Report{logOf(1, 1, 1, 4), {TopicID: [16]byte{1}, Partition: 2, LeaderEpoch: 3, PartitionEpoch: 4, LatestEpoch: -1, Current: true, Repairable: true}}
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	Attach(req, reports)
 	if got := Attached(req); !reflect.DeepEqual(got, reports) {
