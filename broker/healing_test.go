@@ -413,6 +413,63 @@ func TestDamageInTheLastRecordsBeforeACrashIsRepaired(t *testing.T) {
 	})
 }
 
+func TestOnlyIntactReplicaIsKeptUntilAnotherIsRepaired(t *testing.T) {
+	for _, removed := range []string{"runs", "returns", "is given up"} {
+		t.Run("it "+removed, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+				s.up(s.add(9, "controller"), a, b, c)
+				s.create("t", 1, 2, 3)
+				s.write("t", 0, 3)
+				time.Sleep(time.Minute)
+				if removed != "runs" {
+					s.down(c)
+				}
+				a.damageBatch(0)
+				b.damageBatch(0)
+				s.reassign("t", 1, 2)
+				time.Sleep(time.Minute)
+				first := 0
+				switch removed {
+				case "returns":
+					s.up(c)
+				case "is given up":
+					first = 1
+					s.withClient(func(ctx context.Context, client *kgo.Client) {
+						_, err := kadm.NewClient(client).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.repair.discard", Value: new("t-0:0-0")}})
+						testutil.Must(s.t, err)
+					})
+				}
+				s.await("the reassignment has completed", func() bool { return len(a.partition("t").Replicas) == 2 })
+				time.Sleep(2 * repairRetryMax)
+				s.wantValues("t", first, 3)
+			})
+		})
+	}
+}
+
+// Node 2 has no high watermark checkpoint that shows its later records to be committed.
+func TestLogWithAMissingSegmentLeadsInsteadOfABackup(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 2, 1)
+		s.write("t", 0, 3)
+		s.write("t", 3, 6)
+		time.Sleep(time.Minute)
+		backup := a.backUp()
+		s.write("t", 6, 9)
+		crashed := b.disk.Kill()
+		a.close()
+		b.close()
+		a.disk, b.disk = backup, crashed
+		b.removeSegment(0)
+		s.up(a, b)
+		s.awaitInSync(a, "t")
+		s.wantValues("t", 0, 9)
+	})
+}
+
 func TestDamageWithoutACopyDoesNotBlockAReassignment(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
 		a, b := s.add(1, "broker"), s.add(2, "broker")

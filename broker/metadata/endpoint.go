@@ -51,7 +51,7 @@ const (
 	// removes replicas of a tiered partition.
 	ConfirmsTier = "node/confirms-tier"
 	// VerifiesLastCopy marks a broker that verifies its replica of a partition before a reassignment
-	// removes all others.
+	// removes others and adds none.
 	VerifiesLastCopy = "node/verifies-last-copy"
 	// RedirectsReads marks a broker that sends consumers to followers in their racks (KIP-392).
 	RedirectsReads = "node/redirects-reads"

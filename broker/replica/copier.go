@@ -10,6 +10,9 @@ import (
 	"odradek/broker/record"
 )
 
+// errNoCopyYet means that only sources that could not be read may have some offsets.
+var errNoCopyYet = errors.New("no intact copy found yet")
+
 // offsetRange is the half-open range of offsets from start to end.
 type offsetRange struct{ start, end int64 }
 
@@ -90,7 +93,7 @@ func (c *copier) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 			lost = append(lost, offsetRange{from, resume})
 		}
 		if uncertain == nil && unknown != nil {
-			uncertain = fmt.Errorf("no intact copy of offsets %v found yet: %w", offsetRange{from, resume}, unknown)
+			uncertain = fmt.Errorf("%w for offsets %v: %w", errNoCopyYet, offsetRange{from, resume}, unknown)
 		}
 		r.next, r.floor = resume, resume
 	}

@@ -10,9 +10,9 @@ import (
 	"odradek/broker/metadata"
 )
 
-// A reassignment that keeps only one of a partition's replicas deletes the copies from which that one
-// could be repaired. Its damage may be unknown, until the next scrub. So the controller waits until
-// the remaining replica has read its whole log, and has repaired what the others can supply. A replica
+// A reassignment that removes replicas of a partition deletes the copies from which the remaining ones
+// could be repaired. Their damage may be unknown, until the next scrub. So the controller waits until
+// one remaining replica has read its whole log, and has repaired what the others can supply. A replica
 // that a reassignment adds needs no such check, because the leader verifies what it copies.
 
 // verifiedDirectory is a reserved directory ID. A node assigns a replica to it in AssignReplicasToDirs
@@ -25,11 +25,11 @@ type lastCopyCheck struct {
 	scrubbed  *commitlog.Log // the log that was read during this reassignment
 }
 
-// becomesLastCopy reports whether a reassignment keeps only this replica. rp.mu is held.
+// becomesLastCopy reports whether a reassignment keeps this replica, removes others and adds none.
+// rp.mu is held.
 func (rp *repairer) becomesLastCopy() bool {
 	reg := rp.registration
-	return rp.life.Online() && len(reg.Adding) == 0 && len(reg.Removing) > 0 && len(reg.Replicas) == len(reg.Removing)+1 &&
-		!slices.Contains(reg.Removing, rp.manager.cfg.NodeID)
+	return rp.life.Online() && len(reg.Adding) == 0 && len(reg.Removing) > 0 && !slices.Contains(reg.Removing, rp.manager.cfg.NodeID)
 }
 
 // watchLastCopy starts the check if the registration requires it. rp.mu is held.
@@ -91,10 +91,14 @@ func scrubWhole(ctx context.Context, log *commitlog.Log) error {
 	return nil
 }
 
-// hasRepairableDamage reports whether another replica may have a copy of damaged records. rp.mu is held.
+// hasRepairableDamage reports whether another replica may have a copy of damaged records that the
+// operator has not given up. rp.mu is held.
 func (rp *repairer) hasRepairableDamage() bool {
+	cfg, _ := rp.manager.scrub.get()
 	return slices.ContainsFunc(rp.damage(), func(d commitlog.Damage) bool {
 		start := max(d.StartOffset, rp.log.StartOffset())
-		return d.EndOffset > rp.log.StartOffset() && !rp.outcomes[d].lostAll(start, d.EndOffset)
+		// A discard waits for the replicas that are down, so it must let them be removed.
+		givenUp := errors.Is(rp.outcomes[d].err, errNoCopyYet) && cfg.MayDiscard(rp.String(), start, d.EndOffset-1)
+		return d.EndOffset > rp.log.StartOffset() && !rp.outcomes[d].lostAll(start, d.EndOffset) && !givenUp
 	})
 }

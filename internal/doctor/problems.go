@@ -26,7 +26,8 @@ var problemTexts = map[problem.Kind]problemText{
 		"Set log.scrub.enable=true"},
 	problem.SegmentDamaged: {Warning, "a segment is damaged and not repaired yet",
 		"The node retries by itself; start the other replicas if they are down, and check the disk. " +
-			"If a copy is rejected because it \"could bring deleted records back\" or a log is \"needed for comparison\", you can accept that risk for all of these offsets: " + discardCommand},
+			"If their nodes are gone, decommission them, and give up their copies of these offsets. The same command accepts a copy that " +
+			"\"could bring deleted records back\", or whose log is \"needed for comparison\": " + discardCommand},
 	problem.RecordsLost: {Critical, "records are damaged and no replica has an intact copy, which blocks their readers and compaction",
 		"Restore the segment file from a backup while the node is stopped, or discard the records: " + discardCommand},
 	problem.RetentionFailed: {Warning, "retention can't delete old segments",
@@ -37,7 +38,8 @@ var problemTexts = map[problem.Kind]problemText{
 		"Read them with odradek log dump, produce again what the topic lacks, and delete the directory. " +
 			"For a tiered topic, first run odradek backup verify --records: the topic still has the tiered records that pass, and the directory may have the last copy of the others"},
 	problem.LogSetAside: {Advice, "an incomplete, damaged or outdated log was set aside and is fetched again from the leader",
-		"Keep the directory until the replica is in sync and the partition has no damage. Then delete it to free its space; for a tiered topic, only if odradek backup verify --records finds no problem"},
+		"Keep the directory until the replica is in sync and the partition has no damage. After an unclean election or a restore, it may have records that the topic lacks: read them with odradek log dump. " +
+			"Then delete it to free its space; for a tiered topic, only if odradek backup verify --records finds no problem"},
 	problem.StrayLog: {Advice, "logs with records are kept that the cluster's metadata does not assign to the node",
 		"After a restore of the controllers they may be the only copies; otherwise delete the directories, those of a tiered topic only if odradek backup verify --records finds no problem"},
 	problem.SetAsideFailed: {Warning, "records that may have been acknowledged can't be set aside before they are truncated",

@@ -24,7 +24,7 @@ var FullDirectory = metadata.UUID{15: 2}
 var DamagedDirectory = metadata.UUID{15: 3}
 
 // VerifiedDirectory is a special directory ID by which a node reports that it has verified a replica,
-// which a reassignment makes the only one.
+// which needs nothing from those that a reassignment removes.
 var VerifiedDirectory = metadata.UUID{15: 4}
 
 // AssignReplicasToDirs handles a node's report of its replicas' directories. Only the node itself
@@ -93,7 +93,7 @@ func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory
 		}
 	case directory == DamagedDirectory && partition.Leader == id:
 		// Nothing to set: p.commit elects a leader, and prefers an undamaged member of the ISR.
-	case directory == VerifiedDirectory && partition.Reassigning():
+	case directory == VerifiedDirectory && partition.Reassigning() && slices.Contains(partition.ISR, id):
 		c.verified = []int32{id}
 	case partition.Leader != metadata.NoLeader:
 		return nil

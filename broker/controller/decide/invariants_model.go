@@ -91,8 +91,8 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 		timeout:    p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout,
 	}
 	target := m.replicas.minus(m.removing)
-	unverified := c.verifies != nil && len(target) == 1 && len(m.adding) == 0 && len(target.where(c.verifies).minus(c.verified)) == 1
-	if c.awaitsConsent || unverified && len(m.removing.where(m.usable)) > 0 {
+	unverified := c.verifies != nil && len(m.adding) == 0 && len(target.where(c.verifies)) > 0 && len(target.where(nodeSet(c.verified).has)) == 0
+	if c.awaitsConsent || unverified {
 		m.held = nodeSet(old.Replicas).minus(old.Adding)
 	}
 	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR, c.leftInBatch)).has).minus(m.isr).minus(c.lostData))

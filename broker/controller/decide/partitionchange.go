@@ -54,7 +54,7 @@ const (
 //     the ISR and ELR. Kafka requires only one, so it can reduce a record that min.insync.replicas
 //     replicas had acknowledged to a single copy.
 //   - A reassignment removes replicas of a tiered partition only with the leader's consent (see
-//     awaitsConsent), and leaves a single replica only once that is verified (see verifies).
+//     awaitsConsent). One that adds none waits until a remaining replica is verified (see verifies).
 //   - The leader epoch also increases for some changes of followers (see endsEpoch).
 type partitionChange struct {
 	old *metadata.Partition
@@ -87,9 +87,8 @@ type partitionChange struct {
 	// lack tiered records, so they may have the last copy of some that the object store has lost. The
 	// leader checks that, and consents with an AlterPartition request that leaves the ISR as it is.
 	awaitsConsent bool
-	// verifies reports whether a node verifies its replica before a reassignment makes it the only
-	// one. The removed replicas are kept for repairs until that node is in verified, unless none of them
-	// is running. It may be nil.
+	// verifies reports whether a node verifies its replica during a reassignment that only removes
+	// others. Those are kept for repairs until a remaining ISR member is in verified. It may be nil.
 	verifies func(node int32) bool
 	verified []int32
 	// endsEpoch starts a new leader epoch even if the leader stays. A follower normally leaves the
@@ -174,8 +173,7 @@ func (c *partitionChange) finishReassignment() {
 
 func (c *partitionChange) awaitsVerification() bool {
 	kept := without(c.replicas, c.removing)
-	return c.verifies != nil && len(kept) == 1 && len(c.adding) == 0 && c.verifies(kept[0]) && lacks(c.verified, kept) &&
-		slices.ContainsFunc(c.removing, c.acceptable)
+	return c.verifies != nil && len(c.adding) == 0 && slices.ContainsFunc(kept, c.verifies) && len(without(kept, c.verified)) == len(kept)
 }
 
 // dispensable reports whether the replicas on nodes can be removed safely. At least one other
