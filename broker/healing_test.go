@@ -464,6 +464,7 @@ func TestLogWithAMissingSegmentLeadsInsteadOfABackup(t *testing.T) {
 		b.close()
 		a.disk, b.disk = backup, crashed
 		b.removeSegment(0)
+		testutil.Must(s.t, b.disk.Remove("data/replication-offset-checkpoint"))
 		s.up(a, b)
 		s.awaitInSync(a, "t")
 		s.wantValues("t", 0, 9)

@@ -109,6 +109,7 @@ func (p *Partition) leadWithMissing() error {
 	if head, ok := p.log.MissingHead(); ok {
 		// Only committed records are repaired, and followers can't fetch these to commit them.
 		p.setHighWatermark(max(p.highWatermark, head.EndOffset))
+		p.audit.last.highWatermark = p.highWatermark
 	}
 	p.log.Suspect(start)
 	p.log.Suspect(end - 1)
