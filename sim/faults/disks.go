@@ -160,7 +160,7 @@ func (t *Target) TakeImage(act chaos.Act) error {
 func (t *Target) RollBack(act chaos.Act) error {
 	for _, number := range act.Nodes {
 		n := t.node(number)
-		n.PowerLoss()
+		t.cutPower(n)
 		if !t.disks.foreign[n] {
 			t.putDisk(n, t.disks.images[n])
 		}

@@ -9,7 +9,17 @@ import (
 )
 
 // CutPower implements chaos.Machines.
-func (t *Target) CutPower(act chaos.Act) error { return t.each(act, (*host.Node).PowerLoss) }
+func (t *Target) CutPower(act chaos.Act) error { return t.each(act, t.cutPower) }
+
+// cutPower only kills a node that has another node's disk. The plan does not expect that other node
+// to lose data, and neither its boot ID nor its mount would show the loss.
+func (t *Target) cutPower(n *host.Node) {
+	if t.disks.foreign[n] {
+		n.Crash()
+	} else {
+		n.PowerLoss()
+	}
+}
 
 // Remount implements chaos.Machines.
 func (t *Target) Remount(act chaos.Act) error { return t.each(act, (*host.Node).Remount) }

@@ -450,6 +450,12 @@ var Bugs = []Bug{
 		Cause: "an isolated node made the client purge a topic that it had written to, which reset its sequence numbers",
 		Fixed: "workload: replace a producer that has written to a re-created topic",
 	},
+	{
+		Name:  "swapped-disk-loses-power",
+		Seen:  "partitions stay offline, because a replica has an empty partition.metadata",
+		Cause: "a fault of one node destroyed unsynced data on another node's disk, which that node could not detect",
+		Fixed: "sim: keep a power loss away from another node's disk",
+	},
 }
 
 // Plan reads the plan that shows the bug.
