@@ -3,8 +3,13 @@
 package local
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
+	"syscall"
 	"testing"
+
+	"odradek/internal/base/testutil"
 )
 
 // A node counts as running immediately after its start, before the kernel has its command line, and
@@ -30,5 +35,23 @@ func TestIsRunningImmediatelyAfterStart(t *testing.T) {
 		if err := process.Wait(); err == nil || isRunning(node) {
 			t.Fatal("isRunning = true for a killed process")
 		}
+	}
+}
+
+// A named pipe stands for a device such as /dev/null, to which a log file may be linked.
+func TestOpenPrivateKeepsThePermissionsOfSpecialFiles(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "pipe")
+	testutil.Must(t, syscall.Mkfifo(name, 0o600))
+	testutil.Must(t, os.Chmod(name, 0o666))
+	reader, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	testutil.Must(t, err)
+	defer reader.Close()
+	file, err := openPrivate(name, os.O_APPEND)
+	testutil.Must(t, err)
+	defer file.Close()
+	info, err := file.Stat()
+	testutil.Must(t, err)
+	if got := info.Mode().Perm(); got != 0o666 {
+		t.Errorf("permissions = %#o, want 0666", got)
 	}
 }

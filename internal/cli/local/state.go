@@ -79,8 +79,12 @@ func writeClusterFile(dir string, state clusterFile) error {
 func openPrivate(name string, flag int) (*os.File, error) {
 	const mode = 0o600
 	file, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|flag, mode)
-	if err == nil {
+	if err != nil {
+		return nil, err
+	}
+	// A link may lead to a device that others use, such as /dev/null.
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
 		_ = file.Chmod(mode) // fails on file systems without permissions, which are usable nevertheless
 	}
-	return file, err
+	return file, nil
 }
