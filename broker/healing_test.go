@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -443,6 +444,31 @@ func TestOnlyIntactReplicaIsKeptUntilAnotherIsRepaired(t *testing.T) {
 				s.await("the reassignment has completed", func() bool { return len(a.partition("t").Replicas) == 2 })
 				time.Sleep(2 * repairRetryMax)
 				s.wantValues("t", first, 3)
+			})
+		})
+	}
+}
+
+// Node 3 is down, so the reassignment that adds nodes 2 and 3 can't complete.
+func TestAbandonedReassignmentKeepsTheOnlyIntactCopy(t *testing.T) {
+	for name, target := range map[string][]int32{"cancelled": nil, "reverted": {1}, "replaced": {1, 3}} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				s.settings["min.insync.replicas"] = "1"
+				a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+				s.up(s.add(9, "controller"), a, b, c)
+				s.create("t", 1)
+				s.write("t", 0, 3)
+				s.down(c)
+				s.reassign("t", 1, 2, 3)
+				s.await("node 2 is in sync", func() bool { return len(a.partition("t").ISR) == 2 })
+				time.Sleep(time.Minute)
+				a.damageBatch(0)
+				s.reassign("t", target...)
+				s.up(c)
+				s.await("node 2 is removed", func() bool { return !slices.Contains(a.partition("t").Replicas, 2) })
+				time.Sleep(2 * repairRetryMax)
+				s.wantValues("t", 0, 3)
 			})
 		})
 	}

@@ -76,6 +76,7 @@ func (p *Plan) modelOf(topic *metadata.Topic, index int32, c *partitionChange) *
 
 func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, settings config.Topic) *partitionModel {
 	image, old := p.image(), c.old
+	impaired := func(node int32) bool { return p.settings.Full != nil && p.settings.Full(node, topic.ID, index) }
 	m := &partitionModel{
 		old: old, replicas: c.replicas, adding: c.adding, removing: c.removing, isr: c.targetISR, lostDisk: c.lostDisk,
 		minISR:    int(settings.MinInsyncReplicas),
@@ -84,16 +85,17 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 		requested: c.requested,
 		preferred: c.election == electPreferred,
 		usable:    func(node int32) bool { return image.Active(node) && c.acceptable(node) },
-		avoided: func(node int32) bool {
-			return !c.byLeader && p.settings.Full != nil && p.settings.Full(node, topic.ID, index)
-		},
+		avoided: func(node int32) bool { return !c.byLeader && impaired(node) },
 		registered: nodeSet(old.Replicas).where(func(node int32) bool { return image.Brokers[node] != nil }),
 		timeout:    p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout,
 	}
 	target := m.replicas.minus(m.removing)
 	unverified := c.verifies != nil && len(m.adding) == 0 && len(target.where(c.verifies)) > 0 && len(target.where(nodeSet(c.verified).has)) == 0
 	if c.awaitsConsent || unverified {
-		m.held = nodeSet(old.Replicas).minus(old.Adding)
+		m.held = old.Replicas
+		if len(nodeSet(old.ISR).where(impaired)) == 0 {
+			m.held = m.held.minus(nodeSet(old.Adding).minus(old.ISR).minus(old.ELR))
+		}
 	}
 	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR, c.leftInBatch)).has).minus(m.isr).minus(c.lostData))
 

@@ -161,7 +161,7 @@ func (c *partitionChange) finishReassignment() {
 	if len(c.adding)+len(c.removing) == 0 || lacks(c.isr, c.adding) || !c.dispensable(c.removing) {
 		return
 	}
-	if (c.awaitsConsent || c.awaitsVerification()) && lacks(c.old.Adding, c.removing) {
+	if (c.awaitsConsent || c.awaitsVerification()) && c.mayServeRepair(c.removing) {
 		return
 	}
 	sometimes.Reached(sometimes.ReassignmentDecided)
@@ -174,6 +174,15 @@ func (c *partitionChange) finishReassignment() {
 func (c *partitionChange) awaitsVerification() bool {
 	kept := without(c.replicas, c.removing)
 	return c.verifies != nil && len(c.adding) == 0 && slices.ContainsFunc(kept, c.verifies) && len(without(kept, c.verified)) == len(kept)
+}
+
+// mayServeRepair reports whether the replicas on nodes may have the last intact copy of some records.
+// Those that a reassignment is still copying count only if another replica has reported a problem.
+func (c *partitionChange) mayServeRepair(nodes []int32) bool {
+	if lacks(c.old.Adding, nodes) || overlaps(nodes, slices.Concat(c.old.ISR, c.old.ELR)) {
+		return true
+	}
+	return len(nodes) > 0 && slices.ContainsFunc(c.old.ISR, c.full)
 }
 
 // dispensable reports whether the replicas on nodes can be removed safely. At least one other

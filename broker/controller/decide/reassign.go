@@ -20,7 +20,8 @@ import (
 //
 // A reassignment may replace one that is in progress. Kafka then treats the replicas that the first
 // reassignment added as original replicas, so a later cancellation keeps them. Here they still
-// count as added. If the new target omits them, they are removed as soon as that is safe.
+// count as added. If the new target omits them, they are removed at once, unless they may be needed
+// for a repair. Then they count as original replicas, as in Kafka.
 func (p *Plan) AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
@@ -80,7 +81,7 @@ func (p *Plan) reassign(name string, index int32, target []int32, anyFactor bool
 }
 
 // cancel reverts a partition to the replicas that it had before its reassignment. The added
-// replicas are marked for removal, and are removed immediately if possible.
+// replicas are marked for removal, and are removed immediately unless they may be needed for a repair.
 //
 // As in Kafka, the cancellation fails if only added replicas are in sync, unless unclean leader
 // election is enabled. In that case it succeeds, but loses no records: the added replicas stay
@@ -112,11 +113,7 @@ func retarget(c *partitionChange, target []int32) {
 	c.adding = without(target, original)
 	c.removing = without(original, target)
 	c.replicas = slices.Concat(target, c.removing)
-	c.isr, c.elr = c.old.ISR, c.old.ELR
-	complete := slices.Concat(c.isr, c.elr)
-	if len(without(complete, abandoned)) == len(complete) || c.dispensable(abandoned) {
-		c.targetISR = without(c.old.ISR, abandoned)
-	} else {
+	if c.mayServeRepair(abandoned) {
 		c.removing = append(c.removing, abandoned...)
 		c.replicas = append(c.replicas, abandoned...)
 	}

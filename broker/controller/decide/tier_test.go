@@ -326,7 +326,9 @@ func TestReassignmentOfATieredPartitionWaitsForTheLeader(t *testing.T) {
 		if proposeBoth(); confirms {
 			wantReplicas("when the new one is in sync", old%3+1, old)
 			reassign(nil)
-			wantReplicas("after a cancellation", old)
+			wantReplicas("after a cancellation", old, old%3+1)
+			proposeBoth()
+			wantReplicas("after the leader's consent", old)
 			reassign([]int32{old%3 + 1})
 			proposeBoth()
 			proposeBoth()
