@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -41,8 +42,20 @@ func (p *Plan) checkDecay() error {
 			return fmt.Errorf("%s cannot be combined with %s, which may destroy the last intact copy of a batch", kind, f.Kind)
 		}
 	}
-	if len(p.Reassignments)+len(p.Operations)+len(p.Left()) > 0 {
-		return fmt.Errorf("%s cannot be combined with reassignments, operations or nodes that stay down, which may destroy the last intact copy of a batch", kind)
+	if p.mayAddReplicas() || len(p.Operations)+len(p.Left()) > 0 {
+		return fmt.Errorf("%s cannot be combined with reassignments that may add replicas, operations or nodes that stay down, which may destroy the last intact copy of a batch", kind)
 	}
 	return nil
+}
+
+// mayAddReplicas reports whether a reassignment may add a replica. The first one of a partition
+// can't if every node has a replica.
+func (p *Plan) mayAddReplicas() bool {
+	for i, r := range p.Reassignments {
+		again := slices.ContainsFunc(p.Reassignments[:i], func(o Reassignment) bool { return o.Topic == r.Topic && o.Partition == r.Partition })
+		if t := p.Cluster.movable(r.Topic); again || t == nil || t.ReplicationFactor < p.Cluster.Nodes {
+			return true
+		}
+	}
+	return false
 }

@@ -1,7 +1,10 @@
 package mutants
 
 import (
+	"bytes"
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -28,6 +31,20 @@ func regressionMutants(t *testing.T) (all []Mutant) {
 	return all
 }
 
+// forcingPlan returns the plan that exposes a mutant: its regression plan or, for a known mutant that
+// generated plans rarely expose, the one in testdata.
+func forcingPlan(t *testing.T, name string) chaos.Plan {
+	plan, err := regressions.Bug{Name: name}.Plan()
+	if errors.Is(err, fs.ErrNotExist) {
+		var text []byte
+		text, err = os.ReadFile(filepath.Join("testdata", name+".json"))
+		testutil.Must(t, err)
+		plan, err = chaos.ReadPlan(bytes.NewReader(text))
+	}
+	testutil.Must(t, err)
+	return plan
+}
+
 // This covers the whole path from a text file to a violation. All subtests share one guest.
 func TestHunt(t *testing.T) {
 	if testing.Short() {
@@ -35,14 +52,17 @@ func TestHunt(t *testing.T) {
 	}
 	all, err := Known()
 	testutil.Must(t, err)
-	known, err := Select(all, []string{"reads-above-high-watermark"})
+	common, err := Select(all, []string{"reads-above-high-watermark"})
 	testutil.Must(t, err)
+	rare, err := Select(all, []string{"vanished-log-counts"})
+	testutil.Must(t, err)
+	forced := append(regressionMutants(t), rare...)
 	const start = "func Start(o Options) (*Broker, error) {\n"
 	loops := Mutant{Name: "loops", Edits: []edits.Edit{{File: "broker/broker.go", Old: start, New: start + "\tfor {\n\t}\n"}}}
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	testutil.Must(t, err)
 	h := Hunt{
-		Mutants: append(regressionMutants(t), known[0], loops), Root: root, Dir: t.TempDir(),
+		Mutants: append([]Mutant{common[0], loops}, forced...), Root: root, Dir: t.TempDir(),
 		First: 1, Last: 20, For: chaos.RunMin, Worker: []string{os.Args[0], serveArgument},
 	}
 	guests, err := h.build(t.Context(), h.indexes())
@@ -58,7 +78,7 @@ func TestHunt(t *testing.T) {
 	}
 
 	t.Run("generated and explored plans find a mutant", func(t *testing.T) {
-		if !hunt(t, known[0], h.draw).Found || !hunt(t, known[0], h.explore).Found {
+		if !hunt(t, common[0], h.draw).Found || !hunt(t, common[0], h.explore).Found {
 			t.Error("the mutant survived, want a find")
 		}
 	})
@@ -69,10 +89,9 @@ func TestHunt(t *testing.T) {
 			t.Errorf("got the incomplete simulations %q, want one that was cut off", score.Broken)
 		}
 	})
-	for _, m := range regressionMutants(t) {
-		t.Run("a regression plan exposes "+m.Name, func(t *testing.T) {
-			plan, err := regressions.Bug{Name: m.Name}.Plan()
-			testutil.Must(t, err)
+	for _, m := range forced {
+		t.Run("its plan exposes "+m.Name, func(t *testing.T) {
+			plan := forcingPlan(t, m.Name)
 			score := hunt(t, m, func(ctx context.Context, v *variant, score *Score) {
 				// Any change of the broker changes the timing of a seed, so the plan gets several.
 				for ; score.Seeds < 20 && !score.Found; plan.Seed++ {

@@ -456,6 +456,12 @@ var Bugs = []Bug{
 		Cause: "a fault of one node destroyed unsynced data on another node's disk, which that node could not detect",
 		Fixed: "sim: keep a power loss away from another node's disk",
 	},
+	{
+		Name:  "intact-replica-removed",
+		Seen:  "records are unreadable for good after a partition was reduced to fewer replicas",
+		Cause: "the controller removed replicas before a remaining one had looked for damage and repaired it",
+		Fixed: "controller: verify a remaining replica before any is only removed",
+	},
 }
 
 // Plan reads the plan that shows the bug.
