@@ -511,6 +511,70 @@ func TestDamageWithoutACopyDoesNotBlockAReassignment(t *testing.T) {
 	})
 }
 
+func TestLogThatWasRestoredWithItsHighWatermarkDoesNotLead(t *testing.T) {
+	const checkpoint = "data/replication-offset-checkpoint"
+	for _, fate := range []string{"restored", "deleted"} {
+		t.Run("the checkpoint is "+fate, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				s.settings["min.insync.replicas"] = "2"
+				a, b := s.add(1, "broker"), s.add(2, "broker")
+				s.up(s.add(9, "controller"), a, b)
+				s.create("t", 1, 2)
+				s.write("t", 0, 5)
+				s.down(a)
+				backup := memenv.NewDisk()
+				copyTree(s.t, a.disk, backup, "data")
+				s.up(a)
+				s.awaitInSync(b, "t")
+				s.write("t", 5, 10)
+				s.down(b, a)
+				testutil.Must(s.t, errors.Join(env.RemoveAll(a.disk, "data/t-0"), a.disk.Remove(checkpoint)))
+				copyTree(s.t, backup, a.disk, "data/t-0")
+				if fate == "restored" {
+					content, err := env.ReadFile(backup, checkpoint, 1<<20)
+					testutil.Must(s.t, errors.Join(err, env.WriteFileAtomic(a.disk, checkpoint, content)))
+				}
+				s.up(a)
+				time.Sleep(time.Minute)
+				s.up(b)
+				s.wantValues("t", 0, 10)
+			})
+		})
+	}
+}
+
+func TestLossOfCommittedRecordsIsReportedUnlessTheyAreFetchedAgain(t *testing.T) {
+	damages := map[string]func(*machine){
+		"segment": func(m *machine) {
+			testutil.Must(m.site.t, env.WriteFileAtomic(m.disk, "data/t-0/00000000000000000000.log", nil))
+		},
+		"directory": func(m *machine) { testutil.Must(m.site.t, env.RemoveAll(m.disk, "data/t-0")) },
+	}
+	for name, damage := range damages {
+		for _, replicas := range [][]int32{{1}, {1, 2}} {
+			t.Run(fmt.Sprint(name, replicas), func(t *testing.T) {
+				onSite(t, []int{9}, func(s *site) {
+					a, b := s.add(1, "broker"), s.add(2, "broker")
+					s.up(s.add(9, "controller"), a, b)
+					s.create("t", replicas...)
+					s.write("t", 0, 5)
+					s.down(b, a)
+					damage(a)
+					s.up(a, b)
+					time.Sleep(time.Minute)
+					s.awaitInSync(a, "t")
+					reported := slices.ContainsFunc(a.broker.replicas.Problems(), func(p problem.Problem) bool {
+						return p.Kind == problem.LogShortened && strings.Contains(p.Detail, "offsets 0-4")
+					})
+					if reported != (len(replicas) == 1) {
+						s.t.Errorf("problems = %+v, want the lost offsets only without another replica", a.broker.replicas.Problems())
+					}
+				})
+			})
+		}
+	}
+}
+
 func TestLogThatWasRestoredAloneDoesNotLead(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
 		s.settings["min.insync.replicas"] = "2"

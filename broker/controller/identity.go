@@ -330,6 +330,8 @@ type seenDirectory struct {
 	// Away is set when the node starts without this directory. It is cleared when the node next
 	// registers with the directory present.
 	Away bool `json:"away,omitempty"`
+	// HighWatermarks is its highWatermarksSum at the last clean stop. Earlier releases drop it.
+	HighWatermarks string `json:"high_watermarks,omitempty"`
 }
 
 // recentMax limits the length of brokerState.Recent. The list is used to recognize delayed
@@ -340,30 +342,32 @@ const recentMax = 16
 // seenMax limits brokerState.Seen. It is many times the number of directories that a node has.
 const seenMax = 64
 
+// seen returns the entry of a directory in s.Seen, or nil.
+func (s *brokerState) seen(id metadata.UUID) *seenDirectory {
+	for i := range s.Seen {
+		if s.Seen[i].ID == id {
+			return &s.Seen[i]
+		}
+	}
+	return nil
+}
+
 // updateSeen records which directories are present and which are missing.
 func (s *brokerState) updateSeen(dirs []DataDir) {
-	seen := func(id metadata.UUID) *seenDirectory {
-		for i := range s.Seen {
-			if s.Seen[i].ID == id {
-				return &s.Seen[i]
-			}
-		}
-		return nil
-	}
 	for _, id := range s.Directories {
-		if seen(id) == nil {
+		if s.seen(id) == nil {
 			s.Seen = append(s.Seen, seenDirectory{ID: id})
 		}
 	}
 	before := len(s.Seen) > 0
 	for _, d := range dirs {
-		if seen(d.ID) == nil {
+		if s.seen(d.ID) == nil {
 			// A directory that is not new but is not listed must have been missing before: release
 			// 0.1.0 dropped missing directories from this file.
 			back := before && d.identity != nil && !d.identity.fresh
 			s.Seen = append(s.Seen, seenDirectory{ID: d.ID, Away: back})
 		}
-		seen(d.ID).Path, seen(d.ID).Mount = d.Path, env.MountID(s.disk, d.Path)
+		s.seen(d.ID).Path, s.seen(d.ID).Mount = d.Path, env.MountID(s.disk, d.Path)
 		if d.identity != nil && d.identity.fresh && s.holdsLogs(d.Path) {
 			// Only its meta.properties was deleted: this is the same directory under a new ID.
 			s.Seen = slices.DeleteFunc(s.Seen, func(old seenDirectory) bool { return old.Path == d.Path && old.ID != d.ID })

@@ -110,6 +110,7 @@ func (o *opener) finishAttempt(log *commitlog.Log, err error, backoff time.Durat
 		o.unreadable = 0
 		o.fetchAgain(err)
 	case errors.Is(err, errLost), !recovering && (givesUp || invariant.IsViolation(err)):
+		o.highWatermark = max(o.highWatermark, dataDir.checkpoint.peek(o.name())) // a new directory would discard it
 		o.owner.takeOffline(lifecycle.Lose, err)
 	case err != nil && o.life.Handle(lifecycle.Failed, err):
 		o.manager.spawn(func() { dataDir.probe(err) })

@@ -140,6 +140,7 @@ func (p *Partition) becomeFollower(reg *metadata.Partition) {
 	case p.hasUnknownSegment():
 		p.fail(unknownSegmentError(p.log))
 	default:
+		p.recordOutcome(problem.LogShortened, nil)
 		p.manager.fetchers.assign(p, reg.Leader)
 	}
 }
