@@ -74,6 +74,15 @@ func (rp *repairer) schedule() {
 	}
 }
 
+// sourcesChanged ends the backoff after a failed repair, because a replica with a copy may have
+// returned. rp.mu is held.
+func (rp *repairer) sourcesChanged() {
+	if len(rp.outcomes) > 0 {
+		rp.backoff = 0
+		rp.schedule()
+	}
+}
+
 // repairRound verifies the suspect ranges and tries once to repair each damaged segment.
 func (rp *repairer) repairRound() {
 	m := rp.manager

@@ -63,6 +63,7 @@ func (p *Partition) configure(settings TopicSettings) {
 func (p *Partition) assumeRole(reg *metadata.Partition) {
 	defer p.reporter.refresh()
 	defer p.repairer.watchLastCopy()
+	defer p.repairer.sourcesChanged()
 	// Unpark the subscriptions first, because that updates the followers' progress, which applying
 	// reg may reset.
 	p.readers.unparkAll()
@@ -187,6 +188,7 @@ func (p *Partition) brokersChanged(now time.Time) {
 		p.readers.unparkAll()
 		p.recheckFollowers(now)
 		p.releaseDeletions()
+		p.repairer.sourcesChanged()
 	}
 }
 

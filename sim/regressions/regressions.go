@@ -462,6 +462,12 @@ var Bugs = []Bug{
 		Cause: "the controller removed replicas before a remaining one had looked for damage and repaired it",
 		Fixed: "controller: verify a remaining replica before any is only removed",
 	},
+	{
+		Name:  "repair-waits-for-its-backoff",
+		Seen:  "a replica stays damaged for up to a minute after the node with the intact copy has returned",
+		Cause: "only a timer started the next attempt, and its delay had doubled while the node was down",
+		Fixed: "replica: retry a repair when the partition's replicas change",
+	},
 }
 
 // Plan reads the plan that shows the bug.
