@@ -40,7 +40,7 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.LogSetAside: {Advice, "an incomplete, damaged or outdated log was set aside and is fetched again from the leader",
 		"Keep the directory until the replica is in sync and the partition has no damage. After an unclean election or a restore, it may have records that the topic lacks: read them with odradek log dump. " +
 			"Then delete it to free its space; for a tiered topic, only if odradek backup verify --records finds no problem"},
-	problem.LogShortened: {Advice, "a replica has lost its last committed records, and uses their offsets again if it leads",
+	problem.LogShortened: {Warning, "a replica has lost its last committed records, and uses their offsets again if it leads",
 		"Start the other replicas if the partition has no leader. Otherwise produce the records again, and reset the consumer groups that had read them. " +
 			"This is reported until the node restarts or follows another replica"},
 	problem.StrayLog: {Advice, "logs with records are kept that the cluster's metadata does not assign to the node",
