@@ -474,6 +474,24 @@ func TestAbandonedReassignmentKeepsTheOnlyIntactCopy(t *testing.T) {
 	}
 }
 
+// Node 3 is down, which delays the reassignment.
+func TestCopyThatIsDamagedDuringAReassignmentIsRepaired(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"] = "1"
+		a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+		s.up(s.add(9, "controller"), a, b, c)
+		s.create("t", 1)
+		s.write("t", 0, 3)
+		s.down(c)
+		s.reassign("t", 2, 3)
+		time.Sleep(time.Minute)
+		b.damageBatch(0)
+		s.reassign("t", 2)
+		s.await("the reassignment has completed", func() bool { return len(b.partition("t").Replicas) == 1 })
+		s.wantValues("t", 0, 3)
+	})
+}
+
 // Node 2 has no high watermark checkpoint that shows its later records to be committed.
 func TestLogWithAMissingSegmentLeadsInsteadOfABackup(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {

@@ -12,8 +12,8 @@ import (
 
 // A reassignment that removes replicas of a partition deletes the copies from which the remaining ones
 // could be repaired. Their damage may be unknown, until the next scrub. So the controller waits until
-// one remaining replica has read its whole log, and has repaired what the others can supply. A replica
-// that a reassignment adds needs no such check, because the leader verifies what it copies.
+// one remaining replica has read its whole log, and has repaired what the others can supply. If replicas
+// are added, only they are checked: the leader verifies what it copies, but their disks may damage it.
 
 // verifiedDirectory is a reserved directory ID. A node assigns a replica to it in AssignReplicasToDirs
 // to report that it needs nothing from the replicas that are being removed.
@@ -25,11 +25,13 @@ type lastCopyCheck struct {
 	scrubbed  *commitlog.Log // the log that was read during this reassignment
 }
 
-// becomesLastCopy reports whether a reassignment keeps this replica, removes others and adds none.
-// rp.mu is held.
+// becomesLastCopy reports whether a reassignment waits for the check of this replica. rp.mu is held.
 func (rp *repairer) becomesLastCopy() bool {
-	reg := rp.registration
-	return rp.life.Online() && len(reg.Adding) == 0 && len(reg.Removing) > 0 && !slices.Contains(reg.Removing, rp.manager.cfg.NodeID)
+	reg, self := rp.registration, rp.manager.cfg.NodeID
+	if !rp.life.Online() || len(reg.Removing) == 0 || slices.Contains(reg.Removing, self) {
+		return false
+	}
+	return len(reg.Adding) == 0 || slices.Contains(reg.Adding, self) && len(without(reg.Adding, reg.ISR)) == 0
 }
 
 // watchLastCopy starts the check if the registration requires it. rp.mu is held.

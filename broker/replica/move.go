@@ -28,6 +28,7 @@ type future struct {
 	// truncateTo is the lowest offset to which the current log was truncated since the last copy
 	// step. It is guarded by the partition's mutex.
 	truncateTo int64
+	scrubbed   bool // the copy was read back when it had caught up
 	ctx        context.Context
 	cancel     context.CancelFunc
 }
@@ -294,12 +295,27 @@ func (mv *mover) copyStep(f *future) (done bool, err error) {
 	if err := f.log.Sync(f.log.EndOffset()); err != nil {
 		return false, err
 	}
+	if !f.scrubbed {
+		f.scrubbed = true
+		return false, f.scrub()
+	}
 	var former string
 	resume := mv.compactor.suspend()
 	mv.update(func() { former, done, err = mv.swap(f) })
 	resume()
 	mv.removeFormer(former)
 	return done, err
+}
+
+// scrub fails if the copy is damaged. The current log may have the only intact records.
+func (f *future) scrub() error {
+	if err := scrubWhole(f.ctx, f.log); err != nil {
+		return err
+	}
+	if damage := f.log.Damage(); len(damage) > 0 {
+		return fmt.Errorf("the copy of offsets %v is damaged", offsetRange{damage[0].StartOffset, damage[0].EndOffset})
+	}
+	return nil
 }
 
 // copyBytes returns the chunk size for copying, which is replica.fetch.max.bytes.

@@ -266,6 +266,35 @@ func TestTargetDirectoryFailureCancelsMove(t *testing.T) {
 	})
 }
 
+func TestMoveFailsIfItsCopyIsDamaged(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		c.withTopics(1)
+		c.writeTo(1, 0, -1, "x", 3).want(t, nil)
+		n := c.nodes[1]
+		synced, damaged := make(chan string, 1), make(chan struct{})
+		n.disk.SetHook(func(op memenv.Op) error {
+			if op.Kind == memenv.OpSync && strings.Contains(op.Name, commitlog.FutureSuffix) && strings.HasSuffix(op.Name, ".log") {
+				synced <- op.Name
+				<-damaged
+			}
+			return nil
+		})
+		testutil.Must(t, n.move(0, "b"))
+		name := <-synced
+		n.disk.SetHook(nil)
+		file, err := n.disk.Open(name, 0)
+		testutil.Must(t, err)
+		_, err = file.WriteAt([]byte("damage"), 62)
+		testutil.Must(t, errors.Join(err, file.Close()))
+		close(damaged)
+		c.settle()
+		c.wantLayout(1, "a: t0 | b: | c:")
+		if got := c.problemKinds(); !slices.Equal(got, []problem.Kind{problem.MoveFailed}) {
+			t.Errorf("the problems are %v, want %s", got, problem.MoveFailed)
+		}
+	})
+}
+
 // A truncation of the current log also truncates the future log.
 func TestTruncationDuringMoveTruncatesFutureLog(t *testing.T) {
 	testCluster(t, 2, func(c *cluster) {

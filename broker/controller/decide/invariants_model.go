@@ -89,8 +89,8 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 		registered: nodeSet(old.Replicas).where(func(node int32) bool { return image.Brokers[node] != nil }),
 		timeout:    p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout,
 	}
-	target := m.replicas.minus(m.removing)
-	unverified := c.verifies != nil && len(m.adding) == 0 && len(target.where(c.verifies)) > 0 && len(target.where(nodeSet(c.verified).has)) == 0
+	verifiers := m.replicas.minus(m.removing).where(func(node int32) bool { return len(m.adding) == 0 || m.adding.has(node) })
+	unverified := c.verifies != nil && len(verifiers.where(c.verifies)) > 0 && len(verifiers.where(nodeSet(c.verified).has)) == 0
 	if c.awaitsConsent || unverified {
 		m.held = old.Replicas
 		if len(nodeSet(old.ISR).where(impaired)) == 0 {

@@ -54,7 +54,7 @@ const (
 //     the ISR and ELR. Kafka requires only one, so it can reduce a record that min.insync.replicas
 //     replicas had acknowledged to a single copy.
 //   - A reassignment removes replicas of a tiered partition only with the leader's consent (see
-//     awaitsConsent). One that adds none waits until a remaining replica is verified (see verifies).
+//     awaitsConsent), and of any partition only once a remaining one is verified (see verifies).
 //   - The leader epoch also increases for some changes of followers (see endsEpoch).
 type partitionChange struct {
 	old *metadata.Partition
@@ -87,8 +87,9 @@ type partitionChange struct {
 	// lack tiered records, so they may have the last copy of some that the object store has lost. The
 	// leader checks that, and consents with an AlterPartition request that leaves the ISR as it is.
 	awaitsConsent bool
-	// verifies reports whether a node verifies its replica during a reassignment that only removes
-	// others. Those are kept for repairs until a remaining ISR member is in verified. It may be nil.
+	// verifies reports whether a node verifies its replica before a reassignment removes others. Those
+	// are kept for repairs until an added replica is in verified, or any remaining one if none is added.
+	// It may be nil.
 	verifies func(node int32) bool
 	verified []int32
 	// endsEpoch starts a new leader epoch even if the leader stays. A follower normally leaves the
@@ -172,8 +173,11 @@ func (c *partitionChange) finishReassignment() {
 }
 
 func (c *partitionChange) awaitsVerification() bool {
-	kept := without(c.replicas, c.removing)
-	return c.verifies != nil && len(c.adding) == 0 && slices.ContainsFunc(kept, c.verifies) && len(without(kept, c.verified)) == len(kept)
+	verifiers := c.adding
+	if len(verifiers) == 0 {
+		verifiers = without(c.replicas, c.removing)
+	}
+	return c.verifies != nil && slices.ContainsFunc(verifiers, c.verifies) && !overlaps(verifiers, c.verified)
 }
 
 // mayServeRepair reports whether the replicas on nodes may have the last intact copy of some records.
