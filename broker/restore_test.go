@@ -1,12 +1,16 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/controller"
 	"odradek/broker/env"
@@ -310,6 +314,92 @@ func TestOldestSegmentsDeletedOnAllReplicasStayDeleted(t *testing.T) {
 			if aside := entriesWith(m, "data", "-truncated"); len(aside) > 0 {
 				s.t.Errorf("%s fetched its log again although no replica has more: %v", m.host, aside)
 			}
+		}
+	})
+}
+
+func TestFirstSegmentThatIsPutBackTooLateIsSetAside(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a := s.add(1, "broker")
+		s.up(s.add(9, "controller"), a)
+		s.create("t", 1)
+		s.write("t", 0, 5)
+		s.write("t", 5, 10)
+		s.down(a)
+		first := fmt.Sprintf("data/t-0/%020d.log", 0)
+		testutil.Must(s.t, a.disk.Rename(first, "saved"))
+		for range 2 {
+			s.up(a)
+			s.wantValues("t", 5, 10)
+			s.down(a)
+		}
+		testutil.Must(s.t, a.disk.Rename("saved", first))
+		s.up(a)
+		s.wantValues("t", 5, 10)
+		aside := entriesWith(a, "data", "-truncated")
+		if len(aside) != 1 {
+			s.t.Fatalf("the directories %v were set aside, want one", aside)
+		}
+		if info, err := a.disk.Stat(fmt.Sprintf("data/%s/%020d.log", aside[0], 0)); err != nil || info.Size == 0 {
+			s.t.Errorf("the segment that was set aside: %+v, %v; want its records", info, err)
+		}
+	})
+}
+
+func TestEmptyReplicaDoesNotConfirmTheLossOfTheFirstSegment(t *testing.T) {
+	for _, volume := range []string{"returns", "is given up"} {
+		t.Run("its volume "+volume, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				s.settings["min.insync.replicas"] = "1"
+				a, b := s.add(1, "broker"), s.add(2, "broker")
+				s.up(s.add(9, "controller"), a, b)
+				s.create("t", 1, 2)
+				s.write("t", 0, 5)
+				s.write("t", 5, 10)
+				s.down(b, a)
+				a.removeSegment(0)
+				real := b.disk
+				b.disk = memenv.NewDisk()
+				s.up(a, b)
+				time.Sleep(time.Minute)
+				first := 0
+				if volume == "returns" {
+					s.down(b)
+					b.disk = real
+					b.start()
+					b.awaitFailure(controller.ErrReplaced)
+					testutil.Must(s.t, b.disk.Remove("data/replaced"))
+					s.up(b)
+				} else {
+					first = 5
+					s.withClient(func(ctx context.Context, client *kgo.Client) {
+						_, err := kadm.NewClient(client).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.repair.discard", Value: new("t-0:0-4")}})
+						testutil.Must(s.t, err)
+					})
+				}
+				s.awaitInSync(a, "t")
+				s.wantValues("t", first, 10)
+			})
+		})
+	}
+}
+
+func TestLossIsReportedIfAStaleReplicaLeads(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"] = "1"
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		s.down(b)
+		s.write("t", 5, 10)
+		s.down(a)
+		testutil.Must(s.t, env.RemoveAll(a.disk, "data/t-0"))
+		s.up(b, a)
+		s.awaitInSync(a, "t")
+		s.write("t", 10, 20)
+		if found := a.broker.replicas.Problems(); len(found) != 1 || found[0].Detail != "offsets 5-9 are lost" {
+			s.t.Errorf("problems = %+v, want the loss of offsets 5-9", found)
 		}
 	})
 }

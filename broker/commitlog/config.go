@@ -96,6 +96,8 @@ type Options struct {
 	// SetAside, if set, may move segment files out of the log before Open deletes them because they
 	// follow a hole that a power loss can explain. They have intact records in [start, end).
 	SetAside func(files []string, start, end int64) error
+	// SetAsideHead is like SetAside, for first segments that were put back after AcceptMissingSegments.
+	SetAsideHead func(files []string, start, end int64) error
 	// Failed is set when a log is reopened after a failure in the same process. It is the previous
 	// Log, which must be closed. Open learns from it whether an fsync had failed.
 	Failed *Log

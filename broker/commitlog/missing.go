@@ -31,7 +31,13 @@ func (l *Log) AcceptMissingSegments() error {
 	}
 	head := l.missingHead()
 	if head != nil {
-		if err := l.advance(head.nextOffset); err != nil {
+		l.syncer.lock()
+		err := l.syncer.addStartNote(startNote{head.nextOffset, lostOwner})
+		l.syncer.unlock()
+		if err == nil {
+			err = l.advance(head.nextOffset)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -107,6 +113,29 @@ func (o *opener) bridgeMissing(bases []int64, names []string) ([]int64, error) {
 	}
 	o.startOffset = start
 	return slices.Insert(bases, 0, base), o.writeSynced(segmentName(base, logSuffix), nil)
+}
+
+// setAsideRestoredHead passes the first segments to setAside if they have returned after their loss was
+// accepted. They would otherwise be deleted. It returns the base offsets of the other segments.
+func (o *opener) setAsideRestoredHead(bases []int64, setAside func(files []string, start, end int64) error) ([]int64, error) {
+	n := slices.Index(bases, o.startOffset)
+	if n <= 0 || setAside == nil || !slices.Contains(o.syncer.startNotes, startNote{o.startOffset, lostOwner}) {
+		return bases, nil
+	}
+	var files []string
+	var size int64
+	for _, base := range bases[:n] {
+		files = append(files, o.path(segmentName(base, logSuffix)))
+		info, err := o.disk.Stat(files[len(files)-1])
+		if err != nil {
+			return nil, err
+		}
+		size += info.Size
+	}
+	if size == 0 {
+		return bases, nil
+	}
+	return bases[n:], setAside(files, bases[0], o.startOffset)
 }
 
 // noteMissingHead records, at the end of Open, the missing first segments as damage.

@@ -141,6 +141,9 @@ func (o *opener) open(opts Options) error {
 	if !syncFailed && !opts.Whole {
 		o.committed, o.writesKept = opts.Committed, opts.WritesKept
 	}
+	if bases, err = o.setAsideRestoredHead(bases, opts.SetAsideHead); err != nil {
+		return err
+	}
 	if o.thorough {
 		// Another log's segment must not make the ones that it overlaps obsolete.
 		if err := VerifyFirstBatches(o.disk, o.dir, opts.Owner, names); err != nil {

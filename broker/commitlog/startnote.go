@@ -21,6 +21,9 @@ import (
 
 const startNotePrefix = "log-start-"
 
+// lostOwner is the owner in a further note, if the log starts there because its first segments were lost.
+const lostOwner = "lost"
+
 // startNote states that a log has written an offset to its start checkpoint.
 type startNote struct {
 	offset int64
@@ -57,17 +60,24 @@ func (sy *syncer) writeStart(offset int64) error {
 		}
 	}
 	n := startNote{offset, sy.owner}
-	if !slices.Contains(sy.startNotes, n) {
-		sy.startNotes = append(sy.startNotes, n)
-	}
-	if err := sy.createEmpty(n.name()); err != nil {
+	if err := sy.addStartNote(n); err != nil {
 		return err
 	}
 	if err := env.WriteFileAtomic(sy.disk, sy.path(startFile), encodeStart(offset)); err != nil {
 		return err
 	}
-	sy.startNotes = slices.DeleteFunc(sy.startNotes, func(old startNote) bool { return old != n && sy.remove(old.name()) == nil })
+	sy.startNotes = slices.DeleteFunc(sy.startNotes, func(old startNote) bool {
+		return old != n && old != startNote{offset, lostOwner} && sy.remove(old.name()) == nil
+	})
 	return nil
+}
+
+// addStartNote creates a note, which becomes durable with the next checkpoint. The sync lock is held.
+func (sy *syncer) addStartNote(n startNote) error {
+	if !slices.Contains(sy.startNotes, n) {
+		sy.startNotes = append(sy.startNotes, n)
+	}
+	return sy.createEmpty(n.name())
 }
 
 // isForeignStart reports whether the start checkpoint is another log's. An earlier release writes no

@@ -118,8 +118,11 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 	if l.manager.cfg.Intact && belongs {
 		opts.Committed, opts.WritesKept = l.dataDir.checkpoint.peek(l.name()), true
 	}
-	if !s.otherLeader && l.manager.cfg.TruncatedRetention > 0 {
-		opts.SetAside = l.setAsideSegments
+	if l.manager.cfg.TruncatedRetention > 0 {
+		opts.SetAsideHead = l.setAsideSegments
+	}
+	if !s.otherLeader {
+		opts.SetAside = opts.SetAsideHead
 	}
 	log, err := l.openOwnSegments(cfg, s, opts)
 	if errors.Is(err, commitlog.ErrTorn) {

@@ -10,6 +10,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/replica/internal/lifecycle"
+	"odradek/internal/protocol/problem"
 )
 
 // A log may lack segment files, because an operator deleted them while the node was stopped.
@@ -21,8 +22,8 @@ import (
 //   - The leader still has the missing records. The log is set aside and fetched again.
 //   - The leader has deleted them too. Nothing is missing any more.
 //   - No replica has a better log, and this one is elected. The missing records count as damage,
-//     and are repaired from the other replicas (repair.go). If they are the log's first and no
-//     replica has any of them, the log starts after them.
+//     and are repaired from the other replicas (repair.go). If they are the log's first, and every
+//     replica has lost or deleted them, the log starts after them.
 //
 // Until then, a replica with a partial log fetches from offset 0, so that it can't join the ISR.
 
@@ -118,20 +119,22 @@ func (p *Partition) leadWithMissing() error {
 
 // skipLostHead makes a leader's log start after its missing first segments, once every replica has
 // confirmed that it has none of their records. Before that, the followers would delete their copies.
-// rp.mu is held.
+// An empty replica confirms nothing, because its node may have started without its volume. rp.mu is held.
 func (rp *repairer) skipLostHead(log *commitlog.Log, outcomes map[commitlog.Damage]repairOutcome) {
 	if !rp.life.Online() || rp.log != log || rp.lead == nil {
 		return
 	}
 	d, ok := log.MissingHead()
-	if !ok || !outcomes[d].lostAll(log.StartOffset(), d.EndOffset) || d.EndOffset > rp.highWatermark {
+	if !ok || !outcomes[d].lostAll(log.StartOffset(), d.EndOffset) || outcomes[d].emptyPeer || d.EndOffset > rp.highWatermark {
 		return
 	}
+	lost := offsetRange{log.StartOffset(), d.EndOffset}
 	if err := log.AcceptMissingSegments(); err != nil {
 		rp.manager.cfg.Logger.Warn("advancing the log start offset failed", "partition", rp.String(), "error", rp.storageError(err))
 		return
 	}
 	rp.manager.cfg.Logger.Error("no replica has the missing first segments: their records are lost", "partition", rp.String(), "logStartOffset", d.EndOffset)
+	rp.recordOutcome(problem.LogShortened, fmt.Errorf("offsets %v are lost", lost))
 	delete(outcomes, d)
 	rp.readers.wakeAll()
 }

@@ -56,8 +56,8 @@ func TestSegmentsAfterAnUnexplainedHoleAreSetAside(t *testing.T) {
 func TestOnlyReplicaStartsAfterItsMissingFirstSegment(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
 		c.startWithout(segmentFile(0))
-		if got, want := c.values(1), []string{"b-0", "c-0", "d-0"}; !slices.Equal(got, want) || len(c.problemKinds()) > 0 {
-			t.Errorf("the log has %v and the problems %v, want %v and none", got, c.problemKinds(), want)
+		if got, want := c.values(1), []string{"b-0", "c-0", "d-0"}; !slices.Equal(got, want) || !slices.Equal(c.problemKinds(), []problem.Kind{problem.LogShortened}) {
+			t.Errorf("the log has %v and the problems %v, want %v and the loss", got, c.problemKinds(), want)
 		}
 	})
 }

@@ -37,7 +37,8 @@ type opener struct {
 	retry       *time.Timer   // nil unless the last attempt failed
 	unreadable  int           // consecutive attempts that failed with errUnreadableLog
 	recoveredAt time.Time     // when the log was last reopened after a loss
-	passedOver  bool          // the log of the removed replica is kept; see Manager.passedOver
+	shortened   shortening
+	passedOver  bool // the log of the removed replica is kept; see Manager.passedOver
 }
 
 // open opens the log and assumes the role that the latest metadata assigns.
@@ -99,6 +100,7 @@ func (o *opener) finishAttempt(log *commitlog.Log, err error, backoff time.Durat
 			err = errors.Join(errLost, failure)
 		}
 	}
+	o.noteShortened(log, err)
 	o.retry = nil
 	if o.unreadable++; !errors.Is(err, errUnreadableLog) {
 		o.unreadable = 0
@@ -110,7 +112,6 @@ func (o *opener) finishAttempt(log *commitlog.Log, err error, backoff time.Durat
 		o.unreadable = 0
 		o.fetchAgain(err)
 	case errors.Is(err, errLost), !recovering && (givesUp || invariant.IsViolation(err)):
-		o.highWatermark = max(o.highWatermark, dataDir.checkpoint.peek(o.name())) // a new directory would discard it
 		o.owner.takeOffline(lifecycle.Lose, err)
 	case err != nil && o.life.Handle(lifecycle.Failed, err):
 		o.manager.spawn(func() { dataDir.probe(err) })

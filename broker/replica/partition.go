@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,7 +8,6 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 	"odradek/broker/replica/internal/lifecycle"
-	"odradek/internal/protocol/problem"
 )
 
 // Partition is this node's replica of a partition. It applies the decisions of the life cycle and
@@ -107,9 +105,6 @@ func (p *Partition) start(recovered bool) {
 	p.startAudit(recovered)
 	mark := max(p.dataDir.checkpoint.take(p.name()), p.highWatermark)
 	p.highWatermark = min(max(mark, p.log.StartOffset()), p.log.EndOffset())
-	if end := max(p.log.EndOffset(), p.tier.End); end < mark {
-		p.recordOutcome(problem.LogShortened, fmt.Errorf("offsets %v are lost", offsetRange{end, mark}))
-	}
 	p.compactor.restore()
 	p.log.SetConfig(p.settings.Log)
 	p.compactor.enable()

@@ -30,6 +30,7 @@ type peer struct {
 	replacedLog string
 	// onReplacedLog is called for each replaced log that a response to read lists.
 	onReplacedLog func(id int32, name string)
+	empty         bool       // the node's current log has no committed record from the last offset that was read
 	conn          *wire.Conn // nil until the first read
 	failure       error      // connection error; no reconnect is tried during this repair attempt
 }
@@ -50,6 +51,7 @@ func (s *peer) read(ctx context.Context, offset int64) (batches []byte, resume i
 	for _, name := range wire.ReplacedLogsOf(part) {
 		s.onReplacedLog(s.id, name)
 	}
+	s.empty = s.replacedLog == "" && max(part.HighWatermark, part.DivergingEpoch.EndOffset) <= offset
 	switch err := kerr.ErrorForCode(part.ErrorCode); {
 	case err == nil:
 		// Clone the batches: the connection reuses its buffer, and a resurrectionCheck alternates

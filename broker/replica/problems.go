@@ -52,7 +52,7 @@ func (m *Manager) problemsByDir() map[*logDir][]problem.Problem {
 
 // problems returns the problems of an online replica. p.mu is held.
 func (p *Partition) problems() (found []problem.Problem) {
-	found = append(p.repairer.problems(), p.tiering.problems()...)
+	found = slices.Concat(p.opener.problems(), p.repairer.problems(), p.tiering.problems())
 	for _, kind := range problem.Kinds {
 		if err := p.failures[kind]; err != nil {
 			found = append(found, p.problem(kind, 0, 0, err.Error()))

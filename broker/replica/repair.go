@@ -55,6 +55,8 @@ type repairer struct {
 type repairOutcome struct {
 	err  error
 	lost []offsetRange // ranges for which every other replica has confirmed that it has no intact copy
+	// emptyPeer is set if the log of one of them ends before these offsets.
+	emptyPeer bool
 }
 
 // lostAll reports whether no replica has any of the offsets in [start, end).
@@ -236,7 +238,7 @@ func (r *repair) dryRun(d commitlog.Damage) repairOutcome {
 		return r.dryRun(d)
 	}
 	if errors.Is(err, errNoIntactCopy) {
-		return repairOutcome{err, lost}
+		return repairOutcome{err, lost, slices.ContainsFunc(r.peers, func(p *peer) bool { return p.empty })}
 	}
 	return repairOutcome{err: err}
 }

@@ -141,7 +141,6 @@ func (p *Partition) becomeFollower(reg *metadata.Partition) {
 	case p.hasUnknownSegment():
 		p.fail(unknownSegmentError(p.log))
 	default:
-		p.recordOutcome(problem.LogShortened, nil)
 		p.manager.fetchers.assign(p, reg.Leader)
 	}
 }

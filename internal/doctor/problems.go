@@ -40,9 +40,9 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.LogSetAside: {Advice, "an incomplete, damaged or outdated log was set aside and is fetched again from the leader",
 		"Keep the directory until the replica is in sync and the partition has no damage. After an unclean election or a restore, it may have records that the topic lacks: read them with odradek log dump. " +
 			"Then delete it to free its space; for a tiered topic, only if odradek backup verify --records finds no problem"},
-	problem.LogShortened: {Warning, "a replica has lost its last committed records, and uses their offsets again if it leads",
-		"Start the other replicas if the partition has no leader. Otherwise produce the records again, and reset the consumer groups that had read them. " +
-			"This is reported until the node restarts or follows another replica"},
+	problem.LogShortened: {Warning, "a replica has lost committed records, and no other replica has supplied them",
+		"Start the other replicas if the partition has no leader. Otherwise produce the records again. If they were the last ones, their offsets are used again, " +
+			"so reset the consumer groups that had read them. This is reported until the node restarts"},
 	problem.StrayLog: {Advice, "logs with records are kept that the cluster's metadata does not assign to the node",
 		"After a restore of the controllers they may be the only copies; otherwise delete the directories, those of a tiered topic only if odradek backup verify --records finds no problem"},
 	problem.SetAsideFailed: {Warning, "records that may have been acknowledged can't be set aside before they are truncated",

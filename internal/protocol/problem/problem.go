@@ -32,8 +32,8 @@ const (
 	// LogSetAside means that an incomplete, damaged or outdated log was replaced by a copy of the
 	// leader's.
 	LogSetAside Kind = "log_set_aside"
-	// LogShortened means that a replica has lost its last committed records, and has no leader to
-	// fetch them from.
+	// LogShortened means that a replica has lost its first or its last committed records, and has
+	// not got them back from another replica.
 	LogShortened Kind = "log_shortened"
 	// StrayLog means that a log with records is kept although the metadata does not assign it to
 	// the node.
