@@ -384,6 +384,28 @@ func TestEmptyReplicaDoesNotConfirmTheLossOfTheFirstSegment(t *testing.T) {
 	}
 }
 
+func TestTopicIDOfADeletedTopicDoesNotDeleteItsSuccessor(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		const file = "data/t-0/partition.metadata"
+		a := s.add(1, "broker")
+		s.up(s.add(9, "controller"), a)
+		s.create("t", 1)
+		s.write("t", 0, 1)
+		old, err := env.ReadFile(a.disk, file, 1<<10)
+		testutil.Must(s.t, err)
+		s.withClient(func(ctx context.Context, client *kgo.Client) {
+			_, err := kadm.NewClient(client).DeleteTopic(ctx, "t")
+			testutil.Must(s.t, err)
+		})
+		s.create("t", 1)
+		s.write("t", 0, 5)
+		s.down(a)
+		testutil.Must(s.t, env.WriteFileAtomic(a.disk, file, old))
+		s.up(a)
+		s.wantValues("t", 0, 5)
+	})
+}
+
 func TestLossIsReportedIfAStaleReplicaLeads(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
 		s.settings["min.insync.replicas"] = "1"

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"strings"
 
 	"odradek/broker/commitlog"
@@ -58,8 +59,9 @@ func parsePartitionMetadata(content []byte) (metadata.UUID, error) {
 
 // readOwner reads partition.metadata in a log directory. It returns the ID of the topic to which
 // the directory belongs, and the file's content. A read may return wrong bytes, so any ID other
-// than expected is confirmed by reading again. The error is errPartitionMetadata or a disk error,
-// including fs.ErrNotExist.
+// than expected is confirmed by reading again. Nor may the log's other files contradict it, because the
+// log could be deleted as that of a deleted topic. The error is errPartitionMetadata or a disk
+// error, including fs.ErrNotExist.
 func readOwner(disk env.Disk, dir string, expected metadata.UUID) (owner metadata.UUID, content []byte, err error) {
 	var malformed error
 	err = env.Settle(func() (data []byte, good bool, err error) {
@@ -72,6 +74,13 @@ func readOwner(disk env.Disk, dir string, expected metadata.UUID) (owner metadat
 	})
 	if err == nil {
 		err = malformed
+	}
+	if err != nil || owner == expected {
+		return owner, content, err
+	}
+	names, err := disk.List(dir)
+	if _, _, index := commitlog.ParseDirName(path.Base(dir)); commitlog.VerifyOwner(LogOwner(owner, index), names) != nil {
+		return metadata.UUID{}, content, fmt.Errorf("%w: not all files are those of topic id %s", errPartitionMetadata, metadata.FormatID(owner))
 	}
 	return owner, content, err
 }

@@ -47,19 +47,21 @@ func (n *node) removeEpochChecksums() {
 }
 
 func TestLogWithoutItsTopicIDIsRecognizedByItsEpochChecksum(t *testing.T) {
-	testCluster(t, 2, func(c *cluster) {
-		c.create(topicID, 1, 2)
-		c.produce(1, -1, "a", 5).want(t, nil)
-		c.nodes[1].stop()
-		c.nodes[1].setOwner(nil)
-		c.nodes[1].start()
-		time.Sleep(time.Minute)
-		c.wantISR(1, 2)
-		names, err := c.nodes[1].disk.List("data")
-		if err != nil || slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "-stray") }) {
-			t.Errorf("the data directory has %v (%v), want no stray log", names, err)
-		}
-	})
+	for _, content := range [][]byte{nil, formatPartitionMetadata(randomID)} {
+		testCluster(t, 2, func(c *cluster) {
+			c.create(topicID, 1, 2)
+			c.produce(1, -1, "a", 5).want(t, nil)
+			c.nodes[1].stop()
+			c.nodes[1].setOwner(content)
+			c.nodes[1].start()
+			time.Sleep(time.Minute)
+			c.wantISR(1, 2)
+			names, err := c.nodes[1].disk.List("data")
+			if err != nil || slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "-stray") }) {
+				t.Errorf("with %q the data directory has %v (%v), want no stray log", content, names, err)
+			}
+		})
+	}
 }
 
 // A flipped bit in partition.metadata is harmless, because the rest of the ID identifies the topic.

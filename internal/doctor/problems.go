@@ -71,7 +71,7 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.BucketVersioned: {Advice, "the bucket is versioned, so it keeps the records and backups that the cluster deletes",
 		"Make sure that a lifecycle rule expires noncurrent versions and delete markers"},
 	problem.ReplicaFailed: {Critical, "a replica is offline",
-		"Do what the error says, or remove its cause; the node retries by itself, and fetches an unreadable log again if another replica leads. " +
+		"Do what the error says, or remove its cause; the node retries by itself, and fetches an unreadable log again if another replica leads, unless a permission is missing. " +
 			"To give up a log that can't be read, stop the node, run mv TOPIC-PARTITION TOPIC-PARTITION.broken in that directory, and start the node"},
 	problem.StoreMismatch: {Warning, "the node does not use the cluster's object store, so it can't upload or read tiered records",
 		"Set the same remote.log.storage.url on all brokers, and restart those that you have changed"},
