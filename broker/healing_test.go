@@ -449,18 +449,25 @@ func TestOnlyIntactReplicaIsKeptUntilAnotherIsRepaired(t *testing.T) {
 	}
 }
 
-// Node 3 is down, so the reassignment that adds nodes 2 and 3 can't complete.
+// stallReassignment starts three brokers, writes three records to topic t on node 1, and reassigns it
+// to target. That must include node 3, which is stopped so that the reassignment can't complete.
+func (s *site) stallReassignment(target ...int32) (a, b, c *machine) {
+	s.t.Helper()
+	s.settings["min.insync.replicas"] = "1"
+	a, b, c = s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+	s.up(s.add(9, "controller"), a, b, c)
+	s.create("t", 1)
+	s.write("t", 0, 3)
+	s.down(c)
+	s.reassign("t", target...)
+	return a, b, c
+}
+
 func TestAbandonedReassignmentKeepsTheOnlyIntactCopy(t *testing.T) {
 	for name, target := range map[string][]int32{"cancelled": nil, "reverted": {1}, "replaced": {1, 3}} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, []int{9}, func(s *site) {
-				s.settings["min.insync.replicas"] = "1"
-				a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
-				s.up(s.add(9, "controller"), a, b, c)
-				s.create("t", 1)
-				s.write("t", 0, 3)
-				s.down(c)
-				s.reassign("t", 1, 2, 3)
+				a, _, c := s.stallReassignment(1, 2, 3)
 				s.await("node 2 is in sync", func() bool { return len(a.partition("t").ISR) == 2 })
 				time.Sleep(time.Minute)
 				a.damageBatch(0)
@@ -474,16 +481,9 @@ func TestAbandonedReassignmentKeepsTheOnlyIntactCopy(t *testing.T) {
 	}
 }
 
-// Node 3 is down, which delays the reassignment.
 func TestCopyThatIsDamagedDuringAReassignmentIsRepaired(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
-		s.settings["min.insync.replicas"] = "1"
-		a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
-		s.up(s.add(9, "controller"), a, b, c)
-		s.create("t", 1)
-		s.write("t", 0, 3)
-		s.down(c)
-		s.reassign("t", 2, 3)
+		_, b, _ := s.stallReassignment(2, 3)
 		time.Sleep(time.Minute)
 		b.damageBatch(0)
 		s.reassign("t", 2)

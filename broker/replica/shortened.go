@@ -8,7 +8,7 @@ import (
 	"odradek/internal/protocol/problem"
 )
 
-// shortening records that a log may have lost its last committed records. They are lost for good if
+// shortening records that a log may have lost its last committed records. They are lost permanently if
 // the replica leads without them, or if a later leader lacks them too.
 type shortening struct {
 	committed int64 // the high watermark before the loss; 0 if there was no loss

@@ -458,7 +458,7 @@ var Bugs = []Bug{
 	},
 	{
 		Name:  "intact-replica-removed",
-		Seen:  "records are unreadable for good after a partition was reduced to fewer replicas",
+		Seen:  "records are permanently unreadable after a partition was reduced to fewer replicas",
 		Cause: "the controller removed replicas before a remaining one had looked for damage and repaired it",
 		Fixed: "controller: verify a remaining replica before any is only removed",
 	},

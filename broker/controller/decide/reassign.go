@@ -20,7 +20,7 @@ import (
 //
 // A reassignment may replace one that is in progress. Kafka then treats the replicas that the first
 // reassignment added as original replicas, so a later cancellation keeps them. Here they still
-// count as added. If the new target omits them, they are removed at once, unless they may be needed
+// count as added. If the new target omits them, they are removed immediately, unless they may be needed
 // for a repair. Then they count as original replicas, as in Kafka.
 func (p *Plan) AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
