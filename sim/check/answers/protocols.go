@@ -41,9 +41,10 @@ func (s storedProtocols) onResponse(by coordinatorProcess, req kmsg.Request, res
 }
 
 // mayExclude reports whether a coordinator may have loaded a protocol that a request does not offer.
-func (s storedProtocols) mayExclude(by coordinatorProcess, req *kmsg.JoinGroupRequest) bool {
+// If reloads is set, that includes the process that selected the protocol.
+func (s storedProtocols) mayExclude(by coordinatorProcess, reloads bool, req *kmsg.JoinGroupRequest) bool {
 	return slices.ContainsFunc(slices.Sorted(maps.Keys(s[req.Group])), func(name string) bool {
 		offered := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return p.Name == name })
-		return !offered && s[req.Group][name] != by
+		return !offered && (reloads || s[req.Group][name] != by)
 	})
 }

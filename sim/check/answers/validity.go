@@ -135,7 +135,9 @@ func (v *validity) mayReject(e *requests.Exchange, req kmsg.Request, code int16)
 		// A mirror topic needs a metadata version that a new cluster may not have reached yet.
 		return len(v.Plan.Mirrors) > 0 && code == kerr.UnsupportedVersion.Code
 	case *kmsg.JoinGroupRequest:
-		return code == kerr.InconsistentGroupProtocol.Code && v.protocols.mayExclude(v.coordinatorOf(e), req)
+		// A coordinator loads its groups again if a record that it has appended is not committed.
+		reloads := v.Plan.Cluster.Buggify != nil && slices.Contains(v.Plan.Cluster.Buggify.Points, "forsake-append")
+		return code == kerr.InconsistentGroupProtocol.Code && v.protocols.mayExclude(v.coordinatorOf(e), reloads, req)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		// franz-go omits the instance ID when a static member leaves, which Kafka rejects too.
 		const epochLeaveStatic = -2

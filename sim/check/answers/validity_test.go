@@ -54,15 +54,17 @@ func TestLoadedGroupMayRejectAMemberWithoutItsStoredProtocol(t *testing.T) {
 	for name, c := range map[string]struct {
 		node              int
 		offered, replaced string
+		point             string
 		want              []string
 	}{
-		"another coordinator":      {2, "sticky", "", nil},
-		"the same coordinator":     {1, "sticky", "", []string{"valid-rejected"}},
-		"the protocol is offered":  {2, "range", "", []string{"valid-rejected"}},
-		"the record was rewritten": {2, "sticky", "sticky", []string{"valid-rejected"}},
+		"another coordinator":      {2, "sticky", "", "roll-early", nil},
+		"the same coordinator":     {1, "sticky", "", "roll-early", []string{"valid-rejected"}},
+		"a failed commit":          {1, "sticky", "", "forsake-append", nil},
+		"the protocol is offered":  {2, "range", "", "forsake-append", []string{"valid-rejected"}},
+		"the record was rewritten": {2, "sticky", "sticky", "forsake-append", []string{"valid-rejected"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cluster := newCluster(t, validRequests)
+			cluster := newCluster(t, validRequests, func(p *chaos.Plan) { p.Cluster.Buggify = &chaos.Buggify{Points: []string{c.point}} })
 			join := func(protocols ...string) *kmsg.JoinGroupRequest {
 				req := &kmsg.JoinGroupRequest{Version: 9, Group: "g", ProtocolType: "consumer"}
 				for _, name := range protocols {
