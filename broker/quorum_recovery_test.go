@@ -30,6 +30,17 @@ func (s *site) awaitVoters(observer *machine, want ...int32) {
 	s.await(fmt.Sprint("the voters are ", want), func() bool { return slices.Equal(observer.voters(), want) })
 }
 
+// awaitRollback waits until a starting node has given up the metadata that the quorum has lost. If
+// the node stops for that, it is started again.
+func (s *site) awaitRollback(m *machine) {
+	s.t.Helper()
+	s.await(m.host+" follows or stops", func() bool { return m.ready() || m.failed() != nil })
+	if !m.ready() {
+		m.awaitFailure(controller.ErrSuperseded)
+		s.up(m)
+	}
+}
+
 func TestBrokersAheadOfARestoredControllerRecover(t *testing.T) {
 	// After a restart, the restored controller leads in a term that the lost history has too.
 	for _, restarts := range []int{0, 1, 3} {
@@ -67,11 +78,7 @@ func TestBrokersAheadOfARestoredControllerRecover(t *testing.T) {
 						m.start()
 					}
 					for _, m := range []*machine{a, b} {
-						s.await(m.host+" follows or stops", func() bool { return m.ready() || m.failed() != nil })
-						if !m.ready() {
-							m.awaitFailure(controller.ErrSuperseded)
-							s.up(m)
-						}
+						s.awaitRollback(m)
 						if kept, err := m.disk.List("data/__cluster_metadata.superseded/log"); err != nil || len(kept) == 0 {
 							s.t.Errorf("%s has not kept a copy of its metadata: %v", m.host, err)
 						}

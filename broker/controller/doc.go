@@ -77,7 +77,8 @@
 //     (metadata/history.go). A node whose branch and version the quorum lacks is ahead of a
 //     restore.
 //   - Floors. After metadata was lost, the controller skips the leader epochs and producer IDs that
-//     logs and clients may still have (decide/rollback.go).
+//     logs and clients may still have (decide/rollback.go). Replicas compare the records of the
+//     epochs below the floor, which may have been assigned again before the loss was known.
 //   - Probation. A controller whose process is new waits briefly for the running brokers. If one is
 //     ahead, it distrusts every ISR and has all logs compared (probation.go).
 //   - Generations. A recovered quorum starts a new range of Raft terms, which old voters can't

@@ -168,7 +168,7 @@ func (c *Controller) stopAhead() {
 	}
 	c.supersede(fmt.Errorf("%w: the quorum's log went backwards, as after a restore from a backup, and lacks changes that this node has applied "+
 		"(up to version %d). To keep them, %s and run `odradek quorum recover --data %s`. To give them up and follow the quorum, "+
-		"start this node again", ErrSuperseded, c.Current().Version, keep, c.cfg.Dir))
+		"start this node again: it then sets aside the records that the current leaders lack", ErrSuperseded, c.Current().Version, keep, c.cfg.Dir))
 }
 
 // supersede stops the node, and records that the metadata log must be reset at the next start.

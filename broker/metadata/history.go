@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 )
 
 // A version alone does not identify an image. A quorum that is restored from a backup reuses the
@@ -72,4 +73,25 @@ func (i *Image) StartBranch(id string) []Record {
 		records = append(records, &ConfigRecord{Resource: historyResource, Key: key, Remove: true})
 	}
 	return records
+}
+
+// floorResource is the config resource that stores the LeaderEpochFloor, under floorKey.
+var floorResource = ConfigResource{Type: 66}
+
+const floorKey = "leader.epoch"
+
+// LeaderEpochFloor returns a leader epoch above all that were in metadata which the quorum has lost,
+// or 0 if no node has reported a loss. The epochs below it may have been assigned twice.
+func (i *Image) LeaderEpochFloor() int32 {
+	value, stored := i.Config(floorResource)[floorKey]
+	if !stored {
+		return 0
+	}
+	floor, _ := strconv.ParseInt(value, 10, 32) // only LeaderEpochFloorRecord writes it
+	return int32(floor)
+}
+
+// LeaderEpochFloorRecord returns the record that sets the LeaderEpochFloor.
+func LeaderEpochFloorRecord(floor int32) Record {
+	return &ConfigRecord{Resource: floorResource, Key: floorKey, Value: strconv.Itoa(int(floor))}
 }

@@ -23,7 +23,8 @@
 // # Invariants
 //
 //   - A leader writes each offset at most once per epoch. Two logs that have the same epoch at an
-//     offset therefore agree up to that offset, apart from retention and compaction.
+//     offset therefore agree up to that offset, apart from retention and compaction. Only a
+//     rollback of the metadata breaks this rule, and followers then compare records (reused.go).
 //   - Every replica that the controller might consider in sync has all committed records. While an
 //     ISR change is in flight, the high watermark therefore waits for the members of both the old
 //     and the new set. A follower joins only when it has reached both the high watermark and the

@@ -42,7 +42,8 @@ type FetchRequest struct {
 	// AllowFollower lets a consumer read from a follower (KIP-392). It is set for Fetch version 11
 	// and later.
 	AllowFollower bool
-	// Repair marks the fetch of a replica that repairs its own log. Only Offset and MaxBytes apply.
+	// Repair marks the fetch of a replica that repairs its own log. Only Offset and MaxBytes apply,
+	// and CurrentLeaderEpoch if it is positive.
 	Repair bool
 	// ReplacedLog names the log that a repair fetch reads, if that is not the current one.
 	ReplacedLog string
@@ -110,6 +111,9 @@ func (r *FetchRequest) fromFollower() bool { return r.ReplicaID >= 0 }
 // A follower that reads while the leader steps down and truncates may receive batches of the next
 // epoch. It rejects them by their leader epoch; see follower.go.
 func (p *Partition) Fetch(req FetchRequest) FetchResult {
+	if req.Repair && req.CurrentLeaderEpoch > 0 {
+		return p.serveComparison(&req)
+	}
 	if req.Repair {
 		return p.repairer.serveRepair(&req)
 	}

@@ -33,7 +33,8 @@ var errUnknownBroker = errors.New("broker is not registered")
 // one request in flight at a time:
 //
 //  1. Apply the partitions that were assigned or removed (inbox).
-//  2. Sync the logs that require it, because a fetch offset acknowledges all earlier records.
+//  2. Compare (reused.go) and sync the logs that require it, because a fetch offset acknowledges
+//     all earlier records.
 //  3. Send the positions that have changed since the last request (session). The leader holds the
 //     request until it has something new, for at most replica.fetch.wait.max.ms, or longer if the
 //     fetcher is idle (idleTracker).
@@ -82,7 +83,7 @@ func (f *fetcher) run() {
 			f.sleep(f.session.untilRetry(now, time.Hour))
 			continue
 		}
-		err := f.round(f.session.untilRetry(now, f.waitMax()))
+		err := f.round()
 		if err == nil {
 			f.backoff = 0
 			continue
@@ -117,10 +118,14 @@ func nextBackoff(backoff, limit time.Duration) time.Duration {
 }
 
 // round sends one fetch request and applies the response.
-func (f *fetcher) round(wait time.Duration) error {
+func (f *fetcher) round() error {
 	if err := f.connect(); err != nil {
 		return err
 	}
+	if err := f.compareDue(); err != nil {
+		return err
+	}
+	wait := f.session.untilRetry(time.Now(), f.waitMax())
 	f.session.syncDue()
 	cfg := &f.manager.cfg
 	req := f.session.request(time.Now())

@@ -28,8 +28,11 @@ type peer struct {
 	id        int32
 	// replacedLog names the log that is read, if that is not the node's current one.
 	replacedLog string
+	// leaderEpoch, if positive, makes reads fail unless the node leads in that epoch.
+	leaderEpoch int32
 	// onReplacedLog is called for each replaced log that a response to read lists.
 	onReplacedLog func(id int32, name string)
+	start         int64      // the start offset of the log, as of the last read
 	empty         bool       // the node's current log has no committed record from the last offset that was read
 	conn          *wire.Conn // nil until the first read
 	failure       error      // connection error; no reconnect is tried during this repair attempt
@@ -51,6 +54,7 @@ func (s *peer) read(ctx context.Context, offset int64) (batches []byte, resume i
 	for _, name := range wire.ReplacedLogsOf(part) {
 		s.onReplacedLog(s.id, name)
 	}
+	s.start = part.LogStartOffset
 	s.empty = s.replacedLog == "" && max(part.HighWatermark, part.DivergingEpoch.EndOffset) <= offset
 	switch err := kerr.ErrorForCode(part.ErrorCode); {
 	case err == nil:
@@ -111,6 +115,9 @@ func (s *peer) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponse, er
 	maxBytes := int32(s.partition.manager.copyBytes())
 	part := kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = s.partition.index, offset, maxBytes
+	if s.leaderEpoch > 0 {
+		part.CurrentLeaderEpoch = s.leaderEpoch
+	}
 	topic := kmsg.NewFetchRequestTopic()
 	topic.TopicID, topic.Partitions = s.partition.topicID, []kmsg.FetchRequestTopicPartition{part}
 	req := kmsg.NewPtrFetchRequest()

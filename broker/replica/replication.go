@@ -18,8 +18,9 @@ type replication struct {
 	leaderID, leaderEpoch int32
 	// minLeaderEpoch is the earliest leader epoch in which this replica may lead: see resign.
 	minLeaderEpoch int32
-	// leaderlessEpoch is the last leader epoch in which the partition is known to have had no leader.
-	// A later leader may lack committed records of earlier epochs.
+	// leaderlessEpoch is the last leader epoch in which the partition is known to have had no leader,
+	// or its first after a rollback of the metadata. A later leader may lack committed records of
+	// earlier epochs.
 	leaderlessEpoch int32
 	// lead is set if and only if the replica is online and leaderID is this node.
 	lead *leaderState

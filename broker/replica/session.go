@@ -39,6 +39,8 @@ type sessionPartition struct {
 	at position
 	// known is set if the partition is in the leader's session.
 	known bool
+	// compared is set once the log is known to need no comparison with the leader's (reused.go).
+	compared bool
 	// queued is set if the partition is in session.due.
 	queued bool
 	// retryAt is when the partition leaves session.delayed. It is zero if it is not delayed.
@@ -73,7 +75,7 @@ func (s *session) change(p *Partition, fetch bool) {
 		s.partitions[key] = fe
 		s.requeue(fe)
 	case fe != nil:
-		fe.partition = p
+		fe.partition, fe.compared = p, false
 		fe.backoff = 0
 		s.undelay(fe)
 		s.requeue(fe)
@@ -190,7 +192,7 @@ func (s *session) request(now time.Time) *kmsg.FetchRequest {
 	for i, fe := range s.due {
 		s.due[i] = nil
 		fe.queued = false
-		if s.partitions[fe.partition.key()] != fe {
+		if s.partitions[fe.partition.key()] != fe || !fe.retryAt.IsZero() {
 			continue
 		}
 		at, ok := fe.partition.followerPosition(s.source)

@@ -16,7 +16,8 @@ const repairTag = 0x726570
 // A receiver that supports the tag requires the permissions of a follower. It serves the request
 // from any replica, up to the log end offset, and verifies the records first. If the offset is in a
 // damaged range, it returns CORRUPT_MESSAGE, and puts the end of that range in the diverging
-// epoch's end offset field.
+// epoch's end offset field. If the request has a positive current leader epoch, only the leader of
+// that epoch serves it.
 //
 // A receiver that does not support the tag treats the request as a consumer's fetch, which has no
 // effect on replication.

@@ -468,6 +468,12 @@ var Bugs = []Bug{
 		Cause: "only a timer started the next attempt, and its delay had doubled while the node was down",
 		Fixed: "replica: retry a repair when the partition's replicas change",
 	},
+	{
+		Name:  "leader-epoch-reused",
+		Seen:  "in-sync replicas have different records at the same offsets after the controller was restored from a backup",
+		Cause: "the restored quorum assigned a leader epoch again before a broker with newer metadata returned, and followers compared only epochs",
+		Fixed: "replica: compare the records of epochs that may have been reused",
+	},
 }
 
 // Plan reads the plan that shows the bug.

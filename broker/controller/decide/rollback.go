@@ -36,13 +36,17 @@ func (f Floor) Max(other Floor) Floor {
 	return Floor{max(f.LeaderEpoch, other.LeaderEpoch), max(f.ProducerID, other.ProducerID)}
 }
 
-// RaiseTo raises the leader epochs of all partitions and the next producer ID to a floor.
+// RaiseTo raises the leader epochs of all partitions and the next producer ID to a floor. It also
+// records the floor of the epochs, because they may have been assigned again before it was known.
 func (p *Plan) RaiseTo(floor Floor) {
 	defer p.expect(raisedTo(floor))()
 	if next := min(floor.ProducerID, producerIDFloorMax); next > p.image().NextProducerID {
 		p.add(&metadata.ProducerIDsRecord{Next: next})
 	}
 	epoch := min(floor.LeaderEpoch, leaderEpochMax)
+	if epoch > p.image().LeaderEpochFloor() {
+		p.add(metadata.LeaderEpochFloorRecord(epoch))
+	}
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if partition.LeaderEpoch < epoch {
