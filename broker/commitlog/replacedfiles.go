@@ -32,7 +32,7 @@ func (l *Log) CompareFiles(ctx context.Context) error {
 		l.mu.RUnlock()
 		switch {
 		case !current: // compare its successor
-		case errors.Is(err, fs.ErrNotExist), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, ErrFileReplaced):
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, io.EOF), errors.Is(err, ErrFileReplaced):
 			return fmt.Errorf("%s: %w", segmentName(s.base, logSuffix), ErrFileReplaced)
 		case err != nil:
 			return err
@@ -59,12 +59,13 @@ func (s *pinnedSegment) compareWith(ctx context.Context, named io.ReaderAt) erro
 	own, other := make([]byte, min(s.size, scanWindow)), make([]byte, min(s.size, scanWindow))
 	for at := int64(0); at < s.size && ctx.Err() == nil; at += scanWindow {
 		n := min(s.size-at, scanWindow)
-		if _, err := io.ReadFull(io.NewSectionReader(s.file, at, n), own[:n]); err != nil {
+		if readFull(s.file, own[:n], at) != nil {
 			return nil // the scrub records that as damage
 		}
-		if _, err := io.ReadFull(io.NewSectionReader(named, at, n), other[:n]); err != nil && err != io.EOF {
+		if err := readFull(named, other[:n], at); err != nil {
 			return err
-		} else if err != nil || !bytes.Equal(own[:n], other[:n]) {
+		}
+		if !bytes.Equal(own[:n], other[:n]) {
 			return ErrFileReplaced
 		}
 	}
