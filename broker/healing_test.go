@@ -281,7 +281,7 @@ func (s *site) reassign(topic string, replicas ...int32) {
 }
 
 func TestReplicaThatWasGivenUpKeepsItsRecords(t *testing.T) {
-	for _, running := range []bool{false, true} {
+	for _, cause := range []string{"node down", "unreadable log", "no permission"} {
 		onSite(t, []int{9}, func(s *site) {
 			s.settings["min.insync.replicas"] = "1"
 			a, b := s.add(1, "broker"), s.add(2, "broker")
@@ -291,24 +291,33 @@ func TestReplicaThatWasGivenUpKeepsItsRecords(t *testing.T) {
 			s.write("t", 0, 5)
 			s.write("moved", 0, 5)
 			s.down(a)
-			if running { // with a log that can't be opened
+			switch cause {
+			case "unreadable log":
 				testutil.Must(s.t, a.disk.MkdirAll(fmt.Sprintf("data/t-0/%020d.log", 5)))
+				s.up(a)
+			case "no permission":
+				a.disk.SetHook(func(op memenv.Op) error {
+					if strings.HasPrefix(op.Name, "data/t-0/") || op.Kind == memenv.OpList && op.Name == "data/t-0" {
+						return fs.ErrPermission
+					}
+					return nil
+				})
 				s.up(a)
 			}
 			s.reassign("moved", 2)
 			s.reassign("t", 2)
 			time.Sleep(10 * time.Second) // node 2 creates its log
 			s.electUnclean("t")
-			if !running {
+			if cause == "node down" {
 				s.up(a)
 			}
 			time.Sleep(10 * time.Second)
 			found := a.broker.replicas.Problems()
 			if len(found) != 1 || found[0].Kind != problem.StrayLog || !strings.HasPrefix(found[0].Detail, "t-0.") {
-				s.t.Fatalf("running %t: the node reports %+v, want only a stray log of t-0", running, found)
+				s.t.Fatalf("%s: the node reports %+v, want only a stray log of t-0", cause, found)
 			}
 			if info, err := a.disk.Stat(fmt.Sprintf("data/%s/%020d.log", found[0].Detail, 0)); err != nil || info.Size == 0 {
-				s.t.Errorf("running %t: the kept segment has %d bytes, error %v", running, info.Size, err)
+				s.t.Errorf("%s: the kept segment has %d bytes, error %v", cause, info.Size, err)
 			}
 		})
 	}

@@ -214,7 +214,11 @@ func (o *opener) keepRemoved() error {
 			o.manager.cfg.Logger.Warn("closing a removed log failed", "partition", o.String(), "error", err)
 		}
 	}
-	return o.manager.freeName(o.dir, reasonPassedOver)
+	err := o.manager.freeName(o.dir, reasonPassedOver)
+	if errors.Is(err, fs.ErrPermission) { // renaming it needs no access to its files
+		return o.manager.setAside(o.dir, commitlog.Contents{Log: true, Used: true}, reasonPassedOver)
+	}
+	return err
 }
 
 // setAside renames a directory to end in "-stray", and logs a warning.
