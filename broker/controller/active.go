@@ -251,7 +251,7 @@ func (a *active) guard(plan *decide.Plan, decision func()) bool {
 }
 
 // decideBeforeRequests adds the changes that must precede a batch's requests to the plan, such as
-// initializing a new cluster. It reports whether it cleared all ISRs because the metadata was
+// initializing a new cluster. It reports whether it cleared ISRs because the metadata was
 // rolled back (see decideRollback).
 func (a *active) decideBeforeRequests(plan *decide.Plan, batch []*pending, now time.Time) (distrusted bool) {
 	a.guard(plan, func() {
@@ -420,11 +420,12 @@ func (a *active) afterCommit(batch metadata.Batch) {
 	a.balancer.committed(batch)
 	members, partitions := false, false
 	for _, record := range batch.Records {
-		switch record.(type) {
+		switch record := record.(type) {
 		case *metadata.BrokerRecord, *metadata.BrokerStateRecord, *metadata.RemoveBrokerRecord, *metadata.VotersRecord:
 			members = true
 		case *metadata.PartitionRecord:
 			partitions = true
+			a.probation.observeChange(a.c.Current(), record)
 		}
 	}
 	if members {

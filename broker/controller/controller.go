@@ -67,6 +67,7 @@ type Controller struct {
 	// marker file (see replaced.go).
 	lastEpoch  int64
 	reinstated bool
+	newMember  bool
 	// unverified is the current value of brokerState.Unverified.
 	unverified   atomic.Bool
 	returnedDirs []metadata.UUID
@@ -246,7 +247,7 @@ func (c *Controller) openQuorum() error {
 	if err != nil {
 		return err
 	}
-	if !hasMetadata && c.identity.cluster() != "" && !c.rejoin.inProgress() {
+	if c.newMember = !hasMetadata && !c.rejoin.inProgress(); c.newMember && c.identity.cluster() != "" {
 		return fmt.Errorf("%w: %s names cluster %s, but the metadata log in %s is missing%s. Restore it from a backup. If other controllers "+
 			"have the cluster's metadata, delete %s: the node then joins them as a new member. Otherwise, deleting it creates a new cluster "+
 			"without the existing topics, whose logs are kept as stray logs",
@@ -503,6 +504,9 @@ func (c *Controller) Intact() bool { return c.state.intact }
 // StoppedCleanly reports whether the node's previous process closed all logs, so that the node
 // registers without metadata.UnverifiedLogs.
 func (c *Controller) StoppedCleanly() bool { return c.state.wasClean && !c.unverified.Load() }
+
+// IsNewMember reports whether the node has started without metadata, and did not give it up itself.
+func (c *Controller) IsNewMember() bool { return c.newMember }
 
 // Incarnation returns the random ID of this process.
 func (c *Controller) Incarnation() metadata.UUID { return c.incarnation }

@@ -80,7 +80,8 @@
 //     logs and clients may still have (decide/rollback.go). Replicas compare the records of the
 //     epochs below the floor, which may have been assigned again before the loss was known.
 //   - Probation. A controller whose process is new waits briefly for the running brokers. If one is
-//     ahead, it distrusts every ISR and has all logs compared (probation.go).
+//     ahead, it has the logs of all partitions compared that have had no leader since the restore
+//     (probation.go).
 //   - Generations. A recovered quorum starts a new range of Raft terms, which old voters can't
 //     enter (generation.go).
 //

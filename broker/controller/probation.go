@@ -9,22 +9,60 @@ import (
 	"odradek/broker/metadata"
 )
 
-// probation is the period after a leader election in which the active controller checks whether its
-// metadata was restored from a backup. It applies only if no earlier leader has registered this
-// leader's process.
+// probation is the state with which the active controller handles metadata that was restored from a
+// backup.
 //
 // Restored metadata may list replicas as in sync that have since fallen behind, and a single
 // election from such an ISR loses records. Only a node with newer metadata can reveal the restore.
-// So the controller first waits briefly for requests from the running brokers. If any broker has
-// newer metadata, the controller clears all ISRs, and elects leaders by comparing the replicas'
-// logs (decide.Plan.DistrustISRs).
+// So a controller whose process no earlier leader has registered first waits briefly for requests
+// from the running brokers. If any broker has newer metadata, the controller clears the ISRs, and
+// elects leaders by comparing the replicas' logs (decide.Plan.DistrustISRs).
 //
-// The controller never does that after the probation. By then, the leaders that it elected may have
-// acknowledged new records, and a log from before the restore could overwrite them.
+// It never does that for a partition that may have acknowledged records since the restore, because a
+// log from before the restore could overwrite them. That is the case if:
+//
+//   - this controller has made a newly registered process its leader;
+//   - it has a leader after the probation period, when the sessions from the backup have expired;
+//   - any broker has registered with an earlier controller since the restore. The metadata does not
+//     show which partitions had a leader then.
 type probation struct {
-	until time.Time // zero without a probation, and after DistrustISRs
+	until time.Time // the end of the probation period, or zero
+	// firstVersion is the metadata version at which this controller was elected, and lastRegistration
+	// is that of the last registration of a broker before.
+	firstVersion, lastRegistration uint64
+	// unused has the partitions that are not known to have had a leader since a restore.
+	unused map[partitionKey]bool
 	// rolledBack is set when a node has shown that the quorum has lost committed metadata.
 	rolledBack bool
+}
+
+func newProbation(image *metadata.Image) probation {
+	p := probation{firstVersion: image.Version, unused: map[partitionKey]bool{}}
+	for _, broker := range image.Brokers {
+		if broker.Serves() {
+			p.lastRegistration = max(p.lastRegistration, min(uint64(broker.Epoch), image.Version))
+		}
+	}
+	for topic := range image.AllTopics() {
+		for index := range topic.Partitions {
+			p.unused[partitionKey{topic.ID, int32(index)}] = true
+		}
+	}
+	return p
+}
+
+// observeLoss handles the history of a node that has had metadata which the quorum lacks.
+func (p *probation) observeLoss(image *metadata.Image, lost metadata.History) {
+	if p.rolledBack = true; lost.Lacks(image, p.lastRegistration) {
+		p.unused = nil
+	}
+}
+
+// observeChange handles a committed change of a partition.
+func (p *probation) observeChange(image *metadata.Image, change *metadata.PartitionRecord) {
+	if leader := image.Brokers[change.Partition.Leader]; leader != nil && uint64(leader.Epoch) > p.firstVersion {
+		delete(p.unused, partitionKey{change.TopicID, change.Index})
+	}
 }
 
 // beginProbation starts the probation period (see probation), unless an earlier leader has
@@ -32,6 +70,7 @@ type probation struct {
 // unfenced broker has sent a heartbeat or registration, or is known to be dead. It waits for at
 // most bootstrapGrace.
 func (a *active) beginProbation(image *metadata.Image) (held []*pending) {
+	a.probation = newProbation(image)
 	if self := image.Brokers[a.c.cfg.NodeID]; self != nil && self.IncarnationID == a.c.incarnation {
 		return nil
 	}
@@ -71,21 +110,30 @@ func (a *active) beginProbation(image *metadata.Image) (held []*pending) {
 }
 
 // decideRollback adds the changes that are needed after a metadata rollback to a plan. It skips the
-// leader epochs and producer IDs that the batch's requests report as used (see decide.Floor). If a
-// rollback is detected during the probation period, it also clears all ISRs, so that the replicas'
-// logs are compared before leaders are elected. It reports whether it cleared the ISRs.
+// leader epochs and producer IDs that the batch's requests report as used (see decide.Floor). When
+// a rollback is detected, it also clears the ISRs that the probation allows, so that the replicas'
+// logs are compared before leaders are elected. It reports whether it did.
 func (a *active) decideRollback(plan *decide.Plan, batch []*pending, now time.Time) (distrusted bool) {
 	for _, p := range batch {
-		if s, ok := historyReportOf(p.req); ok && s.floor != (decide.Floor{}) {
-			plan.RaiseTo(s.floor)
-			a.probation.rolledBack = a.probation.rolledBack || s.floor.LeaderEpoch > 0
+		s, ok := historyReportOf(p.req)
+		if !ok || s.floor == (decide.Floor{}) {
+			continue
+		}
+		plan.RaiseTo(s.floor)
+		if s.gaveUp {
+			plan.RecordFloor(s.node, s.floor)
+		}
+		if s.floor.LeaderEpoch > 0 {
+			a.probation.observeLoss(a.c.Current(), s.history)
 		}
 	}
-	if !a.probation.rolledBack || now.After(a.probation.until) {
+	if !a.probation.rolledBack || len(a.probation.unused) == 0 {
 		return false
 	}
-	a.c.cfg.Logger.Warn("the metadata went back in time: comparing the logs of all partitions before they get leaders")
-	plan.DistrustISRs()
+	a.c.cfg.Logger.Warn("the metadata went back in time: comparing the logs of the partitions that have had no leader since")
+	plan.DistrustISRsOf(func(topicID metadata.UUID, index int32, partition *metadata.Partition) bool {
+		return a.probation.unused[partitionKey{topicID, index}] && (partition.Leader == metadata.NoLeader || !now.After(a.probation.until))
+	})
 	plan.RaiseTo(decide.Floor{ProducerID: producerIDsByClock(now)})
 	return true
 }

@@ -54,7 +54,7 @@ func FuzzRecoveryMessages(f *testing.F) {
 	if got, err := parsePeerState(peer.append(nil)); err != nil || got != peer {
 		f.Fatalf("got %+v and %v, want %+v", got, err, peer)
 	}
-	own := historyReport{"c", 7, metadata.Position{Version: 9, Branch: "b"}, decide.Floor{LeaderEpoch: 1, ProducerID: 2}}
+	own := historyReport{"c", 7, metadata.Position{Version: 9, Branch: "b"}, decide.Floor{LeaderEpoch: 1, ProducerID: 2}, "1=b,", true, 0}
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	own.attach(&req.UnknownTags)
 	if got, ok := historyReportOf(req); !ok || got != own {

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,8 @@ var ErrSuperseded = errors.New("controller: this node's metadata is superseded")
 // historyReport:
 //
 //	cluster ID COMPACT_STRING, term INT64, version INT64, branch COMPACT_STRING,
-//	leader epoch floor INT32, producer ID floor INT64
+//	leader epoch floor INT32, producer ID floor INT64,
+//	history COMPACT_STRING, gave up BOOLEAN (both absent up to release 0.3.0)
 const historyTag = 1<<20 + 1
 
 // diverged is the error with which the active controller rejects a registration or heartbeat from a
@@ -62,29 +64,39 @@ type historyReport struct {
 	term      uint64
 	position  metadata.Position
 	floor     decide.Floor // zero unless metadata was lost
+	// history is the one that the node has given up if gaveUp is set, and otherwise its current one.
+	history metadata.History
+	gaveUp  bool
+	node    int32 // from the request
 }
 
 func (s historyReport) attach(tags *kmsg.Tags) {
 	b := kbin.AppendCompactString(nil, s.clusterID)
 	b = kbin.AppendInt64(kbin.AppendInt64(b, int64(s.term)), int64(s.position.Version))
 	b = kbin.AppendCompactString(b, s.position.Branch)
-	tags.Set(historyTag, kbin.AppendInt64(kbin.AppendInt32(b, s.floor.LeaderEpoch), s.floor.ProducerID))
+	b = kbin.AppendInt64(kbin.AppendInt32(b, s.floor.LeaderEpoch), s.floor.ProducerID)
+	tags.Set(historyTag, kbin.AppendBool(kbin.AppendCompactString(b, string(s.history)), s.gaveUp))
 }
 
 // historyReportOf returns the report in a registration or heartbeat. ok is false for other
 // requests, and for those from earlier releases.
 func historyReportOf(req kmsg.Request) (s historyReport, ok bool) {
 	var r kbin.Reader
+	var node int32
 	switch req := req.(type) {
 	case *kmsg.BrokerRegistrationRequest:
-		r.Src = tagged(&req.UnknownTags, historyTag)
+		node, r.Src = req.BrokerID, tagged(&req.UnknownTags, historyTag)
 	case *kmsg.BrokerHeartbeatRequest:
-		r.Src = tagged(&req.UnknownTags, historyTag)
+		node, r.Src = req.BrokerID, tagged(&req.UnknownTags, historyTag)
 	}
 	s = historyReport{
 		clusterID: r.CompactString(), term: uint64(r.Int64()),
 		position: metadata.Position{Version: uint64(r.Int64()), Branch: r.CompactString()},
 		floor:    decide.Floor{LeaderEpoch: r.Int32(), ProducerID: r.Int64()},
+		node:     node,
+	}
+	if len(r.Src) > 0 {
+		s.history, s.gaveUp = metadata.History(r.CompactString()), r.Bool()
 	}
 	return s, r.Ok()
 }
@@ -100,7 +112,11 @@ func tagged(tags *kmsg.Tags, wanted uint32) (content []byte) {
 }
 
 func (c *Controller) historyReport() historyReport {
-	return historyReport{clusterID: c.identity.cluster(), term: c.raft.CurrentTerm(), position: c.Current().Position(), floor: c.rejoin.pendingFloor()}
+	image, lost := c.Current(), c.rejoin.pending()
+	return historyReport{
+		clusterID: c.identity.cluster(), term: c.raft.CurrentTerm(), position: image.Position(),
+		floor: lost.Floor, history: cmp.Or(lost.History, image.History()), gaveUp: lost.History != "",
+	}
 }
 
 // rejectIfDiverged rejects a request from a node whose metadata history differs from this
@@ -128,7 +144,8 @@ func (a *active) rejectIfDiverged(p *pending) bool {
 	case a.c.Current().Contains(s.position):
 		return false
 	default:
-		code, a.probation.rolledBack = diverged, true
+		code = diverged
+		a.probation.observeLoss(image, s.history)
 		// Raise the floor here, because the rejected node may not return soon to request that.
 		a.c.rejoin.raise(s.floor.Max(decide.Floor{ProducerID: producerIDsByClock(time.Now())}))
 		a.c.cfg.Logger.Error("a node has metadata that the quorum lacks: the quorum's log went backwards, as after a restore from a backup",

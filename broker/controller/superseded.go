@@ -12,6 +12,7 @@ import (
 
 	"odradek/broker/controller/decide"
 	"odradek/broker/env"
+	"odradek/broker/metadata"
 )
 
 const (
@@ -46,6 +47,8 @@ type rejoinState struct {
 	// node only has to report Floor to the active controller.
 	Step  string       `json:"step,omitempty"`
 	Floor decide.Floor `json:"floor"`
+	// History is that of the discarded metadata. It is empty if the node has discarded none.
+	History metadata.History `json:"history,omitempty"`
 }
 
 // The steps with which a starting node discards its metadata log, before it opens the quorum's
@@ -77,7 +80,8 @@ func openRejoin(disk env.Disk, dir string, logger *slog.Logger) (*rejoin, error)
 		if err := copyStores(r.disk, r.dir); err != nil {
 			return nil, err
 		}
-		r.state = rejoinState{Step: stepReset, Floor: r.state.Floor.Max(r.floorOfLog())}
+		floor, history := r.summarizeLog()
+		r.state = rejoinState{Step: stepReset, Floor: r.state.Floor.Max(floor), History: history}
 		if err := r.save(); err != nil {
 			return nil, err
 		}
@@ -118,7 +122,7 @@ func (r *rejoin) inProgress() bool {
 func (r *rejoin) markSuperseded(floor decide.Floor) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.state = rejoinState{Step: stepCopy, Floor: r.state.Floor.Max(floor)}
+	r.state.Step, r.state.Floor = stepCopy, r.state.Floor.Max(floor)
 	if r.followed {
 		r.state.Step = stepReset
 	}
@@ -131,24 +135,25 @@ func (r *rejoin) markSuperseded(floor decide.Floor) error {
 func (r *rejoin) follow() {
 	r.logger.Warn("the quorum's log went backwards, as after a restore from a backup: following it, and giving up the newer metadata of this node",
 		"copy", path.Join(r.dir, supersededDir))
-	floor, copied := r.floorOfLog(), copyStores(r.disk, r.dir)
+	floor, history := r.summarizeLog()
+	copied := copyStores(r.disk, r.dir)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.state.Floor, r.followed = r.state.Floor.Max(floor), copied == nil
+	r.state.Floor, r.state.History, r.followed = r.state.Floor.Max(floor), history, copied == nil
 	if err := errors.Join(copied, r.save()); err != nil {
 		r.logger.Warn("keeping the superseded metadata failed", "error", err)
 	}
 }
 
-// floorOfLog returns a decide.Floor above all leader epochs and producer IDs in the node's metadata
-// log, including unapplied entries. This log may itself lack the last entries that the quorum lost,
-// so the producer ID is also raised to an estimate from the clock.
-func (r *rejoin) floorOfLog() decide.Floor {
+// summarizeLog returns the history of the node's metadata log, and a decide.Floor above all leader
+// epochs and producer IDs in it, including unapplied entries. This log may itself lack the last entries
+// that the quorum lost, so the producer ID is also raised to an estimate from the clock.
+func (r *rejoin) summarizeLog() (decide.Floor, metadata.History) {
 	log, err := readLog(r.disk, path.Join(r.dir, quorumDir))
 	if err != nil {
 		r.logger.Warn("reading the superseded metadata failed", "error", err)
 	}
-	return decide.FloorOf(log.image).Max(decide.Floor{ProducerID: producerIDsByClock(time.Now())})
+	return decide.FloorOf(log.image).Max(decide.Floor{ProducerID: producerIDsByClock(time.Now())}), log.image.History()
 }
 
 // raise increases the decide.Floor that this node reports in its heartbeats. It doesn't write the
@@ -159,10 +164,11 @@ func (r *rejoin) raise(floor decide.Floor) {
 	r.state.Floor = r.state.Floor.Max(floor)
 }
 
-func (r *rejoin) pendingFloor() decide.Floor {
+// pending returns what the node has yet to report to the active controller.
+func (r *rejoin) pending() rejoinState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.state.Floor
+	return r.state
 }
 
 // finish is called after a successful heartbeat, once the node has the quorum's metadata. accepted
@@ -171,7 +177,7 @@ func (r *rejoin) pendingFloor() decide.Floor {
 func (r *rejoin) finish(accepted decide.Floor) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.state != (rejoinState{Floor: accepted}) {
+	if r.state.Step != "" || r.state.Floor != accepted {
 		return
 	}
 	if r.saved {

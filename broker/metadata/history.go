@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // A version alone does not identify an image. A quorum that is restored from a backup reuses the
@@ -75,23 +76,29 @@ func (i *Image) StartBranch(id string) []Record {
 	return records
 }
 
-// floorResource is the config resource that stores the LeaderEpochFloor, under floorKey.
-var floorResource = ConfigResource{Type: 66}
+// History lists the branches of an image, for a node that has another image. It has the text
+// "version=ID," for each of them.
+type History string
 
-const floorKey = "leader.epoch"
-
-// LeaderEpochFloor returns a leader epoch above all that were in metadata which the quorum has lost,
-// or 0 if no node has reported a loss. The epochs below it may have been assigned twice.
-func (i *Image) LeaderEpochFloor() int32 {
-	value, stored := i.Config(floorResource)[floorKey]
-	if !stored {
-		return 0
+// History returns the branches that the image lists.
+func (i *Image) History() History {
+	var text strings.Builder
+	branches := i.Config(historyResource)
+	for _, key := range slices.Sorted(maps.Keys(branches)) {
+		text.WriteString(strings.TrimLeft(key, "0") + "=" + branches[key] + ",")
 	}
-	floor, _ := strconv.ParseInt(value, 10, 32) // only LeaderEpochFloorRecord writes it
-	return int32(floor)
+	return History(text.String())
 }
 
-// LeaderEpochFloorRecord returns the record that sets the LeaderEpochFloor.
-func LeaderEpochFloorRecord(floor int32) Record {
-	return &ConfigRecord{Resource: floorResource, Key: floorKey, Value: strconv.Itoa(int(floor))}
+// Lacks reports whether h certainly has another branch at a version than the image.
+func (h History) Lacks(i *Image, version uint64) bool {
+	theirs := ""
+	for entry := range strings.SplitSeq(string(h), ",") {
+		text, id, _ := strings.Cut(entry, "=")
+		if first, err := strconv.ParseUint(text, 10, 64); err == nil && first <= version {
+			theirs = id
+		}
+	}
+	own, _ := i.branchAt(version)
+	return own != "" && theirs != "" && own != theirs
 }

@@ -27,6 +27,10 @@ var errForeignBatch = errors.New("fetched batch is from a later leader epoch")
 // errFutureEpoch means that the log ends with a leader epoch that has not started yet.
 var errFutureEpoch = errors.New("the last batch has a later leader epoch than the partition")
 
+// errDeletedUnconfirmed means that the leader has deleted all offsets of a log that may have other
+// records there.
+var errDeletedUnconfirmed = errors.New("the leader has deleted all offsets of this log, and may have had other records there")
+
 // position is the state of a follower's log that it reports in a fetch request.
 type position struct {
 	offset         int64 // log end offset
@@ -95,6 +99,10 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 	p.quotas.recordFetched(len(resp.RecordBatches))
 	if err := p.tiering.checkContinuesTier(resp.LogStartOffset); err != nil {
 		return err
+	}
+	if len(batches) > 0 && at.logStartOffset < at.offset && at.offset == resp.LogStartOffset && record.Batch(batches).BaseOffset() < at.offset {
+		// This log ends within the leader's first batch, whose epoch the leader could not compare.
+		return p.replaceDeleted()
 	}
 	if len(batches) > 0 {
 		err := p.dataDir.checkSpace()
@@ -272,7 +280,8 @@ func (p *Partition) truncate(to int64) error {
 // leader's log:
 //   - If this log ends after the leader's, as after an unclean election, it is truncated.
 //   - If it ends before the leader's starts, retention has deleted the records in between, and this
-//     log is discarded. If they are tiered, it restarts at the tier's end.
+//     log is discarded, or set aside if an election may have passed it over. If they are tiered, it
+//     restarts at the tier's end.
 //   - If its last record has a later epoch than the leader, that epoch is damaged, and no checksum
 //     covers it. The log is fetched again.
 //   - Otherwise the leader's log has changed meanwhile, and the fetch is retried.
@@ -293,6 +302,9 @@ func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd
 			if err := p.tiering.checkSkipsTier(leaderStart); err != nil {
 				return err
 			}
+			if current.logStartOffset < current.offset && p.backup.mayBeOnlyCopy(current.offset-1) {
+				return p.replaceDeleted()
+			}
 			p.manager.cfg.Logger.Info("log ends before the leader's start: fetching from the leader's start", "partition", p.String(), "logEndOffset", current.offset, "leaderStartOffset", leaderStart)
 			sometimes.Reached(sometimes.StartedOver)
 			return p.resetLog(leaderStart)
@@ -302,6 +314,14 @@ func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd
 		}
 		return nil
 	})
+}
+
+// replaceDeleted sets aside a log that ends before the leader's start, and fetches it again. p.mu is
+// held.
+func (p *Partition) replaceDeleted() error {
+	p.opener.deletedByLeader = true
+	p.fetchAgain(errDeletedUnconfirmed)
+	return errDeletedUnconfirmed
 }
 
 // resetLog removes all records and restarts the log at the given offset. p.mu is held.

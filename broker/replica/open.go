@@ -33,12 +33,13 @@ type opener struct {
 		truncated(end int64)
 	}
 
-	attempted   chan struct{} // closed after the first attempt
-	retry       *time.Timer   // nil unless the last attempt failed
-	unreadable  int           // consecutive attempts that failed with errUnreadableLog
-	recoveredAt time.Time     // when the log was last reopened after a loss
-	shortened   shortening
-	passedOver  bool // the log of the removed replica is kept; see Manager.passedOver
+	attempted       chan struct{} // closed after the first attempt
+	retry           *time.Timer   // nil unless the last attempt failed
+	unreadable      int           // consecutive attempts that failed with errUnreadableLog
+	recoveredAt     time.Time     // when the log was last reopened after a loss
+	shortened       shortening
+	deletedByLeader bool // the leader has deleted all offsets of the rejected log
+	passedOver      bool // the log of the removed replica is kept; see Manager.passedOver
 }
 
 // open opens the log and assumes the role that the latest metadata assigns.
@@ -232,8 +233,9 @@ func (o *opener) setAsideRejected(log *commitlog.Log) error {
 	}
 	o.update(func() {
 		o.life.Handle(lifecycle.SetAside, nil)
-		kept.Redundant = o.hasOtherLeader() && o.leaderlessEpoch == 0
-		o.highWatermark = 0
+		kept.Unconfirmed = kept.StartOffset < kept.EndOffset && max(log.EpochAt(kept.EndOffset-1), 0) < o.reusedEpochs()
+		kept.Redundant = o.hasOtherLeader() && (o.leaderlessEpoch == 0 || o.deletedByLeader) && !kept.Unconfirmed
+		o.highWatermark, o.deletedByLeader = 0, false
 		o.compactor.truncated(0)
 	})
 	if dir == "" {

@@ -18,9 +18,8 @@ type replication struct {
 	leaderID, leaderEpoch int32
 	// minLeaderEpoch is the earliest leader epoch in which this replica may lead: see resign.
 	minLeaderEpoch int32
-	// leaderlessEpoch is the last leader epoch in which the partition is known to have had no leader,
-	// or its first after a rollback of the metadata. A later leader may lack committed records of
-	// earlier epochs.
+	// leaderlessEpoch is the last leader epoch in which the partition is known to have had no leader.
+	// A later leader may lack committed records of earlier epochs.
 	leaderlessEpoch int32
 	// lead is set if and only if the replica is online and leaderID is this node.
 	lead *leaderState
@@ -29,6 +28,9 @@ type replication struct {
 	// wasInSync is set if the replica has been in the ISR since this process started, and has lost
 	// no records since then.
 	wasInSync bool
+	// unknownHistory is set if the log has records from before the node joined the quorum, until the
+	// replica is in sync.
+	unknownHistory bool
 	// caughtUp is set if this follower had all committed records after the leader's last response,
 	// and outOfSpace if its disk was too full for the last fetched records.
 	caughtUp, outOfSpace bool
@@ -55,7 +57,7 @@ const (
 // observe returns what reg requires of the online replica on node self.
 func (r *replication) observe(reg *metadata.Partition, self int32) roleChange {
 	if reg.LeaderEpoch >= r.minLeaderEpoch && slices.Contains(reg.ISR, self) {
-		r.wasInSync = true
+		r.wasInSync, r.unknownHistory = true, false
 	}
 	switch {
 	case reg.LeaderEpoch < r.leaderEpoch: // a safeguard: leader epochs come from the metadata alone

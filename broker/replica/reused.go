@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/commitlog"
+	"odradek/broker/metadata"
 	"odradek/broker/record"
 )
 
@@ -20,7 +21,9 @@ import (
 // So a follower outside the ISR whose log ends in such an epoch first compares that epoch's records
 // with the leader's. If the epoch had two leaders, all of its records differ, so the first batch
 // that both logs have decides. The follower then truncates the whole epoch, and compares the one
-// before. If compaction or damage has left no such batch, it fetches the whole log again.
+// before. If retention, compaction or damage has left no such batch, it fetches the whole log again.
+//
+// A node that has lost its own metadata can't report what the quorum lacks, so it compares any epoch.
 
 // comparisonTimeMax limits how long a fetcher starts comparisons before it fetches for its other
 // partitions again.
@@ -35,7 +38,10 @@ var (
 // reusedEpochs returns the leader epoch below which this partition's epochs may have been used
 // twice, or 0. p.mu is held.
 func (p *replicaState) reusedEpochs() int32 {
-	if floor := p.manager.image.Load().LeaderEpochFloor(); floor <= p.registration.LeaderEpoch {
+	if p.unknownHistory {
+		return math.MaxInt32
+	}
+	if floor := p.manager.image.Load().LeaderEpochFloor(metadata.AllNodes); floor <= p.registration.LeaderEpoch {
 		return floor
 	}
 	return 0 // the partition was created after all others were raised to the floor
@@ -44,10 +50,7 @@ func (p *replicaState) reusedEpochs() int32 {
 // compareDue compares the logs that require it before their next fetch, and delays those that may
 // not be fetched yet. If it returns an error, the connection is closed.
 func (f *fetcher) compareDue() error {
-	if f.manager.image.Load().LeaderEpochFloor() == 0 {
-		return nil
-	}
-	deadline := time.Now().Add(comparisonTimeMax)
+	var deadline time.Time
 	for _, fe := range f.session.due {
 		if fe.compared || f.session.partitions[fe.partition.key()] != fe {
 			continue
@@ -56,7 +59,9 @@ func (f *fetcher) compareDue() error {
 		if c, fe.compared = fe.partition.nextComparison(f.source); c == nil {
 			continue
 		}
-		if time.Now().After(deadline) {
+		if now := time.Now(); deadline.IsZero() {
+			deadline = now.Add(comparisonTimeMax)
+		} else if now.After(deadline) {
 			f.session.hold(fe, deadline)
 			continue
 		}
@@ -74,10 +79,9 @@ func (f *fetcher) compareDue() error {
 
 // epochComparison compares the last epoch of a follower's log with the leader's log.
 type epochComparison struct {
-	log    *commitlog.Log
-	at     position
-	start  int64 // of the epoch
-	tiered bool
+	log   *commitlog.Log
+	at    position
+	start int64 // of the epoch
 }
 
 // nextComparison returns the comparison that must precede the next fetch from leader, or nil. done
@@ -94,16 +98,15 @@ func (p *Partition) nextComparison(leader int32) (c *epochComparison, done bool)
 		return nil, true
 	}
 	epoch := p.log.EpochAt(at.offset - 1)
-	if epoch >= p.reusedEpochs() {
+	if epoch < 0 || epoch >= p.reusedEpochs() {
 		return nil, false
 	}
 	_, start := p.log.EpochEndOffset(epoch - 1)
-	return &epochComparison{log: p.log, at: at, start: max(start, at.logStartOffset), tiered: p.isTiered()}, false
+	return &epochComparison{log: p.log, at: at, start: max(start, at.logStartOffset)}, false
 }
 
-// run returns nil if the follower may fetch: the epoch is the same in both logs, or the leader has
-// deleted all of the follower's offsets. Otherwise it returns errEpochReused, errNotComparable or the
-// error of a read from the leader.
+// run returns nil if the epoch is the same in both logs. Otherwise it returns errEpochReused,
+// errNotComparable or the error of a read from the leader.
 func (c *epochComparison) run(ctx context.Context, leader *peer) error {
 	for offset := c.start; offset < c.at.offset; {
 		batches, resume, err := leader.read(ctx, offset)
@@ -114,8 +117,6 @@ func (c *epochComparison) run(ctx context.Context, leader *peer) error {
 			if offset, err = c.compare(batches, offset); !errors.Is(err, errNotComparable) {
 				return err
 			}
-		case leader.start > c.at.offset || leader.start == c.at.offset && !c.tiered:
-			return nil
 		case resume > offset && resume < math.MaxInt64:
 			offset = resume
 		case offset == c.start: // the leader's log ends before the epoch

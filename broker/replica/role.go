@@ -21,7 +21,6 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 	if reg.Leader == metadata.NoLeader {
 		p.leaderlessEpoch = reg.LeaderEpoch
 	}
-	p.leaderlessEpoch = max(p.leaderlessEpoch, p.reusedEpochs())
 	before := p.loadTier()
 	p.configure(settings)
 	if p.life.Online() {

@@ -49,10 +49,12 @@ type truncation struct {
 	EndOffset     int64 `json:"end_offset"`
 	HighWatermark int64 `json:"high_watermark"`
 	// Refetched is set for a whole log that was replaced by a copy of the leader's. Redundant is set
-	// too unless the partition is known to have been leaderless, so that the leader may lack records.
-	Refetched bool      `json:"refetched,omitempty"`
-	Redundant bool      `json:"redundant,omitempty"`
-	Time      time.Time `json:"time"`
+	// too unless the leader may lack records that it has not deleted, as after the partition was leaderless.
+	Refetched bool `json:"refetched,omitempty"`
+	Redundant bool `json:"redundant,omitempty"`
+	// Unconfirmed is set for a replaced log that ends in a leader epoch that may have been used twice.
+	Unconfirmed bool      `json:"unconfirmed,omitempty"`
+	Time        time.Time `json:"time"`
 }
 
 // truncations are the "-truncated" directories of a data directory, by path.
@@ -113,10 +115,16 @@ type truncationBackup struct {
 // setAsideBefore must be called before the log is truncated to the offset to. It is like setAside
 // for the records that may be committed. b.mu is held.
 func (b *truncationBackup) setAsideBefore(to int64) error {
-	if to = max(to, b.log.StartOffset()); to >= b.highWatermark && b.log.EpochAt(to) >= b.leaderlessEpoch {
+	if to = max(to, b.log.StartOffset()); to >= b.highWatermark && !b.mayBeOnlyCopy(to) {
 		return nil
 	}
 	return b.setAside(to, b.log.EndOffset())
+}
+
+// mayBeOnlyCopy reports whether the record at offset may have been committed although the leader never
+// had it. b.mu is held.
+func (b *truncationBackup) mayBeOnlyCopy(offset int64) bool {
+	return b.log.EpochAt(offset) < max(b.leaderlessEpoch, b.reusedEpochs())
 }
 
 // setAside returns nil if the records in [from, end) may be discarded. If they must first be copied
@@ -294,7 +302,7 @@ func (d *logDir) truncatedProblems() (found []problem.Problem) {
 			Kind: problem.RecordsSetAside, Topic: kept.Topic, Partition: kept.Partition, StartOffset: kept.StartOffset, EndOffset: kept.EndOffset,
 			Detail: fmt.Sprintf("in %s until %s", dir, kept.Time.Add(cfg.TruncatedRetention).Format(time.RFC3339)),
 		}
-		if kept.Refetched {
+		if kept.Refetched && !kept.Unconfirmed {
 			p.Kind = problem.LogSetAside
 		} else if kept.HighWatermark > kept.StartOffset {
 			p.Detail = fmt.Sprintf("committed up to %d; %s", kept.HighWatermark-1, p.Detail)

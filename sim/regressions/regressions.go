@@ -474,6 +474,12 @@ var Bugs = []Bug{
 		Cause: "the restored quorum assigned a leader epoch again before a broker with newer metadata returned, and followers compared only epochs",
 		Fixed: "replica: compare the records of epochs that may have been reused",
 	},
+	{
+		Name:  "lost-history-elected",
+		Seen:  "records that were committed after the controller was restored leave the topic when a broker with newer metadata returns",
+		Cause: "that broker's log had a later leader epoch from the lost metadata, and so superseded the logs of the eligible replicas",
+		Fixed: "controller: keep records that were committed after a restore",
+	},
 }
 
 // Plan reads the plan that shows the bug.

@@ -80,7 +80,7 @@ func TestGuardRejectsOnlyTheViolatingDecision(t *testing.T) {
 		}},
 		{"broker epoch is reused", "controller/registration", func(p *Plan) { p.add(&metadata.BrokerRecord{Broker: *p.image().Brokers[3]}) }},
 		{"config of an unknown topic", "controller/config-of-existing-topic", func(p *Plan) { p.pinTopic("unknown") }},
-		{"rollback keeps the ISRs", "controller/postcondition", func(p *Plan) { p.expect(effect.distrusted)() }},
+		{"rollback keeps the ISRs", "controller/postcondition", func(p *Plan) { p.expect(distrusted(everyISR))() }},
 		{"floor is ignored", "controller/postcondition", func(p *Plan) { p.expect(raisedTo(Floor{LeaderEpoch: 9}))() }},
 		{"topic does not grow", "controller/postcondition", func(p *Plan) { p.expect(grown("t", 4))() }},
 		{"pinned topic is moved", "controller/postcondition", func(p *Plan) {

@@ -111,18 +111,23 @@ func raisedTo(floor Floor) func(effect) string {
 	}
 }
 
-// distrusted is the postcondition of Plan.DistrustISRs.
-func (e effect) distrusted() string {
-	return e.everyPartition("a metadata rollback", func(c partitionEffect) bool {
-		last := nodeSet{c.old.LastKnownLeader}
-		if c.old.Leader != metadata.NoLeader {
-			last = nodeSet{c.old.Leader}
-		} else if len(c.old.ELR) > 0 {
-			last = c.old.ELR
-		}
-		return c.next.Leader == metadata.NoLeader && len(c.next.ISR)+len(c.next.ELR) == 0 && last.has(c.next.LastKnownLeader) &&
-			(c.next.LeaderEpoch-c.old.LeaderEpoch >= lostElectionsMax || c.old.LeaderEpoch > leaderEpochMax)
-	})
+// distrusted is the postcondition of Plan.DistrustISRsOf.
+func distrusted(selected func(metadata.UUID, int32, *metadata.Partition) bool) func(effect) string {
+	return func(e effect) string {
+		return e.everyPartition("a metadata rollback", func(c partitionEffect) bool {
+			if !selected(c.topic.ID, c.index, c.old) {
+				return c.unchanged()
+			}
+			last := nodeSet{c.old.LastKnownLeader}
+			if c.old.Leader != metadata.NoLeader {
+				last = nodeSet{c.old.Leader}
+			} else if len(c.old.ELR) > 0 {
+				last = c.old.ELR
+			}
+			return c.next.Leader == metadata.NoLeader && len(c.next.ISR)+len(c.next.ELR) == 0 && last.has(c.next.LastKnownLeader) &&
+				(c.next.LeaderEpoch-c.old.LeaderEpoch >= lostElectionsMax || c.old.LeaderEpoch > leaderEpochMax)
+		})
+	}
 }
 
 // grown is the postcondition of Plan.growTopic.

@@ -49,9 +49,9 @@ type partitionModel struct {
 
 	// logs holds the replicas' current log reports, by node. It is nil if this election doesn't
 	// compare logs.
-	logs                    map[int32]*ReplicaLog
-	registered, unverified  nodeSet
-	timeout, uncleanTimeout time.Duration
+	logs                          map[int32]*ReplicaLog
+	registered, unverified, ahead nodeSet
+	timeout, uncleanTimeout       time.Duration
 }
 
 // leaderSource is the reason why a replica may lead. It determines what happens to the ELR.
@@ -107,6 +107,9 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 		for _, node := range active {
 			if log := p.settings.Logs(node, topic.ID, index); log != nil && log.PartitionEpoch == old.PartitionEpoch {
 				m.logs[node] = log
+				if mayBeOfLostHistory(image, node, log) {
+					m.ahead = append(m.ahead, node)
+				}
 			}
 		}
 	}
@@ -201,7 +204,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 	switch last := m.old.LastKnownLeader; {
 	case len(eligible.minus(m.unverified)) > 0:
 		if candidate := m.newest(eligible.minus(m.unverified)); !waits(candidate, m.requested, m.timeout) {
-			return m.bestLogs(candidate, reported), fromComparedELR
+			return m.bestLogs(candidate, m.rivals(candidate, reported)), fromComparedELR
 		}
 	case len(eligible) > 0:
 		timeout := m.timeout
@@ -209,7 +212,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 			timeout = m.uncleanTimeout
 		}
 		if candidate := m.newest(eligible); !needsWitness && !waits(candidate, m.requested, timeout) {
-			return m.bestLogs(candidate, reported), fromComparedELR
+			return m.bestLogs(candidate, m.rivals(candidate, reported)), fromComparedELR
 		}
 	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last):
 		timeout := m.timeout
@@ -230,6 +233,14 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		return m.bestLogs(newest, reported), fromAnyReplica
 	}
 	return nil, noSource
+}
+
+// rivals returns the replicas whose logs are compared with that of an ELR member.
+func (m *partitionModel) rivals(candidate int32, reported nodeSet) nodeSet {
+	if m.ahead.has(candidate) {
+		return reported
+	}
+	return reported.minus(m.ahead.minus(m.elr))
 }
 
 // newest returns the first of nodes whose log has the latest epoch and then the most records.

@@ -22,7 +22,9 @@ import (
 //  1. If an ELR member's process has kept running since it was in the ISR, that member is elected
 //     immediately.
 //  2. Otherwise the candidate is elected, unless another replica's log supersedes the candidate's
-//     (see logreport.Report.Supersedes).
+//     (see logreport.Report.Supersedes). A log from before a rollback of the metadata does not
+//     supersede that of an ELR member which was not ahead of the quorum: that member may have
+//     committed other records since.
 //
 // The second rule waits for the reports of all registered replicas, up to a timeout that starts
 // with the candidate's report. If there is no candidate, only an unclean election chooses a leader.
@@ -50,6 +52,8 @@ type recovery struct {
 	registered []int32
 	// unverified lists the running replicas whose nodes did not stop cleanly.
 	unverified []int32
+	// ahead lists the replicas whose logs may have been written under metadata that was lost.
+	ahead []int32
 	// timeout and uncleanTimeout limit the wait for missing log reports (see waitLimit).
 	timeout, uncleanTimeout time.Duration
 }
@@ -88,6 +92,9 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 		}
 		if log := p.settings.Logs(node, topicID, index); log != nil && log.PartitionEpoch == partition.PartitionEpoch {
 			r.logs[node] = log
+			if mayBeOfLostHistory(p.image(), node, log) {
+				r.ahead = append(r.ahead, node)
+			}
 		}
 	}
 	return r
@@ -131,7 +138,9 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 			leader = reported[0]
 		}
 	}
-
+	if len(eligible) > 0 && !slices.Contains(r.ahead, leader) {
+		reported = without(reported, r.ahead)
+	}
 	for _, node := range slices.Concat(eligible, reported) {
 		if r.logs[node].Supersedes(&r.logs[leader].Report) {
 			leader = node

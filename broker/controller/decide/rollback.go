@@ -44,9 +44,7 @@ func (p *Plan) RaiseTo(floor Floor) {
 		p.add(&metadata.ProducerIDsRecord{Next: next})
 	}
 	epoch := min(floor.LeaderEpoch, leaderEpochMax)
-	if epoch > p.image().LeaderEpochFloor() {
-		p.add(metadata.LeaderEpochFloorRecord(epoch))
-	}
+	p.RecordFloor(metadata.AllNodes, floor)
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if partition.LeaderEpoch < epoch {
@@ -56,6 +54,20 @@ func (p *Plan) RaiseTo(floor Floor) {
 			}
 		}
 	}
+}
+
+// RecordFloor records the floor of the metadata that a node has given up.
+func (p *Plan) RecordFloor(node int32, floor Floor) {
+	if epoch := min(floor.LeaderEpoch, leaderEpochMax); epoch > p.image().LeaderEpochFloor(node) {
+		p.add(metadata.LeaderEpochFloorRecord(node, epoch))
+	}
+}
+
+// mayBeOfLostHistory reports whether a node's log may end with records that were written under
+// metadata which the quorum has lost. A partition below the floor was created after the loss.
+func mayBeOfLostHistory(image *metadata.Image, node int32, log *ReplicaLog) bool {
+	floor := image.LeaderEpochFloor(node)
+	return log.UnknownHistory || floor > 0 && log.LastEpoch() < floor && floor <= log.LeaderEpoch
 }
 
 // lostElectionsMax is the number of leader epochs that DistrustISRs skips. It is an assumed upper
@@ -68,10 +80,18 @@ const lostElectionsMax = 1000
 //
 // Each partition later gets a leader by comparing the logs of all replicas (see recovery.go). Its
 // leader epoch skips ahead, past any epoch that the lost metadata may have used.
-func (p *Plan) DistrustISRs() {
-	defer p.expect(effect.distrusted)()
+func (p *Plan) DistrustISRs() { p.DistrustISRsOf(everyISR) }
+
+func everyISR(metadata.UUID, int32, *metadata.Partition) bool { return true }
+
+// DistrustISRsOf is like DistrustISRs for the selected partitions.
+func (p *Plan) DistrustISRsOf(selected func(topicID metadata.UUID, index int32, partition *metadata.Partition) bool) {
+	defer p.expect(distrusted(selected))()
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {
+			if !selected(topic.ID, int32(index), partition) {
+				continue
+			}
 			next := *partition
 			if next.Leader != metadata.NoLeader {
 				next.LastKnownLeader = next.Leader

@@ -39,6 +39,9 @@ type Report struct {
 	// Repairable is set if the log is Partial only because segment files are missing, so that a repair
 	// from the other replicas can complete it.
 	Repairable bool
+	// UnknownHistory is set if the log is older than the node's metadata, and so may have been written
+	// under metadata that the quorum has lost.
+	UnknownHistory bool
 }
 
 // Epoch is a leader epoch and the offset of its first record.
@@ -115,7 +118,7 @@ func (r *Report) extends(other *Report) bool {
 //	    topic ID UUID, partition INT32, leader epoch INT32, partition epoch INT32,
 //	    start offset INT64, high watermark INT64, end offset INT64, latest epoch INT32,
 //	    current BOOLEAN, partial BOOLEAN, count INT8, count times (epoch INT32, start offset INT64),
-//	    repairable BOOLEAN, which earlier releases omit
+//	    repairable BOOLEAN and unknown history BOOLEAN, which earlier releases omit
 //
 // Readers ignore further bytes in an entry, so that later releases can add fields.
 const tag = 0x6c6f67
@@ -143,7 +146,7 @@ func Attach(req *kmsg.BrokerHeartbeatRequest, reports []Report) {
 		for _, e := range r.Epochs {
 			entry = kbin.AppendInt64(kbin.AppendInt32(entry, e.Epoch), e.StartOffset)
 		}
-		content = kbin.AppendCompactBytes(content, kbin.AppendBool(entry, r.Repairable))
+		content = kbin.AppendCompactBytes(content, kbin.AppendBool(kbin.AppendBool(entry, r.Repairable), r.UnknownHistory))
 	}
 	if len(content) > 0 {
 		req.UnknownTags.Set(tag, content)
@@ -169,6 +172,7 @@ func Attached(req *kmsg.BrokerHeartbeatRequest) (reports []Report) {
 			r.Epochs = append(r.Epochs, Epoch{entry.Int32(), entry.Int64()})
 		}
 		r.Repairable = len(entry.Src) > 0 && entry.Bool()
+		r.UnknownHistory = len(entry.Src) > 0 && entry.Bool()
 		if !entry.Ok() {
 			break
 		}
