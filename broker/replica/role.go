@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,8 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 	if p.registration != nil && reg.PartitionEpoch < p.registration.PartitionEpoch {
 		return
 	}
+	self := p.manager.cfg.NodeID
+	leftISR := p.registration != nil && slices.Contains(p.registration.ISR, self) && !slices.Contains(reg.ISR, self)
 	p.registration = reg
 	if reg.Leader == metadata.NoLeader {
 		p.leaderlessEpoch = reg.LeaderEpoch
@@ -27,6 +30,10 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 		p.assumeRole(reg)
 	}
 	p.reconcileTier(before)
+	if leftISR && p.life.Online() && p.hasOtherLeader() && p.leaderID == reg.Leader {
+		// The fetch in flight may be waiting on a connection that the leader has given up.
+		p.manager.fetchers.assign(p, p.leaderID)
+	}
 	if p.hasOtherLeader() {
 		p.opener.retryAfter(errMissing)
 	}

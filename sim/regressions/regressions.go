@@ -480,6 +480,12 @@ var Bugs = []Bug{
 		Cause: "that broker's log had a later leader epoch from the lost metadata, and so superseded the logs of the eligible replicas",
 		Fixed: "controller: keep records that were committed after a restore",
 	},
+	{
+		Name:  "follower-on-half-open-connection",
+		Seen:  "a follower stays out of the ISR for up to 15 seconds after a long network partition has healed",
+		Cause: "the leader had given up the connection, and the follower waited for its response until the next keepalive probe",
+		Fixed: "replica: reconnect a follower that was removed from the ISR",
+	},
 }
 
 // Plan reads the plan that shows the bug.
