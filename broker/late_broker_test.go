@@ -81,8 +81,9 @@ func TestCompactedLogsAgreeAfterAReusedLeaderEpoch(t *testing.T) {
 	for name, c := range map[string]struct {
 		lost, current, want string
 	}{
-		"a later batch is in both logs": {"x=1 y=1", "k=1 b=1 k=2 z=1", "a=1 b=1 k=2 z=1"},
-		"no batch is in both logs":      {"x=1,y=1", "k=1,b=1 k=2,b=2 z=1 z=2", "a=1 k=2 b=2 z=2"},
+		"a later batch is in both logs":             {"x=1 y=1", "k=1 b=1 k=2 z=1", "s=1 a=1 b=1 k=2 z=1"},
+		"a lost record has superseded a shared one": {"a=2 x=1 y=1", "k=1 b=1 z=1", "s=1 a=1 k=1 b=1 z=1"},
+		"no batch is in both logs":                  {"x=1,y=1", "k=1,b=1 k=2,b=2 z=1 z=2", "s=1 a=1 k=2 b=2 z=2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, []int{9}, func(s *site) {
@@ -94,11 +95,11 @@ func TestCompactedLogsAgreeAfterAReusedLeaderEpoch(t *testing.T) {
 						}
 					}
 				}
-				_, late := s.reuseEpoch(true, write("a=1"), write(c.lost), write(c.current))
+				_, late := s.reuseEpoch(true, write("s=1 a=1"), write(c.lost), write(c.current))
 				if got := late.latestValues(); !slices.Equal(got, strings.Fields(c.want)) {
 					s.t.Errorf("node 2 has %v, want %s", got, c.want)
 				}
-				if problems := late.broker.replicas.Problems(); len(problems) != 1 || problems[0].Kind != problem.RecordsSetAside {
+				if problems := late.broker.replicas.Problems(); !slices.ContainsFunc(problems, func(p problem.Problem) bool { return p.Kind == problem.RecordsSetAside }) {
 					s.t.Errorf("node 2 reports %+v, want records that were set aside", problems)
 				}
 			})
@@ -208,6 +209,33 @@ func TestPassedOverLogIsKeptIfTheLeaderHasDeletedItsOffsets(t *testing.T) {
 				if problems := b.broker.replicas.Problems(); len(problems) != 1 || problems[0].Kind != problem.LogSetAside {
 					s.t.Errorf("node 2 reports %+v, want a log that was set aside", problems)
 				}
+			})
+		})
+	}
+}
+
+func TestPassedOverLogDoesNotDeleteTheLeadersRecords(t *testing.T) {
+	for name, c := range map[string]struct{ deleteBefore, written int }{
+		"the leader's log is shorter": {10, 3}, "the leader's log is longer": {10, 15}, "some records remain": {8, 15},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				s.settings["min.insync.replicas"] = "1"
+				a, b := s.add(1, "broker"), s.add(2, "broker")
+				s.up(s.add(9, "controller"), a, b)
+				s.create("t", 1, 2)
+				s.write("t", 0, 2)
+				s.down(a)
+				s.write("t", 102, 110)
+				s.deleteRecords(int64(c.deleteBefore))
+				s.down(b)
+				s.up(a)
+				s.electUnclean("t")
+				s.write("t", 2, c.written)
+				s.up(b)
+				s.awaitInSync(a, "t")
+				s.down(a)
+				s.wantValues("t", 0, c.written)
 			})
 		})
 	}

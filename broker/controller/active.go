@@ -425,7 +425,7 @@ func (a *active) afterCommit(batch metadata.Batch) {
 			members = true
 		case *metadata.PartitionRecord:
 			partitions = true
-			a.probation.observeChange(a.c.Current(), record)
+			a.probation.observeChange(a.c.Current(), partitionKey{record.TopicID, record.Index})
 		}
 	}
 	if members {

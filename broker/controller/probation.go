@@ -58,10 +58,15 @@ func (p *probation) observeLoss(image *metadata.Image, lost metadata.History) {
 	}
 }
 
-// observeChange handles a committed change of a partition.
-func (p *probation) observeChange(image *metadata.Image, change *metadata.PartitionRecord) {
-	if leader := image.Brokers[change.Partition.Leader]; leader != nil && uint64(leader.Epoch) > p.firstVersion {
-		delete(p.unused, partitionKey{change.TopicID, change.Index})
+// observeChange handles a committed change of a partition. image is the result of the whole batch:
+// a leader that the same batch has replaced never led.
+func (p *probation) observeChange(image *metadata.Image, key partitionKey) {
+	topic := image.TopicByID(key.topic)
+	if !p.unused[key] || topic == nil {
+		return
+	}
+	if leader := image.Brokers[topic.Partition(key.index).Leader]; leader != nil && uint64(leader.Epoch) > p.firstVersion {
+		delete(p.unused, key)
 	}
 }
 

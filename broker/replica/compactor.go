@@ -44,6 +44,20 @@ func (c *compactor) restore() {
 	c.log.AssumePurgedOffset(c.firstDirty)
 }
 
+// dependsOnRecordsFrom reports whether compaction may have removed values before offset because of
+// records at or after it. Only committed records in sealed segments supersede others. firstDirty alone
+// does not cover a running round, a crash before its checkpoint, or a copy of a compacted log. c.mu is
+// held.
+func (c *compactor) dependsOnRecordsFrom(offset int64) bool {
+	if offset <= c.log.StartOffset() {
+		return false
+	}
+	segments := c.log.Segments()
+	sealed := len(segments) > 0 && offset < segments[len(segments)-1].Base
+	mayBeCommitted := offset < c.highWatermark || c.log.EpochAt(offset) < c.reusedEpochs()
+	return offset < c.firstDirty || c.settings.Log.Compacted && sealed && mayBeCommitted
+}
+
 // truncated records that the log was truncated to end. c.mu is held.
 func (c *compactor) truncated(end int64) { c.firstDirty = min(c.firstDirty, end) }
 

@@ -40,6 +40,15 @@ func (s *fetchers) assign(p *Partition, source int32) {
 	f.inbox.put(p, true)
 }
 
+// interrupt makes p's fetcher, if it has one, repeat its fetch on a new connection. p.mu is held.
+func (s *fetchers) interrupt(p *Partition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if f := s.assigned[p]; f != nil {
+		f.inbox.put(p, true)
+	}
+}
+
 // remove stops fetching p, if it is being fetched. p.mu is held.
 func (s *fetchers) remove(p *Partition) {
 	s.mu.Lock()

@@ -31,6 +31,10 @@ var errFutureEpoch = errors.New("the last batch has a later leader epoch than th
 // records there.
 var errDeletedUnconfirmed = errors.New("the leader has deleted all offsets of this log, and may have had other records there")
 
+// errCompactedPastDivergence means that a truncation would leave a log without some of the leader's
+// values.
+var errCompactedPastDivergence = errors.New("compaction may have removed values in favor of records that the leader lacks")
+
 // position is the state of a follower's log that it reports in a fetch request.
 type position struct {
 	offset         int64 // log end offset
@@ -257,6 +261,10 @@ func (p *Partition) truncate(to int64) error {
 	}
 	if err := p.verifyTruncation(to, copied); !p.require(err) {
 		return err
+	}
+	if p.compactor.dependsOnRecordsFrom(to) {
+		p.fetchAgain(errCompactedPastDivergence)
+		return errCompactedPastDivergence
 	}
 	logAt := p.manager.cfg.Logger.Info
 	if to < p.highWatermark {

@@ -32,6 +32,7 @@ type peer struct {
 	leaderEpoch int32
 	// onReplacedLog is called for each replaced log that a response to read lists.
 	onReplacedLog func(id int32, name string)
+	start         int64      // the log's start offset at the last read
 	empty         bool       // the node's current log has no committed record from the last offset that was read
 	conn          *wire.Conn // nil until the first read
 	failure       error      // connection error; no reconnect is tried during this repair attempt
@@ -53,6 +54,7 @@ func (s *peer) read(ctx context.Context, offset int64) (batches []byte, resume i
 	for _, name := range wire.ReplacedLogsOf(part) {
 		s.onReplacedLog(s.id, name)
 	}
+	s.start = part.LogStartOffset
 	s.empty = s.replacedLog == "" && max(part.HighWatermark, part.DivergingEpoch.EndOffset) <= offset
 	switch err := kerr.ErrorForCode(part.ErrorCode); {
 	case err == nil:

@@ -24,6 +24,10 @@ import (
 // before. If retention, compaction or damage has left no such batch, it fetches the whole log again.
 //
 // A node that has lost its own metadata can't report what the quorum lacks, so it compares any epoch.
+//
+// An empty log has no epoch to compare, but it may have deleted offsets for which the leader has other
+// records, also after an unclean election. As the leader, it would delete those on every replica. So it
+// is fetched again if the leader's log starts earlier.
 
 // comparisonTimeMax limits how long a fetcher starts comparisons before it fetches for its other
 // partitions again.
@@ -32,6 +36,7 @@ const comparisonTimeMax = 100 * time.Millisecond
 // The results of a comparison, other than equal records.
 var (
 	errEpochReused   = errors.New("the leader has other records in the same leader epoch")
+	errStartsLater   = errors.New("the log is empty, and starts after the leader's")
 	errNotComparable = errors.New("the last leader epoch may have been used twice, and the leader has no batch of it to compare")
 )
 
@@ -81,7 +86,7 @@ func (f *fetcher) compareDue() error {
 type epochComparison struct {
 	log   *commitlog.Log
 	at    position
-	start int64 // of the epoch
+	start int64 // of the epoch, or of the log if that is later
 }
 
 // nextComparison returns the comparison that must precede the next fetch from leader, or nil. done
@@ -94,8 +99,14 @@ func (p *Partition) nextComparison(leader int32) (c *epochComparison, done bool)
 	if !ok || p.partialLog() {
 		return nil, false
 	}
-	if at.offset == at.logStartOffset || slices.Contains(p.registration.ISR, p.manager.cfg.NodeID) {
+	if slices.Contains(p.registration.ISR, p.manager.cfg.NodeID) {
 		return nil, true
+	}
+	if at.offset == at.logStartOffset {
+		if at.offset == 0 || p.isTiered() || max(p.leaderlessEpoch, p.reusedEpochs()) == 0 {
+			return nil, true
+		}
+		return &epochComparison{log: p.log, at: at, start: at.offset}, false
 	}
 	epoch := p.log.EpochAt(at.offset - 1)
 	if epoch < 0 || epoch >= p.reusedEpochs() {
@@ -105,9 +116,16 @@ func (p *Partition) nextComparison(leader int32) (c *epochComparison, done bool)
 	return &epochComparison{log: p.log, at: at, start: max(start, at.logStartOffset)}, false
 }
 
-// run returns nil if the epoch is the same in both logs. Otherwise it returns errEpochReused,
-// errNotComparable or the error of a read from the leader.
+// run returns nil if the follower may fetch. Otherwise it returns one of the results above, or the
+// error of a read from the leader.
 func (c *epochComparison) run(ctx context.Context, leader *peer) error {
+	if c.start == c.at.offset {
+		_, _, err := leader.read(ctx, c.start)
+		if err == nil && leader.start < c.start {
+			return errStartsLater
+		}
+		return err
+	}
 	for offset := c.start; offset < c.at.offset; {
 		batches, resume, err := leader.read(ctx, offset)
 		switch {
@@ -187,7 +205,7 @@ func (p *Partition) resolveComparison(leader int32, c *epochComparison, result e
 		case errors.Is(result, errEpochReused):
 			p.audit.permitTruncation(c.start)
 			return p.truncate(c.start)
-		case errors.Is(result, errNotComparable):
+		case errors.Is(result, errNotComparable), errors.Is(result, errStartsLater):
 			p.fetchAgain(result)
 		}
 		return nil

@@ -30,9 +30,9 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 		p.assumeRole(reg)
 	}
 	p.reconcileTier(before)
-	if leftISR && p.life.Online() && p.hasOtherLeader() && p.leaderID == reg.Leader {
+	if leftISR {
 		// The fetch in flight may be waiting on a connection that the leader has given up.
-		p.manager.fetchers.assign(p, p.leaderID)
+		p.manager.fetchers.interrupt(p)
 	}
 	if p.hasOtherLeader() {
 		p.opener.retryAfter(errMissing)

@@ -262,6 +262,7 @@ func TestTieringIsEnabledPausedAndDisabled(t *testing.T) {
 		c.wantLog(1, 4)
 
 		c.configure("remote.log.copy.disable=true", "local.retention.bytes=-2")
+		time.Sleep(time.Second) // the response does not wait until the leader has the setting
 		c.produce(4, 6)
 		time.Sleep(2 * time.Second)
 		c.awaitSegments(2)
