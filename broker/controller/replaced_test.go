@@ -73,6 +73,9 @@ func FuzzRecoveryMessages(f *testing.F) {
 		req.UnknownTags.Set(holderTag, content)
 		holderOf(&req.UnknownTags)
 		if s, ok := historyReportOf(req); ok {
+			if s.history.Lacks(metadata.NewImage(), s.position.Version) {
+				t.Errorf("the history %q lacks a version of an image without branches", s.history)
+			}
 			s.attach(&req.UnknownTags)
 			if again, _ := historyReportOf(req); again != s {
 				t.Errorf("got %+v after encoding %+v", again, s)

@@ -57,3 +57,27 @@ func TestOldBranchesAreRemovedAndTrusted(t *testing.T) {
 		t.Errorf("Contains(%+v) = true for another branch, want false", other)
 	}
 }
+
+func TestHistoryLacksOnlyVersionsOfAnotherBranch(t *testing.T) {
+	backup := extend(t, extend(t, NewImage(), "a"), "")
+	restored := extend(t, extend(t, backup, "c"), "")
+	forgetful := backup
+	for n := range branchesMax {
+		forgetful = extend(t, forgetful, fmt.Sprint("b", n))
+	}
+	for name, c := range map[string]struct {
+		history History
+		version uint64
+		want    bool
+	}{
+		"shared":                 {extend(t, backup, "b").History(), backup.Version, false},
+		"after another election": {extend(t, backup, "b").History(), restored.Version, true},
+		"after the backup":       {extend(t, backup, "").History(), restored.Version, true},
+		"no longer listed":       {forgetful.History(), backup.Version, false},
+		"an earlier release":     {"", restored.Version, false},
+	} {
+		if got := c.history.Lacks(restored, c.version); got != c.want {
+			t.Errorf("%s: %q.Lacks(%d) is %v, want %v", name, c.history, c.version, got, c.want)
+		}
+	}
+}
