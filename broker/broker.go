@@ -411,7 +411,7 @@ func (b *Broker) openReplicas() error {
 		UnrecordedGaps:   b.controller.UnrecordedGaps(),
 		Intact:           b.controller.Intact(),
 		StoppedCleanly:   b.controller.StoppedCleanly(),
-		NewMember:        b.controller.IsNewMember(),
+		MetadataReplaced: b.controller.MetadataReplaced,
 		OnStorageFailure: b.options.OnFailure,
 		OpenFiles:        b.openFiles,
 		Traffic:          b.metrics.traffic,

@@ -67,7 +67,8 @@ type Controller struct {
 	// marker file (see replaced.go).
 	lastEpoch  int64
 	reinstated bool
-	newMember  bool
+	// startedEmpty is set if the node had no metadata when this process started.
+	startedEmpty bool
 	// unverified is the current value of brokerState.Unverified.
 	unverified   atomic.Bool
 	returnedDirs []metadata.UUID
@@ -247,7 +248,8 @@ func (c *Controller) openQuorum() error {
 	if err != nil {
 		return err
 	}
-	if c.newMember = !hasMetadata && !c.rejoin.inProgress(); c.newMember && c.identity.cluster() != "" {
+	c.startedEmpty = !hasMetadata
+	if !hasMetadata && c.identity.cluster() != "" && !c.rejoin.inProgress() {
 		return fmt.Errorf("%w: %s names cluster %s, but the metadata log in %s is missing%s. Restore it from a backup. If other controllers "+
 			"have the cluster's metadata, delete %s: the node then joins them as a new member. Otherwise, deleting it creates a new cluster "+
 			"without the existing topics, whose logs are kept as stray logs",
@@ -505,8 +507,9 @@ func (c *Controller) Intact() bool { return c.state.intact }
 // registers without metadata.UnverifiedLogs.
 func (c *Controller) StoppedCleanly() bool { return c.state.wasClean && !c.unverified.Load() }
 
-// IsNewMember reports whether the node has started without metadata, and did not give it up itself.
-func (c *Controller) IsNewMember() bool { return c.newMember }
+// MetadataReplaced reports whether this process has started without metadata, or has given up metadata
+// that the quorum lacks. The result is final once the image has the node's registration.
+func (c *Controller) MetadataReplaced() bool { return c.startedEmpty || c.rejoin.gaveUp.Load() }
 
 // Incarnation returns the random ID of this process.
 func (c *Controller) Incarnation() metadata.UUID { return c.incarnation }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"odradek/broker/controller/decide"
@@ -33,6 +34,8 @@ type rejoin struct {
 	disk   env.Disk
 	dir    string // the data directory
 	logger *slog.Logger
+	// gaveUp is set if this process has discarded metadata, or has had to report that.
+	gaveUp atomic.Bool
 
 	mu    sync.Mutex
 	state rejoinState
@@ -76,6 +79,7 @@ func openRejoin(disk env.Disk, dir string, logger *slog.Logger) (*rejoin, error)
 		return nil, fmt.Errorf("%s: %w", r.path(), err)
 	}
 	r.saved = true
+	r.gaveUp.Store(true)
 	if r.state.Step == stepCopy {
 		if err := copyStores(r.disk, r.dir); err != nil {
 			return nil, err
@@ -135,6 +139,7 @@ func (r *rejoin) markSuperseded(floor decide.Floor) error {
 func (r *rejoin) follow() {
 	r.logger.Warn("the quorum's log went backwards, as after a restore from a backup: following it, and giving up the newer metadata of this node",
 		"copy", path.Join(r.dir, supersededDir))
+	r.gaveUp.Store(true)
 	floor, history := r.summarizeLog()
 	copied := copyStores(r.disk, r.dir)
 	r.mu.Lock()

@@ -127,7 +127,7 @@ func (m *Manager) addPartition(topic *metadata.Topic, index int32) *Partition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p.expected = !m.startupDone
-	p.unknownHistory = p.expected && m.cfg.NewMember
+	p.unknownHistory = p.expected && m.cfg.MetadataReplaced != nil && m.cfg.MetadataReplaced()
 	p.leaderlessEpoch = m.leaderlessEpochs[partitionKey{topic.ID, index}]
 	p.dataDir = m.chooseDataDir(&p.location)
 	p.dir = p.dataDir.path + "/" + p.String()

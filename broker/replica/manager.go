@@ -53,9 +53,9 @@ type ManagerConfig struct {
 	Intact bool
 	// StoppedCleanly is set if the controller also relies on all logs having been closed.
 	StoppedCleanly bool
-	// NewMember reports that the node has started without metadata. Any logs that it has may then be
-	// from metadata that the quorum has lost (reused.go).
-	NewMember bool
+	// MetadataReplaced, if set, reports whether the node no longer has the metadata under which its logs
+	// were written. The quorum may have lost that metadata too (reused.go).
+	MetadataReplaced func() bool
 	// Missing lists the data directories that this node used before and that are not in Dirs.
 	// Replicas that can't be found may be there.
 	Missing []string

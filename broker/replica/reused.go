@@ -23,7 +23,8 @@ import (
 // that both logs have decides. The follower then truncates the whole epoch, and compares the one
 // before. If retention, compaction or damage has left no such batch, it fetches the whole log again.
 //
-// A node that has lost its own metadata can't report what the quorum lacks, so it compares any epoch.
+// A node whose own metadata was replaced compares any epoch until the replica is in sync. It may not
+// have reported the loss yet, and can't if the operator has removed that metadata.
 //
 // An empty log has no epoch to compare, but it may have deleted offsets for which the leader has other
 // records, also after an unclean election. As the leader, it would delete those on every replica. So it
@@ -119,7 +120,7 @@ func (p *Partition) nextComparison(leader int32) (c *epochComparison, done bool)
 // run returns nil if the follower may fetch. Otherwise it returns one of the results above, or the
 // error of a read from the leader.
 func (c *epochComparison) run(ctx context.Context, leader *peer) error {
-	if c.start == c.at.offset {
+	if c.start == c.at.offset { // the log is empty
 		_, _, err := leader.read(ctx, c.start)
 		if err == nil && leader.start < c.start {
 			return errStartsLater
