@@ -3,6 +3,8 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -22,9 +24,9 @@ func (m *machine) removeMetadata() {
 }
 
 // reuseEpoch makes node 1 lead the topic t twice in the same epoch. Node 2 has the records of the
-// first time, and starts after the second. The three functions write records: before the backup, and
-// before and after the restore. Node 2 can't report the rollback unless keepsMetadata is set.
-func (s *site) reuseEpoch(keepsMetadata bool, shared, lost, current func()) (restored, late *machine) {
+// first time, and is stopped. The three functions write records: before the backup, and before and
+// after the restore.
+func (s *site) reuseEpoch(shared, lost, current func()) (restored, late *machine) {
 	s.settings["min.insync.replicas"] = "1"
 	voter, restored, late := s.add(9, "controller"), s.add(1, "broker"), s.add(2, "broker")
 	s.up(voter, restored, late)
@@ -46,14 +48,17 @@ func (s *site) reuseEpoch(keepsMetadata bool, shared, lost, current func()) (res
 	if epoch := restored.partition("t").LeaderEpoch; epoch != lostEpoch {
 		s.t.Fatalf("the leader epoch is %d, want %d again", epoch, lostEpoch)
 	}
-	if !keepsMetadata {
-		late.removeMetadata()
-	}
-	late.start()
-	s.awaitRollback(late)
-	s.awaitInSync(restored, "t")
 	return restored, late
 }
+
+// rejoin starts a broker that may be ahead of the quorum, and waits until it is in sync.
+func (s *site) rejoin(late *machine) {
+	late.start()
+	s.awaitRollback(late)
+	s.awaitInSync(late, "t")
+}
+
+func (s *site) writer(first, end int) func() { return func() { s.write("t", first, end) } }
 
 func TestRecordsOfAReusedLeaderEpochAreSetAside(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -62,7 +67,11 @@ func TestRecordsOfAReusedLeaderEpochAreSetAside(t *testing.T) {
 	}{"no new records": {5, true}, "fewer": {7, true}, "as many": {10, true}, "more": {13, true}, "without metadata": {13, false}} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, []int{9}, func(s *site) {
-				restored, late := s.reuseEpoch(c.keepsMetadata, func() { s.write("t", 0, 5) }, func() { s.write("t", 100, 105) }, func() { s.write("t", 5, c.end) })
+				restored, late := s.reuseEpoch(s.writer(0, 5), s.writer(100, 105), s.writer(5, c.end))
+				if !c.keepsMetadata {
+					late.removeMetadata()
+				}
+				s.rejoin(late)
 				s.down(late) // its next comparison must find no difference
 				s.up(late)
 				s.awaitInSync(restored, "t")
@@ -75,6 +84,55 @@ func TestRecordsOfAReusedLeaderEpochAreSetAside(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBrokerWithoutMetadataComparesLogsAfterARestart(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		restored, late := s.reuseEpoch(s.writer(0, 5), s.writer(100, 105), s.writer(5, 13))
+		s.down(restored)
+		late.removeMetadata()
+		for range 2 {
+			s.up(late)
+			s.down(late)
+		}
+		s.up(restored)
+		s.rejoin(late)
+		s.down(restored)
+		s.wantValues("t", 0, 13)
+		if _, err := late.disk.Stat("data/uncompared-logs"); !errors.Is(err, fs.ErrNotExist) {
+			s.t.Errorf("looking for the list of uncompared logs: %v, want it deleted", err)
+		}
+	})
+}
+
+func TestFollowersOfABrokerWithoutMetadataCompareLogs(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		restored, late := s.reuseEpoch(s.writer(0, 5), s.writer(100, 105), s.writer(5, 10))
+		s.down(restored)
+		late.removeMetadata()
+		s.up(late)
+		s.electUnclean("t")
+		s.rejoin(restored)
+		s.down(late)
+		s.deleteRecords(5)
+		s.wantValues("t", 100, 105)
+	})
+}
+
+func TestEmptyLogOfABrokerWithoutMetadataDeletesNoRecords(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["internal.metadata.snapshot.entries"] = "4"
+		restored, late := s.reuseEpoch(s.writer(0, 5), func() { s.write("t", 100, 105); s.deleteRecords(10) }, s.writer(5, 13))
+		// A snapshot hides from node 2 that the partition has been without a leader.
+		for i := range 20 {
+			s.create(fmt.Sprint("other-", i), 1)
+		}
+		time.Sleep(time.Minute)
+		late.removeMetadata()
+		s.rejoin(late)
+		s.down(restored)
+		s.wantValues("t", 0, 13)
+	})
 }
 
 func TestCompactedLogsAgreeAfterAReusedLeaderEpoch(t *testing.T) {
@@ -95,7 +153,8 @@ func TestCompactedLogsAgreeAfterAReusedLeaderEpoch(t *testing.T) {
 						}
 					}
 				}
-				_, late := s.reuseEpoch(true, write("s=1 a=1"), write(c.lost), write(c.current))
+				_, late := s.reuseEpoch(write("s=1 a=1"), write(c.lost), write(c.current))
+				s.rejoin(late)
 				if got := late.latestValues(); !slices.Equal(got, strings.Fields(c.want)) {
 					s.t.Errorf("node 2 has %v, want %s", got, c.want)
 				}

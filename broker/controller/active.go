@@ -276,6 +276,7 @@ func (a *active) decideAfterRequests(plan *decide.Plan, leaderless []partitionKe
 	}
 	a.guard(plan, func() { balanced = a.decideBalance(plan, now) })
 	a.guard(plan, func() { a.balancer.decide(plan, now) })
+	a.guard(plan, plan.RaiseAboveUnknownLogs)
 	if now.Sub(a.tokensChecked) > a.c.cfg.TokenCheckInterval {
 		a.guard(plan, func() { plan.DropExpiredTokens(now) })
 	}

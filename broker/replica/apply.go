@@ -127,7 +127,7 @@ func (m *Manager) addPartition(topic *metadata.Topic, index int32) *Partition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p.expected = !m.startupDone
-	p.unknownHistory = p.expected && m.cfg.MetadataReplaced != nil && m.cfg.MetadataReplaced()
+	p.unknownHistory = p.expected && m.uncompared.includes(&p.identity)
 	p.leaderlessEpoch = m.leaderlessEpochs[partitionKey{topic.ID, index}]
 	p.dataDir = m.chooseDataDir(&p.location)
 	p.dir = p.dataDir.path + "/" + p.String()
@@ -158,6 +158,7 @@ func (m *Manager) removePartition(p *Partition) {
 	m.led.update(p, nil)
 	p.update(func() { p.opener.passedOver = passedOver })
 	p.retire(lifecycle.Delete)
+	m.uncompared.markDirty()
 }
 
 // reconfigure applies changed configs to the affected partitions. A change of a node's or the
@@ -193,6 +194,7 @@ func (m *Manager) finishStartup(img *metadata.Image) {
 	m.mu.Lock()
 	m.startupDone, m.found, m.strays, m.leaderlessEpochs = true, nil, nil, nil
 	m.mu.Unlock()
+	m.uncompared.finishStartup()
 	partitions := m.Partitions()
 	m.cfg.Logger.Info("metadata loaded", "version", img.Version, "partitions", len(partitions))
 	m.spawn(func() {

@@ -146,7 +146,8 @@ type Manager struct {
 	// operators.
 	strayLogs sync.Map
 	// outdated has the sorted names of the marks that existed at startup: see outdated.go.
-	outdated []string
+	outdated   []string
+	uncompared uncomparedLogs
 
 	// ready is closed when the logs of all partitions in the first complete image (see
 	// ManagerConfig.Complete) are open.
@@ -245,7 +246,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		m.dirs = append(m.dirs, d)
 	}
 	m.dropNonLogs()
-	if err := errors.Join(m.findCopies(), m.findOutdated()); err != nil {
+	if err := errors.Join(m.findCopies(), m.findOutdated(), m.uncompared.load(m)); err != nil {
 		return nil, err
 	}
 	m.moves = &jobs{limit: cmp.Or(max(int(m.cfg.MoveThreads), 0), len(m.dirs)), spawn: m.spawn}

@@ -28,8 +28,8 @@ type replication struct {
 	// wasInSync is set if the replica has been in the ISR since this process started, and has lost
 	// no records since then.
 	wasInSync bool
-	// unknownHistory is set if the log has records from before the node's metadata was replaced,
-	// until the replica is in sync.
+	// unknownHistory is set if the log was written before the node's metadata was replaced, until
+	// the replica is in sync.
 	unknownHistory bool
 	// caughtUp is set if this follower had all committed records after the leader's last response,
 	// and outOfSpace if its disk was too full for the last fetched records.
@@ -57,7 +57,7 @@ const (
 // observe returns what reg requires of the online replica on node self.
 func (r *replication) observe(reg *metadata.Partition, self int32) roleChange {
 	if reg.LeaderEpoch >= r.minLeaderEpoch && slices.Contains(reg.ISR, self) {
-		r.wasInSync, r.unknownHistory = true, false
+		r.wasInSync = true
 	}
 	switch {
 	case reg.LeaderEpoch < r.leaderEpoch: // a safeguard: leader epochs come from the metadata alone

@@ -24,7 +24,8 @@ import (
 // before. If retention, compaction or damage has left no such batch, it fetches the whole log again.
 //
 // A node whose own metadata was replaced compares any epoch until the replica is in sync. It may not
-// have reported the loss yet, and can't if the operator has removed that metadata.
+// have reported the loss yet, and can't if the operator has removed that metadata. If it is elected
+// before, the controller raises the floor instead, so that its followers compare.
 //
 // An empty log has no epoch to compare, but it may have deleted offsets for which the leader has other
 // records, also after an unclean election. As the leader, it would delete those on every replica. So it

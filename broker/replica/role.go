@@ -74,7 +74,11 @@ func (p *Partition) assumeRole(reg *metadata.Partition) {
 	// Unpark the subscriptions first, because that updates the followers' progress, which applying
 	// reg may reset.
 	p.readers.unparkAll()
-	switch p.observe(reg, p.manager.cfg.NodeID) {
+	change := p.observe(reg, p.manager.cfg.NodeID)
+	if p.wasInSync {
+		p.trustHistory()
+	}
+	switch change {
 	case startFollowing:
 		p.becomeFollower(reg)
 	case startLeading:

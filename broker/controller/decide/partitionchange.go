@@ -339,5 +339,8 @@ func (p *Plan) commit(topic *metadata.Topic, index int32, c *partitionChange) (*
 		return c.old, false
 	}
 	p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: index, Partition: next})
+	if c.recovery != nil && len(next.Replicas) > 1 {
+		p.noteElected(c.recovery.logs[next.Leader])
+	}
 	return &next, true
 }

@@ -66,6 +66,8 @@ type Plan struct {
 	// leftISR holds partitionChange.leftInBatch for each partition's next departure. Any other
 	// change of the partition deletes its entry.
 	leftISR map[metadata.PartitionID][]int32
+	// unknownFloor is above the epochs of the logs with an unknown history that the plan has elected.
+	unknownFloor Floor
 	// violation is the first invariant violation in the current call of Guard, or nil.
 	violation error
 	// skipped holds the violations of the changes that commitOrSkip has left out. skipping is set

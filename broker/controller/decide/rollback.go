@@ -63,6 +63,23 @@ func (p *Plan) RecordFloor(node int32, floor Floor) {
 	}
 }
 
+// noteElected is called with the report of a partition's new leader, or nil if it has none.
+func (p *Plan) noteElected(log *ReplicaLog) {
+	if log != nil && log.UnknownHistory {
+		epoch := max(log.LeaderEpoch, min(log.LatestEpoch, leaderEpochMax)+1)
+		p.unknownFloor = p.unknownFloor.Max(Floor{LeaderEpoch: epoch})
+	}
+}
+
+// RaiseAboveUnknownLogs must follow the plan's last election. A new leader whose node lost its metadata
+// may have reused epochs without being able to report a floor. This raises one for it, so that its
+// followers compare their records.
+func (p *Plan) RaiseAboveUnknownLogs() {
+	if p.unknownFloor != (Floor{}) {
+		p.RaiseTo(p.unknownFloor)
+	}
+}
+
 // mayBeOfLostHistory reports whether a node's log may end with records that were written under
 // metadata which the quorum has lost. A partition below the floor was created after the loss.
 func mayBeOfLostHistory(image *metadata.Image, node int32, log *ReplicaLog) bool {
