@@ -42,6 +42,9 @@ type Params struct {
 
 	Settings string `json:"settings,omitempty"` // see BrokerSettings
 	Status   int    `json:"status,omitempty"`   // HTTP status of the object store
+
+	// WithoutMetadata restores a backup without the metadata log and the node's identity.
+	WithoutMetadata bool `json:"without_metadata,omitempty"`
 }
 
 // A field is a parameter that is set, with its JSON name.

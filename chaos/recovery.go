@@ -76,8 +76,9 @@ func operatorKinds() []kindSpec {
 		{
 			kind: Restore, on: onProcess, traits: losesSyncedData | byOperator,
 			doc: "kill the process and replace its data directories with their latest backup, if there is one; " +
-				"the machine's boot ID and mounts do not change, and with new_files=false neither do the files' identities",
-			params: []param{{name: "new_files"}},
+				"the machine's boot ID and mounts do not change, and with new_files=false neither do the files' identities; " +
+				"without_metadata=true leaves out the metadata log and meta.properties",
+			params: []param{{name: "new_files"}, {name: "without_metadata"}},
 			apply:  actionOf(Operators.Restore), undo: actionOf(Processes.Start),
 		},
 		{

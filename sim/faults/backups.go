@@ -39,8 +39,22 @@ func (t *Target) Restore(act chaos.Act) error {
 			if act.Fault.Params.NewFiles {
 				n.Disk().RenumberFiles()
 			}
+			if act.Fault.Params.WithoutMetadata {
+				t.onHealthyDisk(n, func(d *disksim.Disk) error { return t.moveMetadataAway(d, act.Index) })
+			}
 		}
 	})
+}
+
+// moveMetadataAway moves the metadata log and the node's identity out of the data directory.
+func (t *Target) moveMetadataAway(d *disksim.Disk, fault int) error {
+	for _, name := range []string{"__cluster_metadata", "meta.properties"} {
+		err := d.Rename(path.Join(t.Dirs[0], name), fmt.Sprintf("%s-%d", name, fault))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return errors.Join(t.syncDir(d, t.Dirs[0]), t.syncDir(d, ""))
 }
 
 // DeleteSegments implements chaos.Operators.

@@ -475,6 +475,18 @@ var Bugs = []Bug{
 		Fixed: "replica: compare the records of epochs that may have been reused",
 	},
 	{
+		Name:  "uncompared-log-forgotten",
+		Seen:  "after a controller restore, a broker whose metadata was removed restarts and joins the ISR with other records",
+		Cause: "only the process that started without metadata knew that its logs had to be compared",
+		Fixed: "replica: compare the logs of a node that lost its metadata in all cases",
+	},
+	{
+		Name:  "uncompared-log-elected",
+		Seen:  "after a controller restore, a broker whose metadata was removed is elected, and its followers keep other records",
+		Cause: "the broker could not report which leader epochs may have been used twice, so its followers compared only epochs",
+		Fixed: "replica: compare the logs of a node that lost its metadata in all cases",
+	},
+	{
 		Name:  "lost-history-elected",
 		Seen:  "records that were committed after the controller was restored leave the topic when a broker with newer metadata returns",
 		Cause: "that broker's log had a later leader epoch from the lost metadata, and so superseded the logs of the eligible replicas",
