@@ -29,7 +29,7 @@ import (
 // The tiered records that a restart discards are first read back from the store, and lost objects
 // are put back. From the first segment that stays damaged, they are set aside (tier_aside.go). An
 // elected replica that lacks segment files does the same for the records before the gap, and then
-// continues after it.
+// continues after it. Records that differ from the tier's are set aside if they may have been committed.
 //
 // A follower decides when it gets a response from the leader. By then it has truncated the records
 // that diverge from the leader's log, and it knows the leader's local start.
@@ -87,6 +87,24 @@ func (tr *tiering) contradictsTier() bool {
 		return false
 	})
 	return contradicts
+}
+
+// sharedEnd returns the offset up to which the log's epochs are those of a tier that ends at tierEnd.
+// tr.mu is held.
+func (tr *tiering) sharedEnd(epochs format.Epochs, tierEnd int64) int64 {
+	start, end, _ := tr.log.Bounds()
+	for end = min(end, tierEnd); end > start; {
+		epoch := tr.log.EpochAt(end - 1)
+		if epoch == epochs.At(end-1) {
+			return end
+		}
+		_, first := tr.log.EpochEndOffset(epoch - 1)
+		if _, last := epochs.EndOffset(epoch); first < last && last < end && epochs.At(last-1) == epoch {
+			return max(last, start)
+		}
+		end = min(first, end-1)
+	}
+	return start
 }
 
 // isBehindTier reports whether the log lacks the tier's last record, other than by local retention.
@@ -321,6 +339,10 @@ func (p *Partition) restartLog(at int64, found tier.Inspection) error {
 		// The log diverges from the tier in this epoch at the latest.
 		_, diverged := p.log.EpochEndOffset(p.log.EpochAt(at-1) - 1)
 		from = max(diverged, 0)
+	}
+	if last := min(p.log.EndOffset(), at) - 1; last >= p.log.StartOffset() && p.backup.mayBeOnlyCopy(last) {
+		// The leader could not compare the records before its local start.
+		from = min(from, p.tiering.sharedEnd(found.Epochs, at))
 	}
 	var asideErr error
 	if found.Lost { // this log may have the last copy of those records

@@ -178,6 +178,35 @@ func TestTierWinsOverADivergedFollower(t *testing.T) {
 	}
 }
 
+func TestRestartSetsAsideRecordsThatAnElectionPassedOver(t *testing.T) {
+	for name, passedOver := range map[string][]string{"none": nil, "two": {"x", "y"}} {
+		t.Run(name, func(t *testing.T) {
+			testTiered(t, 2, func(c *cluster) {
+				c.create(topicID, 1, 2)
+				c.produceEach(1, "a")
+				c.nodes[2].stop()
+				c.elect(1, 1)
+				c.produceEach(1, passedOver...)
+				c.nodes[1].stop()
+				c.nodes[2].start()
+				c.elect(2, 2)
+				c.produceEach(2, "b", "c", "d", "e")
+				c.offload(2)
+				c.elect(metadata.NoLeader)
+				c.nodes[1].start()
+				c.elect(2, 2)
+				time.Sleep(5 * time.Second)
+				c.wantLocal(1, 5, 5)
+				if passedOver != nil {
+					c.wantOffsetsSetAside(1, 1, 3)
+				} else if c.reportsProblem(1, problem.RecordsSetAside) {
+					c.t.Error("records were set aside although the tier has them")
+				}
+			})
+		})
+	}
+}
+
 // A follower may learn of the leader's local start before it learns that the earlier records are
 // tiered.
 func TestFollowerWithOutdatedTier(t *testing.T) {

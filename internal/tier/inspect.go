@@ -16,6 +16,8 @@ type Inspection struct {
 	Lost bool
 	// Producers is the producer snapshot at the tier's end.
 	Producers []byte
+	// Epochs is the leader epoch history of the tiered records.
+	Epochs format.Epochs
 }
 
 // Inspect reads the tiered records with offsets in [from, to) back from the store, up to the first
@@ -29,7 +31,7 @@ func (n *Node) Inspect(ctx context.Context, p format.Partition, t metadata.Tier,
 		n.markCorrupt(ctx, p, t.Manifest, err)
 		return found, err
 	}
-	found.Producers = m.Producers
+	found.Producers, found.Epochs = m.Producers, m.Epochs
 	first, started := found.IntactEnd, time.Now()
 	err = n.inspectSegments(ctx, p, m, to, local, &found)
 	if time.Since(started) > confirmAgeMax && found.IntactEnd > first {
