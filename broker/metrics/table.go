@@ -95,7 +95,7 @@ var (
 	OffsetsLost = define(Metric{Name: "odradek_offsets_without_intact_copy", Part: "Storage", Labels: []string{"range"},
 		Help: "Number of offsets in each damaged range of which no replica has an intact copy. The label is TOPIC-PARTITION:FIRST-LAST. There are at most 100 series, and none without such damage."})
 	StorageProblems = define(Metric{Name: "odradek_storage_problems", Part: "Storage", Labels: []string{"kind"},
-		Help: "Current problems of this node's replicas and data directories, by kind, such as cleaner_failed, cleaner_disabled, retention_failed, move_failed, scrub_failed, scrub_disabled, segment_damaged, no_intact_copy, tiering_failed, store_failed, tier_damaged, upload_lag, backup_failed, purge_failed, bucket_versioned and store_mismatch. odradek doctor names the partitions and the causes."})
+		Help: "Current problems of this node's replicas and data directories, by kind, such as cleaner_failed, cleaner_disabled, retention_failed, move_failed, scrub_failed, scrub_disabled, segment_damaged, no_intact_copy, tiering_failed, leader_start_failed, store_failed, tier_damaged, upload_lag, backup_failed, purge_failed, bucket_versioned and store_mismatch. odradek doctor names the partitions and the causes."})
 )
 
 // Metrics of tiered storage. Only brokers with remote.log.storage.url report them.

@@ -164,7 +164,11 @@ const lossesMax = 10
 // problems returns the problems of the replica's use of the store. tr.mu is held.
 func (tr *tiering) problems() (found []problem.Problem) {
 	if err := tr.restart.failure; err != nil && tr.isRestarting() {
-		found = append(found, tr.problem(problem.TieringFailed, 0, 0, err.Error()))
+		kind := problem.TieringFailed
+		if tr.restart.delaysLeadership {
+			kind = problem.LeaderStartFailed
+		}
+		found = append(found, tr.problem(kind, 0, 0, err.Error()))
 	}
 	if r := &tr.removal; r.confirmer != nil {
 		if err := r.confirmer.Failure(tr.tier, r.next); err != nil {

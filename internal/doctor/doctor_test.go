@@ -45,6 +45,11 @@ func TestClusterFindings(t *testing.T) {
 			[]string{"warning: group done has committed offsets beyond the end of orders-0"}},
 		{"below min.insync.replicas", func(c *Cluster) { partition(c, 0).ISR = []int32{1} },
 			[]string{"critical: 1 partition rejects records with acks=all, because the ISR is smaller than min.insync.replicas (orders-0): replicas on nodes 2, 3 have not caught up"}},
+		{"fewer replicas than min.insync.replicas, and more being added", func(c *Cluster) {
+			c.Topics[0].MinInsync = 4
+			partition(c, 0).Replicas, partition(c, 0).ISR, partition(c, 0).Adding = []int32{1, 2, 3}, []int32{1, 2}, []int32{3}
+		}, []string{"critical: 1 partition rejects records with acks=all, because the ISR is smaller than min.insync.replicas (orders-0): replicas on node 3 have not caught up. " +
+			"If they don't catch up, look for errors and throttling in the log of node 3. The replicas that a reassignment adds to orders-0 count toward the minimum"}},
 		{"under-replicated", func(c *Cluster) { partition(c, 0).ISR, partition(c, 1).ISR = []int32{1, 2}, []int32{1, 2} },
 			[]string{"warning: 2 partitions are under-replicated (orders-0, orders-1): replicas on node 3 have not caught up"}},
 		{"being moved", func(c *Cluster) { partition(c, 0).Replicas, partition(c, 0).Adding = []int32{1, 2, 3, 4}, []int32{4} },

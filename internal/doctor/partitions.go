@@ -80,13 +80,20 @@ func stalledPartitions(c *Cluster) (found []Finding) {
 }
 
 func belowMinInsync(c *Cluster) []Finding {
-	names, outOfSync := c.partitions(func(t *Topic, p *Partition) bool {
-		return p.Leader >= 0 && len(p.ISR) < t.MinInsync && len(p.Replicas) >= t.MinInsync
-	})
+	rejects := func(t *Topic, p *Partition) bool {
+		return p.Leader >= 0 && len(p.ISR) < min(t.MinInsync, len(p.Replicas))
+	}
+	names, outOfSync := c.partitions(rejects)
 	if len(names) == 0 {
 		return nil
 	}
 	reason, remedy := c.explainOutOfSync(outOfSync)
+	growing, _ := c.partitions(func(t *Topic, p *Partition) bool {
+		return rejects(t, p) && len(p.Adding) > 0 && len(p.Replicas)-len(p.Adding) < t.MinInsync
+	})
+	if len(growing) > 0 {
+		remedy += ". The replicas that a reassignment adds to " + list(growing) + " count toward the minimum: lower the topic's min.insync.replicas until it completes"
+	}
 	return []Finding{{Critical, fmt.Sprintf("%d %s records with acks=all, because the ISR is smaller than min.insync.replicas (%s): %s",
 		len(names), plural(len(names), "partition rejects", "partitions reject"), list(names), reason), remedy}}
 }

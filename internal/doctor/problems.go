@@ -54,6 +54,8 @@ var problemTexts = map[problem.Kind]problemText{
 			"and mount the volume: the mount would hide those records"},
 	problem.TieringFailed: {Warning, "tiering fails, so local logs grow and tiered records may be unreadable",
 		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms"},
+	problem.LeaderStartFailed: {Critical, "a partition rejects all requests, because its leader lacks tiered records and can't read the object store",
+		"Check the object store and the node's credentials for it; the node retries by itself"},
 	problem.StoreFailed: {Warning, "requests to the object store keep failing, so tiered records may be unreadable",
 		"Check the object store, the node's credentials and permissions for it, and that no lifecycle rule has archived the object"},
 	problem.TierDamaged: {Critical, "objects of tiered records are missing or damaged, so the records may be unreadable and local logs grow",

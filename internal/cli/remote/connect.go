@@ -65,7 +65,7 @@ func (r *Cluster) ping(command *cobra.Command, client *kgo.Client) error {
 		if cause := context.Cause(ctx); !errors.Is(cause, context.DeadlineExceeded) {
 			return cause
 		}
-		return fmt.Errorf("no broker responds at %s within %v", servers, p.Timeout)
+		return fmt.Errorf("no broker responds at %s within %v (a node that has just started responds only once most voters of the metadata quorum run; see its log)", servers, p.Timeout)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("no broker responds at %s: %w (is one running? start one with: odradek serve --data DIR)", servers, err)
 	}

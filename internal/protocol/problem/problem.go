@@ -57,6 +57,9 @@ const (
 	// TieringFailed means that a leader's last attempt to upload, apply retention or delete objects
 	// failed.
 	TieringFailed Kind = "tiering_failed"
+	// LeaderStartFailed means that an elected replica lacks tiered records, and can't lead until it has
+	// read the producer state from the object store.
+	LeaderStartFailed Kind = "leader_start_failed"
 	// StoreFailed means that some of a node's requests to the object store keep failing.
 	StoreFailed Kind = "store_failed"
 	// TierDamaged means that an object with a range of tiered records is missing or corrupt, and has
@@ -94,6 +97,7 @@ var Kinds = []Kind{
 	SegmentDamaged,
 	RecordsLost,
 	TieringFailed,
+	LeaderStartFailed,
 	StoreFailed,
 	TierDamaged,
 	UploadLag,
