@@ -85,6 +85,71 @@ func TestRestoredReplicaWaitsForAnotherMemberOfTheISR(t *testing.T) {
 }
 
 // The last ISR has only the restored replica, and the replica that left it last is absent.
+func TestEmptyDiskDoesNotConfirmARestoredReplica(t *testing.T) {
+	for _, outcome := range []string{"the volume returns", "the operator accepts the loss"} {
+		t.Run(outcome, func(t *testing.T) {
+			onSite(t, []int{9}, func(s *site) {
+				voter, a, b, c := s.add(9, "controller"), s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+				s.up(voter, a, b, c)
+				s.create("t", 1, 2, 3)
+				s.write("t", 0, 5)
+				backup := a.backUp()
+				s.down(c)
+				s.write("t", 5, 10)
+				for _, m := range []*machine{voter, a, b} {
+					m.close()
+				}
+				volume := b.disk
+				a.disk, b.disk = backup, memenv.NewDisk()
+				s.up(voter, b) // while the metadata still names node 1 as the leader
+				s.up(a, c)
+				s.down(b)
+				s.up(b)
+				time.Sleep(time.Minute)
+				if p := a.partition("t"); p.Leader != metadata.NoLeader {
+					s.t.Fatalf("node %d was elected although only the volume of node 2 has all records", p.Leader)
+				}
+				if outcome != "the volume returns" {
+					s.electUnclean("t")
+					s.wantValues("t", 0, 5)
+					return
+				}
+				s.down(b)
+				b.disk = volume
+				b.start()
+				b.awaitFailure(controller.ErrReplaced)
+				testutil.Must(s.t, b.disk.Remove("data/replaced"))
+				s.up(b)
+				s.wantValues("t", 0, 10)
+			})
+		})
+	}
+}
+
+func TestEmptyLogDoesNotConfirmARestoredReplica(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["replica.high.watermark.checkpoint.interval.ms"] = "3600000"
+		voter, a, b, c := s.add(9, "controller"), s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+		s.up(voter, a, b, c)
+		s.create("t", 1, 2, 3)
+		s.write("t", 0, 5)
+		backup := a.backUp()
+		s.write("t", 5, 10)
+		crashed := c.backUp()
+		for _, m := range []*machine{voter, a, b, c} {
+			m.close()
+		}
+		a.disk, c.disk = backup, crashed
+		c.removeSegment(0)
+		s.up(voter)
+		time.Sleep(time.Minute)
+		s.up(a, c)
+		time.Sleep(time.Minute)
+		s.up(b)
+		s.wantValues("t", 0, 10)
+	})
+}
+
 func TestRestoredReplicaWaitsForAllOthersIfItWasTheWholeISR(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
 		s.settings["min.insync.replicas"] = "1"
@@ -361,6 +426,7 @@ func TestEmptyReplicaDoesNotConfirmTheLossOfTheFirstSegment(t *testing.T) {
 				real := b.disk
 				b.disk = memenv.NewDisk()
 				s.up(a, b)
+				s.electUnclean("t")
 				time.Sleep(time.Minute)
 				first := 0
 				if volume == "returns" {

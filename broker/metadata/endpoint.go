@@ -58,6 +58,9 @@ const (
 	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be
 	// distinguished from a backup that was taken while it ran.
 	UnverifiedLogs = "node/unverified-logs"
+	// ReplacedDisk marks a broker whose disk has taken the place of another that was still registered.
+	// Unlike the other marks, the controller adds it.
+	ReplacedDisk = "node/replaced-disk"
 )
 
 // Is reports whether a node registered with a flag, such as DialsOut or Controls.

@@ -84,6 +84,9 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 	if !ok || current.offset != at.offset || current.leaderEpoch != at.leaderEpoch {
 		return nil
 	}
+	if current.offset == 0 && !p.partialLog() {
+		p.trustHistory()
+	}
 	if p.tiering.isRestarting() {
 		return errRestarting
 	}
@@ -307,6 +310,9 @@ func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd
 			p.audit.permitTruncation(leaderEnd)
 			return p.truncate(leaderEnd)
 		case leaderStart > current.offset:
+			if current.offset == 0 {
+				p.trustHistory()
+			}
 			if err := p.tiering.checkSkipsTier(leaderStart); err != nil {
 				return err
 			}

@@ -105,9 +105,6 @@ func (p *Partition) start(recovered bool) {
 	p.startAudit(recovered)
 	mark := max(p.dataDir.checkpoint.take(p.name()), p.highWatermark)
 	p.highWatermark = min(max(mark, p.log.StartOffset()), p.log.EndOffset())
-	if p.log.EndOffset() == 0 {
-		p.trustHistory()
-	}
 	p.compactor.restore()
 	p.log.SetConfig(p.settings.Log)
 	p.compactor.enable()

@@ -28,8 +28,8 @@ type replication struct {
 	// wasInSync is set if the replica has been in the ISR since this process started, and has lost
 	// no records since then.
 	wasInSync bool
-	// unknownHistory is set if the log was written before the node's metadata was replaced, until
-	// the replica is in sync.
+	// unknownHistory is set if the replica is older than the node's metadata, until it is in sync, or
+	// starts to copy a leader's log into an empty one.
 	unknownHistory bool
 	// caughtUp is set if this follower had all committed records after the leader's last response,
 	// and outOfSpace if its disk was too full for the last fetched records.

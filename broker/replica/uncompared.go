@@ -34,15 +34,15 @@ func (u *uncomparedLogs) metadataReplaced() bool {
 	return u.manager.cfg.MetadataReplaced != nil && u.manager.cfg.MetadataReplaced()
 }
 
-// load reads the file. If the node has logs but not their metadata, it writes the file instead,
-// before the node fetches other metadata.
+// load reads the file. If the node lacks the metadata of its logs, it writes the file instead, before
+// the node fetches other metadata.
 func (u *uncomparedLogs) load(m *Manager) error {
 	u.manager, u.writes.limit, u.writes.spawn = m, 1, m.spawn
 	u.scheduled.Store(true)
 	if m.cfg.MetadataDir == "" {
 		return nil
 	}
-	if u.metadataReplaced() && len(m.found)+len(m.strays)+len(m.futures) > 0 {
+	if u.metadataReplaced() {
 		u.stored.Store(true)
 		return env.WriteFileAtomic(m.cfg.Disk, u.path(), nil)
 	}

@@ -76,18 +76,18 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 		return resp
 	}
 	broker.Epoch = int64(p.base.Version) + 1
+	lostDisk := old != nil && old.DirectoryID != broker.DirectoryID && !hasTag(&req.UnknownTags, KeptLogsTag)
 	if old != nil {
 		broker.Epoch = max(broker.Epoch, old.Epoch+1)
+		if lostDisk || old.DirectoryID == broker.DirectoryID && old.Is(metadata.ReplacedDisk) {
+			broker.Features = append(broker.Features, metadata.FeatureRange{Name: metadata.ReplacedDisk})
+		}
 	}
 	resp.BrokerEpoch = broker.Epoch
 	p.add(&metadata.BrokerRecord{Broker: *broker})
 	if old != nil {
 		p.cordon(broker, old.Cordoned) // until a heartbeat changes it
-		p.leave(broker.ID, departure{
-			lostData:  !intact(req, old, broker),
-			lostDisk:  old.DirectoryID != broker.DirectoryID && !hasTag(&req.UnknownTags, KeptLogsTag),
-			surviving: survivingLogs(req),
-		})
+		p.leave(broker.ID, departure{lostData: !intact(req, old, broker), lostDisk: lostDisk, surviving: survivingLogs(req)})
 	} else if broker.Is(metadata.ReportsLogs) {
 		// The node ID is not registered, but partitions may still list it from an earlier
 		// registration. Nothing proves that this process has the data of those replicas.

@@ -49,9 +49,9 @@ type partitionModel struct {
 
 	// logs holds the replicas' current log reports, by node. It is nil if this election doesn't
 	// compare logs.
-	logs                          map[int32]*ReplicaLog
-	registered, unverified, ahead nodeSet
-	timeout, uncleanTimeout       time.Duration
+	logs                                    map[int32]*ReplicaLog
+	registered, unverified, ahead, replaced nodeSet
+	timeout, uncleanTimeout                 time.Duration
 }
 
 // leaderSource is the reason why a replica may lead. It determines what happens to the ELR.
@@ -102,6 +102,7 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 	active := nodeSet(old.Replicas).where(image.Active)
 	reporting := active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.ReportsLogs) })
 	m.unverified = active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.UnverifiedLogs) })
+	m.replaced = active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.ReplacedDisk) })
 	if len(m.isr) == 0 && p.settings.Logs != nil && len(reporting) == len(active) {
 		m.logs = map[int32]*ReplicaLog{}
 		for _, node := range active {
@@ -191,8 +192,17 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		return nil, noSource
 	}
 	newest := m.newest(reported)
-	// needsWitness is set if a candidate that may be incomplete must not be elected yet.
-	needsWitness := !m.unclean && len(eligible) < 2 && max(m.minISR, len(m.elr)) > 1 && len(m.registered.minus(reported)) > 0
+	witnesses := len(eligible)
+	if len(eligible) > 0 && m.logs[m.newest(eligible)].EndOffset > 0 {
+		witnesses = len(eligible.where(func(node int32) bool { return m.logs[node].EndOffset > 0 }))
+	}
+	// mustWait reports whether a candidate that may be incomplete must not be elected yet.
+	mustWait := func(candidate int32) bool {
+		if m.unclean || witnesses > 1 || len(m.registered.minus(reported)) == 0 && !m.lacksVolume(candidate, reported) {
+			return false
+		}
+		return max(m.minISR, len(m.elr)) > 1 || m.logs[candidate].Age < m.uncleanTimeout
+	}
 
 	// waits reports whether a candidate has to wait for the reports of other replicas.
 	waits := func(candidate int32, ignoresOffline bool, timeout time.Duration) bool {
@@ -208,10 +218,10 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		}
 	case len(eligible) > 0:
 		timeout := m.timeout
-		if len(eligible) == 1 && !m.unclean {
+		if witnesses == 1 && !m.unclean {
 			timeout = m.uncleanTimeout
 		}
-		if candidate := m.newest(eligible); !needsWitness && !waits(candidate, m.requested, timeout) {
+		if candidate := m.newest(eligible); !mustWait(candidate) && !waits(candidate, m.requested, timeout) {
 			return m.bestLogs(candidate, m.rivals(candidate, reported)), fromComparedELR
 		}
 	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last):
@@ -219,7 +229,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		if m.hasELR || m.unverified.has(last) {
 			timeout = m.uncleanTimeout
 		}
-		if needsWitness && (m.hasELR || m.unverified.has(last)) || waits(last, m.unclean, timeout) {
+		if mustWait(last) && (m.hasELR || m.unverified.has(last)) || waits(last, m.unclean, timeout) {
 			break
 		}
 		// A large gap in the leader epochs shows that metadata was lost (see DistrustISRs). The
@@ -233,6 +243,16 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		return m.bestLogs(newest, reported), fromAnyReplica
 	}
 	return nil, noSource
+}
+
+// lacksVolume reports whether another replica has returned with an empty disk, and all the rest had left
+// the ISR earlier.
+func (m *partitionModel) lacksVolume(candidate int32, reported nodeSet) bool {
+	others := reported.minus(nodeSet{candidate})
+	empty := others.where(func(node int32) bool {
+		return m.replaced.has(node) && m.logs[node].UnknownHistory && m.logs[node].EndOffset == 0
+	})
+	return len(empty) > 0 && len(others.where(m.elr.has)) == 0 && len(others.minus(empty).where(m.unverified.has)) == 0
 }
 
 // rivals returns the replicas whose logs are compared with that of an ELR member.

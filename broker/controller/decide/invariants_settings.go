@@ -34,7 +34,11 @@ func (e effect) nodeAsRequested(req *kmsg.BrokerRegistrationRequest, resp *kmsg.
 		client = client || l.Name != ControllerListener && l.Host == next.Host && int32(l.Port) == next.Port
 		controller = controller || l.Name == ControllerListener && net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))) == next.ControllerAddress
 	}
-	hasFeatures := slices.EqualFunc(req.Features, next.Features, func(f kmsg.BrokerRegistrationRequestFeature, r metadata.FeatureRange) bool {
+	features := next.Features
+	if n := len(req.Features); old != nil && len(features) == n+1 && features[n].Name == metadata.ReplacedDisk {
+		features = features[:n]
+	}
+	hasFeatures := slices.EqualFunc(req.Features, features, func(f kmsg.BrokerRegistrationRequestFeature, r metadata.FeatureRange) bool {
 		return r == metadata.FeatureRange{Name: f.Name, Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion}
 	})
 	if !controller || !client && (next.Host != "" || len(req.Listeners) == 2 && req.Listeners[0].Name != req.Listeners[1].Name) || !hasFeatures ||

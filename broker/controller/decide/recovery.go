@@ -30,7 +30,8 @@ import (
 // with the candidate's report. If there is no candidate, only an unclean election chooses a leader.
 //
 // A candidate that did not stop cleanly may be incomplete. The timeout then applies only once
-// another member of the last ISR has reported (see waitLimit).
+// another member of the last ISR has reported (see waitLimit). A node that has returned with an empty
+// disk is no such witness, because its volume may just not be mounted.
 //
 // Elections from the ISR, as in every failover of a running cluster, need no reports: a process
 // that restarts leaves the ISR when it registers.
@@ -54,6 +55,8 @@ type recovery struct {
 	unverified []int32
 	// ahead lists the replicas whose logs may have been written under metadata that was lost.
 	ahead []int32
+	// emptied lists the replicas whose disks were replaced, and that have not heard from a leader since.
+	emptied []int32
 	// timeout and uncleanTimeout limit the wait for missing log reports (see waitLimit).
 	timeout, uncleanTimeout time.Duration
 }
@@ -95,6 +98,9 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 			if mayBeOfLostHistory(p.image(), node, log) {
 				r.ahead = append(r.ahead, node)
 			}
+			if log.UnknownHistory && log.EndOffset == 0 && p.image().Brokers[node].Is(metadata.ReplacedDisk) {
+				r.emptied = append(r.emptied, node)
+			}
 		}
 	}
 	return r
@@ -129,7 +135,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	if c.election == electUnclean && (unclean || c.requested) {
 		awaited, timeout = live, r.timeout // unclean election doesn't wait for offline replicas
 	}
-	if lacks(reported, awaited) && r.logs[leader].Age < timeout {
+	if (lacks(reported, awaited) || c.awaitsVolume(r, leader, eligible, reported)) && r.logs[leader].Age < timeout {
 		return metadata.NoLeader, false
 	}
 	if unclean && leader == lastKnown {
@@ -152,13 +158,28 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	return leader, unclean
 }
 
+// mayBeIncomplete reports whether a candidate may have lost records since it was in sync.
+func (c *partitionChange) mayBeIncomplete(r *recovery, candidate int32, eligible []int32) bool {
+	lostData := len(eligible) == 0 && !c.noELR
+	return lostData || slices.Contains(r.unverified, candidate)
+}
+
+// awaitsVolume reports whether only the replaced disk of another replica could confirm the candidate's log.
+func (c *partitionChange) awaitsVolume(r *recovery, candidate int32, eligible, reported []int32) bool {
+	others := without(reported, []int32{candidate})
+	return c.election != electUnclean && c.mayBeIncomplete(r, candidate, eligible) && overlaps(others, r.emptied) &&
+		!overlaps(others, slices.Concat(eligible, without(r.unverified, r.emptied)))
+}
+
 // waitLimit returns how long a candidate waits for missing log reports. eligible lists the ELR
 // members that have sent theirs.
 func (c *partitionChange) waitLimit(r *recovery, candidate int32, eligible []int32) time.Duration {
-	lostData := len(eligible) == 0 && !c.noELR
-	incomplete := lostData || slices.Contains(r.unverified, candidate)
+	// An empty log does not confirm one with records: its files may have been deleted.
+	confirmed := slices.ContainsFunc(eligible, func(node int32) bool {
+		return node != candidate && (r.logs[node].EndOffset > 0 || r.logs[candidate].EndOffset == 0)
+	})
 	switch {
-	case !incomplete, len(eligible) > 1, c.election == electUnclean:
+	case !c.mayBeIncomplete(r, candidate, eligible), confirmed, c.election == electUnclean:
 		return r.timeout
 	case len(c.elr) > 1, c.minISR > 1:
 		// Another replica has acknowledged the same records. If it has left the ELR, the metadata

@@ -65,7 +65,7 @@ func (p *Plan) RecordFloor(node int32, floor Floor) {
 
 // noteElected is called with the report of a partition's new leader, or nil if it has none.
 func (p *Plan) noteElected(log *ReplicaLog) {
-	if log != nil && log.UnknownHistory {
+	if log != nil && log.UnknownHistory && log.EndOffset > 0 {
 		epoch := max(log.LeaderEpoch, min(log.LatestEpoch, leaderEpochMax)+1)
 		p.unknownFloor = p.unknownFloor.Max(Floor{LeaderEpoch: epoch})
 	}

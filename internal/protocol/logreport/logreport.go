@@ -40,7 +40,8 @@ type Report struct {
 	// from the other replicas can complete it.
 	Repairable bool
 	// UnknownHistory is set if the log is older than the node's metadata, and so may have been written
-	// under metadata that the quorum has lost.
+	// under metadata that the quorum has lost. An empty log has it if the replica is that old, and has
+	// not heard from a leader since.
 	UnknownHistory bool
 }
 
