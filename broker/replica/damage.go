@@ -164,7 +164,7 @@ func (rp *repairer) serve(req *FetchRequest) FetchResult {
 	switch {
 	case err != nil:
 		rp.failOnViolation(log, err)
-		result.Err, _ = toKafkaError(err)
+		result.Err = toReadError(err)
 	case slice.Len() > 0:
 		result.Slice, result.NextOffset, result.Traffic = slice, slice.NextOffset(), rp.traffic
 	default:

@@ -35,6 +35,16 @@ var kafkaErrors = []struct {
 	{commitlog.ErrClosed, kerr.NotLeaderForPartition},
 }
 
+// toReadError is toKafkaError for a read. The log accepts only formats that it knows, so another one is
+// damage.
+func toReadError(err error) *kerr.Error {
+	kafkaErr, _ := toKafkaError(err)
+	if kafkaErr == kerr.UnsupportedForMessageFormat || kafkaErr == kerr.UnsupportedCompressionType {
+		return kerr.CorruptMessage
+	}
+	return kafkaErr
+}
+
 // toKafkaError translates an error from the log. fatal reports that the contents of the disk are
 // now unknown, or that the log has violated an invariant, so the replica can no longer guarantee its
 // records. Other disk errors, such as a full disk, fail only one operation and may be temporary.

@@ -382,7 +382,7 @@ func (p *Partition) readFailed(log *commitlog.Log, err error) FetchResult {
 	if !p.failOnViolation(log, err) && errors.Is(err, commitlog.ErrDamaged) {
 		return p.repairer.damagedFetch()
 	}
-	kafkaErr, _ := toKafkaError(err)
+	kafkaErr := toReadError(err)
 	result := failedFetch(kafkaErr)
 	p.update(func() {
 		p.resignOnDiskError(log, kafkaErr, err)
