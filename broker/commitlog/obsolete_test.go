@@ -83,6 +83,22 @@ func TestDirectoryCopiedTwiceHasOnlyCurrentRecords(t *testing.T) {
 	}
 }
 
+func TestObsoleteSegmentsAtTheEndOfTheLogAreNoDamage(t *testing.T) {
+	for _, layout := range []string{". . | . | . | .", ". . | . . | . ."} {
+		l, disk := txnLog(t, layout)
+		first := copyFiles(t, disk)
+		must(t, l.TruncateTo(1))
+		appendBatch(t, l, 1, 1)
+		must(t, l.Close())
+		addMissing(t, disk, first)
+		l, err := Open(disk, testDir, *l.config.Load(), Options{WritesKept: true, Committed: 2})
+		must(t, err)
+		if end := l.EndOffset(); end != 2 {
+			t.Errorf("%s: the log ends at offset %d, want 2", layout, end)
+		}
+	}
+}
+
 func TestDamagedSegmentSupersedesNothing(t *testing.T) {
 	l, disk := txnLog(t, ". . | . . | . . | .")
 	first := copyFiles(t, disk)

@@ -68,10 +68,15 @@ func (o *opener) skipDamage(s *segment, fileSize int64) (bool, error) {
 			return false, err
 		}
 	}
-	// If the damaged batch began an epoch, the history must have that epoch for its copy to be valid.
 	if _, err := s.file.ReadAt(next, after.position); err != nil && err != io.EOF {
 		return false, err
 	}
+	if mayBeLast && at.position == 0 {
+		if obsolete, err := o.precedesLastEpoch(s, first, next, s.sealed && after.position == fileSize); err != nil || obsolete {
+			return false, err
+		}
+	}
+	// If the damaged batch began an epoch, the history must have that epoch for its copy to be valid.
 	if epoch := min(first.PartitionLeaderEpoch(), next.PartitionLeaderEpoch()); epoch > o.epochs.last() {
 		o.epochs.assign(epoch, at.offset)
 		o.epochs.markUsed()
@@ -81,6 +86,19 @@ func (o *opener) skipDamage(s *segment, fileSize int64) (bool, error) {
 	return true, o.producers.salvage(Damage{
 		Segment: s.base, Position: at.position, Length: after.position - at.position, StartOffset: at.offset, EndOffset: after.offset,
 	}, &o.producers.producerState)
+}
+
+// precedesLastEpoch reports whether s is left over from before a truncation (obsolete.go): its first
+// batch has an earlier epoch than the log, and so has the one that follows. That is next, unless it is
+// in the next segment.
+func (o *opener) precedesLastEpoch(s *segment, first, next record.Batch, inNextSegment bool) (bool, error) {
+	if inNextSegment {
+		next = make(record.Batch, record.HeaderSize)
+		if _, err := o.segments[o.segmentAt(s.base)+1].file.ReadAt(next, 0); err != nil && err != io.EOF {
+			return false, err
+		}
+	}
+	return first.BaseOffset() == s.base && max(first.PartitionLeaderEpoch(), next.PartitionLeaderEpoch()) < o.epochs.last(), nil
 }
 
 // isTorn reports whether header, at the boundary at, is that of an interrupted write. What looks like
