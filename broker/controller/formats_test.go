@@ -5,12 +5,14 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/internal/base/testutil"
 )
 
 // golden compares a file on disk with testdata/file, and returns the expected text. If REWRITE is
@@ -145,6 +147,36 @@ func TestNodeKilledBeforeUpgradeKeepsIntactLogs(t *testing.T) {
 		text := regexp.MustCompile(`"boot_id":"[^"]*"`).ReplaceAllString(killed, `"boot_id":"`+boot+`"`)
 		if s, err := openBrokerState(identityOn(diskWithFile(t, brokerStateName, text)), metadata.UUID{10}, dataDirs(directory)); err != nil || s.intact != intact {
 			t.Errorf("boot ID %q: state = %+v, %v; want intact logs only for the current boot ID", boot, s, err)
+		}
+	}
+}
+
+// diskWithOrigin gives all its files the same FileOrigin.
+type diskWithOrigin struct {
+	env.Disk
+	origin string
+}
+
+func (d diskWithOrigin) FileOrigin(string) string { return d.origin }
+
+func TestCopyOfARunningNodeClaimsNoEarlierRegistration(t *testing.T) {
+	for _, c := range []struct {
+		origin string
+		clean  bool
+		want   int64
+	}{{"original", false, 12}, {"", false, 12}, {"copy", true, 12}, {"copy", false, -1}} {
+		disk := memenv.NewDisk()
+		s, err := openBrokerState(identityOn(diskWithOrigin{disk, "original"}), metadata.UUID{9}, nil)
+		testutil.Must(t, err)
+		if testutil.Must(t, s.registered(12)); c.clean {
+			testutil.Must(t, s.stoppedCleanly())
+		}
+		for start := range 2 {
+			s, err = openBrokerState(identityOn(diskWithOrigin{disk, c.origin}), metadata.UUID{10}, nil)
+			testutil.Must(t, err)
+			if epoch, incarnations := s.claims(); epoch != c.want || slices.Contains(incarnations, metadata.UUID{9}) != (c.want == 12) {
+				t.Errorf("%+v, start %d: the node claims epoch %d and the incarnations %v", c, start, epoch, incarnations)
+			}
 		}
 	}
 }

@@ -203,6 +203,22 @@ func FileID(d Disk, name string) string {
 	return ""
 }
 
+// FileOriginator is an optional interface of a Disk that can distinguish a file from a copy of it even
+// after its owner or permissions have changed.
+type FileOriginator interface {
+	// FileOrigin returns an ID that stays the same as long as the file exists. An empty string means
+	// unknown.
+	FileOrigin(name string) string
+}
+
+// FileOrigin returns d's FileOrigin of a file, or an empty string if d can't tell.
+func FileOrigin(d Disk, name string) string {
+	if f, ok := d.(FileOriginator); ok {
+		return f.FileOrigin(name)
+	}
+	return ""
+}
+
 // Spacer is an optional interface of a Disk. Space returns the size of a directory's file system,
 // and how much of it this process can still use, in bytes.
 type Spacer interface {

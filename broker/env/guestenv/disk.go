@@ -119,6 +119,9 @@ func (disk) BootID() string { return hostString(hostBootID) }
 // MountID implements env.Mounter. A node of the simulator has one file system.
 func (disk) MountID(string) string { return hostString(hostMountID) }
 
+// FileOrigin implements env.FileOriginator.
+func (d disk) FileOrigin(name string) string { return d.FileID(name) }
+
 // FileID implements env.FileIdentifier. A simulated disk never uses an inode number twice.
 func (disk) FileID(name string) string {
 	var st syscall.Stat_t

@@ -69,6 +69,9 @@ func (d *Disk) AbsolutePath(name string) string { return env.AbsolutePath(d.Disk
 // FileID implements env.FileIdentifier.
 func (d *Disk) FileID(name string) string { return env.FileID(d.Disk, name) }
 
+// FileOrigin implements env.FileOriginator.
+func (d *Disk) FileOrigin(name string) string { return env.FileOrigin(d.Disk, name) }
+
 // Full implements env.RecordDisk.
 func (d *Disk) Full(name string) bool { return d.reserveFor(name).Full() }
 

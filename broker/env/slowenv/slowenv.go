@@ -129,6 +129,9 @@ func (d *Disk) AbsolutePath(name string) string { return env.AbsolutePath(d.inne
 // FileID implements env.FileIdentifier.
 func (d *Disk) FileID(name string) string { return env.FileID(d.inner, name) }
 
+// FileOrigin implements env.FileOriginator.
+func (d *Disk) FileOrigin(name string) string { return env.FileOrigin(d.inner, name) }
+
 // BootID implements env.Disk.
 func (d *Disk) BootID() string { return d.inner.BootID() }
 
