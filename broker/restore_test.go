@@ -150,6 +150,44 @@ func TestEmptyLogDoesNotConfirmARestoredReplica(t *testing.T) {
 	})
 }
 
+func TestOnlyReplicaDoesNotWaitForTheTargetOfAReassignment(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1)
+		s.write("t", 0, 5)
+		time.Sleep(10 * time.Second) // for the high watermark's checkpoint
+		s.down(b)
+		s.reassign("t", 1, 2)
+		crashed := a.backUp()
+		a.close()
+		a.disk = crashed
+		s.up(a)
+		s.await("node 1 leads", func() bool { return a.partition("t").Leader == 1 })
+	})
+}
+
+func TestDamageInUncommittedRecordsOfTheOnlyInSyncReplicaIsReported(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		s.down(b)
+		s.withClient(func(ctx context.Context, client *kgo.Client) {
+			for range 3 {
+				testutil.Must(s.t, client.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte("uncommitted")}).FirstErr())
+			}
+		}, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+		s.down(a)
+		a.damageBatch(6)
+		s.up(a, b)
+		s.await("node 1 reports that no replica has offset 6", func() bool {
+			return slices.ContainsFunc(a.broker.replicas.Problems(), func(p problem.Problem) bool { return p.Kind == problem.RecordsLost && p.StartOffset == 6 })
+		})
+	})
+}
+
 func TestRestoredReplicaWaitsForAllOthersIfItWasTheWholeISR(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
 		s.settings["min.insync.replicas"] = "1"

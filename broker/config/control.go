@@ -41,7 +41,7 @@ var controlKeys = table(func(c *Control) []Key {
 		{Name: "leader.recovery.timeout.ms", Field: &c.LeaderRecoveryTimeout, Type: Long, Default: "5000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, WhenSet: true,
 			Doc: "How long a leaderless partition waits to compare the logs of absent replicas before it elects an eligible leader replica that stopped cleanly, or whose log was compared with that of another."},
 		{Name: "unclean.recovery.timeout.ms", Field: &c.UncleanRecoveryTimeout, Type: Long, Default: "9223372036854775807", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, WhenSet: true,
-			Doc: "How long a leaderless partition with min.insync.replicas=1 waits to compare the logs of absent replicas before it elects its only in-sync replica, which did not stop cleanly or has lost records. By default there is no limit, because an absent replica may have acknowledged records that the others lack."},
+			Doc: "How long a leaderless partition with min.insync.replicas=1 waits to compare the logs of absent replicas before it elects its only in-sync replica, which did not stop cleanly or has lost records. With any min.insync.replicas, it also limits the wait for replicas that have returned with empty disks. By default there is no limit, because an absent replica may have acknowledged records that the others lack."},
 		{Name: "internal.metadata.snapshot.entries", Field: &c.MetadataSnapshotEntries, Type: Int, Default: "0", Rule: atLeast(0), Importance: Low, Agreement: Own, Internal: true,
 			Doc: "Number of metadata log entries between snapshots; 0 lets the controller decide."},
 		{Name: "num.partitions", Field: &c.NumPartitions, Type: Int, Default: "1", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,

@@ -190,7 +190,7 @@ type repair struct {
 
 	// The partition's state at the start of the round.
 	highWatermark, stableOffset, firstDirty int64
-	leads, compacted, caughtUp              bool
+	leads, aloneInISR, compacted, caughtUp  bool
 	leaderID                                int32
 }
 
@@ -204,6 +204,7 @@ func (rp *repairer) newRepair(log *commitlog.Log) *repair {
 	}
 	r.copier = copier{log: log, gaps: r.compacted || rp.settings.Mirror}
 	if reg := rp.registration; reg != nil {
+		r.aloneInISR = len(reg.ISR) == 1
 		// In-sync replicas come first: they are the most likely to be reachable and complete.
 		for _, id := range slices.Concat(reg.ISR, reg.Replicas) {
 			if id != rp.manager.cfg.NodeID {
@@ -251,8 +252,8 @@ func (r *repair) copy(ctx context.Context, d commitlog.Damage, add func(record.B
 	mayDiscard := func(start, end int64) bool { return cfg.MayDiscard(r.repairer.String(), start, end-1) }
 	// Don't repair uncommitted records, because they will soon be committed or truncated. The
 	// exception is a leader that no other replica can replace. Its followers can't fetch past the
-	// damage, so the operator has to decide whether to discard the records.
-	if d.EndOffset > r.highWatermark && !(r.leads && mayDiscard(d.StartOffset, d.EndOffset)) {
+	// damage, so without a copy the operator has to decide whether to discard the records.
+	if d.EndOffset > r.highWatermark && !(r.leads && (r.aloneInISR || mayDiscard(d.StartOffset, d.EndOffset))) {
 		return nil, errUncommitted
 	}
 	lost, copied, err := r.copier.copy(ctx, d, add)

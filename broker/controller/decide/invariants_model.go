@@ -193,15 +193,26 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 	}
 	newest := m.newest(reported)
 	witnesses := len(eligible)
-	if len(eligible) > 0 && m.logs[m.newest(eligible)].EndOffset > 0 {
-		witnesses = len(eligible.where(func(node int32) bool { return m.logs[node].EndOffset > 0 }))
+	if len(eligible) > 0 {
+		best := m.logs[m.newest(eligible)]
+		witnesses = len(eligible.where(func(node int32) bool {
+			end := m.logs[node].EndOffset
+			return end >= best.HighWatermark && (end > 0 || best.EndOffset == 0)
+		}))
+	}
+	alone := func(candidate int32) bool {
+		return len(m.elr) < 2 && nodeSet(m.old.Replicas).minus(m.old.Adding).equals(nodeSet{candidate})
 	}
 	// mustWait reports whether a candidate that may be incomplete must not be elected yet.
 	mustWait := func(candidate int32) bool {
-		if m.unclean || witnesses > 1 || len(m.registered.minus(reported)) == 0 && !m.lacksVolume(candidate, reported) {
+		age, absent, lacksVolume := m.logs[candidate].Age, len(m.registered.minus(reported)) > 0, m.lacksVolume(candidate, reported)
+		switch {
+		case m.unclean || witnesses > 1:
 			return false
+		case alone(candidate):
+			return lacksVolume && age < min(m.timeout, m.uncleanTimeout)
 		}
-		return max(m.minISR, len(m.elr)) > 1 || m.logs[candidate].Age < m.uncleanTimeout
+		return absent && max(m.minISR, len(m.elr)) > 1 || (absent || lacksVolume) && age < m.uncleanTimeout
 	}
 
 	// waits reports whether a candidate has to wait for the reports of other replicas.
@@ -218,7 +229,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		}
 	case len(eligible) > 0:
 		timeout := m.timeout
-		if witnesses == 1 && !m.unclean {
+		if witnesses == 1 && !m.unclean && !alone(m.newest(eligible)) {
 			timeout = m.uncleanTimeout
 		}
 		if candidate := m.newest(eligible); !mustWait(candidate) && !waits(candidate, m.requested, timeout) {
@@ -226,7 +237,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		}
 	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last):
 		timeout := m.timeout
-		if m.hasELR || m.unverified.has(last) {
+		if (m.hasELR || m.unverified.has(last)) && !alone(last) {
 			timeout = m.uncleanTimeout
 		}
 		if mustWait(last) && (m.hasELR || m.unverified.has(last)) || waits(last, m.unclean, timeout) {

@@ -135,7 +135,8 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	if c.election == electUnclean && (unclean || c.requested) {
 		awaited, timeout = live, r.timeout // unclean election doesn't wait for offline replicas
 	}
-	if (lacks(reported, awaited) || c.awaitsVolume(r, leader, eligible, reported)) && r.logs[leader].Age < timeout {
+	if age := r.logs[leader].Age; lacks(reported, awaited) && age < timeout ||
+		c.awaitsVolume(r, leader, eligible, reported) && age < min(timeout, r.uncleanTimeout) {
 		return metadata.NoLeader, false
 	}
 	if unclean && leader == lastKnown {
@@ -174,12 +175,12 @@ func (c *partitionChange) awaitsVolume(r *recovery, candidate int32, eligible, r
 // waitLimit returns how long a candidate waits for missing log reports. eligible lists the ELR
 // members that have sent theirs.
 func (c *partitionChange) waitLimit(r *recovery, candidate int32, eligible []int32) time.Duration {
-	// An empty log does not confirm one with records: its files may have been deleted.
-	confirmed := slices.ContainsFunc(eligible, func(node int32) bool {
-		return node != candidate && (r.logs[node].EndOffset > 0 || r.logs[candidate].EndOffset == 0)
-	})
+	// A log that lacks committed records, or all records, has been restored or deleted, and confirms nothing.
+	needed := max(r.logs[candidate].HighWatermark, min(r.logs[candidate].EndOffset, 1))
+	confirmed := slices.ContainsFunc(eligible, func(node int32) bool { return node != candidate && r.logs[node].EndOffset >= needed })
+	wasOnlyReplica := len(c.elr) <= 1 && slices.Equal(without(c.old.Replicas, c.old.Adding), []int32{candidate})
 	switch {
-	case !c.mayBeIncomplete(r, candidate, eligible), confirmed, c.election == electUnclean:
+	case !c.mayBeIncomplete(r, candidate, eligible), confirmed, wasOnlyReplica, c.election == electUnclean:
 		return r.timeout
 	case len(c.elr) > 1, c.minISR > 1:
 		// Another replica has acknowledged the same records. If it has left the ELR, the metadata
