@@ -487,6 +487,18 @@ var Bugs = []Bug{
 		Fixed: "replica: compare the logs of a node that lost its metadata in all cases",
 	},
 	{
+		Name:  "empty-disk-witness",
+		Seen:  "a restored replica is elected while the only other member of the last ISR runs without its volume",
+		Cause: "the report of an empty replacement disk ended the wait for that replica",
+		Fixed: "controller: don't accept an empty disk as the witness of an election",
+	},
+	{
+		Name:  "damaged-magic-byte",
+		Seen:  "a fetch fails with UNSUPPORTED_FOR_MESSAGE_FORMAT",
+		Cause: "a read that found a damaged format version returned the error that a produce request gets for it",
+		Fixed: "replica: report an unknown format in the log as corruption",
+	},
+	{
 		Name:  "lost-history-elected",
 		Seen:  "records that were committed after the controller was restored leave the topic when a broker with newer metadata returns",
 		Cause: "that broker's log had a later leader epoch from the lost metadata, and so superseded the logs of the eligible replicas",
