@@ -314,3 +314,15 @@ func TestFailedReadTriggersSegmentVerification(t *testing.T) {
 		t.Errorf("damage at %q, want 2-3", got)
 	}
 }
+
+func TestIntactBatchBetweenTwoDamagedHeadersIsRead(t *testing.T) {
+	l, disk := txnLog(t, ". . . . | .")
+	size := len(readAll(t, l, 0, 1<<20)) / 5
+	const lastOffsetDeltaAt, magicAt = 24, 16
+	flipBit(t, disk, 0, 8*lastOffsetDeltaAt)
+	flipBit(t, disk, 0, 8*(2*size+magicAt))
+	must(t, l.Verify(0, 1<<20))
+	if got := l.Damage(); len(got) != 2 || got[0].EndOffset != 1 || got[1].StartOffset != 2 {
+		t.Errorf("the damage is %+v, want offsets 0 and 2", got)
+	}
+}

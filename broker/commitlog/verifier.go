@@ -191,6 +191,14 @@ func (v *verifier) checkInContext(batch record.Batch, at boundary) error {
 		return err
 	}
 	fits := next != nil && v.plausible(next, batch.NextOffset()) || position == v.segment.size && batch.NextOffset() == v.segment.next
+	if next == nil && position+record.HeaderSize <= v.segment.size {
+		// The length or the magic of the next header is damaged, but its offset may still be right.
+		damaged := make(record.Batch, record.HeaderSize)
+		if _, err := v.scan.file.ReadAt(damaged, position); err != nil && err != io.EOF {
+			return err
+		}
+		fits = damaged.BaseOffset() == batch.NextOffset()
+	}
 	if batch.BaseOffset() > at.offset && !fits {
 		return fmt.Errorf("%w: batch at offset %d does not fit between its neighbours", record.ErrCorrupt, batch.BaseOffset())
 	}
