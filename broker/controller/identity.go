@@ -293,10 +293,10 @@ type brokerState struct {
 	// Seen lists all data directories that the node has used. Release 0.1.0 didn't write it.
 	Seen []seenDirectory `json:"seen_directories,omitempty"`
 
-	// Lock is the FileID of the lock file next to this one, and LockOrigin is its FileOrigin. Earlier
-	// releases didn't write them.
-	Lock       string `json:"lock,omitempty"`
-	LockOrigin string `json:"lock_origin,omitempty"`
+	// Lock is the FileID of the lock file next to this one. Earlier releases didn't write it.
+	Lock string `json:"lock,omitempty"`
+	// Origins tells a copy of the directory from the original (see origins.go).
+	Origins fileOrigins `json:"origins,omitempty"`
 
 	// LastEpoch is the last broker epoch that a process on this disk received, or 0. Recent lists
 	// the latest processes on this disk, including the current one. BrokerEpoch and Incarnations
@@ -451,9 +451,8 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
 	unverified := err == nil && (!s.Clean || s.Unverified || s.hasOlderDir(disk, dirs))
 	gapsRecorded := s.GapsRecorded || s.Clean || err != nil
-	lockName := path.Join(path.Dir(name), LockName)
-	lock, origin := env.FileID(disk, lockName), env.FileOrigin(disk, lockName)
-	copiedWhileRunning := !s.Clean && origin != "" && s.LockOrigin != "" && origin != s.LockOrigin
+	lock := env.FileID(disk, path.Join(path.Dir(name), LockName))
+	copiedWhileRunning := !s.Clean && s.Origins.anyReplaced(disk, path.Dir(name))
 	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file
 		s.Recent = slices.Clone(s.Incarnations)
@@ -464,7 +463,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	}
 	s.Lock, s.copied, s.LastEpoch, s.Recent = lock, copied, lastEpoch, recent[max(len(recent)-recentMax, 0):]
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0
-	if s.LockOrigin = origin; copiedWhileRunning {
+	if copiedWhileRunning {
 		// The files are whole, but may be old. If the node is a voter, its metadata may be too, so it
 		// must not confirm the log of another replica that has missed the same changes.
 		s.BrokerEpoch, s.Incarnations = -1, nil
@@ -491,6 +490,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 // stale file is safe in the meantime, because it refers to an older registration. It can make the
 // controller assume that intact logs have lost data, but never the reverse.
 func (s *brokerState) save() error {
+	s.Origins = readOrigins(s.disk, path.Dir(s.name))
 	content, err := json.Marshal(s)
 	if err != nil {
 		return err
