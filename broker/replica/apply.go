@@ -132,6 +132,9 @@ func (m *Manager) addPartition(topic *metadata.Topic, index int32) *Partition {
 	p.dataDir = m.chooseDataDir(&p.location)
 	p.dir = p.dataDir.path + "/" + p.String()
 	for _, d := range m.dirs {
+		if d != p.dataDir && p.expected && m.cfg.StoppedCleanly {
+			p.dataDir.checkpoint.adopt(p.name(), d.checkpoint)
+		}
 		if before := m.dirOwners[d.path+"/"+p.String()]; before != nil {
 			p.predecessors = append(p.predecessors, before)
 		}

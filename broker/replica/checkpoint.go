@@ -147,6 +147,21 @@ func (c *checkpointer) take(name partitionName) int64 {
 	return offset
 }
 
+// adopt takes over a partition's entry from another directory, unless this one has one. A clean stop
+// writes an entry for every log, so the log was moved or deleted since, and must still reach that offset.
+func (c *checkpointer) adopt(name partitionName, other *checkpointer) {
+	offset := other.take(name)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, has := c.loaded[name]; has || offset == 0 {
+		return
+	}
+	if c.loaded == nil {
+		c.loaded = map[partitionName]int64{}
+	}
+	c.loaded[name] = offset
+}
+
 // peek is like take, but keeps the entry.
 func (c *checkpointer) peek(name partitionName) int64 {
 	c.mu.Lock()
