@@ -2,8 +2,10 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -185,6 +187,53 @@ func TestDamageInUncommittedRecordsOfTheOnlyInSyncReplicaIsReported(t *testing.T
 		s.await("node 1 reports that no replica has offset 6", func() bool {
 			return slices.ContainsFunc(a.broker.replicas.Problems(), func(p problem.Problem) bool { return p.Kind == problem.RecordsLost && p.StartOffset == 6 })
 		})
+	})
+}
+
+func TestOldLogInAnotherDataDirectoryIsNotElected(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		a.settings["log.dirs"] = "data,more"
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		s.down(a)
+		backup := a.backUp()
+		s.rejoin(a)
+		s.write("t", 5, 10)
+		s.down(b, a)
+		testutil.Must(s.t, env.RemoveAll(a.disk, "data/t-0"))
+		copyTree(s.t, backup, a.disk, "data/t-0")
+		testutil.Must(s.t, a.disk.Rename("data/t-0", "more/t-0"))
+		s.up(a)
+		time.Sleep(time.Minute)
+		s.up(b)
+		s.wantValues("t", 0, 10)
+	})
+}
+
+func TestReplicaInALostDirectoryStartsEmptyOnRequest(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a := s.add(1, "broker")
+		a.settings["log.dirs"] = "data,more"
+		s.up(s.add(9, "controller"), a)
+		s.create("first", 1)
+		s.create("t", 1)
+		s.write("t", 100, 105)
+		s.down(a)
+		testutil.Must(s.t, env.RemoveAll(a.disk, "more"))
+		s.up(a)
+		time.Sleep(time.Minute)
+		problems := a.broker.replicas.Problems()
+		i := slices.IndexFunc(problems, func(p problem.Problem) bool { return p.Kind == problem.ReplicaFailed })
+		if i < 0 {
+			s.t.Fatalf("node 1 reports %+v, want an offline replica", problems)
+		}
+		_, mark, _ := strings.Cut(problems[i].Detail, " && touch ")
+		testutil.Must(s.t, errors.Join(a.disk.MkdirAll(path.Dir(mark)), env.WriteFileAtomic(a.disk, mark, nil)))
+		s.await("node 1 leads", func() bool { return a.partition("t").Leader == 1 })
+		s.write("t", 0, 5)
+		s.wantValues("t", 0, 5)
 	})
 }
 

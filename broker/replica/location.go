@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"strings"
 
 	"odradek/broker/commitlog"
@@ -162,11 +163,11 @@ func (l *location) provideDir(s standing) (belongs bool, err error) {
 		m.cfg.Logger.Info("using a stray log again: the cluster's metadata has its topic", "was", l.strayDir, "dir", l.dir)
 		l.strayDir = ""
 		return true, l.dataDir.root.sync()
-	case l.expected && len(m.cfg.Missing) > 0 && !s.otherLeader:
+	case l.expected && len(m.cfg.Missing) > 0 && !s.otherLeader && !l.isGivenUp():
 		return false, fmt.Errorf("%w, and a directory that this node used before is missing: %s. Mount it, or add it to log.dirs, and restart the node. "+
 			"If a volume was mounted over it, copy the log from under the mount point. "+
-			"To give up its records, assign the partition to another node (odradek reassign --execute --additional) and then request an unclean election, or delete the topic",
-			errMissing, strings.Join(m.cfg.Missing, ", "))
+			"To give up its local records and start an empty log, run: mkdir -p %s && touch %s",
+			errMissing, strings.Join(m.cfg.Missing, ", "), path.Dir(l.outdatedMark()), l.outdatedMark())
 	case l.expected && len(m.cfg.Missing) > 0:
 		if err := l.markOutdated(); err != nil {
 			return false, err

@@ -39,6 +39,13 @@ func (l *location) outdatedMark() string {
 	return path.Join(l.manager.cfg.MetadataDir, outdatedDir, LogOwner(l.topicID, l.index))
 }
 
+// isGivenUp reports whether an operator has created an empty mark, so that the replica does not wait for
+// a missing directory even though no other node leads.
+func (l *location) isGivenUp() bool {
+	info, err := l.manager.cfg.Disk.Stat(l.outdatedMark())
+	return err == nil && info.Size == 0
+}
+
 // markOutdated records durably that the replica's logs in the missing directories are outdated.
 func (l *location) markOutdated() error {
 	cfg, mark := &l.manager.cfg, l.outdatedMark()
