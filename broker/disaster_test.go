@@ -321,9 +321,11 @@ func (s *site) awaitInSync(observer *machine, topic string) {
 	})
 }
 
-// electUnclean requests an unclean election.
+// electUnclean requests an unclean election, once the running nodes have reported their logs. A node
+// does that shortly after it is ready, and the controller rejects an earlier request.
 func (s *site) electUnclean(topic string) {
 	s.t.Helper()
+	time.Sleep(time.Second)
 	s.withClient(func(ctx context.Context, client *kgo.Client) {
 		results, err := kadm.NewClient(client).ElectLeaders(ctx, kadm.ElectLiveReplica, kadm.TopicsSet{topic: {0: {}}})
 		testutil.Must(s.t, errors.Join(err, results[topic][0].Err))
