@@ -123,16 +123,15 @@ func (o *opener) setAsideRestoredHead(bases []int64, setAside func(files []strin
 		return bases, nil
 	}
 	var files []string
-	var size int64
+	empty := true // the file that stood for the lost ones may remain, with a gap from a repair
 	for _, base := range bases[:n] {
-		files = append(files, o.path(segmentName(base, logSuffix)))
-		info, err := o.disk.Stat(files[len(files)-1])
+		found, err := o.survey(base, logSuffix)
 		if err != nil {
 			return nil, err
 		}
-		size += info.Size
+		files, empty = append(files, o.path(segmentName(base, logSuffix))), empty && found.complete && found.records == 0
 	}
-	if size == 0 {
+	if empty {
 		return bases, nil
 	}
 	return bases[n:], setAside(files, bases[0], o.startOffset)

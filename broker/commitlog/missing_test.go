@@ -117,6 +117,21 @@ func TestAcceptingAMissingFirstSegmentAdvancesTheStart(t *testing.T) {
 	must(t, l.Close())
 }
 
+func TestFirstSegmentWithoutRecordsIsNotSetAside(t *testing.T) {
+	disk, _ := logWithout(t, 0, 3)
+	l := openLog(t, disk, DefaultConfig())
+	must(t, l.AcceptMissingSegments())
+	l.Suspect(0) // as by a read before the loss was accepted
+	must(t, l.VerifySuspects(context.Background()))
+	must(t, l.Repair(context.Background(), 0, func(Damage, func(record.Batch) error) error { return nil }))
+	must(t, l.Close())
+	opts := inline
+	opts.SetAsideHead = func(files []string, _, _ int64) error { return fmt.Errorf("%v were set aside", files) }
+	l, err := Open(disk, testDir, DefaultConfig(), opts)
+	must(t, err)
+	must(t, l.Close())
+}
+
 func TestSegmentsAfterAHoleThatAPowerLossExplainsAreSetAside(t *testing.T) {
 	disk, _ := logWithout(t, 4, 1)
 	opts, got := inline, ""
