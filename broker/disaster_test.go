@@ -117,6 +117,22 @@ func (s *site) down(machines ...*machine) {
 	}
 }
 
+// kill ends the processes of machines at the same moment.
+func (s *site) kill(machines ...*machine) {
+	synctest.Wait()
+	for _, m := range machines {
+		m.disk = m.disk.AfterKill()
+	}
+	s.close(machines...)
+}
+
+// close stops machines cleanly, but without a controlled shutdown.
+func (s *site) close(machines ...*machine) {
+	for _, m := range machines {
+		m.close()
+	}
+}
+
 func (s *site) await(what string, done func() bool) {
 	s.t.Helper()
 	testutil.EventuallyWithin(s.t, 2*time.Minute, "this condition: "+what, done)

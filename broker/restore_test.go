@@ -295,10 +295,7 @@ func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {
 			a, b, c := s.three()
 			s.create("t", 1, 2, 3)
 			s.write("t", 0, 5)
-			for i, disk := range []*memenv.Disk{a.backUp(), b.backUp(), c.backUp()} {
-				s.machines[i].close()
-				s.machines[i].disk = disk
-			}
+			s.kill(a, b, c)
 			s.up(slices.Delete([]*machine{a, b, c}, absent, absent+1)...)
 			s.wantValues("t", 0, 5)
 		})

@@ -25,6 +25,9 @@ import (
 //	    fault is active when the voter starts. The restored ISRs may list that replica, and the
 //	    controller only distrusts them if it hears from a node with newer metadata in time.
 //
+// One of several voters that is restored counts as no voter in (c) and (d), unless a machine loses
+// power: it then knows that it was restored, and elects no leader with outdated metadata.
+//
 // Committed metadata may be lost as well: see [Plan.MetadataRollback].
 
 // The operator faults.
@@ -195,12 +198,19 @@ func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
 			}
 		}
 		late := f.Kind.has(byOperator) && f.Kind != ReplaceHung && p.delaysIntactReplicas(f)
-		if late && (f.Kind != Restore || p.restoresVoter(f)) || p.hidesStaleISR(f) {
+		if (late && (f.Kind != Restore || p.restoresVoter(f)) || p.hidesStaleISR(f)) && !p.voterDetects(f) {
 			return false
 		}
 		delayed = delayed || late
 	}
 	return len(victims) < minInsyncReplicas && (!delayed || len(victims) == 1)
+}
+
+// voterDetects reports whether f restores only one of several voters, which can tell that from the
+// record that it keeps in its machine's memory.
+func (p *Plan) voterDetects(f Fault) bool {
+	return p.restoresVoter(f) && !f.Params.WithoutMetadata && len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() > 1 &&
+		!slices.ContainsFunc(p.Schedule, func(other Fault) bool { return other != f && other.Kind.has(losesUnsyncedData|byOperator) })
 }
 
 // returnMargin is the time that a node may need from the end of a fault to its first heartbeat.

@@ -258,12 +258,16 @@ func (c *Controller) openQuorum() error {
 	if err := c.listen(); err != nil {
 		return err
 	}
-	cache, err := raft.NewLogCache(logCache, &watchedLog{Log: log, fail: c.fail, beforeTruncation: c.beforeTruncation})
+	cache, err := raft.NewLogCache(logCache, &watchedLog{Log: log, fail: c.fail, beforeTruncation: c.beforeTruncation, stored: c.state.logEnd.stored})
 	if err != nil {
 		return err
 	}
+	end := storedLogEnd(log, snapshots)
 	c.raft, err = raft.NewRaft(c.raftConfig(), &fsm{c: c}, cache, stable, snapshots, c.transport)
 	if err != nil {
+		return err
+	}
+	if err := c.checkLogEnd(end); err != nil {
 		return err
 	}
 	c.observeLeaders()
@@ -285,7 +289,7 @@ func (c *Controller) listen() error {
 	c.transport = newTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: c.listener, MaxPool: connectionsPooled, Timeout: raftTimeout, Logger: raftLogger(c.cfg.Logger),
 	}), newPacer(c.cfg.nonVoterPause(), c.cfg.repeatInterval(), c.isNonVoter), c.judgeByLog, c.cfg.lease()/heartbeatsPerLease, c.respondToHeartbeat)
-	c.transport.check = c.checkCall
+	c.transport.check, c.transport.checkCandidate = c.checkCall, c.state.logEnd.checkCandidate
 	return nil
 }
 
@@ -557,6 +561,7 @@ func (c *Controller) Close(clean bool) error {
 	c.closeOnce.Do(func() {
 		close(c.closing)
 		c.stopSession()
+		votes := c.sharesQuorum()
 		// Stop Raft before waiting for the active controller to exit. The active controller may be
 		// blocked on a proposal that can't commit, because the other voters have stopped.
 		stopped := c.stopRaft()
@@ -569,6 +574,7 @@ func (c *Controller) Close(clean bool) error {
 			c.state.Unverified = c.unverified.Load()
 			c.state.markCleanStop(c.usableDirs())
 			err = c.state.stoppedCleanly()
+			c.releaseLogEnd(votes)
 		}
 	})
 	return err

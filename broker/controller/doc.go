@@ -82,6 +82,8 @@
 //   - Probation. A controller whose process is new waits briefly for the running brokers. If one is
 //     ahead, it has the logs of all partitions compared that have had no leader since the restore
 //     (probation.go).
+//   - The log's end. A node records it outside the data directory. A restored voter then elects no
+//     leader that lacks the entries that it has lost (logend.go).
 //   - Generations. A recovered quorum starts a new range of Raft terms, which old voters can't
 //     enter (generation.go).
 //

@@ -109,13 +109,20 @@ type watchedLog struct {
 	*raftstore.Log
 	fail             func(error)
 	beforeTruncation func(log raft.LogStore, first, last uint64) error
+	stored           func(logEnd)
 }
 
 // StoreLog appends one entry.
-func (w *watchedLog) StoreLog(log *raft.Log) error { return w.watch(w.Log.StoreLog(log)) }
+func (w *watchedLog) StoreLog(log *raft.Log) error { return w.StoreLogs([]*raft.Log{log}) }
 
 // StoreLogs appends entries.
-func (w *watchedLog) StoreLogs(logs []*raft.Log) error { return w.watch(w.Log.StoreLogs(logs)) }
+func (w *watchedLog) StoreLogs(logs []*raft.Log) error {
+	err := w.Log.StoreLogs(logs)
+	if n := len(logs); err == nil && n > 0 {
+		w.stored(logEndAt(logs[n-1].Term, logs[n-1].Index))
+	}
+	return w.watch(err)
+}
 
 // DeleteRange deletes a prefix or a suffix of the log.
 func (w *watchedLog) DeleteRange(min, max uint64) error {

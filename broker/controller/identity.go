@@ -295,8 +295,11 @@ type brokerState struct {
 
 	// Lock is the FileID of the lock file next to this one. Earlier releases didn't write it.
 	Lock string `json:"lock,omitempty"`
-	// Origins tells a copy of the directory from the original (see origins.go).
-	Origins fileOrigins `json:"origins,omitempty"`
+	// LockOrigin is its FileOrigin. A difference proves that the directory is a copy. Equality proves
+	// nothing, because a snapshot, or a program that overwrites files, keeps it.
+	LockOrigin string `json:"lock_origin,omitempty"`
+	// LogEndKey is the key of the logEndRecord. Earlier releases drop it.
+	LogEndKey metadata.UUID `json:"log_end_key,omitzero"`
 
 	// LastEpoch is the last broker epoch that a process on this disk received, or 0. Recent lists
 	// the latest processes on this disk, including the current one. BrokerEpoch and Incarnations
@@ -320,6 +323,7 @@ type brokerState struct {
 	incarnation metadata.UUID   // this process's incarnation
 	available   []metadata.UUID // the directories that are usable now
 	unsaved     bool            // the last save failed because the disk was full
+	logEnd      *logEndRecord
 }
 
 // seenDirectory is a data directory that the node has used.
@@ -451,21 +455,23 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
 	unverified := err == nil && (!s.Clean || s.Unverified || s.hasOlderDir(disk, dirs))
 	gapsRecorded := s.GapsRecorded || s.Clean || err != nil
-	lock := env.FileID(disk, path.Join(path.Dir(name), LockName))
-	copiedWhileRunning := !s.Clean && s.Origins.anyReplaced(disk, path.Dir(name))
+	lockName := path.Join(path.Dir(name), LockName)
+	lock, origin := env.FileID(disk, lockName), env.FileOrigin(disk, lockName)
+	copiedWhileRunning := !s.Clean && s.LockOrigin != "" && origin != "" && s.LockOrigin != origin
 	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file
 		s.Recent = slices.Clone(s.Incarnations)
 	}
 	recent := append(s.Recent, incarnation)
+	record := openLogEndRecord(disk, s.LogEndKey, incarnation, s.Clean)
 	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs)) {
 		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen}
 	}
 	s.Lock, s.copied, s.LastEpoch, s.Recent = lock, copied, lastEpoch, recent[max(len(recent)-recentMax, 0):]
+	s.LockOrigin, s.logEnd, s.LogEndKey = origin, record, record.key
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0
 	if copiedWhileRunning {
-		// The files are whole, but may be old. If the node is a voter, its metadata may be too, so it
-		// must not confirm the log of another replica that has missed the same changes.
+		// The files are whole, but may be old. They must not confirm those of another restored node.
 		s.BrokerEpoch, s.Incarnations = -1, nil
 	}
 	directories := directoryIDs(dirs)
@@ -490,7 +496,6 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 // stale file is safe in the meantime, because it refers to an older registration. It can make the
 // controller assume that intact logs have lost data, but never the reverse.
 func (s *brokerState) save() error {
-	s.Origins = readOrigins(s.disk, path.Dir(s.name))
 	content, err := json.Marshal(s)
 	if err != nil {
 		return err
@@ -518,6 +523,17 @@ func (s *brokerState) claims() (epoch int64, incarnations []metadata.UUID) {
 		return -1, []metadata.UUID{s.incarnation}
 	}
 	return s.BrokerEpoch, s.Incarnations
+}
+
+// claimsEarlierProcess reports whether the node has evidence for claims from before this process.
+func (s *brokerState) claimsEarlierProcess() bool {
+	return s.BrokerEpoch >= 0 || len(s.Incarnations) > 1
+}
+
+// withdrawClaims discards that evidence, also for later processes.
+func (s *brokerState) withdrawClaims() error {
+	s.BrokerEpoch, s.Incarnations = -1, []metadata.UUID{s.incarnation}
+	return s.save()
 }
 
 // registered stores the epoch that this process received, and the directories that it registered

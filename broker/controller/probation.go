@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,12 +26,14 @@ import (
 //   - this controller has made a newly registered process its leader;
 //   - it has a leader after the probation period, when the sessions from the backup have expired;
 //   - any broker has registered with an earlier controller since the restore. The metadata does not
-//     show which partitions had a leader then.
+//     show which partitions had a leader then, except that none has committed records while the node
+//     with the newer metadata was absent and in its ELR.
 type probation struct {
 	until time.Time // the end of the probation period, or zero
-	// firstVersion is the metadata version at which this controller was elected, and lastRegistration
-	// is that of the last registration of a broker before.
-	firstVersion, lastRegistration uint64
+	// first is the metadata with which this controller was elected, and lastRegistration is the version
+	// of the last registration of a broker in it.
+	first            *metadata.Image
+	lastRegistration uint64
 	// unused has the partitions that are not known to have had a leader since a restore.
 	unused map[partitionKey]bool
 	// rolledBack is set when a node has shown that the quorum has lost committed metadata.
@@ -37,7 +41,7 @@ type probation struct {
 }
 
 func newProbation(image *metadata.Image) probation {
-	p := probation{firstVersion: image.Version, unused: map[partitionKey]bool{}}
+	p := probation{first: image, unused: map[partitionKey]bool{}}
 	for _, broker := range image.Brokers {
 		if broker.Serves() {
 			p.lastRegistration = max(p.lastRegistration, min(uint64(broker.Epoch), image.Version))
@@ -52,10 +56,15 @@ func newProbation(image *metadata.Image) probation {
 }
 
 // observeLoss handles the history of a node that has had metadata which the quorum lacks.
-func (p *probation) observeLoss(image *metadata.Image, lost metadata.History) {
-	if p.rolledBack = true; lost.Lacks(image, p.lastRegistration) {
-		p.unused = nil
+func (p *probation) observeLoss(image *metadata.Image, node int32, lost metadata.History) {
+	if p.rolledBack = true; len(p.unused) == 0 || !lost.Lacks(image, p.lastRegistration) {
+		return
 	}
+	broker := p.first.Brokers[node]
+	wasAbsent := broker != nil && !lost.Lacks(image, uint64(broker.Epoch))
+	maps.DeleteFunc(p.unused, func(key partitionKey, _ bool) bool {
+		return !wasAbsent || !slices.Contains(p.first.TopicByID(key.topic).Partition(key.index).ELR, node)
+	})
 }
 
 // observeChange handles a committed change of a partition. image is the result of the whole batch:
@@ -65,7 +74,7 @@ func (p *probation) observeChange(image *metadata.Image, key partitionKey) {
 	if !p.unused[key] || topic == nil {
 		return
 	}
-	if leader := image.Brokers[topic.Partition(key.index).Leader]; leader != nil && uint64(leader.Epoch) > p.firstVersion {
+	if leader := image.Brokers[topic.Partition(key.index).Leader]; leader != nil && uint64(leader.Epoch) > p.first.Version {
 		delete(p.unused, key)
 	}
 }
@@ -129,7 +138,7 @@ func (a *active) decideRollback(plan *decide.Plan, batch []*pending, now time.Ti
 			plan.RecordFloor(s.node, s.floor)
 		}
 		if s.floor.LeaderEpoch > 0 {
-			a.probation.observeLoss(a.c.Current(), s.history)
+			a.probation.observeLoss(a.c.Current(), s.node, s.history)
 		}
 	}
 	if !a.probation.rolledBack || len(a.probation.unused) == 0 {

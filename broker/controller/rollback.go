@@ -145,7 +145,7 @@ func (a *active) rejectIfDiverged(p *pending) bool {
 		return false
 	default:
 		code = diverged
-		a.probation.observeLoss(image, s.history)
+		a.probation.observeLoss(image, s.node, s.history)
 		// Raise the floor here, because the rejected node may not return soon to request that.
 		a.c.rejoin.raise(s.floor.Max(decide.Floor{ProducerID: producerIDsByClock(time.Now())}))
 		a.c.cfg.Logger.Error("a node has metadata that the quorum lacks: the quorum's log went backwards, as after a restore from a backup",
@@ -215,9 +215,10 @@ func isForeign(image *metadata.Image, entry *raft.Log, batch metadata.Batch) boo
 }
 
 // checkCall returns an error if a Raft call from another node must be rejected, because a quorum
-// recovery separates the two nodes, or because the call carries a snapshot of a diverged history.
+// recovery separates the two nodes, because this node was restored (logend.go), or because the call
+// carries a snapshot of a diverged history.
 func (c *Controller) checkCall(call *raft.RPC) error {
-	if err := c.checkGeneration(call); err != nil || call.Reader == nil {
+	if err := cmp.Or(c.checkGeneration(call), c.state.logEnd.checkCall(call)); err != nil || call.Reader == nil {
 		return err
 	}
 	content, err := io.ReadAll(call.Reader)

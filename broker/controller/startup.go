@@ -14,6 +14,8 @@ const (
 	// bootstrap a cluster because nodes of an existing cluster have contacted it.
 	clusterWithoutVoters = "this voter has no metadata, but nodes of an existing cluster are running. It joins them when they have a leader; " + recoverAdvice +
 		". To start a new cluster instead, stop those nodes and restart this one"
+	restoredVoterWaits = "this voter was restored from a backup, and no running voter has the metadata that it had: start the missing voters. " +
+		"If they are lost, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
 	recoverAdvice = "if most voters have lost their disks, stop a surviving node and run `odradek quorum recover --data DIR` on it"
 )
 
@@ -57,6 +59,9 @@ func (c *Controller) startupBlocker(ctx context.Context) (reason, voters string)
 	}
 	if c.hasControllerRole() && c.raft.LastIndex() == 0 && c.clusterExists.Load() && c.leaderHint.Load() == nil {
 		return clusterWithoutVoters, ""
+	}
+	if _, required := c.state.logEnd.ends(); required != "" && c.leaderAddress() == "" {
+		return restoredVoterWaits, ""
 	}
 	if len(c.cfg.Bootstrap) > 0 {
 		return c.bootstrapBlocker(ctx), ""

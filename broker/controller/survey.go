@@ -23,6 +23,7 @@ import (
 //   - that the quorum was recovered without this voter (generation.go);
 //   - that this node runs on a copy of a running node's disk (replaced.go);
 //   - that a cluster exists, which a node with an empty disk must join instead of bootstrapping;
+//   - that no voter has the entries that this node lost in a restore (logend.go);
 //   - the leader's address.
 
 const (
@@ -41,7 +42,8 @@ const (
 
 // peerState is what nodes exchange in a survey:
 //
-//	term INT64, broker epoch INT64, address COMPACT_STRING, leader COMPACT_STRING, hello COMPACT_BYTES
+//	term INT64, broker epoch INT64, address COMPACT_STRING, leader COMPACT_STRING, hello COMPACT_BYTES,
+//	log end COMPACT_STRING (absent up to release 0.3.0)
 type peerState struct {
 	hello       // with the cluster ID from meta.properties
 	term        uint64
@@ -49,30 +51,33 @@ type peerState struct {
 	// address is the node's advertised address, and leader is the address of the leader that it
 	// knows.
 	address, leader string
+	logEnd          logEnd
 }
 
 func (s *peerState) append(b []byte) []byte {
 	b = kbin.AppendInt64(kbin.AppendInt64(b, int64(s.term)), s.brokerEpoch)
 	b = kbin.AppendCompactString(kbin.AppendCompactString(b, s.address), s.leader)
-	return kbin.AppendCompactBytes(b, s.hello.append(nil))
+	return kbin.AppendCompactString(kbin.AppendCompactBytes(b, s.hello.append(nil)), string(s.logEnd))
 }
 
 func parsePeerState(b []byte) (s peerState, err error) {
 	r := kbin.Reader{Src: b}
 	s = peerState{term: uint64(r.Int64()), brokerEpoch: r.Int64(), address: r.CompactString(), leader: r.CompactString()}
 	s.hello, err = parseHello(r.CompactBytes()) // empty, and so malformed, after any error of r
+	s.logEnd = logEnd(r.CompactString())
 	return s, err
 }
 
 func (c *Controller) peerState() peerState {
 	s := peerState{hello: c.hello(), term: c.raft.CurrentTerm(), brokerEpoch: c.BrokerEpoch(), address: c.listener.advertise, leader: c.leaderAddress()}
 	s.clusterID = c.identity.cluster()
+	s.logEnd, _ = c.state.logEnd.ends()
 	return s
 }
 
 // surveyPeers runs the surveys until ctx ends.
 func (c *Controller) surveyPeers(ctx context.Context) {
-	c.survey(ctx, c.surveyTargets())
+	c.settleForBestLog(c.survey(ctx, c.surveyTargets()))
 	close(c.surveyed)
 	ledAt := time.Now()
 	for {
@@ -92,6 +97,7 @@ func (c *Controller) surveyPeers(ctx context.Context) {
 			ledAt = time.Now()
 		case <-due:
 			peers := c.survey(ctx, c.surveyTargets())
+			c.settleForBestLog(peers)
 			if !leads && time.Since(ledAt) >= leaderlessNotice {
 				c.explainNoLeader(peers)
 			}
@@ -213,7 +219,7 @@ func (c *Controller) detectCluster(req kmsg.Request) {
 }
 
 // explainNoLeader logs the missing voters if the voters that responded to a survey are not a
-// majority. The message is repeated at growing intervals.
+// majority, or if this voter was restored. The message is repeated at growing intervals.
 func (c *Controller) explainNoLeader(peers []peerState) {
 	voters := 0
 	var missing []string
@@ -231,6 +237,9 @@ func (c *Controller) explainNoLeader(peers []peerState) {
 		default:
 			missing = append(missing, address+" (unreachable)")
 		}
+	}
+	if _, required := c.state.logEnd.ends(); required != "" && len(missing) > 0 && c.notices.due("restored voter", time.Now()) {
+		c.cfg.Logger.Error(restoredVoterWaits, "missing", missing, "dir", c.cfg.Dir)
 	}
 	if voters == 0 || voters-len(missing) > voters/2 || !c.notices.due("no quorum", time.Now()) {
 		return

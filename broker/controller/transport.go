@@ -33,11 +33,13 @@ type transport struct {
 	adapt func(raft.RPC) // modifies a call before Raft's main loop receives it
 	// check is an optional filter for incoming Raft calls, and rejects a call by returning an
 	// error. It may replace the call's Reader. It must be set before the first call arrives.
-	check     func(*raft.RPC) error
-	calls     chan raft.RPC // incoming calls for Raft's main loop
-	pacer     *pacer
-	done      chan struct{}
-	closeOnce sync.Once
+	check func(*raft.RPC) error
+	// checkCandidate filters this node's requests for votes, by the end of its log.
+	checkCandidate func(term, index uint64) error
+	calls          chan raft.RPC // incoming calls for Raft's main loop
+	pacer          *pacer
+	done           chan struct{}
+	closeOnce      sync.Once
 
 	mu      sync.Mutex
 	waiting map[raft.ServerID]chan struct{} // closed to wake the calls that wait for a member
@@ -98,7 +100,7 @@ func newTransport(
 	t := &transport{
 		NetworkTransport: inner, pacer: pacer, adapt: adapt, calls: make(chan raft.RPC), done: make(chan struct{}),
 		waiting: map[raft.ServerID]chan struct{}{}, open: map[*pipeline]struct{}{}, removed: map[raft.ServerID]bool{},
-		replicating: map[raft.ServerID]int{},
+		replicating: map[raft.ServerID]int{}, checkCandidate: func(uint64, uint64) error { return nil },
 	}
 	beats := &heartbeats{calls: t.calls, timeout: timeout, respond: respond, done: t.done}
 	inner.SetHeartbeatHandler(func(call raft.RPC) {
@@ -220,11 +222,17 @@ func (t *transport) closePipelines(match func(*pipeline) bool) {
 
 // RequestVote implements raft.Transport.
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if err := t.checkCandidate(req.LastLogTerm, req.LastLogIndex); err != nil {
+		return err
+	}
 	return t.NetworkTransport.RequestVote(id, memberAddress(id, target), req, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if err := t.checkCandidate(req.LastLogTerm, req.LastLogIndex); err != nil {
+		return err
+	}
 	return t.NetworkTransport.RequestPreVote(id, memberAddress(id, target), req, resp)
 }
 

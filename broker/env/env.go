@@ -219,6 +219,34 @@ func FileOrigin(d Disk, name string) string {
 	return ""
 }
 
+// RuntimeStore is an optional interface of a Disk whose machine can keep values in memory. A value
+// outlives its process, and is not changed by restoring a directory from a backup. It is lost in a
+// reboot, and may be lost earlier. Keys consist of letters, digits and hyphens, and must be unique
+// on the machine. Values have at most 64 bytes.
+type RuntimeStore interface {
+	// RuntimeValue returns the value of a key, or an empty string if it has none.
+	RuntimeValue(key string) string
+	// SetRuntimeValue replaces the value of a key, or deletes it if value is empty. After an error,
+	// the key has no value, unless another user has set it.
+	SetRuntimeValue(key, value string) error
+}
+
+// RuntimeValue returns d's RuntimeValue of a key, or an empty string if d is no RuntimeStore.
+func RuntimeValue(d Disk, key string) string {
+	if r, ok := d.(RuntimeStore); ok {
+		return r.RuntimeValue(key)
+	}
+	return ""
+}
+
+// SetRuntimeValue calls d's SetRuntimeValue, or returns errors.ErrUnsupported if d is no RuntimeStore.
+func SetRuntimeValue(d Disk, key, value string) error {
+	if r, ok := d.(RuntimeStore); ok {
+		return r.SetRuntimeValue(key, value)
+	}
+	return errors.ErrUnsupported
+}
+
 // Spacer is an optional interface of a Disk. Space returns the size of a directory's file system,
 // and how much of it this process can still use, in bytes.
 type Spacer interface {

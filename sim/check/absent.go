@@ -19,7 +19,10 @@ type Absent struct {
 	report       Reporter
 	activeFaults chaos.InForce
 	touched      []clock.Time // by node: when a fault last started or ended on it
-	done         bool
+	// restoredVoter is set if a voter has returned from a backup while other faults have been active since.
+	// It may need an absent voter to elect a controller.
+	restoredVoter bool
+	done          bool
 }
 
 // absentMargin is how long the controller may take to remove a node from the ISRs after the node's
@@ -37,6 +40,8 @@ func (a *Absent) Took(now clock.Time, o chaos.Outcome) {
 	a.checkISRs(now)
 	if o.Undo {
 		a.activeFaults.End(o.Index)
+		restored := o.Fault.Kind == chaos.Restore && slices.ContainsFunc(o.Nodes, a.isVoter)
+		a.restoredVoter = (a.restoredVoter || restored) && len(a.activeFaults) > 0
 	} else if len(o.Nodes) > 0 {
 		a.activeFaults.Begin(chaos.Act{Index: o.Index, Fault: o.Fault, Nodes: o.Nodes})
 	}
@@ -45,12 +50,14 @@ func (a *Absent) Took(now clock.Time, o chaos.Outcome) {
 	}
 }
 
+func (a *Absent) isVoter(node int) bool { return node <= a.plan.Cluster.InitialVoters() }
+
 func (a *Absent) checkISRs(now clock.Time) {
 	if a.done || len(a.activeFaults) == 0 || a.plan.Cluster.Buggify != nil || a.plan.Cluster.Nodes < 3 {
 		return
 	}
 	node := a.activeFaults[0].Nodes[0]
-	if node == 1 && a.plan.Cluster.Quorum.Single {
+	if node == 1 && a.plan.Cluster.Quorum.Single || a.restoredVoter && a.isVoter(node) {
 		return // there is no controller to change an ISR
 	}
 	for _, act := range a.activeFaults {

@@ -72,6 +72,8 @@ var calls = []call{
 	{wasiModule, clockCall, "iIi", nil, nil}, // clockTimeGet has its own fast path
 	{extensionModule, "resolve", "iiiii", nil, resolve},
 	{extensionModule, "signals", "i", nil, signals},
+	{extensionModule, "runtime_value", "iiiii", nil, runtimeValue},
+	{extensionModule, "set_runtime_value", "iiii", nil, setRuntimeValue},
 }
 
 func opNames() []string {

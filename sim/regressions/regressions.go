@@ -493,6 +493,18 @@ var Bugs = []Bug{
 		Fixed: "controller: don't accept an empty disk as the witness of an election",
 	},
 	{
+		Name:  "restored-voter-witness",
+		Seen:  "a voter that is restored from a snapshot and one that crashed earlier elect a leader without the records that the third has",
+		Cause: "the restored voter looked like a crashed one, so the two confirmed each other as members of an outdated ISR",
+		Fixed: "controller: keep a restored voter from electing an outdated leader",
+	},
+	{
+		Name:  "restored-voter-votes",
+		Seen:  "a replica that was cut off from the others leads without committed records, after a voter was restored from a backup",
+		Cause: "the restored voter formed a majority with that replica's node, whose metadata still had it in the ISR",
+		Fixed: "controller: keep a restored voter from electing an outdated leader",
+	},
+	{
 		Name:  "damaged-magic-byte",
 		Seen:  "a fetch fails with UNSUPPORTED_FOR_MESSAGE_FORMAT",
 		Cause: "a read that found a damaged format version returned the error that a produce request gets for it",

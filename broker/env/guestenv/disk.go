@@ -119,6 +119,16 @@ func (disk) BootID() string { return hostString(hostBootID) }
 // MountID implements env.Mounter. A node of the simulator has one file system.
 func (disk) MountID(string) string { return hostString(hostMountID) }
 
+// RuntimeValue implements env.RuntimeStore.
+func (disk) RuntimeValue(key string) string {
+	return hostString(func(buffer *byte, size uint32, length *uint32) syscall.Errno {
+		return hostRuntimeValue(key, buffer, size, length)
+	})
+}
+
+// SetRuntimeValue implements env.RuntimeStore.
+func (disk) SetRuntimeValue(key, value string) error { return failure(hostSetRuntimeValue(key, value)) }
+
 // FileOrigin implements env.FileOriginator.
 func (d disk) FileOrigin(name string) string { return d.FileID(name) }
 

@@ -1,0 +1,188 @@
+package controller
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"odradek/broker/env"
+	"odradek/broker/metadata"
+)
+
+// Detecting that this node's metadata log was restored from a backup.
+//
+// Raft assumes that a voter keeps the entries that it has acknowledged. One that has lost them can form
+// a majority with another that missed them. That majority has outdated ISRs, and elects leaders that
+// lack committed records. Nothing in the data directory reveals this: a backup looks like a crash.
+//
+// So a node records the end of its log in the machine's env.RuntimeStore, which no restore changes. If
+// the log is shorter at the next start, the node's replicas are not eligible leader replicas, and a
+// voter helps to elect only a candidate that reaches the recorded end. Once all voters are running,
+// the most up-to-date of their logs is enough.
+//
+// The record is lost in a reboot, and in a new container. A voter that did not stop cleanly is then not
+// eligible, as in Kafka, so that it does not confirm the log of one that crashed earlier. It still
+// votes, because a quorum must survive a power loss.
+
+// logEnd identifies the last entry of a metadata log. A greater value is more up to date in Raft's
+// sense. It is empty if the end is unknown.
+type logEnd string
+
+func logEndAt(term, index uint64) logEnd { return logEnd(fmt.Sprintf("%016x %016x", term, index)) }
+
+// storedLogEnd returns the end of a metadata log, which may be that of its latest snapshot. A store
+// that can't be read counts as empty; Raft reports the error.
+func storedLogEnd(log raft.LogStore, snapshots raft.SnapshotStore) logEnd {
+	var last raft.Log
+	if index, err := log.LastIndex(); err != nil || log.GetLog(index, &last) != nil {
+		last = raft.Log{}
+	}
+	end := logEndAt(last.Term, last.Index)
+	if list, err := snapshots.List(); err == nil && len(list) > 0 {
+		end = max(end, logEndAt(list[0].Term, list[0].Index))
+	}
+	return end
+}
+
+// errOlderLog rejects a vote or a leader while this voter lacks entries that it had.
+var errOlderLog = errors.New("a voter's metadata log was restored from a backup, and no leader may have an older log than it had")
+
+// logEndRecord is the record of the log's end in the machine's env.RuntimeStore.
+type logEndRecord struct {
+	disk env.Disk
+	key  metadata.UUID
+
+	mu sync.Mutex
+	// end is that of the log. recorded differs from it only until the log has been checked, and while
+	// it is shorter than before a restore.
+	end, recorded logEnd
+}
+
+// openLogEndRecord reads the record under key, which is zero if there has never been one. If the
+// record can't be written, as after a change of the user, it moves to newKey.
+func openLogEndRecord(disk env.Disk, key, newKey metadata.UUID, stoppedCleanly bool) *logEndRecord {
+	r, isNew := &logEndRecord{disk: disk, key: key}, key == metadata.UUID{}
+	if !isNew {
+		r.recorded = logEnd(env.RuntimeValue(disk, key.String()))
+	}
+	if r.recorded == "" && (isNew || stoppedCleanly) {
+		r.recorded = logEndAt(0, 0)
+	}
+	if isNew || r.write() != nil {
+		r.key = newKey
+		_ = r.write() // the next start finds no record
+	}
+	return r
+}
+
+func (r *logEndRecord) write() error {
+	return env.SetRuntimeValue(r.disk, r.key.String(), string(r.recorded))
+}
+
+// update changes the ends, and writes the recorded one.
+func (r *logEndRecord) update(change func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change()
+	_ = r.write() // the next start finds no record
+}
+
+// stored must be called before the node acknowledges the entries up to end.
+func (r *logEndRecord) stored(end logEnd) {
+	r.update(func() {
+		if r.recorded <= max(r.end, end) {
+			r.recorded = end
+		}
+		r.end = end
+	})
+}
+
+// ends returns the end of the log, and the later one that a leader must reach, if any.
+func (r *logEndRecord) ends() (end, required logEnd) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.recorded > r.end {
+		required = r.recorded
+	}
+	return r.end, required
+}
+
+// checkCandidate returns an error if this node must not help to elect a candidate, or itself.
+func (r *logEndRecord) checkCandidate(term, index uint64) error {
+	if _, required := r.ends(); required != "" && logEndAt(term, index) < required {
+		return errOlderLog
+	}
+	return nil
+}
+
+// checkCall returns an error if a Raft call comes from a candidate or leader that may lack the entries
+// that this node has lost.
+func (r *logEndRecord) checkCall(call *raft.RPC) error {
+	switch req := call.Command.(type) {
+	case *raft.RequestPreVoteRequest:
+		return r.checkCandidate(req.LastLogTerm, req.LastLogIndex)
+	case *raft.RequestVoteRequest:
+		return r.checkCandidate(req.LastLogTerm, req.LastLogIndex)
+	case *raft.AppendEntriesRequest:
+		return r.checkCandidate(req.Term+1, 0) // the leader of that term or a later one has them
+	}
+	return nil
+}
+
+// sharesQuorum reports whether this node is one of several voters.
+func (c *Controller) sharesQuorum() bool { return c.voterRank("") >= 0 && len(c.otherVoters()) > 0 }
+
+// checkLogEnd compares the end of the log with the record. It must be called before the node receives
+// Raft's calls.
+func (c *Controller) checkLogEnd(end logEnd) error {
+	r, votes := c.state.logEnd, c.sharesQuorum()
+	_, recorded := r.ends()
+	restored := end < recorded && !c.startedEmpty
+	switch {
+	case restored:
+		c.cfg.Logger.Warn("the metadata log is shorter than when the node last ran, as after a restore from a backup: its replicas are not eligible leader replicas")
+	case recorded == "" && votes && c.state.claimsEarlierProcess():
+		c.cfg.Logger.Warn("this voter did not stop cleanly, and the machine has no record of its metadata log's end: its replicas are not eligible leader replicas")
+	default:
+		r.update(func() { r.end, r.recorded = end, end })
+		return nil
+	}
+	if err := c.state.withdrawClaims(); err != nil {
+		return err
+	}
+	r.update(func() {
+		if r.end = end; !restored || !votes {
+			r.recorded = end
+		}
+	})
+	return nil
+}
+
+// settleForBestLog is called with the result of a survey. If every voter has responded,
+// entries that none of them has are lost for good, and no longer required of a leader.
+func (c *Controller) settleForBestLog(peers []peerState) {
+	r := c.state.logEnd
+	best, required := r.ends()
+	if required == "" {
+		return
+	}
+	for _, voter := range c.otherVoters() {
+		i := slices.IndexFunc(peers, func(p peerState) bool { return serverID(p.directoryID) == voter.ID })
+		if i < 0 {
+			return
+		}
+		best = max(best, peers[i].logEnd)
+	}
+	r.update(func() { r.recorded = max(r.end, min(r.recorded, best)) })
+}
+
+// releaseLogEnd deletes the record after a clean stop. One of several voters keeps it, because it may be
+// restored before its next start.
+func (c *Controller) releaseLogEnd(votes bool) {
+	if r := c.state.logEnd; !votes && c.state.Clean {
+		r.update(func() { r.recorded = "" })
+	}
+}

@@ -1,0 +1,37 @@
+package osenv
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"odradek/internal/base/testutil"
+)
+
+func TestRuntimeValueIsReplacedAndDeleted(t *testing.T) {
+	key := uuid.NewString()
+	for _, value := range []string{"a long value", "short", ""} {
+		testutil.Must(t, disk{}.SetRuntimeValue(key, value))
+		if got := (disk{}).RuntimeValue(key); got != value {
+			t.Errorf("RuntimeValue = %q, want %q", got, value)
+		}
+	}
+	if _, err := os.Lstat(runtimePrefix + key); !os.IsNotExist(err) {
+		t.Errorf("the file of a deleted value: %v, want that it does not exist", err)
+	}
+}
+
+func TestRuntimeValueDoesNotFollowALink(t *testing.T) {
+	key, target := uuid.NewString(), filepath.Join(t.TempDir(), "target")
+	testutil.Must(t, os.WriteFile(target, []byte("other"), 0o600))
+	testutil.Must(t, os.Symlink(target, runtimePrefix+key))
+	before := disk{}.RuntimeValue(key)
+	if (disk{}).SetRuntimeValue(key, "value") == nil {
+		t.Error("SetRuntimeValue succeeded, want an error")
+	}
+	if content, err := os.ReadFile(target); before != "" || string(content) != "other" {
+		t.Errorf("RuntimeValue = %q, and the link's target has %q (error %v); want no value and an unchanged target", before, content, err)
+	}
+}

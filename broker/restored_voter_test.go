@@ -1,0 +1,115 @@
+package broker
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"odradek/broker/env"
+	"odradek/broker/env/memenv"
+	"odradek/broker/metadata"
+	"odradek/internal/base/testutil"
+)
+
+// restoreInPlace replaces the data of a stopped machine, which keeps its runtime values.
+func (m *machine) restoreInPlace(backup *memenv.Disk) {
+	testutil.Must(m.site.t, env.RemoveAll(m.disk, "data"))
+	copyTree(m.site.t, backup, m.disk, "data")
+}
+
+// outrunNode2 writes the records 0 to 4 to three voters, and 5 to 9 without node 2. It ends all nodes
+// with stop, and returns a backup of node 1 from when node 2 was in sync. With restart, nodes 1 and 3
+// are restarted in between, and the backup is taken while they are down.
+func (s *site) outrunNode2(stop func(...*machine), restart bool) (backup *memenv.Disk) {
+	a, b, c := s.three()
+	s.create("t", 1, 2, 3)
+	s.write("t", 0, 5)
+	if restart {
+		stop(a, b, c)
+		backup = a.backUp()
+		s.up(a, c)
+	} else {
+		backup = a.backUp()
+		stop(b)
+	}
+	s.await("node 2 has left the ISR", func() bool { return slices.Equal(a.partition("t").ISR, []int32{1, 3}) })
+	s.write("t", 5, 10)
+	stop(a, c)
+	return backup
+}
+
+func TestRestoredVoterFormsNoQuorumWithOneThatIsBehind(t *testing.T) {
+	for _, name := range []string{"crash", "crash and restart", "clean restart", "crash and loss of node 3"} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, []int{1, 2, 3}, func(s *site) {
+				stop := s.kill
+				if name == "clean restart" {
+					stop = s.close
+				}
+				backup := s.outrunNode2(stop, strings.HasSuffix(name, "restart"))
+				a, b, c := s.machines[0], s.machines[1], s.machines[2]
+				a.restoreInPlace(backup)
+				for range 2 {
+					stop(a, b)
+					a.start()
+					b.start()
+					time.Sleep(time.Minute)
+					if a.ready() || b.ready() || !strings.Contains(a.logged(), "this voter was restored from a backup") {
+						s.t.Fatalf("node 1 is ready: %t, node 2: %t; want them to wait, and node 1 to log why", a.ready(), b.ready())
+					}
+				}
+				if name != "crash and loss of node 3" {
+					s.up(c)
+					s.awaitInSync(c, "t")
+					s.wantValues("t", 0, 10)
+					return
+				}
+				s.close(a, b)
+				b.recoverQuorum()
+				s.up(b)
+				a.start()
+				s.awaitRollback(a)
+				s.wantValues("t", 0, 5)
+			})
+		})
+	}
+}
+
+func TestVotersThatWereAllRestoredElectALeader(t *testing.T) {
+	onSite(t, []int{1, 2, 3}, func(s *site) {
+		a, b, c := s.three()
+		s.create("t", 1, 2, 3)
+		s.write("t", 0, 5)
+		backups := []*memenv.Disk{a.backUp(), b.backUp(), c.backUp()}
+		s.create("later", 1)
+		s.down(a, b, c)
+		for i, m := range s.machines {
+			m.restoreInPlace(backups[i])
+		}
+		s.up(a, b, c)
+		s.wantValues("t", 0, 5)
+	})
+}
+
+func TestVoterInANewContainerDoesNotConfirmOneThatCrashedEarlier(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		onSite(t, []int{1, 2, 3}, func(s *site) {
+			backup := s.outrunNode2(s.kill, restart)
+			a, b, c := s.machines[0], s.machines[1], s.machines[2]
+			a.disk, c.disk = backup, c.backUp() // both have lost their runtime values
+			for range 2 {                       // the second controller knows less about the partition
+				s.kill(a, b)
+				s.up(a, b)
+				time.Sleep(time.Minute)
+				if p := a.partition("t"); p.Leader != metadata.NoLeader {
+					s.t.Fatalf("node %d was elected although only node 3 has all records", p.Leader)
+				}
+			}
+			c.start()
+			s.awaitRollback(c)
+			s.awaitInSync(a, "t")
+			s.wantValues("t", 0, 10)
+		})
+	}
+}
