@@ -412,6 +412,7 @@ func (b *Broker) openReplicas() error {
 		Intact:           b.controller.Intact(),
 		StoppedCleanly:   b.controller.StoppedCleanly(),
 		MetadataReplaced: b.controller.MetadataReplaced,
+		MetadataDropped:  b.controller.DroppedBatch,
 		OnStorageFailure: b.options.OnFailure,
 		OpenFiles:        b.openFiles,
 		Traffic:          b.metrics.traffic,

@@ -1,11 +1,13 @@
 package broker
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
@@ -109,6 +111,67 @@ func TestVoterInANewContainerDoesNotConfirmOneThatCrashedEarlier(t *testing.T) {
 			c.start()
 			s.awaitRollback(c)
 			s.awaitInSync(a, "t")
+			s.wantValues("t", 0, 10)
+		})
+	}
+}
+
+// growQuorum starts node 1 as the only voter and node 2 as an observer, and writes the records 0 to 4.
+// It returns backups of both, and then makes nodes 2 and 3 voters.
+func (s *site) growQuorum() (backups []*memenv.Disk) {
+	delete(s.settings, "controller.quorum.voters")
+	s.settings["controller.quorum.bootstrap.servers"] = "node1:9093"
+	a, b, c := s.three()
+	s.create("t", 1, 2, 3)
+	s.write("t", 0, 5)
+	backups = []*memenv.Disk{a.backUp(), b.backUp()}
+	s.settings["controller.quorum.auto.join.enable"] = "true"
+	for _, m := range []*machine{b, c} {
+		s.down(m)
+		s.up(m)
+		s.awaitInSync(a, "t")
+	}
+	s.awaitVoters(a, 1, 2, 3)
+	s.settings["controller.quorum.bootstrap.servers"] = "node1:9093,node2:9093,node3:9093"
+	return backups
+}
+
+func TestVoterThatIsRestoredAsAnObserverElectsNoOutdatedLeader(t *testing.T) {
+	onSite(t, nil, func(s *site) {
+		backups := s.growQuorum()
+		a, b, c := s.machines[0], s.machines[1], s.machines[2]
+		s.kill(c)
+		s.write("t", 5, 10)
+		s.kill(a, b)
+		b.restoreInPlace(backups[1])
+		b.start()
+		c.start()
+		if time.Sleep(time.Minute); c.ready() {
+			s.t.Fatal("node 3 is ready, want it to wait for node 1")
+		}
+		s.up(a)
+		s.awaitInSync(a, "t")
+		s.wantValues("t", 0, 10)
+	})
+}
+
+func TestVoterThatIsRestoredAsTheOnlyOneStops(t *testing.T) {
+	for _, newContainer := range []bool{false, true} {
+		onSite(t, nil, func(s *site) {
+			backups := s.growQuorum()
+			a, b := s.machines[0], s.machines[1]
+			s.kill(a)
+			s.write("t", 5, 10)
+			if newContainer {
+				a.disk = backups[0]
+				a.start()
+				a.awaitFailure(controller.ErrWrongDisk)
+			} else if a.restoreInPlace(backups[0]); !errors.Is(a.tryStart(), controller.ErrWrongDisk) {
+				s.t.Fatal("node 1 has started, want ErrWrongDisk")
+			}
+			a.removeMetadata()
+			s.up(a)
+			s.awaitInSync(b, "t")
 			s.wantValues("t", 0, 10)
 		})
 	}

@@ -69,6 +69,7 @@ type Controller struct {
 	reinstated bool
 	// startedEmpty is set if the node had no metadata when this process started.
 	startedEmpty bool
+	droppedBatch atomic.Bool // see DroppedBatch
 	// unverified is the current value of brokerState.Unverified.
 	unverified   atomic.Bool
 	returnedDirs []metadata.UUID
@@ -561,7 +562,6 @@ func (c *Controller) Close(clean bool) error {
 	c.closeOnce.Do(func() {
 		close(c.closing)
 		c.stopSession()
-		votes := c.sharesQuorum()
 		// Stop Raft before waiting for the active controller to exit. The active controller may be
 		// blocked on a proposal that can't commit, because the other voters have stopped.
 		stopped := c.stopRaft()
@@ -573,8 +573,9 @@ func (c *Controller) Close(clean bool) error {
 			c.updateUnverified()
 			c.state.Unverified = c.unverified.Load()
 			c.state.markCleanStop(c.usableDirs())
-			err = c.state.stoppedCleanly()
-			c.releaseLogEnd(votes)
+			if err = c.state.stoppedCleanly(); c.state.Clean {
+				c.state.logEnd.release()
+			}
 		}
 	})
 	return err

@@ -191,20 +191,7 @@ func (c *Controller) hello() hello {
 // the only voter. It does wait for the first survey of other nodes (see survey.go). That survey may
 // show that this node is a clone, or that the quorum was recovered without it.
 func (c *Controller) campaignIfOnlyVoter(ctx context.Context) {
-	future := c.raft.GetConfiguration()
-	if future.Error() != nil {
-		return
-	}
-	voters := 0
-	for _, server := range future.Configuration().Servers {
-		if server.Suffrage == raft.Voter {
-			voters++
-			if server.ID != serverID(c.identity.directoryID) {
-				return
-			}
-		}
-	}
-	if voters != 1 {
+	if !c.isOnlyVoter() {
 		return
 	}
 	select {

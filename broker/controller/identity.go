@@ -298,8 +298,8 @@ type brokerState struct {
 	// LockOrigin is its FileOrigin. A difference proves that the directory is a copy. Equality proves
 	// nothing, because a snapshot, or a program that overwrites files, keeps it.
 	LockOrigin string `json:"lock_origin,omitempty"`
-	// LogEndKey is the key of the logEndRecord. Earlier releases drop it.
-	LogEndKey metadata.UUID `json:"log_end_key,omitzero"`
+	// LogEndRecorded means that the last process kept a logEndRecord. Earlier releases drop it.
+	LogEndRecorded bool `json:"log_end_recorded,omitempty"`
 
 	// LastEpoch is the last broker epoch that a process on this disk received, or 0. Recent lists
 	// the latest processes on this disk, including the current one. BrokerEpoch and Incarnations
@@ -463,12 +463,12 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 		s.Recent = slices.Clone(s.Incarnations)
 	}
 	recent := append(s.Recent, incarnation)
-	record := openLogEndRecord(disk, s.LogEndKey, incarnation, s.Clean)
+	record := openLogEndRecord(disk, id.directoryID, s.LogEndRecorded && !s.Clean)
 	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs)) {
 		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen}
 	}
 	s.Lock, s.copied, s.LastEpoch, s.Recent = lock, copied, lastEpoch, recent[max(len(recent)-recentMax, 0):]
-	s.LockOrigin, s.logEnd, s.LogEndKey = origin, record, record.key
+	s.LockOrigin, s.logEnd, s.LogEndRecorded = origin, record, true
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0
 	if copiedWhileRunning {
 		// The files are whole, but may be old. They must not confirm those of another restored node.

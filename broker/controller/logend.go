@@ -3,7 +3,9 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -50,51 +52,56 @@ func storedLogEnd(log raft.LogStore, snapshots raft.SnapshotStore) logEnd {
 // errOlderLog rejects a vote or a leader while this voter lacks entries that it had.
 var errOlderLog = errors.New("a voter's metadata log was restored from a backup, and no leader may have an older log than it had")
 
-// logEndRecord is the record of the log's end in the machine's env.RuntimeStore.
+// logEndRecord is the record of the log's end in the machine's env.RuntimeStore. Its key is the ID of
+// the metadata directory, which every backup has. Its value is a logEnd, and sharedMark if shared is set.
 type logEndRecord struct {
 	disk env.Disk
-	key  metadata.UUID
+	key  string
 
 	mu sync.Mutex
 	// end is that of the log. recorded differs from it only until the log has been checked, and while
 	// it is shorter than before a restore.
 	end, recorded logEnd
+	// shared is set if the node was one of several voters at the recorded end. A restored log may be
+	// from before that.
+	shared bool
+	// sharesQuorum is Controller.sharesQuorum, once Raft has started.
+	sharesQuorum func() bool
 }
 
-// openLogEndRecord reads the record under key, which is zero if there has never been one. If the
-// record can't be written, as after a change of the user, it moves to newKey.
-func openLogEndRecord(disk env.Disk, key, newKey metadata.UUID, stoppedCleanly bool) *logEndRecord {
-	r, isNew := &logEndRecord{disk: disk, key: key}, key == metadata.UUID{}
-	if !isNew {
-		r.recorded = logEnd(env.RuntimeValue(disk, key.String()))
-	}
-	if r.recorded == "" && (isNew || stoppedCleanly) {
-		r.recorded = logEndAt(0, 0)
-	}
-	if isNew || r.write() != nil {
-		r.key = newKey
-		_ = r.write() // the next start finds no record
+const sharedMark = " voter"
+
+// openLogEndRecord reads the record. If there is none and none is expected, any log will do.
+func openLogEndRecord(disk env.Disk, directory metadata.UUID, expected bool) *logEndRecord {
+	r := &logEndRecord{disk: disk, key: metadata.FormatID(directory)}
+	end, shared := strings.CutSuffix(env.RuntimeValue(disk, r.key), sharedMark)
+	r.recorded, r.shared = logEnd(end), shared
+	if end == "" && !expected {
+		r.reset()
 	}
 	return r
 }
 
-func (r *logEndRecord) write() error {
-	return env.SetRuntimeValue(r.disk, r.key.String(), string(r.recorded))
-}
+// reset makes the record accept any log.
+func (r *logEndRecord) reset() { r.update(func() { r.recorded, r.shared = logEndAt(0, 0), false }) }
 
-// update changes the ends, and writes the recorded one.
+// update changes the record, and writes it.
 func (r *logEndRecord) update(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
-	_ = r.write() // the next start finds no record
+	value := string(r.recorded)
+	if r.shared {
+		value += sharedMark
+	}
+	_ = env.SetRuntimeValue(r.disk, r.key, value) // the next start finds no record
 }
 
 // stored must be called before the node acknowledges the entries up to end.
 func (r *logEndRecord) stored(end logEnd) {
 	r.update(func() {
 		if r.recorded <= max(r.end, end) {
-			r.recorded = end
+			r.recorded, r.shared = end, r.sharesQuorum != nil && r.sharesQuorum()
 		}
 		r.end = end
 	})
@@ -135,38 +142,58 @@ func (r *logEndRecord) checkCall(call *raft.RPC) error {
 // sharesQuorum reports whether this node is one of several voters.
 func (c *Controller) sharesQuorum() bool { return c.voterRank("") >= 0 && len(c.otherVoters()) > 0 }
 
+func (c *Controller) isOnlyVoter() bool { return c.voterRank("") >= 0 && len(c.otherVoters()) == 0 }
+
 // checkLogEnd compares the end of the log with the record. It must be called before the node receives
 // Raft's calls.
 func (c *Controller) checkLogEnd(end logEnd) error {
-	r, votes := c.state.logEnd, c.sharesQuorum()
-	_, recorded := r.ends()
+	r := c.state.logEnd
+	r.mu.Lock()
+	recorded, shared := r.recorded, r.shared
+	r.mu.Unlock()
 	restored := end < recorded && !c.startedEmpty
+	var err error
 	switch {
+	case restored && shared && c.isOnlyVoter():
+		return c.errNoLongerOnlyVoter()
 	case restored:
 		c.cfg.Logger.Warn("the metadata log is shorter than when the node last ran, as after a restore from a backup: its replicas are not eligible leader replicas")
-	case recorded == "" && votes && c.state.claimsEarlierProcess():
-		c.cfg.Logger.Warn("this voter did not stop cleanly, and the machine has no record of its metadata log's end: its replicas are not eligible leader replicas")
-	default:
-		r.update(func() { r.end, r.recorded = end, end })
-		return nil
+		err = c.state.withdrawClaims()
+	case recorded == "" && c.hasControllerRole() && len(c.otherVoters()) > 0 && c.state.claimsEarlierProcess():
+		c.cfg.Logger.Warn("this controller did not stop cleanly, and the machine has no record of its metadata log's end: its replicas are not eligible leader replicas")
+		err = c.state.withdrawClaims()
 	}
-	if err := c.state.withdrawClaims(); err != nil {
+	if err != nil {
 		return err
 	}
 	r.update(func() {
-		if r.end = end; !restored || !votes {
-			r.recorded = end
+		if r.end, r.sharesQuorum = end, c.sharesQuorum; !restored || !shared {
+			r.recorded, r.shared = end, c.sharesQuorum()
 		}
 	})
 	return nil
 }
 
-// settleForBestLog is called with the result of a survey. If every voter has responded,
-// entries that none of them has are lost for good, and no longer required of a leader.
+// errNoLongerOnlyVoter stops a node that would elect itself, and so replace the quorum's metadata.
+func (c *Controller) errNoLongerOnlyVoter() error {
+	return fmt.Errorf("%w: the metadata log is from when this node was the only voter, but the quorum has had other voters since. If they have the "+
+		"cluster's metadata, move %s and %s out of the data directory: the node then joins them as a new member. To return to the older metadata "+
+		"instead, stop all nodes and run `odradek quorum recover --data %s`", ErrWrongDisk, path.Join(c.cfg.Dir, quorumDir), c.identity.name, c.cfg.Dir)
+}
+
+// isOutdatedOnlyVoter reports whether a peer leads although this node's log has no other voter. That
+// reveals a restore without the record.
+func (c *Controller) isOutdatedOnlyVoter(peer peerState) bool {
+	end, _ := c.state.logEnd.ends()
+	return peer.leader == peer.address && peer.logEnd > end && c.BrokerEpoch() < 0 && c.isOnlyVoter()
+}
+
+// settleForBestLog is called with the result of a survey. If every voter has responded, entries that
+// none of them has are lost for good, and no longer required of a leader.
 func (c *Controller) settleForBestLog(peers []peerState) {
 	r := c.state.logEnd
 	best, required := r.ends()
-	if required == "" {
+	if required == "" || !c.sharesQuorum() {
 		return
 	}
 	for _, voter := range c.otherVoters() {
@@ -179,10 +206,12 @@ func (c *Controller) settleForBestLog(peers []peerState) {
 	r.update(func() { r.recorded = max(r.end, min(r.recorded, best)) })
 }
 
-// releaseLogEnd deletes the record after a clean stop. One of several voters keeps it, because it may be
+// release deletes the record after a clean stop. One of several voters keeps it, because it may be
 // restored before its next start.
-func (c *Controller) releaseLogEnd(votes bool) {
-	if r := c.state.logEnd; !votes && c.state.Clean {
-		r.update(func() { r.recorded = "" })
-	}
+func (r *logEndRecord) release() {
+	r.update(func() {
+		if r.shared = r.shared || r.sharesQuorum(); !r.shared {
+			r.recorded = ""
+		}
+	})
 }

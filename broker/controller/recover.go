@@ -48,10 +48,11 @@ type Recovery struct {
 	// never registered.
 	LostVoters []QuorumMember
 
-	disk    env.Disk
-	dir     string
-	self    raft.ServerID
-	members raft.Configuration
+	disk      env.Disk
+	dir       string
+	directory metadata.UUID
+	self      raft.ServerID
+	members   raft.Configuration
 }
 
 // PlanRecovery reads the metadata log in a node's metadata directory, without changing it. The node
@@ -78,7 +79,7 @@ func PlanRecovery(disk env.Disk, dir string) (*Recovery, error) {
 	}
 	r := &Recovery{
 		NodeID: id.nodeID, Image: log.image.Plain(), Index: log.index, Term: log.term, Appended: log.appended, Damage: damage,
-		disk: disk, dir: path.Join(dir, quorumDir), self: serverID(id.directoryID), members: log.members,
+		disk: disk, dir: path.Join(dir, quorumDir), directory: id.directoryID, self: serverID(id.directoryID), members: log.members,
 	}
 	if r.Image.ClusterID == "" {
 		return nil, fmt.Errorf("%w: %s has no metadata. Use the node's metadata.log.dir, or the directory of its log.dirs that has %s, "+
@@ -111,6 +112,7 @@ func (r *Recovery) Execute() error {
 	if err != nil {
 		return err
 	}
+	openLogEndRecord(r.disk, r.directory, true).reset() // the operator has chosen this log
 	// If the node stopped because it had metadata that the quorum lacked, its next start would
 	// reset its log. Cancel that reset.
 	if err := r.disk.Remove(path.Join(r.dir, rejoinName)); err != nil && !errors.Is(err, fs.ErrNotExist) {

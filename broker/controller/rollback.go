@@ -243,11 +243,18 @@ func (c *Controller) beforeSnapshot(snapshot *metadata.Image) error {
 		return ErrSuperseded
 	}
 	stored, err := readLog(c.cfg.Disk, path.Join(c.cfg.Dir, quorumDir))
-	if err == nil && !snapshot.Contains(stored.committed) && !stored.image.Contains(snapshot.Position()) {
+	if err != nil || snapshot.Contains(stored.image.Position()) || stored.image.Contains(snapshot.Position()) {
+		return nil
+	}
+	if c.droppedBatch.Store(true); !snapshot.Contains(stored.committed) {
 		c.rejoin.follow()
 	}
 	return nil
 }
+
+// DroppedBatch reports whether Raft has replaced a batch in this node's log. The last batch is normally
+// uncommitted, but after a restore of other voters it may have been applied before this node crashed.
+func (c *Controller) DroppedBatch() bool { return c.droppedBatch.Load() }
 
 // beforeTruncation is called before Raft deletes the entries from first to the end of its log. It
 // checks whether any of them were committed, which means that the quorum's log was rolled back.
@@ -265,6 +272,7 @@ func (c *Controller) beforeTruncation(log raft.LogStore, first, last uint64) err
 		}
 		if batch, err := metadata.DecodeBatch(entry.Data); err == nil {
 			versions = append(versions, batch.BaseVersion)
+			c.droppedBatch.Store(true)
 		}
 	}
 	// Each batch is computed from the image that includes the previous batch, so all batches but

@@ -112,7 +112,7 @@ func (c *Controller) seeksVoters() bool {
 	if c.raft.State() == raft.Leader && !c.hasControllerRole() {
 		return true
 	}
-	return generation(c.raft.CurrentTerm()) > 0 && c.voterRank("") >= 0 && len(c.otherVoters()) == 0
+	return generation(c.raft.CurrentTerm()) > 0 && c.isOnlyVoter()
 }
 
 // surveyTargets returns the addresses to survey.
@@ -193,7 +193,7 @@ func (c *Controller) sameCluster(peer peerState) bool {
 
 // learnFrom processes the state that another process has sent in a survey. It records that a
 // cluster exists, and which leader the peer knows. It stops this node if the node turns out to be a
-// clone of the peer, or a voter of a quorum that was recovered without it.
+// clone of the peer, a voter of a quorum that was recovered without it, or no longer the only voter.
 func (c *Controller) learnFrom(peer peerState) {
 	if !peer.hasCluster || !c.sameCluster(peer) {
 		return
@@ -204,6 +204,8 @@ func (c *Controller) learnFrom(peer peerState) {
 	case peer.directoryID == c.identity.directoryID && peer.brokerEpoch >= c.lastEpoch && c.BrokerEpoch() < 0:
 		c.stopReplaced(fmt.Sprintf("node %d is running at %s on a directory with the same directory.id", peer.nodeID, peer.address))
 	case theirs > own && c.leaveOldQuorum():
+	case theirs == own && c.isOutdatedOnlyVoter(peer):
+		c.fail(c.errNoLongerOnlyVoter())
 	case theirs >= own && peer.leader != "":
 		c.leaderHint.Store(&peer)
 	case hint != nil && hint.directoryID == peer.directoryID:

@@ -221,13 +221,13 @@ func FileOrigin(d Disk, name string) string {
 
 // RuntimeStore is an optional interface of a Disk whose machine can keep values in memory. A value
 // outlives its process, and is not changed by restoring a directory from a backup. It is lost in a
-// reboot, and may be lost earlier. Keys consist of letters, digits and hyphens, and must be unique
-// on the machine. Values have at most 64 bytes.
+// reboot, and may be lost earlier. Keys consist of letters, digits, hyphens and underscores, and are
+// shared by all users of the machine. Values have at most 64 bytes.
 type RuntimeStore interface {
 	// RuntimeValue returns the value of a key, or an empty string if it has none.
 	RuntimeValue(key string) string
-	// SetRuntimeValue replaces the value of a key, or deletes it if value is empty. After an error,
-	// the key has no value, unless another user has set it.
+	// SetRuntimeValue replaces the value of a key, or deletes it if value is empty. After an error
+	// or a deletion, the key has no value, or the last one that another user has set.
 	SetRuntimeValue(key, value string) error
 }
 

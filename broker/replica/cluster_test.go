@@ -68,7 +68,8 @@ type node struct {
 	// stopReserves stops maintaining the directories' reserves.
 	stopReserves func()
 	// metadataPaused withholds metadata from the node.
-	metadataPaused atomic.Bool
+	metadataPaused  atomic.Bool
+	metadataDropped atomic.Bool // see ManagerConfig.MetadataDropped
 	// known is the metadata that the node had when it stopped. The next process replays it first.
 	known *metadata.Image
 	// sessionExpired simulates a node whose heartbeats have not reached the controller for a whole
@@ -144,7 +145,7 @@ func (n *node) start() {
 		n.tiers = tier.NewNode(tier.Config{Store: n.cluster.store, Tiering: config.Defaults().Tiering, Commit: n.cluster.commitTier, Logger: slog.New(slog.DiscardHandler)})
 	}
 	m, err := NewManager(ManagerConfig{
-		Tiers:  n.tiers,
+		Tiers: n.tiers, MetadataDropped: n.metadataDropped.Load,
 		NodeID: n.id, Disk: disk, Dirs: dirs, Missing: n.cluster.missing, Replicas: n.cluster.keys, Scrub: n.cluster.scrub, Intact: n.cluster.intact, Net: n.cluster.net, Controller: n,
 		Logger:        slog.New(slog.NewTextHandler(n.cluster.logTo, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", n.id),
 		TopicSettings: func(*metadata.Image, string) TopicSettings { return n.cluster.settings },

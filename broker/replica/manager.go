@@ -56,6 +56,9 @@ type ManagerConfig struct {
 	// MetadataReplaced, if set, reports whether the node no longer has the metadata under which its logs
 	// were written. The quorum may have lost that metadata too (reused.go).
 	MetadataReplaced func() bool
+	// MetadataDropped, if set, reports whether the node has dropped a last change of the metadata, under
+	// which its previous process may have committed records.
+	MetadataDropped func() bool
 	// Missing lists the data directories that this node used before and that are not in Dirs.
 	// Replicas that can't be found may be there.
 	Missing []string

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/problem"
 )
 
 func TestReplicatesAndAcknowledges(t *testing.T) {
@@ -127,6 +128,26 @@ func TestDivergentTailsConverge(t *testing.T) {
 			t.Errorf("%d records, want 6", got)
 		}
 	})
+}
+
+func TestDivergentTailIsSetAsideIfMetadataWasDropped(t *testing.T) {
+	for _, dropped := range []bool{false, true} {
+		testCluster(t, 2, func(c *cluster) {
+			c.create(topicID, 1, 2)
+			c.produce(1, -1, "common", 2).want(t, nil)
+			c.nodes[1].server.setCut(true)
+			c.produce(1, 1, "tail", 3).want(t, nil)
+			c.nodes[1].stop()
+			c.elect(2, 2)
+			c.nodes[1].metadataDropped.Store(dropped)
+			c.nodes[1].start()
+			time.Sleep(5 * time.Second)
+			c.wantSame(2, 1)
+			if got := c.reportsProblem(1, problem.RecordsSetAside); got != dropped {
+				t.Errorf("records were set aside: %t, want %t", got, dropped)
+			}
+		})
+	}
 }
 
 // KIP-279: after two quick elections, the old leader has an epoch that the new leader never saw.

@@ -124,7 +124,8 @@ func (b *truncationBackup) setAsideBefore(to int64) error {
 // mayBeOnlyCopy reports whether the record at offset may have been committed although the leader never
 // had it. b.mu is held.
 func (b *truncationBackup) mayBeOnlyCopy(offset int64) bool {
-	return b.log.EpochAt(offset) < max(b.leaderlessEpoch, b.reusedEpochs())
+	dropped := b.manager.cfg.MetadataDropped
+	return !b.wasInSync && dropped != nil && dropped() || b.log.EpochAt(offset) < max(b.leaderlessEpoch, b.reusedEpochs())
 }
 
 // setAside returns nil if the records in [from, end) may be discarded. If they must first be copied

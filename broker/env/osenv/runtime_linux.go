@@ -4,21 +4,38 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
+	"strconv"
 	"syscall"
+	"time"
 )
 
 const (
-	// runtimePrefix is followed by a key. /dev/shm is in memory, and is writable for every user and in
-	// containers with a read-only root.
+	// runtimePrefix is followed by a key, a dot and a user ID, because users can't replace each other's
+	// files. /dev/shm is in memory, and is writable for every user and in containers with a read-only root.
 	runtimePrefix = "/dev/shm/odradek-"
 	// runtimeFlags keep another user's link or pipe from redirecting or blocking an access.
 	runtimeFlags    = syscall.O_NOFOLLOW | syscall.O_NONBLOCK
 	runtimeBytesMax = 64
 )
 
+func runtimeFile(key string) string { return runtimePrefix + key + "." + strconv.Itoa(os.Geteuid()) }
+
+// newestRuntimeFile returns the file of the user who has set a key last, or "".
+func newestRuntimeFile(key string) (newest string) {
+	names, _ := filepath.Glob(runtimePrefix + key + ".*") // a key has no special characters
+	var written time.Time
+	for _, name := range names {
+		if info, err := os.Lstat(name); err == nil && info.ModTime().After(written) {
+			newest, written = name, info.ModTime()
+		}
+	}
+	return newest
+}
+
 // RuntimeValue implements env.RuntimeStore.
 func (disk) RuntimeValue(key string) string {
-	f, err := os.OpenFile(runtimePrefix+key, os.O_RDONLY|runtimeFlags, 0)
+	f, err := os.OpenFile(newestRuntimeFile(key), os.O_RDONLY|runtimeFlags, 0)
 	if err != nil {
 		return ""
 	}
@@ -33,11 +50,11 @@ func (disk) RuntimeValue(key string) string {
 // SetRuntimeValue implements env.RuntimeStore.
 func (disk) SetRuntimeValue(key, value string) (err error) {
 	if value != "" {
-		if err = overwrite(runtimePrefix+key, value); err == nil {
+		if err = overwrite(runtimeFile(key), value); err == nil {
 			return nil
 		}
 	}
-	if removal := os.Remove(runtimePrefix + key); !os.IsNotExist(removal) {
+	if removal := os.Remove(runtimeFile(key)); !os.IsNotExist(removal) {
 		err = errors.Join(err, removal)
 	}
 	return err
