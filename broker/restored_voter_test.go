@@ -155,6 +155,32 @@ func TestVoterThatIsRestoredAsAnObserverElectsNoOutdatedLeader(t *testing.T) {
 	})
 }
 
+func TestRestoredVoterDoesNotSettleForTheVotersOfItsBackup(t *testing.T) {
+	onSite(t, nil, func(s *site) {
+		delete(s.settings, "controller.quorum.voters")
+		s.settings["controller.quorum.bootstrap.servers"], s.settings["controller.quorum.auto.join.enable"] = "node1:9093", "true"
+		a, b, c := s.add(1, "broker,controller"), s.add(2, "broker,controller"), s.add(3, "broker,controller")
+		s.up(a, b)
+		s.awaitVoters(a, 1, 2)
+		backups := []*memenv.Disk{a.backUp(), b.backUp()}
+		s.up(c)
+		s.awaitVoters(a, 1, 2, 3)
+		s.create("t", 1, 3)
+		s.write("t", 0, 5)
+		s.down(b)
+		s.close(a, c)
+		a.restoreInPlace(backups[0])
+		b.disk = backups[1]
+		a.start()
+		b.start()
+		if time.Sleep(time.Minute); a.ready() {
+			s.t.Fatal("node 1 is ready, want it to wait for node 3")
+		}
+		s.up(c)
+		s.wantValues("t", 0, 5)
+	})
+}
+
 func TestVoterThatIsRestoredAsTheOnlyOneStops(t *testing.T) {
 	for _, newContainer := range []bool{false, true} {
 		onSite(t, nil, func(s *site) {

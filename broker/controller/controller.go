@@ -573,9 +573,8 @@ func (c *Controller) Close(clean bool) error {
 			c.updateUnverified()
 			c.state.Unverified = c.unverified.Load()
 			c.state.markCleanStop(c.usableDirs())
-			if err = c.state.stoppedCleanly(); c.state.Clean {
-				c.state.logEnd.release()
-			}
+			err = c.state.stoppedCleanly()
+			c.releaseLogEnd()
 		}
 	})
 	return err

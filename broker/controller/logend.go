@@ -3,6 +3,7 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"path"
 	"slices"
 	"strings"
@@ -53,7 +54,7 @@ func storedLogEnd(log raft.LogStore, snapshots raft.SnapshotStore) logEnd {
 var errOlderLog = errors.New("a voter's metadata log was restored from a backup, and no leader may have an older log than it had")
 
 // logEndRecord is the record of the log's end in the machine's env.RuntimeStore. Its key is the ID of
-// the metadata directory, which every backup has. Its value is a logEnd, and sharedMark if shared is set.
+// the metadata directory, which every backup has. Its value is a logEnd, a comma, and voters.
 type logEndRecord struct {
 	disk env.Disk
 	key  string
@@ -62,20 +63,17 @@ type logEndRecord struct {
 	// end is that of the log. recorded differs from it only until the log has been checked, and while
 	// it is shorter than before a restore.
 	end, recorded logEnd
-	// shared is set if the node was one of several voters at the recorded end. A restored log may be
-	// from before that.
-	shared bool
-	// sharesQuorum is Controller.sharesQuorum, once Raft has started.
-	sharesQuorum func() bool
+	// voters identifies the voters at the recorded end. A restored log may have others.
+	voters string
+	// currentVoters is Controller.votersSum, once Raft has started.
+	currentVoters func() string
 }
-
-const sharedMark = " voter"
 
 // openLogEndRecord reads the record. If there is none and none is expected, any log will do.
 func openLogEndRecord(disk env.Disk, directory metadata.UUID, expected bool) *logEndRecord {
-	r := &logEndRecord{disk: disk, key: metadata.FormatID(directory)}
-	end, shared := strings.CutSuffix(env.RuntimeValue(disk, r.key), sharedMark)
-	r.recorded, r.shared = logEnd(end), shared
+	r := &logEndRecord{disk: disk, key: metadata.FormatID(directory), currentVoters: func() string { return "" }}
+	end, voters, _ := strings.Cut(env.RuntimeValue(disk, r.key), ",")
+	r.recorded, r.voters = logEnd(end), voters
 	if end == "" && !expected {
 		r.reset()
 	}
@@ -83,25 +81,21 @@ func openLogEndRecord(disk env.Disk, directory metadata.UUID, expected bool) *lo
 }
 
 // reset makes the record accept any log.
-func (r *logEndRecord) reset() { r.update(func() { r.recorded, r.shared = logEndAt(0, 0), false }) }
+func (r *logEndRecord) reset() { r.update(func() { r.recorded = logEndAt(0, 0) }) }
 
 // update changes the record, and writes it.
 func (r *logEndRecord) update(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
-	value := string(r.recorded)
-	if r.shared {
-		value += sharedMark
-	}
-	_ = env.SetRuntimeValue(r.disk, r.key, value) // the next start finds no record
+	_ = env.SetRuntimeValue(r.disk, r.key, string(r.recorded)+","+r.voters) // the next start finds no record
 }
 
 // stored must be called before the node acknowledges the entries up to end.
 func (r *logEndRecord) stored(end logEnd) {
 	r.update(func() {
 		if r.recorded <= max(r.end, end) {
-			r.recorded, r.shared = end, r.sharesQuorum != nil && r.sharesQuorum()
+			r.recorded, r.voters = end, r.currentVoters()
 		}
 		r.end = end
 	})
@@ -144,17 +138,28 @@ func (c *Controller) sharesQuorum() bool { return c.voterRank("") >= 0 && len(c.
 
 func (c *Controller) isOnlyVoter() bool { return c.voterRank("") >= 0 && len(c.otherVoters()) == 0 }
 
+// votersSum returns a checksum of the voters in the local Raft configuration.
+func (c *Controller) votersSum() string {
+	var sum uint32
+	for _, server := range c.raft.GetConfiguration().Configuration().Servers {
+		if server.Suffrage == raft.Voter {
+			sum += crc32.ChecksumIEEE([]byte(server.ID))
+		}
+	}
+	return fmt.Sprintf("%08x", sum)
+}
+
 // checkLogEnd compares the end of the log with the record. It must be called before the node receives
 // Raft's calls.
 func (c *Controller) checkLogEnd(end logEnd) error {
 	r := c.state.logEnd
 	r.mu.Lock()
-	recorded, shared := r.recorded, r.shared
+	recorded, votersChanged := r.recorded, r.voters != c.votersSum()
 	r.mu.Unlock()
 	restored := end < recorded && !c.startedEmpty
 	var err error
 	switch {
-	case restored && shared && c.isOnlyVoter():
+	case restored && votersChanged && c.isOnlyVoter():
 		return c.errNoLongerOnlyVoter()
 	case restored:
 		c.cfg.Logger.Warn("the metadata log is shorter than when the node last ran, as after a restore from a backup: its replicas are not eligible leader replicas")
@@ -166,9 +171,10 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 	if err != nil {
 		return err
 	}
+	restricts := restored && (c.sharesQuorum() || votersChanged && c.hasControllerRole())
 	r.update(func() {
-		if r.end, r.sharesQuorum = end, c.sharesQuorum; !restored || !shared {
-			r.recorded, r.shared = end, c.sharesQuorum()
+		if r.end, r.currentVoters = end, c.votersSum; !restricts {
+			r.recorded, r.voters = end, c.votersSum()
 		}
 	})
 	return nil
@@ -193,7 +199,7 @@ func (c *Controller) isOutdatedOnlyVoter(peer peerState) bool {
 func (c *Controller) settleForBestLog(peers []peerState) {
 	r := c.state.logEnd
 	best, required := r.ends()
-	if required == "" || !c.sharesQuorum() {
+	if required == "" {
 		return
 	}
 	for _, voter := range c.otherVoters() {
@@ -203,15 +209,17 @@ func (c *Controller) settleForBestLog(peers []peerState) {
 		}
 		best = max(best, peers[i].logEnd)
 	}
-	r.update(func() { r.recorded = max(r.end, min(r.recorded, best)) })
-}
-
-// release deletes the record after a clean stop. One of several voters keeps it, because it may be
-// restored before its next start.
-func (r *logEndRecord) release() {
 	r.update(func() {
-		if r.shared = r.shared || r.sharesQuorum(); !r.shared {
-			r.recorded = ""
+		if r.voters == c.votersSum() { // otherwise the entries may be on voters that this node doesn't know
+			r.recorded = max(r.end, min(r.recorded, best))
 		}
 	})
+}
+
+// releaseLogEnd deletes the record after a clean stop of a cluster's only node. Any other node keeps it,
+// because it may be restored before its next start.
+func (c *Controller) releaseLogEnd() {
+	if _, required := c.state.logEnd.ends(); c.state.Clean && required == "" && len(c.raft.GetConfiguration().Configuration().Servers) <= 1 {
+		_ = env.SetRuntimeValue(c.cfg.Disk, c.state.logEnd.key, "") // a record that remains is still right
+	}
 }

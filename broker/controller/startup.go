@@ -15,7 +15,7 @@ const (
 	clusterWithoutVoters = "this voter has no metadata, but nodes of an existing cluster are running. It joins them when they have a leader; " + recoverAdvice +
 		". To start a new cluster instead, stop those nodes and restart this one"
 	restoredVoterWaits = "this voter was restored from a backup, and no running voter has the metadata that it had: start the missing voters. " +
-		"If they are lost, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
+		"If they are lost or were restored too, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
 	recoverAdvice = "if most voters have lost their disks, stop a surviving node and run `odradek quorum recover --data DIR` on it"
 )
 
