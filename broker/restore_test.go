@@ -289,6 +289,28 @@ func TestRestoredDataDirectoryUndoesACleanStop(t *testing.T) {
 	})
 }
 
+func TestLogThatIsRestoredAloneAfterACleanStopDoesNotLead(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		s.down(a)
+		backup := a.backUp()
+		s.up(a)
+		s.awaitInSync(b, "t")
+		s.write("t", 5, 10)
+		s.down(b, a) // node 1 has the records, but does not know yet that they are committed
+		testutil.Must(s.t, env.RemoveAll(a.disk, "data/t-0"))
+		copyTree(s.t, backup, a.disk, "data/t-0")
+		s.up(a)
+		time.Sleep(time.Minute)
+		s.up(b)
+		s.awaitInSync(b, "t")
+		s.wantValues("t", 0, 10)
+	})
+}
+
 func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {
 	for absent := range 3 {
 		onSite(t, []int{1, 2, 3}, func(s *site) {

@@ -137,7 +137,7 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 		err = errors.Join(unknownSegmentError(log), errLost, log.Close())
 	}
 	if err == nil && reliedOn {
-		err = l.checkComplete(log, opts.Whole)
+		err = l.checkComplete(log, opts)
 	}
 	return log, err
 }

@@ -46,6 +46,7 @@ type logDir struct {
 	replaced   bool
 	root       dirSyncer
 	checkpoint *checkpointer
+	closedEnds map[partitionName]int64 // see closedEndsFile; read-only after startup
 	scrubber   *scrubber
 	// jobs opens, deletes and closes the directory's logs, num.recovery.threads.per.data.dir at a
 	// time.
@@ -106,6 +107,9 @@ func (d *logDir) prepare() error {
 		// Without the file, every high watermark starts at the log start offset. That is slower,
 		// but safe.
 		m.cfg.Logger.Warn("high watermark checkpoint unusable", "dir", d.path, "error", err)
+	}
+	if err := d.loadClosedEnds(names); err != nil {
+		m.cfg.Logger.Warn("checkpoint of the log ends unusable", "dir", d.path, "error", err)
 	}
 	if err := m.cleaner.load(d); err != nil {
 		// Without the file every compacted log is cleaned from its start.

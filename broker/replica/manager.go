@@ -354,6 +354,9 @@ func (m *Manager) Close() error {
 	var errs []error
 	for _, d := range m.dirs {
 		err := d.checkpoint.write(true)
+		if d.failed() == nil {
+			err = errors.Join(err, d.writeClosedEnds())
+		}
 		if env.Passes(err) { // an older checkpoint is safe too
 			m.cfg.Logger.Warn("writing the high watermark checkpoint failed", "dir", d.path, "error", err)
 			err = nil

@@ -38,12 +38,14 @@ func (p *replicaState) partialLog() bool {
 }
 
 // checkComplete closes the log and returns errLost if the log lacks records that the controller
-// expects this replica to have. intact is set if no unsynced records can have been lost. The log
-// must then also reach the checkpointed high watermark.
-func (l *location) checkComplete(log *commitlog.Log, intact bool) error {
+// expects this replica to have. If no unsynced records can have been lost, the log must also reach
+// the checkpointed high watermark, and after a clean stop the end that it had then.
+func (l *location) checkComplete(log *commitlog.Log, opts commitlog.Options) error {
 	start, end := log.MissingSegments()
-	if mark := l.dataDir.checkpoint.peek(l.name()); start == end && intact {
-		start, end = log.EndOffset(), mark
+	if mark := l.dataDir.checkpoint.peek(l.name()); start == end && opts.Whole {
+		if start, end = log.EndOffset(), mark; opts.Closed {
+			end = max(mark, l.dataDir.closedEnds[l.name()])
+		}
 	}
 	if start >= end {
 		return nil

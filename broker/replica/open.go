@@ -233,7 +233,7 @@ func (o *opener) setAsideRejected(log *commitlog.Log) error {
 	}
 	o.update(func() {
 		o.life.Handle(lifecycle.SetAside, nil)
-		kept.Unconfirmed = kept.StartOffset < kept.EndOffset && max(log.EpochAt(kept.EndOffset-1), 0) < o.reusedEpochs()
+		kept.Unconfirmed = kept.StartOffset < kept.EndOffset && (max(log.EpochAt(kept.EndOffset-1), 0) < o.reusedEpochs() || o.mayFollowDroppedMetadata())
 		kept.Redundant = o.hasOtherLeader() && (o.leaderlessEpoch == 0 || o.deletedByLeader) && !kept.Unconfirmed
 		o.highWatermark, o.deletedByLeader = 0, false
 		o.compactor.truncated(0)

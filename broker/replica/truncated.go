@@ -52,7 +52,8 @@ type truncation struct {
 	// too unless the leader may lack records that it has not deleted, as after the partition was leaderless.
 	Refetched bool `json:"refetched,omitempty"`
 	Redundant bool `json:"redundant,omitempty"`
-	// Unconfirmed is set for a replaced log that ends in a leader epoch that may have been used twice.
+	// Unconfirmed is set for a replaced log that ends in a leader epoch that may have been used twice,
+	// or may follow dropped metadata.
 	Unconfirmed bool      `json:"unconfirmed,omitempty"`
 	Time        time.Time `json:"time"`
 }
@@ -124,8 +125,14 @@ func (b *truncationBackup) setAsideBefore(to int64) error {
 // mayBeOnlyCopy reports whether the record at offset may have been committed although the leader never
 // had it. b.mu is held.
 func (b *truncationBackup) mayBeOnlyCopy(offset int64) bool {
-	dropped := b.manager.cfg.MetadataDropped
-	return !b.wasInSync && dropped != nil && dropped() || b.log.EpochAt(offset) < max(b.leaderlessEpoch, b.reusedEpochs())
+	return b.mayFollowDroppedMetadata() || b.log.EpochAt(offset) < max(b.leaderlessEpoch, b.reusedEpochs())
+}
+
+// mayFollowDroppedMetadata reports whether the log may have records that were committed under metadata
+// which the node has dropped. p.mu is held.
+func (p *replicaState) mayFollowDroppedMetadata() bool {
+	dropped := p.manager.cfg.MetadataDropped
+	return !p.wasInSync && dropped != nil && dropped()
 }
 
 // setAside returns nil if the records in [from, end) may be discarded. If they must first be copied
