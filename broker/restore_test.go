@@ -289,21 +289,29 @@ func TestRestoredDataDirectoryUndoesACleanStop(t *testing.T) {
 	})
 }
 
-func TestLogThatIsRestoredAloneAfterACleanStopDoesNotLead(t *testing.T) {
+func TestDivergedLogThatIsRestoredAloneAfterACleanStopDoesNotLead(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
-		a, b := s.add(1, "broker"), s.add(2, "broker")
-		s.up(s.add(9, "controller"), a, b)
+		s.settings["min.insync.replicas"] = "1"
+		a, b, voter := s.add(1, "broker"), s.add(2, "broker"), s.add(9, "controller")
+		s.up(voter, a, b)
 		s.create("t", 1, 2)
 		s.write("t", 0, 5)
+		s.down(b)
+		s.write("t", 100, 120)
 		s.down(a)
 		backup := a.backUp()
+		s.up(b)
+		s.electUnclean("t")
 		s.up(a)
 		s.awaitInSync(b, "t")
 		s.write("t", 5, 10)
-		s.down(b, a) // node 1 has the records, but does not know yet that they are committed
+		s.close(voter, b, a)
+		a.start() // it opens no log without the controller
+		time.Sleep(time.Second)
+		s.close(a)
 		testutil.Must(s.t, env.RemoveAll(a.disk, "data/t-0"))
 		copyTree(s.t, backup, a.disk, "data/t-0")
-		s.up(a)
+		s.up(voter, a)
 		time.Sleep(time.Minute)
 		s.up(b)
 		s.awaitInSync(b, "t")

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -167,6 +168,13 @@ func (c *checkpointer) peek(name partitionName) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.loaded[name]
+}
+
+// unopened returns the partitions that have not taken their entries.
+func (c *checkpointer) unopened() []partitionName {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Keys(c.loaded))
 }
 
 // markDirty schedules a write of the file.

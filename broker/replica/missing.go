@@ -43,14 +43,18 @@ func (p *replicaState) partialLog() bool {
 func (l *location) checkComplete(log *commitlog.Log, opts commitlog.Options) error {
 	start, end := log.MissingSegments()
 	if mark := l.dataDir.checkpoint.peek(l.name()); start == end && opts.Whole {
-		if start, end = log.EndOffset(), mark; opts.Closed {
-			end = max(mark, l.dataDir.closedEnds[l.name()])
-		}
+		start, end = log.EndOffset(), mark
 	}
-	if start >= end {
-		return nil
+	var err error
+	if start < end {
+		err = fmt.Errorf("records between offsets %d and %d are missing: %w", start, end-1, errLost)
+	} else if opts.Closed {
+		err = l.dataDir.checkClosedEnd(l.name(), log)
 	}
-	return errors.Join(fmt.Errorf("records between offsets %d and %d are missing: %w", start, end-1, errLost), log.Close())
+	if err != nil {
+		err = errors.Join(err, log.Close())
+	}
+	return err
 }
 
 // findDeletedLogs takes a replica offline if its directory was deleted while the node is running.
