@@ -22,7 +22,7 @@ func (c *cluster) dirs(id int32) []string {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return name == checkpointFile })
+	return slices.DeleteFunc(names, func(name string) bool { return name == checkpointFile || name == closedEndsFile })
 }
 
 func TestRecreatedTopicStartsEmpty(t *testing.T) {

@@ -58,7 +58,7 @@ func (n *node) entries(dirs ...string) string {
 			n.cluster.t.Fatal(err)
 		}
 		for _, name := range names {
-			if strings.HasSuffix(name, "-checkpoint") {
+			if strings.HasSuffix(name, "-checkpoint") || name == closedEndsFile {
 				continue
 			}
 			if kind, topic, index := commitlog.ParseDirName(name); kind != commitlog.DirOther && kind != commitlog.DirCurrent {
