@@ -26,7 +26,7 @@ import (
 //	    controller only distrusts them if it hears from a node with newer metadata in time.
 //
 // One of several voters that is restored counts as no voter in (c) and (d), unless a machine loses
-// power: it then knows that it was restored, and elects no leader with outdated metadata.
+// power or new_container is set: it knows that it was restored, and elects no leader with outdated metadata.
 //
 // Committed metadata may be lost as well: see [Plan.MetadataRollback].
 
@@ -80,8 +80,8 @@ func operatorKinds() []kindSpec {
 			kind: Restore, on: onProcess, traits: losesSyncedData | byOperator,
 			doc: "kill the process and replace its data directories with their latest backup, if there is one; " +
 				"the machine's boot ID and mounts do not change, and with new_files=false neither do the files' identities; " +
-				"without_metadata=true leaves out the metadata log and meta.properties",
-			params: []param{{name: "new_files"}, {name: "without_metadata"}},
+				"new_container=true discards the node's record of its metadata log's end, and without_metadata=true leaves out the metadata log and meta.properties",
+			params: []param{{name: "new_files"}, {name: "new_container"}, {name: "without_metadata"}},
 			apply:  actionOf(Operators.Restore), undo: actionOf(Processes.Start),
 		},
 		{
@@ -209,7 +209,8 @@ func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
 // voterDetects reports whether f restores only one of several voters, which can tell that from the
 // record that it keeps in its machine's memory.
 func (p *Plan) voterDetects(f Fault) bool {
-	return p.restoresVoter(f) && !f.Params.WithoutMetadata && len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() > 1 &&
+	return p.restoresVoter(f) && !f.Params.WithoutMetadata && !f.Params.NewContainer &&
+		len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() > 1 &&
 		!slices.ContainsFunc(p.Schedule, func(other Fault) bool { return other != f && other.Kind.has(losesUnsyncedData|byOperator) })
 }
 

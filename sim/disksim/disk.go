@@ -106,6 +106,9 @@ func (d *Disk) RuntimeValue(key string) string { return d.runtime[key] }
 // SetRuntimeValue keeps a value in the machine's memory, where no backup includes it.
 func (d *Disk) SetRuntimeValue(key, value string) { d.runtime[key] = value }
 
+// DiscardRuntimeValues deletes all of them.
+func (d *Disk) DiscardRuntimeValues() { clear(d.runtime) }
+
 // Used returns the bytes allocated to all files.
 func (d *Disk) Used() int64 { return d.used }
 
