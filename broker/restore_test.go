@@ -289,34 +289,49 @@ func TestRestoredDataDirectoryUndoesACleanStop(t *testing.T) {
 	})
 }
 
-func TestDivergedLogThatIsRestoredAloneAfterACleanStopDoesNotLead(t *testing.T) {
-	onSite(t, []int{9}, func(s *site) {
-		s.settings["min.insync.replicas"] = "1"
-		a, b, voter := s.add(1, "broker"), s.add(2, "broker"), s.add(9, "controller")
-		s.up(voter, a, b)
-		s.create("t", 1, 2)
-		s.write("t", 0, 5)
-		s.down(b)
-		s.write("t", 100, 120)
-		s.down(a)
-		backup := a.backUp()
-		s.up(b)
-		s.electUnclean("t")
-		s.up(a)
-		s.awaitInSync(b, "t")
-		s.write("t", 5, 10)
-		s.close(voter, b, a)
-		a.start() // it opens no log without the controller
-		time.Sleep(time.Second)
-		s.close(a)
-		testutil.Must(s.t, env.RemoveAll(a.disk, "data/t-0"))
-		copyTree(s.t, backup, a.disk, "data/t-0")
-		s.up(voter, a)
-		time.Sleep(time.Minute)
-		s.up(b)
-		s.awaitInSync(b, "t")
-		s.wantValues("t", 0, 10)
-	})
+func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
+	for name, end := range map[string]func(s *site, a, b, voter *machine){
+		"both are in sync": func(s *site, a, b, voter *machine) {
+			s.close(voter, b, a)
+			a.start() // it opens no log without the controller
+			time.Sleep(time.Second)
+			s.close(a)
+		},
+		"it was the whole ISR": func(s *site, a, b, voter *machine) { s.down(b, a, voter) },
+		"it crashed as the whole ISR": func(s *site, a, b, voter *machine) {
+			s.down(b)
+			s.kill(a, voter)
+		},
+	} {
+		for _, restored := range []string{"data", "data/t-0"} {
+			t.Run(name+"/"+path.Base(restored), func(t *testing.T) {
+				onSite(t, []int{9}, func(s *site) {
+					s.settings["min.insync.replicas"] = "1"
+					a, b, voter := s.add(1, "broker"), s.add(2, "broker"), s.add(9, "controller")
+					s.up(voter, a, b)
+					s.create("t", 1, 2)
+					s.write("t", 0, 5)
+					s.down(b)
+					s.write("t", 100, 120)
+					s.down(a)
+					backup := a.backUp()
+					s.up(b)
+					s.electUnclean("t")
+					s.up(a)
+					s.awaitInSync(b, "t")
+					s.write("t", 5, 10)
+					end(s, a, b, voter)
+					testutil.Must(s.t, env.RemoveAll(a.disk, restored))
+					copyTree(s.t, backup, a.disk, restored)
+					s.up(voter, a)
+					time.Sleep(time.Minute)
+					s.up(b)
+					s.awaitInSync(b, "t")
+					s.wantValues("t", 0, 10)
+				})
+			})
+		}
+	}
 }
 
 func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {
