@@ -289,6 +289,26 @@ func TestRestoredDataDirectoryUndoesACleanStop(t *testing.T) {
 	})
 }
 
+// truncateNode1 writes the records 0 to 9 to two brokers. It returns a backup of node 1 that has other
+// records after the first five, which an unclean election has removed since.
+func (s *site) truncateNode1() (a, b, voter *machine, backup *memenv.Disk) {
+	s.settings["min.insync.replicas"] = "1"
+	a, b, voter = s.add(1, "broker"), s.add(2, "broker"), s.add(9, "controller")
+	s.up(voter, a, b)
+	s.create("t", 1, 2)
+	s.write("t", 0, 5)
+	s.down(b)
+	s.write("t", 100, 120)
+	s.down(a)
+	backup = a.backUp()
+	s.up(b)
+	s.electUnclean("t")
+	s.up(a)
+	s.awaitInSync(b, "t")
+	s.write("t", 5, 10)
+	return a, b, voter, backup
+}
+
 func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 	for name, end := range map[string]func(s *site, a, b, voter *machine){
 		"both are in sync": func(s *site, a, b, voter *machine) {
@@ -306,23 +326,9 @@ func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 		for _, restored := range []string{"data", "data/t-0"} {
 			t.Run(name+"/"+path.Base(restored), func(t *testing.T) {
 				onSite(t, []int{9}, func(s *site) {
-					s.settings["min.insync.replicas"] = "1"
-					a, b, voter := s.add(1, "broker"), s.add(2, "broker"), s.add(9, "controller")
-					s.up(voter, a, b)
-					s.create("t", 1, 2)
-					s.write("t", 0, 5)
-					s.down(b)
-					s.write("t", 100, 120)
-					s.down(a)
-					backup := a.backUp()
-					s.up(b)
-					s.electUnclean("t")
-					s.up(a)
-					s.awaitInSync(b, "t")
-					s.write("t", 5, 10)
+					a, b, voter, backup := s.truncateNode1()
 					end(s, a, b, voter)
-					testutil.Must(s.t, env.RemoveAll(a.disk, restored))
-					copyTree(s.t, backup, a.disk, restored)
+					a.restoreTree(backup, restored)
 					s.up(voter, a)
 					time.Sleep(time.Minute)
 					s.up(b)
@@ -331,6 +337,27 @@ func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// Node 2 crashes before its checkpoint shows that its records are committed, so the logs prove nothing.
+func TestConflictingLogsWaitForAnUncleanElection(t *testing.T) {
+	for _, restored := range []string{"data", "data/t-0"} {
+		onSite(t, []int{9}, func(s *site) {
+			a, b, voter, backup := s.truncateNode1()
+			s.kill(b)
+			s.await("node 2 has left the ISR", func() bool { return len(a.partition("t").ISR) == 1 && a.partition("t").Leader == 1 })
+			s.kill(a)
+			a.restoreTree(backup, restored)
+			s.up(a, b)
+			time.Sleep(time.Minute)
+			if leader := voter.partition("t").Leader; leader >= 0 {
+				s.t.Fatalf("node %d leads after a restore of %s, want no leader", leader, restored)
+			}
+			s.electUnclean("t")
+			s.awaitInSync(b, "t")
+			s.wantValues("t", 0, 10)
+		})
 	}
 }
 

@@ -14,10 +14,10 @@ import (
 	"odradek/internal/base/testutil"
 )
 
-// restoreInPlace replaces the data of a stopped machine, which keeps its runtime values.
-func (m *machine) restoreInPlace(backup *memenv.Disk) {
-	testutil.Must(m.site.t, env.RemoveAll(m.disk, "data"))
-	copyTree(m.site.t, backup, m.disk, "data")
+// restoreTree replaces a directory of a stopped machine, which keeps its runtime values.
+func (m *machine) restoreTree(backup *memenv.Disk, dir string) {
+	testutil.Must(m.site.t, env.RemoveAll(m.disk, dir))
+	copyTree(m.site.t, backup, m.disk, dir)
 }
 
 // outrunNode2 writes the records 0 to 4 to three voters, and 5 to 9 without node 2. It ends all nodes
@@ -51,7 +51,7 @@ func TestRestoredVoterFormsNoQuorumWithOneThatIsBehind(t *testing.T) {
 				}
 				backup := s.outrunNode2(stop, strings.HasSuffix(name, "restart"))
 				a, b, c := s.machines[0], s.machines[1], s.machines[2]
-				a.restoreInPlace(backup)
+				a.restoreTree(backup, "data")
 				for range 2 {
 					stop(a, b)
 					a.start()
@@ -87,7 +87,7 @@ func TestVotersThatWereAllRestoredElectALeader(t *testing.T) {
 		s.create("later", 1)
 		s.down(a, b, c)
 		for i, m := range s.machines {
-			m.restoreInPlace(backups[i])
+			m.restoreTree(backups[i], "data")
 		}
 		s.up(a, b, c)
 		s.wantValues("t", 0, 5)
@@ -143,7 +143,7 @@ func TestVoterThatIsRestoredAsAnObserverElectsNoOutdatedLeader(t *testing.T) {
 		s.kill(c)
 		s.write("t", 5, 10)
 		s.kill(a, b)
-		b.restoreInPlace(backups[1])
+		b.restoreTree(backups[1], "data")
 		b.start()
 		c.start()
 		if time.Sleep(time.Minute); c.ready() {
@@ -169,7 +169,7 @@ func TestRestoredVoterDoesNotSettleForTheVotersOfItsBackup(t *testing.T) {
 		s.write("t", 0, 5)
 		s.down(b)
 		s.close(a, c)
-		a.restoreInPlace(backups[0])
+		a.restoreTree(backups[0], "data")
 		b.disk = backups[1]
 		a.start()
 		b.start()
@@ -192,7 +192,7 @@ func TestVoterThatIsRestoredAsTheOnlyOneStops(t *testing.T) {
 				a.disk = backups[0]
 				a.start()
 				a.awaitFailure(controller.ErrWrongDisk)
-			} else if a.restoreInPlace(backups[0]); !errors.Is(a.tryStart(), controller.ErrWrongDisk) {
+			} else if a.restoreTree(backups[0], "data"); !errors.Is(a.tryStart(), controller.ErrWrongDisk) {
 				s.t.Fatal("node 1 has started, want ErrWrongDisk")
 			}
 			a.removeMetadata()

@@ -233,7 +233,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 			timeout = m.uncleanTimeout
 		}
 		if candidate := m.newest(eligible); !mustWait(candidate) && !waits(candidate, m.requested, timeout) {
-			return m.bestLogs(candidate, m.rivals(candidate, reported)), fromComparedELR
+			return m.compare(candidate, m.rivals(candidate, reported), len(eligible) == 1, fromComparedELR)
 		}
 	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last):
 		timeout := m.timeout
@@ -249,9 +249,24 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		if m.old.LeaderEpoch-known > lostElectionsMax/2 && m.logs[newest].LastEpoch() > known && !m.logs[newest].Partial {
 			last = newest
 		}
-		return m.bestLogs(last, reported), fromAnyReplica
+		return m.compare(last, reported, m.hasELR || m.unverified.has(last), fromAnyReplica)
 	case m.unclean && !waits(newest, true, 0):
 		return m.bestLogs(newest, reported), fromAnyReplica
+	}
+	return nil, noSource
+}
+
+// compare returns the replicas that may lead in place of a candidate, or the candidate itself. unconfirmed
+// means that it may be incomplete, and that no other ELR member has reported.
+func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed bool, source leaderSource) (nodeSet, leaderSource) {
+	own := m.logs[candidate]
+	later := reported.where(func(node int32) bool { return m.logs[node].LastEpoch() > own.LatestEpoch && !m.logs[node].Partial })
+	decided := len(later) == 0 || len(later.where(func(node int32) bool { return m.supersedes(node, candidate) })) > 0
+	switch {
+	case decided || !unconfirmed || own.LastEpoch() < 0:
+		return m.bestLogs(candidate, reported), source
+	case m.unclean || own.Age >= m.uncleanTimeout:
+		return m.bestLogs(m.newest(later), reported), fromAnyReplica
 	}
 	return nil, noSource
 }

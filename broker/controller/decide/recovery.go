@@ -31,7 +31,8 @@ import (
 //
 // A candidate that did not stop cleanly may be incomplete. The timeout then applies only once
 // another member of the last ISR has reported (see waitLimit). A node that has returned with an empty
-// disk is no such witness, because its volume may just not be mounted.
+// disk is no such witness, because its volume may just not be mounted. If no ELR member confirms such a
+// candidate and another log conflicts with it, only an unclean election chooses, and takes the newer log.
 //
 // Elections from the ISR, as in every failover of a running cluster, need no reports: a process
 // that restarts leaves the ISR when it registers.
@@ -148,6 +149,12 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	if len(eligible) > 0 && !slices.Contains(r.ahead, leader) {
 		reported = without(reported, r.ahead)
 	}
+	if rival := r.conflicting(leader, reported); rival != metadata.NoLeader && len(eligible) < 2 && c.mayBeIncomplete(r, leader, eligible) {
+		if c.election != electUnclean && r.logs[leader].Age < r.uncleanTimeout {
+			return metadata.NoLeader, false
+		}
+		leader, unclean, eligible = rival, true, nil
+	}
 	for _, node := range slices.Concat(eligible, reported) {
 		if r.logs[node].Supersedes(&r.logs[leader].Report) {
 			leader = node
@@ -157,6 +164,23 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 		return r.logs[node] != nil && r.logs[leader].Supersedes(&r.logs[node].Report)
 	})
 	return leader, unclean
+}
+
+// conflicting returns the first of nodes whose log has diverged from the candidate's in a leader epoch that
+// the candidate has not seen. It returns metadata.NoLeader if there is none, or if such a log supersedes
+// the candidate's.
+//
+// Either log may have committed records then. The candidate may be a backup with records that it had later
+// truncated, or it may have committed its records without appending one (see logreport.Report.Supersedes).
+func (r *recovery) conflicting(candidate int32, nodes []int32) int32 {
+	own := &r.logs[candidate].Report
+	later := slices.DeleteFunc(slices.Clone(nodes), func(node int32) bool {
+		return r.logs[node].Partial || r.logs[node].LastEpoch() <= own.LatestEpoch
+	})
+	if len(later) == 0 || own.LastEpoch() < 0 || slices.ContainsFunc(later, func(node int32) bool { return r.logs[node].Supersedes(own) }) {
+		return metadata.NoLeader
+	}
+	return later[0]
 }
 
 // mayBeIncomplete reports whether a candidate may have lost records since it was in sync.
