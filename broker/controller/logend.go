@@ -81,19 +81,19 @@ func openLogEndRecord(disk env.Disk, directory metadata.UUID, expected bool) *lo
 }
 
 // reset makes the record accept any log.
-func (r *logEndRecord) reset() { r.update(func() { r.recorded = logEndAt(0, 0) }) }
+func (r *logEndRecord) reset() { _ = r.update(func() { r.recorded = logEndAt(0, 0) }) }
 
-// update changes the record, and writes it.
-func (r *logEndRecord) update(change func()) {
+// update changes the record, and writes it. After an error, the next start finds no record.
+func (r *logEndRecord) update(change func()) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
-	_ = env.SetRuntimeValue(r.disk, r.key, string(r.recorded)+","+r.voters) // the next start finds no record
+	return env.SetRuntimeValue(r.disk, r.key, string(r.recorded)+","+r.voters)
 }
 
 // stored must be called before the node acknowledges the entries up to end.
 func (r *logEndRecord) stored(end logEnd) {
-	r.update(func() {
+	_ = r.update(func() {
 		if r.recorded <= max(r.end, end) {
 			r.recorded, r.voters = end, r.currentVoters()
 		}
@@ -101,19 +101,25 @@ func (r *logEndRecord) stored(end logEnd) {
 	})
 }
 
-// ends returns the end of the log, and the later one that a leader must reach, if any.
-func (r *logEndRecord) ends() (end, required logEnd) {
+// currentEnd returns the end of the log.
+func (r *logEndRecord) currentEnd() logEnd {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.recorded > r.end {
-		required = r.recorded
-	}
-	return r.end, required
+	return r.end
+}
+
+// lacksEntries reports whether the log is still shorter than before a restore.
+func (r *logEndRecord) lacksEntries() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.recorded > r.end
 }
 
 // checkCandidate returns an error if this node must not help to elect a candidate, or itself.
 func (r *logEndRecord) checkCandidate(term, index uint64) error {
-	if _, required := r.ends(); required != "" && logEndAt(term, index) < required {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.recorded > max(r.end, logEndAt(term, index)) {
 		return errOlderLog
 	}
 	return nil
@@ -172,11 +178,14 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 		return err
 	}
 	restricts := restored && (c.sharesQuorum() || votersChanged && c.hasControllerRole())
-	r.update(func() {
+	err = r.update(func() {
 		if r.end, r.currentVoters = end, c.votersSum; !restricts {
 			r.recorded, r.voters = end, c.votersSum()
 		}
 	})
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		c.cfg.Logger.Warn("recording the end of the metadata log failed: the next start can't tell a restore from a crash", "error", err)
+	}
 	return nil
 }
 
@@ -190,18 +199,17 @@ func (c *Controller) errNoLongerOnlyVoter() error {
 // isOutdatedOnlyVoter reports whether a peer leads although this node's log has no other voter. That
 // reveals a restore without the record.
 func (c *Controller) isOutdatedOnlyVoter(peer peerState) bool {
-	end, _ := c.state.logEnd.ends()
-	return peer.leader == peer.address && peer.logEnd > end && c.BrokerEpoch() < 0 && c.isOnlyVoter()
+	return peer.leader == peer.address && peer.logEnd > c.state.logEnd.currentEnd() && c.BrokerEpoch() < 0 && c.isOnlyVoter()
 }
 
 // settleForBestLog is called with the result of a survey. If every voter has responded, entries that
-// none of them has are lost for good, and no longer required of a leader.
+// none of them has are permanently lost, and no longer required of a leader.
 func (c *Controller) settleForBestLog(peers []peerState) {
 	r := c.state.logEnd
-	best, required := r.ends()
-	if required == "" {
+	if !r.lacksEntries() {
 		return
 	}
+	var best logEnd
 	for _, voter := range c.otherVoters() {
 		i := slices.IndexFunc(peers, func(p peerState) bool { return serverID(p.directoryID) == voter.ID })
 		if i < 0 {
@@ -209,7 +217,7 @@ func (c *Controller) settleForBestLog(peers []peerState) {
 		}
 		best = max(best, peers[i].logEnd)
 	}
-	r.update(func() {
+	_ = r.update(func() {
 		if r.voters == c.votersSum() { // otherwise the entries may be on voters that this node doesn't know
 			r.recorded = max(r.end, min(r.recorded, best))
 		}
@@ -219,7 +227,7 @@ func (c *Controller) settleForBestLog(peers []peerState) {
 // releaseLogEnd deletes the record after a clean stop of a cluster's only node. Any other node keeps it,
 // because it may be restored before its next start.
 func (c *Controller) releaseLogEnd() {
-	if _, required := c.state.logEnd.ends(); c.state.Clean && required == "" && len(c.raft.GetConfiguration().Configuration().Servers) <= 1 {
+	if c.state.Clean && !c.state.logEnd.lacksEntries() && len(c.raft.GetConfiguration().Configuration().Servers) <= 1 {
 		_ = env.SetRuntimeValue(c.cfg.Disk, c.state.logEnd.key, "") // a record that remains is still right
 	}
 }

@@ -51,7 +51,6 @@ type Recovery struct {
 	disk      env.Disk
 	dir       string
 	directory metadata.UUID
-	self      raft.ServerID
 	members   raft.Configuration
 }
 
@@ -79,14 +78,14 @@ func PlanRecovery(disk env.Disk, dir string) (*Recovery, error) {
 	}
 	r := &Recovery{
 		NodeID: id.nodeID, Image: log.image.Plain(), Index: log.index, Term: log.term, Appended: log.appended, Damage: damage,
-		disk: disk, dir: path.Join(dir, quorumDir), directory: id.directoryID, self: serverID(id.directoryID), members: log.members,
+		disk: disk, dir: path.Join(dir, quorumDir), directory: id.directoryID, members: log.members,
 	}
 	if r.Image.ClusterID == "" {
 		return nil, fmt.Errorf("%w: %s has no metadata. Use the node's metadata.log.dir, or the directory of its log.dirs that has %s, "+
 			"on a node that kept its disk", ErrWrongDisk, dir, quorumDir)
 	}
 	for _, s := range r.members.Servers {
-		if s.Suffrage == raft.Voter && s.ID != r.self {
+		if s.Suffrage == raft.Voter && s.ID != serverID(r.directory) {
 			r.LostVoters = append(r.LostVoters, QuorumMember{
 				NodeID: nodeOf(r.Image, s.ID), DirectoryID: string(s.ID), Address: dialable(s.Address), Voter: true, MetadataVersion: -1,
 			})
@@ -178,10 +177,11 @@ func (r *Recovery) recoveredImage() (*metadata.Image, error) {
 func (r *Recovery) recoveredMembers() raft.Configuration {
 	// If the log has no address for this node, use a placeholder. The node's registration sets the
 	// real address.
-	self := raft.Server{Suffrage: raft.Voter, ID: r.self, Address: alias(r.self, "")}
+	id := serverID(r.directory)
+	self := raft.Server{Suffrage: raft.Voter, ID: id, Address: alias(id, "")}
 	var others []raft.Server
 	for _, s := range r.members.Servers {
-		if s.ID == r.self {
+		if s.ID == id {
 			self.Address = s.Address
 		} else if s.Suffrage != raft.Voter {
 			others = append(others, s)

@@ -60,7 +60,7 @@ func (c *Controller) startupBlocker(ctx context.Context) (reason, voters string)
 	if c.hasControllerRole() && c.raft.LastIndex() == 0 && c.clusterExists.Load() && c.leaderHint.Load() == nil {
 		return clusterWithoutVoters, ""
 	}
-	if _, required := c.state.logEnd.ends(); required != "" && c.leaderAddress() == "" {
+	if c.state.logEnd.lacksEntries() && c.leaderAddress() == "" {
 		return restoredVoterWaits, ""
 	}
 	if len(c.cfg.Bootstrap) > 0 {

@@ -70,8 +70,7 @@ func parsePeerState(b []byte) (s peerState, err error) {
 
 func (c *Controller) peerState() peerState {
 	s := peerState{hello: c.hello(), term: c.raft.CurrentTerm(), brokerEpoch: c.BrokerEpoch(), address: c.listener.advertise, leader: c.leaderAddress()}
-	s.clusterID = c.identity.cluster()
-	s.logEnd, _ = c.state.logEnd.ends()
+	s.clusterID, s.logEnd = c.identity.cluster(), c.state.logEnd.currentEnd()
 	return s
 }
 
@@ -240,7 +239,7 @@ func (c *Controller) explainNoLeader(peers []peerState) {
 			missing = append(missing, address+" (unreachable)")
 		}
 	}
-	if _, required := c.state.logEnd.ends(); required != "" && len(missing) > 0 && c.notices.due("restored voter", time.Now()) {
+	if c.state.logEnd.lacksEntries() && len(missing) > 0 && c.notices.due("restored voter", time.Now()) {
 		c.cfg.Logger.Error(restoredVoterWaits, "missing", missing, "dir", c.cfg.Dir)
 	}
 	if voters == 0 || voters-len(missing) > voters/2 || !c.notices.due("no quorum", time.Now()) {
