@@ -493,6 +493,12 @@ var Bugs = []Bug{
 		Fixed: "controller: don't accept an empty disk as the witness of an election",
 	},
 	{
+		Name:  "conflicting-log-overruled",
+		Seen:  "a restored replica leads with records that it had truncated, and the other replica loses those that had replaced them",
+		Cause: "the other replica had crashed before its high watermark covered these records, so its log did not supersede the restored one",
+		Fixed: "controller: don't choose automatically between conflicting logs",
+	},
+	{
 		Name:  "restored-voter-witness",
 		Seen:  "a voter that is restored from a snapshot and one that crashed earlier elect a leader without the records that the third has",
 		Cause: "the restored voter looked like a crashed one, so the two confirmed each other as members of an outdated ISR",

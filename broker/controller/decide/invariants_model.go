@@ -263,9 +263,9 @@ func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed 
 	later := reported.where(func(node int32) bool { return m.logs[node].LastEpoch() > own.LatestEpoch && !m.logs[node].Partial })
 	decided := len(later) == 0 || len(later.where(func(node int32) bool { return m.supersedes(node, candidate) })) > 0
 	switch {
-	case decided || !unconfirmed || own.LastEpoch() < 0:
+	case decided || !unconfirmed || own.LastEpoch() < 0 || !m.unclean && own.Age >= m.uncleanTimeout:
 		return m.bestLogs(candidate, reported), source
-	case m.unclean || own.Age >= m.uncleanTimeout:
+	case m.unclean:
 		return m.bestLogs(m.newest(later), reported), fromAnyReplica
 	}
 	return nil, noSource

@@ -31,8 +31,8 @@ import (
 //
 // A candidate that did not stop cleanly may be incomplete. The timeout then applies only once
 // another member of the last ISR has reported (see waitLimit). A node that has returned with an empty
-// disk is no such witness, because its volume may just not be mounted. If no ELR member confirms such a
-// candidate and another log conflicts with it, only an unclean election chooses, and takes the newer log.
+// disk is no such witness, because its volume may just not be mounted. Such a candidate also waits
+// if no ELR member confirms it and another log conflicts with it. An unclean election then chooses that log.
 //
 // Elections from the ISR, as in every failover of a running cluster, need no reports: a process
 // that restarts leaves the ISR when it registers.
@@ -150,10 +150,11 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 		reported = without(reported, r.ahead)
 	}
 	if rival := r.conflicting(leader, reported); rival != metadata.NoLeader && len(eligible) < 2 && c.mayBeIncomplete(r, leader, eligible) {
-		if c.election != electUnclean && r.logs[leader].Age < r.uncleanTimeout {
+		if c.election == electUnclean {
+			leader, unclean, eligible = rival, true, nil
+		} else if r.logs[leader].Age < r.uncleanTimeout {
 			return metadata.NoLeader, false
 		}
-		leader, unclean, eligible = rival, true, nil
 	}
 	for _, node := range slices.Concat(eligible, reported) {
 		if r.logs[node].Supersedes(&r.logs[leader].Report) {
