@@ -38,7 +38,7 @@ func TestDoctorResolvesLossOfOnlyReplica(t *testing.T) {
 	runSteps(t, c, []step{{line: "topic --create --topic t --replica-assignment 4"}})
 	c.Node(4).Kill()
 	awaitOutput(t, c, "doctor", "partition is offline")
-	runSteps(t, c, []step{{line: "cluster decommission 4 --yes", want: "only copy of t-0 … odradek doctor", fails: true}})
+	runSteps(t, c, []step{{line: "cluster decommission 4 --yes", want: "only complete copy of t-0 … odradek doctor", fails: true}})
 	followOfflineAdvice(t, c, "node 4 is down. Start node 4")
 	runSteps(t, c, []step{{line: "cluster decommission 4 --yes"}})
 }

@@ -41,14 +41,14 @@ func (c *Cluster) offlineReplicas() map[replicaID]bool {
 }
 
 func (c *Cluster) offlineState(topic string, p *Partition, offline map[replicaID]bool) offlineState {
-	switch down := slices.DeleteFunc(slices.Clone(p.Replicas), c.isUp); len(down) {
-	case len(p.Replicas):
+	down := slices.DeleteFunc(slices.Clone(p.Replicas), c.isUp)
+	switch {
+	case len(down) == len(p.Replicas):
 		return allReplicasDown
-	case 0:
-		if slices.ContainsFunc(p.Replicas, func(id int32) bool { return !offline[replicaID{id, topic, p.Index}] }) {
-			return noCompleteReplica
-		}
+	case !slices.ContainsFunc(p.Replicas, func(id int32) bool { return c.isUp(id) && !offline[replicaID{id, topic, p.Index}] }):
 		return allReplicasOffline
+	case len(down) == 0:
+		return noCompleteReplica
 	}
 	return someReplicasDown
 }
@@ -71,7 +71,8 @@ func noLeader(c *Cluster) (found []Finding) {
 			continue
 		}
 		// Without a leader, no replica can catch up, so running nodes are not the cause.
-		reason, remedy := c.explainOutOfSync(slices.DeleteFunc(slices.Clone(outOfSync), c.isUp))
+		down := slices.DeleteFunc(slices.Clone(outOfSync), c.isUp)
+		reason, remedy := c.explainOutOfSync(down)
 		each := plural(len(names), "", ", for each partition")
 		elect := fmt.Sprintf("odradek elect-leaders --election-type unclean --topic %s --partition %d", topic, first.Index)
 		giveUp := ". If the replicas are permanently lost, delete the topic"
@@ -82,8 +83,11 @@ func noLeader(c *Cluster) (found []Finding) {
 		case allReplicasDown:
 			remedy += giveUp
 		case allReplicasOffline:
-			reason = "no replica can open its log"
-			remedy = "Remove the cause that is reported for the offline replicas" + giveUp
+			if fix := "Remove the cause that is reported for the offline replicas"; len(down) == 0 {
+				reason, remedy = "no replica can open its log", fix+giveUp
+			} else {
+				reason, remedy = reason+", and no running replica can open its log", remedy+". "+fix+giveUp
+			}
 		case someReplicasDown:
 			reason += ", and may have records that the running replicas lack"
 			remedy += ". To accept the loss of such records instead" + each + ": " + elect

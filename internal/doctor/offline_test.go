@@ -21,3 +21,12 @@ func TestOfflineReplicasAreReplacedBeforeAnElection(t *testing.T) {
 		}
 	}
 }
+
+func TestNoElectionIsAdvisedIfTheRunningReplicasAreOffline(t *testing.T) {
+	failed := Node{ID: 1, Dirs: []Dir{{Problems: []problem.Problem{{Kind: problem.ReplicaFailed, Topic: "t"}}}}}
+	c := &Cluster{Nodes: []Node{failed, {ID: 2, Down: true}}, Topics: []Topic{{Name: "t", Partitions: []Partition{{Leader: -1, Replicas: []int32{1, 2}}}}}}
+	found := noLeader(c)
+	if len(found) != 1 || !strings.Contains(found[0].Remedy, "Start node 2") || strings.Contains(found[0].Remedy, "elect-leaders") {
+		t.Errorf("got %+v, want the advice to start node 2, and no election", found)
+	}
+}

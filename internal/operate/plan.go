@@ -244,10 +244,10 @@ func (c *Cluster) checkLastCopies(node int32) error {
 	case n.Up || len(names) == 0:
 		return nil
 	case n.NoBroker:
-		return refuse("node %d is not a broker and has the only copy of %s; start it with the broker role first", node, strings.Join(names, ", "))
+		return refuse("node %d is not a broker and may have the only complete copy of %s; start it with the broker role first", node, strings.Join(names, ", "))
 	}
-	return refuse("node %d is down and has the only copy of %s; start it first. If it is permanently lost, delete these topics, "+
-		"or reassign the partitions and elect leaders without its records; odradek doctor prints the commands", node, strings.Join(names, ", "))
+	return refuse("node %d is down and may have the only complete copy of %s; start it first. If it is permanently lost, "+
+		"elect leaders without its records; odradek doctor prints the commands", node, strings.Join(names, ", "))
 }
 
 // require rejects IDs of nodes that are not in the cluster.
