@@ -142,6 +142,12 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 		return err
 	}
 	p.require(p.verifyReplicated(at, resp, len(batches) > 0))
+	if p.staleMarks && p.highWatermark >= resp.HighWatermark { // the next fetch may add it to the ISR
+		if err := p.outdateOthers(); err != nil {
+			p.fail(err)
+			return err
+		}
+	}
 	return invalid
 }
 

@@ -56,6 +56,9 @@ type location struct {
 	// been renamed yet. promoteIncomplete is set if that log may lack records.
 	promoteDir        string
 	promoteIncomplete bool
+	// substitute is set until the log has caught up, if a missing directory may have a better one.
+	// staleMarks is set until its marks show that it is the current log (outdated.go).
+	substitute, staleMarks bool
 }
 
 // releaseDir frees the directory's name. err is the result of deleting the log.
@@ -78,6 +81,7 @@ type standing struct {
 	reliedOn     bool // the controller relies on the records from before the node started
 	otherLeader  bool // missing records can be fetched
 	replicated   bool // the partition has other replicas
+	replacedDisk bool // the replica was on another disk of this node
 }
 
 // openLog opens the log. It creates the directory if that is missing, and recreates it if it
@@ -103,7 +107,7 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 			return nil, err
 		}
 	}
-	if err := l.checkOutdated(s.otherLeader || !belongs); err != nil {
+	if err := l.checkMarks(s.otherLeader || !belongs, s.reliedOn); err != nil {
 		return nil, err
 	}
 	reliedOn := !s.lossReported && belongs
@@ -168,8 +172,8 @@ func (l *location) provideDir(s standing) (belongs bool, err error) {
 			"If a volume was mounted over it, copy the log from under the mount point. "+
 			"To give up its local records and start an empty log, run: mkdir -p %s && touch %s",
 			errMissing, strings.Join(m.cfg.Missing, ", "), path.Dir(l.outdatedMark()), l.outdatedMark())
-	case l.expected && len(m.cfg.Missing) > 0:
-		if err := l.markOutdated(); err != nil {
+	case l.expected && len(m.cfg.Missing) > 0, s.replacedDisk:
+		if err := l.markSubstitute(); err != nil {
 			return false, err
 		}
 	}

@@ -249,7 +249,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		m.dirs = append(m.dirs, d)
 	}
 	m.dropNonLogs()
-	if err := errors.Join(m.findCopies(), m.findOutdated(), m.uncompared.load(m)); err != nil {
+	if err := errors.Join(m.findOutdated(), m.findCopies(), m.uncompared.load(m)); err != nil {
 		return nil, err
 	}
 	m.moves = &jobs{limit: cmp.Or(max(int(m.cfg.MoveThreads), 0), len(m.dirs)), spawn: m.spawn}

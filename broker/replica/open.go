@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"odradek/broker/commitlog"
+	"odradek/broker/metadata"
 	"odradek/broker/replica/internal/lifecycle"
 	"odradek/internal/base/invariant"
 )
@@ -71,6 +72,9 @@ func (o *opener) attempt() (*commitlog.Log, error) {
 	o.mu.Lock()
 	life, logConfig, reg := o.life, o.settings.Log, o.registration
 	s := standing{lossReported: life.MayDiscard(), otherLeader: o.hasOtherLeader(), replicated: len(reg.Replicas) > 1}
+	if self := o.manager.image.Load().Brokers[cfg.NodeID]; self != nil {
+		s.replacedDisk = o.unknownHistory && self.Is(metadata.ReplacedDisk)
+	}
 	opts.Failed, opts.AnyEpoch = o.log, cfg.UnrecordedGaps || len(reg.Replicas) == 1
 	o.mu.Unlock()
 	s.reliedOn = o.expected && !s.lossReported && cfg.Intact && (slices.Contains(reg.ISR, cfg.NodeID) || slices.Contains(reg.ELR, cfg.NodeID))

@@ -88,7 +88,7 @@ func (m *Manager) findAside(d *logDir, names []string) {
 //   - Logs with different topic IDs are not copies. The topic was deleted and recreated while one
 //     directory was missing.
 //   - Of two logs with the same topic ID, the one in a directory that was missing is outdated, and
-//     is set aside.
+//     is set aside. If the other is still a substitute (outdated.go), that one is.
 //   - If it is unknown which of the two is newer, neither is opened, because a wrong guess would
 //     lose records. The replica is fetched again like any unreadable log. If the partition has no
 //     other replica, the node stops with ErrTwoCopies, as Kafka does.
@@ -121,8 +121,17 @@ func (m *Manager) findCopies() error {
 			if newer.dataDir.returned == older.dataDir.returned {
 				continue // see takeFound
 			}
-			if err := m.setAside(older.dataDir.path+"/"+name, commitlog.Contents{Log: true, Bytes: older.bytes}, "its data directory was missing for a while, and "+
-				newer.dataDir.path+" has a newer log of the partition"); err != nil {
+			reason := "its data directory was missing for a while, and " + newer.dataDir.path + " has a newer log of the partition"
+			_, _, index := commitlog.ParseDirName(name)
+			originals, err := m.readMark(m.outdatedMark(log.owner, index) + substituteSuffix)
+			if err != nil {
+				return err
+			}
+			if originals.lists(older.dataDir) {
+				newer, older = older, newer
+				reason = "it had not caught up when " + newer.dataDir.path + " returned with the original log of the partition"
+			}
+			if err := m.setAside(older.dataDir.path+"/"+name, commitlog.Contents{Log: true, Bytes: older.bytes}, reason); err != nil {
 				return err
 			}
 			older.used, older.dataDir, byOwner[log.owner] = false, nil, newer

@@ -77,6 +77,10 @@ func (p *Partition) assumeRole(reg *metadata.Partition) {
 	change := p.observe(reg, p.manager.cfg.NodeID)
 	if p.wasInSync {
 		p.trustHistory()
+		if err := p.outdateOthers(); err != nil {
+			p.fail(err)
+			return
+		}
 	}
 	switch change {
 	case startFollowing:

@@ -49,9 +49,9 @@ type partitionModel struct {
 
 	// logs holds the replicas' current log reports, by node. It is nil if this election doesn't
 	// compare logs.
-	logs                                    map[int32]*ReplicaLog
-	registered, unverified, ahead, replaced nodeSet
-	timeout, uncleanTimeout                 time.Duration
+	logs                          map[int32]*ReplicaLog
+	registered, unverified, ahead nodeSet
+	timeout, uncleanTimeout       time.Duration
 }
 
 // leaderSource is the reason why a replica may lead. It determines what happens to the ELR.
@@ -102,7 +102,6 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 	active := nodeSet(old.Replicas).where(image.Active)
 	reporting := active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.ReportsLogs) })
 	m.unverified = active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.UnverifiedLogs) })
-	m.replaced = active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.ReplacedDisk) })
 	if len(m.isr) == 0 && p.settings.Logs != nil && len(reporting) == len(active) {
 		m.logs = map[int32]*ReplicaLog{}
 		for _, node := range active {
@@ -275,9 +274,7 @@ func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed 
 // the ISR earlier.
 func (m *partitionModel) lacksVolume(candidate int32, reported nodeSet) bool {
 	others := reported.minus(nodeSet{candidate})
-	empty := others.where(func(node int32) bool {
-		return m.replaced.has(node) && m.logs[node].UnknownHistory && m.logs[node].EndOffset == 0
-	})
+	empty := others.where(func(node int32) bool { return m.logs[node].Substitute })
 	return len(empty) > 0 && len(others.where(m.elr.has)) == 0 && len(others.minus(empty).where(m.unverified.has)) == 0
 }
 

@@ -56,7 +56,7 @@ type recovery struct {
 	unverified []int32
 	// ahead lists the replicas whose logs may have been written under metadata that was lost.
 	ahead []int32
-	// emptied lists the replicas whose disks were replaced, and that have not heard from a leader since.
+	// emptied lists the replicas whose volumes were replaced, and that have not caught up since.
 	emptied []int32
 	// timeout and uncleanTimeout limit the wait for missing log reports (see waitLimit).
 	timeout, uncleanTimeout time.Duration
@@ -99,7 +99,7 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 			if mayBeOfLostHistory(p.image(), node, log) {
 				r.ahead = append(r.ahead, node)
 			}
-			if log.UnknownHistory && log.EndOffset == 0 && p.image().Brokers[node].Is(metadata.ReplacedDisk) {
+			if log.Substitute {
 				r.emptied = append(r.emptied, node)
 			}
 		}

@@ -40,9 +40,11 @@ type Report struct {
 	// from the other replicas can complete it.
 	Repairable bool
 	// UnknownHistory is set if the log is older than the node's metadata, and so may have been written
-	// under metadata that the quorum has lost. An empty log has it if the replica is that old, and has
-	// not heard from a leader since.
+	// under metadata that the quorum has lost.
 	UnknownHistory bool
+	// Substitute is set if the log has not caught up since it was created in place of one whose volume may
+	// just not be mounted.
+	Substitute bool
 }
 
 // Epoch is a leader epoch and the offset of its first record.
@@ -119,7 +121,7 @@ func (r *Report) extends(other *Report) bool {
 //	    topic ID UUID, partition INT32, leader epoch INT32, partition epoch INT32,
 //	    start offset INT64, high watermark INT64, end offset INT64, latest epoch INT32,
 //	    current BOOLEAN, partial BOOLEAN, count INT8, count times (epoch INT32, start offset INT64),
-//	    repairable BOOLEAN and unknown history BOOLEAN, which earlier releases omit
+//	    repairable BOOLEAN, unknown history BOOLEAN and substitute BOOLEAN, which earlier releases omit
 //
 // Readers ignore further bytes in an entry, so that later releases can add fields.
 const tag = 0x6c6f67
@@ -147,7 +149,10 @@ func Attach(req *kmsg.BrokerHeartbeatRequest, reports []Report) {
 		for _, e := range r.Epochs {
 			entry = kbin.AppendInt64(kbin.AppendInt32(entry, e.Epoch), e.StartOffset)
 		}
-		content = kbin.AppendCompactBytes(content, kbin.AppendBool(kbin.AppendBool(entry, r.Repairable), r.UnknownHistory))
+		for _, flag := range [...]bool{r.Repairable, r.UnknownHistory, r.Substitute} {
+			entry = kbin.AppendBool(entry, flag)
+		}
+		content = kbin.AppendCompactBytes(content, entry)
 	}
 	if len(content) > 0 {
 		req.UnknownTags.Set(tag, content)
@@ -174,6 +179,7 @@ func Attached(req *kmsg.BrokerHeartbeatRequest) (reports []Report) {
 		}
 		r.Repairable = len(entry.Src) > 0 && entry.Bool()
 		r.UnknownHistory = len(entry.Src) > 0 && entry.Bool()
+		r.Substitute = len(entry.Src) > 0 && entry.Bool()
 		if !entry.Ok() {
 			break
 		}
