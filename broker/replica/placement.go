@@ -131,7 +131,7 @@ func (m *Manager) findCopies() error {
 				newer, older = older, newer
 				reason = "it had not caught up when " + newer.dataDir.path + " returned with the original log of the partition"
 			}
-			if err := m.setAside(older.dataDir.path+"/"+name, commitlog.Contents{Log: true, Bytes: older.bytes}, reason); err != nil {
+			if err := m.setAside(older.dataDir.path+"/"+name, commitlog.Contents{Log: true, Used: true, Bytes: older.bytes}, reason); err != nil {
 				return err
 			}
 			older.used, older.dataDir, byOwner[log.owner] = false, nil, newer

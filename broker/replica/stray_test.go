@@ -11,6 +11,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/problem"
 )
 
 // put creates files and their directories.
@@ -293,6 +294,9 @@ func TestOutdatedCopiesAreSetAside(t *testing.T) {
 		c.settle()
 		c.wantLayout(1, "b: | a: t0 | c: t1")
 		c.nodes[1].wantEntries("b/t1-0.ID-stray", "b")
+		if found := c.nodes[1].manager.Problems(); len(found) != 1 || found[0].Kind != problem.StrayLog {
+			t.Errorf("got the problems %+v, want the stray log", found)
+		}
 		c.wantEnd(1, 5)
 	})
 }

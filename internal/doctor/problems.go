@@ -43,7 +43,7 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.LogShortened: {Warning, "a replica has lost committed records, and no other replica has supplied them",
 		"Start the other replicas if the partition has no leader. Otherwise produce the records again. If they were the last ones, their offsets are used again, " +
 			"so reset the consumer groups that had read them. This is reported until the node restarts"},
-	problem.StrayLog: {Advice, "logs with records are kept that the cluster's metadata does not assign to the node",
+	problem.StrayLog: {Advice, "logs with records are kept that are outdated, or that the cluster's metadata does not assign to the node",
 		"After a restore of the controllers they may be the only copies; otherwise delete the directories, those of a tiered topic only if odradek backup verify --records finds no problem"},
 	problem.SetAsideFailed: {Warning, "records that may have been acknowledged can't be set aside before they are truncated",
 		"If the disk is full, free some space: the replica stays out of sync until then"},
