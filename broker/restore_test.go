@@ -96,7 +96,12 @@ func TestEmptyDiskDoesNotConfirmARestoredReplica(t *testing.T) {
 				s.create("t", 1, 2, 3)
 				s.write("t", 0, 5)
 				backup := a.backUp()
-				s.down(c)
+				if outcome == "the volume returns" {
+					s.kill(c) // it then looks like a member of the last ISR
+					s.await("node 3 has left the ISR", func() bool { return len(a.partition("t").ISR) == 2 })
+				} else {
+					s.down(c)
+				}
 				s.write("t", 5, 10)
 				for _, m := range []*machine{voter, a, b} {
 					m.close()

@@ -270,12 +270,10 @@ func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed 
 	return nil, noSource
 }
 
-// lacksVolume reports whether another replica has returned with an empty disk, and all the rest had left
-// the ISR earlier.
+// lacksVolume reports whether another replica has returned with an empty disk, and no other is eligible.
 func (m *partitionModel) lacksVolume(candidate int32, reported nodeSet) bool {
 	others := reported.minus(nodeSet{candidate})
-	empty := others.where(func(node int32) bool { return m.logs[node].Substitute })
-	return len(empty) > 0 && len(others.where(m.elr.has)) == 0 && len(others.minus(empty).where(m.unverified.has)) == 0
+	return len(others.where(func(node int32) bool { return m.logs[node].Substitute })) > 0 && len(others.where(m.elr.has)) == 0
 }
 
 // rivals returns the replicas whose logs are compared with that of an ELR member.

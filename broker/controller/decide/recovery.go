@@ -190,11 +190,10 @@ func (c *partitionChange) mayBeIncomplete(r *recovery, candidate int32, eligible
 	return lostData || slices.Contains(r.unverified, candidate)
 }
 
-// awaitsVolume reports whether only the replaced disk of another replica could confirm the candidate's log.
+// awaitsVolume reports whether the replaced volume of another replica may have records that the candidate lacks.
 func (c *partitionChange) awaitsVolume(r *recovery, candidate int32, eligible, reported []int32) bool {
 	others := without(reported, []int32{candidate})
-	return c.election != electUnclean && c.mayBeIncomplete(r, candidate, eligible) && overlaps(others, r.emptied) &&
-		!overlaps(others, slices.Concat(eligible, without(r.unverified, r.emptied)))
+	return c.election != electUnclean && c.mayBeIncomplete(r, candidate, eligible) && overlaps(others, r.emptied) && !overlaps(others, eligible)
 }
 
 // waitLimit returns how long a candidate waits for missing log reports. eligible lists the ELR
