@@ -312,6 +312,8 @@ type brokerState struct {
 	// or if another program has modified its files. It only makes the cluster skip producer IDs.
 	// Elections must not depend on it: it misses a restore in place, and chown sets it.
 	copied bool
+	// copiedWhileRunning is set if LockOrigin proves a copy, and the last process did not stop cleanly.
+	copiedWhileRunning bool
 	// intact means that the partition logs in the available directories have lost no data. This
 	// process, or a later one, reports that to the controller when it registers.
 	intact bool
@@ -470,7 +472,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	s.Lock, s.copied, s.LastEpoch, s.Recent = lock, copied, lastEpoch, recent[max(len(recent)-recentMax, 0):]
 	s.LockOrigin, s.logEnd, s.LogEndRecorded = origin, record, true
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0
-	if copiedWhileRunning {
+	if s.copiedWhileRunning = copiedWhileRunning; copiedWhileRunning {
 		// The files are whole, but may be old. They must not confirm those of another restored node.
 		s.BrokerEpoch, s.Incarnations = -1, nil
 	}

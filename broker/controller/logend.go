@@ -170,6 +170,8 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 	case restored:
 		c.cfg.Logger.Warn("the metadata log is shorter than when the node last ran, as after a restore from a backup: its replicas are not eligible leader replicas")
 		err = c.state.withdrawClaims()
+	case c.state.copiedWhileRunning:
+		c.cfg.Logger.Warn("the node did not stop cleanly, and its metadata directory was copied or moved since: its replicas are not eligible leader replicas")
 	case recorded == "" && c.hasControllerRole() && len(c.otherVoters()) > 0 && c.state.claimsEarlierProcess():
 		c.cfg.Logger.Warn("this controller did not stop cleanly, and the machine has no record of its metadata log's end: its replicas are not eligible leader replicas")
 		err = c.state.withdrawClaims()
