@@ -25,6 +25,8 @@ type epochCache struct {
 	idle bool
 	// written means that the checkpoint file exists.
 	written bool
+	// unchecked means that Open has loaded the entries from a file without a checksum.
+	unchecked bool
 }
 
 // last returns the latest epoch, or -1 if there is none.
@@ -93,7 +95,7 @@ func (c *epochCache) at(offset int64) int32 {
 func (c *epochCache) between(start, end int64) epochCache {
 	first := floor(len(c.entries), func(i int) bool { return c.entries[i].start <= start })
 	last := floor(len(c.entries), func(i int) bool { return c.entries[i].start <= end })
-	return epochCache{entries: slices.Clone(c.entries[max(first, 0) : last+1])}
+	return epochCache{entries: slices.Clone(c.entries[max(first, 0) : last+1]), unchecked: c.unchecked}
 }
 
 // truncateFromEnd drops the epochs that start at end or later.

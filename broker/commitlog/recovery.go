@@ -297,6 +297,7 @@ func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 	} else if ok {
 		if err = VerifyEpochs(content, names); err == nil {
 			o.epochs.entries, err = decodeEpochs(content)
+			o.epochs.unchecked = len(o.syncer.epochChecksums) == 0
 		}
 	}
 	if !ok || err != nil {

@@ -204,7 +204,7 @@ func TestCleanerStopsAtWrongBaseOffset(t *testing.T) {
 
 func TestWrongEpochHistoryIsNotDamage(t *testing.T) {
 	r := newRepairable(t)
-	r.log.epochs.entries[1].start = 2
+	r.log.epochs.entries[1].start, r.log.epochs.unchecked = 2, true
 	if got := ranges(r.scrub()); got != "4-5 " && got != "" {
 		t.Errorf("damage at %q, want at most the last batch that contradicts the history", got)
 	}

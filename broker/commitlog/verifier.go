@@ -202,10 +202,12 @@ func (v *verifier) checkInContext(batch record.Batch, at boundary) error {
 	if batch.BaseOffset() > at.offset && !fits {
 		return fmt.Errorf("%w: batch at offset %d does not fit between its neighbours", record.ErrCorrupt, batch.BaseOffset())
 	}
-	// If the next batch contradicts the history in the same way, the history is wrong: an
-	// earlier release may have written its file without a checksum.
-	epoch := batch.PartitionLeaderEpoch()
-	if !v.matchesHistory(batch) && (next == nil || next.PartitionLeaderEpoch() != epoch || v.matchesHistory(next)) {
+	// If the next batch contradicts the history in the same way, the history is wrong: an earlier
+	// release may have written its file without a checksum. Otherwise batches of an earlier epoch are
+	// from a backup of the segment that has records which were truncated since.
+	epoch, history := batch.PartitionLeaderEpoch(), &v.segment.epochs
+	restored := !history.unchecked && epoch < history.at(batch.LastOffset())
+	if !v.matchesHistory(batch) && (restored || next == nil || next.PartitionLeaderEpoch() != epoch || v.matchesHistory(next)) {
 		return fmt.Errorf("%w: batch at offset %d has leader epoch %d", record.ErrCorrupt, batch.BaseOffset(), epoch)
 	}
 	return nil
