@@ -98,6 +98,8 @@ func (d *directory) writeAborted(name string, all []AbortedTxn) error {
 // AbortedTransactions returns the aborted transactions that a read_committed consumer must skip
 // between the offsets from and end, sorted by first offset. These are the transactions with a
 // marker at or after from and a record before end. end must not exceed the last stable offset.
+//
+// It returns them with ErrDamaged if their index is wrong and can't be rebuilt before a repair.
 func (l *Log) AbortedTransactions(from, end int64) ([]AbortedTxn, error) {
 	for {
 		rebuilds := l.indexRebuilds.Load()

@@ -29,6 +29,8 @@ type indexCheck struct {
 	open     txnTracker // nil until the first batch of a transaction
 	complete bool       // open was initialized from a producer snapshot
 	hasAbort bool       // there is an abort marker
+
+	wrongAborted bool // see inheritance.wrongAborted
 }
 
 // newIndexCheck reads the index files of a segment. A file that can't be read counts as wrong.
@@ -85,13 +87,13 @@ func (c *indexCheck) observe(batch record.Batch) {
 func (c *indexCheck) finish(read func(bytes int) error) (suffixes []string, err error) {
 	s := &c.rebuilt
 	if s.size != c.segment.size || s.nextOffset != c.segment.next {
-		return nil, nil
+		return nil, c.checkAbortedAroundDamage(read)
 	}
 	s.completeTimeIndex()
 	if c.hasAbort && (!c.complete || !slices.Equal(s.index.aborted, c.stored.aborted)) {
-		aborted, err := c.reconcileAborted(read)
+		aborted, err := c.reconcileAborted(read, Damage.err)
 		if errors.Is(err, ErrDamaged) {
-			return nil, nil // an earlier segment has to be repaired first
+			return nil, c.checkAbortedAroundDamage(read) // an earlier segment has to be repaired first
 		}
 		if err != nil {
 			return nil, err
@@ -110,10 +112,27 @@ func (c *indexCheck) finish(read func(bytes int) error) (suffixes []string, err 
 	return suffixes, nil
 }
 
+// checkAbortedAroundDamage sets wrongAborted if an intact abort marker lacks a matching entry.
+func (c *indexCheck) checkAbortedAroundDamage(read func(bytes int) error) error {
+	if !c.hasAbort {
+		return nil
+	}
+	derived, err := c.reconcileAborted(read, func(Damage) error { return nil })
+	stored := c.stored.aborted // in the same order
+	for _, a := range derived {
+		i := slices.Index(stored, a)
+		if c.wrongAborted = i < 0; c.wrongAborted {
+			break
+		}
+		stored = stored[i+1:]
+	}
+	return err
+}
+
 // reconcileAborted derives the segment's aborted transactions by replaying the batches that are in
 // the log now. If batches have been removed, a stored entry may start earlier than the remaining
 // batches of its transaction. Such an entry is kept if it makes consumers skip the same records.
-func (c *indexCheck) reconcileAborted(read func(bytes int) error) ([]AbortedTxn, error) {
+func (c *indexCheck) reconcileAborted(read func(bytes int) error, damaged func(Damage) error) ([]AbortedTxn, error) {
 	s, from := c.segment, c.log.producers.replayStart(c.segment.base)
 	stored := map[int64]AbortedTxn{}
 	for _, a := range c.stored.aborted {
@@ -142,7 +161,7 @@ func (c *indexCheck) reconcileAborted(read func(bytes int) error) ([]AbortedTxn,
 		}
 		lastMarker[id] = offset
 		return read(len(batch))
-	}, Damage.err)
+	}, damaged)
 	return aborted, err
 }
 

@@ -1,6 +1,8 @@
 package commitlog
 
 import (
+	"fmt"
+	"slices"
 	"sort"
 
 	"odradek/broker/record"
@@ -17,6 +19,9 @@ type inheritance struct {
 	indexEnd int64    // the offset before which index entries are unverified, or 0
 	// stable is an offset before which no transaction started that is open at the segment's end.
 	stable int64
+	// wrongAborted is set if the transaction index contradicts the batches, and damage in the log has
+	// prevented rebuilding it.
+	wrongAborted bool
 }
 
 // extent is a run of batches in a segment.
@@ -129,12 +134,19 @@ func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 		last = max(last, a.LastOffset)
 	}
 	var base int64
+	var unusable error
 	verified := func() bool {
 		l.mu.RLock()
 		defer l.mu.RUnlock()
 		for _, s := range l.segments[l.segmentAt(from):] {
 			if base = s.base; from < s.inherited.indexEnd && s.size > 0 {
 				return false
+			}
+			if s.inherited.wrongAborted {
+				if !slices.ContainsFunc(l.segments[:l.segmentAt(base)+1], func(s *segment) bool { return len(s.damage) > 0 }) {
+					return false
+				}
+				unusable = fmt.Errorf("%w: %s can't be rebuilt before the repair", ErrDamaged, segmentName(base, txnIndexSuffix))
 			}
 			if s.nextOffset >= l.damage.inheritedEnd || s.nextOffset > last && s.inherited.stable >= end {
 				break
@@ -152,5 +164,5 @@ func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 			return err
 		}
 	}
-	return nil
+	return unusable
 }

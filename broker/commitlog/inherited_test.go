@@ -99,6 +99,35 @@ func TestInheritedTransactionIndexIsVerifiedBeforeUse(t *testing.T) {
 	}
 }
 
+func TestWrongTransactionIndexOfADamagedSegmentIsNotUsed(t *testing.T) {
+	for _, index := range []string{"intact", "changed", "deleted"} {
+		l, disk := txnLog(t, "1d 1c 1d 1a . | .")
+		size := int(l.segments[0].size)
+		must(t, l.Close())
+		flipBit(t, disk, 0, 8*(size-2))
+		name := l.path(segmentName(0, txnIndexSuffix))
+		content, err := env.ReadFile(disk, name, 1<<20)
+		must(t, err)
+		switch index {
+		case "changed":
+			content[9] ^= 0x55
+			must(t, env.WriteFileAtomic(disk, name, content))
+		case "deleted":
+			must(t, disk.Remove(name))
+		}
+		l = openLog(t, disk, l.configuration())
+		slice, err := l.Read(0, ReadLimits{MaxBytes: 1 << 20, EndOffset: 4})
+		must(t, err)
+		slice.Release()
+		for range 2 {
+			got, err := l.AbortedTransactions(0, 4)
+			if right := err == nil && slices.Equal(got, []AbortedTxn{{1, 2, 3, 4}}); !right && (index == "intact" || !errors.Is(err, ErrDamaged)) {
+				t.Fatalf("%s index: got %v and error %v, want the transaction, or ErrDamaged if the index is wrong", index, got, err)
+			}
+		}
+	}
+}
+
 func TestScrubVerifiesActiveSegment(t *testing.T) {
 	l, disk, batches := plainLog(t, 6, "")
 	flipBit(t, disk, 0, 8*2*len(batches[0])+40)

@@ -242,7 +242,7 @@ func (r *repair) checkResurrection(ctx context.Context, d commitlog.Damage, copi
 		}
 		c.source = &sourceCursor{source: source, log: r.log, offset: from, end: r.stableOffset}
 		aborted, err := r.log.AbortedTransactions(from, r.stableOffset)
-		if err != nil {
+		if err != nil && !errors.Is(err, commitlog.ErrDamaged) { // only this repair can correct the index
 			return err
 		}
 		for _, a := range aborted {
