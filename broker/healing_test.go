@@ -45,6 +45,29 @@ func TestChangedEpochCheckpointIsRebuilt(t *testing.T) {
 	})
 }
 
+// Without its checkpoint, nothing contradicts the epoch. The others crash before they store a high watermark.
+func TestRaisedEpochInARebuiltHistoryWinsNoElection(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["replica.high.watermark.checkpoint.interval.ms"] = "3600000"
+		a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+		s.up(s.add(9, "controller"), a, b, c)
+		s.create("t", 2, 3, 1)
+		s.write("t", 0, 5)
+		s.write("t", 5, 6)
+		time.Sleep(time.Second)
+		s.down(a)
+		s.write("t", 6, 20)
+		s.kill(b, c)
+		f, err := a.disk.Open(fmt.Sprintf("data/t-0/%020d.log", 5), 0)
+		testutil.Must(s.t, err)
+		_, err = f.WriteAt([]byte{1}, 14)
+		testutil.Must(s.t, errors.Join(err, f.Close(), a.disk.Remove("data/t-0/leader-epoch-checkpoint")))
+		s.up(a, b, c)
+		s.awaitInSync(b, "t")
+		s.wantValues("t", 0, 20)
+	})
+}
+
 // The replica is stale, so it must neither win the election nor stay out of the ISR.
 func TestChangedHeaderOfTheLastBatchIsHealed(t *testing.T) {
 	for field, position := range map[string]int64{"base offset": 6, "leader epoch": 14} {

@@ -323,6 +323,11 @@ func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 			s.close(a)
 		},
 		"it was the whole ISR": func(s *site, a, b, voter *machine) { s.down(b, a, voter) },
+		"the other crashed before its checkpoint": func(s *site, a, b, voter *machine) {
+			s.kill(b)
+			s.await("node 2 has left the ISR", func() bool { return slices.Equal(a.partition("t").ISR, []int32{1}) })
+			s.kill(a, voter)
+		},
 		"it crashed as the whole ISR": func(s *site, a, b, voter *machine) {
 			s.down(b)
 			s.kill(a, voter)
@@ -337,6 +342,13 @@ func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 					s.up(voter, a)
 					time.Sleep(time.Minute)
 					s.up(b)
+					if name != "both are in sync" { // the logs conflict, and no eligible replica decides
+						time.Sleep(time.Minute)
+						if leader := voter.partition("t").Leader; leader != metadata.NoLeader {
+							s.t.Fatalf("node %d leads, want no leader", leader)
+						}
+						s.electUnclean("t")
+					}
 					s.awaitInSync(b, "t")
 					s.wantValues("t", 0, 10)
 				})
@@ -345,25 +357,30 @@ func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 	}
 }
 
-// Node 2 crashes before its checkpoint shows that its records are committed, so the logs prove nothing.
-func TestConflictingLogsWaitForAnUncleanElection(t *testing.T) {
-	for _, restored := range []string{"data", "data/t-0"} {
-		onSite(t, []int{9}, func(s *site) {
-			a, b, voter, backup := s.truncateNode1()
-			s.kill(b)
-			s.await("node 2 has left the ISR", func() bool { return len(a.partition("t").ISR) == 1 && a.partition("t").Leader == 1 })
-			s.kill(a)
-			a.restoreTree(backup, restored)
-			s.up(a, b)
-			time.Sleep(time.Minute)
-			if leader := voter.partition("t").Leader; leader >= 0 {
-				s.t.Fatalf("node %d leads after a restore of %s, want no leader", leader, restored)
-			}
-			s.electUnclean("t")
-			s.awaitInSync(b, "t")
-			s.wantValues("t", 0, 10)
-		})
-	}
+// The backup has records of the same sizes at the same offsets, so only their leader epoch reveals them.
+func TestSegmentWithRecordsThatWereTruncatedSinceIsRepaired(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"] = "1"
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.withClient(func(ctx context.Context, client *kgo.Client) { create(ctx, s.t, client, "t", []int32{1, 2}) })
+		s.write("t", 0, 10)
+		s.down(b)
+		s.write("t", 50, 90)
+		s.down(a)
+		backup := a.backUp()
+		s.up(b)
+		s.electUnclean("t")
+		s.up(a)
+		s.awaitInSync(b, "t")
+		s.write("t", 10, 50)
+		s.down(a)
+		copyTree(s.t, backup, a.disk, fmt.Sprintf("data/t-0/%020d.log", 0))
+		s.up(a)
+		s.awaitInSync(b, "t")
+		s.reassign("t", 1)
+		s.wantValues("t", 0, 50)
+	})
 }
 
 func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {

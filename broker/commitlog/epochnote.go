@@ -59,6 +59,9 @@ func epochNotesAmong(names []string) (found []epochNote) {
 	return found
 }
 
+// EpochsUnconfirmed reports whether Open has found nothing to verify the last batch's leader epoch with.
+func (l *Log) EpochsUnconfirmed() bool { return l.epochs.unconfirmed }
+
 // noteEpochOf must succeed before batches are appended. The caller holds writer.
 func (sy *syncer) noteEpochOf(batches []byte) error {
 	n, notes := sy.notes.latest, &sy.notes

@@ -27,6 +27,9 @@ type epochCache struct {
 	written bool
 	// unchecked means that Open has loaded the entries from a file without a checksum.
 	unchecked bool
+	// unconfirmed means that Open has rebuilt the entries from the batches, without a checkpoint or an
+	// epoch note to compare them with.
+	unconfirmed bool
 }
 
 // last returns the latest epoch, or -1 if there is none.

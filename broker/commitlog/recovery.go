@@ -306,7 +306,7 @@ func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 		if o.syncer.recovery != nothingTrusted {
 			o.logger.Warn("leader epoch checkpoint unusable", "dir", o.dir, "error", err)
 		}
-		o.syncer.recovery, o.epochs.dirty = nothingTrusted, true
+		o.syncer.recovery, o.epochs.dirty, o.epochs.unconfirmed = nothingTrusted, true, len(o.syncer.notes.files) == 0
 	}
 	if o.syncer.startNotes = startNotesAmong(names); o.isForeignStart() {
 		return hasStart, o.discardForeignStart()

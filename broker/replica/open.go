@@ -70,14 +70,14 @@ func (o *opener) tryOpen(backoff time.Duration) {
 func (o *opener) attempt() (*commitlog.Log, error) {
 	cfg, opts := &o.manager.cfg, o.host.logOptions()
 	o.mu.Lock()
-	life, logConfig, reg := o.life, o.settings.Log, o.registration
+	life, logConfig, reg, eligible := o.life, o.settings.Log, o.registration, o.isEligible()
 	s := standing{lossReported: life.MayDiscard(), otherLeader: o.hasOtherLeader(), replicated: len(reg.Replicas) > 1}
 	if self := o.manager.image.Load().Brokers[cfg.NodeID]; self != nil {
 		s.replacedDisk = o.unknownHistory && self.Is(metadata.ReplacedDisk)
 	}
 	opts.Failed, opts.AnyEpoch = o.log, cfg.UnrecordedGaps || len(reg.Replicas) == 1
 	o.mu.Unlock()
-	s.reliedOn = o.expected && !s.lossReported && cfg.Intact && (slices.Contains(reg.ISR, cfg.NodeID) || slices.Contains(reg.ELR, cfg.NodeID))
+	s.reliedOn = o.expected && !s.lossReported && cfg.Intact && eligible
 
 	err := o.dataDir.failed()
 	switch {
@@ -92,6 +92,12 @@ func (o *opener) attempt() (*commitlog.Log, error) {
 		return nil, err
 	}
 	return o.openLog(logConfig, s, opts)
+}
+
+// isEligible reports whether the replica is in the ISR or the ELR. p.mu is held.
+func (p *replicaState) isEligible() bool {
+	self := p.manager.cfg.NodeID
+	return slices.Contains(p.registration.ISR, self) || slices.Contains(p.registration.ELR, self)
 }
 
 // finishAttempt passes the result of an attempt to the life cycle. If the log stays unreadable and

@@ -104,6 +104,9 @@ func (p *Partition) setHighWatermark(mark int64) {
 func (p *Partition) start(recovered bool) {
 	p.startAudit(recovered)
 	mark := max(p.dataDir.checkpoint.take(p.name()), p.highWatermark)
+	if p.log.EpochsUnconfirmed() && !p.isEligible() {
+		mark = 0 // a damaged epoch that passed for committed could win an election
+	}
 	p.highWatermark = min(max(mark, p.log.StartOffset()), p.log.EndOffset())
 	p.compactor.restore()
 	p.log.SetConfig(p.settings.Log)

@@ -172,7 +172,8 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 // the candidate's.
 //
 // Either log may have committed records then. The candidate may be a backup with records that it had later
-// truncated, or it may have committed its records without appending one (see logreport.Report.Supersedes).
+// truncated. Or the other's epoch may be damaged, or belong to records that were never committed (see
+// logreport.Report.Supersedes).
 func (r *recovery) conflicting(candidate int32, nodes []int32) int32 {
 	own := &r.logs[candidate].Report
 	later := slices.DeleteFunc(slices.Clone(nodes), func(node int32) bool {

@@ -87,9 +87,9 @@ func (r *Report) Supersedes(other *Report) bool {
 		// out. A log that no repair completes needs that proof.
 		return r.Repairable && r.extends(other)
 	case last >= 0 && r.epochAt(r.HighWatermark-1) > last:
-		// r has a committed record from an epoch after the other log's last epoch. If the other's high
-		// watermark is as high, it is from before an unclean election, or its log was restored without it.
-		return true
+		// r has a committed record from an epoch after the other log's last epoch. That record must
+		// follow the other's committed records. Otherwise its epoch is damaged, or the other was restored.
+		return r.HighWatermark > other.HighWatermark
 	case r.HighWatermark > other.EndOffset:
 		return r.LastEpoch() >= last || r.LastEpoch() < 0
 	}

@@ -37,7 +37,7 @@ func TestSupersedes(t *testing.T) {
 		{"other is empty", logOf(0, 1), logOf(0), true, false},
 		{"committed beyond the other's end", logOf(4, 1, 1, 2, 5), logOf(1, 1), true, false},
 		{"committed in an epoch that the longer log lacks", logOf(2, 1, 2), logOf(1, 1, 1, 1), true, false},
-		{"committed after an unclean election", logOf(2, 1, 2), logOf(3, 1, 1, 1), true, false},
+		{"a raised epoch among the committed records of the other", logOf(2, 1, 2), logOf(3, 1, 1, 1), false, false},
 		{"diverged in a later epoch, uncommitted", logOf(1, 1, 2, 2), logOf(1, 1, 1), false, false},
 		{"committed before an unclean election", logOf(3, 1, 1, 1), logOf(1, 1, 2), false, false},
 		{"longer, with records that the other deleted", logOf(2, 1, 1, 1), trimmed(logOf(2, 1, 1)), true, false},
