@@ -357,6 +357,36 @@ func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 	}
 }
 
+// Only the high watermark of node 3 proves that the restored log is outdated, but node 2 has more records.
+func TestLogThatSupersedesARestoredOneIsComparedWithTheRest(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"], s.settings["replica.high.watermark.checkpoint.interval.ms"] = "1", "3600000"
+		a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
+		s.up(s.add(9, "controller"), a, b, c)
+		s.create("t", 1, 2, 3)
+		s.write("t", 0, 5)
+		s.down(c, b)
+		s.write("t", 100, 105)
+		backup := a.backUp()
+		s.down(a)
+		s.up(b, c)
+		s.electUnclean("t")
+		s.up(a)
+		s.awaitInSync(b, "t")
+		s.write("t", 5, 20)
+		time.Sleep(time.Second)
+		s.down(c)
+		s.write("t", 20, 30)
+		s.kill(b)
+		s.await("node 1 is the whole ISR", func() bool { return slices.Equal(a.partition("t").ISR, []int32{1}) })
+		s.kill(a)
+		a.restoreTree(backup, "data/t-0")
+		s.up(a, b, c)
+		s.awaitInSync(b, "t")
+		s.wantValues("t", 0, 30)
+	})
+}
+
 // The backup has records of the same sizes at the same offsets, so only their leader epoch reveals them.
 func TestSegmentWithRecordsThatWereTruncatedSinceIsRepaired(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {

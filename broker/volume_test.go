@@ -95,3 +95,30 @@ func TestPartlyFetchedLogDoesNotReplaceTheOneOnAMissingVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyLogOnAMountPointDoesNotLeadAtTheSecondAttempt(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		voter, a := s.add(9, "controller"), s.add(1, "broker")
+		s.up(voter, a)
+		s.create("t", 1)
+		s.write("t", 0, 5)
+		s.down(a)
+		volume, mountPoint := a.disk, memenv.NewDisk()
+		a.disk = mountPoint
+		s.up(a)
+		for _, disk := range []*memenv.Disk{volume, mountPoint, volume} {
+			time.Sleep(time.Minute)
+			s.down(a)
+			a.disk = disk
+			a.start()
+			a.awaitFailure(controller.ErrReplaced)
+			testutil.Must(s.t, disk.Remove("data/replaced"))
+			s.up(a)
+			if time.Sleep(time.Minute); disk == volume {
+				s.wantValues("t", 0, 5)
+			} else if voter.partition("t").Leader != metadata.NoLeader {
+				s.t.Fatal("node 1 leads with the empty log on its mount point")
+			}
+		}
+	})
+}

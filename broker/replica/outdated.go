@@ -16,7 +16,7 @@ import (
 // A node that starts without a data directory, or on an empty disk, fetches its replicas again. The
 // volume may just not be mounted, so each new log is at first only a substitute for the original, which
 // has the records that this node has acknowledged. A substitute confirms no other log in an election,
-// and the original is used again if it returns.
+// does not count as the last leader's, and gives way to the original if that returns.
 //
 // Once the substitute has caught up, the original is outdated. If it returns then, the newer log may be
 // out of sight: a volume hides what was written to its mount point. So the original is used again only
@@ -125,26 +125,32 @@ func (l *location) markSubstitute() error {
 	if l.manager.cfg.MetadataDir == "" {
 		return nil
 	}
-	l.substitute, l.staleMarks = true, true
+	if l.staleMarks = true; l.isGivenUp() {
+		return nil
+	}
+	l.substitute = true
 	return l.manager.writeMark(l.outdatedMark() + substituteSuffix)
 }
 
 // outdateOthers records that this log is the current one. It must succeed before the replica leads or
 // acknowledges a record. p.mu is held.
-func (l *location) outdateOthers() (err error) {
+func (l *location) outdateOthers() error {
 	if !l.staleMarks {
 		return nil
 	}
 	disk, mark := l.manager.cfg.Disk, l.outdatedMark()
-	if len(l.manager.cfg.Missing) > 0 {
-		err = l.manager.writeMark(mark)
-	} else if err = disk.Remove(mark); err == nil {
-		err = env.SyncParent(disk, mark)
+	obsolete := []string{mark + substituteSuffix}
+	if len(l.manager.cfg.Missing) == 0 {
+		obsolete = append(obsolete, mark)
+	} else if err := l.manager.writeMark(mark); err != nil {
+		return err
 	}
-	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		err = disk.Remove(mark + substituteSuffix)
+	for _, name := range obsolete {
+		if err := disk.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := env.SyncParent(disk, mark); err != nil {
 		return err
 	}
 	l.substitute, l.staleMarks = false, false

@@ -234,7 +234,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		if candidate := m.newest(eligible); !mustWait(candidate) && !waits(candidate, m.requested, timeout) {
 			return m.compare(candidate, m.rivals(candidate, reported), len(eligible) == 1, fromComparedELR)
 		}
-	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last):
+	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last) && !m.logs[last].Substitute:
 		timeout := m.timeout
 		if (m.hasELR || m.unverified.has(last)) && !alone(last) {
 			timeout = m.uncleanTimeout
@@ -258,11 +258,13 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 // compare returns the replicas that may lead in place of a candidate, or the candidate itself. unconfirmed
 // means that it may be incomplete, and that no other ELR member has reported.
 func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed bool, source leaderSource) (nodeSet, leaderSource) {
-	own := m.logs[candidate]
-	later := reported.where(func(node int32) bool { return m.logs[node].LastEpoch() > own.LatestEpoch && !m.logs[node].Partial })
-	decided := len(later) == 0 || len(later.where(func(node int32) bool { return m.supersedes(node, candidate) })) > 0
+	own, chain := m.logs[candidate], m.chain(candidate, reported)
+	later := reported.minus(chain).where(func(node int32) bool {
+		log := m.logs[node]
+		return !log.Partial && len(chain.where(func(other int32) bool { return max(m.logs[other].LatestEpoch, m.logs[other].LastEpoch()) >= log.LastEpoch() })) == 0
+	})
 	switch {
-	case decided || !unconfirmed || own.LastEpoch() < 0 || !m.unclean && own.Age >= m.uncleanTimeout:
+	case len(later) == 0 || !unconfirmed || m.logs[m.newest(chain)].LastEpoch() < 0 || !m.unclean && own.Age >= m.uncleanTimeout:
 		return m.bestLogs(candidate, reported), source
 	case m.unclean:
 		return m.bestLogs(m.newest(later), reported), fromAnyReplica
@@ -300,27 +302,26 @@ func (m *partitionModel) supersedes(a, b int32) bool {
 	return m.logs[a] != nil && m.logs[b] != nil && m.logs[a].Supersedes(&m.logs[b].Report)
 }
 
-// bestLogs returns the replicas that may be elected once the metadata has selected candidate. If
-// one replica's log supersedes all others, that replica must be elected. There may be no such log,
-// because Supersedes is not transitive. Then any replica may be elected whose log supersedes the
-// candidate's, directly or through a chain of other logs. If there is none, the candidate itself is
-// elected.
+// chain returns candidate, and the replicas whose logs supersede its log directly or through other logs.
+func (m *partitionModel) chain(candidate int32, reported nodeSet) nodeSet {
+	chain := nodeSet{candidate}
+	for i := 0; i < len(chain); i++ {
+		chain = append(chain, reported.minus(chain).where(func(node int32) bool { return m.supersedes(node, chain[i]) })...)
+	}
+	return chain
+}
+
+// bestLogs returns the replicas that may be elected once the metadata has selected candidate: those of
+// its chain whose logs no other supersedes. If there is none because of a cycle, any of them may be.
 func (m *partitionModel) bestLogs(candidate int32, reported nodeSet) nodeSet {
-	for _, node := range reported {
-		beaten := reported.where(func(other int32) bool { return m.supersedes(node, other) && !m.supersedes(other, node) })
-		if len(beaten) == len(reported)-1 {
-			return nodeSet{node}
-		}
+	chain := m.chain(candidate, reported)
+	best := chain.where(func(node int32) bool {
+		return len(reported.where(func(other int32) bool { return m.supersedes(other, node) })) == 0
+	})
+	if len(best) == 0 {
+		return chain
 	}
-	var better nodeSet
-	for queue := (nodeSet{candidate}); len(queue) > 0; queue = queue[1:] {
-		found := reported.minus(better).where(func(node int32) bool { return m.supersedes(node, queue[0]) })
-		better, queue = append(better, found...), append(queue, found...)
-	}
-	if len(better) == 0 {
-		return nodeSet{candidate}
-	}
-	return better
+	return best
 }
 
 // defect describes how next, the partition after the change, contradicts the model. It returns ""

@@ -125,7 +125,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 		leader = verified[0]
 	case len(eligible) > 0:
 		leader = eligible[0]
-	case len(c.elr) == 0 && slices.Contains(reported, lastKnown):
+	case len(c.elr) == 0 && slices.Contains(reported, lastKnown) && !slices.Contains(r.emptied, lastKnown):
 		leader, unclean = lastKnown, true
 	case c.election == electUnclean && len(reported) > 0:
 		leader, unclean = reported[0], true
@@ -149,40 +149,68 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	if len(eligible) > 0 && !slices.Contains(r.ahead, leader) {
 		reported = without(reported, r.ahead)
 	}
-	if rival := r.conflicting(leader, reported); rival != metadata.NoLeader && len(eligible) < 2 && c.mayBeIncomplete(r, leader, eligible) {
+	compared := slices.Concat(eligible, reported)
+	better := r.successors(leader, compared)
+	if rival := r.conflicting(better, reported); rival != metadata.NoLeader && len(eligible) < 2 && c.mayBeIncomplete(r, leader, eligible) {
 		if c.election == electUnclean {
-			leader, unclean, eligible = rival, true, nil
+			better, unclean = r.successors(rival, compared), true
 		} else if r.logs[leader].Age < r.uncleanTimeout {
 			return metadata.NoLeader, false
 		}
 	}
-	for _, node := range slices.Concat(eligible, reported) {
-		if r.logs[node].Supersedes(&r.logs[leader].Report) {
-			leader = node
-		}
-	}
+	leader = r.best(better, compared)
 	c.elr = slices.DeleteFunc(c.elr, func(node int32) bool {
-		return r.logs[node] != nil && r.logs[leader].Supersedes(&r.logs[node].Report)
+		return r.logs[node] != nil && r.supersedes(leader, node)
 	})
 	return leader, unclean
 }
 
-// conflicting returns the first of nodes whose log has diverged from the candidate's in a leader epoch that
-// the candidate has not seen. It returns metadata.NoLeader if there is none, or if such a log supersedes
-// the candidate's.
+func (r *recovery) supersedes(node, other int32) bool {
+	return r.logs[node].Supersedes(&r.logs[other].Report)
+}
+
+// successors returns candidate, and those of nodes whose logs supersede its log. That may be through
+// other logs, because Supersedes is not transitive: a log with an outdated high watermark proves less.
+func (r *recovery) successors(candidate int32, nodes []int32) []int32 {
+	found := []int32{candidate}
+	for i := 0; i < len(found); i++ {
+		for _, node := range nodes {
+			if !slices.Contains(found, node) && r.supersedes(node, found[i]) {
+				found = append(found, node)
+			}
+		}
+	}
+	return found
+}
+
+// best returns the first node in order that is among successors, and whose log none of them supersedes.
+func (r *recovery) best(successors, order []int32) int32 {
+	for _, node := range order {
+		if slices.Contains(successors, node) && !slices.ContainsFunc(successors, func(other int32) bool { return r.supersedes(other, node) }) {
+			return node
+		}
+	}
+	return successors[len(successors)-1] // the logs supersede each other in a cycle
+}
+
+// conflicting returns the first of nodes whose log has diverged from those of successors in a leader epoch
+// that none of them has seen, or metadata.NoLeader.
 //
-// Either log may have committed records then. The candidate may be a backup with records that it had later
+// Either side may have committed records then. The candidate may be a backup with records that it had later
 // truncated. Or the other's epoch may be damaged, or belong to records that were never committed (see
 // logreport.Report.Supersedes).
-func (r *recovery) conflicting(candidate int32, nodes []int32) int32 {
-	own := &r.logs[candidate].Report
-	later := slices.DeleteFunc(slices.Clone(nodes), func(node int32) bool {
-		return r.logs[node].Partial || r.logs[node].LastEpoch() <= own.LatestEpoch
-	})
-	if len(later) == 0 || own.LastEpoch() < 0 || slices.ContainsFunc(later, func(node int32) bool { return r.logs[node].Supersedes(own) }) {
-		return metadata.NoLeader
+func (r *recovery) conflicting(successors, nodes []int32) int32 {
+	seen, hasRecords := int32(-1), false
+	for _, node := range successors {
+		log := r.logs[node]
+		seen, hasRecords = max(seen, log.LatestEpoch, log.LastEpoch()), hasRecords || log.LastEpoch() >= 0
 	}
-	return later[0]
+	for _, node := range nodes {
+		if log := r.logs[node]; hasRecords && !log.Partial && log.LastEpoch() > seen {
+			return node
+		}
+	}
+	return metadata.NoLeader
 }
 
 // mayBeIncomplete reports whether a candidate may have lost records since it was in sync.
