@@ -162,6 +162,9 @@ func (p *Partition) startAudit(recovered bool) {
 	start, end, _ := p.log.Bounds()
 	stored := p.dataDir.checkpoint.peek(p.name())
 	a.last = snapshot{highWatermark: min(end, max(start, stored, p.highWatermark))}
+	if p.log.EpochsUnconfirmed() && !p.isEligible() {
+		a.last.highWatermark = start
+	}
 	if recovered && p.minLeaderEpoch == 0 {
 		p.require(invariant.Violated("replica/loss-is-reported", "%s: reopened after a loss without having resigned", p))
 	}
