@@ -135,6 +135,7 @@ func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 	}
 	var base int64
 	var unusable error
+	checked := int64(-1) // the last segment that this call has verified
 	verified := func() bool {
 		l.mu.RLock()
 		defer l.mu.RUnlock()
@@ -143,7 +144,7 @@ func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 				return false
 			}
 			if s.inherited.wrongAborted {
-				if !slices.ContainsFunc(l.segments[:l.segmentAt(base)+1], func(s *segment) bool { return len(s.damage) > 0 }) {
+				if base > checked && !slices.ContainsFunc(l.segments[:l.segmentAt(base)+1], func(s *segment) bool { return len(s.damage) > 0 }) {
 					return false
 				}
 				unusable = fmt.Errorf("%w: %s can't be rebuilt before the repair", ErrDamaged, segmentName(base, txnIndexSuffix))
@@ -160,6 +161,7 @@ func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 			_, err = l.verifyWithIndexes(s, false, func(int64, int) error { return nil })
 			s.file.release()
 		}
+		checked = max(checked, base)
 		if l.damage.indexLock.unlock(); err != nil {
 			return err
 		}

@@ -128,6 +128,22 @@ func TestWrongTransactionIndexOfADamagedSegmentIsNotUsed(t *testing.T) {
 	}
 }
 
+// No read has recorded the damage, which is in an earlier segment than the wrong index.
+func TestLookupEndsIfUnrecordedDamagePreventsARebuild(t *testing.T) {
+	l, disk := txnLog(t, "1d . | 1d 1a | .")
+	size := int(l.segments[0].size)
+	must(t, l.Close())
+	flipBit(t, disk, 0, 8*(size-2))
+	must(t, disk.Remove(l.path(segmentName(2, txnIndexSuffix))))
+	l = openLog(t, disk, l.configuration())
+	slice, err := l.Read(2, ReadLimits{MaxBytes: 1 << 20, EndOffset: 4})
+	must(t, err)
+	slice.Release()
+	if got, err := l.AbortedTransactions(2, 4); !errors.Is(err, ErrDamaged) && !slices.Equal(got, []AbortedTxn{{1, 0, 3, 4}}) {
+		t.Errorf("got %v and error %v, want the transaction or ErrDamaged", got, err)
+	}
+}
+
 func TestScrubVerifiesActiveSegment(t *testing.T) {
 	l, disk, batches := plainLog(t, 6, "")
 	flipBit(t, disk, 0, 8*2*len(batches[0])+40)
