@@ -97,7 +97,9 @@ func kcatProduce(c *cluster, in *input, topic, codec string) error {
 func kcatConsume(t *testing.T, c *cluster, topic string, partition int32, collected *collector) {
 	t.Helper()
 	command := c.kcat("-C", "-q", "-e", "-t", topic,
-		"-p", strconv.Itoa(int(partition)), "-o", "beginning", "-X", "check.crcs=true")
+		"-p", strconv.Itoa(int(partition)), "-o", "beginning", "-X", "check.crcs=true",
+		// librdkafka pauses for a second whenever its queue is full.
+		"-X", "queued.min.messages=10000000", "-X", "queued.max.messages.kbytes=1000000")
 	out, err := command.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
