@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -138,11 +139,14 @@ func (c *cluster) kill(t *testing.T, node int32) {
 	}
 }
 
+// showLogs prints the last warnings and errors of each node. It is brief, so that the test's own
+// error stays near the end of the output.
 func (c *cluster) showLogs(t *testing.T) {
 	logs, _ := filepath.Glob(filepath.Join(c.dir, "node-*.log"))
 	for _, name := range logs {
 		content, _ := os.ReadFile(name)
-		t.Logf("%s ends with:\n%s", filepath.Base(name), content[max(0, len(content)-2000):])
+		lines := slices.DeleteFunc(slices.Collect(strings.Lines(string(content))), func(line string) bool { return strings.Contains(line, " level=INFO ") })
+		t.Logf("%s ends with:\n%s", filepath.Base(name), strings.Join(lines[max(0, len(lines)-3):], ""))
 	}
 }
 

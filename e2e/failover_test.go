@@ -93,17 +93,14 @@ func killLeaderUnderKcat(t *testing.T, c *cluster) {
 	topic := createTopicLedBy(t, c, "killed-kcat", victim)
 	written := make(chan error, 1)
 	go func() { written <- kcatProduce(c, in, topic, "none") }()
-	var stored int64
-	for ; stored < int64(len(in.index)/4); stored = endOffset(t, admin, topic) {
-		select {
-		case err := <-written:
-			t.Fatalf("kcat exited before the leader was killed: %v", err)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
+	// The node restarts only once kcat writes to the new leader. If the old leader rejects a retry
+	// just as librdkafka switches, the next batch can overtake that retry. The new leader rejects the
+	// gap, which is fatal before librdkafka 2.3.0 (confluentinc/librdkafka#4438).
+	quarter := int64(len(in.index) / 4)
+	stored := awaitEndOffset(t, admin, topic, quarter, written)
 	c.kill(t, victim)
 	t.Logf("node %d killed after %d of %d lines", victim, stored, len(in.index))
-	testutil.EventuallyWithin(t, gapMax, "another node to lead", func() bool { return leaderOf(t, admin, topic) != victim })
+	awaitEndOffset(t, admin, topic, stored+quarter, written)
 	if err := c.up(); err != nil {
 		t.Fatal(err)
 	}
@@ -118,14 +115,24 @@ func killLeaderUnderKcat(t *testing.T, c *cluster) {
 	}
 }
 
-// endOffset returns the offset after the last record that consumers may read.
-func endOffset(t *testing.T, admin *kadm.Client, topic string) int64 {
+// awaitEndOffset waits until consumers may read up to offset, and returns the end offset. written
+// receives the result of the producer, which must still be running.
+func awaitEndOffset(t *testing.T, admin *kadm.Client, topic string, offset int64, written <-chan error) int64 {
 	t.Helper()
-	offsets, err := admin.ListEndOffsets(t.Context(), topic)
-	if err != nil {
-		t.Fatal(err)
+	for timeout := time.After(gapMax); ; {
+		offsets, err := admin.ListEndOffsets(t.Context(), topic) // fails during a failover
+		end := offsets[topic][0].Offset
+		if err == nil && end >= offset {
+			return end
+		}
+		select {
+		case err := <-written:
+			t.Fatalf("the producer exited before offset %d: %v", offset, err)
+		case <-timeout:
+			t.Fatalf("end offset is %d after %v, want at least %d; error: %v", end, gapMax, offset, err)
+		case <-time.After(5 * time.Millisecond):
+		}
 	}
-	return offsets[topic][0].Offset
 }
 
 // acknowledgements counts acknowledged records and measures the gaps between them after the kill.
