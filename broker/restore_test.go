@@ -413,6 +413,42 @@ func TestSegmentWithRecordsThatWereTruncatedSinceIsRepaired(t *testing.T) {
 	})
 }
 
+// The records that node 1 has truncated since its backup are from a later leader epoch than the ones
+// that replaced them.
+func TestRestoredLogWithALaterEpochWaitsForAnUncleanElection(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["min.insync.replicas"] = "1"
+		a, b, voter := s.add(1, "broker"), s.add(2, "broker"), s.add(9, "controller")
+		s.up(voter, a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		s.down(a)
+		s.write("t", 5, 10)
+		s.down(b)
+		s.up(a)
+		s.electUnclean("t")
+		s.write("t", 100, 102)
+		s.kill(a) // before its checkpoint covers these records
+		backup := a.backUp()
+		s.up(b)
+		s.electUnclean("t")
+		s.up(a)
+		s.awaitInSync(b, "t")
+		s.kill(b)
+		s.await("node 2 has left the ISR", func() bool { return len(a.partition("t").ISR) == 1 && a.partition("t").Leader == 1 })
+		s.kill(a)
+		a.restoreTree(backup, "data")
+		s.up(a, b)
+		time.Sleep(time.Minute)
+		if leader := voter.partition("t").Leader; leader >= 0 {
+			s.t.Fatalf("node %d leads, want no leader", leader)
+		}
+		s.electUnclean("t")
+		s.awaitInSync(b, "t")
+		s.wantValues("t", 0, 10)
+	})
+}
+
 func TestAnyTwoNodesElectALeaderAfterAllHaveCrashed(t *testing.T) {
 	for absent := range 3 {
 		onSite(t, []int{1, 2, 3}, func(s *site) {

@@ -261,9 +261,11 @@ func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed 
 	own, chain := m.logs[candidate], m.chain(candidate, reported)
 	later := reported.minus(chain).where(func(node int32) bool {
 		log := m.logs[node]
-		return !log.Partial && len(chain.where(func(other int32) bool {
+		knowing := chain.where(func(other int32) bool {
 			return max(m.logs[other].LatestEpoch, m.logs[other].LastEpoch()) >= log.LastEpoch()
-		})) == 0
+		})
+		replaced := chain.where(func(other int32) bool { return log.MayHaveReplaced(&m.logs[other].Report) })
+		return !log.Partial && (len(knowing) == 0 || len(replaced) == len(chain))
 	})
 	switch {
 	case len(later) == 0 || !unconfirmed || m.logs[m.newest(chain)].LastEpoch() < 0 || !m.unclean && own.Age >= m.uncleanTimeout:

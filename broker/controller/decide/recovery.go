@@ -120,6 +120,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	r.sortNewestFirst(reported)
 	r.sortNewestFirst(eligible)
 
+	isCandidate := true
 	switch verified := without(eligible, r.unverified); {
 	case len(verified) > 0:
 		leader = verified[0]
@@ -128,7 +129,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	case len(c.elr) == 0 && slices.Contains(reported, lastKnown) && !slices.Contains(r.emptied, lastKnown):
 		leader, unclean = lastKnown, true
 	case c.election == electUnclean && len(reported) > 0:
-		leader, unclean = reported[0], true
+		leader, unclean, isCandidate = reported[0], true, false
 	default:
 		return metadata.NoLeader, false
 	}
@@ -151,7 +152,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	}
 	compared := slices.Concat(eligible, reported)
 	better := r.successors(leader, compared)
-	if rival := r.conflicting(better, reported); rival != metadata.NoLeader && len(eligible) < 2 && c.mayBeIncomplete(r, leader, eligible) {
+	if rival := r.conflicting(better, reported); rival != metadata.NoLeader && isCandidate && len(eligible) < 2 && c.mayBeIncomplete(r, leader, eligible) {
 		if c.election == electUnclean {
 			better, unclean = r.successors(rival, compared), true
 		} else if r.logs[leader].Age < r.uncleanTimeout {
@@ -193,8 +194,8 @@ func (r *recovery) best(successors, order []int32) int32 {
 	return successors[len(successors)-1] // the logs supersede each other in a cycle
 }
 
-// conflicting returns the first of nodes whose log has diverged from those of successors in a leader epoch
-// that none of them has seen, or metadata.NoLeader.
+// conflicting returns the first of nodes whose log has diverged from those of successors, either in a leader
+// epoch that none of them has seen or with committed records. It returns metadata.NoLeader if there is none.
 //
 // Either side may have committed records then. The candidate may be a backup with records that it had later
 // truncated. Or the other's epoch may be damaged, or belong to records that were never committed (see
@@ -206,7 +207,9 @@ func (r *recovery) conflicting(successors, nodes []int32) int32 {
 		seen, hasRecords = max(seen, log.LatestEpoch, log.LastEpoch()), hasRecords || log.LastEpoch() >= 0
 	}
 	for _, node := range nodes {
-		if log := r.logs[node]; hasRecords && !log.Partial && log.LastEpoch() > seen {
+		log := r.logs[node]
+		replaced := !slices.ContainsFunc(successors, func(other int32) bool { return !log.MayHaveReplaced(&r.logs[other].Report) })
+		if hasRecords && !log.Partial && (log.LastEpoch() > seen || replaced) {
 			return node
 		}
 	}

@@ -108,6 +108,14 @@ func (r *Report) Supersedes(other *Report) bool {
 	return r.extends(other)
 }
 
+// MayHaveReplaced reports whether r has committed records where other has records of a later epoch, none
+// of which is known to be committed. Either other is a backup from before it truncated those, or it
+// has won an unclean election.
+func (r *Report) MayHaveReplaced(other *Report) bool {
+	last := r.LastEpoch()
+	return last >= 0 && other.epochAt(other.HighWatermark-1) <= last && other.epochAt(min(r.HighWatermark, other.EndOffset)-1) > last
+}
+
 // extends reports whether r has the last record of other, and more after it.
 func (r *Report) extends(other *Report) bool {
 	last := other.LastEpoch()
