@@ -45,6 +45,7 @@ type machine struct {
 	id       int
 	host     string
 	disk     *memenv.Disk
+	origin   int // the FileOrigin of all files
 	settings map[string]string
 	broker   *Broker
 
@@ -52,6 +53,13 @@ type machine struct {
 	log     strings.Builder
 	failure error
 }
+
+type diskWithOrigin struct {
+	*memenv.Disk
+	origin int
+}
+
+func (d diskWithOrigin) FileOrigin(string) string { return strconv.Itoa(d.origin) }
 
 // onSite runs a test on a site whose voters are the given nodes.
 func onSite(t *testing.T, voters []int, test func(s *site)) {
@@ -182,7 +190,7 @@ func (m *machine) tryStart() (err error) {
 	m.failure = nil
 	m.mu.Unlock()
 	m.broker, err = Start(Options{
-		Env: env.Env{Net: m.site.network, Disk: m.disk}, Store: m.site.store, Static: static, Logger: slog.New(slog.NewTextHandler(m, nil)), PanicIsFatal: true,
+		Env: env.Env{Net: m.site.network, Disk: diskWithOrigin{m.disk, m.origin}}, Store: m.site.store, Static: static, Logger: slog.New(slog.NewTextHandler(m, nil)), PanicIsFatal: true,
 		OnFailure: func(err error) {
 			m.mu.Lock()
 			defer m.mu.Unlock()

@@ -116,6 +116,64 @@ func TestVoterInANewContainerDoesNotConfirmOneThatCrashedEarlier(t *testing.T) {
 	}
 }
 
+// moveTo replaces a stopped machine with one that has a copy of its data, and no runtime values.
+func (m *machine) moveTo(backup *memenv.Disk) { m.disk, m.origin = backup, m.origin+1 }
+
+func TestVoterThatIsRestoredOnANewMachineWaitsForAllVoters(t *testing.T) {
+	for _, name := range []string{"backup of a running node", "backup of a stopped node", "loss of node 3"} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, []int{1, 2, 3}, func(s *site) {
+				backup := s.outrunNode2(s.close, name != "backup of a running node")
+				a, b, c := s.machines[0], s.machines[1], s.machines[2]
+				a.moveTo(backup)
+				for _, reboots := range []bool{false, true, false} {
+					a.start()
+					b.start()
+					time.Sleep(time.Minute)
+					if a.ready() || b.ready() || !strings.Contains(a.logged(), "this voter's directory is a copy") {
+						s.t.Fatalf("node 1 is ready: %t, node 2: %t; want them to wait, and node 1 to log why", a.ready(), b.ready())
+					}
+					if s.close(a, b); reboots {
+						a.disk = a.backUp()
+					}
+				}
+				if name != "loss of node 3" {
+					s.up(a, b, c)
+					s.awaitInSync(c, "t")
+					s.wantValues("t", 0, 10)
+					return
+				}
+				a.recoverQuorum()
+				s.up(a)
+				b.start()
+				s.awaitRollback(b)
+				s.wantValues("t", 0, 5)
+			})
+		})
+	}
+}
+
+func TestMovedVoterFollowsALeaderAndThenVotesAgain(t *testing.T) {
+	onSite(t, []int{1, 2, 3, 4, 5}, func(s *site) {
+		for id := range 5 {
+			s.add(id+1, "broker,controller")
+		}
+		all := s.machines
+		s.up(all...)
+		s.create("t", 1, 2, 3)
+		s.write("t", 0, 5)
+		s.down(all[4], all[0])
+		all[0].moveTo(all[0].backUp())
+		s.up(all[0]) // without node 5
+		s.awaitInSync(all[0], "t")
+
+		s.close(all[:4]...)
+		all[0].disk = all[0].backUp() // a reboot
+		s.up(all[:3]...)
+		s.wantValues("t", 0, 5)
+	})
+}
+
 // growQuorum starts node 1 as the only voter and node 2 as an observer, and writes the records 0 to 4.
 // It returns backups of both, and then makes nodes 2 and 3 voters.
 func (s *site) growQuorum() (backups []*memenv.Disk) {

@@ -26,7 +26,8 @@ import (
 //	    controller only distrusts them if it hears from a node with newer metadata in time.
 //
 // One of several voters that is restored counts as no voter in (c) and (d), unless a machine loses
-// power or new_container is set: it knows that it was restored, and elects no leader with outdated metadata.
+// power or new_container is set without new_files: it knows that it was restored, and elects no leader
+// with outdated metadata.
 //
 // Committed metadata may be lost as well: see [Plan.MetadataRollback].
 
@@ -207,9 +208,9 @@ func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
 }
 
 // voterDetects reports whether f restores only one of several voters, which can tell that from the
-// record that it keeps in its machine's memory.
+// record that it keeps in its machine's memory, or suspects it because its files are new.
 func (p *Plan) voterDetects(f Fault) bool {
-	return p.restoresVoter(f) && !f.Params.WithoutMetadata && !f.Params.NewContainer &&
+	return p.restoresVoter(f) && !f.Params.WithoutMetadata && (!f.Params.NewContainer || f.Params.NewFiles) &&
 		len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() > 1 &&
 		!slices.ContainsFunc(p.Schedule, func(other Fault) bool { return other != f && other.Kind.has(losesUnsyncedData|byOperator) })
 }

@@ -298,6 +298,8 @@ type brokerState struct {
 	// LockOrigin is its FileOrigin. A difference proves that the directory is a copy. Equality proves
 	// nothing, because a snapshot, or a program that overwrites files, keeps it.
 	LockOrigin string `json:"lock_origin,omitempty"`
+	// UnconfirmedCopy means that LockOrigin has proven a copy, and that the node has not registered since.
+	UnconfirmedCopy bool `json:"unconfirmed_copy,omitempty"`
 	// LogEndRecorded means that the last process kept a logEndRecord. Earlier releases drop it.
 	LogEndRecorded bool `json:"log_end_recorded,omitempty"`
 
@@ -459,18 +461,19 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	gapsRecorded := s.GapsRecorded || s.Clean || err != nil
 	lockName := path.Join(path.Dir(name), LockName)
 	lock, origin := env.FileID(disk, lockName), env.FileOrigin(disk, lockName)
-	copiedWhileRunning := !s.Clean && s.LockOrigin != "" && origin != "" && s.LockOrigin != origin
+	isCopy := s.LockOrigin != "" && origin != "" && s.LockOrigin != origin
+	copiedWhileRunning, unconfirmed := isCopy && !s.Clean, isCopy || s.UnconfirmedCopy
 	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file
 		s.Recent = slices.Clone(s.Incarnations)
 	}
 	recent := append(s.Recent, incarnation)
-	record := openLogEndRecord(disk, id.directoryID, s.LogEndRecorded && !s.Clean)
+	record := openLogEndRecord(disk, id.directoryID, s.LogEndRecorded && !s.Clean || unconfirmed)
 	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs)) {
 		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen}
 	}
 	s.Lock, s.copied, s.LastEpoch, s.Recent = lock, copied, lastEpoch, recent[max(len(recent)-recentMax, 0):]
-	s.LockOrigin, s.logEnd, s.LogEndRecorded = origin, record, true
+	s.LockOrigin, s.UnconfirmedCopy, s.logEnd, s.LogEndRecorded = origin, unconfirmed, record, true
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0
 	if s.copiedWhileRunning = copiedWhileRunning; copiedWhileRunning {
 		// The files are whole, but may be old. They must not confirm those of another restored node.
@@ -542,7 +545,7 @@ func (s *brokerState) withdrawClaims() error {
 // with.
 func (s *brokerState) registered(epoch int64) error {
 	s.BrokerEpoch, s.LastEpoch, s.Incarnations = epoch, epoch, []metadata.UUID{s.incarnation}
-	s.Directories, s.dirMissing = s.available, false
+	s.Directories, s.dirMissing, s.UnconfirmedCopy = s.available, false, false
 	for i := range s.Seen {
 		s.Seen[i].Away = !slices.Contains(s.available, s.Seen[i].ID)
 	}

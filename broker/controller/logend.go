@@ -26,13 +26,18 @@ import (
 // voter helps to elect only a candidate that reaches the recorded end. Once all voters are running,
 // the most up-to-date of their logs is enough.
 //
-// The record is lost in a reboot, and in a new container. A voter that did not stop cleanly is then not
+// The record is lost in a reboot, and in a new container. If the directory is then known to be a copy,
+// the voter may have had any entries. It takes no part in the quorum until all voters are running, or
+// the others have a leader without it. In any other directory, a voter that did not stop cleanly is not
 // eligible, as in Kafka, so that it does not confirm the log of one that crashed earlier. It still
 // votes, because a quorum must survive a power loss.
 
 // logEnd identifies the last entry of a metadata log. A greater value is more up to date in Raft's
 // sense. It is empty if the end is unknown.
 type logEnd string
+
+// anyLogEnd is greater than the end of every log. It is recorded for a copy that has no record.
+const anyLogEnd logEnd = "~"
 
 func logEndAt(term, index uint64) logEnd { return logEnd(fmt.Sprintf("%016x %016x", term, index)) }
 
@@ -73,8 +78,10 @@ type logEndRecord struct {
 func openLogEndRecord(disk env.Disk, directory metadata.UUID, expected bool) *logEndRecord {
 	r := &logEndRecord{disk: disk, key: metadata.FormatID(directory), currentVoters: func() string { return "" }}
 	end, voters, _ := strings.Cut(env.RuntimeValue(disk, r.key), ",")
-	r.recorded, r.voters = logEnd(end), voters
-	if end == "" && !expected {
+	if logEnd(end) != anyLogEnd {
+		r.recorded, r.voters = logEnd(end), voters
+	}
+	if r.recorded == "" && !expected {
 		r.reset()
 	}
 	return r
@@ -115,6 +122,16 @@ func (r *logEndRecord) lacksEntries() bool {
 	return r.recorded > r.end
 }
 
+// waitReason explains why the node helps to elect no leader while it lacks entries.
+func (r *logEndRecord) waitReason() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.recorded == anyLogEnd {
+		return copiedVoterWaits
+	}
+	return restoredVoterWaits
+}
+
 // checkCandidate returns an error if this node must not help to elect a candidate, or itself.
 func (r *logEndRecord) checkCandidate(term, index uint64) error {
 	r.mu.Lock()
@@ -135,6 +152,8 @@ func (r *logEndRecord) checkCall(call *raft.RPC) error {
 		return r.checkCandidate(req.LastLogTerm, req.LastLogIndex)
 	case *raft.AppendEntriesRequest:
 		return r.checkCandidate(req.Term+1, 0) // the leader of that term or a later one has them
+	case *raft.InstallSnapshotRequest:
+		return r.checkCandidate(req.Term+1, 0)
 	}
 	return nil
 }
@@ -163,6 +182,7 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 	recorded, votersChanged := r.recorded, r.voters != c.votersSum()
 	r.mu.Unlock()
 	restored := end < recorded && !c.startedEmpty
+	unrecorded := recorded == "" && c.hasControllerRole() && len(c.otherVoters()) > 0
 	var err error
 	switch {
 	case restored && votersChanged && c.isOnlyVoter():
@@ -172,7 +192,7 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 		err = c.state.withdrawClaims()
 	case c.state.copiedWhileRunning:
 		c.cfg.Logger.Warn("the node did not stop cleanly, and its metadata directory was copied or moved since: its replicas are not eligible leader replicas")
-	case recorded == "" && c.hasControllerRole() && len(c.otherVoters()) > 0 && c.state.claimsEarlierProcess():
+	case unrecorded && !c.state.UnconfirmedCopy && c.state.claimsEarlierProcess():
 		c.cfg.Logger.Warn("this controller did not stop cleanly, and the machine has no record of its metadata log's end: its replicas are not eligible leader replicas")
 		err = c.state.withdrawClaims()
 	}
@@ -183,6 +203,9 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 	err = r.update(func() {
 		if r.end, r.currentVoters = end, c.votersSum; !restricts {
 			r.recorded, r.voters = end, c.votersSum()
+		}
+		if unrecorded && c.state.UnconfirmedCopy {
+			r.recorded = anyLogEnd
 		}
 	})
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
@@ -224,6 +247,25 @@ func (c *Controller) settleForBestLog(peers []peerState) {
 			r.recorded = max(r.end, min(r.recorded, best))
 		}
 	})
+}
+
+// settleForLeader is called with the results of two consecutive surveys. A peer that leads in both has a
+// majority without this node, so a copy that has no record can follow it. One survey is not enough: a
+// leader that was paused or cut off takes a moment to step down.
+func (c *Controller) settleForLeader(before, peers []peerState) {
+	r := c.state.logEnd
+	for _, peer := range peers {
+		leads := func(p peerState) bool {
+			return p.incarnation == peer.incarnation && p.term == peer.term && p.leader == p.address
+		}
+		if r.lacksEntries() && leads(peer) && slices.ContainsFunc(before, leads) && c.sameCluster(peer) {
+			_ = r.update(func() {
+				if r.recorded == anyLogEnd {
+					r.recorded = max(r.end, peer.logEnd)
+				}
+			})
+		}
+	}
 }
 
 // releaseLogEnd deletes the record after a clean stop of a cluster's only node. Any other node keeps it,

@@ -16,6 +16,8 @@ const (
 		". To start a new cluster instead, stop those nodes and restart this one"
 	restoredVoterWaits = "this voter was restored from a backup, and no running voter has the metadata that it had: start the missing voters. " +
 		"If they are lost or were restored too, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
+	copiedVoterWaits = "this voter's directory is a copy, which may be an outdated backup: start the missing voters. " +
+		"If they are lost, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
 	recoverAdvice = "if most voters have lost their disks, stop a surviving node and run `odradek quorum recover --data DIR` on it"
 )
 
@@ -61,7 +63,7 @@ func (c *Controller) startupBlocker(ctx context.Context) (reason, voters string)
 		return clusterWithoutVoters, ""
 	}
 	if c.state.logEnd.lacksEntries() && c.leaderAddress() == "" {
-		return restoredVoterWaits, ""
+		return c.state.logEnd.waitReason(), ""
 	}
 	if len(c.cfg.Bootstrap) > 0 {
 		return c.bootstrapBlocker(ctx), ""

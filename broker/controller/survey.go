@@ -76,7 +76,8 @@ func (c *Controller) peerState() peerState {
 
 // surveyPeers runs the surveys until ctx ends.
 func (c *Controller) surveyPeers(ctx context.Context) {
-	c.settleForBestLog(c.survey(ctx, c.surveyTargets()))
+	peers := c.survey(ctx, c.surveyTargets())
+	c.settleForBestLog(peers)
 	close(c.surveyed)
 	ledAt := time.Now()
 	for {
@@ -95,8 +96,10 @@ func (c *Controller) surveyPeers(ctx context.Context) {
 		case <-leaderChanged:
 			ledAt = time.Now()
 		case <-due:
-			peers := c.survey(ctx, c.surveyTargets())
+			before := peers
+			peers = c.survey(ctx, c.surveyTargets())
 			c.settleForBestLog(peers)
+			c.settleForLeader(before, peers)
 			if !leads && time.Since(ledAt) >= leaderlessNotice {
 				c.explainNoLeader(peers)
 			}
@@ -240,7 +243,7 @@ func (c *Controller) explainNoLeader(peers []peerState) {
 		}
 	}
 	if c.state.logEnd.lacksEntries() && len(missing) > 0 && c.notices.due("restored voter", time.Now()) {
-		c.cfg.Logger.Error(restoredVoterWaits, "missing", missing, "dir", c.cfg.Dir)
+		c.cfg.Logger.Error(c.state.logEnd.waitReason(), "missing", missing, "dir", c.cfg.Dir)
 	}
 	if voters == 0 || voters-len(missing) > voters/2 || !c.notices.due("no quorum", time.Now()) {
 		return

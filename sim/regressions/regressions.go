@@ -511,6 +511,12 @@ var Bugs = []Bug{
 		Fixed: "controller: keep a restored voter from electing an outdated leader",
 	},
 	{
+		Name:  "copied-voter-votes",
+		Seen:  "a replica that was cut off from the others leads without committed records, after a voter was restored on another machine",
+		Cause: "that machine had no record of the log's end, so the voter formed a majority with that replica's node",
+		Fixed: "controller: let a copied voter wait for the other voters",
+	},
+	{
 		Name:  "damaged-magic-byte",
 		Seen:  "a fetch fails with UNSUPPORTED_FOR_MESSAGE_FORMAT",
 		Cause: "a read that found a damaged format version returned the error that a produce request gets for it",
