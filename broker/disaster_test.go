@@ -45,7 +45,7 @@ type machine struct {
 	id       int
 	host     string
 	disk     *memenv.Disk
-	origin   int // the FileOrigin of all files
+	origin   int // the FileOrigin of the metadata directory; other files have none
 	settings map[string]string
 	broker   *Broker
 
@@ -59,7 +59,12 @@ type diskWithOrigin struct {
 	origin int
 }
 
-func (d diskWithOrigin) FileOrigin(string) string { return strconv.Itoa(d.origin) }
+func (d diskWithOrigin) FileOrigin(name string) string {
+	if name != "data/__cluster_metadata" {
+		return ""
+	}
+	return strconv.Itoa(d.origin)
+}
 
 // onSite runs a test on a site whose voters are the given nodes.
 func onSite(t *testing.T, voters []int, test func(s *site)) {

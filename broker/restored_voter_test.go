@@ -1,11 +1,16 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/controller"
 	"odradek/broker/env"
@@ -120,12 +125,19 @@ func TestVoterInANewContainerDoesNotConfirmOneThatCrashedEarlier(t *testing.T) {
 func (m *machine) moveTo(backup *memenv.Disk) { m.disk, m.origin = backup, m.origin+1 }
 
 func TestVoterThatIsRestoredOnANewMachineWaitsForAllVoters(t *testing.T) {
-	for _, name := range []string{"backup of a running node", "backup of a stopped node", "loss of node 3"} {
+	for _, name := range []string{"backup of a running node", "backup of a stopped node", "loss of node 3", "in place before a reboot"} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, []int{1, 2, 3}, func(s *site) {
 				backup := s.outrunNode2(s.close, name != "backup of a running node")
 				a, b, c := s.machines[0], s.machines[1], s.machines[2]
-				a.moveTo(backup)
+				if name == "in place before a reboot" {
+					a.restoreTree(backup, "data")
+					a.start()
+					a.close()
+					a.disk = a.backUp()
+				} else {
+					a.moveTo(backup)
+				}
 				for _, reboots := range []bool{false, true, false} {
 					a.start()
 					b.start()
@@ -151,6 +163,56 @@ func TestVoterThatIsRestoredOnANewMachineWaitsForAllVoters(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Node 1's machine shows nothing, but node 2 has seen a later process of it.
+func TestVoterWithADirectoryFromAnEarlierRunWaitsForAllVoters(t *testing.T) {
+	for _, first := range []int{0, 1} {
+		onSite(t, []int{1, 2, 3}, func(s *site) {
+			a, b, c := s.three()
+			s.create("t", 1, 2, 3)
+			s.write("t", 0, 5)
+			s.down(a)
+			old := a.backUp()
+			s.up(a)
+			s.awaitInSync(b, "t")
+			s.close(b)
+			s.await("node 2 has left the ISR", func() bool { return !slices.Contains(a.partition("t").ISR, 2) })
+			s.write("t", 5, 10)
+			s.close(a, c)
+			a.disk = old
+			s.machines[first].start()
+			time.Sleep(time.Minute)
+			s.machines[1-first].start()
+			if time.Sleep(time.Minute); a.ready() || b.ready() || !strings.Contains(a.logged(), "from an earlier run of this node") {
+				s.t.Fatalf("node 1 is ready: %t, node 2: %t; want them to wait, and node 1 to log why", a.ready(), b.ready())
+			}
+			s.up(c)
+			s.awaitInSync(c, "t")
+			s.wantValues("t", 0, 10)
+		})
+	}
+}
+
+func TestCopiedVoterDoesNotWaitForOneThatWasRemovedSince(t *testing.T) {
+	onSite(t, []int{1, 2, 3}, func(s *site) {
+		a, b, c := s.three()
+		s.create("t", 1, 2)
+		s.write("t", 0, 5)
+		backup := a.backUp()
+		s.withClient(func(ctx context.Context, client *kgo.Client) {
+			req := kmsg.NewPtrRemoveRaftVoterRequest()
+			req.VoterID, req.VoterDirectoryID = 3, a.broker.controller.Current().Brokers[3].DirectoryID
+			resp, err := req.RequestWith(ctx, client)
+			testutil.Must(s.t, err)
+			testutil.Must(s.t, kerr.ErrorForCode(resp.ErrorCode))
+		})
+		s.awaitVoters(b, 1, 2)
+		s.close(c, a)
+		a.moveTo(backup)
+		s.up(a)
+		s.wantValues("t", 0, 5)
+	})
 }
 
 func TestMovedVoterFollowsALeaderAndThenVotesAgain(t *testing.T) {

@@ -26,8 +26,7 @@ import (
 //	    controller only distrusts them if it hears from a node with newer metadata in time.
 //
 // One of several voters that is restored counts as no voter in (c) and (d), unless a machine loses
-// power or new_container is set without new_files: it knows that it was restored, and elects no leader
-// with outdated metadata.
+// power or nothing reveals the restore (see voterDetects). It elects no leader with outdated metadata.
 //
 // Committed metadata may be lost as well: see [Plan.MetadataRollback].
 
@@ -208,11 +207,23 @@ func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
 }
 
 // voterDetects reports whether f restores only one of several voters, which can tell that from the
-// record that it keeps in its machine's memory, or suspects it because its files are new.
+// record that it keeps in its machine's memory, from its files being new, or from the other voters.
 func (p *Plan) voterDetects(f Fault) bool {
-	return p.restoresVoter(f) && !f.Params.WithoutMetadata && (!f.Params.NewContainer || f.Params.NewFiles) &&
+	return p.restoresVoter(f) && !f.Params.WithoutMetadata && (!f.Params.NewContainer || f.Params.NewFiles || p.restartedSinceBackup(f)) &&
 		len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() > 1 &&
 		!slices.ContainsFunc(p.Schedule, func(other Fault) bool { return other != f && other.Kind.has(losesUnsyncedData|byOperator) })
+}
+
+// restartedSinceBackup reports whether the only faults before a restore are its backup and a restart of
+// its node, and then others that begin once every voter has seen that restart.
+func (p *Plan) restartedSinceBackup(restore Fault) bool {
+	if len(p.Schedule) < 3 || slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.After.waits() }) {
+		return false
+	}
+	backup, restart := p.Schedule[0], p.Schedule[1]
+	disturbs := func(f Fault) bool { return f.Kind == Backup || f.At < restart.End()+returnMargin }
+	return backup.Kind == Backup && restart.Kind == Crash && backup.Target == restore.Target && restart.Target == restore.Target &&
+		backup.At < restart.At && !slices.ContainsFunc(p.Schedule[2:], disturbs)
 }
 
 // returnMargin is the time that a node may need from the end of a fault to its first heartbeat.

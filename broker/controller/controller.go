@@ -99,6 +99,7 @@ type Controller struct {
 	failure       atomic.Pointer[error]
 	notices       notices
 	audit         imageAudit
+	loggedRuns    loggedRuns
 
 	closing          chan struct{}
 	closeOnce        sync.Once
@@ -264,6 +265,7 @@ func (c *Controller) openQuorum() error {
 		return err
 	}
 	end := storedLogEnd(log, snapshots)
+	c.loggedRuns.log, c.loggedRuns.latest = cache, map[metadata.UUID]voterRun{}
 	c.raft, err = raft.NewRaft(c.raftConfig(), &fsm{c: c}, cache, stable, snapshots, c.transport)
 	if err != nil {
 		return err
@@ -290,7 +292,7 @@ func (c *Controller) listen() error {
 	c.transport = newTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: c.listener, MaxPool: connectionsPooled, Timeout: raftTimeout, Logger: raftLogger(c.cfg.Logger),
 	}), newPacer(c.cfg.nonVoterPause(), c.cfg.repeatInterval(), c.isNonVoter), c.judgeByLog, c.cfg.lease()/heartbeatsPerLease, c.respondToHeartbeat)
-	c.transport.check, c.transport.checkCandidate = c.checkCall, c.state.logEnd.checkCandidate
+	c.transport.check, c.transport.checkCandidate, c.transport.beforeVote = c.checkCall, c.state.logEnd.checkCandidate, c.surveyVoter
 	return nil
 }
 

@@ -298,7 +298,10 @@ type brokerState struct {
 	// LockOrigin is its FileOrigin. A difference proves that the directory is a copy. Equality proves
 	// nothing, because a snapshot, or a program that overwrites files, keeps it.
 	LockOrigin string `json:"lock_origin,omitempty"`
-	// UnconfirmedCopy means that LockOrigin has proven a copy, and that the node has not registered since.
+	// QuorumOrigin is the same for the quorum's directory, because `rm -r DIR/*` leaves the lock file.
+	QuorumOrigin string `json:"quorum_origin,omitempty"`
+	// UnconfirmedCopy means that the directory is a copy or was restored, and that the node has not
+	// registered since.
 	UnconfirmedCopy bool `json:"unconfirmed_copy,omitempty"`
 	// LogEndRecorded means that the last process kept a logEndRecord. Earlier releases drop it.
 	LogEndRecorded bool `json:"log_end_recorded,omitempty"`
@@ -314,7 +317,7 @@ type brokerState struct {
 	// or if another program has modified its files. It only makes the cluster skip producer IDs.
 	// Elections must not depend on it: it misses a restore in place, and chown sets it.
 	copied bool
-	// copiedWhileRunning is set if LockOrigin proves a copy, and the last process did not stop cleanly.
+	// copiedWhileRunning is set if an origin proves a copy, and the last process did not stop cleanly.
 	copiedWhileRunning bool
 	// intact means that the partition logs in the available directories have lost no data. This
 	// process, or a later one, reports that to the controller when it registers.
@@ -461,7 +464,8 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	gapsRecorded := s.GapsRecorded || s.Clean || err != nil
 	lockName := path.Join(path.Dir(name), LockName)
 	lock, origin := env.FileID(disk, lockName), env.FileOrigin(disk, lockName)
-	isCopy := s.LockOrigin != "" && origin != "" && s.LockOrigin != origin
+	differs := func(was, is string) bool { return was != "" && is != "" && was != is }
+	isCopy := differs(s.LockOrigin, origin) || differs(s.QuorumOrigin, env.FileOrigin(disk, path.Join(path.Dir(name), quorumDir)))
 	copiedWhileRunning, unconfirmed := isCopy && !s.Clean, isCopy || s.UnconfirmedCopy
 	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file
@@ -501,6 +505,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 // stale file is safe in the meantime, because it refers to an older registration. It can make the
 // controller assume that intact logs have lost data, but never the reverse.
 func (s *brokerState) save() error {
+	s.QuorumOrigin = env.FileOrigin(s.disk, path.Join(path.Dir(s.name), quorumDir))
 	content, err := json.Marshal(s)
 	if err != nil {
 		return err

@@ -70,6 +70,8 @@ type logEndRecord struct {
 	end, recorded logEnd
 	// voters identifies the voters at the recorded end. A restored log may have others.
 	voters string
+	// wasOutdated is set once this process knows that the log may lack entries.
+	wasOutdated bool
 	// currentVoters is Controller.votersSum, once Raft has started.
 	currentVoters func() string
 }
@@ -96,6 +98,17 @@ func (r *logEndRecord) update(change func()) error {
 	defer r.mu.Unlock()
 	change()
 	return env.SetRuntimeValue(r.disk, r.key, string(r.recorded)+","+r.voters)
+}
+
+// forgetEnd records that the log may have had any entries, and reports whether it did. It does not if
+// the record shows which entries are missing, or a second time.
+func (r *logEndRecord) forgetEnd() (changed bool) {
+	_ = r.update(func() {
+		if changed = !r.wasOutdated; changed {
+			r.recorded, r.wasOutdated = anyLogEnd, true
+		}
+	})
+	return changed
 }
 
 // stored must be called before the node acknowledges the entries up to end.
@@ -189,6 +202,7 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 		return c.errNoLongerOnlyVoter()
 	case restored:
 		c.cfg.Logger.Warn("the metadata log is shorter than when the node last ran, as after a restore from a backup: its replicas are not eligible leader replicas")
+		c.state.UnconfirmedCopy = true // in case the record is lost
 		err = c.state.withdrawClaims()
 	case c.state.copiedWhileRunning:
 		c.cfg.Logger.Warn("the node did not stop cleanly, and its metadata directory was copied or moved since: its replicas are not eligible leader replicas")
@@ -207,6 +221,7 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 		if unrecorded && c.state.UnconfirmedCopy {
 			r.recorded = anyLogEnd
 		}
+		r.wasOutdated = r.recorded > end
 	})
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		c.cfg.Logger.Warn("recording the end of the metadata log failed: the next start can't tell a restore from a crash", "error", err)
@@ -234,17 +249,22 @@ func (c *Controller) settleForBestLog(peers []peerState) {
 	if !r.lacksEntries() {
 		return
 	}
-	var best logEnd
-	for _, voter := range c.otherVoters() {
-		i := slices.IndexFunc(peers, func(p peerState) bool { return serverID(p.directoryID) == voter.ID })
-		if i < 0 {
+	// The newest log knows the voters best.
+	best := c.peerState()
+	peers = append(slices.Clip(peers), best)
+	for _, peer := range peers {
+		if peer.logEnd > best.logEnd && c.sameCluster(peer) {
+			best = peer
+		}
+	}
+	for _, voter := range best.voters {
+		if !slices.ContainsFunc(peers, func(p peerState) bool { return p.directoryID == voter.directory }) {
 			return
 		}
-		best = max(best, peers[i].logEnd)
 	}
 	_ = r.update(func() {
 		if r.voters == c.votersSum() { // otherwise the entries may be on voters that this node doesn't know
-			r.recorded = max(r.end, min(r.recorded, best))
+			r.recorded = max(r.end, min(r.recorded, best.logEnd))
 		}
 	})
 }

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"errors"
+	"reflect"
 	"testing"
 	"time"
 
@@ -51,7 +52,8 @@ func TestDelayedHeartbeatDoesNotProveHolderAlive(t *testing.T) {
 
 func FuzzRecoveryMessages(f *testing.F) {
 	peer := peerState{hello: hello{nodeID: 3, hasCluster: true, clusterID: "c"}, term: 1 << 24, brokerEpoch: 5, address: "a:1", leader: "b:2"}
-	if got, err := parsePeerState(peer.append(nil)); err != nil || got != peer {
+	peer.voters = []voterRun{{metadata.UUID{1}, metadata.UUID{2}, 3}, {directory: metadata.UUID{4}}}
+	if got, err := parsePeerState(peer.append(nil)); err != nil || !reflect.DeepEqual(got, peer) {
 		f.Fatalf("got %+v and %v, want %+v", got, err, peer)
 	}
 	own := historyReport{"c", 7, metadata.Position{Version: 9, Branch: "b"}, decide.Floor{LeaderEpoch: 1, ProducerID: 2}, "1=b,", true, 0}
@@ -64,7 +66,7 @@ func FuzzRecoveryMessages(f *testing.F) {
 	f.Add(tagged(&req.UnknownTags, historyTag))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		if peer, err := parsePeerState(content); err == nil {
-			if again, err := parsePeerState(peer.append(nil)); err != nil || again != peer {
+			if again, err := parsePeerState(peer.append(nil)); err != nil || !reflect.DeepEqual(again, peer) {
 				t.Errorf("got %+v and %v after encoding %+v", again, err, peer)
 			}
 		}

@@ -16,7 +16,7 @@ const (
 		". To start a new cluster instead, stop those nodes and restart this one"
 	restoredVoterWaits = "this voter was restored from a backup, and no running voter has the metadata that it had: start the missing voters. " +
 		"If they are lost or were restored too, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
-	copiedVoterWaits = "this voter's directory is a copy, which may be an outdated backup: start the missing voters. " +
+	copiedVoterWaits = "this voter's directory is a copy or from an earlier run, and may be outdated: start the missing voters. " +
 		"If they are lost, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
 	recoverAdvice = "if most voters have lost their disks, stop a surviving node and run `odradek quorum recover --data DIR` on it"
 )

@@ -24,6 +24,7 @@ import (
 //   - that this node runs on a copy of a running node's disk (replaced.go);
 //   - that a cluster exists, which a node with an empty disk must join instead of bootstrapping;
 //   - that no voter has the entries that this node lost in a restore (logend.go);
+//   - that this node's directory is from an earlier run (earlierrun.go);
 //   - the leader's address.
 
 const (
@@ -43,7 +44,8 @@ const (
 // peerState is what nodes exchange in a survey:
 //
 //	term INT64, broker epoch INT64, address COMPACT_STRING, leader COMPACT_STRING, hello COMPACT_BYTES,
-//	log end COMPACT_STRING (absent up to release 0.3.0)
+//	log end COMPACT_STRING, and for each voter: directory UUID, incarnation UUID, broker epoch INT64
+//	(both absent up to release 0.3.0)
 type peerState struct {
 	hello       // with the cluster ID from meta.properties
 	term        uint64
@@ -52,12 +54,17 @@ type peerState struct {
 	// knows.
 	address, leader string
 	logEnd          logEnd
+	voters          []voterRun
 }
 
 func (s *peerState) append(b []byte) []byte {
 	b = kbin.AppendInt64(kbin.AppendInt64(b, int64(s.term)), s.brokerEpoch)
 	b = kbin.AppendCompactString(kbin.AppendCompactString(b, s.address), s.leader)
-	return kbin.AppendCompactString(kbin.AppendCompactBytes(b, s.hello.append(nil)), string(s.logEnd))
+	b = kbin.AppendCompactString(kbin.AppendCompactBytes(b, s.hello.append(nil)), string(s.logEnd))
+	for _, run := range s.voters {
+		b = kbin.AppendInt64(kbin.AppendUuid(kbin.AppendUuid(b, run.directory), run.incarnation), run.epoch)
+	}
+	return b
 }
 
 func parsePeerState(b []byte) (s peerState, err error) {
@@ -65,12 +72,17 @@ func parsePeerState(b []byte) (s peerState, err error) {
 	s = peerState{term: uint64(r.Int64()), brokerEpoch: r.Int64(), address: r.CompactString(), leader: r.CompactString()}
 	s.hello, err = parseHello(r.CompactBytes()) // empty, and so malformed, after any error of r
 	s.logEnd = logEnd(r.CompactString())
+	for len(r.Src) > 0 {
+		if run := (voterRun{r.Uuid(), r.Uuid(), r.Int64()}); r.Ok() {
+			s.voters = append(s.voters, run)
+		}
+	}
 	return s, err
 }
 
 func (c *Controller) peerState() peerState {
 	s := peerState{hello: c.hello(), term: c.raft.CurrentTerm(), brokerEpoch: c.BrokerEpoch(), address: c.listener.advertise, leader: c.leaderAddress()}
-	s.clusterID, s.logEnd = c.identity.cluster(), c.state.logEnd.currentEnd()
+	s.clusterID, s.logEnd, s.voters = c.identity.cluster(), c.state.logEnd.currentEnd(), c.voterRuns()
 	return s
 }
 
@@ -159,6 +171,7 @@ func (c *Controller) survey(ctx context.Context, targets []string) (peers []peer
 			if err != nil || peer.incarnation == c.incarnation {
 				return
 			}
+			c.checkRun(peer)
 			c.learnFrom(peer)
 			if slices.Contains(seeds, address) && c.sameCluster(peer) {
 				c.locate(peer)
@@ -178,6 +191,7 @@ func (c *Controller) handleSurvey(s *serverConn, f requestFrame) error {
 	if err != nil {
 		return err
 	}
+	c.checkRun(peer) // before a candidate receives the response
 	own := c.peerState()
 	s.send(&responseFrame{correlation: f.correlation, body: own.append(nil)})
 	if peer.incarnation != c.incarnation {

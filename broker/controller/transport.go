@@ -36,10 +36,12 @@ type transport struct {
 	check func(*raft.RPC) error
 	// checkCandidate filters this node's requests for votes, by the end of its log.
 	checkCandidate func(term, index uint64) error
-	calls          chan raft.RPC // incoming calls for Raft's main loop
-	pacer          *pacer
-	done           chan struct{}
-	closeOnce      sync.Once
+	// beforeVote is called before this node asks a member for its vote.
+	beforeVote func(raft.ServerAddress)
+	calls      chan raft.RPC // incoming calls for Raft's main loop
+	pacer      *pacer
+	done       chan struct{}
+	closeOnce  sync.Once
 
 	mu      sync.Mutex
 	waiting map[raft.ServerID]chan struct{} // closed to wake the calls that wait for a member
@@ -100,7 +102,7 @@ func newTransport(
 	t := &transport{
 		NetworkTransport: inner, pacer: pacer, adapt: adapt, calls: make(chan raft.RPC), done: make(chan struct{}),
 		waiting: map[raft.ServerID]chan struct{}{}, open: map[*pipeline]struct{}{}, removed: map[raft.ServerID]bool{},
-		replicating: map[raft.ServerID]int{}, checkCandidate: func(uint64, uint64) error { return nil },
+		replicating: map[raft.ServerID]int{}, checkCandidate: func(uint64, uint64) error { return nil }, beforeVote: func(raft.ServerAddress) {},
 	}
 	beats := &heartbeats{calls: t.calls, timeout: timeout, respond: respond, done: t.done}
 	inner.SetHeartbeatHandler(func(call raft.RPC) {
@@ -222,6 +224,7 @@ func (t *transport) closePipelines(match func(*pipeline) bool) {
 
 // RequestVote implements raft.Transport.
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	t.beforeVote(target)
 	if err := t.checkCandidate(req.LastLogTerm, req.LastLogIndex); err != nil {
 		return err
 	}
