@@ -200,7 +200,10 @@ func (a *active) processBatch(batch []*pending) {
 			a.guard(plan, plan.StartBranch)
 		}
 
-		version, err := a.propose(image, plan.Batch())
+		version, err := uint64(0), a.verifyBeforeReplacement(image, plan.Batch())
+		if err == nil {
+			version, err = a.propose(image, plan.Batch())
+		}
 		if errors.Is(err, metadata.ErrStale) {
 			continue // an earlier leader's entry was applied first: decide again
 		}

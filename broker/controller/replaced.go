@@ -94,6 +94,20 @@ func (a *active) running(broker *metadata.Broker, now time.Time) bool {
 	return !broker.Fenced || s != nil && s.epoch == broker.Epoch && s.conn != nil && s.deadline.After(now)
 }
 
+// verifyBeforeReplacement returns an error if a batch registers a node with another disk, and this leader
+// has lost its majority. That node may be a voter whose volume is not mounted. The volume would
+// restore the majority when it returns, and so commit its own replacement.
+func (a *active) verifyBeforeReplacement(image *metadata.Image, batch metadata.Batch) error {
+	for _, record := range batch.Records {
+		if r, ok := record.(*metadata.BrokerRecord); ok {
+			if old := image.Brokers[r.Broker.ID]; old != nil && old.DirectoryID != r.Broker.DirectoryID {
+				return a.c.awaitFuture(a.c.raft.VerifyLeader())
+			}
+		}
+	}
+	return nil
+}
+
 // stopIfReplaced stops this process if its heartbeat was rejected because a newer process has
 // registered with its node ID, and reports whether it did. The registration may instead be a
 // delayed request from an earlier process on this disk. In that case this process keeps running.
