@@ -47,6 +47,9 @@ func dirFormat(d *Data) []Finding {
 			"Restore the file from a backup. Without one, start the node while the other nodes of its cluster are running: it identifies itself from broker.state, or logs what is missing"}}
 	case d.Identity == nil:
 		return []Finding{{Advice, fmt.Sprintf("%s is not the data directory of a node yet", d.Path), "Start a node on it: odradek serve --data " + quote.Shell(d.Path)}}
+	case len(d.Identity) == 0:
+		return []Finding{{Critical, fmt.Sprintf("meta.properties in %s is empty", d.Path),
+			"Restore it from a backup. Without one, delete it, and start the node while the other nodes of its cluster are running"}}
 	case version != metaVersion:
 		return []Finding{{Critical, fmt.Sprintf("meta.properties in %s has version %q, and this release reads %s", d.Path, version, metaVersion), "Use the release that wrote it"}}
 	case d.Level > metadata.NewestLevel():

@@ -28,7 +28,7 @@ func noController(c *Cluster) []Finding {
 	}
 	return []Finding{{Critical,
 		fmt.Sprintf("the metadata quorum has lost its majority, as %d of %d voters %s unreachable (%s): %s", len(missing), len(c.Voters), plural(len(missing), "is", "are"), list(missing), effect),
-		"Start these voters, or restore the network to them. Only if their disks are lost permanently, follow docs/recovery.md on a surviving node: " +
+		"Start these voters with their volumes mounted, or restore the network to them. Only if their disks are lost permanently, follow docs/recovery.md on a surviving node: " +
 			"odradek quorum recover --data DIR"}}
 }
 
