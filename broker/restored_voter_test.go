@@ -125,11 +125,12 @@ func TestVoterInANewContainerDoesNotConfirmOneThatCrashedEarlier(t *testing.T) {
 func (m *machine) moveTo(backup *memenv.Disk) { m.disk, m.origin = backup, m.origin+1 }
 
 func TestVoterThatIsRestoredOnANewMachineWaitsForAllVoters(t *testing.T) {
-	for _, name := range []string{"backup of a running node", "backup of a stopped node", "loss of node 3", "in place before a reboot"} {
+	for _, name := range []string{"backup of a running node", "backup of a stopped node", "loss of node 3", "in place before a reboot", "outdated record"} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, []int{1, 2, 3}, func(s *site) {
 				backup := s.outrunNode2(s.close, name != "backup of a running node")
 				a, b, c := s.machines[0], s.machines[1], s.machines[2]
+				key, record := metadata.FormatID(controller.OpenDataDir(a.disk, 1, "data").ID), "0000000000000001 0000000000000001,"
 				if name == "in place before a reboot" {
 					a.restoreTree(backup, "data")
 					a.start()
@@ -137,6 +138,9 @@ func TestVoterThatIsRestoredOnANewMachineWaitsForAllVoters(t *testing.T) {
 					a.disk = a.backUp()
 				} else {
 					a.moveTo(backup)
+				}
+				if name == "outdated record" { // as if the node had run on another machine since the backup
+					testutil.Must(s.t, a.disk.SetRuntimeValue(key, record))
 				}
 				for _, reboots := range []bool{false, true, false} {
 					a.start()
@@ -212,6 +216,57 @@ func TestCopiedVoterDoesNotWaitForOneThatWasRemovedSince(t *testing.T) {
 		a.moveTo(backup)
 		s.up(a)
 		s.wantValues("t", 0, 5)
+	})
+}
+
+func TestRestoredOnlyControllerElectsNoReplicaOfAnOutdatedISR(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		a, b, c, voter := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker"), s.add(9, "controller")
+		s.up(voter, a, b, c)
+		s.create("t", 3, 1, 2)
+		s.write("t", 0, 5)
+		s.close(voter, a, b, c)
+		backup := voter.backUp()
+		s.up(voter, a, b)
+		s.await("node 3 has left the ISR", func() bool { return slices.Equal(a.partition("t").ISR, []int32{1, 2}) })
+		s.write("t", 5, 10)
+		s.close(voter, a, b)
+		voter.restoreTree(backup, "data")
+		s.up(voter, c)
+		if time.Sleep(time.Minute); voter.partition("t").Leader != metadata.NoLeader {
+			s.t.Fatalf("node %d leads, want no leader", voter.partition("t").Leader)
+		}
+		for _, m := range []*machine{a, b} {
+			m.start()
+			s.awaitRollback(m)
+		}
+		s.awaitInSync(c, "t")
+		s.wantValues("t", 0, 10)
+	})
+}
+
+// The controller has lost its majority with the volume, but has not noticed that yet.
+func TestVoterThatStartedWithoutItsVolumeRestoresTheMajority(t *testing.T) {
+	onSite(t, []int{1, 2, 3}, func(s *site) {
+		s.three()
+		s.create("t", 1, 2, 3)
+		s.write("t", 0, 5)
+		leader, _ := s.machines[0].broker.Controller().Leader()
+		others := slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return m.id == int(leader) })
+		s.down(others[0])
+		m := others[1]
+		s.down(m)
+		volume := m.disk
+		m.disk = memenv.NewDisk()
+		m.start()
+		time.Sleep(time.Minute)
+		s.close(m)
+		m.disk = volume
+		s.up(m)
+		if time.Sleep(time.Minute); m.failed() != nil {
+			s.t.Fatalf("the voter stopped with its own volume: %v", m.failed())
+		}
+		s.write("t", 5, 10)
 	})
 }
 

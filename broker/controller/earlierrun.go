@@ -85,7 +85,7 @@ func (c *Controller) checkRun(peer peerState) {
 	outdated := slices.ContainsFunc(peer.voters, func(run voterRun) bool {
 		return run.directory == c.identity.directoryID && run.epoch > c.lastEpoch && !slices.Contains(c.state.Recent, run.incarnation)
 	})
-	if outdated && c.BrokerEpoch() < 0 && len(c.otherVoters()) > 0 && c.state.logEnd.forgetEnd() {
+	if outdated && c.BrokerEpoch() < 0 && len(c.otherVoters()) > 0 && c.state.logEnd.distrust() {
 		c.cfg.Logger.Warn("the metadata directory is from an earlier run of this node, as after a restore from a backup", "knownTo", peer.address)
 	}
 }

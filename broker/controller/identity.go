@@ -179,6 +179,9 @@ func (id *identity) parse(content string) error {
 	for _, p := range list {
 		properties[p.Key] = strings.TrimSpace(p.Value)
 	}
+	if len(properties) == 0 {
+		return fmt.Errorf("%w: %s is empty. Restore it from a backup, or delete it", ErrWrongDisk, id.name)
+	}
 	if properties["version"] != "1" {
 		return fmt.Errorf("%w: %s has unsupported version %q, expected 1", ErrWrongDisk, id.name, properties["version"])
 	}
@@ -472,7 +475,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 		s.Recent = slices.Clone(s.Incarnations)
 	}
 	recent := append(s.Recent, incarnation)
-	record := openLogEndRecord(disk, id.directoryID, s.LogEndRecorded && !s.Clean || unconfirmed)
+	record := openLogEndRecord(disk, id.directoryID, s.LogEndRecorded && !s.Clean)
 	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs)) {
 		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen}
 	}

@@ -26,18 +26,15 @@ import (
 // voter helps to elect only a candidate that reaches the recorded end. Once all voters are running,
 // the most up-to-date of their logs is enough.
 //
-// The record is lost in a reboot, and in a new container. If the directory is then known to be a copy,
-// the voter may have had any entries. It takes no part in the quorum until all voters are running, or
-// the others have a leader without it. In any other directory, a voter that did not stop cleanly is not
-// eligible, as in Kafka, so that it does not confirm the log of one that crashed earlier. It still
-// votes, because a quorum must survive a power loss.
+// The record is lost in a reboot and in a new container, and is outdated if the node has run on another
+// machine. So a voter whose directory is known to be a copy may have had any entries. It takes no part in
+// the quorum until all voters are running, or the others have a leader without it. In any other directory
+// without a record, a voter that did not stop cleanly is not eligible, as in Kafka, so that it does not
+// confirm the log of one that crashed earlier. It still votes, because a quorum must survive a power loss.
 
 // logEnd identifies the last entry of a metadata log. A greater value is more up to date in Raft's
 // sense. It is empty if the end is unknown.
 type logEnd string
-
-// anyLogEnd is greater than the end of every log. It is recorded for a copy that has no record.
-const anyLogEnd logEnd = "~"
 
 func logEndAt(term, index uint64) logEnd { return logEnd(fmt.Sprintf("%016x %016x", term, index)) }
 
@@ -70,8 +67,11 @@ type logEndRecord struct {
 	end, recorded logEnd
 	// voters identifies the voters at the recorded end. A restored log may have others.
 	voters string
-	// wasOutdated is set once this process knows that the log may lack entries.
-	wasOutdated bool
+	// suspect means that the log may have had entries after the recorded end. cleared is set once the
+	// other voters have shown which entries exist.
+	suspect, cleared bool
+	// lost means that no voter has the entries that were recorded, so that the metadata has gone back.
+	lost bool
 	// currentVoters is Controller.votersSum, once Raft has started.
 	currentVoters func() string
 }
@@ -80,10 +80,8 @@ type logEndRecord struct {
 func openLogEndRecord(disk env.Disk, directory metadata.UUID, expected bool) *logEndRecord {
 	r := &logEndRecord{disk: disk, key: metadata.FormatID(directory), currentVoters: func() string { return "" }}
 	end, voters, _ := strings.Cut(env.RuntimeValue(disk, r.key), ",")
-	if logEnd(end) != anyLogEnd {
-		r.recorded, r.voters = logEnd(end), voters
-	}
-	if r.recorded == "" && !expected {
+	r.recorded, r.voters = logEnd(end), voters
+	if end == "" && !expected {
 		r.reset()
 	}
 	return r
@@ -100,15 +98,22 @@ func (r *logEndRecord) update(change func()) error {
 	return env.SetRuntimeValue(r.disk, r.key, string(r.recorded)+","+r.voters)
 }
 
-// forgetEnd records that the log may have had any entries, and reports whether it did. It does not if
-// the record shows which entries are missing, or a second time.
-func (r *logEndRecord) forgetEnd() (changed bool) {
-	_ = r.update(func() {
-		if changed = !r.wasOutdated; changed {
-			r.recorded, r.wasOutdated = anyLogEnd, true
-		}
-	})
-	return changed
+// distrust makes the log suspect, unless the other voters have cleared it. It reports whether that is new.
+func (r *logEndRecord) distrust() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	was := r.suspect
+	r.suspect = !r.cleared
+	return r.suspect && !was
+}
+
+// takeLoss reports, only once, whether the metadata has gone back.
+func (r *logEndRecord) takeLoss() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	lost := r.lost
+	r.lost = false
+	return lost
 }
 
 // stored must be called before the node acknowledges the entries up to end.
@@ -128,28 +133,28 @@ func (r *logEndRecord) currentEnd() logEnd {
 	return r.end
 }
 
-// lacksEntries reports whether the log is still shorter than before a restore.
+// lacksEntries reports whether the log is, or may be, still shorter than before a restore.
 func (r *logEndRecord) lacksEntries() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.recorded > r.end
+	return r.suspect || r.recorded > r.end
 }
 
 // waitReason explains why the node helps to elect no leader while it lacks entries.
 func (r *logEndRecord) waitReason() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.recorded == anyLogEnd {
-		return copiedVoterWaits
+	if r.recorded > r.end {
+		return restoredVoterWaits
 	}
-	return restoredVoterWaits
+	return copiedVoterWaits
 }
 
 // checkCandidate returns an error if this node must not help to elect a candidate, or itself.
 func (r *logEndRecord) checkCandidate(term, index uint64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.recorded > max(r.end, logEndAt(term, index)) {
+	if r.suspect || r.recorded > max(r.end, logEndAt(term, index)) {
 		return errOlderLog
 	}
 	return nil
@@ -195,7 +200,8 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 	recorded, votersChanged := r.recorded, r.voters != c.votersSum()
 	r.mu.Unlock()
 	restored := end < recorded && !c.startedEmpty
-	unrecorded := recorded == "" && c.hasControllerRole() && len(c.otherVoters()) > 0
+	mayVote := c.hasControllerRole() && len(c.otherVoters()) > 0
+	suspect := mayVote && c.state.UnconfirmedCopy
 	var err error
 	switch {
 	case restored && votersChanged && c.isOnlyVoter():
@@ -206,7 +212,7 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 		err = c.state.withdrawClaims()
 	case c.state.copiedWhileRunning:
 		c.cfg.Logger.Warn("the node did not stop cleanly, and its metadata directory was copied or moved since: its replicas are not eligible leader replicas")
-	case unrecorded && !c.state.UnconfirmedCopy && c.state.claimsEarlierProcess():
+	case recorded == "" && mayVote && c.state.claimsEarlierProcess():
 		c.cfg.Logger.Warn("this controller did not stop cleanly, and the machine has no record of its metadata log's end: its replicas are not eligible leader replicas")
 		err = c.state.withdrawClaims()
 	}
@@ -218,10 +224,7 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 		if r.end, r.currentVoters = end, c.votersSum; !restricts {
 			r.recorded, r.voters = end, c.votersSum()
 		}
-		if unrecorded && c.state.UnconfirmedCopy {
-			r.recorded = anyLogEnd
-		}
-		r.wasOutdated = r.recorded > end
+		r.suspect, r.lost = suspect, restored && c.isOnlyVoter()
 	})
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		c.cfg.Logger.Warn("recording the end of the metadata log failed: the next start can't tell a restore from a crash", "error", err)
@@ -264,13 +267,22 @@ func (c *Controller) settleForBestLog(peers []peerState) {
 	}
 	_ = r.update(func() {
 		if r.voters == c.votersSum() { // otherwise the entries may be on voters that this node doesn't know
-			r.recorded = max(r.end, min(r.recorded, best.logEnd))
+			r.lost = r.lost || r.recorded > best.logEnd
+			r.recorded = min(r.recorded, best.logEnd)
 		}
+		r.clear(best.logEnd)
 	})
 }
 
+// clear ends the suspicion, given the newest log that the quorum has. r.mu is held.
+func (r *logEndRecord) clear(newest logEnd) {
+	if r.suspect {
+		r.recorded, r.suspect, r.cleared = max(r.recorded, newest), false, true
+	}
+}
+
 // settleForLeader is called with the results of two consecutive surveys. A peer that leads in both has a
-// majority without this node, so a copy that has no record can follow it. One survey is not enough: a
+// majority without this node, so a suspect log can follow it. One survey is not enough: a
 // leader that was paused or cut off takes a moment to step down.
 func (c *Controller) settleForLeader(before, peers []peerState) {
 	r := c.state.logEnd
@@ -279,11 +291,7 @@ func (c *Controller) settleForLeader(before, peers []peerState) {
 			return p.incarnation == peer.incarnation && p.term == peer.term && p.leader == p.address
 		}
 		if r.lacksEntries() && leads(peer) && slices.ContainsFunc(before, leads) && c.sameCluster(peer) {
-			_ = r.update(func() {
-				if r.recorded == anyLogEnd {
-					r.recorded = max(r.end, peer.logEnd)
-				}
-			})
+			_ = r.update(func() { r.clear(peer.logEnd) })
 		}
 	}
 }

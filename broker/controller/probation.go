@@ -15,7 +15,8 @@ import (
 // backup.
 //
 // Restored metadata may list replicas as in sync that have since fallen behind, and a single
-// election from such an ISR loses records. Only a node with newer metadata can reveal the restore.
+// election from such an ISR loses records. Unless the controller's machine has a record of the
+// lost entries (logend.go), only a node with newer metadata can reveal the restore.
 // So a controller whose process no earlier leader has registered first waits briefly for requests
 // from the running brokers. If any broker has newer metadata, the controller clears the ISRs, and
 // elects leaders by comparing the replicas' logs (decide.Plan.DistrustISRs).
@@ -36,7 +37,7 @@ type probation struct {
 	lastRegistration uint64
 	// unused has the partitions that are not known to have had a leader since a restore.
 	unused map[partitionKey]bool
-	// rolledBack is set when a node has shown that the quorum has lost committed metadata.
+	// rolledBack is set once it is known that the quorum has lost committed metadata.
 	rolledBack bool
 }
 
@@ -88,7 +89,7 @@ func (a *active) beginProbation(image *metadata.Image) (held []*pending) {
 	if self := image.Brokers[a.c.cfg.NodeID]; self != nil && self.IncarnationID == a.c.incarnation {
 		return nil
 	}
-	a.probation.until = time.Now().Add(a.c.cfg.SessionTimeout)
+	a.probation.until, a.probation.rolledBack = time.Now().Add(a.c.cfg.SessionTimeout), a.c.state.logEnd.takeLoss()
 	awaited := map[int32]bool{}
 	for id, broker := range image.Brokers {
 		if !broker.Fenced && id != a.c.cfg.NodeID {
