@@ -252,26 +252,36 @@ func (c *Controller) settleForBestLog(peers []peerState) {
 	if !r.lacksEntries() {
 		return
 	}
-	// The newest log knows the voters best.
-	best := c.peerState()
-	peers = append(slices.Clip(peers), best)
-	for _, peer := range peers {
-		if peer.logEnd > best.logEnd && c.sameCluster(peer) {
-			best = peer
-		}
+	own := c.peerState()
+	peers = append(slices.Clip(peers), own)
+	voters := own.voters
+	if newer, _ := newestOf(voters, peers); newer.logEnd > own.logEnd {
+		voters = newer.voters
 	}
-	for _, voter := range best.voters {
-		if !slices.ContainsFunc(peers, func(p peerState) bool { return p.directoryID == voter.directory }) {
-			return
-		}
+	best, all := newestOf(voters, peers)
+	if !all {
+		return
 	}
 	_ = r.update(func() {
 		if r.voters == c.votersSum() { // otherwise the entries may be on voters that this node doesn't know
-			r.lost = r.lost || r.recorded > best.logEnd
-			r.recorded = min(r.recorded, best.logEnd)
+			r.lost = r.lost || r.recorded > max(r.end, best.logEnd)
+			r.recorded = max(r.end, min(r.recorded, best.logEnd))
 		}
 		r.clear(best.logEnd)
 	})
+}
+
+// newestOf returns the voter with the newest log among peers, and whether all voters are among them.
+func newestOf(voters []voterRun, peers []peerState) (newest peerState, all bool) {
+	all = true
+	for _, voter := range voters {
+		if i := slices.IndexFunc(peers, func(p peerState) bool { return p.directoryID == voter.directory }); i < 0 {
+			all = false
+		} else if peers[i].logEnd > newest.logEnd {
+			newest = peers[i]
+		}
+	}
+	return newest, all
 }
 
 // clear ends the suspicion, given the newest log that the quorum has. r.mu is held.
