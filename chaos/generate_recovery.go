@@ -95,7 +95,8 @@ func (gen *generator) disasterFaults(generate func(*generator) []Fault, since Du
 	s := Schedule(generate(gen))
 	for i, f := range s {
 		if f.Kind == Restore {
-			s[i].Params.NewFiles = gen.r.IntN(3) == 0
+			onNewMachine := gen.r.IntN(3) == 0
+			s[i].Params.NewFiles, s[i].Params.NewContainer = onNewMachine, onNewMachine
 			s = append(s, Fault{At: gen.randomTime(since, gen.at-millis(500)), Kind: Backup, Target: f.Target})
 		}
 	}

@@ -149,8 +149,8 @@ var disasters = map[string]func(*drill){
 		d.odradek("", "topic", "--create", "--topic", "later", "--replica-assignment", "1")
 		d.odradek("kept\n", "produce", "--topic", "later")
 		d.stop(1, 2, 3)
-		d.shell("rm -r 2 3 && mv backup2 2 && mv backup3 3")
-		// As after a reboot. Otherwise the two would know of the restore, and wait for node 1.
+		// Like snapshots after a reboot. Otherwise the two would know of the restore, and wait for node 1.
+		d.shell("for n in 2 3; do find $n -mindepth 1 ! -name .lock ! -name __cluster_metadata -delete && cp -a backup$n/. $n; done")
 		d.shell("for id in $(sed -n s/^directory.id=//p [23]/meta.properties); do rm -f /dev/shm/odradek-$id.*; done")
 		d.up(2, 3)
 		d.join(1)
