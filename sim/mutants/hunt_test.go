@@ -54,9 +54,12 @@ func TestHunt(t *testing.T) {
 	testutil.Must(t, err)
 	common, err := Select(all, []string{"reads-above-high-watermark"})
 	testutil.Must(t, err)
-	rare, err := Select(all, []string{"vanished-log-counts"})
-	testutil.Must(t, err)
-	forced := append(regressionMutants(t), rare...)
+	forced := regressionMutants(t)
+	for _, m := range all {
+		if _, err := os.Stat(filepath.Join("testdata", m.Name+".json")); err == nil {
+			forced = append(forced, m)
+		}
+	}
 	const start = "func Start(o Options) (*Broker, error) {\n"
 	loops := Mutant{Name: "loops", Edits: []edits.Edit{{File: "broker/broker.go", Old: start, New: start + "\tfor {\n\t}\n"}}}
 	root, err := filepath.Abs(filepath.Join("..", ".."))
