@@ -260,7 +260,7 @@ func (c *Controller) fetchViews(ctx context.Context) (map[metadata.UUID]bootstra
 // bootstrapBlocker explains why this node has not joined the cluster in Config.Bootstrap yet.
 func (c *Controller) bootstrapBlocker(ctx context.Context) string {
 	switch _, err := c.fetchViews(ctx); {
-	case errors.Is(err, errHasCluster):
+	case errors.Is(err, errHasCluster), err != nil && !c.startedEmpty:
 		return "the controllers have no leader, or the leader has not responded to the registration: " + err.Error()
 	case err != nil:
 		return "the cluster has not formed yet, which requires every node in controller.quorum.bootstrap.servers to be up: " + err.Error()
