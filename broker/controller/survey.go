@@ -23,7 +23,7 @@ import (
 //   - that the quorum was recovered without this voter (generation.go);
 //   - that this node runs on a copy of a running node's disk (replaced.go);
 //   - that a cluster exists, which a node with an empty disk must join instead of bootstrapping;
-//   - that no voter has the entries that this node lost in a restore (logend.go);
+//   - that no voter has the entries that this node lost in a restore (settle.go);
 //   - that this node's directory is from an earlier run (earlierrun.go);
 //   - the leader's address.
 
