@@ -317,6 +317,12 @@ func (s *site) truncateNode1() (a, b, voter *machine, backup *memenv.Disk) {
 func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 	for name, end := range map[string]func(s *site, a, b, voter *machine){
 		"both are in sync": func(s *site, a, b, voter *machine) {
+			// Node 2 then stays eligible even if the next controller fences it before node 1.
+			s.withClient(func(ctx context.Context, client *kgo.Client) {
+				altered, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "min.insync.replicas", Value: new("2")}}, "t")
+				testutil.Must(s.t, err)
+				testutil.Must(s.t, altered[0].Err)
+			})
 			s.close(voter, b, a)
 			a.start() // it opens no log without the controller
 			time.Sleep(time.Second)
