@@ -366,7 +366,12 @@ func TestVoterThatIsRestoredAsTheOnlyOneStops(t *testing.T) {
 			if newContainer {
 				a.disk = backups[0]
 				a.start()
-				a.awaitFailure(controller.ErrWrongDisk)
+				s.await("node 1 stops or serves", func() bool { return a.failed() != nil || a.ready() })
+				if a.failed() == nil && slices.Equal(a.voters(), []int32{1, 2, 3}) {
+					s.close(a) // the leader's entries arrived before the survey's response
+				} else {
+					a.awaitFailure(controller.ErrWrongDisk)
+				}
 			} else if a.restoreTree(backups[0], "data"); !errors.Is(a.tryStart(), controller.ErrWrongDisk) {
 				s.t.Fatal("node 1 has started, want ErrWrongDisk")
 			}
