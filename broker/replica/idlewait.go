@@ -16,9 +16,11 @@ const (
 // node has a fetcher for every other node, so empty fetches would otherwise dominate the CPU time
 // of an idle cluster.
 //
-// The longer wait delays nothing. A leader responds immediately to new records, errors and a new
+// The longer wait delays no data. A leader responds immediately to new records, errors and a new
 // log start offset. Only a new high watermark and throttled records are held back until the wait
 // ends, and neither can be outstanding for a log that ends exactly at the leader's high watermark.
+// If the controller rejects the follower's entry into the ISR, the leader proposes it again at the
+// next fetch, or earlier if the follower's status in the cluster changes.
 type idleTracker struct {
 	// lastEmpty is set if the last response had no partitions.
 	lastEmpty bool

@@ -147,7 +147,8 @@ func TestIneligibleReplicaIsProposedAgain(t *testing.T) {
 		}
 		c.mu.Unlock()
 		c.elect(1, 1)
-		time.Sleep(2 * time.Second)
+		// The follower's next fetch repeats a rejected proposal, and the follower may be idle by then.
+		time.Sleep(2 * c.nodes[2].manager.cfg.idleWaitMax())
 		c.wantISR(1, 2)
 		if refusals != 3 {
 			t.Errorf("%d proposals, want 3", refusals)
