@@ -96,6 +96,19 @@ func TestVotersThatWereAllRestoredElectALeader(t *testing.T) {
 		}
 		s.up(a, b, c)
 		s.wantValues("t", 0, 5)
+
+		// No voter handles the same restore again when it leads after a later restart.
+		rollbacks := func() int {
+			return strings.Count(a.logged()+b.logged()+c.logged(), "comparing the logs of the partitions")
+		}
+		handled := rollbacks()
+		for _, pair := range [][]*machine{{a, b}, {b, c}, {c, a}} {
+			s.close(a, b, c)
+			s.up(pair...)
+		}
+		if handled == 0 || rollbacks() != handled {
+			s.t.Errorf("the restore was handled %d times, and %d more times after restarts", handled, rollbacks()-handled)
+		}
 	})
 }
 
@@ -220,29 +233,35 @@ func TestCopiedVoterDoesNotWaitForOneThatWasRemovedSince(t *testing.T) {
 }
 
 func TestRestoredOnlyControllerElectsNoReplicaOfAnOutdatedISR(t *testing.T) {
-	onSite(t, []int{9}, func(s *site) {
-		a, b, c, voter := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker"), s.add(9, "controller")
-		s.up(voter, a, b, c)
-		s.create("t", 3, 1, 2)
-		s.write("t", 0, 5)
-		s.close(voter, a, b, c)
-		backup := voter.backUp()
-		s.up(voter, a, b)
-		s.await("node 3 has left the ISR", func() bool { return slices.Equal(a.partition("t").ISR, []int32{1, 2}) })
-		s.write("t", 5, 10)
-		s.close(voter, a, b)
-		voter.restoreTree(backup, "data")
-		s.up(voter, c)
-		if time.Sleep(time.Minute); voter.partition("t").Leader != metadata.NoLeader {
-			s.t.Fatalf("node %d leads, want no leader", voter.partition("t").Leader)
-		}
-		for _, m := range []*machine{a, b} {
-			m.start()
-			s.awaitRollback(m)
-		}
-		s.awaitInSync(c, "t")
-		s.wantValues("t", 0, 10)
-	})
+	for interruptedStarts := range 3 {
+		onSite(t, []int{9}, func(s *site) {
+			a, b, c, voter := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker"), s.add(9, "controller")
+			s.up(voter, a, b, c)
+			s.create("t", 3, 1, 2)
+			s.write("t", 0, 5)
+			s.close(voter, a, b, c)
+			backup := voter.backUp()
+			s.up(voter, a, b)
+			s.await("node 3 has left the ISR", func() bool { return slices.Equal(a.partition("t").ISR, []int32{1, 2}) })
+			s.write("t", 5, 10)
+			s.close(voter, a, b)
+			voter.restoreTree(backup, "data")
+			for range interruptedStarts {
+				voter.start()
+				voter.close() // usually before its first decision
+			}
+			s.up(voter, c)
+			if time.Sleep(time.Minute); voter.partition("t").Leader != metadata.NoLeader {
+				s.t.Fatalf("node %d leads, want no leader", voter.partition("t").Leader)
+			}
+			for _, m := range []*machine{a, b} {
+				m.start()
+				s.awaitRollback(m)
+			}
+			s.awaitInSync(c, "t")
+			s.wantValues("t", 0, 10)
+		})
+	}
 }
 
 // The controller has lost its majority with the volume, but has not noticed that yet.

@@ -554,6 +554,7 @@ func (s *brokerState) withdrawClaims() error {
 func (s *brokerState) registered(epoch int64) error {
 	s.BrokerEpoch, s.LastEpoch, s.Incarnations = epoch, epoch, []metadata.UUID{s.incarnation}
 	s.Directories, s.dirMissing, s.UnconfirmedCopy = s.available, false, false
+	s.logEnd.forgetLoss()
 	for i := range s.Seen {
 		s.Seen[i].Away = !slices.Contains(s.available, s.Seen[i].ID)
 	}

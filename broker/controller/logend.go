@@ -55,7 +55,8 @@ func storedLogEnd(log raft.LogStore, snapshots raft.SnapshotStore) logEnd {
 var errOlderLog = errors.New("a voter's metadata log was restored from a backup, and no leader may have an older log than it had")
 
 // logEndRecord is the record of the log's end in the machine's env.RuntimeStore. Its key is the ID of
-// the metadata directory, which every backup has. Its value is a logEnd, a comma, and voters.
+// the metadata directory, which every backup has. Its value is recorded, voters and lost, separated by
+// commas.
 type logEndRecord struct {
 	disk env.Disk
 	key  string
@@ -70,6 +71,7 @@ type logEndRecord struct {
 	// other voters have shown which entries exist.
 	suspect, cleared bool
 	// lost means that no voter has the entries that were recorded, so that the metadata has gone back.
+	// It outlasts restarts, until forgetLoss.
 	lost bool
 	// currentVoters is Controller.votersSum, once Raft has started.
 	currentVoters func() string
@@ -78,8 +80,9 @@ type logEndRecord struct {
 // openLogEndRecord reads the record. If there is none and none is expected, any log will do.
 func openLogEndRecord(disk env.Disk, directory metadata.UUID, expected bool) *logEndRecord {
 	r := &logEndRecord{disk: disk, key: metadata.FormatID(directory), currentVoters: func() string { return "" }}
-	end, voters, _ := strings.Cut(env.RuntimeValue(disk, r.key), ",")
-	r.recorded, r.voters = logEnd(end), voters
+	end, rest, _ := strings.Cut(env.RuntimeValue(disk, r.key), ",")
+	voters, lost, _ := strings.Cut(rest, ",")
+	r.recorded, r.voters, r.lost = logEnd(end), voters, strings.TrimSpace(lost) == "true"
 	if end == "" && !expected {
 		r.reset()
 	}
@@ -87,14 +90,15 @@ func openLogEndRecord(disk env.Disk, directory metadata.UUID, expected bool) *lo
 }
 
 // reset makes the record accept any log.
-func (r *logEndRecord) reset() { _ = r.update(func() { r.recorded = logEndAt(0, 0) }) }
+func (r *logEndRecord) reset() { _ = r.update(func() { r.recorded, r.lost = logEndAt(0, 0), false }) }
 
 // update changes the record, and writes it. After an error, the next start finds no record.
 func (r *logEndRecord) update(change func()) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
-	return env.SetRuntimeValue(r.disk, r.key, string(r.recorded)+","+r.voters)
+	// The value never gets shorter, so a process that is killed while it writes leaves no old bytes.
+	return env.SetRuntimeValue(r.disk, r.key, fmt.Sprintf("%s,%s,%5t", r.recorded, r.voters, r.lost))
 }
 
 // distrust makes the log suspect, unless the other voters have cleared it. It reports whether that is new.
@@ -106,14 +110,15 @@ func (r *logEndRecord) distrust() bool {
 	return r.suspect && !was
 }
 
-// takeLoss reports, only once, whether the metadata has gone back.
-func (r *logEndRecord) takeLoss() bool {
+// hasLoss reports whether the metadata has gone back, and no controller is known to have handled that.
+func (r *logEndRecord) hasLoss() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	lost := r.lost
-	r.lost = false
-	return lost
+	return r.lost
 }
+
+// forgetLoss is called when this node has committed its response to the loss, or has registered.
+func (r *logEndRecord) forgetLoss() { _ = r.update(func() { r.lost = false }) }
 
 // stored must be called before the node acknowledges the entries up to end.
 func (r *logEndRecord) stored(end logEnd) {
@@ -223,7 +228,7 @@ func (c *Controller) checkLogEnd(end logEnd) error {
 		if r.end, r.currentVoters = end, c.votersSum; !restricts {
 			r.recorded, r.voters = end, c.votersSum()
 		}
-		r.suspect, r.lost = suspect, restored && c.isOnlyVoter()
+		r.suspect, r.lost = suspect, r.lost || restored && c.isOnlyVoter()
 	})
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		c.cfg.Logger.Warn("recording the end of the metadata log failed: the next start can't tell a restore from a crash", "error", err)

@@ -89,7 +89,7 @@ func (a *active) beginProbation(image *metadata.Image) (held []*pending) {
 	if self := image.Brokers[a.c.cfg.NodeID]; self != nil && self.IncarnationID == a.c.incarnation {
 		return nil
 	}
-	a.probation.until, a.probation.rolledBack = time.Now().Add(a.c.cfg.SessionTimeout), a.c.state.logEnd.takeLoss()
+	a.probation.until, a.probation.rolledBack = time.Now().Add(a.c.cfg.SessionTimeout), a.c.state.logEnd.hasLoss()
 	awaited := map[int32]bool{}
 	for id, broker := range image.Brokers {
 		if !broker.Fenced && id != a.c.cfg.NodeID {
