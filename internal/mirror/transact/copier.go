@@ -131,7 +131,8 @@ func (c *Copier) Translate(p follow.Partition, offset int64) (at int64, ok bool)
 	return c.progress[p].Translate(offset)
 }
 
-// Run copies until ctx is done. It returns ErrTakenOver if another process takes over.
+// Run copies until ctx is done. If another process takes over, Run returns ErrTakenOver when it next
+// has records to write.
 func (c *Copier) Run(ctx context.Context) error {
 	for wait := retryMin; ctx.Err() == nil; {
 		startedAt := time.Now()

@@ -122,11 +122,18 @@ func TestRecordsAreCopiedOnceAndInOrderDespiteKills(t *testing.T) {
 		c, ended, _ := start(t, source, target)
 		await(t, c, from, to)
 
-		// Another process takes over, and the first one stops.
+		// Another process takes over, and the first one stops at its next write.
 		next, _, _ := start(t, source, target)
+		write(t, from, r, 10) // either may copy these
+		await(t, next, from, to)
 		write(t, from, r, 10)
-		if err := <-ended; !errors.Is(err, transact.ErrTakenOver) {
-			t.Errorf("the previous process returned %v, want ErrTakenOver", err)
+		select {
+		case err := <-ended:
+			if !errors.Is(err, transact.ErrTakenOver) {
+				t.Errorf("the previous process returned %v, want ErrTakenOver", err)
+			}
+		case <-time.After(time.Minute):
+			t.Fatal("the previous process still runs")
 		}
 		await(t, next, from, to)
 	})
