@@ -184,8 +184,9 @@ vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL o
 	  grep -q '^govulncheck: fetching vulnerabilities: ' <<<"$$found" || exit $$status; \
 	  echo "vulncheck: nothing was checked, because the database can't be reached"
 
+# The tests of cmd and chaos mostly wait, so they must not be the last to start.
 race: bin/go.work ## run native tests under the race detector
-	$(GO_TEST_SHORT) -timeout 30m -race ./broker/... ./internal/tier/... ./internal/mirror/... ./internal/registry/... ./chaos/... ./linearizability/... ./cmd/...
+	$(GO_TEST_SHORT) -timeout 30m -race ./broker/... ./cmd/... ./chaos/... ./internal/mirror/... ./internal/tier/... ./internal/registry/... ./linearizability/...
 
 # The property test runs with bounds checks, because the emulator needs memory for all address space
 # that was ever reserved.
