@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/base/ports"
 	"odradek/internal/setup"
 )
 
@@ -72,7 +72,7 @@ func onClusters(t *testing.T, test func(t *testing.T, c *cluster)) {
 // passed to `odradek cluster up`.
 func startCluster(t *testing.T, flags ...string) *cluster {
 	t.Helper()
-	c := &cluster{dir: t.TempDir(), port: freePorts(t), flags: flags}
+	c := &cluster{dir: t.TempDir(), port: ports.Block(t), flags: flags}
 	t.Cleanup(func() {
 		if t.Failed() {
 			c.showLogs(t)
@@ -148,27 +148,6 @@ func (c *cluster) showLogs(t *testing.T) {
 		lines := slices.DeleteFunc(slices.Collect(strings.Lines(string(content))), func(line string) bool { return strings.Contains(line, " level=INFO ") })
 		t.Logf("%s ends with:\n%s", filepath.Base(name), strings.Join(lines[max(0, len(lines)-3):], ""))
 	}
-}
-
-// freePorts returns a base port for which three consecutive ports are free at offsets 0, 10 and 20.
-func freePorts(t *testing.T) int {
-	t.Helper()
-	for base := 23092; base < 60000; base += 100 {
-		free := true
-		for _, offset := range []int{0, 1, 2, 10, 11, 12, 20, 21, 22} {
-			listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", base+offset))
-			if err != nil {
-				free = false
-				break
-			}
-			listener.Close()
-		}
-		if free {
-			return base
-		}
-	}
-	t.Fatal("no free ports")
-	return 0
 }
 
 func stderr(err error) []byte {

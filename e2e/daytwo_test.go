@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/internal/base/ports"
 )
 
 // pauseMax is the longest time that a partition may go without an acknowledgement during
@@ -23,8 +25,9 @@ const pauseMax = 2 * time.Second
 // acknowledged record must be stored exactly once and in order.
 func TestDayTwo(t *testing.T) {
 	dir := t.TempDir()
+	port := ports.Block(t) + 1 // The nodes also use the port before it.
 	command := exec.Command("./day-two", dir)
-	command.Env = append(os.Environ(), "ODRADEK="+program, "PORT="+strconv.Itoa(freePorts(t)), "PAUSE=1")
+	command.Env = append(os.Environ(), "ODRADEK="+program, "PORT="+strconv.Itoa(port), "PAUSE=1")
 	command.Stderr = os.Stderr
 	out, err := command.StdoutPipe()
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/base/ports"
 	"odradek/internal/base/testutil"
 )
 
@@ -30,7 +31,7 @@ type node struct {
 // finishes.
 func startNode(t *testing.T, settings ...string) *node {
 	t.Helper()
-	address := fmt.Sprintf("127.0.0.1:%d", freePorts(t))
+	address := ports.Address(t)
 	arguments := []string{"serve", "--data", filepath.Join(t.TempDir(), "data"), "--listen", address}
 	for _, each := range settings {
 		arguments = append(arguments, "--set", each)

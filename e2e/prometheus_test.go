@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/metrics"
+	"odradek/internal/base/ports"
 	"odradek/internal/base/testutil"
 )
 
@@ -167,7 +168,7 @@ func startPrometheus(t *testing.T, targets []string) *prometheus {
 			t.Fatal(err)
 		}
 	}
-	address := fmt.Sprintf("127.0.0.1:%d", freePorts(t))
+	address := ports.Address(t)
 	command := exec.Command("prometheus", "--config.file="+filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address)
 	log, err := os.Create(filepath.Join(dir, "log"))
 	if err != nil {

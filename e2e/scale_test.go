@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/base/ports"
 )
 
 const (
@@ -111,7 +113,7 @@ func timed(t *testing.T, what string, f func()) time.Duration {
 // TestTenThousandPartitions creates 10,000 partitions with one request, produces to each, restarts
 // the node cleanly and consumes all records.
 func TestTenThousandPartitions(t *testing.T) {
-	n := &scaleNode{address: fmt.Sprintf("127.0.0.1:%d", freePorts(t)), dir: filepath.Join(t.TempDir(), "data")}
+	n := &scaleNode{address: ports.Address(t), dir: filepath.Join(t.TempDir(), "data")}
 	n.start(t)
 	t.Cleanup(func() { _ = n.command.Process.Kill() })
 	(&node{n.address, n.command.Process}).await(t)

@@ -5,7 +5,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"odradek/broker/config"
+	"odradek/internal/base/ports"
 	"odradek/internal/base/testutil"
 	"odradek/internal/tier/store"
 	"odradek/internal/tier/store/open"
@@ -41,7 +41,7 @@ func startSeaweed(t *testing.T) *seaweed {
 	// The path of t.TempDir may be too long for a Unix socket.
 	dir, err := os.MkdirTemp("", "weed")
 	testutil.Must(t, err)
-	w := &seaweed{dir: dir, port: freeWeedPorts(t)}
+	w := &seaweed{dir: dir, port: ports.Block(t)}
 	identities := fmt.Sprintf(`{"identities": [{"name": "test", "credentials": [{"accessKey": %q, "secretKey": %q}], "actions": ["Admin", "Read", "Write", "List"]}]}`, accessKey, secretKey)
 	testutil.Must(t, os.WriteFile(filepath.Join(dir, "s3.json"), []byte(identities), 0o600))
 	t.Cleanup(func() {
@@ -74,20 +74,6 @@ func (w *seaweed) awaitVolumes(t *testing.T) {
 	if response.StatusCode != http.StatusOK {
 		t.Fatalf("the request for a volume returned %s, want status 200", response.Status)
 	}
-}
-
-// freeWeedPorts returns the first of enough consecutive free ports. They are below the range of
-// ephemeral ports, so that no connection takes one while the server is down.
-func freeWeedPorts(t *testing.T) int {
-	first := 21300
-	for port := first; port < first+len(weedPorts); port++ {
-		if listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-			listener.Close()
-		} else if first = port + 1; first > 23000 {
-			t.Fatalf("no free ports: %v", err)
-		}
-	}
-	return first
 }
 
 // start starts the server, and waits until it stores objects.

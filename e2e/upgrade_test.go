@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/compat/released"
+	"odradek/internal/base/ports"
 	"odradek/internal/base/testutil"
 )
 
@@ -45,7 +46,7 @@ func TestRollingUpgrade(t *testing.T) {
 
 func rollingUpgrade(t *testing.T, release string) {
 	old := buildRelease(t, release)
-	c := &mixedCluster{dir: t.TempDir(), port: freePorts(t), oldHasACLs: release != oldestRelease}
+	c := &mixedCluster{dir: t.TempDir(), port: ports.Block(t), oldHasACLs: release != oldestRelease}
 	t.Cleanup(func() { c.stopAll(t) })
 	for id := 1; id <= clusterNodes; id++ {
 		c.start(t, id, old)
