@@ -27,6 +27,7 @@ import (
 	"odradek/broker/secure/tlsnet"
 	"odradek/broker/secure/tlstest"
 	"odradek/broker/wire"
+	"odradek/internal/base/ports"
 	"odradek/internal/base/testutil"
 	"odradek/internal/protocol/fetchrpc"
 )
@@ -53,7 +54,7 @@ type tenantNode struct {
 }
 
 func startTenantNode(t *testing.T, kind listenerKind) *tenantNode {
-	n := &tenantNode{t: t, kind: kind, ca: tlstest.New(t), foreignCA: tlstest.New(t), clients: unusedAddress(t), controller: unusedAddress(t)}
+	n := &tenantNode{t: t, kind: kind, ca: tlstest.New(t), foreignCA: tlstest.New(t), clients: ports.Address(t), controller: ports.Address(t)}
 	dir := t.TempDir()
 	write := func(name, content string) string {
 		path := filepath.Join(dir, name)
@@ -102,16 +103,6 @@ func startTenantNode(t *testing.T, kind listenerKind) *tenantNode {
 	}
 	testutil.Must(n.t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "vault", Value: []byte(classified)}).FirstErr())
 	return n
-}
-
-// unusedAddress returns a loopback address that was free a moment ago.
-func unusedAddress(t *testing.T) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().String()
 }
 
 func (n *tenantNode) await(what string, done func() bool) {

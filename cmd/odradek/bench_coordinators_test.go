@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"odradek/internal/base/ports"
 )
 
 // Committed offsets survive a killed or stopped coordinator, and the benchmark reports the time
@@ -15,7 +17,7 @@ func TestBenchFailover(t *testing.T) {
 		t.Skip("runs three nodes")
 	}
 	dir := t.TempDir()
-	r := mustRun(t, "", "cluster", "up", "--nodes", "3", "--dir", dir, "--port", strconv.Itoa(freePortBase(t)))
+	r := mustRun(t, "", "cluster", "up", "--nodes", "3", "--dir", dir, "--port", strconv.Itoa(ports.Block(t)))
 	defer mustRun(t, "", "cluster", "down", "--dir", dir)
 	bootstrap, _ := strings.CutPrefix(r.lastLine(), "ready bootstrap=")
 	command := []string{"bench", "coordinators", "failover", "--bootstrap-server", bootstrap, "--offsets", "100", "--per-group", "10", "--times", "1"}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"odradek/bench"
+	"odradek/internal/base/ports"
 )
 
 // A cluster loses no records under any kind of fault, and the result lists the faults and the
@@ -19,7 +20,7 @@ func TestBenchUnderFaults(t *testing.T) {
 	}
 	dir := t.TempDir()
 	file := func(name string) string { return filepath.Join(dir, name) }
-	at := []string{"cluster", "up", "--slow-disks", "--nodes", "3", "--dir", dir, "--port", strconv.Itoa(freePortBase(t))}
+	at := []string{"cluster", "up", "--slow-disks", "--nodes", "3", "--dir", dir, "--port", strconv.Itoa(ports.Block(t))}
 	r := mustRun(t, "", at...)
 	defer mustRun(t, "", "cluster", "down", "--dir", dir)
 	bootstrap, _ := strings.CutPrefix(r.lastLine(), "ready bootstrap=")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +9,7 @@ import (
 	"testing"
 
 	"odradek/bench/compare"
+	"odradek/internal/base/ports"
 )
 
 func TestBenchPrintsResultsAndRejectsBadFlags(t *testing.T) {
@@ -135,7 +135,7 @@ func TestBenchChecksOutputFilesFirst(t *testing.T) {
 }
 
 func TestBenchAwait(t *testing.T) {
-	address := fmt.Sprintf("127.0.0.1:%d", freePortBase(t))
+	address := ports.Address(t)
 	r := mustRun(t, "", "bench", "await", "--stop", "--bootstrap-server", address, "--", os.Args[0], "serve", "--data", t.TempDir(), "--listen", address)
 	if ms, err := strconv.ParseFloat(r.lastLine(), 64); err != nil || ms <= 0 {
 		t.Errorf("got %q (%v), want a positive number of milliseconds", r.stdout, err)

@@ -2,16 +2,17 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/base/ports"
 	"odradek/internal/base/testutil"
 )
 
@@ -95,18 +96,6 @@ pipelines:
   - {from: checkouts, to: [orders, {topic: provider, id: header.Order-ID}, ledger, journal], guarantees: [at-least-once]}
 `
 
-// unusedFixedPort returns a port that the kernel does not assign to the listeners of other tests.
-func unusedFixedPort(t *testing.T) string {
-	for port := 16400; port < 16500; port++ {
-		if listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-			listener.Close()
-			return fmt.Sprint(port)
-		}
-	}
-	t.Fatal("no free port")
-	return ""
-}
-
 // Each request passes through a topic and an endpoint into files, with SASL and TLS.
 func TestChaosFollowsRequestsIntoSinks(t *testing.T) {
 	plan := shortAppPlan(t, 1, &chaos.App{
@@ -119,7 +108,7 @@ func TestChaosFollowsRequestsIntoSinks(t *testing.T) {
 	source, err := filepath.Abs("testdata/shop")
 	testutil.Must(t, err)
 	file := filepath.Join(t.TempDir(), "services.yaml")
-	port := unusedFixedPort(t)
+	port := strconv.Itoa(ports.Block(t))
 	testutil.Must(t, os.WriteFile(file, fmt.Appendf(nil, shopServices, source, port), 0o644))
 	testutil.Must(t, os.WriteFile(filepath.Join(filepath.Dir(file), "provider.txt"), []byte("https://127.0.0.1:{port:provider}"), 0o644))
 

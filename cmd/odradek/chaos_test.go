@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/base/ports"
 )
 
 // Two concurrent runs with every kind of client pass on a healthy cluster. They delete their own
@@ -19,7 +20,7 @@ func TestChaosPassesOnHealthyExternalCluster(t *testing.T) {
 		t.Skip("runs a node")
 	}
 	dir := t.TempDir()
-	r := mustRun(t, "", "cluster", "up", "--nodes", "1", "--dir", dir, "--port", strconv.Itoa(freePortBase(t)))
+	r := mustRun(t, "", "cluster", "up", "--nodes", "1", "--dir", dir, "--port", strconv.Itoa(ports.Block(t)))
 	defer mustRun(t, "", "cluster", "down", "--dir", dir)
 	bootstrap, _ := strings.CutPrefix(r.lastLine(), "ready bootstrap=")
 	mustRun(t, "", "topic", "--bootstrap-server", bootstrap, "--create", "--topic", "t0", "--partitions", "3")
@@ -66,7 +67,7 @@ func TestChaosPassesOnHealthyExternalCluster(t *testing.T) {
 
 // An unreachable target is an error that names it, not a verdict.
 func TestChaosFailsOnUnreachableTarget(t *testing.T) {
-	address := "127.0.0.1:" + strconv.Itoa(freePortBase(t))
+	address := ports.Address(t)
 	if r := odradek(t, "", "chaos", "--target", address, "--for", "30s"); r.code != 2 || !strings.Contains(r.stderr, address) {
 		t.Errorf("got %+v, want exit code 2 and %q", r, address)
 	}

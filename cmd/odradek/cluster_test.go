@@ -12,27 +12,9 @@ import (
 	"syscall"
 	"testing"
 
+	"odradek/internal/base/ports"
 	"odradek/internal/web/webtest"
 )
-
-// freePortBase returns a base port for a three-node cluster: the three ports from it are free, and
-// so are those 10, 20 and 30 higher.
-func freePortBase(t *testing.T) int {
-	t.Helper()
-next:
-	for base := 21092; base < 30000; base += 50 {
-		for _, offset := range []int{0, 1, 2, 10, 11, 12, 20, 21, 22, 30, 31, 32} {
-			listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", base+offset))
-			if err != nil {
-				continue next
-			}
-			listener.Close()
-		}
-		return base
-	}
-	t.Fatal("no free ports")
-	return 0
-}
 
 var (
 	nodeLine  = regexp.MustCompile(`^node=(\d+) address=127\.0\.0\.1:(\d+) pid=(\d+) web=http://127\.0\.0\.1:\d+$`)
@@ -68,7 +50,7 @@ func clusterUp(t *testing.T, dir string, port, nodes int) (bootstrap string, pid
 
 // A three-node cluster keeps its records through a kill -9, a second up, a down and a third up.
 func TestLocalClusterSurvivesKillAndRestart(t *testing.T) {
-	dir, port := t.TempDir(), freePortBase(t)
+	dir, port := t.TempDir(), ports.Block(t)
 	bootstrap, pids := clusterUp(t, dir, port, 3)
 	t.Cleanup(func() {
 		mustRun(t, "", "cluster", "down", "--dir", dir)
@@ -122,7 +104,7 @@ func TestLocalClusterSurvivesKillAndRestart(t *testing.T) {
 
 // If a port is in use, `cluster up` reports it and stops the nodes that it started.
 func TestClusterUpStopsNodesOnFailure(t *testing.T) {
-	dir, port := t.TempDir(), freePortBase(t)
+	dir, port := t.TempDir(), ports.Block(t)
 	taken, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+2))
 	if err != nil {
 		t.Fatal(err)

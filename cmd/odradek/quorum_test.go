@@ -3,13 +3,15 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"odradek/internal/base/ports"
 )
 
 // Voters can be removed, added and replaced, and repeating a change succeeds, as it must after an
 // interruption.
 func TestVoterChangesCanBeRepeated(t *testing.T) {
 	dir := t.TempDir()
-	bootstrap, _ := clusterUp(t, dir, freePortBase(t), 3)
+	bootstrap, _ := clusterUp(t, dir, ports.Block(t), 3)
 	t.Cleanup(func() { mustRun(t, "", "cluster", "down", "--dir", dir) })
 	run := func(arguments string) result {
 		return odradek(t, "", append(strings.Fields("quorum "+arguments), "--bootstrap-server", bootstrap)...)

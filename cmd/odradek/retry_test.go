@@ -12,13 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"odradek/internal/base/ports"
 	"odradek/internal/base/testutil"
 )
 
 // Commands wait for a cluster that is not ready, report why, and finally fail with an error that
 // names the cause.
 func TestCommandsReportWhyTheyWait(t *testing.T) {
-	dir, port := t.TempDir(), freePortBase(t)
+	dir, port := t.TempDir(), ports.Block(t)
 	bootstrap, pids := clusterUp(t, dir, port, 3)
 	t.Cleanup(func() { mustRun(t, "", "cluster", "down", "--dir", dir) })
 	at := []string{"--bootstrap-server", bootstrap}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/internal/base/ports"
 	"odradek/internal/base/testutil"
 )
 
@@ -57,7 +58,7 @@ func TestRecoveryRunbook(t *testing.T) {
 
 // newDrill starts a cluster whose topic "orders" has 100 records on all nodes.
 func newDrill(t *testing.T, section string) *drill {
-	d := &drill{t: t, dir: t.TempDir(), port: freePortBase(t), running: map[int]*process{}, section: section}
+	d := &drill{t: t, dir: t.TempDir(), port: ports.Block(t), running: map[int]*process{}, section: section}
 	for _, paragraph := range strings.Split(section, "\n\n") {
 		if strings.HasPrefix(paragraph, "    ") {
 			d.blocks = append(d.blocks, strings.Split(strings.ReplaceAll(strings.TrimSpace(paragraph), "\n    ", "\n"), "\n"))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"odradek/broker/secure/tlstest"
+	"odradek/internal/base/ports"
 	"odradek/internal/cli/remote"
 )
 
@@ -20,7 +21,7 @@ import (
 // directory of its clients' files.
 func startSecureCluster(t *testing.T, settings ...string) (address, clients string) {
 	t.Helper()
-	dir, port := t.TempDir(), freePortBase(t)
+	dir, port := t.TempDir(), ports.Block(t)
 	r := mustRun(t, "", append([]string{"cluster", "up", "--secure", "--nodes", "1", "--dir", dir, "--port", strconv.Itoa(port)}, settings...)...)
 	t.Cleanup(func() { mustRun(t, "", "cluster", "down", "--dir", dir) })
 	address = "127.0.0.1:" + strconv.Itoa(port)
@@ -236,7 +237,7 @@ func TestSecurityTutorialWorks(t *testing.T) {
 	if err := os.Symlink(os.Args[0], filepath.Join(bin, "odradek")); err != nil {
 		t.Fatal(err)
 	}
-	text := strings.NewReplacer("/tmp/secured", dir, "cluster up", fmt.Sprintf("cluster up --port %d", freePortBase(t))).Replace(strings.Join(script, "\n"))
+	text := strings.NewReplacer("/tmp/secured", dir, "cluster up", fmt.Sprintf("cluster up --port %d", ports.Block(t))).Replace(strings.Join(script, "\n"))
 	if _, err := exec.LookPath("kcat"); err != nil {
 		text = regexp.MustCompile(`(?m)^kcat -F (\S+)\.conf .*$`).ReplaceAllString(text, "odradek consume --command-config $1.properties --topic greetings --from-beginning --max-messages 1")
 	}
