@@ -26,9 +26,21 @@ func (a *appRun) placeholders(name, address string) external.Placeholders {
 	}
 }
 
+// fixedAddresses returns the loopback addresses at which the user expects to reach the brokers.
+func (o *AppOptions) fixedAddresses() (addresses []string) {
+	for _, address := range o.External.Addresses {
+		addresses = append(addresses, "127.0.0.1:"+external.Port(address))
+	}
+	if o.Port != 0 {
+		addresses = append(addresses, "127.0.0.1:"+strconv.Itoa(o.Port))
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
+}
+
 // addRelays puts a relay in front of everything that an {address:NAME} names, and one in front of the
-// brokers for each of the cluster's fixed addresses, and for port unless it is 0.
-func (a *appRun) addRelays(port int) error {
+// brokers for each of the cluster's fixed addresses.
+func (a *appRun) addRelays() error {
 	add := func(r *relay) error {
 		r.links, r.owner, a.relays = a.cluster.links, a.cluster.owner, append(a.relays, r)
 		return r.listen()
@@ -55,16 +67,8 @@ func (a *appRun) addRelays(port int) error {
 		}
 		a.addresses[name] = r.address
 	}
-	var ports []string
-	for _, address := range a.external.Addresses {
-		ports = append(ports, external.Port(address))
-	}
-	if port != 0 {
-		ports = append(ports, strconv.Itoa(port))
-	}
-	slices.Sort(ports)
-	for _, port := range slices.Compact(ports) {
-		if err := add(toBrokers("127.0.0.1:" + port)); err != nil {
+	for _, address := range a.fixedAddresses {
+		if err := add(toBrokers(address)); err != nil {
 			return fmt.Errorf("a fixed address of the cluster is not available: %w", err)
 		}
 	}

@@ -73,6 +73,7 @@ type appRun struct {
 	// By name, backends holds where dependencies and endpoints listen, and addresses the values of
 	// {address:NAME}. Both are complete before any command runs.
 	backends, addresses map[string]string
+	fixedAddresses      []string // see AppOptions.fixedAddresses
 
 	// registry is held while a process or connection exists that owner cannot identify yet.
 	registry   sync.Mutex
@@ -101,6 +102,7 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 		programs: options.Programs, external: options.External, onEvent: options.OnEvent, tap: newTap(&plan, options.External.Login != nil),
 		hasRegistry: options.Programs.usesRegistry(plan.App, options.External), serde: options.Serde,
 		backends: map[string]string{}, addresses: map[string]string{}, inputPorts: map[[2]int]bool{},
+		fixedAddresses: options.fixedAddresses(),
 	}
 	a.run = &run{plan: plan, app: a, options: Options{Plan: plan, Program: options.Broker, Dir: dir}}
 	if a.external.Login != nil {
@@ -114,7 +116,7 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 		options.OnFault(step)
 	}
 	began := time.Now()
-	if err := a.execute(ctx, options.Port); err != nil {
+	if err := a.execute(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
 	a.check()
@@ -123,7 +125,7 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 }
 
 // execute starts the cluster, runs the app on it, and stops everything.
-func (a *appRun) execute(ctx context.Context, port int) (err error) {
+func (a *appRun) execute(ctx context.Context) (err error) {
 	if a.watchdog, err = startWatchdog(); err != nil {
 		return err
 	}
@@ -138,6 +140,7 @@ func (a *appRun) execute(ctx context.Context, port int) (err error) {
 		return err
 	}
 	runner, err := a.prepare()
+	defer func() { err = errors.Join(err, a.cluster.close()) }()
 	if err != nil {
 		return err
 	}
@@ -154,7 +157,7 @@ func (a *appRun) execute(ctx context.Context, port int) (err error) {
 	if err := errors.Join(a.addMachines(), a.addSinks(ctx)); err != nil {
 		return err
 	}
-	if err := a.addRelays(port); err != nil {
+	if err := a.addRelays(); err != nil {
 		return err
 	}
 	if err := a.copyFiles(); err != nil {
@@ -210,7 +213,7 @@ func (a *appRun) clientNames() []string {
 // starts nothing.
 func (a *appRun) addMachines() error {
 	prepare := func(name string) (address string, values external.Placeholders, err error) {
-		if address, err = freeAddress(); err != nil {
+		if address, err = a.cluster.ports.Address(); err != nil {
 			return "", values, err
 		}
 		values = a.placeholders(name, address)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/base/ports"
 )
 
 // Kinds lists the kinds of fault that real processes support, with network namespaces (onHosts) or
@@ -38,8 +39,9 @@ type cluster struct {
 	links     *links
 	hosts     *hosts // nil if the nodes have no network namespaces
 	watch     *watch
-	bootstrap []string // bootstrap addresses for clients
-	app       *appRun  // nil unless the clients are a user's program
+	ports     ports.Lease // for all listeners that are bound later, or again after a restart
+	bootstrap []string    // bootstrap addresses for clients
+	app       *appRun     // nil unless the clients are a user's program
 }
 
 // newCluster prepares a cluster's addresses, arguments, and relays or namespaces, but starts
@@ -53,6 +55,7 @@ func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(st
 	var guard *watchdog
 	if app != nil {
 		guard, c.links.named = app.watchdog, app.clientNames()
+		c.ports.Exclude = app.fixedAddresses
 	}
 	if o.Hosts {
 		var err error
@@ -69,7 +72,7 @@ func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(st
 		}
 		if app != nil && app.hasRegistry {
 			var err error
-			if n.registry, err = freeAddress(); err != nil {
+			if n.registry, err = c.ports.Address(); err != nil {
 				return c, err
 			}
 		}
@@ -93,10 +96,14 @@ func (c *cluster) listener(n *node, l *listener, port int) (err error) {
 		l.advertised = l.bound
 		return nil
 	}
-	if l.bound, err = freeAddress(); err != nil {
+	if l.bound, err = c.ports.Address(); err != nil {
 		return err
 	}
 	r := &relay{links: c.links, route: func() (int, string) { return n.number, l.bound }, owner: c.owner}
+	// The relay closes its listener while the node is down, so its port needs a lease too.
+	if r.address, err = c.ports.Address(); err != nil {
+		return err
+	}
 	if l == &n.listeners[forClients] {
 		r.observe = c.observe
 		if c.app != nil {
@@ -112,19 +119,11 @@ func (c *cluster) listener(n *node, l *listener, port int) (err error) {
 
 // close releases the cluster's network resources. Its processes must have exited.
 func (c *cluster) close() error {
+	c.ports.Release()
 	if c.hosts == nil {
 		return nil
 	}
 	return c.hosts.close()
-}
-
-// freeAddress returns a loopback address with an unused port.
-func freeAddress() (string, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return listener.Addr().String(), listener.Close()
 }
 
 // arguments returns a node's command line: the plan's settings for a start at the given time, and

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/base/ports"
 )
 
 // relayFixture is an echo server behind the relay of node 1 of 3. Its callers count as node 2.
@@ -54,7 +55,7 @@ func newRelayFixture(t *testing.T) *relayFixture {
 		}
 	}()
 	h := &relayFixture{t: t, links: newLinks(3, rand.New(rand.NewPCG(1, 1)))}
-	h.relay = &relay{links: h.links, route: func() (int, string) { return 1, server.Addr().String() }, owner: func(int, int) int { return int(h.caller.Load()) }}
+	h.relay = &relay{links: h.links, address: ports.Address(t), route: func() (int, string) { return 1, server.Addr().String() }, owner: func(int, int) int { return int(h.caller.Load()) }}
 	h.caller.Store(2)
 	if err := h.relay.listen(); err != nil {
 		t.Fatal(err)
