@@ -6,6 +6,7 @@ import (
 )
 
 func TestACLCommands(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--set", "super.users=User:ANONYMOUS",
 		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
 	defer s.stop(t)

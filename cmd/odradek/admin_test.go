@@ -11,6 +11,7 @@ import (
 )
 
 func TestConfigCommands(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0")
 	defer s.stop(t)
 	at := []string{"--bootstrap-server", s.address}
@@ -52,6 +53,7 @@ func TestConfigCommands(t *testing.T) {
 // TestQuotaCommands sets and shows quotas with the flags of kafka-configs, where each name belongs
 // to the entity type at the same position.
 func TestQuotaCommands(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0")
 	defer s.stop(t)
 	config := func(arguments string) string {
@@ -76,6 +78,7 @@ func TestQuotaCommands(t *testing.T) {
 }
 
 func TestReassignReportsInvalidMoves(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0")
 	defer s.stop(t)
 	at := []string{"--bootstrap-server", s.address}
@@ -120,6 +123,7 @@ func TestReassignReportsInvalidMoves(t *testing.T) {
 }
 
 func TestGroupOffsetsAreDescribedAndReset(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0")
 	defer s.stop(t)
 	at := []string{"--bootstrap-server", s.address}

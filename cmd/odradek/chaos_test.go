@@ -67,6 +67,7 @@ func TestChaosPassesOnHealthyExternalCluster(t *testing.T) {
 
 // An unreachable target is an error that names it, not a verdict.
 func TestChaosFailsOnUnreachableTarget(t *testing.T) {
+	t.Parallel()
 	address := ports.Address(t)
 	if r := odradek(t, "", "chaos", "--target", address, "--for", "30s"); r.code != 2 || !strings.Contains(r.stderr, address) {
 		t.Errorf("got %+v, want exit code 2 and %q", r, address)

@@ -11,6 +11,7 @@ import (
 // TestClusterNodeCommands runs the node commands on a single-node cluster, where no replica can be
 // moved.
 func TestClusterNodeCommands(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0")
 	defer s.stop(t)
 	at := []string{"--bootstrap-server", s.address}

@@ -50,6 +50,7 @@ func clusterUp(t *testing.T, dir string, port, nodes int) (bootstrap string, pid
 
 // A three-node cluster keeps its records through a kill -9, a second up, a down and a third up.
 func TestLocalClusterSurvivesKillAndRestart(t *testing.T) {
+	t.Parallel()
 	dir, port := t.TempDir(), ports.Block(t)
 	bootstrap, pids := clusterUp(t, dir, port, 3)
 	t.Cleanup(func() {
@@ -71,6 +72,7 @@ func TestLocalClusterSurvivesKillAndRestart(t *testing.T) {
 	}
 	for i := range 3 {
 		url := fmt.Sprintf("http://127.0.0.1:%d/subjects", port+30+i)
+		awaitRegistry(t, url)
 		if status, resp := webtest.Do(t, http.DefaultClient, "GET", url, ""); status != http.StatusOK {
 			t.Errorf("GET %s: got %d %s, want 200", url, status, resp)
 		}

@@ -7,6 +7,7 @@ import (
 
 // TestFinalizeUpgrade raises a cluster from metadata.version 4.2 to the newest level.
 func TestFinalizeUpgrade(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--set", "initial.metadata.version=4.2", "--set", "super.users=User:ANONYMOUS",
 		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
 	defer s.stop(t)

@@ -22,6 +22,7 @@ import (
 // TestMetricsAndCommandsAgreeOnLag compares the metrics, group --describe, and the computation for
 // many groups that doctor and the console use.
 func TestMetricsAndCommandsAgreeOnLag(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 	defer cancel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--metrics", ":0", "--log-format", "json",

@@ -85,6 +85,7 @@ func TestGroupCommand(t *testing.T) {
 
 // TestStreamsGroup describes an application with one thread, which reads both partitions of a topic.
 func TestStreamsGroup(t *testing.T) {
+	t.Parallel()
 	c := brokertest.Start(t, brokertest.Topic("t", 2))
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MaxVersions(nil))
 	if err != nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 
 // TestMirrorCommands moves a topic from one cluster to another and back.
 func TestMirrorCommands(t *testing.T) {
+	t.Parallel()
 	a, b := brokertest.Start(t, brokertest.Topic("orders", 2)), brokertest.Start(t, brokertest.Nodes(2))
 	at := func(c *brokertest.Cluster) string { return strings.Join(c.Bootstrap(), ",") }
 	from, to := at(a), at(b)
@@ -28,7 +30,7 @@ func TestMirrorCommands(t *testing.T) {
 	}
 	consume := func(from string, wants ...string) {
 		t.Helper()
-		expect(mustRun(t, "", "consume", "--topic", "orders", "--from-beginning", "--timeout-ms", "1000", "--bootstrap-server", from), wants...)
+		expect(mustRun(t, "", "consume", "--topic", "orders", "--from-beginning", "--max-messages", strconv.Itoa(len(wants)), "--bootstrap-server", from), wants...)
 	}
 	produce(from, "one\ntwo\n")
 	if r := odradek(t, "", "mirror", "--from", from, "--to", from, "--once"); r.code == 0 || !strings.Contains(r.stderr, "the same cluster") {

@@ -28,6 +28,8 @@ func TestMain(m *testing.M) {
 	}
 	os.Setenv(asProgram, "1")
 	os.Setenv(remote.ConfigVariable, "") // Ignore the user's own client configuration.
+	// By default, the race detector delays each successful exit of a child by a second.
+	os.Setenv("GORACE", "atexit_sleep_ms=0 "+os.Getenv("GORACE"))
 	os.Exit(m.Run())
 }
 

@@ -68,13 +68,19 @@ func TestReassignAndRollBack(t *testing.T) {
 
 // TestReassignBetweenDirectories moves a replica to the other directory of its broker.
 func TestReassignBetweenDirectories(t *testing.T) {
+	t.Parallel()
 	one, two := t.TempDir(), t.TempDir()
 	s := startServer(t, "--set", "log.dirs="+one+","+two, "--listen", "127.0.0.1:0")
 	defer s.stop(t)
 	at := func(line string) []string { return append(strings.Fields(line), "--bootstrap-server", s.address) }
 	execute(t, "", at("topic --create --topic t --partitions 1")...)
+	hasReplica := func(dir string) bool {
+		_, err := os.Stat(filepath.Join(dir, "t-0"))
+		return err == nil
+	}
+	testutil.Eventually(t, "the replica's directory", func() bool { return hasReplica(one) || hasReplica(two) })
 	target := one
-	if _, err := os.Stat(filepath.Join(one, "t-0")); err == nil {
+	if hasReplica(one) {
 		target = two
 	}
 	file := filepath.Join(t.TempDir(), "moves.json")

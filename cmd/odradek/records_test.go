@@ -8,6 +8,7 @@ import (
 )
 
 func TestProduceAndConsume(t *testing.T) {
+	t.Parallel()
 	c := brokertest.Start(t, brokertest.Topic("t", 2), brokertest.Topic("copy", 2), brokertest.Topic("small", 1))
 	const all = " --from-beginning --max-messages "
 	binary := `{"partition":1,"timestamp":1767225600000,"headers":[{"key":"h","value":{"base64":"/w=="}},{"key":"n","value":null}],"key":"k<\u0007","value":{"base64":"AP8="}}` + "\n"

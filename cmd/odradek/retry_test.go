@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -94,12 +95,15 @@ func interrupt(t *testing.T, command *exec.Cmd, stderr io.Reader, want string) {
 }
 
 func TestProduceReportsAcknowledgedLines(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0")
 	defer s.stop(t)
 	at := []string{"--bootstrap-server", s.address, "--topic", "t"}
 	mustRun(t, "", append(at, "topic", "--create", "--partitions", "1")...)
-	count := func() int {
-		return strings.Count(mustRun(t, "", append(at, "consume", "--from-beginning", "--timeout-ms", "500")...).stdout, "\n")
+	count := func() (end int) {
+		_, err := fmt.Sscanf(mustRun(t, "", append(at, "offsets")...).stdout, "t:0:%d", &end)
+		testutil.Must(t, err)
+		return end
 	}
 	good := strings.Repeat("k:v\n", 1000)
 	if r := odradek(t, good+"bad\n"+good, append(at, "produce", "--key-separator", ":")...); r.code != 2 || !strings.Contains(r.stderr, "line 1001: missing key separator") || !strings.Contains(r.stderr, "acknowledged: 1000 of 1000") {
@@ -128,7 +132,7 @@ func TestProduceReportsAcknowledgedLines(t *testing.T) {
 		return count() == 1001
 	})
 	interrupt(t, command, stderr, "interrupted; lines acknowledged: 1 of 1")
-	if r := mustRun(t, "", append(at, "consume", "--from-beginning", "--timeout-ms", "500")...); !strings.HasSuffix(r.stdout, "v\none more\n") {
+	if r := mustRun(t, "", append(at, "consume", "--from-beginning", "--max-messages", strconv.Itoa(count()))...); !strings.HasSuffix(r.stdout, "v\none more\n") {
 		t.Errorf("got %+v, want the suffix %q", r, "v\none more\n")
 	}
 }

@@ -43,6 +43,7 @@ func TestRecoveryRunbook(t *testing.T) {
 	for _, section := range strings.Split(string(page), "\n## ")[1:] {
 		title, _, _ := strings.Cut(section, "\n")
 		t.Run(title, func(t *testing.T) {
+			t.Parallel()
 			disaster := disasters[title]
 			if disaster == nil {
 				t.Fatal("the section has no entry in disasters")

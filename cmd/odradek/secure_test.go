@@ -33,6 +33,7 @@ func startSecureCluster(t *testing.T, settings ...string) (address, clients stri
 
 // TestUserCommands sets a user's password in every supported way, and authenticates with it.
 func TestUserCommands(t *testing.T) {
+	t.Parallel()
 	_, clients := startSecureCluster(t)
 	admin := filepath.Join(clients, "admin.properties")
 	user := func(input string, arguments ...string) result {
@@ -216,6 +217,7 @@ func serveCertificate(t *testing.T, identity tlstest.Identity) string {
 
 // The tutorial in docs/security.md runs in a shell and prints the documented output.
 func TestSecurityTutorialWorks(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile(docs + "/security.md")
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 // TestServeConsole loads a node's console and reads a record through its API.
 func TestServeConsole(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--metrics", ":0", "--console", "--log-format", "json")
 	defer s.stop(t)
 	mustRun(t, "", "--bootstrap-server", s.address, "topic", "--create", "--topic", "a")

@@ -16,6 +16,7 @@ import (
 
 // A node runs the mirrors of mirror.files by itself.
 func TestServeMirror(t *testing.T) {
+	t.Parallel()
 	source := brokertest.Start(t, brokertest.Topic("orders", 1), brokertest.Topic("others", 1))
 	from := strings.Join(source.Bootstrap(), ",")
 	mustRun(t, numberedLines(0, 10), "produce", "--topic", "orders", "--bootstrap-server", from)

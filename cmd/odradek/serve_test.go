@@ -135,6 +135,7 @@ func TestProfileIsWrittenWhenTheBrokerStops(t *testing.T) {
 // The output of `odradek topic` matches kafka-topics, and commands report missing topics and
 // partitions.
 func TestTopicOutputAndErrors(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--set", "num.partitions=3")
 	defer s.stop(t)
 	at := []string{"--bootstrap-server", s.address}
@@ -188,6 +189,7 @@ func TestTopicOutputAndErrors(t *testing.T) {
 
 // Keys are preserved from produce to consume, and an interrupt stops a consumer cleanly.
 func TestKeysArePreservedAndConsumeStopsOnInterrupt(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0")
 	defer s.stop(t)
 	at := []string{"--bootstrap-server", s.address, "--topic", "keyed"}

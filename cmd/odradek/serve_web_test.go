@@ -19,6 +19,7 @@ import (
 // TestServeMetrics checks a node's metrics, health checks and JSON log, and changes a log level at
 // run time.
 func TestServeMetrics(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--metrics", ":0", "--log-format", "json")
 	at := []string{"--bootstrap-server", s.address, "config", "--entity-type", "broker-loggers", "--entity-name", "1"}
 	mustRun(t, "", append(at, "--alter", "--add-config", "replica=DEBUG")...)
@@ -66,6 +67,16 @@ func (s *serverProcess) metrics(t *testing.T) string {
 	return found[1]
 }
 
+// awaitRegistry waits until the schema registry at url has started, which is only after the
+// node serves Kafka clients.
+func awaitRegistry(t *testing.T, url string) {
+	t.Helper()
+	testutil.Eventually(t, "the registry at "+url+" to start", func() bool {
+		status, _ := webtest.Do(t, http.DefaultClient, "GET", url, "")
+		return status != http.StatusServiceUnavailable
+	})
+}
+
 // checkValidation produces to a topic with schema validation. Only schema ID 1 is registered.
 func checkValidation(t *testing.T, address string) {
 	t.Helper()
@@ -93,6 +104,7 @@ func checkValidation(t *testing.T, address string) {
 
 // TestServeRegistry registers a schema by HTTP, and finds it again after a restart.
 func TestServeRegistry(t *testing.T) {
+	t.Parallel()
 	data := t.TempDir()
 	start := func() (*serverProcess, string) {
 		s := startServer(t, "--data", data, "--listen", "127.0.0.1:0", "--metrics", ":0", "--schema-registry", "--log-format", "json")

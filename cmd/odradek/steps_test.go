@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -13,12 +14,31 @@ import (
 	"odradek/internal/cli"
 )
 
+// lockedBuffer is safe for concurrent use, like the standard streams. A command reports a slow broker
+// from a timer's goroutine.
+type lockedBuffer struct {
+	mu     sync.Mutex
+	buffer bytes.Buffer
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.buffer.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.buffer.String()
+}
+
 // execute runs a command in this process, which is faster than starting a new one.
 func execute(t *testing.T, input string, arguments ...string) result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 	defer cancel()
-	var stdout, stderr bytes.Buffer
+	var stdout, stderr lockedBuffer
 	command := root()
 	command.SetArgs(arguments)
 	command.SetIn(strings.NewReader(input))

@@ -24,6 +24,7 @@ import (
 
 // TestOAuthBearer connects with a token from a file, and with one issued for client credentials.
 func TestOAuthBearer(t *testing.T) {
+	t.Parallel()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -79,6 +80,7 @@ func TestOAuthBearer(t *testing.T) {
 
 // TestDelegationToken authenticates with a delegation token, configured as for Kafka's clients.
 func TestDelegationToken(t *testing.T) {
+	t.Parallel()
 	address, clients := startSecureCluster(t, "--set", "delegation.token.secret.key=secret")
 	admin := filepath.Join(clients, "admin.properties")
 	cluster, err := remote.Open(admin, []string{address}, io.Discard)

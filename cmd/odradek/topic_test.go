@@ -37,7 +37,7 @@ func TestTopicCommand(t *testing.T) {
 		Partitions map[string]struct{ Leader int32 }
 		Configs    map[string]string
 	}
-	r := step{line: "topic --describe --topic a-b --output json", want: `"Partition":1`}.run(t, c)
+	r := step{line: "topic --describe --topic a-b --output json", want: `"Partition":1 … compact,delete`}.run(t, c)
 	if err := json.Unmarshal([]byte(r.stdout), &topics); err != nil || len(topics) != 1 || topics[0].Partitions["1"].Leader != 2 || topics[0].Configs["cleanup.policy"] != "compact,delete" {
 		t.Fatalf("JSON output: got %+v and error %v, want one compacted topic whose partition 1 has leader 2: %s", topics, err, r.stdout)
 	}

@@ -79,6 +79,7 @@ func TestTransactionsCommand(t *testing.T) {
 }
 
 func TestOffsetsAndElections(t *testing.T) {
+	t.Parallel()
 	c := brokertest.Start(t, brokertest.Topic("t", 3), brokertest.Topic("u", 1))
 	file := func(content string) string {
 		name := filepath.Join(t.TempDir(), "file.json")
