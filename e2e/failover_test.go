@@ -236,7 +236,7 @@ func createTopicLedBy(t *testing.T, c *cluster, name string, node int32) string 
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
 	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Partition: 0, Replicas: replicas}}
 	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis, req.Topics = 10000, append(req.Topics, topic)
+	req.TimeoutMillis, req.Topics = int32(eventTimeout.Milliseconds()), append(req.Topics, topic)
 	resp, err := req.RequestWith(t.Context(), client(t, c))
 	if err == nil {
 		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
@@ -244,6 +244,7 @@ func createTopicLedBy(t *testing.T, c *cluster, name string, node int32) string 
 	if err != nil {
 		t.Fatal(err)
 	}
+	awaitTopic(t, c, name)
 	return name
 }
 

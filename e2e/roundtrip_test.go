@@ -13,7 +13,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/base/testutil"
 )
 
 const roundTripPartitions = 3
@@ -80,7 +84,25 @@ func createTopic(t *testing.T, c *cluster, name string, partitions int32) string
 	if _, err := kadm.NewClient(client(t, c)).CreateTopic(t.Context(), partitions, 3, nil, name); err != nil {
 		t.Fatal(err)
 	}
+	awaitTopic(t, c, name)
 	return name
+}
+
+// awaitTopic waits until every node has a new topic in its metadata. A producer fails its records
+// after a few responses that the topic is unknown.
+func awaitTopic(t *testing.T, c *cluster, name string) {
+	t.Helper()
+	cl, req := client(t, c), kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
+	for id := 1; id <= clusterNodes; id++ {
+		testutil.RetryWithin(t, eventTimeout, fmt.Sprintf("node %d to know topic %s", id, name), func() error {
+			resp, err := req.RequestWith(t.Context(), cl.Broker(id))
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		})
+	}
 }
 
 // kcatProduce produces the input and waits for kcat to exit, which it does once every record is

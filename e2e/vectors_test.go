@@ -15,7 +15,8 @@ import (
 // the recorded ones. The unit tests do this with in-memory handlers; this test uses a real process
 // over TCP.
 func TestVectors(t *testing.T) {
-	node := startNode(t, "min.insync.replicas=1", "share.coordinator.state.topic.min.isr=1")
+	// The scripts create dozens of groups in turn, and each would wait three seconds by default.
+	node := startNode(t, "min.insync.replicas=1", "share.coordinator.state.topic.min.isr=1", "group.initial.rebalance.delay.ms=0")
 	dial := func(ctx context.Context) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", node.address)
 	}
