@@ -5,9 +5,9 @@ import (
 	"context"
 	"log/slog"
 	"net"
-	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
@@ -55,6 +55,8 @@ func (n *countingNet) TryWriter(conn net.Conn) func(p []byte) (int, error) {
 	}
 }
 
+// startCounted returns a connection whose writer goroutine is idle. A writer that is still starting
+// sends any response that it finds in the queue. It needs a synctest bubble.
 func startCounted(t *testing.T, handler Handler) (*countingNet, *client) {
 	t.Helper()
 	network := &countingNet{Net: memenv.NewNet()}
@@ -64,11 +66,17 @@ func startCounted(t *testing.T, handler Handler) (*countingNet, *client) {
 	}
 	s.Start()
 	t.Cleanup(func() { s.Close() })
-	return network, dial(t, network.Net)
+	c := dial(t, network.Net)
+	synctest.Wait()
+	return network, c
 }
 
 // A response that is ready when the handler returns costs one system call and wakes no goroutine.
 func TestReaderSendsImmediateResponses(t *testing.T) {
+	synctest.Test(t, testReaderSendsImmediateResponses)
+}
+
+func testReaderSendsImmediateResponses(t *testing.T) {
 	network, c := startCounted(t, echo)
 	const requests = 50
 	for i := range int32(requests) {
@@ -83,6 +91,10 @@ func TestReaderSendsImmediateResponses(t *testing.T) {
 // The reader combines the responses to produce requests that arrive together. A later request that
 // blocks does not delay them.
 func TestProduceResponsesShareOneWrite(t *testing.T) {
+	synctest.Test(t, testProduceResponsesShareOneWrite)
+}
+
+func testProduceResponsesShareOneWrite(t *testing.T) {
 	release := make(chan struct{})
 	network, c := startCounted(t, handlerFunc(func(_ context.Context, call *Call) {
 		if call.Header.Key == kmsg.Heartbeat.Int16() {
@@ -91,6 +103,7 @@ func TestProduceResponsesShareOneWrite(t *testing.T) {
 		call.Reply(empty(call))
 	}))
 	c.send(heartbeat(1)) // its handler waits while all the rest arrives
+	synctest.Wait()
 	var rest []byte
 	const produces = 20
 	for i := range int32(produces) {
@@ -111,6 +124,10 @@ func TestProduceResponsesShareOneWrite(t *testing.T) {
 
 // The writer sends a response that is completed after the handler has returned.
 func TestWriterSendsDeferredResponses(t *testing.T) {
+	synctest.Test(t, testWriterSendsDeferredResponses)
+}
+
+func testWriterSendsDeferredResponses(t *testing.T) {
 	calls := make(chan *Call, 1)
 	network, c := startCounted(t, handlerFunc(func(_ context.Context, call *Call) { calls <- call }))
 	for i := range int32(10) {
@@ -130,6 +147,10 @@ func TestWriterSendsDeferredResponses(t *testing.T) {
 
 // The remainder of a partial non-blocking write is sent, in order.
 func TestWriterFinishesPartialWrite(t *testing.T) {
+	synctest.Test(t, testWriterFinishesPartialWrite)
+}
+
+func testWriterFinishesPartialWrite(t *testing.T) {
 	content := bytes.Repeat([]byte("0123456789abcde"), 1000) // below the sendfile threshold
 	network, c := startCounted(t, handlerFunc(func(_ context.Context, call *Call) {
 		slices := make([]wire.Slice, 15) // 225 KB, more than the connection buffers
@@ -141,8 +162,8 @@ func TestWriterFinishesPartialWrite(t *testing.T) {
 	const requests = 60
 	for i := range int32(requests) {
 		c.send(fetch(i)) // the client does not read yet
-		for i == 0 && network.tries.Load() == 0 {
-			runtime.Gosched()
+		if i == 0 {
+			synctest.Wait() // the reader sends a response only if no further request has arrived
 		}
 	}
 	for i := range requests {

@@ -50,9 +50,9 @@ func TestNoReplyAndDisconnect(t *testing.T) {
 		}
 	})})
 	c := dial(t, network)
-	for i := range int32(5) {
-		c.send(heartbeat(i + 1))
-	}
+	// A request that arrived after the Disconnect would reset the connection, and discard the
+	// unread responses.
+	c.send(slices.Concat(heartbeat(1), heartbeat(2), heartbeat(3), heartbeat(4), heartbeat(5)))
 	c.expect(1, 3)
 	c.expectClosed()
 }
