@@ -44,6 +44,7 @@ type machine struct {
 	site     *site
 	id       int
 	host     string
+	network  env.Net
 	disk     *memenv.Disk
 	origin   int // the FileOrigin of the metadata directory; other files have none
 	settings map[string]string
@@ -95,7 +96,7 @@ func (s *site) nameVoters(prefix string, ids ...int) {
 
 // add returns a new machine with an empty disk for a node with some roles.
 func (s *site) add(id int, roles string) *machine {
-	m := &machine{site: s, id: id, host: fmt.Sprint("node", id), disk: memenv.NewDisk(), settings: map[string]string{"process.roles": roles}}
+	m := &machine{site: s, id: id, host: fmt.Sprint("node", id), network: s.network, disk: memenv.NewDisk(), settings: map[string]string{"process.roles": roles}}
 	s.machines = append(s.machines, m)
 	return m
 }
@@ -195,7 +196,7 @@ func (m *machine) tryStart() (err error) {
 	m.failure = nil
 	m.mu.Unlock()
 	m.broker, err = Start(Options{
-		Env: env.Env{Net: m.site.network, Disk: diskWithOrigin{m.disk, m.origin}}, Store: m.site.store, Static: static, Logger: slog.New(slog.NewTextHandler(m, nil)), PanicIsFatal: true,
+		Env: env.Env{Net: m.network, Disk: diskWithOrigin{m.disk, m.origin}}, Store: m.site.store, Static: static, Logger: slog.New(slog.NewTextHandler(m, nil)), PanicIsFatal: true,
 		OnFailure: func(err error) {
 			m.mu.Lock()
 			defer m.mu.Unlock()

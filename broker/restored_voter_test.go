@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -384,13 +385,10 @@ func TestVoterThatIsRestoredAsTheOnlyOneStops(t *testing.T) {
 			s.write("t", 5, 10)
 			if newContainer {
 				a.disk = backups[0]
+				s.network.Hang("node1:9093", true) // the leader's entries must not precede the survey
 				a.start()
-				s.await("node 1 stops or serves", func() bool { return a.failed() != nil || a.ready() })
-				if a.failed() == nil && slices.Equal(a.voters(), []int32{1, 2, 3}) {
-					s.close(a) // the leader's entries arrived before the survey's response
-				} else {
-					a.awaitFailure(controller.ErrWrongDisk)
-				}
+				a.awaitFailure(controller.ErrWrongDisk)
+				s.network.Hang("node1:9093", false)
 			} else if a.restoreTree(backups[0], "data"); !errors.Is(a.tryStart(), controller.ErrWrongDisk) {
 				s.t.Fatal("node 1 has started, want ErrWrongDisk")
 			}
@@ -400,4 +398,74 @@ func TestVoterThatIsRestoredAsTheOnlyOneStops(t *testing.T) {
 			s.wantValues("t", 0, 10)
 		})
 	}
+}
+
+// The leader's entries arrive before any survey, so the node has the quorum's log and need not stop.
+func TestVoterThatIsRestoredAsTheOnlyOneRunsIfItCatchesUpFirst(t *testing.T) {
+	onSite(t, nil, func(s *site) {
+		backups := s.growQuorum()
+		a, b := s.machines[0], s.machines[1]
+		s.kill(a)
+		s.write("t", 5, 10)
+		held, release := context.WithCancel(s.t.Context())
+		defer release()
+		a.disk, a.network = backups[0], raftOnlyNet{s.network, held.Done()}
+		// The node must not elect itself while the leader backs off between heartbeats.
+		a.settings["controller.quorum.election.timeout.ms"] = "10000"
+		a.settings["controller.quorum.fetch.timeout.ms"] = "10000"
+		a.start()
+		s.await("node 1 knows of all voters", func() bool { return len(a.voters()) == 3 })
+		release()
+		s.await("node 1 is ready", a.ready)
+		s.awaitInSync(b, "t")
+		s.wantValues("t", 0, 10)
+		if err := a.failed(); err != nil {
+			s.t.Errorf("node 1 failed with %q, want it to keep running", err)
+		}
+	})
+}
+
+// raftOnlyNet delays all of a node's connections except incoming Raft connections, until released
+// is closed.
+type raftOnlyNet struct {
+	env.Net
+	released <-chan struct{}
+}
+
+type raftOnlyListener struct {
+	net.Listener
+	released <-chan struct{}
+}
+
+type raftOnlyConn struct {
+	net.Conn
+	released <-chan struct{}
+	admitted bool
+}
+
+func (n raftOnlyNet) Dial(ctx context.Context, address string) (net.Conn, error) {
+	<-n.released
+	return n.Net.Dial(ctx, address)
+}
+
+func (n raftOnlyNet) Listen(address string) (net.Listener, error) {
+	l, err := n.Net.Listen(address)
+	return raftOnlyListener{l, n.released}, err
+}
+
+func (l raftOnlyListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return &raftOnlyConn{Conn: conn, released: l.released}, err
+}
+
+func (c *raftOnlyConn) Read(p []byte) (int, error) {
+	const raftPreamble = 'R'
+	n, err := c.Conn.Read(p)
+	if n > 0 && !c.admitted {
+		if p[0] != raftPreamble {
+			<-c.released
+		}
+		c.admitted = true
+	}
+	return n, err
 }
