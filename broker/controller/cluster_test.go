@@ -220,6 +220,10 @@ func testSingleNodeClusterFormsWithoutElectionTimeout(t *testing.T) {
 }
 
 func TestPartitionsFailOverWhenActiveControllerDies(t *testing.T) {
+	synctest.Test(t, testPartitionsFailOverWhenActiveControllerDies)
+}
+
+func testPartitionsFailOverWhenActiveControllerDies(t *testing.T) {
 	c := newCluster(t, 1, 2, 3)
 	started := time.Now()
 	for _, id := range []int32{1, 2, 3} {
@@ -308,44 +312,50 @@ func (c *cluster) sameImages() {
 func TestNodeThatLostItsDiskRejoinsAsNewMember(t *testing.T) {
 	for _, lost := range []int32{1, 3} {
 		t.Run(fmt.Sprintf("node %d", lost), func(t *testing.T) {
-			c := newCluster(t, 1, 2, 3)
-			for _, id := range []int32{1, 2, 3} {
-				c.start(id, nil)
-			}
-			c.waitAlive(10 * time.Second)
-			createTopic(t, c.nodes[2], "t", 4, 3)
-			old := c.nodes[lost].DirectoryID()
-			cluster := c.nodes[2].Image().ClusterID
-			c.kill(lost)
-			n := c.start(lost, nil)
-			c.waitAlive(20 * time.Second)
-			if n.DirectoryID() == old || n.Image().ClusterID != cluster {
-				t.Fatalf("cluster ID = %s, want %s and a new directory ID", n.Image().ClusterID, cluster)
-			}
-			for i, p := range n.Image().Topics["t"].Partitions {
-				if p.Leader == lost || len(p.ISR) != 2 || len(p.ELR) != 0 {
-					t.Errorf("partition %d = %+v, want another leader, two ISR members and no ELR", i, p)
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 1, 2, 3)
+				for _, id := range []int32{1, 2, 3} {
+					c.start(id, nil)
 				}
-			}
-			// The node becomes a voter again, and its old member is removed.
-			c.wait(5*time.Second, func() string {
-				members := n.Quorum().Members
-				if len(members) != 3 {
-					return fmt.Sprintf("members = %+v, want three registered voters without the old disk", members)
+				c.waitAlive(10 * time.Second)
+				createTopic(t, c.nodes[2], "t", 4, 3)
+				old := c.nodes[lost].DirectoryID()
+				cluster := c.nodes[2].Image().ClusterID
+				c.kill(lost)
+				n := c.start(lost, nil)
+				c.waitAlive(20 * time.Second)
+				if n.DirectoryID() == old || n.Image().ClusterID != cluster {
+					t.Fatalf("cluster ID = %s, want %s and a new directory ID", n.Image().ClusterID, cluster)
 				}
-				for _, m := range members {
-					if !m.Voter || m.DirectoryID == old.String() || m.NodeID < 0 {
-						return fmt.Sprintf("members = %+v, want three registered voters without the old disk", members)
+				for i, p := range n.Image().Topics["t"].Partitions {
+					if p.Leader == lost || len(p.ISR) != 2 || len(p.ELR) != 0 {
+						t.Errorf("partition %d = %+v, want another leader, two ISR members and no ELR", i, p)
 					}
 				}
-				return ""
+				// The node becomes a voter again, and its old member is removed.
+				c.wait(5*time.Second, func() string {
+					members := n.Quorum().Members
+					if len(members) != 3 {
+						return fmt.Sprintf("members = %+v, want three registered voters without the old disk", members)
+					}
+					for _, m := range members {
+						if !m.Voter || m.DirectoryID == old.String() || m.NodeID < 0 {
+							return fmt.Sprintf("members = %+v, want three registered voters without the old disk", members)
+						}
+					}
+					return ""
+				})
+				c.sameImages()
 			})
-			c.sameImages()
 		})
 	}
 }
 
 func TestUnlistedNodeJoinsAsNonVoter(t *testing.T) {
+	synctest.Test(t, testUnlistedNodeJoinsAsNonVoter)
+}
+
+func testUnlistedNodeJoinsAsNonVoter(t *testing.T) {
 	c := newCluster(t, 1, 2, 3)
 	c.start(4, nil) // starts first, and waits for the cluster
 	for _, id := range []int32{3, 2, 1} {
@@ -377,6 +387,10 @@ func TestShutdownBeforeRegistration(t *testing.T) {
 }
 
 func TestControlledShutdown(t *testing.T) {
+	synctest.Test(t, testControlledShutdown)
+}
+
+func testControlledShutdown(t *testing.T) {
 	c := newCluster(t, 1, 2, 3)
 	for _, id := range []int32{1, 2, 3} {
 		c.start(id, nil)
@@ -419,6 +433,10 @@ func TestControlledShutdown(t *testing.T) {
 }
 
 func TestPowerLossResetsStoredBrokerEpoch(t *testing.T) {
+	synctest.Test(t, testPowerLossResetsStoredBrokerEpoch)
+}
+
+func testPowerLossResetsStoredBrokerEpoch(t *testing.T) {
 	c := newCluster(t)
 	n := c.start(1, nil)
 	c.waitAlive(5 * time.Second)

@@ -18,6 +18,10 @@ import (
 
 // A string that doesn't fit into a metadata record must be rejected without crashing any node.
 func TestOversizedStringsAreRejected(t *testing.T) {
+	synctest.Test(t, testOversizedStringsAreRejected)
+}
+
+func testOversizedStringsAreRejected(t *testing.T) {
 	c := newCluster(t)
 	n := c.start(1, nil)
 	c.waitAlive(5 * time.Second)
