@@ -304,6 +304,8 @@ func TestCoordinatorFailoverKeepsCommittedOffsets(t *testing.T) {
 		admin = kadm.NewClient(c.client())
 		return committed(attempt, admin, "g") == 20
 	})
+	delete(c.brokers, int(was))
+	c.waitReady() // any node may respond, so all must know of the failover
 	if now := admin.FindGroupCoordinators(ctx, "g")["g"].NodeID; now == was {
 		t.Errorf("node %d is still the coordinator, want another node", now)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -113,6 +114,10 @@ func (c *testCluster) moveShares(ctx context.Context, t *testing.T, admin *kadm.
 // delivered again, and rejected records are not. No record is lost when leaders and coordinators
 // move.
 func TestShareGroupAcceptsEachRecordOnce(t *testing.T) {
+	synctest.Test(t, testShareGroupAcceptsEachRecordOnce)
+}
+
+func testShareGroupAcceptsEachRecordOnce(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testMax)
 	defer cancel()
 	c := startCluster(t, 3, quickShares...)
@@ -247,6 +252,10 @@ func TestShareGroupStartsByDuration(t *testing.T) {
 // A member acknowledges records of many partitions in one request. The partitions' states are
 // persisted in any order, and the response covers them all.
 func TestAcknowledgeManyPartitionsInOneRequest(t *testing.T) {
+	synctest.Test(t, testAcknowledgeManyPartitionsInOneRequest)
+}
+
+func testAcknowledgeManyPartitionsInOneRequest(t *testing.T) {
 	const partitions = 32
 	ctx, cancel := context.WithTimeout(t.Context(), testMax)
 	defer cancel()
