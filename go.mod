@@ -6,6 +6,8 @@ go 1.26.0
 require (
 	github.com/google/uuid v1.6.0 // topic, directory and incarnation ids
 	github.com/hashicorp/go-hclog v1.6.3 // raft's logger interface, adapted to slog
+	// Held at v1.7.3: v1.8.0 is not approved for the project's builds. broker/controller relies on
+	// internals of this version, so check the comments there that name it before an upgrade.
 	github.com/hashicorp/raft v1.7.3 // the metadata quorum
 	github.com/klauspost/compress v1.20.3 // gzip, snappy and zstd
 	github.com/pierrec/lz4/v4 v4.1.33 // lz4

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -30,16 +31,22 @@ import (
 // The commits of the releases from which clusters are upgraded.
 const (
 	oldestRelease = "061cb47" // supports only metadata.version 4.2
-	latestRelease = "2eaa27a2"
+	latestRelease = "302f8e01"
 )
+
+var allReleases = flag.Bool("all-releases", false, "upgrade from every release, not only from the latest")
 
 // loadTopic is the topic that is under load while nodes are upgraded and downgraded.
 const loadTopic = "load"
 
-// TestRollingUpgrade takes a cluster of each release to the current build and back, one node at a
+// TestRollingUpgrade takes a cluster of a release to the current build and back, one node at a
 // time and under load. The data that clients see must stay the same.
 func TestRollingUpgrade(t *testing.T) {
-	for _, release := range []string{latestRelease, "bb256b8", oldestRelease} {
+	releases := []string{latestRelease}
+	if *allReleases {
+		releases = append(releases, "2eaa27a2", "bb256b8", oldestRelease)
+	}
+	for _, release := range releases {
 		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })
 	}
 }

@@ -25,7 +25,7 @@ import (
 )
 
 // releases lists the releases that have data in testdata. The package comment describes them.
-var releases = []string{"061cb47", "bb256b8", "2eaa27a2"}
+var releases = []string{"061cb47", "bb256b8", "2eaa27a2", "302f8e01"}
 
 var storeAs = flag.String("store", "", "write test data to testdata under this release name")
 
