@@ -47,7 +47,7 @@ HOST = $(shell go env GOHOSTOS)-$(shell go env GOHOSTARCH)
 # The groups of make help, as TITLE=PATTERN. A target is listed in the first group whose pattern matches its name.
 HELP_GROUPS := Build and install=help|build|install|uninstall|release|docs|clean;$\
   Simulate and run=sim|sims|regressions|found|mutants.*|chaos|cluster;$\
-  Test=test|test-.*|check|lint|race|properties|drawn|fuzz.*|vulncheck|counts;$\
+  Test=test|test-.*|check|lint|race|stress|properties|drawn|fuzz.*|vulncheck|counts;$\
   Test end to end=e2e|day-two|scale|.*-test|console-images;$\
   Check compatibility with Kafka=compat.*|differential.*|franz-go|kafka-tests.*;$\
   Measure=bench.*|growth|speed;$\
@@ -144,8 +144,15 @@ console-test: build ## use the console in a browser, with screenshots in SHOTS=d
 console-images: console-test ## update the console's screenshots in docs/images
 	@cp $(SHOTS)/console-records.png docs/images/console.png; cp $(SHOTS)/console-preview.png docs/images/
 
-sims: build ## run a campaign of simulations on all cores: SEEDS=1..200
+sims: build ## run a campaign of simulations on all cores: SEEDS=1..200, or NEW=300 for that many seeds from a random start
+ifdef NEW
+	@[[ "$(NEW)" =~ ^[1-9][0-9]{0,8}$$ ]] || { echo "NEW must be a number of seeds from 1 to 999999999, got $(NEW)" >&2; exit 2; }
+	@[ "$(origin SEEDS)" = file ] || { echo "set either NEW or SEEDS" >&2; exit 2; }
+	@first=$$((1000000 + $$(od -An -N4 -tu4 /dev/urandom))); seeds=$$first..$$((first + $(NEW) - 1)); \
+	  echo "new seeds; repeat them with: make sims SEEDS=$$seeds"; bin/odradek sim --seeds $$seeds
+else
 	@bin/odradek sim --seeds $(SEEDS)
+endif
 
 speed: build ## measure the simulator: simulated seconds per second, and seeds per hour: SEEDS=1..20
 	@for plans in --standard ""; do bin/odradek sim $$plans --seeds $(if $(filter command line environment,$(origin SEEDS)),$(SEEDS),1..20) --rerun 0 | tail -n 1 | sed "s/^/$${plans:-drawn} /"; done
@@ -187,6 +194,10 @@ vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL o
 # The tests of cmd and chaos mostly wait, so they must not be the last to start.
 race: bin/go.work ## run native tests under the race detector
 	$(GO_TEST_SHORT) -timeout 30m -race ./broker/... ./cmd/... ./chaos/... ./internal/mirror/... ./internal/tier/... ./internal/registry/... ./linearizability/...
+
+stress: build ## repeat the short tests of changed packages under CPU load, with GOMAXPROCS 1, 2 and 8: PACKAGES=./... RUN=pattern RUNS=100 LOAD=busy loops
+	@packages="$(or $(PACKAGES),$$(.ci/changed-packages))"; [ -n "$$packages" ] || { echo "no package has changed; name some with PACKAGES=" >&2; exit 2; }; \
+	  .ci/stress $(GO) test -vet=off -short $(if $(RUN),-run '$(value RUN)') $$packages
 
 # The property test runs with bounds checks, because the emulator needs memory for all address space
 # that was ever reserved.
@@ -235,11 +246,11 @@ e2e: build ## test real clusters, plain and secured, with kcat (installed if mis
 	$(GO_TEST) -tags e2e -count 1 -v $(if $(RUN),-run '$(RUN)') ./e2e
 
 day-two: build ## run an operator's tasks under load: add, remove and replace nodes, change the quorum, restart, upgrade and downgrade
-	$(GO_TEST) -tags e2e -count 1 -v -run '^(TestDayTwo|TestRollingUpgrade)$$' ./e2e
+	$(GO_TEST) -tags e2e -count 1 -v -run '^(TestDayTwo|TestRollingUpgrade)$$' ./e2e -all-releases
 
 upgrade-test: build ## open, extend and reopen the data of every release, and upgrade a cluster from each release and back under load
 	$(GO_TEST) -count 1 -run '^TestDataOfReleases' ./compat/released
-	$(GO_TEST) -tags e2e -count 1 -v -run '^TestRollingUpgrade$$' ./e2e
+	$(GO_TEST) -tags e2e -count 1 -v -run '^TestRollingUpgrade$$' ./e2e -all-releases
 
 bench: build ## measure one broker: WORKLOAD=name or file, REPORT=file.html JSON=file HGRM=name
 	@dir=$$(mktemp -d); trap 'bin/odradek cluster down --dir '$$dir'; rm -rf '$$dir EXIT; \
