@@ -182,9 +182,17 @@ func TestKeysAreLoadedInBackground(t *testing.T) {
 		return err == nil
 	}
 
-	before := open(t, provider.URL, slog.New(slog.DiscardHandler))
+	// Start and Check share a request only if they overlap, so the first checker has a provider of
+	// its own that responds to any number of requests.
+	firstKeys, started := set(first), make(chan struct{})
+	firstProvider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		<-started
+		fmt.Fprint(w, firstKeys)
+	}))
+	defer firstProvider.Close()
+	before := open(t, firstProvider.URL, slog.New(slog.DiscardHandler))
 	before.Start(nil)
-	go func() { answers <- set(first) }()
+	close(started)
 	if !accepts(before, first) { // waits for the keys
 		t.Fatal("the first token was rejected")
 	}
