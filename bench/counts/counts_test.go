@@ -74,6 +74,10 @@ func TestCounts(t *testing.T) {
 		{"produce-rf3", 3, nil, record.None, false, 0},
 		{"fetch-rf1", 1, nil, record.None, true, 0},
 	} {
+		// A pooled zstd encoder or decoder has channels that only the bubble that created them may
+		// use. Two collections empty the pools.
+		runtime.GC()
+		runtime.GC()
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, row.nodes, row.configs)
 			defer w.close()
