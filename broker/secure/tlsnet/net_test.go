@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"odradek/broker/config"
@@ -85,15 +86,20 @@ var different = map[string]string{
 
 // TLS connections pass all other cases of envtest.
 func TestConformance(t *testing.T) {
-	ca := tlstest.New(t)
-	network := open(t, memenv.NewNet(), settingsOf(ca.Issue("node", time.Hour, "node"), ca))
-	world := envtest.World{Env: env.Env{Net: eager{network}, Disk: memenv.NewDisk()}, Dir: "test", Host: "node"}
 	for _, c := range envtest.Cases() {
 		if !strings.HasPrefix(c.Name, "net-") || different[c.Name] != "" {
 			continue
 		}
 		t.Run(c.Name, func(t *testing.T) {
-			if err := c.Run(world); errors.Is(err, envtest.ErrLeftOut) {
+			// In real time, a deadline could expire before a case has extended it.
+			var err error
+			synctest.Test(t, func(t *testing.T) {
+				ca := tlstest.New(t)
+				network := open(t, memenv.NewNet(), settingsOf(ca.Issue("node", time.Hour, "node"), ca))
+				world := envtest.World{Env: env.Env{Net: eager{network}, Disk: memenv.NewDisk()}, Dir: "test", Host: "node"}
+				err = c.Run(world)
+			})
+			if errors.Is(err, envtest.ErrLeftOut) {
 				t.Skip(err)
 			} else if err != nil {
 				t.Error(err)
