@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker"
 	"odradek/broker/acl"
@@ -37,8 +38,29 @@ func (b *browser) expectRejected(status int, text string, params map[string]any)
 	}
 }
 
+// awaitLeaders waits until every node reports the given leader and preferred leader for orders-0.
+// The console may send each metadata request to a different node.
+func awaitLeaders(t *testing.T, cluster *brokertest.Cluster, leader, preferred int32) {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...))
+	testutil.Must(t, err)
+	defer client.Close()
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: new("orders")}}
+	for _, node := range client.SeedBrokers() {
+		testutil.Eventually(t, "every node to have the partition's metadata", func() bool {
+			resp, err := req.RequestWith(t.Context(), node)
+			testutil.Must(t, err)
+			p := resp.Topics[0].Partitions[0]
+			return p.Leader == leader && p.Replicas[0] == preferred
+		})
+	}
+}
+
 func TestOverviewFindingsAndPartitionMoves(t *testing.T) {
-	cluster := brokertest.Start(t, brokertest.Nodes(2), brokertest.Topic("orders", 2))
+	// Only the test changes leaders: neither the balancer nor a late heartbeat may do so.
+	cluster := brokertest.Start(t, brokertest.Nodes(2), brokertest.Topic("orders", 2),
+		brokertest.Set("auto.leader.rebalance.enable", "false"), brokertest.Set("broker.session.timeout.ms", "60000"))
 	advice := []doctor.Finding{{Urgency: doctor.Advice, What: "a", Remedy: "b"}}
 	b := serve(t, Options{Cluster: fakeCluster{cluster, true}, Examine: func(context.Context, *kgo.Client, bool) ([]doctor.Finding, error) { return advice, nil }})()
 	b.call("POST", "login", struct{}{}, nil)
@@ -67,13 +89,13 @@ func TestOverviewFindingsAndPartitionMoves(t *testing.T) {
 	if !strings.HasPrefix(preview.Effects[0].Before, "nodes ") || preview.Effects[0].Before == preview.Effects[0].After {
 		t.Errorf("preview = %+v, want a changed replica list", preview)
 	}
+	awaitLeaders(t, cluster, preferred, 3-preferred) // A reassignment keeps the leader.
 	testutil.Eventually(t, "the partition to move", func() bool {
 		b.call("GET", "partitions?name=orders", nil, &partitions)
 		return partitions.Rows[0].Replicas[0] == 3-preferred && len(partitions.Rows[0].ISR) == 2
 	})
-	if partitions.Rows[0].Leader == preferred { // A reassignment keeps the leader.
-		b.confirm(map[string]any{"kind": "elect leaders"})
-	}
+	b.confirm(map[string]any{"kind": "elect leaders"})
+	awaitLeaders(t, cluster, 3-preferred, 3-preferred)
 	testutil.Eventually(t, "the preferred leader to be elected", func() bool {
 		b.call("GET", "partitions?name=orders", nil, &partitions)
 		return partitions.Rows[0].Leader == 3-preferred
