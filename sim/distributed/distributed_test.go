@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,7 +20,7 @@ const seeds = 60
 // member returns a member whose simulations are short and pass.
 func member(c *brokertest.Cluster, ran func(seed uint64)) *distributed.Member {
 	return &distributed.Member{
-		Options: []kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(10 * time.Millisecond)}, Topic: "campaign", Parts: 6, Seeds: seeds, IdleFor: 20 * time.Millisecond,
+		Options: []kgo.Opt{kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial), kgo.MetadataMinAge(10 * time.Millisecond)}, Topic: "campaign", Parts: 6, Seeds: seeds, IdleFor: 20 * time.Millisecond,
 		Header: campaign.ResultsHeader{Version: campaign.ResultsVersion, Guest: "g"},
 		Run: func(ctx context.Context, part campaign.Shard, known []campaign.Record, publish func(campaign.Record) error) error {
 			has := map[uint64]bool{}
@@ -47,8 +48,13 @@ func member(c *brokertest.Cluster, ran func(seed uint64)) *distributed.Member {
 
 // Two members share a campaign. One leaves midway and another joins. Every seed runs, and the
 // remaining members get all results.
-func TestMachinesShareACampaign(t *testing.T) {
-	c := brokertest.Start(t)
+//
+// The test runs in virtual time, because the number of repeated seeds depends on how many one member
+// runs while another reads the results.
+func TestMachinesShareACampaign(t *testing.T) { synctest.Test(t, testMachinesShareACampaign) }
+
+func testMachinesShareACampaign(t *testing.T) {
+	c := brokertest.Start(t, brokertest.InMemory())
 	var mu sync.Mutex
 	times := map[uint64]int{}
 	ran := func(seed uint64) {
