@@ -144,3 +144,17 @@ func TestCompactedSegmentWithoutNoteIsUnknown(t *testing.T) {
 		must(t, errors.Join(l.AcceptUnknownSegments(), l.Close()))
 	}
 }
+
+func TestProducerStateIsNotComparedWithUnknownSegment(t *testing.T) {
+	other, otherDisk := txnLog(t, ". 2d 2c | .")
+	compactTo(t, other, 3, 1, 2)
+	l, disk := txnLog(t, ". 1d 1c | .")
+	must(t, l.Close())
+	name := segmentName(0, logSuffix)
+	must(t, env.WriteFileAtomic(disk, l.path(name), copyFiles(t, otherDisk)[l.path(name)]))
+	l = openLog(t, disk, l.configuration())
+	must(t, l.CheckInvariants())
+	if got := l.UnknownSegment(); got != name {
+		t.Errorf("the unknown segment is %q, want %q", got, name)
+	}
+}

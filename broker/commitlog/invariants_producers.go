@@ -124,6 +124,9 @@ func (au *audit) compareProducers() *discrepancy {
 	if au.producers.damaged || slices.ContainsFunc(au.segments, func(s *segment) bool { return len(s.damage) > 0 }) {
 		return nil
 	}
+	if len(au.unknownSegments) > 0 {
+		return nil // the batches may be another log's, whereas the snapshots are this one's
+	}
 	m := au.replayCatalogs()
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(m.producers)), maps.Keys(au.producers.producers))
 	slices.Sort(ids)
