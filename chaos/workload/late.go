@@ -49,7 +49,8 @@ func Late(plan *chaos.Plan, table *history.Table) (found []string) {
 
 // Starved returns one description for each partition in which a consumer read nothing during the
 // entire heal phase, although acknowledged records were waiting for it. Only consumers that poll
-// frequently are checked.
+// frequently are checked. A consumer has nothing to read if the records that it has missed were
+// deleted, and the log has no later ones.
 func Starved(plan *chaos.Plan, table *history.Table) (found []string) {
 	from, promises := int64(plan.Phases.FaultsEnd()), plan.Promises()
 	acked := ackedBy(table, func(p history.Partition) bool { return !promises.MayForget(p.Topic) })
@@ -66,11 +67,12 @@ func Starved(plan *chaos.Plan, table *history.Table) (found []string) {
 			moved[key] = moved[key] || step.Done > from
 		}
 	}
+	last := lastReadable(plan, table, acked)
 	check := func(process, topic string, partitions int) {
 		for index := range partitions {
 			key := reader{process, history.Partition{Topic: topic, Index: int32(index)}}
 			for _, s := range acked[key.partition] {
-				if s.Done < from && s.Offset >= reached[key] && !moved[key] {
+				if s.Done < from && s.Offset >= reached[key] && last[key.partition] >= s.Offset && !moved[key] {
 					found = append(found, fmt.Sprintf("%s read %s up to offset %d and then nothing in the heal phase, though %q had been acknowledged at offset %d",
 						process, key.partition, reached[key], table.Value(s.Value), s.Offset))
 					break
@@ -93,6 +95,28 @@ func Starved(plan *chaos.Plan, table *history.Table) (found []string) {
 		}
 	}
 	return found
+}
+
+// lastReadable returns, for each partition of acked, the offset of the last record that was
+// acknowledged in time to be read in the heal phase. It is -1 if the log start offset has passed
+// that record.
+func lastReadable(plan *chaos.Plan, table *history.Table, acked map[history.Partition][]*history.SendOp) map[history.Partition]int64 {
+	deadline := int64(max(plan.Phases.FaultsEnd().D(), plan.Phases.HealEnd().D()-lateAfter))
+	last := map[history.Partition]int64{}
+	for partition, sends := range acked {
+		last[partition] = -1
+		for _, s := range sends {
+			if s.Done < deadline {
+				last[partition] = max(last[partition], s.Offset)
+			}
+		}
+	}
+	for _, lookup := range table.Ends {
+		if lookup.Start > last[lookup.Partition] {
+			last[lookup.Partition] = -1
+		}
+	}
+	return last
 }
 
 // ackedBy returns, by partition, the sends with acks=all that were acknowledged with an offset.

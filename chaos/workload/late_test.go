@@ -80,3 +80,30 @@ func TestStarvedFindsReadersWithoutProgress(t *testing.T) {
 		}
 	}
 }
+
+func TestStarvedRequiresARecordThatWasNotDeleted(t *testing.T) {
+	plan := healing()
+	plan.Side.Waiters = nil
+	for _, c := range []struct {
+		name      string
+		start     int64
+		laterDone float64
+		want      bool
+	}{
+		{"the missed record remains", 3, 14.9, true},
+		{"a later record remains", 4, 8, true},
+		{"the remaining record was written as the consumer stopped", 4, 14.9, false},
+		{"all records were deleted", 5, 8, false},
+	} {
+		s := historytest.New()
+		s.Put("p", "missed", 3)
+		s.Put("p", "later", 4)
+		table := s.Table(t)
+		table.Sends[0].Done, table.Sends[1].Done = at(3), at(c.laterDone)
+		table.Reads = []history.ReadStep{read("consumer-1", 1, 2, 0, 3)}
+		table.Ends = []history.OffsetsOp{{Partition: history.Partition{Topic: "t"}, Done: at(15), Start: c.start, End: 5}}
+		if found := workload.Starved(&plan, table); (found != nil) != c.want {
+			t.Errorf("%s: got %q, want a violation: %v", c.name, found, c.want)
+		}
+	}
+}
