@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/ports"
 )
 
 const (
@@ -31,6 +32,7 @@ type Cluster struct {
 	shared  *sharedNet
 	nodes   []*Node
 	faults  faults
+	ports   ports.Lease
 }
 
 // Start starts a cluster that is closed when the test finishes. It returns once every node can lead
@@ -102,6 +104,7 @@ func (c *Cluster) Close() error {
 		stopping.Go(func() { errs[i] = n.close() })
 	}
 	stopping.Wait()
+	c.ports.Release()
 	return errors.Join(errs...)
 }
 

@@ -38,7 +38,7 @@ type Node struct {
 	disk         *memenv.Disk   // used by the running process, or by the next one
 	hook         memenv.Hook
 	diskFailed   bool   // FailDisk was used
-	address      string // "host:port"; the port is 0 until the first start
+	address      string // "host:port"; without a lease, the port is 0 until the first start
 	failure      error  // why the process stopped on its own
 	pendingKills sync.WaitGroup
 }
@@ -47,6 +47,8 @@ func newNode(c *Cluster, id int) *Node {
 	n := &Node{ID: id, cluster: c, disk: memenv.NewDisk(), address: "127.0.0.1:0", lifecycle: make(chan struct{}, 1)}
 	if c.options.inMemory {
 		n.address = fmt.Sprintf("%s:9092", hostName(id))
+	} else if leased, err := c.ports.Address(); err == nil {
+		n.address = leased // unlike an ephemeral port, it can't be taken while the node is down
 	}
 	n.network = newNetwork(c.shared)
 	return n

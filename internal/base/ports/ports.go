@@ -9,10 +9,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"runtime"
 	"slices"
 	"strconv"
-	"syscall"
 )
 
 // BlockSize is the number of consecutive ports in a block, enough for any `odradek cluster up`.
@@ -95,12 +93,7 @@ func (l *Lease) acquire(first, size int) error {
 // probe returns an error if a port is in use, by an unrelated program or by a server that has
 // outlived its lease.
 func probe(port int) error {
-	// A child that is forked during the probe would keep the port bound until it calls exec. On macOS,
-	// net.Listen acquires this lock itself, so holding it could deadlock.
-	if runtime.GOOS == "linux" {
-		syscall.ForkLock.RLock()
-		defer syscall.ForkLock.RUnlock()
-	}
+	defer blockForks()()
 	listener, err := net.Listen("tcp", address(port))
 	if err != nil {
 		return err
