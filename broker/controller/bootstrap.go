@@ -144,7 +144,8 @@ func (c *Controller) wantsVote() bool {
 func (c *Controller) registeredVoters() map[int32]string {
 	voters := map[int32]string{}
 	known := map[raft.ServerID]bool{}
-	for id, broker := range c.Current().Brokers {
+	image := c.Current()
+	for id, broker := range image.Brokers {
 		known[serverID(broker.DirectoryID)] = true
 		if broker.Is(metadata.Votes) {
 			voters[id] = broker.ControllerAddress
@@ -155,7 +156,7 @@ func (c *Controller) registeredVoters() map[int32]string {
 		return voters
 	}
 	for i, server := range future.Configuration().Servers {
-		if server.Suffrage == raft.Voter && !known[server.ID] {
+		if server.Suffrage == raft.Voter && !known[server.ID] && !c.memberHistory.hasSuccessor(image, server.ID) {
 			voters[-1-int32(i)] = string(server.Address)
 		}
 	}

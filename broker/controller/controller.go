@@ -100,6 +100,7 @@ type Controller struct {
 	notices       notices
 	audit         imageAudit
 	loggedRuns    loggedRuns
+	memberHistory memberHistory
 
 	closing          chan struct{}
 	closeOnce        sync.Once
@@ -139,6 +140,7 @@ func Open(cfg Config) (*Controller, error) {
 		dispatch:         newDispatch(),
 		notify:           make(chan bool),
 		leadership:       newLeadership(),
+		memberHistory:    memberHistory{nodes: map[raft.ServerID]int32{}},
 		closing:          make(chan struct{}),
 		leadDone:         make(chan struct{}),
 		raftDown:         make(chan struct{}),
@@ -200,6 +202,7 @@ func Open(cfg Config) (*Controller, error) {
 	c.Watch(c.checkCluster)
 	c.Watch(c.checkVoters())
 	c.Watch(c.noteVoter)
+	c.Watch(c.memberHistory.observe)
 	c.Watch(c.checkBrokerRole())
 	return c, nil
 }

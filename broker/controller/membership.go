@@ -208,10 +208,15 @@ func nextStep(servers []raft.Server, image *metadata.Image, controllers map[int3
 		return !(broker.Fenced && broker.Serves()) && slices.ContainsFunc(states, func(m decide.Member) bool { return m.Directory == broker.DirectoryID && m.CaughtUp })
 	}
 	registered := map[raft.ServerID]*metadata.Broker{}
-	addresses := map[raft.ServerAddress]bool{}
-	for _, broker := range image.Brokers {
+	// An address belongs to the node that registered with it last. The others get an alias.
+	owners := map[raft.ServerAddress]*metadata.Broker{}
+	nodes := slices.Sorted(maps.Keys(image.Brokers))
+	for _, node := range nodes {
+		broker := image.Brokers[node]
 		registered[serverID(broker.DirectoryID)] = broker
-		addresses[raft.ServerAddress(broker.ControllerAddress)] = true
+		if address := raft.ServerAddress(broker.ControllerAddress); owners[address] == nil || owners[address].Epoch < broker.Epoch {
+			owners[address] = broker
+		}
 	}
 	awaited := map[raft.ServerAddress]bool{}
 	for id, address := range controllers {
@@ -222,23 +227,20 @@ func nextStep(servers []raft.Server, image *metadata.Image, controllers map[int3
 	members := map[raft.ServerID]raft.Server{}
 	for _, server := range servers {
 		members[server.ID] = server
-		isAwaited := server.Suffrage == raft.Voter && awaited[server.Address] && !addresses[server.Address]
+		isAwaited := server.Suffrage == raft.Voter && awaited[server.Address] && owners[server.Address] == nil
 		if registered[server.ID] == nil && !isAwaited {
 			return &memberStep{removeMember, server.ID, server.Address}
 		}
 	}
-	for _, node := range slices.Sorted(maps.Keys(image.Brokers)) {
+	for _, node := range nodes {
 		broker := image.Brokers[node]
 		id, address := serverID(broker.DirectoryID), raft.ServerAddress(broker.ControllerAddress)
 		member, known := members[id]
 		_, votes := controllers[node]
-		if i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID != id && s.Address == address }); i >= 0 {
-			// Another member has this node's address in the Raft configuration. The node that
-			// registered later gets the address, and the other one gets an alias.
-			if other := registered[servers[i].ID]; other != nil && (other.ControllerAddress != broker.ControllerAddress || other.Epoch < broker.Epoch) {
-				return move(servers[i], alias(servers[i].ID, other.ControllerAddress))
-			}
+		if owners[address] != broker {
 			address = alias(id, broker.ControllerAddress)
+		} else if i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID != id && s.Address == address }); i >= 0 {
+			return move(servers[i], alias(servers[i].ID, registered[servers[i].ID].ControllerAddress))
 		}
 		switch {
 		case !known:

@@ -101,7 +101,8 @@ func (a *active) verifyBeforeReplacement(image *metadata.Image, batch metadata.B
 	for _, record := range batch.Records {
 		if r, ok := record.(*metadata.BrokerRecord); ok {
 			if old := image.Brokers[r.Broker.ID]; old != nil && old.DirectoryID != r.Broker.DirectoryID {
-				return a.c.awaitFuture(a.c.raft.VerifyLeader())
+				// Only a commit proves a majority: Raft's VerifyLeader (v1.7.3) counts non-voters too.
+				return a.c.awaitFuture(a.c.raft.Barrier(0))
 			}
 		}
 	}
