@@ -244,6 +244,9 @@ func (b *Broker) openDirs() error {
 	}
 	b.reserves, b.disk = openReserves(b.options.Env.Disk, paths, b.node.ReserveBytes)
 	b.divideDescriptors(b.loggers.Logger("replica"))
+	if err := controller.DeclareRestoredIfLockIsMissing(b.disk, b.node.MetadataDir); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
 	failed := map[string]error{}
 	for _, dir := range paths {
 		err := b.lock(dir)

@@ -46,25 +46,12 @@ type machine struct {
 	host     string
 	network  env.Net
 	disk     *memenv.Disk
-	origin   int // the FileOrigin of the metadata directory; other files have none
 	settings map[string]string
 	broker   *Broker
 
 	mu      sync.Mutex
 	log     strings.Builder
 	failure error
-}
-
-type diskWithOrigin struct {
-	*memenv.Disk
-	origin int
-}
-
-func (d diskWithOrigin) FileOrigin(name string) string {
-	if name != "data/__cluster_metadata" {
-		return ""
-	}
-	return strconv.Itoa(d.origin)
 }
 
 // onSite runs a test on a site whose voters are the given nodes.
@@ -196,7 +183,7 @@ func (m *machine) tryStart() (err error) {
 	m.failure = nil
 	m.mu.Unlock()
 	m.broker, err = Start(Options{
-		Env: env.Env{Net: m.network, Disk: diskWithOrigin{m.disk, m.origin}}, Store: m.site.store, Static: static, Logger: slog.New(slog.NewTextHandler(m, nil)), PanicIsFatal: true,
+		Env: env.Env{Net: m.network, Disk: m.disk}, Store: m.site.store, Static: static, Logger: slog.New(slog.NewTextHandler(m, nil)), PanicIsFatal: true,
 		OnFailure: func(err error) {
 			m.mu.Lock()
 			defer m.mu.Unlock()

@@ -21,7 +21,7 @@ func (b *Broker) findMetadataDir() error {
 	found := b.node.LogDirs[i]
 	if b.options.Static.Values()["metadata.log.dir"] != "" {
 		return fmt.Errorf("%w: metadata.log.dir is %s, but the metadata log is in %s. Set metadata.log.dir=%[3]s, or move "+
-			"__cluster_metadata, meta.properties and broker.state from there to %[2]s", controller.ErrWrongDisk, wanted, found)
+			"__cluster_metadata, meta.properties, broker.state and .lock from there to %[2]s", controller.ErrWrongDisk, wanted, found)
 	}
 	b.loggers.Logger("controller").Info("using the metadata log in a directory that is not the first of log.dirs", "dir", found)
 	b.node.MetadataDir = found

@@ -501,7 +501,7 @@ func TestMetadataLogIsFoundInAnyDirectory(t *testing.T) {
 			s.t.Fatalf("starting with an empty metadata.log.dir returned %v, want an error that names the directory with the log", err)
 		}
 		testutil.Must(s.t, c.disk.MkdirAll("meta"))
-		for _, name := range []string{"__cluster_metadata", "meta.properties", "broker.state"} {
+		for _, name := range []string{"__cluster_metadata", "meta.properties", "broker.state", ".lock"} {
 			testutil.Must(s.t, c.disk.Rename("data/"+name, "meta/"+name))
 		}
 		restart()

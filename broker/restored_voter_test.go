@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"strings"
@@ -20,10 +19,16 @@ import (
 	"odradek/internal/base/testutil"
 )
 
-// restoreTree replaces a directory of a stopped machine, which keeps its runtime values.
+// restoreTree replaces a directory of a stopped machine.
 func (m *machine) restoreTree(backup *memenv.Disk, dir string) {
 	testutil.Must(m.site.t, env.RemoveAll(m.disk, dir))
 	copyTree(m.site.t, backup, m.disk, dir)
+}
+
+// restore replaces a stopped machine's data, and declares that.
+func (m *machine) restore(backup *memenv.Disk) {
+	m.restoreTree(backup, "data")
+	testutil.Must(m.site.t, controller.DeclareRestored(m.disk, "data"))
 }
 
 // outrunNode2 writes the records 0 to 4 to three voters, and 5 to 9 without node 2. It ends all nodes
@@ -57,7 +62,7 @@ func TestRestoredVoterFormsNoQuorumWithOneThatIsBehind(t *testing.T) {
 				}
 				backup := s.outrunNode2(stop, strings.HasSuffix(name, "restart"))
 				a, b, c := s.machines[0], s.machines[1], s.machines[2]
-				a.restoreTree(backup, "data")
+				a.restore(backup)
 				for range 2 {
 					stop(a, b)
 					a.start()
@@ -93,7 +98,7 @@ func TestVotersThatWereAllRestoredElectALeader(t *testing.T) {
 		s.create("later", 1)
 		s.down(a, b, c)
 		for i, m := range s.machines {
-			m.restoreTree(backups[i], "data")
+			m.restore(backups[i])
 		}
 		s.up(a, b, c)
 		s.wantValues("t", 0, 5)
@@ -113,59 +118,22 @@ func TestVotersThatWereAllRestoredElectALeader(t *testing.T) {
 	})
 }
 
-func TestVoterInANewContainerDoesNotConfirmOneThatCrashedEarlier(t *testing.T) {
-	for _, restart := range []bool{false, true} {
-		onSite(t, []int{1, 2, 3}, func(s *site) {
-			backup := s.outrunNode2(s.kill, restart)
-			a, b, c := s.machines[0], s.machines[1], s.machines[2]
-			a.disk, c.disk = backup, c.backUp() // both have lost their runtime values
-			for range 2 {                       // the second controller knows less about the partition
-				s.kill(a, b)
-				s.up(a, b)
-				time.Sleep(time.Minute)
-				if p := a.partition("t"); p.Leader != metadata.NoLeader {
-					s.t.Fatalf("node %d was elected although only node 3 has all records", p.Leader)
-				}
-			}
-			c.start()
-			s.awaitRollback(c)
-			s.awaitInSync(a, "t")
-			s.wantValues("t", 0, 10)
-		})
-	}
-}
-
-// moveTo replaces a stopped machine with one that has a copy of its data, and no runtime values.
-func (m *machine) moveTo(backup *memenv.Disk) { m.disk, m.origin = backup, m.origin+1 }
-
-func TestVoterThatIsRestoredOnANewMachineWaitsForAllVoters(t *testing.T) {
-	for _, name := range []string{"backup of a running node", "backup of a stopped node", "loss of node 3", "in place before a reboot", "outdated record"} {
+func TestVoterWhoseLockWasDeletedWaitsForAllVoters(t *testing.T) {
+	for _, name := range []string{"backup of a running node", "backup of a stopped node", "loss of node 3"} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, []int{1, 2, 3}, func(s *site) {
 				backup := s.outrunNode2(s.close, name != "backup of a running node")
 				a, b, c := s.machines[0], s.machines[1], s.machines[2]
-				key, record := metadata.FormatID(controller.OpenDataDir(a.disk, 1, "data").ID), "0000000000000001 0000000000000001,"
-				if name == "in place before a reboot" {
-					a.restoreTree(backup, "data")
-					a.start()
-					a.close()
-					a.disk = a.backUp()
-				} else {
-					a.moveTo(backup)
-				}
-				if name == "outdated record" { // as if the node had run on another machine since the backup
-					testutil.Must(s.t, a.disk.SetRuntimeValue(key, record))
-				}
-				for _, reboots := range []bool{false, true, false} {
+				a.disk = backup
+				testutil.Must(s.t, a.disk.Remove("data/.lock"))
+				for range 2 {
 					a.start()
 					b.start()
 					time.Sleep(time.Minute)
-					if a.ready() || b.ready() || !strings.Contains(a.logged(), "this voter's directory is a copy") {
+					if a.ready() || b.ready() || !strings.Contains(a.logged(), "this voter was restored from a backup") {
 						s.t.Fatalf("node 1 is ready: %t, node 2: %t; want them to wait, and node 1 to log why", a.ready(), b.ready())
 					}
-					if s.close(a, b); reboots {
-						a.disk = a.backUp()
-					}
+					s.close(a, b)
 				}
 				if name != "loss of node 3" {
 					s.up(a, b, c)
@@ -183,36 +151,20 @@ func TestVoterThatIsRestoredOnANewMachineWaitsForAllVoters(t *testing.T) {
 	}
 }
 
-// Node 1's machine shows nothing, but node 2 has seen a later process of it.
-func TestVoterWithADirectoryFromAnEarlierRunWaitsForAllVoters(t *testing.T) {
-	for _, first := range []int{0, 1} {
+func TestMovedVotersServeWhileAnotherIsDown(t *testing.T) {
+	for _, stop := range []func(*site, ...*machine){(*site).close, (*site).kill} {
 		onSite(t, []int{1, 2, 3}, func(s *site) {
-			a, b, c := s.three()
-			s.create("t", 1, 2, 3)
-			s.write("t", 0, 5)
-			s.down(a)
-			old := a.backUp()
-			s.up(a)
-			s.awaitInSync(b, "t")
-			s.close(b)
-			s.await("node 2 has left the ISR", func() bool { return !slices.Contains(a.partition("t").ISR, 2) })
-			s.write("t", 5, 10)
-			s.close(a, c)
-			a.disk = old
-			s.machines[first].start()
-			time.Sleep(time.Minute)
-			s.machines[1-first].start()
-			if time.Sleep(time.Minute); a.ready() || b.ready() || !strings.Contains(a.logged(), "from an earlier run of this node") {
-				s.t.Fatalf("node 1 is ready: %t, node 2: %t; want them to wait, and node 1 to log why", a.ready(), b.ready())
-			}
-			s.up(c)
-			s.awaitInSync(c, "t")
-			s.wantValues("t", 0, 10)
+			s.outrunNode2(func(machines ...*machine) { stop(s, machines...) }, false)
+			a, c := s.machines[0], s.machines[2]
+			a.disk, c.disk = a.backUp(), c.backUp()
+			s.up(a, c)
+			s.write("t", 10, 15)
+			s.wantValues("t", 0, 15)
 		})
 	}
 }
 
-func TestCopiedVoterDoesNotWaitForOneThatWasRemovedSince(t *testing.T) {
+func TestRestoredVoterDoesNotWaitForOneThatWasRemovedSince(t *testing.T) {
 	onSite(t, []int{1, 2, 3}, func(s *site) {
 		a, b, c := s.three()
 		s.create("t", 1, 2)
@@ -227,7 +179,7 @@ func TestCopiedVoterDoesNotWaitForOneThatWasRemovedSince(t *testing.T) {
 		})
 		s.awaitVoters(b, 1, 2)
 		s.close(c, a)
-		a.moveTo(backup)
+		a.restore(backup)
 		s.up(a)
 		s.wantValues("t", 0, 5)
 	})
@@ -246,7 +198,7 @@ func TestRestoredOnlyControllerElectsNoReplicaOfAnOutdatedISR(t *testing.T) {
 			s.await("node 3 has left the ISR", func() bool { return slices.Equal(a.partition("t").ISR, []int32{1, 2}) })
 			s.write("t", 5, 10)
 			s.close(voter, a, b)
-			voter.restoreTree(backup, "data")
+			voter.restore(backup)
 			for range interruptedStarts {
 				voter.start()
 				voter.close() // usually before its first decision
@@ -290,7 +242,7 @@ func TestVoterThatStartedWithoutItsVolumeRestoresTheMajority(t *testing.T) {
 	})
 }
 
-func TestMovedVoterFollowsALeaderAndThenVotesAgain(t *testing.T) {
+func TestRestoredVoterFollowsALeaderAndThenVotesAgain(t *testing.T) {
 	onSite(t, []int{1, 2, 3, 4, 5}, func(s *site) {
 		for id := range 5 {
 			s.add(id+1, "broker,controller")
@@ -300,12 +252,11 @@ func TestMovedVoterFollowsALeaderAndThenVotesAgain(t *testing.T) {
 		s.create("t", 1, 2, 3)
 		s.write("t", 0, 5)
 		s.down(all[4], all[0])
-		all[0].moveTo(all[0].backUp())
+		all[0].restore(all[0].backUp())
 		s.up(all[0]) // without node 5
 		s.awaitInSync(all[0], "t")
 
 		s.close(all[:4]...)
-		all[0].disk = all[0].backUp() // a reboot
 		s.up(all[:3]...)
 		s.wantValues("t", 0, 5)
 	})
@@ -338,7 +289,7 @@ func TestVoterThatIsRestoredAsAnObserverElectsNoOutdatedLeader(t *testing.T) {
 		s.kill(c)
 		s.write("t", 5, 10)
 		s.kill(a, b)
-		b.restoreTree(backups[1], "data")
+		b.restore(backups[1])
 		b.start()
 		c.start()
 		if time.Sleep(time.Minute); c.ready() {
@@ -350,54 +301,22 @@ func TestVoterThatIsRestoredAsAnObserverElectsNoOutdatedLeader(t *testing.T) {
 	})
 }
 
-func TestRestoredVoterDoesNotSettleForTheVotersOfItsBackup(t *testing.T) {
-	onSite(t, nil, func(s *site) {
-		delete(s.settings, "controller.quorum.voters")
-		s.settings["controller.quorum.bootstrap.servers"], s.settings["controller.quorum.auto.join.enable"] = "node1:9093", "true"
-		a, b, c := s.add(1, "broker,controller"), s.add(2, "broker,controller"), s.add(3, "broker,controller")
-		s.up(a, b)
-		s.awaitVoters(a, 1, 2)
-		backups := []*memenv.Disk{a.backUp(), b.backUp()}
-		s.up(c)
-		s.awaitVoters(a, 1, 2, 3)
-		s.create("t", 1, 3)
-		s.write("t", 0, 5)
-		s.down(b)
-		s.close(a, c)
-		a.restoreTree(backups[0], "data")
-		b.disk = backups[1]
-		a.start()
-		b.start()
-		if time.Sleep(time.Minute); a.ready() {
-			s.t.Fatal("node 1 is ready, want it to wait for node 3")
-		}
-		s.up(c)
-		s.wantValues("t", 0, 5)
-	})
-}
-
 func TestVoterThatIsRestoredAsTheOnlyOneStops(t *testing.T) {
-	for _, newContainer := range []bool{false, true} {
-		onSite(t, nil, func(s *site) {
-			backups := s.growQuorum()
-			a, b := s.machines[0], s.machines[1]
-			s.kill(a)
-			s.write("t", 5, 10)
-			if newContainer {
-				a.disk = backups[0]
-				s.network.Hang("node1:9093", true) // the leader's entries must not precede the survey
-				a.start()
-				a.awaitFailure(controller.ErrWrongDisk)
-				s.network.Hang("node1:9093", false)
-			} else if a.restoreTree(backups[0], "data"); !errors.Is(a.tryStart(), controller.ErrWrongDisk) {
-				s.t.Fatal("node 1 has started, want ErrWrongDisk")
-			}
-			a.removeMetadata()
-			s.up(a)
-			s.awaitInSync(b, "t")
-			s.wantValues("t", 0, 10)
-		})
-	}
+	onSite(t, nil, func(s *site) {
+		backups := s.growQuorum()
+		a, b := s.machines[0], s.machines[1]
+		s.kill(a)
+		s.write("t", 5, 10)
+		a.restore(backups[0])
+		s.network.Hang("node1:9093", true) // the leader's entries must not precede the survey
+		a.start()
+		a.awaitFailure(controller.ErrWrongDisk)
+		s.network.Hang("node1:9093", false)
+		a.removeMetadata()
+		s.up(a)
+		s.awaitInSync(b, "t")
+		s.wantValues("t", 0, 10)
+	})
 }
 
 // The leader's entries arrive before any survey, so the node has the quorum's log and need not stop.
@@ -409,7 +328,8 @@ func TestVoterThatIsRestoredAsTheOnlyOneRunsIfItCatchesUpFirst(t *testing.T) {
 		s.write("t", 5, 10)
 		held, release := context.WithCancel(s.t.Context())
 		defer release()
-		a.disk, a.network = backups[0], raftOnlyNet{s.network, held.Done()}
+		a.restore(backups[0])
+		a.network = raftOnlyNet{s.network, held.Done()}
 		// The node must not elect itself while the leader backs off between heartbeats.
 		a.settings["controller.quorum.election.timeout.ms"] = "10000"
 		a.settings["controller.quorum.fetch.timeout.ms"] = "10000"

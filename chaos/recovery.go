@@ -26,7 +26,7 @@ import (
 //	    controller only distrusts them if it hears from a node with newer metadata in time.
 //
 // One of several voters that is restored counts as no voter in (c) and (d), unless a machine loses
-// power or nothing reveals the restore (see voterDetects). It elects no leader with outdated metadata.
+// power or the restore is not declared (see voterWaits). It elects no leader with outdated metadata.
 //
 // Committed metadata may be lost as well: see [Plan.MetadataRollback].
 
@@ -80,7 +80,7 @@ func operatorKinds() []kindSpec {
 			kind: Restore, on: onProcess, traits: losesSyncedData | byOperator,
 			doc: "kill the process and replace its data directories with their latest backup, if there is one; " +
 				"the machine's boot ID and mounts do not change, and with new_files=false neither do the files' identities; " +
-				"new_container=true discards the node's record of its metadata log's end, and without_metadata=true leaves out the metadata log and meta.properties",
+				"the restore is declared unless new_container=true and new_files=false; without_metadata=true leaves out the metadata log and meta.properties",
 			params: []param{{name: "new_files"}, {name: "new_container"}, {name: "without_metadata"}},
 			apply:  actionOf(Operators.Restore), undo: actionOf(Processes.Start),
 		},
@@ -198,7 +198,7 @@ func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
 			}
 		}
 		late := f.Kind.has(byOperator) && f.Kind != ReplaceHung && p.delaysIntactReplicas(f)
-		if (late && (f.Kind != Restore || p.restoresVoter(f)) || p.hidesStaleISR(f)) && !p.voterDetects(f) {
+		if (late && (f.Kind != Restore || p.restoresVoter(f)) || p.hidesStaleISR(f)) && !p.voterWaits(f) {
 			return false
 		}
 		delayed = delayed || late
@@ -206,24 +206,15 @@ func (p *Plan) operatorSurvivable(minInsyncReplicas int) bool {
 	return len(victims) < minInsyncReplicas && (!delayed || len(victims) == 1)
 }
 
-// voterDetects reports whether f restores only one of several voters, which can tell that from the
-// record that it keeps in its machine's memory, from its files being new, or from the other voters.
-func (p *Plan) voterDetects(f Fault) bool {
-	return p.restoresVoter(f) && !f.Params.WithoutMetadata && (!f.Params.NewContainer || f.Params.NewFiles || p.restartedSinceBackup(f)) &&
+// DeclaresRestore reports whether the operator declares the restore that a fault makes.
+func (f Fault) DeclaresRestore() bool { return !f.Params.NewContainer || f.Params.NewFiles }
+
+// voterWaits reports whether f is the declared restore of only one of several voters, which then
+// waits for the others.
+func (p *Plan) voterWaits(f Fault) bool {
+	return p.restoresVoter(f) && !f.Params.WithoutMetadata && f.DeclaresRestore() &&
 		len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() > 1 &&
 		!slices.ContainsFunc(p.Schedule, func(other Fault) bool { return other != f && other.Kind.has(losesUnsyncedData|byOperator) })
-}
-
-// restartedSinceBackup reports whether the only faults before a restore are its backup and a restart of
-// its node, and then others that begin once every voter has seen that restart.
-func (p *Plan) restartedSinceBackup(restore Fault) bool {
-	if len(p.Schedule) < 3 || slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.After.waits() }) {
-		return false
-	}
-	backup, restart := p.Schedule[0], p.Schedule[1]
-	disturbs := func(f Fault) bool { return f.Kind == Backup || f.At < restart.End()+returnMargin }
-	return backup.Kind == Backup && restart.Kind == Crash && backup.Target == restore.Target && restart.Target == restore.Target &&
-		backup.At < restart.At && !slices.ContainsFunc(p.Schedule[2:], disturbs)
 }
 
 // returnMargin is the time that a node may need from the end of a fault to its first heartbeat.

@@ -221,7 +221,7 @@ func (a *active) processBatch(batch []*pending) {
 		a.pendingFences, a.branched = nil, a.branched || changes
 		if distrusted {
 			a.probation = probation{}
-			a.c.state.logEnd.forgetLoss()
+			a.c.voteGuard.rollbackHandled()
 		}
 		if balanced {
 			a.rebalanceAt = time.Time{}

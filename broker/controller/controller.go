@@ -17,7 +17,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
-	"odradek/broker/controller/decide"
 	"odradek/broker/controller/raftstore"
 	"odradek/broker/metadata"
 	"odradek/internal/base/broadcast"
@@ -99,7 +98,7 @@ type Controller struct {
 	failure       atomic.Pointer[error]
 	notices       notices
 	audit         imageAudit
-	loggedRuns    loggedRuns
+	voteGuard     voteGuard
 	memberHistory memberHistory
 
 	closing          chan struct{}
@@ -184,11 +183,6 @@ func Open(cfg Config) (*Controller, error) {
 		c.rejoin, err = openRejoin(cfg.Disk, cfg.Dir, cfg.Logger)
 	}
 	if err == nil {
-		// The directory is a copy, and may be a restored backup. Clients may then hold producer IDs
-		// that its metadata doesn't know, so skip those IDs.
-		if c.state.copied {
-			c.rejoin.raise(decide.Floor{ProducerID: producerIDsByClock(time.Now())})
-		}
 		err = c.openQuorum()
 	}
 	if err != nil {
@@ -263,18 +257,17 @@ func (c *Controller) openQuorum() error {
 	if err := c.listen(); err != nil {
 		return err
 	}
-	cache, err := raft.NewLogCache(logCache, &watchedLog{Log: log, fail: c.fail, beforeTruncation: c.beforeTruncation, stored: c.state.logEnd.stored})
+	cache, err := raft.NewLogCache(logCache, &watchedLog{Log: log, fail: c.fail, beforeTruncation: c.beforeTruncation, stored: c.voteGuard.stored})
 	if err != nil {
 		return err
 	}
-	end := storedLogEnd(log, snapshots)
-	c.loggedRuns.log, c.loggedRuns.latest = cache, map[metadata.UUID]voterRun{}
+	c.voteGuard.stored(storedLogEnd(log, snapshots))
 	c.raft, err = raft.NewRaft(c.raftConfig(), &fsm{c: c}, cache, stable, snapshots, c.transport)
 	if err != nil {
 		return err
 	}
-	if err := c.checkLogEnd(end); err != nil {
-		return err
+	if c.state.Restored {
+		c.beginRestore()
 	}
 	c.observeLeaders()
 	c.listener.start()
@@ -295,7 +288,7 @@ func (c *Controller) listen() error {
 	c.transport = newTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: c.listener, MaxPool: connectionsPooled, Timeout: raftTimeout, Logger: raftLogger(c.cfg.Logger),
 	}), newPacer(c.cfg.nonVoterPause(), c.cfg.repeatInterval(), c.isNonVoter), c.judgeByLog, c.cfg.lease()/heartbeatsPerLease, c.respondToHeartbeat)
-	c.transport.check, c.transport.checkCandidate, c.transport.beforeVote = c.checkCall, c.state.logEnd.checkCandidate, c.surveyVoter
+	c.transport.check, c.transport.checkCandidate = c.checkCall, c.voteGuard.checkCandidate
 	return nil
 }
 
@@ -579,7 +572,6 @@ func (c *Controller) Close(clean bool) error {
 			c.state.Unverified = c.unverified.Load()
 			c.state.markCleanStop(c.usableDirs())
 			err = c.state.stoppedCleanly()
-			c.releaseLogEnd()
 		}
 	})
 	return err

@@ -82,9 +82,8 @@
 //   - Probation. A controller whose process is new waits briefly for the running brokers. If one is
 //     ahead, it has the logs of all partitions compared that have had no leader since the restore
 //     (probation.go).
-//   - The log's end. A node records it outside the data directory. A restored voter then elects no
-//     leader that lacks the entries that it has lost (logend.go). One whose directory is a copy, or
-//     from an earlier run (earlierrun.go), waits for the other voters.
+//   - Declaration. A node that the operator has declared restored is not an eligible leader replica,
+//     and waits for the other voters (restored.go). Nothing else makes a voter wait.
 //   - Generations. A recovered quorum starts a new range of Raft terms, which old voters can't
 //     enter (generation.go).
 //

@@ -151,31 +151,25 @@ func TestNodeKilledBeforeUpgradeKeepsIntactLogs(t *testing.T) {
 	}
 }
 
-// diskWithOrigin gives all its files the same FileOrigin.
-type diskWithOrigin struct {
-	env.Disk
-	origin string
-}
-
-func (d diskWithOrigin) FileOrigin(string) string { return d.origin }
-
-func TestCopyOfARunningNodeClaimsNoEarlierRegistration(t *testing.T) {
+func TestRestoredNodeClaimsNoEarlierRegistration(t *testing.T) {
 	for _, c := range []struct {
-		origin string
-		clean  bool
-		want   int64
-	}{{"original", false, 12}, {"", false, 12}, {"copy", true, 12}, {"copy", false, -1}} {
+		declared, clean bool
+		want            int64
+	}{{false, false, 12}, {false, true, 12}, {true, false, -1}, {true, true, -1}} {
 		disk := memenv.NewDisk()
-		s, err := openBrokerState(identityOn(diskWithOrigin{disk, "original"}), metadata.UUID{9}, nil)
+		s, err := openBrokerState(identityOn(disk), metadata.UUID{9}, nil)
 		testutil.Must(t, err)
 		if testutil.Must(t, s.registered(12)); c.clean {
 			testutil.Must(t, s.stoppedCleanly())
 		}
+		if c.declared {
+			testutil.Must(t, DeclareRestored(disk, "."))
+		}
 		for start := range 2 {
-			s, err = openBrokerState(identityOn(diskWithOrigin{disk, c.origin}), metadata.UUID{10}, nil)
+			s, err = openBrokerState(identityOn(disk), metadata.UUID{10}, nil)
 			testutil.Must(t, err)
-			if epoch, incarnations := s.claims(); epoch != c.want || slices.Contains(incarnations, metadata.UUID{9}) != (c.want == 12) {
-				t.Errorf("%+v, start %d: the node claims epoch %d and the incarnations %v", c, start, epoch, incarnations)
+			if epoch, incarnations := s.claims(); epoch != c.want || slices.Contains(incarnations, metadata.UUID{9}) == c.declared || s.Restored != c.declared {
+				t.Errorf("%+v, start %d: the node claims epoch %d and the incarnations %v; restored: %t", c, start, epoch, incarnations, s.Restored)
 			}
 		}
 	}

@@ -296,18 +296,9 @@ type brokerState struct {
 	// Seen lists all data directories that the node has used. Release 0.1.0 didn't write it.
 	Seen []seenDirectory `json:"seen_directories,omitempty"`
 
-	// Lock is the FileID of the lock file next to this one. Earlier releases didn't write it.
-	Lock string `json:"lock,omitempty"`
-	// LockOrigin is its FileOrigin. A difference proves that the directory is a copy. Equality proves
-	// nothing, because a snapshot, or a program that overwrites files, keeps it.
-	LockOrigin string `json:"lock_origin,omitempty"`
-	// QuorumOrigin is the same for the quorum's directory, because `rm -r DIR/*` leaves the lock file.
-	QuorumOrigin string `json:"quorum_origin,omitempty"`
-	// UnconfirmedCopy means that the directory is a copy or was restored, and that the node has not
-	// registered since.
-	UnconfirmedCopy bool `json:"unconfirmed_copy,omitempty"`
-	// LogEndRecorded means that the last process kept a logEndRecord. Earlier releases drop it.
-	LogEndRecorded bool `json:"log_end_recorded,omitempty"`
+	// Restored is set from the declaration of a restore until the node has caught up with the
+	// metadata (see restored.go). Release 0.4.0 also sets it for a directory that it takes for a copy.
+	Restored bool `json:"unconfirmed_copy,omitempty"`
 
 	// LastEpoch is the last broker epoch that a process on this disk received, or 0. Recent lists
 	// the latest processes on this disk, including the current one. BrokerEpoch and Incarnations
@@ -316,12 +307,6 @@ type brokerState struct {
 	LastEpoch int64           `json:"last_epoch,omitempty"`
 	Recent    []metadata.UUID `json:"recent_incarnations,omitempty"`
 
-	// copied is set if this directory is a copy of the directory in which broker.state was written,
-	// or if another program has modified its files. It only makes the cluster skip producer IDs.
-	// Elections must not depend on it: it misses a restore in place, and chown sets it.
-	copied bool
-	// copiedWhileRunning is set if an origin proves a copy, and the last process did not stop cleanly.
-	copiedWhileRunning bool
 	// intact means that the partition logs in the available directories have lost no data. This
 	// process, or a later one, reports that to the controller when it registers.
 	intact bool
@@ -333,7 +318,6 @@ type brokerState struct {
 	incarnation metadata.UUID   // this process's incarnation
 	available   []metadata.UUID // the directories that are usable now
 	unsaved     bool            // the last save failed because the disk was full
-	logEnd      *logEndRecord
 }
 
 // seenDirectory is a data directory that the node has used.
@@ -465,24 +449,17 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
 	unverified := err == nil && (!s.Clean || s.Unverified || s.hasOlderDir(disk, dirs))
 	gapsRecorded := s.GapsRecorded || s.Clean || err != nil
-	lockName := path.Join(path.Dir(name), LockName)
-	lock, origin := env.FileID(disk, lockName), env.FileOrigin(disk, lockName)
-	differs := func(was, is string) bool { return was != "" && is != "" && was != is }
-	isCopy := differs(s.LockOrigin, origin) || differs(s.QuorumOrigin, env.FileOrigin(disk, path.Join(path.Dir(name), quorumDir)))
-	copiedWhileRunning, unconfirmed := isCopy && !s.Clean, isCopy || s.UnconfirmedCopy
-	copied, lastEpoch := s.Lock != "" && s.Lock != lock, max(s.LastEpoch, s.BrokerEpoch)
+	lastEpoch := max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file
 		s.Recent = slices.Clone(s.Incarnations)
 	}
 	recent := append(s.Recent, incarnation)
-	record := openLogEndRecord(disk, id.directoryID, s.LogEndRecorded && !s.Clean)
 	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs)) {
-		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen}
+		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen, Restored: s.Restored}
 	}
-	s.Lock, s.copied, s.LastEpoch, s.Recent = lock, copied, lastEpoch, recent[max(len(recent)-recentMax, 0):]
-	s.LockOrigin, s.UnconfirmedCopy, s.logEnd, s.LogEndRecorded = origin, unconfirmed, record, true
+	s.LastEpoch, s.Recent = lastEpoch, recent[max(len(recent)-recentMax, 0):]
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0
-	if s.copiedWhileRunning = copiedWhileRunning; copiedWhileRunning {
+	if s.Restored {
 		// The files are whole, but may be old. They must not confirm those of another restored node.
 		s.BrokerEpoch, s.Incarnations = -1, nil
 	}
@@ -508,7 +485,6 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 // stale file is safe in the meantime, because it refers to an older registration. It can make the
 // controller assume that intact logs have lost data, but never the reverse.
 func (s *brokerState) save() error {
-	s.QuorumOrigin = env.FileOrigin(s.disk, path.Join(path.Dir(s.name), quorumDir))
 	content, err := json.Marshal(s)
 	if err != nil {
 		return err
@@ -538,23 +514,11 @@ func (s *brokerState) claims() (epoch int64, incarnations []metadata.UUID) {
 	return s.BrokerEpoch, s.Incarnations
 }
 
-// claimsEarlierProcess reports whether the node has evidence for claims from before this process.
-func (s *brokerState) claimsEarlierProcess() bool {
-	return s.BrokerEpoch >= 0 || len(s.Incarnations) > 1
-}
-
-// withdrawClaims discards that evidence, also for later processes.
-func (s *brokerState) withdrawClaims() error {
-	s.BrokerEpoch, s.Incarnations = -1, []metadata.UUID{s.incarnation}
-	return s.save()
-}
-
 // registered stores the epoch that this process received, and the directories that it registered
 // with.
 func (s *brokerState) registered(epoch int64) error {
 	s.BrokerEpoch, s.LastEpoch, s.Incarnations = epoch, epoch, []metadata.UUID{s.incarnation}
-	s.Directories, s.dirMissing, s.UnconfirmedCopy = s.available, false, false
-	s.logEnd.forgetLoss()
+	s.Directories, s.dirMissing = s.available, false
 	for i := range s.Seen {
 		s.Seen[i].Away = !slices.Contains(s.available, s.Seen[i].ID)
 	}

@@ -229,6 +229,12 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		leaderChanged := c.leaderChanged.Next()
 		image, imageChanged := c.dispatch.changed()
+		if c.state.Restored && c.isRegisteredIn(image) {
+			if err := c.finishRestore(); err != nil {
+				c.fail(fmt.Errorf("%s: %w", brokerStateName, err))
+				return true
+			}
+		}
 		logsOpen := c.isReady()
 		wantFence := !logsOpen || !c.isRegisteredIn(image)
 		sentAt := time.Now()

@@ -15,8 +15,8 @@ import (
 // backup.
 //
 // Restored metadata may list replicas as in sync that have since fallen behind, and a single
-// election from such an ISR loses records. Unless the controller's machine has a record of the
-// lost entries (logend.go), only a node with newer metadata can reveal the restore.
+// election from such an ISR loses records. Unless the restore was declared (restored.go), only a
+// node with newer metadata can reveal it.
 // So a controller whose process no earlier leader has registered first waits briefly for requests
 // from the running brokers. If any broker has newer metadata, the controller clears the ISRs, and
 // elects leaders by comparing the replicas' logs (decide.Plan.DistrustISRs).
@@ -89,7 +89,7 @@ func (a *active) beginProbation(image *metadata.Image) (held []*pending) {
 	if self := image.Brokers[a.c.cfg.NodeID]; self != nil && self.IncarnationID == a.c.incarnation {
 		return nil
 	}
-	a.probation.until, a.probation.rolledBack = time.Now().Add(a.c.cfg.SessionTimeout), a.c.state.logEnd.hasLoss()
+	a.probation.until, a.probation.rolledBack = time.Now().Add(a.c.cfg.SessionTimeout), a.c.voteGuard.status().rolledBack
 	awaited := map[int32]bool{}
 	for id, broker := range image.Brokers {
 		if !broker.Fenced && id != a.c.cfg.NodeID {

@@ -111,7 +111,6 @@ func (r *Recovery) Execute() error {
 	if err != nil {
 		return err
 	}
-	openLogEndRecord(r.disk, r.directory, true).reset() // the operator has chosen this log
 	// If the node stopped because it had metadata that the quorum lacked, its next start would
 	// reset its log. Cancel that reset.
 	if err := r.disk.Remove(path.Join(r.dir, rejoinName)); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -52,7 +52,7 @@ func TestDelayedHeartbeatDoesNotProveHolderAlive(t *testing.T) {
 
 func FuzzRecoveryMessages(f *testing.F) {
 	peer := peerState{hello: hello{nodeID: 3, hasCluster: true, clusterID: "c"}, term: 1 << 24, brokerEpoch: 5, address: "a:1", leader: "b:2"}
-	peer.voters = []voterRun{{metadata.UUID{1}, metadata.UUID{2}, 3}, {directory: metadata.UUID{4}}}
+	peer.voters, peer.restored = []metadata.UUID{{1}, {4}}, true
 	if got, err := parsePeerState(peer.append(nil)); err != nil || !reflect.DeepEqual(got, peer) {
 		f.Fatalf("got %+v and %v, want %+v", got, err, peer)
 	}

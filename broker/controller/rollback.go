@@ -215,10 +215,10 @@ func isForeign(image *metadata.Image, entry *raft.Log, batch metadata.Batch) boo
 }
 
 // checkCall returns an error if a Raft call from another node must be rejected, because a quorum
-// recovery separates the two nodes, because this node was restored (logend.go), or because the call
+// recovery separates the two nodes, because this node was restored (voteGuard), or because the call
 // carries a snapshot of a diverged history.
 func (c *Controller) checkCall(call *raft.RPC) error {
-	if err := cmp.Or(c.checkGeneration(call), c.state.logEnd.checkCall(call)); err != nil || call.Reader == nil {
+	if err := cmp.Or(c.checkGeneration(call), c.voteGuard.checkCall(call)); err != nil || call.Reader == nil {
 		return err
 	}
 	content, err := io.ReadAll(call.Reader)

@@ -14,9 +14,7 @@ const (
 	// bootstrap a cluster because nodes of an existing cluster have contacted it.
 	clusterWithoutVoters = "this voter has no metadata, but nodes of an existing cluster are running. It joins them when they have a leader; " + recoverAdvice +
 		". To start a new cluster instead, stop those nodes and restart this one"
-	restoredVoterWaits = "this voter was restored from a backup, and no running voter has the metadata that it had: start the missing voters. " +
-		"If they are lost or were restored too, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
-	copiedVoterWaits = "this voter's directory is a copy or from an earlier run, and may be outdated: start the missing voters. " +
+	restoredVoterWaits = "this voter was restored from a backup or its .lock was deleted, so it may be outdated: start the missing voters. " +
 		"If they are lost, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
 	recoverAdvice = "if most voters have lost their disks, stop a surviving node and run `odradek quorum recover --data DIR` on it"
 )
@@ -62,8 +60,8 @@ func (c *Controller) startupBlocker(ctx context.Context) (reason, voters string)
 	if c.hasControllerRole() && c.raft.LastIndex() == 0 && c.clusterExists.Load() && c.leaderHint.Load() == nil {
 		return clusterWithoutVoters, ""
 	}
-	if c.state.logEnd.lacksEntries() && c.leaderAddress() == "" {
-		return c.state.logEnd.waitReason(), ""
+	if c.voteGuard.status().lacksEntries() && c.leaderAddress() == "" {
+		return restoredVoterWaits, ""
 	}
 	if len(c.cfg.Bootstrap) > 0 {
 		return c.bootstrapBlocker(ctx), ""

@@ -77,3 +77,17 @@ func (l *storedLog) apply(entry *raft.Log) error {
 	l.index, l.term, l.appended = entry.Index, entry.Term, entry.AppendedAt
 	return nil
 }
+
+// storedLogEnd returns the end of a metadata log, which may be that of its latest snapshot. A store
+// that can't be read counts as empty; Raft reports the error.
+func storedLogEnd(log raft.LogStore, snapshots raft.SnapshotStore) logEnd {
+	var last raft.Log
+	if index, err := log.LastIndex(); err != nil || log.GetLog(index, &last) != nil {
+		last = raft.Log{}
+	}
+	end := logEndAt(last.Term, last.Index)
+	if list, err := snapshots.List(); err == nil && len(list) > 0 {
+		end = max(end, logEndAt(list[0].Term, list[0].Index))
+	}
+	return end
+}

@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/metadata"
 )
 
 // In a survey, a node queries the addresses that it knows, to discover which nodes are running
@@ -23,8 +25,7 @@ import (
 //   - that the quorum was recovered without this voter (generation.go);
 //   - that this node runs on a copy of a running node's disk (replaced.go);
 //   - that a cluster exists, which a node with an empty disk must join instead of bootstrapping;
-//   - that no voter has the entries that this node lost in a restore (settle.go);
-//   - that this node's directory is from an earlier run (earlierrun.go);
+//   - which entries exist that this node may have lost in a restore (voteGuard);
 //   - the leader's address.
 
 const (
@@ -39,13 +40,16 @@ const (
 	bootstrapGrace = 2*retryMax + 100*time.Millisecond
 	// leaderlessNotice is how long a node is without a leader before it logs the reason.
 	leaderlessNotice = 10 * time.Second
+	// voterPadding is the number of zero bytes after a voter's ID in a peerState. Release 0.4.0
+	// expects the voter's last registration there.
+	voterPadding = 24
 )
 
 // peerState is what nodes exchange in a survey:
 //
 //	term INT64, broker epoch INT64, address COMPACT_STRING, leader COMPACT_STRING, hello COMPACT_BYTES,
-//	log end COMPACT_STRING, and for each voter: directory UUID, incarnation UUID, broker epoch INT64
-//	(both absent up to release 0.3.0)
+//	log end COMPACT_STRING, and for each voter: directory UUID, voterPadding
+//	(both absent up to release 0.3.0), restored BOOLEAN (absent up to release 0.4.0)
 type peerState struct {
 	hello       // with the cluster ID from meta.properties
 	term        uint64
@@ -54,17 +58,18 @@ type peerState struct {
 	// knows.
 	address, leader string
 	logEnd          logEnd
-	voters          []voterRun
+	voters          []metadata.UUID // their directory IDs
+	restored        bool
 }
 
 func (s *peerState) append(b []byte) []byte {
 	b = kbin.AppendInt64(kbin.AppendInt64(b, int64(s.term)), s.brokerEpoch)
 	b = kbin.AppendCompactString(kbin.AppendCompactString(b, s.address), s.leader)
 	b = kbin.AppendCompactString(kbin.AppendCompactBytes(b, s.hello.append(nil)), string(s.logEnd))
-	for _, run := range s.voters {
-		b = kbin.AppendInt64(kbin.AppendUuid(kbin.AppendUuid(b, run.directory), run.incarnation), run.epoch)
+	for _, voter := range s.voters {
+		b = append(kbin.AppendUuid(b, voter), make([]byte, voterPadding)...)
 	}
-	return b
+	return kbin.AppendBool(b, s.restored)
 }
 
 func parsePeerState(b []byte) (s peerState, err error) {
@@ -72,24 +77,30 @@ func parsePeerState(b []byte) (s peerState, err error) {
 	s = peerState{term: uint64(r.Int64()), brokerEpoch: r.Int64(), address: r.CompactString(), leader: r.CompactString()}
 	s.hello, err = parseHello(r.CompactBytes()) // empty, and so malformed, after any error of r
 	s.logEnd = logEnd(r.CompactString())
-	for len(r.Src) > 0 {
-		if run := (voterRun{r.Uuid(), r.Uuid(), r.Int64()}); r.Ok() {
-			s.voters = append(s.voters, run)
-		}
+	for len(r.Src) >= len(metadata.UUID{})+voterPadding {
+		s.voters = append(s.voters, r.Uuid())
+		r.Span(voterPadding)
 	}
+	s.restored = r.Bool()
 	return s, err
 }
 
 func (c *Controller) peerState() peerState {
 	s := peerState{hello: c.hello(), term: c.raft.CurrentTerm(), brokerEpoch: c.BrokerEpoch(), address: c.listener.advertise, leader: c.leaderAddress()}
-	s.clusterID, s.logEnd, s.voters = c.identity.cluster(), c.state.logEnd.currentEnd(), c.voterRuns()
+	status := c.voteGuard.status()
+	s.clusterID, s.logEnd, s.restored = c.identity.cluster(), status.end, status.restored
+	for _, server := range c.raft.GetConfiguration().Configuration().Servers {
+		if server.Suffrage == raft.Voter {
+			s.voters = append(s.voters, directoryOf(string(server.ID)))
+		}
+	}
 	return s
 }
 
 // surveyPeers runs the surveys until ctx ends.
 func (c *Controller) surveyPeers(ctx context.Context) {
 	peers := c.survey(ctx, c.surveyTargets())
-	c.settleForBestLog(peers)
+	c.voteGuard.observeSurvey(c.peerState(), nil, peers)
 	close(c.surveyed)
 	ledAt := time.Now()
 	for {
@@ -110,8 +121,7 @@ func (c *Controller) surveyPeers(ctx context.Context) {
 		case <-due:
 			before := peers
 			peers = c.survey(ctx, c.surveyTargets())
-			c.settleForBestLog(peers)
-			c.settleForLeader(before, peers)
+			c.voteGuard.observeSurvey(c.peerState(), before, peers)
 			if !leads && time.Since(ledAt) >= leaderlessNotice {
 				c.explainNoLeader(peers)
 			}
@@ -171,9 +181,8 @@ func (c *Controller) survey(ctx context.Context, targets []string) (peers []peer
 			if err != nil || peer.incarnation == c.incarnation {
 				return
 			}
-			c.checkRun(peer)
 			c.learnFrom(peer)
-			if slices.Contains(seeds, address) && c.sameCluster(peer) {
+			if slices.Contains(seeds, address) && mayShareCluster(own.clusterID, peer.clusterID) {
 				c.locate(peer)
 			}
 			mu.Lock()
@@ -191,7 +200,6 @@ func (c *Controller) handleSurvey(s *serverConn, f requestFrame) error {
 	if err != nil {
 		return err
 	}
-	c.checkRun(peer) // before a candidate receives the response
 	own := c.peerState()
 	s.send(&responseFrame{correlation: f.correlation, body: own.append(nil)})
 	if peer.incarnation != c.incarnation {
@@ -200,18 +208,14 @@ func (c *Controller) handleSurvey(s *serverConn, f requestFrame) error {
 	return nil
 }
 
-// sameCluster reports whether a peer may belong to this node's cluster: the cluster IDs are equal,
-// or one is unknown.
-func (c *Controller) sameCluster(peer peerState) bool {
-	own := c.identity.cluster()
-	return own == "" || peer.clusterID == "" || own == peer.clusterID
-}
+// mayShareCluster reports whether two cluster IDs are equal, or one is unknown.
+func mayShareCluster(a, b string) bool { return a == "" || b == "" || a == b }
 
 // learnFrom processes the state that another process has sent in a survey. It records that a
 // cluster exists, and which leader the peer knows. It stops this node if the node turns out to be a
 // clone of the peer, a voter of a quorum that was recovered without it, or no longer the only voter.
 func (c *Controller) learnFrom(peer peerState) {
-	if !peer.hasCluster || !c.sameCluster(peer) {
+	if !peer.hasCluster || !mayShareCluster(c.identity.cluster(), peer.clusterID) {
 		return
 	}
 	c.clusterExists.Store(true)
@@ -256,8 +260,8 @@ func (c *Controller) explainNoLeader(peers []peerState) {
 			missing = append(missing, address+" (unreachable)")
 		}
 	}
-	if c.state.logEnd.lacksEntries() && len(missing) > 0 && c.notices.due("restored voter", time.Now()) {
-		c.cfg.Logger.Error(c.state.logEnd.waitReason(), "missing", missing, "dir", c.cfg.Dir)
+	if c.voteGuard.status().lacksEntries() && len(missing) > 0 && c.notices.due("restored voter", time.Now()) {
+		c.cfg.Logger.Error(restoredVoterWaits, "missing", missing, "dir", c.cfg.Dir)
 	}
 	if voters == 0 || voters-len(missing) > voters/2 || !c.notices.due("no quorum", time.Now()) {
 		return

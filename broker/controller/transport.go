@@ -36,12 +36,10 @@ type transport struct {
 	check func(*raft.RPC) error
 	// checkCandidate filters this node's requests for votes, by the end of its log.
 	checkCandidate func(term, index uint64) error
-	// beforeVote is called before this node asks a member for its vote.
-	beforeVote func(raft.ServerAddress)
-	calls      chan raft.RPC // incoming calls for Raft's main loop
-	pacer      *pacer
-	done       chan struct{}
-	closeOnce  sync.Once
+	calls          chan raft.RPC // incoming calls for Raft's main loop
+	pacer          *pacer
+	done           chan struct{}
+	closeOnce      sync.Once
 
 	mu      sync.Mutex
 	waiting map[raft.ServerID]chan struct{} // closed to wake the calls that wait for a member
@@ -102,7 +100,7 @@ func newTransport(
 	t := &transport{
 		NetworkTransport: inner, pacer: pacer, adapt: adapt, calls: make(chan raft.RPC), done: make(chan struct{}),
 		waiting: map[raft.ServerID]chan struct{}{}, open: map[*pipeline]struct{}{}, removed: map[raft.ServerID]bool{},
-		replicating: map[raft.ServerID]int{}, checkCandidate: func(uint64, uint64) error { return nil }, beforeVote: func(raft.ServerAddress) {},
+		replicating: map[raft.ServerID]int{}, checkCandidate: func(uint64, uint64) error { return nil },
 	}
 	beats := &heartbeats{calls: t.calls, timeout: timeout, respond: respond, done: t.done}
 	inner.SetHeartbeatHandler(func(call raft.RPC) {
@@ -224,7 +222,6 @@ func (t *transport) closePipelines(match func(*pipeline) bool) {
 
 // RequestVote implements raft.Transport.
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	t.beforeVote(target)
 	if err := t.checkCandidate(req.LastLogTerm, req.LastLogIndex); err != nil {
 		return err
 	}

@@ -288,3 +288,5 @@ func (c *Controller) joinVoters(ctx context.Context) {
 		}
 	}
 }
+
+func (c *Controller) isOnlyVoter() bool { return c.voterRank("") >= 0 && len(c.otherVoters()) == 0 }

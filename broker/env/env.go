@@ -189,6 +189,7 @@ func AbsolutePath(d Disk, name string) string {
 }
 
 // FileIdentifier is an optional interface of a Disk that can distinguish a file from a copy of it.
+// The broker uses neither this interface, FileOriginator nor RuntimeStore; they remain for other programs.
 type FileIdentifier interface {
 	// FileID returns an ID that stays the same as long as the file is not modified. A copy of the
 	// file has a different ID. An empty string means unknown.

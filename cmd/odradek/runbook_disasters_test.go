@@ -14,6 +14,7 @@ var disasters = map[string]func(*drill){
 		d.shell("rm -r 1 && mv backup 1")
 		d.start(2, 3)
 		d.runBlock()
+		d.symptom("declared restored", d.logOf(1))
 		d.wantRecords(200)
 	},
 
@@ -149,9 +150,8 @@ var disasters = map[string]func(*drill){
 		d.odradek("", "topic", "--create", "--topic", "later", "--replica-assignment", "1")
 		d.odradek("kept\n", "produce", "--topic", "later")
 		d.stop(1, 2, 3)
-		// Like snapshots after a reboot. Otherwise the two would know of the restore, and wait for node 1.
-		d.shell("for n in 2 3; do find $n -mindepth 1 ! -name .lock ! -name __cluster_metadata -delete && cp -a backup$n/. $n; done")
-		d.shell("for id in $(sed -n s/^directory.id=//p [23]/meta.properties); do rm -f /dev/shm/odradek-$id.*; done")
+		// The restore is not declared, or the two would wait for node 1.
+		d.shell("rm -r 2 3 && mv backup2 2 && mv backup3 3")
 		d.up(2, 3)
 		d.join(1)
 		d.symptom("-stray", d.doctor)

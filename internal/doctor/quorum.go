@@ -24,7 +24,7 @@ func noController(c *Cluster) []Finding {
 	}
 	if len(missing) == 0 || len(c.Voters)-len(missing) > len(c.Voters)/2 {
 		return []Finding{{Critical, "the metadata quorum has no active controller: " + effect,
-			"Check that a majority of its voters run and can reach each other's controller listeners, and read their logs: a voter that was restored or moved waits for all others"}}
+			"Check that a majority of its voters run and can reach each other's controller listeners, and read their logs: a voter that was declared restored waits for all others"}}
 	}
 	return []Finding{{Critical,
 		fmt.Sprintf("the metadata quorum has lost its majority, as %d of %d voters %s unreachable (%s): %s", len(missing), len(c.Voters), plural(len(missing), "is", "are"), list(missing), effect),

@@ -42,11 +42,28 @@ func (t *Target) Restore(act chaos.Act) error {
 			if act.Fault.Params.NewFiles {
 				n.Disk().RenumberFiles()
 			}
+			if act.Fault.DeclaresRestore() {
+				t.onHealthyDisk(n, t.deleteLocks)
+			}
 			if act.Fault.Params.WithoutMetadata {
 				t.onHealthyDisk(n, func(d *disksim.Disk) error { return t.moveMetadataAway(d, act.Index) })
 			}
 		}
 	})
+}
+
+// deleteLocks declares a restore, in the way that earlier releases understand too.
+func (t *Target) deleteLocks(d *disksim.Disk) error {
+	for _, dir := range t.Dirs {
+		err := d.Remove(path.Join(dir, ".lock"), false)
+		if err == nil {
+			err = t.syncDir(d, dir)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 // moveMetadataAway moves the metadata log and the node's identity out of the data directory.

@@ -517,12 +517,6 @@ var Bugs = []Bug{
 		Fixed: "controller: let a copied voter wait for the other voters",
 	},
 	{
-		Name:  "earlier-run-votes",
-		Seen:  "a replica that was cut off from the others leads without committed records, after a voter was rolled back to a snapshot and rebooted",
-		Cause: "that replica's node had seen a later process of the voter, but formed a majority with it",
-		Fixed: "controller: recognize a voter's directory from an earlier run",
-	},
-	{
 		Name:  "damaged-magic-byte",
 		Seen:  "a fetch fails with UNSUPPORTED_FOR_MESSAGE_FORMAT",
 		Cause: "a read that found a damaged format version returned the error that a produce request gets for it",

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strconv"
 	"syscall"
 
 	"odradek/broker/env"
@@ -118,28 +117,6 @@ func (disk) BootID() string { return hostString(hostBootID) }
 
 // MountID implements env.Mounter. A node of the simulator has one file system.
 func (disk) MountID(string) string { return hostString(hostMountID) }
-
-// RuntimeValue implements env.RuntimeStore.
-func (disk) RuntimeValue(key string) string {
-	return hostString(func(buffer *byte, size uint32, length *uint32) syscall.Errno {
-		return hostRuntimeValue(key, buffer, size, length)
-	})
-}
-
-// SetRuntimeValue implements env.RuntimeStore.
-func (disk) SetRuntimeValue(key, value string) error { return failure(hostSetRuntimeValue(key, value)) }
-
-// FileOrigin implements env.FileOriginator.
-func (d disk) FileOrigin(name string) string { return d.FileID(name) }
-
-// FileID implements env.FileIdentifier. A simulated disk never uses an inode number twice.
-func (disk) FileID(name string) string {
-	var st syscall.Stat_t
-	if syscall.Stat(name, &st) != nil {
-		return ""
-	}
-	return strconv.FormatUint(st.Ino, 10)
-}
 
 // hostString returns the short string that a host function produces, or "" on error.
 func hostString(call func(buffer *byte, size uint32, length *uint32) syscall.Errno) string {

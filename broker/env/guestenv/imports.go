@@ -30,14 +30,6 @@ func hostBootID(buffer *byte, size uint32, length *uint32) syscall.Errno
 //go:noescape
 func hostMountID(buffer *byte, size uint32, length *uint32) syscall.Errno
 
-//go:wasmimport odradek runtime_value
-//go:noescape
-func hostRuntimeValue(key string, buffer *byte, size uint32, length *uint32) syscall.Errno
-
-//go:wasmimport odradek set_runtime_value
-//go:noescape
-func hostSetRuntimeValue(key, value string) syscall.Errno
-
 //go:wasmimport odradek lock
 func hostLock(fd int32) syscall.Errno
 

@@ -1,18 +1,13 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"odradek/broker/controller"
-	"odradek/broker/env"
 	"odradek/broker/env/osenv"
 )
 
@@ -40,11 +35,7 @@ func quorumRecoverCommand() *cobra.Command {
 }
 
 func recoverQuorum(out io.Writer, dir string, execute bool) error {
-	inUse := fmt.Errorf("%s is in use: stop the node first", dir)
-	if isLocked(dir) {
-		return inUse
-	}
-	recovery, err := controller.PlanRecovery(osenv.ReadOnlyDisk(), dir)
+	recovery, err := readStoppedNode(dir)
 	if err != nil {
 		return err
 	}
@@ -53,14 +44,8 @@ func recoverQuorum(out io.Writer, dir string, execute bool) error {
 		fmt.Fprintln(out, "Nothing was changed. To recover the quorum from this node, repeat the command with --execute.")
 		return nil
 	}
-	if owner, ok := otherOwner(filepath.Join(dir, identityFile)); ok {
-		return fmt.Errorf("%s belongs to user %s, whose node could not open files created by this user: run the command as that user, for example with sudo -u", dir, owner)
-	}
 	disk := osenv.New().Disk
-	lock, err := disk.Lock(filepath.Join(dir, lockFile))
-	if errors.Is(err, env.ErrLocked) {
-		return inUse
-	}
+	lock, err := lockStoppedNode(disk, dir)
 	if err != nil {
 		return err
 	}
@@ -77,48 +62,19 @@ func recoverQuorum(out io.Writer, dir string, execute bool) error {
 	return nil
 }
 
-// namesShownMax limits the partitions that showRecovery names.
-const namesShownMax = 20
-
 func showRecovery(out io.Writer, r *controller.Recovery) {
-	partitions, endangered := 0, []string(nil)
-	lost := func(node int32) bool {
-		return slices.ContainsFunc(r.LostVoters, func(m controller.QuorumMember) bool { return m.NodeID == node })
-	}
-	for topic := range r.Image.AllTopics() {
-		partitions += len(topic.Partitions)
-		for index, p := range topic.Partitions {
-			complete := slices.Concat(p.ISR, p.ELR, []int32{p.LastKnownLeader})
-			if !slices.ContainsFunc(complete, func(node int32) bool { return node >= 0 && !lost(node) }) {
-				endangered = append(endangered, fmt.Sprintf("%s-%d", topic.Name, index))
-			}
-		}
-	}
-	slices.Sort(endangered)
-
-	fmt.Fprintf(out, "Node %d of cluster %s has:\n", r.NodeID, r.Image.ClusterID)
-	fmt.Fprintf(out, "  the metadata log up to term %d, index %d", r.Term, r.Index)
-	if !r.Appended.IsZero() {
-		fmt.Fprintf(out, ", written %s", r.Appended.UTC().Format(time.RFC3339))
-	}
-	fmt.Fprintf(out, "\n  nodes: %d, topics: %d, partitions: %d, ACLs: %d\n", len(r.Image.Brokers), r.Image.TopicCount(), partitions, r.Image.ACLCount())
+	showMetadata(out, r)
+	var lost []int32
 	for _, voter := range r.LostVoters {
-		name := "a voter that never registered"
-		if voter.NodeID >= 0 {
-			name = fmt.Sprintf("node %d", voter.NodeID)
-		}
-		fmt.Fprintf(out, "Removed from the voters: %s at %s\n", name, voter.Address)
+		lost = append(lost, voter.NodeID)
+		fmt.Fprintf(out, "Removed from the voters: %s\n", describeVoter(voter))
 	}
 	fmt.Fprintln(out, "May be lost:")
 	if r.Damage != nil {
 		fmt.Fprintf(out, "  all entries of this node's log after the damage: %v\n", r.Damage)
 	}
 	fmt.Fprintln(out, "  later changes of topics, settings, users and ACLs; prefer the surviving node with the largest term, then index")
-	if len(endangered) > 0 {
-		names := strings.Join(endangered[:min(len(endangered), namesShownMax)], ", ")
-		if len(endangered) > namesShownMax {
-			names += fmt.Sprintf(" and %d more", len(endangered)-namesShownMax)
-		}
+	if names := partitionsOnlyOn(r.Image, lost...); names != "" {
 		fmt.Fprintf(out, "  records of partitions whose in-sync replicas are all on those voters: %s\n", names)
 	}
 }
