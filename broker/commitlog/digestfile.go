@@ -11,8 +11,8 @@ import (
 )
 
 // DigestFile stores the digests of the segments that have gaps. Its lines are the version, one line
-// "base next batches records crcs offsets weighted" per segment, and the CRC-32C of those. A log
-// without the file is accepted as it is.
+// "base next batches records crcs offsets weighted" per segment, the checksums of the transaction
+// indexes (abortedchecksum.go), and the CRC-32C of those. A log without the file is accepted as it is.
 const DigestFile = "segment-digest-checkpoint"
 
 const (
@@ -23,15 +23,16 @@ const (
 // span is the offsets [base, next) of a segment.
 type span struct{ base, next int64 }
 
-// encodeDigests returns the file for the segments that end at or before offset end.
-func encodeDigests(segments []*segment, end int64) []byte {
+// encodeDigests returns the file for the segments that end at or before offset end. The caller
+// holds mu.
+func (sy *syncer) encodeDigests(segments []*segment, end int64) []byte {
 	out := fmt.Appendf(nil, "%d\n", digestFileVersion)
 	for _, s := range segments {
 		if d := s.digest; s.nextOffset <= end && s.needsDigest() {
 			out = fmt.Appendf(out, digestFormat+"\n", s.base, s.nextOffset, d.batches, d.records, d.crcs, d.offsets, d.weighted)
 		}
 	}
-	return appendChecksum(out)
+	return appendChecksum(sy.producers.damage.appendAbortedChecksums(out, segments, end))
 }
 
 func decodeDigests(content []byte) (digests map[span]digest, err error) {
@@ -106,12 +107,12 @@ func (sy *syncer) writeDigests(end int64, changed ...*segment) error {
 	sy.mu.RLock()
 	content := sy.storedDigests
 	needed := sy.hasDigestFile || sy.config.Load().Compacted || slices.ContainsFunc(changed, (*segment).needsDigest)
-	if needed {
+	if needed || slices.ContainsFunc(sy.segments, (*segment).needsAbortedChecksum) {
 		segments := slices.Clone(sy.segments)
 		for _, s := range changed {
 			segments[sy.segmentAt(s.base)] = s
 		}
-		content = encodeDigests(segments, end)
+		content = sy.encodeDigests(segments, end)
 	}
 	sy.mu.RUnlock()
 	if bytes.Equal(content, sy.storedDigests) {

@@ -18,7 +18,8 @@
 //	leader-epoch-checkpoint         Kafka's text: version 0, number of entries, lines "epoch start-offset"
 //	leader-epoch-checkpoint.*.crc   empty; its name has the partition and that file's CRC-32C (epochchecksum.go)
 //	leader-epoch-7-from-42          empty; the epoch of the last batches, while the log is open (epochnote.go)
-//	segment-digest-checkpoint       text: sums of the batch headers of compacted segments (digestfile.go)
+//	segment-digest-checkpoint       text: sums of the batch headers of compacted segments (digestfile.go),
+//	                                  and checksums of the transaction indexes (abortedchecksum.go)
 //	gap-checkpoint                  text: version 1, segment, CRC-32C; see gaps.go
 //	purged-offset-checkpoint        text: version 1, offset, CRC-32C; see Log.PurgedOffset
 //	purged-before-42                empty; that offset again, which exposes an older copy of the file (purged.go)
@@ -80,7 +81,8 @@
 // compares the files with the batches of each intact segment, and replaces those that are wrong
 // (indexcheck.go); an active segment is rolled first. It derives aborted transactions from the
 // nearest earlier producer snapshot. In a log with transactions, the first read_committed fetch
-// that depends on a .txnindex from before the start waits for the same comparison. Open rebuilds
+// that depends on a .txnindex from before the start waits for the same comparison, unless the
+// index matches a checksum that the log has stored separately (abortedchecksum.go). Open rebuilds
 // only what is evidently wrong, such as a missing .index.
 //
 // A repair recreates the transaction markers that its copy lacks, because a replica that copies the

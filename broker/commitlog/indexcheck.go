@@ -30,7 +30,8 @@ type indexCheck struct {
 	complete bool       // open was initialized from a producer snapshot
 	hasAbort bool       // there is an abort marker
 
-	wrongAborted bool // see inheritance.wrongAborted
+	wrongAborted   bool // see inheritance.wrongAborted
+	partlyVerified bool // see inheritance.partlyVerified
 }
 
 // newIndexCheck reads the index files of a segment. A file that can't be read counts as wrong.
@@ -114,6 +115,7 @@ func (c *indexCheck) finish(read func(bytes int) error) (suffixes []string, err 
 
 // checkAbortedAroundDamage sets wrongAborted if an intact abort marker lacks a matching entry.
 func (c *indexCheck) checkAbortedAroundDamage(read func(bytes int) error) error {
+	c.partlyVerified = true
 	if !c.hasAbort {
 		return nil
 	}

@@ -13,6 +13,9 @@ import (
 // it has inherited from an earlier process when a reader first needs it. Readers of the records
 // that were appended since Open never wait for that.
 
+// fullScanBytesMax is the size up to which a segment is cheap enough to read for a single fetch.
+const fullScanBytesMax = 1 << 20
+
 // inheritance is the part of a segment that Open has trusted, and that was not verified since.
 type inheritance struct {
 	extents  []extent // of batches, in order; the slice is replaced, never modified
@@ -22,6 +25,17 @@ type inheritance struct {
 	// wrongAborted is set if the transaction index contradicts the batches, and damage in the log has
 	// prevented rebuilding it.
 	wrongAborted bool
+	// partlyVerified is set if damage has hidden batches from the transaction index's verification.
+	partlyVerified bool
+	// checksumMatched is set if the transaction index needs no verification (abortedchecksum.go).
+	// stableLoaded is set once stable has been determined for such a segment.
+	checksumMatched, stableLoaded bool
+}
+
+// abortedConfirmed reports whether the segment's aborted transactions were derived from its
+// batches, or verified against them or against a checksum.
+func (h *inheritance) abortedConfirmed() bool {
+	return h.checksumMatched || h.indexEnd == 0 && !h.partlyVerified
 }
 
 // extent is a run of batches in a segment.
@@ -124,7 +138,8 @@ func (t *damageTracker) verifyExtent(of *view, e extent, from, reach int64) erro
 
 // verifyAborted verifies the inherited transaction indexes that a lookup of the offsets [from, end)
 // depends on: those that can have a marker for these records, and those that claim to, according to
-// found. That reads their segments, so it is skipped in a log that shows no sign of transactions.
+// found. That reads the segments without a matching checksum, so it is skipped in a log that shows
+// no sign of transactions.
 func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 	if from >= l.damage.inheritedEnd || !l.damage.transactional.Load() {
 		return nil
@@ -134,13 +149,15 @@ func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 		last = max(last, a.LastOffset)
 	}
 	var base int64
+	var checksumMatched bool
 	var unusable error
 	checked := int64(-1) // the last segment that this call has verified
 	verified := func() bool {
 		l.mu.RLock()
 		defer l.mu.RUnlock()
 		for _, s := range l.segments[l.segmentAt(from):] {
-			if base = s.base; from < s.inherited.indexEnd && s.size > 0 {
+			base, checksumMatched = s.base, s.inherited.checksumMatched
+			if from < s.inherited.indexEnd && s.size > 0 && !s.inherited.stableLoaded {
 				return false
 			}
 			if s.inherited.wrongAborted {
@@ -158,7 +175,11 @@ func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 	for l.damage.indexLock.lockUnless(verified) {
 		s, err := l.pinSegment(base)
 		if s != nil {
-			_, err = l.verifyWithIndexes(s, false, func(int64, int) error { return nil })
+			if checksumMatched {
+				l.loadStable(s)
+			} else {
+				_, err = l.verifyWithIndexes(s, false, func(int64, int) error { return nil })
+			}
 			s.file.release()
 		}
 		checked = max(checked, base)
@@ -167,4 +188,14 @@ func (l *Log) verifyAborted(from, end int64, found []AbortedTxn) error {
 		}
 	}
 	return unusable
+}
+
+// loadStable sets inheritance.stable for a segment whose transaction index matches its checksum.
+func (l *Log) loadStable(s *pinnedSegment) {
+	stable := l.producers.replayStart(s.next)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if h := &s.segment.inherited; s.current() && h.checksumMatched {
+		h.stable, h.stableLoaded = stable, true
+	}
 }

@@ -366,6 +366,7 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		}
 		o.damage.inherit(s)
 	}
+	o.matchAbortedChecksums(o.segments[:trusted])
 	if err := o.checkFirstBatches(sizes); err != nil {
 		return false, err
 	}

@@ -293,7 +293,7 @@ func (r *Replacement) install() {
 	l.segments = append(list, l.segments[i+len(r.replaced):]...)
 	for _, old := range r.replaced {
 		s.createdMs, s.appendedMs = max(s.createdMs, old.createdMs), max(s.appendedMs, old.appendedMs)
-		if old.inherited.indexEnd > 0 || r.isRepair {
+		if !old.inherited.abortedConfirmed() || r.isRepair {
 			s.inherited.indexEnd = r.next // its aborted transactions were copied
 		}
 		// Readers that still refer to the segment see that its file has changed, and don't cache

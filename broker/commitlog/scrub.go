@@ -119,7 +119,7 @@ func (l *Log) verifyWithIndexes(s *pinnedSegment, direct bool, progress func(nex
 	if err != nil {
 		return rebuilt, err
 	}
-	verified := inheritance{wrongAborted: check.wrongAborted}
+	verified := inheritance{wrongAborted: check.wrongAborted, partlyVerified: check.partlyVerified}
 	if s.base < l.damage.inheritedEnd && l.damage.transactional.Load() {
 		verified.stable = l.producers.replayStart(s.next)
 	}
