@@ -127,11 +127,16 @@ type checkpointer struct {
 	stopped bool       // guarded by writing
 }
 
-// load reads the file.
-func (c *checkpointer) load() error {
-	var err error
-	c.loaded, err = readCheckpoint(c.dataDir.manager.cfg.Disk, c.path())
-	return err
+// load reads the file, if it exists, and reports whether it shows a downgrade.
+func (c *checkpointer) load() (downgraded bool, err error) {
+	content, err := env.ReadFile(c.dataDir.manager.cfg.Disk, c.path(), checkpointBytesMax)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err == nil {
+		c.loaded, err = parseCheckpoint(content)
+	}
+	return err == nil && showsDowngrade(content), err
 }
 
 func (c *checkpointer) path() string { return c.dataDir.path + "/" + checkpointFile }

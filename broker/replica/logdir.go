@@ -103,10 +103,15 @@ func (d *logDir) prepare() error {
 	if err := commitlog.RemoveDeleted(m.cfg.Disk, d.path); err != nil {
 		return fmt.Errorf("complete interrupted deletions of logs: %w", err)
 	}
-	if err := d.checkpoint.load(); err != nil {
+	if downgraded, err := d.checkpoint.load(); err != nil {
 		// Without the file, every high watermark starts at the log start offset. That is slower,
 		// but safe.
 		m.cfg.Logger.Warn("high watermark checkpoint unusable", "dir", d.path, "error", err)
+	} else if downgraded {
+		if err := d.resetAfterDowngrade(names); err != nil {
+			// A log that keeps outdated checksums is verified or fetched again.
+			m.cfg.Logger.Warn("removing outdated checksums failed", "dir", d.path, "error", err)
+		}
 	}
 	if err := d.loadClosedEnds(names); err != nil {
 		m.cfg.Logger.Warn("checkpoint of the log ends unusable", "dir", d.path, "error", err)
