@@ -38,7 +38,9 @@ func TestRestoredReplicaIsNotElected(t *testing.T) {
 
 				a.disk = backup
 				s.up(a)
-				time.Sleep(time.Minute)
+				if minISR != "1" { // otherwise the others are stale, and awaited only briefly
+					time.Sleep(time.Minute)
+				}
 				if p := a.partition("t"); p.Leader != metadata.NoLeader {
 					s.t.Fatalf("node %d was elected before the wait for the other replicas had ended", p.Leader)
 				}
@@ -242,7 +244,7 @@ func TestReplicaInALostDirectoryStartsEmptyOnRequest(t *testing.T) {
 	})
 }
 
-func TestRestoredReplicaWaitsForAllOthersIfItWasTheWholeISR(t *testing.T) {
+func TestRestoredReplicaLeadsWithoutStaleReplicasIfItWasTheWholeISR(t *testing.T) {
 	onSite(t, []int{9}, func(s *site) {
 		s.settings["min.insync.replicas"] = "1"
 		a, b, c := s.add(1, "broker"), s.add(2, "broker"), s.add(3, "broker")
@@ -256,13 +258,12 @@ func TestRestoredReplicaWaitsForAllOthersIfItWasTheWholeISR(t *testing.T) {
 
 		a.disk = backup
 		s.up(a, c)
-		time.Sleep(6 * time.Minute)
-		if p := a.partition("t"); p.Leader != metadata.NoLeader {
-			s.t.Fatalf("node %d was elected although only node 2 has all records", p.Leader)
-		}
+		s.wantValues("t", 0, 5)
 		s.up(b)
 		s.awaitInSync(a, "t")
-		s.wantValues("t", 0, 10)
+		if found := b.broker.replicas.Problems(); len(found) != 1 || found[0].Kind != problem.RecordsSetAside || found[0].StartOffset != 5 || found[0].EndOffset != 10 {
+			s.t.Errorf("node 2 reports %+v, want offsets 5 to 9 as set aside", found)
+		}
 	})
 }
 
@@ -345,10 +346,21 @@ func TestRestoredLogWithRecordsThatWereTruncatedSinceDoesNotLead(t *testing.T) {
 					a, b, voter, backup := s.truncateNode1()
 					end(s, a, b, voter)
 					a.restoreTree(backup, restored)
-					s.up(voter, a)
-					time.Sleep(time.Minute)
-					s.up(b)
-					if name != "both are in sync" { // the logs conflict, and no eligible replica decides
+					if name == "both are in sync" {
+						s.up(voter, a)
+						time.Sleep(time.Minute)
+						s.up(b)
+					} else { // the logs conflict, and no eligible replica decides
+						s.up(voter, b) // it is stale, so node 1 would not wait for it
+						s.up(a)
+						if restored != "data" && strings.Contains(name, "crashed") {
+							// Nothing reveals that one log was replaced after a crash, so node 1 is eligible.
+							s.awaitInSync(b, "t")
+							if aside := entriesWith(b, "data", "-truncated"); len(aside) != 1 {
+								s.t.Errorf("node 2 has set aside %v, want one directory", aside)
+							}
+							return
+						}
 						time.Sleep(time.Minute)
 						if leader := voter.partition("t").Leader; leader != metadata.NoLeader {
 							s.t.Fatalf("node %d leads, want no leader", leader)
@@ -582,6 +594,10 @@ func TestDeletedSegmentsAreFetchedAgain(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/the others are stopped=%v", name, alone), func(t *testing.T) {
 				onSite(t, []int{9}, func(s *site) {
 					s.settings["min.insync.replicas"] = "1"
+					if alone && slices.Contains(deleted, 15) {
+						// No repair restores the end of a log, so the election has to wait for node 2.
+						s.settings["min.insync.replicas"] = "2"
+					}
 					a, b := s.add(1, "broker"), s.add(2, "broker")
 					s.up(s.add(9, "controller"), a, b)
 					s.create("t", 1, 2)
@@ -604,6 +620,7 @@ func TestDeletedSegmentsAreFetchedAgain(t *testing.T) {
 						s.up(b)
 					}
 					s.awaitInSync(b, "t")
+					time.Sleep(time.Second) // for the high watermark to reach node 1
 					s.down(b)
 					s.wantValues("t", 0, 20)
 				})
@@ -676,7 +693,6 @@ func TestEmptyReplicaDoesNotConfirmTheLossOfTheFirstSegment(t *testing.T) {
 				real := b.disk
 				b.disk = memenv.NewDisk()
 				s.up(a, b)
-				s.electUnclean("t")
 				time.Sleep(time.Minute)
 				first := 0
 				if volume == "returns" {

@@ -11,11 +11,12 @@ type Control struct {
 	QuorumElectionTimeout time.Duration // for a voter that knows no leader
 	LeaderRebalance       bool
 	LeaderImbalanceCheck  time.Duration
-	// LeaderRecoveryTimeout is how long an election waits for absent replicas if the partition has
-	// an eligible leader replica.
+	// LeaderRecoveryTimeout is how long an election waits for absent replicas that it does not
+	// need.
 	LeaderRecoveryTimeout time.Duration
-	// UncleanRecoveryTimeout is how long an election waits for absent replicas if the only
-	// in-sync replica may have lost records.
+	// UncleanRecoveryTimeout is how long an election waits for a missing volume, for a choice
+	// between conflicting logs or, with min.insync.replicas=1, for absent replicas that may have been
+	// in sync. It applies if the candidate may have lost records.
 	UncleanRecoveryTimeout  time.Duration
 	MetadataSnapshotEntries int32 // 0 lets the controller decide
 	NumPartitions           int32 // default for new topics
@@ -39,9 +40,9 @@ var controlKeys = table(func(c *Control) []Key {
 		{Name: "leader.imbalance.check.interval.seconds", Field: &c.LeaderImbalanceCheck, Type: Long, Default: "300", Rule: atLeast(1), Importance: High, Agreement: OfLeader,
 			Doc: "Time between two checks for partitions that are not led by their preferred replica."},
 		{Name: "leader.recovery.timeout.ms", Field: &c.LeaderRecoveryTimeout, Type: Long, Default: "5000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, WhenSet: true,
-			Doc: "How long a leaderless partition waits to compare the logs of absent replicas before it elects an eligible leader replica that stopped cleanly, or whose log was compared with that of another."},
+			Doc: "How long a leaderless partition waits to compare the logs of absent replicas before it elects a leader without them. It waits longer only for its last in-sync replicas, and only if the candidate may be incomplete."},
 		{Name: "unclean.recovery.timeout.ms", Field: &c.UncleanRecoveryTimeout, Type: Long, Default: "9223372036854775807", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, WhenSet: true,
-			Doc: "How long a leaderless partition with min.insync.replicas=1 waits to compare the logs of absent replicas before it elects its only in-sync replica, which did not stop cleanly or has lost records. With any min.insync.replicas, it also limits the wait for replicas that have returned with empty disks, and for a choice between conflicting logs. By default there is no limit, because an absent replica may have acknowledged records that the others lack."},
+			Doc: "How long a leaderless partition whose candidate may be incomplete waits for one of its last in-sync replicas that has returned with an empty disk, or for a choice between conflicting logs. With min.insync.replicas=1, it also limits the wait for absent replicas that may have been in sync, as after a restore of the metadata. By default there is no limit, because an absent replica may have acknowledged records that the others lack."},
 		{Name: "internal.metadata.snapshot.entries", Field: &c.MetadataSnapshotEntries, Type: Int, Default: "0", Rule: atLeast(0), Importance: Low, Agreement: Own, Internal: true,
 			Doc: "Number of metadata log entries between snapshots; 0 lets the controller decide."},
 		{Name: "num.partitions", Field: &c.NumPartitions, Type: Int, Default: "1", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,

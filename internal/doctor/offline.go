@@ -90,6 +90,9 @@ func noLeader(c *Cluster) (found []Finding) {
 			}
 		case someReplicasDown:
 			reason += ", and may have records that the running replicas lack"
+			if len(down) > 1 {
+				remedy += ". A partition needs only the replicas that were last in sync, so start with the node that stopped last"
+			}
 			remedy += ". To accept the loss of such records instead" + each + ": " + elect
 		case noCompleteReplica:
 			reason = "no running replica is known to have all records"

@@ -128,7 +128,7 @@ func (p *Plan) reinstate(id int32) {
 			if !hasCandidate && slices.Contains(partition.Replicas, id) {
 				next := *partition
 				next.LastKnownLeader, next.PartitionEpoch = id, next.PartitionEpoch+1
-				p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: int32(index), Partition: next})
+				p.setPartition(topic, int32(index), &next, p.lastInSync(topic, int32(index), partition))
 			}
 		}
 	}

@@ -252,7 +252,7 @@ func describeDelta(image *metadata.Image, d *metadata.Delta) string {
 	for _, r := range d.Configs {
 		// Transcripts place all replicas manually, so omit the resulting pins.
 		keys := slices.DeleteFunc(slices.Sorted(maps.Keys(image.Configs[r])), func(key string) bool { return slices.Contains(config.Notes, key) })
-		if len(keys) == 0 {
+		if len(keys) == 0 || r.Type != metadata.ResourceTopic && r.Type != metadata.ResourceBroker {
 			continue
 		}
 		fmt.Fprintf(&b, "configs of %d/%q: ", r.Type, r.Name)

@@ -125,6 +125,7 @@ func distrusted(selected func(metadata.UUID, int32, *metadata.Partition) bool) f
 				last = c.old.ELR
 			}
 			return c.next.Leader == metadata.NoLeader && len(c.next.ISR)+len(c.next.ELR) == 0 && last.has(c.next.LastKnownLeader) &&
+				len(e.after.StaleReplicas(c.topic.ID, c.index, c.next.PartitionEpoch)) == 0 &&
 				(c.next.LeaderEpoch-c.old.LeaderEpoch >= lostElectionsMax || c.old.LeaderEpoch > leaderEpochMax)
 		})
 	}

@@ -51,6 +51,7 @@ type partitionModel struct {
 	// compare logs.
 	logs                          map[int32]*ReplicaLog
 	registered, unverified, ahead nodeSet
+	stale                         nodeSet
 	timeout, uncleanTimeout       time.Duration
 }
 
@@ -87,6 +88,7 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 		usable:     func(node int32) bool { return image.Active(node) && c.acceptable(node) },
 		avoided:    func(node int32) bool { return !c.byLeader && impaired(node) },
 		registered: nodeSet(old.Replicas).where(func(node int32) bool { return image.Brokers[node] != nil }),
+		stale:      image.StaleReplicas(topic.ID, index, old.PartitionEpoch),
 		timeout:    p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout,
 	}
 	verifiers := m.replicas.minus(m.removing).where(func(node int32) bool { return len(m.adding) == 0 || m.adding.has(node) })
@@ -204,7 +206,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 	}
 	// mustWait reports whether a candidate that may be incomplete must not be elected yet.
 	mustWait := func(candidate int32) bool {
-		age, absent, lacksVolume := m.logs[candidate].Age, len(m.registered.minus(reported)) > 0, m.lacksVolume(candidate, reported)
+		age, absent, lacksVolume := m.logs[candidate].Age, m.awaitsReport(candidate, reported), m.lacksVolume(candidate, reported)
 		switch {
 		case m.unclean || witnesses > 1:
 			return false
@@ -219,7 +221,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		if ignoresOffline {
 			return len(usable.minus(reported)) > 0 && m.logs[candidate].Age < m.timeout
 		}
-		return len(m.registered.minus(reported)) > 0 && m.logs[candidate].Age < timeout
+		return m.awaitsReport(candidate, reported) && m.logs[candidate].Age < timeout
 	}
 	switch last := m.old.LastKnownLeader; {
 	case len(eligible.minus(m.unverified)) > 0:
@@ -232,7 +234,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 			timeout = m.uncleanTimeout
 		}
 		if candidate := m.newest(eligible); !mustWait(candidate) && !waits(candidate, m.requested, timeout) {
-			return m.compare(candidate, m.rivals(candidate, reported), len(eligible) == 1, fromComparedELR)
+			return m.bestLogs(candidate, m.rivals(candidate, reported)), fromComparedELR
 		}
 	case len(m.elr) == 0 && reported.has(last) && !m.lostDisk.has(last) && !m.logs[last].Substitute:
 		timeout := m.timeout
@@ -248,16 +250,22 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 		if m.old.LeaderEpoch-known > lostElectionsMax/2 && m.logs[newest].LastEpoch() > known && !m.logs[newest].Partial {
 			last = newest
 		}
-		return m.compare(last, reported, m.hasELR || m.unverified.has(last), fromAnyReplica)
+		return m.compare(last, reported, m.hasELR || m.unverified.has(last))
 	case m.unclean && !waits(newest, true, 0):
 		return m.bestLogs(newest, reported), fromAnyReplica
 	}
 	return nil, noSource
 }
 
-// compare returns the replicas that may lead in place of a candidate, or the candidate itself. unconfirmed
-// means that it may be incomplete, and that no other ELR member has reported.
-func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed bool, source leaderSource) (nodeSet, leaderSource) {
+// awaitsReport reports whether a replica for which a candidate may still wait has not reported its log.
+func (m *partitionModel) awaitsReport(candidate int32, reported nodeSet) bool {
+	absent := m.registered.minus(reported)
+	return len(absent.minus(m.stale)) > 0 || len(absent) > 0 && m.logs[candidate].Age < m.timeout
+}
+
+// compare returns the replicas that may lead in place of a candidate outside the ELR, or the candidate
+// itself. unconfirmed means that it may be incomplete.
+func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed bool) (nodeSet, leaderSource) {
 	own, chain := m.logs[candidate], m.chain(candidate, reported)
 	later := reported.minus(chain).where(func(node int32) bool {
 		log := m.logs[node]
@@ -269,16 +277,17 @@ func (m *partitionModel) compare(candidate int32, reported nodeSet, unconfirmed 
 	})
 	switch {
 	case len(later) == 0 || !unconfirmed || m.logs[m.newest(chain)].LastEpoch() < 0 || !m.unclean && own.Age >= m.uncleanTimeout:
-		return m.bestLogs(candidate, reported), source
+		return m.bestLogs(candidate, reported), fromAnyReplica
 	case m.unclean:
 		return m.bestLogs(m.newest(later), reported), fromAnyReplica
 	}
 	return nil, noSource
 }
 
-// lacksVolume reports whether another replica has returned with an empty disk, and no other is eligible.
+// lacksVolume reports whether another of the last in-sync replicas has returned with an empty disk,
+// and no other is eligible.
 func (m *partitionModel) lacksVolume(candidate int32, reported nodeSet) bool {
-	others := reported.minus(nodeSet{candidate})
+	others := reported.minus(nodeSet{candidate}).minus(m.stale)
 	return len(others.where(func(node int32) bool { return m.logs[node].Substitute })) > 0 && len(others.where(m.elr.has)) == 0
 }
 

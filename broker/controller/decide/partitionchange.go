@@ -108,6 +108,9 @@ type partitionChange struct {
 	recovery *recovery
 
 	isr, elr []int32 // working state of build
+	// abandonsAbsent is set by build if an unclean election has given up the records of the absent
+	// replicas, so that later elections don't wait for them.
+	abandonsAbsent bool
 }
 
 // build returns the next state, and reports whether it differs from the current one.
@@ -124,6 +127,7 @@ func (c *partitionChange) build() (metadata.Partition, bool) {
 	switch {
 	case unclean:
 		c.isr, c.elr = []int32{leader}, nil
+		c.abandonsAbsent = c.election == electUnclean
 	case leader != metadata.NoLeader && !slices.Contains(c.isr, leader):
 		sometimes.Reached(sometimes.ELRElection)
 		c.elr = slices.DeleteFunc(append(c.elr, c.isr...), func(n int32) bool { return n == leader })
@@ -338,7 +342,11 @@ func (p *Plan) commit(topic *metadata.Topic, index int32, c *partitionChange) (*
 	if !changed {
 		return c.old, false
 	}
-	p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: index, Partition: next})
+	lastInSync := p.lastInSync(topic, index, c.old)
+	if c.abandonsAbsent {
+		lastInSync = slices.DeleteFunc(lastInSync, func(node int32) bool { return !c.acceptable(node) })
+	}
+	p.setPartition(topic, index, &next, lastInSync)
 	if c.recovery != nil && len(next.Replicas) > 1 {
 		p.noteElected(c.recovery.logs[next.Leader])
 	}

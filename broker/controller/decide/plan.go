@@ -196,6 +196,9 @@ func (p *Plan) add(record metadata.Record) {
 	if p.violation != nil && p.skipping {
 		return
 	}
+	if r, ok := record.(*metadata.ConfigRecord); ok && r.Key == "min.insync.replicas" {
+		defer p.preserveLastInSync(r.Resource)()
+	}
 	if err := p.builder.Apply(record); err != nil {
 		if p.violation == nil {
 			p.violation = invariant.Violated("controller/record-applies", "%v", err)
@@ -203,8 +206,12 @@ func (p *Plan) add(record metadata.Record) {
 		return
 	}
 	p.records = append(p.records, record)
-	switch record.(type) {
-	case *metadata.ConfigRecord, *metadata.RemoveTopicRecord:
+	switch r := record.(type) {
+	case *metadata.ConfigRecord:
+		if r.Resource.Type == metadata.ResourceTopic || r.Resource.Type == metadata.ResourceBroker {
+			p.topics = nil
+		}
+	case *metadata.RemoveTopicRecord:
 		p.topics = nil
 	}
 }

@@ -29,10 +29,11 @@ import (
 // The second rule waits for the reports of all registered replicas, up to a timeout that starts
 // with the candidate's report. If there is no candidate, only an unclean election chooses a leader.
 //
-// A candidate that did not stop cleanly may be incomplete. The timeout then applies only once
-// another member of the last ISR has reported (see waitLimit). A node that has returned with an empty
-// disk is no such witness, because its volume may just not be mounted. Such a candidate also waits
-// if no ELR member confirms it and another log conflicts with it. An unclean election then chooses that log.
+// A candidate that did not stop cleanly may be incomplete. Unless another ELR member confirms it,
+// it waits beyond the timeout for the last in-sync replicas (see waitLimit), but never for a stale
+// replica (see stale.go). One of them that has returned with an empty disk is still awaited, because
+// its volume may just not be mounted. A candidate that is not in the ELR also waits if another log
+// conflicts with it. An unclean election then chooses that log.
 //
 // Elections from the ISR, as in every failover of a running cluster, need no reports: a process
 // that restarts leaves the ISR when it registers.
@@ -52,6 +53,9 @@ type recovery struct {
 	// registered lists the replicas whose nodes are registered. The election waits for their log
 	// reports.
 	registered []int32
+	// stale lists the replicas that are not among the last in-sync replicas. The wait for them never
+	// exceeds timeout.
+	stale []int32
 	// unverified lists the running replicas whose nodes did not stop cleanly.
 	unverified []int32
 	// ahead lists the replicas whose logs may have been written under metadata that was lost.
@@ -81,6 +85,7 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 		return nil
 	}
 	r := &recovery{logs: map[int32]*ReplicaLog{}, timeout: p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout}
+	r.stale = p.image().StaleReplicas(topicID, index, partition.PartitionEpoch)
 	for _, node := range partition.Replicas {
 		if p.image().Brokers[node] != nil {
 			r.registered = append(r.registered, node)
@@ -137,7 +142,11 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	if c.election == electUnclean && (unclean || c.requested) {
 		awaited, timeout = live, r.timeout // unclean election doesn't wait for offline replicas
 	}
-	if age := r.logs[leader].Age; lacks(reported, awaited) && age < timeout ||
+	age := r.logs[leader].Age
+	if age >= r.timeout {
+		awaited = without(awaited, r.stale)
+	}
+	if lacks(reported, awaited) && age < timeout ||
 		c.awaitsVolume(r, leader, eligible, reported) && age < min(timeout, r.uncleanTimeout) {
 		return metadata.NoLeader, false
 	}
@@ -152,7 +161,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	}
 	compared := slices.Concat(eligible, reported)
 	better := r.successors(leader, compared)
-	if rival := r.conflicting(better, reported); rival != metadata.NoLeader && isCandidate && len(eligible) < 2 && c.mayBeIncomplete(r, leader, eligible) {
+	if rival := r.conflicting(better, reported); rival != metadata.NoLeader && isCandidate && len(eligible) == 0 && c.mayBeIncomplete(r, leader, eligible) {
 		if c.election == electUnclean {
 			better, unclean = r.successors(rival, compared), true
 		} else if r.logs[leader].Age < r.uncleanTimeout {
@@ -224,7 +233,7 @@ func (c *partitionChange) mayBeIncomplete(r *recovery, candidate int32, eligible
 
 // awaitsVolume reports whether the replaced volume of another replica may have records that the candidate lacks.
 func (c *partitionChange) awaitsVolume(r *recovery, candidate int32, eligible, reported []int32) bool {
-	others := without(reported, []int32{candidate})
+	others := without(without(reported, r.stale), []int32{candidate})
 	return c.election != electUnclean && c.mayBeIncomplete(r, candidate, eligible) && overlaps(others, r.emptied) && !overlaps(others, eligible)
 }
 
@@ -239,12 +248,11 @@ func (c *partitionChange) waitLimit(r *recovery, candidate int32, eligible []int
 	case !c.mayBeIncomplete(r, candidate, eligible), confirmed, wasOnlyReplica, c.election == electUnclean:
 		return r.timeout
 	case len(c.elr) > 1, c.minISR > 1:
-		// Another replica has acknowledged the same records. If it has left the ELR, the metadata
-		// no longer shows which one, so it may be any that has not reported.
+		// Another replica has acknowledged the same records, even if it has left the ELR since.
 		return math.MaxInt64
 	}
-	// The candidate was the whole ISR. Any absent replica may have left it just before, and so may
-	// have records that the reported ones lack.
+	// One replica was enough to commit. An absent replica that is not known to be stale may have
+	// records that the reported ones lack.
 	return r.uncleanTimeout
 }
 

@@ -50,7 +50,7 @@ func (p *Plan) RaiseTo(floor Floor) {
 			if partition.LeaderEpoch < epoch {
 				next := *partition
 				next.LeaderEpoch, next.PartitionEpoch = epoch, next.PartitionEpoch+1
-				p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: int32(index), Partition: next})
+				p.setPartition(topic, int32(index), &next, p.lastInSync(topic, int32(index), partition))
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (p *Plan) DistrustISRsOf(selected func(topicID metadata.UUID, index int32, 
 			}
 			next.Leader, next.ISR, next.ELR = metadata.NoLeader, nil, nil
 			next.LeaderEpoch, next.PartitionEpoch = max(next.LeaderEpoch, min(next.LeaderEpoch, leaderEpochMax)+lostElectionsMax), next.PartitionEpoch+1
-			p.add(&metadata.PartitionRecord{TopicID: topic.ID, Index: int32(index), Partition: next})
+			p.setPartition(topic, int32(index), &next, next.Replicas)
 		}
 	}
 }

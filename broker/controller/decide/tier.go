@@ -186,6 +186,9 @@ func (p *Plan) removeTopic(topic *metadata.Topic) {
 		tombstone.Tiers = append(tombstone.Tiers, tier)
 		tombstone.ReplicationFactor = max(tombstone.ReplicationFactor, int16(len(partition.Replicas)-len(partition.Removing)))
 	}
+	for _, record := range p.image().RemoveStaleReplicas(topic.ID) {
+		p.add(record)
+	}
 	p.add(&metadata.RemoveTopicRecord{ID: topic.ID})
 	if hasObjects {
 		p.add(&metadata.DeletedTopicRecord{Topic: tombstone})

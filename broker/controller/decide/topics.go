@@ -253,6 +253,10 @@ func (p *Plan) create(topic *newTopic) metadata.UUID {
 // addPartitions creates partitions starting at index first. The active replicas form the ISR, and
 // the first of them is the leader.
 func (p *Plan) addPartitions(id metadata.UUID, first int32, assignments [][]int32) {
+	topic := p.image().TopicByID(id)
+	if topic == nil {
+		return // its record has violated an invariant
+	}
 	for i, replicas := range assignments {
 		partition := metadata.Partition{Replicas: slices.Clone(replicas), Leader: metadata.NoLeader, LastKnownLeader: metadata.NoLeader}
 		for _, node := range replicas {
@@ -263,7 +267,7 @@ func (p *Plan) addPartitions(id metadata.UUID, first int32, assignments [][]int3
 		if len(partition.ISR) > 0 {
 			partition.Leader = partition.ISR[0]
 		}
-		p.add(&metadata.PartitionRecord{TopicID: id, Index: first + int32(i), Partition: partition})
+		p.setPartition(topic, first+int32(i), &partition, nil)
 	}
 }
 
