@@ -1,6 +1,12 @@
 package chaos
 
-import "slices"
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
 
 // # Nodes that stay down
 //
@@ -18,9 +24,14 @@ import "slices"
 //     replica may be on the failed node, and waiting for it would be correct.
 //   - (d) No replica is moved, because the failed node could be the source or the destination.
 //
+// A node is down for maintenance if it crashes so long before the other faults that it has left every
+// ISR. No partition needs it then, so (b) allows a min.insync.replicas of 1, and (c) power losses.
+//
 // A simulation also waives progress if the controller had just chosen the failed node by comparing
 // the replicas' logs, or if such a comparison needs the failed node's log after another replica has
-// crashed. A plan cannot predict either case (see check.View.AwaitsDownNode).
+// crashed. A plan cannot predict either case (see check.View.AwaitsDownNode). Neither applies unless
+// the failed node is among the partition's last in-sync replicas. Any other partition must get a
+// leader, even if the plan promises no progress (see [Plan.ElectsWithoutDownNode]).
 //
 // Of the kinds with the trait mayStay, the generator only uses crashes. In franz-go, requests to an
 // unresponsive node block other requests, including metadata refreshes, each for a full timeout.
@@ -41,14 +52,80 @@ func (p *Plan) Left() (nodes []int) {
 // progress, by the rules at the top of this file. It returns true if no node stays down.
 func (p *Plan) survivorsSuffice() bool {
 	left := len(p.Left())
-	return left == 0 || left == 1 && p.mayLeaveOneDown() && !slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.Doubtful() })
+	return left == 0 || p.isMaintenance() || left == 1 && p.mayLeaveOneDown() && !slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.Doubtful() })
 }
 
 // mayLeaveOneDown reports whether the cluster can make progress with one node down, whatever the
 // faults: it has three nodes or more, every topic has a spare replica, and no replica is moved.
-func (p *Plan) mayLeaveOneDown() bool {
+func (p *Plan) mayLeaveOneDown() bool { return p.hasSpareReplicas(2) }
+
+// hasSpareReplicas is mayLeaveOneDown with a lower bound for min.insync.replicas.
+func (p *Plan) hasSpareReplicas(insyncMin int) bool {
 	return p.Cluster.Nodes >= 3 && len(p.Reassignments)+len(p.ReplicaMoves)+len(p.Operations) == 0 && !slices.ContainsFunc(p.ClusterWithAppTopics().Topics, func(t Topic) bool {
 		insync := p.Cluster.MinInsyncReplicas(t)
-		return insync < 2 || t.ReplicationFactor <= insync
+		return insync < insyncMin || t.ReplicationFactor <= insync
 	})
+}
+
+// isMaintenance reports whether one node is down for maintenance, and every topic has a spare replica.
+func (p *Plan) isMaintenance() bool {
+	if !p.ElectsWithoutDownNode() || !p.hasSpareReplicas(1) {
+		return false
+	}
+	down := p.Schedule[slices.IndexFunc(p.Schedule, func(f Fault) bool { return f.Stays })]
+	fenced := down.At + p.Cluster.fencingTime()
+	return fenced <= p.Phases.FaultsEnd() && !slices.ContainsFunc(p.Schedule, func(f Fault) bool { return !f.Stays && f.At < fenced })
+}
+
+// fencingTime returns how long a node that has crashed may stay in ISRs, if it was the controller.
+func (c *Cluster) fencingTime() Duration { return c.takeoverTime(ReplaceHung) }
+
+// ElectsWithoutDownNode reports whether exactly one node stays down, and every partition whose last
+// in-sync replicas are on other nodes must get a leader. That requires a majority of the voters, and
+// no fault that damages a disk by more than a power loss.
+func (p *Plan) ElectsWithoutDownNode() bool {
+	return len(p.Left()) == 1 && p.Cluster.Nodes >= 3 && len(p.VoterChanges)+len(p.Operations) == 0 &&
+		!slices.ContainsFunc(p.Schedule, func(f Fault) bool {
+			return f.Stays && f.Kind != Crash || f.Kind.Doubtful() && f.Kind != PowerLoss && f.Kind != PowerAtPoint
+		})
+}
+
+const leaderRecoveryKey = "leader.recovery.timeout.ms"
+
+// LeaderRecoveryTimeout returns how long an election may wait for a replica that it does not need.
+func (c *Cluster) LeaderRecoveryTimeout() time.Duration {
+	ms, err := strconv.ParseInt(c.Config[leaderRecoveryKey], 10, 64)
+	if err != nil {
+		return 5 * time.Second
+	}
+	return time.Duration(min(ms, math.MaxInt32)) * time.Millisecond
+}
+
+// MinInsyncReplicasMax returns an upper bound for a topic's min.insync.replicas during the run.
+func (p *Plan) MinInsyncReplicasMax(topic string) int {
+	const key = "min.insync.replicas"
+	most, versions := 1, p.versionsOf(topic)
+	if len(versions) == 0 {
+		if !slices.ContainsFunc(p.Cluster.Internal(), func(t Topic) bool { return t.Name == topic }) {
+			return p.Cluster.Nodes
+		}
+		most, versions = 2, []Topic{{}} // the default of the coordinators' min.isr keys
+	}
+	for _, t := range versions {
+		configs := []map[string]string{t.Config}
+		if t.Config[key] == "" {
+			configs = append(configs, p.Cluster.Config)
+			for _, own := range p.Cluster.Own {
+				configs = append(configs, own.Config)
+			}
+		}
+		for _, config := range configs {
+			for name, value := range config {
+				if n, err := strconv.Atoi(value); err == nil && (name == key || strings.HasSuffix(name, ".min.isr")) {
+					most = max(most, n)
+				}
+			}
+		}
+	}
+	return most
 }

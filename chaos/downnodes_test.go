@@ -19,6 +19,7 @@ func TestProgressIsRequiredOnlyIfSurvivorsSuffice(t *testing.T) {
 		{"no replica to spare", "3", Schedule{stays(Isolate, 1)}, false, false},
 		{"another's power", "2", Schedule{stays(Crash, 1), {At: seconds(6), For: seconds(1), Kind: PowerLoss, Target: Node(2)}}, false, false},
 		{"another's disk", "2", Schedule{stays(Crash, 1), {At: seconds(6), For: seconds(1), Kind: FullDisk, Target: Node(2)}}, false, false},
+		{"power after it was fenced", "1", Schedule{stays(Crash, 1), {At: seconds(24), For: seconds(1), Kind: PowerLoss, Target: Nodes(2, 3)}}, false, true},
 		{"a move", "2", Schedule{stays(Crash, 1)}, true, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -29,7 +29,8 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // faults (generate_focus.go). The remaining multiples of ten test recovery from operator faults
 // (generate_recovery.go), and one seed in 24 migrates topics between two clusters
 // (generate_migration.go). One seed in ten has many elections, a lasting one-way partition or slow
-// replicas (generate_histories.go). Most plans also have extreme settings (generate_settings.go).
+// replicas (generate_histories.go), and one in 27 has outages while a node is down
+// (generate_maintenance.go). Most plans also have extreme settings (generate_settings.go).
 // A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
 // requests (conformance.go).
 func DrawFor(seed uint64, total time.Duration) Plan {
@@ -50,6 +51,8 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 		return DrawMigration(seed, total)
 	case seed%stoppedEvery == stoppedRemainder:
 		return generateStopped(seed, total)
+	case seed > maintenanceEvery && seed%maintenanceEvery == maintenanceRemainder:
+		return generateMaintenance(seed, total)
 	case replicationFocusOf(seed) != nil:
 		p = replicationFocusOf(seed).generate(seed, total)
 	default:

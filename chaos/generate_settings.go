@@ -34,6 +34,7 @@ var brokerConditions = []struct {
 	{"group.streams.*", func(p *Plan) bool { return len(p.groupsOf(StreamsProtocol)) > 0 }},
 	{"group.* offset*", func(p *Plan) bool { return len(p.GroupNames())+len(p.Shares)+len(p.Copiers) > 0 }},
 	{"transaction*", (*Plan).Transacts},
+	{leaderRecoveryKey, func(p *Plan) bool { return len(p.Left()) == 0 }},
 	{"log.cleaner.*", func(p *Plan) bool { return p.Cluster.Config["log.cleaner.backoff.ms"] != "" }},
 	{"quota.*", func(p *Plan) bool { return len(p.Cluster.Quotas) > 0 }},
 	{"*alter.log.dirs.*", func(p *Plan) bool { return len(p.ReplicaMoves) > 0 }},

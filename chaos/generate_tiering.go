@@ -31,10 +31,11 @@ func generateTiering(p *Plan) {
 }
 
 // mayTier reports whether a plan's guarantees also hold with tiered topics. They do not if the
-// quorum may lose metadata, because older metadata refers to objects that have been deleted.
+// quorum may lose metadata, because older metadata refers to objects that have been deleted. A node
+// that goes down for maintenance needs a period without faults, which the store's would end.
 func (p *Plan) mayTier() bool {
 	_, rollback := p.MetadataRollback()
-	return !rollback && p.Migration == nil
+	return !rollback && p.Migration == nil && !p.isMaintenance()
 }
 
 // tieringAdditions lists the optional clients and faults that are added to a tiered plan. Each is

@@ -51,6 +51,7 @@ func (r *run) build() error {
 		Plan: &r.plan, Voters: voting, Brokers: r.brokers, View: r.view, Faults: r.target, Report: r, TransactionMax: r.answers.TransactionMax, LogStart: r.answers.LogStart,
 	})
 	r.target.Checks, r.answers.TieredRange = r.checks, r.checks.TieredRange
+	r.view.Plan = &r.plan
 	r.view.Decided, r.view.Damaged, r.view.Mixed = r.checks.Decided, r.checks.Damaged, r.options.Older != nil
 	if rollback {
 		r.simulation.At(clock.Time(rollbackFrom), r.checks.BeginRollback)

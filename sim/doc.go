@@ -55,6 +55,8 @@
 //     durable on its disk.
 //   - eligible-after-loss: a node that may have lost records rejoined, and is still an eligible
 //     leader replica.
+//   - needless-outage: while one node stays down, a partition has no leader although its last
+//     in-sync replicas run.
 //   - absent-in-isr: a node that is down still shares an ISR with other nodes five seconds after
 //     its session expired, although no fault affects the others.
 //   - replica-dropped-early: a reassignment removed a replica before the new ones were in sync.

@@ -390,6 +390,7 @@ func (r *run) checkResult() error {
 	r.checkApp()
 	r.checkConformance()
 	r.rights.Judge(r)
+	r.view.CheckAvailable(r.simulation.Now())
 	if promises.Progress {
 		if err := r.checks.Healed(r.simulation.Now(), table, r.progress.stuck()); err != nil {
 			return err

@@ -56,14 +56,18 @@ func (v *View) checkEligible(node string, at clock.Time) {
 // down. That happens if such a node was elected from several eligible leader replicas, and failed
 // before any other replica had rejoined the ISR. In that election, replicas with shorter logs lose
 // their eligibility, because they may have been restored from a backup. It also happens if the only
-// candidate's log may be incomplete (see awaitsComparison).
+// candidate's log may be incomplete (see awaitsComparison). In both cases, the node must be among the
+// partition's last in-sync replicas.
 func (v *View) AwaitsDownNode(left []int) bool {
 	return len(left) > 0 && slices.ContainsFunc(v.order, func(p history.Partition) bool {
 		now := v.partitions[p].line
+		if now.Leader >= 0 || v.mustDoWithout(p, left) {
+			return false
+		}
 		if v.awaitsComparison(now, left) {
 			return true
 		}
-		if now.Leader >= 0 || len(now.ELR) != 1 || !slices.Contains(left, int(now.ELR[0])) {
+		if len(now.ELR) != 1 || !slices.Contains(left, int(now.ELR[0])) {
 			return false
 		}
 		for epoch := now.PartitionEpoch - 1; epoch >= 0; epoch-- {
@@ -81,7 +85,7 @@ func (v *View) AwaitsDownNode(left []int) bool {
 // only available one has crashed.
 func (v *View) awaitsComparison(line guest.Line, left []int) bool {
 	isLeft := func(id int32) bool { return slices.Contains(left, int(id)) }
-	if line.Leader >= 0 || !slices.ContainsFunc(line.Replicas, isLeft) {
+	if !slices.ContainsFunc(line.Replicas, isLeft) {
 		return false
 	}
 	candidates := slices.DeleteFunc(slices.Clone(line.ELR), isLeft)

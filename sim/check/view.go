@@ -46,6 +46,8 @@ type View struct {
 	Damaged func(node string, at clock.Time, problem string)
 	// Mixed is set if brokers run different builds, whose metadata may have different fields.
 	Mixed bool
+	// Plan is the run's plan. CheckAvailable requires it.
+	Plan *chaos.Plan
 	// Buggified counts, for each buggify point, the processes in which it fired. Reached counts,
 	// for each probe, the processes that reached it.
 	Buggified, Reached map[string]int

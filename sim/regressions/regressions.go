@@ -493,6 +493,12 @@ var Bugs = []Bug{
 		Fixed: "controller: don't accept an empty disk as the witness of an election",
 	},
 	{
+		Name:  "waits-for-stale-replica",
+		Seen:  "one node is down for maintenance, the others lose power and return, and no partition gets a leader",
+		Cause: "the metadata did not show which replicas had been in sync last, so the election waited for all",
+		Fixed: "controller: wait only for a partition's last in-sync replicas",
+	},
+	{
 		Name:  "conflicting-log-overruled",
 		Seen:  "a restored replica leads with records that it had truncated, and the other replica loses those that had replaced them",
 		Cause: "the other replica had crashed before its high watermark covered these records, so its log did not supersede the restored one",

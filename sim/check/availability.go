@@ -1,0 +1,64 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"odradek/linearizability/history"
+	"odradek/sim/clock"
+)
+
+// electionTime is how long restarted nodes may need to elect a controller, register and report their
+// logs, in addition to the cluster's timeouts.
+const electionTime = 5 * time.Second
+
+// CheckAvailable checks, at the end of a run in which one node stays down, that each partition has a
+// leader unless that node is among its last in-sync replicas. It also applies if the run as a
+// whole need not make progress, because other partitions do need the node. Where none does and the
+// plan promises progress, Cluster.Healed checks the writes.
+func (v *View) CheckAvailable(now clock.Time) {
+	left, cluster := v.Plan.Left(), &v.Plan.Cluster
+	if !v.Plan.ElectsWithoutDownNode() || v.Mixed {
+		return
+	}
+	for _, topic := range slices.Concat(cluster.Internal(), cluster.Topics) {
+		for index := range int32(v.Partitions(topic.Name)) {
+			p := history.Partition{Topic: topic.Name, Index: index}
+			newest := v.partitions[p]
+			waited := now.Sub(max(newest.at, clock.Time(v.Plan.Phases.FaultsEnd())))
+			if newest.line.Leader >= 0 || waited-electionTime-cluster.SessionTimeout() < cluster.LeaderRecoveryTimeout() {
+				continue
+			}
+			if last := v.lastInSync(p); !includesAny(last, left) {
+				v.violate("needless-outage", now, "%s has had no leader since %v, although its last in-sync replicas %v run; only node %d is down",
+					p, newest.at.Sub(0), last, left[0])
+			}
+		}
+	}
+}
+
+// lastInSync returns the replicas that may be needed for a partition's acknowledged records: the
+// latest ISR that was large enough to acknowledge writes, and all that were in sync or eligible since.
+// It returns all replicas if no such ISR was reported.
+func (v *View) lastInSync(p history.Partition) (nodes []int32) {
+	newest, needed := v.partitions[p].line, v.Plan.MinInsyncReplicasMax(p.Topic)
+	for epoch := newest.PartitionEpoch; epoch >= 0; epoch-- {
+		report, known := v.byEpoch[epochKey{p, epoch}]
+		nodes = slices.Concat(nodes, report.line.ISR, report.line.ELR)
+		if known && len(report.line.ISR) >= min(needed, len(report.line.Replicas)) {
+			slices.Sort(nodes)
+			return slices.Compact(nodes)
+		}
+	}
+	return newest.Replicas
+}
+
+// mustDoWithout reports whether a partition has to get a leader while the nodes in left are down.
+// The controller of an earlier release may wait for any replica.
+func (v *View) mustDoWithout(p history.Partition, left []int) bool {
+	return v.Plan != nil && !v.Mixed && v.Plan.ElectsWithoutDownNode() && !includesAny(v.lastInSync(p), left)
+}
+
+func includesAny(ids []int32, nodes []int) bool {
+	return slices.ContainsFunc(ids, func(id int32) bool { return slices.Contains(nodes, int(id)) })
+}
