@@ -540,6 +540,12 @@ var Bugs = []Bug{
 		Cause: "the leader had given up the connection, and the follower waited for its response until the next keepalive probe",
 		Fixed: "replica: reconnect a follower that was removed from the ISR",
 	},
+	{
+		Name:  "replaced-voter-stays",
+		Seen:  "the quorum has a fourth, dead voter after a machine was replaced by one with another address",
+		Cause: "with bootstrap servers, a voter without a registration counted as an initial voter that had yet to register",
+		Fixed: "controller: let a replaced machine take its predecessor's place",
+	},
 }
 
 // Plan reads the plan that shows the bug.
