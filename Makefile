@@ -170,11 +170,22 @@ test: build ## run unit and property tests, a real cluster, the data of releases
 	bin/odradek sim --scenario restore-cluster | tail -n 1
 	$(GO_TEST_SHORT) ./...
 
-test-all: ## run all tests that make test does not, and list the results; installs the Debian packages that they need
-	@.ci/targets lint test-long counts fuzz-corpora race e2e tiering-test compat-nojava kafka-tests-ci examples-test metrics-test package-test arm64-test vulncheck
+# The targets after --waiting mostly wait for timers and other programs, so they run alongside the rest.
+CI_TARGETS := lint race test-long
+CI_WAITING := --waiting kafka-tests-ci compat-nojava e2e
+RELEASE_TARGETS := counts upgrade-test tiering-test examples-test metrics-test package-test arm64-test vulncheck
 
-test-long: build ## run the tests that need other builds or many simulations, such as the regression plans
-	$(GO_TEST) $(call TESTS_WITH,testing.Short)
+test-ci: build ## run what CI runs after make test, and list the results; installs the Debian packages that it needs
+	@.ci/targets $(CI_TARGETS) $(CI_WAITING)
+
+test-release: build ## run the tests of what rarely changes, and list the results; installs the packages that they need
+	@.ci/targets $(RELEASE_TARGETS)
+
+test-all: build ## run the targets of make test-ci and make test-release
+	@.ci/targets $(CI_TARGETS) $(RELEASE_TARGETS) $(CI_WAITING)
+
+test-long: build ## run the tests that make test skips or shortens, such as the regression plans
+	packages=$(call TESTS_WITH,testing.Short); $(GO_TEST) -run "$$(.ci/long-tests $$packages)" $$packages
 
 CHECK_FORMAT = files=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
   [ -z "$$files" ] || { echo "run gofmt -w on these files:" $$files >&2; exit 1; }

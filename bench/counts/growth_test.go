@@ -22,7 +22,7 @@ import (
 //   - `make counts RUN=TestGrowthX` builds the broker with Go's coverage counters, and the number
 //     of executed code blocks is then compared too. This needs nothing from the code under test.
 //     It does not see loops inside other modules or the standard library, such as
-//     slices.Contains, unless they call back into the broker. `make test-all` runs it.
+//     slices.Contains, unless they call back into the broker. `make test-release` runs it.
 //   - If the code under test counts what it visits, set fixture.visits. A plain `go test` then
 //     catches the scan as well.
 //
