@@ -323,7 +323,7 @@ func kindSpecs() []kindSpec {
 		},
 		{
 			kind: OldDisk, on: onDisk, traits: losesSyncedData | hidesLoss, minNodes: 4, targets: numberedNode,
-			doc:   "take an image of the disk; when the fault ends, cut the machine's power and restart it from that image",
+			doc:   "take an image of the disk; when the fault ends, cut the machine's power and restart it from that image, unless the disk was swapped or wiped",
 			apply: actionOf(Disks.TakeImage), undo: actionOf(Disks.RollBack),
 		},
 	}, append(operatorKinds(), storeKinds()...)...)

@@ -145,24 +145,28 @@ func (t *Target) Wipe(act chaos.Act) error {
 		if t.disks.foreign[n] {
 			return
 		}
+		delete(t.disks.images, n) // a rollback must not bring back the replaced disk
 		t.putDisk(n, disksim.New(t.diskGenerator(), n.Disk().Params()))
 	})
 }
 
-// TakeImage implements chaos.Disks.
+// TakeImage implements chaos.Disks. It skips a node that currently has another node's disk.
 func (t *Target) TakeImage(act chaos.Act) error {
 	return t.each(act, func(n *host.Node) {
-		t.disks.images[n] = n.Disk().Image(t.diskGenerator())
+		if !t.disks.foreign[n] {
+			t.disks.images[n] = n.Disk().Image(t.diskGenerator())
+		}
 	})
 }
 
-// RollBack implements chaos.Disks.
+// RollBack implements chaos.Disks. Without an image of the node's current disk, it only restarts
+// the machine.
 func (t *Target) RollBack(act chaos.Act) error {
 	for _, number := range act.Nodes {
 		n := t.node(number)
 		t.cutPower(n)
-		if !t.disks.foreign[n] {
-			t.putDisk(n, t.disks.images[n])
+		if image := t.disks.images[n]; image != nil && !t.disks.foreign[n] {
+			t.putDisk(n, image)
 		}
 		delete(t.disks.images, n)
 		if t.heldDown(n, noFault) {

@@ -125,3 +125,26 @@ func TestEveryKindIsSupported(t *testing.T) {
 		t.Errorf("got error %v, want ErrUnsupported", err)
 	}
 }
+
+// An old-disk fault rolls back only the node's own, current disk. A broker rightly rejects the
+// image of any other.
+func TestOldDiskRestoresOnlyTheSameDisk(t *testing.T) {
+	for _, c := range []struct{ swapped, wiped, want bool }{{want: true}, {swapped: true}, {wiped: true}} {
+		target := diskTarget(t)
+		n, act := target.node(1), chaos.Act{Nodes: []int{1}}
+		target.active.Begin(chaos.Act{Index: 1, Nodes: act.Nodes, Hit: act.Nodes, Fault: chaos.Fault{Kind: chaos.Crash, For: 1}})
+		target.disks.foreign[n] = c.swapped
+		err := target.TakeImage(act)
+		target.disks.foreign[n] = false
+		if c.wiped {
+			err = errors.Join(err, target.Wipe(act))
+		}
+		before := n.Disk()
+		if err := errors.Join(err, target.RollBack(act)); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.Disk() != before; got != c.want {
+			t.Errorf("swapped %v, wiped %v: rolled back = %v, want %v", c.swapped, c.wiped, got, c.want)
+		}
+	}
+}
