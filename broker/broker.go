@@ -255,6 +255,12 @@ func (b *Broker) openDirs() error {
 		}
 		failed[dir] = err
 	}
+	// Opening an empty directory claims it for this node ID, so the others must be checked first.
+	if usable := slices.DeleteFunc(slices.Clone(paths), func(dir string) bool { return failed[dir] != nil }); len(usable) > 1 {
+		if err := controller.CheckOwner(b.disk, b.node.ID, usable); err != nil {
+			return err
+		}
+	}
 	for _, dir := range b.node.LogDirs {
 		d := controller.DataDir{Path: dir, Err: failed[dir]}
 		if d.Err == nil {

@@ -512,3 +512,18 @@ func TestMetadataLogIsFoundInAnyDirectory(t *testing.T) {
 		s.wantValues("t", 0, 5)
 	})
 }
+
+// A node that rejects another node's directory must not claim an empty one, which the owner would
+// then reject.
+func TestWrongNodeDoesNotClaimEmptyDirectory(t *testing.T) {
+	onSite(t, []int{1, 2, 3}, func(s *site) {
+		_, _, c := s.three()
+		s.down(c)
+		c.settings["log.dirs"], c.settings["node.id"] = "new,data", "2"
+		if err := c.tryStart(); !errors.Is(err, controller.ErrWrongDisk) {
+			s.t.Fatalf("starting with another node.id returned %v, want ErrWrongDisk", err)
+		}
+		delete(c.settings, "node.id")
+		s.up(c)
+	})
+}

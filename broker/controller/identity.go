@@ -81,11 +81,8 @@ func openIdentity(disk env.Disk, dir string, nodeID int32, clusterID string) (*i
 	if err != nil {
 		return nil, err
 	}
-	if err := id.parse(string(content)); err != nil {
+	if err := id.parseOwn(content, nodeID); err != nil {
 		return nil, err
-	}
-	if id.nodeID != nodeID {
-		return nil, fmt.Errorf("%w: %s belongs to node %d, but this is node %d", ErrWrongDisk, id.name, id.nodeID, nodeID)
 	}
 	if clusterID != "" && id.clusterID != "" && clusterID != id.clusterID {
 		return nil, fmt.Errorf("%w: %s belongs to cluster %s, not %s", ErrWrongDisk, id.name, id.clusterID, clusterID)
@@ -168,6 +165,33 @@ func OpenDataDir(disk env.Disk, nodeID int32, path string) DataDir {
 		d.ID = d.identity.directoryID
 	}
 	return d
+}
+
+// CheckOwner returns ErrWrongDisk if the meta.properties in one of dirs is invalid or belongs to
+// another node. It writes nothing, and leaves disk errors to OpenDataDir and Open.
+func CheckOwner(disk env.Disk, nodeID int32, dirs []string) error {
+	for _, dir := range dirs {
+		id := &identity{name: path.Join(dir, metaPropertiesName)}
+		content, err := env.ReadFile(disk, id.name, identityBytesMax)
+		if err != nil {
+			continue
+		}
+		if err := id.parseOwn(content, nodeID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseOwn parses a meta.properties that must belong to the given node.
+func (id *identity) parseOwn(content []byte, nodeID int32) error {
+	if err := id.parse(string(content)); err != nil {
+		return err
+	}
+	if id.nodeID != nodeID {
+		return fmt.Errorf("%w: %s belongs to node %d, but this is node %d", ErrWrongDisk, id.name, id.nodeID, nodeID)
+	}
+	return nil
 }
 
 func (id *identity) parse(content string) error {

@@ -546,6 +546,12 @@ var Bugs = []Bug{
 		Cause: "with bootstrap servers, a voter without a registration counted as an initial voter that had yet to register",
 		Fixed: "controller: let a replaced machine take its predecessor's place",
 	},
+	{
+		Name:  "wrong-node-claims-directory",
+		Seen:  "a node rejects its own disk after another node was started on it by mistake",
+		Cause: "the other node wrote its ID into an empty log directory before it rejected the next directory",
+		Fixed: "broker: check the owner of all directories before claiming one",
+	},
 }
 
 // Plan reads the plan that shows the bug.
