@@ -78,6 +78,7 @@ type Controller struct {
 	listener  *listener
 	transport *transport
 	raft      *raft.Raft
+	log       raft.LogStore // only Raft writes to it
 	stores    []io.Closer
 	peers     *peers
 
@@ -261,6 +262,7 @@ func (c *Controller) openQuorum() error {
 	if err != nil {
 		return err
 	}
+	c.log = cache
 	c.voteGuard.stored(storedLogEnd(log, snapshots))
 	c.raft, err = raft.NewRaft(c.raftConfig(), &fsm{c: c}, cache, stable, snapshots, c.transport)
 	if err != nil {
@@ -287,7 +289,7 @@ func (c *Controller) listen() error {
 	c.listener.serve, c.listener.raftClosed = c.serve, c.succession.connectionClosed
 	c.transport = newTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: c.listener, MaxPool: connectionsPooled, Timeout: raftTimeout, Logger: raftLogger(c.cfg.Logger),
-	}), newPacer(c.cfg.nonVoterPause(), c.cfg.repeatInterval(), c.isNonVoter), c.judgeByLog, c.cfg.lease()/heartbeatsPerLease, c.respondToHeartbeat)
+	}), newPacer(c.cfg.nonVoterPause(), c.cfg.repeatInterval(), c.isNonVoter), c.adaptCall, c.cfg.lease()/heartbeatsPerLease, c.respondToHeartbeat)
 	c.transport.check, c.transport.checkCandidate = c.checkCall, c.voteGuard.checkCandidate
 	return nil
 }

@@ -216,9 +216,10 @@ func isForeign(image *metadata.Image, entry *raft.Log, batch metadata.Batch) boo
 
 // checkCall returns an error if a Raft call from another node must be rejected, because a quorum
 // recovery separates the two nodes, because this node was restored (voteGuard), or because the call
-// carries a snapshot of a diverged history.
+// carries a snapshot that is redundant or from a diverged history.
 func (c *Controller) checkCall(call *raft.RPC) error {
-	if err := cmp.Or(c.checkGeneration(call), c.voteGuard.checkCall(call)); err != nil || call.Reader == nil {
+	req, isSnapshot := call.Command.(*raft.InstallSnapshotRequest)
+	if err := cmp.Or(c.checkGeneration(call), c.voteGuard.checkCall(call)); err != nil || !isSnapshot {
 		return err
 	}
 	content, err := io.ReadAll(call.Reader)
@@ -227,7 +228,7 @@ func (c *Controller) checkCall(call *raft.RPC) error {
 	}
 	call.Reader = bytes.NewReader(content)
 	if image, err := metadata.DecodeIndexedSnapshot(content); err == nil { // otherwise Raft reports the error
-		return c.beforeSnapshot(image)
+		return c.beforeSnapshot(req, image)
 	}
 	return nil
 }
@@ -235,7 +236,7 @@ func (c *Controller) checkCall(call *raft.RPC) error {
 // beforeSnapshot is called before Raft replaces the node's log with the leader's snapshot. It
 // checks whether this node has metadata that the snapshot lacks, because the replacement would
 // leave no copy to recover that metadata from. Returning an error prevents the replacement.
-func (c *Controller) beforeSnapshot(snapshot *metadata.Image) error {
+func (c *Controller) beforeSnapshot(req *raft.InstallSnapshotRequest, snapshot *metadata.Image) error {
 	// A snapshot that is merely older than this node's image is no sign of a rollback: a leader may
 	// send one.
 	if own := c.Current(); !snapshot.Contains(own.Position()) && !own.Contains(snapshot.Position()) {
@@ -243,6 +244,10 @@ func (c *Controller) beforeSnapshot(snapshot *metadata.Image) error {
 		return ErrSuperseded
 	}
 	stored, err := readLog(c.cfg.Disk, path.Join(c.cfg.Dir, quorumDir))
+	// Index and term alone prove no common history, because a restored quorum may reuse a term.
+	if err == nil && stored.image.Contains(snapshot.Position()) && c.extendsSnapshot(req) {
+		return errRedundantSnapshot
+	}
 	if err != nil || snapshot.Contains(stored.image.Position()) || stored.image.Contains(snapshot.Position()) {
 		return nil
 	}

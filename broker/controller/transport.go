@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"io"
 	"maps"
 	"slices"
@@ -13,7 +14,7 @@ import (
 	"odradek/internal/base/broadcast"
 )
 
-// transport wraps Raft's network transport, and changes it in six ways:
+// transport wraps Raft's network transport, and changes it in seven ways:
 //
 //  1. Connections are addressed to a member, not just to an address: the dialer names the member,
 //     and any other node closes the connection. This matters when a node loses its disk and returns
@@ -28,6 +29,7 @@ import (
 //  4. Candidates are judged only by their term and log (see judgeByLog).
 //  5. An idle quorum sends less traffic (see pacer).
 //  6. Replication to a member pauses while its address changes (see whileHeld).
+//  7. Resent entries and snapshots leave a follower's log intact (see resent.go).
 type transport struct {
 	*raft.NetworkTransport
 	adapt func(raft.RPC) // modifies a call before Raft's main loop receives it
@@ -133,13 +135,15 @@ func (t *transport) forward() {
 }
 
 // rejects runs t.check on an incoming Raft call, and reports whether the check failed. If it did,
-// rejects responds to the call with the error.
+// rejects responds to the call with the error, or with success for errRedundantSnapshot.
 func (t *transport) rejects(call *raft.RPC) bool {
 	if t.check == nil {
 		return false
 	}
 	err := t.check(call)
-	if err != nil {
+	if req, ok := call.Command.(*raft.InstallSnapshotRequest); ok && errors.Is(err, errRedundantSnapshot) {
+		call.Respond(&raft.InstallSnapshotResponse{Term: req.Term, Success: true}, nil)
+	} else if err != nil {
 		call.Respond(nil, err)
 	}
 	return err != nil

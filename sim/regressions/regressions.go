@@ -552,6 +552,12 @@ var Bugs = []Bug{
 		Cause: "the other node wrote its ID into an empty log directory before it rejected the next directory",
 		Fixed: "broker: check the owner of all directories before claiming one",
 	},
+	{
+		Name:  "entries-resent-after-snapshot",
+		Seen:  "a node's metadata goes back, and the quorum's leader sends it the same snapshot in a loop",
+		Cause: "raft rejected resent entries that directly followed the node's snapshot, and deleted them when it received that snapshot again",
+		Fixed: "controller: keep a follower's log when the leader resends requests",
+	},
 }
 
 // Plan reads the plan that shows the bug.

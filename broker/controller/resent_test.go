@@ -1,0 +1,87 @@
+package controller
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"odradek/internal/base/testutil"
+)
+
+// A follower has installed a snapshot and appended entries. It must accept both again, keep its
+// metadata, and continue to replicate.
+func TestFollowerAcceptsResentRequestsAfterSnapshot(t *testing.T) {
+	for _, tc := range []struct {
+		name      string
+		snapshot  bool
+		overlap   uint64 // the number of resent entries that the snapshot covers
+		otherTerm bool
+	}{
+		{name: "entries after the snapshot"},
+		{name: "entries that overlap the snapshot", overlap: 1},
+		{name: "previous entry of another term", otherTerm: true},
+		{name: "snapshot", snapshot: true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 1)
+				defer c.close()
+				leader := c.start(1, nil)
+				c.waitAlive(time.Minute)
+				createTopic(t, leader, "before", 1, 1)
+				config := leader.raft.ReloadableConfig()
+				config.TrailingLogs = 1
+				testutil.Must(t, leader.raft.ReloadConfig(config))
+				future := leader.raft.Snapshot()
+				testutil.Must(t, future.Error())
+				meta, content, err := future.Open()
+				testutil.Must(t, err)
+				defer content.Close()
+				follower := c.start(2, nil)
+				c.waitAlive(time.Minute)
+				createTopic(t, leader, "after", 1, 1)
+				c.sameImages()
+				if index, _ := follower.lastSnapshot(); index != meta.Index {
+					t.Fatalf("the follower's snapshot ends at entry %d, want %d", index, meta.Index)
+				}
+
+				id, target := serverID(follower.identity.directoryID), raft.ServerAddress(follower.listener.advertise)
+				var accepted bool
+				if tc.snapshot {
+					var resp raft.InstallSnapshotResponse
+					testutil.Must(t, leader.transport.InstallSnapshot(id, target, &raft.InstallSnapshotRequest{
+						RPCHeader: leader.raftHeader(), SnapshotVersion: meta.Version, Term: meta.Term,
+						LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size,
+						Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex,
+					}, &resp, content))
+					accepted = resp.Success
+				} else {
+					req := &raft.AppendEntriesRequest{
+						RPCHeader: leader.raftHeader(), Term: meta.Term, PrevLogEntry: meta.Index - tc.overlap, PrevLogTerm: meta.Term,
+					}
+					if tc.otherTerm {
+						req.PrevLogTerm--
+					}
+					for index := req.PrevLogEntry + 1; index <= meta.Index+1; index++ {
+						entry := &raft.Log{}
+						testutil.Must(t, leader.log.GetLog(index, entry))
+						req.Entries = append(req.Entries, entry)
+					}
+					var resp raft.AppendEntriesResponse
+					testutil.Must(t, leader.transport.appendNow(id, target, req, &resp))
+					accepted = resp.Success
+				}
+				if accepted == tc.otherTerm {
+					t.Fatalf("accepted = %v, want %v", accepted, !tc.otherTerm)
+				}
+				if !follower.hasEntry(meta.Index + 1) {
+					t.Fatal("the follower deleted the entries after the snapshot, want it to keep them")
+				}
+				createTopic(t, leader, "later", 1, 1)
+				c.sameImages()
+			})
+		})
+	}
+}
