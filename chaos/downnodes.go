@@ -19,7 +19,8 @@ import (
 //   - (a) Only one node out of three or more stays down, so the quorum has a majority.
 //   - (b) min.insync.replicas is at least 2, and topics have at least one replica more than that.
 //     Every acknowledged record is then on another electable node (KIP-966), and writes succeed
-//     without the failed node.
+//     without the failed node. This includes temporary values: a request that timed out may take
+//     effect after the one that was meant to undo it.
 //   - (c) No fault makes a node lose data or suspect that it has. Otherwise the last eligible
 //     replica may be on the failed node, and waiting for it would be correct.
 //   - (d) No replica is moved, because the failed node could be the source or the destination.
@@ -62,8 +63,10 @@ func (p *Plan) mayLeaveOneDown() bool { return p.hasSpareReplicas(2) }
 // hasSpareReplicas is mayLeaveOneDown with a lower bound for min.insync.replicas.
 func (p *Plan) hasSpareReplicas(insyncMin int) bool {
 	return p.Cluster.Nodes >= 3 && len(p.Reassignments)+len(p.ReplicaMoves)+len(p.Operations) == 0 && !slices.ContainsFunc(p.ClusterWithAppTopics().Topics, func(t Topic) bool {
-		insync := p.Cluster.MinInsyncReplicas(t)
-		return insync < insyncMin || t.ReplicationFactor <= insync
+		return slices.ContainsFunc(p.versions(t), func(version Topic) bool {
+			insync := p.Cluster.MinInsyncReplicas(version)
+			return insync < insyncMin || t.ReplicationFactor <= insync
+		})
 	})
 }
 

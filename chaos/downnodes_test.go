@@ -56,3 +56,23 @@ func TestSomeSeedsLeaveANodeDown(t *testing.T) {
 		t.Errorf("a node stays down in %d of 400 seeds, want at least 10", drawn)
 	}
 }
+
+func TestTopicChangesKeepSpareReplicaWhileNodeStaysDown(t *testing.T) {
+	p := basePlan()
+	p.Cluster.Topics[0].Config["min.insync.replicas"] = "2"
+	p.Schedule = Schedule{{At: seconds(6), Kind: Crash, Target: Node(1), Stays: true}}
+	for seed := range uint64(30) {
+		changed := p.clone()
+		addTopicChanges(Stream(seed, "test"), &changed)
+		if !changed.Promises().Progress {
+			t.Errorf("seed %d: progress is not required with the changes %v", seed, changed.Side.TopicChanges)
+		}
+	}
+	p.Side.TopicChanges = []TopicChange{
+		{At: seconds(7), Topic: "t0", Config: map[string]string{"min.insync.replicas": "3"}},
+		{At: seconds(8), Topic: "t0", Config: map[string]string{"min.insync.replicas": "2"}},
+	}
+	if p.Promises().Progress {
+		t.Error("progress is required, although a delayed request may leave min.insync.replicas at 3")
+	}
+}
