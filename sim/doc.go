@@ -101,7 +101,8 @@
 //   - needless-error: a node failed a write with NOT_LEADER_OR_FOLLOWER although it stayed the leader.
 //   - error-lasts: a partition, group or transactional ID returned only retriable errors, such as
 //     COORDINATOR_LOAD_IN_PROGRESS, for three seconds without a fault. For a rebalance, its timeout
-//     is added. This is not checked with a user's program.
+//     is added, and SyncGroup starts over when a leader that sent no assignment is replaced. This is
+//     not checked with a user's program.
 //   - valid-rejected: a broker rejected a valid request as malformed, unsupported or beyond a limit
 //     that the plan does not set (chaos.Plan.ValidRequests).
 //   - response-malformed: a response does not cover exactly the partitions of its request, or

@@ -130,6 +130,8 @@ func (a *Answers) onRequest(e *requests.Exchange, rest []byte) {
 		a.commits.onDeleteGroupsRequest(e, req)
 	case *kmsg.JoinGroupRequest:
 		a.timeouts.onJoinRequest(req)
+	case *kmsg.SyncGroupRequest:
+		a.errors.onSyncRequest(req)
 	case *kmsg.InitProducerIDRequest:
 		a.ownerships.onInitRequest(e, req)
 	case *kmsg.EndTxnRequest:

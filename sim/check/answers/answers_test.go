@@ -667,6 +667,37 @@ func TestRetriableErrorsMustNotPersist(t *testing.T) {
 	c.expect()
 }
 
+func TestSyncGroupErrorsEndWhenSilentLeaderIsReplaced(t *testing.T) {
+	for _, each := range []struct {
+		name    string
+		leaders []string
+		assigns bool
+		want    []string
+	}{
+		{"each leader dies", []string{"a", "b", "c"}, false, nil},
+		{"a silent leader stays", []string{"a", "a", "a"}, false, []string{"error-lasts"}},
+		{"assignments are rejected", []string{"a", "b", "c"}, true, []string{"error-lasts"}},
+	} {
+		t.Run(each.name, func(t *testing.T) {
+			c := newCluster(t)
+			for i, leader := range each.leaders {
+				at, generation := float64(10+2*i), int32(i+1)
+				sync := func(at float64, member string) {
+					c.exchange(1, at, &kmsg.SyncGroupRequest{Version: 3, Group: "g", Generation: generation, MemberID: member},
+						&kmsg.SyncGroupResponse{ErrorCode: kerr.RebalanceInProgress.Code})
+				}
+				c.exchange(1, at, &kmsg.JoinGroupRequest{Version: 5, Group: "g", MemberID: leader},
+					&kmsg.JoinGroupResponse{Generation: generation, MemberID: leader, LeaderID: leader})
+				sync(at+0.6, "follower")
+				if each.assigns {
+					sync(at+1.2, leader)
+				}
+			}
+			c.expect(each.want...)
+		})
+	}
+}
+
 // Programs under test may send anything.
 func FuzzSent(f *testing.F) {
 	f.Add([]byte{0, 0, 0, 8, 0, 1, 0, 17, 0, 0, 0, 1}, []byte{0, 0, 0, 4, 0, 0, 0, 1})

@@ -21,6 +21,8 @@ type retriableErrors struct {
 	// ended holds when the request was sent that last ended a series of a group or transactional ID. A
 	// late response to an earlier one, as from a former coordinator, does not start another.
 	ended map[subject]int64
+	// assignors holds, by group, the leader that has joined and has not sent a SyncGroup request since.
+	assignors map[string]string
 }
 
 // subject is an API and the partition, group or transactional ID that a request is about.
@@ -43,7 +45,23 @@ var inProgress = map[int16]bool{
 }
 
 func newRetriableErrors(a *Answers) retriableErrors {
-	return retriableErrors{Answers: a, since: map[subject]clock.Time{}, ended: map[subject]int64{}}
+	return retriableErrors{Answers: a, since: map[subject]clock.Time{}, ended: map[subject]int64{}, assignors: map[string]string{}}
+}
+
+func (t *retriableErrors) onSyncRequest(req *kmsg.SyncGroupRequest) {
+	if t.assignors[req.Group] == req.MemberID {
+		delete(t.assignors, req.Group)
+	}
+}
+
+// onLeaderJoined ends a series of SyncGroup errors if the previous leader was replaced without ever
+// sending its assignment. No coordinator could have completed that generation. A member that dies
+// while its JoinGroup request waits may become the leader, and that can happen repeatedly.
+func (t *retriableErrors) onLeaderJoined(group, leader string) {
+	if silent, ok := t.assignors[group]; ok && silent != leader {
+		delete(t.since, subject{key: int16(kmsg.SyncGroup), name: "group " + group})
+	}
+	t.assignors[group] = leader
 }
 
 // onResponse checks the error code of each subject in a response.
@@ -78,7 +96,11 @@ func (t *retriableErrors) onResponse(e *requests.Exchange, resp kmsg.Response) {
 			t.observe(e, "group "+g.Group, code)
 		}
 	case *kmsg.JoinGroupResponse:
-		t.observe(e, "group "+e.Kept.(*kmsg.JoinGroupRequest).Group, resp.ErrorCode)
+		group := e.Kept.(*kmsg.JoinGroupRequest).Group
+		if resp.ErrorCode == 0 && resp.MemberID == resp.LeaderID {
+			t.onLeaderJoined(group, resp.LeaderID)
+		}
+		t.observe(e, "group "+group, resp.ErrorCode)
 	case *kmsg.SyncGroupResponse:
 		group := "group " + e.Kept.(*kmsg.SyncGroupRequest).Group
 		if resp.ErrorCode == 0 {
