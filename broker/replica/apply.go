@@ -72,6 +72,12 @@ func (m *Manager) applyDelta(before, img *metadata.Image, delta *metadata.Delta)
 			p.update(func() { p.brokersChanged(now) })
 		}
 	}
+	if len(m.cfg.Missing) > 0 && slices.ContainsFunc(delta.Brokers, func(id int32) bool { return img.Active(id) && !before.Active(id) }) {
+		// The return of an eligible leader replica does not change its partition's metadata.
+		for _, p := range m.sortedPartitions() {
+			p.update(p.opener.retryMissing)
+		}
+	}
 	m.verifyImage(img, delta)
 }
 

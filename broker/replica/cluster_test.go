@@ -31,18 +31,19 @@ import (
 // cluster is a set of nodes with real logs on in-memory disks and an in-memory network. Its fake
 // controller is a metadata image behind a mutex.
 type cluster struct {
-	t        *testing.T
-	net      *memenv.Net
-	nodes    map[int32]*node
-	settings TopicSettings
-	logDirs  []LogDir
-	missing  []string // ManagerConfig.Missing
-	logTo    io.Writer
-	keys     config.Replicas
-	scrub    *config.Scrub // for nodes that start later; nil is the default
-	intact   bool          // ManagerConfig.Intact, for nodes that start later
-	reserve  int64         // log.dir.reserve.bytes; with 0, a directory never counts as full
-	store    store.Store   // for nodes that start later; nil means none
+	t           *testing.T
+	net         *memenv.Net
+	nodes       map[int32]*node
+	settings    TopicSettings
+	logDirs     []LogDir
+	missing     []string // ManagerConfig.Missing
+	metadataDir string
+	logTo       io.Writer
+	keys        config.Replicas
+	scrub       *config.Scrub // for nodes that start later; nil is the default
+	intact      bool          // ManagerConfig.Intact, for nodes that start later
+	reserve     int64         // log.dir.reserve.bytes; with 0, a directory never counts as full
+	store       store.Store   // for nodes that start later; nil means none
 
 	mu     sync.Mutex
 	image  *metadata.Image
@@ -147,6 +148,7 @@ func (n *node) start() {
 	m, err := NewManager(ManagerConfig{
 		Tiers: n.tiers, MetadataDropped: n.metadataDropped.Load,
 		NodeID: n.id, Disk: disk, Dirs: dirs, Missing: n.cluster.missing, Replicas: n.cluster.keys, Scrub: n.cluster.scrub, Intact: n.cluster.intact, Net: n.cluster.net, Controller: n,
+		MetadataDir:   n.cluster.metadataDir,
 		Logger:        slog.New(slog.NewTextHandler(n.cluster.logTo, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", n.id),
 		TopicSettings: func(*metadata.Image, string) TopicSettings { return n.cluster.settings },
 		Complete: func(img *metadata.Image) bool {

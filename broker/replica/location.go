@@ -77,11 +77,12 @@ func (l *location) releaseDir(err error) {
 
 // standing is what the cluster knows of a replica when an attempt to open its log starts.
 type standing struct {
-	lossReported bool // the controller knows that records may be lost
-	reliedOn     bool // the controller relies on the records from before the node started
-	otherLeader  bool // missing records can be fetched
-	replicated   bool // the partition has other replicas
-	replacedDisk bool // the replica was on another disk of this node
+	lossReported  bool // the controller knows that records may be lost
+	reliedOn      bool // the controller relies on the records from before the node started
+	otherLeader   bool // missing records can be fetched
+	otherEligible bool // a running member of the ELR can lead instead
+	replicated    bool // the partition has other replicas
+	replacedDisk  bool // the replica was on another disk of this node
 }
 
 // openLog opens the log. It creates the directory if that is missing, and recreates it if it
@@ -154,7 +155,8 @@ func (l *location) openLog(cfg commitlog.Config, s standing, opts commitlog.Opti
 //
 // If a data directory that may hold the log is missing and no other node leads the partition,
 // provideDir fails and the replica stays offline. An empty replacement log could otherwise be
-// elected.
+// elected. The exception is a partition with an eligible leader replica on a running node: that
+// replica's election may need this one's log report, so it gets that of a substitute.
 func (l *location) provideDir(s standing) (belongs bool, err error) {
 	m := l.manager
 	switch {
@@ -167,7 +169,7 @@ func (l *location) provideDir(s standing) (belongs bool, err error) {
 		m.cfg.Logger.Info("using a stray log again: the cluster's metadata has its topic", "was", l.strayDir, "dir", l.dir)
 		l.strayDir = ""
 		return true, l.dataDir.root.sync()
-	case l.expected && len(m.cfg.Missing) > 0 && !s.otherLeader && !l.isGivenUp():
+	case l.expected && len(m.cfg.Missing) > 0 && !s.otherLeader && !s.otherEligible && !l.isGivenUp():
 		return false, fmt.Errorf("%w, and a directory that this node used before is missing: %s. Mount it, or add it to log.dirs, and restart the node. "+
 			"If a volume was mounted over it, copy the log from under the mount point. "+
 			"To give up its local records and start an empty log, run: mkdir -p %s && touch %s",

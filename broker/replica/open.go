@@ -72,6 +72,7 @@ func (o *opener) attempt() (*commitlog.Log, error) {
 	o.mu.Lock()
 	life, logConfig, reg, eligible := o.life, o.settings.Log, o.registration, o.isEligible()
 	s := standing{lossReported: life.MayDiscard(), otherLeader: o.hasOtherLeader(), replicated: len(reg.Replicas) > 1}
+	s.otherEligible = o.hasOtherEligible()
 	if self := o.manager.image.Load().Brokers[cfg.NodeID]; self != nil {
 		s.replacedDisk = o.unknownHistory && self.Is(metadata.ReplacedDisk)
 	}
@@ -98,6 +99,12 @@ func (o *opener) attempt() (*commitlog.Log, error) {
 func (p *replicaState) isEligible() bool {
 	self := p.manager.cfg.NodeID
 	return slices.Contains(p.registration.ISR, self) || slices.Contains(p.registration.ELR, self)
+}
+
+// hasOtherEligible reports whether the ELR has a running replica, while this one is not eligible.
+// p.mu is held.
+func (p *replicaState) hasOtherEligible() bool {
+	return !p.isEligible() && slices.ContainsFunc(p.registration.ELR, p.manager.image.Load().Active)
 }
 
 // finishAttempt passes the result of an attempt to the life cycle. If the log stays unreadable and
@@ -153,6 +160,14 @@ func (o *opener) failedWith(cause error) bool {
 func (o *opener) retryAfter(cause error) {
 	if o.failedWith(cause) {
 		o.dataDir.jobs.add(func() { o.reopen(reopenBackoffMin) })
+	}
+}
+
+// retryMissing skips the backoff of a replica that no longer has to wait for a missing directory.
+// o.mu is held.
+func (o *opener) retryMissing() {
+	if o.failedWith(errMissing) && (o.hasOtherLeader() || o.hasOtherEligible()) {
+		o.retryAfter(errMissing)
 	}
 }
 

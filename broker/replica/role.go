@@ -34,9 +34,7 @@ func (p *Partition) register(reg *metadata.Partition, settings TopicSettings) {
 		// The fetch in flight may be waiting on a connection that the leader has given up.
 		p.manager.fetchers.interrupt(p)
 	}
-	if p.hasOtherLeader() {
-		p.opener.retryAfter(errMissing)
-	}
+	p.opener.retryMissing()
 }
 
 // setSettings applies changed topic settings.

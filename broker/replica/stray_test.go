@@ -274,6 +274,30 @@ func TestReplicaInMissingDirectoryIsRecreatedOnceAnotherLeads(t *testing.T) {
 	})
 }
 
+// The election of an eligible leader replica may wait for this replica's report without a limit.
+func TestReplicaInMissingDirectoryReportsOnceEligibleReplicaRuns(t *testing.T) {
+	testCluster(t, 2, func(c *cluster) {
+		c.metadataDir = "metadata"
+		c.withTopics(2)
+		c.broker(metadata.Broker{ID: 2, Epoch: c.nodes[2].BrokerEpoch(), Fenced: true})
+		c.change(func(img *metadata.Image) {
+			updatePartition(img, metadata.UUID{0xff, 1}, func(p *metadata.Partition) {
+				p.Leader, p.ISR, p.ELR, p.LeaderEpoch = metadata.NoLeader, nil, []int32{2}, p.LeaderEpoch+1
+			})
+		})
+		c.restartWithoutB()
+		time.Sleep(5*time.Minute + 10*time.Second)
+		c.settle()
+		c.wantLayout(1, "a: t0 | c:")
+		c.broker(metadata.Broker{ID: 2, Epoch: c.nodes[2].BrokerEpoch()})
+		time.Sleep(time.Second)
+		c.settle()
+		if reports := c.nodes[1].manager.LogReports(); len(reports) != 1 || !reports[0].Substitute {
+			t.Errorf("got log reports %+v, want one of a substitute", reports)
+		}
+	})
+}
+
 // Replicas that another node has are recreated while their directory is missing. When it returns,
 // its logs are outdated and are set aside.
 func TestOutdatedCopiesAreSetAside(t *testing.T) {

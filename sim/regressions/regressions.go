@@ -558,6 +558,12 @@ var Bugs = []Bug{
 		Cause: "raft rejected resent entries that directly followed the node's snapshot, and deleted them when it received that snapshot again",
 		Fixed: "controller: keep a follower's log when the leader resends requests",
 	},
+	{
+		Name:  "missing-log-never-reported",
+		Seen:  "a partition stays leaderless beyond unclean.recovery.timeout.ms, although all of its replicas run",
+		Cause: "a replica whose log might be in a missing directory waited for a leader, and the election waited for that replica's log report",
+		Fixed: "replica: report a missing log if an eligible replica runs",
+	},
 }
 
 // Plan reads the plan that shows the bug.
