@@ -320,7 +320,11 @@ func (a *active) handle(plan *decide.Plan, req kmsg.Request, now time.Time) kmsg
 		registration := req.(*kmsg.BrokerRegistrationRequest)
 		a.c.logOutdated(registration, typed)
 		if typed.ErrorCode == kerr.DuplicateBrokerRegistration.Code {
-			a.attachHolder(&typed.UnknownTags, plan.Image().Brokers[registration.BrokerID])
+			registered := plan.Image().Brokers[registration.BrokerID]
+			a.attachHolder(&typed.UnknownTags, registered)
+			if registered.DirectoryID == registration.LogDirs[0] {
+				a.sessions.contest(registered)
+			}
 			// A process is already registered with this node ID. Probe it, because its machine may
 			// have rebooted without closing its connections.
 			a.probe(registration.BrokerID, false)
@@ -494,9 +498,9 @@ func (a *active) probe(id int32, reset bool) {
 		return
 	}
 	a.probing[id] = false
-	started := time.Now()
+	started, restarted := time.Now(), a.sessions.mayHaveRestarted(broker)
 	go func() {
-		dead := a.c.isGone(a.ctx, broker, reset)
+		dead := a.c.isGone(a.ctx, broker, reset, restarted)
 		a.post(func() {
 			again := a.probing[id]
 			delete(a.probing, id)

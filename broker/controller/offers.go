@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/pause"
 )
 
 // Reverse connections.
@@ -154,12 +155,19 @@ func (o *offers) await(ctx context.Context, member metadata.UUID, limit time.Dur
 // isGone reports whether a node's registered process has exited. It is like isDead, but also
 // handles nodes that may have no reachable address (metadata.DialsOut). Such a node counts as dead
 // only if it also fails to open a new reverse connection.
-func (c *Controller) isGone(ctx context.Context, broker *metadata.Broker, reset bool) bool {
+//
+// Reverse connections carry only a directory ID, so they prove nothing if the node may have
+// restarted. isGone then waits for the registered process to reconnect, and the caller ignores the
+// result if a heartbeat has arrived.
+func (c *Controller) isGone(ctx context.Context, broker *metadata.Broker, reset, restarted bool) bool {
 	if !c.isDead(ctx, broker, reset) {
 		return false
 	}
 	if !broker.Is(metadata.DialsOut) {
 		return true
+	}
+	if restarted {
+		return pause.For(ctx, max(offerGrace, c.cfg.HeartbeatInterval+heartbeatGrace))
 	}
 	select {
 	case <-time.After(dyingTimeout): // let the connections of an exiting process close

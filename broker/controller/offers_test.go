@@ -6,9 +6,11 @@ import (
 	"net"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"odradek/broker/env"
+	"odradek/broker/env/memenv"
 )
 
 // The broker must stay in the cluster across controller failovers, although all dials to it are
@@ -36,6 +38,19 @@ func TestUnreachableBrokerUsesReverseConnections(t *testing.T) {
 		c.start(leader, disk, refuse)
 		c.waitAlive(30 * time.Second)
 	}
+}
+
+func TestReverseConnectionsOfSuccessorDoNotKeepSessionAlive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		longSession := func(cfg *Config) { cfg.SessionTimeout = time.Minute }
+		dialsOut := func(cfg *Config) { cfg.DialsOut = true }
+		c.start(1, nil, longSession, func(cfg *Config) { cfg.Net = oneWay{cfg.Net} })
+		c.start(4, nil, longSession, dialsOut)
+		c.waitAlive(30 * time.Second)
+		c.start(4, c.kill(4).PowerLoss(memenv.Loss{}), longSession, dialsOut)
+		c.waitAlive(2 * offerGrace)
+	})
 }
 
 // oneWay is a network on which node 4 refuses all connections.

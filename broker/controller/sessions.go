@@ -38,6 +38,9 @@ type session struct {
 	version int64
 	// full means that the disk with the node's metadata log is full.
 	full bool
+	// contested means that another process with the same directory ID has tried to register since the
+	// last heartbeat.
+	contested bool
 	// heardAt is the time of the last heartbeat. caughtUpAt is when the node last had the latest
 	// metadata. Each is zero if the event has not occurred.
 	heardAt, caughtUpAt time.Time
@@ -93,6 +96,19 @@ func (s *sessions) live(broker *metadata.Broker, now time.Time) *session {
 		s.nodes[broker.ID] = known
 	}
 	return known
+}
+
+// contest records that another process has tried to register with a node's directory ID.
+func (s *sessions) contest(broker *metadata.Broker) {
+	if known := s.nodes[broker.ID]; known != nil && known.epoch == broker.Epoch {
+		known.contested = true
+	}
+}
+
+// mayHaveRestarted reports whether a node's session is contested and has no heartbeat connection.
+func (s *sessions) mayHaveRestarted(broker *metadata.Broker) bool {
+	known := s.nodes[broker.ID]
+	return known != nil && known.epoch == broker.Epoch && known.contested && known.conn == nil
 }
 
 // heardSince reports whether a node has sent a heartbeat after the given time.

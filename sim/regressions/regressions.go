@@ -564,6 +564,12 @@ var Bugs = []Bug{
 		Cause: "a replica whose log might be in a missing directory waited for a leader, and the election waited for that replica's log report",
 		Fixed: "replica: report a missing log if an eligible replica runs",
 	},
+	{
+		Name:  "successor-keeps-session-alive",
+		Seen:  "a broker without a controller listener serves nothing after a power loss, until its old session expires",
+		Cause: "the controller took the reverse connections of the new process as proof that the old one was running",
+		Fixed: "controller: ignore reverse connections of a restarted node's process",
+	},
 }
 
 // Plan reads the plan that shows the bug.
