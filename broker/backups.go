@@ -94,13 +94,14 @@ func (b *Broker) groupOffsets(ctx context.Context, shard int32) ([]backup.TopicO
 // of all other groups.
 const shareStartTimeout = 5 * time.Second
 
-// shareStart returns the start offset of a share-partition, or -1 if it has none.
+// shareStart returns the start offset of a share-partition, or -1 if it has none. It does not retry,
+// because that would delay the other shards of the request. The backup retries a failed shard.
 func (b *Broker) shareStart(ctx context.Context, key state.Key) (int64, error) {
 	if b.controller.Current().TopicByID(key.Topic) == nil {
 		return -1, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, shareStartTimeout)
 	defer cancel()
-	summary, err := b.shares.persister.Summary(ctx, key)
+	summary, err := b.shares.persister.trySummary(ctx, key)
 	return summary.StartOffset, err
 }

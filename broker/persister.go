@@ -136,14 +136,27 @@ func (p *persister) Delete(ctx context.Context, key state.Key) error {
 
 // Summary returns the state of a share-partition without its batches. The start offset is -1 if the
 // share-partition is not initialized.
-func (p *persister) Summary(ctx context.Context, key state.Key) (s state.State, err error) {
+func (p *persister) Summary(ctx context.Context, key state.Key) (state.State, error) {
+	return readSummary(key, func(req kmsg.Request, parse func(kmsg.Response) int16) error {
+		return p.sendWithRetry(ctx, key, req, parse)
+	})
+}
+
+// trySummary is like Summary, but fails immediately if the coordinator is unavailable.
+func (p *persister) trySummary(ctx context.Context, key state.Key) (state.State, error) {
+	return readSummary(key, func(req kmsg.Request, parse func(kmsg.Response) int16) error {
+		return p.send(ctx, p.coordinator(key), req, parse)
+	})
+}
+
+func readSummary(key state.Key, send func(req kmsg.Request, parse func(kmsg.Response) int16) error) (s state.State, err error) {
 	req := kmsg.NewPtrReadShareGroupStateSummaryRequest()
 	req.Version, req.GroupID = 1, key.Group
 	t := kmsg.NewReadShareGroupStateSummaryRequestTopic()
 	t.TopicID = key.Topic
 	t.Partitions = []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{Partition: key.Partition, LeaderEpoch: -1}}
 	req.Topics = append(req.Topics, t)
-	err = p.sendWithRetry(ctx, key, req, func(resp kmsg.Response) int16 {
+	err = send(req, func(resp kmsg.Response) int16 {
 		for _, t := range resp.(*kmsg.ReadShareGroupStateSummaryResponse).Topics {
 			for _, part := range t.Partitions {
 				s = state.State{StateEpoch: part.StateEpoch, LeaderEpoch: part.LeaderEpoch, StartOffset: part.StartOffset, DeliveryComplete: part.DeliveryCompleteCount}

@@ -570,6 +570,12 @@ var Bugs = []Bug{
 		Cause: "the controller took the reverse connections of the new process as proof that the old one was running",
 		Fixed: "controller: ignore reverse connections of a restarted node's process",
 	},
+	{
+		Name:  "backup-waits-for-share-coordinator",
+		Seen:  "a backup's request for group offsets takes five seconds per shard while a share coordinator is unavailable",
+		Cause: "the broker retried the read of a share-partition within the request, although the backup retries failed shards",
+		Fixed: "broker: do not wait for a share coordinator in a backup request",
+	},
 }
 
 // Plan reads the plan that shows the bug.
