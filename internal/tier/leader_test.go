@@ -218,6 +218,29 @@ func TestCompactedSegmentsReplaceTheirCopies(t *testing.T) {
 	})
 }
 
+func TestRecopyFromLessCompactedReplicaCompletesEpochs(t *testing.T) {
+	withFixture(t, func(_ *config.Tiering, p *Policy) { p.Compacted, p.Delete, p.CopyDisabled = true, false, true }, func(t *testing.T, f *fixture) {
+		other := newFixture(t, func(_ *config.Tiering, p *Policy) { p.CopyDisabled = true })
+		defer other.close()
+		for _, replica := range []*fixture{f, other} {
+			replica.overwriteKeys()
+			replica.elect()
+			replica.overwriteKeys()
+		}
+		end := f.log.EndOffset()
+		f.compact(end)
+		synctest.Wait()
+		m := format.Manifest{Start: 5} // compaction keeps the first batch of an epoch
+		testutil.Must(t, f.leader.upload(f.log, &m, upload{from: m.Start, to: end}))
+		testutil.Must(t, other.leader.upload(other.log, &m, upload{end: len(m.Segments), from: m.Start, to: end}))
+		for offset := m.Start; offset < end; offset++ {
+			if got, want := m.Epochs.At(offset), other.log.EpochAt(offset); got != want {
+				t.Fatalf("the manifest has epoch %d at offset %d, want %d", got, offset, want)
+			}
+		}
+	})
+}
+
 func TestRecopyKeepsRecordsThatLocalRetentionDeletesMeanwhile(t *testing.T) {
 	withFixture(t, func(_ *config.Tiering, p *Policy) { p.Compacted, p.Delete = true, false }, func(t *testing.T, f *fixture) {
 		f.overwriteKeys()

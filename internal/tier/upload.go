@@ -182,7 +182,7 @@ func (l *Leader) upload(log *commitlog.Log, m *format.Manifest, u upload) error 
 		if err != nil {
 			return fmt.Errorf("upload offsets %d to %d: %w", source.base, source.next-1, err)
 		}
-		segments, m.Epochs = append(segments, b.Segment), m.Epochs.With(b.Epochs...)
+		segments, m.Epochs = append(segments, b.Segment), m.Epochs.Merge(b.Epochs...)
 		if extends {
 			m.LastEpoch = -1
 			if b.Next == u.to {

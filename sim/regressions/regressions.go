@@ -576,6 +576,12 @@ var Bugs = []Bug{
 		Cause: "the broker retried the read of a share-partition within the request, although the backup retries failed shards",
 		Fixed: "broker: do not wait for a share coordinator in a backup request",
 	},
+	{
+		Name:  "recopy-lacks-epochs",
+		Seen:  "a manifest's epoch history lacks the leader epoch of a tiered batch",
+		Cause: "the history came from a compacted log, and an upload from a less compacted replica could only append to it",
+		Fixed: "tier: complete the epoch history when segments are replaced",
+	},
 }
 
 // Plan reads the plan that shows the bug.

@@ -24,6 +24,25 @@ func (h Epochs) With(entries ...Epoch) Epochs {
 	return h
 }
 
+// Merge is like With, but also inserts missing epochs and lowers the start of known ones. A history
+// that was derived from a compacted log lacks the batches that other replicas may still have. Entries
+// that contradict the order of the history are ignored.
+func (h Epochs) Merge(entries ...Epoch) Epochs {
+	for _, e := range entries {
+		i := sort.Search(len(h), func(i int) bool { return h[i].Epoch >= e.Epoch })
+		switch {
+		case i == len(h):
+			h = h.With(e)
+		case e.Start >= h[i].Start || i > 0 && e.Start <= h[i-1].Start:
+		case e.Epoch == h[i].Epoch:
+			h = slices.Concat(h[:i], Epochs{e}, h[i+1:])
+		default:
+			h = slices.Concat(h[:i], Epochs{e}, h[i:])
+		}
+	}
+	return h
+}
+
 // From returns the history without the epochs that end at or before offset.
 func (h Epochs) From(offset int64) Epochs { return h[max(h.indexAt(offset), 0):] }
 

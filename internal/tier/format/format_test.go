@@ -207,6 +207,24 @@ func TestEpochEndOffset(t *testing.T) {
 	}
 }
 
+func TestMergeCompletesEpochHistory(t *testing.T) {
+	history := Epochs{{2, 10}, {5, 20}}
+	for entry, want := range map[Epoch]Epochs{
+		{1, 5}:  {{1, 5}, {2, 10}, {5, 20}},
+		{2, 5}:  {{2, 5}, {5, 20}},
+		{3, 15}: {{2, 10}, {3, 15}, {5, 20}},
+		{5, 15}: {{2, 10}, {5, 15}},
+		{6, 30}: {{2, 10}, {5, 20}, {6, 30}},
+		{2, 15}: history,
+		{3, 20}: history,
+		{5, 10}: history,
+	} {
+		if got := history.Merge(entry); !slices.Equal(got, want) {
+			t.Errorf("Merge(%v) = %v, want %v", entry, got, want)
+		}
+	}
+}
+
 // rawDocument returns a document with a valid header for any body.
 func rawDocument(kind string, body []byte) []byte {
 	return fmt.Appendf(nil, "odradek %s 1 %08x\n%s", kind, crc32.Checksum(body, castagnoli), body)

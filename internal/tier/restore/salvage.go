@@ -113,7 +113,7 @@ func (p *Partition) salvageAs(ctx context.Context, sizes map[string]int64, m *fo
 	p.Start, p.producerIDs = s.pieces[0].Segment.Base, append(p.producerIDs, slices.Collect(maps.Keys(s.txns.producers))...)
 	epochs := m.Epochs
 	for _, each := range s.pieces {
-		epochs = epochs.With(each.Epochs...)
+		epochs = epochs.Merge(each.Epochs...)
 	}
 	if err := s.insertMarkers(epochs, p.restoredEpoch()); err != nil {
 		return nil, err
