@@ -176,7 +176,7 @@ func appendRuns(runs []history.Run, fetched kgo.FetchTopicPartition) []history.R
 	for _, record := range fetched.Records {
 		if n := len(runs); n == begun || runs[n-1].After() != record.Offset || runs[n-1].Next > 0 && !record.Attrs.IsControl() {
 			runs = append(runs, history.Run{Topic: fetched.Topic, Partition: fetched.Partition, Offset: record.Offset,
-				HighWatermark: max(fetched.HighWatermark, 0), Values: []string{}})
+				HighWatermark: max(fetched.HighWatermark, 0), LogStart: max(fetched.LogStartOffset, 0), Values: []string{}})
 		}
 		last := &runs[len(runs)-1]
 		if record.Attrs.IsControl() {

@@ -355,6 +355,9 @@ func (e *Event) checkRuns() error {
 		if r.HighWatermark < 0 || r.HighWatermark > offsetMax {
 			return fmt.Errorf("records[%d]: high_watermark must be between 0 and %d, got %d", i, int64(offsetMax), r.HighWatermark)
 		}
+		if r.LogStart < 0 || r.LogStart > offsetMax {
+			return fmt.Errorf("records[%d]: log_start must be between 0 and %d, got %d", i, int64(offsetMax), r.LogStart)
+		}
 		for _, v := range r.Values {
 			if err := checkName("value", v); err != nil {
 				return fmt.Errorf("records[%d]: %w", i, err)

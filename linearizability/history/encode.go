@@ -140,6 +140,9 @@ func appendRuns(b []byte, runs []Run) []byte {
 		if r.HighWatermark != 0 {
 			b = appendNumber(b, "high_watermark", r.HighWatermark)
 		}
+		if r.LogStart != 0 {
+			b = appendNumber(b, "log_start", r.LogStart)
+		}
 		b = append(b, `,"values":[`...)
 		for j, v := range r.Values {
 			if j > 0 {

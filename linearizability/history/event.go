@@ -150,9 +150,9 @@ type Position struct {
 // between records starts a new run.
 //
 // Next is the consumer's position after the run. It is only set if that position skips offsets
-// without a record, such as control batches. HighWatermark comes from the broker's response, and is
-// 0 if unknown. For records that a share group member acquired, LeaderEpoch is the epoch of the
-// leader that delivered them, as far as the member knew.
+// without a record, such as control batches. HighWatermark and LogStart come from the broker's
+// response, and are 0 if unknown. For records that a share group member acquired, LeaderEpoch is the
+// epoch of the leader that delivered them, as far as the member knew.
 type Run struct {
 	Topic         string   `json:"topic"`
 	Partition     int32    `json:"partition"`
@@ -160,6 +160,7 @@ type Run struct {
 	Next          int64    `json:"next,omitempty"`
 	LeaderEpoch   int32    `json:"leader_epoch,omitempty"`
 	HighWatermark int64    `json:"high_watermark,omitempty"`
+	LogStart      int64    `json:"log_start,omitempty"`
 	Values        []string `json:"values"`
 }
 

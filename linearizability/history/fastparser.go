@@ -143,6 +143,9 @@ func (p *fastParser) run() (v Run) {
 	if p.accept(`,"high_watermark":`) {
 		v.HighWatermark = p.integer(math.MinInt64, math.MaxInt64)
 	}
+	if p.accept(`,"log_start":`) {
+		v.LogStart = p.integer(math.MinInt64, math.MaxInt64)
+	}
 	p.expect(`,"values":`)
 	v.Values = list(p, (*fastParser).text)
 	p.expect("}")

@@ -305,7 +305,8 @@ func anyEvent(r *rapid.T, id int64, at int64) history.Event {
 		e.Runs = []history.Run{}
 		for range rapid.IntRange(0, 3).Draw(r, "n") {
 			run := history.Run{Topic: name.Draw(r, "topic"), Partition: partition.Draw(r, "partition"), Offset: offset.Draw(r, "offset"),
-				LeaderEpoch: partition.Draw(r, "epoch"), HighWatermark: offset.Draw(r, "high watermark"), Values: rapid.SliceOf(name).Draw(r, "values")}
+				LeaderEpoch: partition.Draw(r, "epoch"), HighWatermark: offset.Draw(r, "high watermark"), LogStart: offset.Draw(r, "log start"),
+				Values: rapid.SliceOf(name).Draw(r, "values")}
 			run.Next = rapid.SampledFrom([]int64{0, run.After(), run.After() + 7}).Draw(r, "next")
 			e.Runs = append(e.Runs, run)
 		}

@@ -114,8 +114,8 @@ type ReadStep struct {
 	Since  int64     // of the assign's position
 	Values []ValueID // of the run
 	After  int64     // position after the run
-	// HighWatermark is as in Run.
-	HighWatermark int64
+	// HighWatermark and LogStart are as in Run.
+	HighWatermark, LogStart int64
 }
 
 // Event reconstructs the poll or assign event for a violation report. A poll includes only the
@@ -125,7 +125,7 @@ func (s *ReadStep) Event(t *Table, offset int64) Event {
 		return Event{Time: s.Invoked, Process: s.Process, Type: Invoke, Op: Assign, ID: s.ID, Final: s.Final,
 			Positions: []Position{{Topic: s.Partition.Topic, Partition: s.Partition.Index, Offset: s.Offset, Since: s.Since}}}
 	}
-	run := Run{Topic: s.Partition.Topic, Partition: s.Partition.Index, Offset: s.Offset, Next: s.After, HighWatermark: s.HighWatermark, Values: []string{}}
+	run := Run{Topic: s.Partition.Topic, Partition: s.Partition.Index, Offset: s.Offset, Next: s.After, HighWatermark: s.HighWatermark, LogStart: s.LogStart, Values: []string{}}
 	if i := offset - s.Offset; i >= 0 && i < int64(len(s.Values)) {
 		run.Offset, run.Next, run.Values = offset, 0, []string{t.Value(s.Values[i])}
 	}
@@ -322,12 +322,24 @@ func (s *SettleOp) Events(at Position) []Event {
 	}
 }
 
-// Starts returns, for each partition, the highest log start offset that any client saw.
+// Starts returns, for each partition, the highest log start offset that any client looked up. If no
+// lookup succeeded, as when the partition has no leader at the end, it is the highest in any poll.
 func (t *Table) Starts() map[Partition]int64 {
 	starts := map[Partition]int64{}
 	for i := range t.Ends {
 		end := &t.Ends[i]
 		starts[end.Partition] = max(starts[end.Partition], end.Start)
+	}
+	polled := map[Partition]int64{}
+	for i := range t.Reads {
+		if step := &t.Reads[i]; step.LogStart > 0 {
+			polled[step.Partition] = max(polled[step.Partition], step.LogStart)
+		}
+	}
+	for p, start := range polled {
+		if _, lookedUp := starts[p]; !lookedUp {
+			starts[p] = start
+		}
 	}
 	return starts
 }
@@ -511,7 +523,7 @@ func (c *collector) done(invocation, e *Event) {
 	case Poll:
 		for _, r := range e.Runs {
 			t.Reads = append(t.Reads, ReadStep{Process: e.Process, ID: e.ID, Invoked: invocation.Time, Done: e.Time,
-				Partition: Partition{r.Topic, r.Partition}, Offset: r.Offset, Values: c.valuesOf(r), After: r.After(), HighWatermark: r.HighWatermark})
+				Partition: Partition{r.Topic, r.Partition}, Offset: r.Offset, Values: c.valuesOf(r), After: r.After(), HighWatermark: r.HighWatermark, LogStart: r.LogStart})
 		}
 	case View:
 		t.Viewed = t.Viewed || invocation.Final

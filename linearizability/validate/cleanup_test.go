@@ -17,6 +17,21 @@ func at(offset int64, values ...string) history.Run {
 	return history.Run{Offset: offset, Values: values}
 }
 
+// retainedWithoutProgress describes a run whose partition may have no leader for the final read.
+var retainedWithoutProgress = history.Promises{Vanishing: []history.Vanishing{{Topic: "t", Head: true}}}
+
+// skipOffsetOne lets a consumer skip offset 1, in a poll that reports the given log start offset.
+func skipOffsetOne(s *historytest.Script, logStart int64) {
+	s.Put("p", "a", 0)
+	s.Put("p", "b", 1)
+	s.Put("p", "c", 2)
+	s.Assign("fast", 0, false)
+	s.Poll("fast", 0, "a", "b", "c")
+	s.Assign("slow", 0, false)
+	s.Poll("slow", 0, "a")
+	s.PollRun("slow", history.Run{Topic: "t", Offset: 2, Values: []string{"c"}, LogStart: logStart})
+}
+
 const (
 	soon = 1_000         // nanoseconds: less than a script's call takes
 	late = 1_000_000_000 // more than a script takes
@@ -103,6 +118,16 @@ var vanishingCases = []testCase{
 		s.PollRun("c", history.Run{Topic: "t", Values: []string{"a"}, HighWatermark: 2})
 		s.FinalRuns("f", 1, 2, at(1, "b"))
 	}, want: []verdict.Kind{verdict.Undeleted}, allowed: []string{validate.Deleted}},
+	{name: "retention overtakes a consumer, and there is no final read", promises: retainedWithoutProgress, play: func(s *historytest.Script) {
+		skipOffsetOne(s, 2)
+	}, allowed: []string{validate.Retained}},
+	{name: "poll-skip: the record at the log start offset", promises: retainedWithoutProgress, play: func(s *historytest.Script) {
+		skipOffsetOne(s, 1)
+	}, want: []verdict.Kind{verdict.PollSkip}},
+	{name: "poll-skip: a lookup contradicts the log start offset of the poll", promises: retainedWithoutProgress, play: func(s *historytest.Script) {
+		skipOffsetOne(s, 2)
+		s.Bounds("q", 0, 3)
+	}, want: []verdict.Kind{verdict.PollSkip}},
 	{name: "retention takes the oldest", promises: vanishing(history.Vanishing{Head: true, HeadAfter: soon}), play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 1)

@@ -61,7 +61,7 @@ func (c *checker) checkLookup(assign *history.ReadStep, i int) {
 			c.report.Allow(name)
 			continue
 		}
-		// Only a final reader learns where the log starts, and the partition may have no leader by then.
+		// Not every poll reports where the log starts, and the final reader may have found no leader.
 		if promise := c.promises.Vanish(l.name.Topic); newer && l.endLookup == nil && promise.Head && step.Done-s.Invoked >= promise.HeadAfter {
 			c.report.Allow(Retained)
 			continue
