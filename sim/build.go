@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"odradek/chaos"
 	"odradek/linearizability/history"
@@ -52,7 +53,12 @@ func (r *run) build() error {
 	})
 	r.target.Checks, r.answers.TieredRange = r.checks, r.checks.TieredRange
 	r.view.Plan = &r.plan
-	r.view.Decided, r.view.Damaged, r.view.Mixed = r.checks.Decided, r.checks.Damaged, r.options.Older != nil
+	r.view.Decided, r.view.Mixed = r.checks.Decided, r.options.Older != nil
+	r.view.Damaged = func(node string, at clock.Time, problem string) {
+		if file, _, _ := strings.Cut(problem, ":"); !r.target.HasOldIndex(node, file) {
+			r.checks.Damaged(node, at, problem)
+		}
+	}
 	if rollback {
 		r.simulation.At(clock.Time(rollbackFrom), r.checks.BeginRollback)
 		r.simulation.At(clock.Time(r.plan.Phases.FaultsEnd()).Add(check.RollbackTime), r.checks.EndRollback)

@@ -66,7 +66,7 @@
 //   - broker-died: a broker exited without a cause. A failed disk or a lack of memory justifies an
 //     exit, but not a bug such as an index out of range.
 //   - damaged-at-stop: `odradek log verify` finds corruption in the files of a stopped broker,
-//     although no fault affected its disk.
+//     although no fault affected its disk or put that file there.
 //   - log-flood: a broker logged more than a thousand lines in a second.
 //   - duplicate-registered: a clone of a running node, or a process that was replaced, registered
 //     with the node's ID.

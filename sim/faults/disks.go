@@ -19,6 +19,7 @@ type disks struct {
 	swapped         *chaos.Act                   // the swap that is in effect
 	failuresAtStart map[*host.Node]uint64        // resourceFailures when the node's process started
 	made            int                          // number of disks created after the initial ones
+	oldIndexes      []oldIndex                   // added by CopyOverBackup
 	planted         []planted                    // foreign files
 	damaged         map[int]string               // by node number: the log that is currently failing
 }

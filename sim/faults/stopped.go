@@ -61,8 +61,34 @@ func (t *Target) addOldFiles(d, backup *disksim.Disk, log string) error {
 		if err != nil {
 			return err
 		}
+		if path.Ext(name) == ".txnindex" {
+			t.disks.oldIndexes = append(t.disks.oldIndexes, oldIndex{d, name, content})
+		}
 	}
 	return t.syncDir(d, log)
+}
+
+// oldIndex is a transaction index from a backup, which was copied to a disk that no longer had it.
+type oldIndex struct {
+	disk          *disksim.Disk
+	name, content string
+}
+
+// HasOldIndex reports whether a broker's file is a transaction index that CopyOverBackup has brought
+// back, and is unchanged since. The broker replaces it only when the scrub or a reader reaches it.
+func (t *Target) HasOldIndex(node, name string) (has bool) {
+	for _, old := range t.disks.oldIndexes {
+		for _, n := range t.Brokers {
+			if n.Name() == node && n.Disk() == old.disk && old.name == name {
+				t.onHealthyDisk(n, func(d *disksim.Disk) error {
+					content, err := contentOf(d, name)
+					has = has || err == nil && content == old.content
+					return nil
+				})
+			}
+		}
+	}
+	return has
 }
 
 func contentOf(d *disksim.Disk, name string) (string, error) {
