@@ -171,6 +171,9 @@ func TestRestoredNodeClaimsNoEarlierRegistration(t *testing.T) {
 			if epoch, incarnations := s.claims(); epoch != c.want || slices.Contains(incarnations, metadata.UUID{9}) == c.declared || s.Restored != c.declared {
 				t.Errorf("%+v, start %d: the node claims epoch %d and the incarnations %v; restored: %t", c, start, epoch, incarnations, s.Restored)
 			}
+			if c.declared && !s.Unverified {
+				t.Errorf("%+v, start %d: the logs count as verified", c, start)
+			}
 		}
 	}
 }

@@ -471,7 +471,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	}
 	bootID := disk.BootID()
 	readable := err == nil && json.Unmarshal(content, s) == nil && s.Version == 1
-	unverified := err == nil && (!s.Clean || s.Unverified || s.hasOlderDir(disk, dirs))
+	unverified := err == nil && (!s.Clean || s.Unverified || s.Restored || s.hasOlderDir(disk, dirs))
 	gapsRecorded := s.GapsRecorded || s.Clean || err != nil
 	lastEpoch := max(s.LastEpoch, s.BrokerEpoch)
 	if len(s.Recent) == 0 { // an earlier release wrote the file

@@ -77,9 +77,11 @@ func isReservedID(id metadata.UUID) bool { return [15]byte(id[:15]) == [15]byte{
 // so no node sees the empty partitions in leader epoch 0.
 func (p *Plan) restoreState(state *restored.Topic) {
 	for index, want := range state.Partitions {
-		if next := *p.image().TopicByID(state.ID).Partitions[index]; want.LeaderEpoch > next.LeaderEpoch {
+		topic := p.image().TopicByID(state.ID)
+		if next := *topic.Partitions[index]; want.LeaderEpoch > next.LeaderEpoch {
+			lastInSync := p.lastInSync(topic, int32(index), &next)
 			next.LeaderEpoch, next.PartitionEpoch = want.LeaderEpoch, next.PartitionEpoch+1
-			p.add(&metadata.PartitionRecord{TopicID: state.ID, Index: int32(index), Partition: next})
+			p.setPartition(topic, int32(index), &next, lastInSync)
 		}
 		if want.Tier.Active {
 			p.add(&metadata.TierRecord{TopicID: state.ID, Index: int32(index), Tier: want.Tier})
