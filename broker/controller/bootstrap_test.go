@@ -64,6 +64,22 @@ func testBootstrapServers(t *testing.T) {
 	c.waitVoters(1, 2, 3, 5)
 }
 
+func TestReplacedVoterThatRestartsBeforeItsPromotionIsPromoted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, servers := newCluster(t), withBootstrapServers(1, 2, 3)
+		for id := range int32(3) {
+			c.start(id+1, nil, servers)
+		}
+		c.waitAlive(time.Minute)
+		c.kill(3)
+		c.start(3, nil, servers, func(cfg *Config) { cfg.Ready = make(chan struct{}) }) // stays fenced
+		c.waitVoters(1, 2)
+		c.start(3, c.kill(3), servers)
+		c.waitAlive(time.Minute)
+		c.waitVoters(1, 2, 3)
+	})
+}
+
 // The test generates bootstrap lists that have one node in common, in any order, with or without
 // the node itself.
 func TestOverlappingBootstrapListsFormOneCluster(t *testing.T) {

@@ -180,6 +180,7 @@ func Open(cfg Config) (*Controller, error) {
 	}
 	if err == nil {
 		c.lastEpoch = c.state.LastEpoch
+		c.listed.Store(c.state.Listed)
 		c.unverified.Store(c.state.Unverified)
 		c.rejoin, err = openRejoin(cfg.Disk, cfg.Dir, cfg.Logger)
 	}

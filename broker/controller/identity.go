@@ -323,6 +323,9 @@ type brokerState struct {
 	// Restored is set from the declaration of a restore until the node has caught up with the
 	// metadata (see restored.go). Release 0.4.0 also sets it for a directory that it takes for a copy.
 	Restored bool `json:"unconfirmed_copy,omitempty"`
+	// Listed means that the node was at one of its bootstrap addresses when it joined. It then asks
+	// for voter status, also if it restarts before its promotion. Earlier releases drop it.
+	Listed bool `json:"listed,omitempty"`
 
 	// LastEpoch is the last broker epoch that a process on this disk received, or 0. Recent lists
 	// the latest processes on this disk, including the current one. BrokerEpoch and Incarnations
@@ -479,7 +482,7 @@ func openBrokerState(id *identity, incarnation metadata.UUID, dirs []DataDir) (*
 	}
 	recent := append(s.Recent, incarnation)
 	if !readable || !s.Clean && (bootID == "" || bootID != s.BootID || !s.stillMounted(disk, dirs)) {
-		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen, Restored: s.Restored}
+		*s = brokerState{BrokerEpoch: -1, Directories: s.Directories, Seen: s.Seen, Restored: s.Restored, Listed: s.Listed}
 	}
 	s.LastEpoch, s.Recent = lastEpoch, recent[max(len(recent)-recentMax, 0):]
 	s.intact = s.BrokerEpoch >= 0 || len(s.Incarnations) > 0

@@ -36,6 +36,12 @@ func (c *Controller) runSession(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
+	if c.listed.Load() && !c.state.Listed {
+		c.state.Listed = true
+		if err := c.state.save(); err != nil {
+			c.fail(fmt.Errorf("%s: %w", brokerStateName, err))
+		}
+	}
 	for ctx.Err() == nil && !c.failed() {
 		if !c.register(ctx) {
 			return

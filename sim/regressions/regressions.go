@@ -582,6 +582,12 @@ var Bugs = []Bug{
 		Cause: "the history came from a compacted log, and an upload from a less compacted replica could only append to it",
 		Fixed: "tier: complete the epoch history when segments are replaced",
 	},
+	{
+		Name:  "restart-before-promotion",
+		Seen:  "a voter whose disk was replaced stays an observer",
+		Cause: "it restarted before its promotion, and only a node without metadata checked whether it is a bootstrap server",
+		Fixed: "controller: promote a replaced voter that restarts while it joins",
+	},
 }
 
 // Plan reads the plan that shows the bug.
