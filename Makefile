@@ -208,7 +208,7 @@ race: bin/go.work ## run native tests under the race detector
 
 stress: build ## repeat the short tests of changed packages under CPU load, with GOMAXPROCS 1, 2 and 8: PACKAGES=./... RUN=pattern RUNS=100 LOAD=busy loops
 	@packages="$(or $(PACKAGES),$$(.ci/changed-packages))"; [ -n "$$packages" ] || { echo "no package has changed; name some with PACKAGES=" >&2; exit 2; }; \
-	  .ci/stress $(GO) test -vet=off -short $(if $(RUN),-run '$(value RUN)') $$packages
+	  .ci/stress $(GO_TEST_SHORT) $(if $(RUN),-run '$(value RUN)') $$packages
 
 # The property test runs with bounds checks, because the emulator needs memory for all address space
 # that was ever reserved.
