@@ -255,7 +255,7 @@ func isEmpty(response *kmsg.FetchResponse) bool {
 // decode returns the batches of a partition, and the offset of the next fetch.
 func (f *fetcher) decode(p *kmsg.FetchResponseTopicPartition) (b batch, next int64, err error) {
 	wanted := f.left.of(p.Partition)
-	switch err := kerr.ErrorForCode(p.ErrorCode); {
+	switch err := kerr.ErrorForCode(fetchrpc.ErrorCode(p)); {
 	case errors.Is(err, kerr.OffsetOutOfRange) && wanted.From < p.LogStartOffset:
 		// Retention has deleted the records.
 		return b, p.LogStartOffset, nil

@@ -51,7 +51,8 @@ func Send(ctx context.Context, leader kmsg.Requestor, req *kmsg.FetchRequest) (*
 	return Partition(resp)
 }
 
-// Partition returns the only partition of a response. The caller checks the partition's error code.
+// Partition returns the only partition of a response. The caller checks the partition's error code,
+// which is that of [ErrorCode].
 func Partition(resp *kmsg.FetchResponse) (*kmsg.FetchResponseTopicPartition, error) {
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, err
@@ -59,5 +60,16 @@ func Partition(resp *kmsg.FetchResponse) (*kmsg.FetchResponseTopicPartition, err
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return nil, errors.New("the fetch response does not have the requested partition")
 	}
-	return &resp.Topics[0].Partitions[0], nil
+	p := &resp.Topics[0].Partitions[0]
+	p.ErrorCode = ErrorCode(p)
+	return p, nil
+}
+
+// ErrorCode returns a partition's error code, or NOT_LEADER_OR_FOLLOWER if the response redirects to
+// another replica. A former leader does that for tiered offsets, immediately and without an error.
+func ErrorCode(p *kmsg.FetchResponseTopicPartition) int16 {
+	if p.ErrorCode == 0 && len(p.RecordBatches) == 0 && p.PreferredReadReplica >= 0 {
+		return kerr.NotLeaderForPartition.Code
+	}
+	return p.ErrorCode
 }

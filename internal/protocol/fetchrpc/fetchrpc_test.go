@@ -21,3 +21,12 @@ func TestPartitionRejectsResponseWithoutIt(t *testing.T) {
 		}
 	}
 }
+
+func TestRedirectMeansNotLeader(t *testing.T) {
+	for replica, want := range map[int32]int16{-1: 0, 0: kerr.NotLeaderForPartition.Code} {
+		topic := kmsg.FetchResponseTopic{Partitions: []kmsg.FetchResponseTopicPartition{{PreferredReadReplica: replica}}}
+		if p, err := Partition(&kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{topic}}); err != nil || p.ErrorCode != want {
+			t.Errorf("with preferred replica %d, got %+v and the error %v, want error code %d", replica, p, err, want)
+		}
+	}
+}
