@@ -28,6 +28,9 @@ const (
 	// sooner, but at most once per leadersPause.
 	leadersPause    = 200 * time.Millisecond
 	leadersInterval = 10 * time.Second
+	// leaderlessInterval applies while a leader is unknown. Such a partition gets no requests, so no
+	// error prompts a refresh.
+	leaderlessInterval = time.Second
 )
 
 // Copier copies partitions to mirror topics. Create one with New.
@@ -148,7 +151,7 @@ func (c *Copier) watchLeaders(ctx context.Context) {
 	var refreshedAt time.Time
 	for pause.For(ctx, leadersPause) {
 		c.mu.Lock()
-		topics, due := c.topics, c.machine.stale || time.Since(refreshedAt) >= leadersInterval
+		topics, due := c.topics, c.machine.needsLeaders(time.Since(refreshedAt))
 		c.mu.Unlock()
 		if !due {
 			continue
@@ -275,7 +278,7 @@ func requestRecords(ctx context.Context, source *kgo.Client, f *fetch) (map[resp
 	for _, topic := range resp.Topics {
 		for _, p := range topic.Partitions {
 			results[responseKey{topic.Topic, topic.TopicID, p.Partition}] = fetchResult{
-				err: kerr.ErrorForCode(p.ErrorCode), batches: p.RecordBatches, start: p.LogStartOffset, high: p.HighWatermark,
+				err: kerr.ErrorForCode(fetchrpc.ErrorCode(&p)), batches: p.RecordBatches, start: p.LogStartOffset, high: p.HighWatermark,
 			}
 		}
 	}

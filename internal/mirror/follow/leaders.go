@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A Topic is a topic to copy. Its mirror must exist.
@@ -30,6 +31,14 @@ func (l leaders) of(topic string, index int32) int32 {
 		return t.nodes[index]
 	}
 	return -1
+}
+
+// isComplete reports whether the topic is known and all its partitions have a leader.
+func (t topicLeaders) isComplete() bool { return len(t.nodes) > 0 && !slices.Contains(t.nodes, -1) }
+
+// needsLeaders reports whether leaders of the given age must be refreshed.
+func (m *machine) needsLeaders(age time.Duration) bool {
+	return m.stale || age >= leadersInterval || m.leaderless && age >= leaderlessInterval
 }
 
 // Compare orders partitions by topic and index, for slices.SortFunc.
@@ -65,4 +74,7 @@ func (m *machine) follow(topics []Topic, source, target leaders) {
 	}
 	slices.SortFunc(m.parts, func(a, b *part) int { return Compare(a.Partition, b.Partition) })
 	m.stale = false
+	m.leaderless = slices.ContainsFunc(topics, func(t Topic) bool {
+		return !source[t.Name].isComplete() || !target[t.Mirror].isComplete()
+	})
 }

@@ -106,6 +106,7 @@ type machine struct {
 	fetching, writing map[int32]int
 	turn              int  // rotates the partitions in requests, because brokers serve the first ones first
 	stale             bool // the leaders must be refreshed
+	leaderless        bool // the last refresh lacked a topic or the leader of a partition
 	// gaps holds the gaps that wait to be recorded. Their partitions have the writing flag set
 	// until then, which blocks further writes.
 	gaps []gapReport
