@@ -65,6 +65,7 @@ func (m *Member) Work(ctx context.Context) ([]campaign.Record, error) {
 	own := newAssignment()
 	group, err := kgo.NewClient(append(slices.Clone(m.Options),
 		kgo.ConsumeTopics(m.Topic), kgo.ConsumerGroup(m.Topic), kgo.DisableAutoCommit(), kgo.Balancers(kgo.CooperativeStickyBalancer()),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, given map[string][]int32) { own.assign(given[m.Topic]) }),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, taken map[string][]int32) { own.revoke(taken[m.Topic]) }),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, taken map[string][]int32) { own.revoke(taken[m.Topic]) }))...)
@@ -74,11 +75,12 @@ func (m *Member) Work(ctx context.Context) ([]campaign.Record, error) {
 	defer group.Close()
 	group.PauseFetchTopics(m.Topic) // the group only assigns the work; Outcomes reads the records
 	for {
+		// Choose the shard first, so that the results include those of its previous owner.
+		part, mine, ok := own.next(ctx)
 		all, err := m.Outcomes(ctx)
 		if err != nil || seeds(all) >= m.Seeds {
 			return all, err
 		}
-		part, mine, ok := own.next(ctx)
 		if !ok {
 			select {
 			case <-ctx.Done():
