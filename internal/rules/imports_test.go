@@ -35,7 +35,7 @@ var allowed = map[string][]string{
 	"broker/wire/genschema":       {},
 	"broker/commitlog":            {"broker/config", "broker/env", "broker/env/buggify", "broker/record", "broker/env/sometimes", "internal/base/clamp"},
 	"broker/commitlog/cleaner":    {"broker/commitlog", "broker/env/buggify", "broker/record"},
-	"broker/controller":           {"internal/protocol/logreport", "internal/base/broadcast", "broker/balance", "broker/controller/decide", "broker/controller/raftstore", "broker/env", "broker/env/buggify", "broker/metadata", "broker/config", "broker/wire", "broker/env/sometimes"},
+	"broker/controller":           {"internal/protocol/logreport", "internal/base/broadcast", "internal/base/pause", "broker/balance", "broker/controller/decide", "broker/controller/raftstore", "broker/env", "broker/env/buggify", "broker/metadata", "broker/config", "broker/wire", "broker/env/sometimes"},
 	"broker/controller/decide":    {"internal/protocol/logreport", "internal/protocol/restored", "internal/protocol/topicname", "broker/acl", "broker/balance", "broker/config", "broker/metadata", "broker/sasl", "broker/env/sometimes"},
 	"broker/controller/raftstore": {"broker/env", "broker/env/sometimes"},
 	"broker/replica":              {"broker/replica/internal/lifecycle", "internal/protocol/logreport", "broker/config", "broker/quota", "broker/env", "broker/env/room", "broker/env/buggify", "broker/commitlog", "broker/commitlog/cleaner", "broker/record", "broker/metadata", "broker/metrics", "broker/wire", "broker/env/sometimes", "internal/protocol/problem", "internal/base/pause", "internal/tier", "internal/tier/format"},
@@ -56,7 +56,7 @@ var allowed = map[string][]string{
 	"broker/api":                  {"broker/sasl", "broker/acl", "broker/commitlog", "broker/config", "broker/coord", "broker/group", "broker/group/assign", "broker/group/streams", "broker/loggers", "broker/metadata", "broker/metrics", "broker/quota", "broker/record", "broker/replica", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/wire", "broker/env/sometimes", "internal/protocol/backuprpc", "internal/protocol/placed", "internal/protocol/problem", "internal/protocol/backlog", "internal/base/pause", "internal/tier", "internal/protocol/restored", "internal/protocol/tiersize", "internal/base/pattern", "internal/base/fair", "internal/protocol/paging", "internal/protocol/topicname"},
 	"broker/api/vectors":          {},
 	"broker/loggers":              {},
-	"broker/brokertest":           {"internal/base/broadcast", "broker", "broker/config", "broker/env", "broker/env/memenv", "broker/env/osenv", "broker/metadata", "broker/server", "broker/wire", "internal/tier/store"},
+	"broker/brokertest":           {"internal/base/broadcast", "internal/base/ports", "broker", "broker/config", "broker/env", "broker/env/memenv", "broker/env/osenv", "broker/metadata", "broker/server", "broker/wire", "internal/tier/store"},
 	"broker": {
 		"internal/protocol/logreport",
 		"broker/acl", "broker/api", "broker/commitlog", "broker/commitlog/cleaner", "broker/config", "broker/controller", "broker/coord", "broker/env", "broker/env/room", "broker/group", "broker/lag", "broker/loggers", "broker/metadata", "broker/metrics",

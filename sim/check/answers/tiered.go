@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/record"
 	"odradek/sim/clock"
 	"odradek/sim/requests"
 )
@@ -57,6 +56,8 @@ const (
 	// pauseMax is the longest pause between fetches that continues a stall. After a longer one, the
 	// reader's download may have been evicted from the cache.
 	pauseMax = time.Second
+	// batchHeaderBytes is the size of a batch without its records.
+	batchHeaderBytes = 61
 )
 
 func newTieredReads(a *Answers) tieredReads {
@@ -105,8 +106,10 @@ func (t *tieredReads) recordBatchSizes(resp *kmsg.FetchResponse) {
 		id, _ := t.topic(topic.Topic, topic.TopicID)
 		for i := range topic.Partitions {
 			part := &topic.Partitions[i]
-			for batch, rest, err := record.Split(part.RecordBatches); err == nil; batch, rest, err = record.Split(rest) {
-				t.batchSizes[batchStart{partitionID{id, part.Partition}, batch.BaseOffset()}] = len(batch)
+			var batch kmsg.RecordBatch
+			for rest := part.RecordBatches; batch.ReadFrom(rest) == nil; {
+				size := batchHeaderBytes + len(batch.Records)
+				t.batchSizes[batchStart{partitionID{id, part.Partition}, batch.FirstOffset}], rest = size, rest[size:]
 			}
 		}
 	}
