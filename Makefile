@@ -202,9 +202,10 @@ vulncheck: ## look up known vulnerabilities of Go and the dependencies; DB=URL o
 	  grep -q '^govulncheck: fetching vulnerabilities: ' <<<"$$found" || exit $$status; \
 	  echo "vulncheck: nothing was checked, because the database can't be reached"
 
-# The tests of cmd and chaos mostly wait, so they must not be the last to start.
+# The tests of cmd and chaos mostly wait, so they must not be the last to start. Package chaos itself
+# starts no goroutine, and takes minutes under the race detector.
 race: bin/go.work ## run native tests under the race detector
-	$(GO_TEST_SHORT) -timeout 30m -race ./broker/... ./cmd/... ./chaos/... ./internal/mirror/... ./internal/tier/... ./internal/registry/... ./linearizability/...
+	$(GO_TEST_SHORT) -timeout 30m -race ./broker/... ./cmd/... $$(go list ./chaos/... | grep /chaos/) ./internal/mirror/... ./internal/tier/... ./internal/registry/... ./linearizability/...
 
 stress: build ## repeat the short tests of changed packages under CPU load, with GOMAXPROCS 1, 2 and 8: PACKAGES=./... RUN=pattern RUNS=100 LOAD=busy loops
 	@packages="$(or $(PACKAGES),$$(.ci/changed-packages))"; [ -n "$$packages" ] || { echo "no package has changed; name some with PACKAGES=" >&2; exit 2; }; \
