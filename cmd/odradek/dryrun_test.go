@@ -95,11 +95,13 @@ func TestDryRunsChangeNothing(t *testing.T) {
 		{line: "topic --create --topic t --replica-assignment 1:2,2:1,1:2,2:1"},
 		{line: "produce --topic t", input: numberedLines(0, 8)},
 		{line: "group --reset-offsets --group g --topic t --to-earliest --execute"},
-		{line: "cluster drain 3 --yes"},
 	})
 	if r := execute(t, "", strings.Fields(names.Replace("mirror --once --from OLD --to MAIN"))...); r.code != 0 {
 		t.Fatalf("mirroring failed: got %+v, want exit code 0", r)
 	}
+	// The drain comes last, because its cordon takes effect only with the node's next heartbeat.
+	stateOfCluster(t, current) // waits until every node knows the mirror topic
+	runSteps(t, current, []step{{line: "cluster drain 3 --yes"}})
 	state := func() string {
 		return stateOfCluster(t, current) + stateOfCluster(t, old) + stateOfDir(t, data) + stateOfDir(t, store)
 	}

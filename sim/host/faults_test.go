@@ -304,12 +304,12 @@ func TestSpinningGuestFailsTheRun(t *testing.T) {
 }
 
 // A guest that makes no host calls can only be stopped by exiting, so this test runs in its own
-// process.
+// process. Go can't preempt a guest's code, so the watchdog needs a second processor.
 func TestHangingGuestFailsTheRun(t *testing.T) {
 	const child = "TEST_HANGING_GUEST"
 	if os.Getenv(child) == "" {
 		again := exec.Command(os.Args[0], "-test.run=^TestHangingGuestFailsTheRun$")
-		again.Env = append(os.Environ(), child+"=1", "GOGC=off")
+		again.Env = append(os.Environ(), child+"=1", "GOGC=off", "GOMAXPROCS=2")
 		if out, err := again.CombinedOutput(); err != nil || !strings.Contains(string(out), host.ErrHang.Error()) {
 			t.Errorf("subprocess: got error %v and output %s, want it to report ErrHang", err, out)
 		}
