@@ -656,7 +656,7 @@ var _ func(tlstest.Identity) string = (tlstest.Identity).CertificatePEM
 var _ func(tlstest.Identity) string = (tlstest.Identity).KeyPEM
 
 func _(x *server.Call) {
-	_ = server.Call{Header: is[wire.Header](x.Header), Request: is[kmsg.Request](x.Request), Peer: is[*server.Peer](x.Peer), Denials: is[atomic.Int32](x.Denials)}
+	_ = server.Call{Header: is[wire.Header](x.Header), Request: is[kmsg.Request](x.Request), Peer: is[*server.Peer](x.Peer), Denials: atomic.Int32{}}
 }
 
 var _ func(*server.Call) bool = (*server.Call).Backlogged

@@ -246,7 +246,9 @@ func (w *writer) useStruct(t *types.Struct, params, name string) {
 			continue
 		}
 		value := "x." + f.Name()
-		if text := w.typeOf(f.Type()); text != "" {
+		if text := w.typeOf(f.Type()); strings.HasPrefix(text, "atomic.") {
+			value = text + "{}" // must not be copied
+		} else if text != "" {
 			value = "is[" + text + "](" + value + ")"
 		}
 		fields = append(fields, f.Name()+": "+value)
