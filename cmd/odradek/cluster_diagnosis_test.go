@@ -37,17 +37,10 @@ func TestDiagnosisWithoutQuorum(t *testing.T) {
 	c := brokertest.Start(t, brokertest.Nodes(3))
 	runSteps(t, c, []step{{line: "topic --create --topic t --replica-assignment 1:2:3,2:3:1,3:1:2"}})
 	awaitOutput(t, c, "cluster status", "All partitions have a leader")
-	// Kill the controller first, so that no partition gets a new leader in between.
-	survivor := c.Node(1)
-	if c.Controller() == survivor {
-		survivor = c.Node(2)
-	}
-	c.Controller().Kill()
-	for id := 1; id <= 3; id++ {
-		if c.Node(id) != survivor {
-			c.Node(id).Kill()
-		}
-	}
+	// Kill the controller last, so that its partition can't get a new leader.
+	controller := c.Controller()
+	c.Node(controller.ID%3 + 1).Kill()
+	controller.Kill()
 	awaitOutput(t, c, "doctor", "critical: the metadata quorum has lost its majority, as 2 of 3 voters are unreachable (node … Start these voters … odradek quorum recover --data DIR … "+
 		"an unreachable leader … !not checked … !decommission … !remove-controller")
 	awaitOutput(t, c, "cluster status", "3 nodes, 3 partitions, no active controller … unreachable  voter … 2 of 3 voters are unreachable … has an unreachable leader … !All partitions")
