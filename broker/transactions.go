@@ -38,7 +38,7 @@ func (b *Broker) openTransactions() {
 		LoadBytes: int(c.LoadBytes), CommitTimeout: b.node.Groups.CommitTimeout, Codec: record.None,
 		Logger: b.loggers.Logger("transactions"),
 	})
-	clientID := fmt.Sprintf("node-%d-transactions", b.node.ID)
+	clientID := fmt.Sprintf(api.CoordinatorClientID, b.node.ID)
 	t.sender = markers.New(markers.Config{
 		NodeID: b.node.ID, Net: b.nodesNet, ClientID: clientID, Image: b.controller.Current,
 		// b.handler is created later, but before any transaction can end.

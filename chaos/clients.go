@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +28,7 @@ type Producer struct {
 	// Backoff is retry.backoff.ms: the wait before a retry, and the minimum age of metadata before
 	// a refresh. 0 selects a short backoff.
 	Backoff Duration `json:"backoff,omitzero"`
+	Profile Profile  `json:"profile,omitempty"`
 }
 
 func (p *Producer) check(c *Cluster) error {
@@ -51,6 +53,8 @@ func (p *Producer) check(c *Cluster) error {
 		return fmt.Errorf("keys must be between 0 and %d, got %d", keysMax, p.Keys)
 	case p.MaxInFlight < 1 || p.MaxInFlight > inFlightMax:
 		return fmt.Errorf("max_in_flight must be between 1 and %d, got %d", inFlightMax, p.MaxInFlight)
+	case p.Profile != "" && p.Idempotent && p.MaxInFlight > idempotentInFlightMax:
+		return fmt.Errorf("max_in_flight must be at most %d for an idempotent producer with a profile, got %d", idempotentInFlightMax, p.MaxInFlight)
 	case !slices.Contains(codecs, p.Compression):
 		return fmt.Errorf("compression must be one of none, gzip, snappy, lz4, zstd, got %q", p.Compression)
 	case p.Library != "" && !slices.Contains(Libraries, p.Library):
@@ -65,7 +69,7 @@ func (p *Producer) check(c *Cluster) error {
 	if err := c.checkKeys(p.Topics, p.Keys); err != nil {
 		return err
 	}
-	return c.checkTopics(p.Topics)
+	return cmp.Or(c.checkTopics(p.Topics), p.Profile.check(""))
 }
 
 var codecs = []string{"", "none", "gzip", "snappy", "lz4", "zstd"}
@@ -84,7 +88,8 @@ type Consumer struct {
 	Rack      int  `json:"rack,omitempty"` // client rack for follower fetching; 0 for none
 	// Rewind is the fraction of polls before which the consumer seeks back in a partition, by
 	// offset or by timestamp.
-	Rewind float64 `json:"rewind,omitempty"`
+	Rewind  float64 `json:"rewind,omitempty"`
+	Profile Profile `json:"profile,omitempty"`
 }
 
 func (c *Consumer) check(cluster *Cluster) error {
@@ -101,7 +106,7 @@ func (c *Consumer) check(cluster *Cluster) error {
 	if err := cluster.checkRack(c.Rack); err != nil {
 		return err
 	}
-	return cluster.checkTopics(c.Topics)
+	return cmp.Or(cluster.checkTopics(c.Topics), c.Profile.check(""))
 }
 
 // A Deleter sends DeleteRecords for each partition of its topics in turn, up to a random offset.
@@ -137,7 +142,8 @@ type Copier struct {
 	Overtaken float64 `json:"overtaken,omitempty"`
 	// Protocol is "consumer" (KIP-848), or empty for a classic group. With "consumer", a copier commits
 	// an offset with a stale member epoch before it aborts, as a producer does after a rebalance.
-	Protocol string `json:"protocol,omitempty"`
+	Protocol string  `json:"protocol,omitempty"`
+	Profile  Profile `json:"profile,omitempty"`
 }
 
 func (c *Copier) check(cluster *Cluster) error {
@@ -158,7 +164,7 @@ func (c *Copier) check(cluster *Cluster) error {
 	if err := cluster.checkRack(c.Rack); err != nil {
 		return err
 	}
-	return cluster.checkTopics([]string{c.From, c.To})
+	return cmp.Or(cluster.checkTopics([]string{c.From, c.To}), c.Profile.check(c.Protocol))
 }
 
 // Client libraries whose batches differ from those of franz-go, which the producers use:

@@ -32,12 +32,13 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // replicas (generate_histories.go), and one in 27 has faults while a node is down
 // (generate_maintenance.go). Most plans also have extreme settings (generate_settings.go).
 // A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
-// requests (conformance.go).
+// requests (conformance.go), and half have client profiles (generate_profiles.go).
 func DrawFor(seed uint64, total time.Duration) Plan {
 	p := generateBySeed(seed, total)
 	generateTiering(&p)
 	generateConformance(&p)
 	generateCommittedConsumer(&p)
+	generateProfiles(&p)
 	return p
 }
 

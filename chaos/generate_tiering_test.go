@@ -70,6 +70,7 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 		want := generateBySeed(seed, RunDefault)
 		generateConformance(&want)
 		generateCommittedConsumer(&want)
+		generateProfiles(&want)
 		if !reflect.DeepEqual(p, want) {
 			t.Errorf("seed %d has no store, but tiering has changed its plan", seed)
 		}

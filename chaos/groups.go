@@ -33,7 +33,8 @@ type Group struct {
 	Hang float64 `json:"hang,omitempty"`
 	// Quit makes all members but the first leave permanently. They retry their leave request until
 	// it succeeds.
-	Quit bool `json:"quit,omitempty"`
+	Quit    bool    `json:"quit,omitempty"`
+	Profile Profile `json:"profile,omitempty"`
 }
 
 // Member returns the group's settings for the member with the given number.
@@ -58,6 +59,9 @@ func (g *Group) balancers() []string {
 }
 
 func (g *Group) check(c *Cluster) error {
+	if err := g.Profile.check(g.Protocol); err != nil {
+		return err
+	}
 	switch {
 	case g.Name == "" || len(g.Name) > 100:
 		return fmt.Errorf("name must be between 1 and 100 characters long, got %q", g.Name)

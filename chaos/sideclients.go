@@ -46,6 +46,10 @@ type Transactor struct {
 	// Renames is the fraction of restarts after which the process uses a new transactional ID. No
 	// producer then aborts the transaction that the previous process left open.
 	Renames float64 `json:"renames,omitempty"`
+	// LateEnds is the fraction of EndTxn requests that are delayed until the middle of the next
+	// transaction. The client retries them on another connection.
+	LateEnds float64 `json:"late_ends,omitempty"`
+	Profile  Profile `json:"profile,omitempty"`
 }
 
 // A Keeper reads manually assigned partitions and commits its positions to a group without members.
@@ -178,6 +182,11 @@ func (t *Transactor) check(c *Cluster) error {
 		return fmt.Errorf("pause must be greater than 0 and at most 1m, and away between 0 and %s, got %s and %s", runMax, t.Pause, t.Away)
 	case !isShare(t.Aborts) || !isShare(t.Abandons) || !isShare(t.Renames) || !isShare(t.Stalls):
 		return fmt.Errorf("aborts, abandons, renames and stalls must be between 0 and 1, got %v, %v, %v and %v", t.Aborts, t.Abandons, t.Renames, t.Stalls)
+	case !isShare(t.LateEnds):
+		return fmt.Errorf("late_ends must be between 0 and 1, got %v", t.LateEnds)
+	}
+	if err := t.Profile.check(""); err != nil {
+		return err
 	}
 	if err := c.checkTopics(t.Topics); err != nil {
 		return err

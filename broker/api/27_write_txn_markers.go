@@ -25,7 +25,12 @@ func (h *Handler) writeTxnMarkers(_ context.Context, c call, req *kmsg.WriteTxnM
 		return
 	}
 	c.meter.exempt()
-	h.WriteMarkers(req, func(resp *kmsg.WriteTxnMarkersResponse) { c.reply(resp) })
+	superseded := h.markerOrder.track(c, h.Controller.Image())
+	if superseded() {
+		c.Disconnect(errMarkersSuperseded)
+		return
+	}
+	h.writeMarkers(req, superseded, func(resp *kmsg.WriteTxnMarkersResponse) { c.reply(resp) })
 }
 
 // markersResponse builds the response to req. It gets each partition's error code by calling code
@@ -55,6 +60,11 @@ func markersResponse(req *kmsg.WriteTxnMarkersRequest, code func(position int) i
 // WriteMarkers writes transaction markers to partitions that this node leads. It passes the
 // response to done, which may be called from any goroutine.
 func (h *Handler) WriteMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse)) {
+	h.writeMarkers(req, neverSuperseded, done)
+}
+
+// writeMarkers stops writing once the request is superseded, which can happen while a disk stalls.
+func (h *Handler) writeMarkers(req *kmsg.WriteTxnMarkersRequest, superseded func() bool, done func(*kmsg.WriteTxnMarkersResponse)) {
 	n := 0
 	for _, marker := range req.Markers {
 		for _, topic := range marker.Topics {
@@ -77,7 +87,11 @@ func (h *Handler) WriteMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg
 		}
 		for _, topic := range marker.Topics {
 			for _, index := range topic.Partitions {
-				w.write(position, m, topic.Topic, index)
+				if superseded() {
+					w.codes.set(position, kerr.RequestTimedOut.Code)
+				} else {
+					w.write(position, m, topic.Topic, index)
+				}
 				position++
 			}
 		}

@@ -130,6 +130,7 @@ type Handler struct {
 	creating      creations
 	listings      listingSlots
 	shareSessions shareSessions
+	markerOrder   markerConnections
 	// largeShareFetches is limited by largeShareFetchesMax.
 	largeShareFetches atomic.Int32
 	// customAuthorizer is set if requests are authorized by a non-default Config.Authorizer.

@@ -17,6 +17,7 @@ func TestIdempotentSequences(t *testing.T) {
 		n     int
 		want  string // offsets, "duplicate" and offsets, or an error
 	}
+	var other send // a record without a producer
 	tests := []struct {
 		name  string
 		sends []send
@@ -28,17 +29,22 @@ func TestIdempotentSequences(t *testing.T) {
 			{0, 0, 1, "0-0"}, {0, 1, 1, "1-1"}, {0, 2, 1, "2-2"}, {0, 3, 1, "3-3"}, {0, 4, 1, "4-4"}, {0, 5, 1, "5-5"},
 			{0, 1, 1, "duplicate 1-1"}, {0, 0, 1, "out of order"}}},
 		{"retry with other bounds", []send{{0, 0, 4, "0-3"}, {0, 0, 2, "out of order"}, {0, 2, 2, "out of order"}}},
-		{"unknown producer may start anywhere", []send{{3, 17, 2, "0-1"}, {3, 19, 1, "2-2"}}},
+		{"a new log starts at 0", []send{{0, 1, 1, "out of order"}, {0, 0, 1, "0-0"}, {0, 1, 1, "1-1"}}},
+		{"unknown producer may start anywhere", []send{other, {3, 17, 2, "1-2"}, {3, 19, 1, "3-3"}}},
 		{"new epoch starts at 0", []send{{0, 0, 1, "0-0"}, {1, 1, 1, "out of order"}, {1, 0, 1, "1-1"}, {1, 1, 1, "2-2"}}},
 		{"old epoch", []send{{4, 0, 1, "0-0"}, {3, 0, 1, "old epoch"}, {3, 1, 1, "old epoch"}}},
 		{"retry of an old epoch's batch", []send{{0, 0, 1, "0-0"}, {1, 0, 1, "1-1"}, {0, 0, 1, "old epoch"}}},
-		{"sequences wrap", []send{{0, math.MaxInt32 - 1, 2, "0-1"}, {0, 0, 2, "2-3"}, {0, math.MaxInt32 - 1, 2, "duplicate 0-1"}}},
-		{"a batch wraps", []send{{0, math.MaxInt32, 3, "0-2"}, {0, 2, 1, "3-3"}, {0, math.MaxInt32, 3, "duplicate 0-2"}}},
+		{"sequences wrap", []send{other, {0, math.MaxInt32 - 1, 2, "1-2"}, {0, 0, 2, "3-4"}, {0, math.MaxInt32 - 1, 2, "duplicate 1-2"}}},
+		{"a batch wraps", []send{other, {0, math.MaxInt32, 3, "1-3"}, {0, 2, 1, "4-4"}, {0, math.MaxInt32, 3, "duplicate 1-3"}}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			l, _ := newLog(t, nil)
 			for i, s := range test.sends {
+				if s == other {
+					appendBatch(t, l, 1, 0)
+					continue
+				}
 				info, err := l.AppendLeader(batchOf(t, s.n, idempotent(7, s.epoch, s.seq)), 0)
 				got := ""
 				switch {

@@ -74,6 +74,7 @@ func TestVerificationKeepsTheOrder(t *testing.T) {
 		_, err := l.AppendVerified(batchOf(t, 1, func(b *record.Builder) { idempotent(1, 0, sequence)(b); b.Transactional = true }), 0, guard)
 		return err
 	}
+	appendBatch(t, l, 1, 0)
 	l.ExpectSequence(1, 0, 3) // no verification is pending
 	guard, _ := l.BeginVerification(1, 0, time.Now().UnixMilli())
 	for _, sequence := range []int32{5, 6, 7} {

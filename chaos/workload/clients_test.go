@@ -96,6 +96,7 @@ var plans = []chaos.Producer{
 	{Topics: []string{"plain"}, Acks: "all", BatchBytes: 512, RecordsPerSecond: 40, ValueBytes: 20, MaxInFlight: 1, Linger: chaos.Duration(50 * time.Millisecond)},
 	{Topics: []string{"plain"}, Acks: "0", BatchBytes: 1 << 12, RecordsPerSecond: 20, ValueBytes: 2000, MaxInFlight: 1, Compression: "gzip"},
 	{Topics: []string{"keyed"}, Acks: "all", Idempotent: true, BatchBytes: 1 << 12, RecordsPerSecond: 20, ValueBytes: 300, Keys: 1, MaxInFlight: 5, Compression: "snappy"},
+	{Topics: []string{"plain", "keyed"}, Acks: "all", Idempotent: true, BatchBytes: 1 << 9, RecordsPerSecond: 100, ValueBytes: 100, MaxInFlight: 5, Compression: "gzip", Profile: chaos.Java4Profile},
 }
 
 // With a healthy broker, the history passes the checks: every send is acknowledged, and every

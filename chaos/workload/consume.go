@@ -22,7 +22,7 @@ var recheckReadReplica = kgo.RecheckPreferredReplicaInterval(5 * time.Second)
 
 // Consume reads every partition of the plan's topics from the beginning until ctx is done.
 func Consume(ctx context.Context, p *Process, plan chaos.Consumer, cluster chaos.Cluster) error {
-	reader := newReader(p, cluster, plan.Topics, kgo.FetchMaxWait(plan.MaxWait.D()), kgo.Rack(chaos.RackName(plan.Rack)), recheckReadReplica,
+	reader := newReader(p.withProfile(plan.Profile), cluster, plan.Topics, kgo.FetchMaxWait(plan.MaxWait.D()), kgo.Rack(chaos.RackName(plan.Rack)), recheckReadReplica,
 		kgo.FetchMaxBytes(int32(plan.MaxBytes)), kgo.FetchMaxPartitionBytes(int32(plan.MaxBytes)))
 	reader.pause = plan.Pause.D()
 	if plan.Committed {

@@ -36,7 +36,7 @@ const (
 // seed determines which transactions abort.
 func Copy(ctx context.Context, p *Process, plan chaos.Copier, seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 1))
-	return runIncarnations(ctx, p, random, 0, chaos.Duration(retryBackoffMax), func(ctx context.Context, each *Process, _ *dialer) error {
+	return runIncarnations(ctx, p.withProfile(plan.Profile), random, 0, chaos.Duration(retryBackoffMax), func(ctx context.Context, each *Process, _ *dialer) error {
 		return (&copier{process: each, id: p.Prefix + p.Name, plan: plan, random: random, assigned: map[topicPartition]bool{}}).run(ctx)
 	})
 }
@@ -49,6 +49,7 @@ type copier struct {
 	random  *rand.Rand
 	txns    int
 	sent    int
+	strays  strayCounter
 	zombie  bool // another process has taken over the transactional ID
 
 	rebalances atomic.Int64
@@ -82,6 +83,7 @@ func (c *copier) run(ctx context.Context) error {
 		kgo.ConsumerGroup(c.process.Prefix+copyGroup), kgo.ConsumeTopics(c.plan.From), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.SessionTimeout(copySessionTimeout), kgo.HeartbeatInterval(copyHeartbeat),
 		kgo.RebalanceTimeout(copySessionTimeout), kgo.DefaultProduceTopic(c.plan.To), kgo.Rack(chaos.RackName(c.plan.Rack)), recheckReadReplica,
+		kgo.WithHooks(&c.strays),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, added map[string][]int32) {
 			c.rebalances.Add(1)
 			c.recordSeek(added)
@@ -193,6 +195,7 @@ func (c *copier) transact(session *kgo.GroupTransactSession, fetches kgo.Fetches
 	default:
 		c.process.end(id, history.EndTxn, history.Fail, history.Event{Error: "aborted"})
 	}
+	c.strays.record(c.process, c.plan.Profile, name, committed)
 	if !committed {
 		c.recordSeek(nil)
 	}

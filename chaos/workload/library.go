@@ -30,13 +30,18 @@ func (p *Process) imitate(library string) *Process {
 		return p
 	}
 	i := &imitation{library: library, sent: map[uint32]bool{}}
+	return p.wrapConns(func(conn net.Conn) net.Conn { return imitatingConn{conn, i} })
+}
+
+// wrapConns returns a copy of p that passes each new connection through wrap.
+func (p *Process) wrapConns(wrap func(net.Conn) net.Conn) *Process {
 	other := *p
 	other.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := p.Dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return imitatingConn{conn, i}, nil
+		return wrap(conn), nil
 	}
 	return &other
 }
@@ -78,7 +83,6 @@ func (i *imitation) change(request []byte) {
 // changeBatch rewrites one batch; package record documents the layout. The batch is empty if the
 // client has failed its records.
 func (i *imitation) changeBatch(batch []byte) {
-	const leaderEpochAt, crcAt, attributesAt, maxTimestampAt, recordsAt = 12, 17, 21, 35, 61
 	if len(batch) < recordsAt {
 		return
 	}
@@ -97,7 +101,7 @@ func (i *imitation) changeBatch(batch []byte) {
 			}
 		}
 	}
-	binary.BigEndian.PutUint32(batch[crcAt:], crc32.Checksum(batch[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
+	updateCRC(batch)
 }
 
 // isRetry reports whether these records were sent before.

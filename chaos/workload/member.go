@@ -38,7 +38,7 @@ const (
 func Member(ctx context.Context, p *Process, plan chaos.Group, seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 2))
 	until := p.until(ctx)
-	return runIncarnations(ctx, p, random, plan.Stay, plan.Away, func(ctx context.Context, each *Process, l *dialer) error {
+	return runIncarnations(ctx, p.withProfile(plan.Profile), random, plan.Stay, plan.Away, func(ctx context.Context, each *Process, l *dialer) error {
 		m := &member{Process: each, instance: p.Name, plan: plan, random: random, dialer: l, until: until, owned: map[topicPartition]int64{}, uncommitted: map[topicPartition]kgo.EpochOffset{}}
 		if plan.Protocol == chaos.StreamsProtocol {
 			return (&streamThread{member: m}).run(ctx)
@@ -197,7 +197,7 @@ func (m *member) quit() {
 	leaving := kmsg.NewLeaveGroupRequestMember()
 	leaving.MemberID, _ = m.client.GroupMetadata()
 	req := kmsg.NewPtrLeaveGroupRequest()
-	req.Group, req.Members = m.plan.Name, []kmsg.LeaveGroupRequestMember{leaving}
+	req.Group, req.MemberID, req.Members = m.plan.Name, leaving.MemberID, []kmsg.LeaveGroupRequestMember{leaving}
 	for err := m.client.LeaveGroupContext(ctx); err != nil && leaving.MemberID != "" && pause.For(ctx, retryBackoffMin); {
 		var resp *kmsg.LeaveGroupResponse
 		if resp, err = req.RequestWith(ctx, m.client); err == nil {

@@ -28,12 +28,20 @@ func Produce(ctx context.Context, p *Process, plan chaos.Producer, seed uint64) 
 	if err != nil {
 		return err
 	}
-	client, err := p.imitate(plan.Library).client(options...)
+	client, err := p.withProfile(plan.Profile).imitate(plan.Library).client(options...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 	producer := &producer{process: p, plan: plan, client: client, random: rand.New(rand.NewPCG(seed, 0))}
+	if plan.Profile != "" && plan.Idempotent {
+		pipelined, err := newPipeline(client, plan)
+		if err != nil {
+			return err
+		}
+		defer pipelined.close()
+		producer.client = pipelined
+	}
 	every := max(tickMin, time.Duration(float64(time.Second)/plan.RecordsPerSecond))
 	perTick := plan.RecordsPerSecond * every.Seconds()
 	for due := perTick; !producer.done() && pause.For(ctx, every); due += perTick {
@@ -45,7 +53,7 @@ func Produce(ctx context.Context, p *Process, plan chaos.Producer, seed uint64) 
 	defer cancel()
 	// Sends that are still pending stay open in the history, which correctly marks their outcome as
 	// unknown.
-	if err := client.Flush(flush); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+	if err := producer.client.Flush(flush); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
 	return nil
@@ -67,6 +75,9 @@ func producerOptions(plan chaos.Producer) ([]kgo.Opt, error) {
 	// librdkafka sends none, so it gets no timeout.
 	if plan.Library != chaos.Librdkafka {
 		options = append(options, kgo.RecordDeliveryTimeout(deliveryTimeout))
+	}
+	if plan.Profile == chaos.SaramaProfile {
+		options = append(options, kgo.RecordRetries(saramaRetries))
 	}
 	if plan.RequestBytes > 0 {
 		options = append(options, kgo.BrokerMaxWriteBytes(int32(plan.RequestBytes)))
@@ -114,10 +125,17 @@ func compression(name string) (kgo.CompressionCodec, error) {
 	return kgo.CompressionCodec{}, fmt.Errorf("compression must be none, gzip, snappy, lz4 or zstd, got %q", name)
 }
 
+// recordSender is a franz-go client or a pipeline.
+type recordSender interface {
+	Produce(ctx context.Context, r *kgo.Record, promise func(*kgo.Record, error))
+	BufferedProduceRecords() int64
+	Flush(ctx context.Context) error
+}
+
 type producer struct {
 	process *Process
 	plan    chaos.Producer
-	client  *kgo.Client
+	client  recordSender
 	random  *rand.Rand
 	sent    int
 }

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"math/rand/v2"
+	"net"
 	"strconv"
 	"time"
 
@@ -24,7 +25,7 @@ const stallOverMax = 2 * time.Second
 func transact(ctx context.Context, p *Process, plan chaos.Transactor, seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 6))
 	id := p.Prefix + p.Name
-	return runIncarnations(ctx, p, random, 0, plan.Away, func(ctx context.Context, each *Process, l *dialer) error {
+	return runIncarnations(ctx, p.withProfile(plan.Profile), random, 0, plan.Away, func(ctx context.Context, each *Process, l *dialer) error {
 		if random.Float64() < plan.Renames {
 			id = p.Prefix + each.Name
 		}
@@ -35,23 +36,27 @@ func transact(ctx context.Context, p *Process, plan chaos.Transactor, seed uint6
 // transactor is one incarnation of a transactor.
 type transactor struct {
 	*Process
-	id     string // transactional ID
-	plan   chaos.Transactor
-	random *rand.Rand
-	dialer *dialer
-	client *kgo.Client
-	txns   int
-	sent   int
+	id      string // transactional ID
+	plan    chaos.Transactor
+	random  *rand.Rand
+	dialer  *dialer
+	client  *kgo.Client
+	txns    int
+	sent    int
+	strays  strayCounter
+	delayer endDelayer
 }
 
 // run writes until ctx is done, the client fails, or the process abandons a transaction.
 func (t *transactor) run(ctx context.Context) (err error) {
-	t.client, err = t.Process.client(kgo.TransactionalID(t.id), kgo.TransactionTimeout(copyTxnTimeout), kgo.RecordDeliveryTimeout(deliveryTimeout),
-		kgo.ProducerBatchMaxBytes(transactBatchBytes), kgo.RecordPartitioner(kgo.UniformBytesPartitioner(stickyBytes, false, true, nil)))
+	delayed := t.wrapConns(func(conn net.Conn) net.Conn { return &delayingConn{Conn: conn, delayer: &t.delayer} })
+	t.client, err = delayed.client(kgo.TransactionalID(t.id), kgo.TransactionTimeout(copyTxnTimeout), kgo.RecordDeliveryTimeout(deliveryTimeout),
+		kgo.WithHooks(&t.strays), kgo.ProducerBatchMaxBytes(transactBatchBytes), kgo.RecordPartitioner(kgo.UniformBytesPartitioner(stickyBytes, false, true, nil)))
 	if err != nil {
 		return err
 	}
 	defer t.client.Close()
+	defer t.delayer.discard()
 	for pause.For(ctx, time.Duration(t.random.ExpFloat64()*float64(t.plan.Pause))) {
 		if !t.transaction(ctx) {
 			return nil
@@ -69,6 +74,10 @@ func (t *transactor) transaction(ctx context.Context) bool {
 	t.txns++
 	failed := kgo.AbortingFirstErrPromise(t.client)
 	for range 1 + t.random.IntN(t.plan.Records) {
+		t.send(name, failed)
+	}
+	if t.delayer.held.Load() != nil && t.client.Flush(ctx) == nil {
+		t.delayer.deliver()
 		t.send(name, failed)
 	}
 	if t.plan.Stalls > 0 && t.random.Float64() < t.plan.Stalls && time.Until(t.until(ctx)) > memberSettles {
@@ -94,12 +103,14 @@ func (t *transactor) transaction(ctx context.Context) bool {
 		return false
 	}
 	commit = commit && !late && failed.Err() == nil
+	t.delayer.armed.Store(t.plan.LateEnds > 0 && t.random.Float64() < t.plan.LateEnds && time.Until(t.until(ctx)) > memberSettles)
 	id := t.invoke(history.Event{Op: history.EndTxn, Txn: name, Commit: commit})
 	if err := t.client.EndTransaction(limited, kgo.TransactionEndTry(commit)); err != nil {
 		t.end(id, history.EndTxn, history.Info, history.Event{Error: err.Error()})
 		return false
 	}
 	t.end(id, history.EndTxn, history.OK, history.Event{})
+	t.strays.record(t.Process, t.plan.Profile, name, commit)
 	return true
 }
 

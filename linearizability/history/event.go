@@ -38,6 +38,9 @@ const (
 	Committed Op = "committed" // OffsetFetch: a group's committed offsets, or a share group's start offsets
 	Take      Op = "take"      // a member of a share group acquires records
 	Settle    Op = "settle"    // a member of a share group accepts or rejects records
+	// Stray is an EndTxn request of transaction version 1 that got no response and was retried. It
+	// may arrive at any later time, so it has no completion.
+	Stray Op = "stray"
 )
 
 // reserved lists the names of future operations. They are rejected with their own error message.
@@ -85,6 +88,7 @@ type Header struct {
 //	end        invoke  Txn, Commit: true to commit, false to abort
 //	           ok      no fields: the transaction ended as requested
 //	           fail    the transaction was aborted
+//	stray      invoke  Txn, Commit: as in the request
 //	view       invoke  Final for the reader that reads everything after healing
 //	           ok      Runs
 //	own        invoke  Group, Generation (the member's at the assignment), Topic, Partition
@@ -247,7 +251,7 @@ func shapeOf(op Op, typ Type) (s shape, err error) {
 	case Delete:
 		begin = shape{fTopic | fPartition | fOffset, 0}
 		done = shape{fStart, 0}
-	case EndTxn:
+	case EndTxn, Stray:
 		begin = shape{fTxn | fCommit, 0}
 	case View:
 		begin = shape{0, fFinal}
@@ -256,7 +260,7 @@ func shapeOf(op Op, typ Type) (s shape, err error) {
 		if slices.Contains(reserved, string(op)) {
 			return shape{}, fmt.Errorf("op %q is reserved, version %d has no such operation", string(op), Version)
 		}
-		return shape{}, fmt.Errorf("op must be one of send, assign, poll, offsets, delete, end, view, own, commit, committed, take, settle, got %q", string(op))
+		return shape{}, fmt.Errorf("op must be one of send, assign, poll, offsets, delete, end, view, own, commit, committed, take, settle, stray, got %q", string(op))
 	}
 	switch typ {
 	case Invoke:

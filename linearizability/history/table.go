@@ -179,13 +179,14 @@ func (d *DeleteOp) Events() []Event {
 type TxnOp struct {
 	Name    string
 	Process string
-	Sends   []int // indexes into Sends, in order
-	Asked   bool  // the client requested a commit or an abort
-	Commit  bool  // it requested a commit
-	ID      int64 // of the end operation
-	Invoked int64 // of the end operation
-	Done    int64 // when Outcome is not Info
-	Outcome Type  // OK: as requested; Fail: aborted; Info: unknown, or not requested
+	Sends   []int  // indexes into Sends, in order
+	Asked   bool   // the client requested a commit or an abort
+	Commit  bool   // it requested a commit
+	ID      int64  // of the end operation
+	Invoked int64  // of the end operation
+	Done    int64  // when Outcome is not Info
+	Outcome Type   // OK: as requested; Fail: aborted; Info: unknown, or not requested
+	Strays  []bool // for each of its stray requests, whether it is a commit
 }
 
 // Committed reports whether the transaction is known to be committed.
@@ -436,6 +437,9 @@ func (c *collector) add(e *Event) error {
 		case Settle:
 			c.settles[key] = len(c.table.Settles)
 			c.table.Settles = append(c.table.Settles, SettleOp{Process: e.Process, ID: e.ID, Group: e.Group, Positions: e.Positions, Invoked: e.Time, Outcome: Info})
+		case Stray:
+			x := c.txn(e.Txn, e.Process)
+			x.Strays = append(x.Strays, e.Commit)
 		case Delete:
 			c.deletes[key] = len(c.table.Deletes)
 			c.table.Deletes = append(c.table.Deletes, DeleteOp{Process: e.Process, ID: e.ID, Invoked: e.Time,

@@ -4,11 +4,13 @@ import "odradek/linearizability/history"
 
 // aborted reports whether a record's transaction is known to be aborted. Compaction removes such a
 // record, and does not treat it as replacing earlier records with its key.
-func (c *checker) aborted(s *history.SendOp) bool { return s.Txn >= 0 && c.table.Txns[s.Txn].Aborted() }
+func (c *checker) aborted(s *history.SendOp) bool {
+	return s.Txn >= 0 && c.table.Txns[s.Txn].Aborted() && !c.followsStray(s, true)
+}
 
 // mayBeAborted is like aborted, but also true if the transaction's outcome is unknown.
 func (c *checker) mayBeAborted(s *history.SendOp) bool {
-	return s.Txn >= 0 && !c.table.Txns[s.Txn].Committed()
+	return s.Txn >= 0 && (!c.table.Txns[s.Txn].Committed() || c.followsStray(s, false))
 }
 
 func (c *checker) valueMayBeAborted(v history.ValueID) bool {

@@ -21,6 +21,9 @@
 //   - deposed: a share group's record was delivered by a leader that did not yet know that it had
 //     been replaced, and was settled with the new leader.
 //   - given-up: the record may have reached share.delivery.count.limit.
+//   - stray-end: an earlier EndTxn request of the same process, with transaction version 1, got no
+//     response. It may commit or abort the first part of one later transaction. This exception
+//     applies to all violations of transactions.
 //   - ack-after-final: the record was acknowledged after the final reader had looked up the end
 //     offset, and is not checked.
 //

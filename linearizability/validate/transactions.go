@@ -46,7 +46,7 @@ func (c *checker) checkCommitted(l *log, offset int64, v history.ValueID, read d
 		return
 	}
 	x := &c.table.Txns[c.table.Sends[send].Txn]
-	if !x.Aborted() && done >= x.Invoked {
+	if !x.Aborted() && done >= x.Invoked || c.blameStray(&c.table.Sends[send], true) {
 		return
 	}
 	problem := " before its transaction " + x.Name + " ended"
@@ -62,22 +62,30 @@ func (c *checker) checkCommitted(l *log, offset int64, v history.ValueID, read d
 // or none. If the transaction is known to be committed, it must have found all.
 func (c *checker) checkAtomic(x *history.TxnOp, final map[history.ValueID]viewed, done int64) {
 	var found, missing *history.SendOp
+	visible, hidden := map[history.Partition]bool{}, map[history.Partition]bool{}
+	// A stray request ends the first part of a transaction. Within a partition, a hidden record after
+	// a visible one therefore needs a stray commit, and the reverse needs a stray abort.
+	var committedEarly, abortedEarly bool
 	for _, i := range x.Sends {
 		s := &c.table.Sends[i]
 		if !s.Acknowledged() {
 			continue
 		}
+		p, _ := s.Place()
 		if _, ok := final[s.Value]; ok {
-			found = s
+			found, visible[p], abortedEarly = s, true, abortedEarly || hidden[p]
 		} else if name, excused := c.lossName(s); excused {
 			c.report.Allow(name)
 		} else if name, excused := c.goneFromView(s, done); excused {
 			c.report.Allow(name)
 		} else {
-			missing = s
+			missing, hidden[p], committedEarly = s, true, committedEarly || visible[p]
 		}
 	}
 	if missing == nil || found == nil && !x.Committed() {
+		return
+	}
+	if c.straysExplain(missing, committedEarly || x.Aborted(), abortedEarly || x.Committed()) {
 		return
 	}
 	p, _ := missing.Place()
@@ -105,7 +113,7 @@ func (c *checker) checkCopies(final map[history.ValueID]viewed) {
 		source := c.places[s.Copies]
 		if other := copied[s.Copies]; other != nil && source.twice {
 			c.report.Allow(Retried) // the source has the value twice, and each was copied
-		} else if other != nil {
+		} else if other != nil && !c.blameStray(other, true) {
 			p, _ := s.Place()
 			c.violate(verdict.CopiedTwice, c.log(p), fmt.Sprintf("%q and %q are both copies of %q", c.table.Value(other.Value),
 				c.table.Value(s.Value), c.table.Value(s.Copies)), append(other.Events(c.table), s.Events(c.table)...)...)
@@ -118,6 +126,13 @@ func (c *checker) checkCopies(final map[history.ValueID]viewed) {
 			sources = append(sources, source.log)
 		}
 		until[source.log] = max(until[source.log], source.offset)
+	}
+	// A stray abort can discard the copies of a transaction that then commits its offsets.
+	for i := range c.table.Sends {
+		s := &c.table.Sends[i]
+		if s.Copies >= 0 && s.Txn >= 0 && copied[s.Copies] == nil && !c.table.Txns[s.Txn].Aborted() && c.blameStray(s, false) {
+			copied[s.Copies] = s
+		}
 	}
 	for _, l := range sources {
 		c.checkUncopied(l, until[l], copied)

@@ -35,7 +35,29 @@ func viewedRuns(s *historytest.Script, final bool, values ...string) {
 	s.End("v", id, history.OK, history.Event{Op: history.View, Runs: runs})
 }
 
+// afterStray returns a history with a stray request, and then two transactions of two records each,
+// of which the final view finds the given ones.
+func afterStray(strayCommits, commit bool, visible ...string) func(*historytest.Script) {
+	return func(s *historytest.Script) {
+		ended(s, "0", strayCommits, history.OK)
+		s.Begin("x", history.Event{Op: history.Stray, Txn: "0", Commit: strayCommits})
+		for i, txn := range []string{"a", "b"} {
+			copied(s, txn+"0", "", txn, int64(2*i))
+			copied(s, txn+"1", "", txn, int64(2*i+1))
+			ended(s, txn, commit, history.OK)
+		}
+		viewedRuns(s, true, visible...)
+	}
+}
+
 var transactionCases = []testCase{
+	{name: "a stray abort hides the start of a transaction", play: afterStray(false, true, "", "a1", "b0", "b1"), allowed: []string{validate.StrayEnd}},
+	{name: "a stray commit reveals the start of a transaction", play: afterStray(true, false, "", "", "b0"), allowed: []string{validate.StrayEnd}},
+	{name: "a stray abort cannot hide only the end", play: afterStray(false, true, "a0", "", "b0", "b1"), want: []verdict.Kind{verdict.TornTransaction}},
+	{name: "a stray abort cannot tear two transactions", play: afterStray(false, true, "", "a1", "", "b1"),
+		want: []verdict.Kind{verdict.TornTransaction}, allowed: []string{validate.StrayEnd}},
+	{name: "a stray commit hides nothing", play: afterStray(true, true, "a0", "a1"), want: []verdict.Kind{verdict.TornTransaction}},
+	{name: "a stray abort reveals nothing", play: afterStray(false, false, "a0"), want: []verdict.Kind{verdict.AbortedRead, verdict.TornTransaction}},
 	{name: "copies, once each, of which a transaction was aborted and one lost", play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 1)

@@ -17,6 +17,7 @@ const (
 	Compacted     = "compacted"
 	Deposed       = "deposed"
 	GivenUp       = "given-up"
+	StrayEnd      = "stray-end"
 )
 
 // Check checks a history against the promises of its run.
@@ -30,6 +31,7 @@ func Check(t *history.Table, p history.Promises) verdict.Report {
 		lostTombstones: map[topicKey]bool{},
 	}
 	c.starts = t.Starts()
+	c.indexStrays()
 	c.checkReads()
 	c.indexCleanup()
 	c.findFinalEnds()
@@ -57,7 +59,8 @@ type checker struct {
 	logs     map[history.Partition]*log
 	names    []history.Partition // keys of logs, in order of first appearance
 	cursors  map[string]map[history.Partition]*cursor
-	places   []place // by ValueID
+	places   []place               // by ValueID
+	strays   map[strayKind][]stray // in the order of their transactions
 	starts   map[history.Partition]int64
 	// lostTombstones holds the keys for which a tombstone may have been in the log, although no
 	// reader saw it.

@@ -21,8 +21,8 @@ const notOpen = time.Duration(-1)
 
 // orderProblem describes what is wrong with the order of a log's batches, or returns "". Offsets,
 // leader epochs and each producer's epochs must not decrease, sequence numbers must be contiguous
-// within a producer epoch, and every transaction that started before openSince must have its
-// marker. gaps allows missing records, as after compaction.
+// within a producer epoch and start with 0 at offset 0, and every transaction that started before
+// openSince must have its marker. gaps allows missing records, as after compaction.
 func orderProblem(log []byte, gaps bool, openSince time.Duration) string {
 	end, leaderEpoch := int64(-1), int32(-1)
 	producers, order := map[int64]*producerInLog{}, []int64{}
@@ -67,7 +67,7 @@ func (p *producerInLog) advance(batch []byte, gaps bool) string {
 	if epoch < p.epoch {
 		return fmt.Sprintf("has epoch %d, after a batch with epoch %d", epoch, p.epoch)
 	}
-	first := p.epoch >= 0 && epoch > p.epoch
+	first := p.epoch >= 0 && epoch > p.epoch || binary.BigEndian.Uint64(batch) == 0
 	if epoch > p.epoch {
 		p.epoch, p.next = epoch, -1
 	}

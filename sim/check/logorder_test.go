@@ -42,7 +42,8 @@ func TestLogsAreInOrder(t *testing.T) {
 		detail string
 	}{
 		{"in order", []written{{0, 0, 1, 0, 0, 0}, {0, 3, 1, 0, 3, 0}, {1, 6, -1, -1, -1, 0}, {1, 9, 1, 1, 0, 0}, {2, 12, 2, 0, 7, 0}}, false, ""},
-		{"the sequence begins anew", []written{{0, 0, 1, 0, 1<<31 - 3, 0}, {0, 3, 1, 0, 0, 0}}, false, ""},
+		{"the sequence wraps around", []written{{0, 3, 1, 0, 1<<31 - 3, 0}, {0, 6, 1, 0, 0, 0}}, false, ""},
+		{"the first batch was overtaken", []written{{0, 0, 1, 0, 3, 0}}, false, "sequence number 3, expected 0"},
 		{"an offset is missing", []written{{0, 0, -1, -1, -1, 0}, {0, 4, -1, -1, -1, 0}}, false, "starts at offset 4, but the previous one ends at 2"},
 		{"compacted", []written{{0, 0, 1, 0, 0, 0}, {0, 4, 1, 0, 9, 0}}, true, ""},
 		{"an offset is there twice", []written{{0, 0, -1, -1, -1, 0}, {0, 2, -1, -1, -1, 0}}, true, "starts at offset 2"},

@@ -156,18 +156,20 @@ func deduplicate(p *player) {
 		stale.epoch = 0
 		p.expectCode("an old epoch "+when, p.write(name, stale).ErrorCode, kerr.InvalidProducerEpoch)
 		for n := int64(1); n < batches; n++ {
-			p.expectWrite("a retry "+when, name, nth(n), 2*n)
+			p.expectWrite("a retry "+when, name, nth(n), 1+2*n)
 		}
 	}
+	p.expectCode("a new log's first batch with a later sequence", p.write(name, nth(0)).ErrorCode, kerr.OutOfOrderSequenceNumber)
+	p.expectWrite("a batch without a producer", name, stamped(now, 1), 0)
 	for n := range int64(batches) {
-		p.expectWrite("an idempotent batch", name, nth(n), 2*n)
+		p.expectWrite("an idempotent batch", name, nth(n), 1+2*n)
 	}
 	check("at first")
 	p.restart()
 	check("after a restart")
-	p.deleteRecordsBefore(name, 2*batches)
+	p.deleteRecordsBefore(name, 1+2*batches)
 	check("after all records were deleted")
 	p.restart()
 	check("after a restart without records")
-	p.expectWrite("the next batch", name, nth(batches), 2*batches)
+	p.expectWrite("the next batch", name, nth(batches), 1+2*batches)
 }

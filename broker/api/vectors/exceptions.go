@@ -1,6 +1,12 @@
 package vectors
 
-import "strings"
+import (
+	"encoding/base64"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // treatment is the way to compare a field that cannot be compared exactly.
 type treatment int
@@ -113,4 +119,30 @@ func exceptionFor(step, pattern, name string) treatment {
 		}
 	}
 	return exact
+}
+
+// rejectsOvertakingBatch reports whether the reference started a log with a sequence number other
+// than 0, which the other broker rejected. That is KAFKA-15591, which Kafka has up to version 4.4.
+func rejectsOvertakingBatch(got, want Step) bool {
+	if want.Key != int16(kmsg.Produce) {
+		return false
+	}
+	text, _ := firstPartition(want.Request)["Records"].(string)
+	records, err := base64.StdEncoding.DecodeString(text)
+	var b kmsg.RecordBatch
+	return err == nil && b.ReadFrom(records) == nil && b.FirstSequence > 0 && firstPartition(want.Response)["BaseOffset"] == 0.0 &&
+		firstPartition(got.Response)["ErrorCode"] == float64(kerr.OutOfOrderSequenceNumber.Code)
+}
+
+// firstPartition returns the fields of the first partition of a message that was decoded from JSON.
+func firstPartition(message any) map[string]any {
+	fields, _ := message.(map[string]any)
+	for _, name := range []string{"Topics", "Partitions"} {
+		list, _ := fields[name].([]any)
+		if len(list) == 0 {
+			return nil
+		}
+		fields, _ = list[0].(map[string]any)
+	}
+	return fields
 }

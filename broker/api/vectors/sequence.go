@@ -199,6 +199,9 @@ func CompareSteps(name string, got, want []Step) ([]Difference, error) {
 	}
 	var all []Difference
 	for i := range min(len(got), len(want)) {
+		if rejectsOvertakingBatch(got[i], want[i]) {
+			return all, nil // the logs differ from here on
+		}
 		all = append(all, compareStep(name, got[i], want[i])...)
 	}
 	if len(got) != len(want) && len(all) == 0 {

@@ -45,7 +45,7 @@ func describePlan(out io.Writer, plan *chaos.Plan) {
 			text string
 		}{
 			{p.Idempotent, "idempotent"}, {p.Keys > 0, plural(p.Keys, "key")}, {p.Linger > 0, "linger " + p.Linger.String()},
-			{p.Compression != "" && p.Compression != "none", p.Compression},
+			{p.Compression != "" && p.Compression != "none", p.Compression}, {p.Profile != "", "profile " + string(p.Profile)},
 		} {
 			if word.is {
 				fmt.Fprint(out, ", ", word.text)

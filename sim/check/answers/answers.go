@@ -150,6 +150,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 	if resp == nil || err != nil {
 		return
 	}
+	toBatched(e, resp)
 	switch resp := resp.(type) {
 	case *kmsg.MetadataResponse:
 		a.learnTopicIDs(e, resp)
@@ -201,6 +202,30 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 	a.validity.onResponse(e, resp)
 	a.errors.onResponse(e, resp)
 	a.timeouts.onResponse(e, resp)
+}
+
+// toBatched adds the result of an old OffsetFetch or FindCoordinator version to the list that later
+// versions have, which is where the checks read it.
+func toBatched(e *requests.Exchange, resp kmsg.Response) {
+	switch resp := resp.(type) {
+	case *kmsg.FindCoordinatorResponse:
+		if e.Version < 4 {
+			resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{{Key: e.Kept.(*kmsg.FindCoordinatorRequest).CoordinatorKey, ErrorCode: resp.ErrorCode}}
+		}
+	case *kmsg.OffsetFetchResponse:
+		if e.Version >= 8 {
+			return
+		}
+		group := kmsg.OffsetFetchResponseGroup{Group: e.Kept.(*kmsg.OffsetFetchRequest).Group, ErrorCode: resp.ErrorCode}
+		for _, t := range resp.Topics {
+			topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+			}
+			group.Topics = append(group.Topics, topic)
+		}
+		resp.Groups = append(resp.Groups, group)
+	}
 }
 
 // nodeTopic is a topic name as one node resolves it. A node with stale metadata may resolve it to

@@ -2,11 +2,13 @@ package answers
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/chaos"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/requests"
@@ -19,6 +21,7 @@ import (
 type retriableErrors struct {
 	*Answers
 	since map[subject]clock.Time // the start of an unbroken series of such errors
+	last  map[subject]clock.Time // its latest error
 	// ended holds when the request was sent that last ended a series of a group or transactional ID. A
 	// late response to an earlier one, as from a former coordinator, does not start another.
 	ended map[subject]int64
@@ -46,7 +49,7 @@ var inProgress = map[int16]bool{
 }
 
 func newRetriableErrors(a *Answers) retriableErrors {
-	return retriableErrors{Answers: a, since: map[subject]clock.Time{}, ended: map[subject]int64{}, assignors: map[string]string{}}
+	return retriableErrors{Answers: a, since: map[subject]clock.Time{}, last: map[subject]clock.Time{}, ended: map[subject]int64{}, assignors: map[string]string{}}
 }
 
 func (t *retriableErrors) onSyncRequest(req *kmsg.SyncGroupRequest) {
@@ -154,10 +157,11 @@ func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code
 		return
 	}
 	first, known := t.since[key]
-	if !known || t.View.AwaitsReport(t.Plan.Left(), now) {
+	if !known || t.mayHaveGivenUp(key, now) || t.View.AwaitsReport(t.Plan.Left(), now) {
 		first = now
 		t.since[key] = first
 	}
+	t.last[key] = now
 	calm, is := t.Calm.Since()
 	limit := errorMax
 	if e.Key == int16(kmsg.JoinGroup) || e.Key == int16(kmsg.SyncGroup) || e.Key == int16(kmsg.Heartbeat) {
@@ -168,4 +172,11 @@ func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code
 		t.violate("error-lasts", e.Answered, "%s: %s requests have returned only errors since %v, long after the last fault; the latest was %s from %s",
 			key.name, kmsg.NameForKey(e.Key), first.Sub(0), fmt.Sprint(kerr.ErrorForCode(code)), e.Server.Host)
 	}
+}
+
+// mayHaveGivenUp reports whether a series of errors has ended without a success, because a producer
+// with few retries stopped sending.
+func (t *retriableErrors) mayHaveGivenUp(key subject, now clock.Time) bool {
+	return key.key == int16(kmsg.Produce) && now.Sub(t.last[key]) > errorMax &&
+		slices.ContainsFunc(t.Plan.Producers, func(p chaos.Producer) bool { return p.Profile == chaos.SaramaProfile })
 }
