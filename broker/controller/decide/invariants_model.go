@@ -198,10 +198,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 	witnesses := len(eligible)
 	if len(eligible) > 0 {
 		best := m.logs[m.newest(eligible)]
-		witnesses = len(eligible.where(func(node int32) bool {
-			end := m.logs[node].EndOffset
-			return end >= best.HighWatermark && (end > 0 || best.EndOffset == 0)
-		}))
+		witnesses = len(eligible.where(func(node int32) bool { return m.logs[node].EndOffset >= best.HighWatermark }))
 	}
 	alone := func(candidate int32) bool {
 		return len(m.elr) < 2 && nodeSet(m.old.Replicas).minus(m.old.Adding).equals(nodeSet{candidate})

@@ -259,8 +259,8 @@ func (c *partitionChange) awaitsVolume(r *recovery, candidate int32, eligible, r
 // waitLimit returns how long a candidate waits for missing log reports. eligible lists the ELR
 // members that have sent theirs.
 func (c *partitionChange) waitLimit(r *recovery, candidate int32, eligible []int32) time.Duration {
-	// A log that lacks committed records, or all records, has been restored or deleted, and confirms nothing.
-	needed := max(r.logs[candidate].HighWatermark, min(r.logs[candidate].EndOffset, 1))
+	// A log that lacks committed records has been restored or deleted, and confirms nothing.
+	needed := r.logs[candidate].HighWatermark
 	confirmed := slices.ContainsFunc(eligible, func(node int32) bool { return node != candidate && r.logs[node].EndOffset >= needed })
 	wasOnlyReplica := len(c.elr) <= 1 && slices.Equal(without(c.old.Replicas, c.old.Adding), []int32{candidate})
 	switch {

@@ -95,7 +95,15 @@ func TestElectionWaitsOnlyForTheLastInSyncReplicas(t *testing.T) {
 			o.restart(unclean, 2)
 			o.logs[2].LatestEpoch, o.logs[2].Epochs = 1, []logreport.Epoch{{Epoch: 1, StartOffset: 4}, {}}
 		}, 1},
+		{"both crash before the first record is committed", "3", func(o *outage) {
+			o.restart(clean, 2, 1)
+			o.logs[2].EndOffset, o.logs[2].Epochs = 0, nil
+		}, 1},
 
+		{"both crash and one lacks committed records", "3", func(o *outage) {
+			o.restart(clean, 2, 1)
+			o.logs[1].HighWatermark, o.logs[2].EndOffset, o.logs[2].Epochs = 1, 0, nil
+		}, metadata.NoLeader},
 		{"the absent replica is eligible", "3", func(o *outage) { o.restart(unclean, 2, 1) }, metadata.NoLeader},
 		{"one fails again before it reports", "2", func(o *outage) {
 			o.restart(unclean, 2)
