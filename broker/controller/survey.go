@@ -90,10 +90,8 @@ func (c *Controller) peerState() peerState {
 	s := peerState{hello: c.hello(), term: c.raft.CurrentTerm(), brokerEpoch: c.BrokerEpoch(), address: c.listener.Advertised, leader: c.raft.LeaderAddress()}
 	status := c.voteGuard.status()
 	s.clusterID, s.logEnd, s.restored = c.identity.Cluster(), status.end, status.restored
-	for _, server := range c.raft.Servers() {
-		if server.Suffrage == raft.Voter {
-			s.voters = append(s.voters, directoryOf(string(server.ID)))
-		}
+	for _, server := range c.raft.Voters() {
+		s.voters = append(s.voters, directoryOf(string(server.ID)))
 	}
 	return s
 }
@@ -265,10 +263,7 @@ func (c *Controller) detectCluster(req kmsg.Request) {
 func (c *Controller) explainNoLeader(peers []peerState) {
 	voters := 0
 	var missing []string
-	for _, s := range c.raft.Servers() {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
+	for _, s := range c.raft.Voters() {
 		voters++
 		address := raftnode.Dialable(s.Address)
 		switch {
