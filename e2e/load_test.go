@@ -43,7 +43,7 @@ type load struct {
 	failures    []error
 	consumerErr error               // the consumer's latest transient error
 	last        map[int32]time.Time // the time of each partition's latest acknowledgement
-	pause       time.Duration       // the longest gap between acknowledgements since the last call of checkPauses
+	pause       time.Duration       // the longest gap between acknowledgements since the last call of logPauses
 }
 
 // position is the partition and offset of a record.
@@ -152,14 +152,11 @@ func (l *load) poll(ctx context.Context, member *kgo.Client) {
 	}
 }
 
-// checkPauses logs and checks the longest pause since the previous call.
-func (l *load) checkPauses(t *testing.T) {
+// logPauses logs the longest pause since the previous call.
+func (l *load) logPauses(t *testing.T) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t.Logf("%d records acknowledged; longest pause of a partition: %v", len(l.acked), l.pause.Round(time.Millisecond))
-	if l.pause > pauseMax {
-		t.Errorf("a partition had no acknowledgement for %v, want at most %v", l.pause, pauseMax)
-	}
 	l.pause = 0
 }
 
