@@ -126,6 +126,23 @@ func historyOfAHealthyBrokerPasses(t *testing.T) {
 	w.count(table)
 }
 
+// Retention may have removed every record. The checker still needs to see a final read.
+func TestFinalReadOfEmptyPartitionsIsRecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFixture(t)
+		w.serve()
+		if err := workload.Setup(t.Context(), w.process("setup"), cluster); err != nil {
+			t.Fatal(err)
+		}
+		if err := workload.FinalRead(t.Context(), w.process("final-reader"), cluster, nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		if reads := w.table().Reads; len(reads) != 5 || !reads[0].Final {
+			t.Errorf("got the steps %+v, want a final assignment for each of 5 partitions", reads)
+		}
+	})
+}
+
 // runClients runs the producers of plans and a consumer for the given time.
 func (w *fixture) runClients(ctx context.Context, length time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, length)

@@ -35,7 +35,8 @@ func FinalRead(ctx context.Context, p *Process, cluster chaos.Cluster, groups, s
 		}
 		return true
 	}
-	for !done() && ctx.Err() == nil {
+	// The assignment marks the read as final in the history, so empty partitions need one too.
+	for ctx.Err() == nil {
 		if err := reader.run(ctx, true, done); err != nil {
 			return err
 		}

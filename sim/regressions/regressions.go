@@ -636,6 +636,18 @@ var Bugs = []Bug{
 		Cause: "the check counted the wait of leader.recovery.timeout.ms for a node that stays down",
 		Fixed: "sim: exempt only the recovery timeout from lasting errors",
 	},
+	{
+		Name:  "empty-replica-confirms-nothing",
+		Seen:  "after a crash of all nodes, a partition with one uncommitted record waits for a node that stays down",
+		Cause: "an eligible replica with an empty log was assumed to have lost it",
+		Fixed: "controller: let an empty replica confirm an uncommitted log",
+	},
+	{
+		Name:  "final-read-of-empty-topics",
+		Seen:  "unseen is reported when retention has removed every record",
+		Cause: "the final reader recorded no assignment if it had nothing to read",
+		Fixed: "workload: record the final read of empty partitions",
+	},
 }
 
 // Plan reads the plan that shows the bug.
