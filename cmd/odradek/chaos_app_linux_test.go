@@ -153,6 +153,25 @@ func TestChaosRunsSeveralSeeds(t *testing.T) {
 	wantOutput(t, r, 3, "seed=2 verdict=unknown", filepath.Join(dir, "seed-3"), "unknown: seeds [2 3]", "seeds=2 passed=0 failed=0 unknown=2\n")
 }
 
+// Each seed's instance waits for that of the other seed, so they must run at the same time.
+func TestChaosRunsSeedsInParallel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes")
+	}
+	t.Parallel()
+	dir, results, report := t.TempDir(), filepath.Join(t.TempDir(), "results"), filepath.Join(t.TempDir(), "report")
+	r := odradek(t, "", "chaos", "--seeds", "2..3", "--jobs", "2", "--dir", dir, "--results", results, "--junit", report, "--app", "--instances", "1", "--",
+		"sh", "-c", `cd {dir}/..; touch up; until [ -e ../seed-2/up -a -e ../seed-3/up ]; do sleep 0.1; done; exit 7`)
+	wantOutput(t, r, 1, "fail: seeds [2 3]", "seeds=2 passed=0 failed=2 unknown=0\n")
+	if first, _, _ := strings.Cut(r.stdout, "verdict="); strings.Count(first, "not deterministic") != 1 {
+		t.Errorf("want the start of only one seed before the first verdict, got:\n%s", r.stdout)
+	}
+	wantOutput(t, odradek(t, "", "sim", "--merge", results), 1, "app-died: 2 seeds", " chaos --seed 2", "seeds=2 passed=0 failed=2 unknown=0")
+	if text, err := os.ReadFile(report); err != nil || !strings.Contains(string(text), `tests="2" failures="2" errors="0"`) {
+		t.Errorf("got the report %s and error %v, want two failures", text, err)
+	}
+}
+
 // Neither brokers, nor instances, nor their children outlive the command.
 func TestChaosLeavesNoProcess(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {

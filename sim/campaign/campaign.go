@@ -88,7 +88,7 @@ func (c *Campaign) Run(ctx context.Context) *Tally {
 		})
 	}
 feed:
-	for seed := c.First; seed <= c.Last; seed++ {
+	for seed := c.First; seed >= c.First && seed <= c.Last; seed++ { // the largest seed wraps around
 		if known[seed] || !c.has(seed) {
 			continue
 		}

@@ -36,9 +36,15 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	progress := newProgress(command.ErrOrStderr(), int(last-first+1)/int(max(shard.Of, 1)))
 	campaign := o.newCampaign(first, last, program)
 	campaign.Shard, campaign.Known = shard, results.known
+	for _, r := range results.known {
+		if r.Seed >= first && r.Seed <= last && (r.Seed-first)%max(shard.Of, 1) == shard.Index {
+			o.junit.addStored(r)
+		}
+	}
 	examples, judged := findingExamples{}, coverageTotals{}
 	campaign.Done = func(seed uint64, r *sim.Result, err error) bool {
 		printSimulation(out, seed, r, err)
+		o.addToJUnit(seed, r, err)
 		examples.add(r)
 		judged.add(r)
 		results.write(sim.RecordOf(seed, r, err))
@@ -54,6 +60,7 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	judged.print(out)
 	for _, differs := range tally.Differ {
 		fmt.Fprintln(out, differs)
+		o.junit.addDifferent(differs.Seed, differs.String())
 	}
 	if err := o.writeCoverage(out); err != nil {
 		return err
@@ -100,12 +107,16 @@ func (o *simOptions) summarize(out io.Writer, tally *sim.Tally, inconclusive boo
 	}
 	// Scenarios and migrations target specific states, and an app uses only a part of the broker, so
 	// they need not reach every probe.
-	generated := o.scenario == "" && !o.migration && !o.tiered && o.app.source == "" && !o.mergesApp
+	generated := o.scenario == "" && !o.migration && !o.tiered && o.app.source == "" && !o.mergesApp && !o.mergesChaos
 	if generated {
 		tally.PrintProbes(out)
+		for _, name := range tally.Missed() {
+			o.junit.addProblem("probe "+name, verdict.Fail, "required and never reached")
+		}
 	}
 	for _, name := range tally.Never() {
 		fmt.Fprintf(out, "sometimes: %q was never true\n", name)
+		o.junit.addProblem("sometimes "+name, verdict.Fail, "never true")
 	}
 	fmt.Fprintln(out, tally.Line())
 	switch {
@@ -119,9 +130,13 @@ func (o *simOptions) summarize(out io.Writer, tally *sim.Tally, inconclusive boo
 
 // printFailures groups the failing seeds by what they violate.
 func (o *simOptions) printFailures(out io.Writer, tally *sim.Tally) {
+	command := "sim"
+	if o.mergesChaos {
+		command = "chaos"
+	}
 	for _, kind := range tally.Kinds() {
 		seeds := tally.ByKind[kind]
-		fmt.Fprintf(out, "%s: %s; replay the first: %s sim %s\n", kind, plural(len(seeds), "seed"), programPath(), o.selectionFlags(seeds[0])+o.guestFlag()+o.app.flags())
+		fmt.Fprintf(out, "%s: %s; replay the first: %s %s %s\n", kind, plural(len(seeds), "seed"), programPath(), command, o.selectionFlags(seeds[0])+o.guestFlag()+o.app.flags())
 	}
 }
 

@@ -1,7 +1,7 @@
 package simulator
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +16,7 @@ import (
 	"odradek/internal/apps/external"
 	"odradek/internal/cli/remote"
 	"odradek/linearizability/verdict"
+	"odradek/sim"
 )
 
 // chaosOptions are the flags of `odradek chaos`.
@@ -27,13 +28,15 @@ type chaosOptions struct {
 	scenario    string
 	historyFile string
 	dir         string
+	jobs        int
+	results     *chaosResults
 	hosts       bool
 	target      []string
 	app         chaosAppOptions
 }
 
 func chaosCommand(serde external.Serde) *cobra.Command {
-	var o chaosOptions
+	o := chaosOptions{results: &chaosResults{}}
 	o.app.external.Serde = serde
 	command := &cobra.Command{
 		Use:   "chaos",
@@ -44,13 +47,14 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 			"  odradek chaos --scenario isolated-leader\n" +
 			"  odradek chaos --target 127.0.0.1:9092,127.0.0.1:9093 --for 60s\n" +
 			"  odradek chaos --app --app-input orders --expect orders:payments:at-least-once -- python3 billing.py\n" +
-			"  odradek chaos --services services.yaml --seeds 1..5\n" +
+			"  odradek chaos --services services.yaml --seeds 1..5 --jobs 2 --junit /tmp/chaos.xml\n" +
 			"  odradek chaos --services services.yaml --seed 7 --report /tmp/7.html",
 		Args: cobra.ArbitraryArgs, // the command of --app
 	}
 	flags := command.Flags()
 	flags.Uint64Var(&o.seed, "seed", 1, "seed from which the plan is generated")
 	flags.DurationVar(&o.length, "for", chaos.RunDefault, fmt.Sprintf("duration of the run, %v at least", chaos.RunMin))
+	flags.IntVar(&o.jobs, "jobs", 1, "number of --seeds to run in parallel; the programs must use {port} and {dir} instead of fixed ports and files")
 	flags.IntVar(&o.nodes, "nodes", 0, "number of nodes; uses the first seed, from --seed on, whose plan has this many; 0: as in the seed's plan")
 	flags.StringVar(&o.planFile, "plan", "", "read the plan from this file instead of generating it from the seed")
 	scenarioFlag(flags, &o.scenario)
@@ -71,7 +75,13 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 	command.MarkFlagsMutuallyExclusive("for", "plan")
 	command.MarkFlagsMutuallyExclusive("nodes", "plan")
 	command.RunE = func(command *cobra.Command, args []string) error {
+		if err := o.results.reset(o.seed); err != nil {
+			return err
+		}
 		if err := o.app.parse(command, args); err != nil {
+			return err
+		}
+		if err := o.checkJobs(); err != nil {
 			return err
 		}
 		if o.app.file != nil {
@@ -79,6 +89,7 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 		}
 		return o.run(command)
 	}
+	o.results.register(command)
 	return command
 }
 
@@ -150,23 +161,32 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 			return err
 		}
 	}
-	out := command.OutOrStdout()
-	describePlan(out, &plan)
+	return o.runSingle(command.OutOrStdout(), &plan, func(out io.Writer) (*sim.Result, error) {
+		return o.runClients(command.Context(), out, options, skipped)
+	})
+}
+
+// runClients runs a plan with the built-in clients, and prints its result.
+func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options proc.Options, skipped int) (*sim.Result, error) {
+	describePlan(out, &options.Plan)
 	if skipped > 0 {
 		fmt.Fprintf(out, "%d faults of the plan are skipped: they can't be applied to real processes here\n", skipped)
 	}
 	options.Told = faultPrinter(out)
-	result, err := proc.Run(command.Context(), options)
+	result, err := proc.Run(ctx, options)
+	if ctx.Err() != nil && (err != nil || result.Verdict == verdict.Pass) {
+		err = errInterrupted
+	}
 	if err != nil && options.Dir != "" {
 		err = fmt.Errorf("%w (logs and data: %s)", err, options.Dir)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	result.Explain(out)
 	err = o.releaseDir(out, options.Dir, result.Verdict)
 	fmt.Fprintln(out, result.Line())
-	return cmp.Or(err, verdictError(result.Verdict))
+	return resultOfClients(result), err
 }
 
 // makeDir creates the directory of --dir, or a temporary one.

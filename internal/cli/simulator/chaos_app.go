@@ -2,13 +2,12 @@ package simulator
 
 import (
 	"bufio"
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -49,7 +48,7 @@ func (a *chaosAppOptions) register(command *cobra.Command) {
 	a.follow.register(flags)
 	flags.StringVar(&a.reportFile, "report", "", "write an HTML page that shows the run of --app or --services to this file")
 	flags.IntVar(&a.port, "port", 0, "port of 127.0.0.1 that also reaches the cluster of --app or --services, such as 9092 for a program with a fixed address; 0: none")
-	flags.StringVar(&a.seeds, "seeds", "", "run --app or --services with each of these seeds, one after another: A..B, both included")
+	flags.StringVar(&a.seeds, "seeds", "", "run --app or --services with each of these seeds: A..B, both included")
 	for _, other := range []string{"seed", "plan", "nodes", "report"} {
 		command.MarkFlagsMutuallyExclusive("seeds", other)
 	}
@@ -114,8 +113,9 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 	if o.app.seeds != "" {
 		return o.runAppSeeds(command, options, first, last)
 	}
-	v, err := o.runAppOnce(command, options)
-	return cmp.Or(err, verdictError(v))
+	return o.runSingle(command.OutOrStdout(), &options.Plan, func(out io.Writer) (*sim.Result, error) {
+		return o.runAppOnce(command.Context(), out, options)
+	})
 }
 
 func (o *chaosOptions) appPlan() (chaos.Plan, error) {
@@ -126,47 +126,17 @@ func (o *chaosOptions) appPlan() (chaos.Plan, error) {
 	return o.app.apply(plan)
 }
 
-// runAppSeeds runs the seeds one after another, because parallel runs would slow each other down and
-// could not share fixed ports.
-func (o *chaosOptions) runAppSeeds(command *cobra.Command, options proc.AppOptions, first, last uint64) (err error) {
-	out, overall := command.OutOrStdout(), verdict.Pass
-	seeds, runs := map[verdict.Verdict][]uint64{}, 0
-	for one := *o; one.seed >= first && one.seed <= last; one.seed++ {
-		if o.dir != "" {
-			one.dir = filepath.Join(o.dir, fmt.Sprint("seed-", one.seed))
-		}
-		if options.Plan, err = one.appPlan(); err != nil {
-			return err
-		}
-		v, err := one.runAppOnce(command, options)
-		if err != nil {
-			return fmt.Errorf("seed %d: %w", one.seed, err)
-		}
-		seeds[v], runs = append(seeds[v], one.seed), runs+1
-		fmt.Fprintln(out)
-	}
-	for _, v := range []verdict.Verdict{verdict.Unknown, verdict.Fail} {
-		if len(seeds[v]) > 0 {
-			overall = v
-			fmt.Fprintf(out, "%s: seeds %v; play the first again: %s\n", v, seeds[v], o.repeatCommand(seeds[v][0]))
-		}
-	}
-	fmt.Fprintf(out, "seeds=%d passed=%d failed=%d unknown=%d\n", runs, len(seeds[verdict.Pass]), len(seeds[verdict.Fail]), len(seeds[verdict.Unknown]))
-	return verdictError(overall)
-}
-
 // runAppOnce runs one plan, and prints its result.
-func (o *chaosOptions) runAppOnce(command *cobra.Command, options proc.AppOptions) (v verdict.Verdict, err error) {
-	out := command.OutOrStdout()
+func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options proc.AppOptions) (_ *sim.Result, err error) {
 	var reportFile *os.File
 	if o.app.reportFile != "" {
 		if reportFile, err = os.Create(o.app.reportFile); err != nil {
-			return v, err
+			return nil, err
 		}
 		defer func() { err = errors.Join(err, reportFile.Close()) }()
 	}
 	if options.Dir, err = o.makeDir(); err != nil {
-		return v, err
+		return nil, err
 	}
 
 	var notes []string
@@ -175,22 +145,22 @@ func (o *chaosOptions) runAppOnce(command *cobra.Command, options proc.AppOption
 	describePlan(out, &options.Plan)
 	fmt.Fprintln(out, strings.Join(notes, "\n"))
 	options.OnFault, options.OnEvent = faultPrinter(out), func(text string) { fmt.Fprintln(out, text) }
-	r, err := proc.RunApp(command.Context(), options)
-	if command.Context().Err() != nil {
-		err = errors.New("interrupted")
+	r, err := proc.RunApp(ctx, options)
+	if ctx.Err() != nil {
+		err = errInterrupted
 	}
 	if err != nil {
-		return v, fmt.Errorf("%w (logs and data: %s)", err, options.Dir)
+		return nil, fmt.Errorf("%w (logs and data: %s)", err, options.Dir)
 	}
 	o.printAppResult(out, r)
 	if reportFile != nil {
 		if err := o.writeAppPage(reportFile, r, notes); err != nil {
-			return v, err
+			return nil, err
 		}
 	}
 	err = o.releaseDir(out, options.Dir, r.Verdict)
 	fmt.Fprintf(out, "seed=%d verdict=%s wall=%.1fs faults=%d violations=%d\n", r.Seed, r.Verdict, r.Wall.Seconds(), len(r.Traffic.Faults), r.Count())
-	return r.Verdict, err
+	return r, err
 }
 
 func (o *chaosOptions) printAppResult(out io.Writer, r *sim.Result) {
@@ -222,6 +192,12 @@ func (o *chaosOptions) writeAppPage(to io.Writer, r *sim.Result, notes []string)
 func (o *chaosOptions) repeatCommand(seed uint64) string {
 	selection := simOptions{planFile: o.planFile, scenario: o.scenario, length: o.length}
 	words := programPath() + " chaos " + selection.selectionFlags(seed)
+	if o.hosts {
+		words += " --hosts"
+	}
+	if o.target != nil {
+		words += " --target " + quote.Shell(strings.Join(o.target, ","))
+	}
 	if o.app.port != 0 {
 		words += fmt.Sprintf(" --port %d", o.app.port)
 	}

@@ -43,6 +43,7 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 		var publishErr error
 		campaign.Done = func(seed uint64, r *sim.Result, err error) bool {
 			printSimulation(out, seed, r, err)
+			o.addToJUnit(seed, r, err)
 			examples.add(r)
 			publishErr = publish(sim.RecordOf(seed, r, err))
 			progress.step()
@@ -51,6 +52,7 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 		tally := campaign.Run(ctx)
 		for _, differs := range tally.Differ {
 			fmt.Fprintln(out, differs)
+			o.junit.addDifferent(differs.Seed, differs.String())
 		}
 		differing += len(tally.Differ)
 		return publishErr

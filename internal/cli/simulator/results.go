@@ -9,10 +9,12 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"odradek/internal/base/textfile"
+	"odradek/linearizability/verdict"
 	"odradek/sim"
 )
 
@@ -137,7 +139,11 @@ func (o *simOptions) merge(command *cobra.Command) error {
 		}
 		all = append(all, records...)
 	}
-	o.mergesApp = first.App != ""
+	o.mergesApp, o.mergesChaos = first.App != "", first.Guest == noGuest
+	if o.mergesChaos { // Real runs of a seed may differ. The first record counts, so it must be the worst.
+		rank := map[verdict.Verdict]int{verdict.Fail: -1, verdict.Pass: 1}
+		slices.SortStableFunc(all, func(a, b sim.Record) int { return rank[a.Verdict] - rank[b.Verdict] })
+	}
 	return o.summarizeMerged(command.OutOrStdout(), all, false)
 }
 
@@ -145,8 +151,12 @@ func (o *simOptions) merge(command *cobra.Command) error {
 // inconclusive.
 func (o *simOptions) summarizeMerged(out io.Writer, all []sim.Record, inconclusive bool) error {
 	tally, different := sim.Merge(all)
+	for _, r := range all {
+		o.junit.addStored(r)
+	}
 	for _, seed := range different {
 		fmt.Fprintf(out, "seed=%d gave different hashes in different runs\n", seed)
+		o.junit.addDifferent(seed, "different hashes in different runs")
 	}
 	return o.summarize(out, tally, inconclusive || len(different) > 0)
 }

@@ -48,8 +48,10 @@ type simOptions struct {
 	at                             atOptions
 	follow                         followFlag
 	shard, resultsFile             string
+	junit                          junitReport
 	mergeFiles                     []string
 	mergesApp                      bool   // the merged results are those of an app
+	mergesChaos                    bool   // the merged results are those of real processes
 	topic                          string // of a distributed campaign
 	topicServers                   *[]string
 	explore                        int
@@ -165,6 +167,9 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 		if o.topic != "" && o.seeds == "" {
 			return errors.New("--distribute needs --seeds, with the same range on every machine")
 		}
+		if o.resultsFile != "" && o.seeds == "" {
+			return errors.New("--results needs --seeds, such as 7..7 for one seed")
+		}
 		if err := o.why.parse(command); err != nil {
 			return err
 		}
@@ -220,6 +225,10 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 			return o.runExploration(command, program)
 		}
 		return o.runSingle(command, program)
+	}
+	o.junit.register(command)
+	for _, other := range []string{"explore", "at", "list-scenarios"} {
+		command.MarkFlagsMutuallyExclusive("junit", other)
 	}
 	return command
 }
@@ -340,6 +349,7 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 	}
 	describePlan(command.OutOrStdout(), &plan)
 	result, err := runInterruptibly(command.Context(), options)
+	o.addToJUnit(plan.Seed, result, err)
 	if err != nil {
 		return err
 	}
@@ -382,7 +392,7 @@ func interruptibly[T any](ctx context.Context, run func() (*T, error)) (*T, erro
 	case o := <-done:
 		return o.result, o.err
 	case <-ctx.Done():
-		return nil, errors.New("interrupted")
+		return nil, errInterrupted
 	}
 }
 
