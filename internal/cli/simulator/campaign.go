@@ -36,8 +36,10 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	progress := newProgress(command.ErrOrStderr(), int(last-first+1)/int(max(shard.Of, 1)))
 	campaign := o.newCampaign(first, last, program)
 	campaign.Shard, campaign.Known = shard, results.known
+	ran := map[uint64]bool{}
 	for _, r := range results.known {
-		if r.Seed >= first && r.Seed <= last && (r.Seed-first)%max(shard.Of, 1) == shard.Index {
+		if hasSeed(&campaign, r.Seed) {
+			ran[r.Seed] = true
 			o.junit.addStored(r)
 		}
 	}
@@ -47,12 +49,14 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 		o.addToJUnit(seed, r, err)
 		examples.add(r)
 		judged.add(r)
+		ran[seed] = true
 		results.write(sim.RecordOf(seed, r, err))
 		progress.step()
 		return results.err == nil
 	}
 	tally := campaign.Run(command.Context())
 	progress.clear()
+	results.markInterrupt(&campaign, ran)
 	if err := results.close(); err != nil {
 		return fmt.Errorf("--results: %w", err)
 	}

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -49,13 +50,41 @@ func (o *simOptions) openResults() (*resultsFile, error) {
 		err = fmt.Errorf("the file belongs to another campaign: guest %s, %s, standard %t, app %q, migration %t, tiered %t; this one has guest %s, %s, standard %t, app %q, migration %t, tiered %t",
 			before.Guest, before.For, before.Standard, before.App, before.Migration, before.Tiered, header.Guest, header.For, header.Standard, header.App, header.Migration, header.Tiered)
 	case err == nil:
-		r.known = known
-		err = r.resumeAt(intactBytes)
+		err = r.resume(known, intactBytes)
 	}
 	if err = errors.Join(err, r.err); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", o.resultsFile, err), file.Close())
 	}
 	return r, nil
+}
+
+// resume keeps the stored records, except a last one that marks an interrupt: its seed has not run.
+func (r *resultsFile) resume(stored []sim.Record, intactBytes int64) error {
+	r.known = stored
+	if last := len(stored) - 1; last >= 0 && slices.Contains(stored[last].Open, errInterrupted.Error()) {
+		text := make([]byte, intactBytes)
+		if _, err := r.file.ReadAt(text, 0); err != nil {
+			return err
+		}
+		r.known, intactBytes = stored[:last], int64(bytes.LastIndexByte(text, '{'))
+	}
+	return r.resumeAt(intactBytes)
+}
+
+// markInterrupt writes a record without a verdict for the first seed that has not run, if there is
+// one, so that the file of an interrupted campaign does not consist of passes.
+func (r *resultsFile) markInterrupt(c *sim.Campaign, ran map[uint64]bool) {
+	for seed := c.First; seed >= c.First && seed <= c.Last; seed++ {
+		if hasSeed(c, seed) && !ran[seed] {
+			r.write(sim.RecordOf(seed, nil, errInterrupted))
+			return
+		}
+	}
+}
+
+// hasSeed reports whether a seed is in a campaign's range and shard.
+func hasSeed(c *sim.Campaign, seed uint64) bool {
+	return seed >= c.First && seed <= c.Last && (seed-c.First)%max(c.Shard.Of, 1) == c.Shard.Index
 }
 
 // resumeAt truncates the file to its complete lines, and positions it for appending the next one.

@@ -49,6 +49,8 @@ func TestResultsFileResumesOnlyTheSameCampaign(t *testing.T) {
 		t.Fatal(err)
 	}
 	first.write(sim.Record{Seed: 7, Verdict: "pass"})
+	first.markInterrupt(&sim.Campaign{First: 6, Last: 20, Shard: sim.Shard{Index: 1, Of: 2}}, map[uint64]bool{7: true})
+	wantInFile(t, o.resultsFile, `{"seed":9,"open":["interrupted"]}`)
 	if err := first.close(); err != nil {
 		t.Fatal(err)
 	}
@@ -56,6 +58,8 @@ func TestResultsFileResumesOnlyTheSameCampaign(t *testing.T) {
 	if err != nil || len(second.known) != 1 || second.known[0].Seed != 7 {
 		t.Fatalf("reopening: got %+v and error %v, want the result of seed 7", second, err)
 	}
+	second.write(sim.Record{Seed: 9, Verdict: "fail"})
+	wantInFile(t, o.resultsFile, `"pass"}`+"\n"+`{"seed":9,"verdict":"fail"}`)
 	if err := second.close(); err != nil {
 		t.Fatal(err)
 	}
