@@ -97,6 +97,30 @@ func TestRegistrationsAreVisibleToAllRegistries(t *testing.T) {
 	}
 }
 
+// Kafka 4.5 rejects any other first sequence.
+func TestNewLogStartsWithSequenceZero(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	defer cancel()
+	c := brokertest.Start(t, brokertest.InMemory())
+	if _, err := register(ctx, open(t, c), "s", enum(1)); err != nil {
+		t.Fatal(err)
+	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	admin := kadm.NewClient(client)
+	ends, listErr := admin.ListEndOffsets(ctx, Topic)
+	described, err := admin.DescribeProducers(ctx, kadm.TopicsSet{Topic: {0: {}}})
+	if err := errors.Join(listErr, err); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := described.SortedProducers(), ends[Topic][0].Offset-1; len(got) != 1 || int64(got[0].LastSequence) != want {
+		t.Errorf("got the producers %+v, want one with the last sequence %d", got, want)
+	}
+}
+
 func TestRegistryIsEmptyAfterItsTopicIsDeleted(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()

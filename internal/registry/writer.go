@@ -130,7 +130,8 @@ func (j *journal) synchronize(ctx context.Context) error {
 }
 
 // lastSequence requests the sequence number of the last registry record from the leader. If the
-// leader does not know the producer, any sequence is valid, and a random one is returned.
+// leader does not know the producer, any sequence is valid, and a random one is returned. Only a log
+// that never had a record must start with 0 (KAFKA-15591).
 func (j *journal) lastSequence(ctx context.Context) (int32, error) {
 	topic := kmsg.NewDescribeProducersRequestTopic()
 	topic.Topic, topic.Partitions = Topic, []int32{0}
@@ -152,6 +153,11 @@ func (j *journal) lastSequence(ctx context.Context) (int32, error) {
 		if p.ProducerID == producerID && p.LastSequence >= 0 {
 			return p.LastSequence, nil
 		}
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.next == 0 {
+		return record.NoSequence, nil
 	}
 	return rand.Int32N(math.MaxInt32), nil
 }
