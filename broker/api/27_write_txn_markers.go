@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/coord"
+	"odradek/broker/wire"
 )
 
 // markerTimeout limits how long a marker waits to be replicated.
@@ -86,10 +87,14 @@ func (h *Handler) writeMarkers(req *kmsg.WriteTxnMarkersRequest, superseded func
 			CoordinatorEpoch: marker.CoordinatorEpoch, Bumped: marker.TransactionVersion >= versionByBroker,
 		}
 		for _, topic := range marker.Topics {
-			for _, index := range topic.Partitions {
-				if superseded() {
+			leaderEpochs := wire.Numbers(&topic.UnknownTags)
+			for i, index := range topic.Partitions {
+				switch {
+				case superseded():
 					w.codes.set(position, kerr.RequestTimedOut.Code)
-				} else {
+				case i < len(leaderEpochs) && electedSince(h.Controller.Image().Topic(topic.Topic), index, leaderEpochs[i]):
+					w.codes.set(position, kerr.NotLeaderForPartition.Code)
+				default:
 					w.write(position, m, topic.Topic, index)
 				}
 				position++

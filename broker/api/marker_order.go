@@ -49,6 +49,12 @@ func (m *markerConnections) track(c call, img *metadata.Image) (superseded func(
 
 func neverSuperseded() bool { return false }
 
+// electedSince reports whether a partition has a later leader epoch than the one in which a marker
+// was sent. The marker's retry may then have gone to another node, which no connection here shows.
+func electedSince(topic *metadata.Topic, index int32, leaderEpoch int64) bool {
+	return topic != nil && topic.Partition(index) != nil && int64(topic.Partition(index).LeaderEpoch) > leaderEpoch
+}
+
 // CoordinatorClientID is the format of the client ID with which a node sends transaction markers.
 // Its argument is the node's ID.
 const CoordinatorClientID = "node-%d-transactions"

@@ -28,7 +28,7 @@
 //     afterwards. All partitions therefore get the same outcome.
 //   - A new coordinator resumes every transaction that it finds in a Prepare state. Markers may
 //     therefore be written twice. They carry the coordinator epoch, so that partitions can fence an
-//     old coordinator.
+//     old coordinator. A reload keeps that epoch, so it cancels the earlier deliveries instead.
 //   - A transactional ID has at most one transaction in progress, and only the current producer ID
 //     and epoch can add partitions to it or decide its outcome.
 //   - Producers are never given the highest epoch. It is reserved for fencing, and a producer that

@@ -122,6 +122,7 @@ func (m *Machine) ending(t *transaction, bumped bool) Ending {
 	return Ending{
 		TransactionalID: t.id, ProducerID: t.producer, ProducerEpoch: t.epoch, Committed: t.state == PrepareCommit, Bumped: bumped,
 		CoordinatorEpoch: m.epoch, Partitions: t.sortedPartitions(),
+		unloaded: &m.unloaded,
 	}
 }
 
@@ -175,10 +176,10 @@ func (m *Machine) Undelivered(e Ending, now time.Time) coord.Effects {
 	return coord.Effects{}
 }
 
-// prepared returns the transaction that e belongs to, or nil if it has already completed.
+// prepared returns the transaction that e belongs to, or nil if it has completed or e is obsolete.
 func (m *Machine) prepared(e Ending) *transaction {
 	t := m.transactions[e.TransactionalID]
-	if t == nil || !t.preparing() || t.producer != e.ProducerID || t.epoch != e.ProducerEpoch {
+	if e.Obsolete() || t == nil || !t.preparing() || t.producer != e.ProducerID || t.epoch != e.ProducerEpoch {
 		return nil
 	}
 	return t

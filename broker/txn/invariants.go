@@ -37,7 +37,7 @@ func (a *audit) touch(id string) {
 // noteReport updates the audit state after the Sender has reported success or failure for the
 // markers of e.
 func (m *Machine) noteReport(e Ending) {
-	if t := m.transactions[e.TransactionalID]; m.audit != nil && t != nil && t.producer == e.ProducerID && t.epoch == e.ProducerEpoch {
+	if t := m.transactions[e.TransactionalID]; m.audit != nil && !e.Obsolete() && t != nil && t.producer == e.ProducerID && t.epoch == e.ProducerEpoch {
 		delete(m.audit.delivering, t.id)
 		m.audit.touch(t.id)
 	}

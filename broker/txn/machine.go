@@ -2,6 +2,7 @@ package txn
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,7 +29,7 @@ func ConfigOf(c config.Transactions) *Config {
 type Sender interface {
 	// Send writes a marker to each partition. It calls the machine's Ended when all markers are
 	// written, or Undelivered if it gives up. It must not block, or call the machine before
-	// returning.
+	// returning. It must start no write once e is obsolete.
 	Send(e Ending)
 	// Unsure is called if the Prepare record is in the log but not known to be committed. The
 	// Sender must then call the machine's Undelivered.
@@ -44,7 +45,14 @@ type Ending struct {
 	Bumped           bool // ProducerEpoch is one higher than the transaction's epoch
 	CoordinatorEpoch int32
 	Partitions       []Partition
+
+	unloaded *atomic.Bool // of the machine that requested the markers
 }
+
+// Obsolete reports whether the machine that requested the markers has been unloaded. Its successor,
+// which may have the same coordinator epoch, sends them itself and then starts the next transaction.
+// With transaction version 1, nothing distinguishes that transaction from this one.
+func (e Ending) Obsolete() bool { return e.unloaded != nil && e.unloaded.Load() }
 
 const (
 	// waitMax is how long a request for the next transaction waits for the previous one to
@@ -64,6 +72,7 @@ type Machine struct {
 	transactions map[string]*transaction
 	timers       coord.Timers
 	epoch        int32 // the coordinator epoch
+	unloaded     atomic.Bool
 	// updated orders the transactional IDs by their last update, so that expiry visits only old ones.
 	updated coord.Deadlines
 	// expiry is the time of the next check for expired IDs.
@@ -194,6 +203,7 @@ func reply(to coord.Caller, response any) coord.Effects {
 
 // Abandon implements coord.Machine.
 func (m *Machine) Abandon() []coord.Caller {
+	m.unloaded.Store(true)
 	var waiting []coord.Caller
 	for _, id := range m.ids() {
 		for _, w := range m.transactions[id].waiting {

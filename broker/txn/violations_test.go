@@ -72,6 +72,21 @@ func TestCorruptStateIsFound(t *testing.T) {
 	}
 }
 
+func TestReloadedMachineWaitsForItsOwnMarkers(t *testing.T) {
+	w, c := withOngoingTransaction()
+	w.perform(w.machine.End(caller{w, "a"}, EndRequest{Claim: c, Commit: true}, w.now))
+	earlier := w.sent[0]
+	w.failover(0)
+	w.perform(w.machine.Ended(earlier, w.now))
+	if x := w.machine.transactions["x"]; x.state != PrepareCommit {
+		t.Errorf("after the earlier delivery: got %v, want PrepareCommit", x)
+	}
+	w.perform(w.machine.Ended(w.sent[0], w.now))
+	if x := w.machine.transactions["x"]; x.state != CompleteCommit {
+		t.Errorf("after its own delivery: got %v, want CompleteCommit", x)
+	}
+}
+
 func TestIDWithWaitingRequestDoesNotExpire(t *testing.T) {
 	w, c := withOngoingTransaction()
 	w.cfg.Expiration = time.Millisecond

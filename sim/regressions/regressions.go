@@ -643,6 +643,12 @@ var Bugs = []Bug{
 		Fixed: "controller: let an empty replica confirm an uncommitted log",
 	},
 	{
+		Name:  "markers-outlive-reload",
+		Seen:  "with transaction version 1, aborted records can be read and committed ones can't",
+		Cause: "a reloaded coordinator sent a transaction's markers while the earlier delivery continued; the slower one ended the next transaction",
+		Fixed: "txn: keep late markers out of the producer's next transaction",
+	},
+	{
 		Name:  "final-read-of-empty-topics",
 		Seen:  "unseen is reported when retention has removed every record",
 		Cause: "the final reader recorded no assignment if it had nothing to read",

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -224,7 +225,7 @@ func (d *delivery) abandon() bool {
 func (d *delivery) isAbandoned() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.abandoned
+	return d.abandoned || d.ending.Obsolete()
 }
 
 func (s *Sender) newRequest(batches []nodeBatch) *kmsg.WriteTxnMarkersRequest {
@@ -244,6 +245,9 @@ func (s *Sender) newRequest(batches []nodeBatch) *kmsg.WriteTxnMarkersRequest {
 			last := &m.Topics[len(m.Topics)-1]
 			last.Partitions = append(last.Partitions, each.Index)
 		}
+		if !p.ending.Bumped {
+			attachLeaderEpochs(m.Topics, s.cfg.Image())
+		}
 		if err := p.checkMarker(&m); err != nil {
 			s.abandonOnViolation(p.delivery, err)
 			m.Topics = nil
@@ -253,10 +257,28 @@ func (s *Sender) newRequest(batches []nodeBatch) *kmsg.WriteTxnMarkersRequest {
 	return req
 }
 
+// attachLeaderEpochs adds each partition's leader epoch in a tagged field. A node that has lost and
+// regained leadership since then rejects the marker, because another leader may have written its retry.
+func attachLeaderEpochs(topics []kmsg.WriteTxnMarkersRequestMarkerTopic, img *metadata.Image) {
+	for i := range topics {
+		topic, epochs := img.Topic(topics[i].Topic), make([]int64, len(topics[i].Partitions))
+		for j, index := range topics[i].Partitions {
+			if topic != nil && topic.Partition(index) != nil {
+				epochs[j] = int64(topic.Partition(index).LeaderEpoch)
+			}
+		}
+		wire.SetNumbers(&topics[i].UnknownTags, epochs)
+	}
+}
+
 // errResponseMismatch means that a response does not match its request.
 var errResponseMismatch = errors.New("markers: response and request differ in the number of markers")
 
 func (s *Sender) sendBatches(ctx context.Context, conn *wire.Conn, batches []nodeBatch) error {
+	// A delivery may have been abandoned while its batch was queued.
+	if batches = slices.DeleteFunc(slices.Clone(batches), nodeBatch.isAbandoned); len(batches) == 0 {
+		return nil
+	}
 	resp, err := conn.Do(ctx, s.newRequest(batches))
 	if err != nil {
 		return err
