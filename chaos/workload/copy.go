@@ -199,7 +199,7 @@ func (c *copier) transact(session *kgo.GroupTransactSession, fetches kgo.Fetches
 	if !committed {
 		c.recordSeek(nil)
 	}
-	return true
+	return !c.strays.needsNewEpoch(c.plan.Profile, failed.Err())
 }
 
 func (c *copier) copy(session *kgo.GroupTransactSession, source *kgo.Record, name string, failed *kgo.FirstErrPromise) {

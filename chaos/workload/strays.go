@@ -2,11 +2,13 @@ package workload
 
 import (
 	"encoding/binary"
+	"errors"
 	"net"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,29 +16,58 @@ import (
 	"odradek/linearizability/history"
 )
 
-// strayCounter is a client hook that counts the EndTxn requests that got no response.
-type strayCounter struct{ unanswered atomic.Int32 }
+// strayCounter is a client hook that tracks the requests of a transaction that can affect a later
+// one with transaction version 1.
+type strayCounter struct {
+	ends, offsets atomic.Int32 // EndTxn and TxnOffsetCommit requests without a response
+	produced      atomic.Bool
+}
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
 func (s *strayCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, written int, _, _ time.Duration, _ error) {
-	if key == kmsg.EndTxn.Int16() && written > 0 {
-		s.unanswered.Add(1)
+	if written > 0 {
+		s.count(key, 1)
 	}
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead.
 func (s *strayCounter) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if key == kmsg.EndTxn.Int16() && err == nil {
-		s.unanswered.Add(-1)
+	if err == nil {
+		s.count(key, -1)
+	}
+}
+
+func (s *strayCounter) count(key int16, delta int32) {
+	switch kmsg.Key(key) {
+	case kmsg.EndTxn:
+		s.ends.Add(delta)
+	case kmsg.TxnOffsetCommit:
+		s.offsets.Add(delta)
+	case kmsg.Produce:
+		s.produced.Store(true)
 	}
 }
 
 // record adds the stray requests of a transaction that has just ended to the history. With
 // transaction version 2 it adds none, because the broker must reject them.
 func (s *strayCounter) record(p *Process, profile chaos.Profile, txn string, commit bool) {
-	for n := s.unanswered.Swap(0); n > 0 && keepsEpoch(profile); n-- {
+	if !keepsEpoch(profile) {
+		return
+	}
+	for range s.ends.Swap(0) {
 		p.invoke(history.Event{Op: history.Stray, Txn: txn, Commit: commit})
 	}
+	if s.offsets.Swap(0) > 0 {
+		p.invoke(history.Event{Op: history.StrayOffsets, Txn: txn})
+	}
+}
+
+// needsNewEpoch reports whether the transaction that has just ended gave up on a batch that may be in
+// the log, or may still arrive. sendErr is the error of its first failed send. Java and librdkafka
+// then bump their epoch. Unless it was fenced, franz-go would reuse the batch's sequence numbers, and
+// no broker could tell the two batches apart.
+func (s *strayCounter) needsNewEpoch(profile chaos.Profile, sendErr error) bool {
+	return s.produced.Swap(false) && keepsEpoch(profile) && sendErr != nil && !errors.Is(sendErr, kerr.InvalidProducerEpoch)
 }
 
 // endDelayer holds back an EndTxn request, as a network or a proxy can. The client sees its

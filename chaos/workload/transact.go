@@ -111,7 +111,7 @@ func (t *transactor) transaction(ctx context.Context) bool {
 	}
 	t.end(id, history.EndTxn, history.OK, history.Event{})
 	t.strays.record(t.Process, t.plan.Profile, name, commit)
-	return true
+	return !t.strays.needsNewEpoch(t.plan.Profile, failed.Err())
 }
 
 func (t *transactor) send(txn string, failed *kgo.FirstErrPromise) {

@@ -292,7 +292,7 @@ func (e *Event) check() error {
 		return errors.Join(checkName("group", e.Group), checkPositions(e.Positions, 0))
 	case (e.Op == Poll || e.Op == View || e.Op == Take) && e.Type == OK:
 		return e.checkRuns()
-	case (e.Op == EndTxn || e.Op == Stray) && e.Type == Invoke:
+	case (e.Op == EndTxn || e.Op == Stray || e.Op == StrayOffsets) && e.Type == Invoke:
 		return checkName("txn", e.Txn)
 	case e.Op == Offsets && e.Type == Invoke:
 		return errors.Join(checkName("topic", e.Topic), checkPartitionOffset(e.Partition, 0, 0, 0))

@@ -41,6 +41,8 @@ const (
 	// Stray is an EndTxn request of transaction version 1 that got no response and was retried. It
 	// may arrive at any later time, so it has no completion.
 	Stray Op = "stray"
+	// StrayOffsets is like Stray for a TxnOffsetCommit request. Its only field is Txn.
+	StrayOffsets Op = "stray-offsets"
 )
 
 // reserved lists the names of future operations. They are rejected with their own error message.
@@ -253,6 +255,8 @@ func shapeOf(op Op, typ Type) (s shape, err error) {
 		done = shape{fStart, 0}
 	case EndTxn, Stray:
 		begin = shape{fTxn | fCommit, 0}
+	case StrayOffsets:
+		begin = shape{fTxn, 0}
 	case View:
 		begin = shape{0, fFinal}
 		done = shape{fRecords, 0}
@@ -260,7 +264,7 @@ func shapeOf(op Op, typ Type) (s shape, err error) {
 		if slices.Contains(reserved, string(op)) {
 			return shape{}, fmt.Errorf("op %q is reserved, version %d has no such operation", string(op), Version)
 		}
-		return shape{}, fmt.Errorf("op must be one of send, assign, poll, offsets, delete, end, view, own, commit, committed, take, settle, stray, got %q", string(op))
+		return shape{}, fmt.Errorf("op must be one of send, assign, poll, offsets, delete, end, view, own, commit, committed, take, settle, stray, stray-offsets, got %q", string(op))
 	}
 	switch typ {
 	case Invoke:

@@ -187,6 +187,8 @@ type TxnOp struct {
 	Done    int64  // when Outcome is not Info
 	Outcome Type   // OK: as requested; Fail: aborted; Info: unknown, or not requested
 	Strays  []bool // for each of its stray requests, whether it is a commit
+	// StrayOffsets is set if a request to add its offsets may reach a later transaction.
+	StrayOffsets bool
 }
 
 // Committed reports whether the transaction is known to be committed.
@@ -440,6 +442,8 @@ func (c *collector) add(e *Event) error {
 		case Stray:
 			x := c.txn(e.Txn, e.Process)
 			x.Strays = append(x.Strays, e.Commit)
+		case StrayOffsets:
+			c.txn(e.Txn, e.Process).StrayOffsets = true
 		case Delete:
 			c.deletes[key] = len(c.table.Deletes)
 			c.table.Deletes = append(c.table.Deletes, DeleteOp{Process: e.Process, ID: e.ID, Invoked: e.Time,

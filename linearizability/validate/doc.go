@@ -24,6 +24,8 @@
 //   - stray-end: an earlier EndTxn request of the same process, with transaction version 1, got no
 //     response. It may commit or abort the first part of one later transaction. This exception
 //     applies to all violations of transactions.
+//   - stray-offsets: likewise, a later transaction may commit the offsets of an unanswered
+//     TxnOffsetCommit request. A copier then resumes exactly there, and repeats or skips records.
 //   - ack-after-final: the record was acknowledged after the final reader had looked up the end
 //     offset, and is not checked.
 //

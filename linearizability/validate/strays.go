@@ -62,3 +62,65 @@ func (c *checker) straysExplain(s *history.SendOp, needsCommit, needsAbort bool)
 	}
 	return (!needsCommit || c.blameStray(s, true)) && (!needsAbort || c.blameStray(s, false))
 }
+
+// committedByStray reports whether a stray commit can have made a copy visible without its offsets.
+func (c *checker) committedByStray(s *history.SendOp) bool {
+	return s.Txn >= 0 && !c.table.Txns[s.Txn].Committed() && c.blameStray(s, true)
+}
+
+// copierSource is a partition that a process copies from.
+type copierSource struct {
+	process string
+	log     *log
+}
+
+// strayPositions returns where stray offsets can make copiers resume. For each source, it has the
+// last offset that each transaction with stray offsets copied, by index into Txns.
+func (c *checker) strayPositions() map[copierSource]map[int]int64 {
+	all := map[copierSource]map[int]int64{}
+	for i := range c.table.Sends {
+		if s := &c.table.Sends[i]; c.hasStrayOffsets(s) && c.places[s.Copies].log != nil {
+			from := copierSource{s.Process, c.places[s.Copies].log}
+			if all[from] == nil {
+				all[from] = map[int]int64{}
+			}
+			all[from][s.Txn] = c.places[s.Copies].offset
+		}
+	}
+	return all
+}
+
+func (c *checker) hasStrayOffsets(s *history.SendOp) bool {
+	return s.Copies >= 0 && s.Txn >= 0 && c.table.Txns[s.Txn].StrayOffsets
+}
+
+// rewound reports whether stray offsets explain why the source of the copy first was copied again.
+// It must be the next record after such a position, which then advances to it.
+func (c *checker) rewound(positions map[copierSource]map[int]int64, first *history.SendOp) (explained bool) {
+	source := c.places[first.Copies]
+	byTxn := positions[copierSource{first.Process, source.log}]
+	for txn, last := range byTxn {
+		between := func(offset int64) bool {
+			return last < offset && offset < source.offset && !c.valueMayBeAborted(source.log.seen[offset].value)
+		}
+		if txn < first.Txn && last < source.offset && !slices.ContainsFunc(source.log.offsets, between) {
+			byTxn[txn], explained = source.offset, true
+		}
+	}
+	if explained {
+		c.report.Allow(StrayOffsets)
+	}
+	return explained
+}
+
+// skippedByStray reports whether a record was copied in an aborted transaction whose offsets a later
+// one may have committed.
+func (c *checker) skippedByStray(source history.ValueID) bool {
+	for i := range c.table.Sends {
+		if s := &c.table.Sends[i]; s.Copies == source && c.hasStrayOffsets(s) && c.table.Txns[s.Txn].Aborted() {
+			c.report.Allow(StrayOffsets)
+			return true
+		}
+	}
+	return false
+}

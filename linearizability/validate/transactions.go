@@ -105,6 +105,7 @@ func (c *checker) checkCopies(final map[history.ValueID]viewed) {
 	copied := map[history.ValueID]*history.SendOp{}
 	until := map[*log]int64{}
 	var sources []*log
+	resumes := c.strayPositions()
 	for i := range c.table.Sends {
 		s := &c.table.Sends[i]
 		if _, ok := final[s.Value]; s.Copies < 0 || !ok {
@@ -113,7 +114,7 @@ func (c *checker) checkCopies(final map[history.ValueID]viewed) {
 		source := c.places[s.Copies]
 		if other := copied[s.Copies]; other != nil && source.twice {
 			c.report.Allow(Retried) // the source has the value twice, and each was copied
-		} else if other != nil && !c.blameStray(other, true) {
+		} else if other != nil && !c.committedByStray(other) && !c.committedByStray(s) && !c.rewound(resumes, other) {
 			p, _ := s.Place()
 			c.violate(verdict.CopiedTwice, c.log(p), fmt.Sprintf("%q and %q are both copies of %q", c.table.Value(other.Value),
 				c.table.Value(s.Value), c.table.Value(s.Copies)), append(other.Events(c.table), s.Events(c.table)...)...)
@@ -121,6 +122,9 @@ func (c *checker) checkCopies(final map[history.ValueID]viewed) {
 		copied[s.Copies] = s
 		if source.log == nil {
 			continue // other checks report a missing source
+		}
+		if s.Txn >= 0 && !c.table.Txns[s.Txn].Committed() && c.followsStray(s, true) {
+			continue // the copies of earlier records may have been in the aborted part
 		}
 		if _, known := until[source.log]; !known {
 			sources = append(sources, source.log)
@@ -148,6 +152,9 @@ func (c *checker) checkUncopied(l *log, until int64, copied map[history.ValueID]
 	for _, offset := range offsets {
 		found := l.seen[offset]
 		if offset >= until || copied[found.value] != nil || c.valueMayBeAborted(found.value) {
+			continue
+		}
+		if c.skippedByStray(found.value) {
 			continue
 		}
 		c.violate(verdict.CopySkipped, l, fmt.Sprintf("%q at offset %d was not copied, but the record at offset %d was",

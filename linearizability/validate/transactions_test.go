@@ -1,6 +1,8 @@
 package validate_test
 
 import (
+	"strconv"
+
 	"odradek/linearizability/history"
 	"odradek/linearizability/historytest"
 	"odradek/linearizability/validate"
@@ -50,7 +52,36 @@ func afterStray(strayCommits, commit bool, visible ...string) func(*historytest.
 	}
 }
 
+// afterStrayOffsets returns a history that copies each of the sources in its own transaction. The
+// first has stray offsets, and all others commit.
+func afterStrayOffsets(firstCommits bool, sources ...string) func(*historytest.Script) {
+	return func(s *historytest.Script) {
+		for offset, value := range []string{"a", "b", "c"} {
+			s.Put("p", value, int64(offset))
+		}
+		visible := make([]string, len(sources))
+		for i, source := range sources {
+			txn, commit := strconv.Itoa(i), i > 0 || firstCommits
+			copied(s, "x"+txn, source, txn, int64(i))
+			ended(s, txn, commit, history.OK)
+			if i == 0 {
+				s.Begin("x", history.Event{Op: history.StrayOffsets, Txn: txn})
+			}
+			if commit {
+				visible[i] = "x" + txn
+			}
+		}
+		s.Final("f", "a", "b", "c")
+		viewedRuns(s, true, visible...)
+	}
+}
+
 var transactionCases = []testCase{
+	{name: "stray offsets rewind a copier", play: afterStrayOffsets(true, "a", "b", "c", "b", "c"), allowed: []string{validate.StrayOffsets}},
+	{name: "stray offsets rewind no further", play: afterStrayOffsets(true, "a", "b", "a"), want: []verdict.Kind{verdict.CopiedTwice}},
+	{name: "stray offsets rewind no less", play: afterStrayOffsets(true, "a", "b", "c", "c"), want: []verdict.Kind{verdict.CopiedTwice}},
+	{name: "stray offsets skip aborted copies", play: afterStrayOffsets(false, "a", "b"), allowed: []string{validate.StrayOffsets}},
+	{name: "stray offsets skip nothing else", play: afterStrayOffsets(true, "a", "c"), want: []verdict.Kind{verdict.CopySkipped}},
 	{name: "a stray abort hides the start of a transaction", play: afterStray(false, true, "", "a1", "b0", "b1"), allowed: []string{validate.StrayEnd}},
 	{name: "a stray commit reveals the start of a transaction", play: afterStray(true, false, "", "", "b0"), allowed: []string{validate.StrayEnd}},
 	{name: "a stray abort cannot hide only the end", play: afterStray(false, true, "a0", "", "b0", "b1"), want: []verdict.Kind{verdict.TornTransaction}},

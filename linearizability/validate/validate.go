@@ -18,6 +18,7 @@ const (
 	Deposed       = "deposed"
 	GivenUp       = "given-up"
 	StrayEnd      = "stray-end"
+	StrayOffsets  = "stray-offsets"
 )
 
 // Check checks a history against the promises of its run.

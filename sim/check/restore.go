@@ -143,12 +143,18 @@ func (c *Cluster) checkRestoredRecords(now clock.Time, before *history.Table, p 
 }
 
 func mayBeCompacted(before *history.Table, s *history.SendOp, p *restoredPartition) bool {
-	if s.Tombstone || s.Txn >= 0 && !before.Txns[s.Txn].Committed() {
+	if s.Tombstone || s.Txn >= 0 && (!before.Txns[s.Txn].Committed() || followsStray(before, s, false)) {
 		return true
 	}
 	return slices.ContainsFunc(before.Sends, func(later history.SendOp) bool {
 		return later.Asked.Topic == p.Topic && later.Key == s.Key && (!later.Acknowledged() || s.Offset < later.Offset && later.Offset < p.end)
 	})
+}
+
+// followsStray reports whether a late commit or abort of transaction version 1 may have ended the
+// first part of the transaction of a send.
+func followsStray(t *history.Table, s *history.SendOp, commit bool) bool {
+	return slices.ContainsFunc(t.Txns[:s.Txn], func(x history.TxnOp) bool { return x.Process == s.Process && slices.Contains(x.Strays, commit) })
 }
 
 // checkRestoredTransactions checks that read_committed returns all or none of a transaction's
@@ -177,19 +183,19 @@ func (c *Cluster) checkRestoredTransactions(now clock.Time, before *history.Tabl
 				next = min(next, other.Offset)
 			}
 		}
-		if txn.Committed() && followed && !shown(s) && !p.lost.overlaps(first, next) {
+		if txn.Committed() && followed && !shown(s) && !p.lost.overlaps(first, next) && !followsStray(before, s, false) {
 			c.violateTier(now, "restore-loses-records", p.Partition, "read_committed does not return offset %d of the committed transaction %s", s.Offset, txn.Name)
 		}
 		if !shown(s) {
 			continue
 		}
-		if txn.Aborted() {
+		if txn.Aborted() && !followsStray(before, s, true) {
 			c.violateTier(now, "restore-tears-transaction", p.Partition, "read_committed returns offset %d of the transaction %s, which did not commit", s.Offset, txn.Name)
 		}
 		for _, i := range txn.Sends {
 			other := &before.Sends[i]
 			if at, ok := other.Place(); ok && at == p.Partition && other.Offset >= p.start && !shown(other) &&
-				!p.lost.overlaps(min(s.Offset, other.Offset), max(s.Offset, other.Offset)+1) {
+				!p.lost.overlaps(min(s.Offset, other.Offset), max(s.Offset, other.Offset)+1) && !followsStray(before, s, other.Offset > s.Offset) {
 				c.violateTier(now, "restore-tears-transaction", p.Partition, "read_committed returns offset %d of the transaction %s, but not offset %d", s.Offset, txn.Name, other.Offset)
 			}
 		}
