@@ -93,6 +93,9 @@ type Options struct {
 	// AnyEpoch makes Open keep a last batch whose leader epoch may be damaged (epochnote.go). It is
 	// for such a log too, and for one that is never compared with another replica's.
 	AnyEpoch bool
+	// Recreated is for the log of a topic whose name was in use before. Its first batch may have any
+	// sequence number, because producers do not notice that their topic was deleted.
+	Recreated bool
 	// SetAside, if set, may move segment files out of the log before Open deletes them because they
 	// follow a hole that a power loss can explain. They have intact records in [start, end).
 	SetAside func(files []string, start, end int64) error

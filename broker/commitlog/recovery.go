@@ -66,7 +66,7 @@ func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log,
 	l := &Log{onReadError: opts.OnReadError}
 	l.directory = directory{disk: disk, dir: dir, logger: opts.Logger, files: opts.Files}
 	l.damage = damageTracker{segmentList: &l.segmentList, onDamage: opts.OnDamage}
-	l.producers = producerStore{segmentList: &l.segmentList, damage: &l.damage, audit: &l.audit, producerState: newProducerState()}
+	l.producers = producerStore{segmentList: &l.segmentList, damage: &l.damage, audit: &l.audit, producerState: newProducerState(), recreated: opts.Recreated}
 	l.syncer = syncer{
 		segmentList: &l.segmentList, producers: &l.producers, audit: &l.audit,
 		background: opts.Go, prerequisiteFile: opts.Beside, owner: opts.Owner, syncParent: opts.SyncParent, recovery: nothingTrusted,

@@ -33,6 +33,7 @@ type producerStore struct {
 	snapshots []int64                // their offsets, sorted; changed under syncLock
 	verifying map[int64]verification // by producer id
 	guards    Guard                  // the last Guard that BeginVerification issued
+	recreated bool                   // see Options.Recreated
 }
 
 // smallSnapshotBytes is the size up to which every segment gets a snapshot: about 100 producers.

@@ -147,7 +147,7 @@ func (ps *producerStore) checkBatches(a Admitted, guard Guard) (known AppendInfo
 		// An unknown producer may normally start with any sequence. A log that never had a record
 		// cannot have forgotten it, so this batch has overtaken the first one (KAFKA-15591). That
 		// applies to the IDs that the cluster allocates: schema registries up to 0.4.0 start at random.
-		if from == originClient && id < ForeignProducers && p.after.count == 0 && batch.BaseSequence() != 0 && ps.active().nextOffset == 0 {
+		if from == originClient && id < ForeignProducers && p.after.count == 0 && batch.BaseSequence() != 0 && !ps.recreated && ps.active().nextOffset == 0 {
 			return AppendInfo{}, false, fmt.Errorf("%w: producer %d starts a new log with sequence %d", ErrOutOfOrderSequence, id, batch.BaseSequence())
 		}
 		if err := p.check(batch, from); err != nil {

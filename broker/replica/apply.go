@@ -16,6 +16,7 @@ import (
 // NOT_LEADER_OR_FOLLOWER.
 func (m *Manager) Apply(img *metadata.Image, delta *metadata.Delta) {
 	before := m.image.Swap(img)
+	m.deleted.add(delta)
 	m.mu.Lock()
 	complete, closed := m.complete, m.closed
 	m.notePassedOver(before, img, delta)
@@ -130,6 +131,7 @@ func (m *Manager) applyPartition(topic *metadata.Topic, index int32, settings fu
 func (m *Manager) addPartition(topic *metadata.Topic, index int32) *Partition {
 	p := newPartition(identity{m, topic.Name, topic.ID, index})
 	p.traffic = m.cfg.Traffic.Of(topic.Name)
+	p.recreated = m.deleted.contains(topic.Name)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p.expected = !m.startupDone

@@ -135,6 +135,7 @@ type Manager struct {
 	cleaner    cleanerManager
 	leaderless *leaderless
 	led        ledIndex
+	deleted    deletedTopics
 	// unscannedImages counts the images since verifyImage last compared one. Only Apply uses it.
 	unscannedImages int
 

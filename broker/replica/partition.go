@@ -28,6 +28,8 @@ type Partition struct {
 
 	// indexedReplicas are the nodes under which the manager's ledIndex lists this partition.
 	indexedReplicas []int32
+	// recreated is set if a deleted topic had the same name. It never changes.
+	recreated bool
 }
 
 func newPartition(id identity) *Partition {
@@ -127,7 +129,7 @@ func (p *Partition) start(recovered bool) {
 // logOptions connects a log to this replica.
 func (p *Partition) logOptions() commitlog.Options {
 	m := p.manager
-	return commitlog.Options{Owner: LogOwner(p.topicID, p.index), Logger: m.cfg.Logger, OnReadError: p.onReadError, OnDamage: p.repairer.onDamage, Files: m.cfg.OpenFiles}
+	return commitlog.Options{Owner: LogOwner(p.topicID, p.index), Logger: m.cfg.Logger, OnReadError: p.onReadError, OnDamage: p.repairer.onDamage, Files: m.cfg.OpenFiles, Recreated: p.recreated}
 }
 
 // onReadError is the log's callback for a slice that can't be read. It handles the error in the

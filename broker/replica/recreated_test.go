@@ -1,0 +1,31 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/broker/metadata"
+	"odradek/broker/record"
+	"odradek/internal/base/testutil"
+)
+
+func TestProducerContinuesItsSequenceOnlyInARecreatedTopic(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		createAndContinue := func(id metadata.UUID) *appendOutcome {
+			c.create(id, 1)
+			p, err := c.nodes[1].manager.Partition(id, 0)
+			testutil.Must(t, err)
+			b := record.NewBuilder()
+			b.ProducerID, b.ProducerEpoch, b.BaseSequence = 7, 0, 5
+			b.Append(record.Record{Timestamp: time.Now().UnixMilli()})
+			built, err := b.Build()
+			testutil.Must(t, err)
+			return c.await(func(done func(AppendResult)) *PendingAppend { return p.Append(built, 1, done) })
+		}
+		createAndContinue(topicID).want(t, kerr.OutOfOrderSequenceNumber)
+		c.delete(topicID)
+		createAndContinue(metadata.UUID{9}).want(t, nil)
+	})
+}
