@@ -2,6 +2,12 @@ package bench
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -26,9 +32,40 @@ func (r *run) consumeConcurrently(ctx context.Context, ready chan<- struct{}, wr
 	if !sleepUntil(ctx, time.Now().Add(duration(r.BacklogSeconds))) {
 		return context.Cause(ctx)
 	}
+	if r.ColdBacklog {
+		if err := evictTopics(r.DataDirs, r.topics); err != nil {
+			return fmt.Errorf("evict the backlog: %w", err)
+		}
+		close(r.evicted)
+	}
 	backlog, _ := r.produced.counts()
 	r.catchUp.start(backlog, backlog*int64(r.readers()), time.Now())
 	return r.consume(ctx, make(chan struct{}), written)
+}
+
+// evictTopics removes the topics' segments below dirs from the page cache, and no other files.
+func evictTopics(dirs, topics []string) error {
+	for _, dir := range dirs {
+		found := false
+		// The separator makes WalkDir follow dir if it is a symbolic link.
+		err := filepath.WalkDir(dir+string(filepath.Separator), func(path string, _ fs.DirEntry, err error) error {
+			inTopic := func(topic string) bool { return strings.Contains(path, topic) }
+			if err == nil && filepath.Ext(path) == ".log" && slices.ContainsFunc(topics, inTopic) {
+				found, err = true, evictFile(path)
+			}
+			if errors.Is(err, fs.ErrNotExist) { // The broker deletes files meanwhile.
+				return nil
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if !found {
+			return fmt.Errorf("%s has no segment of the workload's topics", dir)
+		}
+	}
+	return nil
 }
 
 func (c *catchUp) start(backlog, due int64, now time.Time) {

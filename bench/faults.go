@@ -226,7 +226,7 @@ func (r *run) joinFor(ctx context.Context, stay time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, stay)
 	defer cancel()
 	contextOption, closing := lifetime(ctx)
-	client, err := r.client(append(r.consumerOptions(0, r.groupName(0)), contextOption, kgo.FetchMaxBytes(r.MaxFetchBytes))...)
+	client, err := r.client(append(r.consumerOptions(0, r.groupName(0), r.topicSets()[0]), contextOption, kgo.FetchMaxBytes(r.MaxFetchBytes))...)
 	if err != nil {
 		return err
 	}

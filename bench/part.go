@@ -112,7 +112,7 @@ func (g *gauge) read(r *recorder, rate, threads int) (Part, error) {
 	busy, idle := machineTime()
 	p := Part{Broker: sum(processes), Processes: processes, Wire: g.wire.since(g.wireAtStart), Client: client.since(g.client).CPUSeconds, Threads: threads, Cores: runtime.NumCPU()}
 	p.Busy = ratio((busy - g.machineBusy).Seconds(), (busy - g.machineBusy + idle - g.machineIdle).Seconds())
-	p.Records, p.Bytes = r.counts()
+	p.Records, p.Bytes = r.measured()
 	p.Seconds = max(r.end().Sub(g.began).Seconds(), 0)
 	p.Bound = p.bound(rate)
 	return p, nil

@@ -54,6 +54,9 @@ func newPayload(w Workload) *payload {
 		grain := p.block[at:min(at+compressGrain, len(p.block))]
 		clear(grain[:int(w.Compressible*float64(len(grain)))])
 	}
+	if w.Text {
+		p.block = jsonText(textBlockBytes + p.sizeMax)
+	}
 	for i := range w.Keys {
 		p.keys = append(p.keys, strconv.AppendInt([]byte("key-"), int64(i), 10))
 	}
@@ -61,6 +64,19 @@ func newPayload(w Workload) *payload {
 		p.keyCDF = cumulative(w.Keys, func(i int) float64 { return math.Pow(float64(i+1), -w.KeySkew) })
 	}
 	return p
+}
+
+// textBlockBytes replaces blockBytes for text. It is much larger than a batch, so that a codec
+// rarely finds the same slice twice.
+const textBlockBytes = 4 << 20
+
+// jsonText returns n bytes of JSON objects with the same fields and varying values.
+func jsonText(n int) (text []byte) {
+	for i := uint64(1); len(text) < n; i++ {
+		x := mix(i)
+		text = fmt.Appendf(text, `{"event":"page-view","user":%d,"path":"/articles/%d","ms":%d},`, x%100_000, x>>20%5000, x>>40%1000)
+	}
+	return text[:n]
 }
 
 // cumulative returns the running sums of n weights, normalized so that the last is 1.
@@ -112,7 +128,7 @@ func mix(x uint64) uint64 {
 }
 
 func (p *payload) piece(sequence uint64, n int) []byte {
-	at := mix(sequence) % blockBytes
+	at := mix(sequence) % uint64(len(p.block)-p.sizeMax)
 	return p.block[at : at+uint64(n)]
 }
 

@@ -12,6 +12,8 @@ type recorder struct {
 	total, current Histogram
 	records, bytes int64
 	last           time.Time
+
+	leadInRecords, leadInBytes int64
 }
 
 func newRecorder() *recorder { return &recorder{total: newHistogram(), current: newHistogram()} }
@@ -52,6 +54,21 @@ func (r *recorder) counts() (records, bytes int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.records, r.bytes
+}
+
+// restart excludes everything so far from the total latencies and from measured.
+func (r *recorder) restart() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.leadInRecords, r.leadInBytes = r.records, r.bytes
+	r.total.us.Reset()
+}
+
+// measured returns the totals since the lead-in.
+func (r *recorder) measured() (records, bytes int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.records - r.leadInRecords, r.bytes - r.leadInBytes
 }
 
 // end returns when the latest record completed, or the zero time if none has.

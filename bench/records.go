@@ -4,27 +4,46 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
+
+	"odradek/internal/base/pause"
 )
 
 // bufferedRecordsMax is the number of records that a producer buffers before it blocks. It is
 // larger than the number of records in a batch, so that a producer never blocks while it fills one.
 const bufferedRecordsMax = 50_000
 
+// preciseProducersMax is the largest number of producers that wait with sleepThread.
+const preciseProducersMax = 4
+
+// overtimeMax is how long producers that are behind their rate continue after the workload's
+// duration. Without a limit, a rate that is far too high would prolong the run by hours.
+const overtimeMax = 5 * time.Second
+
 // produceRecords produces with franz-go's producer.
 func (r *run) produceRecords(ctx context.Context) error {
 	var sequence atomic.Int64
 	producers, ctx := errgroup.WithContext(ctx)
 	began := time.Now()
-	for i := range r.Producers {
-		producers.Go(func() error { return r.produceOne(ctx, i, began, &sequence) })
+	sets := r.topicSets()
+	for i := range r.Producers * len(sets) {
+		producers.Go(func() error { return r.produceOne(ctx, i, sets, began, &sequence) })
 	}
 	return producers.Wait()
+}
+
+// topicSets returns the sets of topics that have their own producers and consumers.
+func (r *run) topicSets() [][]string {
+	if r.ClientsPerTopic {
+		return slices.Collect(slices.Chunk(r.topics, 1))
+	}
+	return [][]string{r.topics}
 }
 
 // produceOne runs one producer until all producers together have written the workload's records, or
@@ -35,7 +54,7 @@ func (r *run) produceRecords(ctx context.Context) error {
 // response thus count as slow too, which avoids coordinated omission. Without a target rate, it is
 // the time at which the record is passed to the client library, so the latency is mostly time spent
 // in the library's buffer.
-func (r *run) produceOne(ctx context.Context, number int, began time.Time, sequence *atomic.Int64) error {
+func (r *run) produceOne(ctx context.Context, number int, sets [][]string, began time.Time, sequence *atomic.Int64) error {
 	options := []kgo.Opt{
 		kgo.ProducerBatchCompression(compressions[r.Compression]), kgo.MaxBufferedRecords(bufferedRecordsMax),
 		kgo.ProducerBatchMaxBytes(r.BatchBytes), kgo.RequiredAcks(acknowledgments[r.Acks]), kgo.ProducerLinger(time.Duration(r.LingerMs) * time.Millisecond),
@@ -46,6 +65,11 @@ func (r *run) produceOne(ctx context.Context, number int, began time.Time, seque
 	if r.TransactionRecords > 0 {
 		options = append(options, kgo.TransactionalID(fmt.Sprintf("%s-%d", r.topics[0], number)))
 	}
+	if r.RequestTimeoutMs > 0 {
+		half := time.Duration(r.RequestTimeoutMs) * time.Millisecond / 2 // franz-go waits for the sum
+		options = append(options, kgo.ProduceRequestTimeout(half), kgo.RequestTimeoutOverhead(half),
+			kgo.RetryBackoffFn(func(int) time.Duration { return metadataAgeMin }))
+	}
 	client, err := r.client(options...)
 	if err != nil {
 		return err
@@ -54,21 +78,31 @@ func (r *run) produceOne(ctx context.Context, number int, began time.Time, seque
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	values := sync.Pool{New: func() any { return new([]byte) }}
+	topics, producers, burst := sets[number%len(sets)], int64(r.Producers*len(sets)), int64(max(r.BurstRecords, 1))
+	// Precise waits block a thread each, and would take CPU time from brokers on the same machine.
+	coarse := producers > preciseProducersMax || r.LingerMs > 1
 	for own := int64(0); ; own++ {
 		intended := time.Now()
 		if r.Rate > 0 {
-			intended = began.Add(duration(float64(own*int64(r.Producers)+int64(number)) / float64(r.Rate)))
+			intended = began.Add(duration(float64((own/burst*producers+int64(number))*burst) / float64(r.Rate)))
 		}
 		next := sequence.Add(1) - 1
-		if r.Records > 0 && next >= r.Records || r.timeIsUp(intended, began) || !sleepUntil(ctx, intended) {
+		if r.Records > 0 && next >= r.Records || r.timeIsUp(intended, began) {
 			break
 		}
+		// Commit before waiting, so that consumers don't have to wait for the next burst.
 		if err := r.transact(ctx, client, own); err != nil {
 			return errors.Join(context.Cause(ctx), err)
 		}
+		if coarse && time.Now().Before(intended) {
+			pause.For(ctx, time.Until(intended))
+		}
+		if !sleepUntil(ctx, intended) {
+			break
+		}
 		value := values.Get().(*[]byte)
 		*value = r.payload.value((*value)[:0], uint64(next), intended)
-		record := &kgo.Record{Topic: r.topics[int(next)%len(r.topics)], Key: r.payload.key(uint64(next)), Value: *value}
+		record := &kgo.Record{Topic: topics[int(next)%len(topics)], Key: r.payload.key(uint64(next)), Value: *value}
 		client.Produce(ctx, record, func(record *kgo.Record, err error) {
 			if err != nil {
 				cancel(err)
@@ -96,7 +130,8 @@ func (r *run) timeIsUp(at, began time.Time) bool {
 	if r.phases != nil {
 		return r.phases.shouldStop(at)
 	}
-	return r.Seconds > 0 && at.Sub(began) >= duration(r.Seconds)
+	end := began.Add(duration(r.LeadInSeconds + r.Seconds))
+	return r.Seconds > 0 && (!at.Before(end) || r.Rate > 0 && time.Since(end) > overtimeMax)
 }
 
 // transact is called before each record, where own is the number of records that this producer has
@@ -158,8 +193,13 @@ func (r *run) consumeRecords(ctx context.Context, ready chan<- struct{}, written
 	var started sync.WaitGroup
 	assigned := r.newAssignment()
 	contextOption, closing := lifetime(ctx)
-	for i := range r.Consumers * r.readers() {
-		options := append(r.consumerOptions(i%r.Consumers, r.groupName(i/r.Consumers)), contextOption, kgo.FetchMaxBytes(r.MaxFetchBytes), kgo.FetchMaxPartitionBytes(r.MaxFetchBytes))
+	sets := r.topicSets()
+	for i := range r.Consumers * r.readers() * len(sets) {
+		group := i / r.Consumers
+		options := append(r.consumerOptions(i%r.Consumers, r.groupName(group), sets[group%len(sets)]), contextOption, kgo.FetchMaxBytes(r.MaxFetchBytes), kgo.FetchMaxPartitionBytes(r.MaxFetchBytes))
+		if r.FetchWaitMs > 0 {
+			options = append(options, kgo.FetchMaxWait(time.Duration(r.FetchWaitMs)*time.Millisecond))
+		}
 		if r.Groups > 0 {
 			options = append(options, kgo.OnPartitionsAssigned(assigned.onAssigned))
 		}
@@ -193,17 +233,17 @@ func (r *run) groupName(number int) string { return fmt.Sprintf("%s-group-%d", r
 
 // consumerOptions returns the options of a consumer, which either joins its group or is assigned a
 // share of the partitions.
-func (r *run) consumerOptions(number int, group string) []kgo.Opt {
+func (r *run) consumerOptions(number int, group string, topics []string) []kgo.Opt {
 	isolation := kgo.FetchIsolationLevel(kgo.ReadUncommitted())
 	if r.TransactionRecords > 0 {
 		isolation = kgo.FetchIsolationLevel(kgo.ReadCommitted())
 	}
 	if r.Groups > 0 {
-		return []kgo.Opt{isolation, kgo.ConsumerGroup(group), kgo.ConsumeTopics(r.topics...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+		return []kgo.Opt{isolation, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 	}
 	share := map[string]map[int32]kgo.Offset{}
 	at := 0
-	for _, topic := range r.topics {
+	for _, topic := range topics {
 		share[topic] = map[int32]kgo.Offset{}
 		for partition := range r.Partitions {
 			if at%r.Consumers == number {

@@ -12,6 +12,10 @@ type Result struct {
 	Began    time.Time `json:"began"`
 	Produce  Part      `json:"produce"`
 	Consume  Part      `json:"consume"`
+	// RateMissed is set if the producers stayed more than 2 % below the workload's rate.
+	RateMissed bool `json:"rate_missed,omitempty"`
+	// Expired counts the records that were deleted because of the workload's retention settings.
+	Expired int64 `json:"expired,omitempty"`
 	// Broker is the brokers' usage over the whole run.
 	Broker Usage `json:"broker"`
 	// ProduceMs is the latency from a record's intended send time to its acknowledgement.
@@ -92,6 +96,12 @@ func (r *Result) Text() string {
 	}
 	if r.Backlog > 0 {
 		text += fmt.Sprintf("backlog: %d records, caught up with after %.1f s\n", r.Backlog, r.CatchUpSeconds)
+	}
+	if r.Expired > 0 {
+		text += fmt.Sprintf("retention: %d records deleted\n", r.Expired)
+	}
+	if r.RateMissed {
+		text += fmt.Sprintf("missed the rate: %.0f of %d records per second\n", r.Produce.PerSecond(), r.Workload.Rate)
 	}
 	return text
 }

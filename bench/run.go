@@ -19,6 +19,8 @@ import (
 type Options struct {
 	BootstrapServers []string
 	PIDs             []int // the broker processes, if they run on this machine
+	// DataDirs contain the brokers' data on this machine, for Workload.ColdBacklog.
+	DataDirs []string
 	// Trouble, if not nil, lists faults to inject through Control during the run. Its duration
 	// replaces the workload's. Broker usage is then not measured, because the processes restart.
 	Trouble *Trouble
@@ -61,9 +63,10 @@ type run struct {
 	commits  *recorder // transaction commits
 	started  time.Time
 	catchUp  catchUp
-	phases   *phases // nil without faults
-	batchCRC uint32  // the CRC of the batch that the "batches" client repeats
-	brokers  int     // the number of leaders that the "batches" client found
+	evicted  chan struct{} // closed when a cold backlog has left the page cache
+	phases   *phases       // nil without faults
+	batchCRC uint32        // the CRC of the batch that the "batches" client repeats
+	brokers  int           // the number of leaders that the "batches" client found
 }
 
 // Run creates the workload's topics, produces and consumes as it specifies, and deletes the topics.
@@ -78,9 +81,16 @@ func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 		}
 		w.Records, w.Seconds, o.PIDs = 0, 0, nil
 	}
+	if w.ColdBacklog && len(o.DataDirs) == 0 {
+		return nil, errors.New("cold_backlog: requires the brokers' data directories on this machine (--data-dir)")
+	}
+	if w.Records > 0 || o.Trouble != nil {
+		w.WarmupSeconds, w.LeadInSeconds = w.WarmupSeconds+w.LeadInSeconds, 0
+	}
 	if w.WarmupSeconds > 0 {
 		warmup := w
 		warmup.Seconds, warmup.Records, warmup.WarmupSeconds = w.WarmupSeconds, 0, 0
+		warmup.LeadInSeconds, warmup.BacklogSeconds, warmup.ColdBacklog = 0, 0, false
 		quiet := o
 		quiet.Progress, quiet.Trouble = nil, nil
 		if o.Progress != nil {
@@ -93,7 +103,7 @@ func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 			return nil, fmt.Errorf("warm-up: %w", err)
 		}
 	}
-	r := &run{Workload: w, Options: o, payload: newPayload(w), wire: &wire{via: o.Dial, viaAuthenticated: o.DialAuthenticated}, produced: newRecorder(), consumed: newRecorder(), commits: newRecorder()}
+	r := &run{Workload: w, Options: o, evicted: make(chan struct{}), payload: newPayload(w), wire: &wire{via: o.Dial, viaAuthenticated: o.DialAuthenticated}, produced: newRecorder(), consumed: newRecorder(), commits: newRecorder()}
 	contextOption, closing := lifetime(ctx)
 	admin, err := r.client(contextOption)
 	if err != nil {
@@ -112,7 +122,18 @@ func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 	if err := r.createTopics(ctx, admin); err != nil {
 		return nil, err
 	}
-	return r.measure(ctx)
+	result, err := r.measure(ctx)
+	if err == nil && r.TopicConfigs["retention.bytes"]+r.TopicConfigs["retention.ms"] != "" {
+		result.Expired, err = r.expiredRecords(ctx, admin)
+	}
+	return result, err
+}
+
+// expiredRecords returns the number of records that retention has deleted.
+func (r *run) expiredRecords(ctx context.Context, client *kgo.Client) (n int64, err error) {
+	starts, err := kadm.NewClient(client).ListStartOffsets(ctx, r.topics...)
+	starts.Each(func(start kadm.ListedOffset) { n += start.Offset })
+	return n, prefixError("list start offsets", cmp.Or(err, starts.Error()))
 }
 
 // client returns a new client for the cluster.
@@ -216,7 +237,18 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	if r.Trouble != nil {
 		parts.Go(func() error { return r.runFaults(ctx) })
 	}
-	if err := r.produce(ctx); err != nil {
+	var leadIn errgroup.Group
+	if r.LeadInSeconds > 0 {
+		leadIn.Go(func() (err error) {
+			produce, err = r.awaitLeadIn(ctx)
+			whole = produce
+			return err
+		})
+	}
+	if err = r.produce(ctx); err == nil {
+		err = leadIn.Wait()
+	}
+	if err != nil {
 		err = cmp.Or(context.Cause(ctx), prefixError("produce", err)) // an earlier failure is the root cause
 		cancel(err)
 		_ = parts.Wait() // wait until the faults are undone
@@ -225,6 +257,7 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	if result.Produce, err = produce.read(r.produced, r.Rate, r.threads(true, r.Read == readConcurrently)); err != nil {
 		return nil, err
 	}
+	result.RateMissed = r.Rate > 0 && result.Produce.Bound != "rate"
 	close(written)
 	consume := produce
 	if r.Read == readAfter {
@@ -254,14 +287,28 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	return result, err
 }
 
+// awaitLeadIn waits for the end of the lead-in, and restarts the measurement.
+func (r *run) awaitLeadIn(ctx context.Context) (gauge, error) {
+	if pause.For(ctx, duration(r.LeadInSeconds)) && r.ColdBacklog {
+		select {
+		case <-r.evicted:
+		case <-ctx.Done():
+		}
+	}
+	for _, each := range []*recorder{r.produced, r.consumed, r.commits} {
+		each.restart()
+	}
+	return newGauge(r.PIDs, r.wire)
+}
+
 // threads returns the number of producer and consumer goroutines that run concurrently. The
 // "batches" client runs one for each producer or consumer and each broker.
 func (r *run) threads(writing, reading bool) (n int) {
 	if writing {
-		n += r.Producers * max(r.brokers, 1)
+		n += len(r.topicSets()) * r.Producers * max(r.brokers, 1)
 	}
 	if reading {
-		n += r.readers() * min(r.Consumers*max(r.brokers, 1), r.Topics*int(r.Partitions))
+		n += r.readers() * min(len(r.topicSets())*r.Consumers*max(r.brokers, 1), r.Topics*int(r.Partitions))
 	}
 	return n
 }

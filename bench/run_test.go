@@ -54,11 +54,11 @@ func mustRun(t *testing.T, c *brokertest.Cluster, workload string, o Options) (a
 	return all
 }
 
-// A commit that is delayed by a second holds up the hundred records that were due in that second.
+// A commit that is delayed holds up the hundred records that were due in the following second.
 // They count as late, also in the series, even though the producer had not sent them yet.
 func TestLatenciesCountFromTheIntendedTime(t *testing.T) {
 	withBroker(t, func(t *testing.T, c *brokertest.Cluster) {
-		c.Inject(brokertest.Fault{Key: kmsg.EndTxn, Delay: time.Second, Times: 1})
+		c.Inject(brokertest.Fault{Key: kmsg.EndTxn, Delay: 1010 * time.Millisecond, Times: 1})
 		var reports []Progress
 		r := mustRun(t, c, `{"record_bytes": 100, "rate": 100, "records": 450, "transaction_records": 10, "read": "beside"}`, Options{Progress: func(p Progress) { reports = append(reports, p) }})
 		for name, latency := range map[string]latencyJSON{"produce": r.ProduceMs, "end to end": r.EndToEndMs} {

@@ -87,7 +87,7 @@ func (r *run) progress(now time.Time, newest Second) Progress {
 	case p.Of > 0 && p.Done > 0 && p.Records > 0:
 		p.Left = duration(float64(p.Of-p.Done) / p.Records)
 	case p.Doing == "produce" && r.Seconds > 0:
-		p.Left = max(duration(r.Seconds)-p.Took, 0)
+		p.Left = max(duration(r.LeadInSeconds+r.Seconds)-p.Took, 0)
 	}
 	return p
 }

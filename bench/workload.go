@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,8 @@ import (
 // workload file.
 type Workload struct {
 	Name string `json:"name"`
+	// Notes are shown in reports. They list the fields of an imported file that are not honoured.
+	Notes []string `json:"notes,omitempty"`
 
 	// Topics is the number of topics, which are created for the run and deleted afterwards.
 	Topics            int               `json:"topics"`
@@ -27,6 +30,8 @@ type Workload struct {
 	RecordBytes    int         `json:"record_bytes"`
 	RecordBytesMax int         `json:"record_bytes_max,omitempty"`
 	RecordSizes    []SizeShare `json:"record_sizes,omitempty"`
+	// Text fills values with JSON text instead of random bytes, which gives codecs realistic work.
+	Text bool `json:"text,omitempty"`
 
 	Keys int `json:"keys,omitempty"` // the number of distinct keys; 0 for no keys
 	// KeySkew is the Zipf exponent: key n has a weight of n^-KeySkew. 0 is uniform.
@@ -45,6 +50,12 @@ type Workload struct {
 	// TransactionRecords is the number of records per transaction, or 0 for no transactions. With
 	// transactions, consumers use read_committed.
 	TransactionRecords int `json:"transaction_records,omitempty"`
+	// RequestTimeoutMs is how long a producer waits for a response before it looks for another
+	// leader, at intervals of 100 ms. With 0, franz-go's timeouts and backoff apply.
+	RequestTimeoutMs int `json:"request_timeout_ms,omitempty"`
+	// ClientsPerTopic gives each topic its own Producers, Groups and Consumers. Otherwise, every
+	// client uses all topics.
+	ClientsPerTopic bool `json:"clients_per_topic,omitempty"`
 
 	// Consumers is the number of consumers, per group if there are groups. Each has its own
 	// connections.
@@ -58,6 +69,10 @@ type Workload struct {
 	// BacklogSeconds delays the start of concurrent consumers, which then have to catch up.
 	BacklogSeconds float64 `json:"backlog_seconds,omitempty"`
 	MaxFetchBytes  int32   `json:"max_fetch_bytes,omitempty"` // the maximum size of a fetch response
+	FetchWaitMs    int     `json:"fetch_wait_ms,omitempty"`   // fetch.max.wait.ms; 0 for 5 seconds
+	// ColdBacklog evicts the backlog from the page cache before the consumers start. It requires
+	// Options.DataDirs. A lead-in lasts at least until then.
+	ColdBacklog bool `json:"cold_backlog,omitempty"`
 
 	// Rate is the total records per second of all producers, or 0 for no limit.
 	Rate    int     `json:"rate,omitempty"`
@@ -65,6 +80,24 @@ type Workload struct {
 	Seconds float64 `json:"seconds,omitempty"` // the maximum time to produce
 	// WarmupSeconds is how long the same workload first runs on separate topics, unmeasured.
 	WarmupSeconds float64 `json:"warmup_seconds,omitempty"`
+	// LeadInSeconds is how long the clients run on the measured topics before Seconds starts, so
+	// that connecting is not measured. Only Result.Series includes it. In a run with Records or
+	// with faults, it becomes a warm-up.
+	LeadInSeconds float64 `json:"lead_in_seconds,omitempty"`
+	// BurstRecords is the number of records that a producer sends at a time. Without a rate,
+	// there is no pause between bursts.
+	BurstRecords int `json:"burst_records,omitempty"`
+}
+
+// Scaled returns the workload with its rate, its durations and its number of records multiplied by
+// a positive factor.
+func (w Workload) Scaled(factor float64) Workload {
+	scale := func(n float64) float64 { return max(math.Round(n*factor), min(n, 1)) } // 0 means no limit
+	w.Rate, w.Records = int(scale(float64(w.Rate))), int64(scale(float64(w.Records)))
+	for _, seconds := range []*float64{&w.Seconds, &w.WarmupSeconds, &w.LeadInSeconds, &w.BacklogSeconds} {
+		*seconds *= factor
+	}
+	return w
 }
 
 // SizeShare is a value size and its weight. Shares are relative to their sum.
@@ -83,7 +116,8 @@ func (w Workload) checked() (Workload, error) {
 		{"batch_bytes", float64(w.BatchBytes)}, {"linger_ms", float64(w.LingerMs)}, {"in_flight", float64(w.InFlight)}, {"producers", float64(w.Producers)},
 		{"transaction_records", float64(w.TransactionRecords)}, {"consumers", float64(w.Consumers)}, {"groups", float64(w.Groups)},
 		{"backlog_seconds", w.BacklogSeconds}, {"max_fetch_bytes", float64(w.MaxFetchBytes)}, {"rate", float64(w.Rate)}, {"records", float64(w.Records)},
-		{"seconds", w.Seconds}, {"warmup_seconds", w.WarmupSeconds},
+		{"seconds", w.Seconds}, {"warmup_seconds", w.WarmupSeconds}, {"lead_in_seconds", w.LeadInSeconds},
+		{"burst_records", float64(w.BurstRecords)}, {"fetch_wait_ms", float64(w.FetchWaitMs)}, {"request_timeout_ms", float64(w.RequestTimeoutMs)},
 	} {
 		if each.value < 0 {
 			return w, fmt.Errorf("%s %v: must not be negative", each.field, each.value)
@@ -169,11 +203,19 @@ func (w Workload) check() error {
 		return fmt.Errorf("key_skew %v: requires keys to be set", w.KeySkew)
 	case w.TransactionRecords > 0 && w.Acks != "all":
 		return fmt.Errorf("transaction_records %d: acks must be all", w.TransactionRecords)
-	case w.BacklogSeconds > 0 && (w.Read != readConcurrently || w.Seconds > 0 && w.BacklogSeconds >= w.Seconds):
+	case w.BacklogSeconds > 0 && (w.Read != readConcurrently || w.Seconds > 0 && w.BacklogSeconds >= w.LeadInSeconds+w.Seconds):
 		return fmt.Errorf("backlog_seconds %v: requires read \"beside\", and must be less than seconds", w.BacklogSeconds)
 	case w.Client == clientBatches && (w.Compression != "none" || w.Keys > 0 || w.RecordBytesMax > 0 || len(w.RecordSizes) > 0 || w.Groups > 0 ||
 		w.TransactionRecords > 0 || w.Read == readConcurrently || w.Rate > 0):
 		return fmt.Errorf(`client "batches" supports no compression, keys, several sizes, groups, transactions, rate or read "beside"`)
+	case w.Client == clientBatches && (w.ClientsPerTopic || w.LeadInSeconds > 0 || w.FetchWaitMs > 0 || w.RequestTimeoutMs > 0):
+		return fmt.Errorf(`client "batches" supports no clients_per_topic, lead_in_seconds, fetch_wait_ms or request_timeout_ms`)
+	case w.LeadInSeconds > 0 && w.Read == readAfter:
+		return fmt.Errorf(`lead_in_seconds %v: requires read "beside" or "no"`, w.LeadInSeconds)
+	case w.ColdBacklog && w.BacklogSeconds == 0:
+		return fmt.Errorf("cold_backlog: requires backlog_seconds")
+	case w.Text && w.Compressible > 0:
+		return fmt.Errorf("text: can't be combined with compressible")
 	case w.Acks == "0" && w.Client == clientBatches:
 		return fmt.Errorf(`client "batches" counts acknowledgements, so acks can't be 0`)
 	}

@@ -23,11 +23,15 @@ func Comparison(p compare.Page) reports.Measurement {
 			continue
 		}
 		sides := []Side{{g.Sides[0], g.Results[0]}, {g.Sides[1], g.Results[1]}}
-		m.Sections = append(m.Sections, reports.Section{
-			Name: displayName(g.Name), Words: []string{strings.Join(describeWorkload(g.Results[0][0].Workload), "; ") + "."}, Charts: charts(sides), Tables: tables(sides),
-		})
+		m.Sections = append(m.Sections, Section(displayName(g.Name), sides))
 	}
 	return m
+}
+
+// Section returns the description, charts and tables of one workload. Every side needs a result.
+func Section(name string, sides []Side) reports.Section {
+	workload := strings.Join(describeWorkload(sides[0].Results[0].Workload), "; ") + "."
+	return reports.Section{Name: name, Words: []string{workload}, Charts: charts(sides), Tables: tables(sides)}
 }
 
 func displayName(name string) string { return strings.ReplaceAll(name, "_", " ") }

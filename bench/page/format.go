@@ -67,9 +67,19 @@ func describeWorkload(w bench.Workload) []string {
 	if w.Seconds > 0 {
 		length = fmt.Sprintf("%g s", w.Seconds)
 	}
+	content := fmt.Sprintf("%.0f %% zeros", 100*w.Compressible)
+	if w.Text {
+		content = "JSON text"
+	}
+	if w.BurstRecords > 1 {
+		pace += fmt.Sprintf(" in bursts of %d", w.BurstRecords)
+	}
+	if w.LeadInSeconds > 0 {
+		length += fmt.Sprintf(" after a lead-in of %g s", w.LeadInSeconds)
+	}
 	lines := []string{
 		fmt.Sprintf("%s of %s, %s each", plural(w.Topics, "topic"), plural(int(w.Partitions), "partition"), replicas),
-		fmt.Sprintf("values of %s, %.0f %% zeros, compression %s, acks %s, %s", strings.TrimSpace(size), 100*w.Compressible, w.Compression, w.Acks, keys(w)),
+		fmt.Sprintf("values of %s, %s, compression %s, acks %s, %s", strings.TrimSpace(size), content, w.Compression, w.Acks, keys(w)),
 		fmt.Sprintf("%s, %s: %s, in batches of at most %s, linger %d ms", plural(w.Producers, "producer"), pace, length, formatBytes(int64(w.BatchBytes)), w.LingerMs),
 	}
 	if w.Client == "batches" {
@@ -81,6 +91,16 @@ func describeWorkload(w bench.Workload) []string {
 	if w.Read != "no" {
 		lines = append(lines, readers(w))
 	}
+	if w.ClientsPerTopic {
+		lines = append(lines, "each topic has its own producers and consumers")
+	}
+	if w.ColdBacklog {
+		lines = append(lines, "the backlog is evicted from the page cache")
+	}
+	if w.RequestTimeoutMs > 0 {
+		lines = append(lines, fmt.Sprintf("produce requests time out after %d ms", w.RequestTimeoutMs))
+	}
+	lines = append(lines, w.Notes...)
 	for _, key := range slices.Sorted(maps.Keys(w.TopicConfigs)) {
 		lines = append(lines, key+"="+w.TopicConfigs[key])
 	}
@@ -147,6 +167,9 @@ var bounds = map[string]string{
 // limits describes the bottleneck of each part of a run.
 func limits(r *bench.Result) []string {
 	var lines []string
+	if r.RateMissed {
+		lines = append(lines, fmt.Sprintf("The run missed its rate of %d records per second.", r.Workload.Rate))
+	}
 	for _, each := range parts(r) {
 		if each.Records > 0 {
 			lines = append(lines, fmt.Sprintf("%s: %s (cores %.0f %% busy, client %s s of CPU, brokers %s).", each.name, bounds[each.Bound], 100*each.Busy, number(each.Client), brokerCPU(each.Part)))
