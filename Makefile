@@ -319,6 +319,19 @@ kafka-tests-ci: bin/odradek ## run the selection of these tests in compat/kafka-
 bench-peer: bin/odradek ## compare with Kafka, in alternating runs: PEER=directory of its scripts, ROWS="produce_1KB_rf1 …" ROUNDS=3 WARMUP=30 KEEP=directory PUBLISH=file.md
 	@$(if $(ROWS),ROWS="$(ROWS)") $(if $(ROUNDS),ROUNDS=$(ROUNDS)) $(if $(KEEP),KEEP=$(KEEP)) $(if $(PUBLISH),PUBLISH=$(PUBLISH)) bench/turns ours=bin/odradek peer=$(PEER)/kafka-cluster
 
+bin/traffic: FORCE bin/go.work
+	@$(GO) build -o $@ ./bench/traffic
+
+# $(call TRAFFIC,VARIABLES) runs bench/traffic. Each variable sets the flag of the same name in lower case.
+TRAFFIC = bin/traffic $(foreach v,PROGRAM PEER PORT KEEP PUBLISH AGAIN $(1),$(if $($(v)),-$(shell tr A-Z a-z <<<$(v)) "$($(v))")) \
+  -command '$(strip make $@ $(foreach v,$(1),$(if $($(v)),$(v)="$($(v))")))'
+
+bench-traffic: bin/traffic $(if $(PROGRAM),,bin/odradek) ## compare everyday traffic and failover with Kafka: ROWS="keyed tls …" SIDES=odradek AGAIN=odradek BASELINE=binary SCALE=0.2 WARMUP=180 TRIES=3 KEEP=directory PUBLISH=file.md
+	@$(call TRAFFIC,ROWS SIDES SCALE WARMUP TRIES) -baseline "$(BASELINE)" compare
+
+bench-soak: bin/traffic $(if $(PROGRAM),,bin/odradek) ## check that memory, goroutines, descriptors and latency stay level under mixed load: FOR=1h PUBLISH=file.md
+	@$(call TRAFFIC,FOR) soak
+
 bench-chaos: bin/odradek ## compare latency and interruptions under faults with Kafka (40 minutes): PEER=directory, ROWS="chaos_leader-kill_rf3 …" ROUNDS=3 PUBLISH=file.md
 	@COMMAND="make bench-chaos" ROWS="$(or $(ROWS),chaos_leader-kill_rf3 chaos_rolling-restart_rf3 chaos_reassignment_rf3 chaos_slow-disk_rf3 chaos_rebalance_rf3)" ROUNDS=$(or $(ROUNDS),3) \
 	  $(if $(KEEP),KEEP=$(KEEP)) $(if $(PUBLISH),PUBLISH=$(PUBLISH)) bench/turns ours=bin/odradek peer=$(PEER)/kafka-cluster

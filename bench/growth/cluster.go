@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/bench/internal/jit"
 )
 
 // cluster holds the broker processes of one side (odradek or Kafka), and a client for them. Node
@@ -24,8 +26,7 @@ type cluster struct {
 	kafkaHeap string
 	pids      map[int]int           // of the running nodes
 	exited    map[int]chan struct{} // closed when the process of an odradek node has exited
-	// compilers has the CPU time of Kafka's JIT compiler threads, by PID and thread.
-	compilers map[int]map[string]time.Duration
+	compilers jit.Compilers
 	client    *kgo.Client
 	warm      bool // the processes have had a full warm-up since they started
 }
@@ -39,7 +40,7 @@ func (r *run) startCluster(nodes int, settings ...string) {
 	r.discardCluster()
 	r.cluster = &cluster{
 		nodes: nodes, kafkaHeap: "1g",
-		pids: map[int]int{}, exited: map[int]chan struct{}{}, compilers: map[int]map[string]time.Duration{},
+		pids: map[int]int{}, exited: map[int]chan struct{}{}, compilers: jit.Compilers{},
 	}
 	if nodes > 1 {
 		r.kafkaHeap = "2g"

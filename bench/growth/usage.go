@@ -23,32 +23,10 @@ func (r *run) cpu() (total time.Duration) {
 		}
 		total += time.Duration(t.Nano())
 		if r.isKafka() {
-			total -= r.compilerCPU(pid)
+			// The JIT compiler stays busy for minutes after a start, longer than any warm-up here,
+			// but costs a long-running broker almost nothing.
+			total -= r.compilers.CPU(pid)
 		}
-	}
-	return total
-}
-
-// compilerCPU returns the CPU time of a JVM's JIT compiler threads, which is excluded from Kafka's
-// figures. These threads stay busy for minutes after a start, longer than any warm-up here, but
-// cost a long-running broker almost nothing.
-func (r *run) compilerCPU(pid int) (total time.Duration) {
-	if r.compilers[pid] == nil {
-		r.compilers[pid] = map[string]time.Duration{}
-	}
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // The pattern is valid.
-	for _, thread := range threads {
-		// A thread that has exited keeps its last reading.
-		if name, _ := os.ReadFile(thread + "/comm"); strings.Contains(string(name), "CompilerThre") {
-			var used time.Duration
-			stat, _ := os.ReadFile(thread + "/schedstat")
-			if _, err := fmt.Sscan(string(stat), &used); err == nil {
-				r.compilers[pid][thread] = used
-			}
-		}
-	}
-	for _, used := range r.compilers[pid] {
-		total += used
 	}
 	return total
 }
