@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,6 +26,8 @@ type benchOptions struct {
 	replicas       int16
 	rate           int
 	seconds        float64
+	scale          float64
+	dataDirs       []string
 	pids           []int
 	json, hgrm     string
 	report         string
@@ -41,6 +44,7 @@ func Command() *cobra.Command {
 		Short: "Write records to a cluster, read them back, and report rates, latencies and the brokers' CPU, memory and I/O",
 		Example: "  odradek bench --bootstrap-server 127.0.0.1:9092 --records 200000 --record-size 1000\n" +
 			"  odradek bench --workload latency-1KB --rate 5000 --json result.json --hgrm latency\n" +
+			"  odradek bench --workload 1-topic-16-partitions-1kb.yaml --scale 0.1 --replication-factor 3\n" +
 			"  odradek bench --bootstrap-server 127.0.0.1:19092 --replication-factor 3 --pid 4711,4712,4713\n" +
 			"  odradek bench --bootstrap-server 127.0.0.1:19092 --faults leader-kill --control 'odradek cluster node --dir /tmp/c' --report kill.html",
 		Args: cobra.NoArgs,
@@ -49,6 +53,7 @@ func Command() *cobra.Command {
 	o.workloadFlags(command)
 	flags := command.Flags()
 	flags.IntSliceVar(&o.pids, "pid", nil, "process IDs of brokers on this machine, to measure their CPU, memory and I/O")
+	flags.StringSliceVar(&o.dataDirs, "data-dir", nil, "data directories of brokers on this machine, to evict a workload's cold backlog from the page cache")
 	flags.StringVar(&o.hgrm, "hgrm", "", "write latency distributions in HdrHistogram's text format to files with this name prefix")
 	flags.StringVar(&o.faults, "faults", "", "faults to apply during the run: a JSON file, or one of "+strings.Join(bench.Troubles(), ", "))
 	flags.StringVar(&o.control, "control", "", "command that controls the nodes for --faults; it is run as COMMAND status | start N | disk N JSON, for example odradek cluster node --dir DIR")
@@ -78,7 +83,7 @@ func Command() *cobra.Command {
 		progress := newBenchProgress(command.ErrOrStderr())
 		result, err := w.Run(command.Context(), bench.Options{
 			BootstrapServers: cluster.Servers, ClientOptions: cluster.Options(), Dial: cluster.Dial, DialAuthenticated: cluster.DialAuthenticated,
-			PIDs: o.pids, Progress: progress.update, Trouble: faults, Control: bench.Control(o.control),
+			PIDs: o.pids, DataDirs: o.dataDirs, Progress: progress.update, Trouble: faults, Control: bench.Control(o.control),
 		})
 		progress.clear()
 		if err != nil {
@@ -93,7 +98,8 @@ func Command() *cobra.Command {
 
 func (o *benchOptions) workloadFlags(command *cobra.Command) {
 	flags := command.Flags()
-	flags.StringVar(&o.workload, "workload", "default", "workload: a JSON file, or one of "+strings.Join(bench.Presets(), ", "))
+	flags.StringVar(&o.workload, "workload", "default", "workload: a JSON file, a .yaml file of the OpenMessaging Benchmark, or one of "+strings.Join(bench.Presets(), ", "))
+	flags.Float64Var(&o.scale, "scale", 1, "multiply the workload's rate, durations and number of records by this factor, before other flags override them")
 	flags.Int64Var(&o.records, "records", 0, "number of records to write; overrides the workload's records or seconds")
 	flags.IntVar(&o.recordBytes, "record-size", 0, "size of each record's value in bytes; overrides the workload")
 	flags.Int32Var(&o.partitions, "partitions", 0, "partitions per topic; overrides the workload")
@@ -131,12 +137,22 @@ func (o *benchOptions) loadFaults() (bench.Trouble, error) {
 	return t, err
 }
 
+// scaleMax keeps scaled durations far from overflowing.
+const scaleMax = 1000
+
 // effectiveWorkload returns the workload with the flags' overrides applied.
 func (o *benchOptions) effectiveWorkload(command *cobra.Command) (bench.Workload, error) {
 	w, err := o.loadWorkload()
 	if err != nil {
 		return w, err
 	}
+	if !(o.scale > 0 && o.scale <= scaleMax) {
+		return w, fmt.Errorf("--scale must be above 0 and at most %d, got %v", scaleMax, o.scale)
+	}
+	for _, note := range w.Notes {
+		fmt.Fprintln(command.ErrOrStderr(), "warning:", note)
+	}
+	w = w.Scaled(o.scale)
 	changed := command.Flags().Changed
 	if changed("records") {
 		w.Records, w.Seconds = o.records, 0
@@ -166,6 +182,9 @@ func (o *benchOptions) loadWorkload() (bench.Workload, error) {
 	}
 	if err != nil {
 		return bench.Workload{}, err
+	}
+	if extension := strings.ToLower(filepath.Ext(o.workload)); (extension == ".yaml" || extension == ".yml") && !json.Valid(text) {
+		return parseOpenMessaging(o.workload, text)
 	}
 	w, err := bench.ParseWorkload(text)
 	if err != nil {
