@@ -25,7 +25,7 @@ func (r *run) cpu() (total time.Duration) {
 		if r.isKafka() {
 			// The JIT compiler stays busy for minutes after a start, longer than any warm-up here,
 			// but costs a long-running broker almost nothing.
-			total -= r.compilers.CPU(pid)
+			total -= r.compilers.Read(pid).CPU
 		}
 	}
 	return total

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -29,6 +28,9 @@ const (
 	// compilerShareMax is the JIT compiler's share of the brokers' CPU time up to which their CPU
 	// use counts as settled. A constant total proves nothing: the compiler stays busy for minutes.
 	compilerShareMax = 0.1
+	// compilerWaitMax limits trial.CompilerWait. On a saturated machine, a compiler with much work
+	// left gets only a small share of the CPU.
+	compilerWaitMax = 0.25
 	// latencyMsMax is the limit for the end-to-end p99 in the search for the highest rate.
 	latencyMsMax = 100
 	// searchPrecision is the ratio of a failed to a sustained rate at which the search stops.
@@ -59,9 +61,14 @@ type trial struct {
 	*bench.Result
 	// CompilerShare is the JIT compiler's share of the brokers' CPU time, from 0 to 1.
 	CompilerShare float64 `json:"compiler_share"`
+	// CompilerWait is the mean number of compiler threads per node that waited for a core.
+	CompilerWait float64 `json:"compiler_wait"`
 }
 
-func (t trial) settled() bool   { return t.CompilerShare <= compilerShareMax }
+func (t trial) settled() bool {
+	return t.CompilerShare <= compilerShareMax && t.CompilerWait <= compilerWaitMax
+}
+
 func (t trial) sustained() bool { return !t.RateMissed && t.EndToEndMs.P99 < latencyMsMax }
 func (t trial) cores() float64  { return t.Produce.Broker.CPUSeconds / t.Produce.Seconds }
 
@@ -151,11 +158,13 @@ func (o *options) runTrial(ctx context.Context, c *cluster, w bench.Workload) (t
 	// Read the compiler's time only when the measurement starts and ends, because it costs a
 	// system call for each of Kafka's threads.
 	compilers := jit.Compilers{}
-	var readings []time.Duration
+	var readings []jit.Times
 	read := func() {
-		var total time.Duration
+		var total jit.Times
 		for _, pid := range target.PIDs {
-			total += compilers.CPU(pid)
+			times := compilers.Read(pid)
+			total.CPU += times.CPU
+			total.Waiting += times.Waiting
 		}
 		readings = append(readings, total)
 	}
@@ -170,8 +179,10 @@ func (o *options) runTrial(ctx context.Context, c *cluster, w bench.Workload) (t
 	if read(); len(readings) < 2 || t.Produce.Seconds == 0 || t.Produce.Broker.CPUSeconds == 0 {
 		return t, fmt.Errorf("nothing was measured in the %g seconds after the lead-in", w.Seconds)
 	}
-	t.CompilerShare = (readings[1] - readings[0]).Seconds() / t.Produce.Broker.CPUSeconds
-	fmt.Printf("  rate=%d rate_missed=%t cores=%.3f p99_ms=%.1f compiler_share=%.2f\n", w.Rate, t.RateMissed, t.cores(), t.latency().P99, t.CompilerShare)
+	t.CompilerShare = (readings[1].CPU - readings[0].CPU).Seconds() / t.Produce.Broker.CPUSeconds
+	t.CompilerWait = (readings[1].Waiting - readings[0].Waiting).Seconds() / w.Seconds / float64(len(target.PIDs))
+	fmt.Printf("  rate=%d rate_missed=%t cores=%.3f p99_ms=%.1f compiler_share=%.2f settled=%t\n",
+		w.Rate, t.RateMissed, t.cores(), t.latency().P99, t.CompilerShare, t.settled())
 	return t, nil
 }
 

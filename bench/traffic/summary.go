@@ -38,7 +38,7 @@ func (all results) summary() reports.Measurement {
 		Words: []string{
 			"Each row is the preset traffic-ROW of odradek bench; tls is 50-producers with TLS between clients and brokers. CPU is the sum of the three brokers. " +
 				"Latency counts from when a record was due until a consumer has it, and includes a linger of 5 ms. In the backlog row, it ends at the acknowledgement.",
-			fmt.Sprintf("Kafka's CPU use counts as settled if its JIT compiler takes at most %.0f %% of it. After a warm-up, a row is repeated a few times to reach that.", 100*compilerShareMax),
+			fmt.Sprintf("Kafka's CPU use counts as settled if its JIT compiler takes at most %.0f %% of it, and rarely waits for a core. After a warm-up, a row is repeated a few times to reach that.", 100*compilerShareMax),
 		},
 		Tables: all.table(fixedRows, fixedCells, "records/s", "CPU, cores", "CPU per record, µs", "p50, ms", "p99, ms", "p99.9, ms"),
 	}, {
@@ -101,7 +101,7 @@ func (t trial) caveats() (all []string) {
 		all = append(all, fmt.Sprintf("missed the rate: %.0f records/s", t.Produce.PerSecond()))
 	}
 	if !t.settled() {
-		all = append(all, fmt.Sprintf("not settled: %.0f %% of the CPU is the JIT compiler's", 100*t.CompilerShare))
+		all = append(all, fmt.Sprintf("not settled: the JIT compiler was busy, with %.0f %% of the CPU", 100*t.CompilerShare))
 	}
 	if t.Workload.Name == retentionRow && t.Expired == 0 {
 		all = append(all, "retention deleted nothing")
@@ -129,8 +129,8 @@ func faultCells(trials []trial) []string {
 	t := trials[0]
 	before, during, remarks := t.Phases[0], t.Phases[1], t.caveats()
 	gapMs := max(during.WriteGapMs, t.Phases[2].WriteGapMs)
-	if gapMs >= 1000*during.Seconds {
-		remarks = append(remarks, "writes resumed only after the node had returned")
+	if gapMs/1000 >= 0.95*during.Seconds {
+		remarks = append(remarks, "writes resumed only around the node's return")
 	}
 	return []string{number(gapMs), number(before.WriteGapMs), number(during.Seconds), strings.Join(remarks, "; ")}
 }
