@@ -131,7 +131,7 @@ func (x *index) diagnoseMissing(f *flow, it *item, r *stored, attempt *send) (cl
 	if s := attempt; s != nil {
 		switch first := s.firstOfProcess(); {
 		case s.lost():
-			return s.Client, fmt.Sprintf("%s produced its output with %s, and the output was lost. %s", s.Client, formatAcks(s.Acks), x.advise(s.Client, requireAllAcks)), nil
+			return s.Client, fmt.Sprintf("%s produced its output with %s, and the output was lost. %s", s.Client, formatAcks(s.Acks), x.adviseOnLoss(s)), nil
 		case s.stored != nil:
 			return s.Client, "Its output is in a transaction that was never committed, and the input was not processed again. " +
 				"Commit offsets only in the transaction, and return to the committed offset after an abort.", nil

@@ -69,6 +69,11 @@ func runPipelineCases(t *testing.T, pipelines []chaos.Pipeline, backlogs bool, c
 
 func TestLoss(t *testing.T) {
 	runCases(t, "", []checkCase{
+		{"the client reuses a sequence number", AcknowledgedLost, `with sequence number 3, which it also used for key "a"`, func(r *run) {
+			sequence := func(a *attempt) { a.ProducerID, a.BaseSequence, a.BaseOffset = 7, 3, 0 }
+			r.produce("app-1", orders0, "a", sequence)
+			r.produce("app-1", orders0, "b", sequence, gone)
+		}},
 		{"acks=1 and the offset is reused", AcknowledgedLost, `key "a" to app-1 as orders/0@0 with acks=1, and it is no longer in the log (the first of 2`, func(r *run) {
 			r.produce("app-1", orders0, "a", acks1, gone)
 			r.produce("app-1", orders0, "b", acks1, gone)

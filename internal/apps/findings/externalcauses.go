@@ -95,7 +95,7 @@ func (x *index) diagnoseLostSend(f *flow, it *item, client string, from, to time
 	}
 	s := lost[max(0, slices.IndexFunc(lost, func(s *send) bool { return bytes.Contains(s.content.value, []byte(it.id)) }))]
 	return likelyCause + fmt.Sprintf("at %s, %s produced a record to %s with %s, which was lost (see %s). %s",
-		formatTime(s.Sent), client, s.partition, formatAcks(s.Acks), AcknowledgedLost, x.advise(client, requireAllAcks))
+		formatTime(s.Sent), client, s.partition, formatAcks(s.Acks), AcknowledgedLost, x.adviseOnLoss(s))
 }
 
 // explainUnpublished describes an accepted HTTP request without an output, and diagnoses the cause.
@@ -137,7 +137,7 @@ func (x *index) diagnoseUnpublished(f *flow, it *item, call *traffic.Call, sends
 	lostSend := x.diagnoseLostSend(f, it, call.Instance, call.Sent, call.Answered)
 	switch process := x.processAt(call.Instance, call.Sent); {
 	case last != nil && last.lost():
-		return fmt.Sprintf("%s produced the record with %s, and it was lost. %s", last.Client, formatAcks(last.Acks), x.advise(last.Client, requireAllAcks)), nil
+		return fmt.Sprintf("%s produced the record with %s, and it was lost. %s", last.Client, formatAcks(last.Acks), x.adviseOnLoss(last)), nil
 	case lostSend != "":
 		return lostSend, nil
 	case process != nil && process.To > 0 && process.To < call.Answered+aftermath && beforeStop(x.log, process.To):

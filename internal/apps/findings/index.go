@@ -120,7 +120,7 @@ func newIndex(log *traffic.Log) *index {
 			p.linkFetches()
 		}
 		for _, s := range t.sends {
-			s.partition.damaged = s.partition.damaged || s.Acks == acksAll && s.lost()
+			s.partition.damaged = s.partition.damaged || s.Acks == acksAll && s.lost() && s.sequenceOwner() == nil
 		}
 	}
 	return x

@@ -16,7 +16,7 @@ func (x *index) checkLoss(t *topic) (found []traffic.Finding) {
 			continue
 		}
 		seen[s.content] = true
-		if s.partition.damaged {
+		if s.partition.damaged && s.sequenceOwner() == nil {
 			byCluster = append(byCluster, s)
 		} else {
 			byProgram = append(byProgram, s)
@@ -26,7 +26,7 @@ func (x *index) checkLoss(t *topic) (found []traffic.Finding) {
 		s := byProgram[0]
 		found = append(found, traffic.Finding{
 			Kind: AcknowledgedLost, At: s.Sent, Client: s.Client, Count: len(byProgram), Text: describeLoss(s),
-			Advice: x.advise(s.Client, requireAllAcks), Story: x.briefStory(s.attempts(), nil),
+			Advice: x.adviseOnLoss(s), Story: x.briefStory(s.attempts(), nil),
 		})
 	}
 	if len(byCluster) > 0 {
@@ -48,7 +48,33 @@ func (s *send) lostPermanently() bool {
 	return s.lost() && s.retry == nil && (c.deliberate || len(c.stored) == 0 && !slices.ContainsFunc(c.sends, (*send).removed))
 }
 
+// sequenceOwner returns the attempt of another record that has the same producer and sequence number,
+// and is stored at the offset that the broker returned for s. Otherwise it returns nil. Every broker
+// takes such a batch for a retry, and acknowledges it without storing it.
+func (s *send) sequenceOwner() *send {
+	if r := s.partition.at[s.offset]; r != nil && r.content != s.content {
+		for _, other := range r.content.sends {
+			if other.Produce != s.Produce && sameBatch(other.Produce, s.Produce) {
+				return other
+			}
+		}
+	}
+	return nil
+}
+
+// adviseOnLoss returns the remedy for an attempt that was accepted and is lost.
+func (x *index) adviseOnLoss(s *send) string {
+	if s.sequenceOwner() != nil {
+		return "The client library gave different batches the same sequence number. Upgrade it, or wait for each send before the next."
+	}
+	return x.advise(s.Client, requireAllAcks)
+}
+
 func describeLoss(s *send) string {
+	if owner := s.sequenceOwner(); owner != nil {
+		return fmt.Sprintf("%s sent %s to %s with sequence number %d, which it also used for %s, so %s acknowledged it as a duplicate and did not store it",
+			s.Client, s.content, s.partition, s.BaseSequence, owner.content, s.Broker)
+	}
 	if s.Acks == 0 {
 		return fmt.Sprintf("%s sent %s to %s with acks=0, and it is not in the log", s.Client, s.content, s.partition)
 	}
