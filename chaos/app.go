@@ -25,6 +25,7 @@ type App struct {
 	Inputs        []Input        `json:"inputs,omitempty"`
 	Kills         []Kill         `json:"kills,omitempty"`
 	NetworkFaults []NetworkFault `json:"network_faults,omitempty"`
+	AimedFaults   []AimedFault   `json:"aimed_faults,omitempty"`
 	// Peers names the machines other than brokers and instances that a network fault may select, such
 	// as a database. A services file defines them.
 	Peers []string `json:"peers,omitempty"`
@@ -172,6 +173,11 @@ func (a *App) check(c *Cluster, phases Phases) error {
 		}
 		if k.Graceful && k.PowerLoss {
 			return fmt.Errorf("kills[%d]: graceful and power_loss cannot be combined", i)
+		}
+	}
+	for i, f := range a.AimedFaults {
+		if err := f.check(); err != nil {
+			return fmt.Errorf("aimed_faults[%d]: %w", i, err)
 		}
 	}
 	for i, f := range a.NetworkFaults {

@@ -32,6 +32,18 @@ func testFindings(t *testing.T, simulate func(*testing.T, chaos.Plan) (*Result, 
 		plan.App.Kills = []chaos.Kill{{At: seconds(3.2), For: seconds(0.2), Instance: 2}, {At: seconds(3.75), For: seconds(0.2), Instance: 2}}
 		return plan
 	}
+	aimed := func(plan chaos.Plan, moment chaos.Moment, kind chaos.AimedKind) chaos.Plan {
+		plan.App.Inputs = []chaos.Input{{Topic: "orders", Count: 3, Key: "key-{n}"}}
+		plan.App.AimedFaults = []chaos.AimedFault{{Moment: moment, Kind: kind, For: seconds(0.5)}}
+		return plan
+	}
+	t.Run("a fault of an idle program proves nothing", func(t *testing.T) {
+		plan := pipelinePlan(chaos.AtLeastOnce, "-acks=-1")
+		plan.Phases.Faults, plan.App.Kills = seconds(20), []chaos.Kill{{At: seconds(19), For: seconds(0.2), Instance: 2}}
+		if result, log := simulate(t, plan); result.Verdict != verdict.Unknown || !strings.HasSuffix(result.Line(), " hits=0") {
+			t.Errorf("got %s, want the verdict unknown and no hits\n%s", result.Line(), log)
+		}
+	})
 	const leader, follower = 1, 3 // of payments
 	for _, c := range []struct {
 		name  string
@@ -45,6 +57,12 @@ func testFindings(t *testing.T, simulate func(*testing.T, chaos.Plan) (*Result, 
 			[]string{findings.AcknowledgedLost, findings.PipelineMissing}, []string{"becomes the leader of payments/0", "truncates payments/0", "acks=all"}},
 		{"retries break exactly-once", pipelinePlan(chaos.ExactlyOnce, "-acks=-1", isolate(follower)),
 			[]string{findings.PipelineDuplicate}, []string{"app-2 retried a batch"}},
+		{"a lost commit breaks exactly-once", aimed(pipelinePlan(chaos.ExactlyOnce, "-acks=-1"), chaos.BeforeCommit, chaos.AimedKill),
+			[]string{findings.PipelineDuplicate}, []string{"process ends: killed"}},
+		{"a lost response causes a duplicate", aimed(pipelinePlan(chaos.AtLeastOnce, "-acks=-1"), chaos.WhileProducing, chaos.AimedLostResponses),
+			nil, []string{"warning: retry-duplicate"}},
+		{"a kill after an early commit skips a record", aimed(pipelinePlan(chaos.AtLeastOnce, "-commit-first"), chaos.AfterCommit, chaos.AimedKill),
+			[]string{findings.PipelineMissing}, []string{"before it had produced the output"}},
 		{"committing first skips a record", killed(pipelinePlan(chaos.AtLeastOnce, "-commit-first")),
 			[]string{findings.PipelineMissing}, []string{"before it had produced the output", "process ends: killed"}},
 	} {

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/aim"
 	"odradek/internal/apps/traffic"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 )
 
-// inputGrace is how long the input client keeps retrying after the plan's end.
-const inputGrace = time.Minute
+// inputGrace returns how long the input client keeps retrying after the plan's end.
+func (r *run) inputGrace() time.Duration { return aim.Extension(r.plan.App) + time.Minute }
 
 // addInput adds the machine of the client that produces the app's input records, if there are any.
 func (r *run) addInput() (err error) {
@@ -19,8 +20,8 @@ func (r *run) addInput() (err error) {
 	if len(app.Inputs) == 0 {
 		return nil
 	}
-	task := r.tasks.client(guest.RoleInput, traffic.InputClient, r.plan.Phases.End()+chaos.Duration(inputGrace))
-	task.Inputs, task.InputTopics, task.HealedNs = app.Inputs, app.Topics, int64(r.plan.Phases.FaultsEnd())
+	task := r.tasks.client(guest.RoleInput, traffic.InputClient, r.plan.Phases.End()+chaos.Duration(r.inputGrace()))
+	task.Inputs, task.InputTopics = app.Inputs, app.Topics
 	r.apps.input, err = r.add("10.0.1.249", task)
 	return err
 }
@@ -30,7 +31,7 @@ func (r *run) awaitInput() error {
 	if r.apps.input == nil {
 		return nil
 	}
-	deadline := clock.Time(r.plan.Phases.End()).Add(inputGrace + time.Second)
+	deadline := clock.Time(r.plan.Phases.End()).Add(r.inputGrace() + time.Second)
 	return r.runWhile(func(now clock.Time) bool { return r.apps.input.Running() && now < deadline })
 }
 

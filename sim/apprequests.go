@@ -21,10 +21,12 @@ const listenTime = 500 * time.Millisecond
 // A requestSender sends a series of HTTP requests, each once and without waiting for earlier responses.
 type requestSender struct {
 	external.Requests
-	run     *run
-	machine *host.Node
-	calls   []traffic.Call
-	pending int // requests without an outcome, whether sent or not
+	run      *run
+	machine  *host.Node
+	calls    []traffic.Call
+	from     clock.Time // when the instances are expected to listen
+	released int
+	pending  int // requests without an outcome, whether sent or not
 }
 
 func (r *run) addRequests(spec external.Requests) error {
@@ -33,11 +35,11 @@ func (r *run) addRequests(spec external.Requests) error {
 	return err
 }
 
-// start spreads the requests over the time until the faults end.
-func (s *requestSender) start() {
-	from := s.run.traffic.now() + listenTime
-	for i := range s.Templates.Len() {
-		s.run.simulation.At(clock.Time(s.Due(i, from, s.run.plan.Phases.FaultsEnd().D())), func() {
+// release sends the requests that are within a share of the inputs.
+func (s *requestSender) release(share float64) {
+	for ; s.Position(s.released) < share; s.released++ {
+		i := s.released
+		s.run.simulation.At(max(s.from, s.run.simulation.Now()), func() {
 			if err := s.send(i); err != nil {
 				s.run.fail(err)
 			}
@@ -110,9 +112,9 @@ func (s *requestSender) record(call traffic.Call) {
 	}
 }
 
-// awaitRequests continues the run until the app is launched, and every request has an outcome.
+// awaitRequests continues the run until every request has an outcome.
 func (r *run) awaitRequests() error {
 	return r.runWhile(func(clock.Time) bool {
-		return r.progress.topicsCreated && (!r.apps.launched || slices.ContainsFunc(r.apps.senders, func(s *requestSender) bool { return s.pending > 0 }))
+		return r.apps.launched && slices.ContainsFunc(r.apps.senders, func(s *requestSender) bool { return s.pending > 0 })
 	})
 }

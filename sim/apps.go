@@ -86,7 +86,7 @@ func (r *run) addApp() error {
 		}
 		names = append(names, spec.Name)
 	}
-	r.apps.traffic = newAppTraffic(&r.plan, names)
+	r.apps.traffic = &appTraffic{machines: names}
 	return r.addInput()
 }
 
@@ -151,27 +151,33 @@ func (r *run) scheduleKills() {
 	if r.plan.App == nil {
 		return
 	}
-	r.scheduleNetworkFaults()
-	for _, k := range r.plan.App.Kills {
-		in := r.apps.find(r.simulation.Node(k.Target()))
-		r.simulation.At(clock.Time(k.At), func() {
-			r.simulation.Note("kill", in.Name())
-			in.stopped = true
-			switch {
-			case k.Graceful:
-				r.terminate(in)
-			case k.PowerLoss && !in.finished:
-				in.PowerLoss()
-			default:
-				in.Crash()
-			}
-		})
-		r.simulation.At(clock.Time(k.End()), func() {
-			in.Crash()
-			in.stopped = false
-			r.startApp(in)
-		})
+	for _, f := range r.plan.App.NetworkFaults {
+		r.scheduleNetworkFault(f)
 	}
+	for _, k := range r.plan.App.Kills {
+		r.scheduleKill(k)
+	}
+}
+
+func (r *run) scheduleKill(k chaos.Kill) {
+	in := r.apps.find(r.simulation.Node(k.Target()))
+	r.simulation.At(clock.Time(k.At), func() {
+		r.simulation.Note("kill", in.Name())
+		in.stopped = true
+		switch {
+		case k.Graceful:
+			r.terminate(in)
+		case k.PowerLoss && !in.finished:
+			in.PowerLoss()
+		default:
+			in.Crash()
+		}
+	})
+	r.simulation.At(clock.Time(k.End()), func() {
+		in.Crash()
+		in.stopped = false
+		r.startApp(in)
+	})
 }
 
 // terminate sends SIGTERM to an instance that is running.
@@ -192,8 +198,9 @@ func (r *run) launchApp() {
 		r.startApp(in)
 	}
 	for _, s := range r.apps.senders {
-		s.start()
+		s.from = r.simulation.Now().Add(listenTime)
 	}
+	r.startDirector()
 }
 
 // startApp starts an instance once the app is launched, unless it is stopped, has finished, or is
@@ -213,7 +220,7 @@ func (r *run) appEnded(in *instance, exit host.Exit) {
 	}
 	action, text := in.supervisor.Decide(supervision.Exit{
 		Description: exit.String(), Code: int(exit.Code), Crashed: exit.Reason == host.Faulted, Requested: in.stopped || exit.Reason != host.Exited,
-		Healed: r.simulation.Now() >= clock.Time(r.plan.Phases.HealEnd()),
+		Healed: r.simulation.Now() >= clock.Time(r.apps.traffic.director.Phases().HealEnd()),
 	}, in.output)
 	switch action {
 	case supervision.Finish:
@@ -235,7 +242,7 @@ func (r *run) finishApp() error {
 		return nil
 	}
 	planned := clock.Time(r.plan.Phases.End())
-	if err := cmp.Or(r.awaitInput(), r.awaitRequests()); err != nil {
+	if err := cmp.Or(r.awaitDirector(), r.awaitInput(), r.awaitRequests()); err != nil {
 		return err
 	}
 	var nextPoll clock.Time
@@ -317,7 +324,7 @@ func (r *run) checkApp() {
 	for _, in := range r.apps.instances {
 		activity.Starts += in.Starts()
 	}
-	r.result.App = activity
+	r.result.App, activity.Hits = activity, findings.CountHits(r.result.Traffic)
 	if unavailable {
 		r.result.SkipRecords(&r.plan)
 		return
@@ -329,6 +336,10 @@ func (r *run) checkApp() {
 		return
 	}
 	r.result.CheckRecords(&r.plan)
+	// Assertions need no records, and a plan may have no faults on purpose, as after --shrink.
+	if len(r.result.Assertions) == 0 && r.plan.Branch == nil && len(r.plan.Schedule)+result.AppFaults(&r.plan) > 0 {
+		r.result.RequireHits()
+	}
 }
 
 // appSpinHint explains the usual causes of a spinning app.

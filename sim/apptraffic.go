@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"odradek/chaos"
+	"odradek/internal/apps/aim"
 	"odradek/internal/apps/traffic"
 	"odradek/sim/result"
 )
@@ -12,14 +12,10 @@ import (
 // appTraffic counts what an app's instances achieve, and knows their timeouts. Both come from their
 // requests, so it works with any client library and needs nothing from the program.
 type appTraffic struct {
-	plan               *chaos.Plan
 	machines           []string
 	observer           *traffic.Observer // set by newTrafficTap
+	director           *aim.Director     // likewise
 	total, afterFaults result.AppTraffic
-}
-
-func newAppTraffic(plan *chaos.Plan, machines []string) *appTraffic {
-	return &appTraffic{plan: plan, machines: machines}
 }
 
 // recoveryTime returns how long a correct app may be blocked after the last fault.
@@ -31,7 +27,7 @@ func (t *appTraffic) count(at time.Duration, client string, produced, fetched in
 	}
 	seen := result.AppTraffic{Produced: produced, Fetched: fetched}
 	t.total.Add(seen)
-	if at >= t.plan.Phases.FaultsEnd().D() {
+	if t.director.Healed(at) {
 		t.afterFaults.Add(seen)
 	}
 }

@@ -90,6 +90,11 @@ func (r *run) activeFaults(now chaos.Duration) []simstate.Fault {
 				})
 			}
 		}
+		for _, f := range r.traffic.observer.Log().AimedFaults() {
+			if now.D() < f.To {
+				active = append(active, simstate.Fault{Kind: "app-" + f.Kind, Since: chaos.Duration(f.From), Description: f.String(), Machines: f.Machines})
+			}
+		}
 		for _, f := range r.plan.App.NetworkFaults {
 			if f.At <= now && now < f.End() {
 				active = append(active, simstate.Fault{Kind: "app-" + string(f.Kind), Since: f.At, Description: f.String(), Machines: f.Machines(r.plan.App)})

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"odradek/chaos"
+	"odradek/internal/apps/aim"
 	"odradek/internal/apps/traffic"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
@@ -42,7 +43,7 @@ func newTrafficTap(r *run) *trafficTap {
 	}
 	t.observer = traffic.NewObserver(config)
 	if r.plan.App != nil {
-		r.apps.traffic.observer = t.observer
+		r.apps.traffic.observer, r.apps.traffic.director = t.observer, aim.NewDirector(&r.plan, t.observer)
 	}
 	return t
 }
@@ -60,6 +61,7 @@ func (t *trafficTap) sent(at clock.Time, from, to netsim.End, data []byte) {
 		key := [2]netsim.End{from, to}
 		if c := t.conns[key]; c == nil || c.Orphaned() { // a later process may reuse the port
 			t.conns[key] = t.observer.Connect(from.Host, to.Host)
+			t.conns[key].Link = appLink{t.run, from, to}
 		}
 		t.conns[key].ClientSent(at.Sub(0), data)
 	case t.isListener(from):

@@ -18,6 +18,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
+	"odradek/internal/apps/aim"
 	"odradek/internal/apps/external"
 	"odradek/internal/apps/findings"
 	"odradek/internal/apps/supervision"
@@ -64,6 +65,7 @@ type appRun struct {
 	onEvent      func(string)
 	watchdog     *watchdog
 	tap          *tap
+	pace         workload.Pace // of the inputs and requests
 	instances    []*instance
 	dependencies []*dependency
 	hasRegistry  bool     // the nodes serve a schema registry
@@ -228,7 +230,8 @@ func (a *appRun) addMachines() error {
 		program.Command = slices.Concat(a.launcher, program.Command)
 		a.instances = append(a.instances, &instance{
 			Instance: spec, run: a, address: address, logName: values.Dir + ".log", supervisor: supervision.Supervisor{Name: spec.Name},
-			command: func() *exec.Cmd { return program.command(spec.Service, values) },
+			aimedKills: make(chan chaos.Kill, len(a.plan.App.AimedFaults)),
+			command:    func() *exec.Cmd { return program.command(spec.Service, values) },
 		})
 	}
 	for _, spec := range a.external.Dependencies {
@@ -308,6 +311,7 @@ func (a *appRun) runInstances(ctx context.Context, runner *chaos.Runner) error {
 		a.started = a.tap.origin
 		phases, ctx := errgroup.WithContext(ctx)
 		phases.Go(func() error { return a.runFaults(ctx, runner) })
+		phases.Go(func() error { return a.direct(ctx) })
 		phases.Go(func() error { return a.produceInputs(ctx) })
 		for _, requests := range a.external.Requests {
 			phases.Go(func() error { return a.sendRequests(ctx, requests) })
@@ -369,7 +373,7 @@ func (a *appRun) playNetworkFault(ctx context.Context, f chaos.NetworkFault) {
 	a.cluster.links.endAppFault(f)
 }
 
-// produceInputs spreads the input records over the time until the faults end.
+// produceInputs produces the input records as the director releases them.
 func (a *appRun) produceInputs(ctx context.Context) error {
 	app, phases := a.plan.App, a.plan.Phases
 	if len(app.Inputs) == 0 {
@@ -377,9 +381,9 @@ func (a *appRun) produceInputs(ctx context.Context) error {
 	}
 	client := a.process(traffic.InputClient)
 	client.Dial = a.dialInput
-	limited, cancel := context.WithDeadline(ctx, a.started.Add(phases.End().D()+Patience))
+	limited, cancel := context.WithDeadline(ctx, a.started.Add(phases.End().D()+aim.Extension(app)+Patience))
 	defer cancel()
-	err := workload.ProduceInputs(limited, client, app.Inputs, app.Topics, a.started.Add(phases.FaultsEnd().D()))
+	err := workload.ProducePacedInputs(limited, client, app.Inputs, app.Topics, a.pace.Await)
 	if err != nil && ctx.Err() == nil && limited.Err() != nil {
 		a.inputErr = fmt.Errorf("the cluster did not accept all input records: %w", err)
 		return nil
@@ -393,7 +397,7 @@ const recoveryPoll = time.Second
 // awaitRecovery waits for the app to finish its work after the faults: until its pipelines are
 // complete, until it is idle with everything committed, or for as long as its own timeouts require.
 func (a *appRun) awaitRecovery(ctx context.Context) {
-	phases := a.plan.Phases
+	phases := a.tap.phases()
 	planned := max(phases.End().D(), a.tap.now()+phases.Read.D()) // the input may have been late
 	active := func(in *instance) bool { return !in.finished.Load() }
 	for announced := false; ctx.Err() == nil && slices.ContainsFunc(a.instances, active); pause.For(ctx, recoveryPoll) {
@@ -470,9 +474,8 @@ func (a *appRun) check() {
 	default:
 		r.Report.Unknown = append(r.Report.Unknown, "no instance connected to the cluster; its addresses are in $"+chaos.BootstrapVariables[0]+" and in {bootstrap}, and --port gives it a fixed one")
 	}
-	if len(r.Violations)+len(r.Report.Unknown) == 0 && !findings.FaultReached(log) {
-		r.Report.Unknown = append(r.Report.Unknown, "no fault reached the program; use another --seed or a longer --for")
-	}
+	r.App.Hits = findings.CountHits(log)
+	r.RequireHits()
 	if r.Verdict = r.Report.Verdict(); len(r.Violations) > 0 {
 		r.Verdict = verdict.Fail
 	}

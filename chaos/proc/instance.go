@@ -28,6 +28,8 @@ type instance struct {
 	logName string
 	command func() *exec.Cmd
 
+	aimedKills chan chaos.Kill // has capacity for all of the plan's
+
 	process  atomic.Pointer[tree] // nil while it is down
 	failures atomic.Int32         // exits with an error
 	finished atomic.Bool          // it is not restarted any more
@@ -54,9 +56,10 @@ func (in *instance) supervise(ctx, finish context.Context) error {
 		if finish.Err() != nil {
 			break
 		}
+		in.run.notify("fault " + k.String())
 		in.play(finish, k)
 	}
-	if err := in.keepRunning(finish); err != nil {
+	if err := in.playAimedKills(finish); err != nil {
 		return err
 	}
 	limit, cancel := context.WithTimeout(ctx, chaos.AppStopTime)
@@ -91,7 +94,6 @@ func (in *instance) keepRunning(ctx context.Context) error {
 func (in *instance) play(ctx context.Context, k chaos.Kill) {
 	restart, cancel := in.run.tap.at(ctx, k.End())
 	defer cancel()
-	in.run.notify("fault " + k.String())
 	if k.Graceful {
 		in.terminate(restart)
 	}
@@ -160,7 +162,7 @@ func (in *instance) onExit(requested bool) supervision.Action {
 	state := in.process.Load().command.ProcessState
 	exit := supervision.Exit{
 		Description: describeExit(state), Code: state.ExitCode(), Crashed: !state.Exited() && !requested, Requested: requested,
-		Healed: in.run.tap.now() >= in.run.plan.Phases.HealEnd().D(),
+		Healed: in.run.tap.now() >= in.run.tap.phases().HealEnd().D(),
 	}
 	in.reap(exit.Description)
 	action, text := in.supervisor.Decide(exit, lastOutput(in.logName, in.logStart))

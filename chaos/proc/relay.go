@@ -96,6 +96,9 @@ func (r *relay) serve(near net.Conn) {
 		return
 	}
 	c := &relayed{from: from, to: to, near: near, far: far}
+	if tapped != nil {
+		tapped.relayed = c
+	}
 	r.links.add(c)
 	defer r.links.remove(c)
 	if r.security != nil && from > r.links.nodes {
@@ -127,8 +130,8 @@ const (
 )
 
 // pump copies from src to dst, subject to the condition of the link between the two machines. It
-// calls sent with all data before it forwards it.
-func (r *relay) pump(from, to int, src, dst net.Conn, sent func([]byte)) {
+// calls sent with all data, and forwards it if that returns true.
+func (r *relay) pump(from, to int, src, dst net.Conn, sent func([]byte) bool) {
 	way, done := make(chan chunk, chunksInFlight), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -143,7 +146,9 @@ func (r *relay) pump(from, to int, src, dst net.Conn, sent func([]byte)) {
 			continue
 		}
 		p := chunk{data: bytes.Clone(read[:n])}
-		sent(p.data)
+		if !sent(p.data) {
+			continue
+		}
 		c, _ := r.links.on(from, to)
 		if at := time.Now().Add(r.links.sample(c.delay) + c.fixedDelay); at.After(due) {
 			due = at // preserves the order

@@ -9,12 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"odradek/chaos"
 	"odradek/internal/apps/external"
 	"odradek/internal/apps/traffic"
 )
 
-// sendRequests spreads HTTP requests over the time until the faults end, and over the running
+// sendRequests spreads HTTP requests, as the director releases them, over the running
 // instances of their service. It sends each once, without waiting for earlier responses.
 func (a *appRun) sendRequests(ctx context.Context, spec external.Requests) error {
 	// The transport uses no proxy, follows no redirect, and never repeats a request on a new connection.
@@ -28,7 +27,7 @@ func (a *appRun) sendRequests(ctx context.Context, spec external.Requests) error
 			o.Log().Sources = append(o.Log().Sources, spec.Source(calls))
 		})
 	}()
-	for i := 0; i < spec.Templates.Len() && a.sleepUntil(ctx, chaos.Duration(spec.Due(i, 0, a.plan.Phases.FaultsEnd().D()))); i++ {
+	for i := 0; i < spec.Templates.Len() && a.pace.Await(ctx, spec.Position(i)) > spec.Position(i); i++ {
 		machine, address := route()
 		request, call, err := spec.New(i, a.cluster.links.name(machine), address)
 		if err != nil {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/aim"
 	"odradek/internal/apps/traffic"
 	"odradek/internal/base/pause"
 	"odradek/sim/result"
@@ -23,6 +25,7 @@ type tap struct {
 	mu        sync.Mutex
 	origin    time.Time // constant once started is closed
 	observer  *traffic.Observer
+	director  *aim.Director
 	activity  result.AppActivity
 	connected bool // an instance has connected to a broker
 	closed    bool // the log has been handed over, so nothing may change it
@@ -42,11 +45,12 @@ func newTap(plan *chaos.Plan, sasl bool) *tap {
 			return
 		}
 		seen := result.AppTraffic{Produced: produced, Fetched: fetched}
-		if t.activity.Total.Add(seen); at >= plan.Phases.FaultsEnd().D() {
+		if t.activity.Total.Add(seen); t.director.Healed(at) {
 			t.activity.AfterFaults.Add(seen)
 		}
 	}
 	t.observer = traffic.NewObserver(config)
+	t.director = aim.NewDirector(plan, t.observer)
 	return t
 }
 
@@ -94,8 +98,8 @@ func (t *tap) at(ctx context.Context, at chaos.Duration) (context.Context, conte
 	return ctx, cancel
 }
 
-// with gives do exclusive access to the observer and the activity. Times never decrease from one
-// call to the next.
+// with gives do exclusive access to the observer, the director and the activity. Times never decrease
+// from one call to the next.
 func (t *tap) with(do func(o *traffic.Observer, now time.Duration)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,8 +118,11 @@ func (t *tap) close() *traffic.Log {
 
 // A tappedConn observes one connection. A nil tappedConn ignores its data.
 type tappedConn struct {
-	tap  *tap
-	conn *traffic.Conn
+	tap     *tap
+	conn    *traffic.Conn
+	relayed *relayed // set before the first data
+
+	dropsRequests, dropsResponses atomic.Bool
 }
 
 func (t *tap) connect(client, broker string) (c *tappedConn) {
@@ -124,21 +131,24 @@ func (t *tap) connect(client, broker string) (c *tappedConn) {
 			t.connected = true
 			t.start()
 		}
-		c = &tappedConn{t, o.Connect(client, broker)}
+		c = &tappedConn{tap: t, conn: o.Connect(client, broker)}
+		c.conn.Link = c
 	})
 	return c
 }
 
-func (c *tappedConn) request(data []byte) {
+func (c *tappedConn) request(data []byte) (forward bool) {
 	if c != nil {
 		c.tap.with(func(_ *traffic.Observer, now time.Duration) { c.conn.ClientSent(now, data) })
 	}
+	return c == nil || !c.dropsRequests.Load()
 }
 
-func (c *tappedConn) response(data []byte) {
+func (c *tappedConn) response(data []byte) (forward bool) {
 	if c != nil {
 		c.tap.with(func(_ *traffic.Observer, now time.Duration) { c.conn.BrokerSent(now, data) })
 	}
+	return c == nil || !c.dropsResponses.Load()
 }
 
 // followLeaders records the topics and leaders that the watch sees, until ctx is done.

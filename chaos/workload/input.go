@@ -24,6 +24,16 @@ import (
 // It retries until ctx is done, and returns nil when all records have been acknowledged. It does not
 // use p.History. topics must include the topics of all inputs.
 func ProduceInputs(ctx context.Context, p *Process, inputs []chaos.Input, topics []chaos.AppTopic, last time.Time) error {
+	start := time.Now()
+	length := float64(max(last.Sub(start), 0))
+	return ProducePacedInputs(ctx, p, inputs, topics, func(ctx context.Context, position float64) float64 {
+		pause.For(ctx, max(time.Duration(position*length)-time.Since(start), 0))
+		return float64(time.Since(start)+1) / max(length, 1)
+	})
+}
+
+// ProducePacedInputs is ProduceInputs at a pace that await sets, as [Pace.Await] does.
+func ProducePacedInputs(ctx context.Context, p *Process, inputs []chaos.Input, topics []chaos.AppTopic, await func(context.Context, float64) float64) error {
 	client, err := p.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(chaos.InputRecordsMax))
 	if err != nil {
@@ -36,25 +46,24 @@ func ProduceInputs(ctx context.Context, p *Process, inputs []chaos.Input, topics
 			client.Close()
 		}
 	}()
-	start := time.Now()
 	// Each partition has its own sender, so that an unavailable one does not hold up the others.
 	senders, sending := errgroup.WithContext(ctx)
 	for _, topic := range topics {
-		for _, queue := range scheduleInputs(inputs, topic, max(last.Sub(start), 0)) {
-			senders.Go(func() error { return sendInputs(sending, client, queue, start) })
+		for _, queue := range scheduleInputs(inputs, topic) {
+			senders.Go(func() error { return sendInputs(sending, client, queue, await) })
 		}
 	}
 	return senders.Wait()
 }
 
-// A scheduledRecord is an input record, and the time since the start at which it is due.
+// A scheduledRecord is an input record, and the share of its input that precedes it.
 type scheduledRecord struct {
-	due    time.Duration
-	record kgo.Record
+	position float64
+	record   kgo.Record
 }
 
-// scheduleInputs returns the records for each partition of a topic, in the order of their times.
-func scheduleInputs(inputs []chaos.Input, topic chaos.AppTopic, length time.Duration) [][]scheduledRecord {
+// scheduleInputs returns the records for each partition of a topic, in the order of their positions.
+func scheduleInputs(inputs []chaos.Input, topic chaos.AppTopic) [][]scheduledRecord {
 	queues := make([][]scheduledRecord, topic.Partitions)
 	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(topic.Name)
 	for _, input := range inputs {
@@ -70,12 +79,12 @@ func scheduleInputs(inputs []chaos.Input, topic chaos.AppTopic, length time.Dura
 			for _, name := range slices.Sorted(maps.Keys(headers)) {
 				record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: []byte(headers[name])})
 			}
-			due := length * time.Duration(i) / time.Duration(input.Len())
-			queues[record.Partition] = append(queues[record.Partition], scheduledRecord{due, record})
+			position := float64(i) / float64(input.Len())
+			queues[record.Partition] = append(queues[record.Partition], scheduledRecord{position, record})
 		}
 	}
 	for _, queue := range queues {
-		slices.SortStableFunc(queue, func(a, b scheduledRecord) int { return cmp.Compare(a.due, b.due) })
+		slices.SortStableFunc(queue, func(a, b scheduledRecord) int { return cmp.Compare(a.position, b.position) })
 	}
 	return queues
 }
@@ -83,19 +92,19 @@ func scheduleInputs(inputs []chaos.Input, topic chaos.AppTopic, length time.Dura
 // sendInputs produces the records of one partition. The client retries most errors itself. It gives
 // up only on records that were not written, and then also on all later records of the partition, so
 // sending those again keeps the order and duplicates nothing.
-func sendInputs(ctx context.Context, client *kgo.Client, queue []scheduledRecord, start time.Time) error {
+func sendInputs(ctx context.Context, client *kgo.Client, queue []scheduledRecord, await func(context.Context, float64) float64) error {
 	var failure error
 	for len(queue) > 0 {
-		wait := time.Until(start.Add(queue[0].due))
 		if failure != nil {
-			wait = retryBackoffMax
+			pause.For(ctx, retryBackoffMax)
 		}
-		if !pause.For(ctx, max(wait, 0)) || ctx.Err() != nil {
+		share := await(ctx, queue[0].position)
+		if ctx.Err() != nil {
 			first := queue[0].record
 			return fmt.Errorf("%d input records for %s-%d were not acknowledged: %w", len(queue), first.Topic, first.Partition, cmp.Or(failure, ctx.Err()))
 		}
 		var records []*kgo.Record
-		for elapsed := time.Since(start); len(records) == 0 || len(records) < len(queue) && queue[len(records)].due <= elapsed; {
+		for len(records) == 0 || len(records) < len(queue) && queue[len(records)].position < share {
 			record := queue[len(records)].record
 			records = append(records, &record)
 		}

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"time"
 
 	"odradek/broker/controller"
@@ -78,7 +79,7 @@ func run(task guest.Task, world env.Env) error {
 	case guest.RoleProducer:
 		return workload.Produce(ctx, process, *task.Producer, task.Seed)
 	case guest.RoleInput:
-		return markTimeout(ctx, workload.ProduceInputs(ctx, process, task.Inputs, task.InputTopics, start.Add(time.Duration(task.HealedNs))))
+		return markTimeout(ctx, workload.ProducePacedInputs(ctx, process, task.Inputs, task.InputTopics, readPace(os.Stdin).Await))
 	case guest.RoleConsumer:
 		return workload.Consume(ctx, process, *task.Consumer, task.Cluster)
 	case guest.RoleDeleter:
@@ -142,6 +143,21 @@ func notifyOnLine(from io.Reader) <-chan struct{} {
 		}
 	}()
 	return told
+}
+
+// readPace returns a pace that follows the shares that the simulator writes, one per line.
+func readPace(from io.Reader) *workload.Pace {
+	pace := new(workload.Pace)
+	go func() {
+		for text := bufio.NewScanner(from); text.Scan(); {
+			share, err := strconv.ParseFloat(text.Text(), 64)
+			if err != nil {
+				exit(err)
+			}
+			pace.Release(share)
+		}
+	}()
+	return pace
 }
 
 // markTimeout wraps err in errNoProgress if ctx has expired. The simulator treats a timeout as a

@@ -65,6 +65,11 @@ func TestChaosPassesCorrectServices(t *testing.T) {
 			{At: 2 * appSecond, For: appSecond, Service: "prices", Instance: 1, Graceful: true},
 		},
 		NetworkFaults: []chaos.NetworkFault{{At: 2 * appSecond, For: appSecond, Kind: chaos.NetworkPartition, Instance: "billing-1", Peer: "prices"}},
+		// These wait for the program, so the run has hits however slow the machine is.
+		AimedFaults: []chaos.AimedFault{
+			{Moment: chaos.WhileProducing, Kind: chaos.AimedLostResponses, For: appSecond / 2},
+			{Moment: chaos.BeforeCommit, Kind: chaos.AimedKill, For: appSecond / 2},
+		},
 	}, chaos.Fault{At: 3 * appSecond, Kind: chaos.Reset, Target: chaos.Node(1), Params: chaos.Params{Clients: true}})
 	source, err := filepath.Abs("testdata/copier")
 	testutil.Must(t, err)
@@ -104,6 +109,7 @@ func TestChaosFollowsRequestsIntoSinks(t *testing.T) {
 			"REGISTRY": "http://shop:secret@schema-registry:8081",
 		}}},
 		NetworkFaults: []chaos.NetworkFault{{At: appSecond, For: appSecond, Kind: chaos.NetworkDelay, Delay: appSecond / 100, Instance: "shop-1", Peer: chaos.PeerAll}},
+		AimedFaults:   []chaos.AimedFault{{Moment: chaos.WhileProducing, Kind: chaos.AimedLostRequests, For: appSecond / 2}},
 	})
 	source, err := filepath.Abs("testdata/shop")
 	testutil.Must(t, err)
@@ -134,7 +140,7 @@ func TestChaosFindsDuplicateOfACommand(t *testing.T) {
 	// The plan has no faults, so a correct program proves nothing.
 	r = odradek(t, "", "chaos", "--plan", plan, "--dir", t.TempDir(), "--app", "--instances", "1", "--app-input", "orders:5",
 		"--expect", "orders:payments:exactly-once", "--", program, "-count", "5")
-	wantOutput(t, r, 3, "judged 5 of 5 inputs", "no fault reached the program", "verdict=unknown")
+	wantOutput(t, r, 3, "judged 5 of 5 inputs", "no fault reached the program", "verdict=unknown", "hits=0")
 }
 
 func TestChaosQuotesACommandThatCannotStart(t *testing.T) {

@@ -119,8 +119,8 @@ type Task struct {
 	Instances int      `json:"instances,omitempty"`
 	AppArgs   []string `json:"app_args,omitempty"`
 	HealedNs  int64    `json:"healed_ns,omitempty"`
-	// Inputs and InputTopics are for RoleInput, which spreads the records over the time until
-	// HealedNs.
+	// Inputs and InputTopics are for RoleInput, which reads from its standard input what share of
+	// the records it may send.
 	Inputs      []chaos.Input    `json:"inputs,omitempty"`
 	InputTopics []chaos.AppTopic `json:"input_topics,omitempty"`
 }

@@ -44,6 +44,7 @@ type Conn struct {
 	unread    int
 	eof       bool // the peer will send no more
 	readShut  bool
+	dropsData bool // a fault discards the data that arrives
 	closed    bool // closed by its own process
 	owed      int  // bytes that were read, but not yet returned to the peer as credit
 	owedEvent *clock.Event

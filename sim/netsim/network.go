@@ -142,11 +142,35 @@ func (n *Network) Connected(a, b End) bool {
 }
 
 // Open reports whether end a of a connection can still receive data from end b.
-func (n *Network) Open(a, b End) bool {
-	host := n.byName[a.Host]
-	return host != nil && slices.ContainsFunc(host.conns, func(c *Conn) bool {
-		return c.phase != dead && !c.closed && c.local.Port() == a.Port && c.remote.Port() == b.Port
-	})
+func (n *Network) Open(a, b End) bool { return n.openConn(a, b) != nil }
+
+// openConn returns end a of a connection, or nil if that is not open.
+func (n *Network) openConn(a, b End) *Conn {
+	if host := n.byName[a.Host]; host != nil {
+		for _, c := range host.conns {
+			if c.phase != dead && !c.closed && c.local.Port() == a.Port && c.remote.Port() == b.Port && (c.peer == nil || c.peer.host == n.byName[b.Host]) {
+				return c
+			}
+		}
+	}
+	return nil
+}
+
+// DropData discards all further data in one direction of a connection, like a proxy that has stopped
+// forwarding it.
+func (n *Network) DropData(from, to End) {
+	if c := n.openConn(to, from); c != nil {
+		c.dropsData = true
+	}
+}
+
+// ResetConn resets one connection at both ends.
+func (n *Network) ResetConn(a, b End) {
+	for _, c := range []*Conn{n.openConn(a, b), n.openConn(b, a)} {
+		if c != nil {
+			c.fail(ErrReset)
+		}
+	}
 }
 
 // Delivered returns how many bytes have arrived at hosts.

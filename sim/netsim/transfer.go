@@ -133,7 +133,7 @@ func (c *Conn) receive(s segment) {
 		switch {
 		case c.phase == dead || c.closed:
 			c.replyWithReset()
-		case c.readShut:
+		case c.readShut || c.dropsData:
 			c.owe(len(s.data))
 		default:
 			c.inbox = append(c.inbox, s.data)

@@ -79,6 +79,7 @@ func describeApp(plan *chaos.Plan, result *sim.Result) []reports.Fact {
 		{Name: "Extreme settings", Words: plan.DescribeExtremes()},
 		{Name: "Faults", Words: []string{
 			fmt.Sprintf("instances: %s, %s", count(len(app.Kills), "restart"), count(len(app.NetworkFaults), "network fault")),
+			"aimed at requests: " + count(len(result.Traffic.AimedFaults()), "fault"),
 			"cluster: " + describeSchedule(plan.Schedule),
 		}},
 		{Name: "Time", Words: []string{fmt.Sprintf(

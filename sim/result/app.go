@@ -15,6 +15,7 @@ import (
 type AppActivity struct {
 	Starts      int // processes of all instances
 	ErrorExits  int // exits with an error after which the instance was restarted
+	Hits        int // faults that hit the program while it worked
 	Total       AppTraffic
 	AfterFaults AppTraffic
 }
@@ -36,7 +37,7 @@ func AppFaults(plan *chaos.Plan) int {
 	if plan.App == nil {
 		return 0
 	}
-	return len(plan.App.Kills) + len(plan.App.NetworkFaults)
+	return len(plan.App.Kills) + len(plan.App.NetworkFaults) + len(plan.App.AimedFaults)
 }
 
 // CheckRecords adds the findings about the records of the plan's app, from r.Traffic. Those that are
@@ -58,6 +59,13 @@ func (r *Result) CheckRecords(plan *chaos.Plan) {
 			reason = "the program produced and fetched no records; check that it reads the topic " + inputs[0].Topic
 		}
 		r.Report.Unknown = append(r.Report.Unknown, reason)
+	}
+}
+
+// RequireHits keeps a run from passing if no fault has hit the program while it worked.
+func (r *Result) RequireHits() {
+	if len(r.Violations)+len(r.Report.Unknown)+r.App.Hits == 0 {
+		r.Report.Unknown = append(r.Report.Unknown, "no fault reached the program while it worked; use more inputs, a longer --for or another --seed")
 	}
 }
 

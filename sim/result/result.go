@@ -73,7 +73,13 @@ type Result struct {
 }
 
 // FaultCount returns the number of faults in a simulation, including those of the app's instances.
-func (r *Result) FaultCount() int { return len(r.Faults) + AppFaults(&r.Plan) }
+func (r *Result) FaultCount() int {
+	count := len(r.Faults)
+	if app := r.Plan.App; app != nil {
+		count += len(app.Kills) + len(app.NetworkFaults) + len(r.Traffic.AimedFaults())
+	}
+	return count
+}
 
 // Count returns the number of violations, including those in the history.
 func (r *Result) Count() int { return len(r.Violations) + r.Report.Total() }
@@ -99,8 +105,12 @@ func (r *Result) Kinds() []string {
 
 // Line returns the last line that `odradek sim --seed` prints.
 func (r *Result) Line() string {
-	return fmt.Sprintf("seed=%d verdict=%s hash=%016x virtual=%.4gs wall=%.1fs operations=%d faults=%d violations=%d",
+	line := fmt.Sprintf("seed=%d verdict=%s hash=%016x virtual=%.4gs wall=%.1fs operations=%d faults=%d violations=%d",
 		r.Seed, r.Verdict, r.Hash, r.Virtual.Seconds(), r.Wall.Seconds(), r.Operations, r.FaultCount(), r.Count())
+	if r.App != nil {
+		line += fmt.Sprintf(" hits=%d", r.App.Hits)
+	}
+	return line
 }
 
 // Explain writes the coverage, the findings, the violations with their evidence, the exceptions that

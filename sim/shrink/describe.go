@@ -27,6 +27,9 @@ func (o *Outcome) Words(before *chaos.Plan) []string {
 		for _, f := range o.Plan.App.NetworkFaults {
 			words = append(words, "needed: "+f.String())
 		}
+		for _, f := range o.Plan.App.AimedFaults {
+			words = append(words, "needed: "+f.String())
+		}
 	}
 	if !o.Whole {
 		words = append(words, "the search reached its limit of runs, so the plan may not be minimal")

@@ -44,6 +44,7 @@ var reductions = []reduction{
 	fewerMembers,
 	dropAppEntries(func(a *chaos.App) *[]chaos.NetworkFault { return &a.NetworkFaults }),
 	dropAppEntries(func(a *chaos.App) *[]chaos.Kill { return &a.Kills }),
+	dropAppEntries(func(a *chaos.App) *[]chaos.AimedFault { return &a.AimedFaults }),
 	plainKills,
 	oneTopic,
 	dropEntries(func(p *chaos.Plan) *[]chaos.Topic { return &p.Cluster.Topics }),

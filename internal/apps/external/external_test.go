@@ -103,7 +103,7 @@ func TestLookupsFailAndAreCountedButAreNoOutputs(t *testing.T) {
 		for range 6 {
 			statuses = append(statuses, p.Serve(o, 0, phases.Calm.D(), traffic.Call{Method: method}))
 		}
-		if !slices.Equal(statuses, []int{0, 200, 200, 200, 200, 503}) || len(log.Sinks[0].Calls) > 0 || !findings.FaultReached(log) {
+		if !slices.Equal(statuses, []int{0, 200, 200, 200, 200, 503}) || len(log.Sinks[0].Calls) > 0 || findings.CountHits(log) != 1 {
 			t.Errorf("%s: got the statuses %v and the calls %v, want both faults to reach the program, and no calls", method, statuses, log.Sinks[0].Calls)
 		}
 		want := "api: 6 requests, 0 executed, 6 read-only; 1 responses lost, 1 requests rejected with 503"

@@ -26,9 +26,15 @@ const (
 	RequestTimeout = 10 * time.Second
 )
 
-// Due returns when request i is sent, if all are spread evenly between two times.
-func (r Requests) Due(i int, from, to time.Duration) time.Duration {
-	return from + max(to-from, 0)*time.Duration(i)/time.Duration(r.Templates.Len())
+// Position returns the share of the inputs that precedes request i.
+func (r Requests) Position(i int) float64 { return float64(i) / float64(r.Templates.Len()) }
+
+// LongestRequests returns the length of the longest series of requests.
+func (c Config) LongestRequests() (length int) {
+	for _, r := range c.Requests {
+		length = max(length, r.Templates.Len())
+	}
+	return length
 }
 
 // New returns request i for an instance that listens at an address, and its call without times and

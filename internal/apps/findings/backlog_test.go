@@ -111,14 +111,18 @@ func TestRunWithoutAJudgedInputDoesNotPass(t *testing.T) {
 	}
 }
 
-func TestFaultReached(t *testing.T) {
+func TestOnlyFaultsOfAWorkingProgramAreHits(t *testing.T) {
 	for machine, want := range map[string]bool{"app-1": true, "node-1": true, "node-2": false, "app-2": false} {
 		r := newRun()
 		r.consumeAB()
 		r.Processes[1] = traffic.Process{Instance: "app-2", To: r.now}
 		r.isolate(machine)
-		if got := FaultReached(r.finish()); got != want {
+		if got := CountHits(r.finish()) == 1; got != want {
 			t.Errorf("a fault of %s: got %t, want %t", machine, got, want)
+		}
+		r.Faults[0].From, r.Faults[0].To = r.now+2*workTime, r.now+3*workTime
+		if got := CountHits(&r.Log); got != 0 {
+			t.Errorf("a fault of %s while the program is idle: got %d hits, want 0", machine, got)
 		}
 	}
 }

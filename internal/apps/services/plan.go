@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"odradek/chaos"
+	"odradek/internal/apps/aim"
 )
 
 // Overrides are settings from the command line. They take precedence over the services file and over
@@ -40,6 +41,7 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 		app.Pipelines = nil
 		plan := chaos.WithAppOf(base, app)
 		plan.App.Pipelines = pipelines
+		aim.AddFaults(&plan)
 		f.External.AddLinkFaults(&plan, func(service string) []string { return f.Sources[service].Command })
 		return plan, f.validate(&plan)
 	}

@@ -21,6 +21,9 @@ const (
 
 // A Conn observes one connection to a broker. It needs no cleanup when the connection closes.
 type Conn struct {
+	// Link is passed on in the connection's events.
+	Link Link
+
 	observer            *Observer
 	client, broker      string
 	process             *process // the client's
@@ -143,6 +146,9 @@ func (c *Conn) onRequest(at time.Duration, frame []byte) {
 	}
 	c.observer.timeouts.observe(req, c.observer.config.Settings)
 	handler := c.dispatch(at, clientID, req)
+	if kind, ok := eventOf(req); ok {
+		c.report(at, kind)
+	}
 	switch {
 	case handler == nil:
 	case len(c.pending) == pendingMax:

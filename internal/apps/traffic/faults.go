@@ -49,3 +49,11 @@ func (o *Observer) FinishFaults(end time.Duration, app *chaos.App) {
 	o.log.Faults = slices.DeleteFunc(o.log.Faults, func(f Fault) bool { return f.From > end })
 	slices.SortStableFunc(o.log.Faults, func(a, b Fault) int { return cmp.Compare(a.From, b.From) })
 }
+
+// AimedFaults returns the aimed faults that have occurred. The log may be nil.
+func (l *Log) AimedFaults() []Fault {
+	if l == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(l.Faults), func(f Fault) bool { return !f.Aimed })
+}

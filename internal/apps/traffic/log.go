@@ -165,6 +165,13 @@ type Fault struct {
 	Text     string
 	// BeyondCluster is set if the fault affects the links of Machines[0] to something other than brokers.
 	BeyondCluster bool
+	// Aimed is set if a request of the program has triggered the fault.
+	Aimed bool
+}
+
+// String describes a fault that has a duration in one line.
+func (f Fault) String() string {
+	return fmt.Sprintf("%v %s for %v", f.From.Round(time.Millisecond), f.Text, (f.To - f.From).Round(time.Millisecond))
 }
 
 // Contents are the records of a partition at the end of the run.

@@ -50,6 +50,7 @@ type Observer struct {
 	topics    topics
 	logEnds   map[replica]int64 // the lowest possible log end offset of each replica
 	timeouts  timeouts
+	onEvent   func(Event)
 	scheduled map[int]int // maps an index in the plan's schedule to one in Log.Faults
 }
 

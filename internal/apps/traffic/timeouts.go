@@ -26,6 +26,9 @@ func (o *Observer) RecoveryTime() time.Duration {
 	return min(max(t.rebalance, t.session)+t.session+t.transaction, RecoveryMax)
 }
 
+// SessionTimeout returns the longest session timeout of any group member.
+func (o *Observer) SessionTimeout() time.Duration { return o.timeouts.session }
+
 // RecoveryCause names the timeout that contributes most to RecoveryTime, with its setting in the Java
 // client and librdkafka.
 func (o *Observer) RecoveryCause() string {

@@ -195,6 +195,9 @@ func printAppActivity(out io.Writer, r *sim.Result) {
 	for _, f := range r.Plan.App.NetworkFaults {
 		fmt.Fprintf(out, "fault %s\n", f)
 	}
+	for _, f := range r.Traffic.AimedFaults() {
+		fmt.Fprintf(out, "fault %s\n", f)
+	}
 	if r.App == nil {
 		return
 	}

@@ -159,7 +159,7 @@ func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options pr
 		}
 	}
 	err = o.releaseDir(out, options.Dir, r.Verdict)
-	fmt.Fprintf(out, "seed=%d verdict=%s wall=%.1fs faults=%d violations=%d\n", r.Seed, r.Verdict, r.Wall.Seconds(), len(r.Traffic.Faults), r.Count())
+	fmt.Fprintf(out, "seed=%d verdict=%s wall=%.1fs faults=%d violations=%d hits=%d\n", r.Seed, r.Verdict, r.Wall.Seconds(), len(r.Traffic.Faults), r.Count(), r.App.Hits)
 	return r, err
 }
 

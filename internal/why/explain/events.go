@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/apps/traffic"
 	"odradek/sim"
 	"odradek/sim/guest"
 	"odradek/sim/result"
@@ -43,7 +44,7 @@ const (
 
 // eventsOf lists the events of a run in time order.
 func eventsOf(r *sim.Result, seen *sim.Recording) []Event {
-	events := slices.Concat(clusterFaults(&r.Plan, seen.Steps), appFaults(r.Plan.App), metadataChanges(seen.Accounts), warnings(seen.Lines), trafficEvents(r.Traffic))
+	events := slices.Concat(clusterFaults(&r.Plan, seen.Steps), appFaults(r.Plan.App, r.Traffic), metadataChanges(seen.Accounts), warnings(seen.Lines), trafficEvents(r.Traffic))
 	for _, life := range seen.Lives {
 		if life.Ended {
 			events = append(events, Event{At: life.To, Text: life.Node + " " + life.End, kind: processExit, machines: []string{life.Node}})
@@ -84,12 +85,17 @@ func clusterFaults(plan *chaos.Plan, steps []chaos.Outcome) []Event {
 	return events
 }
 
-// appFaults lists the starts and ends of an app's kills and network faults.
-func appFaults(app *chaos.App) []Event {
+// appFaults lists the starts and ends of an app's kills, network faults and aimed faults.
+func appFaults(app *chaos.App, log *traffic.Log) []Event {
 	if app == nil {
 		return nil
 	}
 	var events []Event
+	for _, f := range log.AimedFaults() {
+		events = append(events,
+			Event{At: f.From, Text: "fault: " + withoutTime(f), kind: faultStart, until: f.To, machines: f.Machines},
+			Event{At: f.To, Text: "ends: " + f.Text, kind: faultEnd, machines: f.Machines})
+	}
 	for _, k := range app.Kills {
 		machines := []string{k.Target()}
 		events = append(events,

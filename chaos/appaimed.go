@@ -1,0 +1,67 @@
+package chaos
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// An AimedFault has no time. It waits until a service makes progress, and then hits the instance
+// whose requests show a moment. The aimed faults of an app occur one at a time and in order, and may
+// continue after the fault phase.
+type AimedFault struct {
+	Moment Moment    `json:"moment"`
+	Kind   AimedKind `json:"kind"`
+	For    Duration  `json:"for"`
+}
+
+// A Moment is a point in the work of a service that its requests reveal.
+type Moment string
+
+// The moments. A commit is that of offsets or of a transaction.
+const (
+	AfterFetch      Moment = "after-fetch"   // the instance has just received records
+	WhileProducing  Moment = "producing"     // its produce requests are in flight
+	BeforeCommit    Moment = "before-commit" // it sends a commit, which never arrives
+	AfterCommit     Moment = "after-commit"  // it sends a commit, which arrives
+	DuringRebalance Moment = "rebalance"     // it is about to receive its partitions
+)
+
+// An AimedKind is what an AimedFault does.
+type AimedKind string
+
+// The kinds of aimed fault. Those that lose data affect only the connections of the moment's requests,
+// and reset them in the end.
+const (
+	AimedKill          AimedKind = "kill"
+	AimedStop          AimedKind = "stop"      // see Kill.Graceful
+	AimedPartition     AimedKind = "partition" // from the brokers, for the session timeout plus For
+	AimedLostRequests  AimedKind = "lose-requests"
+	AimedLostResponses AimedKind = "lose-responses"
+)
+
+// String describes the fault in one line.
+func (f AimedFault) String() string { return fmt.Sprintf("%s: %s for %s", f.Moment, f.Kind, f.For) }
+
+func (f AimedFault) check() error {
+	const longest = Duration(time.Minute)
+	kinds := []AimedKind{AimedKill, AimedStop, AimedPartition}
+	switch f.Moment {
+	case AfterFetch:
+	case BeforeCommit:
+		kinds = append(kinds, AimedLostRequests)
+	case AfterCommit:
+		kinds = []AimedKind{AimedKill, AimedStop, AimedLostResponses}
+	case WhileProducing, DuringRebalance:
+		kinds = append(kinds, AimedLostRequests, AimedLostResponses)
+	default:
+		return fmt.Errorf("moment must be one of %v, got %q", []Moment{AfterFetch, WhileProducing, BeforeCommit, AfterCommit, DuringRebalance}, f.Moment)
+	}
+	if !slices.Contains(kinds, f.Kind) {
+		return fmt.Errorf("kind must be one of %v for the moment %s, got %q", kinds, f.Moment, f.Kind)
+	}
+	if f.For <= 0 || f.For > longest {
+		return fmt.Errorf("for must be positive and at most %s, got %s", longest, f.For)
+	}
+	return nil
+}

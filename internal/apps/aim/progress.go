@@ -1,0 +1,75 @@
+package aim
+
+import (
+	"slices"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/apps/traffic"
+)
+
+// A service holds what the requests of its instances have shown so far.
+type service struct {
+	seen                map[traffic.EventKind]bool
+	firstWork, lastWork time.Duration // when it fetched or produced records; 0 if it never did
+	committer           *instance     // the instance that committed last
+
+	partitions map[traffic.Partition]bool // all that it has ever been assigned
+	owned      map[member][]traffic.Partition
+	rebalanced time.Duration // when an assignment last changed
+}
+
+type member struct{ instance, group string }
+
+type instance struct {
+	chaos.Instance
+	service *service
+	worked  time.Duration    // when it last fetched or produced records
+	commits [3]time.Duration // the latest first
+}
+
+func newService() *service {
+	return &service{seen: map[traffic.EventKind]bool{}, partitions: map[traffic.Partition]bool{}, owned: map[member][]traffic.Partition{}}
+}
+
+func (in *instance) record(e traffic.Event) {
+	s := in.service
+	s.seen[e.Kind] = true
+	switch e.Kind {
+	case traffic.Fetched, traffic.Producing:
+		if in.worked, s.lastWork = e.At, e.At; s.firstWork == 0 {
+			s.firstWork = e.At
+		}
+	case traffic.Committing:
+		s.committer, in.commits = in, [3]time.Duration{e.At, in.commits[0], in.commits[1]}
+	}
+}
+
+func (s *service) assign(a traffic.Assignment) {
+	s.owned[member{a.Client, a.Group}], s.rebalanced = a.Partitions, a.At
+	for _, p := range a.Partitions {
+		s.partitions[p] = true
+	}
+}
+
+// blocked reports whether a partition has no owner, as while a group waits for a killed member.
+func (s *service) blocked() bool {
+	var owned []traffic.Partition
+	for _, partitions := range s.owned {
+		owned = append(owned, partitions...)
+	}
+	slices.SortFunc(owned, traffic.Partition.Compare)
+	return len(slices.Compact(owned)) < len(s.partitions)
+}
+
+// autoCommitInterval is Kafka's default, and a multiple of most other intervals that are in use.
+const autoCommitInterval = 5 * time.Second
+
+// nextCommit predicts the first automatic commit after a time.
+func (in *instance) nextCommit(after time.Duration) time.Duration {
+	interval, previous := in.commits[0]-in.commits[1], in.commits[1]-in.commits[2]
+	if regular := in.commits[2] > 0 && (interval-previous).Abs() < interval/50; !regular {
+		interval = autoCommitInterval
+	}
+	return after + interval - (after-in.commits[0])%interval
+}

@@ -1,0 +1,64 @@
+package traffic
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// An Event is a step in the work of an instance. It is reported before the receiver has the message,
+// so a fault can still keep that from arriving.
+type Event struct {
+	At       time.Duration
+	Kind     EventKind
+	Instance string
+	Link     Link
+}
+
+// An EventKind is the message that an Event reports.
+type EventKind int
+
+// The kinds of event.
+const (
+	Fetched     EventKind = iota // a response with records
+	Producing                    // a produce request
+	Committing                   // a request to commit offsets or a transaction
+	Rebalancing                  // a request for the member's new assignment
+)
+
+// A Link injects faults into one connection. A direction that drops data does so until Reset.
+type Link interface {
+	DropRequests()
+	DropResponses()
+	Reset()
+}
+
+// Subscribe sets the function that receives the events of all instances.
+func (o *Observer) Subscribe(onEvent func(Event)) { o.onEvent = onEvent }
+
+func (c *Conn) report(at time.Duration, kind EventKind) {
+	if c.observer.onEvent != nil && c.process.instance && !c.Orphaned() {
+		c.observer.onEvent(Event{At: at, Kind: kind, Instance: c.client, Link: c.Link})
+	}
+}
+
+// eventOf returns the kind of event that a request is, if any.
+func eventOf(req kmsg.Request) (kind EventKind, ok bool) {
+	switch req := req.(type) {
+	case *kmsg.ProduceRequest:
+		return Producing, true
+	case *kmsg.OffsetCommitRequest:
+		return Committing, len(req.Topics) > 0
+	case *kmsg.EndTxnRequest:
+		return Committing, req.Commit
+	case *kmsg.SyncGroupRequest:
+		return Rebalancing, true
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return Rebalancing, req.MemberEpoch == 0
+	case *kmsg.ShareGroupHeartbeatRequest:
+		return Rebalancing, req.MemberEpoch == 0
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		return Rebalancing, req.MemberEpoch == 0
+	}
+	return 0, false
+}
