@@ -156,7 +156,7 @@ func TestChaosRunsSeveralSeeds(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	r := odradek(t, "", "chaos", "--seeds", "2..3", "--dir", dir, "--app", "--instances", "1", "--", "true")
-	wantOutput(t, r, 3, "seed=2 verdict=unknown", filepath.Join(dir, "seed-3"), "unknown: seeds [2 3]", "seeds=2 passed=0 failed=0 unknown=2\n")
+	wantOutput(t, r, 3, "seed=2 verdict=unknown", filepath.Join(dir, "seed-3"), "unknown: seeds [2 3]", "seeds=2 passed=0 failed=0 unknown=2 hits=0\n")
 }
 
 // Each seed's instance waits for that of the other seed, so they must run at the same time.

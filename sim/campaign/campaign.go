@@ -42,6 +42,7 @@ type Tally struct {
 	Sometimes                       map[string]int      // for each Sometimes assertion, in how many simulations it was true
 	Reran                           int                 // simulations that were run twice
 	Differ                          []*Difference       // reruns that differed, sorted by seed
+	Hits                            int                 // faults that hit an app while it worked
 }
 
 // Seeds returns the number of simulations that ran.
@@ -53,8 +54,12 @@ func (t *Tally) Line() string {
 	if t.Wall > 0 { // a tally merged from files has no wall time
 		rate, speed = float64(t.Seeds())/t.Wall.Hours(), t.Virtual.Seconds()/t.Wall.Seconds()
 	}
-	return fmt.Sprintf("seeds=%d passed=%d failed=%d unknown=%d seeds_per_hour=%.0f virtual_per_wall=%.1f",
+	line := fmt.Sprintf("seeds=%d passed=%d failed=%d unknown=%d seeds_per_hour=%.0f virtual_per_wall=%.1f",
 		t.Seeds(), t.Passed, t.Failed, t.Unknown+t.Broken, rate, speed)
+	if t.Hits > 0 {
+		line += fmt.Sprintf(" hits=%d", t.Hits)
+	}
+	return line
 }
 
 // Run runs all seeds, or as many as it can until ctx is done, and counts the results.
@@ -143,6 +148,7 @@ func (t *Tally) add(r Record) {
 		return
 	}
 	t.Virtual += time.Duration(r.VirtualNs)
+	t.Hits += r.Hits
 	for _, probe := range r.Reached {
 		t.Reached[probe]++
 	}

@@ -24,6 +24,7 @@ type Record struct {
 	Open      []string        `json:"open,omitempty"`      // why the verdict is unknown or missing
 	Reached   []string        `json:"reached,omitempty"`   // probes
 	Sometimes map[string]bool `json:"sometimes,omitempty"` // an app's Sometimes assertions
+	Hits      int             `json:"hits,omitempty"`      // faults that hit an app while it worked
 }
 
 // RecordOf builds a seed's record from the return values of Campaign.Simulate.
@@ -33,6 +34,9 @@ func RecordOf(seed uint64, r *result.Result, err error) Record {
 	}
 	record := Record{
 		Seed: seed, Verdict: r.Verdict, Hash: fmt.Sprintf("%016x", r.Hash), VirtualNs: int64(r.Virtual), Kinds: r.Kinds(), Reached: r.Reached,
+	}
+	if r.App != nil {
+		record.Hits = r.App.Hits
 	}
 	if r.Verdict == verdict.Unknown {
 		record.Open = r.Report.Unknown

@@ -80,7 +80,7 @@ func (o *chaosOptions) runAppSeeds(command *cobra.Command, options proc.AppOptio
 			fmt.Fprintf(out, "%s: seeds %v; play the first again: %s\n", v, seeds[v], o.repeatCommand(seeds[v][0]))
 		}
 	}
-	fmt.Fprintf(out, "seeds=%d passed=%d failed=%d unknown=%d\n", tally.Seeds(), tally.Passed, tally.Failed, tally.Unknown)
+	fmt.Fprintf(out, "seeds=%d passed=%d failed=%d unknown=%d hits=%d\n", tally.Seeds(), tally.Passed, tally.Failed, tally.Unknown, tally.Hits)
 	return verdictError(overall)
 }
 
