@@ -38,6 +38,9 @@ const (
 	AimedPartition     AimedKind = "partition" // from the brokers, for the session timeout plus For
 	AimedLostRequests  AimedKind = "lose-requests"
 	AimedLostResponses AimedKind = "lose-responses"
+	// AimedRejection fails the first produce request of each connection with a retriable error. The
+	// responses are held back, so later requests can overtake its retry.
+	AimedRejection AimedKind = "reject"
 )
 
 // String describes the fault in one line.
@@ -52,7 +55,9 @@ func (f AimedFault) check() error {
 		kinds = append(kinds, AimedLostRequests)
 	case AfterCommit:
 		kinds = []AimedKind{AimedKill, AimedStop, AimedLostResponses}
-	case WhileProducing, DuringRebalance:
+	case WhileProducing:
+		kinds = append(kinds, AimedLostRequests, AimedLostResponses, AimedRejection)
+	case DuringRebalance:
 		kinds = append(kinds, AimedLostRequests, AimedLostResponses)
 	default:
 		return fmt.Errorf("moment must be one of %v, got %q", []Moment{AfterFetch, WhileProducing, BeforeCommit, AfterCommit, DuringRebalance}, f.Moment)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"time"
 
 	"odradek/chaos"
 	"odradek/internal/apps/aim"
@@ -71,7 +72,12 @@ func (l appLink) drop(from, to netsim.End) {
 	l.run.simulation.Network().DropData(from, to)
 }
 
+func (l appLink) HoldResponses(until time.Duration) {
+	l.run.calm.Disturbed(clock.Time(until))
+	l.run.simulation.Network().HoldData(l.broker, l.client, clock.Time(until))
+}
+
 func (l appLink) Reset() {
 	l.run.calm.Disturbed(l.run.simulation.Now())
-	l.run.simulation.Network().ResetConn(l.client, l.broker)
+	l.run.simulation.After(0, func() { l.run.simulation.Network().ResetConn(l.client, l.broker) })
 }

@@ -84,6 +84,9 @@ func (c *tappedConn) DropRequests() { c.dropsRequests.Store(true) }
 // DropResponses implements traffic.Link.
 func (c *tappedConn) DropResponses() { c.dropsResponses.Store(true) }
 
+// HoldResponses implements traffic.Link.
+func (c *tappedConn) HoldResponses(until time.Duration) { c.heldUntil.Store(int64(until)) }
+
 // Reset implements traffic.Link.
 func (c *tappedConn) Reset() {
 	abort(c.relayed.near)

@@ -123,6 +123,7 @@ type tappedConn struct {
 	relayed *relayed // set before the first data
 
 	dropsRequests, dropsResponses atomic.Bool
+	heldUntil                     atomic.Int64 // no response passes before this time of the run
 }
 
 func (t *tap) connect(client, broker string) (c *tappedConn) {
@@ -146,6 +147,7 @@ func (c *tappedConn) request(data []byte) (forward bool) {
 
 func (c *tappedConn) response(data []byte) (forward bool) {
 	if c != nil {
+		time.Sleep(time.Duration(c.heldUntil.Load()) - c.tap.now())
 		c.tap.with(func(_ *traffic.Observer, now time.Duration) { c.conn.BrokerSent(now, data) })
 	}
 	return c == nil || !c.dropsResponses.Load()

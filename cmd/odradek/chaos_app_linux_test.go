@@ -67,6 +67,7 @@ func TestChaosPassesCorrectServices(t *testing.T) {
 		NetworkFaults: []chaos.NetworkFault{{At: 2 * appSecond, For: appSecond, Kind: chaos.NetworkPartition, Instance: "billing-1", Peer: "prices"}},
 		// These wait for the program, so the run has hits however slow the machine is.
 		AimedFaults: []chaos.AimedFault{
+			{Moment: chaos.WhileProducing, Kind: chaos.AimedRejection, For: appSecond / 2},
 			{Moment: chaos.WhileProducing, Kind: chaos.AimedLostResponses, For: appSecond / 2},
 			{Moment: chaos.BeforeCommit, Kind: chaos.AimedKill, For: appSecond / 2},
 		},
@@ -168,7 +169,7 @@ func TestChaosRunsSeedsInParallel(t *testing.T) {
 	dir, results, report := t.TempDir(), filepath.Join(t.TempDir(), "results"), filepath.Join(t.TempDir(), "report")
 	r := odradek(t, "", "chaos", "--seeds", "2..3", "--jobs", "2", "--dir", dir, "--results", results, "--junit", report, "--app", "--instances", "1", "--",
 		"sh", "-c", `cd {dir}/..; touch up; until [ -e ../seed-2/up -a -e ../seed-3/up ]; do sleep 0.1; done; exit 7`)
-	wantOutput(t, r, 1, "fail: seeds [2 3]", "seeds=2 passed=0 failed=2 unknown=0\n")
+	wantOutput(t, r, 1, "fail: seeds [2 3]", "seeds=2 passed=0 failed=2 unknown=0 hits=0\n")
 	if first, _, _ := strings.Cut(r.stdout, "verdict="); strings.Count(first, "not deterministic") != 1 {
 		t.Errorf("want the start of only one seed before the first verdict, got:\n%s", r.stdout)
 	}

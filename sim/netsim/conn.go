@@ -173,10 +173,11 @@ func (c *Conn) Write(p []byte) (int, error) {
 	}
 	p = c.short(p[:min(len(p), c.credit)], c.net.params.ShortSendPPM)
 	c.credit -= len(p)
+	p = append([]byte(nil), p...) // OnSend may change the data in transit
 	if c.net.OnSend != nil {
 		c.net.OnSend(End{c.host.name, c.local.Port()}, End{c.peer.host.name, c.remote.Port()}, p)
 	}
-	c.send(segment{kind: data, data: append([]byte(nil), p...)})
+	c.send(segment{kind: data, data: p})
 	return len(p), nil
 }
 

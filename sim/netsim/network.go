@@ -164,6 +164,13 @@ func (n *Network) DropData(from, to End) {
 	}
 }
 
+// HoldData keeps further data in one direction of a connection from arriving before a time.
+func (n *Network) HoldData(from, to End, until clock.Time) {
+	if c := n.openConn(from, to); c != nil {
+		c.arrival = max(c.arrival, until)
+	}
+}
+
 // ResetConn resets one connection at both ends.
 func (n *Network) ResetConn(a, b End) {
 	for _, c := range []*Conn{n.openConn(a, b), n.openConn(b, a)} {

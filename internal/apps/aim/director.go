@@ -193,7 +193,7 @@ func (d *Director) advance(now time.Duration) {
 		return
 	}
 	a := &attempt{AimedFault: d.pending[0], since: max(now, d.plan.Phases.Calm.D())}
-	if !losesData(a.Kind) { // it must neither overlap the plan's kills, nor hide the service from other faults
+	if !onConnections(a.Kind) { // it must neither overlap the plan's kills, nor hide the service from other faults
 		a.since = max(now, d.faultsEnd())
 	}
 	d.current, d.pending = a, d.pending[1:]
@@ -260,7 +260,7 @@ func (d *Director) replaceMoment(now time.Duration) {
 	case now < max(d.firstWork()+cycleTime, d.faultsEnd()):
 	case a.Moment == chaos.BeforeCommit && d.serviceFor(chaos.WhileProducing) != nil:
 		a.Moment = chaos.WhileProducing
-	case a.Moment == chaos.BeforeCommit && !losesData(a.Kind):
+	case a.Moment == chaos.BeforeCommit && !onConnections(a.Kind):
 		a.Moment = chaos.AfterFetch
 	default:
 		d.skip(now, "the program has sent no such request")
@@ -297,7 +297,7 @@ func (d *Director) observe(e traffic.Event) {
 	case a == nil || a.service != in.service || e.Kind != moments[a.Moment].event || e.At < a.armed:
 	case a.strike != nil:
 		d.widenStrike(e)
-	case d.branched(e.At):
+	case d.branched(e.At), a.Kind == chaos.AimedRejection && e.Reject == nil:
 	case e.Kind == traffic.Committing && in.worked < a.armed: // it does not cover the burst
 	case a.expected != nil && a.expected != in && e.At < a.armed+2*commitLead:
 	default:
@@ -307,10 +307,10 @@ func (d *Director) observe(e traffic.Event) {
 
 // interruptsHandler reports whether a fault needs a record that is in progress during a commit.
 func interruptsHandler(f chaos.AimedFault) bool {
-	return f.Moment == chaos.AfterCommit && !losesData(f.Kind)
+	return f.Moment == chaos.AfterCommit && !onConnections(f.Kind)
 }
 
-// losesData reports whether a kind acts on connections, and not on an instance.
-func losesData(kind chaos.AimedKind) bool {
-	return kind == chaos.AimedLostRequests || kind == chaos.AimedLostResponses
+// onConnections reports whether a kind acts on connections, and not on an instance.
+func onConnections(kind chaos.AimedKind) bool {
+	return kind == chaos.AimedLostRequests || kind == chaos.AimedLostResponses || kind == chaos.AimedRejection
 }

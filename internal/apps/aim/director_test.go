@@ -25,7 +25,7 @@ type model struct {
 
 	now, joins, nextCommit, busyUntil time.Duration
 	member                            bool
-	available, fetched                int
+	available, fetched, rejected      int
 	dropping                          bool
 	kills                             []modelKill
 	notes                             []string
@@ -47,12 +47,13 @@ func newModel(plan *chaos.Plan) *model {
 	}
 }
 
-func (m *model) Release(share float64)    { m.available = int(math.Round(share * modelRecords)) }
-func (m *model) Notify(text string)       { m.notes = append(m.notes, text) }
-func (m *model) Cut(f chaos.NetworkFault) { m.leave(f.End().D()) }
-func (m *model) DropRequests()            { m.dropping = true }
-func (m *model) DropResponses()           { m.dropping = true }
-func (m *model) Reset()                   { m.dropping = false }
+func (m *model) Release(share float64)       { m.available = int(math.Round(share * modelRecords)) }
+func (m *model) Notify(text string)          { m.notes = append(m.notes, text) }
+func (m *model) Cut(f chaos.NetworkFault)    { m.leave(f.End().D()) }
+func (m *model) DropRequests()               { m.dropping = true }
+func (m *model) DropResponses()              { m.dropping = true }
+func (m *model) HoldResponses(time.Duration) {}
+func (m *model) Reset()                      { m.dropping = false }
 
 func (m *model) Kill(k chaos.Kill) {
 	if k.Graceful {
@@ -74,7 +75,7 @@ func (m *model) assign(partitions ...traffic.Partition) {
 }
 
 func (m *model) send(kind traffic.EventKind) {
-	m.observe(traffic.Event{At: m.now, Kind: kind, Instance: modelName, Link: m})
+	m.observe(traffic.Event{At: m.now, Kind: kind, Instance: modelName, Link: m, Reject: func() { m.rejected++ }})
 }
 
 // run plays the plan, and returns the aimed faults that occurred.
@@ -115,8 +116,8 @@ func TestEverySeedHitsEveryMoment(t *testing.T) {
 				t.Errorf("seed %d has no fault %s: %q", seed, moment.text, m.notes)
 			}
 		}
-		if strings.HasSuffix(faults[0].Text, "(1)") {
-			t.Errorf("seed %d: got %q, want several requests in flight", seed, faults[0].Text)
+		if strings.HasSuffix(faults[0].Text, "(1)") || m.rejected != 2 {
+			t.Errorf("seed %d: got %q with %d rejections, want several requests in flight and 2 rejections", seed, faults[0].Text, m.rejected)
 		}
 		if end, last := m.Phases().FaultsEnd().D(), faults[len(faults)-1]; end < last.To {
 			t.Errorf("seed %d: the fault phase ends at %v, before the fault %s", seed, end, last)

@@ -19,6 +19,7 @@ func AddFaults(plan *chaos.Plan) {
 		app.AimedFaults = append(app.AimedFaults, chaos.AimedFault{Moment: moment, Kind: kind, For: chaos.Duration(length)})
 	}
 	// Kills come last, because each may block a group for its session timeout.
+	add(chaos.WhileProducing, chaos.AimedRejection, 1000, 2000)
 	add(chaos.WhileProducing, chaos.AimedLostRequests, 1000, 4000)
 	add(chaos.WhileProducing, chaos.AimedLostResponses, 1000, 4000)
 	add(chaos.AfterCommit, chaos.AimedLostResponses, 300, 2000)
@@ -30,6 +31,7 @@ func AddFaults(plan *chaos.Plan) {
 	} else {
 		add(chaos.DuringRebalance, chaos.AimedLostResponses, 300, 2000)
 	}
+	add(chaos.WhileProducing, chaos.AimedRejection, 500, 1000) // again, now that the brokers are healthy
 	switch variant {
 	case 1:
 		add(chaos.WhileProducing, chaos.AimedKill, 100, 1000)

@@ -43,8 +43,10 @@ func (in *inputs) due(now time.Duration) (count int) {
 // it takes many to keep an instance busy, or to have several requests of a partition in flight.
 func weight(f chaos.AimedFault) int {
 	switch {
-	case f.Moment == chaos.WhileProducing:
+	case f.Kind == chaos.AimedRejection:
 		return 4
+	case f.Moment == chaos.WhileProducing:
+		return 2
 	case f.Moment == chaos.AfterFetch || interruptsHandler(f):
 		return 3
 	}

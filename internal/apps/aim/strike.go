@@ -44,12 +44,12 @@ func (d *Director) entry() *traffic.Fault { return &d.observer.Log().Faults[d.cu
 func (d *Director) startStrike(e traffic.Event) {
 	a := d.current
 	s := &strike{until: e.At + moments[a.Moment].delay}
-	if losesData(a.Kind) {
+	if onConnections(a.Kind) {
 		s.until = e.At + a.For.D()
 	}
 	a.strike, s.entry = s, d.observer.AddFault(traffic.Fault{From: e.At, To: s.until, Kind: string(a.Kind), Machines: []string{e.Instance}, Aimed: true})
-	if losesData(a.Kind) || a.Moment == chaos.BeforeCommit || a.Moment == chaos.WhileProducing {
-		d.drop(e)
+	if onConnections(a.Kind) || a.Moment == chaos.BeforeCommit || a.Moment == chaos.WhileProducing {
+		d.hitLink(e)
 	}
 	if a.Moment == chaos.WhileProducing {
 		d.inputs.schedule(a.burst/2, e.At, s.until)
@@ -63,33 +63,42 @@ func (d *Director) startStrike(e traffic.Event) {
 func (d *Director) widenStrike(e traffic.Event) {
 	a, entry := d.current, d.entry()
 	known := slices.Contains(entry.Machines, e.Instance)
-	if a.Moment != chaos.WhileProducing || a.strike.hit || !known && !losesData(a.Kind) {
+	if a.Moment != chaos.WhileProducing || a.strike.hit || !known && !onConnections(a.Kind) {
 		return
 	}
 	if !known {
 		entry.Machines = append(entry.Machines, e.Instance)
 	}
-	d.drop(e)
+	d.hitLink(e)
 	d.describeStrike()
 }
 
-// drop loses the request of an event or its response, and all that follow on its connection.
-func (d *Director) drop(e traffic.Event) {
+// hitLink applies the current fault to the connection of an event, from that event's request on.
+func (d *Director) hitLink(e traffic.Event) {
 	s := d.current.strike
-	if s.requests++; !slices.Contains(s.links, e.Link) {
-		s.links = append(s.links, e.Link)
+	if s.requests++; slices.Contains(s.links, e.Link) {
+		return
 	}
-	if d.current.Kind == chaos.AimedLostResponses {
+	switch kind := d.current.Kind; {
+	case kind == chaos.AimedLostResponses:
 		e.Link.DropResponses()
-	} else {
+	case kind != chaos.AimedRejection:
 		e.Link.DropRequests()
+	case e.Reject == nil:
+		return
+	default:
+		e.Reject()
+		e.Link.HoldResponses(s.until)
 	}
+	s.links = append(s.links, e.Link)
 }
 
 func (d *Director) describeStrike() {
 	a, entry := d.current, d.entry()
 	action := string(a.Kind)
 	switch a.Kind {
+	case chaos.AimedRejection:
+		action = "reject the first requests of"
 	case chaos.AimedLostRequests:
 		action = "lose the requests of"
 	case chaos.AimedLostResponses:
@@ -104,7 +113,7 @@ func (d *Director) describeStrike() {
 func (d *Director) continueStrike(now time.Duration) {
 	switch s, entry := d.current.strike, d.entry(); {
 	case now < s.until:
-	case !s.hit && !losesData(d.current.Kind):
+	case !s.hit && !onConnections(d.current.Kind):
 		s.hit, s.until = true, d.hitInstance(now, entry.Machines[0]).D()
 		entry.To = s.until
 		if d.current.Kind == chaos.AimedStop {
@@ -112,7 +121,9 @@ func (d *Director) continueStrike(now time.Duration) {
 		}
 	default:
 		for _, link := range s.links {
-			link.Reset()
+			if d.current.Kind != chaos.AimedRejection {
+				link.Reset()
+			}
 		}
 		d.target.Notify("fault " + entry.String())
 		d.advance(now)

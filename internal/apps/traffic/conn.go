@@ -31,6 +31,7 @@ type Conn struct {
 	requests, responses []byte // the incomplete message in each direction
 	pending             []pendingRequest
 	saslTokens          int  // the messages without a header that are still to follow SASLHandshake v0
+	reassembled         bool // the current message is a copy, because data arrived in pieces
 	closed              bool // by the client
 	broken              bool // the bytes are not Kafka's protocol
 }
@@ -47,6 +48,7 @@ type pendingRequest struct {
 	correlation  int32
 	key, version int16
 	handler      responseHandler
+	rejection    int16 // the error that Event.Reject has chosen, or 0
 }
 
 // Connect returns the observer of a new connection from the current process of a machine to a
@@ -76,7 +78,7 @@ func (c *Conn) BrokerSent(at time.Duration, data []byte) {
 func (c *Conn) split(buffer *[]byte, data []byte, onFrame func([]byte)) {
 	const prefixBytes = 4
 	buffered := len(*buffer) > 0
-	if buffered {
+	if c.reassembled = buffered; buffered {
 		data = append(*buffer, data...)
 	}
 	for len(data) >= prefixBytes && !c.broken {
@@ -146,15 +148,20 @@ func (c *Conn) onRequest(at time.Duration, frame []byte) {
 	}
 	c.observer.timeouts.observe(req, c.observer.config.Settings)
 	handler := c.dispatch(at, clientID, req)
+	var rejection int16
+	var reject func()
+	if produce, ok := req.(*kmsg.ProduceRequest); ok && produce.Acks != 0 && !c.reassembled {
+		reject = func() { rejection = rejectRequest(frame, *produce) }
+	}
 	if kind, ok := eventOf(req); ok {
-		c.report(at, kind)
+		c.report(at, kind, reject)
 	}
 	switch {
 	case handler == nil:
 	case len(c.pending) == pendingMax:
 		c.abandon("too many requests await a response")
 	default:
-		c.pending = append(c.pending, pendingRequest{correlation, key, version, handler})
+		c.pending = append(c.pending, pendingRequest{correlation, key, version, handler, rejection})
 	}
 }
 
@@ -218,6 +225,9 @@ func (c *Conn) onResponse(at time.Duration, frame []byte) {
 	if !readBody(&r, resp.IsFlexible(), resp.ReadFrom) {
 		c.observer.MarkIncomplete(fmt.Sprintf("a %s response of %s could not be decoded", kmsg.NameForKey(request.key), c.broker))
 		return
+	}
+	if request.rejection != 0 {
+		c.rejectResponse(frame, resp.(*kmsg.ProduceResponse), request.rejection)
 	}
 	request.handler(at, resp)
 }

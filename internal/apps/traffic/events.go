@@ -13,6 +13,9 @@ type Event struct {
 	Kind     EventKind
 	Instance string
 	Link     Link
+	// Reject, unless it is nil, makes a produce request fail with a retriable error. It changes the data
+	// that the connection observes, and is valid only while the event is reported.
+	Reject func()
 }
 
 // An EventKind is the message that an Event reports.
@@ -30,15 +33,16 @@ const (
 type Link interface {
 	DropRequests()
 	DropResponses()
+	HoldResponses(until time.Duration)
 	Reset()
 }
 
 // Subscribe sets the function that receives the events of all instances.
 func (o *Observer) Subscribe(onEvent func(Event)) { o.onEvent = onEvent }
 
-func (c *Conn) report(at time.Duration, kind EventKind) {
+func (c *Conn) report(at time.Duration, kind EventKind, reject func()) {
 	if c.observer.onEvent != nil && c.process.instance && !c.Orphaned() {
-		c.observer.onEvent(Event{At: at, Kind: kind, Instance: c.client, Link: c.Link})
+		c.observer.onEvent(Event{At: at, Kind: kind, Instance: c.client, Link: c.Link, Reject: reject})
 	}
 }
 

@@ -1,0 +1,54 @@
+package traffic
+
+import (
+	"bytes"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A produce request is rejected by two changes in transit, neither of which alters a length. Invalid
+// acks keep the broker from appending anything. Its error is then replaced by one that a broker returns
+// during a brief change of the ISR or the leader, after which the next request may well succeed.
+
+// invalidAcks is not among the valid values -1, 0 and 1.
+const invalidAcks = 2
+
+// rejectRequest changes the frame of a request, and returns the error for its response, or 0 if the
+// frame stays as it is.
+func rejectRequest(frame []byte, req kmsg.ProduceRequest) (code int16) {
+	if code = kerr.NotEnoughReplicas.Code; req.Acks == 1 {
+		code = kerr.NotLeaderForPartition.Code
+	}
+	before := req.AppendTo(nil)
+	if req.Acks = invalidAcks; !replaceBody(frame, before, req.AppendTo(nil)) {
+		return 0
+	}
+	return code
+}
+
+// rejectResponse replaces the error that rejectRequest has caused. If that is impossible, the client
+// gets a reset instead, because it would not retry after that error.
+func (c *Conn) rejectResponse(frame []byte, resp *kmsg.ProduceResponse, code int16) {
+	before := resp.AppendTo(nil)
+	for _, topic := range resp.Topics {
+		for i := range topic.Partitions {
+			if p := &topic.Partitions[i]; p.ErrorCode == kerr.InvalidRequiredAcks.Code {
+				p.ErrorCode = code
+			}
+		}
+	}
+	if c.reassembled || !replaceBody(frame, before, resp.AppendTo(nil)) {
+		c.Link.DropResponses()
+		c.Link.Reset()
+	}
+}
+
+// replaceBody overwrites the end of a frame, unless the sender's encoding differs from before.
+func replaceBody(frame, before, after []byte) bool {
+	if !bytes.HasSuffix(frame, before) {
+		return false
+	}
+	copy(frame[len(frame)-len(before):], after)
+	return true
+}

@@ -1,0 +1,43 @@
+package traffic
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+type recordingLink struct{ calls []string }
+
+func (l *recordingLink) DropRequests()               { l.calls = append(l.calls, "drop requests") }
+func (l *recordingLink) DropResponses()              { l.calls = append(l.calls, "drop responses") }
+func (l *recordingLink) HoldResponses(time.Duration) { l.calls = append(l.calls, "hold") }
+func (l *recordingLink) Reset()                      { l.calls = append(l.calls, "reset") }
+
+func TestRejectedRequestGetsARetriableErrorOrAReset(t *testing.T) {
+	for version := int16(3); version <= 13; version++ {
+		s, link := newScript(Config{}), new(recordingLink)
+		s.Started(0, "app", "app-1")
+		s.Subscribe(func(e Event) { e.Reject() })
+		c := s.Connect("app-1", "node-1")
+		c.Link = link
+		request := func(acks int16) []byte { return requestFrame(produceRequest(version, acks, plainBatch(0, "a")), 1) }
+		response := func(err *kerr.Error) []byte {
+			resp := produceResponse(err.Code, -1)
+			resp.Version = version
+			return responseFrame(resp, 1)
+		}
+		for acks, want := range map[int16]*kerr.Error{-1: kerr.NotEnoughReplicas, 1: kerr.NotLeaderForPartition} {
+			sent, received := request(acks), response(kerr.InvalidRequiredAcks)
+			c.ClientSent(1, sent)
+			c.BrokerSent(1, received)
+			expect(t, "the request", sent, request(invalidAcks))
+			expect(t, "the response", received, response(want))
+			logged := s.log.Produces[len(s.log.Produces)-1]
+			expect(t, "the logged acks and error", []int16{logged.Acks, logged.Error}, []int16{acks, want.Code})
+		}
+		c.ClientSent(1, request(-1))
+		s.feed(c.BrokerSent, response(kerr.InvalidRequiredAcks))
+		expect(t, "the faults after a response in pieces", link.calls, []string{"drop responses", "reset"})
+	}
+}
