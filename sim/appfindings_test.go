@@ -33,7 +33,11 @@ func testFindings(t *testing.T, simulate func(*testing.T, chaos.Plan) (*Result, 
 		return plan
 	}
 	aimed := func(plan chaos.Plan, moment chaos.Moment, kind chaos.AimedKind) chaos.Plan {
-		plan.App.Inputs = []chaos.Input{{Topic: "orders", Count: 3, Key: "key-{n}"}}
+		if moment == chaos.AfterCommit { // it waits for a commit interval, which outlasts the orders of app-1
+			plan.App.Inputs = []chaos.Input{{Topic: "orders", Count: 3, Key: "key-{n}"}}
+		} else { // an input is forwarded with its producer ID, so it cannot be duplicated
+			plan.Phases.Faults = seconds(0.5)
+		}
 		plan.App.AimedFaults = []chaos.AimedFault{{Moment: moment, Kind: kind, For: seconds(0.5)}}
 		return plan
 	}
