@@ -171,11 +171,12 @@ func addCopiers(r *rand.Rand, p *Plan) {
 	p.Consumers = append(p.Consumers, Consumer{Topics: []string{to.Name}, MaxBytes: 1 << 16, MaxWait: millis(between(r, 100, 500)), Committed: true})
 }
 
-// generateCommittedConsumer adds a read_committed consumer of the transactors' topics.
+// generateCommittedConsumer adds a read_committed consumer of the transactors' topics. In a cluster
+// with racks, it may read from a follower.
 func generateCommittedConsumer(p *Plan) {
 	if len(p.Side.Transactors) > 0 {
 		consumer := randomConsumer(Stream(p.Seed, "committed-consumer"), p.Side.Transactors[0].Topics)
-		consumer.Committed = true
+		consumer.Committed, consumer.Rack = true, p.Cluster.Racks
 		p.Consumers = append(p.Consumers, consumer)
 	}
 }

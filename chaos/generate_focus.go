@@ -188,6 +188,16 @@ func focusShares(r *rand.Rand, p *Plan) {
 
 // focusCompaction uses a compacted topic whose replicas move between log directories.
 func focusCompaction(r *rand.Rand, p *Plan) {
+	t := p.keepFirstTopic()
+	t.Config["cleanup.policy"] = "compact"
+	useSmallSegments(r, t, p)
+	addCompaction(r, t, p)
+	addDirs(r, p)
+	addExpiringTombstones(p)
+}
+
+// keepFirstTopic removes all topics but the first, and returns it.
+func (p *Plan) keepFirstTopic() *Topic {
 	p.Cluster.Topics = p.Cluster.Topics[:1]
 	t := &p.Cluster.Topics[0]
 	for i := range p.Producers {
@@ -196,11 +206,7 @@ func focusCompaction(r *rand.Rand, p *Plan) {
 	for i := range p.Consumers {
 		p.Consumers[i].Topics = []string{t.Name}
 	}
-	t.Config["cleanup.policy"] = "compact"
-	useSmallSegments(r, t, p)
-	addCompaction(r, t, p)
-	addDirs(r, p)
-	addExpiringTombstones(p)
+	return t
 }
 
 // addExpiringTombstones adds a topic whose tombstones are removed within a short absence of a

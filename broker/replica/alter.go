@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/internal/base/pause"
@@ -60,7 +61,9 @@ func (s *alterSender) send(batch []proposal) (retry []proposal) {
 		return nil
 	}
 	sometimes.Reached(sometimes.ISRChangeSent)
+	buggify.Rest(buggify.LateRequest)
 	responses, err := s.exchange(req)
+	buggify.Rest(buggify.LateResponse)
 	if err != nil {
 		s.manager.cfg.Logger.Debug("ISR change failed", "error", err)
 	}

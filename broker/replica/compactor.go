@@ -108,7 +108,7 @@ func (c *compactor) consider(now time.Time) (plan cleaner.Plan, due bool) {
 	policy := c.settings.Retention.Compaction
 	plan = cleaner.Consider(c.log.Segments(), c.firstDirty, c.log.StartOffset(), c.tiering.cleanableEnd(), policy, now.UnixMilli())
 	plan.KeepDeletes, plan.KeepDeletesFrom = true, c.purgeableEnd(plan.FirstDirty, now)
-	due = plan.Due(policy)
+	due = plan.Due(policy) && c.require(c.verifyCleanable(plan.End))
 	if !due {
 		c.recordOutcome(problem.CleanerFailed, nil) // retention may have deleted the cause
 	}

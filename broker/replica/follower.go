@@ -74,7 +74,9 @@ func (p *Partition) replicate(leader int32, at position, resp *kmsg.FetchRespons
 			batches = first
 		}
 	}
-
+	if resp.DivergingEpoch.EndOffset >= 0 {
+		buggify.Rest(buggify.LateResponse)
+	}
 	return p.updateErr(func() error { return p.applyResponse(leader, at, resp, batches, invalid) })
 }
 
@@ -103,6 +105,7 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 		}
 		return err
 	}
+	p.audit.confirmed = resp.HighWatermark
 	p.quotas.recordFetched(len(resp.RecordBatches))
 	if err := p.tiering.checkContinuesTier(resp.LogStartOffset); err != nil {
 		return err
@@ -303,6 +306,7 @@ func (p *Partition) truncate(to int64) error {
 //     covers it. The log is fetched again.
 //   - Otherwise the leader's log has changed meanwhile, and the fetch is retried.
 func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd int64) error {
+	buggify.Rest(buggify.LateResponse)
 	return p.updateErr(func() error {
 		current, ok := p.positionLocked(leader)
 		switch {

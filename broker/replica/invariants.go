@@ -38,6 +38,9 @@ type audit struct {
 	// truncation is the truncation that the leader's fetch response permits in the current critical
 	// section.
 	truncation truncationPermit
+	// confirmed is the leader's high watermark in the current critical section, if its response shows
+	// that this log is a prefix of the leader's. Otherwise it is 0.
+	confirmed int64
 	// durableFrom is the log end offset at which flush.messages=1 took effect.
 	durableFrom int64
 
@@ -131,7 +134,7 @@ func (p *Partition) verify() bool {
 	if now.durable && !a.last.durable {
 		a.durableFrom = now.end
 	}
-	a.last, a.truncation = now, truncationPermit{}
+	a.last, a.truncation, a.confirmed = now, truncationPermit{}, 0
 	return true
 }
 
@@ -268,8 +271,20 @@ func (p *Partition) verifyOffsets(before, now *snapshot) error {
 		return invariant.Violated("replica/log-start-monotonic", "%s: log start %d after %d, log end %d", p, now.start, before.start, now.end)
 	case now.highWatermark < min(before.highWatermark, now.end):
 		return invariant.Violated("replica/high-watermark-monotonic", "%s: high watermark %d after %d, log end %d", p, now.highWatermark, before.highWatermark, now.end)
+	case before.lead == nil && now.lead == nil && now.highWatermark > max(before.highWatermark, now.start, p.audit.confirmed):
+		return invariant.Violated("replica/follower-commits-confirmed", "%s: high watermark %d after %d, but the leader has confirmed the log only up to %d",
+			p, now.highWatermark, before.highWatermark, p.audit.confirmed)
 	case now.end < before.end && !wasEmpty && p.compactor.firstDirty > now.end:
 		return invariant.Violated("replica/first-dirty-in-log", "%s: first dirty offset %d after a truncation to %d", p, p.compactor.firstDirty, now.end)
+	}
+	return nil
+}
+
+// verifyCleanable is the precondition for compacting the log up to offset end. A record that may still
+// be truncated must not replace a committed one.
+func (p *replicaState) verifyCleanable(end int64) error {
+	if end > p.highWatermark {
+		return invariant.Violated("replica/compacted-is-committed", "%s: compacting up to %d at high watermark %d", p, end, p.highWatermark)
 	}
 	return nil
 }

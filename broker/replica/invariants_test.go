@@ -60,6 +60,7 @@ func TestLeaderGoesOfflineAfterViolation(t *testing.T) {
 		"sync-is-scheduled":            func(p *Partition) { p.settings.Log.FlushMessages = 2 },
 		"deletion-waits-for-replicas":  func(p *Partition) { p.deletions.add(&PendingAppend{required: 2, done: func(AppendResult) {}}) },
 		"deleted-is-committed":         func(p *Partition) { _ = p.advanceStart(4) },
+		"compacted-is-committed":       func(p *Partition) { p.require(p.verifyCleanable(4)) },
 		"report-matches-log":           func(p *Partition) { p.reporter.report.Store(&logreport.Report{}) },
 		"move-changes-directory":       func(p *Partition) { p.mover.future = p.manager.newFuture(p.dataDir, "") },
 		"change-wakes-readers":         func(p *Partition) { addWatch(p, 3); p.require(p.log.AdvanceStart(1)) },
@@ -85,12 +86,13 @@ func addWatch(p *Partition, offset int64) {
 
 func TestFollowerKeepsItsRecordsAfterViolation(t *testing.T) {
 	for name, change := range map[string]func(p *Partition){
-		"truncation-follows-leader": func(p *Partition) { _ = p.truncate(3) },
-		"truncation-at-divergence":  func(p *Partition) { p.require(p.verifyTruncationPoint(3, 0, 5)) },
-		"committed-is-set-aside":    func(p *Partition) { p.audit.permitTruncation(0); p.require(p.verifyTruncation(0, truncation{})) },
-		"reset-discards-deleted":    func(p *Partition) { _ = p.resetLog(4) },
-		"position-is-current":       func(p *Partition) { p.require(p.verifyPosition(position{offset: 6})) },
-		"follower-has-fetcher":      func(p *Partition) { p.leaderID = 3 },
+		"truncation-follows-leader":  func(p *Partition) { _ = p.truncate(3) },
+		"truncation-at-divergence":   func(p *Partition) { p.require(p.verifyTruncationPoint(3, 0, 5)) },
+		"committed-is-set-aside":     func(p *Partition) { p.audit.permitTruncation(0); p.require(p.verifyTruncation(0, truncation{})) },
+		"reset-discards-deleted":     func(p *Partition) { _ = p.resetLog(4) },
+		"position-is-current":        func(p *Partition) { p.require(p.verifyPosition(position{offset: 6})) },
+		"follower-commits-confirmed": func(p *Partition) { p.setHighWatermark(5) },
+		"follower-has-fetcher":       func(p *Partition) { p.leaderID = 3 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			strict.Expect(t, "replica/"+name)

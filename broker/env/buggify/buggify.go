@@ -40,9 +40,19 @@ const (
 	LoseTierCommit Point = "lose-tier-commit"
 	// SmallPages: a manifest moves its segments to pages, as if there were very many.
 	SmallPages Point = "small-pages"
+	// LateRequest: an ISR change, a verification or a marker is delayed after it was prepared (Rest).
+	LateRequest Point = "late-request"
+	// LateResponse: a node is slow to act on an ISR change, a verification, or a leader's response
+	// that requires a truncation (Rest).
+	LateResponse Point = "late-response"
+	// FailVerification: a transaction coordinator's response to a partition leader is lost.
+	FailVerification Point = "fail-verification"
 )
 
 // Points returns all points.
 func Points() []Point {
-	return []Point{RollEarly, RefuseAppend, ForsakeAppend, SipFetched, FetchLittle, SkipHeartbeat, LateMetadata, LateSync, SlowCompaction, LateMarkers, SkipSnapshot, LoseTierCommit, SmallPages}
+	return []Point{
+		RollEarly, RefuseAppend, ForsakeAppend, SipFetched, FetchLittle, SkipHeartbeat, LateMetadata, LateSync, SlowCompaction, LateMarkers,
+		SkipSnapshot, LoseTierCommit, SmallPages, LateRequest, LateResponse, FailVerification,
+	}
 }

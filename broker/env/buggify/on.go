@@ -11,11 +11,12 @@ import (
 // restMax is the maximum delay that Rest injects at each point.
 var restMax = map[Point]time.Duration{
 	LateMetadata: 400 * time.Millisecond, LateSync: 2 * time.Second, SlowCompaction: 4 * time.Second, LateMarkers: 3 * time.Second,
+	LateRequest: 1500 * time.Millisecond, LateResponse: 1500 * time.Millisecond,
 }
 
 // seldom holds the points that a broker reaches only a few times a minute. They fire with a
 // probability of at least seldomShare, because most runs would otherwise never trigger them.
-var seldom = map[Point]bool{SlowCompaction: true, LateMetadata: true}
+var seldom = map[Point]bool{SlowCompaction: true, LateMetadata: true, LateRequest: true, LateResponse: true}
 
 const seldomShare = 0.25
 

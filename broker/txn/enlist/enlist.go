@@ -13,6 +13,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/env"
+	"odradek/broker/env/buggify"
 	"odradek/broker/metadata"
 	"odradek/broker/txn"
 	"odradek/broker/txn/courier"
@@ -86,11 +87,16 @@ func (c *Client) Ask(ctx context.Context, r Request) []*kerr.Error {
 	a := &call{r, make(chan []*kerr.Error, 1)}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	buggify.Rest(buggify.LateRequest)
 	if err := c.post(a); err != nil {
 		return a.all(err)
 	}
 	select {
 	case result := <-a.result:
+		buggify.Rest(buggify.LateResponse)
+		if buggify.Fires(buggify.FailVerification) {
+			return a.all(kerr.CoordinatorNotAvailable)
+		}
 		return result
 	case <-ctx.Done():
 		return a.all(kerr.CoordinatorNotAvailable)

@@ -279,7 +279,9 @@ func (s *Sender) sendBatches(ctx context.Context, conn *wire.Conn, batches []nod
 	if batches = slices.DeleteFunc(slices.Clone(batches), nodeBatch.isAbandoned); len(batches) == 0 {
 		return nil
 	}
-	resp, err := conn.Do(ctx, s.newRequest(batches))
+	req := s.newRequest(batches)
+	buggify.Rest(buggify.LateRequest)
+	resp, err := conn.Do(ctx, req)
 	if err != nil {
 		return err
 	}
