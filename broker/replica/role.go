@@ -48,6 +48,9 @@ func (p *Partition) setSettings(settings TopicSettings) {
 
 // configure applies changed topic settings. p.mu is held.
 func (p *Partition) configure(settings TopicSettings) {
+	if settings.Tiering.Enabled && !p.isTiered() && p.life.Online() {
+		p.untieredStart = p.log.StartOffset()
+	}
 	changed := p.settings != settings
 	p.settings = settings
 	p.quotas.configure(&settings)

@@ -34,6 +34,8 @@ type replicaState struct {
 	registration *metadata.Partition
 	settings     TopicSettings
 	tier         metadata.Tier
+	// untieredStart is the log start offset at the time when tiering was enabled.
+	untieredStart int64
 
 	// failures holds the error of each background task whose last run failed: see problems.go.
 	failures map[problem.Kind]error

@@ -93,6 +93,9 @@ func (p *replicaState) keepsWholeLog() bool { return !p.settings.Tiering.limitsL
 // logStart returns the log start offset that clients see. p.mu is held and the log is open.
 func (p *replicaState) logStart() int64 {
 	if p.lead == nil && p.isTiered() {
+		if !p.tier.Active { // the leader has yet to commit its start
+			return max(p.tier.Start, min(p.untieredStart, p.log.StartOffset()))
+		}
 		return p.tier.Start // records may have been tiered that this follower doesn't know about
 	}
 	return p.tier.LogStart(p.log.StartOffset())

@@ -238,6 +238,23 @@ func TestFollowerRedirectsATieredOffsetThatItHasNotReached(t *testing.T) {
 	})
 }
 
+func TestFollowerKeepsItsLogStartWhenTieringIsEnabled(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.settings.Retention = TopicRetention{Delete: true, Limits: cleaner.Retention{Ms: -1, Bytes: -1}}
+		tiered := c.settings
+		c.settings.Tiering.Enabled = false
+		c.create(topicID, 1, 2)
+		c.produceEach(1, "a", "b", "c")
+		deleted := make(chan error, 1)
+		c.partition(1).DeleteRecords(2, func(r DeleteResult) { deleted <- r.Err })
+		testutil.Must(c.t, <-deleted)
+		c.partition(2).setSettings(tiered)
+		if got := c.consumerFetch(2, 3); got.Err != nil || got.LogStartOffset != 2 {
+			c.t.Errorf("the follower returned %+v, want log start offset 2", got)
+		}
+	})
+}
+
 func TestInterruptedRestartIsRepeated(t *testing.T) {
 	testTiered(t, 1, func(c *cluster) {
 		c.create(topicID, 1)
