@@ -26,6 +26,7 @@ require (
 	github.com/bluekeyes/go-gitdiff v0.9.0 // applies the patches in sim/engine at build time
 	github.com/bufbuild/protocompile v0.14.1 // parses Protobuf schemas
 	github.com/cockroachdb/datadriven v1.0.3 // transcripts of the state machines
+	github.com/compose-spec/compose-go/v2 v2.16.2 // reads Compose files
 	github.com/coreos/go-oidc/v3 v3.22.0 // OpenID Connect login for the console
 	github.com/dustin/go-humanize v1.1.0 // human-readable numbers and sizes
 	github.com/golang-jwt/jwt/v5 v5.4.0 // OAUTHBEARER tokens
@@ -34,6 +35,7 @@ require (
 	github.com/pavlo-v-chernykh/keystore-go/v4 v4.6.0 // JKS key stores
 	github.com/prometheus/client_golang v1.24.1 // metrics for Prometheus
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3 // validates records against JSON Schemas
+	github.com/sirupsen/logrus v1.10.2 // compose-go's logger, which is turned off
 	github.com/spf13/cobra v1.10.2 // the command line
 	github.com/tetratelabs/wazero v1.12.0 // runs the guests
 	github.com/twmb/avro v1.9.1 // decodes Avro records in the console; reference for schema tests
@@ -62,8 +64,12 @@ require (
 	github.com/armon/go-metrics v0.4.1 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
+	github.com/distribution/reference v0.5.0 // indirect
+	github.com/docker/go-connections v0.4.0 // indirect
+	github.com/docker/go-units v0.5.0 // indirect
 	github.com/fatih/color v1.19.0 // indirect
 	github.com/go-jose/go-jose/v4 v4.1.8 // indirect
+	github.com/go-viper/mapstructure/v2 v2.5.0 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
 	github.com/hashicorp/go-metrics v0.5.4 // indirect
 	github.com/hashicorp/go-msgpack/v2 v2.1.5 // indirect
@@ -73,9 +79,11 @@ require (
 	github.com/klauspost/crc32 v1.3.0 // indirect
 	github.com/mattn/go-colorable v0.1.15 // indirect
 	github.com/mattn/go-isatty v0.0.22 // indirect
+	github.com/mattn/go-shellwords v1.0.12 // indirect
 	github.com/minio/crc64nvme v1.1.1 // indirect
 	github.com/minio/md5-simd v1.1.2 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
+	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/philhofer/fwd v1.2.0 // indirect
 	github.com/pmezard/go-difflib v1.0.0 // indirect
 	github.com/prometheus/client_model v0.6.3 // indirect
@@ -84,8 +92,10 @@ require (
 	github.com/rs/xid v1.6.0 // indirect
 	github.com/ryszard/goskiplist v0.0.0-20150312221310-2dfbae5fcf46 // indirect
 	github.com/tinylib/msgp v1.6.4 // indirect
+	github.com/xhit/go-str2duration/v2 v2.1.0 // indirect
 	github.com/zeebo/xxh3 v1.1.0 // indirect
 	go.shabbyrobe.org/gocovmerge v0.0.0-20230507111327-fa4f82cfbf4d // indirect
+	go.yaml.in/yaml/v4 v4.0.0-rc.4 // indirect
 	golang.org/x/crypto v0.61.0 // indirect
 	golang.org/x/exp/typeparams v0.0.0-20260811152304-ee035b5b010f // indirect
 	golang.org/x/mod v0.43.0 // indirect

@@ -26,7 +26,8 @@ type End struct {
 type Filter map[Field]string
 
 // A Field names a part of a record: "key", "value", "header.NAME", or a member of a key or value
-// that is a JSON object, such as "value.order.id".
+// that is a JSON object, such as "value.order.id". An HTTP request also has "url", which is its path
+// and query, and "query.NAME".
 type Field string
 
 // The parts of a record, with one of which every Field starts.
@@ -34,9 +35,12 @@ const (
 	KeyField    Field = "key"
 	ValueField  Field = "value"
 	HeaderField Field = "header"
+	URLField    Field = "url"
+	QueryField  Field = "query"
 )
 
-// Split returns the part of the record, and the header's name or the path of the JSON member.
+// Split returns the part of the record, and the name of a header or parameter, or
+// the path of the JSON member.
 func (f Field) Split() (part Field, path string) {
 	name, path, _ := strings.Cut(string(f), ".")
 	return Field(name), path
@@ -45,11 +49,11 @@ func (f Field) Split() (part Field, path string) {
 func (f Field) check() error {
 	part, path := f.Split()
 	switch {
-	case f == KeyField || f == ValueField:
-	case part == HeaderField && path != "":
+	case f == KeyField || f == ValueField || f == URLField:
+	case (part == HeaderField || part == QueryField) && path != "":
 	case (part == KeyField || part == ValueField) && !slices.Contains(strings.Split(path, "."), ""):
 	default:
-		return fmt.Errorf("a field must be key, value, header.NAME, or a JSON member such as value.order.id, got %q", f)
+		return fmt.Errorf("a field must be key, value, header.NAME, a JSON member such as value.order.id, url or query.NAME, got %q", f)
 	}
 	return nil
 }

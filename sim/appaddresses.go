@@ -92,6 +92,8 @@ func (r *run) redirectApp(from *host.Node, portOwner, address string) string {
 			return address
 		case r.options.External.IsLocalClusterAddress(address):
 			name = clusterIP
+		case r.options.External.SinkAt(int(number)) != "" && (number != appPort || portOwner == ""):
+			name, port = r.options.External.SinkAt(int(number)), strconv.Itoa(appPort)
 		case number == registryPort:
 			name = external.Registry
 		case number == appPort && portOwner != "":

@@ -75,14 +75,16 @@ func (r *run) commandStdout(m *commandMachine, at clock.Time, line []byte) {
 	m.output.Add(string(line))
 }
 
-// A dependency has a machine for its command, and another for its readiness check and its setup.
+// A dependency has a machine for its command, and another for its readiness check and its setup. It
+// implements external.Machine.
 type dependency struct {
 	external.Dependency
+	run            *run
 	server, client *commandMachine
 }
 
 func (r *run) addDependency(spec external.Dependency) (err error) {
-	d := &dependency{Dependency: spec}
+	d := &dependency{Dependency: spec, run: r}
 	if d.server, err = r.addCommandMachine(spec.Name, spec.Name, spec.Env); err != nil {
 		return err
 	}
@@ -104,45 +106,20 @@ func (r *run) startDependencies(remaining []*dependency) {
 	if len(d.Command) > 0 {
 		r.startCommand(d.server, d.Command, func(exit host.Exit) { r.fail(d.ExitError(exit.String(), d.server.output)) })
 	}
-	next := func(err error) {
+	r.options.External.Prepare(d.Dependency, d, func(err error) {
 		if err != nil {
-			r.fail(d.SetupError(err))
+			r.fail(err)
 			return
 		}
 		r.startDependencies(remaining[1:])
-	}
-	r.awaitReady(d, r.simulation.Now().Add(external.DependencyWaitMax), func() {
-		if len(d.Setup) == 0 {
-			next(nil)
-			return
-		}
-		r.runCommand(d.client, d.Setup, external.DependencyWaitMax, next)
 	})
 }
 
-// awaitReady repeats a dependency's readiness check, and calls ready once it has succeeded.
-func (r *run) awaitReady(d *dependency, deadline clock.Time, ready func()) {
-	checked := func(err error) {
-		switch {
-		case err == nil:
-			ready()
-		case r.simulation.Now() >= deadline:
-			r.fail(d.NotReadyError(err, d.server.output))
-		default:
-			r.simulation.After(external.ReadyPoll, func() { r.awaitReady(d, deadline, ready) })
-		}
-	}
-	switch {
-	case len(d.Ready) > 0:
-		r.runCommand(d.client, d.Ready, external.DependencyWaitMax, func(err error) {
-			if err != nil {
-				err = fmt.Errorf("its check %w", err)
-			}
-			checked(err)
-		})
-	case d.ListensOnPort() && !d.server.Host().Listening(appPort):
-		checked(errors.New("it does not listen on {port}"))
-	default:
-		checked(nil)
-	}
+func (d *dependency) Now() time.Duration                     { return d.run.traffic.now() }
+func (d *dependency) After(delay time.Duration, then func()) { d.run.simulation.After(delay, then) }
+func (d *dependency) Listening() bool                        { return d.server.Host().Listening(appPort) }
+func (d *dependency) Output() supervision.Output             { return d.server.output }
+
+func (d *dependency) Run(command []string, limit time.Duration, done func(error)) {
+	d.run.runCommand(d.client, command, limit, done)
 }

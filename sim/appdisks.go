@@ -38,12 +38,16 @@ func formatAppDisk(disk *disksim.Disk) error {
 	if err := errors.Join(disk.Mkdir("/tmp"), disk.Mkdir("/home"), disk.Mkdir(appDir), writeFile(disk, caFile, caPEM)); err != nil {
 		return err
 	}
-	root, err := disk.Open("/", disksim.OpenFlags{Directory: true})
+	return syncDir(disk, "/")
+}
+
+func syncDir(disk *disksim.Disk, name string) error {
+	dir, err := disk.Open(name, disksim.OpenFlags{Directory: true})
 	if err != nil {
 		return err
 	}
-	defer root.Close()
-	return root.BeginSync(0).Complete()
+	defer dir.Close()
+	return dir.BeginSync(0).Complete()
 }
 
 // writeFile writes a file durably, and creates its directories.

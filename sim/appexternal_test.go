@@ -36,13 +36,14 @@ func shopOptions(t *testing.T, service *host.Program) Options {
 		},
 		Config: external.Config{
 			Addresses: []string{"events.example:9093"}, Login: &external.Login{User: "shop", Password: "secret"},
-			Files: map[string][]external.File{chaos.AppService: {{Name: "conf/shop.txt", Content: "http://127.0.0.1:{port:db} https://{address:provider} {ca}"}}},
+			Files:       map[string][]external.File{chaos.AppService: {{Name: "conf/shop.txt", Content: "http://127.0.0.1:{port:db} https://{address:provider} {ca}"}}},
+			WorkingDirs: map[string]string{chaos.AppService: "conf"},
 			Dependencies: []external.Dependency{
 				{Name: "db", Command: run("store"), Ready: run("ask", "http://127.0.0.1:{port}/ping"), Setup: run("ask", "http://{address:db}/create")},
 			},
 			Sinks: []external.Sink{
 				{Name: "ledger", File: "ledger"}, {Name: "copy", Command: run("cat", "{dir}/app-1/ledger")},
-				{Name: "rows", Command: run("ask", "http://{address:db}/rows")}, {Name: "provider", Endpoint: &external.Endpoint{IdempotencyKey: "value"}},
+				{Name: "rows", Command: run("ask", "http://{address:db}/rows")}, {Name: "provider", Endpoint: &external.Endpoint{IdempotencyKey: "value", Response: "up", Status: 204, Port: 7000}},
 			},
 			Requests: []external.Requests{{Name: "checkouts", Service: chaos.AppService, Method: "PUT", Templates: chaos.Input{Count: 20, Key: "/order-{n}"}}},
 		},
@@ -63,7 +64,7 @@ func testExternalParts(t *testing.T, service *host.Program) {
 	if result.Verdict != verdict.Pass || result.App.Total.Produced != 4 {
 		t.Errorf("got verdict %s and %v, want a pass with a record through each of 4 addresses", result.Verdict, result.App)
 	}
-	for _, want := range []string{"original: http://127.0.0.1:{port:db}", "registry: /a /b", "has a CA: true", "checkouts: 20 requests, 20 accepted", " 20 executed, "} {
+	for _, want := range []string{"original: http://127.0.0.1:{port:db}", "registry: /a /b", "fixed port: up up", "has a CA: true", "checkouts: 20 requests, 20 accepted", " 20 executed, "} {
 		if !strings.Contains(log, want) {
 			t.Errorf("the output lacks %q", want)
 		}

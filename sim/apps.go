@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"time"
 
@@ -49,7 +49,6 @@ type instance struct {
 	service    chaos.Service
 	lastLookup int  // the value of apps.lookups when the service's name last resolved to it
 	stopped    bool // the simulation has stopped the process, or has sent it SIGTERM
-	finished   bool // it is not restarted any more
 	output     supervision.Output
 	supervisor supervision.Supervisor
 	spun       bool
@@ -102,7 +101,14 @@ func (r *run) addInstance(spec chaos.Instance) error {
 	if spec.Service.Unmodified {
 		args = append([]string{spec.Service.Name}, spec.Service.Args...)
 	}
-	n, err := r.addAppMachine(spec.Name, len(r.apps.instances)+1, appEnv(values, spec.Service.Env), "")
+	env, workingDir := appEnv(values, spec.Service.Env), path.Join("/", values.Expand(r.options.External.WorkingDirs[spec.Service.Name]))
+	if workingDir != "/" {
+		env = append([]string{"PWD=" + workingDir}, env...) // Go's wasip1 port starts in the first PWD.
+	}
+	n, err := r.addAppMachine(spec.Name, len(r.apps.instances)+1, env, "")
+	if err == nil && workingDir != "/" {
+		err = cmp.Or(makeDirs(n.Disk(), workingDir), syncDir(n.Disk(), workingDir))
+	}
 	if err != nil {
 		return err
 	}
@@ -111,7 +117,7 @@ func (r *run) addInstance(spec chaos.Instance) error {
 	in := &instance{Node: n, service: spec.Service, supervisor: supervision.Supervisor{Name: spec.Name, Strict: !spec.Service.Unmodified}}
 	r.apps.instances, r.target.Instances = append(r.apps.instances, in), append(r.target.Instances, n)
 	for _, file := range r.options.External.Files[spec.Service.Name] {
-		// A real process finds the original in its working directory.
+		// A real process finds the original next to the services file.
 		if err := errors.Join(writeFile(n.Disk(), "/"+file.Name, file.Content), writeFile(n.Disk(), appDir+"/"+file.Name, values.Expand(file.Content))); err != nil {
 			return fmt.Errorf("copy %s to %s: %w", file.Name, spec.Name, err)
 		}
@@ -132,18 +138,7 @@ func (r *run) addAppMachine(name string, number int, env []string, portOwner str
 
 // appEnv returns the environment of a user's program. Its own variables override the defaults.
 func appEnv(placeholders external.Placeholders, own map[string]string) []string {
-	values := map[string]string{"GOGC": "200", "HOME": "/home", "HOSTNAME": placeholders.Instance}
-	for _, key := range chaos.BootstrapVariables {
-		values[key] = placeholders.Bootstrap
-	}
-	for _, key := range slices.Sorted(maps.Keys(own)) {
-		values[key] = placeholders.Expand(own[key])
-	}
-	var env []string
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		env = append(env, key+"="+values[key])
-	}
-	return env
+	return placeholders.Environment(map[string]string{"GOGC": "200", "HOME": "/home"}, own, placeholders.Expand)
 }
 
 // scheduleKills schedules the plan's kills and restarts of app instances, and their network faults.
@@ -167,7 +162,7 @@ func (r *run) scheduleKill(k chaos.Kill) {
 		switch {
 		case k.Graceful:
 			r.terminate(in)
-		case k.PowerLoss && !in.finished:
+		case k.PowerLoss && !in.supervisor.Finished():
 			in.PowerLoss()
 		default:
 			in.Crash()
@@ -206,7 +201,7 @@ func (r *run) launchApp() {
 // startApp starts an instance once the app is launched, unless it is stopped, has finished, or is
 // already running.
 func (r *run) startApp(in *instance) {
-	if r.apps.launched && !in.stopped && !in.finished && !in.Running() {
+	if r.apps.launched && !in.stopped && !in.supervisor.Finished() && !in.Running() {
 		in.output = supervision.Output{}
 		r.start(in.Node, nil)
 	}
@@ -223,13 +218,10 @@ func (r *run) appEnded(in *instance, exit host.Exit) {
 		Healed: r.simulation.Now() >= clock.Time(r.apps.traffic.director.Phases().HealEnd()),
 	}, in.output)
 	switch action {
-	case supervision.Finish:
-		in.finished = true
 	case supervision.Restart:
 		r.apps.restarts++
 		r.simulation.After(chaos.AppRestartDelay, func() { r.startApp(in) })
 	case supervision.Fail:
-		in.finished = true
 		r.violate(supervision.Died, text)
 	}
 }
@@ -252,37 +244,53 @@ func (r *run) finishApp() error {
 			nextPoll = now.Add(external.SinkPoll)
 			r.readSinks(func() {})
 		}
-		active := slices.ContainsFunc(r.apps.instances, func(in *instance) bool { return !in.finished })
+		active := slices.ContainsFunc(r.apps.instances, func(in *instance) bool { return !in.supervisor.Finished() })
 		return active && r.apps.launched && !r.appSettled(now) && r.appNeedsTime(now, recovering)
 	})
 	if err != nil {
 		return err
 	}
 	r.traffic.observer.Log().Stopped = r.simulation.Now().Sub(0)
-	for _, in := range r.apps.instances {
-		in.stopped = true
-		r.terminate(in)
-	}
-	deadline := r.simulation.Now().Add(chaos.AppStopTime)
-	err = r.runWhile(func(now clock.Time) bool {
-		return now < deadline && slices.ContainsFunc(r.apps.instances, func(in *instance) bool { return in.Running() })
-	})
-	if err != nil {
+	if err := r.stopInstances(); err != nil {
 		return err
-	}
-	for _, in := range r.apps.instances {
-		if in.Running() && in.service.Unmodified {
-			r.violate(supervision.StopHangs, in.supervisor.DescribeHang())
-		}
-		in.Crash()
 	}
 	if err := r.readSinksFinally(); err != nil {
 		return err
 	}
-	deadline = r.simulation.Now().Add(appQuietTime)
+	deadline := r.simulation.Now().Add(appQuietTime)
 	err = r.runWhile(func(now clock.Time) bool { return now < deadline })
 	r.plan.Phases.Read += chaos.Duration(r.simulation.Now().Sub(planned))
 	return err
+}
+
+// stopInstances stops all instances at the end of the run.
+func (r *run) stopInstances() (err error) {
+	supervision.Stop(func(limit time.Duration) (running []*supervision.Supervisor) {
+		for _, in := range r.apps.instances {
+			in.stopped = true
+			r.terminate(in)
+		}
+		deadline := r.simulation.Now().Add(limit)
+		err = r.runWhile(func(now clock.Time) bool {
+			return now < deadline && slices.ContainsFunc(r.apps.instances, (*instance).Running)
+		})
+		if err != nil {
+			return nil
+		}
+		for _, in := range r.apps.instances {
+			if in.Running() {
+				running = append(running, &in.supervisor)
+			}
+		}
+		return running
+	}, r.violate)
+	if err != nil {
+		return err
+	}
+	for _, in := range r.apps.instances {
+		in.Crash() // A violation has recorded its goroutines by now.
+	}
+	return nil
 }
 
 // runWhile continues the simulation for as long as a condition holds.

@@ -1,11 +1,11 @@
 package sim
 
 import (
+	"io"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"odradek/internal/apps/external"
 	"odradek/sim/clock"
@@ -13,16 +13,17 @@ import (
 	"odradek/sim/host"
 )
 
-// A sinkReader reads a sink that is a command or a file.
+// A sinkReader implements external.SinkAccess for a sink that is a command or a file.
 type sinkReader struct {
 	external.Sink
+	run     *run
 	index   int             // in the log's sinks
 	machine *commandMachine // nil for a file
 }
 
 func (r *run) addSink(spec external.Sink) (err error) {
 	log := r.traffic.observer.Log()
-	s := &sinkReader{Sink: spec, index: len(log.Sinks)}
+	s := &sinkReader{Sink: spec, run: r, index: len(log.Sinks)}
 	log.Sinks = append(log.Sinks, spec.Entry())
 	if spec.Endpoint != nil {
 		return r.addEndpoint(spec, s.index)
@@ -40,15 +41,18 @@ func (r *run) addEndpoint(spec external.Sink, index int) error {
 		return err
 	}
 	provider := external.NewProvider(*spec.Endpoint, r.plan.Phases)
-	return r.serveHTTP(n, appPort, func(w http.ResponseWriter, request *http.Request, body []byte) bool {
+	serve := func(w http.ResponseWriter, request *http.Request, body []byte) bool {
 		from, nodes := netip.MustParseAddrPort(request.RemoteAddr).Addr(), r.simulation.Nodes()
 		client := nodes[slices.IndexFunc(nodes, func(n *host.Node) bool { return n.IP() == from })]
 		status := provider.Serve(r.traffic.observer, index, r.traffic.now(), external.NewCall(client.Name(), request, body))
-		if status != 0 {
-			spec.Endpoint.Respond(w, status)
+		return spec.Endpoint.Respond(w, request.Method, status)
+	}
+	if port := spec.Endpoint.Port; port != 0 && port != appPort {
+		if err := r.serveHTTP(n, port, serve); err != nil {
+			return err
 		}
-		return status != 0
-	})
+	}
+	return r.serveHTTP(n, appPort, serve)
 }
 
 // readSinks reads the sinks that are not being read already, and then calls done.
@@ -60,35 +64,29 @@ func (r *run) readSinks(done func()) {
 		}
 	}
 	for _, s := range r.apps.sinks {
-		record := func(rows []string, err error) {
-			var at time.Duration // 0 marks the rows that were there before the program
-			if r.apps.launched {
-				at = r.traffic.now()
-			}
-			r.traffic.observer.Log().Sinks[s.index].SetRead(at, rows, err)
-		}
-		if s.machine == nil {
-			record(s.FileRows(r.plan.App, func(instance string) ([]byte, error) {
-				return readFile(r.simulation.Node(instance).Disk(), appDir+"/"+s.File)
-			}))
-			continue
-		}
 		if s.reading() {
 			continue
 		}
-		if err := r.copyDirs(s); err != nil {
-			r.fail(err)
-			return
-		}
-		output := &external.SinkOutput{}
-		s.machine.stdout = output
 		pending++
-		r.runCommand(s.machine, s.Command, external.SinkReadMax, func(err error) {
-			record(output.Rows(err))
+		s.Read(r.plan.App, s, func(rows []string, err error) {
+			r.traffic.observer.ReadSink(r.traffic.now(), s.index, rows, err)
 			finish()
 		})
 	}
 	finish()
+}
+
+func (s *sinkReader) ReadFile(instance string) ([]byte, error) {
+	return readFile(s.run.simulation.Node(instance).Disk(), appDir+"/"+s.File)
+}
+
+func (s *sinkReader) RunCommand(stdout io.Writer, done func(error)) {
+	if err := s.run.copyDirs(s); err != nil {
+		s.run.fail(err)
+		return
+	}
+	s.machine.stdout = stdout
+	s.run.runCommand(s.machine, s.Command, external.SinkReadMax, done)
 }
 
 func (s *sinkReader) reading() bool { return s.machine != nil && s.machine.Running() }

@@ -28,7 +28,7 @@ func (a *appRun) placeholders(name, address string) external.Placeholders {
 
 // fixedAddresses returns the loopback addresses at which the user expects to reach the brokers.
 func (o *AppOptions) fixedAddresses() (addresses []string) {
-	for _, address := range o.External.Addresses {
+	for _, address := range o.External.HostAddresses(o.Plan.App) {
 		addresses = append(addresses, "127.0.0.1:"+external.Port(address))
 	}
 	if o.Port != 0 {
@@ -55,7 +55,7 @@ func (a *appRun) addRelays() error {
 		case ok:
 			r.route = func() (int, string) { return a.cluster.links.number(name), backend }
 			if slices.ContainsFunc(a.external.Sinks, func(s external.Sink) bool { return s.Name == name }) {
-				r.security = a.security
+				r.security, r.address = a.security, "127.0.0.1:"+strconv.Itoa(a.external.FixedPort(name))
 			}
 		case name == external.Brokers:
 			r = toBrokers("")
@@ -63,7 +63,7 @@ func (a *appRun) addRelays() error {
 			r.route, r.security = a.cluster.balance(func(n *node) string { return n.registry }), a.security
 		}
 		if err := add(r); err != nil {
-			return err
+			return fmt.Errorf("the address of %s is not available: %w", name, err)
 		}
 		a.addresses[name] = r.address
 	}

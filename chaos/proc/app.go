@@ -19,6 +19,7 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/workload"
 	"odradek/internal/apps/aim"
+	"odradek/internal/apps/container"
 	"odradek/internal/apps/external"
 	"odradek/internal/apps/findings"
 	"odradek/internal/apps/supervision"
@@ -64,6 +65,7 @@ type appRun struct {
 	serde        external.Serde
 	onEvent      func(string)
 	watchdog     *watchdog
+	engine       *container.Engine // nil without images
 	tap          *tap
 	pace         workload.Pace // of the inputs and requests
 	instances    []*instance
@@ -78,8 +80,8 @@ type appRun struct {
 	fixedAddresses      []string // see AppOptions.fixedAddresses
 
 	// registry is held while a process or connection exists that owner cannot identify yet.
-	registry   sync.Mutex
-	inputPorts map[[2]int]bool // the input client's new connections, by local and remote port
+	registry sync.Mutex
+	dialed   map[[2]int]string // the clients of dialAs's new connections, by local and remote port
 
 	output  sync.Mutex // serializes the callbacks, and guards outcome
 	outcome result.Result
@@ -103,7 +105,7 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 	a := &appRun{
 		programs: options.Programs, external: options.External, onEvent: options.OnEvent, tap: newTap(&plan, options.External.Login != nil),
 		hasRegistry: options.Programs.usesRegistry(plan.App, options.External), serde: options.Serde,
-		backends: map[string]string{}, addresses: map[string]string{}, inputPorts: map[[2]int]bool{},
+		backends: map[string]string{}, addresses: map[string]string{}, dialed: map[[2]int]string{},
 		fixedAddresses: options.fixedAddresses(),
 	}
 	a.run = &run{plan: plan, app: a, options: Options{Plan: plan, Program: options.Broker, Dir: dir}}
@@ -138,7 +140,7 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 	if a.security, err = newSecurity(a); err != nil {
 		return err
 	}
-	if a.launcher, err = clusterHosts(a.external.Addresses, a.options.Dir); err != nil {
+	if a.launcher, err = clusterHosts(a.external.HostAddresses(a.plan.App), a.options.Dir); err != nil {
 		return err
 	}
 	runner, err := a.prepare()
@@ -152,7 +154,7 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 		for _, r := range a.relays {
 			r.refuse()
 		}
-		err = errors.Join(err, a.cluster.children.killAll())
+		err = errors.Join(err, a.cluster.children.killAll(), a.engine.Close())
 	}()
 	go a.watch.run(ctx)
 	go a.tap.followLeaders(ctx, a.watch)
@@ -163,6 +165,9 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 		return err
 	}
 	if err := a.copyFiles(); err != nil {
+		return err
+	}
+	if err := a.addContainers(ctx); err != nil {
 		return err
 	}
 	if err := a.cluster.start(); err != nil {
@@ -186,11 +191,11 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	a.readSinks(ctx, true)
+	a.readSinks(ctx)
 	if err := a.runInstances(ctx, runner); err != nil {
 		return err
 	}
-	a.readSinks(ctx, false)
+	a.readSinks(ctx)
 	if a.unavailable = a.endsUnavailable(); !a.unavailable {
 		if err := runUntil(ctx, time.Now().Add(Patience), a.readContents); err != nil {
 			a.tap.with(func(o *traffic.Observer, _ time.Duration) {
@@ -214,33 +219,29 @@ func (a *appRun) clientNames() []string {
 // addMachines prepares the directories, addresses and commands of the instances and dependencies, but
 // starts nothing.
 func (a *appRun) addMachines() error {
-	prepare := func(name string) (address string, values external.Placeholders, err error) {
-		if address, err = a.cluster.ports.Address(); err != nil {
-			return "", values, err
-		}
-		values = a.placeholders(name, address)
-		return address, values, os.Mkdir(values.Dir, 0o755)
-	}
 	for _, spec := range a.plan.App.AllInstances() {
-		address, values, err := prepare(spec.Name)
-		if err != nil {
+		in := &instance{Instance: spec, run: a, supervisor: supervision.Supervisor{Name: spec.Name}}
+		in.aimedKills = make(chan chaos.Kill, len(a.plan.App.AimedFaults))
+		if err := a.prepareMachine(&in.machine, spec.Name, spec.Service.Name); err != nil {
 			return err
 		}
-		program := a.programs[spec.Service.Name]
+		a.instances = append(a.instances, in)
+		if a.external.Containers[spec.Service.Name] != nil {
+			continue
+		}
+		program, temporary := a.programs[spec.Service.Name], in.values.Dir+".tmp"
 		program.Command = slices.Concat(a.launcher, program.Command)
-		a.instances = append(a.instances, &instance{
-			Instance: spec, run: a, address: address, logName: values.Dir + ".log", supervisor: supervision.Supervisor{Name: spec.Name},
-			aimedKills: make(chan chaos.Kill, len(a.plan.App.AimedFaults)),
-			command:    func() *exec.Cmd { return program.command(spec.Service, values) },
-		})
+		in.command = func() *exec.Cmd { return program.command(withTempDir(spec.Service, temporary), in.values) }
+		if err := os.Mkdir(temporary, 0o755); err != nil {
+			return err
+		}
 	}
 	for _, spec := range a.external.Dependencies {
-		address, values, err := prepare(spec.Name)
-		if err != nil {
+		d := &dependency{Dependency: spec, run: a}
+		if err := a.prepareMachine(&d.machine, spec.Name, spec.Name); err != nil {
 			return err
 		}
-		a.dependencies = append(a.dependencies, &dependency{Dependency: spec, run: a, address: address, values: values, logName: values.Dir + ".log"})
-		a.backends[spec.Name] = address
+		a.dependencies, a.backends[spec.Name] = append(a.dependencies, d), d.address
 	}
 	return nil
 }
@@ -248,10 +249,13 @@ func (a *appRun) addMachines() error {
 // copyFiles gives each instance the configuration files of its service, with the placeholders replaced.
 func (a *appRun) copyFiles() error {
 	for _, in := range a.instances {
-		values := a.placeholders(in.Name, in.address)
+		values, mode := in.values, os.FileMode(0o600)
+		if a.external.Containers[in.Service.Name] != nil {
+			mode = 0o644 // The image may have any user.
+		}
 		for _, file := range a.external.Files[in.Service.Name] {
 			name := filepath.Join(values.Dir, filepath.FromSlash(file.Name))
-			if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(expand(values, file.Content)), 0o600)); err != nil {
+			if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(expand(values, file.Content)), mode)); err != nil {
 				return err
 			}
 		}
@@ -262,12 +266,12 @@ func (a *appRun) copyFiles() error {
 // owner returns the name of the client that has a socket open, or "" for the run's own requests.
 func (a *appRun) owner(inode string, local, remote int) string {
 	a.registry.Lock()
-	isInput := a.inputPorts[[2]int{local, remote}]
-	delete(a.inputPorts, [2]int{local, remote})
+	client := a.dialed[[2]int{local, remote}]
+	delete(a.dialed, [2]int{local, remote})
 	a.registry.Unlock()
 	switch {
-	case isInput:
-		return traffic.InputClient
+	case client != "":
+		return client
 	case owns(os.Getpid(), inode):
 		return ""
 	}
@@ -284,15 +288,17 @@ func (a *appRun) owner(inode string, local, remote int) string {
 	return unidentified
 }
 
-// dialInput opens a connection of the input client.
-func (a *appRun) dialInput(ctx context.Context, network, address string) (net.Conn, error) {
-	a.registry.Lock()
-	defer a.registry.Unlock()
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	if err == nil {
-		a.inputPorts[[2]int{conn.LocalAddr().(*net.TCPAddr).Port, conn.RemoteAddr().(*net.TCPAddr).Port}] = true
+// dialAs returns the function with which this process connects on behalf of a client.
+func (a *appRun) dialAs(client string) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		a.registry.Lock()
+		defer a.registry.Unlock()
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err == nil {
+			a.dialed[[2]int{conn.LocalAddr().(*net.TCPAddr).Port, conn.RemoteAddr().(*net.TCPAddr).Port}] = client
+		}
+		return conn, err
 	}
-	return conn, err
 }
 
 // runInstances supervises the instances while it plays the plan, and then stops them.
@@ -322,6 +328,12 @@ func (a *appRun) runInstances(ctx context.Context, runner *chaos.Runner) error {
 				return nil
 			})
 		}
+		for _, in := range a.instances {
+			phases.Go(func() error { return a.playContainerFaults(ctx, &in.machine, nil) })
+		}
+		for _, d := range a.dependencies {
+			phases.Go(func() error { return a.playContainerFaults(ctx, &d.machine, d) })
+		}
 		if err := phases.Wait(); err != nil {
 			return err
 		}
@@ -340,7 +352,9 @@ func (a *appRun) runInstances(ctx context.Context, runner *chaos.Runner) error {
 // awaitFirstConnection waits for the run's clock to start. It returns false if no instance connects
 // in time, or if all of them have finished or keep failing without having connected.
 func (a *appRun) awaitFirstConnection(ctx context.Context) bool {
-	hopeful := func(in *instance) bool { return !in.finished.Load() && in.failures.Load() < chaos.AppLateErrorsMax }
+	hopeful := func(in *instance) bool {
+		return !in.supervisor.Finished() && in.failures.Load() < chaos.AppLateErrorsMax
+	}
 	for limit := time.Now().Add(Patience); ctx.Err() == nil && time.Now().Before(limit) && slices.ContainsFunc(a.instances, hopeful); {
 		select {
 		case <-a.tap.started:
@@ -380,7 +394,7 @@ func (a *appRun) produceInputs(ctx context.Context) error {
 		return nil
 	}
 	client := a.process(traffic.InputClient)
-	client.Dial = a.dialInput
+	client.Dial = a.dialAs(traffic.InputClient)
 	limited, cancel := context.WithDeadline(ctx, a.started.Add(phases.End().D()+aim.Extension(app)+Patience))
 	defer cancel()
 	err := workload.ProducePacedInputs(limited, client, app.Inputs, app.Topics, a.pace.Await)
@@ -399,7 +413,7 @@ const recoveryPoll = time.Second
 func (a *appRun) awaitRecovery(ctx context.Context) {
 	phases := a.tap.phases()
 	planned := max(phases.End().D(), a.tap.now()+phases.Read.D()) // the input may have been late
-	active := func(in *instance) bool { return !in.finished.Load() }
+	active := func(in *instance) bool { return !in.supervisor.Finished() }
 	for announced := false; ctx.Err() == nil && slices.ContainsFunc(a.instances, active); pause.For(ctx, recoveryPoll) {
 		a.decodeRecords(ctx, registryTimeout)
 		var left time.Duration
@@ -457,7 +471,7 @@ func (a *appRun) check() {
 	if slices.ContainsFunc(log.Produces, func(p traffic.Produce) bool { return isOutsider(p.Client, p.Sent) }) ||
 		slices.ContainsFunc(log.Commits, func(c traffic.Commit) bool { return isOutsider(c.Client, c.Sent) }) {
 		r.Report.Unknown = append(r.Report.Unknown, "a process that does not descend from any instance produced records or committed offsets; "+
-			"kills do not reach a container, a daemon or a dependency")
+			"kills do not reach a daemon, a dependency, or a container that is not declared with the key image")
 	}
 	switch {
 	case a.inputErr == nil || a.unavailable:

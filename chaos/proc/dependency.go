@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/apps/external"
+	"odradek/internal/apps/supervision"
 	"odradek/internal/base/pause"
 )
 
@@ -21,59 +21,85 @@ import (
 // leaves its shared memory behind.
 const dependencyStopMax = 5 * time.Second
 
-// A dependency runs the commands of an [external.Dependency]. It is not an instance, so it has no
-// kills, and the checks expect no Kafka traffic from it.
+// A dependency runs the commands of an [external.Dependency]. It is not an instance, so the checks
+// expect no Kafka traffic from it.
 type dependency struct {
 	external.Dependency
-	run     *appRun
-	address string // where it listens, if it uses {port}
-	values  external.Placeholders
-	logName string
-	process *tree // nil without a command
+	machine
+	run   *appRun
+	abort context.CancelCauseFunc
 }
 
 func (d *dependency) command(words []string) *exec.Cmd {
+	if d.container != nil {
+		return d.container.Exec(expandAll(d.values, words))
+	}
 	return Program{Command: words, Dir: d.Dir}.command(chaos.Service{Env: d.Env}, d.values)
 }
 
 // start starts the dependency, waits until it is ready, and sets it up. It calls abort, which must end
 // ctx, if the dependency exits before ctx is done. The caller must call stop, even after an error.
-func (d *dependency) start(ctx context.Context, abort context.CancelCauseFunc) error {
-	if len(d.Command) > 0 {
-		var err error
-		if d.process, _, err = d.run.startLogged(d.command(d.Command), d.logName); err != nil {
-			return fmt.Errorf("start dependency %s: %w", d.Name, err)
-		}
-		go func() {
-			<-d.process.exited
-			abort(d.ExitError(describeExit(d.process.command.ProcessState), lastOutput(d.logName, 0)))
-		}()
+func (d *dependency) start(ctx context.Context, abort context.CancelCauseFunc) (err error) {
+	switch d.abort = abort; {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case d.container != nil:
+		err = d.launch(d.container.Command())
+	case len(d.Command) > 0:
+		err = d.launch(d.command(d.Command))
 	}
-	if err := d.awaitReady(ctx); err != nil {
-		return d.NotReadyError(err, lastOutput(d.logName, 0))
+	if err != nil {
+		return fmt.Errorf("start dependency %s: %w", d.Name, err)
 	}
-	if len(d.Setup) > 0 {
-		if err := d.run.runToEnd(ctx, d.command(d.Setup), d.values.Dir+".setup.log", external.DependencyWaitMax); err != nil {
-			return d.SetupError(err)
+	if d.container != nil { // Nothing can run in it before that.
+		if err := awaitSuccess(ctx, d.container.CheckRunning); err != nil {
+			return err
 		}
 	}
+	err = context.Canceled // Prepare does not finish if ctx is done.
+	d.run.external.Prepare(d.Dependency, preparation{d, ctx, time.Now()}, func(result error) { err = result })
+	return err
+}
+
+// restart starts a dependency that was killed, without repeating its setup.
+func (d *dependency) restart(ctx context.Context) error {
+	d.Setup = nil
+	return d.start(ctx, d.abort)
+}
+
+func (d *dependency) launch(command *exec.Cmd) error {
+	process, logStart, err := d.run.startLogged(command, d.logName)
+	if err != nil {
+		return err
+	}
+	process.container = d.container
+	d.process.Store(process)
+	go func(spec external.Dependency, abort context.CancelCauseFunc) {
+		if <-process.exited; d.process.Load() == process { // no fault has killed it
+			abort(spec.ExitError(describeExit(command.ProcessState), lastOutput(d.logName, logStart)))
+		}
+	}(d.Dependency, d.abort)
 	return nil
 }
 
-// awaitReady repeats the readiness check until it succeeds. Without one, a dependency that uses {port}
-// is ready when it accepts connections.
-func (d *dependency) awaitReady(ctx context.Context) error {
-	return awaitSuccess(ctx, func() error {
-		switch {
-		case len(d.Ready) > 0:
-			if err := d.run.runToEnd(ctx, d.command(d.Ready), d.values.Dir+".ready.log", external.DependencyWaitMax); err != nil {
-				return fmt.Errorf("its check %w", err)
-			}
-		case d.ListensOnPort():
-			return probe(d.address)
-		}
-		return nil
-	})
+// A preparation implements [external.Machine] for a dependency that has been started.
+type preparation struct {
+	*dependency
+	ctx   context.Context
+	began time.Time
+}
+
+func (p preparation) Now() time.Duration         { return time.Since(p.began) }
+func (p preparation) Output() supervision.Output { return lastOutput(p.logName, 0) }
+
+func (p preparation) After(delay time.Duration, then func()) {
+	if pause.For(p.ctx, delay); p.ctx.Err() == nil {
+		then()
+	}
+}
+
+func (p preparation) Run(command []string, limit time.Duration, done func(error)) {
+	done(p.run.runToEnd(p.ctx, p.command(command), p.values.Dir+".setup.log", limit))
 }
 
 // awaitSuccess repeats a check until it succeeds. It returns the last error after
@@ -86,22 +112,13 @@ func awaitSuccess(ctx context.Context, check func() error) error {
 	}
 }
 
-// probe returns an error unless an address accepts connections.
-func probe(address string) error {
-	conn, err := net.DialTimeout("tcp", address, time.Second)
-	if err != nil {
-		return err
-	}
-	return conn.Close()
-}
-
 func (d *dependency) stop() {
-	if d.process != nil {
+	if process := d.process.Load(); process != nil {
 		limit, cancel := context.WithTimeout(context.Background(), dependencyStopMax)
 		defer cancel()
-		d.process.signal(syscall.SIGTERM)
-		d.process.waitUntil(limit.Done())
-		d.process.kill()
+		process.signal(syscall.SIGTERM)
+		process.waitUntil(limit.Done())
+		process.kill()
 	}
 }
 

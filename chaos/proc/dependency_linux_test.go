@@ -25,7 +25,7 @@ func TestDependencyIsSetUpOnceItIsReady(t *testing.T) {
 		{"echo bad option", "true", "dependency db exited with code 0, but must run in the foreground until the end\n    bad option"},
 	} {
 		a := newTestRun(t)
-		d := &dependency{run: a, values: a.placeholders("db", ""), logName: filepath.Join(a.options.Dir, "db.log"), Dependency: external.Dependency{
+		d := &dependency{run: a, machine: machine{values: a.placeholders("db", ""), logName: filepath.Join(a.options.Dir, "db.log")}, Dependency: external.Dependency{
 			Name: "db", Dir: a.options.Dir, Command: shell(c.command), Ready: shell("test -e up || { touch checked; false; }"), Setup: shell(c.setup),
 		}}
 		ctx, abort := context.WithCancelCause(t.Context())
@@ -35,8 +35,8 @@ func TestDependencyIsSetUpOnceItIsReady(t *testing.T) {
 		} else if err != nil {
 			got = err.Error()
 		}
-		if d.stop(); got != c.want || len(d.process.members()) > 0 {
-			t.Errorf("got the error %q and the remaining processes %v, want %q and none", got, d.process.members(), c.want)
+		if d.stop(); got != c.want || len(d.process.Load().members()) > 0 {
+			t.Errorf("got the error %q and the remaining processes %v, want %q and none", got, d.process.Load().members(), c.want)
 		}
 		abort(nil)
 	}
@@ -54,7 +54,10 @@ func TestOutputOfAFailedSinkCommandDoesNotCount(t *testing.T) {
 		{"echo a; sleep 600", 50 * time.Millisecond, nil, "did not finish within"},
 		{"echo a; sleep 600 &", 50 * time.Millisecond, nil, "did not finish within"}, // the child may still print rows
 	} {
-		rows, err := newTestRun(t).readSink(t.Context(), external.Sink{Name: "ledger", Command: shell(c.script)}, c.limit)
+		var rows []string
+		var err error
+		sink := external.Sink{Name: "ledger", Command: shell(c.script)}
+		sink.Read(nil, sinkAccess{sink, newTestRun(t), t.Context(), c.limit}, func(r []string, e error) { rows, err = r, e })
 		if !slices.Equal(rows, c.rows) || (err == nil) != (c.err == "") || err != nil && !strings.HasPrefix(err.Error(), "its command "+c.err) {
 			t.Errorf("%s: got %q and the error %v, want %q and %q", c.script, rows, err, c.rows, c.err)
 		}

@@ -11,7 +11,8 @@
 // [RunApp] replaces the plan's clients with a user's programs, in any language. The relays then also
 // record what happens to the programs' records (tap.go). The programs may have dependencies such as
 // a database (dependency.go), write to sinks (sinks.go), receive HTTP requests (requests.go),
-// and use TLS (security.go) and fixed host names (clusterhosts.go).
+// and use TLS (security.go) and fixed host names (clusterhosts.go). Programs and dependencies may be
+// images (containers.go).
 //
 // Two runs of a seed have the same faults at the same times, but their results may differ, because
 // the kernel schedules the processes.

@@ -23,18 +23,15 @@ import (
 // and restarts it after an error.
 type instance struct {
 	chaos.Instance
+	machine
 	run     *appRun
-	address string // where it listens, if it uses {port}
-	logName string
 	command func() *exec.Cmd
 
 	aimedKills chan chaos.Kill // has capacity for all of the plan's
 
-	process  atomic.Pointer[tree] // nil while it is down
-	failures atomic.Int32         // exits with an error
-	finished atomic.Bool          // it is not restarted any more
+	failures atomic.Int32 // exits with an error
 
-	// Only supervise uses these fields.
+	// Only supervise changes these fields.
 	logStart   int64 // where the output of the latest process starts
 	supervisor supervision.Supervisor
 }
@@ -42,7 +39,6 @@ type instance struct {
 // supervise runs the instance until finish is done, and then stops it gracefully. finish must be
 // derived from ctx, whose end kills the instance immediately. No process is left when it returns.
 func (in *instance) supervise(ctx, finish context.Context) error {
-	defer in.finished.Store(true)
 	defer in.reap("killed")
 	kills := slices.DeleteFunc(slices.Clone(in.run.plan.App.Kills), func(k chaos.Kill) bool { return k.Target() != in.Name })
 	slices.SortStableFunc(kills, func(a, b chaos.Kill) int { return cmp.Compare(a.At, b.At) })
@@ -50,7 +46,7 @@ func (in *instance) supervise(ctx, finish context.Context) error {
 		due, cancel := in.run.tap.at(finish, k.At)
 		err := in.keepRunning(due)
 		cancel()
-		if err != nil || in.finished.Load() {
+		if err != nil || in.supervisor.Finished() {
 			return err
 		}
 		if finish.Err() != nil {
@@ -62,18 +58,21 @@ func (in *instance) supervise(ctx, finish context.Context) error {
 	if err := in.playAimedKills(finish); err != nil {
 		return err
 	}
-	limit, cancel := context.WithTimeout(ctx, chaos.AppStopTime)
-	defer cancel()
-	if !in.terminate(limit) && ctx.Err() == nil {
-		in.run.violate(supervision.StopHangs, in.supervisor.DescribeHang())
-	}
+	supervision.Stop(func(limit time.Duration) []*supervision.Supervisor {
+		limited, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		if in.terminate(limited) || ctx.Err() != nil {
+			return nil
+		}
+		return []*supervision.Supervisor{&in.supervisor}
+	}, in.run.violate)
 	return nil
 }
 
 // keepRunning starts the command, and restarts it after each error, until ctx is done or the
 // instance has finished.
 func (in *instance) keepRunning(ctx context.Context) error {
-	for ctx.Err() == nil && !in.finished.Load() {
+	for ctx.Err() == nil && !in.supervisor.Finished() {
 		if err := in.start(); err != nil {
 			return fmt.Errorf("start %s: %w", in.Name, err)
 		}
@@ -82,8 +81,6 @@ func (in *instance) keepRunning(ctx context.Context) error {
 		case <-in.process.Load().exited:
 			if in.onExit(false) == supervision.Restart {
 				pause.For(ctx, chaos.AppRestartDelay)
-			} else {
-				in.finished.Store(true)
 			}
 		}
 	}
@@ -124,6 +121,7 @@ func (in *instance) start() error {
 	if err != nil {
 		return err
 	}
+	process.container = in.container
 	in.process.Store(process)
 	in.run.tap.with(func(o *traffic.Observer, now time.Duration) {
 		o.Started(now, in.Service.Name, in.Name)
@@ -157,12 +155,19 @@ func (in *instance) reap(how string) {
 	}
 }
 
+// crashSignals end a process because of its own error.
+var crashSignals = []syscall.Signal{syscall.SIGSEGV, syscall.SIGABRT, syscall.SIGBUS, syscall.SIGILL, syscall.SIGFPE}
+
 // onExit handles the exit of the instance's process, which SIGTERM may have requested.
 func (in *instance) onExit(requested bool) supervision.Action {
 	state := in.process.Load().command.ProcessState
+	signal := state.Sys().(syscall.WaitStatus).Signal()
+	if in.container != nil { // The engine reports a signal as a shell does.
+		signal = syscall.Signal(state.ExitCode() - 128)
+	}
 	exit := supervision.Exit{
-		Description: describeExit(state), Code: state.ExitCode(), Crashed: !state.Exited() && !requested, Requested: requested,
-		Healed: in.run.tap.now() >= in.run.tap.phases().HealEnd().D(),
+		Description: describeExit(state), Code: state.ExitCode(), Crashed: slices.Contains(crashSignals, signal),
+		Signaled: !state.Exited(), Requested: requested, Healed: in.run.tap.now() >= in.run.tap.phases().HealEnd().D(),
 	}
 	in.reap(exit.Description)
 	action, text := in.supervisor.Decide(exit, lastOutput(in.logName, in.logStart))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -33,9 +34,16 @@ func (p Programs) texts(app *chaos.App, c external.Config) []string {
 	return texts
 }
 
-// addressed returns the names in all {address:NAME} and {port:NAME} placeholders.
+// addressed returns the names in all {address:NAME} and {port:NAME} placeholders, and those that
+// programs may reach at a fixed address.
 func (p Programs) addressed(app *chaos.App, c external.Config) []string {
-	return external.Addressed(p.texts(app, c))
+	names := slices.DeleteFunc(c.Listeners(), func(name string) bool { return c.FixedPort(name) == 0 })
+	if len(c.Containers) > 0 {
+		names = append(names, external.Brokers)
+	}
+	names = append(names, external.Addressed(p.texts(app, c))...)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // usesRegistry reports whether an input has a schema, or a command is given the address of the
@@ -47,6 +55,8 @@ func (p Programs) usesRegistry(app *chaos.App, c external.Config) bool {
 // Check is [AppOptions.Check] for an app that has only services.
 func (p Programs) Check(app *chaos.App) error { return p.check(app, external.Config{}) }
 
+var errNoPort = errors.New("its address is used, so set the key port to the port on which the image listens")
+
 func (p Programs) check(app *chaos.App, c external.Config) error {
 	if !canIdentifyOwners {
 		return errors.New("a program can run on a real cluster only on Linux, where /proc shows which process owns a connection")
@@ -56,12 +66,26 @@ func (p Programs) check(app *chaos.App, c external.Config) error {
 	}
 	for _, s := range app.AllServices() {
 		// A configuration file may hold host names that the environment overrides.
-		settings := external.Config{}.ServiceTexts(s, p[s.Name].Command)
-		if err := cmp.Or(p[s.Name].check(), checkHostNames(app, c, settings)); err != nil {
+		err := checkHostNames(app, c, s.Name, c.Settings(s, p[s.Name].Command))
+		if c.Containers[s.Name] == nil {
+			err = cmp.Or(p[s.Name].check(), err)
+		}
+		if err != nil {
 			return fmt.Errorf("service %s: %w", s.Name, err)
 		}
-		if slices.ContainsFunc(c.Requests, func(r external.Requests) bool { return r.Service == s.Name }) && !external.UsesPort(c.ServiceTexts(s, p[s.Name].Command)) {
+		if c.FixedPort(s.Name) != 0 || external.UsesPort(c.ServiceTexts(s, p[s.Name].Command)) {
+			continue
+		}
+		if slices.ContainsFunc(c.Requests, func(r external.Requests) bool { return r.Service == s.Name }) {
 			return fmt.Errorf("service %s: it must listen on {port} to receive its requests", s.Name)
+		}
+		if c.Containers[s.Name] != nil && slices.Contains(p.addressed(app, c), s.Name) {
+			return fmt.Errorf("service %s: %w", s.Name, errNoPort)
+		}
+	}
+	for _, d := range c.Dependencies {
+		if c.Containers[d.Name] != nil && !c.ListensOnPort(d) && slices.Contains(p.addressed(app, c), d.Name) {
+			return fmt.Errorf("dependency %s: %w", d.Name, errNoPort)
 		}
 	}
 	for command := range c.Commands() {
@@ -71,9 +95,9 @@ func (p Programs) check(app *chaos.App, c external.Config) error {
 	}
 	for _, s := range c.Sinks {
 		if s.Endpoint != nil && !slices.Contains(p.addressed(app, c), s.Name) {
-			return fmt.Errorf("sink %s: no program knows its address: pass http://{address:%[1]s} in an argument or in the environment", s.Name)
+			return fmt.Errorf("sink %s: no program knows its address: pass http://{address:%[1]s} in an argument or in the environment, or give it a port", s.Name)
 		}
-		if err := checkHostNames(app, c, s.Command); err != nil {
+		if err := checkHostNames(app, c, s.Container, s.Command); err != nil {
 			return fmt.Errorf("sink %s: %w", s.Name, err)
 		}
 	}
@@ -96,10 +120,12 @@ func (p Program) check() error {
 // hostName matches the host of a URL, or of an address with an unprivileged port.
 var hostName = regexp.MustCompile(`://(?:[^/@\s]*@)?([\w.-]*)|(?:^|[=,@\s])([\w.-]+):\d{4,5}\b`)
 
-func checkHostNames(app *chaos.App, c external.Config, texts []string) error {
+// checkHostNames rejects the names that do not resolve for a service or a dependency.
+func checkHostNames(app *chaos.App, c external.Config, owner string, texts []string) error {
 	for _, text := range texts {
 		for _, match := range hostName.FindAllStringSubmatch(text, -1) {
 			switch host := match[1] + match[2]; {
+			case c.Resolves(owner, host), host == owner && c.Containers[owner] != nil && len(instancesNamed(app, host)) == 0:
 			case len(instancesNamed(app, host)) > 0:
 				return fmt.Errorf("%q uses the host name %s, which only a simulation resolves: "+
 					"write {address:%[2]s} in place of its host and port, and let %[2]s listen on {port}", text, host)
@@ -124,21 +150,37 @@ func expand(values external.Placeholders, text string) string {
 // command returns the command of an instance. It inherits this process's environment, because
 // interpreters and virtual machines depend on that.
 func (p Program) command(s chaos.Service, values external.Placeholders) *exec.Cmd {
-	var words []string
-	for _, word := range slices.Concat(p.Command, s.Args) {
-		words = append(words, expand(values, word))
-	}
+	words := expandAll(values, slices.Concat(p.Command, s.Args))
 	command := exec.Command(words[0], words[1:]...)
-	command.Dir = p.Dir
-	// Python would otherwise lose its buffered output when it is killed.
-	command.Env = append(command.Environ(), "HOSTNAME="+values.Instance, "PYTHONUNBUFFERED=1")
-	for _, name := range chaos.BootstrapVariables {
-		command.Env = append(command.Env, name+"="+values.Bootstrap)
+	if command.Dir = p.Dir; p.Dir == "{dir}" {
+		command.Dir = values.Dir
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.Env)) {
-		command.Env = append(command.Env, name+"="+expand(values, s.Env[name])) // the last value of a name wins
-	}
+	command.Env = append(command.Environ(), environment(s, values)...) // the last value of a name wins
 	return command
+}
+
+func expandAll(values external.Placeholders, texts []string) (expanded []string) {
+	for _, text := range texts {
+		expanded = append(expanded, expand(values, text))
+	}
+	return expanded
+}
+
+// environment returns the variables that the run sets, overridden by the service's own.
+func environment(s chaos.Service, values external.Placeholders) []string {
+	// Python would otherwise lose its buffered output when it is killed.
+	return values.Environment(map[string]string{"PYTHONUNBUFFERED": "1"}, s.Env, func(text string) string { return expand(values, text) })
+}
+
+// withTempDir gives a service a temporary directory, unless it names its own. Java, and with it the
+// state directory of Kafka Streams, ignores TMPDIR.
+func withTempDir(s chaos.Service, dir string) chaos.Service {
+	const java = "JAVA_TOOL_OPTIONS"
+	env := map[string]string{"TMPDIR": dir, java: os.Getenv(java)}
+	maps.Copy(env, s.Env)
+	env[java] = strings.TrimSpace(`-Djava.io.tmpdir="` + dir + `" ` + env[java]) // the last option wins
+	s.Env = env
+	return s
 }
 
 // Playable returns the plan of an app with only the faults that real processes support, and a

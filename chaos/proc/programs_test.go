@@ -32,7 +32,7 @@ func TestCommandReceivesItsAddresses(t *testing.T) {
 
 func TestUserInURLIsNoHostName(t *testing.T) {
 	c := external.Config{Dependencies: []external.Dependency{{Name: "postgres", Command: []string{"go"}}}}
-	testutil.Must(t, checkHostNames(&chaos.App{Instances: 1}, c, []string{"postgresql://postgres@127.0.0.1:{port:postgres}/"}))
+	testutil.Must(t, checkHostNames(&chaos.App{Instances: 1}, c, "", []string{"postgresql://postgres@127.0.0.1:{port:postgres}/"}))
 }
 
 func TestClusterNamesResolveOnlyToLoopback(t *testing.T) {

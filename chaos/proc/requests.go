@@ -63,6 +63,6 @@ func roundTrip(ctx context.Context, transport *http.Transport, request *http.Req
 // servesRequests reports whether an instance that is to receive HTTP requests accepts connections.
 func (a *appRun) servesRequests() bool {
 	return slices.ContainsFunc(a.instances, func(in *instance) bool {
-		return slices.ContainsFunc(a.external.Requests, func(r external.Requests) bool { return r.Service == in.Service.Name }) && probe(in.address) == nil
+		return slices.ContainsFunc(a.external.Requests, func(r external.Requests) bool { return r.Service == in.Service.Name }) && in.Listening()
 	})
 }

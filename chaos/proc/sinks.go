@@ -37,18 +37,11 @@ func (a *appRun) addSinks(ctx context.Context) error {
 	return nil
 }
 
-// readSinks reads each sink that is a command or a file. initial is set before the instances start.
-func (a *appRun) readSinks(ctx context.Context, initial bool) {
+// readSinks reads each sink that is a command or a file.
+func (a *appRun) readSinks(ctx context.Context) {
 	for i, spec := range a.external.Sinks {
-		if spec.Endpoint != nil {
-			continue
-		}
-		rows, err := a.readSink(ctx, spec, external.SinkReadMax)
-		a.tap.with(func(o *traffic.Observer, now time.Duration) {
-			if initial {
-				now = 0
-			}
-			o.Log().Sinks[i].SetRead(now, rows, err)
+		spec.Read(a.plan.App, sinkAccess{spec, a, ctx, external.SinkReadMax}, func(rows []string, err error) {
+			a.tap.with(func(o *traffic.Observer, now time.Duration) { o.ReadSink(now, i, rows, err) })
 		})
 	}
 }
@@ -57,23 +50,33 @@ func (a *appRun) readSinks(ctx context.Context, initial bool) {
 // still making progress. Only the read after the stop must succeed.
 func (a *appRun) pollSinks(ctx context.Context) {
 	for ; ctx.Err() == nil; pause.For(ctx, external.SinkPoll) {
-		a.readSinks(ctx, false)
+		a.readSinks(ctx)
 	}
 }
 
-// readSink returns the IDs in a sink's files, or those that its command prints.
-func (a *appRun) readSink(ctx context.Context, sink external.Sink, limit time.Duration) ([]string, error) {
-	if sink.File != "" {
-		return sink.FileRows(a.plan.App, func(instance string) ([]byte, error) {
-			return os.ReadFile(filepath.Join(a.options.Dir, instance, filepath.FromSlash(sink.File)))
-		})
+// A sinkAccess implements [external.SinkAccess] for one read.
+type sinkAccess struct {
+	external.Sink
+	run   *appRun
+	ctx   context.Context
+	limit time.Duration
+}
+
+func (s sinkAccess) ReadFile(instance string) ([]byte, error) {
+	return os.ReadFile(filepath.Join(s.run.options.Dir, instance, filepath.FromSlash(s.File)))
+}
+
+func (s sinkAccess) RunCommand(stdout io.Writer, done func(error)) {
+	values := s.run.placeholders(s.Name, "")
+	values.Dir = s.run.options.Dir
+	command := Program{Command: s.Command, Dir: s.Dir}.command(chaos.Service{}, values)
+	for _, d := range s.run.dependencies {
+		if d.Name == s.Container {
+			command = d.command(s.Command)
+		}
 	}
-	values := a.placeholders(sink.Name, "")
-	values.Dir = a.options.Dir
-	command := Program{Command: sink.Command, Dir: sink.Dir}.command(chaos.Service{}, values)
-	var output external.SinkOutput
-	command.Stdout = &output
-	return output.Rows(a.runToEnd(ctx, command, filepath.Join(a.options.Dir, sink.Name+".log"), limit))
+	command.Stdout = stdout
+	done(s.run.runToEnd(s.ctx, command, filepath.Join(values.Dir, s.Name+".log"), s.limit))
 }
 
 // An endpoint serves an [external.Endpoint], behind a relay.
@@ -100,8 +103,7 @@ func (e *endpoint) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	e.run.tap.with(func(o *traffic.Observer, now time.Duration) {
 		status = e.provider.Serve(o, e.index, now, external.NewCall(client, request, body))
 	})
-	if status == 0 {
+	if !e.spec.Respond(w, request.Method, status) {
 		panic(http.ErrAbortHandler)
 	}
-	e.spec.Respond(w, status)
 }

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"odradek/internal/apps/container"
 )
 
 // A tree is a running command with all its descendants, such as a shell script and the JVM that it
@@ -16,6 +18,8 @@ type tree struct {
 	command  *exec.Cmd
 	watchdog *watchdog
 	exited   chan struct{} // closed when the command itself has exited
+	// container, if not nil, is what the command is attached to. It receives the signals.
+	container *container.Container
 
 	pids atomic.Pointer[[]int] // the members at the last scan
 
@@ -91,11 +95,27 @@ func (t *tree) knownMembers() []int { return *t.pids.Load() }
 
 // signal sends a signal to every process of the tree.
 func (t *tree) signal(s syscall.Signal) {
+	if t.container != nil {
+		if t.stopContainer(s == syscall.SIGKILL); s != syscall.SIGKILL {
+			return
+		}
+	}
 	t.members()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, group := range t.groups {
 		signalGroup(group, s)
+	}
+}
+
+// stopContainer repeats its request while the container is still starting.
+func (t *tree) stopContainer(kill bool) {
+	for limit := time.Now().Add(stopMax); t.container.Stop(kill) != nil && time.Now().Before(limit); {
+		select {
+		case <-t.exited:
+			return
+		case <-time.After(treeExitPoll):
+		}
 	}
 }
 
@@ -120,7 +140,9 @@ func (t *tree) waitUntil(limit <-chan struct{}) bool {
 // freeze suspends the command's own process group. That takes effect immediately, whereas the scan
 // that a kill needs can take a second on a busy machine.
 func (t *tree) freeze() {
-	if len(t.knownMembers()) > 0 {
+	if t.container != nil {
+		t.container.Mute()
+	} else if len(t.knownMembers()) > 0 {
 		signalGroup(t.command.Process.Pid, pauseSignal)
 	}
 }

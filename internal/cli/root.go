@@ -11,6 +11,7 @@
 //   - backups: backup and restore
 //   - logs: log
 //   - simulator: sim, chaos, check and mutants
+//   - containers: import-compose
 //   - benchmark: bench
 //   - manpage: man
 //
@@ -32,6 +33,7 @@ import (
 	"odradek/internal/cli/benchmark"
 	"odradek/internal/cli/cluster"
 	"odradek/internal/cli/cmdutil"
+	"odradek/internal/cli/containers"
 	"odradek/internal/cli/local"
 	"odradek/internal/cli/logs"
 	"odradek/internal/cli/manpage"
@@ -63,6 +65,7 @@ func Root(release, build string) *cobra.Command {
 	command.AddCommand(clusterCommand(), cluster.QuorumCommand(), cluster.DoctorCommand(), cluster.ClientsCommand(), local.SecureCommand())
 	command.AddCommand(mirroring.Command(), backups.Command(), backups.RestoreCommand(), logs.Command())
 	command.AddCommand(simulator.Commands(simregistry.New, schemas.Serde{})...)
+	command.AddCommand(containers.Commands()...)
 	command.AddCommand(benchmark.Command(), manpage.Command())
 	addCompletions(command)
 	cmdutil.GuardRepeats(command)

@@ -46,3 +46,17 @@ func mayImportCLI(s source, target string) bool {
 	}
 	return within(s.pkg, "internal/cli") && targetIsShared
 }
+
+// compose-go must stay out of the guest and of odradek-sim, so each of these has a single importer.
+func TestOnlyTheImportCommandDependsOnCompose(t *testing.T) {
+	importers := map[string]string{"github.com/compose-spec": "internal/apps/compose", "odradek/internal/apps/compose": "internal/cli/containers"}
+	for _, s := range sources(t) {
+		for _, path := range s.imports() {
+			for target, importer := range importers {
+				if within(path, target) && s.pkg != importer {
+					t.Errorf("%s: only %s may import %s", s.path, importer, path)
+				}
+			}
+		}
+	}
+}

@@ -22,19 +22,23 @@ type Command struct {
 	Dir   string    // the working directory
 }
 
-// Commands yields the commands of the dependencies and sinks.
+// Commands yields the commands of the dependencies and sinks, except those that run in containers.
 func (c Config) Commands() iter.Seq[Command] {
 	return func(yield func(Command) bool) {
 		var all []Command
 		for i := range c.Dependencies {
 			d := &c.Dependencies[i]
+			if c.Containers[d.Name] != nil {
+				continue
+			}
 			for _, words := range []*[]string{&d.Command, &d.Ready, &d.Setup} {
 				all = append(all, Command{"dependency " + d.Name, words, d.Dir})
 			}
 		}
 		for i := range c.Sinks {
-			s := &c.Sinks[i]
-			all = append(all, Command{"sink " + s.Name, &s.Command, s.Dir})
+			if s := &c.Sinks[i]; s.Container == "" {
+				all = append(all, Command{"sink " + s.Name, &s.Command, s.Dir})
+			}
 		}
 		for _, command := range all {
 			if len(*command.Words) > 0 && !yield(command) {

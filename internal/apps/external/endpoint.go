@@ -25,6 +25,10 @@ type Endpoint struct {
 	// request.
 	IdempotencyKey chaos.Field
 	Response       string // the body of a successful response
+	// Status, unless it is 0, is sent instead of 200 when a write succeeds. The log has 200 for every success.
+	Status int `json:",omitempty"`
+	// Port, unless it is 0, is a port of 127.0.0.1 that also reaches the endpoint.
+	Port int `json:",omitempty"`
 }
 
 // NewCall returns the call of a request, without its times and outcome.
@@ -45,7 +49,7 @@ func NewCall(instance string, request *http.Request, body []byte) traffic.Call {
 	}
 	return traffic.Call{
 		Instance: instance, Method: request.Method, Path: request.URL.Path,
-		Record: traffic.Record{Key: []byte(key), Value: body, Headers: headers},
+		Record: traffic.Record{Key: []byte(key), Value: body, Headers: headers, URL: request.URL.RequestURI()},
 	}
 }
 
@@ -88,8 +92,7 @@ const CallBytesMax = 16 << 20
 // Serve handles a request that has arrived at a time, and adds it to the calls of a sink in the log.
 // It returns the status of the response, or 0 if the response is lost.
 func (p *Provider) Serve(o *traffic.Observer, sink int, now time.Duration, call traffic.Call) (status int) {
-	// Requests that only read are no outputs.
-	if slices.Contains([]string{http.MethodGet, http.MethodHead, http.MethodOptions}, call.Method) {
+	if isReadOnly(call.Method) {
 		status = p.nextStatus(&p.lookups, now)
 		o.Log().Sinks[sink].CountLookup(status)
 		return status
@@ -100,14 +103,29 @@ func (p *Provider) Serve(o *traffic.Observer, sink int, now time.Duration, call 
 	return call.Status
 }
 
-// Respond writes a response with a status other than 0.
-func (e *Endpoint) Respond(w http.ResponseWriter, status int) {
-	if status != http.StatusOK {
+// isReadOnly reports whether a method only reads. Such requests are no outputs.
+func isReadOnly(method string) bool {
+	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
+}
+
+// Respond writes the response for a result of Serve. It returns false if the connection must be closed
+// without one.
+func (e *Endpoint) Respond(w http.ResponseWriter, method string, status int) bool {
+	switch status {
+	case 0:
+		return false
+	case http.StatusOK:
+		w.Header().Set("Content-Type", "application/json")
+		if e.Status != 0 && !isReadOnly(method) {
+			status = e.Status
+		}
+		if w.WriteHeader(status); status != http.StatusNoContent {
+			_, _ = w.Write([]byte(e.Response)) // the call has taken effect either way
+		}
+	default:
 		w.WriteHeader(status)
-		return
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write([]byte(e.Response)) // the call has taken effect either way
+	return true
 }
 
 // Handle sets the Status and Effective of a call that has arrived at c.Sent.

@@ -25,6 +25,10 @@ type Config struct {
 	Login     *Login // nil if the cluster requires no authentication
 	// Schemas holds those of the inputs, in the order of their registration.
 	Schemas []Schema `json:",omitempty"`
+	// WorkingDirs holds, by service, "{dir}" or a path that is absolute or relative to the services file.
+	WorkingDirs map[string]string `json:",omitempty"`
+	// Containers holds the services and dependencies that are images, by name.
+	Containers map[string]*Container `json:",omitempty"`
 }
 
 // A File is a configuration file, of which each instance of a service gets a copy.
@@ -33,7 +37,7 @@ type File struct {
 	Content string
 }
 
-// A Dependency is ready before the services start, and is never killed.
+// A Dependency is ready before the services start. Only a container is paused or killed.
 type Dependency struct {
 	Name string
 	// Command runs until the end. Ready is repeated until it succeeds, and then Setup runs once. Each
@@ -50,6 +54,8 @@ type Sink struct {
 	Dir      string   // the working directory
 	File     string   // holds the stored IDs; relative to {dir} of each instance, with slashes
 	Endpoint *Endpoint
+	// Container, unless it is empty, names the dependency in whose container Command runs.
+	Container string `json:",omitempty"`
 }
 
 // Registry is the NAME in the {address:NAME} of the cluster's schema registry, unless the file gives
@@ -59,7 +65,7 @@ const Registry = "schema-registry"
 // Listeners returns the names of the dependencies and sinks that have an address.
 func (c Config) Listeners() (names []string) {
 	for _, d := range c.Dependencies {
-		if len(d.Command) > 0 {
+		if len(d.Command) > 0 || c.Containers[d.Name] != nil {
 			names = append(names, d.Name)
 		}
 	}
@@ -76,6 +82,27 @@ func (c Config) sink(name string) *Sink {
 		return &c.Sinks[i]
 	}
 	return nil
+}
+
+// FixedPort returns the port that the file gives to an endpoint or a container, or 0.
+func (c Config) FixedPort(name string) int {
+	if s := c.sink(name); s != nil && s.Endpoint != nil {
+		return s.Endpoint.Port
+	}
+	if container := c.Containers[name]; container != nil {
+		return container.Port
+	}
+	return 0
+}
+
+// SinkAt returns the name of the endpoint with a fixed port, or "".
+func (c Config) SinkAt(port int) string {
+	for _, s := range c.Sinks {
+		if port != 0 && c.FixedPort(s.Name) == port {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 func (c Config) isSource(name string) bool {

@@ -2,6 +2,7 @@ package external
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -24,7 +25,9 @@ func (c Config) AddLinkFaults(plan *chaos.Plan, command func(service string) []s
 	for _, peer := range app.Peers {
 		var clients []string
 		for _, in := range app.AllInstances() {
-			if slices.Contains(Addressed(c.ServiceTexts(in.Service, command(in.Service.Name))), peer) {
+			// A fixed address may be anywhere in the program.
+			isFixed := c.Resolves(in.Service.Name, peer) || c.SinkAt(c.FixedPort(peer)) == peer
+			if isFixed || slices.Contains(Addressed(c.ServiceTexts(in.Service, command(in.Service.Name))), peer) {
 				clients = append(clients, in.Name)
 			}
 		}
@@ -43,24 +46,25 @@ func LinkFaults(plan *chaos.Plan, peer string, instances []string) (faults []cha
 		return nil
 	}
 	r := chaos.Stream(plan.Seed, "links-"+peer)
-	between := func(low, high time.Duration) chaos.Duration {
-		return chaos.Duration((low + time.Duration(r.Int64N(int64(high-low)))).Truncate(time.Millisecond))
-	}
 	kinds := []chaos.NetworkFaultKind{chaos.NetworkCutIn, chaos.NetworkCutIn, chaos.NetworkPartition, chaos.NetworkDelay}
 	for at := plan.Phases.Calm; ; {
 		f := chaos.NetworkFault{
-			At: at + between(0, linkPauseMax), For: between(linkFaultMin, linkFaultMax),
+			At: at + between(r, 0, linkPauseMax), For: between(r, linkFaultMin, linkFaultMax),
 			Kind: kinds[r.IntN(len(kinds))], Instance: instances[r.IntN(len(instances))], Peer: peer,
 		}
 		if at = f.End(); at > plan.Phases.FaultsEnd() {
 			return faults
 		}
 		if f.Kind == chaos.NetworkDelay {
-			f.Delay = between(linkDelayMax/10, linkDelayMax)
+			f.Delay = between(r, linkDelayMax/10, linkDelayMax)
 			faults = append(faults, f)
 			continue
 		}
 		// The reset must come while the data is still held back.
 		faults = append(faults, f, chaos.NetworkFault{At: at - chaos.Duration(linkFaultMin/3), Kind: chaos.NetworkReset, Instance: f.Instance, Peer: peer})
 	}
+}
+
+func between(r *rand.Rand, low, high time.Duration) chaos.Duration {
+	return chaos.Duration((low + time.Duration(r.Int64N(int64(high-low)))).Truncate(time.Millisecond))
 }

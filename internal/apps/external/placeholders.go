@@ -31,6 +31,23 @@ func (p Placeholders) Expand(text string) string {
 	return p.Placeholders.Expand(strings.ReplaceAll(text, "{ca}", p.CA))
 }
 
+// Environment returns the variables of a program as NAME=VALUE, sorted: those of the mode, those that
+// hold placeholders, and the program's own, which override the others and pass through expand.
+func (p Placeholders) Environment(mode, own map[string]string, expand func(string) string) (env []string) {
+	values := map[string]string{"HOSTNAME": p.Instance}
+	maps.Copy(values, mode)
+	for _, name := range chaos.BootstrapVariables {
+		values[name] = p.Bootstrap
+	}
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		values[name] = expand(own[name])
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		env = append(env, name+"="+values[name])
+	}
+	return env
+}
+
 // Port returns the port of HOST:PORT.
 func Port(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
 
@@ -56,7 +73,7 @@ func UsesPort(texts []string) bool {
 
 // ServiceTexts returns everything of a service that may contain placeholders. command may be nil.
 func (c Config) ServiceTexts(s chaos.Service, command []string) []string {
-	texts := slices.Concat(command, s.Args, slices.Sorted(maps.Values(s.Env)))
+	texts := c.Settings(s, command)
 	for _, file := range c.Files[s.Name] {
 		texts = append(texts, file.Content)
 	}
@@ -65,18 +82,31 @@ func (c Config) ServiceTexts(s chaos.Service, command []string) []string {
 
 // Texts returns everything of the dependencies and sinks that may contain placeholders.
 func (c Config) Texts() (texts []string) {
-	for command := range c.Commands() {
-		texts = append(texts, *command.Words...)
-	}
 	for _, d := range c.Dependencies {
-		texts = append(texts, slices.Sorted(maps.Values(d.Env))...)
+		texts = append(texts, c.DependencyTexts(d)...)
+	}
+	for _, s := range c.Sinks {
+		texts = append(texts, s.Command...)
 	}
 	return texts
 }
 
-// ListensOnPort reports whether the dependency's command is given {port}.
-func (d Dependency) ListensOnPort() bool {
-	return len(d.Command) > 0 && UsesPort(slices.Concat(d.Command, slices.Sorted(maps.Values(d.Env))))
+// DependencyTexts returns everything of a dependency that may contain placeholders.
+func (c Config) DependencyTexts(d Dependency) []string {
+	return c.Settings(chaos.Service{Name: d.Name, Env: d.Env}, slices.Concat(d.Command, d.Ready, d.Setup))
+}
+
+// Settings is ServiceTexts without the configuration files.
+func (c Config) Settings(s chaos.Service, command []string) []string {
+	if container := c.Containers[s.Name]; container != nil {
+		command = slices.Concat(container.Entrypoint, command)
+	}
+	return slices.Concat(command, s.Args, slices.Sorted(maps.Values(s.Env)))
+}
+
+// ListensOnPort reports whether a dependency has a port, or its command is given {port}.
+func (c Config) ListensOnPort(d Dependency) bool {
+	return c.FixedPort(d.Name) != 0 || slices.Contains(c.Listeners(), d.Name) && UsesPort(c.Settings(chaos.Service{Name: d.Name, Env: d.Env}, d.Command))
 }
 
 // HasAddress reports whether a name is that of a service, an instance, a dependency or an endpoint.

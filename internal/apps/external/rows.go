@@ -32,22 +32,42 @@ func (s Sink) Entry() traffic.Sink {
 	return traffic.Sink{Name: s.Name, Failure: "the run ended before it was read"}
 }
 
-// A SinkOutput collects the standard output of a sink's command, up to SinkBytesMax.
-type SinkOutput struct {
+// A SinkAccess reaches the contents of one sink. Its callback follows the rules of Machine.
+type SinkAccess interface {
+	// ReadFile returns the content of the sink's file on an instance.
+	ReadFile(instance string) ([]byte, error)
+	// RunCommand runs the sink's command, like Machine.Run.
+	RunCommand(stdout io.Writer, done func(error))
+}
+
+// Read passes the IDs in a sink's files, or those that its command prints, to done. It does nothing for
+// an endpoint, whose calls are recorded as they arrive.
+func (s Sink) Read(app *chaos.App, access SinkAccess, done func(rows []string, err error)) {
+	switch {
+	case s.File != "":
+		done(s.fileRows(app, access.ReadFile))
+	case len(s.Command) > 0:
+		var output sinkOutput
+		access.RunCommand(&output, func(err error) { done(output.rows(err)) })
+	}
+}
+
+// A sinkOutput collects the standard output of a sink's command, up to SinkBytesMax.
+type sinkOutput struct {
 	data      []byte
 	truncated bool
 }
 
-func (o *SinkOutput) Write(p []byte) (int, error) {
+func (o *sinkOutput) Write(p []byte) (int, error) {
 	if o.truncated = o.truncated || len(o.data)+len(p) > SinkBytesMax; !o.truncated {
 		o.data = append(o.data, p...)
 	}
 	return len(p), nil
 }
 
-// Rows returns the IDs that the command has printed. failure, if not nil, is why it did not succeed,
+// rows returns the IDs that the command has printed. failure, if not nil, is why it did not succeed,
 // as a predicate such as "exited with code 1".
-func (o *SinkOutput) Rows(failure error) ([]string, error) {
+func (o *sinkOutput) rows(failure error) ([]string, error) {
 	if failure != nil {
 		return nil, fmt.Errorf("its command %w", failure)
 	}
@@ -61,9 +81,9 @@ func (o *SinkOutput) Rows(failure error) ([]string, error) {
 	return rows, nil
 }
 
-// FileRows returns the IDs in the sink's file on all instances that have it. read returns its content
+// fileRows returns the IDs in the sink's file on all instances that have it. read returns its content
 // on one instance.
-func (s Sink) FileRows(app *chaos.App, read func(instance string) ([]byte, error)) (all []string, _ error) {
+func (s Sink) fileRows(app *chaos.App, read func(instance string) ([]byte, error)) (all []string, _ error) {
 	found := false
 	for _, in := range app.AllInstances() {
 		content, err := read(in.Name)

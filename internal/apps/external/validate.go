@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"odradek/chaos"
@@ -34,12 +35,12 @@ func (c Config) Validate(app *chaos.App) error {
 		return nil
 	}
 	for i, d := range c.Dependencies {
-		if err := cmp.Or(addName(d.Name, d.Env), d.validate()); err != nil {
+		if err := cmp.Or(addName(d.Name, d.Env), c.validateDependency(d)); err != nil {
 			return fmt.Errorf("dependencies[%d]: %w", i, err)
 		}
 	}
 	for i, s := range c.Sinks {
-		if err := cmp.Or(addName(s.Name, nil), s.validate(app)); err != nil {
+		if err := cmp.Or(addName(s.Name, nil), s.validate(app), c.validatePort(s), c.validateContainer(s)); err != nil {
 			return fmt.Errorf("sinks[%d]: %w", i, err)
 		}
 	}
@@ -70,9 +71,9 @@ func (c Config) Validate(app *chaos.App) error {
 	return nil
 }
 
-func (d Dependency) validate() error {
-	if len(d.Command)+len(d.Ready)+len(d.Setup) == 0 {
-		return fmt.Errorf("dependency %s must have a command, ready or setup", d.Name)
+func (c Config) validateDependency(d Dependency) error {
+	if len(d.Command)+len(d.Ready)+len(d.Setup) == 0 && c.Containers[d.Name] == nil {
+		return fmt.Errorf("dependency %s must have a command, ready or setup, or an image", d.Name)
 	}
 	return nil
 }
@@ -92,6 +93,19 @@ func (s Sink) validate(app *chaos.App) error {
 		return errors.New("a sink has no {port} or {instance}: write {port:NAME} or {address:NAME} for those of a dependency")
 	case !slices.ContainsFunc(app.Pipelines, isTarget):
 		return fmt.Errorf("no pipeline ends in sink %s: add one, such as {from: TOPIC, to: %[1]s, guarantees: [at-least-once]}", s.Name)
+	}
+	return nil
+}
+
+// validatePort returns an error if the fixed port of a sink has another use.
+func (c Config) validatePort(s Sink) error {
+	port := c.FixedPort(s.Name)
+	switch text := strconv.Itoa(port); {
+	case port == 0:
+	case c.SinkAt(port) != s.Name:
+		return fmt.Errorf("sink %s has the port %d too", c.SinkAt(port), port)
+	case isUsualLocal("localhost:"+text) || slices.ContainsFunc(c.Addresses, func(address string) bool { return Port(address) == text }):
+		return fmt.Errorf("the port %d reaches the cluster", port)
 	}
 	return nil
 }
@@ -152,6 +166,13 @@ func (c Config) validatePipeline(p chaos.Pipeline) error {
 			return fmt.Errorf("a pipeline cannot end in the requests %s", e.Topic)
 		case c.IsEnd(e.Topic) && p.Has(chaos.InOrder):
 			return fmt.Errorf("%s can be checked only between topics, and %s is not one", chaos.InOrder, e.Topic)
+		}
+		sink := c.sink(e.Topic)
+		isHTTP := c.isSource(e.Topic) || sink != nil && sink.Endpoint != nil
+		for _, field := range append(slices.Sorted(maps.Keys(e.Where)), e.ID) {
+			if part, _ := field.Split(); !isHTTP && (part == chaos.URLField || part == chaos.QueryField) {
+				return fmt.Errorf("only HTTP requests have the field %s, and %s has none", field, e.Topic)
+			}
 		}
 	}
 	return nil

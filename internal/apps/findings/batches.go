@@ -37,7 +37,7 @@ func batchIDs(end chaos.End, r traffic.Record) (ids []string, selected bool) {
 // element in place of its array. Without such an array, it returns the record.
 func splitBatch(field chaos.Field, r traffic.Record) (records []traffic.Record) {
 	part, path := field.Split()
-	if part == chaos.HeaderField || path == "" {
+	if !hasMembers(part) || path == "" {
 		return []traffic.Record{r}
 	}
 	data, decoding := &r.Value, &r.Decoded.Value

@@ -32,7 +32,7 @@ func decodeError(end chaos.End, r traffic.Record) error {
 		if part == chaos.KeyField {
 			data, decoding = r.Key, r.Decoded.Key
 		}
-		if part != chaos.HeaderField && path != "" && decoding != nil && decoding.Err != nil && jsonMembers(data) == nil {
+		if hasMembers(part) && path != "" && decoding != nil && decoding.Err != nil && jsonMembers(data) == nil {
 			return fmt.Errorf("%s: %w", field, decoding.Err)
 		}
 	}
@@ -79,7 +79,7 @@ func syntaxError(end chaos.End, r traffic.Record) error {
 		if part == chaos.KeyField {
 			data = r.Key
 		}
-		if data = bytes.TrimSpace(data); part == chaos.HeaderField || path == "" || len(data) == 0 || data[0] != '{' && data[0] != '[' {
+		if data = bytes.TrimSpace(data); !hasMembers(part) || path == "" || len(data) == 0 || data[0] != '{' && data[0] != '[' {
 			continue
 		}
 		if err := json.Unmarshal(jsonDocuments(data)[0], new(json.RawMessage)); err != nil {

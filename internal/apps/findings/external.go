@@ -191,7 +191,7 @@ func (x *index) externalSteps(selected func(end string, r traffic.Record) bool) 
 	for _, source := range x.log.Sources {
 		for _, c := range source.Calls {
 			if selected(source.Name, c.Record) {
-				add(c.Sent, traffic.InputClient, "sends %s %s to %s", c.Method, printable(c.Path), c.Instance)
+				add(c.Sent, traffic.InputClient, "sends %s %s to %s", c.Method, printable(cmp.Or(c.Record.URL, c.Path)), c.Instance)
 				add(c.Answered, c.Instance, "%s", describeResponse(&c))
 			}
 		}
@@ -200,7 +200,7 @@ func (x *index) externalSteps(selected func(end string, r traffic.Record) bool) 
 		count := 0
 		for _, c := range sink.Calls {
 			if selected(sink.Name, c.Record) {
-				add(c.Sent, c.Instance, "sends %s %s to %s, which %s", c.Method, printable(c.Path), sink.Name, describeExecution(&c))
+				add(c.Sent, c.Instance, "sends %s %s to %s, which %s", c.Method, printable(cmp.Or(c.Record.URL, c.Path)), sink.Name, describeExecution(&c))
 			}
 		}
 		for _, row := range sink.Rows {

@@ -3,6 +3,7 @@ package findings
 import (
 	"bytes"
 	"encoding/json"
+	"net/url"
 	"strings"
 
 	"odradek/chaos"
@@ -52,6 +53,10 @@ func FieldText(field chaos.Field, r traffic.Record) string {
 			}
 		}
 		return text
+	case chaos.URLField:
+		return r.URL
+	case chaos.QueryField:
+		return queryOf(r).Get(path)
 	case chaos.KeyField:
 		data, decoding = r.Key, r.Decoded.Key
 	}
@@ -64,6 +69,16 @@ func FieldText(field chaos.Field, r traffic.Record) string {
 	}
 	return jsonText(data)
 }
+
+// queryOf returns the parameters in the URL of an HTTP request, except malformed ones.
+func queryOf(r traffic.Record) url.Values {
+	_, query, _ := strings.Cut(r.URL, "?")
+	values, _ := url.ParseQuery(query)
+	return values
+}
+
+// hasMembers reports whether a part of a record can be a JSON object.
+func hasMembers(part chaos.Field) bool { return part == chaos.KeyField || part == chaos.ValueField }
 
 // jsonMembers returns the members of a JSON object, which may follow the prefix of a schema
 // registry. It returns nil for any other data.
@@ -95,6 +110,11 @@ func allFields(r traffic.Record) map[chaos.Field]string {
 	for name, value := range r.Headers.All() {
 		if name != "" {
 			fields[chaos.HeaderField+"."+chaos.Field(name)] = string(value)
+		}
+	}
+	for name, values := range queryOf(r) {
+		if name != "" {
+			fields[chaos.QueryField+"."+chaos.Field(name)] = values[0]
 		}
 	}
 	var addMembers func(parent chaos.Field, data []byte, depth int)

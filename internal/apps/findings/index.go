@@ -100,6 +100,9 @@ func (s *send) record() traffic.Record {
 }
 
 func (r *stored) record() traffic.Record {
+	if r.call != nil {
+		return r.call.Record
+	}
 	return traffic.Record{Key: r.content.key, Value: r.content.value, Headers: r.headers, Decoded: r.decoded}
 }
 

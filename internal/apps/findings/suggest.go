@@ -1,11 +1,11 @@
 package findings
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"odradek/chaos"
 )
@@ -25,9 +25,11 @@ func (f *flow) adviseOnIDs() string {
 		return "the records match if you declare the pipeline as " + p.Entry()
 	}
 	for _, t := range f.targets {
-		if r := f.findEmbeddedID(t); r != nil {
-			end := chaos.End{Topic: t.Topic, ID: chaos.ValueField, Where: t.Where, Match: "REGEXP"}
-			return fmt.Sprintf("the value of %s contains an input's ID; extract it with a regular expression, as in %s", r, end)
+		for _, field := range []chaos.Field{chaos.ValueField, chaos.URLField} {
+			if r := f.findEmbeddedID(t, field); r != nil {
+				end := chaos.End{Topic: t.Topic, ID: field, Where: t.Where, Match: "REGEXP"}
+				return fmt.Sprintf("the %s of %s contains an input's ID; extract it with a regular expression, as in %s", field, r, end)
+			}
 		}
 	}
 	if sink := f.targets[0].topic.sink; sink != nil && len(sink.Rows) > 0 {
@@ -38,14 +40,15 @@ func (f *flow) adviseOnIDs() string {
 	return "give each input a unique ID that its output carries too, and name the two fields, as in " + p.Entry()
 }
 
-// findEmbeddedID returns an output whose value contains the ID of an input, or nil. It examines only
+// findEmbeddedID returns an output whose field contains the ID of an input, or nil. It examines only
 // targets that match no input, and no rows, because their command can print the ID alone.
-func (f *flow) findEmbeddedID(t *target) *stored {
+func (f *flow) findEmbeddedID(t *target, field chaos.Field) *stored {
 	if sink := t.topic.sink; t.matched || sink != nil && !sink.Endpoint {
 		return nil
 	}
 	for _, r := range t.records[:min(len(t.records), sampleMax)] {
-		if slices.ContainsFunc(f.items[:min(len(f.items), sampleMax)], func(it *item) bool { return bytes.Contains(r.content.value, []byte(it.id)) }) {
+		text := FieldText(field, r.record())
+		if slices.ContainsFunc(f.items[:min(len(f.items), sampleMax)], func(it *item) bool { return strings.Contains(text, it.id) }) {
 			return r
 		}
 	}

@@ -3,8 +3,10 @@ package services
 import (
 	"cmp"
 	"io/fs"
+	"math"
 	"path"
 	"path/filepath"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -14,22 +16,26 @@ import (
 )
 
 func (r *reader) addDependency(e yamlfile.Entry) {
-	fields := r.Fields(e.Value, "dependency "+e.Name, "command", "ready", "setup", "environment")
+	needImage := append([]string{"working_dir", "faults"}, containerKeys...)
+	fields := r.Fields(e.Value, "dependency "+e.Name, slices.Concat(programKeys, []string{"ready", "setup"}, needImage)...)
+	r.addContainer(e.Name, fields, needImage)
 	c := &r.file.External
 	c.Dependencies = append(c.Dependencies, external.Dependency{
 		Name: e.Name, Command: r.Texts(fields["command"], "command"), Ready: r.Texts(fields["ready"], "ready"), Setup: r.Texts(fields["setup"], "setup"),
-		Env: r.environment(fields["environment"]), Dir: filepath.Dir(r.Name),
+		Env: r.environment(fields), Dir: filepath.Dir(r.Name),
 	})
 	r.remember("dependencies", len(c.Dependencies), e.Key)
 }
 
 func (r *reader) addSink(e yamlfile.Entry) {
-	fields := r.Fields(e.Value, "sink "+e.Name, "command", "file", "http")
+	fields := r.Fields(e.Value, "sink "+e.Name, "command", "file", "http", "container")
 	sink := external.Sink{Name: e.Name, Command: r.Texts(fields["command"], "command"), File: r.Text(fields["file"], "file"), Dir: filepath.Dir(r.Name)}
+	sink.Container = r.Text(fields["container"], "container")
 	if fields["http"] != nil {
-		settings := r.Fields(fields["http"], "http", "idempotency_key", "response")
+		settings := r.Fields(fields["http"], "http", "idempotency_key", "response", "status", "port")
 		sink.Endpoint = &external.Endpoint{
 			IdempotencyKey: chaos.Field(r.Text(settings["idempotency_key"], "idempotency_key")), Response: r.textOr(settings["response"], "response", "{}"),
+			Status: r.numberBetween(settings["status"], "status", 200, 299), Port: r.port(settings["port"]),
 		}
 	}
 	c := &r.file.External
@@ -109,3 +115,14 @@ func (r *reader) textOr(n *yaml.Node, what, otherwise string) string {
 	}
 	return r.Text(n, what)
 }
+
+// numberBetween returns an integer within a range, or 0 if its key is missing.
+func (r *reader) numberBetween(n *yaml.Node, what string, low, high int) int {
+	number := r.Number(n, what, 0)
+	if n != nil && (number < low || number > high) {
+		r.Fail(n, "%s must be between %d and %d, got %d", what, low, high, number)
+	}
+	return number
+}
+
+func (r *reader) port(n *yaml.Node) int { return r.numberBetween(n, "port", 1, math.MaxUint16) }

@@ -40,7 +40,13 @@ var errCommand = errors.New("a simulation runs only Go packages and .wasm files,
 
 // CheckSimulation returns an error if only real processes can run the services.
 func (f *File) CheckSimulation() error {
+	if names := slices.Sorted(maps.Keys(f.External.Containers)); len(names) > 0 {
+		return fmt.Errorf("a simulation cannot run the image of %s", strings.Join(names, ", "))
+	}
 	for _, s := range f.App.AllServices() {
+		if dir := f.External.WorkingDirs[s.Name]; dir != "" && !filepath.IsLocal(dir) {
+			return f.Locate(s.Name, fmt.Errorf("in a simulation, working_dir must be a relative path within the directory of the services file, got %q", dir))
+		}
 		if f.Sources[s.Name].Package == "" {
 			return f.Locate(s.Name, errCommand)
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -67,6 +68,7 @@ func read(name string, open opener) (*File, error) {
 	}
 	r := &reader{Document: yamlfile.Document{Name: name}, open: open, file: File{Sources: map[string]Source{}}, nodes: map[string]*yaml.Node{}}
 	root := r.Parse(text)
+	r.rejectMarks(root)
 	r.rejectCompose(root)
 	sections := r.Fields(root, "the file", "services", "topics", "inputs", "pipelines", "dependencies", "sinks", "requests", "cluster")
 	for _, e := range r.Entries(sections["services"], "services") {
@@ -135,42 +137,45 @@ func resolvePath(dir, name string) string {
 	return filepath.Join(dir, name)
 }
 
+// programKeys are the keys of both services and dependencies.
+var programKeys = []string{"command", "image", "environment", "env_file"}
+
 func (r *reader) addService(e yamlfile.Entry) {
-	fields := r.Fields(e.Value, "service "+e.Name, "package", "command", "instances", "args", "environment", "files")
+	fields := r.Fields(e.Value, "service "+e.Name, slices.Concat([]string{"package", "instances", "args", "files", "working_dir"}, programKeys, containerKeys)...)
 	source := Source{Command: r.Texts(fields["command"], "command"), Dir: filepath.Dir(r.Name), position: r.Position(e.Key)}
 	if name := r.Text(fields["package"], "package"); name != "" {
 		source.Package = r.path(name)
 	}
-	if (source.Package == "") == (len(source.Command) == 0) {
-		r.Fail(e.Key, "service %s must have either a package or a command", e.Name)
+	isImage := r.addContainer(e.Name, fields, containerKeys)
+	if !isImage && fields["working_dir"] != nil {
+		r.setWorkingDir(e.Name, &source, fields["working_dir"])
+	}
+	if (source.Package != "") == (len(source.Command) > 0 || isImage) {
+		r.Fail(e.Key, "service %s must have either a package or a command, or an image", e.Name)
 	}
 	app := &r.file.App
 	app.Services = append(app.Services, chaos.Service{
 		Name: e.Name, Instances: r.Number(fields["instances"], "instances", 1), Unmodified: true,
-		Args: r.Texts(fields["args"], "args"), Env: r.environment(fields["environment"]),
+		Args: r.Texts(fields["args"], "args"), Env: r.environment(fields),
 	})
 	r.file.Sources[e.Name] = source
 	r.addFiles(e.Name, fields["files"])
 	r.remember("services", len(app.Services), e.Key)
 }
 
-// environment reads both of Compose's forms: a mapping, and a list of NAME=VALUE.
-func (r *reader) environment(n *yaml.Node) map[string]string {
-	if value := r.Resolve(n); value == nil || value.Kind != yaml.SequenceNode {
-		return r.Settings(n, "environment")
-	}
-	env := map[string]string{}
-	for _, item := range r.List(n, "environment") {
-		text := r.Text(item, "each item of environment")
-		name, value, ok := strings.Cut(text, "=")
-		if _, twice := env[name]; twice {
-			r.Fail(item, "environment sets %s twice", name)
-		} else if !ok {
-			r.Fail(item, "each item of environment must be NAME=VALUE, got %q", text)
+func (r *reader) setWorkingDir(service string, source *Source, n *yaml.Node) {
+	dir := r.Text(n, "working_dir")
+	if source.Dir = dir; dir != "{dir}" {
+		source.Dir = r.path(dir)
+		if info, err := os.Stat(source.Dir); err != nil || !info.IsDir() {
+			r.Fail(n, `working_dir must be "{dir}" or an existing directory, got %q`, source.Dir)
 		}
-		env[name] = value
 	}
-	return env
+	c := &r.file.External
+	if c.WorkingDirs == nil {
+		c.WorkingDirs = map[string]string{}
+	}
+	c.WorkingDirs[service] = filepath.ToSlash(filepath.Clean(dir))
 }
 
 func (r *reader) addTopic(e yamlfile.Entry) {

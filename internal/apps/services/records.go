@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"odradek/chaos"
+	"odradek/internal/base/yamlfile"
 )
 
 var errTooManyRecords = fmt.Errorf("all inputs together may have at most %d records", chaos.InputRecordsMax)
@@ -41,7 +42,7 @@ func parseRecord(line []byte) (chaos.InputRecord, error) {
 	var fields map[string]json.RawMessage
 	err := json.Unmarshal(line, &fields)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return chaos.InputRecord{}, fmt.Errorf("%w; %s", syntax, form)
+		return chaos.InputRecord{}, fmt.Errorf("%w; %s%s", syntax, form, yamlfile.SpaceHint(string(line)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		if !slices.Contains([]string{"key", "value", "key_base64", "value_base64", "headers"}, name) {

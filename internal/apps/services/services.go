@@ -32,14 +32,14 @@ type File struct {
 	unencoded []schemaInput // the inputs that await EncodeInputs
 }
 
-// A Source is the program of a service. Either Package or Command is set.
+// A Source is the program of a service. Either Package or Command is set, unless it is an image.
 type Source struct {
 	// Package is the directory of a Go main package, or a .wasm file. It is absolute, or relative to
 	// the working directory.
 	Package string
 	// Command is a command line, to which the service's arguments are appended.
 	Command []string
-	// Dir is the directory of the services file. Paths in Command are relative to it.
+	// Dir is the working directory, or "{dir}". Paths in Command are relative to it.
 	Dir string
 	// position is where the services file defines the service, as FILE:LINE; empty without a file.
 	position string

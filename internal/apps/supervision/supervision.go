@@ -1,10 +1,12 @@
-// Package supervision holds the rules by which the instances of a user's program are restarted or
-// found dead. Simulations and real processes both follow them. It does no I/O.
+// Package supervision holds the rules by which the instances of a user's program are restarted,
+// stopped or found dead. Simulations and real processes both follow them. It does no I/O.
 package supervision
 
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"odradek/chaos"
 )
@@ -19,7 +21,8 @@ const (
 type Exit struct {
 	Description string // such as "exited with code 1"
 	Code        int
-	Crashed     bool // it has no exit code, because of a signal or a trap
+	Crashed     bool // by a trap, or by a signal that reports its own error, such as SIGSEGV
+	Signaled    bool // by any other signal
 	Requested   bool // a fault or the end of the run has stopped it
 	Healed      bool // the heal phase was over
 }
@@ -44,16 +47,29 @@ type Supervisor struct {
 	// Strict makes every exit with an error a violation, as package sim/app promises.
 	Strict     bool
 	lateErrors int // exits with an error after the heal phase
+	finished   atomic.Bool
 }
+
+// Finished reports whether the instance must not be started again, not even after a kill. It may be
+// called concurrently with Decide.
+func (s *Supervisor) Finished() bool { return s.finished.Load() }
 
 // Decide returns what follows an exit, and a description that quotes the process's output.
 //
 // Many services exit with an error when the cluster is unavailable, and rely on a supervisor. That is
 // a violation only if it continues after the cluster has healed. A crash or a panic always is one.
 func (s *Supervisor) Decide(exit Exit, output Output) (Action, string) {
+	action, text := s.classify(exit, output)
+	if action == Finish || action == Fail {
+		s.finished.Store(true)
+	}
+	return action, text
+}
+
+func (s *Supervisor) classify(exit Exit, output Output) (Action, string) {
 	text := s.Name + " " + exit.Description
 	switch {
-	case exit.Crashed || output.panicked && exit.Code == panicCode:
+	case exit.Crashed || exit.Signaled && !exit.Requested || output.panicked && exit.Code == panicCode:
 		return Fail, output.Quote(text)
 	case exit.Requested:
 		return None, text
@@ -71,9 +87,14 @@ func (s *Supervisor) Decide(exit Exit, output Output) (Action, string) {
 	return Fail, output.Quote(fmt.Sprintf("%s, %d times after the cluster had healed", text, s.lateErrors))
 }
 
-// DescribeHang returns the text of a violation of the kind StopHangs.
-func (s *Supervisor) DescribeHang() string {
-	return fmt.Sprintf("%s was still running %v after SIGTERM, although the cluster was healthy", s.Name, chaos.AppStopTime)
+// Stop ends the instances at the end of a run. terminate sends SIGTERM, waits for at most limit, and
+// returns the supervisors of those that are still running. The caller kills them afterwards.
+func Stop(terminate func(limit time.Duration) []*Supervisor, violate func(kind, text string)) {
+	for _, s := range terminate(chaos.AppStopTime) {
+		if !s.Strict { // Package sim/app does not require a program to handle signals.
+			violate(StopHangs, fmt.Sprintf("%s was still running %v after SIGTERM, although the cluster was healthy", s.Name, chaos.AppStopTime))
+		}
+	}
 }
 
 // Limits of the output that is quoted.

@@ -59,11 +59,14 @@ func (s *Sink) SetRows(at time.Duration, texts []string) {
 	s.ReadAt, s.Failure = at, ""
 }
 
-// SetRead records the outcome of a read, like SetRows.
-func (s *Sink) SetRead(at time.Duration, texts []string, err error) {
-	if err != nil {
+// ReadSink records the outcome of a read of one of the log's sinks.
+func (o *Observer) ReadSink(at time.Duration, sink int, texts []string, err error) {
+	switch s := &o.log.Sinks[sink]; {
+	case err != nil:
 		s.Failure = err.Error()
-	} else {
+	case len(o.log.Processes) == 0:
+		s.SetRows(0, texts)
+	default:
 		s.SetRows(at, texts)
 	}
 }
@@ -90,7 +93,7 @@ type Call struct {
 
 // AddCall appends a call to a list of the log, unless the log has reached its size limit.
 func (o *Observer) AddCall(calls *[]Call, c Call) {
-	if o.reserve(c.Answered, eventBytes+len(c.Path)+len(c.Record.Value)+len(c.Record.Headers)) {
+	if o.reserve(c.Answered, eventBytes+len(c.Path)+len(c.Record.URL)+len(c.Record.Value)+len(c.Record.Headers)) {
 		*calls = append(*calls, c)
 	}
 }

@@ -65,6 +65,7 @@ type Record struct {
 	Key, Value []byte
 	Headers    Headers
 	Decoded    Decoded
+	URL        string // the path and query of an HTTP request, as they were sent
 }
 
 // A Produce is one attempt to append a batch.

@@ -22,6 +22,7 @@ type Document struct {
 	Name          string // of the file
 	Err           error
 	visits, bytes int
+	lines         []string
 }
 
 // visitsMax limits the number of nodes that are read, unless the file has more bytes than that. With
@@ -59,12 +60,13 @@ func ReadText(name string, file io.Reader, bytesMax int) ([]byte, error) {
 
 // Parse returns the root of the only document in text.
 func (d *Document) Parse(text []byte) *yaml.Node {
-	d.bytes = len(text)
+	d.bytes, d.lines = len(text), strings.Split(string(text), "\n")
 	var root, next yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	err := decoder.Decode(&root)
 	if err == nil {
 		if err = decoder.Decode(&next); errors.Is(err, io.EOF) {
+			d.rejectNonBreaking(&root)
 			return root.Content[0]
 		}
 	}
@@ -74,7 +76,7 @@ func (d *Document) Parse(text []byte) *yaml.Node {
 	case errors.Is(err, io.EOF):
 		d.Err = fmt.Errorf("%s: the file is empty", d.Name)
 	default:
-		d.Err = syntaxError(d.Name, string(text), err)
+		d.Err = syntaxError(d.Name, d.lines, err)
 	}
 	return nil
 }
@@ -86,6 +88,9 @@ func (d *Document) Position(n *yaml.Node) string { return fmt.Sprintf("%s:%d", d
 func (d *Document) Fail(n *yaml.Node, format string, args ...any) {
 	if d.Err == nil {
 		d.Err = fmt.Errorf("%s: %w", d.Position(n), fmt.Errorf(format, args...))
+		if n.Line >= 1 && n.Line <= len(d.lines) && oddSpace.MatchString(d.lines[n.Line-1]) {
+			d.Err = fmt.Errorf("%w%s", d.Err, SpaceHint(d.lines[n.Line-1]))
+		}
 	}
 }
 

@@ -132,6 +132,9 @@ func (a *appOptions) load(ctx context.Context, log io.Writer) (err error) {
 	if a.file == nil {
 		return nil
 	}
+	if err := a.file.CheckSpelling(a.spec, log); err != nil {
+		return err
+	}
 	if err := a.file.CheckSimulation(); err != nil {
 		return fmt.Errorf("%w; run the file with real processes: %s", err, a.chaosCommand())
 	}

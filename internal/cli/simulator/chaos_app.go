@@ -77,7 +77,10 @@ func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
 			}
 		}
 	}
-	return a.appOptions.parse(flags)
+	if err := a.appOptions.parse(flags); err != nil || a.file == nil {
+		return err
+	}
+	return a.file.CheckSpelling(a.spec, command.ErrOrStderr())
 }
 
 // runApp runs the user's programs on real processes.

@@ -26,12 +26,21 @@ func (o *chaosOptions) checkJobs() error {
 	case o.jobs < 1:
 		return fmt.Errorf("--jobs must be at least 1, got %d", o.jobs)
 	case o.jobs == 1:
+		return nil
 	case o.app.seeds == "":
 		return errors.New("--jobs needs --seeds")
 	case o.app.port != 0:
 		return fmt.Errorf("parallel seeds cannot share --port %d: give the program {bootstrap}, or omit --jobs", o.app.port)
-	case len(o.app.file.External.Addresses) > 0:
-		return fmt.Errorf("parallel seeds cannot share the cluster's fixed address %s: give the programs {bootstrap}, or omit --jobs", o.app.file.External.Addresses[0])
+	}
+	// The port of a container is in its own network. A working_dir is shared like the default one.
+	c := o.app.file.External
+	if addresses := c.HostAddresses(&o.app.file.App); len(addresses) > 0 {
+		return fmt.Errorf("parallel seeds cannot share the cluster's fixed address %s: give the programs {bootstrap}, or omit --jobs", addresses[0])
+	}
+	for _, s := range c.Sinks {
+		if port := c.FixedPort(s.Name); port != 0 {
+			return fmt.Errorf("parallel seeds cannot share the port %d of sink %s: give the programs {address:%[2]s}, or omit --jobs", port, s.Name)
+		}
 	}
 	return nil
 }
@@ -44,7 +53,7 @@ func (o *chaosOptions) runAppSeeds(command *cobra.Command, options proc.AppOptio
 	}
 	ctx, out := command.Context(), command.OutOrStdout()
 	if o.jobs > 1 {
-		fmt.Fprintf(out, "up to %d seeds run in parallel, and each is printed when it finishes; they share all ports and files except {port} and {dir}\n\n", o.jobs)
+		fmt.Fprintf(out, "up to %d seeds run in parallel, and each is printed when it finishes; outside containers, they share all ports and files except {port}, {dir} and $TMPDIR\n\n", o.jobs)
 	}
 	runs := campaign.Campaign{First: first, Last: last, Jobs: o.jobs}
 	var printing sync.Mutex

@@ -94,12 +94,14 @@ func TestJobsAndOutputFilesAreHonouredOrRejected(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const simulated = `{"odradek_results":1,"guest":"ab"}`
 	testutil.Must(t, os.WriteFile("simulated", []byte(simulated), 0o644))
+	testutil.Must(t, os.WriteFile("sink.yaml", []byte("services: {a: {command: [absent]}}\nsinks: {s: {http: {port: 7000}}}\n"), 0o644))
 	testutil.Must(t, os.WriteFile("fixed.yaml", []byte("services: {a: {command: [absent]}}\ncluster: {addresses: ['localhost:9092']}\n"), 0o644))
 	for line, want := range map[string]string{
 		"chaos --jobs 0": "at least 1",
 		"chaos --jobs 2": "needs --seeds",
 		"chaos --jobs 2 --seeds 1..2 --port 9092 --app -- absent":  "cannot share --port 9092",
 		"chaos --jobs 2 --seeds 1..2 --services fixed.yaml":        "fixed address localhost:9092",
+		"chaos --jobs 2 --seeds 1..2 --services sink.yaml":         "port 7000 of sink s",
 		"chaos --results simulated":                                "not written by odradek chaos",
 		"chaos --junit missing/report":                             "--junit: ",
 		"sim --seeds 1..2 --results simulated --junit ./simulated": "different files",

@@ -21,8 +21,9 @@ import (
 func shop() {
 	config := strings.Fields(string(must(os.ReadFile("/data/conf/shop.txt"))))
 	store, provider, ca := config[0], config[1], config[2]
-	fmt.Println("original:", string(must(os.ReadFile("conf/shop.txt"))))
+	fmt.Println("original:", string(must(os.ReadFile("shop.txt"))))
 	fmt.Println("registry:", get("http://localhost:8081/a"), get("http://schema-registry:8081/b"))
+	fmt.Println("fixed port:", get("http://localhost:7000"), get("http://provider:7000"))
 	roots := x509.NewCertPool()
 	fmt.Println("has a CA:", roots.AppendCertsFromPEM(must(os.ReadFile(ca))))
 	for _, address := range flag.Args() {
@@ -40,7 +41,7 @@ func shop() {
 		order := path.Base(r.URL.Path)
 		fmt.Fprintln(ledger, order)
 		get(store + "/add/" + order)
-		for status := 0; status != http.StatusOK; {
+		for status := 0; status != http.StatusNoContent; {
 			// The length of this body is unknown, so it is sent in chunks.
 			if response, err := http.Post(provider+"/"+order, "", io.MultiReader(strings.NewReader(order))); err == nil {
 				status = response.StatusCode
