@@ -54,7 +54,7 @@ var allowed = map[string][]string{
 	"broker/inspect":              {"broker/commitlog", "broker/controller/raftstore", "broker/env", "broker/metadata", "broker/record", "broker/replica"},
 	"broker/txn":                  {"broker/config", "broker/coord", "broker/env/sometimes"},
 	"broker/txn/courier":          {"broker/env", "broker/metadata", "broker/wire"},
-	"broker/txn/enlist":           {"broker/coord", "broker/env", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire"},
+	"broker/txn/enlist":           {"broker/coord", "broker/env", "broker/env/buggify", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire"},
 	"broker/txn/markers":          {"broker/env", "broker/env/buggify", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire", "broker/env/sometimes"},
 	"broker/api":                  {"broker/sasl", "broker/acl", "broker/commitlog", "broker/config", "broker/coord", "broker/group", "broker/group/assign", "broker/group/streams", "broker/loggers", "broker/metadata", "broker/metrics", "broker/quota", "broker/record", "broker/replica", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/wire", "broker/env/sometimes", "internal/protocol/backuprpc", "internal/protocol/clientload", "internal/protocol/placed", "internal/protocol/problem", "internal/protocol/backlog", "internal/base/pause", "internal/tier", "internal/protocol/restored", "internal/protocol/tiersize", "internal/base/pattern", "internal/base/fair", "internal/protocol/paging", "internal/protocol/topicname"},
 	"broker/api/vectors":          {},
