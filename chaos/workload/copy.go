@@ -243,10 +243,16 @@ func FinalView(ctx context.Context, p *Process, cluster chaos.Cluster) error {
 	id := p.invoke(history.Event{Op: history.View, Final: true})
 	runs := []history.Run{}
 	for len(ends) > 0 {
-		fetches := client.PollRecords(ctx, pollRecordsMax)
+		limited, cancel := context.WithTimeout(ctx, pollTimeout)
+		fetches := client.PollRecords(limited, pollRecordsMax)
+		cancel()
 		if ctx.Err() != nil {
 			p.end(id, history.View, history.Info, history.Event{Error: ctx.Err().Error()})
 			return errors.New("the final read_committed read did not reach the end of every partition")
+		}
+		if fetches.NumRecords() == 0 {
+			starts := p.logStarts(ctx, topics)
+			maps.DeleteFunc(ends, func(at topicPartition, end int64) bool { return starts[at] >= end })
 		}
 		runs = append(runs, runsOf(fetches)...)
 		fetches.EachPartition(func(fetched kgo.FetchTopicPartition) {

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,9 +28,15 @@ func FinalRead(ctx context.Context, p *Process, cluster chaos.Cluster, groups, s
 	if err != nil {
 		return err
 	}
+	var starts, positions map[topicPartition]int64
+	polled := time.Now()
 	done := func() bool {
+		if time.Since(polled) >= pollTimeout && maps.Equal(positions, reader.positions) {
+			starts = p.logStarts(ctx, topics)
+		}
+		positions, polled = maps.Clone(reader.positions), time.Now()
 		for _, at := range reader.order {
-			if max(reader.positions[at], bounds[at].start) < bounds[at].end {
+			if max(reader.positions[at], bounds[at].start, starts[at]) < bounds[at].end {
 				return false
 			}
 		}
@@ -54,6 +61,26 @@ func FinalRead(ctx context.Context, p *Process, cluster chaos.Cluster, groups, s
 	// Log start offsets may have advanced between listing them and the read.
 	_, err = reader.findBounds(ctx)
 	return err
+}
+
+// logStarts returns the log start offsets that can be listed now. A final reader needs them because
+// retention may empty a partition that it has yet to read, which no poll would show.
+func (p *Process) logStarts(ctx context.Context, topics []string) map[topicPartition]int64 {
+	client, err := p.client()
+	if err != nil {
+		return nil
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	listed, _ := newAdmin(client).ListStartOffsets(ctx, topics...) // the reader keeps waiting for the others
+	starts := map[topicPartition]int64{}
+	listed.Each(func(start kadm.ListedOffset) {
+		if start.Err == nil {
+			starts[topicPartition{start.Topic, start.Partition}] = start.Offset
+		}
+	})
+	return starts
 }
 
 // AskDone records each group's committed offsets and each share group's start offsets.
