@@ -70,7 +70,8 @@ var (
 		kafkaGo:    "the Writer has no idempotence, so give each record a unique ID and let consumers discard duplicates",
 		librdkafka: "it is false by default",
 	}}
-	orderRetries = remedy{"Produce with enable.idempotence=true, or with max.in.flight.requests.per.connection=1.", map[library]string{
+	orderRetries = remedy{"Produce with enable.idempotence=true. Without it, max.in.flight.requests.per.connection=1 " +
+		"helps only if the library also keeps the order when it reconnects.", map[library]string{
 		franzGo: franzGoIdempotence,
 		sarama:  saramaIdempotence,
 		kafkaGo: "the Writer has no idempotence, so write synchronously, and repeat a failed WriteMessages before writing later records",

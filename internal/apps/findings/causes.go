@@ -157,7 +157,7 @@ func (x *index) diagnoseMissing(f *flow, it *item, r *stored, attempt *send) (cl
 		start := r.partition.position(later.Records[0].Offset)
 		advice = x.advise(later.Client, startAtEarliest)
 		if slices.ContainsFunc(r.partition.commits, func(c *traffic.Commit) bool { return succeeded(c) && c.Sent < later.Sent }) {
-			advice = "Resume from the committed offset instead of seeking past it."
+			advice = "Resume from the committed offset instead of seeking past it. If the program does not seek, its library has reset the position despite the commit."
 		}
 		return later.Client, fmt.Sprintf("No consumer fetched %s, and %s fetched from %s on. %s", r, later.Client, start, advice),
 			[]traffic.Step{{At: later.Answered, Machine: later.Client, Text: fmt.Sprintf("fetches %s from %s", start, later.Broker)}}
@@ -347,7 +347,7 @@ func (x *index) diagnoseDuplicate(input *stored, first, second *send) string {
 	case !sameProcess || x.rebalanced(client, first.Sent, second.Sent):
 		cause = fmt.Sprintf("After a rebalance, %s processed %s, for which %s had an output too.", second.Client, input, client)
 	default:
-		return fmt.Sprintf("%s produced two outputs for %s without a restart or rebalance. Look for a retry in the program itself.", client, input)
+		return fmt.Sprintf("%s produced two outputs for %s without a restart or rebalance. Look for a retry in the program itself, and for a seek or a library that delivers a record twice.", client, input)
 	}
 	if first.Transactional && input.commitPast(func(c *traffic.Commit) bool { return c.Transactional }) != nil {
 		return cause + " Each transaction must commit the offsets of all its inputs, with the group's member ID and generation, so that a former owner is fenced."
