@@ -84,11 +84,9 @@ func (r *relay) serve(near net.Conn) {
 	if r.observe != nil {
 		tapped = r.observe(from, to)
 	}
-	for _, way := range [][2]int{{from, to}, {to, from}} {
-		if _, ok := r.links.open(way[0], way[1], nil); !ok {
-			abort(near)
-			return
-		}
+	if !r.awaitLink(from, to, near) {
+		abort(near)
+		return
 	}
 	far, err := net.DialTimeout("tcp", backend, Patience) // a busy server is no fault of the plan
 	if err != nil {
@@ -114,6 +112,20 @@ func (r *relay) serve(near net.Conn) {
 	both.Wait()
 	near.Close()
 	far.Close()
+}
+
+// awaitLink reports whether both directions have opened for a new connection. Meanwhile, a reset of
+// the link aborts it, because the client regards it as established, and may have sent a request.
+func (r *relay) awaitLink(from, to int, near net.Conn) bool {
+	waiting := &relayed{from: from, to: to, near: near, far: near}
+	r.links.add(waiting)
+	defer r.links.remove(waiting)
+	for _, way := range [][2]int{{from, to}, {to, from}} {
+		if _, ok := r.links.open(way[0], way[1], nil); !ok {
+			return false
+		}
+	}
+	return true
 }
 
 // A chunk is data in transit.

@@ -128,6 +128,21 @@ func TestCutLinkBuffersData(t *testing.T) {
 	}
 }
 
+func TestResetAbortsAConnectionOpenedDuringACut(t *testing.T) {
+	h, cut := newRelayFixture(t), act(chaos.Isolate, 0, chaos.Params{}, 1)
+	h.begin(cut)
+	conn := h.dial()
+	h.send(conn, "held")
+	for h.links.clientAt(h.relay.address) == unidentified {
+		time.Sleep(time.Millisecond)
+	}
+	h.links.reset(cut)
+	h.end(0)
+	if n, err := conn.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("read %d bytes with error %v, want a reset", n, err)
+	}
+}
+
 // A fault between other nodes, or one that excludes clients, does not affect this link.
 func TestFaultsOnOtherLinksHaveNoEffect(t *testing.T) {
 	h := newRelayFixture(t)
