@@ -25,6 +25,7 @@ const (
 	BeforeCommit    Moment = "before-commit" // it sends a commit, which never arrives
 	AfterCommit     Moment = "after-commit"  // it sends a commit, which arrives
 	DuringRebalance Moment = "rebalance"     // it is about to receive its partitions
+	WhileResuming   Moment = "resuming"      // it requests its committed offsets
 )
 
 // An AimedKind is what an AimedFault does.
@@ -41,6 +42,12 @@ const (
 	// AimedRejection fails the first produce request of each connection with a retriable error. The
 	// responses are held back, so later requests can overtake its retry.
 	AimedRejection AimedKind = "reject"
+	// AimedISRShrink imitates followers that stall and then leave the ISR. Batches with acks=all are
+	// appended, and get NOT_ENOUGH_REPLICAS_AFTER_APPEND when the fault ends.
+	AimedISRShrink AimedKind = "shrink-isr"
+	// AimedStall is a kill that follows a stall of the instance's outputs. For longer than the usual commit
+	// interval, its produce requests are lost, and it reaches no dependency, sink or other service.
+	AimedStall AimedKind = "stall"
 )
 
 // String describes the fault in one line.
@@ -51,16 +58,17 @@ func (f AimedFault) check() error {
 	kinds := []AimedKind{AimedKill, AimedStop, AimedPartition}
 	switch f.Moment {
 	case AfterFetch:
+		kinds = append(kinds, AimedStall)
 	case BeforeCommit:
 		kinds = append(kinds, AimedLostRequests)
 	case AfterCommit:
 		kinds = []AimedKind{AimedKill, AimedStop, AimedLostResponses}
 	case WhileProducing:
-		kinds = append(kinds, AimedLostRequests, AimedLostResponses, AimedRejection)
-	case DuringRebalance:
+		kinds = append(kinds, AimedLostRequests, AimedLostResponses, AimedRejection, AimedISRShrink)
+	case DuringRebalance, WhileResuming:
 		kinds = append(kinds, AimedLostRequests, AimedLostResponses)
 	default:
-		return fmt.Errorf("moment must be one of %v, got %q", []Moment{AfterFetch, WhileProducing, BeforeCommit, AfterCommit, DuringRebalance}, f.Moment)
+		return fmt.Errorf("moment must be one of %v, got %q", []Moment{AfterFetch, WhileProducing, BeforeCommit, AfterCommit, DuringRebalance, WhileResuming}, f.Moment)
 	}
 	if !slices.Contains(kinds, f.Kind) {
 		return fmt.Errorf("kind must be one of %v for the moment %s, got %q", kinds, f.Moment, f.Kind)

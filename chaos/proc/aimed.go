@@ -49,6 +49,10 @@ func (t aimTarget) Kill(k chaos.Kill) {
 
 func (t aimTarget) Cut(f chaos.NetworkFault) {
 	links := t.run.cluster.links
+	if f.Kind == chaos.NetworkReset {
+		time.AfterFunc(f.At.D()-t.run.tap.now(), func() { links.beginAppFault(f) })
+		return
+	}
 	links.beginAppFault(f)
 	time.AfterFunc(f.For.D(), func() { links.endAppFault(f) })
 }

@@ -23,12 +23,14 @@ const (
 	// TickInterval is the time between two calls of [Director.Tick].
 	TickInterval = 20 * time.Millisecond
 	// extensionMax is how long after the fault phase an aimed fault may start.
-	extensionMax = 3 * time.Minute
+	extensionMax = 4 * time.Minute
 
 	// progressWait, plus two session timeouts, is how long a service may take to make progress after
 	// the fault phase. momentWait is how long a service that is not blocked may take to reach a moment.
 	progressWait = time.Minute
 	momentWait   = 12 * time.Second
+	// joinWait is how long a restarted instance may take to join its group.
+	joinWait = 30 * time.Second
 	// cycleTime is how long a service needs from a record to its output and its commit.
 	cycleTime = autoCommitInterval + 2*time.Second
 	// commitLead is how long before an automatic commit the burst starts.
@@ -49,7 +51,7 @@ type Target interface {
 	Release(share float64)
 	// Kill schedules a kill. Unless that is graceful, it suspends the instance until then.
 	Kill(chaos.Kill)
-	// Cut schedules a network fault.
+	// Cut starts a network fault, or schedules a reset.
 	Cut(chaos.NetworkFault)
 	// Notify shows a line to the user.
 	Notify(text string)
@@ -66,6 +68,7 @@ type Director struct {
 	assignments int // the entries of Log.Assignments that have been applied
 	inputs      inputs
 	released    int
+	absent      []chaos.Moment // those that have been reported as missing from the requests
 
 	pending []chaos.AimedFault // those after the current one
 	current *attempt           // nil before Start, and after the last fault
@@ -225,14 +228,17 @@ func (d *Director) awaitProgress(now time.Duration) {
 	s := d.serviceFor(a.Moment)
 	switch {
 	case now < a.since:
-	case s != nil && s.firstWork > 0 && a.Moment == chaos.DuringRebalance: // the previous fault causes it
+	case s != nil && s.firstWork > 0 && (a.Moment == chaos.DuringRebalance || a.Moment == chaos.WhileResuming): // the previous fault causes it
 		d.arm(s, now)
 	case slices.ContainsFunc(d.services, (*service).blocked):
 		a.working = 0
 	case s == nil && d.firstWork() > 0:
 		d.replaceMoment(now)
+	case a.Kind == chaos.AimedStall && d.expectsMember(s, now): // a rebalance suspends automatic commits
 	case s == nil || s.lastWork <= max(a.since, s.rebalanced):
 		d.probe(now)
+	case a.Kind == chaos.AimedStall && !s.seen[traffic.Producing] && len(d.peersOf(s)) == 0:
+		d.skip(now, "the program has no output that can stall")
 	case !interruptsHandler(a.AimedFault):
 		d.arm(s, now)
 	case s.committer.commits[0] > max(a.since, s.rebalanced):
@@ -243,6 +249,14 @@ func (d *Director) awaitProgress(now time.Duration) {
 	case now > a.working+cycleTime:
 		d.arm(s, now)
 	}
+}
+
+// expectsMember reports whether a restarted instance of a service has yet to rejoin its group.
+func (d *Director) expectsMember(s *service, now time.Duration) bool {
+	return slices.ContainsFunc(d.observer.Log().Processes, func(p traffic.Process) bool {
+		in := d.instances[p.Instance]
+		return in != nil && in.service == s && s.seen[traffic.Rebalancing] && p.To > max(in.joined, now-joinWait)
+	})
 }
 
 // probe releases single records at growing intervals, because an idle service shows no progress.
@@ -262,8 +276,12 @@ func (d *Director) replaceMoment(now time.Duration) {
 		a.Moment = chaos.WhileProducing
 	case a.Moment == chaos.BeforeCommit && !onConnections(a.Kind):
 		a.Moment = chaos.AfterFetch
+	case slices.Contains(d.absent, a.Moment):
+		d.advance(now)
 	default:
-		d.skip(now, "the program has sent no such request")
+		d.absent = append(d.absent, a.Moment)
+		d.target.Notify(fmt.Sprintf("at %v: faults %s are skipped while the program sends no such request", now.Round(time.Millisecond), moments[a.Moment].text))
+		d.advance(now)
 	}
 }
 
@@ -279,6 +297,8 @@ func (d *Director) arm(s *service, from time.Duration) {
 	a.service, a.armed, a.deadline = s, from, max(from, d.faultsEnd())+momentWait
 	a.burst = max(1, d.inputs.reserve*weight(a.AimedFault)/weights)
 	switch {
+	case a.Kind == chaos.AimedISRShrink:
+		d.inputs.schedule((a.burst+3)/4, from, from+recoveryTime)
 	case a.Moment == chaos.WhileProducing: // the rest follows when the first request is in flight
 		d.inputs.schedule((a.burst+3)/4, from, from)
 	case interruptsHandler(a.AimedFault): // a batch occupies a slow handler, and a stream a fast one
@@ -294,10 +314,12 @@ func (d *Director) observe(e traffic.Event) {
 	in, a := d.instances[e.Instance], d.current
 	in.record(e)
 	switch {
-	case a == nil || a.service != in.service || e.Kind != moments[a.Moment].event || e.At < a.armed:
+	case a == nil || a.service != in.service || e.At < a.armed:
 	case a.strike != nil:
 		d.widenStrike(e)
-	case d.branched(e.At), a.Kind == chaos.AimedRejection && e.Reject == nil:
+	case e.Kind != moments[a.Moment].event, d.branched(e.At), a.Kind == chaos.AimedRejection && e.Reject == nil:
+	case a.Kind == chaos.AimedISRShrink && e.FailAfterAppend == nil:
+		d.skip(e.At, "the program does not use acks=all")
 	case e.Kind == traffic.Committing && in.worked < a.armed: // it does not cover the burst
 	case a.expected != nil && a.expected != in && e.At < a.armed+2*commitLead:
 	default:
@@ -312,5 +334,10 @@ func interruptsHandler(f chaos.AimedFault) bool {
 
 // onConnections reports whether a kind acts on connections, and not on an instance.
 func onConnections(kind chaos.AimedKind) bool {
-	return kind == chaos.AimedLostRequests || kind == chaos.AimedLostResponses || kind == chaos.AimedRejection
+	return kind == chaos.AimedLostRequests || kind == chaos.AimedLostResponses || returnsErrors(kind)
+}
+
+// returnsErrors reports whether a kind makes produce requests fail, and leaves their connections intact.
+func returnsErrors(kind chaos.AimedKind) bool {
+	return kind == chaos.AimedRejection || kind == chaos.AimedISRShrink
 }

@@ -28,6 +28,8 @@ type model struct {
 	available, fetched, rejected      int
 	dropping                          bool
 	kills                             []modelKill
+	cuts                              []chaos.NetworkFault
+	failed                            []time.Duration // when it sent the batches that failed after their append
 	notes                             []string
 }
 
@@ -36,7 +38,7 @@ type modelKill struct{ busy, dropping bool }
 
 func newPlan(seed uint64) *chaos.Plan {
 	plan := chaos.WithAppOf(chaos.DrawForApp(seed, chaos.RunDefault), chaos.App{Instances: 1, Unmodified: true, Inputs: []chaos.Input{chaos.DefaultInput("orders")}})
-	AddFaults(&plan)
+	AddFaults(&plan, false)
 	return &plan
 }
 
@@ -49,11 +51,16 @@ func newModel(plan *chaos.Plan) *model {
 
 func (m *model) Release(share float64)       { m.available = int(math.Round(share * modelRecords)) }
 func (m *model) Notify(text string)          { m.notes = append(m.notes, text) }
-func (m *model) Cut(f chaos.NetworkFault)    { m.leave(f.End().D()) }
 func (m *model) DropRequests()               { m.dropping = true }
 func (m *model) DropResponses()              { m.dropping = true }
 func (m *model) HoldResponses(time.Duration) {}
 func (m *model) Reset()                      { m.dropping = false }
+
+func (m *model) Cut(f chaos.NetworkFault) {
+	if m.cuts = append(m.cuts, f); f.Peer == chaos.PeerBrokers {
+		m.leave(f.End().D())
+	}
+}
 
 func (m *model) Kill(k chaos.Kill) {
 	if k.Graceful {
@@ -75,7 +82,10 @@ func (m *model) assign(partitions ...traffic.Partition) {
 }
 
 func (m *model) send(kind traffic.EventKind) {
-	m.observe(traffic.Event{At: m.now, Kind: kind, Instance: modelName, Link: m, Reject: func() { m.rejected++ }})
+	m.observe(traffic.Event{
+		At: m.now, Kind: kind, Instance: modelName, Link: m,
+		Reject: func() { m.rejected++ }, FailAfterAppend: func() { m.failed = append(m.failed, m.now) },
+	})
 }
 
 // run plays the plan, and returns the aimed faults that occurred.
@@ -91,6 +101,7 @@ func (m *model) run(t *testing.T) []traffic.Fault {
 			m.assign(traffic.Partition{Topic: "orders"})
 			m.nextCommit = m.now + m.commitInterval
 			m.send(traffic.Rebalancing)
+			m.send(traffic.Resuming)
 		case m.now >= m.nextCommit:
 			m.nextCommit += m.commitInterval
 			m.send(traffic.Committing)
@@ -116,7 +127,7 @@ func TestEverySeedHitsEveryMoment(t *testing.T) {
 				t.Errorf("seed %d has no fault %s: %q", seed, moment.text, m.notes)
 			}
 		}
-		if strings.HasSuffix(faults[0].Text, "(1)") || m.rejected != 2 {
+		if !strings.HasSuffix(faults[0].Text, ")") || m.rejected != 2 {
 			t.Errorf("seed %d: got %q with %d rejections, want several requests in flight and 2 rejections", seed, faults[0].Text, m.rejected)
 		}
 		if end, last := m.Phases().FaultsEnd().D(), faults[len(faults)-1]; end < last.To {
@@ -130,8 +141,8 @@ func TestKillsMeetAutomaticCommits(t *testing.T) {
 		for _, start := range []time.Duration{0, 1300 * time.Millisecond, 70 * time.Second} {
 			m := newModel(newPlan(2))
 			m.commitInterval, m.joins = interval, start
-			if m.run(t); len(m.kills) != 2 || m.kills[0] != (modelKill{busy: true}) || !m.kills[1].dropping {
-				t.Errorf("commits every %v from %v on: got the kills %+v, want one of a busy handler, and one that loses its commit", interval, start, m.kills)
+			if m.run(t); len(m.kills) != 3 || m.kills[1] != (modelKill{busy: true}) || !m.kills[2].dropping {
+				t.Errorf("commits every %v from %v on: got the kills %+v, want that of the stall, one of a busy handler, and one that loses its commit", interval, start, m.kills)
 			}
 		}
 	}
@@ -140,8 +151,44 @@ func TestKillsMeetAutomaticCommits(t *testing.T) {
 func TestProgramWithoutCommitsIsKilledWhileProducing(t *testing.T) {
 	m := newModel(newPlan(2))
 	m.commitInterval = time.Hour
-	if m.run(t); len(m.kills) != 1 || !m.kills[0].dropping {
-		t.Errorf("got the kills %+v, want one with requests in flight: %q", m.kills, m.notes)
+	if m.run(t); len(m.kills) != 2 || !m.kills[1].dropping {
+		t.Errorf("got the kills %+v, want that of the stall, and one with requests in flight: %q", m.kills, m.notes)
+	}
+}
+
+func TestStallOutlastsACommitAndDiscardsTheOutputs(t *testing.T) {
+	plan := newPlan(1)
+	plan.App.Peers = []string{"db"}
+	plan.App.AimedFaults = []chaos.AimedFault{{Moment: chaos.AfterFetch, Kind: chaos.AimedStall, For: chaos.Duration(time.Second)}}
+	m := newModel(plan)
+	faults := m.run(t)
+	if len(faults) != 2 || len(m.cuts) != 2 || len(m.kills) != 1 || !m.kills[0].dropping {
+		t.Fatalf("got the faults %v, the cuts %v and the kills %+v, want a stall of db and of produce requests, and a kill", faults, m.cuts, m.kills)
+	}
+	cut, kill, reset := m.cuts[0], faults[1], m.cuts[1]
+	if !slices.IsSorted([]time.Duration{cut.At.D() + autoCommitInterval, kill.From, reset.At.D(), cut.End().D(), kill.To}) {
+		t.Errorf("got %q, %q and %q, want a commit interval, the kill, the reset, the end of the cut and the restart in this order", cut, kill, reset)
+	}
+}
+
+func TestStallWaitsForARestartedMember(t *testing.T) {
+	plan := newPlan(1)
+	plan.App.Instances = 2
+	plan.App.AimedFaults = []chaos.AimedFault{{Moment: chaos.AfterFetch, Kind: chaos.AimedStall, For: 1}}
+	m := newModel(plan)
+	m.observer.Started(0, chaos.AppService, "app-2")
+	m.observer.Ended(m.faultsEnd(), "app-2", "killed")
+	if faults, want := m.run(t), m.faultsEnd()+joinWait; len(faults) == 0 || faults[0].From < want {
+		t.Errorf("got the faults %v, want a stall after %v", faults, want)
+	}
+}
+
+func TestRecordsSucceedAfterAppendedBatchesHaveFailed(t *testing.T) {
+	m := newModel(newPlan(2))
+	faults := m.run(t)
+	shrink, next := faults[1], faults[2]
+	if len(m.failed) < 2 || slices.Max(m.failed) >= shrink.To || next.From < shrink.To+recoveryTime {
+		t.Errorf("got failures at %v and then %q, want several during %q, and then %v without a fault", m.failed, next, shrink, recoveryTime)
 	}
 }
 

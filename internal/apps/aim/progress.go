@@ -1,6 +1,7 @@
 package aim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -23,9 +24,11 @@ type member struct{ instance, group string }
 
 type instance struct {
 	chaos.Instance
-	service *service
-	worked  time.Duration    // when it last fetched or produced records
-	commits [3]time.Duration // the latest first
+	service  *service
+	worked   time.Duration    // when it last fetched or produced records
+	commits  [3]time.Duration // the latest first
+	interval time.Duration    // between its commits when they were last regular, or 0
+	joined   time.Duration    // when it last took part in a rebalance
 }
 
 func newService() *service {
@@ -42,6 +45,11 @@ func (in *instance) record(e traffic.Event) {
 		}
 	case traffic.Committing:
 		s.committer, in.commits = in, [3]time.Duration{e.At, in.commits[0], in.commits[1]}
+		if last, previous := e.At-in.commits[1], in.commits[1]-in.commits[2]; in.commits[2] > 0 && (last-previous).Abs() < last/50 {
+			in.interval = last
+		}
+	case traffic.Rebalancing:
+		in.joined = e.At
 	}
 }
 
@@ -67,9 +75,6 @@ const autoCommitInterval = 5 * time.Second
 
 // nextCommit predicts the first automatic commit after a time.
 func (in *instance) nextCommit(after time.Duration) time.Duration {
-	interval, previous := in.commits[0]-in.commits[1], in.commits[1]-in.commits[2]
-	if regular := in.commits[2] > 0 && (interval-previous).Abs() < interval/50; !regular {
-		interval = autoCommitInterval
-	}
+	interval := cmp.Or(in.interval, autoCommitInterval)
 	return after + interval - (after-in.commits[0])%interval
 }

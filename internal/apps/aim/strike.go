@@ -1,6 +1,7 @@
 package aim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,16 @@ var moments = map[chaos.Moment]struct {
 	chaos.BeforeCommit:    {traffic.Committing, 0, "before its commit arrives"},
 	chaos.AfterCommit:     {traffic.Committing, 0, "directly after a commit"},
 	chaos.DuringRebalance: {traffic.Rebalancing, 0, "during a rebalance"},
+	chaos.WhileResuming:   {traffic.Resuming, 0, "during a request for committed offsets"},
+}
+
+// actions describes the kinds whose names do not fit in a sentence.
+var actions = map[chaos.AimedKind]string{
+	chaos.AimedRejection:     "reject the first requests of",
+	chaos.AimedISRShrink:     "delay and fail the appended batches of",
+	chaos.AimedLostRequests:  "lose the requests of",
+	chaos.AimedLostResponses: "lose the responses to",
+	chaos.AimedStall:         "stall the outputs of",
 }
 
 const (
@@ -28,11 +39,15 @@ const (
 	drainTime = 200 * time.Millisecond
 	// retryTime covers the usual backoff of a producer, during which a new record can overtake a retry.
 	retryTime = 150 * time.Millisecond
+	// recoveryTime is how long records follow a shrunken ISR without another fault. A producer that has
+	// given up on an appended batch must not reuse its sequence numbers for them.
+	recoveryTime = 2 * time.Second
 )
 
 // A strike is an aimed fault in progress.
 type strike struct {
-	entry    int           // its index in Log.Faults
+	instance string        // the one that has shown the moment
+	entry    int           // the index of its latest step in Log.Faults
 	until    time.Duration // when its next step is due
 	hit      bool          // the fault of the instance has been scheduled
 	links    []traffic.Link
@@ -43,43 +58,111 @@ func (d *Director) entry() *traffic.Fault { return &d.observer.Log().Faults[d.cu
 
 func (d *Director) startStrike(e traffic.Event) {
 	a := d.current
-	s := &strike{until: e.At + moments[a.Moment].delay}
-	if onConnections(a.Kind) {
+	s := &strike{until: e.At + moments[a.Moment].delay, instance: e.Instance}
+	switch a.strike = s; {
+	case onConnections(a.Kind):
 		s.until = e.At + a.For.D()
-	}
-	a.strike, s.entry = s, d.observer.AddFault(traffic.Fault{From: e.At, To: s.until, Kind: string(a.Kind), Machines: []string{e.Instance}, Aimed: true})
-	if onConnections(a.Kind) || a.Moment == chaos.BeforeCommit || a.Moment == chaos.WhileProducing {
+		d.addEntry(e.At, a.Kind)
+		d.hitLink(e)
+	case a.Kind == chaos.AimedStall:
+		s.until = e.At + cycleTime
+		d.addEntry(e.At, a.Kind)
+		d.cutPeers(e.At)
+	case a.Moment == chaos.WhileProducing:
+		d.addEntry(e.At, chaos.AimedLostRequests)
+		d.hitLink(e)
+	case a.Moment == chaos.BeforeCommit:
 		d.hitLink(e)
 	}
-	if a.Moment == chaos.WhileProducing {
+	switch {
+	case a.Kind == chaos.AimedISRShrink:
+		d.inputs.schedule(a.burst*3/4, s.until, s.until+recoveryTime)
+	case a.Moment == chaos.WhileProducing:
 		d.inputs.schedule(a.burst/2, e.At, s.until)
 		d.inputs.schedule(a.burst/4, s.until-TickInterval, s.until+retryTime)
 	}
-	d.describeStrike()
 	d.continueStrike(e.At)
+}
+
+// addEntry logs and announces the step of the strike that starts now.
+func (d *Director) addEntry(now time.Duration, kind chaos.AimedKind) {
+	s := d.current.strike
+	s.entry = d.observer.AddFault(traffic.Fault{From: now, To: s.until, Kind: string(kind), Aimed: true})
+	d.addMachine(now, s.instance)
+}
+
+// addMachine adds an instance to the current entry, and announces its part of the fault.
+func (d *Director) addMachine(now time.Duration, name string) {
+	entry := d.entry()
+	entry.Machines = append(entry.Machines, name)
+	entry.Text = d.describe(entry.Machines...)
+	d.target.Notify("fault " + traffic.Fault{From: now, To: entry.To, Text: d.describe(name)}.String())
+}
+
+// describe returns the text of the current entry for some instances.
+func (d *Director) describe(names ...string) string {
+	a, kind := d.current, d.entry().Kind
+	when := moments[a.Moment].text
+	if a.Kind == chaos.AimedStall && a.strike.hit {
+		when = "with its outputs stalled"
+	}
+	return fmt.Sprintf("%s %s %s", cmp.Or(actions[chaos.AimedKind(kind)], kind), strings.Join(names, ", "), when)
+}
+
+// peersOf returns the dependencies, endpoints and other services that a service may call.
+func (d *Director) peersOf(s *service) []string {
+	peers := slices.Clone(d.plan.App.Peers)
+	for i, other := range d.plan.App.AllServices() {
+		if d.services[i] != s {
+			peers = append(peers, other.Name)
+		}
+	}
+	return peers
+}
+
+// cutPeers separates a stalled instance from its peers until it restarts. A reset while it is down
+// discards what it has sent, which would otherwise arrive in the end.
+func (d *Director) cutPeers(now time.Duration) {
+	a := d.current
+	for _, peer := range d.peersOf(a.service) {
+		f := chaos.NetworkFault{At: chaos.Duration(now), For: chaos.Duration(cycleTime+drainTime) + a.For, Kind: chaos.NetworkPartition, Instance: a.strike.instance, Peer: peer}
+		d.target.Cut(f)
+		d.target.Cut(chaos.NetworkFault{At: f.End() - a.For/2, Kind: chaos.NetworkReset, Instance: f.Instance, Peer: peer})
+		d.entry().BeyondCluster = true
+	}
 }
 
 // widenStrike extends a fault of produce requests to a further one, which may use another connection.
 func (d *Director) widenStrike(e traffic.Event) {
-	a, entry := d.current, d.entry()
-	known := slices.Contains(entry.Machines, e.Instance)
-	if a.Moment != chaos.WhileProducing || a.strike.hit || !known && !onConnections(a.Kind) {
-		return
+	a, s := d.current, d.current.strike
+	switch {
+	case e.Kind != traffic.Producing, a.Moment != chaos.WhileProducing && a.Kind != chaos.AimedStall:
+	case !onConnections(a.Kind):
+		if e.Instance == s.instance && !s.hit {
+			d.hitLink(e)
+		}
+	case e.At < s.until:
+		if !slices.Contains(d.entry().Machines, e.Instance) {
+			d.addMachine(e.At, e.Instance)
+		}
+		d.hitLink(e)
+		d.entry().Text = fmt.Sprintf("%s (%d)", d.describe(d.entry().Machines...), s.requests)
 	}
-	if !known {
-		entry.Machines = append(entry.Machines, e.Instance)
-	}
-	d.hitLink(e)
-	d.describeStrike()
 }
 
 // hitLink applies the current fault to the connection of an event, from that event's request on.
 func (d *Director) hitLink(e traffic.Event) {
 	s := d.current.strike
-	if s.requests++; slices.Contains(s.links, e.Link) {
-		return
-	}
+	s.requests++
 	switch kind := d.current.Kind; {
+	case kind == chaos.AimedISRShrink:
+		if e.FailAfterAppend != nil {
+			e.FailAfterAppend()
+			e.Link.HoldResponses(s.until)
+		}
+		return
+	case slices.Contains(s.links, e.Link):
+		return
 	case kind == chaos.AimedLostResponses:
 		e.Link.DropResponses()
 	case kind != chaos.AimedRejection:
@@ -93,39 +176,24 @@ func (d *Director) hitLink(e traffic.Event) {
 	s.links = append(s.links, e.Link)
 }
 
-func (d *Director) describeStrike() {
-	a, entry := d.current, d.entry()
-	action := string(a.Kind)
-	switch a.Kind {
-	case chaos.AimedRejection:
-		action = "reject the first requests of"
-	case chaos.AimedLostRequests:
-		action = "lose the requests of"
-	case chaos.AimedLostResponses:
-		action = "lose the responses to"
-	}
-	entry.Text = fmt.Sprintf("%s %s %s", action, strings.Join(entry.Machines, ", "), moments[a.Moment].text)
-	if a.Moment == chaos.WhileProducing {
-		entry.Text += fmt.Sprintf(" (%d)", a.strike.requests)
-	}
-}
-
 func (d *Director) continueStrike(now time.Duration) {
-	switch s, entry := d.current.strike, d.entry(); {
-	case now < s.until:
-	case !s.hit && !onConnections(d.current.Kind):
-		s.hit, s.until = true, d.hitInstance(now, entry.Machines[0]).D()
-		entry.To = s.until
-		if d.current.Kind == chaos.AimedStop {
+	switch s, kind := d.current.strike, d.current.Kind; {
+	case now < s.until, kind == chaos.AimedISRShrink && now < s.until+recoveryTime:
+	case !s.hit && !onConnections(kind):
+		if kind == chaos.AimedStall {
+			kind = chaos.AimedKill
+		}
+		s.hit, s.until = true, d.hitInstance(now, s.instance).D()
+		d.addEntry(now, kind)
+		if kind == chaos.AimedStop {
 			s.until -= 3 * TickInterval // the next fault must be armed before the instance rejoins
 		}
 	default:
 		for _, link := range s.links {
-			if d.current.Kind != chaos.AimedRejection {
+			if !returnsErrors(kind) {
 				link.Reset()
 			}
 		}
-		d.target.Notify("fault " + entry.String())
 		d.advance(now)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/apps/aim"
+	"odradek/internal/apps/external"
 )
 
 // Overrides are settings from the command line. They take precedence over the services file and over
@@ -41,7 +42,7 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 		app.Pipelines = nil
 		plan := chaos.WithAppOf(base, app)
 		plan.App.Pipelines = pipelines
-		aim.AddFaults(&plan)
+		aim.AddFaults(&plan, slices.ContainsFunc(f.External.Sinks, func(s external.Sink) bool { return s.Endpoint == nil }))
 		f.External.AddLinkFaults(&plan, func(service string) []string { return f.Sources[service].Command })
 		return plan, f.validate(&plan)
 	}

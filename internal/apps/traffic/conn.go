@@ -48,7 +48,7 @@ type pendingRequest struct {
 	correlation  int32
 	key, version int16
 	handler      responseHandler
-	rejection    int16 // the error that Event.Reject has chosen, or 0
+	rejection    int16 // the error that the receiver of its Event has chosen, or 0
 }
 
 // Connect returns the observer of a new connection from the current process of a machine to a
@@ -110,12 +110,18 @@ func (c *Conn) abandon(reason string) {
 	c.observer.MarkIncomplete(fmt.Sprintf("a connection of %s was not followed: %s", c.client, reason))
 }
 
-// observedKeys are the APIs that affect records, groups, topics or timeouts, or identify a client.
-var observedKeys = []kmsg.Key{
-	kmsg.Produce, kmsg.Fetch, kmsg.ShareFetch, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn, kmsg.InitProducerID,
-	kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.StreamsGroupHeartbeat,
-	kmsg.ApiVersions, kmsg.Metadata, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
-}
+var (
+	// essentialKeys are the APIs that affect records, offsets or topics. The checks need all their requests.
+	essentialKeys = []kmsg.Key{
+		kmsg.Produce, kmsg.Fetch, kmsg.ShareFetch, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn,
+		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
+	}
+	// observedKeys adds those that show groups, leaders or timeouts, or identify a client.
+	observedKeys = append([]kmsg.Key{
+		kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.StreamsGroupHeartbeat,
+		kmsg.OffsetFetch, kmsg.InitProducerID, kmsg.ApiVersions, kmsg.Metadata,
+	}, essentialKeys...)
+)
 
 func (c *Conn) onRequest(at time.Duration, frame []byte) {
 	r := kbin.Reader{Src: frame}
@@ -139,22 +145,21 @@ func (c *Conn) onRequest(at time.Duration, frame []byte) {
 	req.SetVersion(version)
 	decoded := version >= 0 && version <= req.MaxVersion() && readBody(&r, req.IsFlexible(), req.ReadFrom)
 	c.identify(clientID, req)
-	if kmsg.Key(key) == kmsg.ApiVersions {
-		return // a client may probe with a version that is unknown here
-	}
 	if !decoded {
-		c.observer.MarkIncomplete(fmt.Sprintf("a %s request of %s could not be decoded", kmsg.NameForKey(key), c.client))
+		if slices.Contains(essentialKeys, kmsg.Key(key)) {
+			c.observer.MarkIncomplete(fmt.Sprintf("a %s request of %s could not be decoded", kmsg.NameForKey(key), c.client))
+		}
 		return
 	}
 	c.observer.timeouts.observe(req, c.observer.config.Settings)
 	handler := c.dispatch(at, clientID, req)
 	var rejection int16
-	var reject func()
-	if produce, ok := req.(*kmsg.ProduceRequest); ok && produce.Acks != 0 && !c.reassembled {
-		reject = func() { rejection = rejectRequest(frame, *produce) }
-	}
 	if kind, ok := eventOf(req); ok {
-		c.report(at, kind, reject)
+		e := Event{At: at, Kind: kind}
+		if produce, ok := req.(*kmsg.ProduceRequest); ok {
+			c.offerErrors(&e, frame, produce, &rejection)
+		}
+		c.report(e)
 	}
 	switch {
 	case handler == nil:

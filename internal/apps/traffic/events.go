@@ -16,6 +16,8 @@ type Event struct {
 	// Reject, unless it is nil, makes a produce request fail with a retriable error. It changes the data
 	// that the connection observes, and is valid only while the event is reported.
 	Reject func()
+	// FailAfterAppend is like Reject, but the batches are appended. It is nil without acks=all.
+	FailAfterAppend func()
 }
 
 // An EventKind is the message that an Event reports.
@@ -27,6 +29,7 @@ const (
 	Producing                    // a produce request
 	Committing                   // a request to commit offsets or a transaction
 	Rebalancing                  // a request for the member's new assignment
+	Resuming                     // a request for committed offsets
 )
 
 // A Link injects faults into one connection. A direction that drops data does so until Reset.
@@ -40,9 +43,10 @@ type Link interface {
 // Subscribe sets the function that receives the events of all instances.
 func (o *Observer) Subscribe(onEvent func(Event)) { o.onEvent = onEvent }
 
-func (c *Conn) report(at time.Duration, kind EventKind, reject func()) {
+func (c *Conn) report(e Event) {
 	if c.observer.onEvent != nil && c.process.instance && !c.Orphaned() {
-		c.observer.onEvent(Event{At: at, Kind: kind, Instance: c.client, Link: c.Link, Reject: reject})
+		e.Instance, e.Link = c.client, c.Link
+		c.observer.onEvent(e)
 	}
 }
 
@@ -55,6 +59,8 @@ func eventOf(req kmsg.Request) (kind EventKind, ok bool) {
 		return Committing, len(req.Topics) > 0
 	case *kmsg.EndTxnRequest:
 		return Committing, req.Commit
+	case *kmsg.OffsetFetchRequest:
+		return Resuming, true
 	case *kmsg.SyncGroupRequest:
 		return Rebalancing, true
 	case *kmsg.ConsumerGroupHeartbeatRequest:

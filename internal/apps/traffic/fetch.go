@@ -171,6 +171,6 @@ func (c *Conn) recordFetch(event Fetch, w wirePartition, data []byte, aborted []
 	}
 	if len(event.Records) > 0 && o.reserve(event.Answered, eventBytes) {
 		o.log.Fetches = append(o.log.Fetches, event)
-		c.report(event.Answered, Fetched, nil)
+		c.report(Event{At: event.Answered, Kind: Fetched})
 	}
 }

@@ -475,6 +475,17 @@ func TestOtherProtocolIsMarked(t *testing.T) {
 	expect(t, "number of reasons", len(s.log.Incomplete), 1)
 }
 
+func TestOnlyEssentialRequestsMustBeDecodable(t *testing.T) {
+	s := newScript(Config{})
+	c := s.Connect("app-1", "node-1")
+	for _, req := range []kmsg.Request{&kmsg.HeartbeatRequest{}, &kmsg.LeaveGroupRequest{}, &kmsg.OffsetCommitRequest{Version: 2}} {
+		frame := requestFrame(req, 1)
+		frame[3]-- // the size, without the last byte
+		c.ClientSent(1, frame[:len(frame)-1])
+	}
+	expect(t, "incomplete", s.log.Incomplete, []string{"a OffsetCommit request of app-1 could not be decoded"})
+}
+
 // hasLongVarint reports whether data could hold a count of millions. kmsg loops over the declared
 // number of tagged fields even after the input has ended, which is slow enough to stop the fuzzer.
 func hasLongVarint(data []byte) bool {

@@ -14,6 +14,16 @@ import (
 // invalidAcks is not among the valid values -1, 0 and 1.
 const invalidAcks = 2
 
+// offerErrors lets the receiver of an event choose the error code for the response to a request.
+func (c *Conn) offerErrors(e *Event, frame []byte, req *kmsg.ProduceRequest, code *int16) {
+	if req.Acks != 0 && !c.reassembled {
+		e.Reject = func() { *code = rejectRequest(frame, *req) }
+	}
+	if req.Acks == -1 {
+		e.FailAfterAppend = func() { *code = kerr.NotEnoughReplicasAfterAppend.Code }
+	}
+}
+
 // rejectRequest changes the frame of a request, and returns the error for its response, or 0 if the
 // frame stays as it is.
 func rejectRequest(frame []byte, req kmsg.ProduceRequest) (code int16) {
@@ -27,13 +37,17 @@ func rejectRequest(frame []byte, req kmsg.ProduceRequest) (code int16) {
 	return code
 }
 
-// rejectResponse replaces the error that rejectRequest has caused. If that is impossible, the client
-// gets a reset instead, because it would not retry after that error.
+// rejectResponse replaces the error that rejectRequest has caused, or the success of an append. If that
+// is impossible, the client gets a reset instead, because it would not retry after either.
 func (c *Conn) rejectResponse(frame []byte, resp *kmsg.ProduceResponse, code int16) {
+	replaced := kerr.InvalidRequiredAcks.Code
+	if code == kerr.NotEnoughReplicasAfterAppend.Code {
+		replaced = 0
+	}
 	before := resp.AppendTo(nil)
 	for _, topic := range resp.Topics {
 		for i := range topic.Partitions {
-			if p := &topic.Partitions[i]; p.ErrorCode == kerr.InvalidRequiredAcks.Code {
+			if p := &topic.Partitions[i]; p.ErrorCode == replaced {
 				p.ErrorCode = code
 			}
 		}

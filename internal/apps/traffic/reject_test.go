@@ -41,3 +41,33 @@ func TestRejectedRequestGetsARetriableErrorOrAReset(t *testing.T) {
 		expect(t, "the faults after a response in pieces", link.calls, []string{"drop responses", "reset"})
 	}
 }
+
+func TestAppendedBatchFailsOnlyWithAllAcks(t *testing.T) {
+	s := newScript(Config{})
+	s.Started(0, "app", "app-1")
+	s.Subscribe(func(e Event) {
+		if e.FailAfterAppend != nil {
+			e.FailAfterAppend()
+		}
+	})
+	conn := s.Connect("app-1", "node-1")
+	const version = 9
+	response := func(code int16) []byte {
+		resp := produceResponse(code, 40)
+		resp.Version = version
+		return responseFrame(resp, 1)
+	}
+	for i, c := range []struct{ acks, code, want int16 }{
+		{-1, 0, kerr.NotEnoughReplicasAfterAppend.Code},
+		{-1, kerr.NotLeaderForPartition.Code, kerr.NotLeaderForPartition.Code},
+		{1, 0, 0},
+	} {
+		request := produceRequest(version, c.acks, plainBatch(0, "a"))
+		sent, received := requestFrame(request, 1), response(c.code)
+		conn.ClientSent(1, sent)
+		conn.BrokerSent(1, received)
+		expect(t, "the request", sent, requestFrame(request, 1))
+		expect(t, "the response", received, response(c.want))
+		expect(t, "the logged error", s.log.Produces[i].Error, c.want)
+	}
+}
