@@ -251,11 +251,11 @@ func (d *Director) awaitProgress(now time.Duration) {
 	}
 }
 
-// expectsMember reports whether a restarted instance of a service has yet to rejoin its group.
+// expectsMember reports whether a restarted or partitioned instance has yet to rejoin its group.
 func (d *Director) expectsMember(s *service, now time.Duration) bool {
 	return slices.ContainsFunc(d.observer.Log().Processes, func(p traffic.Process) bool {
 		in := d.instances[p.Instance]
-		return in != nil && in.service == s && s.seen[traffic.Rebalancing] && p.To > max(in.joined, now-joinWait)
+		return in != nil && in.service == s && s.seen[traffic.Rebalancing] && max(p.To, in.cutUntil) > max(in.joined, now-joinWait)
 	})
 }
 

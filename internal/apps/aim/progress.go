@@ -29,6 +29,7 @@ type instance struct {
 	commits  [3]time.Duration // the latest first
 	interval time.Duration    // between its commits when they were last regular, or 0
 	joined   time.Duration    // when it last took part in a rebalance
+	cutUntil time.Duration    // the end of its last aimed partition
 }
 
 func newService() *service {

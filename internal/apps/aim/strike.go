@@ -200,14 +200,14 @@ func (d *Director) continueStrike(now time.Duration) {
 
 // hitInstance schedules the current fault for an instance, and returns its end.
 func (d *Director) hitInstance(now time.Duration, name string) chaos.Duration {
-	a, at := d.current, chaos.Duration(now)
+	a, in, at := d.current, d.instances[name], chaos.Duration(now)
 	if a.Kind == chaos.AimedPartition {
 		length := a.For + chaos.Duration(min(d.observer.SessionTimeout(), progressWait))
 		f := chaos.NetworkFault{At: at, For: length, Kind: chaos.NetworkPartition, Instance: name, Peer: chaos.PeerBrokers}
 		d.target.Cut(f)
+		in.cutUntil = f.End().D()
 		return f.End()
 	}
-	in := d.instances[name]
 	k := chaos.Kill{At: at, For: a.For, Service: in.Service.Name, Instance: in.Number, Graceful: a.Kind == chaos.AimedStop}
 	if !k.Graceful {
 		k.At += chaos.Duration(drainTime)
