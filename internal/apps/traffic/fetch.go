@@ -61,18 +61,12 @@ func (c *Conn) onFetch(at time.Duration, req *kmsg.FetchRequest) responseHandler
 }
 
 // requestedOffsets applies a request to its session, if it has one, and returns the offsets of all
-// partitions that it covers.
+// partitions that it may cover. Forgotten partitions and closed sessions are kept, because the request
+// may never arrive, and an earlier one may still get its response.
 func (c *Conn) requestedOffsets(req *kmsg.FetchRequest) fetchOffsets {
-	key := sessionKey{c.broker, req.SessionID}
-	offsets := c.process.sessions[key]
-	if req.SessionEpoch <= 0 || offsets == nil { // a full request closes the previous session
-		delete(c.process.sessions, key)
+	offsets := c.process.sessions[sessionKey{c.broker, req.SessionID}]
+	if req.SessionEpoch <= 0 || offsets == nil {
 		offsets = fetchOffsets{}
-	}
-	for _, topic := range req.ForgottenTopics {
-		for _, index := range topic.Partitions {
-			delete(offsets, wirePartition{topic.Topic, topic.TopicID, index})
-		}
 	}
 	for _, topic := range req.Topics {
 		for _, part := range topic.Partitions {

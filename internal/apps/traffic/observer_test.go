@@ -231,6 +231,12 @@ func TestFetchSessionRemembersOffsetsAcrossConnections(t *testing.T) {
 	full := fetchRequest(13, -1, 4)
 	full.SessionEpoch = 0
 	s.request(s.Connect("app-1", "node-1"), full)(&kmsg.FetchResponse{SessionID: 77})
+	lost := fetchRequest(13, -1, 0)
+	lost.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{{TopicID: lost.Topics[0].TopicID, Partitions: []int32{orders.Index}}}
+	for _, epoch := range []int32{1, -1} { // neither gets a response
+		lost.SessionID, lost.SessionEpoch, lost.Topics = 77, epoch, nil
+		s.request(s.Connect("app-1", "node-1"), lost)
+	}
 	incremental := fetchRequest(13, -1, 0)
 	incremental.SessionID, incremental.SessionEpoch, incremental.Topics = 77, 1, nil
 	s.request(s.Connect("app-1", "node-1"), incremental)(fetchResponse(plainBatch(3, "a", "b")))
