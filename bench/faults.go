@@ -89,7 +89,7 @@ func (c controlled) Start(node int) error {
 }
 
 // SetDisk implements proc.Nodes.
-func (c controlled) SetDisk(node int, d proc.Disk) error { return c.disk(c.ctx, node, d) }
+func (c controlled) SetDisk(node int, d proc.Disk) error { return c.driver().SetDisk(c.ctx, node, d) }
 
 // runFaults injects the faults of r.Trouble. Once all are undone, it schedules the producers to
 // stop after a further Trouble.After.

@@ -134,16 +134,11 @@ func TestControl(t *testing.T) {
 	if err := c.Start(ctx, 3); err == nil || !strings.Contains(err.Error(), "no such node") {
 		t.Errorf("starting an unknown node: got error %v, want the command's message", err)
 	}
-	if err := c.disk(ctx, 2, proc.Disk{Factor: 50}); err != nil {
+	if err := c.driver().SetDisk(ctx, 2, proc.Disk{Factor: 50}); err != nil {
 		t.Error(err)
 	}
 	asked, err := os.ReadFile(dir + "/asked")
 	if want := "status\nstart 2\nstart 3\ndisk 2 {\"factor\":50}\n"; err != nil || string(asked) != want {
 		t.Errorf("the command was called with %q (error %v), want %q", asked, err, want)
-	}
-	for _, bad := range []string{"ready", "node 1 pid x", "node 1 pid 0", "node x pid 5"} {
-		if _, err := parseStatus([]byte(bad)); err == nil {
-			t.Errorf("%q was accepted, want an error", bad)
-		}
 	}
 }

@@ -45,6 +45,11 @@ func (c *children) Stop(number int) error {
 func (c *children) Start(number int) error {
 	n := c.all[number-1]
 	if done := c.stops[n]; done != nil {
+		if n.driven != nil { // Kafka's shutdown can take long enough to delay the entire schedule
+			if err := n.signal(syscall.SIGKILL); err != nil {
+				return err
+			}
+		}
 		<-done
 		delete(c.stops, n)
 	}

@@ -235,11 +235,11 @@ func (r *run) catchUp(ctx context.Context) {
 }
 
 // checkablePlan returns the plan without the groups whose progress cannot be checked, which are the
-// share groups on an external cluster. Kafka persists a share group's start offset only with the
+// share groups of other implementations. Kafka persists a share group's start offset only with the
 // next acknowledgement, so the offset that it reports lags behind when acknowledgements stop.
 func (r *run) checkablePlan() chaos.Plan {
 	plan := r.plan
-	if r.cluster == nil {
+	if r.cluster == nil || r.options.Driver != nil {
 		plan.Shares = nil
 	}
 	return plan

@@ -42,6 +42,9 @@ type cluster struct {
 	ports     ports.Lease // for all listeners that are bound later, or again after a restart
 	bootstrap []string    // bootstrap addresses for clients
 	app       *appRun     // nil unless the clients are a user's program
+	created   time.Time
+
+	drivenGuard *watchdog // nil unless a driver starts the nodes
 }
 
 // newCluster prepares a cluster's addresses, arguments, and relays or namespaces, but starts
@@ -78,9 +81,12 @@ func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(st
 		}
 		c.children.all, c.bootstrap = append(c.children.all, n), append(c.bootstrap, n.listeners[forClients].advertised)
 	}
-	began := time.Now()
+	c.created = time.Now()
+	if o.Driver != nil {
+		return c, c.useDriver(o)
+	}
 	for _, n := range c.children.all {
-		n.arguments = func() []string { return c.arguments(plan, n, o.Dir, chaos.Duration(time.Since(began))) }
+		n.arguments = func() []string { return c.arguments(plan, n, o.Dir) }
 	}
 	return c, nil
 }
@@ -119,6 +125,7 @@ func (c *cluster) listener(n *node, l *listener, port int) (err error) {
 
 // close releases the cluster's network resources. Its processes must have exited.
 func (c *cluster) close() error {
+	c.drivenGuard.close()
 	c.ports.Release()
 	if c.hosts == nil {
 		return nil
@@ -126,14 +133,13 @@ func (c *cluster) close() error {
 	return c.hosts.close()
 }
 
-// arguments returns a node's command line: the plan's settings for a start at the given time, and
-// the node's ID and addresses.
-func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string, at chaos.Duration) []string {
+// settings returns the plan's settings for a node that starts now, with its roles and addresses.
+func (c *cluster) settings(plan *chaos.Plan, n *node) map[string]string {
 	var voters []string
 	for _, other := range c.children.all[:min(len(c.children.all), votersMax)] {
 		voters = append(voters, fmt.Sprintf("%d@%s", other.number, other.listeners[forControllers].advertised))
 	}
-	settings := plan.Cluster.SettingsAt(n.number, at)
+	settings := plan.Cluster.SettingsAt(n.number, chaos.Duration(time.Since(c.created)))
 	settings["process.roles"] = "broker"
 	if n.number <= votersMax {
 		settings["process.roles"] = "broker,controller"
@@ -148,6 +154,12 @@ func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string, at chaos.Dura
 	if n.registry != "" {
 		settings["schema.registry.enable"], settings["metrics.listen"] = "true", n.registry
 	}
+	return settings
+}
+
+// arguments returns the command line of a node that starts now.
+func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string) []string {
+	settings := c.settings(plan, n)
 	data := strings.Join(plan.Cluster.LogDirs(filepath.Join(dir, fmt.Sprint(n.number))), ",")
 	arguments := []string{"serve", "--faults-on-stdin", "--node-id", fmt.Sprint(n.number), "--data", data}
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
@@ -201,7 +213,12 @@ func (c *cluster) Leader(topic string, partition int) (int, bool) {
 }
 
 // Controller implements chaos.Target.
-func (c *cluster) Controller() (int, bool) { return c.watch.controller() }
+func (c *cluster) Controller() (int, bool) {
+	if c.drivenGuard != nil {
+		return c.watch.quorumLeader()
+	}
+	return c.watch.controller()
+}
 
 // Apply implements chaos.Target.
 func (c *cluster) Apply(act chaos.Act) error {

@@ -8,6 +8,9 @@
 // layer, which reads commands from standard input (broker/env/slowenv). [Kinds] lists the supported
 // kinds of fault; a plan with any other kind is rejected.
 //
+// With [Options.Driver], an external command starts the nodes, which may be those of another broker
+// such as Apache Kafka (driven.go).
+//
 // [RunApp] replaces the plan's clients with a user's programs, in any language. The relays then also
 // record what happens to the programs' records (tap.go). The programs may have dependencies such as
 // a database (dependency.go), write to sinks (sinks.go), receive HTTP requests (requests.go),

@@ -26,7 +26,8 @@ const (
 type node struct {
 	number    int
 	program   string
-	hosts     *hosts // nil without network namespaces
+	driven    *drivenNode // replaces program and arguments, if not nil
+	hosts     *hosts      // nil without network namespaces
 	watchdog  *watchdog
 	listeners [2]listener
 	registry  string          // where its schema registry listens; empty without one
@@ -36,7 +37,7 @@ type node struct {
 	onExit    func(n *node, description string) // called on an unexpected exit
 
 	mu       sync.Mutex
-	process  *exec.Cmd
+	process  *os.Process
 	control  io.WriteCloser // the process's standard input
 	exited   chan struct{}  // closed when the process has exited
 	expected bool           // the process was told to exit
@@ -50,9 +51,30 @@ func (n *node) start() error {
 	if n.process != nil {
 		return nil
 	}
-	log, err := os.OpenFile(n.logName, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	launch := n.launchChild
+	if n.driven != nil {
+		launch = n.driven.launch
+	}
+	process, wait, err := launch()
 	if err != nil {
 		return err
+	}
+	n.process, n.expected, n.exited = process, false, make(chan struct{})
+	n.watchdog.set(process.Pid, process.Pid)
+	go n.await(process, wait, n.exited)
+	for _, r := range n.relays {
+		if err := r.listen(); err != nil {
+			return err
+		}
+	}
+	return n.sendDiskState()
+}
+
+// launchChild starts the program. wait blocks until it has exited. n.mu must be held.
+func (n *node) launchChild() (_ *os.Process, wait func() error, _ error) {
+	log, err := os.OpenFile(n.logName, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	if err != nil {
+		return nil, nil, err
 	}
 	defer log.Close()
 	arguments := n.arguments()
@@ -65,26 +87,18 @@ func (n *node) start() error {
 		process.SysProcAttr = ownGroup()
 	}
 	if n.control, err = process.StdinPipe(); err != nil {
-		return err
+		return nil, nil, err
 	}
 	if err := process.Start(); err != nil {
-		return err
+		return nil, nil, err
 	}
-	n.process, n.expected, n.exited = process, false, make(chan struct{})
-	n.watchdog.set(process.Process.Pid, process.Process.Pid)
-	go n.await(process, n.exited)
-	for _, r := range n.relays {
-		if err := r.listen(); err != nil {
-			return err
-		}
-	}
-	return n.sendDiskState()
+	return process.Process, process.Wait, nil
 }
 
 // await waits for the process to exit, closes its relays, and reports an unexpected exit.
-func (n *node) await(process *exec.Cmd, ended chan struct{}) {
-	err := process.Wait()
-	n.watchdog.set(process.Process.Pid)
+func (n *node) await(process *os.Process, wait func() error, ended chan struct{}) {
+	err := wait()
+	n.watchdog.set(process.Pid)
 	n.mu.Lock()
 	n.process = nil
 	requested := n.expected
@@ -105,7 +119,7 @@ func (n *node) pid() int {
 	if n.process == nil {
 		return 0
 	}
-	return n.process.Process.Pid
+	return n.process.Pid
 }
 
 // signal sends a signal to the process, if it is running. After SIGKILL or SIGTERM, its exit is
@@ -119,7 +133,7 @@ func (n *node) signal(s syscall.Signal) error {
 	if s == syscall.SIGKILL || s == syscall.SIGTERM {
 		n.expected = true
 	}
-	if err := n.process.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := n.process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("node %d: %w", n.number, err)
 	}
 	return nil
@@ -175,6 +189,9 @@ func (n *node) setDisk(state Disk) error {
 
 // sendDiskState sends the disk speed to the process. n.mu must be held.
 func (n *node) sendDiskState() error {
+	if n.driven != nil {
+		return n.driven.setDisk(n.disk)
+	}
 	line, err := json.Marshal(n.disk)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
+	"odradek/internal/driver"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
@@ -25,6 +26,8 @@ type Options struct {
 	Plan    chaos.Plan // Run rejects kinds that are not in [Kinds]; see [Playable]
 	Program string     // the broker's program, run as `PROGRAM serve …`
 	Dir     string     // for the nodes' data and logs
+	// Driver, if not nil, starts the nodes in place of Program. See [CheckForDriver].
+	Driver *driver.Driver
 	// Hosts gives each node its own network namespace. It requires Linux and root.
 	Hosts bool
 	// Target lists the bootstrap servers of a running cluster. If it is set, no broker is started,
@@ -97,6 +100,9 @@ func Run(ctx context.Context, options Options) (*Result, error) {
 	defer cancel()
 	err := r.runPhases(ctx)
 	if r.cluster != nil {
+		if options.Driver != nil { // Kafka's last voter cannot shut down cleanly
+			err = errors.Join(err, r.cluster.children.killAll())
+		}
 		err = errors.Join(err, r.cluster.children.stopAll(), r.cluster.close())
 	} else if r.watch != nil {
 		r.watch.client.Close()
@@ -125,6 +131,11 @@ func (r *run) runPhases(ctx context.Context) error {
 			return err
 		}
 		go r.watch.run(ctx)
+	}
+	if r.options.Driver != nil {
+		if err := r.awaitDriven(ctx); err != nil {
+			return err
+		}
 	}
 	if err := runUntil(ctx, r.limit, func(ctx context.Context) error {
 		return workload.Setup(ctx, r.process("setup"), r.plan.Cluster)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/base/pause"
 )
@@ -72,4 +73,19 @@ func (w *watch) leader(topic string, partition int) (int, bool) {
 func (w *watch) controller() (int, bool) {
 	metadata, known := w.last()
 	return int(metadata.Controller), known && metadata.Controller > 0
+}
+
+// quorumLeader requests the active controller, because Kafka's metadata names a random broker
+// instead. It falls back to the metadata if the request fails.
+func (w *watch) quorumLeader() (int, bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
+	resp, err := req.RequestWith(ctx, w.client)
+	if err != nil || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		return w.controller()
+	}
+	leader := int(resp.Topics[0].Partitions[0].LeaderID)
+	return leader, leader > 0
 }

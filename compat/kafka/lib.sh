@@ -1,7 +1,7 @@
 # Variables and functions of the scripts in this directory. Source this file; do not run it.
 KIT=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 POM=$KIT/${PEER_POM:-pom.xml}
-KAFKA_VERSION=$(sed -n 's:.*<kafka.version>\(.*\)</kafka.version>.*:\1:p' "$POM")
+KAFKA_VERSION=${PEER_VERSION:-$(sed -n 's:.*<kafka.version>\(.*\)</kafka.version>.*:\1:p' "$POM")}
 PEER_HOME=${PEER_HOME:-$HOME/.cache/odradek-kafka/$KAFKA_VERSION}
 LIBS=$PEER_HOME/libs
 INDEX=$PEER_HOME/classes.index

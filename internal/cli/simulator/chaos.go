@@ -31,6 +31,7 @@ type chaosOptions struct {
 	jobs        int
 	results     *chaosResults
 	hosts       bool
+	control     string
 	target      []string
 	app         chaosAppOptions
 }
@@ -45,6 +46,7 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 			"  odradek chaos --plan plan.json --history /tmp/chaos.history\n" +
 			"  odradek chaos --seed 1 --hosts\n" +
 			"  odradek chaos --scenario isolated-leader\n" +
+			"  odradek chaos --control 'compat/kafka/driver 4.4.0' --seed 1\n" +
 			"  odradek chaos --target 127.0.0.1:9092,127.0.0.1:9093 --for 60s\n" +
 			"  odradek chaos --app --app-input orders --expect orders:payments:at-least-once -- python3 billing.py\n" +
 			"  odradek chaos --services services.yaml --seeds 1..5 --jobs 2 --junit /tmp/chaos.xml\n" +
@@ -65,6 +67,7 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 		"the run's topics and groups have unique names and are deleted at the end; the verdict comes %v after --for at the latest", proc.Patience))
 	remote.ConfigFlag(command)
 	o.app.register(command)
+	o.registerControl(command)
 	for _, ours := range []string{"nodes", "dir", "hosts"} {
 		command.MarkFlagsMutuallyExclusive("target", ours)
 	}
@@ -132,8 +135,12 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
+	driver, err := o.prepareDriver(command, &plan)
+	if err != nil {
+		return err
+	}
 	plan, skipped := proc.Playable(plan, o.hosts)
-	options := proc.Options{Dir: o.dir, Hosts: o.hosts, Target: o.target}
+	options := proc.Options{Dir: o.dir, Hosts: o.hosts, Target: o.target, Driver: driver}
 	if o.target != nil {
 		cluster, err := remote.FromFlags(command, o.target)
 		if err != nil {
