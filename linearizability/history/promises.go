@@ -16,6 +16,9 @@ type Promises struct {
 	// MayDuplicate is set if brokers may expire the state of a producer that is still running.
 	// [Collect] then treats no send as idempotent.
 	MayDuplicate bool `json:"may_duplicate,omitempty"`
+	// StaleWatermarks is set if a fetch response may have a high watermark from before its records
+	// were read, as in Apache Kafka.
+	StaleWatermarks bool `json:"stale_watermarks,omitempty"`
 	// Vanishing lists the topics whose records retention or compaction may remove.
 	Vanishing []Vanishing `json:"vanishing,omitempty"`
 	// HandedOver lists the groups that use incremental assignment (KIP-848). Their members do not

@@ -68,7 +68,7 @@
 //     Only checked if the truncated record, its replacement and the next record read were each
 //     acknowledged before the following one was sent.
 //   - uncommitted-read: a consumer received a record at or past the high watermark of the same
-//     response.
+//     response. Exception: stale-watermark, if the broker may be Apache Kafka (StaleWatermarks).
 //   - wrong-time: after a lookup by timestamp, a consumer started at a record older than the
 //     timestamp, or skipped a newer one. Exceptions: cleanup, and an older record for which the
 //     consumer had to wait, because a deposed leader may have sent it to the end of its own log.

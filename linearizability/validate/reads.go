@@ -74,11 +74,16 @@ func (c *checker) cursorOf(l *log, i int, step *history.ReadStep) *cursor {
 	return at
 }
 
+// staleWatermark is the exception for Promises.StaleWatermarks.
+const staleWatermark = "stale-watermark"
+
 func (c *checker) run(i int, step *history.ReadStep) {
 	l := c.log(step.Partition)
 	at := c.cursorOf(l, i, step)
 	c.checkPosition(l, at, i, step)
-	if step.HighWatermark > 0 && step.After > step.HighWatermark {
+	if past := step.HighWatermark > 0 && step.After > step.HighWatermark; past && c.promises.StaleWatermarks {
+		c.report.Allow(staleWatermark)
+	} else if past {
 		c.violate(verdict.UncommittedRead, l, fmt.Sprintf("%s received records up to offset %d, not included, but the high watermark was %d",
 			step.Process, step.After, step.HighWatermark), c.read(i, step.After-1))
 	}

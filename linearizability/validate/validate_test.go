@@ -274,6 +274,13 @@ var cases = []testCase{
 		s.PollRun("c", history.Run{Topic: "t", Offset: 1, HighWatermark: 1, Values: []string{"b"}})
 		s.Final("f", "a", "b")
 	}, want: []verdict.Kind{verdict.UncommittedRead}, words: "c received records up to offset 2, not included, but the high watermark was 1"},
+	{name: "a high watermark from before the read", promises: history.Promises{StaleWatermarks: true}, play: func(s *historytest.Script) {
+		s.Put("p", "a", 0)
+		s.Put("p", "b", 1)
+		s.Assign("c", 0, false)
+		s.PollRun("c", history.Run{Topic: "t", HighWatermark: 1, Values: []string{"a", "b"}})
+		s.Final("f", "a", "b")
+	}, allowed: []string{"stale-watermark"}},
 	{name: "offsets without a record, and a start at the end", play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 2)
