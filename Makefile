@@ -313,6 +313,9 @@ franz-go: build ## run franz-go's own integration tests on three nodes: RECORDS=
 kafka-tests: bin/odradek ## run Apache Kafka's own integration tests on odradek: ONLY="Class Class#method,method …"
 	@compat/kafka-tests/run . $(ONLY)
 
+kafka-bugs: bin/odradek ## find published bugs on Apache Kafka, and run the same plans on odradek: RUNS=3 ONLY="late-end …"
+	@RUNS=$(RUNS) compat/kafka/known-bugs bin/odradek bin/kafka-bugs $(ONLY)
+
 kafka-tests-ci: bin/odradek ## run the selection of these tests in compat/kafka-tests/ci.txt
 	@compat/kafka-tests/run . $$(grep '^[A-Za-z]' compat/kafka-tests/ci.txt)
 

@@ -39,5 +39,8 @@ func (p Plan) OnDriven(f Foreign, kinds []Kind) Plan {
 		schedule := generateSchedule(Stream(p.Seed, "driven-faults/"+strconv.Itoa(attempt)), &driven)
 		driven.Schedule = slices.DeleteFunc(schedule, func(f Fault) bool { return !slices.Contains(kinds, f.Kind) })
 	}
+	if slices.Contains(kinds, LateRequests) {
+		generateLateRequests(&driven)
+	}
 	return driven
 }

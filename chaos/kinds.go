@@ -125,6 +125,7 @@ func kindSpecs() []kindSpec {
 			params: []param{{name: "share", need: required, validate: above(0.0, 1)}},
 			apply:  actionOf(Sockets.SetSockets), undo: actionOf(Sockets.SetSockets),
 		},
+		lateRequestsKind(),
 
 		// Processes. Each is restarted when the fault ends.
 		{

@@ -22,7 +22,7 @@ type Params struct {
 	Point          string  `json:"point,omitempty"`            // one of Points
 	Nth            int64   `json:"nth,omitempty"`              // counted from 1 at the fault's start; absent means 1
 	Factor         float64 `json:"factor,omitempty"`           // slowdown factor
-	Op             string  `json:"op,omitempty"`               // one of Ops, or of StoreOps
+	Op             string  `json:"op,omitempty"`               // one of Ops or StoreOps, or a type of request
 	Share          float64 `json:"share,omitempty"`            // fraction of the matching calls, up to 1
 	Bytes          int64   `json:"bytes,omitempty"`            // free disk space or memory
 

@@ -239,7 +239,7 @@ func (r *run) catchUp(ctx context.Context) {
 // next acknowledgement, so the offset that it reports lags behind when acknowledgements stop.
 func (r *run) checkablePlan() chaos.Plan {
 	plan := r.plan
-	if r.cluster == nil || r.options.Driver != nil {
+	if r.mayBeKafka() {
 		plan.Shares = nil
 	}
 	return plan

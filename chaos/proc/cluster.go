@@ -1,6 +1,7 @@
 package proc
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"odradek/chaos"
@@ -195,13 +197,15 @@ func (c *cluster) observe(from, to int) *tappedConn {
 	return c.app.tap.connect(c.links.name(from), c.links.name(to))
 }
 
+// start starts the nodes concurrently, because a driver may take seconds to format each.
 func (c *cluster) start() error {
-	for _, n := range c.children.all {
-		if err := n.start(); err != nil {
-			return err
-		}
+	errs := make([]error, len(c.children.all))
+	var starts sync.WaitGroup
+	for i, n := range c.children.all {
+		starts.Go(func() { errs[i] = n.start() })
 	}
-	return nil
+	starts.Wait()
+	return cmp.Or(errs...)
 }
 
 // Supports implements chaos.Target.

@@ -34,8 +34,9 @@ type links struct {
 type condition struct {
 	blocked        bool
 	delay          *chaos.Delay
-	fixedDelay     time.Duration // in addition to delay
-	bytesPerSecond int64         // 0 is no limit
+	fixedDelay     time.Duration  // in addition to delay
+	bytesPerSecond int64          // 0 is no limit
+	late           []chaos.Params // of the active late-requests faults
 }
 
 // relayed is an open connection: near is the accepted side, and far the one that the relay dialed.
@@ -122,6 +123,10 @@ func (l *links) on(from, to int) (condition, <-chan struct{}) {
 			continue
 		}
 		p := act.Fault.Params
+		if act.Fault.Kind == chaos.LateRequests {
+			c.late = append(c.late, p)
+			continue
+		}
 		if p.Delay != nil {
 			c.delay = p.Delay
 		}

@@ -107,8 +107,8 @@ func (r *relay) serve(near net.Conn) {
 		}
 	}
 	var both sync.WaitGroup
-	both.Go(func() { r.pump(from, to, near, far, tapped.request) })
-	both.Go(func() { r.pump(to, from, far, near, tapped.response) })
+	both.Go(func() { r.pump(from, to, near, far, true, tapped.request) })
+	both.Go(func() { r.pump(to, from, far, near, false, tapped.response) })
 	both.Wait()
 	near.Close()
 	far.Close()
@@ -142,8 +142,9 @@ const (
 )
 
 // pump copies from src to dst, subject to the condition of the link between the two machines. It
-// calls sent with all data, and forwards it if that returns true.
-func (r *relay) pump(from, to int, src, dst net.Conn, sent func([]byte) bool) {
+// calls sent with all data, and forwards it if that returns true. requests is set if src opened the
+// connection.
+func (r *relay) pump(from, to int, src, dst net.Conn, requests bool, sent func([]byte) bool) {
 	way, done := make(chan chunk, chunksInFlight), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -166,6 +167,10 @@ func (r *relay) pump(from, to int, src, dst net.Conn, sent func([]byte) bool) {
 			due = at // preserves the order
 		}
 		p.due = due
+		if late := r.links.lateness(c, p.data); requests && late > 0 {
+			abort(src)
+			p.due, err = due.Add(late), io.EOF // a forwarded reset could discard the request
+		}
 		select {
 		case way <- p:
 		case <-done:

@@ -268,9 +268,13 @@ func (r *run) violate(kind, description string) {
 	r.result.Violations = append(r.result.Violations, fmt.Sprintf("%s: %s", kind, description))
 }
 
+// mayBeKafka reports whether the brokers may be of another implementation.
+func (r *run) mayBeKafka() bool { return r.cluster == nil || r.options.Driver != nil }
+
 // checkHistory checks the history against the plan's guarantees.
 func (r *run) checkHistory() error {
 	promises := r.plan.Promises()
+	promises.StaleWatermarks = r.mayBeKafka()
 	header, err := history.AppendHeader(nil, history.Header{Run: fmt.Sprintf("chaos seed %d", r.plan.Seed), Promises: promises})
 	if err != nil {
 		return err

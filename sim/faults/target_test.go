@@ -113,11 +113,11 @@ func TestEveryDiskFaultHasAnEffect(t *testing.T) {
 	}
 }
 
-// Only a kind that needs an older build can be unsupported, and an unknown kind is an error.
+// Only a kind that needs an older build or relays can be unsupported. An unknown kind is an error.
 func TestEveryKindIsSupported(t *testing.T) {
 	target := diskTarget(t)
 	for _, kind := range append(chaos.Kinds(), "nonsense") {
-		if can := kind != chaos.OldVersion && kind != "nonsense"; target.Supports(kind) != can {
+		if can := kind != chaos.OldVersion && kind != chaos.LateRequests && kind != "nonsense"; target.Supports(kind) != can {
 			t.Errorf("Supports(%s) = %v, want %v", kind, !can, can)
 		}
 	}
