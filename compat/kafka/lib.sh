@@ -34,6 +34,9 @@ jvm() {
 
 tool() { jvm "${PEER_TOOL_HEAP:-512m}" "$(class_of "$1")" "${@:2}"; }
 
+# random_id : prints a new ID for a cluster or a log directory.
+random_id() { head -c 16 /dev/urandom | base64 | tr '+/' 'AB' | tr -d '='; }
+
 # until_true SECONDS COMMAND... : polls COMMAND five times a second.
 until_true() {
   local end=$((SECONDS + $1)); shift
