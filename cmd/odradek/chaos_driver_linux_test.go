@@ -18,7 +18,8 @@ func drivenPlan(t *testing.T, faults string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "plan.json")
 	plan := `{"odradek_plan": 1, "seed": 1, "phases": {"calm": "500ms", "faults": "2s", "heal": "1s", "read": "1s"},
-		"cluster": {"nodes": 1, "topics": [{"name": "t", "partitions": 1, "replication_factor": 1}]},
+		"cluster": {"nodes": 1, "config": {"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "500"},
+			"topics": [{"name": "t", "partitions": 1, "replication_factor": 1}]},
 		"producers": [{"topics": ["t"], "acks": "all", "idempotent": true, "batch_bytes": 1024, "records_per_second": 20,
 			"records": 1000, "value_bytes": 20, "max_in_flight": 5, "profile": "java-4"}],
 		"schedule": [` + faults + `]}`
