@@ -55,12 +55,20 @@ func (r *run) healthViolations() (found []violation) {
 				found = append(found, violation{"isr-not-full", fmt.Sprintf("%s-%d: the ISR is %v of %v (leader %d)", p.Topic, p.Partition, p.ISR, p.Replicas, p.Leader)})
 			}
 			target, moved := r.plan.Target(topic.Name, int(p.Partition))
-			if moved && len(target.Replicas) > 0 && !slices.EqualFunc(p.Replicas, target.Replicas, func(a int32, b int) bool { return int(a) == b }) {
+			if moved && len(target.Replicas) > 0 && !r.hasReplicas(p.Replicas, target.Replicas) {
 				found = append(found, violation{"isr-not-full", fmt.Sprintf("%s-%d: the replicas are %v, but %v were requested at %v", p.Topic, p.Partition, p.Replicas, target.Replicas, target.At)})
 			}
 		}
 	}
 	return found
+}
+
+// hasReplicas reports whether a partition has the requested replicas. A succession changes their order.
+func (r *run) hasReplicas(replicas []int32, requested []int) bool {
+	if r.plan.Succession {
+		replicas, requested = slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(requested))
+	}
+	return slices.EqualFunc(replicas, requested, func(a int32, b int) bool { return int(a) == b })
 }
 
 // endsUnavailable reports whether the plan leaves a node down, and the remaining ones do not accept
