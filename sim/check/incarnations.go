@@ -11,6 +11,7 @@ import (
 type incarnations struct {
 	ids     map[string]string // the latest reported ID of each topic
 	retired map[string]bool   // IDs of topics that were re-created
+	deleted map[string]bool   // IDs of deleted topics, whose last state stays in the view
 }
 
 // outdated reports whether the topic ID belongs to a deleted topic that has since been re-created

@@ -82,7 +82,7 @@ type nodeReport struct {
 // NewView returns the view of a cluster with the given number of nodes.
 func NewView(nodes int, report Reporter) *View {
 	return &View{
-		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, retired: map[string]bool{}}, eligible: eligible{lost: map[string]int{}, cleanlyStopped: map[string]bool{}},
+		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, retired: map[string]bool{}, deleted: map[string]bool{}}, eligible: eligible{lost: map[string]int{}, cleanlyStopped: map[string]bool{}},
 		partitions: map[history.Partition]nodeReport{}, byEpoch: map[epochKey]nodeReport{}, leaders: map[epochKey]nodeReport{},
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		rollback:  rollback{current: map[string]*nodeState{}},
@@ -145,6 +145,8 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 		v.Reached[line.Point]++
 	case guest.EventChanged:
 		v.Changed[line.Point] = true
+	case guest.EventDeleted:
+		v.deleted[line.TopicID] = true
 	case guest.EventOrphan:
 		if v.rollingBack {
 			break // a quorum recovery unregisters the lost voters

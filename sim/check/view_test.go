@@ -159,6 +159,25 @@ func TestPartitionAwaitsDownNodeOnlyAfterLogComparison(t *testing.T) {
 	}
 }
 
+func TestEligibilityAfterALossIgnoresOnlyDeletedTopics(t *testing.T) {
+	for deleted, want := range map[string]int{"this": 0, "earlier": 1} {
+		var found reported
+		v := NewView(3, &found)
+		v.Lost([]int{1})
+		for _, line := range []guest.Line{
+			{Event: guest.EventPartition, Topic: "t0", TopicID: "this", Leader: 2, Replicas: []int32{1, 2}, ISR: []int32{2}, ELR: []int32{1}},
+			{Event: guest.EventDeleted, Topic: "t0", TopicID: deleted, Leader: -1},
+			{Event: guest.EventServing},
+			{Event: guest.EventReady, Leader: -1},
+		} {
+			v.checkReport(nodeReport{node: "node-1", line: line}, nil)
+		}
+		if len(found) != want {
+			t.Errorf("after the deletion of topic ID %q: got the violations %v, want %d", deleted, found, want)
+		}
+	}
+}
+
 func TestViewKeepsLatestReport(t *testing.T) {
 	v := NewView(3, &reported{})
 	v.Take("node-1", 1, []byte(said(1, 7, 2, 3, 2)))

@@ -185,6 +185,8 @@ const (
 	// EventOrphan means that a node, named in Leader, was unregistered while it had a replica of
 	// the partition.
 	EventOrphan = "orphan"
+	// EventDeleted means that the topic with the given TopicID was deleted.
+	EventDeleted = "deleted"
 	// EventMetadata is a digest of all metadata, in Point, at the version in Entry.
 	EventMetadata = "metadata"
 	// EventDamage is a problem, described in Point, in the data directories of a broker that has

@@ -654,6 +654,12 @@ var Bugs = []Bug{
 		Cause: "the final reader recorded no assignment if it had nothing to read",
 		Fixed: "workload: record the final read of empty partitions",
 	},
+	{
+		Name:  "eligible-for-deleted-topic",
+		Seen:  "eligible-after-loss is reported for a topic that no longer exists",
+		Cause: "the check used the last state of a deleted topic",
+		Fixed: "sim: ignore the eligible replicas of deleted topics",
+	},
 }
 
 // Plan reads the plan that shows the bug.
