@@ -203,9 +203,12 @@ func (c *Controller) handleSurvey(s *serverConn, f requestFrame) error {
 	}
 	own := c.peerState()
 	s.send(&responseFrame{correlation: f.correlation, body: own.append(nil)})
-	if peer.incarnation != c.incarnation {
-		c.learnFrom(peer)
+	// A request with this node's directory ID may be a late one from its previous process. Only a
+	// response proves that a clone is running.
+	if peer.directoryID == own.directoryID {
+		return nil
 	}
+	c.learnFrom(peer)
 	// Without a quorum, a voter that has moved can't register its new address, and this node's
 	// configuration may not have it. A member at its stored address cancels such a redirection.
 	unmoved := slices.ContainsFunc(c.raft.Servers(), func(m raft.Server) bool {
