@@ -95,10 +95,11 @@ func TestDryRunsChangeNothing(t *testing.T) {
 	}
 	names := strings.NewReplacer("DATA", data, "STORE", store, "MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "DESIRED", writeTemp(t, "topics: {new: {}}"),
 		"TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
-	// Node 3 is a cordoned voter without replicas, and node 4 is no voter.
+	// Node 3 is a cordoned voter without replicas, and node 4 is no voter. Topic t is large enough to
+	// unbalance the cluster wherever the other topics are placed.
 	runSteps(t, current, []step{
 		{line: "quorum remove-controller --controller-id 4"},
-		{line: "topic --create --topic t --replica-assignment 1:2,2:1,1:2,2:1"},
+		{line: "topic --create --topic t --replica-assignment 1:2,2:1" + strings.Repeat(",1:2,2:1", 5)},
 		{line: "produce --topic t", input: numberedLines(0, 8)},
 		{line: "group --reset-offsets --group g --topic t --to-earliest --execute"},
 	})
