@@ -169,7 +169,7 @@ func TestProduceIsRecordedInEveryVersion(t *testing.T) {
 		}
 		expect(t, fmt.Sprint("version ", version), all[0], Produce{
 			Client: "app-1", Broker: "node-1", ClientID: "test", Sent: time.Second, Answered: 4 * time.Second, Partition: orders, Acks: -1, ProducerID: 7, BaseOffset: 40,
-			Records: []Record{{-1, 1000, []byte("a"), []byte("value"), nil, Decoded{}}, {-1, 1001, []byte("b"), []byte("value"), nil, Decoded{}}},
+			Records: []Record{{-1, 1000, []byte("a"), []byte("value"), nil, Decoded{}, ""}, {-1, 1001, []byte("b"), []byte("value"), nil, Decoded{}, ""}},
 		})
 		expect(t, "error and offset of the rejected batch", []int64{int64(all[1].Error), all[1].BaseOffset}, []int64{6, -1})
 		expect(t, "response time with acks=0", all[2].Answered, time.Duration(0))
