@@ -265,7 +265,7 @@ func fewerPartitions(plan chaos.Plan) (all []chaos.Plan) {
 func fewerNodes(plan chaos.Plan) (all []chaos.Plan) {
 	for nodes := 1; nodes < plan.Cluster.Nodes; nodes++ {
 		p := plan
-		p.Cluster.Nodes = nodes
+		p.Cluster.Nodes, p.Cluster.Racks = nodes, min(plan.Cluster.Racks, nodes)
 		if p.App != nil { // otherwise the app would fail because its topics cannot be created
 			p.Cluster = p.Cluster.ForApp()
 		}
