@@ -123,8 +123,10 @@ type checkpointer struct {
 	// entry with its own mutex held, so mu must not be held while acquiring a partition's mutex.
 	loaded map[partitionName]int64
 
-	writing sync.Mutex // serializes writes of the file
-	stopped bool       // guarded by writing
+	writing chan struct{} // a lock that serializes writes of the file, and guards the following
+	stopped bool
+	// stored holds the entries that the file may have. After a failed write, that includes the old ones.
+	stored map[partitionName]int64
 }
 
 // load reads the file, if it exists, and reports whether it shows a downgrade.
@@ -135,6 +137,7 @@ func (c *checkpointer) load() (downgraded bool, err error) {
 	}
 	if err == nil {
 		c.loaded, err = parseCheckpoint(content)
+		maps.Copy(c.stored, c.loaded)
 	}
 	return err == nil && showsDowngrade(content), err
 }
@@ -151,6 +154,18 @@ func (c *checkpointer) take(name partitionName) int64 {
 		c.loaded = nil // an empty map keeps its memory
 	}
 	return offset
+}
+
+// discard removes the entry of an earlier log with the same name, also from the file. After a crash,
+// the new log would otherwise be expected to reach that offset.
+func (c *checkpointer) discard(name partitionName) error {
+	c.take(name)
+	c.writing <- struct{}{}
+	defer func() { <-c.writing }()
+	if c.stored[name] == 0 {
+		return nil
+	}
+	return c.writeLocked(false)
 }
 
 // adopt takes over a partition's entry from another directory, unless this one has one. A clean stop
@@ -200,8 +215,12 @@ func (c *checkpointer) tick() {
 
 // write writes the file. If last is set, all later writes are skipped.
 func (c *checkpointer) write(last bool) error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
+	c.writing <- struct{}{}
+	defer func() { <-c.writing }()
+	return c.writeLocked(last)
+}
+
+func (c *checkpointer) writeLocked(last bool) error {
 	if c.stopped || c.dataDir.failed() != nil {
 		return nil
 	}
@@ -227,7 +246,16 @@ func (c *checkpointer) write(last bool) error {
 	if err := verifyCheckpoint(content, entries); err != nil {
 		return err
 	}
-	return env.WriteFileAtomic(c.dataDir.manager.cfg.Disk, c.path(), content)
+	err := env.WriteFileAtomic(c.dataDir.manager.cfg.Disk, c.path(), content)
+	if err == nil {
+		clear(c.stored)
+	}
+	for _, e := range entries {
+		if e.offset > 0 {
+			c.stored[e.partitionName] = e.offset
+		}
+	}
+	return err
 }
 
 // checkpointOffset returns the high watermark to store in a directory's checkpoint. ok is false if

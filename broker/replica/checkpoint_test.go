@@ -120,8 +120,7 @@ func TestOpeningLogDuringCheckpointDoesNotDeadlock(t *testing.T) {
 	p.mu.Lock() // as if its log had just been opened
 	done := make(chan error)
 	go func() { done <- m.dirs[0].checkpoint.write(false) }()
-	for m.dirs[0].checkpoint.writing.TryLock() { // wait for the writer to start; it then blocks on p
-		m.dirs[0].checkpoint.writing.Unlock()
+	for len(m.dirs[0].checkpoint.writing) == 0 { // wait for the writer to start; it then blocks on p
 		runtime.Gosched()
 	}
 	taken := make(chan struct{})

@@ -68,7 +68,7 @@ type logDir struct {
 
 func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
 	d := &logDir{manager: m, path: cfg.Path, absolute: env.AbsolutePath(m.cfg.Disk, cfg.Path), id: cfg.ID, vital: cfg.Vital, returned: cfg.Returned, replaced: cfg.Replaced, reserve: cfg.Reserve}
-	d.checkpoint = &checkpointer{dataDir: d}
+	d.checkpoint = &checkpointer{dataDir: d, writing: make(chan struct{}, 1), stored: map[partitionName]int64{}}
 	d.scrubber = &scrubber{dataDir: d, checkpoint: scrubCheckpoint{dataDir: d}}
 	d.jobs = &jobs{limit: int(m.cfg.RecoveryThreads), spawn: m.spawn}
 	d.root = dirSyncer{disk: m.cfg.Disk, dir: d.path}

@@ -195,8 +195,10 @@ func (l *location) createDir() error {
 		return err
 	}
 	disk := l.manager.cfg.Disk
-	l.dataDir.checkpoint.take(l.name()) // discard the entries of an earlier topic
-	l.manager.cleaner.take(l.name())
+	if err := l.dataDir.checkpoint.discard(l.name()); err != nil {
+		return err
+	}
+	l.manager.cleaner.take(l.name()) // discard the entry of an earlier topic
 	if err := disk.MkdirAll(l.dir); err != nil {
 		return err
 	}

@@ -29,3 +29,22 @@ func TestProducerContinuesItsSequenceOnlyInARecreatedTopic(t *testing.T) {
 		createAndContinue(metadata.UUID{9}).want(t, nil)
 	})
 }
+
+func TestRecreatedTopicDoesNotInheritACheckpoint(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		stored := func() int64 {
+			offsets, err := readCheckpoint(c.nodes[1].disk, "data/"+checkpointFile)
+			testutil.Must(t, err)
+			return offsets[partitionName{"t", 0}]
+		}
+		c.create(topicID, 1)
+		c.produce(1, -1, "old", 5).want(t, nil)
+		time.Sleep(time.Minute)
+		before := stored()
+		c.delete(topicID)
+		c.create(metadata.UUID{9}, 1)
+		if after := stored(); before != 5 || after != 0 {
+			t.Errorf("the stored high watermark went from %d to %d, want from 5 to 0", before, after)
+		}
+	})
+}

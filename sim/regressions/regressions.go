@@ -660,6 +660,12 @@ var Bugs = []Bug{
 		Cause: "the check used the last state of a deleted topic",
 		Fixed: "sim: ignore the eligible replicas of deleted topics",
 	},
+	{
+		Name:  "checkpoint-of-deleted-topic",
+		Seen:  "after a crash, a complete replica reports lost records, and its partition stays without a leader",
+		Cause: "the checkpoint file still had the high watermark of a deleted topic with the same name",
+		Fixed: "replica: remove a deleted topic's checkpoint before its name is reused",
+	},
 }
 
 // Plan reads the plan that shows the bug.
