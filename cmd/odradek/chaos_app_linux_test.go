@@ -179,13 +179,15 @@ func TestChaosRunsSeedsInParallel(t *testing.T) {
 	}
 }
 
-// Neither brokers, nor instances, nor their children outlive the command.
+// Neither brokers, nor instances, nor their children outlive the command. The watchdog learns of a
+// process just after its start, and before its first request is relayed.
 func TestChaosLeavesNoProcess(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
 		t.Run(signal.String(), func(t *testing.T) {
 			plan, dir := shortAppPlan(t, 1, nil), t.TempDir()
 			command := exec.Command(os.Args[0], "chaos", "--plan", plan, "--dir", dir, "--app", "--instances", "1", "--",
-				"sh", "-c", `trap '' INT TERM; sleep 600 & echo $$ $! >{dir}/new; mv {dir}/new {dir}/pids; wait`)
+				"sh", "-c", `"$0" topic --list --bootstrap-server {bootstrap} || exit
+				trap '' INT TERM; sleep 600 & echo $$ $! >{dir}/new; mv {dir}/new {dir}/pids; wait`, os.Args[0])
 			command.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 			testutil.Must(t, command.Start())
 			defer command.Process.Kill()
