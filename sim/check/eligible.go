@@ -54,8 +54,8 @@ func (v *View) checkEligible(node string, at clock.Time) {
 
 // AwaitsDownNode reports whether a partition has to wait for one of the nodes in left, which stay
 // down. That happens if such a node was elected from several eligible leader replicas, and failed
-// before any other replica had rejoined the ISR. In that election, replicas with shorter logs lose
-// their eligibility, because they may have been restored from a backup. It also happens if the only
+// before any other replica had rejoined the ISR. In that election, replicas whose logs lack
+// committed records lose their eligibility. It also happens if the only
 // candidate's log may be incomplete (see awaitsComparison). In both cases, the node must be among the
 // partition's last in-sync replicas.
 func (v *View) AwaitsDownNode(left []int) bool {

@@ -666,6 +666,12 @@ var Bugs = []Bug{
 		Cause: "the checkpoint file still had the high watermark of a deleted topic with the same name",
 		Fixed: "replica: remove a deleted topic's checkpoint before its name is reused",
 	},
+	{
+		Name:  "lagging-replica-loses-eligibility",
+		Seen:  "a partition stays without a leader after the loss of one disk",
+		Cause: "an election had removed a replica from the ELR because it lacked uncommitted records",
+		Fixed: "controller: keep a replica eligible that lacks only uncommitted records",
+	},
 }
 
 // Plan reads the plan that shows the bug.

@@ -63,7 +63,7 @@ const (
 	noSource        leaderSource = iota
 	fromISR                      // the ISR and the ELR stay
 	fromELR                      // the other ELR members stay eligible
-	fromComparedELR              // like fromELR, but members leave the ELR if the leader's log supersedes theirs
+	fromComparedELR              // like fromELR, but members leave the ELR if the leader's log disqualifies theirs
 	fromAnyReplica               // records may be lost, so no other replica is eligible
 )
 
@@ -356,7 +356,8 @@ func (m *partitionModel) defect(next *metadata.Partition) string {
 	}
 	if source != noSource && source != fromISR {
 		others := nodeSet(slices.Concat(m.elr, m.isr)).where(func(node int32) bool {
-			return node != next.Leader && (source == fromELR || source == fromComparedELR && !m.supersedes(next.Leader, node))
+			disqualified := m.supersedes(next.Leader, node) && m.logs[next.Leader].Disqualifies(&m.logs[node].Report)
+			return node != next.Leader && (source == fromELR || source == fromComparedELR && !disqualified)
 		})
 		m.isr = nodeSet{next.Leader}
 		m.setELR(others)

@@ -119,7 +119,7 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 
 // recover elects a leader for a partition without an ISR, by comparing the replicas' log reports
 // (see the rules at the top of this file). It also removes a replica from the ELR if the new
-// leader's log supersedes that replica's log.
+// leader's log shows that it lacks committed records.
 func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, unclean bool) {
 	live := slices.DeleteFunc(slices.Clone(c.replicas), func(node int32) bool { return !c.acceptable(node) })
 	reported := slices.DeleteFunc(slices.Clone(live), func(node int32) bool { return r.logs[node] == nil })
@@ -180,7 +180,7 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 	}
 	leader = r.best(better, compared)
 	c.elr = slices.DeleteFunc(c.elr, func(node int32) bool {
-		return r.logs[node] != nil && r.supersedes(leader, node)
+		return r.logs[node] != nil && r.logs[leader].Disqualifies(&r.logs[node].Report)
 	})
 	return leader, unclean
 }

@@ -60,6 +60,14 @@ func (o *outage) report() {
 	o.decide(o.t, func(p *Plan) { p.Recover(o.topic().ID, 0) })
 }
 
+// electLongerAndWipe elects node 2 for its longer log, and replaces its disk before node 1 has caught up.
+func (o *outage) electLongerAndWipe(highWatermark int64) {
+	o.restart(clean, 1, 2)
+	o.logs[2].HighWatermark, o.logs[2].EndOffset = highWatermark, 8
+	o.report()
+	o.restart(newDisk, 2)
+}
+
 func TestElectionWaitsOnlyForTheLastInSyncReplicas(t *testing.T) {
 	for _, test := range []struct {
 		name, minISR string
@@ -99,7 +107,9 @@ func TestElectionWaitsOnlyForTheLastInSyncReplicas(t *testing.T) {
 			o.restart(clean, 2, 1)
 			o.logs[2].EndOffset, o.logs[2].Epochs = 0, nil
 		}, 1},
+		{"the one with more uncommitted records is elected and loses its disk", "2", func(o *outage) { o.electLongerAndWipe(5) }, 1},
 
+		{"the one with more committed records is elected and loses its disk", "2", func(o *outage) { o.electLongerAndWipe(6) }, metadata.NoLeader},
 		{"both crash and one lacks committed records", "3", func(o *outage) {
 			o.restart(clean, 2, 1)
 			o.logs[1].HighWatermark, o.logs[2].EndOffset, o.logs[2].Epochs = 1, 0, nil

@@ -108,6 +108,13 @@ func (r *Report) Supersedes(other *Report) bool {
 	return r.extends(other)
 }
 
+// Disqualifies reports whether r is evidence that other lacks committed records. Further records after
+// r's high watermark are none: a follower normally lacks the leader's latest.
+func (r *Report) Disqualifies(other *Report) bool {
+	onlyLags := !other.Partial && r.HighWatermark <= other.EndOffset && (r.extends(other) || other.LastEpoch() < 0)
+	return r.Supersedes(other) && !onlyLags
+}
+
 // MayHaveReplaced reports whether r has committed records where other has records of a later epoch, none
 // of which is known to be committed. Either other is a backup from before it truncated those, or it
 // has won an unclean election.
