@@ -45,6 +45,7 @@ type cluster struct {
 	bootstrap []string    // bootstrap addresses for clients
 	app       *appRun     // nil unless the clients are a user's program
 	created   time.Time
+	preparing sync.WaitGroup // done when newCluster returns; the relays listen before that
 
 	drivenGuard *watchdog // nil unless a driver starts the nodes
 }
@@ -56,6 +57,8 @@ func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(st
 	c := &cluster{
 		links: newLinks(plan.Cluster.Nodes, chaos.Stream(plan.Seed, "links")), children: &children{onHang: hangs, stops: map[*node]chan struct{}{}},
 	}
+	c.preparing.Add(1)
+	defer c.preparing.Done()
 	c.Nodes, c.app = c.children, app
 	var guard *watchdog
 	if app != nil {
@@ -172,6 +175,7 @@ func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string) []string {
 
 // owner returns the machine that owns the connection with the given ports, or chaos.Clients.
 func (c *cluster) owner(local, remote int) int {
+	c.preparing.Wait()
 	inode := inodeOf(local, remote)
 	if inode == "" { // its owner has already closed it
 		return chaos.Clients
