@@ -12,13 +12,13 @@ import (
 const diskFullBackoff = 100 * time.Millisecond
 
 // Waiter waits for free disk space on behalf of hashicorp/raft, which can't handle some errors from
-// its stores. It relies on this behavior of version 1.8:
+// its stores. It relies on this behavior of version 1.7.3:
 //
 //   - StableStore.Set: failing to store a term causes a panic (setCurrentTerm). A vote that can't
 //     be stored is not granted.
 //   - LogStore.StoreLogs: a leader steps down and returns the error to its callers. A follower
 //     rejects the entries, and they are resent. Neither needs to wait, except after a suffix was
-//     deleted (see Log.StoreLogs).
+//     deleted (see Log.StoreLogs), and for a leader's membership change (package raftnode).
 //   - LogStore.DeleteRange and SnapshotStore: errors are logged, and the operation is retried
 //     later.
 //

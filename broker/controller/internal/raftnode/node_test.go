@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,7 +27,7 @@ func startNode(t *testing.T, network env.Net, address string) *Node {
 	var n *Node
 	store := raft.NewInmemStore()
 	n, err = Start(Config{
-		FSM: &raft.MockFSM{}, Log: monotonicLog{store}, Stable: store, Snapshots: raft.NewInmemSnapshotStore(),
+		FSM: &raft.MockFSM{}, Log: &monotonicLog{LogStore: store}, Stable: store, Snapshots: raft.NewInmemSnapshotStore(),
 		FetchTimeout: 2 * time.Second, ElectionTimeout: time.Second, Closing: make(chan struct{}), Logger: slog.New(slog.DiscardHandler),
 		CheckCandidate: func(uint64, uint64) error { return nil },
 		Check: func(call *raft.RPC) error {
@@ -48,9 +49,19 @@ func startNode(t *testing.T, network env.Net, address string) *Node {
 }
 
 // monotonicLog makes Raft delete the whole log when it installs a snapshot, as the real store does.
-type monotonicLog struct{ raft.LogStore }
+type monotonicLog struct {
+	raft.LogStore
+	full atomic.Bool // the disk is full
+}
 
-func (monotonicLog) IsMonotonic() bool { return true }
+func (*monotonicLog) IsMonotonic() bool { return true }
+
+func (l *monotonicLog) StoreLogs(logs []*raft.Log) error {
+	if l.full.Load() {
+		return env.ErrNoSpace
+	}
+	return l.LogStore.StoreLogs(logs)
+}
 
 // startLeader starts the only voter of a new quorum.
 func startLeader(t *testing.T, network env.Net) *Node {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,7 +15,7 @@ import (
 	"odradek/internal/base/broadcast"
 )
 
-// transport wraps Raft's network transport, and changes it in seven ways:
+// transport wraps Raft's network transport, and changes it in eight ways:
 //
 //  1. Connections are addressed to a member, not just to an address: the dialer names the member,
 //     and any other node closes the connection. This matters when a node loses its disk and returns
@@ -30,6 +31,7 @@ import (
 //  5. An idle quorum sends less traffic (see pacer).
 //  6. Replication to a member pauses while its address changes (see whileHeld).
 //  7. Resent entries and snapshots leave a follower's log intact (see resent.go).
+//  8. A leader that cannot store a membership change stops calling its followers (see membershipLog).
 type transport struct {
 	*raft.NetworkTransport
 	adapt func(raft.RPC) // modifies a call before Raft's main loop receives it
@@ -41,6 +43,7 @@ type transport struct {
 	pacer          *pacer
 	done           chan struct{}
 	closeOnce      sync.Once
+	muted          atomic.Bool // AppendEntries calls fail
 
 	mu      sync.Mutex
 	waiting map[raft.ServerID]chan struct{} // closed to wake the calls that wait for a member
@@ -75,6 +78,9 @@ type pipeline struct {
 // That is safe because Raft (v1.7.3, pipelineSend) ignores the returned value, and receives
 // responses from Consumer.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if p.transport.muted.Load() {
+		return nil, errUnstoredChange
+	}
 	if p.transport.pacer.redundant(p.member, req, &p.last, time.Now()) {
 		return nil, nil
 	}
@@ -183,6 +189,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 }
 
 func (t *transport) appendNow(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if t.muted.Load() {
+		return errUnstoredChange
+	}
 	return t.NetworkTransport.AppendEntries(id, memberAddress(id, target), req, resp)
 }
 

@@ -1,0 +1,41 @@
+package raftnode
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"odradek/broker/env/memenv"
+	"odradek/internal/base/testutil"
+)
+
+func TestLeaderDoesNotUseAChangeThatItCannotStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memenv.NewNet()
+		old, a, b := startLeader(t, network), startNode(t, network, "a:9093"), startNode(t, network, "b:9093")
+		testutil.Must(t, old.SetMember(t.Context(), a.ID, "a:9093", true))
+		testutil.Must(t, old.SetMember(t.Context(), b.ID, "b:9093", true))
+		replicate(t, old, a)
+		replicate(t, old, b)
+
+		full := &old.cfg.Log.(*monotonicLog).full
+		full.Store(true)
+		change := old.DemoteVoter(b.ID, 0, 0)
+		testutil.EventuallyWithin(t, time.Minute, "another leader", func() bool {
+			a, b = b, a
+			return a.State() == raft.Leader
+		})
+		replicate(t, a, b)
+		if voters := old.Voters(); len(voters) != 3 {
+			t.Errorf("the voters are %v while the disk is full, want all three", voters)
+		}
+
+		full.Store(false)
+		replicate(t, a, old)
+		if err, voters := old.Await(change), old.Voters(); err == nil || len(voters) != 3 {
+			t.Errorf("the change returned %v and left the voters %v, want an error and all three", err, voters)
+		}
+	})
+}
