@@ -119,7 +119,11 @@ func (s *succession) reinitProducers(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list transactions: %w", err)
 	}
+	requestMax, _ := strconv.Atoi(s.cluster.Config["socket.request.max.bytes"])
 	for _, id := range listed.TransactionalIDs() {
+		if requestMax > 0 && len(id) >= requestMax {
+			continue // The tenant registered it while a fault had raised the limit.
+		}
 		if err := passing.Repeat(ctx, retryBackoffMin, func() error { return initProducer(ctx, s.client, id, -1, -1) }); err != nil {
 			return fmt.Errorf("cannot reinitialize transactional ID %s: %w", id, errors.Join(err, ctx.Err()))
 		}

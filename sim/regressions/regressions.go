@@ -672,6 +672,18 @@ var Bugs = []Bug{
 		Cause: "an election had removed a replica from the ELR because it lacked uncommitted records",
 		Fixed: "controller: keep a replica eligible that lacks only uncommitted records",
 	},
+	{
+		Name:  "unstored-voter-change",
+		Seen:  "a node leads the quorum without a majority of its voters",
+		Cause: "Raft adopted the removal of a voter although a full disk had kept it out of the log",
+		Fixed: "raftnode: never use a membership change that was not stored",
+	},
+	{
+		Name:  "transactional-id-exceeds-request-limit",
+		Seen:  "the final exercise of the coordinators never ends",
+		Cause: "it sent a tenant's transactional ID that is longer than socket.request.max.bytes",
+		Fixed: "workload: skip transactional IDs that no request can carry",
+	},
 }
 
 // Plan reads the plan that shows the bug.
