@@ -57,6 +57,7 @@ type fetcher struct {
 	address string
 	// backoff is the last delay after a failed fetch request, or 0 after a successful one.
 	backoff  time.Duration
+	limit    pollLimit
 	session  session
 	idleness idleTracker
 	audit    fetcherAudit
@@ -159,25 +160,31 @@ func (f *fetcher) round() error {
 
 // poll sends a fetch request, which a newly assigned partition may interrupt.
 func (f *fetcher) poll(req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
-	ctx, interrupt := context.WithCancelCause(f.ctx)
-	defer interrupt(nil)
-	if !f.inbox.startPoll(interrupt) {
+	f.limit.renew(f.ctx)
+	if !f.inbox.startPoll(f.limit.cancel) {
 		req.MaxWaitMillis = 0
 	}
 	defer f.inbox.finishPoll()
-	response, err := f.do(ctx, req, time.Duration(req.MaxWaitMillis)*time.Millisecond)
-	if err != nil {
-		return nil, err
-	}
-	return response.(*kmsg.FetchResponse), nil
+	f.limit.timer.Reset(time.Duration(req.MaxWaitMillis)*time.Millisecond + f.manager.cfg.ReplicaSocketTimeout)
+	defer f.limit.timer.Stop()
+	resp := kmsg.NewPtrFetchResponse()
+	return resp, f.conn.DoInto(f.limit.ctx, req, resp)
 }
 
-// do sends a request to the leader. held is how long the leader may delay its response, and is
-// added to the timeout.
-func (f *fetcher) do(ctx context.Context, req kmsg.Request, held time.Duration) (kmsg.Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, held+f.manager.cfg.ReplicaSocketTimeout)
-	defer cancel()
-	return f.conn.Do(ctx, req)
+// pollLimit is the context and the timeout of a poll. Polls share them until one is cancelled,
+// because a small record needs a poll of its own.
+type pollLimit struct {
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	timer  *time.Timer // cancels ctx
+}
+
+// renew replaces a context that is missing or done.
+func (l *pollLimit) renew(parent context.Context) {
+	if l.ctx == nil || l.ctx.Err() != nil {
+		ctx, cancel := context.WithCancelCause(parent)
+		*l = pollLimit{ctx, cancel, time.AfterFunc(time.Hour, func() { cancel(context.DeadlineExceeded) })}
+	}
 }
 
 // apply passes each partition its part of the response. Partitions that fail are retried after a
@@ -258,7 +265,9 @@ func (f *fetcher) listOffsets(partitions []*sessionPartition, timestamp int64) (
 		topic.Partitions = append(topic.Partitions, partition)
 		req.Topics = append(req.Topics, topic)
 	}
-	response, err := f.do(f.ctx, req, 0)
+	ctx, cancel := context.WithTimeout(f.ctx, f.manager.cfg.ReplicaSocketTimeout)
+	defer cancel()
+	response, err := f.conn.Do(ctx, req)
 	if err != nil {
 		return nil, err
 	}

@@ -34,12 +34,15 @@ type inbox struct {
 }
 
 func newInbox() *inbox {
-	return &inbox{changes: make(map[*Partition]bool), signal: make(chan struct{}, 1)}
+	return &inbox{signal: make(chan struct{}, 1)}
 }
 
 func (b *inbox) put(p *Partition, fetch bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.changes == nil {
+		b.changes = make(map[*Partition]bool)
+	}
 	b.changes[p] = fetch
 	select {
 	case b.signal <- struct{}{}:
@@ -76,7 +79,7 @@ func (b *inbox) take() map[*Partition]bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	changes := b.changes
-	b.changes = make(map[*Partition]bool)
+	b.changes = nil
 	b.urgent = false
 	select {
 	case <-b.signal:
