@@ -47,6 +47,9 @@ const (
 // session counts as idle after this much time without a request.
 const sessionIdleMin = 2 * time.Minute
 
+// sessionIdleMax is the time without a request after which a session counts as abandoned.
+const sessionIdleMax = 5 * time.Minute
+
 // sessionPartitionsMax limits the total number of partitions in a node's sessions, and thus their
 // memory to about 300 MB. It equals the maximum number of partitions in one request. A client whose
 // partitions would exceed the limit is served without a session.
@@ -223,6 +226,8 @@ type sessionCache struct {
 	// dropped holds the sessions that were removed while mu was held. The unlock method cancels
 	// their subscriptions.
 	dropped []*fetchSession
+	// expiredAt is when abandoned sessions were last removed.
+	expiredAt time.Time
 }
 
 func newSessionCache(slots int) *sessionCache {
@@ -378,6 +383,7 @@ func (c *sessionCache) admit(session *fetchSession, now time.Time) {
 	session.size = session.len()
 	c.mu.Lock()
 	defer c.unlock()
+	c.expire(now)
 	if session.size == 0 || c.partitions+session.size > c.partitionsMax || len(c.sessions) >= c.slots && !c.evict(session, now) {
 		if session.size > 0 {
 			sometimes.Reached(sometimes.SessionRefused)
@@ -392,6 +398,20 @@ func (c *sessionCache) admit(session *fetchSession, now time.Time) {
 	session.created, session.used = now, now
 	session.mu.Lock()
 	c.sessions[session.id] = session
+}
+
+// expire drops abandoned sessions, at most once per minute. Their subscriptions would keep the state
+// of deleted partitions in memory. The caller holds c.mu, as for drop.
+func (c *sessionCache) expire(now time.Time) {
+	if now.Sub(c.expiredAt) < time.Minute {
+		return
+	}
+	c.expiredAt = now
+	for id, s := range c.sessions {
+		if now.Sub(s.used) > sessionIdleMax {
+			c.drop(id)
+		}
+	}
 }
 
 // evict tries to free a slot for newcomer. Following KIP-227, it evicts an idle session or one with

@@ -109,6 +109,17 @@ func TestSessionCloses(t *testing.T) {
 	}
 }
 
+func TestAbandonedSessionExpires(t *testing.T) {
+	c, start := newSessionCache(10), time.Now()
+	abandoned, _ := enter(t, c, 12, sessionRequest(0, 0, 0), start)
+	used, _ := enter(t, c, 12, sessionRequest(0, 0, 0), start)
+	enter(t, c, 12, sessionRequest(used.id, 1), start.Add(time.Minute))
+	enter(t, c, 12, sessionRequest(0, 0, 0), start.Add(sessionIdleMax+time.Second))
+	if c.sessions[abandoned.id] != nil || c.sessions[used.id] == nil || c.partitions != 2 {
+		t.Errorf("got the sessions %v with %d partitions, want all but %d", c.sessions, c.partitions, abandoned.id)
+	}
+}
+
 func TestSessionEvictionFollowsPriority(t *testing.T) {
 	start := time.Now()
 	old, older := start.Add(-3*time.Minute), start.Add(-4*time.Minute)
