@@ -32,6 +32,23 @@
 // Below, "cleanup" stands for deleted, retained and compacted, and "loss" for lost-acks-one,
 // lost-acks-all and forgotten.
 //
+// Other late requests of transaction version 1 need no exception. A late Produce is a duplicate, or
+// the client gave up on it and has a new epoch. AddPartitionsToTxn and AddOffsetsToTxn only start the
+// next transaction early, so that it may time out. The broker discards a late marker, unless it is
+// from a former coordinator and outlasts the producer's state.
+//
+// # Jepsen's names
+//
+// lost-write, unseen, inconsistent-offsets, duplicate and poll-skip have the same names here. The
+// others map as follows, and a variant with the prefix "int-" maps like the name without it:
+//
+//   - nonmonotonic-send is reordered.
+//   - nonmonotonic-poll is non-monotonic-poll. Kafka allows it after a seek, a rebalance or an abort.
+//   - G1a, precommitted-read, and G1c of reads only are aborted-read. Kafka allows them for
+//     transactions that are read with read_uncommitted.
+//   - G0, int-send-skip, and G1c with write dependencies are not reported, because Kafka's
+//     transactions interleave.
+//
 // # Violations of the log
 //
 //   - lost-write: a record was acknowledged or read, but the final read found no such record at its
