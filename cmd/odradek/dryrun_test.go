@@ -51,6 +51,7 @@ var dryRuns = []struct {
 	{line: "cluster replace 1 4 --dry-run --bootstrap-server MAIN", want: "node 4 becomes a voter"},
 	{line: "cluster replace 1 4 --bootstrap-server MAIN", want: "node 4 becomes a voter", unconfirmed: true},
 	{line: "cluster upgrade finalize --dry-run --bootstrap-server OLD", want: "can be raised to"},
+	{line: "dead-letters --topic t --bootstrap-server MAIN", want: "Nothing was changed"},
 	{line: "group --reset-offsets --group g --topic t --to-latest --dry-run --bootstrap-server MAIN", want: "NEW-OFFSET"},
 	{line: "group --reset-offsets --group g --topic t --to-latest --bootstrap-server MAIN", want: "NEW-OFFSET"},
 	{line: "mirror switch --from OLD --to MAIN", want: "Nothing was changed"},
@@ -100,7 +101,7 @@ func TestDryRunsChangeNothing(t *testing.T) {
 	runSteps(t, current, []step{
 		{line: "quorum remove-controller --controller-id 4"},
 		{line: "topic --create --topic t --replica-assignment 1:2,2:1" + strings.Repeat(",1:2,2:1", 5)},
-		{line: "produce --topic t", input: numberedLines(0, 8)},
+		{line: "produce --topic t " + shareHeaders("t", 0), input: numberedLines(0, 8)},
 		{line: "group --reset-offsets --group g --topic t --to-earliest --execute"},
 	})
 	if r := execute(t, "", strings.Fields(names.Replace("mirror --once --from OLD --to MAIN"))...); r.code != 0 {

@@ -34,6 +34,7 @@ var probes = []probe{
 	{line: "config --alter --topic t --add-config retention.ms=-1"},
 	{line: "config --describe --topic t"},
 	{line: "consume --topic t --from-beginning --until end --print-key", quiet: "group last max-messages skip-message-on-error timeout-ms use-schema-registry"},
+	{line: "dead-letters --topic t", quiet: "show-sent"},
 	{line: "delete-records --offset-json-file @offsets"},
 	{line: "elect-leaders --election-type preferred --topic t --partition 0"},
 	{line: "export"},

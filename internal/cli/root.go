@@ -2,7 +2,7 @@
 //
 //   - server: serve
 //   - admin: topic, config, acl, user, group, reassign, transactions and the other admin tools
-//   - records: produce and consume
+//   - records: produce, consume and dead-letters
 //   - apply: apply and export
 //   - subjects: schema
 //   - cluster: cluster status, drain, upgrade and the like, quorum, doctor and clients

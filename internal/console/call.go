@@ -75,6 +75,7 @@ var routes = map[string]handler{
 	"GET record":     {handle: limited(getRecord), access: web.Session},
 	"GET data":       {handle: limited(downloadData), access: web.Session},
 	"GET export":     {handle: exportRecords, access: web.Session, isLong: true},
+	"GET letters":    {handle: listLetters, access: web.Session},
 	"GET node":       {handle: describeNode, access: web.Session},
 	"GET groups":     {handle: listGroups, access: web.Session},
 	"GET group":      {handle: describeGroup, access: web.Session},

@@ -45,6 +45,7 @@ var planners = map[string]func(*call) (*change, error){
 	"add partitions": addPartitions,
 	"delete records": deleteRecords,
 	"produce":        produceRecord,
+	"send letters":   sendLetters,
 	"set offsets":    setOffsets,
 	"delete group":   deleteGroup,
 

@@ -49,6 +49,7 @@ var consoleSamples = map[string]string{
 	"add partitions":    `{"name":"t","partitions":2}`,
 	"delete records":    `{"name":"t","time":1}`,
 	"produce":           `{"topic":"t","partition":0,"key":{"kind":"text","text":"k"},"value":{"kind":"text","text":"v"},"headers":[["k","v"]]}`,
+	"send letters":      `{"topic":"t","letters":[{"partition":0,"offset":0}]}`,
 	"set offsets":       `{"group":"g","topic":"t","partitions":[0],"to":"offset","offset":0,"time":1}`,
 	"delete group":      `{"group":"g"}`,
 	"move partition":    `{"topic":"t","partition":0,"replicas":[1]}`,

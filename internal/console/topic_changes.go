@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/mirror"
+	"odradek/internal/topicinfo"
 )
 
 // brokerError returns the error to show for a broker's error code and message. It prefers the
@@ -75,15 +76,7 @@ func createTopic(c *call) (*change, error) {
 // on the topic. If the cluster does not report authorized operations, a missing permission is only
 // detected when the change is applied.
 func (c *call) authorizedTopic(name string, operation kmsg.ACLOperation) (kadm.TopicDetail, error) {
-	found, err := c.admin.Metadata(kadm.WithAuthorizedOps(c.Context()), name)
-	if err == nil {
-		err = found.Topics[name].Err
-	}
-	t := found.Topics[name]
-	if err == nil && len(t.AuthorizedOperations) > 0 && !slices.Contains(t.AuthorizedOperations, operation) {
-		err = kerr.TopicAuthorizationFailed
-	}
-	return t, err
+	return topicinfo.Authorized(c.Context(), c.client, name, operation)
 }
 
 func deleteTopic(c *call) (*change, error) {

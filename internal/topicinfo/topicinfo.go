@@ -2,9 +2,15 @@
 package topicinfo
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
 	"odradek/internal/mirror/transact"
@@ -35,4 +41,18 @@ func SameValue(a, b string) bool {
 		return slices.Sorted(strings.SplitSeq(strings.ToLower(strings.ReplaceAll(list, " ", "")), ","))
 	}
 	return a == b || slices.Equal(items(a), items(b))
+}
+
+// Authorized describes a topic. It also returns an error if the cluster reports that the user may
+// not perform the operation.
+func Authorized(ctx context.Context, client *kgo.Client, name string, operation kmsg.ACLOperation) (kadm.TopicDetail, error) {
+	found, err := kadm.NewClient(client).Metadata(kadm.WithAuthorizedOps(ctx), name)
+	if err == nil {
+		err = found.Topics[name].Err
+	}
+	t := found.Topics[name]
+	if err == nil && len(t.AuthorizedOperations) > 0 && !slices.Contains(t.AuthorizedOperations, operation) {
+		err = kerr.TopicAuthorizationFailed
+	}
+	return t, err
 }

@@ -87,7 +87,7 @@ func consumeCommand() *cobra.Command {
 	cmdutil.OutputFlag(flags, &o.output)
 	o.schemas.addFlags(command)
 	o.span.addFlags(command)
-	o.filter.addFlags(command)
+	o.filter.addFlags(command, "print")
 	cmdutil.Alias(flags, map[string]string{"property": "formatter-property", "consumer-property": "command-property", "consumer.config": "command-config", "whitelist": "include"})
 	command.MarkFlagsMutuallyExclusive("topic", "include")
 	command.MarkFlagsOneRequired("topic", "include")

@@ -26,11 +26,11 @@ type filterOptions struct {
 	registryErr error
 }
 
-func (o *filterOptions) addFlags(command *cobra.Command) {
+func (o *filterOptions) addFlags(command *cobra.Command, verb string) {
 	flags := command.Flags()
-	flags.StringVar(&o.key, "key", "", "print only records with exactly this key")
-	flags.StringArrayVar(&o.headers, "header", nil, "print only records with this header, KEY or KEY=VALUE; may be repeated")
-	flags.StringVar(&o.text, "contains", "", "print only records with this text in the key, value or headers, in any letter case")
+	flags.StringVar(&o.key, "key", "", verb+" only records with exactly this key")
+	flags.StringArrayVar(&o.headers, "header", nil, verb+" only records with this header, KEY or KEY=VALUE; may be repeated")
+	flags.StringVar(&o.text, "contains", "", verb+" only records with this text in the key, value or headers, in any letter case")
 }
 
 // prepare builds the conditions. codec is nil without a schema registry.

@@ -17,6 +17,7 @@ import (
 	"odradek/broker/record"
 	"odradek/internal/base/pause"
 	"odradek/internal/protocol/fetchrpc"
+	"odradek/internal/protocol/recordsize"
 )
 
 // These limits on fetch requests protect the memory of the node that serves the console.
@@ -353,4 +354,25 @@ func (t *Topic) FirstRecord(ctx context.Context, partition int32, within Range) 
 		return first, nil
 	}
 	return -1, err
+}
+
+// FirstRecords returns the first committed records of a range: about 256 KiB of them, and at
+// least one if there is any.
+func (t *Topic) FirstRecords(ctx context.Context, partition int32, within Range) (records []*kgo.Record, err error) {
+	bytes, errFull := 0, errors.New("full")
+	err = t.read(ctx, Ranges{partition: within}.withoutEmpty(), func(b batch) error {
+		return b.each(ctx, largeBatch, func(r *kgo.Record, outcome Outcome) error {
+			if outcome == Committed {
+				records, bytes = append(records, Detach(r)), bytes+recordsize.Of(r)
+			}
+			if bytes >= 256<<10 {
+				return errFull
+			}
+			return nil
+		}, func(offsets Range) error { return tooLarge(partition, offsets) })
+	})
+	if len(records) > 0 {
+		return records, nil // Any failure concerns later records, and recurs when they are read.
+	}
+	return nil, err
 }

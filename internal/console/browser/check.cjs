@@ -242,6 +242,23 @@ async function useSkip(page) {
   await page.locator("dl.figures").getByText("3,999").waitFor();
 }
 
+// useLetters sends back one of several dead letters.
+async function useLetters(page) {
+  const states = () => page.locator("tbody .state").allTextContents();
+  await go(page, "#/topics/dlq/letters", "4 letters");
+  assert.deepEqual(await states(), ["ready", "duplicate", "ready", "unsendable"]);
+  await page.getByRole("button", {name: "Select all"}).click();
+  await page.getByLabel("Select letter 0:2").uncheck();
+  await page.getByRole("button", {name: "Send back"}).click();
+  await page.getByText(/will see these records again.*billing/).waitFor();
+  await shot(page, "letters");
+  await page.click("dialog >> button:text-is('Send back')");
+  await page.getByText("2 letters").waitFor();
+  await page.getByLabel("Also those already sent").check();
+  await page.getByText("4 letters").waitFor();
+  assert.deepEqual(await states(), ["sent", "sent", "ready", "unsendable"]);
+}
+
 // useClients finds the console's own requests among the clients, and filters them.
 async function useClients(page) {
   await go(page, "#/clients", "Requests/s");
@@ -314,7 +331,7 @@ async function useOverview(browser) {
   await close();
 }
 
-const pages = {overview: "Metadata quorum", topics: "orders", "topics/orders": "order-", "topics/orders/settings": "retention.ms", "topics/orders/groups": "billing", "overview/1": "log.dirs", groups: "billing", "groups/billing": "Next offset", clients: "In/s", schemas: "Register", moves: "No partition", "access/users": "reader", "access/rules": "User:reader", "access/quotas": "There are no quotas"};
+const pages = {overview: "Metadata quorum", topics: "orders", "topics/orders": "order-", "topics/orders/settings": "retention.ms", "topics/orders/groups": "billing", "topics/dlq/letters": "unsendable", "overview/1": "log.dirs", groups: "billing", "groups/billing": "Next offset", clients: "In/s", schemas: "Register", moves: "No partition", "access/users": "reader", "access/rules": "User:reader", "access/quotas": "There are no quotas"};
 
 const looks = {light: {}, dark: {colorScheme: "dark"}, narrow: {viewport: {width: 390, height: 800}, colorScheme: "dark"}};
 
@@ -352,7 +369,7 @@ async function seeAll(browser) {
     console.log("good: useLogin, useProvider, useOverview");
     const {page, problems, close} = await visit(browser, "admin");
     await page.getByText("Metadata quorum").waitFor();
-    for (const use of [useRecords, useDecoded, useCopies, useTransactions, useTimeLink, useDetails, useLive, useChanges, useSkip, useClients, useSchemas, useLongList]) {
+    for (const use of [useRecords, useDecoded, useCopies, useTransactions, useTimeLink, useDetails, useLive, useChanges, useSkip, useLetters, useClients, useSchemas, useLongList]) {
       await use(page).catch(async e => { await shot(page, "failure"); throw e; });
       assert.deepEqual(problems, [], use.name);
       console.log("good:", use.name);

@@ -17,7 +17,7 @@ const isJSON = shown => shown.kind === "json" || hasSchema(shown);
 const mayBeRightToLeft = /[\u0590-\u08ff\u200f\u202b\u202e\u2067\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
 
 // textOf renders a key or value on one line.
-function textOf(shown) {
+export function textOf(shown) {
   const {kind, text, cut} = shown;
   if (kind === "null") return h("span.note", "null");
   if (text === "") return h("span.note", "empty");

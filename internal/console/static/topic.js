@@ -3,14 +3,15 @@ import {changeButton} from "./change.js";
 import {choice, facts, field, fill, h} from "./dom.js";
 import {bytes, forInput, fromInput, number, rate} from "./format.js";
 import {showGroupsOf} from "./groups.js";
+import {showLetters} from "./letters.js";
 import {showRecords} from "./records.js";
 import {settingsTable} from "./settings.js";
 import {table} from "./table.js";
 import {every, growth, isTiered, linkTo, stateOf} from "./topics.js";
 
-const tabs = {records: ["Records", showRecords], partitions: ["Partitions", showPartitions], groups: ["Groups", showGroupsOf], settings: ["Settings", showSettings]};
+const tabs = {records: ["Records", showRecords], letters: ["Dead letters", showLetters], partitions: ["Partitions", showPartitions], groups: ["Groups", showGroupsOf], settings: ["Settings", showSettings]};
 
-// showTopic shows one topic, with tabs for its records, partitions, groups and settings.
+// showTopic shows one topic, with tabs for its records, dead letters, partitions, groups and settings.
 export async function showTopic(place, [name, tab = "records"], signal, parameters, session) {
   const figures = h("div"), content = h("section", {"aria-label": tabs[tab]?.[0]});
   fill(place,

@@ -1,0 +1,131 @@
+package deadletters
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/brokertest"
+	"odradek/internal/base/testutil"
+)
+
+// fixture is a cluster with the source topic t and the dead-letter topic dlq.
+type fixture struct {
+	*testing.T
+	cluster *brokertest.Cluster
+	client  *kgo.Client
+}
+
+func newFixture(t *testing.T, sourceConfigs ...string) fixture {
+	cluster := brokertest.Start(t, brokertest.Topic("t", 1, append(sourceConfigs, "retention.ms=-1")...), brokertest.Topic("dlq", 1, "retention.ms=-1"))
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	testutil.Must(t, err)
+	t.Cleanup(client.Close)
+	return fixture{t, cluster, client}
+}
+
+func (f fixture) produce(topic, value, headers string, timeMs int64) {
+	r := &kgo.Record{Topic: topic, Value: append([]byte(nil), value...), Headers: headersOf(headers), Timestamp: time.UnixMilli(timeMs)}
+	testutil.Must(f, f.client.ProduceSync(f.Context(), r).FirstErr())
+}
+
+func (f fixture) open(topic string) *Queue {
+	q, err := Open(f.Context(), f.client, topic)
+	testutil.Must(f, err)
+	return q
+}
+
+func (f fixture) sourceRecords() (all []string) {
+	testutil.Must(f, f.open("t").scan(f.Context(), func(r *kgo.Record) error {
+		all = append(all, fmt.Sprintf("%s%s", r.Value, r.Headers))
+		return nil
+	}))
+	return all
+}
+
+func (f fixture) wantSent(ctx context.Context, want int, wantErr error) {
+	f.Helper()
+	if sent, err := f.open("dlq").Send(ctx, time.Minute); sent != want || !errors.Is(err, wantErr) {
+		f.Fatalf("sent %d with error %v, want %d with error %v", sent, err, want, wantErr)
+	}
+}
+
+func TestSendRestoresOriginalsAndNeverSendsEmptyLetters(t *testing.T) {
+	f := newFixture(t)
+	for _, value := range []string{"deleted", "a", "b", "c"} {
+		f.produce("t", value, "own=1", 258)
+	}
+	f.produce("t", "newer", "own=1", time.Hour.Milliseconds())
+	_, err := kadm.NewClient(f.client).DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "t", At: 1}}.Offsets())
+	testutil.Must(t, err)
+	letters := []struct{ value, headers, want string }{
+		{"", position(share, "t", 0, 1), "ready"},
+		{"", position(share, "t", 0, 1), "duplicate"},
+		{"c", position(share, "t", 0, 3), "ready"},
+		{"Yg==", position(spring, "t", int0, int0+int2) + ",kafka_dlt-original-timestamp=" + long258, "ready"},
+		{"deleted", position(share, "t", 0, 0), "ready any headers are lost"},
+		{"old", "own=2," + position(connect, "t", 0, 1), "ready"},
+		{"", position(share, "t", 0, 0), "was deleted"},
+		{"", position(share, "t", 0, 5), "was deleted"},
+		{"", position(share, "t", 0, 4), "newer or different"},
+		{"x", position(share, "t", 1, 0), "partition does not exist"},
+		{"x", position(share, "gone", 0, 0), "topic does not exist"},
+		{"x", "own=1", "no header"},
+	}
+	for _, l := range letters {
+		f.produce("dlq", l.value, l.headers, 1000)
+	}
+	plan, err := f.open("dlq").Plan(t.Context(), func(l Letter, _ *kgo.Record) {
+		if got, want := string(l.State)+" "+l.Note, letters[l.Offset].want; !strings.Contains(got, want) {
+			t.Errorf("letter %v is %q, want %q", l.Place, got, want)
+		}
+	})
+	if err != nil || plan.Topics["t"] != 5 || plan.States[Unsendable] != 6 {
+		t.Fatalf("got plan %+v and error %v, want 5 records and 6 unsendable letters", plan, err)
+	}
+	f.wantSent(t.Context(), 5, nil)
+	f.wantSent(t.Context(), 0, nil)
+	if got, want := strings.Join(f.sourceRecords()[4:], " "), "a[{own 1}] c[{own 1}] b[{own 1}] deleted[] old[{own 2}]"; got != want {
+		t.Errorf("sent %s, want %s", got, want)
+	}
+}
+
+func TestSendContinuesAfterAnInterruption(t *testing.T) {
+	const n = 2*stepRecordsMax + 7
+	f := newFixture(t)
+	for i := range n { // The records take several reads.
+		f.produce("t", fmt.Sprintf("%2000d", i), "own=1", 1)
+		f.produce("dlq", "", position(share, "t", 0, i)+",pad="+strings.Repeat("x", 2000), 1)
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	f.cluster.Inject(brokertest.Fault{Key: kmsg.Produce, Times: 1, DropResponse: true, Match: func(kmsg.Request) bool { interrupt(); return true }})
+	f.wantSent(ctx, stepRecordsMax, context.Canceled)
+
+	rejecting := f.cluster.Inject(brokertest.Fault{Key: kmsg.Produce, Error: kerr.InvalidRecord})
+	f.wantSent(t.Context(), 0, kerr.InvalidRecord)
+	rejecting.Remove()
+
+	f.wantSent(t.Context(), n-stepRecordsMax, nil)
+	if all := f.sourceRecords(); !slices.Equal(all[:n], all[n:]) {
+		t.Errorf("got %d records, want each of the %d originals once more, in order", len(all), n)
+	}
+}
+
+func TestSendObeysTheSourceTopicsSizeLimit(t *testing.T) {
+	f := newFixture(t, "max.message.bytes=1000")
+	for i, size := range []int{600, 600, 600, 2000} {
+		f.produce("dlq", strings.Repeat("x", size), position(connect, "t", 0, i), 1)
+	}
+	f.wantSent(t.Context(), 3, kerr.MessageTooLarge)
+	f.wantSent(t.Context(), 0, kerr.MessageTooLarge)
+}
