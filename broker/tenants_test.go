@@ -90,10 +90,12 @@ func TestOffsetsCannotJoinAnotherTransaction(t *testing.T) {
 		testutil.Must(t, err)
 		added, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: "ann", ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch, Group: "eve"}).RequestWith(ctx, admin)
 		testutil.Must(t, errors.Join(err, kerr.ErrorForCode(added.ErrorCode)))
+		topics, err := kadm.NewClient(admin).ListTopics(ctx, "eve")
+		testutil.Must(t, err)
 		commit := func(client *kgo.Client, transactionalID string) error {
 			resp, err := (&kmsg.TxnOffsetCommitRequest{
 				TransactionalID: transactionalID, Group: "eve", ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch, Generation: -1,
-				Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "eve", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 2}}}},
+				Topics: []kmsg.TxnOffsetCommitRequestTopic{{TopicID: topics["eve"].ID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 2}}}},
 			}).RequestWith(ctx, client.Broker(1))
 			testutil.Must(t, err)
 			return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)

@@ -66,10 +66,12 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 		generateTenant(&p)
 		generateExtremes(&p)
 		generateMisconfigurations(&p)
+		generateStaticThreads(&p)
 		return p
 	}
 	generateTenant(&p)
 	generateExtremes(&p)
+	generateStaticThreads(&p)
 	return p
 }
 

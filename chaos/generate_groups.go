@@ -91,6 +91,17 @@ func generateProtocols(r *rand.Rand, p *Plan) {
 	}
 }
 
+// generateStaticThreads makes the members of some streams groups static. Plans for older releases
+// and other brokers omit this, because those may reject such members.
+func generateStaticThreads(p *Plan) {
+	r := Stream(p.Seed, "static-threads")
+	for i := range p.Groups {
+		if g := &p.Groups[i]; g.Protocol == StreamsProtocol {
+			g.Static = r.Float64() < staticSeeds
+		}
+	}
+}
+
 // shards chooses the partition count of an internal topic. With several partitions, some
 // coordinators write rarely, so a missed write is not masked by the next one.
 func shards(r *rand.Rand) string {

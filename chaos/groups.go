@@ -69,8 +69,6 @@ func (g *Group) check(c *Cluster) error {
 		return fmt.Errorf("members must be at least 1, got %d", g.Members)
 	case g.Protocol != "" && g.Protocol != ConsumerProtocol && g.Protocol != StreamsProtocol:
 		return fmt.Errorf("protocol must be consumer, streams, or empty for a classic group, got %q", g.Protocol)
-	case g.Protocol == StreamsProtocol && g.Static:
-		return fmt.Errorf("static is not supported for streams groups")
 	case !slices.Contains(g.balancers(), g.Balancer):
 		return fmt.Errorf("balancer must be one of %s, got %q", strings.Join(g.balancers(), ", "), g.Balancer)
 	case g.Session <= 0 || g.Session.D() > time.Hour || g.Rebalance < 0 || g.Rebalance.D() > time.Hour:

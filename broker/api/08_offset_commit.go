@@ -32,11 +32,6 @@ func (h *Handler) offsetCommit(_ context.Context, c call, req *kmsg.OffsetCommit
 	to := completer[*kmsg.OffsetCommitResponse]{
 		responder[*kmsg.OffsetCommitResponse]{c, func(err *kerr.Error) *kmsg.OffsetCommitResponse { return group.CommitResponse(&known, err) }},
 		func(resp *kmsg.OffsetCommitResponse) {
-			for i := range resp.Topics {
-				if byID {
-					resp.Topics[i].Topic = ""
-				}
-			}
 			resp.Topics = offsetCommitTopics.join(rejected, resp.Topics)
 		},
 	}

@@ -19,9 +19,10 @@ import (
 const (
 	versionCommitAbortable = 4 // supports TRANSACTION_ABORTABLE
 	versionCommitAdds      = 5 // adds the group to the transaction (KIP-890)
+	versionCommitByID      = 6 // identifies topics by ID (KIP-1319)
 )
 
-// TxnOffsetCommit, key 28, versions 0 to 5, commits offsets as part of a transaction. The group
+// TxnOffsetCommit, key 28, versions 0 to 6, commits offsets as part of a transaction. The group
 // coordinator first verifies that the group is part of the transaction or, for transaction version
 // 2, adds it.
 //
@@ -29,6 +30,7 @@ const (
 //	v3  the committing member (KIP-447)
 //	v4  TRANSACTION_ABORTABLE
 //	v5  transaction version 2 (KIP-890)
+//	v6  topic IDs, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319)
 func (h *Handler) txnOffsetCommit(ctx context.Context, c call, req *kmsg.TxnOffsetCommitRequest) {
 	reject := func(err *kerr.Error) { c.reply(group.TxnCommitResponse(req, err)) }
 	if !h.authorizeTransactionalID(c, OpWrite, req.TransactionalID) {
@@ -41,7 +43,7 @@ func (h *Handler) txnOffsetCommit(ctx context.Context, c call, req *kmsg.TxnOffs
 	}
 	known := *req
 	var rejected []kmsg.TxnOffsetCommitResponseTopic
-	known.Topics, rejected = txnOffsetCommitTopics.separate(h, c, false, req.Topics)
+	known.Topics, rejected = txnOffsetCommitTopics.separate(h, c, c.Version >= versionCommitByID, req.Topics)
 	to := completer[*kmsg.TxnOffsetCommitResponse]{
 		responder[*kmsg.TxnOffsetCommitResponse]{c, func(err *kerr.Error) *kmsg.TxnOffsetCommitResponse { return group.TxnCommitResponse(&known, err) }},
 		func(resp *kmsg.TxnOffsetCommitResponse) {
@@ -108,14 +110,14 @@ func toCoordinatorError(err *kerr.Error) *kerr.Error {
 
 var txnOffsetCommitTopics = offsetTopics[kmsg.TxnOffsetCommitRequestTopic, kmsg.TxnOffsetCommitRequestTopicPartition, kmsg.TxnOffsetCommitResponseTopic, kmsg.TxnOffsetCommitResponseTopicPartition]{
 	requestFields: func(t *kmsg.TxnOffsetCommitRequestTopic) (metadata.UUID, *string, *[]kmsg.TxnOffsetCommitRequestTopicPartition) {
-		return metadata.UUID{}, &t.Topic, &t.Partitions
+		return t.TopicID, &t.Topic, &t.Partitions
 	},
 	index: func(p *kmsg.TxnOffsetCommitRequestTopicPartition) int32 { return p.Partition },
-	newResponse: func(_ metadata.UUID, name string) kmsg.TxnOffsetCommitResponseTopic {
-		return kmsg.TxnOffsetCommitResponseTopic{Topic: name}
+	newResponse: func(id metadata.UUID, name string) kmsg.TxnOffsetCommitResponseTopic {
+		return kmsg.TxnOffsetCommitResponseTopic{TopicID: id, Topic: name}
 	},
 	responseFields: func(t *kmsg.TxnOffsetCommitResponseTopic) (metadata.UUID, string, *[]kmsg.TxnOffsetCommitResponseTopicPartition) {
-		return metadata.UUID{}, t.Topic, &t.Partitions
+		return t.TopicID, t.Topic, &t.Partitions
 	},
 	failedPartition: func(partition int32, code int16) kmsg.TxnOffsetCommitResponseTopicPartition {
 		return kmsg.TxnOffsetCommitResponseTopicPartition{Partition: partition, ErrorCode: code}

@@ -11,7 +11,8 @@ import (
 	"odradek/broker/group"
 )
 
-// DeleteGroups, key 42, versions 0 to 2, deletes empty groups and their committed offsets.
+// DeleteGroups, key 42, versions 0 to 3, deletes empty groups and their committed offsets.
+// Version 3 adds an error message, which stays null, as in Kafka for an unknown or non-empty group.
 func (h *Handler) deleteGroups(_ context.Context, c call, req *kmsg.DeleteGroupsRequest) {
 	parts := newGather(len(req.Groups), func(i int, err *kerr.Error) kmsg.DeleteGroupsResponseGroup {
 		failed := kmsg.NewDeleteGroupsResponseGroup()

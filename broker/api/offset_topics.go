@@ -26,6 +26,9 @@ func (o offsetTopics[Topic, Partition, RespTopic, RespPartition]) separate(h *Ha
 	for _, requested := range topics {
 		id, name, partitions := o.requestFields(&requested)
 		topic, err := h.topicFor(c, OpRead, img, byID, id, *name)
+		if err == nil {
+			*name = topic.Name
+		}
 		respTopic := o.newResponse(id, *name)
 		_, _, respPartitions := o.responseFields(&respTopic)
 		var kept []Partition
@@ -41,7 +44,7 @@ func (o offsetTopics[Topic, Partition, RespTopic, RespPartition]) separate(h *Ha
 			kept = append(kept, part)
 		}
 		if len(kept) > 0 {
-			*name, *partitions = topic.Name, kept
+			*partitions = kept
 			known = append(known, requested)
 		}
 		if len(*respPartitions) > 0 {

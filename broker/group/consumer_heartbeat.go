@@ -263,19 +263,17 @@ func (b *beat) findOrAddStaticMember(joining bool) *requestError {
 	case existing == nil && joining:
 		b.member = newConsumerMember(b.id)
 		return nil
-	case existing == nil:
-		return requestErrorf(kerr.UnknownMemberID, "Instance id %s is unknown.", instance)
 	case joining && existing.epoch != epochLeaveStatic && existing.classic == nil && b.classic == nil:
-		return requestErrorf(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.",
-			b.id, instance, existing.id)
+		return unreleasedInstance(b.id, instance, existing.id)
 	case joining:
 		if err := checkExpression(b.req); err != nil {
 			return err // fail before changing any state
 		}
 		b.replaceStatic(existing)
 		return nil
-	case existing.id != b.id:
-		return requestErrorf(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", b.id, instance, existing.id)
+	}
+	if err := checkInstance(b.c.member(b.c.static[instance]), b.id, instance); err != nil {
+		return err
 	}
 	b.member = existing
 	if b.classic != nil {

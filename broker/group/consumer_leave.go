@@ -19,20 +19,18 @@ func (m *Machine) consumerLeave(to coord.Caller, req *kmsg.ConsumerGroupHeartbea
 	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch = &req.MemberID, req.MemberEpoch
 	if req.InstanceID != nil {
-		switch leaving := g.consumer.members[g.consumer.static[*req.InstanceID]]; {
-		case leaving == nil:
-			return rejectConsumer(to, requestErrorf(kerr.UnknownMemberID, "Instance id %s is unknown.", *req.InstanceID))
-		case leaving.id != req.MemberID:
-			return rejectConsumer(to, requestErrorf(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", req.MemberID, *req.InstanceID, leaving.id))
-		case req.MemberEpoch == epochLeaveStatic:
-			next := *leaving
-			next.epoch, next.revoking = epochLeaveStatic, assign.Partitions{}
-			next.assignedEpochs = leaving.assignedEpochsOf(leaving.assigned)
-			g.endRevocation(leaving.id)
-			e := coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}, Refused: m.undo(g, to, rejectConsumer)}
-			e.Records = []coord.Record{next.currentAssignmentRecord(g.id)}
-			return m.reschedule(g, e, now)
+		if err := checkInstance(g.consumer.member(g.consumer.static[*req.InstanceID]), req.MemberID, *req.InstanceID); err != nil {
+			return rejectConsumer(to, err)
 		}
+	}
+	if req.MemberEpoch == epochLeaveStatic {
+		next := *g.consumer.members[req.MemberID]
+		next.epoch, next.revoking = epochLeaveStatic, assign.Partitions{}
+		next.assignedEpochs = next.assignedEpochsOf(next.assigned)
+		g.endRevocation(next.id)
+		e := coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}, Refused: m.undo(g, to, rejectConsumer)}
+		e.Records = []coord.Record{next.currentAssignmentRecord(g.id)}
+		return m.reschedule(g, e, now)
 	}
 	return m.leaveHeartbeatGroup(to, g, req.MemberID, resp, rejectConsumer, now)
 }

@@ -24,6 +24,22 @@ func unknownMember(id, group string) *requestError {
 	return requestErrorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", id, group)
 }
 
+func unreleasedInstance(id, instance, owner string) *requestError {
+	return requestErrorf(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.",
+		id, instance, owner)
+}
+
+// checkInstance checks that the member with an ID is the owner of an instance ID. owner may be nil.
+func checkInstance(owner *baseMember, id, instance string) *requestError {
+	switch {
+	case owner == nil:
+		return requestErrorf(kerr.UnknownMemberID, "Instance id %s is unknown.", instance)
+	case owner.id != id:
+		return requestErrorf(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", id, instance, owner.id)
+	}
+	return nil
+}
+
 func (t *groupType) wrongType(group string) *requestError {
 	return &requestError{kerr.GroupIDNotFound, "Group " + group + " is not a " + t.name + " group."}
 }

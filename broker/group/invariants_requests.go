@@ -38,7 +38,7 @@ func (m *Machine) checkShareResult(req *kmsg.ShareGroupHeartbeatRequest, e *coor
 func (m *Machine) checkStreamsResult(req *kmsg.StreamsGroupHeartbeatRequest, e *coord.Effects) {
 	noTasks := len(req.ActiveTasks)+len(req.StandbyTasks)+len(req.WarmupTasks) == 0 &&
 		(req.ActiveTasks == nil) == (req.StandbyTasks == nil) && (req.ActiveTasks == nil) == (req.WarmupTasks == nil)
-	complete := req.MemberEpoch != epochJoin && req.Topology == nil && req.InstanceID == nil && noTasks
+	complete := req.MemberEpoch != epochJoin && req.Topology == nil && noTasks
 	m.checkResult(heartbeatRequest{TypeStreams, req.Group, req.MemberID, req.InstanceID, req.RackID, req.MemberEpoch, complete, m.cfg.Streams.SizeMax}, e)
 }
 

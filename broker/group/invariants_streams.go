@@ -17,12 +17,14 @@ func (s *streamsGroup) checkMembers() error {
 		if err := cmp.Or(checkOwned(owners, id, each.assigned.Active), checkOwned(owners, id, each.revoking.Active), checkOwned(targets, id, s.target[id].Active)); err != nil {
 			return err
 		}
+		away := each.epoch == epochLeaveStatic
 		hasEpoch := func(subtopology string, index int32) bool {
 			since, ok := each.assignedEpochs[streamsTask{subtopology, index}]
-			return ok && since <= each.epoch
+			return ok && (away || since <= each.epoch)
 		}
 		switch {
-		case each.id != id || each.epoch > max(s.assignmentEpoch, 1) || each.previous > each.epoch,
+		case each.id != id || each.epoch > max(s.assignmentEpoch, 1) || each.previous > each.epoch && !away,
+			each.instance != nil && s.static[*each.instance] != id,
 			each.revoking.Empty() == (each.state == memberUnrevoked),
 			each.epoch == s.assignmentEpoch && !within(each.assigned, s.target[id]),
 			len(each.assignedEpochs) != each.assigned.Active.Count()+each.revoking.Active.Count(),
@@ -34,7 +36,7 @@ func (s *streamsGroup) checkMembers() error {
 }
 
 func (s *streamsGroup) checkIndexes() error {
-	want, withEndpoint := newHoldings(), 0
+	want, withEndpoint, static := newHoldings(), 0, map[string]string{}
 	for _, each := range s.members {
 		for t := range each.assignedEpochs {
 			want.active[t]++
@@ -47,6 +49,12 @@ func (s *streamsGroup) checkIndexes() error {
 		if each.endpoint != nil {
 			withEndpoint++
 		}
+		if each.instance != nil {
+			static[*each.instance] = each.id
+		}
+	}
+	if !maps.Equal(static, s.static) {
+		return fmt.Errorf("the static members are %v, but the group lists %v", static, s.static)
 	}
 	if withEndpoint != s.withEndpoint || !maps.Equal(want.active, s.holdings.active) || !maps.Equal(want.onProcess, s.holdings.onProcess) {
 		return fmt.Errorf("members hold %v and have %d endpoints, but the group counts %v and %d", want, withEndpoint, s.holdings, s.withEndpoint)
@@ -80,6 +88,10 @@ func (b *streamsBeat) check(before *streamsMember, response any) func() error {
 	}
 	assigned := b.delayed == "" && b.assignmentEpoch != b.s.assignmentEpoch
 	earlier := b.s.activeTargets()
+	if inherited, has := earlier[b.storedID()]; has {
+		delete(earlier, b.storedID())
+		earlier[after.id] = inherited
+	}
 	return m.postcondition(func() {
 		s := m.streamsOf(b.g.id)
 		if s == nil {
@@ -99,6 +111,9 @@ func (b *streamsBeat) check(before *streamsMember, response any) func() error {
 // checkNewTasks checks that the active tasks that a member gains are not active on another member.
 // It takes time linear in the member's assignment, like the record that was just encoded.
 func (b *streamsBeat) checkNewTasks(before *streamsMember) error {
+	if b.replaced != nil && b.replaced.epoch == epochLeaveStatic {
+		before = b.replaced // it has stopped its tasks
+	}
 	for id, list := range b.member.assigned.Active {
 		for _, index := range list {
 			if b.s.holdings.active[streamsTask{id, index}] > 0 && !before.assigned.Active.Has(id, index) && !before.revoking.Active.Has(id, index) {
@@ -113,11 +128,12 @@ func (b *streamsBeat) checkNewTasks(before *streamsMember) error {
 // applied to the member and the group.
 func (b *streamsBeat) checkRequestApplied(before *streamsMember) error {
 	req, after := b.req, b.member
-	rejoined := b.s.members[after.id] == nil || after.process != before.process
+	rejoined := b.s.members[b.storedID()] == nil || after.process != before.process
 	switch {
 	case req.MemberEpoch != epochJoin && req.MemberEpoch != before.epoch && (req.MemberEpoch != before.previous || req.ActiveTasks == nil):
 		return fmt.Errorf("member %s at epoch %d (previously %d) was not fenced for epoch %d", after.id, before.epoch, before.previous, req.MemberEpoch)
 	case req.ProcessID != nil && after.process != *req.ProcessID, after.client != b.client,
+		req.InstanceID != nil && !sameValue(req.InstanceID, after.instance),
 		req.RebalanceTimeoutMillis != -1 && after.rebalanceTimeout != duration(req.RebalanceTimeoutMillis):
 		return fmt.Errorf("member %+v does not match its request %+v", *after, req)
 	case b.epoch != b.s.epoch+1 && (b.epoch != b.s.epoch || rejoined || b.hash != b.s.hash):
@@ -141,7 +157,7 @@ func (b *streamsBeat) checkReconciled(before *streamsMember) error {
 		eachTask(tasks, func(t streamsTask) {
 			for id, other := range b.s.members {
 				held := other.assigned.Has(t.subtopology, t.index) || other.revoking.Has(t.subtopology, t.index)
-				duplicated = duplicated || held && id != after.id && other.process == after.process
+				duplicated = duplicated || held && id != b.storedID() && other.process == after.process
 			}
 		})
 	})

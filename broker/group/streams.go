@@ -49,6 +49,7 @@ type streamsTask struct {
 // immutable: an update replaces it.
 type streamsMember struct {
 	baseMember
+	instance      *string // nil unless the member is static
 	topologyEpoch int32
 	// process is the ID of the application process that runs the thread.
 	process string
@@ -78,6 +79,7 @@ type streamsGroup struct {
 	topology     *streams.Topology // nil until the first member sends it
 	holdings     holdings          // of all members
 	withEndpoint int               // number of members that have an endpoint
+	static       map[string]string // member IDs by instance ID
 	// readers holds the IDs of the subtopologies that read each topic.
 	readers map[string][]string
 
@@ -99,7 +101,7 @@ type streamsGroup struct {
 const notValidated int32 = -1
 
 func newStreamsGroup() *streamsGroup {
-	return &streamsGroup{baseGroup: newBaseGroup[*streamsMember, streams.Roles](), validated: notValidated, holdings: newHoldings()}
+	return &streamsGroup{baseGroup: newBaseGroup[*streamsMember, streams.Roles](), validated: notValidated, holdings: newHoldings(), static: map[string]string{}}
 }
 
 func (s *streamsGroup) groupType() *groupType { return streamsType }
@@ -107,21 +109,31 @@ func (s *streamsGroup) invalidateTopics()     { s.configured = nil }
 
 // put adds a member, or replaces the one with the same ID.
 func (s *streamsGroup) put(m *streamsMember) {
-	s.count(s.members[m.id], -1)
+	s.remove(m.id)
 	s.count(m, 1)
 	s.members[m.id] = m
+	if m.instance != nil {
+		s.static[*m.instance] = m.id
+	}
 }
 
 func (s *streamsGroup) remove(id string) {
-	s.count(s.members[id], -1)
+	m := s.members[id]
+	if m != nil && m.instance != nil && s.static[*m.instance] == id {
+		delete(s.static, *m.instance)
+	}
+	s.count(m, -1)
 	delete(s.members, id)
 }
 
-func (s *streamsGroup) clearAssignment(id string) {
-	next := *s.members[id]
+func (s *streamsGroup) clearAssignment(id string) { s.put(s.members[id].unassigned()) }
+
+// unassigned returns a copy of the member without its epochs and tasks.
+func (m *streamsMember) unassigned() *streamsMember {
+	next := *m
 	next.epoch, next.previous, next.state = 0, 0, memberStable
 	next.assigned, next.revoking, next.assignedEpochs = streams.NoRoles(), streams.NoRoles(), map[streamsTask]int32{}
-	s.put(&next)
+	return &next
 }
 
 // count updates s.holdings and s.withEndpoint for a member that is added (n = 1) or removed (n =

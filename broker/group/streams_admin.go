@@ -30,7 +30,7 @@ func (m *Machine) DescribeStreams(to coord.Caller, id string) coord.Effects {
 	for _, each := range sortedMembers(s.members) {
 		one := kmsg.NewStreamsGroupDescribeResponseGroupMember()
 		one.MemberID, one.MemberEpoch, one.RackID, one.ClientID, one.ClientHost = each.id, each.epoch, each.rack, each.client.ID, each.client.Host
-		one.TopologyEpoch, one.ProcessID = each.topologyEpoch, each.process
+		one.InstanceID, one.TopologyEpoch, one.ProcessID = each.instance, each.topologyEpoch, each.process
 		if each.endpoint != nil {
 			one.UserEndpoint = &kmsg.StreamsGroupDescribeResponseGroupMemberUserEndpoint{Host: each.endpoint.host, Port: each.endpoint.port}
 		}

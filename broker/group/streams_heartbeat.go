@@ -37,7 +37,7 @@ func (m *Machine) streamsHeartbeat(to coord.Caller, client Client, req *kmsg.Str
 	if err := checkStreamsHeartbeat(req); err != nil {
 		return rejectStreams(to, err)
 	}
-	if req.MemberEpoch == epochLeave {
+	if req.MemberEpoch == epochLeave || req.MemberEpoch == epochLeaveStatic {
 		return m.streamsLeave(to, req, now)
 	}
 	b, err := m.newStreamsBeat(client, req, now)
@@ -54,6 +54,7 @@ func (m *Machine) streamsHeartbeat(to coord.Caller, client Client, req *kmsg.Str
 		return rejectStreams(to, err)
 	}
 	before := b.member
+	b.removeReplaced()
 	b.updateMember()
 	b.maybeBumpEpoch()
 	b.updateTarget()
@@ -70,6 +71,9 @@ func (m *Machine) streamsHeartbeat(to coord.Caller, client Client, req *kmsg.Str
 
 func (m *Machine) streamsLeave(to coord.Caller, req *kmsg.StreamsGroupHeartbeatRequest, now time.Time) coord.Effects {
 	g, err := m.findGroup(streamsType, req.Group)
+	if err == nil && req.InstanceID != nil {
+		err = g.streams.checkInstance(req.MemberID, *req.InstanceID)
+	}
 	if err != nil {
 		return rejectStreams(to, err)
 	}
@@ -78,7 +82,14 @@ func (m *Machine) streamsLeave(to coord.Caller, req *kmsg.StreamsGroupHeartbeatR
 	}
 	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch, resp.Status = req.MemberID, req.MemberEpoch, []kmsg.StreamsGroupHeartbeatResponseStatus{}
-	return m.leaveHeartbeatGroup(to, g, req.MemberID, StreamsAnswer{StreamsGroupHeartbeatResponse: resp}, rejectStreams, now)
+	answer := StreamsAnswer{StreamsGroupHeartbeatResponse: resp}
+	if req.MemberEpoch == epochLeave {
+		return m.leaveHeartbeatGroup(to, g, req.MemberID, answer, rejectStreams, now)
+	}
+	g.endRevocation(req.MemberID)
+	e := coord.Effects{Replies: []coord.Reply{{To: to, Response: answer}}, Refused: m.undo(g, to, rejectStreams)}
+	e.Records = []coord.Record{g.streams.members[req.MemberID].absent().currentAssignmentRecord(g.id)}
+	return m.reschedule(g, e, now)
 }
 
 func rejectStreams(to coord.Caller, err *requestError) coord.Effects {
@@ -126,8 +137,6 @@ func checkStreamsHeartbeat(req *kmsg.StreamsGroupHeartbeatRequest) *requestError
 		return invalid("If one task-type is non-null, all must be non-null.")
 	case req.MemberEpoch != epochJoin && req.Topology != nil:
 		return invalid("Topology can only be provided when (re-)joining.")
-	case req.InstanceID != nil:
-		return invalid("Static membership is not yet supported.")
 	}
 	return checkChangelogs(req.Topology)
 }
@@ -158,6 +167,8 @@ type streamsBeat struct {
 	member     *streamsMember
 	topology   *streams.Topology
 	configured *streams.Configuration
+	// replaced is the absent static member whose place the member takes, or nil.
+	replaced *streamsMember
 	// changed is set if the group epoch must be bumped.
 	changed bool
 	// delayed is the reason why the target assignment is delayed, or "" if it is not.
@@ -194,7 +205,12 @@ func (m *Machine) newStreamsBeat(client Client, req *kmsg.StreamsGroupHeartbeatR
 // groups, an unknown member takes precedence over a full group.
 func (b *streamsBeat) findOrAddMember() *requestError {
 	joining := b.req.MemberEpoch == epochJoin
+	if err := b.claimInstance(); err != nil {
+		return err
+	}
 	switch b.member = b.s.members[b.req.MemberID]; {
+	case b.replaced != nil:
+		b.member = b.replaced.successor(b.req.MemberID)
 	case b.member == nil && !joining:
 		return unknownMember(b.req.MemberID, b.g.id)
 	case b.member == nil && b.size >= b.m.cfg.Streams.SizeMax:
@@ -284,6 +300,9 @@ func (b *streamsBeat) configure() *requestError {
 func (b *streamsBeat) updateMember() {
 	req, next := b.req, *b.member
 	next.updateBase(b.client, req.RackID, req.RebalanceTimeoutMillis)
+	if req.InstanceID != nil {
+		next.instance = req.InstanceID
+	}
 	if req.Topology != nil {
 		next.topologyEpoch = req.Topology.Epoch
 	}
@@ -292,6 +311,8 @@ func (b *streamsBeat) updateMember() {
 	}
 	if req.UserEndpoint != nil {
 		next.endpoint = &streamsEndpoint{req.UserEndpoint.Host, req.UserEndpoint.Port}
+	} else if req.MemberEpoch == epochJoin {
+		next.endpoint = nil
 	}
 	if req.ClientTags != nil {
 		next.tags = nil
@@ -299,17 +320,25 @@ func (b *streamsBeat) updateMember() {
 			next.tags = append(next.tags, streams.Config{Key: tag.Key, Value: tag.Value})
 		}
 	}
-	if _, exists := b.s.members[next.id]; exists && next.sameMetadata(b.member) {
+	_, exists := b.s.members[b.storedID()]
+	if exists && b.replaced == nil && next.sameMetadata(b.member) {
 		return
 	}
-	b.member, b.changed = &next, true
+	// A static member may return with another client ID, host or endpoint without a rebalance.
+	b.changed = b.changed || !exists || req.InstanceID == nil || !next.samePlacement(b.member)
+	b.member = &next
 	b.write(next.record(b.g.id))
 }
 
 // sameMetadata reports whether two members have the same member record.
 func (m *streamsMember) sameMetadata(other *streamsMember) bool {
-	return m.sameBase(other.base()) && m.topologyEpoch == other.topologyEpoch && m.process == other.process &&
-		sameValue(m.endpoint, other.endpoint) && slices.Equal(m.tags, other.tags)
+	return m.sameBase(other.base()) && m.samePlacement(other) && sameValue(m.instance, other.instance) && sameValue(m.endpoint, other.endpoint)
+}
+
+// samePlacement reports whether two members are equal in the fields on which, under KIP-1071, an
+// assignment may depend.
+func (m *streamsMember) samePlacement(other *streamsMember) bool {
+	return m.topologyEpoch == other.topologyEpoch && m.process == other.process && sameValue(m.rack, other.rack) && slices.Equal(m.tags, other.tags)
 }
 
 // maybeBumpEpoch bumps the group epoch if anything that the assignment depends on has changed.
@@ -331,7 +360,7 @@ func (b *streamsBeat) updateTarget() {
 	if len(b.s.members) == 0 && b.times.InitialDelay > 0 && !b.g.initialDelayEnd.After(b.now) {
 		b.g.initialDelayEnd = b.now.Add(b.times.InitialDelay)
 	}
-	b.target = b.s.target[b.member.id]
+	b.target = b.s.target[b.storedID()]
 	if b.epoch <= b.s.assignmentEpoch {
 		return
 	}
@@ -348,6 +377,9 @@ func (b *streamsBeat) updateTarget() {
 	members := make([]streams.Member, len(ordered))
 	for i, m := range ordered {
 		members[i] = streams.Member{ID: m.id, Process: m.process, Had: b.s.target[m.id]}
+		if m == b.member {
+			members[i].Had = b.target
+		}
 	}
 	for i, target := range streams.Assign(members, b.configured, b.times.Standbys) {
 		if before, had := b.s.target[ordered[i].id]; !had || !before.Equal(target) {
@@ -363,6 +395,7 @@ func (b *streamsBeat) updateTarget() {
 // sortedMembers returns the members as they will be after the beat's records, ordered by ID.
 func (b *streamsBeat) sortedMembers() []*streamsMember {
 	all := maps.Clone(b.s.members)
+	delete(all, b.storedID())
 	all[b.member.id] = b.member
 	return sortedMembers(all)
 }
@@ -373,9 +406,9 @@ func (b *streamsBeat) response(before *streamsMember) StreamsAnswer {
 	resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = b.member.id, b.member.epoch, millis(interval)
 	if b.req.MemberEpoch == epochJoin || b.missedAssignment() || before != b.member && !before.assigned.Equal(b.member.assigned) {
 		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = taskIDs(b.member.assigned.Active), taskIDs(b.member.assigned.Standby), taskIDs(b.member.assigned.Warmup)
-		if b.member.endpoint != nil {
-			b.s.endpointEpoch++
-		}
+	}
+	if resp.ActiveTasks != nil && b.member.endpoint != nil || !sameValue(before.endpoint, b.member.endpoint) {
+		b.s.endpointEpoch++
 	}
 	if b.s.endpointEpoch != b.req.EndpointInformationEpoch {
 		resp.PartitionsByUserEndpoint = b.partitionsByEndpoint()

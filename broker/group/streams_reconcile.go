@@ -99,7 +99,7 @@ func eachTask(tasks streams.Tasks, visit func(streamsTask)) {
 // conflicting copy. waiting reports whether it must wait for any of the others.
 func (b *streamsBeat) free(wanted streams.Roles) (free streams.Roles, waiting bool) {
 	all, own := b.s.holdings, newHoldings()
-	own.add(b.s.members[b.member.id], 1)
+	own.add(b.s.members[b.storedID()], 1)
 	pick := func(tasks streams.Tasks, taken func(streamsTask) bool) streams.Tasks {
 		can := streams.Tasks{}
 		for id, list := range tasks {

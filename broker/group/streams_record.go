@@ -92,7 +92,7 @@ func (f *fields) tasks(since map[streamsTask]int32) streams.Tasks {
 
 // record encodes the member's metadata.
 func (m *streamsMember) record(group string) coord.Record {
-	v := kbin.AppendCompactNullableString(value(), nil) // instance ID; static members are unsupported
+	v := kbin.AppendCompactNullableString(value(), m.instance)
 	v = kbin.AppendCompactNullableString(v, m.rack)
 	v = kbin.AppendCompactString(kbin.AppendCompactString(v, m.client.ID), m.client.Host)
 	v = kbin.AppendInt32(kbin.AppendInt32(v, millis(m.rebalanceTimeout)), m.topologyEpoch)

@@ -42,8 +42,7 @@ func (r *replay) streams(f *fields) error {
 }
 
 func (r *replay) streamsMember(f *fields) error {
-	f.CompactNullableString() // instance ID
-	var decoded streamsMember
+	decoded := streamsMember{instance: f.CompactNullableString()}
 	decoded.rack, decoded.client = f.CompactNullableString(), Client{f.CompactString(), f.CompactString()}
 	decoded.rebalanceTimeout, decoded.topologyEpoch, decoded.process = duration(f.Int32()), f.Int32(), f.CompactString()
 	if f.Int8() > 0 {
@@ -55,7 +54,7 @@ func (r *replay) streamsMember(f *fields) error {
 	return r.apply(f, "member", func(g *group) {
 		next := copyOrNew(g.streams.members, r.name, newStreamsMember)
 		next.rack, next.client, next.rebalanceTimeout, next.topologyEpoch = decoded.rack, decoded.client, decoded.rebalanceTimeout, decoded.topologyEpoch
-		next.process, next.endpoint, next.tags = decoded.process, decoded.endpoint, decoded.tags
+		next.instance, next.process, next.endpoint, next.tags = decoded.instance, decoded.process, decoded.endpoint, decoded.tags
 		g.streams.put(next)
 	})
 }

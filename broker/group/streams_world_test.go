@@ -57,6 +57,7 @@ func parseTasks(text string) []kmsg.TaskIDs {
 func streamsRequest(args params) *kmsg.StreamsGroupHeartbeatRequest {
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.MemberEpoch = args.group(), args["id"], int32(args.number("epoch", 0))
+	req.InstanceID = args.instance()
 	if req.MemberEpoch == epochJoin {
 		process := args["process"]
 		req.ProcessID, req.RebalanceTimeoutMillis = &process, 20_000
@@ -173,7 +174,7 @@ func describeStreamsState(s *streamsGroup) string {
 		text += " reads " + strings.Join(s.topology.Topics(), "+")
 	}
 	for _, m := range sortedMembers(s.members) {
-		text += fmt.Sprintf("\n%s process=%s: %d<-%d %d %s revoking %s since %v target %s", m.id, m.process, m.epoch, m.previous, m.state,
+		text += fmt.Sprintf("\n%s (%s) process=%s: %d<-%d %d %s revoking %s since %v target %s", m.id, or(m.instance), m.process, m.epoch, m.previous, m.state,
 			formatRoles(m.assigned), formatRoles(m.revoking), m.assignedEpochs, formatRoles(s.target[m.id]))
 	}
 	return text
@@ -182,6 +183,7 @@ func describeStreamsState(s *streamsGroup) string {
 // thread is a client in a randomized streams group test.
 type thread struct {
 	id, process string
+	instance    *string
 	epoch       int32
 	has         streams.Roles
 	// full is set if the last response was lost, so that the next heartbeat must be a full request.
@@ -202,6 +204,7 @@ func (d *streamsModel) restart(c *thread) {
 
 func (d *streamsModel) beat(c *thread, lost bool) {
 	req := streamsRequest(params{"id": c.id, "process": c.process, "topology": "keyed", "epoch": fmt.Sprint(c.epoch)})
+	req.InstanceID = c.instance
 	if c.epoch != 0 {
 		req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = taskIDs(c.has.Active), taskIDs(c.has.Standby), []kmsg.TaskIDs{}
 	}
@@ -302,8 +305,11 @@ func TestStreamsInvariants(t *testing.T) {
 		d := &streamsModel{world: newWorld(), t: t}
 		d.times.AssignmentInterval = time.Second
 		d.standbys = rapid.IntRange(0, 1).Draw(t, "standbys")
-		for _, process := range []string{"p", "p", "q", "r"} {
+		for i, process := range []string{"p", "p", "q", "r"} {
 			c := &thread{process: process}
+			if rapid.Bool().Draw(t, "static") {
+				c.instance = new(fmt.Sprint("i", i))
+			}
 			d.restart(c)
 			d.threads = append(d.threads, c)
 		}
@@ -315,7 +321,14 @@ func TestStreamsInvariants(t *testing.T) {
 			"leave": func(*rapid.T) {
 				c := who()
 				d.responseHook = func(string, any) {}
-				d.perform(d.machine.StreamsHeartbeat(caller{d.world, "c"}, Client{ID: "c"}, streamsRequest(params{"id": c.id, "epoch": "-1"}), d.now))
+				req := streamsRequest(params{"id": c.id, "epoch": "-1"})
+				if req.InstanceID = c.instance; c.instance != nil {
+					req.MemberEpoch = epochLeaveStatic
+				}
+				d.perform(d.machine.StreamsHeartbeat(caller{d.world, "c"}, Client{ID: "c"}, req, d.now))
+				if c.process != "r" { // standbys need a second process
+					c.process = rapid.SampledFrom([]string{"p", "q"}).Draw(t, "process")
+				}
 				d.restart(c)
 			},
 			"die":       func(*rapid.T) { d.restart(who()) },

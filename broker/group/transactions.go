@@ -123,7 +123,7 @@ func (m *Machine) CommitInTransaction(to coord.Caller, req *kmsg.TxnOffsetCommit
 	e.Postcondition = m.expectPending(req, producer.ID, now)
 	for _, topic := range req.Topics {
 		topicResp := kmsg.NewTxnOffsetCommitResponseTopic()
-		topicResp.Topic = topic.Topic
+		topicResp.Topic, topicResp.TopicID = topic.Topic, topic.TopicID
 		for _, part := range topic.Partitions {
 			one := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			one.Partition = part.Partition
@@ -143,19 +143,25 @@ func (m *Machine) CommitInTransaction(to coord.Caller, req *kmsg.TxnOffsetCommit
 	return e
 }
 
+// versionTxnCommitGroupErrors is the first TxnOffsetCommit version whose clients expect
+// GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH in the place of ILLEGAL_GENERATION (KIP-1319).
+const versionTxnCommitGroupErrors = 6
+
 // checkTxnCommit validates a transactional offset commit. A request without a member is accepted,
 // because the transaction's producer is responsible for it.
 func (m *Machine) checkTxnCommit(req *kmsg.TxnOffsetCommitRequest) *kerr.Error {
 	g := m.groups[req.Group]
 	if g != nil && g.isHeartbeatGroup() {
 		err := m.checkTxnCommitHeartbeatGroup(g, req)
-		if err == kerr.StaleMemberEpoch {
+		if err == kerr.StaleMemberEpoch && req.Version < versionTxnCommitGroupErrors {
 			// Producers abort the transaction after this error, but treat the other as fatal.
 			return kerr.IllegalGeneration
 		}
 		return err
 	}
 	switch {
+	case g == nil && req.Generation >= 0 && req.Version >= versionTxnCommitGroupErrors:
+		return kerr.GroupIDNotFound
 	case g == nil && req.Generation >= 0:
 		return kerr.IllegalGeneration
 	case g == nil, req.Generation < 0 && g.state == Empty:
@@ -184,7 +190,7 @@ func TxnCommitResponse(req *kmsg.TxnOffsetCommitRequest, err *kerr.Error) *kmsg.
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
 	for _, topic := range req.Topics {
 		topicResp := kmsg.NewTxnOffsetCommitResponseTopic()
-		topicResp.Topic = topic.Topic
+		topicResp.Topic, topicResp.TopicID = topic.Topic, topic.TopicID
 		for _, part := range topic.Partitions {
 			one := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			one.Partition, one.ErrorCode = part.Partition, err.Code

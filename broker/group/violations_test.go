@@ -226,7 +226,7 @@ func randomRequest(t *rapid.T, w *world) string {
 		fmt.Sprint("sync ", member, " partitions=", id, ":t:0+1"), "heartbeat "+member, "leave "+member,
 		fmt.Sprint("consumer ", member, " ", instance, " ", topics, " ", owned, " ", one("", "regex=[tu]", "regex=", "assignor=range", "rebalance=0")),
 		fmt.Sprint("consumer ", member, " ", owned),
-		fmt.Sprint("streams ", member, " process=", one("p", "q"), " ", one("", "owned=none", "owned=0:0")),
+		fmt.Sprint("streams ", member, " process=", one("p", "q"), " ", instance, " ", one("", "owned=none", "owned=0:0")),
 		fmt.Sprint(one("share", "heartbeat", "heartbeat", "heartbeat"), " ", member, " ", topics),
 		fmt.Sprint("commit v=9 ", member, " offset=", one("1", "2")),
 		one("delete", "offsets", "delete-offsets topic=t", "commit"),

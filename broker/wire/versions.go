@@ -84,11 +84,12 @@ type Features struct {
 }
 
 // ApiVersions returns the response to req: the supported versions and features, or INVALID_REQUEST
-// if the client's software name or version violates KIP-511.
+// if the client's software name or version violates KIP-511, or if it names only one of the cluster
+// and the node (KIP-1242).
 func (r *Registry) ApiVersions(req *kmsg.ApiVersionsRequest, features Features) *kmsg.ApiVersionsResponse {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.SetVersion(req.Version)
-	if req.Version >= 3 && !ValidClientSoftware(req) {
+	if req.Version >= 3 && !ValidClientSoftware(req) || req.Version >= 5 && (req.ClusterID == nil) != (req.NodeID == -1) {
 		resp.ErrorCode = kerr.InvalidRequest.Code
 		return resp
 	}

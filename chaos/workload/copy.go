@@ -313,5 +313,6 @@ func (c *copier) commitStale(ctx context.Context, client *kgo.Client, r *kgo.Rec
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
 		Topic: r.Topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: r.Partition, Offset: r.Offset, LeaderEpoch: -1}},
 	}}
-	_, _ = req.RequestWith(ctx, client) // the simulator checks the error code
+	group := coordinator{client, req.Group, -1}
+	_, _ = group.request(ctx, pinned{req, txnOffsetCommitByName}) // the simulator checks the error code
 }

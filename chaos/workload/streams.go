@@ -106,7 +106,7 @@ func (t *streamThread) heartbeat(ctx context.Context) time.Duration {
 			}
 		}
 		return time.Duration(response.HeartbeatIntervalMillis) * time.Millisecond
-	case kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.GroupIDNotFound:
+	case kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.FencedInstanceID, kerr.GroupIDNotFound:
 		t.epoch, t.wanted, t.changed, t.fenced = 0, nil, true, true
 	default:
 		t.heartbeats.forget()
@@ -117,6 +117,9 @@ func (t *streamThread) heartbeat(ctx context.Context) time.Duration {
 func (t *streamThread) request() *kmsg.StreamsGroupHeartbeatRequest {
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.MemberEpoch = t.plan.Name, t.id, t.epoch
+	if t.plan.Static {
+		req.InstanceID = &t.instance
+	}
 	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
 	if t.epoch == 0 || t.sendFull {
 		req.RebalanceTimeoutMillis, req.ProcessID = int32(cmp.Or(t.plan.Rebalance, t.plan.Session).D()/time.Millisecond), &t.id
@@ -276,13 +279,17 @@ func (t *streamThread) leave() {
 	t.onRevoked(byTopic(t.running))
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.MemberEpoch = t.plan.Name, t.id, -1
+	if t.plan.Static {
+		req.InstanceID, req.MemberEpoch = &t.instance, -2 // its tasks wait for the next incarnation
+	}
 	_, _ = t.requests.request(ctx, req) // no check depends on the result
 }
 
 // The newest request versions that identify topics by name.
 const (
-	offsetFetchByName  = 9
-	offsetCommitByName = 9
+	offsetFetchByName     = 9
+	offsetCommitByName    = 9
+	txnOffsetCommitByName = 5
 )
 
 // pinned wraps a request to limit its version.

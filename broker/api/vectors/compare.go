@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sort"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Difference is a field in which a response differs from that of the reference broker.
@@ -35,7 +37,7 @@ func show(v any) string {
 // the path of the current field without list indexes, as used in the exceptions table.
 type compare struct {
 	script, step string
-	name         any // the Name field of the enclosing struct
+	name         any // the Name field of the enclosing struct, or the name of its ApiKey
 	differences  []Difference
 }
 
@@ -107,6 +109,9 @@ func (c *compare) structs(path, pattern string, got, want map[string]any) {
 			continue
 		}
 		c.name = want["Name"]
+		if key, ok := want["ApiKey"].(float64); ok {
+			c.name = kmsg.NameForKey(int16(key))
+		}
 		c.values(path+"."+name, pattern+"."+name, got[name], want[name])
 	}
 }

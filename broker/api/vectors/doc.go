@@ -8,6 +8,9 @@
 // replaced by symbols before they are written or compared (a topic ID becomes "id of <name>"), or
 // are listed in exceptions.go with a reason. Everything else must be equal.
 //
+// The reference is Kafka 4.3, except for the recordings whose names end in "-4.4". Select those with
+// the flag -only of TestRecord and TestRecordACLs.
+//
 // Random request sequences (sequence.go) cover what the scripts miss. `make differential` sends
 // them to both Kafka and odradek, and stores the shortest sequence that gets different responses
 // alongside the scripts' recordings.

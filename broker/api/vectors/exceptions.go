@@ -27,7 +27,7 @@ const (
 // exceptions lists all fields that may differ from Kafka's responses, with the reason. pattern is a
 // field path without list indexes. An entry applies to every path that ends with pattern, in the
 // steps whose name starts with step. A pattern with the suffix " of NAME" applies only within
-// structs whose Name field is NAME.
+// structs whose Name field or API is NAME. The first matching entry applies.
 var exceptions = []struct {
 	step      string
 	pattern   string
@@ -91,7 +91,16 @@ var exceptions = []struct {
 	{"", "ShareGroupHeartbeat.HeartbeatIntervalMillis", presence, "odradek shortens the interval during a rebalance"},
 	{"internal topics are missing", "StreamsGroupHeartbeat.Status[].StatusDetail", presence, "the reference lists topics in hash table order"},
 	{"", "StreamsGroupHeartbeat.HeartbeatIntervalMillis", presence, "odradek shortens the interval during a rebalance"},
+	{"static: ", "StreamsGroupHeartbeat.TaskOffsetIntervalMillis", ignored, "Kafka 4.4 requests task offsets for warm-up tasks"},
+	{"describe static: an empty group", "Groups[].AssignmentEpoch", presence, "unlike Kafka 4.3, Kafka 4.4 raises it when the last member leaves"},
 	{"", "ApiVersions.ApiKeys", subset, "odradek serves a subset of the APIs, in the same versions"},
+	{"expects ", "ApiKeys[].MaxVersion of StreamsGroupHeartbeat", ignored, "version 1 is for topology descriptions and warm-up tasks"},
+	{"expects ", "ApiKeys[].MaxVersion of StreamsGroupDescribe", ignored, "version 1 is for topology descriptions"},
+	{"expects ", "ApiKeys[].MaxVersion", exact, "these steps were recorded from Kafka 4.4"},
+	{"expects ", "Features", ignored, "the steps of earlier versions compare them"},
+	{"", "ApiKeys[].MaxVersion of ApiVersions", ignored, "Kafka 4.3 lacks version 5"},
+	{"", "ApiKeys[].MaxVersion of TxnOffsetCommit", ignored, "Kafka 4.3 lacks version 6"},
+	{"", "ApiKeys[].MaxVersion of DeleteGroups", ignored, "Kafka 4.3 lacks version 3"},
 	{"", "ApiVersions.SupportedFeatures", subset, "odradek lists only the features that it implements"},
 	{"", "ApiVersions.SupportedFeatures[].MinVersion of metadata.version", ignored, "the reference also supports the versions of its older releases"},
 	{"", "ApiVersions.SupportedFeatures[].MaxVersion of metadata.version", atLeast, "tiered storage needs a level that the reference does not have yet"},

@@ -23,17 +23,26 @@ type grant struct {
 	resource  string
 }
 
-// permissionSets lists sets of ACLs for the user GuestName. Every kind of request is recorded once
-// under each set.
-var permissionSets = []struct {
+type permissionSet struct {
 	name   string
 	grants []grant
-}{
+}
+
+// permissionSets lists sets of ACLs for the user GuestName. Every kind of request is recorded once
+// under each set.
+var permissionSets = []permissionSet{
 	{"none", nil},
 	{"describe", []grant{{8, "all topics"}, {8, "all groups"}, {8, "all transactions"}, {8, "cluster"}, {10, "cluster"}}},
 	{"read", []grant{{3, "all topics"}, {3, "all groups"}}},
 	{"write", []grant{{4, "all topics"}, {4, "all transactions"}}},
 	{"all", []grant{{2, "all topics"}, {2, "all groups"}, {2, "all transactions"}, {2, "cluster"}}},
+}
+
+// permissionSets44 are those for the request versions that Kafka 4.4 added.
+var permissionSets44 = []permissionSet{
+	{"transactions-4.4", []grant{{4, "all transactions"}}},
+	{"groups-4.4", []grant{{4, "all transactions"}, {2, "all groups"}, {4, "all topics"}}},
+	{"topics-4.4", []grant{{4, "all transactions"}, {3, "all groups"}, {3, "all topics"}}},
 }
 
 // Guests holds dialers for the two users of a cluster with ACLs. Root connects as the
@@ -91,12 +100,25 @@ func (g Guests) playPermissionSets(ctx context.Context, each func(name string, s
 	}
 	// Versions 0 to 2 are advertised for old clients, but are not supported.
 	versions[kmsg.Produce] = [2]int16{3, versions[kmsg.Produce][1]}
-	for _, r := range permissionSets {
+	newest := everyKind(versions)
+	versions[kmsg.TxnOffsetCommit], versions[kmsg.DeleteGroups] = [2]int16{0, 5}, [2]int16{0, 2} // as in Kafka 4.3
+	older := everyKind(versions)
+	added := slices.DeleteFunc(newest, func(m Move) bool {
+		return slices.ContainsFunc(older, func(o Move) bool { return o.Kind == m.Kind && o.Version == m.Version })
+	})
+	if err := g.playUnder(ctx, permissionSets, older, each); err != nil || len(added) == 0 {
+		return err
+	}
+	return g.playUnder(ctx, permissionSets44, added, each)
+}
+
+func (g Guests) playUnder(ctx context.Context, sets []permissionSet, requests []Move, each func(name string, steps []Step, err error) error) error {
+	for _, r := range sets {
 		var moves []Move
 		for _, g := range r.grants {
 			moves = append(moves, Move{"add an ACL", 3, []string{"allow", fmt.Sprint(int8(g.operation)), g.resource, "User:" + GuestName, "*"}})
 		}
-		steps, err := g.SequenceAs(ctx, "rights-"+r.name, append(moves, everyKind(versions)...))
+		steps, err := g.SequenceAs(ctx, "rights-"+r.name, append(moves, requests...))
 		if err := each(r.name, steps, err); err != nil {
 			return fmt.Errorf("permission set %s, after %d steps: %w", r.name, len(steps), err)
 		}

@@ -16,6 +16,25 @@ func apiVersions(p *player) {
 	p.doAs("unsupported version", 99, 0, request("", "vectors"))
 }
 
+// expectedNode covers version 5, in which a client names the node that it expects (KIP-1242).
+func expectedNode(p *player) {
+	cluster := call[*kmsg.DescribeClusterResponse](p, 0, kmsg.NewPtrDescribeClusterRequest()).ClusterID
+	send := func(name, software string, cluster *string, node int32) {
+		p.do("expects "+name, 5, &kmsg.ApiVersionsRequest{ClientSoftwareName: software, ClientSoftwareVersion: "1.0", ClusterID: cluster, NodeID: node})
+	}
+	send("any node", "vectors", nil, -1)
+	send("another node", "vectors", &cluster, 2)
+	send("a negative node", "vectors", &cluster, -2)
+	send("another cluster", "vectors", text("other"), 1)
+	send("an empty cluster ID", "vectors", text(""), 1)
+	send("only a cluster", "vectors", &cluster, -1)
+	send("only a node", "vectors", nil, 1)
+	send("only a negative node", "vectors", nil, -2)
+	send("another node, without a software name", "", &cluster, 2)
+	send("this node", "vectors", &cluster, 1)
+	p.doAs("expects an unsupported version", 6, 0, kmsg.NewPtrApiVersionsRequest())
+}
+
 func metadata(p *player) {
 	request := func(create bool, names ...string) *kmsg.MetadataRequest {
 		req := kmsg.NewPtrMetadataRequest()

@@ -131,20 +131,30 @@ func deleteGroups(p *player) {
 	p.setUpTopic("forget-t", 1)
 	p.awaitGroupCoordinator()
 	for v := int16(0); v <= 2; v++ {
-		simple, used := fmt.Sprint("forget-simple-", v), fmt.Sprint("forget-used-", v)
-		commit(p, "commit", 8, simple, "", -1, "forget-t", 0)
-		m := membership{p, used}
-		id, generation := m.joined(4, nil)
-		m.sync("sync", 4, id, generation)
-		commit(p, "commit as a member", 8, used, id, generation, "forget-t", 0)
-		req := kmsg.NewPtrDeleteGroupsRequest()
-		req.Groups = []string{simple, used, "forget-unknown", ""}
-		p.do("delete", v, req)
-		m.leave("leave", 5, leavingMember(id, nil))
-		req.Groups = []string{simple, used}
-		p.do("delete again", v, req)
-		p.describeGroup("deleted groups", 6, simple, used)
+		p.deleteGroupsIn(v, "forget-t")
 	}
+}
+
+func deleteGroupsWithMessages(p *player) {
+	p.createTopic("forget-u", 1)
+	p.awaitGroupCoordinator()
+	p.deleteGroupsIn(3, "forget-u")
+}
+
+func (p *player) deleteGroupsIn(v int16, topic string) {
+	simple, used := fmt.Sprint("forget-simple-", v), fmt.Sprint("forget-used-", v)
+	commit(p, "commit", 8, simple, "", -1, topic, 0)
+	m := membership{p, used}
+	id, generation := m.joined(4, nil)
+	m.sync("sync", 4, id, generation)
+	commit(p, "commit as a member", 8, used, id, generation, topic, 0)
+	req := kmsg.NewPtrDeleteGroupsRequest()
+	req.Groups = []string{simple, used, "forget-unknown", ""}
+	p.do("delete", v, req)
+	m.leave("leave", 5, leavingMember(id, nil))
+	req.Groups = []string{simple, used}
+	p.do("delete again", v, req)
+	p.describeGroup("deleted groups", 6, simple, used)
 }
 
 func offsetDelete(p *player) {

@@ -125,7 +125,6 @@ func (t streamsGroup) invalidRequests() {
 	t.beat("invalid epoch", "a", -3)
 	t.beat("no member id", "", 0, t.initialHeartbeat())
 	t.beat("static leave without instance", "a", -2)
-	t.beat("static", "a", 0, t.initialHeartbeat(), func(r *streamsHeartbeatRequest) { r.InstanceID = text("i") })
 	t.beat("empty rack", "a", 0, t.initialHeartbeat(), func(r *streamsHeartbeatRequest) { r.RackID = text("") })
 	t.beat("no rebalance timeout", "a", 0, t.initialHeartbeat(), func(r *streamsHeartbeatRequest) { r.RebalanceTimeoutMillis = -1 })
 	t.beat("no topology", "a", 0, t.initialHeartbeat(), func(r *streamsHeartbeatRequest) { r.Topology = nil })

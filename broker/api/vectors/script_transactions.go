@@ -15,6 +15,7 @@ type txnProducer struct {
 	id       string
 	producer int64
 	epoch    int16
+	byID     bool // its offset commits have topic IDs
 }
 
 // newTxnProducer returns a transactional producer with an initialized producer ID.

@@ -11,7 +11,9 @@ func (t *txnProducer) txnCommitRequest(group, topic string, offset int64, partit
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group, req.Generation = t.id, t.producer, t.epoch, group, -1
 	reqTopic := kmsg.NewTxnOffsetCommitRequestTopic()
-	reqTopic.Topic = topic
+	if reqTopic.Topic = topic; t.byID {
+		reqTopic.TopicID = t.player.id(topic)
+	}
 	for _, i := range partitions {
 		one := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 		one.Partition, one.Offset, one.LeaderEpoch, one.Metadata = i, offset, 2, text("said")
@@ -45,54 +47,86 @@ func txnOffsetCommit(p *player) {
 	p.setUpTopic("txo-t", 2)
 	p.awaitGroupCoordinator()
 	for v := int16(0); v <= 5; v++ {
-		group := fmt.Sprint("txo-", v)
-		t := p.newTxnProducer(group)
-		commit(p, "commit outside", 8, group, "", -1, "txo-t", 0)
-		t.do("without a transaction", v, t.txnCommitRequest(group, "txo-t", 20, 0))
-		t.addGroup(group)
-		t.do("commit", v, t.txnCommitRequest(group, "txo-t", 21, 0, 1))
-		t.do("commit again", v, t.txnCommitRequest(group, "txo-t", 22, 0))
-		t.do("unknown topic", v, t.txnCommitRequest(group, "txo-unknown", 22, 0))
-		t.do("unknown partition", v, t.txnCommitRequest(group, "txo-t", 22, 0, 7))
-		t.do("no group", v, t.txnCommitRequest("", "txo-t", 22, 0))
-		if v >= 3 {
-			member := t.txnCommitRequest(group, "txo-t", 23, 0)
-			member.MemberID, member.Generation = "who", 3
-			t.do("unknown member", v, member)
-			generation := t.txnCommitRequest(group, "txo-t", 23, 0)
-			generation.Generation = 3
-			t.do("generation for an unknown group", v, generation)
+		p.commitInTransactions(v, "txo-t")
+	}
+}
+
+// txnOffsetCommitByID covers version 6, and the errors in which it differs from version 5.
+func txnOffsetCommitByID(p *player) {
+	const topic = "txo-u"
+	p.createTopic(topic, 2)
+	p.awaitGroupCoordinator()
+	p.commitInTransactions(6, topic)
+	const consumers = "txo-consumers"
+	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	join.Group, join.MemberID = consumers, "a"
+	initialHeartbeat(topic)(join)
+	p.expectCode("join", call[*kmsg.ConsumerGroupHeartbeatResponse](p, 1, join).ErrorCode, nil)
+	t := p.newTxnProducer(consumers)
+	for v := int16(5); v <= 6; v++ {
+		t.byID = v >= 6
+		for _, group := range []string{consumers, "txo-none"} {
+			req := t.txnCommitRequest(group, topic, 61, 0)
+			req.MemberID, req.Generation = "a", 9
+			t.do("wrong epoch in "+group, v, req)
 		}
-		for name, change := range t.invalidIdentities() {
-			req := t.txnCommitRequest(group, "txo-t", 24, 0)
-			change(&req.TransactionalID, &req.ProducerID, &req.ProducerEpoch)
-			t.do(name, v, req)
-		}
-		t.fetchOffsets("during the transaction", group, "txo-t")
-		t.end("commit", 3, true, nil)
-		t.fetchOffsets("committed", group, "txo-t")
-		t.addGroup(group)
-		t.do("commit", v, t.txnCommitRequest(group, "txo-t", 31, 0))
-		t.end("abort", 3, false, nil)
-		t.fetchOffsets("aborted", group, "txo-t")
-		t.addGroup(group)
-		t.do("commit", v, t.txnCommitRequest(group, "txo-t", 41, 0))
-		commit(p, "commit outside, later", 8, group, "", -1, "txo-t", 0)
-		t.end("commit", 3, true, nil)
-		t.fetchOffsets("committed before others", group, "txo-t")
-		if v >= 3 {
-			t.commitAsMember(v)
-		}
+	}
+	req := t.txnCommitRequest(consumers, topic, 62, 0, 7)
+	req.Topics = append(req.Topics, t.txnCommitRequest(consumers, "txo-unknown", 62, 0).Topics[0], kmsg.TxnOffsetCommitRequestTopic{Partitions: req.Topics[0].Partitions})
+	t.do("known, unknown and zero IDs", 6, req)
+	t.end("commit", 5, true, nil)
+	t.fetchOffsets("committed", consumers, topic)
+}
+
+func (p *player) commitInTransactions(v int16, topic string) {
+	group := fmt.Sprint("txo-", v)
+	t := p.newTxnProducer(group)
+	t.byID = v >= 6
+	commit(p, "commit outside", 8, group, "", -1, topic, 0)
+	t.do("without a transaction", v, t.txnCommitRequest(group, topic, 20, 0))
+	t.addGroup(group)
+	t.do("commit", v, t.txnCommitRequest(group, topic, 21, 0, 1))
+	t.do("commit again", v, t.txnCommitRequest(group, topic, 22, 0))
+	t.do("unknown topic", v, t.txnCommitRequest(group, "txo-unknown", 22, 0))
+	t.do("unknown partition", v, t.txnCommitRequest(group, topic, 22, 0, 7))
+	t.do("no group", v, t.txnCommitRequest("", topic, 22, 0))
+	if v >= 3 {
+		member := t.txnCommitRequest(group, topic, 23, 0)
+		member.MemberID, member.Generation = "who", 3
+		t.do("unknown member", v, member)
+		generation := t.txnCommitRequest(group, topic, 23, 0)
+		generation.Generation = 3
+		t.do("generation for an unknown group", v, generation)
+	}
+	for name, change := range t.invalidIdentities() {
+		req := t.txnCommitRequest(group, topic, 24, 0)
+		change(&req.TransactionalID, &req.ProducerID, &req.ProducerEpoch)
+		t.do(name, v, req)
+	}
+	t.fetchOffsets("during the transaction", group, topic)
+	t.end("commit", 3, true, nil)
+	t.fetchOffsets("committed", group, topic)
+	t.addGroup(group)
+	t.do("commit", v, t.txnCommitRequest(group, topic, 31, 0))
+	t.end("abort", 3, false, nil)
+	t.fetchOffsets("aborted", group, topic)
+	t.addGroup(group)
+	t.do("commit", v, t.txnCommitRequest(group, topic, 41, 0))
+	commit(p, "commit outside, later", 8, group, "", -1, topic, 0)
+	t.end("commit", 3, true, nil)
+	t.fetchOffsets("committed before others", group, topic)
+	if v >= 3 {
+		t.commitAsMember(v, topic)
 	}
 }
 
 // commitAsMember commits as a valid member of a group, and as invalid ones.
-func (t *txnProducer) commitAsMember(v int16) {
+func (t *txnProducer) commitAsMember(v int16, topic string) {
 	m := membership{t.player, fmt.Sprint("txo-member-", v)}
 	id, generation := m.joined(4, nil)
 	t.addGroup(m.group)
 	send := func(name, member string, generation int32, instance *string) {
-		req := t.txnCommitRequest(m.group, "txo-t", 51, 0)
+		req := t.txnCommitRequest(m.group, topic, 51, 0)
 		req.MemberID, req.Generation, req.InstanceID = member, generation, instance
 		t.do(name, v, req)
 	}

@@ -87,6 +87,10 @@ var scripts = []script{
 	{"79-share-renewals", shareRenewals},
 	{"78-share-limits", shareLimits},
 	{"88-streams-groups", streamsGroups},
+	{"18-api-versions-4.4", expectedNode},
+	{"28-txn-offset-commit-4.4", txnOffsetCommitByID},
+	{"42-delete-groups-4.4", deleteGroupsWithMessages},
+	{"88-streams-static-4.4", staticThreads},
 }
 
 const requestTimeoutMs = 10_000

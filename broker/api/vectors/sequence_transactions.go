@@ -89,6 +89,7 @@ func (s *sequencer) produceInTransaction(version int16, with options) {
 
 func (s *sequencer) commitInTransaction(version int16, with options) {
 	p := s.transaction(with["transaction"])
+	p.byID = version >= 6
 	req := p.txnCommitRequest(s.group(with["group"]), s.topic(with["topic"]), 5, with.partition())
 	p.claim(with, &req.TransactionalID, &req.ProducerID, &req.ProducerEpoch)
 	req.MemberID, req.Generation = s.memberOf(with, s.classic)

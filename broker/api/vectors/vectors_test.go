@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 )
 
@@ -66,6 +67,9 @@ func TestRecordACLs(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := guestsOf(*recordACLs).RecordRights(t.Context(), func(file string, content []byte) error {
+		if wanted, err := regexp.MatchString(*only, file); !wanted {
+			return err
+		}
 		return os.WriteFile(filepath.Join(directory, file), content, 0o644)
 	})
 	if err != nil {

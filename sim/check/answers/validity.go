@@ -138,6 +138,9 @@ func (v *validity) mayReject(e *requests.Exchange, req kmsg.Request, code int16)
 		// A coordinator loads its groups again if a record that it has appended is not committed.
 		reloads := v.Plan.Cluster.Buggify != nil && slices.Contains(v.Plan.Cluster.Buggify.Points, "forsake-append")
 		return code == kerr.InconsistentGroupProtocol.Code && v.protocols.mayExclude(v.coordinatorOf(e), reloads, req)
+	case *kmsg.TxnOffsetCommitRequest:
+		// From version 6, producers abort the transaction after this error (KIP-1319).
+		return req.Version >= 6 && code == kerr.StaleMemberEpoch.Code
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		// franz-go omits the instance ID when a static member leaves, which Kafka rejects too.
 		const epochLeaveStatic = -2

@@ -41,6 +41,18 @@ func TestErrorMustBeOneThatClientsExpectOfTheAPI(t *testing.T) {
 	c.expect("valid-rejected")
 }
 
+func TestProducersExpectAStaleMemberEpochOnlyFromVersion6(t *testing.T) {
+	for version, want := range map[int16][]string{5: {"valid-rejected"}, 6: nil} {
+		c := newCluster(t, validRequests)
+		c.exchange(1, 1,
+			&kmsg.TxnOffsetCommitRequest{Version: version, Topics: []kmsg.TxnOffsetCommitRequestTopic{{Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}}}},
+			&kmsg.TxnOffsetCommitResponse{Topics: []kmsg.TxnOffsetCommitResponseTopic{{
+				Partitions: []kmsg.TxnOffsetCommitResponseTopicPartition{{ErrorCode: kerr.StaleMemberEpoch.Code}},
+			}}})
+		c.expect(want...)
+	}
+}
+
 func TestStaticMemberThatLeavesWithoutItsIDMayBeRejected(t *testing.T) {
 	c, rejected := newCluster(t, validRequests), &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: kerr.InvalidRequest.Code}
 	c.exchange(1, 1, &kmsg.ConsumerGroupHeartbeatRequest{MemberEpoch: -2}, rejected)
