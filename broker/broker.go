@@ -166,19 +166,19 @@ func (b *Broker) start() error {
 	if err := b.openReplicas(); err != nil {
 		return err
 	}
+	b.acls = b.authorizer()
 	b.openGroups()
 	b.openShares()
 	b.openTransactions()
 	b.openLag()
 	b.openBackups()
-	b.acls = b.authorizer()
 	b.handler = api.New(api.Config{
 		NodeID: b.node.ID, Static: b.options.Static, Controller: indexedController{b.controller},
 		Replicas: api.ReplicasOf(b.replicas), Groups: b.groups, Quotas: b.quotas, Mutate: b.mutate, Logger: b.loggers.Logger("api"), Loggers: b.loggers,
 		Transactions: b.transactions, Enlist: b.transactions.client, ACLs: b.acls, CheckListeners: b.checkListeners, Schemas: b.options.Schemas,
 		ShareStates: b.shares.states, Shares: b.shares.partitions, ShareStore: b.shares.persister, Requests: b.metrics.requests,
 		Backups:      b.backups.Handle,
-		TierProblems: b.tierProblems,
+		TierProblems: b.nodeProblems,
 		Clients:      b.clients,
 	})
 	front.Handler = b.handler

@@ -89,6 +89,7 @@ func (b *Broker) measure(m *metrics.Measures) {
 	b.metrics.requests.Measure(m)
 	b.metrics.traffic.Measure(m)
 	b.measureLag(m)
+	b.measureLetters(m)
 }
 
 func measureViolations(m *metrics.Measures) {
@@ -141,6 +142,11 @@ func (b *Broker) measureScrub(m *metrics.Measures) {
 	m.Add(metrics.OffsetsDiscarded, float64(totals.DiscardedOffsets))
 }
 
+// nodeProblems returns the problems that belong to no data directory.
+func (b *Broker) nodeProblems() []problem.Problem {
+	return append(b.tierProblems(), b.letterProblems()...)
+}
+
 // lostRangesMax limits the number of series of metrics.OffsetsLost.
 const lostRangesMax = 100
 
@@ -148,7 +154,7 @@ const lostRangesMax = 100
 // zero.
 func (b *Broker) measureProblems(m *metrics.Measures) {
 	counts := map[problem.Kind]float64{}
-	for _, p := range append(b.replicas.Problems(), b.tierProblems()...) {
+	for _, p := range append(b.replicas.Problems(), b.nodeProblems()...) {
 		counts[p.Kind]++
 		if p.Kind == problem.RecordsLost && counts[p.Kind] <= lostRangesMax {
 			m.Add(metrics.OffsetsLost, float64(p.EndOffset-p.StartOffset), fmt.Sprintf("%s-%d:%d-%d", p.Topic, p.Partition, p.StartOffset, p.EndOffset-1))

@@ -19,9 +19,11 @@ import (
 //   - states is the share coordinator: the shards of the share state topic that this node leads.
 //   - partitions manages the share-partitions of the partitions that this node leads.
 //   - persister sends their state to their coordinators.
+//   - letters has separate connections for dead letters, because a quota may throttle those.
 type shares struct {
 	states     *coord.Runtime[*state.Machine]
 	persister  *persister
+	letters    *persister
 	partitions *share.Manager
 }
 
@@ -40,8 +42,10 @@ func (b *Broker) openShares() {
 		network: b.nodesNet, clientID: fmt.Sprintf("broker-%d", b.node.ID), image: b.controller.Current,
 		create: func() { b.handler.EnsureTopic(api.ShareTopic) }, idle: map[string][]*wire.Conn{},
 	}
+	b.shares.letters = &persister{network: b.nodesNet, clientID: "dead-letters", idle: map[string][]*wire.Conn{}}
 	b.shares.partitions = share.NewManager(share.Config{
 		NodeID: b.node.ID, Persister: b.shares.persister, Limits: b.shareLimits, Timeout: c.WriteTimeout, Logger: b.loggers.Logger("shares"),
+		WriteLetters: b.newLetterWriter().Write,
 	})
 }
 
@@ -51,7 +55,11 @@ func (b *Broker) shareGroup(id string) config.ShareGroup {
 	return b.layers(img).ShareGroup(img.Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 }
 
-func (b *Broker) shareLimits(id string) share.Limits { return b.shareGroup(id).ShareLimits }
+func (b *Broker) shareLimits(id string) share.Limits {
+	limits := b.shareGroup(id).ShareLimits
+	limits.DeadLetters = limits.DeadLetters && b.controller.Current().FeatureLevel(metadata.ShareVersion) >= metadata.DeadLetterLevel
+	return limits
+}
 
 func (b *Broker) shareTimes(id string) group.ConsumerTimes { return b.shareGroup(id).ConsumerTimes }
 
@@ -59,6 +67,7 @@ func (b *Broker) shareTimes(id string) group.ConsumerTimes { return b.shareGroup
 func (s *shares) Close() {
 	s.partitions.Close()
 	s.persister.Close()
+	s.letters.Close()
 	s.states.Close()
 }
 

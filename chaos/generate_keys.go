@@ -93,8 +93,8 @@ var excludedKeys = []patterns{
 	"remote.* local.retention.*",
 	// Restarts and clock steps already make brokers check for expired producers.
 	"producer.id.expiration.check.interval.ms",
-	// The share group's members set this.
-	"share.isolation.level",
+	// The share group's members set these.
+	"share.isolation.level errors.deadletterqueue.*",
 	// Even the minimum, one minute, is as long as a run.
 	"offsets.retention.minutes",
 	// The checks assume that a record's timestamp is its send time.

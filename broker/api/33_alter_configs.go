@@ -35,9 +35,16 @@ func (h *Handler) alterConfigs(ctx context.Context, c call, req *kmsg.AlterConfi
 		if err == nil {
 			err = h.checkBrokerConfigs(r.ResourceType, r.ResourceName, requestSettings(r))
 		}
+		var owner *configChange
+		if err == nil {
+			owner, err = h.authorizeDeadLetters(c, r.ResourceType, toIncremental(r))
+		}
 		if err != nil {
 			reject(r, err)
 			continue
+		}
+		if owner != nil {
+			r.Configs = append(r.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: owner.Name, Value: owner.Value})
 		}
 		forward.Resources = append(forward.Resources, r)
 	}

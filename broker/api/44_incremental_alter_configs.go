@@ -34,9 +34,16 @@ func (h *Handler) incrementalAlterConfigs(ctx context.Context, c call, req *kmsg
 		if err == nil {
 			err = h.checkBrokerConfigs(r.ResourceType, r.ResourceName, incrementalSettings(r))
 		}
+		var owner *configChange
+		if err == nil {
+			owner, err = h.authorizeDeadLetters(c, r.ResourceType, r.Configs)
+		}
 		if err != nil {
 			addResult(r, err)
 			continue
+		}
+		if owner != nil {
+			r.Configs = append(r.Configs, *owner)
 		}
 		forward.Resources = append(forward.Resources, r)
 	}

@@ -76,11 +76,16 @@ func (h *Handler) autoCreate(c call, name string) error {
 	if !h.authorize(c, OpCreate, ResourceCluster, clusterName, acl.Tried) && !h.authorizeTopic(c, OpCreate, name) {
 		return kerr.TopicAuthorizationFailed
 	}
-	// An empty topic would take the name of one that a restore is about to create.
-	if img := h.Controller.Image(); img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker})[config.RestoreRunning] != "true" {
+	if img := h.Controller.Image(); !isRestoring(img) {
 		h.createInBackground(h.newTopic(name, img), h.quotaEntity(c))
 	}
 	return kerr.UnknownTopicOrPartition
+}
+
+// isRestoring reports whether a restore is about to create topics. An empty topic that is created
+// automatically could take the name of one.
+func isRestoring(img *metadata.Image) bool {
+	return img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker})[config.RestoreRunning] == "true"
 }
 
 // EnsureTopic creates a topic with its default settings in the background, unless it exists or is

@@ -82,7 +82,8 @@ type Config struct {
 	Controller Controller
 	Replicas   Replicas
 	Groups     Groups
-	// TierProblems returns the node's problems with the object store; nil reports none.
+	// TierProblems returns the node's problems with the object store and with dead letters; nil
+	// reports none.
 	TierProblems func() []problem.Problem
 	// Quotas limits clients; nil means no limits.
 	Quotas *quota.Manager

@@ -97,7 +97,8 @@ type ShareGroup struct {
 type ShareLimits struct {
 	LockDuration  time.Duration
 	DeliveriesMax int16
-	InFlightMax   int // acquired records in a partition
+	InFlightMax   int  // acquired records in a partition
+	DeadLetters   bool // the group has a dead-letter queue
 }
 
 // shareGroupKeys are the keys of a share group's own configuration.
@@ -136,6 +137,7 @@ func (l Layers) ShareGroup(group map[string]string) (s ShareGroup) {
 	s.copyEmbedded()
 	r := reader{func(name string) any { return l.topicValue(groupIndex[name], group) }}
 	s.Origin = originOf(r.string("share.auto.offset.reset"))
+	s.DeadLetters = r.string(DeadLetterTopic) != ""
 	s.Committed = r.string("share.isolation.level") == "read_committed"
 	return s
 }

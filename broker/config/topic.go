@@ -45,6 +45,8 @@ type Topic struct {
 	// pairs.
 	Moving string
 
+	AcceptsDeadLetters bool // share groups may use the topic as their dead-letter queue
+
 	Tiered          bool // remote.storage.enable
 	CopyDisabled    bool // tiered records stay readable, but no more are uploaded
 	DeleteOnDisable bool // tiering may be disabled, which deletes the tiered records

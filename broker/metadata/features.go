@@ -26,6 +26,10 @@ const GroupVersion = "group.version"
 // ShareVersion is the feature of KIP-932. Level 1 enables share groups.
 const ShareVersion = "share.version"
 
+// DeadLetterLevel is the level of ShareVersion that enables dead-letter queues (KIP-1191). Release
+// 0.4.0 would never complete a record that is stored as waiting for its dead letter.
+const DeadLetterLevel int16 = 2
+
 // StreamsVersion is the feature of KIP-1071. Level 1 enables streams groups.
 const StreamsVersion = "streams.version"
 
@@ -36,7 +40,7 @@ var Features = []Feature{
 	{Name: EligibleLeaderReplicas, Min: 0, Max: 1, Initial: 1},
 	{Name: TransactionVersion, Min: 0, Max: 2, Initial: 2},
 	{Name: GroupVersion, Min: 0, Max: 1, Initial: 1},
-	{Name: ShareVersion, Min: 0, Max: 1, Initial: 1},
+	{Name: ShareVersion, Min: 0, Max: DeadLetterLevel, Initial: DeadLetterLevel},
 	{Name: StreamsVersion, Min: 0, Max: 1, Initial: 1},
 	{Name: KRaftVersion, Min: 0, Max: 1}, // finalized with the first VotersRecord
 }

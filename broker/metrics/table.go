@@ -138,6 +138,8 @@ var (
 		Help: "Age of the oldest unread record in a group's partitions; 0 if the group is caught up."})
 	ConsumerGroupLag = define(Metric{Name: "kafka_consumergroup_lag", Part: "Consumer groups", Labels: []string{"consumergroup", topicLabel}, ByPartition: true,
 		Help: "The same as odradek_group_lag_records, for dashboards and alerts that were made for kafka_exporter."})
+	DeadLettersBlocked = define(Metric{Name: "odradek_dead_letters_blocked", Part: "Consumer groups", Labels: []string{"group", topicLabel, "reason"},
+		Help: "Records of a share group whose dead letters this node can't write. The reason is missing, misconfigured, denied, unavailable, rejected or unreadable."})
 )
 
 // Metrics of the mirrors that mirror.files configures.

@@ -89,11 +89,14 @@ func appendHeaders(dst []byte, r *Record) []byte {
 	}
 	dst = binary.AppendVarint(dst, int64(len(r.Headers)))
 	for _, h := range r.Headers {
-		dst = binary.AppendVarint(dst, int64(len(h.Key)))
-		dst = append(dst, h.Key...)
-		dst = appendBytes(dst, h.Value)
+		dst = appendHeader(dst, h)
 	}
 	return dst
+}
+
+func appendHeader(dst []byte, h Header) []byte {
+	dst = binary.AppendVarint(dst, int64(len(h.Key)))
+	return appendBytes(append(dst, h.Key...), h.Value)
 }
 
 func appendBytes(dst, field []byte) []byte {
@@ -106,6 +109,9 @@ func appendBytes(dst, field []byte) []byte {
 
 // Len returns the number of appended records.
 func (b *Builder) Len() int { return int(b.count) }
+
+// Size returns the size that the batch would have without compression, in bytes.
+func (b *Builder) Size() int { return HeaderSize + len(b.body) }
 
 // Build returns the batch in a new buffer and resets the builder. It fails if there are no records.
 func (b *Builder) Build() (Batch, error) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 )
 
 // Record is one record. Key, Value and Headers alias the batch or its decompressed body.
@@ -35,6 +36,26 @@ func (r Record) LastHeader(key string) (value []byte, found bool) {
 		}
 	}
 	return value, found
+}
+
+// WithHeaders returns the record with further headers at the end, which replace those with the same
+// keys. Like Skim, it leaves the headers encoded.
+func (r Record) WithHeaders(added []Header) Record {
+	d := decoder{buf: appendHeaders(nil, &r)}
+	encoded, count := d.buf[:0], len(added) // filtered in place
+	for range d.headerCount() {
+		rest := d.buf
+		key, _ := d.header()
+		if !slices.ContainsFunc(added, func(h Header) bool { return h.Key == string(key) }) {
+			encoded = append(encoded, rest[:len(rest)-len(d.buf)]...)
+			count++
+		}
+	}
+	for _, h := range added {
+		encoded = appendHeader(encoded, h)
+	}
+	r.Headers, r.encodedHeaders = nil, slices.Insert(encoded, 0, binary.AppendVarint(nil, int64(count))...)
+	return r
 }
 
 // Header is a record's header. Keys may repeat.

@@ -16,6 +16,8 @@
 //   - A record is acquired by at most one member at a time.
 //   - The share coordinator (package state) stores acknowledgements, through a [Persister], before
 //     the member gets a response.
+//   - In a group with a dead-letter queue, a failed record is first stored as archiving, and is
+//     archived only after its dead letter is committed (deadletters.go).
 //   - Acquisitions are not stored. If a write fails, the share-partition is discarded and reloaded
 //     from the stored state, so records may be delivered again but are never lost.
 //   - The same happens, after a delay, if one of the assertions in invariants*.go fails.

@@ -124,7 +124,7 @@ func (w *Window) released(s span) span {
 	if s.deliveries < w.limits.DeliveriesMax {
 		return span{state: available, deliveries: s.deliveries}
 	}
-	return span{state: archived, deliveries: s.deliveries}
+	return span{state: w.failedState(), deliveries: s.deliveries}
 }
 
 func (w *Window) checkReleased(before *Window, member string, changes []state.Batch) {
@@ -275,6 +275,8 @@ func (w *Window) checkAcknowledged(before *Window, member string, acks []Ack, no
 				s.lockExpiry = now.Add(w.limits.LockDuration)
 			case AckRelease:
 				s = w.released(s)
+			case AckReject:
+				s = span{state: w.failedState(), deliveries: s.deliveries, rejected: w.limits.DeadLetters}
 			case AckAccept:
 				s = span{state: acknowledged, deliveries: s.deliveries}
 			default:

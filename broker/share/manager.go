@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/internal/deadletter"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
 	"odradek/internal/base/multimap"
@@ -32,9 +33,11 @@ type Config struct {
 	Persister Persister
 	// Limits returns the limits of a group.
 	Limits func(group string) Limits
+	// WriteLetters is deadletter.Writer.Write. It is only called for groups with Limits.DeadLetters.
+	WriteLetters func(ctx context.Context, key state.Key, pending []deadletter.Range) (end int64, f *deadletter.Failure)
 	// Timeout limits a request to the share coordinator.
 	Timeout time.Duration
-	// Logger reports violated invariants. It may be nil.
+	// Logger reports violated invariants and failed dead letters. It may be nil.
 	Logger *slog.Logger
 }
 
@@ -178,7 +181,7 @@ func (m *Manager) EndGroup(group string) {
 
 // Apply handles a metadata update. It closes the share-partitions of partitions that this node no
 // longer leads, and applies changed group settings. It visits only the partitions and groups in
-// delta, or all if delta is nil or Full.
+// delta, or all if delta is nil or Full, or changes a feature.
 func (m *Manager) Apply(img *metadata.Image, delta *metadata.Delta) {
 	for _, p := range m.affected(delta) {
 		registered := img.TopicByID(p.key.Topic).Partition(p.key.Partition)
@@ -191,7 +194,7 @@ func (m *Manager) Apply(img *metadata.Image, delta *metadata.Delta) {
 }
 
 func (m *Manager) affected(delta *metadata.Delta) (partitions []*Partition) {
-	if delta == nil || delta.Full {
+	if delta == nil || delta.Full || delta.Features {
 		return m.all()
 	}
 	m.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/env/sometimes"
+	"odradek/broker/internal/deadletter"
 	"odradek/broker/share/state"
 )
 
@@ -51,6 +52,11 @@ type Partition struct {
 	persisted int64
 	// lastWritten holds the changes of the last successful write.
 	lastWritten []state.Batch
+
+	// stopLetters is set while a goroutine writes dead letters, and stops it. letterFailure is the
+	// result of its last attempt.
+	stopLetters   context.CancelFunc
+	letterFailure *deadletter.Failure
 }
 
 type status int8
@@ -78,6 +84,7 @@ func (p *Partition) load() {
 	if p.status == loading {
 		p.status, p.stateEpoch, p.persisted = ready, stored.StateEpoch, stored.StartOffset
 		p.window = NewWindow(stored.StartOffset, stored.Batches, p.manager.cfg.Limits(p.key.Group))
+		p.startLetters(stored.Batches)
 	}
 	p.wake()
 	p.mu.Unlock()
@@ -119,6 +126,9 @@ func (p *Partition) close(err *kerr.Error) {
 	if p.timer != nil {
 		p.timer.Stop()
 	}
+	if p.stopLetters != nil {
+		p.stopLetters()
+	}
 	p.wake()
 	p.mu.Unlock()
 	for _, done := range callbacks {
@@ -136,10 +146,15 @@ func (p *Partition) retire() {
 	p.closeIfRetired()
 }
 
-// closeIfRetired closes a retiring share-partition if no write or fetch is active.
+// isRetired reports whether a retiring share-partition has no active write or fetch. p.mu must be held.
+func (p *Partition) isRetired() bool {
+	return p.status != closed && p.retiring && !p.writing && len(p.watchers) == 0
+}
+
+// closeIfRetired closes a retired share-partition, unless it still has dead letters to write.
 func (p *Partition) closeIfRetired() {
 	p.mu.Lock()
-	idle := p.status != closed && p.retiring && !p.writing && len(p.watchers) == 0
+	idle := p.isRetired() && p.stopLetters == nil
 	if idle {
 		p.status, p.closeErr = closed, kerr.UnknownMemberID // set under the lock, so that no fetch can enter
 	}
@@ -154,6 +169,11 @@ func (p *Partition) closeIfRetired() {
 func (p *Partition) watch(ch chan struct{}) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.isRetired() && p.stopLetters != nil {
+		// It was kept only for its dead letters, and its offsets may have been altered since.
+		p.status, p.closeErr = closed, kerr.UnknownMemberID
+		p.stopLetters()
+	}
 	if p.status == closed {
 		return false
 	}
@@ -362,6 +382,7 @@ func (p *Partition) queueWrite(changes []state.Batch, done func(*kerr.Error)) (p
 	if !p.writing {
 		p.writing = p.manager.spawn(p.write)
 	}
+	p.startLetters(changes)
 	return true
 }
 

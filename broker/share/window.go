@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/config"
+	"odradek/broker/internal/deadletter"
 	"odradek/broker/share/state"
 )
 
@@ -21,6 +22,7 @@ const (
 	available    int8 = 0
 	acquired     int8 = 1
 	acknowledged int8 = 2
+	archiving    int8 = 3 // waiting for its dead letter
 	archived     int8 = 4
 )
 
@@ -38,6 +40,7 @@ type span struct {
 	first, last int64
 	state       int8
 	deliveries  int16
+	rejected    bool // a member has rejected these archiving records; not stored
 	// member holds the acquisition lock, which expires at lockExpiry.
 	member     string
 	lockExpiry time.Time
@@ -78,6 +81,8 @@ type Ack struct {
 //	available ──acquire──▶ acquired ──accept──▶ acknowledged
 //	    ▲                     │ ├─────reject──▶ archived ◀──offset has no record── available
 //	    └──release, timeout───┘ └──release or timeout at the delivery limit──▶ archived
+//
+// With a dead-letter queue, records that are rejected or reach the limit are archiving at first.
 type Window struct {
 	// spans cover start to end in ascending order, without gaps. Invariant: the first span is
 	// neither acknowledged nor archived.
@@ -164,6 +169,12 @@ func (w *Window) capacity() int {
 // TrimTo drops the offsets before the log start offset.
 func (w *Window) TrimTo(logStart int64) {
 	if logStart <= w.start {
+		return
+	}
+	if w.limits.DeadLetters {
+		// Acquired and archiving records stay, because they may still need a dead letter.
+		w.skip(Range{w.start, logStart - 1})
+		w.advance()
 		return
 	}
 	defer w.checkTrimmed(w.snapshot(), logStart)
@@ -316,8 +327,11 @@ func (w *Window) acknowledge(member string, ack Ack, now time.Time) (changes []s
 			s.lockExpiry = now.Add(w.limits.LockDuration)
 		case AckAccept:
 			changes = append(changes, s.setState(acknowledged))
-		case AckGap, AckReject:
+		case AckGap:
 			changes = append(changes, s.setState(archived))
+		case AckReject:
+			changes = append(changes, s.setState(w.failedState()))
+			s.rejected = s.state == archiving
 		case AckRelease:
 			changes = append(changes, w.release(s))
 		default:
@@ -342,16 +356,47 @@ func (a Ack) run(offset int64) (kind int8, last int64) {
 }
 
 func (s *span) setState(next int8) state.Batch {
-	s.state, s.member, s.lockExpiry = next, "", time.Time{}
+	s.state, s.member, s.lockExpiry, s.rejected = next, "", time.Time{}, false
 	return state.Batch{First: s.first, Last: s.last, State: next, DeliveryCount: s.deliveries}
 }
 
 // release makes records available again, or archives them if they have reached the delivery limit.
 func (w *Window) release(s *span) state.Batch {
 	if s.deliveries >= w.limits.DeliveriesMax {
-		return s.setState(archived)
+		return s.setState(w.failedState())
 	}
 	return s.setState(available)
+}
+
+// failedState returns the state for records that were not accepted, and will not be delivered again.
+func (w *Window) failedState() int8 {
+	if w.limits.DeadLetters {
+		return archiving
+	}
+	return archived
+}
+
+// pendingLetters returns the archiving records. The stored state lacks the cause, so after a reload
+// a record that was rejected in its last delivery counts as having reached the limit.
+func (w *Window) pendingLetters() (pending []deadletter.Range) {
+	for _, s := range w.spans {
+		if s.state == archiving {
+			rejected := s.rejected || s.deliveries < w.limits.DeliveriesMax
+			pending = append(pending, deadletter.Range{First: s.first, Last: s.last, Deliveries: s.deliveries, Rejected: rejected})
+		}
+	}
+	return pending
+}
+
+// archive archives records that pendingLetters has returned.
+func (w *Window) archive(done []deadletter.Range) (changes []state.Batch) {
+	for _, r := range done {
+		for at := range w.within(Range{r.First, r.Last}) {
+			changes = append(changes, w.spans[at].setState(archived))
+		}
+	}
+	w.advance()
+	return changes
 }
 
 // Release releases all records that a departing member has acquired.

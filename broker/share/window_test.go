@@ -312,3 +312,16 @@ func TestAcquireSplitsRangesAtBatchBoundaries(t *testing.T) {
 		}
 	}
 }
+
+func TestRetentionKeepsRecordsThatNeedDeadLetters(t *testing.T) {
+	stored := []state.Batch{{First: 1, Last: 1, State: archiving, DeliveryCount: 1}}
+	w := NewWindow(0, stored, Limits{DeliveriesMax: 5, InFlightMax: 10, DeadLetters: true})
+	w.TrimTo(20)
+	if _, ok := w.Next(); ok || w.Start() != 1 {
+		t.Errorf("got the window %v, want a full one that starts at 1", w)
+	}
+	w.archive(w.pendingLetters())
+	if next, ok := w.Next(); !ok || next != 20 || w.Start() != 20 {
+		t.Errorf("got the window %v after the letter, want an empty one at 20", w)
+	}
+}

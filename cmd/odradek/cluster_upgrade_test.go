@@ -16,6 +16,10 @@ func TestFinalizeUpgrade(t *testing.T) {
 	if r := odradek(t, "", allow...); r.code == 0 || !strings.Contains(r.stderr, "odradek cluster upgrade finalize") {
 		t.Errorf("an ACL before the upgrade is finalized: got %+v, want a failure and %q", r, "odradek cluster upgrade finalize")
 	}
+	queue := append(strings.Fields("config --alter --entity-type groups --entity-name g --add-config errors.deadletterqueue.topic.name=dlq.g"), at...)
+	if r := odradek(t, "", queue...); r.code == 0 || !strings.Contains(r.stderr, "need share.version 2") {
+		t.Errorf("a dead-letter queue before the upgrade is finalized: got %+v, want a failure that names share.version", r)
+	}
 	for _, c := range []struct{ arguments, want string }{
 		{"finalize --dry-run", "can be raised to 4.4"}, {"status --output json", `"level":29,"newest":31`}, {"finalize", "is now 4.4"}, {"finalize", "already 4.4"},
 	} {
@@ -24,4 +28,5 @@ func TestFinalizeUpgrade(t *testing.T) {
 		}
 	}
 	mustRun(t, "", allow...)
+	mustRun(t, "", queue...)
 }

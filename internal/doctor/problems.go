@@ -75,6 +75,9 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.ReplicaFailed: {Critical, "a replica is offline",
 		"Do what the error says, or remove its cause; the node retries by itself, and fetches an unreadable log again if another replica leads, unless a permission is missing. " +
 			"To give up a log that can't be read, stop the node, run mv TOPIC-PARTITION TOPIC-PARTITION.broken in that directory, and start the node"},
+	problem.DeadLettersFailed: {Warning, "dead letters can't be written, so a share group stops share.partition.max.record.locks offsets after the first",
+		"Remove the cause; the node retries by itself. To archive the records without dead letters: " +
+			"odradek config --alter --entity-type groups --entity-name GROUP --delete-config errors.deadletterqueue.topic.name"},
 	problem.StoreMismatch: {Warning, "the node does not use the cluster's object store, so it can't upload or read tiered records",
 		"Set the same remote.log.storage.url on all brokers, and restart those that you have changed"},
 }

@@ -209,6 +209,10 @@ func (p *Plan) checkCombination(resource metadata.ConfigResource, next map[strin
 	switch resource.Type {
 	case metadata.ResourceGroup:
 		err = layers.CheckGroup(next)
+		topic, level := next[config.DeadLetterTopic], p.image().FeatureLevel(metadata.ShareVersion)
+		if level < metadata.DeadLetterLevel && topic != "" && topic != p.image().Config(resource)[config.DeadLetterTopic] {
+			return failf(kerr.InvalidConfig, "Dead-letter queues need share.version %d, and the cluster has %d: %s", metadata.DeadLetterLevel, level, finalizeAdvice)
+		}
 	case metadata.ResourceTopic:
 		if err = layers.CheckTopic(next); err != nil {
 			break

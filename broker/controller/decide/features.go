@@ -104,13 +104,14 @@ func (p *Plan) unsupportedReason(feature string, level int16) string {
 	return ""
 }
 
+const finalizeAdvice = "when all nodes run the new release, finalize the upgrade (odradek cluster upgrade finalize)"
+
 // requireLevel returns a failure unless the cluster and all of its nodes support a level of
 // MetadataVersion. The parameter what names the functionality that needs the level, in the plural,
 // such as "ACLs". It starts the error message.
 func (p *Plan) requireLevel(level int16, what string) *failure {
 	if has := p.image().Level(); has < level {
-		return failf(kerr.UnsupportedVersion, "%s need metadata.version %s, and the cluster has %s: when all nodes run the new release, finalize the upgrade "+
-			"(odradek cluster upgrade finalize)", what, metadata.LevelName(level), metadata.LevelName(has))
+		return failf(kerr.UnsupportedVersion, "%s need metadata.version %s, and the cluster has %s: %s", what, metadata.LevelName(level), metadata.LevelName(has), finalizeAdvice)
 	}
 	// A node that registered before the level was raised may not support it.
 	if reason := p.unsupportedReason(metadata.MetadataVersion, level); reason != "" {

@@ -183,6 +183,9 @@ func (p *Plan) NameCluster(id string) {
 		if f.Name == metadata.MetadataVersion {
 			level = cmp.Or(p.settings.InitialLevel, level)
 		}
+		if f.Name == metadata.ShareVersion && p.settings.InitialLevel != 0 {
+			level = metadata.DeadLetterLevel - 1 // nodes of older releases must be able to join
+		}
 		if level != p.image().FeatureLevel(f.Name) {
 			p.add(&metadata.FeatureRecord{Name: f.Name, Level: level})
 		}

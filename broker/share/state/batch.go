@@ -6,7 +6,7 @@ import (
 )
 
 // Batch is a range of offsets that have the same state. The delivery states are Kafka's: 0
-// available, 1 acquired, 2 acknowledged, 4 archived.
+// available, 1 acquired, 2 acknowledged, 3 archiving, 4 archived.
 type Batch struct {
 	First, Last   int64
 	State         int8

@@ -31,6 +31,9 @@ type upgradeStatus struct {
 	Level  int16         `json:"level"`  // the finalized level
 	Newest int16         `json:"newest"` // the highest level that any node supports
 	Nodes  []upgradeNode `json:"nodes"`
+	// ShareLevel and NewestShare are like Level and Newest for share.version.
+	ShareLevel  int16 `json:"shareLevel"`
+	NewestShare int16 `json:"newestShare"`
 }
 
 // upgradeNode is a node with the range of metadata.version levels that it supports. Oldest and
@@ -39,6 +42,21 @@ type upgradeNode struct {
 	ID     int32 `json:"id"`
 	Oldest int16 `json:"oldestLevel"`
 	Newest int16 `json:"newestLevel"`
+	// NewestShare is the highest share.version that the node supports.
+	NewestShare int16 `json:"newestShareLevel"`
+}
+
+// raisesShare reports whether finalizing raises share.version. Disabled share groups stay disabled.
+func (s *upgradeStatus) raisesShare() bool { return 0 < s.ShareLevel && s.ShareLevel < s.NewestShare }
+
+func (s *upgradeStatus) isFinalized() bool { return s.Level == s.Newest && !s.raisesShare() }
+
+// target returns the feature and the level by which messages name the new release.
+func (s *upgradeStatus) target() (feature, level string) {
+	if s.Level == s.Newest && s.raisesShare() {
+		return metadata.ShareVersion, fmt.Sprint(s.NewestShare)
+	}
+	return metadata.MetadataVersion, metadata.LevelName(s.Newest)
 }
 
 func upgradeStatusCommand() *cobra.Command {
@@ -75,7 +93,7 @@ func upgradeFinalizeCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "finalize",
 		Short: "Enable the new release's features once all nodes run it; this prevents downgrades",
-		Long: "Raises the cluster's metadata.version to the newest that all nodes support, which enables all features of their release.\n" +
+		Long: "Raises the cluster's metadata.version and share.version to the newest that all nodes support, which enables all features of their release.\n" +
 			"This can't be undone: afterwards no node can be downgraded to the previous release.",
 		Example: "  odradek cluster upgrade finalize --dry-run\n  odradek cluster upgrade finalize", Args: cmdutil.NoArgs,
 	}
@@ -91,39 +109,45 @@ func upgradeFinalizeCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		out, newest := command.OutOrStdout(), metadata.LevelName(status.Newest)
-		if status.Level == status.Newest {
+		out := command.OutOrStdout()
+		feature, newest := status.target()
+		if status.isFinalized() {
 			fmt.Fprintf(out, "metadata.version is already %s\n", newest)
 			return nil
 		}
-		err = remote.RetrierOf(command).Do(command.Context(), client, nil, func() error { return raiseLevel(command.Context(), client, status.Newest, dryRun) })
+		err = remote.RetrierOf(command).Do(command.Context(), client, nil, func() error { return status.raiseLevels(command.Context(), client, dryRun) })
 		if err != nil {
 			return err
 		}
 		if dryRun {
-			fmt.Fprintf(out, "metadata.version can be raised to %s, which brings: %s\n", newest, status.newFeatures())
+			fmt.Fprintf(out, "%s can be raised to %s, which brings: %s\n", feature, newest, status.newFeatures())
 			return nil
 		}
-		fmt.Fprintf(out, "metadata.version is now %s, which brings: %s. Nodes can't go back to an older release.\n", newest, status.newFeatures())
+		fmt.Fprintf(out, "%s is now %s, which brings: %s. Nodes can't go back to an older release.\n", feature, newest, status.newFeatures())
 		return nil
 	}
 	return command
 }
 
-// raiseLevel requests a level of metadata.version. If the request fails without a response, the
-// level may or may not have been raised.
-func raiseLevel(ctx context.Context, client *kgo.Client, level int16, dryRun bool) error {
+// raiseLevels requests the newest levels. If the request fails without a response, they
+// may or may not have been raised.
+func (s *upgradeStatus) raiseLevels(ctx context.Context, client *kgo.Client, dryRun bool) error {
+	feature, _ := s.target()
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.ValidateOnly = dryRun
 	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-	update.Feature, update.MaxVersionLevel, update.UpgradeType = metadata.MetadataVersion, level, 1
+	update.Feature, update.MaxVersionLevel, update.UpgradeType = metadata.MetadataVersion, s.Newest, 1
 	req.FeatureUpdates = append(req.FeatureUpdates, update)
+	if s.raisesShare() {
+		update.Feature, update.MaxVersionLevel = metadata.ShareVersion, s.NewestShare
+		req.FeatureUpdates = append(req.FeatureUpdates, update)
+	}
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
-		return fmt.Errorf("it is not known whether metadata.version was raised; see odradek cluster upgrade status before you start an older release: %w", err)
+		return fmt.Errorf("it is not known whether %s was raised; see odradek cluster upgrade status before you start an older release: %w", feature, err)
 	}
 	if err := remote.WithMessage(kerr.ErrorForCode(resp.ErrorCode), cmdutil.Deref(resp.ErrorMessage)); err != nil {
-		return fmt.Errorf("metadata.version is unchanged: %w", err)
+		return fmt.Errorf("%s is unchanged: %w", feature, err)
 	}
 	return nil
 }
@@ -172,29 +196,39 @@ func (s *upgradeStatus) queryNode(ctx context.Context, client *kgo.Client, node 
 	}
 	node.Oldest, node.Newest = metadata.Level42, metadata.Level42
 	for _, f := range versions.SupportedFeatures {
-		if f.Name == metadata.MetadataVersion {
+		switch f.Name {
+		case metadata.MetadataVersion:
 			node.Oldest, node.Newest = f.MinVersion, f.MaxVersion
+		case metadata.ShareVersion:
+			node.NewestShare = f.MaxVersion
 		}
 	}
 	for _, f := range versions.FinalizedFeatures {
-		if f.Name == metadata.MetadataVersion {
+		switch f.Name {
+		case metadata.MetadataVersion:
 			s.Level = max(s.Level, f.MaxVersionLevel)
+		case metadata.ShareVersion:
+			s.ShareLevel = max(s.ShareLevel, f.MaxVersionLevel)
 		}
 	}
-	s.Newest = max(s.Newest, node.Newest)
+	s.Newest, s.NewestShare = max(s.Newest, node.Newest), max(s.NewestShare, node.NewestShare)
 	return nil
 }
 
 // newFeatures lists the features that finalizing enables.
 func (s *upgradeStatus) newFeatures() string {
-	return cmp.Or(strings.Join(metadata.LevelBrings(s.Level, s.Newest), ", "), "features that this program doesn't know")
+	features := metadata.LevelBrings(s.Level, s.Newest)
+	if s.raisesShare() && s.ShareLevel < metadata.DeadLetterLevel {
+		features = append(features, "dead-letter queues")
+	}
+	return cmp.Or(strings.Join(features, ", "), "features that this program doesn't know")
 }
 
 func (s *upgradeStatus) show(out io.Writer) error {
 	table := cmdutil.NewTable(out, "NODE", "STATE", "SUPPORTED METADATA.VERSION")
 	var behind []string
 	for _, node := range s.Nodes {
-		if node.Newest < s.Newest {
+		if node.Newest < s.Newest || node.NewestShare < s.NewestShare {
 			behind = append(behind, fmt.Sprint(node.ID))
 		}
 		switch {
@@ -211,8 +245,11 @@ func (s *upgradeStatus) show(out io.Writer) error {
 	}
 	level, newest := metadata.LevelName(s.Level), metadata.LevelName(s.Newest)
 	fmt.Fprintf(out, "\nThe cluster's metadata.version is %s.\n", level)
+	if feature, to := s.target(); feature == metadata.ShareVersion {
+		level, newest = fmt.Sprint(feature, " ", s.ShareLevel), feature+" "+to
+	}
 	switch {
-	case s.Level == s.Newest:
+	case s.isFinalized():
 		fmt.Fprintln(out, "That is the newest that its nodes know: there is nothing to finalize.")
 	case len(behind) > 0:
 		fmt.Fprintf(out, "Nodes can go back to the release of %s. To finalize %s, which brings %s, first start the new release on: node %s.\n", level, newest, s.newFeatures(), strings.Join(behind, ", "))

@@ -77,6 +77,8 @@ const (
 	StoreMismatch Kind = "store_mismatch"
 	// ReplicaFailed means that a replica is offline although its data directory works.
 	ReplicaFailed Kind = "replica_failed"
+	// DeadLettersFailed means that the last attempt to write a share group's dead letters failed.
+	DeadLettersFailed Kind = "dead_letters_failed"
 )
 
 // Kinds lists the kinds that this release reports.
@@ -106,6 +108,7 @@ var Kinds = []Kind{
 	BucketVersioned,
 	StoreMismatch,
 	ReplicaFailed,
+	DeadLettersFailed,
 }
 
 // Problem is a problem of one replica, or of a whole data directory if Topic is empty. Problems
