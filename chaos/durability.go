@@ -97,6 +97,9 @@ func (p *Plan) Promises() history.Promises {
 		if g.Committed {
 			out.Committed = append(out.Committed, g.Name)
 		}
+		if g.DeadLetters != nil && !p.mayLoseAcksAll(*g.DeadLetters) {
+			out.DeadLetters = append(out.DeadLetters, g.Name)
+		}
 	}
 	if len(p.Groups)+len(p.Side.Keepers) > 0 && p.mayLoseAcksAll(p.Cluster.offsetsTopic()) {
 		out.MayLoseAcksAll = append(out.MayLoseAcksAll, offsetsTopic)

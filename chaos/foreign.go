@@ -91,6 +91,7 @@ func (p Plan) OnForeign(f Foreign) Plan {
 		rename(&s.Name)
 		renameAll(&s.Topics)
 		s.Stay, s.Vanish, s.Forget, s.Poison = 0, 0, 0, 0 // the cluster controls the locks and the delivery limit
+		s.DeadLetters = nil
 	}
 	return p
 }

@@ -40,6 +40,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	generateConformance(&p)
 	generateCommittedConsumer(&p)
 	generateProfiles(&p)
+	generateDeadLetters(&p)
 	return p
 }
 

@@ -220,6 +220,20 @@ func addShares(r *rand.Rand, p *Plan) {
 	}
 }
 
+// generateDeadLetters gives a dead-letter topic to two thirds of the share groups.
+func generateDeadLetters(p *Plan) {
+	r := Stream(p.Seed, "dead-letters")
+	if len(p.Shares) == 0 || r.IntN(3) == 0 {
+		return
+	}
+	candidate := p.clone()
+	g := &candidate.Shares[0]
+	g.Reject = weighted(r, []option[float64]{{0.05, 60}, {0.3, 40}})
+	g.DeadLetters = &Topic{Name: "dlq." + g.Name, Partitions: 1, ReplicationFactor: p.Cluster.Topics[0].ReplicationFactor,
+		Config: map[string]string{"errors.deadletterqueue.group.enable": "true"}}
+	p.adopt(candidate)
+}
+
 func (p *Plan) configureShareTopic(r *rand.Rand) {
 	config, first := p.Cluster.Config, p.Cluster.Topics[0]
 	config["share.coordinator.state.topic.num.partitions"] = strconv.Itoa(between(r, 1, 2))

@@ -139,6 +139,18 @@ type ShareGroup struct {
 	// Committed groups receive no records of open or aborted transactions
 	// (share.isolation.level=read_committed).
 	Committed bool `json:"committed,omitempty"`
+	// DeadLetters, if set, is the group's dead-letter topic (KIP-1191), which its members create.
+	DeadLetters *Topic `json:"dead_letters,omitempty"`
+}
+
+// DeadLetterGroups returns the share groups that have a dead-letter topic.
+func (p *Plan) DeadLetterGroups() (groups []ShareGroup) {
+	for _, g := range p.Shares {
+		if g.DeadLetters != nil {
+			groups = append(groups, g)
+		}
+	}
+	return groups
 }
 
 func (g *ShareGroup) check(c *Cluster) error {
@@ -150,6 +162,10 @@ func (g *ShareGroup) check(c *Cluster) error {
 		return fmt.Errorf("members must be at least 1, got %d", g.Members)
 	case g.Stay < 0 || g.Away < 0 || g.Pause < 0 || g.Pause.D() > time.Minute:
 		return fmt.Errorf("stay, away and pause must not be negative, and pause must be at most 1m, got %s, %s and %s", g.Stay, g.Away, g.Pause)
+	case g.DeadLetters != nil && (g.DeadLetters.Partitions != 1 || g.DeadLetters.ReplicationFactor < 1 || g.DeadLetters.ReplicationFactor > c.Nodes):
+		return fmt.Errorf("dead_letters must have 1 partition with 1 to %d replicas, got %d with %d", c.Nodes, g.DeadLetters.Partitions, g.DeadLetters.ReplicationFactor)
+	case g.DeadLetters != nil && c.Config[InitialVersion] != "":
+		return fmt.Errorf("dead_letters cannot be combined with %s, because they need a finalized upgrade", InitialVersion)
 	case g.Poison < 0:
 		return fmt.Errorf("poison must not be negative, got %d", g.Poison)
 	case !isShare(g.Vanish) || !isShare(g.Release) || !isShare(g.Reject) || !isShare(g.Forget) || !isShare(g.Release+g.Reject+g.Forget):

@@ -56,7 +56,7 @@ func (t tasks) guardControllers(settings map[string]string) {
 // aclClient returns the task of the client that applies the plan's ACL changes.
 func (t tasks) aclClient() guest.Task {
 	task := t.client(guest.RoleGuard, guardName, t.plan.Phases.HealEnd())
-	task.Rights = t.plan.Rights
+	task.Rights, task.DeadLetters = t.plan.Rights, t.plan.DeadLetterGroups()
 	return t.onGuestListener(task)
 }
 

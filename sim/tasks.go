@@ -236,7 +236,7 @@ const finalMargin = chaos.Duration(500e6)
 // finalReader returns the task of the client that reads everything after all writes have stopped.
 func (t tasks) finalReader() guest.Task {
 	task := t.client(guest.RoleFinalRead, finalReaderName, t.plan.Phases.End()-finalMargin)
-	task.Cluster, task.Committed = t.plan.AtEnd(), t.plan.Transacts()
+	task.Cluster, task.Committed, task.DeadLetters = t.plan.AtEnd(), t.plan.Transacts(), t.plan.DeadLetterGroups()
 	task.Groups, task.Shares, task.Timeless = t.plan.GroupNames(), t.plan.ShareNames(), t.plan.Timeless()
 	return task
 }

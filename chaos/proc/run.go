@@ -173,6 +173,9 @@ func (r *run) readAll(ctx context.Context) error {
 	if err == nil && r.plan.Transacts() {
 		err = workload.FinalView(ctx, reader, cluster)
 	}
+	if err == nil {
+		err = workload.ReadDeadLetters(ctx, reader, r.plan.DeadLetterGroups())
+	}
 	return err
 }
 

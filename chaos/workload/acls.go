@@ -42,6 +42,8 @@ type RightsEvent struct {
 	// ListedClients is set if Node reported its clients to the guest user, who never has the
 	// permission on the cluster that this needs.
 	ListedClients bool `json:"listed_clients,omitempty"`
+	// Diverted is set if a user has directed dead letters without permission, and says from or to where.
+	Diverted string `json:"diverted,omitempty"`
 }
 
 // The users of the guest listener. Each password equals the user name.

@@ -86,7 +86,8 @@ func (m *shareMember) fetchRequest(node int32, s *shareSession) (*kmsg.ShareFetc
 			batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes = w.offset, w.offset, []int8{w.kind}
 			part.AcknowledgementBatches = append(part.AcknowledgementBatches, batch)
 			if w.kind == ackAccept || w.kind == ackReject {
-				positions = append(positions, history.Position{Topic: m.names[at.topic], Partition: at.partition, Offset: w.offset, LeaderEpoch: m.leaders[at].epoch})
+				positions = append(positions, history.Position{Topic: m.names[at.topic], Partition: at.partition, Offset: w.offset, LeaderEpoch: m.leaders[at].epoch,
+					Rejected: w.kind == ackReject && m.plan.DeadLetters != nil})
 			}
 		}
 		if len(positions) > 0 {

@@ -2,13 +2,15 @@ package workload
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// configure makes the group start at the earliest offset, and sets the plan's isolation level.
+// configure makes the group start at the earliest offset, and sets the plan's isolation level and
+// dead-letter topic.
 func (m *shareMember) configure(ctx context.Context) bool {
 	start, isolation := "earliest", "read_uncommitted"
 	if m.plan.Committed {
@@ -16,7 +18,14 @@ func (m *shareMember) configure(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return alterGroup(ctx, m.client, m.plan.Name, shareSettings(&start, &isolation)) == nil
+	settings := shareSettings(&start, &isolation)
+	if queue := m.plan.DeadLetters; queue != nil {
+		if create(ctx, newAdmin(m.client), *queue) != nil {
+			return false
+		}
+		maps.Copy(settings, queueSettings(queue.Name))
+	}
+	return alterGroup(ctx, m.client, m.plan.Name, settings) == nil
 }
 
 // shareSettings returns a share group's offset reset and isolation level, for alterGroup.

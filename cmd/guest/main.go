@@ -114,20 +114,39 @@ func run(task guest.Task, world env.Env) error {
 		return markTimeout(ctx, restoreAndRead(ctx, process, task, storeClient(task, world)))
 	case guest.RoleGuard:
 		process.Options = nil // It authenticates as its own users.
-		return workload.Guard(ctx, process, task.Rights, task.Cluster.Topics[0].Name, start, os.Stdout)
+		return guard(ctx, process, task, start)
 	case guest.RoleTenant:
 		process.Options = nil
 		return workload.Tenant(ctx, process, *task.Tenant, task.Cluster, task.Seed)
 	case guest.RoleSuccession:
 		return markTimeout(ctx, workload.Succeed(ctx, process, task.Cluster, task.Groups, task.Shares))
 	case guest.RoleFinalRead:
-		err := workload.FinalRead(ctx, process, task.Cluster, task.Groups, task.Shares)
-		if err == nil && task.Committed {
-			err = workload.FinalView(ctx, process, task.Cluster)
-		}
-		return markTimeout(ctx, err)
+		return markTimeout(ctx, readAll(ctx, process, task))
 	}
 	return fmt.Errorf("unknown role %q", task.Role)
+}
+
+// guard tests the enforcement of ACLs, also for dead-letter queues if the plan has one.
+func guard(ctx context.Context, process *workload.Process, task guest.Task, start time.Time) error {
+	letters := make(chan error, 1)
+	if len(task.DeadLetters) > 0 {
+		go func() { letters <- workload.GuardDeadLetters(ctx, process, task.DeadLetters[0], start, os.Stdout) }()
+	} else {
+		letters <- nil
+	}
+	return errors.Join(workload.Guard(ctx, process, task.Rights, task.Cluster.Topics[0].Name, start, os.Stdout), <-letters)
+}
+
+// readAll makes the final reads.
+func readAll(ctx context.Context, process *workload.Process, task guest.Task) error {
+	err := workload.FinalRead(ctx, process, task.Cluster, task.Groups, task.Shares)
+	if err == nil && task.Committed {
+		err = workload.FinalView(ctx, process, task.Cluster)
+	}
+	if err == nil {
+		err = workload.ReadDeadLetters(ctx, process, task.DeadLetters)
+	}
+	return err
 }
 
 // notifyOnLine signals the returned channel for each line of input. Signals that have not been

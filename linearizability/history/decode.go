@@ -286,11 +286,11 @@ func (e *Event) check() error {
 		return errors.Join(checkName("group", e.Group), checkGeneration(e.Generation), checkPositions(e.Positions, PositionNone))
 	case e.Op == Own && e.Type == Invoke:
 		return errors.Join(checkName("group", e.Group), checkGeneration(e.Generation), checkName("topic", e.Topic), checkPartitionOffset(e.Partition, 0, 0, 0))
-	case e.Op == Take && e.Type == Invoke:
+	case (e.Op == Take || e.Op == DeadLetters) && e.Type == Invoke:
 		return checkName("group", e.Group)
 	case e.Op == Settle && e.Type == Invoke:
 		return errors.Join(checkName("group", e.Group), checkPositions(e.Positions, 0))
-	case (e.Op == Poll || e.Op == View || e.Op == Take) && e.Type == OK:
+	case (e.Op == Poll || e.Op == View || e.Op == Take || e.Op == DeadLetters) && e.Type == OK:
 		return e.checkRuns()
 	case (e.Op == EndTxn || e.Op == Stray || e.Op == StrayOffsets) && e.Type == Invoke:
 		return checkName("txn", e.Txn)

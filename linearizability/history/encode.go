@@ -124,6 +124,9 @@ func appendPositions(b []byte, positions []Position) []byte {
 		if p.Since != 0 {
 			b = appendNumber(b, "since", p.Since)
 		}
+		if p.Rejected {
+			b = append(b, `,"rejected":true`...)
+		}
 		b = append(b, '}')
 	}
 	return append(b, ']')

@@ -38,6 +38,8 @@ const (
 	Committed Op = "committed" // OffsetFetch: a group's committed offsets, or a share group's start offsets
 	Take      Op = "take"      // a member of a share group acquires records
 	Settle    Op = "settle"    // a member of a share group accepts or rejects records
+	// DeadLetters reads a share group's whole dead-letter topic.
+	DeadLetters Op = "dead-letters"
 	// Stray is an EndTxn request of transaction version 1 that got no response and was retried. It
 	// may arrive at any later time, so it has no completion.
 	Stray Op = "stray"
@@ -101,6 +103,8 @@ type Header struct {
 //	take       invoke  Group
 //	           ok      Runs: the acquired records
 //	settle     invoke  Group, Positions: one per record
+//	dead-letters       like take. Each run is one letter: the place of the failed record, and
+//	                   its value unless the letter has no copy
 //	any        fail    Error, as text or as Kafka's error name
 //	           info    the same
 //
@@ -143,13 +147,15 @@ type Event struct {
 // in history time.
 //
 // In a settle, LeaderEpoch is the epoch of the leader that received the acknowledgement, as far as
-// the share group member knew.
+// the share group member knew. Rejected distinguishes a reject from an accept in a group that has a
+// dead-letter queue.
 type Position struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
 	Offset      int64  `json:"offset"`
 	LeaderEpoch int32  `json:"leader_epoch,omitempty"`
 	Since       int64  `json:"since,omitempty"`
+	Rejected    bool   `json:"rejected,omitempty"`
 }
 
 // A Run holds records of one partition at consecutive offsets, as a poll returned them. A gap
@@ -245,7 +251,7 @@ func shapeOf(op Op, typ Type) (s shape, err error) {
 	case Committed:
 		begin = shape{fGroup, 0}
 		done = shape{fPositions, 0}
-	case Take:
+	case Take, DeadLetters:
 		begin = shape{fGroup, 0}
 		done = shape{fRecords, 0}
 	case Settle:
@@ -264,7 +270,7 @@ func shapeOf(op Op, typ Type) (s shape, err error) {
 		if slices.Contains(reserved, string(op)) {
 			return shape{}, fmt.Errorf("op %q is reserved, version %d has no such operation", string(op), Version)
 		}
-		return shape{}, fmt.Errorf("op must be one of send, assign, poll, offsets, delete, end, view, own, commit, committed, take, settle, stray, stray-offsets, got %q", string(op))
+		return shape{}, fmt.Errorf("op must be one of send, assign, poll, offsets, delete, end, view, own, commit, committed, take, settle, stray, stray-offsets, dead-letters, got %q", string(op))
 	}
 	switch typ {
 	case Invoke:

@@ -123,6 +123,7 @@ func (p *fastParser) position() (v Position) {
 	if p.accept(`,"since":`) {
 		v.Since = p.integer(math.MinInt64, math.MaxInt64)
 	}
+	v.Rejected = p.accept(`,"rejected":true`)
 	p.expect("}")
 	return v
 }

@@ -30,6 +30,8 @@ type Promises struct {
 	// Committed lists the share groups with read_committed isolation, which must not receive
 	// records of open or aborted transactions.
 	Committed []string `json:"committed,omitempty"`
+	// DeadLetters lists the share groups with a dead-letter topic that must not lose records.
+	DeadLetters []string `json:"dead_letters,omitempty"`
 	// Progress requires a final read to reach the end of every partition that has acknowledged
 	// records.
 	Progress bool `json:"progress,omitempty"`

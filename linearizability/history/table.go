@@ -33,6 +33,8 @@ type Table struct {
 	Txns       []TxnOp     // in order of first appearance
 	Views      []ViewStep  // the Reads with read_committed
 	Viewed     bool        // a final read_committed read has completed
+	// DeadLetters holds the last successful read of each share group's dead letters.
+	DeadLetters map[string][]Run
 	// Began holds the time of each process's first operation.
 	Began map[string]int64
 	// TakesUnheard holds, for each share group member, the invocation times of its take operations
@@ -409,7 +411,7 @@ type collector struct {
 
 func newCollector(h Header) *collector {
 	return &collector{
-		table: &Table{Header: h, ids: map[string]ValueID{}, txns: map[string]int{}, Began: map[string]int64{}, TakesUnheard: map[Taker][]int64{}},
+		table: &Table{Header: h, ids: map[string]ValueID{}, txns: map[string]int{}, Began: map[string]int64{}, TakesUnheard: map[Taker][]int64{}, DeadLetters: map[string][]Run{}},
 		sends: map[opKey]int{}, deletes: map[opKey]int{}, commits: map[opKey]int{}, settles: map[opKey]int{}, open: map[opKey]Event{},
 	}
 }
@@ -553,6 +555,8 @@ func (c *collector) done(invocation, e *Event) {
 			t.Takes = append(t.Takes, TakeStep{Process: e.Process, ID: e.ID, Group: invocation.Group, Invoked: invocation.Time, Done: e.Time,
 				Partition: Partition{r.Topic, r.Partition}, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch, Values: c.valuesOf(r)})
 		}
+	case DeadLetters:
+		t.DeadLetters[invocation.Group] = e.Runs
 	case Committed:
 		t.Committed = append(t.Committed, CommitOp{Process: e.Process, ID: e.ID, Group: invocation.Group, Positions: e.Positions,
 			Invoked: invocation.Time, Outcome: OK, Done: e.Time, Ended: true, fetch: true})

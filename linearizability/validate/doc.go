@@ -121,4 +121,6 @@
 //     it, it may have been given up or compacted, or the member missed a response.
 //   - passed-over: a record before a share group's start offset was delivered, but never settled.
 //     Exceptions: as for undelivered, and given-up.
+//   - lost-dead-letter: such a record was not accepted, and the group's dead-letter topic has no copy.
+//     Exceptions: as for undelivered.
 package validate

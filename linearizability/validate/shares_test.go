@@ -49,7 +49,27 @@ func inTransaction(s *historytest.Script, commit bool) {
 	ended(s, "1", commit, history.OK)
 }
 
+// rejectedWith returns a history in which group g rejects "a", accepts "b", and has the given letters.
+func rejectedWith(letters ...history.Run) func(*historytest.Script) {
+	return func(s *historytest.Script) {
+		s.Put("p", "a", 0)
+		s.Put("p", "b", 1)
+		takes(s, "m1", 0, "a", "b")
+		settle := history.Event{Op: history.Settle, Group: "g", Positions: []history.Position{{Topic: "t", Rejected: true}, {Topic: "t", Offset: 1}}}
+		s.End("m1", s.Begin("m1", settle), history.OK, history.Event{Op: history.Settle})
+		committed(s, "f", 2)
+		s.End("f", s.Begin("f", history.Event{Op: history.DeadLetters, Group: "g"}), history.OK, history.Event{Op: history.DeadLetters, Runs: letters})
+	}
+}
+
+var withQueue = history.Promises{DeadLetters: []string{"g"}}
+
 var shareCases = []testCase{
+	{name: "a rejected record has a dead letter", promises: withQueue, play: rejectedWith(history.Run{Topic: "t", Values: []string{"a"}})},
+	{name: "a rejected record has no dead letter", promises: withQueue, play: rejectedWith(),
+		want: []verdict.Kind{verdict.LostDeadLetter}, words: `"a" at offset 0 was not accepted`},
+	{name: "a dead letter has another record's value", promises: withQueue, play: rejectedWith(history.Run{Topic: "t", Values: []string{"b"}}),
+		want: []verdict.Kind{verdict.LostDeadLetter}, words: `"a" at offset 0 was not accepted`},
 	{name: "a group of committed records passes over aborted ones", promises: history.Promises{Committed: []string{"g"}}, play: func(s *historytest.Script) {
 		inTransaction(s, false)
 		s.Put("p", "b", 2)

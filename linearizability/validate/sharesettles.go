@@ -2,6 +2,7 @@ package validate
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"odradek/linearizability/history"
@@ -83,50 +84,77 @@ func (c *checker) checkUntaken(taken map[shareRecord]int) {
 			ends[fetch.Group] = fetch
 		}
 	}
-	settled := map[shareRecord]bool{}
-	for i := range c.table.Settles {
-		if op := &c.table.Settles[i]; op.Outcome != history.Fail {
-			for _, at := range op.Positions {
-				settled[sharedAt(op.Group, at)] = true
-			}
-		}
-	}
+	settled := c.settledRecords(func(history.Position) bool { return true })
 	for _, group := range groups {
 		if fetch := ends[group]; fetch != nil {
 			c.checkUntakenBy(group, fetch, taken, settled)
+			c.checkDeadLetters(fetch)
 		}
 	}
 }
 
+// settledRecords returns the records with a matching acknowledgement that may have taken effect.
+func (c *checker) settledRecords(matches func(history.Position) bool) map[shareRecord]bool {
+	settled := map[shareRecord]bool{}
+	for i := range c.table.Settles {
+		op := &c.table.Settles[i]
+		for _, at := range op.Positions {
+			if op.Outcome != history.Fail && matches(at) {
+				settled[sharedAt(op.Group, at)] = true
+			}
+		}
+	}
+	return settled
+}
+
+// passedRecords yields the acknowledged sends before a share group's start offsets, except for those
+// that its isolation level may hide.
+func (c *checker) passedRecords(fetch *history.CommitOp) iter.Seq2[*history.SendOp, shareRecord] {
+	return func(yield func(*history.SendOp, shareRecord) bool) {
+		for i := range c.table.Sends {
+			s := &c.table.Sends[i]
+			p, _ := s.Place()
+			if !s.Acknowledged() || s.Offset < 0 || s.Offset >= fetch.Offset(p) {
+				continue
+			}
+			hidden := slices.Contains(c.promises.Committed, fetch.Group) && c.mayBeAborted(s) && c.log(p).seen[s.Offset].view == nil
+			if !hidden && !yield(s, shareRecord{fetch.Group, p, s.Offset}) {
+				return
+			}
+		}
+	}
+}
+
+// excuseMissing reports whether a record may have left the log before fetch, and counts it if so.
+func (c *checker) excuseMissing(s *history.SendOp, p history.Partition, fetch *history.CommitOp) bool {
+	name, excused := c.lossName(s)
+	if !excused {
+		name, excused = c.vanished(c.log(p), s.Value, s.Offset, fetch.Done)
+	}
+	if excused {
+		c.report.Allow(name)
+	}
+	return excused
+}
+
 func (c *checker) checkUntakenBy(group string, fetch *history.CommitOp, taken map[shareRecord]int, settled map[shareRecord]bool) {
-	for i := range c.table.Sends {
-		s := &c.table.Sends[i]
-		p, _ := s.Place()
-		if !s.Acknowledged() || s.Offset < 0 || s.Offset >= fetch.Offset(p) || settled[shareRecord{group, p, s.Offset}] {
+	for s, key := range c.passedRecords(fetch) {
+		if settled[key] {
 			continue
 		}
-		if slices.Contains(c.promises.Committed, group) && c.mayBeAborted(s) && c.log(p).seen[s.Offset].view == nil {
-			continue
-		}
-		times := taken[shareRecord{group, p, s.Offset}]
+		p, times := key.partition, taken[key]
 		if times > 0 && c.givenUp(group, times, fetch.Done) {
 			c.report.Allow(GivenUp)
 			continue
 		}
-		l := c.log(p)
-		name, excused := c.lossName(s)
-		if !excused {
-			name, excused = c.vanished(l, s.Value, s.Offset, fetch.Done)
-		}
-		if excused {
-			c.report.Allow(name)
+		if c.excuseMissing(s, p, fetch) {
 			continue
 		}
 		kind, did := verdict.Undelivered, "got"
 		if times > 0 {
 			kind, did = verdict.PassedOver, "settled"
 		}
-		c.violate(kind, l, fmt.Sprintf("share group %s starts at offset %d, but none of its members %s %q at offset %d",
+		c.violate(kind, c.log(p), fmt.Sprintf("share group %s starts at offset %d, but none of its members %s %q at offset %d",
 			group, fetch.Offset(p), did, c.table.Value(s.Value), s.Offset), append(s.Events(c.table), fetch.Events(p)...)...)
 		return
 	}

@@ -51,6 +51,7 @@ const (
 	TakenAgain          Kind = "taken-again"
 	SettledUnheld       Kind = "settled-unheld"
 	PassedOver          Kind = "passed-over"
+	LostDeadLetter      Kind = "lost-dead-letter"
 	NotLinearizable     Kind = "not-linearizable"
 )
 

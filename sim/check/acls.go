@@ -22,6 +22,8 @@ type Rights struct {
 	strangers []workload.RightsEvent
 	// clientLists holds the responses that showed a node's clients to the unprivileged user.
 	clientLists []workload.RightsEvent
+	// diversions holds the unauthorized uses of dead-letter queues.
+	diversions []workload.RightsEvent
 	// finalized is set if the cluster's upgrade was, or may have been, finalized. Before that, it
 	// must not have ACLs.
 	finalized bool
@@ -41,6 +43,8 @@ func (r *Rights) Take(line []byte) error {
 		r.finalized = true
 	case e.Stranger != "":
 		r.strangers = append(r.strangers, e)
+	case e.Diverted != "":
+		r.diversions = append(r.diversions, e)
 	case e.ListedClients:
 		r.clientLists = append(r.clientLists, e)
 	case e.Change > 0:
@@ -170,6 +174,10 @@ func (r *Rights) Judge(to Reporter) {
 		e := r.clientLists[0]
 		to.Violate(result.Violation{Kind: "forbidden-passed", At: time.Duration(e.To),
 			Words: fmt.Sprintf("node %d reported its clients to the unprivileged user, who has no permission on the cluster", e.Node)})
+	}
+	if len(r.diversions) > 0 {
+		e := r.diversions[0]
+		to.Violate(result.Violation{Kind: "forbidden-passed", At: time.Duration(e.To), Words: "an unprivileged user directed dead letters " + e.Diverted})
 	}
 	if len(r.decisions) == 0 { // the plan may have no topics
 		return

@@ -105,6 +105,8 @@ type Task struct {
 	Share     *chaos.ShareGroup `json:"share,omitempty"`    // for RoleSharer
 	Shares    []string          `json:"shares,omitempty"`   // share groups whose start offsets it fetches
 	Timeless  []string          `json:"timeless,omitempty"` // topics that may have records without a timestamp
+	// DeadLetters lists the share groups with a dead-letter topic, for RoleFinalRead and RoleGuard.
+	DeadLetters []chaos.ShareGroup `json:"dead_letters,omitempty"`
 	// BackupNs is when RoleBackup acts, relative to the start of the simulation.
 	BackupNs int64 `json:"backup_ns,omitempty"`
 	// RoleRestore first deletes the LostObjects from the store, and then interrupts its restore
