@@ -71,6 +71,7 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 		generateConformance(&want)
 		generateCommittedConsumer(&want)
 		generateProfiles(&want)
+		generateDeadLetters(&want)
 		if !reflect.DeepEqual(p, want) {
 			t.Errorf("seed %d has no store, but tiering has changed its plan", seed)
 		}
