@@ -17,7 +17,8 @@ import (
 func (b *Broker) newLetterWriter() *deadletter.Writer {
 	return deadletter.NewWriter(deadletter.Config{
 		Image: b.controller.Current, Layers: b.layers, Replicas: b.replicas, ACLs: b.acls, Timeout: b.node.Shares.WriteTimeout,
-		Create: func(topic, user string) string { return b.handler.EnsureDeadLetterTopic(topic, user) },
+		RequestBytesMax: int(b.node.RequestBytesMax),
+		Create:          func(topic, user string) string { return b.handler.EnsureDeadLetterTopic(topic, user) },
 		Send: func(ctx context.Context, node int32, req kmsg.Request, parse func(kmsg.Response) int16) error {
 			return b.shares.letters.send(ctx, addressOf(b.controller.Current(), node), req, parse)
 		},

@@ -244,6 +244,18 @@ func TestRejectedDeadLetterWaitsAloneUntilQueueIsDisabled(t *testing.T) {
 	})
 }
 
+func TestDeadLettersFitIntoSmallRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newLetterCluster(startCluster(t, 1, append(quickShares, config.Property{Key: "socket.request.max.bytes", Value: "16384"})...))
+		c.addTopic("t", 1)
+		c.addTopic("dlq.t", 1, acceptsQueue)
+		produce(t.Context(), t, c.root, "t", 1, 200)
+		c.join("s", toQueue)
+		c.awaitStart(200)
+		c.letters(200)
+	})
+}
+
 func TestDeadLetterCopiesTieredRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := &testCluster{t: t, network: memenv.NewNet(), voters: "1@node1:9093", brokers: map[int]*Broker{}, store: &rejectingStore{}}

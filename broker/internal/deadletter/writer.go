@@ -24,6 +24,8 @@ const (
 	writesMax = 8
 	// batchBytes limits a read and a batch, unless a single record or its batch is larger.
 	batchBytes = 1 << 20
+	// requestOverhead exceeds the size of a request without its batch, in bytes.
+	requestOverhead = 100
 	// produceVersion is the first version of Produce with topic IDs.
 	produceVersion = 13
 )
@@ -40,6 +42,8 @@ type Config struct {
 	Send func(ctx context.Context, node int32, req kmsg.Request, parse func(kmsg.Response) int16) error
 	// Timeout limits the wait for a download from the object store, and for a batch to be committed.
 	Timeout time.Duration
+	// RequestBytesMax is socket.request.max.bytes. A larger request would only close the connection.
+	RequestBytesMax int
 }
 
 // Writer writes the dead letters of the share-partitions that a node leads.
@@ -124,7 +128,7 @@ func (w *Writer) destination(img *metadata.Image, queue config.DeadLetters, key 
 	if !img.Alive(leader) {
 		return nil, failf(unavailable, "%s-%d has no leader", queue.Topic, partition)
 	}
-	return &destination{topic, partition, leader, int(settings.MessageBytesMax)}, nil
+	return &destination{topic, partition, leader, min(int(settings.MessageBytesMax), w.RequestBytesMax-requestOverhead)}, nil
 }
 
 // create starts creating a missing topic if that is allowed, and returns why letters have to wait.
@@ -200,7 +204,7 @@ func (w *Writer) read(ctx context.Context, partition *replica.Partition, offset 
 // produce returns nil once all in-sync replicas of the destination have the batch.
 func (w *Writer) produce(ctx context.Context, to *destination, batch record.Batch) *Failure {
 	if len(batch) > to.bytesMax {
-		return failf(rejected, "a dead letter has %d bytes, and max.message.bytes of topic %s is %d", len(batch), to.topic.Name, to.bytesMax)
+		return failf(rejected, "a dead letter has %d bytes, but max.message.bytes of topic %s and socket.request.max.bytes allow %d", len(batch), to.topic.Name, to.bytesMax)
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
 	defer cancel()
