@@ -14,10 +14,12 @@ const expectedSendsMin = 3
 
 // Unwritten returns one description for each topic that did not accept writes in the second half of
 // the heal phase: either no send was acknowledged, or some send never completed. It skips topics to
-// which the plan sends few records in that period, or only records with acks=0.
+// which the plan sends few records in that period, or only records with acks=0. A producer that has
+// used up its quota may leave sends incomplete.
 func Unwritten(plan *chaos.Plan, table *history.Table) []string {
 	from, to := plan.Phases.FaultsEnd()+plan.Phases.Heal/2, plan.Phases.HealEnd()
 	var found []string
+	throttled := throttledProducers(plan, table)
 	for _, topic := range plan.Cluster.Topics {
 		expected := 0.0
 		for _, p := range plan.Producers {
@@ -37,7 +39,7 @@ func Unwritten(plan *chaos.Plan, table *history.Table) []string {
 			sent++
 			if s.Acknowledged() {
 				done++
-			} else if !s.Ended {
+			} else if !s.Ended && !throttled[s.Process] {
 				open++
 			}
 		}
@@ -47,4 +49,25 @@ func Unwritten(plan *chaos.Plan, table *history.Table) []string {
 		}
 	}
 	return found
+}
+
+// throttledProducers returns the producers that have written, since the faults ended, all that the
+// highest quota allows in the heal phase. The backlog of a long outage can be larger than that.
+func throttledProducers(plan *chaos.Plan, table *history.Table) map[string]bool {
+	quota := 0.0
+	for _, q := range plan.Cluster.Quotas {
+		quota = max(quota, q.Limits["producer_byte_rate"])
+	}
+	records := map[string]int{}
+	for i := range table.Sends {
+		if s := &table.Sends[i]; s.Acknowledged() && s.Done >= int64(plan.Phases.FaultsEnd()) {
+			records[s.Process]++
+		}
+	}
+	throttled := map[string]bool{}
+	for i, p := range plan.Producers {
+		name := fmt.Sprint("producer-", i+1)
+		throttled[name] = quota > 0 && float64(records[name]*p.ValueBytes) >= quota*plan.Phases.Heal.D().Seconds()
+	}
+	return throttled
 }

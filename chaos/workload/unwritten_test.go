@@ -18,7 +18,7 @@ func TestUnwrittenFindsTopicsWithoutAcknowledgements(t *testing.T) {
 		Producers: []chaos.Producer{{Topics: []string{"t0"}, Acks: "all"}},
 	}
 	send := func(at float64, outcome history.Type, acks history.Acks) history.SendOp {
-		return history.SendOp{Asked: history.Partition{Topic: "t0"}, Invoked: int64(seconds(at)), Outcome: outcome, Ended: true, Acks: acks}
+		return history.SendOp{Process: "producer-1", Done: int64(seconds(at)), Asked: history.Partition{Topic: "t0"}, Invoked: int64(seconds(at)), Outcome: outcome, Ended: true, Acks: acks}
 	}
 	open := send(7.1, history.Info, history.AcksAll)
 	open.Ended = false
@@ -40,6 +40,13 @@ func TestUnwrittenFindsTopicsWithoutAcknowledgements(t *testing.T) {
 		plan.Producers[0].RecordsPerSecond = c.rate
 		if found := workload.Unwritten(&plan, &history.Table{Sends: c.sends}); (found != nil) != c.found {
 			t.Errorf("%s: got %q, want a violation: %v", c.name, found, c.found)
+		}
+	}
+	plan.Producers[0].ValueBytes, plan.Producers[0].RecordsPerSecond = 300, 30
+	for quota, want := range map[float64]bool{100: false, 101: true} {
+		plan.Cluster.Quotas = []chaos.Quota{{Limits: map[string]float64{"producer_byte_rate": quota}}}
+		if found := workload.Unwritten(&plan, &history.Table{Sends: []history.SendOp{send(7, history.OK, -1), open}}); (found != nil) != want {
+			t.Errorf("quota %g: got %q, want a violation: %v", quota, found, want)
 		}
 	}
 	plan.Producers[0].Acks, plan.Producers[0].RecordsPerSecond = "0", 30

@@ -684,6 +684,12 @@ var Bugs = []Bug{
 		Cause: "it sent a tenant's transactional ID that is longer than socket.request.max.bytes",
 		Fixed: "workload: skip transactional IDs that no request can carry",
 	},
+	{
+		Name:  "backlog-exceeds-quota",
+		Seen:  "sends of the heal phase get no response",
+		Cause: "the check ignored that a quota still throttled the backlog of a long outage",
+		Fixed: "workload: allow a backlog to a producer that has used up its quota",
+	},
 }
 
 // Plan reads the plan that shows the bug.
