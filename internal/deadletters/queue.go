@@ -48,7 +48,8 @@ type Letter struct {
 	// Note explains why the letter is unsendable, or how it may differ from the original.
 	Note string `json:"note,omitempty"`
 
-	receipt receipt
+	receipt  receipt
+	byOffset bool // nothing but the offset identifies the original
 }
 
 // Row is a letter with the key and value of its record, formatted for display.
@@ -124,7 +125,7 @@ func (q *Queue) Each(ctx context.Context, visit func(Letter, *kgo.Record) error)
 
 // each adds the ready letters to known, so that it recognizes their duplicates.
 func (q *Queue) each(ctx context.Context, known map[receipt]State, visit func(Letter, *kgo.Record) error) error {
-	from := sources{client: q.client, topics: map[string]*sourceTopic{}, cache: map[Source]*kgo.Record{}}
+	from := sources{client: q.client, topics: map[string]*sourceTopic{}, cache: map[Source]browse.StoredRecord{}}
 	return q.scan(ctx, func(stored *kgo.Record) error {
 		if q.only != nil && !q.only[Place{stored.Partition, stored.Offset}] {
 			return nil
@@ -157,10 +158,12 @@ func (q *Queue) scan(ctx context.Context, visit func(*kgo.Record) error) error {
 			}
 			left.From = left.To
 			for _, r := range records {
-				if err := visit(r); err != nil {
+				if left.From = r.Offset + 1; r.Outcome != browse.Committed {
+					continue
+				}
+				if err := visit(r.Record); err != nil {
 					return err
 				}
-				left.From = r.Offset + 1
 			}
 		}
 	}

@@ -92,11 +92,28 @@ func TestSendRestoresOriginalsAndNeverSendsEmptyLetters(t *testing.T) {
 	if err != nil || plan.Topics["t"] != 5 || plan.States[Unsendable] != 6 {
 		t.Fatalf("got plan %+v and error %v, want 5 records and 6 unsendable letters", plan, err)
 	}
+	if !strings.Contains(fmt.Sprint(plan.Warnings), "If a source topic was recreated") {
+		t.Errorf("got the warnings %q, want one about letters without a copy", plan.Warnings)
+	}
 	f.wantSent(t.Context(), 5, nil)
 	f.wantSent(t.Context(), 0, nil)
 	if got, want := strings.Join(f.sourceRecords()[4:], " "), "a[{own 1}] c[{own 1}] b[{own 1}] deleted[] old[{own 2}]"; got != want {
 		t.Errorf("sent %s, want %s", got, want)
 	}
+}
+
+func TestSendNeverCommitsAnUncommittedRecord(t *testing.T) {
+	f := newFixture(t)
+	producer, err := kgo.NewClient(append(f.client.Opts(), kgo.TransactionalID("p"))...)
+	testutil.Must(t, err)
+	defer producer.Close()
+	testutil.Must(t, producer.BeginTransaction())
+	testutil.Must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("a")}).FirstErr())
+	f.produce("dlq", "a", position(share, "t", 0, 0), 1000)
+	f.wantSent(t.Context(), 0, nil)
+	testutil.Must(t, producer.EndTransaction(t.Context(), kgo.TryAbort))
+	testutil.EventuallyWithin(t, time.Minute, "the abort marker", func() bool { return f.open("t").Ranges[0].To > 0 })
+	f.wantSent(t.Context(), 0, nil)
 }
 
 func TestSendContinuesAfterAnInterruption(t *testing.T) {

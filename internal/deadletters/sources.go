@@ -28,7 +28,7 @@ const (
 type sources struct {
 	client     *kgo.Client
 	topics     map[string]*sourceTopic
-	cache      map[Source]*kgo.Record
+	cache      map[Source]browse.StoredRecord
 	cacheBytes int
 }
 
@@ -87,16 +87,20 @@ func (s *sources) describe(ctx context.Context, stored *kgo.Record) (l Letter, e
 func (s *sources) restore(ctx context.Context, l *Letter, stored *kgo.Record) (*kgo.Record, error) {
 	r := &kgo.Record{Topic: l.Source.Topic, Partition: l.Source.Partition, Key: stored.Key, Value: stored.Value, Headers: l.format.originalHeaders(stored.Headers)}
 	original, err := s.read(ctx, l.Source)
-	reason := "the original was deleted or is not committed"
+	reason := "the original was deleted"
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		reason = "you may not read the original"
 	case err != nil:
 		return nil, err
-	case original != nil && l.isOriginal(original, stored):
+	case original.Record != nil && l.isOriginal(original.Record, stored):
+		if l.State == Ready && original.Outcome != browse.Committed { // sending it would commit it
+			l.State, l.Note = Unsendable, "the original's transaction is "+string(original.Outcome)
+		}
+		l.byOffset = l.timeMs < 0 && isEmpty(stored)
 		r.Key, r.Value, r.Headers = original.Key, original.Value, original.Headers
 		return r, nil
-	case original != nil:
+	case original.Record != nil:
 		reason = "the source offset holds a newer or different record"
 	}
 	switch {
@@ -122,15 +126,15 @@ func (f Failure) isOriginal(candidate, stored *kgo.Record) bool {
 	return bytes.Equal(candidate.Key, stored.Key) && bytes.Equal(candidate.Value, stored.Value)
 }
 
-// read returns nil if there is no committed record at the position.
-func (s *sources) read(ctx context.Context, at Source) (*kgo.Record, error) {
+// read returns the zero value if there is no record at the position.
+func (s *sources) read(ctx context.Context, at Source) (browse.StoredRecord, error) {
 	t := s.topics[at.Topic]
-	if r := s.cache[at]; r != nil || t == nil || at.Offset < t.bounds[at.Partition].From {
+	if r := s.cache[at]; r.Record != nil || t == nil || at.Offset < t.bounds[at.Partition].From {
 		return r, nil
 	}
 	left := browse.Range{From: at.Offset, To: t.bounds[at.Partition].To}
 	if left.From >= left.To {
-		return nil, nil
+		return browse.StoredRecord{}, nil
 	}
 	if s.cacheBytes > cacheBytesMax {
 		clear(s.cache)
@@ -139,7 +143,7 @@ func (s *sources) read(ctx context.Context, at Source) (*kgo.Record, error) {
 	records, err := t.log.FirstRecords(ctx, at.Partition, left)
 	for _, r := range records {
 		s.cache[Source{at.Topic, Place{r.Partition, r.Offset}}] = r
-		s.cacheBytes += recordsize.Of(r)
+		s.cacheBytes += recordsize.Of(r.Record)
 	}
 	return s.cache[at], err
 }

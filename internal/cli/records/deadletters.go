@@ -136,7 +136,7 @@ func (o *letterOptions) run(command *cobra.Command, client *kgo.Client) error {
 	ready, unsendable := report.States[deadletters.Ready], report.States[deadletters.Unsendable]
 	if o.execute && ready > 0 {
 		if report.Sent, err = q.Send(ctx, max(retrier.Timeout, remote.QueryTimeout)); err != nil {
-			return fmt.Errorf("stopped after %d of %d letters (run the command again to continue): %w", report.Sent, ready, err)
+			return fmt.Errorf("stopped after %d of %d letters (run the command again to continue; if a topic rejects a record, change its settings or select the other letters): %w", report.Sent, ready, err)
 		}
 	}
 	if o.output == "json" {

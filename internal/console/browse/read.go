@@ -356,15 +356,19 @@ func (t *Topic) FirstRecord(ctx context.Context, partition int32, within Range) 
 	return -1, err
 }
 
-// FirstRecords returns the first committed records of a range: about 256 KiB of them, and at
-// least one if there is any.
-func (t *Topic) FirstRecords(ctx context.Context, partition int32, within Range) (records []*kgo.Record, err error) {
+// StoredRecord is a record with the outcome of its transaction.
+type StoredRecord struct {
+	*kgo.Record
+	Outcome Outcome
+}
+
+// FirstRecords returns the first records of a range: about 256 KiB of them, and at least one if
+// there is any.
+func (t *Topic) FirstRecords(ctx context.Context, partition int32, within Range) (records []StoredRecord, err error) {
 	bytes, errFull := 0, errors.New("full")
 	err = t.read(ctx, Ranges{partition: within}.withoutEmpty(), func(b batch) error {
 		return b.each(ctx, largeBatch, func(r *kgo.Record, outcome Outcome) error {
-			if outcome == Committed {
-				records, bytes = append(records, Detach(r)), bytes+recordsize.Of(r)
-			}
+			records, bytes = append(records, StoredRecord{Detach(r), outcome}), bytes+recordsize.Of(r)
 			if bytes >= 256<<10 {
 				return errFull
 			}
