@@ -181,10 +181,14 @@ func (p *Partition) skipMissing(found tier.Inspection) error {
 // leader has sent. The leader has found no divergence, and its log starts at leaderStart. tr.mu is
 // held.
 func (tr *tiering) checkContinuesTier(leaderStart int64) error {
+	start, end, _ := tr.log.Bounds()
+	// Only the tier can confirm an uncommitted tail that ends at the leader's local start.
+	if tr.highWatermark < end && end <= leaderStart && tr.awaitsMetadata(leaderStart) {
+		return errRestarting
+	}
 	if tr.tier.Empty() {
 		return nil
 	}
-	start, end, _ := tr.log.Bounds()
 	switch blank := end == 0 || tr.log.LacksProducerState(); {
 	case blank && end <= tr.tier.End:
 		return tr.restartUnlessLeaderHasAll(end)
@@ -198,19 +202,28 @@ func (tr *tiering) checkContinuesTier(leaderStart int64) error {
 	return errRestarting
 }
 
-// checkSkipsTier returns an error if a follower whose log ends before the leader's local start must
-// not simply continue there. tr.mu is held.
-func (tr *tiering) checkSkipsTier(leaderStart int64) error {
+// awaitsMetadata reports whether a follower must wait for its metadata to show that the records before
+// the leader's local start are tiered. tr.mu is held.
+func (tr *tiering) awaitsMetadata(leaderStart int64) bool {
 	r := &tr.restart
 	if tr.isTiered() && leaderStart > tr.tier.Next() {
 		if r.staleSince.IsZero() {
 			r.staleSince = time.Now()
 		}
 		if time.Since(r.staleSince) < tierCatchUpMax || !tr.manager.cfg.Controller.InSession() {
-			return errRestarting
+			return true
 		}
 	}
 	r.staleSince = time.Time{}
+	return false
+}
+
+// checkSkipsTier returns an error if a follower whose log ends before the leader's local start must
+// not simply continue there. tr.mu is held.
+func (tr *tiering) checkSkipsTier(leaderStart int64) error {
+	if tr.awaitsMetadata(leaderStart) {
+		return errRestarting
+	}
 	switch start, end, _ := tr.log.Bounds(); {
 	case tr.tier.Empty() || leaderStart > tr.tier.End && start >= tr.tier.End:
 		return nil
@@ -283,6 +296,8 @@ func (tr *tiering) finishRestart(t metadata.Tier, found tier.Inspection, skipsGa
 		// The segment may have been replaced. The next attempt continues with it.
 	case skipsGap:
 		err = tr.host.skipMissing(found)
+	case tr.log.EndOffset() > t.End && !tr.contradictsTier():
+		// Local retention has deleted the records that differed.
 	case t.End == tr.tier.End || t.End < tr.tier.End && tr.log.EndOffset() <= t.End:
 		// A follower can start at an earlier end and fetch the rest. Insisting on the latest one could
 		// make it chase the uploads forever.

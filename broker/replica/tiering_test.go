@@ -223,6 +223,30 @@ func TestFollowerWithOutdatedTier(t *testing.T) {
 	})
 }
 
+func TestFollowerWithOutdatedTierDoesNotExtendADivergedTail(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.create(topicID, 1, 2)
+		c.produceEach(1, "a")
+		c.nodes[2].stop()
+		c.produceEach(1, "x", "y")
+		c.nodes[1].metadataPaused.Store(true)
+		c.elect(2, 2)
+		c.nodes[2].start()
+		c.settle()
+		follower, leader := c.nodes[1].manager, c.nodes[2].manager
+		elected := leader.image.Load()
+		c.produceEach(2, "b", "c", "d")
+		c.offload(2)
+		c.wantLocal(2, 3, 4)
+		follower.Apply(elected, metadata.Diff(follower.image.Load(), elected))
+		time.Sleep(tierCatchUpMax / 2)
+		c.wantLocal(1, 0, 3)
+		follower.Apply(leader.image.Load(), metadata.Diff(elected, leader.image.Load()))
+		time.Sleep(5 * time.Second)
+		c.wantLocal(1, 4, 4)
+	})
+}
+
 func TestFollowerRedirectsATieredOffsetThatItHasNotReached(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
 		c.create(topicID, 1, 2)

@@ -690,6 +690,12 @@ var Bugs = []Bug{
 		Cause: "the check ignored that a quota still throttled the backlog of a long outage",
 		Fixed: "workload: allow a backlog to a producer that has used up its quota",
 	},
+	{
+		Name:  "follower-extends-unconfirmed-tail",
+		Seen:  "a replica of a tiered topic goes offline after a restart",
+		Cause: "with outdated metadata, it appended to a diverged tail that the leader had only in the tier",
+		Fixed: "replica: compare an uncommitted tail with the tier before extending it",
+	},
 }
 
 // Plan reads the plan that shows the bug.
