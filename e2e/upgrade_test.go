@@ -101,14 +101,16 @@ func (c *mixedCluster) finalize(t *testing.T, old string) {
 	c.checkDowngradeRejected(t, 3, old)
 }
 
-// buildRelease builds a release from the repository's history.
+// buildRelease builds a release from the repository's history, with the version of hashicorp/raft
+// that this module uses. Releases before 0.4.0 name v1.8.0, which the project no longer downloads.
 func buildRelease(t *testing.T, release string) string {
 	t.Helper()
 	if out, err := exec.Command("git", "cat-file", "-e", release+"^{commit}").CombinedOutput(); err != nil {
 		t.Skipf("git does not have release %s, so nothing can be upgraded from it; a shallow clone gets it by git fetch --unshallow: %s", release, out)
 	}
 	source, build := t.TempDir(), filepath.Join(t.TempDir(), "odradek-"+release)
-	script := fmt.Sprintf("git -C ../ archive %s | tar -x -C %q && cd %[2]q && GOWORK=off go build -trimpath -o %q ./cmd/odradek", release, source, build)
+	script := fmt.Sprintf("git -C ../ archive %s | tar -x -C %q && cd %[2]q && export GOWORK=off && "+
+		"go mod edit -require github.com/hashicorp/raft@v1.7.3 && go build -mod=mod -trimpath -o %q ./cmd/odradek", release, source, build)
 	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script).CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v: %s", release, err, out)
 	}
