@@ -324,16 +324,15 @@ func (b *Broker) openServer(listener config.Listener, handler server.Handler) (*
 	if err != nil {
 		return nil, err
 	}
-	budget, nodeBudget, unread := b.budgets.forListener(b.isInterBrokerOnly(listener))
 	s, err := server.Open(server.Config{
 		Net: network, Address: listener.Address(), ListenerName: listener.Name,
 		Handler: handler, Versions: api.Versions(), Logger: b.loggers.Logger("server"),
 		Requests:       b.metrics.requests,
 		Clients:        b.clients,
 		Authentication: b.authentication(listener, tokens),
-		Budget:         budget,
-		NodeBudget:     nodeBudget,
-		Unread:         unread,
+		Budget:         b.budgets.clients,
+		NodeBudget:     b.budgets.nodes,
+		Unread:         b.budgets.unreadFor(b.isInterBrokerOnly(listener)),
 		FrameBytesMax:  int(b.node.RequestBytesMax),
 		IdleMax:        b.node.ConnectionIdle,
 		Detain:         func(ip string) time.Duration { return b.quotas.Connection(ip, time.Now()) },

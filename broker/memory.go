@@ -55,11 +55,12 @@ func newBudgets(node *config.Node, disk env.Disk) budgets {
 	}
 }
 
-// forListener returns the budgets of a listener. On a dedicated inter-broker listener, all requests
-// count against the nodes' budget.
-func (b budgets) forListener(forNodes bool) (requests, nodes *wire.Budget, responses *unread.Table) {
-	if forNodes {
-		return b.nodes, b.nodes, b.nodesUnread
+// unreadFor returns the limit for a listener's unread responses. The budget of a request does not
+// depend on its listener: clients also use the inter-broker listener, and their requests may wait for
+// those of nodes.
+func (b budgets) unreadFor(interBrokerOnly bool) *unread.Table {
+	if interBrokerOnly {
+		return b.nodesUnread
 	}
-	return b.clients, b.nodes, b.clientsUnread
+	return b.clientsUnread
 }

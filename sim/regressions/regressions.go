@@ -696,6 +696,12 @@ var Bugs = []Bug{
 		Cause: "with outdated metadata, it appended to a diverged tail that the leader had only in the tier",
 		Fixed: "replica: compare an uncommitted tail with the tier before extending it",
 	},
+	{
+		Name:  "share-fetch-holds-memory-of-nodes",
+		Seen:  "a share group's acknowledgements time out while request memory is scarce",
+		Cause: "on the inter-broker listener, a client's request held the memory for which the write of its state waited",
+		Fixed: "broker: keep clients out of the nodes' request memory on every listener",
+	},
 }
 
 // Plan reads the plan that shows the bug.
