@@ -22,22 +22,20 @@ type Plan struct {
 // Plan calls visit like Each, and summarizes the letters. It changes nothing.
 func (q *Queue) Plan(ctx context.Context, visit func(Letter, *kgo.Record)) (Plan, error) {
 	p := Plan{States: map[State]int{}, Topics: map[string]int{}}
-	byOffset := false
 	err := q.Each(ctx, func(l Letter, r *kgo.Record) error {
 		if p.States[l.State]++; l.State == Ready {
 			p.Topics[r.Topic]++
-			byOffset = byOffset || l.byOffset
+			if l.warning != "" && !slices.Contains(p.Warnings, l.warning) {
+				p.Warnings = append(p.Warnings, l.warning)
+			}
 		}
 		visit(l, r)
 		return nil
 	})
 	if err == nil && len(p.Topics) > 0 {
-		p.Warnings = append(q.groupWarnings(ctx, slices.Sorted(maps.Keys(p.Topics))),
+		p.Warnings = append(slices.Concat(q.groupWarnings(ctx, slices.Sorted(maps.Keys(p.Topics))), p.Warnings),
 			"The records arrive after newer ones with the same key. In a compacted topic, they replace them.",
 			fmt.Sprintf("The letters stay in %s. Topic %s records which were sent, and is created if necessary.", q.name, q.receiptTopic()))
-	}
-	if byOffset {
-		p.Warnings = append(p.Warnings, "Some letters have no copy, so the records that now have their offsets are sent. If a source topic was recreated, those are other records.")
 	}
 	if warning := q.Warning(); warning != "" {
 		p.Warnings = append(p.Warnings, warning)

@@ -48,8 +48,8 @@ type Letter struct {
 	// Note explains why the letter is unsendable, or how it may differ from the original.
 	Note string `json:"note,omitempty"`
 
-	receipt  receipt
-	byOffset bool // nothing but the offset identifies the original
+	receipt receipt
+	warning string // for the plan, if the letter is sent
 }
 
 // Row is a letter with the key and value of its record, formatted for display.

@@ -92,8 +92,8 @@ func TestSendRestoresOriginalsAndNeverSendsEmptyLetters(t *testing.T) {
 	if err != nil || plan.Topics["t"] != 5 || plan.States[Unsendable] != 6 {
 		t.Fatalf("got plan %+v and error %v, want 5 records and 6 unsendable letters", plan, err)
 	}
-	if !strings.Contains(fmt.Sprint(plan.Warnings), "If a source topic was recreated") {
-		t.Errorf("got the warnings %q, want one about letters without a copy", plan.Warnings)
+	if text := fmt.Sprint(plan.Warnings); strings.Count(text, "was recreated") != 1 || strings.Count(text, "aborted transactions") != 1 {
+		t.Errorf("got the warnings %q, want one each about recreated topics and aborted transactions", plan.Warnings)
 	}
 	f.wantSent(t.Context(), 5, nil)
 	f.wantSent(t.Context(), 0, nil)

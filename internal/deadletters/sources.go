@@ -97,12 +97,15 @@ func (s *sources) restore(ctx context.Context, l *Letter, stored *kgo.Record) (*
 		if l.State == Ready && original.Outcome != browse.Committed { // sending it would commit it
 			l.State, l.Note = Unsendable, "the original's transaction is "+string(original.Outcome)
 		}
-		l.byOffset = l.timeMs < 0 && isEmpty(stored)
+		if l.timeMs < 0 && isEmpty(stored) {
+			l.warning = "Some letters have no copy, so the records that now have their offsets are sent. If a source topic was recreated, those are other records."
+		}
 		r.Key, r.Value, r.Headers = original.Key, original.Value, original.Headers
 		return r, nil
 	case original.Record != nil:
 		reason = "the source offset holds a newer or different record"
 	}
+	l.warning = "Some originals can't be read, so their copies are sent. Unless the failed group used read_committed, these may be from aborted transactions."
 	switch {
 	case l.State != Ready:
 	case isEmpty(stored):
