@@ -110,9 +110,14 @@ func ReadLog(d *disksim.Disk, dirs []string, partition string) ([]byte, error) {
 }
 
 // readLog returns the concatenated segments of a partition, as stored on the medium. Their names
-// are their base offsets, so name order is offset order.
+// are their base offsets, so name order is offset order. If the cleaner is replacing segments, it
+// returns the log as it will be afterwards.
 func readLog(d *disksim.Disk, dir string) ([]byte, error) {
 	segments, err := readSegments(d, dir)
+	swaps, _ := readFiles(d, dir, ".log.swap") // it fails only if readSegments did
+	for _, swap := range swaps {
+		segments = withSwap(segments, swap)
+	}
 	if len(segments) == 1 {
 		return segments[0].content, err
 	}
@@ -121,6 +126,15 @@ func readLog(d *disksim.Disk, dir string) ([]byte, error) {
 		log = append(log, s.content...)
 	}
 	return log, err
+}
+
+// withSwap puts a committed replacement in the place of the segments that it covers.
+func withSwap(segments []namedFile, swap namedFile) []namedFile {
+	covered, _ := readContents(swap.content) // the checks of the whole log report any damage
+	first, end := strings.TrimSuffix(swap.name, ".swap"), fmt.Sprintf("%020d.log", covered.end)
+	segments = append(slices.DeleteFunc(segments, func(s namedFile) bool { return first <= s.name && s.name < end }), swap)
+	slices.SortFunc(segments, func(a, b namedFile) int { return strings.Compare(a.name, b.name) })
+	return segments
 }
 
 // readSegments reads a partition's segments, without preallocated space.
