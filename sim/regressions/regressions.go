@@ -702,6 +702,18 @@ var Bugs = []Bug{
 		Cause: "on the inter-broker listener, a client's request held the memory for which the write of its state waited",
 		Fixed: "broker: keep clients out of the nodes' request memory on every listener",
 	},
+	{
+		Name:  "run-ends-during-segment-swap",
+		Seen:  "a compacted replica seems to lack keys at the end of the run",
+		Cause: "the check ignored the cleaner's swap file, although the replaced segments were already deleted",
+		Fixed: "check: read a log whose segments are being replaced",
+	},
+	{
+		Name:  "reader-ahead-abandons-download",
+		Seen:  "a consumer waits four seconds for tiered records",
+		Cause: "the check allowed for one abandoned download in a cache of one chunk, and a second reader left during the wait",
+		Fixed: "answers: allow for a download that is abandoned during a reader's wait",
+	},
 }
 
 // Plan reads the plan that shows the bug.

@@ -18,6 +18,8 @@ type tieredReads struct {
 	outOfRange []tieredFetch
 	stalls     map[reader]stall
 	stuck      bool
+	// movedOn holds, by server, the last fetch of a reader that then went to another offset unserved.
+	movedOn map[string]clock.Time
 	// batchSizes holds the sizes of the batches that any consumer or follower has received.
 	batchSizes map[batchStart]int
 }
@@ -61,7 +63,7 @@ const (
 )
 
 func newTieredReads(a *Answers) tieredReads {
-	return tieredReads{Answers: a, stalls: map[reader]stall{}, batchSizes: map[batchStart]int{}}
+	return tieredReads{Answers: a, stalls: map[reader]stall{}, movedOn: map[string]clock.Time{}, batchSizes: map[batchStart]int{}}
 }
 
 func (t *tieredReads) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResponse) {
@@ -89,6 +91,9 @@ func (t *tieredReads) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResp
 	}
 	for _, at := range fetch.partitions() { // a session's response omits unchanged partitions
 		key := reader{e.Client.Host, e.Server.Host, at}
+		if s, known := t.stalls[key]; known && s.offset != fetch.positions[at].offset {
+			t.movedOn[key.server] = max(t.movedOn[key.server], s.last)
+		}
 		if f := (tieredFetch{e, at, fetch.positions[at].offset}); served[at] || !t.isTiered(f, 0) {
 			delete(t.stalls, key)
 		} else {
@@ -99,6 +104,21 @@ func (t *tieredReads) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResp
 			t.checkStall(key, f, used > 0 && used+t.batchSizes[batchStart{at, f.offset}] > fetch.maxBytes)
 		}
 	}
+}
+
+// abandonedAt returns when a reader last left a server's download unread, or 0 if the cache is large.
+// That download may block a small cache for cacheWait from then on.
+func (t *tieredReads) abandonedAt(server string, now clock.Time) clock.Time {
+	if !t.Plan.LimitsDownloads() {
+		return 0
+	}
+	at := t.movedOn[server]
+	for key, s := range t.stalls {
+		if key.server == server && now.Sub(s.last) > pauseMax {
+			at = max(at, s.last)
+		}
+	}
+	return at
 }
 
 func (t *tieredReads) recordBatchSizes(resp *kmsg.FetchResponse) {
@@ -130,7 +150,7 @@ func (t *tieredReads) checkStall(key reader, f tieredFetch, full bool) {
 	}
 	s.last = clock.Time(f.Answered)
 	t.stalls[key] = s
-	if waited := s.last.Sub(max(s.first, calm)); is && !t.stuck && waited > cacheWait+responseMargin+requestsPerRead*delay && (delay == 0 || !t.Plan.LimitsDownloads()) {
+	if waited := s.last.Sub(max(s.first, calm, t.abandonedAt(key.server, s.last))); is && !t.stuck && waited > cacheWait+responseMargin+requestsPerRead*delay && (delay == 0 || !t.Plan.LimitsDownloads()) {
 		t.stuck = true
 		t.violate("reader-stuck", f.Answered, "%s has returned no records of %s to %s for %v, although offset %d is tiered and the store responds within %v",
 			key.server, t.String(f.partitionID), key.client, waited, f.offset, delay)
