@@ -16,6 +16,7 @@ import (
 
 const (
 	shareWaitMs     = 300
+	shareBusyWaitMs = 5 // long enough for a download of tiered records
 	shareRecordsMax = 50
 	shareBytesMax   = 1 << 20
 	requestTimeout  = 3 * time.Second
@@ -60,7 +61,7 @@ type shareMember struct {
 	leadersFetchedAt time.Time // when the leaders were last looked up
 	names            map[[16]byte]string
 	sessions         map[int32]*shareSession // by node
-	// busy is set if the last round returned records. Fetches then do not wait, because another
+	// busy is set if the last round returned records. Fetches then hardly wait, because another
 	// node may have more.
 	busy bool
 }
@@ -76,6 +77,7 @@ type shareSession struct {
 	epoch      int32
 	partitions []sharePartition
 	acks       map[sharePartition][]acknowledgement // sent with the next request
+	served     bool                                 // the last fetch returned records
 }
 
 // acknowledgement is a pending acknowledgement of one record.
@@ -119,7 +121,7 @@ func (m *shareMember) round(ctx context.Context) bool {
 			m.sessions[node] = s
 		}
 		records, ok := m.fetch(ctx, node, s)
-		succeeded, brought = succeeded && ok, brought || records
+		succeeded, brought, s.served = succeeded && ok, brought || records, records
 		if ctx.Err() != nil {
 			return false
 		}

@@ -69,6 +69,8 @@ func (m *shareMember) fetchRequest(node int32, s *shareSession) (*kmsg.ShareFetc
 	req.MinBytes, req.MaxBytes, req.MaxRecords, req.BatchSize = 1, shareBytesMax, shareRecordsMax, shareRecordsMax
 	if !m.busy {
 		req.MaxWaitMillis = shareWaitMs
+	} else if s.served {
+		req.MaxWaitMillis = shareBusyWaitMs
 	}
 	var wanted []sharePartition
 	for _, at := range m.assigned {

@@ -714,6 +714,12 @@ var Bugs = []Bug{
 		Cause: "the check allowed for one abandoned download in a cache of one chunk, and a second reader left during the wait",
 		Fixed: "answers: allow for a download that is abandoned during a reader's wait",
 	},
+	{
+		Name:  "share-member-outruns-downloads",
+		Seen:  "a share group does not catch up with tiered records",
+		Cause: "the member did not wait for a download, took the empty response for the end, and then waited at another leader",
+		Fixed: "workload: let a busy share member wait for a download",
+	},
 }
 
 // Plan reads the plan that shows the bug.
