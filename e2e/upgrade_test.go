@@ -110,7 +110,8 @@ func buildRelease(t *testing.T, release string) string {
 	}
 	source, build := t.TempDir(), filepath.Join(t.TempDir(), "odradek-"+release)
 	script := fmt.Sprintf("git -C ../ archive %s | tar -x -C %q && cd %[2]q && export GOWORK=off && "+
-		"go mod edit -require github.com/hashicorp/raft@v1.7.3 && go build -mod=mod -trimpath -o %q ./cmd/odradek", release, source, build)
+		"go mod edit -require github.com/hashicorp/raft@v1.7.3 -require github.com/hashicorp/go-metrics@v0.5.4 && "+
+		"go build -mod=mod -trimpath -o %q ./cmd/odradek", release, source, build)
 	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script).CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v: %s", release, err, out)
 	}
