@@ -61,6 +61,9 @@ func TestReassignmentUnderLoadKeepsAllRecords(t *testing.T) {
 	eventually(t, "grown", func() bool { p := c.partition("t"); return len(p.Replicas) == 3 && len(p.ISR) == 3 && !p.Reassigning() })
 	move(ctx, t, admin, []int32{2})
 	eventually(t, "shrunk", func() bool { p := c.partition("t"); return p.Leader == 2 && len(p.Replicas) == 1 })
+	if only, err := c.brokers[2].replicas.Partition(c.image().Topics["t"].ID, 0); err != nil || only.Log().EndOffset() != int64(total) {
+		t.Fatalf("the only replica does not have exactly the %d acknowledged records (error: %v)", total, err)
+	}
 	seen := 0
 	for seen < total {
 		fetches := client.PollFetches(ctx)
