@@ -53,14 +53,15 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 		o.terms = max(o.terms, line.LeaderEpoch)
 	case guest.EventPartition:
 		p := history.Partition{Topic: line.Topic, Index: line.Partition}
-		before, known := o.leaders[p]
+		key := history.Partition{Topic: line.Topic + line.TopicID, Index: line.Partition} // a recreated topic has new leaders
+		before, known := o.leaders[key]
 		if known && line.PartitionEpoch <= before.PartitionEpoch {
 			return
 		}
 		if known && line.Leader != before.Leader && at > o.from {
 			o.lost(at, "%s: %d replaced leader %d, which was running and reachable", p, line.Leader, before.Leader)
 		}
-		o.leaders[p] = line
+		o.leaders[key] = line
 	}
 }
 

@@ -720,6 +720,12 @@ var Bugs = []Bug{
 		Cause: "the member did not wait for a download, took the empty response for the end, and then waited at another leader",
 		Fixed: "workload: let a busy share member wait for a download",
 	},
+	{
+		Name:  "recreated-topic-has-another-leader",
+		Seen:  "a running leader seems to be replaced",
+		Cause: "the check compared it with the leader of a deleted topic of the same name",
+		Fixed: "check: tell the leaders of a recreated topic apart",
+	},
 }
 
 // Plan reads the plan that shows the bug.
