@@ -46,7 +46,7 @@ HOST = $(shell go env GOHOSTOS)-$(shell go env GOHOSTARCH)
 
 # The groups of make help, as TITLE=PATTERN. A target is listed in the first group whose pattern matches its name.
 HELP_GROUPS := Build and install=help|build|install|uninstall|release|docs|clean;$\
-  Simulate and run=sim|sims|regressions|found|mutants.*|chaos|cluster;$\
+  Simulate and run=sim|sims|regression.*|found|mutants.*|chaos|cluster;$\
   Test=test|test-.*|check|lint|race|stress|properties|drawn|fuzz.*|vulncheck|counts;$\
   Test end to end=e2e|day-two|scale|.*-test|console-images;$\
   Check compatibility with Kafka=compat.*|differential.*|franz-go|kafka-tests.*;$\
@@ -177,7 +177,7 @@ test: build ## run unit and property tests, a real cluster, the data of releases
 # The targets after --waiting mostly wait for timers and other programs, so they run alongside the rest.
 CI_TARGETS := lint race test-long
 CI_WAITING := --waiting kafka-tests-ci compat-nojava e2e
-RELEASE_TARGETS := counts upgrade-test tiering-test examples-test metrics-test package-test container-test arm64-test vulncheck
+RELEASE_TARGETS := counts regression-pairs upgrade-test tiering-test examples-test metrics-test package-test container-test arm64-test vulncheck
 
 test-ci: build ## run what CI runs after make test, and list the results; installs the Debian packages that it needs
 	@.ci/targets $(CI_TARGETS) $(CI_WAITING)
@@ -246,8 +246,11 @@ cluster: build ## run three brokers on this machine until Ctrl-C: SECURE=1
 chaos: build ## run a seed's faults against real processes: SEED=1 FOR=60s PLAN=file HISTORY=file HOSTS=1
 	@bin/odradek chaos $(if $(HOSTS),--hosts) $(if $(PLAN),--plan $(PLAN),--seed $(SEED) --nodes 3 $(if $(FOR),--for $(FOR))) $(if $(HISTORY),--history $(HISTORY))
 
-regressions: bin/go.work ## replay the plans of all bugs that simulations have found (sim/regressions)
+regressions: bin/go.work ## replay the plans of bugs that simulations have found (sim/regressions)
 	$(GO_TEST) -count=1 -v -run '^TestRegressions$$' ./sim
+
+regression-pairs: bin/go.work ## verify that each stored plan fails with the mutant that restores its bug: ONLY=name,…
+	$(GO_TEST) -count=1 -v -run '^TestPlansExposeTheirMutants$$' ./sim/mutants -pairs $(or $(ONLY),all)
 
 found: regressions ## deprecated name of make regressions
 

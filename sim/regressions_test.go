@@ -32,7 +32,11 @@ func TestRegressions(t *testing.T) {
 			if result.Verdict != verdict.Pass {
 				var words bytes.Buffer
 				result.Explain(&words)
-				t.Errorf("%s\nreplay with: bin/odradek sim --plan sim/regressions/plans/%s.json\nit was seen before as: %s", &words, bug.Name, bug.Seen)
+				file := "plans/" + bug.Name + ".json"
+				if _, paired := bug.Mutant(); paired {
+					file = "bugs/" + bug.Name + "/plan.json"
+				}
+				t.Errorf("%s\nreplay with: bin/odradek sim --plan sim/regressions/%s\nit was seen before as: %s", &words, file, bug.Seen)
 			}
 		})
 	}

@@ -22,7 +22,7 @@ func TestKnownMutantsBuild(t *testing.T) {
 		t.Fatal(err)
 	}
 	together := newSchemata(root)
-	for _, m := range all {
+	for _, m := range append(all, mutantsOf(regressionPairs(t))...) {
 		fits, err := together.add(m)
 		if err != nil {
 			t.Fatal(err)

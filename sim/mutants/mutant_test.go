@@ -62,7 +62,7 @@ func TestKnownMutantsFitTheSource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range append(all, regressionMutants(t)...) {
+	for _, m := range append(all, mutantsOf(regressionPairs(t))...) {
 		if _, err := m.Overlay(root, t.TempDir()); err != nil {
 			t.Error(err)
 		}
