@@ -10,11 +10,15 @@ import (
 )
 
 var (
-	hostAndPort = regexp.MustCompile(`([\w.-]+):(\d{2,5})\b`)
+	// hostAndPort also matches a login, USER:PASSWORD@, but with empty groups, so that no part of it
+	// counts as an address.
+	hostAndPort = regexp.MustCompile(`[\w.-]+:[^\s/@,;?]*@|([\w.-]+):(\d{2,5})\b`)
 	// urlHost matches the host of a URL without a port.
 	urlHost = regexp.MustCompile(`://(?:[^/@\s]*@)?([\w.-]+)(?:[/?\s]|$)`)
 	// hostVariable matches the name of a variable whose value may be a host alone.
 	hostVariable = regexp.MustCompile(`(?i)host|server|addr`)
+	// credentialVariable matches the name of a variable whose value may be a login alone.
+	credentialVariable = regexp.MustCompile(`(?i)(basic.?auth|credentials?|password|secret|user.?info)$`)
 )
 
 // hasHost reports whether a host name resolves to the entry in Compose.
@@ -53,7 +57,7 @@ func (all entries) rewrite(e *entry, variable, text string) (rewritten, problem 
 	rewritten = hostAndPort.ReplaceAllStringFunc(text, func(address string) string {
 		parts := hostAndPort.FindStringSubmatch(address)
 		switch peer := all.at(parts[1]); {
-		case peer == nil:
+		case peer == nil, credentialVariable.MatchString(variable) && address == text:
 		case peer == e:
 			return "localhost:" + parts[2]
 		case peer.role == broker:

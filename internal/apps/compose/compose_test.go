@@ -30,3 +30,22 @@ func TestImportIsValidOnceItsMarksAreGone(t *testing.T) {
 	_, err = services.Read(name)
 	testutil.Must(t, err)
 }
+
+func TestImportReadsTheFilesOfDotEnvAndKeepsLogins(t *testing.T) {
+	t.Setenv("COMPOSE_FILE", "")
+	testutil.Must(t, os.Unsetenv("COMPOSE_FILE"))
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{
+		".env":         "COMPOSE_PATH_SEPARATOR=,\nCOMPOSE_FILE=compose.yaml,more.yaml",
+		"compose.yaml": "services: {store: {image: mysql}}",
+		"more.yaml":    `services: {web: {build: ., environment: {A: "store:42@tcp(store:3306)/x", B: "mysql://web:77-x@store:3306", BASIC_AUTH: "web:99"}}}`,
+	} {
+		testutil.Must(t, os.WriteFile(name, []byte(text), 0o644))
+	}
+	got, _, err := Convert(t.Context(), nil, ".")
+	for _, want := range []string{"store:42@tcp({address:store})/x", "//web:77-x@{address:store}", "web:99", "port: 3306"} {
+		if !strings.Contains(string(got), want) {
+			t.Errorf("got the error %v and a text without %q:\n%s", err, want, got)
+		}
+	}
+}

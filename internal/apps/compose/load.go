@@ -29,7 +29,9 @@ const fileBytesMax = 1 << 20
 // the variables that were replaced by nothing.
 func load(ctx context.Context, files []string) (project *types.Project, unset []string, _ error) {
 	logrus.SetOutput(io.Discard) // compose-go warns about obsolete syntax there.
-	options, err := cli.NewProjectOptions(files, cli.WithOsEnv, cli.WithConfigFileEnv, cli.WithDefaultConfigPath, cli.WithEnvFiles(), cli.WithDotEnv)
+	// The .env of the working directory may name the files, and their directory may have another.
+	options, err := cli.NewProjectOptions(files, cli.WithOsEnv, cli.WithEnvFiles(), cli.WithDotEnv,
+		cli.WithConfigFileEnv, cli.WithDefaultConfigPath, cli.WithEnvFiles(), cli.WithDotEnv)
 	if err != nil {
 		return nil, nil, err
 	}
