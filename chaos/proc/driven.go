@@ -85,6 +85,9 @@ func (r *run) awaitDriven(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+	if err := r.cluster.checkDriven(ctx); err != nil {
+		return err
+	}
 	// Unlike the first start, a restart recovers logs under load, and waits for its old session to expire.
 	allowForRestarts(&r.plan, 2*time.Since(r.started).Round(time.Second)+r.plan.Cluster.SessionTimeout())
 	r.limit = time.Now().Add(r.plan.Phases.End().D() + Patience)

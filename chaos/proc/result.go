@@ -27,7 +27,24 @@ type Result struct {
 // hash.
 func (r *Result) Line() string {
 	return fmt.Sprintf("seed=%d verdict=%s wall=%.1fs operations=%d faults=%d violations=%d",
-		r.Seed, r.Verdict, r.Wall.Seconds(), r.Report.Operations, len(r.Faults), len(r.Violations)+r.Report.Total())
+		r.Seed, r.Verdict, r.Wall.Seconds(), r.Report.Operations, r.struck(), len(r.Violations)+r.Report.Total())
+}
+
+// struck returns the number of faults that found a node.
+func (r *Result) struck() (count int) {
+	for _, f := range r.Faults {
+		if len(f.Nodes) > 0 {
+			count++
+		}
+	}
+	return count
+}
+
+// requireEffect keeps a run from passing if all of its faults have missed.
+func (r *Result) requireEffect() {
+	if r.Verdict == verdict.Pass && len(r.Faults) > 0 && r.struck() == 0 {
+		r.Verdict, r.Report.Unknown = verdict.Unknown, append(r.Report.Unknown, "no fault took effect, because no node had the role that it selects")
+	}
 }
 
 // Explain writes the violations with their events, the exceptions that were applied, and what could

@@ -114,6 +114,7 @@ func Run(ctx context.Context, options Options) (*Result, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
+	r.result.requireEffect()
 	r.result.Wall = time.Since(r.started)
 	return &r.result, nil
 }

@@ -37,13 +37,16 @@ func TestChaosInjectsFaultsThroughDriver(t *testing.T) {
 	if err := os.WriteFile(wrapper, []byte(`echo "$3" >>"$0.log"; exec "$@"`), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	r := mustRun(t, "", "chaos", "--control", "sh "+wrapper+" "+exampleDriver+" "+os.Args[0], "--dir", dir, "--plan", drivenPlan(t, `
+	r := mustRun(t, "", "chaos", "--control", "sh "+wrapper+" "+exampleDriver+" "+os.Args[0], "--dir", dir, "--report", wrapper+".html", "--plan", drivenPlan(t, `
 		{"at": "500ms", "for": "100ms", "kind": "pause", "target": "all"},
 		{"at": "700ms", "for": "100ms", "kind": "isolate", "target": "all", "params": {"clients": true}},
 		{"at": "1s", "for": "100ms", "kind": "crash", "target": "all"},
 		{"at": "2s", "for": "100ms", "kind": "stop", "target": "all"}`))
 	if !strings.Contains(r.lastLine(), "verdict=pass") || !strings.Contains(r.lastLine(), "faults=4") {
 		t.Errorf("got %+v, want a pass with 4 faults", r)
+	}
+	if page, err := os.ReadFile(wrapper + ".html"); !strings.Contains(string(page), "1s crash all") {
+		t.Errorf("the report does not show the crash (error %v)", err)
 	}
 	if log, err := os.ReadFile(wrapper + ".log"); strings.Count(string(log), "start") != 3 {
 		t.Errorf("the driver got the commands %q (error %v), want 3 starts", log, err)

@@ -71,14 +71,18 @@ func Smallest(least *shrink.Outcome, failing *sim.Result, command string) *repor
 func at(d time.Duration) reports.Time { return reports.Time(d.Microseconds()) }
 
 func figures(r *sim.Result) []reports.Figure {
+	return append(clientFigures(r),
+		reports.Figure{Name: "of virtual time", Value: fmt.Sprintf("%.0f s", r.Virtual.Seconds())},
+		reports.Figure{Name: "host calls", Value: humanize.Comma(int64(r.Calls))})
+}
+
+func clientFigures(r *sim.Result) []reports.Figure {
 	comma := func(n int) string { return humanize.Comma(int64(n)) }
 	return []reports.Figure{
 		{Name: "violations", Value: comma(r.Count())},
 		{Name: "operations", Value: comma(r.Operations)},
 		{Name: "sends acknowledged", Value: comma(r.Acked)},
 		{Name: "faults", Value: comma(len(r.Faults))},
-		{Name: "of virtual time", Value: fmt.Sprintf("%.0f s", r.Virtual.Seconds())},
-		{Name: "host calls", Value: comma(int(r.Calls))},
 	}
 }
 

@@ -29,3 +29,11 @@ func OfProcesses(result *sim.Result, command string) reports.Run {
 	extendLastPhase(&run)
 	return run
 }
+
+// OfClients is [Of] for a run of the built-in clients on real processes, whose recording has only the
+// history and the steps.
+func OfClients(result *sim.Result, seen *sim.Recording, command string) (reports.Run, error) {
+	run, err := Of(result, seen, command)
+	run.Title, run.Hash, run.Partitions, run.Figures = run.Title+" on real processes", "", nil, clientFigures(result)
+	return run, err
+}

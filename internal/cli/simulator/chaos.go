@@ -90,6 +90,9 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 		if o.app.file != nil {
 			return o.runApp(command)
 		}
+		if flags.Changed("control") {
+			return o.runDriven(command)
+		}
 		return o.run(command)
 	}
 	o.results.register(command)
@@ -135,12 +138,8 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	driver, err := o.prepareDriver(command, &plan)
-	if err != nil {
-		return err
-	}
 	plan, skipped := proc.Playable(plan, o.hosts)
-	options := proc.Options{Dir: o.dir, Hosts: o.hosts, Target: o.target, Driver: driver}
+	options := proc.Options{Dir: o.dir, Hosts: o.hosts, Target: o.target}
 	if o.target != nil {
 		cluster, err := remote.FromFlags(command, o.target)
 		if err != nil {
@@ -169,17 +168,20 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 		}
 	}
 	return o.runSingle(command.OutOrStdout(), &plan, func(out io.Writer) (*sim.Result, error) {
-		return o.runClients(command.Context(), out, options, skipped)
+		options.Told = faultPrinter(out)
+		return o.runClients(command.Context(), out, options, skipped, func(r *proc.Result) error {
+			r.Explain(out)
+			return nil
+		})
 	})
 }
 
 // runClients runs a plan with the built-in clients, and prints its result.
-func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options proc.Options, skipped int) (*sim.Result, error) {
+func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options proc.Options, skipped int, explain func(*proc.Result) error) (*sim.Result, error) {
 	describePlan(out, &options.Plan)
 	if skipped > 0 {
 		fmt.Fprintf(out, "%d faults of the plan are skipped: they can't be applied to real processes here\n", skipped)
 	}
-	options.Told = faultPrinter(out)
 	result, err := proc.Run(ctx, options)
 	if ctx.Err() != nil && (err != nil || result.Verdict == verdict.Pass) {
 		err = errInterrupted
@@ -190,8 +192,7 @@ func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options pr
 	if err != nil {
 		return nil, err
 	}
-	result.Explain(out)
-	err = o.releaseDir(out, options.Dir, result.Verdict)
+	err = errors.Join(explain(result), o.releaseDir(out, options.Dir, result.Verdict))
 	fmt.Fprintln(out, result.Line())
 	return resultOfClients(result), err
 }

@@ -46,10 +46,10 @@ func (a *chaosAppOptions) register(command *cobra.Command) {
 		"it finds the cluster in $KAFKA_BOOTSTRAP_SERVERS, or through {bootstrap} in its arguments (needs Linux)")
 	a.registerSettings(flags)
 	a.follow.register(flags)
-	flags.StringVar(&a.reportFile, "report", "", "write an HTML page that shows the run of --app or --services to this file")
+	flags.StringVar(&a.reportFile, "report", "", "write an HTML page that shows the run of --app, --services or --control to this file")
 	flags.IntVar(&a.port, "port", 0, "port of 127.0.0.1 that also reaches the cluster of --app or --services, such as 9092 for a program with a fixed address; 0: none")
-	flags.StringVar(&a.seeds, "seeds", "", "run --app or --services with each of these seeds: A..B, both included")
-	for _, other := range []string{"seed", "plan", "nodes", "report"} {
+	flags.StringVar(&a.seeds, "seeds", "", "run --app, --services or --control with each of these seeds: A..B, both included")
+	for _, other := range []string{"seed", "plan", "nodes", "report", "history"} {
 		command.MarkFlagsMutuallyExclusive("seeds", other)
 	}
 	for _, other := range []string{"target", "hosts", "history"} {
@@ -71,9 +71,14 @@ func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
 	case len(args) > 0:
 		return fmt.Errorf("unexpected argument %q: a command needs --app", args[0])
 	case a.servicesFile == "":
-		for _, name := range []string{"instances", "app-arg", "follow", "report", "port", "seeds"} {
+		for _, name := range []string{"instances", "app-arg", "follow", "port"} {
 			if flags.Changed(name) {
 				return fmt.Errorf("--%s needs --app or --services", name)
+			}
+		}
+		for _, name := range []string{"report", "seeds"} {
+			if flags.Changed(name) && !flags.Changed("control") {
+				return fmt.Errorf("--%s needs --app or --services, or --control", name)
 			}
 		}
 	}
@@ -85,12 +90,9 @@ func (a *chaosAppOptions) parse(command *cobra.Command, args []string) error {
 
 // runApp runs the user's programs on real processes.
 func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
-	first, last := o.seed, o.seed
-	if o.app.seeds != "" {
-		if first, last, err = parseSeedRange(o.app.seeds); err != nil {
-			return err
-		}
-		o.seed = first
+	last, err := o.selectSeeds()
+	if err != nil {
+		return err
 	}
 	options := proc.AppOptions{Port: o.app.port, Serde: o.app.external.Serde}
 	if options.Plan, err = o.appPlan(); err != nil {
@@ -113,11 +115,8 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 	if entries, _ := os.ReadDir(o.dir); len(entries) > 0 {
 		return fmt.Errorf("--dir %s is not empty: the records of an earlier run would distort the checks", o.dir)
 	}
-	if o.app.seeds != "" {
-		return o.runAppSeeds(command, options, first, last)
-	}
-	return o.runSingle(command.OutOrStdout(), &options.Plan, func(out io.Writer) (*sim.Result, error) {
-		return o.runAppOnce(command.Context(), out, options)
+	return o.runSeeds(command, &options.Plan, last, func(one *chaosOptions, out io.Writer) (*sim.Result, error) {
+		return one.runAppOnce(command.Context(), out, options)
 	})
 }
 
@@ -131,6 +130,11 @@ func (o *chaosOptions) appPlan() (chaos.Plan, error) {
 
 // runAppOnce runs one plan, and prints its result.
 func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options proc.AppOptions) (_ *sim.Result, err error) {
+	if o.planFile == "" { // A file may be a pipe, which can be read only once.
+		if options.Plan, err = o.appPlan(); err != nil {
+			return nil, err
+		}
+	}
 	var reportFile *os.File
 	if o.app.reportFile != "" {
 		if reportFile, err = os.Create(o.app.reportFile); err != nil {
@@ -197,6 +201,9 @@ func (o *chaosOptions) repeatCommand(seed uint64) string {
 	words := programPath() + " chaos " + selection.selectionFlags(seed)
 	if o.hosts {
 		words += " --hosts"
+	}
+	if o.control != "" {
+		words += " --control " + quote.Shell(o.control)
 	}
 	if o.target != nil {
 		words += " --target " + quote.Shell(strings.Join(o.target, ","))

@@ -2,7 +2,6 @@ package simulator
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"odradek/chaos/proc"
+	"odradek/chaos"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/campaign"
@@ -29,6 +28,8 @@ func (o *chaosOptions) checkJobs() error {
 		return nil
 	case o.app.seeds == "":
 		return errors.New("--jobs needs --seeds")
+	case o.app.file == nil:
+		return nil
 	case o.app.port != 0:
 		return fmt.Errorf("parallel seeds cannot share --port %d: give the program {bootstrap}, or omit --jobs", o.app.port)
 	}
@@ -45,24 +46,39 @@ func (o *chaosOptions) checkJobs() error {
 	return nil
 }
 
-// runAppSeeds runs a range of seeds, and prints their summary. After a seed that could not be
-// completed, it only waits for those in progress.
-func (o *chaosOptions) runAppSeeds(command *cobra.Command, options proc.AppOptions, first, last uint64) (err error) {
-	if err := o.results.expect(&options.Plan, last, o.app.name()); err != nil {
+// selectSeeds sets o.seed to the first seed to run, and returns the last.
+func (o *chaosOptions) selectSeeds() (last uint64, err error) {
+	if o.app.seeds == "" {
+		return o.seed, nil
+	}
+	o.seed, last, err = parseSeedRange(o.app.seeds)
+	return last, err
+}
+
+// A chaosRun runs the plan that some options select, and prints its result.
+type chaosRun func(one *chaosOptions, out io.Writer) (*sim.Result, error)
+
+// runSeeds runs the first plan or, with --seeds, the whole range, whose summary it prints. After a seed
+// that could not be completed, it only waits for those in progress.
+func (o *chaosOptions) runSeeds(command *cobra.Command, first *chaos.Plan, last uint64, run chaosRun) (err error) {
+	if o.app.seeds == "" {
+		return o.runSingle(command.OutOrStdout(), first, func(out io.Writer) (*sim.Result, error) { return run(o, out) })
+	}
+	if err := o.results.expect(first, last, o.app.name()); err != nil {
 		return err
 	}
 	ctx, out := command.Context(), command.OutOrStdout()
 	if o.jobs > 1 {
 		fmt.Fprintf(out, "up to %d seeds run in parallel, and each is printed when it finishes; outside containers, they share all ports and files except {port}, {dir} and $TMPDIR\n\n", o.jobs)
 	}
-	runs := campaign.Campaign{First: first, Last: last, Jobs: o.jobs}
+	runs := campaign.Campaign{First: o.seed, Last: last, Jobs: o.jobs}
 	var printing sync.Mutex
 	runs.Simulate = func(seed uint64, _ io.Writer) (*sim.Result, error) {
 		if o.jobs == 1 {
-			return o.runAppSeed(ctx, out, options, seed)
+			return o.runSeed(out, seed, run)
 		}
 		var output strings.Builder
-		r, err := o.runAppSeed(ctx, &output, options, seed)
+		r, err := o.runSeed(&output, seed, run)
 		printing.Lock()
 		defer printing.Unlock()
 		fmt.Fprint(out, &output)
@@ -89,22 +105,21 @@ func (o *chaosOptions) runAppSeeds(command *cobra.Command, options proc.AppOptio
 			fmt.Fprintf(out, "%s: seeds %v; play the first again: %s\n", v, seeds[v], o.repeatCommand(seeds[v][0]))
 		}
 	}
-	fmt.Fprintf(out, "seeds=%d passed=%d failed=%d unknown=%d hits=%d\n", tally.Seeds(), tally.Passed, tally.Failed, tally.Unknown, tally.Hits)
+	fmt.Fprintf(out, "seeds=%d passed=%d failed=%d unknown=%d", tally.Seeds(), tally.Passed, tally.Failed, tally.Unknown)
+	if o.app.file != nil {
+		fmt.Fprintf(out, " hits=%d", tally.Hits)
+	}
+	fmt.Fprintln(out)
 	return verdictError(overall)
 }
 
-// runAppSeed runs one seed of a range in a directory of its own.
-func (o *chaosOptions) runAppSeed(ctx context.Context, out io.Writer, options proc.AppOptions, seed uint64) (*sim.Result, error) {
+// runSeed runs one seed of a range in a directory of its own.
+func (o *chaosOptions) runSeed(out io.Writer, seed uint64, run chaosRun) (*sim.Result, error) {
 	one := *o
 	one.seed = seed
 	if o.dir != "" {
 		one.dir = filepath.Join(o.dir, fmt.Sprint("seed-", seed))
 	}
 	defer fmt.Fprintln(out)
-	return o.results.record(out, seed, o.repeatCommand(seed), func(out io.Writer) (_ *sim.Result, err error) {
-		if options.Plan, err = one.appPlan(); err != nil {
-			return nil, err
-		}
-		return one.runAppOnce(ctx, out, options)
-	})
+	return o.results.record(out, seed, o.repeatCommand(seed), func(out io.Writer) (*sim.Result, error) { return run(&one, out) })
 }
