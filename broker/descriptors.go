@@ -31,9 +31,15 @@ const (
 // segments. If the limit is too low, fewer idle files stay open than open.files.max allows.
 func divideLimit(limit int, node *config.Node) descriptors {
 	rest := max(limit-reservedDescriptors, 0)
+	connections := rest / clientsShare
+	if n := len(node.Listeners); n > 1 {
+		// Most clients use the same listener. If all listeners do fill up, the logs take their
+		// descriptors from the idle files.
+		connections = (connections + rest/idleShare) / n
+	}
 	return descriptors{
 		files:       min(int(node.OpenFilesMax), rest/idleShare),
-		connections: max(rest/clientsShare/max(len(node.Listeners), 1), 1),
+		connections: max(connections, 1),
 	}
 }
 

@@ -17,7 +17,7 @@ func TestDescriptorLimitIsDividedBetweenFilesAndConnections(t *testing.T) {
 		{1 << 20, one, descriptors{files: 4096, connections: 524224}},
 		{descriptorsNeeded(&one), one, descriptors{files: 4096, connections: 8192}},
 		{1024, one, descriptors{files: 224, connections: 448}},
-		{1024, two, descriptors{files: 224, connections: 224}},
+		{1024, two, descriptors{files: 224, connections: 336}},
 		{64, one, descriptors{files: 0, connections: 1}},
 	} {
 		if got := divideLimit(c.limit, &c.node); got != c.want {

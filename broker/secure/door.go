@@ -175,7 +175,7 @@ func (v *guardedConn) ensureAuthorized() error {
 			time.Sleep(v.door.FailureDelay)
 			v.err = errors.Join(err, v.Close())
 		}
-		v.login.Done()
+		v.login.Succeed() // no effect after Close
 	})
 	return v.err
 }

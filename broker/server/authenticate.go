@@ -105,7 +105,7 @@ func (c *conn) finishSASLStep(err error) {
 		return
 	}
 	identity := c.auth.Identity()
-	c.endLogin()
+	c.completeLogin()
 	c.reader.SetPool(c.server.pool)
 	c.reader.SetMax(c.server.config.FrameBytesMax)
 	if c.peer.LoginPending || identity.User != c.peer.Principal.Name || identity.ByToken != c.peer.ByToken {

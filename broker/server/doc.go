@@ -53,9 +53,9 @@
 //	connections                 1,024; 128 on the controller port
 //	log lines about rejections  10 in 10 seconds, and the rest at DEBUG
 //
-// When the bytes, the connections or max.connections run out, an old unauthenticated connection of
-// the host that holds the most is closed. A host with at most 8 pending logins gets at least a
-// second for each, and new connections wait meanwhile.
+// When the connections or max.connections run out, new connections wait, and only logins that make
+// no progress are closed (logins.Table.Evict). When the bytes run out, a large login of the host that
+// has sent the most is closed.
 //
 // In all log records, a value is shortened to 2 KiB, and the audit log's denials of User:ANONYMOUS
 // have the same rate limit as rejections.

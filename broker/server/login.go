@@ -31,10 +31,21 @@ func (c *conn) startLogin() {
 		return
 	}
 	c.login.pending = c.server.logins.Add(c.net.RemoteAddr(), c.abortLogin)
+	if encrypted, ok := c.net.(interface{ OnHandshakeProgress(func()) }); ok {
+		encrypted.OnHandshakeProgress(c.login.pending.Progress)
+	}
 	if c.auth != nil {
 		c.reader.SetPool(c.server.loginPool)
 		c.limitFrames()
 	}
+}
+
+// completeLogin is endLogin for a client that has authenticated.
+func (c *conn) completeLogin() {
+	if c.login.pending != nil {
+		c.login.pending.Succeed()
+	}
+	c.endLogin()
 }
 
 // endLogin removes the connection from the pending logins and stops its login timeouts. It is
@@ -118,7 +129,7 @@ func (c *conn) limitRenewal() {
 }
 
 // awaitCapacity waits until the listener's connection limits allow a newly accepted connection. To
-// make room, it closes a connection that has not authenticated yet, if there is one. It returns
+// make room, it closes a connection whose login makes no progress, if there is one. It returns
 // false if the server closes first.
 func (s *Server) awaitCapacity() bool {
 	for s.logins.Len() >= pendingLoginsMax || s.logins.Len() > 0 && s.admission.isFull() {

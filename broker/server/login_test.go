@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -213,6 +214,28 @@ func TestRejectionsAreLoggedAtLimitedRate(t *testing.T) {
 		}
 		if lines := strings.Count(log.String(), "client refused"); lines != 10 || s.Refused() != 100 {
 			t.Errorf("got %d lines for %d refusals, want 10 for 100", lines, s.Refused())
+		}
+	})
+}
+
+func TestBurstOfSlowLoginsIsDelayedButNotInterrupted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, network := startWithLogins(t, Config{ConnectionsMax: 20})
+		var clients sync.WaitGroup
+		for range 100 {
+			c := dial(t, network)
+			clients.Go(func() {
+				defer c.Close()
+				for _, request := range [][]byte{handshakeRequest(1, 1, sasl.Plain), authenticateRequest(2, "ann")} {
+					time.Sleep(700 * time.Millisecond)
+					c.Write(request)
+					c.Conn.Read(make([]byte, 1024))
+				}
+			})
+		}
+		clients.Wait()
+		if s.Accepted() != 100 || s.Refused() != 0 {
+			t.Errorf("accepted %d connections and closed %d during their login, want 100 and 0", s.Accepted(), s.Refused())
 		}
 	})
 }

@@ -20,7 +20,7 @@ func (c *conn) read() {
 	reason := c.identify()
 	if reason == nil {
 		if c.auth == nil {
-			c.endLogin()
+			c.completeLogin()
 		}
 		reason = c.readCalls()
 	}

@@ -18,8 +18,9 @@ var errHandshakeSize = errors.New("the TLS handshake exceeds 64 KiB")
 // handshake exceeds handshakeBytesMax.
 type handshakeLimiter struct {
 	net.Conn
-	lifted atomic.Bool // the handshake is complete
-	read   int         // bytes of the handshake; crypto/tls never reads concurrently
+	lifted   atomic.Bool // the handshake is complete
+	read     int         // bytes of the handshake; crypto/tls never reads concurrently
+	progress func()      // see OnHandshakeProgress; may be nil
 }
 
 func (l *handshakeLimiter) Read(p []byte) (int, error) {
@@ -31,8 +32,15 @@ func (l *handshakeLimiter) Read(p []byte) (int, error) {
 	}
 	n, err := l.Conn.Read(p[:min(len(p), handshakeBytesMax-l.read)])
 	l.read += n
+	if n > 0 && l.progress != nil {
+		l.progress()
+	}
 	return n, err
 }
+
+// OnHandshakeProgress makes an accepted connection call progress whenever bytes of its handshake
+// arrive. It must be called before the first read.
+func (c *conn) OnHandshakeProgress(progress func()) { c.limiter.progress = progress }
 
 // limitedHandshake completes the handshake, within handshakeBytesMax if the connection was accepted.
 func (c *conn) limitedHandshake(ctx context.Context) error {

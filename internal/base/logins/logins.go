@@ -1,9 +1,9 @@
 // Package logins bounds the connections of a listener that have not authenticated yet: their
 // number, their lifetime, and the bytes that they have sent.
 //
-// A simple limit would let one peer occupy all slots and lock everyone else out. When a limit is
-// reached, the table therefore closes a connection of the host that holds the largest share, and
-// admits the new one.
+// At the limit, new connections wait for the logins in progress. If each displaced one of them, a
+// burst of clients would interrupt each other forever. Waiting alone would let silent peers lock
+// everyone else out, so the table closes logins that make no progress; see [Table.Evict].
 package logins
 
 import (
@@ -33,11 +33,15 @@ const (
 	// is enough for a thousand concurrent logins with large tokens.
 	BytesMax = 16 << 20
 
-	// A connection is not evicted during its first gracePeriod, unless its host has more than
-	// hostShare pending logins. A burst of legitimate clients therefore waits in the kernel's
-	// accept queue instead of interrupting each other's logins.
+	// A login is stalled if it has sent nothing in its first gracePeriod, or nothing more for
+	// stallPeriod, which is how long Kafka's clients wait in their first attempt.
 	gracePeriod = time.Second
+	stallPeriod = 10 * time.Second
+
+	// A host is flooding if it has more than hostShare pending logins, and has completed none for
+	// floodPeriod.
 	hostShare   = 8
+	floodPeriod = 5 * time.Second
 
 	// RetryPause is how long to wait before calling Evict again after it has returned false.
 	RetryPause = 20 * time.Millisecond
@@ -59,33 +63,36 @@ type Table struct {
 }
 
 // usage is the total of one host's pending logins.
-type usage struct{ count, bytes int }
+type usage struct {
+	count, bytes int
+	floodsAt     time.Time // unless a login succeeds first
+}
 
 // Login is a connection that has not authenticated yet.
 type Login struct {
-	table   *Table
-	host    netip.Prefix
-	started time.Time
-	close   func(reason error)
+	table *Table
+	host  netip.Prefix
+	close func(reason error)
 
 	// Guarded by table.mu.
-	timer   *time.Timer
-	bytes   int
-	removed bool
+	timer    *time.Timer
+	bytes    int
+	removed  bool
+	stallsAt time.Time // unless more bytes arrive first
 }
 
 // Add tracks a new connection until [Login.Done]. The table calls close at most once, if the
 // connection times out or is evicted. close runs in its own goroutine, because closing a TLS
 // connection writes to the peer and can block.
 func (t *Table) Add(peer net.Addr, close func(reason error)) *Login {
-	l := &Login{table: t, host: hostOf(peer), started: time.Now(), close: close}
+	l := &Login{table: t, host: hostOf(peer), stallsAt: time.Now().Add(gracePeriod), close: close}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.hosts == nil {
 		t.hosts = map[netip.Prefix]*usage{}
 	}
 	if t.hosts[l.host] == nil {
-		t.hosts[l.host] = &usage{}
+		t.hosts[l.host] = &usage{floodsAt: time.Now().Add(floodPeriod)}
 	}
 	t.hosts[l.host].count++
 	t.pending = append(t.pending, l)
@@ -113,18 +120,28 @@ func (t *Table) Len() int {
 	return len(t.pending)
 }
 
-// Evict closes the oldest connection of the host with the most pending logins. It returns false if
-// the table is empty, or if that connection is still in its grace period.
+// Evict closes a login that is stalled, or in the newer half of a flooding host's logins. It prefers
+// the host with the most logins, and then the oldest. It returns false if there is no such login.
+//
+// The newer half keeps the accept queue moving for other hosts. The older half can finish, in case
+// the host is a gateway for many slow clients.
 func (t *Table) Evict() bool {
 	t.mu.Lock()
 	var victim *Login
+	now, most, ranks := time.Now(), 0, map[*usage]int{}
 	for _, l := range t.pending {
-		if victim == nil || t.hosts[l.host].count > t.hosts[victim.host].count {
-			victim = l
+		host := t.hosts[l.host]
+		if host.count <= most {
+			continue
+		}
+		if host.count > hostShare && !now.Before(host.floodsAt) {
+			ranks[host]++
+		}
+		if !now.Before(l.stallsAt) || ranks[host] > host.count/2 {
+			victim, most = l, host.count
 		}
 	}
-	evicted := victim != nil &&
-		(t.hosts[victim.host].count > hostShare || time.Since(victim.started) >= gracePeriod) && t.remove(victim)
+	evicted := victim != nil && t.remove(victim)
 	t.mu.Unlock()
 	if evicted {
 		go victim.close(ErrEvicted)
@@ -132,8 +149,25 @@ func (t *Table) Evict() bool {
 	return evicted
 }
 
-// Done stops tracking the connection, because it has authenticated or closed. It reports whether
-// the login was still pending.
+// Progress records that the peer has sent bytes that [Login.Read] does not see, such as those of a
+// TLS handshake.
+func (l *Login) Progress() {
+	l.table.mu.Lock()
+	defer l.table.mu.Unlock()
+	l.stallsAt = time.Now().Add(stallPeriod)
+}
+
+// Succeed stops tracking the connection, because it has authenticated.
+func (l *Login) Succeed() {
+	t := l.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if host := t.hosts[l.host]; t.remove(l) {
+		host.floodsAt = time.Now().Add(floodPeriod)
+	}
+}
+
+// Done stops tracking the connection. It reports whether the login was still pending.
 func (l *Login) Done() bool {
 	l.table.mu.Lock()
 	defer l.table.mu.Unlock()
@@ -167,6 +201,7 @@ func (l *Login) Read(src io.Reader, p []byte) (int, error) {
 	var victims []*Login
 	t.mu.Lock()
 	if !l.removed {
+		l.stallsAt = time.Now().Add(stallPeriod)
 		l.bytes += n
 		t.hosts[l.host].bytes += n
 		t.bytes += n

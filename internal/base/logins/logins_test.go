@@ -25,7 +25,9 @@ func (r *recorder) add(name, ip string, sent int) *Login {
 		defer r.closedMu.Unlock()
 		r.closed = append(r.closed, name)
 	})
-	l.Read(bytes.NewReader(make([]byte, sent)), make([]byte, sent))
+	if sent > 0 {
+		l.Read(bytes.NewReader(make([]byte, sent)), make([]byte, sent))
+	}
 	return l
 }
 
@@ -61,12 +63,29 @@ func TestBusiestHostIsEvictedFirst(t *testing.T) {
 		for i := range hostShare + 1 {
 			r.add(fmt.Sprint("flood", i), fmt.Sprintf("2001:db8::%d", i+1), 0)
 		}
-		r.Evict()
-		r.Evict() // the others are in their grace period
-		r.expectClosed(t, "flood0")
+		r.Evict() // all are in their grace period
+		r.expectClosed(t)
 		time.Sleep(gracePeriod)
 		r.Evict()
-		r.expectClosed(t, "flood0", "flood1")
+		r.expectClosed(t, "flood0")
+	})
+}
+
+func TestHostWithoutSuccessLosesItsNewerLogins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r recorder
+		first := r.add("0", "192.0.2.1", 1)
+		for i := 1; i < 20; i++ {
+			r.add(fmt.Sprint(i), "192.0.2.1", 0).Progress()
+		}
+		time.Sleep(floodPeriod + time.Second)
+		r.Evict()
+		first.Succeed()
+		r.Evict()
+		r.expectClosed(t, "10")
+		time.Sleep(stallPeriod)
+		r.Evict()
+		r.expectClosed(t, "10", "1")
 	})
 }
 
