@@ -2,10 +2,13 @@ package broker
 
 import (
 	"log/slog"
+	"path"
 	"sync"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/env/room"
+	"odradek/broker/metadata"
 )
 
 // reserves set aside disk space in each data directory for the node's own files. They exist from
@@ -26,7 +29,12 @@ func openReserves(disk env.Disk, dirs []string, bytes int64) (*reserves, *room.D
 		r.byDir[dir] = reserve
 		all = append(all, reserve)
 	}
-	return r, room.NewDisk(disk, all...)
+	reserved := room.NewDisk(disk, all...)
+	reserved.LendTo(func(name string) bool {
+		kind, topic, _ := commitlog.ParseDirName(path.Base(path.Dir(name)))
+		return kind == commitlog.DirCurrent && metadata.HoldsGroupState(topic)
+	})
+	return r, reserved
 }
 
 // maintain keeps a directory's reserve allocated in the background. The caller holds the

@@ -138,3 +138,33 @@ func TestFullClusterCanFreeDiskSpace(t *testing.T) {
 		}
 	})
 }
+
+// Groups may use part of the reserved space. The rest remains for the metadata.
+func TestGroupsWorkOnFullDisks(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := start(t, brokertest.Nodes(3), brokertest.Topic("t", 1))
+		client := newClient(t, c)
+		produce(t, client, "a")
+		for id := 1; id <= 3; id++ {
+			c.Node(id).FillDisk(true)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		member := newClient(t, c, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))
+		records := member.PollFetches(ctx).Records()
+		if err := member.CommitRecords(ctx, records...); err != nil || len(records) != 1 {
+			t.Fatalf("a new group read %d records and its commit returned %v, want 1 and no error", len(records), err)
+		}
+		member.Close()
+
+		admin, large := kadm.NewClient(client), kadm.Offsets{"t": {0: {Topic: "t", Metadata: record[:4000]}}}
+		for commits := 0; admin.CommitAllOffsets(ctx, "large", large) == nil; commits++ {
+			if commits*4000 > 600<<10 {
+				t.Fatal("commits have taken more than half of the reserve of 1 MiB")
+			}
+		}
+		if _, err := admin.DeleteTopic(t.Context(), "t"); err != nil {
+			t.Errorf("deleting a topic after groups have used their space: %v", err)
+		}
+	})
+}

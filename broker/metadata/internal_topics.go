@@ -8,3 +8,6 @@ const (
 	// SchemasTopic belongs to the schema registry. Unlike the others, clients may write to it.
 	SchemasTopic = "_schemas"
 )
+
+// HoldsGroupState reports whether groups have to write to a topic in order to consume others.
+func HoldsGroupState(topic string) bool { return topic == GroupTopic || topic == ShareTopic }

@@ -129,7 +129,7 @@ func (p *Partition) append(a *PendingAppend, batches []byte, acks int16, write a
 		return kafkaErr, false
 	}
 	var info commitlog.AppendInfo
-	err := p.dataDir.checkSpace()
+	err := p.dataDir.checkSpaceFor(p.topic)
 	if err == nil {
 		info, err = write(p.log, batches, p.lead.epoch)
 	}

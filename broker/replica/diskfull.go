@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"odradek/broker/env"
+	"odradek/broker/metadata"
 )
 
 const (
@@ -29,6 +30,7 @@ var errFull = fmt.Errorf("the data directory is full: %w", env.ErrNoSpace)
 //     writes its own files.
 //   - Retention is checked frequently, to free space as soon as possible.
 //   - No log is created in the directory.
+//   - The topics that hold the state of groups are exempt while the reserve can lend them space.
 //   - The node reports the replicas that it leads to the controller, so that leadership moves to
 //     in-sync replicas with free space. It also reports its followers that could not append or have
 //     no log, so that their leaders stop waiting for them.
@@ -39,6 +41,15 @@ func (d *logDir) checkSpace() error {
 		return errFull
 	}
 	return nil
+}
+
+// checkSpaceFor is checkSpace for creating a log of a topic, or appending to it.
+func (d *logDir) checkSpaceFor(topic string) error {
+	err := d.checkSpace()
+	if err != nil && metadata.HoldsGroupState(topic) && d.reserve.CanLend() {
+		return nil
+	}
+	return err
 }
 
 // recordWrite records the result of an append to a log in the directory, to detect a full disk.

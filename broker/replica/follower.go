@@ -115,7 +115,7 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 		return p.replaceDeleted()
 	}
 	if len(batches) > 0 {
-		err := p.dataDir.checkSpace()
+		err := p.dataDir.checkSpaceFor(p.topic)
 		if err == nil {
 			err = p.compactor.followPurged(wire.PurgedOffsetOf(resp), resp.LogStartOffset)
 		}

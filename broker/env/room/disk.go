@@ -6,7 +6,8 @@
 // Each data directory has a file named reserve, which is never read. When one of the node's own
 // writes fails for lack of space, the reserve is shortened and the write is retried. Client records
 // never use this space. They are rejected ([Reserve.Full]) until the reserve has its full length
-// again and a little more space is free.
+// again and a little more space is free. The logs that consumers need in order to read may borrow
+// half of the reserve ([Disk.LendTo]).
 //
 // The reserve is a file rather than a limit on the node's disk usage, because other programs fill
 // disks too. Only a file protects space from them, and it works on every file system and under any
@@ -37,6 +38,7 @@ import (
 type Disk struct {
 	env.Disk
 	reserves    []*Reserve
+	borrows     func(name string) bool // see LendTo; may be nil
 	evictor     atomic.Pointer[fileEvictor]
 	lastWarning atomic.Int64 // in Unix nanoseconds
 }
@@ -49,6 +51,10 @@ var (
 
 // NewDisk wraps disk so that it uses the given reserves.
 func NewDisk(disk env.Disk, reserves ...*Reserve) *Disk { return &Disk{Disk: disk, reserves: reserves} }
+
+// LendTo lets the record files for which borrows returns true use half of a reserve. It must be
+// called before any of them is opened.
+func (d *Disk) LendTo(borrows func(name string) bool) { d.borrows = borrows }
 
 // reserveFor returns the reserve of the innermost data directory that contains name, or nil.
 func (d *Disk) reserveFor(name string) (found *Reserve) {
@@ -103,7 +109,7 @@ func (d *Disk) Open(name string, flag int) (f env.File, err error) {
 func (d *Disk) OpenRecords(name string, flag int) (env.File, error) {
 	f, err := d.Open(name, flag)
 	if own, ok := f.(*file); ok {
-		return &recordFile{own}, err
+		return &recordFile{own, d.borrows != nil && d.borrows(name)}, err
 	}
 	return f, err
 }
@@ -176,7 +182,16 @@ func (f *file) ReadUncachedAt(p []byte, off int64) (int, error) {
 	return env.ReadUncachedAt(f.File, p, off)
 }
 
-// recordFile is a file of client records, whose writes never use the reserve.
-type recordFile struct{ *file }
+// recordFile is a file of client records, whose writes use the reserve only if borrows is set.
+type recordFile struct {
+	*file
+	borrows bool
+}
 
-func (f *recordFile) WriteAt(p []byte, off int64) (int, error) { return f.File.WriteAt(p, off) }
+func (f *recordFile) WriteAt(p []byte, off int64) (n int, err error) {
+	if !f.borrows {
+		return f.File.WriteAt(p, off)
+	}
+	err = f.reserve.retryWith(int64(len(p)), true, func() error { n, err = f.File.WriteAt(p, off); return err })
+	return n, err
+}

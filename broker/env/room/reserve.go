@@ -101,10 +101,13 @@ func (r *Reserve) markFull() {
 
 // retry calls f, and retries while it fails for lack of space and the reserve has space to release.
 // need is the number of bytes that f writes.
-func (r *Reserve) retry(need int64, f func() error) error {
+func (r *Reserve) retry(need int64, f func() error) error { return r.retryWith(need, false, f) }
+
+// retryWith is retry for a write that, if borrows is set, must leave half of the reserve.
+func (r *Reserve) retryWith(need int64, borrows bool, f func() error) error {
 	for {
 		err := f()
-		if r == nil || !errors.Is(err, env.ErrNoSpace) || !r.release(need) {
+		if r == nil || !errors.Is(err, env.ErrNoSpace) || !r.release(need, borrows) {
 			return err
 		}
 	}
@@ -112,7 +115,7 @@ func (r *Reserve) retry(need int64, f func() error) error {
 
 // release shrinks the reserve file by need bytes, or by one step if that is more. It reports
 // whether any space was released.
-func (r *Reserve) release(need int64) bool {
+func (r *Reserve) release(need int64, borrows bool) bool {
 	// Mark the disk as full first, so that client records cannot take the released space.
 	r.markFull()
 	r.mu.Lock()
@@ -120,12 +123,24 @@ func (r *Reserve) release(need int64) bool {
 	if r.held <= 0 {
 		return false
 	}
-	left := max(r.held-max(r.size/steps, need)-blockSize, 0) / blockSize * blockSize
-	if r.file.Truncate(left) != nil {
+	left := r.leftAfter(need)
+	if borrows && left < r.size/2 || r.file.Truncate(left) != nil {
 		return false
 	}
 	r.held = left
 	return true
+}
+
+// leftAfter returns the size of the reserve after a release for need bytes. r.mu is held.
+func (r *Reserve) leftAfter(need int64) int64 {
+	return max(r.held-max(r.size/steps, need)-blockSize, 0) / blockSize * blockSize
+}
+
+// CanLend reports whether space is left for the files that [Disk.LendTo] selects.
+func (r *Reserve) CanLend() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.held > 0 && r.leftAfter(0) >= r.size/2
 }
 
 // Run keeps the reserve filled until stop is closed. It calls report once for the first error other
