@@ -53,7 +53,7 @@ var problemTexts = map[problem.Kind]problemText{
 		"If the disk was replaced, replicas that have a leader are fetched again. Otherwise stop the node, move what it has written since to another data directory, " +
 			"and mount the volume: the mount would hide those records"},
 	problem.TieringFailed: {Warning, "tiering fails, so local logs grow and tiered records may be unreadable",
-		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms"},
+		"Check the object store and the node's credentials for it; the node retries every remote.log.manager.task.interval.ms. " + freeTieredSpace},
 	problem.LeaderStartFailed: {Critical, "a partition rejects all requests, because its leader lacks tiered records and can't read the object store",
 		"Check the object store and the node's credentials for it; the node retries by itself"},
 	problem.StoreFailed: {Warning, "requests to the object store keep failing, so tiered records may be unreadable",
@@ -127,3 +127,6 @@ func describeProblem(p problem.Problem) string {
 	}
 	return text
 }
+
+// freeTieredSpace is the remedy for a disk that fills while the object store is unavailable.
+const freeTieredSpace = "If the disk fills meanwhile, retention.ms may free nothing: lower retention.bytes or run odradek delete-records, which also delete the earlier tiered records"

@@ -78,7 +78,7 @@
 //     transactions. The segment is copied within the store, and the copy gets the new index.
 //   - A manifest or page is written again from memory. A new leader uploads the whole partition
 //     again if it has all records, and otherwise downloads all segments to derive the manifest.
-//     Uploads, retention and reads from the store stop meanwhile.
+//     Uploads and reads from the store stop meanwhile, and retention sees only the local log.
 //
 // A manifest can't be derived while a segment is lost, if compaction has left gaps at the ends of
 // the remaining segments, or if a failed upload has left an overlapping one. No object is then

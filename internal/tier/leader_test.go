@@ -533,3 +533,30 @@ func TestRetentionDoesNotWaitForAnUpload(t *testing.T) {
 		}
 	})
 }
+
+func TestRetentionWithoutTheManifest(t *testing.T) {
+	for name, test := range map[string]struct {
+		limits           cleaner.Retention
+		evicted, deletes bool
+	}{
+		"by size":                       {cleaner.Retention{Ms: -1, Bytes: 1}, true, true},
+		"within the size":               {cleaner.Retention{Ms: -1, Bytes: 1 << 20}, true, false},
+		"by age":                        {cleaner.Retention{Ms: 1000, Bytes: -1}, false, true},
+		"tiered records of unknown age": {cleaner.Retention{Ms: 1000, Bytes: -1}, true, false},
+	} {
+		withFixture(t, nil, func(t *testing.T, f *fixture) {
+			f.fill(30)
+			if f.flush(); test.evicted {
+				f.evict()
+			}
+			f.inject(faults{put: true, get: true})
+			f.fill(60)
+			f.elect()
+			f.locked(func() { f.policy.Retention = test.limits })
+			pass(5)
+			if start := f.state().Start; test.deletes && start <= 30 || !test.deletes && start != 0 {
+				t.Errorf("%s: the log starts at %d, want deleted records: %t", name, start, test.deletes)
+			}
+		})
+	}
+}

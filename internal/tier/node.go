@@ -80,6 +80,7 @@ func NewNode(cfg Config) *Node {
 			for _, l := range n.allLeaders() {
 				if !l.isIdle() {
 					l.retainDuringUpload()
+					l.retainWithoutManifest()
 					l.recordLagDuringRound()
 					l.Wake()
 				}

@@ -61,6 +61,31 @@ func (l *Leader) retainDuringUpload() {
 	}
 }
 
+// retainWithoutManifest applies retention while the manifest can't be downloaded, as far as the local
+// log proves it: tiered records only add to the size, but their timestamps may be later than any
+// local one.
+func (l *Leader) retainWithoutManifest() {
+	l.mu.Lock()
+	unavailable := l.manifests.committed == nil && l.manifests.err != nil
+	l.mu.Unlock()
+	if !unavailable {
+		return
+	}
+	st, err := l.currentStatus()
+	if err != nil || !st.Policy.Tiered || !st.Policy.Delete {
+		return
+	}
+	segments := st.Log.Segments() // before the local start, which can only advance
+	localStart, limits := st.Log.StartOffset(), st.Policy.Retention
+	start := st.Tier.LogStart(localStart)
+	if localStart > start {
+		limits.Ms = -1
+	}
+	if retained := limits.NewStart(segments, start, st.HighWatermark, time.Now().UnixMilli()); retained > start {
+		l.AdvanceStart(retained)
+	}
+}
+
 // oldestSegments describes the first count segments of m that have records from start on. Unless
 // that is complete, one more element stands for all the others.
 func oldestSegments(m *format.Manifest, start int64, count int, now time.Time) (segments []commitlog.SegmentInfo, complete bool) {
