@@ -127,7 +127,7 @@ var (
 	AuthenticationFailures = define(Metric{Name: "odradek_authentication_failures_total", Kind: Counter, Part: "Connections", Labels: []string{"listener"},
 		Help: "Connections that were closed because the client or node did not authenticate."})
 	CertificateExpiry = define(Metric{Name: "odradek_certificate_expiry_timestamp_seconds", Part: "Connections", Labels: []string{"listener"},
-		Help: "When the node's certificate expires, in seconds since 1970."})
+		Help: "When the node's certificate or one of its intermediate CAs expires, in seconds since 1970."})
 )
 
 // Metrics of consumer groups.

@@ -189,6 +189,7 @@ var disasters = map[string]func(*drill){
 		d.start(2, 3)
 		d.runBlock()
 		d.wantRecords(100)
+		d.runBlock()
 		d.shell("grep -x cluster.id=staging 1/meta.properties")
 	},
 

@@ -7,12 +7,43 @@ import (
 	"odradek/internal/base/quote"
 )
 
+// abandonedMax limits the findings of abandonedGroups. An application can leave thousands behind.
+const abandonedMax = 20
+
 func abandonedGroups(c *Cluster) (found []Finding) {
 	for _, g := range c.Groups {
 		if g.Members == 0 && g.Lag > 0 && g.Grew > 0 {
 			found = append(found, Finding{Warning, fmt.Sprintf("group %s has no members, and its lag of %d records is growing", quote.Shell(g.Name), g.Lag),
 				fmt.Sprintf("Start its consumers, or delete the group: odradek group --delete --group %s", quote.Shell(g.Name))})
 		}
+	}
+	if more := len(found) - abandonedMax; more > 1 {
+		found = append(found[:abandonedMax], Finding{Warning, fmt.Sprintf("%d more groups have no members and a growing lag", more), "List them: odradek group --list"})
+	}
+	return found
+}
+
+func skippedGroups(c *Cluster) []Finding {
+	if c.SkippedGroups == 0 {
+		return nil
+	}
+	return []Finding{{Advice, fmt.Sprintf("the offsets of %d groups were skipped, because there are too many; groups with members were checked first", c.SkippedGroups),
+		"Delete unused groups, or check one: odradek group --describe --group GROUP"}}
+}
+
+// blockedGroups reports groups that wait for a producer. It is only advice, because a transaction may
+// be meant to take minutes, and hangingTransactions reports those that never end.
+func blockedGroups(c *Cluster) (found []Finding) {
+	for _, g := range c.Groups {
+		if len(g.Blocked) == 0 {
+			continue
+		}
+		p, remedy := g.Blocked[0], "Check whether it is hanging: odradek transactions find-hanging --topic "+g.Blocked[0].Topic
+		if p.TransactionalID != "" {
+			remedy = "Check the producer, wait for its transaction timeout, or abort it: odradek transactions force-terminate --transactional-id " + quote.Shell(p.TransactionalID)
+		}
+		found = append(found, Finding{Advice, fmt.Sprintf("group %s waits in %s-%d for an open transaction of producer %d, whose first record is %v old",
+			quote.Shell(g.Name), p.Topic, p.Index, p.ProducerID, p.Age.Round(time.Second)), remedy})
 	}
 	return found
 }

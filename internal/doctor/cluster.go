@@ -33,6 +33,8 @@ type Cluster struct {
 	// Skipped lists the parts of the snapshot that were not queried, because the query needs a node
 	// or controller that is unavailable.
 	Skipped []string
+	// SkippedGroups counts the groups whose offsets were not queried, for lack of time.
+	SkippedGroups int
 }
 
 // Node is a broker, or a node that is assigned replicas without being a broker. A node that is down
@@ -56,6 +58,8 @@ type Node struct {
 	// CertificateEnds is the expiry time of the certificate that the node presents to this client.
 	// It is zero without TLS.
 	CertificateEnds time.Time
+	// ExpiringCA is the subject of the CA in the chain that expires at that time, before the leaf.
+	ExpiringCA string
 }
 
 // Dir is a data directory. Sizes are in bytes, and -1 when not known.
@@ -65,6 +69,8 @@ type Dir struct {
 	Failed, Cordoned bool
 	// Problems are those that a running node reports for the directory and its replicas.
 	Problems []problem.Problem
+	// Topics is set only if the node has a nearly full disk.
+	Topics []TopicSize
 }
 
 // Topic is a topic with the settings that determine its durability.
@@ -107,6 +113,16 @@ type Group struct {
 	// record first.
 	Stuck   []StuckPartition
 	Watched time.Duration
+	// Blocked lists the partitions that are not in Stuck, because their next record belongs to an open
+	// transaction.
+	Blocked []BlockedPartition
+}
+
+// BlockedPartition is a partition in which a group has reached an open transaction.
+type BlockedPartition struct {
+	StuckPartition
+	ProducerID      int64
+	TransactionalID string // empty if no coordinator lists it
 }
 
 // StuckPartition is a partition whose member does not get past an old record.
@@ -133,7 +149,7 @@ var clusterChecks = []func(*Cluster) []Finding{
 	noController, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
 	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
-	unfinishedRestore, reportedProblems, stuckMembers, stalledMirrors,
+	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors,
 }
 
 // ExamineCluster returns the findings for a cluster, the most urgent first.

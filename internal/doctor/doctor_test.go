@@ -88,6 +88,11 @@ func TestClusterFindings(t *testing.T) {
 			c.Nodes[0].CertificateEnds, c.Nodes[1].CertificateEnds = now.AddDate(0, 0, 7), now.AddDate(0, 0, -1)
 		},
 			[]string{"critical: the certificate of node 2 expired on 2026-02-28", "warning: the certificate of node 1 expires on 2026-03-08"}},
+		{"intermediate CA", func(c *Cluster) { c.Nodes[0].CertificateEnds, c.Nodes[0].ExpiringCA = now.AddDate(0, 0, 1), "issuing" },
+			[]string{"warning: the certificate of node 1 expires on 2026-03-02, together with its CA issuing"}},
+		{"topics on a full disk", func(c *Cluster) {
+			c.Nodes[0].Dirs[0].Usable, c.Nodes[0].Dirs[0].Topics = 100, []TopicSize{{"logs", 20 << 20, 500}, {"orders", 30 << 30, 0}}
+		}, []string{"warning: node 1: the disk of /data is 90% full; largest topics: orders (30 GiB), logs (20 MiB); growing: logs (500 B/s)"}},
 		{"different settings", func(c *Cluster) { c.Nodes[2].Settings["log.retention.ms"] = "5" },
 			[]string{`warning: nodes have different values of log.retention.ms: "1000" on nodes 1, 2, "5" on node 3`}},
 		{"ignored settings", func(c *Cluster) { c.Nodes[0].Ignored = map[string]string{"min.insync.replicas": "1"} }, []string{"advice: min.insync.replicas=1 in the configuration file of node 1"}},

@@ -11,6 +11,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/internal/base/quote"
+	"odradek/internal/protocol/problem"
 )
 
 func downNodes(c *Cluster) (found []Finding) {
@@ -76,7 +77,12 @@ const (
 func fullDirs(c *Cluster) (found []Finding) {
 	c.eachDir(func(node int32, d *Dir) {
 		if f, ok := diskUsageFinding(d); ok {
-			f.What = fmt.Sprintf("node %d: %s", node, f.What)
+			f.What = fmt.Sprintf("node %d: %s", node, f.What) +
+				topTopics(d.Topics, "largest topics", "", func(t TopicSize) int64 { return t.Bytes }) +
+				topTopics(d.Topics, "growing", "/s", func(t TopicSize) int64 { return t.Growth })
+			if slices.ContainsFunc(d.Problems, func(p problem.Problem) bool { return p.Kind == problem.TieringFailed }) {
+				f.Remedy = "Make the object store available again. " + freeTieredSpace
+			}
 			found = append(found, f)
 		}
 	})
@@ -122,6 +128,10 @@ func certificates(c *Cluster) (found []Finding) {
 			"Put a new certificate in its keystore, which needs no restart; odradek secure --dir DIR creates one"}
 		if left <= 0 {
 			f.Urgency, f.What = Critical, fmt.Sprintf("the certificate of node %d expired on %s", n.ID, n.CertificateEnds.Format(time.DateOnly))
+		}
+		if n.ExpiringCA != "" {
+			f.What += ", together with its CA " + quote.Shell(n.ExpiringCA)
+			f.Remedy = "Put a chain with a renewed CA certificate in its keystore, which needs no restart"
 		}
 		found = append(found, f)
 	}

@@ -70,7 +70,7 @@ func Progress(ctx context.Context, client *kgo.Client, g Group) ([]Row, error) {
 		return nil, err
 	}
 	rows := rowsOf(g, offsets)
-	return rows, measure(ctx, client, rows)
+	return rows, Measure(ctx, client, rows)
 }
 
 // describesMax is the number of groups that ProgressOfAll describes concurrently.
@@ -113,7 +113,7 @@ func ProgressOfAll(ctx context.Context, client *kgo.Client, listed []Listed) (ma
 		})
 	}
 	running.Wait()
-	if err := measure(ctx, client, rows...); err != nil {
+	if err := Measure(ctx, client, rows...); err != nil {
 		return nil, err
 	}
 	all := map[string][]Row{}
@@ -153,7 +153,7 @@ func comparePartitions(a, b topicPartition) int {
 }
 
 // rowsOf returns a group's rows with their offsets and owners. End, Lag and LagMs stay unknown
-// until measure sets them.
+// until Measure sets them.
 func rowsOf(g Group, offsets kadm.Offsets) []Row {
 	owners := map[topicPartition]Member{}
 	offsets.Each(func(o kadm.Offset) { owners[topicPartition{o.Topic, o.Partition}] = Member{} })
@@ -175,9 +175,9 @@ func rowsOf(g Group, offsets kadm.Offsets) []Row {
 	return rows
 }
 
-// measure queries the partition leaders and sets End, Lag and LagMs in the rows of the given
+// Measure queries the partition leaders and sets End, Lag and LagMs in the rows of the given
 // groups. It leaves a row unchanged if the partition's leader returns an error.
-func measure(ctx context.Context, client *kgo.Client, groups ...[]Row) error {
+func Measure(ctx context.Context, client *kgo.Client, groups ...[]Row) error {
 	queries, examined := map[topicPartition]backlog.Query{}, 0
 	for _, row := range slices.Concat(groups...) {
 		at := topicPartition{row.Topic, row.Partition}

@@ -28,7 +28,7 @@ var allowed = map[string][]string{
 	"broker/wire":                 {"broker/env", "broker/env/sometimes"},
 	"broker/sasl":                 {},
 	"broker/secure":               {"broker/config", "broker/env", "broker/loggers", "broker/sasl", "broker/wire", "internal/base/logins"},
-	"broker/secure/tlsnet":        {"broker/config", "broker/env", "broker/secure", "internal/base/textfile"},
+	"broker/secure/tlsnet":        {"internal/base/certchain", "broker/config", "broker/env", "broker/secure", "internal/base/textfile"},
 	"broker/secure/tlstest":       {"internal/base/authority"},
 	"broker/secure/oauth":         {"broker/config", "broker/sasl", "broker/secure", "broker/secure/tlsnet", "internal/base/textfile"},
 	"broker/metrics":              {},

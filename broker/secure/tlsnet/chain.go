@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"odradek/internal/base/certchain"
 )
 
 // identity builds the TLS certificate for one of the store's private keys. It uses the first
@@ -62,4 +64,13 @@ func issued(ca, c *x509.Certificate) bool {
 	}
 	err := ca.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature)
 	return err == nil || errors.Is(err, x509.ErrUnsupportedAlgorithm) || errors.As(err, new(x509.InsecureAlgorithmError))
+}
+
+// firstToExpire returns the leaf or the intermediate CA whose expiry invalidates an identity.
+func firstToExpire(identity tls.Certificate) *x509.Certificate {
+	chain, err := x509.ParseCertificates(slices.Concat(identity.Certificate...))
+	if err != nil {
+		return identity.Leaf // unreachable: all were parsed when the store was loaded
+	}
+	return certchain.FirstToExpire(chain)
 }

@@ -84,17 +84,17 @@ func (n *Net) warnOfExpiry(now time.Time) {
 	if len(n.current.server.Certificates) == 0 || now.Sub(n.warnedAt) < expiryWarnInterval {
 		return
 	}
-	leaf := n.current.server.Certificates[0].Leaf
-	if leaf.NotAfter.Sub(now) < leaf.NotAfter.Sub(leaf.NotBefore)/10 {
+	first := firstToExpire(n.current.server.Certificates[0])
+	if first.NotAfter.Sub(now) < first.NotAfter.Sub(first.NotBefore)/10 {
 		n.warnedAt = now
-		n.logger.Warn("the certificate expires soon: replace it in time, for which no restart is needed", "keystore", n.settings.KeystoreLocation, "expires", leaf.NotAfter)
+		n.logger.Warn("the certificate expires soon: replace it in time, for which no restart is needed", "keystore", n.settings.KeystoreLocation, "expires", first.NotAfter, "subject", first.Subject.String())
 	}
 }
 
 // Expires implements secure.Expirer.
 func (n *Net) Expires() (at time.Time, ok bool) {
 	if certificates := n.material().server.Certificates; len(certificates) > 0 {
-		return certificates[0].Leaf.NotAfter, true
+		return firstToExpire(certificates[0]).NotAfter, true
 	}
 	return at, false
 }

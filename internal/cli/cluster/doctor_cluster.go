@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/internal/base/certchain"
 	"odradek/internal/base/passing"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
@@ -86,6 +87,7 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 		{"the settings of topics", false, e.topicSettings},
 		{"replication throttles", cluster.Controller < 0, e.throttles},
 		{"unfinished restores", false, e.restore},
+		{"the topics on full disks", false, e.diskUsage},
 		{"consumer groups", unreachable, e.groups},
 		{"mirrors", unreachable && e.hasMirrors(), e.mirrors},
 		{"open transactions", unreachable, e.transactions},
@@ -147,7 +149,11 @@ func (e *examination) node(ctx context.Context, node *doctor.Node, address strin
 		e.recordFailure(fmt.Sprintf("the certificate of node %d", node.ID), err)
 		return
 	}
-	node.CertificateEnds = conn.(*tls.Conn).ConnectionState().PeerCertificates[0].NotAfter
+	chain := conn.(*tls.Conn).ConnectionState().PeerCertificates
+	first := certchain.FirstToExpire(chain)
+	if node.CertificateEnds = first.NotAfter; first != chain[0] {
+		node.ExpiringCA = first.Subject.String()
+	}
 	_ = conn.Close() // Nothing was written, so the error is irrelevant.
 }
 

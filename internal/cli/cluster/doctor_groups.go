@@ -20,6 +20,11 @@ const (
 	// stuckWatch is how long such a member is watched. It exceeds the default of
 	// auto.commit.interval.ms, so that a member that is catching up commits in the meantime.
 	stuckWatch = 7 * time.Second
+	// firstSampleTime limits the first sample, so that the later ones fit in partTimeout. It is taken
+	// in parts of about samplePartRows offsets, the first of which has firstPartGroups groups.
+	firstSampleTime = 3 * time.Second
+	samplePartRows  = 50_000
+	firstPartGroups = 32
 )
 
 // groups adds the groups that may need attention to the snapshot: those without members, and those
@@ -35,7 +40,7 @@ func (e *examination) groups(ctx context.Context) error {
 	if len(listed) == 0 {
 		return nil
 	}
-	before, failed := groups.ProgressOfAll(ctx, e.client, listed)
+	before, failed := e.firstSample(ctx, listed)
 	listed = slices.DeleteFunc(listed, func(g groups.Listed) bool {
 		return before[g.Group] == nil || g.State != "Empty" && !slices.ContainsFunc(before[g.Group], isOverdue)
 	})
@@ -56,7 +61,33 @@ func (e *examination) groups(ctx context.Context) error {
 		}
 		listed = undecided
 	}
-	return failed
+	return cmp.Or(failed, e.findBlocked(ctx))
+}
+
+// firstSample returns the progress of as many groups as firstSampleTime allows, starting with those
+// that have members.
+func (e *examination) firstSample(ctx context.Context, listed []groups.Listed) (sample map[string][]groups.Row, failed error) {
+	var active, empty []groups.Listed
+	for _, g := range listed {
+		if g.State == "Empty" {
+			empty = append(empty, g)
+		} else {
+			active = append(active, g)
+		}
+	}
+	sample, listed = map[string][]groups.Row{}, append(active, empty...)
+	for start, size := time.Now(), firstPartGroups; len(listed) > 0 && time.Since(start) < firstSampleTime; {
+		size = min(size, len(listed))
+		part, err := groups.ProgressOfAll(ctx, e.client, listed[:size])
+		failed, listed = cmp.Or(failed, err), listed[size:]
+		count := 1
+		for id, rows := range part {
+			sample[id], count = rows, count+len(rows)
+		}
+		size = min(2*size, size*samplePartRows/count+1)
+	}
+	e.snapshot.SkippedGroups = len(listed)
+	return sample, failed
 }
 
 // isOverdue reports whether a member should have read a partition's next record by now.

@@ -7,7 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
 	"odradek/internal/base/testutil"
@@ -61,5 +63,48 @@ func TestDoctorTellsStuckMembersFromSlowOnes(t *testing.T) {
 		expectFindings(t, client, "advice: group stuck may be stuck in t-0: its member app", "--topic t:0 --skip-record",
 			"advice: group uncommitted may be stuck", "!group slow")
 		testutil.Must(t, <-committed)
+	})
+}
+
+func TestDoctorNamesTheTransactionThatBlocksAGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, c := t.Context(), brokertest.Start(t, brokertest.InMemory(), brokertest.Topic("t", 1))
+		producer := newClient(t, c, kgo.TransactionalID("export"), kgo.TransactionTimeout(10*time.Minute))
+		for i := range 4 { // two commits, an abort and an open transaction
+			testutil.Must(t, producer.BeginTransaction())
+			testutil.Must(t, producer.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
+			if i < 3 {
+				testutil.Must(t, producer.EndTransaction(ctx, i < 2))
+			}
+		}
+		for group, records := range map[string]int{"behind": 1, "waiting": 2} {
+			member := newClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+			for range records {
+				testutil.Must(t, member.CommitRecords(ctx, member.PollRecords(ctx, 1).Records()...))
+			}
+		}
+		time.Sleep(stuckAge)
+		expectFindings(t, newClient(t, c), "group waiting waits in t-0 for an open transaction", "--transactional-id export",
+			"!group waiting may be stuck", "group behind may be stuck")
+	})
+}
+
+// slowOffsets delays OffsetFetch by its size, as if each group had thousands of offsets.
+type slowOffsets struct{}
+
+func (slowOffsets) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
+	if key == kmsg.OffsetFetch.Int16() {
+		time.Sleep(time.Duration(bytes) * time.Millisecond)
+	}
+}
+
+func TestDoctorChecksTheGroupsThatItHasTimeFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.Start(t, brokertest.InMemory(), brokertest.Topic("t", 1))
+		admin := kadm.NewClient(newClient(t, c))
+		for i := range 600 {
+			testutil.Must(t, admin.CommitAllOffsets(t.Context(), fmt.Sprint("g", i), kadm.Offsets{"t": {0: {Topic: "t", At: int64(max(1-i, 0))}}}))
+		}
+		expectFindings(t, newClient(t, c, kgo.WithHooks(slowOffsets{})), "!not checked", "group g0 has committed offsets beyond", "groups were skipped")
 	})
 }
