@@ -21,7 +21,7 @@ func TestReassignmentUnderLoadKeepsAllRecords(t *testing.T) {
 	c := startCluster(t, 4, config.Property{Key: "min.insync.replicas", Value: "1"}, config.Property{Key: "auto.create.topics.enable", Value: "false"})
 	ctx, cancel := context.WithTimeout(t.Context(), testMax)
 	defer cancel()
-	client := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeTopics("t"))
+	client := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	admin := kadm.NewClient(client)
 	create(ctx, t, client, "t", []int32{1, 2})
 	produce(ctx, t, client, "t", 1, 50)
@@ -37,7 +37,7 @@ func TestReassignmentUnderLoadKeepsAllRecords(t *testing.T) {
 				return
 			default:
 			}
-			if err := client.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: fmt.Append(nil, n)}).FirstErr(); err != nil {
+			if err := client.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: fmt.Append(nil, "0/", n)}).FirstErr(); err != nil {
 				t.Errorf("produce: %v", err)
 				written <- n
 				return
@@ -64,13 +64,20 @@ func TestReassignmentUnderLoadKeepsAllRecords(t *testing.T) {
 	if only, err := c.brokers[2].replicas.Partition(c.image().Topics["t"].ID, 0); err != nil || only.Log().EndOffset() != int64(total) {
 		t.Fatalf("the only replica does not have exactly the %d acknowledged records (error: %v)", total, err)
 	}
-	seen := 0
+	// The consumer is new, because one that followed the moves can miss a wake-up in franz-go's fetch
+	// loop, and stall before the last record.
+	consumer, seen := c.client(kgo.ConsumeTopics("t")), 0
 	for seen < total {
-		fetches := client.PollFetches(ctx)
+		fetches := consumer.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			t.Fatalf("fetch failed with %v after %d of %d records", err, seen, total)
 		}
-		seen += fetches.NumRecords()
+		for _, r := range fetches.Records() {
+			if want := fmt.Sprint("0/", seen); string(r.Value) != want {
+				t.Fatalf("offset %d has the value %q, want %q", r.Offset, r.Value, want)
+			}
+			seen++
+		}
 	}
 	if seen != total {
 		t.Errorf("consumed %d records, want %d", seen, total)
