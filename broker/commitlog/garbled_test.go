@@ -49,23 +49,25 @@ func (f *garblingFile) ReadAt(p []byte, off int64) (int, error) {
 
 // Transient read errors must not make recovery truncate records, however many occur in a row.
 func TestRecoveryConfirmsCorruptReads(t *testing.T) {
-	for wrong, opens := range map[int]bool{1: true, 2: true, 3: true, 6: true, 21: true, 100: false} {
-		l, disk := newLog(t, nil)
-		for range 10 {
-			appendBatch(t, l, 2, 1)
+	for _, at := range []int{0, record.HeaderSize} { // the middle of each read, or its first batch
+		for wrong, opens := range map[int]bool{1: true, 2: true, 3: true, 6: true, 21: true, 100: false} {
+			l, disk := newLog(t, nil)
+			for range 10 {
+				appendBatch(t, l, 2, 1)
+			}
+			disk = disk.Kill()
+			again, err := Open(&garblingDisk{Disk: disk, nth: 1, more: wrong - 1, at: at}, testDir, l.configuration(), inline)
+			if opens != (err == nil) || !opens && !errors.Is(err, errUnstableReads) {
+				t.Errorf("after %d corrupt reads, Open returned %v", wrong, err)
+			}
+			if err != nil {
+				again = openLog(t, disk, l.configuration())
+			}
+			if again.EndOffset() != 20 {
+				t.Errorf("after %d wrong reads, the log ends at %d", wrong, again.EndOffset())
+			}
+			must(t, again.Close())
 		}
-		disk = disk.Kill()
-		again, err := Open(&garblingDisk{Disk: disk, nth: 1, more: wrong - 1}, testDir, l.configuration(), inline)
-		if opens != (err == nil) || !opens && !errors.Is(err, errUnstableReads) {
-			t.Errorf("after %d corrupt reads, Open returned %v", wrong, err)
-		}
-		if err != nil {
-			again = openLog(t, disk, l.configuration())
-		}
-		if again.EndOffset() != 20 {
-			t.Errorf("after %d wrong reads, the log ends at %d", wrong, again.EndOffset())
-		}
-		must(t, again.Close())
 	}
 }
 

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"errors"
+	"path"
 	"strings"
 	"testing"
 
@@ -45,5 +46,16 @@ func TestOpenRejectsClusterIDWithoutMetadataLog(t *testing.T) {
 	testutil.Must(t, datadir.Join(OpenDataDir(disk, 1, "."), "cluster", false))
 	if _, err := Open(Config{NodeID: 1, Disk: disk, Net: memenv.NewNet(), Dir: ".", Listen: "h:1"}); !errors.Is(err, ErrWrongDisk) {
 		t.Errorf("Open = %v, want ErrWrongDisk", err)
+	}
+}
+
+func TestOpenNamesMetadataLogWithoutValidEntries(t *testing.T) {
+	const segment = quorumDir + "/" + logDir + "/00000000000000000001.log"
+	disk := memenv.NewDisk()
+	testutil.Must(t, datadir.Join(OpenDataDir(disk, 1, "."), "cluster", false))
+	testutil.Must(t, disk.MkdirAll(path.Dir(segment)))
+	testutil.Must(t, env.WriteFileAtomic(disk, segment, []byte("a block of another file")))
+	if _, err := Open(Config{NodeID: 1, Disk: disk, Net: memenv.NewNet(), Dir: ".", Listen: "h:1"}); err == nil || !strings.Contains(err.Error(), segment) {
+		t.Errorf("Open = %v, want an error that names %s", err, segment)
 	}
 }

@@ -3,7 +3,12 @@ package controller
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/base/testutil"
 )
 
 // Raft's timeout is controller.quorum.fetch.timeout.ms while a member has a leader, and
@@ -33,4 +38,22 @@ func TestRaftTimeoutDependsOnWhetherLeaderIsKnown(t *testing.T) {
 			waitTimeout(max(times.election, 10*time.Millisecond), 2) // node 2 alone is not a majority
 		})
 	}
+}
+
+// A node outside the quorum is not notified of elections, so it must soon ask another node.
+func TestHungNodeThatMayNotLeadIsGivenUpEarly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		hung, err := c.net.Listen(address(1))
+		testutil.Must(t, err)
+		defer hung.Close()
+		joining := c.start(4, nil)
+		for _, hint := range []string{"", address(1)} {
+			start := time.Now()
+			_, _, _, err := joining.try(t.Context(), kmsg.NewPtrBrokerRegistrationRequest(), hint, true)
+			if took := time.Since(start); err == nil || took > guessTimeout {
+				t.Errorf("with the hint %q, the attempt returned %v after %v, want an error within %v", hint, err, took, guessTimeout)
+			}
+		}
+	})
 }

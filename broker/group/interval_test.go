@@ -106,3 +106,13 @@ func TestShareHeartbeatIntervalShortensDuringChanges(t *testing.T) {
 	w.advance(30 * time.Second)
 	expect("the group is stable", beat("a", a), 5*time.Second, 2)
 }
+
+func TestAssignmentDoesNotWaitForAClockThatWasAhead(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	for age, want := range map[time.Duration]bool{-6 * time.Hour: false, 0: true, time.Second: false} {
+		b := baseBeat{now: now, stored: &groupEpochs{assignmentEpoch: 1, assignedMs: now.Add(-age).UnixMilli()}}
+		if got := b.tooSoon(time.Second); got != want {
+			t.Errorf("%v after the last assignment, the next one waits: %t, want %t", age, got, want)
+		}
+	}
+}

@@ -304,3 +304,20 @@ func TestElectedPartialReplicaLeadsAfterDiskError(t *testing.T) {
 		c.produce(1, -1, "a", 1).want(t, nil)
 	})
 }
+
+func TestOverlappingProbesDoNotFailAHealthyDirectory(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		dir, cause := c.nodes[1].manager.dirs[0], errors.New("transient I/O error")
+		var overlapped atomic.Bool
+		c.nodes[1].disk.SetHook(func(op memenv.Op) error {
+			if op.Kind == memenv.OpRename && strings.Contains(op.Name, probeFile) && !overlapped.Swap(true) {
+				dir.probe(cause)
+			}
+			return nil
+		})
+		dir.probe(cause)
+		if err := dir.failed(); err != nil || !overlapped.Load() {
+			t.Errorf("the directory's failure is %v, and the probes overlapped: %t; want nil and true", err, overlapped.Load())
+		}
+	})
+}

@@ -353,3 +353,29 @@ func TestACLFenceAllowsConsumersAndSwitchBack(t *testing.T) {
 		wantACLs(m.source, 0, "after the switch back")
 	})
 }
+
+func TestSwitchNamesTheCauseOfAFailedCheck(t *testing.T) {
+	for want, test := range map[string]struct {
+		step   int
+		change func(migration)
+	}{
+		"was deleted during the switch": {3, func(m migration) { m.recreate(m.source, "orders") }},
+		"is not being copied": {1, func(m migration) {
+			testutil.Must(m.t, mirror.Pause(m.t.Context(), m.target.client, true, "orders"))
+			m.wantWritable(m.source, "orders", true)
+		}},
+	} {
+		t.Run(want, func(t *testing.T) {
+			inMigration(t, features{}, features{}, func(t *testing.T, m migration) {
+				_, err := m.execute(mirror.SwitchOptions{}, func(step int) {
+					if step == test.step {
+						test.change(m)
+					}
+				})
+				if err == nil || !strings.Contains(err.Error(), want) {
+					t.Errorf("the switch returned %v, want an error with %q", err, want)
+				}
+			})
+		})
+	}
+}

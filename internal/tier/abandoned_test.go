@@ -463,3 +463,39 @@ func TestAdoptionForgetsTheProducersOfTheLostHistory(t *testing.T) {
 		}
 	})
 }
+
+func TestLeftoversAreDeletedIfTieringIsEnabledAgainBeforeASweep(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		f.leader.Stop()
+		pass(1)
+		// While tiering was disabled, retention deleted the records.
+		f.locked(func() { f.tier = metadata.Tier{Version: f.tier.Version + 1} })
+		testutil.Must(t, f.log.AdvanceStart(30))
+		f.elect()
+		pass(2)
+		if stored, used := f.objects(); stored != used {
+			t.Errorf("the store has %v, want only the %d committed objects", f.keys(""), used)
+		}
+	})
+}
+
+func TestRecordsDeletedDuringAReviewAreNoOtherHistory(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(20)
+		f.flush()
+		f.locked(func() { f.tier = metadata.Tier{} }) // as if the commit had failed
+		f.beforeGet.Store(new(func(key string) {
+			if strings.HasSuffix(key, format.LogSuffix) {
+				f.locked(func() { f.tier.Start = 20 })
+				testutil.Must(t, f.log.AdvanceStart(20))
+			}
+		}))
+		f.elect()
+		pass(2)
+		if stored, used := f.objects(); stored != used || f.log.StartOffset() != 20 {
+			t.Errorf("the log starts at %d and the store has %v, want 20 and only the %d committed objects", f.log.StartOffset(), f.keys(""), used)
+		}
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -66,6 +67,8 @@ type fixture struct {
 	tier   metadata.Tier
 	policy Policy
 	faults faults
+
+	beforeGet atomic.Pointer[func(key string)] // called before each download
 }
 
 var partition = format.Partition{ClusterID: "cluster", TopicID: metadata.UUID{1}, Index: 0}
@@ -159,6 +162,9 @@ func (f *fixture) List(ctx context.Context, prefix string) iter.Seq2[store.Objec
 }
 
 func (f *fixture) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
+	if before := f.beforeGet.Load(); before != nil {
+		(*before)(key)
+	}
 	if f.injected().get {
 		return nil, errInjected
 	}

@@ -230,7 +230,7 @@ func TestRecopyFromLessCompactedReplicaCompletesEpochs(t *testing.T) {
 		end := f.log.EndOffset()
 		f.compact(end)
 		synctest.Wait()
-		m := format.Manifest{Start: 5} // compaction keeps the first batch of an epoch
+		m := format.Manifest{Start: 58} // from here on, compaction has left no batch of the first epoch
 		testutil.Must(t, f.leader.upload(f.log, &m, upload{from: m.Start, to: end}))
 		testutil.Must(t, other.leader.upload(other.log, &m, upload{end: len(m.Segments), from: m.Start, to: end}))
 		for offset := m.Start; offset < end; offset++ {

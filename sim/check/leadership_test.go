@@ -47,3 +47,15 @@ func TestMildFaultsMustNotChangeLeaders(t *testing.T) {
 		})
 	}
 }
+
+func TestRecreatedTopicMayHaveAnotherLeader(t *testing.T) {
+	for id, want := range map[string]int{"old": 1, "new": 0} {
+		var found reported
+		o := NewOffices(&chaos.Plan{Phases: chaos.Phases{Calm: 10, Heal: 20}, Schedule: chaos.Schedule{{Kind: chaos.SlowDisk}}}, &found)
+		o.Take("node-1", 20, guest.Line{Event: guest.EventPartition, Topic: "t", TopicID: "old", Leader: 1})
+		o.Take("node-1", 20, guest.Line{Event: guest.EventPartition, Topic: "t", TopicID: id, PartitionEpoch: 1, Leader: 2})
+		if len(found) != want {
+			t.Errorf("another leader for the %s topic: got the violations %v, want %d", id, found, want)
+		}
+	}
+}

@@ -131,3 +131,15 @@ func nodesWith(t *testing.T, disks ...*disksim.Disk) []*host.Node {
 	}
 	return nodes
 }
+
+func TestLogIsReadDuringASegmentSwap(t *testing.T) {
+	compacted, active := string(logOf(rec{0, "a", "1"}, rec{2, "b", "2"})), string(logOf(rec{3, "c", "1"}))
+	disk := diskWith(t, "/data/t0-0", map[string]string{
+		"00000000000000000000.log.swap": compacted, // the first segment that it replaces is already deleted
+		"00000000000000000001.log":      string(logOf(rec{1, "b", "1"}, rec{2, "b", "2"})),
+		"00000000000000000003.log":      active,
+	})
+	if got, err := readLog(disk, "/data/t0-0"); err != nil || string(got) != compacted+active {
+		t.Errorf("got the log %x (error %v), want the swap file and the active segment", got, err)
+	}
+}

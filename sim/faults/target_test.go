@@ -2,6 +2,7 @@ package faults
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/base/testutil"
+	"odradek/sim/disksim"
 	"odradek/sim/host"
 	"odradek/sim/netsim"
 )
@@ -145,6 +148,24 @@ func TestOldDiskRestoresOnlyTheSameDisk(t *testing.T) {
 		}
 		if got := n.Disk() != before; got != c.want {
 			t.Errorf("swapped %v, wiped %v: rolled back = %v, want %v", c.swapped, c.wiped, got, c.want)
+		}
+	}
+}
+
+// The disk's owner has not rebooted, so it could not detect the loss.
+func TestPowerLossSparesAnotherNodesDisk(t *testing.T) {
+	for _, swapped := range []bool{false, true} {
+		target := diskTarget(t)
+		n := target.node(1)
+		target.disks.foreign[n] = swapped
+		const unsynced = 100
+		for i := range unsynced {
+			_, err := n.Disk().Open(fmt.Sprint("/", i), disksim.OpenFlags{Create: true})
+			testutil.Must(t, err)
+		}
+		testutil.Must(t, target.CutPower(chaos.Act{Nodes: []int{1}}))
+		if left := len(n.Disk().Files()); (left == unsynced) != swapped {
+			t.Errorf("swapped %t: %d of %d unsynced files are left, want all only on a swapped disk", swapped, left, unsynced)
 		}
 	}
 }

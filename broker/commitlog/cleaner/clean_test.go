@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"odradek/broker/commitlog"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
 	_ "odradek/internal/base/steady"
-
-	"pgregory.net/rapid"
 )
 
 var bg = context.Background()
@@ -340,5 +340,17 @@ func TestTruncationAbortsRound(t *testing.T) {
 	got, _ := contents(t, l)
 	if !cut || keys(got) != "0:k0=0 1:k1=1" {
 		t.Errorf("truncated %v with records %s, want true and 0:k0=0 1:k1=1", cut, keys(got))
+	}
+}
+
+// A crash can lose the checkpoint of a round that has removed every batch of a range.
+func TestCleanAdvancesOverARangeWithoutBatches(t *testing.T) {
+	l := openLog(t, memenv.NewDisk())
+	appendAll(t, l, 0, keyed(t, nil, "a=1"), keyed(t, nil, "b=1"), keyed(t, nil, "b=2"))
+	seal(t, l)
+	cleanAll(t, l, 0, 1<<20, 1_000)
+	result, err := Clean(bg, l, Plan{FirstDirty: 1, End: 2, Stable: 2}, policy, options(1<<20, 1_000))
+	if err != nil || result.NextDirty != 2 {
+		t.Errorf("the next dirty offset is %d (error %v), want 2", result.NextDirty, err)
 	}
 }

@@ -197,3 +197,15 @@ func TestStaleReplicasAreRemovedFromTheMetadata(t *testing.T) {
 		}
 	}
 }
+
+func TestNewerLogBeatsTheLastLeaderOfRestoredMetadata(t *testing.T) {
+	o := newOutage(t, "2")
+	o.restart(unclean, 3, 2, 1)
+	o.decide(t, func(p *Plan) { p.RaiseTo(Floor{LeaderEpoch: lostElectionsMax}) })
+	// Node 2 led in an epoch that the metadata has lost, while node 1 appended an uncommitted record.
+	o.logs[2].LatestEpoch, o.logs[2].Epochs = 1, []logreport.Epoch{{Epoch: 1, StartOffset: 4}, {}}
+	o.report()
+	if p := o.topic().Partition(0); p.Leader != 2 {
+		t.Errorf("the partition is %s, want leader 2", describe(p))
+	}
+}

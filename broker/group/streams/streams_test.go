@@ -2,6 +2,7 @@ package streams
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -220,6 +221,16 @@ func TestNewTasksOfEachSubtopologyAreSpreadEvenly(t *testing.T) {
 					t.Errorf("member %d of %d has %d tasks of subtopology %s, want %d", i+1, len(members), got, subtopology, want)
 				}
 			}
+		}
+	}
+}
+
+// One pass per configured standby would never finish.
+func TestStandbysAreLimitedByTheMembers(t *testing.T) {
+	c := &Configuration{Ready: true, Tasks: map[string]int32{"a": 2}, Stateful: map[string]bool{"a": true}}
+	for _, roles := range Assign([]Member{{ID: "1", Process: "1"}, {ID: "2", Process: "2"}}, c, math.MaxInt) {
+		if len(roles.Active["a"]) != 1 || len(roles.Standby["a"]) != 1 {
+			t.Errorf("a member has %+v, want one active task and one standby", roles)
 		}
 	}
 }

@@ -52,11 +52,15 @@ func startNode(t *testing.T, network env.Net, address string) *Node {
 type monotonicLog struct {
 	raft.LogStore
 	full atomic.Bool // the disk is full
+	slow atomic.Bool // the next write takes a second
 }
 
 func (*monotonicLog) IsMonotonic() bool { return true }
 
 func (l *monotonicLog) StoreLogs(logs []*raft.Log) error {
+	if l.slow.Swap(false) {
+		time.Sleep(time.Second)
+	}
 	if l.full.Load() {
 		return env.ErrNoSpace
 	}
