@@ -103,6 +103,9 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 			// leader can free space here.
 			err = errors.Join(err, p.followStart(min(resp.LogStartOffset, p.highWatermark)))
 		}
+		if err == nil && p.endsUnconfirmedAt(resp.LogStartOffset) {
+			return p.replaceDeleted()
+		}
 		return err
 	}
 	p.audit.confirmed = resp.HighWatermark
@@ -112,6 +115,9 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 	}
 	if len(batches) > 0 && at.logStartOffset < at.offset && at.offset == resp.LogStartOffset && record.Batch(batches).BaseOffset() < at.offset {
 		// This log ends within the leader's first batch, whose epoch the leader could not compare.
+		return p.replaceDeleted()
+	}
+	if p.endsUnconfirmedAt(resp.LogStartOffset) && !slices.Contains(p.registration.ISR, p.manager.cfg.NodeID) {
 		return p.replaceDeleted()
 	}
 	if len(batches) > 0 {
@@ -338,6 +344,17 @@ func (p *Partition) outOfRange(leader int32, at position, leaderStart, leaderEnd
 		}
 		return nil
 	})
+}
+
+// endsUnconfirmedAt reports whether the log ends at the leader's start, with records of an earlier epoch
+// that it does not know to be committed. The leader has deleted the epochs that would show a divergence
+// there. Keeping such records would leave the wrong producer state, such as a transaction that never
+// ends. Tiered records are compared with the tier instead. p.mu is held.
+func (p *Partition) endsUnconfirmedAt(leaderStart int64) bool {
+	if p.highWatermark >= leaderStart || p.isTiered() && p.tier.Start < leaderStart {
+		return false
+	}
+	return p.log.EndOffset() == leaderStart && p.log.EpochAt(leaderStart-1) < p.leaderEpoch
 }
 
 // replaceDeleted sets aside a log that ends before the leader's start, and fetches it again. p.mu is

@@ -112,6 +112,35 @@ func TestDeleteRecordsWaitsForEligibleLeaderReplicas(t *testing.T) {
 	})
 }
 
+// The leader can't tell where a log diverged once it has deleted those offsets. A transaction that
+// only the follower has would never get its marker.
+func TestFollowerDropsDivergentRecordsBeforeLeaderStart(t *testing.T) {
+	for name, divergent := range map[string]int32{"ends at the start": 2, "ends after the start": 3} {
+		t.Run(name, func(t *testing.T) {
+			testCluster(t, 3, func(c *cluster) {
+				c.create(topicID, 1, 2, 3)
+				c.produce(1, -1, "common", 2).want(t, nil)
+				c.nodes[1].server.setCut(true)
+				for sequence := range divergent {
+					c.transact(1, 7, sequence).wantNone(t)
+				}
+				c.nodes[1].metadataPaused.Store(true)
+				c.elect(2, 2, 3)
+				c.produce(2, -1, "deleted", 2).want(t, nil)
+				c.produce(2, -1, "kept", 2).want(t, nil)
+				c.trim(2, 4)
+				c.resumeMetadata(1)
+				c.nodes[1].server.setCut(false)
+				time.Sleep(10 * time.Second)
+				c.elect(1, 1, 2, 3)
+				if got := c.committed(1, 4); got.LastStableOffset != 6 {
+					t.Errorf("last stable offset = %d, want 6", got.LastStableOffset)
+				}
+			})
+		})
+	}
+}
+
 func TestDeleteRecordsRejectsInvalidRequests(t *testing.T) {
 	testCluster(t, 2, func(c *cluster) {
 		c.create(topicID, 1, 2)

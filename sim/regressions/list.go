@@ -776,4 +776,11 @@ var found = []Bug{
 		Fixed: "check: tell the leaders of a recreated topic apart",
 		test:  "sim/check.TestRecreatedTopicMayHaveAnotherLeader",
 	},
+	{
+		Name:  "deleted-divergence-kept",
+		Seen:  "a former leader's log has a gap in a producer's sequence numbers",
+		Cause: "the leader had deleted the offset at which the logs diverged, so the follower truncated only to the leader's start",
+		Fixed: "replica: drop divergent records before the leader's log start",
+		test:  "broker/replica.TestFollowerDropsDivergentRecordsBeforeLeaderStart",
+	},
 }
