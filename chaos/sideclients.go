@@ -49,7 +49,10 @@ type Transactor struct {
 	// LateEnds is the fraction of EndTxn requests that are delayed until the middle of the next
 	// transaction. The client retries them on another connection.
 	LateEnds float64 `json:"late_ends,omitempty"`
-	Profile  Profile `json:"profile,omitempty"`
+	// EarlyAborts is the fraction of transactions that are aborted while their records are in flight,
+	// after which the process exits. It applies to the profiles with transaction version 1.
+	EarlyAborts float64 `json:"early_aborts,omitempty"`
+	Profile     Profile `json:"profile,omitempty"`
 }
 
 // A Keeper reads manually assigned partitions and commits its positions to a group without members.
@@ -184,6 +187,8 @@ func (t *Transactor) check(c *Cluster) error {
 		return fmt.Errorf("aborts, abandons, renames and stalls must be between 0 and 1, got %v, %v, %v and %v", t.Aborts, t.Abandons, t.Renames, t.Stalls)
 	case !isShare(t.LateEnds):
 		return fmt.Errorf("late_ends must be between 0 and 1, got %v", t.LateEnds)
+	case !isShare(t.EarlyAborts):
+		return fmt.Errorf("early_aborts must be between 0 and 1, got %v", t.EarlyAborts)
 	}
 	if err := t.Profile.check(""); err != nil {
 		return err

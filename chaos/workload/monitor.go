@@ -3,10 +3,12 @@ package workload
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
 	"odradek/internal/base/pause"
@@ -18,6 +20,9 @@ const (
 	electionQueries = 4
 	electionPause   = 20 * time.Millisecond
 )
+
+// searchAgeMax is how far back a monitor searches by time. Recent records may be in open transactions.
+const searchAgeMax = time.Second
 
 // monitor polls the cluster until ctx is done, and immediately after each election. It checks
 // nothing and ignores errors, because the simulator verifies all responses of brokers.
@@ -33,10 +38,14 @@ func monitor(ctx context.Context, p *Process, plan chaos.Monitor, seed uint64) e
 		defer cancel()
 		query(limited, admin)
 	}
+	choices := append(slices.Clone(queries), func(ctx context.Context, admin *kadm.Client) {
+		searchCommitted(ctx, client, admin, time.Now().Add(-time.Duration(random.Int64N(int64(searchAgeMax)))))
+		queryStableOffsets(ctx, admin)
+	})
 	for {
 		select {
 		case <-time.After(time.Duration(random.ExpFloat64() * float64(plan.Every))):
-			query(queries[random.IntN(len(queries))])
+			query(choices[random.IntN(len(choices))])
 		case <-p.Elections:
 			for range electionQueries {
 				query(queryStableOffsets)
@@ -62,6 +71,26 @@ var queries = []func(context.Context, *kadm.Client){
 func queryEndOffsets(ctx context.Context, admin *kadm.Client) { _, _ = admin.ListEndOffsets(ctx) }
 func queryStableOffsets(ctx context.Context, admin *kadm.Client) {
 	_, _ = admin.ListCommittedOffsets(ctx)
+}
+
+// searchCommitted looks up a time in every partition with read_committed, which kadm cannot do.
+func searchCommitted(ctx context.Context, client *kgo.Client, admin *kadm.Client, since time.Time) {
+	topics, err := admin.ListTopics(ctx)
+	if err != nil {
+		return
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.IsolationLevel = 1
+	for _, topic := range topics.Sorted() {
+		requested := kmsg.ListOffsetsRequestTopic{Topic: topic.Topic}
+		for _, p := range topic.Partitions.Sorted() {
+			part := kmsg.NewListOffsetsRequestTopicPartition()
+			part.Partition, part.CurrentLeaderEpoch, part.Timestamp = p.Partition, p.LeaderEpoch, since.UnixMilli()
+			requested.Partitions = append(requested.Partitions, part)
+		}
+		req.Topics = append(req.Topics, requested)
+	}
+	client.RequestSharded(ctx, req)
 }
 
 // queryGroups describes all groups and fetches their committed offsets, both with and without

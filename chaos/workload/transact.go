@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
 	"odradek/internal/base/pause"
@@ -20,6 +21,9 @@ const transactBatchBytes = 1 << 11
 
 // stallOverMax is the most by which a stall exceeds the transaction timeout.
 const stallOverMax = 2 * time.Second
+
+// earlyAbortMax is the longest time between a transaction's records and an early abort.
+const earlyAbortMax = 100 * time.Millisecond
 
 // transact writes records in transactions until ctx is done. seed determines the outcome of each.
 func transact(ctx context.Context, p *Process, plan chaos.Transactor, seed uint64) error {
@@ -76,6 +80,10 @@ func (t *transactor) transaction(ctx context.Context) bool {
 	for range 1 + t.random.IntN(t.plan.Records) {
 		t.send(name, failed)
 	}
+	if t.plan.EarlyAborts > 0 && keepsEpoch(t.plan.Profile) && t.random.Float64() < t.plan.EarlyAborts && time.Until(t.until(ctx)) > memberSettles {
+		t.abortEarly(ctx)
+		return false
+	}
 	if t.delayer.held.Load() != nil && t.client.Flush(ctx) == nil {
 		t.delayer.deliver()
 		t.send(name, failed)
@@ -114,6 +122,35 @@ func (t *transactor) transaction(ctx context.Context) bool {
 	return !t.strays.needsNewEpoch(t.plan.Profile, failed.Err())
 }
 
+// abortEarly aborts the transaction without waiting for its records, like a client whose delivery
+// timeout has expired. franz-go always waits, so the request bypasses its producer.
+func (t *transactor) abortEarly(ctx context.Context) {
+	defer t.dialer.cut()
+	ctx, cancel := context.WithTimeout(ctx, copyEndTimeout)
+	defer cancel()
+	id, epoch, err := t.client.ProducerID(ctx)
+	if err != nil || !pause.For(ctx, time.Duration(t.random.Int64N(int64(earlyAbortMax)))) {
+		return
+	}
+	req := kmsg.NewPtrEndTxnRequest()
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch = t.id, id, epoch
+	if _, err := req.RequestWith(ctx, t.client); err == nil {
+		_ = t.client.Flush(ctx) // the history has the outcome of each record
+	}
+}
+
+// randomKey returns a key's name in the history, and its bytes. Two of the keys are the 32-bit
+// integers 0 and 1, which are also the keys of abort and commit markers.
+func (t *transactor) randomKey() (name string, key []byte) {
+	const firstInteger = 2 // the keys before it are always shared with other producers
+	n := t.random.IntN(t.plan.Keys)
+	if i := n - firstInteger; i == 0 || i == 1 {
+		return "int" + strconv.Itoa(i), []byte{0, 0, 0, byte(i)}
+	}
+	name = "k" + strconv.Itoa(n)
+	return name, []byte(name)
+}
+
 func (t *transactor) send(txn string, failed *kgo.FirstErrPromise) {
 	value := t.Name + "-" + strconv.Itoa(t.sent)
 	event := history.Event{
@@ -122,8 +159,7 @@ func (t *transactor) send(txn string, failed *kgo.FirstErrPromise) {
 	t.sent++
 	record := &kgo.Record{Topic: event.Topic, Value: []byte(value)}
 	if t.plan.Keys > 0 {
-		event.Key = "k" + strconv.Itoa(t.random.IntN(t.plan.Keys))
-		record.Key = []byte(event.Key)
+		event.Key, record.Key = t.randomKey()
 	}
 	if t.random.Float64() < t.plan.Tombstones {
 		event.Tombstone = true

@@ -137,6 +137,18 @@ func onListOffsetsResponse(epoch int32, offset int64) *kmsg.ListOffsetsResponse 
 		{Timestamp: -1, Offset: offset, LeaderEpoch: epoch}}}}}
 }
 
+func TestCommittedSearchMustStayBelowStableOffset(t *testing.T) {
+	for found, kinds := range map[int64][]string{4: nil, 5: {"offset-went-back"}} {
+		c := newCluster(t)
+		c.metadata(1, 1, 0, 0)
+		search := listing(readCommitted)
+		search.Topics[0].Partitions[0] = kmsg.ListOffsetsRequestTopicPartition{CurrentLeaderEpoch: 4, Timestamp: 1000}
+		c.exchange(1, 2, search, onListOffsetsResponse(3, found))
+		c.exchange(1, 3, listing(readCommitted), onListOffsetsResponse(4, 5))
+		c.expect(kinds...)
+	}
+}
+
 func TestOffsetsMustNotDecreaseWithinEpoch(t *testing.T) {
 	for name, test := range map[string]struct {
 		start, stable, end int64

@@ -211,10 +211,17 @@ func (o *offsets) onListOffsetsResponse(e *requests.Exchange, resp *kmsg.ListOff
 		}
 		for j := range t.Partitions {
 			part := &t.Partitions[j]
-			if !known || part.ErrorCode != 0 || part.LeaderEpoch < 0 || !requestsLatest(req, t.Topic, part.Partition) {
+			at, query := partitionID{id, part.Partition}, offsetQuery(req, t.Topic, part.Partition)
+			if !known || part.ErrorCode != 0 || part.LeaderEpoch < 0 || query == nil {
 				continue
 			}
-			at := partitionID{id, part.Partition}
+			if query.Timestamp >= 0 && query.CurrentLeaderEpoch >= 0 && req.IsolationLevel == readCommitted {
+				// The record that a search finds must be below the last stable offset.
+				o.offsetsInEpoch(e, at, query.CurrentLeaderEpoch).stable.add(e.Answered, part.Offset+1)
+			}
+			if query.Timestamp != latest {
+				continue
+			}
 			if !o.mayLose[t.Topic] {
 				o.checkLatest(e, at, req.IsolationLevel == readCommitted, part.LeaderEpoch, part.Offset)
 			}
@@ -248,13 +255,14 @@ func (o *offsets) checkLatest(e *requests.Exchange, at partitionID, committed bo
 	}
 }
 
-func requestsLatest(req *kmsg.ListOffsetsRequest, topic string, index int32) bool {
+// offsetQuery returns a partition's entry in the request, or nil.
+func offsetQuery(req *kmsg.ListOffsetsRequest, topic string, index int32) *kmsg.ListOffsetsRequestTopicPartition {
 	for _, t := range req.Topics {
-		for _, part := range t.Partitions {
-			if t.Topic == topic && part.Partition == index {
-				return part.Timestamp == latest
+		for i := range t.Partitions {
+			if t.Topic == topic && t.Partitions[i].Partition == index {
+				return &t.Partitions[i]
 			}
 		}
 	}
-	return false
+	return nil
 }
