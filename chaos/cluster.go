@@ -49,11 +49,11 @@ type Buggify struct {
 }
 
 // BuggifyPoints lists the broker's buggify points, in the broker's order.
-var BuggifyPoints = []string{"roll-early", "refuse-append", "forsake-append", "sip-fetched", "fetch-little", "skip-heartbeat", "late-metadata", "late-sync", "slow-compaction", "late-markers", "skip-snapshot", "lose-tier-commit", "small-pages", "late-request", "late-response", "fail-verification"}
+var BuggifyPoints = []string{"roll-early", "refuse-append", "forsake-append", "sip-fetched", "fetch-little", "skip-heartbeat", "late-metadata", "late-sync", "slow-compaction", "late-markers", "skip-snapshot", "lose-tier-commit", "small-pages", "late-request", "late-response", "fail-verification", "late-fence", "slow-seek", "evict-early"}
 
-// peerBuggifyPoints are the BuggifyPoints that disturb requests between nodes. They slow transactions
-// down, so only focused plans enable them.
-var peerBuggifyPoints = []string{"late-request", "late-response", "fail-verification"}
+// corpusBuggifyPoints are the BuggifyPoints that only stored plans and their variations enable. They
+// would slow other plans down, or have no effect there.
+var corpusBuggifyPoints = []string{"late-request", "late-response", "fail-verification", "late-fence", "slow-seek", "evict-early"}
 
 // tierBuggifyPoints are the BuggifyPoints that only plans with tiered topics enable.
 var tierBuggifyPoints = []string{"lose-tier-commit", "small-pages"}

@@ -30,8 +30,8 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // (generate_recovery.go), and one seed in 24 migrates topics between two clusters
 // (generate_migration.go). One seed in ten has many elections, a lasting one-way partition or slow
 // replicas (generate_histories.go), and one in 27 has faults while a node is down
-// (generate_maintenance.go). One in seven has late requests, or replicas that return to cleaned logs
-// (generate_transitions.go). Most plans also have extreme settings (generate_settings.go).
+// (generate_maintenance.go). One in seven varies a small stored plan that sets up a rare situation
+// (generate_corpus.go). Most plans also have extreme settings (generate_settings.go).
 // A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
 // requests (conformance.go), and half have client profiles (generate_profiles.go).
 func DrawFor(seed uint64, total time.Duration) Plan {
@@ -59,8 +59,8 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 		return generateMaintenance(seed, total)
 	case replicationFocusOf(seed) != nil:
 		p = replicationFocusOf(seed).generate(seed, total)
-	case transitionFocusOf(seed) != nil:
-		p = transitionFocusOf(seed).generate(seed, total)
+	case storedPlanOf(seed) != nil:
+		p = vary(storedPlanOf(seed), seed, phasesOf(max(total, RunMin)))
 	default:
 		p = DrawUnfocused(seed, total)
 		generateMixedDisaster(&p)

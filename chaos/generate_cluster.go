@@ -106,7 +106,7 @@ func generateBuggify(r *rand.Rand, p *Plan) {
 func addBuggify(r *rand.Rand, p *Plan) {
 	b := &Buggify{Share: weighted(r, []option[float64]{{0.01, 40}, {0.05, 40}, {0.25, 20}})}
 	for _, point := range BuggifyPoints {
-		if !slices.Contains(tierBuggifyPoints, point) && !slices.Contains(peerBuggifyPoints, point) && r.IntN(2) == 0 {
+		if !slices.Contains(tierBuggifyPoints, point) && !slices.Contains(corpusBuggifyPoints, point) && r.IntN(2) == 0 {
 			b.Points = append(b.Points, point)
 		}
 	}

@@ -147,9 +147,12 @@ func TestBuggifyPointsFire(t *testing.T) {
 	plan.Cluster.ObjectStore, topic["remote.storage.enable"] = true, "true"
 	plan.Cluster.Config["remote.log.manager.task.interval.ms"] = "500"
 	plan.Phases.Read = seconds(8)
-	plan.Cluster.Buggify = &chaos.Buggify{Points: chaos.BuggifyPoints, Share: 0.2}
+	points := slices.DeleteFunc(slices.Clone(chaos.BuggifyPoints), func(point string) bool {
+		return point == "late-fence" || point == "slow-seek" || point == "evict-early" // see TestStoredPlansPassAndReachTheirProbes
+	})
+	plan.Cluster.Buggify = &chaos.Buggify{Points: points, Share: 0.2}
 	// One run may miss a point: the others slow it down so much that only a few transactions end.
-	unfired := slices.Clone(chaos.BuggifyPoints)
+	unfired := slices.Clone(points)
 	for plan.Seed = 1; plan.Seed <= 6 && len(unfired) > 0; plan.Seed++ {
 		o := observe(t, plan)
 		o.pass()

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
@@ -417,6 +418,9 @@ func (c *sessionCache) expire(now time.Time) {
 // evict tries to free a slot for newcomer. Following KIP-227, it evicts an idle session or one with
 // lower priority: followers rank above consumers, and large sessions above small ones.
 func (c *sessionCache) evict(newcomer *fetchSession, now time.Time) bool {
+	if buggify.Fires(buggify.EvictEarly) {
+		now = now.Add(sessionIdleMin)
+	}
 	var victim *fetchSession
 	for _, s := range c.sessions {
 		if now.Sub(s.created) >= sessionIdleMin && (victim == nil || s.evictsBefore(victim, now)) {

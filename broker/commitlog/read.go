@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 
+	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/record"
 )
@@ -166,6 +167,7 @@ func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 func (v *view) read(from int64, limits ReadLimits) (Slice, error) {
 	start := v.start
 	if !v.startExact {
+		buggify.Rest(buggify.SlowSeek)
 		var err error
 		if start, err = v.seek(from); err != nil {
 			return Slice{}, err

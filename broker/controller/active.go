@@ -12,6 +12,7 @@ import (
 
 	"odradek/broker/controller/decide"
 	"odradek/broker/controller/internal/raftnode"
+	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 )
@@ -399,6 +400,9 @@ func (a *active) decideFences(plan *decide.Plan, now time.Time) {
 	for _, id := range expired {
 		a.c.cfg.Logger.Warn("node fenced: session expired", "node", id)
 		sometimes.Reached(sometimes.NodeFenced)
+	}
+	if len(expired) > 0 {
+		buggify.Rest(buggify.LateFence)
 	}
 	for _, id := range slices.Concat(a.pendingFences, expired, a.unfencedAtFormerAddresses(plan.Image())) {
 		a.guard(plan, func() { plan.Fence(id) })

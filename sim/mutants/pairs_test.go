@@ -66,7 +66,7 @@ func mutantsOf(pairs []pair) (all []Mutant) {
 }
 
 func TestPlansExposeTheirMutants(t *testing.T) {
-	pairs := slices.Concat(regressionPairs(t), knownPairs(t, "testdata"))
+	pairs := slices.Concat(regressionPairs(t), knownPairs(t, "testdata"), knownPairs(t, "../../chaos/corpus"))
 	if *pairNames == "" {
 		t.Skip("runs hundreds of simulations: make regression-pairs")
 	}

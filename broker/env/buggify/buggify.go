@@ -47,12 +47,18 @@ const (
 	LateResponse Point = "late-response"
 	// FailVerification: a transaction coordinator's response to a partition leader is lost.
 	FailVerification Point = "fail-verification"
+	// LateFence: the active controller stalls while it decides to fence a node (Rest).
+	LateFence Point = "late-fence"
+	// SlowSeek: a read stalls while it scans a segment for its first batch (Rest).
+	SlowSeek Point = "slow-seek"
+	// EvictEarly: a full cache of fetch sessions evicts one, as if all had been idle for minutes.
+	EvictEarly Point = "evict-early"
 )
 
 // Points returns all points.
 func Points() []Point {
 	return []Point{
 		RollEarly, RefuseAppend, ForsakeAppend, SipFetched, FetchLittle, SkipHeartbeat, LateMetadata, LateSync, SlowCompaction, LateMarkers,
-		SkipSnapshot, LoseTierCommit, SmallPages, LateRequest, LateResponse, FailVerification,
+		SkipSnapshot, LoseTierCommit, SmallPages, LateRequest, LateResponse, FailVerification, LateFence, SlowSeek, EvictEarly,
 	}
 }

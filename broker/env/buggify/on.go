@@ -11,7 +11,7 @@ import (
 // restMax is the maximum delay that Rest injects at each point.
 var restMax = map[Point]time.Duration{
 	LateMetadata: 400 * time.Millisecond, LateSync: 2 * time.Second, SlowCompaction: 4 * time.Second, LateMarkers: 3 * time.Second,
-	LateRequest: 1500 * time.Millisecond, LateResponse: 1500 * time.Millisecond,
+	LateRequest: 1500 * time.Millisecond, LateResponse: 1500 * time.Millisecond, LateFence: 3 * time.Second, SlowSeek: time.Second,
 }
 
 // seldom holds the points that a broker reaches only a few times a minute. They fire with a
