@@ -228,6 +228,7 @@ func TestRecopyFromLessCompactedReplicaCompletesEpochs(t *testing.T) {
 			replica.overwriteKeys()
 		}
 		end := f.log.EndOffset()
+		synctest.Wait() // the cleaner skips segments that are still being sealed
 		f.compact(end)
 		synctest.Wait()
 		m := format.Manifest{Start: 58} // from here on, compaction has left no batch of the first epoch
