@@ -35,18 +35,37 @@ type nodeMetrics struct {
 	certificates  map[string]secure.Expirer
 	quorum        slowValue[controller.Quorum]
 	lag           *lag.Meter // nil on a controller-only node
+
+	storageCollector *metrics.Collector
+	storage          slowValue[[]metrics.Series]
 }
 
 func newNodeMetrics(c config.Metrics) *nodeMetrics {
 	return &nodeMetrics{
 		collector: metrics.NewCollector(int(c.SeriesMax), c.Partitions), requests: &metrics.Requests{}, traffic: metrics.NewTraffic(int(c.SeriesMax)),
-		certificates: map[string]secure.Expirer{},
+		certificates: map[string]secure.Expirer{}, storageCollector: metrics.NewCollector(int(c.SeriesMax), c.Partitions),
 	}
 }
 
 // Metrics collects the node's metrics, which package metrics documents. It takes a few milliseconds
-// for ten thousand partitions, and up to a few seconds if other nodes don't respond.
-func (b *Broker) Metrics() []metrics.Series { return b.metrics.collector.Collect(b.measure) }
+// for ten thousand partitions, and up to a few seconds if other nodes don't respond. While a disk
+// hangs, it omits the metrics that would have to wait for it.
+func (b *Broker) Metrics() []metrics.Series {
+	var storage []metrics.Series
+	series := b.metrics.collector.Collect(func(m *metrics.Measures) {
+		b.measure(m)
+		collect := func() []metrics.Series { return b.metrics.storageCollector.Collect(b.measureStorage) }
+		for start, done := time.Now(), false; !done; {
+			storage, done = b.metrics.storage.get(storagePoll, collect)
+			done = done || b.vitals.State().DiskBusy || time.Since(start) > storageTimeout
+		}
+	})
+	return append(series, storage...)
+}
+
+// The collection of storage metrics is abandoned after storagePoll if a disk call is known to take long,
+// and otherwise after storageTimeout.
+const storagePoll, storageTimeout = 500 * time.Millisecond, 8 * time.Second
 
 // Reasons for which a node can't lead partitions.
 var (
@@ -70,15 +89,25 @@ func (b *Broker) Unready() error {
 	case b.node.Broker && (self == nil || self.Fenced):
 		return errFenced
 	}
-	return nil
+	return b.unhealthy()
 }
 
 func (b *Broker) measure(m *metrics.Measures) {
 	m.Add(metrics.Ready, boolValue(b.Unready() == nil))
 	measureViolations(m)
 	b.measureQuorum(m)
-	b.measureDisks(m)
+	b.measureHealth(m)
 	b.measureConnections(m)
+	if !b.node.Broker {
+		return
+	}
+	b.metrics.requests.Measure(m)
+	b.metrics.traffic.Measure(m)
+}
+
+// measureStorage adds the metrics that need a disk, or a lock that is held during disk I/O.
+func (b *Broker) measureStorage(m *metrics.Measures) {
+	b.measureDisks(m)
 	if !b.node.Broker {
 		return
 	}
@@ -86,8 +115,6 @@ func (b *Broker) measure(m *metrics.Measures) {
 	b.measureProblems(m)
 	b.measureScrub(m)
 	b.measureTiers(m)
-	b.metrics.requests.Measure(m)
-	b.metrics.traffic.Measure(m)
 	b.measureLag(m)
 	b.measureLetters(m)
 }

@@ -53,6 +53,9 @@ func TestPrometheus(t *testing.T) {
 		if metric == metrics.DeadLettersBlocked {
 			continue // it has series only while dead letters fail
 		}
+		if metric == metrics.NodeUnhealthy {
+			continue // it has series only while a node makes no progress
+		}
 		if metric == metrics.InvariantViolations {
 			continue // it has series only after a bug
 		}

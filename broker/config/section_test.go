@@ -21,7 +21,7 @@ func another(t *testing.T, k *Key) any {
 
 func TestEachKeyChangesOnlyItsField(t *testing.T) {
 	all := append(new(Node).sections(),
-		section{new(Topic), topicKeys}, section{new(Topic), topicDefaultKeys}, section{new(ReplicationLimits), replicationLimitKeys}, section{new(Balancing), balancingKeys},
+		section{new(Topic), topicKeys}, section{new(Topic), topicDefaultKeys}, section{new(ReplicationLimits), replicationLimitKeys}, section{new(Balancing), balancingKeys}, section{new(demotion), demotionKeys},
 		section{new(ConsumerTimes), consumerGroupKeys}, section{new(ShareGroup), shareGroupKeys}, section{new(StreamsGroup), streamsGroupKeys},
 		section{new(SASL), saslKeys}, section{new(Mechanism), mechanismKeys}, section{new(TLS), sslKeys})
 	for _, s := range all {

@@ -15,6 +15,7 @@ import (
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/health"
 )
 
 // errNotActive means that this node is not the active controller, or that it lost that role before
@@ -67,6 +68,7 @@ type active struct {
 	rebalanceAt time.Time // zero if no leader balance check is scheduled
 	balancer    *balancer
 	members     *membership
+	demotions   demotions
 
 	tokensChecked           time.Time // time of the last scan for expired delegation tokens
 	logs                    logReports
@@ -118,6 +120,7 @@ func (a *active) run() {
 	a.c.logViolation(a.c.audit.check(image))
 	a.sessions = newSessions(a.c.cfg.SessionTimeout, image, time.Now())
 	a.balancer = newBalancer(a, image)
+	a.demotions.Verdicts = a.c.Standing().Verdicts
 	sometimes.Reached(sometimes.ControllerBegan)
 	go a.members.run(a.ctx)
 	go a.watchDiskSpace()
@@ -186,6 +189,7 @@ func (a *active) processBatch(batch []*pending) {
 		a.c.logViolation(a.checkReports(batch, image, leaderless, now))
 		checkFollowUps := a.expectFollowUps(image)
 		plan := a.newPlan(image, now)
+		plan.Avoid(a.demotions.Verdicts.Demoted())
 		distrusted := a.decideBeforeRequests(plan, batch, now)
 		responses := make([]kmsg.Response, len(batch))
 		for i, p := range batch {
@@ -238,6 +242,7 @@ func (a *active) processBatch(batch []*pending) {
 			if responses[i] == nil {
 				p.done(nil, 0, errRejectedDecision)
 			} else {
+				a.attachVerdicts(responses[i])
 				a.respond(p, responses[i], version)
 			}
 		}
@@ -276,7 +281,9 @@ func (a *active) decideBeforeRequests(plan *decide.Plan, batch []*pending, now t
 // balancing, and token expiry. It also tries to elect a leader for each partition in leaderless. It
 // reports whether the leader balance was checked.
 func (a *active) decideAfterRequests(plan *decide.Plan, leaderless []partitionKey, now time.Time) (balanced bool) {
+	a.yieldIfUnreachable(plan, now)
 	a.decideFences(plan, now)
+	a.decideDemotions(plan, now)
 	for _, key := range leaderless {
 		a.guard(plan, func() { plan.Recover(key.topic, key.index) })
 	}
@@ -389,6 +396,7 @@ func (a *active) recordHeartbeats(batch []*pending, responses []kmsg.Response, n
 				a.members.trigger()
 			}
 			a.sessions.nodes[req.BrokerID].full = reportsFullDisk(req)
+			a.sessions.nodes[req.BrokerID].health = health.Attached[health.Report](&req.UnknownTags)
 		}
 	}
 	a.c.logViolation(a.sessions.checkHeartbeats(batch, responses, now))

@@ -11,23 +11,30 @@ import (
 
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/env"
+	"odradek/internal/base/silence"
 )
 
 const (
 	// dialTimeout bounds a connection attempt to another node's controller.
 	dialTimeout = 5 * time.Second
-	// writeTimeout limits how long a peer that has stopped reading can block a caller.
-	writeTimeout = 5 * time.Second
+	// silenceMin is the shortest silence after which a connection counts as dead.
+	silenceMin = time.Second
 )
 
 // peer is a connection to another node's controller. It multiplexes concurrent requests.
+//
+// A response may take long, because it waits for a commit. Meanwhile the peer is sent hello requests,
+// which it serves immediately, so silence means that the connection is dead.
 type peer struct {
-	conn    net.Conn
+	conn    *silence.Conn
 	broken  func() // called when the connection fails; may be nil
 	mu      sync.Mutex
 	next    uint32
 	waiting map[uint32]chan responseFrame
 	err     error
+	// silenceMax is doubled until the peer has responded, so that a retry on a slow link succeeds.
+	silenceMax          time.Duration
+	responded, checking bool
 	// writing is a lock that is held while a request is written. Waiting for a sync.Mutex would
 	// stop the clock of a testing/synctest bubble.
 	writing chan struct{}
@@ -40,7 +47,7 @@ func dialPeer(ctx context.Context, network env.Net, address string, broken func(
 	if err != nil {
 		return nil, err
 	}
-	p := &peer{conn: conn, broken: broken, waiting: map[uint32]chan responseFrame{}, writing: make(chan struct{}, 1)}
+	p := &peer{conn: &silence.Conn{Conn: conn}, silenceMax: attemptTimeout, broken: broken, waiting: map[uint32]chan responseFrame{}, writing: make(chan struct{}, 1)}
 	if _, err := conn.Write([]byte{raftnode.StreamRequests}); err != nil {
 		conn.Close()
 		return nil, err
@@ -62,6 +69,8 @@ func (p *peer) read() {
 			return
 		}
 		p.mu.Lock()
+		p.conn.Idle()
+		p.responded = true
 		to := p.waiting[f.correlation]
 		delete(p.waiting, f.correlation)
 		p.mu.Unlock()
@@ -79,6 +88,7 @@ func (p *peer) fail(err error) {
 		return
 	}
 	p.err = fmt.Errorf("controller: connection to %s: %w", p.conn.RemoteAddr(), err)
+	p.conn.Idle()
 	p.conn.Close()
 	if p.broken != nil && !errors.Is(err, net.ErrClosed) {
 		p.broken()
@@ -107,10 +117,10 @@ func (p *peer) call(ctx context.Context, key, version int16, body []byte) (respo
 	p.next++
 	f := requestFrame{correlation: p.next, key: key, version: version, body: body}
 	p.waiting[f.correlation] = to
+	p.expectResponse()
 	p.mu.Unlock()
 
 	p.writing <- struct{}{}
-	p.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	_, err := p.conn.Write(f.append(nil))
 	<-p.writing
 	if err != nil {
@@ -123,10 +133,31 @@ func (p *peer) call(ctx context.Context, key, version int16, body []byte) (respo
 		}
 		return response, nil
 	case <-ctx.Done():
-		p.mu.Lock()
-		delete(p.waiting, f.correlation)
-		p.mu.Unlock()
-		return responseFrame{}, ctx.Err()
+		return responseFrame{}, ctx.Err() // the response stays outstanding
+	}
+}
+
+// expectResponse starts limiting the connection's silence. p.mu is held.
+func (p *peer) expectResponse() {
+	if p.responded {
+		p.conn.Expect(p.silenceMax)
+	} else {
+		p.conn.Expect(2 * p.silenceMax)
+	}
+	if !p.checking {
+		p.checking = true
+		time.AfterFunc(p.silenceMax/3, p.check)
+	}
+}
+
+// check sends a hello request if any response is outstanding.
+func (p *peer) check() {
+	p.mu.Lock()
+	outstanding := len(p.waiting) > 0
+	p.checking = false
+	p.mu.Unlock()
+	if outstanding {
+		_, _ = p.hello(context.Background()) // an error fails the other requests too
 	}
 }
 
@@ -158,14 +189,16 @@ func (p *peer) hello(ctx context.Context) (hello, error) {
 // connection fails. The node needs to know that, because the active controller may have been
 // monitoring the connection to detect this node's exit.
 type peers struct {
-	net    env.Net
-	broken func()
-	mu     sync.Mutex
-	all    map[string]*peer
+	net        env.Net
+	broken     func()
+	silenceMax time.Duration
+	mu         sync.Mutex
+	all        map[string]*peer
 }
 
-func newPeers(network env.Net, broken func()) *peers {
-	return &peers{net: network, broken: broken, all: map[string]*peer{}}
+// newPeers returns a cache that replaces a dead connection well within a session.
+func newPeers(network env.Net, session time.Duration, broken func()) *peers {
+	return &peers{net: network, broken: broken, silenceMax: max(session/4, silenceMin), all: map[string]*peer{}}
 }
 
 func (ps *peers) get(ctx context.Context, address string) (*peer, error) {
@@ -185,7 +218,7 @@ func (ps *peers) get(ctx context.Context, address string) (*peer, error) {
 		p.fail(net.ErrClosed) // another goroutine connected first
 		return other, nil
 	}
-	ps.all[address] = p
+	ps.all[address], p.silenceMax = p, ps.silenceMax
 	return p, nil
 }
 

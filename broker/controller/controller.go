@@ -73,6 +73,7 @@ type Controller struct {
 	audit         imageAudit
 	voteGuard     voteGuard
 	memberHistory memberHistory
+	health        *ownHealth
 
 	closing          chan struct{}
 	closeOnce        sync.Once
@@ -140,7 +141,7 @@ func (c *Controller) Watch(fn func(*metadata.Image, *metadata.Delta)) { c.dispat
 // Leader returns the ID of the active controller, if this node knows it.
 func (c *Controller) Leader() (nodeID int32, ok bool) {
 	_, member := c.raft.LeaderWithID()
-	if member == "" {
+	if member == "" || c.raft.Stalled() {
 		return -1, false
 	}
 	if member == c.raft.ID {
@@ -155,7 +156,7 @@ func (c *Controller) Reign() (term uint64, ok bool) {
 	// Terms only increase, and a leader's term never changes. So if the term is the same before and
 	// after reading the state, the state belongs to that term.
 	term = c.raft.CurrentTerm()
-	leads := c.raft.State() == raft.Leader
+	leads := c.raft.State() == raft.Leader && !c.raft.Stalled()
 	return term, leads && c.raft.CurrentTerm() == term
 }
 

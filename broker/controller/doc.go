@@ -54,6 +54,12 @@
 // The session and election timeouts matter only for a node that does not respond at all, because of
 // a network or machine failure.
 //
+// # Nodes that run but make no progress
+//
+// Heartbeats also report stalled disks, and unreachable or slow peers (health.go). decide.Diagnosis
+// turns them into demotions, which move leaderships and ISR memberships by the ordinary rules
+// (demotion.go). An active controller that can't write, or that no heartbeat reaches, steps down.
+//
 // # Clean and unclean shutdowns
 //
 // Eligible leader replicas (KIP-966) require knowing whether a restarted node still has every

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -193,7 +194,7 @@ func TestSessionSnapshotIsIndependentOfLaterChanges(t *testing.T) {
 	snapshot, want := s.snapshot(), *s.nodes[1]
 	s.responded(1, 5, start.Add(time.Minute))
 	s.disconnect(conn)
-	if got := *snapshot[1]; got != want {
+	if got := *snapshot[1]; !reflect.DeepEqual(got, want) {
 		t.Errorf("the session in the snapshot changed to %+v, want %+v", got, want)
 	}
 }

@@ -210,7 +210,7 @@ func (c *Controller) KnownClusterID() string {
 //
 //   - the active controller changes, so that the new one has a connection to monitor;
 //   - the logs have been opened;
-//   - there is a new report about a leaderless partition;
+//   - there is a new report about a leaderless partition, or about health;
 //   - the local metadata has caught up with the registration.
 //
 // It returns false if the node was unregistered. As in Kafka, the process then does not register
@@ -219,6 +219,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 	ready := c.cfg.Ready
 	for ctx.Err() == nil {
 		leaderChanged := c.leaderChanged.Next()
+		healthChanged := c.health.changed.Next()
 		image, imageChanged := c.dispatch.changed()
 		if c.state.Restored && c.isRegisteredIn(image) {
 			if err := c.finishRestore(); err != nil {
@@ -256,6 +257,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 			c.fail(fmt.Errorf("%s: %w", datadir.StateName, err))
 			return true
 		}
+		c.health.record(resp, version)
 		c.catchUp(ctx, sentAt, version)
 		session := sessionTimeoutOf(resp, c.cfg.SessionTimeout)
 		if resp.IsFenced {
@@ -267,10 +269,15 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 			ready = nil // this heartbeat reported that the logs are open
 		}
 		pause := min(c.cfg.HeartbeatInterval, session/2)
+		if c.health.hasProblem() {
+			pause = min(pause, reviewInterval) // The verdict arrives in a response.
+		}
 		interval := time.NewTimer(pause)
 		for waiting := true; waiting; {
 			select {
 			case <-leaderChanged:
+				waiting = false
+			case <-healthChanged:
 				waiting = false
 			case <-ready:
 				waiting = false
@@ -370,6 +377,7 @@ func (c *Controller) heartbeat(ctx context.Context, image *metadata.Image, wantF
 	if c.cfg.Logs != nil && !wantFence {
 		logreport.Attach(req, c.cfg.Logs.LogReports())
 	}
+	c.health.attach(req)
 	history := c.historyReport()
 	history.attach(&req.UnknownTags)
 	reply, version, err := c.send(ctx, req)

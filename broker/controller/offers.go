@@ -19,6 +19,13 @@ func (c *Controller) offerConnections(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	offering := map[string]context.CancelFunc{}
+	withdraw := func() {
+		for _, cancel := range offering {
+			cancel()
+		}
+		clear(offering)
+	}
+	defer withdraw()
 	for ctx.Err() == nil {
 		leaderChanged := c.leaderChanged.Next()
 		addresses := c.knownControllers()
@@ -39,11 +46,11 @@ func (c *Controller) offerConnections(ctx context.Context) {
 		select {
 		case <-leaderChanged:
 		case <-time.After(controllersCheck):
+			if c.raft.LeaderAddress() == "" { // The idle connections may have died silently.
+				withdraw()
+			}
 		case <-ctx.Done():
 		}
-	}
-	for _, cancel := range offering {
-		cancel()
 	}
 }
 

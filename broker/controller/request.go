@@ -159,7 +159,7 @@ func withEpochs(topics []kmsg.AlterPartitionRequestTopic) []kmsg.AlterPartitionR
 // that has a metadata log tries them only if useSeeds is set. The result leader is the hint for the
 // next attempt.
 func (c *Controller) try(ctx context.Context, req kmsg.Request, hint string, useSeeds bool) (resp kmsg.Response, version uint64, leader string, err error) {
-	if a := c.active.Load(); a != nil {
+	if a := c.serving(); a != nil {
 		resp, version, err = c.tryLocal(ctx, a, req)
 		return resp, version, "", err
 	}
@@ -189,11 +189,18 @@ func (c *Controller) tryLocal(ctx context.Context, a *active, req kmsg.Request) 
 	}
 	to := make(chan outcome, 1)
 	a.queue.put(&pending{req: req, done: func(resp kmsg.Response, version uint64, err error) { to <- outcome{resp, version, err} }})
-	select {
-	case o := <-to:
-		return o.resp, o.version, o.err
-	case <-ctx.Done():
-		return nil, 0, ctx.Err()
+	for {
+		leaderChanged := c.leaderChanged.Next()
+		if c.raft.Stalled() && req.Key() == kmsg.BrokerHeartbeat.Int16() {
+			return nil, 0, errNotActive // the successor needs this node's report
+		}
+		select {
+		case o := <-to:
+			return o.resp, o.version, o.err
+		case <-ctx.Done():
+			return nil, 0, ctx.Err()
+		case <-leaderChanged:
+		}
 	}
 }
 
@@ -243,7 +250,7 @@ func (c *Controller) tryAt(ctx context.Context, address string, req kmsg.Request
 
 // submit queues another node's request, or rejects it if this node is not the active controller.
 func (c *Controller) submit(p *pending) {
-	if a := c.active.Load(); a != nil {
+	if a := c.serving(); a != nil {
 		a.queue.put(p)
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/health"
 )
 
 // sessions tracks the liveness of all nodes on the active controller.
@@ -37,7 +38,8 @@ type session struct {
 	// version is the metadata version that the node last reported, or -1.
 	version int64
 	// full means that the disk with the node's metadata log is full.
-	full bool
+	full   bool
+	health health.Report
 	// contested means that another process with the same directory ID has tried to register since the
 	// last heartbeat.
 	contested bool

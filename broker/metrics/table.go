@@ -30,6 +30,10 @@ var (
 		Help: "Times that the process found its own state inconsistent, which is a bug in odradek. Components without violations have no series."})
 	Nodes = define(Metric{Name: "odradek_nodes", Part: "Nodes and the metadata quorum", Labels: []string{"state"},
 		Help: "Registered brokers of the cluster that are alive or fenced. Only the active controller reports them."})
+	NodeUnhealthy = define(Metric{Name: "odradek_node_unhealthy", Part: "Nodes and the metadata quorum", Labels: []string{"node", "reason", "demoted"},
+		Help: "1 for a node that runs but makes no progress: disk_stalled, unreachable, slow or stale_metadata. Only the active controller reports it, and healthy nodes have no series."})
+	PeersImpaired = define(Metric{Name: "odradek_peers_impaired", Part: "Nodes and the metadata quorum", Labels: []string{"reason"},
+		Help: "Live brokers that are unreachable or slow from this node. Its log names them."})
 	ControllerActive = define(Metric{Name: "odradek_controller_active", Part: "Nodes and the metadata quorum",
 		Help: "1 on the active controller, which leads the metadata quorum. The sum over all nodes must be 1."})
 	QuorumLeader = define(Metric{Name: "odradek_quorum_leader_id", Part: "Nodes and the metadata quorum",

@@ -371,7 +371,7 @@ func (p *Partition) followerFetched(f *progress, req *FetchRequest) {
 		p.watchLag()
 	}
 	p.releaseDeletions()
-	if change := p.lead.proposeExpand(f, p.highWatermark, p.manager.eligible); change != nil {
+	if change := p.lead.proposeExpand(f, p.highWatermark, p.mayJoin); change != nil {
 		p.manager.alter.propose(p, change)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"strconv"
 	"time"
@@ -24,6 +25,8 @@ const (
 	// backoffMin is the first delay after an error. The most common error, a leader that has not
 	// yet learned of its election, lasts only milliseconds.
 	backoffMin = 20 * time.Millisecond
+	// Fetches that have failed for warningDelay are logged every warningInterval.
+	warningDelay, warningInterval = 15 * time.Second, time.Minute
 )
 
 // errUnknownBroker means that the metadata has no address for a broker.
@@ -57,6 +60,7 @@ type fetcher struct {
 	address string
 	// backoff is the last delay after a failed fetch request, or 0 after a successful one.
 	backoff  time.Duration
+	warnAt   time.Time // zero unless the last request failed
 	limit    pollLimit
 	session  session
 	idleness idleTracker
@@ -86,7 +90,7 @@ func (f *fetcher) run() {
 		}
 		err := f.round()
 		if err == nil {
-			f.backoff = 0
+			f.backoff, f.warnAt = 0, time.Time{}
 			continue
 		}
 		f.disconnect()
@@ -96,9 +100,25 @@ func (f *fetcher) run() {
 			continue
 		}
 		f.backoff = nextBackoff(f.backoff, f.manager.cfg.ReplicaFetchBackoff)
-		f.manager.cfg.Logger.Debug("fetch failed", "leader", f.source, "error", err, "pause", f.backoff)
+		f.reportFailure(now, err)
 		f.sleep(f.backoff)
 	}
+}
+
+// reportFailure reports a request that started at the given time. Only lasting failures are warnings.
+func (f *fetcher) reportFailure(start time.Time, err error) {
+	if f.ctx.Err() != nil {
+		return
+	}
+	f.manager.cfg.OnFetch(f.source, 0, err)
+	if f.warnAt.IsZero() {
+		f.warnAt = start.Add(warningDelay)
+	}
+	level := slog.LevelDebug
+	if now := time.Now(); now.After(f.warnAt) {
+		level, f.warnAt = slog.LevelWarn, now.Add(warningInterval)
+	}
+	f.manager.cfg.Logger.Log(f.ctx, level, "fetch failed", "leader", f.source, "error", err, "pause", f.backoff)
 }
 
 // sleep waits until the assigned partitions change, or for limit at most.
@@ -148,10 +168,12 @@ func (f *fetcher) round() error {
 			req.Topics[t].Partitions[i].PartitionMaxBytes = cfg.ReplicaFetchBytesMax
 		}
 	}
+	sentAt := time.Now()
 	resp, err := f.poll(req)
 	if err != nil {
 		return err
 	}
+	cfg.OnFetch(f.source, time.Since(sentAt), nil)
 	if err := f.session.handleResponse(resp); err != nil {
 		return err
 	}
@@ -165,25 +187,27 @@ func (f *fetcher) poll(req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 		req.MaxWaitMillis = 0
 	}
 	defer f.inbox.finishPoll()
-	f.limit.timer.Reset(time.Duration(req.MaxWaitMillis)*time.Millisecond + f.manager.cfg.ReplicaSocketTimeout)
-	defer f.limit.timer.Stop()
+	cfg := &f.manager.cfg
+	silenceMax := cfg.ReplicaSocketTimeout
+	if f.backoff == 0 && cfg.SilenceMax > 0 {
+		silenceMax = min(silenceMax, cfg.SilenceMax)
+	}
+	f.conn.LimitSilence(time.Duration(req.MaxWaitMillis)*time.Millisecond + silenceMax)
 	resp := kmsg.NewPtrFetchResponse()
 	return resp, f.conn.DoInto(f.limit.ctx, req, resp)
 }
 
-// pollLimit is the context and the timeout of a poll. Polls share them until one is cancelled,
+// pollLimit is the context of a poll. Polls share it until one is cancelled,
 // because a small record needs a poll of its own.
 type pollLimit struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	timer  *time.Timer // cancels ctx
 }
 
 // renew replaces a context that is missing or done.
 func (l *pollLimit) renew(parent context.Context) {
 	if l.ctx == nil || l.ctx.Err() != nil {
-		ctx, cancel := context.WithCancelCause(parent)
-		*l = pollLimit{ctx, cancel, time.AfterFunc(time.Hour, func() { cancel(context.DeadlineExceeded) })}
+		l.ctx, l.cancel = context.WithCancelCause(parent)
 	}
 }
 
@@ -265,9 +289,8 @@ func (f *fetcher) listOffsets(partitions []*sessionPartition, timestamp int64) (
 		topic.Partitions = append(topic.Partitions, partition)
 		req.Topics = append(req.Topics, topic)
 	}
-	ctx, cancel := context.WithTimeout(f.ctx, f.manager.cfg.ReplicaSocketTimeout)
-	defer cancel()
-	response, err := f.conn.Do(ctx, req)
+	f.conn.LimitSilence(f.manager.cfg.ReplicaSocketTimeout)
+	response, err := f.conn.Do(f.ctx, req)
 	if err != nil {
 		return nil, err
 	}

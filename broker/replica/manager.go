@@ -71,6 +71,11 @@ type ManagerConfig struct {
 	// recovers its logs and registers again, so the cluster does not rely on the records that the
 	// failed process had.
 	OnStorageFailure func(err error)
+	// OnFetch, if set, is called with the outcome of each fetch from a leader.
+	OnFetch func(leader int32, took time.Duration, err error)
+	// SilenceMax, if set, is how long a fetch may be overdue before its connection counts as dead. The
+	// retry gets ReplicaSocketTimeout, in case the leader is only slow.
+	SilenceMax time.Duration
 
 	OpenFiles *commitlog.Files // shared by all logs; if nil, each log has its own limit
 	Traffic   *metrics.Traffic // counts bytes in and out; may be nil
@@ -109,6 +114,9 @@ func (c ManagerConfig) withDefaults() ManagerConfig {
 		c.Scrub = &defaults
 	}
 	c.applyLegacyFields()
+	if c.OnFetch == nil {
+		c.OnFetch = func(int32, time.Duration, error) {}
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -122,7 +130,8 @@ type Manager struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	// image is the newest image passed to Apply.
-	image atomic.Pointer[metadata.Image]
+	image   atomic.Pointer[metadata.Image]
+	demoted atomic.Pointer[[]int32] // see SetDemoted
 
 	dirs       []*logDir
 	moves      *jobs

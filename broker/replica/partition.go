@@ -30,6 +30,8 @@ type Partition struct {
 	indexedReplicas []int32
 	// recreated is set if a deleted topic had the same name. It never changes.
 	recreated bool
+	// demoted lists the demoted nodes (see demoted.go).
+	demoted []int32
 }
 
 func newPartition(id identity) *Partition {
@@ -86,7 +88,7 @@ func (p *Partition) Log() *commitlog.Log { return p.onlineLog() }
 // advanceHighWatermark advances the high watermark as far as the replicas allow, completes the
 // appends that it passes, and wakes readers. p.mu is held and this node is the leader.
 func (p *Partition) advanceHighWatermark(now time.Time) {
-	mark := p.lead.highWatermark(p.localEnd(), now, p.manager.cfg.ReplicaLagTimeMax, p.manager.eligible)
+	mark := p.lead.highWatermark(p.localEnd(), now, p.manager.cfg.ReplicaLagTimeMax, p.mayJoin)
 	if mark <= p.highWatermark || !p.require(p.verifyCommit(mark, now)) {
 		return
 	}

@@ -17,7 +17,7 @@ import (
 	"odradek/broker/wire"
 )
 
-// peerTimeout bounds one fetch for a repair. Repairs run one at a time, so a node that hangs must
+// peerTimeout bounds the silence in a repair's fetch. Repairs run one at a time, so a node that hangs must
 // not hold them up for long.
 const peerTimeout = 10 * time.Second
 
@@ -123,8 +123,7 @@ func (s *peer) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponse, er
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.MaxBytes, req.SessionEpoch, req.Topics = fetchVersion, maxBytes, -1, []kmsg.FetchRequestTopic{topic}
 	wire.MarkRepairFrom(req, s.replacedLog)
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
+	s.conn.LimitSilence(peerTimeout)
 	resp, err := s.conn.Do(ctx, req)
 	if err != nil {
 		return nil, err

@@ -180,6 +180,15 @@ func (s *Server) Close() error {
 	return err
 }
 
+// Disconnect closes the open connections in the background, even those whose handlers are blocked.
+func (s *Server) Disconnect(reason error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.conns {
+		go c.close(reason)
+	}
+}
+
 // accept is the accepting goroutine.
 func (s *Server) accept() {
 	backoff := acceptBackoffMin

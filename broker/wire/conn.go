@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"odradek/broker/env"
+	"odradek/internal/base/silence"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,15 +24,16 @@ var ErrCorrelation = errors.New("correlation ID mismatch")
 // Conn is a connection to another broker with one request in flight at a time. It is not safe for
 // concurrent use.
 type Conn struct {
-	conn      net.Conn
-	renewer   env.Renewer // nil if conn does not re-authenticate
-	pool      Pool
-	reader    *FrameReader
-	last      Frame // the frame of the last response; Bytes is nil when there is none
-	formatter *kmsg.RequestFormatter
-	out       []byte
-	sent      int32 // correlation id of the last request
-	broken    error
+	conn       *silence.Conn
+	silenceMax time.Duration
+	renewer    env.Renewer // nil if conn does not re-authenticate
+	pool       Pool
+	reader     *FrameReader
+	last       Frame // the frame of the last response; Bytes is nil when there is none
+	formatter  *kmsg.RequestFormatter
+	out        []byte
+	sent       int32 // correlation id of the last request
+	broken     error
 }
 
 // Dial connects to address. clientID is the client id of this node's requests.
@@ -45,11 +47,14 @@ func Dial(ctx context.Context, network env.Net, address, clientID string) (*Conn
 
 // NewConn wraps an established connection.
 func NewConn(conn net.Conn, clientID string) *Conn {
-	c := &Conn{conn: conn, formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))}
-	c.reader = NewFrameReader(conn, &c.pool, AnswerBytesMax)
+	c := &Conn{conn: &silence.Conn{Conn: conn}, formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))}
+	c.reader = NewFrameReader(c.conn, &c.pool, AnswerBytesMax)
 	c.renewer, _ = conn.(env.Renewer)
 	return c
 }
+
+// LimitSilence makes later requests fail if no data moves for d, however long they take in total.
+func (c *Conn) LimitSilence(d time.Duration) { c.silenceMax = d }
 
 // Detach returns the underlying connection and makes the Conn unusable. No request may be in
 // flight.
@@ -57,7 +62,7 @@ func (c *Conn) Detach() net.Conn {
 	c.releaseLast()
 	c.reader.Close()
 	c.broken = fmt.Errorf("%w: %w", ErrBroken, net.ErrClosed)
-	return c.conn
+	return c.conn.Conn
 }
 
 // Do sends req in the version that is set on it, and returns the response. The response's []byte
@@ -107,6 +112,8 @@ func (c *Conn) roundTrip(ctx context.Context, req kmsg.Request, resp kmsg.Respon
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	c.conn.Expect(c.silenceMax)
+	defer c.conn.Idle()
 	if c.renewer != nil {
 		if err := c.renewer.Renew(ctx); err != nil {
 			return err

@@ -41,6 +41,7 @@ tests:
     input_series:
       - {series: 'up{job="odradek", instance="a"}', values: 0x30}
       - {series: 'odradek_ready{instance="a"}', values: 0x30}
+      - {series: 'odradek_node_unhealthy{cluster="main", node="2", reason="slow", demoted="true"}', values: 1x30}
       - {series: 'odradek_controller_active{cluster="main", instance="a"}', values: 0x30}
       - {series: 'odradek_partitions_offline{cluster="main", instance="a"}', values: 2x30}
       - {series: 'odradek_partitions_under_min_isr{instance="a"}', values: 3x30}
@@ -77,6 +78,7 @@ tests:
           - {labels: '{alertname="OdradekAuthenticationFailures", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekBackgroundWorkDisabled", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekBackgroundWorkFails", severity="warning"}', value: 1}
+          - {labels: '{alertname="OdradekNodeUnhealthy", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekNoIntactCopy", severity="critical"}', value: 1}
           - {labels: '{alertname="OdradekSegmentDamaged", severity="warning"}', value: 1}
           - {labels: '{alertname="OdradekSegmentRepaired", severity="warning"}', value: 1}

@@ -49,6 +49,14 @@ groups:
           summary: '{{ $labels.instance }} does not respond'
           description: The node is down, or its metrics can't be reached.
 
+      - alert: OdradekNodeUnhealthy
+        expr: max by (cluster, node, reason) (odradek_node_unhealthy) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Node {{ $labels.node }} runs but makes no progress: {{ $labels.reason }}'
+          description: Run odradek doctor, and repair the node's disk or network.
+
       - alert: OdradekNodeNotReady
         expr: odradek_ready == 0
         for: 5m

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"odradek/internal/protocol/health"
 	"odradek/internal/protocol/problem"
 )
 
@@ -15,6 +16,8 @@ type Cluster struct {
 	Nodes  []Node
 	Topics []Topic
 	Voters []Voter // of the metadata quorum
+	// Verdicts describes the nodes that run but make no progress.
+	Verdicts health.Verdicts
 	// NoController is set if the quorum has no active controller. The rest of the snapshot may then
 	// be stale.
 	NoController bool
@@ -146,7 +149,7 @@ type Transaction struct {
 
 // clusterChecks are all checks of a live cluster.
 var clusterChecks = []func(*Cluster) []Finding{
-	noController, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
+	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
 	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
 	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors,

@@ -17,7 +17,7 @@ import (
 func downNodes(c *Cluster) (found []Finding) {
 	for _, n := range c.Nodes {
 		switch {
-		case !n.Down || n.NoBroker:
+		case !n.Down || n.NoBroker || c.Verdicts.Of(n.ID).Reason != "":
 		case n.Unreachable:
 			found = append(found, Finding{Warning, fmt.Sprintf("node %d is registered as running, but does not respond at %s", n.ID, n.Address),
 				"Start it. If it is running, check the network and its advertised.listeners"})

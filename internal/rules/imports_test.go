@@ -25,7 +25,7 @@ var allowed = map[string][]string{
 	"broker/config":               {"broker/sasl", "internal/base/clamp", "internal/base/textfile"},
 	"broker/metadata":             {"internal/base/persistent"},
 	"broker/acl":                  {"internal/base/persistent", "broker/loggers", "broker/metadata"},
-	"broker/wire":                 {"broker/env", "broker/env/sometimes"},
+	"broker/wire":                 {"internal/base/silence", "broker/env", "broker/env/sometimes"},
 	"broker/sasl":                 {},
 	"broker/secure":               {"broker/config", "broker/env", "broker/loggers", "broker/sasl", "broker/wire", "internal/base/logins"},
 	"broker/secure/tlsnet":        {"internal/base/certchain", "broker/config", "broker/env", "broker/secure", "internal/base/textfile"},
@@ -38,8 +38,8 @@ var allowed = map[string][]string{
 	"broker/wire/genschema":       {},
 	"broker/commitlog":            {"broker/config", "broker/env", "broker/env/buggify", "broker/record", "broker/env/sometimes", "internal/base/clamp"},
 	"broker/commitlog/cleaner":    {"broker/commitlog", "broker/env/buggify", "broker/record"},
-	"broker/controller":           {"internal/protocol/logreport", "internal/base/broadcast", "internal/base/pause", "broker/balance", "broker/controller/decide", "broker/controller/internal/datadir", "broker/controller/internal/raftnode", "broker/controller/raftstore", "broker/env", "broker/env/buggify", "broker/metadata", "broker/config", "broker/wire", "broker/env/sometimes"},
-	"broker/controller/decide":    {"internal/protocol/logreport", "internal/protocol/restored", "internal/protocol/topicname", "broker/acl", "broker/balance", "broker/config", "broker/metadata", "broker/sasl", "broker/env/sometimes"},
+	"broker/controller":           {"internal/base/silence", "internal/protocol/health", "internal/protocol/logreport", "internal/base/broadcast", "internal/base/pause", "broker/balance", "broker/controller/decide", "broker/controller/internal/datadir", "broker/controller/internal/raftnode", "broker/controller/raftstore", "broker/env", "broker/env/buggify", "broker/metadata", "broker/config", "broker/wire", "broker/env/sometimes"},
+	"broker/controller/decide":    {"internal/protocol/health", "internal/protocol/logreport", "internal/protocol/restored", "internal/protocol/topicname", "broker/acl", "broker/balance", "broker/config", "broker/metadata", "broker/sasl", "broker/env/sometimes"},
 	"broker/controller/raftstore": {"broker/env", "broker/env/sometimes"},
 	"broker/replica":              {"broker/replica/internal/lifecycle", "internal/protocol/logreport", "broker/config", "broker/quota", "broker/env", "broker/env/room", "broker/env/buggify", "broker/commitlog", "broker/commitlog/cleaner", "broker/record", "broker/metadata", "broker/metrics", "broker/wire", "broker/env/sometimes", "internal/protocol/problem", "internal/base/pause", "internal/tier", "internal/tier/format"},
 	"broker/coord":                {"broker/commitlog", "broker/metadata", "broker/record", "broker/replica", "broker/env/sometimes"},
@@ -62,6 +62,7 @@ var allowed = map[string][]string{
 	"broker/loggers":              {},
 	"broker/brokertest":           {"internal/base/broadcast", "internal/base/ports", "broker", "broker/config", "broker/env", "broker/env/memenv", "broker/env/osenv", "broker/metadata", "broker/server", "broker/wire", "internal/tier/store"},
 	"broker": {
+		"broker/internal/vitals", "internal/base/names", "internal/protocol/health",
 		"internal/protocol/logreport", "broker/internal/deadletter",
 		"broker/acl", "broker/api", "broker/commitlog", "broker/commitlog/cleaner", "broker/config", "broker/controller", "broker/coord", "broker/env", "broker/env/room", "broker/group", "broker/lag", "broker/loggers", "broker/metadata", "broker/metrics",
 		"broker/quota", "broker/record", "broker/replica", "broker/sasl", "broker/secure", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/txn/markers", "broker/wire", "internal/protocol/backlog", "internal/base/clamp", "internal/base/unread", "internal/protocol/problem",
@@ -69,6 +70,7 @@ var allowed = map[string][]string{
 	},
 
 	"broker/replica/internal/lifecycle": {},
+	"broker/internal/vitals":            {"broker/controller", "broker/env", "broker/env/room", "broker/metadata", "broker/wire", "internal/base/pause", "internal/protocol/health"},
 }
 
 // Every broker package may import the package for assertions.

@@ -1,7 +1,7 @@
 // Package room reserves disk space for the node's own files. When a disk is full, only client
 // records are rejected: the metadata quorum, retention, deletions and a restart can still write the
 // little that they need. The package also retries opens while the process is out of file
-// descriptors.
+// descriptors, and tracks how long calls have been in progress.
 //
 // Each data directory has a file named reserve, which is never read. When one of the node's own
 // writes fails for lack of space, the reserve is shortened and the write is retried. Client records
@@ -92,6 +92,7 @@ func (d *Disk) Full(name string) bool { return d.reserveFor(name).Full() }
 // retry calls f. If f fails for lack of disk space or file descriptors, retry frees some and calls
 // f again, for as long as more can be freed.
 func (d *Disk) retry(name string, f func() error) error {
+	defer d.reserveFor(name).startCall().finish()
 	return d.withDescriptor(func() error { return d.reserveFor(name).retry(0, f) })
 }
 
@@ -131,12 +132,14 @@ func (d *Disk) Remove(name string) error {
 
 // List implements env.Disk.
 func (d *Disk) List(dir string) (names []string, err error) {
+	defer d.reserveFor(dir).startCall().finish()
 	err = d.withDescriptor(func() error { names, err = d.Disk.List(dir); return err })
 	return names, err
 }
 
 // SyncDir implements env.Disk.
 func (d *Disk) SyncDir(dir string) error {
+	defer d.reserveFor(dir).startCall().finish()
 	return d.withDescriptor(func() error { return d.Disk.SyncDir(dir) })
 }
 
@@ -164,12 +167,24 @@ type file struct {
 var _ env.Sender = (*file)(nil)
 
 func (f *file) WriteAt(p []byte, off int64) (n int, err error) {
+	defer f.reserve.startCall().finish()
 	err = f.reserve.retry(int64(len(p)), func() error { n, err = f.File.WriteAt(p, off); return err })
 	return n, err
 }
 
 func (f *file) Truncate(size int64) error {
+	defer f.reserve.startCall().finish()
 	return f.reserve.retry(0, func() error { return f.File.Truncate(size) })
+}
+
+func (f *file) ReadAt(p []byte, off int64) (int, error) {
+	defer f.reserve.startCall().finish()
+	return f.File.ReadAt(p, off)
+}
+
+func (f *file) Sync() error {
+	defer f.reserve.startCall().finish()
+	return f.File.Sync()
 }
 
 // SendTo implements env.Sender.
@@ -179,6 +194,7 @@ func (f *file) SendTo(conn net.Conn, offset, length int64) (int64, error) {
 
 // ReadUncachedAt implements env.UncachedReader.
 func (f *file) ReadUncachedAt(p []byte, off int64) (int, error) {
+	defer f.reserve.startCall().finish()
 	return env.ReadUncachedAt(f.File, p, off)
 }
 
@@ -189,6 +205,7 @@ type recordFile struct {
 }
 
 func (f *recordFile) WriteAt(p []byte, off int64) (n int, err error) {
+	defer f.reserve.startCall().finish()
 	if !f.borrows {
 		return f.File.WriteAt(p, off)
 	}

@@ -30,8 +30,9 @@ const (
 // Reserve is the disk space reserved in one directory. A nil Reserve holds no space and is never
 // full.
 type Reserve struct {
-	disk env.Disk
-	dir  string
+	disk  env.Disk
+	dir   string
+	calls *calls
 
 	full atomic.Bool
 	wake chan struct{} // signals Run to check the disk
@@ -48,7 +49,7 @@ type Reserve struct {
 // NewReserve opens the reserve of a directory, if it exists. The target is size bytes, or less on a
 // small file system. Nothing is written until Run is called.
 func NewReserve(disk env.Disk, dir string, size int64) *Reserve {
-	r := &Reserve{disk: disk, dir: dir, size: size / blockSize * blockSize, wake: make(chan struct{}, 1), changed: make(chan struct{})}
+	r := &Reserve{disk: disk, dir: dir, calls: new(calls), size: size / blockSize * blockSize, wake: make(chan struct{}, 1), changed: make(chan struct{})}
 	if f, err := disk.Open(r.name(), 0); err == nil {
 		r.file = f
 		r.held, _ = f.Size() // an unreadable reserve counts as empty and is recreated

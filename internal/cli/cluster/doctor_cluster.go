@@ -24,6 +24,7 @@ import (
 	"odradek/internal/doctor"
 	"odradek/internal/mirror"
 	"odradek/internal/operate"
+	"odradek/internal/protocol/health"
 	"odradek/internal/protocol/paging"
 	"odradek/internal/protocol/problem"
 )
@@ -77,7 +78,7 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 	e.quorum()
 	e.topics()
 	e.nodes(ctx)
-	unreachable := slices.ContainsFunc(cluster.Nodes, func(n operate.Node) bool { return n.Unreachable })
+	unreachable := slices.ContainsFunc(cluster.Nodes, func(n operate.Node) bool { return n.Unreachable || e.isStalled(n.ID) })
 	for _, part := range []struct {
 		what string
 		// skip is set if the query would wait for a node or a controller that is known to be down.
@@ -121,11 +122,16 @@ func (e *examination) recordFailure(what string, err error) {
 func (e *examination) nodes(ctx context.Context) {
 	for _, n := range e.cluster.Nodes {
 		node := doctor.Node{ID: n.ID, Address: n.Address, Down: !n.Up, Unreachable: n.Unreachable, NoBroker: n.NoBroker, InQuorum: n.Quorum != ""}
-		if n.Up {
+		if n.Up && !e.isStalled(n.ID) {
 			e.node(ctx, &node, n.Address)
 		}
 		e.snapshot.Nodes = append(e.snapshot.Nodes, node)
 	}
+}
+
+// isStalled reports whether queries to a node would wait for its disk.
+func (e *examination) isStalled(id int32) bool {
+	return e.snapshot.Verdicts.Of(id).Reason == health.DiskStalled
 }
 
 // node queries a running node for its log directories, settings and certificate.
@@ -307,6 +313,7 @@ func (e *examination) quorum() {
 	}
 	if e.cluster.Quorum != nil {
 		e.heartbeats(e.cluster.Quorum)
+		e.snapshot.Verdicts = health.Attached[health.Verdicts](&e.cluster.Quorum.UnknownTags)
 	}
 	for _, probed := range e.cluster.Voters {
 		at := slices.IndexFunc(e.snapshot.Voters, func(v doctor.Voter) bool { return v.ID == probed.ID && !v.Probed })

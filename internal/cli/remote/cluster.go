@@ -25,7 +25,6 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/env"
-	"odradek/broker/env/osenv"
 	"odradek/broker/secure"
 	"odradek/broker/secure/tlsnet"
 	"odradek/internal/cli/cmdutil"
@@ -153,7 +152,7 @@ func defaultConfigFile() string {
 // Open returns the cluster that a client configuration describes, and writes the configuration's
 // warnings to warnings. file may be empty. Properties in extra override the file.
 func Open(file string, servers []string, warnings io.Writer, extra ...config.Property) (*Cluster, error) {
-	r := &Cluster{Servers: servers, file: file, network: osenv.New().Net, Settings: map[string]string{}}
+	r := &Cluster{Servers: servers, file: file, network: newCachingNet(), Settings: map[string]string{}}
 	var settings []config.Property
 	var err error
 	if file != "" {

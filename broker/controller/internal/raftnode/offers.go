@@ -99,8 +99,8 @@ func (o *offers) take(member uuid.UUID, limit time.Duration, closed <-chan struc
 		added := o.added
 		var entry *offer
 		if len(all) > 0 {
-			entry = all[0]
-			o.idle[member] = slices.Delete(all, 0, 1)
+			entry = all[len(all)-1] // older ones are more likely to be dead
+			o.idle[member] = slices.Delete(all, len(all)-1, len(all))
 		}
 		o.mu.Unlock()
 		if entry == nil {

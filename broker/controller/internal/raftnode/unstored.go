@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errUnstoredChange fails the calls of a leader that waits in membershipLog.StoreLogs.
-var errUnstoredChange = errors.New("the leader cannot store a membership change")
+// errUnstoredChange fails the calls of a leader that waits in membershipLog.StoreLogs, or is stalled.
+var errUnstoredChange = errors.New("the leader cannot write its log")
 
 // membershipLog keeps a leader from using a membership change that is not in its log. Raft (v1.7.3,
 // appendConfigurationEntry) adopts the change even if storing it has failed. A node could then elect

@@ -2,6 +2,7 @@ package s3store
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"odradek/broker/config"
+	"odradek/internal/base/names"
 	"odradek/internal/base/textfile"
 )
 
@@ -53,7 +55,7 @@ func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*St
 	if err := s3utils.CheckValidBucketName(location.Bucket); err != nil {
 		return nil, fmt.Errorf("the store's URL has an invalid bucket name: %w", err)
 	}
-	transport, err := newTransport(lookup(settings.CAFile, config.S3CAFileKey, "AWS_CA_BUNDLE"))
+	transport, err := newTransport(lookup(settings.CAFile, config.S3CAFileKey, "AWS_CA_BUNDLE"), logger)
 	if err != nil {
 		return nil, err
 	}
@@ -86,10 +88,13 @@ func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*St
 
 // newTransport returns an HTTP/1.1 transport, with which concurrent transfers have separate
 // connections and don't delay each other.
-func newTransport(caFile setting) (*http.Transport, error) {
+func newTransport(caFile setting, logger *slog.Logger) (*http.Transport, error) {
+	addresses := &names.Cache{Lookup: net.DefaultResolver.LookupHost, Logger: logger, Connect: func(ctx context.Context, address string) (net.Conn, error) {
+		return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", address)
+	}}
 	transport := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return addresses.Dial(ctx, address) },
 		TLSHandshakeTimeout: connectTimeout,
 		IdleConnTimeout:     idleTimeout,
 		MaxIdleConnsPerHost: idleConnectionsMax,

@@ -1,0 +1,94 @@
+package decide
+
+import (
+	"slices"
+	"time"
+
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/health"
+)
+
+// reportHeadStart is how long an election ignores the log of a demoted node, so that it finds an
+// eligible replica on a healthy one first.
+const reportHeadStart = 2 * time.Second
+
+// Demote takes from the demoted nodes every leadership and ISR membership that a partition can do
+// without. It returns the verdicts with Leads updated.
+//
+// It must be repeated while nodes are demoted, because new topics and leaders that don't know of a
+// demotion add them again. Rejecting such an ISR change would be unsafe: a rejection promises that no
+// controller will ever apply the change, and controllers may disagree about soft state.
+func (p *Plan) Demote(d Diagnosis) health.Verdicts {
+	p.Avoid(d.Verdicts.Demoted())
+	verdicts := slices.Clone(d.Verdicts)
+	for i := range verdicts {
+		v := &verdicts[i]
+		if v.Leads = false; !v.Demoted {
+			continue
+		}
+		for topic := range p.image().AllTopics() {
+			for index, partition := range topic.Partitions {
+				if !slices.Contains(partition.ISR, v.Node) {
+					continue
+				}
+				if c := p.demotion(d, v, topic, partition); c != nil {
+					p.commitOrSkip(topic, int32(index), c)
+				}
+				v.Leads = v.Leads || p.image().TopicByID(topic.ID).Partition(int32(index)).Leader == v.Node
+			}
+		}
+	}
+	return verdicts
+}
+
+// demotion returns the change of a partition whose ISR has a demoted node, or nil if it needs the node.
+func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, partition *metadata.Partition) *partitionChange {
+	healthy, leads := nodeSet(d.healthy), partition.Leader == v.Node
+	settings := p.topicConfig(topic.Name)
+	needed, others := min(int(settings.MinInsyncReplicas), len(partition.Replicas)), nodeSet(partition.ISR).where(healthy.has)
+	// A leader that no follower reaches may already have evicted them all. They are still eligible.
+	evicted := len(partition.ISR) == 1 && slices.Contains(d.newlyDemoted, v.Node) && p.hasEligible(topic, partition, healthy.has)
+	// Without metadata, the node would not follow its successor, which needs it.
+	if len(others) < needed && (!leads || v.Reason == health.StaleMetadata || len(others) == 0 && !evicted) {
+		return nil
+	}
+	c := p.change(topic, partition)
+	switch {
+	case evicted:
+		c.targetISR, c.acceptable = nil, func(node int32) bool { return node != v.Node && p.image().Active(node) }
+	case leads && len(others.where(c.full)) == len(others):
+		return nil
+	case len(others) >= needed:
+		leader := p.image().Brokers[partition.Leader]
+		c.targetISR, c.endsEpoch = without(partition.ISR, []int32{v.Node}), leader != nil && leader.Is(metadata.RedirectsReads)
+	}
+	return c
+}
+
+// hasEligible reports whether a partition without an ISR would get a clean election among the selected nodes.
+func (p *Plan) hasEligible(topic *metadata.Topic, partition *metadata.Partition, selected func(int32) bool) bool {
+	return slices.ContainsFunc(partition.ELR, selected) && !p.topicConfig(topic.Name).UncleanLeaderElection
+}
+
+// Avoid makes the plan's elections choose the given nodes only as a last resort.
+func (p *Plan) Avoid(demoted []int32) {
+	if len(demoted) == 0 {
+		return
+	}
+	full, logs := p.settings.Full, p.settings.Logs
+	p.settings.Full = func(node int32, topic metadata.UUID, index int32) bool {
+		return slices.Contains(demoted, node) || full != nil && full(node, topic, index)
+	}
+	if logs == nil {
+		return
+	}
+	preferred := func(node int32) bool { return p.image().Active(node) && !slices.Contains(demoted, node) }
+	p.settings.Logs = func(node int32, id metadata.UUID, index int32) *ReplicaLog {
+		log, topic := logs(node, id, index), p.image().TopicByID(id)
+		if log != nil && slices.Contains(demoted, node) && log.Age < min(reportHeadStart, p.settings.RecoveryTimeout) &&
+			p.hasEligible(topic, topic.Partition(index), preferred) {
+			return nil
+		}
+		return log
+	}
+}

@@ -1,0 +1,126 @@
+package decide
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/health"
+)
+
+type healthReports map[int32]health.Report
+
+var stalledDisk = health.Report{StalledDir: "/data"}
+
+// reviewedWorld is a world whose nodes' health is reviewed every second.
+type reviewedWorld struct {
+	*world
+	Diagnosis
+	now      time.Time
+	silent   int32
+	disabled bool
+}
+
+func newReviewedWorld(t *testing.T, nodes int32) *reviewedWorld {
+	w := &reviewedWorld{world: newWorld(), now: time.Unix(1e9, 0)}
+	w.settings.Static = map[string]string{"min.insync.replicas": "2"}
+	for id := range nodes {
+		w.up(t, id+1)
+	}
+	return w
+}
+
+func (w *reviewedWorld) review(t *testing.T, seconds int, reports healthReports) (demoted []int32) {
+	for range seconds {
+		w.now = w.now.Add(time.Second)
+		e := Evidence{Image: w.image, Heartbeats: map[int32]HealthReport{}, Now: w.now, Confirmation: 2 * time.Second, MayDemote: !w.disabled}
+		for id := range w.image.Brokers {
+			if id != w.silent {
+				e.Heartbeats[id] = HealthReport{reports[id], w.now}
+			}
+		}
+		w.Diagnosis = w.Next(e)
+		w.decide(t, func(p *Plan) { w.Verdicts = p.Demote(w.Diagnosis) })
+	}
+	return w.Verdicts.Demoted()
+}
+
+func TestOnlyAMinorityWithClearEvidenceIsDemoted(t *testing.T) {
+	lacks := func(ids ...int32) health.Report { return health.Report{Unreachable: ids} }
+	for name, c := range map[string]struct {
+		nodes, silent int32
+		disabled      bool
+		reports       healthReports
+		want          []int32
+	}{
+		"stalled disk":       {nodes: 3, reports: healthReports{2: stalledDisk}, want: []int32{2}},
+		"no inbound":         {nodes: 3, reports: healthReports{1: lacks(3), 2: lacks(3)}, want: []int32{3}},
+		"no outbound":        {nodes: 3, reports: healthReports{3: lacks(1, 2)}, want: []int32{3}},
+		"slow":               {nodes: 3, reports: healthReports{1: {Slow: []int32{3}}, 2: lacks(3)}, want: []int32{3}},
+		"a rack":             {nodes: 5, reports: healthReports{1: lacks(3, 4, 5), 2: lacks(3, 4, 5)}, want: []int32{1, 2}},
+		"one link":           {nodes: 3, reports: healthReports{1: lacks(2), 2: lacks(1)}},
+		"two brokers":        {nodes: 2, reports: healthReports{1: lacks(2)}},
+		"equal halves":       {nodes: 4, reports: healthReports{1: lacks(3, 4), 2: lacks(3, 4)}},
+		"most disks":         {nodes: 3, reports: healthReports{1: stalledDisk, 2: stalledDisk}},
+		"about to be fenced": {nodes: 3, silent: 3, reports: healthReports{1: lacks(3), 2: lacks(3)}},
+		"disabled":           {nodes: 3, disabled: true, reports: healthReports{2: stalledDisk}},
+	} {
+		w := newReviewedWorld(t, c.nodes)
+		w.silent, w.disabled = c.silent, c.disabled
+		if early, got := w.review(t, 2, c.reports), w.review(t, 1, c.reports); early != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: demoted %v before the confirmation and %v after it, want none and %v", name, early, got, c.want)
+		}
+	}
+}
+
+func TestEachDemotionLastsLongerUntilARestart(t *testing.T) {
+	w := newReviewedWorld(t, 3)
+	for _, seconds := range []int{2, 4, 8} {
+		w.review(t, 3, healthReports{1: stalledDisk})
+		w.Diagnosis = Diagnosis{Verdicts: w.Verdicts} // another controller takes over
+		if during, after := w.review(t, seconds, nil), w.review(t, 1, nil); during == nil || after != nil {
+			t.Fatalf("demoted %v for %d seconds after the repair and then %v, want node 1 and then none", during, seconds, after)
+		}
+	}
+	w.review(t, 3, healthReports{1: stalledDisk})
+	w.up(t, 1)
+	if w.review(t, 1, nil); w.Verdicts != nil {
+		t.Errorf("got %+v after a restart, want no verdict", w.Verdicts)
+	}
+}
+
+func TestDemotionTakesOnlyWhatAPartitionCanSpare(t *testing.T) {
+	for name, c := range map[string]struct {
+		replicas, isr []int32
+		silent, full  int32
+		unclean       bool
+		wantLeader    int32
+		wantISR       []int32
+	}{
+		"leader":             {replicas: []int32{1, 2, 3}, wantLeader: 2, wantISR: []int32{2, 3}},
+		"follower":           {replicas: []int32{3, 1, 2}, wantLeader: 3, wantISR: []int32{3, 2}},
+		"at the minimum":     {replicas: []int32{1, 2}, wantLeader: 2, wantISR: []int32{1, 2}},
+		"only replica":       {replicas: []int32{1}, wantLeader: 1, wantISR: []int32{1}},
+		"silent successor":   {replicas: []int32{1, 2}, silent: 2, wantLeader: 1, wantISR: []int32{1, 2}},
+		"full successor":     {replicas: []int32{1, 2}, full: 2, wantLeader: 1, wantISR: []int32{1, 2}},
+		"evicted followers":  {replicas: []int32{1, 2, 3}, isr: []int32{1}, wantLeader: 2, wantISR: []int32{2}},
+		"unclean is enabled": {replicas: []int32{1, 2, 3}, isr: []int32{1}, unclean: true, wantLeader: 1, wantISR: []int32{1}},
+	} {
+		w := newReviewedWorld(t, 3)
+		w.createOn(t, "t", c.replicas...)
+		if c.isr != nil {
+			w.decide(t, func(p *Plan) { p.AlterPartition(w.alter(1, "t", c.isr...)) })
+		}
+		if c.unclean {
+			topic := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}
+			w.decide(t, func(p *Plan) { p.IncrementalAlterConfigs(setConfig(topic, "unclean.leader.election.enable", "true")) })
+		}
+		w.silent, w.full[c.full] = c.silent, true
+		w.review(t, 4, healthReports{1: stalledDisk})
+		got, leads := w.image.Topic("t").Partition(0), w.Verdicts.Of(1).Leads
+		if got.Leader != c.wantLeader || !slices.Equal(got.ISR, c.wantISR) || leads != (got.Leader == 1) {
+			t.Errorf("%s: got %s and Leads %t, want leader %d and ISR %v", name, describe(got), leads, c.wantLeader, c.wantISR)
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package controller
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/controller/decide"
+	"odradek/internal/protocol/health"
+)
+
+// reviewInterval is the time between two reviews while any node reports a problem or is demoted.
+const reviewInterval = 500 * time.Millisecond
+
+// demotions is the active controller's state for nodes that run but make no progress.
+type demotions struct {
+	decide.Diagnosis
+	reviewedAt time.Time
+	troubled   bool // the last review saw a problem
+	yielded    bool // see yieldIfUnreachable
+}
+
+// decideDemotions evaluates the nodes' reports if that is due, and adds the resulting changes to the plan.
+func (a *active) decideDemotions(plan *decide.Plan, now time.Time) {
+	d := &a.demotions
+	if now.Sub(d.reviewedAt) < reviewInterval {
+		return
+	}
+	image, reports, troubled := plan.Image(), map[int32]decide.HealthReport{}, len(d.Verdicts.Demoted()) > 0
+	for id, s := range a.sessions.nodes {
+		if broker := image.Brokers[id]; broker != nil && broker.Epoch == s.epoch && s.deadline.After(now) {
+			reports[id] = decide.HealthReport{Report: s.health, At: s.heardAt}
+			troubled = troubled || !s.health.Equal(health.Report{})
+		}
+	}
+	if !troubled && !d.troubled && len(d.Verdicts) == 0 {
+		return
+	}
+	if d.reviewedAt, d.troubled = now, troubled; troubled {
+		time.AfterFunc(reviewInterval, a.queue.signal)
+	}
+	before := d.Verdicts
+	d.Diagnosis = d.Next(decide.Evidence{
+		Image: image, Heartbeats: reports, Now: now, Confirmation: health.Patience(a.c.cfg.SessionTimeout) / 2, MayDemote: a.c.mayDemote(),
+	})
+	a.guard(plan, func() { d.Verdicts = plan.Demote(d.Diagnosis) })
+	for _, v := range d.Verdicts {
+		switch old := before.Of(v.Node); {
+		case v.Demoted && !old.Demoted:
+			a.c.cfg.Logger.Warn("node demoted", "node", v.Node, "reason", v.Detail, "demotions", v.Demotions)
+		case old.Demoted && !v.Demoted:
+			a.c.cfg.Logger.Info("node is no longer demoted", "node", v.Node)
+			a.scheduleRebalance()
+		case v.Reason != "" && old.Reason == "":
+			a.c.cfg.Logger.Warn("node is unhealthy, but keeps its roles", "node", v.Node, "reason", v.Detail)
+		}
+	}
+}
+
+// attachVerdicts adds the verdicts to the responses that carry them.
+func (a *active) attachVerdicts(resp kmsg.Response) {
+	switch resp := resp.(type) {
+	case *kmsg.BrokerHeartbeatResponse:
+		a.demotions.Verdicts.Attach(&resp.UnknownTags)
+	case *kmsg.DescribeQuorumResponse:
+		if len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
+			a.demotions.Verdicts.Attach(&resp.Topics[0].Partitions[0].UnknownTags)
+		}
+	}
+}
+
+// yieldIfUnreachable transfers the leadership when a session expires and all others are about to. A
+// majority still responds to Raft, whose connections this node opens, so it is probably this node that
+// can't be reached. If the transfer fails, the sessions expire one timeout later.
+func (a *active) yieldIfUnreachable(plan *decide.Plan, now time.Time) {
+	self, timeout := a.c.cfg.NodeID, a.sessions.timeout
+	renew := func() {
+		for id, s := range a.sessions.nodes {
+			if plan.Image().Alive(id) {
+				s.deadline = now.Add(timeout)
+			}
+		}
+	}
+	if a.c.raft.Stalled() { // It rejects all heartbeats, and is yielding already.
+		renew()
+		return
+	}
+	for id, s := range a.sessions.nodes {
+		if id != self && s.deadline.Sub(now) > timeout/2 {
+			a.demotions.yielded = a.demotions.yielded && now.Sub(s.heardAt) > timeout/2
+			return
+		}
+	}
+	expired, _ := a.sessions.expired(plan.Image(), now)
+	if a.demotions.yielded || !slices.ContainsFunc(expired, func(id int32) bool { return id != self }) || !a.c.Dispensable() || !a.c.mayDemote() {
+		return
+	}
+	a.demotions.yielded = true
+	renew()
+	a.c.cfg.Logger.Warn("no other node's heartbeats arrive: handing over leadership of the metadata quorum")
+	a.c.raft.LeadershipTransfer()
+}

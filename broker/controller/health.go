@@ -1,0 +1,84 @@
+package controller
+
+import (
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/config"
+	"odradek/broker/metadata"
+	"odradek/internal/base/broadcast"
+	"odradek/internal/protocol/health"
+)
+
+// Standing is what a node has learned from its last heartbeat.
+type Standing struct {
+	At       time.Time // of the response; zero before the first
+	Version  uint64    // of the active controller's metadata
+	Verdicts health.Verdicts
+}
+
+// ownHealth is the state that this node exchanges with the active controller (see demotion.go).
+type ownHealth struct {
+	changed broadcast.Signal // of report
+
+	mu       sync.Mutex
+	report   health.Report
+	standing Standing
+}
+
+// Standing returns the result of this node's last accepted heartbeat.
+func (c *Controller) Standing() Standing {
+	c.health.mu.Lock()
+	defer c.health.mu.Unlock()
+	return c.health.standing
+}
+
+// ReportHealth sets the report in this node's heartbeats, and sends one if it has changed. While the
+// metadata directory is stalled, the node leaves the leadership of the quorum to the other voters.
+func (c *Controller) ReportHealth(report health.Report) {
+	stalled := report.StalledDir == c.cfg.Dir && c.Dispensable() && c.mayDemote()
+	if c.raft.SetStalled(stalled) {
+		c.leaderChanged.Send()
+	}
+	c.health.mu.Lock()
+	defer c.health.mu.Unlock()
+	if !report.Equal(c.health.report) {
+		c.health.report = report
+		c.health.changed.Send()
+	}
+}
+
+// Dispensable reports whether the other voters are a majority without this node.
+func (c *Controller) Dispensable() bool { return 2*len(c.raft.OtherVoters()) > len(c.raft.Voters()) }
+
+func (c *Controller) mayDemote() bool {
+	return config.Layers{Cluster: c.Current().Config(metadata.ConfigResource{Type: metadata.ResourceBroker}), Static: c.cfg.Static}.DemotionEnabled()
+}
+
+// serving returns the local active controller, or nil if there is none that can write.
+func (c *Controller) serving() *active {
+	if c.raft.Stalled() {
+		return nil
+	}
+	return c.active.Load()
+}
+
+func (h *ownHealth) attach(req *kmsg.BrokerHeartbeatRequest) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.report.Attach(&req.UnknownTags)
+}
+
+func (h *ownHealth) record(resp *kmsg.BrokerHeartbeatResponse, version uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.standing = Standing{time.Now(), version, health.Attached[health.Verdicts](&resp.UnknownTags)}
+}
+
+func (h *ownHealth) hasProblem() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.report.Equal(health.Report{})
+}

@@ -1,0 +1,128 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/internal/vitals"
+	"odradek/broker/metrics"
+	"odradek/broker/server"
+	"odradek/internal/protocol/health"
+)
+
+var (
+	errIsolated = errors.New("isolated: this node reaches neither a controller nor another broker")
+	errOutdated = errors.New("outdated: this node was fenced or demoted, and can't update its metadata")
+)
+
+func (b *Broker) openVitals() {
+	b.vitals = vitals.New(vitals.Config{
+		NodeID: b.node.ID, Controller: b.controller, Net: b.nodesNet, Disk: b.options.Env.Disk, Dirs: b.reserves.byDir,
+		MetadataDir: b.node.MetadataDir, Session: b.node.Control.SessionTimeout, Logger: b.loggers.Logger("controller"),
+	})
+}
+
+// watchVitals acts on the node's health until the node closes.
+func (b *Broker) watchVitals() {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() { <-b.closing; cancel() }()
+	b.vitals.Run(ctx, func(before, now *vitals.State) {
+		if b.replicas != nil && !slices.Equal(before.Demoted, now.Demoted) {
+			b.replicas.SetDemoted(now.Demoted)
+		}
+		switch was, reason := dismissal(before), dismissal(now); {
+		case was == nil && reason != nil:
+			b.loggers.Logger("server").Warn("disconnecting clients, so that they use other nodes", "reason", reason)
+			for _, s := range b.servers {
+				s.Disconnect(reason)
+			}
+		case was != nil && reason == nil:
+			b.loggers.Logger("server").Info("serving clients again")
+		}
+	})
+}
+
+// fetchSilenceMax returns replica.ManagerConfig.SilenceMax. A configured timeout takes precedence.
+func (b *Broker) fetchSilenceMax() time.Duration {
+	if _, configured := b.options.Static.Values()["replica.socket.timeout.ms"]; configured {
+		return 0
+	}
+	return health.Patience(b.node.Control.SessionTimeout)
+}
+
+// unhealthy returns why the node makes no progress, or nil.
+func (b *Broker) unhealthy() error {
+	switch s := b.vitals.State(); {
+	case s.Verdict.Demoted:
+		return fmt.Errorf("demoted: %s", s.Verdict.Detail)
+	case s.StalledDir != "":
+		return fmt.Errorf("stalled: the disk of %s does not respond", s.StalledDir)
+	default:
+		return dismissal(s)
+	}
+}
+
+// dismissal returns why clients must use other nodes, or nil.
+func dismissal(s *vitals.State) error {
+	switch {
+	case s.Isolated:
+		return errIsolated
+	case s.Outdated:
+		return errOutdated
+	}
+	return nil
+}
+
+// dismissingHandler sends clients away by closing their connections. An error code would not do: they
+// would request metadata from this node, which still names itself as the leader.
+type dismissingHandler struct {
+	server.Handler
+	vitals *vitals.Monitor
+}
+
+func (h dismissingHandler) Handle(ctx context.Context, c *server.Call) {
+	s := h.vitals.State()
+	if reason := dismissal(s); reason != nil && !stillServes(s, c) {
+		c.Disconnect(reason)
+		return
+	}
+	h.Handler.Handle(ctx, c)
+}
+
+// stillServes reports whether a node that sends its clients away handles a request.
+func stillServes(s *vitals.State, c *server.Call) bool {
+	// An isolated node may be the last one, through which an operator has to diagnose the cluster. The
+	// client ID grants no permission.
+	diagnoses := s.Isolated && strings.HasPrefix(c.Header.ClientID, "odradek-")
+	needed := s.Verdict.Leads && !s.Isolated
+	switch kmsg.Key(c.Header.Key) {
+	case kmsg.ApiVersions, kmsg.DescribeQuorum:
+		return true
+	case kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster:
+		return diagnoses
+	case kmsg.Produce, kmsg.Fetch, kmsg.ShareFetch:
+		return needed
+	}
+	return needed || diagnoses
+}
+
+func (b *Broker) measureHealth(m *metrics.Measures) {
+	s := b.vitals.State()
+	m.Add(metrics.PeersImpaired, float64(len(s.Unreachable)), string(health.Unreachable))
+	m.Add(metrics.PeersImpaired, float64(len(s.Slow)), string(health.Slow))
+	if _, active := b.controller.Reign(); !active {
+		return
+	}
+	for _, v := range b.controller.Standing().Verdicts {
+		if v.Reason != "" {
+			m.Add(metrics.NodeUnhealthy, 1, strconv.Itoa(int(v.Node)), string(v.Reason), strconv.FormatBool(v.Demoted))
+		}
+	}
+}

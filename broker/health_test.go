@@ -1,0 +1,160 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/config"
+	"odradek/broker/env"
+	"odradek/broker/env/memenv"
+	"odradek/broker/wire"
+	"odradek/internal/base/testutil"
+)
+
+// firewalledCluster has three nodes with default timeouts, whose connections a rule can fail.
+type firewalledCluster struct {
+	*testCluster
+	disks map[int]*memenv.Disk
+
+	mu    sync.Mutex
+	rule  func(from int, to string) error
+	conns []net.Conn
+}
+
+type firewalledNet struct {
+	env.Net
+	cluster *firewalledCluster
+	node    int
+}
+
+func (n firewalledNet) Dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := n.Net.Dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	c := n.cluster
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.rule(n.node, address); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	c.conns = append(c.conns, conn)
+	return conn, nil
+}
+
+// block resets all connections, and makes the new ones that match fail with err.
+func (c *firewalledCluster) block(err error, match func(from int, to string) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.rule = func(from int, to string) error {
+		if err != nil && match(from, to) {
+			return err
+		}
+		return nil
+	}
+	for _, conn := range c.conns {
+		conn.Close()
+	}
+}
+
+func startFirewalled(t *testing.T) *firewalledCluster {
+	c := &firewalledCluster{testCluster: &testCluster{t: t, network: memenv.NewNet(), brokers: map[int]*Broker{}}, disks: map[int]*memenv.Disk{}}
+	c.block(nil, nil)
+	for id := 1; id <= 3; id++ {
+		static, _, err := config.Load([]config.Property{
+			{Key: "node.id", Value: fmt.Sprint(id)}, {Key: "log.dirs", Value: "data"},
+			{Key: "listeners", Value: fmt.Sprintf("PLAINTEXT://node%d:9092,CONTROLLER://node%[1]d:9093", id)},
+			{Key: "controller.quorum.voters", Value: "1@node1:9093,2@node2:9093,3@node3:9093"},
+		})
+		testutil.Must(t, err)
+		c.disks[id] = memenv.NewDisk()
+		b, err := Start(Options{Env: env.Env{Net: firewalledNet{c.network, c, id}, Disk: c.disks[id]}, Static: static, Logger: slog.New(slog.DiscardHandler)})
+		testutil.Must(t, err)
+		t.Cleanup(func() { b.Close() })
+		c.brokers[id] = b
+	}
+	c.waitReady()
+	return c
+}
+
+func (c *firewalledCluster) servesMetadata(node int, clientID string) bool {
+	conn, err := wire.Dial(c.t.Context(), c.network, fmt.Sprintf("node%d:9092", node), clientID)
+	testutil.Must(c.t, err)
+	defer conn.Close()
+	_, err = conn.Do(c.t.Context(), kmsg.NewPtrMetadataRequest())
+	return err == nil
+}
+
+func TestNodeSendsClientsAwayOnlyIfOthersContinueWithoutIt(t *testing.T) {
+	ofNode3 := func(from int, to string) bool { return from == 3 || strings.HasPrefix(to, "node3:") }
+	ofQuorum := func(_ int, to string) bool { return strings.HasSuffix(to, ":9093") }
+	for name, test := range map[string]struct {
+		err            error
+		match          func(from int, to string) bool
+		unready        string
+		clients, tools bool
+	}{
+		"isolated":          {syscall.EHOSTUNREACH, ofNode3, "isolated", false, true},
+		"fenced unawares":   {syscall.EHOSTUNREACH, func(from int, to string) bool { return ofNode3(from, to) && ofQuorum(from, to) }, "outdated", false, false},
+		"data port blocked": {syscall.ECONNREFUSED, func(_ int, to string) bool { return to == "node3:9092" }, "demoted", true, true},
+		"quorum down":       {syscall.EHOSTUNREACH, ofQuorum, "<nil>", true, true},
+		"other nodes down":  {syscall.ECONNREFUSED, ofNode3, "<nil>", true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				t.Cleanup(func() { time.Sleep(time.Minute) }) // for Raft's goroutines that are backing off
+				c := startFirewalled(t)
+				c.block(test.err, test.match)
+				time.Sleep(30 * time.Second)
+				unready, clients, tools := fmt.Sprint(c.brokers[3].Unready()), c.servesMetadata(3, "app"), c.servesMetadata(3, "odradek-cli")
+				if !strings.HasPrefix(unready, test.unready) || clients != test.clients || tools != test.tools {
+					t.Errorf("got %q, serving clients %t and tools %t, want %q, %t and %t", unready, clients, tools, test.unready, test.clients, test.tools)
+				}
+				if got := c.sum("odradek_node_unhealthy 3 unreachable true"); got != boolValue(test.unready == "demoted") {
+					t.Errorf("odradek_node_unhealthy is %v for a node that is %s", got, unready)
+				}
+				c.block(nil, nil)
+				time.Sleep(30 * time.Second)
+				if err := c.brokers[3].Unready(); err != nil || !c.servesMetadata(3, "app") {
+					t.Errorf("the node does not serve after the repair: %v", err)
+				}
+			})
+		})
+	}
+}
+
+// This test needs real time, because waiting for a partition's lock would stop the clock of a bubble.
+func TestMetricsDoNotWaitForAHungDisk(t *testing.T) {
+	t.Parallel()
+	c := startFirewalled(t)
+	client := c.client()
+	create(t.Context(), t, client, "t", []int32{3})
+	produce(t.Context(), t, client, "t", 1, 1)
+	hung, release := make(chan struct{}), make(chan struct{})
+	defer close(release)
+	hang := sync.OnceFunc(func() { close(hung) })
+	c.disks[3].SetHook(func(op memenv.Op) error {
+		if op.Kind == memenv.OpWrite && strings.HasPrefix(op.Name, "data/t-0/") {
+			hang()
+			<-release
+		}
+		return nil
+	})
+	client.Produce(t.Context(), &kgo.Record{Topic: "t"}, nil)
+	<-hung
+	if _, ok := measured(c.brokers[3])["odradek_ready"]; !ok {
+		t.Error("the metrics lack odradek_ready")
+	}
+}

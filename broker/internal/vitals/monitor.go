@@ -1,0 +1,229 @@
+// Package vitals observes whether a node's disks and its peers make progress. It passes its findings to
+// the node's heartbeats, and works out when the cluster has continued without the node. Only the active
+// controller demotes nodes (decide.Diagnosis).
+//
+// Durations are counted in ticks of the monitor's own goroutine. A process that was paused or starved
+// of CPU time therefore blames neither its disk nor its peers.
+package vitals
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"odradek/broker/controller"
+	"odradek/broker/env"
+	"odradek/broker/env/room"
+	"odradek/broker/metadata"
+	"odradek/internal/base/pause"
+	"odradek/internal/protocol/health"
+)
+
+const (
+	// patienceTicks is the number of ticks in health.Patience.
+	patienceTicks = 4
+	// staleTicks is how long a node may lack a metadata change without applying any.
+	staleTicks = 4 * patienceTicks
+)
+
+// Config configures a Monitor.
+type Config struct {
+	NodeID      int32
+	Controller  *controller.Controller
+	Net         env.Net  // for connections to brokers; nil on a controller-only node
+	Disk        env.Disk // without the reserves
+	Dirs        map[string]*room.Reserve
+	MetadataDir string
+	Session     time.Duration
+	Logger      *slog.Logger
+}
+
+// State is the result of a tick.
+type State struct {
+	health.Report
+	// DiskBusy means that a disk call has been in progress for a complete tick.
+	DiskBusy bool
+	// Isolated means that neither a controller nor any broker responds, and that they could continue
+	// without this node. A refused connection is a response: that node is down, and the network works.
+	Isolated bool
+	// Outdated means that the node was fenced or demoted, and can't apply the metadata that says so.
+	Outdated bool
+	// Verdict is the active controller's for this node, and Demoted lists all demoted nodes.
+	Verdict health.Verdict
+	Demoted []int32
+}
+
+// Monitor observes one node.
+type Monitor struct {
+	cfg      Config
+	patience time.Duration
+	disks    []*disk // the metadata directory is first
+	state    atomic.Pointer[State]
+	pings    sync.WaitGroup
+
+	ticks       int
+	version     uint64 // of the metadata at the last tick
+	behindTicks int
+	detached    bool // the node had no session at the last tick
+
+	mu    sync.Mutex
+	peers map[int32]*peer
+}
+
+// New returns a monitor that has found no problem.
+func New(cfg Config) *Monitor {
+	m := &Monitor{cfg: cfg, patience: health.Patience(cfg.Session), peers: map[int32]*peer{}}
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(cfg.Dirs)), func(dir string) bool { return dir == cfg.MetadataDir })
+	for _, dir := range slices.Insert(others, 0, cfg.MetadataDir) {
+		cfg.Dirs[dir].Tick() // starts the tracking
+		m.disks = append(m.disks, &disk{dir: dir, reserve: cfg.Dirs[dir]})
+	}
+	m.state.Store(&State{})
+	return m
+}
+
+// State returns the latest state, which must not be modified. It never blocks.
+func (m *Monitor) State() *State { return m.state.Load() }
+
+// Fetched records the outcome of a follower's request to a leader. While those succeed, few pings are needed.
+func (m *Monitor) Fetched(leader int32, took time.Duration, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.peers[leader]; p != nil && err == nil {
+		p.responded(took)
+	} else if p != nil {
+		p.redial = true
+	}
+}
+
+// Run observes the node until ctx is done. It calls onTick, which must not block, with each new state.
+func (m *Monitor) Run(ctx context.Context, onTick func(before, now *State)) {
+	for pause.For(ctx, m.patience/patienceTicks) {
+		now := m.tick(ctx)
+		before := m.state.Swap(now)
+		m.logChanges(before, now)
+		m.cfg.Controller.ReportHealth(now.Report)
+		onTick(before, now)
+	}
+	m.pings.Wait()
+	for _, p := range m.peers {
+		p.disconnect()
+	}
+}
+
+func (m *Monitor) tick(ctx context.Context) *State {
+	m.ticks++
+	standing, image := m.cfg.Controller.Standing(), m.cfg.Controller.Current()
+	s := &State{Demoted: standing.Verdicts.Demoted()}
+	for _, d := range m.disks {
+		busy, stalled := d.tick(m.cfg.Disk)
+		if s.DiskBusy = s.DiskBusy || busy; stalled {
+			s.StalledDir = cmp.Or(s.StalledDir, d.dir)
+		}
+	}
+	self := image.Brokers[m.cfg.NodeID]
+	if self == nil || self.Epoch != m.cfg.Controller.BrokerEpoch() || standing.At.IsZero() || m.cfg.Net == nil {
+		return s // the image may be that of a copy's original
+	}
+	if v := standing.Verdicts.Of(self.ID); v.Epoch == self.Epoch {
+		s.Verdict = v
+	}
+	if m.behindTicks++; image.Version >= standing.Version || image.Version != m.version {
+		m.behindTicks, m.version = 0, image.Version
+	}
+	s.StaleMetadata = m.behindTicks >= staleTicks
+	s.Outdated = s.Verdict.Demoted && (s.StalledDir != "" || m.behindTicks >= quietTicks)
+	m.tickPeers(ctx, s, image, time.Since(standing.At) > m.cfg.Session)
+	return s
+}
+
+// tickPeers adds what the other brokers' responses show to s, and sends the pings that are due.
+func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image, detached bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	active := m.updatePeers(image)
+	s.Isolated = detached && len(active) > 0 && m.cfg.Controller.Dispensable()
+	for _, id := range active {
+		p := m.peers[id]
+		if m.detached && !detached {
+			p.silent = 0 // this node was away
+		}
+		if p.tick(m.usualRoundTrip(active, id)); p.unreachable() {
+			s.Unreachable = append(s.Unreachable, id)
+		} else if p.slow {
+			s.Slow = append(s.Slow, id)
+		}
+		s.Isolated = s.Isolated && p.unreachable() && !errors.Is(p.err, syscall.ECONNREFUSED)
+		s.Outdated = s.Outdated || detached && p.fencedIn > image.Version
+		if !p.pinging && (p.suspect() || detached || m.ticks%pingTicks == 0) {
+			m.startPing(ctx, id, p, detached)
+		}
+		p.pinged = p.pinging
+	}
+	m.detached = detached
+}
+
+// updatePeers returns the other active brokers in ascending order, and gives each an entry. A fenced
+// process keeps its history, since a flapping link may be what has fenced it.
+func (m *Monitor) updatePeers(image *metadata.Image) (active []int32) {
+	for id, p := range m.peers {
+		if b := image.Brokers[id]; b == nil || b.Epoch != p.epoch {
+			p.disconnect()
+			delete(m.peers, id)
+		} else if !image.Active(id) {
+			p.disconnect()
+			p.silent, p.pinged = 0, false
+		}
+	}
+	for id, b := range image.Brokers {
+		if id == m.cfg.NodeID || !image.Active(id) {
+			continue
+		}
+		if active = append(active, id); m.peers[id] == nil {
+			m.peers[id] = &peer{epoch: b.Epoch, address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
+		}
+	}
+	slices.Sort(active)
+	return active
+}
+
+// usualRoundTrip returns the round trip to the fastest responding peer but one, or 0.
+func (m *Monitor) usualRoundTrip(active []int32, except int32) (usual time.Duration) {
+	for _, id := range active {
+		if p := m.peers[id]; id != except && p.silent <= quietTicks && p.roundTrip > 0 {
+			usual = min(cmp.Or(usual, p.roundTrip), p.roundTrip)
+		}
+	}
+	return usual
+}
+
+func (m *Monitor) logChanges(before, now *State) {
+	logger := m.cfg.Logger
+	if now.StalledDir != "" && now.StalledDir != before.StalledDir {
+		logger.Warn("disk does not respond", "dir", now.StalledDir)
+	} else if now.StalledDir != before.StalledDir {
+		logger.Info("disk responds again", "dir", before.StalledDir)
+	}
+	if now.Verdict.Demoted && !before.Verdict.Demoted {
+		logger.Warn("the active controller has demoted this node", "reason", now.Verdict.Detail)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id, p := range m.peers {
+		if slices.Contains(now.Unreachable, id) && !slices.Contains(before.Unreachable, id) {
+			logger.Warn("broker is unreachable", "node", id, "address", p.address, "error", cmp.Or(p.err, context.DeadlineExceeded))
+		}
+		if slices.Contains(now.Slow, id) && !slices.Contains(before.Slow, id) {
+			logger.Warn("broker keeps responding late or not at all", "node", id, "address", p.address, "roundTrip", p.roundTrip)
+		}
+	}
+}

@@ -1,0 +1,92 @@
+// Package silence detects connections that have stopped making progress. TCP needs a quarter of an
+// hour to give up on one whose packets a firewall drops, and a limit on the whole request would also
+// fail a slow transfer that advances.
+package silence
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"time"
+)
+
+// pieceBytes limits one write, so that a large request shows its progress.
+const pieceBytes = 64 << 10
+
+// Conn is a connection that fails permanently if no data moves for too long while a response is
+// expected. The error then wraps os.ErrDeadlineExceeded. Its methods are safe for concurrent use.
+type Conn struct {
+	net.Conn
+
+	mu    sync.Mutex
+	limit time.Duration // 0 while no response is expected
+	timer *time.Timer
+	err   error
+}
+
+// Expect starts limiting the silence, unless that is in progress or limit is not positive.
+func (c *Conn) Expect(limit time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.limit > 0 || limit <= 0 {
+		return
+	}
+	if c.limit = limit; c.timer == nil {
+		c.timer = time.AfterFunc(limit, c.expire)
+	} else {
+		c.timer.Reset(limit)
+	}
+}
+
+// Idle stops limiting the silence.
+func (c *Conn) Idle() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.limit > 0 {
+		c.limit = 0
+		c.timer.Stop()
+	}
+}
+
+func (c *Conn) expire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.limit > 0 {
+		c.err = fmt.Errorf("no response for %v: %w", c.limit, os.ErrDeadlineExceeded)
+		c.SetDeadline(time.Unix(1, 0))
+	}
+}
+
+// Read implements net.Conn.
+func (c *Conn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	return n, c.record(n > 0, err)
+}
+
+// Write implements net.Conn. Small writes are not progress, because the kernel buffers them even on a
+// dead connection.
+func (c *Conn) Write(p []byte) (written int, err error) {
+	for piece := range slices.Chunk(p, pieceBytes) {
+		n, err := c.Conn.Write(piece)
+		written += n
+		if err := c.record(n == pieceBytes, err); err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+// record restarts the limit after progress, and explains an error that the limit has caused.
+func (c *Conn) record(progress bool, err error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if progress && c.limit > 0 {
+		c.timer.Reset(c.limit)
+	}
+	if err != nil && c.err != nil {
+		return c.err
+	}
+	return err
+}

@@ -1,0 +1,36 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+
+	"odradek/internal/protocol/health"
+)
+
+var healthRemedies = map[health.Reason]string{
+	health.DiskStalled:   "Check its volume and the kernel's log",
+	health.Unreachable:   "Check the firewalls, routes, names and certificates of the inter-broker listener",
+	health.Slow:          "Check its network for delay, loss and saturation, and its CPU load",
+	health.StaleMetadata: "Check that the controllers reach its controller listener, and that its disk has space",
+}
+
+// unhealthyNodes reports the nodes that run but make no progress.
+func unhealthyNodes(c *Cluster) (found []Finding) {
+	for _, v := range c.Verdicts {
+		remedy := cmp.Or(healthRemedies[v.Reason], "Read its log")
+		const recovery = ". Once repaired, it returns by itself, later after each demotion, or immediately if it is restarted"
+		switch {
+		case v.Reason == "":
+		case v.Leads:
+			found = append(found, Finding{Critical, fmt.Sprintf("node %d is demoted, but leads partitions that have no other usable replica: %s", v.Node, v.Detail), remedy + recovery})
+		case v.Demoted:
+			found = append(found, Finding{Warning, fmt.Sprintf("node %d is demoted: %s", v.Node, v.Detail), remedy + recovery})
+		case c.node(v.Node).Address == "":
+			found = append(found, Finding{Warning, fmt.Sprintf("controller %d is unhealthy: %s", v.Node, v.Detail), remedy})
+		default:
+			found = append(found, Finding{Critical, fmt.Sprintf("node %d is unhealthy: %s", v.Node, v.Detail),
+				remedy + ". No node is demoted while most brokers are unhealthy, or with broker.demotion.enable=false"})
+		}
+	}
+	return found
+}

@@ -1,0 +1,112 @@
+// Package health defines what nodes report about their progress, and what the active controller
+// concludes from that. Both travel in a tagged field, which earlier releases ignore: reports in
+// BrokerHeartbeat requests, and verdicts in its responses and in the partition of DescribeQuorum.
+package health
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Patience returns how long a disk or a peer may go without progress, given
+// broker.session.timeout.ms. Shorter pauses are common on healthy machines.
+func Patience(session time.Duration) time.Duration { return max(session/2, 3*time.Second) }
+
+// Report is one node's observations. The zero value reports no problem.
+type Report struct {
+	// StalledDir is a directory whose disk does not respond, if any.
+	StalledDir string `json:"stalled_dir,omitempty"`
+	// StaleMetadata means that the node has stopped receiving metadata changes.
+	StaleMetadata bool `json:"stale_metadata,omitempty"`
+	// Unreachable and Slow list other brokers, in ascending order.
+	Unreachable []int32 `json:"unreachable,omitempty"`
+	Slow        []int32 `json:"slow,omitempty"`
+}
+
+// Equal reports whether two reports are the same.
+func (r Report) Equal(o Report) bool {
+	return r.StalledDir == o.StalledDir && r.StaleMetadata == o.StaleMetadata && slices.Equal(r.Unreachable, o.Unreachable) && slices.Equal(r.Slow, o.Slow)
+}
+
+// Reason is why a node is unhealthy. Its value is a metric label, so it must not change.
+type Reason string
+
+// The reasons.
+const (
+	DiskStalled   Reason = "disk_stalled"
+	Unreachable   Reason = "unreachable"
+	Slow          Reason = "slow"
+	StaleMetadata Reason = "stale_metadata"
+)
+
+// Verdict describes a process that is unhealthy, or recently was.
+type Verdict struct {
+	Node  int32 `json:"node"`
+	Epoch int64 `json:"epoch"`
+	// Reason is empty if the node is healthy and not demoted. Detail explains it to an operator.
+	Reason Reason `json:"reason,omitempty"`
+	Detail string `json:"detail,omitempty"`
+	// Demoted means that the node leads and is in sync only where a partition needs it. Leads is set
+	// if it still leads any.
+	Demoted bool `json:"demoted,omitempty"`
+	Leads   bool `json:"leads,omitempty"`
+	// Demotions counts its recent demotions.
+	Demotions uint8 `json:"demotions,omitempty"`
+}
+
+// Verdicts has at most one verdict per node, in ascending order.
+type Verdicts []Verdict
+
+// Of returns a node's verdict, or the zero value.
+func (all Verdicts) Of(node int32) Verdict {
+	if i := slices.IndexFunc(all, func(v Verdict) bool { return v.Node == node }); i >= 0 {
+		return all[i]
+	}
+	return Verdict{}
+}
+
+// Demoted returns the demoted nodes.
+func (all Verdicts) Demoted() (nodes []int32) {
+	for _, v := range all {
+		if v.Demoted {
+			nodes = append(nodes, v.Node)
+		}
+	}
+	return nodes
+}
+
+// tag identifies the field, which holds JSON. A healthy cluster does not send it.
+const tag = 0x686c74
+
+// Attach adds the report to a message.
+func (r Report) Attach(tags *kmsg.Tags) {
+	if !r.Equal(Report{}) {
+		attach(tags, r)
+	}
+}
+
+// Attach adds the verdicts to a message.
+func (all Verdicts) Attach(tags *kmsg.Tags) {
+	if len(all) > 0 {
+		attach(tags, all)
+	}
+}
+
+func attach(tags *kmsg.Tags, value any) {
+	content, _ := json.Marshal(value) // strings and numbers cannot fail
+	tags.Set(tag, content)
+}
+
+// Attached returns what Attach has added, or the zero value if the field is absent or malformed.
+func Attached[T Report | Verdicts](tags *kmsg.Tags) (value T) {
+	tags.Each(func(key uint32, content []byte) {
+		var decoded T
+		if key == tag && json.Unmarshal(content, &decoded) == nil {
+			value = decoded
+		}
+	})
+	return value
+}
