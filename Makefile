@@ -50,7 +50,7 @@ HELP_GROUPS := Build and install=help|build|install|uninstall|release|docs|clean
   Test=test|test-.*|check|lint|race|stress|properties|drawn|fuzz.*|vulncheck|counts;$\
   Test end to end=e2e|day-two|scale|.*-test|console-images;$\
   Check compatibility with Kafka=compat.*|differential.*|franz-go|kafka-tests.*;$\
-  Measure=bench.*|growth|speed;$\
+  Measure=bench.*|lasting-faults|growth|speed;$\
   Other=.*
 
 help: ## list the targets
@@ -318,6 +318,9 @@ kafka-tests: bin/odradek ## run Apache Kafka's own integration tests on odradek:
 
 kafka-bugs: bin/odradek ## find published bugs on Apache Kafka, and run the same plans on odradek: RUNS=3 ONLY="late-end …"
 	@RUNS=$(RUNS) compat/kafka/known-bugs bin/odradek bin/kafka-bugs $(ONLY)
+
+lasting-faults: bin/odradek ## measure the gaps under faults that last, on odradek and Apache Kafka: BROKERS="odradek 4.4.0" ONLY="hung-disk …"
+	@BROKERS="$(BROKERS)" compat/kafka/lasting-faults bin/odradek bin/lasting-faults $(ONLY)
 
 kafka-tests-ci: bin/odradek ## run the selection of these tests in compat/kafka-tests/ci.txt
 	@compat/kafka-tests/run . $$(grep '^[A-Za-z]' compat/kafka-tests/ci.txt)

@@ -88,6 +88,9 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 		if k == CopyCluster {
 			continue // see TestMaintenancePlansHaveEveryEvent
 		}
+		if k == HungDisk || k == BlockPort || k == NameServer {
+			continue // see TestSeedsHaveEveryLastingFault
+		}
 		if k == LateRequests {
 			continue // see TestGeneratedPlansFitDriverWithoutFeatures in package proc
 		}

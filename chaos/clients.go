@@ -90,6 +90,9 @@ type Consumer struct {
 	// offset or by timestamp.
 	Rewind  float64 `json:"rewind,omitempty"`
 	Profile Profile `json:"profile,omitempty"`
+	// KeepsMetadata makes the consumer refresh its metadata only after an error or five minutes, as
+	// clients do by default.
+	KeepsMetadata bool `json:"keeps_metadata,omitempty"`
 }
 
 func (c *Consumer) check(cluster *Cluster) error {

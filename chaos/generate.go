@@ -32,9 +32,15 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // replicas (generate_histories.go), and one in 27 has faults while a node is down
 // (generate_maintenance.go). One in seven varies a small stored plan that sets up a rare situation
 // (generate_corpus.go). Most plans also have extreme settings (generate_settings.go).
+// One in 30 has a single fault that lasts (generate_lasting.go).
 // A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
 // requests (conformance.go), and half have client profiles (generate_profiles.go).
 func DrawFor(seed uint64, total time.Duration) Plan {
+	if hasLasting(seed, total) {
+		p := generateLasting(seed, total)
+		generateConformance(&p)
+		return p
+	}
 	p := generateBySeed(seed, total)
 	generateTiering(&p)
 	generateConformance(&p)

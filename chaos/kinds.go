@@ -1,6 +1,9 @@
 package chaos
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // The kinds of fault. None of them drops, repeats or reorders bytes within a live TCP stream: a cut
 // link buffers what is sent and delivers it when the cut ends, unless the connection times out
@@ -111,7 +114,7 @@ func kindSpecs() []kindSpec {
 			kind: LoseConns, on: onLinks, links: touching,
 			doc:    "silently drop all data on the targets' open connections to other nodes; new connections work",
 			params: []param{{name: "clients"}},
-			apply:  actionOf(Sockets.LoseConnections), undo: actionOf(Sockets.RestoreConnections),
+			apply:  actionOf(ConnectionLosses.LoseConnections), undo: actionOf(ConnectionLosses.RestoreConnections),
 		},
 		{
 			kind: NoConnects, on: onLinks, traits: gentle,
@@ -336,5 +339,5 @@ func kindSpecs() []kindSpec {
 			doc:   "take an image of the disk; when the fault ends, cut the machine's power and restart it from that image, unless the disk was swapped or wiped",
 			apply: actionOf(Disks.TakeImage), undo: actionOf(Disks.RollBack),
 		},
-	}, append(operatorKinds(), storeKinds()...)...)
+	}, slices.Concat(lastingKinds(), operatorKinds(), storeKinds())...)
 }

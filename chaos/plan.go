@@ -26,6 +26,9 @@ type Plan struct {
 	Side      SideClients  `json:"side,omitzero"`
 	App       *App         `json:"app,omitempty"`
 	Schedule  Schedule     `json:"schedule"`
+	// ResumeWithin, if set, requires service between that long after the first fault and the end of the
+	// fault phase (see lasting.go).
+	ResumeWithin Duration `json:"resume_within,omitzero"`
 	// Reassignments and ReplicaMoves are operator requests that run alongside the faults.
 	Reassignments []Reassignment `json:"reassignments,omitempty"`
 	ReplicaMoves  []ReplicaMove  `json:"replica_moves,omitempty"`
@@ -167,7 +170,7 @@ func (p *Plan) Validate() error {
 	if err := p.Schedule.check(&cluster, p.Phases); err != nil {
 		return err
 	}
-	return cmp.Or(p.checkOperatorFaults(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.Branch.check())
+	return cmp.Or(p.checkOperatorFaults(), p.checkLasting(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.Branch.check())
 }
 
 // checkEach validates each client in a list. name is the list's JSON name.

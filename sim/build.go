@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"odradek/chaos"
 	"odradek/linearizability/history"
@@ -94,6 +95,9 @@ func (r *run) brokerTask(number int, layout faults.Layout) guest.Task {
 func (r *run) hostConfig() host.Config {
 	config := host.DefaultConfig(r.plan.Seed, r.options.Program)
 	config.Trace = r.options.Trace
+	if r.plan.ResumeWithin > 0 {
+		config.TCP.UserTimeout = 15 * time.Minute // as on Linux, so that a node must detect a dead connection itself
+	}
 	config.OnStdout, config.OnStderr, config.OnExit = r.stdout, r.stderr, r.exited
 	config.OnStart = func(n *host.Node) {
 		r.options.Recording.started(n, r.simulation.Now())

@@ -394,6 +394,7 @@ func (r *run) checkResult() error {
 	r.checkConformance()
 	r.rights.Judge(r)
 	r.view.CheckAvailable(r.simulation.Now())
+	r.view.CheckLasting(table, r.result.Faults)
 	r.view.CheckWritable(r.simulation.Now(), table)
 	if promises.Progress {
 		if err := r.checks.Healed(r.simulation.Now(), table, r.progress.stuck()); err != nil {

@@ -41,7 +41,7 @@ func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 	var voters, addresses []string
 	for other := 1; other <= t.plan.Cluster.InitialVoters(); other++ {
 		if t.layout.Has(other) {
-			address := fmt.Sprintf("%s:%d", t.layout.Address(other), controllerPort)
+			address := fmt.Sprintf("%s:%d", t.host(other), controllerPort)
 			addresses, voters = append(addresses, address), append(voters, fmt.Sprintf("%d@%s", other, address))
 		}
 	}
@@ -74,6 +74,14 @@ func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 	return task
 }
 
+// host returns the name or IP address that a node advertises.
+func (t tasks) host(number int) string {
+	if t.plan.Schedule.UsesNames() && !t.layout.IsCopy() {
+		return result.NodeName(number)
+	}
+	return t.layout.Address(number)
+}
+
 // isController reports whether a node has the controller role.
 func (t tasks) isController(number int) bool {
 	return number <= t.plan.Cluster.InitialVoters() || len(t.plan.VoterChanges) > 0
@@ -81,7 +89,7 @@ func (t tasks) isController(number int) bool {
 
 // listen adds the listeners to a node's settings.
 func (t tasks) listen(settings map[string]string, number int) {
-	ip := t.layout.Address(number)
+	ip := t.host(number)
 	controller := fmt.Sprintf(",CONTROLLER://%s:%d", ip, controllerPort)
 	if !t.plan.Cluster.ClientListener {
 		settings["listeners"] = fmt.Sprintf("PLAINTEXT://%s:%d", ip, brokerPort) + controller

@@ -57,6 +57,7 @@ func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(st
 	c := &cluster{
 		links: newLinks(plan.Cluster.Nodes, chaos.Stream(plan.Seed, "links")), children: &children{onHang: hangs, stops: map[*node]chan struct{}{}},
 	}
+	c.links.patient = plan.ResumeWithin > 0
 	c.preparing.Add(1)
 	defer c.preparing.Done()
 	c.Nodes, c.app = c.children, app
@@ -116,7 +117,7 @@ func (c *cluster) listener(n *node, l *listener, port int) (err error) {
 		return err
 	}
 	if l == &n.listeners[forClients] {
-		r.observe = c.observe
+		r.observe, r.brokerPort = c.observe, true
 		if c.app != nil {
 			r.security = c.app.security
 		}

@@ -20,6 +20,8 @@ const giveUpAfter = 15 * time.Second
 type links struct {
 	nodes int
 	named []string // the clients that are told apart, such as the instances of an app
+	// patient keeps the connections on a cut link open beyond giveUpAfter, as Linux does for 15 minutes.
+	patient bool
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced whenever the active faults change
@@ -41,8 +43,10 @@ type condition struct {
 
 // relayed is an open connection: near is the accepted side, and far the one that the relay dialed.
 type relayed struct {
-	from, to  int // machine numbers
-	near, far net.Conn
+	from, to   int // machine numbers
+	near, far  net.Conn
+	brokerPort bool  // as in relay
+	lostBy     []int // the faults that have lost it; guarded by links.mu
 }
 
 func newLinks(nodes int, random *rand.Rand) *links {
@@ -172,7 +176,7 @@ func (l *links) open(from, to int, done <-chan struct{}) (condition, bool) {
 		if !c.blocked {
 			return c, true
 		}
-		if timeout == nil {
+		if timeout == nil && !l.patient {
 			timer := time.NewTimer(giveUpAfter)
 			defer timer.Stop()
 			timeout = timer.C

@@ -78,7 +78,7 @@ func (p *Processes) SetDiskSpeed(act chaos.Act) error {
 	return each(act, func(node int) error {
 		var d Disk
 		for f := range p.inForce.On(node) {
-			d.Stall = d.Stall || f.Kind == chaos.StallDisk
+			d.Stall = d.Stall || f.Kind == chaos.StallDisk || f.Kind == chaos.HungDisk
 			d.Factor = max(d.Factor, f.Params.Factor)
 		}
 		return p.Nodes.SetDisk(node, d)

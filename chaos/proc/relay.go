@@ -19,6 +19,8 @@ import (
 type relay struct {
 	links   *links
 	address string // the advertised address
+	// brokerPort is set for the listener that clients and other brokers use.
+	brokerPort bool
 	// route returns the machine that receives the next connection, and the address where it listens.
 	route func() (machine int, backend string)
 	// owner maps the ports of a connection to the machine that opened it, or to chaos.Clients.
@@ -93,7 +95,7 @@ func (r *relay) serve(near net.Conn) {
 		abort(near)
 		return
 	}
-	c := &relayed{from: from, to: to, near: near, far: far}
+	c := &relayed{from: from, to: to, near: near, far: far, brokerPort: r.brokerPort}
 	if tapped != nil {
 		tapped.relayed = c
 	}
@@ -107,8 +109,8 @@ func (r *relay) serve(near net.Conn) {
 		}
 	}
 	var both sync.WaitGroup
-	both.Go(func() { r.pump(from, to, near, far, true, tapped.request) })
-	both.Go(func() { r.pump(to, from, far, near, false, tapped.response) })
+	both.Go(func() { r.pump(c, from, to, near, far, true, tapped.request) })
+	both.Go(func() { r.pump(c, to, from, far, near, false, tapped.response) })
 	both.Wait()
 	near.Close()
 	far.Close()
@@ -144,11 +146,11 @@ const (
 // pump copies from src to dst, subject to the condition of the link between the two machines. It
 // calls sent with all data, and forwards it if that returns true. requests is set if src opened the
 // connection.
-func (r *relay) pump(from, to int, src, dst net.Conn, requests bool, sent func([]byte) bool) {
+func (r *relay) pump(conn *relayed, from, to int, src, dst net.Conn, requests bool, sent func([]byte) bool) {
 	way, done := make(chan chunk, chunksInFlight), make(chan struct{})
 	go func() {
 		defer close(done)
-		r.deliver(from, to, way, dst)
+		r.deliver(conn, from, to, way, dst)
 	}()
 	var due time.Time
 	var err error
@@ -187,9 +189,10 @@ func (r *relay) pump(from, to int, src, dst net.Conn, requests bool, sent func([
 
 // deliver writes each chunk when it is due and the link is open, and then forwards the end of the
 // stream.
-func (r *relay) deliver(from, to int, way <-chan chunk, dst net.Conn) {
+func (r *relay) deliver(conn *relayed, from, to int, way <-chan chunk, dst net.Conn) {
 	for p := range way {
 		time.Sleep(time.Until(p.due))
+		r.links.awaitFirewall(conn)
 		c, ok := r.links.open(from, to, nil)
 		if !ok {
 			abort(dst)
@@ -202,6 +205,7 @@ func (r *relay) deliver(from, to int, way <-chan chunk, dst net.Conn) {
 			return
 		}
 	}
+	r.links.awaitFirewall(conn)
 	if _, ok := r.links.open(from, to, nil); !ok {
 		abort(dst)
 		return

@@ -16,6 +16,7 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/workload"
 	"odradek/internal/driver"
+	"odradek/internal/harness/outage"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
@@ -300,6 +301,13 @@ func (r *run) checkHistory() error {
 		plan := r.checkablePlan()
 		for _, description := range workload.Undone(&plan, table) {
 			r.violate("group-stuck", description)
+		}
+	}
+	outages := outage.Measure(&r.plan, table)
+	r.result.gaps = outage.Summary(outages)
+	for _, o := range outages {
+		if !o.Resumed {
+			r.violate("needless-outage", o.String())
 		}
 	}
 	r.result.Report = linearizability.Check(table, promises)

@@ -25,6 +25,9 @@ func Consume(ctx context.Context, p *Process, plan chaos.Consumer, cluster chaos
 	reader := newReader(p.withProfile(plan.Profile), cluster, plan.Topics, kgo.FetchMaxWait(plan.MaxWait.D()), kgo.Rack(chaos.RackName(plan.Rack)), recheckReadReplica,
 		kgo.FetchMaxBytes(int32(plan.MaxBytes)), kgo.FetchMaxPartitionBytes(int32(plan.MaxBytes)))
 	reader.pause = plan.Pause.D()
+	if plan.KeepsMetadata {
+		reader.options = append(reader.options, kgo.MetadataMaxAge(5*time.Minute))
+	}
 	if plan.Committed {
 		reader.op, reader.options = history.View, append(reader.options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}

@@ -111,7 +111,7 @@ func (c *Cluster) uncommitted(leader *quorumLog, logs []quorumLog, entry uint64)
 func (c *Cluster) withoutMajority(leader *quorumLog, logs []quorumLog, of configuration, entry uint64) string {
 	have := 0
 	for _, address := range of.voters {
-		number := slices.IndexFunc(c.Brokers, func(n *host.Node) bool { return n.IP().String() == address })
+		number := slices.IndexFunc(c.Brokers, func(n *host.Node) bool { return c.advertisedHost(n) == address })
 		if number < 0 {
 			continue
 		}
@@ -140,10 +140,17 @@ func (c *Cluster) checkVoters(now clock.Time, logs []quorumLog) {
 		if slices.Contains(c.Plan.Removed(), number) {
 			return // another node has replaced this voter
 		}
-		want = append(want, c.Brokers[number-1].IP().String())
+		want = append(want, c.advertisedHost(c.Brokers[number-1]))
 	}
 	slices.Sort(want)
 	if !slices.Equal(newest.voters, want) {
 		c.violate(now, "voters-differ", fmt.Sprintf("the metadata quorum has had the voters %v since entry %d, expected %v", newest.voters, newest.index, want))
 	}
+}
+
+func (c *Cluster) advertisedHost(n *host.Node) string {
+	if c.Plan.Schedule.UsesNames() {
+		return n.Name()
+	}
+	return n.IP().String()
 }

@@ -33,6 +33,9 @@ type Faults struct {
 	StallUntil clock.Time
 	// StallAll extends a stall to reads and writes of the page cache.
 	StallAll bool
+	// Hung makes the host return EAGAIN for writes and syncs. The guest repeats them, so that they block
+	// only the calling goroutine.
+	Hung bool
 }
 
 // Clogged is a directory in which syncs block until a given time.

@@ -63,6 +63,8 @@ func (t *Target) diskFaults(number int) disksim.Faults {
 			faults.Slow = max(faults.Slow, int(p.Factor))
 		case chaos.StallDisk:
 			faults.StallUntil, faults.StallAll = max(faults.StallUntil, clock.Time(f.End())), true
+		case chaos.HungDisk:
+			faults.Hung = true
 		case chaos.DiskError:
 			which := map[string]*uint32{"read": &faults.ReadErrorPPM, "write": &faults.WriteErrorPPM, "sync": &faults.SyncErrorPPM}[p.Op]
 			*which = max(*which, ppm(p.Share))

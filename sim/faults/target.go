@@ -68,6 +68,8 @@ var _ interface {
 	chaos.Connections
 	chaos.DiskSpeed
 	chaos.Sockets
+	chaos.Firewalls
+	chaos.NameServers
 	chaos.Machines
 	chaos.Disks
 	chaos.Media

@@ -74,6 +74,7 @@ var calls = []call{
 	{extensionModule, "signals", "i", nil, signals},
 	{extensionModule, "runtime_value", "iiiii", nil, runtimeValue},
 	{extensionModule, "set_runtime_value", "iiii", nil, setRuntimeValue},
+	{extensionModule, "name_server", "i", nil, nameServer},
 }
 
 func opNames() []string {

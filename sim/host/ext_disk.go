@@ -57,6 +57,9 @@ func syncStart(p *process, s []uint64) errno {
 	if d.file == nil {
 		return errInvalid
 	}
+	if p.node.disk.Faults().Hung {
+		return errAgain
+	}
 	sync := d.file.BeginSync(p.sim.queue.Now())
 	if sync.Took <= p.sim.config.BlockAfter {
 		p.sim.queue.Spend(sync.Took)

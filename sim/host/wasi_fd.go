@@ -161,6 +161,9 @@ func fdPwrite(p *process, s []uint64) errno {
 	if e != errOK {
 		return e
 	}
+	if p.node.disk.Faults().Hung {
+		return errAgain
+	}
 	at := int64(s[3])
 	n, e := p.vectors(s[1], s[2], func(b []byte) (int, error) {
 		n, err := d.file.WriteAt(b, at)

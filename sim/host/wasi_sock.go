@@ -81,6 +81,15 @@ func dial(p *process, s []uint64) errno {
 	return p.put32(s[2], fd)
 }
 
+// nameServer(&delayMs) returns how long a name lookup takes, and EAGAIN if it then fails.
+func nameServer(p *process, s []uint64) errno {
+	server := p.node.host.NameServer
+	if e := p.put32(s[0], uint32(server.Delay.Milliseconds())); e != errOK || !server.Fails {
+		return e
+	}
+	return errAgain
+}
+
 // dialStatus(fd) returns 0 if connected, EINPROGRESS while connecting, and otherwise the error.
 func dialStatus(p *process, s []uint64) errno {
 	p.args.a = s[0]

@@ -65,7 +65,7 @@ func (c *Conn) arriveSYN() {
 	if c.host == hs.target {
 		connects = ConnectsAnswered
 	}
-	if !n.passes(c.host, hs.target) || connects == ConnectsHang {
+	if !n.passes(c.host, hs.target) || c.host.filters(hs.target, hs.port) || connects == ConnectsHang {
 		c.retrySYN()
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // Linux's range of ephemeral ports.
@@ -16,6 +17,8 @@ const (
 
 // Host is a machine: its address, the sockets of its process, and its outgoing links.
 type Host struct {
+	NameServer NameServer
+
 	net       *Network
 	name      string
 	addr      netip.Addr
@@ -27,6 +30,12 @@ type Host struct {
 	nextPort  uint16
 	connects  Connects
 	shortPPM  uint32 // rate of short reads and writes, if higher than in Params
+}
+
+// NameServer describes the faults of a host's name resolution. The zero value has none.
+type NameServer struct {
+	Delay time.Duration
+	Fails bool
 }
 
 // Connects specifies how a host treats incoming connections.

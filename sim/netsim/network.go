@@ -95,6 +95,7 @@ type Network struct {
 type link struct {
 	params  LinkParams
 	blocked bool
+	only    uint16     // if not 0, connections to any other port are blocked
 	busy    clock.Time // until when earlier data occupies a link with limited bandwidth
 }
 
@@ -189,6 +190,16 @@ func (n *Network) Block(from, to *Host) { from.links[to.index].blocked = true }
 // Unblock restores the link. Senders notice when they next retry.
 func (n *Network) Unblock(from, to *Host) { from.links[to.index].blocked = false }
 
+// AllowOnly blocks the connections that one host has opened or opens to another, except those to a
+// port. Port 0 allows all again.
+func (n *Network) AllowOnly(from, to *Host, port uint16) { from.links[to.index].only = port }
+
+// filters reports whether AllowOnly blocks data from h to a port of another host.
+func (h *Host) filters(to *Host, port uint16) bool {
+	only := h.links[to.index].only
+	return only != 0 && port != only && port < firstEphemeral
+}
+
 // Blocked reports whether the link is cut.
 func (n *Network) Blocked(from, to *Host) bool { return from.links[to.index].blocked }
 
@@ -266,7 +277,9 @@ func (n *Network) LoseConns(a, b *Host) (end func()) {
 }
 
 // passes reports whether data on the connection currently reaches the peer.
-func (c *Conn) passes() bool { return c.lost == 0 && c.net.passes(c.host, c.peer.host) }
+func (c *Conn) passes() bool {
+	return c.lost == 0 && c.net.passes(c.host, c.peer.host) && !c.host.filters(c.peer.host, c.remote.Port())
+}
 
 // passes reports whether data from a currently reaches b.
 func (n *Network) passes(a, b *Host) bool {

@@ -90,6 +90,9 @@ func (disk) SyncDir(dir string) error {
 		return pathError("sync", dir, err)
 	}
 	err = syncDescriptor(fd)
+	for awaitDisk(err) {
+		err = syncDescriptor(fd)
+	}
 	syscall.Close(fd)
 	return pathError("sync", dir, err)
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+	"time"
 )
 
 // file is an open file. It needs no lock, because a goroutine in a simulated process is never
@@ -60,6 +61,9 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 			return total, nil
 		}
 		n, err := syscall.Pwrite(fd, p[total:], off+int64(total))
+		if awaitDisk(err) {
+			continue
+		}
 		total += n
 		if err != nil {
 			return total, pathError("write", f.name, err)
@@ -81,11 +85,23 @@ func (f *file) Truncate(size int64) error {
 
 // Sync implements env.File. Other goroutines run meanwhile.
 func (f *file) Sync() error {
-	fd, err := f.descriptor("sync")
-	if err != nil {
-		return err
+	for {
+		fd, err := f.descriptor("sync")
+		if err != nil {
+			return err
+		}
+		if err := syncDescriptor(fd); !awaitDisk(err) {
+			return pathError("sync", f.name, err)
+		}
 	}
-	return pathError("sync", f.name, syncDescriptor(fd))
+}
+
+// awaitDisk reports whether a call must be repeated because the disk hangs, and pauses if so.
+func awaitDisk(err error) bool {
+	if err == syscall.EAGAIN {
+		time.Sleep(100 * time.Millisecond)
+	}
+	return err == syscall.EAGAIN
 }
 
 // Size implements env.File.

@@ -14,6 +14,14 @@ func hostDial(address *byte, length uint32, fd *int32) syscall.Errno
 //go:wasmimport odradek dial_status
 func hostDialStatus(fd int32) syscall.Errno
 
+//go:wasmimport odradek name_server
+//go:noescape
+func hostNameServer(delayMs *uint32) syscall.Errno
+
+//go:wasmimport odradek resolve
+//go:noescape
+func hostResolve(name *byte, nameLength uint32, buffer *byte, size uint32, length *uint32) syscall.Errno
+
 //go:wasmimport odradek listen
 //go:noescape
 func hostListen(address *byte, length uint32, fd *int32) syscall.Errno

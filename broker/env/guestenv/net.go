@@ -3,6 +3,7 @@
 package guestenv
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -40,7 +41,8 @@ func (network) Listen(address string) (net.Listener, error) {
 // Dial implements env.Net. The connect is still in progress when the host call returns. The socket
 // becomes writable on completion, which the runtime's poller waits for.
 func (network) Dial(ctx context.Context, address string) (net.Conn, error) {
-	if err := ctx.Err(); err != nil {
+	host, _, _ := net.SplitHostPort(address)
+	if err := cmp.Or(ctx.Err(), awaitNameServer(ctx, host)); err != nil {
 		return nil, failed("dial", address, err)
 	}
 	var fd int32

@@ -1,0 +1,59 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/harness/outage"
+	"odradek/linearizability/history"
+	"odradek/sim/clock"
+)
+
+// slowNodeTime is how long writes may wait for a node whose links are slow or keep failing.
+const slowNodeTime = time.Minute
+
+// CheckLasting checks a plan with a lasting fault (chaos.Plan.ResumeWithin). Service must resume while
+// the fault lasts, and no healthy node may lose a leadership. With several sick nodes, only safety is
+// promised.
+func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
+	from, ok := v.Plan.LastingFrom()
+	sick := sickNodes(faults)
+	if !ok || v.Mixed || len(sick) > 1 {
+		return
+	}
+	end := clock.Time(v.Plan.Phases.FaultsEnd())
+	for _, o := range outage.Measure(v.Plan, table) {
+		if !o.Resumed {
+			v.violate("needless-outage", end, "%s", o)
+		}
+	}
+	for _, p := range v.order {
+		last := v.byEpoch[epochKey{p, 0}].line
+		for epoch := range v.partitions[p].line.PartitionEpoch + 1 {
+			next, known := v.byEpoch[epochKey{p, epoch}]
+			if !known || next.at >= end {
+				continue
+			}
+			if next.at > clock.Time(from) && last.Leader > 0 && next.line.Leader != last.Leader && !slices.Contains(sick, int(last.Leader)) {
+				v.violate("leadership-taken", next.at, "%s: %d replaced leader %d, which was healthy", p, next.line.Leader, last.Leader)
+			}
+			last = next.line
+		}
+		slowLinks := !slices.ContainsFunc(faults, func(o chaos.Outcome) bool { return !o.Fault.Kind.OnLinks() })
+		if slowLinks && v.Plan.ResumeWithin.D() >= slowNodeTime && includesAny(last.ISR, sick) {
+			v.violate("needless-outage", end, "%s: writes still wait for node %d, whose links have been impaired since %v (ISR %v)", p, sick[0], from, last.ISR)
+		}
+	}
+}
+
+// sickNodes returns the nodes that have had a fault which they cannot work around.
+func sickNodes(faults []chaos.Outcome) (nodes []int) {
+	for _, o := range faults {
+		if !slices.Contains([]chaos.Kind{chaos.LoseConns, chaos.NameServer, chaos.Reset}, o.Fault.Kind) {
+			nodes = append(nodes, o.Nodes...)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
