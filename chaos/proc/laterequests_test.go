@@ -17,7 +17,7 @@ func TestLateRequestArrivesAfterItsConnectionFailed(t *testing.T) {
 	far, receiver := net.Pipe()
 	go func() {
 		defer far.Close()
-		r.pump(2, 1, near, far, true, func([]byte) bool { return true })
+		r.pump(&relayed{}, 2, 1, near, far, true, func([]byte) bool { return true })
 	}()
 	for i, request := range []string{produce, endTxn, produce} {
 		if _, err := sender.Write([]byte(request)); (err != nil) != (i == 2) {

@@ -111,7 +111,7 @@ func (c *Cluster) uncommitted(leader *quorumLog, logs []quorumLog, entry uint64)
 func (c *Cluster) withoutMajority(leader *quorumLog, logs []quorumLog, of configuration, entry uint64) string {
 	have := 0
 	for _, address := range of.voters {
-		number := slices.IndexFunc(c.Brokers, func(n *host.Node) bool { return c.advertisedHost(n) == address })
+		number := slices.IndexFunc(c.Brokers, func(n *host.Node) bool { return n.IP().String() == address || n.Name() == address })
 		if number < 0 {
 			continue
 		}
