@@ -18,6 +18,7 @@ import (
 	"odradek/broker/metrics"
 	"odradek/broker/replica"
 	"odradek/broker/secure"
+	"odradek/broker/share/state"
 	"odradek/internal/base/invariant"
 	"odradek/internal/protocol/backlog"
 	"odradek/internal/protocol/problem"
@@ -206,6 +207,14 @@ func (b *Broker) openLag() {
 				})
 				m.EachUncommitted(func(group, topic string, partition int32) {
 					more = more && visit(lag.Committed{Group: group, Topic: topic, Partition: partition, Offset: backlog.NoCommit})
+				})
+			})
+			img := b.controller.Current()
+			b.shares.states.View(func(m *state.Machine) {
+				m.EachStarted(func(key state.Key, start int64, complete int32) {
+					if topic := img.TopicByID(key.Topic); topic != nil {
+						more = more && visit(lag.Committed{Group: key.Group, Topic: topic.Name, Partition: key.Partition, Offset: start, Share: true, Complete: complete})
+					}
 				})
 			})
 		},

@@ -147,6 +147,8 @@ func notesOf(img *metadata.Image, requested *kmsg.DescribeConfigsRequestResource
 	switch {
 	case requested.ResourceType == kmsg.ConfigResourceTypeTopic:
 		return config.DescribeNotes(config.ScopeTopic, config.SourceTopic, set, requested.ConfigNames)
+	case requested.ResourceType == kmsg.ConfigResourceTypeGroupConfig:
+		return config.DescribeNotes(config.ScopeGroup, config.SourceGroup, set, requested.ConfigNames)
 	case requested.ResourceType != kmsg.ConfigResourceTypeBroker:
 		return nil
 	case requested.ResourceName == "":

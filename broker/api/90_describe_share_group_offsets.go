@@ -12,6 +12,7 @@ import (
 	"odradek/broker/group/assign"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
+	"odradek/internal/protocol/finished"
 )
 
 // DescribeShareGroupOffsets, key 90, versions 0 to 1 (KIP-932), returns the start offsets of
@@ -53,7 +54,7 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 			return !h.canDescribe(c, ResourceTopic, t.Topic)
 		})
 	}
-	img := h.Controller.Image()
+	img, withFinished := h.Controller.Image(), finished.Attached(&requested.UnknownTags) != nil
 	for _, topic := range topics {
 		t := kmsg.NewDescribeShareGroupOffsetsResponseGroupTopic()
 		t.Topic = topic.Topic
@@ -69,7 +70,7 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 		for i, index := range topic.Partitions {
 			keys[i] = state.Key{Group: requested.GroupID, Topic: t.TopicID, Partition: index}
 		}
-		summaries, lags := make([]state.State, len(keys)), make([]int64, len(keys))
+		summaries, lags, ranges := make([]state.State, len(keys)), make([]int64, len(keys)), make([]finished.Ranges, len(keys))
 		errs := eachShare(keys, func(i int, key state.Key) (err error) {
 			lags[i] = -1
 			if found != nil && key.Partition < 0 {
@@ -86,6 +87,9 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 			if summaries[i], err = h.ShareStore.Summary(ctx, key); err == nil && c.Version >= 1 {
 				lags[i] = h.shareLag(ctx, key, topic.Topic, summaries[i])
 			}
+			if err == nil && withFinished {
+				ranges[i], err = h.readFinished(ctx, key, summaries[i])
+			}
 			return err
 		})
 		for i, index := range topic.Partitions {
@@ -94,6 +98,8 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 			one.Lag = lags[i]
 			if errs[i] != nil {
 				one.StartOffset, one.ErrorCode, one.ErrorMessage = -1, errs[i].Code, &errs[i].Description
+			} else if ranges[i] != nil {
+				ranges[i].Attach(&one.UnknownTags)
 			}
 			t.Partitions = append(t.Partitions, one)
 		}

@@ -11,6 +11,7 @@ import (
 	"odradek/broker/group"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
+	"odradek/internal/protocol/finished"
 )
 
 // AlterShareGroupOffsets, key 91, version 0 (KIP-932), resets the start offsets of an empty share
@@ -63,11 +64,7 @@ func (h *Handler) alterShareTopic(ctx context.Context, c call, id string, topic 
 		case found.Partition(key.Partition) == nil:
 			return kerr.UnknownTopicOrPartition
 		}
-		before, err := h.ShareStore.Summary(ctx, key)
-		if err != nil {
-			return err
-		}
-		return h.ShareStore.Initialize(ctx, key, before.StateEpoch+1, topic.Partitions[i].StartOffset)
+		return h.resetShare(ctx, key, topic.Partitions[i].StartOffset, finished.Attached(&topic.Partitions[i].UnknownTags))
 	})
 	for i, part := range topic.Partitions {
 		one := kmsg.NewAlterShareGroupOffsetsResponseTopicPartition()

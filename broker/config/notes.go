@@ -50,9 +50,9 @@ var Notes = []string{PinnedTopic, PinnedNodes, ThrottleUndo, BackupSeries, Resto
 
 // DescribeNotes describes the notes that are requested in names. set holds the resource's settings.
 // A note that is not set is described with a null value, so that the client can tell that this node
-// supports it.
+// supports it. The owner of a dead-letter queue is described in the same way.
 func DescribeNotes(scope Scope, source Source, set map[string]string, names []string) (entries []Entry) {
-	for _, name := range Notes {
+	for _, name := range append(slices.Clip(Notes), DeadLetterOwner) {
 		key := Lookup(scope, name)
 		if key == nil || !slices.Contains(names, name) {
 			continue

@@ -41,6 +41,10 @@ type Committed struct {
 	Group, Topic string
 	Partition    int32
 	Offset       int64
+	// Share is set for a share group. Offset is then its start offset, after which Complete records
+	// are acknowledged or archived.
+	Share    bool
+	Complete int32
 }
 
 // Lag is how far a group is behind in a partition.
@@ -146,8 +150,11 @@ func (m *Meter) committed() (all []Committed) {
 func lagOf(c Committed, report backlog.Partition, now time.Time) Lag {
 	unread := report.Unread(c.Offset)
 	l := Lag{Committed: c, Records: unread.Records, Behind: -1}
+	if c.Share {
+		l.Records = max(report.End-c.Offset-int64(c.Complete), 0) // as Kafka defines it (KIP-1226)
+	}
 	switch {
-	case unread.Records == 0:
+	case unread.Records == 0 || l.Records == 0:
 		l.Behind = 0
 	case unread.FirstMs >= 0:
 		l.Behind = max(now.Sub(time.UnixMilli(unread.FirstMs)), 0)

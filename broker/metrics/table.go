@@ -137,7 +137,7 @@ var (
 // Metrics of consumer groups.
 var (
 	GroupLag = define(Metric{Name: "odradek_group_lag_records", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true,
-		Help: "Records that a group has not read yet, without transaction markers and aborted or deleted records. The node that coordinates the group reports it, and recomputes it at most every 10 seconds."})
+		Help: "Records that a group has not read yet, without transaction markers and aborted or deleted records. The node that coordinates the group reports it, and recomputes it at most every 10 seconds. For a share group it is the number of unfinished offsets, as in Kafka, and each share coordinator reports its part, so sum over the nodes."})
 	GroupLagSeconds = define(Metric{Name: "odradek_group_lag_seconds", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true, Greatest: true,
 		Help: "Age of the oldest unread record in a group's partitions; 0 if the group is caught up."})
 	ConsumerGroupLag = define(Metric{Name: "kafka_consumergroup_lag", Part: "Consumer groups", Labels: []string{"consumergroup", topicLabel}, ByPartition: true,

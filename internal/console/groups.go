@@ -86,16 +86,18 @@ func listGroupsOf(c *call, topic string, listed []groups.Listed) (any, error) {
 // groupView describes a group and its lag. Partitions is truncated to lagsMax entries, and Total is
 // the full count.
 type groupView struct {
-	Name        string       `json:"name"`
-	Type        string       `json:"type"`
-	State       string       `json:"state"`
-	Coordinator string       `json:"coordinator"`
-	Assignor    string       `json:"assignor"`
-	Lag         int64        `json:"lag"`
-	BehindMs    int64        `json:"behind"` // the maximum over the partitions, or -1 if unknown
-	Members     []memberView `json:"members"`
-	Partitions  []lagView    `json:"partitions"` // sorted by lag, largest first
-	Total       int          `json:"total"`
+	Name        string            `json:"name"`
+	Type        string            `json:"type"`
+	State       string            `json:"state"`
+	Coordinator string            `json:"coordinator"`
+	Assignor    string            `json:"assignor"`
+	Lag         int64             `json:"lag"`
+	BehindMs    int64             `json:"behind"` // the maximum over the partitions, or -1 if unknown
+	Members     []memberView      `json:"members"`
+	Partitions  []lagView         `json:"partitions"` // sorted by lag, largest first
+	Total       int               `json:"total"`
+	Settings    map[string]string `json:"settings,omitempty"` // those that are set on the group
+	Blocked     []string          `json:"blocked,omitempty"`
 }
 
 type memberView struct {
@@ -139,7 +141,8 @@ func describeGroup(c *call) (any, error) {
 		view.Members = append(view.Members, memberView{m.ID, m.ClientID, m.Host, n})
 	}
 	slices.SortStableFunc(rows, func(a, b groups.Row) int { return cmp.Compare(b.Lag, a.Lag) })
-	view.Lag = groups.TotalLag(rows)
+	settings, _ := groups.ReadSettings(c.Context(), c.client, g.Group) // They need a further permission.
+	view.Lag, view.Settings, view.Blocked = groups.TotalLag(rows), settings[g.Group].Values, groups.Blockages(c.Context(), c.client, g, rows)
 	for _, r := range rows[:min(len(rows), lagsMax)] {
 		each := lagView{Topic: r.Topic, Partition: r.Partition, Current: r.Current, End: r.End, Lag: r.Lag, BehindMs: r.LagMs, Member: r.ClientID}
 		if len(each.Member) > memberBytesMax {
@@ -231,6 +234,12 @@ func setOffsets(c *call) (*change, error) {
 	planned := &change{Title: "Set offsets of group " + g.Group, Confirm: "Set offsets", apply: func(c *call) error { return groups.Commit(c.Context(), c.client, g, next) }}
 	planned.Effects, planned.Warnings = offsetEffects(committed, next, params.To == "skip")
 	planned.Warnings = append(planned.Warnings, skipWarnings...)
+	if params.To == "skip" || params.To == "shift" && params.Offset > 0 {
+		g.KeepFinished(committed, next)
+	}
+	for _, warning := range g.RedeliveryWarnings(committed, next) {
+		planned.Warnings = append(planned.Warnings, "Note: "+warning+".")
+	}
 	return planned, nil
 }
 

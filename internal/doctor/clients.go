@@ -65,8 +65,12 @@ func stuckMembers(c *Cluster) (found []Finding) {
 			remedy += fmt.Sprintf(". Only if its log shows that it fails on that record, stop the group and run: odradek group --reset-offsets --group %s --topic %s:%d --skip-record --execute",
 				name, oldest.Topic, oldest.Index)
 		}
-		found = append(found, Finding{Advice, fmt.Sprintf("group %s may be stuck in %s: its member %s at %s did not commit in the %v that it was watched, although the next record of %s is %v old",
-			name, list(partitions), quote.Shell(oldest.ClientID), oldest.Host, g.Watched.Round(time.Second), partitions[0], oldest.Age.Round(time.Second)), remedy})
+		symptom := fmt.Sprintf("its member %s at %s did not commit", quote.Shell(oldest.ClientID), oldest.Host)
+		if g.Share {
+			symptom = "its members finished no record there"
+		}
+		found = append(found, Finding{Advice, fmt.Sprintf("group %s may be stuck in %s: %s in the %v that it was watched, although the next record of %s is %v old",
+			name, list(partitions), symptom, g.Watched.Round(time.Second), partitions[0], oldest.Age.Round(time.Second)), remedy})
 	}
 	return found
 }

@@ -107,6 +107,7 @@ type Voter struct {
 // Group is a consumer group that has offsets.
 type Group struct {
 	Name    string
+	Share   bool
 	Members int
 	Lag     int64 // records
 	Grew    int64 // increase of Lag while the snapshot was collected

@@ -1,5 +1,5 @@
 // Package groups describes classic, consumer, share and streams groups over Kafka's protocol, and
-// resets their offsets.
+// reads and changes their positions and settings.
 package groups
 
 import (
@@ -162,6 +162,9 @@ type Listed struct {
 	Type string // Classic, Consumer, Share or Streams
 }
 
+// HasMembers reports whether the group is known to have members.
+func (l Listed) HasMembers() bool { return l.State != "" && l.State != "Empty" && l.State != "Dead" }
+
 // typeName capitalizes a group type as Kafka's tools do, for example "Classic".
 func typeName(name string) string {
 	if name == "" {
@@ -188,11 +191,11 @@ func List(ctx context.Context, client *kgo.Client) ([]Listed, error) {
 }
 
 // ListByID is like List, but returns a map.
-func ListByID(ctx context.Context, client *kgo.Client) (kadm.ListedGroups, error) {
+func ListByID(ctx context.Context, client *kgo.Client) (map[string]Listed, error) {
 	listed, err := List(ctx, client)
-	byID := make(kadm.ListedGroups, len(listed))
+	byID := make(map[string]Listed, len(listed))
 	for _, g := range listed {
-		byID[g.Group] = g.ListedGroup
+		byID[g.Group] = g
 	}
 	return byID, err
 }

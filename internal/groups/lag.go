@@ -23,8 +23,8 @@ import (
 type Row struct {
 	Topic     string
 	Partition int32
-	// Lag is the number of records left to read, as package backlog computes it. It can be less
-	// than End minus Current.
+	// Lag is the number of records left to read, as package backlog computes it, or as the cluster
+	// reports it for a share group. It can be less than End minus Current.
 	Current, End, Lag              int64
 	MemberID, ClientHost, ClientID string
 	LeaderEpoch                    int32
@@ -65,11 +65,14 @@ func TimeLag(rows []Row) int64 {
 
 // Progress returns a row for each partition for which the group has an offset, or that a member reads.
 func Progress(ctx context.Context, client *kgo.Client, g Group) ([]Row, error) {
-	offsets, err := Committed(ctx, client, g)
+	var fetched kadm.FetchOffsetsResponse
+	if g.Type != Share {
+		fetched.Fetched, fetched.Err = kadm.NewClient(client).FetchOffsets(ctx, g.Group)
+	}
+	rows, err := rowsOf(ctx, client, g, fetched)
 	if err != nil {
 		return nil, err
 	}
-	rows := rowsOf(g, offsets)
 	return rows, Measure(ctx, client, rows)
 }
 
@@ -127,19 +130,15 @@ func ProgressOfAll(ctx context.Context, client *kgo.Client, listed []Listed) (ma
 
 func rowsOfListed(ctx context.Context, client *kgo.Client, l Listed, fetched kadm.FetchOffsetsResponse) (rows []Row, err error) {
 	g := Group{Group: l.Group, Type: l.Type}
-	offsets, err := validOffsets(fetched.Fetched), fetched.Err
-	if l.Type == Share {
-		offsets, err = Committed(ctx, client, g)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("group %s: %w", l.Group, err)
-	}
-	if l.State != "Empty" {
+	if l.State != "Empty" && fetched.Err == nil {
 		if g, err = Describe(ctx, client, l.Group); err != nil {
 			return nil, err
 		}
 	}
-	return rowsOf(g, offsets), nil
+	if rows, err = rowsOf(ctx, client, g, fetched); err != nil {
+		return nil, fmt.Errorf("group %s: %w", l.Group, err)
+	}
+	return rows, nil
 }
 
 // topicPartition identifies a partition.
@@ -152,10 +151,17 @@ func comparePartitions(a, b topicPartition) int {
 	return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index))
 }
 
-// rowsOf returns a group's rows with their offsets and owners. End, Lag and LagMs stay unknown
-// until Measure sets them.
-func rowsOf(g Group, offsets kadm.Offsets) []Row {
-	owners := map[topicPartition]Member{}
+// rowsOf returns a group's rows with their offsets and owners, for Measure to complete. fetched has
+// the offsets, unless it is a share group.
+func rowsOf(ctx context.Context, client *kgo.Client, g Group, fetched kadm.FetchOffsetsResponse) ([]Row, error) {
+	var lags map[topicPartition]int64
+	if g.Type == Share {
+		fetched.Fetched, lags, fetched.Err = fetchShare(ctx, client, g.Group, false)
+	}
+	if fetched.Err != nil {
+		return nil, fetched.Err
+	}
+	offsets, owners := validOffsets(fetched.Fetched), map[topicPartition]Member{}
 	offsets.Each(func(o kadm.Offset) { owners[topicPartition{o.Topic, o.Partition}] = Member{} })
 	for _, m := range g.Members {
 		m.Partitions.Each(func(topic string, index int32) { owners[topicPartition{topic, index}] = m })
@@ -170,9 +176,12 @@ func rowsOf(g Group, offsets kadm.Offsets) []Row {
 		if o, ok := offsets.Lookup(id.topic, id.index); ok {
 			row.Current, row.LeaderEpoch = o.At, o.LeaderEpoch
 		}
+		if lag, ok := lags[id]; ok {
+			row.Lag = lag
+		}
 		rows = append(rows, row)
 	}
-	return rows
+	return rows, nil
 }
 
 // Measure queries the partition leaders and sets End, Lag and LagMs in the rows of the given
@@ -207,7 +216,10 @@ func Measure(ctx context.Context, client *kgo.Client, groups ...[]Row) error {
 			row.End = report.End
 			if row.Current >= 0 || !row.isShare {
 				unread := report.Unread(row.Current)
-				if row.Lag = unread.Records; row.Lag == 0 {
+				if !row.isShare || row.Lag < 0 {
+					row.Lag = unread.Records
+				}
+				if row.Lag == 0 || unread.Records == 0 {
 					row.LagMs = 0
 				} else if unread.FirstMs >= 0 {
 					row.LagMs = max(now-unread.FirstMs, 0)

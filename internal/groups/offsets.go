@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,23 +17,28 @@ import (
 // Committed returns a group's committed offsets. For a share group it returns the start offsets,
 // before which all records are consumed.
 func Committed(ctx context.Context, client *kgo.Client, g Group) (kadm.Offsets, error) {
-	admin, offsets := kadm.NewClient(client), kadm.Offsets{}
-	if g.Type != Share {
-		responses, err := admin.FetchOffsets(ctx, g.Group)
-		return validOffsets(responses), err
+	if g.Type == Share {
+		responses, _, err := fetchShare(ctx, client, g.Group, true)
+		return validOffsets(responses), cmp.Or(err, responses.Error())
 	}
-	responses, err := admin.DescribeShareGroupOffsets(ctx, g.Group)
-	if err = cmp.Or(err, responses[g.Group].Err); err != nil {
-		return nil, err
-	}
-	for topic, partitions := range responses[g.Group].Offsets {
-		for index, each := range partitions {
-			if each.Err == nil && each.StartOffset >= 0 {
-				offsets.AddOffset(topic, index, each.StartOffset, each.LeaderEpoch)
-			}
+	responses, err := kadm.NewClient(client).FetchOffsets(ctx, g.Group)
+	return validOffsets(responses), err
+}
+
+// Positions is like Committed for many groups. Each group and partition has its own error.
+func Positions(ctx context.Context, client *kgo.Client, of []Group) kadm.FetchOffsetsResponses {
+	all := kadm.FetchOffsetsResponses{}
+	var committers []string
+	for _, g := range of {
+		if g.Type != Share {
+			committers = append(committers, g.Group)
+			continue
 		}
+		fetched, _, err := fetchShare(ctx, client, g.Group, true)
+		all[g.Group] = kadm.FetchOffsetsResponse{Group: g.Group, Fetched: fetched, Err: err}
 	}
-	return offsets, nil
+	maps.Copy(all, FetchOffsets(ctx, client, committers))
+	return all
 }
 
 // validOffsets returns the committed offsets in a response, skipping partitions that have an error
@@ -49,18 +55,22 @@ func validOffsets(responses kadm.OffsetResponses) kadm.Offsets {
 
 // Commit commits offsets for a group as an admin client, without joining the group.
 func Commit(ctx context.Context, client *kgo.Client, g Group, offsets kadm.Offsets) error {
-	admin := kadm.NewClient(client)
+	if g.Type == Share {
+		return commitShare(ctx, client, g.Group, offsets)
+	}
+	responses, err := kadm.NewClient(client).CommitOffsets(ctx, g.Group, offsets)
+	return cmp.Or(err, responses.Error())
+}
+
+// ClearOffsets is like DeleteOffsets, but a share group keeps its positions in the topics' other
+// partitions, and gets no result for each partition.
+func ClearOffsets(ctx context.Context, client *kgo.Client, g Group, wanted kadm.TopicsSet) (kadm.DeleteOffsetsResponses, error) {
 	if g.Type != Share {
-		responses, err := admin.CommitOffsets(ctx, g.Group, offsets)
-		return cmp.Or(err, responses.Error())
+		return DeleteOffsets(ctx, client, g, wanted)
 	}
-	responses, err := admin.AlterShareGroupOffsets(ctx, g.Group, offsets)
-	for _, partitions := range responses {
-		for _, each := range partitions {
-			err = cmp.Or(err, each)
-		}
-	}
-	return err
+	var uninitialized kadm.Offsets
+	wanted.Each(func(topic string, index int32) { uninitialized.AddOffset(topic, index, -1, -1) })
+	return nil, commitShare(ctx, client, g.Group, uninitialized)
 }
 
 // DeleteOffsets deletes a group's offsets for partitions. For a share group, it deletes the offsets

@@ -84,17 +84,21 @@ func groupMode(source, target groupUse, named bool) aclMode {
 
 // groupUsage describes a cluster's selected groups.
 func (l *Link) groupUsage(ctx context.Context, client *kgo.Client, mirrored map[string]bool) (map[string]groupUse, error) {
-	listed, err := groups.ListByID(ctx, client)
+	listed, err := groups.List(ctx, client)
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(listed, func(name string, _ kadm.ListedGroup) bool { return !l.options.Selection.Group(name) })
-	if len(listed) == 0 {
-		return nil, nil
+	listed = slices.DeleteFunc(listed, func(g groups.Listed) bool { return !l.options.Selection.Group(g.Group) })
+	var typed []groups.Group
+	for _, g := range listed {
+		typed = append(typed, groups.Group{Group: g.Group, Type: g.Type})
 	}
-	fetched, usage := groups.FetchOffsets(ctx, client, listed.Groups()), map[string]groupUse{}
-	for name, group := range listed {
-		err := fetched[name].Err
+	fetched, usage := groups.Positions(ctx, client, typed), map[string]groupUse{}
+	for _, group := range listed {
+		name, err := group.Group, fetched[group.Group].Err
+		if group.Type == groups.Share && err == nil {
+			err = fetched[name].Fetched.Error() // Each partition has its own coordinator.
+		}
 		if err != nil && !passing.IsRejection(err) {
 			return nil, fmt.Errorf("group %s: %w", name, err)
 		}

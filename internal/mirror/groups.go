@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,8 @@ type copiedPosition struct {
 	// Kept is set if the source has deleted the group's offset, but the target's copy was kept
 	// because the group had members there.
 	Kept bool `json:"kept,omitempty"`
+	// Share is set for a share group, whose type the source does not report once it is deleted.
+	Share bool `json:"share,omitempty"`
 }
 
 const positionKeyPrefix = "group/"
@@ -52,6 +55,9 @@ type groupPosition struct {
 	// group and partition. An earlier release of the mirror may have committed the offset. The
 	// mirror therefore does not rewind it, and a switch does not accept it as a consumer's commit.
 	unexplained bool
+	// These apply to share groups. outdated is set if the target has other finished records than
+	// metadata, skips if it has additional ones, and approximate if they can't be copied.
+	outdated, skips, approximate bool
 }
 
 // translator returns the target's offset for a position in the source, if it is known.
@@ -63,6 +69,8 @@ type groupView struct {
 	positions map[string][]groupPosition // the positions that the source has
 	deleted   map[string][]deletedPosition
 	failed    map[string]error
+	groups    map[string]groups.Group    // with only their IDs and types
+	source    kadm.FetchOffsetsResponses // the positions in all topics
 }
 
 // readPositions fetches the committed offsets of the selected groups in the given topics from both
@@ -82,12 +90,17 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 	// are deleted.
 	selected := setOf(topics)
 	copied := l.copiedPartitions(selected)
-	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return !l.options.Selection.Group(name) })
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(listed)), func(name string) bool { return !l.options.Selection.Group(name) })
 	names = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(names, maps.Keys(copied)))))
 	if len(names) == 0 || len(topics) == 0 {
-		return v, nil
+		return groupView{failed: map[string]error{}}, nil
 	}
-	theirs, ours := groups.FetchOffsets(ctx, l.sourceClient, names), groups.FetchOffsets(ctx, l.targetClient, names)
+	typed, byName := make([]groups.Group, len(names)), map[string]groups.Group{}
+	for i, name := range names {
+		typed[i] = groups.Group{Group: name, Type: cmp.Or(listed[name].Type, l.copiedType(name, copied[name]))}
+		byName[name] = typed[i]
+	}
+	theirs, ours := groups.Positions(ctx, l.sourceClient, typed), groups.Positions(ctx, l.targetClient, typed)
 	stall.Progress(ctx)
 	positions, failed := map[string][]groupPosition{}, map[string]error{}
 	for _, name := range names {
@@ -110,10 +123,13 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 			if offset, ok := translate(p.Partition, at.At); ok {
 				p.want = offset
 			}
+			if byName[name].Type == groups.Share {
+				l.compareFinished(&p, at.Offset, has.Offset, translate)
+			}
 			positions[name] = append(positions[name], p)
 		}
 	}
-	v = groupView{positions: positions, deleted: map[string][]deletedPosition{}, failed: failed}
+	v = groupView{positions: positions, deleted: map[string][]deletedPosition{}, failed: failed, groups: byName, source: theirs}
 	return v, errors.Join(ctx.Err(), l.markConsumed(ctx, positions), l.findDeleted(ctx, &v, selected, copied, theirs, ours))
 }
 
@@ -154,9 +170,9 @@ func (l *Link) markConsumed(ctx context.Context, positions map[string][]groupPos
 	return nil
 }
 
-// syncGroups copies the committed offsets of the source's groups to the target's groups of the same
-// name. Groups with members on the target are skipped. It never rewinds an offset that a consumer
-// committed on the target. failures has an error for each group that failed permanently.
+// syncGroups copies the positions and settings of the source's groups to the target's groups of the
+// same name. Groups with members on the target keep their positions. It never rewinds an offset
+// that a consumer committed there. failures has an error for each group that failed permanently.
 func (l *Link) syncGroups(ctx context.Context) (failures []error, err error) {
 	v, err := l.readPositions(ctx, l.Topics(), l.copier.Translate)
 	if err != nil {
@@ -173,8 +189,8 @@ func (l *Link) syncGroups(ctx context.Context) (failures []error, err error) {
 			if p.want < 0 || p.consumed {
 				continue
 			}
-			next := copiedPosition{Source: p.source, Target: p.want, Previous: -1}
-			if p.got != p.want {
+			next := copiedPosition{Source: p.source, Target: p.want, Previous: -1, Share: v.groups[group].Type == groups.Share}
+			if p.got != p.want || p.outdated {
 				offsets.Add(kadm.Offset{Topic: p.Topic, Partition: p.Index, At: p.want, LeaderEpoch: -1, Metadata: p.metadata})
 				commits[group] = offsets
 			}
@@ -193,20 +209,22 @@ func (l *Link) syncGroups(ctx context.Context) (failures []error, err error) {
 		return nil, err
 	}
 	for _, group := range slices.Sorted(maps.Keys(commits)) {
-		responses, err := l.target.CommitOffsets(ctx, group, commits[group])
-		if err == nil {
-			err = responses.Error()
-		}
-		switch {
+		switch err := groups.Commit(ctx, l.targetClient, v.groups[group], commits[group]); {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
-		case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.RebalanceInProgress), errors.Is(err, kerr.StaleMemberEpoch):
+		case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.RebalanceInProgress), errors.Is(err, kerr.StaleMemberEpoch),
+			errors.Is(err, kerr.NonEmptyGroup):
 			l.notify("group %s is not copied while it has members at the target", group)
+		case errors.Is(err, kerr.GroupIDNotFound):
+			failed[group] = errOtherType
 		case err != nil:
 			failed[group] = err
 		}
 	}
 	if err := l.deletePositions(ctx, v); err != nil {
+		return nil, err
+	}
+	if err := l.syncGroupSettings(ctx, v); err != nil {
 		return nil, err
 	}
 	for _, group := range slices.Sorted(maps.Keys(failed)) {
@@ -237,12 +255,15 @@ type GroupDifference struct {
 	Unexplained bool
 	// HasMembers reports that the group has members on the target, which rejects the mirror's commits.
 	HasMembers bool
+	// Skips reports that a share group has the expected start offset, but that the target counts later
+	// records as finished which the source does not.
+	Skips bool
 }
 
 func (p groupPosition) difference(hasMembers bool) GroupDifference {
 	return GroupDifference{
 		Group: p.group, Topic: p.Topic, Partition: p.Index, Want: p.want, Got: p.got,
-		Ahead: p.consumed && !p.unexplained, Unexplained: p.unexplained, HasMembers: hasMembers,
+		Ahead: p.consumed && !p.unexplained, Unexplained: p.unexplained, HasMembers: hasMembers, Skips: p.skips && p.got == p.want,
 	}
 }
 
@@ -260,6 +281,8 @@ func (d GroupDifference) String() string {
 			"If it has consumed on the target, run odradek group --bootstrap-server SOURCE --delete-offsets %s", prefix, d.Got, d.Want, arguments, d.Want, arguments)
 	case d.HasMembers && !d.Ahead:
 		return prefix + ": the position can't be copied while the group has members on the target: stop them, or leave the group out with --groups"
+	case d.Skips:
+		return prefix + ": the target would not deliver records that are unfinished at the source"
 	case d.Want < 0:
 		return prefix + ": the partition is not copied"
 	case d.Got < 0:
@@ -285,15 +308,15 @@ func (l *Link) compareGroups(ctx context.Context, topics []string, translate tra
 	if err != nil {
 		return nil, err
 	}
-	active, err := l.targetGroups(ctx)
+	existing, err := l.targetGroups(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var differences []GroupDifference
 	for _, group := range slices.Sorted(maps.Keys(positions)) {
 		for _, p := range positions[group] {
-			if p.want < 0 || p.got != p.want {
-				differences = append(differences, p.difference(active[group]))
+			if p.want < 0 || p.got != p.want || p.skips {
+				differences = append(differences, p.difference(existing[group].HasMembers()))
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/config"
+	"odradek/internal/groups"
 	"odradek/internal/mirror/follow"
 )
 
@@ -141,7 +142,7 @@ func (l *Link) deletePositions(ctx context.Context, v groupView) error {
 				}
 			}
 		}
-		responses, failure := l.target.DeleteOffsets(ctx, group, obsolete)
+		responses, failure := groups.ClearOffsets(ctx, l.targetClient, v.groups[group], obsolete)
 		for _, p := range v.deleted[group] {
 			if !obsolete.Lookup(p.Topic, p.Index) {
 				continue
@@ -149,7 +150,7 @@ func (l *Link) deletePositions(ctx context.Context, v groupView) error {
 			err, _ := responses.Lookup(p.Topic, p.Index)
 			switch err = errors.Join(failure, err); {
 			case errors.Is(err, kerr.GroupSubscribedToTopic), errors.Is(err, kerr.NonEmptyGroup):
-				state[positionKey(group, p.Partition)] = copiedPosition{Source: -1, Target: p.got, Previous: -1, Kept: true}
+				state[positionKey(group, p.Partition)] = copiedPosition{Source: -1, Target: p.got, Previous: -1, Kept: true, Share: v.groups[group].Type == groups.Share}
 			case err != nil && !errors.Is(err, kerr.GroupIDNotFound):
 				v.failed[group] = fmt.Errorf("delete the positions that the source no longer has: %w", err)
 			}

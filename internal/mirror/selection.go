@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"odradek/internal/groups"
 	"odradek/internal/mirror/transact"
+	"odradek/internal/topicinfo"
 )
 
 // Selection specifies the topics and groups to mirror. Each is given as a comma-separated list of
@@ -70,9 +72,10 @@ func matches(pattern *regexp.Regexp, name string) bool {
 }
 
 // Topic reports whether a topic is mirrored. Internal topics and the state topics of mirrors never
-// are.
+// are. The receipts of a dead-letter topic are selected with it.
 func (s Selection) Topic(name string) bool {
-	return matches(s.topics, name) && !matches(s.exclude, name) && !strings.HasPrefix(name, "__") && !strings.HasPrefix(name, transact.StatePrefix)
+	queue, isReceipts := strings.CutSuffix(name, topicinfo.ReceiptsSuffix)
+	return (matches(s.topics, name) || isReceipts && s.Topic(queue)) && !matches(s.exclude, name) && !strings.HasPrefix(name, "__") && !strings.HasPrefix(name, transact.StatePrefix)
 }
 
 // Unmatched returns the entries of the list of topics that are probably mistakes, given the selected
@@ -121,7 +124,7 @@ func (l *Link) checkNamedGroups(ctx context.Context) error {
 	}
 	var unknown []string
 	for _, name := range l.options.Selection.namedGroups {
-		if pattern, _ := wholeNames(name); slices.ContainsFunc(listed.Groups(), pattern.MatchString) { // NewSelection has checked the error
+		if pattern, _ := wholeNames(name); slices.ContainsFunc(slices.Collect(maps.Keys(listed)), pattern.MatchString) { // NewSelection has checked the error
 			continue
 		}
 		if slices.ContainsFunc(sortedRules(rules), func(r rule) bool { return r.appliesToGroup(name) }) {

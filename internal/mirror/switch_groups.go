@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,12 +17,12 @@ import (
 // planGroups adds a problem to the plan for each group whose offsets the mirror will not be able to
 // copy. The switch would otherwise discover this only after it has stopped producers.
 func (s *Switch) planGroups(ctx context.Context, v *survey) error {
-	active, err := s.link.targetGroups(ctx)
-	if err != nil || len(active) == 0 {
+	existing, err := s.link.targetGroups(ctx)
+	if err != nil {
 		return err
 	}
 	// No copier is running yet, so translate offsets with the progress stored on the target.
-	groups, err := s.link.readPositions(ctx, s.Topics, func(p follow.Partition, offset int64) (int64, bool) {
+	view, err := s.link.readPositions(ctx, s.Topics, func(p follow.Partition, offset int64) (int64, bool) {
 		if s.link.sameOffsets {
 			return offset, true
 		}
@@ -34,17 +35,21 @@ func (s *Switch) planGroups(ctx context.Context, v *survey) error {
 	if err != nil {
 		return err
 	}
-	for _, group := range slices.Sorted(maps.Keys(groups.positions)) {
-		blocked := false
-		for _, p := range groups.positions[group] {
+	for _, group := range slices.Sorted(maps.Keys(view.positions)) {
+		if there, exists := existing[group]; exists && (there.Type == groups.Share) != (view.groups[group].Type == groups.Share) {
+			s.problemf("group %s: %v", group, errOtherType)
+			continue
+		}
+		active, blocked := existing[group].HasMembers(), false
+		for _, p := range view.positions[group] {
 			needsCommit := p.got < 0 || p.want >= 0 && p.got != p.want && !p.consumed
-			if p.unexplained || needsCommit && active[group] && !blocked {
-				s.problemf("%v", p.difference(active[group]))
+			if p.unexplained || needsCommit && active && !blocked {
+				s.problemf("%v", p.difference(active))
 				blocked = blocked || !p.unexplained
 			}
 		}
 	}
-	return nil
+	return s.planGroupSettings(ctx, view)
 }
 
 // planSelectedGroups adds to the plan the selected groups that the source does not have, that the user
@@ -63,6 +68,10 @@ func (s *Switch) planSelectedGroups(ctx context.Context) error {
 	for _, group := range slices.Sorted(maps.Keys(v.failed)) {
 		if errors.Is(v.failed[group], kerr.GroupAuthorizationFailed) {
 			s.problemf("the users of both clusters need Describe on group %s, unless --groups leaves it out: %v", group, v.failed[group])
+		} else if errors.Is(v.failed[group], kerr.UnsupportedVersion) {
+			s.problemf("group %s can't be copied, so leave it out with --groups: %v", group, v.failed[group])
+		} else if v.groups[group].Type == groups.Share && isTransient(v.failed[group]) {
+			return fmt.Errorf("group %s: %w", group, v.failed[group]) // It may hide one of the above.
 		}
 	}
 	switched := setOf(s.Switched)
@@ -85,17 +94,45 @@ func (s *Switch) planSelectedGroups(ctx context.Context) error {
 	return nil
 }
 
-// targetGroups returns the selected groups that exist on the target, and whether each has members.
-func (l *Link) targetGroups(ctx context.Context) (map[string]bool, error) {
+// planGroupSettings adds a problem to the plan for each group whose settings the target rejects.
+func (s *Switch) planGroupSettings(ctx context.Context, v groupView) error {
+	all, err := s.link.compareGroupSettings(ctx, v)
+	if err != nil {
+		return err
+	}
+	for _, g := range all {
+		s.Notes = append(s.Notes, g.notes...)
+		if err := g.apply(ctx, s.link, true); isPermanent(err) {
+			s.problemf("group %s: %v: correct that, or leave the group out with --groups", g.group, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// verifyGroupState fails if settings of groups remain to be copied. It returns notes on how the
+// groups differ between the clusters, apart from their offsets.
+func (s *Switch) verifyGroupState(ctx context.Context) (notes []string, err error) {
+	v, err := s.link.readPositions(ctx, s.Topics, sameOffset)
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.link.compareGroupSettings(ctx, v)
+	for _, g := range all {
+		if g.err != nil || len(g.changes) > 0 {
+			return nil, pendingf("the settings of group %s are not on the target: %v", g.group, cmp.Or(g.err, errPending))
+		}
+		notes = append(notes, g.notes...)
+	}
+	return append(notes, v.shareNotes(setOf(s.Topics))...), err
+}
+
+// targetGroups returns the groups that exist on the target.
+func (l *Link) targetGroups(ctx context.Context) (map[string]groups.Listed, error) {
 	listed, err := groups.ListByID(ctx, l.targetClient)
 	if err != nil {
 		return nil, fmt.Errorf("groups of the target: %w", err)
 	}
-	active := map[string]bool{}
-	for name, group := range listed {
-		if l.options.Selection.Group(name) {
-			active[name] = group.State != "" && group.State != "Empty" && group.State != "Dead"
-		}
-	}
-	return active, nil
+	return listed, nil
 }

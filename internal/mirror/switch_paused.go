@@ -30,5 +30,7 @@ func (s *Switch) groupDifferences(ctx context.Context) ([]GroupDifference, error
 // runs for those topics, but offsets need no translation: only mirror topics can be paused, and
 // they keep the source's offsets.
 func (l *Link) pausedDifferences(ctx context.Context, topics []string) ([]GroupDifference, error) {
-	return l.compareGroups(ctx, topics, func(_ follow.Partition, offset int64) (int64, bool) { return offset, true })
+	return l.compareGroups(ctx, topics, sameOffset)
 }
+
+func sameOffset(_ follow.Partition, offset int64) (int64, bool) { return offset, true }

@@ -153,7 +153,7 @@ func (s *Switch) checkGroups(differences, earlier []GroupDifference, hasEarlier 
 		switch {
 		case d.Ahead:
 			s.result.Notes = append(s.result.Notes, d.String())
-		case !hasEarlier || min(d.Want, d.Got, previous) < 0 || d.Got > d.Want || d.Got < previous:
+		case !hasEarlier || d.Skips || min(d.Want, d.Got, previous) < 0 || d.Got > d.Want || d.Got < previous:
 			wrong = append(wrong, d)
 		}
 	}
@@ -348,16 +348,20 @@ func (s *Switch) prepareHandOver(ctx context.Context) error {
 	} else if err := l.probeFinish(ctx, s.Topics); err != nil {
 		return err
 	}
-	listed, err := groups.ListByID(ctx, l.sourceClient)
+	listed, err := groups.List(ctx, l.sourceClient)
 	if err != nil {
 		return fmt.Errorf("groups of the source: %w", err)
 	}
 	s.result.Consuming = nil
-	for _, group := range listed.Sorted() {
+	for _, group := range listed {
 		if l.options.Selection.Group(group.Group) && group.State != "Empty" && group.State != "Dead" {
 			s.result.Consuming = append(s.result.Consuming, group.Group)
 		}
 	}
-	s.result.Notes = append(s.result.Notes, l.UncopiedACLs()...)
+	notes, err := s.verifyGroupState(ctx)
+	if err != nil {
+		return err
+	}
+	s.result.Notes = slices.Concat(s.result.Notes, notes, l.UncopiedACLs())
 	return nil
 }

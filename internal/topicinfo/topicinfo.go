@@ -16,6 +16,10 @@ import (
 	"odradek/internal/mirror/transact"
 )
 
+// ReceiptsSuffix turns the name of a dead-letter topic into that of the topic which records the letters
+// that were sent back. Without that topic, they would be sent again.
+const ReceiptsSuffix = ".odradek-sent"
+
 // IsInternal reports whether a topic holds the state of a service instead of an application's
 // records. flagged is what the broker reports. It omits the topics of the schema registry and of
 // mirrors, because these services write as ordinary clients.

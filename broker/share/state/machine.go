@@ -152,6 +152,16 @@ func (m *Machine) Summary(to coord.Caller, key Key) coord.Effects {
 	return coord.Effects{Replies: []coord.Reply{{To: to, Response: state}}}
 }
 
+// EachStarted calls visit for each share-partition that has a start offset, with the number of
+// complete records after it.
+func (m *Machine) EachStarted(visit func(key Key, start int64, complete int32)) {
+	for key, e := range m.entries {
+		if e.startOffset >= 0 {
+			visit(key, e.startOffset, max(e.deliveryComplete, 0))
+		}
+	}
+}
+
 // Write applies a leader's changes. A start offset of -1 keeps the current one. The response is a
 // Done or a Refusal.
 func (m *Machine) Write(to coord.Caller, key Key, s State, now time.Time) coord.Effects {

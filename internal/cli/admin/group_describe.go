@@ -26,6 +26,7 @@ type describedGroup = groups.Group
 type groupView struct {
 	describedGroup
 	Partitions []groups.Row
+	Blocked    []string `json:",omitempty"`
 }
 
 // show describes the groups. The JSON output is an object for a single --group, and a list
@@ -38,6 +39,7 @@ func (o groupOptions) show(ctx context.Context, client *kgo.Client, out io.Write
 		view := groupView{describedGroup: g}
 		if err == nil && !o.members && !o.states.isSet {
 			view.Partitions, err = groups.Progress(ctx, client, g)
+			view.Blocked = groups.Blockages(ctx, client, g, view.Partitions)
 			sortByLag(view.Partitions, o.sort, func(r groups.Row) []groups.Row { return []groups.Row{r} })
 		}
 		switch {
@@ -90,6 +92,9 @@ func (o groupOptions) print(out io.Writer, views []groupView) error {
 func (o groupOptions) printOffsets(out io.Writer, g groupView) error {
 	if len(g.Members) == 0 {
 		fmt.Fprintf(out, "Consumer group '%s' has no active members.\n", quote.Line(g.Group))
+	}
+	for _, reason := range g.Blocked {
+		fmt.Fprintln(out, quote.Line(reason))
 	}
 	columns := []string{"GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID", "TIME-LAG"}
 	if o.verbose {

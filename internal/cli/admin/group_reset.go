@@ -203,7 +203,7 @@ func (o *resetOptions) offsets(ctx context.Context, client *kgo.Client, g groups
 	if err != nil {
 		return nil, err
 	}
-	return groups.Next(ctx, client, committed, wanted, o.timestamp, func(p groups.Place) (int64, error) {
+	next, err := groups.Next(ctx, client, committed, wanted, o.timestamp, func(p groups.Place) (int64, error) {
 		switch o.strategy() {
 		case "to-earliest":
 			return p.Start, nil
@@ -234,6 +234,16 @@ func (o *resetOptions) offsets(ctx context.Context, client *kgo.Client, g groups
 		}
 		return p.At, nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	if o.skip || o.current || o.shift > 0 {
+		g.KeepFinished(committed, next)
+	}
+	for _, warning := range g.RedeliveryWarnings(committed, next) {
+		fmt.Fprintln(o.stderr, "odradek: warning:", warning)
+	}
+	return next, nil
 }
 
 // warnOfEmptyShift warns if --shift-by moves forward, but not past the next record. A shift must

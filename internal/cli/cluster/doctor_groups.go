@@ -35,8 +35,6 @@ func (e *examination) groups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// No single member of a share group is responsible for a partition.
-	listed = slices.DeleteFunc(listed, func(g groups.Listed) bool { return g.Type == groups.Share && g.State != "Empty" })
 	if len(listed) == 0 {
 		return nil
 	}
@@ -96,7 +94,7 @@ func isOverdue(r groups.Row) bool { return r.MemberID != "" && r.LagMs >= stuckA
 // compareSamples derives a group's state from two samples of its partitions. A member that advances
 // in any overdue partition is not stuck, because consumers catch up one partition at a time.
 func compareSamples(g groups.Listed, before, after []groups.Row) doctor.Group {
-	group := doctor.Group{Name: g.Group, Lag: groups.TotalLag(after)}
+	group := doctor.Group{Name: g.Group, Lag: groups.TotalLag(after), Share: g.Type == groups.Share}
 	advanced := map[string]bool{} // by member
 	var unmoved []groups.Row
 	for i := range min(len(before), len(after)) {
@@ -108,7 +106,7 @@ func compareSamples(g groups.Listed, before, after []groups.Row) doctor.Group {
 		case was.Topic != is.Topic || was.Partition != is.Partition:
 		case g.State == "Empty" && was.End >= 0 && is.Lag > 0:
 			group.Grew += is.End - was.End
-		case isOverdue(was) && is.Current != was.Current:
+		case isOverdue(was) && (is.Current != was.Current || group.Share && is.End-is.Lag > was.End-was.Lag):
 			advanced[was.MemberID] = true
 		case isOverdue(was) && isOverdue(is):
 			unmoved = append(unmoved, is)

@@ -41,7 +41,7 @@ export function showGroups(place, [name], signal) {
 
 async function showGroup(place, name, signal) {
   const figures = h("div"), members = h("tbody"), membersTable = h("section", h("h2", "Members"), h("table.plain", h("thead", h("tr", h("th", "Client"), h("th", "Host"), h("th.number", "Partitions"), h("th.wide", "Member ID"))), members));
-  const note = h("p.note");
+  const note = h("p.note"), settings = h("section");
   const list = table({
     signal, key: p => `${p.topic}/${p.partition}`, empty: "The group has no offsets and no assigned partitions.",
     columns: [
@@ -60,7 +60,9 @@ async function showGroup(place, name, signal) {
     fill(figures, facts([
       ["State", stateOf(group.state)], ["Type", group.type.toLowerCase()], ["Members", number(group.members.length)], ["Lag", number(group.lag)],
       ["Time lag", duration(group.behind)], ["Coordinator", group.coordinator], ["Assignor", group.assignor || null],
-    ]));
+    ]), (group.blocked ?? []).map(reason => h("p.problem", reason)));
+    fill(settings, group.settings ? [h("h2", "Settings"), h("table.plain", h("thead", h("tr", h("th", "Key"), h("th", "Value"))),
+      h("tbody", Object.entries(group.settings).map(([key, value]) => h("tr", h("td", key), h("td", h("bdi", value))))))] : []);
     list.set(group.partitions);
     note.textContent = group.total > group.partitions.length ? `These ${number(group.partitions.length)} of ${number(group.total)} partitions are the furthest behind.` : "";
     membersTable.hidden = group.members.length === 0;
@@ -70,7 +72,7 @@ async function showGroup(place, name, signal) {
   fill(place, h("p.trail", h("a", {href: "#/groups"}, "Groups")), h("h1.name", name), figures,
     h("div.bar", changeButton("Set offsets", () => setOffsets(name, update)), changeButton("Delete group", {
       title: "Delete group", request: () => ({kind: "delete group", group: name}), done: () => { location.hash = "#/groups"; },
-    })), h("h2", "Partitions"), list.element, note, membersTable);
+    })), h("h2", "Partitions"), list.element, note, membersTable, settings);
   membersTable.hidden = true;
   try {
     await refresh();
