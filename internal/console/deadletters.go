@@ -28,7 +28,7 @@ func (c *call) withLetters(topic string, use func(*deadletters.Queue) error) err
 	if err != nil {
 		return err
 	}
-	q.ReceiptsMax = receiptsMax
+	q.ReceiptsMax, q.LettersAhead, q.BytesAhead = receiptsMax, pageRowsMax+1, 4<<20
 	return use(q)
 }
 
@@ -114,7 +114,7 @@ func sendLetters(c *call) (*change, error) {
 	}
 	var effects []effect
 	for _, topic := range slices.Sorted(maps.Keys(plan.Topics)) {
-		effects = append(effects, effect{What: "To topic " + topic, After: countOf(int64(plan.Topics[topic]), "record")})
+		effects = append(effects, effect{What: "To topic " + topic, After: countOf(int64(plan.Topics[topic]), "record") + plan.UnverifiedText(topic)})
 	}
 	return &change{
 		Title: fmt.Sprintf("Send back %s of topic %s", countOf(int64(len(ready)), "dead letter"), params.Topic), Confirm: "Send back",

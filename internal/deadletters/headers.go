@@ -38,6 +38,10 @@ var formats = []format{
 		group:   []string{"__connect.errors.connector.name"},
 		message: []string{"__connect.errors.exception.message", "__connect.errors.exception.class.name"},
 	},
+	{ // Kafka Streams (KIP-1034).
+		prefix: "__streams.errors.", dropsHeaders: true, added: []string{"__streams.errors."},
+		message: []string{"__streams.errors.message", "__streams.errors.exception"},
+	},
 	{ // Spring's DeadLetterPublishingRecoverer, which appends its headers at each failure.
 		prefix: "kafka_dlt-original-", binary: true, added: springHeaders,
 		group:   []string{"kafka_dlt-original-consumer-group"},

@@ -35,6 +35,7 @@ var headerCases = []struct{ headers, want string }{
 	{position(spring, "upstream", int0, long0) + "," + position(spring, "t", int2, long258) + ",kafka_dlt-original-consumer-group=g,kafka_dlt-exception-message=m,kafka_correlationId=1", "t:2:258 g m kept=1"},
 	{position(retry, "t", int2, long258) + "," + position(retry, "t-retry", int0, long0) + ",retry_topic-attempts=x,kafka_dlt-original-consumer-group=g,kafka_exception-message=m", "t:2:258 g m kept=0"},
 	{position(share, "t", 0, 1) + "," + position(connect, "dlq", 2, 3), "dlq:2:3   kept=3"},
+	{position("__streams.errors.", "t", 2, 7) + ",__streams.errors.exception=E,__streams.errors.stacktrace=s", "t:2:7  E kept=0"},
 	{"own=1", "no header names its source"},
 	{position(share, "", 0, 0), "lack a valid"},
 	{position(share, "t", 1<<32, 0), "lack a valid"},

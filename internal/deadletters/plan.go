@@ -14,17 +14,21 @@ import (
 
 // Plan describes what Send would do.
 type Plan struct {
-	States   map[State]int  `json:"states"` // the number of letters in each state
-	Topics   map[string]int `json:"topics"` // the number of records for each source topic
-	Warnings []string       `json:"warnings,omitempty"`
+	States map[State]int  `json:"states"` // the number of letters in each state
+	Topics map[string]int `json:"topics"` // the number of records for each source topic
+	// Unverified counts those of them for which the topic does not confirm what the letter claims.
+	Unverified map[string]int `json:"unverified,omitempty"`
+	Warnings   []string       `json:"warnings,omitempty"`
 }
 
 // Plan calls visit like Each, and summarizes the letters. It changes nothing.
 func (q *Queue) Plan(ctx context.Context, visit func(Letter, *kgo.Record)) (Plan, error) {
-	p := Plan{States: map[State]int{}, Topics: map[string]int{}}
+	p := Plan{States: map[State]int{}, Topics: map[string]int{}, Unverified: map[string]int{}}
 	err := q.Each(ctx, func(l Letter, r *kgo.Record) error {
 		if p.States[l.State]++; l.State == Ready {
-			p.Topics[r.Topic]++
+			if p.Topics[r.Topic]++; !l.verified {
+				p.Unverified[r.Topic]++
+			}
 			if l.warning != "" && !slices.Contains(p.Warnings, l.warning) {
 				p.Warnings = append(p.Warnings, l.warning)
 			}
@@ -41,6 +45,14 @@ func (q *Queue) Plan(ctx context.Context, visit func(Letter, *kgo.Record)) (Plan
 		p.Warnings = append(p.Warnings, warning)
 	}
 	return p, err
+}
+
+// UnverifiedText continues a sentence that has the number of records for a topic.
+func (p Plan) UnverifiedText(topic string) string {
+	if p.Unverified[topic] == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", of which %d can't be verified against that topic", p.Unverified[topic])
 }
 
 // Warning explains why the states of the last Each are uncertain. It is empty if they are not.

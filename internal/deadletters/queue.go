@@ -1,7 +1,8 @@
-// Package deadletters lists the dead letters of share groups, Kafka Connect and Spring Kafka, and
-// sends them back to their source topics. It uses only Kafka's protocol, with the user's client.
+// Package deadletters lists the dead letters of share groups, Kafka Connect, Kafka Streams and
+// Spring Kafka, and sends them back to their source topics. It uses only Kafka's protocol, with the
+// user's client.
 //
-// For each record that was sent, a receipt is written to a compacted topic next to the dead-letter
+// For each record that was sent, a receipt is written to a permanent topic next to the dead-letter
 // topic. A group's offsets would not do, because they expire and can't represent a selection.
 // Receipts follow the acknowledgements, so a crash can repeat records, but never skips one.
 package deadletters
@@ -11,12 +12,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/console/browse"
+	"odradek/internal/protocol/recordsize"
 	"odradek/internal/serde"
 )
 
@@ -35,6 +38,7 @@ type State string
 const (
 	Ready      State = "ready"
 	Sent       State = "sent"
+	Discarded  State = "discarded"
 	Duplicate  State = "duplicate" // an earlier selected letter stands for the same record
 	Unsendable State = "unsendable"
 )
@@ -48,8 +52,9 @@ type Letter struct {
 	// Note explains why the letter is unsendable, or how it may differ from the original.
 	Note string `json:"note,omitempty"`
 
-	receipt receipt
-	warning string // for the plan, if the letter is sent
+	receipt, portable receipt
+	verified          bool   // the source confirms that the letter stands for its record
+	warning           string // for the plan, if the letter is sent
 }
 
 // Row is a letter with the key and value of its record, formatted for display.
@@ -72,7 +77,13 @@ type Queue struct {
 	Ranges browse.Ranges
 	// Matches, if set, is called with the record to send back, plus the headers of its letter.
 	Matches func(*kgo.Record) bool
-	// WithSent includes the letters that were already sent.
+	// SourceTopic, if set, selects the letters of one topic. The user has then chosen their
+	// destination, so those that contradict its records are sent too.
+	SourceTopic string
+	// LettersAhead limits the letters whose originals are fetched together. BytesAhead limits both
+	// their size and that of the originals.
+	LettersAhead, BytesAhead int
+	// WithSent includes the letters that were already sent or discarded.
 	WithSent bool
 	// ReceiptsMax limits the receipts that are held in memory, unless it is 0.
 	ReceiptsMax int
@@ -85,7 +96,7 @@ type Queue struct {
 
 // Open selects all letters of some partitions of a topic, or of all if none is given.
 func Open(ctx context.Context, client *kgo.Client, name string, partitions ...int32) (q *Queue, err error) {
-	q = &Queue{client: client, name: name}
+	q = &Queue{client: client, name: name, LettersAhead: 100_000, BytesAhead: 64 << 20}
 	if q.Topic, err = browse.Open(ctx, client, name, partitions); err != nil {
 		return nil, err
 	}
@@ -94,7 +105,7 @@ func Open(ctx context.Context, client *kgo.Client, name string, partitions ...in
 	return q, err
 }
 
-// Only restricts the selection to the given letters.
+// Only restricts the selection to the given letters. They can be sent even if they were discarded.
 func (q *Queue) Only(places []Place) error {
 	narrow := browse.Ranges{}
 	q.only = map[Place]bool{}
@@ -123,28 +134,63 @@ func (q *Queue) Each(ctx context.Context, visit func(Letter, *kgo.Record) error)
 	return q.each(ctx, known, visit)
 }
 
-// each adds the ready letters to known, so that it recognizes their duplicates.
-func (q *Queue) each(ctx context.Context, known map[receipt]State, visit func(Letter, *kgo.Record) error) error {
-	from := sources{client: q.client, topics: map[string]*sourceTopic{}, cache: map[Source]browse.StoredRecord{}}
-	return q.scan(ctx, func(stored *kgo.Record) error {
+// storedLetter is a letter with its record in the dead-letter topic.
+type storedLetter struct {
+	Letter
+	stored *kgo.Record
+}
+
+// each collects letters before it visits them, because they alternate between source partitions, and
+// reading their originals in that order would fetch each batch many times.
+func (q *Queue) each(ctx context.Context, known ledger, visit func(Letter, *kgo.Record) error) error {
+	from := sources{client: q.client, topics: map[string]*sourceTopic{}, named: q.SourceTopic}
+	var ahead []storedLetter
+	bytes := 0
+	flush := func() error {
+		letters := ahead
+		ahead, bytes = nil, 0
+		return from.withOriginals(ctx, letters, q.BytesAhead, func(l storedLetter, original browse.StoredRecord) error {
+			r := from.restore(&l.Letter, l.stored, original)
+			if q.Matches != nil && !q.Matches(&kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: slices.Concat(r.Headers, l.stored.Headers)}) {
+				return nil
+			}
+			return visit(q.classify(known, l.Letter), r)
+		})
+	}
+	err := q.scan(ctx, func(stored *kgo.Record) error {
 		if q.only != nil && !q.only[Place{stored.Partition, stored.Offset}] {
 			return nil
 		}
 		l, err := from.describe(ctx, stored)
-		if err != nil || known[l.receipt] == Sent && !q.WithSent {
+		if err != nil || q.SourceTopic != "" && l.Source.Topic != q.SourceTopic {
 			return err
 		}
-		r, err := from.restore(ctx, &l, stored)
-		if err != nil || q.Matches != nil && !q.Matches(&kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: slices.Concat(r.Headers, stored.Headers)}) {
-			return err
+		if state := known.stateOf(l); !q.WithSent && (state == Sent || state == Discarded && q.only == nil) {
+			return nil
 		}
-		if state, ok := known[l.receipt]; ok {
-			l.State, l.Note = state, ""
-		} else if l.State == Ready {
-			known[l.receipt] = Duplicate
+		if ahead, bytes = append(ahead, storedLetter{l, stored}), bytes+recordsize.Of(stored); len(ahead) < q.LettersAhead && bytes < q.BytesAhead {
+			return nil
 		}
-		return visit(l, r)
+		return flush()
 	})
+	if err != nil {
+		return err
+	}
+	return flush()
+}
+
+// classify applies the ledger to a letter. It adds a ready one, to recognize its duplicates.
+func (q *Queue) classify(known ledger, l Letter) Letter {
+	switch state := known.stateOf(l); {
+	case state == Discarded && q.only != nil && l.State == Ready:
+		l.Note = "it was discarded, but is selected by its number"
+	case state != "":
+		l.State, l.Note = state, ""
+	}
+	if l.State == Ready {
+		known[l.receipt] = entry{Duplicate, math.MaxInt64}
+	}
+	return l
 }
 
 // scan calls visit with the committed records of q.Ranges. No fetch is in progress during the

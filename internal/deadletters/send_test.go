@@ -21,8 +21,9 @@ import (
 // fixture is a cluster with the source topic t and the dead-letter topic dlq.
 type fixture struct {
 	*testing.T
-	cluster *brokertest.Cluster
-	client  *kgo.Client
+	cluster     *brokertest.Cluster
+	client      *kgo.Client
+	destination string
 }
 
 func newFixture(t *testing.T, sourceConfigs ...string) fixture {
@@ -30,7 +31,7 @@ func newFixture(t *testing.T, sourceConfigs ...string) fixture {
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	testutil.Must(t, err)
 	t.Cleanup(client.Close)
-	return fixture{t, cluster, client}
+	return fixture{T: t, cluster: cluster, client: client}
 }
 
 func (f fixture) produce(topic, value, headers string, timeMs int64) {
@@ -41,6 +42,7 @@ func (f fixture) produce(topic, value, headers string, timeMs int64) {
 func (f fixture) open(topic string) *Queue {
 	q, err := Open(f.Context(), f.client, topic)
 	testutil.Must(f, err)
+	q.SourceTopic = f.destination
 	return q
 }
 
@@ -73,9 +75,10 @@ func TestSendRestoresOriginalsAndNeverSendsEmptyLetters(t *testing.T) {
 		{"c", position(share, "t", 0, 3), "ready"},
 		{"Yg==", position(spring, "t", int0, int0+int2) + ",kafka_dlt-original-timestamp=" + long258, "ready"},
 		{"deleted", position(share, "t", 0, 0), "ready any headers are lost"},
-		{"old", "own=2," + position(connect, "t", 0, 1), "ready"},
+		{"old", "own=2," + position(connect, "t", 0, 1), "may be forged"},
+		{"future", position(connect, "t", 0, 99), "may be forged"},
 		{"", position(share, "t", 0, 0), "was deleted"},
-		{"", position(share, "t", 0, 5), "was deleted"},
+		{"", position(share, "t", 0, 98), "has not reached"},
 		{"", position(share, "t", 0, 4), "newer or different"},
 		{"x", position(share, "t", 1, 0), "partition does not exist"},
 		{"x", position(share, "gone", 0, 0), "topic does not exist"},
@@ -89,15 +92,17 @@ func TestSendRestoresOriginalsAndNeverSendsEmptyLetters(t *testing.T) {
 			t.Errorf("letter %v is %q, want %q", l.Place, got, want)
 		}
 	})
-	if err != nil || plan.Topics["t"] != 5 || plan.States[Unsendable] != 6 {
-		t.Fatalf("got plan %+v and error %v, want 5 records and 6 unsendable letters", plan, err)
+	if err != nil || plan.Topics["t"] != 4 || plan.Unverified["t"] != 2 || plan.States[Unsendable] != 8 {
+		t.Fatalf("got plan %+v and error %v, want 4 records, 2 of them unverified, and 8 unsendable letters", plan, err)
 	}
 	if text := fmt.Sprint(plan.Warnings); strings.Count(text, "was recreated") != 1 || strings.Count(text, "aborted transactions") != 1 {
 		t.Errorf("got the warnings %q, want one each about recreated topics and aborted transactions", plan.Warnings)
 	}
-	f.wantSent(t.Context(), 5, nil)
+	f.wantSent(t.Context(), 4, nil)
+	f.destination = "t"
+	f.wantSent(t.Context(), 2, nil)
 	f.wantSent(t.Context(), 0, nil)
-	if got, want := strings.Join(f.sourceRecords()[4:], " "), "a[{own 1}] c[{own 1}] b[{own 1}] deleted[] old[{own 2}]"; got != want {
+	if got, want := strings.Join(f.sourceRecords()[4:], " "), "a[{own 1}] c[{own 1}] b[{own 1}] deleted[] old[{own 2}] future[]"; got != want {
 		t.Errorf("sent %s, want %s", got, want)
 	}
 }
@@ -140,9 +145,83 @@ func TestSendContinuesAfterAnInterruption(t *testing.T) {
 
 func TestSendObeysTheSourceTopicsSizeLimit(t *testing.T) {
 	f := newFixture(t, "max.message.bytes=1000")
-	for i, size := range []int{600, 600, 600, 2000} {
+	f.destination = "t"
+	for i, size := range []int{600, 2000, 600, 600} {
 		f.produce("dlq", strings.Repeat("x", size), position(connect, "t", 0, i), 1)
 	}
 	f.wantSent(t.Context(), 3, kerr.MessageTooLarge)
 	f.wantSent(t.Context(), 0, kerr.MessageTooLarge)
+}
+
+func TestRejectedLetterIsNamedAndCanBeDiscarded(t *testing.T) {
+	f := newFixture(t, "cleanup.policy=compact")
+	f.destination = "t"
+	for i, key := range [][]byte{{1}, nil, {2}} { // A compacted topic rejects a batch with a null key.
+		letter := &kgo.Record{Topic: "dlq", Key: key, Value: []byte("v"), Headers: headersOf(position(connect, "t", 0, 10+i))}
+		testutil.Must(t, f.client.ProduceSync(t.Context(), letter).FirstErr())
+	}
+	sent, err := f.open("dlq").Send(t.Context(), time.Minute)
+	if rejected, _ := errors.AsType[Rejections](err); sent != 2 || len(rejected) != 1 || !strings.Contains(err.Error(), "letter 0:1 ") {
+		t.Fatalf("sent %d with error %v, want 2 and a rejection of letter 0:1", sent, err)
+	}
+	if n, err := f.open("dlq").Discard(t.Context(), time.Minute); n != 1 || err != nil {
+		t.Fatalf("discarded %d with error %v, want 1", n, err)
+	}
+	f.wantSent(t.Context(), 0, nil)
+}
+
+func TestReceiptsApplyInAnotherCluster(t *testing.T) {
+	for _, withHeaders := range []bool{true, false} { // Release 0.5.0 wrote none.
+		old, moved := newFixture(t), newFixture(t)
+		for _, f := range []fixture{old, moved} {
+			f.produce("t", "a", "own=1", 1)
+			f.produce("dlq", "", position(share, "t", 0, 0), 1)
+		}
+		old.wantSent(t.Context(), 1, nil)
+		const receipts = "dlq.odradek-sent"
+		testutil.Must(t, moved.cluster.CreateTopic(receipts, 1))
+		testutil.Must(t, old.open(receipts).scan(t.Context(), func(r *kgo.Record) error {
+			if !withHeaders {
+				r.Headers = nil
+			}
+			return moved.client.ProduceSync(t.Context(), &kgo.Record{Topic: receipts, Key: r.Key, Value: r.Value, Headers: r.Headers}).FirstErr()
+		}))
+		moved.wantSent(t.Context(), 0, nil)
+		// A later letter for the same offset is what a recreated topic causes.
+		moved.produce("dlq", "", position(share, "t", 0, 0), time.Now().Add(time.Minute).UnixMilli())
+		moved.wantSent(t.Context(), 1, nil)
+	}
+}
+
+func TestOriginalsAreFetchedTogether(t *testing.T) {
+	const n = 40
+	f := newFixture(t)
+	for i := range n {
+		f.produce("t", fmt.Sprintf("%1000d", i), "own=1", 1)
+		f.produce("dlq", "", position(share, "t", 0, n-1-i), 1)
+	}
+	for bytes, fetchesMax := range map[int]int{1 << 20: 2, 10_000: n / 2} {
+		q, fetches := f.open("dlq"), f.cluster.Inject(brokertest.Fault{Key: kmsg.Fetch, Delay: time.Nanosecond})
+		q.BytesAhead = bytes
+		plan, err := q.Plan(t.Context(), func(l Letter, r *kgo.Record) {
+			if got := strings.TrimSpace(string(r.Value)); got != fmt.Sprint(l.Source.Offset) {
+				t.Errorf("the letter of %v has the original %q", l.Source, got)
+			}
+		})
+		if err != nil || plan.Topics["t"] != n || fetches.Hits() > fetchesMax {
+			t.Errorf("got %v and error %v in %d fetches, want %d records in at most %d", plan.Topics, err, fetches.Hits(), n, fetchesMax)
+		}
+		fetches.Remove()
+	}
+}
+
+func FuzzReceipts(f *testing.F) {
+	f.Add(make([]byte, 32), make([]byte, 40))
+	f.Fuzz(func(t *testing.T, key, portable []byte) {
+		known := ledger{}
+		known.add(&kgo.Record{Key: key, Headers: []kgo.RecordHeader{{Key: portableHeader, Value: portable}}})
+		if (len(known) > 0) != (len(key) == len(receipt{})) {
+			t.Errorf("a key of %d bytes gave %d entries", len(key), len(known))
+		}
+	})
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,27 +18,22 @@ import (
 	"odradek/internal/topicinfo"
 )
 
-const (
-	// cacheBytesMax limits the records that are read ahead. Records often fail in long runs, which
-	// would otherwise take a fetch each.
-	cacheBytesMax = 4 << 20
-	// clockSkewMax is how much newer than its letter an original may appear to be.
-	clockSkewMax = time.Minute
-)
+// clockSkewMax is how much newer than its letter an original may appear to be.
+const clockSkewMax = time.Minute
 
 // sources reads the topics that letters came from.
 type sources struct {
-	client     *kgo.Client
-	topics     map[string]*sourceTopic
-	cache      map[Source]browse.StoredRecord
-	cacheBytes int
+	client *kgo.Client
+	topics map[string]*sourceTopic
+	named  string // Queue.SourceTopic
 }
 
 type sourceTopic struct {
 	kadm.TopicDetail
-	log      *browse.Topic
-	bounds   browse.Ranges // empty if the topic is inaccessible
-	writable bool
+	log        *browse.Topic
+	bounds     browse.Ranges // empty if the topic is inaccessible
+	writable   bool
+	unreadable bool // a fetch was denied
 }
 
 func (s *sources) topic(ctx context.Context, name string) (t *sourceTopic, err error) {
@@ -60,7 +57,8 @@ func (s *sources) topic(ctx context.Context, name string) (t *sourceTopic, err e
 func (s *sources) describe(ctx context.Context, stored *kgo.Record) (l Letter, err error) {
 	l = Letter{Place: Place{stored.Partition, stored.Offset}, TimeMs: stored.Timestamp.UnixMilli(), State: Unsendable}
 	if l.Failure, err = parseFailure(stored.Headers); err != nil {
-		l.Note = err.Error()
+		l.Note, l.receipt = err.Error(), receiptOf([16]byte{}, Source{Place: l.Place}, stored)
+		l.portable = l.receipt
 		return l, nil
 	}
 	t, err := s.topic(ctx, l.Source.Topic)
@@ -78,42 +76,44 @@ func (s *sources) describe(ctx context.Context, stored *kgo.Record) (l Letter, e
 	default:
 		l.State = Ready
 	}
-	l.receipt = receiptOf(t.ID, l.Source, stored)
+	l.receipt, l.portable = receiptOf(t.ID, l.Source, stored), receiptOf([16]byte{}, l.Source, stored)
 	return l, nil
 }
 
 // restore returns the record to send back, and notes in l if it is incomplete. It prefers the
 // original to the letter's copy, because share groups drop headers and Spring serializes again.
-func (s *sources) restore(ctx context.Context, l *Letter, stored *kgo.Record) (*kgo.Record, error) {
+func (s *sources) restore(l *Letter, stored *kgo.Record, original browse.StoredRecord) *kgo.Record {
 	r := &kgo.Record{Topic: l.Source.Topic, Partition: l.Source.Partition, Key: stored.Key, Value: stored.Value, Headers: l.format.originalHeaders(stored.Headers)}
-	original, err := s.read(ctx, l.Source)
-	reason := "the original was deleted"
-	switch {
-	case errors.Is(err, kerr.TopicAuthorizationFailed):
+	reason, contradicts := "the original was deleted", false
+	switch t := s.topics[l.Source.Topic]; {
+	case t == nil:
+	case l.Source.Offset >= t.bounds[l.Source.Partition].To:
+		reason, contradicts = "the source has not reached that offset", true
+	case t.unreadable:
 		reason = "you may not read the original"
-	case err != nil:
-		return nil, err
 	case original.Record != nil && l.isOriginal(original.Record, stored):
 		if l.State == Ready && original.Outcome != browse.Committed { // sending it would commit it
 			l.State, l.Note = Unsendable, "the original's transaction is "+string(original.Outcome)
 		}
-		if l.timeMs < 0 && isEmpty(stored) {
+		if l.verified = l.timeMs >= 0 || !isEmpty(stored); !l.verified {
 			l.warning = "Some letters have no copy, so the records that now have their offsets are sent. If a source topic was recreated, those are other records."
 		}
 		r.Key, r.Value, r.Headers = original.Key, original.Value, original.Headers
-		return r, nil
+		return r
 	case original.Record != nil:
-		reason = "the source offset holds a newer or different record"
+		reason, contradicts = "the source offset holds a newer or different record", true
 	}
 	l.warning = "Some originals can't be read, so their copies are sent. Unless the failed group used read_committed, these may be from aborted transactions."
 	switch {
 	case l.State != Ready:
 	case isEmpty(stored):
 		l.State, l.Note = Unsendable, "the letter has no key or value, and "+reason
+	case contradicts && l.Source.Topic != s.named:
+		l.State, l.Note = Unsendable, fmt.Sprintf("%s, so the letter may be forged; odradek dead-letters --source-topic %s sends it there anyway", reason, l.Source.Topic)
 	case l.format.dropsHeaders && len(r.Headers) == 0:
 		l.Note = "any headers are lost, because " + reason
 	}
-	return r, nil
+	return r
 }
 
 func isEmpty(r *kgo.Record) bool { return len(r.Key)+len(r.Value) == 0 }
@@ -129,24 +129,53 @@ func (f Failure) isOriginal(candidate, stored *kgo.Record) bool {
 	return bytes.Equal(candidate.Key, stored.Key) && bytes.Equal(candidate.Value, stored.Value)
 }
 
-// read returns the zero value if there is no record at the position.
-func (s *sources) read(ctx context.Context, at Source) (browse.StoredRecord, error) {
-	t := s.topics[at.Topic]
-	if r := s.cache[at]; r.Record != nil || t == nil || at.Offset < t.bounds[at.Partition].From {
-		return r, nil
+var errTooMany = errors.New("the originals exceed their memory limit")
+
+// withOriginals calls visit with each letter and the record at its source, which is the zero value
+// if there is none. It holds about bytesMax of these records at a time.
+func (s *sources) withOriginals(ctx context.Context, letters []storedLetter, bytesMax int, visit func(storedLetter, browse.StoredRecord) error) error {
+	for n := len(letters); len(letters) > 0; n = min(n, len(letters)) {
+		originals, err := s.read(ctx, letters[:n], bytesMax)
+		if errors.Is(err, errTooMany) {
+			n = max(len(originals)*3/4, 1)
+			continue
+		}
+		for i := 0; err == nil && i < n; i++ {
+			err = visit(letters[i], originals[letters[i].Source])
+		}
+		if err != nil {
+			return err
+		}
+		letters = letters[n:]
 	}
-	left := browse.Range{From: at.Offset, To: t.bounds[at.Partition].To}
-	if left.From >= left.To {
-		return browse.StoredRecord{}, nil
+	return nil
+}
+
+// read fetches the originals of letters, in one pass over each partition.
+func (s *sources) read(ctx context.Context, letters []storedLetter, bytesMax int) (map[Source]browse.StoredRecord, error) {
+	wanted := map[Source][]int64{} // by partition
+	for _, l := range letters {
+		at, t := l.Source, s.topics[l.Source.Topic]
+		if t != nil && t.bounds[at.Partition].From <= at.Offset && at.Offset < t.bounds[at.Partition].To {
+			at.Offset = 0
+			wanted[at] = append(wanted[at], l.Source.Offset)
+		}
 	}
-	if s.cacheBytes > cacheBytesMax {
-		clear(s.cache)
-		s.cacheBytes = 0
+	originals, size := map[Source]browse.StoredRecord{}, 0
+	for at, offsets := range wanted {
+		slices.Sort(offsets)
+		err := s.topics[at.Topic].log.Pick(ctx, at.Partition, offsets, func(r browse.StoredRecord) error {
+			if size > bytesMax {
+				return errTooMany
+			}
+			originals[Source{at.Topic, Place{r.Partition, r.Offset}}], size = r, size+recordsize.Of(r.Record)
+			return nil
+		})
+		if errors.Is(err, kerr.TopicAuthorizationFailed) {
+			s.topics[at.Topic].unreadable = true
+		} else if err != nil {
+			return originals, err
+		}
 	}
-	records, err := t.log.FirstRecords(ctx, at.Partition, left)
-	for _, r := range records {
-		s.cache[Source{at.Topic, Place{r.Partition, r.Offset}}] = r
-		s.cacheBytes += recordsize.Of(r.Record)
-	}
-	return s.cache[at], err
+	return originals, nil
 }

@@ -20,6 +20,7 @@ type filterOptions struct {
 	key, text string
 	headers   []string
 
+	view       browse.View
 	conditions []func(*kgo.Record) bool
 	// registryErr is set once the registry has failed. The search then sees undecoded data, and
 	// would miss records.
@@ -35,7 +36,7 @@ func (o *filterOptions) addFlags(command *cobra.Command, verb string) {
 
 // prepare builds the conditions. codec is nil without a schema registry.
 func (o *filterOptions) prepare(command *cobra.Command, codec *serde.Codec) error {
-	var view browse.View
+	view := &o.view
 	if codec != nil {
 		ctx := context.WithoutCancel(command.Context())
 		view.Schemas = func(r *kgo.Record, part serde.Part) (serde.Decoded, error) {
@@ -58,7 +59,7 @@ func (o *filterOptions) prepare(command *cobra.Command, codec *serde.Codec) erro
 		})
 	}
 	if o.text != "" {
-		contains, err := browse.Filter{Text: o.text}.Matcher(view)
+		contains, err := browse.Filter{Text: o.text}.Matcher(*view)
 		if err != nil {
 			return fmt.Errorf("--contains: %w", err)
 		}

@@ -2,6 +2,7 @@ package records
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -25,6 +26,8 @@ type letterOptions struct {
 	partitions        []int32
 	letters           []string
 	showSent, execute bool
+	discard           bool
+	registry          registryOptions
 	output            cmdutil.Format
 	span              spanOptions
 	filter            filterOptions
@@ -34,9 +37,9 @@ func deadLettersCommand() *cobra.Command {
 	o := letterOptions{span: spanOptions{fromBeginning: true}}
 	command := &cobra.Command{
 		Use:   "dead-letters",
-		Short: "List dead letters, and send them back to their topics",
-		Long: "Lists the dead letters of share groups, Kafka Connect and Spring Kafka, with a plan for sending them back. --execute sends those that are ready,\n" +
-			"and exits with 1 if others are unsendable. After an interruption, run it again: the topic TOPIC.odradek-sent records which letters were sent.\n\n" +
+		Short: "List dead letters, and send them back to their topics or discard them",
+		Long: "Lists the dead letters of share groups, Kafka Connect, Kafka Streams and Spring Kafka, with a plan for sending them back. --execute sends those that are ready,\n" +
+			"and exits with 1 if others are unsendable or rejected. After an interruption, run it again: the topic TOPIC.odradek-sent records which letters were sent.\n\n" +
 			"--key, --header and --contains apply to the record that would be sent, and to the letter's headers. TIME is as in odradek consume.",
 		Example: "  odradek dead-letters --topic dlq.orders\n" +
 			"  odradek dead-letters --topic dlq.orders --letter 0:17,0:21 --execute\n" +
@@ -46,16 +49,22 @@ func deadLettersCommand() *cobra.Command {
 	seeds := remote.BootstrapFlags(command)
 	flags := command.Flags()
 	flags.StringVar(&o.topic, "topic", "", "the dead-letter topic's name")
-	flags.StringVar(&o.source, "source-topic", "", "select only letters that came from this topic")
+	flags.StringVar(&o.source, "source-topic", "", "select only letters that came from this topic, and also send those that contradict its records")
 	flags.StringSliceVar(&o.letters, "letter", nil, "select only these letters, PARTITION:OFFSET,…")
 	flags.Int32SliceVar(&o.partitions, "partition", nil, "select only these partitions of the dead-letter topic")
 	flags.StringVar(&o.span.offset, "offset", "", "where to start: earliest, an offset, -N or @TIME (default earliest)")
 	flags.StringVar(&o.span.until, "until", "", "where to stop: end, an offset or @TIME (default end)")
-	flags.BoolVar(&o.showSent, "show-sent", false, "also list the letters that were already sent back")
-	flags.BoolVar(&o.execute, "execute", false, "send the letters back; without this flag, only the plan is shown")
+	flags.BoolVar(&o.showSent, "show-sent", false, "also list the letters that were already sent back or discarded")
+	flags.Bool("list", false, "list the letters")
+	flags.Bool("resend", false, "send the letters back, which is the default; without --execute, only show the plan")
+	flags.BoolVar(&o.discard, "discard", false, "give up the letters, so that only --letter can still send them; without --execute, only show the plan")
+	o.registry.addFlags(command)
+	flags.BoolVar(&o.execute, "execute", false, "send or discard the letters; without this flag, only the plan is shown")
 	cmdutil.OutputFlag(flags, &o.output)
 	o.filter.addFlags(command, "select")
 	cmdutil.Require(command, "topic")
+	command.MarkFlagsMutuallyExclusive("list", "resend", "discard")
+	command.MarkFlagsMutuallyExclusive("list", "execute")
 	for _, name := range []string{"partition", "offset", "until"} {
 		command.MarkFlagsMutuallyExclusive("letter", name)
 	}
@@ -66,7 +75,19 @@ func deadLettersCommand() *cobra.Command {
 		if !o.execute {
 			remote.MarkDryRun(command)
 		}
-		client, err := remote.Connect(command, *seeds)
+		cluster, err := remote.FromFlags(command, *seeds)
+		if err != nil {
+			return err
+		}
+		cluster.WarnUnused(command)
+		codec, err := o.registry.codec(command, cluster)
+		if err != nil && !errors.Is(err, remote.ErrNoRegistry) {
+			return err
+		}
+		if err := o.filter.prepare(command, codec); err != nil {
+			return err
+		}
+		client, err := cluster.Connect(command)
 		if err != nil {
 			return err
 		}
@@ -83,10 +104,7 @@ func (o *letterOptions) prepare(command *cobra.Command) error {
 			return fmt.Errorf("--%s must not be empty", name)
 		}
 	}
-	if err := o.span.prepare(command, ""); err != nil {
-		return err
-	}
-	return o.filter.prepare(command, nil)
+	return o.span.prepare(command, "")
 }
 
 // open returns the letters that the flags select.
@@ -95,10 +113,10 @@ func (o *letterOptions) open(command *cobra.Command, client *kgo.Client) (*deadl
 	if err != nil {
 		return nil, err
 	}
-	q.WithSent = o.showSent || len(o.letters) > 0
+	q.WithSent, q.SourceTopic = o.showSent || len(o.letters) > 0, o.source
 	q.Matches = func(r *kgo.Record) bool {
-		matches, _ := o.filter.matches(r) // Only a schema registry causes errors.
-		return matches && (o.source == "" || r.Topic == o.source)
+		matches, _ := o.filter.matches(r) // run checks registryErr.
+		return matches
 	}
 	if len(o.letters) == 0 {
 		q.Ranges, err = o.span.ranges(command.Context(), o.topic, q.Topic, q.Ranges)
@@ -123,43 +141,88 @@ func (o *letterOptions) run(command *cobra.Command, client *kgo.Client) error {
 		}
 		report.Letters = []deadletters.Row{}
 		report.Plan, err = q.Plan(ctx, func(l deadletters.Letter, r *kgo.Record) {
-			report.Letters = append(report.Letters, l.Row(browse.View{Length: excerptBytes}, r))
+			report.Letters = append(report.Letters, l.Row(o.excerptView(), r))
 		})
 		return err
 	})
+	if err == nil && len(o.filter.conditions) > 0 {
+		err = o.filter.registryErr
+	}
+	if o.discard {
+		report.Plan = deadletters.Plan{States: report.States}
+	}
 	if err == nil && o.output == "text" {
 		err = report.printPlan(out)
 	}
 	if err != nil {
 		return err
 	}
-	ready, unsendable := report.States[deadletters.Ready], report.States[deadletters.Unsendable]
+	wait := max(retrier.Timeout, remote.QueryTimeout)
+	if o.discard {
+		return o.discardLetters(command, q, report, wait)
+	}
+	return o.sendLetters(command, q, report, wait)
+}
+
+func (o *letterOptions) sendLetters(command *cobra.Command, q *deadletters.Queue, report letterReport, wait time.Duration) (err error) {
+	out, ready, unsendable := command.OutOrStdout(), report.States[deadletters.Ready], report.States[deadletters.Unsendable]
+	var rejections deadletters.Rejections
 	if o.execute && ready > 0 {
-		if report.Sent, err = q.Send(ctx, max(retrier.Timeout, remote.QueryTimeout)); err != nil {
-			return fmt.Errorf("stopped after %d of %d letters (run the command again to continue; if a topic rejects a record, change its settings or select the other letters): %w", report.Sent, ready, err)
+		if report.Sent, err = q.Send(command.Context(), wait); err != nil && !errors.As(err, &rejections) {
+			return fmt.Errorf("stopped after %d of %d letters (run the command again to continue): %w", report.Sent, ready, err)
 		}
+	}
+	for _, rejection := range rejections {
+		fmt.Fprintln(cmdutil.Escaped(command.ErrOrStderr()), "odradek:", rejection)
 	}
 	if o.output == "json" {
 		err = json.NewEncoder(out).Encode(report)
 	} else {
 		if !o.execute && ready > 0 {
-			fmt.Fprintln(out, "Nothing was changed. To send the letters that are ready, add --execute.")
+			fmt.Fprintln(out, "Nothing was changed. To send the letters that are ready, use resend with --execute.")
 		}
 		_, err = fmt.Fprintf(out, "ready=%d duplicate=%d unsendable=%d sent=%d\n", ready, report.States[deadletters.Duplicate], unsendable, report.Sent)
 	}
 	if err == nil && o.execute && (unsendable > 0 || report.Sent < ready) {
-		return cmdutil.ExitError{Code: 1, Message: "some of the selected letters were not sent back"}
+		return cmdutil.ExitError{Code: 1, Message: "some of the selected letters were not sent back; to give one up, run odradek dead-letters discard " + o.topic + " --letter PARTITION:OFFSET --execute"}
 	}
+	return err
+}
+
+func (o *letterOptions) discardLetters(command *cobra.Command, q *deadletters.Queue, report letterReport, wait time.Duration) (err error) {
+	out, selected := command.OutOrStdout(), report.States[deadletters.Ready]+report.States[deadletters.Unsendable]
+	if o.execute && selected > 0 {
+		if report.Discarded, err = q.Discard(command.Context(), wait); err != nil {
+			return fmt.Errorf("stopped after %d of %d letters (run the command again to continue): %w", report.Discarded, selected, err)
+		}
+	}
+	if o.output == "json" {
+		return json.NewEncoder(out).Encode(report)
+	}
+	if !o.execute && selected > 0 {
+		fmt.Fprintln(out, "Nothing was changed. To discard these letters, add --execute.")
+	}
+	_, err = fmt.Fprintf(out, "selected=%d discarded=%d\n", selected, report.Discarded)
 	return err
 }
 
 // excerptBytes is how much of a key or value is listed.
 const excerptBytes = 32
 
+// excerptView stops decoding once the registry has failed, because each attempt may wait for it.
+func (o *letterOptions) excerptView() browse.View {
+	view := browse.View{Length: excerptBytes}
+	if o.filter.registryErr == nil {
+		view.Schemas = o.filter.view.Schemas
+	}
+	return view
+}
+
 type letterReport struct {
 	Letters []deadletters.Row `json:"letters"`
 	deadletters.Plan
-	Sent int `json:"sent"` // by this run
+	Sent      int `json:"sent"` // by this run
+	Discarded int `json:"discarded,omitempty"`
 }
 
 func (r letterReport) printPlan(out io.Writer) error {
@@ -180,7 +243,7 @@ func (r letterReport) printPlan(out io.Writer) error {
 		}
 	}
 	for _, topic := range slices.Sorted(maps.Keys(r.Topics)) {
-		fmt.Fprintf(table, "Records to send to %s: %d\n", topic, r.Topics[topic])
+		fmt.Fprintf(table, "Records to send to %s: %d%s\n", topic, r.Topics[topic], r.UnverifiedText(topic))
 	}
 	for _, warning := range r.Warnings {
 		fmt.Fprintln(table, quote.Line(warning))

@@ -57,7 +57,7 @@ export function showLetters(place, topic, signal) {
     try {
       const loaded = await get("letters", {topic: topic.name, search: search.value, sent: sent.checked, ...from}, signal);
       if (mine !== turn) return;
-      if (loaded.rows.length > 0 && !loaded.rows.some(l => l.source)) show(loaded, "These records have no dead-letter headers of share groups, Kafka Connect or Spring Kafka.");
+      if (loaded.rows.length > 0 && !loaded.rows.some(l => l.source)) show(loaded, "These records have no dead-letter headers of share groups, Kafka Connect, Kafka Streams or Spring Kafka.");
       else show(loaded, `${count(loaded.rows.length, "letter")}${loaded.next ? " on this page" : ""}. ${loaded.warning ?? ""}`);
     } catch (e) {
       if (mine === turn) status.textContent = e.message;
