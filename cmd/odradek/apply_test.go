@@ -125,7 +125,7 @@ func TestApplyDeletesOnlyOnRequest(t *testing.T) {
 	s.expect("apply @file --prune topics", 1, "delete topic old … Changes pending: 1.")
 	s.expect("apply @file --execute --prune configs,schemas", 0, "retention.ms: -1 -> (default) … !throttled … delete schema proto … price: not deleted")
 	s.expect("export", 0, "old: … !retention.ms … !proto")
-	const nothing = "topics: {}\nacls: []\nquotas: []\nschemas: {}\n"
+	const nothing = "topics: {}\ngroups: {}\nacls: []\nquotas: []\nschemas: {}\n"
 	s.write("file", nothing)
 	s.expect("apply @file --execute --prune topics,acls,quotas,schemas", 0, "Changes made: 7.")
 	s.expect("export", 0, nothing)

@@ -116,3 +116,13 @@ func Delete(ctx context.Context, cluster kmsg.Requestor, filters []kmsg.DeleteAC
 	}
 	return removed, err
 }
+
+// TopicGrantees returns the principals to which some of the bindings allow access to topics.
+func TopicGrantees(bindings []Binding) (principals []string) {
+	for _, b := range bindings {
+		if b.ResourceType == kmsg.ACLResourceTypeTopic && b.Permission == kmsg.ACLPermissionTypeAllow {
+			principals = append(principals, b.Principal)
+		}
+	}
+	return principals
+}

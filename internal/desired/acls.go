@@ -9,9 +9,12 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/acls"
+	"odradek/internal/groups"
+	"odradek/internal/mirror"
 )
 
 // aclBatchMax keeps a request well below the 10,000 records that Kafka's controller writes at once.
@@ -48,7 +51,10 @@ func sortedACLs(set, except map[acls.Binding]bool) []acls.Binding {
 // planACLs creates before it deletes, so that a client keeps its access while an ACL is replaced.
 func (p *planner) planACLs(ctx context.Context) error {
 	have, err := p.readACLs(ctx)
-	if errors.Is(err, kerr.SecurityDisabled) && len(p.want.acls) == 0 {
+	if errors.Is(err, kerr.SecurityDisabled) {
+		if len(p.want.acls) > 0 {
+			p.plan.Problems = append(p.plan.Problems, "the cluster has no authorizer, so ACLs would have no effect; leave out the section acls, or see odradek secure")
+		}
 		return nil
 	}
 	if err != nil {
@@ -58,8 +64,14 @@ func (p *planner) planACLs(ctx context.Context) error {
 		_, err := acls.Create(ctx, p.Brokers, batch)
 		return err
 	})
-	unlisted := sortedACLs(have, p.want.acls)
+	unlisted := slices.DeleteFunc(sortedACLs(have, p.want.acls), func(b acls.Binding) bool { return !p.coversACL(b) })
 	if p.prunes(ACLs) {
+		if unlisted, err = p.withoutFences(ctx, unlisted); err != nil {
+			return err
+		}
+		if client, ok := p.Brokers.(*kgo.Client); ok {
+			p.plan.Notes = append(p.plan.Notes, groups.OwnerWarnings(ctx, client, acls.TopicGrantees(unlisted)...)...)
+		}
 		p.addACLs("delete", unlisted, func(ctx context.Context, batch []acls.Binding) error {
 			_, err := acls.Delete(ctx, p.Brokers, acls.Filters(batch))
 			return err
@@ -71,12 +83,35 @@ func (p *planner) planACLs(ctx context.Context) error {
 	return nil
 }
 
+// coversACL goes by the name of the ACL's resource. No prefix covers the cluster.
+func (c Cluster) coversACL(b acls.Binding) bool {
+	return len(c.Prefixes) == 0 || b.ResourceType != kmsg.ACLResourceTypeCluster && c.covers(b.ResourceName)
+}
+
+// withoutFences leaves out the ACLs with which `odradek mirror switch` may have stopped the producers
+// of topics that have moved away from this cluster.
+func (p *planner) withoutFences(ctx context.Context, unlisted []acls.Binding) ([]acls.Binding, error) {
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, p.Brokers)
+	if err != nil || !slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic != nil && *t.Topic == mirror.JournalTopic }) {
+		return unlisted, err
+	}
+	return slices.DeleteFunc(unlisted, func(b acls.Binding) bool {
+		isFence := b.ResourceType == kmsg.ACLResourceTypeTopic && b.PatternType == kmsg.ACLResourcePatternTypeLiteral && b.Principal == "User:*" && b.Host == "*" &&
+			b.Operation == kmsg.ACLOperationWrite && b.Permission == kmsg.ACLPermissionTypeDeny
+		if isFence {
+			p.note(object{"acl", b.String()}, "not deleted, because odradek mirror switch may have added it")
+		}
+		return isFence
+	}), nil
+}
+
 // addACLs adds changes in batches, because a single one could revoke the permission to make the next.
 func (p *planner) addACLs(action string, all []acls.Binding, send func(context.Context, []acls.Binding) error) {
 	for batch := range slices.Chunk(all, aclBatchMax) {
 		for _, b := range batch {
 			p.plan.Changes = append(p.plan.Changes, Change{Action: action, Kind: "acl", Name: b.String()})
 		}
-		p.plan.steps = append(p.plan.steps, step{what: action + " ACLs", changes: len(batch), run: func(ctx context.Context) error { return send(ctx, batch) }})
+		run := p.retrying(object{kind: "acl"}, func(ctx context.Context) error { return send(ctx, batch) })
+		p.plan.steps = append(p.plan.steps, step{what: action + " ACLs", changes: len(batch), run: run})
 	}
 }

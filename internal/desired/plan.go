@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/topicinfo"
 )
@@ -15,7 +15,7 @@ import (
 // Change is one difference between a file and a cluster.
 type Change struct {
 	Action  string   `json:"action"` // create, update or delete
-	Kind    string   `json:"kind"`   // topic, acl, quota or schema
+	Kind    string   `json:"kind"`   // topic, group, acl, quota or schema
 	Name    string   `json:"name"`
 	Details []string `json:"details,omitempty"`
 	Done    bool     `json:"done"`
@@ -46,6 +46,8 @@ type Options struct {
 	Prune []string
 	// DryRun lets a user without the permission to make a change still see it in the plan.
 	DryRun bool
+	// Wait is how long each request is retried while the cluster is not ready.
+	Wait time.Duration
 }
 
 // planner holds the inputs of a plan while it is built.
@@ -70,13 +72,13 @@ func (c Cluster) Plan(ctx context.Context, want *State, o Options) (*Plan, error
 	p := &planner{Cluster: c, Options: o, want: want, plan: Plan{Changes: []Change{}, Notes: []string{}, Problems: []string{}}}
 	// Schemas come first, because not all of them can be validated, and a topic may require one. ACLs
 	// come last, because they can remove the user's own permissions.
-	if err := p.compare(ctx, Schemas, Topics, Quotas, ACLs); err != nil {
+	if err := p.compare(ctx, Schemas, Topics, Groups, Quotas, ACLs); err != nil {
 		return nil, err
 	}
 	for _, v := range p.validations {
-		switch err := v.send(ctx, true); {
+		switch err := p.retry(ctx, func(ctx context.Context) error { return v.send(ctx, true) }); {
 		case err == nil:
-		case o.DryRun && (errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)):
+		case o.DryRun && isDenied(err):
 			p.note(v.object, "not validated, because this user may not make the change")
 		case errors.As(err, new(*kerr.Error)) && !kerr.IsRetriable(err):
 			p.problem(v.object, "%v", err)
@@ -87,15 +89,15 @@ func (c Cluster) Plan(ctx context.Context, want *State, o Options) (*Plan, error
 	return &p.plan, nil
 }
 
-// Matches reports whether a broker's view of the topics, quotas and ACLs needs no change.
-func (s *State) Matches(ctx context.Context, broker kmsg.Requestor, o Options) (bool, error) {
-	p := &planner{Cluster: Cluster{Brokers: broker}, Options: o, want: s}
-	err := p.compare(ctx, Topics, Quotas, ACLs)
+// Matches reports whether everything but the schemas needs no change. c may have a single broker.
+func (s *State) Matches(ctx context.Context, c Cluster, o Options) (bool, error) {
+	p := &planner{Cluster: c, Options: o, want: s}
+	err := p.compare(ctx, Topics, Groups, Quotas, ACLs)
 	return err == nil && len(p.plan.Changes) == 0, err
 }
 
 func (p *planner) compare(ctx context.Context, sections ...string) error {
-	planners := map[string]func(context.Context) error{Topics: p.planTopics, ACLs: p.planACLs, Quotas: p.planQuotas, Schemas: p.planSchemas}
+	planners := map[string]func(context.Context) error{Topics: p.planTopics, Groups: p.planGroups, ACLs: p.planACLs, Quotas: p.planQuotas, Schemas: p.planSchemas}
 	for _, section := range sections {
 		if !p.want.Has(section) {
 			continue
@@ -111,7 +113,7 @@ func (p *planner) prunes(kind string) bool { return slices.Contains(p.Prune, kin
 
 func (p *planner) add(action string, o object, details []string, run func(context.Context) error) {
 	p.plan.Changes = append(p.plan.Changes, Change{Action: action, Kind: o.kind, Name: o.name, Details: details})
-	p.plan.steps = append(p.plan.steps, step{what: action + " " + o.String(), changes: 1, run: run})
+	p.plan.steps = append(p.plan.steps, step{what: action + " " + o.String(), changes: 1, run: p.retrying(o, run)})
 }
 
 func (p *planner) addValidated(action string, o object, details []string, send request) {

@@ -41,6 +41,9 @@ func (c Cluster) readQuotas(ctx context.Context) (map[string]quota, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := errorcode.Err(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return nil, err
+	}
 	quotas := map[string]quota{}
 	for _, entry := range resp.Entries {
 		q := quota{map[string]string{}, map[string]string{}}
@@ -52,7 +55,12 @@ func (c Cluster) readQuotas(ctx context.Context) (map[string]quota, error) {
 		}
 		quotas[q.name()] = q
 	}
-	return quotas, errorcode.Err(resp.ErrorCode, resp.ErrorMessage)
+	return quotas, nil
+}
+
+// coversQuota goes by the quota's user or, if it has none, by its client ID.
+func (c Cluster) coversQuota(q quota) bool {
+	return c.covers(cmp.Or(q.entity["user"], q.entity["client-id"]))
 }
 
 func (p *planner) planQuotas(ctx context.Context) error {
@@ -70,7 +78,7 @@ func (p *planner) planQuotas(ctx context.Context) error {
 		}
 	}
 	for _, name := range sortedKeys(have) {
-		if _, isListed := p.want.quotas[name]; !isListed && p.prunes(Quotas) {
+		if _, isListed := p.want.quotas[name]; !isListed && p.prunes(Quotas) && p.coversQuota(have[name]) {
 			resets := map[string]*string{}
 			for key := range have[name].config {
 				resets[key] = nil

@@ -20,14 +20,6 @@ import (
 	"odradek/internal/serde"
 )
 
-// fileBytesMax limits a file, and each schema file that it names.
-const fileBytesMax = 64 << 20
-
-// ReadFile reads a YAML file, and the schema files that it names. An error has the line.
-func ReadFile(name string) (*State, error) {
-	return parse(name, func(name string) ([]byte, error) { return yamlfile.ReadFile(name, fileBytesMax) })
-}
-
 // A reader builds a State from a YAML document.
 type reader struct {
 	yamlfile.Document
@@ -47,6 +39,12 @@ func parse(name string, load func(name string) ([]byte, error)) (*State, error) 
 		r.state.topics = map[string]topic{}
 		for _, e := range r.Entries(n, Topics) {
 			r.addTopic(e)
+		}
+	}
+	if n := r.Resolve(sections[Groups]); n != nil {
+		r.state.groups = map[string]map[string]string{}
+		for _, e := range r.Entries(n, Groups) {
+			r.addGroup(e)
 		}
 	}
 	if n := r.Resolve(sections[ACLs]); n != nil {
@@ -128,18 +126,31 @@ func (r *reader) addTopic(e yamlfile.Entry) {
 	t := topic{
 		partitions: r.count(fields["partitions"], "partitions", math.MaxInt32),
 		replicas:   r.count(fields["replication-factor"], "replication-factor", math.MaxInt16),
-		config:     map[string]string{},
+		config:     r.config(fields["config"]),
 	}
-	for _, key := range r.Entries(fields["config"], "config") {
+	r.state.topics[e.Name], r.state.positions[o] = t, r.Position(e.Key)
+}
+
+func (r *reader) addGroup(e yamlfile.Entry) {
+	o := object{"group", e.Name}
+	if e.Name == "" {
+		r.Fail(e.Key, "a group must have a name")
+	}
+	r.state.groups[e.Name], r.state.positions[o] = r.config(r.fields(e.Value, o.String(), "config")["config"]), r.Position(e.Key)
+}
+
+func (r *reader) config(n *yaml.Node) map[string]string {
+	values := map[string]string{}
+	for _, key := range r.Entries(n, "config") {
 		switch {
 		case isOperational(key.Name):
 			r.Fail(key.Key, "%s is set by the cluster and by other commands, and cannot be managed in a file", key.Name)
 		case r.Resolve(key.Value) == nil:
 			r.Fail(key.Key, `%s has no value; write "" for an empty one, and a list as [a, b]`, key.Name)
 		}
-		t.config[key.Name] = strings.TrimSpace(strings.Join(r.words(key.Value, key.Name), ","))
+		values[key.Name] = strings.TrimSpace(strings.Join(r.words(key.Value, key.Name), ","))
 	}
-	r.state.topics[e.Name], r.state.positions[o] = t, r.Position(e.Key)
+	return values
 }
 
 // addACLs adds an ACL for each operation of an entry.

@@ -210,7 +210,7 @@ func (p *planner) pruneSubjects(ctx context.Context) error {
 	referrers := map[string]string{}
 	for _, name := range slices.Backward(dependencyOrder(all)) {
 		switch _, isListed := p.want.schemas[name]; {
-		case isListed:
+		case isListed, !p.covers(name):
 		case referrers[name] != "":
 			p.note(object{"schema", name}, "not deleted, because %s refers to it", referrers[name])
 		default:

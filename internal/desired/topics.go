@@ -14,6 +14,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/internal/mirror"
+	"odradek/internal/protocol/configrpc"
 	"odradek/internal/protocol/errorcode"
 	"odradek/internal/protocol/paging"
 	"odradek/internal/topicinfo"
@@ -24,6 +25,7 @@ type topic struct {
 	partitions, replicas int
 	config               map[string]string // the topic's own keys
 	isMirror             bool
+	denied               error // set if the user may not read its configuration
 }
 
 // isInternal also covers names that other systems reserve, which start with two underscores.
@@ -69,10 +71,12 @@ func (c Cluster) readConfigs(ctx context.Context, req *kmsg.DescribeConfigsReque
 		return err
 	}
 	for _, r := range resp.Resources {
-		if err := errorcode.Err(r.ErrorCode, r.ErrorMessage); err != nil {
-			return fmt.Errorf("configuration of topic %s: %w", r.ResourceName, err)
-		}
 		t := topics[r.ResourceName]
+		if err := errorcode.Err(r.ErrorCode, r.ErrorMessage); err != nil {
+			if t.denied = fmt.Errorf("configuration of topic %s: %w", r.ResourceName, err); !isDenied(err) {
+				return t.denied
+			}
+		}
 		t.config = map[string]string{}
 		for _, key := range r.Configs {
 			switch {
@@ -106,14 +110,41 @@ func (c Cluster) discountMoves(ctx context.Context, topics map[string]topic) err
 	return nil
 }
 
+// coversTopic leaves out the receipts of dead letters, which a file may still list.
+func (c Cluster) coversTopic(name string) bool {
+	return c.covers(name) && !strings.HasSuffix(name, topicinfo.ReceiptsSuffix)
+}
+
+func (c Cluster) exportTopics(ctx context.Context, s *State) (err error) {
+	s.topics, err = c.readTopics(ctx, c.coversTopic)
+	for _, name := range sortedKeys(s.topics) {
+		if s.topics[name].denied != nil {
+			delete(s.topics, name)
+			s.Denied = append(s.Denied, "topic "+name)
+		}
+	}
+	return err
+}
+
+// topicMatches reports whether a topic is as the file wants it, or absent if the file omits it.
+func (p *planner) topicMatches(ctx context.Context, o object) bool {
+	have, err := p.readTopics(ctx, func(name string) bool { return name == o.name })
+	want, isListed := p.want.topics[o.name]
+	check := planner{want: p.want, Options: p.Options}
+	check.updateTopic(o, have[o.name], want)
+	return err == nil && (len(have) > 0) == isListed && len(check.plan.Changes)+len(check.plan.Problems) == 0
+}
+
 func (p *planner) planTopics(ctx context.Context) error {
 	isListed := func(name string) bool { _, ok := p.want.topics[name]; return ok }
-	have, err := p.readTopics(ctx, func(name string) bool { return isListed(name) || p.prunes(Topics) })
+	have, err := p.readTopics(ctx, func(name string) bool { return isListed(name) || p.prunes(Topics) && p.coversTopic(name) })
 	if err != nil {
 		return err
 	}
 	for _, name := range sortedKeys(p.want.topics) {
-		if old, exists := have[name]; exists {
+		if old, exists := have[name]; old.denied != nil {
+			return old.denied
+		} else if exists {
 			p.updateTopic(object{"topic", name}, old, p.want.topics[name])
 		} else {
 			p.createTopic(object{"topic", name}, p.want.topics[name])
@@ -122,6 +153,8 @@ func (p *planner) planTopics(ctx context.Context) error {
 	for _, name := range sortedKeys(have) {
 		switch o := (object{"topic", name}); {
 		case isListed(name):
+		case have[name].denied != nil:
+			p.note(o, "not deleted, because this user may not read its settings")
 		case have[name].isMirror:
 			p.note(o, "not deleted, because it is a mirror topic")
 		default:
@@ -179,22 +212,8 @@ func (p *planner) updateTopic(o object, have, want topic) {
 }
 
 func (p *planner) configureTopic(o object, changes map[string]*string, details []string) {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: o.name}
-	for _, key := range sortedKeys(changes) {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: changes[key], Op: kmsg.IncrementalAlterConfigOpSet}
-		if change.Value == nil {
-			change.Op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, change)
-	}
 	p.addValidated("update", o, details, func(ctx context.Context, validateOnly bool) error {
-		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-		req.Resources, req.ValidateOnly = append(req.Resources, resource), validateOnly
-		resp, err := req.RequestWith(ctx, p.Brokers)
-		if err != nil || len(resp.Resources) == 0 {
-			return cmp.Or(err, errNoResult)
-		}
-		return errorcode.Err(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+		return configrpc.Alter(ctx, p.Brokers, kmsg.ConfigResourceTypeTopic, o.name, changes, validateOnly)
 	})
 }
 

@@ -12,9 +12,9 @@ import (
 	"odradek/internal/acls"
 )
 
-// Write writes the state as a file for ReadFile. Equal states give equal files.
+// Write writes the state as a file for ReadFiles. Equal states give equal files.
 func (s *State) Write(out io.Writer) error {
-	writers := map[string]func() *yaml.Node{Topics: s.topicsNode, ACLs: s.aclsNode, Quotas: s.quotasNode, Schemas: s.schemasNode}
+	writers := map[string]func() *yaml.Node{Topics: s.topicsNode, Groups: s.groupsNode, ACLs: s.aclsNode, Quotas: s.quotasNode, Schemas: s.schemasNode}
 	root := mapping()
 	for _, section := range Sections {
 		if s.Has(section) {
@@ -48,6 +48,16 @@ func (s *State) topicsNode() *yaml.Node {
 		putUnless(n, "partitions", t.partitions, 0)
 		putUnless(n, "replication-factor", t.replicas, 0)
 		putConfig(n, t.config)
+		put(all, name, n)
+	}
+	return all
+}
+
+func (s *State) groupsNode() *yaml.Node {
+	all := mapping()
+	for _, name := range sortedKeys(s.groups) {
+		n := mapping()
+		putConfig(n, s.groups[name])
 		put(all, name, n)
 	}
 	return all

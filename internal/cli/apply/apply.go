@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -19,7 +20,7 @@ import (
 	"odradek/internal/desired"
 )
 
-const help = `Compares a cluster with a YAML file, and prints the changes that make it match. With --execute, it makes them.
+const help = `Compares a cluster with YAML files, or those in and below a directory, and prints the changes that make it match. With --execute, it makes them.
 Exit code: 0 if the cluster matches, 1 if changes are pending, 2 if the file cannot be applied.
 
     topics:
@@ -27,6 +28,9 @@ Exit code: 0 if the cluster matches, 1 if changes are pending, 2 if the file can
         partitions: 6            # if omitted: the default, or what the topic has
         replication-factor: 3    # likewise
         config: {retention.ms: 604800000}
+    groups:
+      billing:
+        config: {share.auto.offset.reset: earliest}
     acls:
       - principal: User:billing
         topic: orders            # or group, transactional-id, or cluster: true
@@ -44,31 +48,32 @@ Exit code: 0 if the cluster matches, 1 if changes are pending, 2 if the file can
         references:              # without a version: the subject's schema in this file, or its latest
           - {name: Money, subject: money, version: 1}
 
-Each section is optional. Nothing is deleted or reset without --prune, and internal topics and mirror topics are never deleted.
-New and changed topics, quotas and schemas are validated first, and nothing is changed if one is rejected. If a change still fails, earlier ones remain.`
+Each section is optional. Nothing is deleted or reset without --prune, and internal topics, mirror topics and the receipts of dead letters are never deleted.
+New and changed topics, groups, quotas and schemas are validated first, and nothing is changed if one is rejected. If a change still fails, earlier ones remain.`
 
 type options struct {
 	connection
-	prune   []string
-	execute bool
-	output  cmdutil.Format
+	prune, files []string
+	execute      bool
+	output       cmdutil.Format
 }
 
 // Command returns `odradek apply`.
 func Command() *cobra.Command {
 	var o options
 	command := &cobra.Command{
-		Use:               "apply FILE",
-		Short:             "Make a cluster's topics, ACLs, quotas and schemas match a file",
+		Use:               "apply FILE|DIRECTORY…",
+		Short:             "Make a cluster's topics, group settings, ACLs, quotas and schemas match files",
 		Long:              help,
-		Example:           "  odradek apply cluster.yaml\n  odradek apply cluster.yaml --execute\n  odradek apply cluster.yaml --prune configs,acls --execute",
+		Example:           "  odradek apply cluster.yaml\n  odradek apply cluster.yaml --execute\n  odradek apply teams/shop --prefix shop. --prune topics,configs,acls --execute",
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 		RunE:              o.run,
 	}
-	o.addFlags(command)
+	o.addFlags(command, "prune")
 	flags := command.Flags()
 	flags.BoolVar(&o.execute, "execute", false, "make the changes; without this flag, only the plan is shown")
-	flags.StringSliceVar(&o.prune, "prune", nil, "delete what the file does not list, KIND,…: topics, acls, quotas, schemas, or configs for the keys of listed topics and quotas")
+	flags.StringSliceVar(&o.prune, "prune", nil, "delete what the file does not list, KIND,…: topics, acls, quotas, schemas, groups for their settings, or configs for the keys of listed topics, groups and quotas")
+	flags.StringArrayVarP(&o.files, "file", "f", nil, "a file or directory, like an argument; may be repeated")
 	cmdutil.OutputFlag(flags, &o.output)
 	return command
 }
@@ -77,16 +82,16 @@ func (o *options) readFile(arguments []string) (*desired.State, error) {
 	if err := checkKinds("prune", o.prune, append([]string{desired.Configs}, desired.Sections...)); err != nil {
 		return nil, err
 	}
-	if len(arguments) != 1 {
-		return nil, fmt.Errorf("one FILE is required, got %d arguments; odradek export writes such a file", len(arguments))
+	if arguments = append(arguments, o.files...); len(arguments) == 0 {
+		return nil, errors.New("a FILE or DIRECTORY is required; odradek export writes such a file")
 	}
-	want, err := desired.ReadFile(arguments[0])
+	want, err := desired.ReadFiles(arguments...)
 	if err != nil {
 		return nil, err
 	}
 	for _, kind := range o.prune {
 		if kind != desired.Configs && !want.Has(kind) {
-			return nil, fmt.Errorf("--prune %s: %s has no section %[1]s; to delete all of them, add one with the value {} or []", kind, arguments[0])
+			return nil, fmt.Errorf("--prune %s: %s has no section %[1]s; to delete all of them, add one with the value {} or []", kind, strings.Join(arguments, ", "))
 		}
 	}
 	return want, nil
@@ -108,7 +113,8 @@ func (o *options) run(command *cobra.Command, arguments []string) error {
 	if want.Has(desired.Schemas) && cluster.Registry == nil {
 		return fmt.Errorf("the file has schemas, but %w", remote.ErrNoRegistry)
 	}
-	ctx, retrier, settings := command.Context(), remote.RetrierOf(command), desired.Options{Prune: o.prune, DryRun: !o.execute}
+	ctx, retrier := command.Context(), remote.RetrierOf(command)
+	settings := desired.Options{Prune: o.prune, DryRun: !o.execute, Wait: retrier.Timeout}
 	var plan *desired.Plan
 	if err := retrier.While(ctx, isRetriable, func() (err error) {
 		plan, err = cluster.Plan(ctx, want, settings)
@@ -135,7 +141,7 @@ func (o *options) run(command *cobra.Command, arguments []string) error {
 			break
 		}
 		retrier.AwaitPropagation(ctx, client, func(ctx context.Context, broker kmsg.Requestor) (bool, error) {
-			return want.Matches(ctx, broker, settings)
+			return want.Matches(ctx, desired.Cluster{Brokers: broker, Prefixes: o.prefixes}, settings)
 		})
 		fmt.Fprintf(text, "Changes made: %d.\n", len(plan.Changes))
 	}

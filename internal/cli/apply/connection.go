@@ -15,13 +15,15 @@ import (
 	"odradek/internal/serde"
 )
 
-// connection holds the flags that locate a cluster and its schema registry.
+// connection holds the flags that locate a cluster, its schema registry and a team's part of them.
 type connection struct {
 	seeds    *[]string
 	registry string
+	prefixes []string
 }
 
-func (c *connection) addFlags(command *cobra.Command) {
+func (c *connection) addFlags(command *cobra.Command, verb string) {
+	command.Flags().StringSliceVar(&c.prefixes, "prefix", nil, verb+" only the topics, groups, subjects, resources of ACLs and users or client IDs of quotas whose names start with one of these, PREFIX,…")
 	c.seeds = remote.BootstrapFlags(command)
 	remote.PropertyFlag(command)
 	remote.RegistryFlag(command, &c.registry)
@@ -29,6 +31,10 @@ func (c *connection) addFlags(command *cobra.Command) {
 
 // open connects to the cluster. The result has a registry if one is both wanted and configured.
 func (c *connection) open(command *cobra.Command, withRegistry bool) (cluster desired.Cluster, client *kgo.Client, err error) {
+	// An unset variable in a script must not select everything.
+	if cluster.Prefixes = c.prefixes; command.Flags().Changed("prefix") && (len(c.prefixes) == 0 || slices.Contains(c.prefixes, "")) {
+		return cluster, nil, errors.New("--prefix must not be empty")
+	}
 	r, err := remote.FromFlags(command, *c.seeds)
 	if err != nil {
 		return cluster, nil, err

@@ -18,15 +18,15 @@ func ExportCommand() *cobra.Command {
 	var only []string
 	command := &cobra.Command{
 		Use:   "export",
-		Short: "Print a cluster's topics, ACLs, quotas and schemas as a file for odradek apply",
-		Long: "Prints the topics, ACLs, quotas and schemas that the user may see, as a file for odradek apply.\n" +
+		Short: "Print a cluster's topics, group settings, ACLs, quotas and schemas as a file for odradek apply",
+		Long: "Prints the topics, group settings, ACLs, quotas and schemas that the user may see, as a file for odradek apply.\n" +
 			"The file is not a backup: it has no records, users, internal topics, schema IDs or earlier schema versions.",
 		Example: "  odradek export > cluster.yaml\n  odradek export --only topics,schemas --schema-registry-url http://127.0.0.1:8081",
 		Args:    cmdutil.NoArgs,
 		RunE:    func(command *cobra.Command, _ []string) error { return export(command, c, only) },
 	}
-	c.addFlags(command)
-	command.Flags().StringSliceVar(&only, "only", nil, "export only these sections, SECTION,…: topics, acls, quotas or schemas (default all)")
+	c.addFlags(command, "export")
+	command.Flags().StringSliceVar(&only, "only", nil, "export only these sections, SECTION,…: topics, groups, acls, quotas or schemas (default all)")
 	return command
 }
 
@@ -53,13 +53,16 @@ func export(command *cobra.Command, c connection, only []string) error {
 	}
 	var state *desired.State
 	if err := remote.RetrierOf(command).While(command.Context(), isRetriable, func() (err error) {
-		state, err = cluster.Read(command.Context(), sections)
+		state, err = cluster.Read(command.Context(), sections, len(only) == 0)
 		return err
 	}); err != nil {
 		return err
 	}
 	if slices.Contains(only, desired.ACLs) && !state.Has(desired.ACLs) {
 		return errors.New("--only acls: the cluster has no authorizer, and therefore no ACLs")
+	}
+	for _, what := range state.Denied {
+		omissions = append(omissions, "the export omits "+what+", which this user may not describe in full")
 	}
 	for _, omission := range append(omissions, state.Omissions()...) {
 		fmt.Fprintln(cmdutil.Escaped(command.ErrOrStderr()), "odradek: warning:", omission)
