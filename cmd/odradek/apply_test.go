@@ -213,5 +213,5 @@ func TestSchemaCommands(t *testing.T) {
 }
 
 func TestTheFileOfApplyMayHaveAnyEncoding(t *testing.T) {
-	clitest.CheckEncodings(t, clusterFile+"# A last line of its own keeps the newline out of the schema.\n", desired.ReadFile)
+	clitest.CheckEncodings(t, clusterFile+"# A last line of its own keeps the newline out of the schema.\n", func(name string) (*desired.State, error) { return desired.ReadFiles(name) })
 }

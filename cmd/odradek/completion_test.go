@@ -12,9 +12,15 @@ import (
 )
 
 func TestShellCompletion(t *testing.T) {
-	c := brokertest.Start(t, brokertest.Topic("orders", 1), brokertest.Topic("pay", 1), brokertest.Nodes(2))
+	c := brokertest.Start(t, brokertest.Topic("orders", 1), brokertest.Topic("pay", 1), brokertest.Nodes(2), brokertest.Set("offsets.topic.replication.factor", "1"))
+	step{line: "group reset-offsets billing -t pay --to-earliest --execute"}.run(t, c)
 	for line, want := range map[string]string{
 		"topic --describe --topic":                           "orders pay",
+		"topic de":                                           "delete describe",
+		"topic describe o":                                   "orders",
+		"consume -t o":                                       "orders",
+		"config describe topic o":                            "orders",
+		"group describe b":                                   "billing",
 		"reassign --broker-list":                             "1 2",
 		"topic --create --config cleanup.p":                  "cleanup.policy=",
 		"topic --create --config cleanup.policy=":            "cleanup.policy=compact cleanup.policy=delete",

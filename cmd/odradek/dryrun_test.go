@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/base/testutil"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/operate"
@@ -28,7 +29,7 @@ import (
 )
 
 // dryRuns has a row for every command with --dry-run, --yes or --execute. Each line would change
-// something if it were executed. MAIN and OLD stand for running clusters, DATA for the directory
+// something if it were executed. MAIN, OLD and SECURED stand for running clusters, DATA for the directory
 // of a stopped node, and STORE for another cluster's object store.
 var dryRuns = []struct {
 	line string
@@ -51,7 +52,7 @@ var dryRuns = []struct {
 	{line: "cluster replace 1 4 --dry-run --bootstrap-server MAIN", want: "node 4 becomes a voter"},
 	{line: "cluster replace 1 4 --bootstrap-server MAIN", want: "node 4 becomes a voter", unconfirmed: true},
 	{line: "cluster upgrade finalize --dry-run --bootstrap-server OLD", want: "can be raised to"},
-	{line: "dead-letters --topic t --bootstrap-server MAIN", want: "Nothing was changed"},
+	{line: "dead-letters --topic t --source-topic t --bootstrap-server MAIN", want: "Nothing was changed"},
 	{line: "group --reset-offsets --group g --topic t --to-latest --dry-run --bootstrap-server MAIN", want: "NEW-OFFSET"},
 	{line: "group --reset-offsets --group g --topic t --to-latest --bootstrap-server MAIN", want: "NEW-OFFSET"},
 	{line: "mirror switch --from OLD --to MAIN", want: "Nothing was changed"},
@@ -60,6 +61,25 @@ var dryRuns = []struct {
 	{line: "quorum recover --data DATA", want: "Nothing was changed"},
 	{line: "reassign --generate --broker-list 2,4 --topics-to-move-json-file TOPICS --bootstrap-server MAIN", want: "Proposed"},
 	{line: "restore --from file://STORE --topic orders --bootstrap-server MAIN", want: "Nothing was changed"},
+	{line: "acl remove -t mirrored --dry-run -b SECURED", want: "Would remove"},
+	{line: "config alter -t t retention.ms=1 --dry-run -b MAIN", want: "Would set retention.ms of topic t"},
+	{line: "delete-records --offset-json-file OFFSETS --dry-run -b MAIN", want: "Would delete the records of t-0"},
+	{line: "elect-leaders --election-type unclean --all-topic-partitions --dry-run -b MAIN", want: "Nothing was changed"},
+	{line: "group delete g --dry-run -b MAIN", want: "Would delete group g"},
+	{line: "group delete-offsets g -t t --dry-run -b MAIN", want: "Would delete the offsets"},
+	{line: "quorum add-controller 4 --dry-run -b MAIN", want: "Would make node 4 a voter"},
+	{line: "quorum remove-controller 3 --dry-run -b MAIN", want: "Would remove node 3"},
+	{line: "quorum replace-controller 3 --with 4 --dry-run -b MAIN", want: "Would remove node 3"},
+	{line: "quorum unregister 3 --dry-run -b MAIN", want: "unregister node 3"},
+	{line: "reassign execute --reassignment-json-file MOVES --dry-run -b MAIN", want: "Would move t-0 from brokers 1,2 to 4"},
+	{line: "topic alter t -p 20 retention.ms=1 --dry-run -b MAIN", want: "Would increase"},
+	{line: "topic create new --dry-run -b MAIN", want: "Would create topic new"},
+	{line: "topic delete t --dry-run -b MAIN", want: "Would delete topic t"},
+	{line: "transactions abort t -p 0 --producer-id 1 --producer-epoch 0 --coordinator-epoch 0 --dry-run -b MAIN", want: "Would abort"},
+	{line: "transactions force-terminate payer --dry-run -b SECURED", want: "Would abort"},
+	{line: "user delete ann --dry-run -b SECURED", want: "Would delete the credentials of ann"},
+	{line: "dead-letters discard t --dry-run -b MAIN", want: "Nothing was changed"},
+	{line: "mirror promote --topics mirrored --dry-run --to MAIN", want: "Would promote mirrored"},
 }
 
 func TestEveryDryRunCommandIsTested(t *testing.T) {
@@ -95,6 +115,8 @@ func TestDryRunsChangeNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := strings.NewReplacer("DATA", data, "STORE", store, "MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "DESIRED", writeTemp(t, "topics: {new: {}}"),
+		"SECURED", startWithAccessState(t), "OFFSETS", writeTemp(t, `{"partitions": [{"topic": "t", "partition": 0, "offset": -1}]}`),
+		"MOVES", writeTemp(t, `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [4]}]}`),
 		"TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
 	// Node 3 is a cordoned voter without replicas, and node 4 is no voter. Topic t is large enough to
 	// unbalance the cluster wherever the other topics are placed.
@@ -139,6 +161,15 @@ func TestDryRunsChangeNothing(t *testing.T) {
 			t.Fatalf("%s: changed the state from\n%s\nto\n%s", row.line, before, after)
 		}
 	}
+}
+
+// startWithAccessState returns the address of a cluster with an ACL, a user and a transactional ID.
+func startWithAccessState(t *testing.T) string {
+	c := newSite(t, superUser).cluster
+	runSteps(t, c, []step{{line: "acl add --allow-principal User:ann -t mirrored"}, {line: "user add ann", input: "secret\n"}})
+	_, _, err := connectTo(t, c.Bootstrap()[0], kgo.TransactionalID("payer")).ProducerID(t.Context())
+	testutil.Must(t, err)
+	return c.Bootstrap()[0]
 }
 
 func TestClientsOfADryRunCannotWrite(t *testing.T) {

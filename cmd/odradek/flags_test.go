@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/cli/grammar"
 )
 
 // A probe is a valid command line, to which the test adds each other flag of its command.
@@ -24,22 +25,24 @@ type probe struct {
 }
 
 var probes = []probe{
-	{line: "acl --add --allow-principal User:a --group b", quiet: "force"},
-	{line: "acl --list", quiet: "force"},
+	{line: "acl --add --allow-principal User:a --group b", quiet: "yes"},
+	{line: "acl --list", quiet: "yes"},
 	{line: "acl --remove --group b", setup: "acl --add --allow-principal User:a --group b"},
-	{line: "apply @new", code: 1, setup: "apply @cluster --prune topics --execute"},
+	{line: "apply @new", code: 1, quiet: "prefix", setup: "apply @cluster --prune topics --execute"},
 	{line: "clients", quiet: "throttled top"},
 	{line: "cluster status"},
 	{line: "cluster upgrade status"},
 	{line: "config --alter --topic t --add-config retention.ms=-1"},
 	{line: "config --describe --topic t"},
 	{line: "consume --topic t --from-beginning --until end --print-key", quiet: "group last max-messages skip-message-on-error timeout-ms use-schema-registry"},
-	{line: "dead-letters --topic t", quiet: "show-sent"},
+	{line: "dead-letters --list --topic t", quiet: "show-sent"},
+	{line: "dead-letters --resend --topic t", quiet: "show-sent"},
+	{line: "dead-letters --discard --topic t", quiet: "show-sent", setup: "topic delete t.odradek-sent --if-exists"},
 	{line: "delete-records --offset-json-file @offsets"},
 	{line: "elect-leaders --election-type preferred --topic t --partition 0"},
 	{line: "export"},
-	{line: "group --delete --group gone", setup: "group --reset-offsets --group gone --topic t --to-earliest --execute"},
-	{line: "group --delete-offsets --group gone --topic t", setup: "group --reset-offsets --group gone --topic t --to-earliest --execute"},
+	{line: "group --delete --group gone", quiet: "execute", setup: "group --reset-offsets --group gone --topic t --to-earliest --execute"},
+	{line: "group --delete-offsets --group gone --topic t", quiet: "execute", setup: "group --reset-offsets --group gone --topic t --to-earliest --execute"},
 	{line: "group --describe --group g", quiet: "offsets"},
 	{line: "group --list"},
 	{line: "group --reset-offsets --group g --topic t --to-earliest", quiet: "all-topics"},
@@ -83,13 +86,9 @@ var listing = regexp.MustCompile(`(^| |--)(list|describe|status|stat|get)\b`)
 
 // actionsOf returns a command's path with each of its actions, such as --list, or only the path.
 func actionsOf(c *cobra.Command) (actions []string) {
-	c.Flags().VisitAll(func(f *pflag.Flag) {
-		for _, group := range f.Annotations["cobra_annotation_one_required"] {
-			if !slices.ContainsFunc(strings.Fields(group), func(name string) bool { return c.Flag(name).Value.Type() != "bool" }) {
-				actions = append(actions, c.CommandPath()+" --"+f.Name)
-			}
-		}
-	})
+	for _, verb := range grammar.Verbs(c) {
+		actions = append(actions, c.CommandPath()+" --"+verb)
+	}
 	if actions == nil {
 		return []string{c.CommandPath()}
 	}
@@ -168,6 +167,9 @@ func (p probe) check(s site) {
 	command.Flags().VisitAll(func(f *pflag.Flag) {
 		if slices.Contains(words, "--"+f.Name) || slices.Contains(append(strings.Fields(p.quiet), connectionFlags...), f.Name) {
 			return
+		}
+		if f.Name == "yes" && f.Hidden || f.Name == "dry-run" && strings.HasSuffix(f.Usage, "which is the default") {
+			return // Package grammar adds these where they state the default.
 		}
 		switch r := attempt(oddArgument(f)); {
 		case r == plain:

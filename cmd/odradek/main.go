@@ -25,7 +25,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // A second signal terminates the program immediately.
-	err := root().ExecuteContext(ctx)
+	err := cli.Execute(ctx, root(), os.Args[1:])
 	os.Exit(exitCode(err))
 }
 

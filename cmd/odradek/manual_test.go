@@ -58,7 +58,7 @@ var kafkaScripts = [][2]string{
 
 func commandLinePage(program *cobra.Command) string {
 	var page strings.Builder
-	page.WriteString("# Command line\n\nThis page is generated from the program's help by `make docs`.\n\n" +
+	page.WriteString("# Command line\n\nThis page is generated from the program's help by `make docs`.\n\n" + strings.TrimPrefix(program.Long, program.Short+".\n\n") + "\n\n" +
 		"Exit codes: 0 success, 1 a check failed, 2 the command could not run, 3 the outcome is unknown.\n\n")
 	page.WriteString("| Kafka script | equivalent |\n|---|---|\n")
 	for _, each := range kafkaScripts {
@@ -102,7 +102,7 @@ func writeCommand(page *strings.Builder, c *cobra.Command) {
 			return
 		}
 		value, usage := pflag.UnquoteUsage(f)
-		fmt.Fprintf(page, "%s| `%s` | %s | %s |\n", header, strings.TrimSpace("--"+f.Name+" "+value), cell(usage), code(manpage.FlagDefault(f)))
+		fmt.Fprintf(page, "%s| `%s` | %s | %s |\n", header, strings.TrimSpace(strings.TrimPrefix("-"+f.Shorthand+", --"+f.Name+" "+value, "-, ")), cell(usage), code(manpage.FlagDefault(f)))
 		header = ""
 	})
 }

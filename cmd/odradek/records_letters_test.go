@@ -38,3 +38,12 @@ func TestDeadLettersAreSelectedAndSentBack(t *testing.T) {
 	}
 	wantValues(t, c, map[string]string{"--topic t --until end": "abccba"})
 }
+
+func TestDeadLetterFiltersDecodeSchemas(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, brokertest.Topic("t", 1))
+	s.write("schema", moneySchema)
+	s.expect("schema register t-value --file @schema", 0, "")
+	s.run(`{"cents": 1250}`, "produce t --schema-id topic "+shareHeaders("t", 0))
+	s.expect("dead-letters list t --contains 1250", 0, "cents … ready=1")
+}

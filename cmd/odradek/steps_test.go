@@ -40,11 +40,10 @@ func execute(t *testing.T, input string, arguments ...string) result {
 	defer cancel()
 	var stdout, stderr lockedBuffer
 	command := root()
-	command.SetArgs(arguments)
 	command.SetIn(strings.NewReader(input))
 	command.SetOut(&stdout)
 	command.SetErr(&stderr)
-	err := command.ExecuteContext(ctx)
+	err := cli.Execute(ctx, command, arguments)
 	code := cli.ReportError(&stderr, err)
 	return result{stdout.String(), stderr.String(), code}
 }

@@ -17,6 +17,7 @@
 //
 // Families do not import each other. They share package remote, which connects to a cluster, and
 // package cmdutil, which handles flags and output. Where one family needs another, Root connects them.
+// Package grammar derives the other spellings of all commands.
 package cli
 
 import (
@@ -34,6 +35,7 @@ import (
 	"odradek/internal/cli/cluster"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/containers"
+	"odradek/internal/cli/grammar"
 	"odradek/internal/cli/local"
 	"odradek/internal/cli/logs"
 	"odradek/internal/cli/manpage"
@@ -68,6 +70,9 @@ func Root(release, build string) *cobra.Command {
 	command.AddCommand(containers.Commands()...)
 	command.AddCommand(benchmark.Command(), manpage.Command())
 	addCompletions(command)
+	groupByTask(command)
+	command.Long = command.Short + ".\n\n" + grammarHelp
+	grammar.Apply(command)
 	cmdutil.GuardRepeats(command)
 	return command
 }

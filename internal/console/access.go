@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/internal/groups"
 )
 
 // userRow is a user who has SCRAM credentials.
@@ -120,7 +121,7 @@ func deleteUser(c *call) (*change, error) {
 	}
 	return &change{
 		Title: "Delete user " + params.User, Confirm: "Delete", Effects: []effect{{What: "User " + params.User, Before: "can log in"}},
-		Warnings: []string{"The user's ACLs are not deleted, and open connections are not closed."},
+		Warnings: append(groups.OwnerWarnings(c.Context(), c.client, "User:"+params.User), "The user's ACLs are not deleted, and open connections are not closed."),
 		apply: func(c *call) error {
 			for _, m := range existing {
 				if err := alteredUsers(c.admin.AlterUserSCRAMs(c.Context(), []kadm.DeleteSCRAM{{User: params.User, Mechanism: m}}, nil)); err != nil {
@@ -265,7 +266,11 @@ func deleteRule(c *call) (*change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &change{Title: "Delete an ACL", Confirm: "Delete", Effects: []effect{{What: "ACL", Before: params.Rule.String()}}, apply: func(c *call) error {
+	var warnings []string
+	if params.Rule.Allow && a.ResourceType == kmsg.ACLResourceTypeTopic {
+		warnings = groups.OwnerWarnings(c.Context(), c.client, a.Principal)
+	}
+	return &change{Title: "Delete an ACL", Confirm: "Delete", Warnings: warnings, Effects: []effect{{What: "ACL", Before: params.Rule.String()}}, apply: func(c *call) error {
 		req, filter := kmsg.NewPtrDeleteACLsRequest(), kmsg.NewDeleteACLsRequestFilter()
 		filter.ResourceType, filter.ResourcePatternType, filter.ResourceName = a.ResourceType, a.ResourcePatternType, &a.ResourceName
 		filter.Principal, filter.Host, filter.Operation, filter.PermissionType = &a.Principal, &a.Host, a.Operation, a.PermissionType

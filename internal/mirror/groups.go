@@ -66,11 +66,11 @@ type translator func(p follow.Partition, offset int64) (at int64, ok bool)
 // groupView holds the committed offsets of the selected groups on both clusters. Each map is keyed
 // by group name.
 type groupView struct {
-	positions map[string][]groupPosition // the positions that the source has
-	deleted   map[string][]deletedPosition
-	failed    map[string]error
-	groups    map[string]groups.Group    // with only their IDs and types
-	source    kadm.FetchOffsetsResponses // the positions in all topics
+	positions      map[string][]groupPosition // the positions that the source has
+	deleted        map[string][]deletedPosition
+	failed         map[string]error
+	groups         map[string]groups.Group    // with only their IDs and types
+	source, target kadm.FetchOffsetsResponses // the positions in all topics
 }
 
 // readPositions fetches the committed offsets of the selected groups in the given topics from both
@@ -129,7 +129,7 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 			positions[name] = append(positions[name], p)
 		}
 	}
-	v = groupView{positions: positions, deleted: map[string][]deletedPosition{}, failed: failed, groups: byName, source: theirs}
+	v = groupView{positions: positions, deleted: map[string][]deletedPosition{}, failed: failed, groups: byName, source: theirs, target: ours}
 	return v, errors.Join(ctx.Err(), l.markConsumed(ctx, positions), l.findDeleted(ctx, &v, selected, copied, theirs, ours))
 }
 

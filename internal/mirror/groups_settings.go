@@ -47,10 +47,14 @@ func (l *Link) groupsWithSettings(ctx context.Context, v groupView) ([]string, e
 	existing, err := l.targetGroups(ctx)
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		_, isUsed := existing[name]
-		isUsed = isUsed || slices.ContainsFunc(v.source[name].Fetched.Sorted(), func(at kadm.OffsetResponse) bool { return at.At >= 0 })
+		there, exists := existing[name]
+		isUsed := hasPosition(v.source[name]) || exists && (there.HasMembers() || there.Type != v.groups[name].Type || hasPosition(v.target[name]))
 		return isUsed && len(v.positions[name]) == 0 && !slices.Contains(l.options.Selection.namedGroups, name)
 	}), err
+}
+
+func hasPosition(group kadm.FetchOffsetsResponse) bool {
+	return slices.ContainsFunc(group.Fetched.Sorted(), func(at kadm.OffsetResponse) bool { return at.At >= 0 })
 }
 
 // compareGroupSettings changes nothing. The state topics must have been read before it is called,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -19,6 +20,23 @@ import (
 type ClientLoad struct {
 	Broker int32 `json:"broker"`
 	clientload.Load
+}
+
+// nodeClientID matches the client IDs of requests between nodes. Any client can use such an ID, so
+// these rows are moved, but never hidden.
+var nodeClientID = regexp.MustCompile(`^(replica|node|broker)-\d+(-|$)`)
+
+// ApplicationsFirst moves the rows of the cluster's own nodes to the end, and otherwise keeps the order.
+func ApplicationsFirst(loads []ClientLoad) []ClientLoad {
+	var applications, nodes []ClientLoad
+	for _, l := range loads {
+		if nodeClientID.MatchString(l.ClientID) {
+			nodes = append(nodes, l)
+		} else {
+			applications = append(applications, l)
+		}
+	}
+	return append(applications, nodes...)
 }
 
 // ClientOrders holds the ascending orders of loads, by name.
@@ -59,8 +77,8 @@ func (q ClientQuery) Check() error {
 // clientsTimeout is how long a broker may take to report its clients.
 const clientsTimeout = 10 * time.Second
 
-// Run runs a valid query, and returns the loads with the most bytes first. If some brokers fail, it
-// returns the loads of the others with an error.
+// Run runs a valid query, and returns the applications with the most bytes first. If some brokers fail,
+// it returns the loads of the others with an error.
 func (q ClientQuery) Run(ctx context.Context, client *kgo.Client) ([]ClientLoad, error) {
 	running, err := kadm.NewClient(client).ListBrokers(ctx)
 	if err != nil {
@@ -86,7 +104,7 @@ func (q ClientQuery) Run(ctx context.Context, client *kgo.Client) ([]ClientLoad,
 	slices.SortFunc(all, func(a, b ClientLoad) int {
 		return cmp.Or(byBytes(b, a), cmp.Compare(a.Broker, b.Broker), cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.User, b.User), cmp.Compare(a.Host, b.Host))
 	})
-	return all, errors.Join(errs...)
+	return ApplicationsFirst(all), errors.Join(errs...)
 }
 
 func (q ClientQuery) runOn(ctx context.Context, client *kgo.Client, broker int32) (rows []ClientLoad, err error) {

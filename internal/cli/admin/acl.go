@@ -32,6 +32,7 @@ type aclOptions struct {
 	allow, deny                    aclSubjects
 	principals                     []string
 	output                         cmdutil.Format
+	dryRun                         cmdutil.DryRun
 }
 
 // aclResources holds the selected resource names by type.
@@ -47,7 +48,7 @@ type aclSubjects struct{ principals, hosts []string }
 // ignore an operation or a host, and remove all ACLs of the resource.
 var aclActionFlags = map[string]string{
 	"operation": "allow-principal deny-principal", "producer": "allow-principal", "consumer": "allow-principal",
-	"allow-host": "allow-principal", "deny-host": "deny-principal", "output": "list",
+	"allow-host": "allow-principal", "deny-host": "deny-principal", "dry-run": "add remove", "output": "list",
 }
 
 func aclCommand() *cobra.Command {
@@ -82,7 +83,9 @@ func aclCommand() *cobra.Command {
 	flags.BoolVar(&o.producer, "producer", false, "select the operations that a producer needs on --topic and --transactional-id")
 	flags.BoolVar(&o.consumer, "consumer", false, "select the operations that a consumer needs on --topic and --group")
 	flags.BoolVar(&o.idempotent, "idempotent", false, "with --producer: also allow idempotent writes on the cluster")
-	flags.BoolVar(&o.force, "force", false, "do not ask before removing all ACLs of a resource")
+	flags.BoolVar(&o.force, "yes", false, "do not ask before removing all ACLs of a resource; also --force")
+	cmdutil.Alias(flags, map[string]string{"force": "yes"})
+	o.dryRun.AddFlag(flags)
 	cmdutil.OutputFlag(flags, &o.output)
 	flags.Lookup("output").Usage = "output format of --list: text or json"
 	command.MarkFlagsMutuallyExclusive("add", "remove", "list")
@@ -101,29 +104,45 @@ func aclCommand() *cobra.Command {
 			return err
 		}
 		defer client.Close()
-		filters := acls.Filters(wanted)
-		if !o.hasSubjects() {
-			filters = o.filters(wanted, flags.Changed("resource-pattern-type"))
-			if o.remove && !o.force && !confirmRemoval(command.InOrStdin(), command.OutOrStdout(), filters) {
-				return nil
-			}
-		}
-		retrier := remote.RetrierOf(command)
-		err = retrier.Run(command, client, nil, func(out io.Writer) error {
-			switch {
-			case o.add:
-				return addACLs(command.Context(), client, out, wanted)
-			case o.remove:
-				return removeACLs(command.Context(), client, out, filters)
-			}
-			return o.listACLs(command.Context(), client, out, filters)
-		})
-		if err == nil && !o.list {
-			retrier.AwaitPropagation(command.Context(), client, hasACLs(filters, o.add))
-		}
-		return err
+		return o.run(command, client, wanted)
 	}
 	return command
+}
+
+func (o *aclOptions) run(command *cobra.Command, client *kgo.Client, wanted []acls.Binding) error {
+	ctx, retrier, filters := command.Context(), remote.RetrierOf(command), acls.Filters(wanted)
+	if !o.hasSubjects() {
+		filters = o.filters(wanted, command.Flags().Changed("resource-pattern-type"))
+	}
+	if o.remove {
+		matching, err := describeACLs(ctx, client, filters) // The removal reports its own failure.
+		warnOfQueues(command, client, acls.TopicGrantees(matching)...)
+		switch {
+		case o.dryRun.Enabled && err != nil:
+			return err
+		case o.dryRun.Enabled:
+			return o.dryRun.Print(command.OutOrStdout(), cmdutil.Each("remove %v", matching)...)
+		case !o.hasSubjects() && !o.force && !confirmRemoval(command.InOrStdin(), command.OutOrStdout(), filters):
+			fmt.Fprintln(command.ErrOrStderr(), "odradek: nothing was removed; --yes confirms without asking")
+			return nil
+		}
+	}
+	if o.dryRun.Enabled {
+		return o.dryRun.Print(command.OutOrStdout(), cmdutil.Each("add %v", wanted)...)
+	}
+	err := retrier.Run(command, client, nil, func(out io.Writer) error {
+		switch {
+		case o.add:
+			return addACLs(ctx, client, out, wanted)
+		case o.remove:
+			return removeACLs(ctx, client, out, filters)
+		}
+		return o.listACLs(ctx, client, out, filters)
+	})
+	if err == nil && !o.list {
+		retrier.AwaitPropagation(ctx, client, hasACLs(filters, o.add))
+	}
+	return err
 }
 
 func (o *aclOptions) hasSubjects() bool { return len(o.allow.principals)+len(o.deny.principals) > 0 }
@@ -303,14 +322,22 @@ func removeACLs(ctx context.Context, client *kgo.Client, out io.Writer, filters 
 	return err
 }
 
-func (o *aclOptions) listACLs(ctx context.Context, client *kgo.Client, out io.Writer, filters []kmsg.DeleteACLsRequestFilter) error {
+func describeACLs(ctx context.Context, client *kgo.Client, filters []kmsg.DeleteACLsRequestFilter) ([]acls.Binding, error) {
 	all := []acls.Binding{}
 	for _, f := range filters {
 		found, err := acls.Describe(ctx, client, f)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		all = append(all, found...)
+	}
+	return all, nil
+}
+
+func (o *aclOptions) listACLs(ctx context.Context, client *kgo.Client, out io.Writer, filters []kmsg.DeleteACLsRequestFilter) error {
+	all, err := describeACLs(ctx, client, filters)
+	if err != nil {
+		return err
 	}
 	if o.output == "json" {
 		return json.NewEncoder(out).Encode(all)

@@ -33,6 +33,7 @@ type configOptions struct {
 	add, remove          []string
 	addFile              string
 	output               cmdutil.Format
+	dryRun               cmdutil.DryRun
 }
 
 // configEntities maps values of --entity-type to configuration resource types.
@@ -42,7 +43,7 @@ var configEntities = map[string]kmsg.ConfigResourceType{
 }
 
 // configActionFlags maps each flag to the actions that accept it.
-var configActionFlags = map[string]string{"add-config": "alter", "add-config-file": "alter", "delete-config": "alter", "all": "describe", "output": "describe"}
+var configActionFlags = map[string]string{"add-config": "alter", "add-config-file": "alter", "delete-config": "alter", "all": "describe", "dry-run": "alter", "output": "describe"}
 
 func configCommand() *cobra.Command {
 	var o configOptions
@@ -67,6 +68,7 @@ func configCommand() *cobra.Command {
 	flags.StringArrayVar(&o.add, "add-config", nil, "keys to set, KEY=VALUE,…; put a value that contains commas in [ ]")
 	flags.StringVar(&o.addFile, "add-config-file", "", "properties file with keys to set")
 	flags.StringArrayVar(&o.remove, "delete-config", nil, "keys to reset to their defaults, KEY,…")
+	o.dryRun.AddFlag(flags)
 	cmdutil.OutputFlag(flags, &o.output)
 	command.MarkFlagsMutuallyExclusive("describe", "alter")
 	command.MarkFlagsOneRequired("describe", "alter")
@@ -188,7 +190,7 @@ func (o configOptions) applyChanges(ctx context.Context, client *kgo.Client, kin
 	if err := checkMirror(ctx, client, resource, out); err != nil {
 		return err
 	}
-	req.Resources = append(req.Resources, resource)
+	req.Resources, req.ValidateOnly = append(req.Resources, resource), o.dryRun.Enabled
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
 		return err
@@ -201,8 +203,23 @@ func (o configOptions) applyChanges(ctx context.Context, client *kgo.Client, kin
 			fmt.Fprintf(out, "Warning: %s is not a known key. It is stored, but has no effect on odradek.\n", pair[0])
 		}
 	}
-	fmt.Fprintf(out, "Completed updating config for %s.\n", o.entity())
-	return nil
+	return o.printAltered(out, o.entity(), set, remove)
+}
+
+// printAltered omits the values, because they may be secrets.
+func (o configOptions) printAltered(out io.Writer, entity string, set [][2]string, remove []string) error {
+	if !o.dryRun.Enabled {
+		_, err := fmt.Fprintf(out, "Completed updating config for %s.\n", entity)
+		return err
+	}
+	var changes []string
+	for _, pair := range set {
+		changes = append(changes, "set "+pair[0]+" of "+entity)
+	}
+	for _, key := range remove {
+		changes = append(changes, "reset "+key+" of "+entity)
+	}
+	return o.dryRun.Print(out, changes...)
 }
 
 // checkMirror rejects changes to a topic that a running mirror would revert, and warns of those that

@@ -134,6 +134,7 @@ func (o configOptions) runQuotas(command *cobra.Command, seeds []string, parts [
 	}
 	defer client.Close()
 	if user := o.scramOptions(parts); user != nil {
+		user.dryRun = o.dryRun
 		return user.run(command, client)
 	}
 	return remote.RetrierOf(command).Run(command, client, nil, func(out io.Writer) error {
@@ -170,7 +171,7 @@ func (o configOptions) changeQuotas(ctx context.Context, client *kgo.Client, par
 		entry.Ops = append(entry.Ops, op)
 	}
 	req := kmsg.NewPtrAlterClientQuotasRequest()
-	req.Entries = append(req.Entries, entry)
+	req.Entries, req.ValidateOnly = append(req.Entries, entry), o.dryRun.Enabled
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
 		return err
@@ -178,8 +179,7 @@ func (o configOptions) changeQuotas(ctx context.Context, client *kgo.Client, par
 	if result := resp.Entries[0]; result.ErrorCode != 0 {
 		return remote.WithMessage(kerr.ErrorForCode(result.ErrorCode), cmdutil.Deref(result.ErrorMessage))
 	}
-	fmt.Fprintf(out, "Completed updating config for %s.\n", quotaEntityName(parts))
-	return nil
+	return o.printAltered(out, quotaEntityName(parts), set, remove)
 }
 
 func (o configOptions) showQuotas(ctx context.Context, client *kgo.Client, parts []quotaPart, out io.Writer) error {

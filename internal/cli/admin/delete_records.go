@@ -1,23 +1,30 @@
 package admin
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/base/textfile"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
+	"odradek/internal/groups"
 )
 
 func deleteRecordsCommand() *cobra.Command {
 	var name string
 	var output cmdutil.Format
+	var dryRun cmdutil.DryRun
 	command := &cobra.Command{
 		Use:   "delete-records",
 		Short: "Delete the records of partitions before an offset",
@@ -28,6 +35,7 @@ func deleteRecordsCommand() *cobra.Command {
 	}
 	seeds := remote.BootstrapFlags(command)
 	command.Flags().StringVar(&name, "offset-json-file", "", "JSON file that lists partitions and offsets")
+	dryRun.AddFlag(command.Flags())
 	cmdutil.OutputFlag(command.Flags(), &output)
 	if err := command.MarkFlagRequired("offset-json-file"); err != nil {
 		panic(err)
@@ -43,6 +51,9 @@ func deleteRecordsCommand() *cobra.Command {
 		}
 		defer client.Close()
 		return remote.RetrierOf(command).Run(command, client, offsets.TopicsSet().Topics(), func(out io.Writer) error {
+			if dryRun.Enabled {
+				return previewTrim(command.Context(), client, offsets, dryRun, out)
+			}
 			responses, err := kadm.NewClient(client).DeleteRecords(command.Context(), offsets)
 			if err != nil {
 				return err
@@ -70,6 +81,26 @@ func deleteRecordsCommand() *cobra.Command {
 		})
 	}
 	return command
+}
+
+func previewTrim(ctx context.Context, client *kgo.Client, offsets kadm.Offsets, dryRun cmdutil.DryRun, out io.Writer) error {
+	var changes []string
+	_, err := groups.Next(ctx, client, nil, offsets.TopicsSet(), time.Time{}, func(p groups.Place) (int64, error) {
+		before := offsets[p.Topic][p.Partition].At
+		switch {
+		case before == -1:
+			before = p.End
+		case before < 0 || before > p.End:
+			return 0, kerr.OffsetOutOfRange
+		}
+		changes = append(changes, fmt.Sprintf("delete the records of %s-%d before offset %d: %d of %d offsets", p.Topic, p.Partition, before, max(before-p.Start, 0), p.End-p.Start))
+		return before, nil
+	})
+	if err != nil {
+		return err
+	}
+	slices.Sort(changes)
+	return dryRun.Print(out, changes...)
 }
 
 func readOffsets(name string) (kadm.Offsets, error) {

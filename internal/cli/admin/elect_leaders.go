@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,6 +28,7 @@ type electOptions struct {
 	partition         int32
 	all               bool
 	output            cmdutil.Format
+	dryRun            cmdutil.DryRun
 }
 
 func electLeadersCommand() *cobra.Command {
@@ -49,6 +51,7 @@ func electLeadersCommand() *cobra.Command {
 	flags.Int32Var(&o.partition, "partition", -1, "with --topic: the partition")
 	flags.BoolVar(&o.all, "all-topic-partitions", false, "elect leaders for all partitions that need an election")
 	flags.StringVar(&o.file, "path-to-json-file", "", "JSON file that lists partitions")
+	o.dryRun.AddFlag(flags)
 	cmdutil.OutputFlag(flags, &o.output)
 	cmdutil.Alias(flags, map[string]string{"admin.config": "command-config"})
 	command.MarkFlagsMutuallyExclusive("topic", "all-topic-partitions", "path-to-json-file")
@@ -76,6 +79,9 @@ func electLeadersCommand() *cobra.Command {
 		}
 		defer client.Close()
 		return remote.RetrierOf(command).Run(command, client, nil, func(out io.Writer) error {
+			if o.dryRun.Enabled {
+				return o.preview(command.Context(), client, kinds[kind], partitions, out)
+			}
 			err := o.elect(command.Context(), client, int8(kind), partitions, out)
 			// A replica that was just started or assigned has yet to report its log. With several
 			// partitions, a retry would hide the elections that have succeeded.
@@ -117,6 +123,31 @@ func readPartitions(name string) ([]remote.Partition, error) {
 		return nil, fmt.Errorf("%s: no partitions are listed", name)
 	}
 	return partitions, nil
+}
+
+// preview prints the partitions that need an election, among the given ones or among all.
+func (o electOptions) preview(ctx context.Context, client *kgo.Client, kind string, partitions []remote.Partition, out io.Writer) error {
+	topics, err := kadm.NewClient(client).ListTopicsWithInternal(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range partitions {
+		if _, exists := topics[id.Topic].Partitions[id.Index]; !exists {
+			return fmt.Errorf("%s: %w", id, kerr.UnknownTopicOrPartition)
+		}
+	}
+	var changes []string
+	topics.EachPartition(func(p kadm.PartitionDetail) {
+		switch id := (remote.Partition{Topic: p.Topic, Index: p.Partition}); {
+		case len(partitions) > 0 && !slices.Contains(partitions, id):
+		case kind == "unclean" && p.Leader < 0:
+			changes = append(changes, fmt.Sprintf("request an unclean election for %s, which may lose records", id))
+		case kind == "preferred" && len(p.Replicas) > 0 && p.Leader != p.Replicas[0]:
+			changes = append(changes, fmt.Sprintf("request that broker %d leads %s", p.Replicas[0], id))
+		}
+	})
+	slices.Sort(changes)
+	return o.dryRun.Print(out, changes...)
 }
 
 // elect requests elections for the given partitions, or for all that need one if none is given.

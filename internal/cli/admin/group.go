@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/base/quote"
@@ -34,7 +35,8 @@ type groupOptions struct {
 // groupActionFlags maps each flag to the actions that accept it.
 var groupActionFlags = map[string]string{
 	"members": "describe", "offsets": "describe", "verbose": "describe", "state": "list describe", "type": "list", "sort": "list describe", "all-groups": "describe delete reset-offsets",
-	"topic": "reset-offsets delete-offsets", "all-topics": "reset-offsets", "execute": "reset-offsets", "dry-run": "reset-offsets", "export": "reset-offsets",
+	"topic": "reset-offsets delete-offsets", "all-topics": "reset-offsets", "export": "reset-offsets",
+	"execute": "reset-offsets delete delete-offsets", "dry-run": "reset-offsets delete delete-offsets",
 	"group": "describe delete reset-offsets delete-offsets", "output": "list describe reset-offsets",
 }
 
@@ -120,7 +122,7 @@ func groupCommand() *cobra.Command {
 		}
 		defer client.Close()
 		err = remote.RetrierOf(command).Run(command, client, o.target.topicNames(), func(out io.Writer) error { return o.run(command.Context(), client, out) })
-		if err == nil && o.reset && !o.target.execute && !o.target.dryRun {
+		if err == nil && o.reset && !o.target.execute && !o.target.dryRun.Enabled {
 			fmt.Fprintln(command.ErrOrStderr(), "odradek: nothing was changed; add --execute to set these offsets")
 		}
 		return err
@@ -188,6 +190,8 @@ func (o groupOptions) run(ctx context.Context, client *kgo.Client, out io.Writer
 		}
 	}
 	switch {
+	case o.remove && o.target.dryRun.Enabled:
+		return o.previewDeletion(ctx, client, out)
 	case o.remove:
 		return o.deleteGroups(ctx, client, out)
 	case o.deleteOffsets:
@@ -196,6 +200,21 @@ func (o groupOptions) run(ctx context.Context, client *kgo.Client, out io.Writer
 		return o.resetOffsets(ctx, client, out)
 	}
 	return o.show(ctx, client, out)
+}
+
+func (o groupOptions) previewDeletion(ctx context.Context, client *kgo.Client, out io.Writer) error {
+	var deletable []string
+	var failed []error
+	for _, id := range o.groups {
+		g, err := groups.Describe(ctx, client, id)
+		if len(g.Members) > 0 {
+			err = remote.GroupError(id, kerr.NonEmptyGroup)
+		}
+		if failed = append(failed, err); err == nil {
+			deletable = append(deletable, id)
+		}
+	}
+	return errors.Join(append(failed, o.target.dryRun.Print(out, cmdutil.Each("delete group %s with its offsets", deletable)...))...)
 }
 
 // deleteGroups deletes the groups. Only the JSON output lists them.

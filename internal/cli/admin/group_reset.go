@@ -25,13 +25,14 @@ import (
 
 // resetOptions holds the flags of --reset-offsets, which mirror those of kafka-consumer-groups.
 type resetOptions struct {
-	topics                     []string
-	allTopics, execute, dryRun bool
-	export, skip               bool
-	earliest, latest, current  bool
-	offset, shift              int64
-	datetime, duration, file   string
-	setStrategies              func() []string // returns the flags of resetStrategies that are set
+	topics                    []string
+	allTopics, execute        bool
+	dryRun                    cmdutil.DryRun
+	export, skip              bool
+	earliest, latest, current bool
+	offset, shift             int64
+	datetime, duration, file  string
+	setStrategies             func() []string // returns the flags of resetStrategies that are set
 
 	stderr    io.Writer
 	timestamp time.Time // from --to-datetime or --by-duration
@@ -47,7 +48,7 @@ func (o *resetOptions) flags(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&o.topics, "topic", nil, "with --reset-offsets and --delete-offsets: a topic, or some of its partitions, T:0,1; may be repeated")
 	flags.BoolVar(&o.allTopics, "all-topics", false, "with --reset-offsets: all partitions for which the group has offsets")
 	flags.BoolVar(&o.execute, "execute", false, "with --reset-offsets: set the new offsets")
-	flags.BoolVar(&o.dryRun, "dry-run", false, "with --reset-offsets: only show the new offsets, which is the default")
+	o.dryRun.AddFlag(flags)
 	flags.BoolVar(&o.export, "export", false, "with --reset-offsets: print the new offsets as comma-separated values, for --from-file")
 	flags.BoolVar(&o.earliest, "to-earliest", false, "reset to the first available record")
 	flags.BoolVar(&o.latest, "to-latest", false, "reset to the end of the log")
@@ -337,6 +338,9 @@ func (o groupOptions) deleteGroupOffsets(ctx context.Context, client *kgo.Client
 		if g.Type == groups.Share && len(wanted[each.Topic]) > 0 && !wanted.Lookup(each.Topic, each.Partition) {
 			return fmt.Errorf("group %s is a share group, whose offsets can only be deleted for a whole topic: use --topic %s", id, each.Topic)
 		}
+	}
+	if o.target.dryRun.Enabled {
+		return o.target.dryRun.Print(out, "delete the offsets of group "+id+" in "+partitionsText(wanted))
 	}
 	deleted, err := groups.DeleteOffsets(ctx, client, g, wanted)
 	if err != nil {

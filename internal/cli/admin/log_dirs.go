@@ -35,6 +35,7 @@ func logDirsCommand() *cobra.Command {
 	flags.StringSliceVar(&o.topics, "topic-list", nil, "show only these topics")
 	flags.Int32SliceVar(&o.brokers, "broker-list", nil, "show only these brokers")
 	cmdutil.OutputFlag(flags, &o.output)
+	command.Annotations = map[string]string{cmdutil.DefaultVerb: "describe"}
 	command.MarkFlagsOneRequired("describe")
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		client, err := remote.Connect(command, *seeds)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,12 +30,13 @@ type reassignOptions struct {
 	throttle, dirThrottle                   int64
 	keepThrottles                           bool
 	output                                  cmdutil.Format
+	dryRun                                  cmdutil.DryRun
 }
 
 // reassignActionFlags maps each flag to the actions that accept it.
 var reassignActionFlags = map[string]string{
 	"topics-to-move-json-file": "generate", "broker-list": "generate", "disable-rack-aware": "generate", "throttle": "execute", "replica-alter-log-dirs-throttle": "execute", "additional": "execute",
-	"disallow-replication-factor-change": "execute", "preserve-throttles": "verify cancel", "reassignment-json-file": "execute verify cancel", "output": "list",
+	"disallow-replication-factor-change": "execute", "preserve-throttles": "verify cancel", "reassignment-json-file": "execute verify cancel", "dry-run": "execute cancel", "output": "list",
 }
 
 // reassignFile is the JSON that kafka-reassign-partitions reads and writes.
@@ -89,6 +91,7 @@ func reassignCommand() *cobra.Command {
 	flags.BoolVar(&o.keepFactor, "disallow-replication-factor-change", false, "with --execute: reject moves that change a partition's replication factor")
 	flags.BoolVar(&o.keepThrottles, "preserve-throttles", false, "with --verify and --cancel: keep the throttles")
 	cmdutil.TimeoutFlag(flags)
+	o.dryRun.AddFlag(flags)
 	cmdutil.OutputFlag(flags, &o.output)
 	flags.Lookup("output").Usage = "output format of --list: text or json"
 	command.MarkFlagsMutuallyExclusive("generate", "execute", "cancel", "verify", "list")
@@ -123,6 +126,8 @@ func reassignCommand() *cobra.Command {
 		return remote.RetrierOf(command).Run(command, client, topics, func(out io.Writer) error {
 			ctx := command.Context()
 			switch {
+			case o.dryRun.Enabled:
+				return o.preview(ctx, client, moves, out)
 			case o.list:
 				return o.listMoves(ctx, client, out)
 			case o.verify:
@@ -184,6 +189,22 @@ func (f *reassignFile) check() error {
 		seen[move.id()] = true
 	}
 	return nil
+}
+
+func (o reassignOptions) preview(ctx context.Context, client *kgo.Client, moves []reassignment, out io.Writer) error {
+	current, err := currentAssignment(ctx, client, topicsOf(moves)...)
+	if err = cmp.Or(err, checkPartitionsExist(current, moves)); err != nil {
+		return err
+	}
+	var changes []string
+	for _, move := range moves {
+		if o.cancel {
+			changes = append(changes, fmt.Sprintf("cancel any move of %s", move.id()))
+		} else {
+			changes = append(changes, fmt.Sprintf("move %s from brokers %s to %s", move.id(), cmdutil.JoinIDs(current[move.id()]), cmdutil.JoinIDs(move.Replicas)))
+		}
+	}
+	return o.dryRun.Print(out, changes...)
 }
 
 // startMoves prints the current assignment for a rollback, and starts the moves.

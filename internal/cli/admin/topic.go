@@ -34,6 +34,7 @@ type topicOptions struct {
 	reports                                topicReports
 	pageSize                               int32
 	output                                 cmdutil.Format
+	dryRun                                 cmdutil.DryRun
 
 	assignment [][]int32   // replicas by partition, read from --replica-assignment
 	settings   [][2]string // read from --config
@@ -41,7 +42,7 @@ type topicOptions struct {
 
 // topicActionFlags maps each flag to the actions that accept it.
 var topicActionFlags = map[string]string{
-	"partitions": "create alter", "replication-factor": "create", "config": "create alter", "output": "list describe",
+	"partitions": "create alter", "replication-factor": "create", "config": "create alter", "dry-run": "create alter delete", "output": "list describe",
 	"if-exists": "alter delete describe", "if-not-exists": "create", "exclude-internal": "list describe", "replica-assignment": "create alter",
 	"topic-id": "describe", "delete-config": "alter", "partition-size-limit-per-response": "describe", "topics-with-overrides": "describe",
 	"under-replicated-partitions": "describe", "unavailable-partitions": "describe", "under-min-isr-partitions": "describe", "at-min-isr-partitions": "describe",
@@ -83,6 +84,7 @@ func topicCommand() *cobra.Command {
 	flags.BoolVar(&o.reports.atMinISR, "at-min-isr-partitions", false, "with --describe: only partitions with exactly min.insync.replicas replicas in sync")
 	flags.BoolVar(&o.reports.overridden, "topics-with-overrides", false, "with --describe: only topics with configuration overrides, without their partitions")
 	flags.Int32Var(&o.pageSize, "partition-size-limit-per-response", 2000, "with --describe: maximum number of partitions per response")
+	o.dryRun.AddFlag(flags)
 	cmdutil.OutputFlag(flags, &o.output)
 	command.MarkFlagsMutuallyExclusive("create", "list", "describe", "delete", "alter")
 	command.MarkFlagsOneRequired("create", "list", "describe", "delete", "alter")
@@ -181,6 +183,8 @@ func (o topicOptions) run(ctx context.Context, client *kgo.Client, out io.Writer
 	switch {
 	case err != nil:
 		return err
+	case o.remove && o.dryRun.Enabled:
+		return o.dryRun.Print(out, cmdutil.Each("delete topic %s with its records", found.Topics.Names())...)
 	case o.remove:
 		return deleteTopics(ctx, kadm.NewClient(client), found.Topics.Names(), o.ifExists || !plainName.MatchString(o.topic))
 	case o.alter:
@@ -271,7 +275,7 @@ func (o topicOptions) createTopic(ctx context.Context, client *kgo.Client, out i
 		config.Name, config.Value = pair[0], &pair[1]
 		topic.Configs = append(topic.Configs, config)
 	}
-	req.Topics = append(req.Topics, topic)
+	req.Topics, req.ValidateOnly = append(req.Topics, topic), o.dryRun.Enabled
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
 		return err
@@ -281,6 +285,8 @@ func (o topicOptions) createTopic(ctx context.Context, client *kgo.Client, out i
 		return nil
 	case err != nil:
 		return remote.WithMessage(err, cmdutil.Deref(resp.Topics[0].ErrorMessage))
+	case o.dryRun.Enabled:
+		return o.dryRun.Print(out, "create topic "+o.topic)
 	}
 	fmt.Fprintf(out, "Created topic %s.\n", o.topic)
 	return nil
@@ -312,7 +318,7 @@ func (o topicOptions) alterTopics(ctx context.Context, client *kgo.Client, topic
 		if len(o.settings)+len(o.reset) == 0 {
 			break
 		}
-		config := configOptions{entityType: "topics", entityName: name}
+		config := configOptions{entityType: "topics", entityName: name, dryRun: o.dryRun}
 		if err := config.applyChanges(ctx, client, kmsg.ConfigResourceTypeTopic, o.settings, o.reset, out); err != nil {
 			return err
 		}
@@ -321,6 +327,7 @@ func (o topicOptions) alterTopics(ctx context.Context, client *kgo.Client, topic
 		return nil
 	}
 	req := kmsg.NewPtrCreatePartitionsRequest()
+	req.ValidateOnly = o.dryRun.Enabled
 	for _, detail := range topics.Sorted() {
 		topic := kmsg.NewCreatePartitionsRequestTopic()
 		topic.Topic, topic.Count = detail.Topic, o.partitions
@@ -341,5 +348,8 @@ func (o topicOptions) alterTopics(ctx context.Context, client *kgo.Client, topic
 	for _, result := range resp.Topics {
 		failed = append(failed, remote.TopicError(result.Topic, remote.WithMessage(kerr.ErrorForCode(result.ErrorCode), cmdutil.Deref(result.ErrorMessage))))
 	}
-	return errors.Join(failed...)
+	if err := errors.Join(failed...); err != nil || !o.dryRun.Enabled {
+		return err
+	}
+	return o.dryRun.Print(out, fmt.Sprintf("increase the partitions of %s to %d", strings.Join(topics.Names(), ", "), o.partitions))
 }

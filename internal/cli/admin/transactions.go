@@ -208,6 +208,7 @@ func partitionsToSearch(ctx context.Context, client *kgo.Client, broker int32, t
 }
 
 func txnAbortCommand() *cobra.Command {
+	var dryRun cmdutil.DryRun
 	id, start := remote.Partition{}, int64(-1)
 	markers := kadm.TxnMarkers{ProducerID: -1, ProducerEpoch: -1, CoordinatorEpoch: -1}
 	command := txnAction(&cobra.Command{
@@ -234,6 +235,9 @@ func txnAbortCommand() *cobra.Command {
 			return fmt.Errorf("%s is a mirror topic, and its source may commit the transaction: end it there and let the mirror copy the result; "+
 				"if the source is lost, odradek mirror promote aborts it", id.Topic)
 		}
+		if dryRun.Enabled {
+			return dryRun.Print(out, fmt.Sprintf("abort the transaction of producer %d in %s", markers.ProducerID, id))
+		}
 		// The coordinator epoch is -1 if the producer has not completed a transaction yet.
 		markers.CoordinatorEpoch = max(markers.CoordinatorEpoch, 0)
 		markers.Topics = kadm.TopicsSet{}
@@ -258,6 +262,7 @@ func txnAbortCommand() *cobra.Command {
 	flags.Int16Var(&markers.ProducerEpoch, "producer-epoch", -1, "with --producer-id: epoch of the producer")
 	flags.Int32Var(&markers.CoordinatorEpoch, "coordinator-epoch", -1, "with --producer-id: epoch of the transaction's coordinator")
 	cmdutil.Require(command, "topic", "partition")
+	dryRun.AddFlag(flags)
 	command.MarkFlagsOneRequired("start-offset", "producer-id")
 	command.MarkFlagsMutuallyExclusive("start-offset", "producer-id")
 	command.MarkFlagsRequiredTogether("producer-id", "producer-epoch", "coordinator-epoch")
@@ -265,6 +270,7 @@ func txnAbortCommand() *cobra.Command {
 }
 
 func txnTerminateCommand() *cobra.Command {
+	var dryRun cmdutil.DryRun
 	var id string
 	command := txnAction(&cobra.Command{
 		Use:     "force-terminate",
@@ -275,6 +281,9 @@ func txnTerminateCommand() *cobra.Command {
 		// Check that the transactional ID exists, because InitProducerID would create it otherwise.
 		if _, err := remote.DescribeTransaction(ctx, client, id); err != nil {
 			return err
+		}
+		if dryRun.Enabled {
+			return dryRun.Print(out, "abort any transaction of "+id+", and fence its producer")
 		}
 		req := kmsg.NewPtrInitProducerIDRequest()
 		// The timeout is irrelevant, because no producer uses the new epoch.
@@ -290,6 +299,7 @@ func txnTerminateCommand() *cobra.Command {
 		return nil
 	})
 	command.Flags().StringVar(&id, "transactional-id", "", "the transactional ID")
+	dryRun.AddFlag(command.Flags())
 	cmdutil.Alias(command.Flags(), map[string]string{"transactionalId": "transactional-id"})
 	cmdutil.Require(command, "transactional-id")
 	return command

@@ -19,6 +19,7 @@ import (
 	"odradek/broker/config"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
+	"odradek/internal/groups"
 )
 
 // scramMechanisms maps the names of the SCRAM mechanisms to their protocol codes.
@@ -37,10 +38,11 @@ type userOptions struct {
 	fromConfig        string
 	credentials       string // in the syntax of kafka-configs --add-config
 	output            cmdutil.Format
+	dryRun            cmdutil.DryRun
 }
 
 // userActionFlags maps each flag to the actions that accept it.
-var userActionFlags = map[string]string{"mechanism": "add delete", "iterations": "add", "output": "list"}
+var userActionFlags = map[string]string{"mechanism": "add delete", "iterations": "add", "dry-run": "add delete", "output": "list"}
 
 func userCommand() *cobra.Command {
 	var o userOptions
@@ -66,6 +68,7 @@ func userCommand() *cobra.Command {
 	flags.StringVar(&o.passwordFile, "password-file", "", "read the password from this file")
 	flags.StringVar(&o.fromConfig, "from-config", "", "add the user of this client configuration, with its password")
 	flags.StringVar(&o.credentials, "add-config", "", "mechanism and password as for kafka-configs, SCRAM-SHA-256=[password=PASSWORD]; others on this machine can see it")
+	o.dryRun.AddFlag(flags)
 	cmdutil.OutputFlag(flags, &o.output)
 	flags.Lookup("output").Usage = "output format of --list: text or json"
 	command.MarkFlagsMutuallyExclusive("add", "delete", "list")
@@ -97,9 +100,14 @@ func (o *userOptions) run(command *cobra.Command, client *kgo.Client) (err error
 			return err
 		}
 	}
+	if o.remove {
+		warnOfQueues(command, client, "User:"+o.name)
+	}
 	retrier := remote.RetrierOf(command)
 	err = retrier.Run(command, client, nil, func(out io.Writer) error {
 		switch {
+		case o.add && o.dryRun.Enabled:
+			return o.dryRun.Print(out, "set the password of "+cmp.Or(o.name, "the user of "+o.fromConfig))
 		case o.add:
 			return addUsers(command.Context(), admin, out, wanted)
 		case o.remove:
@@ -108,12 +116,20 @@ func (o *userOptions) run(command *cobra.Command, client *kgo.Client) (err error
 		return o.show(command.Context(), admin, out)
 	})
 	switch {
+	case o.dryRun.Enabled:
 	case err == nil && o.add:
 		retrier.AwaitPropagation(command.Context(), client, hasUsers(wanted))
 	case err == nil && o.remove:
 		retrier.AwaitPropagation(command.Context(), client, o.isDeleted)
 	}
 	return err
+}
+
+// warnOfQueues names the dead-letter queues that depend on the permissions of principals.
+func warnOfQueues(command *cobra.Command, client *kgo.Client, principals ...string) {
+	for _, warning := range groups.OwnerWarnings(command.Context(), client, principals...) {
+		fmt.Fprintln(cmdutil.Escaped(command.ErrOrStderr()), "odradek: warning:", warning)
+	}
 }
 
 // hasUsers returns a function that checks whether a broker has each user's credential. It cannot
@@ -243,6 +259,9 @@ func (o *userOptions) delete(ctx context.Context, admin *kadm.Client, out io.Wri
 	}
 	if len(has) == 0 {
 		return fmt.Errorf("there is no user %s (see odradek user --list)", o.name)
+	}
+	if o.dryRun.Enabled {
+		return o.dryRun.Print(out, "delete the credentials of "+o.name+" for "+strings.Join(mechanisms, " and "))
 	}
 	for _, mechanism := range mechanisms {
 		resp, err := admin.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: o.name, Mechanism: scramMechanisms[mechanism]}}, nil)

@@ -26,7 +26,7 @@ func ClientsCommand() *cobra.Command {
 		Use:   "clients",
 		Short: "Show the busiest and the throttled clients of each broker",
 		Long: "Shows the requests and bytes per second of each broker's clients over the last 10 to 20 seconds, by client ID, user and host.\n" +
-			"THROTTLE is the latest delay that a quota has imposed. Other nodes count as clients too. The user needs DescribeConfigs on the cluster.",
+			"THROTTLE is the latest delay that a quota has imposed. Other nodes count as clients too, and are listed last. The user needs DescribeConfigs on the cluster.",
 		Example: "  odradek clients\n  odradek clients --broker 2 --by user --sort requests\n  odradek clients --throttled",
 		Args:    cmdutil.NoArgs,
 	}
@@ -56,6 +56,7 @@ func ClientsCommand() *cobra.Command {
 			return err
 		}
 		slices.SortStableFunc(loads, func(a, b operate.ClientLoad) int { return order(b, a) })
+		loads = operate.ApplicationsFirst(loads)
 		if top > 0 && uint(len(loads)) > top {
 			fmt.Fprintf(command.ErrOrStderr(), "odradek: showing %d of %d rows; --top 0 shows all\n", top, len(loads))
 			loads = loads[:top]

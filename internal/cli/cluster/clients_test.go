@@ -51,3 +51,15 @@ func TestBusyAndThrottledClientsAreListed(t *testing.T) {
 		}
 	})
 }
+
+func TestApplicationsAreListedBeforeNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := newClient(t, brokertest.Start(t, brokertest.InMemory(), brokertest.Nodes(3), brokertest.Topic("t", 3)))
+		testutil.Must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+		time.Sleep(5 * time.Second)
+		loads, err := operate.ClientQuery{}.Run(t.Context(), client)
+		if err != nil || loads[0].ClientID != "kgo" || loads[len(loads)-1].ClientID == "kgo" {
+			t.Errorf("got %+v and error %v, want the application first and a node last", loads, err)
+		}
+	})
+}

@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -85,12 +87,14 @@ func showQuorum(out io.Writer, quorum *quorumState) error {
 }
 
 func quorumUnregisterCommand() *cobra.Command {
+	var dryRun cmdutil.DryRun
 	var id int32
 	command := &cobra.Command{
 		Use: "unregister", Short: "Unregister a broker that is permanently gone; move its replicas away first", Example: "  odradek quorum unregister --id 3", Args: cobra.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)
 	command.Flags().Int32Var(&id, "id", -1, "the node's ID (node.id)")
+	dryRun.AddFlag(command.Flags())
 	if err := command.MarkFlagRequired("id"); err != nil {
 		panic(err)
 	}
@@ -100,6 +104,19 @@ func quorumUnregisterCommand() *cobra.Command {
 			return err
 		}
 		defer client.Close()
+		if dryRun.Enabled {
+			topics, err := kadm.NewClient(client).ListTopicsWithInternal(command.Context())
+			if err != nil {
+				return err
+			}
+			replicas := 0
+			topics.EachPartition(func(p kadm.PartitionDetail) {
+				if slices.Contains(p.Replicas, id) {
+					replicas++
+				}
+			})
+			return dryRun.Print(command.OutOrStdout(), fmt.Sprintf("ask the controller to unregister node %d, which has %d replicas", id, replicas))
+		}
 		req := kmsg.NewPtrUnregisterBrokerRequest()
 		req.BrokerID = id
 		resp, err := req.RequestWith(command.Context(), client)

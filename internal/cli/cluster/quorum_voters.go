@@ -40,6 +40,8 @@ type voterEditor struct {
 	command   *cobra.Command
 	client    *kgo.Client
 	requested requestedChanges
+	// planned collects the changes of a dry run, and is otherwise nil.
+	planned *[]string
 }
 
 // requestedChanges records the voter changes that this command has requested, by the member's
@@ -61,6 +63,8 @@ func (changes requestedChanges) appliedIn(members []quorumMember) bool {
 // quorum's voters. RunE calls change, waits until the quorum reports the new voters, and prints the
 // outcome as the last line. It is safe to interrupt and repeat any such command.
 func votersCommand(command *cobra.Command, change func(voterEditor) (outcome string, err error)) *cobra.Command {
+	var dryRun cmdutil.DryRun
+	dryRun.AddFlag(command.Flags())
 	command.Args = cobra.NoArgs
 	seeds := remote.BootstrapFlags(command)
 	wait := command.Flags().Lookup("wait")
@@ -74,10 +78,16 @@ func votersCommand(command *cobra.Command, change func(voterEditor) (outcome str
 			return err
 		}
 		defer client.Close()
-		v := voterEditor{command, client, requestedChanges{}}
+		v := voterEditor{command: command, client: client, requested: requestedChanges{}}
+		if dryRun.Enabled {
+			v.planned = new([]string)
+		}
 		outcome, err := change(v)
 		if err != nil {
 			return err
+		}
+		if dryRun.Enabled {
+			return dryRun.Print(command.OutOrStdout(), *v.planned...)
 		}
 		return v.retry(func(quorum *quorumState) error {
 			if !v.requested.appliedIn(quorum.CurrentVoters) {
@@ -136,6 +146,10 @@ func (v voterEditor) add(id int32) error {
 		if joined == nil {
 			return pendingError("node %d has not joined the cluster: start it, with controller.quorum.bootstrap.servers naming the voters", id)
 		}
+		if v.planned != nil {
+			*v.planned = append(*v.planned, fmt.Sprintf("make node %d a voter", id))
+			return nil
+		}
 		req := kmsg.NewPtrAddRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = id, joined.ReplicaDirectoryID
 		v.requested[req.VoterDirectoryID] = true
@@ -164,6 +178,10 @@ func (v voterEditor) remove(id int32, directory string) error {
 				return nil // An earlier attempt succeeded, but its response was lost.
 			}
 			return err
+		}
+		if v.planned != nil {
+			*v.planned = append(*v.planned, fmt.Sprintf("remove node %d from the %s", id, votersSummary(quorum.CurrentVoters)))
+			return nil
 		}
 		sent, v.requested[req.VoterDirectoryID] = true, false
 		resp, err := req.RequestWith(v.command.Context(), v.client)

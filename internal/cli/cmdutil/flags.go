@@ -21,6 +21,9 @@ func NoArgs(command *cobra.Command, arguments []string) error {
 	return fmt.Errorf("unexpected argument %q: names must follow a flag, such as --topic NAME", arguments[0])
 }
 
+// DefaultVerb is the annotation of a command that names its action flag if none is given.
+const DefaultVerb = "default-verb"
+
 // CheckActionFlags rejects flags that do not apply to the selected action, such as --list or
 // --describe. uses maps the name of a flag to a space-separated list of the actions that accept it.
 //

@@ -27,6 +27,7 @@ import (
 
 // mirrorOptions holds the flags that select the clusters and the topics and groups to mirror.
 type mirrorOptions struct {
+	dryRun                  cmdutil.DryRun // only of promote
 	from, to                []string
 	fromConfig, toConfig    string
 	topics, exclude, groups []string
@@ -317,7 +318,7 @@ func (o *mirrorOptions) withMirrors(command *cobra.Command, done string, do func
 		return errors.New("the target has no such mirrors")
 	}
 	topics := slices.Sorted(maps.Keys(mirrors))
-	if err := do(client, mirrors); err != nil {
+	if err := do(client, mirrors); err != nil || o.dryRun.Enabled {
 		return err
 	}
 	if err := printTopics(command.OutOrStdout(), o.output, done, topics); err != nil {

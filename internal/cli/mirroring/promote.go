@@ -26,6 +26,7 @@ func mirrorPromoteCommand() *cobra.Command {
 		Example: "  odradek mirror promote --to localhost:9092 --topics orders", Args: cmdutil.NoArgs,
 	}
 	o.addFlags(command, false)
+	o.dryRun.AddFlag(command.Flags())
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		return o.withMirrors(command, "promoted", func(client *kgo.Client, sources map[string]string) error {
 			var ahead map[string]int64
@@ -36,6 +37,9 @@ func mirrorPromoteCommand() *cobra.Command {
 			topics := slices.Sorted(maps.Keys(sources))
 			if err := checkAhead(command.ErrOrStderr(), topics, ahead); err != nil {
 				return err
+			}
+			if o.dryRun.Enabled {
+				return o.dryRun.Print(command.OutOrStdout(), cmdutil.Each("promote %s", topics)...)
 			}
 			return mirror.Promote(command.Context(), client, topics...)
 		})

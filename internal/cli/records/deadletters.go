@@ -44,7 +44,8 @@ func deadLettersCommand() *cobra.Command {
 		Example: "  odradek dead-letters --topic dlq.orders\n" +
 			"  odradek dead-letters --topic dlq.orders --letter 0:17,0:21 --execute\n" +
 			"  odradek dead-letters --topic orders-dlt --source-topic orders --offset @-1d --contains timeout --execute",
-		Args: cmdutil.NoArgs,
+		Args:        cmdutil.NoArgs,
+		Annotations: map[string]string{cmdutil.DefaultVerb: "resend"},
 	}
 	seeds := remote.BootstrapFlags(command)
 	flags := command.Flags()
@@ -63,6 +64,7 @@ func deadLettersCommand() *cobra.Command {
 	cmdutil.OutputFlag(flags, &o.output)
 	o.filter.addFlags(command, "select")
 	cmdutil.Require(command, "topic")
+	command.MarkFlagsOneRequired("list", "resend", "discard")
 	command.MarkFlagsMutuallyExclusive("list", "resend", "discard")
 	command.MarkFlagsMutuallyExclusive("list", "execute")
 	for _, name := range []string{"partition", "offset", "until"} {
