@@ -39,7 +39,7 @@ func DrawMigration(seed uint64, total time.Duration) Plan {
 			Nodes: weighted(r, []option[int]{{1, 85}, {3, 15}}),
 			Kind:  weighted(r, []option[PeerKind]{{PeerOdradek, 55}, {PeerKafkaACLs, 38}, {PeerKafka, 7}}),
 		},
-		Inbound: r.IntN(2) == 0, Schemas: r.IntN(3) == 0, ChangeEvery: millis(between(r, 300, 1200)), TopicChangesMax: 1,
+		Inbound: r.IntN(2) == 0, Schemas: r.IntN(3) == 0, ChangeEvery: millis(between(r, 300, 1200)), TopicChangesMax: 1, ShareGroup: true,
 		Changes: slices.DeleteFunc(slices.Clone(sourceChanges), func(SourceChange) bool { return r.IntN(3) == 0 }),
 	}
 	if m.Peer.Kind == PeerKafkaACLs {

@@ -20,6 +20,8 @@ type Migration struct {
 	// is even.
 	Schemas    bool `json:"schemas,omitempty"`
 	OwnSchemas bool `json:"own_schemas,omitempty"`
+	// ShareGroup adds a share group with a setting to the groups whose positions change.
+	ShareGroup bool `json:"share_group,omitempty"`
 	// Changes are made at the source in random order, one per ChangeEvery on average.
 	Changes     []SourceChange `json:"changes,omitempty"`
 	ChangeEvery Duration       `json:"change_every"`
@@ -197,6 +199,7 @@ func MigrationSettings(nodes int) map[string]string {
 	return map[string]string{
 		"auto.create.topics.enable": "false", "unclean.leader.election.enable": "false", "min.insync.replicas": insync,
 		"offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": replicas,
+		"share.coordinator.state.topic.num.partitions": "1", "share.coordinator.state.topic.replication.factor": replicas, "share.coordinator.state.topic.min.isr": insync,
 		"transaction.state.log.num.partitions": "1", "transaction.state.log.replication.factor": replicas, "transaction.state.log.min.isr": insync,
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
 		"log.flush.interval.messages":                                 "1", "log.cleaner.backoff.ms": "1000", "log.retention.check.interval.ms": "1000", "log.initial.task.delay.ms": "0",

@@ -183,7 +183,10 @@ func (o *operator) reconfigure(ctx context.Context, r *rand.Rand, topic string) 
 // or, if rewind is set, one before the group's current offset. A third of the rewinds delete the
 // committed offset instead.
 func (o *operator) moveGroup(ctx context.Context, r *rand.Rand, topic string, index int32, rewind bool) error {
-	group := groups[r.IntN(len(groups))]
+	group := consumerGroups[r.IntN(len(consumerGroups))]
+	if o.plan.ShareGroup && r.IntN(3) == 0 {
+		group = shareGroup.Group
+	}
 	at, err := offset(ctx, o.source.admin.ListCommittedOffsets, topic, index)
 	if err != nil {
 		return err
@@ -201,6 +204,9 @@ func (o *operator) moveGroup(ctx context.Context, r *rand.Rand, topic string, in
 	}
 	if _, exists := (*o.known.Load())[topic]; !exists {
 		return nil
+	}
+	if group == shareGroup.Group {
+		return o.moveShareGroup(ctx, kadm.Offset{Topic: topic, Partition: index, At: at}, rewind && at%3 == 0)
 	}
 	if rewind && at%3 == 0 {
 		return o.deletePosition(ctx, group, topic, index)

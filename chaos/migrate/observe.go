@@ -10,10 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/internal/groups"
 )
 
-// groups are the groups whose positions the operator changes.
-var groups = []string{"m-billing", "m-audit"}
+// consumerGroups are the groups, besides shareGroup, whose positions the operator changes.
+var consumerGroups = []string{"m-billing", "m-audit"}
 
 // describe returns a cluster's topics with their settings.
 func (c *cluster) describe(ctx context.Context) (map[string]*Topic, error) {
@@ -54,7 +56,7 @@ func eachPartition(topics map[string]*Topic, fn func(topic string, index int32, 
 // read adds the committed records and the positions of groups to the topics.
 func (c *cluster) read(ctx context.Context, topics map[string]*Topic) error {
 	positions := map[string]kadm.OffsetResponses{}
-	for _, group := range groups {
+	for _, group := range append(slices.Clip(consumerGroups), shareGroup.Group) {
 		var err error
 		if positions[group], err = c.positions(ctx, group); err != nil {
 			return err
@@ -64,7 +66,9 @@ func (c *cluster) read(ctx context.Context, topics map[string]*Topic) error {
 		p.Positions = map[string]int64{}
 		for group, committed := range positions {
 			if at, ok := committed.Lookup(topic, index); ok && at.At >= 0 {
-				p.Positions[group] = at.At
+				if p.Positions[group] = at.At; group == shareGroup.Group {
+					p.Finished = groups.Finished(at.Offset)
+				}
 			}
 		}
 		err := persist(ctx, func(ctx context.Context) (err error) {
@@ -80,6 +84,11 @@ func (c *cluster) read(ctx context.Context, topics map[string]*Topic) error {
 
 func (c *cluster) positions(ctx context.Context, group string) (committed kadm.OffsetResponses, err error) {
 	err = persist(ctx, func(ctx context.Context) error {
+		if group == shareGroup.Group {
+			fetched := groups.Positions(ctx, c.client, []groups.Group{shareGroup})[group]
+			committed = fetched.Fetched
+			return errors.Join(fetched.Err, committed.Error())
+		}
 		if committed, err = c.admin.FetchOffsets(ctx, group); errors.Is(err, kerr.GroupIDNotFound) {
 			return nil
 		}
@@ -145,6 +154,9 @@ func (o *operator) observeSwitched(ctx context.Context, report Report) (err erro
 		return err
 	}
 	if err := errors.Join(o.source.read(ctx, report.Source), o.target.read(ctx, report.Target)); err != nil {
+		return err
+	}
+	if report.GroupSettings, err = o.target.groupSettings(ctx); err != nil {
 		return err
 	}
 	if report.SourceFenced {

@@ -112,6 +112,9 @@ func (o *operator) freeze(frozen bool) {
 
 func (o *operator) setUp(ctx context.Context) error {
 	err := errors.Join(o.source.create(ctx, chaos.MigratedPrefix+"orders", 2), o.source.create(ctx, chaos.MigratedCompactedPrefix+"prices", 1))
+	if o.plan.ShareGroup && err == nil {
+		err = o.createShareGroup(ctx)
+	}
 	if o.plan.Schemas {
 		err = errors.Join(err, o.source.create(ctx, chaos.SchemasTopic, 1))
 	}

@@ -6,6 +6,10 @@
 // writes a [Report]. Package sim/check compares these reports with the guarantees of the switch.
 package migrate
 
+import (
+	"odradek/internal/protocol/finished"
+)
+
 // Outcome is the result of a command.
 type Outcome string
 
@@ -34,6 +38,8 @@ type Report struct {
 	// Lost lists the partitions in which the source deleted records that were certainly not copied.
 	// It is empty if the operator accepted gaps.
 	Lost []string `json:"lost,omitempty"`
+	// GroupSettings are those of the share group at the target, after a successful switch.
+	GroupSettings map[string]string `json:"group_settings,omitempty"`
 	// Source and Target hold the topics by name. They have records only after a successful switch.
 	Source map[string]*Topic `json:"source,omitempty"`
 	Target map[string]*Topic `json:"target,omitempty"`
@@ -50,6 +56,8 @@ type Partition struct {
 	Records []Record `json:"records,omitempty"` // committed records only
 	// Positions are the committed offsets by group.
 	Positions map[string]int64 `json:"positions,omitempty"`
+	// Finished are the records after the share group's position that it has finished.
+	Finished finished.Ranges `json:"finished,omitempty"`
 	// ReadError and WriteError are set if the client was rejected.
 	ReadError  string `json:"read_error,omitempty"`
 	WriteError string `json:"write_error,omitempty"`

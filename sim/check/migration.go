@@ -78,6 +78,9 @@ func (m *Migration) checkReverted(r *migrate.Report, violate violateFunc) {
 }
 
 func (m *Migration) checkSwitched(r *migrate.Report, violate violateFunc) {
+	if m.plan.ShareGroup && len(r.GroupSettings) == 0 {
+		violate("switch-loses-setting", "the share group has no settings at the target")
+	}
 	if len(r.Lost) > 0 {
 		violate("gap-unreported", "the switch succeeded although records of %v were deleted before they were copied", r.Lost)
 	}
@@ -143,6 +146,9 @@ func latestByKey(records []migrate.Record) (latest []migrate.Record) {
 
 // differentPositions checks that every group has the same records left to read in both clusters.
 func differentPositions(source, target migrate.Partition) string {
+	if !source.Finished.Contains(target.Finished) {
+		return fmt.Sprintf("the share group has finished %v at the source, and %v at the target", source.Finished, target.Finished)
+	}
 	// A producer's retry may have written an ID twice, so only unique IDs are compared.
 	offsets := map[string][]int64{}
 	for _, r := range target.Records {
