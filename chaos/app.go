@@ -31,6 +31,22 @@ type App struct {
 	Peers []string `json:"peers,omitempty"`
 	// Pipelines are checked at the end of the run.
 	Pipelines []Pipeline `json:"pipelines,omitempty"`
+	Incident  *Incident  `json:"incident,omitempty"`
+}
+
+// An Incident marks an app whose plan tests a single event. Its inputs wait for its consumers, it has
+// no faults that the plan does not list, and it passes only if every applicable aimed fault occurs.
+type Incident struct {
+	Name string `json:"name"`
+	// Backlog starts the instances only after all inputs have been produced.
+	Backlog bool `json:"backlog,omitempty"`
+	// FlakyEndpoints lets calls to HTTP sinks fail in the fault phase, as they do without an incident.
+	FlakyEndpoints bool `json:"flaky_endpoints,omitempty"`
+}
+
+// StartsWithBacklog reports whether the instances wait for the inputs.
+func (a *App) StartsWithBacklog() bool {
+	return a.Incident != nil && a.Incident.Backlog && len(a.Inputs) > 0
 }
 
 // An AppTopic is a topic of a user's program. Unlike the cluster's topics, it holds records that
@@ -176,7 +192,7 @@ func (a *App) check(c *Cluster, phases Phases) error {
 		}
 	}
 	for i, f := range a.AimedFaults {
-		if err := f.check(); err != nil {
+		if err := cmp.Or(f.check(), f.checkTargets(a)); err != nil {
 			return fmt.Errorf("aimed_faults[%d]: %w", i, err)
 		}
 	}
@@ -188,9 +204,12 @@ func (a *App) check(c *Cluster, phases Phases) error {
 	return nil
 }
 
-// DropOrphanedFaults removes the kills and network faults of instances that the app does not have.
+// DropOrphanedFaults removes the faults of instances that the app does not have.
 // Call it after lowering a number of instances.
 func (a *App) DropOrphanedFaults() {
+	a.AimedFaults = slices.DeleteFunc(slices.Clone(a.AimedFaults), func(f AimedFault) bool {
+		return f.Instance > 0 && !a.hasInstance(InstanceName(f.Service, f.Instance))
+	})
 	a.Kills = slices.DeleteFunc(slices.Clone(a.Kills), func(k Kill) bool { return !a.hasInstance(k.Target()) })
 	a.NetworkFaults = slices.DeleteFunc(slices.Clone(a.NetworkFaults), func(f NetworkFault) bool {
 		return !a.hasInstance(f.Instance) || !f.hasValidPeer(a, nodesMax)

@@ -28,6 +28,7 @@ const (
 	NetworkCutIn     NetworkFaultKind = "cut-in"    // what the peers send does not arrive
 	NetworkDelay     NetworkFaultKind = "delay"     // data arrives late
 	NetworkReset     NetworkFaultKind = "reset"     // open connections are reset
+	NetworkRefuse    NetworkFaultKind = "refuse"    // open connections are reset, and new ones fail
 )
 
 // The peers of a NetworkFault that are not machines or services.
@@ -79,6 +80,8 @@ func (f NetworkFault) Effect() string {
 		return fmt.Sprintf("drop traffic from %s to %s", peer, f.Instance)
 	case NetworkDelay:
 		return fmt.Sprintf("delay traffic between %s and %s by %s", f.Instance, peer, f.Delay)
+	case NetworkRefuse:
+		return fmt.Sprintf("refuse connections between %s and %s", f.Instance, peer)
 	case NetworkReset:
 		return fmt.Sprintf("reset connections between %s and %s", f.Instance, peer)
 	}
@@ -105,7 +108,7 @@ func (f NetworkFault) hasValidPeer(a *App, nodes int) bool {
 }
 
 func (f NetworkFault) check(a *App, c *Cluster, phases Phases) error {
-	kinds := []NetworkFaultKind{NetworkPartition, NetworkCutOut, NetworkCutIn, NetworkDelay, NetworkReset}
+	kinds := []NetworkFaultKind{NetworkPartition, NetworkCutOut, NetworkCutIn, NetworkDelay, NetworkReset, NetworkRefuse}
 	switch {
 	case !slices.Contains(kinds, f.Kind):
 		return fmt.Errorf("kind must be one of %v, got %q", kinds, f.Kind)

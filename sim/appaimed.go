@@ -53,6 +53,24 @@ func (t aimTarget) Kill(k chaos.Kill) {
 
 func (t aimTarget) Cut(f chaos.NetworkFault) { t.run.scheduleNetworkFault(f) }
 
+func (t aimTarget) SetCut(f chaos.NetworkFault, active bool) {
+	r, act := t.run, t.run.target.EndNetworkFault
+	if active {
+		act = r.target.BeginNetworkFault
+	}
+	r.calm.Disturbed(r.simulation.Now())
+	r.simulation.After(0, func() {
+		if err := act(f); err != nil {
+			r.fail(err)
+		}
+	})
+}
+
+func (t aimTarget) Pause(instance string, length time.Duration) {
+	t.run.calm.Disturbed(t.run.simulation.Now().Add(length))
+	t.run.simulation.After(0, func() { t.run.simulation.Node(instance).Pause(length) })
+}
+
 func (t aimTarget) Notify(text string) { t.run.log("fault", t.run.simulation.Now(), text) }
 
 // An appLink implements traffic.Link.

@@ -185,8 +185,13 @@ func (r *run) terminate(in *instance) {
 
 // launchApp starts the instances, and the clients that depend on them.
 func (r *run) launchApp() {
+	if r.plan.App.StartsWithBacklog() && !r.apps.inputDone && r.simulation.Now() < clock.Time(r.plan.Phases.End()).Add(r.inputGrace()) {
+		r.apps.input.Say("1\n")
+		r.simulation.After(appPollInterval, r.launchApp)
+		return
+	}
 	r.apps.launched = true
-	if len(r.apps.dependencies) > 0 && r.simulation.Now() >= clock.Time(r.plan.Phases.FaultsEnd()) {
+	if len(r.apps.dependencies) > 0 && r.plan.App.Incident == nil && r.simulation.Now() >= clock.Time(r.plan.Phases.FaultsEnd()) {
 		r.result.Report.Unknown = append(r.result.Report.Unknown, "the dependencies were not ready before the faults had ended; use a longer --for")
 	}
 	for _, in := range r.apps.instances {
@@ -215,7 +220,7 @@ func (r *run) appEnded(in *instance, exit host.Exit) {
 	}
 	action, text := in.supervisor.Decide(supervision.Exit{
 		Description: exit.String(), Code: int(exit.Code), Crashed: exit.Reason == host.Faulted, Requested: in.stopped || exit.Reason != host.Exited,
-		Healed: r.simulation.Now() >= clock.Time(r.apps.traffic.director.Phases().HealEnd()),
+		Healed: r.simulation.Now() >= clock.Time(r.apps.traffic.director.Phases().HealEnd()), Provoked: r.apps.traffic.director.ProvokesExit(r.traffic.now()),
 	}, in.output)
 	switch action {
 	case supervision.Restart:

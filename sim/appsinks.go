@@ -40,7 +40,7 @@ func (r *run) addEndpoint(spec external.Sink, index int) error {
 	if err != nil {
 		return err
 	}
-	provider := external.NewProvider(*spec.Endpoint, r.plan.Phases)
+	provider := external.NewProvider(*spec.Endpoint, external.EndpointPhases(&r.plan))
 	serve := func(w http.ResponseWriter, request *http.Request, body []byte) bool {
 		from, nodes := netip.MustParseAddrPort(request.RemoteAddr).Addr(), r.simulation.Nodes()
 		client := nodes[slices.IndexFunc(nodes, func(n *host.Node) bool { return n.IP() == from })]

@@ -57,6 +57,29 @@ func (t aimTarget) Cut(f chaos.NetworkFault) {
 	time.AfterFunc(f.For.D(), func() { links.endAppFault(f) })
 }
 
+// refusalDelay limits the cost of a program that reconnects without a pause.
+const refusalDelay = 50 * time.Millisecond
+
+func (t aimTarget) SetCut(f chaos.NetworkFault, active bool) {
+	if active {
+		t.run.cluster.links.beginAppFault(f)
+	} else {
+		t.run.cluster.links.endAppFault(f)
+	}
+}
+
+func (t aimTarget) Pause(instance string, length time.Duration) {
+	for _, in := range t.run.instances {
+		if process := in.process.Load(); in.Name == instance && process != nil {
+			process.pause(length, func(err error) {
+				t.run.tap.with(func(o *traffic.Observer, _ time.Duration) {
+					o.MarkIncomplete("the pause of " + instance + " failed: " + err.Error())
+				})
+			})
+		}
+	}
+}
+
 // playAimedKills keeps the instance running and plays its aimed kills, until ctx is done or the
 // instance has finished.
 func (in *instance) playAimedKills(ctx context.Context) error {

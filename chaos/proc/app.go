@@ -192,6 +192,11 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 		}
 	}
 	a.readSinks(ctx)
+	if a.plan.App.StartsWithBacklog() {
+		if err := a.produceInputs(ctx, func(context.Context, float64) float64 { return 1 }); err != nil {
+			return err
+		}
+	}
 	if err := a.runInstances(ctx, runner); err != nil {
 		return err
 	}
@@ -318,7 +323,9 @@ func (a *appRun) runInstances(ctx context.Context, runner *chaos.Runner) error {
 		phases, ctx := errgroup.WithContext(ctx)
 		phases.Go(func() error { return a.runFaults(ctx, runner) })
 		phases.Go(func() error { return a.direct(ctx) })
-		phases.Go(func() error { return a.produceInputs(ctx) })
+		if !a.plan.App.StartsWithBacklog() {
+			phases.Go(func() error { return a.produceInputs(ctx, a.pace.Await) })
+		}
 		for _, requests := range a.external.Requests {
 			phases.Go(func() error { return a.sendRequests(ctx, requests) })
 		}
@@ -387,17 +394,17 @@ func (a *appRun) playNetworkFault(ctx context.Context, f chaos.NetworkFault) {
 	a.cluster.links.endAppFault(f)
 }
 
-// produceInputs produces the input records as the director releases them.
-func (a *appRun) produceInputs(ctx context.Context) error {
+// produceInputs produces the input records as await releases them; see [workload.Pace.Await].
+func (a *appRun) produceInputs(ctx context.Context, await func(context.Context, float64) float64) error {
 	app, phases := a.plan.App, a.plan.Phases
 	if len(app.Inputs) == 0 {
 		return nil
 	}
 	client := a.process(traffic.InputClient)
 	client.Dial = a.dialAs(traffic.InputClient)
-	limited, cancel := context.WithDeadline(ctx, a.started.Add(phases.End().D()+aim.Extension(app)+Patience))
+	limited, cancel := context.WithTimeout(ctx, phases.End().D()+aim.Extension(app)+Patience)
 	defer cancel()
-	err := workload.ProducePacedInputs(limited, client, app.Inputs, app.Topics, a.pace.Await)
+	err := workload.ProducePacedInputs(limited, client, app.Inputs, app.Topics, await)
 	if err != nil && ctx.Err() == nil && limited.Err() != nil {
 		a.inputErr = fmt.Errorf("the cluster did not accept all input records: %w", err)
 		return nil

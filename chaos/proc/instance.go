@@ -169,6 +169,7 @@ func (in *instance) onExit(requested bool) supervision.Action {
 		Description: describeExit(state), Code: state.ExitCode(), Crashed: slices.Contains(crashSignals, signal),
 		Signaled: !state.Exited(), Requested: requested, Healed: in.run.tap.now() >= in.run.tap.phases().HealEnd().D(),
 	}
+	in.run.tap.with(func(_ *traffic.Observer, now time.Duration) { exit.Provoked = in.run.tap.director.ProvokesExit(now) })
 	in.reap(exit.Description)
 	action, text := in.supervisor.Decide(exit, lastOutput(in.logName, in.logStart))
 	switch action {

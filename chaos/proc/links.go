@@ -35,6 +35,7 @@ type links struct {
 // condition is the state of one direction of a link.
 type condition struct {
 	blocked        bool
+	refused        bool // connections fail instead of waiting for the blocked link
 	delay          *chaos.Delay
 	fixedDelay     time.Duration  // in addition to delay
 	bytesPerSecond int64          // 0 is no limit
@@ -83,8 +84,10 @@ func (l *links) number(name string) int { return l.nodes + 1 + slices.Index(l.na
 
 // beginAppFault starts a fault of an app's network.
 func (l *links) beginAppFault(f chaos.NetworkFault) {
+	if f.Kind == chaos.NetworkReset || f.Kind == chaos.NetworkRefuse {
+		defer l.resetLinks(func(from, to int) bool { return f.Affects(l.name(from), l.name(to)) })
+	}
 	if f.Kind == chaos.NetworkReset {
-		l.resetLinks(func(from, to int) bool { return f.Affects(l.name(from), l.name(to)) })
 		return
 	}
 	l.mu.Lock()
@@ -115,6 +118,7 @@ func (l *links) on(from, to int) (condition, <-chan struct{}) {
 	for _, f := range l.appFaults {
 		if f.Affects(l.name(from), l.name(to)) {
 			c.blocked = c.blocked || f.Kind != chaos.NetworkDelay
+			c.refused = c.refused || f.Kind == chaos.NetworkRefuse
 			c.fixedDelay += f.Delay.D()
 		}
 	}
@@ -175,6 +179,10 @@ func (l *links) open(from, to int, done <-chan struct{}) (condition, bool) {
 		c, changed := l.on(from, to)
 		if !c.blocked {
 			return c, true
+		}
+		if c.refused {
+			time.Sleep(refusalDelay)
+			return c, false
 		}
 		if timeout == nil && !l.patient {
 			timer := time.NewTimer(giveUpAfter)

@@ -22,7 +22,7 @@ import (
 func (a *appRun) addSinks(ctx context.Context) error {
 	for i, spec := range a.external.Sinks {
 		if spec.Endpoint != nil {
-			e := &endpoint{run: a, index: i, spec: spec.Endpoint, provider: external.NewProvider(*spec.Endpoint, a.plan.Phases)}
+			e := &endpoint{run: a, index: i, spec: spec.Endpoint, provider: external.NewProvider(*spec.Endpoint, external.EndpointPhases(&a.plan))}
 			listener, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
 				return err

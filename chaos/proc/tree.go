@@ -147,6 +147,29 @@ func (t *tree) freeze() {
 	}
 }
 
+// pause suspends the tree for some time, or until it is killed. It does not block.
+func (t *tree) pause(length time.Duration, onError func(error)) {
+	set := func(s syscall.Signal) {
+		if t.container == nil {
+			t.signal(s)
+		} else if err := t.container.SetPaused(s == pauseSignal); err != nil {
+			onError(err)
+		}
+	}
+	if t.container == nil {
+		t.freeze()
+	}
+	end := time.After(length)
+	go func() {
+		set(pauseSignal)
+		select {
+		case <-end:
+			set(continueSignal)
+		case <-t.exited:
+		}
+	}()
+}
+
 // kill kills every process of the tree, and waits for them to exit. It gives up after stopMax,
 // because a process may belong to another user or be blocked in the kernel.
 func (t *tree) kill() {

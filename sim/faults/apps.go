@@ -2,6 +2,7 @@ package faults
 
 import (
 	"slices"
+	"time"
 
 	"odradek/chaos"
 	"odradek/sim/host"
@@ -12,7 +13,9 @@ import (
 func (t *Target) BeginNetworkFault(f chaos.NetworkFault) error {
 	if f.Kind != chaos.NetworkReset {
 		t.appFaults = append(t.appFaults, f)
-		return t.SetLinks(chaos.Act{})
+		if err := t.SetLinks(chaos.Act{}); err != nil || f.Kind != chaos.NetworkRefuse {
+			return err
+		}
 	}
 	instance := t.Simulation.Node(f.Instance)
 	for _, peer := range t.Simulation.Nodes() {
@@ -31,11 +34,18 @@ func (t *Target) EndNetworkFault(f chaos.NetworkFault) error {
 	return t.SetLinks(chaos.Act{})
 }
 
+// refusalLatency limits the cost of a program that reconnects without a pause.
+const refusalLatency = 25 * time.Millisecond
+
 // applyAppFaults adds the delays of the app's active faults to a link, and reports whether one of
 // those faults blocks it.
 func (t *Target) applyAppFaults(from, to *host.Node, link *netsim.LinkParams) (blocked bool) {
 	for _, f := range t.appFaults {
-		if f.Affects(from.Name(), to.Name()) {
+		switch {
+		case !f.Affects(from.Name(), to.Name()):
+		case f.Kind == chaos.NetworkRefuse:
+			link.Refuses, link.Latency.Base = true, link.Latency.Base+refusalLatency
+		default:
 			link.Latency.Base += f.Delay.D()
 			blocked = blocked || f.Kind != chaos.NetworkDelay
 		}

@@ -70,7 +70,7 @@ func (c *Conn) arriveSYN() {
 		return
 	}
 	l := hs.target.listener(hs.port)
-	if connects == ConnectsRefused {
+	if connects == ConnectsRefused || c.host != hs.target && c.host.links[hs.target.index].params.Refuses {
 		l = nil
 	}
 	if l != nil && len(l.backlog) >= n.params.Backlog {

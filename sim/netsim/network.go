@@ -64,6 +64,7 @@ func DefaultParams() Params {
 type LinkParams struct {
 	Latency        Dist
 	BytesPerSecond int64 // 0 is no cap
+	Refuses        bool  // new connections are refused
 }
 
 // End is one end of a connection.

@@ -62,8 +62,19 @@ func (r *Result) CheckRecords(plan *chaos.Plan) {
 	}
 }
 
-// RequireHits keeps a run from passing if no fault has hit the program while it worked.
+// RequireHits keeps a run from passing if no fault has hit the program while it worked, or if a
+// part of its incident did not occur.
 func (r *Result) RequireHits() {
+	if app := r.Plan.App; app != nil && app.Incident != nil {
+		for _, s := range r.Traffic.Skips {
+			if !s.Inapplicable || r.App.Hits == 0 {
+				r.Report.Unknown = append(r.Report.Unknown, fmt.Sprintf("the fault %q did not occur, because %s", s.Fault, s.Reason))
+			}
+		}
+		if app.StartsWithBacklog() {
+			return
+		}
+	}
 	if len(r.Violations)+len(r.Report.Unknown)+r.App.Hits == 0 {
 		r.Report.Unknown = append(r.Report.Unknown, "no fault reached the program while it worked; use more inputs, a longer --for or another --seed")
 	}

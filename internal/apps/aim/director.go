@@ -22,8 +22,10 @@ import (
 const (
 	// TickInterval is the time between two calls of [Director.Tick].
 	TickInterval = 20 * time.Millisecond
-	// extensionMax is how long after the fault phase an aimed fault may start.
+	// extensionMax is how long after the fault phase an aimed fault may start, apart from outages.
 	extensionMax = 4 * time.Minute
+	// pauseMax is the longest session timeout that a pause outlasts.
+	pauseMax = 5 * time.Minute
 
 	// progressWait, plus two session timeouts, is how long a service may take to make progress after
 	// the fault phase. momentWait is how long a service that is not blocked may take to reach a moment.
@@ -40,9 +42,28 @@ const (
 // Extension returns how long the aimed faults of an app can continue after the fault phase.
 func Extension(app *chaos.App) (longest time.Duration) {
 	for _, f := range app.AimedFaults {
-		longest = max(longest, extensionMax+cycleTime+progressWait+f.For.D())
+		longest = max(longest, startLimit(app)+cycleTime+pauseMax+f.For.D())
+	}
+	if app.Incident != nil {
+		longest += progressWait
 	}
 	return longest
+}
+
+// startLimit returns how long after the fault phase an aimed fault of an app may start.
+func startLimit(app *chaos.App) time.Duration {
+	limit := extensionMax
+	for _, f := range app.AimedFaults {
+		switch {
+		case app.Incident != nil:
+			limit += extensionMax + f.For.D()
+		case isOutage(f):
+			limit += f.For.D()
+		case f.Kind == chaos.AimedPause:
+			limit += progressWait
+		}
+	}
+	return limit
 }
 
 // A Target carries out the decisions of a director. Its methods must not block or call the director.
@@ -53,6 +74,10 @@ type Target interface {
 	Kill(chaos.Kill)
 	// Cut starts a network fault, or schedules a reset.
 	Cut(chaos.NetworkFault)
+	// SetCut starts or ends a network fault, regardless of its times.
+	SetCut(f chaos.NetworkFault, active bool)
+	// Pause suspends the process of an instance.
+	Pause(instance string, length time.Duration)
 	// Notify shows a line to the user.
 	Notify(text string)
 }
@@ -70,6 +95,9 @@ type Director struct {
 	released    int
 	absent      []chaos.Moment // those that have been reported as missing from the requests
 
+	started         time.Duration
+	awaitsConsumers bool // an incident has not released its first input yet
+
 	pending []chaos.AimedFault // those after the current one
 	current *attempt           // nil before Start, and after the last fault
 	end     time.Duration      // the latest time at which there was a current fault
@@ -86,7 +114,7 @@ type attempt struct {
 	armed    time.Duration // when the burst starts
 	deadline time.Duration
 	burst    int       // the number of records for this fault
-	expected *instance // the instance at whose commit the burst is aimed, or nil
+	expected *instance // the instance at which the burst is aimed, or nil
 
 	strike *strike // set when the moment has come
 }
@@ -96,7 +124,7 @@ func NewDirector(plan *chaos.Plan, observer *traffic.Observer) *Director {
 	d := &Director{plan: plan, observer: observer, instances: map[string]*instance{}, pending: plan.App.AimedFaults}
 	for _, in := range plan.App.AllInstances() {
 		if in.Number == 1 {
-			d.services = append(d.services, newService())
+			d.services = append(d.services, newService(in.Service.Name))
 		}
 		d.instances[in.Name] = &instance{Instance: in, service: d.services[len(d.services)-1]}
 	}
@@ -111,6 +139,9 @@ func (d *Director) Start(now time.Duration, target Target, requests int) {
 		total = max(total, input.Len())
 	}
 	d.target, d.inputs = target, inputs{total: total, reserve: total}
+	if d.started, d.awaitsConsumers = now, d.isIncident(); d.awaitsConsumers {
+		return
+	}
 	if len(d.pending) > 0 {
 		d.inputs.schedule((total+2)/3, now, d.faultsEnd())
 	}
@@ -118,7 +149,9 @@ func (d *Director) Start(now time.Duration, target Target, requests int) {
 }
 
 // Done reports whether all faults are over, and all inputs have been released.
-func (d *Director) Done() bool { return d.current == nil && d.released == d.inputs.total }
+func (d *Director) Done() bool {
+	return !d.awaitsConsumers && d.current == nil && d.released == d.inputs.total
+}
 
 // Phases returns the plan's phases, with a fault phase that includes the aimed faults so far.
 func (d *Director) Phases() chaos.Phases {
@@ -129,7 +162,7 @@ func (d *Director) Phases() chaos.Phases {
 
 // Healed reports whether all faults were over at a time.
 func (d *Director) Healed(at time.Duration) bool {
-	return d.current == nil && at >= d.Phases().FaultsEnd().D()
+	return !d.awaitsConsumers && d.current == nil && at >= d.Phases().FaultsEnd().D()
 }
 
 // Tick makes the decisions that depend on time.
@@ -139,22 +172,27 @@ func (d *Director) Tick(now time.Duration) {
 			d.instances[a.Client].service.assign(a)
 		}
 	}
+	if d.awaitsConsumers {
+		d.awaitConsumers(now)
+	}
 	if a := d.current; a != nil {
 		switch d.end = now; {
 		case a.strike != nil:
 			d.continueStrike(now)
 		case d.branched(now):
 			d.abandon(now, "the branch has started")
-		case now > d.faultsEnd()+extensionMax:
-			d.abandon(now, fmt.Sprintf("the limit of %v after the fault phase is reached", extensionMax))
+		case now > d.faultsEnd()+startLimit(d.plan.App):
+			d.abandon(now, fmt.Sprintf("the limit of %v after the fault phase is reached", startLimit(d.plan.App)))
 		case now > max(a.since, a.armed, d.faultsEnd())+d.patience(now):
 			d.abandon(now, "the program makes no progress")
 		case a.service == nil:
 			d.awaitProgress(now)
+		case a.Instance != 0 && now > a.armed+time.Second:
+			d.startStrike(traffic.Event{At: now, Instance: a.expected.Name})
 		case a.service.blocked():
 			a.deadline = max(a.deadline, now+momentWait)
 		case now > a.deadline:
-			d.skip(now, "its moment did not come")
+			d.skip(now, "its moment did not come", false)
 		}
 	}
 	if due := d.inputs.due(now); due > d.released {
@@ -191,8 +229,11 @@ func (d *Director) firstWork() (at time.Duration) {
 // advance starts the next fault. After the last one, it schedules the remaining inputs.
 func (d *Director) advance(now time.Duration) {
 	if len(d.pending) == 0 {
-		d.current = nil
-		d.inputs.schedule(d.inputs.reserve, now, d.faultsEnd())
+		end := d.faultsEnd()
+		if d.current = nil; d.isIncident() {
+			end = max(end, now+flowTime)
+		}
+		d.inputs.schedule(d.inputs.reserve, now, end)
 		return
 	}
 	a := &attempt{AimedFault: d.pending[0], since: max(now, d.plan.Phases.Calm.D())}
@@ -202,20 +243,22 @@ func (d *Director) advance(now time.Duration) {
 	d.current, d.pending = a, d.pending[1:]
 }
 
-func (d *Director) skip(now time.Duration, reason string) {
+func (d *Director) skip(now time.Duration, reason string, inapplicable bool) {
+	d.recordSkip(reason, inapplicable)
 	d.target.Notify(fmt.Sprintf("at %v: the aimed fault %q is skipped, because %s", now.Round(time.Millisecond), d.current.AimedFault, reason))
 	d.advance(now)
 }
 
 func (d *Director) abandon(now time.Duration, reason string) {
 	d.target.Notify(fmt.Sprintf("at %v: the remaining aimed faults are skipped, because %s", now.Round(time.Millisecond), reason))
+	d.recordSkip(reason, false)
 	d.pending = nil
 	d.advance(now)
 }
 
-// serviceFor returns a service that has shown a moment, or nil. Consecutive seeds take turns.
-func (d *Director) serviceFor(moment chaos.Moment) *service {
-	candidates := slices.DeleteFunc(slices.Clone(d.services), func(s *service) bool { return !s.seen[moments[moment].event] })
+// serviceFor returns a service that has shown the moment of a fault, or nil. Consecutive seeds take turns.
+func (d *Director) serviceFor(f chaos.AimedFault) *service {
+	candidates := slices.DeleteFunc(slices.Clone(d.services), func(s *service) bool { return !s.isTargetOf(f) || !s.seen[s.eventFor(f)] })
 	if len(candidates) == 0 {
 		return nil
 	}
@@ -225,7 +268,7 @@ func (d *Director) serviceFor(moment chaos.Moment) *service {
 // awaitProgress arms the current fault as soon as its service is ready for it.
 func (d *Director) awaitProgress(now time.Duration) {
 	a := d.current
-	s := d.serviceFor(a.Moment)
+	s := d.serviceFor(a.AimedFault)
 	switch {
 	case now < a.since:
 	case s != nil && s.firstWork > 0 && (a.Moment == chaos.DuringRebalance || a.Moment == chaos.WhileResuming): // the previous fault causes it
@@ -235,10 +278,13 @@ func (d *Director) awaitProgress(now time.Duration) {
 	case s == nil && d.firstWork() > 0:
 		d.replaceMoment(now)
 	case a.Kind == chaos.AimedStall && d.expectsMember(s, now): // a rebalance suspends automatic commits
+	case d.isIncident() && slices.ContainsFunc(d.services, func(s *service) bool { return d.expectsMember(s, now) }):
 	case s == nil || s.lastWork <= max(a.since, s.rebalanced):
 		d.probe(now)
 	case a.Kind == chaos.AimedStall && !s.seen[traffic.Producing] && len(d.peersOf(s)) == 0:
-		d.skip(now, "the program has no output that can stall")
+		d.skip(now, "the program has no output that can stall", true)
+	case isOutage(a.AimedFault): // the last record must be finished by then
+		d.arm(s, now+time.Second)
 	case !interruptsHandler(a.AimedFault):
 		d.arm(s, now)
 	case s.committer.commits[0] > max(a.since, s.rebalanced):
@@ -251,11 +297,11 @@ func (d *Director) awaitProgress(now time.Duration) {
 	}
 }
 
-// expectsMember reports whether a restarted or partitioned instance has yet to rejoin its group.
+// expectsMember reports whether a new, restarted or partitioned instance has yet to join its group.
 func (d *Director) expectsMember(s *service, now time.Duration) bool {
 	return slices.ContainsFunc(d.observer.Log().Processes, func(p traffic.Process) bool {
 		in := d.instances[p.Instance]
-		return in != nil && in.service == s && s.seen[traffic.Rebalancing] && max(p.To, in.cutUntil) > max(in.joined, now-joinWait)
+		return in != nil && in.service == s && s.seen[traffic.Rebalancing] && max(p.From, p.To, in.cutUntil) > max(in.joined, now-joinWait)
 	})
 }
 
@@ -271,11 +317,13 @@ func (d *Director) probe(now time.Duration) {
 // program that never commits is still killed while it works.
 func (d *Director) replaceMoment(now time.Duration) {
 	switch a := d.current; {
-	case now < max(d.firstWork()+cycleTime, d.faultsEnd()):
-	case a.Moment == chaos.BeforeCommit && d.serviceFor(chaos.WhileProducing) != nil:
+	case now < d.absenceTime():
+	case a.Moment == chaos.BeforeCommit && d.serviceFor(chaos.AimedFault{Moment: chaos.WhileProducing, Service: a.Service}) != nil:
 		a.Moment = chaos.WhileProducing
 	case a.Moment == chaos.BeforeCommit && !onConnections(a.Kind):
 		a.Moment = chaos.AfterFetch
+	case a.Service != "":
+		d.skip(now, noSuchRequest, true)
 	case slices.Contains(d.absent, a.Moment):
 		d.advance(now)
 	default:
@@ -290,13 +338,19 @@ func (d *Director) arm(s *service, from time.Duration) {
 	a := d.current
 	weights := 1 + weight(a.AimedFault) // some records follow the last fault
 	for _, f := range d.pending {
-		if d.serviceFor(f.Moment) != nil || from < d.firstWork()+cycleTime {
+		if d.serviceFor(f) != nil || from < d.firstWork()+cycleTime {
 			weights += weight(f)
 		}
 	}
-	a.service, a.armed, a.deadline = s, from, max(from, d.faultsEnd())+momentWait
+	a.service, a.armed, a.deadline = s, from, max(from, d.faultsEnd())+d.waitFor()
 	a.burst = max(1, d.inputs.reserve*weight(a.AimedFault)/weights)
 	switch {
+	case isOutage(a.AimedFault): // the first batch is small, so that its commit soon shows a surrender
+		d.inputs.schedule(a.burst, from, from+outageInputTime)
+	case a.Instance != 0:
+		a.expected = d.instances[chaos.InstanceName(a.Service, a.Instance)]
+		d.inputs.schedule((a.burst+1)/2, from, from)
+		d.inputs.schedule(a.burst/2, from, from+a.For.D()+cycleTime)
 	case a.Kind == chaos.AimedISRShrink:
 		d.inputs.schedule((a.burst+3)/4, from, from+recoveryTime)
 	case a.Moment == chaos.WhileProducing: // the rest follows when the first request is in flight
@@ -313,14 +367,17 @@ func (d *Director) arm(s *service, from time.Duration) {
 func (d *Director) observe(e traffic.Event) {
 	in, a := d.instances[e.Instance], d.current
 	in.record(e)
+	d.reviseSkips()
 	switch {
-	case a == nil || a.service != in.service || e.At < a.armed:
+	case a == nil || a.service == nil || e.At < a.armed:
+	case a.Instance != 0 && a.expected != in, a.Instance == 0 && a.service != in.service:
+	case a.Kind == chaos.AimedRefusal && (e.Kind != moments[a.Moment].event || !d.canRefuse(e)):
 	case a.strike != nil:
 		d.widenStrike(e)
-	case e.Kind != moments[a.Moment].event, d.branched(e.At), a.Kind == chaos.AimedRejection && e.Reject == nil:
+	case e.Kind != in.service.eventFor(a.AimedFault), d.branched(e.At), a.Kind == chaos.AimedRejection && e.Reject == nil:
 	case a.Kind == chaos.AimedISRShrink && e.FailAfterAppend == nil:
-		d.skip(e.At, "the program does not use acks=all")
-	case e.Kind == traffic.Committing && in.worked < a.armed: // it does not cover the burst
+		d.skip(e.At, "the program does not use acks=all", true)
+	case (e.Kind == traffic.Committing || e.Kind == traffic.SendingOffsets) && in.worked < a.armed: // it does not cover the burst
 	case a.expected != nil && a.expected != in && e.At < a.armed+2*commitLead:
 	default:
 		d.startStrike(e)
@@ -337,7 +394,7 @@ func onConnections(kind chaos.AimedKind) bool {
 	return kind == chaos.AimedLostRequests || kind == chaos.AimedLostResponses || returnsErrors(kind)
 }
 
-// returnsErrors reports whether a kind makes produce requests fail, and leaves their connections intact.
+// returnsErrors reports whether a kind makes requests fail, and leaves their connections intact.
 func returnsErrors(kind chaos.AimedKind) bool {
-	return kind == chaos.AimedRejection || kind == chaos.AimedISRShrink
+	return kind == chaos.AimedRejection || kind == chaos.AimedISRShrink || kind == chaos.AimedRefusal
 }

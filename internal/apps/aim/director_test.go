@@ -22,6 +22,8 @@ const (
 type model struct {
 	*Director
 	handling, commitInterval, session time.Duration
+	onlyConsumes                      bool
+	onTick                            func()
 
 	now, joins, nextCommit, busyUntil time.Duration
 	member                            bool
@@ -45,7 +47,7 @@ func newPlan(seed uint64) *chaos.Plan {
 func newModel(plan *chaos.Plan) *model {
 	return &model{
 		Director: NewDirector(plan, traffic.NewObserver(traffic.Config{})),
-		handling: 100 * time.Millisecond, commitInterval: autoCommitInterval, session: 45 * time.Second,
+		handling: 100 * time.Millisecond, commitInterval: autoCommitInterval, session: 45 * time.Second, onTick: func() {},
 	}
 }
 
@@ -93,6 +95,7 @@ func (m *model) run(t *testing.T) []traffic.Fault {
 	t.Helper()
 	m.observer.Started(0, chaos.AppService, modelName)
 	for m.Start(0, m, 0); !m.Done(); m.now += TickInterval {
+		m.onTick()
 		switch m.Tick(m.now); {
 		case m.now > m.faultsEnd()+Extension(m.plan.App):
 			t.Fatalf("the director is not done at %v: %q", m.now, m.notes)
@@ -108,7 +111,9 @@ func (m *model) run(t *testing.T) []traffic.Fault {
 		case m.fetched < m.available:
 			m.busyUntil, m.fetched = max(m.busyUntil, m.now)+time.Duration(m.available-m.fetched)*m.handling, m.available
 			m.send(traffic.Fetched)
-			m.send(traffic.Producing)
+			if !m.onlyConsumes {
+				m.send(traffic.Producing)
+			}
 		}
 	}
 	if m.available != modelRecords || m.dropping {
@@ -122,7 +127,10 @@ func TestEverySeedHitsEveryMoment(t *testing.T) {
 		m := newModel(newPlan(seed))
 		testutil.Must(t, m.plan.Validate())
 		faults := m.run(t)
-		for _, moment := range moments {
+		for name, moment := range moments {
+			if name == chaos.WhileCommitting || name == chaos.WhileWorking { // package incidents adds these
+				continue
+			}
 			if !slices.ContainsFunc(faults, func(f traffic.Fault) bool { return strings.Contains(f.Text, moment.text) }) {
 				t.Errorf("seed %d has no fault %s: %q", seed, moment.text, m.notes)
 			}

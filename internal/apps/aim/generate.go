@@ -6,7 +6,7 @@ import (
 	"odradek/chaos"
 )
 
-// AddFaults generates the aimed faults of a plan's app. Every seed has each moment. A program that
+// AddFaults generates the aimed faults of a plan's app. A program that
 // uses package sim/app gets none, because it is promised that no fault follows the fault phase.
 // unseenWrites is set if a sink may be written without a link that can stall, as a file is.
 func AddFaults(plan *chaos.Plan, unseenWrites bool) {

@@ -45,7 +45,7 @@ func weight(f chaos.AimedFault) int {
 	switch {
 	case f.Kind == chaos.AimedRejection:
 		return 4
-	case f.Moment == chaos.WhileProducing && f.Kind != chaos.AimedISRShrink:
+	case f.Moment == chaos.WhileWorking, f.Moment == chaos.WhileProducing && f.Kind != chaos.AimedISRShrink:
 		return 2
 	case f.Moment == chaos.AfterFetch || f.Kind == chaos.AimedISRShrink || interruptsHandler(f):
 		return 3

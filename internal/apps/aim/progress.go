@@ -11,6 +11,7 @@ import (
 
 // A service holds what the requests of its instances have shown so far.
 type service struct {
+	name                string
 	seen                map[traffic.EventKind]bool
 	firstWork, lastWork time.Duration // when it fetched or produced records; 0 if it never did
 	committer           *instance     // the instance that committed last
@@ -29,11 +30,26 @@ type instance struct {
 	commits  [3]time.Duration // the latest first
 	interval time.Duration    // between its commits when they were last regular, or 0
 	joined   time.Duration    // when it last took part in a rebalance
-	cutUntil time.Duration    // the end of its last aimed partition
+	cutUntil time.Duration    // the end of its last aimed partition or pause
 }
 
-func newService() *service {
-	return &service{seen: map[traffic.EventKind]bool{}, partitions: map[traffic.Partition]bool{}, owned: map[member][]traffic.Partition{}}
+func newService(name string) *service {
+	return &service{name: name, seen: map[traffic.EventKind]bool{}, partitions: map[traffic.Partition]bool{}, owned: map[member][]traffic.Partition{}}
+}
+
+// isTargetOf reports whether the service's requests can trigger a fault. One for a given instance
+// follows the work of any service, because that instance may send no requests itself.
+func (s *service) isTargetOf(f chaos.AimedFault) bool {
+	return f.Service == "" || f.Service == s.name || f.Instance != 0
+}
+
+// eventFor returns the event of the service that shows the moment of a fault. The brokers must fail
+// with an output in flight, and anything else before the program has processed its input.
+func (s *service) eventFor(f chaos.AimedFault) traffic.EventKind {
+	if f.Moment == chaos.WhileWorking && s.seen[traffic.Producing] && (f.Peer == chaos.PeerBrokers || !s.seen[traffic.Fetched]) {
+		return traffic.Producing
+	}
+	return moments[f.Moment].event
 }
 
 func (in *instance) record(e traffic.Event) {

@@ -23,6 +23,8 @@ var moments = map[chaos.Moment]struct {
 	chaos.AfterCommit:     {traffic.Committing, 0, "directly after a commit"},
 	chaos.DuringRebalance: {traffic.Rebalancing, 0, "during a rebalance"},
 	chaos.WhileResuming:   {traffic.Resuming, 0, "during a request for committed offsets"},
+	chaos.WhileCommitting: {traffic.SendingOffsets, 0, "that commit offsets"},
+	chaos.WhileWorking:    {traffic.Fetched, TickInterval / 2, "while the program works"},
 }
 
 // actions describes the kinds whose names do not fit in a sentence.
@@ -32,6 +34,7 @@ var actions = map[chaos.AimedKind]string{
 	chaos.AimedLostRequests:  "lose the requests of",
 	chaos.AimedLostResponses: "lose the responses to",
 	chaos.AimedStall:         "stall the outputs of",
+	chaos.AimedRefusal:       "refuse the requests of",
 }
 
 const (
@@ -52,6 +55,9 @@ type strike struct {
 	hit      bool          // the fault of the instance has been scheduled
 	links    []traffic.Link
 	requests int // those that the links have affected
+
+	cuts      []chaos.NetworkFault // those of an outage
+	nextCheck time.Duration        // when watchOutage next acts
 }
 
 func (d *Director) entry() *traffic.Fault { return &d.observer.Log().Faults[d.current.strike.entry] }
@@ -60,6 +66,10 @@ func (d *Director) startStrike(e traffic.Event) {
 	a := d.current
 	s := &strike{until: e.At + moments[a.Moment].delay, instance: e.Instance}
 	switch a.strike = s; {
+	case a.Kind == chaos.AimedOutage:
+		d.startOutage(e.At)
+	case a.Kind == chaos.AimedPause: // a fast program must not finish the records first
+		s.until = e.At
 	case onConnections(a.Kind):
 		s.until = e.At + a.For.D()
 		d.addEntry(e.At, a.Kind)
@@ -75,6 +85,7 @@ func (d *Director) startStrike(e traffic.Event) {
 		d.hitLink(e)
 	}
 	switch {
+	case isOutage(a.AimedFault):
 	case a.Kind == chaos.AimedISRShrink:
 		d.inputs.schedule(a.burst*3/4, s.until, s.until+recoveryTime)
 	case a.Moment == chaos.WhileProducing:
@@ -105,6 +116,8 @@ func (d *Director) describe(names ...string) string {
 	when := moments[a.Moment].text
 	if a.Kind == chaos.AimedStall && a.strike.hit {
 		when = "with its outputs stalled"
+	} else if isOutage(a.AimedFault) {
+		when = "that produce records"
 	}
 	return fmt.Sprintf("%s %s %s", cmp.Or(actions[chaos.AimedKind(kind)], kind), strings.Join(names, ", "), when)
 }
@@ -132,11 +145,11 @@ func (d *Director) cutPeers(now time.Duration) {
 	}
 }
 
-// widenStrike extends a fault of produce requests to a further one, which may use another connection.
+// widenStrike extends a fault of requests to a further one, which may use another connection.
 func (d *Director) widenStrike(e traffic.Event) {
 	a, s := d.current, d.current.strike
 	switch {
-	case e.Kind != traffic.Producing, a.Moment != chaos.WhileProducing && a.Kind != chaos.AimedStall:
+	case a.Kind != chaos.AimedRefusal && (e.Kind != traffic.Producing || a.Moment != chaos.WhileProducing && a.Kind != chaos.AimedStall):
 	case !onConnections(a.Kind):
 		if e.Instance == s.instance && !s.hit {
 			d.hitLink(e)
@@ -155,6 +168,10 @@ func (d *Director) hitLink(e traffic.Event) {
 	s := d.current.strike
 	s.requests++
 	switch kind := d.current.Kind; {
+	case kind == chaos.AimedRefusal:
+		e.Refuse()
+		e.Link.HoldResponses(e.At + refusalDelay)
+		return
 	case kind == chaos.AimedISRShrink:
 		if e.FailAfterAppend != nil {
 			e.FailAfterAppend()
@@ -177,6 +194,9 @@ func (d *Director) hitLink(e traffic.Event) {
 }
 
 func (d *Director) continueStrike(now time.Duration) {
+	if isOutage(d.current.AimedFault) {
+		d.watchOutage(now)
+	}
 	switch s, kind := d.current.strike, d.current.Kind; {
 	case now < s.until, kind == chaos.AimedISRShrink && now < s.until+recoveryTime:
 	case !s.hit && !onConnections(kind):
@@ -194,6 +214,9 @@ func (d *Director) continueStrike(now time.Duration) {
 				link.Reset()
 			}
 		}
+		for _, cut := range s.cuts {
+			d.target.SetCut(cut, false)
+		}
 		d.advance(now)
 	}
 }
@@ -201,6 +224,11 @@ func (d *Director) continueStrike(now time.Duration) {
 // hitInstance schedules the current fault for an instance, and returns its end.
 func (d *Director) hitInstance(now time.Duration, name string) chaos.Duration {
 	a, in, at := d.current, d.instances[name], chaos.Duration(now)
+	if a.Kind == chaos.AimedPause {
+		in.cutUntil = now + a.For.D() + min(d.observer.SessionTimeout(), pauseMax)
+		d.target.Pause(name, in.cutUntil-now)
+		return chaos.Duration(in.cutUntil)
+	}
 	if a.Kind == chaos.AimedPartition {
 		length := a.For + chaos.Duration(min(d.observer.SessionTimeout(), progressWait))
 		f := chaos.NetworkFault{At: at, For: length, Kind: chaos.NetworkPartition, Instance: name, Peer: chaos.PeerBrokers}

@@ -78,7 +78,7 @@ const (
 // Schedule generates the faults of one instance or dependency from a plan's seed. They do not overlap.
 // The kinds take turns, and even a short fault phase has each of them.
 func (c *Container) Schedule(plan *chaos.Plan, machine string) (faults []ContainerFault) {
-	if len(c.Faults) == 0 || plan.Phases.Faults.D() < containerFaultMin {
+	if len(c.Faults) == 0 || plan.App != nil && plan.App.Incident != nil || plan.Phases.Faults.D() < containerFaultMin {
 		return nil
 	}
 	r, end := chaos.Stream(plan.Seed, "container-"+machine), plan.Phases.FaultsEnd()

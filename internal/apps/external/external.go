@@ -77,6 +77,25 @@ func (c Config) Listeners() (names []string) {
 	return names
 }
 
+// SharedState names a dependency or sink that seems to exist outside of a run, or returns "".
+func (c Config) SharedState() string {
+	isOwn := func(texts []string) bool {
+		text := strings.Join(texts, " ")
+		return len(Addressed(texts)) > 0 || strings.Contains(text, "{dir}") || strings.Contains(text, "{bootstrap}")
+	}
+	for _, d := range c.Dependencies {
+		if c.Containers[d.Name] == nil && !c.ListensOnPort(d) && (len(d.Command) > 0 || !isOwn(slices.Concat(d.Ready, d.Setup))) {
+			return "the dependency " + d.Name
+		}
+	}
+	for _, s := range c.Sinks {
+		if len(s.Command) > 0 && s.Container == "" && !isOwn(s.Command) {
+			return "the sink " + s.Name
+		}
+	}
+	return ""
+}
+
 func (c Config) sink(name string) *Sink {
 	if i := slices.IndexFunc(c.Sinks, func(s Sink) bool { return s.Name == name }); i >= 0 {
 		return &c.Sinks[i]

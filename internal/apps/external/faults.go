@@ -2,7 +2,9 @@ package external
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"time"
 
@@ -23,18 +25,50 @@ func (c Config) AddLinkFaults(plan *chaos.Plan, command func(service string) []s
 	app := *plan.App
 	app.Peers = c.Listeners()
 	for _, peer := range app.Peers {
-		var clients []string
-		for _, in := range app.AllInstances() {
-			// A fixed address may be anywhere in the program.
-			isFixed := c.Resolves(in.Service.Name, peer) || c.SinkAt(c.FixedPort(peer)) == peer
-			if isFixed || slices.Contains(Addressed(c.ServiceTexts(in.Service, command(in.Service.Name))), peer) {
-				clients = append(clients, in.Name)
-			}
-		}
-		app.NetworkFaults = slices.Concat(app.NetworkFaults, LinkFaults(plan, peer, clients))
+		app.NetworkFaults = slices.Concat(app.NetworkFaults, LinkFaults(plan, peer, c.callers(&app, peer, command)))
 	}
 	slices.SortStableFunc(app.NetworkFaults, func(a, b chaos.NetworkFault) int { return cmp.Compare(a.At, b.At) })
 	plan.App = &app
+}
+
+// A Callee is a dependency, an endpoint or a service, with the other instances that have its address.
+type Callee struct {
+	Name    string
+	Callers []string
+}
+
+// Callees returns everything outside Kafka that the instances of an app are known to call.
+func (c Config) Callees(app *chaos.App, command func(service string) []string) (callees []Callee) {
+	names := c.Listeners()
+	for _, s := range app.Services {
+		names = append(names, s.Name)
+	}
+	for _, name := range names {
+		if callers := c.callers(app, name, command); len(callers) > 0 {
+			callees = append(callees, Callee{name, callers})
+		}
+	}
+	return callees
+}
+
+func (c Config) callers(app *chaos.App, peer string, command func(service string) []string) (names []string) {
+	asHost := regexp.MustCompile(fmt.Sprintf(`(://|\{address:|\{port:)%s(-\d+)?([:/}]|$)|(^|[=,@\s])%[1]s(-\d+)?:\d`, regexp.QuoteMeta(peer)))
+	for _, in := range app.AllInstances() {
+		// A fixed address may be anywhere in the program.
+		isFixed := c.Resolves(in.Service.Name, peer) || c.SinkAt(c.FixedPort(peer)) == peer
+		if in.Service.Name != peer && (isFixed || slices.ContainsFunc(c.ServiceTexts(in.Service, command(in.Service.Name)), asHost.MatchString)) {
+			names = append(names, in.Name)
+		}
+	}
+	return names
+}
+
+// EndpointPhases returns the phases for [NewProvider].
+func EndpointPhases(plan *chaos.Plan) chaos.Phases {
+	if incident := plan.App.Incident; incident != nil && !incident.FlakyEndpoints {
+		return chaos.Phases{}
+	}
+	return plan.Phases
 }
 
 // LinkFaults generates the faults of the links between some instances and a dependency or endpoint.

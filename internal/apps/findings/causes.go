@@ -62,6 +62,7 @@ func (x *index) explainMissing(f *flow, input *stored) traffic.Finding {
 		finding.Text = fmt.Sprintf("%s (%s) never reached %s", f.describe(it), input, f.targetNames())
 	}
 	var evidence []traffic.Step
+	lostAt := x.end
 	switch finding.Client, finding.Advice = f.diagnoseDiverted(sends); {
 	case finding.Advice != "":
 	case len(f.targets[0].topic.partitions) == 0:
@@ -70,8 +71,11 @@ func (x *index) explainMissing(f *flow, input *stored) traffic.Finding {
 		last, attempt := lastHop(f, input, sends)
 		finding.Client, finding.Advice, evidence = x.diagnoseMissing(f, it, last, attempt)
 		evidence = append(evidence, x.externalEvidence(f, it, last)...)
+		if commit := last.commitPast(succeeded); commit != nil && attempt == nil {
+			lostAt = commit.Sent + sameInstant
+		}
 	}
-	finding.Story = x.briefStory(sends, []*stored{input}, evidence...)
+	finding.Story = withoutFaultsAfter(x.briefStory(sends, []*stored{input}, evidence...), lostAt)
 	return finding
 }
 

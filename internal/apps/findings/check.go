@@ -20,6 +20,7 @@ const (
 	AcknowledgedLost  = "acknowledged-lost"
 	CommitSkipped     = "commit-skipped"
 	ConsumerStuck     = "consumer-stuck"
+	ConsumerDead      = "consumer-dead"
 	PipelineMissing   = "pipeline-missing"
 	PipelineDuplicate = "pipeline-duplicate"
 	PipelineReordered = "pipeline-reordered"
@@ -69,6 +70,12 @@ func check(log *traffic.Log, pipelines []chaos.Pipeline, backlogs bool) (o Outco
 	}
 	if backlogs {
 		x.checkBacklogs(pipelines, &o)
+		o.Findings = append(o.Findings, x.checkMembers()...)
+	}
+	for i, f := range o.Findings {
+		if f.Kind == PipelineDuplicate && f.At > 0 && !slices.ContainsFunc(log.Sinks, func(s traffic.Sink) bool { return !s.Endpoint }) { // rows have no exact time
+			o.Findings[i].Story = withoutFaultsAfter(f.Story, f.At)
+		}
 	}
 	if len(o.Unknown) > 0 || slices.ContainsFunc(o.Findings, func(f traffic.Finding) bool { return !f.Warning }) {
 		for i := range o.Coverage {
@@ -91,12 +98,17 @@ func CheckPlan(log *traffic.Log, plan *chaos.Plan, asserts bool) Outcome {
 		o.Unknown = append(o.Unknown, "the program has no assertions, and its records could not be checked: "+reason)
 	}
 	for i, f := range o.Findings {
-		if slices.Contains([]string{ConsumerStuck, PipelineMissing, PipelineDuplicate, PipelineReordered}, f.Kind) && plan.ExcusesPipelines() {
+		if slices.Contains([]string{ConsumerStuck, ConsumerDead, PipelineMissing, PipelineDuplicate, PipelineReordered}, f.Kind) && plan.ExcusesPipelines() {
 			o.Findings[i].Warning = true
 			o.Unknown = append(o.Unknown, fmt.Sprintf("%s may not be the program's fault: the plan can destroy committed data, or does not let the cluster recover", f.Kind))
 		}
 	}
 	o.addUnserved(log)
+	if app.Incident != nil { // Its faults are aimed at a few records, and the others show the recovery.
+		for i := range o.Coverage {
+			o.Coverage[i].Late = 0
+		}
+	}
 	judged := slices.ContainsFunc(o.Coverage, func(c Coverage) bool { return c.Judged > 0 })
 	if len(app.Inputs) > 0 && len(o.Unknown) == 0 && !judged && !asserts && transferred(log) {
 		o.Unknown = append(o.Unknown, fmt.Sprintf("no input could be judged, because no group committed one and no pipeline is declared; "+

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/chaos"
 	"odradek/internal/apps/traffic"
 )
 
@@ -114,6 +115,9 @@ func (s *story) addFaults(ended []*traffic.Process) {
 			continue
 		}
 		importance := detail
+		if kind := chaos.AimedKind(f.Kind); f.Aimed && (kind == chaos.AimedStop || kind == chaos.AimedPause || kind == chaos.AimedOutage) {
+			importance = helpful
+		}
 		explains := func(a *send) bool {
 			// A leader times out because of a fault of its followers.
 			timedOut := a.Error == kerr.RequestTimedOut.Code && f.From <= a.Answered && f.To >= a.Sent
@@ -132,4 +136,10 @@ func faultStep(f traffic.Fault) traffic.Step {
 		text += fmt.Sprintf(" (until %s)", formatTime(f.To))
 	}
 	return traffic.Step{At: f.From, Text: text, Fault: true}
+}
+
+// withoutFaultsAfter removes the faults that started when the damage was already done. The end of a
+// process stays, because it explains why another one continues.
+func withoutFaultsAfter(story []traffic.Step, at time.Duration) []traffic.Step {
+	return slices.DeleteFunc(story, func(s traffic.Step) bool { return s.Fault && s.Machine == "" && s.At > at })
 }

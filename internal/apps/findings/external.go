@@ -278,7 +278,8 @@ func (x *index) externalEvidence(f *flow, it *item, consumed *stored) []traffic.
 	for _, fault := range x.log.Faults {
 		hits := func(fetch *traffic.Fetch) bool {
 			commit := cmp.Or(consumed.commitPast(func(c *traffic.Commit) bool { return c.Client == fetch.Client }), &traffic.Commit{})
-			return fault.Machines[0] == fetch.Client && fault.To >= fetch.Answered && fault.From <= max(commit.Sent, fetch.Answered+dependencyDelay)
+			isCut := fault.Machines[0] == fetch.Client || fault.Aimed && slices.Contains(fault.Machines, fetch.Client)
+			return isCut && fault.To >= fetch.Answered && fault.From <= max(commit.Sent, fetch.Answered+dependencyDelay)
 		}
 		if fault.BeyondCluster && named < briefFaultsMax && slices.ContainsFunc(consumed.fetches, hits) {
 			steps, named = append(steps, faultStep(fault)), named+1

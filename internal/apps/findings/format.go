@@ -41,13 +41,15 @@ func Print(w io.Writer, found []traffic.Finding) {
 const adviceWidth = 100
 
 // PrintAdvice writes a finding's advice, indented and wrapped.
-func PrintAdvice(w io.Writer, f traffic.Finding) {
-	if f.Advice == "" {
+func PrintAdvice(w io.Writer, f traffic.Finding) { PrintWrapped(w, "    advice:", f.Advice) }
+
+// PrintWrapped writes a text to the right of a label, unless the text is empty.
+func PrintWrapped(w io.Writer, label, text string) {
+	if text == "" {
 		return
 	}
-	const label = "    advice:"
 	line := label
-	for word := range strings.FieldsSeq(f.Advice) {
+	for word := range strings.FieldsSeq(text) {
 		if len(line)+1+len(word) > adviceWidth {
 			fmt.Fprintln(w, line)
 			line = strings.Repeat(" ", len(label))

@@ -21,7 +21,7 @@ const QuietTime = 5 * time.Second
 // stalled instance, which may still write a duplicate when its timeout expires.
 func Settled(log *traffic.Log, pipelines []chaos.Pipeline, now time.Duration) bool {
 	since := now - QuietTime
-	if len(pipelines) == 0 || len(log.Incomplete) > 0 || len(log.Produces) == 0 || activeSince(log, since) || awaitsDecoding(log, pipelines) {
+	if len(pipelines) == 0 || len(log.Incomplete) > 0 || len(log.Produces) == 0 || activeSince(log, since) || awaitsDecoding(log, pipelines) || hasSilentMember(log, now) {
 		return false
 	}
 	isExternal := func(p chaos.Pipeline) bool { return endsInSink(log, p) || sourceNamed(log, p.From) != nil }
@@ -47,7 +47,7 @@ const IdleTime = progressTime
 // is missed.
 func Idle(log *traffic.Log, faultsEnd, now time.Duration) bool {
 	since := now - IdleTime
-	if since < faultsEnd || len(log.Assignments) == 0 || len(log.Incomplete) > 0 || activeSince(log, since) {
+	if since < faultsEnd || len(log.Assignments) == 0 || len(log.Incomplete) > 0 || activeSince(log, since) || hasSilentMember(log, now) {
 		return false
 	}
 	for _, sink := range log.Sinks {

@@ -114,7 +114,7 @@ func (s *story) hitsDependency(f traffic.Fault) bool {
 		if !s.abandoned(work) || work.unconfirmed || f.From > min(work.fetchedAt+dependencyDelay, work.last) || f.To < work.fetchedAt {
 			continue
 		}
-		if slices.ContainsFunc(f.Machines, func(machine string) bool {
+		if f.Aimed && f.BeyondCluster && slices.Contains(f.Machines, p.Instance) || slices.ContainsFunc(f.Machines, func(machine string) bool {
 			others := s.x.processes[machine]
 			return len(others) > 0 && others[0].Service != p.Service
 		}) {

@@ -10,6 +10,7 @@ import (
 	"odradek/chaos"
 	"odradek/internal/apps/aim"
 	"odradek/internal/apps/external"
+	"odradek/internal/apps/incidents"
 )
 
 // Overrides are settings from the command line. They take precedence over the services file and over
@@ -43,7 +44,8 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 		plan := chaos.WithAppOf(base, app)
 		plan.App.Pipelines = pipelines
 		aim.AddFaults(&plan, slices.ContainsFunc(f.External.Sinks, func(s external.Sink) bool { return s.Endpoint == nil }))
-		f.External.AddLinkFaults(&plan, func(service string) []string { return f.Sources[service].Command })
+		f.External.AddLinkFaults(&plan, f.command)
+		incidents.AddToSeed(&plan, f.External.Callees(plan.App, f.command))
 		return plan, f.validate(&plan)
 	}
 	for _, s := range base.App.AllServices() {
@@ -61,6 +63,20 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 	base.App = &app
 	return base, f.validate(&base)
 }
+
+// IncidentPlan returns a valid plan that runs the services through the incident with a name.
+func (f *File) IncidentPlan(name string, seed uint64, o Overrides) (chaos.Plan, error) {
+	incident, err := incidents.Find(name)
+	if err != nil {
+		return chaos.Plan{}, err
+	}
+	app := f.override(f.App, o)
+	app.Peers = f.External.Listeners()
+	plan, err := incident.Plan(seed, app, f.External.Callees(&app, f.command))
+	return plan, cmp.Or(err, f.validate(&plan))
+}
+
+func (f *File) command(service string) []string { return f.Sources[service].Command }
 
 func (f *File) validate(plan *chaos.Plan) error {
 	if err := plan.Validate(); err != nil {

@@ -25,6 +25,7 @@ type Exit struct {
 	Signaled    bool // by any other signal
 	Requested   bool // a fault or the end of the run has stopped it
 	Healed      bool // the heal phase was over
+	Provoked    bool // a fault has given the program a reason to give up
 }
 
 // An Action is what follows an exit.
@@ -57,7 +58,8 @@ func (s *Supervisor) Finished() bool { return s.finished.Load() }
 // Decide returns what follows an exit, and a description that quotes the process's output.
 //
 // Many services exit with an error when the cluster is unavailable, and rely on a supervisor. That is
-// a violation only if it continues after the cluster has healed. A crash or a panic always is one.
+// a violation only if it continues after the cluster has healed. A crash always is one. So is a panic,
+// unless it is the program's way to give up.
 func (s *Supervisor) Decide(exit Exit, output Output) (Action, string) {
 	action, text := s.classify(exit, output)
 	if action == Finish || action == Fail {
@@ -69,6 +71,8 @@ func (s *Supervisor) Decide(exit Exit, output Output) (Action, string) {
 func (s *Supervisor) classify(exit Exit, output Output) (Action, string) {
 	text := s.Name + " " + exit.Description
 	switch {
+	case exit.Provoked && !exit.Crashed && !exit.Signaled && !exit.Requested && !exit.Healed:
+		return Restart, output.Quote(text + ", and is restarted")
 	case exit.Crashed || exit.Signaled && !exit.Requested || output.panicked && exit.Code == panicCode:
 		return Fail, output.Quote(text)
 	case exit.Requested:

@@ -51,3 +51,13 @@ func TestOutputExplainsAnExit(t *testing.T) {
 		}
 	}
 }
+
+func TestProgramMayGiveUpInAnyWayButACrash(t *testing.T) {
+	var output Output
+	output.Add("panic: the database is down")
+	for exit, want := range map[Exit]Action{{Provoked: true}: Restart, {Provoked: true, Code: panicCode}: Restart, {Provoked: true, Crashed: true}: Fail} {
+		if got, _ := new(Supervisor).Decide(exit, output); got != want {
+			t.Errorf("%+v: got the action %d, want %d", exit, got, want)
+		}
+	}
+}

@@ -152,7 +152,9 @@ func (c *Conn) onRequest(at time.Duration, frame []byte) {
 		return
 	}
 	c.observer.timeouts.observe(req, c.observer.config.Settings)
+	c.recordPoll(at, kmsg.Key(key))
 	handler := c.dispatch(at, clientID, req)
+	c.reportOffsets(at, frame, req)
 	var rejection int16
 	if kind, ok := eventOf(req); ok {
 		e := Event{At: at, Kind: kind}

@@ -18,6 +18,8 @@ type Event struct {
 	Reject func()
 	// FailAfterAppend is like Reject, but the batches are appended. It is nil without acks=all.
 	FailAfterAppend func()
+	// Refuse is like Reject, but the error is not retriable. It also applies to SendingOffsets.
+	Refuse func()
 }
 
 // An EventKind is the message that an Event reports.
@@ -25,11 +27,12 @@ type EventKind int
 
 // The kinds of event.
 const (
-	Fetched     EventKind = iota // a response with records
-	Producing                    // a produce request
-	Committing                   // a request to commit offsets or a transaction
-	Rebalancing                  // a request for the member's new assignment
-	Resuming                     // a request for committed offsets
+	Fetched        EventKind = iota // a response with records
+	Producing                       // a produce request
+	Committing                      // a request to commit offsets or a transaction
+	Rebalancing                     // a request for the member's new assignment
+	Resuming                        // a request for committed offsets
+	SendingOffsets                  // a member's request with offsets; outside a transaction, it is also Committing
 )
 
 // A Link injects faults into one connection. A direction that drops data does so until Reset.
@@ -71,4 +74,14 @@ func eventOf(req kmsg.Request) (kind EventKind, ok bool) {
 		return Rebalancing, req.MemberEpoch == 0
 	}
 	return 0, false
+}
+
+// recordPoll notes a request that shows a live consumer.
+func (c *Conn) recordPoll(at time.Duration, key kmsg.Key) {
+	switch key {
+	case kmsg.Fetch, kmsg.ShareFetch, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.StreamsGroupHeartbeat:
+		if o := c.observer; c.process.instance && o.log.Stopped == 0 {
+			o.log.Polls[c.client] = Poll{At: at, Session: o.SessionTimeout()}
+		}
+	}
 }

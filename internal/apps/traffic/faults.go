@@ -57,3 +57,10 @@ func (l *Log) AimedFaults() []Fault {
 	}
 	return slices.DeleteFunc(slices.Clone(l.Faults), func(f Fault) bool { return !f.Aimed })
 }
+
+// A Skip is an aimed fault that did not occur.
+type Skip struct {
+	Fault        chaos.AimedFault
+	Reason       string
+	Inapplicable bool // the program does nothing that the fault could hit
+}

@@ -39,7 +39,13 @@ type Log struct {
 	// Software identifies the client library on each machine: the software name of its ApiVersions
 	// requests, or else a client ID. Every client that has sent a request has an entry.
 	Software map[string]string
+	// Polls holds the last fetch, join or heartbeat of each instance before Stopped.
+	Polls map[string]Poll
+	Skips []Skip
 }
+
+// A Poll is a request of a consumer. Session is the longest session timeout that was known by then.
+type Poll struct{ At, Session time.Duration }
 
 // InputClient is the name of the client that produces the input records for the program.
 const InputClient = "input"

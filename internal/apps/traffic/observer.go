@@ -69,7 +69,8 @@ func NewObserver(config Config) *Observer {
 		config.BytesMax = defaultBytesMax
 	}
 	return &Observer{
-		config: config, log: Log{Software: map[string]string{}}, events: budget{config.BytesMax}, final: budget{config.BytesMax}, output: budget{outputBytesMax},
+		config: config, log: Log{Software: map[string]string{}, Polls: map[string]Poll{}},
+		events: budget{config.BytesMax}, final: budget{config.BytesMax}, output: budget{outputBytesMax},
 		decoded: map[batchDigest][]Record{}, processes: map[string]*process{}, topics: newTopics(), logEnds: map[replica]int64{},
 		scheduled: map[int]int{},
 	}

@@ -2,6 +2,8 @@ package traffic
 
 import (
 	"bytes"
+	"math"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,7 +19,12 @@ const invalidAcks = 2
 // offerErrors lets the receiver of an event choose the error code for the response to a request.
 func (c *Conn) offerErrors(e *Event, frame []byte, req *kmsg.ProduceRequest, code *int16) {
 	if req.Acks != 0 && !c.reassembled {
-		e.Reject = func() { *code = rejectRequest(frame, *req) }
+		retriable := kerr.NotEnoughReplicas
+		if req.Acks == 1 {
+			retriable = kerr.NotLeaderForPartition
+		}
+		e.Reject = func() { *code = rejectRequest(frame, *req, retriable.Code) }
+		e.Refuse = func() { *code = rejectRequest(frame, *req, kerr.TopicAuthorizationFailed.Code) }
 	}
 	if req.Acks == -1 {
 		e.FailAfterAppend = func() { *code = kerr.NotEnoughReplicasAfterAppend.Code }
@@ -26,15 +33,36 @@ func (c *Conn) offerErrors(e *Event, frame []byte, req *kmsg.ProduceRequest, cod
 
 // rejectRequest changes the frame of a request, and returns the error for its response, or 0 if the
 // frame stays as it is.
-func rejectRequest(frame []byte, req kmsg.ProduceRequest) (code int16) {
-	if code = kerr.NotEnoughReplicas.Code; req.Acks == 1 {
-		code = kerr.NotLeaderForPartition.Code
-	}
+func rejectRequest(frame []byte, req kmsg.ProduceRequest, code int16) int16 {
 	before := req.AppendTo(nil)
 	if req.Acks = invalidAcks; !replaceBody(frame, before, req.AppendTo(nil)) {
 		return 0
 	}
 	return code
+}
+
+// reportOffsets reports a request in which a member of a group sends offsets. To refuse it, its
+// generation is changed, so that the coordinator itself chooses the error for the group's protocol.
+func (c *Conn) reportOffsets(at time.Duration, frame []byte, req kmsg.Request) {
+	var generation *int32
+	var topics int
+	switch req := req.(type) {
+	case *kmsg.OffsetCommitRequest:
+		generation, topics = &req.Generation, len(req.Topics)
+	case *kmsg.TxnOffsetCommitRequest:
+		generation, topics = &req.Generation, len(req.Topics)
+	}
+	if topics == 0 || *generation <= 0 {
+		return
+	}
+	e := Event{At: at, Kind: SendingOffsets}
+	if before := req.AppendTo(nil); !c.reassembled && bytes.HasSuffix(frame, before) {
+		e.Refuse = func() {
+			*generation = math.MaxInt32
+			replaceBody(frame, before, req.AppendTo(nil))
+		}
+	}
+	c.report(e)
 }
 
 // rejectResponse replaces the error that rejectRequest has caused, or the success of an append. If that

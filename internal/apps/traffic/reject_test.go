@@ -1,10 +1,12 @@
 package traffic
 
 import (
+	"math"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 type recordingLink struct{ calls []string }
@@ -69,5 +71,24 @@ func TestAppendedBatchFailsOnlyWithAllAcks(t *testing.T) {
 		expect(t, "the request", sent, requestFrame(request, 1))
 		expect(t, "the response", received, response(c.want))
 		expect(t, "the logged error", s.log.Produces[i].Error, c.want)
+	}
+}
+
+func TestRefusedCommitHasAWrongGeneration(t *testing.T) {
+	s := newScript(Config{})
+	s.Started(0, "app", "app-1")
+	s.Subscribe(func(e Event) {
+		if e.Refuse != nil {
+			e.Refuse()
+		}
+	})
+	commits := func(generation int32) []byte {
+		return append(requestFrame(&kmsg.OffsetCommitRequest{Version: 8, Generation: generation, Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "t"}}}, 1),
+			requestFrame(&kmsg.TxnOffsetCommitRequest{Version: 3, Generation: generation, Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t"}}}, 2)...)
+	}
+	for generation, want := range map[int32]int32{7: math.MaxInt32, -1: -1} {
+		sent := commits(generation)
+		s.Connect("app-1", "node-1").ClientSent(1, sent)
+		expect(t, "the requests", sent, commits(want))
 	}
 }

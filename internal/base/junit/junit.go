@@ -7,13 +7,14 @@ import (
 	"slices"
 )
 
-// A Case is the result of one test. It has passed unless Failure or Error is set.
+// A Case is the result of one test. It has passed unless Failure, Error or Skipped is set.
 type Case struct {
 	Name    string   `xml:"name,attr"`
 	Class   string   `xml:"classname,attr"`
 	Seconds float64  `xml:"time,attr"`
 	Failure *Problem `xml:"failure"` // the test found a defect
 	Error   *Problem `xml:"error"`   // the test has no result
+	Skipped *Skip    `xml:"skipped"`
 	Output  string   `xml:"system-out,omitempty"`
 }
 
@@ -24,11 +25,17 @@ type Problem struct {
 	Text    string `xml:",chardata"` // not CDATA, in which encoding/xml keeps invalid characters
 }
 
+// A Skip explains why a case does not apply.
+type Skip struct {
+	Message string `xml:"message,attr"`
+}
+
 type suite struct {
 	Name     string `xml:"name,attr"`
 	Tests    int    `xml:"tests,attr"`
 	Failures int    `xml:"failures,attr"`
 	Errors   int    `xml:"errors,attr"`
+	Skipped  int    `xml:"skipped,attr,omitempty"`
 	Cases    []Case `xml:"testcase"`
 }
 
@@ -41,6 +48,9 @@ func WriteFile(file, suiteName string, cases []Case) error {
 		s.Cases = append(s.Cases, c)
 		if c.Failure != nil {
 			s.Failures++
+		}
+		if c.Skipped != nil {
+			s.Skipped++
 		}
 		if c.Error != nil {
 			s.Errors++

@@ -14,6 +14,7 @@ import (
 	"odradek/chaos"
 	"odradek/internal/appbuild"
 	"odradek/internal/apps/findings"
+	"odradek/internal/apps/incidents"
 	"odradek/internal/apps/services"
 	"odradek/internal/base/quote"
 	"odradek/sim"
@@ -25,6 +26,8 @@ type appOptions struct {
 	expect              expectFlag
 	source              string // the value of --app or, after parse, of --services; empty without a program
 	servicesFile        string
+	checklist           bool
+	incident            string
 	instances           int
 	args                []string
 	env, topics, inputs []string
@@ -75,8 +78,15 @@ func (a *appOptions) parse(flags *pflag.FlagSet) (err error) {
 		if err := a.file.App.Validate(); err != nil {
 			return err
 		}
+	case a.checklist || flags.Changed("incident"):
+		return errors.New("--checklist and --incident need --app or --services")
 	case len(a.args)+len(a.env)+len(a.topics)+len(a.inputs)+len(a.expect) > 0 || flags.Changed("instances"):
 		return errors.New("--expect, --instances, --app-arg, --app-env, --app-topic and --app-input need --app or --services")
+	}
+	if flags.Changed("incident") {
+		if _, err := incidents.Find(a.incident); err != nil {
+			return err
+		}
 	}
 	return a.parseOverrides()
 }
@@ -123,6 +133,9 @@ func cutNumber(text string, otherwise int) (name string, number int, ok bool) {
 func (a *appOptions) apply(plan chaos.Plan) (chaos.Plan, error) {
 	if a.file == nil {
 		return plan, nil
+	}
+	if a.incident != "" {
+		return a.file.IncidentPlan(a.incident, plan.Seed, a.spec)
 	}
 	return a.file.Plan(plan, a.spec)
 }
@@ -176,6 +189,11 @@ func (a *appOptions) flags() string {
 		return ""
 	}
 	words := a.sourceFlag()
+	if a.incident != "" {
+		words += " --incident " + a.incident
+	} else if a.checklist {
+		words += " --checklist"
+	}
 	if a.spec.Instances != 0 {
 		words += fmt.Sprintf(" --instances %d", a.instances)
 	}

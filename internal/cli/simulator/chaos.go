@@ -28,6 +28,7 @@ type chaosOptions struct {
 	scenario    string
 	historyFile string
 	dir         string
+	keptDir     string // set if the run's directory was not removed
 	jobs        int
 	results     *chaosResults
 	hosts       bool
@@ -49,6 +50,7 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 			"  odradek chaos --control 'compat/kafka/driver 4.4.0' --seed 1\n" +
 			"  odradek chaos --target 127.0.0.1:9092,127.0.0.1:9093 --for 60s\n" +
 			"  odradek chaos --app --app-input orders --expect orders:payments:at-least-once -- python3 billing.py\n" +
+			"  odradek chaos --services services.yaml --checklist --report /tmp/incidents.html\n" +
 			"  odradek chaos --services services.yaml --seeds 1..5 --jobs 2 --junit /tmp/chaos.xml\n" +
 			"  odradek chaos --services services.yaml --seed 7 --report /tmp/7.html",
 		Args: cobra.ArbitraryArgs, // the command of --app
@@ -56,7 +58,7 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 	flags := command.Flags()
 	flags.Uint64Var(&o.seed, "seed", 1, "seed from which the plan is generated")
 	flags.DurationVar(&o.length, "for", chaos.RunDefault, fmt.Sprintf("duration of the run, %v at least", chaos.RunMin))
-	flags.IntVar(&o.jobs, "jobs", 1, "number of --seeds to run in parallel; the programs must use {port} and {dir} instead of fixed ports and files")
+	flags.IntVar(&o.jobs, "jobs", 1, "number of --seeds or incidents to run in parallel, for which --checklist chooses 4 or more if it can; the programs must use {port} and {dir} instead of fixed ports and files")
 	flags.IntVar(&o.nodes, "nodes", 0, "number of nodes; uses the first seed, from --seed on, whose plan has this many; 0: as in the seed's plan")
 	flags.StringVar(&o.planFile, "plan", "", "read the plan from this file instead of generating it from the seed")
 	scenarioFlag(flags, &o.scenario)
@@ -96,6 +98,7 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 		return o.run(command)
 	}
 	o.results.register(command)
+	o.app.registerIncidents(command)
 	return command
 }
 
@@ -210,6 +213,7 @@ func (o *chaosOptions) releaseDir(out io.Writer, dir string, v verdict.Verdict) 
 	switch {
 	case dir == "":
 	case v != verdict.Pass || o.dir != "":
+		o.keptDir = dir
 		fmt.Fprintf(out, "logs and data: %s\n", dir)
 	default:
 		return os.RemoveAll(dir)

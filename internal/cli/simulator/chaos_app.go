@@ -16,6 +16,7 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/proc"
 	"odradek/internal/apps/findings"
+	"odradek/internal/apps/incidents"
 	"odradek/internal/apps/report"
 	"odradek/internal/apps/services"
 	"odradek/internal/base/quote"
@@ -115,6 +116,9 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 	if entries, _ := os.ReadDir(o.dir); len(entries) > 0 {
 		return fmt.Errorf("--dir %s is not empty: the records of an earlier run would distort the checks", o.dir)
 	}
+	if o.app.checklist {
+		return o.runChecklist(command, options)
+	}
 	return o.runSeeds(command, &options.Plan, last, func(one *chaosOptions, out io.Writer) (*sim.Result, error) {
 		return one.runAppOnce(command.Context(), out, options)
 	})
@@ -165,6 +169,9 @@ func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options pr
 			return nil, err
 		}
 	}
+	if o.app.checklist && incidents.IsInapplicable(r) {
+		return r, o.releaseDir(out, options.Dir, verdict.Pass)
+	}
 	err = o.releaseDir(out, options.Dir, r.Verdict)
 	fmt.Fprintf(out, "seed=%d verdict=%s wall=%.1fs faults=%d violations=%d hits=%d\n", r.Seed, r.Verdict, r.Wall.Seconds(), len(r.Traffic.Faults), r.Count(), r.App.Hits)
 	return r, err
@@ -179,6 +186,7 @@ func (o *chaosOptions) printAppResult(out io.Writer, r *sim.Result) {
 		fmt.Fprintln(out, result.ProcessChecks(r.Plan.App.Pipelines))
 	}
 	r.Explain(out)
+	printIncident(out, r)
 	o.app.follow.print(out, r.Traffic)
 	if r.Verdict != verdict.Pass {
 		fmt.Fprintf(out, "play the same faults again: %s\n", o.repeatCommand(r.Seed))

@@ -26,11 +26,17 @@ func (o *chaosOptions) checkJobs() error {
 		return fmt.Errorf("--jobs must be at least 1, got %d", o.jobs)
 	case o.jobs == 1:
 		return nil
-	case o.app.seeds == "":
-		return errors.New("--jobs needs --seeds")
+	case o.app.seeds == "" && !o.app.checklist:
+		return errors.New("--jobs needs --seeds or --checklist")
 	case o.app.file == nil:
 		return nil
-	case o.app.port != 0:
+	}
+	return o.checkParallel()
+}
+
+// checkParallel returns an error if the programs have a fixed port.
+func (o *chaosOptions) checkParallel() error {
+	if o.app.port != 0 {
 		return fmt.Errorf("parallel seeds cannot share --port %d: give the program {bootstrap}, or omit --jobs", o.app.port)
 	}
 	// The port of a container is in its own network. A working_dir is shared like the default one.

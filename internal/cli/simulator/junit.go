@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/apps/incidents"
 	"odradek/internal/base/junit"
 	"odradek/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
@@ -28,14 +29,14 @@ var (
 // command as a whole. Without the flag, it writes nothing.
 type junitReport struct {
 	file, suite string
-	seeds       map[uint64]junit.Case
+	seeds       map[uint64]junit.Case // by seed, or by position in the checklist
 	problems    []junit.Case
 }
 
 // register adds the flag to a command that has --results, and wraps its RunE. However the command
 // exits, the report is never that of an earlier invocation, and passes only with exit code 0.
 func (j *junitReport) register(command *cobra.Command) {
-	command.Flags().StringVar(&j.file, "junit", "", "write a JUnit XML report to this file, with a test case for each seed; an unknown or interrupted run is an error")
+	command.Flags().StringVar(&j.file, "junit", "", "write a JUnit XML report to this file, with a test case for each seed or incident; an unknown or interrupted run is an error")
 	run := command.RunE
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if j.file == "" {
@@ -63,7 +64,7 @@ func (j *junitReport) register(command *cobra.Command) {
 // suiteName names what a command tests, because CI systems merge cases that have the same names.
 func suiteName(command *cobra.Command, args []string) string {
 	words := []string{"odradek", command.Name()}
-	for _, name := range []string{"services", "app", "scenario", "plan"} {
+	for _, name := range []string{"services", "app", "scenario", "plan", "incident"} {
 		if value, err := command.Flags().GetString(name); err == nil && value != "" {
 			words = append(words, value)
 		}
@@ -93,6 +94,19 @@ func (j *junitReport) addRun(seed uint64, r *sim.Result, err error, replay, outp
 		c.Output = output
 	}
 	j.seeds[seed] = c
+}
+
+// addIncident adds the outcome of an incident at its position in the checklist.
+func (j *junitReport) addIncident(position int, o incidents.Outcome, wall time.Duration) {
+	if j.file == "" {
+		return
+	}
+	c := newCase(o.Name, o.Status.Verdict(), o.Reason, o.Explanation())
+	if o.Status == incidents.NotApplicable {
+		c = junit.Case{Name: o.Name, Skipped: &junit.Skip{Message: o.Reason}}
+	}
+	c.Seconds = float64(wall.Milliseconds()) / 1000
+	j.seeds[uint64(position)] = c
 }
 
 // addToJUnit adds a simulation to the report.

@@ -16,6 +16,9 @@ func describePlan(out io.Writer, plan *chaos.Plan) {
 	fmt.Fprintf(out, "seed %d: %s, %s; %v calm, %v of faults, %v to heal, %v to read\n",
 		plan.Seed, plural(plan.Cluster.Nodes, "node"), plural(faults, "fault"), phases.Calm, phases.Faults, phases.Heal, phases.Read)
 	if plan.App != nil {
+		if incident := plan.App.Incident; incident != nil {
+			fmt.Fprintf(out, "incident: %s\n", incident.Name)
+		}
 		for _, s := range plan.App.AllServices() {
 			fmt.Fprintf(out, "%s: %s\n", s.Name, plural(s.Instances, "instance"))
 		}

@@ -74,6 +74,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 			"  odradek sim --seeds 1..200 --jobs 2\n" +
 			"  odradek sim --seeds 1..60 --coverage /tmp/coverage\n" +
 			"  odradek sim --scenario power-loss\n" +
+			"  odradek sim --services services.yaml --checklist --junit /tmp/incidents.xml\n" +
 			"  odradek sim --explore 200 --explore-dir /tmp/explored",
 		Args: cobra.NoArgs,
 	}
@@ -97,7 +98,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	flags.StringVar(&o.reportFile, "report", "", "write an HTML page that shows the run to this file")
 	flags.StringVar(&o.guestFile, "guest", "", "guest to run, the broker and clients as WebAssembly (default: the one that belongs to this program)")
 	flags.StringVar(&o.oldGuestFile, "old-guest", "", "earlier build of the guest: nodes start with it, are upgraded one by one, and are temporarily downgraded")
-	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of simulations to run in parallel, in a campaign, with --shrink or with --why")
+	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of simulations to run in parallel, in a campaign, or with --checklist, --shrink or --why")
 	flags.Lookup("jobs").DefValue = allCores
 	flags.Float64Var(&o.rerun, "rerun", 0.05, "fraction of a campaign's simulations that run twice, to check that the hash is the same")
 	flags.StringVar(&o.shard, "shard", "", "run only a part of the seeds: I/N is every N-th seed from the I-th on, counted from 0, such as 2/16")
@@ -217,6 +218,8 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 			}
 		}
 		switch {
+		case o.app.checklist:
+			return o.runChecklist(command, program)
 		case o.topic != "":
 			return o.runDistributed(command, program)
 		case o.seeds != "":
@@ -226,6 +229,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 		}
 		return o.runSingle(command, program)
 	}
+	o.app.registerIncidents(command)
 	o.junit.register(command)
 	for _, other := range []string{"explore", "at", "list-scenarios"} {
 		command.MarkFlagsMutuallyExclusive("junit", other)
@@ -411,6 +415,7 @@ func (o *simOptions) report(command *cobra.Command, result *sim.Result, shrunk *
 		fmt.Fprintln(out, a)
 	}
 	result.Explain(out)
+	printIncident(out, result)
 	o.follow.print(out, result.Traffic)
 	if result.Verdict != verdict.Pass {
 		fmt.Fprintf(out, "replay with: %s\n", o.replayCommand(result))

@@ -1,0 +1,13 @@
+services:
+  billing:
+    package: .
+    instances: 2
+    environment: {PROVIDER_URL: "http://{address:provider}"}
+sinks:
+  provider:
+    http: {idempotency_key: header.Idempotency-Key}
+inputs:
+  - {topic: orders, key: "order-{n}"}
+pipelines:
+  - {from: orders, to: provider, guarantees: [exactly-once]}
+  - {from: orders, to: receipts, guarantees: [at-least-once]}
