@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"log/slog"
 	"time"
 
 	"github.com/google/uuid"
@@ -8,8 +9,10 @@ import (
 	"odradek/broker/api"
 	"odradek/broker/coord"
 	"odradek/broker/group"
+	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
+	"odradek/internal/protocol/kept"
 )
 
 // groups is the group coordinator: the shards of the offsets topic that this node leads.
@@ -37,6 +40,7 @@ func (b *Broker) openGroups() {
 	cfg.NewID, cfg.Image, cfg.Consumer.Times = uuid.NewString, b.controller.Current, b.consumerTimes
 	cfg.Share = group.ShareConfig{SizeMax: int(b.node.Shares.GroupSizeMax), Times: b.shareTimes}
 	cfg.Streams = group.StreamsConfig{SizeMax: int(b.node.StreamsSizeMax), Times: b.streamsTimes}
+	cfg.Report = groupReporter(b.loggers.Logger("groups"))
 	b.groups = &groups{sizes: map[metadata.UUID]int{}, Runtime: coord.New(coord.Config[*group.Machine]{
 		NodeID: b.node.ID, Topic: api.GroupTopic,
 		Partition: func(topicID metadata.UUID, index int32) (coord.Partition, error) {
@@ -46,6 +50,15 @@ func (b *Broker) openGroups() {
 		LoadBytes: int(c.LoadBytes), CommitTimeout: c.CommitTimeout, Codec: record.Codec(c.TopicCodec),
 		Logger: b.loggers.Logger("groups"),
 	})}
+}
+
+// groupReporter returns a group.Config.Report that logs at a limited rate. The groups are spread
+// over several limits, so that one that rebalances constantly hides few others.
+func groupReporter(logger *slog.Logger) func(id, message string, args ...any) {
+	var limits [32]loggers.Limiter
+	return func(id, message string, args ...any) {
+		limits[coord.PartitionFor(id, int32(len(limits)))].Log(logger, slog.LevelInfo, message, append([]any{"group", id}, args...)...)
+	}
 }
 
 // consumerTimes returns the timeouts of a consumer group (KIP-848), with the broker's values as
@@ -75,8 +88,8 @@ func (g *groups) Apply(img *metadata.Image, delta *metadata.Delta) {
 			deleted = append(deleted, topic.Name)
 		}
 	}
-	if len(deleted) > 0 {
-		g.Background(func(m *group.Machine, _ time.Time) coord.Effects { return m.TopicsDeleted(deleted) })
+	if len(deleted)+len(kept.Changed(delta)) > 0 {
+		g.Background(func(m *group.Machine, now time.Time) coord.Effects { return m.KeepOffsets(deleted, now) })
 	}
 	switch {
 	case delta.Full:

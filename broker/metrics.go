@@ -172,7 +172,7 @@ func (b *Broker) measureScrub(m *metrics.Measures) {
 
 // nodeProblems returns the problems that belong to no data directory.
 func (b *Broker) nodeProblems() []problem.Problem {
-	return append(b.tierProblems(), b.letterProblems()...)
+	return slices.Concat(b.tierProblems(), b.letterProblems(), b.handler.HistoryProblems())
 }
 
 // lostRangesMax limits the number of series of metrics.OffsetsLost.
@@ -225,10 +225,13 @@ func (b *Broker) openLag() {
 }
 
 func (b *Broker) measureLag(m *metrics.Measures) {
+	used := b.retentionUsed()
 	for _, l := range b.metrics.lag.Lags() {
 		index := strconv.Itoa(int(l.Partition))
 		m.Add(metrics.GroupLag, float64(l.Records), l.Group, l.Topic, index)
 		m.Add(metrics.ConsumerGroupLag, float64(l.Records), l.Group, l.Topic, index)
+		m.Add(metrics.GroupMissed, float64(l.Missed), l.Group, l.Topic, index)
+		m.Add(metrics.GroupRetentionUsed, used(l), l.Group, l.Topic, index)
 		if l.Behind >= 0 {
 			m.Add(metrics.GroupLagSeconds, l.Behind.Seconds(), l.Group, l.Topic, index)
 		}

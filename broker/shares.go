@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"odradek/broker/api"
@@ -13,6 +14,7 @@ import (
 	"odradek/broker/share"
 	"odradek/broker/share/state"
 	"odradek/broker/wire"
+	"odradek/internal/protocol/kept"
 )
 
 // shares holds this node's components for share groups:
@@ -72,16 +74,17 @@ func (s *shares) Close() {
 }
 
 // Apply applies a metadata change. It follows changes of leadership, and removes the state of
-// deleted topics.
+// deleted topics that are not kept.
 func (s *shares) Apply(img *metadata.Image, delta *metadata.Delta) {
 	s.states.Apply(img, delta)
 	s.partitions.Apply(img, delta)
-	var deleted []metadata.UUID
+	deleted := kept.Changed(delta)
 	for _, topic := range delta.Topics {
-		if topic.Deleted {
+		if topic.Deleted && !slices.Contains(deleted, topic.ID) {
 			deleted = append(deleted, topic.ID)
 		}
 	}
+	deleted = slices.DeleteFunc(deleted, func(id metadata.UUID) bool { return img.TopicByID(id) != nil || kept.Find(img, id).IsKept() })
 	if len(deleted) > 0 {
 		s.states.Background(func(m *state.Machine, _ time.Time) coord.Effects { return m.TopicsDeleted(deleted) })
 	}

@@ -23,6 +23,7 @@ type transactions struct {
 	*coord.Runtime[*txn.Machine]
 	sender *markers.Sender
 	client *enlist.Client
+	kept   keptNames
 }
 
 func (b *Broker) openTransactions() {
@@ -47,6 +48,10 @@ func (b *Broker) openTransactions() {
 		},
 		Current: b.isCoordinatorOf,
 		Ended: func(e txn.Ending) {
+			if b.storeOutcome(&t.kept, e) != nil {
+				t.sender.Unsure(e)
+				return
+			}
 			t.Do(e.TransactionalID, ignoreResponse{}, func(m *txn.Machine, now time.Time) coord.Effects { return m.Ended(e, now) })
 		},
 		Undelivered: func(e txn.Ending) {

@@ -84,6 +84,8 @@ var excludedKeys = []patterns{
 	"sasl.* ssl.* security.* authorizer.* allow.everyone.* acl.* delegation.token.* connections.max.reauth.ms",
 	// The simulated broker has no HTTP server and no schema registry.
 	"metrics.* console.* schema.registry.* confluent.*",
+	// It would reject the deletions and the changes of retention that plans make.
+	"deletion.protection.enable",
 	// These keys are not settings: the cluster or a command stores its own state in them.
 	"internal.replication.factor internal.placement.* mirror.paused",
 	// Other generators choose these together with the clients and faults that depend on them.

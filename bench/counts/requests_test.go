@@ -30,8 +30,8 @@ var (
 
 // requestBounds is the rule of the package comment: what a request may cost for each of its bytes, for
 // each of its array elements, and for each resource: a partition that it creates or deletes, or a
-// configuration that it describes. The fixed part covers the tenant's state in this test. The order
-// is that of tenantWorld.totals.
+// configuration that it describes or changes. The fixed part covers the tenant's state in this test.
+// The order is that of tenantWorld.totals.
 var requestBounds = [...]struct {
 	name                                                string
 	perByte, perElement, perResource, perPattern, fixed int64
@@ -191,6 +191,13 @@ func (w *tenantWorld) check(c extreme.Case) (reusable bool) {
 	if described, ok := resp.(*kmsg.DescribeConfigsResponse); ok {
 		for _, r := range described.Resources {
 			resources += min(int64(len(r.Configs)), 1)
+		}
+	}
+	if key := kmsg.Key(req.Key()); err == nil && (key == kmsg.AlterConfigs || key == kmsg.IncrementalAlterConfigs) {
+		for _, r := range reflect.ValueOf(resp).Elem().FieldByName("Resources").Seq2() {
+			if r.FieldByName("ErrorCode").IsZero() { // each change is logged
+				resources++
+			}
 		}
 	}
 	for i, b := range requestBounds {

@@ -39,7 +39,13 @@ func (h *Handler) offsetCommit(_ context.Context, c call, req *kmsg.OffsetCommit
 		to.Answer(kmsg.NewPtrOffsetCommitResponse())
 		return
 	}
-	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects { return m.Commit(to, &known, now) })
+	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
+		e := m.Commit(to, &known, now)
+		if h.isReset(to.call, m, &known, e) {
+			return h.recordOffsets(to.call, m, known.Group, e)
+		}
+		return e
+	})
 }
 
 var offsetCommitTopics = offsetTopics[kmsg.OffsetCommitRequestTopic, kmsg.OffsetCommitRequestTopicPartition, kmsg.OffsetCommitResponseTopic, kmsg.OffsetCommitResponseTopicPartition]{

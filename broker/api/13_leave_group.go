@@ -30,7 +30,8 @@ func (h *Handler) leaveGroup(_ context.Context, c call, req *kmsg.LeaveGroupRequ
 		one.MemberID = req.MemberID
 		req.Members = []kmsg.LeaveGroupRequestMember{one}
 	}
-	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects { return m.Leave(to, req, now) })
+	recording := observer{to, func(resp any) { h.recordRemovals(c, req, resp.(*kmsg.LeaveGroupResponse)) }}
+	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects { return m.Leave(recording, req, now) })
 }
 
 // leaveResponder sends LeaveGroup responses. Before version 3, the single member's error becomes

@@ -67,7 +67,7 @@ func (h *Handler) createTopics(ctx context.Context, c call, req *kmsg.CreateTopi
 	if len(forward.Topics) == 0 {
 		return resp
 	}
-	forwarded, err := callController[*kmsg.CreateTopicsResponse](ctx, h, req.TimeoutMillis, forward)
+	forwarded, err := callController[*kmsg.CreateTopicsResponse](ctx, h, c, req.TimeoutMillis, forward)
 	if err != nil {
 		for _, topic := range forward.Topics {
 			resp.Topics = append(resp.Topics, failedCreation(topic.Topic, err))

@@ -54,7 +54,7 @@ func (h *Handler) deleteTopics(ctx context.Context, c call, req *kmsg.DeleteTopi
 	if len(forward.Topics) == 0 {
 		return resp
 	}
-	forwarded, err := callController[*kmsg.DeleteTopicsResponse](ctx, h, req.TimeoutMillis, forward)
+	forwarded, err := callController[*kmsg.DeleteTopicsResponse](ctx, h, c, req.TimeoutMillis, forward)
 	if err != nil {
 		for _, topic := range forward.Topics {
 			resp.Topics = append(resp.Topics, failedDeletion(topic, err))

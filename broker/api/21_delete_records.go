@@ -8,8 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
+	"odradek/internal/protocol/changes"
 )
 
 // DeleteRecords, key 21, versions 0 to 2, advances a partition's log start offset. It must be sent
@@ -17,8 +19,8 @@ import (
 //
 // The response carries the low watermark, and is sent once all live replicas have advanced their
 // log start offset. If that takes longer than timeout_ms, the result is REQUEST_TIMED_OUT, although
-// the leader's log start offset has advanced. A topic whose cleanup.policy lacks delete gets
-// POLICY_VIOLATION. An internal topic gets INVALID_TOPIC_EXCEPTION.
+// the leader's log start offset has advanced. A topic that is protected, or whose cleanup.policy lacks
+// delete, gets POLICY_VIOLATION. An internal topic gets INVALID_TOPIC_EXCEPTION.
 func (h *Handler) deleteRecords(_ context.Context, c call, req *kmsg.DeleteRecordsRequest) {
 	d := &pendingDeletion{call: c, waiting: 1}
 	img := h.Controller.Image()
@@ -34,14 +36,20 @@ func (h *Handler) deleteRecords(_ context.Context, c call, req *kmsg.DeleteRecor
 	for t := range req.Topics {
 		requested := &req.Topics[t]
 		topic, err := h.topicFor(c, OpDelete, img, false, metadata.UUID{}, requested.Topic)
-		for i := range requested.Partitions {
-			h.deleteFrom(d, topic, err, &requested.Partitions[i], &resp.Topics[t].Partitions[i])
+		if configs := img.TopicConfig(requested.Topic); err == nil && config.IsProtected(configs) {
+			err = kerr.PolicyViolation
 		}
+		var items []changes.Item
+		for i := range requested.Partitions {
+			items = append(items, h.deleteFrom(d, topic, err, &requested.Partitions[i], &resp.Topics[t].Partitions[i])...)
+		}
+		h.record(c, changes.Topic, requested.Topic, items)
 	}
 	d.allStarted(time.Duration(max(req.TimeoutMillis, 0)) * time.Millisecond)
 }
 
-func (h *Handler) deleteFrom(d *pendingDeletion, topic *metadata.Topic, err error, requested *kmsg.DeleteRecordsRequestTopicPartition, out *kmsg.DeleteRecordsResponseTopicPartition) {
+// deleteFrom starts the deletion in one partition, and describes it if it deletes any records.
+func (h *Handler) deleteFrom(d *pendingDeletion, topic *metadata.Topic, err error, requested *kmsg.DeleteRecordsRequestTopicPartition, out *kmsg.DeleteRecordsResponseTopicPartition) []changes.Item {
 	out.Default()
 	out.Partition, out.LowWatermark = requested.Partition, -1
 	var partition Partition
@@ -53,15 +61,22 @@ func (h *Handler) deleteFrom(d *pendingDeletion, topic *metadata.Topic, err erro
 	}
 	if err != nil {
 		out.ErrorCode = codeFor(d.call, err)
-		return
+		return nil
 	}
 	d.mu.Lock()
 	d.waiting++
 	d.mu.Unlock()
-	d.pending = append(d.pending, partition.DeleteRecords(requested.Offset, func(result replica.DeleteResult) {
+	pending := partition.DeleteRecords(requested.Offset, func(result replica.DeleteResult) {
 		out.ErrorCode, out.LowWatermark = codeFor(d.call, result.Err), result.LowWatermark
 		d.finish()
-	}))
+	})
+	d.pending = append(d.pending, pending)
+	if deletion, ok := pending.(*replica.PendingAppend); ok {
+		if from, to := deletion.Deleted(); from < to {
+			return []changes.Item{{Key: "start offset of " + changes.PartitionKey(topic.Name, requested.Partition), Old: changes.Text(from), New: changes.Text(to)}}
+		}
+	}
+	return nil
 }
 
 // pendingDeletion is a DeleteRecords request in progress. It responds when its last partition

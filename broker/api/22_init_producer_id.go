@@ -86,7 +86,7 @@ func (p *producerIDs) next(ctx context.Context, h *Handler) (int64, error) {
 	if p.from == p.end {
 		req := kmsg.NewPtrAllocateProducerIDsRequest()
 		req.BrokerID, req.BrokerEpoch = h.NodeID, h.Controller.BrokerEpoch()
-		block, err := callController[*kmsg.AllocateProducerIDsResponse](ctx, h, 0, req)
+		block, err := callController[*kmsg.AllocateProducerIDsResponse](ctx, h, call{}, 0, req)
 		if err == nil {
 			err = kerr.ErrorForCode(block.ErrorCode)
 		}

@@ -31,7 +31,10 @@ func (h *Handler) writeTxnMarkers(_ context.Context, c call, req *kmsg.WriteTxnM
 		c.Disconnect(errMarkersSuperseded)
 		return
 	}
-	h.writeMarkers(req, superseded, func(resp *kmsg.WriteTxnMarkersResponse) { c.reply(resp) })
+	h.writeMarkers(req, superseded, func(resp *kmsg.WriteTxnMarkersResponse) {
+		h.recordMarkers(c, req, resp)
+		c.reply(resp)
+	})
 }
 
 // markersResponse builds the response to req. It gets each partition's error code by calling code

@@ -51,7 +51,7 @@ func (h *Handler) alterConfigs(ctx context.Context, c call, req *kmsg.AlterConfi
 	if len(forward.Resources) == 0 {
 		return resp
 	}
-	forwarded, err := callController[*kmsg.AlterConfigsResponse](ctx, h, 0, forward)
+	forwarded, err := callController[*kmsg.AlterConfigsResponse](ctx, h, c, 0, forward)
 	if err != nil {
 		for _, r := range forward.Resources {
 			reject(r, err)

@@ -52,7 +52,7 @@ func (h *Handler) createPartitions(ctx context.Context, c call, req *kmsg.Create
 	if len(forward.Topics) == 0 {
 		return resp
 	}
-	forwarded, err := callController[*kmsg.CreatePartitionsResponse](ctx, h, req.TimeoutMillis, forward)
+	forwarded, err := callController[*kmsg.CreatePartitionsResponse](ctx, h, c, req.TimeoutMillis, forward)
 	if err != nil {
 		for _, topic := range forward.Topics {
 			reject(topic.Topic, err)

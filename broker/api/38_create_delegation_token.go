@@ -38,7 +38,7 @@ func (h *Handler) createDelegationToken(ctx context.Context, c call, req *kmsg.C
 		forward := *req
 		t.Attach(&forward.UnknownTags)
 		var stored *kmsg.CreateDelegationTokenResponse
-		if stored, err = callController[*kmsg.CreateDelegationTokenResponse](ctx, h, 0, &forward); err == nil {
+		if stored, err = callController[*kmsg.CreateDelegationTokenResponse](ctx, h, c, 0, &forward); err == nil {
 			err = kerr.ErrorForCode(stored.ErrorCode)
 		}
 	}

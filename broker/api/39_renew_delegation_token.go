@@ -18,7 +18,7 @@ func (h *Handler) renewDelegationToken(ctx context.Context, c call, req *kmsg.Re
 	}, func(t metadata.Token) (int16, error) {
 		forward := *req
 		t.Attach(&forward.UnknownTags)
-		stored, err := callController[*kmsg.RenewDelegationTokenResponse](ctx, h, 0, &forward)
+		stored, err := callController[*kmsg.RenewDelegationTokenResponse](ctx, h, c, 0, &forward)
 		if err != nil {
 			return 0, err
 		}

@@ -24,7 +24,7 @@ func (h *Handler) expireDelegationToken(ctx context.Context, c call, req *kmsg.E
 	}, func(t metadata.Token) (int16, error) {
 		forward := *req
 		t.Attach(&forward.UnknownTags)
-		stored, err := callController[*kmsg.ExpireDelegationTokenResponse](ctx, h, 0, &forward)
+		stored, err := callController[*kmsg.ExpireDelegationTokenResponse](ctx, h, c, 0, &forward)
 		if err != nil {
 			return 0, err
 		}

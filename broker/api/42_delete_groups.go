@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/group"
+	"odradek/internal/protocol/changes"
 )
 
 // DeleteGroups, key 42, versions 0 to 3, deletes empty groups and their committed offsets.
@@ -31,9 +32,9 @@ func (h *Handler) deleteGroups(_ context.Context, c call, req *kmsg.DeleteGroups
 		}
 		h.Groups.Do(id, to, func(m *group.Machine, _ time.Time) coord.Effects {
 			if m.IsShare(id) {
-				return m.ShareState(shareDeleter{h, id, to}, id)
+				return m.ShareState(shareDeleter{h, c, id, to}, id)
 			}
-			return m.Delete(to, id)
+			return h.recordOffsets(c, m, id, m.Delete(to, id))
 		})
 	}
 }
@@ -42,6 +43,7 @@ func (h *Handler) deleteGroups(_ context.Context, c call, req *kmsg.DeleteGroups
 // so that no orphaned state remains.
 type shareDeleter struct {
 	h  *Handler
+	c  call
 	id string
 	to coord.Caller
 }
@@ -53,12 +55,16 @@ func (s shareDeleter) Refuse(err *kerr.Error) { s.to.Refuse(err) }
 func (s shareDeleter) Answer(response any) {
 	topics := response.(group.ShareTopics)
 	s.h.inBackground(func(ctx context.Context) {
+		var items []changes.Item
 		if topics.Empty {
+			items = s.h.shareOffsetItems(ctx, s.id, topics.Topics)
 			if err := s.h.deleteShareStates(ctx, s.id, topics.Topics); err != nil {
 				s.to.Refuse(err)
 				return
 			}
 		}
-		s.h.Groups.Do(s.id, s.to, func(m *group.Machine, _ time.Time) coord.Effects { return m.Delete(s.to, s.id) })
+		s.h.Groups.Do(s.id, s.to, func(m *group.Machine, _ time.Time) coord.Effects {
+			return whenCommitted(m.Delete(s.to, s.id), func() { s.h.record(s.c, changes.ShareGroup, s.id, items) })
+		})
 	})
 }

@@ -34,7 +34,7 @@ func (h *Handler) electLeaders(ctx context.Context, c call, req *kmsg.ElectLeade
 	forward := kmsg.NewPtrElectLeadersRequest()
 	forward.Version, forward.TimeoutMillis = 2, req.TimeoutMillis
 	forward.ElectionType, forward.Topics = req.ElectionType, req.Topics
-	forwarded, err := callController[*kmsg.ElectLeadersResponse](ctx, h, req.TimeoutMillis, forward)
+	forwarded, err := callController[*kmsg.ElectLeadersResponse](ctx, h, c, req.TimeoutMillis, forward)
 	if err != nil {
 		return reject(err)
 	}

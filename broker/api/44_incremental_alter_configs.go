@@ -50,7 +50,7 @@ func (h *Handler) incrementalAlterConfigs(ctx context.Context, c call, req *kmsg
 	if len(forward.Resources) == 0 {
 		return resp
 	}
-	forwarded, err := callController[*kmsg.IncrementalAlterConfigsResponse](ctx, h, 0, forward)
+	forwarded, err := callController[*kmsg.IncrementalAlterConfigsResponse](ctx, h, c, 0, forward)
 	if err != nil {
 		for _, r := range forward.Resources {
 			addResult(r, err)

@@ -34,7 +34,7 @@ func (h *Handler) alterPartitionReassignments(ctx context.Context, c call, req *
 	forward := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	forward.Version, forward.TimeoutMillis, forward.Topics = 1, req.TimeoutMillis, req.Topics
 	forward.AllowReplicationFactorChange = c.Version == 0 || req.AllowReplicationFactorChange
-	forwarded, err := callController[*kmsg.AlterPartitionAssignmentsResponse](ctx, h, req.TimeoutMillis, forward)
+	forwarded, err := callController[*kmsg.AlterPartitionAssignmentsResponse](ctx, h, c, req.TimeoutMillis, forward)
 	if err != nil {
 		return reject(err)
 	}

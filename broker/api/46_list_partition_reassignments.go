@@ -27,7 +27,7 @@ func (h *Handler) listPartitionReassignments(ctx context.Context, c call, req *k
 		}
 		return reject(kerr.ClusterAuthorizationFailed)
 	}
-	found, err := callController[*kmsg.ListPartitionReassignmentsResponse](ctx, h, req.TimeoutMillis, req)
+	found, err := callController[*kmsg.ListPartitionReassignmentsResponse](ctx, h, c, req.TimeoutMillis, req)
 	if err != nil {
 		return reject(err)
 	}

@@ -32,7 +32,9 @@ func (h *Handler) offsetDelete(_ context.Context, c call, req *kmsg.OffsetDelete
 			resp.Topics = offsetDeleteTopics.join(rejected, resp.Topics)
 		}
 	}}
-	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects { return m.DeleteOffsets(to, &known, now) })
+	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
+		return h.recordOffsets(c, m, req.Group, m.DeleteOffsets(to, &known, now))
+	})
 }
 
 var offsetDeleteTopics = offsetTopics[kmsg.OffsetDeleteRequestTopic, kmsg.OffsetDeleteRequestTopicPartition, kmsg.OffsetDeleteResponseTopic, kmsg.OffsetDeleteResponseTopicPartition]{

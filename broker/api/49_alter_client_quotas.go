@@ -28,7 +28,7 @@ func (h *Handler) alterClientQuotas(ctx context.Context, c call, req *kmsg.Alter
 	if !h.authorizeCluster(c, OpAlterConfigs) {
 		return reject(kerr.ClusterAuthorizationFailed)
 	}
-	forwarded, err := callController[*kmsg.AlterClientQuotasResponse](ctx, h, 0, req)
+	forwarded, err := callController[*kmsg.AlterClientQuotasResponse](ctx, h, c, 0, req)
 	if err != nil {
 		return reject(err)
 	}

@@ -33,7 +33,7 @@ func (h *Handler) alterUserSCRAM(ctx context.Context, c call, req *kmsg.AlterUse
 	if !h.authorizeCluster(c, OpAlter) {
 		return reject(kerr.ClusterAuthorizationFailed)
 	}
-	forwarded, err := callController[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, h, 0, req)
+	forwarded, err := callController[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, h, c, 0, req)
 	if err != nil {
 		return reject(err)
 	}

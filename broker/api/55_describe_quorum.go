@@ -18,7 +18,7 @@ func (h *Handler) describeQuorum(ctx context.Context, c call, req *kmsg.Describe
 		resp.ErrorCode, resp.ErrorMessage = codeOf(kerr.ClusterAuthorizationFailed), messageOf(kerr.ClusterAuthorizationFailed)
 		return resp
 	}
-	described, err := callController[*kmsg.DescribeQuorumResponse](ctx, h, 0, req)
+	described, err := callController[*kmsg.DescribeQuorumResponse](ctx, h, c, 0, req)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = codeOf(err), messageOf(err)
 		return resp

@@ -29,7 +29,7 @@ func (h *Handler) updateFeatures(ctx context.Context, c call, req *kmsg.UpdateFe
 		}
 		forward.FeatureUpdates = append(forward.FeatureUpdates, update)
 	}
-	forwarded, err := callController[*kmsg.UpdateFeaturesResponse](ctx, h, req.TimeoutMillis, forward)
+	forwarded, err := callController[*kmsg.UpdateFeaturesResponse](ctx, h, c, req.TimeoutMillis, forward)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = codeOf(err), messageOf(err)
 		return resp

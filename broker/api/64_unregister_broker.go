@@ -15,7 +15,7 @@ func (h *Handler) unregisterBroker(ctx context.Context, c call, req *kmsg.Unregi
 		resp.ErrorCode, resp.ErrorMessage = codeOf(kerr.ClusterAuthorizationFailed), messageOf(kerr.ClusterAuthorizationFailed)
 		return resp
 	}
-	forwarded, err := callController[*kmsg.UnregisterBrokerResponse](ctx, h, 0, req)
+	forwarded, err := callController[*kmsg.UnregisterBrokerResponse](ctx, h, c, 0, req)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = codeOf(err), messageOf(err)
 		return resp

@@ -17,7 +17,7 @@ func (h *Handler) addRaftVoter(ctx context.Context, c call, req *kmsg.AddRaftVot
 		resp.ErrorCode, resp.ErrorMessage = codeOf(kerr.ClusterAuthorizationFailed), messageOf(kerr.ClusterAuthorizationFailed)
 		return resp
 	}
-	added, err := callController[*kmsg.AddRaftVoterResponse](ctx, h, req.TimeoutMillis, req)
+	added, err := callController[*kmsg.AddRaftVoterResponse](ctx, h, c, req.TimeoutMillis, req)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = codeOf(err), messageOf(err)
 		return resp

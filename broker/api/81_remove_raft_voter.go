@@ -16,7 +16,7 @@ func (h *Handler) removeRaftVoter(ctx context.Context, c call, req *kmsg.RemoveR
 		resp.ErrorCode, resp.ErrorMessage = codeOf(kerr.ClusterAuthorizationFailed), messageOf(kerr.ClusterAuthorizationFailed)
 		return resp
 	}
-	removed, err := callController[*kmsg.RemoveRaftVoterResponse](ctx, h, 0, req)
+	removed, err := callController[*kmsg.RemoveRaftVoterResponse](ctx, h, c, 0, req)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = codeOf(err), messageOf(err)
 		return resp

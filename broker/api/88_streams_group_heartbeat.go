@@ -107,7 +107,7 @@ func (h *Handler) createInternal(c call, missing []streams.InternalTopic) string
 		if reason := h.creating.failure(topic.Name); reason != "" {
 			failed = append(failed, topic.Name+" ("+reason+")")
 		}
-		h.createInBackground(internalTopic(topic), h.quotaEntity(c))
+		h.createInBackground(internalTopic(topic), h.quotaEntity(c), c.actor())
 	}
 	if len(failed) > 0 {
 		return "; Creation failed: " + strings.Join(failed, ", ") + "."

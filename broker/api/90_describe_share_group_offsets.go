@@ -50,7 +50,7 @@ func (h *Handler) shareOffsets(ctx context.Context, c call, requested kmsg.Descr
 	}
 	topics := requested.Topics
 	if topics == nil {
-		topics = slices.DeleteFunc(allShareTopics(known), func(t kmsg.DescribeShareGroupOffsetsRequestGroupTopic) bool {
+		topics = slices.DeleteFunc(allShareTopics(h.Controller.Image(), known), func(t kmsg.DescribeShareGroupOffsetsRequestGroupTopic) bool {
 			return !h.canDescribe(c, ResourceTopic, t.Topic)
 		})
 	}
@@ -133,7 +133,7 @@ func (h *Handler) shareLag(ctx context.Context, key state.Key, topic string, s s
 }
 
 // allShareTopics returns the topics for which a group has state, sorted by ID.
-func allShareTopics(known group.ShareTopics) []kmsg.DescribeShareGroupOffsetsRequestGroupTopic {
+func allShareTopics(img *metadata.Image, known group.ShareTopics) []kmsg.DescribeShareGroupOffsetsRequestGroupTopic {
 	ids := make([]metadata.UUID, 0, len(known.Topics))
 	for id := range known.Topics {
 		ids = append(ids, id)
@@ -143,6 +143,9 @@ func allShareTopics(known group.ShareTopics) []kmsg.DescribeShareGroupOffsetsReq
 	for _, id := range ids {
 		t := kmsg.NewDescribeShareGroupOffsetsRequestGroupTopic()
 		t.Topic, t.Partitions = known.Topics[id].Name, known.Topics[id].Partitions
+		if topic := img.TopicByID(id); topic != nil {
+			t.Topic = topic.Name // it may have been restored under another name
+		}
 		topics = append(topics, t)
 	}
 	return topics

@@ -11,6 +11,7 @@ import (
 	"odradek/broker/group"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
+	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/finished"
 )
 
@@ -35,14 +36,19 @@ func (h *Handler) alterShareGroupOffsets(_ context.Context, c call, req *kmsg.Al
 			resp.ErrorCode, resp.ErrorMessage = err.Code, text
 			return
 		}
+		var items []changes.Item
 		for _, topic := range req.Topics {
-			resp.Topics = append(resp.Topics, h.alterShareTopic(ctx, c, req.GroupID, topic))
+			result, changed := h.alterShareTopic(ctx, c, req.GroupID, topic)
+			resp.Topics, items = append(resp.Topics, result), append(items, changed...)
+		}
+		if c.peer.SoftwareName != changes.MirrorSoftware {
+			h.record(c, changes.ShareGroup, req.GroupID, items)
 		}
 	})
 }
 
-func (h *Handler) alterShareTopic(ctx context.Context, c call, id string, topic kmsg.AlterShareGroupOffsetsRequestTopic) kmsg.AlterShareGroupOffsetsResponseTopic {
-	result := kmsg.NewAlterShareGroupOffsetsResponseTopic()
+func (h *Handler) alterShareTopic(ctx context.Context, c call, id string, topic kmsg.AlterShareGroupOffsetsRequestTopic) (result kmsg.AlterShareGroupOffsetsResponseTopic, items []changes.Item) {
+	result = kmsg.NewAlterShareGroupOffsetsResponseTopic()
 	result.Topic = topic.Topic
 	found, err := h.topicFor(c, OpRead, h.Controller.Image(), false, metadata.UUID{}, topic.Topic)
 	if found != nil {
@@ -57,6 +63,7 @@ func (h *Handler) alterShareTopic(ctx context.Context, c call, id string, topic 
 	for i, part := range topic.Partitions {
 		keys[i] = state.Key{Group: id, Topic: result.TopicID, Partition: part.Partition}
 	}
+	old := make([]int64, len(keys))
 	errs := eachShare(keys, func(i int, key state.Key) error {
 		switch {
 		case err != nil:
@@ -64,17 +71,24 @@ func (h *Handler) alterShareTopic(ctx context.Context, c call, id string, topic 
 		case found.Partition(key.Partition) == nil:
 			return kerr.UnknownTopicOrPartition
 		}
-		return h.resetShare(ctx, key, topic.Partitions[i].StartOffset, finished.Attached(&topic.Partitions[i].UnknownTags))
+		before, err := h.ShareStore.Summary(ctx, key)
+		if err != nil {
+			return err
+		}
+		old[i] = before.StartOffset
+		return h.resetShare(ctx, key, before, topic.Partitions[i].StartOffset, finished.Attached(&topic.Partitions[i].UnknownTags))
 	})
 	for i, part := range topic.Partitions {
 		one := kmsg.NewAlterShareGroupOffsetsResponseTopicPartition()
 		one.Partition = part.Partition
 		if errs[i] != nil {
 			one.ErrorCode, one.ErrorMessage = errs[i].Code, &errs[i].Description
+		} else {
+			items = append(items, h.offsetItem(topic.Topic, part.Partition, old[i], part.StartOffset))
 		}
 		result.Partitions = append(result.Partitions, one)
 	}
-	return result
+	return result, items
 }
 
 func (h *Handler) beginShareTopic(ctx context.Context, id string, topic metadata.UUID) error {

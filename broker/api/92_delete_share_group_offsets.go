@@ -10,6 +10,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/changes"
 )
 
 // DeleteShareGroupOffsets, key 92, version 0 (KIP-932), deletes an empty share group's state for
@@ -44,7 +45,10 @@ func (h *Handler) deleteShareTopic(ctx context.Context, c call, id, topic string
 	if err == nil {
 		result.TopicID = found.ID
 		if of, has := known.Topics[found.ID]; has {
-			err = h.deleteShareState(ctx, id, found.ID, of)
+			items := h.shareOffsetItems(ctx, id, map[metadata.UUID]group.ShareTopic{found.ID: of})
+			if err = h.deleteShareState(ctx, id, found.ID, of); err == nil {
+				h.record(c, changes.ShareGroup, id, items)
+			}
 		}
 	}
 	if err != nil {

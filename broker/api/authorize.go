@@ -140,7 +140,7 @@ func changeACLs[R kmsg.Response](ctx context.Context, h *Handler, c call, req km
 	err := h.checkACLs(c, OpAlter)
 	if err == nil {
 		var forwarded R
-		if forwarded, err = callController[R](ctx, h, 0, req); err == nil {
+		if forwarded, err = callController[R](ctx, h, c, 0, req); err == nil {
 			c.reply(forwarded)
 			return
 		}

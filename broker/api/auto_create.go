@@ -15,6 +15,7 @@ import (
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/quota"
+	"odradek/internal/protocol/changes"
 )
 
 // autoCreateTimeout limits how long the automatic creation of a topic may take.
@@ -77,7 +78,7 @@ func (h *Handler) autoCreate(c call, name string) error {
 		return kerr.TopicAuthorizationFailed
 	}
 	if img := h.Controller.Image(); !isRestoring(img) {
-		h.createInBackground(h.newTopic(name, img), h.quotaEntity(c))
+		h.createInBackground(h.newTopic(name, img), h.quotaEntity(c), c.actor())
 	}
 	return kerr.UnknownTopicOrPartition
 }
@@ -91,19 +92,19 @@ func isRestoring(img *metadata.Image) bool {
 // EnsureTopic creates a topic with its default settings in the background, unless it exists or is
 // already being created.
 func (h *Handler) EnsureTopic(name string) {
-	h.createInBackground(h.newTopic(name, h.Controller.Image()), quota.Who{})
+	h.createInBackground(h.newTopic(name, h.Controller.Image()), quota.Who{}, h.ownActor())
 }
 
 // createInBackground asks the controller to create a topic, unless its creation is already in
 // progress. The creation counts against the controller mutation quota of the client who. A zero who
 // means that this node itself needs the topic, and no quota applies.
-func (h *Handler) createInBackground(topic kmsg.CreateTopicsRequestTopic, who quota.Who) {
-	if h.creating.begin(topic.Topic) && !h.spawn(func() { h.creating.end(topic.Topic, h.create(topic, who)) }) {
+func (h *Handler) createInBackground(topic kmsg.CreateTopicsRequestTopic, who quota.Who, actor changes.Actor) {
+	if h.creating.begin(topic.Topic) && !h.spawn(func() { h.creating.end(topic.Topic, h.create(topic, who, actor)) }) {
 		h.creating.end(topic.Topic, nil)
 	}
 }
 
-func (h *Handler) create(topic kmsg.CreateTopicsRequestTopic, who quota.Who) error {
+func (h *Handler) create(topic kmsg.CreateTopicsRequestTopic, who quota.Who, actor changes.Actor) error {
 	ctx, cancel := context.WithTimeout(h.ctx, autoCreateTimeout)
 	defer cancel()
 	if who != (quota.Who{}) {
@@ -114,6 +115,7 @@ func (h *Handler) create(topic kmsg.CreateTopicsRequestTopic, who quota.Who) err
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version, req.TimeoutMillis = createTopicsVersion, int32(autoCreateTimeout/time.Millisecond)
 	req.Topics = append(req.Topics, topic)
+	changes.Origin{Actor: actor, Action: changes.AutoCreate}.Attach(req)
 	resp, err := h.Controller.Request(ctx, req)
 	if err == nil {
 		created := resp.(*kmsg.CreateTopicsResponse)

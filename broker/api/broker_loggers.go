@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/loggers"
+	"odradek/internal/protocol/changes"
 )
 
 // describeLoggers describes the levels of this node's loggers (KIP-412).
@@ -50,12 +51,15 @@ func (h *Handler) alterLoggers(c call, r kmsg.IncrementalAlterConfigsRequestReso
 		return nil
 	}
 	for _, change := range r.Configs {
+		old := h.Loggers.Level(change.Name)
 		if change.Op == kmsg.IncrementalAlterConfigOpDelete {
 			h.Loggers.Unset(change.Name)
 		} else {
 			h.Loggers.SetLevel(change.Name, *change.Value)
 		}
 		h.Logger.Warn("log level changed", "logger", change.Name, "level", h.Loggers.Level(change.Name))
+		item := changes.Item{Key: change.Name, Old: &old, New: new(h.Loggers.Level(change.Name))}
+		h.Record(changes.Change{Actor: c.actor(), Action: changes.SetLogLevel, Kind: changes.Broker, Name: r.ResourceName, Items: []changes.Item{item}})
 	}
 	return nil
 }

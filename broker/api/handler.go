@@ -12,6 +12,7 @@ import (
 	"odradek/broker/acl"
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
+	"odradek/broker/internal/history"
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
@@ -108,6 +109,8 @@ type Config struct {
 	Schemas Schemas
 	// Backups executes the calls of package backuprpc; nil ignores them.
 	Backups func(ctx context.Context, op backuprpc.Operation, body []byte) ([]byte, error)
+	// Keeps reports whether the node has a log of a deleted topic's partition; nil reports none.
+	Keeps func(topicID metadata.UUID, index int32) bool
 	// CheckListeners validates the node's listeners as they would be with the given settings; nil
 	// allows all changes.
 	CheckListeners func(set map[string]string) error
@@ -132,6 +135,10 @@ type Handler struct {
 	listings      listingSlots
 	shareSessions shareSessions
 	markerOrder   markerConnections
+	recorder      *history.Recorder
+	commitHints   commitHints
+	// historyReads serializes queries of the history, each of which may decode all of it.
+	historyReads sync.Mutex
 	// largeShareFetches is limited by largeShareFetchesMax.
 	largeShareFetches atomic.Int32
 	// customAuthorizer is set if requests are authorized by a non-default Config.Authorizer.
@@ -169,6 +176,7 @@ func New(c Config) *Handler {
 	h.ids.turn = make(chan struct{}, 1)
 	h.shareSessions.max = int(h.node.Shares.SessionsMax)
 	h.sessions = newSessionCache(int(h.node.FetchSessionsMax))
+	h.recorder = h.newRecorder()
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h
 }

@@ -58,6 +58,6 @@ func (h *Handler) EnsureDeadLetterTopic(name, user string) (failure string) {
 	topic.Configs = append(topic.Configs,
 		kmsg.CreateTopicsRequestTopicConfig{Name: config.AcceptsDeadLetters, Value: new("true")},
 		kmsg.CreateTopicsRequestTopicConfig{Name: "message.timestamp.type", Value: new("CreateTime")})
-	h.createInBackground(topic, quota.Who{User: user})
+	h.createInBackground(topic, quota.Who{User: user}, h.ownActor())
 	return h.creating.failure(name)
 }

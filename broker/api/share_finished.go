@@ -45,14 +45,10 @@ func (h *Handler) readFinished(ctx context.Context, key state.Key, summary state
 
 // resetShare replaces a share-partition's state. A failure between its two steps leaves the
 // finished records to be delivered again, and loses none.
-func (h *Handler) resetShare(ctx context.Context, key state.Key, start int64, ranges finished.Ranges) error {
+func (h *Handler) resetShare(ctx context.Context, key state.Key, before state.State, start int64, ranges finished.Ranges) error {
 	store, ok := h.ShareStore.(share.Persister)
 	if !ranges.ValidFrom(start) || len(ranges) > 0 && !ok {
 		return kerr.InvalidRequest
-	}
-	before, err := h.ShareStore.Summary(ctx, key)
-	if err != nil {
-		return err
 	}
 	next := state.State{StateEpoch: before.StateEpoch + 1, LeaderEpoch: before.LeaderEpoch, StartOffset: -1, DeliveryComplete: int32(ranges.Count())}
 	if err := h.ShareStore.Initialize(ctx, key, next.StateEpoch, start); err != nil || len(ranges) == 0 {

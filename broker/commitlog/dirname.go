@@ -28,6 +28,8 @@ const (
 	// DirTruncated temporarily keeps the records that a follower had to truncate from its log:
 	// "…-truncated".
 	DirTruncated
+	// DirKept holds the log of a deleted topic for as long as it can be restored: "…-kept".
+	DirKept
 )
 
 const (
@@ -42,7 +44,7 @@ const (
 )
 
 // asideSuffixes maps each kind other than DirCurrent and DirOther to its name suffix.
-var asideSuffixes = map[DirKind]string{DirFuture: FutureSuffix, DirStray: StraySuffix, DirDeleted: DeletedSuffix, DirTruncated: "-truncated"}
+var asideSuffixes = map[DirKind]string{DirFuture: FutureSuffix, DirStray: StraySuffix, DirDeleted: DeletedSuffix, DirTruncated: "-truncated", DirKept: "-kept"}
 
 // ParseDirName parses the name of a directory. For kinds other than DirCurrent, the topic may have
 // been truncated to fit the name limit.

@@ -27,7 +27,7 @@ var topicDefaultKeys = table(func(t *Topic) []Key {
 		{Name: "log.cleaner.delete.retention.ms", Type: Long, Default: "86400000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, Dynamic: true,
 			Doc: "Default of delete.retention.ms."},
 		{Name: "log.segment.delete.delay.ms", Type: Long, Default: "60000", Rule: atLeast(0), Importance: High, Agreement: Own, Dynamic: true,
-			Doc: "Default of file.delete.delay.ms."},
+			Doc: "Default of file.delete.delay.ms. If it is set, it is also the time for which a deleted topic is kept for `odradek undo`, instead of an hour."},
 		{Name: "log.flush.interval.messages", Type: Long, Default: MaxLong, Rule: atLeast(1), Importance: High, Agreement: OneValue, Dynamic: true,
 			Doc: "Default of flush.messages."},
 		{Name: "log.flush.interval.ms", Type: Long, Null: true, Importance: High, Agreement: OfLeader, Dynamic: true,

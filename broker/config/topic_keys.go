@@ -66,6 +66,8 @@ var topicKeys = table(func(t *Topic) []Key {
 		{Name: "delete.retention.ms", Field: &t.DeleteRetentionMs, Type: Long, Default: "86400000", Rule: atLeast(0), Importance: Medium, Dynamic: true,
 			Fallbacks: from("log.cleaner.delete.retention.ms"),
 			Doc:       "How long a tombstone is kept in a compacted topic."},
+		{Name: DeletionProtection, Type: Boolean, Default: "false", Importance: Medium, Dynamic: true, WhenSet: true,
+			Doc: "Rejects deleting the topic, DeleteRecords, and settings that keep fewer records, also for super users. Not one of Kafka's keys."},
 		{Name: AcceptsDeadLetters, Field: &t.AcceptsDeadLetters, Type: Boolean, Default: "false", Importance: Medium, Dynamic: true, WhenSet: true,
 			Doc: "Lets share groups use the topic as their dead-letter queue."},
 		{Name: "file.delete.delay.ms", Field: &t.FileDeleteDelayMs, Type: Long, Default: "60000", Rule: atLeast(0), Importance: Medium, Dynamic: true,

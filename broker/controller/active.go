@@ -36,6 +36,8 @@ const (
 	reprobeInterval = 500 * time.Millisecond
 	// proposalRetry is the backoff after a proposal that Raft failed to commit.
 	proposalRetry = 50 * time.Millisecond
+	// keptCheckInterval is the least time between two scans for expired deleted topics.
+	keptCheckInterval = time.Second
 )
 
 // active is the active controller. It exists for as long as this node leads the quorum.
@@ -71,6 +73,7 @@ type active struct {
 	demotions   demotions
 
 	tokensChecked           time.Time // time of the last scan for expired delegation tokens
+	keptChecked             time.Time // time of the last scan for expired deleted topics
 	logs                    logReports
 	full, damaged, verified reportedReplicas
 	// reportedAt holds when each recent report arrived. Only the expensive assertions use it.
@@ -225,6 +228,9 @@ func (a *active) processBatch(batch []*pending) {
 			return
 		}
 		a.pendingFences, a.branched = nil, a.branched || changes
+		for _, change := range plan.Changes() {
+			change.Log(a.c.cfg.Logger)
+		}
 		if distrusted {
 			a.probation = probation{}
 			a.c.voteGuard.rollbackHandled()
@@ -290,6 +296,10 @@ func (a *active) decideAfterRequests(plan *decide.Plan, leaderless []partitionKe
 	a.guard(plan, func() { balanced = a.decideBalance(plan, now) })
 	a.guard(plan, func() { a.balancer.decide(plan, now) })
 	a.guard(plan, plan.RaiseAboveUnknownLogs)
+	if now.Sub(a.keptChecked) >= keptCheckInterval {
+		a.keptChecked = now
+		a.guard(plan, plan.ExpireKeptTopics)
+	}
 	if now.Sub(a.tokensChecked) > a.c.cfg.TokenCheckInterval {
 		a.guard(plan, func() { plan.DropExpiredTokens(now) })
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/controller/decide"
+	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
 )
 
@@ -24,7 +25,8 @@ import (
 //
 // A body is the Kafka message for that key and version, without Kafka's header. Negative keys are
 // this package's own: helloKey (-1), votersKey (-2), witnessKey (-3), bootstrapKey (-4),
-// mutationKey (-5), surveyKey (-6) and decide.TierKey (-7). The status reports whether the node
+// mutationKey (-5), surveyKey (-6), decide.TierKey (-7) and history.Key (-12).
+// The status reports whether the node
 // responded as the active controller, because Kafka's responses have no common field for that.
 const (
 	requestHeader  = 4 + 2 + 2
@@ -128,8 +130,11 @@ func decodeRequest(f requestFrame) (kmsg.Request, error) {
 		return nil, nil
 	}
 	req := kmsg.RequestForKey(f.key)
-	if f.key == decide.TierKey {
+	switch f.key {
+	case decide.TierKey:
 		req = new(decide.TierRequest)
+	case history.Key:
+		req = new(history.Request)
 	}
 	if f.version < 0 || f.version > req.MaxVersion() {
 		return nil, nil

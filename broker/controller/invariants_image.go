@@ -303,7 +303,7 @@ func differences(old, next *metadata.Image) (keys []any) {
 	add(unlistedKey("voters"), !slices.Equal(old.Voters, next.Voters))
 	add(unlistedKey("next producer ID"), old.NextProducerID != next.NextProducerID)
 	for id, topic := range old.TopicsByID {
-		if next.TopicsByID[id] == nil {
+		if now := next.TopicsByID[id]; now == nil || now.Name != topic.Name {
 			keys = append(keys, deletedTopic{id, topic.Name})
 		}
 	}
@@ -312,8 +312,11 @@ func differences(old, next *metadata.Image) (keys []any) {
 		if before == topic {
 			continue
 		}
+		if before != nil && before.Name != topic.Name {
+			before = nil
+		}
 		add(createdTopic{id, topic.Name}, before == nil)
-		add(unlistedKey(topic.Name), before != nil && (before.Name != topic.Name || len(before.Partitions) > len(topic.Partitions)))
+		add(unlistedKey(topic.Name), before != nil && len(before.Partitions) > len(topic.Partitions))
 		for index, partition := range topic.Partitions {
 			if was := before.Partition(int32(index)); was == nil || !was.Equal(partition) {
 				keys = append(keys, partitionKey{id, int32(index)})

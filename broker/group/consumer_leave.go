@@ -71,6 +71,7 @@ func (m *Machine) leaveConsumer(to coord.Caller, g *group, req *kmsg.LeaveGroupR
 			memberResp.ErrorCode = kerr.FencedInstanceID.Code
 		default:
 			removed[each.id] = true
+			m.reportRemoval(g, each.id, each.client, withClientReason(reasonLeft, leaving.Reason))
 		}
 		resp.Members = append(resp.Members, memberResp)
 	}

@@ -33,6 +33,7 @@ func (b *beat) subscribe() {
 		b.epoch++
 		b.hash = hash
 		b.write(consumerGroupRecord(b.g.id, b.epoch, hash))
+		b.reportEpoch(b.id, exists, changed)
 	}
 }
 

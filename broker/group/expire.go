@@ -24,6 +24,9 @@ func (m *Machine) expireOffsets(now time.Time) []coord.Effects {
 				remaining++
 			}
 		})
+		if len(e.Records) > 0 {
+			m.report(g, "committed offsets expired", "offsets", len(e.Records), "remaining", remaining, "retention", m.cfg.OffsetsRetention)
+		}
 		if remaining == 0 && m.pending.groups[id] == 0 && g.empty() && len(g.pendingIDs) == 0 && g.share == nil && (g.persisted || g.isHeartbeatGroup() || len(e.Records) > 0) {
 			e.Records = append(e.Records, g.tombstones()...)
 		}

@@ -115,6 +115,6 @@ func (m *Machine) leave(g *group, leaving kmsg.LeaveGroupRequestMember, e *coord
 	if err != nil {
 		return err
 	}
-	m.removeMember(g, each, e)
+	m.removeMember(g, each, e, withClientReason(reasonLeft, leaving.Reason))
 	return nil
 }

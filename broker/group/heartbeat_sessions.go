@@ -110,6 +110,11 @@ func (m *Machine) tickHeartbeatGroup(g *group, now time.Time) (e coord.Effects) 
 		case !g.sessions[id].After(now), each.state == memberUnrevoked && each.epoch == g.revocations[id].epoch,
 			g.consumer != nil && g.consumer.members[id].classic != nil:
 			removed = append(removed, id)
+			reason := reasonExpired
+			if g.sessions[id].After(now) {
+				reason = "it did not complete a rebalance within its timeout"
+			}
+			m.reportRemoval(g, id, each.client, reason)
 		default:
 			g.endRevocation(id)
 		}
@@ -130,6 +135,7 @@ func (m *Machine) leaveHeartbeatGroup(to coord.Caller, g *group, id string, resp
 		return reject(to, unknownMember(id, g.id))
 	}
 	e := coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}, Refused: m.undo(g, to, reject)}
+	m.reportRemoval(g, id, g.heartbeatGroup().member(id).client, reasonLeft)
 	m.removeMembers(g, &e, now, id)
 	return m.reschedule(g, e, now)
 }

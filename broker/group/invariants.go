@@ -115,7 +115,7 @@ func (m *Machine) CheckState(all bool, _ time.Time) error {
 			m.checkGroup(g)
 		}
 	}
-	if next, first := m.Next(), m.timers.First(); !next.Equal(earliest(first, m.expiry)) {
+	if next, first := m.Next(), m.timers.First(); !next.Equal(earliest(earliest(first, m.keptDue), m.expiry)) {
 		m.violate("group/timer-set", "the next tick is at %v, the first timer at %v, and the expiry check at %v", next, first, m.expiry)
 	}
 	return m.violation

@@ -82,7 +82,7 @@ func (m *Machine) Join(to coord.Caller, client Client, req *kmsg.JoinGroupReques
 	switch {
 	case !m.hasCapacity(g, req.MemberID):
 		if existing := g.member(req.MemberID); existing != nil {
-			m.removeMember(g, existing, &e)
+			m.removeMember(g, existing, &e, "the group has reached group.max.size")
 		}
 		e.Add(r.reject("", kerr.GroupMaxSizeReached))
 	case !g.supportsProtocols(req.ProtocolType, req.Protocols):
@@ -181,7 +181,7 @@ func (m *Machine) rejoin(g *group, r *joinRequest) coord.Effects {
 	// The member's protocols have changed, or the leader wants a new assignment.
 	var e coord.Effects
 	m.updateMember(g, existing, r, &e)
-	m.rebalance(g, &e, r.now)
+	m.rebalance(g, &e, r.now, withClientReason("member "+existing.id+" rejoined", r.Reason))
 	return e
 }
 
@@ -197,7 +197,7 @@ func (m *Machine) addMember(g *group, r *joinRequest, id string) coord.Effects {
 	if g.initial && g.generation == 0 {
 		g.newMemberAdded = true
 	}
-	m.rebalance(g, &e, r.now)
+	m.rebalance(g, &e, r.now, withClientReason("member "+id+" joined", r.Reason))
 	return e
 }
 
@@ -244,7 +244,7 @@ func (m *Machine) replaceStatic(g *group, r *joinRequest, before *member, id str
 	case g.state == PreparingRebalance:
 		m.maybeCompleteJoin(g, &e, r.now)
 	default:
-		m.prepareRebalance(g, &e, r.now)
+		m.prepareRebalance(g, &e, r.now, "static member "+id+" restarted")
 	}
 	return e
 }

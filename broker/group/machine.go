@@ -29,6 +29,9 @@ type Config struct {
 	Image func() *metadata.Image
 	// NewID generates the unique part of a member ID.
 	NewID func() string
+	// Report, if set, receives what operators need to explain a rebalance or a missing offset, with
+	// attributes as for slog.
+	Report func(group, message string, args ...any)
 }
 
 // ConfigOf returns a Config for a node's group settings. The caller must set the function fields.
@@ -64,6 +67,9 @@ type Machine struct {
 	expiring coord.Deadlines
 	// expiry is the time of the next check for expired offsets, or zero if there are no groups.
 	expiry time.Time
+	// kept holds the offsets of deleted topics. keptDue is when settleKept must run, or zero.
+	kept    map[metadata.UUID]map[groupPartition]offset
+	keptDue time.Time
 
 	violation error // the first violated invariant
 	audit     *audit
@@ -74,7 +80,7 @@ var _ coord.Machine = (*Machine)(nil)
 // New returns an empty machine.
 func New(cfg *Config) *Machine {
 	return &Machine{
-		cfg: cfg, groups: map[string]*group{}, pending: newPendingOffsets(),
+		cfg: cfg, groups: map[string]*group{}, pending: newPendingOffsets(), kept: map[metadata.UUID]map[groupPartition]offset{},
 		changes: changeLog{version: 1}, committers: multimap.Map[string, string]{}, audit: newAudit(),
 	}
 }
@@ -101,7 +107,7 @@ func (m *Machine) dropIfUnused(g *group) {
 // Loaded implements coord.Machine. Each stored member gets a full session timeout to send a
 // heartbeat.
 func (m *Machine) Loaded(now time.Time) []coord.Effects {
-	all := []coord.Effects{m.TopicsDeleted(m.deletedTopics())}
+	all := []coord.Effects{m.KeepOffsets(m.deletedTopics(), now)}
 	for _, id := range m.ids() {
 		g := m.groups[id]
 		m.noteLoaded(g)
@@ -113,7 +119,7 @@ func (m *Machine) Loaded(now time.Time) []coord.Effects {
 		}
 		var e coord.Effects
 		if len(g.members) > m.cfg.SizeMax {
-			m.prepareRebalance(g, &e, now)
+			m.prepareRebalance(g, &e, now, "it has more members than group.max.size")
 		}
 		all = append(all, m.reschedule(g, e, now))
 	}
@@ -122,7 +128,7 @@ func (m *Machine) Loaded(now time.Time) []coord.Effects {
 
 // Next implements coord.Machine.
 func (m *Machine) Next() time.Time {
-	next := m.timers.First()
+	next := earlier(m.timers.First(), m.keptDue)
 	if next.IsZero() || !m.expiry.IsZero() && m.expiry.Before(next) {
 		return m.expiry
 	}
@@ -131,6 +137,9 @@ func (m *Machine) Next() time.Time {
 
 // Tick implements coord.Machine.
 func (m *Machine) Tick(now time.Time) []coord.Effects {
+	if !m.keptDue.IsZero() && !m.keptDue.After(now) {
+		return m.settleKept(now) // the other timers must see its result, so they get the next tick
+	}
 	var all []coord.Effects
 	for ticksMax := m.timers.Len() + ticksPerGroupMax*len(m.groups); ; {
 		id, due := m.timers.Pop(now)

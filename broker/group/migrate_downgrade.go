@@ -71,7 +71,7 @@ func (m *Machine) downgrade(g *group, e *coord.Effects, now time.Time, members [
 		*g = before
 		return onFailure(err, now)
 	}
-	m.prepareRebalance(g, e, now)
+	m.prepareRebalance(g, e, now, "it returned to the classic protocol")
 }
 
 // tombstones returns the records that delete a consumer group and its members.

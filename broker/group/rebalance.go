@@ -11,9 +11,9 @@ import (
 )
 
 // rebalance starts a join phase, or completes the current one if all members have joined.
-func (m *Machine) rebalance(g *group, e *coord.Effects, now time.Time) {
+func (m *Machine) rebalance(g *group, e *coord.Effects, now time.Time, reason string) {
 	if g.state != PreparingRebalance {
-		m.prepareRebalance(g, e, now)
+		m.prepareRebalance(g, e, now, reason)
 		return
 	}
 	m.maybeCompleteJoin(g, e, now)
@@ -22,7 +22,8 @@ func (m *Machine) rebalance(g *group, e *coord.Effects, now time.Time) {
 // prepareRebalance starts a join phase. For a group that was empty, the phase lasts for the initial
 // rebalance delay, so that members that start together share one rebalance. Otherwise it completes
 // when all members have rejoined.
-func (m *Machine) prepareRebalance(g *group, e *coord.Effects, now time.Time) {
+func (m *Machine) prepareRebalance(g *group, e *coord.Effects, now time.Time, reason string) {
+	m.report(g, "group is rebalancing", "generation", g.generation, "reason", reason)
 	if g.state == CompletingRebalance {
 		m.resetAssignments(g, e, kerr.RebalanceInProgress, now)
 	}
@@ -73,7 +74,7 @@ const joinExtensionMin = 100 * time.Millisecond
 func (m *Machine) completeJoin(g *group, e *coord.Effects, now time.Time) {
 	for _, each := range append([]*member(nil), g.members...) {
 		if each.joining == nil && each.instance == nil {
-			m.removeMember(g, each, e)
+			m.removeMember(g, each, e, "it did not rejoin within the rebalance timeout")
 		}
 	}
 	if len(g.members) > 0 && !g.electJoined() {
@@ -137,7 +138,8 @@ func (m *Machine) resetAssignments(g *group, e *coord.Effects, err *kerr.Error, 
 }
 
 // removeMember removes a member and fails its parked requests.
-func (m *Machine) removeMember(g *group, each *member, e *coord.Effects) {
+func (m *Machine) removeMember(g *group, each *member, e *coord.Effects, reason string) {
+	m.reportRemoval(g, each.id, each.client, reason)
 	if each.joining != nil {
 		e.Prompt = append(e.Prompt, coord.Reply{To: each.joining, Response: joinError("", kerr.UnknownMemberID)})
 	}
@@ -157,7 +159,7 @@ func (m *Machine) removeMember(g *group, each *member, e *coord.Effects) {
 func (m *Machine) onMembersRemoved(g *group, e *coord.Effects, now time.Time) {
 	switch g.state {
 	case CompletingRebalance, Stable:
-		m.prepareRebalance(g, e, now)
+		m.prepareRebalance(g, e, now, "a member was removed")
 	case PreparingRebalance:
 		m.maybeCompleteJoin(g, e, now)
 	}
@@ -216,7 +218,7 @@ func (m *Machine) tick(g *group, now time.Time) coord.Effects {
 		case !each.isNew && (each.joining != nil || each.syncing != nil):
 			each.expires = time.Time{} // its request is parked, so it is alive
 		default:
-			m.removeMember(g, each, &e)
+			m.removeMember(g, each, &e, reasonExpired)
 			removed = true
 		}
 	}
@@ -238,7 +240,7 @@ func (m *Machine) dropUnsynced(g *group, e *coord.Effects) (dropped bool) {
 	g.syncDeadline = time.Time{}
 	for _, each := range append([]*member(nil), g.members...) {
 		if g.unsynced[each.id] {
-			m.removeMember(g, each, e)
+			m.removeMember(g, each, e, "it sent no SyncGroup within the rebalance timeout")
 			dropped = true
 		}
 	}

@@ -106,6 +106,8 @@ func (m *Machine) Replay(r coord.Record) error {
 		return fmt.Errorf("%w: key is too short (%d bytes)", errMalformed, len(r.Key))
 	case keyOffsetCommitOld, keyOffsetCommit:
 		return m.replayOffset(r)
+	case keyKeptOffset:
+		return m.replayKept(r)
 	case keyGroupMetadata:
 		return m.replayGroup(r)
 	case keyConsumerGroup, keyConsumerMember, keyConsumerTargetEpoch, keyConsumerTarget, keyConsumerCurrent, keyConsumerRegex:

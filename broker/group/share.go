@@ -262,6 +262,7 @@ func (b *shareBeat) subscribe(client Client, req *kmsg.ShareGroupHeartbeatReques
 	if changed || hash != b.s.hash {
 		b.epoch++
 		b.write(shareGroupRecord(b.g.id, b.epoch, hash))
+		b.reportEpoch(next.id, exists, changed)
 	}
 	if len(topics) > 0 {
 		b.markInitialized(topics)

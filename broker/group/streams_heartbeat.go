@@ -350,6 +350,7 @@ func (b *streamsBeat) maybeBumpEpoch() {
 	if b.changed || b.hash != b.s.hash || validated != b.s.validated || b.times.Standbys != b.s.standbys {
 		b.epoch++
 		b.write(streamsGroupRecord(b.g.id, b.epoch, b.hash, validated, b.times.Standbys))
+		b.reportEpoch(b.member.id, b.s.members[b.member.id] != nil, b.changed)
 	}
 }
 

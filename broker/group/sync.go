@@ -94,7 +94,7 @@ func (m *Machine) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssig
 			undone.Prompt = append(undone.Prompt, coord.Reply{To: to, Response: syncError(err)})
 		}
 		m.resetAssignments(g, &undone, err, now)
-		m.prepareRebalance(g, &undone, now)
+		m.prepareRebalance(g, &undone, now, "storing the assignment failed: "+err.Message)
 		return m.reschedule(g, undone, now)
 	}
 }

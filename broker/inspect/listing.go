@@ -22,8 +22,8 @@ func list(disk env.Disk, dir string) ([]string, error) {
 	}), err
 }
 
-// stateOf returns "stray", "future" or "truncated" for a partition directory whose log is not in
-// normal use, and "" otherwise.
+// stateOf returns "stray", "future", "truncated" or "kept" for a partition directory whose log is
+// not in normal use, and "" otherwise.
 func stateOf(dir string) string {
 	switch kind, _, _ := commitlog.ParseDirName(path.Base(dir)); kind {
 	case commitlog.DirStray:
@@ -32,6 +32,8 @@ func stateOf(dir string) string {
 		return "future"
 	case commitlog.DirTruncated:
 		return "truncated"
+	case commitlog.DirKept:
+		return "kept"
 	}
 	return ""
 }

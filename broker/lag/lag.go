@@ -54,6 +54,8 @@ type Lag struct {
 	// Behind is the age of the record that the group reads next. It is 0 if there is no such
 	// record, and negative if the age is unknown.
 	Behind time.Duration
+	// Missed is the number of offsets that were deleted before the group read them.
+	Missed int64
 }
 
 // Partition is the part of *replica.Partition that a Meter uses for partitions that this node
@@ -149,7 +151,7 @@ func (m *Meter) committed() (all []Committed) {
 
 func lagOf(c Committed, report backlog.Partition, now time.Time) Lag {
 	unread := report.Unread(c.Offset)
-	l := Lag{Committed: c, Records: unread.Records, Behind: -1}
+	l := Lag{Committed: c, Records: unread.Records, Behind: -1, Missed: report.Missed(c.Offset)}
 	if c.Share {
 		l.Records = max(report.End-c.Offset-int64(c.Complete), 0) // as Kafka defines it (KIP-1226)
 	}

@@ -39,7 +39,8 @@ type Delta struct {
 }
 
 // TopicDelta lists the changes to one topic. A topic that was deleted and recreated appears twice,
-// with different IDs, the deleted one first.
+// with different IDs, the deleted one first. So does, with one ID, a topic that was restored under
+// another name within the versions that a full delta skips.
 type TopicDelta struct {
 	ID      UUID
 	Name    string
@@ -101,6 +102,9 @@ func changedKeys[K, V any](before, after persistent.Map[K, V], equal func(a, b V
 }
 
 func (d *deltaBuilder) diffTopic(old, new *Topic) {
+	if old != nil && old.Name != new.Name { // it was deleted, and restored under another name
+		d.renamed, old = append(d.renamed, TopicDelta{ID: old.ID, Name: old.Name, Deleted: true}), nil
+	}
 	if old == nil {
 		d.topic(new).Created = true
 	}
@@ -141,6 +145,7 @@ type deltaBuilder struct {
 	users             []ScramUser
 	brokers           map[int32]struct{}
 	topics            map[UUID]*topicDelta
+	renamed           []TopicDelta // the deletions of topics that exist under another name
 	configs           map[ConfigResource]struct{}
 }
 
@@ -171,7 +176,7 @@ func (d *deltaBuilder) partition(t *Topic, index int32) { d.topic(t).partitions[
 // finish returns the Delta in a deterministic order. Deleted topics come first, and topics are then
 // sorted by name and ID.
 func (d *deltaBuilder) finish(version uint64, full bool) *Delta {
-	delta := &Delta{Version: version, Full: full, Cluster: d.cluster, Features: d.features}
+	delta := &Delta{Version: version, Full: full, Cluster: d.cluster, Features: d.features, Topics: d.renamed}
 	delta.Quotas, delta.ChangedQuotas = len(d.quotas) > 0, sortedSet(d.quotas, compareEntities)
 	delta.ACLs, delta.ChangedACLs = len(d.acls) > 0, sortedSet(d.acls, CompareACLs)
 	delta.ChangedUsers = sortedSet(d.users, CompareScramUsers)

@@ -28,8 +28,10 @@ const (
 	Level43 int16 = 30
 	// Level44 adds tiered storage.
 	Level44 int16 = 31
+	// Level45 adds the history of changes, keeps deleted topics, and enforces deletion protection.
+	Level45 int16 = 32
 
-	levelNewest = Level44
+	levelNewest = Level45
 )
 
 // levels lists all known levels of MetadataVersion. Each has the name of the Kafka version with the
@@ -41,6 +43,7 @@ var levels = []struct {
 	{Level42, "4.2", ""},
 	{Level43, "4.3", "ACLs, mirrors, and voters that change by request"},
 	{Level44, "4.4", "tiered storage"},
+	{Level45, "4.5", "the history of changes, deletion protection, and undo, for which deleted topics stay on disk for an hour"},
 }
 
 // LevelName returns the name of a level, such as "4.3", or its number if the level is unknown.

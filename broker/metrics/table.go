@@ -140,6 +140,10 @@ var (
 		Help: "Records that a group has not read yet, without transaction markers and aborted or deleted records. The node that coordinates the group reports it, and recomputes it at most every 10 seconds. For a share group it is the number of unfinished offsets, as in Kafka, and each share coordinator reports its part, so sum over the nodes."})
 	GroupLagSeconds = define(Metric{Name: "odradek_group_lag_seconds", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true, Greatest: true,
 		Help: "Age of the oldest unread record in a group's partitions; 0 if the group is caught up."})
+	GroupMissed = define(Metric{Name: "odradek_group_missed_records", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true,
+		Help: "Offsets that were deleted before a group read them, until it commits again. A single one in a partition does not count, because it may be a transaction marker."})
+	GroupRetentionUsed = define(Metric{Name: "odradek_group_retention_used_ratio", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true, Greatest: true,
+		Help: "Age of a group's oldest unread record divided by retention.ms. From 1, that record can be deleted."})
 	ConsumerGroupLag = define(Metric{Name: "kafka_consumergroup_lag", Part: "Consumer groups", Labels: []string{"consumergroup", topicLabel}, ByPartition: true,
 		Help: "The same as odradek_group_lag_records, for dashboards and alerts that were made for kafka_exporter."})
 	DeadLettersBlocked = define(Metric{Name: "odradek_dead_letters_blocked", Part: "Consumer groups", Labels: []string{"group", topicLabel, "reason"},

@@ -47,10 +47,11 @@ func (p *Partition) deleteRecords(a *PendingAppend, offset int64) *kerr.Error {
 	if offset < 0 || offset > p.highWatermark {
 		return kerr.OffsetOutOfRange
 	}
-	if offset > p.logStart() {
+	if start := p.logStart(); offset > start {
 		if err := p.requestStart(offset); err != nil {
 			return wrappedCode(err)
 		}
+		a.deleted = offset - start
 	}
 	a.required = offset
 	a.result.LogStartOffset = p.lowWatermark()
@@ -58,6 +59,9 @@ func (p *Partition) deleteRecords(a *PendingAppend, offset int64) *kerr.Error {
 	p.releaseDeletions()
 	return nil
 }
+
+// Deleted returns the offsets [from, to) that the call of DeleteRecords which has returned a deletes.
+func (a *PendingAppend) Deleted() (from, to int64) { return a.required - a.deleted, a.required }
 
 // lowWatermark returns the lowest log start offset among this replica, the live followers and the
 // eligible leader replicas (KIP-966). An eligible leader replica counts even if it is down, because

@@ -35,7 +35,8 @@
 //     recreates its log, so that it can't be elected as an in-sync replica (losses.go).
 //   - A follower never skips a tombstone for a value that it has (purge.go).
 //   - A log is deleted only if the metadata shows that it was removed from this node, or if it has
-//     no records. Other unexpected logs are renamed and kept (stray.go).
+//     no records. Other unexpected logs are renamed and kept (stray.go). A deleted topic's logs
+//     stay for as long as it can be restored (kept.go).
 //
 // Assertions verify a partition at the end of each update (invariants.go). A violation
 // takes the replica offline, like a loss of records.

@@ -17,6 +17,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
 	"odradek/broker/env"
+	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
 	"odradek/broker/replica/internal/lifecycle"
@@ -145,6 +146,7 @@ type Manager struct {
 	leaderless *leaderless
 	led        ledIndex
 	deleted    deletedTopics
+	kept       keptLogs
 	// unscannedImages counts the images since verifyImage last compared one. Only Apply uses it.
 	unscannedImages int
 
@@ -207,6 +209,8 @@ type Manager struct {
 	// retention is the timer for the next retention check.
 	retention   *time.Timer
 	retentionMu sync.Mutex // held during a retention check
+	// retentionLogs are chosen by topic ID, so that a large topic hides few others.
+	retentionLogs [32]loggers.Limiter
 
 	// background counts the goroutines that Close waits for.
 	background sync.WaitGroup
@@ -234,6 +238,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		futures:    make(map[partitionKey][]asideLog),
 		leaderless: newLeaderless(),
 		led:        make(ledIndex),
+		kept:       keptLogs{logs: map[partitionKey]asideLog{}, closing: map[partitionKey]*location{}},
 
 		leaderlessEpochs: make(map[partitionKey]int32),
 	}

@@ -150,6 +150,7 @@ func (p *Partition) retire(event lifecycle.Event) {
 		p.stop(kerr.NotLeaderForPartition)
 		p.manager.cleaner.remove(&p.compactor)
 		p.syncer.stopFlush()
+		p.manager.kept.setClosing(&p.location, p.opener.keeps)
 		if event == lifecycle.Delete && !busy { // otherwise tryOpen deletes the log
 			p.dataDir.jobs.add(p.opener.deleteLog)
 		}

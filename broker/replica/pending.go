@@ -15,6 +15,8 @@ type PendingAppend struct {
 	// required is the value that the high watermark or the synced offset must reach for the append
 	// to complete.
 	required int64
+	// deleted is the number of offsets that a DeleteRecords request removes.
+	deleted int64
 	// acks is the append's acks setting, set once the records are in the log. It is 0 for a
 	// DeleteRecords request.
 	acks   int16

@@ -56,12 +56,12 @@ func (m *Manager) mayBeLog(dir string) bool {
 	return err != nil || found.Used
 }
 
-// findAside identifies the partitions of the stray and future logs in a data directory. Logs
-// without a readable topic ID are left unchanged.
+// findAside identifies the partitions of the stray, future and kept logs in a data directory.
+// Logs without a readable topic ID are left unchanged.
 func (m *Manager) findAside(d *logDir, names []string) {
 	for _, name := range names {
 		kind, _, index := commitlog.ParseDirName(name)
-		if kind != commitlog.DirStray && kind != commitlog.DirFuture {
+		if kind != commitlog.DirStray && kind != commitlog.DirFuture && kind != commitlog.DirKept {
 			continue
 		}
 		dir := d.path + "/" + name
@@ -76,6 +76,8 @@ func (m *Manager) findAside(d *logDir, names []string) {
 			m.removeFuture(dir) // the process died before it copied anything
 		case errors.Join(err, lookErr) != nil:
 			m.cfg.Logger.Warn("topic of a log is unknown: leaving the log unchanged", "dir", dir, "error", errors.Join(err, lookErr))
+		case kind == commitlog.DirKept:
+			m.addKept(key, log)
 		case kind == commitlog.DirStray:
 			m.strays[key] = append(m.strays[key], log)
 		default:

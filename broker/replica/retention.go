@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"odradek/broker/commitlog"
@@ -82,7 +83,8 @@ func (p *Partition) applyRetention(now time.Time) error {
 		} else if p.settings.Retention.Delete {
 			start := p.settings.Retention.Limits.NewStart(p.log.Segments(), p.log.StartOffset(), p.highWatermark, now.UnixMilli())
 			if start > p.log.StartOffset() {
-				p.manager.cfg.Logger.Info("deleting records by retention", "partition", p.String(), "from", p.log.StartOffset(), "to", start)
+				limiter := &p.manager.retentionLogs[int(p.topicID[0])%len(p.manager.retentionLogs)]
+				limiter.Log(p.manager.cfg.Logger, slog.LevelInfo, "deleting records by retention", "partition", p.String(), "from", p.log.StartOffset(), "to", start)
 				if err = p.advanceStart(start); err != nil {
 					p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the log start offset to %d: %w", start, err))
 				}

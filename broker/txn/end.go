@@ -121,7 +121,7 @@ func (m *Machine) prepare(next *transaction, outcome State, now time.Time, repli
 func (m *Machine) ending(t *transaction, bumped bool) Ending {
 	return Ending{
 		TransactionalID: t.id, ProducerID: t.producer, ProducerEpoch: t.epoch, Committed: t.state == PrepareCommit, Bumped: bumped,
-		CoordinatorEpoch: m.epoch, Partitions: t.sortedPartitions(),
+		CoordinatorEpoch: m.epoch, Partitions: t.sortedPartitions(), StartMs: t.startMs,
 		unloaded: &m.unloaded,
 	}
 }

@@ -45,6 +45,7 @@ type Ending struct {
 	Bumped           bool // ProducerEpoch is one higher than the transaction's epoch
 	CoordinatorEpoch int32
 	Partitions       []Partition
+	StartMs          int64 // when the transaction started
 
 	unloaded *atomic.Bool // of the machine that requested the markers
 }

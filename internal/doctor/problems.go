@@ -78,6 +78,8 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.DeadLettersFailed: {Warning, "dead letters can't be written, so a share group stops share.partition.max.record.locks offsets after the first",
 		"Remove the cause; the node retries by itself. To archive the records without dead letters: " +
 			"odradek config --alter --entity-type groups --entity-name GROUP --delete-config errors.deadletterqueue.topic.name"},
+	problem.HistoryFailed: {Warning, "administrative changes are missing from the history, and can't be undone",
+		"Check that the quorum has an active controller. The node's log has each of them as \"administrative change\""},
 	problem.StoreMismatch: {Warning, "the node does not use the cluster's object store, so it can't upload or read tiered records",
 		"Set the same remote.log.storage.url on all brokers, and restart those that you have changed"},
 }

@@ -20,6 +20,7 @@ import (
 
 	"odradek/broker/wire"
 	"odradek/internal/protocol/backuprpc"
+	"odradek/internal/protocol/changes"
 )
 
 // ErrWrite is the error of a request that was not sent because it could change the cluster.
@@ -98,8 +99,8 @@ func isReadOnly(frame []byte) bool {
 	case *kmsg.UpdateFeaturesRequest:
 		return req.ValidateOnly
 	case *kmsg.AlterReplicaLogDirsRequest:
-		op, _, ok := backuprpc.Of(req)
-		return ok && op == backuprpc.Describe
+		op, body, ok := backuprpc.Of(req)
+		return ok && (op == backuprpc.Describe || changes.IsReadOnly(op, body))
 	}
 	return false
 }

@@ -329,6 +329,7 @@ type departure struct {
 // leaders for the partitions that the node led. The node must already be inactive in the image.
 func (p *Plan) leave(id int32, how departure) {
 	defer p.expect(departed(id))()
+	p.leaveKept(id, how)
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if !slices.Contains(partition.Replicas, id) {

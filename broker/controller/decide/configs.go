@@ -204,6 +204,9 @@ func (p *Plan) checkCombination(resource metadata.ConfigResource, next map[strin
 	if isDefaultGroup(resource) {
 		return nil // rejected by checkExists
 	}
+	if f := p.checkProtection(resource, next); f != nil {
+		return f
+	}
 	layers := p.layers()
 	var err error
 	switch resource.Type {

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 )
 
@@ -37,6 +38,9 @@ func (p *Plan) DeleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRes
 		}
 		if duplicate {
 			f = failf(kerr.InvalidRequest, "The topic is named more than once in the request.")
+		}
+		if f == nil && config.IsProtected(p.image().TopicConfig(topic.Name)) {
+			f = protectedAgainst(topic.Name, "deletion")
 		}
 		if f == nil {
 			result.Topic, result.TopicID = &topic.Name, topic.ID

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/kept"
 )
 
 // LostDirectory is the directory ID by which a node reports that a replica's directory has failed
@@ -69,6 +70,9 @@ func (p *Plan) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) *kmsg
 func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory metadata.UUID) *kerr.Error {
 	topic := p.image().TopicByID(topicID)
 	if topic == nil {
+		if directory == LostDirectory {
+			p.disqualify(kept.Find(p.image(), topicID), index, id)
+		}
 		return kerr.UnknownTopicID
 	}
 	partition := topic.Partition(index)

@@ -84,6 +84,7 @@ func (p *Plan) Decide(req kmsg.Request) (resp kmsg.Response, err error) {
 		before = p.replay().Indexed()
 	}
 	nextProducerID := p.image().NextProducerID
+	p.trace = newTrace(req, p.settings.Now)
 	err = p.Guard(func() {
 		resp = p.Handle(req)
 		if p.violation == nil {
@@ -93,6 +94,7 @@ func (p *Plan) Decide(req kmsg.Request) (resp kmsg.Response, err error) {
 			p.violation = p.checkResponse(req, resp, before)
 		}
 	})
+	p.finishTrace(err == nil)
 	if err != nil {
 		return nil, err
 	}

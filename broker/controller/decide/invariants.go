@@ -7,6 +7,7 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/internal/base/invariant"
+	"odradek/internal/protocol/kept"
 )
 
 // The checks in this file apply only to new records. The existing image may come from an earlier
@@ -28,7 +29,11 @@ func (p *Plan) checkRecord(record metadata.Record) error {
 		}
 		old := topic.Partition(r.Index)
 		left := p.leftISR[metadata.PartitionID{TopicID: r.TopicID, Index: r.Index}]
-		if defect := transitionDefect(image, old, &r.Partition, left); defect != "" {
+		defect := transitionDefect(image, old, &r.Partition, left)
+		if old == nil && r.Partition.Leader == metadata.NoLeader && kept.Find(image, r.TopicID).IsKept() {
+			defect = partitionDefect(&r.Partition) // it is being restored, and so has a history
+		}
+		if defect != "" {
 			return invariant.Violated("controller/partition-transition", "%s-%d: %s: from %+v to %+v", topic.Name, r.Index, defect, old, r.Partition)
 		}
 	case *metadata.TierRecord:
@@ -36,7 +41,9 @@ func (p *Plan) checkRecord(record metadata.Record) error {
 		if topic == nil {
 			return nil // the builder rejects it
 		}
-		if defect := tierTransitionDefect(old, r.Tier, p.topicConfig(topic.Name).Tiered); defect != "" {
+		// A restored partition may have had no upload since tiering was enabled again.
+		tiered := p.topicConfig(topic.Name).Tiered && (r.Tier.Active || !kept.Find(image, r.TopicID).IsKept())
+		if defect := tierTransitionDefect(old, r.Tier, tiered); defect != "" {
 			return invariant.Violated("controller/tier-transition", "%s-%d: %s: from %+v to %+v", topic.Name, r.Index, defect, old, r.Tier)
 		}
 	case *metadata.BrokerRecord:

@@ -183,7 +183,7 @@ func (e effect) deletionsAsRequested(req *kmsg.DeleteTopicsRequest) string {
 		}
 	}
 	for topic := range e.before.AllTopics() {
-		if deleted := e.after.TopicByID(topic.ID) == nil; deleted != (times[topic] == 1) {
+		if deleted := e.after.TopicByID(topic.ID) == nil; deleted != (times[topic] == 1 && !config.IsProtected(e.before.TopicConfig(topic.Name))) {
 			return fmt.Sprintf("topic %s is named %d times; deleted: %t", topic.Name, times[topic], deleted)
 		}
 	}

@@ -21,8 +21,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
 	"odradek/internal/base/invariant"
+	"odradek/internal/protocol/changes"
 )
 
 // Settings holds a plan's inputs other than the image. These are the active controller's
@@ -76,6 +78,9 @@ type Plan struct {
 	// while it runs.
 	skipped  []error
 	skipping bool
+	// trace describes the current request, and changes holds the results for the earlier ones.
+	trace   *trace
+	changes []changes.Change
 }
 
 // NewPlan returns a plan that starts from base, which should be the latest image. random generates
@@ -155,6 +160,8 @@ func (p *Plan) Handle(req kmsg.Request) kmsg.Response {
 		return p.RemoveRaftVoter(req)
 	case *TierRequest:
 		return p.changeTier(req)
+	case *history.Request:
+		return p.handleHistory(req)
 	}
 	return nil
 }
@@ -168,7 +175,7 @@ var handled = []kmsg.Key{
 	kmsg.AssignReplicasToDirs,
 	kmsg.UpdateFeatures, kmsg.AlterUserSCRAMCredentials, kmsg.CreateDelegationToken, kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken, kmsg.CreateACLs, kmsg.DeleteACLs,
 	kmsg.AlterClientQuotas, kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments,
-	kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.Key(TierKey),
+	kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.Key(TierKey), kmsg.Key(history.Key),
 }
 
 // NameCluster sets the ID and the initial feature levels of a new cluster. It does nothing if the
@@ -204,6 +211,7 @@ func (p *Plan) add(record metadata.Record) {
 	if r, ok := record.(*metadata.ConfigRecord); ok && r.Key == "min.insync.replicas" {
 		defer p.preserveLastInSync(r.Resource)()
 	}
+	p.trace.observe(p.image(), record)
 	if err := p.builder.Apply(record); err != nil {
 		if p.violation == nil {
 			p.violation = invariant.Violated("controller/record-applies", "%v", err)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/kept"
 	"odradek/internal/protocol/restored"
 )
 
@@ -41,7 +42,7 @@ func (p *Plan) checkRestoredState(topic *newTopic) *failure {
 	switch {
 	case isReservedID(state.ID):
 		return failf(kerr.InvalidRequest, "The topic ID %s is reserved.", metadata.FormatID(state.ID))
-	case p.image().TopicByID(state.ID) != nil || p.image().DeletedTopic(state.ID) != nil:
+	case p.image().TopicByID(state.ID) != nil || p.image().DeletedTopic(state.ID) != nil || kept.Find(p.image(), state.ID).Exists():
 		return failf(kerr.InvalidRequest, "The topic ID %s belongs to another topic, or to a deleted one.", metadata.FormatID(state.ID))
 	case state.NextProducerID < 0 || state.NextProducerID > producerIDFloorMax:
 		return failf(kerr.InvalidRequest, "The next producer ID must be between 0 and %d, got %d.", int64(producerIDFloorMax), state.NextProducerID)

@@ -104,6 +104,7 @@ func everyISR(metadata.UUID, int32, *metadata.Partition) bool { return true }
 // DistrustISRsOf is like DistrustISRs for the selected partitions.
 func (p *Plan) DistrustISRsOf(selected func(topicID metadata.UUID, index int32, partition *metadata.Partition) bool) {
 	defer p.expect(distrusted(selected))()
+	p.distrustKept()
 	for topic := range p.image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if !selected(topic.ID, int32(index), partition) {

@@ -186,6 +186,7 @@ func (p *Plan) removeTopic(topic *metadata.Topic) {
 		tombstone.Tiers = append(tombstone.Tiers, tier)
 		tombstone.ReplicationFactor = max(tombstone.ReplicationFactor, int16(len(partition.Replicas)-len(partition.Removing)))
 	}
+	p.keepTopic(topic, hasObjects)
 	for _, record := range p.image().RemoveStaleReplicas(topic.ID) {
 		p.add(record)
 	}

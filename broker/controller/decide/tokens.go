@@ -27,6 +27,7 @@ func (p *Plan) CreateDelegationToken(req *kmsg.CreateDelegationTokenRequest) *km
 		resp.ErrorCode = kerr.InvalidRequest.Code
 		return resp
 	}
+	p.trace.observeToken(p.image(), t, false)
 	p.add(record)
 	return resp
 }
@@ -54,6 +55,7 @@ func (p *Plan) changeToken(tags *kmsg.Tags, remove bool) int16 {
 	if _, exists := p.image().Token(t.ID); !exists {
 		return kerr.DelegationTokenNotFound.Code
 	}
+	p.trace.observeToken(p.image(), t, remove)
 	p.add(t.Record(remove))
 	return 0
 }

@@ -113,8 +113,8 @@ func TestCreateTopics(t *testing.T) {
 			t.Errorf("CreateTopics = %+v, want success with a new ID", again)
 		}
 	})
-	if len(w.image.Configs) != 0 {
-		t.Errorf("configs = %v, want none", w.image.Configs)
+	if configs := w.image.TopicConfig("t"); len(configs) != 0 {
+		t.Errorf("configs = %v, want none", configs)
 	}
 }
 

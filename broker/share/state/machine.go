@@ -9,6 +9,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
 	"odradek/internal/base/multimap"
+	"odradek/internal/protocol/kept"
 )
 
 // entry is the state of a share-partition. It is immutable: an update replaces it.
@@ -93,6 +94,15 @@ func (m *Machine) partitionExists(key Key) bool {
 	return m.image().TopicByID(key.Topic).Partition(key.Partition) != nil
 }
 
+// entry returns the state of a share-partition, or nil. That of a deleted topic is hidden while it is
+// kept for a restore.
+func (m *Machine) entry(key Key) *entry {
+	if !m.partitionExists(key) && kept.Find(m.image(), key.Topic).IsKept() {
+		return nil
+	}
+	return m.entries[key]
+}
+
 const unknownPartition = "Unknown topic or partition."
 
 // Initialize creates or resets the state of a share-partition. The response is a Done or a Refusal.
@@ -120,7 +130,7 @@ func (m *Machine) Initialize(to coord.Caller, key Key, stateEpoch int32, start i
 // Read returns the state to a leader and fences earlier leaders. The response is a State or a
 // Refusal.
 func (m *Machine) Read(to coord.Caller, key Key, leaderEpoch int32, now time.Time) coord.Effects {
-	e := m.entries[key]
+	e := m.entry(key)
 	switch {
 	case e == nil:
 		return reject(to, kerr.InvalidRequest, "Read operation on uninitialized share partition not allowed.")
@@ -141,7 +151,7 @@ func (m *Machine) Read(to coord.Caller, key Key, leaderEpoch int32, now time.Tim
 // Summary returns the progress of a share-partition to the group coordinator. The response is a
 // State without batches, or a Refusal. An uninitialized share-partition has start offset -1.
 func (m *Machine) Summary(to coord.Caller, key Key) coord.Effects {
-	e := m.entries[key]
+	e := m.entry(key)
 	switch {
 	case e == nil:
 		return coord.Effects{Replies: []coord.Reply{{To: to, Response: State{StartOffset: -1, DeliveryComplete: -1}}}}
@@ -165,7 +175,7 @@ func (m *Machine) EachStarted(visit func(key Key, start int64, complete int32)) 
 // Write applies a leader's changes. A start offset of -1 keeps the current one. The response is a
 // Done or a Refusal.
 func (m *Machine) Write(to coord.Caller, key Key, s State, now time.Time) coord.Effects {
-	e := m.entries[key]
+	e := m.entry(key)
 	switch {
 	case e == nil:
 		return reject(to, kerr.InvalidRequest, "Write operation on uninitialized share partition not allowed.")

@@ -35,6 +35,8 @@ const (
 	// NoCommit is the offset of a consumer that has not committed one. Its auto.offset.reset is
 	// not known, so all records of the partition count as unread.
 	NoCommit = -1
+	// RiskRatio is the share of a retention limit from which unread records are about to be deleted.
+	RiskRatio = 0.8
 )
 
 // Unread describes the records that a consumer has not read.
@@ -68,6 +70,15 @@ func (p Partition) Unread(offset int64) Unread {
 		u.FirstMs = ms
 	}
 	return u
+}
+
+// Missed returns how many offsets were deleted before a consumer at an offset read them. A single one
+// does not count, because a consumer that has read everything may stop at a transaction's marker.
+func (p Partition) Missed(offset int64) int64 {
+	if offset < 0 || p.Start-offset <= 1 {
+		return 0
+	}
+	return p.Start - offset
 }
 
 // Query lists the consumer offsets in one partition for which the leader should count the unread

@@ -16,7 +16,8 @@ import (
 // Operation selects what a call does. The numbers are sent, so they must not change.
 type Operation int8
 
-// The operations. Tools need ALTER on the cluster, and brokers CLUSTER_ACTION.
+// The operations. Tools need ALTER on the cluster, and brokers CLUSTER_ACTION. The numbers from 16
+// belong to package changes.
 const (
 	// Describe returns what a restore must know about a cluster. It changes nothing.
 	Describe Operation = 1

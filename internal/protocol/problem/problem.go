@@ -79,6 +79,8 @@ const (
 	ReplicaFailed Kind = "replica_failed"
 	// DeadLettersFailed means that the last attempt to write a share group's dead letters failed.
 	DeadLettersFailed Kind = "dead_letters_failed"
+	// HistoryFailed means that administrative changes are in a node's log, but not in the history.
+	HistoryFailed Kind = "history_failed"
 )
 
 // Kinds lists the kinds that this release reports.
@@ -109,6 +111,7 @@ var Kinds = []Kind{
 	StoreMismatch,
 	ReplicaFailed,
 	DeadLettersFailed,
+	HistoryFailed,
 }
 
 // Problem is a problem of one replica, or of a whole data directory if Topic is empty. Problems

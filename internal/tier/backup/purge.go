@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/kept"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 )
@@ -44,7 +45,7 @@ func (p *purger) purgeExpired(ctx context.Context) (failures []error) {
 	img := p.cfg.Controller.Current()
 	topics := map[metadata.UUID]purge{}
 	for topic := range img.DeletedTopics() {
-		if time.Since(time.UnixMilli(topic.DeletedAtMs)) < p.cfg.Tiering.DeletedTopicRetention {
+		if time.Since(time.UnixMilli(topic.DeletedAtMs)) < p.cfg.Tiering.DeletedTopicRetention || kept.Find(img, topic.ID).IsKept() {
 			continue
 		}
 		before := p.topics[topic.ID]

@@ -19,6 +19,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/internal/base/pause"
 	"odradek/internal/protocol/backuprpc"
+	"odradek/internal/protocol/kept"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 )
@@ -312,6 +313,11 @@ func (s *Service) describe(ctx context.Context, _ struct{}) (Cluster, error) {
 	c := Cluster{Series: seriesOf(img), StoreURL: s.cfg.Tiering.URL, TopicDefaults: topicDefaults(s.cfg.Layers(img))}
 	for t := range img.DeletedTopics() {
 		c.Deleted = append(c.Deleted, TopicID(t.ID))
+	}
+	for t := range kept.All(img) {
+		if t.IsKept() && img.DeletedTopic(t.ID) == nil {
+			c.Deleted = append(c.Deleted, TopicID(t.ID))
+		}
 	}
 	return c, nil
 }

@@ -1,0 +1,133 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/acl"
+	"odradek/broker/config"
+	"odradek/broker/internal/history"
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/backuprpc"
+	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/kept"
+)
+
+func callErrorf(code *kerr.Error, format string, args ...any) error {
+	return &backuprpc.Error{Code: code.Code, Message: fmt.Sprintf(format, args...)}
+}
+
+// changesCall executes a call of package changes.
+func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operation, body []byte) *kmsg.AlterReplicaLogDirsResponse {
+	var (
+		query  changes.Query
+		target changes.Target
+		result any
+		err    error
+	)
+	switch img := h.Controller.Image(); {
+	case img.Level() < metadata.Level45:
+		err = callErrorf(kerr.UnsupportedVersion, "the history and undo start when the upgrade is finalized (odradek cluster upgrade finalize); until then, changes are only in the nodes' logs")
+	case len(body) > callBytesMax:
+		err = callErrorf(kerr.InvalidRequest, "a call may have at most %d bytes", callBytesMax)
+	case op == changes.OpHistory && json.Unmarshal(body, &query) == nil:
+		h.historyReads.Lock()
+		defer h.historyReads.Unlock()
+		result = history.Select(img, query, func(change *changes.Change) bool { return h.filterChange(c, change) })
+	case op == changes.OpKept:
+		result = h.keptTopics(c, img)
+	case (op == changes.OpRestore || op == changes.OpErase) && json.Unmarshal(body, &target) == nil:
+		err = h.changeKept(ctx, c, op == changes.OpErase, target)
+	default:
+		err = callErrorf(kerr.InvalidRequest, "call %d is unknown or malformed", op)
+	}
+	return backuprpc.Response(changes.Encode(result), err)
+}
+
+// callBytesMax limits the body of a call, which has a few names.
+const callBytesMax = 16 << 10
+
+// filterChange reports whether the client may see a change, and removes the items that it may not
+// see. The permissions are those for describing the resource's current state.
+func (h *Handler) filterChange(c call, change *changes.Change) bool {
+	resource, name, needed := ResourceCluster, clusterName, OpDescribe
+	switch change.Kind {
+	case changes.Topic:
+		resource, name = ResourceTopic, change.Name
+	case changes.Group, changes.ShareGroup:
+		resource, name = ResourceGroup, change.Name
+	case changes.Quota, changes.ClientMetrics:
+		needed = OpDescribeConfigs
+	case changes.Token:
+		needed = OpAlter
+	case changes.Subject:
+		if at := strings.LastIndexByte(change.Name, '-'); at > 0 && slices.Contains([]string{"-key", "-value"}, change.Name[at:]) {
+			resource, name = ResourceTopic, change.Name[:at]
+		}
+	}
+	if !h.authorize(c, needed, resource, name, acl.Told) {
+		return false
+	}
+	hasSettings := change.Action == changes.Configure || change.Action == changes.SetLogLevel ||
+		change.Kind == changes.Topic && slices.Contains([]changes.Action{changes.Create, changes.AutoCreate, changes.Delete, changes.Restore}, change.Action)
+	hidesAll, count := hasSettings && !h.authorize(c, OpDescribeConfigs, resource, name, acl.Told), len(change.Items)
+	change.Items = slices.DeleteFunc(change.Items, func(item changes.Item) bool {
+		topic, _ := item.Partition()
+		return hidesAll || change.HasOffsets() && !h.authorize(c, OpDescribe, ResourceTopic, topic, acl.Told)
+	})
+	change.Omitted += count - len(change.Items)
+	return true
+}
+
+// keptTopics describes the deleted topics that the client may see.
+func (h *Handler) keptTopics(c call, img *metadata.Image) (topics []changes.KeptTopic) {
+	for t := range kept.All(img) {
+		if !t.IsKept() || !h.canDescribe(c, ResourceTopic, t.Name()) {
+			continue
+		}
+		topic := changes.KeptTopic{
+			ID: metadata.FormatID(t.ID), Name: t.Name(), DeletedMs: t.DeletedMs(), ExpiresMs: t.ExpiresMs(),
+			Tiered: img.DeletedTopic(t.ID) != nil, Mirror: t.Configs()[config.MirrorSource] != "",
+		}
+		for index := range t.Partitions() {
+			p := t.Partition(index)
+			if len(p.ELR) == 0 && p.LastKnownLeader != metadata.NoLeader {
+				p.ELR = []int32{p.LastKnownLeader}
+			}
+			topic.Partitions = append(topic.Partitions, changes.KeptPartition{Candidates: p.ELR, Local: h.Keeps != nil && h.Keeps(t.ID, index)})
+		}
+		topics = append(topics, topic)
+	}
+	return topics
+}
+
+// changeKept restores or erases a deleted topic. A restore could put its records under a name with
+// other readers, so it needs Read on the old name.
+func (h *Handler) changeKept(ctx context.Context, c call, erase bool, target changes.Target) error {
+	id, _ := metadata.ParseID(target.TopicID)
+	t := kept.Find(h.Controller.Image(), id)
+	may := func(operation Operation, topic string) bool {
+		return h.authorize(c, operation, ResourceCluster, clusterName, acl.Tried) || h.authorizeTopic(c, operation, topic)
+	}
+	req := &history.Request{TopicID: id, Erase: erase, ValidateOnly: target.ValidateOnly, Origin: &changes.Origin{Actor: c.actor(), Action: changes.Erase}}
+	switch {
+	case !t.Exists() || !h.authorizeTopic(c, OpDescribe, t.Name()):
+		return callErrorf(kerr.UnknownTopicID, "the deleted topic is not kept, or you may not see it")
+	case erase && !may(OpDelete, t.Name()):
+		return callErrorf(kerr.TopicAuthorizationFailed, "erasing needs the permission Delete on topic %s", t.Name())
+	case !erase && (!h.authorizeTopic(c, OpRead, t.Name()) || !may(OpCreate, target.Name)):
+		return callErrorf(kerr.TopicAuthorizationFailed, "restoring needs the permissions Read on topic %s and Create on topic %s", t.Name(), target.Name)
+	case !erase:
+		req.RestoreAs, req.Origin.Action = target.Name, changes.Restore
+	}
+	ctx, cancel := context.WithTimeout(ctx, defaultRequestTimeout)
+	defer cancel()
+	defer meterOf(ctx).pause()()
+	return req.Send(ctx, h.Controller)
+}

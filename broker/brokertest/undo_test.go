@@ -1,0 +1,273 @@
+package brokertest_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"odradek/broker/brokertest"
+	"odradek/internal/protocol/changes"
+)
+
+// undoCluster has three nodes and the topic t, which a test deletes and restores.
+type undoCluster struct {
+	*brokertest.Cluster
+	t  *testing.T
+	id string // of the deleted topic
+}
+
+func startUndo(t *testing.T, options ...brokertest.Option) *undoCluster {
+	return &undoCluster{t: t, Cluster: start(t, append(options, brokertest.Nodes(3), brokertest.Topic("t", 1, "min.insync.replicas=2"))...)}
+}
+
+func (c *undoCluster) client(options ...kgo.Opt) *kgo.Client {
+	client := newClient(c.t, c.Cluster, options...)
+	c.must(nil, client.Ping(c.t.Context())) // finds a seed that runs
+	return client
+}
+
+func (c *undoCluster) admin() *kadm.Client { return kadm.NewClient(c.client()) }
+
+func (c *undoCluster) must(_ any, err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *undoCluster) kept() []changes.KeptTopic {
+	topics, err := changes.CallAny[[]changes.KeptTopic](c.t.Context(), c.client(), changes.OpKept, nil)
+	c.must(nil, err)
+	return topics
+}
+
+func (c *undoCluster) delete() {
+	c.must(c.admin().DeleteTopic(c.t.Context(), "t"))
+	time.Sleep(time.Second)
+	c.id = cmp.Or(c.id, c.kept()[0].ID)
+}
+
+func (c *undoCluster) restore(name string) error {
+	_, err := changes.CallAny[any](c.t.Context(), c.client(), changes.OpRestore, changes.Target{TopicID: c.id, Name: name})
+	time.Sleep(15 * time.Second)
+	return err
+}
+
+func (c *undoCluster) startNodes(ids ...int) {
+	for _, id := range ids {
+		c.must(nil, c.Node(id).Start())
+	}
+	for _, id := range ids {
+		c.must(nil, c.Node(id).AwaitReady(c.t.Context()))
+	}
+	time.Sleep(20 * time.Second)
+}
+
+// expect compares the committed records of a topic, as OFFSET:VALUE.
+func (c *undoCluster) expect(topic, want string) {
+	c.t.Helper()
+	client := c.client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
+	defer cancel()
+	var got []string
+	for ctx.Err() == nil {
+		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, fmt.Sprintf("%d:%.8s", r.Offset, r.Value)) })
+	}
+	if strings.Join(got, " ") != want {
+		c.t.Errorf("topic %s has %v, want %s", topic, got, want)
+	}
+}
+
+func offsetAt(topic string, offset int64) (offsets kadm.Offsets) {
+	offsets.AddOffset(topic, 0, offset, -1)
+	return offsets
+}
+
+// The preferred leader is stale and misses the deletion, all nodes restart, a complete replica is
+// down, and the name is taken.
+func TestUndoRestoresRecordsAndOffsetsAfterFailures(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t)
+		produce(t, c.client(), "a")
+		c.must(nil, c.admin().CommitAllOffsets(t.Context(), "g", offsetAt("t", 1)))
+		c.must(c.admin().AlterShareGroupOffsets(t.Context(), "s", offsetAt("t", 1)))
+		stale := int(c.Leader("t", 0).ID)
+		c.Node(stale).Kill()
+		produce(t, c.client(), "b")
+		c.delete()
+		c.must(c.admin().CreateTopic(t.Context(), 1, 3, nil, "t"))
+		produce(t, c.client(), "new")
+		up, down := stale%3+1, (stale+1)%3+1
+		c.must(nil, errors.Join(c.Node(down).Shutdown(), c.Node(up).Shutdown()))
+		c.startNodes(stale, up)
+		if offsets, err := c.admin().FetchOffsets(t.Context(), "g"); err != nil || len(offsets) > 0 {
+			t.Errorf("the group has the offsets %v, error %v; want none while the topic is deleted", offsets, err)
+		}
+		if err := c.restore("t"); !errors.Is(err, kerr.TopicAlreadyExists) {
+			t.Errorf("restoring under a taken name: got %v, want TOPIC_ALREADY_EXISTS", err)
+		}
+		c.must(nil, c.restore("old"))
+		c.expect("old", "0:a 1:b")
+		c.expect("t", "0:new")
+		if offsets, err := c.admin().FetchOffsets(t.Context(), "g"); err != nil || len(offsets) != 1 || offsets["old"][0].At != 1 {
+			t.Errorf("the group has the offsets %v, error %v; want 1 in old-0", offsets, err)
+		}
+		if shares, err := c.admin().DescribeShareGroupOffsets(t.Context(), "s"); err != nil || shares["s"].Offsets["old"][0].StartOffset != 1 {
+			t.Errorf("the share group has the offsets %+v, error %v; want 1 in old-0", shares, err)
+		}
+		c.startNodes(down)
+		c.Node(up).Kill()
+		produce(t, c.client(kgo.DefaultProduceTopic("old")), "c")
+		c.expect("old", "0:a 1:b 2:c")
+	})
+}
+
+func TestUndoFindsTheLogOfANodeThatMissedIt(t *testing.T) {
+	for _, snapshotEntries := range []string{"0", "1"} {
+		inBubble(t, func(t *testing.T) {
+			c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3), brokertest.Set("internal.metadata.snapshot.entries", snapshotEntries))}
+			c.must(c.admin().CreateTopic(t.Context(), 1, 1, nil, "t"))
+			produce(t, c.client(), "a")
+			only := c.Leader("t", 0)
+			only.Kill()
+			time.Sleep(15 * time.Second)
+			c.delete()
+			c.must(nil, c.restore("old"))
+			c.startNodes(int(only.ID))
+			c.expect("old", "0:a")
+		})
+	}
+}
+
+func TestUndoEndsOpenTransactions(t *testing.T) {
+	for name, versions := range map[string]*kversion.Versions{"version 1": kversion.V3_6_0(), "version 2": kversion.Stable()} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := startUndo(t)
+				begin := func(id string) *kgo.Client {
+					client := c.client(kgo.TransactionalID(id), kgo.MaxVersions(versions))
+					c.must(nil, client.BeginTransaction())
+					produce(t, client, id)
+					return client
+				}
+				aborts, commits, _ := begin("aborts"), begin("commits"), begin("stays")
+				c.delete()
+				c.must(nil, errors.Join(aborts.EndTransaction(t.Context(), kgo.TryAbort), commits.EndTransaction(t.Context(), kgo.TryCommit)))
+				time.Sleep(time.Second)
+				c.must(nil, c.restore("t"))
+				// A later leader must leave a transaction from after the restore alone.
+				later := begin("later")
+				c.must(nil, c.Leader("t", 0).Shutdown())
+				c.must(nil, later.EndTransaction(t.Context(), kgo.TryCommit))
+				c.expect("t", "1:commits 6:later")
+			})
+		})
+	}
+}
+
+func TestUndoRestoresTieredAndLocalRecords(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3), brokertest.TieredStorage(), brokertest.Set("log.retention.check.interval.ms", "1000"),
+			brokertest.Set("remote.log.deleted.topic.retention.ms", "60000"),
+			brokertest.Topic("t", 1, "remote.storage.enable=true", "local.retention.ms=1000", "segment.ms=1000"))}
+		produce(t, c.client(), "tiered")
+		for local := int64(0); local == 0; time.Sleep(30 * time.Second) {
+			starts, err := c.admin().ListLocalLogStartOffsets(t.Context(), "t")
+			c.must(nil, err)
+			local = starts["t"][0].Offset
+		}
+		produce(t, c.client(), "local")
+		c.delete()
+		c.must(nil, c.restore("old"))
+		time.Sleep(10 * time.Minute) // the objects must not be purged
+		c.expect("old", "0:tiered 1:local")
+	})
+}
+
+func TestDeletingATopicCuresAFullDisk(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t, brokertest.Set("log.dir.reserve.bytes", "1048576"), brokertest.Topic("other", 1))
+		plain := kgo.ProducerBatchCompression(kgo.NoCompression())
+		for range 20 {
+			produce(t, c.client(plain), record)
+		}
+		for id := 1; id <= 3; id++ {
+			c.Node(id).FillDisk(true)
+		}
+		c.delete()
+		produce(t, c.client(plain, kgo.DefaultProduceTopic("other"), kgo.RecordDeliveryTimeout(time.Minute)), record)
+		time.Sleep(5 * time.Second)
+		c.must(nil, c.restore("t"))
+		if leader := c.Leader("t", 0); leader != nil {
+			t.Errorf("node %d leads the topic whose logs were erased, want no leader rather than an empty topic", leader.ID)
+		}
+	})
+}
+
+func TestDeletedTopicExpires(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t, brokertest.Set("log.segment.delete.delay.ms", "20000"))
+		c.delete()
+		time.Sleep(25 * time.Second)
+		if err := c.restore("t"); !errors.Is(err, kerr.UnknownTopicID) || len(c.kept()) > 0 {
+			t.Errorf("after the window, restoring returned %v and %v are kept; want UNKNOWN_TOPIC_ID and none", err, c.kept())
+		}
+	})
+}
+
+func TestHistoryHasEachChangeOnceAndNoOrdinaryCommit(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t)
+		admin, consumer := kadm.NewClient(c.client(kgo.ClientID("admin"))), kadm.NewClient(c.client(kgo.ClientID("app")))
+		produce(t, c.client(), "a", "b")
+		for offset := range int64(3) {
+			c.must(nil, consumer.CommitAllOffsets(t.Context(), "g", offsetAt("t", offset)))
+		}
+		retention := []kadm.AlterConfig{{Name: "retention.ms", Value: new("5000000")}}
+		c.must(admin.ValidateAlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("1")}}, "t"))
+		for _, change := range []func() (any, error){
+			func() (any, error) { return admin.AlterTopicConfigs(t.Context(), retention, "t") },
+			func() (any, error) { return admin.CommitOffsets(t.Context(), "g", offsetAt("t", 1)) },
+			func() (any, error) { return admin.DeleteRecords(t.Context(), offsetAt("t", 1)) },
+			func() (any, error) { return admin.DeleteGroups(t.Context(), "g") },
+			func() (any, error) { return admin.UpdatePartitions(t.Context(), 3, "t") },
+			func() (any, error) {
+				return admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "plugin.login", Value: new("secret")}})
+			},
+		} {
+			c.must(change())
+			c.must(change()) // this one changes nothing
+			time.Sleep(time.Second)
+		}
+		c.Controller().Kill()
+		time.Sleep(15 * time.Second)
+		history, err := changes.Read(t.Context(), c.client(), changes.Query{Principal: "ANONYMOUS"})
+		c.must(nil, err)
+		got := ""
+		for _, each := range history.Changes {
+			if each.Action != changes.Create {
+				got = fmt.Sprintf("\n%s %s %s %s: %s", each.ClientID, each.Action, each.Kind, each.Name, each.Summary(9)) + got
+			}
+		}
+		const want = `
+admin configure topic t: retention.ms: (none) -> 5000000
+admin reset-offsets group g: t-0: 2 -> 1
+admin delete-records topic t: start offset of t-0: 0 -> 1
+admin delete group g: t-0: 1 -> (none)
+admin add-partitions topic t: partitions: 1 -> 3
+admin configure cluster : plugin.login: (none) -> [hidden]`
+		if got != want {
+			t.Errorf("the history is%s\nwant%s", got, want)
+		}
+	})
+}

@@ -1,0 +1,210 @@
+package decide
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/broker/config"
+	"odradek/broker/internal/history"
+	"odradek/broker/metadata"
+	"odradek/internal/base/clamp"
+	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/kept"
+)
+
+// This file keeps and restores deleted topics. Package kept explains the design.
+
+const (
+	// defaultKeepWindow applies unless log.segment.delete.delay.ms is set.
+	defaultKeepWindow = time.Hour
+	// keptPartitionsMax limits the metadata of deleted topics. Beyond it, the oldest expire early.
+	keptPartitionsMax = 100_000
+)
+
+// keepWindow returns for how long a topic that is deleted now is kept.
+func (p *Plan) keepWindow(topic *metadata.Topic) time.Duration {
+	if p.image().Level() < metadata.Level45 || isCoordinatorTopic(topic.Name) {
+		return 0
+	}
+	window, delayMs := defaultKeepWindow, p.layers().DeleteDelayMs()
+	if p.trace != nil {
+		delayMs = cmp.Or(p.trace.origin.DeleteDelayMs, delayMs)
+	}
+	if delayMs != nil {
+		window = clamp.Duration(*delayMs, time.Millisecond)
+	}
+	return window
+}
+
+func isCoordinatorTopic(name string) bool {
+	return isInternalTopic(name) && name != metadata.SchemasTopic
+}
+
+// keepTopic stores the state of a topic that is about to be deleted, as if all of its nodes had been
+// fenced together. It does not outlast the topic's objects.
+func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects bool) {
+	p.addAll(kept.Find(p.image(), topic.ID).ForgetRecords())
+	window := p.keepWindow(topic)
+	if hasObjects {
+		window = min(window, p.layers().DeletedObjectsRetention())
+	}
+	if window <= 0 {
+		return
+	}
+	partitions := make([]kept.Partition, len(topic.Partitions))
+	for index, partition := range topic.Partitions {
+		c := p.change(topic, partition)
+		c.targetISR, c.acceptable = nil, func(int32) bool { return false }
+		last, _ := c.build()
+		partitions[index] = kept.Partition{
+			Replicas: last.Replicas, Adding: last.Adding, Removing: last.Removing, ELR: last.ELR, LastKnownLeader: last.LastKnownLeader,
+			LastInSync: p.lastInSync(topic, int32(index), partition), LeaderEpoch: last.LeaderEpoch, PartitionEpoch: last.PartitionEpoch,
+		}
+	}
+	now := p.settings.Now
+	p.addAll(kept.KeepRecords(topic, p.image().TopicConfig(topic.Name), partitions, now.UnixMilli(), now.Add(window).UnixMilli()))
+}
+
+func (p *Plan) addAll(records []metadata.Record) {
+	for _, record := range records {
+		p.add(record)
+	}
+}
+
+func (p *Plan) keptTopics() []kept.Topic {
+	return slices.DeleteFunc(slices.Collect(kept.All(p.image())), kept.Topic.IsRestored)
+}
+
+// leaveKept is like leave for the partitions of deleted topics.
+func (p *Plan) leaveKept(node int32, how departure) {
+	if !how.lostData {
+		return
+	}
+	for _, t := range p.keptTopics() {
+		for index := range t.Partitions() {
+			p.disqualify(t, index, node)
+		}
+	}
+}
+
+// disqualify removes a replica that may have lost records from the ELR of a kept partition. It stays
+// the last known leader, because a node reports after a restore whether it has a log at all.
+func (p *Plan) disqualify(t kept.Topic, index, node int32) {
+	if partition := t.Partition(index); slices.Contains(partition.ELR, node) {
+		partition.ELR = without(partition.ELR, []int32{node})
+		p.add(t.PartitionRecord(index, partition))
+	}
+}
+
+// distrustKept is like DistrustISRs for deleted topics, which the lost metadata may have restored.
+func (p *Plan) distrustKept() {
+	for _, t := range p.keptTopics() {
+		for index := range t.Partitions() {
+			partition := t.Partition(index)
+			partition.ELR, partition.LastInSync = nil, partition.Replicas
+			partition.LeaderEpoch = max(partition.LeaderEpoch, min(partition.LeaderEpoch, leaderEpochMax)+lostElectionsMax)
+			p.add(t.PartitionRecord(index, partition))
+		}
+	}
+}
+
+// ExpireKeptTopics forgets the deleted topics whose time is up, which makes the nodes erase them.
+func (p *Plan) ExpireKeptTopics() {
+	topics, partitions := p.keptTopics(), 0
+	for _, t := range topics {
+		partitions += int(t.Partitions())
+	}
+	if partitions > keptPartitionsMax {
+		slices.SortStableFunc(topics, func(a, b kept.Topic) int { return cmp.Compare(a.DeletedMs(), b.DeletedMs()) })
+	}
+	for _, t := range topics {
+		if partitions > keptPartitionsMax || t.ExpiresMs() <= p.settings.Now.UnixMilli() {
+			partitions -= int(t.Partitions())
+			p.addAll(t.ForgetRecords())
+		}
+	}
+}
+
+// handleHistory handles a history.Request.
+func (p *Plan) handleHistory(req *history.Request) *history.Response {
+	t := kept.Find(p.image(), req.TopicID)
+	f := p.requireLevel(metadata.Level45, "The history and undo")
+	switch {
+	case f != nil:
+	case req.Report != nil:
+		if receipt := history.ReceiptRecord(p.image(), req.Report); receipt != nil {
+			p.add(receipt)
+			p.appendHistory(req.Report.Changes)
+		}
+	case req.Outcome != nil:
+		if record := t.OutcomeRecord(*req.Outcome); record != nil {
+			p.add(record)
+		}
+	case t.IsRestored():
+		if name := p.image().TopicByID(t.ID).Name; name != req.RestoreAs { // otherwise this is a retry
+			f = failf(kerr.TopicAlreadyExists, "The topic has been restored as %s.", name)
+		}
+	case !req.Erase:
+		f = p.restoreKept(t, req.RestoreAs, req.ValidateOnly)
+	case t.IsKept() && !req.ValidateOnly:
+		p.trace.addTopic(&metadata.Topic{ID: t.ID, Name: t.Name()})
+		p.addAll(t.ForgetRecords())
+	}
+	if f != nil {
+		return &history.Response{ErrorCode: f.code.Code, ErrorMessage: f.message}
+	}
+	return &history.Response{}
+}
+
+// restoreKept adds a deleted topic again, with leaderless partitions.
+func (p *Plan) restoreKept(t kept.Topic, name string, validateOnly bool) *failure {
+	if f := p.checkRestorable(t, name); f != nil || validateOnly {
+		return f
+	}
+	tombstone, configs := p.image().DeletedTopic(t.ID), t.Configs()
+	if tombstone != nil {
+		p.add(&metadata.ForgetTopicRecord{ID: t.ID})
+	}
+	topic := &metadata.Topic{ID: t.ID, Name: name}
+	p.add(&metadata.TopicRecord{ID: t.ID, Name: name})
+	if name != t.Name() {
+		p.trace.addTopic(topic, changes.Item{Key: "name", Old: new(t.Name()), New: &name})
+		// A mirror copies only to the topic with its source's name.
+		delete(configs, config.MirrorSource)
+		delete(configs, config.MirrorPaused)
+	}
+	for _, key := range slices.Sorted(maps.Keys(configs)) {
+		p.add(&metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ResourceTopic, Name: name}, Key: key, Value: configs[key]})
+	}
+	for index := range t.Partitions() {
+		last := t.Partition(index)
+		p.setPartition(topic, index, &metadata.Partition{
+			Replicas: last.Replicas, Adding: last.Adding, Removing: last.Removing, ELR: last.ELR,
+			Leader: metadata.NoLeader, LastKnownLeader: last.LastKnownLeader,
+			LeaderEpoch: max(last.LeaderEpoch, p.image().LeaderEpochFloor(metadata.AllNodes)), PartitionEpoch: last.PartitionEpoch + 1,
+		}, last.LastInSync)
+		if tombstone != nil && tombstone.Tiers[index] != (metadata.Tier{}) {
+			p.add(&metadata.TierRecord{TopicID: t.ID, Index: index, Tier: tombstone.Tiers[index]})
+		}
+	}
+	p.addAll(t.RestoreRecords(p.settings.Now.UnixMilli()))
+	return nil
+}
+
+func (p *Plan) checkRestorable(t kept.Topic, name string) *failure {
+	switch {
+	case !t.IsKept() || p.base.TopicByID(t.ID) != nil: // a delta can't show a deletion and a restore
+		return failf(kerr.UnknownTopicID, "The deleted topic %s is not kept.", metadata.FormatID(t.ID))
+	case p.image().Topic(name) != nil:
+		return failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
+	case name != t.Name() && isInternalTopic(name):
+		return failf(kerr.InvalidTopicException, "%s is the name of an internal topic.", name)
+	case p.layers().Topic(t.Configs()).Tiered && p.image().DeletedTopic(t.ID) == nil:
+		return failf(kerr.UnknownTopicID, "This cluster no longer has the tiered records of %s.", t.Name())
+	}
+	return cmp.Or(checkTopicName(name), p.checkCollision(name))
+}

@@ -1,0 +1,46 @@
+package decide
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/broker/config"
+	"odradek/broker/metadata"
+)
+
+func protectedAgainst(topic, what string) *failure {
+	return failf(kerr.PolicyViolation, "Topic %s is protected against %s by %s=true. Remove that setting first, in a separate request.",
+		topic, what, config.DeletionProtection)
+}
+
+// checkProtection rejects settings under which a protected topic would keep fewer records, whether
+// they are its own or the defaults that it follows.
+func (p *Plan) checkProtection(resource metadata.ConfigResource, next map[string]string) *failure {
+	compare := func(topic string, old, next config.Topic) *failure {
+		if key := next.Shortens(old); key != "" {
+			return protectedAgainst(topic, "a change of "+key+" that deletes records")
+		}
+		return nil
+	}
+	before, after, old := p.layers(), p.layers(), p.image().Config(resource)
+	switch {
+	case resource.Type == metadata.ResourceTopic && config.IsProtected(old):
+		return compare(resource.Name, before.Topic(old), after.Topic(next))
+	case resource.Type == metadata.ResourceTopic && config.IsProtected(next):
+		return p.requireLevel(metadata.Level45, "Protected topics") // earlier releases ignore the key
+	case resource.Type != metadata.ResourceBroker:
+		return nil
+	case resource.Name == "":
+		after.Cluster = next
+	default:
+		before.Broker, after.Broker = old, next
+	}
+	for topic, configs := range p.image().ConfigsOfType(metadata.ResourceTopic) {
+		if !config.IsProtected(configs) {
+			continue
+		}
+		if f := compare(topic.Name, before.Topic(configs), after.Topic(configs)); f != nil {
+			return f
+		}
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+package group
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/broker/coord"
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/kept"
+)
+
+// The offsets of a deleted topic are deleted, as in Kafka. While the topic is kept, so is a copy of
+// them. If the topic is restored, they are committed again under its name at that time.
+
+// keyKeptOffset is the record type of such a copy, far above Kafka's types. The key and the value
+// are those of an offset commit, with the formatted topic ID in place of the name.
+const keyKeptOffset int16 = 16001
+
+// keptRetry is the delay after a failed attempt to restore or delete the copies.
+const keptRetry = time.Second
+
+func keptRecord(r coord.Record) coord.Record {
+	binary.BigEndian.PutUint16(r.Key, uint16(keyKeptOffset))
+	return r
+}
+
+func (m *Machine) replayKept(r coord.Record) error {
+	at, value, err := m.readOffset(r)
+	if err != nil {
+		return err
+	}
+	id, err := metadata.ParseID(at.topic)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w: kept offset: %w", errMalformed, err)
+	case value == nil:
+		if delete(m.kept[id], at); len(m.kept[id]) == 0 {
+			delete(m.kept, id)
+		}
+	case m.kept[id] == nil:
+		m.kept[id] = map[groupPartition]offset{at: *value}
+	default:
+		m.kept[id][at] = *value
+	}
+	return nil
+}
+
+// KeepOffsets is like TopicsDeleted, and first copies the offsets of kept topics. It must also be
+// called when a deleted topic is restored or no longer kept.
+func (m *Machine) KeepOffsets(deleted []string, now time.Time) coord.Effects {
+	img := m.cfg.Image()
+	deleted = slices.DeleteFunc(slices.Clone(deleted), func(name string) bool {
+		topic := img.Topic(name)
+		return topic != nil && kept.Find(img, topic.ID).IsRestored() // it is already back
+	})
+	e := m.TopicsDeleted(deleted)
+	copies := m.copyOffsets(img, deleted)
+	if len(copies) > 0 {
+		e.Records = append(copies, e.Records...)
+		e.Refused = func(*kerr.Error, time.Time) coord.Effects { return m.TopicsDeleted(deleted) }
+	}
+	if len(copies)+len(m.kept) > 0 {
+		m.keptDue = now
+	}
+	return e
+}
+
+// copyOffsets returns the copies that are missing. The coordinator may have missed several topics
+// with one name, so an offset belongs to the first that was deleted after its commit. If the name is
+// in deleted, later commits belong to the last of them.
+func (m *Machine) copyOffsets(img *metadata.Image, deleted []string) (copies []coord.Record) {
+	if len(m.committers) == 0 {
+		return nil
+	}
+	byName := map[string][]kept.Topic{}
+	for t := range kept.All(img) {
+		if name := t.Name(); len(m.committers[name]) > 0 && (t.IsKept() || slices.Contains(deleted, name)) {
+			byName[name] = append(byName[name], t)
+		}
+	}
+	for _, name := range sortedKeys(byName) {
+		topics, isDeleted := byName[name], slices.Contains(deleted, name)
+		slices.SortFunc(topics, func(a, b kept.Topic) int { return cmp.Compare(a.DeletedMs(), b.DeletedMs()) })
+		for _, group := range sortedKeys(m.committers[name]) {
+			offsets := m.groups[group].offsets[name]
+			for _, index := range slices.Sorted(maps.Keys(offsets)) {
+				o := offsets[index]
+				at := slices.IndexFunc(topics, func(t kept.Topic) bool { return o.committedMs <= t.DeletedMs() })
+				if last := len(topics) - 1; at < 0 && isDeleted && topics[last].IsKept() {
+					at = last
+				} else if at < 0 {
+					continue
+				}
+				key := groupPartition{group, metadata.FormatID(topics[at].ID), index}
+				if old, has := m.kept[topics[at].ID][key]; !has || isDeleted && old.order < o.order {
+					copies = append(copies, keptRecord(offsetRecord(group, key.topic, index, o)))
+				}
+			}
+		}
+	}
+	return copies
+}
+
+// settleKept deletes the copies of topics that are no longer kept. Those of a restored topic become
+// committed offsets, unless the group has committed since.
+func (m *Machine) settleKept(now time.Time) (all []coord.Effects) {
+	img, byGroup := m.cfg.Image(), map[string][]coord.Record{}
+	for id, offsets := range m.kept {
+		deletion, topic := kept.Find(img, id), img.TopicByID(id)
+		if deletion.IsKept() {
+			continue
+		}
+		for at, o := range offsets {
+			if topic != nil && m.acceptsRestored(groupPartition{at.group, topic.Name, at.partition}, deletion.RestoredMs()) {
+				o.committedMs = now.UnixMilli() // the group may have expired, and must not do so again
+				byGroup[at.group] = append(byGroup[at.group], offsetRecord(at.group, topic.Name, at.partition, o))
+				m.expiry = cmp.Or(m.expiry, now.Add(m.cfg.ExpiryInterval))
+			}
+			byGroup[at.group] = append(byGroup[at.group], keptRecord(offsetTombstone(at.group, at.topic, at.partition)))
+		}
+	}
+	m.keptDue = time.Time{}
+	for _, group := range sortedKeys(byGroup) {
+		slices.SortFunc(byGroup[group], func(a, b coord.Record) int { return slices.Compare(a.Key, b.Key) })
+		all = append(all, coord.Effects{Records: byGroup[group], Refused: func(_ *kerr.Error, now time.Time) coord.Effects {
+			m.keptDue = now.Add(keptRetry)
+			return coord.Effects{}
+		}})
+	}
+	return all
+}
+
+func (m *Machine) acceptsRestored(at groupPartition, restoredMs int64) bool {
+	g := m.groups[at.group]
+	return g == nil || g.share == nil && g.offsets[at.topic][at.partition].committedMs < restoredMs
+}

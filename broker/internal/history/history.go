@@ -1,0 +1,101 @@
+// Package history stores the latest administrative changes in the metadata, which replicates them to
+// every node. Package changes explains where they come from.
+//
+// A change is a config resource whose name is its zero-padded ID, and whose key "change" holds its
+// JSON form. The resource with the empty name has these keys:
+//
+//	last      the ID of the latest change
+//	bytes/T   the size of the changes with resource type T
+//	node/N    the ID of the last request in which node N has sent changes, to recognize a retry
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/changes"
+)
+
+// The history has parts with their own resource types and limits. Some applications delete records
+// or set offsets every few seconds, which must not displace the other changes.
+const (
+	typeGeneral int8 = 73
+	typeOffsets int8 = 74
+	typeRecords int8 = 75
+	// partBytesMax is enough for about 8,000 small changes.
+	partBytesMax = 2 << 20
+	changeKey    = "change"
+)
+
+var header = metadata.ConfigResource{Type: typeGeneral}
+
+func typeOf(c changes.Change) int8 {
+	switch c.Action {
+	case changes.DeleteRecords:
+		return typeRecords
+	case changes.ResetOffsets:
+		return typeOffsets
+	}
+	return typeGeneral
+}
+
+// AppendRecords returns the records that add a change, and remove the oldest ones to make space.
+func AppendRecords(img *metadata.Image, c changes.Change) (records []metadata.Record) {
+	part := typeOf(c)
+	bytesKey := fmt.Sprint("bytes/", part)
+	last, _ := strconv.ParseInt(img.Config(header)["last"], 10, 64)
+	size, _ := strconv.Atoi(img.Config(header)[bytesKey])
+	c.ID = last + 1
+	text := string(changes.Encode(c.Bounded()))
+	size += len(text)
+	for resource, keys := range img.ConfigsOfType(part) {
+		if size <= partBytesMax {
+			break
+		}
+		if resource != header {
+			size -= len(keys[changeKey])
+			records = append(records, &metadata.ConfigRecord{Resource: resource, Key: changeKey, Remove: true})
+		}
+	}
+	return append(records,
+		&metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: part, Name: fmt.Sprintf("%012d", c.ID)}, Key: changeKey, Value: text},
+		&metadata.ConfigRecord{Resource: header, Key: "last", Value: fmt.Sprint(c.ID)},
+		&metadata.ConfigRecord{Resource: header, Key: bytesKey, Value: fmt.Sprint(size)})
+}
+
+// ReceiptRecord returns the record that marks a report as added, or nil if it already is.
+func ReceiptRecord(img *metadata.Image, r *Report) metadata.Record {
+	key := fmt.Sprint("node/", r.Node)
+	if img.Config(header)[key] == r.ID {
+		return nil
+	}
+	return &metadata.ConfigRecord{Resource: header, Key: key, Value: r.ID}
+}
+
+// Select runs a query. visible removes from a change what the reader may not see, and reports
+// whether anything remains.
+func Select(img *metadata.Image, q changes.Query, visible func(*changes.Change) bool) changes.History {
+	type entry struct{ name, text string }
+	var all []entry
+	for _, part := range []int8{typeGeneral, typeOffsets, typeRecords} {
+		for resource, keys := range img.ConfigsOfType(part) {
+			all = append(all, entry{resource.Name, keys[changeKey]})
+		}
+	}
+	slices.SortFunc(all, func(a, b entry) int { return cmp.Compare(b.name, a.name) })
+	h := changes.History{Changes: []changes.Change{}}
+	for _, e := range all {
+		c, err := changes.Decode(e.text)
+		if err != nil || !q.Matches(c) || !visible(&c) {
+			continue
+		}
+		if h.More = q.Limit > 0 && len(h.Changes) == q.Limit; h.More {
+			break
+		}
+		h.Changes = append(h.Changes, c)
+	}
+	return h
+}

@@ -1,0 +1,285 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"odradek/broker/commitlog"
+	"odradek/broker/env"
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/kept"
+)
+
+// While the metadata keeps a deleted topic (see package kept), its logs are closed, and renamed to
+// end in "-kept". A restored replica renames its log back. A node may erase a kept log at any time
+// without telling the controller: after a restore it reports the loss, as for any missing log.
+
+const (
+	// keptCheckInterval is how often the free space is checked while there are kept logs.
+	keptCheckInterval = time.Second
+	// Kept logs are erased while less than both 1/keptFreeDivisor of a disk and keptFreeBytes are
+	// free, so that they are gone before an append fails.
+	keptFreeDivisor = 20
+	keptFreeBytes   = 2 << 30
+)
+
+// keptLogs tracks a node's kept logs.
+type keptLogs struct {
+	mu   sync.Mutex // acquired last
+	logs map[partitionKey]asideLog
+	// closing holds the last removed replica of each partition, until its log is in logs.
+	closing  map[partitionKey]*location
+	watching bool
+}
+
+// take removes a log from the set. Only its taker may rename or erase it.
+func (k *keptLogs) take(key partitionKey) (log asideLog, ok bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	log, ok = k.logs[key]
+	delete(k.logs, key)
+	return log, ok
+}
+
+func (k *keptLogs) snapshot() map[partitionKey]asideLog {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return maps.Clone(k.logs)
+}
+
+// locate returns the data directory of a partition's kept log, or nil, and the replica that is still
+// closing it, or nil.
+func (k *keptLogs) locate(key partitionKey) (*logDir, *location) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if l := k.closing[key]; l != nil {
+		return l.dataDir, l
+	}
+	return k.logs[key].dataDir, nil
+}
+
+func (k *keptLogs) setClosing(l *location, closing bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if closing {
+		k.closing[l.key()] = l
+	} else if k.closing[l.key()] == l {
+		delete(k.closing, l.key())
+	}
+}
+
+// Keeps reports whether the node has a log of a deleted topic's partition.
+func (m *Manager) Keeps(topicID metadata.UUID, index int32) bool {
+	d, _ := m.kept.locate(partitionKey{topicID, index})
+	return d != nil && d.failed() == nil
+}
+
+// addKept adds a log to the set. If the partition has another one, from a directory that was missing
+// for a while, it is unknown which is newer, and both become strays.
+func (m *Manager) addKept(key partitionKey, log asideLog) {
+	if other, ok := m.kept.take(key); ok {
+		m.strayKept(other)
+		m.strayKept(log)
+		return
+	}
+	m.kept.mu.Lock()
+	defer m.kept.mu.Unlock()
+	m.kept.logs[key] = log
+	if !m.kept.watching {
+		m.kept.watching = true
+		m.scheduleKeptCheck()
+	}
+}
+
+func (m *Manager) strayKept(log asideLog) {
+	if err := m.freeName(log.dir, "this node has another log of its partition"); err != nil {
+		m.cfg.Logger.Warn("renaming a deleted topic's log failed", "dir", log.dir, "error", err)
+	}
+}
+
+// keptName is the name under which the checkpoint holds the high watermark of a kept log.
+func keptName(key partitionKey) partitionName {
+	return partitionName{"#" + metadata.FormatID(key.topicID), key.index}
+}
+
+// keepLog closes and renames the log of a deleted topic. If the log was never opened, the directory
+// may be another topic's.
+func (o *opener) keepLog() error {
+	m := o.manager
+	defer m.kept.setClosing(&o.location, false)
+	if o.log == nil {
+		if owner, _, err := readOwner(m.cfg.Disk, o.dir, o.topicID); err != nil || owner != o.topicID {
+			return o.removeClosed(false)
+		}
+		return m.keepUnopened(o.key(), o.dataDir, o.dir)
+	}
+	return o.dataDir.jobs.runBlocking(func() error {
+		if err := o.log.Close(); err != nil { // it is recovered when it is opened, as after a crash
+			m.cfg.Logger.Warn("closing a deleted topic's log failed", "partition", o.String(), "error", err)
+			m.unsynced.Store(true)
+			return m.keepDir(o.key(), o.dataDir, o.dir)
+		}
+		o.mu.Lock()
+		mark := o.highWatermark
+		o.mu.Unlock()
+		o.dataDir.checkpoint.put(keptName(o.key()), mark)
+		return m.keepDir(o.key(), o.dataDir, o.dir)
+	})
+}
+
+// keepUnopened keeps a log of an earlier process. It first syncs what that process may have left in
+// the page cache, because a clean stop of this one vouches for all logs.
+func (m *Manager) keepUnopened(key partitionKey, d *logDir, dir string) error {
+	if !m.cfg.StoppedCleanly {
+		if err := syncFiles(m.cfg.Disk, dir); err != nil {
+			m.unsynced.Store(true)
+		}
+	}
+	return m.keepDir(key, d, dir)
+}
+
+func syncFiles(disk env.Disk, dir string) error {
+	names, err := disk.List(dir)
+	for _, name := range names {
+		f, openErr := disk.Open(dir+"/"+name, 0)
+		if err = errors.Join(err, openErr); openErr == nil {
+			err = errors.Join(err, f.Sync(), f.Close())
+		}
+	}
+	return errors.Join(err, disk.SyncDir(dir))
+}
+
+func (m *Manager) keepDir(key partitionKey, d *logDir, dir string) error {
+	aside, err := commitlog.SetAside(m.cfg.Disk, dir, commitlog.DirKept)
+	if aside != "" {
+		m.addKept(key, asideLog{dataDir: d, dir: aside})
+	}
+	return err
+}
+
+// keepFound runs before any log is opened. It keeps the logs whose topics were deleted, or restored
+// under another name, while the node was down.
+func (m *Manager) keepFound(img *metadata.Image) {
+	if len(slices.Collect(kept.All(img)))+len(m.kept.snapshot()) == 0 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.found)) {
+		_, topic, index := commitlog.ParseDirName(name)
+		var current metadata.UUID
+		if t := img.Topic(topic); t != nil {
+			current = t.ID
+		}
+		remaining := slices.DeleteFunc(slices.Clone(m.found[name]), func(log foundLog) bool {
+			dir := log.dataDir.path + "/" + name
+			owner, _, err := readOwner(m.cfg.Disk, dir, current)
+			switch key := (partitionKey{owner, index}); {
+			case err != nil:
+			case owner == current:
+				if other, ok := m.kept.take(key); ok {
+					m.strayKept(other)
+				}
+			case kept.Find(img, owner).Exists():
+				if err = m.keepUnopened(key, log.dataDir, dir); err == nil {
+					return true
+				}
+				m.cfg.Logger.Warn("renaming a deleted topic's log failed", "dir", dir, "error", err)
+				delete(m.unassigned, key) // so that it becomes a stray
+			}
+			return false
+		})
+		m.mu.Lock()
+		m.found[name] = remaining
+		m.mu.Unlock()
+	}
+}
+
+// reclaimKept gives the partition's kept log, if there is one, the partition's name, which is free.
+// The checkpoints under that name may be those of another topic.
+func (l *location) reclaimKept() (reclaimed bool, err error) {
+	m, checkpoint := l.manager, l.dataDir.checkpoint
+	log, ok := m.kept.take(l.key())
+	if !ok {
+		return false, nil
+	}
+	l.reclaimed = true
+	m.cleaner.take(l.name())
+	if err = checkpoint.discard(l.name()); err == nil {
+		err = m.cfg.Disk.Rename(log.dir, l.dir)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil // an operator has deleted it
+	} else if err != nil {
+		m.addKept(l.key(), log)
+		return false, err
+	}
+	checkpoint.put(l.name(), checkpoint.take(keptName(l.key())))
+	m.cfg.Logger.Info("restored a deleted topic's log", "was", log.dir, "dir", l.dir)
+	return true, l.dataDir.root.sync()
+}
+
+// scheduleKeptCheck runs eraseKept periodically for as long as there are kept logs.
+func (m *Manager) scheduleKeptCheck() {
+	time.AfterFunc(keptCheckInterval, func() {
+		m.spawn(func() {
+			m.eraseKept()
+			m.kept.mu.Lock()
+			defer m.kept.mu.Unlock()
+			if m.kept.watching = len(m.kept.logs) > 0; m.kept.watching {
+				m.scheduleKeptCheck()
+			}
+		})
+	})
+}
+
+// eraseKept erases the kept logs that the metadata no longer needs. Where space is short, it also
+// erases those of the topics that were deleted first.
+func (m *Manager) eraseKept() {
+	logs := m.kept.snapshot() // before the image, which then is not older than any of them
+	m.mu.RLock()
+	img, started := m.image.Load(), m.startupDone
+	m.mu.RUnlock()
+	if !started {
+		return
+	}
+	erase := func(key partitionKey, reason string) {
+		if log, ok := m.kept.take(key); ok {
+			log.dataDir.checkpoint.take(keptName(key))
+			if err := commitlog.RemoveDir(m.cfg.Disk, log.dir); err != nil {
+				m.cfg.Logger.Warn("erasing a deleted topic's log failed", "dir", log.dir, "error", err)
+				return
+			}
+			m.cfg.Logger.Info("erased a deleted topic's log: "+reason, "dir", log.dir)
+		}
+	}
+	byDir := map[*logDir][]partitionKey{}
+	for key, log := range logs {
+		if kept.Find(img, key.topicID).IsKept() {
+			byDir[log.dataDir] = append(byDir[log.dataDir], key)
+		} else if m.ctx.Err() == nil && !m.hosts(img.TopicByID(key.topicID).Partition(key.index)) {
+			erase(key, "it is no longer kept")
+		}
+	}
+	for d, keys := range byDir {
+		// A quota can make a disk full although it reports free space. Then all logs are erased.
+		short := d.isShortOfSpace()
+		if !short && !d.reserve.Full() {
+			continue
+		}
+		slices.SortFunc(keys, func(a, b partitionKey) int {
+			return cmp.Or(cmp.Compare(kept.Find(img, a.topicID).DeletedMs(), kept.Find(img, b.topicID).DeletedMs()), cmp.Compare(logs[a].dir, logs[b].dir))
+		})
+		for i := 0; i < len(keys) && (!short || d.isShortOfSpace()); i++ {
+			erase(keys[i], "the disk space is needed")
+		}
+	}
+}
+
+func (d *logDir) isShortOfSpace() bool {
+	total, usable := d.space()
+	return usable >= 0 && usable < min(total/keptFreeDivisor, keptFreeBytes)
+}

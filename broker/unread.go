@@ -1,0 +1,60 @@
+package broker
+
+import (
+	"log/slog"
+	"time"
+
+	"odradek/broker/lag"
+	"odradek/broker/loggers"
+	"odradek/internal/protocol/backlog"
+)
+
+// unreadCheckInterval is how often a coordinator checks whether its groups lose unread records.
+const unreadCheckInterval = 5 * time.Minute
+
+// retentionUsed returns a function for the age of a group's next record as a share of retention.ms.
+// It returns 0 if that is unknown or unlimited.
+func (b *Broker) retentionUsed() func(lag.Lag) float64 {
+	img, limits := b.controller.Current(), map[string]int64{}
+	return func(l lag.Lag) float64 {
+		if l.Behind <= 0 || l.Offset < 0 {
+			return 0
+		}
+		if _, known := limits[l.Topic]; !known {
+			limits[l.Topic] = -1
+			if t := b.layers(img).Topic(img.TopicConfig(l.Topic)); t.Delete {
+				limits[l.Topic] = t.RetentionMs
+			}
+		}
+		if limits[l.Topic] < 0 {
+			return 0
+		}
+		return float64(l.Behind.Milliseconds()) / float64(max(limits[l.Topic], 1))
+	}
+}
+
+// warnOfUnread logs the groups that lose unread records, once for each committed offset. Unlike the
+// metrics, the log still shows the loss after the group has moved on.
+func (b *Broker) warnOfUnread() {
+	var limiter loggers.Limiter
+	var warned map[lag.Committed]string
+	for {
+		select {
+		case <-time.After(unreadCheckInterval):
+		case <-b.closing:
+			return
+		}
+		used, current := b.retentionUsed(), map[lag.Committed]string{}
+		for _, l := range b.metrics.lag.Lags() {
+			if l.Missed > 0 {
+				current[l.Committed] = "records were deleted before a group read them"
+			} else if used(l) > backlog.RiskRatio {
+				current[l.Committed] = "retention will soon delete records that a group has not read"
+			}
+			if message := current[l.Committed]; message != "" && message != warned[l.Committed] {
+				limiter.Log(b.loggers.Logger("groups"), slog.LevelWarn, message, "group", l.Group, "topic", l.Topic, "partition", l.Partition, "offset", l.Offset, "missed", l.Missed)
+			}
+		}
+		warned = current
+	}
+}

@@ -1,0 +1,76 @@
+package changes
+
+import (
+	"encoding/json"
+	"slices"
+
+	"odradek/internal/protocol/backuprpc"
+)
+
+// The calls to a broker travel like those of backups, with JSON bodies. Each needs permissions on
+// the resources concerned, and none on the cluster.
+const (
+	OpHistory backuprpc.Operation = 16 // Query returns History
+	OpKept    backuprpc.Operation = 17 // returns []KeptTopic
+	OpRestore backuprpc.Operation = 18 // Target
+	OpErase   backuprpc.Operation = 19 // Target
+)
+
+// Query selects changes. A zero field matches all.
+type Query struct {
+	ID    int64
+	Kinds []Kind
+	Name  string
+	// Principal may lack the prefix "User:".
+	Principal        string
+	SinceMs, UntilMs int64
+	// Limit is the number of changes to return. The latest ones are chosen.
+	Limit int
+}
+
+// Matches reports whether the query selects a change.
+func (q Query) Matches(c Change) bool {
+	return (q.ID == 0 || c.ID == q.ID) && (len(q.Kinds) == 0 || slices.Contains(q.Kinds, c.Kind)) && (q.Name == "" || c.Name == q.Name) &&
+		(q.Principal == "" || c.Principal == q.Principal || c.Principal == "User:"+q.Principal) &&
+		c.TimeMs >= q.SinceMs && (q.UntilMs == 0 || c.TimeMs <= q.UntilMs)
+}
+
+// History is the result of a Query.
+type History struct {
+	Changes []Change `json:"changes"` // a broker returns the latest first
+	// More is set if earlier changes match too.
+	More bool `json:"more"`
+}
+
+// KeptTopic is a deleted topic that can be restored.
+type KeptTopic struct {
+	ID         string          `json:"topicId"`
+	Name       string          `json:"name"`
+	DeletedMs  int64           `json:"deletedMs"`
+	ExpiresMs  int64           `json:"expiresMs"`
+	Tiered     bool            `json:"tiered"`
+	Mirror     bool            `json:"mirror"`
+	Partitions []KeptPartition `json:"partitions"`
+}
+
+// KeptPartition is a partition of a KeptTopic.
+type KeptPartition struct {
+	// Candidates are the nodes of which one must still have its log, or no leader is elected.
+	Candidates []int32 `json:"candidates"`
+	// Local is set if the responding node has a log.
+	Local bool `json:"local,omitempty"`
+}
+
+// Target identifies the deleted topic to restore or erase.
+type Target struct {
+	TopicID string
+	// Name is the name under which the topic is restored.
+	Name         string
+	ValidateOnly bool
+}
+
+// IsReadOnly reports whether a call is one of this package's and changes nothing.
+func IsReadOnly(op backuprpc.Operation, body []byte) bool {
+	var target Target
+	return op == OpHistory || op == OpKept || (op == OpRestore || op == OpErase) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
+}
