@@ -80,6 +80,7 @@ var dryRuns = []struct {
 	{line: "user delete ann --dry-run -b SECURED", want: "Would delete the credentials of ann"},
 	{line: "dead-letters discard t --dry-run -b MAIN", want: "Nothing was changed"},
 	{line: "mirror promote --topics mirrored --dry-run --to MAIN", want: "Would promote mirrored"},
+	{line: "undo --group g --bootstrap-server MAIN", want: "Nothing was changed"},
 }
 
 func TestEveryDryRunCommandIsTested(t *testing.T) {
@@ -125,6 +126,7 @@ func TestDryRunsChangeNothing(t *testing.T) {
 		{line: "topic --create --topic t --replica-assignment 1:2,2:1" + strings.Repeat(",1:2,2:1", 5)},
 		{line: "produce --topic t " + shareHeaders("t", 0), input: numberedLines(0, 8)},
 		{line: "group --reset-offsets --group g --topic t --to-earliest --execute"},
+		{line: "changes --group g", want: "reset-offsets"},
 	})
 	if r := execute(t, "", strings.Fields(names.Replace("mirror --once --from OLD --to MAIN"))...); r.code != 0 {
 		t.Fatalf("mirroring failed: got %+v, want exit code 0", r)

@@ -61,7 +61,7 @@ type step struct {
 
 // readOnlyCommand matches commands that only read. They are retried until their output matches,
 // because the responding node may not have the latest change yet.
-var readOnlyCommand = regexp.MustCompile(`--(describe|list|generate)|^offsets|^transactions (list|describe|find)`)
+var readOnlyCommand = regexp.MustCompile(`--(describe|list|generate)|^offsets|^changes|^transactions (list|describe|find)`)
 
 const staleReadTimeout = 30 * time.Second
 

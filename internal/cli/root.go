@@ -45,6 +45,7 @@ import (
 	"odradek/internal/cli/server"
 	"odradek/internal/cli/simulator"
 	"odradek/internal/cli/subjects"
+	"odradek/internal/cli/undo"
 )
 
 // Root returns the odradek command with all its subcommands. release is the version that a node
@@ -63,6 +64,7 @@ func Root(release, build string) *cobra.Command {
 	command.AddCommand(server.Command(server.Program{Version: release, Examine: cluster.Examine}))
 	command.AddCommand(admin.Commands()...)
 	command.AddCommand(records.Commands()...)
+	command.AddCommand(undo.Commands()...)
 	command.AddCommand(apply.Command(), apply.ExportCommand(), subjects.Command())
 	command.AddCommand(clusterCommand(), cluster.QuorumCommand(), cluster.DoctorCommand(), cluster.ClientsCommand(), local.SecureCommand())
 	command.AddCommand(mirroring.Command(), backups.Command(), backups.RestoreCommand(), logs.Command())

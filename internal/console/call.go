@@ -80,6 +80,7 @@ var routes = map[string]handler{
 	"GET groups":     {handle: listGroups, access: web.Session},
 	"GET group":      {handle: describeGroup, access: web.Session},
 	"GET clients":    {handle: listClients, access: web.Session},
+	"GET history":    {handle: listHistory, access: web.Session},
 	"GET cluster":    {handle: describeCluster, access: web.Session},
 	"GET quorum":     {handle: describeQuorum, access: web.Session},
 	"GET findings":   {handle: listFindings, access: web.Session, isLong: true},

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -20,6 +21,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/secure"
 	"odradek/internal/base/pause"
+	changelog "odradek/internal/protocol/changes"
 	"odradek/internal/readonly"
 	"odradek/internal/web"
 )
@@ -76,6 +78,9 @@ func (c *Console) open(ctx context.Context, e broker.Entrance, credentials broke
 	s := &session{User: e.User, isEncrypted: e.IsEncrypted, idToken: granted.idToken, owner: c, entrance: e, credentials: credentials}
 	options := append(web.Reach(e.Address, sessionNet{e.Net, s}),
 		kgo.ClientID("odradek-console"), kgo.MetadataMinAge(metadataAge), kgo.RequestTimeoutOverhead(requestTimeout), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if credentials.Host.IsValid() {
+		options = append(options, kgo.SoftwareNameAndVersion(changelog.ConsoleSoftware, hex.EncodeToString(credentials.Host.AsSlice())))
+	}
 	switch {
 	case e.Mechanism == "":
 	case credentials.Token != "":

@@ -11,7 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/internal/mirror"
+	"odradek/internal/retention"
 	"odradek/internal/topicinfo"
 )
 
@@ -142,6 +144,7 @@ func setTopic(c *call) (*change, error) {
 	} else if warning != "" {
 		planned.Warnings = append(planned.Warnings, warning)
 	}
+	planned.Warnings = append(planned.Warnings, retention.Preview(c.Context(), c.client, kmsg.ConfigResourceTypeTopic, params.Name, params.Settings)...)
 	planned.apply = func(c *call) error {
 		return firstConfigError(c.admin.AlterTopicConfigs(c.Context(), alter, params.Name))
 	}
@@ -210,6 +213,9 @@ func deleteRecords(c *call) (*change, error) {
 	settings, _ := c.settings(kmsg.ConfigResourceTypeTopic, t.Topic)
 	if slices.ContainsFunc(settings, func(s setting) bool { return s.Key == "cleanup.policy" && !strings.Contains(s.Value, "delete") }) {
 		return nil, httpError(http.StatusConflict, "The topic is only compacted. To delete records, add delete to its cleanup.policy.")
+	}
+	if slices.ContainsFunc(settings, func(s setting) bool { return s.Key == config.DeletionProtection && s.Value == "true" }) {
+		return nil, httpError(http.StatusConflict, "The topic is protected. To delete records, first remove "+config.DeletionProtection+".")
 	}
 	starts, err := c.admin.ListStartOffsets(c.Context(), t.Topic)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"odradek/internal/protocol/configrpc"
 	"odradek/internal/protocol/errorcode"
 	"odradek/internal/protocol/paging"
+	"odradek/internal/retention"
 	"odradek/internal/topicinfo"
 )
 
@@ -131,7 +132,7 @@ func (p *planner) topicMatches(ctx context.Context, o object) bool {
 	have, err := p.readTopics(ctx, func(name string) bool { return name == o.name })
 	want, isListed := p.want.topics[o.name]
 	check := planner{want: p.want, Options: p.Options}
-	check.updateTopic(o, have[o.name], want)
+	check.updateTopic(o, have[o.name], want, nil)
 	return err == nil && (len(have) > 0) == isListed && len(check.plan.Changes)+len(check.plan.Problems) == 0
 }
 
@@ -145,7 +146,10 @@ func (p *planner) planTopics(ctx context.Context) error {
 		if old, exists := have[name]; old.denied != nil {
 			return old.denied
 		} else if exists {
-			p.updateTopic(object{"topic", name}, old, p.want.topics[name])
+			preview := func(changes map[string]*string) []string {
+				return retention.Preview(ctx, p.Brokers, kmsg.ConfigResourceTypeTopic, name, changes)
+			}
+			p.updateTopic(object{"topic", name}, old, p.want.topics[name], preview)
 		} else {
 			p.createTopic(object{"topic", name}, p.want.topics[name])
 		}
@@ -157,6 +161,8 @@ func (p *planner) planTopics(ctx context.Context) error {
 			p.note(o, "not deleted, because this user may not read its settings")
 		case have[name].isMirror:
 			p.note(o, "not deleted, because it is a mirror topic")
+		case config.IsProtected(have[name].config):
+			p.problem(o, "it is protected by %s; add it to the file, or remove that setting first", config.DeletionProtection)
 		default:
 			p.deleteTopic(o)
 		}
@@ -190,7 +196,9 @@ func (p *planner) createTopic(o object, want topic) {
 
 var errNoResult = errors.New("the broker's response has no result")
 
-func (p *planner) updateTopic(o object, have, want topic) {
+// updateTopic plans the changes of an existing topic. preview, if set, describes the records that new
+// settings delete.
+func (p *planner) updateTopic(o object, have, want topic, preview func(map[string]*string) []string) {
 	if want.replicas > 0 && want.replicas != have.replicas {
 		p.problem(o, "its replication factor is %d, not %d; change it with odradek reassign, or correct the file", have.replicas, want.replicas)
 	}
@@ -204,6 +212,9 @@ func (p *planner) updateTopic(o object, have, want topic) {
 		return
 	}
 	if len(changes) > 0 {
+		if preview != nil {
+			details = append(details, preview(changes)...)
+		}
 		p.configureTopic(o, changes, details)
 	}
 	if grows {

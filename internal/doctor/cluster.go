@@ -24,6 +24,7 @@ type Cluster struct {
 	// ControllerAhead is how far the active controller's clock is ahead of this machine's.
 	ControllerAhead time.Duration
 	Groups          []Group
+	Unread          []Unread
 	Mirrors         []Mirror
 	Transactions    []Transaction
 	Throttles       []Throttle
@@ -151,7 +152,7 @@ type Transaction struct {
 // clusterChecks are all checks of a live cluster.
 var clusterChecks = []func(*Cluster) []Finding{
 	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
-	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead,
+	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
 	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors,
 }

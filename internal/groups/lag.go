@@ -37,7 +37,11 @@ type Row struct {
 	isShare bool
 	// isOffline is set if the partition has no leader.
 	isOffline bool
+	start     int64 // the log start offset
 }
+
+// Log returns the bounds of the partition's log.
+func (r Row) Log() backlog.Partition { return backlog.Partition{Start: r.start, End: r.End} }
 
 // TotalLag returns the sum of the lags that are known, or -1 if a partition has no leader.
 func TotalLag(rows []Row) (records int64) {
@@ -213,7 +217,7 @@ func Measure(ctx context.Context, client *kgo.Client, groups ...[]Row) error {
 				row.isOffline = offline.Lookup(row.Topic, row.Partition)
 				continue
 			}
-			row.End = report.End
+			row.start, row.End = report.Start, report.End
 			if row.Current >= 0 || !row.isShare {
 				unread := report.Unread(row.Current)
 				if !row.isShare || row.Lag < 0 {

@@ -55,6 +55,8 @@ func omissionReason(key, value string, replicas int) string {
 		return "it refers to nodes of the source"
 	case strings.HasPrefix(key, "remote.") || strings.HasPrefix(key, "local.retention."):
 		return "it configures tiered storage"
+	case key == config.DeletionProtection:
+		return "the mirror deletes records when its source does"
 	case key == "internal.segment.bytes":
 		return "it is meant for tests"
 	case key == "min.insync.replicas":

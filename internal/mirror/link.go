@@ -17,6 +17,7 @@ import (
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/store"
 	"odradek/internal/mirror/transact"
+	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/recordsize"
 )
 
@@ -98,7 +99,7 @@ func Open(ctx context.Context, o Options) (*Link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
-	target, err := kgo.NewClient(o.Target...)
+	target, err := kgo.NewClient(append(slices.Clip(o.Target), kgo.SoftwareNameAndVersion(changes.MirrorSoftware, "1"))...)
 	if err != nil {
 		source.Close()
 		return nil, fmt.Errorf("target: %w", err)

@@ -20,6 +20,7 @@ import (
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/mirror"
+	"odradek/internal/retention"
 )
 
 // configOptions holds the flags of `odradek config`, which mirror those of kafka-configs.
@@ -190,6 +191,11 @@ func (o configOptions) applyChanges(ctx context.Context, client *kgo.Client, kin
 	if err := checkMirror(ctx, client, resource, out); err != nil {
 		return err
 	}
+	values := map[string]*string{}
+	for _, c := range resource.Configs {
+		values[c.Name] = c.Value
+	}
+	warnings := retention.Preview(ctx, client, kind, o.entityName, values)
 	req.Resources, req.ValidateOnly = append(req.Resources, resource), o.dryRun.Enabled
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
@@ -202,6 +208,9 @@ func (o configOptions) applyChanges(ctx context.Context, client *kgo.Client, kin
 		if kind == kmsg.ConfigResourceTypeBroker && config.IsCustom(pair[0]) {
 			fmt.Fprintf(out, "Warning: %s is not a known key. It is stored, but has no effect on odradek.\n", pair[0])
 		}
+	}
+	for _, warning := range warnings {
+		fmt.Fprintln(out, "Warning:", warning)
 	}
 	return o.printAltered(out, o.entity(), set, remove)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/config"
 	"odradek/internal/base/textfile"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
@@ -66,6 +67,9 @@ func deleteRecordsCommand() *cobra.Command {
 			results, failed := []result{}, []error{}
 			for _, resp := range responses.Sorted() {
 				id := remote.Partition{Topic: resp.Topic, Index: resp.Partition}
+				if errors.Is(resp.Err, kerr.PolicyViolation) { // the response has no message
+					resp.Err = fmt.Errorf("the topic is protected by %s, or its cleanup.policy lacks delete: %w", config.DeletionProtection, resp.Err)
+				}
 				if resp.Err != nil {
 					failed = append(failed, fmt.Errorf("%s: %w", id, resp.Err))
 					continue

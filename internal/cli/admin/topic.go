@@ -186,7 +186,10 @@ func (o topicOptions) run(ctx context.Context, client *kgo.Client, out io.Writer
 	case o.remove && o.dryRun.Enabled:
 		return o.dryRun.Print(out, cmdutil.Each("delete topic %s with its records", found.Topics.Names())...)
 	case o.remove:
-		return deleteTopics(ctx, kadm.NewClient(client), found.Topics.Names(), o.ifExists || !plainName.MatchString(o.topic))
+		if found.Topics.Has(o.topic) {
+			out = io.Discard // like kafka-topics, unless it is a pattern
+		}
+		return deleteTopics(ctx, kadm.NewClient(client), found.Topics.Names(), o.ifExists || !plainName.MatchString(o.topic), out)
 	case o.alter:
 		return o.alterTopics(ctx, client, found.Topics, out)
 	case o.describe:
@@ -294,7 +297,7 @@ func (o topicOptions) createTopic(ctx context.Context, client *kgo.Client, out i
 
 // deleteTopics deletes the named topics. The names come from a broker's metadata, which may be
 // stale, so a topic may already be deleted. That is an error unless ignoreMissing is set.
-func deleteTopics(ctx context.Context, admin *kadm.Client, names []string, ignoreMissing bool) error {
+func deleteTopics(ctx context.Context, admin *kadm.Client, names []string, ignoreMissing bool, out io.Writer) error {
 	if len(names) == 0 {
 		return nil
 	}
@@ -304,7 +307,9 @@ func deleteTopics(ctx context.Context, admin *kadm.Client, names []string, ignor
 	}
 	var failed []error
 	for _, resp := range responses.Sorted() {
-		if !ignoreMissing || !errors.Is(resp.Err, kerr.UnknownTopicOrPartition) {
+		if resp.Err == nil {
+			fmt.Fprintf(out, "Deleted topic %s.\n", resp.Topic)
+		} else if !ignoreMissing || !errors.Is(resp.Err, kerr.UnknownTopicOrPartition) {
 			failed = append(failed, remote.TopicError(resp.Topic, remote.WithMessage(resp.Err, resp.ErrMessage)))
 		}
 	}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"errors"
+	"io"
 	"strings"
 	"testing"
 
@@ -19,10 +20,10 @@ func TestDeleteTopicsCanIgnoreMissingTopics(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	if err := deleteTopics(t.Context(), kadm.NewClient(client), []string{"gone"}, true); err != nil {
+	if err := deleteTopics(t.Context(), kadm.NewClient(client), []string{"gone"}, true, io.Discard); err != nil {
 		t.Error(err)
 	}
-	if err := deleteTopics(t.Context(), kadm.NewClient(client), []string{"gone"}, false); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+	if err := deleteTopics(t.Context(), kadm.NewClient(client), []string{"gone"}, false, io.Discard); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.Errorf("got error %v, want UNKNOWN_TOPIC_OR_PARTITION", err)
 	}
 }

@@ -39,6 +39,8 @@ type examination struct {
 	snapshot  *doctor.Cluster
 	// mirrorSources holds the mirror.source of topics.
 	mirrorSources map[string]string
+	// limits holds the retention settings by topic.
+	limits map[string]config.Topic
 }
 
 // examineCluster connects to the command's cluster and returns the findings.
@@ -255,10 +257,12 @@ func (e *examination) topicSettings(ctx context.Context) error {
 	if len(names) == 0 {
 		return nil
 	}
-	resources, err := e.describe(ctx, e.cluster.Source(), kmsg.ConfigResourceTypeTopic, names, []string{"min.insync.replicas", "unclean.leader.election.enable", config.MirrorSource})
+	resources, err := e.describe(ctx, e.cluster.Source(), kmsg.ConfigResourceTypeTopic, names, []string{"min.insync.replicas", "unclean.leader.election.enable", config.MirrorSource, "cleanup.policy", "retention.ms", "retention.bytes"})
+	e.limits = map[string]config.Topic{}
 	e.mirrorSources = map[string]string{}
 	for _, r := range resources {
 		topic := &e.snapshot.Topics[slices.Index(names, r.ResourceName)]
+		values := map[string]string{}
 		for _, c := range r.Configs {
 			switch value := strings.TrimSpace(cmdutil.Deref(c.Value)); c.Name {
 			case "min.insync.replicas":
@@ -270,7 +274,12 @@ func (e *examination) topicSettings(ctx context.Context) error {
 				e.mirrorSources[topic.Name] = value
 			case "unclean.leader.election.enable":
 				topic.Unclean = strings.EqualFold(value, "true")
+			default:
+				values[c.Name] = value
 			}
+		}
+		if len(values) > 0 {
+			e.limits[topic.Name] = config.Layers{}.Topic(values)
 		}
 	}
 	return err

@@ -39,6 +39,7 @@ func (e *examination) groups(ctx context.Context) error {
 		return nil
 	}
 	before, failed := e.firstSample(ctx, listed)
+	e.findUnread(ctx, before)
 	listed = slices.DeleteFunc(listed, func(g groups.Listed) bool {
 		return before[g.Group] == nil || g.State != "Empty" && !slices.ContainsFunc(before[g.Group], isOverdue)
 	})

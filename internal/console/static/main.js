@@ -5,6 +5,7 @@ import {get, post} from "./api.js";
 import {showClients} from "./clients.js";
 import {fill, h} from "./dom.js";
 import {showGroups} from "./groups.js";
+import {showHistory} from "./history.js";
 import {completeLogin, logIn} from "./login.js";
 import {showMoves, showOverview} from "./overview.js";
 import {showSchemas} from "./schemas.js";
@@ -22,6 +23,7 @@ const pages = {
   schemas: {name: "Schemas", show: showSchemas},
   moves: {name: "Moves", show: showMoves},
   access: {name: "Access", show: showAccess},
+  changes: {name: "Changes", show: showHistory},
 };
 
 const main = h("main", {id: "main", tabindex: "-1"});

@@ -20,6 +20,7 @@ import (
 	"sync"
 	"time"
 
+	"odradek/internal/protocol/changes"
 	"odradek/internal/registry"
 	"odradek/internal/registry/store"
 	"odradek/internal/web"
@@ -51,6 +52,8 @@ type API struct {
 	Version  string
 	// ClusterID returns the Kafka cluster's ID.
 	ClusterID func() string
+	// Record, if set, adds a change to the cluster's history.
+	Record func(changes.Change)
 
 	once   sync.Once
 	limits *limits
@@ -208,10 +211,15 @@ func (c *call) execute(r *route) (response any, err error) {
 		return nil, err
 	}
 	defer release()
+	var described []changes.Change
 	err = c.api.Registry.Change(c.Context(), func(s *store.State) ([]store.Record, error) {
 		err := run(s)
+		described = s.Describe(records)
 		return records, err
 	})
+	if err == nil && c.api.Record != nil {
+		c.record(described)
+	}
 	return response, err
 }
 

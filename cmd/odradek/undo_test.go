@@ -1,0 +1,75 @@
+package main
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"odradek/broker/brokertest"
+	"odradek/internal/base/testutil"
+)
+
+func TestUndoCommand(t *testing.T) {
+	var log lockedBuffer
+	c := brokertest.Start(t, brokertest.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+	runSteps(t, c, []step{
+		{line: "topic --create --topic t --config retention.ms=-1"},
+		{line: "config --alter --topic t --add-config segment.ms=9000000"},
+		{line: "config --alter --topic t --add-config segment.ms=8000000"},
+		{line: "changes 3", want: "by User:ANONYMOUS from 127.0.0.1 … segment.ms: 9000000 -> 8000000"},
+		{line: "undo 2 --execute", want: "--force", fails: true},
+		{line: "undo 2 --execute --force", want: "8000000 -> (none) … has changed since … Done"},
+		{line: "undo 2 --execute", want: "already apply"},
+		{line: "undo 1", want: "can't be undone", fails: true},
+
+		{line: "produce --topic t", input: numberedLines(0, 10)},
+		{line: "consume --topic t --group g --from-beginning --max-messages 3"},
+		{line: "group --reset-offsets --group g --topic t --to-latest --execute"},
+		{line: "changes --group g", want: "t-0: 3 -> 10"},
+		{line: "undo --group g --execute", want: "Set t-0: 10 -> 3"},
+		{line: "group --delete --group g"},
+		{line: "changes --group g", want: "t-0: 3 -> (none)"},
+		{line: "undo --group g --execute", want: "Set t-0: (none) -> 3"},
+
+		{line: "topic --delete --topic 't|u'", want: "Deleted topic t."},
+		{line: "topic --create --topic t"},
+		{line: "undo --topic t", want: "as t-restored … Nothing was changed"},
+		{line: "undo --topic t --execute", want: "Done"},
+		{line: "group --describe --group g", want: "t-restored  0          3 "},
+		{line: "config --describe --topic t-restored", want: "retention.ms=-1"},
+		{line: "topic --delete --topic t-restored"},
+		{line: "undo --topic t-restored --erase --execute"},
+		{line: "undo --topic t-restored", want: "no deleted topic", fails: true},
+	})
+	for _, want := range []string{"action=delete kind=topic name=t principal=User:ANONYMOUS", "group is rebalancing", `reason="it left the group`, "erased a deleted topic's log"} {
+		testutil.Eventually(t, "the log to have "+want, func() bool { return strings.Contains(log.String(), want) })
+	}
+}
+
+func TestProtectionAndWarningsOfLoss(t *testing.T) {
+	c := brokertest.Start(t, brokertest.Topic("t", 1, "deletion.protection.enable=true"))
+	deletion := "delete-records --offset-json-file " + writeTemp(t, `{"partitions": [{"topic": "t", "partition": 0, "offset": 3}]}`)
+	runSteps(t, c, []step{
+		{line: "produce --topic t --timestamp=-6d", input: numberedLines(0, 4)},
+		{line: "produce --topic t", input: numberedLines(4, 10)},
+		{line: "group --reset-offsets --group g --topic t --to-earliest --execute"},
+		{line: "topic --delete --topic t", want: "protected", fails: true},
+		{line: deletion, want: "protected", fails: true},
+		{line: "config --alter --topic t --add-config retention.bytes=1,deletion.protection.enable=false", want: "protected", fails: true},
+		{line: "config --alter --topic t --add-config cleanup.policy=compact", want: "protected", fails: true},
+		{line: "config --alter --entity-type brokers --entity-default --add-config log.retention.ms=1", want: "protected", fails: true},
+		{line: "config --alter --topic t --add-config retention.ms=604800001", want: "!Warning"},
+		{line: "config --alter --topic t --delete-config deletion.protection.enable"},
+	})
+	expect := func(want string, arguments ...string) {
+		t.Helper()
+		if r := execute(t, "", append(arguments, "--bootstrap-server", c.Bootstrap()[0])...); !strings.Contains(r.stdout, want) {
+			t.Errorf("%s: got %+v, want %q", arguments[0], r, want)
+		}
+	}
+	expect("will soon delete records of t-0 that group g", "doctor")
+	expect("24h0m0s deletes up to 4 of the 10 records", "apply", writeTemp(t, "topics: {t: {config: {retention.ms: 86400000}}}"))
+	runSteps(t, c, []step{{line: deletion}})
+	expect("group g has missed up to 3 records of t-0", "doctor")
+	runSteps(t, c, []step{{line: "config --alter --entity-type brokers --entity-default --add-config log.retention.bytes=0", want: "up to 7 of the 7 records of topic t"}})
+}

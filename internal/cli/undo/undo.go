@@ -1,0 +1,199 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/cli/cmdutil"
+	"odradek/internal/cli/remote"
+	"odradek/internal/protocol/changes"
+	"odradek/internal/topicinfo"
+)
+
+// plan is what an undo would do.
+type plan struct {
+	Steps []string `json:"steps"`
+	Notes []string `json:"notes"`
+	// Conflicts prevent the execution, unless it is forced.
+	Conflicts []string `json:"conflicts"`
+	Done      bool     `json:"done"`
+	// actions make the changes, and checks then wait for their effect. Each may be repeated.
+	actions, checks []func(context.Context) error
+}
+
+func addf(lines *[]string, format string, args ...any) {
+	*lines = append(*lines, fmt.Sprintf(format, args...))
+}
+
+// undoer holds the flags and the state of `odradek undo`.
+type undoer struct {
+	id                    int64
+	topic, group, as      string
+	erase, execute, force bool
+	output                cmdutil.Format
+
+	client  *kgo.Client
+	retrier remote.Retrier
+	plan
+}
+
+func undoCommand() *cobra.Command {
+	var u undoer
+	command := &cobra.Command{
+		Use:   "undo [ID]",
+		Short: "Restore a deleted topic, a group's offsets or a setting",
+		Long: "Reverts a change that odradek changes lists: the deletion of a topic, a reset or deletion of a group's offsets, or a change of settings. " +
+			"It shows a plan, and changes nothing without --execute. Without arguments, it lists the deleted topics that are kept.\n" +
+			"A topic returns with its records, its settings and its groups' offsets. That needs Read on its old name and Create on its new one. " +
+			"A transaction that was open at the deletion is aborted, unless it is known to have committed since. " +
+			"A mirror topic that returns under another name becomes an ordinary topic.\n" +
+			"Offsets and settings need the same permissions as any change of them. A share group gets back its start offsets, but not the state of later records.\n" +
+			"Records that retention, compaction or DeleteRecords have removed do not return.",
+		Example: "  odradek undo --topic orders --execute\n  odradek undo --group billing\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",
+		Args:    cobra.MaximumNArgs(1),
+	}
+	seeds, flags := remote.BootstrapFlags(command), command.Flags()
+	flags.StringVar(&u.topic, "topic", "", "restore the deleted topics with this name, topic ID or regular expression")
+	flags.StringVar(&u.group, "group", "", "revert the last reset or deletion of this group's offsets")
+	flags.StringVar(&u.as, "as", "", "restore a topic under this name; by default its own or, if that is taken, NAME-restored")
+	flags.BoolVar(&u.erase, "erase", false, "erase the deleted topics from the nodes' disks instead of restoring them; needs Delete")
+	flags.BoolVar(&u.execute, "execute", false, "execute the plan")
+	flags.BoolVar(&u.force, "force", false, "execute it despite conflicts, such as a later change")
+	cmdutil.OutputFlag(flags, &u.output)
+	command.MarkFlagsMutuallyExclusive("topic", "group")
+	command.MarkFlagsMutuallyExclusive("as", "erase")
+	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
+		u.id, err = parseID(arguments)
+		lists := u.id == 0 && u.topic+u.group == ""
+		switch {
+		case err != nil:
+			return err
+		case u.id != 0 && u.topic+u.group != "", lists && (u.execute || u.erase || u.force || u.as != ""):
+			return errors.New("name exactly one of a change's ID, --topic and --group")
+		case !u.execute:
+			remote.MarkDryRun(command)
+		}
+		if u.client, err = remote.Connect(command, *seeds); err != nil {
+			return err
+		}
+		defer u.client.Close()
+		if u.retrier = remote.RetrierOf(command); lists {
+			return u.retrier.Run(command, u.client, nil, func(out io.Writer) error { return u.listKept(command.Context(), out) })
+		}
+		return u.run(command.Context(), cmdutil.Escaped(command.OutOrStdout()))
+	}
+	return command
+}
+
+func (u *undoer) run(ctx context.Context, out io.Writer) error {
+	if err := u.retrier.Do(ctx, u.client, nil, func() error { return u.makePlan(ctx) }); err != nil {
+		return err
+	}
+	if u.output == "json" {
+		err := u.executePlan(ctx, io.Discard)
+		return errors.Join(err, json.NewEncoder(out).Encode(u.plan))
+	}
+	for i, lines := range [][]string{u.Steps, u.Notes, u.Conflicts} {
+		for _, line := range lines {
+			fmt.Fprintln(out, []string{"", "Note: ", "Conflict: "}[i]+line)
+		}
+	}
+	return u.executePlan(ctx, out)
+}
+
+func (u *undoer) executePlan(ctx context.Context, out io.Writer) (err error) {
+	switch {
+	case len(u.actions) == 0 && len(u.Conflicts) > 0:
+		return errors.New("nothing can be restored")
+	case len(u.Conflicts) > 0 && !u.force:
+		return errors.New("nothing was changed because of the conflicts; to proceed anyway, add --force --execute")
+	case len(u.actions) == 0:
+		fmt.Fprintln(out, "The previous values already apply.")
+		return nil
+	case !u.execute:
+		fmt.Fprintln(out, "Nothing was changed. To execute this plan, add --execute.")
+		return nil
+	}
+	for _, action := range slices.Concat(u.actions, u.checks) {
+		if err := u.retrier.Do(ctx, u.client, nil, func() error { return action(ctx) }); err != nil {
+			return err
+		}
+	}
+	u.Done = true
+	fmt.Fprintln(out, "Done.")
+	return nil
+}
+
+func (u *undoer) makePlan(ctx context.Context) error {
+	u.plan = plan{Steps: []string{}, Notes: []string{}, Conflicts: []string{}}
+	if u.topic != "" {
+		return u.planTopics(ctx, u.topic)
+	}
+	c, err := u.findChange(ctx)
+	if err != nil {
+		return err
+	}
+	addf(&u.Steps, "%s", headline(c))
+	switch {
+	case c.Kind == changes.Topic && c.Action == changes.Delete:
+		return u.planTopics(ctx, c.TopicID)
+	case u.erase || u.as != "":
+		return errors.New("--as and --erase apply only to a deleted topic")
+	case c.Omitted > 0:
+		addf(&u.Conflicts, "%d values can't be restored: they were too many to store, or you may not see them.", c.Omitted)
+	}
+	switch {
+	case c.HasOffsets():
+		return u.planOffsets(ctx, c)
+	case c.Action == changes.Configure:
+		return u.planSettings(ctx, c)
+	case c.Action == changes.DeleteRecords:
+		return fmt.Errorf("change %d can't be undone: deleted records are not kept", c.ID)
+	}
+	return fmt.Errorf("change %d (%s %s) can't be undone by this command; odradek changes %[1]d shows the previous values", c.ID, c.Action, resourceOf(c))
+}
+
+func (u *undoer) findChange(ctx context.Context) (changes.Change, error) {
+	history, err := readHistory(ctx, u.client, changes.Query{ID: u.id, Name: u.group})
+	for _, c := range history.Changes {
+		if u.id != 0 || c.HasOffsets() {
+			return c, nil
+		}
+	}
+	return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see", u.group))
+}
+
+// revert adds the step that sets a value back, and reports whether one is needed.
+func (u *undoer) revert(item changes.Item, current *string) bool {
+	same := func(a, b *string) bool { return a == b || a != nil && b != nil && topicinfo.SameValue(*a, *b) }
+	if same(current, item.Old) {
+		return false
+	}
+	if !same(current, item.New) {
+		addf(&u.Conflicts, "%s has changed since, from %s to %s.", changes.Printable(item.Key), changes.Shown(item.New), changes.Shown(current))
+	}
+	addf(&u.Steps, "Set %s", changes.Item{Key: item.Key, Old: current, New: item.Old})
+	return true
+}
+
+// topicNames returns the current names of the topics by ID.
+func (u *undoer) topicNames(ctx context.Context) (map[string]string, error) {
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, u.client)
+	if err != nil {
+		return nil, err
+	}
+	names := map[string]string{}
+	for _, t := range resp.Topics {
+		names[cmdutil.FormatUUID(t.TopicID)] = cmdutil.Deref(t.Topic)
+	}
+	return names, nil
+}

@@ -1,0 +1,36 @@
+// The history of administrative changes.
+
+import {get} from "./api.js";
+import {choice, debounce, field, fill, h} from "./dom.js";
+import {fromInput, time} from "./format.js";
+import {table} from "./table.js";
+
+const kinds = ["topic", "group", "share-group", "broker", "cluster", "client-metrics", "acl", "user", "quota", "token", "subject"];
+
+const textOf = text => h("bdi", {title: text}, text || "–");
+
+export function showHistory(place, _, signal) {
+  const reload = () => list.reload();
+  const name = h("input", {type: "search", placeholder: "Exact name  ( / )", oninput: debounce(reload)});
+  const kind = choice({onchange: reload}, [["", "all"], ...kinds.map(each => [each, each])]);
+  const user = h("input", {type: "text", oninput: debounce(reload)});
+  const [since, until] = [0, 1].map(() => h("input", {type: "datetime-local", onchange: reload}));
+  const msOf = input => input.value ? fromInput(input) : "";
+  const list = table({
+    signal, key: c => String(c.id), empty: "No matching changes.",
+    load: part => get("history", {...part, name: name.value, kind: kind.value, user: user.value, since: msOf(since), until: msOf(until)}, signal),
+    columns: [
+      {name: "ID", kind: "number.short", cell: c => String(c.id)},
+      {name: "Time", kind: "broad.wide", cell: c => time(c.timeMs)},
+      {name: "User", cell: c => textOf(c.principal)},
+      {name: "Client", kind: "broad.wide", cell: c => textOf([c.address, c.clientId].filter(Boolean).join(" "))},
+      {name: "Change", kind: "main", cell: c => textOf(`${c.action} ${c.kind} ${c.name}`)},
+      {name: "Values", kind: "main.wide", cell: c => textOf(c.values)},
+    ],
+  });
+  fill(place, h("h1", "Changes"),
+    h("p.note", "The latest changes first. To restore a deleted topic, a group's offsets or a setting, run ", h("code", "odradek undo ID"), "."),
+    h("form.bar", {onsubmit: event => event.preventDefault()}, field("Resource", name), field("Kind", kind), field("User", user), field("From", since), field("To", until)),
+    list.element);
+  reload();
+}
