@@ -47,6 +47,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	generateCommittedConsumer(&p)
 	generateProfiles(&p)
 	generateDeadLetters(&p)
+	generateUndo(&p)
 	return p
 }
 

@@ -72,6 +72,7 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 		generateCommittedConsumer(&want)
 		generateProfiles(&want)
 		generateDeadLetters(&want)
+		generateUndo(&want)
 		if !reflect.DeepEqual(p, want) {
 			t.Errorf("seed %d has no store, but tiering has changed its plan", seed)
 		}

@@ -103,6 +103,8 @@ func (c SideClient) String() string {
 		return fmt.Sprintf("%s reads %v and commits to group %s", c.Name, s.Keepers[0].Topics, s.Keepers[0].Group)
 	case len(s.Strangers) > 0:
 		return fmt.Sprintf("%s disrupts group %s", c.Name, s.Strangers[0].Group)
+	case len(s.Renewers) > 0 && s.Renewers[0].RestoresAfter > 0:
+		return fmt.Sprintf("%s deletes topic %s, and restores it after %s on average", c.Name, s.Renewers[0].Topic.Name, s.Renewers[0].RestoresAfter)
 	case len(s.Renewers) > 0:
 		return fmt.Sprintf("%s deletes and re-creates topic %s, every %s on average", c.Name, s.Renewers[0].Topic.Name, s.Renewers[0].Lasts)
 	case len(s.Monitors) > 0:
@@ -147,7 +149,7 @@ func (p *Plan) checkSide() error {
 		checkEach(c, "side.waiters", s.Waiters, (*Waiter).check), checkEach(c, "side.transactors", s.Transactors, (*Transactor).check),
 		checkEach(c, "side.keepers", s.Keepers, (*Keeper).check), checkEach(c, "side.strangers", s.Strangers, (*Stranger).check),
 		checkEach(c, "side.renewers", s.Renewers, (*Renewer).check), checkEach(c, "side.monitors", s.Monitors, (*Monitor).check), p.checkTopicChanges(),
-		checkEach(c, "side.canaries", s.Canaries, (*Canary).check),
+		checkEach(c, "side.canaries", s.Canaries, (*Canary).check), p.checkUndo(),
 	)
 }
 
@@ -267,6 +269,9 @@ func (s SideClients) foreign(prefix string) SideClients {
 type Renewer struct {
 	Topic Topic    `json:"topic"`
 	Lasts Duration `json:"lasts"` // mean time for which it writes before deleting the topic
+	// RestoresAfter, if set, is the mean time after which it restores the deleted topic, instead of
+	// creating another.
+	RestoresAfter Duration `json:"restores_after,omitzero"`
 }
 
 // RenewalsMax is the maximum number of times that a renewer creates its topic.
@@ -280,6 +285,8 @@ func (r *Renewer) check(c *Cluster) error {
 	switch {
 	case r.Lasts <= 0 || r.Lasts.D() > time.Hour:
 		return fmt.Errorf("lasts must be greater than 0 and at most 1h, got %s", r.Lasts)
+	case r.RestoresAfter < 0 || r.RestoresAfter.D() > time.Minute:
+		return fmt.Errorf("restores_after must be between 0 and 1m, got %s", r.RestoresAfter)
 	case c.topic(r.Topic.Name) != nil:
 		return fmt.Errorf("topic %q already exists in cluster.topics", r.Topic.Name)
 	case c.compacts(r.Topic):

@@ -55,6 +55,9 @@ func renew(ctx context.Context, p *Process, plan chaos.Renewer, seed uint64) err
 			watching.PollRecords(polls, pollRecordsMax)
 		}
 	}()
+	if plan.RestoresAfter > 0 {
+		return r.undo(ctx)
+	}
 	for nth := 1; ; nth++ {
 		if err := r.create(ctx); err != nil {
 			return err
@@ -129,15 +132,21 @@ func (r *renewer) remove(ctx context.Context) error {
 	}
 }
 
-// use writes to the topic for a while, and reads it to its end.
-func (r *renewer) use(ctx context.Context, nth int) error {
+// incarnation returns the process that records the operations on the nth topic.
+func (r *renewer) incarnation(nth int) *Process {
 	each := *r.Process
 	each.Name = r.Name + "." + strconv.Itoa(nth)
 	each.History, each.topic = r.History.As(each.Name), chaos.Renewed(r.plan.Topic.Name, nth)
 	each.ends = map[int32]int64{}
+	return &each
+}
+
+// use writes to the topic for a while, and reads it to its end.
+func (r *renewer) use(ctx context.Context, nth int) error {
+	each := r.incarnation(nth)
 	lasts := min(time.Duration(r.random.ExpFloat64()*float64(r.plan.Lasts)), time.Until(r.until)-renewMargin)
 	for end := time.Now().Add(lasts); time.Now().Before(end) && pause.For(ctx, renewPause); {
-		if err := r.send(ctx, &each); err != nil {
+		if err := r.send(ctx, each); err != nil {
 			return err
 		}
 	}
@@ -150,7 +159,7 @@ func (r *renewer) use(ctx context.Context, nth int) error {
 	if err := r.awaitMetadata(ctx); err != nil {
 		return err
 	}
-	return FinalRead(ctx, &each, chaos.Cluster{Topics: []chaos.Topic{r.plan.Topic}}, nil, nil)
+	return FinalRead(ctx, each, chaos.Cluster{Topics: []chaos.Topic{r.plan.Topic}}, nil, nil)
 }
 
 // awaitMetadata waits until every responsive node knows the new ID of the re-created topic. Readers

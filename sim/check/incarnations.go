@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"odradek/linearizability/history"
+	"odradek/sim/clock"
 )
 
 // incarnations distinguishes a topic from earlier topics with the same name.
@@ -33,5 +34,18 @@ func (v *View) outdated(topic, id string) bool {
 	maps.DeleteFunc(v.leaders, func(key epochKey, _ nodeReport) bool { return key.Topic == topic })
 	maps.DeleteFunc(v.last, func(key nodeKey, _ processEpoch) bool { return key.Topic == topic })
 	maps.DeleteFunc(v.learned, func(key nodeKey, _ nodeReport) bool { return key.Topic == topic })
+	return false
+}
+
+// RestoredSince reports whether a partition of a deleted topic has returned, without a leader, after
+// the given time.
+func (v *View) RestoredSince(p history.Partition, since clock.Time) bool {
+	newest := v.partitions[p].line
+	for epoch := newest.PartitionEpoch; v.deleted[newest.TopicID] && v.byEpoch[epochKey{p, epoch}].at > since; epoch-- {
+		// The epoch of the deletion itself is never reported.
+		if _, follows := v.byEpoch[epochKey{p, epoch - 1}]; !follows && v.byEpoch[epochKey{p, epoch}].line.Leader < 0 {
+			return true
+		}
+	}
 	return false
 }

@@ -19,13 +19,14 @@ type Offices struct {
 	report  Reporter
 	terms   int32 // the latest term of the quorum
 	leaders map[history.Partition]guest.Line
-	refused map[int]bool // nodes that have refused connections
-	over    bool         // the check no longer applies
+	deleted map[string]bool // topic IDs
+	refused map[int]bool    // nodes that have refused connections
+	over    bool            // the check no longer applies
 }
 
 // NewOffices returns the check for a plan.
 func NewOffices(plan *chaos.Plan, report Reporter) *Offices {
-	return &Offices{from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, leaders: map[history.Partition]guest.Line{}, refused: map[int]bool{}, over: !plan.Gentle()}
+	return &Offices{from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, leaders: map[history.Partition]guest.Line{}, refused: map[int]bool{}, deleted: map[string]bool{}, over: !plan.Gentle()}
 }
 
 // Began records the start of a fault. It turns the check off in two cases in which a leader change
@@ -51,6 +52,8 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 			o.lost(at, "%s leads the metadata quorum in term %d, although the leader of term %d was running and reachable", node, line.LeaderEpoch, o.terms)
 		}
 		o.terms = max(o.terms, line.LeaderEpoch)
+	case guest.EventDeleted:
+		o.deleted[line.TopicID] = true
 	case guest.EventPartition:
 		p := history.Partition{Topic: line.Topic, Index: line.Partition}
 		key := history.Partition{Topic: line.Topic + line.TopicID, Index: line.Partition} // a recreated topic has new leaders
@@ -58,7 +61,8 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 		if known && line.PartitionEpoch <= before.PartitionEpoch {
 			return
 		}
-		if known && line.Leader != before.Leader && at > o.from {
+		restored := o.deleted[line.TopicID] && min(line.Leader, before.Leader) < 0 // it returns without a leader
+		if known && line.Leader != before.Leader && !restored && at > o.from {
 			o.lost(at, "%s: %d replaced leader %d, which was running and reachable", p, line.Leader, before.Leader)
 		}
 		o.leaders[key] = line

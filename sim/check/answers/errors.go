@@ -131,7 +131,11 @@ func (t *retriableErrors) partition(e *requests.Exchange, topic string, id topic
 		return
 	}
 	if id, known := t.topic(topic, id); known && !t.View.LacksReplicas(history.Partition{Topic: t.names[id], Index: index}) {
-		t.observeSubject(e, subject{e.Key, t.String(partitionID{id, index}), id}, code)
+		key := subject{e.Key, t.String(partitionID{id, index}), id}
+		if first, failing := t.since[key]; failing && t.View.RestoredSince(history.Partition{Topic: t.names[id], Index: index}, first) {
+			delete(t.since, key) // the topic did not exist in between
+		}
+		t.observeSubject(e, key, code)
 	}
 }
 
