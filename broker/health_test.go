@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -19,6 +20,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/server"
 	"odradek/broker/wire"
 	"odradek/internal/base/testutil"
 )
@@ -26,7 +28,8 @@ import (
 // firewalledCluster has three nodes with default timeouts, whose connections a rule can fail.
 type firewalledCluster struct {
 	*testCluster
-	disks map[int]*memenv.Disk
+	disks        map[int]*memenv.Disk
+	rejectsPings atomic.Bool // applies to node 3
 
 	mu    sync.Mutex
 	rule  func(from int, to string) error
@@ -52,6 +55,20 @@ func (n firewalledNet) Dial(ctx context.Context, address string) (net.Conn, erro
 	}
 	c.conns = append(c.conns, conn)
 	return conn, nil
+}
+
+type pingFilter struct {
+	server.Handler
+	cluster *firewalledCluster
+	node    int
+}
+
+func (f pingFilter) Handle(ctx context.Context, c *server.Call) {
+	if f.node == 3 && f.cluster.rejectsPings.Load() && c.Header.Key == kmsg.ApiVersions.Int16() {
+		c.Disconnect(net.ErrClosed)
+		return
+	}
+	f.Handler.Handle(ctx, c)
 }
 
 // block resets all connections, and makes the new ones that match fail with err.
@@ -80,7 +97,10 @@ func startFirewalled(t *testing.T) *firewalledCluster {
 		})
 		testutil.Must(t, err)
 		c.disks[id] = memenv.NewDisk()
-		b, err := Start(Options{Env: env.Env{Net: firewalledNet{c.network, c, id}, Disk: c.disks[id]}, Static: static, Logger: slog.New(slog.DiscardHandler)})
+		b, err := Start(Options{
+			Env: env.Env{Net: firewalledNet{c.network, c, id}, Disk: c.disks[id]}, Static: static, Logger: slog.New(slog.DiscardHandler),
+			Intercept: func(h server.Handler) server.Handler { return pingFilter{h, c, id} },
+		})
 		testutil.Must(t, err)
 		t.Cleanup(func() { b.Close() })
 		c.brokers[id] = b
@@ -133,6 +153,23 @@ func TestNodeSendsClientsAwayOnlyIfOthersContinueWithoutIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A node at max.connections may accept no ping, while its followers keep their connections.
+func TestLeaderThatRejectsOnlyPingsIsNotDemoted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		c := startFirewalled(t)
+		client := c.client()
+		create(t.Context(), t, client, "t", []int32{3, 1, 2})
+		client.Close()
+		time.Sleep(5 * time.Second)
+		c.rejectsPings.Store(true)
+		time.Sleep(2 * time.Minute)
+		if verdicts := c.brokers[3].controller.Standing().Verdicts; len(verdicts) > 0 {
+			t.Errorf("got the verdicts %+v, want none", verdicts)
+		}
+	})
 }
 
 // This test needs real time, because waiting for a partition's lock would stop the clock of a bubble.

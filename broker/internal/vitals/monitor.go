@@ -164,10 +164,12 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 		}
 		s.Isolated = s.Isolated && p.unreachable() && !errors.Is(p.err, syscall.ECONNREFUSED)
 		s.Outdated = s.Outdated || detached && p.fencedIn > image.Version
+		// A peer at its connection limit fails pings, but is not slow while fetches from it succeed.
+		onlyPingsFail := p.err != nil && !p.redial && p.silent <= quietTicks
 		if !p.pinging && (p.suspect() || detached || m.ticks%pingTicks == 0) {
 			m.startPing(ctx, id, p, detached)
 		}
-		p.pinged = p.pinging
+		p.pinged = p.pinging && !onlyPingsFail
 	}
 	m.detached = detached
 }
