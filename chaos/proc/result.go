@@ -21,8 +21,6 @@ type Result struct {
 	// Left describes what could not be deleted on an external cluster, and why; nil if nothing is
 	// left.
 	Left error
-
-	gaps string // during a lasting fault
 }
 
 // Line returns the last line that `odradek chaos` prints. It is that of a simulation, without the
@@ -56,9 +54,6 @@ func (r *Result) Explain(w io.Writer) {
 		fmt.Fprintln(w, description)
 	}
 	fmt.Fprint(w, r.Report)
-	if r.gaps != "" {
-		fmt.Fprintln(w, "longest gaps:", r.gaps)
-	}
 	if r.Left != nil {
 		fmt.Fprintf(w, "could not be deleted:\n%v\n", r.Left)
 	}

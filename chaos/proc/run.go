@@ -304,13 +304,15 @@ func (r *run) checkHistory() error {
 		}
 	}
 	outages := outage.Measure(&r.plan, table)
-	r.result.gaps = outage.Summary(outages)
 	for _, o := range outages {
 		if !o.Resumed {
 			r.violate("needless-outage", o.String())
 		}
 	}
 	r.result.Report = linearizability.Check(table, promises)
+	if len(outages) > 0 {
+		r.result.Report.Notes = append(r.result.Report.Notes, "longest gaps: "+outage.Summary(outages))
+	}
 	if r.result.Report.Acknowledged == 0 && len(r.plan.Producers) > 0 {
 		r.result.Report.Unknown = append(r.result.Report.Unknown, "nothing was acknowledged")
 	}
