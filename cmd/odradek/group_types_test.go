@@ -36,6 +36,10 @@ func TestEveryGroupTypeInEveryOperation(t *testing.T) {
 	// run runs a command, or requests a path from the source, and collapses the spaces of the result.
 	run := func(line string) string {
 		var output string
+		if strings.HasPrefix(line, "undo ") { // Changes reach the history in the background.
+			preview := strings.Fields(addresses.Replace(strings.Replace(line, "--yes", "", 1)))
+			testutil.Eventually(t, "the reset to be in the history", func() bool { return strings.Contains(execute(t, "", preview...).stdout, "10 -> 3") })
+		}
 		if method, path, _ := strings.Cut(line, " "); method == "GET" || method == "POST" {
 			_, output = webtest.Do(t, &http.Client{Jar: jar}, method, "http://"+source.metrics(t)+path, "{}", "X-Odradek-Console: 1")
 		} else if r := execute(t, numberedLines(0, 10), strings.Fields(addresses.Replace(line))...); r.code > 1 {
@@ -59,6 +63,7 @@ func TestEveryGroupTypeInEveryOperation(t *testing.T) {
 	}{
 		{"reset", "", "group reset-offsets GROUP -t jobs --to-offset 2 --execute -b SOURCE", "GROUP jobs 0 2"},
 		{"skip", "", "group skip GROUP -t jobs:0 --execute -b SOURCE", "GROUP jobs 0 3"},
+		{"undo", "", "group reset-offsets GROUP -t jobs --to-latest --yes -b SOURCE,undo -g GROUP --yes -b SOURCE,group describe GROUP -b SOURCE", "GROUP jobs 0 10 … GROUP jobs 0 3 10 7"},
 		{"describe", "", "group describe GROUP -b SOURCE", "GROUP jobs 0 3 10 7"},
 		{"lag", "", "group list --type=GROUP --sort lag -b SOURCE", "GROUP … Empty 7"},
 		{"alert", "", "GET /metrics", `lag_records{group="GROUP",topic="jobs"} 7 … lag_seconds{group="GROUP",topic="jobs"} … !lag_seconds{group="GROUP",topic="jobs"} 0`},

@@ -46,7 +46,8 @@ var phrases = map[string]string{
 	"topic produce": "produce", "topic consume": "consume", "topic offsets": "offsets", "topic delete-records": "delete-records",
 	"group lag": "group describe", "group skip": "group reset-offsets --skip-record",
 	"broker": "cluster", "broker list": "cluster status", "node": "cluster", "node list": "cluster status", "cluster health": "doctor",
-	"backup create": "backup now", "backup restore": "restore", "changes undo": "undo",
+	"backup create": "backup now", "backup restore": "restore",
+	"changes list": "changes", "changes describe": "changes", "changes undo": "undo", "undo topic": "undo --topic", "undo group": "undo --group",
 }
 
 // Execute runs the result of Root with a command line in any spelling.
