@@ -52,7 +52,7 @@ func TestInvalidInputIsExplained(t *testing.T) {
 		{"an output of no kind", []string{"topic", "--list", "--output", "xml"}, []string{"xml", "text or json"}},
 		{"a codec of no kind", []string{"produce", "--topic", "t", "--compression-codec", "zip"}, []string{"zip", "zstd"}},
 		{"acks of no kind", []string{"produce", "--topic", "t", "--acks", "2"}, []string{`"2"`, "all, 1 or 0"}},
-		{"a name without its flag", []string{"topic", "--create", "mine"}, []string{`"mine"`, "--topic NAME"}},
+		{"a second name", []string{"topic", "--create", "--topic", "t", "mine"}, []string{`"mine"`, "--topic NAME"}},
 		{"an empty topic", []string{"produce", "--topic", ""}, []string{"--topic NAME"}},
 		{"a port of no number", []string{"topic", "--list", "--bootstrap-server", "localhost:x"}, []string{"--bootstrap-server", "localhost:x", "HOST:PORT"}},
 		{"no topic to read", []string{"consume"}, []string{"topic"}},
