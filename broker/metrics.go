@@ -116,6 +116,7 @@ func (b *Broker) measureStorage(m *metrics.Measures) {
 	b.measureProblems(m)
 	b.measureScrub(m)
 	b.measureTiers(m)
+	b.measureState(m)
 	b.measureLag(m)
 	b.measureLetters(m)
 }

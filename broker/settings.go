@@ -43,7 +43,7 @@ func (b *Broker) topicSettings(img *metadata.Image, topic string) replica.TopicS
 	return replica.SettingsOf(b.layers(img).Topic(set))
 }
 
-// followLimits applies dynamic changes of connection limits, throttles and cordoned directories.
+// followLimits applies dynamic changes of limits, budgets, throttles and cordoned directories.
 func (b *Broker) followLimits(img *metadata.Image, delta *metadata.Delta) {
 	if !slices.ContainsFunc(delta.Configs, func(r metadata.ConfigResource) bool { return r.Type == metadata.ResourceBroker }) {
 		return
@@ -54,6 +54,7 @@ func (b *Broker) followLimits(img *metadata.Image, delta *metadata.Delta) {
 		s.SetLimits(total, perIP, overrides)
 	}
 	b.quotas.SetAcceptRate(layers.ConnectionRate())
+	b.setStateLimits(layers.Budgets())
 	copying := layers.ReplicationLimits()
 	b.replicas.SetLimits(copying.Leader, copying.Follower, copying.Move)
 	b.replicas.SetEveningRate(layers.Balancing().Rate)

@@ -91,6 +91,8 @@ var excludedKeys = []patterns{
 	// Other generators choose these together with the clients and faults that depend on them.
 	"*num.partitions *.replication.factor *.min.isr min.insync.replicas unclean.leader.election.enable cleanup.policy",
 	"internal.segment.bytes auto.replica.rebalance.enable replica.rebalance.delay.ms offsets.retention.check.interval.ms",
+	// generateTenant sets a budget that only the second tenant exceeds.
+	"client.state.max.bytes max.broker.partitions",
 	// generate_tiering.go chooses these.
 	"remote.* local.retention.*",
 	// Restarts and clock steps already make brokers check for expired producers.

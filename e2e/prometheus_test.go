@@ -50,6 +50,9 @@ func TestPrometheus(t *testing.T) {
 		if metric == metrics.OffsetsLost {
 			continue // it has series only while records are corrupt on all replicas
 		}
+		if metric == metrics.BudgetConsumer {
+			continue // it has series only while a budget is scarce
+		}
 		if metric == metrics.DeadLettersBlocked {
 			continue // it has series only while dead letters fail
 		}

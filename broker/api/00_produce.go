@@ -88,6 +88,12 @@ func (p *pendingProduce) collectParts(ctx context.Context, parts []producedPart)
 					continue
 				}
 			}
+			if err := p.h.admitProducer(c, partition, req.Topics[t].Partitions[i].Records); err != nil {
+				result := failedAppend(kerr.ThrottlingQuotaExceeded)
+				result.Reason = err.Error()
+				p.done(at, result)
+				continue
+			}
 			parts = append(parts, producedPart{request: p, at: at, partition: partition, records: req.Topics[t].Partitions[i].Records})
 		}
 	}

@@ -41,6 +41,9 @@ func (h *Handler) fetch(ctx context.Context, c call, req *kmsg.FetchRequest) {
 	run.init(h, c, req)
 	run.unauthorized = run.isNode() && !h.authorizeCluster(c, OpClusterAction)
 	now := time.Now()
+	if !run.isFollower() || run.unauthorized {
+		h.admitFetchSession(c, req, now)
+	}
 	session, err := h.sessions.enter(c.peer.Principal, run.isFollower() && !run.unauthorized, c.Version, req, now)
 	if err != nil {
 		c.Reply(run.reject(err))

@@ -40,6 +40,9 @@ func (h *Handler) offsetCommit(_ context.Context, c call, req *kmsg.OffsetCommit
 		return
 	}
 	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
+		if !h.admitToGroup(to.call, to.Refuse, m, req.Group, newOffsets(m, &known)) {
+			return coord.Effects{}
+		}
 		e := m.Commit(to, &known, now)
 		if h.isReset(to.call, m, &known, e) {
 			return h.recordOffsets(to.call, m, known.Group, e)

@@ -34,7 +34,12 @@ func (h *Handler) joinGroup(_ context.Context, c call, req *kmsg.JoinGroupReques
 		return
 	}
 	client := c.client()
-	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects { return m.Join(to, client, req, now) })
+	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
+		if !h.admitToGroup(to.call, to.Refuse, m, req.Group, newClassicMember(req)) {
+			return coord.Effects{}
+		}
+		return m.Join(to, client, req, now)
+	})
 	c.Release()
 }
 

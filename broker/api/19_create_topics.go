@@ -32,6 +32,8 @@ func (h *Handler) createTopics(ctx context.Context, c call, req *kmsg.CreateTopi
 	for i := range req.Topics {
 		counts[req.Topics[i].Topic]++
 	}
+	charges := h.newPartitionCharges(c.budgetClient())
+	defer charges.settle()
 	var sizes []int
 	for _, topic := range req.Topics {
 		if counts[topic.Topic] == 0 {
@@ -45,6 +47,9 @@ func (h *Handler) createTopics(ctx context.Context, c call, req *kmsg.CreateTopi
 			err = kerr.TopicAuthorizationFailed
 		default:
 			err = h.authorizeInitialKeys(c, topic.Configs)
+		}
+		if err == nil {
+			err = charges.admitTopic(&topic)
 		}
 		if err != nil {
 			if counts[topic.Topic] > 1 {
@@ -85,6 +90,9 @@ func (h *Handler) createTopics(ctx context.Context, c call, req *kmsg.CreateTopi
 	for i := range forwarded.Topics {
 		if topic := &forwarded.Topics[i]; topic.ErrorCode == 0 {
 			h.describeCreated(c, topic, configs[topic.Topic])
+			if !req.ValidateOnly {
+				charges.keep(topic.Topic)
+			}
 		} else if !req.ValidateOnly {
 			refund += wanted[topic.Topic]
 		}

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/coord"
+	"odradek/broker/internal/budget"
 	"odradek/broker/txn"
 )
 
@@ -61,6 +62,10 @@ func (h *Handler) initTransactional(c call, req *kmsg.InitProducerIDRequest, don
 		r.ProducerID, r.ProducerEpoch = req.ProducerID, req.ProducerEpoch
 	}
 	producerCaller{h, r.TransactionalID, func(to coord.Caller, m *txn.Machine, fresh int64, now time.Time) coord.Effects {
+		if fresh < 0 && !m.Has(r.TransactionalID) && h.admit(c, budget.Usage{budget.TransactionalIDs: {Count: 1, DataBytes: len(r.TransactionalID)}}) != nil {
+			to.Refuse(errOverBudget)
+			return coord.Effects{}
+		}
 		r.Fresh = fresh
 		return m.Init(to, r, now)
 	}, done}.submit(-1)

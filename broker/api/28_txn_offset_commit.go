@@ -64,6 +64,9 @@ func (h *Handler) txnOffsetCommit(ctx context.Context, c call, req *kmsg.TxnOffs
 		return
 	}
 	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
+		if !h.admitToGroup(to.call, to.Refuse, m, req.Group, newTxnOffsets(m, &known)) {
+			return coord.Effects{}
+		}
 		return m.CommitInTransaction(to, &known, producer, now)
 	})
 }

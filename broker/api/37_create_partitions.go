@@ -15,10 +15,12 @@ func (h *Handler) createPartitions(ctx context.Context, c call, req *kmsg.Create
 	forward.Version, forward.TimeoutMillis, forward.ValidateOnly = 3, req.TimeoutMillis, req.ValidateOnly
 	reject := func(topic string, err error) {
 		result := kmsg.NewCreatePartitionsResponseTopic()
-		result.Topic, result.ErrorCode, result.ErrorMessage = topic, codeOf(err), messageOf(err)
+		result.Topic, result.ErrorCode, result.ErrorMessage = topic, codeOf(err), configMessage(err)
 		resp.Topics = append(resp.Topics, result)
 	}
 	img := h.Controller.Image()
+	charges := h.newPartitionCharges(c.budgetClient())
+	defer charges.settle()
 	var sizes []int
 	counts := map[string]int{}
 	for i := range req.Topics {
@@ -37,8 +39,14 @@ func (h *Handler) createPartitions(ctx context.Context, c call, req *kmsg.Create
 			counts[topic.Topic] = 0
 			continue
 		}
-		added := 0
-		if known := img.Topic(topic.Topic); known != nil && !req.ValidateOnly {
+		known, added := img.Topic(topic.Topic), 0
+		if first := known.Partition(0); first != nil {
+			if err := charges.admit(topic.Topic, int(topic.Count)-len(known.Partitions), len(first.Replicas)); err != nil {
+				reject(topic.Topic, err)
+				continue
+			}
+		}
+		if known != nil && !req.ValidateOnly {
 			added = max(int(topic.Count)-len(known.Partitions), 0)
 		}
 		forward.Topics = append(forward.Topics, topic)
@@ -66,6 +74,8 @@ func (h *Handler) createPartitions(ctx context.Context, c call, req *kmsg.Create
 	for i, topic := range forward.Topics {
 		if failed[topic.Topic] {
 			refund += sizes[i]
+		} else if !req.ValidateOnly {
+			charges.keep(topic.Topic)
 		}
 	}
 	c.meter.refundMutations(ctx, refund)

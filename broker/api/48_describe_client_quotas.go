@@ -36,6 +36,9 @@ func (h *Handler) describeClientQuotas(_ context.Context, c call, req *kmsg.Desc
 	if h.Clients != nil && clientload.IsRequested(req) {
 		clientload.Attach(resp, h.Clients.Loads(time.Now()))
 	}
+	if h.StateReport != nil && clientload.AreBudgetsRequested(req) {
+		clientload.AttachBudgets(resp, h.StateReport().Budgets)
+	}
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // not null, which the Java client cannot handle
 	for entity, limits := range h.Controller.Image().AllQuotas() {
 		if filterMatches(req, entity) {

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/group"
+	"odradek/broker/internal/budget"
 	"odradek/broker/metadata"
 )
 
@@ -39,8 +40,11 @@ func (h *Handler) consumerGroupHeartbeat(ctx context.Context, c call, req *kmsg.
 	client := c.client()
 	canDescribe := func(topic string) bool { return h.canDescribe(c, ResourceTopic, topic) }
 	var scan group.RegexScan
-	for {
+	for added := newMember(req.MemberEpoch); ; added = (budget.Usage{}) {
 		h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
+			if !h.admitToGroup(to.call, to.Refuse, m, req.Group, added) {
+				return coord.Effects{}
+			}
 			return scan.Heartbeat(m, to, client, canDescribe, req, now)
 		})
 		if !scan.Pending() {

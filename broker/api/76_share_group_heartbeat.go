@@ -35,5 +35,10 @@ func (h *Handler) shareGroupHeartbeat(_ context.Context, c call, req *kmsg.Share
 		}
 	}
 	client := c.client()
-	h.Groups.Do(req.GroupID, to, func(m *group.Machine, now time.Time) coord.Effects { return m.ShareHeartbeat(to, client, req, now) })
+	h.Groups.Do(req.GroupID, to, func(m *group.Machine, now time.Time) coord.Effects {
+		if !h.admitToGroup(to.call, to.Refuse, m, req.GroupID, h.newShareMember(m, req)) {
+			return coord.Effects{}
+		}
+		return m.ShareHeartbeat(to, client, req, now)
+	})
 }

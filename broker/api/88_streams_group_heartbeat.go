@@ -32,7 +32,12 @@ func (h *Handler) streamsGroupHeartbeat(_ context.Context, c call, req *kmsg.Str
 		return
 	}
 	client := c.client()
-	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects { return m.StreamsHeartbeat(to, client, req, now) })
+	h.Groups.Do(req.Group, to, func(m *group.Machine, now time.Time) coord.Effects {
+		if !h.admitToGroup(to.call, to.Refuse, m, req.Group, newMember(req.MemberEpoch)) {
+			return coord.Effects{}
+		}
+		return m.StreamsHeartbeat(to, client, req, now)
+	})
 }
 
 // authorizeTopology reports whether the client may describe every topic in a topology.
@@ -107,7 +112,7 @@ func (h *Handler) createInternal(c call, missing []streams.InternalTopic) string
 		if reason := h.creating.failure(topic.Name); reason != "" {
 			failed = append(failed, topic.Name+" ("+reason+")")
 		}
-		h.createInBackground(internalTopic(topic), h.quotaEntity(c), c.actor())
+		h.createInBackground(internalTopic(topic), h.quotaEntity(c), c.actor(), c.budgetClient())
 	}
 	if len(failed) > 0 {
 		return "; Creation failed: " + strings.Join(failed, ", ") + "."

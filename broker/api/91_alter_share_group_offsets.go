@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/group"
+	"odradek/broker/internal/budget"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
 	"odradek/internal/protocol/changes"
@@ -27,6 +28,8 @@ func (h *Handler) alterShareGroupOffsets(_ context.Context, c call, req *kmsg.Al
 			err, text = rejection, &rejection.Description
 		case req.GroupID == "":
 			err, text = kerr.InvalidGroupID, &kerr.InvalidGroupID.Description
+		case known.Missing && h.admit(c, budget.Usage{budget.Groups: {Count: 1, DataBytes: len(req.GroupID)}}) != nil:
+			err, text = errOverBudget, &errOverBudget.Description
 		case known.Missing:
 			err = nil
 		case err == nil && !known.Empty:

@@ -12,6 +12,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/config"
+	"odradek/broker/internal/budget"
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/quota"
@@ -78,7 +79,7 @@ func (h *Handler) autoCreate(c call, name string) error {
 		return kerr.TopicAuthorizationFailed
 	}
 	if img := h.Controller.Image(); !isRestoring(img) {
-		h.createInBackground(h.newTopic(name, img), h.quotaEntity(c), c.actor())
+		h.createInBackground(h.newTopic(name, img), h.quotaEntity(c), c.actor(), c.budgetClient())
 	}
 	return kerr.UnknownTopicOrPartition
 }
@@ -92,19 +93,26 @@ func isRestoring(img *metadata.Image) bool {
 // EnsureTopic creates a topic with its default settings in the background, unless it exists or is
 // already being created.
 func (h *Handler) EnsureTopic(name string) {
-	h.createInBackground(h.newTopic(name, h.Controller.Image()), quota.Who{}, h.ownActor())
+	h.createInBackground(h.newTopic(name, h.Controller.Image()), quota.Who{}, h.ownActor(), budget.Client{})
 }
 
 // createInBackground asks the controller to create a topic, unless its creation is already in
 // progress. The creation counts against the controller mutation quota of the client who. A zero who
-// means that this node itself needs the topic, and no quota applies.
-func (h *Handler) createInBackground(topic kmsg.CreateTopicsRequestTopic, who quota.Who, actor changes.Actor) {
-	if h.creating.begin(topic.Topic) && !h.spawn(func() { h.creating.end(topic.Topic, h.create(topic, who, actor)) }) {
+// means that this node itself needs the topic, and no quota applies. The partitions are charged to
+// client.
+func (h *Handler) createInBackground(topic kmsg.CreateTopicsRequestTopic, who quota.Who, actor changes.Actor, client budget.Client) {
+	if h.creating.begin(topic.Topic) && !h.spawn(func() { h.creating.end(topic.Topic, h.create(topic, who, actor, client)) }) {
 		h.creating.end(topic.Topic, nil)
 	}
 }
 
-func (h *Handler) create(topic kmsg.CreateTopicsRequestTopic, who quota.Who, actor changes.Actor) error {
+func (h *Handler) create(topic kmsg.CreateTopicsRequestTopic, who quota.Who, actor changes.Actor, client budget.Client) error {
+	charges := h.newPartitionCharges(client)
+	defer charges.settle()
+	if err := charges.admitTopic(&topic); err != nil {
+		h.creating.warnings.Log(h.Logger, slog.LevelWarn, "creating a topic for a client failed", "topic", topic.Topic, "error", err)
+		return err
+	}
 	ctx, cancel := context.WithTimeout(h.ctx, autoCreateTimeout)
 	defer cancel()
 	if who != (quota.Who{}) {
@@ -128,6 +136,8 @@ func (h *Handler) create(topic kmsg.CreateTopicsRequestTopic, who quota.Who, act
 	}
 	if err != nil {
 		h.creating.warnings.Log(h.Logger, slog.LevelWarn, "creating a topic for a client failed", "topic", topic.Topic, "error", err)
+		return err
 	}
-	return err
+	charges.keep(topic.Topic)
+	return nil
 }

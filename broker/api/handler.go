@@ -12,6 +12,7 @@ import (
 	"odradek/broker/acl"
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
+	"odradek/broker/internal/budget"
 	"odradek/broker/internal/history"
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
@@ -119,6 +120,9 @@ type Config struct {
 	Requests *metrics.Requests
 	// Clients holds the load by client; nil ignores queries for it.
 	Clients *clientload.Table
+	// State admits new state of clients; nil admits all. StateReport describes it; nil ignores queries.
+	State       *budget.Table
+	StateReport func() clientload.Report
 	// Loggers holds the node's loggers, whose levels can be changed at run time. If it is nil, the
 	// node has only Logger.
 	Loggers *loggers.Set
@@ -139,6 +143,8 @@ type Handler struct {
 	commitHints   commitHints
 	// historyReads serializes queries of the history, each of which may decode all of it.
 	historyReads sync.Mutex
+	// pendingReplicas is the sum of all unsettled partitionCharges.
+	pendingReplicas atomic.Int64
 	// largeShareFetches is limited by largeShareFetchesMax.
 	largeShareFetches atomic.Int32
 	// customAuthorizer is set if requests are authorized by a non-default Config.Authorizer.

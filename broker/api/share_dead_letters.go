@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/broker/internal/budget"
 	"odradek/broker/internal/deadletter"
 	"odradek/broker/quota"
 )
@@ -58,6 +59,6 @@ func (h *Handler) EnsureDeadLetterTopic(name, user string) (failure string) {
 	topic.Configs = append(topic.Configs,
 		kmsg.CreateTopicsRequestTopicConfig{Name: config.AcceptsDeadLetters, Value: new("true")},
 		kmsg.CreateTopicsRequestTopicConfig{Name: "message.timestamp.type", Value: new("CreateTime")})
-	h.createInBackground(topic, quota.Who{User: user}, h.ownActor())
+	h.createInBackground(topic, quota.Who{User: user}, h.ownActor(), budget.Client{User: user})
 	return h.creating.failure(name)
 }

@@ -115,6 +115,8 @@ type producerState struct {
 	ongoing   ongoingTxns
 	completed completedTxns
 	purgedMs  int64
+	// unexpired is the number of producers that expireDuringReplay last kept.
+	unexpired int
 	// replayBytes is the size of the batches since the last snapshot, which a recovery would have
 	// to replay.
 	replayBytes int64
@@ -213,6 +215,20 @@ func (s *producerState) expire(nowMs, expirationMs int64) {
 			delete(s.producers, id)
 		}
 	}
+}
+
+// ProducerCount returns the number of known producers.
+func (l *Log) ProducerCount() int {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return len(l.producers.producers)
+}
+
+// HasProducer reports whether a producer is known.
+func (l *Log) HasProducer(id int64) bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.producers.producers[id] != nil
 }
 
 // Producers returns the known producers, sorted by ID.

@@ -194,3 +194,21 @@ func TestTransactionsBoundTheStableOffset(t *testing.T) {
 		t.Errorf("last stable offset %d past the high watermark", got)
 	}
 }
+
+func TestRecoveryDoesNotCollectExpiredProducers(t *testing.T) {
+	l, disk := newLog(t, nil)
+	var batches []byte
+	for id := range int64(replayExpiryProducers + 10) {
+		b := record.NewBuilder()
+		idempotent(id, 0, 0)(b)
+		b.Append(record.Record{Timestamp: 1})
+		batch, err := b.Build()
+		must(t, err)
+		batches = append(batches, batch...)
+	}
+	_, err := l.AppendLeader(batches, 0)
+	must(t, err)
+	if got := openLog(t, disk.AfterKill(), DefaultConfig()).ProducerCount(); got > 10 {
+		t.Errorf("the recovered log has %d expired producers, want at most the last 10", got)
+	}
+}

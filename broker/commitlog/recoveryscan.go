@@ -172,6 +172,7 @@ func (o *opener) verify(s *segment, fileSize int64) error {
 		}
 		o.addBatch(s, batch, interval)
 		scan.skip(batch)
+		o.producers.expireDuringReplay(&o.producers.producerState)
 	}
 }
 

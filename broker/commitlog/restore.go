@@ -61,6 +61,24 @@ func (ps *producerStore) expireReplayed(state *producerState) {
 	state.expire(nowMs, expirationMs)
 }
 
+// The numbers of producers in a log from which a replay removes the expired ones, and logs a warning.
+const (
+	replayExpiryProducers  = 1 << 12
+	replayWarningProducers = 1 << 17
+)
+
+// expireDuringReplay is expireReplayed whenever the number of producers has doubled. A log can hold
+// the batches of far more producers than fit in memory.
+func (ps *producerStore) expireDuringReplay(state *producerState) {
+	if len(state.producers) < max(2*state.unexpired, replayExpiryProducers) {
+		return
+	}
+	ps.expireReplayed(state)
+	if state.unexpired = len(state.producers); state.unexpired >= replayWarningProducers {
+		ps.logger.Warn("log has very many producers: if the node runs out of memory, start it with a lower producer.id.expiration.ms", "dir", ps.dir, "producers", state.unexpired)
+	}
+}
+
 // reloadDamagedProducers derives the producer state again if it was replayed from damaged segments,
 // which may have been repaired or deleted since. The caller holds writer and syncLock.
 func (l *Log) reloadDamagedProducers() error {

@@ -60,6 +60,7 @@ type Node struct {
 	Tokens       Tokens
 	Metrics      Metrics
 	Mirrors      Mirrors
+	Budgets      Budgets
 
 	// These fields duplicate fields of Control and Replicas, so that composite literals that name
 	// them still compile. See released.go.
@@ -104,6 +105,7 @@ func (n *Node) sections() []section {
 		{&n.Transactions, transactionKeys},
 		{&n.Shares, sharesKeys},
 		{&n.Quotas, quotaKeys},
+		{&n.Budgets, budgetKeys},
 		{&n.Access, accessKeys},
 		{&n.Metrics, metricsKeys},
 		{&n.Metrics.OpenID, openIDKeys},

@@ -62,6 +62,8 @@ type Machine struct {
 	aclVersion uint64
 	// committers maps each topic to the IDs of the groups that have committed offsets for it.
 	committers multimap.Map[string, string]
+	// metadataBytes is the total size of the metadata of the committed offsets.
+	metadataBytes int
 	// expiring holds, for each group, the earliest time at which one of its offsets can expire.
 	// Invariant: this time is not later than group.earliestExpiry.
 	expiring coord.Deadlines

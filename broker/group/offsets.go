@@ -165,6 +165,7 @@ func (g *group) fetchResult(topic string, index int32) kmsg.OffsetFetchResponseG
 }
 
 func (m *Machine) setOffset(g *group, topic string, index int32, o offset) {
+	m.metadataBytes += len(o.metadata) - len(g.offsets[topic][index].metadata)
 	if expiry := o.earliestExpiry(m.cfg.OffsetsRetention); len(g.offsets) == 0 {
 		m.expiring.Set(g.id, expiry)
 	} else {
@@ -178,6 +179,7 @@ func (m *Machine) setOffset(g *group, topic string, index int32, o offset) {
 }
 
 func (m *Machine) dropOffset(g *group, topic string, index int32) {
+	m.metadataBytes -= len(g.offsets[topic][index].metadata)
 	delete(g.offsets[topic], index)
 	if len(g.offsets[topic]) == 0 {
 		delete(g.offsets, topic)

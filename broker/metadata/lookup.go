@@ -136,3 +136,13 @@ func (i *Image) ACLCount() int {
 	}
 	return i.index.acls.Len()
 }
+
+// BrokerCount returns the number of registered nodes that can host replicas.
+func (i *Image) BrokerCount() (n int) {
+	for _, b := range i.Brokers {
+		if b.Serves() {
+			n++
+		}
+	}
+	return n
+}

@@ -157,3 +157,17 @@ var (
 	MirrorGaps = define(Metric{Name: "odradek_mirror_gap_offsets", Part: "Mirrors", Labels: []string{"mirror", topicLabel}, ByPartition: true,
 		Help: "Offsets that the source deleted before they were copied. The node that copies for a file of mirror.files reports it, labeled with the file's name. It survives restarts."})
 )
+
+// Metrics of the state that clients accumulate.
+var (
+	ClientStateItems = define(Metric{Name: "odradek_client_state_items", Part: "Budgets", Labels: []string{"kind"},
+		Help: "Items of each kind of state. A producer counts once per partition. Connections are those of the busiest listener, and partitions at least the average of all brokers."})
+	ClientStateBytes = define(Metric{Name: "odradek_client_state_bytes", Part: "Budgets", Labels: []string{"kind"},
+		Help: "Estimated memory of each kind of state."})
+	ClientStateRejections = define(Metric{Name: "odradek_client_state_rejections_total", Kind: Counter, Part: "Budgets", Labels: []string{"kind"},
+		Help: "Times that a budget rejected new state."})
+	BudgetUsed = define(Metric{Name: "odradek_budget_used_ratio", Part: "Budgets", Labels: []string{"budget"},
+		Help: "Used fraction of the budget for memory, partitions or connections. Above 1, the clients that add the most are throttled."})
+	BudgetConsumer = define(Metric{Name: "odradek_budget_consumer_items", Part: "Budgets", Labels: []string{"budget", "kind", "user", "client_id", "host"},
+		Help: "Estimated items of the largest consumers of a budget. It has series only while at least 80% of the budget is used."})
+)

@@ -41,3 +41,10 @@ func (p *Partition) Producers() ([]commitlog.ProducerInfo, error) {
 	log.ExpireProducers()
 	return log.Producers(), nil
 }
+
+// IsNewProducer reports whether this node leads the partition, and has no state for a producer.
+func (p *Partition) IsNewProducer(id int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.life.Online() && p.lead != nil && !p.log.HasProducer(id)
+}

@@ -7,9 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"odradek/broker/wire"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/internal/budget"
+	"odradek/broker/wire"
 )
 
 // Handler handles requests.
@@ -47,6 +48,8 @@ type Peer struct {
 	LegacyName string
 	// LoginPending reports that the listener uses SASL and the client has not authenticated yet.
 	LoginPending bool
+	// Admission is nil before the login and without Config.State. Only Handler.Handle may use it.
+	Admission *budget.Connection
 }
 
 func hostOf(addr net.Addr) netip.Addr {

@@ -104,6 +104,7 @@ func (c *conn) run() {
 	c.read()
 	<-written
 	c.endLogin()
+	c.refundConnection()
 }
 
 // close closes the connection immediately. Only the first reason is logged.

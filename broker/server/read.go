@@ -126,6 +126,10 @@ func (c *conn) dispatch(frame wire.Frame) error {
 		frame.Release()
 		return err
 	}
+	if err := c.chargeConnection(header, frame.Bytes); err != nil {
+		frame.Release()
+		return err
+	}
 	if versions, ok := request.(*kmsg.ApiVersionsRequest); ok {
 		c.recordClientSoftware(versions)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"odradek/broker/env"
+	"odradek/broker/internal/budget"
 	"odradek/broker/loggers"
 	"odradek/broker/metrics"
 	"odradek/broker/wire"
@@ -29,6 +30,7 @@ type Config struct {
 	Logger       *slog.Logger
 	Requests     *metrics.Requests // request metrics; nil disables them
 	Clients      *clientload.Table // the load by client; nil disables it
+	State        *budget.Table     // admits connections; nil admits all
 
 	// Authentication configures SASL; nil disables it. SetAuthentication changes it.
 	Authentication *Authentication
@@ -54,6 +56,10 @@ type Config struct {
 	InFlightMax    int           // requests in flight per connection; default DefaultInFlightMax
 	QueuedBytesMax int           // bytes in flight per connection; default DefaultQueuedBytesMax
 	DrainMax       time.Duration // how long Close waits for responses; default DefaultDrainMax
+
+	// FreeDescriptors closes up to n files that can be reopened, and returns how many it closed. If
+	// set, it is called when accepting a connection fails.
+	FreeDescriptors func(n int) int
 
 	// OneByOne disables Call.Following, so that Handler.Handle is called for every request.
 	OneByOne bool
@@ -92,6 +98,7 @@ type Server struct {
 	running        sync.WaitGroup // the accepting goroutine and one for each connection
 	accepted       atomic.Uint64  // connections
 	refused        atomic.Uint64  // connections that failed to authenticate
+	charged        atomic.Int64   // open connections that count toward Config.State
 
 	mu     sync.Mutex
 	conns  map[*conn]struct{}
@@ -208,6 +215,9 @@ func (s *Server) accept() {
 		}
 		if s.ctx.Err() != nil {
 			return
+		}
+		if free := s.config.FreeDescriptors; free != nil && free(1) > 0 {
+			continue
 		}
 		s.config.Logger.Warn("accepting a connection failed", "listener", s.config.ListenerName, "error", err)
 		select {

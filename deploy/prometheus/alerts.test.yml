@@ -36,6 +36,26 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: []}
 
+  - name: a runaway application
+    interval: 1m
+    input_series:
+      - {series: 'odradek_budget_used_ratio{instance="a", budget="memory"}', values: 0.9x30}
+      - {series: 'odradek_budget_used_ratio{instance="b", budget="memory"}', values: 0.9x30}
+      - {series: 'odradek_budget_used_ratio{instance="c", budget="memory"}', values: 0.7x30}
+      - {series: 'odradek_budget_consumer_items{instance="a", budget="memory", kind="producers", user="u", client_id="c", host="h"}', values: 9x30}
+      - {series: 'odradek_disk_free_bytes{instance="a", dir="d"}', values: 12x30}
+      - {series: 'odradek_disk_size_bytes{instance="a", dir="d"}', values: 100x30}
+      - {series: 'odradek_log_size_bytes{instance="a", topic="growing"}', values: 0+1x30}
+      - {series: 'odradek_log_size_bytes{instance="a", topic="steady"}', values: 50x30}
+      - {series: 'odradek_log_size_bytes{instance="b", topic="growing"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance, topic, user) (ALERTS{alertstate="firing", instance!=""})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="OdradekClientConsumesBudget", instance="a", user="u"}', value: 1}
+          - {labels: '{alertname="OdradekBudgetLow", instance="b"}', value: 1}
+          - {labels: '{alertname="OdradekTopicFillsDisk", instance="a", topic="growing"}', value: 1}
+
   - name: everything is wrong
     interval: 1m
     input_series:

@@ -89,6 +89,32 @@ groups:
           summary: '{{ $value | humanizePercentage }} of the disk under {{ $labels.dir }} on {{ $labels.instance }} is free'
           description: Produce requests are rejected when the disk is full.
 
+      - alert: OdradekTopicFillsDisk
+        expr: |
+          topk by (instance) (3, sum by (instance, topic) (delta(odradek_log_size_bytes[15m])) > 0)
+            and on (instance) odradek_disk_free_bytes / odradek_disk_size_bytes < 0.15
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.topic }} grew by {{ $value | humanize1024 }}B in 15 minutes on {{ $labels.instance }}, whose disk is nearly full'
+          description: Shorten its retention, or set a quota for its producers.
+
+      - alert: OdradekClientConsumesBudget
+        expr: odradek_budget_consumer_items
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'User {{ $labels.user }}, client ID {{ $labels.client_id }}, host {{ $labels.host }} fills the {{ $labels.budget }} budget of {{ $labels.instance }} with {{ $labels.kind }}'
+          description: Its new state is throttled when the budget is used up. `odradek doctor` names the remedy.
+
+      - alert: OdradekBudgetLow
+        expr: odradek_budget_used_ratio >= 0.8 unless on (instance, budget) odradek_budget_consumer_items
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its {{ $labels.budget }} budget'
+          description: The node knows of no single client that has caused this. `odradek doctor` names the kind of state and the remedy.
+
       - alert: OdradekNoIntactCopy
         expr: odradek_offsets_without_intact_copy > 0
         for: 1m

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"odradek/internal/protocol/clientload"
 	"odradek/internal/protocol/health"
 	"odradek/internal/protocol/problem"
 )
@@ -54,6 +55,7 @@ type Node struct {
 	// controller-only if InQuorum is set, and unregistered otherwise.
 	NoBroker, InQuorum bool
 	Dirs               []Dir
+	Budgets            []clientload.Budget
 	// Settings are the node's configuration by key.
 	Settings map[string]string
 	// Ignored holds the values in the node's configuration file that a cluster-wide value
@@ -152,7 +154,7 @@ type Transaction struct {
 // clusterChecks are all checks of a live cluster.
 var clusterChecks = []func(*Cluster) []Finding{
 	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
-	failedDirs, fullDirs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
+	failedDirs, fullDirs, scarceBudgets, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
 	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors,
 }

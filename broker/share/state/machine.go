@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/coord"
+	"odradek/broker/internal/budget"
 	"odradek/broker/metadata"
 	"odradek/internal/base/multimap"
 	"odradek/internal/protocol/kept"
@@ -223,3 +224,6 @@ func (m *Machine) Tick(time.Time) []coord.Effects { return nil }
 
 // Abandon implements coord.Machine. The machine never parks a request.
 func (m *Machine) Abandon() []coord.Caller { return nil }
+
+// AddUsage adds the machine's share-partitions to u.
+func (m *Machine) AddUsage(u *budget.Usage) { u[budget.SharePartitions].Add(len(m.entries), 0) }

@@ -24,6 +24,7 @@ import (
 	"odradek/internal/doctor"
 	"odradek/internal/mirror"
 	"odradek/internal/operate"
+	"odradek/internal/protocol/clientload"
 	"odradek/internal/protocol/health"
 	"odradek/internal/protocol/paging"
 	"odradek/internal/protocol/problem"
@@ -145,6 +146,8 @@ func (e *examination) node(ctx context.Context, node *doctor.Node, address strin
 	}
 	if err := e.settings(ctx, node); err != nil {
 		e.recordFailure(fmt.Sprintf("the settings of node %d", node.ID), err)
+	} else if err := e.budgets(ctx, node); err != nil { // It needs the same permission.
+		e.recordFailure(fmt.Sprintf("the budgets of node %d", node.ID), err)
 	}
 	if !e.encrypted {
 		return
@@ -185,6 +188,14 @@ func (e *examination) dirs(ctx context.Context, node *doctor.Node) error {
 		})
 	}
 	return nil
+}
+
+func (e *examination) budgets(ctx context.Context, node *doctor.Node) error {
+	resp, err := clientload.BudgetsRequest().RequestWith(ctx, e.client.Broker(int(node.ID)))
+	if err == nil {
+		node.Budgets, err = clientload.Budgets(resp)
+	}
+	return err
 }
 
 // describe returns the given keys of resources of one type, or all keys if keys is nil. If some

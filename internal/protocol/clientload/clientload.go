@@ -1,5 +1,5 @@
 // Package clientload measures the load that each client puts on a broker, and carries the result to
-// tools.
+// tools, like the [Report] on the state that clients have accumulated.
 //
 // The query is a tagged field in a DescribeClientQuotas request, so it needs the same permission:
 // DescribeConfigs on the cluster. Kafka and older releases respond without the field, which
@@ -40,7 +40,9 @@ var ErrUnsupported = errors.New("the broker does not report its clients: it is K
 const tag = 0x636c64
 
 // Request returns the query. Its filter matches no quota.
-func Request() *kmsg.DescribeClientQuotasRequest {
+func Request() *kmsg.DescribeClientQuotasRequest { return requestWith(tag) }
+
+func requestWith(tag uint32) *kmsg.DescribeClientQuotasRequest {
 	req := &kmsg.DescribeClientQuotasRequest{Version: 1, Strict: true}
 	req.UnknownTags.Set(tag, nil)
 	return req
@@ -48,7 +50,7 @@ func Request() *kmsg.DescribeClientQuotasRequest {
 
 // IsRequested reports whether a request has the query.
 func IsRequested(req *kmsg.DescribeClientQuotasRequest) bool {
-	_, found := field(&req.UnknownTags)
+	_, found := field(&req.UnknownTags, tag)
 	return found
 }
 
@@ -70,7 +72,7 @@ func Attach(resp *kmsg.DescribeClientQuotasResponse, loads []Load) {
 
 // Result returns the loads in a response to Request.
 func Result(resp *kmsg.DescribeClientQuotasResponse) (loads []Load, err error) {
-	content, found := field(&resp.UnknownTags)
+	content, found := field(&resp.UnknownTags, tag)
 	if !found {
 		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 			return nil, err
@@ -90,7 +92,7 @@ func Result(resp *kmsg.DescribeClientQuotasResponse) (loads []Load, err error) {
 	return loads, nil
 }
 
-func field(tags *kmsg.Tags) (content []byte, found bool) {
+func field(tags *kmsg.Tags, tag uint32) (content []byte, found bool) {
 	tags.Each(func(key uint32, value []byte) {
 		if key == tag {
 			content, found = value, true
