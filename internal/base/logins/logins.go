@@ -33,15 +33,16 @@ const (
 	// is enough for a thousand concurrent logins with large tokens.
 	BytesMax = 16 << 20
 
-	// A login is stalled if it has sent nothing in its first gracePeriod, or nothing more for
-	// stallPeriod, which is how long Kafka's clients wait in their first attempt.
-	gracePeriod = time.Second
+	// stallPeriod is how long a login may send nothing while others wait. Kafka's clients wait as long
+	// in their first attempt. gracePeriod replaces it for silent connections; see isEvictable.
 	stallPeriod = 10 * time.Second
+	gracePeriod = time.Second
 
 	// A host is flooding if it has more than hostShare pending logins, and has completed none for
-	// floodPeriod.
-	hostShare   = 8
-	floodPeriod = 5 * time.Second
+	// Timeout. If it has more than 1/dominantShare of all, floodPeriod is enough.
+	hostShare     = 8
+	dominantShare = 8
+	floodPeriod   = 5 * time.Second
 
 	// RetryPause is how long to wait before calling Evict again after it has returned false.
 	RetryPause = 20 * time.Millisecond
@@ -65,7 +66,8 @@ type Table struct {
 // usage is the total of one host's pending logins.
 type usage struct {
 	count, bytes int
-	floodsAt     time.Time // unless a login succeeds first
+	activeAt     time.Time // when bytes last arrived; zero if none have
+	succeededAt  time.Time // of the last login, or when the first pending one started
 }
 
 // Login is a connection that has not authenticated yet.
@@ -78,21 +80,22 @@ type Login struct {
 	timer    *time.Timer
 	bytes    int
 	removed  bool
-	stallsAt time.Time // unless more bytes arrive first
+	activeAt time.Time // when it started, or bytes last arrived
+	silent   bool      // no bytes have arrived
 }
 
 // Add tracks a new connection until [Login.Done]. The table calls close at most once, if the
 // connection times out or is evicted. close runs in its own goroutine, because closing a TLS
 // connection writes to the peer and can block.
 func (t *Table) Add(peer net.Addr, close func(reason error)) *Login {
-	l := &Login{table: t, host: hostOf(peer), stallsAt: time.Now().Add(gracePeriod), close: close}
+	l := &Login{table: t, host: hostOf(peer), activeAt: time.Now(), silent: true, close: close}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.hosts == nil {
 		t.hosts = map[netip.Prefix]*usage{}
 	}
 	if t.hosts[l.host] == nil {
-		t.hosts[l.host] = &usage{floodsAt: time.Now().Add(floodPeriod)}
+		t.hosts[l.host] = &usage{succeededAt: l.activeAt}
 	}
 	t.hosts[l.host].count++
 	t.pending = append(t.pending, l)
@@ -120,11 +123,8 @@ func (t *Table) Len() int {
 	return len(t.pending)
 }
 
-// Evict closes a login that is stalled, or in the newer half of a flooding host's logins. It prefers
-// the host with the most logins, and then the oldest. It returns false if there is no such login.
-//
-// The newer half keeps the accept queue moving for other hosts. The older half can finish, in case
-// the host is a gateway for many slow clients.
+// Evict closes a login that is stalled, or belongs to a flooding host. It prefers the host with the
+// most logins, and then the oldest. It returns false if there is no such login.
 func (t *Table) Evict() bool {
 	t.mu.Lock()
 	var victim *Login
@@ -134,10 +134,7 @@ func (t *Table) Evict() bool {
 		if host.count <= most {
 			continue
 		}
-		if host.count > hostShare && !now.Before(host.floodsAt) {
-			ranks[host]++
-		}
-		if !now.Before(l.stallsAt) || ranks[host] > host.count/2 {
+		if ranks[host]++; t.isEvictable(l, host, ranks[host] > host.count/2, now) {
 			victim, most = l, host.count
 		}
 	}
@@ -149,12 +146,35 @@ func (t *Table) Evict() bool {
 	return evicted
 }
 
+// isEvictable reports whether a login may be closed for a new connection. newer is set for the newer
+// half of a host's logins. Closing those keeps the accept queue moving for other hosts, while the older
+// half can finish, in case the host is a gateway for many slow clients. The caller holds mu.
+func (t *Table) isEvictable(l *Login, host *usage, newer bool, now time.Time) bool {
+	idle, dominant := now.Sub(l.activeAt), host.count > len(t.pending)/dominantShare
+	switch {
+	case idle >= stallPeriod:
+		return true
+	case l.silent && idle >= gracePeriod && (now.Sub(host.activeAt) >= stallPeriod || dominant && newer):
+		return true // On a host whose other logins advance, a silent client is probably just busy.
+	}
+	unsuccessful := now.Sub(host.succeededAt)
+	return newer && host.count > hostShare && (unsuccessful >= Timeout || dominant && unsuccessful >= floodPeriod)
+}
+
 // Progress records that the peer has sent bytes that [Login.Read] does not see, such as those of a
 // TLS handshake.
 func (l *Login) Progress() {
 	l.table.mu.Lock()
 	defer l.table.mu.Unlock()
-	l.stallsAt = time.Now().Add(stallPeriod)
+	if !l.removed {
+		l.markActive()
+	}
+}
+
+// markActive records that bytes have arrived. The caller holds mu, and l is pending.
+func (l *Login) markActive() {
+	l.activeAt, l.silent = time.Now(), false
+	l.table.hosts[l.host].activeAt = l.activeAt
 }
 
 // Succeed stops tracking the connection, because it has authenticated.
@@ -163,7 +183,7 @@ func (l *Login) Succeed() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if host := t.hosts[l.host]; t.remove(l) {
-		host.floodsAt = time.Now().Add(floodPeriod)
+		host.succeededAt = time.Now()
 	}
 }
 
@@ -200,8 +220,8 @@ func (l *Login) Read(src io.Reader, p []byte) (int, error) {
 	t := l.table
 	var victims []*Login
 	t.mu.Lock()
-	if !l.removed {
-		l.stallsAt = time.Now().Add(stallPeriod)
+	if !l.removed && n > 0 {
+		l.markActive()
 		l.bytes += n
 		t.hosts[l.host].bytes += n
 		t.bytes += n

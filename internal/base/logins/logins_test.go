@@ -117,3 +117,17 @@ func TestEvictDoesNotWaitForClose(t *testing.T) {
 		}
 	})
 }
+
+func TestBusyHostsKeepTheirSilentConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r recorder
+		for i := range 200 {
+			r.add(fmt.Sprint(i), fmt.Sprint("192.0.2.", i/20), i%2)
+		}
+		r.add("scanner", "192.0.2.99", 0)
+		time.Sleep(stallPeriod - 1)
+		r.Evict()
+		r.Evict()
+		r.expectClosed(t, "scanner")
+	})
+}
