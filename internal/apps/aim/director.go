@@ -278,6 +278,7 @@ func (d *Director) awaitProgress(now time.Duration) {
 	case s == nil && d.firstWork() > 0:
 		d.replaceMoment(now)
 	case a.Kind == chaos.AimedStall && d.expectsMember(s, now): // a rebalance suspends automatic commits
+	case isOutage(a.AimedFault) && d.expectsMember(s, now): // a second owner would repeat a dropped record
 	case d.isIncident() && slices.ContainsFunc(d.services, func(s *service) bool { return d.expectsMember(s, now) }):
 	case s == nil || s.lastWork <= max(a.since, s.rebalanced):
 		d.probe(now)

@@ -179,15 +179,17 @@ func TestStallOutlastsACommitAndDiscardsTheOutputs(t *testing.T) {
 	}
 }
 
-func TestStallWaitsForARestartedMember(t *testing.T) {
-	plan := newPlan(1)
-	plan.App.Instances = 2
-	plan.App.AimedFaults = []chaos.AimedFault{{Moment: chaos.AfterFetch, Kind: chaos.AimedStall, For: 1}}
-	m := newModel(plan)
-	m.observer.Started(0, chaos.AppService, "app-2")
-	m.observer.Ended(m.faultsEnd(), "app-2", "killed")
-	if faults, want := m.run(t), m.faultsEnd()+joinWait; len(faults) == 0 || faults[0].From < want {
-		t.Errorf("got the faults %v, want a stall after %v", faults, want)
+func TestStallAndOutageWaitForARestartedMember(t *testing.T) {
+	for _, f := range []chaos.AimedFault{{Moment: chaos.AfterFetch, Kind: chaos.AimedStall, For: 1}, {Moment: chaos.WhileWorking, Kind: chaos.AimedOutage, For: 1}} {
+		plan := newPlan(1)
+		plan.App.Instances = 2
+		plan.App.AimedFaults = []chaos.AimedFault{f}
+		m := newModel(plan)
+		m.observer.Started(0, chaos.AppService, "app-2")
+		m.observer.Ended(m.faultsEnd(), "app-2", "killed")
+		if faults, want := m.run(t), m.faultsEnd()+joinWait; len(faults) == 0 || faults[0].From < want {
+			t.Errorf("got the faults %v, want the %s after %v", faults, f.Kind, want)
+		}
 	}
 }
 

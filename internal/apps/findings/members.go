@@ -18,7 +18,9 @@ const silenceMin = 20 * time.Second
 func (x *index) checkMembers() (found []traffic.Finding) {
 	groups, reported := map[string]string{}, map[string]bool{}
 	for _, a := range x.log.Assignments {
-		groups[a.Client] = a.Group
+		if beforeStop(x.log, a.At) {
+			groups[a.Client] = a.Group
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		poll, polled := x.log.Polls[name]
@@ -28,11 +30,15 @@ func (x *index) checkMembers() (found []traffic.Finding) {
 			continue
 		}
 		reported[groups[name]] = true
+		advice := "Its consumer has stopped or hangs, and nothing restarts a process that stays alive. " +
+			"Exit when the consumer's loop or thread ends, or create a new consumer."
+		if poll.Joining {
+			advice = "Its last request was to join the group. Either its consumer has stopped since, or another member keeps blocking the rebalance."
+		}
 		found = append(found, traffic.Finding{
 			Kind: ConsumerDead, At: poll.At, Client: name, Story: x.silenceStory(name, poll.At),
-			Text: fmt.Sprintf("%s kept running, but took no part in group %s after %s", name, groups[name], formatTime(poll.At)),
-			Advice: "Its consumer has stopped or hangs, and nothing restarts a process that stays alive. " +
-				"Exit when the consumer's loop or thread ends, or create a new consumer.",
+			Text:   fmt.Sprintf("%s kept running, but took no part in group %s after %s", name, groups[name], formatTime(poll.At)),
+			Advice: advice,
 		})
 	}
 	return found
@@ -40,7 +46,7 @@ func (x *index) checkMembers() (found []traffic.Finding) {
 
 // silenceStory returns an instance's last request, with the fault before it and its last output.
 func (x *index) silenceStory(instance string, last time.Duration) (steps []traffic.Step) {
-	steps = []traffic.Step{{At: last, Machine: instance, Text: "sends its last fetch or heartbeat"}}
+	steps = []traffic.Step{{At: last, Machine: instance, Text: "sends its last fetch, join or heartbeat"}}
 	for _, f := range slices.Backward(x.log.Faults) {
 		if f.From <= last+workTime && f.To >= last-aftermath && slices.Contains(f.Machines, instance) {
 			steps = append(steps, faultStep(f))

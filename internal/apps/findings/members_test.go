@@ -16,6 +16,7 @@ func TestProcessThatOutlivesItsConsumerFails(t *testing.T) {
 		"its session is long":  func(r *run) { r.Polls["app-2"] = traffic.Poll{At: 1, Session: time.Hour} },
 		"it has finished":      func(r *run) { r.Processes[1].To = r.Stopped - time.Second },
 		"it never had a group": func(r *run) { r.Assignments = nil },
+		"it joins at the stop": func(r *run) { r.Assignments[0].At = r.Stopped },
 		"it was just cut off":  func(r *run) { r.Faults = []traffic.Fault{{To: r.Stopped - time.Second}} },
 	} {
 		r := newRun()

@@ -81,7 +81,7 @@ func (c *Conn) recordPoll(at time.Duration, key kmsg.Key) {
 	switch key {
 	case kmsg.Fetch, kmsg.ShareFetch, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.StreamsGroupHeartbeat:
 		if o := c.observer; c.process.instance && o.log.Stopped == 0 {
-			o.log.Polls[c.client] = Poll{At: at, Session: o.SessionTimeout()}
+			o.log.Polls[c.client] = Poll{At: at, Session: o.SessionTimeout(), Joining: key == kmsg.JoinGroup}
 		}
 	}
 }

@@ -45,7 +45,10 @@ type Log struct {
 }
 
 // A Poll is a request of a consumer. Session is the longest session timeout that was known by then.
-type Poll struct{ At, Session time.Duration }
+type Poll struct {
+	At, Session time.Duration
+	Joining     bool // it is a JoinGroup request, which waits for the other members
+}
 
 // InputClient is the name of the client that produces the input records for the program.
 const InputClient = "input"
