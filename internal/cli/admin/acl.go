@@ -56,10 +56,10 @@ func aclCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "acl",
 		Short: "Add, remove and list ACLs",
-		Example: "  odradek acl --add --allow-principal User:alice --producer --topic orders\n" +
-			"  odradek acl --add --allow-principal User:bob --consumer --topic orders --group billing --allow-host 10.0.0.0/8\n" +
-			"  odradek acl --add --deny-principal User:eve --operation read --topic pay --resource-pattern-type prefixed\n" +
-			"  odradek acl --list --topic orders --resource-pattern-type match",
+		Example: "  odradek acl add --allow-principal User:alice --producer --topic orders\n" +
+			"  odradek acl add --allow-principal User:bob --consumer --topic orders --group billing --allow-host 10.0.0.0/8\n" +
+			"  odradek acl add --deny-principal User:eve --operation read --topic pay --resource-pattern-type prefixed\n" +
+			"  odradek acl list --topic orders --resource-pattern-type match",
 		Args: cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)

@@ -51,10 +51,10 @@ func configCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "config",
 		Short: "Describe and alter the configuration of topics, brokers, groups and client metrics subscriptions, and quotas",
-		Example: "  odradek config --describe --entity-type topics --entity-name T --all\n" +
-			"  odradek config --alter --entity-type topics --entity-name T --add-config retention.ms=60000,cleanup.policy=[compact,delete]\n" +
-			"  odradek config --alter --entity-type brokers --entity-default --add-config min.insync.replicas=2\n" +
-			"  odradek config --alter --entity-type users --entity-name U --entity-type clients --entity-default --add-config producer_byte_rate=1048576",
+		Example: "  odradek config describe --entity-type topics --entity-name T --all\n" +
+			"  odradek config alter --entity-type topics --entity-name T --add-config retention.ms=60000,cleanup.policy=[compact,delete]\n" +
+			"  odradek config alter --entity-type brokers --entity-default --add-config min.insync.replicas=2\n" +
+			"  odradek config alter --entity-type users --entity-name U --entity-type clients --entity-default --add-config producer_byte_rate=1048576",
 		Args: cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)

@@ -79,12 +79,12 @@ func groupCommand() *cobra.Command {
 		Short: "List, describe and delete groups, and reset or delete their offsets",
 		Long: "Lists, describes and deletes groups, and resets or deletes their offsets. Groups are of four types: classic, consumer, share and streams.\n" +
 			"--export prints new offsets as lines of GROUP,TOPIC,PARTITION,OFFSET, without GROUP if one --group is given. --from-file reads them, also with semicolons or tabs, and with a header.",
-		Example: "  odradek group --list --state --type\n" +
-			"  odradek group --list --sort time-lag\n" +
-			"  odradek group --describe --group G\n" +
-			"  odradek group --reset-offsets --group G --topic T --to-earliest --execute\n" +
-			"  odradek group --reset-offsets --all-groups --all-topics --by-duration PT1H --dry-run\n" +
-			"  odradek group --delete --group G",
+		Example: "  odradek group list --state --type\n" +
+			"  odradek group list --sort time-lag\n" +
+			"  odradek group describe G\n" +
+			"  odradek group reset-offsets G --topic T --to-earliest --execute\n" +
+			"  odradek group reset-offsets --all-groups --all-topics --by-duration PT1H --dry-run\n" +
+			"  odradek group delete G",
 		Args: o.optionalValues,
 	}
 	seeds := remote.BootstrapFlags(command)

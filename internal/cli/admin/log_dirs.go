@@ -26,7 +26,7 @@ func logDirsCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "log-dirs",
 		Short:   "Describe the brokers' data directories and the replicas in them",
-		Example: "  odradek log-dirs --describe\n  odradek log-dirs --describe --broker-list 1,2 --topic-list T --output json",
+		Example: "  odradek log-dirs describe\n  odradek log-dirs describe --broker-list 1,2 --topic-list T --output json",
 		Args:    cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)

@@ -68,10 +68,10 @@ func reassignCommand() *cobra.Command {
 			"--generate proposes such a file for topics and brokers. It takes the topics from --topics-to-move-json-file:\n\n" +
 			`  {"version": 1, "topics": [{"topic": "T"}]}` + "\n\n" +
 			"--execute first prints the current assignment in the same format, which can be used to roll back.",
-		Example: "  odradek reassign --generate --topics-to-move-json-file topics.json --broker-list 2,3,4\n" +
-			"  odradek reassign --execute --reassignment-json-file moves.json --throttle 50000000\n" +
-			"  odradek reassign --verify --reassignment-json-file moves.json\n" +
-			"  odradek reassign --list",
+		Example: "  odradek reassign generate --topics-to-move-json-file topics.json --broker-list 2,3,4\n" +
+			"  odradek reassign execute --reassignment-json-file moves.json --throttle 50000000\n" +
+			"  odradek reassign verify --reassignment-json-file moves.json\n" +
+			"  odradek reassign list",
 		Args: cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)

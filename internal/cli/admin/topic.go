@@ -55,10 +55,10 @@ func topicCommand() *cobra.Command {
 		Short: "Create, list, describe, alter and delete topics",
 		Long: "Creates, lists, describes, alters and deletes topics.\n" +
 			"--topic selects the topic with that name. If there is none, it is a regular expression that must match entire topic names (except with --create).",
-		Example: "  odradek topic --bootstrap-server 127.0.0.1:9092 --create --topic T --partitions 3 --replication-factor 3\n" +
-			"  odradek topic --describe --topic T --output json\n" +
-			"  odradek topic --describe --under-replicated-partitions\n" +
-			"  odradek topic --alter --topic T --partitions 6 --config retention.ms=60000",
+		Example: "  odradek topic create T --bootstrap-server 127.0.0.1:9092 --partitions 3 --replication-factor 3\n" +
+			"  odradek topic describe T --output json\n" +
+			"  odradek topic describe --under-replicated-partitions\n" +
+			"  odradek topic alter T --partitions 6 --config retention.ms=60000",
 		Args: cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)

@@ -51,10 +51,10 @@ func userCommand() *cobra.Command {
 		Short: "Add, delete and list users who authenticate with SCRAM, and change their passwords",
 		Long: "Adds, deletes and lists users who authenticate with SCRAM, and changes their passwords.\n" +
 			"The password is read from a prompt, or from the first line of standard input or of a file.",
-		Example: "  odradek user --add --user ann\n" +
-			"  odradek user --add --user ann --password-file ann.password\n" +
-			"  odradek user --list\n" +
-			"  odradek user --delete --user ann",
+		Example: "  odradek user add ann\n" +
+			"  odradek user add ann --password-file ann.password\n" +
+			"  odradek user list\n" +
+			"  odradek user delete ann",
 		Args: cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)

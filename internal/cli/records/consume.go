@@ -60,11 +60,11 @@ func consumeCommand() *cobra.Command {
 			"--until is where to stop: at the current end, before an offset, or before each partition's first record at or after @TIME. The command fails if it does not get there.\n" +
 			"TIME is " + cmdutil.TimeForms + ".\n\n" +
 			"--key, --header and --contains must all match. They also find binary integers by their decimal form and, if a schema registry is configured, decoded data.",
-		Example: "  odradek consume --bootstrap-server 127.0.0.1:9092 --topic T --until end\n" +
-			"  odradek consume --topic T --last 5 --key order-7\n" +
-			"  odradek consume --topic T --offset @-1h --formatter-property print.key=true --formatter-property print.timestamp=true\n" +
-			"  odradek consume --topic T --from-beginning --use-schema-registry --schema-registry-url http://127.0.0.1:8081\n" +
-			"  odradek consume --topic T --group G --max-messages 10 --output json",
+		Example: "  odradek consume T --bootstrap-server 127.0.0.1:9092 --until end\n" +
+			"  odradek consume T --last 5 --key order-7\n" +
+			"  odradek consume T --offset @-1h --formatter-property print.key=true --formatter-property print.timestamp=true\n" +
+			"  odradek consume T --from-beginning --use-schema-registry --schema-registry-url http://127.0.0.1:8081\n" +
+			"  odradek consume T --group G --max-messages 10 --output json",
 		Args: cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)

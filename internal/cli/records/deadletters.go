@@ -41,9 +41,9 @@ func deadLettersCommand() *cobra.Command {
 		Long: "Lists the dead letters of share groups, Kafka Connect, Kafka Streams and Spring Kafka, with a plan for sending them back. --execute sends those that are ready,\n" +
 			"and exits with 1 if others are unsendable or rejected. After an interruption, run it again: the topic TOPIC.odradek-sent records which letters were sent.\n\n" +
 			"--key, --header and --contains apply to the record that would be sent, and to the letter's headers. TIME is as in odradek consume.",
-		Example: "  odradek dead-letters --topic dlq.orders\n" +
-			"  odradek dead-letters --topic dlq.orders --letter 0:17,0:21 --execute\n" +
-			"  odradek dead-letters --topic orders-dlt --source-topic orders --offset @-1d --contains timeout --execute",
+		Example: "  odradek dead-letters list dlq.orders\n" +
+			"  odradek dead-letters resend dlq.orders --letter 0:17,0:21 --execute\n" +
+			"  odradek dead-letters resend orders-dlt --source-topic orders --offset @-1d --contains timeout --execute",
 		Args:        cmdutil.NoArgs,
 		Annotations: map[string]string{cmdutil.DefaultVerb: "resend"},
 	}

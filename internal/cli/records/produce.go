@@ -64,10 +64,10 @@ func produceCommand() *cobra.Command {
 			"work too: schema.registry.url, value.schema, value.schema.file, value.schema.id, value.refs, and the same for key. See docs/schemas.md for credentials.\n\n" +
 			"--input json reads the output of odradek consume --output json. Partition, timestamp, headers, key and value are preserved, and all are optional:\n\n" +
 			`  {"key": "a", "value": {"base64": "AP8="}, "headers": [{"key": "h", "value": "1"}], "timestamp": 1767225600000}`,
-		Example: "  odradek produce --bootstrap-server 127.0.0.1:9092 --topic T <access.log\n" +
-			"  echo 'k:v' | odradek produce --topic T --key-separator : --header source=cron\n" +
-			`  echo '{"id": 7}' | odradek produce --topic T --schema-id topic --schema-registry-url http://127.0.0.1:8081` + "\n" +
-			"  odradek consume --topic T --until end --isolation-level read_committed --output json | odradek produce --topic COPY --input json",
+		Example: "  odradek produce T --bootstrap-server 127.0.0.1:9092 <access.log\n" +
+			"  echo 'k:v' | odradek produce T --key-separator : --header source=cron\n" +
+			`  echo '{"id": 7}' | odradek produce T --schema-id topic --schema-registry-url http://127.0.0.1:8081` + "\n" +
+			"  odradek consume T --until end --isolation-level read_committed --output json | odradek produce COPY --input json",
 		Args: cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)

@@ -16,7 +16,7 @@ func listCommand() *cobra.Command {
 	return action(&cobra.Command{
 		Use:     "list",
 		Short:   "List the latest version of each subject, or all versions of one",
-		Example: "  odradek schema list --schema-registry-url http://127.0.0.1:8081\n  odradek schema list --subject orders-value --output json",
+		Example: "  odradek schema list --schema-registry-url http://127.0.0.1:8081\n  odradek schema list orders-value --output json",
 	}, func(ctx context.Context, c call) error {
 		all, err := c.list(ctx)
 		if err != nil {
@@ -62,7 +62,7 @@ func getCommand() *cobra.Command {
 	command := action(&cobra.Command{
 		Use:     "get",
 		Short:   "Print a schema, by its subject or its ID",
-		Example: "  odradek schema get --subject orders-value > order.avsc\n  odradek schema get --id 7 --output json",
+		Example: "  odradek schema get orders-value > order.avsc\n  odradek schema get --id 7 --output json",
 	}, func(ctx context.Context, c call) error {
 		number, err := parseVersion(version)
 		var found serde.Registered

@@ -60,7 +60,7 @@ func registerCommand() *cobra.Command {
 	return fileAction(&cobra.Command{
 		Use:     "register",
 		Short:   "Add a schema to a subject, unless the subject already has it",
-		Example: "  odradek schema register --subject orders-value --file order.proto --reference money.proto=money:1",
+		Example: "  odradek schema register orders-value --file order.proto --reference money.proto=money:1",
 	}, func(ctx context.Context, c call, d serde.Definition) error {
 		v, err := c.registry.Register(ctx, c.subject, d)
 		if err != nil {
@@ -74,7 +74,7 @@ func checkCommand() *cobra.Command {
 	return fileAction(&cobra.Command{
 		Use:     "check",
 		Short:   "Check that a schema is compatible with a subject, and exit with 1 if not",
-		Example: "  odradek schema check --subject orders-value --file order.avsc",
+		Example: "  odradek schema check orders-value --file order.avsc",
 	}, check)
 }
 
