@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"time"
 
 	"odradek/chaos"
 	"odradek/linearizability/history"
@@ -21,22 +22,40 @@ type Offices struct {
 	leaders map[history.Partition]guest.Line
 	deleted map[string]bool // topic IDs
 	refused map[int]bool    // nodes that have refused connections
+	closed  map[int]period  // each node's latest uninterrupted time without new connections
 	over    bool            // the check no longer applies
 }
 
+type period struct{ from, to chaos.Duration }
+
+// unreachableTime is the shortest time without new connections for which a node can be demoted.
+const unreachableTime = chaos.Duration(3 * time.Second)
+
 // NewOffices returns the check for a plan.
 func NewOffices(plan *chaos.Plan, report Reporter) *Offices {
-	return &Offices{from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, leaders: map[history.Partition]guest.Line{}, refused: map[int]bool{}, deleted: map[string]bool{}, over: !plan.Gentle()}
+	return &Offices{from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, leaders: map[history.Partition]guest.Line{}, refused: map[int]bool{}, closed: map[int]period{}, deleted: map[string]bool{}, over: !plan.Gentle()}
 }
 
-// Began records the start of a fault. It turns the check off in two cases in which a leader change
+// Began records the start of a fault. It turns the check off in three cases in which a leader change
 // is legitimate:
 //   - The controller accepts no connections. It then gets no heartbeats, and must fence every node.
 //   - A node's connections are reset while it refuses new ones. It then looks dead to all others.
+//   - A node accepts no connections for unreachableTime. Followers that reconnect can't reach it.
 func (o *Offices) Began(f chaos.Fault, nodes []int, controller int) {
 	for _, number := range nodes {
 		o.over = o.over || f.Kind == chaos.NoConnects && number == controller || f.Kind == chaos.Reset && o.refused[number]
 		o.refused[number] = o.refused[number] || f.Kind == chaos.NoConnects && f.Params.Refuse
+		if f.Kind != chaos.NoConnects {
+			continue
+		}
+		p := o.closed[number]
+		if f.At > p.to {
+			p.from = f.At
+		}
+		if p.to = max(p.to, f.End()); p.to-p.from >= unreachableTime {
+			o.until = min(o.until, clock.Time(p.from+unreachableTime))
+		}
+		o.closed[number] = p
 	}
 }
 
