@@ -119,14 +119,15 @@ func flushEveryRecord(_ *rand.Rand, p *Plan) {
 	p.Cluster.configureInternalTopics()
 }
 
-// addBuggifyPoints enables some of the points that reorder events between nodes.
+// addBuggifyPoints enables some of the points that reorder events between nodes. It leaves a plan with
+// its own points alone: all points have one share, and that plan needs a higher one than these tolerate.
 func addBuggifyPoints(r *rand.Rand, p *Plan) {
-	b := Buggify{Share: 0.25}
 	if p.Cluster.Buggify != nil {
-		b.Points = p.Cluster.Buggify.Points
+		return
 	}
+	b := Buggify{Share: 0.25}
 	for _, point := range []string{"sip-fetched", "late-metadata", "late-request", "late-response", "fail-verification"} {
-		if r.IntN(2) == 0 && !slices.Contains(b.Points, point) {
+		if r.IntN(2) == 0 {
 			b.Points = append(b.Points, point)
 			p.Cluster.Buggify = &b
 		}
