@@ -217,8 +217,18 @@ func TestDeletingATopicCuresAFullDisk(t *testing.T) {
 func TestDeletedTopicExpires(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := startUndo(t, brokertest.Set("log.segment.delete.delay.ms", "20000"))
+		expectKeptLogs := func(want int) {
+			t.Helper()
+			names, err := c.Node(1).ListData()
+			if c.must(nil, err); strings.Count(fmt.Sprint(names), "-kept") != want {
+				t.Errorf("the data directory has %v, want %d kept logs", names, want)
+			}
+		}
+		produce(t, c.client(), "a")
 		c.delete()
+		expectKeptLogs(1)
 		time.Sleep(25 * time.Second)
+		expectKeptLogs(0)
 		if err := c.restore("t"); !errors.Is(err, kerr.UnknownTopicID) || len(c.kept()) > 0 {
 			t.Errorf("after the window, restoring returned %v and %v are kept; want UNKNOWN_TOPIC_ID and none", err, c.kept())
 		}
