@@ -385,7 +385,7 @@ examples-test: build ## run the examples of docs/stream-and-batch.md and docs/te
 	@examples/check-services
 	@examples/go-services/check
 
-docs: bin/go.work ## update the generated pages of docs/: command-line.md, configuration.md, the key lists of compatibility.md, metrics.md and scenarios.md
+docs: bin/go.work ## update the generated pages of docs/: checks.md, command-line.md, configuration.md, the key lists of compatibility.md, metrics.md and scenarios.md
 	$(GO_TEST) ./cmd/odradek -count=1 -run '^TestGeneratedPages$$' -args -rewrite
 
 clean: ## remove build results

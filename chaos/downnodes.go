@@ -29,9 +29,9 @@ import (
 // ISR. No partition needs it then, so (b) allows a min.insync.replicas of 1, and (c) every
 // fault that a cluster must survive without an operator (see [Plan.ElectsWithoutDownNode]).
 //
-// A simulation also waives progress if the controller had just chosen the failed node by comparing
+// A partition may need an unclean election if the controller had just chosen the failed node by comparing
 // the replicas' logs, or if such a comparison needs the failed node's log after another replica has
-// crashed. A plan cannot predict either case (see check.View.AwaitsDownNode). Neither applies unless
+// crashed. A plan cannot predict either case (see check.Cluster.PermittedOutage). Neither applies unless
 // the failed node is among the partition's last in-sync replicas. Any other partition must get a
 // leader, even if the plan promises no progress (see [Plan.ElectsWithoutDownNode]).
 //
@@ -159,4 +159,15 @@ func (p *Plan) MinInsyncReplicasMax(topic string) int {
 		}
 	}
 	return most
+}
+
+// uncleanRecoveryKey is how long a partition waits for its replicas before an unclean election.
+const uncleanRecoveryKey = "unclean.recovery.timeout.ms"
+
+// ElectsUncleanly reports whether a setting lets a topic's partitions recover from the loss of their
+// last in-sync replicas without an operator.
+func (p *Plan) ElectsUncleanly(topic string) bool {
+	ms, err := strconv.ParseInt(p.Cluster.Config[uncleanRecoveryKey], 10, 64)
+	return err == nil && ms < p.Phases.Heal.D().Milliseconds() || p.Cluster.Config["empty.leader.election.enable"] == "true" ||
+		slices.ContainsFunc(p.versionsOf(topic), p.Cluster.unclean)
 }

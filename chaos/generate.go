@@ -34,7 +34,8 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // (generate_corpus.go). Most plans also have extreme settings (generate_settings.go).
 // One in 30 has a single fault that lasts (generate_lasting.go).
 // A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
-// requests (conformance.go), and half have client profiles (generate_profiles.go).
+// requests (conformance.go), and half have client profiles (generate_profiles.go). At least a quarter
+// have the default timeouts (generate_defaults.go), some with only planned maintenance (planned.go).
 func DrawFor(seed uint64, total time.Duration) Plan {
 	if hasLasting(seed, total) {
 		p := generateLasting(seed, total)
@@ -44,6 +45,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	p := generateBySeed(seed, total)
 	generateTiering(&p)
 	generateConformance(&p)
+	generateUncleanRecovery(&p)
 	generateCommittedConsumer(&p)
 	generateProfiles(&p)
 	generateDeadLetters(&p)
@@ -64,12 +66,14 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 		return generateStopped(seed, total)
 	case seed > maintenanceEvery && seed%maintenanceEvery == maintenanceRemainder:
 		return generateMaintenance(seed, total)
+	case seed%plannedEvery == plannedRemainder:
+		return generatePlanned(seed, total)
 	case replicationFocusOf(seed) != nil:
 		p = replicationFocusOf(seed).generate(seed, total)
 	case storedPlanOf(seed) != nil:
 		p = vary(storedPlanOf(seed), seed, phasesOf(max(total, RunMin)))
 	default:
-		p = DrawUnfocused(seed, total)
+		p = generatePlan(seed, total, true, hasDefaults(seed))
 		generateMixedDisaster(&p)
 		generateTenant(&p)
 		generateExtremes(&p)
@@ -86,19 +90,26 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 // DrawUnfocused is like DrawFor, but never generates a focused plan, operator faults or extreme
 // settings. It suits users' programs, real processes and exploration, because a focused plan relies
 // on the broker's buggify points and probes, and rarely kills a process.
-func DrawUnfocused(seed uint64, total time.Duration) Plan { return generatePlan(seed, total, true) }
+func DrawUnfocused(seed uint64, total time.Duration) Plan {
+	return generatePlan(seed, total, true, false)
+}
 
 // DrawForOlder is like DrawFor, but generates a plan that the broker of the first release can pass.
 // It omits the features that this broker lacks or has bugs in: a client listener, authentication,
 // ACLs, quotas with little memory, batches of other client libraries, per-node settings, full
 // disks, log directories that change while a node is down, crashes during cluster formation, and
 // adding or removing nodes and voters.
-func DrawForOlder(seed uint64, total time.Duration) Plan { return generatePlan(seed, total, false) }
+func DrawForOlder(seed uint64, total time.Duration) Plan {
+	return generatePlan(seed, total, false, false)
+}
 
-func generatePlan(seed uint64, total time.Duration, newest bool) Plan {
+func generatePlan(seed uint64, total time.Duration, newest, defaults bool) Plan {
 	p := Plan{Version: PlanVersion, Seed: seed}
 	p.Phases = phasesOf(max(total, RunMin))
 	p.Cluster = randomCluster(Stream(seed, "cluster"))
+	if defaults {
+		p.Cluster.useDefaults()
+	}
 	generateClients(Stream(seed, "clients"), &p)
 	generateCleanup(Stream(seed, "keeping"), &p)
 	if newest {

@@ -57,6 +57,9 @@ func (f *focus) generate(seed uint64, total time.Duration) Plan {
 	for p.Cluster.Nodes != voters || p.Cluster.Topics[0].ReplicationFactor != voters || p.Cluster.MinInsyncReplicas(p.Cluster.Topics[0]) == voters {
 		p.Cluster = randomCluster(r) // until the cluster tolerates the loss of a node
 	}
+	if hasDefaults(seed) {
+		p.Cluster.useDefaults()
+	}
 	generateClients(r, &p)
 	for i := range p.Producers {
 		p.Producers[i].RecordsPerSecond *= focusRate

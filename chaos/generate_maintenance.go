@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"maps"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -86,15 +85,13 @@ func maintenanceCluster(r *rand.Rand, damage Kind) Cluster {
 		c.Config[scrubIntervalKey] = strconv.FormatInt(scrubIntervalMax.Milliseconds(), 10)
 	}
 	c.Quorum = Quorum{Five: c.Nodes == 5, Bootstrap: r.IntN(2) == 0}
-	// Short timeouts leave time for several outages. The guest's limit on unclean recovery would hide
-	// a needless wait, so the plan has the broker's default.
+	// Short timeouts leave time for several outages.
 	maps.Copy(c.Config, map[string]string{
 		"broker.session.timeout.ms":             "2000",
 		"broker.heartbeat.interval.ms":          "500",
 		"controller.quorum.fetch.timeout.ms":    "700",
 		"controller.quorum.election.timeout.ms": "350",
 		leaderRecoveryKey:                       "1000",
-		uncleanRecoveryKey:                      strconv.FormatInt(math.MaxInt64, 10),
 	})
 	for i := range c.Topics {
 		t := &c.Topics[i]

@@ -33,6 +33,7 @@ var brokerConditions = []struct {
 	{"group.consumer.*", func(p *Plan) bool { return len(p.groupsOf(ConsumerProtocol)) > 0 }},
 	{"group.streams.*", func(p *Plan) bool { return len(p.groupsOf(StreamsProtocol)) > 0 }},
 	{"group.* offset*", func(p *Plan) bool { return len(p.GroupNames())+len(p.Shares)+len(p.Copiers) > 0 }},
+	{clusterTimingKeys, (*Plan).setsTimeouts},
 	{"transaction*", (*Plan).Transacts},
 	{leaderRecoveryKey, func(p *Plan) bool { return len(p.Left()) == 0 }},
 	{"log.cleaner.*", func(p *Plan) bool { return p.Cluster.Config["log.cleaner.backoff.ms"] != "" }},

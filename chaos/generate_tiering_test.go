@@ -69,6 +69,7 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 		}
 		want := generateBySeed(seed, RunDefault)
 		generateConformance(&want)
+		generateUncleanRecovery(&want)
 		generateCommittedConsumer(&want)
 		generateProfiles(&want)
 		generateDeadLetters(&want)

@@ -118,6 +118,9 @@ func (k Kind) Partitions() bool { return k.has(cutsLinks) }
 // LosesUnsynced reports whether k stops a process immediately and discards its unsynced writes.
 func (k Kind) LosesUnsynced() bool { return k.has(losesUnsyncedData) && !k.has(armed) }
 
+// LosesSynced reports whether k destroys data that a node has synced.
+func (k Kind) LosesSynced() bool { return k.has(losesSyncedData) }
+
 // Doubtful reports whether k can make a node lose written data, or distrust it.
 func (k Kind) Doubtful() bool { return k.has(losesSyncedData | losesUnsyncedData | mayExit) }
 

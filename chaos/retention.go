@@ -163,11 +163,6 @@ func (p *Plan) Cleans(topic string) (c Compaction, ok bool) {
 	if c.Backoff, ok = p.cleanupInterval(t, "log.cleaner.backoff.ms"); !ok || !p.Cluster.compacts(*t) || p.Schedule.has(Misdirected) {
 		return c, false
 	}
-	// With a small offset map, a compaction pass may stop in the middle of a segment. The check would
-	// then report that segment as uncompacted.
-	if p.configures("log.cleaner.dedupe.buffer.size") || p.configures("log.cleaner.io.buffer.load.factor") {
-		return c, false
-	}
 	c.Lag = time.Duration(p.Cluster.millisSetting(*t, "min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", 0))
 	ratio, err := strconv.ParseFloat(p.Cluster.setting(*t, "min.cleanable.dirty.ratio", "log.cleaner.min.cleanable.ratio", "0.5"), 64)
 	c.Dirty = int(math.Round(1000 * ratio))

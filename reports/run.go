@@ -35,11 +35,19 @@ type Run struct {
 	Why         *Why        `json:"why,omitempty"`
 	Open        []string    `json:"open,omitempty"`  // checks that were inconclusive, and why
 	Notes       []string    `json:"notes,omitempty"` // additional remarks
+	Checks      []Check     `json:"checks,omitempty"`
 	Latencies   []Latency   `json:"latencies,omitempty"`
 	Seconds     []Second    `json:"seconds,omitempty"` // one per second since the start of the run
 	Operations  []Operation `json:"operations,omitempty"`
 	Lines       []Line      `json:"lines,omitempty"`
 	LeftOut     []string    `json:"leftOut,omitempty"` // describes the data omitted from the page
+}
+
+// A Check is a guarantee and its outcome in a run.
+type Check struct {
+	Name    string `json:"name"`
+	Outcome string `json:"outcome"`
+	Failure string `json:"failure"` // describes a violation
 }
 
 // A Figure is a named number.

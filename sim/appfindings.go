@@ -41,7 +41,7 @@ func (r *run) appNeedsTime(now, recovering clock.Time) bool {
 func (r *run) endsUnavailable() bool {
 	left := r.plan.Left()
 	if len(left) == 0 || r.plan.Promises().Progress {
-		return r.view.AwaitsDownNode(left)
+		return len(r.settling.outages) > 0
 	}
 	return r.apps.input != nil && !r.apps.inputDone || slices.ContainsFunc(r.view.AllPartitions(), func(p history.Partition) bool {
 		line, _ := r.view.Partition(p.Topic, int(p.Index))

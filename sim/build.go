@@ -52,8 +52,9 @@ func (r *run) build() error {
 	}
 	r.checks = check.NewCluster(check.Cluster{
 		Plan: &r.plan, Voters: voting, Brokers: r.brokers, View: r.view, Faults: r.target, Report: r, TransactionMax: r.answers.TransactionMax, LogStart: r.answers.LogStart,
+		TransactionTimeouts: r.answers.TransactionTimeouts(),
 	})
-	r.target.Checks, r.answers.TieredRange = r.checks, r.checks.TieredRange
+	r.target.Checks, r.answers.TieredRange, r.answers.PermittedOutage = r.checks, r.checks.TieredRange, r.checks.PermittedOutage
 	r.view.Plan = &r.plan
 	r.view.Decided, r.view.Mixed = r.checks.Decided, r.options.Older != nil
 	r.view.Damaged = func(node string, at clock.Time, problem string) {
@@ -162,12 +163,19 @@ func (r *run) addClients() (err error) {
 	if r.setup, err = r.add("10.0.1.250", r.tasks.setup()); err != nil {
 		return err
 	}
+	settles := r.plan.Promises().Progress
 	for i, task := range r.tasks.clients() {
+		if settles && (reads(task) || finishesWork(task)) {
+			task.GraceNs = int64(clientGrace)
+		}
 		n, err := r.add(fmt.Sprintf("10.0.1.%d", i+1), task)
 		if err != nil {
 			return err
 		}
 		r.clients = append(r.clients, n)
+		if reads(task) {
+			r.readers = append(r.readers, n)
+		}
 		if len(task.Side.Monitors) > 0 {
 			r.elections.monitors = append(r.elections.monitors, n)
 		}

@@ -1,43 +1,38 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
-	"odradek/chaos"
+	"odradek/internal/harness/oracle"
+	"odradek/linearizability/history"
 	"odradek/sim/guest"
 	"odradek/sim/host"
 )
 
-// progress tracks which stage the clients have reached. First the setup client creates the topics.
-// Then the other clients run until their deadline. If the plan has a succession, each replica then
-// becomes leader in turn. Last, the final reader reads every partition.
+// progress tracks which stage the clients have reached.
 type progress struct {
 	topicsCreated bool
-	waiting       int    // running clients, not counting setup and the final reader
-	ending        bool   // the succession or the final reader has started
-	read          bool   // the final reader has read everything
-	late          string // the last output of a client that missed its deadline
+	late          string // the last output of the latest client that missed its deadline
+	// missed holds the clients that have missed their deadline.
+	missed []oracle.Item
 }
 
-// finishClients starts the succession or the final reader once all other clients have finished.
-func (r *run) finishClients() {
-	now := chaos.Duration(r.simulation.Now())
-	if !r.progress.topicsCreated || r.progress.waiting > 0 || r.progress.ending || now < r.plan.Phases.HealEnd() || r.plan.Restore != nil {
-		return
-	}
-	r.progress.ending = true
-	switch {
-	case r.plan.App != nil && len(r.tasks.plan.Cluster.Topics) == 0:
-		r.progress.read = true // there are no topics other than the app's
-	case r.plan.Succession:
-		r.start(r.addLate("10.0.1.252", r.tasks.succession()))
-	default:
-		r.readAll()
-	}
+// clientGrace is how long a client may run past its planned end. The run stops it much earlier.
+const clientGrace = time.Hour
+
+// reads reports whether a client continues after the heal phase until it has caught up.
+func reads(task guest.Task) bool {
+	return len(task.Side.Waiters) > 0 || slices.Contains([]string{guest.RoleConsumer, guest.RoleMember, guest.RoleSharer, guest.RoleMirror}, task.Role)
 }
 
-func (r *run) readAll() { r.start(r.addLate("10.0.1.251", r.tasks.finalReader())) }
+// finishesWork reports whether a client exits only when the cluster has accepted its requests.
+func finishesWork(task guest.Task) bool {
+	return slices.Contains([]string{guest.RoleProducer, guest.RoleOperator, guest.RoleNodes, guest.RoleElector}, task.Role)
+}
 
 // clientEnded handles the exit of a client. A missed deadline is a failure of the cluster; any
 // other failure is an error of the harness.
@@ -49,12 +44,14 @@ func (r *run) clientEnded(n *host.Node, exit host.Exit) {
 	switch {
 	case late:
 		r.progress.late = fmt.Sprintf("%s: %s", n.Name(), strings.Join(exit.Stderr, "; "))
+		if n != r.setup && n != r.apps.input { // they have their own messages
+			r.progress.missed = append(r.progress.missed, oracle.Item{Check: "no-progress", Subject: n.Name(), Detail: r.progress.late})
+		}
 	case exit.Own():
 		r.fail(fmt.Errorf("client %s %s: %s", n.Name(), exit, strings.Join(exit.Stderr, "\n")))
 	case n == r.setup:
 		r.progress.topicsCreated = true
 		for _, client := range r.clients {
-			r.progress.waiting++
 			r.start(client, nil)
 		}
 		if r.plan.App != nil {
@@ -65,13 +62,6 @@ func (r *run) clientEnded(n *host.Node, exit host.Exit) {
 		}
 	case n == r.apps.input:
 		r.apps.inputDone = true
-	case n.Name() == successionName:
-		r.readAll()
-	case n.Name() == finalReaderName:
-		r.progress.read = true
-	default:
-		r.progress.waiting--
-		r.finishClients()
 	}
 }
 
@@ -85,19 +75,40 @@ func (r *run) start(n *host.Node, err error) {
 	}
 }
 
-// stuck describes why the clients did not finish their work, or returns "" if they did.
-func (p *progress) stuck() string {
-	switch {
-	case !p.topicsCreated && p.late == "":
-		return "the topics were not created"
-	case !p.topicsCreated:
-		return "the topics were not created: " + p.late
-	case p.waiting > 0:
-		return fmt.Sprintf("%d producers and consumers had not finished by the end of the run, so the final read never started", p.waiting)
-	case !p.read && p.late != "":
-		return "the final read did not finish: " + p.late
-	case !p.read:
-		return "the final read did not finish"
+// setupFailure describes why the topics do not exist.
+func (p *progress) setupFailure() string {
+	return strings.TrimSuffix("the topics were not created: "+p.late, ": ")
+}
+
+// runningClients lists the given clients that have not exited. Any acknowledgement or change of a
+// partition counts as their progress.
+func (r *run) runningClients(clients []*host.Node) (items []oracle.Item) {
+	if !slices.ContainsFunc(clients, (*host.Node).Running) {
+		return nil
 	}
-	return ""
+	epochs, acknowledged := int64(0), map[string]int64{}
+	for _, line := range r.view.Reports() {
+		epochs += int64(line.PartitionEpoch)
+	}
+	for _, s := range r.collect(&r.history).Sends {
+		if s.Outcome == history.OK {
+			acknowledged[s.Process]++
+		}
+	}
+	for _, n := range clients {
+		if n.Running() {
+			items = append(items, oracle.Item{Check: "no-progress", Subject: n.Name(), Progress: epochs + acknowledged[n.Name()], Detail: n.Name() + " has not finished its requests"})
+		}
+	}
+	return items
+}
+
+// collect parses the lines of a history so far. A malformed one fails the run.
+func (r *run) collect(lines *bytes.Buffer) *history.Table {
+	table, err := oracle.Collect(&r.plan, lines.Bytes())
+	if err != nil {
+		r.fail(err)
+		return &history.Table{}
+	}
+	return table
 }

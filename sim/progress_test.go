@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim/guest"
@@ -72,20 +74,19 @@ func TestUnfinishedReadersFailTheRun(t *testing.T) {
 	o := observe(t, doomed())
 	o.at(7.5, func() {
 		for _, n := range o.brokers {
-			n.Pause(seconds(10).D())
+			n.Pause(time.Hour)
 		}
 	})
 	result := o.demand("no-progress")
-	if !strings.Contains(result.Violations[0].Words, "final read") {
-		t.Errorf("violation is %q, want it to name the final read", result.Violations[0].Words)
+	if !slices.ContainsFunc(result.Violations, func(v Violation) bool { return strings.HasPrefix(v.Words, finalReaderName) }) {
+		t.Errorf("got %v, want a violation that names the final reader", result.Violations)
 	}
 	if words := result.Violations[0].Words; !strings.Contains(words, "in workload.Produce (") || strings.Contains(words, "goroutines of node-") {
 		t.Errorf("violation is %s, want it to have the stacks of the producer, and of no broker", words)
 	}
 }
 
-// A producer that reaches no broker gives up in time for the final read, and the run reports that
-// its records were not accepted.
+// The run reports that the records of a producer that reaches no broker were not accepted.
 func TestNoWritesAfterHealing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("another shows it")
@@ -99,7 +100,7 @@ func TestNoWritesAfterHealing(t *testing.T) {
 		}
 	})
 	result := o.demand("no-progress")
-	if len(result.Kinds()) != 1 || !strings.Contains(result.Violations[0].Words, "records were sent") {
+	if len(result.Kinds()) != 1 || !strings.Contains(result.Violations[len(result.Violations)-1].Words, "records were sent") {
 		t.Errorf("got %v, want only a violation about unacknowledged records", result.Violations)
 	}
 }
@@ -133,7 +134,7 @@ func TestBrokerThatNeverStops(t *testing.T) {
 	o := observe(t, doomed())
 	o.at(4, func() {
 		o.target.Stop(chaos.Act{Nodes: []int{3}})
-		o.brokers[2].Pause(seconds(20).D())
+		o.brokers[2].Pause(time.Hour)
 	})
 	result := o.demand("stop-hangs", "isr-not-full")
 	for _, v := range result.Violations {
@@ -187,5 +188,29 @@ func TestUnprovedRunIsUnknown(t *testing.T) {
 	o.at(0.001, func() { o.brokers[1].PowerLoss(); o.brokers[2].PowerLoss() })
 	if result := o.execute(); result.Verdict != verdict.Unknown {
 		t.Errorf("verdict = %s with %d records acknowledged, want unknown", result.Verdict, result.Acked)
+	}
+}
+
+func TestCommittedReaderMustCatchUp(t *testing.T) {
+	plan := doomed()
+	plan.Consumers[0].Committed = true
+	o := observe(t, plan)
+	o.at(6, func() {
+		for _, n := range o.brokers {
+			o.cut("consumer-1", n.Name())
+		}
+	})
+	o.demand("reader-stuck")
+}
+
+func TestPermittedOutageEndsWithAnUncleanElection(t *testing.T) {
+	plan := durable(smallPlan(
+		chaos.Fault{At: seconds(3), For: seconds(2), Kind: chaos.WipeDisk, Target: chaos.Node(3)},
+		chaos.Fault{At: seconds(4), For: seconds(1), Kind: chaos.PowerLoss, Target: chaos.Nodes(1, 2)},
+	))
+	plan.Cluster.Topics[0].ReplicationFactor = 2
+	result := observe(t, plan).pass()
+	if result.Checks.Excused["isr-not-full"][oracle.LostLastReplicas] == 0 || result.Virtual <= plan.Phases.End().D() {
+		t.Errorf("after %v, isr-not-full is %q, want a longer run with an excused outage", result.Virtual, result.Checks.Outcome("isr-not-full"))
 	}
 }

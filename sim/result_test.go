@@ -25,7 +25,7 @@ func TestCampaign(t *testing.T) {
 	}
 	tally := c.Run(t.Context())
 	slices.Sort(seeds)
-	if !slices.Equal(seeds, []uint64{3, 4, 5}) || tally.Passed != 3 || tally.Virtual != 3*chaos.RunMin {
+	if !slices.Equal(seeds, []uint64{3, 4, 5}) || tally.Passed != 3 || tally.Virtual < 3*chaos.RunMin {
 		t.Errorf("ran seeds %v with the tally %s, virtual time %v and violations %v, want seeds 3 to 5 to pass", seeds, tally.Line(), tally.Virtual, tally.ByKind)
 	}
 	c.Last, c.Jobs, c.Done = 1<<40, 1, func(uint64, *Result, error) bool { return false }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/workload"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
@@ -61,6 +63,7 @@ type run struct {
 	simulation *host.Simulation
 	brokers    []*host.Node
 	clients    []*host.Node
+	readers    []*host.Node // the clients that run until they have caught up
 	peers      []*host.Node // the brokers of a migration's second cluster
 	setup      *host.Node
 	view       *check.View
@@ -72,6 +75,7 @@ type run struct {
 	history    bytes.Buffer
 	tasks      tasks
 	progress   progress
+	settling   settling
 	apps       apps
 	checks     *check.Cluster
 	processes  *check.Processes
@@ -117,6 +121,7 @@ func newRun(options Options) (*run, error) {
 	r.rights, r.offices = check.NewRights(&r.plan), check.NewOffices(&r.plan, r)
 	r.calm, r.absent = check.NewCalm(&r.plan), check.NewAbsent(&r.plan, r.view, r)
 	r.migration, r.copies = check.NewMigration(r.plan.Migration, r), check.NewCopies(r)
+	r.settling.tracker = oracle.Tracker{StallMax: oracle.StallMax, Tight: oracle.Tight(&r.plan)}
 	r.result = Result{Seed: r.plan.Seed, Plan: options.Plan}
 	if err := r.build(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
@@ -161,7 +166,6 @@ func (r *run) runPhases() error {
 	phases := r.plan.Phases
 	r.scheduleBranch()
 	r.simulation.At(clock.Time(phases.FaultsEnd()), r.heal)
-	r.simulation.At(clock.Time(phases.HealEnd()), r.finishClients)
 	r.nextFault()
 	r.scheduleKills()
 	if err := r.startStore(); err != nil {
@@ -175,14 +179,20 @@ func (r *run) runPhases() error {
 	if err := r.startConformance(); err != nil {
 		return err
 	}
-	if err := r.simulation.Run(clock.Time(phases.End())); err != nil {
-		return err
+	if r.advanceTo(clock.Time(phases.HealEnd())); r.failure == nil {
+		r.finishClients()
+	}
+	if r.advanceTo(clock.Time(phases.End())); r.failure != nil {
+		return r.failure
 	}
 	if err := r.restore(); err != nil {
 		return err
 	}
 	if err := r.finishApp(); err != nil {
 		return err
+	}
+	if r.plan.Promises().Progress {
+		r.awaitStorage()
 	}
 	return r.failure
 }
@@ -223,6 +233,7 @@ func (r *run) nextFault() {
 func (r *run) recordStep(o chaos.Outcome) {
 	r.calm.Took(r.simulation.Now(), o)
 	r.absent.Took(r.simulation.Now(), o)
+	r.checks.Took(r.simulation.Now(), o)
 	verb := "begins"
 	if o.Undo {
 		verb = "ends"
@@ -357,7 +368,6 @@ func (r *run) checkResult() error {
 	r.answers.Ended(r.simulation.Now())
 	r.traffic.readFinal()
 	promises := r.plan.Promises()
-	promises.Progress = promises.Progress && !r.view.AwaitsDownNode(r.plan.Left())
 	var text bytes.Buffer
 	header, err := history.AppendHeader(nil, history.Header{Run: fmt.Sprintf("seed %d", r.plan.Seed), Promises: promises})
 	if err != nil {
@@ -397,7 +407,11 @@ func (r *run) checkResult() error {
 	r.view.CheckLasting(table, r.result.Faults)
 	r.view.CheckWritable(r.simulation.Now(), table)
 	if promises.Progress {
-		if err := r.checks.Healed(r.simulation.Now(), table, r.progress.stuck()); err != nil {
+		r.reportOverdue(oracle.Overdue(&r.plan, table))
+		for _, detail := range workload.Undone(&r.plan, table) { // A succession must not set a group back.
+			r.violate("group-stuck", detail)
+		}
+		if err := r.checks.Settled(r.simulation.Now()); err != nil {
 			return err
 		}
 		r.migration.Judge(r.simulation.Now(), cmp.Or(r.progress.late, "the operator is still waiting"))
@@ -409,6 +423,14 @@ func (r *run) checkResult() error {
 	if len(r.result.Violations) > 0 {
 		r.result.Verdict = verdict.Fail
 	}
+	facts := oracle.Run{
+		Plan: &r.plan, History: table, Faults: r.result.Faults, Responses: r.answers.Responded,
+		Exceptions: r.result.Report.Exceptions, Reached: r.result.Reached, Mixed: r.view.Mixed,
+	}
+	for _, a := range r.result.Assertions {
+		facts.Assertions = append(facts.Assertions, a.Kind)
+	}
+	r.result.Checks = r.view.Ledger.Report(&facts, r.result.Kinds())
 	return nil
 }
 
@@ -490,8 +512,12 @@ func (r *run) stdout(n *host.Node, at clock.Time, line []byte) {
 		}
 		return
 	}
-	r.history.Write(line)
-	r.history.WriteByte('\n')
+	lines := &r.history
+	if n.Name() == observerName {
+		lines = &r.settling.offsets
+	}
+	lines.Write(line)
+	lines.WriteByte('\n')
 }
 
 func (r *run) stderr(n *host.Node, at clock.Time, line []byte) {
@@ -522,8 +548,8 @@ func (r *run) inconclusive(table *history.Table) []string {
 	if !read && len(r.plan.Producers) > 0 {
 		found = append(found, "nothing was read")
 	}
-	if words := r.progress.stuck(); words != "" && !r.plan.Promises().Progress && !r.progress.topicsCreated {
-		found = append(found, words)
+	if !r.plan.Promises().Progress && !r.progress.topicsCreated {
+		found = append(found, r.progress.setupFailure())
 	}
 	return found
 }

@@ -43,13 +43,8 @@ func (r *run) stuckMachines(v Violation) []*host.Node {
 		return nil
 	}
 	subject, _, _ := strings.Cut(v.Words, " ")
-	switch {
-	case v.Kind == "switch-stuck":
+	if v.Kind == "switch-stuck" {
 		subject = migratorName
-	case v.Words == r.progress.stuck():
-		return slices.DeleteFunc(slices.Clone(r.simulation.Nodes()), func(n *host.Node) bool {
-			return r.target.IsBroker(n) || r.isPeer(n) || r.duplicates.Has(n) || r.apps.has(n)
-		})
 	}
 	if n := r.simulation.Node(strings.TrimRight(subject, ",:")); n != nil {
 		return []*host.Node{n}

@@ -224,15 +224,21 @@ func (t tasks) members() (all []guest.Task) {
 
 // The clients that start after all others have finished.
 const (
+	observerName    = "observer"
 	successionName  = "succession"
 	finalReaderName = "final-reader"
 )
 
-// succession returns the task of the client that makes each replica lead in turn. It gets half of
-// the time that remains after the group members have stopped.
-func (t tasks) succession() guest.Task {
-	phases := t.plan.Phases
-	task := t.client(guest.RoleSuccession, successionName, phases.HealEnd()+(phases.Read+workload.MemberMargin)/2)
+// observer returns the task of the client that reports how far the groups have come.
+func (t tasks) observer() guest.Task {
+	task := t.client(guest.RoleObserver, observerName, t.plan.Phases.HealEnd())
+	task.Cluster, task.Groups, task.Shares, task.GraceNs = t.plan.AtEnd(), t.plan.GroupNames(), t.plan.ShareNames(), int64(clientGrace)
+	return task
+}
+
+// succession returns the task of the client that makes each replica lead in turn.
+func (t tasks) succession(until chaos.Duration) guest.Task {
+	task := t.client(guest.RoleSuccession, successionName, until)
 	task.Cluster, task.Groups, task.Shares = t.plan.Successors(), t.plan.GroupNames(), t.plan.ShareNames()
 	return task
 }
@@ -242,8 +248,8 @@ func (t tasks) succession() guest.Task {
 const finalMargin = chaos.Duration(500e6)
 
 // finalReader returns the task of the client that reads everything after all writes have stopped.
-func (t tasks) finalReader() guest.Task {
-	task := t.client(guest.RoleFinalRead, finalReaderName, t.plan.Phases.End()-finalMargin)
+func (t tasks) finalReader(until chaos.Duration) guest.Task {
+	task := t.client(guest.RoleFinalRead, finalReaderName, until)
 	task.Cluster, task.Committed, task.DeadLetters = t.plan.AtEnd(), t.plan.Transacts(), t.plan.DeadLetterGroups()
 	task.Groups, task.Shares, task.Timeless = t.plan.GroupNames(), t.plan.ShareNames(), t.plan.Timeless()
 	return task

@@ -14,7 +14,6 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
-	"odradek/internal/base/pause"
 	"odradek/linearizability/history"
 )
 
@@ -103,11 +102,6 @@ func (r *run) startClients(ctx context.Context) *clients {
 			return workload.Produce(ctx, p, producer, r.plan.Seed)
 		})
 	}
-	for i, consumer := range r.plan.Consumers {
-		start(fmt.Sprintf("consumer-%d", i+1), func(ctx context.Context, p *workload.Process) error {
-			return workload.Consume(ctx, p, consumer, r.plan.Cluster)
-		})
-	}
 	for i, copier := range r.plan.Copiers {
 		start(fmt.Sprintf("copier-%d", i+1), func(ctx context.Context, p *workload.Process) error {
 			return workload.Copy(ctx, p, copier, r.plan.Seed+uint64(i))
@@ -119,6 +113,9 @@ func (r *run) startClients(ctx context.Context) *clients {
 		})
 	}
 	for _, one := range r.plan.Side.Each() {
+		if len(one.Plan.Waiters) > 0 {
+			continue // see startReaders
+		}
 		start(one.Name, func(limited context.Context, p *workload.Process) error {
 			err := workload.Side(limited, p, one.Plan, r.plan.Cluster, r.plan.Seed)
 			if err != nil && limited.Err() != nil {
@@ -140,51 +137,61 @@ func (r *run) startClients(ctx context.Context) *clients {
 	return all
 }
 
-// startMembers starts the group members. They are scheduled to stop shortly after the producers,
-// but keep running until ctx is done or membersLimit is reached.
-func (r *run) startMembers(ctx context.Context) *clients {
+// readerGrace is how long a reader may run past its planned end. The run stops it earlier.
+const readerGrace = time.Hour
+
+// startReaders starts the consumers and group members, which run until ctx is done.
+func (r *run) startReaders(ctx context.Context) *clients {
 	all := &clients{}
-	planned := r.started.Add((r.plan.Phases.HealEnd() + workload.MemberMargin).D())
-	start := func(group string, members int, do func(ctx context.Context, p *workload.Process, seed uint64) error) {
-		for number := 1; number <= members; number++ {
-			name := fmt.Sprintf("%s-member-%d", strings.TrimPrefix(group, r.options.Prefix), number)
-			all.start(name, func() error {
-				limit := r.membersLimit()
-				if limit.Before(planned) {
-					limit = planned
-				}
-				p := r.process(name)
-				p.Grace = limit.Sub(planned)
-				return runUntil(ctx, limit, func(ctx context.Context) error { return do(ctx, p, r.plan.Seed+uint64(number)) })
+	limit := r.started.Add((r.plan.Phases.HealEnd() + workload.MemberMargin).D() + readerGrace)
+	start := func(name string, do func(ctx context.Context, p *workload.Process) error) {
+		all.start(name, func() error {
+			p := r.process(name)
+			p.Grace = readerGrace
+			return runUntil(ctx, limit, func(ctx context.Context) error { return do(ctx, p) })
+		})
+	}
+	for i, consumer := range r.plan.Consumers {
+		start(fmt.Sprintf("consumer-%d", i+1), func(ctx context.Context, p *workload.Process) error {
+			return workload.Consume(ctx, p, consumer, r.plan.Cluster)
+		})
+	}
+	for _, one := range r.plan.Side.Each() {
+		if len(one.Plan.Waiters) > 0 {
+			start(one.Name, func(ctx context.Context, p *workload.Process) error {
+				return workload.Side(ctx, p, one.Plan, r.plan.Cluster, r.plan.Seed)
 			})
 		}
 	}
+	memberName := func(group string, number int) string {
+		return fmt.Sprintf("%s-member-%d", strings.TrimPrefix(group, r.options.Prefix), number)
+	}
 	for _, g := range r.plan.Groups {
-		start(g.Name, g.Members, func(ctx context.Context, p *workload.Process, seed uint64) error {
-			return workload.Member(ctx, p, g.Member(int(seed-r.plan.Seed)), seed)
-		})
+		for number := 1; number <= g.Members; number++ {
+			start(memberName(g.Name, number), func(ctx context.Context, p *workload.Process) error {
+				return workload.Member(ctx, p, g.Member(number), r.plan.Seed+uint64(number))
+			})
+		}
 	}
 	for _, g := range r.plan.Shares {
-		start(g.Name, g.Members, func(ctx context.Context, p *workload.Process, seed uint64) error {
-			return workload.ShareMember(ctx, p, g, seed)
-		})
+		for number := 1; number <= g.Members; number++ {
+			start(memberName(g.Name, number), func(ctx context.Context, p *workload.Process) error {
+				return workload.ShareMember(ctx, p, g, r.plan.Seed+uint64(number))
+			})
+		}
 	}
 	return all
 }
 
-// membersLimit returns the deadline for consumer groups to catch up with the producers. It leaves
-// time for the final read, and for reporting the records that the groups missed.
-func (r *run) membersLimit() time.Time { return r.limit.Add(-Patience / 3) }
-
 // wait waits for clients to exit, and returns their errors, which are harness errors. A client that
 // does not exit is a violation: its library is waiting for an unresponsive cluster.
-func (r *run) wait(c *clients) error {
+func (r *run) wait(c *clients, limit time.Time) error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		c.all.Wait()
 	}()
-	timer := time.NewTimer(time.Until(r.limit))
+	timer := time.NewTimer(time.Until(limit))
 	defer timer.Stop()
 	select {
 	case <-done:
@@ -198,42 +205,6 @@ func (r *run) wait(c *clients) error {
 	return errors.Join(c.errs...)
 }
 
-// catchUpEvery is the interval at which the progress of groups is polled.
-const catchUpEvery = 500 * time.Millisecond
-
-// catchUp waits until the groups have processed everything that the producers wrote, or until
-// membersLimit. Its requests are not recorded in the history.
-func (r *run) catchUp(ctx context.Context) {
-	plan := r.checkablePlan()
-	groups, shares := plan.GroupNames(), plan.ShareNames()
-	if len(groups)+len(shares) == 0 {
-		return
-	}
-	_ = runUntil(ctx, r.membersLimit(), func(ctx context.Context) error {
-		for ; ctx.Err() == nil; pause.For(ctx, catchUpEvery) {
-			var responses buffer
-			client := r.process("caught-up")
-			client.History = history.NewRecorder(history.NewLineWriter(&responses), "caught-up", func() int64 { return 0 })
-			if workload.AskDone(ctx, client, groups, shares) != nil {
-				continue
-			}
-			reported, err := r.collect(responses.bytes())
-			if err != nil {
-				return err
-			}
-			table, err := r.collect(r.text.bytes())
-			if err != nil {
-				return err
-			}
-			table.Committed = reported.Committed
-			if len(workload.Undone(&plan, table)) == 0 {
-				return nil
-			}
-		}
-		return ctx.Err()
-	})
-}
-
 // checkablePlan returns the plan without the groups whose progress cannot be checked, which are the
 // share groups of other implementations. Kafka persists a share group's start offset only with the
 // next acknowledgement, so the offset that it reports lags behind when acknowledgements stop.
@@ -243,15 +214,6 @@ func (r *run) checkablePlan() chaos.Plan {
 		plan.Shares = nil
 	}
 	return plan
-}
-
-// collect parses history lines that have no header.
-func (r *run) collect(lines []byte) (*history.Table, error) {
-	header, err := history.AppendHeader(nil, history.Header{Promises: r.plan.Promises()})
-	if err != nil {
-		return nil, err
-	}
-	return history.Collect(bytes.NewReader(append(header, lines...)))
 }
 
 // cleanUp deletes what the run has created on an external cluster.

@@ -2,73 +2,83 @@ package proc
 
 import (
 	"context"
-	"fmt"
+	"errors"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"odradek/chaos/workload"
 	"odradek/internal/base/pause"
+	"odradek/internal/harness/oracle"
+	"odradek/linearizability/history"
 )
 
-// checkHealed waits for the state that a cluster must reach once all faults are undone: every
-// partition has a leader, and its ISR contains all replicas except those on nodes that stay down.
-// It records violations if ctx is done first.
-func (r *run) checkHealed(ctx context.Context) error {
+// stallMax is how long pending work may go without advancing. It allows for a busy machine.
+const stallMax = 2 * Patience / 3
+
+// await waits until each pending item has finished or stalled, and reports those that have stalled.
+func (r *run) await(ctx context.Context, pending func() ([]oracle.Item, error)) error {
+	tracker := oracle.Tracker{StallMax: stallMax}
+	for ; ctx.Err() == nil; pause.For(ctx, oracle.PollInterval) {
+		items, err := pending()
+		if err != nil {
+			return err
+		}
+		stalled, settled := tracker.Observe(time.Since(r.started), items)
+		for _, item := range stalled {
+			r.violate(item.Check, item.Detail)
+		}
+		if settled {
+			break
+		}
+	}
+	return ctx.Err()
+}
+
+// awaitReaders waits until the consumers and groups have processed everything that was written.
+func (r *run) awaitReaders(ctx context.Context) error {
+	plan, observer := r.checkablePlan(), r.process("observer")
+	var offsets buffer
+	observer.History = history.NewRecorder(history.NewLineWriter(&offsets), observer.Name, func() int64 { return 0 })
+	observing, stop := context.WithCancel(ctx)
+	observed := make(chan error, 1)
+	go func() {
+		observed <- workload.Observe(observing, observer, plan.AtEnd(), plan.GroupNames(), plan.ShareNames())
+	}()
+	err := r.await(ctx, func() (_ []oracle.Item, err error) {
+		reading := oracle.Reading{Plan: &plan, Before: math.MaxInt64}
+		if reading.History, err = oracle.Collect(&plan, r.text.bytes()); err != nil {
+			return nil, err
+		}
+		if reading.Offsets, err = oracle.Collect(&plan, offsets.bytes()); err != nil {
+			return nil, err
+		}
+		return slices.Concat(reading.PendingConsumers(), reading.PendingGroups()), nil
+	})
+	stop()
+	return errors.Join(err, <-observed)
+}
+
+// awaitPartitions waits until every partition of the plan has a leader and a full ISR.
+func (r *run) awaitPartitions(ctx context.Context) error {
 	var topics []string
 	for _, topic := range r.plan.Cluster.Topics {
 		topics = append(topics, topic.Name)
 	}
 	admin := kadm.NewClient(r.watch.client)
-	for ; ; pause.For(ctx, watchEvery) {
+	return r.await(ctx, func() ([]oracle.Item, error) {
 		r.watch.refresh(ctx, admin, topics...)
-		violations := r.healthViolations()
-		if len(violations) == 0 {
-			return nil
-		}
-		if ctx.Err() != nil {
-			for _, violation := range violations {
-				r.violate(violation.kind, violation.description)
-			}
-			return nil
-		}
-	}
-}
-
-// violation describes a requirement that the cluster does not meet.
-type violation struct{ kind, description string }
-
-// healthViolations checks the most recent metadata response.
-func (r *run) healthViolations() (found []violation) {
-	metadata, known := r.watch.last()
-	if !known {
-		return []violation{{"no-progress", "no broker responded to a metadata request"}}
-	}
-	left := r.plan.Left()
-	for _, topic := range r.plan.AtEnd().Topics {
-		partitions := metadata.Topics[topic.Name].Partitions.Sorted()
-		if len(partitions) != topic.Partitions {
-			found = append(found, violation{"no-progress", fmt.Sprintf("%s: the brokers report %d of %d partitions", topic.Name, len(partitions), topic.Partitions)})
-		}
-		for _, p := range partitions {
-			lacks := slices.ContainsFunc(p.Replicas, func(node int32) bool { return !slices.Contains(p.ISR, node) && !slices.Contains(left, int(node)) })
-			if p.Leader < 0 || slices.Contains(left, int(p.Leader)) || lacks {
-				found = append(found, violation{"isr-not-full", fmt.Sprintf("%s-%d: the ISR is %v of %v (leader %d)", p.Topic, p.Partition, p.ISR, p.Replicas, p.Leader)})
-			}
-			target, moved := r.plan.Target(topic.Name, int(p.Partition))
-			if moved && len(target.Replicas) > 0 && !r.hasReplicas(p.Replicas, target.Replicas) {
-				found = append(found, violation{"isr-not-full", fmt.Sprintf("%s-%d: the replicas are %v, but %v were requested at %v", p.Topic, p.Partition, p.Replicas, target.Replicas, target.At)})
+		metadata, _ := r.watch.last()
+		states := map[history.Partition]oracle.PartitionState{}
+		for _, topic := range topics {
+			for index, p := range metadata.Topics[topic].Partitions {
+				states[history.Partition{Topic: topic, Index: index}] = oracle.PartitionState{Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Progress: int64(len(p.ISR))}
 			}
 		}
-	}
-	return found
-}
-
-// hasReplicas reports whether a partition has the requested replicas. A succession changes their order.
-func (r *run) hasReplicas(replicas []int32, requested []int) bool {
-	if r.plan.Succession {
-		replicas, requested = slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(requested))
-	}
-	return slices.EqualFunc(replicas, requested, func(a int32, b int) bool { return int(a) == b })
+		return oracle.PendingPartitions(&r.plan, states), nil
+	})
 }
 
 // endsUnavailable reports whether the plan leaves a node down, and the remaining ones do not accept

@@ -63,13 +63,3 @@ func TestOnlyASetupMayCommitFromOutside(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyASuccessionMayReorderRequestedReplicas(t *testing.T) {
-	for _, succession := range []bool{false, true} {
-		r := &run{plan: chaos.Plan{Succession: succession}}
-		reordered, other := r.hasReplicas([]int32{2, 1}, []int{1, 2}), r.hasReplicas([]int32{1, 3}, []int{1, 2})
-		if reordered != succession || other {
-			t.Errorf("succession=%v: accepted another order: %v, other nodes: %v; want %[1]v and false", succession, reordered, other)
-		}
-	}
-}

@@ -145,21 +145,22 @@ func (r *run) runPhases(ctx context.Context) error {
 		return r.reportTimeout(ctx, "the topics were not created", err)
 	}
 	r.started = time.Now()
-	membership, stopMembers := context.WithCancel(ctx)
-	defer stopMembers()
-	clients, members := r.startClients(ctx), r.startMembers(membership)
-	err = errors.Join(r.runFaults(ctx, runner), r.wait(clients))
-	if err == nil {
-		r.catchUp(ctx)
+	reading, stopReaders := context.WithCancel(ctx)
+	defer stopReaders()
+	clients, readers := r.startClients(ctx), r.startReaders(reading)
+	err = errors.Join(r.runFaults(ctx, runner), r.wait(clients, r.limit))
+	if err == nil && r.plan.Promises().Progress {
+		err = r.awaitReaders(ctx)
 	}
-	stopMembers()
-	if err := errors.Join(err, r.wait(members)); err != nil {
+	stopReaders()
+	limit := time.Now().Add(r.plan.Phases.Read.D() + Patience)
+	if err := errors.Join(err, r.wait(readers, limit)); err != nil {
 		return err
 	}
-	if err := runUntil(ctx, r.limit, r.readAll); err != nil {
+	if err := runUntil(ctx, limit, r.readAll); err != nil {
 		return r.reportTimeout(ctx, "the final read did not finish", err)
 	}
-	return runUntil(ctx, r.limit, r.checkHealed)
+	return r.awaitPartitions(ctx)
 }
 
 // readAll reads everything once more, after the clients have stopped. On the run's own cluster, it

@@ -32,8 +32,7 @@ type Process struct {
 	// Elections signals that a partition has a new leader. It is nil outside simulations, because
 	// only the simulator learns of an election immediately.
 	Elections <-chan struct{}
-	// Grace is how much longer than planned a client may take on a busy machine. Simulations need
-	// none.
+	// Grace is how much longer than planned a client may take to finish its work.
 	Grace time.Duration
 	// topic, if set, is the name under which the history records the process's only topic.
 	topic string
@@ -46,6 +45,11 @@ type Process struct {
 func (p *Process) until(ctx context.Context) time.Time {
 	deadline, _ := ctx.Deadline()
 	return deadline.Add(-p.Grace)
+}
+
+// overdue reports whether a client runs only to catch up, because its planned end has passed.
+func (p *Process) overdue(ctx context.Context) bool {
+	return p.Grace > 0 && time.Now().After(p.until(ctx))
 }
 
 // The clients' timeouts are short enough for a one-minute run to see many retries, and longer than

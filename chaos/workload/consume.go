@@ -33,7 +33,7 @@ func Consume(ctx context.Context, p *Process, plan chaos.Consumer, cluster chaos
 	}
 	random, back := chaos.Stream(uint64(plan.MaxBytes), p.Name), false
 	for ctx.Err() == nil {
-		if err := reader.run(ctx, false, func() bool { back = random.Float64() < plan.Rewind; return back }); err != nil {
+		if err := reader.run(ctx, false, func() bool { back = random.Float64() < plan.Rewind && !p.overdue(ctx); return back }); err != nil {
 			return err
 		}
 		if back {
@@ -125,7 +125,7 @@ func (r *reader) run(ctx context.Context, final bool, done func() bool) error {
 			pause.For(ctx, retryBackoffMax)
 			return nil
 		}
-		if r.pause > 0 {
+		if r.pause > 0 && !r.process.overdue(ctx) {
 			pause.For(ctx, r.pause)
 		}
 	}

@@ -17,7 +17,7 @@ func healing() chaos.Plan {
 	return chaos.Plan{
 		Phases:    chaos.Phases{Calm: 2 * second, Faults: 3 * second, Heal: 10 * second, Read: second},
 		Cluster:   chaos.Cluster{Nodes: 1, Topics: []chaos.Topic{{Name: "t", Partitions: 1, ReplicationFactor: 1}}},
-		Consumers: []chaos.Consumer{{Topics: []string{"t"}}, {Topics: []string{"t"}, Pause: second}},
+		Consumers: []chaos.Consumer{{Topics: []string{"t"}}},
 		Side:      chaos.SideClients{Waiters: []chaos.Waiter{{Topic: "t", Wait: 5 * second}}},
 	}
 }
@@ -71,12 +71,12 @@ func TestStarvedFindsReadersWithoutProgress(t *testing.T) {
 		{"read", acked(t, 3, 1, append(others, read("consumer-1", 1, 2, 0, 4))...), ""},
 		{"still reading", acked(t, 3, 1, append(others, read("consumer-1", 6, 7, 0, 2))...), ""},
 		{"stuck", acked(t, 3, 1, append(others, read("consumer-1", 1, 2, 0, 2), read("consumer-1", 6, 7, 2, 2))...), "consumer-1 read t-0 up to offset 2"},
-		{"acknowledged while healing", acked(t, 3, 6, others...), ""},
+		{"acknowledged as the consumer stopped", acked(t, 3, 14, others...), ""},
 		{"a waiter", acked(t, 3, 1, read("consumer-1", 1, 2, 0, 4)), "waiter-1.1 read t-0 up to offset 0"},
 	} {
 		found := strings.Join(workload.Starved(&plan, c.table), "; ")
-		if (found == "") != (c.words == "") || !strings.Contains(found, c.words) || strings.Contains(found, "consumer-2") {
-			t.Errorf("%s: got %q, want %q and nothing about consumer-2", c.name, found, c.words)
+		if (found == "") != (c.words == "") || !strings.Contains(found, c.words) {
+			t.Errorf("%s: got %q, want %q", c.name, found, c.words)
 		}
 	}
 }

@@ -11,8 +11,7 @@ import (
 	"odradek/linearizability/historytest"
 )
 
-// A group must process the records that were acknowledged well before the producers stopped, in
-// topics without cleanup.
+// A group must process the records that were acknowledged well before the producers stopped.
 func TestUndoneFindsLaggingGroups(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -24,7 +23,7 @@ func TestUndoneFindsLaggingGroups(t *testing.T) {
 		{"done", 2, nil, 3 * time.Second, ""},
 		{"behind", 1, nil, 3 * time.Second, "group g has processed up to offset 1 of t-0; offset 1 was acknowledged"},
 		{"acknowledged just now", 1, nil, time.Second, ""},
-		{"vanishing", 1, map[string]string{"retention.bytes": "100"}, 3 * time.Second, ""},
+		{"behind with retention", 1, map[string]string{"retention.bytes": "100"}, 3 * time.Second, "up to offset 1"},
 		{"no response", -1, nil, 3 * time.Second, ""},
 	} {
 		s := historytest.New()

@@ -42,11 +42,13 @@ func TestUnwrittenFindsTopicsWithoutAcknowledgements(t *testing.T) {
 			t.Errorf("%s: got %q, want a violation: %v", c.name, found, c.found)
 		}
 	}
-	plan.Producers[0].ValueBytes, plan.Producers[0].RecordsPerSecond = 300, 30
-	for quota, want := range map[float64]bool{100: false, 101: true} {
-		plan.Cluster.Quotas = []chaos.Quota{{Limits: map[string]float64{"producer_byte_rate": quota}}}
-		if found := workload.Unwritten(&plan, &history.Table{Sends: []history.SendOp{send(7, history.OK, -1), open}}); (found != nil) != want {
-			t.Errorf("quota %g: got %q, want a violation: %v", quota, found, want)
+	plan.Producers[0].RecordsPerSecond = 30
+	plan.Cluster.Quotas = []chaos.Quota{{Limits: map[string]float64{"producer_byte_rate": 100}}}
+	for done, want := range map[float64]bool{7: false, 6: true} {
+		backlog := send(4, history.OK, -1)
+		backlog.Done = int64(seconds(done))
+		if found := workload.Unwritten(&plan, &history.Table{Sends: []history.SendOp{backlog, open}}); (found != nil) != want {
+			t.Errorf("a throttled backlog that last advanced at %gs: got %q, want a violation: %v", done, found, want)
 		}
 	}
 	plan.Producers[0].Acks, plan.Producers[0].RecordsPerSecond = "0", 30

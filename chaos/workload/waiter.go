@@ -17,10 +17,7 @@ import (
 	"odradek/linearizability/history"
 )
 
-const (
-	waiterName     = "waiter-"
-	waiterBytesMax = 1 << 20 // per fetch
-)
+const waiterBytesMax = 1 << 20 // per fetch
 
 // wait long-polls each partition of a topic until ctx is done. Each partition has its own
 // connection and history process. The waiter sends its own fetches so that the history has each

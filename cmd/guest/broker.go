@@ -33,10 +33,6 @@ func dialer(world env.Env) func(ctx context.Context, network, address string) (n
 // because a node fills the reserve with real bytes, and simulated disks are held in memory.
 const reserveKey = "log.dir.reserve.bytes"
 
-// uncleanRecoveryKey is the setting for how long an unclean recovery waits for replicas that are
-// down. The guest lowers it, because the default is longer than a whole simulation.
-const uncleanRecoveryKey = "unclean.recovery.timeout.ms"
-
 // serve runs a broker until standard input is closed, which is the simulator's equivalent of
 // SIGTERM.
 func serve(task guest.Task, world env.Env) error {
@@ -46,9 +42,6 @@ func serve(task guest.Task, world env.Env) error {
 	}
 	if _, chosen := task.Settings[reserveKey]; !chosen {
 		settings = append(settings, config.Property{Key: reserveKey, Value: "65536", Origin: "guest"})
-	}
-	if _, chosen := task.Settings[uncleanRecoveryKey]; !chosen {
-		settings = append(settings, config.Property{Key: uncleanRecoveryKey, Value: "5000", Origin: "guest"})
 	}
 	slices.SortFunc(settings, func(a, b config.Property) int {
 		if a.Key < b.Key {

@@ -66,10 +66,16 @@ func run(task guest.Task, world env.Env) error {
 	}
 	// The start and the deadline are in simulated time. Clock faults never affect clients.
 	start := time.Unix(0, task.StartNs)
-	ctx, cancel := context.WithDeadline(context.Background(), start.Add(time.Duration(task.UntilNs)))
+	ctx, cancel := context.WithDeadline(context.Background(), start.Add(time.Duration(task.UntilNs+task.GraceNs)))
 	defer cancel()
+	if task.GraceNs > 0 {
+		go func() {
+			_, _ = io.Copy(io.Discard, os.Stdin)
+			cancel()
+		}()
+	}
 	process := &workload.Process{
-		Name: task.Name, Seeds: task.Seeds, Timeless: task.Timeless,
+		Name: task.Name, Seeds: task.Seeds, Timeless: task.Timeless, Grace: time.Duration(task.GraceNs),
 		Dial: dialer(world), Options: workload.Login(task.Cluster.Mechanism),
 		History: history.NewRecorder(history.NewLineWriter(os.Stdout), task.Name, func() int64 { return int64(time.Since(start)) }),
 	}
@@ -77,7 +83,9 @@ func run(task guest.Task, world env.Env) error {
 	case guest.RoleSetup:
 		return markTimeout(ctx, workload.Setup(ctx, process, task.Cluster))
 	case guest.RoleProducer:
-		return workload.Produce(ctx, process, *task.Producer, task.Seed)
+		sending, stop := context.WithDeadline(ctx, start.Add(time.Duration(task.UntilNs)))
+		defer stop()
+		return workload.Produce(sending, process, *task.Producer, task.Seed)
 	case guest.RoleInput:
 		return markTimeout(ctx, workload.ProducePacedInputs(ctx, process, task.Inputs, task.InputTopics, readPace(os.Stdin).Await))
 	case guest.RoleConsumer:
@@ -91,7 +99,9 @@ func run(task guest.Task, world env.Env) error {
 	case guest.RoleCopier:
 		return workload.Copy(ctx, process, *task.Copier, task.Seed)
 	case guest.RoleSide:
-		process.Elections = notifyOnLine(os.Stdin)
+		if len(task.Side.Monitors) > 0 {
+			process.Elections = notifyOnLine(os.Stdin)
+		}
 		return markTimeout(ctx, workload.Side(ctx, process, task.Side, task.Cluster, task.Seed))
 	case guest.RoleOperator:
 		return markTimeout(ctx, workload.Operate(ctx, process, task.Moves, task.ReplicaMoves, start))
@@ -120,6 +130,10 @@ func run(task guest.Task, world env.Env) error {
 		return workload.Tenant(ctx, process, *task.Tenant, task.Cluster, task.Seed)
 	case guest.RoleSuccession:
 		return markTimeout(ctx, workload.Succeed(ctx, process, task.Cluster, task.Groups, task.Shares))
+	case guest.RoleObserver:
+		return workload.Observe(ctx, process, task.Cluster, task.Groups, task.Shares)
+	case guest.RoleElect:
+		return markTimeout(ctx, workload.ElectUnclean(ctx, process, task.Leaderless))
 	case guest.RoleFinalRead:
 		return markTimeout(ctx, readAll(ctx, process, task))
 	}

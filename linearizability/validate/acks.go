@@ -60,7 +60,7 @@ func (c *checker) ackAgainstAck(l *log, i int, s *history.SendOp) {
 	other := &c.table.Sends[first]
 	for _, one := range []*history.SendOp{other, s} {
 		if name, ok := c.lossName(one); ok {
-			c.report.Allow(name)
+			c.report.Except(verdict.InconsistentOffsets, name)
 			return
 		}
 	}
@@ -86,7 +86,7 @@ func (c *checker) ackAgainstReads(l *log, s *history.SendOp) {
 	// this one. Without idempotence, a retry may have appended the record at both.
 	if !seen && (elsewhere.log == nil || !s.Idempotent) {
 		if gone, ok := c.vanished(l, s.Value, s.Offset, c.passedAt(l, s.Offset, skip, skipped)); ok {
-			c.report.Allow(gone)
+			c.report.Except(verdict.LostWrite, gone)
 			return
 		}
 	}
@@ -95,7 +95,7 @@ func (c *checker) ackAgainstReads(l *log, s *history.SendOp) {
 	case !seen && !l.passed(s.Offset) && !skipped:
 		c.checkUnreadAck(l, s, what, name, mayBeLost)
 	case mayBeLost:
-		c.report.Allow(name)
+		c.report.Except(verdict.LostWrite, name)
 	case elsewhere.log != nil:
 		c.violate(verdict.WrongAck, l, fmt.Sprintf("%s and is at offset %d of %s", what, elsewhere.offset, elsewhere.log.name),
 			append(s.Events(c.table), c.read(elsewhere.step, elsewhere.offset))...)
@@ -136,9 +136,9 @@ func (c *checker) checkUnreadAck(l *log, s *history.SendOp, what, name string, m
 	switch {
 	case l.end == nil: // checkProgress reports this once per partition
 	case s.Done >= l.end.Invoked:
-		c.report.Allow(AckAfterFinal)
+		c.report.Except(verdict.LostWrite, AckAfterFinal)
 	case mayBeLost:
-		c.report.Allow(name)
+		c.report.Except(verdict.LostWrite, name)
 	case s.Offset < l.finalFrom:
 		c.violate(verdict.LostWrite, l, fmt.Sprintf("%s, but the final read started only at offset %d", what, l.finalFrom), s.Events(c.table)...)
 	default:
@@ -154,11 +154,11 @@ func (c *checker) ackWithoutOffset(l *log, s *history.SendOp) {
 		return
 	}
 	if s.Done >= l.end.Invoked {
-		c.report.Allow(AckAfterFinal)
+		c.report.Except(verdict.LostWrite, AckAfterFinal)
 	} else if name, ok := c.lossName(s); ok {
-		c.report.Allow(name)
+		c.report.Except(verdict.LostWrite, name)
 	} else if name, ok := c.vanished(l, s.Value, 0, l.end.Done); ok {
-		c.report.Allow(name) // its offset is unknown
+		c.report.Except(verdict.LostWrite, name) // its offset is unknown
 	} else {
 		c.violate(verdict.LostWrite, l, fmt.Sprintf("%q of %s was acknowledged (acks=%s), but is missing from the log", c.table.Value(s.Value), s.Process,
 			formatAcks(s.Acks)), append(s.Events(c.table), l.end.Event())...)
@@ -185,7 +185,7 @@ func (c *checker) checkOrder() {
 			continue
 		}
 		if c.promises.MayForget(p.Topic) {
-			c.report.Allow(Forgotten)
+			c.report.Except(verdict.Reordered, Forgotten)
 			last[key] = i
 			continue
 		}
@@ -203,7 +203,7 @@ func (c *checker) checkRereads() {
 			switch found := l.seen[offset]; {
 			case found.final >= 0 || !l.missedByFinalRead(offset, c.table.Reads[found.step].Done):
 			case c.promises.MayForget(name.Topic):
-				c.report.Allow(Forgotten)
+				c.report.Except(verdict.LostWrite, Forgotten)
 			default:
 				c.checkRemoved(l, offset, found.value, &c.table.Reads[found.step])
 			}
@@ -221,7 +221,7 @@ func (l *log) missedByFinalRead(offset, done int64) bool {
 // the final read.
 func (c *checker) checkRemoved(l *log, offset int64, v history.ValueID, read delivery) {
 	if name, ok := c.vanished(l, v, offset, c.passedAt(l, offset, gap{}, false)); ok {
-		c.report.Allow(name)
+		c.report.Except(verdict.LostWrite, name)
 		return
 	}
 	event := read.Event(c.table, offset)

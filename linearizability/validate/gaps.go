@@ -77,11 +77,11 @@ func (c *checker) checkSkips() {
 				// A read_committed consumer may have passed an aborted record that was later
 				// truncated and replaced by this one.
 				if c.promises.MayForget(name.Topic) && (found.final < 0 || committed) {
-					c.report.Allow(Forgotten)
+					c.report.Except(verdict.PollSkip, Forgotten)
 					continue
 				}
 				if gone, ok := c.vanished(l, found.value, offset, c.table.Reads[g.step].Done); ok {
-					c.report.Allow(gone)
+					c.report.Except(verdict.PollSkip, gone)
 					continue
 				}
 				c.violate(verdict.PollSkip, l, fmt.Sprintf("%s went from offset %d to %d and skipped %q at offset %d", c.table.Reads[g.step].Process,

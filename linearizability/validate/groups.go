@@ -24,7 +24,7 @@ func (c *checker) checkGroups() {
 	for _, track := range c.tracks() {
 		switch {
 		case forgets:
-			c.report.Allow(Forgotten)
+			c.report.Except(verdict.LostCommit, Forgotten)
 		default:
 			c.checkCommitsIncrease(track)
 			c.checkLostCommits(track)
@@ -180,7 +180,7 @@ func (c *checker) checkCommitsIncrease(t *track) {
 			continue
 		}
 		if c.mayBeTrimmed(t.partition) || c.promises.MayForget(t.partition.Topic) {
-			c.report.Allow(Forgotten) // a member that starts over commits a lower offset
+			c.report.Except(verdict.CommitWentBack, Forgotten) // a member that starts over commits a lower offset
 			continue
 		}
 		c.violate(verdict.CommitWentBack, c.log(t.partition), fmt.Sprintf("group %s: %s had committed offset %d, and %s committed %d later",
@@ -266,11 +266,11 @@ func (c *checker) checkUndelivered(t *track) {
 			continue
 		}
 		if name, ok := c.lossName(s); ok {
-			c.report.Allow(name)
+			c.report.Except(verdict.Undelivered, name)
 			continue
 		}
 		if name, ok := c.vanished(l, s.Value, s.Offset, fetch.Done); ok {
-			c.report.Allow(name)
+			c.report.Except(verdict.Undelivered, name)
 			continue
 		}
 		c.violate(verdict.Undelivered, l, fmt.Sprintf("group %s has committed offset %d, but none of its members received %q at offset %d",

@@ -82,7 +82,7 @@ func (c *checker) run(i int, step *history.ReadStep) {
 	at := c.cursorOf(l, i, step)
 	c.checkPosition(l, at, i, step)
 	if past := step.HighWatermark > 0 && step.After > step.HighWatermark; past && c.promises.StaleWatermarks {
-		c.report.Allow(staleWatermark)
+		c.report.Except(verdict.UncommittedRead, staleWatermark)
 	} else if past {
 		c.violate(verdict.UncommittedRead, l, fmt.Sprintf("%s received records up to offset %d, not included, but the high watermark was %d",
 			step.Process, step.After, step.HighWatermark), c.read(i, step.After-1))
@@ -102,7 +102,7 @@ func (c *checker) checkPosition(l *log, at *cursor, i int, step *history.ReadSte
 	case at.position < 0:
 	case step.Offset < at.position:
 		if c.promises.MayForget(l.name.Topic) {
-			c.report.Allow(Forgotten)
+			c.report.Except(verdict.NonMonotonicPoll, Forgotten)
 			break
 		}
 		c.violate(verdict.NonMonotonicPoll, l,
@@ -129,7 +129,7 @@ func (c *checker) observe(l *log, offset int64, v history.ValueID, i int, final 
 				c.table.Value(found.value), c.table.Reads[found.step].Process, c.table.Value(v), c.table.Reads[i].Process),
 				c.read(found.step, offset), c.read(i, offset))
 		} else {
-			c.report.Allow(Forgotten)
+			c.report.Except(verdict.InconsistentOffsets, Forgotten)
 		}
 		if !final {
 			return // the first sighting stands, unless the final read contradicts it
@@ -165,12 +165,12 @@ func (c *checker) checkDuplicate(l *log, offset int64, v history.ValueID, i int)
 	switch {
 	case n < 0: // a phantom, which checkOrigin reports
 	case !c.table.Sends[n].Idempotent:
-		c.report.Allow(Retried)
+		c.report.Except(verdict.Duplicate, Retried)
 	case at.log == l && min(offset, at.offset) < l.start && c.mayBeTrimmed(l.name):
 		// A replica that was created after the first copy was deleted can't detect the duplicate.
-		c.report.Allow(Retained)
+		c.report.Except(verdict.Duplicate, Retained)
 	case c.promises.MayForget(l.name.Topic):
-		c.report.Allow(Forgotten)
+		c.report.Except(verdict.Duplicate, Forgotten)
 	default:
 		s := &c.table.Sends[n]
 		c.violate(verdict.Duplicate, l, fmt.Sprintf("%q, sent once by idempotent producer %s, is at offset %d of %s and at offset %d of %s",

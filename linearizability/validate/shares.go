@@ -49,7 +49,7 @@ func (c *checker) checkTake(step *history.TakeStep, offset int64, v history.Valu
 	switch found, seen := l.seen[offset]; {
 	case c.table.SendOf(v) < 0, seen && found.value == v, !seen && !l.missedByFinalRead(offset, step.Done):
 	case c.promises.MayForget(step.Partition.Topic):
-		c.report.Allow(Forgotten)
+		c.report.Except(verdict.InconsistentOffsets, Forgotten)
 	case seen:
 		c.violate(verdict.InconsistentOffsets, l, fmt.Sprintf("offset %d has %q, but a share group received %q",
 			offset, c.table.Value(found.value), c.table.Value(v)), c.read(found.step, offset), step.Event(c.table, offset))
@@ -90,11 +90,11 @@ func (c *checker) checkTakenAgain() {
 				continue
 			}
 			if step.LeaderEpoch < s.at.LeaderEpoch {
-				c.report.Allow(Deposed)
+				c.report.Except(verdict.TakenAgain, Deposed)
 				continue
 			}
 			if c.promises.MayForget(ShareTopic) || c.promises.MayForget(step.Partition.Topic) {
-				c.report.Allow(Forgotten)
+				c.report.Except(verdict.TakenAgain, Forgotten)
 				continue
 			}
 			c.violate(verdict.TakenAgain, c.log(step.Partition), fmt.Sprintf("group %s: %s had settled offset %d, but %s received it later",

@@ -132,7 +132,7 @@ func (c *checker) excuseMissing(s *history.SendOp, p history.Partition, fetch *h
 		name, excused = c.vanished(c.log(p), s.Value, s.Offset, fetch.Done)
 	}
 	if excused {
-		c.report.Allow(name)
+		c.report.Except(verdict.Undelivered, name)
 	}
 	return excused
 }
@@ -144,7 +144,7 @@ func (c *checker) checkUntakenBy(group string, fetch *history.CommitOp, taken ma
 		}
 		p, times := key.partition, taken[key]
 		if times > 0 && c.givenUp(group, times, fetch.Done) {
-			c.report.Allow(GivenUp)
+			c.report.Except(verdict.PassedOver, GivenUp)
 			continue
 		}
 		if c.excuseMissing(s, p, fetch) {

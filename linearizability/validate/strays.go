@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"odradek/linearizability/history"
+	"odradek/linearizability/verdict"
 )
 
 // With transaction version 1, an EndTxn request does not identify its transaction. A stray one, which
@@ -47,7 +48,7 @@ func (c *checker) blameStray(s *history.SendOp, commit bool) bool {
 	for i, request := range slices.Backward(all) {
 		if request.origin < s.Txn && (request.victim < 0 || request.victim == s.Txn) {
 			all[i].victim = s.Txn
-			c.report.Allow(StrayEnd)
+			c.report.Except(verdict.TornTransaction, StrayEnd)
 			return true
 		}
 	}
@@ -108,7 +109,7 @@ func (c *checker) rewound(positions map[copierSource]map[int]int64, first *histo
 		}
 	}
 	if explained {
-		c.report.Allow(StrayOffsets)
+		c.report.Except(verdict.CopiedTwice, StrayOffsets)
 	}
 	return explained
 }
@@ -118,7 +119,7 @@ func (c *checker) rewound(positions map[copierSource]map[int]int64, first *histo
 func (c *checker) skippedByStray(source history.ValueID) bool {
 	for i := range c.table.Sends {
 		if s := &c.table.Sends[i]; s.Copies == source && c.hasStrayOffsets(s) && c.table.Txns[s.Txn].Aborted() {
-			c.report.Allow(StrayOffsets)
+			c.report.Except(verdict.CopySkipped, StrayOffsets)
 			return true
 		}
 	}

@@ -61,12 +61,12 @@ func (c *checker) checkLookup(assign *history.ReadStep, i int) {
 			continue
 		}
 		if name, gone := c.vanished(l, found.value, offset, step.Done); gone {
-			c.report.Allow(name)
+			c.report.Except(verdict.WrongTime, name)
 			continue
 		}
 		// Not every poll reports where the log starts, and the final reader may have found no leader.
 		if promise := c.promises.Vanish(l.name.Topic); newer && l.endLookup == nil && promise.Head && step.Done-s.Invoked >= promise.HeadAfter {
-			c.report.Allow(Retained)
+			c.report.Except(verdict.WrongTime, Retained)
 			continue
 		}
 		c.violate(verdict.WrongTime, l, fmt.Sprintf("%s asked for the first record since %d and started at offset %d, but %q at offset %d is from %d",

@@ -75,9 +75,9 @@ func (c *checker) checkAtomic(x *history.TxnOp, final map[history.ValueID]viewed
 		if _, ok := final[s.Value]; ok {
 			found, visible[p], abortedEarly = s, true, abortedEarly || hidden[p]
 		} else if name, excused := c.lossName(s); excused {
-			c.report.Allow(name)
+			c.report.Except(verdict.TornTransaction, name)
 		} else if name, excused := c.goneFromView(s, done); excused {
-			c.report.Allow(name)
+			c.report.Except(verdict.TornTransaction, name)
 		} else {
 			missing, hidden[p], committedEarly = s, true, committedEarly || visible[p]
 		}
@@ -113,7 +113,7 @@ func (c *checker) checkCopies(final map[history.ValueID]viewed) {
 		}
 		source := c.places[s.Copies]
 		if other := copied[s.Copies]; other != nil && source.twice {
-			c.report.Allow(Retried) // the source has the value twice, and each was copied
+			c.report.Except(verdict.CopiedTwice, Retried) // the source has the value twice, and each was copied
 		} else if other != nil && !c.committedByStray(other) && !c.committedByStray(s) && !c.rewound(resumes, other) {
 			p, _ := s.Place()
 			c.violate(verdict.CopiedTwice, c.log(p), fmt.Sprintf("%q and %q are both copies of %q", c.table.Value(other.Value),

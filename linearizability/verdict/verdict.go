@@ -84,6 +84,8 @@ type Report struct {
 	Allowed    map[string]int // how often each exception was applied, by name
 	Unknown    []string       // checks that gave up, with the reason
 	Notes      []string       // other information for the reader
+	// Exceptions divides Allowed by the kind of violation that was excused.
+	Exceptions map[Kind]map[string]int
 }
 
 // PerKindMax is the number of violations of each kind that a report keeps. The limit is needed
@@ -107,6 +109,22 @@ func (r *Report) Allow(name string) {
 		r.Allowed = map[string]int{}
 	}
 	r.Allowed[name]++
+}
+
+// Except is like Allow, but also records the kind of violation that the exception excuses.
+func (r *Report) Except(kind Kind, name string) {
+	r.Allow(name)
+	r.addExceptions(kind, name, 1)
+}
+
+func (r *Report) addExceptions(kind Kind, name string, count int) {
+	if r.Exceptions == nil {
+		r.Exceptions = map[Kind]map[string]int{}
+	}
+	if r.Exceptions[kind] == nil {
+		r.Exceptions[kind] = map[string]int{}
+	}
+	r.Exceptions[kind][name] += count
 }
 
 // Total returns the number of violations.
@@ -143,6 +161,11 @@ func (r *Report) Merge(other Report) {
 	for name, n := range other.Allowed {
 		for range n {
 			r.Allow(name)
+		}
+	}
+	for kind, counts := range other.Exceptions {
+		for name, n := range counts {
+			r.addExceptions(kind, name, n)
 		}
 	}
 	r.Unknown = append(r.Unknown, other.Unknown...)

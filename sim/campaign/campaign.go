@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/verdict"
 	"odradek/sim/result"
 )
@@ -43,6 +44,7 @@ type Tally struct {
 	Reran                           int                 // simulations that were run twice
 	Differ                          []*Difference       // reruns that differed, sorted by seed
 	Hits                            int                 // faults that hit an app while it worked
+	Checks                          oracle.Totals
 }
 
 // Seeds returns the number of simulations that ran.
@@ -149,6 +151,7 @@ func (t *Tally) add(r Record) {
 	}
 	t.Virtual += time.Duration(r.VirtualNs)
 	t.Hits += r.Hits
+	t.Checks.Add(r.Checks)
 	for _, probe := range r.Reached {
 		t.Reached[probe]++
 	}

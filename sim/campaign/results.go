@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/verdict"
 	"odradek/sim/app"
 	"odradek/sim/result"
@@ -25,6 +26,7 @@ type Record struct {
 	Reached   []string        `json:"reached,omitempty"`   // probes
 	Sometimes map[string]bool `json:"sometimes,omitempty"` // an app's Sometimes assertions
 	Hits      int             `json:"hits,omitempty"`      // faults that hit an app while it worked
+	Checks    *oracle.Report  `json:"checks,omitempty"`
 }
 
 // RecordOf builds a seed's record from the return values of Campaign.Simulate.
@@ -33,7 +35,7 @@ func RecordOf(seed uint64, r *result.Result, err error) Record {
 		return Record{Seed: seed, Open: []string{err.Error()}}
 	}
 	record := Record{
-		Seed: seed, Verdict: r.Verdict, Hash: fmt.Sprintf("%016x", r.Hash), VirtualNs: int64(r.Virtual), Kinds: r.Kinds(), Reached: r.Reached,
+		Seed: seed, Verdict: r.Verdict, Hash: fmt.Sprintf("%016x", r.Hash), VirtualNs: int64(r.Virtual), Kinds: r.Kinds(), Reached: r.Reached, Checks: r.Checks,
 	}
 	if r.App != nil {
 		record.Hits = r.App.Hits

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/sim/clock"
 	"odradek/sim/result"
 )
@@ -53,13 +54,10 @@ func (a *Absent) Took(now clock.Time, o chaos.Outcome) {
 func (a *Absent) isVoter(node int) bool { return node <= a.plan.Cluster.InitialVoters() }
 
 func (a *Absent) checkISRs(now clock.Time) {
-	if a.done || len(a.activeFaults) == 0 || a.plan.Cluster.Buggify != nil || a.plan.Cluster.Nodes < 3 {
+	if a.done || len(a.activeFaults) == 0 || a.plan.Cluster.Nodes < 3 {
 		return
 	}
 	node := a.activeFaults[0].Nodes[0]
-	if node == 1 && a.plan.Cluster.Quorum.Single || a.restoredVoter && a.isVoter(node) {
-		return // there is no controller to change an ISR
-	}
 	for _, act := range a.activeFaults {
 		if len(act.Nodes) != 1 || act.Nodes[0] != node || !act.Fault.Kind.KeepsDown() {
 			return
@@ -69,9 +67,14 @@ func (a *Absent) checkISRs(now clock.Time) {
 	if now.Sub(since) < a.plan.Cluster.SessionTimeout()+absentMargin {
 		return
 	}
+	a.view.Ledger.Examined("absent-in-isr")
 	for _, p := range a.view.order {
 		line := a.view.partitions[p].line
 		if len(line.ISR) < 2 || !slices.Contains(line.ISR, int32(node)) {
+			continue
+		}
+		if node == 1 && a.plan.Cluster.Quorum.Single || a.restoredVoter && a.isVoter(node) {
+			a.view.Ledger.Excuse("absent-in-isr", oracle.NoController, p.String())
 			continue
 		}
 		a.done = true

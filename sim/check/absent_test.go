@@ -27,6 +27,7 @@ func TestAbsentNodesLeaveTheISR(t *testing.T) {
 			var found reported
 			plan := onePlan()
 			plan.Cluster.Config = map[string]string{"broker.session.timeout.ms": "3000"}
+			plan.Cluster.Buggify = &chaos.Buggify{Points: []string{"roll-early"}}
 			v := NewView(3, &found)
 			a := NewAbsent(plan, v, &found)
 			v.Take("node-2", 1, []byte(said(0, 0, 2, 0, c.isr...)))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )
@@ -29,7 +30,7 @@ func (v *View) CheckAvailable(now clock.Time) {
 			if newest.line.Leader >= 0 || waited-electionTime-cluster.SessionTimeout() < cluster.LeaderRecoveryTimeout() {
 				continue
 			}
-			if last := v.lastInSync(p); !includesAny(last, left) {
+			if last, _ := v.lastInSync(p); !includesAny(last, left) {
 				v.violate("needless-outage", now, "%s has had no leader since %v, although its last in-sync replicas %v run; only node %d is down",
 					p, newest.at.Sub(0), last, left[0])
 			}
@@ -52,6 +53,10 @@ func (v *View) CheckWritable(now clock.Time, table *history.Table) {
 		led := newest.line.Leader >= 0 && newest.at < clock.Time(from)
 		written := slices.ContainsFunc(v.Plan.Side.Canaries, func(c chaos.Canary) bool { return slices.Contains(c.Topics, p.Topic) })
 		if !written || !led && !v.mustDoWithout(p, left) {
+			continue
+		}
+		if v.Ledger.Excused("isr-not-full", p.String()) {
+			v.Ledger.Excuse("needless-outage", oracle.BlockedByOutage, p.String())
 			continue
 		}
 		require := func(acks history.Acks, name string) {
@@ -83,18 +88,18 @@ func (v *View) remainingReplicas(p history.Partition) []int32 {
 
 // lastInSync returns the replicas that may be needed for a partition's acknowledged records: the
 // latest ISR that was large enough to acknowledge writes, and all that were in sync or eligible since.
-// It returns all replicas if no such ISR was reported.
-func (v *View) lastInSync(p history.Partition) (nodes []int32) {
+// It returns all replicas if no such ISR was reported. since is the time of that ISR's report.
+func (v *View) lastInSync(p history.Partition) (nodes []int32, since clock.Time) {
 	newest, needed := v.partitions[p].line, v.Plan.MinInsyncReplicasMax(p.Topic)
 	for epoch := newest.PartitionEpoch; epoch >= 0; epoch-- {
 		report, known := v.byEpoch[epochKey{p, epoch}]
 		nodes = slices.Concat(nodes, report.line.ISR, report.line.ELR)
 		if known && len(report.line.ISR) >= min(needed, len(report.line.Replicas)) {
 			slices.Sort(nodes)
-			return slices.Compact(nodes)
+			return slices.Compact(nodes), report.at
 		}
 	}
-	return newest.Replicas
+	return newest.Replicas, 0
 }
 
 // AwaitsReport reports whether a leaderless partition has a replica on one of the nodes in left, and
@@ -109,7 +114,11 @@ func (v *View) AwaitsReport(left []int, now clock.Time) bool {
 // mustDoWithout reports whether a partition has to get a leader while the nodes in left are down.
 // The controller of an earlier release may wait for any replica.
 func (v *View) mustDoWithout(p history.Partition, left []int) bool {
-	return v.Plan != nil && !v.Mixed && v.Plan.ElectsWithoutDownNode() && !includesAny(v.lastInSync(p), left)
+	if v.Plan == nil || v.Mixed || !v.Plan.ElectsWithoutDownNode() {
+		return false
+	}
+	last, _ := v.lastInSync(p)
+	return !includesAny(last, left)
 }
 
 func includesAny(ids []int32, nodes []int) bool {

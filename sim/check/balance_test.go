@@ -39,8 +39,7 @@ func TestNodesLeftEmpty(t *testing.T) {
 			view.Take("node-1", clock.Time(index), []byte(said(index, 0, 1, 0, 1, 2, 3)))
 		}
 		c := NewCluster(Cluster{Plan: &chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, Config: test.config}, Operations: test.gone, Reassignments: test.manual}, Brokers: brokers, View: view, Report: &found})
-		c.checkBalanced(1)
-		if len(found) != test.wrong {
+		if found := c.emptyNodes(); len(found) != test.wrong {
 			t.Errorf("%s: got violations %v, want %d", test.name, found, test.wrong)
 		}
 	}

@@ -53,9 +53,6 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 	switch {
 	case o.Undo:
 		delete(c.activeFaults, o.Index)
-		if o.Fault.Kind == chaos.FullDisk && len(o.Nodes) > 0 {
-			c.since = max(c.since, now.Add(fullDiskRecoveryTime-recoveryTime))
-		}
 	case len(o.Nodes) > 0 && o.Fault.Lasts() && !o.Fault.Stays:
 		c.activeFaults[o.Index] = true
 	}
@@ -82,14 +79,15 @@ func (c *Calm) Healed(now clock.Time) { c.since, c.buggify = max(c.since, now), 
 // longest retransmission delay for data that was sent over a broken link.
 const recoveryTime = 5 * time.Second
 
-// fullDiskRecoveryTime replaces recoveryTime after a full disk. hashicorp/raft backs off for up to
-// 10.24 seconds before it resends entries to a node that failed to store them.
-const fullDiskRecoveryTime = 11 * time.Second
-
 // Since returns the time from which the cluster must respond without delay, which may be in the
 // future. ok is false while a fault is active.
 func (c *Calm) Since() (since clock.Time, ok bool) {
 	return c.since.Add(recoveryTime), len(c.activeFaults) == 0 && !c.buggify
+}
+
+// SinceFaults is like Since, but tolerates buggify points.
+func (c *Calm) SinceFaults() (since clock.Time, ok bool) {
+	return c.since.Add(recoveryTime), len(c.activeFaults) == 0
 }
 
 // SinceStoreWorks is like Since, but tolerates buggify points, and faults that only add a constant

@@ -39,6 +39,8 @@ type Cluster struct {
 	Report  Reporter
 	// TransactionMax returns the longest transaction timeout that any producer has requested.
 	TransactionMax func() time.Duration
+	// TransactionTimeouts holds the timeouts that are known, by producer ID.
+	TransactionTimeouts map[int64]time.Duration
 	// LogStart returns the highest log start offset that any broker has returned for a partition.
 	// If it is nil, 0 is used.
 	LogStart func(history.Partition) int64
@@ -51,6 +53,8 @@ type Cluster struct {
 	clusterID string
 	// decayed holds the batches that faults have corrupted, with their new content.
 	decayed []StoredBatch
+	// losses holds the faults that may have cost a node data.
+	losses []loss
 	// durable marks the topics with flush.messages=1. reportedUnsynced is set after the first
 	// acknowledged-unsynced violation.
 	durable          map[string]bool

@@ -1,55 +1,82 @@
 package check
 
 import (
+	"encoding/binary"
 	"fmt"
-	"strings"
+	"maps"
+	"slices"
 
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
-	"odradek/sim/clock"
-	"odradek/sim/disksim"
 )
 
-// checkCompacted reports a compacted log that has exceeded its topic's dirty ratio for longer than
-// a compaction takes. It infers the dirty part from the keys: that part starts at the first segment
-// that repeats a key of an earlier segment.
-func (c *Cluster) checkCompacted(now clock.Time, node string, d *disksim.Disk, dir string, p history.Partition) error {
-	policy, ok := c.Plan.Cleans(p.Topic)
+// scanCompaction finds a compacted log that exceeds its topic's dirty ratio. It infers the dirty part
+// from the keys: that part starts at the first segment that repeats a key of an earlier segment.
+func (s *storageScan) scanCompaction(node string, p history.Partition, segments []namedFile) {
+	policy, ok := s.Plan.Cleans(p.Topic)
+	if !ok || s.unstable[p] {
+		return
+	}
+	s.scanEmptyBatches(node, p, segments)
 	// Retention deletes clean segments, which raises the dirty ratio of the rest.
-	if _, shrinks := c.Plan.Retains(p.Topic); !ok || shrinks || c.Plan.TrimsLocally(p.Topic) {
-		return nil
+	if _, shrinks := s.Plan.Retains(p.Topic); shrinks || s.Plan.TrimsLocally(p.Topic) {
+		return
 	}
-	segments, err := readSegments(d, dir)
-	if err != nil || len(segments) < 3 {
-		return err // the last segment is still active
-	}
-	gracePeriod := policy.Lag + policy.Backoff + c.TransactionMax() + compactionTime
 	owner := map[string]string{} // for each key, the segment that has it
 	size, dirty, first := 0, 0, ""
-	for i, s := range segments[:len(segments)-1] {
+	for i, segment := range segments[:len(segments)-1] {
 		// A segment becomes eligible for compaction only when it is rolled, which is when the first
 		// batch of the next segment is written.
 		_, closer, _, _ := splitBatch(segments[i+1].content)
-		if newest := newestRecord(s.content); newest < 0 || now.Sub(0)-max(newest, newestRecord(closer)) < gracePeriod {
+		if newest := newestRecord(segment.content); newest < 0 || max(newest+policy.Lag, newestRecord(closer)) > s.horizon {
 			break
 		}
-		in, err := readContents(s.content)
+		s.View.Ledger.Examined("not-compacted")
+		in, err := readContents(segment.content)
 		if err != nil {
-			return fmt.Errorf("%s/%s: %w", dir, s.name, err)
+			return // The comparison of the replicas reports damage that is not repaired.
 		}
 		for _, key := range in.order {
 			if before := owner[key]; before != "" && first == "" {
-				first = fmt.Sprintf("%s has key %q, which %s has too", s.name, key, before)
+				first = fmt.Sprintf("%s has key %q, which %s has too", segment.name, key, before)
 			}
-			owner[key] = s.name
+			owner[key] = segment.name
 		}
-		size += len(s.content)
+		size += len(segment.content)
 		if first != "" {
-			dirty += len(s.content)
+			dirty += len(segment.content)
 		}
 	}
 	if 1000*dirty > policy.Dirty*size {
-		c.violate(now, "not-compacted", fmt.Sprintf("%s has not compacted %s: %s; %d of %d bytes are dirty, and min.cleanable.dirty.ratio is %d/1000",
-			node, dir[strings.LastIndexByte(dir, '/')+1:], first, dirty, size, policy.Dirty))
+		s.add(oracle.Item{Check: "not-compacted", Partition: p, Subject: node, Progress: int64(size), Wait: policy.Backoff, Backlog: true},
+			"%s has not compacted %s: %s; %d of %d bytes are dirty, and min.cleanable.dirty.ratio is %d/1000", node, p, first, dirty, size, policy.Dirty)
 	}
-	return nil
+}
+
+// emptyEpochsMax is the number of a producer's epochs of which a log may have empty batches. A round of
+// compaction keeps only those of the current epoch. An interrupted round, and a follower that has copied
+// a log between rounds, combine the results of several.
+const emptyEpochsMax = 3
+
+// scanEmptyBatches finds batches without records that accumulate. Compaction also keeps the last batch
+// of a segment and the first of a leader epoch, so those do not count.
+func (s *storageScan) scanEmptyBatches(node string, p history.Partition, segments []namedFile) {
+	epochs, leaderEpoch := map[int64][]uint16{}, ""
+	for _, segment := range segments {
+		rest := len(segment.content)
+		for _, batch := range batches(segment.content) {
+			previous := leaderEpoch
+			leaderEpoch, rest = string(batch[epochAt:magicAt]), rest-len(batch)
+			producer := int64(binary.BigEndian.Uint64(batch[producerAt:]))
+			if producer >= 0 && rest > 0 && leaderEpoch == previous && binary.BigEndian.Uint32(batch[countAt:]) == 0 {
+				s.View.Ledger.Examined("empty-batches-kept")
+				epochs[producer] = append(epochs[producer], binary.BigEndian.Uint16(batch[producerEpochAt:]))
+			}
+		}
+	}
+	for _, producer := range slices.Sorted(maps.Keys(epochs)) {
+		if kept := slices.Compact(epochs[producer]); len(kept) > emptyEpochsMax {
+			s.add(oracle.Item{Check: "empty-batches-kept", Partition: p, Subject: node}, "%s keeps empty batches of %d epochs of producer %d in %s", node, len(kept), producer, p)
+		}
+	}
 }

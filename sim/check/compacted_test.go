@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )
 
@@ -39,10 +38,7 @@ func TestLogsAreCompacted(t *testing.T) {
 			disk := diskWith(t, "/data/t0-0", files)
 			cluster, found := clusterWith(t, plan, disk)
 			*found = nil
-			cluster.TransactionMax = func() time.Duration { return 0 }
-			if err := cluster.checkCompacted(clock.Time(c.at), "node-1", disk, "/data/t0-0", history.Partition{Topic: "t0"}); err != nil {
-				t.Fatal(err)
-			}
+			cluster.reportPending(c.at-7*time.Second, nil, func(s *storageScan) { s.scanCompaction("node-1", t0, s.localSegments(s.Brokers[0], t0)) })
 			if f := *found; c.detail == "" && f != nil || c.detail != "" && (len(f) != 1 || !strings.Contains(f[0].Words, c.detail)) {
 				t.Errorf("got violations %v, want %q", f, c.detail)
 			}

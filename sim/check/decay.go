@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
@@ -145,18 +146,19 @@ func (c *Cluster) CopiedDamage(now clock.Time) error {
 	})
 }
 
-// checkRepaired reports replicas that are still corrupt at the end of a run.
-func (c *Cluster) checkRepaired(now clock.Time) error {
-	return c.eachDecayedLog(func(p history.Partition, number int, log []byte) {
+// scanDamage finds replicas that are still corrupt.
+func (s *storageScan) scanDamage() error {
+	return s.eachDecayedLog(func(p history.Partition, number int, log []byte) {
 		intact, next := 0, int64(0)
 		for base, batch := range batches(log) {
-			if !hasValidCRC(batch) || slices.ContainsFunc(c.decayed, func(b StoredBatch) bool { return b.Partition == p && bytes.Equal(b.Content, batch) }) {
+			if !hasValidCRC(batch) || slices.ContainsFunc(s.decayed, func(b StoredBatch) bool { return b.Partition == p && bytes.Equal(b.Content, batch) }) {
 				break
 			}
 			intact, next = intact+len(batch), lastOffset(base, batch)+1
 		}
 		if intact < len(log) {
-			c.violate(now, "damage-not-repaired", fmt.Sprintf("%s: the log of %s is still damaged at offset %d", p, c.Brokers[number-1].Name(), next))
+			node := s.Brokers[number-1].Name()
+			s.add(oracle.Item{Check: "damage-not-repaired", Partition: p, Subject: node, Progress: next}, "%s: the log of %s is still damaged at offset %d", p, node, next)
 		}
 	})
 }

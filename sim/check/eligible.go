@@ -59,25 +59,27 @@ func (v *View) checkEligible(node string, at clock.Time) {
 // candidate's log may be incomplete (see awaitsComparison). In both cases, the node must be among the
 // partition's last in-sync replicas.
 func (v *View) AwaitsDownNode(left []int) bool {
-	return len(left) > 0 && slices.ContainsFunc(v.order, func(p history.Partition) bool {
-		now := v.partitions[p].line
-		if now.Leader >= 0 || v.mustDoWithout(p, left) {
-			return false
-		}
-		if v.awaitsComparison(now, left) {
-			return true
-		}
-		if len(now.ELR) != 1 || !slices.Contains(left, int(now.ELR[0])) {
-			return false
-		}
-		for epoch := now.PartitionEpoch - 1; epoch >= 0; epoch-- {
-			before := v.byEpoch[epochKey{p, epoch}].line
-			if len(before.ISR) > 1 || len(before.ISR) == 0 && len(before.ELR) > 1 {
-				return len(before.ISR) == 0
-			}
-		}
+	return slices.ContainsFunc(v.order, func(p history.Partition) bool { return v.awaitsDownNode(p, left) })
+}
+
+func (v *View) awaitsDownNode(p history.Partition, left []int) bool {
+	now := v.partitions[p].line
+	if len(left) == 0 || now.Leader >= 0 || v.mustDoWithout(p, left) {
 		return false
-	})
+	}
+	if v.awaitsComparison(now, left) {
+		return true
+	}
+	if len(now.ELR) != 1 || !slices.Contains(left, int(now.ELR[0])) {
+		return false
+	}
+	for epoch := now.PartitionEpoch - 1; epoch >= 0; epoch-- {
+		before := v.byEpoch[epochKey{p, epoch}].line
+		if len(before.ISR) > 1 || len(before.ISR) == 0 && len(before.ELR) > 1 {
+			return len(before.ISR) == 0
+		}
+	}
+	return false
 }
 
 // awaitsComparison reports whether a leaderless partition needs the log of a node that stays down.

@@ -1,79 +1,98 @@
 package check
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"odradek/chaos/workload"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )
 
-// Healed checks the cluster after all faults have ended. Clients must have finished, every
-// partition must have a leader and a full ISR, all brokers must have the latest metadata, new
-// writes must be acknowledged, brokers that were asked to stop must have stopped, automatic
-// balancing must have left no node empty, and replicas must be equal byte for byte.
-//
-// Nodes that stay down are exempt, and are not expected in any ISR. stuck describes why the clients
-// have not finished, and is empty if they have.
+// PendingMetadata lists the unfinished work of the controller and of replication. Nodes that stay down
+// are exempt.
+func (c *Cluster) PendingMetadata() []oracle.Item {
+	states := map[history.Partition]oracle.PartitionState{}
+	for _, p := range c.View.order {
+		line := c.View.partitions[p].line
+		if c.View.deleted[line.TopicID] {
+			continue
+		}
+		state := oracle.PartitionState{Leader: line.Leader, Replicas: line.Replicas, ISR: line.ISR, Reassigning: len(line.Adding)+len(line.Removing) > 0, Progress: int64(line.PartitionEpoch)}
+		for _, number := range line.Replicas {
+			if !slices.Contains(line.ISR, number) {
+				state.Progress += logEnd(c.localSegments(c.Brokers[number-1], p))
+			}
+		}
+		states[p] = state
+	}
+	left := c.Plan.Left()
+	items := slices.Concat(oracle.PendingPartitions(c.Plan, states), c.View.laggingBrokers(append(left, c.Plan.Removed()...)), c.emptyNodes())
+	for i, n := range c.Brokers {
+		if c.Faults.Stopping(n) && !slices.Contains(left, i+1) {
+			items = append(items, oracle.Item{Check: "stop-hangs", Subject: n.Name(), Detail: n.Name() + " was asked to stop and never did"})
+		}
+	}
+	return items
+}
+
+// storageScan collects the unfinished background work that the disks and the object store show.
+type storageScan struct {
+	*Cluster
+	now clock.Time
+	// horizon limits the scan to work that was due by this time. Retention would never finish otherwise.
+	horizon time.Duration
+	table   *history.Table
+	// unstable marks the partitions with an open transaction, which blocks compaction and uploads.
+	unstable map[history.Partition]bool
+	items    []oracle.Item
+}
+
+func (c *Cluster) newScan(now clock.Time, horizon time.Duration, table *history.Table) *storageScan {
+	return &storageScan{Cluster: c, now: now, horizon: horizon, table: table, unstable: map[history.Partition]bool{}}
+}
+
+func (s *storageScan) add(item oracle.Item, format string, args ...any) {
+	item.Detail = fmt.Sprintf(format, args...)
+	s.items = append(s.items, item)
+}
+
+// PendingStorage lists the background work that was due by horizon and is unfinished: transactions,
+// voter changes, repairs, moves, deletion, compaction and uploads. All writes must have stopped.
+func (c *Cluster) PendingStorage(now clock.Time, horizon time.Duration, table *history.Table) ([]oracle.Item, error) {
+	s := c.newScan(now, horizon, table)
+	s.scanTails()
+	s.scanTiers()
+	err := errors.Join(s.scanVoters(), s.scanDamage(), s.scanDirectories())
+	return s.items, err
+}
+
+// Settled runs the safety checks that need a cluster without pending work, such as the comparison of
+// replicas.
+func (c *Cluster) Settled(now clock.Time) error {
+	c.View.checkVanished(now)
+	c.checkTiers(now)
+	return errors.Join(c.checkQuorum(now), c.compareReplicas(), c.checkMirrors(now), c.checkPlacement())
+}
+
+// Healed checks a cluster that gets no more time: it reports all pending work as violations, and then
+// calls Settled. stuck describes why the clients have not finished, and is empty if they have.
 func (c *Cluster) Healed(now clock.Time, table *history.Table, stuck string) error {
 	if stuck != "" {
 		c.violate(now, "no-progress", stuck)
 	}
-	left := c.Plan.Left()
-	for i, n := range c.Brokers {
-		if c.Faults.Stopping(n) && !slices.Contains(left, i+1) {
-			c.violate(now, "stop-hangs", n.Name()+" was asked to stop and never did")
-		}
-	}
-	for _, detail := range workload.Unwritten(c.Plan, table) {
-		c.violate(now, "no-progress", detail)
-	}
 	for _, detail := range workload.Undone(c.Plan, table) {
 		c.violate(now, "group-stuck", detail)
-	}
-	for _, detail := range workload.Late(c.Plan, table) {
-		c.violate(now, "told-late", detail)
 	}
 	for _, detail := range workload.Starved(c.Plan, table) {
 		c.violate(now, "reader-stuck", detail)
 	}
-	for _, detail := range c.View.unhealthyPartitions(c.Plan) {
-		c.violate(now, "isr-not-full", detail)
+	storage, err := c.PendingStorage(now, c.Plan.Phases.FaultsEnd().D(), table)
+	for _, item := range slices.Concat(oracle.Overdue(c.Plan, table), c.PendingMetadata(), c.PendingMirrors(table), storage) {
+		c.violate(now, item.Check, item.Detail)
 	}
-	end := c.Plan.Phases.End()
-	for _, detail := range c.View.stalledMoves(time.Duration(end) - moveTime) {
-		c.violate(now, "reassignment-not-ended", detail)
-	}
-	for _, detail := range c.View.laggingBrokers(time.Duration(end)-settleTime, append(left, c.Plan.Removed()...)) {
-		c.violate(now, "metadata-behind", detail)
-	}
-	c.View.checkVanished(now)
-	c.checkBalanced(now)
-	if err := c.checkQuorum(now); err != nil {
-		return err
-	}
-	if err := c.checkRepaired(now); err != nil {
-		return err
-	}
-	if err := c.compareReplicas(time.Duration(end) - c.TransactionMax() - transactionAbortTime); err != nil {
-		return err
-	}
-	if err := c.checkDeleted(now, table); err != nil {
-		return err
-	}
-	c.checkTiers(now)
-	if err := c.checkMirrors(now, table); err != nil {
-		return err
-	}
-	return c.checkPlacement()
+	return errors.Join(err, c.Settled(now))
 }
-
-// transactionAbortTime is how long a transaction may stay open after its timeout.
-const transactionAbortTime = 6 * time.Second
-
-// moveTime is how long a reassignment may be without progress at the end of a run.
-const moveTime = 8 * time.Second
-
-// settleTime is how long a metadata change may take to reach every broker at the end of a run.
-const settleTime = 3 * time.Second

@@ -1,71 +1,70 @@
 package check
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
-	"odradek/sim/disksim"
 	"odradek/sim/guest"
 )
 
-// deletionTime is how long a node may take to delete data when no fault is active. For retention,
-// the check interval is added.
-const deletionTime = 6 * time.Second
+// The suffixes of the directories of a log that is being deleted, and of the future log of a move.
+const deletedSuffix, futureSuffix = "-delete", "-future"
 
-// compactionTime is how long a node may take to compact a log, on top of the configured delays.
-const compactionTime = 6 * time.Second
-
-// deletedSuffix marks the directory of a log that is being deleted.
-const deletedSuffix = "-delete"
-
-// checkDeleted reports data that brokers should have deleted long before the end of the run: logs
-// of partitions that were reassigned to other nodes, segments that retention or DeleteRecords
-// covers, and records that compaction should have removed.
-func (c *Cluster) checkDeleted(now clock.Time, table *history.Table) error {
-	for i, n := range c.Brokers {
-		if c.Faults.Foreign(n) || slices.Contains(c.Plan.Left(), i+1) || slices.Contains(c.Plan.Removed(), i+1) {
+// scanDirectories finds the work that is left in the log directories of the running nodes.
+func (s *storageScan) scanDirectories() error {
+	for i, n := range s.Brokers {
+		if s.Faults.Foreign(n) || slices.Contains(s.Plan.Left(), i+1) || slices.Contains(s.Plan.Removed(), i+1) {
 			continue
 		}
-		for _, dir := range c.Plan.AllLogDirs(guest.DataDir) {
+		for _, dir := range s.Plan.AllLogDirs(guest.DataDir) {
 			entries, err := n.Disk().List(dir)
-			if errors.Is(err, fs.ErrNotExist) {
-				continue
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %s: %w", n.Name(), dir, err)
-			}
 			for _, entry := range entries {
-				p, deleting, ok := partitionOf(entry.Name)
-				newest, known := c.View.partitions[p]
-				if !ok || !known || now.Sub(newest.at) < deletionTime {
-					continue
-				}
-				if !isLog(n.Disk(), dir+"/"+entry.Name) {
-					continue
-				}
-				if deleting || !slices.Contains(newest.line.Replicas, int32(i+1)) {
-					c.violate(now, "not-deleted", fmt.Sprintf("%s still has %s/%s, although %s has been on %v since %v", n.Name(), dir, entry.Name, p, newest.line.Replicas, newest.at.Sub(0)))
-					continue
-				}
-				leads := newest.line.Leader == int32(i+1)
-				if err := c.checkCompacted(now, n.Name(), n.Disk(), dir+"/"+entry.Name, p); err != nil {
-					return fmt.Errorf("%s: %w", n.Name(), err)
-				}
-				if err := c.checkRetention(now, n.Name(), n.Disk(), dir+"/"+entry.Name, p, leads, table); err != nil {
-					return fmt.Errorf("%s: %w", n.Name(), err)
-				}
+				err = cmp.Or(err, s.scanLog(int32(i+1), dir+"/"+entry.Name))
+			}
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("%s: %s: %w", n.Name(), dir, err)
 			}
 		}
 	}
+	return nil
+}
+
+// scanLog finds an unfinished move, a log that was reassigned to other nodes, and records that
+// retention or compaction must remove.
+func (s *storageScan) scanLog(number int32, dir string) error {
+	n := s.Brokers[number-1]
+	if strings.HasSuffix(dir, futureSuffix) {
+		copied, _ := readSegments(n.Disk(), dir) // An unreadable copy makes no progress.
+		s.add(oracle.Item{Check: "move-not-ended", Subject: n.Name() + dir, Progress: logEnd(copied)}, "%s still has %s", n.Name(), dir)
+		return nil
+	}
+	p, deleting, ok := partitionOf(path.Base(dir))
+	newest, known := s.View.partitions[p]
+	if !ok || !known || !isLog(n.Disk(), dir) {
+		return nil
+	}
+	if deleting || !slices.Contains(newest.line.Replicas, number) {
+		s.add(oracle.Item{Check: "not-deleted", Subject: n.Name() + dir}, "%s still has %s, although %s has been on %v since %v", n.Name(), dir, p, newest.line.Replicas, newest.at.Sub(0))
+		return nil
+	}
+	segments, err := readSegments(n.Disk(), dir)
+	if err != nil || len(segments) < 2 { // the last segment is still active
+		return err
+	}
+	s.scanRetention(n.Name(), p, segments, newest.line.Leader == number)
+	s.scanCompaction(n.Name(), p, segments)
 	return nil
 }
 
@@ -87,46 +86,33 @@ func partitionOf(name string) (p history.Partition, deleting, ok bool) {
 	return history.Partition{Topic: name[:max(at, 0)], Index: int32(index)}, deleting, at > 0 && err == nil
 }
 
-// checkRetention reports a log's first segment if retention or DeleteRecords should have removed
-// it. It is called long after the producers have stopped. Size and age limits are checked only on
-// the leader. A follower may have different segment boundaries, and keeps the segment that contains
-// the log start offset.
-func (c *Cluster) checkRetention(now clock.Time, node string, d *disksim.Disk, dir string, p history.Partition, leads bool, table *history.Table) error {
-	limits, ok := c.Plan.Retains(p.Topic)
+// scanRetention finds a first segment that retention or DeleteRecords covers. Size and age limits are
+// checked only on the leader. A follower may have different segment boundaries, and keeps the segment
+// that contains the log start offset.
+func (s *storageScan) scanRetention(node string, p history.Partition, segments []namedFile, leads bool) {
+	limits, ok := s.Plan.Retains(p.Topic)
 	if !ok {
-		return nil
+		return
 	}
-	segments, err := readSegments(d, dir)
-	if err != nil || len(segments) < 2 {
-		return err
+	first, rest := segments[0], 0
+	for _, segment := range segments[1:] {
+		rest += len(segment.content)
 	}
-	gracePeriod := limits.Interval + deletionTime
-	next, err := strconv.ParseInt(strings.TrimSuffix(segments[1].name, ".log"), 10, 64)
-	if err != nil {
-		return fmt.Errorf("%s/%s: %w", dir, segments[1].name, err)
+	item := oracle.Item{Check: "not-deleted", Partition: p, Subject: node, Progress: baseOffset(first), Wait: limits.Interval}
+	kept := fmt.Sprintf("%s still has the segment %s/%s", node, p, first.name)
+	deletion := slices.IndexFunc(s.table.Deletes, func(d history.DeleteOp) bool {
+		return d.OK && d.Partition == p && d.Low >= baseOffset(segments[1]) && time.Duration(d.Done) < s.horizon
+	})
+	switch newest := newestRecord(first.content); {
+	case deletion >= 0:
+		d := s.table.Deletes[deletion]
+		s.add(item, "%s, although the log start offset has been %d since %v", kept, d.Low, time.Duration(d.Done))
+	case !leads || s.Plan.Tiers(p.Topic): // see scanTiers
+	case limits.Bytes >= 0 && int64(rest) >= limits.Bytes && len(first.content) > 0:
+		s.add(item, "%s: without it, there are %d bytes, and retention.bytes is %d", kept, rest, limits.Bytes)
+	case limits.Age >= 0 && newest >= 0 && newest+limits.Age < s.horizon:
+		s.add(item, "%s: its newest record is %v old, and retention.ms is %v", kept, s.now.Sub(0)-newest, limits.Age)
 	}
-	for i := range table.Deletes {
-		if del := &table.Deletes[i]; del.OK && del.Partition == p && del.Low >= next && time.Duration(del.Done)+gracePeriod < now.Sub(0) {
-			c.violate(now, "not-deleted", fmt.Sprintf("%s still has the segment %s/%s, although the log start offset has been %d since %v", node, dir, segments[0].name, del.Low, time.Duration(del.Done)))
-			return nil
-		}
-	}
-	if !leads || c.Plan.Tiers(p.Topic) { // see checkTiers
-		return nil
-	}
-	size := 0
-	for _, s := range segments {
-		size += len(s.content)
-	}
-	if rest := size - len(segments[0].content); limits.Bytes >= 0 && int64(rest) >= limits.Bytes && len(segments[0].content) > 0 {
-		c.violate(now, "not-deleted", fmt.Sprintf("%s still has the segment %s/%s: without it, there are %d bytes, and retention.bytes is %d", node, dir, segments[0].name, rest, limits.Bytes))
-		return nil
-	}
-	newest := newestRecord(segments[0].content)
-	if age := now.Sub(0) - newest; limits.Age >= 0 && newest >= 0 && age > limits.Age+gracePeriod {
-		c.violate(now, "not-deleted", fmt.Sprintf("%s still has the segment %s/%s: its newest record is %v old, and retention.ms is %v", node, dir, segments[0].name, age, limits.Age))
-	}
-	return nil
 }
 
 // newestRecord returns a segment's largest timestamp, relative to the start of the run, or -1 if a

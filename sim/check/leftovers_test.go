@@ -7,7 +7,6 @@ import (
 
 	"odradek/chaos"
 	"odradek/linearizability/history"
-	"odradek/sim/clock"
 )
 
 func TestObsoleteDataMustBeDeleted(t *testing.T) {
@@ -42,7 +41,7 @@ func TestObsoleteDataMustBeDeleted(t *testing.T) {
 		{"just now", "t0-0", keeps("retention.ms", "-1"), deleted(3, 26*time.Second), ""},
 		{"more than retention.bytes", "t0-0", keeps("retention.bytes", "10"), nil, "retention.bytes is 10"},
 		{"as much as retention.bytes", "t0-0", keeps("retention.bytes", "1000"), nil, ""},
-		{"older than retention.ms", "t0-0", keeps("retention.ms", "10000"), nil, "25s old, and retention.ms is 10s"},
+		{"older than retention.ms", "t0-0", keeps("retention.ms", "10000"), nil, "18s old, and retention.ms is 10s"},
 		{"as old as retention.ms", "t0-0", keeps("retention.ms", "20000"), nil, ""},
 		{followers, "t0-0", keeps("retention.bytes", "10"), nil, ""},
 	} {
@@ -63,9 +62,7 @@ func TestObsoleteDataMustBeDeleted(t *testing.T) {
 			}
 			cluster.View.Take("node-1", 1, []byte(said(0, 0, leader, 0, 1, 2, 3)))
 			cluster.View.Take("node-1", 1, []byte(strings.ReplaceAll(said(1, 0, 2, 0, 2, 3), "[1,2,3]", "[2,3]")))
-			if err := cluster.checkDeleted(clock.Time(30*time.Second), c.table); err != nil {
-				t.Fatal(err)
-			}
+			cluster.reportDirectories(t, 23*time.Second, c.table)
 			if f := *found; c.detail == "" && f != nil || c.detail != "" && (len(f) != 1 || f[0].Kind != "not-deleted" || !strings.Contains(f[0].Words, c.detail)) {
 				t.Errorf("got violations %v, want %q", f, c.detail)
 			}

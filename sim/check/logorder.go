@@ -4,28 +4,21 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"time"
-
-	"odradek/sim/clock"
 )
 
 // producerInLog is the state of an idempotent producer at some point in a log.
 type producerInLog struct {
 	epoch int16
-	next  int32         // the expected sequence number; -1 if no batch of the epoch was seen
-	open  time.Duration // timestamp of the first batch of its open transaction, or notOpen
-	since int64         // offset of that batch
+	next  int32 // the expected sequence number; -1 if no batch of the epoch was seen
 }
 
-const notOpen = time.Duration(-1)
-
 // orderProblem describes what is wrong with the order of a log's batches, or returns "". Offsets,
-// leader epochs and each producer's epochs must not decrease, sequence numbers must be contiguous
-// within a producer epoch and start with 0 at offset 0, and every transaction that started before
-// openSince must have its marker. gaps allows missing records, as after compaction.
-func orderProblem(log []byte, gaps bool, openSince time.Duration) string {
+// leader epochs and each producer's epochs must not decrease, and sequence numbers must be contiguous
+// within a producer epoch and start with 0 at offset 0. gaps allows missing records, as after
+// compaction.
+func orderProblem(log []byte, gaps bool) string {
 	end, leaderEpoch := int64(-1), int32(-1)
-	producers, order := map[int64]*producerInLog{}, []int64{}
+	producers := map[int64]*producerInLog{}
 	for base, batch := range batches(log) {
 		epoch := int32(binary.BigEndian.Uint32(batch[epochAt:]))
 		switch {
@@ -41,19 +34,11 @@ func orderProblem(log []byte, gaps bool, openSince time.Duration) string {
 		}
 		p := producers[id]
 		if p == nil {
-			p = &producerInLog{epoch: -1, next: -1, open: notOpen}
-			producers[id], order = p, append(order, id)
+			p = &producerInLog{epoch: -1, next: -1}
+			producers[id] = p
 		}
 		if detail := p.advance(batch, gaps); detail != "" {
 			return fmt.Sprintf("the batch at offset %d from producer %d %s", base, id, detail)
-		}
-		if p.open != notOpen && p.since < 0 {
-			p.since = base
-		}
-	}
-	for _, id := range order {
-		if p := producers[id]; p.open != notOpen && p.open < openSince {
-			return fmt.Sprintf("the transaction that producer %d started at offset %d, at %v, has not ended", id, p.since, p.open)
 		}
 	}
 	return ""
@@ -72,7 +57,6 @@ func (p *producerInLog) advance(batch []byte, gaps bool) string {
 		p.epoch, p.next = epoch, -1
 	}
 	if attributes&controlFlag != 0 {
-		p.open = notOpen
 		if first {
 			p.next = 0
 		}
@@ -86,9 +70,5 @@ func (p *producerInLog) advance(batch []byte, gaps bool) string {
 	}
 	count := int32(binary.BigEndian.Uint32(batch[countAt:]))
 	p.next = int32((int64(sequence) + int64(count)) % (math.MaxInt32 + 1))
-	if attributes&txnFlag != 0 && p.open == notOpen {
-		newest := int64(binary.BigEndian.Uint64(batch[maxTimestampAt:])) // in milliseconds
-		p.open, p.since = time.Duration(max(newest*int64(time.Millisecond)-clock.Epoch, 0)), -1
-	}
 	return ""
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -53,18 +52,14 @@ func TestLogsAreInOrder(t *testing.T) {
 		{"an epoch begins late", []written{{0, 0, 1, 0, 0, 0}, {0, 3, 1, 1, 3, 0}}, false, "sequence number 3, expected 0"},
 		{"transactions", []written{{0, 0, 1, 0, 0, txnFlag}, {0, 3, 1, 1, -1, marker}, {0, 4, 1, 1, 0, txnFlag}, {0, 7, 1, 1, -1, marker}, {0, 8, 1, 1, 3, 0}}, false, ""},
 		{"late after its marker", []written{{0, 0, 1, 0, 0, txnFlag}, {0, 3, 1, 1, -1, marker}, {0, 4, 1, 0, 3, txnFlag}}, false, "has epoch 0, after a batch with epoch 1"},
-		{"an open transaction", []written{{0, 0, 1, 0, 0, txnFlag}, {0, 3, 1, 0, 3, txnFlag}}, false, "producer 1 started at offset 0, at 5s, has not ended"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var log []byte
 			for _, w := range c.log {
 				log = slices.Concat(log, w.batch())
 			}
-			if detail := orderProblem(log, c.gaps, 6*time.Second); (detail == "") != (c.detail == "") || !strings.Contains(detail, c.detail) {
+			if detail := orderProblem(log, c.gaps); (detail == "") != (c.detail == "") || !strings.Contains(detail, c.detail) {
 				t.Errorf("orderProblem() = %q, want %q", detail, c.detail)
-			}
-			if detail := orderProblem(log, c.gaps, 5*time.Second); strings.Contains(detail, "has not ended") {
-				t.Errorf("got %q before the transaction's deadline, want no such problem", detail)
 			}
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )
@@ -15,8 +16,8 @@ import (
 const mirrorProducerOffset = 1 << 40
 
 // checkMirrors compares each mirror with its source, including offsets, after all writes have
-// stopped. Records acknowledged after the end of the heal phase may be missing.
-func (c *Cluster) checkMirrors(now clock.Time, table *history.Table) error {
+// stopped.
+func (c *Cluster) checkMirrors(now clock.Time) error {
 	promises := c.Plan.Promises()
 	for _, m := range c.Plan.Mirrors {
 		if slices.Contains(promises.MayLoseAcksAll, m.From) {
@@ -40,9 +41,7 @@ func (c *Cluster) checkMirrors(now clock.Time, table *history.Table) error {
 			} else {
 				detail = differentMirror(source, mirror, c.Plan.Trims(m.From))
 			}
-			if detail == "" {
-				detail = missingRecord(table, c.Plan.Phases, p, mirror, c.Plan.Trims(m.From))
-			}
+			c.View.Ledger.Examined("mirror-differs")
 			if detail != "" {
 				c.violate(now, "mirror-differs", fmt.Sprintf("%s-%d, the mirror of %s: %s", m.To, p.Index, p, detail))
 			}
@@ -125,20 +124,27 @@ func differentTables(source, mirror replica, trimmed bool) string {
 	return ""
 }
 
-// missingRecord describes a record that the mirror lacks although it was acknowledged in time.
-func missingRecord(table *history.Table, phases chaos.Phases, p history.Partition, mirror replica, trimmed bool) string {
-	end := int64(0)
-	for base, batch := range batches(mirror.log) {
-		end = lastOffset(base, batch) + 1
-	}
-	if len(mirror.log) == 0 && trimmed {
-		return "" // all records were deleted
-	}
-	for i := range table.Sends {
-		s := &table.Sends[i]
-		if at, ok := s.Place(); ok && at == p && s.Acknowledged() && s.Acks == history.AcksAll && s.Offset >= end && s.Done < int64(phases.HealEnd()) {
-			return fmt.Sprintf("it ends at offset %d, and offset %d was acknowledged at %v", end, s.Offset, chaos.Duration(s.Done))
+// PendingMirrors lists the partitions whose mirror lacks a record that was acknowledged in the heal phase
+// or earlier.
+func (c *Cluster) PendingMirrors(table *history.Table) (items []oracle.Item) {
+	for _, m := range c.Plan.Mirrors {
+		for _, p := range c.View.order {
+			if p.Topic != m.From || c.promises.MayForget(m.From) {
+				continue
+			}
+			mirror, end := history.Partition{Topic: m.To, Index: p.Index}, int64(0)
+			if leader, known := c.View.Leader(m.To, int(p.Index)); known {
+				end = logEnd(c.localSegments(c.Brokers[leader-1], mirror))
+			}
+			start := max(end, c.LogStart(p))
+			if i := slices.IndexFunc(table.Sends, func(s history.SendOp) bool {
+				at, _ := s.Place()
+				return at == p && s.Acknowledged() && s.Acks == history.AcksAll && s.Offset >= start && s.Done < int64(c.Plan.Phases.HealEnd())
+			}); i >= 0 {
+				items = append(items, oracle.Item{Check: "mirror-differs", Partition: mirror, Progress: end, Detail: fmt.Sprintf(
+					"%s, the mirror of %s, ends at offset %d, and offset %d was acknowledged at %v", mirror, p, end, table.Sends[i].Offset, chaos.Duration(table.Sends[i].Done))})
+			}
 		}
 	}
-	return ""
+	return items
 }

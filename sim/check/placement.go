@@ -13,9 +13,6 @@ import (
 	"odradek/sim/result"
 )
 
-// futureSuffix marks the future log of a move between log directories.
-const futureSuffix = "-future"
-
 // isLog reports whether a directory contains a segment, a checkpoint or partition.metadata. Brokers
 // ignore all other directories. An example is the empty directory that remains if a power loss
 // destroys the first files of a new log.
@@ -26,8 +23,7 @@ func isLog(d *disksim.Disk, dir string) bool {
 	})
 }
 
-// checkPlacement reports partitions that a node has in several log directories, and unfinished
-// moves between directories.
+// checkPlacement reports partitions that a node has in several log directories.
 func (c *Cluster) checkPlacement() error {
 	dirs := c.Plan.AllLogDirs(guest.DataDir)
 	if len(dirs) == 1 {
@@ -46,9 +42,6 @@ func (c *Cluster) checkPlacement() error {
 			for _, entry := range entries {
 				if isLog(n.Disk(), dir+"/"+entry.Name) {
 					in[entry.Name] = append(in[entry.Name], dir)
-				}
-				if strings.HasSuffix(entry.Name, futureSuffix) {
-					c.Report.Violate(result.Violation{Kind: "move-not-ended", Words: fmt.Sprintf("%s still has %s/%s", n.Name(), dir, entry.Name)})
 				}
 			}
 		}

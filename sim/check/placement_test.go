@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"odradek/internal/base/testutil"
+	"odradek/internal/harness/oracle"
 	"odradek/sim/disksim"
 )
 
@@ -48,6 +50,10 @@ func TestReplicaMustBeInOneDirectory(t *testing.T) {
 			if err := cluster.checkPlacement(); err != nil {
 				t.Fatal(err)
 			}
+			cluster.reportPending(0, nil, func(s *storageScan) {
+				testutil.Must(t, s.scanDirectories())
+				s.items = slices.DeleteFunc(s.items, func(item oracle.Item) bool { return item.Check == "not-deleted" })
+			})
 			var kinds []string
 			for _, f := range *found {
 				kinds = append(kinds, f.Kind)

@@ -201,15 +201,18 @@ func (c *Cluster) checkQuorum(now clock.Time) error {
 			c.violate(now, "quorum-log-twice", fmt.Sprintf("%s has a quorum log in each of %v", n.Name(), dirs))
 		}
 	}
-	logs = slices.DeleteFunc(logs, func(l quorumLog) bool {
-		return slices.ContainsFunc(c.Plan.Left(), func(number int) bool { return result.NodeName(number) == l.node })
-	})
+	logs = c.withoutDownNodes(logs)
 	for i := range logs {
 		if detail := divergence(&logs[0], &logs[i]); detail != "" {
 			c.violate(now, "metadata-forks", detail)
 			break
 		}
 	}
-	c.checkVoters(now, logs)
 	return nil
+}
+
+func (c *Cluster) withoutDownNodes(logs []quorumLog) []quorumLog {
+	return slices.DeleteFunc(logs, func(l quorumLog) bool {
+		return slices.ContainsFunc(c.Plan.Left(), func(number int) bool { return result.NodeName(number) == l.node })
+	})
 }

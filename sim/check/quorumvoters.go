@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/internal/harness/oracle"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 )
@@ -127,25 +128,31 @@ func (c *Cluster) withoutMajority(leader *quorumLog, logs []quorumLog, of config
 	return fmt.Sprintf("entry %d is on %d of the voters %v", entry, have, of.voters)
 }
 
-// checkVoters checks that the final voters are those that the plan requested.
-func (c *Cluster) checkVoters(now clock.Time, logs []quorumLog) {
+// scanVoters compares the voters with those that the plan requested.
+func (s *storageScan) scanVoters() error {
+	logs, err := s.readQuorum(s.now)
+	if err != nil {
+		return err
+	}
 	var newest configuration
-	for _, log := range logs {
+	for _, log := range s.withoutDownNodes(logs) {
 		if n := len(log.voters); n > 0 && log.voters[n-1].index >= newest.index {
 			newest = log.voters[n-1]
 		}
 	}
 	var want []string
-	for _, number := range c.Plan.Voters() {
-		if slices.Contains(c.Plan.Removed(), number) {
-			return // another node has replaced this voter
+	for _, number := range s.Plan.Voters() {
+		if slices.Contains(s.Plan.Removed(), number) {
+			return nil // another node has replaced this voter
 		}
-		want = append(want, c.advertisedHost(c.Brokers[number-1]))
+		want = append(want, s.advertisedHost(s.Brokers[number-1]))
 	}
 	slices.Sort(want)
 	if !slices.Equal(newest.voters, want) {
-		c.violate(now, "voters-differ", fmt.Sprintf("the metadata quorum has had the voters %v since entry %d, expected %v", newest.voters, newest.index, want))
+		s.add(oracle.Item{Check: "voters-differ", Progress: int64(newest.index), Wait: s.Plan.Cluster.SessionTimeout()},
+			"the metadata quorum has had the voters %v since entry %d, expected %v", newest.voters, newest.index, want)
 	}
+	return nil
 }
 
 func (c *Cluster) advertisedHost(n *host.Node) string {

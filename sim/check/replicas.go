@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-	"time"
 
 	"odradek/chaos"
 	"odradek/sim/disksim"
@@ -18,9 +17,8 @@ import (
 // compareReplicas compares the logs of each partition's replicas, after the cluster has healed and
 // all writes have stopped. They must be equal byte for byte. Logs that may be trimmed are compared
 // from the highest start offset, and compacted logs by the latest record of each key. Replicas
-// outside the ISR are skipped, since they are a violation in themselves. Transactions that started
-// before openSince must have ended.
-func (c *Cluster) compareReplicas(openSince time.Duration) error {
+// outside the ISR are skipped, since they are a violation in themselves.
+func (c *Cluster) compareReplicas() error {
 	for _, p := range c.View.order {
 		var replicas []replica
 		for _, number := range c.View.partitions[p].line.ISR {
@@ -48,18 +46,21 @@ func (c *Cluster) compareReplicas(openSince time.Duration) error {
 		if detail != "" {
 			c.Report.Violate(result.Violation{Kind: "replicas-differ", Words: fmt.Sprintf("%s: %s", p, detail)})
 		}
-		gaps, openSince := c.allowsGaps(p.Topic), openSince
-		if migrated || slices.ContainsFunc(c.Plan.Mirrors, func(m chaos.Mirror) bool { return m.To == p.Topic }) {
-			gaps, openSince = true, 0 // a copy has whatever its source had at the time
-		}
+		gaps := c.allowsGaps(p.Topic) || c.isCopy(p.Topic)
 		for _, r := range replicas {
-			if detail := orderProblem(r.log, gaps, openSince); detail != "" {
+			if detail := orderProblem(r.log, gaps); detail != "" {
 				c.Report.Violate(result.Violation{Kind: "log-disorder", Words: fmt.Sprintf("%s on %s: %s", p, r.node, detail)})
 				break // the other replicas have the same problem
 			}
 		}
 	}
 	return nil
+}
+
+// isCopy reports whether a topic may be a mirror, which has whatever its source had at the time.
+func (c *Cluster) isCopy(topic string) bool {
+	migrated, _ := c.Plan.Migration.Owns(topic)
+	return migrated || slices.ContainsFunc(c.Plan.Mirrors, func(m chaos.Mirror) bool { return m.To == topic })
 }
 
 // allowsGaps reports whether a topic's logs may lack offsets or sequence numbers.

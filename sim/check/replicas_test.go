@@ -57,7 +57,7 @@ func TestReplicasAreComparedByteForByte(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cluster, found := clusterWith(t, onePlan(), diskWith(t, "/data/t0-0", full), diskWith(t, "/data/t0-0", c.other), diskWith(t, "/data/t0-0", full))
-			if err := cluster.compareReplicas(0); err != nil {
+			if err := cluster.compareReplicas(); err != nil {
 				t.Fatal(err)
 			}
 			if c.detail == "" {
@@ -90,7 +90,7 @@ func TestPreallocatedSpaceIsIgnored(t *testing.T) {
 func TestReplicaWithoutADirectory(t *testing.T) {
 	full := map[string]string{"00000000000000000000.log": "abc"}
 	cluster, found := clusterWith(t, onePlan(), diskWith(t, "/data/t0-0", full), diskWith(t, "/data/other-0", full), diskWith(t, "/data/t0-0", full))
-	if err := cluster.compareReplicas(0); err != nil || len(*found) != 1 {
+	if err := cluster.compareReplicas(); err != nil || len(*found) != 1 {
 		t.Errorf("got %v, error %v; want one violation", *found, err)
 	}
 }

@@ -39,8 +39,7 @@ func (c *Cluster) ObjectDestroyed(key string, lost bool) {
 }
 
 // checkDestroyed checks the objects that a fault has destroyed but that a partition still needs.
-// Some replica must have their records. A lost object must have been uploaded again. A damaged one
-// may remain, because the broker need not have read it.
+// Some replica must have their records.
 func (c *Cluster) checkDestroyed(now clock.Time, t *tieredPartition) {
 	state := t.current()
 	for _, name := range t.needs() {
@@ -52,11 +51,8 @@ func (c *Cluster) checkDestroyed(now clock.Time, t *tieredPartition) {
 		if parsed, _ := format.ParseName(name); parsed.Suffix != format.ManifestSuffix {
 			from = max(from, parsed.Number)
 		}
-		switch {
-		case from < state.End && !slices.ContainsFunc(c.Brokers, func(n *host.Node) bool { return c.hasLocally(n, t, from) }):
+		if from < state.End && !slices.ContainsFunc(c.Brokers, func(n *host.Node) bool { return c.hasLocally(n, t, from) }) {
 			c.violateTier(now, "last-copy-deleted", t.Partition, "no replica has offset %d any more, although a fault has destroyed %s", from, name)
-		case o.lost && c.Plan.Uploads(t.Topic):
-			c.violateTier(now, "not-uploaded-again", t.Partition, "the committed manifest %s needs %s, which a fault has lost", state.Manifest, name)
 		}
 	}
 }

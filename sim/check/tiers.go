@@ -263,7 +263,7 @@ func (c *Cluster) manifestProblem(t *tieredPartition) string {
 	if base, _, _, ok := splitBatch(t.log); ok && !compacted && base > state.Start {
 		return fmt.Sprintf("the first batch has offset %d, but the log starts at %d", base, state.Start)
 	}
-	return orderProblem(t.log, c.allowsGaps(t.Topic), 0)
+	return orderProblem(t.log, c.allowsGaps(t.Topic))
 }
 
 // TieredRange returns the offsets that were readable from a partition's tier during the whole time

@@ -70,34 +70,43 @@ func (c *tieredCluster) advance(start int64) {
 	testutil.Must(c.t, c.TierReported(0, guest.Line{Topic: "t0", TopicID: c.View.ids["t0"], Point: "c", Entry: c.entry, Tier: &c.state}))
 }
 
+func (c *tieredCluster) checkEnd() {
+	c.checkTiers(clock.Time(time.Minute))
+	c.reportPending(time.Minute, nil, (*storageScan).scanTiers)
+}
+
+func (c *tieredCluster) checkObjects() {
+	c.checkDestroyed(clock.Time(time.Minute), c.tierOf(t0))
+	c.reportPending(time.Minute, nil, func(s *storageScan) { s.scanUploads(c.tierOf(t0), nil) })
+}
+
 func TestTierViolations(t *testing.T) {
 	ab, cd, ef := epochBatch(0, 0, "ab"), epochBatch(0, 2, "cd"), epochBatch(0, 4, "ef")
-	const late = clock.Time(60e9)
 	for name, c := range map[string]struct {
 		act  func(*tieredCluster)
 		want []string
 	}{
-		"a correct tier": {func(c *tieredCluster) { c.commit(ab, cd); c.checkTiers(late) }, nil},
+		"a correct tier": {func(c *tieredCluster) { c.commit(ab, cd); c.checkEnd() }, nil},
 		"a needed object is deleted": {func(c *tieredCluster) {
 			c.ObjectDeleted(0, c.location.Prefix()+c.commit(ab, cd).Segments[0].Stem+format.IndexSuffix)
 		}, []string{"object-missing"}},
 		"the last copy is deleted": {func(c *tieredCluster) {
 			c.ObjectDestroyed(c.location.Prefix()+c.commit(ab, cd).Segments[1].Stem+format.LogSuffix, false)
-			c.checkTiers(late)
+			c.checkEnd()
 		}, []string{"last-copy-deleted"}},
 		"the replicas keep a damaged segment": {func(c *tieredCluster) {
 			c.ObjectDestroyed(c.location.Prefix()+c.commit(ab, cd, ef).Segments[2].Stem+format.LogSuffix, false)
-			c.checkDestroyed(late, c.tierOf(t0))
+			c.checkObjects()
 		}, nil},
 		"a lost segment stays lost": {func(c *tieredCluster) {
 			c.ObjectDestroyed(c.location.Prefix()+c.commit(ab, cd, ef).Segments[2].Stem+format.LogSuffix, true)
-			c.checkDestroyed(late, c.tierOf(t0))
+			c.checkObjects()
 		}, []string{"not-uploaded-again"}},
 		"a lost segment is put back": {func(c *tieredCluster) {
 			key := c.location.Prefix() + c.commit(ab, cd, ef).Segments[2].Stem + format.LogSuffix
 			c.ObjectDestroyed(key, true)
 			testutil.Must(t, c.ObjectStored(0, key, c.tiers.objects[key].content))
-			c.checkDestroyed(late, c.tierOf(t0))
+			c.checkObjects()
 		}, nil},
 		"a segment is put back with other bytes": {func(c *tieredCluster) {
 			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+c.commit(ab).Segments[0].Stem+format.LogSuffix, cd))
@@ -109,7 +118,7 @@ func TestTierViolations(t *testing.T) {
 			c.commit(ab)
 			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+"1"+format.AbandonedSuffix, nil))
 			c.commit(ab, cd)
-			c.checkTiers(late)
+			c.checkEnd()
 		}, []string{"object-orphaned"}},
 		"an abandoned manifest stays after an unclean election": {func(c *tieredCluster) {
 			c.Plan.Cluster.Topics[0].Config["unclean.leader.election.enable"] = "true"
@@ -117,12 +126,12 @@ func TestTierViolations(t *testing.T) {
 			c.commit(ab)
 			testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+"1"+format.AbandonedSuffix, nil))
 			c.commit(ab, cd)
-			c.checkOrphans(late)
+			c.reportPending(time.Minute, nil, (*storageScan).scanOrphans)
 		}, nil},
-		"a replaced manifest stays":      {func(c *tieredCluster) { c.commit(ab); c.commit(ab, cd); c.checkTiers(late) }, []string{"object-orphaned"}},
+		"a replaced manifest stays":      {func(c *tieredCluster) { c.commit(ab); c.commit(ab, cd); c.checkEnd() }, []string{"object-orphaned"}},
 		"offsets are missing":            {func(c *tieredCluster) { c.commit(ab, ef) }, []string{"tier-disorder"}},
 		"a tiered record changes":        {func(c *tieredCluster) { c.commit(ab); c.commit(epochBatch(0, 0, "xy")) }, []string{"tier-differs", "logs-fork"}},
-		"the replicas start too late":    {func(c *tieredCluster) { c.commit(ab); c.checkTiers(late) }, []string{"tier-gap"}},
+		"the replicas start too late":    {func(c *tieredCluster) { c.commit(ab); c.checkEnd() }, []string{"tier-gap"}},
 		"the start goes back":            {func(c *tieredCluster) { c.commit(ab, cd); c.advance(1); c.advance(0) }, []string{"tier-went-back"}},
 		"less than retention.bytes stay": {func(c *tieredCluster) { c.commit(ab, cd); c.advance(4); c.StartMoves(&history.Table{}) }, []string{"deleted-early"}},
 		"records are deleted on request": {func(c *tieredCluster) {
@@ -132,12 +141,12 @@ func TestTierViolations(t *testing.T) {
 		}, nil},
 		"the tier differs from the replicas": {func(c *tieredCluster) {
 			c.commit(ab, cd, epochBatch(0, 4, "xy"))
-			testutil.Must(t, c.compareReplicas(0))
+			testutil.Must(t, c.compareReplicas())
 		}, []string{"replicas-differ"}},
 	} {
 		cluster := newTieredCluster(t)
 		cluster.TransactionMax = func() time.Duration { return 0 }
-		if c.act(cluster); !slices.Equal(cluster.found.kinds(), c.want) {
+		if c.act(cluster); !slices.Equal(slices.Compact(cluster.found.kinds()), c.want) {
 			t.Errorf("%s: got the violations %v, want the kinds %v", name, *cluster.found, c.want)
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
@@ -48,6 +48,8 @@ type View struct {
 	Mixed bool
 	// Plan is the run's plan. CheckAvailable requires it.
 	Plan *chaos.Plan
+	// Ledger records what the checks have examined and excused.
+	Ledger oracle.Ledger
 	// Buggified counts, for each buggify point, the processes in which it fired. Reached counts,
 	// for each probe, the processes that reached it.
 	Buggified, Reached map[string]int
@@ -248,66 +250,12 @@ func (v *View) checkMove(p history.Partition, a nodeReport) {
 	}
 }
 
-// stalledMoves lists the partitions whose reassignment has not changed since the given time.
-func (v *View) stalledMoves(before time.Duration) (found []string) {
-	for _, p := range v.order {
-		newest := v.partitions[p]
-		if line := newest.line; len(line.Adding)+len(line.Removing) > 0 && newest.at.Sub(0) < before {
-			found = append(found, fmt.Sprintf("%s: the replicas have been %v since %v, with a reassignment that adds %v and removes %v; the ISR is %v",
-				p, line.Replicas, newest.at.Sub(0), line.Adding, line.Removing, line.ISR))
-		}
-	}
-	return found
-}
-
 func (v *View) violate(kind string, at clock.Time, format string, args ...any) {
 	v.report.Violate(result.Violation{Kind: kind, At: at.Sub(0), Words: fmt.Sprintf(format, args...)})
 }
 
 func comparePartitions(a, b history.Partition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Index, b.Index))
-}
-
-// unhealthyPartitions lists the partitions, including internal ones, that have no leader, have an
-// incomplete ISR, or have other replicas than the last reassignment requested. A node that stays
-// down must not lead, and may be missing from the ISR.
-func (v *View) unhealthyPartitions(plan *chaos.Plan) []string {
-	var found []string
-	left := plan.Left()
-	isLeft := func(id int32) bool { return slices.Contains(left, int(id)) }
-	internal := plan.Cluster.Internal()
-	for i, topic := range slices.Concat(internal, plan.AtEnd().Topics) {
-		for index := range topic.Partitions {
-			p := history.Partition{Topic: topic.Name, Index: int32(index)}
-			newest, ok := v.partitions[p]
-			if !ok && i < len(internal) {
-				continue // the internal topic was never used
-			}
-			line := newest.line
-			factor := topic.ReplicationFactor
-			target, moved := plan.Target(topic.Name, index)
-			if moved || plan.Added(p) { // an added partition has as many replicas as the first one had at the time
-				factor = len(line.Replicas)
-			}
-			switch {
-			case !ok:
-				found = append(found, fmt.Sprintf("%s: no broker ever reported it", p))
-			case isLeft(line.Leader):
-				found = append(found, fmt.Sprintf("%s: node %d, which is left broken, has been the leader since %v (leader epoch %d, ISR %v)", p, line.Leader, newest.at.Sub(0), line.LeaderEpoch, line.ISR))
-			case len(line.ISR) > 1 && slices.ContainsFunc(line.ISR, isLeft):
-				found = append(found, fmt.Sprintf("%s: the ISR has been %v since %v, although %v are left broken", p, line.ISR, newest.at.Sub(0), left))
-			case line.Leader < 0:
-				found = append(found, fmt.Sprintf("%s: no leader since %v (leader epoch %d, ISR %v)", p, newest.at.Sub(0), line.LeaderEpoch, line.ISR))
-			case moved && len(target.Replicas) > 0 && !sameNodes(line.Replicas, target.Replicas, !plan.Succession):
-				found = append(found, fmt.Sprintf("%s: the replicas have been %v since %v, but %v were requested at %v (leader %d of epoch %d, ISR %v)",
-					p, line.Replicas, newest.at.Sub(0), target.Replicas, target.At, line.Leader, line.LeaderEpoch, line.ISR))
-			case countExcept(line.ISR, isLeft) < factor-len(line.Replicas)+countExcept(line.Replicas, isLeft):
-				found = append(found, fmt.Sprintf("%s: the ISR has been %v of %v since %v (leader %d of epoch %d)",
-					p, line.ISR, line.Replicas, newest.at.Sub(0), line.Leader, line.LeaderEpoch))
-			}
-		}
-	}
-	return found
 }
 
 // countExcept counts the nodes for which a predicate is false.
@@ -320,31 +268,21 @@ func countExcept(nodes []int32, is func(int32) bool) (n int) {
 	return n
 }
 
-// sameNodes compares two replica lists, whose first element is the preferred leader. The order is
-// ignored unless ordered is set, because a succession changes it.
-func sameNodes(have []int32, want []int, ordered bool) bool {
-	if !ordered {
-		have, want = slices.Sorted(slices.Values(have)), slices.Sorted(slices.Values(want))
-	}
-	return slices.EqualFunc(have, want, func(a int32, b int) bool { return int(a) == b })
-}
-
-// laggingBrokers lists the brokers that lack a partition epoch that was reported before the given
-// time. Nodes that stay down are exempt.
-func (v *View) laggingBrokers(before time.Duration, left []int) []string {
-	var found []string
-	for _, p := range v.order {
-		newest := v.partitions[p]
-		for _, node := range v.reporters {
-			if slices.ContainsFunc(left, func(number int) bool { return result.NodeName(number) == node }) {
-				continue
-			}
-			if last, ok := v.last[nodeKey{p, node}]; newest.at.Sub(0) < before && (!ok || last.epoch < newest.line.PartitionEpoch) {
-				found = append(found, fmt.Sprintf("%s: %s is at partition epoch %d, but %s reported epoch %d at %v", p, node, last.epoch, newest.node, newest.line.PartitionEpoch, newest.at.Sub(0)))
+// laggingBrokers lists the brokers that lack the latest epoch of a partition, except the absent ones.
+func (v *View) laggingBrokers(absent []int) (items []oracle.Item) {
+	for _, node := range v.reporters {
+		if slices.ContainsFunc(absent, func(number int) bool { return result.NodeName(number) == node }) {
+			continue
+		}
+		for _, p := range v.order {
+			newest := v.partitions[p]
+			if last, ok := v.last[nodeKey{p, node}]; !v.deleted[newest.line.TopicID] && (!ok || last.epoch < newest.line.PartitionEpoch) {
+				items = append(items, oracle.Item{Check: "metadata-behind", Partition: p, Subject: node, Progress: int64(last.epoch), Detail: fmt.Sprintf(
+					"%s: %s is at partition epoch %d, but %s reported epoch %d at %v", p, node, last.epoch, newest.node, newest.line.PartitionEpoch, newest.at.Sub(0))})
 			}
 		}
 	}
-	return found
+	return items
 }
 
 // Partition returns the latest report of a partition; known is false if there is none.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 )
@@ -199,67 +199,19 @@ func TestViewKeepsLatestReport(t *testing.T) {
 	}
 }
 
-func TestViewListsUnhealthyPartitions(t *testing.T) {
-	plan := &chaos.Plan{Cluster: chaos.Cluster{Topics: []chaos.Topic{{Name: "t0", Partitions: 4, ReplicationFactor: 3}}}}
-	v := NewView(3, &reported{})
-	v.Take("node-1", 1, []byte(said(0, 0, 1, 0, 1, 2, 3)))
-	v.Take("node-1", 2, []byte(said(1, 0, 1, 0, 1, 3)))
-	v.Take("node-1", 3, []byte(said(2, 0, -1, 0, 1, 2, 3)))
-	found := v.unhealthyPartitions(plan)
-	if len(found) != 3 {
-		t.Fatalf("got %q, want three unhealthy partitions", found)
-	}
-	for i, part := range []string{"t0-1: the ISR has been [1 3] of [1 2 3]", "t0-2: no leader", "t0-3: no broker ever reported"} {
-		if !strings.Contains(found[i], part) {
-			t.Errorf("%q lacks %q", found[i], part)
-		}
-	}
-	v.Take("node-2", 4, []byte(said(1, 1, 1, 0, 1, 2, 3)))
-	v.Take("node-2", 5, []byte(said(2, 1, 3, 1, 1, 2, 3)))
-	v.Take("node-2", 6, []byte(said(3, 0, 3, 0, 1, 2, 3)))
-	if found := v.unhealthyPartitions(plan); found != nil {
-		t.Errorf("a healthy cluster has the findings %q, want none", found)
-	}
-	plan.Reassignments = []chaos.Reassignment{{Topic: "t0", Partition: 2, Replicas: []int{1, 2, 3}}, {Topic: "t0", Partition: 3, Replicas: []int{3, 1}}}
-	if found := v.unhealthyPartitions(plan); len(found) != 1 || !strings.Contains(found[0], "t0-3: the replicas have been [1 2 3]") || !strings.Contains(found[0], "[3 1] were requested") {
-		t.Errorf("an unfinished reassignment has the findings %q, want one for t0-3", found)
-	}
-}
-
-func TestViewExemptsBrokenNode(t *testing.T) {
-	plan := &chaos.Plan{Cluster: chaos.Cluster{Topics: []chaos.Topic{{Name: "t0", Partitions: 3, ReplicationFactor: 3}}}}
-	plan.Schedule = chaos.Schedule{{Kind: chaos.Crash, Target: chaos.Node(3), Stays: true}}
-	v := NewView(3, &reported{})
-	v.Take("node-1", 1, []byte(said(0, 0, 1, 0, 1, 2)))
-	v.Take("node-1", 2, []byte(said(1, 0, 1, 0, 1, 3)))
-	v.Take("node-1", 3, []byte(said(2, 0, 3, 0, 1, 2, 3)))
-	found := v.unhealthyPartitions(plan)
-	if len(found) != 2 {
-		t.Fatalf("got %q, want two unhealthy partitions", found)
-	}
-	for i, part := range []string{"t0-1: the ISR has been [1 3] since 2ns, although [3] are left broken", "t0-2: node 3, which is left broken, has been the leader"} {
-		if !strings.Contains(found[i], part) {
-			t.Errorf("%q lacks %q", found[i], part)
-		}
-	}
-}
-
 func TestViewListsLaggingBrokers(t *testing.T) {
 	v := NewView(3, &reported{})
 	v.Take("node-1", clock.Time(time.Second), []byte(said(0, 4, 1, 0, 1)))
 	v.Take("node-2", clock.Time(time.Second), []byte(said(0, 4, 1, 0, 1)))
 	v.Take("node-1", clock.Time(2*time.Second), []byte(said(0, 5, 2, 1, 2)))
-	if found := v.laggingBrokers(2*time.Second, nil); found != nil {
-		t.Errorf("got the findings %q within the grace period, want none", found)
-	}
-	if found := v.laggingBrokers(3*time.Second, nil); len(found) != 1 || !strings.Contains(found[0], "node-2 is at partition epoch 4") {
+	if found := oracle.Details(v.laggingBrokers(nil)); len(found) != 1 || !strings.Contains(found[0], "node-2 is at partition epoch 4") {
 		t.Errorf("got %q, want only node-2 at partition epoch 4", found)
 	}
-	if found := v.laggingBrokers(3*time.Second, []int{2}); found != nil {
+	if found := oracle.Details(v.laggingBrokers([]int{2})); found != nil {
 		t.Errorf("got the findings %q for a node that is left broken, want none", found)
 	}
 	v.Take("node-2", clock.Time(2*time.Second), []byte(said(0, 5, 2, 1, 2)))
-	if found := v.laggingBrokers(3*time.Second, nil); found != nil {
+	if found := oracle.Details(v.laggingBrokers(nil)); found != nil {
 		t.Errorf("brokers with current metadata have the findings %q, want none", found)
 	}
 }

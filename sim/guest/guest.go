@@ -9,6 +9,7 @@ import (
 	"fmt"
 
 	"odradek/chaos"
+	"odradek/linearizability/history"
 )
 
 // The roles that a guest can have.
@@ -23,6 +24,8 @@ const (
 	RoleMember     = "member"     // joins and leaves a group until its deadline
 	RoleSuccession = "succession" // makes each replica lead in turn, and exits
 	RoleFinalRead  = "final-read" // reads everything once and exits
+	RoleObserver   = "observer"   // looks up the offsets of groups and partitions until its deadline
+	RoleElect      = "elect"      // requests unclean elections and exits
 	RoleSharer     = "sharer"     // a member of a share group
 	RoleOperator   = "operator"   // reassigns partitions and exits
 	RoleNodes      = "nodes"      // drains, replaces and removes nodes, and exits
@@ -87,6 +90,10 @@ type Task struct {
 	Cluster  chaos.Cluster   `json:"cluster,omitzero"`
 	Producer *chaos.Producer `json:"producer,omitempty"`
 	Consumer *chaos.Consumer `json:"consumer,omitempty"`
+	// GraceNs is how long a client may continue after its deadline to finish its work. Closing its
+	// standard input ends that period.
+	GraceNs    int64               `json:"grace_ns,omitempty"`
+	Leaderless []history.Partition `json:"leaderless,omitempty"` // for RoleElect
 	// Moves and ReplicaMoves are for RoleOperator.
 	Moves        []chaos.Reassignment  `json:"moves,omitempty"`
 	ReplicaMoves []chaos.ReplicaMove   `json:"replica_moves,omitempty"`

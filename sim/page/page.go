@@ -12,6 +12,7 @@ import (
 
 	humanize "github.com/dustin/go-humanize"
 
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim"
@@ -45,6 +46,11 @@ func Of(result *sim.Result, seen *sim.Recording, command string) (reports.Run, e
 		Latencies:   latenciesOf(operations, phases(&result.Plan)),
 		Seconds:     seconds,
 		Operations:  operations,
+	}
+	if result.Checks != nil {
+		for _, c := range oracle.Checks() {
+			run.Checks = append(run.Checks, reports.Check{Name: c.Name, Outcome: result.Checks.Outcome(c.Name), Failure: c.Failure})
+		}
 	}
 	for _, line := range seen.Lines {
 		run.Lines = append(run.Lines, reports.Line{At: at(line.At), Who: line.Who, Text: line.Text})

@@ -675,6 +675,7 @@ var found = []Bug{
 		Seen:  "error-lasts is reported at the moment when a partition gets a leader",
 		Cause: "the check counted the wait of leader.recovery.timeout.ms for a node that stays down",
 		Fixed: "sim: exempt only the recovery timeout from lasting errors",
+		test:  "sim/check.TestWaitForALogReportIsLimited",
 	},
 	{
 		Name:  "empty-replica-confirms-nothing",
@@ -735,6 +736,7 @@ var found = []Bug{
 		Seen:  "sends of the heal phase get no response",
 		Cause: "the check ignored that a quota still throttled the backlog of a long outage",
 		Fixed: "workload: allow a backlog to a producer that has used up its quota",
+		test:  "chaos/workload.TestUnwrittenFindsTopicsWithoutAcknowledgements",
 	},
 	{
 		Name:  "follower-extends-unconfirmed-tail",
@@ -762,6 +764,7 @@ var found = []Bug{
 		Seen:  "a consumer waits four seconds for tiered records",
 		Cause: "the check allowed for one abandoned download in a cache of one chunk, and a second reader left during the wait",
 		Fixed: "answers: allow for a download that is abandoned during a reader's wait",
+		test:  "sim/check/answers.TestAbandonedDownloadExcusesOnlyASmallCache",
 	},
 	{
 		Name:  "share-member-outruns-downloads",

@@ -9,6 +9,7 @@ import (
 	"odradek/chaos"
 	"odradek/internal/apps/findings"
 	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability"
 	"odradek/linearizability/verdict"
 )
@@ -57,6 +58,7 @@ type Result struct {
 	Faults     []chaos.Outcome
 	Violations []Violation // violations found by the simulation's own checks
 	Report     verdict.Report
+	Checks     *oracle.Report  // the outcome of every check; nil if the run ended early
 	Reached    []string        // probes that the brokers reached, in the order of Probes
 	Changed    map[string]bool // mutants whose changed functions ran; only for guests with mutants
 	Assertions []Assertion

@@ -34,7 +34,7 @@ func (a *atOptions) register(command *cobra.Command) {
 	flags.DurationVar(&a.time, "at", 0, "stop at this simulated time, such as 12.5s, and print the state: leaders, offsets, groups, open transactions, unsynced bytes, faults and goroutine stacks")
 	flags.StringSliceVar(&a.stacks, "stacks", []string{"*"}, "machines whose goroutine stacks --at prints: names or patterns, such as node-2,'app-*', or "+noStacks)
 	cmdutil.OutputFlag(flags, &a.format)
-	flags.Lookup("output").Usage = "output format of --at and --list-scenarios: text or json"
+	flags.Lookup("output").Usage = "output format of a single simulation, --at and --list-scenarios: text or json"
 	for _, other := range []string{"seeds", "explore", "merge", "shrink", "why", "report", "history", "coverage", "list-scenarios", "why", "follow"} {
 		command.MarkFlagsMutuallyExclusive("at", other)
 	}
@@ -43,8 +43,10 @@ func (a *atOptions) register(command *cobra.Command) {
 func (a *atOptions) parse(flags *pflag.FlagSet) error {
 	a.enabled = flags.Changed("at")
 	switch {
-	case !a.enabled && (flags.Changed("stacks") || a.format == "json"):
-		return errors.New("--stacks and --output json need --at")
+	case !a.enabled && flags.Changed("stacks"):
+		return errors.New("--stacks needs --at")
+	case a.format == "json" && slices.ContainsFunc([]string{"seeds", "explore", "merge"}, flags.Changed):
+		return errors.New("--output json needs a single simulation; a campaign writes JSON with --results")
 	case a.time < 0:
 		return fmt.Errorf("--at must not be negative, got %v", a.time)
 	case slices.Equal(a.stacks, []string{noStacks}):

@@ -29,13 +29,13 @@ func runSim(t *testing.T, args ...string) (string, error) {
 
 func TestAtRejectsInvalidFlags(t *testing.T) {
 	for args, want := range map[string]string{
-		"--at -1s":             "must not be negative",
-		"--stacks node-1":      "need --at",
-		"--output json":        "need --at",
-		"--at 1s --stacks [":   "syntax error",
-		"--at 1s --seeds 1..2": "none of the others",
-		"--at 1s --shrink":     "none of the others",
-		"--at 1s --why":        "none of the others",
+		"--at -1s":                   "must not be negative",
+		"--stacks node-1":            "needs --at",
+		"--output json --seeds 1..2": "--results",
+		"--at 1s --stacks [":         "syntax error",
+		"--at 1s --seeds 1..2":       "none of the others",
+		"--at 1s --shrink":           "none of the others",
+		"--at 1s --why":              "none of the others",
 	} {
 		if _, err := runSim(t, strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got the error %v, want %q", args, err, want)

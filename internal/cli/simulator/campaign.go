@@ -105,6 +105,9 @@ func printSimulation(out io.Writer, seed uint64, r *sim.Result, err error) {
 // summarize prints a campaign's summary and returns its exit status. If inconclusive is set, a
 // campaign without failures exits with "unknown" instead of "pass".
 func (o *simOptions) summarize(out io.Writer, tally *sim.Tally, inconclusive bool) error {
+	if o.app.source == "" && !o.mergesApp {
+		tally.Checks.Print(out)
+	}
 	o.printFailures(out, tally)
 	if o.app.programs != nil && o.app.file.App.AllUnmodified() {
 		fmt.Fprintln(out, result.AppChecks(o.pipelines()))

@@ -345,6 +345,11 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 	if o.at.enabled {
 		return o.at.printState(command, options)
 	}
+	record := io.Discard
+	if o.at.format == "json" {
+		record = command.OutOrStdout()
+		command.SetOut(command.ErrOrStderr())
+	}
 	if report != nil || o.why.enabled {
 		options.Recording = &sim.Recording{}
 	}
@@ -355,6 +360,9 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 	result, err := runInterruptibly(command.Context(), options)
 	o.addToJUnit(plan.Seed, result, err)
 	if err != nil {
+		return err
+	}
+	if _, err := record.Write(sim.AppendResult(nil, sim.RecordOf(plan.Seed, result, nil))); err != nil {
 		return err
 	}
 	if err := o.explainFailure(command, options, result); err != nil {
@@ -448,6 +456,9 @@ func printActivity(out io.Writer, result *sim.Result) {
 	}
 	for _, s := range result.Served {
 		fmt.Fprintln(out, s)
+	}
+	if result.Checks != nil {
+		result.Checks.Print(out)
 	}
 }
 

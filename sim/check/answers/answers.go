@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/clock"
@@ -44,6 +45,8 @@ type Config struct {
 	// Stored, if not nil, is called with the base offset of each batch that a node acknowledges
 	// with acks=all.
 	Stored func(at clock.Time, node string, p history.Partition, offset int64)
+	// PermittedOutage is check.Cluster.PermittedOutage. If it is nil, no outage is permitted.
+	PermittedOutage func(history.Partition) oracle.Excuse
 	// TieredRange is check.Cluster.TieredRange. It is needed in plans with an object store.
 	TieredRange func(topic [16]byte, index int32, from, to clock.Time) (start, end int64)
 }
@@ -51,6 +54,9 @@ type Config struct {
 // Answers checks the responses of a run's brokers. Create one with [New].
 type Answers struct {
 	Config
+	// Responded marks the APIs to which a broker has responded.
+	Responded map[kmsg.Key]bool
+
 	exchanges   requests.Exchanges
 	ids         map[string]topicID // by name
 	names       map[topicID]string
@@ -83,7 +89,7 @@ type partitionID struct {
 
 // New returns the check.
 func New(c Config) *Answers {
-	a := &Answers{Config: c, ids: map[string]topicID{}, names: map[topicID]string{}, resolvedIDs: map[nodeTopic]topicID{}, processes: map[string]int{}}
+	a := &Answers{Config: c, Responded: map[kmsg.Key]bool{}, ids: map[string]topicID{}, names: map[topicID]string{}, resolvedIDs: map[nodeTopic]topicID{}, processes: map[string]int{}}
 	a.exchanges = requests.Exchanges{Ports: c.Ports, Asked: a.onRequest, Answered: a.onResponse}
 	a.offsets, a.commits, a.epochs = newOffsets(a), newCommits(a), newEpochs(a)
 	a.ownerships, a.unstable, a.moves = newOwnerships(a), newUnstable(a), newMoves(a)
@@ -150,6 +156,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 	if resp == nil || err != nil {
 		return
 	}
+	a.Responded[kmsg.Key(e.Key)] = true
 	toBatched(e, resp)
 	switch resp := resp.(type) {
 	case *kmsg.MetadataResponse:

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/requests"
@@ -20,8 +21,7 @@ import (
 // than errorMax. Only time without faults counts.
 type retriableErrors struct {
 	*Answers
-	since map[subject]clock.Time // the start of an unbroken series of such errors
-	last  map[subject]clock.Time // its latest error
+	since map[subject]*series
 	// ended holds when the request was sent that last ended a series of a group or transactional ID. A
 	// late response to an earlier one, as from a former coordinator, does not start another.
 	ended map[subject]int64
@@ -31,9 +31,17 @@ type retriableErrors struct {
 
 // subject is an API and the partition, group or transactional ID that a request is about.
 type subject struct {
-	key   int16
-	name  string
-	topic topicID // distinguishes re-created topics
+	key       int16
+	name      string
+	partition partitionID // zero for the others
+}
+
+// series is an unbroken series of retriable errors.
+type series struct {
+	first, last clock.Time
+	// excuse explains the errors up to excusedUntil.
+	excuse       oracle.Excuse
+	excusedUntil clock.Time
 }
 
 // errorMax is how long requests may keep failing with retriable errors. Requests of a rebalance get
@@ -49,7 +57,7 @@ var inProgress = map[int16]bool{
 }
 
 func newRetriableErrors(a *Answers) retriableErrors {
-	return retriableErrors{Answers: a, since: map[subject]clock.Time{}, last: map[subject]clock.Time{}, ended: map[subject]int64{}, assignors: map[string]string{}}
+	return retriableErrors{Answers: a, since: map[subject]*series{}, ended: map[subject]int64{}, assignors: map[string]string{}}
 }
 
 func (t *retriableErrors) onSyncRequest(req *kmsg.SyncGroupRequest) {
@@ -130,9 +138,9 @@ func (t *retriableErrors) partition(e *requests.Exchange, topic string, id topic
 	if !inProgress[code] && len(t.since) == 0 {
 		return
 	}
-	if id, known := t.topic(topic, id); known && !t.View.LacksReplicas(history.Partition{Topic: t.names[id], Index: index}) {
-		key := subject{e.Key, t.String(partitionID{id, index}), id}
-		if first, failing := t.since[key]; failing && t.View.RestoredSince(history.Partition{Topic: t.names[id], Index: index}, first) {
+	if id, known := t.topic(topic, id); known {
+		key := subject{e.Key, t.String(partitionID{id, index}), partitionID{id, index}}
+		if s, failing := t.since[key]; failing && t.View.RestoredSince(history.Partition{Topic: t.names[id], Index: index}, s.first) {
 			delete(t.since, key) // the topic did not exist in between
 		}
 		t.observeSubject(e, key, code)
@@ -156,31 +164,55 @@ func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code
 		return
 	}
 	now := clock.Time(e.Answered)
+	calm, is := t.Calm.SinceFaults()
+	if is && now.Sub(calm) > errorMax {
+		t.View.Ledger.Examined("error-lasts")
+	}
 	if !inProgress[code] { // success, or an error that the client has to act on
 		delete(t.since, key)
 		return
 	}
-	first, known := t.since[key]
-	if !known || t.mayHaveGivenUp(key, now) || t.View.AwaitsReport(t.Plan.Left(), now) {
-		first = now
-		t.since[key] = first
+	s := t.since[key]
+	if s == nil {
+		s = &series{first: now, last: now}
+		t.since[key] = s
 	}
-	t.last[key] = now
-	calm, is := t.Calm.Since()
+	silence := now.Sub(s.last)
+	if s.last = now; !is || now < calm {
+		return
+	}
+	if excuse := t.excuse(key, now, silence); excuse != "" {
+		s.excuse, s.excusedUntil = excuse, now
+	}
 	limit := errorMax
 	if e.Key == int16(kmsg.JoinGroup) || e.Key == int16(kmsg.SyncGroup) || e.Key == int16(kmsg.Heartbeat) {
 		limit += t.timeouts.rebalances
 	}
-	if is && now.Sub(max(first, calm)) > limit && !t.View.AwaitsDownNode(t.Plan.Left()) {
-		t.since[key] = now // do not report it again until the limit has passed once more
+	excess := now.Sub(max(s.first, calm)) - limit
+	switch injected := t.injectedExcuse(now, excess); {
+	case excess <= 0:
+	case s.excuse != "" && now.Sub(s.excusedUntil) <= limit:
+		t.View.Ledger.Excuse("error-lasts", s.excuse, key.name)
+	case injected != "":
+		t.View.Ledger.Excuse("error-lasts", injected, key.name)
+	default:
 		t.violate("error-lasts", e.Answered, "%s: %s requests have returned only errors since %v, long after the last fault; the latest was %s from %s",
-			key.name, kmsg.NameForKey(e.Key), first.Sub(0), fmt.Sprint(kerr.ErrorForCode(code)), e.Server.Host)
+			key.name, kmsg.NameForKey(e.Key), s.first.Sub(0), fmt.Sprint(kerr.ErrorForCode(code)), e.Server.Host)
+		s.first = now // do not report it again until the limit has passed once more
 	}
 }
 
-// mayHaveGivenUp reports whether a series of errors has ended without a success, because a producer
-// with few retries stopped sending.
-func (t *retriableErrors) mayHaveGivenUp(key subject, now clock.Time) bool {
-	return key.key == int16(kmsg.Produce) && now.Sub(t.last[key]) > errorMax &&
-		slices.ContainsFunc(t.Plan.Producers, func(p chaos.Producer) bool { return p.Profile == chaos.SaramaProfile })
+// excuse returns the reason why a subject's errors up to now are legitimate, or "". silence is the time
+// since its previous error.
+func (t *retriableErrors) excuse(key subject, now clock.Time, silence time.Duration) oracle.Excuse {
+	p := history.Partition{Topic: t.names[key.partition.topic], Index: key.partition.index}
+	switch {
+	case t.View.LacksReplicas(p):
+		return oracle.TooFewReplicas
+	case t.View.AwaitsReport(t.Plan.Left(), now):
+		return oracle.AwaitsLogReport
+	case key.key == int16(kmsg.Produce) && silence > errorMax && slices.ContainsFunc(t.Plan.Producers, func(p chaos.Producer) bool { return p.Profile == chaos.SaramaProfile }):
+		return oracle.RetriesExhausted
+	}
+	return t.outageExcuse(p)
 }

@@ -13,15 +13,19 @@ import (
 // fences them.
 type producers struct {
 	*Answers
-	owners   map[int64]string // transactional ID of each producer ID; "" if it has none
-	epochs   map[identity]*maxHistory
-	mayLose  bool
-	mayReuse bool          // the faults may erase an allocated ID from every node
-	longest  time.Duration // the longest transaction timeout
+	owners      map[int64]string // transactional ID of each producer ID; "" if it has none
+	epochs      map[identity]*maxHistory
+	mayLose     bool
+	mayReuse    bool          // the faults may erase an allocated ID from every node
+	longest     time.Duration // the longest transaction timeout
+	timeoutByID map[int64]time.Duration
 }
 
 // TransactionMax returns the longest transaction timeout that any producer has requested.
 func (a *Answers) TransactionMax() time.Duration { return a.producers.longest }
+
+// TransactionTimeouts returns a map that always has the longest timeout of each producer ID.
+func (a *Answers) TransactionTimeouts() map[int64]time.Duration { return a.producers.timeoutByID }
 
 // identity is a producer ID and the transactional ID that it belongs to.
 type identity struct {
@@ -32,7 +36,7 @@ type identity struct {
 func newProducers(a *Answers) producers {
 	_, rollback := a.Plan.MetadataRollback()
 	return producers{
-		Answers: a, owners: map[int64]string{}, epochs: map[identity]*maxHistory{}, mayLose: a.Plan.InternalMayBeLost(),
+		Answers: a, timeoutByID: map[int64]time.Duration{}, owners: map[int64]string{}, epochs: map[identity]*maxHistory{}, mayLose: a.Plan.InternalMayBeLost(),
 		mayReuse: rollback && len(a.Plan.Promises().MayLoseAcksAll) > 0,
 	}
 }
@@ -59,7 +63,8 @@ func (p *producers) onInitResponse(e *requests.Exchange, resp *kmsg.InitProducer
 	// but no response confirmed that.
 	delete(p.commits.open, id)
 	p.ownerships.grant(e, id, resp.ProducerID, resp.ProducerEpoch)
-	p.longest = max(p.longest, time.Duration(req.TransactionTimeoutMillis)*time.Millisecond)
+	timeout := time.Duration(req.TransactionTimeoutMillis) * time.Millisecond
+	p.longest, p.timeoutByID[resp.ProducerID] = max(p.longest, timeout), max(p.timeoutByID[resp.ProducerID], timeout)
 	epochs := at(p.epochs, identity{id, resp.ProducerID})
 	resumes := req.ProducerID >= 0 // it may be retrying after a lost response
 	if was, ok := epochs.before(e.Sent); ok && int64(resp.ProducerEpoch) <= was.value && !resumes && !p.mayLose {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/harness/oracle"
 	"odradek/sim/clock"
 	"odradek/sim/requests"
 )
@@ -106,12 +107,9 @@ func (t *tieredReads) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResp
 	}
 }
 
-// abandonedAt returns when a reader last left a server's download unread, or 0 if the cache is large.
-// That download may block a small cache for cacheWait from then on.
+// abandonedAt returns when a reader last left a server's download unread. That download may block a
+// small cache for cacheWait from then on.
 func (t *tieredReads) abandonedAt(server string, now clock.Time) clock.Time {
-	if !t.Plan.LimitsDownloads() {
-		return 0
-	}
 	at := t.movedOn[server]
 	for key, s := range t.stalls {
 		if key.server == server && now.Sub(s.last) > pauseMax {
@@ -150,7 +148,14 @@ func (t *tieredReads) checkStall(key reader, f tieredFetch, full bool) {
 	}
 	s.last = clock.Time(f.Answered)
 	t.stalls[key] = s
-	if waited := s.last.Sub(max(s.first, calm, t.abandonedAt(key.server, s.last))); is && !t.stuck && waited > cacheWait+responseMargin+requestsPerRead*delay && (delay == 0 || !t.Plan.LimitsDownloads()) {
+	waited, limit := s.last.Sub(max(s.first, calm)), cacheWait+responseMargin+requestsPerRead*delay
+	switch {
+	case !is || t.stuck || waited <= limit:
+	case delay > 0 && (t.hasSmallCache() || t.hasFewReaders()):
+		t.View.Ledger.Excuse("reader-stuck", oracle.DownloadQueue, key.client)
+	case t.hasSmallCache() && s.last.Sub(t.abandonedAt(key.server, s.last)) <= limit:
+		t.View.Ledger.Excuse("reader-stuck", oracle.AbandonedDownload, key.client)
+	default:
 		t.stuck = true
 		t.violate("reader-stuck", f.Answered, "%s has returned no records of %s to %s for %v, although offset %d is tiered and the store responds within %v",
 			key.server, t.String(f.partitionID), key.client, waited, f.offset, delay)

@@ -1,10 +1,12 @@
 package answers
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/netsim"
 	"odradek/sim/requests"
@@ -95,7 +97,10 @@ func (w *timeouts) poll(now clock.Time) {
 		return
 	}
 	w.next = now.Add(pollInterval)
-	calm, is := w.Calm.Since()
+	calm, is := w.Calm.SinceFaults()
+	if is && now.Sub(calm) > responseMargin {
+		w.View.Ledger.Examined("unanswered")
+	}
 	open, busy := w.open[:0], map[netsim.End]bool{}
 	for _, one := range w.open {
 		if one.Answered > 0 {
@@ -111,13 +116,18 @@ func (w *timeouts) poll(now clock.Time) {
 			timeout = w.rebalances
 		}
 		since := max(one.Sent, one.Spoke(), w.muted[one.Client], int64(calm))
-		if is && now.Sub(clock.Time(since)) > timeout+responseMargin {
-			if w.Connected(one.Client, one.Server) && !w.reported[one.Key] {
+		if excess := now.Sub(clock.Time(since)) - timeout - responseMargin; is && excess > 0 {
+			if !w.Connected(one.Client, one.Server) || w.reported[one.Key] {
+				continue
+			}
+			excuse := cmp.Or(w.injectedExcuse(now, excess), w.outageExcuse(history.Partition{}))
+			if excuse == "" {
 				w.reported[one.Key] = true
 				w.violate("unanswered", int64(now), "%s has not responded to the %s request that %s sent at %v with a timeout of %v",
 					one.Server.Host, kmsg.NameForKey(one.Key), one.Client.Host, sinceStart(one.Sent), timeout)
+				continue
 			}
-			continue
+			w.View.Ledger.Excuse("unanswered", excuse, one.Client.Host)
 		}
 		open = append(open, one)
 	}

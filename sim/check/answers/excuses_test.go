@@ -1,0 +1,49 @@
+package answers
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/chaos"
+	"odradek/sim/clock"
+	"odradek/sim/requests"
+)
+
+func TestBuggifyExcusesOnlyWhatItsPointsCanCause(t *testing.T) {
+	for _, test := range []struct {
+		point   string
+		until   float64
+		excused bool
+	}{{"roll-early", 11, false}, {"late-markers", 11, true}, {"late-markers", 17, false}, {"refuse-append", 17, true}} {
+		c := newCluster(t, func(p *chaos.Plan) {
+			p.Phases.Faults, p.Cluster.Buggify = chaos.Duration(time.Minute), &chaos.Buggify{Points: []string{test.point}}
+		})
+		for _, at := range []float64{7, test.until} {
+			c.exchange(1, at, &kmsg.HeartbeatRequest{Group: "g"}, &kmsg.HeartbeatResponse{ErrorCode: kerr.CoordinatorNotAvailable.Code})
+		}
+		if got := c.View.Ledger.Excused("error-lasts", "group g"); got != test.excused {
+			t.Errorf("%s with errors until %vs: excused = %t, want %t", test.point, test.until, got, test.excused)
+		}
+		if test.excused {
+			c.expect()
+		} else {
+			c.expect("error-lasts")
+		}
+	}
+}
+
+func TestAbandonedDownloadExcusesOnlyASmallCache(t *testing.T) {
+	for cache, want := range map[string][]string{"4096": nil, "65536": {"reader-stuck"}} {
+		c := newCluster(t, func(p *chaos.Plan) {
+			p.Cluster.Config = map[string]string{"remote.log.cache.bytes": cache, "remote.log.chunk.bytes": "4096"}
+		})
+		c.tieredReads.movedOn["node-1"] = clock.Time(12 * time.Second)
+		for at := 10 * time.Second; at <= 14*time.Second; at += pauseMax {
+			c.tieredReads.checkStall(reader{server: "node-1"}, tieredFetch{Exchange: &requests.Exchange{Sent: int64(at), Answered: int64(at)}}, false)
+		}
+		c.expect(want...)
+	}
+}

@@ -1,0 +1,74 @@
+package check
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/base/testutil"
+	"odradek/internal/harness/oracle"
+	"odradek/linearizability/history"
+	"odradek/sim/clock"
+)
+
+// reportPending reports the items that a scan finds as violations.
+func (c *Cluster) reportPending(horizon time.Duration, table *history.Table, scan func(*storageScan)) {
+	s := c.newScan(clock.Time(horizon), horizon, table)
+	scan(s)
+	for _, item := range s.items {
+		c.violate(s.now, item.Check, item.Detail)
+	}
+}
+
+func (c *Cluster) reportDirectories(t *testing.T, horizon time.Duration, table *history.Table) {
+	c.reportPending(horizon, table, func(s *storageScan) { testutil.Must(t, s.scanDirectories()) })
+}
+
+func TestOpenTransactionIsPendingUnlessItsTimeoutIsFarAway(t *testing.T) {
+	open := written{producer: 1, attributes: txnFlag}.batch()
+	marker := written{base: 3, producer: 1, attributes: txnFlag | controlFlag}.batch()
+	for name, test := range map[string]struct {
+		log     []byte
+		timeout time.Duration
+		want    []string
+		excused bool
+	}{
+		"ended":        {slices.Concat(open, marker), time.Second, nil, false},
+		"open":         {open, time.Second, []string{"transaction-not-ended"}, false},
+		"long timeout": {open, time.Hour, nil, true},
+	} {
+		disk := diskWith(t, "/data/t0-0", map[string]string{"00000000000000000000.log": string(test.log)})
+		c, found := clusterWith(t, onePlan(), disk, disk, disk)
+		c.TransactionMax, c.TransactionTimeouts = func() time.Duration { return time.Hour }, map[int64]time.Duration{1: test.timeout}
+		c.reportPending(10*time.Second, nil, (*storageScan).scanTails)
+		if excused := c.View.Ledger.Excused("transaction-not-ended", "producer 1"); !slices.Equal(found.kinds(), test.want) || excused != test.excused {
+			t.Errorf("%s: got %v and excused = %t, want %v and %t", name, *found, excused, test.want, test.excused)
+		}
+	}
+}
+
+func TestOutageIsPermittedOnlyIfEveryLastReplicaWasHit(t *testing.T) {
+	wipe, power, crash := chaos.WipeDisk, chaos.PowerLoss, chaos.Crash
+	for name, test := range map[string]struct {
+		faults []chaos.Kind // by node
+		at     clock.Time
+		want   oracle.Excuse
+	}{
+		"a wipe and power losses":           {[]chaos.Kind{wipe, power, power}, 2, oracle.LostLastReplicas},
+		"one node only crashed":             {[]chaos.Kind{wipe, power, crash}, 2, ""},
+		"no log was lost":                   {[]chaos.Kind{power, power, power}, 2, ""},
+		"the replicas caught up afterwards": {[]chaos.Kind{wipe, power, power}, 0, ""},
+	} {
+		disk := diskWith(t, "/data/t0-0", nil)
+		c, _ := clusterWith(t, onePlan(), disk, disk, disk)
+		c.View.Plan = c.Plan
+		for i, kind := range test.faults {
+			c.Took(test.at, step(i, kind, false, i+1))
+		}
+		c.View.Take("node-1", 3, []byte(said(0, 1, -1, 1)))
+		if got := c.PermittedOutage(t0); got != test.want {
+			t.Errorf("%s: got the excuse %q, want %q", name, got, test.want)
+		}
+	}
+}

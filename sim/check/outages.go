@@ -1,0 +1,72 @@
+package check
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"odradek/chaos"
+	"odradek/internal/harness/oracle"
+	"odradek/linearizability/history"
+	"odradek/sim/clock"
+)
+
+// A loss is the start or end of a fault that may have cost a node data.
+type loss struct {
+	node   int32
+	at     clock.Time
+	synced bool
+}
+
+// Took records the start or end of a fault.
+func (c *Cluster) Took(now clock.Time, o chaos.Outcome) {
+	if o.Fault.Kind.Doubtful() {
+		for _, number := range o.Nodes {
+			c.losses = append(c.losses, loss{int32(number), now, o.Fault.Kind.LosesSynced()})
+		}
+	}
+}
+
+// PermittedOutage returns the reason why docs/guarantees.md lets a leaderless partition wait for an
+// unclean election. It returns "" if the partition has a leader, or must get one without an operator.
+func (c *Cluster) PermittedOutage(p history.Partition) oracle.Excuse {
+	newest, known := c.View.partitions[p]
+	switch {
+	case !known || newest.line.Leader >= 0:
+		return ""
+	case c.View.awaitsDownNode(p, c.Plan.Left()):
+		return oracle.AwaitsDownNode
+	case !c.Plan.ElectsUncleanly(p.Topic) && c.lostLastReplicas(p):
+		return oracle.LostLastReplicas
+	}
+	return ""
+}
+
+func (c *Cluster) lostLastReplicas(p history.Partition) bool {
+	nodes, since := c.View.lastInSync(p)
+	lostLog := false
+	for _, node := range nodes {
+		struck := func(l loss) bool { return l.node == node && l.at >= since }
+		if !slices.ContainsFunc(c.losses, struck) {
+			return false
+		}
+		lostLog = lostLog || slices.ContainsFunc(c.losses, func(l loss) bool { return struck(l) && l.synced })
+	}
+	return lostLog || c.logsConflict(p)
+}
+
+// logsConflict reports whether two replicas have batches of different leader epochs at one offset.
+func (c *Cluster) logsConflict(p history.Partition) bool {
+	epochs := map[int64]uint32{}
+	for _, number := range c.View.partitions[p].line.Replicas {
+		for _, segment := range c.localSegments(c.Brokers[number-1], p) {
+			for base, batch := range batches(segment.content) {
+				epoch := binary.BigEndian.Uint32(batch[epochAt:])
+				if other, known := epochs[base]; known && other != epoch {
+					return true
+				}
+				epochs[base] = epoch
+			}
+		}
+	}
+	return false
+}
