@@ -76,6 +76,9 @@ func addACLChanges(r *rand.Rand, p *Plan) {
 // tenantSeeds is the fraction of the plans with ACL changes that get a second tenant.
 const tenantSeeds = 0.5
 
+// leakSeeds is the fraction of those tenants that leak state.
+const leakSeeds = 0.4
+
 // generateTenant adds a Tenant, and the clients whose offsets and transactions it must not affect.
 func generateTenant(p *Plan) {
 	r := Stream(p.Seed, "tenant")
@@ -100,5 +103,9 @@ func generateTenant(p *Plan) {
 	delete(config, "transaction.state.log.segment.bytes")
 	delete(config, "transactional.id.expiration.ms")
 	candidate.Tenant = &Tenant{Pause: millis(between(r, 10, 60)), OtherGroup: candidate.Side.Keepers[0].Group, OtherTransactionalID: "transactor-1"}
+	if candidate.Tenant.Leaks = r.Float64() < leakSeeds; candidate.Tenant.Leaks {
+		config[stateBytesKey] = "8388608" // several times what the other clients need
+		delete(config, "max.incremental.fetch.session.cache.slots")
+	}
 	p.adopt(candidate)
 }

@@ -3,6 +3,7 @@ package chaos
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 )
 
@@ -16,6 +17,17 @@ type Tenant struct {
 	// OtherGroup and OtherTransactionalID belong to other clients of the plan.
 	OtherGroup           string `json:"other_group"`
 	OtherTransactionalID string `json:"other_transactional_id"`
+	// Leaks makes it also create state of each kind that it never uses again. The cluster must set
+	// client.state.max.bytes.
+	Leaks bool `json:"leaks,omitempty"`
+}
+
+const stateBytesKey = "client.state.max.bytes"
+
+// StateBytesMax returns the brokers' budget for the state of clients, or 0 if the plan sets none.
+func (c *Cluster) StateBytesMax() int {
+	bytes, _ := strconv.Atoi(c.Config[stateBytesKey])
+	return bytes
 }
 
 // OwnTopic returns the tenant's topic, whose name is also the tenant's prefix. It starts with the
@@ -30,6 +42,8 @@ func (t *Tenant) check(p *Plan) error {
 		return nil
 	case len(p.Rights) == 0 || len(p.Cluster.Topics) == 0:
 		return errors.New("tenant needs a topic and at least one ACL change in rights")
+	case t.Leaks && p.Cluster.StateBytesMax() <= 0:
+		return errors.New("tenant.leaks needs a positive " + stateBytesKey)
 	case t.Pause <= 0 || t.Pause.D() > time.Minute:
 		return fmt.Errorf("tenant.pause must be greater than 0 and at most 1m, got %s", t.Pause)
 	}

@@ -47,6 +47,8 @@ func (r *run) clientEnded(n *host.Node, exit host.Exit) {
 		if n != r.setup && n != r.apps.input { // they have their own messages
 			r.progress.missed = append(r.progress.missed, oracle.Item{Check: "no-progress", Subject: n.Name(), Detail: r.progress.late})
 		}
+	case exit.Reason == host.Exited && exit.Code == guest.ExitOverBudget:
+		r.violate("over-budget", strings.Join(exit.Stderr, "; "))
 	case exit.Own():
 		r.fail(fmt.Errorf("client %s %s: %s", n.Name(), exit, strings.Join(exit.Stderr, "\n")))
 	case n == r.setup:

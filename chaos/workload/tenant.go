@@ -31,7 +31,8 @@ var storingAPIs = []kmsg.Key{
 	kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.StreamsGroupHeartbeat,
 }
 
-// Tenant runs a [chaos.Tenant] until ctx is done. It fails if it gets a malformed response.
+// Tenant runs a [chaos.Tenant] until ctx is done. It fails if it gets a malformed response, or
+// more state than a budget allows.
 // p.Seeds must list the guest listeners.
 func Tenant(ctx context.Context, p *Process, plan chaos.Tenant, cluster chaos.Cluster, seed uint64) error {
 	root, err := p.client(kgo.SASL(plain.Auth{User: RightsRoot, Pass: RightsRoot}.AsMechanism()))
@@ -40,7 +41,7 @@ func Tenant(ctx context.Context, p *Process, plan chaos.Tenant, cluster chaos.Cl
 	}
 	defer root.Close()
 	topic := plan.OwnTopic(&cluster)
-	t := &tenant{process: p, Tenant: extreme.Tenant{
+	t := &tenant{process: p, leaks: plan.Leaks, Tenant: extreme.Tenant{
 		Own:      extreme.Names{Topic: topic.Name},
 		Other:    extreme.Names{Topic: cluster.Topics[0].Name, Group: plan.OtherGroup, TransactionalID: plan.OtherTransactionalID},
 		Elements: tenantElements,
@@ -53,6 +54,10 @@ func Tenant(ctx context.Context, p *Process, plan chaos.Tenant, cluster chaos.Cl
 			return nil
 		}
 	}
+	var leakers []*leaker
+	if plan.Leaks {
+		leakers = t.newLeakers(cluster.StateBytesMax(), topic.ReplicationFactor)
+	}
 	for random := rand.New(rand.NewPCG(seed, 9)); pause.For(ctx, plan.Pause.D()); {
 		id := fmt.Sprint(topic.Name, random.IntN(tenantIDs))
 		t.Own.Group, t.Own.TransactionalID = id, id
@@ -62,6 +67,11 @@ func Tenant(ctx context.Context, p *Process, plan chaos.Tenant, cluster chaos.Cl
 				return fmt.Errorf("%s: %w", c, err)
 			}
 		}
+		for _, l := range leakers {
+			if err := l.leak(ctx); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
@@ -69,6 +79,7 @@ func Tenant(ctx context.Context, p *Process, plan chaos.Tenant, cluster chaos.Cl
 type tenant struct {
 	extreme.Tenant
 	process *Process
+	leaks   bool
 	apis    []kmsg.ApiVersionsResponseApiKey
 	cases   map[[2]int16][]extreme.Case // by key and version
 }
@@ -78,7 +89,11 @@ type tenant struct {
 func (t *tenant) setUp(ctx context.Context, root *kgo.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	granted, err := extreme.Grant(TenantUser, t.Own.Topic, kmsg.ACLOperationRead, kmsg.ACLOperationWrite).RequestWith(ctx, root)
+	acls := extreme.Grant(TenantUser, t.Own.Topic, kmsg.ACLOperationRead, kmsg.ACLOperationWrite)
+	if t.leaks {
+		acls.Creations = append(acls.Creations, extreme.Grant(TenantUser, t.leakPrefix(), kmsg.ACLOperationCreate).Creations...)
+	}
+	granted, err := acls.RequestWith(ctx, root)
 	if err != nil || slices.ContainsFunc(granted.Results, func(r kmsg.CreateACLsResponseResult) bool { return r.ErrorCode != 0 }) {
 		return false
 	}

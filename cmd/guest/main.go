@@ -20,6 +20,7 @@ import (
 	"odradek/broker/env/guestenv"
 	"odradek/chaos/migrate"
 	"odradek/chaos/workload"
+	"odradek/internal/extreme"
 	"odradek/linearizability/history"
 	"odradek/sim/guest"
 )
@@ -40,6 +41,8 @@ func exit(err error) {
 	switch {
 	case errors.Is(err, errNoProgress):
 		os.Exit(guest.ExitNoProgress)
+	case errors.Is(err, extreme.ErrOverBudget):
+		os.Exit(guest.ExitOverBudget)
 	case errors.Is(err, controller.ErrSuperseded):
 		os.Exit(guest.ExitSuperseded)
 	case errors.Is(err, controller.ErrReplaced):

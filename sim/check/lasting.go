@@ -22,6 +22,8 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 	if !ok || v.Mixed || len(sick) > 1 {
 		return
 	}
+	v.Ledger.Examined("needless-outage")
+	v.Ledger.Examined("leadership-taken")
 	end := clock.Time(v.Plan.Phases.FaultsEnd())
 	for _, o := range outage.Measure(v.Plan, table) {
 		if !o.Resumed {

@@ -54,8 +54,11 @@ const (
 )
 
 // ExitNoProgress is the exit code of a client that missed its deadline because the cluster has not
-// recovered. Any other non-zero code is a failure of the harness.
+// recovered. A non-zero code without a constant is a failure of the harness.
 const ExitNoProgress = 4
+
+// ExitOverBudget is the exit code of a tenant whose leak a broker has not stopped.
+const ExitOverBudget = 20
 
 // The exit codes of a broker that stops deliberately.
 const (
