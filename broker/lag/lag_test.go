@@ -40,7 +40,10 @@ func TestLagsAreCachedAndSurviveLeaderFailure(t *testing.T) {
 		m := New(Config{
 			NodeID: 1, Net: memenv.NewNet(), Image: func() *metadata.Image { return image },
 			Committed: func(visit func(Committed) bool) {
-				for _, c := range []Committed{{"g", "t", 0, committed}, {"h", "t", 0, 7}, {"g", "t", 1, 3}, {"g", "gone", 0, 1}} {
+				for _, c := range []Committed{
+					{Group: "g", Topic: "t", Offset: committed}, {Group: "h", Topic: "t", Offset: 7},
+					{Group: "g", Topic: "t", Partition: 1, Offset: 3}, {Group: "g", Topic: "gone", Offset: 1},
+				} {
 					if !visit(c) {
 						return
 					}
