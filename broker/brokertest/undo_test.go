@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"odradek/broker/brokertest"
+	_ "odradek/internal/base/invariant/strict" // a failover would hide a violation
 	"odradek/internal/protocol/changes"
 )
 

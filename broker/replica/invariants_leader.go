@@ -15,7 +15,7 @@ import (
 func (p *Partition) verifyLeader(before, now *snapshot) error {
 	l := p.lead
 	switch {
-	case l.epoch != p.leaderEpoch || l.epoch != now.lastEpoch || l.epochStart > now.end || l != before.lead && l.epochStart != now.end:
+	case l.epoch != p.leaderEpoch || l.epoch != now.lastEpoch || l.epochStart > now.end || l != before.lead && l.epochStart+l.openingMarkers != now.end:
 		return invariant.Violated("replica/leader-epoch-in-log", "%s: leads in epoch %d from offset %d; its role has epoch %d, and its log ends at %d in epoch %d",
 			p, l.epoch, l.epochStart, p.leaderEpoch, now.end, now.lastEpoch)
 	case l.minISR != p.settings.MinInsyncReplicas:

@@ -35,6 +35,7 @@ func (p *Partition) endKeptTransactions(now time.Time) error {
 		if err != nil {
 			return err
 		}
+		p.lead.openingMarkers++
 		p.manager.cfg.Logger.Info("ended a transaction that was open when the topic was deleted", "partition", p.String(),
 			"producerID", producer.ID, "fromOffset", producer.TxnStartOffset, "committed", committed)
 	}

@@ -20,6 +20,8 @@ type leaderState struct {
 	// epochStart is the log end offset at the start of the epoch. A follower below it may lack
 	// records that an earlier leader acknowledged.
 	epochStart int64
+	// openingMarkers counts the markers that endKeptTransactions wrote at epochStart.
+	openingMarkers int64
 	// partitionEpoch is the newest partition epoch, from the metadata or from an AlterPartition
 	// response. Invariant: it never decreases.
 	partitionEpoch int32
