@@ -27,6 +27,7 @@ func TestUndoCommand(t *testing.T) {
 		{line: "group --reset-offsets --group g --topic t --to-latest --execute"},
 		{line: "changes --group g", want: "t-0: 3 -> 10"},
 		{line: "undo --group g --execute", want: "Set t-0: 10 -> 3"},
+		{line: "undo --group g --execute", want: "--force", fails: true},
 		{line: "group --delete --group g"},
 		{line: "changes --group g", want: "t-0: 3 -> (none)"},
 		{line: "undo --group g --execute", want: "Set t-0: (none) -> 3"},

@@ -164,12 +164,28 @@ func (u *undoer) makePlan(ctx context.Context) error {
 
 func (u *undoer) findChange(ctx context.Context) (changes.Change, error) {
 	history, err := readHistory(ctx, u.client, changes.Query{ID: u.id, Name: u.group})
-	for _, c := range history.Changes {
-		if u.id != 0 || c.HasOffsets() {
-			return c, nil
-		}
+	found := slices.DeleteFunc(history.Changes, func(c changes.Change) bool { return u.id == 0 && !c.HasOffsets() })
+	if len(found) == 0 {
+		return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see", u.group))
 	}
-	return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see", u.group))
+	if startsWithUndo(found) {
+		addf(&u.Conflicts, "Change %d has already reverted change %d, which this would apply again.", found[0].ID, found[1].ID)
+	}
+	return found[0], nil
+}
+
+// startsWithUndo reports whether the newest change of a group's offsets restored those from before
+// the previous change, and that one was not itself an undo.
+func startsWithUndo(history []changes.Change) bool {
+	if len(history) < 2 {
+		return false
+	}
+	before := map[string]string{}
+	for _, item := range history[1].Items {
+		before[item.Key] = cmdutil.Deref(item.Old)
+	}
+	differs := func(item changes.Item) bool { return item.New == nil || *item.New != before[item.Key] }
+	return !slices.ContainsFunc(history[0].Items, differs) && !startsWithUndo(history[1:])
 }
 
 // revert adds the step that sets a value back, and reports whether one is needed.
