@@ -15,6 +15,9 @@ import (
 	"odradek/internal/protocol/topicname"
 )
 
+// sharePrefix starts the names of the headers that a share group adds.
+const sharePrefix = "__dlq.errors."
+
 // format describes the headers that one kind of producer adds to its dead letters.
 type format struct {
 	prefix         string   // precedes "topic", "partition", "offset" and, in Spring, "timestamp"
@@ -30,7 +33,7 @@ var springHeaders = []string{"kafka_dlt-", "kafka_original-", "kafka_exception-"
 
 var formats = []format{
 	{ // Share groups (KIP-1191).
-		prefix: "__dlq.errors.", dropsHeaders: true, added: []string{"__dlq.errors."},
+		prefix: sharePrefix, dropsHeaders: true, added: []string{sharePrefix},
 		group: []string{"__dlq.errors.group"}, message: []string{"__dlq.errors.message"},
 	},
 	{ // Kafka Connect's DeadLetterQueueReporter.

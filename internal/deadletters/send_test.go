@@ -225,3 +225,18 @@ func FuzzReceipts(f *testing.F) {
 		}
 	})
 }
+
+func TestLetterWithoutCopyIsNotSentAfterAMirrorAssignedNewOffsets(t *testing.T) {
+	f := newFixture(t)
+	f.produce("t", "another record", "own=1", 1000)
+	mirror, err := kgo.NewClient(kgo.SeedBrokers(f.cluster.Bootstrap()...), kgo.TransactionalID("mirror"))
+	testutil.Must(t, err)
+	defer mirror.Close()
+	testutil.Must(t, mirror.BeginTransaction())
+	fixture{T: t, client: mirror}.produce("dlq", "", position(share, "t", 0, 0), 1000)
+	testutil.Must(t, mirror.EndTransaction(t.Context(), kgo.TryCommit))
+	testutil.Eventually(t, "the letter to be unsendable", func() bool {
+		plan, err := f.open("dlq").Plan(t.Context(), func(Letter, *kgo.Record) {})
+		return err == nil && plan.States[Unsendable] == 1
+	})
+}

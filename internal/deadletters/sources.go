@@ -87,6 +87,9 @@ func (s *sources) restore(l *Letter, stored *kgo.Record, original browse.StoredR
 	reason, contradicts := "the original was deleted", false
 	switch t := s.topics[l.Source.Topic]; {
 	case t == nil:
+	case isEmpty(stored) && l.format.prefix == sharePrefix && stored.Attrs.IsTransactional():
+		// A share group writes letters without a transaction. A mirror to Kafka uses one.
+		reason = "it was copied from a cluster whose offsets may differ"
 	case l.Source.Offset >= t.bounds[l.Source.Partition].To:
 		reason, contradicts = "the source has not reached that offset", true
 	case t.unreadable:

@@ -142,7 +142,7 @@ func decodeRecord(of record.Batch, data []byte, headers int32) (*kgo.Record, boo
 		timeMs = of.MaxTimestamp()
 	}
 	r := &kgo.Record{Timestamp: time.UnixMilli(timeMs), Offset: of.BaseOffset() + int64(in.Varint()), Key: in.VarintBytes(), Value: in.VarintBytes()}
-	r.LeaderEpoch, r.Attrs = of.PartitionLeaderEpoch(), kgo.NewRecordAttrs(kgo.RecordAttrsOpts{TimestampType: int8(of.TimestampType())})
+	r.LeaderEpoch, r.Attrs = of.PartitionLeaderEpoch(), kgo.NewRecordAttrs(kgo.RecordAttrsOpts{TimestampType: int8(of.TimestampType()), Transactional: of.IsTransactional()})
 	for n := min(in.Varint(), headers); n > 0 && in.Ok(); n-- {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: in.VarintString(), Value: in.VarintBytes()})
 	}
