@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,7 +26,7 @@ import (
 	"odradek/internal/base/testutil"
 )
 
-// firewalledCluster has three nodes with default timeouts, whose connections a rule can fail.
+// firewalledCluster has nodes with default timeouts, whose connections a rule can fail.
 type firewalledCluster struct {
 	*testCluster
 	disks        map[int]*memenv.Disk
@@ -86,15 +87,20 @@ func (c *firewalledCluster) block(err error, match func(from int, to string) boo
 	}
 }
 
-func startFirewalled(t *testing.T) *firewalledCluster {
+// startFirewalled starts a node for each list of additional settings, and at least three.
+func startFirewalled(t *testing.T, settings ...[]config.Property) *firewalledCluster {
 	c := &firewalledCluster{testCluster: &testCluster{t: t, network: memenv.NewNet(), brokers: map[int]*Broker{}}, disks: map[int]*memenv.Disk{}}
 	c.block(nil, nil)
-	for id := 1; id <= 3; id++ {
-		static, _, err := config.Load([]config.Property{
+	for id := 1; id <= max(3, len(settings)); id++ {
+		properties := []config.Property{
 			{Key: "node.id", Value: fmt.Sprint(id)}, {Key: "log.dirs", Value: "data"},
 			{Key: "listeners", Value: fmt.Sprintf("PLAINTEXT://node%d:9092,CONTROLLER://node%[1]d:9093", id)},
 			{Key: "controller.quorum.voters", Value: "1@node1:9093,2@node2:9093,3@node3:9093"},
-		})
+		}
+		if id <= len(settings) {
+			properties = append(properties, settings[id-1]...)
+		}
+		static, _, err := config.Load(properties)
 		testutil.Must(t, err)
 		c.disks[id] = memenv.NewDisk()
 		b, err := Start(Options{
@@ -168,6 +174,48 @@ func TestLeaderThatRejectsOnlyPingsIsNotDemoted(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		if verdicts := c.brokers[3].controller.Standing().Verdicts; len(verdicts) > 0 {
 			t.Errorf("got the verdicts %+v, want none", verdicts)
+		}
+	})
+}
+
+func TestNodeThatAdvertisesAnotherNodesAddressIsDemoted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		c := startFirewalled(t, nil, nil, []config.Property{{Key: "advertised.listeners", Value: "PLAINTEXT://node2:9092"}})
+		client := c.client()
+		create(t.Context(), t, client, "t", []int32{3, 1, 2})
+		client.Close()
+		time.Sleep(time.Minute)
+		if demoted := c.brokers[1].controller.Standing().Verdicts.Demoted(); !slices.Equal(demoted, []int32{3}) {
+			t.Errorf("nodes %v are demoted, want node 3", demoted)
+		}
+	})
+}
+
+func TestDedicatedControllerThatNoBrokerReachesStepsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		voter := func(id int) []config.Property {
+			return []config.Property{{Key: "process.roles", Value: "controller"}, {Key: "listeners", Value: fmt.Sprintf("CONTROLLER://node%d:9093", id)}}
+		}
+		broker := []config.Property{{Key: "process.roles", Value: "broker"}}
+		c := startFirewalled(t, voter(1), voter(2), voter(3), broker, broker)
+		alive := func() bool { image := c.brokers[1].controller.Current(); return image.Alive(4) && image.Alive(5) }
+		var address string
+		for id, b := range c.brokers {
+			if _, active := b.controller.Reign(); active {
+				address = fmt.Sprintf("node%d:9093", id)
+			}
+		}
+		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from > 3 && to == address })
+		for second := range 60 {
+			if time.Sleep(time.Second); !alive() {
+				t.Fatalf("a broker is fenced after %d s", second)
+			}
+		}
+		c.block(syscall.EHOSTUNREACH, func(from int, _ string) bool { return from > 3 })
+		if time.Sleep(time.Minute); alive() {
+			t.Error("brokers that reach no controller are not fenced")
 		}
 	})
 }

@@ -7,11 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/controller/decide"
+	"odradek/broker/metadata"
 	"odradek/internal/protocol/health"
 )
 
 // reviewInterval is the time between two reviews while any node reports a problem or is demoted.
 const reviewInterval = 500 * time.Millisecond
+
+// yieldIntervalSessions is longer, in session timeouts, than it takes all voters to yield in turn.
+const yieldIntervalSessions = 10
 
 // demotions is the active controller's state for nodes that run but make no progress.
 type demotions struct {
@@ -86,8 +90,14 @@ func (a *active) yieldIfUnreachable(plan *decide.Plan, now time.Time) {
 		renew()
 		return
 	}
+	// Dedicated controllers may reach this node while no broker does. All brokers may also be down, so
+	// each voter yields for them only once in a while.
+	brokersOnly := now.Sub(time.Unix(0, a.c.health.yieldedAt.Load())) > yieldIntervalSessions*timeout && otherBrokers(plan.Image(), self) >= 2
 	for id, s := range a.sessions.nodes {
-		if id != self && s.deadline.Sub(now) > timeout/2 {
+		if b := plan.Image().Brokers[id]; id == self || brokersOnly && b != nil && !b.Serves() {
+			continue
+		}
+		if s.deadline.Sub(now) > timeout/2 {
 			a.demotions.yielded = a.demotions.yielded && now.Sub(s.heardAt) > timeout/2
 			return
 		}
@@ -97,7 +107,18 @@ func (a *active) yieldIfUnreachable(plan *decide.Plan, now time.Time) {
 		return
 	}
 	a.demotions.yielded = true
+	a.c.health.yieldedAt.Store(now.UnixNano())
 	renew()
-	a.c.cfg.Logger.Warn("no other node's heartbeats arrive: handing over leadership of the metadata quorum")
+	a.c.cfg.Logger.Warn("no other broker's heartbeats arrive: handing over leadership of the metadata quorum")
 	a.c.raft.LeadershipTransfer()
+}
+
+// otherBrokers counts the active brokers other than self.
+func otherBrokers(image *metadata.Image, self int32) (n int) {
+	for id, b := range image.Brokers {
+		if id != self && b.Serves() && image.Active(id) {
+			n++
+		}
+	}
+	return n
 }

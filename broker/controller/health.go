@@ -2,6 +2,7 @@ package controller
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,6 +23,8 @@ type Standing struct {
 // ownHealth is the state that this node exchanges with the active controller (see demotion.go).
 type ownHealth struct {
 	changed broadcast.Signal // of report
+	// yieldedAt is when yieldIfUnreachable last gave up the leadership, in Unix nanoseconds.
+	yieldedAt atomic.Int64
 
 	mu       sync.Mutex
 	report   health.Report

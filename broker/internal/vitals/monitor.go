@@ -98,7 +98,7 @@ func (m *Monitor) State() *State { return m.state.Load() }
 func (m *Monitor) Fetched(leader int32, took time.Duration, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if p := m.peers[leader]; p != nil && err == nil {
+	if p := m.peers[leader]; p != nil && err == nil && p.err != errMisaddressed {
 		p.responded(took)
 	} else if p != nil {
 		p.redial = true
@@ -167,7 +167,7 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 		// A peer at its connection limit fails pings, but is not slow while fetches from it succeed.
 		onlyPingsFail := p.err != nil && !p.redial && p.silent <= quietTicks
 		if !p.pinging && (p.suspect() || detached || m.ticks%pingTicks == 0) {
-			m.startPing(ctx, id, p, detached)
+			m.startPing(ctx, p, detached)
 		}
 		p.pinged = p.pinging && !onlyPingsFail
 	}
@@ -191,7 +191,7 @@ func (m *Monitor) updatePeers(image *metadata.Image) (active []int32) {
 			continue
 		}
 		if active = append(active, id); m.peers[id] == nil {
-			m.peers[id] = &peer{epoch: b.Epoch, address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
+			m.peers[id] = &peer{id: id, epoch: b.Epoch, address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
 		}
 	}
 	slices.Sort(active)

@@ -2,24 +2,32 @@ package vitals
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/wire"
 )
 
+var errMisaddressed = errors.New("another node responds at its address: correct its advertised.listeners")
+
 // peer is one process of another broker. Monitor.mu guards its fields.
 type peer struct {
 	link
+	id      int32
 	epoch   int64
 	address string
 	conn    *wire.Conn // nil while a ping uses it
 	pinging bool
 	// redial makes the next ping use a new connection, as a fetcher that has failed must.
 	redial bool
+	// identifies is set once the peer has shown that it checks a request's node ID (KIP-1242). Only
+	// the running ping uses it.
+	identifies bool
 	pong
 }
 
@@ -41,7 +49,7 @@ func (p *peer) disconnect() {
 
 // startPing sends ApiVersions in the background, which every release serves without a permission or its
 // disk. m.mu is held.
-func (m *Monitor) startPing(ctx context.Context, id int32, p *peer, checkFenced bool) {
+func (m *Monitor) startPing(ctx context.Context, p *peer, checkFenced bool) {
 	if p.redial || time.Now().Before(p.throttledUntil) {
 		p.disconnect()
 	}
@@ -65,7 +73,7 @@ func (m *Monitor) startPing(ctx context.Context, id int32, p *peer, checkFenced 
 		if p.pong, p.pinging = result, false; result.err == nil {
 			p.conn = conn
 		}
-		if m.peers[id] != p {
+		if m.peers[p.id] != p {
 			p.disconnect()
 		}
 	})
@@ -80,9 +88,16 @@ func (m *Monitor) ping(ctx context.Context, p *peer, conn *wire.Conn, checkFence
 	}()
 	req, resp, sentAt := kmsg.NewPtrApiVersionsRequest(), kmsg.NewPtrApiVersionsResponse(), time.Now()
 	req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = 3, "odradek", "node"
+	if p.identifies {
+		req.Version, req.ClusterID, req.NodeID = 5, &m.cfg.Controller.Current().ClusterID, p.id
+	}
 	if err := conn.DoInto(ctx, req, resp); err != nil {
 		return pong{err: err}
 	}
+	if resp.ErrorCode == kerr.RebootstrapRequired.Code {
+		return pong{err: errMisaddressed}
+	}
+	p.identifies = slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == req.Key() && k.MaxVersion >= 5 })
 	m.mu.Lock()
 	p.roundTrip = max(time.Since(sentAt), 1)
 	p.responded(p.roundTrip)
