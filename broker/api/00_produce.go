@@ -89,7 +89,8 @@ func (p *pendingProduce) collectParts(ctx context.Context, parts []producedPart)
 				}
 			}
 			if err := p.h.admitProducer(c, partition, req.Topics[t].Partitions[i].Records); err != nil {
-				result := failedAppend(kerr.ThrottlingQuotaExceeded)
+				// All clients retry this error. librdkafka discards records after THROTTLING_QUOTA_EXCEEDED.
+				result := failedAppend(kerr.NotEnoughReplicas)
 				result.Reason = err.Error()
 				p.done(at, result)
 				continue

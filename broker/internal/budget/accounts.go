@@ -39,6 +39,9 @@ var scopes = [...]struct {
 	{1, func(Client, string) Client { return everyone }},
 }
 
+// similarOnHost is the index of the scope of a host's clients with similar IDs.
+const similarOnHost = 1
+
 var everyone = Client{User: wildcard, ID: wildcard}
 
 // patternOf replaces the generated part of a client ID with a wildcard. That part starts with the

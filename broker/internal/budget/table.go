@@ -81,7 +81,7 @@ func (t *Table) Admit(kind Kind, client Client, amount Amount, now time.Time) (C
 		}
 	}
 	for scope, a := range c.accounts {
-		if tightest != nil && a.debt(now)+c.debt(scope) > refillPeriod {
+		if tightest != nil && a.debt(now)+c.debt(scope) > c.debtMax(scope) {
 			a.rejectedAt = now
 			t.rejections[kind]++
 			return Charge{}, fmt.Errorf("the node's %s budget has no capacity for more %s of this client (%d of %d in use, %d requested): run odradek doctor, or raise %s",
@@ -108,6 +108,17 @@ type Charge struct {
 
 func (c Charge) debt(scope int) time.Duration {
 	return time.Duration(c.excess / scopes[scope].share * float64(refillPeriod))
+}
+
+// debtMax returns the highest debt of a scope's account with which the charge is admitted.
+// Applications often share a user and a default client ID, so a host that has little part in their
+// state may overdraw their accounts.
+func (c Charge) debtMax(scope int) time.Duration {
+	const minorPart, overdraft = 1. / 50, 1. / 8
+	if a := c.accounts[scope]; a.key.Host.IsValid() || a.key == everyone || c.accounts[similarOnHost].items > minorPart*a.items {
+		return refillPeriod
+	}
+	return time.Duration((1 + overdraft/scopes[scope].share) * float64(refillPeriod))
 }
 
 // Refund reverses the charge, because the state was not created or is gone. Calling it is optional.

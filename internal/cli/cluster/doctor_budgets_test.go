@@ -115,8 +115,8 @@ func TestDoctorNamesTheOnlyThrottledClient(t *testing.T) {
 func TestRejectedProducerKeepsItsOrderAndResumesAfterExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leaker, rejected := leakUntilRejected(t, "producers", brokertest.Set("producer.id.expiration.ms", "60000"), brokertest.Set("producer.id.expiration.check.interval.ms", "1000"))
-		if err := leaker.produce(rejected, 1); err != kerr.ThrottlingQuotaExceeded {
-			t.Errorf("the batch after a rejected one got %v, want THROTTLING_QUOTA_EXCEEDED", err)
+		if err := leaker.produce(rejected, 1); err != kerr.NotEnoughReplicas {
+			t.Errorf("the batch after a rejected one got %v, want NOT_ENOUGH_REPLICAS", err)
 		}
 		if err := leaker.produce(0, 1); err != nil {
 			t.Errorf("a known producer was rejected: %v", err)
