@@ -168,24 +168,25 @@ func (u *undoer) findChange(ctx context.Context) (changes.Change, error) {
 	if len(found) == 0 {
 		return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see", u.group))
 	}
-	if startsWithUndo(found) {
-		addf(&u.Conflicts, "Change %d has already reverted change %d, which this would apply again.", found[0].ID, found[1].ID)
+	if isUndo(found) {
+		addf(&u.Conflicts, "Change %d has reverted an earlier change, which this would apply again.", found[0].ID)
 	}
 	return found[0], nil
 }
 
-// startsWithUndo reports whether the newest change of a group's offsets restored those from before
-// the previous change, and that one was not itself an undo.
-func startsWithUndo(history []changes.Change) bool {
-	if len(history) < 2 {
-		return false
+// isUndo reports whether the newest change of a group's offsets restored every offset that its
+// previous change had replaced, unless that change was itself an undo.
+func isUndo(history []changes.Change) bool {
+	previous, undone := map[string]changes.Item{}, map[string]bool{}
+	for _, c := range slices.Backward(history) {
+		for _, item := range c.Items {
+			before, changed := previous[item.Key]
+			undone[item.Key] = changed && !undone[item.Key] && c.Action != changes.Delete && cmdutil.Deref(item.New) == cmdutil.Deref(before.Old)
+			previous[item.Key] = item
+		}
 	}
-	before := map[string]string{}
-	for _, item := range history[1].Items {
-		before[item.Key] = cmdutil.Deref(item.Old)
-	}
-	differs := func(item changes.Item) bool { return item.New == nil || *item.New != before[item.Key] }
-	return !slices.ContainsFunc(history[0].Items, differs) && !startsWithUndo(history[1:])
+	items := history[0].Items
+	return len(items) > 0 && !slices.ContainsFunc(items, func(item changes.Item) bool { return !undone[item.Key] })
 }
 
 // revert adds the step that sets a value back, and reports whether one is needed.
