@@ -70,6 +70,8 @@ type account struct {
 	latest Client // the last one that asked for state
 	// items estimates how many of the items that these clients have created still exist.
 	items float64
+	// largest is the account of scope similarOnHost with the most of these items.
+	largest *account
 	// refilledAt is when their whole share is available again.
 	refilledAt time.Time
 	rejectedAt time.Time

@@ -91,6 +91,9 @@ func (t *Table) Admit(kind Kind, client Client, amount Amount, now time.Time) (C
 	for scope, a := range c.accounts {
 		a.items += float64(amount.Count)
 		a.refilledAt = now.Add(a.debt(now) + c.debt(scope))
+		if host := c.accounts[similarOnHost]; a.largest == nil || host.items > a.largest.items {
+			a.largest = host
+		}
 	}
 	t.usage[kind].Add(amount.Count, amount.DataBytes)
 	t.recent[kind].Add(amount.Count, amount.DataBytes)
@@ -111,11 +114,11 @@ func (c Charge) debt(scope int) time.Duration {
 }
 
 // debtMax returns the highest debt of a scope's account with which the charge is admitted.
-// Applications often share a user and a default client ID, so a host that has little part in their
-// state may overdraw their accounts.
+// Applications often share a user and a default client ID, so a host with much less state than the
+// largest one may overdraw their accounts.
 func (c Charge) debtMax(scope int) time.Duration {
-	const minorPart, overdraft = 1. / 50, 1. / 8
-	if a := c.accounts[scope]; a.key.Host.IsValid() || a.key == everyone || c.accounts[similarOnHost].items > minorPart*a.items {
+	const minorPart, overdraft = 1. / 2, 1. / 8
+	if a := c.accounts[scope]; a.key.Host.IsValid() || a.key == everyone || a.largest == nil || c.accounts[similarOnHost].items > minorPart*a.largest.items {
 		return refillPeriod
 	}
 	return time.Duration((1 + overdraft/scopes[scope].share) * float64(refillPeriod))

@@ -73,9 +73,9 @@ func TestLeakIsThrottledAndNamedWhileItsNeighbourWorks(t *testing.T) {
 }
 
 func TestLeakOnSeveralHostsSparesAnotherHostWithTheSameClientID(t *testing.T) {
-	for _, kind := range []Kind{Groups, Connections} {
-		table := tableWith(Limits{MemoryBytes: limit, Connections: 700}, Usage{})
-		leak(table, kind, func(i int) Client { return client("u", "default", i%20) }, start)
+	for kind, limits := range map[Kind]Limits{Groups: {MemoryBytes: limit}, Connections: {Connections: 700}} {
+		table := tableWith(limits, Usage{})
+		leak(table, kind, func(i int) Client { return client("u", "default", i%60) }, start)
 		if got := leak(table, kind, func(int) Client { return client("u", "default", 99) }, start); got < 4 || got > 100 {
 			t.Errorf("the other host got %d %s, want enough for one client, but not for a leak", got, kind)
 		}
