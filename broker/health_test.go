@@ -192,32 +192,44 @@ func TestNodeThatAdvertisesAnotherNodesAddressIsDemoted(t *testing.T) {
 	})
 }
 
-func TestDedicatedControllerThatNoBrokerReachesStepsDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) })
-		voter := func(id int) []config.Property {
-			return []config.Property{{Key: "process.roles", Value: "controller"}, {Key: "listeners", Value: fmt.Sprintf("CONTROLLER://node%d:9093", id)}}
-		}
-		broker := []config.Property{{Key: "process.roles", Value: "broker"}}
-		c := startFirewalled(t, voter(1), voter(2), voter(3), broker, broker)
-		alive := func() bool { image := c.brokers[1].controller.Current(); return image.Alive(4) && image.Alive(5) }
-		var address string
-		for id, b := range c.brokers {
-			if _, active := b.controller.Reign(); active {
-				address = fmt.Sprintf("node%d:9093", id)
-			}
-		}
-		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from > 3 && to == address })
-		for second := range 60 {
-			if time.Sleep(time.Second); !alive() {
-				t.Fatalf("a broker is fenced after %d s", second)
-			}
-		}
-		c.block(syscall.EHOSTUNREACH, func(from int, _ string) bool { return from > 3 })
-		if time.Sleep(time.Minute); alive() {
-			t.Error("brokers that reach no controller are not fenced")
-		}
-	})
+func TestDedicatedControllerThatBrokersDoNotReachStepsDown(t *testing.T) {
+	voter := func(id int) []config.Property {
+		return []config.Property{{Key: "process.roles", Value: "controller"}, {Key: "listeners", Value: fmt.Sprintf("CONTROLLER://node%d:9093", id)}}
+	}
+	broker := []config.Property{{Key: "process.roles", Value: "broker"}}
+	for name, test := range map[string]struct{ firstBlocked, stoppedStandby int }{
+		"all brokers": {4, 0}, "most brokers": {5, 0}, "first standby down": {4, 1}, "second standby down": {4, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				t.Cleanup(func() { time.Sleep(time.Minute) })
+				c := startFirewalled(t, voter(1), voter(2), voter(3), broker, broker, broker)
+				var leader int
+				for id, b := range c.brokers {
+					if _, active := b.controller.Reign(); active {
+						leader = id
+					}
+				}
+				alive := func() bool { image := c.brokers[leader].controller.Current(); return image.Alive(5) && image.Alive(6) }
+				if test.stoppedStandby > 0 {
+					c.brokers[(leader+test.stoppedStandby-1)%3+1].Close()
+					time.Sleep(20 * time.Second)
+				}
+				c.block(syscall.EHOSTUNREACH, func(from int, to string) bool {
+					return from >= test.firstBlocked && to == fmt.Sprintf("node%d:9093", leader)
+				})
+				for second := range 60 {
+					if time.Sleep(time.Second); !alive() {
+						t.Fatalf("a broker is fenced after %d s", second)
+					}
+				}
+				c.block(syscall.EHOSTUNREACH, func(from int, _ string) bool { return from > 3 })
+				if time.Sleep(time.Minute); alive() {
+					t.Error("brokers that reach no controller are not fenced")
+				}
+			})
+		})
+	}
 }
 
 // This test needs real time, because waiting for a partition's lock would stop the clock of a bubble.

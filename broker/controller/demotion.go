@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/controller/decide"
@@ -74,9 +75,9 @@ func (a *active) attachVerdicts(resp kmsg.Response) {
 	}
 }
 
-// yieldIfUnreachable transfers the leadership when a session expires and all others are about to. A
-// majority still responds to Raft, whose connections this node opens, so it is probably this node that
-// can't be reached. If the transfer fails, the sessions expire one timeout later.
+// yieldIfUnreachable transfers the leadership when a session expires and all others, or those of most
+// brokers, are about to. A majority still responds to Raft, whose connections this node opens, so it is
+// probably this node that can't be reached. If the transfer fails, the sessions expire one timeout later.
 func (a *active) yieldIfUnreachable(plan *decide.Plan, now time.Time) {
 	self, timeout := a.c.cfg.NodeID, a.sessions.timeout
 	renew := func() {
@@ -90,35 +91,47 @@ func (a *active) yieldIfUnreachable(plan *decide.Plan, now time.Time) {
 		renew()
 		return
 	}
-	// Dedicated controllers may reach this node while no broker does. All brokers may also be down, so
-	// each voter yields for them only once in a while.
-	brokersOnly := now.Sub(time.Unix(0, a.c.health.yieldedAt.Load())) > yieldIntervalSessions*timeout && otherBrokers(plan.Image(), self) >= 2
+	image, anyHeard := plan.Image(), false
+	var brokers, silent int
 	for id, s := range a.sessions.nodes {
-		if b := plan.Image().Brokers[id]; id == self || brokersOnly && b != nil && !b.Serves() {
-			continue
-		}
-		if s.deadline.Sub(now) > timeout/2 {
+		heard := s.deadline.Sub(now) > timeout/2
+		if id != self && heard {
+			anyHeard = true
 			a.demotions.yielded = a.demotions.yielded && now.Sub(s.heardAt) > timeout/2
-			return
+		}
+		if image.Active(id) && image.Brokers[id].Serves() {
+			if brokers++; id != self && !heard {
+				silent++
+			}
 		}
 	}
-	expired, _ := a.sessions.expired(plan.Image(), now)
-	if a.demotions.yielded || !slices.ContainsFunc(expired, func(id int32) bool { return id != self }) || !a.c.Dispensable() || !a.c.mayDemote() {
+	// Most brokers may really be down, so each voter yields for them only once in a while.
+	mostSilent := silent >= 2 && 2*silent > brokers && now.Sub(time.Unix(0, a.c.health.yieldedAt.Load())) > yieldIntervalSessions*timeout
+	if !mostSilent && (anyHeard || a.demotions.yielded) {
+		return
+	}
+	expired, _ := a.sessions.expired(image, now)
+	if !slices.ContainsFunc(expired, func(id int32) bool { return id != self }) || !a.c.Dispensable() || !a.c.mayDemote() {
 		return
 	}
 	a.demotions.yielded = true
 	a.c.health.yieldedAt.Store(now.UnixNano())
 	renew()
-	a.c.cfg.Logger.Warn("no other broker's heartbeats arrive: handing over leadership of the metadata quorum")
-	a.c.raft.LeadershipTransfer()
+	a.c.cfg.Logger.Warn("most nodes' heartbeats do not arrive: handing over leadership of the metadata quorum")
+	if to, ok := a.lastHeardVoter(image); ok {
+		a.c.raft.LeadershipTransferToServer(to.ID, to.Address)
+	} else {
+		a.c.raft.LeadershipTransfer()
+	}
 }
 
-// otherBrokers counts the active brokers other than self.
-func otherBrokers(image *metadata.Image, self int32) (n int) {
-	for id, b := range image.Brokers {
-		if id != self && b.Serves() && image.Active(id) {
-			n++
+// lastHeardVoter returns the other voter with the latest heartbeat. Raft's own choice may be down.
+func (a *active) lastHeardVoter(image *metadata.Image) (last raft.Server, ok bool) {
+	var at time.Time
+	for _, voter := range a.c.raft.OtherVoters() {
+		if s := a.sessions.nodes[nodeOf(image, voter.ID)]; s != nil && s.heardAt.After(at) {
+			last, at, ok = voter, s.heardAt, true
 		}
 	}
-	return n
+	return last, ok
 }
