@@ -84,8 +84,9 @@ func TestAtPrintsTextAndJSON(t *testing.T) {
 	if !strings.HasSuffix(text, "hash="+state.Hash+"\n") || len(state.Faults) != 1 || len(state.Machines[0].Goroutines) == 0 {
 		t.Errorf("want the text's hash, one fault and the stacks of all machines, got:\n%s", encoded)
 	}
-	if _, err := at("1h"); err == nil || !strings.Contains(err.Error(), "the run ends at 30s") {
-		t.Errorf("past the end, got the error %v, want one that names 30s", err)
+	// The guest never forms a cluster, so the run continues past its 30 s until that counts as a stall.
+	if _, err := at("1h"); err == nil || !strings.Contains(err.Error(), "the run ends at 40.5s") {
+		t.Errorf("past the end, got the error %v, want one that names 40.5s", err)
 	}
 	if _, err := at("1s", "--stacks", "nod-1"); err == nil || !strings.Contains(err.Error(), "node-1, node-2") {
 		t.Errorf("with an unknown machine, got the error %v, want one that lists the machines", err)
