@@ -81,7 +81,8 @@ func TestUnfinishedReadersFailTheRun(t *testing.T) {
 	if !slices.ContainsFunc(result.Violations, func(v Violation) bool { return strings.HasPrefix(v.Words, finalReaderName) }) {
 		t.Errorf("got %v, want a violation that names the final reader", result.Violations)
 	}
-	if words := result.Violations[0].Words; !strings.Contains(words, "in workload.Produce (") || strings.Contains(words, "goroutines of node-") {
+	first := slices.IndexFunc(result.Violations, func(v Violation) bool { return v.Kind == "no-progress" })
+	if words := result.Violations[first].Words; !strings.Contains(words, "in workload.Produce (") || strings.Contains(words, "goroutines of node-") {
 		t.Errorf("violation is %s, want it to have the stacks of the producer, and of no broker", words)
 	}
 }

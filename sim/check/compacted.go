@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"odradek/internal/harness/oracle"
@@ -23,7 +24,7 @@ func (s *storageScan) scanCompaction(node string, p history.Partition, segments 
 		return
 	}
 	owner := map[string]string{} // for each key, the segment that has it
-	size, dirty, first := 0, 0, ""
+	size, dirty, first, cleanable := 0, 0, "", s.cleanableEnd(p, segments)
 	for i, segment := range segments[:len(segments)-1] {
 		// A segment becomes eligible for compaction only when it is rolled, which is when the first
 		// batch of the next segment is written.
@@ -31,8 +32,12 @@ func (s *storageScan) scanCompaction(node string, p history.Partition, segments 
 		if newest := newestRecord(segment.content); newest < 0 || max(newest+policy.Lag, newestRecord(closer)) > s.horizon {
 			break
 		}
+		if baseOffset(segments[i+1]) > cleanable {
+			s.View.Ledger.Excuse("not-compacted", oracle.NotYetTiered, p.String())
+			break
+		}
 		s.View.Ledger.Examined("not-compacted")
-		in, err := readContents(segment.content)
+		in, err := readContents(withoutMarkers(segment.content))
 		if err != nil {
 			return // The comparison of the replicas reports damage that is not repaired.
 		}
@@ -51,6 +56,36 @@ func (s *storageScan) scanCompaction(node string, p history.Partition, segments 
 		s.add(oracle.Item{Check: "not-compacted", Partition: p, Subject: node, Progress: int64(size), Wait: policy.Backoff, Backlog: true},
 			"%s has not compacted %s: %s; %d of %d bytes are dirty, and min.cleanable.dirty.ratio is %d/1000", node, p, first, dirty, size, policy.Dirty)
 	}
+}
+
+// cleanableEnd returns the offset before which a log may be compacted. A tiered partition compacts only
+// records that are uploaded, along with their transactions' markers.
+func (s *storageScan) cleanableEnd(p history.Partition, segments []namedFile) int64 {
+	if !s.Plan.Tiers(p.Topic) {
+		return math.MaxInt64
+	}
+	var end int64
+	if t := s.tierOf(p); t != nil {
+		end = t.current().End
+	}
+	uploaded := slices.Clone(segments)
+	for i := range uploaded {
+		uploaded[i].content, _ = splitAt(uploaded[i].content, end)
+	}
+	for _, first := range openTransactions(uploaded) {
+		end = min(end, int64(binary.BigEndian.Uint64(first)))
+	}
+	return end
+}
+
+// withoutMarkers returns a log's batches except the transaction markers, whose keys repeat.
+func withoutMarkers(log []byte) (data []byte) {
+	for _, batch := range batches(log) {
+		if binary.BigEndian.Uint16(batch[attributesAt:])&controlFlag == 0 {
+			data = append(data, batch...)
+		}
+	}
+	return data
 }
 
 // emptyEpochsMax is the number of a producer's epochs of which a log may have empty batches. A round of

@@ -9,6 +9,7 @@ const (
 	AwaitsDownNode    Excuse = "awaits-down-node"
 	LostLastReplicas  Excuse = "lost-last-replicas"
 	BlockedByOutage   Excuse = "blocked-by-outage"
+	NotYetTiered      Excuse = "not-yet-tiered"
 	TooFewReplicas    Excuse = "too-few-replicas"
 	AwaitsLogReport   Excuse = "awaits-log-report"
 	NoController      Excuse = "no-controller"
@@ -27,6 +28,7 @@ func Excuses() map[Excuse]string {
 		AwaitsDownNode:    "The partition needs the log of one of its last in-sync replicas, whose node stays down. The run requests an unclean election, and requires recovery.",
 		LostLastReplicas:  "Each of the partition's last in-sync replicas may have lost data, and one has lost its log or their logs conflict. The run requests an unclean election, and requires recovery.",
 		BlockedByOutage:   "A client, group or transaction waited while a partition was offline for one of the two reasons that need an unclean election.",
+		NotYetTiered:      "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
 		TooFewReplicas:    "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
 		AwaitsLogReport:   "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
 		NoController:      "The absent node is the only voter, or a restored voter needs its vote.",
