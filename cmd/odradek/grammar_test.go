@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 )
 
@@ -47,8 +48,13 @@ func TestSpellingsAreEquivalent(t *testing.T) {
 }
 
 func TestHelpGroupsEveryCommandByTask(t *testing.T) {
+	_, tasks, _ := strings.Cut(execute(t, "", "--help").stdout, "Commands by task:")
+	tasks, _, listed := strings.Cut(tasks, "\nAvailable Commands:\n")
+	if !listed {
+		t.Error("the help lacks the section Available Commands")
+	}
 	for _, c := range root().Commands() {
-		if c.IsAvailableCommand() && c.GroupID == "" {
+		if c.IsAvailableCommand() && !strings.Contains(tasks, " "+c.Name()+",") && !strings.Contains(tasks, " "+c.Name()+"\n") {
 			t.Errorf("%s needs a task in internal/cli/tasks.go", c.CommandPath())
 		}
 	}

@@ -2,7 +2,7 @@ package cli
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,10 +10,10 @@ import (
 	"odradek/internal/cli/grammar"
 )
 
-// tasks groups the commands in the help. Others are listed as additional commands.
+// tasks groups the commands in the help.
 var tasks = []struct{ title, commands string }{
 	{"Run a broker", "serve secure"},
-	{"Work with topics, records and groups", "topic produce consume group dead-letters schema offsets transactions delete-records"},
+	{"Use topics and groups", "topic produce consume group dead-letters schema offsets transactions delete-records"},
 	{"Manage settings and access", "config acl user apply export"},
 	{"Find a problem", "doctor clients changes log log-dirs"},
 	{"Operate a cluster", "cluster quorum reassign elect-leaders"},
@@ -21,14 +21,12 @@ var tasks = []struct{ title, commands string }{
 	{"Test and measure", "sim chaos check mutants import-compose bench"},
 }
 
+// groupByTask adds an overview to the help. Cobra's groups would replace the section "Available
+// Commands", which scripts read.
 func groupByTask(root *cobra.Command) {
+	root.Long += "\n\nCommands by task:\n"
 	for _, task := range tasks {
-		root.AddGroup(&cobra.Group{ID: task.title, Title: task.title + ":"})
-		for _, c := range root.Commands() {
-			if slices.Contains(strings.Fields(task.commands), c.Name()) {
-				c.GroupID = task.title
-			}
-		}
+		root.Long += fmt.Sprintf("\n    %-28s%s", task.title, strings.ReplaceAll(task.commands, " ", ", "))
 	}
 }
 
