@@ -72,8 +72,8 @@ func Root(release, build string) *cobra.Command {
 	command.AddCommand(containers.Commands()...)
 	command.AddCommand(benchmark.Command(), manpage.Command())
 	addCompletions(command)
-	groupByTask(command)
 	command.Long = command.Short + ".\n\n" + grammarHelp
+	groupByTask(command)
 	grammar.Apply(command)
 	cmdutil.GuardRepeats(command)
 	return command
