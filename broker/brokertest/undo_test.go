@@ -176,6 +176,25 @@ func TestUndoEndsOpenTransactions(t *testing.T) {
 	}
 }
 
+func TestUndoRestoresAnEmptyPartitionAfterAPowerLoss(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t)
+		c.delete()
+		time.Sleep(time.Second)
+		for id := 1; id <= 3; id++ {
+			c.Node(id).PowerLoss()
+		}
+		for id := 1; id <= 3; id++ {
+			c.must(nil, c.Node(id).Start())
+		}
+		time.Sleep(30 * time.Second)
+		c.must(nil, c.restore("t"))
+		if time.Sleep(30 * time.Second); c.Leader("t", 0) == nil {
+			t.Error("the restored partition has no leader")
+		}
+	})
+}
+
 func TestUndoRestoresTieredAndLocalRecords(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3), brokertest.TieredStorage(), brokertest.Set("log.retention.check.interval.ms", "1000"),

@@ -119,7 +119,12 @@ func (o *opener) keepLog() error {
 		return m.keepUnopened(o.key(), o.dataDir, o.dir)
 	}
 	return o.dataDir.jobs.runBlocking(func() error {
-		if err := o.log.Close(); err != nil { // it is recovered when it is opened, as after a crash
+		empty := o.log.EndOffset() == 0
+		err := o.log.Close()
+		if err == nil && empty { // Close has not synced its topic ID, without which it counts as lost.
+			err = syncFiles(m.cfg.Disk, o.dir)
+		}
+		if err != nil { // it is recovered when it is opened, as after a crash
 			m.cfg.Logger.Warn("closing a deleted topic's log failed", "partition", o.String(), "error", err)
 			m.unsynced.Store(true)
 			return m.keepDir(o.key(), o.dataDir, o.dir)
