@@ -72,8 +72,9 @@ func (s *storageScan) cleanableEnd(p history.Partition, segments []namedFile) in
 	for i := range uploaded {
 		uploaded[i].content, _ = splitAt(uploaded[i].content, end)
 	}
-	for _, first := range openTransactions(uploaded) {
-		end = min(end, int64(binary.BigEndian.Uint64(first)))
+	open := openTransactions(uploaded)
+	for _, producer := range slices.Sorted(maps.Keys(open)) {
+		end = min(end, int64(binary.BigEndian.Uint64(open[producer])))
 	}
 	return end
 }
