@@ -258,7 +258,7 @@ mutants: build ## inject known bugs into the broker and report which seeds find 
 	@bin/odradek mutants $(if $(SAMPLE),--random $(SAMPLE) --seed $(SEED)) $(if $(CLASSES),--classes $(CLASSES)) $(if $(ONLY),--only $(ONLY)) $(if $(filter command line environment,$(origin SEEDS)),--seeds $(SEEDS)) $(if $(PUBLISH),--publish $(PUBLISH)) $(if $(RESULTS),--results $(RESULTS))
 
 mutants-why: bin/go.work ## measure whether sim --why names the cause of ten known bugs: PUBLISH=file.md RESULTS=file
-	@$(GO) run ./internal/why/proof $(if $(PUBLISH),-publish $(PUBLISH)) $(if $(RESULTS),-results $(RESULTS))
+	@$(GO) run ./internal/harness/why/proof $(if $(PUBLISH),-publish $(PUBLISH)) $(if $(RESULTS),-results $(RESULTS))
 
 e2e: build ## test real clusters, plain and secured, with kcat (installed if missing) and franz-go: RUN=pattern of tests
 	@command -v kcat >/dev/null || { apt-get update -q && apt-get install -y -q kcat; }

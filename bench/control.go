@@ -3,7 +3,7 @@ package bench
 import (
 	"context"
 
-	"odradek/internal/driver"
+	"odradek/internal/harness/driver"
 )
 
 // Control is an external command that manages the processes of a cluster's nodes by node ID, for

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"odradek/internal/setup"
+	"odradek/internal/admin/setup"
 )
 
 // security holds the files and certificates needed to connect to a secured cluster.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
-	"odradek/internal/appbuild"
+	"odradek/internal/harness/appbuild"
 	"odradek/linearizability/verdict"
 	"odradek/sim/host"
 )

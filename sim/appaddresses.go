@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"odradek/chaos"
-	"odradek/internal/apps/external"
+	"odradek/internal/harness/apps/external"
 	"odradek/sim/host"
 )
 

@@ -7,8 +7,8 @@ import (
 	"path"
 	"time"
 
-	"odradek/internal/apps/external"
-	"odradek/internal/apps/supervision"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/supervision"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 )

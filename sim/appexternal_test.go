@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
-	"odradek/internal/apps/external"
-	"odradek/internal/apps/findings"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/findings"
 	"odradek/linearizability/verdict"
 	"odradek/sim/host"
 )

@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
-	"odradek/internal/apps/findings"
+	"odradek/internal/harness/apps/findings"
 	"odradek/linearizability/verdict"
 )
 

@@ -9,7 +9,7 @@ import (
 	"io"
 	"net/http"
 
-	"odradek/internal/apps/external"
+	"odradek/internal/harness/apps/external"
 	"odradek/sim/host"
 	"odradek/sim/netsim"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/aim"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/aim"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 )

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/external"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 )

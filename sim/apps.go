@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/external"
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/supervision"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/supervision"
 	"odradek/sim/app"
 	"odradek/sim/clock"
 	"odradek/sim/host"

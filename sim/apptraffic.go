@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"odradek/internal/apps/aim"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/aim"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/sim/result"
 )
 

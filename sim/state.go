@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/simstate"
+	"odradek/internal/harness/simstate"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"

@@ -10,8 +10,8 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/testutil"
-	"odradek/internal/goroutines"
-	"odradek/internal/simstate"
+	"odradek/internal/harness/goroutines"
+	"odradek/internal/harness/simstate"
 )
 
 func TestStateAtShowsAMomentOfTheOrdinaryRun(t *testing.T) {

@@ -3,7 +3,7 @@ package sim
 import (
 	"fmt"
 
-	"odradek/internal/simstore"
+	"odradek/internal/harness/simstore"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/goroutines"
+	"odradek/internal/harness/goroutines"
 	"odradek/sim/host"
 )
 

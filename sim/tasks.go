@@ -8,7 +8,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
-	"odradek/internal/apps/external"
+	"odradek/internal/harness/apps/external"
 	"odradek/sim/clock"
 	"odradek/sim/faults"
 	"odradek/sim/guest"

@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 
 	"odradek/chaos"
-	"odradek/internal/apps/aim"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/aim"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"

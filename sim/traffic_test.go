@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"odradek/chaos"
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/apps/traffic"
 )
 
 func TestTrafficAgreesWithTheHistory(t *testing.T) {

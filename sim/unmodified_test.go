@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
-	"odradek/internal/appbuild"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/appbuild"
 	"odradek/linearizability/verdict"
 	"odradek/sim/clock"
 )

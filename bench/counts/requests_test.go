@@ -20,7 +20,7 @@ import (
 	"odradek/broker/api"
 	"odradek/broker/wire"
 	"odradek/internal/base/invariant"
-	"odradek/internal/extreme"
+	"odradek/internal/harness/extreme"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
 )
 
 // consumerGroups are the groups, besides shareGroup, whose positions the operator changes.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/chaos"
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
 	"odradek/internal/protocol/finished"
 )
 

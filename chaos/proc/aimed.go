@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/aim"
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/pause"
+	"odradek/internal/harness/apps/aim"
+	"odradek/internal/harness/apps/traffic"
 )
 
 // direct releases the inputs and plays the aimed faults.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/apps/external"
+	"odradek/internal/harness/apps/external"
 )
 
 const hostsFile = "/etc/hosts"

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/container"
-	"odradek/internal/apps/external"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/container"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/traffic"
 )
 
 // addContainers creates the containers of the instances and dependencies that are images. All relays

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/pause"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/internal/protocol/fetchrpc"
 )
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/external"
-	"odradek/internal/apps/supervision"
 	"odradek/internal/base/pause"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/supervision"
 )
 
 // dependencyStopMax is how long a dependency may take to exit. A database that is killed right away

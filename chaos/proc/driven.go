@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"odradek/internal/driver"
+	"odradek/internal/harness/driver"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/driver"
+	"odradek/internal/harness/driver"
 )
 
 func TestGeneratedPlansFitDriverWithoutFeatures(t *testing.T) {

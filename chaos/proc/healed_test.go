@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"odradek/chaos"
-	"odradek/internal/apps/supervision"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/supervision"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/linearizability/verdict"
 	"odradek/sim/result"
 )

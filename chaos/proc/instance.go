@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/supervision"
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/pause"
+	"odradek/internal/harness/apps/supervision"
+	"odradek/internal/harness/apps/traffic"
 )
 
 // An instance supervises one copy of a service: it starts the command, plays the plan's kills on it,

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"odradek/internal/apps/container"
-	"odradek/internal/apps/external"
+	"odradek/internal/harness/apps/container"
+	"odradek/internal/harness/apps/external"
 )
 
 // A machine is where the command of an instance or a dependency runs.

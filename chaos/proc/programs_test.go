@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"odradek/chaos"
-	"odradek/internal/apps/external"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/apps/external"
 )
 
 func TestCommandReceivesItsAddresses(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/apps/external"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/traffic"
 )
 
 // sendRequests spreads HTTP requests, as the director releases them, over the running

@@ -15,7 +15,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
-	"odradek/internal/driver"
+	"odradek/internal/harness/driver"
 	"odradek/internal/harness/outage"
 	"odradek/linearizability"
 	"odradek/linearizability/history"

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/authority"
+	"odradek/internal/harness/apps/traffic"
 )
 
 // caFile is the name of {ca} in the run's directory.

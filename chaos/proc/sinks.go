@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/external"
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/pause"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/traffic"
 )
 
 // addSinks adds the sinks to the log, in the order of the configuration, and starts the endpoints.

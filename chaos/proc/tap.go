@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/aim"
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/pause"
+	"odradek/internal/harness/apps/aim"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/sim/result"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/pause"
-	"odradek/internal/extreme"
+	"odradek/internal/harness/extreme"
 	"odradek/linearizability/history"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"odradek/internal/operate"
+	"odradek/internal/admin/operate"
 )
 
 // handOverMax limits the duration of a hand-over. Partitions that have no new leader by then keep

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/admin/operate"
 	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
-	"odradek/internal/operate"
 )
 
 // OperateNodes executes an operator's node commands, each at its time after start, or when the

@@ -13,7 +13,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/pause"
-	"odradek/internal/extreme"
+	"odradek/internal/harness/extreme"
 )
 
 // TenantUser is the second tenant's user on the guest listener.

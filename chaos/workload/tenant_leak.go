@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net"
 
-	"odradek/internal/extreme"
+	"odradek/internal/harness/extreme"
 )
 
 // leakTimeout limits one round on one node.

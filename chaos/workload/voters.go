@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos"
-	"odradek/internal/operate"
+	"odradek/internal/admin/operate"
 )
 
 // ChangeVoters adds and removes voters of the metadata quorum, each at its planned time after

@@ -20,7 +20,7 @@ import (
 	"odradek/broker/env/guestenv"
 	"odradek/chaos/migrate"
 	"odradek/chaos/workload"
-	"odradek/internal/extreme"
+	"odradek/internal/harness/extreme"
 	"odradek/linearizability/history"
 	"odradek/sim/guest"
 )

@@ -12,7 +12,7 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/simstore"
+	"odradek/internal/harness/simstore"
 	"odradek/internal/tier/store"
 	"odradek/sim/guest"
 )

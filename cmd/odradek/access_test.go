@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"odradek/internal/cli/server"
+	"odradek/internal/node/web"
 	"odradek/internal/registry/rest"
-	"odradek/internal/web"
 )
 
 // listenerKind is a way to configure a node's client listener and its controller listener.

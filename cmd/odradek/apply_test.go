@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"odradek/broker/brokertest"
-	"odradek/internal/apps/simregistry"
+	"odradek/internal/admin/desired"
 	"odradek/internal/cli/clitest"
-	"odradek/internal/desired"
+	"odradek/internal/harness/apps/simregistry"
 )
 
 // A site is a cluster with an authorizer and a schema registry, and a directory for input files.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/driver"
+	"odradek/internal/harness/driver"
 )
 
 const exampleDriver = "../../examples/driver"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/operate"
+	"odradek/internal/admin/operate"
 )
 
 // TestClusterNodeCommands runs the node commands on a single-node cluster, where no replica can be

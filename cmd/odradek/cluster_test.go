@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"odradek/internal/base/ports"
-	"odradek/internal/web/webtest"
+	"odradek/internal/node/web/webtest"
 )
 
 var (

@@ -16,7 +16,7 @@ var suggestedCommand = regexp.MustCompile(`odradek((?: [a-z][a-z-]*)+)([^".;:,]*
 
 // Every command and flag that doctor suggests must exist.
 func TestSuggestedCommandsExist(t *testing.T) {
-	files, err := filepath.Glob("../../internal/doctor/*.go")
+	files, err := filepath.Glob("../../internal/admin/doctor/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,11 +21,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/operate"
+	"odradek/internal/admin/readonly"
 	"odradek/internal/base/testutil"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/operate"
-	"odradek/internal/readonly"
 )
 
 // dryRuns has a row for every command with --dry-run, --yes or --execute. Each line would change

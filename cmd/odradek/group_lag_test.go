@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/groups"
 	"odradek/internal/base/testutil"
-	"odradek/internal/groups"
-	"odradek/internal/web/webtest"
+	"odradek/internal/node/web/webtest"
 )
 
 // TestMetricsAndCommandsAgreeOnLag compares the metrics, group --describe, and the computation for

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/admin/groups"
 	"odradek/internal/base/testutil"
-	"odradek/internal/groups"
-	"odradek/internal/web/webtest"
+	"odradek/internal/node/web/webtest"
 )
 
 // groupTypes maps each type of group to a setting for it. The group of a type has the type's name.

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/recordtext/recordtest"
 	"odradek/internal/base/testutil"
-	"odradek/internal/recordtext/recordtest"
 )
 
 // wantValues runs consume with each of the flags, and compares the printed values, joined.

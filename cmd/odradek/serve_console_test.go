@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/web/webtest"
+	"odradek/internal/node/web/webtest"
 )
 
 // TestServeConsole loads a node's console and reads a record through its API.

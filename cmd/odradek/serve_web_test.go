@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/base/testutil"
-	"odradek/internal/web/webtest"
+	"odradek/internal/node/web/webtest"
 )
 
 // TestServeMetrics checks a node's metrics, health checks and JSON log, and changes a log level at

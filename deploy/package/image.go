@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"odradek/internal/kafkaenv"
+	"odradek/internal/node/kafkaenv"
 )
 
 const (

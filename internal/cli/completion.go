@@ -15,8 +15,8 @@ import (
 
 	"odradek/broker/config"
 	"odradek/chaos/scenarios"
+	"odradek/internal/admin/groups"
 	"odradek/internal/cli/remote"
-	"odradek/internal/groups"
 )
 
 // completionTimeout bounds how long a shell waits for the cluster when it completes a command.

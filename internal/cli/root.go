@@ -26,8 +26,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"odradek/internal/apps/schemas"
-	"odradek/internal/apps/simregistry"
 	"odradek/internal/cli/admin"
 	"odradek/internal/cli/apply"
 	"odradek/internal/cli/backups"
@@ -46,6 +44,8 @@ import (
 	"odradek/internal/cli/simulator"
 	"odradek/internal/cli/subjects"
 	"odradek/internal/cli/undo"
+	"odradek/internal/harness/apps/schemas"
+	"odradek/internal/harness/apps/simregistry"
 )
 
 // Root returns the odradek command with all its subcommands. release is the version that a node

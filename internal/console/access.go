@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
 )
 
 // userRow is a user who has SCRAM credentials.

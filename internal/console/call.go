@@ -16,7 +16,7 @@ import (
 
 	"odradek/broker"
 	"odradek/internal/base/passing"
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 // bodyMax is the maximum size of a request body, in bytes. It is large enough for a Base64-encoded

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/operate"
+	"odradek/internal/admin/operate"
 )
 
 // clientList is a page of the brokers' clients.

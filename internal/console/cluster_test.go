@@ -17,13 +17,13 @@ import (
 	"odradek/broker"
 	"odradek/broker/acl"
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/doctor"
 	"odradek/internal/base/testutil"
 	"odradek/internal/console/browse"
-	"odradek/internal/doctor"
+	"odradek/internal/node/web"
+	"odradek/internal/node/web/webtest"
 	"odradek/internal/registry"
 	"odradek/internal/registry/rest"
-	"odradek/internal/web"
-	"odradek/internal/web/webtest"
 )
 
 // expectRejected requests a preview, and expects an error with the given status and text.

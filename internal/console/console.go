@@ -36,9 +36,9 @@ import (
 	"odradek/broker/acl"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/admin/doctor"
 	"odradek/internal/base/fair"
-	"odradek/internal/doctor"
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 	"odradek/reports"
 )
 

@@ -20,7 +20,7 @@ import (
 	"odradek/broker/env/osenv"
 	"odradek/broker/metadata"
 	"odradek/internal/console/browse"
-	"odradek/internal/web/webtest"
+	"odradek/internal/node/web/webtest"
 )
 
 // fakeCluster authenticates the users admin and bob, whose passwords equal their names. If it is

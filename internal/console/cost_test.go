@@ -19,10 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/node/web"
+	"odradek/internal/node/web/webtest"
 	"odradek/internal/registry"
 	"odradek/internal/registry/rest"
-	"odradek/internal/web"
-	"odradek/internal/web/webtest"
 )
 
 // Samples are valid requests that set every field. The test makes one field at a time extreme.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/deadletters"
 	"odradek/internal/base/testutil"
-	"odradek/internal/deadletters"
 )
 
 func TestDeadLettersNeedTheUsersPermissions(t *testing.T) {

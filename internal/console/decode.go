@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"reflect"
 
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 // decode parses the JSON body of the request.

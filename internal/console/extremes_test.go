@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 // repeats is the length of generated arrays and objects.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
 )
 
 // groupRow is a group in the list.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"odradek/broker"
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 // sessionInfo describes the current session and the available login methods. The page requests it

@@ -14,7 +14,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 // Users log in with an identity provider through OpenID Connect's authorization code flow with

@@ -26,7 +26,7 @@ import (
 	"odradek/broker/secure"
 	"odradek/broker/secure/oauth"
 	"odradek/internal/base/testutil"
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 // claims holds the claims of a token.

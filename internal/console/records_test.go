@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/recordtext"
 	"odradek/internal/console/browse"
-	"odradek/internal/recordtext"
 )
 
 func exportPath(t *testing.T, asked search) string {

@@ -9,9 +9,9 @@ import (
 	"pgregory.net/rapid"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/recordtext"
+	"odradek/internal/admin/recordtext/recordtest"
 	_ "odradek/internal/base/steady" // makes rapid deterministic
-	"odradek/internal/recordtext"
-	"odradek/internal/recordtext/recordtest"
 )
 
 func TestCopyAndExportPreserveRecords(t *testing.T) {

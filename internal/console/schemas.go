@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/serde"
-	"odradek/internal/web"
+	"odradek/internal/admin/serde"
+	"odradek/internal/node/web"
 )
 
 // schemas calls the schema registry's API in-process, with the permissions of a session's user.

@@ -20,10 +20,10 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/secure"
+	"odradek/internal/admin/readonly"
 	"odradek/internal/base/pause"
+	"odradek/internal/node/web"
 	changelog "odradek/internal/protocol/changes"
-	"odradek/internal/readonly"
-	"odradek/internal/web"
 )
 
 // session is a logged-in user with dedicated Kafka clients.

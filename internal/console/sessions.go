@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 // A session holds Kafka clients with their connections, so the number and age of sessions are bounded.

@@ -17,7 +17,7 @@ import (
 	"odradek/broker/brokertest"
 	"odradek/broker/metadata"
 	"odradek/internal/base/testutil"
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 func TestRepeatedLoginsEvictOnlyOwnSessions(t *testing.T) {

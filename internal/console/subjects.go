@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"odradek/internal/admin/serde"
 	"odradek/internal/base/pause"
 	"odradek/internal/console/browse"
-	"odradek/internal/serde"
 )
 
 // startingPause is the interval between requests to a registry that is still starting.

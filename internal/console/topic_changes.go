@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/internal/admin/retention"
+	"odradek/internal/admin/topicinfo"
 	"odradek/internal/mirror"
-	"odradek/internal/retention"
-	"odradek/internal/topicinfo"
 )
 
 // brokerError returns the error to show for a broker's error code and message. It prefers the

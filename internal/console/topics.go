@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/operate"
+	"odradek/internal/admin/operate"
 )
 
 // topicRow is a row of the topic list. Unknown numbers are -1.

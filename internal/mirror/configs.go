@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/internal/admin/topicinfo"
 	"odradek/internal/mirror/stall"
 	"odradek/internal/protocol/paging"
-	"odradek/internal/topicinfo"
 )
 
 const (

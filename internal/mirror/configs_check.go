@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
-	"odradek/internal/topicinfo"
+	"odradek/internal/admin/topicinfo"
 )
 
 // CheckChanges checks a user's changes to the settings of a topic, which may be a mirror. It returns

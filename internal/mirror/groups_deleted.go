@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/config"
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
 	"odradek/internal/mirror/follow"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/config"
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
 )
 
 // Unlike a mirror topic, a group on the target may be in use there. So a key follows the source only

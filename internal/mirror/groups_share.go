@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
 	"odradek/internal/mirror/follow"
 )
 

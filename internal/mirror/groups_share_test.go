@@ -12,8 +12,8 @@ import (
 
 	"odradek/broker/brokertest"
 	"odradek/broker/config"
+	"odradek/internal/admin/groups"
 	"odradek/internal/base/testutil"
-	"odradek/internal/groups"
 	"odradek/internal/mirror"
 )
 

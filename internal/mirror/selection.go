@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
+	"odradek/internal/admin/topicinfo"
 	"odradek/internal/mirror/transact"
-	"odradek/internal/topicinfo"
 )
 
 // Selection specifies the topics and groups to mirror. Each is given as a comma-separated list of

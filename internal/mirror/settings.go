@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"odradek/internal/topicinfo"
+	"odradek/internal/admin/topicinfo"
 )
 
 // SettingDifference is a setting whose effective value differs between a topic and its mirror.

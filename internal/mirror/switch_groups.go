@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
 	"odradek/internal/mirror/follow"
 )
 

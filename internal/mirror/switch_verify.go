@@ -13,8 +13,8 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/record"
+	"odradek/internal/admin/groups"
 	"odradek/internal/base/pause"
-	"odradek/internal/groups"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/transact"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"odradek/chaos"
-	"odradek/internal/simstore"
+	"odradek/internal/harness/simstore"
 	"odradek/sim/host"
 )
 

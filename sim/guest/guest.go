@@ -77,7 +77,7 @@ type Task struct {
 	Name string `json:"name"` // the machine's name
 	// Settings are a broker's properties, under Kafka's names.
 	Settings map[string]string `json:"settings,omitempty"`
-	// Store is the address of the object store (package internal/simstore), or empty.
+	// Store is the address of the object store (package internal/harness/simstore), or empty.
 	Store string `json:"store,omitempty"`
 	// Decisions makes a broker report EventDecision.
 	Decisions bool `json:"decisions,omitempty"`

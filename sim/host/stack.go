@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/goroutines"
+	"odradek/internal/harness/goroutines"
 )
 
 // Goroutines returns the goroutine stacks of the node's process. It does not affect the simulation.

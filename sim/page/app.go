@@ -8,8 +8,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"odradek/chaos"
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/report"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/linearizability/history"
 	"odradek/sim"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"odradek/chaos"
-	"odradek/internal/apps/report"
+	"odradek/internal/harness/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/guest"

@@ -3,7 +3,7 @@ package page
 import (
 	"fmt"
 
-	"odradek/internal/apps/report"
+	"odradek/internal/harness/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/supervision"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/supervision"
 )
 
 // AppActivity is what the instances of a user's program did, as observed from outside.

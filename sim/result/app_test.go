@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/traffic"
 )
 
 func TestProgramWithoutTrafficIsUnknownOrFailsButNotBoth(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability"
 	"odradek/linearizability/verdict"

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"odradek/broker/metrics"
-	"odradek/internal/web/webtest"
+	"odradek/internal/node/web/webtest"
 )
 
 // testNode has a series of every metric and a configurable readiness.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
-	"odradek/internal/acls"
+	"odradek/internal/admin/acls"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 )

@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/internal/admin/retention"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/mirror"
-	"odradek/internal/retention"
 )
 
 // configOptions holds the flags of `odradek config`, which mirror those of kafka-configs.

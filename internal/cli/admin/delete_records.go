@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/config"
+	"odradek/internal/admin/groups"
 	"odradek/internal/base/textfile"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/groups"
 )
 
 func deleteRecordsCommand() *cobra.Command {

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/groups"
 	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/groups"
 )
 
 // describedGroup is an alias that lets groupView embed groups.Group under another name. An embedded

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/groups"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/groups"
 )
 
 // lagMeasures maps each value of --sort to the lag by which it sorts groups and partitions.

@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/admin/topicinfo"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/topicinfo"
 )
 
 // offsetsOptions holds the flags of `odradek offsets`, which mirror those of kafka-get-offsets.

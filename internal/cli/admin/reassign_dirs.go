@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/operate"
 	"odradek/internal/cli/remote"
-	"odradek/internal/operate"
 )
 
 // dirsOf groups the moves' target log directories by broker.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/balance"
+	"odradek/internal/admin/operate"
 	"odradek/internal/cli/remote"
-	"odradek/internal/operate"
 )
 
 // setThrottles throttles replication for the new moves and those in progress, on all brokers

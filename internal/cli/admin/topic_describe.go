@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/internal/admin/operate"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/operate"
 )
 
 // topicReports holds the filters of --describe. The zero value shows everything.

@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/internal/admin/groups"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/groups"
 )
 
 // scramMechanisms maps the names of the SCRAM mechanisms to their protocol codes.

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/admin/desired"
 	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/desired"
 )
 
 const help = `Compares a cluster with YAML files, or those in and below a directory, and prints the changes that make it match. With --execute, it makes them.

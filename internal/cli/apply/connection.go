@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/desired"
+	"odradek/internal/admin/serde"
 	"odradek/internal/cli/remote"
-	"odradek/internal/desired"
-	"odradek/internal/serde"
 )
 
 // connection holds the flags that locate a cluster, its schema registry and a team's part of them.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/desired"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/desired"
 )
 
 // ExportCommand returns `odradek export`.

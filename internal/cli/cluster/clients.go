@@ -11,9 +11,9 @@ import (
 	humanize "github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/operate"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/operate"
 )
 
 // ClientsCommand returns `odradek clients`.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/operate"
 	"odradek/internal/base/testutil"
-	"odradek/internal/operate"
 )
 
 func TestBusyAndThrottledClientsAreListed(t *testing.T) {

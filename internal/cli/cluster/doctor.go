@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/doctor"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/doctor"
 )
 
 // DoctorCommand returns `odradek doctor`.

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"odradek/internal/admin/doctor"
+	"odradek/internal/admin/groups"
 	"odradek/internal/cli/remote"
-	"odradek/internal/doctor"
-	"odradek/internal/groups"
 	"odradek/internal/protocol/paging"
 )
 

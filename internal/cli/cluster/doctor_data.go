@@ -13,7 +13,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/osenv"
 	"odradek/broker/inspect"
-	"odradek/internal/doctor"
+	"odradek/internal/admin/doctor"
 )
 
 // Names of files in a data directory other than partition logs.

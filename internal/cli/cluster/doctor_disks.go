@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"odradek/internal/admin/doctor"
 	"odradek/internal/base/pause"
-	"odradek/internal/doctor"
 )
 
 // growthSampleInterval is the time between two samples of the sizes of topics.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"odradek/internal/admin/doctor"
+	"odradek/internal/admin/groups"
 	"odradek/internal/base/pause"
-	"odradek/internal/doctor"
-	"odradek/internal/groups"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"odradek/broker/config"
-	"odradek/internal/doctor"
-	"odradek/internal/groups"
+	"odradek/internal/admin/doctor"
+	"odradek/internal/admin/groups"
+	"odradek/internal/admin/retention"
 	"odradek/internal/protocol/backlog"
-	"odradek/internal/retention"
 )
 
 // findUnread adds the groups that lose unread records to the snapshot.

@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/broker/balance"
+	"odradek/internal/admin/operate"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/operate"
 )
 
 // nodeOptions holds the flags shared by the commands that move replicas.

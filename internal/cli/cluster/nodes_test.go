@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/broker/balance"
-	"odradek/internal/operate"
+	"odradek/internal/admin/operate"
 )
 
 // A plan shows the changes for each node, and runs only after confirmation.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/operate"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/operate"
 )
 
 func clusterPinCommand() *cobra.Command {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/operate"
+	"odradek/internal/admin/operate"
 )
 
 func TestStatusListsUnhealthyPartitions(t *testing.T) {

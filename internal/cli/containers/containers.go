@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"odradek/internal/apps/compose"
-	"odradek/internal/apps/container"
-	"odradek/internal/apps/services"
 	"odradek/internal/base/quote"
+	"odradek/internal/harness/apps/compose"
+	"odradek/internal/harness/apps/container"
+	"odradek/internal/harness/apps/services"
 )
 
 // Commands returns both commands.

@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/setup"
 	"odradek/internal/base/pause"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/setup"
 )
 
 // A local cluster uses consecutive ports for its nodes' client listeners. Every other kind of

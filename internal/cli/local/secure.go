@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/setup"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/setup"
 )
 
 // SecureCommand returns `odradek secure`.

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/recordtext"
+	"odradek/internal/admin/serde"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/recordtext"
-	"odradek/internal/serde"
 )
 
 // consumeOptions holds the flags of `odradek consume`, which mirror those of

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/serde"
 	"odradek/internal/cli/remote"
 	"odradek/internal/console/browse"
-	"odradek/internal/serde"
 )
 
 // filterOptions selects records by their contents, with the console's search.

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/recordtext"
+	"odradek/internal/admin/serde"
 	"odradek/internal/cli/remote"
-	"odradek/internal/recordtext"
-	"odradek/internal/serde"
 )
 
 // decodingOptions selects whether `odradek consume` decodes keys and values with the schema

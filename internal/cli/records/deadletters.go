@@ -13,11 +13,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/deadletters"
 	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/console/browse"
-	"odradek/internal/deadletters"
 )
 
 // letterOptions holds the flags of `odradek dead-letters`.

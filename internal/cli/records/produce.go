@@ -10,13 +10,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/recordtext"
+	"odradek/internal/admin/serde"
 	"odradek/internal/base/clamp"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/protocol/recordsize"
 	"odradek/internal/protocol/rejection"
-	"odradek/internal/recordtext"
-	"odradek/internal/serde"
 )
 
 // produceOptions holds the flags of `odradek produce`, which mirror those of

@@ -18,14 +18,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/admin/recordtext"
+	"odradek/internal/admin/serde"
 	"odradek/internal/base/pause"
 	"odradek/internal/base/textfile"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/protocol/recordsize"
 	"odradek/internal/protocol/rejection"
-	"odradek/internal/recordtext"
-	"odradek/internal/serde"
 )
 
 // lineProducer produces each line of its input as a record. It stops at the first line that fails,

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/serde"
 	"odradek/internal/base/textfile"
 	"odradek/internal/cli/remote"
-	"odradek/internal/serde"
 )
 
 // encodingOptions selects the schemas with which `odradek produce` serializes keys and values. It

@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/serde"
 	"odradek/internal/cli/remote"
 	"odradek/internal/protocol/recordsize"
-	"odradek/internal/serde"
 )
 
 // registryOptions are the settings for a schema registry that produce and consume have in common.

@@ -27,9 +27,9 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/secure"
 	"odradek/broker/secure/tlsnet"
+	"odradek/internal/admin/readonly"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/providers"
-	"odradek/internal/readonly"
+	"odradek/internal/node/providers"
 )
 
 // ConfigVariable is the environment variable that names the default for --command-config. If it is

@@ -22,9 +22,9 @@ import (
 	"odradek/broker/metrics/exporter"
 	"odradek/broker/secure/tlsnet"
 	"odradek/internal/console"
+	"odradek/internal/node/web"
 	"odradek/internal/registry"
 	"odradek/internal/registry/rest"
-	"odradek/internal/web"
 )
 
 // httpPort serves a node's metrics, health checks, schema registry and console. It starts listening

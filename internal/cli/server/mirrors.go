@@ -18,7 +18,7 @@ import (
 	"odradek/internal/base/pause"
 	"odradek/internal/cli/remote"
 	"odradek/internal/mirror"
-	"odradek/internal/web"
+	"odradek/internal/node/web"
 )
 
 const (

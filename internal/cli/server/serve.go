@@ -29,10 +29,10 @@ import (
 	"odradek/broker/loggers"
 	"odradek/broker/secure/oauth"
 	"odradek/broker/secure/tlsnet"
+	"odradek/internal/admin/doctor"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/doctor"
-	"odradek/internal/kafkaenv"
-	"odradek/internal/providers"
+	"odradek/internal/node/kafkaenv"
+	"odradek/internal/node/providers"
 )
 
 // shutdownTimeout is how long a node tries to transfer leadership before it stops anyway.

@@ -14,7 +14,7 @@ import (
 	"odradek/internal/base/pause"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/kafkaenv"
+	"odradek/internal/node/kafkaenv"
 )
 
 // topicRetryDelay is the delay between attempts to create a topic that needs more brokers.

@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"odradek/chaos"
-	"odradek/internal/appbuild"
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/incidents"
-	"odradek/internal/apps/services"
 	"odradek/internal/base/quote"
+	"odradek/internal/harness/appbuild"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/incidents"
+	"odradek/internal/harness/apps/services"
 	"odradek/sim"
 	"odradek/sim/result"
 )

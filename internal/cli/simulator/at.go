@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/simstate"
+	"odradek/internal/harness/simstate"
 	"odradek/sim"
 )
 

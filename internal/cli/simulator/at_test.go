@@ -12,7 +12,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/testutil"
-	"odradek/internal/simstate"
+	"odradek/internal/harness/simstate"
 )
 
 // runSim runs odradek sim, and returns its standard output.
@@ -51,7 +51,7 @@ func TestAtPrintsTextAndJSON(t *testing.T) {
 	}
 	dir := t.TempDir()
 	guest, planFile := filepath.Join(dir, "guest.wasm"), filepath.Join(dir, "plan.json")
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-o", guest, "odradek/internal/goroutines/testdata/guest")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-o", guest, "odradek/internal/harness/goroutines/testdata/guest")
 	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the guest: %v\n%s", err, out)

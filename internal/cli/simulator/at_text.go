@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/goroutines"
-	"odradek/internal/simstate"
+	"odradek/internal/harness/goroutines"
+	"odradek/internal/harness/simstate"
 )
 
 // writeState prints the state of a simulation as text.

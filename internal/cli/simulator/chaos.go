@@ -13,8 +13,8 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/proc"
 	"odradek/chaos/scenarios"
-	"odradek/internal/apps/external"
 	"odradek/internal/cli/remote"
+	"odradek/internal/harness/apps/external"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )

@@ -14,7 +14,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/proc"
-	"odradek/internal/driver"
+	"odradek/internal/harness/driver"
 	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/page"

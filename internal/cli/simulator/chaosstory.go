@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/traffic"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/linearizability"
 	"odradek/linearizability/verdict"
 	"odradek/reports"

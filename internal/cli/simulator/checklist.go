@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos/proc"
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/incidents"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/incidents"
 	"odradek/sim"
 	"odradek/sim/host"
 	"odradek/sim/result"

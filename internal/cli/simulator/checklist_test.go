@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"odradek/internal/apps/incidents"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/apps/incidents"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )

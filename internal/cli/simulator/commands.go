@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"odradek/internal/apps/external"
 	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
+	"odradek/internal/harness/apps/external"
 	"odradek/sim"
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"odradek/chaos"
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/services"
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/quote"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/services"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/apps/traffic"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/apps/traffic"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim"

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"odradek/internal/apps/incidents"
 	"odradek/internal/base/junit"
 	"odradek/internal/cli/cmdutil"
+	"odradek/internal/harness/apps/incidents"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )

@@ -4,8 +4,8 @@ import (
 	"bufio"
 	"io"
 
-	"odradek/internal/apps/findings"
-	"odradek/internal/apps/report"
+	"odradek/internal/harness/apps/findings"
+	"odradek/internal/harness/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/page"

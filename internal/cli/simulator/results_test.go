@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/apps/services"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/apps/services"
 	"odradek/sim"
 )
 

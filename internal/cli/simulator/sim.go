@@ -16,10 +16,10 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/scenarios"
-	"odradek/internal/apps/external"
 	"odradek/internal/base/quote"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
+	"odradek/internal/harness/apps/external"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/coverage"

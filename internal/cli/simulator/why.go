@@ -10,8 +10,8 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/why"
-	"odradek/internal/why/explain"
+	"odradek/internal/harness/why"
+	"odradek/internal/harness/why/explain"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim"

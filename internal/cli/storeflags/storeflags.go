@@ -10,7 +10,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/providers"
+	"odradek/internal/node/providers"
 	"odradek/internal/tier/store"
 	"odradek/internal/tier/store/open"
 )

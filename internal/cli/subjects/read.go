@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/serde"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/serde"
 )
 
 func listCommand() *cobra.Command {

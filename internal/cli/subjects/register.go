@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/serde"
 	"odradek/internal/base/yamlfile"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/serde"
 )
 
 // fileBytesMax limits a schema's file. Registries have lower limits of their own.

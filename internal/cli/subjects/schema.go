@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/internal/admin/serde"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
-	"odradek/internal/serde"
 )
 
 // Command returns `odradek schema`.

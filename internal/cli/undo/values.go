@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
-	"odradek/internal/groups"
+	"odradek/internal/admin/groups"
+	"odradek/internal/admin/retention"
 	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/configrpc"
 	"odradek/internal/protocol/errorcode"
-	"odradek/internal/retention"
 )
 
 // Offsets and settings are set back with Kafka's requests, so the usual permissions and checks apply,

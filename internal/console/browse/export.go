@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/semaphore"
 
+	"odradek/internal/admin/recordtext"
+	"odradek/internal/admin/serde"
 	"odradek/internal/protocol/recordsize"
-	"odradek/internal/recordtext"
-	"odradek/internal/serde"
 )
 
 // exportedMax is the size of the largest record that is exported, in bytes after decoding. JSON

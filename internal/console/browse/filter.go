@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/text/unicode/norm"
 
-	"odradek/internal/serde"
+	"odradek/internal/admin/serde"
 )
 
 // Filter selects records that contain a text, or whose JSON has a field with a given value. The

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/serde"
+	"odradek/internal/admin/serde"
 )
 
 // Row is a record formatted for display. Long texts are truncated.

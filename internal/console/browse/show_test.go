@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/serde"
+	"odradek/internal/admin/serde"
 )
 
 // upper is a Decoder that decodes data that starts with A, with schema ID 7.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/serde"
+	"odradek/internal/admin/serde"
 )
 
 var errNoRegistry = errors.New("this node has no schema registry")

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/serde"
 	"odradek/internal/base/testutil"
-	"odradek/internal/serde"
 )
 
 func TestSearchCountsUndecodedRecords(t *testing.T) {

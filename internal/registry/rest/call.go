@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"odradek/internal/node/web"
 	"odradek/internal/registry/store"
-	"odradek/internal/web"
 )
 
 // call holds the state of one request.

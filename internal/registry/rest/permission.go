@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/internal/node/web"
 	"odradek/internal/registry/store"
-	"odradek/internal/web"
 )
 
 // permission defines the authorization checks of a route.

@@ -20,10 +20,10 @@ import (
 	"sync"
 	"time"
 
+	"odradek/internal/node/web"
 	"odradek/internal/protocol/changes"
 	"odradek/internal/registry"
 	"odradek/internal/registry/store"
-	"odradek/internal/web"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	"odradek/broker"
 	"odradek/broker/acl"
 	"odradek/broker/brokertest"
+	"odradek/internal/node/web"
+	"odradek/internal/node/web/webtest"
 	"odradek/internal/registry"
 	"odradek/internal/registry/store"
-	"odradek/internal/web"
-	"odradek/internal/web/webtest"
 )
 
 // users is a cluster that accepts every password. root has all permissions, and the function

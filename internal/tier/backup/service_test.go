@@ -18,9 +18,9 @@ import (
 
 	"odradek/broker/brokertest"
 	"odradek/broker/coord"
+	"odradek/internal/admin/readonly"
 	"odradek/internal/base/testutil"
 	"odradek/internal/protocol/backuprpc"
-	"odradek/internal/readonly"
 	"odradek/internal/tier/backup"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"

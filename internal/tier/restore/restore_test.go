@@ -18,8 +18,8 @@ import (
 
 	"odradek/broker/brokertest"
 	"odradek/broker/record"
+	"odradek/internal/admin/readonly"
 	"odradek/internal/base/testutil"
-	"odradek/internal/readonly"
 	"odradek/internal/tier/backup"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/restore"

@@ -1,0 +1,112 @@
+package incidents
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"odradek/chaos"
+	"odradek/internal/harness/apps/external"
+)
+
+// ErrNotApplicable is wrapped by the error for services that lack what an incident needs.
+var ErrNotApplicable = errors.New("the incident is not applicable")
+
+// ErrAssertions rejects a program that is promised that no fault follows the fault phase.
+var ErrAssertions = errors.New("a program that uses package sim/app cannot run incidents, because they outlast the fault phase: use --seeds")
+
+// A requirement is what the description of the services must have. Whether they send the requests
+// that an incident needs shows only in its run.
+type requirement int
+
+const (
+	dependency requirement = iota + 1
+	inputs
+)
+
+// A builder adds faults to a plan.
+type builder struct {
+	*chaos.Plan
+	callees []external.Callee
+}
+
+// Plan returns the plan that runs an app, which has no faults yet, through the incident and nothing
+// else.
+func (in Incident) Plan(seed uint64, app chaos.App, callees []external.Callee) (chaos.Plan, error) {
+	app.Incident = &chaos.Incident{Name: in.Name}
+	plan := chaos.Plan{
+		Version: chaos.PlanVersion, Seed: seed, App: &app, Cluster: chaos.Cluster{Nodes: 3}.ForApp(),
+		Phases: chaos.Phases{Calm: 8 * second, Heal: 12 * second, Read: 12 * second},
+	}
+	switch {
+	case !app.AllUnmodified():
+		return plan, ErrAssertions
+	case in.needs == dependency && len(callees) == 0:
+		return plan, fmt.Errorf("%w: no service has the address of a dependency, an HTTP sink or another service", ErrNotApplicable)
+	case in.needs == inputs && len(app.Inputs) == 0:
+		return plan, fmt.Errorf("%w: no topic has inputs", ErrNotApplicable)
+	}
+	in.add(&builder{&plan, callees})
+	return plan, nil
+}
+
+// inSeeds names the incidents whose faults no seed has otherwise. Consecutive seeds take turns.
+var inSeeds = []string{"long-pause", "send-refused", "commit-rejected", "dependency-down", "brokers-unreachable"}
+
+// seedOutageMax limits an outage in a seed, which has many other faults to get through.
+const seedOutageMax = 75 * second
+
+// AddToSeed adds one fault of an incident to the aimed faults that were generated for a plan. It
+// precedes their kills, which can use up the time.
+func AddToSeed(plan *chaos.Plan, callees []external.Callee) {
+	turns := uint64(len(inSeeds))
+	incident, _ := Find(inSeeds[plan.Seed%turns]) // A test runs every turn.
+	scratch := *plan.App
+	scratch.AimedFaults = nil
+	incident.add(&builder{&chaos.Plan{App: &scratch}, callees})
+	before := slices.IndexFunc(plan.App.AimedFaults, func(f chaos.AimedFault) bool { return f.Kind == chaos.AimedStall })
+	if before < 0 || len(scratch.AimedFaults) == 0 {
+		return
+	}
+	f := scratch.AimedFaults[plan.Seed/turns%uint64(len(scratch.AimedFaults))]
+	f.Service, f.For = "", min(f.For, seedOutageMax)
+	plan.App.AimedFaults = slices.Insert(plan.App.AimedFaults, before, f)
+}
+
+func (b *builder) aim(f chaos.AimedFault) { b.App.AimedFaults = append(b.App.AimedFaults, f) }
+
+func (b *builder) aimAtEachService(moment chaos.Moment, kind chaos.AimedKind, length chaos.Duration) {
+	for _, s := range b.App.AllServices() {
+		b.aim(chaos.AimedFault{Moment: moment, Kind: kind, For: length, Service: s.Name})
+	}
+}
+
+// cutEachDependency adds an outage for each dependency. In a common one, a service that waits for the
+// first would never call the second.
+func (b *builder) cutEachDependency(length chaos.Duration, rebalance bool) {
+	for _, c := range b.callees {
+		b.aim(chaos.AimedFault{Moment: chaos.WhileWorking, Kind: chaos.AimedOutage, For: length, Peer: c.Name, Rebalance: rebalance})
+	}
+}
+
+// startTime is the calm phase before faults that have fixed times, and so do not wait for the services.
+const startTime = 20 * second
+
+func (b *builder) disturbDependencies() {
+	b.Phases.Calm, b.Phases.Faults, b.App.Incident.FlakyEndpoints = startTime, 20*second, true
+	for _, c := range b.callees {
+		b.App.NetworkFaults = append(b.App.NetworkFaults, external.LinkFaults(b.Plan, c.Name, c.Callers)...)
+	}
+}
+
+// changeLeaders hits every broker, and so every leader and coordinator. Clients still reach the
+// isolated one, which holds their requests until it learns of its successor.
+func (b *builder) changeLeaders() {
+	const turn = 12 * second
+	b.Phases.Calm, b.Phases.Faults = startTime, 3*turn
+	config := b.Cluster.Config
+	config["broker.session.timeout.ms"], config["broker.heartbeat.interval.ms"], config["replica.lag.time.max.ms"] = "4000", "1000", "4000"
+	for i, kind := range []chaos.Kind{chaos.Isolate, chaos.Crash, chaos.Stop} {
+		b.Schedule = append(b.Schedule, chaos.Fault{At: startTime + chaos.Duration(i)*turn, For: 8 * second, Kind: kind, Target: chaos.Node(i + 1)})
+	}
+}
