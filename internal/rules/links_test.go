@@ -44,13 +44,19 @@ func TestLinksResolve(t *testing.T) {
 
 // TestMakeTargetsExist checks that each `make TARGET` in the documentation is a Makefile target.
 func TestMakeTargetsExist(t *testing.T) {
-	makefile, err := os.ReadFile("../../Makefile")
+	included, err := filepath.Glob("../../*/targets.mk")
 	if err != nil {
 		t.Fatal(err)
 	}
 	targets := map[string]bool{}
-	for _, target := range makeTarget.FindAllStringSubmatch(string(makefile), -1) {
-		targets[target[1]] = true
+	for _, path := range append(included, "../../Makefile") {
+		makefile, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, target := range makeTarget.FindAllStringSubmatch(string(makefile), -1) {
+			targets[target[1]] = true
+		}
 	}
 	for path, text := range pages(t) {
 		for _, command := range makeCommand.FindAllStringSubmatch(text, -1) {
