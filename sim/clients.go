@@ -31,7 +31,7 @@ func reads(task guest.Task) bool {
 
 // finishesWork reports whether a client exits only when the cluster has accepted its requests.
 func finishesWork(task guest.Task) bool {
-	return slices.Contains([]string{guest.RoleProducer, guest.RoleOperator, guest.RoleNodes, guest.RoleElector}, task.Role)
+	return len(task.Side.Renewers) > 0 || slices.Contains([]string{guest.RoleProducer, guest.RoleOperator, guest.RoleNodes, guest.RoleElector}, task.Role)
 }
 
 // clientEnded handles the exit of a client. A missed deadline is a failure of the cluster; any

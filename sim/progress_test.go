@@ -210,6 +210,10 @@ func TestPermittedOutageEndsWithAnUncleanElection(t *testing.T) {
 		chaos.Fault{At: seconds(4), For: seconds(1), Kind: chaos.PowerLoss, Target: chaos.Nodes(1, 2)},
 	))
 	plan.Cluster.Topics[0].ReplicationFactor = 2
+	renewed := plan.Cluster.Topics[0]
+	renewed.Name = "r0"
+	plan.Phases.Heal = seconds(6)
+	plan.Side.Renewers = []chaos.Renewer{{Topic: renewed, Lasts: seconds(1000)}} // its final read waits for the election
 	result := observe(t, plan).pass()
 	if result.Checks.Excused["isr-not-full"][oracle.LostLastReplicas] == 0 || result.Virtual <= plan.Phases.End().D() {
 		t.Errorf("after %v, isr-not-full is %q, want a longer run with an excused outage", result.Virtual, result.Checks.Outcome("isr-not-full"))

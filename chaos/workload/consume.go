@@ -62,12 +62,16 @@ type reader struct {
 	order     []topicPartition // the order in which positions are recorded
 	positions map[topicPartition]int64
 	since     map[topicPartition]time.Time // overrides the position with a lookup by timestamp
+	times     map[topicPartition]time.Time // timestamp of the last record
 	epochs    map[topicPartition]int32     // leader epoch of the last record, for detecting truncation
 	pause     time.Duration                // after each poll
 }
 
 func newReader(p *Process, cluster chaos.Cluster, topics []string, options ...kgo.Opt) *reader {
-	r := &reader{process: p, op: history.Poll, options: options, positions: map[topicPartition]int64{}, since: map[topicPartition]time.Time{}, epochs: map[topicPartition]int32{}}
+	r := &reader{
+		process: p, op: history.Poll, options: options, positions: map[topicPartition]int64{},
+		since: map[topicPartition]time.Time{}, times: map[topicPartition]time.Time{}, epochs: map[topicPartition]int32{},
+	}
 	for _, topic := range cluster.Topics {
 		for _, name := range topics {
 			if name != topic.Name {
@@ -153,7 +157,7 @@ func (r *reader) poll(ctx context.Context, client *kgo.Client) (lost bool) {
 		runs = appendRuns(runs, fetched)
 		if n := len(fetched.Records); n > 0 {
 			at, last := topicPartition{fetched.Topic, fetched.Partition}, fetched.Records[n-1]
-			r.positions[at], r.epochs[at] = last.Offset+1, last.LeaderEpoch
+			r.positions[at], r.epochs[at], r.times[at] = last.Offset+1, last.LeaderEpoch, last.Timestamp
 			delete(r.since, at)
 		}
 	})

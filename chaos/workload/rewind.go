@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// rewindMax is the maximum time by which a reader seeks back.
+// rewindMax is the maximum time by which a reader seeks back from its last record.
 const rewindMax = 20 * time.Second
 
 // rewind seeks back in one partition, by offset or by timestamp.
@@ -17,7 +17,7 @@ func (r *reader) rewind(random *rand.Rand) {
 	}
 	delete(r.epochs, at)
 	if random.IntN(2) == 0 && !slices.Contains(r.process.Timeless, at.topic) {
-		r.since[at] = time.Now().Add(-time.Duration(random.Int64N(int64(rewindMax))))
+		r.since[at] = r.times[at].Add(-time.Duration(random.Int64N(int64(rewindMax))))
 		return
 	}
 	r.positions[at] = random.Int64N(r.positions[at])

@@ -103,3 +103,14 @@ func TestReaderStartsAtTheEarliestOffset(t *testing.T) {
 		}
 	}
 }
+
+func TestRewindSkipsNoUnreadRecord(t *testing.T) {
+	r := newReader(&Process{}, chaos.Cluster{Topics: []chaos.Topic{{Name: "t", Partitions: 1}}}, []string{"t"})
+	at, last := r.order[0], time.Now().Add(-time.Hour)
+	for random := chaos.Stream(1, "rewind"); len(r.since) == 0; r.rewind(random) {
+		r.positions[at], r.times[at] = 10, last
+	}
+	if r.since[at].After(last) {
+		t.Errorf("the reader seeks to %v, which is after its last record at %v", r.since[at], last)
+	}
+}

@@ -37,7 +37,7 @@ func (s *storageScan) scanCompaction(node string, p history.Partition, segments 
 			break
 		}
 		s.View.Ledger.Examined("not-compacted")
-		in, err := readContents(withoutMarkers(segment.content))
+		in, err := readContents(segment.content)
 		if err != nil {
 			return // The comparison of the replicas reports damage that is not repaired.
 		}
@@ -77,16 +77,6 @@ func (s *storageScan) cleanableEnd(p history.Partition, segments []namedFile) in
 		end = min(end, int64(binary.BigEndian.Uint64(open[producer])))
 	}
 	return end
-}
-
-// withoutMarkers returns a log's batches except the transaction markers, whose keys repeat.
-func withoutMarkers(log []byte) (data []byte) {
-	for _, batch := range batches(log) {
-		if binary.BigEndian.Uint16(batch[attributesAt:])&controlFlag == 0 {
-			data = append(data, batch...)
-		}
-	}
-	return data
 }
 
 // emptyEpochsMax is the number of a producer's epochs of which a log may have empty batches. A round of

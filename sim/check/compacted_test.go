@@ -2,6 +2,7 @@ package check
 
 import (
 	"encoding/binary"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -43,5 +44,23 @@ func TestLogsAreCompacted(t *testing.T) {
 				t.Errorf("got violations %v, want %q", f, c.detail)
 			}
 		})
+	}
+}
+
+func TestCompactionMayWaitForUploads(t *testing.T) {
+	files := map[string]string{}
+	for offset := range int64(3) {
+		files[fmt.Sprintf("%020d.log", offset)] = string(logOf(rec{offset, "a", "1"}))
+	}
+	for tiered, want := range map[string]int{"false": 1, "true": 0} {
+		plan := onePlan()
+		plan.Cluster.Config = map[string]string{"log.cleaner.backoff.ms": "1000"}
+		plan.Cluster.Topics[0].Config = map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "remote.storage.enable": tiered}
+		cluster, found := clusterWith(t, plan, diskWith(t, "/data/t0-0", files))
+		*found = nil
+		cluster.reportPending(time.Minute, nil, func(s *storageScan) { s.scanCompaction("node-1", t0, s.localSegments(s.Brokers[0], t0)) })
+		if len(*found) != want {
+			t.Errorf("tiered = %s: got the violations %v, want %d", tiered, *found, want)
+		}
 	}
 }

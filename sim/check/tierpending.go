@@ -123,24 +123,40 @@ func (s *storageScan) scanOrphans() {
 		if slices.Contains(t.manifest.Objects(), name) { // the log start offset has passed it
 			since = max(since, t.states[len(t.states)-1].at)
 		}
-		switch {
-		case since.Sub(0)+delay > s.horizon:
-		case s.keepsLostRecords(t):
-			s.View.Ledger.Excuse("object-orphaned", oracle.LastCopyKept, t.Partition.String())
-		default:
+		if since.Sub(0)+delay > s.horizon {
+			continue
+		}
+		if excuse := s.orphanExcuse(t); excuse != "" {
+			s.View.Ledger.Excuse("object-orphaned", excuse, t.Partition.String())
+		} else {
 			s.add(oracle.Item{Check: "object-orphaned", Partition: t.Partition, Wait: delay}, "%s: %s still exists, but has been unused since %v", t.Partition, name, since.Sub(0))
 		}
 	}
 }
 
-// keepsLostRecords reports whether a leader has marked objects as the last copy of records that the
-// plan allows the partition to lose. It then deletes no object until an operator has saved them.
-func (c *Cluster) keepsLostRecords(t *tieredPartition) bool {
-	if t.current().Deleted || !slices.Contains(c.Plan.Promises().MayLoseAcksAll, t.Topic) {
-		return false
+// orphanExcuse returns the reason why a leader was right to mark objects as the last copy of records, or "".
+// After that mark, it deletes no object until an operator has saved them.
+func (c *Cluster) orphanExcuse(t *tieredPartition) oracle.Excuse {
+	marked, unverifiable := false, false
+	for _, key := range slices.Sorted(maps.Keys(c.tiers.objects)) {
+		name, ours := strings.CutPrefix(key, t.location.Prefix())
+		o := c.tiers.objects[key]
+		if !ours || o.deleted || o.lost {
+			continue
+		}
+		if _, isMark := format.ParseAbandoned(name); isMark {
+			marked = true
+		} else if stem, isLog := strings.CutSuffix(key, format.LogSuffix); isLog && o.destroyed && !slices.Contains(t.needs(), name) {
+			index := c.tiers.objects[stem+format.IndexSuffix]
+			unverifiable = unverifiable || index == nil || index.destroyed
+		}
 	}
-	return slices.ContainsFunc(slices.Sorted(maps.Keys(c.tiers.objects)), func(key string) bool {
-		_, isMark := format.ParseAbandoned(strings.TrimPrefix(key, t.location.Prefix()))
-		return isMark && !c.tiers.objects[key].deleted && !c.tiers.objects[key].lost
-	})
+	switch {
+	case !marked || t.current().Deleted:
+	case slices.Contains(c.Plan.Promises().MayLoseAcksAll, t.Topic):
+		return oracle.LastCopyKept
+	case unverifiable && c.Plan.Compacts(t.Topic):
+		return oracle.UnverifiableCopy
+	}
+	return ""
 }

@@ -152,6 +152,23 @@ func TestTierViolations(t *testing.T) {
 	}
 }
 
+func TestDamagedSegmentExcusesOrphansOnlyWithoutItsIndex(t *testing.T) {
+	for indexLost, want := range map[bool][]string{true: nil, false: {"object-orphaned"}} {
+		c := newTieredCluster(t)
+		c.Plan.Cluster.Topics[0].Config["cleanup.policy"] = "compact"
+		stem := c.location.Prefix() + c.commit(epochBatch(0, 0, "ab")).Segments[0].Stem
+		c.commit(epochBatch(0, 0, "ab"))
+		testutil.Must(t, c.ObjectStored(0, c.location.Prefix()+"1"+format.AbandonedSuffix, nil))
+		if c.ObjectDestroyed(stem+format.LogSuffix, false); indexLost {
+			c.ObjectDestroyed(stem+format.IndexSuffix, true)
+		}
+		*c.found = nil
+		if c.reportPending(time.Minute, nil, (*storageScan).scanOrphans); !slices.Equal(slices.Compact(c.found.kinds()), want) {
+			t.Errorf("index lost = %t: got the violations %v, want the kinds %v", indexLost, *c.found, want)
+		}
+	}
+}
+
 // tableOf returns a history of successful operations, each given as its invocation and completion.
 func tableOf(t *testing.T, events ...history.Event) *history.Table {
 	text, err := history.AppendHeader(nil, history.Header{Run: "test"})

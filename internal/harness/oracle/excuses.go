@@ -16,10 +16,12 @@ const (
 	InjectedError     Excuse = "injected-error"
 	InjectedDelay     Excuse = "injected-delay"
 	RetriesExhausted  Excuse = "retries-exhausted"
+	Throttled         Excuse = "throttled"
 	DownloadQueue     Excuse = "download-queue"
 	AbandonedDownload Excuse = "abandoned-download"
 	LongTransaction   Excuse = "long-transaction"
 	LastCopyKept      Excuse = "last-copy-kept"
+	UnverifiableCopy  Excuse = "unverifiable-copy"
 )
 
 // Excuses returns the condition of each excuse.
@@ -35,9 +37,11 @@ func Excuses() map[Excuse]string {
 		InjectedError:     "An enabled buggify point fails requests.",
 		InjectedDelay:     "An enabled buggify point delays requests, and the limit was exceeded by less than six seconds.",
 		RetriesExhausted:  "A producer with few retries stopped sending between two errors.",
+		Throttled:         "A quota delayed the client between two errors, so it could not react to the first.",
 		DownloadQueue:     "The store is slow, and the node has at most two reader threads or a small cache.",
 		AbandonedDownload: "The node has a small cache, and another reader has just left a download unread.",
 		LongTransaction:   "The transaction's timeout may be more than 20 seconds away.",
 		LastCopyKept:      "The partition's objects may be the last copy of records that an unclean election discarded.",
+		UnverifiableCopy:  "Faults damaged an unused segment of a compacted partition and also its index, so the leader can't tell it from the last copy of other records.",
 	}
 }

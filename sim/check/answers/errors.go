@@ -181,7 +181,7 @@ func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code
 	if s.last = now; !is || now < calm {
 		return
 	}
-	if excuse := t.excuse(key, now, silence); excuse != "" {
+	if excuse := t.excuse(e, key, silence); excuse != "" {
 		s.excuse, s.excusedUntil = excuse, now
 	}
 	limit := errorMax
@@ -202,17 +202,19 @@ func (t *retriableErrors) observeSubject(e *requests.Exchange, key subject, code
 	}
 }
 
-// excuse returns the reason why a subject's errors up to now are legitimate, or "". silence is the time
+// excuse returns the reason why a subject's errors up to e are legitimate, or "". silence is the time
 // since its previous error.
-func (t *retriableErrors) excuse(key subject, now clock.Time, silence time.Duration) oracle.Excuse {
+func (t *retriableErrors) excuse(e *requests.Exchange, key subject, silence time.Duration) oracle.Excuse {
 	p := history.Partition{Topic: t.names[key.partition.topic], Index: key.partition.index}
 	switch {
 	case t.View.LacksReplicas(p):
 		return oracle.TooFewReplicas
-	case t.View.AwaitsReport(t.Plan.Left(), now):
+	case t.View.AwaitsReport(t.Plan.Left(), clock.Time(e.Answered)):
 		return oracle.AwaitsLogReport
 	case key.key == int16(kmsg.Produce) && silence > errorMax && slices.ContainsFunc(t.Plan.Producers, func(p chaos.Producer) bool { return p.Profile == chaos.SaramaProfile }):
 		return oracle.RetriesExhausted
+	case t.timeouts.muted[e.Client] >= e.Answered-int64(silence)+throttleMin:
+		return oracle.Throttled
 	}
 	return t.outageExcuse(p)
 }

@@ -47,3 +47,13 @@ func TestAbandonedDownloadExcusesOnlyASmallCache(t *testing.T) {
 		c.expect(want...)
 	}
 }
+
+func TestThrottleTimeExcusesErrors(t *testing.T) {
+	for millis, want := range map[int32][]string{5000: nil, 0: {"error-lasts"}} {
+		c := newCluster(t)
+		for _, at := range []float64{7, 12.5} {
+			c.exchange(1, at, &kmsg.HeartbeatRequest{Version: 2, Group: "g"}, &kmsg.HeartbeatResponse{ThrottleMillis: millis, ErrorCode: kerr.NotCoordinator.Code})
+		}
+		c.expect(want...)
+	}
+}
