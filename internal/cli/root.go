@@ -10,7 +10,8 @@
 //   - mirroring: mirror
 //   - backups: backup and restore
 //   - logs: log
-//   - simulator: sim, chaos, check and mutants
+//   - simulator: sim, chaos and check
+//   - mutation: mutants
 //   - containers: import-compose
 //   - benchmark: bench
 //   - manpage: man
@@ -38,6 +39,7 @@ import (
 	"odradek/internal/cli/logs"
 	"odradek/internal/cli/manpage"
 	"odradek/internal/cli/mirroring"
+	"odradek/internal/cli/mutation"
 	"odradek/internal/cli/records"
 	"odradek/internal/cli/remote"
 	"odradek/internal/cli/server"
@@ -70,7 +72,7 @@ func Root(release, build string) *cobra.Command {
 	command.AddCommand(mirroring.Command(), backups.Command(), backups.RestoreCommand(), logs.Command())
 	command.AddCommand(simulator.Commands(simregistry.New, schemas.Serde{})...)
 	command.AddCommand(containers.Commands()...)
-	command.AddCommand(benchmark.Command(), manpage.Command())
+	command.AddCommand(mutation.Command(), benchmark.Command(), manpage.Command())
 	addCompletions(command)
 	command.Long = command.Short + ".\n\n" + grammarHelp
 	groupByTask(command)

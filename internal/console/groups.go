@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/internal/admin/groups"
+	"odradek/internal/admin/skip"
 )
 
 // groupRow is a group in the list.
@@ -217,15 +218,15 @@ func setOffsets(c *call) (*change, error) {
 			}
 			return p.Committed + params.Offset, nil
 		case "skip":
-			after, err := p.AfterNextRecord(c.Context(), c.client)
-			if warning := p.SkipWarning(after); warning != "" {
+			after, err := skip.Offset(c.Context(), c.client, p)
+			if warning := skip.Warning(p, after); warning != "" {
 				skipWarnings = append(skipWarnings, warning+".")
 			}
 			return after, err
 		}
 		return 0, httpError(http.StatusBadRequest, "The target must be earliest, latest, offset, time, shift or skip.")
 	})
-	if errors.Is(err, groups.ErrNothingToSkip) {
+	if errors.Is(err, skip.ErrNoRecord) {
 		return nil, httpError(http.StatusConflict, err.Error())
 	}
 	if err != nil {

@@ -60,3 +60,31 @@ func TestOnlyTheImportCommandDependsOnCompose(t *testing.T) {
 		}
 	}
 }
+
+// The first `make sim` waits for odradek-sim to compile, so it must not depend on these large
+// packages, even indirectly.
+func TestSimulatorOmitsPackagesThatItDoesNotNeed(t *testing.T) {
+	unneeded := []string{"broker/replica", "internal/console", "internal/registry", "sim/mutants", "google.golang.org/protobuf", "go/types"}
+	imports := map[string][]string{}
+	for _, s := range sources(t) {
+		if !s.isTest {
+			imports[s.pkg] = append(imports[s.pkg], s.imports()...)
+		}
+	}
+	seen := map[string]bool{}
+	var visit func(pkg, chain string)
+	visit = func(pkg, chain string) {
+		if seen[pkg] {
+			return
+		}
+		seen[pkg] = true
+		if slices.ContainsFunc(unneeded, func(dir string) bool { return within(pkg, dir) }) {
+			t.Errorf("odradek-sim may not depend on %s: %s", pkg, chain+pkg)
+			return
+		}
+		for _, path := range imports[pkg] {
+			visit(strings.TrimPrefix(path, "odradek/"), chain+pkg+" imports ")
+		}
+	}
+	visit("cmd/odradek-sim", "")
+}

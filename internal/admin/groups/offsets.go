@@ -10,8 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"odradek/internal/console/browse"
 )
 
 // Committed returns a group's committed offsets. For a share group it returns the start offsets,
@@ -101,39 +99,6 @@ type Place struct {
 	At int64
 	// Committed is the group's current offset, or -1 if it has none.
 	Committed int64
-}
-
-// ErrNothingToSkip reports that a group has no next record in a partition.
-var ErrNothingToSkip = errors.New("there is no record to skip")
-
-// AfterNextRecord returns the offset that makes the group skip one record. The committed offset may
-// be that of a marker, or of a record that was aborted or compacted.
-func (p Place) AfterNextRecord(ctx context.Context, client *kgo.Client) (int64, error) {
-	if p.Committed < 0 {
-		return 0, fmt.Errorf("%w: the group has no committed offset", ErrNothingToSkip)
-	}
-	if p.Committed < p.Start {
-		return 0, fmt.Errorf("%w: the one at the group's offset %d is already deleted; reset the group to offset %d, where the log starts", ErrNothingToSkip, p.Committed, p.Start)
-	}
-	topic, err := browse.Open(ctx, client, p.Topic, []int32{p.Partition})
-	if err != nil {
-		return 0, err
-	}
-	first, err := topic.FirstRecord(ctx, p.Partition, browse.Range{From: p.Committed, To: p.End})
-	if err == nil && first < 0 {
-		err = fmt.Errorf("%w: the group has read all records", ErrNothingToSkip)
-	}
-	return first + 1, err
-}
-
-// SkipWarning names the skipped record if it is not the one at the committed offset, and otherwise
-// returns "". after is the result of AfterNextRecord.
-func (p Place) SkipWarning(after int64) string {
-	if after-1 <= p.Committed {
-		return ""
-	}
-	return fmt.Sprintf("%s-%d: this skips the record at offset %d, because the group's offset %d was compacted, aborted or a transaction marker",
-		p.Topic, p.Partition, after-1, p.Committed)
 }
 
 // Next computes a group's new offsets for an offset reset. It calls choose for each partition in

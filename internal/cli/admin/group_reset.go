@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/admin/groups"
+	"odradek/internal/admin/skip"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 )
@@ -227,8 +228,8 @@ func (o *resetOptions) offsets(ctx context.Context, client *kgo.Client, g groups
 			o.warnOfEmptyShift(ctx, client, p)
 			return p.Committed + o.shift, nil
 		case "skip-record":
-			after, err := p.AfterNextRecord(ctx, client)
-			if warning := p.SkipWarning(after); err == nil && warning != "" {
+			after, err := skip.Offset(ctx, client, p)
+			if warning := skip.Warning(p, after); err == nil && warning != "" {
 				fmt.Fprintln(o.stderr, "odradek: warning:", warning)
 			}
 			return after, err
@@ -253,7 +254,7 @@ func (o *resetOptions) warnOfEmptyShift(ctx context.Context, client *kgo.Client,
 	if o.shift <= 0 {
 		return
 	}
-	if after, err := p.AfterNextRecord(ctx, client); err == nil && o.shift < after-p.Committed {
+	if after, err := skip.Offset(ctx, client, p); err == nil && o.shift < after-p.Committed {
 		fmt.Fprintf(o.stderr, "odradek: warning: %s-%d: --shift-by %d skips no committed record, because the next one is at offset %d; use --skip-record\n",
 			p.Topic, p.Partition, o.shift, after-1)
 	}

@@ -3,7 +3,6 @@ package simulator
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 )
 
 func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) error {
-	first, last, err := parseSeedRange(o.seeds)
+	first, last, err := cmdutil.ParseSeedRange(o.seeds)
 	if err != nil {
 		return err
 	}
@@ -33,7 +32,7 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 		return err
 	}
 	out := command.OutOrStdout()
-	progress := newProgress(command.ErrOrStderr(), int(last-first+1)/int(max(shard.Of, 1)))
+	progress := cmdutil.NewProgress(command.ErrOrStderr(), int(last-first+1)/int(max(shard.Of, 1)))
 	campaign := o.newCampaign(first, last, program)
 	campaign.Shard, campaign.Known = shard, results.known
 	ran := map[uint64]bool{}
@@ -51,11 +50,11 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 		judged.add(r)
 		ran[seed] = true
 		results.write(sim.RecordOf(seed, r, err))
-		progress.step()
+		progress.Step()
 		return results.err == nil
 	}
 	tally := campaign.Run(command.Context())
-	progress.clear()
+	progress.Clear()
 	results.markInterrupt(&campaign, ran)
 	if err := results.close(); err != nil {
 		return fmt.Errorf("--results: %w", err)
@@ -145,18 +144,4 @@ func (o *simOptions) printFailures(out io.Writer, tally *sim.Tally) {
 		seeds := tally.ByKind[kind]
 		fmt.Fprintf(out, "%s: %s; replay the first: %s %s %s\n", kind, plural(len(seeds), "seed"), programPath(), command, o.selectionFlags(seeds[0])+o.guestFlag()+o.app.flags())
 	}
-}
-
-// parseSeedRange parses A..B.
-func parseSeedRange(text string) (first, last uint64, err error) {
-	low, high, ok := strings.Cut(text, "..")
-	if ok {
-		if first, err = strconv.ParseUint(low, 10, 64); err == nil {
-			last, err = strconv.ParseUint(high, 10, 64)
-		}
-	}
-	if !ok || err != nil || last < first {
-		return 0, 0, fmt.Errorf("--seeds must be a range A..B such as 1..200, got %q", text)
-	}
-	return first, last, nil
 }

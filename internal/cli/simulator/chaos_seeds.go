@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
+	"odradek/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/campaign"
@@ -57,7 +58,7 @@ func (o *chaosOptions) selectSeeds() (last uint64, err error) {
 	if o.app.seeds == "" {
 		return o.seed, nil
 	}
-	o.seed, last, err = parseSeedRange(o.app.seeds)
+	o.seed, last, err = cmdutil.ParseSeedRange(o.app.seeds)
 	return last, err
 }
 

@@ -1,5 +1,5 @@
 // Package simulator implements the commands that test the broker under faults: `odradek sim`,
-// `chaos`, `check` and `mutants`.
+// `chaos` and `check`.
 package simulator
 
 import (
@@ -18,9 +18,9 @@ import (
 	"odradek/sim"
 )
 
-// Commands returns `odradek sim`, `chaos`, `check` and `mutants`.
+// Commands returns `odradek sim`, `chaos` and `check`.
 func Commands(newRegistry sim.RegistryFactory, serde external.Serde) []*cobra.Command {
-	return []*cobra.Command{simCommand(newRegistry, serde), chaosCommand(serde), checkCommand(), mutantsCommand()}
+	return []*cobra.Command{simCommand(newRegistry, serde), chaosCommand(serde), checkCommand()}
 }
 
 // standaloneName is the name of the program that has only the commands of Standalone.

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
+	"odradek/internal/cli/cmdutil"
 	"odradek/reports"
 	"odradek/sim/coverage"
 	"odradek/sim/host"
@@ -21,7 +22,7 @@ import (
 // buildCoverageGuest builds the guest with coverage counters through the Makefile, and selects it
 // instead of the default guest.
 func (o *simOptions) buildCoverageGuest(command *cobra.Command) error {
-	root, err := moduleRoot(command.Context())
+	root, err := cmdutil.ModuleRoot(command.Context())
 	if err != nil {
 		return fmt.Errorf("--coverage builds a guest with coverage counters, unless --guest names one: %w", err)
 	}
@@ -57,10 +58,10 @@ func (o *simOptions) writeCoverage(out io.Writer) error {
 	ctx := context.Background()
 	var source *coverage.Source
 	origin := coverage.Origin{Command: o.coverageCommand(), Commit: "unknown"}
-	if root, err := moduleRoot(ctx); err == nil {
+	if root, err := cmdutil.ModuleRoot(ctx); err == nil {
 		source = coverage.SourceOf(ctx, root, o.coverage.Layout)
-		if page, err := newMutantsPage(ctx, root, ""); err == nil {
-			origin.Commit, origin.Date, origin.Machine = page.Commit, page.Date, page.Machine
+		if commit, date, machine, err := cmdutil.Provenance(ctx, root); err == nil {
+			origin.Commit, origin.Date, origin.Machine = commit, date, machine
 		}
 	}
 	var profile, page bytes.Buffer

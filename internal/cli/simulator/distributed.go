@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/sim"
 	"odradek/sim/distributed"
@@ -16,7 +17,7 @@ import (
 // runDistributed takes part in the distributed campaign of a topic, and reports the results of all
 // machines at the end.
 func (o *simOptions) runDistributed(command *cobra.Command, program *host.Program) error {
-	first, last, err := parseSeedRange(o.seeds)
+	first, last, err := cmdutil.ParseSeedRange(o.seeds)
 	if err != nil {
 		return err
 	}
@@ -34,7 +35,7 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 	}
 	client.Close()
 	out := command.OutOrStdout()
-	progress := newProgress(command.ErrOrStderr(), int(member.Seeds))
+	progress := cmdutil.NewProgress(command.ErrOrStderr(), int(member.Seeds))
 	differing := 0 // simulations that ran twice here with different hashes
 	examples := findingExamples{}
 	member.Run = func(ctx context.Context, part sim.Shard, known []sim.Record, publish func(sim.Record) error) error {
@@ -46,7 +47,7 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 			o.addToJUnit(seed, r, err)
 			examples.add(r)
 			publishErr = publish(sim.RecordOf(seed, r, err))
-			progress.step()
+			progress.Step()
 			return publishErr == nil
 		}
 		tally := campaign.Run(ctx)
@@ -58,7 +59,7 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 		return publishErr
 	}
 	all, err := member.Work(command.Context())
-	progress.clear()
+	progress.Clear()
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (o *simOptions) runExploration(command *cobra.Command, program *host.Progra
 		return err
 	}
 	out := command.OutOrStdout()
-	progress := newProgress(command.ErrOrStderr(), o.explore)
+	progress := cmdutil.NewProgress(command.ErrOrStderr(), o.explore)
 	start := time.Now()
 	var records []sim.Record
 	var saveErr error
@@ -104,12 +104,12 @@ func (o *simOptions) runExploration(command *cobra.Command, program *host.Progra
 			}
 			o.printExplored(out, dir, &outcome)
 			saveErr = dir.save(&outcome)
-			progress.step()
+			progress.Step()
 			return saveErr == nil
 		},
 	}
 	explorer := exploration.Explore(command.Context())
-	progress.clear()
+	progress.Clear()
 	if err := errors.Join(saveErr, dir.close()); err != nil {
 		return fmt.Errorf("--explore-dir: %w", err)
 	}

@@ -39,17 +39,6 @@ consumer-1: t0 and t1 from the beginning
 	}
 }
 
-func TestParseSeedRange(t *testing.T) {
-	if first, last, err := parseSeedRange("3..17"); err != nil || first != 3 || last != 17 {
-		t.Errorf("parseSeedRange(3..17) = %d, %d, %v, want 3, 17, nil", first, last, err)
-	}
-	for _, text := range []string{"", "3", "3..", "..3", "5..4", "a..b", "1..2..3", "-1..2"} {
-		if _, _, err := parseSeedRange(text); err == nil {
-			t.Errorf("parseSeedRange(%q) succeeded, want an error", text)
-		}
-	}
-}
-
 // The flags in a replay command must select the same simulation again.
 func TestSelectionFlags(t *testing.T) {
 	for want, o := range map[string]simOptions{

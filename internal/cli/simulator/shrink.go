@@ -11,6 +11,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/quote"
+	"odradek/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/result"
@@ -34,7 +35,7 @@ func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, fai
 		Done: done,
 	}
 	shrunk, err := search.Shrink()
-	progress.clear()
+	progress.Clear()
 	if err != nil {
 		return nil, err
 	}
@@ -48,12 +49,13 @@ func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, fai
 
 // shrinkProgress announces a search, and returns its progress with the callback that advances it.
 // A search prints nothing else for minutes, so a file or pipe gets a line every few simulations.
-func shrinkProgress(out io.Writer, runsMax int) (*progress, func(runs int, left chaos.Plan)) {
+func shrinkProgress(out io.Writer, runsMax int) (*cmdutil.Progress, func(runs int, left chaos.Plan)) {
 	const runsPerLine = 5
 	fmt.Fprintf(out, "the run fails; shrinking its plan with up to %d simulations\n", runsMax)
-	p := newProgress(out, runsMax)
+	p, done := cmdutil.NewProgress(out, runsMax), 0
 	return p, func(runs int, left chaos.Plan) {
-		if p.step(); p.out == nil && p.done%runsPerLine == 0 {
+		p.Step()
+		if done++; !p.Visible() && done%runsPerLine == 0 {
 			fmt.Fprintf(out, "shrinking: %d simulations done, faults left: %d\n", runs, len(left.Schedule)+result.AppFaults(&left))
 		}
 	}

@@ -99,7 +99,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	flags.StringVar(&o.guestFile, "guest", "", "guest to run, the broker and clients as WebAssembly (default: the one that belongs to this program)")
 	flags.StringVar(&o.oldGuestFile, "old-guest", "", "earlier build of the guest: nodes start with it, are upgraded one by one, and are temporarily downgraded")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of simulations to run in parallel, in a campaign, or with --checklist, --shrink or --why")
-	flags.Lookup("jobs").DefValue = allCores
+	flags.Lookup("jobs").DefValue = cmdutil.AllCores
 	flags.Float64Var(&o.rerun, "rerun", 0.05, "fraction of a campaign's simulations that run twice, to check that the hash is the same")
 	flags.StringVar(&o.shard, "shard", "", "run only a part of the seeds: I/N is every N-th seed from the I-th on, counted from 0, such as 2/16")
 	flags.StringVar(&o.resultsFile, "results", "", "keep a campaign's results in this file and skip seeds that have one, so that an interrupted campaign continues")
@@ -236,9 +236,6 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	}
 	return command
 }
-
-// allCores replaces runtime.NumCPU() in the help, so that the text is the same on every machine.
-const allCores = "number of cores"
 
 // generatePlan generates the plan for a seed.
 func (o *simOptions) generatePlan(seed uint64, total time.Duration) chaos.Plan {

@@ -84,8 +84,8 @@ func (o *simOptions) explainFailure(command *cobra.Command, options sim.Options,
 		return nil
 	}
 	options.Trace, options.Requests, options.History, options.Log = nil, nil, nil, nil
-	progress := newProgress(command.ErrOrStderr(), o.why.runs)
-	defer progress.clear()
+	progress := cmdutil.NewProgress(command.ErrOrStderr(), o.why.runs)
+	defer progress.Clear()
 	var mu sync.Mutex // guards progress
 	o.why.explanation, err = explain.Explain(explain.Options{
 		Failing: failing, Recording: options.Recording, Runs: o.why.runs, Jobs: o.jobs,
@@ -95,7 +95,7 @@ func (o *simOptions) explainFailure(command *cobra.Command, options sim.Options,
 			result, err := runInterruptibly(command.Context(), own)
 			mu.Lock()
 			defer mu.Unlock()
-			progress.step()
+			progress.Step()
 			return result, err
 		},
 	})

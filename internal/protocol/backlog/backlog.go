@@ -20,7 +20,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/replica"
 	"odradek/broker/wire"
 )
 
@@ -37,6 +36,14 @@ const (
 	NoCommit = -1
 	// RiskRatio is the share of a retention limit from which unread records are about to be deleted.
 	RiskRatio = 0.8
+)
+
+// The protocol fixes these special timestamps. Package replica has them too, but tools should not
+// have to compile it.
+const (
+	timestampLatest = -1
+	timeUnknown     = -1
+	noRecord        = -2
 )
 
 // Unread describes the records that a consumer has not read.
@@ -59,12 +66,12 @@ type Partition struct {
 
 // Unread returns what is left to read for a consumer at an offset, which may be NoCommit.
 func (p Partition) Unread(offset int64) Unread {
-	u := Unread{Records: max(p.End-max(offset, p.Start), 0), FirstMs: replica.TimeUnknown}
+	u := Unread{Records: max(p.End-max(offset, p.Start), 0), FirstMs: timeUnknown}
 	if count, ok := p.counts[offset]; ok {
 		u.Records = min(max(count, 0), u.Records)
 	}
 	switch ms, ok := p.times[offset]; {
-	case ok && ms == replica.NoRecord:
+	case ok && ms == noRecord:
 		u.Records = 0
 	case ok && u.Records > 0:
 		u.FirstMs = ms
@@ -108,7 +115,7 @@ func (q Query) sent() []int64 {
 // Request returns the query as part of a ListOffsets request of version 6 or later.
 func (q Query) Request(index int32) kmsg.ListOffsetsRequestTopicPartition {
 	partition := kmsg.NewListOffsetsRequestTopicPartition()
-	partition.Partition, partition.Timestamp = index, replica.TimestampLatest
+	partition.Partition, partition.Timestamp = index, timestampLatest
 	wire.SetNumbers(&partition.UnknownTags, q.sent())
 	return partition
 }
@@ -166,8 +173,8 @@ func Report(leader Leader, offsets []int64, end int64, withTimes bool) []int64 {
 		times = leader.NextTimes(offsets)
 	}
 	for i, ms := range times {
-		if !withTimes && ms != replica.NoRecord {
-			times[i] = replica.TimeUnknown
+		if !withTimes && ms != noRecord {
+			times[i] = timeUnknown
 		}
 	}
 	return append(times, rest...)

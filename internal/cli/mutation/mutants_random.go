@@ -1,4 +1,4 @@
-package simulator
+package mutation
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
+	"odradek/internal/cli/cmdutil"
 	"odradek/sim/mutants"
 )
 
@@ -56,7 +57,7 @@ func (o *mutantsOptions) sample(command *cobra.Command) (*mutants.Sample, error)
 		Size: o.random.size, Seed: o.random.seed, For: o.length, Jobs: o.jobs,
 		Worker: worker, Log: command.ErrOrStderr(),
 	}
-	if s.First, s.Last, err = parseSeedRange(o.seeds); err != nil {
+	if s.First, s.Last, err = cmdutil.ParseSeedRange(o.seeds); err != nil {
 		return nil, err
 	}
 	if s.Last-s.First >= randomSeedsMax {
@@ -89,19 +90,19 @@ func (o *mutantsOptions) runRandom(command *cobra.Command) error {
 	if ledger != nil {
 		defer ledger.Close()
 	}
-	out, progress := command.OutOrStdout(), newProgress(command.ErrOrStderr(), sample.Size)
+	out, progress := command.OutOrStdout(), cmdutil.NewProgress(command.ErrOrStderr(), sample.Size)
 	sample.Ledger = ledger
 	sample.Done = func(outcome mutants.Outcome, report *mutants.Report) error {
-		progress.clear()
+		progress.Clear()
 		fmt.Fprintln(out, outcome)
 		if outcome.Detail != "" {
 			fmt.Fprintln(out, "      "+outcome.Detail)
 		}
-		progress.step()
+		progress.Step()
 		return o.write(page.SampleMarkdown(report))
 	}
 	report, err := sample.Measure(command.Context())
-	progress.clear()
+	progress.Clear()
 	if len(report.Outcomes) > 0 {
 		fmt.Fprintf(out, "\n%s\n%s\n", report.Table(), report.Line())
 	}

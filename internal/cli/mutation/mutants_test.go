@@ -1,4 +1,4 @@
-package simulator
+package mutation
 
 import (
 	"os"
@@ -49,7 +49,7 @@ func TestRandomMutantsRejectInvalidFlags(t *testing.T) {
 		"--random 5 --classes " + classes: "line 1: the class must be",
 		"--seed 3":                        "need --random",
 	} {
-		command := mutantsCommand()
+		command := Command()
 		command.SilenceErrors, command.SilenceUsage = true, true
 		command.SetArgs(strings.Fields(arguments))
 		if err := command.Execute(); err == nil || !strings.Contains(err.Error(), want) {

@@ -1,17 +1,15 @@
-package simulator
+package cmdutil
 
 import (
 	"fmt"
 	"io"
 	"os"
 	"time"
-
-	"odradek/internal/cli/cmdutil"
 )
 
-// progress shows the count, rate and remaining time of long work. It prints nothing unless the
+// Progress shows the count, rate and remaining time of long work. It prints nothing unless the
 // output is a terminal.
-type progress struct {
+type Progress struct {
 	out               io.Writer
 	total, done       int
 	start, lastUpdate time.Time
@@ -20,14 +18,19 @@ type progress struct {
 // progressInterval is how often the line is redrawn.
 const progressInterval = 500 * time.Millisecond
 
-func newProgress(out io.Writer, total int) *progress {
-	if file, ok := out.(*os.File); !ok || !cmdutil.IsTerminal(file) {
+// NewProgress returns the progress of work that has total steps.
+func NewProgress(out io.Writer, total int) *Progress {
+	if file, ok := out.(*os.File); !ok || !IsTerminal(file) {
 		out = nil
 	}
-	return &progress{out: out, total: total, start: time.Now()}
+	return &Progress{out: out, total: total, start: time.Now()}
 }
 
-func (p *progress) step() {
+// Visible reports whether the progress is printed.
+func (p *Progress) Visible() bool { return p.out != nil }
+
+// Step counts a finished step.
+func (p *Progress) Step() {
 	p.done++
 	if p.out == nil || time.Since(p.lastUpdate) < progressInterval {
 		return
@@ -38,7 +41,8 @@ func (p *progress) step() {
 	fmt.Fprintf(p.out, "\r%d of %d, %.0f per hour, %v left   ", p.done, p.total, float64(p.done)/elapsed.Hours(), left.Round(time.Second))
 }
 
-func (p *progress) clear() {
+// Clear erases the line, so that other output can follow.
+func (p *Progress) Clear() {
 	if p.out != nil {
 		fmt.Fprint(p.out, "\r\033[K")
 	}

@@ -1,4 +1,6 @@
-package simulator
+// Package mutation implements `odradek mutants`. It is separate from package simulator so that
+// odradek-sim need not compile Go's type checker.
+package mutation
 
 import (
 	"context"
@@ -7,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strconv"
@@ -39,7 +40,8 @@ type mutantsOptions struct {
 	random     randomOptions
 }
 
-func mutantsCommand() *cobra.Command {
+// Command returns `odradek mutants`.
+func Command() *cobra.Command {
 	var o mutantsOptions
 	command := &cobra.Command{
 		Use:   "mutants",
@@ -59,7 +61,7 @@ func mutantsCommand() *cobra.Command {
 	flags.StringVar(&o.seeds, "seeds", "1..50", "seeds to try, A..B, both included; with --random the default is "+randomSeedsDefault)
 	flags.DurationVar(&o.length, "for", chaos.RunDefault, "simulated time of a run, 30s at least")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of mutants to run in parallel")
-	flags.Lookup("jobs").DefValue = allCores
+	flags.Lookup("jobs").DefValue = cmdutil.AllCores
 	flags.StringVar(&o.root, "root", "", "root directory of the source (default: that of the working directory's module)")
 	flags.StringVar(&o.keep, "keep", "", "build a guest for each mutant and keep it in this directory, for odradek sim --guest")
 	flags.BoolVar(&o.explore, "explore", false, "run the same number of simulations, but guided by the results of earlier ones (as odradek sim --explore)")
@@ -121,7 +123,7 @@ func (o *mutantsOptions) runKnown(command *cobra.Command) error {
 		return listMutants(out, chosen, o.output)
 	}
 	hunt := mutants.Hunt{Mutants: chosen, For: o.length, Jobs: o.jobs, Dir: o.keep, Apart: o.keep != ""}
-	if hunt.First, hunt.Last, err = parseSeedRange(o.seeds); err != nil {
+	if hunt.First, hunt.Last, err = cmdutil.ParseSeedRange(o.seeds); err != nil {
 		return err
 	}
 	if hunt.Root, err = o.sourceRoot(command.Context()); err != nil {
@@ -151,20 +153,20 @@ func (o *mutantsOptions) runKnown(command *cobra.Command) error {
 	if o.gain > 0 {
 		return o.measureGain(command, &hunt, page)
 	}
-	progress := newProgress(command.ErrOrStderr(), len(chosen))
+	progress := cmdutil.NewProgress(command.ErrOrStderr(), len(chosen))
 	var publishErr error // errors from writing the page
 	hunt.Done = func(s mutants.Score) {
-		progress.clear()
+		progress.Clear()
 		fmt.Fprintln(out, s)
 		for _, reason := range append(s.Broken, s.Missed...) {
 			fmt.Fprintln(out, "      "+reason)
 		}
-		progress.step()
+		progress.Step()
 		page.Scores = append(page.Scores, s)
 		publishErr = errors.Join(publishErr, o.write(page.Markdown()))
 	}
 	scores, err := hunt.Run(command.Context())
-	progress.clear()
+	progress.Clear()
 	if err := errors.Join(err, publishErr); err != nil {
 		return err
 	}
@@ -188,7 +190,7 @@ func workerCommand(command *cobra.Command) ([]string, error) {
 // sourceRoot returns the absolute path of the source's root directory.
 func (o *mutantsOptions) sourceRoot(ctx context.Context) (string, error) {
 	if o.root == "" {
-		return moduleRoot(ctx)
+		return cmdutil.ModuleRoot(ctx)
 	}
 	return filepath.Abs(o.root)
 }
@@ -198,8 +200,12 @@ func (o *mutantsOptions) openOutputs(ctx context.Context, root string) (page mut
 	if o.publish == "" && o.results == "" {
 		return page, nil, nil
 	}
-	if page, err = newMutantsPage(ctx, root, o.command()); err != nil || o.results == "" {
-		return page, nil, err
+	page.Command = o.command()
+	if page.Commit, page.Date, page.Machine, err = cmdutil.Provenance(ctx, root); err != nil {
+		return page, nil, fmt.Errorf("%w (--publish and --results need the commit)", err)
+	}
+	if o.results == "" {
+		return page, nil, nil
 	}
 	if strings.HasSuffix(page.Commit, "-dirty") {
 		return page, nil, fmt.Errorf("--results: the source has uncommitted changes (%s), and results are valid for one commit only", page.Commit)
@@ -213,17 +219,17 @@ func (o *mutantsOptions) openOutputs(ctx context.Context, root string) (page mut
 // measureGain compares exploration with random plans, and prints each trial and the overall result.
 func (o *mutantsOptions) measureGain(command *cobra.Command, hunt *mutants.Hunt, page mutants.Page) error {
 	out := command.OutOrStdout()
-	progress := newProgress(command.ErrOrStderr(), len(hunt.Mutants)*o.gain)
+	progress := cmdutil.NewProgress(command.ErrOrStderr(), len(hunt.Mutants)*o.gain)
 	var publishErr error
 	var done []mutants.Trial
 	trials, err := hunt.Gain(command.Context(), o.gain, func(t mutants.Trial) {
-		progress.clear()
+		progress.Clear()
 		fmt.Fprintln(out, t)
-		progress.step()
+		progress.Step()
 		done = append(done, t)
 		publishErr = errors.Join(publishErr, o.write(page.GainMarkdown(done)))
 	})
-	progress.clear()
+	progress.Clear()
 	if err := errors.Join(err, publishErr); err != nil {
 		return err
 	}
@@ -264,29 +270,4 @@ func (o *mutantsOptions) command() string {
 		words = append(words, "--gain", strconv.Itoa(o.gain))
 	}
 	return strings.Join(words, " ")
-}
-
-// newMutantsPage returns a results page with the commit, date and machine, but no scores yet.
-func newMutantsPage(ctx context.Context, root, command string) (mutants.Page, error) {
-	commit, err := exec.CommandContext(ctx, "git", "-C", root, "describe", "--always", "--dirty").Output()
-	if err != nil {
-		return mutants.Page{}, fmt.Errorf("git describe: %w (--publish and --results need the commit)", err)
-	}
-	return mutants.Page{
-		Command: command, Commit: strings.TrimSpace(string(commit)), Date: time.Now().UTC().Format(time.DateOnly),
-		Machine: fmt.Sprintf("%d cores, %s", runtime.NumCPU(), runtime.GOOS),
-	}, nil
-}
-
-// moduleRoot returns the root directory of the Go module that contains the working directory.
-func moduleRoot(ctx context.Context) (string, error) {
-	text, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
-	if err != nil {
-		return "", fmt.Errorf("go env GOMOD: %w (mutants are built from source: the go tool is needed)", err)
-	}
-	mod := strings.TrimSpace(string(text))
-	if mod == "" || mod == os.DevNull {
-		return "", errors.New("the working directory is not in a Go module: run the command in odradek's source, or use --root")
-	}
-	return filepath.Dir(mod), nil
 }
