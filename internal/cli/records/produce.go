@@ -255,17 +255,24 @@ func (o *produceOptions) clientOptions(command *cobra.Command, r *remote.Cluster
 type explicitPartitioner struct{ kgo.Partitioner }
 
 func (p explicitPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
-	return explicitTopicPartitioner{p.Partitioner.ForTopic(topic)}
+	return &explicitTopicPartitioner{TopicPartitioner: p.Partitioner.ForTopic(topic)}
 }
 
-type explicitTopicPartitioner struct{ kgo.TopicPartitioner }
-
-func (p explicitTopicPartitioner) RequiresConsistency(r *kgo.Record) bool {
-	return r.Partition >= 0 || p.TopicPartitioner.RequiresConsistency(r)
+type explicitTopicPartitioner struct {
+	kgo.TopicPartitioner
+	// explicit reports whether the current record had a partition when franz-go first passed it, to
+	// RequiresConsistency. Before a new batch, franz-go sets that field itself and calls Partition
+	// again. For a record without a key, it then expects an index among the available partitions.
+	explicit bool
 }
 
-func (p explicitTopicPartitioner) Partition(r *kgo.Record, n int) int {
-	if r.Partition >= 0 {
+func (p *explicitTopicPartitioner) RequiresConsistency(r *kgo.Record) bool {
+	p.explicit = r.Partition >= 0
+	return p.explicit || p.TopicPartitioner.RequiresConsistency(r)
+}
+
+func (p *explicitTopicPartitioner) Partition(r *kgo.Record, n int) int {
+	if p.explicit {
 		return int(r.Partition)
 	}
 	return p.TopicPartitioner.Partition(r, n)
@@ -273,7 +280,7 @@ func (p explicitTopicPartitioner) Partition(r *kgo.Record, n int) int {
 
 // OnNewBatch forwards to the wrapped partitioner, so that it can choose another partition for
 // records without a key after each batch.
-func (p explicitTopicPartitioner) OnNewBatch() {
+func (p *explicitTopicPartitioner) OnNewBatch() {
 	if inner, ok := p.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch); ok {
 		inner.OnNewBatch()
 	}
