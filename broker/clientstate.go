@@ -18,7 +18,7 @@ import (
 
 const (
 	// statePercent is the default of client.state.max.bytes, as a part of the process's memory. It
-	// leaves room for the reserve, and for the coordinators of a node that fails.
+	// leaves memory for the reserve, and for the coordinators of a node that fails.
 	statePercent = 40
 	// measureInterval is the minimum time between two measurements in the background. While the logs
 	// are opened it is shorter, so that the node can name the cause before it runs out of memory.
@@ -56,7 +56,7 @@ func (b *Broker) setStateLimits(c config.Budgets) {
 	b.state.SetLimits(limits)
 }
 
-// watchState measures the state while the node starts, and whenever clients ask for more.
+// watchState measures the state while the node starts, and whenever clients request more.
 func (b *Broker) watchState() {
 	for starting := false; ; {
 		if !starting {

@@ -123,7 +123,7 @@ func newClassicMember(req *kmsg.JoinGroupRequest) (added budget.Usage) {
 	return added
 }
 
-// newShareMember is like newMember, and includes the share-partitions that a new group goes on to
+// newShareMember is like newMember, and includes the share-partitions that a new group will
 // create.
 func (h *Handler) newShareMember(m *group.Machine, req *kmsg.ShareGroupHeartbeatRequest) budget.Usage {
 	added := newMember(req.MemberEpoch)

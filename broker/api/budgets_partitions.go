@@ -13,7 +13,7 @@ import (
 // topics are left to its error message.
 const admittedPartitionsMax = 10_000
 
-// partitionCharges holds the charges for the partitions that one request asks the controller to
+// partitionCharges holds the charges for the partitions that one request causes the controller to
 // create. They count as in use until settle, because a measurement can't see them yet.
 type partitionCharges struct {
 	h        *Handler

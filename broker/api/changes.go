@@ -69,7 +69,7 @@ func (h *Handler) ownActor() changes.Actor {
 	return changes.Actor{Principal: fmt.Sprint("Node:", h.NodeID)}
 }
 
-// attachOrigin tells the controller on whose behalf a request makes changes.
+// attachOrigin reports to the controller on whose behalf a request makes changes.
 func (h *Handler) attachOrigin(c call, req kmsg.Request) {
 	if actions[c.Key] == "" {
 		return

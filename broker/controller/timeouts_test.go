@@ -40,7 +40,7 @@ func TestRaftTimeoutDependsOnWhetherLeaderIsKnown(t *testing.T) {
 	}
 }
 
-// A node outside the quorum is not notified of elections, so it must soon ask another node.
+// A node outside the quorum is not notified of elections, so it must soon query another node.
 func TestHungNodeThatMayNotLeadIsGivenUpEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)

@@ -112,7 +112,7 @@ func TestDeleteRecordsWaitsForEligibleLeaderReplicas(t *testing.T) {
 	})
 }
 
-// The leader can't tell where a log diverged once it has deleted those offsets. A transaction that
+// The leader can't find where a log diverged once it has deleted those offsets. A transaction that
 // only the follower has would never get its marker.
 func TestFollowerDropsDivergentRecordsBeforeLeaderStart(t *testing.T) {
 	for name, divergent := range map[string]int32{"ends at the start": 2, "ends after the start": 3} {

@@ -129,7 +129,7 @@ func (c *conn) limitRenewal() {
 }
 
 // awaitCapacity waits until the listener's connection limits allow a newly accepted connection. To
-// make room, it closes a connection whose login makes no progress, if there is one. It returns
+// free a slot, it closes a connection whose login makes no progress, if there is one. It returns
 // false if the server closes first.
 func (s *Server) awaitCapacity() bool {
 	for s.logins.Len() >= pendingLoginsMax || s.logins.Len() > 0 && s.admission.isFull() {

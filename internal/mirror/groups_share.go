@@ -57,7 +57,7 @@ func (v groupView) shareNotes(topics map[string]bool) (notes []string) {
 			}
 		}
 		if len(unset) > 0 {
-			notes = append(notes, fmt.Sprintf("share group %s has no position yet in %s, and starts there as share.auto.offset.reset says: start its members before the producers", group, summarize(unset)))
+			notes = append(notes, fmt.Sprintf("share group %s has no position yet in %s, and starts there according to share.auto.offset.reset: start its members before the producers", group, summarize(unset)))
 		}
 	}
 	return notes

@@ -67,12 +67,12 @@ func printable(name string) string {
 // account tracks one kind of state for the clients of one scope.
 type account struct {
 	key    Client
-	latest Client // the last one that asked for state
+	latest Client // the last one that requested state
 	// items estimates how many of the items that these clients have created still exist.
 	items float64
 	// largest is the account of scope similarOnHost with the most of these items.
 	largest *account
-	// refilledAt is when their whole share is available again.
+	// refilledAt is when their full share is available again.
 	refilledAt time.Time
 	rejectedAt time.Time
 }

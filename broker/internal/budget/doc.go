@@ -4,7 +4,7 @@
 // Each [Kind] of state counts toward the memory budget. Partitions and connections also have their own
 // budgets, because they take file descriptors. The node measures its state ([Table.Update]), and the
 // table adds what it has admitted since. Nothing is ever discarded: only a client's request for new
-// state asks for admission, and neither replication nor recovery does.
+// state requests admission, and neither replication nor recovery does.
 //
 // # Beyond a budget
 //

@@ -30,7 +30,7 @@ func tableWith(limits Limits, usage Usage) *Table {
 	return table
 }
 
-// leak asks for 10,000 items, and returns how many were admitted.
+// leak requests 10,000 items, and returns how many were admitted.
 func leak(table *Table, kind Kind, as func(i int) Client, now time.Time) (admitted int) {
 	for i := range 10_000 {
 		if _, err := table.Admit(kind, as(i), one, now); err == nil {

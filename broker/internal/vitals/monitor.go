@@ -55,7 +55,7 @@ type State struct {
 	// Isolated means that neither a controller nor any broker responds, and that they could continue
 	// without this node. A refused connection is a response: that node is down, and the network works.
 	Isolated bool
-	// Outdated means that the node was fenced or demoted, and can't apply the metadata that says so.
+	// Outdated means that the node was fenced or demoted, and can't apply the metadata that records it.
 	Outdated bool
 	// Verdict is the active controller's for this node, and Demoted lists all demoted nodes.
 	Verdict health.Verdict

@@ -83,7 +83,7 @@ func aclCommand() *cobra.Command {
 	flags.BoolVar(&o.producer, "producer", false, "select the operations that a producer needs on --topic and --transactional-id")
 	flags.BoolVar(&o.consumer, "consumer", false, "select the operations that a consumer needs on --topic and --group")
 	flags.BoolVar(&o.idempotent, "idempotent", false, "with --producer: also allow idempotent writes on the cluster")
-	flags.BoolVar(&o.force, "yes", false, "do not ask before removing all ACLs of a resource; also --force")
+	flags.BoolVar(&o.force, "yes", false, "do not prompt before removing all ACLs of a resource; also --force")
 	cmdutil.Alias(flags, map[string]string{"force": "yes"})
 	o.dryRun.AddFlag(flags)
 	cmdutil.OutputFlag(flags, &o.output)

@@ -49,7 +49,7 @@ type Leak struct {
 // HeldBytes returns a lower bound of the memory that the leak takes on the node.
 func (l *Leak) HeldBytes() int { return l.sessions * sessionPartitions * sessionPartitionBytes }
 
-// Round asks for more state of each kind. The node may reject it, or be down.
+// Round requests more state of each kind. The node may reject it, or be down.
 func (l *Leak) Round(ctx context.Context, dial func() (net.Conn, error)) {
 	if l.conn == nil {
 		raw, err := dial()

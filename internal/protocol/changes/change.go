@@ -226,7 +226,7 @@ func Decode(text string) (c Change, err error) {
 	return c, err
 }
 
-// Origin tells the controller on whose behalf a broker sends a request.
+// Origin reports to the controller on whose behalf a broker sends a request.
 type Origin struct {
 	Actor
 	Action Action `json:"action"`

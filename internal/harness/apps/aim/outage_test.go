@@ -36,7 +36,7 @@ func TestOutageLastsUntilTheProgramGivesUp(t *testing.T) {
 		"it repeats an earlier commit":  {commit(5, 0), 30 * time.Second, limit},
 		"its commit fails":              {commit(6, 22), 30 * time.Second, limit},
 		"one record needs no call":      {commit(6, 0), time.Second, limit},
-		"it commits everything at once": {commit(7, 0), time.Second, backgroundTime},
+		"it commits everything immediately": {commit(7, 0), time.Second, backgroundTime},
 	} {
 		m := newIncident(chaos.AimedFault{Moment: chaos.WhileWorking, Kind: chaos.AimedOutage, Peer: "db", For: chaos.Duration(limit)})
 		m.onTick = func() {

@@ -68,12 +68,12 @@ func (in Incident) Judge(r *result.Result, err error) Outcome {
 // usually have the same cause.
 func explain(r result.Result) string {
 	r.Findings = slices.Clone(r.Findings)
-	told := false
+	hasFailure := false
 	for i, f := range r.Findings {
-		if told && !f.Warning {
+		if hasFailure && !f.Warning {
 			r.Findings[i].Story, r.Findings[i].Advice = nil, ""
 		}
-		told = told || !f.Warning
+		hasFailure = hasFailure || !f.Warning
 	}
 	var text strings.Builder
 	r.Explain(&text)
