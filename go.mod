@@ -42,6 +42,7 @@ require (
 	github.com/twmb/franz-go/pkg/sr v1.9.0 // a client of the schema registry, for tests
 	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78 // encrypted PEM private keys
 	go.yaml.in/yaml/v3 v3.0.5 // the services file, and the file of odradek apply
+	golang.org/x/net v0.64.0 // DNS messages, for the name-server fault
 	golang.org/x/oauth2 v0.38.0 // obtains and refreshes OAuth tokens
 	golang.org/x/sys v0.51.0 // sendfile and file locks
 	golang.org/x/term v0.49.0 // password prompts
@@ -99,7 +100,6 @@ require (
 	golang.org/x/crypto v0.61.0 // indirect
 	golang.org/x/exp/typeparams v0.0.0-20260811152304-ee035b5b010f // indirect
 	golang.org/x/mod v0.43.0 // indirect
-	golang.org/x/net v0.64.0 // indirect
 	golang.org/x/telemetry v0.0.0-20261116191925-e77a43154acb // indirect
 	golang.org/x/time v0.15.0 // indirect
 	golang.org/x/vuln v1.8.0 // indirect

@@ -44,6 +44,7 @@ type cluster struct {
 	ports     ports.Lease // for all listeners that are bound later, or again after a restart
 	bootstrap []string    // bootstrap addresses for clients
 	app       *appRun     // nil unless the clients are a user's program
+	usesNames bool        // the nodes advertise host names
 	created   time.Time
 	preparing sync.WaitGroup // done when newCluster returns; the relays listen before that
 
@@ -58,6 +59,7 @@ func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(st
 		links: newLinks(plan.Cluster.Nodes, chaos.Stream(plan.Seed, "links")), children: &children{onHang: hangs, stops: map[*node]chan struct{}{}},
 	}
 	c.links.patient = plan.ResumeWithin > 0
+	c.usesNames = plan.Schedule.UsesNames() && app == nil && !o.Hosts
 	c.preparing.Add(1)
 	defer c.preparing.Done()
 	c.Nodes, c.app = c.children, app
@@ -93,8 +95,35 @@ func newCluster(o *Options, app *appRun, died func(*node, string), hangs func(st
 	}
 	for _, n := range c.children.all {
 		n.arguments = func() []string { return c.arguments(plan, n, o.Dir) }
+		if err := c.mount(n, o.Dir, ""); err != nil {
+			return c, err
+		}
 	}
 	return c, nil
+}
+
+// mount gives a node a mount namespace, if it needs a name server or a file system at volume.
+func (c *cluster) mount(n *node, dir, volume string) (err error) {
+	var resolverDir string
+	if c.usesNames {
+		resolverDir = filepath.Join(dir, fmt.Sprint("resolver-", n.number))
+		if n.nameServer, err = startNameServer(c.links, n.number, resolverDir); err != nil {
+			return err
+		}
+	}
+	if c.usesNames || volume != "" {
+		n.mounts, err = newMounts(resolverDir, volume)
+	}
+	return err
+}
+
+// releaseMounts must precede the nodes' exit: a process that waits for a frozen disk cannot be killed.
+func (c *cluster) releaseMounts() {
+	for _, n := range c.children.all {
+		if n.mounts != nil {
+			n.mounts.close()
+		}
+	}
 }
 
 // basePort is the port of a node's first listener in its own network namespace.
@@ -126,6 +155,10 @@ func (c *cluster) listener(n *node, l *listener, port int) (err error) {
 		return err
 	}
 	n.relays, l.advertised = append(n.relays, r), r.address
+	if c.usesNames {
+		_, relayPort, _ := net.SplitHostPort(r.address)
+		l.advertised = fmt.Sprintf("node-%d%s:%s", n.number, nodeDomain, relayPort)
+	}
 	return nil
 }
 
@@ -133,6 +166,11 @@ func (c *cluster) listener(n *node, l *listener, port int) (err error) {
 func (c *cluster) close() error {
 	c.drivenGuard.close()
 	c.ports.Release()
+	for _, n := range c.children.all {
+		if n.nameServer != nil {
+			_ = n.nameServer.conn.Close() // it has no clients left
+		}
+	}
 	if c.hosts == nil {
 		return nil
 	}
@@ -214,7 +252,9 @@ func (c *cluster) start() error {
 }
 
 // Supports implements chaos.Target.
-func (c *cluster) Supports(kind chaos.Kind) bool { return slices.Contains(Kinds(c.hosts != nil), kind) }
+func (c *cluster) Supports(kind chaos.Kind) bool {
+	return slices.Contains(Kinds(c.hosts != nil), kind) && (kind != chaos.NameServer || c.usesNames)
+}
 
 // Leader implements chaos.Target.
 func (c *cluster) Leader(topic string, partition int) (int, bool) {

@@ -9,7 +9,8 @@
 // kinds of fault; a plan with any other kind is rejected.
 //
 // With [Options.Driver], an external command starts the nodes, which may be those of another broker
-// such as Apache Kafka (driven.go).
+// such as Apache Kafka (driven.go). A private mount namespace (mounts.go) gives such a node a file
+// system that can be frozen, and gives any node its own name server (nameserver.go).
 //
 // [RunApp] replaces the plan's clients with a user's programs, in any language. The relays then also
 // record what happens to the programs' records (tap.go). The programs may have dependencies such as

@@ -2,6 +2,7 @@ package proc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"odradek/chaos"
 	"odradek/internal/harness/driver"
 )
 
@@ -30,6 +32,7 @@ type drivenNode struct {
 	driver   driver.Driver
 	number   int
 	dir      string
+	volume   string                   // the mount point of its own file system, if it has one
 	settings func() map[string]string // for a start at this time
 	serving  chan error               // receives the result of the latest start command
 }
@@ -57,10 +60,20 @@ func (c *cluster) useDriver(o *Options) (err error) {
 			return fmt.Errorf("each run needs a new directory: %w", err)
 		}
 		n.watchdog, n.logName = c.drivenGuard, filepath.Join(dir, "server.log")
-		n.driven = &drivenNode{driver: d, number: n.number, dir: dir, settings: func() map[string]string {
+		var volume string
+		if slices.ContainsFunc(o.Plan.Schedule, func(f chaos.Fault) bool { return freezes(f.Kind, &d) }) {
+			volume = filepath.Join(dir, "volume")
+		}
+		if err := c.mount(n, d.Dir, volume); err != nil {
+			return err
+		}
+		if n.mounts != nil {
+			d.Launcher = n.mounts.launcher
+		}
+		n.driven = &drivenNode{driver: d, number: n.number, dir: dir, volume: volume, settings: func() map[string]string {
 			settings := c.settings(&o.Plan, n)
 			settings["node.id"] = strconv.Itoa(n.number)
-			settings["log.dirs"] = strings.Join(o.Plan.Cluster.LogDirs(filepath.Join(dir, "data")), ",")
+			settings["log.dirs"] = strings.Join(o.Plan.Cluster.LogDirs(filepath.Join(cmp.Or(volume, dir), "data")), ",")
 			if n.number <= votersMax { // Kafka's voters would otherwise bypass the relays
 				settings["advertised.listeners"] += ",CONTROLLER://" + n.listeners[forControllers].advertised
 			} else {

@@ -12,8 +12,13 @@ import (
 // drivenKinds lists the kinds of fault that can be injected through a driver. The first start of a
 // node cannot be delayed, because the run waits for all nodes.
 func drivenKinds(d *driver.Driver) []chaos.Kind {
-	return slices.DeleteFunc(Kinds(false), func(k chaos.Kind) bool { return k == chaos.LateStart || k.OnDisk() && !d.Has(driver.Disk) })
+	return slices.DeleteFunc(Kinds(false), func(k chaos.Kind) bool {
+		return k == chaos.LateStart || k.OnDisk() && !d.Has(driver.Disk) && !freezes(k, d)
+	})
 }
+
+// freezes reports whether a kind of fault is injected by freezing the node's file system.
+func freezes(k chaos.Kind, d *driver.Driver) bool { return k == chaos.HungDisk && !d.Has(driver.Disk) }
 
 // ForDriver adapts a generated plan to the faults and group types that a driver supports.
 func ForDriver(plan chaos.Plan, d *driver.Driver) chaos.Plan {
@@ -28,6 +33,11 @@ func CheckForDriver(plan chaos.Plan, d *driver.Driver) error {
 	for _, f := range plan.Schedule {
 		if kinds := drivenKinds(d); !slices.Contains(kinds, f.Kind) || f.After != (chaos.Trigger{}) {
 			return fmt.Errorf("the driver cannot inject the fault %q: it supports %v, without triggers", f, kinds)
+		}
+		if freezes(f.Kind, d) && slices.ContainsFunc(plan.Schedule, func(g chaos.Fault) bool {
+			return g.Kind.TakesProcess() && g.At <= f.End() && f.At <= g.End()
+		}) {
+			return fmt.Errorf("the fault %q overlaps a crash or stop, but a process cannot exit while its file system is frozen", f)
 		}
 	}
 	needs := map[string]bool{driver.ShareGroups: len(plan.Shares) > 0}

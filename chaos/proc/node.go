@@ -36,6 +36,10 @@ type node struct {
 	relays    []*relay
 	onExit    func(n *node, description string) // called on an unexpected exit
 
+	// These are nil unless a fault of the plan needs them.
+	mounts     *mounts
+	nameServer *nameServer
+
 	mu       sync.Mutex
 	process  *os.Process
 	control  io.WriteCloser // the process's standard input
@@ -81,6 +85,8 @@ func (n *node) launchChild() (_ *os.Process, wait func() error, _ error) {
 	process := exec.Command(n.program, arguments...)
 	if n.hosts != nil {
 		process = n.hosts.command(n.number, n.program, arguments...)
+	} else if n.mounts != nil {
+		process = n.mounts.command(process.Args...)
 	}
 	process.Stdout, process.Stderr = log, log
 	if n.watchdog != nil { // the kernel sends SIGHUP to an orphaned process group that has a paused member
@@ -189,6 +195,9 @@ func (n *node) setDisk(state Disk) error {
 
 // sendDiskState sends the disk speed to the process. n.mu must be held.
 func (n *node) sendDiskState() error {
+	if n.driven != nil && n.driven.volume != "" {
+		return n.mounts.setFrozen(n.disk.Stall)
+	}
 	if n.driven != nil {
 		return n.driven.setDisk(n.disk)
 	}

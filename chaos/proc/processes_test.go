@@ -54,7 +54,7 @@ func TestProcessesUnderOverlappingFaults(t *testing.T) {
 // kernel's network can do.
 func TestKindsDependOnTheNetworkMode(t *testing.T) {
 	always, partitions := []chaos.Kind{chaos.Crash, chaos.Stop, chaos.Pause, chaos.SlowDisk, chaos.StallDisk, chaos.HungDisk, chaos.LateStart}, []chaos.Kind{chaos.Isolate, chaos.Split, chaos.OneWay, chaos.Bridge, chaos.Ring}
-	for onHosts, links := range map[bool][]chaos.Kind{true: partitions, false: append(partitions, chaos.Reset, chaos.SlowLink, chaos.LateRequests, chaos.LoseConns, chaos.BlockPort)} {
+	for onHosts, links := range map[bool][]chaos.Kind{true: partitions, false: append(partitions, chaos.Reset, chaos.SlowLink, chaos.LateRequests, chaos.LoseConns, chaos.BlockPort, chaos.NameServer)} {
 		if !onHosts && !canIdentifyOwners {
 			links = nil
 		}

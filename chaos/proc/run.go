@@ -101,6 +101,7 @@ func Run(ctx context.Context, options Options) (*Result, error) {
 	defer cancel()
 	err := r.runPhases(ctx)
 	if r.cluster != nil {
+		r.cluster.releaseMounts()
 		if options.Driver != nil { // Kafka's last voter cannot shut down cleanly
 			err = errors.Join(err, r.cluster.children.killAll())
 		}
@@ -194,6 +195,9 @@ func (r *run) prepare() (runner *chaos.Runner, err error) {
 			return nil, err
 		}
 		r.seeds, target = r.cluster.bootstrap, r.cluster
+		if r.cluster.usesNames {
+			r.options.Dial, r.options.ClientOptions = dialNamedNode, append(slices.Clip(r.options.ClientOptions), kgo.Dialer(dialNamedNode))
+		}
 	}
 	if r.watch, err = newWatch(r.seeds, r.options.ClientOptions); err != nil {
 		return nil, err
@@ -313,6 +317,10 @@ func (r *run) checkHistory() error {
 	r.result.Report = linearizability.Check(table, promises)
 	if len(outages) > 0 {
 		r.result.Report.Notes = append(r.result.Report.Notes, "longest gaps: "+outage.Summary(outages))
+	}
+	if latencies := outage.ResumedLatencies(&r.plan, table); len(latencies) > 0 {
+		r.result.Report.Notes = append(r.result.Report.Notes, fmt.Sprintf("write latency after %v: median=%dms max=%dms",
+			r.plan.ResumeWithin, latencies[len(latencies)/2].Milliseconds(), slices.Max(latencies).Milliseconds()))
 	}
 	if r.result.Report.Acknowledged == 0 && len(r.plan.Producers) > 0 {
 		r.result.Report.Unknown = append(r.result.Report.Unknown, "nothing was acknowledged")

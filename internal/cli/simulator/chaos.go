@@ -142,6 +142,9 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 		return err
 	}
 	plan, skipped := proc.Playable(plan, o.hosts)
+	if plan.ResumeWithin > 0 && (skipped > 0 || o.target != nil) {
+		return fmt.Errorf("a plan with resume_within needs all its faults, but this run can only inject %v, without triggers or --target", proc.Kinds(o.hosts))
+	}
 	options := proc.Options{Dir: o.dir, Hosts: o.hosts, Target: o.target}
 	if o.target != nil {
 		cluster, err := remote.FromFlags(command, o.target)

@@ -34,6 +34,8 @@ const outputWait = 5 * time.Second
 type Driver struct {
 	Command string // may include arguments, separated by spaces
 	Dir     string // the cluster's directory; empty if the command already knows its cluster
+	// Launcher precedes the command, for example to run it in a namespace.
+	Launcher []string
 
 	features []string
 }
@@ -43,7 +45,9 @@ func (d Driver) run(ctx context.Context, arguments ...string) (string, error) {
 	if len(words) == 0 {
 		return "", errors.New("the driver's command is empty")
 	}
-	command := exec.CommandContext(ctx, words[0], append(words[1:], arguments...)...)
+	words = append(words, arguments...)
+	launched := slices.Concat(d.Launcher, words)
+	command := exec.CommandContext(ctx, launched[0], launched[1:]...)
 	if d.Dir != "" {
 		command.Env = append(command.Environ(), DirVariable+"="+d.Dir)
 	}
@@ -51,7 +55,7 @@ func (d Driver) run(ctx context.Context, arguments ...string) (string, error) {
 	command.Stderr, command.WaitDelay = &stderr, outputWait
 	out, err := command.Output()
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return "", fmt.Errorf("%s: %w: %s", strings.Join(command.Args, " "), err, bytes.TrimSpace(stderr.Bytes()))
+		return "", fmt.Errorf("%s: %w: %s", strings.Join(words, " "), err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	return string(out), nil
 }
