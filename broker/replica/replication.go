@@ -19,8 +19,11 @@ type replication struct {
 	// minLeaderEpoch is the earliest leader epoch in which this replica may lead: see resign.
 	minLeaderEpoch int32
 	// leaderlessEpoch is the last leader epoch in which the partition is known to have had no leader.
-	// A later leader may lack committed records of earlier epochs.
-	leaderlessEpoch int32
+	// A later leader may lack committed records of earlier epochs. priorLeaderlessEpoch is its previous
+	// value, which noteElection restores if the leader is known to have them.
+	leaderlessEpoch, priorLeaderlessEpoch int32
+	// emptyELRVersion is a metadata version at which the ELR was empty.
+	emptyELRVersion uint64
 	// lead is set if and only if the replica is online and leaderID is this node.
 	lead *leaderState
 	// lagWatched is set while the partition is on the lagChecker's list.

@@ -150,6 +150,32 @@ func TestDivergentTailIsSetAsideIfMetadataWasDropped(t *testing.T) {
 	}
 }
 
+func TestDivergentTailIsSetAsideUnlessAnEligibleLeaderKeptRunning(t *testing.T) {
+	for name, test := range map[string]struct {
+		elr             []int32
+		restarts, aside bool
+	}{"kept running": {[]int32{1, 2}, false, false}, "restarted": {[]int32{1, 2}, true, true}, "not eligible": {[]int32{1}, false, true}} {
+		testCluster(t, 2, func(c *cluster) {
+			c.create(topicID, 1, 2)
+			c.produce(1, -1, "common", 2).want(t, nil)
+			c.nodes[1].server.setCut(true)
+			c.produce(1, 1, "tail", 3).want(t, nil)
+			c.update(func(p *metadata.Partition) {
+				p.Leader, p.ISR, p.ELR, p.LeaderEpoch = metadata.NoLeader, nil, test.elr, 1
+			})
+			if test.restarts {
+				c.broker(metadata.Broker{ID: 2, Epoch: int64(c.image.Version) + 1, Host: "node2", Port: 9092})
+			}
+			c.update(func(p *metadata.Partition) { p.Leader, p.ISR, p.ELR, p.LeaderEpoch = 2, []int32{2}, nil, 2 })
+			time.Sleep(5 * time.Second)
+			c.wantSame(2, 1)
+			if got := c.reportsProblem(1, problem.RecordsSetAside); got != test.aside {
+				t.Errorf("%s: records were set aside: %t, want %t", name, got, test.aside)
+			}
+		})
+	}
+}
+
 // KIP-279: after two quick elections, the old leader has an epoch that the new leader never saw.
 func TestFastElectionsConverge(t *testing.T) {
 	testCluster(t, 2, func(c *cluster) {

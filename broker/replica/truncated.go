@@ -19,10 +19,10 @@ import (
 )
 
 // A follower truncates the records that its leader doesn't have. After an election from the ISR,
-// those records were never committed. After any other election they may have been committed: the
-// election was unclean, or it did not wait long enough for this replica. The follower then first
-// sets the records aside, which means that it copies them into a directory next to the log whose
-// name ends in "-truncated":
+// or of an ELR member that has kept running, those records were never committed. After any other
+// election they may have been committed: the election was unclean, or it did not wait long enough
+// for this replica. The follower then first sets the records aside, which means that it copies them
+// into a directory next to the log whose name ends in "-truncated":
 //
 //	00000000000000000100.log   the batches, as in a segment
 //	truncated.json             their description; see type truncation
@@ -103,6 +103,24 @@ func (m *Manager) noteLeaderless(img *metadata.Image, delta *metadata.Delta) {
 				m.leaderlessEpochs[partitionKey{changed.ID, index}] = p.LeaderEpoch
 			}
 		}
+	}
+}
+
+// noteElection updates leaderlessEpoch before reg replaces the registration. p.mu is held.
+//
+// A broker epoch is at least the metadata version of the registration. So an ELR member whose epoch
+// is not after emptyELRVersion has kept running since it was in the ISR, and has all committed records.
+func (p *Partition) noteElection(reg *metadata.Partition) {
+	old, img := p.registration, p.manager.image.Load()
+	fromELR := old != nil && old.Leader == metadata.NoLeader && reg.PartitionEpoch == old.PartitionEpoch+1 && slices.Contains(old.ELR, reg.Leader)
+	switch leader := img.Brokers[reg.Leader]; {
+	case reg.Leader == metadata.NoLeader && reg.LeaderEpoch != p.leaderlessEpoch:
+		p.priorLeaderlessEpoch, p.leaderlessEpoch = p.leaderlessEpoch, reg.LeaderEpoch
+	case fromELR && leader != nil && leader.Epoch <= int64(p.emptyELRVersion):
+		p.leaderlessEpoch = p.priorLeaderlessEpoch
+	}
+	if len(reg.ELR) == 0 {
+		p.emptyELRVersion = img.Version
 	}
 }
 
