@@ -64,9 +64,27 @@ func (b *Broker) unhealthy() error {
 		return fmt.Errorf("demoted: %s", s.Verdict.Detail)
 	case s.StalledDir != "":
 		return fmt.Errorf("stalled: the disk of %s does not respond", s.StalledDir)
+	case s.Verdict.Reason != "" && !b.mostAreUnhealthy():
+		return fmt.Errorf("unhealthy: %s", s.Verdict.Detail)
 	default:
 		return dismissal(s)
 	}
+}
+
+// mostAreUnhealthy reports whether the brokers have a common problem. They then stay ready, so that a
+// load balancer does not remove them all.
+func (b *Broker) mostAreUnhealthy() bool {
+	image, verdicts := b.controller.Current(), b.controller.Standing().Verdicts
+	var active, unhealthy int
+	for id := range image.Brokers {
+		if !image.Active(id) {
+			continue
+		}
+		if active++; verdicts.Of(id).Reason != "" {
+			unhealthy++
+		}
+	}
+	return 2*unhealthy > active
 }
 
 // dismissal returns why clients must use other nodes, or nil.
@@ -80,7 +98,7 @@ func dismissal(s *vitals.State) error {
 	return nil
 }
 
-// dismissingHandler sends clients away by closing their connections. An error code would not do: they
+// dismissingHandler sends clients away. It closes most connections, because after an error code, clients
 // would request metadata from this node, which still names itself as the leader.
 type dismissingHandler struct {
 	server.Handler
@@ -90,7 +108,7 @@ type dismissingHandler struct {
 func (h dismissingHandler) Handle(ctx context.Context, c *server.Call) {
 	s := h.vitals.State()
 	if reason := dismissal(s); reason != nil && !stillServes(s, c) {
-		c.Disconnect(reason)
+		dismiss(c, reason)
 		return
 	}
 	h.Handler.Handle(ctx, c)

@@ -61,11 +61,11 @@ var allowed = map[string][]string{
 	"broker/api":                  {"broker/internal/budget", "internal/protocol/changes", "internal/protocol/kept", "broker/internal/history", "broker/internal/deadletter", "broker/sasl", "broker/acl", "broker/commitlog", "broker/config", "broker/coord", "broker/env/buggify", "broker/group", "broker/group/assign", "broker/group/streams", "broker/loggers", "broker/metadata", "broker/metrics", "broker/quota", "broker/record", "broker/replica", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/wire", "broker/env/sometimes", "internal/protocol/backuprpc", "internal/protocol/clientload", "internal/protocol/finished", "internal/protocol/placed", "internal/protocol/problem", "internal/protocol/backlog", "internal/base/pause", "internal/tier", "internal/protocol/restored", "internal/protocol/tiersize", "internal/base/pattern", "internal/base/fair", "internal/protocol/paging", "internal/protocol/topicname"},
 	"broker/api/vectors":          {},
 	"broker/loggers":              {},
-	"broker/brokertest":           {"internal/base/broadcast", "internal/base/ports", "broker", "broker/config", "broker/env", "broker/env/memenv", "broker/env/osenv", "broker/metadata", "broker/server", "broker/wire", "internal/tier/store"},
+	"broker/brokertest":           {"internal/base/broadcast", "internal/base/ports", "broker", "broker/config", "broker/env", "broker/env/memenv", "broker/env/osenv", "broker/metadata", "broker/server", "broker/wire", "internal/tier/store", "internal/protocol/errorresponse"},
 	"broker": {
 		"broker/internal/budget", "broker/internal/vitals", "internal/base/names", "internal/protocol/health",
 		"broker/internal/history", "internal/protocol/kept", "internal/protocol/changes",
-		"internal/protocol/logreport", "broker/internal/deadletter",
+		"internal/protocol/logreport", "broker/internal/deadletter", "internal/protocol/errorresponse",
 		"broker/acl", "broker/api", "broker/commitlog", "broker/commitlog/cleaner", "broker/config", "broker/controller", "broker/coord", "broker/env", "broker/env/room", "broker/group", "broker/lag", "broker/loggers", "broker/metadata", "broker/metrics",
 		"broker/quota", "broker/record", "broker/replica", "broker/sasl", "broker/secure", "broker/server", "broker/share", "broker/share/state", "broker/txn", "broker/txn/enlist", "broker/txn/markers", "broker/wire", "internal/protocol/backlog", "internal/base/clamp", "internal/base/unread", "internal/protocol/problem",
 		"internal/protocol/clientload", "internal/tier", "internal/tier/backup", "internal/tier/store",
