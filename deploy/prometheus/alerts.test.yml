@@ -139,3 +139,19 @@ tests:
             exp_annotations:
               summary: Group g is 20m 0s behind in t
               description: Its members are too slow, or none of them runs. `odradek group --describe` shows them.
+
+  - name: an unhealthy node, across a change of the active controller
+    interval: 1m
+    input_series:
+      - {series: 'odradek_node_unhealthy{cluster="main", instance="a", node="3", reason="disk_stalled", demoted="false"}', values: _ 1 stale}
+      - {series: 'odradek_node_unhealthy{cluster="main", instance="b", node="3", reason="disk_stalled", demoted="true"}', values: _ _ 1 stale}
+    alert_rule_test:
+      - {alertname: OdradekNodeUnhealthy, eval_time: 1m, exp_alerts: []}
+      - alertname: OdradekNodeUnhealthy
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: main, node: '3', reason: disk_stalled}
+            exp_annotations:
+              summary: 'Node 3 runs but makes no progress: disk_stalled'
+              description: Run odradek doctor, and repair the node's disk or network.
+      - {alertname: OdradekNodeUnhealthy, eval_time: 3m, exp_alerts: []}

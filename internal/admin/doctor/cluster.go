@@ -51,6 +51,9 @@ type Node struct {
 	// Unreachable is set if the node is registered as running but does not respond. Down is set
 	// too.
 	Unreachable bool
+	// Responds is set if the node is fenced but responds at its address, and Silent if that request
+	// timed out. Down is set too.
+	Responds, Silent bool
 	// NoBroker is set if the node is not registered as a broker. Down is set too. Such a node is
 	// controller-only if InQuorum is set, and unregistered otherwise.
 	NoBroker, InQuorum bool

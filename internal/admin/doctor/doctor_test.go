@@ -53,7 +53,7 @@ func TestClusterFindings(t *testing.T) {
 		{"under-replicated", func(c *Cluster) { partition(c, 0).ISR, partition(c, 1).ISR = []int32{1, 2}, []int32{1, 2} },
 			[]string{"warning: 2 partitions are under-replicated (orders-0, orders-1): replicas on node 3 have not caught up"}},
 		{"being moved", func(c *Cluster) { partition(c, 0).Replicas, partition(c, 0).Adding = []int32{1, 2, 3, 4}, []int32{4} },
-			[]string{"warning: a reassignment is waiting to move a partition to node 4, which is down (orders-0)"}},
+			[]string{"warning: a reassignment is waiting to move a partition (orders-0): node 4 is down"}},
 		{"failed disk", func(c *Cluster) { c.Nodes[0].Dirs[0].Failed = true }, []string{"critical: data directory /data of node 1 failed"}},
 		{"full disks", func(c *Cluster) { c.Nodes[0].Dirs[0].Usable, c.Nodes[1].Dirs[0].Usable = 100, 10 },
 			[]string{"critical: node 2: the disk of /data is 99% full", "warning: node 1: the disk of /data is 90% full"}},

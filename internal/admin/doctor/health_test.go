@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"odradek/internal/protocol/health"
@@ -12,5 +14,25 @@ func TestDemotedNodeIsNamedWithItsReason(t *testing.T) {
 	}}
 	if found, want := ExamineCluster(c), "node 2 is demoted: the disk hangs"; len(found) != 1 || found[0].What != want {
 		t.Errorf("got %v, want only %q", found, want)
+	}
+}
+
+func TestNodeThatMayBeRunningIsNotCalledDown(t *testing.T) {
+	for want, test := range map[string]struct {
+		node   Node
+		reason health.Reason
+	}{
+		"node 3 is unhealthy (disk_stalled)": {Node{Down: true, Unreachable: true}, health.DiskStalled},
+		"node 3 is unhealthy (unreachable)":  {Node{}, health.Unreachable},
+		"node 3 is running but fenced":       {Node{Down: true, Responds: true}, ""},
+		"node 3 does not respond":            {Node{Down: true, Silent: true}, ""},
+	} {
+		c := healthy()
+		test.node.ID, test.node.Address = 3, "c:9092"
+		c.Nodes[2], c.Voters[2].Probed, c.Verdicts = test.node, true, health.Verdicts{{Node: 3, Reason: test.reason}}
+		c.Topics[0].Partitions[0].ISR, c.Topics[0].Partitions[1].Adding = []int32{1, 2}, []int32{3}
+		if got := fmt.Sprint(ExamineCluster(c)); !strings.Contains(got, "(orders-0): "+want) || strings.Contains(got, "is down") || strings.Contains(got, "Start ") {
+			t.Errorf("got %s, want %q and no advice to start the node", got, want)
+		}
 	}
 }

@@ -20,7 +20,13 @@ func downNodes(c *Cluster) (found []Finding) {
 		case !n.Down || n.NoBroker || c.Verdicts.Of(n.ID).Reason != "":
 		case n.Unreachable:
 			found = append(found, Finding{Warning, fmt.Sprintf("node %d is registered as running, but does not respond at %s", n.ID, n.Address),
-				"Start it. If it is running, check the network and its advertised.listeners"})
+				"Check its process and log, the network, and its advertised.listeners"})
+		case n.Responds:
+			found = append(found, Finding{Warning, fmt.Sprintf("node %d responds at %s, but is fenced: it can't reach an active controller, or is still starting", n.ID, n.Address),
+				"Read its log, and check the firewalls, routes, names and certificates of the controller listeners"})
+		case n.Silent:
+			found = append(found, Finding{Warning, fmt.Sprintf("node %d is fenced, and requests to %s time out", n.ID, n.Address),
+				fmt.Sprintf("Check its machine, process and network. If it is permanently lost: odradek cluster decommission %d", n.ID)})
 		case c.NoController:
 			found = append(found, Finding{Warning, fmt.Sprintf("node %d is registered but not running, or is waiting for an active controller", n.ID), "Start it, or read its log"})
 		default:

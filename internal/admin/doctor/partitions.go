@@ -3,7 +3,6 @@ package doctor
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // partitions returns the names of the partitions for which bad is true, and the nodes that hold
@@ -26,35 +25,6 @@ func (c *Cluster) partitions(bad func(*Topic, *Partition) bool) (names []string,
 	}
 	slices.Sort(outOfSync)
 	return names, outOfSync
-}
-
-// explainOutOfSync returns the reason why the replicas on some nodes are out of sync, and a remedy.
-func (c *Cluster) explainOutOfSync(outOfSync []int32) (reason, remedy string) {
-	var down, behind, noBroker []int32
-	for _, id := range outOfSync {
-		switch n := c.node(id); {
-		case n.NoBroker:
-			noBroker = append(noBroker, id)
-		case n.Down:
-			down = append(down, id)
-		default:
-			behind = append(behind, id)
-		}
-	}
-	var reasons, remedies []string
-	if len(noBroker) > 0 {
-		reasons = append(reasons, nodes(noBroker)+plural(len(noBroker), " is not a broker", " are not brokers"))
-		remedies = append(remedies, "Run "+nodes(noBroker)+" with the broker role, or move the replicas to other nodes")
-	}
-	if len(down) > 0 {
-		reasons = append(reasons, nodes(down)+plural(len(down), " is down", " are down"))
-		remedies = append(remedies, "Start "+nodes(down))
-	}
-	if len(behind) > 0 {
-		reasons = append(reasons, "replicas on "+nodes(behind)+" have not caught up")
-		remedies = append(remedies, "If they don't catch up, look for errors and throttling in the log of "+nodes(behind))
-	}
-	return strings.Join(reasons, ", and "), strings.Join(remedies, ". ")
 }
 
 // stalledPartitions reports partitions whose leader or in-sync replica is unreachable while there
@@ -131,9 +101,10 @@ func stuckMoves(c *Cluster) []Finding {
 	}
 	names = slices.Compact(names)
 	slices.Sort(waiting)
-	return []Finding{{Warning, fmt.Sprintf("%s to %s, which %s down (%s)", plural(len(names), "a reassignment is waiting to move a partition", "reassignments are waiting to move partitions"),
-		nodes(waiting), plural(len(waiting), "is", "are"), list(names)),
-		"Start " + nodes(waiting) + ", or cancel the moves: odradek reassign --cancel --reassignment-json-file FILE"}}
+	reason, remedy := c.explainOutOfSync(waiting)
+	return []Finding{{Warning, fmt.Sprintf("%s (%s): %s", plural(len(names), "a reassignment is waiting to move a partition", "reassignments are waiting to move partitions"),
+		list(names), reason),
+		remedy + ", or cancel the moves: odradek reassign --cancel --reassignment-json-file FILE"}}
 }
 
 // topics returns the names of the topics for which bad is true.

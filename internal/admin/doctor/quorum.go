@@ -72,7 +72,7 @@ func lostVoters(c *Cluster) (found []Finding) {
 	}
 	for _, id := range lost {
 		f := Finding{Warning, fmt.Sprintf("node %d is a voter of the metadata quorum and is unavailable; %s", id, effect),
-			fmt.Sprintf("Start it. If it is permanently lost: odradek quorum remove-controller --controller-id %d", id)}
+			fmt.Sprintf("Check that it runs, and that the other nodes reach its controller listener. If it is permanently lost: odradek quorum remove-controller --controller-id %d", id)}
 		if id < 0 {
 			f.What = "a voter of the metadata quorum has never registered; " + effect
 			f.Remedy = "Start it, or remove it by the directory ID that odradek quorum describe shows: odradek quorum remove-controller --controller-id -1 --controller-directory-id ID"

@@ -16,6 +16,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/internal/admin/readonly"
 	"odradek/internal/base/pause"
+	"odradek/internal/protocol/health"
 )
 
 // Voter is a voter of the metadata quorum.
@@ -164,6 +165,11 @@ func (c *Cluster) probeQuorum(ctx context.Context, client *kgo.Client) {
 	c.members = &resp.Topics[0].Partitions[0]
 	if c.Controller = c.members.LeaderID; c.Controller >= 0 {
 		c.Quorum, c.QuorumAt = c.members, time.Now()
+	}
+	for _, v := range health.Attached[health.Verdicts](&c.members.UnknownTags) {
+		if n := c.Node(v.Node); n != nil {
+			n.Unhealthy = v.Reason
+		}
 	}
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag != metadata.ProbeQuorumTag {

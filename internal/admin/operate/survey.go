@@ -25,6 +25,7 @@ import (
 
 	"odradek/broker/balance"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/health"
 )
 
 // Cluster is a cluster as its nodes describe it.
@@ -66,6 +67,8 @@ type Node struct {
 	// Unreachable is set if the node is registered as running but did not respond to Inspect. Up is
 	// then false.
 	Unreachable bool `json:"unreachable,omitempty"`
+	// Unhealthy is why the node makes no progress although it runs. Only Inspect sets it.
+	Unhealthy health.Reason `json:"unhealthy,omitempty"`
 	// NoBroker is set if the node is assigned replicas but is not registered as a broker. It is a
 	// controller-only node if Quorum is set, and unregistered otherwise.
 	NoBroker bool `json:"no_broker,omitempty"`
@@ -126,7 +129,7 @@ func Survey(ctx context.Context, client *kgo.Client) (*Cluster, error) {
 func (c *Cluster) LoadDisks(ctx context.Context, client *kgo.Client) error {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		if !n.Up {
+		if !n.Up || n.Unhealthy == health.DiskStalled {
 			continue
 		}
 		disks, err := describeDisks(ctx, client, n.ID)

@@ -81,6 +81,7 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 	e.quorum()
 	e.topics()
 	e.nodes(ctx)
+	e.probeFenced(ctx)
 	unreachable := slices.ContainsFunc(cluster.Nodes, func(n operate.Node) bool { return n.Unreachable || e.isStalled(n.ID) })
 	for _, part := range []struct {
 		what string

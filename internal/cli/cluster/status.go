@@ -164,6 +164,8 @@ func nodeState(n *operate.Node) string {
 		return "controller-only"
 	case n.NoBroker:
 		return "unregistered"
+	case n.Unhealthy != "":
+		return string(n.Unhealthy)
 	case n.Unreachable:
 		return "unreachable"
 	case !n.Up:

@@ -1,12 +1,12 @@
-// Tests the console in a browser, with mouse and keyboard: node check.cjs URL OUTDIR. The script
-// "run" starts the node for it. The test fails if the page logs an error, contacts another host,
-// executes anything in records or names, or has a control that does not work.
+// Tests the console in a browser, with mouse and keyboard: node check.cjs URL OUTDIR SICK_URL. The
+// script "run" starts the nodes for it. The test fails if the page logs an error, contacts another
+// host, executes anything in records or names, or has a control that does not work.
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const path = require("node:path");
 const {chromium} = require("playwright-core");
 
-const [url, out] = process.argv.slice(2);
+const [url, out, sickURL] = process.argv.slice(2);
 const quiet = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"];
 
 async function visit(browser, user, options = {}) {
@@ -259,6 +259,26 @@ async function useLetters(page) {
   assert.deepEqual(await states(), ["sent", "sent", "ready", "unsendable"]);
 }
 
+// useHistory finds the changes of useChanges, and filters them.
+async function useHistory(page) {
+  await go(page, "#/changes", "delete topic made-here");
+  await page.getByLabel("Kind").selectOption("group");
+  await page.getByText("delete topic made-here").waitFor({state: "detached"});
+  await page.getByText("<img src=x onerror=alert(3)>").first().waitFor();
+  await page.getByLabel("Resource").fill("absent");
+  await page.getByText("No matching changes").waitFor();
+}
+
+// seeSickNode visits another cluster, in which the disk of node 3 hangs.
+async function seeSickNode(browser) {
+  const page = await browser.newPage();
+  await page.goto(sickURL);
+  await page.getByText(/node 3 is demoted: the disk of .* does not respond/).waitFor();
+  await page.getByRole("row", {name: "Node 3"}).getByText("disk stalled").waitFor();
+  await see(page, "sick-node");
+  await page.close();
+}
+
 // useClients finds the console's own requests among the clients, and filters them.
 async function useClients(page) {
   await go(page, "#/clients", "Requests/s");
@@ -331,7 +351,7 @@ async function useOverview(browser) {
   await close();
 }
 
-const pages = {overview: "Metadata quorum", topics: "orders", "topics/orders": "order-", "topics/orders/settings": "retention.ms", "topics/orders/groups": "billing", "topics/dlq/letters": "unsendable", "overview/1": "log.dirs", groups: "billing", "groups/billing": "Next offset", clients: "In/s", schemas: "Register", moves: "No partition", "access/users": "reader", "access/rules": "User:reader", "access/quotas": "There are no quotas"};
+const pages = {overview: "Metadata quorum", topics: "orders", "topics/orders": "order-", "topics/orders/settings": "retention.ms", "topics/orders/groups": "billing", "topics/dlq/letters": "unsendable", "overview/1": "log.dirs", groups: "billing", "groups/billing": "Next offset", changes: "made-here", clients: "In/s", schemas: "Register", moves: "No partition", "access/users": "reader", "access/rules": "User:reader", "access/quotas": "There are no quotas"};
 
 const looks = {light: {}, dark: {colorScheme: "dark"}, narrow: {viewport: {width: 390, height: 800}, colorScheme: "dark"}};
 
@@ -363,13 +383,14 @@ async function seeAll(browser) {
 (async () => {
   const browser = await chromium.launch({executablePath: process.env.CHROMIUM || "/usr/bin/chromium", args: quiet});
   try {
+    await seeSickNode(browser);
     await useLogin(browser);
     await useProvider(browser);
     await useOverview(browser);
-    console.log("good: useLogin, useProvider, useOverview");
+    console.log("good: seeSickNode, useLogin, useProvider, useOverview");
     const {page, problems, close} = await visit(browser, "admin");
     await page.getByText("Metadata quorum").waitFor();
-    for (const use of [useRecords, useDecoded, useCopies, useTransactions, useTimeLink, useDetails, useLive, useChanges, useSkip, useLetters, useClients, useSchemas, useLongList]) {
+    for (const use of [useRecords, useDecoded, useCopies, useTransactions, useTimeLink, useDetails, useLive, useChanges, useHistory, useSkip, useLetters, useClients, useSchemas, useLongList]) {
       await use(page).catch(async e => { await shot(page, "failure"); throw e; });
       assert.deepEqual(problems, [], use.name);
       console.log("good:", use.name);

@@ -7,6 +7,7 @@ import {every} from "./topics.js";
 
 function nodeState(n) {
   if (n.no_broker) return h("span.state.bad", n.quorum ? "no broker role" : "unregistered");
+  if (n.unhealthy) return h("span.state.bad", n.unhealthy.replace("_", " "));
   if (!n.up) return h("span.state.bad", n.unreachable ? "unreachable" : "down");
   return n.cordoned ? h("span.state.unsure", n.replicas === 0 ? "drained" : "cordoned") : h("span.state.good", "up");
 }
@@ -16,14 +17,14 @@ function clusterState(cluster, findings) {
   if (cluster.controller < 0) return h("span.state.bad", cluster.quorum_lost ? "metadata quorum lost" : "no active controller");
   if (cluster.offline > 0) return h("span.state.bad", `${count(cluster.offline, "partition")} without a leader`);
   if (findings.some(f => f.urgency === "critical")) return h("span.state.bad", "critical findings");
-  const complete = cluster.lacking === 0 && cluster.nodes.every(n => n.up) && !cluster.quorum.some(m => m.unreachable);
+  const complete = cluster.lacking === 0 && cluster.nodes.every(n => n.up && !n.unhealthy) && !cluster.quorum.some(m => m.unreachable);
   return complete ? h("span.state.good", "healthy") : h("span.state.unsure", "next failure may stop clients");
 }
 
 const lastHeard = m => m.unreachable ? h("span.state.bad", "unreachable") : m.role === "leader" ? "now" : m.silent < 0 ? "–" : m.silent < 2000 ? "now" : duration(m.silent);
 
 // summaryOf changes whenever the findings are likely to.
-const summaryOf = c => JSON.stringify([c.controller, c.offline, c.lacking, c.moving, c.partitions, c.nodes.map(n => [n.id, n.up, n.cordoned]), c.quorum.map(m => m.unreachable)]);
+const summaryOf = c => JSON.stringify([c.controller, c.offline, c.lacking, c.moving, c.partitions, c.nodes.map(n => [n.id, n.up, n.unhealthy, n.cordoned]), c.quorum.map(m => m.unreachable)]);
 
 // Intervals in milliseconds. The overview is polled every pollInterval, and its state is unknown
 // once a response takes pollTimeout. Findings are refreshed when the overview changes, and
