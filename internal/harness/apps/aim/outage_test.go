@@ -31,11 +31,11 @@ func TestOutageLastsUntilTheProgramGivesUp(t *testing.T) {
 		react       func(*model)
 		after, want time.Duration
 	}{
-		"it exits":                      {func(m *model) { m.observer.Ended(m.now, modelName, "exited") }, 20 * time.Second, 20 * time.Second},
-		"it skips a record":             {commit(6, 0), 30 * time.Second, 30 * time.Second},
-		"it repeats an earlier commit":  {commit(5, 0), 30 * time.Second, limit},
-		"its commit fails":              {commit(6, 22), 30 * time.Second, limit},
-		"one record needs no call":      {commit(6, 0), time.Second, limit},
+		"it exits":                          {func(m *model) { m.observer.Ended(m.now, modelName, "exited") }, 20 * time.Second, 20 * time.Second},
+		"it skips a record":                 {commit(6, 0), 30 * time.Second, 30 * time.Second},
+		"it repeats an earlier commit":      {commit(5, 0), 30 * time.Second, limit},
+		"its commit fails":                  {commit(6, 22), 30 * time.Second, limit},
+		"one record needs no call":          {commit(6, 0), time.Second, limit},
 		"it commits everything immediately": {commit(7, 0), time.Second, backgroundTime},
 	} {
 		m := newIncident(chaos.AimedFault{Moment: chaos.WhileWorking, Kind: chaos.AimedOutage, Peer: "db", For: chaos.Duration(limit)})
