@@ -22,6 +22,7 @@ import (
 // partitions. A commit without membership counts as a reset in these cases:
 //
 //   - The client ID contains "admin", as that of Kafka's admin client does by default.
+//   - The client is the console.
 //   - Since its last such commit, the connection has described a group. Tools do that to check that
 //     the group is empty, and consumers never do.
 //   - It is the connection's first such commit, and it moves an offset back or the group has had
@@ -65,7 +66,8 @@ func (h *Handler) isReset(c call, m *group.Machine, req *kmsg.OffsetCommitReques
 		return false
 	}
 	switch hint := h.commitHints.swap(c, committedOffsets); {
-	case hint == describedGroup, strings.Contains(c.ClientID, "admin") && !strings.HasPrefix(c.ClientID, "consumer-"):
+	case hint == describedGroup, c.peer.SoftwareName == changes.ConsoleSoftware,
+		strings.Contains(c.ClientID, "admin") && !strings.HasPrefix(c.ClientID, "consumer-"):
 		return true
 	case hint == committedOffsets:
 		return false

@@ -264,7 +264,7 @@ async function useHistory(page) {
   await go(page, "#/changes", "delete topic made-here");
   await page.getByLabel("Kind").selectOption("group");
   await page.getByText("delete topic made-here").waitFor({state: "detached"});
-  await page.getByText("<img src=x onerror=alert(3)>").first().waitFor();
+  await page.locator("tbody tr", {hasText: "odradek-console"}).getByText("reset-offsets group <img src=x onerror=alert(3)>").waitFor();
   await page.getByLabel("Resource").fill("absent");
   await page.getByText("No matching changes").waitFor();
 }

@@ -22,7 +22,7 @@ export function showHistory(place, _, signal) {
     columns: [
       {name: "ID", kind: "number.short", cell: c => String(c.id)},
       {name: "Time", kind: "broad.wide", cell: c => time(c.timeMs)},
-      {name: "User", cell: c => textOf(c.principal)},
+      {name: "User", kind: "broad.wide", cell: c => textOf(c.principal)},
       {name: "Client", kind: "broad.wide", cell: c => textOf([c.address, c.clientId].filter(Boolean).join(" "))},
       {name: "Change", kind: "main", cell: c => textOf(`${c.action} ${c.kind} ${c.name}`)},
       {name: "Values", kind: "main.wide", cell: c => textOf(c.values)},
