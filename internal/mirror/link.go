@@ -95,6 +95,7 @@ func Open(ctx context.Context, o Options) (*Link, error) {
 	if o.Every == 0 {
 		o.Every = 5 * time.Second
 	}
+	o.Source, o.Target = forSlowLinks(o.Source), forSlowLinks(o.Target)
 	source, err := kgo.NewClient(o.Source...)
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)

@@ -25,6 +25,8 @@ const (
 	measureTimeout = 5 * time.Second
 	// reportedBrokersMax limits the addresses in a report.
 	reportedBrokersMax = 3
+	// failuresQuiet is the number of measurements in a row that may find an error without a warning.
+	failuresQuiet = 3
 )
 
 // Monitor measures the lag of the mirror topics until ctx is done, and writes the reports to
@@ -58,6 +60,7 @@ func (l *Link) Reports() []Report {
 type monitor struct {
 	*Link
 	once       bool
+	failures   int // measurements in a row that have found an error
 	watched    map[string]*watchedTopic
 	unmirrored map[string]*unmirroredTopic
 }
@@ -145,6 +148,7 @@ func (m *monitor) measure(ctx context.Context) (reports []Report) {
 	if len(names) > 0 {
 		m.health.Replicas = 1
 	}
+	var failure error
 	for _, name := range names {
 		m.health.Replicas = max(m.health.Replicas, cmp.Or(target.metadata.Topics[name].Partitions.NumReplicas(), math.MaxInt))
 		t := m.watched[name]
@@ -162,9 +166,16 @@ func (m *monitor) measure(ctx context.Context) (reports []Report) {
 			t.advance(theirs, ours)
 		}
 		if err := cmp.Or(sourceErr, targetErr, stopErrs[name], copyErrs[name]); err != nil {
-			t.Problem = err.Error()
+			if t.Problem = err.Error(); failure == nil && stopErrs[name] == nil {
+				failure = fmt.Errorf("copying topic %s keeps failing: %w", name, err)
+			}
 		}
 		reports = append(reports, t.Report)
+	}
+	if m.failures++; failure == nil {
+		m.failures = 0
+	} else if m.failures == failuresQuiet+1 {
+		m.notify("%v", failure)
 	}
 	return reports
 }

@@ -9,7 +9,7 @@ import (
 // broker package must have an entry.
 var allowed = map[string][]string{
 	"broker/controller/internal/datadir":  {"broker/config", "broker/controller/decide", "broker/env", "broker/metadata"},
-	"broker/controller/internal/raftnode": {"broker/env", "internal/base/broadcast"},
+	"broker/controller/internal/raftnode": {"broker/env", "internal/base/broadcast", "internal/base/silence"},
 
 	"broker/env":                  {},
 	"broker/env/osenv":            {"broker/env"},

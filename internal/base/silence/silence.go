@@ -65,13 +65,16 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, c.record(n > 0, err)
 }
 
-// Write implements net.Conn. Small writes are not progress, because the kernel buffers them even on a
-// dead connection.
-func (c *Conn) Write(p []byte) (written int, err error) {
+// Write implements net.Conn.
+func (c *Conn) Write(p []byte) (int, error) { return writePieces(c.Conn, p, c.record) }
+
+// writePieces passes the outcome of each piece to record. Small writes are not progress, because the
+// kernel buffers them even on a dead connection.
+func writePieces(conn net.Conn, p []byte, record func(progress bool, err error) error) (written int, err error) {
 	for piece := range slices.Chunk(p, pieceBytes) {
-		n, err := c.Conn.Write(piece)
+		n, err := conn.Write(piece)
 		written += n
-		if err := c.record(n == pieceBytes, err); err != nil {
+		if err := record(n == pieceBytes, err); err != nil {
 			return written, err
 		}
 	}

@@ -20,8 +20,8 @@ const (
 	trailingLogsMin = 8
 	// logCache is the number of recent entries that are cached in memory.
 	logCache = 512
-	// raftTimeout limits Raft's network calls. A connection that hangs in a network partition is
-	// closed after this time.
+	// raftTimeout limits the silence during Raft's network calls. A connection that hangs in a network
+	// partition is closed after this time.
 	raftTimeout = 2 * time.Second
 	// commitTimeout is how often the leader sends its commit index to an idle follower. Followers
 	// normally learn of a commit immediately (see Announcer), so this matters only if that message

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"odradek/broker/env"
+	"odradek/internal/base/silence"
 )
 
 // The first byte of a connection to the controller listener selects the protocol (see also
@@ -235,7 +236,7 @@ func (l *Listener) Dial(address raft.ServerAddress, timeout time.Duration) (net.
 		conn.Close()
 		return nil, err
 	}
-	return conn, nil
+	return silence.SlideDeadlines(conn), nil
 }
 
 // dialSelf connects Raft to its own node through an in-memory pipe. A network connection might

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -117,5 +118,30 @@ func TestConnectionForAnotherMemberIsClosed(t *testing.T) {
 			}
 			conn.Close()
 		}
+	})
+}
+
+// slowNet dials connections that send 100 kB per second.
+type slowNet struct{ env.Net }
+
+type slowConn struct{ net.Conn }
+
+func (n slowNet) Dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := n.Net.Dial(ctx, address)
+	return slowConn{conn}, err
+}
+
+func (c slowConn) Write(p []byte) (int, error) {
+	time.Sleep(time.Duration(len(p)/1000) * 10 * time.Millisecond)
+	return c.Conn.Write(p)
+}
+
+func TestMemberCatchesUpOverASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memenv.NewNet()
+		leader, member := startLeader(t, slowNet{network}), startNode(t, network, "member:9093")
+		testutil.Must(t, leader.Await(leader.Apply(make([]byte, 1<<20), 0)))
+		testutil.Must(t, leader.SetMember(t.Context(), member.ID, "member:9093", false))
+		replicate(t, leader, member)
 	})
 }
