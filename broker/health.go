@@ -111,7 +111,29 @@ func (h dismissingHandler) Handle(ctx context.Context, c *server.Call) {
 		dismiss(c, reason)
 		return
 	}
+	if s.AloneFor > 0 && mustReconnect(s.AloneFor, c) {
+		c.Disconnect(errIsolated)
+		return
+	}
 	h.Handler.Handle(ctx, c)
+}
+
+// The bounds of a connection's age in mustReconnect. The upper one exceeds librdkafka's longest backoff.
+const reconnectMin, reconnectMax = time.Second, 15 * time.Second
+
+// mustReconnect reports whether a node that is alone, but not isolated, closes a request's connection.
+// It may be the last node that runs, so it keeps serving. But it may also be behind a firewall, and only
+// clients can find that out: they refresh their metadata when they lose a connection. They may request
+// it from this node, so this is repeated at growing intervals.
+func mustReconnect(aloneFor time.Duration, c *server.Call) bool {
+	due := c.ConnectionAge() > min(max(aloneFor/4, reconnectMin), reconnectMax)
+	switch req := c.Request.(type) {
+	case *kmsg.ProduceRequest:
+		return due && req.Acks != 0 // Such a request would not be retried.
+	case *kmsg.FetchRequest, *kmsg.ShareFetchRequest:
+		return due
+	}
+	return false
 }
 
 // stillServes reports whether a node that sends its clients away handles a request.

@@ -161,6 +161,25 @@ func TestNodeSendsClientsAwayOnlyIfOthersContinueWithoutIt(t *testing.T) {
 	}
 }
 
+func TestNodeWhosePeersRefuseConnectionsServesConsumersButMakesThemReconnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		c := startFirewalled(t)
+		c.block(syscall.ECONNREFUSED, func(from int, to string) bool { return from == 3 || strings.HasPrefix(to, "node3:") })
+		time.Sleep(30 * time.Second)
+		conn, err := wire.Dial(t.Context(), c.network, "node3:9092", "app")
+		testutil.Must(t, err)
+		defer conn.Close()
+		fetch := kmsg.NewPtrFetchRequest()
+		fetch.Version = 11
+		_, first := conn.Do(t.Context(), fetch)
+		time.Sleep(reconnectMax)
+		if _, second := conn.Do(t.Context(), fetch); first != nil || second == nil {
+			t.Errorf("got the errors %v and %v, want only the later fetch to fail", first, second)
+		}
+	})
+}
+
 // A node at max.connections may accept no ping, while its followers keep their connections.
 func TestLeaderThatRejectsOnlyPingsIsNotDemoted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

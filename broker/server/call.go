@@ -97,6 +97,9 @@ func (c *Call) NoReply() { c.conn.complete(c, wire.Response{}, nil) }
 // produce request with acks=0, whose failure cannot be reported in any other way.
 func (c *Call) Disconnect(err error) { c.conn.complete(c, wire.Response{}, err) }
 
+// ConnectionAge returns how long the connection had been open when the request arrived.
+func (c *Call) ConnectionAge() time.Duration { return c.startedAt - c.conn.openedAt }
+
 // Mute throttles the client by not reading from its connection for the duration d. Use it for
 // requests without a response. For other requests, set wire.Response.Mute.
 func (c *Call) Mute(d time.Duration) {

@@ -28,6 +28,7 @@ var (
 type conn struct {
 	server       *Server
 	id           uint64
+	openedAt     time.Duration // as returned by clock
 	net          net.Conn
 	reader       *wire.FrameReader
 	tryWrite     func([]byte) (int, error) // non-blocking write (env.TryWriter); nil if unsupported
@@ -70,6 +71,7 @@ func newConn(s *Server, nc net.Conn, id uint64) *conn {
 	c := &conn{
 		server:        s,
 		id:            id,
+		openedAt:      clock(),
 		net:           nc,
 		tryWrite:      env.TryWriterOf(s.config.Net, nc),
 		peer:          peer,

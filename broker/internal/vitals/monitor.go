@@ -52,8 +52,11 @@ type State struct {
 	health.Report
 	// DiskBusy means that a disk call has been in progress for a complete tick.
 	DiskBusy bool
-	// Isolated means that neither a controller nor any broker responds, and that they could continue
-	// without this node. A refused connection is a response: that node is down, and the network works.
+	// AloneFor is how long the node has reached neither a controller nor any broker, if they could
+	// continue without it.
+	AloneFor time.Duration
+	// Isolated means that it is alone, and that no broker refuses its connections. One that does is
+	// probably down, although a firewall can refuse them too.
 	Isolated bool
 	// Outdated means that the node was fenced or demoted, and can't apply the metadata that records it.
 	Outdated bool
@@ -151,7 +154,7 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	active := m.updatePeers(image)
-	s.Isolated = detached && len(active) > 0 && m.cfg.Controller.Dispensable()
+	alone, refused := detached && len(active) > 0 && m.cfg.Controller.Dispensable(), false
 	for _, id := range active {
 		p := m.peers[id]
 		if m.detached && !detached {
@@ -162,7 +165,7 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 		} else if p.slow {
 			s.Slow = append(s.Slow, id)
 		}
-		s.Isolated = s.Isolated && p.unreachable() && !errors.Is(p.err, syscall.ECONNREFUSED)
+		alone, refused = alone && p.unreachable(), refused || errors.Is(p.err, syscall.ECONNREFUSED)
 		s.Outdated = s.Outdated || detached && p.fencedIn > image.Version
 		// A peer at its connection limit fails pings, but is not slow while fetches from it succeed.
 		onlyPingsFail := p.err != nil && !p.redial && p.silent <= quietTicks
@@ -170,6 +173,9 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 			m.startPing(ctx, p, detached)
 		}
 		p.pinged = p.pinging && !onlyPingsFail
+	}
+	if alone {
+		s.AloneFor, s.Isolated = m.State().AloneFor+m.patience/patienceTicks, !refused
 	}
 	m.detached = detached
 }
