@@ -88,7 +88,7 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 		if k == CopyCluster {
 			continue // see TestMaintenancePlansHaveEveryEvent
 		}
-		if k == HungDisk || k == BlockPort || k == NameServer {
+		if k == HungDisk || k == BlockPort || k == Reject || k == NameServer {
 			continue // see TestSeedsHaveEveryLastingFault
 		}
 		if k == LateRequests {

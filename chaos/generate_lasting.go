@@ -12,8 +12,8 @@ const lastingEvery, lastingRemainder = 27, 17
 // resumeTime covers the detection of a fault, and the timeouts of the requests that it has caught.
 const resumeTime = Duration(25 * time.Second)
 
-// lastingFaults lists the faults that such plans have in turn. They leave out a node that is silent
-// towards clients, for the reason given in downnodes.go.
+// lastingFaults lists the faults that such plans have in turn. Their number is prime, so that the
+// seeds that other generators take do not always have the same fault.
 func lastingFaults() []Fault {
 	return []Fault{
 		{Kind: HungDisk},
@@ -29,6 +29,24 @@ func lastingFaults() []Fault {
 		{Kind: FullDisk},
 		{Kind: SlowDisk, Params: Params{Factor: 100}},
 		{Kind: Crash},
+		{Kind: Pause},
+		{Kind: Bridge},
+		{Kind: DiskError, Params: Params{Op: "write", Share: 1}},
+		{Kind: DiskError, Params: Params{Op: "sync", Share: 1}},
+		{Kind: DiskError, Params: Params{Op: "read", Share: 1}},
+		{Kind: FailedDir, Params: Params{Dir: 1}},
+		{Kind: FailedLog},
+		{Kind: CloggedDir, Params: Params{Dir: 1}},
+		{Kind: BitRot, Params: Params{Share: 1}},
+		{Kind: StallDisk},
+		{Kind: PowerLoss},
+		{Kind: CrashLoop, Params: Params{Every: millis(3000)}},
+		{Kind: MemoryLimit},
+		{Kind: NoConnects},
+		{Kind: Isolate, Params: Params{Clients: true}},
+		{Kind: SlowLink, Params: Params{BytesPerSecond: 2 << 10}},
+		{Kind: ClockDrift, Params: Params{PPM: 500_000}},
+		{Kind: Reject},
 	}
 }
 
@@ -41,14 +59,14 @@ func hasLasting(seed uint64, total time.Duration) bool {
 // keep writing, reading, committing offsets and committing transactions.
 func generateLasting(seed uint64, total time.Duration) Plan {
 	r, faults, topics := Stream(seed, "lasting"), lastingFaults(), []string{"t0"}
-	p := Plan{Version: PlanVersion, Seed: seed, Phases: phasesOf(total), ResumeWithin: resumeTime, Cluster: lastingCluster(r)}
+	f := faults[seed/lastingEvery%uint64(len(faults))]
+	p := Plan{Version: PlanVersion, Seed: seed, Phases: phasesOf(total), ResumeWithin: resumeTime, Cluster: lastingCluster(r, f)}
 	p.Producers = []Producer{{Topics: topics, Acks: "all", Idempotent: true, BatchBytes: 1 << 10, RecordsPerSecond: 5, ValueBytes: 100, MaxInFlight: 5}}
 	p.Consumers = []Consumer{{Topics: topics, MaxBytes: 1 << 20, MaxWait: millis(500), KeepsMetadata: true}}
 	p.Groups = []Group{{Name: "g0", Topics: topics, Members: 1, Balancer: "range", Session: millis(6000), Pause: millis(200)}}
 	p.Side.Canaries = []Canary{{Topics: topics, Every: millis(1000)}}
 	p.Side.Transactors = []Transactor{{Topics: []string{txnTopic}, Records: 3, Pause: millis(300)}}
 
-	f := faults[seed/lastingEvery%uint64(len(faults))]
 	f.At, f.Target = p.Phases.Calm+millis(between(r, 1000, 2000)), Node(between(r, 1, p.Cluster.Nodes))
 	f.For = p.Phases.FaultsEnd() - f.At
 	p.Schedule = Schedule{f}
@@ -62,7 +80,7 @@ func generateLasting(seed uint64, total time.Duration) Plan {
 }
 
 // lastingCluster generates a cluster in which every node leads a partition and can be spared.
-func lastingCluster(r *rand.Rand) Cluster {
+func lastingCluster(r *rand.Rand, f Fault) Cluster {
 	c := Cluster{Nodes: weighted(r, []option[int]{{3, 70}, {4, 15}, {5, 15}}), ClientListener: r.IntN(2) == 0}
 	session := between(r, 6000, 9000)
 	c.Config = map[string]string{
@@ -73,6 +91,9 @@ func lastingCluster(r *rand.Rand) Cluster {
 		"offsets.topic.num.partitions":         "2",
 		"transaction.state.log.num.partitions": "2",
 		"group.initial.rebalance.delay.ms":     "0",
+	}
+	if f.Kind == Bridge { // Among three nodes, it cuts one link, which only the leaders work around.
+		c.Nodes, c.Config["replica.lag.time.max.ms"] = 3, "6000"
 	}
 	for _, name := range []string{"t0", txnTopic} {
 		c.Topics = append(c.Topics, Topic{Name: name, Partitions: c.Nodes, ReplicationFactor: 3, Config: map[string]string{"min.insync.replicas": "2"}})

@@ -13,16 +13,19 @@ import (
 // node that lasts for the rest of the fault phase, and the other nodes must serve again before it
 // ends. The repair then shows that the node returns to service.
 
-// The faults that leave a node running and sending heartbeats.
+// The faults that leave a node running.
 const (
 	HungDisk   Kind = "hung-disk"
 	BlockPort  Kind = "block-port"
+	Reject     Kind = "reject"
 	NameServer Kind = "name-server"
 )
 
 type (
 	// Firewalls drops the traffic to one port of a node.
 	Firewalls interface{ SetBlockedPorts(Act) error }
+	// Rejections resets the connections of a fault's links, and refuses new ones.
+	Rejections interface{ RejectConnections(Act) error }
 	// ConnectionLosses is the part of [Sockets] that needs no simulated kernel.
 	ConnectionLosses interface {
 		LoseConnections(Act) error // neither end is notified
@@ -43,6 +46,11 @@ func lastingKinds() []kindSpec {
 			kind: BlockPort, on: onLinks, minNodes: 2,
 			doc:   "drop the traffic of other nodes to the targets' inter-broker port; clients and the controller port are not affected",
 			apply: actionOf(Firewalls.SetBlockedPorts), undo: actionOf(Firewalls.SetBlockedPorts),
+		},
+		{
+			kind: Reject, on: onLinks, traits: cutsLinks, minNodes: 2, links: touching,
+			doc:   "like isolate, but reset and refuse the connections between the targets and other nodes, as if the other end were down",
+			apply: actionOf(Rejections.RejectConnections), undo: actionOf(Network.SetLinks),
 		},
 		{
 			kind: NameServer, on: onLinks,

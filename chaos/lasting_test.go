@@ -4,7 +4,7 @@ import "testing"
 
 func TestSeedsHaveEveryLastingFault(t *testing.T) {
 	seen := map[Kind]bool{}
-	for seed := uint64(lastingRemainder); seed < 1000; seed += lastingEvery {
+	for seed := uint64(lastingRemainder); seed < 4000; seed += lastingEvery {
 		p := Draw(seed)
 		from, ok := p.LastingFrom()
 		if !ok {

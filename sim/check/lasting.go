@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/internal/harness/outage"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
@@ -22,14 +23,14 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 	if !ok || v.Mixed || len(sick) > 1 {
 		return
 	}
+	cut, suspects := v.bridgedLinks(faults), slices.Clone(sick)
+	for _, link := range cut {
+		suspects = append(suspects, link.From)
+	}
 	v.Ledger.Examined("needless-outage")
 	v.Ledger.Examined("leadership-taken")
 	end := clock.Time(v.Plan.Phases.FaultsEnd())
-	for _, o := range outage.Measure(v.Plan, table) {
-		if !o.Resumed {
-			v.violate("needless-outage", end, "%s", o)
-		}
-	}
+	var coordinators, leaders []int // at the end of the fault
 	for _, p := range v.order {
 		last := v.byEpoch[epochKey{p, 0}].line
 		for epoch := range v.partitions[p].line.PartitionEpoch + 1 {
@@ -37,7 +38,7 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 			if !known || next.at >= end {
 				continue
 			}
-			if next.at > clock.Time(from) && last.Leader > 0 && next.line.Leader != last.Leader && !slices.Contains(sick, int(last.Leader)) {
+			if next.at > clock.Time(from) && last.Leader > 0 && next.line.Leader != last.Leader && !slices.Contains(suspects, int(last.Leader)) {
 				v.violate("leadership-taken", next.at, "%s: %d replaced leader %d, which was healthy", p, next.line.Leader, last.Leader)
 			}
 			last = next.line
@@ -46,16 +47,43 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 		if slowLinks && v.Plan.ResumeWithin.D() >= slowNodeTime && includesAny(last.ISR, sick) {
 			v.violate("needless-outage", end, "%s: writes still wait for node %d, whose links have been impaired since %v (ISR %v)", p, sick[0], from, last.ISR)
 		}
+		if p.Topic == "__transaction_state" {
+			coordinators = append(coordinators, int(last.Leader))
+		} else {
+			leaders = append(leaders, int(last.Leader))
+		}
+	}
+	separates := func(l chaos.Link) bool {
+		return slices.Contains(coordinators, l.From) && slices.Contains(leaders, l.To)
+	}
+	for _, o := range outage.Measure(v.Plan, table) {
+		switch {
+		case o.Resumed:
+		case o.Activity == outage.Transactions && slices.ContainsFunc(cut, separates):
+			v.Ledger.Excuse("needless-outage", oracle.CutBetweenLeaders, o.Subject)
+		default:
+			v.violate("needless-outage", end, "%s", o)
+		}
 	}
 }
 
 // sickNodes returns the nodes that have had a fault which they cannot work around.
 func sickNodes(faults []chaos.Outcome) (nodes []int) {
 	for _, o := range faults {
-		if !slices.Contains([]chaos.Kind{chaos.LoseConns, chaos.NameServer, chaos.Reset}, o.Fault.Kind) {
+		if !slices.Contains([]chaos.Kind{chaos.LoseConns, chaos.NameServer, chaos.Reset, chaos.Bridge}, o.Fault.Kind) {
 			nodes = append(nodes, o.Nodes...)
 		}
 	}
 	slices.Sort(nodes)
 	return slices.Compact(nodes)
+}
+
+// bridgedLinks returns the links that bridge faults cut. Either end may lose its roles.
+func (v *View) bridgedLinks(faults []chaos.Outcome) (links []chaos.Link) {
+	for _, o := range faults {
+		if o.Fault.Kind == chaos.Bridge {
+			links = append(links, chaos.Links(o.Fault, o.Nodes, v.Plan.Cluster.Nodes)...)
+		}
+	}
+	return links
 }

@@ -1,6 +1,8 @@
 package faults
 
 import (
+	"errors"
+
 	"odradek/chaos"
 	"odradek/chaos/workload"
 	"odradek/sim/netsim"
@@ -22,6 +24,11 @@ func (t *Target) SetBlockedPorts(chaos.Act) error {
 		}
 	}
 	return nil
+}
+
+// RejectConnections implements chaos.Rejections.
+func (t *Target) RejectConnections(act chaos.Act) error {
+	return errors.Join(t.SetLinks(act), t.ResetConnections(act))
 }
 
 // SetNameServers implements chaos.NameServers.

@@ -27,6 +27,8 @@ func (t *Target) SetLinks(chaos.Act) error {
 				case t.cutsStore(act, from, to):
 					blocked = true
 				case !slices.Contains(chaos.Links(act.Fault, act.Nodes, len(t.Brokers)), link):
+				case act.Fault.Kind == chaos.Reject:
+					params.Refuses = true
 				case act.Fault.Kind.Partitions():
 					blocked = true
 				default:

@@ -69,6 +69,7 @@ var _ interface {
 	chaos.DiskSpeed
 	chaos.Sockets
 	chaos.Firewalls
+	chaos.Rejections
 	chaos.NameServers
 	chaos.Machines
 	chaos.Disks
