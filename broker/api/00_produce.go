@@ -53,7 +53,7 @@ func (h *Handler) produce(ctx context.Context, c call, req *kmsg.ProduceRequest)
 		}
 		c, req = h.callOf(next), next.Request.(*kmsg.ProduceRequest)
 	}
-	appendAll(parts, len(requests) > 1)
+	h.appends.run(len(parts), func() { appendAll(parts, len(requests) > 1) })
 	for _, p := range requests {
 		p.allStarted()
 	}

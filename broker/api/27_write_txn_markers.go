@@ -83,6 +83,11 @@ func (h *Handler) writeMarkers(req *kmsg.WriteTxnMarkersRequest, superseded func
 	if w.codes == nil {
 		return
 	}
+	h.appends.run(n, func() { w.writeAll(req, superseded) })
+	w.startTimeout()
+}
+
+func (w *markerWriter) writeAll(req *kmsg.WriteTxnMarkersRequest, superseded func() bool) {
 	position := 0
 	for _, marker := range req.Markers {
 		m := coord.Marker{
@@ -95,7 +100,7 @@ func (h *Handler) writeMarkers(req *kmsg.WriteTxnMarkersRequest, superseded func
 				switch {
 				case superseded():
 					w.codes.set(position, kerr.RequestTimedOut.Code)
-				case i < len(leaderEpochs) && electedSince(h.Controller.Image().Topic(topic.Topic), index, leaderEpochs[i]):
+				case i < len(leaderEpochs) && electedSince(w.h.Controller.Image().Topic(topic.Topic), index, leaderEpochs[i]):
 					w.codes.set(position, kerr.NotLeaderForPartition.Code)
 				default:
 					w.write(position, m, topic.Topic, index)
@@ -104,5 +109,4 @@ func (h *Handler) writeMarkers(req *kmsg.WriteTxnMarkersRequest, superseded func
 			}
 		}
 	}
-	w.startTimeout()
 }

@@ -36,6 +36,9 @@ func (r *fetchRun) readUntilEnough(ctx context.Context) {
 		resume := r.call.meter.pause()
 		select {
 		case <-r.waiter.C:
+			if r.isFollower() {
+				r.h.appends.wait()
+			}
 		case <-deadline.C:
 			ended = true
 		case <-ctx.Done():

@@ -139,6 +139,7 @@ type Handler struct {
 	listings      listingSlots
 	shareSessions shareSessions
 	markerOrder   markerConnections
+	appends       appendSpans
 	recorder      *history.Recorder
 	commitHints   commitHints
 	// historyReads serializes queries of the history, each of which may decode all of it.
