@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -26,7 +27,27 @@ func bootID() string {
 
 // syncFile uses fdatasync, because fsync also persists timestamps, which costs a journal commit
 // each time.
-func syncFile(f *os.File) error { return control(f, "fdatasync", unix.Fdatasync) }
+//
+// It first starts the writeback and yields, so that the syncs of a request's other partitions start
+// theirs too. The disk then writes them together, and fewer threads sleep in fdatasync for their data.
+func syncFile(f *os.File) error {
+	if err := control(f, "sync_file_range", startWriteback); err != nil {
+		return err
+	}
+	runtime.Gosched()
+	return control(f, "fdatasync", unix.Fdatasync)
+}
+
+// startWriteback does not wait, because that would consume the write errors that fdatasync must
+// report. It does nothing if the system or a sandbox rejects the call.
+func startWriteback(fd int) error {
+	switch err := unix.SyncFileRange(fd, 0, 0, unix.SYNC_FILE_RANGE_WRITE); err {
+	case unix.ENOSYS, unix.EOPNOTSUPP, unix.EINVAL, unix.EPERM, unix.EACCES:
+		return nil
+	default:
+		return err
+	}
+}
 
 // control makes a system call on a file, and retries it after EINTR.
 func control(f *os.File, name string, call func(fd int) error) error {
