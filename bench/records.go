@@ -9,9 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"odradek/bench/internal/precise"
 	"odradek/internal/base/pause"
 )
 
@@ -19,7 +21,7 @@ import (
 // larger than the number of records in a batch, so that a producer never blocks while it fills one.
 const bufferedRecordsMax = 50_000
 
-// preciseProducersMax is the largest number of producers that wait with sleepThread.
+// preciseProducersMax is the largest number of producers that wait with precise.Sleep.
 const preciseProducersMax = 4
 
 // overtimeMax is how long producers that are behind their rate continue after the workload's
@@ -179,11 +181,11 @@ func sleepUntil(ctx context.Context, at time.Time) bool {
 }
 
 // sleepMax is the final part of a wait, for which sleepUntil uses the precise but uninterruptible
-// sleepThread instead of a timer. It is longer than a timer usually overshoots.
+// precise.Sleep instead of a timer. It is longer than a timer usually overshoots.
 const sleepMax = 2 * time.Millisecond
 
 // sleep is a variable so that tests with virtual time can replace it with time.Sleep.
-var sleep = sleepThread
+var sleep = precise.Sleep
 
 // consumeRecords consumes with franz-go's consumer until it has read all produced records.
 func (r *run) consumeRecords(ctx context.Context, ready chan<- struct{}, written <-chan struct{}) error {
@@ -209,7 +211,11 @@ func (r *run) consumeRecords(ctx context.Context, ready chan<- struct{}, written
 		}
 		defer client.Close()
 		started.Add(1)
-		consumers.Go(func() error { return r.consumeOne(ctx, client, started.Done, written, cancel) })
+		polled := make(chan struct{}, 1)
+		consumers.Go(func() error { return r.consumeOne(ctx, client, started.Done, polled, written, cancel) })
+		if r.CommitEachPoll {
+			consumers.Go(func() error { return r.commitPolls(ctx, client, polled) })
+		}
 	}
 	started.Wait()
 	assigned.wait(ctx)
@@ -256,8 +262,8 @@ func (r *run) consumerOptions(number int, group string, topics []string) []kgo.O
 }
 
 // consumeOne runs one consumer. The first consumer to see that all records were read calls end,
-// which stops the others.
-func (r *run) consumeOne(ctx context.Context, client *kgo.Client, begun func(), written <-chan struct{}, end context.CancelCauseFunc) error {
+// which stops the others. It signals polled after each poll that returns records.
+func (r *run) consumeOne(ctx context.Context, client *kgo.Client, begun func(), polled chan<- struct{}, written <-chan struct{}, end context.CancelCauseFunc) error {
 	begin := sync.OnceFunc(begun)
 	// Signal the start after a delay at the latest, because polling an empty topic blocks.
 	time.AfterFunc(metadataAgeMin, begin)
@@ -272,12 +278,32 @@ func (r *run) consumeOne(ctx context.Context, client *kgo.Client, begun func(), 
 		if err := r.countFetches(fetches, &number); err != nil {
 			return err
 		}
+		if !fetches.Empty() && len(polled) == 0 {
+			polled <- struct{}{}
+		}
 		switch done, err := r.allRead(written, time.Now()); {
 		case err != nil:
 			return err
 		case done:
 			end(errAllRead)
 			return nil
+		}
+	}
+}
+
+// commitPolls commits a group member's offsets whenever polled is signalled. If a rebalance or a
+// fault makes a commit fail, the next one includes its offsets.
+func (r *run) commitPolls(ctx context.Context, client *kgo.Client, polled <-chan struct{}) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-polled:
+		}
+		err := client.CommitUncommittedOffsets(ctx)
+		rebalanced := errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.UnknownMemberID)
+		if err != nil && !rebalanced && r.Trouble == nil {
+			return fmt.Errorf("commit offsets: %w", err)
 		}
 	}
 }

@@ -69,7 +69,8 @@ type run struct {
 	brokers  int           // the number of leaders that the "batches" client found
 }
 
-// Run creates the workload's topics, produces and consumes as it specifies, and deletes the topics.
+// Run creates the workload's topics, produces and consumes as it specifies, and deletes its topics
+// and groups.
 func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 	w, err := w.checked()
 	if err != nil {
@@ -118,6 +119,11 @@ func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 		// Delete the topics even if creating them failed, because only the response may have been
 		// lost.
 		_, _ = kadm.NewClient(admin).DeleteTopics(context.WithoutCancel(ctx), r.topics...)
+		var groups []string
+		for i := range r.Groups * len(r.topicSets()) {
+			groups = append(groups, r.groupName(i))
+		}
+		_, _ = kadm.NewClient(admin).DeleteGroups(context.WithoutCancel(ctx), groups...)
 	}()
 	if err := r.createTopics(ctx, admin); err != nil {
 		return nil, err

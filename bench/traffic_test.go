@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
@@ -56,6 +58,24 @@ func TestClientsPerTopicShareTheRate(t *testing.T) {
 	if r.Produce.Records != 60 || r.Consume.Records != 120 || r.CommitMs.Count != 6 {
 		t.Errorf("want 60 records that are read twice, and a commit from each of 6 producers; got %d commits and:\n%s", r.CommitMs.Count, r.Text())
 	}
+}
+
+func TestGroupsCommitEachPollAndAreDeleted(t *testing.T) {
+	withBroker(t, func(t *testing.T, c *brokertest.Cluster) {
+		commits := c.Inject(brokertest.Fault{Key: kmsg.OffsetCommit})
+		_, err := runWorkload(t, c, `{"topics": 2, "clients_per_topic": true, "groups": 2, "commit_each_poll": true, "record_bytes": 100, "rate": 10, "seconds": 4, "read": "beside"}`, Options{})
+		if err != nil || commits.Hits() < 60 {
+			t.Errorf("got %d commits and error %v, want a commit for most of the 80 deliveries", commits.Hits(), err)
+		}
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		if groups, err := kadm.NewClient(client).ListGroups(t.Context()); err != nil || len(groups) > 0 {
+			t.Errorf("got the groups %v and error %v after the run, want none", groups.Groups(), err)
+		}
+	})
 }
 
 func TestScaledKeepsLimits(t *testing.T) {

@@ -63,6 +63,9 @@ type Workload struct {
 	// Groups is the number of groups, each of which reads all records. With 0, the partitions are
 	// divided statically among the consumers.
 	Groups int `json:"groups,omitempty"`
+	// CommitEachPoll makes group members commit after every poll that returns records, without
+	// waiting for the response. Polls during a commit share the next one.
+	CommitEachPoll bool `json:"commit_each_poll,omitempty"`
 	// Read is when the consumers run: "after" the producers have finished, "beside" them
 	// (concurrently), or "no" for not at all.
 	Read string `json:"read,omitempty"`
@@ -212,6 +215,8 @@ func (w Workload) check() error {
 		return fmt.Errorf(`client "batches" supports no clients_per_topic, lead_in_seconds, fetch_wait_ms or request_timeout_ms`)
 	case w.LeadInSeconds > 0 && w.Read == readAfter:
 		return fmt.Errorf(`lead_in_seconds %v: requires read "beside" or "no"`, w.LeadInSeconds)
+	case w.CommitEachPoll && w.Groups == 0:
+		return fmt.Errorf("commit_each_poll: requires groups")
 	case w.ColdBacklog && w.BacklogSeconds == 0:
 		return fmt.Errorf("cold_backlog: requires backlog_seconds")
 	case w.Text && w.Compressible > 0:

@@ -140,6 +140,15 @@ func (o *benchOptions) loadFaults() (bench.Trouble, error) {
 // scaleMax keeps scaled durations far from overflowing.
 const scaleMax = 1000
 
+// A shorter run mostly measures how clients connect, and has fewer than ten records above its p99.
+const stableSecondsMin, stableRecordsMin = 10, 1000
+
+func tooShort(w bench.Workload) bool {
+	below := func(limit, minimum float64) bool { return limit > 0 && limit < minimum } // 0 means no limit
+	records, rate := float64(w.Records), float64(w.Rate)
+	return below(w.Seconds, stableSecondsMin) || below(w.Seconds*rate, stableRecordsMin) || below(records, max(stableRecordsMin, stableSecondsMin*rate))
+}
+
 // effectiveWorkload returns the workload with the flags' overrides applied.
 func (o *benchOptions) effectiveWorkload(command *cobra.Command) (bench.Workload, error) {
 	w, err := o.loadWorkload()
@@ -171,6 +180,9 @@ func (o *benchOptions) effectiveWorkload(command *cobra.Command) (bench.Workload
 	}
 	if changed("rate") {
 		w.Rate = o.rate
+	}
+	if o.scale < 1 && o.faults == "" && !changed("seconds") && !changed("records") && tooShort(w) {
+		fmt.Fprintf(command.ErrOrStderr(), "warning: --scale %v leaves less than %d seconds or %d records, too few for stable figures; raise it, or set --seconds\n", o.scale, stableSecondsMin, stableRecordsMin)
 	}
 	return w, nil
 }

@@ -27,8 +27,8 @@ type openMessagingFile struct {
 }
 
 // parseOpenMessaging converts a workload file of the OpenMessaging Benchmark. The workload's notes
-// name each field that is not honoured. Client settings are not part of such a file: acks and linger
-// are those of that benchmark's kafka-throughput driver.
+// name each field that is not honoured. Client settings are not part of such a file: acks, linger and
+// commits are those of that benchmark's kafka-throughput driver.
 func parseOpenMessaging(name string, content []byte) (bench.Workload, error) {
 	text, err := yamlfile.ReadText(name, bytes.NewReader(content), workloadBytesMax)
 	if err != nil {
@@ -52,6 +52,7 @@ func parseOpenMessaging(name string, content []byte) (bench.Workload, error) {
 		Seconds:       60 * float64(f.count("testDurationMinutes", 1, 0)),
 		LeadInSeconds: 60 * float64(f.count("warmupDurationMinutes", 0, 1)),
 	}
+	w.CommitEachPoll = w.Groups > 0
 	if w.Groups == 0 || w.Consumers == 0 {
 		w.Read = "no"
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"odradek/bench"
 )
 
@@ -23,7 +25,7 @@ func TestOpenMessagingWorkloadIsConverted(t *testing.T) {
 	text := openMessagingSample + "name: orders\nkeyDistributor: RANDOM_NANO\nuseRandomizedPayloads: true\nrandomBytesRatio: 0.25\n"
 	want := bench.Workload{
 		Name: "orders", Topics: 2, Partitions: 6, RecordBytes: 1024, Producers: 3, Groups: 4, Consumers: 5, Rate: 2048, Seconds: 120,
-		LeadInSeconds: 60, Keys: 10_000, Compressible: 0.75, ClientsPerTopic: true, LingerMs: 1, FetchWaitMs: 500, Read: "beside",
+		LeadInSeconds: 60, Keys: 10_000, Compressible: 0.75, ClientsPerTopic: true, LingerMs: 1, FetchWaitMs: 500, Read: "beside", CommitEachPoll: true,
 	}
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
 	for _, variant := range []string{text, "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), utf16} {
@@ -56,6 +58,24 @@ func TestOpenMessagingErrorsNameTheField(t *testing.T) {
 	} {
 		if _, err := parseOpenMessaging("w.yaml", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want %q", err, want)
+		}
+	}
+}
+
+func TestScaleThatLeavesAShortRunWarns(t *testing.T) {
+	for flags, want := range map[string]bool{
+		"--scale 1": false, "--scale 0.8": false, "--scale 0.1": true, "--scale 0.8 --rate 10": true, "--scale 0.1 --seconds 5": false,
+	} {
+		var o benchOptions
+		var command cobra.Command
+		var out strings.Builder
+		o.workloadFlags(&command)
+		command.SetErr(&out)
+		if err := command.ParseFlags(strings.Fields("--workload traffic-zstd " + flags)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := o.effectiveWorkload(&command); err != nil || strings.Contains(out.String(), "warning: --scale") != want {
+			t.Errorf("%s: got %q and error %v, want a warning: %t", flags, &out, err, want)
 		}
 	}
 }

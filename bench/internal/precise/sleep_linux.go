@@ -1,4 +1,4 @@
-package bench
+package precise
 
 import (
 	"time"
@@ -6,10 +6,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sleepThread blocks its thread in nanosleep, which overshoots by about 50 microseconds. The
+// Sleep blocks its thread in nanosleep, which overshoots by about 50 microseconds. The
 // runtime's timers wait in epoll with millisecond granularity, which would dominate the latency at
 // 2,000 records per second.
-func sleepThread(d time.Duration) {
+func Sleep(d time.Duration) {
 	left := unix.NsecToTimespec(d.Nanoseconds())
 	_ = unix.Nanosleep(&left, &left) // a signal may interrupt it, so the caller checks the clock
 }
