@@ -33,8 +33,8 @@ bin/traffic: FORCE bin/go.work
 TRAFFIC = bin/traffic $(foreach v,PROGRAM PEER PORT KEEP PUBLISH AGAIN $(1),$(if $($(v)),-$(shell tr A-Z a-z <<<$(v)) "$($(v))")) \
   -command '$(strip make $@ $(foreach v,$(1),$(if $($(v)),$(v)="$($(v))")))'
 
-bench-traffic: bin/traffic $(if $(PROGRAM),,bin/odradek) ## compare everyday traffic and failover with Kafka: ROWS="keyed tls …" SIDES=odradek AGAIN=odradek BASELINE=binary SCALE=0.2 WARMUP=180 TRIES=3 KEEP=directory PUBLISH=file.md
-	@$(call TRAFFIC,ROWS SIDES SCALE WARMUP TRIES) -baseline "$(BASELINE)" compare
+bench-traffic: bin/traffic $(if $(PROGRAM),,bin/odradek) ## compare everyday traffic and failover with Kafka: ROWS="keyed tls …" SIDES=odradek AGAIN=odradek BASELINE=binary SCALE=0.2 ROUNDS=3 WARMUP=180 TRIES=3 KEEP=directory PUBLISH=file.md
+	@$(call TRAFFIC,ROWS SIDES SCALE ROUNDS WARMUP TRIES) -baseline "$(BASELINE)" compare
 
 bench-soak: bin/traffic $(if $(PROGRAM),,bin/odradek) ## check that memory, goroutines, descriptors and latency stay level under mixed load: FOR=1h PUBLISH=file.md
 	@$(call TRAFFIC,FOR) soak

@@ -26,11 +26,16 @@ const nodesScript = "bench/traffic/nodes"
 // Node N listens on the cluster's port plus N plus one of these offsets.
 const plainPorts, controllerPorts, tlsPorts, metricsPorts = 0, 10, 20, 30
 
+// Nodes behind relays serve neither TLS nor metrics, and use those ports to reach each other.
+const nodePorts, relayPorts = tlsPorts, metricsPorts
+
+const portsPerCluster = 40
+
 // commonSettings apply to every side. They include those in which the kafka-cluster script differs
 // from Kafka's defaults. Files are deleted soon, so that one row does not pay for the previous one.
 var commonSettings = []string{
-	"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,TLS:SSL,CONTROLLER:PLAINTEXT",
-	"controller.listener.names=CONTROLLER", "inter.broker.listener.name=PLAINTEXT",
+	"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,TLS:SSL,NODES:PLAINTEXT,CONTROLLER:PLAINTEXT",
+	"controller.listener.names=CONTROLLER",
 	"ssl.keystore.type=PEM", "ssl.enabled.protocols=TLSv1.3", "ssl.cipher.suites=TLS_AES_128_GCM_SHA256",
 	"min.insync.replicas=2", "group.initial.rebalance.delay.ms=0",
 	"offsets.topic.num.partitions=8", "transaction.state.log.num.partitions=8",
@@ -55,8 +60,8 @@ type origin struct {
 
 // withCluster starts a cluster, calls use, and discards the cluster. Its data is not in the
 // temporary directory, which may be in memory.
-func (o *options) withCluster(program string, settings []string, use func(*cluster) error) (err error) {
-	c := &cluster{program: program, port: o.port, roots: x509.NewCertPool()}
+func (o *options) withCluster(program string, port int, settings []string, use func(*cluster) error) (err error) {
+	c := &cluster{program: program, port: port, roots: x509.NewCertPool()}
 	if c.dir, err = os.MkdirTemp(o.keep, "cluster"); err != nil {
 		return err
 	}
@@ -74,13 +79,17 @@ func (o *options) withCluster(program string, settings []string, use func(*clust
 	if err := c.writeKeystore(keystore); err != nil {
 		return err
 	}
-	listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,TLS://%s,CONTROLLER://%s",
-		addressPattern(c.port+plainPorts), addressPattern(c.port+tlsPorts), addressPattern(c.port+controllerPorts))
-	up := []string{"up", strconv.Itoa(c.port + 1), listeners, "ssl.keystore.location=" + keystore}
+	up := []string{"up", strconv.Itoa(c.port + 1), "ssl.keystore.location=" + keystore}
 	if _, err := c.script(slices.Concat(up, commonSettings, settings)...); err != nil {
 		return err
 	}
 	return use(c)
+}
+
+// directListeners returns the settings of nodes that connect to each other without a delay.
+func directListeners(port int) []string {
+	return []string{"inter.broker.listener.name=PLAINTEXT", fmt.Sprintf("listeners=PLAINTEXT://%s,TLS://%s,CONTROLLER://%s",
+		addressPattern(port+plainPorts), addressPattern(port+tlsPorts), addressPattern(port+controllerPorts))}
 }
 
 // addressPattern returns an address for a setting, in which a node's ID is the port's last digit.

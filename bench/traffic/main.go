@@ -2,8 +2,9 @@
 // three replicas. It needs Linux, and runs from the root of the repository.
 //
 // "traffic compare" (make bench-traffic) measures each workload, called a row, on each broker, called
-// a side. One side runs at a time, with one cluster for all its rows. Each result is saved
-// immediately, and is not measured again unless it failed or -again names its side.
+// a side. The sides alternate for several rounds of each row. All clusters keep running, so that
+// Kafka stays warm. Each result is saved immediately, and is not measured again unless it failed,
+// other load disturbed it, or -again names its side.
 //
 // "traffic soak" (make bench-soak) checks that odradek's resource usage and latency stay level while
 // clients and topics come and go.
@@ -33,14 +34,14 @@ var allSides = []string{odradek, kafka, baseline}
 type options struct {
 	program, baseline, peer, keep, publish, command string
 	rows, sides, again                              []string
-	port, tries                                     int
+	port, rounds, tries                             int
 	scale, warmupSeconds                            float64
 	soakTime                                        time.Duration
 }
 
 func main() {
-	var o options
-	namesFlag(&o.rows, "rows", "measure only these rows", allRows)
+	o := options{rows: defaultRows}
+	namesFlag(&o.rows, "rows", "measure these rows (default: "+strings.Join(defaultRows, " ")+")", allRows)
 	namesFlag(&o.sides, "sides", "measure only these sides", allSides)
 	namesFlag(&o.again, "again", "discard the saved results of the selected rows on these sides", allSides)
 	flag.StringVar(&o.program, "program", "bin/odradek", "measure this build of odradek")
@@ -49,8 +50,9 @@ func main() {
 	flag.StringVar(&o.keep, "keep", "bin/traffic-results", "save results in this directory, which also holds the brokers' data during a run")
 	flag.StringVar(&o.publish, "publish", "", "write the report to this .md file, and its charts next to it (default: in the -keep directory)")
 	flag.StringVar(&o.command, "command", strings.Join(os.Args, " "), "state this command in the report")
-	flag.IntVar(&o.port, "port", 0, "use the 40 ports after this multiple of 10 (default 24600, and 24700 for soak)")
-	flag.IntVar(&o.tries, "tries", 3, "run a row at most this many times while Kafka's CPU use has not settled")
+	flag.IntVar(&o.port, "port", 0, "use 40 ports per side after this multiple of 10 (default 24600, and 24720 for soak)")
+	flag.IntVar(&o.rounds, "rounds", 3, "measure each row this many times on each side")
+	flag.IntVar(&o.tries, "tries", 3, "try a round at most this many times while other load disturbs it, or the first while Kafka's CPU use has not settled")
 	flag.Float64Var(&o.scale, "scale", 1, "multiply all rates and durations of the comparison by this factor")
 	flag.Float64Var(&o.warmupSeconds, "warmup", 180, "warm up Kafka for this many seconds")
 	flag.DurationVar(&o.soakTime, "for", time.Hour, "soak for this long")
@@ -81,8 +83,8 @@ func (o *options) run(ctx context.Context, mode string) error {
 		return fmt.Errorf("the argument after the flags must be compare or soak, got %q", mode)
 	case o.port%10 != 0:
 		return fmt.Errorf("-port must be a multiple of 10, got %d", o.port)
-	case !(o.scale > 0 && o.warmupSeconds > 0 && o.tries > 0 && o.soakTime > 0):
-		return errors.New("-scale, -warmup, -tries and -for must be positive")
+	case !(o.scale > 0 && o.warmupSeconds > 0 && o.rounds > 0 && o.tries > 0 && o.soakTime > 0):
+		return errors.New("-scale, -warmup, -rounds, -tries and -for must be positive")
 	case o.baseline == "" && slices.Contains(slices.Concat(o.sides, o.again), baseline):
 		return errors.New("the side baseline requires -baseline")
 	}
@@ -91,7 +93,7 @@ func (o *options) run(ctx context.Context, mode string) error {
 		return err
 	}
 	if mode == "soak" {
-		o.port = cmp.Or(o.port, 24700)
+		o.port = cmp.Or(o.port, 24720)
 		return o.soak(ctx)
 	}
 	o.port = cmp.Or(o.port, 24600)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -13,18 +14,30 @@ import (
 	"odradek/chaos"
 )
 
-const tlsRow, retentionRow, backlogRow, searchRow = "tls", "retention", "backlog", "highest-rate"
+const (
+	tlsRow, retentionRow, backlogRow, searchRow = "tls", "retention", "backlog", "highest-rate"
+	durableRow, zonesRow                        = "durable", "zones"
+)
 
-// The rows run in this order. The kill is last, because it leaves a JVM that is not warm.
+// The rows run in this order. The kill is last, because it leaves a JVM that is not warm. The
+// zones row then runs on clusters of its own.
 var (
-	fixedRows = []string{"4-producers", "50-producers", tlsRow, "fan-out", "transactions", "zstd", "lz4", retentionRow, backlogRow, "keyed"}
+	fixedRows = []string{"bursts", durableRow, "4-producers", "50-producers", tlsRow, "fan-out", "transactions", "zstd", "lz4", retentionRow, backlogRow, "keyed", zonesRow}
 	faultRows = []string{"leader-pause", "leader-kill"}
 	allRows   = slices.Concat(fixedRows, []string{searchRow}, faultRows)
+	// defaultRows take about 20 minutes.
+	defaultRows = []string{"bursts", durableRow, "50-producers", "transactions", "zstd", zonesRow, "leader-kill"}
 	// mixedRows together use most of the code that the rows need.
 	mixedRows = []string{"4-producers", tlsRow, "fan-out", "transactions", "zstd"}
 )
 
 const (
+	// roundSeconds is how long a round measures a fixed rate, after the preset's lead-in.
+	roundSeconds = 8
+	// faultMargin is how long the producer runs before and after a fault.
+	faultMargin = chaos.Duration(4 * time.Second)
+	// otherLoadMax limits trial.OtherLoad, which is not 0 even on a dedicated machine.
+	otherLoadMax = 0.15
 	// compilerShareMax is the JIT compiler's share of the brokers' CPU time up to which their CPU
 	// use counts as settled. A constant total proves nothing: the compiler stays busy for minutes.
 	compilerShareMax = 0.1
@@ -43,6 +56,8 @@ func workloadOf(row string) bench.Workload {
 	switch {
 	case row == tlsRow:
 		preset = "50-producers"
+	case row == zonesRow:
+		preset = "transactions"
 	case row == searchRow:
 		preset = "keyed"
 	case slices.Contains(faultRows, row):
@@ -63,6 +78,11 @@ type trial struct {
 	CompilerShare float64 `json:"compiler_share"`
 	// CompilerWait is the mean number of compiler threads per node that waited for a core.
 	CompilerWait float64 `json:"compiler_wait"`
+	// OtherLoad is the share of all cores that was used by anything but the measured brokers and
+	// their clients. It includes the idle clusters, the kernel's threads and stolen time.
+	OtherLoad float64 `json:"other_load"`
+	// BareCores is the result of bareCores, after a trial of the durable row on odradek.
+	BareCores float64 `json:"bare_cores,omitempty"`
 }
 
 func (t trial) settled() bool {
@@ -80,40 +100,58 @@ func (t trial) latency() bench.Percentiles {
 	return t.EndToEndMs
 }
 
-// warmUp runs the mixed rows concurrently, each at half of its rate.
-func (o *options) warmUp(ctx context.Context, c *cluster, seconds float64) error {
+// warmUp prepares a new cluster for its first cell. It runs the mixed rows concurrently, each at half
+// of its rate. A cluster of the zones row runs only that row, for less time at a higher rate.
+func (o *options) warmUp(ctx context.Context, c *cluster, first cell) error {
+	rows, rateFactor, seconds := mixedRows, 0.5, o.warmupSeconds
+	if first.side != kafka {
+		seconds = nativeWarmupSeconds
+	}
+	if first.row == zonesRow {
+		rows, rateFactor, seconds = []string{zonesRow}, 4, seconds/2
+	}
 	all, ctx := errgroup.WithContext(ctx)
-	for _, row := range mixedRows {
-		w := workloadOf(row).Scaled(o.scale / 2)
+	for _, row := range rows {
+		w := workloadOf(row).Scaled(o.scale * rateFactor)
 		w.LeadInSeconds, w.Seconds = 0, seconds*o.scale
 		all.Go(func() error { return c.load(ctx, w) })
 	}
 	return all.Wait()
 }
 
-// measureRow returns the one trial of a row, or a trial per rate of the search.
-func (o *options) measureRow(ctx context.Context, c *cluster, row string) (trials []trial, err error) {
-	w := workloadOf(row).Scaled(o.scale)
-	measure := func(final func(trial) bool) (t trial, err error) {
-		for range o.tries {
-			if t, err = o.runTrial(ctx, c, w); err != nil || final(t) {
-				break
-			}
+// measureCell returns the one trial of a cell, or a trial per rate of the search.
+func (o *options) measureCell(ctx context.Context, c *cluster, at cell) (trials []trial, err error) {
+	w := workloadOf(at.row).Scaled(o.scale)
+	w.Seconds = roundSeconds * o.scale
+	run := func() (trial, error) { return o.runTrial(ctx, c, w) }
+	if at.row != searchRow {
+		t, err := o.repeat(run, func(t trial) bool { return t.settled() || at.round > 0 })
+		if err == nil && at.row == durableRow && at.side == odradek {
+			t.BareCores, err = bareCores(ctx, c.dir, w)
 		}
-		trials = append(trials, t)
-		return t, err
+		return []trial{t}, err
 	}
-	if row != searchRow {
-		_, err = measure(trial.settled)
-		return trials, err
-	}
-	w.Seconds /= 2
 	err = searchRates(w.Rate, func(rate int) (bool, error) {
 		w.Rate = rate
-		t, err := measure(func(t trial) bool { return t.sustained() || t.settled() })
+		t, err := o.repeat(run, func(t trial) bool { return t.sustained() || t.settled() })
+		trials = append(trials, t)
 		return err == nil && t.sustained(), err
 	})
 	return trials, err
+}
+
+// repeat runs trials until one is undisturbed and final, or no tries are left. It fails if the last
+// trial was disturbed.
+func (o *options) repeat(run func() (trial, error), final func(trial) bool) (t trial, err error) {
+	for range o.tries {
+		if t, err = run(); err != nil || t.OtherLoad <= otherLoadMax && final(t) {
+			return t, err
+		}
+	}
+	if t.OtherLoad > otherLoadMax {
+		err = fmt.Errorf("disturbed by other load of %.0f %%", 100*t.OtherLoad)
+	}
+	return t, err
 }
 
 // searchRates triples the rate until it is not sustained, and then bisects. If the first rate fails,
@@ -145,15 +183,16 @@ func searchRates(first int, sustains func(rate int) (bool, error)) error {
 }
 
 func (o *options) runTrial(ctx context.Context, c *cluster, w bench.Workload) (t trial, err error) {
+	// The previous trial's cluster may still be deleting its topic, or compiling.
+	if _, err := c.script("idle"); err != nil {
+		return t, err
+	}
 	target, err := c.target(ctx, w.Name == tlsRow)
 	if err != nil {
 		return t, err
 	}
 	if slices.Contains(faultRows, w.Name) {
-		if target.Trouble, err = o.faultsOf(w.Name); err == nil {
-			t.Result, err = w.Run(ctx, target)
-		}
-		return t, err
+		return o.runFault(ctx, c, w, target)
 	}
 	// Read the compiler's time only when the measurement starts and ends, because it costs a
 	// system call for each of Kafka's threads.
@@ -181,9 +220,43 @@ func (o *options) runTrial(ctx context.Context, c *cluster, w bench.Workload) (t
 	}
 	t.CompilerShare = (readings[1].CPU - readings[0].CPU).Seconds() / t.Produce.Broker.CPUSeconds
 	t.CompilerWait = (readings[1].Waiting - readings[0].Waiting).Seconds() / w.Seconds / float64(len(target.PIDs))
-	fmt.Printf("  rate=%d rate_missed=%t cores=%.3f p99_ms=%.1f compiler_share=%.2f settled=%t\n",
-		w.Rate, t.RateMissed, t.cores(), t.latency().P99, t.CompilerShare, t.settled())
+	t.OtherLoad = otherLoad(t.Produce, t.Produce.Broker.CPUSeconds)
+	fmt.Printf("  rate=%d rate_missed=%t cores=%.3f p99_ms=%.1f compiler_share=%.2f settled=%t other_load=%.2f\n",
+		w.Rate, t.RateMissed, t.cores(), t.latency().P99, t.CompilerShare, t.settled(), t.OtherLoad)
 	return t, nil
+}
+
+func otherLoad(p bench.Part, brokerSeconds float64) float64 {
+	return max(p.Busy-(brokerSeconds+p.Client)/p.Seconds/float64(p.Cores), 0)
+}
+
+// runFault samples the brokers' CPU time during the run, because that of a killed process can't be
+// read afterwards.
+func (o *options) runFault(ctx context.Context, c *cluster, w bench.Workload, target bench.Options) (t trial, err error) {
+	if target.Trouble, err = o.faultsOf(w.Name); err != nil {
+		return t, err
+	}
+	var brokerSeconds float64
+	latest := map[int]float64{}
+	sample := func(pids []int) {
+		for _, pid := range pids {
+			if usage, err := bench.UsageOf([]int{pid}); err == nil {
+				brokerSeconds += usage.CPUSeconds - latest[pid]
+				latest[pid] = usage.CPUSeconds
+			}
+		}
+	}
+	sample(target.PIDs)
+	before := brokerSeconds
+	target.Progress = func(bench.Progress) { sample(target.PIDs) }
+	w.LeadInSeconds = 0 // The time before the fault serves that purpose.
+	if t.Result, err = w.Run(ctx, target); err != nil {
+		return t, err
+	}
+	restarted, err := c.target(ctx, false)
+	sample(restarted.PIDs)
+	t.OtherLoad = otherLoad(t.Produce, brokerSeconds-before)
+	return t, err
 }
 
 func (o *options) faultsOf(row string) (*bench.Trouble, error) {
@@ -191,6 +264,7 @@ func (o *options) faultsOf(row string) (*bench.Trouble, error) {
 	if err != nil {
 		return nil, err
 	}
+	faults.Schedule[0].At, faults.After = faultMargin, faultMargin
 	for _, d := range []*chaos.Duration{&faults.Schedule[0].At, &faults.Schedule[0].For, &faults.After} {
 		*d = chaos.Duration(float64(*d) * o.scale)
 	}

@@ -61,7 +61,7 @@ type soakRun struct {
 
 func (o *options) soak(ctx context.Context) error {
 	settings := append([]string{"metrics.listen=" + addressPattern(o.port+metricsPorts)}, expirySettings...)
-	return o.withCluster(o.program, settings, func(c *cluster) error {
+	return o.withCluster(o.program, o.port, append(settings, directListeners(o.port)...), func(c *cluster) error {
 		s := &soakRun{samples: map[gauge][][2]float64{}}
 		permanent, err := s.run(ctx, c, o.soakTime)
 		m := reports.Measurement{Title: "Mixed load for " + o.soakTime.String(), Commands: []string{o.command}, Words: []string{

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"odradek/bench"
+	"odradek/bench/compare"
 	"odradek/bench/page"
 	"odradek/reports"
 )
@@ -16,41 +16,114 @@ var sideTitles = map[string]string{odradek: "odradek", kafka: "Kafka", baseline:
 // sides returns the sides that have any result.
 func (all results) sides() []string {
 	return slices.DeleteFunc(slices.Clone(allSides), func(side string) bool {
-		return !slices.ContainsFunc(allRows, func(row string) bool { _, ok := all[cell{row, side}]; return ok })
+		return !slices.ContainsFunc(allRows, func(row string) bool { return all.rounds(row, side) != nil })
 	})
 }
 
-// summary returns the tables of the comparison. They list every row, also if it failed or is missing.
+// measured returns those of rows that have any result.
+func (all results) measured(rows []string) []string {
+	return slices.DeleteFunc(slices.Clone(rows), func(row string) bool {
+		return !slices.ContainsFunc(allSides, func(side string) bool { return all.rounds(row, side) != nil })
+	})
+}
+
+// rounds returns the results of a row on one side, including those that failed.
+func (all results) rounds(row, side string) (rounds []result) {
+	for {
+		r, ok := all[cell{row, side, len(rounds)}]
+		if !ok {
+			return rounds
+		}
+		rounds = append(rounds, r)
+	}
+}
+
+// published returns one trial for each valid round. For a search, that is the last sustained trial,
+// which has the highest rate, or the first trial if none was sustained.
+func (all results) published(row, side string) (trials []trial) {
+	for _, r := range all.rounds(row, side) {
+		if r.valid() {
+			i := len(r.Trials) - 1
+			for i > 0 && !r.Trials[i].sustained() {
+				i--
+			}
+			trials = append(trials, r.Trials[i])
+		}
+	}
+	return trials
+}
+
+// A column is a figure of a trial.
+type column struct {
+	name  string
+	value func(trial) float64
+}
+
+var (
+	coresColumn = column{"CPU, cores", trial.cores}
+	p99Column   = column{"p99, ms", func(t trial) float64 { return t.latency().P99 }}
+	loadColumn  = column{"other load, %", func(t trial) float64 { return 100 * t.OtherLoad }}
+)
+
+func sampleOf(trials []trial, value func(trial) float64) (s compare.Sample) {
+	for _, t := range trials {
+		s = append(s, value(t))
+	}
+	return s
+}
+
+// spread formats the median of a figure, and its range unless all trials agree.
+func spread(trials []trial, value func(trial) float64) string {
+	if len(trials) == 0 {
+		return ""
+	}
+	s := sampleOf(trials, value)
+	if low, high := number(slices.Min(s)), number(slices.Max(s)); low != high {
+		return fmt.Sprintf("%s (%s–%s)", number(s.Median()), low, high)
+	}
+	return number(s.Median())
+}
+
+// summary returns the tables of the comparison. They also list the rounds that failed.
 func (all results) summary() reports.Measurement {
 	m := reports.Measurement{Title: "Everyday traffic", Words: []string{
-		"Three nodes share the machine with the clients. Topics have three replicas, and producers use acks=all. The brokers run one after the other, and each figure is from one run.",
+		"Three nodes share the machine with the clients. Topics have three replicas, and producers use acks=all. " +
+			"The brokers alternate within each row, while the other cluster is idle. Each figure is the median of the rounds, with their range.",
+		fmt.Sprintf("Other load is the share of all cores that anything but the measured brokers and their clients used during a round, including the idle cluster and the kernel's threads. "+
+			"A round with more than %.0f %% is repeated or omitted.", 100*otherLoadMax),
 	}}
 	for _, side := range all.sides() {
 		for _, row := range allRows {
-			if r, ok := all[cell{row, side}]; ok {
+			for _, r := range all.rounds(row, side) {
+				r.Origin.Machine, _, _ = strings.Cut(r.Origin.Machine, ", load ") // Each row has its own figure.
 				m.Words = appendNew(m.Words, sideTitles[side]+": "+r.Origin.String())
 				m.Commands = appendNew(m.Commands, r.Origin.Command)
 			}
 		}
 	}
-	m.Sections = []reports.Section{{
+	m.Sections = slices.DeleteFunc([]reports.Section{{
 		Name: "Fixed rates",
 		Words: []string{
-			"Each row is the preset traffic-ROW of odradek bench; tls is 50-producers with TLS between clients and brokers. CPU is the sum of the three brokers. " +
-				"Latency counts from when a record was due until a consumer has it, and includes a linger of 5 ms. In the backlog row, it ends at the acknowledgement.",
-			fmt.Sprintf("Kafka's CPU use counts as settled if its JIT compiler takes at most %.0f %% of it, and rarely waits for a core. After a warm-up, a row is repeated a few times to reach that.", 100*compilerShareMax),
+			fmt.Sprintf("Each row is the preset traffic-ROW of odradek bench, measured for %d seconds per round at scale 1. The row durable is bursts with flush.messages=1, and tls is 50-producers with TLS for clients. "+
+				"The row zones is transactions with a round trip of %v between the brokers, through relays, on new clusters with half the warm-up.", roundSeconds, zoneRoundTrip),
+			"CPU and memory are sums of the three brokers. Latency counts from when a record was due until a consumer has it, and includes a linger of up to 5 ms. In the backlog row, it ends at the acknowledgement.",
+			fmt.Sprintf("Kafka's CPU use counts as settled if its JIT compiler takes at most %.0f %% of it, and rarely waits for a core. After a warm-up, a row's first round is repeated a few times to reach that.", 100*compilerShareMax),
 		},
-		Tables: all.table(fixedRows, fixedCells, "records/s", "CPU, cores", "CPU per record, µs", "p50, ms", "p99, ms", "p99.9, ms"),
+		Tables: all.table(fixedRows, column{"records/s", func(t trial) float64 { return float64(t.Workload.Rate) }}, coresColumn,
+			column{"memory, MiB", func(t trial) float64 { return float64(t.Produce.Broker.RSSBytes >> 20) }},
+			column{"p50, ms", func(t trial) float64 { return t.latency().P50 }}, p99Column, loadColumn),
 	}, {
 		Name:   "Highest keyed rate",
 		Words:  []string{fmt.Sprintf("The highest rate of the keyed row that was sustained with an end-to-end p99 under %d ms. The clients compete with the brokers for the cores.", latencyMsMax)},
-		Tables: all.table([]string{searchRow}, searchCells, "records/s", "CPU, cores", "p99, ms", "lowest failed rate"),
+		Tables: all.table([]string{searchRow}, column{"records/s", trial.sustainedRate}, coresColumn, p99Column, loadColumn),
 	}, {
 		Name: "Failover",
 		Words: []string{"The longest time between two acknowledgements on a partition, when a leader gets SIGSTOP or SIGKILL. It includes the producer's reaction: " +
 			"its requests time out after one second. The brokers have their default timeouts, and the leader may also be the active controller."},
-		Tables: all.table(faultRows, faultCells, "gap in writes, ms", "gap before the fault, ms", "node unavailable, s"),
-	}}
+		Tables: all.table(faultRows, column{"gap in writes, ms", trial.gapMs},
+			column{"gap before the fault, ms", func(t trial) float64 { return t.Phases[0].WriteGapMs }},
+			column{"node unavailable, s", func(t trial) float64 { return t.Phases[1].Seconds }}, loadColumn),
+	}}, func(s reports.Section) bool { return s.Tables[0].Rows == nil })
 	return m
 }
 
@@ -61,37 +134,54 @@ func appendNew(list []string, item string) []string {
 	return append(list, item)
 }
 
-// table has a line for each row and side. cells returns a figure for each column, and then remarks.
-func (all results) table(rows []string, cells func([]trial) []string, columns ...string) []reports.Table {
-	t := newTable(2, slices.Concat([]string{"row", "broker"}, columns, []string{"remarks"})...)
-	for _, row := range rows {
+// table has a line for each measured row and each side.
+func (all results) table(rows []string, columns ...column) []reports.Table {
+	names := []string{"row", "broker", "rounds"}
+	for _, c := range columns {
+		names = append(names, c.name)
+	}
+	t := newTable(2, append(names, "remarks")...)
+	for _, row := range all.measured(rows) {
 		for _, side := range all.sides() {
-			line := make([]string, len(columns))
-			switch r := all[cell{row, side}]; {
-			case r.Error != "":
-				line = append(line, "failed: "+strings.ReplaceAll(r.Error, "\n", "; "))
-			case len(r.Trials) == 0:
-				line = append(line, "not measured")
-			default:
-				line = cells(r.Trials)
+			trials := all.published(row, side)
+			line := []string{row, sideTitles[side], strconv.Itoa(len(trials))}
+			for _, c := range columns {
+				line = append(line, spread(trials, c.value))
 			}
-			t.Rows = append(t.Rows, append([]string{row, sideTitles[side]}, line...))
+			t.Rows = append(t.Rows, append(line, strings.Join(all.remarks(row, side), "; ")))
 		}
 	}
 	return []reports.Table{t}
 }
 
-func fixedCells(trials []trial) []string {
-	t := trials[0]
-	remarks := t.caveats()
-	if t.Workload.ColdBacklog {
-		remarks = append(remarks, fmt.Sprintf("drained %d MiB in %.1f s, with %d MiB read from disk", t.backlogBytes()>>20, t.CatchUpSeconds, t.Broker.DiskReadBytes>>20))
+// remarks returns the figures that only some rows have, the caveats, and the failures.
+func (all results) remarks(row, side string) (remarks []string) {
+	trials := all.published(row, side)
+	add := func(format string, value func(trial) float64) {
+		if len(trials) > 0 && value(trials[0]) > 0 {
+			remarks = append(remarks, fmt.Sprintf(format, spread(trials, value)))
+		}
 	}
-	return []string{
-		strconv.Itoa(t.Workload.Rate), number(t.cores()), number(1e6 * t.cores() / t.Produce.PerSecond()),
-		number(t.latency().P50), number(t.latency().P99), number(t.latency().P999), strings.Join(remarks, "; "),
+	add("a bare program needs %s cores for the same writes and syncs", func(t trial) float64 { return t.BareCores })
+	add("drained the backlog in %s s", func(t trial) float64 { return t.CatchUpSeconds })
+	for i, r := range all.rounds(row, side) {
+		if !r.valid() {
+			remarks = append(remarks, fmt.Sprintf("round %d failed: %s", i+1, strings.ReplaceAll(r.Error, "\n", "; ")))
+		} else if caveats := r.Trials[len(r.Trials)-1].caveats(); caveats != nil {
+			remarks = append(remarks, fmt.Sprintf("round %d: %s", i+1, strings.Join(caveats, ", ")))
+		}
 	}
+	return remarks
 }
+
+func (t trial) sustainedRate() float64 {
+	if !t.sustained() {
+		return 0
+	}
+	return float64(t.Workload.Rate)
+}
+
+func (t trial) gapMs() float64 { return max(t.Phases[1].WriteGapMs, t.Phases[2].WriteGapMs) }
 
 func (t trial) backlogBytes() int64 { return t.Backlog * int64(t.Workload.RecordBytes) }
 
@@ -101,7 +191,7 @@ func (t trial) caveats() (all []string) {
 		all = append(all, fmt.Sprintf("missed the rate: %.0f records/s", t.Produce.PerSecond()))
 	}
 	if !t.settled() {
-		all = append(all, fmt.Sprintf("not settled: the JIT compiler was busy, with %.0f %% of the CPU", 100*t.CompilerShare))
+		all = append(all, fmt.Sprintf("not settled (JIT %.0f %%)", 100*t.CompilerShare))
 	}
 	if t.Workload.Name == retentionRow && t.Expired == 0 {
 		all = append(all, "retention deleted nothing")
@@ -109,30 +199,10 @@ func (t trial) caveats() (all []string) {
 	if t.Workload.ColdBacklog && t.Broker.DiskReadBytes < t.backlogBytes()/2 {
 		all = append(all, "most of the backlog was cached")
 	}
+	if len(t.Phases) > 0 && t.gapMs()/1000 >= 0.95*t.Phases[1].Seconds {
+		all = append(all, "writes resumed only around the node's return")
+	}
 	return all
-}
-
-// searchCells relies on the order of the search, in which each trial narrows the range.
-func searchCells(trials []trial) []string {
-	cells := []string{"none", "", "", "", ""}
-	for _, t := range trials {
-		if rate := strconv.Itoa(t.Workload.Rate); t.sustained() {
-			cells[0], cells[1], cells[2] = rate, number(t.cores()), number(t.latency().P99)
-		} else {
-			cells[3], cells[4] = rate, strings.Join(append([]string{"failed with a p99 of " + number(t.latency().P99) + " ms"}, t.caveats()...), "; ")
-		}
-	}
-	return cells
-}
-
-func faultCells(trials []trial) []string {
-	t := trials[0]
-	before, during, remarks := t.Phases[0], t.Phases[1], t.caveats()
-	gapMs := max(during.WriteGapMs, t.Phases[2].WriteGapMs)
-	if gapMs/1000 >= 0.95*during.Seconds {
-		remarks = append(remarks, "writes resumed only around the node's return")
-	}
-	return []string{number(gapMs), number(before.WriteGapMs), number(during.Seconds), strings.Join(remarks, "; ")}
 }
 
 // details returns the latency curves and the costs of every row.
@@ -140,8 +210,10 @@ func (all results) details() []reports.Section {
 	search := reports.Chart{Name: "End to end p99 by rate", X: reports.Axis{Name: "records per second", Log: true}, Y: reports.Axis{Name: "ms", Log: true}}
 	for i, side := range all.sides() {
 		curve := reports.Curve{Name: sideTitles[side], Side: i}
-		for _, t := range all[cell{searchRow, side}].Trials {
-			curve.Points = append(curve.Points, [2]float64{float64(t.Workload.Rate), t.latency().P99})
+		for _, r := range slices.DeleteFunc(all.rounds(searchRow, side), func(r result) bool { return !r.valid() }) {
+			for _, t := range r.Trials {
+				curve.Points = append(curve.Points, [2]float64{float64(t.Workload.Rate), t.latency().P99})
+			}
 		}
 		slices.SortFunc(curve.Points, func(a, b [2]float64) int { return int(a[0] - b[0]) })
 		if curve.Points != nil {
@@ -152,8 +224,12 @@ func (all results) details() []reports.Section {
 	for _, row := range allRows {
 		var sides []page.Side
 		for _, side := range allSides {
-			if trials := all[cell{row, side}].Trials; len(trials) > 0 {
-				sides = append(sides, page.Side{Name: sideTitles[side], Results: []*bench.Result{trials[0].Result}})
+			s := page.Side{Name: sideTitles[side]}
+			for _, t := range all.published(row, side) {
+				s.Results = append(s.Results, t.Result)
+			}
+			if s.Results != nil {
+				sides = append(sides, s)
 			}
 		}
 		switch {

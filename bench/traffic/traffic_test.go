@@ -2,9 +2,14 @@ package main
 
 import (
 	"encoding/xml"
+	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"odradek/bench"
 )
@@ -33,19 +38,53 @@ func TestSearchApproachesTheLimit(t *testing.T) {
 }
 
 func sampleResults() results {
-	r := &bench.Result{
-		Workload: workloadOf("zstd"), RateMissed: true, EndToEndMs: bench.Percentiles{P50: 6, P99: 12, P999: 150},
-		Produce: bench.Part{Records: 100_000, Seconds: 10, Broker: bench.Usage{CPUSeconds: 5}},
+	using := func(cores, compilerWait float64) []trial {
+		return []trial{{CompilerWait: compilerWait, Result: &bench.Result{
+			Workload: workloadOf("zstd"), RateMissed: cores > 0.8, EndToEndMs: bench.Percentiles{P50: 6, P99: 12},
+			Produce: bench.Part{Records: 100_000, Seconds: 10, Broker: bench.Usage{CPUSeconds: 10 * cores}},
+		}}}
 	}
 	return results{
-		{"zstd", odradek}: {Trials: []trial{{Result: r}}},
-		{"zstd", kafka}:   {Trials: []trial{{Result: r, CompilerShare: 0.04, CompilerWait: 1}}},
-		{"lz4", kafka}:    {Error: "no leader"},
+		{"zstd", odradek, 0}: {Trials: using(0.4, 0)},
+		{"zstd", odradek, 1}: {Trials: using(0.9, 0)},
+		{"zstd", odradek, 2}: {Trials: using(0.5, 0)},
+		{"zstd", kafka, 0}:   {Trials: using(0.7, 1)},
+		{"zstd", kafka, 1}:   {Trials: using(2, 0), Error: "disturbed"},
+		{"lz4", kafka, 0}:    {Error: "no leader"},
 	}
 }
 
+func TestDisturbedTrialIsRepeatedOrFails(t *testing.T) {
+	for tries, wantError := range map[int]bool{2: true, 3: false, 4: false} {
+		o, busy := options{tries: tries}, []float64{1, 0.7, 0.55}
+		got, err := o.repeat(func() (trial, error) {
+			p := bench.Part{Busy: busy[0], Cores: 2, Seconds: 10, Client: 4}
+			busy = busy[1:]
+			return trial{OtherLoad: otherLoad(p, 6)}, nil
+		}, trial.settled)
+		if (err != nil) != wantError {
+			t.Errorf("%d tries: got other load %.2f and error %v, want an error: %t", tries, got.OtherLoad, err, wantError)
+		}
+	}
+}
+
+func TestRelayOverlapsTheDelaysOfChunks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sender, from := net.Pipe()
+		to, receiver := net.Pipe()
+		go copyDelayed(to, from, time.Second, time.Sleep)
+		start := time.Now()
+		fmt.Fprint(sender, "a")
+		fmt.Fprint(sender, "b")
+		sender.Close()
+		if got, err := io.ReadAll(receiver); err != nil || string(got) != "ab" || time.Since(start) != time.Second {
+			t.Errorf("got %q and error %v after %v, want both chunks after 1s", got, err, time.Since(start))
+		}
+	})
+}
+
 func TestOnlyMissingFailedAndDiscardedRowsAreMeasured(t *testing.T) {
-	o := options{keep: t.TempDir(), rows: []string{"zstd", "lz4"}, again: []string{odradek}}
+	o := options{keep: t.TempDir(), rounds: 3, rows: []string{"zstd"}, again: []string{odradek}}
 	for c, r := range sampleResults() {
 		if err := o.save(c, r); err != nil {
 			t.Fatal(err)
@@ -55,10 +94,9 @@ func TestOnlyMissingFailedAndDiscardedRowsAreMeasured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for side, want := range map[string][]string{odradek: {"zstd", "lz4"}, kafka: {"lz4"}} {
-		if got := o.pendingRows(all, side); !slices.Equal(got, want) {
-			t.Errorf("%s: got the pending rows %v, want %v", side, got, want)
-		}
+	want := []cell{{"zstd", odradek, 0}, {"zstd", odradek, 1}, {"zstd", kafka, 1}, {"zstd", odradek, 2}, {"zstd", kafka, 2}}
+	if got := o.pending(all); !slices.Equal(got, want) {
+		t.Errorf("got the pending cells %v, want %v", got, want)
 	}
 	o.scale = 2
 	if _, err := o.loadResults(); err == nil {
@@ -69,8 +107,8 @@ func TestOnlyMissingFailedAndDiscardedRowsAreMeasured(t *testing.T) {
 func TestReportShowsEveryRowWithItsCaveats(t *testing.T) {
 	text := markdown(sampleResults().summary(), "curves.html")
 	for _, want := range []string{
-		"| zstd | odradek | 24000 | 0.50 | 50.0 | 6.00 | 12.0 | 150 | missed the rate: 10000 records/s |",
-		"not settled", "failed: no leader", "| leader-kill | Kafka |  |  |  | not measured |",
+		"| zstd | odradek | 3 | 24000 | 0.50 (0.40–0.90) | 0 | 6.00 | 12.0 | 0 | round 2: missed the rate: 10000 records/s |",
+		"| zstd | Kafka | 1 | 24000 | 0.70 |", "round 1: not settled", "round 2 failed: disturbed", "failed: no leader", "| lz4 | odradek | 0 |  |",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing from:\n%s", want, text)
@@ -79,7 +117,7 @@ func TestReportShowsEveryRowWithItsCaveats(t *testing.T) {
 	var chart struct {
 		Labels []string `xml:"text"`
 	}
-	if err := xml.Unmarshal(sampleResults().chart(), &chart); err != nil || !slices.Contains(chart.Labels, "0.50 *") {
+	if err := xml.Unmarshal(sampleResults().chart(), &chart); err != nil || !slices.Contains(chart.Labels, "0.50 (0.40–0.90) *") {
 		t.Errorf("got the labels %q and error %v, want the CPU use with a mark", chart.Labels, err)
 	}
 }

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"runtime"
+	"time"
+
+	"odradek/bench/internal/precise"
+)
+
+// chunksInFlightMax limits the reads that one direction of a relayed connection holds back.
+const chunksInFlightMax = 256
+
+// zoneRoundTrip is the round-trip time between the nodes in the zones row.
+const zoneRoundTrip = 2 * time.Millisecond
+
+// withZones is like withCluster, with a relay in front of each node's inter-broker listener. Clients
+// and the metadata quorum have no delay.
+func (o *options) withZones(program string, port int, use func(*cluster) error) error {
+	// A precise sleep occupies one of the runtime's processors, and each of six links has two directions.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.NumCPU() + 12))
+	for node := 1; node <= 3; node++ {
+		listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+relayPorts+node))
+		if err != nil {
+			return err
+		}
+		defer listener.Close()
+		go relay(listener, fmt.Sprint("127.0.0.1:", port+nodePorts+node), zoneRoundTrip/2)
+	}
+	shared := fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://%s,NODES://", addressPattern(port+plainPorts), addressPattern(port+controllerPorts))
+	return o.withCluster(program, port, []string{
+		"inter.broker.listener.name=NODES",
+		"listeners=" + shared + addressPattern(port+nodePorts),
+		"advertised.listeners=" + shared + addressPattern(port+relayPorts),
+	}, use)
+}
+
+// relay forwards connections to backend with a delay in each direction, until the listener is
+// closed. Unlike netem, it needs neither privileges nor a kernel module.
+func relay(listener net.Listener, backend string, delay time.Duration) {
+	for {
+		near, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		far, err := net.Dial("tcp", backend)
+		if err != nil {
+			near.Close()
+			continue
+		}
+		go copyDelayed(far, near, delay, precise.Sleep)
+		go copyDelayed(near, far, delay, precise.Sleep)
+	}
+}
+
+// copyDelayed writes each chunk one delay after it was read, so that the delays of consecutive
+// chunks overlap as they do on a network. It closes to when from has no more data.
+func copyDelayed(to, from net.Conn, delay time.Duration, sleep func(time.Duration)) {
+	type chunk struct {
+		data []byte
+		due  time.Time
+	}
+	chunks := make(chan chunk, chunksInFlightMax)
+	go func() {
+		defer close(chunks)
+		for buffer := make([]byte, 64<<10); ; {
+			n, err := from.Read(buffer)
+			if err != nil {
+				return
+			}
+			chunks <- chunk{bytes.Clone(buffer[:n]), time.Now().Add(delay)}
+		}
+	}()
+	defer to.Close()
+	for c := range chunks {
+		for time.Now().Before(c.due) {
+			sleep(time.Until(c.due))
+		}
+		if _, err := to.Write(c.data); err != nil {
+			from.Close()
+		}
+	}
+}
