@@ -36,8 +36,9 @@ const (
 	roundSeconds = 8
 	// faultMargin is how long the producer runs before and after a fault.
 	faultMargin = chaos.Duration(4 * time.Second)
-	// otherLoadMax limits trial.OtherLoad, which is not 0 even on a dedicated machine.
-	otherLoadMax = 0.15
+	// otherLoadMax limits trial.OtherLoad. On two cores, an idle Kafka cluster alone causes up to 0.1,
+	// and the kernel threads that serve fsyncs up to 0.07.
+	otherLoadMax = 0.2
 	// compilerShareMax is the JIT compiler's share of the brokers' CPU time up to which their CPU
 	// use counts as settled. A constant total proves nothing: the compiler stays busy for minutes.
 	compilerShareMax = 0.1

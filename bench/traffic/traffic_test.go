@@ -56,7 +56,7 @@ func sampleResults() results {
 
 func TestDisturbedTrialIsRepeatedOrFails(t *testing.T) {
 	for tries, wantError := range map[int]bool{2: true, 3: false, 4: false} {
-		o, busy := options{tries: tries}, []float64{1, 0.7, 0.55}
+		o, busy := options{tries: tries}, []float64{1, 0.8, 0.55}
 		got, err := o.repeat(func() (trial, error) {
 			p := bench.Part{Busy: busy[0], Cores: 2, Seconds: 10, Client: 4}
 			busy = busy[1:]
