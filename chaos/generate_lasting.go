@@ -44,7 +44,7 @@ func lastingFaults() []Fault {
 		{Kind: MemoryLimit},
 		{Kind: NoConnects},
 		{Kind: Isolate, Params: Params{Clients: true}},
-		{Kind: SlowLink, Params: Params{BytesPerSecond: 2 << 10}},
+		{Kind: SlowLink, Params: Params{BytesPerSecond: 8 << 10}}, // With less, only a demotion after resumeTime helps.
 		{Kind: ClockDrift, Params: Params{PPM: 500_000}},
 		{Kind: Reject},
 	}
@@ -73,7 +73,7 @@ func generateLasting(seed uint64, total time.Duration) Plan {
 	if f.Kind == NameServer || f.Kind == NoConnects { // These affect only new connections.
 		p.Schedule = append(p.Schedule, Fault{At: f.At + millis(100), Kind: Reset, Target: f.Target, Params: Params{Clients: true}})
 	}
-	if f.Kind == BlockPort && r.IntN(2) == 0 { // The leader evicts its followers before it is demoted.
+	if (f.Kind == BlockPort || f.Kind == Bridge) && r.IntN(2) == 0 { // The leader evicts its followers before it is demoted.
 		p.Cluster.Config["replica.lag.time.max.ms"] = "2000"
 	}
 	return p
@@ -92,8 +92,8 @@ func lastingCluster(r *rand.Rand, f Fault) Cluster {
 		"transaction.state.log.num.partitions": "2",
 		"group.initial.rebalance.delay.ms":     "0",
 	}
-	if f.Kind == Bridge { // Among three nodes, it cuts one link, which only the leaders work around.
-		c.Nodes, c.Config["replica.lag.time.max.ms"] = 3, "6000"
+	if f.Kind == Bridge { // Among three nodes, it cuts one link.
+		c.Nodes = 3
 	}
 	for _, name := range []string{"t0", txnTopic} {
 		c.Topics = append(c.Topics, Topic{Name: name, Partitions: c.Nodes, ReplicationFactor: 3, Config: map[string]string{"min.insync.replicas": "2"}})

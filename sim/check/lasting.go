@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
 	"odradek/internal/harness/outage"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
@@ -23,14 +22,15 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 	if !ok || v.Mixed || len(sick) > 1 {
 		return
 	}
-	cut, suspects := v.bridgedLinks(faults), slices.Clone(sick)
-	for _, link := range cut {
-		suspects = append(suspects, link.From)
-	}
+	suspects := slices.Concat(sick, v.endsOfCutLinks(faults))
 	v.Ledger.Examined("needless-outage")
 	v.Ledger.Examined("leadership-taken")
 	end := clock.Time(v.Plan.Phases.FaultsEnd())
-	var coordinators, leaders []int // at the end of the fault
+	for _, o := range outage.Measure(v.Plan, table) {
+		if !o.Resumed {
+			v.violate("needless-outage", end, "%s", o)
+		}
+	}
 	for _, p := range v.order {
 		last := v.byEpoch[epochKey{p, 0}].line
 		for epoch := range v.partitions[p].line.PartitionEpoch + 1 {
@@ -47,23 +47,6 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 		if slowLinks && v.Plan.ResumeWithin.D() >= slowNodeTime && includesAny(last.ISR, sick) {
 			v.violate("needless-outage", end, "%s: writes still wait for node %d, whose links have been impaired since %v (ISR %v)", p, sick[0], from, last.ISR)
 		}
-		if p.Topic == "__transaction_state" {
-			coordinators = append(coordinators, int(last.Leader))
-		} else {
-			leaders = append(leaders, int(last.Leader))
-		}
-	}
-	separates := func(l chaos.Link) bool {
-		return slices.Contains(coordinators, l.From) && slices.Contains(leaders, l.To)
-	}
-	for _, o := range outage.Measure(v.Plan, table) {
-		switch {
-		case o.Resumed:
-		case o.Activity == outage.Transactions && slices.ContainsFunc(cut, separates):
-			v.Ledger.Excuse("needless-outage", oracle.CutBetweenLeaders, o.Subject)
-		default:
-			v.violate("needless-outage", end, "%s", o)
-		}
 	}
 }
 
@@ -78,12 +61,14 @@ func sickNodes(faults []chaos.Outcome) (nodes []int) {
 	return slices.Compact(nodes)
 }
 
-// bridgedLinks returns the links that bridge faults cut. Either end may lose its roles.
-func (v *View) bridgedLinks(faults []chaos.Outcome) (links []chaos.Link) {
+// endsOfCutLinks returns the nodes that a bridge separates. Either end may lose its roles.
+func (v *View) endsOfCutLinks(faults []chaos.Outcome) (nodes []int) {
 	for _, o := range faults {
 		if o.Fault.Kind == chaos.Bridge {
-			links = append(links, chaos.Links(o.Fault, o.Nodes, v.Plan.Cluster.Nodes)...)
+			for _, link := range chaos.Links(o.Fault, o.Nodes, v.Plan.Cluster.Nodes) {
+				nodes = append(nodes, link.From)
+			}
 		}
 	}
-	return links
+	return nodes
 }

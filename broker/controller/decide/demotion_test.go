@@ -13,6 +13,8 @@ type healthReports map[int32]health.Report
 
 var stalledDisk = health.Report{StalledDir: "/data"}
 
+func misses(ids ...int32) health.Report { return health.Report{Unreachable: ids} }
+
 // reviewedWorld is a world whose nodes' health is reviewed every second.
 type reviewedWorld struct {
 	*world
@@ -47,7 +49,6 @@ func (w *reviewedWorld) review(t *testing.T, seconds int, reports healthReports)
 }
 
 func TestOnlyAMinorityWithClearEvidenceIsDemoted(t *testing.T) {
-	lacks := func(ids ...int32) health.Report { return health.Report{Unreachable: ids} }
 	for name, c := range map[string]struct {
 		nodes, silent int32
 		disabled      bool
@@ -55,21 +56,47 @@ func TestOnlyAMinorityWithClearEvidenceIsDemoted(t *testing.T) {
 		want          []int32
 	}{
 		"stalled disk":       {nodes: 3, reports: healthReports{2: stalledDisk}, want: []int32{2}},
-		"no inbound":         {nodes: 3, reports: healthReports{1: lacks(3), 2: lacks(3)}, want: []int32{3}},
-		"no outbound":        {nodes: 3, reports: healthReports{3: lacks(1, 2)}, want: []int32{3}},
-		"slow":               {nodes: 3, reports: healthReports{1: {Slow: []int32{3}}, 2: lacks(3)}, want: []int32{3}},
-		"a rack":             {nodes: 5, reports: healthReports{1: lacks(3, 4, 5), 2: lacks(3, 4, 5)}, want: []int32{1, 2}},
-		"one link":           {nodes: 3, reports: healthReports{1: lacks(2), 2: lacks(1)}},
-		"two brokers":        {nodes: 2, reports: healthReports{1: lacks(2)}},
-		"equal halves":       {nodes: 4, reports: healthReports{1: lacks(3, 4), 2: lacks(3, 4)}},
+		"no inbound":         {nodes: 3, reports: healthReports{1: misses(3), 2: misses(3)}, want: []int32{3}},
+		"no outbound":        {nodes: 3, reports: healthReports{3: misses(1, 2)}, want: []int32{3}},
+		"slow":               {nodes: 3, reports: healthReports{1: {Slow: []int32{3}}, 2: misses(3)}, want: []int32{3}},
+		"a rack":             {nodes: 5, reports: healthReports{1: misses(3, 4, 5), 2: misses(3, 4, 5)}, want: []int32{1, 2}},
+		"two brokers":        {nodes: 2, reports: healthReports{1: misses(2)}},
+		"equal halves":       {nodes: 4, reports: healthReports{1: misses(3, 4), 2: misses(3, 4)}},
 		"most disks":         {nodes: 3, reports: healthReports{1: stalledDisk, 2: stalledDisk}},
-		"about to be fenced": {nodes: 3, silent: 3, reports: healthReports{1: lacks(3), 2: lacks(3)}},
+		"about to be fenced": {nodes: 3, silent: 3, reports: healthReports{1: misses(3), 2: misses(3)}},
 		"disabled":           {nodes: 3, disabled: true, reports: healthReports{2: stalledDisk}},
 	} {
 		w := newReviewedWorld(t, c.nodes)
 		w.silent, w.disabled = c.silent, c.disabled
 		if early, got := w.review(t, 2, c.reports), w.review(t, 1, c.reports); early != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s: demoted %v before the confirmation and %v after it, want none and %v", name, early, got, c.want)
+		}
+	}
+}
+
+func TestOneEndOfACutLinkIsDemoted(t *testing.T) {
+	link := healthReports{1: misses(2), 2: misses(1)}
+	for name, c := range map[string]struct {
+		nodes, silent   int32
+		disabled        bool
+		before, reports healthReports
+		early, want     []int32
+	}{
+		"both directions": {nodes: 3, reports: link, want: []int32{2}},
+		"one direction":   {nodes: 3, reports: healthReports{2: misses(1)}, want: []int32{1}},
+		"common end":      {nodes: 5, reports: healthReports{1: misses(2, 3)}, want: []int32{1}},
+		"demoted end":     {nodes: 3, before: healthReports{2: misses(1)}, reports: link, early: []int32{1}, want: []int32{1}},
+		"sick node":       {nodes: 3, reports: healthReports{1: misses(2), 3: stalledDisk}, early: []int32{3}, want: []int32{3}},
+		"separate links":  {nodes: 5, reports: healthReports{1: misses(2), 3: misses(4)}},
+		"silent end":      {nodes: 4, silent: 1, reports: link},
+		"two brokers":     {nodes: 2, reports: link},
+		"disabled":        {nodes: 3, disabled: true, reports: link},
+	} {
+		w := newReviewedWorld(t, c.nodes)
+		w.silent, w.disabled = c.silent, c.disabled
+		w.review(t, 5, c.before)
+		if early, got := w.review(t, 4, c.reports), w.review(t, 30, c.reports); !slices.Equal(early, c.early) || !slices.Equal(got, c.want) {
+			t.Errorf("%s: demoted %v at first and then %v, want %v and %v", name, early, got, c.early, c.want)
 		}
 	}
 }

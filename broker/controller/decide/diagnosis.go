@@ -47,8 +47,9 @@ type Diagnosis struct {
 
 // Next decides which nodes are demoted. These are all of the rules:
 //
-//   - A node is sick if it reports so itself, or if its links to most other brokers fail. One bad
-//     link does not show which end is at fault, and is left to replica.lag.time.max.ms.
+//   - A node is sick if it reports so itself, or if its links to most other brokers fail.
+//   - If no broker is sick, one end of a cut link counts as sick, with twice the Confirmation.
+//     Otherwise a coordinator at one end could never finish a transaction with a leader at the other.
 //   - A sick broker is demoted after Confirmation, if it still sends heartbeats. A silent one is
 //     fenced instead.
 //   - At most half of the brokers are demoted. If more are sick, the cause is probably a common one,
@@ -63,6 +64,12 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		symptoms[node] = e.symptomOf(node, brokers)
 	}
 	sick := brokers.where(func(node int32) bool { return symptoms[node].reason != "" })
+	confirmation := e.Confirmation
+	if len(sick) == 0 {
+		if node, peers := e.endOfCutLinks(brokers, d.Verdicts); len(peers) > 0 {
+			sick, symptoms[node], confirmation = nodeSet{node}, cutFrom(peers), 2*e.Confirmation
+		}
+	}
 	recovering := nodeSet(d.Verdicts.Demoted()).where(brokers.has).minus(sick)
 	widespread, crowded := 2*len(sick) > len(brokers), 2*(len(sick)+len(recovering)) > len(brokers)
 	since := func(times map[int32]time.Time, node int32) time.Time {
@@ -84,7 +91,7 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		case s.reason != "":
 			from := since(d.sickSince, node)
 			next.sickSince[node] = from
-			if e.Now.Sub(from) < e.Confirmation || heardAt.Before(from) {
+			if e.Now.Sub(from) < confirmation || heardAt.Before(from) {
 				break
 			}
 			if v.Reason, v.Detail = s.reason, s.detail; demotable && !v.Demoted {
@@ -104,7 +111,7 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		if v.Reason != "" || v.Demotions > 0 {
 			next.Verdicts = append(next.Verdicts, v)
 		}
-		if brokers.has(node) && s.reason == "" && !v.Demoted && e.Now.Sub(heardAt) <= 2*e.Confirmation {
+		if brokers.has(node) && s.reason == "" && !v.Demoted && e.heardRecently(node) {
 			next.healthy = append(next.healthy, node)
 		}
 	}
@@ -124,18 +131,56 @@ func (e Evidence) symptomOf(node int32, brokers nodeSet) symptom {
 	if !brokers.has(node) {
 		return symptom{}
 	}
-	cut := brokers.where(func(peer int32) bool {
-		return slices.Contains(e.Heartbeats[peer].Unreachable, node) || slices.Contains(own.Unreachable, peer)
-	})
+	cut := e.cutPeers(node, brokers)
 	impaired := brokers.where(func(peer int32) bool { return cut.has(peer) || slices.Contains(e.Heartbeats[peer].Slow, node) })
 	areMost := func(peers nodeSet) bool { return len(peers) >= 2 && 2*len(peers) > len(brokers)-1 }
 	switch {
 	case areMost(cut):
-		return symptom{health.Unreachable, fmt.Sprintf("inter-broker connections between it and nodes %v fail", cut)}
+		return cutFrom(cut)
 	case areMost(impaired):
 		return symptom{health.Slow, fmt.Sprintf("it keeps responding late or not at all to nodes %v", impaired)}
 	case own.StaleMetadata:
 		return symptom{health.StaleMetadata, "it receives no metadata changes from the active controller"}
 	}
 	return symptom{}
+}
+
+func cutFrom(peers nodeSet) symptom {
+	return symptom{health.Unreachable, fmt.Sprintf("inter-broker connections between it and nodes %v fail", peers)}
+}
+
+func (e Evidence) heardRecently(node int32) bool {
+	return e.Now.Sub(e.Heartbeats[node].At) <= 2*e.Confirmation
+}
+
+// cutPeers returns the brokers whose link with a node fails in either direction.
+func (e Evidence) cutPeers(node int32, brokers nodeSet) nodeSet {
+	return brokers.where(func(peer int32) bool {
+		return slices.Contains(e.Heartbeats[peer].Unreachable, node) || slices.Contains(e.Heartbeats[node].Unreachable, peer)
+	})
+}
+
+// endOfCutLinks returns the broker that all cut links have in common, and their other ends. It returns
+// no peers without such a broker, or with fewer than three that send heartbeats. Of a single link's
+// ends, it prefers one that is demoted, then one that can't be reached, then the higher ID.
+func (e Evidence) endOfCutLinks(brokers nodeSet, verdicts health.Verdicts) (end int32, peers nodeSet) {
+	if brokers = brokers.where(e.heardRecently); len(brokers) < 3 {
+		return 0, nil
+	}
+	ends := 0
+	for _, node := range brokers {
+		cut := e.cutPeers(node, brokers)
+		if ends += len(cut); len(cut) >= len(peers) {
+			end, peers = node, cut
+		}
+	}
+	if ends != 2*len(peers) {
+		return 0, nil
+	}
+	if len(peers) == 1 && !verdicts.Of(end).Demoted {
+		if other := peers[0]; verdicts.Of(other).Demoted || !slices.Contains(e.Heartbeats[other].Unreachable, end) {
+			return other, nodeSet{end}
+		}
+	}
+	return end, peers
 }

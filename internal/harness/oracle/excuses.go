@@ -9,7 +9,6 @@ const (
 	AwaitsDownNode    Excuse = "awaits-down-node"
 	LostLastReplicas  Excuse = "lost-last-replicas"
 	BlockedByOutage   Excuse = "blocked-by-outage"
-	CutBetweenLeaders Excuse = "cut-between-leaders"
 	NotYetTiered      Excuse = "not-yet-tiered"
 	TooFewReplicas    Excuse = "too-few-replicas"
 	AwaitsLogReport   Excuse = "awaits-log-report"
@@ -31,7 +30,6 @@ func Excuses() map[Excuse]string {
 		AwaitsDownNode:    "The partition needs the log of one of its last in-sync replicas, whose node stays down. The run requests an unclean election, and requires recovery.",
 		LostLastReplicas:  "Each of the partition's last in-sync replicas may have lost data, and one has lost its log or their logs conflict. The run requests an unclean election, and requires recovery.",
 		BlockedByOutage:   "A client, group or transaction waited while a partition was offline for one of the two reasons that need an unclean election.",
-		CutBetweenLeaders: "Transactions waited while the link between a transaction coordinator and a partition's leader was cut. One bad link demotes neither node.",
 		NotYetTiered:      "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
 		TooFewReplicas:    "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
 		AwaitsLogReport:   "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
