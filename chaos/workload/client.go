@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/base/pause"
 	"odradek/linearizability/history"
 )
 
@@ -55,11 +56,12 @@ func (p *Process) overdue(ctx context.Context) bool {
 // The clients' timeouts are short enough for a one-minute run to see many retries, and longer than
 // any delay in a healthy simulation.
 const (
-	dialTimeout     = 2 * time.Second
-	requestOverhead = 3 * time.Second
-	produceTimeout  = 3 * time.Second
-	adminTimeout    = 3 * time.Second
-	deliveryTimeout = 12 * time.Second
+	dialTimeout      = 2 * time.Second
+	reconnectBackoff = 5 * time.Millisecond
+	requestOverhead  = 3 * time.Second
+	produceTimeout   = 3 * time.Second
+	adminTimeout     = 3 * time.Second
+	deliveryTimeout  = 12 * time.Second
 	// flushTimeout is how long a producer waits for pending acknowledgements when it stops. A
 	// healed cluster responds sooner, and the final read needs the rest of the read phase.
 	flushTimeout       = 4 * time.Second
@@ -100,10 +102,16 @@ func newAdmin(client *kgo.Client) *kadm.Client {
 	return admin
 }
 
+// dial connects to a broker. A failure takes at least reconnectBackoff, because franz-go repeats
+// AddPartitionsToTxn without a pause if the coordinator's host is unreachable.
 func (p *Process) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	return p.Dial(ctx, network, address)
+	conn, err := p.Dial(ctx, network, address)
+	if err != nil {
+		pause.For(ctx, reconnectBackoff)
+	}
+	return conn, err
 }
 
 // backoff doubles from retryBackoffMin. It has no jitter, because a single client's retries cannot

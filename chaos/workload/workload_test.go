@@ -1,9 +1,13 @@
 package workload
 
 import (
+	"context"
 	"errors"
+	"net"
 	"reflect"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -113,4 +117,14 @@ func TestRewindSkipsNoUnreadRecord(t *testing.T) {
 	if r.since[at].After(last) {
 		t.Errorf("the reader seeks to %v, which is after its last record at %v", r.since[at], last)
 	}
+}
+
+func TestFailedDialTakesTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &Process{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, syscall.EHOSTUNREACH }}
+		start := time.Now()
+		if _, err := p.dial(t.Context(), "tcp", "node-1:9092"); !errors.Is(err, syscall.EHOSTUNREACH) || time.Since(start) == 0 {
+			t.Errorf("dial returned %v after %v, want EHOSTUNREACH after a pause", err, time.Since(start))
+		}
+	})
 }

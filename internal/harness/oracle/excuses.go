@@ -6,42 +6,44 @@ type Excuse string
 
 // The excuses. [Excuses] describes them.
 const (
-	AwaitsDownNode    Excuse = "awaits-down-node"
-	LostLastReplicas  Excuse = "lost-last-replicas"
-	BlockedByOutage   Excuse = "blocked-by-outage"
-	NotYetTiered      Excuse = "not-yet-tiered"
-	TooFewReplicas    Excuse = "too-few-replicas"
-	AwaitsLogReport   Excuse = "awaits-log-report"
-	NoController      Excuse = "no-controller"
-	InjectedError     Excuse = "injected-error"
-	InjectedDelay     Excuse = "injected-delay"
-	RetriesExhausted  Excuse = "retries-exhausted"
-	Throttled         Excuse = "throttled"
-	DownloadQueue     Excuse = "download-queue"
-	AbandonedDownload Excuse = "abandoned-download"
-	LongTransaction   Excuse = "long-transaction"
-	LastCopyKept      Excuse = "last-copy-kept"
-	UnverifiableCopy  Excuse = "unverifiable-copy"
+	AwaitsDownNode     Excuse = "awaits-down-node"
+	LostLastReplicas   Excuse = "lost-last-replicas"
+	BlockedByOutage    Excuse = "blocked-by-outage"
+	NotYetTiered       Excuse = "not-yet-tiered"
+	TooFewReplicas     Excuse = "too-few-replicas"
+	AwaitsLogReport    Excuse = "awaits-log-report"
+	NoController       Excuse = "no-controller"
+	InjectedError      Excuse = "injected-error"
+	InjectedDelay      Excuse = "injected-delay"
+	RetriesExhausted   Excuse = "retries-exhausted"
+	Throttled          Excuse = "throttled"
+	DownloadQueue      Excuse = "download-queue"
+	AbandonedDownload  Excuse = "abandoned-download"
+	LongTransaction    Excuse = "long-transaction"
+	DeletedTransaction Excuse = "deleted-transaction"
+	LastCopyKept       Excuse = "last-copy-kept"
+	UnverifiableCopy   Excuse = "unverifiable-copy"
 )
 
 // Excuses returns the condition of each excuse.
 func Excuses() map[Excuse]string {
 	return map[Excuse]string{
-		AwaitsDownNode:    "The partition needs the log of one of its last in-sync replicas, whose node stays down. The run requests an unclean election, and requires recovery.",
-		LostLastReplicas:  "Each of the partition's last in-sync replicas may have lost data, and one has lost its log or their logs conflict. The run requests an unclean election, and requires recovery.",
-		BlockedByOutage:   "A client, group or transaction waited while a partition was offline for one of the two reasons that need an unclean election.",
-		NotYetTiered:      "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
-		TooFewReplicas:    "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
-		AwaitsLogReport:   "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
-		NoController:      "The absent node is the only voter, or a restored voter needs its vote.",
-		InjectedError:     "An enabled buggify point fails requests.",
-		InjectedDelay:     "An enabled buggify point delays requests, and the limit was exceeded by less than six seconds.",
-		RetriesExhausted:  "A producer with few retries stopped sending between two errors.",
-		Throttled:         "A quota delayed the client between two errors, so it could not react to the first.",
-		DownloadQueue:     "The store is slow, and the node has at most two reader threads or a small cache.",
-		AbandonedDownload: "The node has a small cache, and another reader has just left a download unread.",
-		LongTransaction:   "The transaction's timeout may be more than 20 seconds away.",
-		LastCopyKept:      "The partition's objects may be the last copy of records that an unclean election discarded.",
-		UnverifiableCopy:  "Faults damaged an unused segment of a compacted partition and also its index, so the leader can't tell it from the last copy of other records.",
+		AwaitsDownNode:     "The partition needs the log of one of its last in-sync replicas, whose node stays down. The run requests an unclean election, and requires recovery.",
+		LostLastReplicas:   "Each of the partition's last in-sync replicas may have lost data, and one has lost its log or their logs conflict. The run requests an unclean election, and requires recovery.",
+		BlockedByOutage:    "A client, group or transaction waited while a partition was offline for one of the two reasons that need an unclean election.",
+		NotYetTiered:       "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
+		TooFewReplicas:     "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
+		AwaitsLogReport:    "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
+		NoController:       "The absent node is the only voter, or a restored voter needs its vote.",
+		InjectedError:      "An enabled buggify point fails requests.",
+		InjectedDelay:      "An enabled buggify point delays requests, and the limit was exceeded by less than six seconds.",
+		RetriesExhausted:   "A producer with few retries stopped sending between two errors.",
+		Throttled:          "A quota delayed the client between two errors, so it could not react to the first.",
+		DownloadQueue:      "The store is slow, and the node has at most two reader threads or a small cache.",
+		AbandonedDownload:  "The node has a small cache, and another reader has just left a download unread.",
+		LongTransaction:    "The transaction's timeout may be more than 20 seconds away.",
+		DeletedTransaction: "An open transaction starts before another replica's log. That replica may not know it, and so has a higher last stable offset.",
+		LastCopyKept:       "The partition's objects may be the last copy of records that an unclean election discarded.",
+		UnverifiableCopy:   "Faults damaged an unused segment of a compacted partition and also its index, so the leader can't tell it from the last copy of other records.",
 	}
 }

@@ -57,3 +57,13 @@ func TestThrottleTimeExcusesErrors(t *testing.T) {
 		c.expect(want...)
 	}
 }
+
+func TestDeletedTransactionExcusesOnlyTheStableOffset(t *testing.T) {
+	for isolation, want := range map[int8][]string{readCommitted: nil, 0: {"offset-went-back"}} {
+		c := newCluster(t)
+		c.metadata(1, 1, 0, 0)
+		c.exchange(2, 2, fetching(4, 0), onFetchResponse(0, 5, 9, 9))
+		c.exchange(1, 3, listing(isolation), onListOffsetsResponse(4, 4))
+		c.expect(want...)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/requests"
 )
@@ -248,6 +249,10 @@ func (o *offsets) checkLatest(e *requests.Exchange, at partitionID, committed bo
 			before = r.stable
 		}
 		if was, ok := before.before(e.Sent); ok && r.epoch <= epoch && offset < was.value {
+			if start, ok := r.start.before(e.Sent); ok && committed && r.node != e.Server.Host && offset < start.value {
+				o.View.Ledger.Excuse("offset-went-back", oracle.DeletedTransaction, o.String(at))
+				continue
+			}
 			o.violate("offset-went-back", e.Answered, "%s responded to %s that %s ends at offset %d in leader epoch %d, but %s had returned %d at %v in epoch %d",
 				e.Server.Host, e.Client.Host, o.String(at), offset, epoch, r.node, was.value, sinceStart(was.at), r.epoch)
 			return
