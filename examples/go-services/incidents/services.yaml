@@ -6,6 +6,8 @@ services:
 sinks:
   provider:
     http: {idempotency_key: header.Idempotency-Key}
+topics:
+  receipts: {partitions: 4} # so that an order and its receipt often have different leaders
 inputs:
   - {topic: orders, key: "order-{n}"}
 pipelines:

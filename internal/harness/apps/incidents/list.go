@@ -83,7 +83,7 @@ var All = []Incident{
 	},
 	{
 		Name:   "leader-change",
-		Event:  "leaders change with requests in flight: one broker is isolated, one crashes, and one restarts",
+		Event:  "leaders change with requests in flight: two brokers are isolated in turn, one crashes, and one restarts",
 		Remedy: "Produce with acks=all and idempotence, and retry for longer than an election takes.",
 		add:    (*builder).changeLeaders,
 	},

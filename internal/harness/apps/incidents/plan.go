@@ -99,14 +99,19 @@ func (b *builder) disturbDependencies() {
 	}
 }
 
-// changeLeaders hits every broker, and so every leader and coordinator. Clients still reach the
-// isolated one, which holds their requests until it learns of its successor.
+// changeLeaders hits every broker, and so every leader and coordinator. Clients still reach an
+// isolated one for about a session. It leaves the ISRs much sooner, so that inputs arrive meanwhile.
+// Two are isolated in turn, because a service may wait while its coordinator is.
 func (b *builder) changeLeaders() {
-	const turn = 12 * second
-	b.Phases.Calm, b.Phases.Faults = startTime, 3*turn
+	b.Phases.Calm = startTime
 	config := b.Cluster.Config
-	config["broker.session.timeout.ms"], config["broker.heartbeat.interval.ms"], config["replica.lag.time.max.ms"] = "4000", "1000", "4000"
-	for i, kind := range []chaos.Kind{chaos.Isolate, chaos.Crash, chaos.Stop} {
-		b.Schedule = append(b.Schedule, chaos.Fault{At: startTime + chaos.Duration(i)*turn, For: 8 * second, Kind: kind, Target: chaos.Node(i + 1)})
+	config["broker.session.timeout.ms"], config["broker.heartbeat.interval.ms"], config["replica.lag.time.max.ms"] = "9000", "1000", "2000"
+	add := func(kind chaos.Kind, node int, length chaos.Duration) {
+		b.Schedule = append(b.Schedule, chaos.Fault{At: startTime + b.Phases.Faults, For: length, Kind: kind, Target: chaos.Node(node)})
+		b.Phases.Faults += length + 4*second
 	}
+	add(chaos.Isolate, 3, 16*second)
+	add(chaos.Isolate, 2, 16*second)
+	add(chaos.Crash, 2, 8*second)
+	add(chaos.Stop, 1, 8*second)
 }
