@@ -37,7 +37,7 @@ const (
 	// faultMargin is how long the producer runs before and after a fault.
 	faultMargin = chaos.Duration(4 * time.Second)
 	// otherLoadMax limits trial.OtherLoad. On two cores, an idle Kafka cluster alone causes up to 0.1,
-	// and the kernel threads that serve fsyncs up to 0.07.
+	// and the durable row on Kafka up to 0.15.
 	otherLoadMax = 0.2
 	// compilerShareMax is the JIT compiler's share of the brokers' CPU time up to which their CPU
 	// use counts as settled. A constant total proves nothing: the compiler stays busy for minutes.
