@@ -70,7 +70,7 @@ func (a *Absent) checkISRs(now clock.Time) {
 	a.view.Ledger.Examined("absent-in-isr")
 	for _, p := range a.view.order {
 		line := a.view.partitions[p].line
-		if len(line.ISR) < 2 || !slices.Contains(line.ISR, int32(node)) {
+		if len(line.ISR) < 2 || !slices.Contains(line.ISR, int32(node)) || a.view.isDeleted(p) {
 			continue
 		}
 		if node == 1 && a.plan.Cluster.Quorum.Single || a.restoredVoter && a.isVoter(node) {

@@ -6,6 +6,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/sim/clock"
+	"odradek/sim/guest"
 )
 
 func TestAbsentNodesLeaveTheISR(t *testing.T) {
@@ -40,5 +41,22 @@ func TestAbsentNodesLeaveTheISR(t *testing.T) {
 				t.Errorf("got violations %v, want %d", found, c.found)
 			}
 		})
+	}
+}
+
+func TestAbsentNodeMayStayInTheISROfADeletedTopic(t *testing.T) {
+	for restored, want := range map[bool]int{false: 0, true: 1} {
+		var found reported
+		v := NewView(3, &found)
+		a := NewAbsent(onePlan(), v, &found)
+		v.Take("node-2", 1, []byte(said(0, 0, 2, 0, 1, 2, 3)))
+		v.Take("node-2", 2, []byte(`{"event":"`+guest.EventDeleted+`","leader":-1}`))
+		if restored {
+			v.Take("node-2", 3, []byte(said(0, 2, 2, 2, 1, 2, 3)))
+		}
+		a.Took(4, step(1, chaos.Crash, false, 1))
+		if a.Took(clock.Time(time.Minute), step(1, chaos.Crash, true, 1)); len(found) != want {
+			t.Errorf("restored = %t: got the violations %v, want %d", restored, found, want)
+		}
 	}
 }

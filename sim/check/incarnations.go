@@ -13,6 +13,8 @@ type incarnations struct {
 	ids     map[string]string // the latest reported ID of each topic
 	retired map[string]bool   // IDs of topics that were re-created
 	deleted map[string]bool   // IDs of deleted topics, whose last state stays in the view
+	// deletedAt holds the latest deletion of each of them.
+	deletedAt map[string]clock.Time
 }
 
 // outdated reports whether the topic ID belongs to a deleted topic that has since been re-created
@@ -35,6 +37,12 @@ func (v *View) outdated(topic, id string) bool {
 	maps.DeleteFunc(v.last, func(key nodeKey, _ processEpoch) bool { return key.Topic == topic })
 	maps.DeleteFunc(v.learned, func(key nodeKey, _ nodeReport) bool { return key.Topic == topic })
 	return false
+}
+
+// isDeleted reports whether a partition's topic was deleted, and has not returned under that name.
+func (v *View) isDeleted(p history.Partition) bool {
+	newest := v.partitions[p]
+	return v.deletedAt[newest.line.TopicID] > newest.at
 }
 
 // RestoredSince reports whether a partition of a deleted topic has returned, without a leader, after
