@@ -24,7 +24,7 @@ type ClientLoad struct {
 
 // nodeClientID matches the client IDs of requests between nodes. Any client can use such an ID, so
 // these rows are moved, but never hidden.
-var nodeClientID = regexp.MustCompile(`^(replica|node|broker)-\d+(-|$)`)
+var nodeClientID = regexp.MustCompile(`^(replica|repair|node|odradek-node|broker)-\d+(-|$)`)
 
 // ApplicationsFirst moves the rows of the cluster's own nodes to the end, and otherwise keeps the order.
 func ApplicationsFirst(loads []ClientLoad) []ClientLoad {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -58,8 +59,13 @@ func TestApplicationsAreListedBeforeNodes(t *testing.T) {
 		testutil.Must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
 		time.Sleep(5 * time.Second)
 		loads, err := operate.ClientQuery{}.Run(t.Context(), client)
-		if err != nil || loads[0].ClientID != "kgo" || loads[len(loads)-1].ClientID == "kgo" {
-			t.Errorf("got %+v and error %v, want the application first and a node last", loads, err)
+		testutil.Must(t, err)
+		var isApplication []bool
+		for _, l := range loads {
+			isApplication = append(isApplication, l.ClientID == "kgo")
+		}
+		if !slices.Equal(slices.Compact(isApplication), []bool{true, false}) {
+			t.Errorf("got %+v, want all rows of the application before those of nodes", loads)
 		}
 	})
 }
