@@ -165,10 +165,11 @@ func (l *Leader) noteManifestDamage(m *format.Manifest, err error) {
 	}
 }
 
-func (l *Leader) isManifestDamaged() bool {
+// manifestLoss returns the damage of the committed manifest, or nil.
+func (l *Leader) manifestLoss() *Loss {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.damage.manifest != nil
+	return l.damage.manifest
 }
 
 // forgetDamage removes the damage of objects that the partition no longer needs. m is its committed

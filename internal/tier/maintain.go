@@ -19,6 +19,9 @@ type schedule struct {
 	searched bool
 	// recopyAt is the earliest time for the next upload of compacted segments.
 	recopyAt time.Time
+	// rewriteAt is the earliest time to replace a damaged manifest. While downloads are corrupted,
+	// each replacement appears to be damaged too.
+	rewriteAt time.Time
 	// steppedAt is when the last step started.
 	steppedAt time.Time
 	// expiryMs is when retention deletes the oldest segment.
@@ -141,7 +144,12 @@ func (l *Leader) step(st Status, current *format.Manifest) (changed bool, err er
 	next.AdvanceStart(start)
 	// Deleted records are dropped in a commit of their own, because uploads fail in a full store.
 	var edit *upload
-	if trimmed := len(current.Segments) > 0 && next.Start > current.Start; l.isManifestDamaged() {
+	trimmed := len(current.Segments) > 0 && next.Start > current.Start
+	if loss := l.manifestLoss(); loss != nil {
+		if time.Now().Before(l.schedule.rewriteAt) {
+			return false, loss
+		}
+		l.schedule.rewriteAt = time.Now().Add(l.node.cfg.TaskInterval / 2)
 		next.DetachPages()
 	} else if !trimmed && !l.rebuildSegments(st, next) {
 		if edit, err = l.chooseUpload(st, next); edit == nil {

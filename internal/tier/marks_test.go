@@ -3,8 +3,11 @@ package tier
 import (
 	"context"
 	"errors"
+	"strings"
+	"sync"
 	"testing"
 
+	"odradek/internal/base/testutil"
 	"odradek/internal/tier/format"
 )
 
@@ -91,5 +94,31 @@ func TestMarkThatCouldNotBeStoredIsRetried(t *testing.T) {
 		pass(2)
 		f.elect()
 		f.expectLoss("after an election")
+	})
+}
+
+func TestManifestsThatStayCorruptAreReplacedAtALimitedRate(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(30)
+		f.flush()
+		before := f.state().Version
+		var corrupted sync.Map
+		corrupt := func(key string) {
+			if _, done := corrupted.LoadOrStore(key, true); !done && strings.HasSuffix(key, format.ManifestSuffix) && f.state().Version < before+100 {
+				f.edit(key, flipLast)
+			}
+		}
+		f.beforeGet.Store(&corrupt)
+		testutil.Must(t, f.node.saveMark(t.Context(), partition, f.state().Manifest))
+		ctx, cancel := context.WithTimeout(t.Context(), 3*taskInterval)
+		defer cancel()
+		_, _ = f.leader.Flush(ctx)
+		<-ctx.Done()
+		if commits := f.state().Version - before; commits < 2 || commits > 7 {
+			t.Errorf("got %d manifests in three task intervals, want 2 to 7", commits)
+		}
+		f.beforeGet.Store(nil)
+		f.flush()
+		f.expectIntact(0)
 	})
 }

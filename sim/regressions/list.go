@@ -786,4 +786,11 @@ var found = []Bug{
 		Fixed: "replica: drop divergent records before the leader's log start",
 		test:  "broker/replica.TestFollowerDropsDivergentRecordsBeforeLeaderStart",
 	},
+	{
+		Name:  "corrupt-manifests-replaced-in-a-loop",
+		Seen:  "a leader commits hundreds of manifests a second while downloads are corrupted",
+		Cause: "each replacement of a damaged manifest appeared to be damaged too, and was replaced without a delay",
+		Fixed: "tier: limit the rate at which damaged manifests are replaced",
+		test:  "internal/tier.TestManifestsThatStayCorruptAreReplacedAtALimitedRate",
+	},
 }
