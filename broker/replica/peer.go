@@ -142,7 +142,7 @@ func (s *peer) connect(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	s.conn, err = wire.Dial(ctx, m.cfg.Net, net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))), fmt.Sprintf("repair-%d", m.cfg.NodeID))
+	s.conn, err = wire.Dial(ctx, m.cfg.Net, net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))), fmt.Sprintf("node-%d-repair", m.cfg.NodeID))
 	return err
 }
 

@@ -32,8 +32,8 @@ func IsPlainProduce(frame []byte) bool {
 }
 
 // nodeClientIDs are the client ID prefixes of requests between nodes: from followers, transaction
-// coordinators, and leaders that persist share group state.
-var nodeClientIDs = [][]byte{[]byte("replica-"), []byte("node-"), []byte("broker-")}
+// coordinators, leaders that persist share group state, and health checks.
+var nodeClientIDs = [][]byte{[]byte("replica-"), []byte("node-"), []byte("broker-"), []byte("odradek-node-")}
 
 // IsFromNode reports whether a frame's client ID is that of another node. Any client can use such
 // an ID.
