@@ -18,6 +18,7 @@ type disks struct {
 	foreign         map[*host.Node]bool          // nodes that have another node's disk
 	swapped         *chaos.Act                   // the swap that is in effect
 	failuresAtStart map[*host.Node]uint64        // resourceFailures when the node's process started
+	addedFullDir    map[*host.Node]bool          // addsFullDir at that time
 	made            int                          // number of disks created after the initial ones
 	oldIndexes      []oldIndex                   // added by CopyOverBackup
 	planted         []planted                    // foreign files
@@ -27,7 +28,7 @@ type disks struct {
 func newDisks() disks {
 	return disks{
 		images: map[*host.Node]*disksim.Disk{}, backups: map[*host.Node]*disksim.Disk{},
-		foreign: map[*host.Node]bool{}, failuresAtStart: map[*host.Node]uint64{}, damaged: map[int]string{},
+		foreign: map[*host.Node]bool{}, failuresAtStart: map[*host.Node]uint64{}, addedFullDir: map[*host.Node]bool{}, damaged: map[int]string{},
 	}
 }
 
@@ -92,17 +93,25 @@ func (t *Target) diskFaults(number int) disksim.Faults {
 func ppm(share float64) uint32 { return max(1, uint32(share*1e6)) }
 
 // MendDisks implements chaos.Disks. It also restarts a node with several log directories if its
-// disk has failed, because the node may have taken a directory offline and would keep running
-// without it.
+// disk has failed, or had no space to format a new directory, because the node may have taken a
+// directory offline and would keep running without it.
 func (t *Target) MendDisks(act chaos.Act) error {
 	if len(t.Dirs) == 1 {
 		return t.SetDisks(act)
 	}
 	act.Nodes = slices.DeleteFunc(slices.Clone(act.Nodes), func(number int) bool {
 		n := t.node(number)
-		return !t.Excused(n) && !n.Disk().Damaged()
+		return !t.Excused(n) && !n.Disk().Damaged() && !t.disks.addedFullDir[n]
 	})
 	return t.MendDirectory(act)
+}
+
+// addsFullDir reports whether a node that starts has to format a new log directory on a full disk.
+func (t *Target) addsFullDir(n *host.Node) bool {
+	return n.Disk().Faults().Capacity > 0 && slices.ContainsFunc(t.layout.LogDirs(t.number(n), nil), func(dir string) bool {
+		_, err := n.Disk().Stat(dir + "/meta.properties")
+		return err != nil
+	})
 }
 
 // MendDirectory implements chaos.Disks.
@@ -167,6 +176,7 @@ func (t *Target) TakeImage(act chaos.Act) error {
 func (t *Target) RollBack(act chaos.Act) error {
 	for _, number := range act.Nodes {
 		n := t.node(number)
+		delete(t.restart, n) // The node must not start before it has the image.
 		t.cutPower(n)
 		if image := t.disks.images[n]; image != nil && !t.disks.foreign[n] {
 			t.putDisk(n, image)
@@ -207,6 +217,7 @@ func (t *Target) Swap(act chaos.Act) error {
 // SwapBack implements chaos.Disks.
 func (t *Target) SwapBack(act chaos.Act) error {
 	if swapped := t.disks.swapped; swapped != nil && swapped.Index == act.Index {
+		t.each(*swapped, func(n *host.Node) { delete(t.restart, n) })
 		if err := t.Kill(*swapped); err != nil { // they may have exited already
 			return err
 		}

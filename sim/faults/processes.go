@@ -44,7 +44,9 @@ func (t *Target) start(numbers ...int) error {
 func (t *Target) Stopping(n *host.Node) bool { return t.stopping[n] }
 
 // Started is called for every broker process that is about to run.
-func (t *Target) Started(n *host.Node) { t.disks.failuresAtStart[n] = resourceFailures(n) }
+func (t *Target) Started(n *host.Node) {
+	t.disks.failuresAtStart[n], t.disks.addedFullDir[n] = resourceFailures(n), t.addsFullDir(n)
+}
 
 // Ended is called whenever a broker process exits. byItself means that it was neither killed nor
 // asked to stop.

@@ -85,6 +85,32 @@ func diskTarget(t *testing.T) *Target {
 	return target
 }
 
+func TestOnlyADirectoryAddedToAFullDiskNeedsARestart(t *testing.T) {
+	for _, c := range []struct{ added, full bool }{{true, true}, {true, false}, {false, true}} {
+		target := diskTarget(t)
+		n := target.node(1)
+		if c.added {
+			target.layout.logDirs[1] = []string{"/data-0", "/data"}
+		}
+		if c.full {
+			n.Disk().SetFaults(disksim.Faults{Capacity: 1})
+		}
+		if target.Started(n); target.disks.addedFullDir[n] != (c.added && c.full) {
+			t.Errorf("%+v: got a restart %t, want the opposite", c, target.disks.addedFullDir[n])
+		}
+	}
+}
+
+func TestRollBackCancelsAPendingRestart(t *testing.T) {
+	target := diskTarget(t)
+	n, act := target.node(1), chaos.Act{Nodes: []int{1}, Fault: chaos.Fault{Kind: chaos.Crash, For: 1}}
+	target.active.Begin(act) // The node has no program to start.
+	target.restart[n] = true
+	if err := target.RollBack(act); err != nil || target.restart[n] {
+		t.Errorf("got error %v and restarts %v, want no pending restart", err, target.restart)
+	}
+}
+
 // Only the worst slowdown applies. Otherwise two simultaneous faults would make a sync take
 // minutes.
 func TestSlownessOfDisksDoesNotMultiply(t *testing.T) {
