@@ -54,6 +54,13 @@ var sideCases = []testCase{
 		s.Poll("c", 1, "b")
 		s.Final("f", "a", "b")
 	}, want: []verdict.Kind{verdict.WrongTime}, words: `started at offset 1, but "a" at offset 0 is from`},
+	{name: "retention has moved the start only on a former leader", promises: vanishing(history.Vanishing{Head: true}), play: func(s *historytest.Script) {
+		s.Put("p", "a", 0)
+		s.Put("p", "b", 1)
+		since(s, "c", longAgo)
+		s.PollRun("c", history.Run{Topic: "t", Offset: 1, Values: []string{"b"}, LogStart: 1})
+		s.Final("f", "a", "b")
+	}, allowed: []string{validate.Retained}},
 	{name: "no reader learns where retention has moved the start", promises: history.Promises{Vanishing: []history.Vanishing{{Topic: "t", Head: true}}}, play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 1)

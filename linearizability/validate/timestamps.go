@@ -65,7 +65,9 @@ func (c *checker) checkLookup(assign *history.ReadStep, i int) {
 			continue
 		}
 		// Not every poll reports where the log starts, and the final reader may have found no leader.
-		if promise := c.promises.Vanish(l.name.Topic); newer && l.endLookup == nil && promise.Head && step.Done-s.Invoked >= promise.HeadAfter {
+		// Each replica applies retention by itself, so the final leader's log may start earlier.
+		beforeStart := l.endLookup == nil || offset < step.LogStart
+		if promise := c.promises.Vanish(l.name.Topic); newer && beforeStart && promise.Head && step.Done-s.Invoked >= promise.HeadAfter {
 			c.report.Except(verdict.WrongTime, Retained)
 			continue
 		}

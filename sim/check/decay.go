@@ -29,6 +29,9 @@ type StoredBatch struct {
 // the recovery point. Partitions with one replica are left out. So are partitions whose logs may be
 // trimmed, because the broker might delete the corrupt batch instead of repairing it. A replica whose
 // node stays down does not count.
+//
+// If compaction has removed the intact copies of a corrupt batch, their neighbors are the only proof
+// that it is obsolete. That partition is left out until the batch is repaired.
 func (c *Cluster) OldBatches() (all [][][]StoredBatch) {
 	for _, p := range c.View.order {
 		replicas := c.View.remainingReplicas(p)
@@ -37,14 +40,24 @@ func (c *Cluster) OldBatches() (all [][][]StoredBatch) {
 		}
 		var order []string
 		copies := map[string][]StoredBatch{} // by content
+		var corrupt []int64
+		intact := map[int64]bool{}
 		for _, number := range replicas {
-			c.eachOldBatch(int(number), p, func(at StoredBatch) {
+			c.eachOldBatch(int(number), p, func(base int64, at StoredBatch) {
+				if !hasValidCRC(at.Content) {
+					corrupt = append(corrupt, base)
+					return
+				}
+				intact[base] = true
 				content := string(at.Content)
 				if number == replicas[0] {
 					order = append(order, content)
 				}
 				copies[content] = append(copies[content], at)
 			})
+		}
+		if c.Plan.Compacts(p.Topic) && slices.ContainsFunc(corrupt, func(base int64) bool { return !intact[base] }) {
+			continue
 		}
 		var common [][]StoredBatch
 		for _, content := range order {
@@ -61,7 +74,7 @@ func (c *Cluster) OldBatches() (all [][][]StoredBatch) {
 
 // eachOldBatch visits a replica's batches in the segments before its recovery point. Recovery would
 // truncate the log at damage after that point.
-func (c *Cluster) eachOldBatch(number int, p history.Partition, visit func(StoredBatch)) {
+func (c *Cluster) eachOldBatch(number int, p history.Partition, visit func(base int64, at StoredBatch)) {
 	n := c.Brokers[number-1]
 	if c.Faults.Foreign(n) {
 		return
@@ -82,10 +95,9 @@ func (c *Cluster) eachOldBatch(number int, p history.Partition, visit func(Store
 				break
 			}
 			at := StoredBatch{Partition: p, Node: number, File: dir + "/" + s.name}
-			for _, batch := range batches(s.content) {
-				if at.Content = batch; hasValidCRC(batch) {
-					visit(at)
-				}
+			for base, batch := range batches(s.content) {
+				at.Content = batch
+				visit(base, at)
 				at.Position += int64(len(batch))
 			}
 		}

@@ -45,7 +45,7 @@ func (v *View) checkEligible(node string, at clock.Time) {
 	}
 	for _, p := range v.order {
 		line := v.partitions[p].line
-		if !v.deleted[line.TopicID] && slices.ContainsFunc(line.ELR, func(id int32) bool { return result.NodeName(int(id)) == node }) {
+		if !v.isDeleted(p) && slices.ContainsFunc(line.ELR, func(id int32) bool { return result.NodeName(int(id)) == node }) {
 			v.violate("eligible-after-loss", at, "%s may have lost records of %s, but rejoined as an eligible leader replica (partition epoch %d, ISR %v, ELR %v)",
 				node, p, line.PartitionEpoch, line.ISR, line.ELR)
 		}

@@ -18,7 +18,7 @@ func (c *Cluster) PendingMetadata() []oracle.Item {
 	states := map[history.Partition]oracle.PartitionState{}
 	for _, p := range c.View.order {
 		line := c.View.partitions[p].line
-		if c.View.deleted[line.TopicID] {
+		if c.View.isDeleted(p) {
 			continue
 		}
 		state := oracle.PartitionState{Leader: line.Leader, Replicas: line.Replicas, ISR: line.ISR, Reassigning: len(line.Adding)+len(line.Removing) > 0, Progress: int64(line.PartitionEpoch)}
@@ -65,6 +65,7 @@ func (s *storageScan) add(item oracle.Item, format string, args ...any) {
 func (c *Cluster) PendingStorage(now clock.Time, horizon time.Duration, table *history.Table) ([]oracle.Item, error) {
 	s := c.newScan(now, horizon, table)
 	s.scanTails()
+	s.scanWatermarks()
 	s.scanTiers()
 	err := errors.Join(s.scanVoters(), s.scanDamage(), s.scanDirectories())
 	return s.items, err

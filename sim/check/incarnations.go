@@ -12,8 +12,7 @@ import (
 type incarnations struct {
 	ids     map[string]string // the latest reported ID of each topic
 	retired map[string]bool   // IDs of topics that were re-created
-	deleted map[string]bool   // IDs of deleted topics, whose last state stays in the view
-	// deletedAt holds the latest deletion of each of them.
+	// deletedAt holds the latest deletion of each topic ID. The topic's last state stays in the view.
 	deletedAt map[string]clock.Time
 }
 
@@ -42,14 +41,15 @@ func (v *View) outdated(topic, id string) bool {
 // isDeleted reports whether a partition's topic was deleted, and has not returned under that name.
 func (v *View) isDeleted(p history.Partition) bool {
 	newest := v.partitions[p]
-	return v.deletedAt[newest.line.TopicID] > newest.at
+	at, deleted := v.deletedAt[newest.line.TopicID]
+	return deleted && at >= newest.at
 }
 
 // RestoredSince reports whether a partition of a deleted topic has returned, without a leader, after
 // the given time.
 func (v *View) RestoredSince(p history.Partition, since clock.Time) bool {
 	newest := v.partitions[p].line
-	for epoch := newest.PartitionEpoch; v.deleted[newest.TopicID] && v.byEpoch[epochKey{p, epoch}].at > since; epoch-- {
+	for epoch := newest.PartitionEpoch; v.deletedAt[newest.TopicID] > 0 && v.byEpoch[epochKey{p, epoch}].at > since; epoch-- {
 		// The epoch of the deletion itself is never reported.
 		if _, follows := v.byEpoch[epochKey{p, epoch - 1}]; !follows && v.byEpoch[epochKey{p, epoch}].line.Leader < 0 {
 			return true

@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"odradek/chaos"
@@ -80,8 +81,9 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 		if known && line.PartitionEpoch <= before.PartitionEpoch {
 			return
 		}
-		restored := o.deleted[line.TopicID] && min(line.Leader, before.Leader) < 0 // it returns without a leader
-		if known && line.Leader != before.Leader && !restored && at > o.from {
+		restored := o.deleted[line.TopicID] && min(line.Leader, before.Leader) < 0                                 // it returns without a leader
+		moved := slices.Contains(before.Replicas, before.Leader) && !slices.Contains(line.Replicas, before.Leader) // by the balancer
+		if known && line.Leader != before.Leader && !restored && !moved && at > o.from {
 			o.lost(at, "%s: %d replaced leader %d, which was running and reachable", p, line.Leader, before.Leader)
 		}
 		o.leaders[key] = line

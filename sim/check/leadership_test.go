@@ -59,3 +59,15 @@ func TestRecreatedTopicMayHaveAnotherLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestMovedReplicaMayLoseItsLeadership(t *testing.T) {
+	for follower, want := range map[int32]int{1: 1, 3: 0} {
+		var found reported
+		o := NewOffices(&chaos.Plan{Phases: chaos.Phases{Calm: 10, Heal: 20}, Schedule: chaos.Schedule{{Kind: chaos.SlowDisk}}}, &found)
+		o.Take("node-1", 20, guest.Line{Event: guest.EventPartition, Topic: "t", Leader: 1, Replicas: []int32{1, 2, 3}})
+		o.Take("node-1", 20, guest.Line{Event: guest.EventPartition, Topic: "t", PartitionEpoch: 1, Leader: 2, Replicas: []int32{2, follower}})
+		if len(found) != want {
+			t.Errorf("with the follower %d: got the violations %v, want %d", follower, found, want)
+		}
+	}
+}

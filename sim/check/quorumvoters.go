@@ -93,6 +93,10 @@ func (c *Cluster) uncommitted(leader *quorumLog, logs []quorumLog, entry uint64)
 			}
 			break
 		}
+		if len(newest.voters) == 1 && len(voters.voters) == 2 && voters.index == entry {
+			// Raft lets a single voter commit the addition of a second. It is part of every later majority.
+			break
+		}
 		newest = voters
 		if voters.index > leader.snapshotIndex {
 			if detail := c.withoutMajority(leader, logs, voters, voters.index); detail != "" {

@@ -65,6 +65,8 @@ func TestDecisionsNeedMajority(t *testing.T) {
 		{"only the leader has it", []configuration{{1, all}}, [2]uint64{10, 2}, 10, false},
 		{"it is the only voter", []configuration{{1, all}, {5, all[:2]}, {6, all[:1]}}, [2]uint64{7, 7}, 10, true},
 		{"two votes were taken at once", []configuration{{1, all}, {9, all[:2]}, {10, all[:1]}}, [2]uint64{9, 9}, 10, false},
+		{"the only voter adds another", []configuration{{1, all[:1]}, {10, all[:2]}}, [2]uint64{2, 2}, 10, true},
+		{"it then decides alone", []configuration{{1, all[:1]}, {9, all[:2]}}, [2]uint64{10, 2}, 10, false},
 		{"a vote is being taken", []configuration{{1, all}, {10, all[:2]}}, [2]uint64{10, 2}, 9, true},
 		{"a vote is being given", []configuration{{1, all[:2]}, {10, all}}, [2]uint64{2, 10}, 9, true},
 	} {

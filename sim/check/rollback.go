@@ -58,7 +58,7 @@ func (c *Cluster) BeginRollback() { c.View.rollingBack = true }
 func (c *Cluster) EndRollback() {
 	v := c.View
 	v.rollingBack, v.vanished, v.order = false, nil, nil
-	clear(v.deleted) // the deletions may have been rolled back
+	clear(v.deletedAt) // the deletions may have been rolled back
 	clear(c.quorum.entries)
 	clear(v.partitions)
 	clear(v.byEpoch)

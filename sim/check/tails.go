@@ -19,7 +19,7 @@ const TransactionWaitMax = 20 * time.Second
 func (s *storageScan) scanTails() {
 	for _, p := range s.View.order {
 		line := s.View.partitions[p].line
-		if line.Leader < 1 || s.View.deleted[line.TopicID] {
+		if line.Leader < 1 || s.View.isDeleted(p) {
 			continue
 		}
 		leader := s.localSegments(s.Brokers[line.Leader-1], p)

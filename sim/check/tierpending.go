@@ -40,6 +40,10 @@ const uploadDelayMax = 6 * time.Second
 // scanUploads finds records that are not tiered, and needed objects that a fault has lost. A damaged
 // object may remain, because the broker need not have read it.
 func (s *storageScan) scanUploads(t *tieredPartition, leader []namedFile) {
+	if s.wasDisabledLate(t) {
+		s.View.Ledger.Excuse("not-uploaded", oracle.DisabledLate, t.Partition.String())
+		return
+	}
 	state := t.current()
 	for _, name := range t.needs() {
 		if o := s.tiers.objects[t.location.Prefix()+name]; o != nil && o.lost {
@@ -58,6 +62,22 @@ func (s *storageScan) scanUploads(t *tieredPartition, leader []namedFile) {
 			return
 		}
 	}
+}
+
+// wasDisabledLate reports whether a tier is disabled, and was disabled more often than the plan requests.
+func (s *storageScan) wasDisabledLate(t *tieredPartition) bool {
+	requested, disabled := 0, 0
+	for _, change := range s.Plan.Side.TopicChanges {
+		if change.Topic == t.Topic && change.Config["remote.storage.enable"] == "false" {
+			requested++
+		}
+	}
+	for i, state := range t.states[1:] {
+		if t.states[i].Active && !state.Active {
+			disabled++
+		}
+	}
+	return requested > 0 && disabled > requested && !t.current().Active
 }
 
 // scanTierRetention finds a tiered segment that retention covers.

@@ -2,6 +2,7 @@ package check
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -260,10 +261,12 @@ func (c *Cluster) manifestProblem(t *tieredPartition) string {
 	if end == state.End && epoch != state.LastEpoch {
 		return fmt.Sprintf("the last batch has leader epoch %d, but %d was committed", epoch, state.LastEpoch)
 	}
-	if base, _, _, ok := splitBatch(t.log); ok && !compacted && base > state.Start {
+	// An upload lacks the records that were deleted while it waited.
+	_, kept := splitAt(t.log, state.Start)
+	if base, _, _, ok := splitBatch(kept); ok && !compacted && base > state.Start {
 		return fmt.Sprintf("the first batch has offset %d, but the log starts at %d", base, state.Start)
 	}
-	return orderProblem(t.log, c.allowsGaps(t.Topic))
+	return cmp.Or(orderProblem(kept, c.allowsGaps(t.Topic)), orderProblem(t.log, true))
 }
 
 // TieredRange returns the offsets that were readable from a partition's tier during the whole time

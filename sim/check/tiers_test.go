@@ -3,6 +3,8 @@ package check
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"testing"
@@ -59,8 +61,8 @@ func (c *tieredCluster) commit(log ...[]byte) *format.Manifest {
 		content, err := store.GetBytes(c.t.Context(), &s, c.location.Prefix()+name, 1<<20)
 		testutil.Must(c.t, cmp.Or(err, c.ObjectStored(0, c.location.Prefix()+name, content)))
 	}
-	c.state = guest.Tier{Active: true, Version: m.Version, End: m.End, Bytes: m.Bytes(), Manifest: m.Name}
-	c.advance(0)
+	c.state = guest.Tier{Active: true, Version: m.Version, Start: c.state.Start, End: m.End, Bytes: m.Bytes(), Manifest: m.Name}
+	c.advance(c.state.Start)
 	return m
 }
 
@@ -130,6 +132,8 @@ func TestTierViolations(t *testing.T) {
 		}, nil},
 		"a replaced manifest stays":      {func(c *tieredCluster) { c.commit(ab); c.commit(ab, cd); c.checkEnd() }, []string{"object-orphaned"}},
 		"offsets are missing":            {func(c *tieredCluster) { c.commit(ab, ef) }, []string{"tier-disorder"}},
+		"deleted offsets are missing":    {func(c *tieredCluster) { c.commit(ab); c.advance(4); c.commit(ab, ef) }, nil},
+		"the first offset is missing":    {func(c *tieredCluster) { c.commit(ab); c.advance(3); c.commit(ab, ef) }, []string{"tier-disorder"}},
 		"a tiered record changes":        {func(c *tieredCluster) { c.commit(ab); c.commit(epochBatch(0, 0, "xy")) }, []string{"tier-differs", "logs-fork"}},
 		"the replicas start too late":    {func(c *tieredCluster) { c.commit(ab); c.checkEnd() }, []string{"tier-gap"}},
 		"the start goes back":            {func(c *tieredCluster) { c.commit(ab, cd); c.advance(1); c.advance(0) }, []string{"tier-went-back"}},
@@ -165,6 +169,43 @@ func TestDamagedSegmentExcusesOrphansOnlyWithoutItsIndex(t *testing.T) {
 		*c.found = nil
 		if c.reportPending(time.Minute, nil, (*storageScan).scanOrphans); !slices.Equal(slices.Compact(c.found.kinds()), want) {
 			t.Errorf("index lost = %t: got the violations %v, want the kinds %v", indexLost, *c.found, want)
+		}
+	}
+}
+
+// recentBatch is an epochBatch that was written when the run began.
+func recentBatch(base int64, text string) []byte {
+	batch := epochBatch(0, base, text)
+	binary.BigEndian.PutUint64(batch[maxTimestampAt:], uint64(clock.Epoch/int64(time.Millisecond)))
+	binary.BigEndian.PutUint32(batch[crcAt:], crc32.Checksum(batch[attributesAt:], castagnoli))
+	return batch
+}
+
+func TestRetentionIgnoresRecordsThatTheTierHasCompacted(t *testing.T) {
+	for want, tiered := range [][]byte{nil, recentBatch(4, "ef")} {
+		c := newTieredCluster(t)
+		c.Plan.Cluster.Topics[0].Config = map[string]string{"remote.storage.enable": "true", "cleanup.policy": "compact,delete", "retention.ms": "1000"}
+		c.Brokers[0].SwapDisk(diskWith(t, "/data/t0-0", map[string]string{"00000000000000000004.log": string(recentBatch(4, "ef"))}))
+		c.commit(tiered, recentBatch(6, "gh"))
+		c.advance(6)
+		if c.StartMoves(&history.Table{}); len(*c.found) != want {
+			t.Errorf("with %d deleted bytes in the tier: got the violations %v, want %d", len(tiered), *c.found, want)
+		}
+	}
+}
+
+func TestTierThatALateRequestDisablesNeedsNoUploads(t *testing.T) {
+	for disabled, want := range map[int]int{1: 1, 2: 0} {
+		c := newTieredCluster(t)
+		c.Plan.Side.TopicChanges = []chaos.TopicChange{{Topic: "t0", Config: map[string]string{"remote.storage.enable": "false"}}}
+		for range disabled {
+			c.commit(epochBatch(0, 0, "ab"))
+			c.state = guest.Tier{Version: c.state.Version + 1}
+			c.advance(0)
+		}
+		c.reportPending(time.Minute, nil, func(s *storageScan) { s.scanUploads(c.tierOf(t0), []namedFile{{content: recentBatch(0, "ab")}}) })
+		if len(*c.found) != want {
+			t.Errorf("disabled %d times: got the violations %v, want %d", disabled, *c.found, want)
 		}
 	}
 }

@@ -42,6 +42,9 @@ func (c *Cluster) checkStartMove(at clock.Time, t *tieredPartition, previous []b
 	if size >= limit || c.Plan.Compacts(t.Topic) && limit < unlimited { // compaction may have shrunk the log since
 		return nil
 	}
+	if c.Plan.Compacts(t.Topic) && state.Start <= state.End {
+		logs = logs[:2] // A replica may still have newer records that compaction has removed from the tier.
+	}
 	deletedAge := time.Duration(-1)
 	for _, log := range logs {
 		for base, batch := range batches(log) {

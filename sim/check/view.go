@@ -84,7 +84,7 @@ type nodeReport struct {
 // NewView returns the view of a cluster with the given number of nodes.
 func NewView(nodes int, report Reporter) *View {
 	return &View{
-		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, retired: map[string]bool{}, deleted: map[string]bool{}, deletedAt: map[string]clock.Time{}}, eligible: eligible{lost: map[string]int{}, cleanlyStopped: map[string]bool{}},
+		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, retired: map[string]bool{}, deletedAt: map[string]clock.Time{}}, eligible: eligible{lost: map[string]int{}, cleanlyStopped: map[string]bool{}},
 		partitions: map[history.Partition]nodeReport{}, byEpoch: map[epochKey]nodeReport{}, leaders: map[epochKey]nodeReport{},
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		rollback:  rollback{current: map[string]*nodeState{}},
@@ -148,7 +148,7 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 	case guest.EventChanged:
 		v.Changed[line.Point] = true
 	case guest.EventDeleted:
-		v.deleted[line.TopicID], v.deletedAt[line.TopicID] = true, at
+		v.deletedAt[line.TopicID] = at
 	case guest.EventOrphan:
 		if v.rollingBack {
 			break // a quorum recovery unregisters the lost voters
@@ -276,7 +276,7 @@ func (v *View) laggingBrokers(absent []int) (items []oracle.Item) {
 		}
 		for _, p := range v.order {
 			newest := v.partitions[p]
-			if last, ok := v.last[nodeKey{p, node}]; !v.deleted[newest.line.TopicID] && (!ok || last.epoch < newest.line.PartitionEpoch) {
+			if last, ok := v.last[nodeKey{p, node}]; !v.isDeleted(p) && (!ok || last.epoch < newest.line.PartitionEpoch) {
 				items = append(items, oracle.Item{Check: "metadata-behind", Partition: p, Subject: node, Progress: int64(last.epoch), Detail: fmt.Sprintf(
 					"%s: %s is at partition epoch %d, but %s reported epoch %d at %v", p, node, last.epoch, newest.node, newest.line.PartitionEpoch, newest.at.Sub(0))})
 			}

@@ -270,6 +270,8 @@ func pendingChecks() []Check {
 			"A consumer does not reach a partition's last record, or got no tiered records for seconds although the store responded."},
 		{"group-stuck", nil,
 			"A group does not commit, or a share group does not pass, a partition's last record."},
+		{"not-committed", all(heals, wrote, planned(HasDefaultCheckpoints)),
+			"A leader's high watermark stays below its log end, although all replicas are in sync."},
 		{"transaction-not-ended", all(heals, responded(kmsg.EndTxn)),
 			"A transaction stays open after its timeout."},
 		{"move-not-ended", func(r *Run) bool { return heals(r) && len(r.Plan.ReplicaMoves) > 0 },

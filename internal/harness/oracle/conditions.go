@@ -111,3 +111,8 @@ func hasOneLog(r *Run) bool {
 		return !promises.MayForget(s.Asked.Topic) && !promises.Vanish(s.Asked.Topic).Compacted
 	})(r)
 }
+
+// HasDefaultCheckpoints reports whether brokers store their high watermarks at the default interval.
+func HasDefaultCheckpoints(plan *chaos.Plan) bool {
+	return plan.Cluster.Config["replica.high.watermark.checkpoint.interval.ms"] == ""
+}

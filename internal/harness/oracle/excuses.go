@@ -23,6 +23,7 @@ const (
 	DeletedTransaction Excuse = "deleted-transaction"
 	LastCopyKept       Excuse = "last-copy-kept"
 	UnverifiableCopy   Excuse = "unverifiable-copy"
+	DisabledLate       Excuse = "disabled-late"
 )
 
 // Excuses returns the condition of each excuse.
@@ -45,5 +46,6 @@ func Excuses() map[Excuse]string {
 		DeletedTransaction: "An open transaction starts before another replica's log. That replica may not know it, and so has a higher last stable offset.",
 		LastCopyKept:       "The partition's objects may be the last copy of records that an unclean election discarded.",
 		UnverifiableCopy:   "Faults damaged an unused segment of a compacted partition and also its index, so the leader can't tell it from the last copy of other records.",
+		DisabledLate:       "A request that disables tiering timed out, and took effect after its retry and the request that enables it again.",
 	}
 }
