@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +25,7 @@ import (
 	"odradek/broker/server"
 	"odradek/broker/wire"
 	"odradek/internal/base/testutil"
+	"odradek/internal/protocol/health"
 )
 
 // firewalledCluster has nodes with default timeouts, whose connections a rule can fail.
@@ -34,7 +36,41 @@ type firewalledCluster struct {
 
 	mu    sync.Mutex
 	rule  func(from int, to string) error
-	conns []net.Conn
+	conns []*forgettableConn
+}
+
+// forgettableConn is a connection that a firewall can forget. Nothing passes then, not even the peer's close.
+type forgettableConn struct {
+	net.Conn
+	node      int
+	forgotten atomic.Bool
+	closed    context.Context
+	cancel    context.CancelFunc
+}
+
+func (c *forgettableConn) Read(p []byte) (int, error) {
+	for {
+		n, err := c.Conn.Read(p)
+		if !c.forgotten.Load() || errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
+		if err != nil {
+			<-c.closed.Done()
+			return 0, net.ErrClosed
+		}
+	}
+}
+
+func (c *forgettableConn) Write(p []byte) (int, error) {
+	if c.forgotten.Load() {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *forgettableConn) Close() error {
+	c.cancel()
+	return c.Conn.Close()
 }
 
 type firewalledNet struct {
@@ -54,8 +90,10 @@ func (n firewalledNet) Dial(ctx context.Context, address string) (net.Conn, erro
 	if err := c.rule(n.node, address); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	c.conns = append(c.conns, conn)
-	return conn, nil
+	tracked := &forgettableConn{Conn: conn, node: n.node}
+	tracked.closed, tracked.cancel = context.WithCancel(context.Background())
+	c.conns = append(c.conns, tracked)
+	return tracked, nil
 }
 
 type pingFilter struct {
@@ -209,6 +247,51 @@ func TestNodeThatAdvertisesAnotherNodesAddressIsDemoted(t *testing.T) {
 			t.Errorf("nodes %v are demoted, want node 3", demoted)
 		}
 	})
+}
+
+// changeMetadata creates the topic "t" through node 1.
+func (c *firewalledCluster) changeMetadata() {
+	client := c.client()
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: 1, ReplicationFactor: 3}}
+	_, err := req.RequestWith(c.t.Context(), client.Broker(1))
+	client.Close()
+	testutil.Must(c.t, err)
+}
+
+func TestDeadReverseConnectionsAreReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		c := startFirewalled(t, nil, nil, nil, []config.Property{{Key: "process.roles", Value: "broker"}, {Key: "listeners", Value: "PLAINTEXT://node4:9092"}})
+		c.block(syscall.EHOSTUNREACH, func(_ int, to string) bool { return strings.HasPrefix(to, "node4:") && to != "node4:9092" })
+		time.Sleep(20 * time.Second)
+		c.mu.Lock()
+		for _, conn := range c.conns {
+			conn.forgotten.Store(conn.node == 4)
+		}
+		c.mu.Unlock()
+		c.changeMetadata()
+		if time.Sleep(time.Minute); c.brokers[4].controller.Current().Topic("t") == nil {
+			t.Error("node 4 receives no metadata after its connections have died")
+		}
+	})
+}
+
+func TestNodeWithStaleMetadataIsDemotedUnlessDisabled(t *testing.T) {
+	for _, enabled := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Cleanup(func() { time.Sleep(time.Minute) })
+			voter := []config.Property{{Key: "broker.demotion.enable", Value: fmt.Sprint(enabled)}}
+			c := startFirewalled(t, voter, voter, voter, []config.Property{{Key: "process.roles", Value: "broker"}})
+			c.block(syscall.EHOSTUNREACH, func(_ int, to string) bool { return to == "node4:9093" })
+			time.Sleep(10 * time.Second)
+			c.changeMetadata()
+			time.Sleep(time.Minute)
+			if got := c.brokers[1].controller.Standing().Verdicts.Of(4); got.Reason != health.StaleMetadata || got.Demoted != enabled {
+				t.Errorf("got the verdict %+v, want stale metadata and Demoted %t", got, enabled)
+			}
+		})
+	}
 }
 
 func TestDedicatedControllerThatBrokersDoNotReachStepsDown(t *testing.T) {

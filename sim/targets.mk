@@ -8,7 +8,7 @@ regressions: bin/go.work ## replay the plans of bugs that simulations have found
 	$(GO_TEST) -count=1 -v -run '^TestRegressions$$' ./sim
 
 regression-pairs: bin/go.work ## verify that each stored plan fails with the mutant that restores its bug: ONLY=name,…
-	$(GO_TEST) -count=1 -v -run '^TestPlansExposeTheirMutants$$' ./sim/mutants -pairs $(or $(ONLY),all)
+	$(GO_TEST) -count=1 -v -run 'ExposeTheirMutants$$' ./sim/mutants -pairs $(or $(ONLY),all)
 
 found: regressions ## deprecated name of make regressions
 
