@@ -228,8 +228,20 @@ public final class StandIns {
         });
     }
 
+    /** Returns a replica's directory, or null. Between the two renames of a move, it waits for the second. */
+    private static File logDirectory(Node node, TopicPartition tp) {
+        while (true) {
+            boolean moving = node.running() && node.config.logDirs().stream()
+                .map(d -> new File(d).list((parent, name) -> name.startsWith(tp + ".") && name.endsWith("-future")))
+                .anyMatch(names -> names != null && names.length > 0);
+            File directory = node.config.logDirs().stream().map(d -> new File(d, tp.toString()).getAbsoluteFile()).filter(File::exists).findAny().orElse(null);
+            if (directory != null || !moving) return directory;
+            Thread.yield();
+        }
+    }
+
     private static Option<UnifiedLog> log(Node node, TopicPartition tp) {
-        File directory = node.config.logDirs().stream().map(d -> new File(d, tp.toString()).getAbsoluteFile()).filter(File::exists).findAny().orElse(null);
+        File directory = logDirectory(node, tp);
         return Option.apply(directory == null ? null : standIn(UnifiedLog.class, (m, a) -> switch (m) {
             case "dir" -> directory;
             case "parentDir" -> directory.getParent();
