@@ -13,6 +13,7 @@ const (
 	TooFewReplicas     Excuse = "too-few-replicas"
 	AwaitsLogReport    Excuse = "awaits-log-report"
 	NoController       Excuse = "no-controller"
+	NoLeader           Excuse = "no-leader"
 	InjectedError      Excuse = "injected-error"
 	InjectedDelay      Excuse = "injected-delay"
 	RetriesExhausted   Excuse = "retries-exhausted"
@@ -36,6 +37,7 @@ func Excuses() map[Excuse]string {
 		TooFewReplicas:     "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
 		AwaitsLogReport:    "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
 		NoController:       "The absent node is the only voter, or a restored voter needs its vote.",
+		NoLeader:           "The partition has no leader, so a replica can't advance its high watermark to the end of the tiered records.",
 		InjectedError:      "An enabled buggify point fails requests.",
 		InjectedDelay:      "An enabled buggify point delays requests, and the limit was exceeded by less than six seconds.",
 		RetriesExhausted:   "A producer with few retries stopped sending between two errors.",

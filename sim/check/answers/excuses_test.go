@@ -48,6 +48,18 @@ func TestAbandonedDownloadExcusesOnlyASmallCache(t *testing.T) {
 	}
 }
 
+func TestTieredReadMayStallOnlyWithoutALeader(t *testing.T) {
+	for leader, want := range map[string][]string{"-1": nil, "1": {"reader-stuck"}} {
+		c := newCluster(t)
+		c.names[[16]byte{}] = "t"
+		c.View.Take("node-1", 1, []byte(`{"event":"partition","topic":"t","leader":`+leader+`,"leader_epoch":1,"partition_epoch":1,"replicas":[1,2]}`))
+		for at := 10 * time.Second; at <= 14*time.Second; at += pauseMax {
+			c.tieredReads.checkStall(reader{server: "node-1"}, tieredFetch{Exchange: &requests.Exchange{Sent: int64(at), Answered: int64(at)}}, false)
+		}
+		c.expect(want...)
+	}
+}
+
 func TestThrottleTimeExcusesErrors(t *testing.T) {
 	for millis, want := range map[int32][]string{5000: nil, 0: {"error-lasts"}} {
 		c := newCluster(t)

@@ -149,7 +149,11 @@ func (t *tieredReads) checkStall(key reader, f tieredFetch, full bool) {
 	s.last = clock.Time(f.Answered)
 	t.stalls[key] = s
 	waited, limit := s.last.Sub(max(s.first, calm)), cacheWait+responseMargin+requestsPerRead*delay
+	line, reported := t.View.Partition(t.names[f.topic], int(f.index))
 	switch {
+	case reported && line.Leader < 0:
+		delete(t.stalls, key)
+		t.View.Ledger.Excuse("reader-stuck", oracle.NoLeader, key.client)
 	case !is || t.stuck || waited <= limit:
 	case delay > 0 && (t.hasSmallCache() || t.hasFewReaders()):
 		t.View.Ledger.Excuse("reader-stuck", oracle.DownloadQueue, key.client)
