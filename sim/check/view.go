@@ -36,6 +36,7 @@ type View struct {
 	skipped    map[nodeKey]int32        // the partition epoch at which a node last skipped a leader epoch
 	reporters  []string                 // the nodes that have reported a partition, in the order of their first report
 	vanished   []vanishedLog
+	uncreated  map[history.Partition][]loss
 	controller int
 	incarnations
 	eligible
@@ -88,6 +89,7 @@ func NewView(nodes int, report Reporter) *View {
 		partitions: map[history.Partition]nodeReport{}, byEpoch: map[epochKey]nodeReport{}, leaders: map[epochKey]nodeReport{},
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		rollback:  rollback{current: map[string]*nodeState{}},
+		uncreated: map[history.Partition][]loss{},
 		skipped:   map[nodeKey]int32{},
 		Buggified: map[string]int{}, Reached: map[string]int{}, Changed: map[string]bool{},
 	}
@@ -120,6 +122,7 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 			v.crashed = append(v.crashed, node)
 		}
 		v.processes[node]++
+		v.noteUncreatedLogs(node, at)
 		delete(v.cleanlyStopped, node)
 	case guest.EventReady:
 		v.checkEligible(node, at)
