@@ -24,13 +24,14 @@ func (r *fetchRun) readUntilEnough(ctx context.Context) {
 	if urgent || r.enough(bytes) || wait <= 0 {
 		return
 	}
-	if slices.ContainsFunc(r.results, isStorageError) {
-		wait = min(wait, storageErrorWait)
-	}
 	deadline := time.NewTimer(wait)
 	defer deadline.Stop()
 	r.waiter = r.session.waiter()
+	var errorDeadline <-chan time.Time
 	for {
+		if errorDeadline == nil && slices.ContainsFunc(r.results, isStorageError) {
+			errorDeadline = time.After(storageErrorWait)
+		}
 		r.watch()
 		ended := false
 		resume := r.call.meter.pause()
@@ -40,6 +41,8 @@ func (r *fetchRun) readUntilEnough(ctx context.Context) {
 				r.h.appends.wait()
 			}
 		case <-deadline.C:
+			ended = true
+		case <-errorDeadline:
 			ended = true
 		case <-ctx.Done():
 			ended = true
@@ -112,7 +115,11 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 		if r.repair {
 			request.ReplacedLog = wire.RepairSourceOf(r.req)
 		}
-		r.results[i], r.handedOff[i] = r.partitions[i].Fetch(request), false
+		result := r.partitions[i].Fetch(request)
+		if again && result.Download != nil && isStorageError(r.results[i]) {
+			continue // the error stands until another download succeeds
+		}
+		r.results[i], r.handedOff[i] = result, false
 		urgent = r.isUrgent(i, again) || urgent
 		size := recordBytes(&r.results[i])
 		bytes += size

@@ -393,6 +393,21 @@ func TestStoreOutageAffectsOnlyTieredRecords(t *testing.T) {
 	})
 }
 
+// A download fails while the fetch waits for it, and its error expires while a later fetch waits.
+func TestEveryFetchReportsAStoreOutage(t *testing.T) {
+	runTiered(t, 1, func(c *tieredCluster) {
+		c.create([]int32{1}, offloading...)
+		c.produce(0, 4)
+		c.awaitLocalStart(3)
+		c.store.down.Store(true)
+		for i := range 12 {
+			if got := c.fetch(c.leader(), nil, 0)[0]; got.ErrorCode != kerr.KafkaStorageError.Code {
+				c.t.Errorf("fetch %d returned error code %d, want KAFKA_STORAGE_ERROR", i, got.ErrorCode)
+			}
+		}
+	})
+}
+
 func TestShareFetchDoesNotSpinDuringStoreOutage(t *testing.T) {
 	runTiered(t, 1, func(c *tieredCluster) {
 		c.create([]int32{1}, offloading...)
