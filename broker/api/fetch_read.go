@@ -94,8 +94,8 @@ func (r *fetchRun) bytesMax() int {
 	return limit
 }
 
-// read reads every active partition within the size limits, and returns the total size of the
-// records. urgent reports whether the response must be sent without further waiting.
+// read reads every active partition within the size limits, and returns how many bytes count
+// towards min_bytes. urgent reports whether the response must be sent without further waiting.
 //
 // again is set for a read that follows a wait. Such a read skips the partitions that are still
 // empty, and gives the replicas no new information about the sender's progress.
@@ -111,6 +111,7 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 			LogStartOffset: entry.logStartOffset, MaxBytes: max(min(int(entry.bytesMax), left), 0), AtLeastOne: bytes == 0,
 			Isolation: r.isolation, ReplicaID: r.replicaID, ReplicaEpoch: r.epoch, AllowFollower: r.call.Version >= 11, Rack: r.req.Rack,
 			Again: again, Repair: r.repair, Subscription: r.session.subscriptionOf(entry), NotifyHighWatermark: r.notifyHighWatermark[i],
+			OmitEmpty: !r.isNode(),
 		}
 		if r.repair {
 			request.ReplacedLog = wire.RepairSourceOf(r.req)
@@ -123,12 +124,26 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 		urgent = r.isUrgent(i, again) || urgent
 		size := recordBytes(&r.results[i])
 		bytes += size
+		if !r.isNode() && r.hasMore(&r.results[i]) {
+			bytes += max(request.MaxBytes-size, 0)
+		}
 		left -= size
 		if r.results[i].Tiered && r.call.isBacklogged() {
 			left = 0 // Unlike local records, these stay in memory until the client has read them.
 		}
 	}
 	return bytes, urgent
+}
+
+// hasMore reports whether readable records follow those of a consumer's result. The partition then
+// counts with its whole size limit, because waiting would add nothing. Kafka fills that limit with a
+// partial batch, and does not wait at the end of a segment either.
+func (r *fetchRun) hasMore(result *replica.FetchResult) bool {
+	end := result.HighWatermark
+	if r.isolation == replica.Committed {
+		end = result.LastStableOffset
+	}
+	return result.Slice != nil && result.NextOffset < end
 }
 
 // isUrgent reports whether the result for partition i must be sent without waiting for min_bytes.

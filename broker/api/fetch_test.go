@@ -49,7 +49,7 @@ func read(size int) replica.FetchResult {
 	result := failedFetch(nil)
 	result.HighWatermark, result.LastStableOffset, result.LogStartOffset = 20, 19, 3
 	if size > 0 {
-		result.Slice = &fakeSlice{bytes: make([]byte, size)}
+		result.Slice, result.NextOffset = &fakeSlice{bytes: make([]byte, size)}, result.HighWatermark
 	}
 	return result
 }

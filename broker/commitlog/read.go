@@ -54,7 +54,7 @@ func (l *Log) read(from int64, limits ReadLimits, verified bool) (Slice, error) 
 		view.file.release()
 		return Slice{next: from}, err
 	}
-	slice.log = l
+	slice.log, slice.sparse = l, view.sparse
 	l.hints.remember(view.generation, view.base, slice.next, slice.position+int64(slice.length))
 	return slice, nil
 }
@@ -83,6 +83,7 @@ type view struct {
 	digestUnchecked bool
 	notedCRC        uint32
 	fresh           freshness
+	sparse          bool // compaction may have removed records
 
 	maxTimestamp, maxTimestampOffset int64
 	maxTimestampUnknown              bool
@@ -137,6 +138,7 @@ func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 		maxTimestamp: s.maxTimestamp, maxTimestampOffset: s.maxTimestampOffset, maxTimestampUnknown: s.maxTimestampUnknown}
 	v.unverified, v.doubtsIndex = s.inherited.extents, from < s.inherited.indexEnd
 	v.batches, _ = s.catalog.list()
+	v.sparse = s.needsDigest() || !s.digest.known && l.config.Load().Compacted
 	if v.fresh = s.fresh; s.needsDigest() {
 		v.digest, v.digestUnchecked = s.digest, s.digestUnchecked
 	}

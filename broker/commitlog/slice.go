@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"odradek/broker/env"
+	"odradek/broker/record"
 )
 
 // Slice is a range of one segment's file that contains complete batches. Its bytes don't change,
@@ -18,6 +19,7 @@ type Slice struct {
 	length   int
 	next     int64
 	log      *Log // nil when empty
+	sparse   bool // compaction may have removed records from the segment
 }
 
 // Len returns the size of the slice in bytes.
@@ -42,6 +44,34 @@ func (s Slice) ReadInto(buf []byte) error {
 	err = fmt.Errorf("read %d bytes at %d: %w", s.length, s.position, err)
 	s.log.readFailed(err)
 	return err
+}
+
+// MayHaveEmptyBatches reports whether compaction may have left batches without records in the slice.
+func (s Slice) MayHaveEmptyBatches() bool { return s.sparse }
+
+// EachHeader calls visit with the header of each batch, which is valid until visit returns. The
+// error is the disk's, or one of package record.
+func (s Slice) EachHeader(visit func(header record.Batch)) error {
+	scan := lookupScanner(s.open, s.position, s.position+int64(s.length))
+	defer scan.release()
+	for scan.pos < scan.end {
+		header, err := scan.header()
+		if err != nil {
+			return err
+		}
+		visit(header)
+		scan.skip(header)
+	}
+	return nil
+}
+
+// Part returns the bytes [from, to) of a slice that is not empty. The part must be released
+// separately, and has the NextOffset of the whole slice.
+func (s Slice) Part(from, to int) Slice {
+	s.file.pin()
+	_, _ = s.file.borrow() // This can't fail, because s keeps the file open.
+	s.position, s.length = s.position+int64(from), to-from
+	return s
 }
 
 // verifyPiece is the read size of Verify, in bytes.

@@ -65,3 +65,16 @@ func (b Batch) CompactedSeq(kept iter.Seq[Record], deleteHorizonMs int64) (Batch
 	w.lastDelta = b.LastOffsetDelta()
 	return w.Build()
 }
+
+// IsEmpty reports whether b, of which the header suffices, is an intact batch without records.
+func (b Batch) IsEmpty() bool {
+	return b.Size() == HeaderSize && b.NumRecords() == 0 && b[:HeaderSize].computeCRC() == b.CRC()
+}
+
+// EmptyBatch returns a batch without records or a producer that occupies one offset.
+func EmptyBatch(offset, timestamp int64) Batch {
+	w, out := NewBuilder(), Batch(make([]byte, HeaderSize))
+	w.BaseOffset, w.baseTimestamp, w.maxTimestamp = offset, timestamp, timestamp
+	w.header(out)
+	return out
+}

@@ -42,6 +42,8 @@ type FetchRequest struct {
 	// AllowFollower lets a consumer read from a follower (KIP-392). It is set for Fetch version 11
 	// and later.
 	AllowFollower bool
+	// OmitEmpty omits the batches that compaction has emptied, except at the end of the log.
+	OmitEmpty bool
 	// Repair marks the fetch of a replica that repairs its own log. Only Offset and MaxBytes apply,
 	// and CurrentLeaderEpoch if it is positive.
 	Repair bool
@@ -117,6 +119,7 @@ func (p *Partition) Fetch(req FetchRequest) FetchResult {
 	if req.Repair {
 		return p.repairer.serveRepair(&req)
 	}
+	requested := req.Offset
 	for {
 		if sub := req.Subscription; sub != nil && sub.readers != &p.readers {
 			sub.Cancel() // its topic may have been deleted and created again
@@ -125,7 +128,15 @@ func (p *Partition) Fetch(req FetchRequest) FetchResult {
 		if !p.update(func() { p.planRead(&req, &plan) }) {
 			return failedFetch(kerr.KafkaStorageError)
 		}
-		if plan.log == nil || p.read(req, &plan) {
+		done := true
+		switch {
+		case plan.log == nil:
+		case req.OmitEmpty:
+			done = p.readRecords(&req, &plan, requested)
+		default:
+			done = p.read(req, &plan)
+		}
+		if done {
 			return plan.result
 		}
 	}

@@ -186,7 +186,13 @@ func (e *encoder) records(s Slice) {
 		return
 	}
 	e.length(s.Len())
-	e.slices = append(e.slices, placedSlice{at: len(e.bytes), slice: s})
+	parts, ok := s.(Parts)
+	if !ok {
+		e.slices = append(e.slices, placedSlice{at: len(e.bytes), slice: s})
+	}
+	for _, part := range parts {
+		e.slices = append(e.slices, placedSlice{at: len(e.bytes), slice: part})
+	}
 }
 
 func (e *encoder) partitionTags(p *FetchPartition) {

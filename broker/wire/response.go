@@ -36,6 +36,35 @@ func (b Bytes) ReadInto(buf []byte) error {
 // Release implements Slice.
 func (Bytes) Release() {}
 
+// Parts is a Slice that consists of other Slices. Each is sent as it would be on its own.
+type Parts []Slice
+
+// Len implements Slice.
+func (p Parts) Len() (n int) {
+	for _, part := range p {
+		n += part.Len()
+	}
+	return n
+}
+
+// ReadInto implements Slice.
+func (p Parts) ReadInto(buf []byte) error {
+	for _, part := range p {
+		if err := part.ReadInto(buf[:part.Len()]); err != nil {
+			return err
+		}
+		buf = buf[part.Len():]
+	}
+	return nil
+}
+
+// Release implements Slice.
+func (p Parts) Release() {
+	for _, part := range p {
+		part.Release()
+	}
+}
+
 // FileSlice is a Slice that is a range of a file, which can be sent with sendfile (env.Sender) or
 // read in pieces.
 type FileSlice interface {

@@ -104,6 +104,8 @@ type Leader struct {
 	// compactionUploaded is the result of CompactionUploaded.
 	compactionUploaded bool
 	damage             damageList
+	// emptyRanges maps the start of a range without records to its end.
+	emptyRanges map[int64]int64
 	// Flush increments checksRequested. checksDone is its value at the start of the last sweep that
 	// compared the store with the manifest.
 	checksRequested, checksDone int64

@@ -32,6 +32,8 @@
 //     same epoch history (KIP-279 relies on it).
 //   - The last batch of each rewritten segment, so that there is no gap between segments.
 //
+// Fetches of consumers omit these batches (replica/emptybatches.go).
+//
 // Tombstones (records without a value) are kept for delete.retention.ms after the first round that
 // leaves no older record of their key. That round sets the delete horizon in their batch (KIP-534),
 // and a later round removes them. Records of aborted transactions are removed immediately. A
