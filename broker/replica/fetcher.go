@@ -246,7 +246,12 @@ func (f *fetcher) reschedule(fe *sessionPartition, err error) {
 		return
 	}
 	backoff := f.session.delay(fe, time.Now(), f.manager.cfg.ReplicaFetchBackoff)
-	f.manager.cfg.Logger.Debug("replication paused", "partition", fe.partition.String(), "leader", f.source, "error", err, "pause", backoff)
+	attrs := []any{"partition", fe.partition.String(), "leader", f.source, "error", err, "pause", backoff}
+	if fe.noteFailure(time.Now()) {
+		f.manager.replicationLogs.Log(f.manager.cfg.Logger, slog.LevelWarn, "replication keeps failing", attrs...)
+	} else {
+		f.manager.cfg.Logger.Debug("replication paused", attrs...)
+	}
 }
 
 // handleOutOfRange requests the leader's log start and end offsets for partitions whose fetch

@@ -211,6 +211,8 @@ type Manager struct {
 	retentionMu sync.Mutex // held during a retention check
 	// retentionLogs are chosen by topic ID, so that a large topic hides few others.
 	retentionLogs [32]loggers.Limiter
+	// replicationLogs limits the warnings about followed partitions that keep failing.
+	replicationLogs loggers.Limiter
 
 	// background counts the goroutines that Close waits for.
 	background sync.WaitGroup

@@ -49,6 +49,8 @@ type sessionPartition struct {
 	delayedIndex int
 	// backoff is the last delay after an error, or 0 after a success.
 	backoff time.Duration
+	// warnAt is when the next error is logged as a warning. It is zero after a success.
+	warnAt time.Time
 }
 
 func newSession(source int32) session {
@@ -84,9 +86,25 @@ func (s *session) change(p *Partition, fetch bool) {
 
 // requeue resets a partition's backoff and marks it as due.
 func (s *session) requeue(fe *sessionPartition) {
-	fe.backoff = 0
+	fe.backoff, fe.warnAt = 0, time.Time{}
 	s.queue(fe)
 }
+
+// noteFailure records a failure, and reports whether it is due for a warning. Errors are normal for a
+// moment after an election.
+func (fe *sessionPartition) noteFailure(now time.Time) (warn bool) {
+	if fe.warnAt.IsZero() {
+		fe.warnAt = now.Add(partitionWarningDelay)
+	}
+	if now.Before(fe.warnAt) {
+		return false
+	}
+	fe.warnAt = now.Add(warningInterval)
+	return true
+}
+
+// partitionWarningDelay is how long the replication of a partition fails before the first warning.
+const partitionWarningDelay = 3 * time.Second
 
 func (s *session) queue(fe *sessionPartition) {
 	if !fe.queued && fe.retryAt.IsZero() {
