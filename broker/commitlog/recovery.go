@@ -445,6 +445,10 @@ func (o *opener) openSegments(bases []int64, names []string) (sizes []int64, err
 			return nil, err
 		}
 		sizes = append(sizes, info.Size)
+		if info.ModifiedMs > 0 && info.ModifiedMs < nowMs && info.Size > 0 {
+			// As in Kafka, this is the age of records without a timestamp.
+			s.createdMs, s.appendedMs = info.ModifiedMs, info.ModifiedMs
+		}
 		if s.sealed {
 			s.file.allowClose() // until recovery finds that it is not settled
 		} else if err := s.file.keepOpen(); err != nil {

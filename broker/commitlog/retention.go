@@ -16,7 +16,8 @@ type SegmentInfo struct {
 	Size       int64 // bytes
 	// FirstMs is the timestamp of the first batch and NewestMs the greatest timestamp, in
 	// milliseconds since 1970. If the records have no timestamps, FirstMs is when the segment was
-	// created or opened, and NewestMs when it was last appended to or opened.
+	// created, and NewestMs when it was last appended to. Open takes both from the file's
+	// modification time.
 	FirstMs, NewestMs int64
 	Active            bool // it receives appends
 	// Settled means that the segment is before the recovery point, and so is durable with all its
@@ -29,7 +30,7 @@ type SegmentInfo struct {
 func (l *Log) Segments() []SegmentInfo { return l.describeSegments(false) }
 
 // SegmentsByArrival is like Segments, but NewestMs is at most the time when the segment was last
-// appended to or opened. Local retention of tiered logs uses it, so that a record with a timestamp
+// appended to. Local retention of tiered logs uses it, so that a record with a timestamp
 // in the future does not keep its segment and all later ones on disk.
 func (l *Log) SegmentsByArrival() []SegmentInfo { return l.describeSegments(true) }
 

@@ -29,7 +29,7 @@ type segment struct {
 	maxTimestampOffset  int64  // last offset of the first batch with maxTimestamp
 	maxTimestampUnknown bool   // a record may be later than maxTimestamp: see record.Batch.LatestTimestamp
 	createdMs           int64
-	appendedMs          int64   // when it was last appended to, or opened
+	appendedMs          int64   // when it was last appended to; after Open, when its file was modified
 	jitter              float64 // fraction of segment.jitter.ms subtracted from segment.ms, in [0, 1)
 
 	index   *index         // nil when it is only on the disk; see indexsearch.go

@@ -290,6 +290,9 @@ func OpenRecords(d Disk, name string, flag int) (File, error) {
 type Info struct {
 	Size  int64 // bytes; 0 for a directory
 	IsDir bool
+	// ModifiedMs is when a file was last written, in milliseconds since 1970, or 0 if that is
+	// unknown. A copy may or may not keep it, so it is no evidence of a file's identity.
+	ModifiedMs int64
 }
 
 // File is an open file. Reads and writes of different parts may run concurrently.

@@ -117,9 +117,13 @@ type Info struct {
 	ID    uint64
 	Size  int64
 	IsDir bool
+	// ModifiedNs is the time that was last passed to [File.Touch], or 0.
+	ModifiedNs int64
 }
 
-func (i *inode) info() Info { return Info{ID: i.id, Size: i.size, IsDir: i.dir} }
+func (i *inode) info() Info {
+	return Info{ID: i.id, Size: i.size, IsDir: i.dir, ModifiedNs: i.modifiedNs}
+}
 
 // Stat describes a file or directory. Names are relative to the root, with slashes.
 func (d *Disk) Stat(name string) (Info, error) {

@@ -16,6 +16,9 @@ type File struct {
 // Info describes the file.
 func (f *File) Info() Info { return f.node.info() }
 
+// Touch sets the modification time, in nanoseconds since 1970 on the machine's clock.
+func (f *File) Touch(ns int64) { f.node.modifiedNs = ns }
+
 // Entries lists an open directory.
 func (f *File) Entries() ([]Entry, error) {
 	if f.disk.inFailedDir(f.name) {

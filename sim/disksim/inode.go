@@ -27,6 +27,7 @@ type inode struct {
 
 	// For a file.
 	size          int64
+	modifiedNs    int64
 	pages         []page
 	durableBlocks []*block
 	durableSize   int64

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"io"
 
-	"odradek/sim/clock"
 	"odradek/sim/disksim"
 	"odradek/sim/trace"
 )
@@ -54,8 +53,8 @@ func fdFilestatGet(p *process, s []uint64) errno {
 	return p.putStat(s[1], info, d.fileType())
 }
 
-// putStat stores a filestat. All timestamps are the start of the simulation, so that nothing can
-// depend on them.
+// putStat stores a filestat. All timestamps are the time of a process's last write, or 0 for a file
+// that a fault has created, such as a copy.
 func (p *process) putStat(ptr uint64, info disksim.Info, fileType uint8) errno {
 	b, ok := p.bytes(ptr, 64)
 	if !ok {
@@ -67,10 +66,13 @@ func (p *process) putStat(ptr uint64, info disksim.Info, fileType uint8) errno {
 	binary.LittleEndian.PutUint64(b[24:], 1)
 	binary.LittleEndian.PutUint64(b[32:], uint64(info.Size))
 	for at := 40; at < 64; at += 8 {
-		binary.LittleEndian.PutUint64(b[at:], uint64(clock.Epoch))
+		binary.LittleEndian.PutUint64(b[at:], uint64(info.ModifiedNs))
 	}
 	return errOK
 }
+
+// wallClock returns the machine's time, in nanoseconds since 1970.
+func (p *process) wallClock() int64 { return p.node.clock.Wall(p.sim.queue.Now()) }
 
 // regular returns the open regular file for a descriptor number.
 func (p *process) regular(number uint64) (*descriptor, errno) {
@@ -164,6 +166,7 @@ func fdPwrite(p *process, s []uint64) errno {
 	if p.node.disk.Faults().Hung {
 		return errAgain
 	}
+	d.file.Touch(p.wallClock())
 	at := int64(s[3])
 	n, e := p.vectors(s[1], s[2], func(b []byte) (int, error) {
 		n, err := d.file.WriteAt(b, at)
@@ -230,6 +233,7 @@ func fdWrite(p *process, s []uint64) errno {
 			return len(b), nil
 		}
 	case kindFile:
+		d.file.Touch(p.wallClock())
 		write = func(b []byte) (int, error) {
 			if d.flags&flagAppend != 0 {
 				d.pos = d.file.Info().Size

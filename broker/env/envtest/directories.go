@@ -213,7 +213,7 @@ func dirStat(t *T) {
 	f := t.create("a", "one")
 	defer f.Close()
 	for name, want := range map[string]env.Info{"a": {Size: 3}, "d": {IsDir: true}} {
-		if got, err := t.Disk.Stat(t.path(name)); err != nil || got != want {
+		if got, err := t.Disk.Stat(t.path(name)); err != nil || got.Size != want.Size || got.IsDir != want.IsDir {
 			t.Errorf("stat of %s: %+v, %v; want %+v", name, got, err, want)
 		}
 	}

@@ -80,7 +80,7 @@ func (disk) Stat(name string) (env.Info, error) {
 	if st.Filetype == syscall.FILETYPE_DIRECTORY {
 		return env.Info{IsDir: true}, nil
 	}
-	return env.Info{Size: int64(st.Size)}, nil
+	return env.Info{Size: int64(st.Size), ModifiedMs: int64(st.Mtime / 1e6)}, nil
 }
 
 // SyncDir implements env.Disk.

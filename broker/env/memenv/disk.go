@@ -312,7 +312,7 @@ func (d *Disk) Stat(name string) (env.Info, error) {
 	if err != nil {
 		return env.Info{}, &fs.PathError{Op: "stat", Path: name, Err: err}
 	}
-	return env.Info{Size: n.current.size, IsDir: n.isDir}, nil
+	return env.Info{Size: n.current.size, IsDir: n.isDir, ModifiedMs: n.modifiedMs}, nil
 }
 
 // SyncDir implements env.Disk.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"net"
+	"time"
 
 	"odradek/broker/env"
 )
@@ -55,6 +56,7 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	if off < 0 {
 		return 0, &fs.PathError{Op: "write", Path: f.name, Err: fs.ErrInvalid}
 	}
+	f.node.modifiedMs = time.Now().UnixMilli()
 	n := f.node.writeAt(p, off, m.allocateBlock)
 	if n < len(p) {
 		return n, &fs.PathError{Op: "write", Path: f.name, Err: env.ErrNoSpace}

@@ -42,7 +42,8 @@ func (c *content) readAt(p []byte, off int64) int {
 
 // node is an inode: a file or directory, without its name.
 type node struct {
-	isDir bool
+	isDir      bool
+	modifiedMs int64 // time of the last write
 
 	// For directories. syncedEntries is the state at the last sync; later changes are in the
 	// journal.

@@ -76,7 +76,7 @@ func (disk) Stat(name string) (env.Info, error) {
 	if info.IsDir() {
 		return env.Info{IsDir: true}, nil
 	}
-	return env.Info{Size: info.Size()}, nil
+	return env.Info{Size: info.Size(), ModifiedMs: info.ModTime().UnixMilli()}, nil
 }
 
 func (disk) SyncDir(dir string) error { return wrap(syncDir(dir)) }
