@@ -101,6 +101,20 @@ func TestOnlyReplicasFetchEmptyBatches(t *testing.T) {
 	})
 }
 
+func TestFetchSkipsABatchWhoseRemainingRecordsWereRead(t *testing.T) {
+	onSingleNode(t, func(s *site, m *machine) {
+		s.alterTopic("cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.01")
+		for _, pairs := range strings.Fields("a=1,b=1,k=0 k=1 z=1") {
+			s.writePairs(pairs)
+		}
+		for offset, want := range []int64{0, 0, 3} {
+			if got := m.fetchBatches(int64(offset), 1, 1)[0].BaseOffset(); got != want {
+				s.t.Errorf("a fetch at offset %d returned the batch at %d, want %d", offset, got, want)
+			}
+		}
+	})
+}
+
 func TestConsumersSkipTieredEmptyBatchesWithASmallCache(t *testing.T) {
 	onSite(t, []int{1}, func(s *site) {
 		s.compactEagerly()

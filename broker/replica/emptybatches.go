@@ -12,6 +12,9 @@ import (
 //
 // A consumer therefore gets an empty batch only if it is the last readable one, as on Kafka.
 // Without it, the consumer's position would never reach the end of the log.
+//
+// A batch whose last records were removed is just as empty for a consumer that has read the others.
+// kafka-go fetches a compressed one forever, so it is never the only batch of a response.
 
 // readRecords is like read, but omits the empty batches. If it finds no others, it advances req past
 // them, and returns false.
@@ -28,7 +31,7 @@ func (p *Partition) readRecords(req *FetchRequest, plan *readPlan, requested int
 	if result.Slice == nil || result.NextOffset <= req.Offset {
 		return true
 	}
-	result.Slice = withoutEmptyBatches(result.Slice, plan.end)
+	result.Slice = withoutEmptyBatches(result.Slice, req.Offset, plan.end)
 	if result.Slice != nil {
 		return true
 	}
@@ -45,11 +48,11 @@ func (r *FetchRequest) skipTo(offset int64) {
 	r.Offset, r.LastFetchedEpoch, r.Subscription = offset, -1, nil
 }
 
-// withoutEmptyBatches takes ownership of a slice, and returns what a consumer that can read up to
-// offset end gets of it, or nil. It copies no records. A slice with an unreadable header is returned
-// as it is, so that the damage is reported as for any other topic.
-func withoutEmptyBatches(slice wire.Slice, end int64) wire.Slice {
-	filter := emptyBatchFilter{end: end}
+// withoutEmptyBatches takes ownership of a slice, and returns what a consumer that can read the
+// offsets [start, end) gets of it, or nil. It copies no records. A slice with an unreadable header is
+// returned as it is, so that the damage is reported as for any other topic.
+func withoutEmptyBatches(slice wire.Slice, start, end int64) wire.Slice {
+	filter := emptyBatchFilter{start: start, end: end}
 	switch s := slice.(type) {
 	case commitlog.Slice:
 		if s.MayHaveEmptyBatches() && s.EachHeader(filter.add) == nil {
@@ -66,16 +69,24 @@ func withoutEmptyBatches(slice wire.Slice, end int64) wire.Slice {
 
 // emptyBatchFilter finds the byte ranges of a slice that lie between its empty batches.
 type emptyBatchFilter struct {
-	end      int64    // the offset up to which the consumer can read
-	position int      // of the next batch
-	from     int      // the position after the last omitted batch
-	ranges   [][2]int // those before from
+	start, end int64    // the offsets that the consumer can read
+	position   int      // of the next batch
+	from       int      // the position after the last omitted batch
+	ranges     [][2]int // those before from
+	// straddling is the size of a first batch that may have no record from start on, as long as no
+	// other batch is kept.
+	straddling int
 }
 
 func (f *emptyBatchFilter) add(header record.Batch) {
-	if header.IsEmpty() && header.NextOffset() < f.end {
+	switch isLast := header.NextOffset() >= f.end; {
+	case !isLast && header.IsEmpty():
 		f.closeRange()
 		f.from = f.position + header.Size()
+	case !isLast && f.position == 0 && header.BaseOffset() < f.start && header.NumRecords() <= header.LastOffsetDelta():
+		f.straddling = header.Size()
+	default:
+		f.straddling = 0
 	}
 	f.position += header.Size()
 }
@@ -88,6 +99,10 @@ func (f *emptyBatchFilter) closeRange() {
 
 // apply replaces whole with its remaining parts, after all of its batches have been added.
 func (f *emptyBatchFilter) apply(whole wire.Slice, part func(from, to int) wire.Slice) wire.Slice {
+	if f.straddling > 0 && endsBefore(part(0, f.straddling), f.start) {
+		whole.Release()
+		return nil
+	}
 	if f.from == 0 {
 		return whole
 	}
@@ -101,4 +116,20 @@ func (f *emptyBatchFilter) apply(whole wire.Slice, part func(from, to int) wire.
 		parts[i] = part(r[0], r[1])
 	}
 	return parts
+}
+
+// endsBefore releases a slice with one batch, and reports whether all of its records are known to
+// precede an offset.
+func endsBefore(slice wire.Slice, offset int64) bool {
+	defer slice.Release()
+	batch := make(record.Batch, slice.Len())
+	if slice.ReadInto(batch) != nil || batch.Verify() != nil {
+		return false
+	}
+	for stamp, err := range batch.Stamps(checkDecompressedMax) {
+		if err != nil || stamp.Offset >= offset {
+			return false
+		}
+	}
+	return true
 }
