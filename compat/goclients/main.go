@@ -1,8 +1,9 @@
 // Command goclients tests third-party Go clients against a cluster: sarama and kafka-go. It prints one line per check, `ok
 // WHAT` or `not ok WHAT@@reason`.
 //
-//	goclients sarama|kafka-go BOOTSTRAP
+//	goclients sarama|kafka-go BOOTSTRAP [FETCH_BYTES TOPIC:FIRST:LAST...]
 //
+// With further arguments, it only reads records: see compat/checks/read.sh.
 // For a secured cluster, KCAT_CONFIG names a librdkafka configuration file.
 package main
 
@@ -20,11 +21,18 @@ import (
 const timeout = 30 * time.Second
 
 func main() {
-	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: goclients sarama|kafka-go BOOTSTRAP")
+	if len(os.Args) < 3 {
+		fmt.Fprintln(os.Stderr, "usage: goclients sarama|kafka-go BOOTSTRAP [FETCH_BYTES TOPIC:FIRST:LAST...]")
 		os.Exit(2)
 	}
 	servers := strings.Split(os.Args[2], ",")
+	if len(os.Args) > 3 {
+		if err := read(os.Args[1], servers, os.Args[3], os.Args[4:]); err != nil {
+			fmt.Fprintln(os.Stderr, "goclients:", err)
+			os.Exit(1)
+		}
+		return
+	}
 	if file := os.Getenv("KCAT_CONFIG"); file != "" {
 		var err error
 		if secured, err = readSecurity(file); err != nil {
