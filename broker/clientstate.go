@@ -13,6 +13,7 @@ import (
 	"odradek/broker/metrics"
 	"odradek/broker/share/state"
 	"odradek/broker/txn"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/clientload"
 )
 
@@ -24,8 +25,6 @@ const (
 	// are opened it is shorter, so that the node can name the cause before it runs out of memory.
 	measureInterval        = 2 * time.Second
 	measureIntervalAtStart = 100 * time.Millisecond
-	// budgetWarnInterval is the minimum time between two warnings about scarce budgets.
-	budgetWarnInterval = time.Minute
 )
 
 // clientState connects package budget to the components that hold the state of clients.
@@ -91,7 +90,7 @@ func (b *Broker) stateReport() clientload.Report {
 	now := time.Now()
 	report := s.Report(now)
 	s.scarce = slices.ContainsFunc(report.Budgets, clientload.Budget.IsScarce)
-	if s.scarce && now.Sub(s.warnedAt) >= budgetWarnInterval {
+	if s.scarce && aging.WarningInterval.ReachedBy(now.Sub(s.warnedAt)) {
 		s.warnedAt = now
 		warnOfBudgets(b.loggers.Logger("api"), report.Budgets)
 	}

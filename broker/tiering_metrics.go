@@ -7,13 +7,10 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/problem"
 	"odradek/internal/tier"
 )
-
-// uploadLagMax is the upload lag from which a node reports a problem. The alert OdradekUploadLag
-// uses the same value.
-const uploadLagMax = 15 * time.Minute
 
 // measureTiers adds the metrics of tiered storage, if the node has an object store.
 func (b *Broker) measureTiers(m *metrics.Measures) {
@@ -44,7 +41,7 @@ func (b *Broker) tierProblems() (found []problem.Problem) {
 	if b.tiers == nil {
 		return found
 	}
-	if stats := b.tiers.Stats(); stats.Lag >= uploadLagMax {
+	if stats := b.tiers.Stats(); aging.UploadLagMax.ReachedBy(stats.Lag) {
 		found = append(found, problem.Problem{Kind: problem.UploadLag, Detail: fmt.Sprintf("%d bytes wait, some for %v", stats.LagBytes, stats.Lag.Round(time.Minute))})
 	}
 	for _, p := range b.tiers.Problems() {

@@ -17,6 +17,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/testutil"
 	"odradek/internal/protocol/problem"
 	"odradek/internal/tier/store"
@@ -71,7 +72,7 @@ func TestStoreOutageAppearsInMetricsAndProblems(t *testing.T) {
 
 		bucket.rejects.Store(true)
 		produce(t.Context(), t, client, "t", 1, 10)
-		time.Sleep(uploadLagMax + 2*time.Minute)
+		time.Sleep(aging.UploadLagMax.Value() + 2*time.Minute)
 		expect("during the outage", map[string]bool{
 			"odradek_tier_upload_lag_bytes": true, "odradek_tier_upload_lag_seconds": true, "odradek_tier_size_bytes": false,
 			"odradek_object_store_errors_total put": true, "odradek_object_store_errors_total get": false,

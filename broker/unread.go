@@ -6,11 +6,9 @@ import (
 
 	"odradek/broker/lag"
 	"odradek/broker/loggers"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/backlog"
 )
-
-// unreadCheckInterval is how often a coordinator checks whether its groups lose unread records.
-const unreadCheckInterval = 5 * time.Minute
 
 // retentionUsed returns a function for the age of a group's next record as a share of retention.ms.
 // It returns 0 if that is unknown or unlimited.
@@ -40,7 +38,8 @@ func (b *Broker) warnOfUnread() {
 	var warned map[lag.Committed]string
 	for {
 		select {
-		case <-time.After(unreadCheckInterval):
+		case <-time.After(aging.UnreadCheckInterval.Value()):
+			aging.UnreadCheckInterval.Reached()
 		case <-b.closing:
 			return
 		}

@@ -29,10 +29,15 @@ type Producer struct {
 	// a refresh. 0 selects a short backoff.
 	Backoff Duration `json:"backoff,omitzero"`
 	Profile Profile  `json:"profile,omitempty"`
+	// FirstSequence is the sequence number of its first record in each partition.
+	FirstSequence int32 `json:"first_sequence,omitempty"`
 }
 
 func (p *Producer) check(c *Cluster) error {
+	startsAtZero := func(t Topic) bool { return t.FirstOffset == 0 && slices.Contains(p.Topics, t.Name) }
 	switch {
+	case p.FirstSequence < 0 || p.FirstSequence > 0 && (!p.Idempotent || slices.ContainsFunc(c.Topics, startsAtZero)):
+		return fmt.Errorf("first_sequence must not be negative, and requires idempotent and topics with first_offset, got %d", p.FirstSequence)
 	case !slices.Contains([]string{"0", "1", "all"}, p.Acks):
 		return fmt.Errorf(`acks must be one of "0", "1", "all", got %q`, p.Acks)
 	case p.Idempotent && p.Acks != "all":

@@ -39,6 +39,8 @@ type Cluster struct {
 	Quotas []Quota `json:"quotas,omitempty"`
 	// Buggify enables points at which brokers choose a legal but rare behaviour.
 	Buggify *Buggify `json:"buggify,omitempty"`
+	// Age, if set, scales the brokers' long timers, limits and counters. It exists only in simulations.
+	Age *Age `json:"age,omitempty"`
 }
 
 // Buggify selects the enabled buggify points: places in the broker's code that can choose a legal
@@ -64,6 +66,8 @@ type Topic struct {
 	Partitions        int               `json:"partitions"`
 	ReplicationFactor int               `json:"replication_factor"`
 	Config            map[string]string `json:"config,omitempty"` // Kafka's topic keys
+	// FirstOffset is the offset at which its partitions start. It exists only in simulations.
+	FirstOffset int64 `json:"first_offset,omitempty"`
 }
 
 // topicName is Kafka's rule for names (Topic.validate), without "." and "..".
@@ -199,6 +203,8 @@ func (c *Cluster) checkTopic(t Topic) error {
 		return fmt.Errorf("name must be 1 to 249 characters from a-z, A-Z, 0-9, '.', '_' and '-', and must not start with '.', got %q", t.Name)
 	case t.Partitions < 1 || t.Partitions > partitionsMax:
 		return fmt.Errorf("partitions must be between 1 and %d, got %d", partitionsMax, t.Partitions)
+	case t.FirstOffset < 0 || t.FirstOffset > firstOffsetMax:
+		return fmt.Errorf("first_offset must be between 0 and %d, got %d", int64(firstOffsetMax), t.FirstOffset)
 	case t.ReplicationFactor < 1 || t.ReplicationFactor > c.Nodes:
 		return fmt.Errorf("replication_factor must be between 1 and %d, the number of nodes, got %d", c.Nodes, t.ReplicationFactor)
 	}

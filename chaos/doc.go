@@ -58,7 +58,9 @@
 // [Branch].
 //
 // "side" holds clients with behaviours that the main clients lack: "waiters", "transactors",
-// "keepers", "strangers", "renewers", "monitors" and "topic_changes". See [SideClients].
+// "keepers", "strangers", "renewers", "monitors", "idlers" and "topic_changes". See [SideClients].
+//
+// "age" in the cluster, such as {"headroom": 5}, makes a minute cover months; see [Age].
 //
 // # Phases
 //

@@ -52,13 +52,14 @@ func (p Plan) OnForeign(f Foreign) Plan {
 	topics := slices.Clone(p.Cluster.Topics)
 	for i := range topics {
 		topics[i] = p.Cluster.foreignTopic(topics[i], f.Nodes)
+		topics[i].FirstOffset = 0
 		rename(&topics[i].Name)
 	}
 	p.Cluster = Cluster{Nodes: f.Nodes, Topics: topics}
 	p.Producers, p.Consumers, p.Deleters = slices.Clone(p.Producers), slices.Clone(p.Consumers), slices.Clone(p.Deleters)
 	for i := range p.Producers {
 		renameAll(&p.Producers[i].Topics)
-		p.Producers[i].Acks = "all"
+		p.Producers[i].Acks, p.Producers[i].FirstSequence = "all", 0
 	}
 	for i := range p.Consumers {
 		renameAll(&p.Consumers[i].Topics)

@@ -33,6 +33,8 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // (generate_maintenance.go). One in seven varies a small stored plan that sets up a rare situation
 // (generate_corpus.go). Most plans also have extreme settings (generate_settings.go).
 // One in 30 has a single fault that lasts (generate_lasting.go).
+// About a quarter have an aged cluster (generate_age.go), and one in 20 ends with a restore
+// (generate_restore.go).
 // A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
 // requests (conformance.go), and half have client profiles (generate_profiles.go). At least a quarter
 // have the default timeouts (generate_defaults.go), some with only planned maintenance (planned.go).
@@ -49,6 +51,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	generateCommittedConsumer(&p)
 	generateProfiles(&p)
 	generateDeadLetters(&p)
+	generateAge(&p)
 	generateUndo(&p)
 	return p
 }
@@ -57,6 +60,9 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 	var p Plan
 	switch {
 	case focusOf(seed) != nil:
+		if p, ok := generateLongLived(seed, total); ok {
+			return p
+		}
 		p = focusOf(seed).generate(seed, total)
 	case disasterOf(seed) != nil:
 		p = disasterOf(seed).plan(seed, total)
@@ -73,6 +79,9 @@ func generateBySeed(seed uint64, total time.Duration) Plan {
 	case storedPlanOf(seed) != nil:
 		p = vary(storedPlanOf(seed), seed, phasesOf(max(total, RunMin)))
 	default:
+		if p, ok := generateLongLived(seed, total); ok {
+			return p
+		}
 		p = generatePlan(seed, total, true, hasDefaults(seed))
 		generateMixedDisaster(&p)
 		generateTenant(&p)

@@ -54,6 +54,7 @@ func WithAppOf(p Plan, app App) Plan {
 	p.Side, p.Migration, p.Succession = SideClients{}, nil, false
 	p.Extremes = slices.DeleteFunc(slices.Clone(p.Extremes), func(e Extreme) bool { return e.Topic+e.Group != "" })
 	p.Tenant, p.Conformance, p.ValidRequests = nil, 0, false
+	p.Cluster.Age, p.Restore = nil, nil
 	app.AddImpliedTopics()
 	p.Schedule = retargetLeaders(&p, app.Topics)
 	p.Cluster = p.Cluster.ForApp()

@@ -10,7 +10,7 @@ func TestAQuarterOfThePlansUseTheDefaults(t *testing.T) {
 	defaults, planned := 0, 0
 	for seed := range uint64(seeds) {
 		p := Draw(seed + 1)
-		if !p.setsTimeouts() && !slices.ContainsFunc(p.Cluster.Topics, func(t Topic) bool {
+		if !p.setsTimeouts() && p.Cluster.Age == nil && !slices.ContainsFunc(p.Cluster.Topics, func(t Topic) bool {
 			return t.ReplicationFactor != 3 || p.Cluster.MinInsyncReplicas(t) != 2 || p.ElectsUncleanly(t.Name)
 		}) {
 			defaults++

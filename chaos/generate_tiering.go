@@ -32,10 +32,11 @@ func generateTiering(p *Plan) {
 
 // mayTier reports whether a plan's guarantees also hold with tiered topics. They do not if the
 // quorum may lose metadata, because older metadata refers to objects that have been deleted. A node
-// that goes down for maintenance needs a period without faults, which the store's would end.
+// that goes down for maintenance needs a period without faults, which the store's would end. A
+// plan with a restore is tiered already.
 func (p *Plan) mayTier() bool {
 	_, rollback := p.MetadataRollback()
-	return !rollback && p.Migration == nil && !p.isMaintenance()
+	return !rollback && p.Migration == nil && p.Restore == nil && !p.isMaintenance()
 }
 
 // tieringAdditions lists the optional clients and faults that are added to a tiered plan. Each is
@@ -176,7 +177,7 @@ func (p *Plan) generateTierChanges(r *rand.Rand, t *Topic) {
 	case n < 2:
 		delete(t.Config, tieredKey)
 		change(at, map[string]string{tieredKey: "true"})
-	case n == 2 && p.Trims(t.Name): // the clients of other topics expect every record
+	case n == 2 && p.Trims(t.Name) && t.FirstOffset == 0: // the clients of other topics expect every record
 		change(at, map[string]string{tieredKey: "false", deleteTierKey: "true"})
 		change(at+millis(between(r, 1, 8000)), map[string]string{tieredKey: "true"})
 	}

@@ -1,6 +1,10 @@
 package chaos
 
-import "slices"
+import (
+	"slices"
+
+	"odradek/internal/base/aging"
+)
 
 // A Probe is a rare state of the broker that simulations report. Package broker/env/sometimes
 // describes each.
@@ -97,5 +101,5 @@ func (p *Plan) reachable() []string {
 const AnyProbe = "any"
 
 func isProbe(name string) bool {
-	return name == AnyProbe || slices.ContainsFunc(Probes, func(p Probe) bool { return p.Name == name })
+	return name == AnyProbe || slices.Contains(aging.Names(), name) || slices.ContainsFunc(Probes, func(p Probe) bool { return p.Name == name })
 }

@@ -24,8 +24,8 @@ func (r *ClusterRestore) check(p *Plan) error {
 		return nil
 	case !p.Cluster.ObjectStore:
 		return errors.New("restore requires cluster.object_store")
-	case p.Migration != nil || p.App != nil || p.Conformance != 0 || len(p.Left()) > 0:
-		return errors.New("restore cannot be combined with a migration, an app, scripted requests or faults that stay")
+	case p.Migration != nil || p.App != nil || len(p.Left()) > 0:
+		return errors.New("restore cannot be combined with a migration, an app or faults that stay")
 	case p.Phases.Read != 0:
 		return fmt.Errorf("restore: phases.read must be 0, because the new cluster is read instead, got %s", p.Phases.Read)
 	case r.BackupAt < p.Phases.Calm || r.BackupAt >= p.Phases.End():

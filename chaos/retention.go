@@ -86,6 +86,9 @@ func (p *Plan) Trims(topic string) bool {
 	if t == nil {
 		return false
 	}
+	if t.FirstOffset > 0 {
+		return true
+	}
 	if p.App != nil {
 		return true // the program may delete records
 	}

@@ -18,6 +18,7 @@ type SideClients struct {
 	Renewers    []Renewer    `json:"renewers,omitempty"`
 	Monitors    []Monitor    `json:"monitors,omitempty"`
 	Canaries    []Canary     `json:"canaries,omitempty"`
+	Idlers      []Idler      `json:"idlers,omitempty"`
 	// TopicChanges are the requests of a single client, in chronological order.
 	TopicChanges []TopicChange `json:"topic_changes,omitempty"`
 }
@@ -111,6 +112,8 @@ func (c SideClient) String() string {
 		return fmt.Sprintf("%s polls offsets, groups and transactions every %s on average", c.Name, s.Monitors[0].Every)
 	case len(s.Canaries) > 0:
 		return fmt.Sprintf("%s writes to each partition of %v every %s", c.Name, s.Canaries[0].Topics, s.Canaries[0].Every)
+	case len(s.Idlers) > 0:
+		return fmt.Sprintf("%s uses and abandons offsets of %v and a transactional ID", c.Name, s.Idlers[0].Topics)
 	case len(s.TopicChanges) > 0:
 		return fmt.Sprintf("%s changes topics %d times", c.Name, len(s.TopicChanges))
 	}
@@ -126,6 +129,7 @@ func (s *SideClients) Each() []SideClient {
 	all = appendEach(all, "renewer", s.Renewers, func(one []Renewer) SideClients { return SideClients{Renewers: one} })
 	all = appendEach(all, "monitor", s.Monitors, func(one []Monitor) SideClients { return SideClients{Monitors: one} })
 	all = appendEach(all, "canary", s.Canaries, func(one []Canary) SideClients { return SideClients{Canaries: one} })
+	all = appendEach(all, "idler", s.Idlers, func(one []Idler) SideClients { return SideClients{Idlers: one} })
 	if len(s.TopicChanges) > 0 {
 		all = append(all, SideClient{"topics-operator", SideClients{TopicChanges: s.TopicChanges}})
 	}
@@ -149,7 +153,7 @@ func (p *Plan) checkSide() error {
 		checkEach(c, "side.waiters", s.Waiters, (*Waiter).check), checkEach(c, "side.transactors", s.Transactors, (*Transactor).check),
 		checkEach(c, "side.keepers", s.Keepers, (*Keeper).check), checkEach(c, "side.strangers", s.Strangers, (*Stranger).check),
 		checkEach(c, "side.renewers", s.Renewers, (*Renewer).check), checkEach(c, "side.monitors", s.Monitors, (*Monitor).check), p.checkTopicChanges(),
-		checkEach(c, "side.canaries", s.Canaries, (*Canary).check), p.checkUndo(),
+		checkEach(c, "side.canaries", s.Canaries, (*Canary).check), checkEach(c, "side.idlers", s.Idlers, (*Idler).check), p.checkUndo(),
 	)
 }
 
@@ -289,6 +293,8 @@ func (r *Renewer) check(c *Cluster) error {
 		return fmt.Errorf("restores_after must be between 0 and 1m, got %s", r.RestoresAfter)
 	case c.topic(r.Topic.Name) != nil:
 		return fmt.Errorf("topic %q already exists in cluster.topics", r.Topic.Name)
+	case r.Topic.FirstOffset != 0:
+		return fmt.Errorf("topic %q cannot have first_offset", r.Topic.Name)
 	case c.compacts(r.Topic):
 		return fmt.Errorf("topic %q cannot be compacted, because its records have no keys", r.Topic.Name)
 	}

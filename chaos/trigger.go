@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"odradek/internal/base/aging"
 )
 
 // A Trigger makes a fault wait for a broker to reach a rare state, and then hit that node. The
@@ -32,7 +34,7 @@ func (t Trigger) check(f Fault, r *kindSpec) error {
 		for _, p := range Probes {
 			names = append(names, p.Name)
 		}
-		return fmt.Errorf("after.probe must be one of %s, got %q", strings.Join(names, ", "), t.Probe)
+		return fmt.Errorf("after.probe must be one of %s, got %q", strings.Join(append(names, aging.Names()...), ", "), t.Probe)
 	case t.Within <= 0 || t.Within.D() > runMax:
 		return fmt.Errorf("after.within must be greater than 0 and at most %s, got %s", runMax, t.Within)
 	case t.Delay < 0 || t.Delay.D() > time.Hour:

@@ -16,10 +16,10 @@ func (p *Plan) checkUndo() error {
 	limitsUndo := func(config map[string]string) bool {
 		return config["log.segment.delete.delay.ms"]+config["initial.metadata.version"] != ""
 	}
-	if limitsUndo(p.Cluster.Config) || slices.ContainsFunc(p.Cluster.Own, func(o OwnSettings) bool { return limitsUndo(o.Config) }) || len(p.Operations) > 0 ||
+	if limitsUndo(p.Cluster.Config) || slices.ContainsFunc(p.Cluster.Own, func(o OwnSettings) bool { return limitsUndo(o.Config) }) || len(p.Operations) > 0 || p.Cluster.Age != nil ||
 		slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind == FullDisk || f.Kind == ClockStep || f.Kind == OldVersion }) {
 		return errors.New("side.renewers: restores_after cannot be combined with full disks, clock steps, old versions, node operations, " +
-			"log.segment.delete.delay.ms or initial.metadata.version")
+			"cluster.age, log.segment.delete.delay.ms or initial.metadata.version")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -40,6 +41,9 @@ type Options struct {
 	Requests io.Writer
 	History  io.Writer // receives the clients' history
 	Log      io.Writer // receives guest logs and faults, with timestamps
+	// LogLevel is the lowest level of the brokers' messages in Log and Recording. Brokers always log
+	// all of them, so that the level does not change the simulation.
+	LogLevel slog.Level
 	// Recording, if not nil, is filled with the timeline of the run.
 	Recording *Recording
 	// Traffic makes the run fill Result.Traffic for the built-in clients. It is always filled for a
@@ -524,7 +528,10 @@ func (r *run) stderr(n *host.Node, at clock.Time, line []byte) {
 	if r.covered != nil && bytes.HasPrefix(line, []byte(coverage.Warning)) {
 		return
 	}
-	r.log(n.Name(), at, string(line))
+	level, known := logLevelOf(line)
+	if !known || level >= r.options.LogLevel || r.apps.has(n) {
+		r.log(n.Name(), at, string(line))
+	}
 	if in := r.apps.find(n); in != nil {
 		in.output.Add(string(line))
 		r.traffic.observer.Logged(at.Sub(0), n.Name(), line)
@@ -532,9 +539,17 @@ func (r *run) stderr(n *host.Node, at clock.Time, line []byte) {
 	if m := r.apps.commands[n]; m != nil {
 		m.output.Add(string(line))
 	}
-	if r.target.IsBroker(n) {
+	if r.target.IsBroker(n) && level > slog.LevelDebug {
 		r.processes.Logged(n, at, line)
 	}
+}
+
+// logLevelOf returns the level of a broker's log message, or INFO and false for any other line.
+func logLevelOf(line []byte) (level slog.Level, known bool) {
+	field, _, _ := bytes.Cut(line, []byte(" "))
+	name, ok := bytes.CutPrefix(field, []byte("level="))
+	known = ok && level.UnmarshalText(name) == nil
+	return level, known
 }
 
 // inconclusive returns the reasons why a run without violations proves nothing.

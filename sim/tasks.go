@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -67,8 +68,8 @@ func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 	}
 	task := guest.Task{
 		Role: role, Name: result.NodeName(number), Settings: settings,
-		Seed: t.plan.Seed<<8 + uint64(number), Cluster: chaos.Cluster{Buggify: t.plan.Cluster.Buggify}, Decisions: len(t.plan.VoterChanges) > 0,
-		Probes: t.plan.Schedule.Watched(),
+		Seed: t.plan.Seed<<8 + uint64(number), Cluster: chaos.Cluster{Buggify: t.plan.Cluster.Buggify, Age: t.plan.Cluster.Age}, Decisions: len(t.plan.VoterChanges) > 0,
+		Probes: t.plan.Schedule.Watched(), LogLevel: slog.LevelDebug,
 	}
 	t.useStore(&task)
 	return task

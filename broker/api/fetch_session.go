@@ -16,6 +16,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
 	"odradek/broker/server"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/topicname"
 )
 
@@ -43,13 +44,6 @@ const (
 	epochNewSession int32 = 0
 	epochNoSession  int32 = -1
 )
-
-// sessionIdleMin has two roles in eviction. A session is never evicted until it is this old, and a
-// session counts as idle after this much time without a request.
-const sessionIdleMin = 2 * time.Minute
-
-// sessionIdleMax is the time without a request after which a session counts as abandoned.
-const sessionIdleMax = 5 * time.Minute
 
 // sessionPartitionsMax limits the total number of partitions in a node's sessions, and thus their
 // memory to about 300 MB. It equals the maximum number of partitions in one request. A client whose
@@ -404,12 +398,12 @@ func (c *sessionCache) admit(session *fetchSession, now time.Time) {
 // expire drops abandoned sessions, at most once per minute. Their subscriptions would keep the state
 // of deleted partitions in memory. The caller holds c.mu, as for drop.
 func (c *sessionCache) expire(now time.Time) {
-	if now.Sub(c.expiredAt) < time.Minute {
+	if !aging.FetchSessionSweep.ReachedBy(now.Sub(c.expiredAt)) {
 		return
 	}
 	c.expiredAt = now
 	for id, s := range c.sessions {
-		if now.Sub(s.used) > sessionIdleMax {
+		if aging.FetchSessionIdleMax.ExceededBy(now.Sub(s.used)) {
 			c.drop(id)
 		}
 	}
@@ -419,15 +413,15 @@ func (c *sessionCache) expire(now time.Time) {
 // lower priority: followers rank above consumers, and large sessions above small ones.
 func (c *sessionCache) evict(newcomer *fetchSession, now time.Time) bool {
 	if buggify.Fires(buggify.EvictEarly) {
-		now = now.Add(sessionIdleMin)
+		now = now.Add(aging.FetchSessionIdleMin.Value())
 	}
 	var victim *fetchSession
 	for _, s := range c.sessions {
-		if now.Sub(s.created) >= sessionIdleMin && (victim == nil || s.evictsBefore(victim, now)) {
+		if aging.FetchSessionIdleMin.ReachedBy(now.Sub(s.created)) && (victim == nil || s.evictsBefore(victim, now)) {
 			victim = s
 		}
 	}
-	if victim == nil || now.Sub(victim.used) <= sessionIdleMin && !victim.lowerPriority(newcomer) {
+	if victim == nil || now.Sub(victim.used) <= aging.FetchSessionIdleMin.Value() && !victim.lowerPriority(newcomer) {
 		return false
 	}
 	sometimes.Reached(sometimes.SessionEvicted)
@@ -437,7 +431,7 @@ func (c *sessionCache) evict(newcomer *fetchSession, now time.Time) bool {
 
 // evictsBefore reports whether s should be evicted before other.
 func (s *fetchSession) evictsBefore(other *fetchSession, now time.Time) bool {
-	idle, otherIdle := now.Sub(s.used) > sessionIdleMin, now.Sub(other.used) > sessionIdleMin
+	idle, otherIdle := now.Sub(s.used) > aging.FetchSessionIdleMin.Value(), now.Sub(other.used) > aging.FetchSessionIdleMin.Value()
 	switch {
 	case idle != otherIdle:
 		return idle

@@ -14,6 +14,7 @@ import (
 
 	"odradek/broker/replica"
 	"odradek/broker/server"
+	"odradek/internal/base/aging"
 )
 
 func sessionRequest(id, epoch int32, partitions ...int32) *kmsg.FetchRequest {
@@ -114,7 +115,7 @@ func TestAbandonedSessionExpires(t *testing.T) {
 	abandoned, _ := enter(t, c, 12, sessionRequest(0, 0, 0), start)
 	used, _ := enter(t, c, 12, sessionRequest(0, 0, 0), start)
 	enter(t, c, 12, sessionRequest(used.id, 1), start.Add(time.Minute))
-	enter(t, c, 12, sessionRequest(0, 0, 0), start.Add(sessionIdleMax+time.Second))
+	enter(t, c, 12, sessionRequest(0, 0, 0), start.Add(aging.FetchSessionIdleMax.Value()+time.Second))
 	if c.sessions[abandoned.id] != nil || c.sessions[used.id] == nil || c.partitions != 2 {
 		t.Errorf("got the sessions %v with %d partitions, want all but %d", c.sessions, c.partitions, abandoned.id)
 	}

@@ -9,11 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 )
-
-// shareSessionIdleMax is how long an unused share session is kept, for example after its client
-// disappeared without closing it. Its acquisition locks expire much earlier.
-const shareSessionIdleMax = 5 * time.Minute
 
 // The epochs that open and close a share session.
 const (
@@ -157,7 +154,7 @@ func (s *shareSessions) attach(ctx context.Context, id shareMember, ended func(p
 // evict removes idle sessions.
 func (s *shareSessions) evict(now time.Time) {
 	for id, session := range s.all {
-		if now.Sub(session.used) > shareSessionIdleMax {
+		if aging.ShareSessionIdleMax.ExceededBy(now.Sub(session.used)) {
 			session.detach()
 			delete(s.all, id)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/env/buggify"
 	"odradek/broker/record"
+	"odradek/internal/base/aging"
 )
 
 // AppendInfo is the result of an append.
@@ -134,6 +135,8 @@ func (l *segmentList) assign(batches []byte, leaderEpoch int32, cfg *Config, now
 		next = batch.NextOffset()
 	}
 	set.last = next - 1
+	aging.Offset31.Advanced(set.first, next)
+	aging.Offset32.Advanced(set.first, next)
 	return set
 }
 
@@ -321,6 +324,7 @@ func (ps *producerStore) expireIfDue(nowMs int64, cfg *Config) {
 	}
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+	aging.ProducerCheck.Reached()
 	ps.purgedMs = nowMs
 	ps.audit.noteExpiration(nowMs, cfg.ProducerIDExpirationMs)
 	ps.expire(nowMs, cfg.ProducerIDExpirationMs)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/broker/record"
+	"odradek/internal/base/aging"
 )
 
 // ErrDamaged means that a read needs records in a range that is known to be damaged. It wraps
@@ -98,11 +99,6 @@ func (t *damageTracker) suspect(offset int64) {
 	}
 }
 
-// suspectInterval is the minimum time before a failed read triggers another verification of the
-// same segment. The limit is needed because reads also fail for reasons that verification does not
-// detect, such as a wrong index.
-const suspectInterval = 5 * time.Minute
-
 // suspectIf schedules the view's segment for verification if err indicates corrupt data. It returns
 // err.
 func (t *damageTracker) suspectIf(v *view, err error) error {
@@ -110,7 +106,7 @@ func (t *damageTracker) suspectIf(v *view, err error) error {
 		return err
 	}
 	t.mu.RLock()
-	due := time.Since(v.segment.verifiedAt) >= suspectInterval
+	due := aging.SuspectInterval.ReachedBy(time.Since(v.segment.verifiedAt))
 	t.mu.RUnlock()
 	if due {
 		t.suspect(v.base)

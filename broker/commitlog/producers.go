@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"odradek/broker/record"
+	"odradek/internal/base/aging"
 )
 
 // batchesKept is the number of batches per producer that are remembered for duplicate detection: as
@@ -100,6 +101,7 @@ func (p *producer) checkSequence(batch record.Batch, known *producer) error {
 		return nil
 	}
 	last := p.lastSequence()
+	aging.Sequence.Advanced(int64(first), int64(first)+int64(batch.NumRecords()))
 	inSequence := int64(first) == int64(last)+1 || first == 0 && last == math.MaxInt32
 	if known.epoch != record.NoProducerEpoch && !inSequence {
 		return fmt.Errorf("%w: producer %d epoch %d sent %d after %d",
@@ -212,6 +214,7 @@ func (s *producerState) expire(nowMs, expirationMs int64) {
 			last = p.firstSeenMs
 		}
 		if p.txnFirstOffset < 0 && nowMs-last >= expirationMs {
+			aging.ProducerExpiry.Reached()
 			delete(s.producers, id)
 		}
 	}

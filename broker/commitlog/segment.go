@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/record"
+	"odradek/internal/base/aging"
 )
 
 // segment is one log file with its index. Log.mu guards its fields. base never changes. file
@@ -145,7 +146,7 @@ func (s *segment) shouldRoll(n int, lastOffset, timestamp, nowMs int64, cfg *Con
 		waited = timestamp - s.firstTimestamp
 	}
 	jitter := int64(s.jitter * float64(min(cfg.SegmentJitterMs, cfg.SegmentMs)))
-	return waited > cfg.SegmentMs-jitter || int64(len(s.index.offsets)+1)*indexEntrySize > cfg.IndexBytesMax
+	return aging.SegmentRoll.ReachedIf(waited > cfg.SegmentMs-jitter) || int64(len(s.index.offsets)+1)*indexEntrySize > cfg.IndexBytesMax
 }
 
 // rescan rebuilds the segment's state from the complete batches up to end, whose offset is -1 if it

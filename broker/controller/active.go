@@ -15,6 +15,7 @@ import (
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/health"
 )
 
@@ -441,6 +442,7 @@ func (a *active) decideBalance(plan *decide.Plan, now time.Time) bool {
 		return false
 	}
 	if moved := plan.Rebalance(); moved > 0 {
+		aging.LeaderRebalance.Reached()
 		a.c.cfg.Logger.Info("preferred leaders elected", "partitions", moved)
 	}
 	return true

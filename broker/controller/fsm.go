@@ -10,6 +10,7 @@ import (
 	"odradek/broker/controller/raftstore"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 )
 
 // fsm applies the metadata log to the image. Raft calls it from a single goroutine.
@@ -96,6 +97,7 @@ func (s *imageSnapshot) Persist(sink raft.SnapshotSink) error {
 	if _, err := sink.Write(metadata.AppendSnapshot(nil, s.image)); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
+	aging.MetadataSnapshot.Reached()
 	sometimes.Reached(sometimes.SnapshotHalfWritten)
 	return sink.Close()
 }

@@ -3,12 +3,11 @@ package controller
 import (
 	"sync"
 	"time"
+
+	"odradek/internal/base/aging"
 )
 
-const (
-	noticePauseMin = 5 * time.Second
-	noticePauseMax = 5 * time.Minute
-)
+const noticePauseMin = 5 * time.Second
 
 // notices rate-limits log messages about persistent problems. A message is logged immediately the
 // first time, and is then repeated at exponentially growing intervals.
@@ -35,7 +34,7 @@ func (n *notices) due(key string, now time.Time) bool {
 	case !known || since > 3*last.pause:
 		last.pause = noticePauseMin
 	default:
-		last.pause = min(2*last.pause, noticePauseMax)
+		last.pause = aging.NoticePauseMax.Cap(2 * last.pause)
 	}
 	if n.logged == nil {
 		n.logged = map[string]notice{}

@@ -14,6 +14,7 @@ import (
 	"odradek/broker/controller/internal/datadir"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 )
 
 // Detecting two processes with the same node ID.
@@ -42,10 +43,6 @@ const (
 	// again. If it exists without the marker file, an operator has deleted the marker to put the
 	// disk back into service.
 	displacedName = "displaced"
-	// takeoverTimeout is how long a node with an empty disk waits for another process that is
-	// registered with its node ID to stop. It equals Kafka's default for
-	// initial.broker.registration.timeout.ms.
-	takeoverTimeout = time.Minute
 	// holderTag is a tagged field in the responses that reject a registration or a heartbeat. It
 	// describes the process that is registered with the sender's node ID (see holder):
 	//
@@ -173,7 +170,7 @@ func (c *Controller) stopIfTaken(r *idConflict, resp *kmsg.BrokerRegistrationRes
 		c.stopReplaced(fmt.Sprintf("node %d has since registered from %s with another disk", c.cfg.NodeID, h.address))
 	case joined && alive >= c.cfg.SessionTimeout:
 		c.stopReplaced(cause)
-	case !joined && alive >= takeoverTimeout:
+	case !joined && aging.TakeoverTimeout.ReachedBy(alive):
 		c.fail(fmt.Errorf("%w: %s. Give this node another node.id, or stop that process first", ErrReplaced, cause))
 	}
 	return c.failed()

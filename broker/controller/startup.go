@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"odradek/broker/controller/internal/raftnode"
+	"odradek/internal/base/aging"
 )
 
 const (
@@ -29,7 +30,7 @@ const (
 // serves. After that, the heartbeat loop logs any problems.
 func (c *Controller) explainWaiting(ctx context.Context) {
 	started := time.Now()
-	for pause := noticePauseMin; ; pause = min(2*pause, noticePauseMax) {
+	for pause := noticePauseMin; ; pause = aging.NoticePauseMax.Cap(2 * pause) {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():

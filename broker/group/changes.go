@@ -4,14 +4,12 @@ import (
 	"iter"
 
 	"odradek/broker/coord"
+	"odradek/internal/base/aging"
 )
 
-// The maximum size of a changeLog. A group that needs entries that the log has dropped must look up
-// its topics in the metadata again.
-const (
-	changeBatchesMax = 4096
-	changeNamesMax   = 100_000
-)
+// changeNamesMax and aging.TopicChangesMax limit a changeLog. A group that needs entries that the
+// log has dropped must look up its topics in the metadata again.
+const changeNamesMax = 100_000
 
 // changeLog lists the topics that were recently created, deleted or resized. A metadata change only
 // appends to the log and does not update any group. Each group remembers the last log version that
@@ -33,7 +31,7 @@ type changeLog struct {
 func (l *changeLog) add(names []string) {
 	l.version++
 	l.batches, l.names = append(l.batches, names), l.names+len(names)
-	for len(l.batches) > changeBatchesMax || l.names > changeNamesMax {
+	for aging.TopicChangesMax.ExceededBy(len(l.batches)) || l.names > changeNamesMax {
 		l.names -= len(l.batches[0])
 		l.batches[0], l.batches = nil, l.batches[1:]
 	}

@@ -9,13 +9,9 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/pattern"
 )
-
-// reauthorizeInterval is how often the topics that match a regular expression are authorized again,
-// even if no ACL has changed. This is needed because a custom authorizer does not report its
-// changes. The value is the default of Kafka's group.consumer.regex.refresh.interval.ms.
-const reauthorizeInterval = 10 * time.Minute
 
 // regexCache lets a consumer group update the topics that its regular expressions match without
 // scanning all topic names. It is derived from the cluster metadata and is not stored in the log.
@@ -83,9 +79,9 @@ func (b *beat) refreshRegexes() {
 		return
 	}
 	cache, changes := &b.c.regexCache, &b.m.changes
-	reauthorize := cache.aclVersion != b.m.aclVersion || !cache.reauthorizeAt.After(b.now)
+	reauthorize := cache.aclVersion != b.m.aclVersion || aging.ReauthorizeInterval.ReachedIf(!cache.reauthorizeAt.After(b.now))
 	if reauthorize {
-		cache.aclVersion, cache.reauthorizeAt = b.m.aclVersion, b.now.Add(reauthorizeInterval)
+		cache.aclVersion, cache.reauthorizeAt = b.m.aclVersion, b.now.Add(aging.ReauthorizeInterval.Value())
 	}
 	if reauthorize || cache.topicsVersion != changes.version {
 		if _, complete := changes.since(cache.topicsVersion); !complete {

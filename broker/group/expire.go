@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"odradek/broker/coord"
+	"odradek/internal/base/aging"
 )
 
 // expireOffsets deletes the offsets that have been unused for the retention time, and the groups
 // that have neither members nor offsets (KIP-211).
 func (m *Machine) expireOffsets(now time.Time) []coord.Effects {
+	aging.OffsetsCheck.Reached()
 	var all []coord.Effects
 	for _, id := range m.expiring.Due(now) {
 		g := m.groups[id]
@@ -25,6 +27,7 @@ func (m *Machine) expireOffsets(now time.Time) []coord.Effects {
 			}
 		})
 		if len(e.Records) > 0 {
+			aging.OffsetsExpiry.Reached()
 			m.report(g, "committed offsets expired", "offsets", len(e.Records), "remaining", remaining, "retention", m.cfg.OffsetsRetention)
 		}
 		if remaining == 0 && m.pending.groups[id] == 0 && g.empty() && len(g.pendingIDs) == 0 && g.share == nil && (g.persisted || g.isHeartbeatGroup() || len(e.Records) > 0) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"odradek/internal/base/aging"
 )
 
 // checkIndexes compares the state that is derived from the metadata with a computation from scratch.
@@ -68,7 +70,7 @@ func TestRegexFollowsTopicsAndPermissions(t *testing.T) {
 			"change an ACL":           func(t *rapid.T) { toggle(t); d.machine.ACLsChanged() },
 			"change a custom authorizer": func(t *rapid.T) {
 				toggle(t)
-				d.advance(reauthorizeInterval)
+				d.advance(aging.ReauthorizeInterval.Value())
 			},
 			"heartbeat": func(t *rapid.T) {
 				req := d.consumerRequest(params{"id": "m", "regex": expression})
@@ -98,7 +100,7 @@ func TestRegexFollowsTopicsAndPermissions(t *testing.T) {
 
 func TestChangeLogKeepsOnlyRecentBatches(t *testing.T) {
 	l := changeLog{version: 1}
-	for i := range changeBatchesMax + 1 {
+	for i := range aging.TopicChangesMax.Value() + 1 {
 		l.add([]string{fmt.Sprint(i)})
 	}
 	if _, complete := l.since(1); complete {
@@ -108,7 +110,7 @@ func TestChangeLogKeepsOnlyRecentBatches(t *testing.T) {
 	if !complete {
 		t.Fatal("the log does not reach back to its second version")
 	}
-	if got := slices.Collect(names); len(got) != changeBatchesMax || got[0] != "1" {
-		t.Errorf("got %d names starting with %q, want %d starting with 1", len(got), got[0], changeBatchesMax)
+	if got := slices.Collect(names); len(got) != aging.TopicChangesMax.Value() || got[0] != "1" {
+		t.Errorf("got %d names starting with %q, want %d starting with 1", len(got), got[0], aging.TopicChangesMax.Value())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"odradek/broker/coord"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/invariant"
 )
 
@@ -154,7 +155,7 @@ func (m *Machine) checkChangeLog() {
 	for _, batch := range l.batches {
 		names += len(batch)
 	}
-	if names != l.names || names > changeNamesMax || len(l.batches) > changeBatchesMax || l.version <= uint64(len(l.batches)) {
+	if names != l.names || names > changeNamesMax || len(l.batches) > aging.TopicChangesMax.Value() || l.version <= uint64(len(l.batches)) {
 		m.violate("group/change-log", "version %d has %d batches with %d names, counted as %d", l.version, len(l.batches), names, l.names)
 	}
 }

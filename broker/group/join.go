@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/env/sometimes"
+	"odradek/internal/base/aging"
 )
 
 // The classic group protocol
@@ -187,7 +188,7 @@ func (m *Machine) rejoin(g *group, r *joinRequest) coord.Effects {
 
 // addMember adds a member with the given ID.
 func (m *Machine) addMember(g *group, r *joinRequest, id string) coord.Effects {
-	added := &member{id: id, instance: r.InstanceID, isNew: true, expires: r.now.Add(newMemberTimeout)}
+	added := &member{id: id, instance: r.InstanceID, isNew: true, expires: r.now.Add(aging.NewMemberTimeout.Value())}
 	var e coord.Effects
 	m.updateMember(g, added, r, &e)
 	if len(g.members) == 0 {

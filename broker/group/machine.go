@@ -9,6 +9,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/multimap"
 )
 
@@ -38,14 +39,10 @@ type Config struct {
 func ConfigOf(c config.Groups) *Config {
 	return &Config{
 		InitialRebalanceDelay: c.InitialRebalanceDelay, SessionTimeoutMin: c.SessionTimeoutMin, SessionTimeoutMax: c.SessionTimeoutMax, SizeMax: int(c.SizeMax),
-		OffsetsRetention: c.Retention, ExpiryInterval: c.RetentionCheckInterval, MetadataBytesMax: int(c.MetadataBytesMax),
+		OffsetsRetention: aging.OffsetsRetention(c.Retention), ExpiryInterval: c.RetentionCheckInterval, MetadataBytesMax: int(c.MetadataBytesMax),
 		Consumer: ConsumerConfig{SizeMax: int(c.Consumer.SizeMax), Assignors: c.Consumer.Assignors, Migration: Migration{c.Consumer.Upgrade, c.Consumer.Downgrade}},
 	}
 }
-
-// newMemberTimeout limits how long a member that has not received its ID yet stays in the group. It
-// removes clients that joined with an old JoinGroup version and then disconnected.
-const newMemberTimeout = 5 * time.Minute
 
 // Machine holds the state of the groups in one partition of __consumer_offsets. It implements
 // coord.Machine.

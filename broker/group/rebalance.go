@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/env/sometimes"
+	"odradek/internal/base/aging"
 )
 
 // rebalance starts a join phase, or completes the current one if all members have joined.
@@ -218,6 +219,7 @@ func (m *Machine) tick(g *group, now time.Time) coord.Effects {
 		case !each.isNew && (each.joining != nil || each.syncing != nil):
 			each.expires = time.Time{} // its request is parked, so it is alive
 		default:
+			aging.NewMemberTimeout.ReachedIf(each.isNew)
 			m.removeMember(g, each, &e, reasonExpired)
 			removed = true
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"odradek/internal/base/aging"
 )
 
 // A version alone does not identify an image. A quorum that is restored from a backup reuses the
@@ -23,11 +25,6 @@ import (
 // are used because earlier releases preserve them without interpreting them. Each key is a branch's
 // zero-padded first version, and the value is the branch's ID.
 var historyResource = ConfigResource{Type: 65}
-
-// branchesMax limits the number of history branches that an image lists. Each controller election
-// starts a branch. If a node has missed more elections than this, its metadata can't be checked for
-// divergence.
-const branchesMax = 32
 
 func branchKey(version uint64) string { return fmt.Sprintf("%020d", version) }
 
@@ -54,7 +51,7 @@ func (i *Image) Contains(p Position) bool {
 }
 
 // branchAt returns the ID of the history branch that a version belongs to. known is false if the
-// version is so old that its branch may no longer be listed (see branchesMax).
+// version is so old that its branch may no longer be listed (see aging.BranchesMax).
 func (i *Image) branchAt(version uint64) (id string, known bool) {
 	branches := i.Config(historyResource)
 	latest, limit := "", branchKey(version)
@@ -63,14 +60,14 @@ func (i *Image) branchAt(version uint64) (id string, known bool) {
 			latest = key
 		}
 	}
-	return branches[latest], latest != "" || len(branches) < branchesMax
+	return branches[latest], latest != "" || len(branches) < aging.BranchesMax.Value()
 }
 
 // StartBranch returns the records that make the next batch the first of a new branch.
 func (i *Image) StartBranch(id string) []Record {
 	records := []Record{&ConfigRecord{Resource: historyResource, Key: branchKey(i.Version + 1), Value: id}}
 	keys := slices.Sorted(maps.Keys(i.Config(historyResource)))
-	for _, key := range keys[:max(len(keys)+1-branchesMax, 0)] {
+	for _, key := range keys[:len(keys)+1-aging.BranchesMax.Cap(len(keys)+1)] {
 		records = append(records, &ConfigRecord{Resource: historyResource, Key: key, Remove: true})
 	}
 	return records

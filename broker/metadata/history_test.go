@@ -3,6 +3,8 @@ package metadata
 import (
 	"fmt"
 	"testing"
+
+	"odradek/internal/base/aging"
 )
 
 // extend applies a batch that starts a branch, unless id is empty.
@@ -43,15 +45,15 @@ func TestContainsAcceptsOnlyAncestors(t *testing.T) {
 func TestOldBranchesAreRemovedAndTrusted(t *testing.T) {
 	first := extend(t, NewImage(), "first")
 	image := first
-	for n := range 2 * branchesMax {
+	for n := range 2 * aging.BranchesMax.Value() {
 		image = extend(t, image, fmt.Sprint(n))
 	}
 	image, err := DecodeSnapshot(AppendSnapshot(nil, image))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := len(image.Configs[historyResource]); got != branchesMax || !image.Contains(first.Position()) {
-		t.Errorf("got %d branches, want %d; contains its first image: %v", got, branchesMax, image.Contains(first.Position()))
+	if got := len(image.Configs[historyResource]); got != aging.BranchesMax.Value() || !image.Contains(first.Position()) {
+		t.Errorf("got %d branches, want %d; contains its first image: %v", got, aging.BranchesMax.Value(), image.Contains(first.Position()))
 	}
 	if other := (Position{image.Version - 1, "other"}); image.Contains(other) {
 		t.Errorf("Contains(%+v) = true for another branch, want false", other)
@@ -62,7 +64,7 @@ func TestHistoryLacksOnlyVersionsOfAnotherBranch(t *testing.T) {
 	backup := extend(t, extend(t, NewImage(), "a"), "")
 	restored := extend(t, extend(t, backup, "c"), "")
 	forgetful := backup
-	for n := range branchesMax {
+	for n := range aging.BranchesMax.Value() {
 		forgetful = extend(t, forgetful, fmt.Sprint("b", n))
 	}
 	for name, c := range map[string]struct {

@@ -14,9 +14,9 @@ import (
 // cleanerFile stores, in Kafka's format, the offset up to which each log is compacted.
 const cleanerFile = "cleaner-offset-checkpoint"
 
-// cleanBackoffMin and cleanBackoffMax bound the delay before compaction is retried after it could
+// cleanBackoffMin is the shortest delay before compaction is retried after it could
 // not read a log. The delay doubles with each consecutive failure.
-const cleanBackoffMin, cleanBackoffMax = 100 * time.Millisecond, time.Hour
+const cleanBackoffMin = 100 * time.Millisecond
 
 // cleanerSaveInterval is how long the checkpoint may stay outdated while logs are being cleaned. After
 // a crash, the work since the last checkpoint is repeated.

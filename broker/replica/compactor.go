@@ -11,6 +11,7 @@ import (
 	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/env"
 	"odradek/broker/record"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/problem"
 )
 
@@ -189,7 +190,7 @@ func (c *compactor) finish(log *commitlog.Log, plan cleaner.Plan, result cleaner
 	// A full disk is temporary, but an immediate retry won't help. A read error may be permanent,
 	// so a damaged log is retried with exponential backoff.
 	if !env.Passes(err) {
-		c.backoff = min(max(2*c.backoff, backoff, cleanBackoffMin), cleanBackoffMax)
+		c.backoff = aging.CleanBackoffMax.Cap(max(2*c.backoff, backoff, cleanBackoffMin))
 		backoff = c.backoff
 	}
 	c.retryAt = time.Now().Add(backoff)

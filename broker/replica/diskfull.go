@@ -8,11 +8,10 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 )
 
 const (
-	// fullWarnInterval is the time between two warnings that a directory is full.
-	fullWarnInterval = time.Minute
 	// fullCheckInterval is how often retention is checked in a full directory.
 	fullCheckInterval = 5 * time.Second
 	// fullReportInterval is how often replicas without disk space are reported to the controller.
@@ -78,7 +77,7 @@ func (d *logDir) watchSpace() {
 // whileFull runs the periodic tasks of a full directory until changed is closed.
 func (d *logDir) whileFull(changed <-chan struct{}) {
 	m := d.manager
-	warn, retention, report := time.NewTicker(fullWarnInterval), time.NewTicker(fullCheckInterval), time.NewTicker(fullReportInterval)
+	warn, retention, report := time.NewTicker(aging.WarningInterval.Value()), time.NewTicker(fullCheckInterval), time.NewTicker(fullReportInterval)
 	defer warn.Stop()
 	defer retention.Stop()
 	defer report.Stop()
@@ -86,6 +85,7 @@ func (d *logDir) whileFull(changed <-chan struct{}) {
 	for {
 		select {
 		case <-warn.C:
+			aging.WarningInterval.Reached()
 			m.cfg.Logger.Warn("data directory full: refusing appends", "dir", d.path, "refused", d.rejectedAppends.Load())
 		case <-retention.C:
 			d.expireTruncated(time.Now(), true)

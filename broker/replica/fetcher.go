@@ -14,6 +14,7 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/broker/wire"
+	"odradek/internal/base/aging"
 )
 
 const (
@@ -25,8 +26,8 @@ const (
 	// backoffMin is the first delay after an error. The most common error, a leader that has not
 	// yet learned of its election, lasts only milliseconds.
 	backoffMin = 20 * time.Millisecond
-	// Fetches that have failed for warningDelay are logged every warningInterval.
-	warningDelay, warningInterval = 15 * time.Second, time.Minute
+	// Fetches that have failed for warningDelay are logged as warnings.
+	warningDelay = 15 * time.Second
 )
 
 // errUnknownBroker means that the metadata has no address for a broker.
@@ -116,7 +117,7 @@ func (f *fetcher) reportFailure(start time.Time, err error) {
 	}
 	level := slog.LevelDebug
 	if now := time.Now(); now.After(f.warnAt) {
-		level, f.warnAt = slog.LevelWarn, now.Add(warningInterval)
+		level, f.warnAt = slog.LevelWarn, now.Add(aging.WarningInterval.Value())
 	}
 	f.manager.cfg.Logger.Log(f.ctx, level, "fetch failed", "leader", f.source, "error", err, "pause", f.backoff)
 }

@@ -1,9 +1,9 @@
 package replica
 
-import "odradek/broker/metadata"
-
-// deletedTopicsMax is the number of names in one generation of deletedTopics.
-const deletedTopicsMax = 1024
+import (
+	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
+)
 
 // deletedTopics holds the names of recently deleted topics. Their producers may still run, and
 // continue their sequence numbers in a new topic of that name (see commitlog.Options.Recreated).
@@ -15,7 +15,7 @@ func (d *deletedTopics) add(delta *metadata.Delta) {
 		if !topic.Deleted {
 			continue
 		}
-		if d.newer == nil || len(d.newer) == deletedTopicsMax {
+		if d.newer == nil || aging.DeletedNamesMax.ReachedBy(len(d.newer)) {
 			d.newer, d.older = map[string]bool{}, d.newer
 		}
 		d.newer[topic.Name] = true

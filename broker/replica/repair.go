@@ -10,11 +10,12 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/record"
+	"odradek/internal/base/aging"
 )
 
-// repairBackoffMin and repairBackoffMax bound the delay after a failed repair. It doubles with each
+// repairBackoffMin is the first delay after a failed repair. It doubles with each
 // consecutive failure.
-const repairBackoffMin, repairBackoffMax = 250 * time.Millisecond, time.Minute
+const repairBackoffMin = 250 * time.Millisecond
 
 // A replica repairs its own log, one segment at a time:
 //
@@ -173,7 +174,7 @@ func (rp *repairer) finishRound(log *commitlog.Log, outcomes map[commitlog.Damag
 		rp.backoff = 0
 		return
 	}
-	rp.backoff = min(max(2*rp.backoff, repairBackoffMin), repairBackoffMax)
+	rp.backoff = aging.RepairBackoffMax.Cap(max(2*rp.backoff, repairBackoffMin))
 	rp.retry = time.AfterFunc(rp.backoff, rp.schedule)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/commitlog/cleaner"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/problem"
 )
 
@@ -34,6 +35,7 @@ func (m *Manager) scheduleRetention(after time.Duration) {
 
 // runRetention runs the periodic retention check and schedules the next.
 func (m *Manager) runRetention() {
+	aging.RetentionCheck.Reached()
 	m.applyRetentionWhere(func(*Partition) bool { return true })
 	for _, d := range m.dirs {
 		d.putBackAside()

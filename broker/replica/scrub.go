@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/problem"
 )
 
@@ -114,6 +115,7 @@ func (s *scrubber) run() {
 		if !s.pass() || !s.await(func(cfg config.Scrub) time.Time { return started.Add(cfg.Interval) }) {
 			return
 		}
+		aging.Scrub.Reached()
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 )
 
 // session is the follower's side of an incremental fetch session (KIP-227). It tracks the position
@@ -99,7 +100,7 @@ func (fe *sessionPartition) noteFailure(now time.Time) (warn bool) {
 	if now.Before(fe.warnAt) {
 		return false
 	}
-	fe.warnAt = now.Add(warningInterval)
+	fe.warnAt = now.Add(aging.WarningInterval.Value())
 	return true
 }
 

@@ -15,6 +15,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/problem"
 )
 
@@ -287,7 +288,7 @@ func (d *logDir) expireTruncated(now time.Time, needsSpace bool) {
 		reason := "log.truncated.retention.ms has passed"
 		if needsSpace && kept.Redundant && reg != nil && len(without(reg.ISR, []int32{cfg.NodeID})) > 0 {
 			reason = "the disk space is needed, and another replica has them"
-		} else if refetching || now.Sub(kept.Time) < cfg.TruncatedRetention {
+		} else if refetching || !aging.TruncatedExpiry.ReachedIf(now.Sub(kept.Time) >= cfg.TruncatedRetention) {
 			return
 		}
 		remove := func() {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"odradek/broker/wire"
+	"odradek/internal/base/aging"
 )
 
 // snapshot is the state of a connection at one periodic check by conn.reap.
@@ -39,6 +40,7 @@ func (c *conn) reap() {
 	case scarce && still && c.writing && c.queue.bytes+c.waitingBytes > stalledBytesMax:
 		reason = errUnread
 	case now.Sub(c.lastCheck.lastActive) >= config.IdleMax:
+		aging.ConnectionIdle.Reached()
 		reason = errIdle
 	}
 	if reason == nil && !c.closed {

@@ -7,6 +7,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/env/sometimes"
+	"odradek/internal/base/aging"
 )
 
 // InitRequest is an InitProducerId request with a transactional ID.
@@ -87,6 +88,9 @@ func (m *Machine) initProducer(to coord.Caller, r InitRequest, now time.Time) co
 		next.rotate(r.Fresh, resuming)
 	default:
 		next.lastEpoch, next.epoch = none, t.epoch+1
+		if t.epoch == none {
+			next.epoch = int16(aging.ProducerEpoch.First())
+		}
 		if resuming {
 			next.lastEpoch = t.epoch
 		}
@@ -114,6 +118,7 @@ func (t *transaction) rotate(fresh int64, resuming bool) {
 func (m *Machine) persist(next *transaction, replies ...coord.Reply) coord.Effects {
 	m.checkTransition(next)
 	if t := m.transactions[next.id]; t != nil {
+		aging.ProducerEpoch.ReachedIf(t.exhausted())
 		t.pendingLastEpoch, t.pendingStartedAt = next.lastEpoch, next.startedAt
 	}
 	return coord.Effects{Records: []coord.Record{next.record()}, Replies: replies, Postcondition: m.expectInstalled(next)}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"odradek/broker/coord"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/invariant"
 )
 
@@ -70,7 +71,7 @@ func (t *transaction) idle() bool {
 func (m *Machine) checkTransition(next *transaction) {
 	t := m.transactions[next.id]
 	if t == nil {
-		if next.state != Empty || next.producer < 0 || next.epoch != 0 {
+		if next.state != Empty || next.producer < 0 || int64(next.epoch) != aging.ProducerEpoch.First() {
 			m.violate("txn/transition", "the first record is %v", next)
 		}
 		return

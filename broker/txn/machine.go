@@ -10,6 +10,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/env/sometimes"
+	"odradek/internal/base/aging"
 )
 
 // Config holds the settings that apply to all transactions.
@@ -216,9 +217,11 @@ func (m *Machine) Abandon() []coord.Caller {
 
 // expire deletes the transactional IDs that have been unused for longer than the expiration time.
 func (m *Machine) expire(now time.Time) coord.Effects {
+	aging.TransactionalIDCheck.Reached()
 	var e coord.Effects
 	for _, id := range m.updated.Due(now.Add(-m.cfg.Expiration)) {
 		if t := m.transactions[id]; t.state != Ongoing && !t.preparing() && len(t.waiting) == 0 {
+			aging.TransactionalIDExpiry.Reached()
 			e.Records = append(e.Records, tombstone(id))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 	"time"
 
@@ -103,7 +104,7 @@ func (q *batchQueue) start(b *queuedBatch, producerID int64, compressor kgo.Comp
 		FirstTimestamp: b.records[0].Timestamp.UnixMilli(), MaxTimestamp: b.records[n-1].Timestamp.UnixMilli(),
 		ProducerID: producerID, ProducerEpoch: q.epoch, FirstSequence: q.sequence,
 	}
-	q.sequence += n
+	q.sequence = (q.sequence + n) & math.MaxInt32
 	if compressor != nil {
 		if compressed, codec := compressor.Compress(new(bytes.Buffer), b.body); codec > 0 && len(compressed) < len(b.body) {
 			batch.Records, batch.Attributes = compressed, int16(codec)

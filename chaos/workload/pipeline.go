@@ -182,7 +182,7 @@ func (p *pipeline) applyMetadata(resp *kmsg.MetadataResponse) {
 		p.topics[*t.Topic] = topic
 		for _, partition := range t.Partitions {
 			for index := int32(len(topic.partitions)); index <= partition.Partition; index++ {
-				q := &batchQueue{topicPartition: topicPartition{*t.Topic, index}, topicID: t.TopicID, leader: -1}
+				q := &batchQueue{topicPartition: topicPartition{*t.Topic, index}, topicID: t.TopicID, leader: -1, sequence: p.plan.FirstSequence}
 				topic.partitions, p.queues = append(topic.partitions, q), append(p.queues, q)
 			}
 			if topic.partitions[partition.Partition].leader = partition.Leader; partition.Leader < 0 {

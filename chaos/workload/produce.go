@@ -34,7 +34,7 @@ func Produce(ctx context.Context, p *Process, plan chaos.Producer, seed uint64) 
 	}
 	defer client.Close()
 	producer := &producer{process: p, plan: plan, client: client, random: rand.New(rand.NewPCG(seed, 0))}
-	if plan.Profile != "" && plan.Idempotent {
+	if plan.Profile != "" && plan.Idempotent || plan.FirstSequence > 0 {
 		pipelined, err := newPipeline(client, plan)
 		if err != nil {
 			return err

@@ -28,7 +28,7 @@ func Setup(ctx context.Context, p *Process, cluster chaos.Cluster) error {
 	defer client.Close()
 	admin := newAdmin(client)
 	for _, topic := range cluster.Topics {
-		if err := create(ctx, admin, topic); err != nil {
+		if err := createAtFirstOffset(ctx, client, topic); err != nil {
 			return err
 		}
 	}

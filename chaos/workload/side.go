@@ -24,6 +24,8 @@ func Side(ctx context.Context, p *Process, plan chaos.SideClients, cluster chaos
 		return monitor(ctx, p, plan.Monitors[0], seed)
 	case len(plan.Canaries) > 0:
 		return runCanary(ctx, p, plan.Canaries[0], cluster)
+	case len(plan.Idlers) > 0:
+		return runIdler(ctx, p, plan.Idlers[0], cluster.OffsetsRetention(), seed)
 	case len(plan.TopicChanges) > 0:
 		return changeTopics(ctx, p, plan.TopicChanges)
 	}

@@ -21,6 +21,7 @@ import (
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/invariant"
 	"odradek/sim/guest"
 )
@@ -53,7 +54,7 @@ func serve(task guest.Task, world env.Env) error {
 	if err != nil {
 		return err
 	}
-	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
+	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: task.LogLevel, ReplaceAttr: withoutTime}))
 	if chosen := task.Cluster.Buggify; chosen != nil {
 		var points []buggify.Point
 		for _, point := range chosen.Points {
@@ -61,6 +62,11 @@ func serve(task guest.Task, world env.Env) error {
 		}
 		buggify.Start(points, chosen.Share, task.Seed, func(p buggify.Point) {
 			emit(guest.Line{Event: guest.EventBuggify, Point: string(p), Leader: -1})
+		})
+	}
+	if age := task.Cluster.Age; age != nil {
+		aging.Start(aging.Config{
+			Headroom: int64(age.Headroom), OffsetsRetention: age.OffsetsRetention.D(), Reached: func(name string) { sometimes.Reached(sometimes.Probe(name)) },
 		})
 	}
 	startProbes(task.Probes)

@@ -77,8 +77,8 @@ var allowed = map[string][]string{
 	"broker/internal/history": {"broker/metadata", "internal/protocol/kept", "internal/base/pause", "internal/protocol/backuprpc", "internal/protocol/changes", "internal/protocol/problem"},
 }
 
-// Every broker package may import the package for assertions.
-const assertions = "internal/base/invariant"
+// Every broker package may import the package for assertions, and the list of long timers.
+const assertions, longTimers = "internal/base/invariant", "internal/base/aging"
 
 // The harness packages use the broker only through its protocol and its binary, and must not import
 // it.
@@ -100,7 +100,7 @@ func TestImportsFollowLayers(t *testing.T) {
 			}
 			switch {
 			case within(s.pkg, "broker"):
-				if !contains(permitted, target) && target != assertions {
+				if !contains(permitted, target) && target != assertions && target != longTimers {
 					t.Errorf("%s: %s may not import %s", s.path, s.pkg, target)
 				}
 			case within(s.pkg, "sim/app") && within(target, "broker/env"):

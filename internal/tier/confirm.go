@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/pause"
 	"odradek/internal/tier/format"
 )
@@ -21,8 +22,6 @@ const (
 	confirmAgeMax = 3 * confirmTime
 	// confirmRequestBytes is the size from which chunks are verified in a further request.
 	confirmRequestBytes = 16 << 20
-	// confirmDelayMax is the time from which a confirmation that the rate limit delays is reported.
-	confirmDelayMax = time.Minute
 )
 
 // errTierChanged means that the records to confirm were deleted meanwhile.
@@ -127,7 +126,7 @@ func (c *Confirmer) Failure(t metadata.Tier, offset int64) error {
 	defer c.mu.Unlock()
 	switch last := c.last; {
 	case last.err == nil || last.version != t.Version:
-		if delay := time.Since(c.busySince); c.running && delay >= confirmDelayMax && c.node.confirmRate.isExhausted() {
+		if delay := time.Since(c.busySince); c.running && aging.ConfirmDelayMax.ReachedBy(delay) && c.node.confirmRate.isExhausted() {
 			return fmt.Errorf("remote.log.manager.copy.max.bytes.per.second has delayed reading them back for %v", delay.Round(time.Second))
 		}
 		return nil

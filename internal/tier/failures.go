@@ -11,15 +11,13 @@ import (
 	"sync"
 	"time"
 
+	"odradek/internal/base/aging"
 	"odradek/internal/tier/store"
 )
 
 const (
 	// failingTimeMin is how long requests must have failed to be reported. A timeout has lasted already.
 	failingTimeMin = 10 * time.Second
-	// failureMemory is how long a failure counts if nothing repeats the request, in addition to the
-	// time that a repetition may take to fail.
-	failureMemory = time.Minute
 	// failuresMax limits the number of targets whose failures are kept for each operation.
 	failuresMax = 256
 )
@@ -69,7 +67,9 @@ func (f *failures) record(op Operation, key string, err error) {
 
 // expire forgets the failures of requests that are no longer made. f.mu is held.
 func (f *failures) expire(op Operation, now time.Time) {
-	maps.DeleteFunc(f.byTarget[op], func(_ string, each failure) bool { return now.Sub(each.last) > f.memory })
+	maps.DeleteFunc(f.byTarget[op], func(_ string, each failure) bool {
+		return aging.StoreFailureMemory.ReachedIf(now.Sub(each.last) > f.memory)
+	})
 }
 
 // FailingRequests returns an error for each operation whose requests keep failing for some object or

@@ -11,6 +11,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/pause"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
@@ -69,7 +70,7 @@ func NewNode(cfg Config) *Node {
 		sweepers: make(semaphore, cfg.Uploaders), copyRate: newRateLimiter(), fetchRate: newRateLimiter(), confirmRate: newRateLimiter(),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.counters.failures.memory = failureMemory + cfg.Timeout
+	n.counters.failures.memory = aging.StoreFailureMemory.Value() + cfg.Timeout
 	n.store = countedStore{store.WithTimeout(cfg.Store, cfg.Timeout), &n.counters}
 	n.SetRates(cfg.CopyBytesPerSecondMax, cfg.FetchBytesPerSecondMax)
 	n.chunks = newCache[[]byte](n, cfg.CacheBytes-cfg.CacheBytes/indexShare)

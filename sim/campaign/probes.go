@@ -3,8 +3,10 @@ package campaign
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
+	"odradek/internal/base/aging"
 	"odradek/sim/result"
 )
 
@@ -22,21 +24,32 @@ func (t *Tally) Missed() []string {
 
 // PrintProbes writes how many seeds reached each probe, and which probes none reached.
 func (t *Tally) PrintProbes(w io.Writer) {
-	var reached, never []string
+	var names []string
 	for _, p := range result.Probes {
-		if n := t.Reached[p.Name]; n > 0 {
-			reached = append(reached, fmt.Sprintf("%s %d", p.Name, n))
-		} else {
-			never = append(never, p.Name)
-		}
+		names = append(names, p.Name)
 	}
-	if len(reached) > 0 {
-		fmt.Fprintf(w, "sometimes: %s\n", strings.Join(reached, ", "))
-	}
-	if len(never) > 0 {
-		fmt.Fprintf(w, "never: %s\n", strings.Join(never, ", "))
+	t.printReached(w, "", names)
+	if aged := aging.Names(); slices.ContainsFunc(aged, func(name string) bool { return t.Reached[name] > 0 }) {
+		t.printReached(w, "with age, ", aged)
 	}
 	if missed := t.Missed(); len(missed) > 0 {
 		fmt.Fprintf(w, "required and never reached: %s\n", strings.Join(missed, ", "))
+	}
+}
+
+func (t *Tally) printReached(w io.Writer, prefix string, names []string) {
+	var reached, never []string
+	for _, name := range names {
+		if n := t.Reached[name]; n > 0 {
+			reached = append(reached, fmt.Sprintf("%s %d", name, n))
+		} else {
+			never = append(never, name)
+		}
+	}
+	if len(reached) > 0 {
+		fmt.Fprintf(w, "%ssometimes: %s\n", prefix, strings.Join(reached, ", "))
+	}
+	if len(never) > 0 {
+		fmt.Fprintf(w, "%snever: %s\n", prefix, strings.Join(never, ", "))
 	}
 }

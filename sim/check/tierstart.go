@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"odradek/chaos"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
@@ -28,6 +29,9 @@ func (c *Cluster) checkStartMove(at clock.Time, t *tieredPartition, previous []b
 		return nil
 	}
 	state := t.current()
+	if slices.ContainsFunc(c.Plan.Cluster.Topics, func(each chaos.Topic) bool { return each.Name == t.Topic && state.Start <= each.FirstOffset }) {
+		return nil // The topic never had earlier records.
+	}
 	_, kept := splitAt(t.log, state.Start)
 	logs, tail := [][]byte{previous, t.log}, 0
 	for _, n := range c.Brokers { // any of them may be the leader that decided

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 
 	"odradek/chaos"
 	"odradek/linearizability/history"
@@ -83,6 +84,8 @@ type Task struct {
 	Decisions bool `json:"decisions,omitempty"`
 	// Probes lists the probes for which a broker reports EventProbeAgain.
 	Probes []string `json:"probes,omitempty"`
+	// LogLevel is the lowest level that a broker logs.
+	LogLevel slog.Level `json:"log_level,omitempty"`
 	// The following fields are for clients. StartNs is the wall-clock time at the start of the
 	// simulation, in nanoseconds since 1970. UntilNs is the client's deadline, relative to it.
 	Seeds    []string        `json:"seeds,omitempty"`

@@ -1,6 +1,11 @@
 package result
 
-import "odradek/chaos"
+import (
+	"slices"
+
+	"odradek/chaos"
+	"odradek/internal/base/aging"
+)
 
 // A Probe is a rare state of the broker that simulations report.
 type Probe = chaos.Probe
@@ -11,8 +16,8 @@ const RequiredSeeds = 200
 // Probes lists the broker's probes, in the order in which the broker defines them.
 var Probes = chaos.Probes
 
-// ReachedOf lists the probes that were reached, in the order of Probes. times holds the count for
-// each probe name.
+// ReachedOf lists the probes that were reached, in the order of Probes, and then those of an aged
+// cluster. times holds the count for each probe name.
 func ReachedOf(times map[string]int) []string {
 	var reached []string
 	for _, p := range Probes {
@@ -20,5 +25,5 @@ func ReachedOf(times map[string]int) []string {
 			reached = append(reached, p.Name)
 		}
 	}
-	return reached
+	return append(reached, slices.DeleteFunc(aging.Names(), func(name string) bool { return times[name] == 0 })...)
 }

@@ -37,6 +37,7 @@ var reductions = []reduction{
 	dropEntries(func(p *chaos.Plan) *[]chaos.Renewer { return &p.Side.Renewers }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.Monitor { return &p.Side.Monitors }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.Canary { return &p.Side.Canaries }),
+	dropEntries(func(p *chaos.Plan) *[]chaos.Idler { return &p.Side.Idlers }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.TopicChange { return &p.Side.TopicChanges }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.Consumer { return &p.Consumers }),
 	dropEntries(func(p *chaos.Plan) *[]chaos.Producer { return &p.Producers }),
@@ -51,6 +52,7 @@ var reductions = []reduction{
 	withoutSuccession,
 	withoutConformance,
 	withoutBuggify,
+	withoutAge,
 	withoutClientListener,
 	withoutAuthentication,
 	withoutQuorum,
@@ -221,6 +223,14 @@ func withoutBuggify(plan chaos.Plan) []chaos.Plan {
 		return nil
 	}
 	plan.Cluster.Buggify = nil
+	return []chaos.Plan{plan}
+}
+
+func withoutAge(plan chaos.Plan) []chaos.Plan {
+	if plan.Cluster.Age == nil {
+		return nil
+	}
+	plan.Cluster.Age = nil
 	return []chaos.Plan{plan}
 }
 

@@ -8,6 +8,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env/buggify"
 	"odradek/broker/record"
+	"odradek/internal/base/aging"
 )
 
 // decompressedMax limits the decompressed size of a batch, in bytes. Compaction holds one batch in
@@ -179,6 +180,7 @@ func (r *round) rewrite(g span) error {
 		}
 		return err
 	})
+	aging.TombstoneExpiry.ReachedIf(r.purged > g.base)
 	r.result.BytesBefore += before
 	r.result.BytesAfter += replacement.Size()
 	if err == nil && r.purged > g.base && r.options.BeforePurge != nil {

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"odradek/broker/commitlog"
+	"odradek/internal/base/aging"
 )
 
 // Policy holds a topic's compaction settings. The comments give Kafka's names.
@@ -88,10 +89,6 @@ type span struct {
 	segments   int
 }
 
-// groupSegmentsMax limits how many segments are merged into one, because all their files are open
-// during the merge. Later rounds merge the results further.
-const groupSegmentsMax = 256
-
 // group divides the segments before offset end into runs of adjacent segments to merge. At its size
 // before compaction, each run fits into one segment.
 func group(segments []commitlog.SegmentInfo, end, bytesMax int64) []span {
@@ -103,7 +100,7 @@ func group(segments []commitlog.SegmentInfo, end, bytesMax int64) []span {
 		}
 		last := len(groups) - 1
 		// A segment's index stores offsets and positions in 31 bits.
-		if last >= 0 && groups[last].segments < groupSegmentsMax &&
+		if last >= 0 && !aging.MergedSegmentsMax.ReachedBy(groups[last].segments) &&
 			size+s.Size <= min(bytesMax, math.MaxInt32) && s.Next-1-groups[last].base <= math.MaxInt32 {
 			groups[last].next = s.Next
 			groups[last].segments++

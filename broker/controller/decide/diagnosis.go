@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/health"
 )
 
 const (
 	// doublingsMax limits how often the recovery time doubles: to about ten minutes by default.
 	doublingsMax = 8
-	// demotionMemory is how long a node must be healthy for its demotions to be forgotten.
-	demotionMemory = time.Hour
 )
 
 // Evidence is the input of [Diagnosis.Next].
@@ -104,7 +103,7 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 			if !v.Demoted || crowded || heardAt.Sub(from) >= e.Confirmation<<min(v.Demotions-1, doublingsMax) {
 				v = health.Verdict{Node: node, Epoch: v.Epoch, Demotions: v.Demotions}
 			}
-			if e.Now.Sub(from) >= demotionMemory && !v.Demoted {
+			if aging.DemotionMemory.ReachedBy(e.Now.Sub(from)) && !v.Demoted {
 				v.Demotions = 0
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/invariant"
 	"odradek/internal/protocol/kept"
 )
@@ -133,7 +134,7 @@ func transitionDefect(image *metadata.Image, old, next *metadata.Partition, left
 		}
 	}
 	if old == nil {
-		if next.Leader == metadata.NoLeader || next.LeaderEpoch != 0 || next.PartitionEpoch != 0 || len(next.ELR) > 0 || next.Reassigning() {
+		if next.Leader == metadata.NoLeader || int64(next.LeaderEpoch) != aging.LeaderEpoch.First() || next.PartitionEpoch != 0 || len(next.ELR) > 0 || next.Reassigning() {
 			return "a new partition has no leader, or has a history"
 		}
 		return ""
@@ -269,6 +270,7 @@ func (p *Plan) checkProducerIDs(resp kmsg.Response, first int64) error {
 	start, count, granted := first, int64(0), false
 	if block, ok := resp.(*kmsg.AllocateProducerIDsResponse); ok && block.ErrorCode == 0 {
 		start, count, granted = block.ProducerIDStart, int64(block.ProducerIDLen), true
+		first = max(first, aging.ProducerID.First())
 	}
 	if next := p.image().NextProducerID; start != first || start+count != next || granted && count <= 0 {
 		return invariant.Violated("controller/producer-id-block", "the response has %d IDs from %d, and the next ID changes from %d to %d", count, start, first, next)

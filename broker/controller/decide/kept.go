@@ -11,6 +11,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/clamp"
 	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/kept"
@@ -18,19 +19,12 @@ import (
 
 // This file keeps and restores deleted topics. Package kept explains the design.
 
-const (
-	// defaultKeepWindow applies unless log.segment.delete.delay.ms is set.
-	defaultKeepWindow = time.Hour
-	// keptPartitionsMax limits the metadata of deleted topics. Beyond it, the oldest expire early.
-	keptPartitionsMax = 100_000
-)
-
 // keepWindow returns for how long a topic that is deleted now is kept.
 func (p *Plan) keepWindow(topic *metadata.Topic) time.Duration {
 	if p.image().Level() < metadata.Level45 || isCoordinatorTopic(topic.Name) {
 		return 0
 	}
-	window, delayMs := defaultKeepWindow, p.layers().DeleteDelayMs()
+	window, delayMs := aging.KeepWindow.Value(), p.layers().DeleteDelayMs()
 	if p.trace != nil {
 		delayMs = cmp.Or(p.trace.origin.DeleteDelayMs, delayMs)
 	}
@@ -118,11 +112,11 @@ func (p *Plan) ExpireKeptTopics() {
 	for _, t := range topics {
 		partitions += int(t.Partitions())
 	}
-	if partitions > keptPartitionsMax {
+	if aging.KeptPartitionsMax.ExceededBy(partitions) {
 		slices.SortStableFunc(topics, func(a, b kept.Topic) int { return cmp.Compare(a.DeletedMs(), b.DeletedMs()) })
 	}
 	for _, t := range topics {
-		if partitions > keptPartitionsMax || t.ExpiresMs() <= p.settings.Now.UnixMilli() {
+		if aging.KeptPartitionsMax.ExceededBy(partitions) || aging.KeepWindow.ReachedIf(t.ExpiresMs() <= p.settings.Now.UnixMilli()) {
 			partitions -= int(t.Partitions())
 			p.addAll(t.ForgetRecords())
 		}

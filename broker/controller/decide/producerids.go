@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 )
 
 // ProducerIDBlock is the number of producer IDs that a broker allocates at a time, as in Kafka's
@@ -21,7 +22,8 @@ func (p *Plan) AllocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) *kmsg.A
 		resp.ErrorCode = code.Code
 		return resp
 	}
-	first := p.image().NextProducerID
+	first := max(p.image().NextProducerID, aging.ProducerID.First())
+	aging.ProducerID.Advanced(first, first+ProducerIDBlock)
 	if first > math.MaxInt64-ProducerIDBlock {
 		resp.ErrorCode = kerr.UnknownServerError.Code
 		return resp

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/restored"
 	"odradek/internal/protocol/topicname"
 )
@@ -259,6 +260,7 @@ func (p *Plan) addPartitions(id metadata.UUID, first int32, assignments [][]int3
 	}
 	for i, replicas := range assignments {
 		partition := metadata.Partition{Replicas: slices.Clone(replicas), Leader: metadata.NoLeader, LastKnownLeader: metadata.NoLeader}
+		partition.LeaderEpoch = int32(aging.LeaderEpoch.First())
 		for _, node := range replicas {
 			if p.image().Active(node) {
 				partition.ISR = append(partition.ISR, node)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"odradek/broker/env"
+	"odradek/internal/base/aging"
 )
 
 const (
@@ -16,8 +17,6 @@ const (
 	descriptorBackoff = 10 * time.Millisecond
 	// descriptorsToFree is how many files are closed at a time when the limit is reached.
 	descriptorsToFree = 32
-	// descriptorsWarnInterval is the minimum time between two warnings.
-	descriptorsWarnInterval = time.Minute
 )
 
 // OnTooManyFiles registers a function that is called when the process reaches its limit of open
@@ -53,7 +52,7 @@ func (d *Disk) withDescriptor(f func() error) error {
 
 func (d *Disk) warn(logger *slog.Logger, err error) {
 	now := time.Now().UnixNano()
-	if last := d.lastWarning.Load(); now-last >= int64(descriptorsWarnInterval) && d.lastWarning.CompareAndSwap(last, now) {
+	if last := d.lastWarning.Load(); aging.WarningInterval.ReachedBy(time.Duration(now-last)) && d.lastWarning.CompareAndSwap(last, now) {
 		logger.Warn("too many open files and connections: raise the process's limit (ulimit -n, LimitNOFILE)", "error", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode"
 
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/clientload"
 )
 
@@ -16,8 +17,6 @@ import (
 type Client = clientload.Client
 
 const (
-	// refillPeriod is the time in which a share that was used up becomes available again.
-	refillPeriod = 6 * time.Hour
 	// accountsMax limits the accounts of one kind and scope.
 	accountsMax = 256
 	// nameBytesMax is the length at which a client ID or a user name is truncated.
@@ -139,8 +138,6 @@ func (l *ledger) shrinkTo(count int) {
 const (
 	// consumerShare is the fraction of a kind's items from which an account is reported.
 	consumerShare = 0.1
-	// throttledFor is how long after a rejection an account is reported as throttled.
-	throttledFor = time.Minute
 	// consumersMax limits the reported accounts of one kind.
 	consumersMax = 5
 )
@@ -159,7 +156,7 @@ func (l *ledger) consumers(items int, now time.Time) (found []clientload.Consume
 			if seen[key] { // an ID can be its own pattern
 				continue
 			}
-			rest, throttled := *a, now.Sub(a.rejectedAt) < throttledFor
+			rest, throttled := *a, !a.rejectedAt.IsZero() && !aging.ThrottleReported.ReachedBy(now.Sub(a.rejectedAt))
 			if rest.items -= explained[key]; throttled || rest.items >= max(consumerShare*float64(items), 1) && key != everyone {
 				listed, seen[key] = append(listed, rest), true
 				found = append(found, clientload.Consumer{Clients: namesOf(key), Latest: namesOf(a.latest), Items: int64(a.items), Throttled: throttled})

@@ -1,9 +1,10 @@
 package budget
 
-import "time"
+import (
+	"time"
 
-// pipelineMax exceeds the time that a node takes to read the requests that a client has in flight.
-const pipelineMax = time.Minute
+	"odradek/internal/base/aging"
+)
 
 // Connection is the admission state of one connection. Only its reader uses it.
 type Connection struct {
@@ -19,5 +20,5 @@ func (c *Connection) RejectProducer(now time.Time) { c.producerRejectedAt = now 
 // FollowsRejection reports whether a batch may have been sent before its producer learned of such a
 // rejection. It calls now only if there has been one.
 func (c *Connection) FollowsRejection(now func() time.Time) bool {
-	return !c.producerRejectedAt.IsZero() && now().Sub(c.producerRejectedAt) < pipelineMax
+	return !c.producerRejectedAt.IsZero() && !aging.PipelineMax.ReachedBy(now().Sub(c.producerRejectedAt))
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/clientload"
 )
 
@@ -110,7 +111,8 @@ type Charge struct {
 }
 
 func (c Charge) debt(scope int) time.Duration {
-	return time.Duration(c.excess / scopes[scope].share * float64(refillPeriod))
+	aging.BudgetRefill.ReachedIf(c.excess > 0)
+	return time.Duration(c.excess / scopes[scope].share * float64(aging.BudgetRefill.Value()))
 }
 
 // debtMax returns the highest debt of a scope's account with which the charge is admitted.
@@ -119,9 +121,9 @@ func (c Charge) debt(scope int) time.Duration {
 func (c Charge) debtMax(scope int) time.Duration {
 	const minorPart, overdraft = 1. / 2, 1. / 8
 	if a := c.accounts[scope]; a.key.Host.IsValid() || a.key == everyone || a.largest == nil || c.accounts[similarOnHost].items > minorPart*a.largest.items {
-		return refillPeriod
+		return aging.BudgetRefill.Value()
 	}
-	return time.Duration((1 + overdraft/scopes[scope].share) * float64(refillPeriod))
+	return time.Duration((1 + overdraft/scopes[scope].share) * float64(aging.BudgetRefill.Value()))
 }
 
 // Refund reverses the charge, because the state was not created or is gone. Calling it is optional.

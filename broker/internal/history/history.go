@@ -16,6 +16,7 @@ import (
 	"strconv"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/changes"
 )
 
@@ -25,9 +26,7 @@ const (
 	typeGeneral int8 = 73
 	typeOffsets int8 = 74
 	typeRecords int8 = 75
-	// partBytesMax is enough for about 8,000 small changes.
-	partBytesMax = 2 << 20
-	changeKey    = "change"
+	changeKey        = "change"
 )
 
 var header = metadata.ConfigResource{Type: typeGeneral}
@@ -52,7 +51,7 @@ func AppendRecords(img *metadata.Image, c changes.Change) (records []metadata.Re
 	text := string(changes.Encode(c.Bounded()))
 	size += len(text)
 	for resource, keys := range img.ConfigsOfType(part) {
-		if size <= partBytesMax {
+		if !aging.HistoryBytesMax.ExceededBy(size) {
 			break
 		}
 		if resource != header {

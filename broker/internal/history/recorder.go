@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/base/pause"
 	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/problem"
@@ -21,8 +22,6 @@ const (
 	reportTimeout = 10 * time.Second
 	// reportInterval limits the rate of the metadata batches that a node causes.
 	reportInterval = 50 * time.Millisecond
-	// lossReportedFor is how long dropped changes are reported as a problem.
-	lossReportedFor = 24 * time.Hour
 )
 
 // Recorder logs the changes that a node makes outside the metadata, and adds them to the history in
@@ -111,7 +110,7 @@ func (r *Recorder) Problems() (found []problem.Problem) {
 	if r.failure != nil {
 		found = append(found, problem.Problem{Kind: problem.HistoryFailed, Detail: "changes wait for the active controller: " + r.failure.Error()})
 	}
-	if r.dropped > 0 && time.Since(r.droppedAt) < lossReportedFor {
+	if r.dropped > 0 && !aging.HistoryLossReported.ReachedBy(time.Since(r.droppedAt)) {
 		found = append(found, problem.Problem{Kind: problem.HistoryFailed, Detail: fmt.Sprintf("%d changes were dropped, the last at %s", r.dropped, r.droppedAt.UTC().Format(time.RFC3339))})
 	}
 	return found

@@ -36,7 +36,7 @@ func (a *appOptions) registerIncidents(command *cobra.Command) {
 		}
 	}
 	exclude("incident")
-	exclude("checklist", "incident", "seeds", "shard", "rerun", "write-plan", "shrink", "trace", "requests", "history", "log", "follow", "coverage", "why", "branch", "at")
+	exclude("checklist", "incident", "seeds", "shard", "rerun", "write-plan", "shrink", "trace", "requests", "history", "log", "log-level", "follow", "coverage", "why", "branch", "at")
 }
 
 // A checklistRun runs all incidents, in simulations or on real processes.

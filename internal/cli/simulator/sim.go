@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"runtime"
 	"slices"
@@ -39,6 +40,7 @@ type simOptions struct {
 	oldGuestFile                   string
 	oldGuest                       *host.Program
 	historyFile, logFile           string
+	logLevel                       slog.Level
 	requestsFile                   string
 	reportFile                     string
 	writePlan                      string
@@ -95,6 +97,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	flags.StringVar(&o.requestsFile, "requests", "", "write every request and its response to this file, one JSON line each")
 	flags.StringVar(&o.historyFile, "history", "", "write the clients' history to this file (for odradek check)")
 	flags.StringVar(&o.logFile, "log", "", "write the logs of brokers and clients, and the faults, by simulated time, to this file")
+	flags.TextVar(&o.logLevel, "log-level", slog.LevelInfo, "include the brokers' messages from this `level` in --log and --report: DEBUG, INFO, WARN or ERROR; the simulation stays the same")
 	flags.StringVar(&o.reportFile, "report", "", "write an HTML page that shows the run to this file")
 	flags.StringVar(&o.guestFile, "guest", "", "guest to run, the broker and clients as WebAssembly (default: the one that belongs to this program)")
 	flags.StringVar(&o.oldGuestFile, "old-guest", "", "earlier build of the guest: nodes start with it, are upgraded one by one, and are temporarily downgraded")
@@ -133,7 +136,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	for _, other := range []string{"shard", "results", "merge", "explore", "plan"} {
 		command.MarkFlagsMutuallyExclusive("distribute", "crew", other)
 	}
-	for _, single := range []string{"write-plan", "trace", "requests", "history", "log", "report", "shrink", "follow"} {
+	for _, single := range []string{"write-plan", "trace", "requests", "history", "log", "log-level", "report", "shrink", "follow"} {
 		command.MarkFlagsMutuallyExclusive("seeds", single)
 		command.MarkFlagsMutuallyExclusive("explore", single)
 	}
@@ -305,7 +308,7 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 		return err
 	}
 	options := sim.Options{Plan: plan, Program: program, Older: o.oldGuest, Services: o.app.programs, External: o.app.external, Coverage: o.coverage}
-	options.Traffic = o.follow.set
+	options.Traffic, options.LogLevel = o.follow.set, o.logLevel
 	var report io.Writer
 	var files []*os.File
 	defer func() {

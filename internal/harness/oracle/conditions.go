@@ -83,6 +83,7 @@ func changesACLs(r *Run) bool  { return len(r.Plan.Rights) > 0 }
 func onlyValid(r *Run) bool    { return r.Plan.ValidRequests }
 func migrates(r *Run) bool     { return r.Plan.Migration != nil }
 func restores(r *Run) bool     { return r.Plan.Restore != nil }
+func idles(r *Run) bool        { return len(r.Plan.Side.Idlers) > 0 }
 func hasApp(r *Run) bool       { return r.Plan.App != nil }
 func transacted(r *Run) bool   { return len(r.History.Txns) > 0 }
 func hasOwners(r *Run) bool    { return len(r.History.Owns) > 0 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/linearizability/validate"
 	"odradek/linearizability/verdict"
 )
 
@@ -52,15 +53,22 @@ type Report struct {
 	// Excused counts, for each check that passed only with excuses, the subjects of each excuse.
 	Excused       map[string]map[Excuse]int `json:"excused,omitempty"`
 	NotApplicable []string                  `json:"not_applicable,omitempty"`
+	// CleanedUp counts the records that DeleteRecords, retention or compaction removed before the final
+	// read, by cause. That is what the topic's settings request, so it is no excuse.
+	CleanedUp map[Excuse]int `json:"cleaned_up,omitempty"`
 }
 
 // Report returns the outcome of every check in a complete run. failed lists the kinds of violation.
 func (l *Ledger) Report(run *Run, failed []string) *Report {
-	report := &Report{Failed: failed, Excused: map[string]map[Excuse]int{}}
+	report := &Report{Failed: failed, Excused: map[string]map[Excuse]int{}, CleanedUp: map[Excuse]int{}}
 	for _, c := range Checks() {
 		excuses := map[Excuse]int{}
 		for name, count := range run.Exceptions[verdict.Kind(c.Name)] {
-			excuses[Excuse(name)] = count
+			if !slices.Contains([]string{validate.Deleted, validate.Retained, validate.Compacted}, name) {
+				excuses[Excuse(name)] = count
+			} else if c.Name == string(verdict.LostWrite) {
+				report.CleanedUp[Excuse(name)] = count
+			}
 		}
 		for _, entry := range l.excused {
 			if entry.check == c.Name {
@@ -97,6 +105,9 @@ func (r *Report) Outcome(check string) string {
 func (r *Report) Print(w io.Writer) {
 	for _, check := range slices.Sorted(maps.Keys(r.Excused)) {
 		fmt.Fprintln(w, "check", check, r.Outcome(check))
+	}
+	if len(r.CleanedUp) > 0 {
+		fmt.Fprintln(w, "records removed as configured:", formatExcuses(r.CleanedUp))
 	}
 	fmt.Fprintf(w, "checks: passed %d, failed %d, excused %d, did not apply %d\n", len(r.Passed), len(r.Failed), len(r.Excused), len(r.NotApplicable))
 }

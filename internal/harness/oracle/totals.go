@@ -5,12 +5,17 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+
+	"odradek/linearizability/validate"
+	"odradek/linearizability/verdict"
 )
 
 // Totals counts the outcomes of each check in a campaign. The zero value is empty.
 type Totals struct {
 	runs    int
 	byCheck map[string]*total
+	// These count the runs in which records were missing for each permitted reason.
+	cleanedUp, lostAcksOne, lostAcksAll int
 }
 
 // total counts runs.
@@ -25,6 +30,10 @@ func (t *Totals) Add(r *Report) {
 		return
 	}
 	t.runs++
+	lost := r.Excused[string(verdict.LostWrite)]
+	t.cleanedUp += min(len(r.CleanedUp), 1)
+	t.lostAcksOne += min(lost[validate.LostAcksOne], 1)
+	t.lostAcksAll += min(lost[validate.LostAcksAll]+lost[validate.Forgotten], 1)
 	for _, check := range r.Passed {
 		t.of(check).passed++
 	}
@@ -70,6 +79,9 @@ func (t *Totals) Print(w io.Writer) {
 		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 		fmt.Fprint(table, "CHECK\tPASSED\tFAILED\tEXCUSED\tDID NOT APPLY\tSEEDS BY EXCUSE\n", strings.Join(rows, ""))
 		table.Flush()
+	}
+	if t.cleanedUp+t.lostAcksOne+t.lostAcksAll > 0 {
+		fmt.Fprintf(w, "seeds with a permitted loss: %d with acks=all, %d with acks=1; with records removed as configured: %d\n", t.lostAcksAll, t.lostAcksOne, t.cleanedUp)
 	}
 	fmt.Fprintf(w, "checks that passed whenever they applied: %s\n", strings.Join(passed, ", "))
 	if len(never) > 0 {

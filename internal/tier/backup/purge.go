@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
+	"odradek/internal/base/aging"
 	"odradek/internal/protocol/kept"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
@@ -33,10 +34,9 @@ const (
 	// multiple of the store's timeout. A listing may be stale, and an upload that started before the
 	// topic was deleted may still arrive. Nothing would delete such an object afterwards.
 	quietTimeouts = 10
-	// Each failed deletion delays a topic's next attempt by failureDelay, up to retryDelayMax, so
+	// Each failed deletion delays a topic's next attempt by failureDelay, up to a limit, so
 	// that a large topic does not flood a store that rejects all deletions.
-	failureDelay  = 100 * time.Millisecond
-	retryDelayMax = time.Hour
+	failureDelay = 100 * time.Millisecond
 )
 
 // purgeExpired makes one attempt for each topic that is due, and returns an error for each topic
@@ -73,7 +73,7 @@ func (p *purger) purgeTopic(ctx context.Context, clusterID string, id metadata.U
 	}
 	if len(sizes) > 0 {
 		if failed, err := format.DeleteObjects(ctx, p.cfg.Store, slices.Sorted(maps.Keys(sizes))); err != nil {
-			return purge{err: err, retryAt: time.Now().Add(min(time.Duration(failed)*failureDelay, retryDelayMax))}
+			return purge{err: err, retryAt: time.Now().Add(aging.PurgeRetryMax.Cap(time.Duration(failed) * failureDelay))}
 		}
 		p.cfg.Logger.Info("deleted the objects of a deleted topic", "topic", name, "id", TopicID(id), "objects", len(sizes))
 		return purge{}

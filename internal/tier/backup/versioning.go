@@ -3,16 +3,14 @@ package backup
 import (
 	"context"
 	"time"
-)
 
-// versioningInterval is long because the query is denied unless the broker has a permission that it
-// does not otherwise need.
-const versioningInterval = time.Hour
+	"odradek/internal/base/aging"
+)
 
 // checkVersioning finds out whether the store keeps deleted objects. If the store does not respond,
 // the last result stays.
 func (s *Service) checkVersioning(ctx context.Context) {
-	if time.Since(s.versioningCheckedAt) < versioningInterval {
+	if !aging.VersioningInterval.ReachedBy(time.Since(s.versioningCheckedAt)) {
 		return
 	}
 	s.versioningCheckedAt = time.Now()

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"odradek/internal/base/aging"
 	"odradek/internal/base/pause"
 )
 
@@ -20,15 +21,14 @@ var ErrThrottled = errors.New("the object store is throttling requests")
 const (
 	throttlePauseMin = 200 * time.Millisecond
 	throttlePauseMax = 20 * time.Second
-	throttlePatience = 10 * time.Minute
 )
 
-// Backoff calls request until it returns anything but ErrThrottled, or for throttlePatience. The
+// Backoff calls request until it returns anything but ErrThrottled, or for ten minutes. The
 // pauses are random, so that concurrent requests do not return in a burst.
 func Backoff(ctx context.Context, request func() error) error {
 	for start, limit := time.Now(), throttlePauseMin; ; limit = min(2*limit, throttlePauseMax) {
 		err := request()
-		if !errors.Is(err, ErrThrottled) || time.Since(start) > throttlePatience || !pause.For(ctx, limit/2+rand.N(limit/2)) {
+		if !errors.Is(err, ErrThrottled) || aging.StoreThrottlePatience.ExceededBy(time.Since(start)) || !pause.For(ctx, limit/2+rand.N(limit/2)) {
 			return err
 		}
 	}

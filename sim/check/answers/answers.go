@@ -8,7 +8,7 @@
 // pending indefinitely: requests (timeouts.go), retriable errors (errors.go) and revocations
 // (revocations.go). In addition, a leader must not claim that it has lost its leadership
 // (needless.go), and in plans with only valid requests, each response must match its request
-// (validity.go).
+// (validity.go). State must expire neither early nor late (expiry.go).
 //
 // Two responses are compared only if the second request was sent after the first response. A
 // response counts even if it is lost in transit, because its content was true when it was sent.
@@ -77,6 +77,7 @@ type Answers struct {
 	needless    needlessErrors
 	validity    validity
 	tieredReads tieredReads
+	expiry      expiry
 }
 
 type topicID [16]byte
@@ -96,6 +97,7 @@ func New(c Config) *Answers {
 	a.departures, a.revocations = newDepartures(a), newRevocations(a)
 	a.producers, a.timeouts, a.errors = newProducers(a), newTimeouts(a), newRetriableErrors(a)
 	a.validity, a.tieredReads, a.needless = newValidity(a), newTieredReads(a), newNeedlessErrors(a)
+	a.expiry = newExpiry(a)
 	return a
 }
 
@@ -112,6 +114,7 @@ func (a *Answers) Sent(at clock.Time, from, to netsim.End, data []byte) {
 // Ended is called when the run has ended.
 func (a *Answers) Ended(at clock.Time) {
 	a.tieredReads.ended()
+	a.expiry.ended()
 	a.timeouts.next = 0
 	a.timeouts.poll(at)
 }
@@ -124,6 +127,8 @@ func (a *Answers) onRequest(e *requests.Exchange, rest []byte) {
 	e.Kept = req
 	a.validity.onRequest(e, req)
 	switch req := req.(type) {
+	case *kmsg.ProduceRequest:
+		a.expiry.onProduceRequest(req)
 	case *kmsg.FetchRequest:
 		a.offsets.onFetchRequest(e, req)
 	case *kmsg.OffsetCommitRequest:
@@ -168,6 +173,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 	case *kmsg.FetchResponse:
 		a.offsets.onFetchResponse(e, resp)
 		a.tieredReads.onFetchResponse(e, resp)
+		a.checkEmptyBatches(e, resp)
 	case *kmsg.ListOffsetsResponse:
 		a.offsets.onListOffsetsResponse(e, resp)
 	case *kmsg.OffsetCommitResponse:
@@ -206,6 +212,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 	case *kmsg.EndTxnResponse:
 		a.producers.ended(e, resp)
 	}
+	a.expiry.onResponse(e, resp)
 	a.validity.onResponse(e, resp)
 	a.errors.onResponse(e, resp)
 	a.timeouts.onResponse(e, resp)

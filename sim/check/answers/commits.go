@@ -244,8 +244,15 @@ func (c *commits) compare(e *requests.Exchange, at position, offset int64, stabl
 	possible := slices.DeleteFunc(slices.Clone(c.of[at]), func(one *commit) bool {
 		return one.offset != offset || last != nil && one.done > 0 && one.done < last.sent
 	})
+	if offset != deletedOffset {
+		c.expiry.offsetFound(e, at)
+	}
 	switch {
 	case len(possible) == 0 && last == nil:
+		return
+	case len(possible) == 0 && offset == deletedOffset && c.Plan.Cluster.OffsetsRetention() > 0:
+		c.expiry.offsetVanished(e, at, last)
+		c.of[at] = append(c.of[at], &commit{offset: deletedOffset, sent: e.Sent, done: e.Answered}) // It must not return.
 		return
 	case len(possible) == 0:
 		was := fmt.Sprint(offset)

@@ -36,20 +36,18 @@ func newEpochs(a *Answers) epochs {
 	return epochs{Answers: a, leaders: map[processPartition]*maxHistory{}, sizes: map[processPartition]*maxHistory{}, generations: map[string]*maxHistory{}}
 }
 
-// at returns the entry for a key, and creates it if necessary.
-func at[K comparable](of map[K]*maxHistory, key K) *maxHistory {
-	t := of[key]
-	if t == nil {
-		t = &maxHistory{}
-		of[key] = t
+// entry returns the entry for a key, and creates it if necessary.
+func entry[K comparable, V any](of map[K]*V, key K) *V {
+	if of[key] == nil {
+		of[key] = new(V)
 	}
-	return t
+	return of[key]
 }
 
 func (p *epochs) metadata(e *requests.Exchange, resp *kmsg.MetadataResponse) {
 	node := e.Server.Host
 	checkMonotonic := func(of map[processPartition]*maxHistory, key processPartition, value int64, what string) {
-		before := at(of, key)
+		before := entry(of, key)
 		if was, ok := before.before(e.Sent); ok && value < was.value {
 			p.violate("metadata-went-back", e.Answered, "%s sent %s the %s %d for %s, but had returned %d at %v", node, e.Client.Host, what, value, p.String(key.partitionID), was.value, sinceStart(was.at))
 		}
@@ -72,16 +70,17 @@ func (p *epochs) metadata(e *requests.Exchange, resp *kmsg.MetadataResponse) {
 
 func (p *epochs) synced(e *requests.Exchange, resp *kmsg.SyncGroupResponse) {
 	if req := e.Kept.(*kmsg.SyncGroupRequest); resp.ErrorCode == 0 {
-		at(p.generations, req.Group).add(e.Answered, int64(req.Generation))
+		entry(p.generations, req.Group).add(e.Answered, int64(req.Generation))
 	}
 }
 
 func (p *epochs) joined(e *requests.Exchange, resp *kmsg.JoinGroupResponse) {
 	req := e.Kept.(*kmsg.JoinGroupRequest)
-	if resp.ErrorCode != 0 || p.commits.mayLose || p.commits.forgotten[req.Group] || !p.coordinates(e.Server.Host, offsetsTopic, req.Group, e.Sent) {
+	expires := p.Plan.Cluster.OffsetsRetention() > 0 // A group that has expired starts over.
+	if resp.ErrorCode != 0 || expires || p.commits.mayLose || p.commits.forgotten[req.Group] || !p.coordinates(e.Server.Host, offsetsTopic, req.Group, e.Sent) {
 		return
 	}
-	if was, ok := at(p.generations, req.Group).before(e.Sent); ok && int64(resp.Generation) < was.value {
+	if was, ok := entry(p.generations, req.Group).before(e.Sent); ok && int64(resp.Generation) < was.value {
 		p.violate("generation-went-back", e.Answered, "%s let %s join generation %d of group %s, which had generation %d at %v",
 			e.Server.Host, e.Client.Host, resp.Generation, req.Group, was.value, sinceStart(was.at))
 	}

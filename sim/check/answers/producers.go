@@ -65,7 +65,7 @@ func (p *producers) onInitResponse(e *requests.Exchange, resp *kmsg.InitProducer
 	p.ownerships.grant(e, id, resp.ProducerID, resp.ProducerEpoch)
 	timeout := time.Duration(req.TransactionTimeoutMillis) * time.Millisecond
 	p.longest, p.timeoutByID[resp.ProducerID] = max(p.longest, timeout), max(p.timeoutByID[resp.ProducerID], timeout)
-	epochs := at(p.epochs, identity{id, resp.ProducerID})
+	epochs := entry(p.epochs, identity{id, resp.ProducerID})
 	resumes := req.ProducerID >= 0 // it may be retrying after a lost response
 	if was, ok := epochs.before(e.Sent); ok && int64(resp.ProducerEpoch) <= was.value && !resumes && !p.mayLose {
 		p.violate("producer-epoch-twice", e.Answered, "%s gave %s (transactional ID %s) epoch %d of producer ID %d, but epoch %d had been given out at %v",
@@ -93,5 +93,5 @@ func (p *producers) ended(e *requests.Exchange, resp *kmsg.EndTxnResponse) {
 	}
 	p.ownerships.grant(e, id, resp.ProducerID, resp.ProducerEpoch)
 	p.owners[resp.ProducerID] = id
-	at(p.epochs, identity{id, resp.ProducerID}).add(e.Answered, int64(resp.ProducerEpoch))
+	entry(p.epochs, identity{id, resp.ProducerID}).add(e.Answered, int64(resp.ProducerEpoch))
 }

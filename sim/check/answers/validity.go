@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/sim/guest"
 	"odradek/sim/requests"
 )
 
@@ -129,8 +130,9 @@ func (v *validity) onResponse(e *requests.Exchange, resp kmsg.Response) {
 func (v *validity) mayReject(e *requests.Exchange, req kmsg.Request, code int16) bool {
 	switch req := req.(type) {
 	case *kmsg.ProduceRequest:
-		// A mirror's batches carry offsets, and are invalid once the mirror is promoted.
-		return len(v.Plan.Mirrors) > 0
+		// A mirror's batches carry offsets, and are invalid once the mirror is promoted. The setup
+		// uses such requests for topics with a first offset.
+		return len(v.Plan.Mirrors) > 0 || e.Client.Host == guest.RoleSetup
 	case *kmsg.CreateTopicsRequest:
 		// A mirror topic needs a metadata version that a new cluster may not have reached yet.
 		return len(v.Plan.Mirrors) > 0 && code == kerr.UnsupportedVersion.Code

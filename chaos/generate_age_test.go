@@ -1,0 +1,36 @@
+package chaos
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestSeedsHaveAgedClustersAndRestores(t *testing.T) {
+	t.Parallel()
+	seeds := map[string][]uint64{}
+	for seed := uint64(agedFrom); seed < agedFrom+200; seed++ {
+		p := Draw(seed)
+		if err := p.Validate(); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		aged := p.Cluster.Age != nil
+		for feature, has := range map[string]bool{
+			"age": aged, "expiry": len(p.Side.Idlers) > 0, "a restore": p.Restore != nil, "an aged tier": aged && p.Cluster.ObjectStore,
+			"static members":     aged && len(p.Side.Renewers) > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Static }),
+			"high offsets":       slices.ContainsFunc(p.Cluster.Topics, func(t Topic) bool { return t.FirstOffset > 0 }),
+			"wrapping sequences": slices.ContainsFunc(p.Producers, func(p Producer) bool { return p.FirstSequence > 0 }),
+		} {
+			found := seeds[feature]
+			if has {
+				found = append(found, seed)
+			}
+			seeds[feature] = found
+		}
+	}
+	for feature, found := range seeds {
+		t.Log(feature, found)
+		if len(found) < 4 || len(found) > 80 {
+			t.Errorf("%d of 200 seeds have %s, want 4 to 80", len(found), feature)
+		}
+	}
+}
