@@ -23,7 +23,7 @@ async function readWithKafkaJS () {
   await consumer.connect()
   await consumer.subscribe({ topics, fromBeginning: true })
   if (!fromStart) consumer.on(consumer.events.GROUP_JOIN, () => ranges.forEach(({ topic, first }) => consumer.seek({ topic, partition: 0, offset: first })))
-  await consumer.run({ eachMessage: async ({ topic, message }) => show(topic, message) })
+  await consumer.run({ autoCommit: false, eachMessage: async ({ topic, message }) => show(topic, message) })
 }
 
 async function readWithPlatformatic () {
