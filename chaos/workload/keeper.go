@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/chaos"
 	"odradek/internal/base/pause"
@@ -19,12 +20,13 @@ import (
 func runKeeper(ctx context.Context, p *Process, plan chaos.Keeper, cluster chaos.Cluster, seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 7))
 	return runIncarnations(ctx, p, random, plan.Stay, plan.Away, func(ctx context.Context, each *Process, _ *dialer) error {
-		client, err := each.client()
+		k := &keeper{Process: each, plan: plan, reader: newReader(each, cluster, plan.Topics)}
+		client, err := each.client(kgo.WithHooks(&k.strays))
 		if err != nil {
 			return err
 		}
 		defer client.Close()
-		k := &keeper{Process: each, plan: plan, admin: newAdmin(client), reader: newReader(each, cluster, plan.Topics)}
+		k.admin = newAdmin(client)
 		if err := k.read(ctx); err != nil {
 			return err
 		}
@@ -42,6 +44,7 @@ type keeper struct {
 	admin     *kadm.Client
 	reader    *reader
 	committed map[topicPartition]int64
+	strays    strayCounter
 }
 
 // keeperPause is the wait after each commit. A keeper tests that offsets persist, so it needs few
@@ -111,7 +114,8 @@ func (k *keeper) deleteOffsets(entireGroup bool) {
 	})
 }
 
-// recordCommit calls commit and records its outcome.
+// recordCommit calls commit and records its outcome. If only a retry succeeded, the earlier attempt
+// is an operation of its own: no generation fences it, so it can still take effect, as on Kafka.
 func (k *keeper) recordCommit(event history.Event, commit func(context.Context) error) error {
 	id := k.invoke(event)
 	ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
@@ -121,6 +125,9 @@ func (k *keeper) recordCommit(event history.Event, commit func(context.Context) 
 		k.end(id, history.Commit, history.OK, history.Event{})
 	} else {
 		k.end(id, history.Commit, history.Info, history.Event{Error: err.Error()})
+	}
+	if k.strays.commits.Swap(0) > 0 && err == nil {
+		k.end(k.invoke(event), history.Commit, history.Info, history.Event{Error: "an earlier attempt got no response"})
 	}
 	return err
 }

@@ -16,10 +16,11 @@ import (
 	"odradek/linearizability/history"
 )
 
-// strayCounter is a client hook that tracks the requests of a transaction that can affect a later
-// one with transaction version 1.
+// strayCounter is a client hook that tracks the requests that can take effect after later ones:
+// those of a transaction with transaction version 1, and those of a group without members.
 type strayCounter struct {
 	ends, offsets atomic.Int32 // EndTxn and TxnOffsetCommit requests without a response
+	commits       atomic.Int32 // OffsetCommit, OffsetDelete and DeleteGroups requests without a response
 	produced      atomic.Bool
 }
 
@@ -43,6 +44,8 @@ func (s *strayCounter) count(key int16, delta int32) {
 		s.ends.Add(delta)
 	case kmsg.TxnOffsetCommit:
 		s.offsets.Add(delta)
+	case kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteGroups:
+		s.commits.Add(delta)
 	case kmsg.Produce:
 		s.produced.Store(true)
 	}
