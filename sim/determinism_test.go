@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"io"
+	"log/slog"
 	"runtime"
 	"sync"
 	"testing"
@@ -42,14 +43,17 @@ func hashOf(t *testing.T, options Options) uint64 {
 func TestSameSeedGivesSameHash(t *testing.T) {
 	want := hashOf(t, Options{Plan: busyPlan(1)})
 	t.Run("written down", func(t *testing.T) {
-		var requests bytes.Buffer
-		if got := hashOf(t, Options{Plan: busyPlan(1), Trace: io.Discard, Log: io.Discard, History: io.Discard, Requests: &requests}); got != want {
+		var requests, log bytes.Buffer
+		if got := hashOf(t, Options{Plan: busyPlan(1), Trace: io.Discard, Log: &log, LogLevel: slog.LevelDebug, History: io.Discard, Requests: &requests}); got != want {
 			t.Errorf("with trace, log, history and requests the hash is %016x, without %016x", got, want)
 		}
 		for _, wanted := range []string{`"from":"producer-1","to":"node-`, `"from":"node-2","to":"node-`, `"api":"Fetch"`, `"producer_id":`} {
 			if !bytes.Contains(requests.Bytes(), []byte(wanted)) {
 				t.Errorf("no request with %s", wanted)
 			}
+		}
+		if !bytes.Contains(log.Bytes(), []byte("DEBUG")) {
+			t.Errorf("the log has no message at level DEBUG")
 		}
 		if bytes.Contains(requests.Bytes(), []byte(`"malformed"`)) {
 			t.Errorf("the request log has a malformed request or response")

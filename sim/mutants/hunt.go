@@ -123,7 +123,7 @@ type planKey struct {
 	// tiered is set for mutants of tiered storage, so that no seed is wasted on a plan without tiered
 	// topics.
 	tiered bool
-	// restore is set for mutants of backup and restore, which only one scenario runs.
+	// restore is set for mutants of backup and restore, which few generated plans run.
 	restore bool
 }
 

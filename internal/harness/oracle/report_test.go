@@ -20,11 +20,11 @@ func TestReportHasOneOutcomeForEachCheck(t *testing.T) {
 		ledger.Excuse("isr-not-full", AwaitsDownNode, subject)
 		ledger.Excuse("error-lasts", BlockedByOutage, subject)
 	}
-	run := &Run{Plan: smallPlan(), History: &history.Table{}, Exceptions: map[verdict.Kind]map[string]int{verdict.LostWrite: {"deleted": 7}}}
+	run := &Run{Plan: smallPlan(), History: &history.Table{}, Exceptions: map[verdict.Kind]map[string]int{verdict.LostWrite: {"deleted": 7, "lost-acks-all": 2}}}
 	report := ledger.Report(run, []string{"error-lasts"})
 	for check, want := range map[string]string{
 		"two-leaders": "passed", "group-stuck": "passed", "error-lasts": "failed", "reader-stuck": "did not apply", "tier-gap": "did not apply",
-		"isr-not-full": "excused: awaits-down-node 2", "lost-write": "excused: deleted 7",
+		"isr-not-full": "excused: awaits-down-node 2", "lost-write": "excused: lost-acks-all 2",
 	} {
 		if got := report.Outcome(check); got != want {
 			t.Errorf("%s: got %q, want %q", check, got, want)
@@ -37,9 +37,13 @@ func TestReportHasOneOutcomeForEachCheck(t *testing.T) {
 	var totals Totals
 	var text strings.Builder
 	totals.Add(report)
+	delete(run.Exceptions[verdict.LostWrite], "lost-acks-all")
 	totals.Add(new(Ledger).Report(run, nil))
 	totals.Print(&text)
-	for _, want := range []string{`isr-not-full +0 +0 +1 +1 +awaits-down-node 1`, `error-lasts +0 +1 +0 +1`, `two-leaders 2`, `never applied: .*reader-stuck`} {
+	for _, want := range []string{
+		`lost-write +1 +0 +1 +0 +lost-acks-all 1\n`, `permitted loss: 1 with acks=all, 0 with acks=1; with records removed as configured: 2`,
+		`isr-not-full +0 +0 +1 +1 +awaits-down-node 1`, `error-lasts +0 +1 +0 +1`, `two-leaders 2`, `never applied: .*reader-stuck`,
+	} {
 		if !regexp.MustCompile(want).MatchString(text.String()) {
 			t.Errorf("the totals lack %q:\n%s", want, &text)
 		}
