@@ -204,5 +204,6 @@
 // Locks are acquired in this order: Partition.mu, then the locks of the shared components
 // (fetchers, alterSender, lagChecker, inbox), then Manager.mu. None is held during network I/O.
 // During an fsync, only the partition's own lock is held, and only while its log is truncated or
-// its start offset moves. Callbacks run without any lock.
+// its start offset moves. Fetchers leave both to background jobs (diskwait.go). Callbacks run
+// without any lock.
 package replica

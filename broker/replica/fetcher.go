@@ -42,7 +42,8 @@ var errUnknownBroker = errors.New("broker is not registered")
 //  3. Send the positions that have changed since the last request (session). The leader holds the
 //     request until it has something new, for at most replica.fetch.wait.max.ms, or longer if the
 //     fetcher is idle (idleTracker).
-//  4. Pass each partition its part of the response (Partition.replicate).
+//  4. Pass each partition its part of the response (Partition.replicate). Parts that need fsyncs
+//     are applied in the background (diskwait.go).
 //
 // An error for one partition delays only that partition. Any other error closes the connection, and
 // the next request is a full one.
@@ -52,6 +53,7 @@ type fetcher struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	inbox   *inbox
+	jobs    jobs
 	// size is the number of assigned partitions. It is guarded by fetchers.mu.
 	size int
 
@@ -66,10 +68,12 @@ type fetcher struct {
 	session  session
 	idleness idleTracker
 	audit    fetcherAudit
+	newJobs  []*followerJob // of the last response
 }
 
 func newFetcher(m *Manager, source int32) *fetcher {
 	f := &fetcher{manager: m, source: source, inbox: newInbox(), session: newSession(source)}
+	f.jobs = jobs{limit: closersMax, spawn: m.spawn}
 	f.idleness.highWatermarks = make(map[partitionKey]int64)
 	f.ctx, f.cancel = context.WithCancel(m.ctx)
 	return f
@@ -79,12 +83,14 @@ func (f *fetcher) run() {
 	defer f.cancel()
 	defer f.disconnect()
 	for f.ctx.Err() == nil {
+		f.awaitNewJobs()
 		for p, fetch := range f.inbox.take() {
 			f.session.change(p, fetch)
 			f.idleness.changed(p.key(), fetch)
 		}
 		now := time.Now()
 		f.session.retry(now)
+		f.collectJobs(now)
 		if f.session.idle() {
 			f.sleep(f.session.untilRetry(now, time.Hour))
 			continue
@@ -230,7 +236,7 @@ func (f *fetcher) apply(resp *kmsg.FetchResponse) error {
 				outOfRange = append(outOfRange, fe)
 				continue
 			}
-			f.reschedule(fe, fe.partition.replicate(f.source, fe.at, part))
+			f.replicate(fe, part)
 		}
 	}
 	if len(outOfRange) > 0 {
@@ -274,7 +280,7 @@ func (f *fetcher) handleOutOfRange(partitions []*sessionPartition) error {
 			f.reschedule(fe, kerr.OffsetOutOfRange)
 			continue
 		}
-		f.reschedule(fe, fe.partition.outOfRange(f.source, fe.at, start, end))
+		f.startJob(fe, func(p *Partition, at position) error { return p.outOfRange(f.source, at, start, end) })
 	}
 	return nil
 }

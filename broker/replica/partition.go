@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,6 +33,8 @@ type Partition struct {
 	recreated bool
 	// demoted lists the demoted nodes (see demoted.go).
 	demoted []int32
+	// followerJobs counts the fetch responses that are being applied in the background (diskwait.go).
+	followerJobs atomic.Int32
 }
 
 func newPartition(id identity) *Partition {

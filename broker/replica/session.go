@@ -17,7 +17,8 @@ import (
 //
 // Each partition is in one of three states:
 //   - due: its position may have changed, so the next request must examine it.
-//   - delayed: it is left out of the leader's session after an error or while it is throttled.
+//   - delayed: it is left out of the leader's session after an error, while it is throttled, or
+//     while it waits for its disk.
 //   - neither: the leader's cached position is current.
 type session struct {
 	source int32
@@ -52,6 +53,10 @@ type sessionPartition struct {
 	backoff time.Duration
 	// warnAt is when the next error is logged as a warning. It is zero after a success.
 	warnAt time.Time
+	// job is set until the result of a background job has been handled (diskwait.go).
+	job *followerJob
+	// leaderStart is the leader's log start offset in the response of the last job.
+	leaderStart int64
 }
 
 func newSession(source int32) session {
@@ -79,6 +84,7 @@ func (s *session) change(p *Partition, fetch bool) {
 		s.requeue(fe)
 	case fe != nil:
 		fe.partition, fe.compared = p, false
+		fe.job = nil
 		fe.backoff = 0
 		s.undelay(fe)
 		s.requeue(fe)
