@@ -16,7 +16,8 @@ import (
 //     may be gone from the later segments.
 //
 // So the log keeps a digest of the batch headers of such segments, stores it (digestfile.go), and
-// compares it with the file before that is first read, compacted or scrubbed.
+// compares it with the file before that is first read, compacted or scrubbed. A read compares
+// only the parts that it needs (digestparts.go).
 //
 // A stored digest may be older than its segment: after a crash, after a run of an earlier release,
 // or if the digests were restored. Compaction only removes records, so a difference counts as damage
@@ -65,7 +66,7 @@ func (t *damageTracker) checkDigest(s *pinnedSegment, file io.ReaderAt) error {
 			return err
 		}
 		if d = r.damage; r.newer {
-			t.adoptDigest(s, r.found)
+			t.adoptDigest(s, r.found, nil)
 		}
 	}
 	t.mu.Lock()
@@ -174,11 +175,11 @@ func (s *pinnedSegment) between(start, end boundary) Damage {
 }
 
 // adoptDigest gives a segment the digest of its verified batches, unless it has changed since.
-func (t *damageTracker) adoptDigest(s *pinnedSegment, found digest) {
+func (t *damageTracker) adoptDigest(s *pinnedSegment, found digest, parts digestParts) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if s.current() && s.segment.size == s.size {
-		s.segment.digest = found
+		s.segment.digest, s.segment.parts = found, parts
 	}
 }
 

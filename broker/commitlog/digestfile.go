@@ -11,8 +11,9 @@ import (
 )
 
 // DigestFile stores the digests of the segments that have gaps. Its lines are the version, one line
-// "base next batches records crcs offsets weighted" per segment, the checksums of the transaction
-// indexes (abortedchecksum.go), and the CRC-32C of those. A log without the file is accepted as it is.
+// "base next batches records crcs offsets weighted" per segment with its parts (digestparts.go), the
+// checksums of the transaction indexes (abortedchecksum.go), and the CRC-32C of those.
+// A log without the file is accepted as it is.
 const DigestFile = "segment-digest-checkpoint"
 
 const (
@@ -28,11 +29,20 @@ type span struct{ base, next int64 }
 func (sy *syncer) encodeDigests(segments []*segment, end int64) []byte {
 	out := fmt.Appendf(nil, "%d\n", digestFileVersion)
 	for _, s := range segments {
-		if d := s.digest; s.nextOffset <= end && s.needsDigest() {
-			out = fmt.Appendf(out, digestFormat+"\n", s.base, s.nextOffset, d.batches, d.records, d.crcs, d.offsets, d.weighted)
+		if s.nextOffset <= end {
+			out = s.appendDigest(out)
 		}
 	}
 	return appendChecksum(sy.producers.damage.appendAbortedChecksums(out, segments, end))
+}
+
+// appendDigest appends the lines for the segment's digest, if it needs one.
+func (s *segment) appendDigest(out []byte) []byte {
+	if !s.needsDigest() {
+		return out
+	}
+	d := s.digest
+	return s.appendDigestParts(fmt.Appendf(out, digestFormat+"\n", s.base, s.nextOffset, d.batches, d.records, d.crcs, d.offsets, d.weighted))
 }
 
 func decodeDigests(content []byte) (digests map[span]digest, err error) {

@@ -119,6 +119,9 @@ func (t *damageTracker) verifyExtent(of *view, e extent, from, reach int64) erro
 	v := newVerifier(s, s.file)
 	defer v.release()
 	limit := min(max(reach, e.start.position+scanWindow/2), e.end.position-1)
+	if err := t.checkDigestBetween(s, e.start.position, limit); err != nil {
+		return err
+	}
 	e.end, err = v.walk(e.start, limit, func(batch record.Batch) error {
 		if batch.IsTransactional() {
 			t.transactional.Store(true)

@@ -80,7 +80,7 @@ type view struct {
 	batches     []batchInfo // of the segment's catalog, if it has one
 
 	digest          digest // not known unless the segment needs one
-	digestUnchecked bool
+	digestUnchecked bool   // and it has no parts, so that the whole segment must be compared first
 	notedCRC        uint32
 	fresh           freshness
 	sparse          bool // compaction may have removed records
@@ -140,7 +140,7 @@ func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 	v.batches, _ = s.catalog.list()
 	v.sparse = s.needsDigest() || !s.digest.known && l.config.Load().Compacted
 	if v.fresh = s.fresh; s.needsDigest() {
-		v.digest, v.digestUnchecked = s.digest, s.digestUnchecked
+		v.digest, v.digestUnchecked = s.digest, s.digestUnchecked && !s.hasDigestParts()
 	}
 	v.start, v.generation, v.startExact = l.hints.find(s.base, from)
 	if v.startExact {

@@ -356,6 +356,7 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		return false, fmt.Errorf("%w: the segment that ended at offset %d is missing or shorter", ErrTorn, durableEnd)
 	}
 	o.syncer.parentSynced = trusted > 0
+	parts := decodeDigestParts(o.syncer.storedDigests)
 	for i := range trusted {
 		if err := o.loadTrusted(i, sizes[i]); err != nil {
 			return false, err
@@ -363,6 +364,7 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		s := o.segments[i]
 		if d, ok := digests[span{s.base, s.nextOffset}]; ok {
 			s.digest, s.digestUnchecked = d, true
+			s.parts = parts[span{s.base, s.nextOffset}]
 		}
 		o.damage.inherit(s)
 	}

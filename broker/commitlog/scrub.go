@@ -91,9 +91,9 @@ func (l *Log) verifyWithIndexes(s *pinnedSegment, direct bool, progress func(nex
 	if err == nil {
 		err = l.damage.verifySegment(s, file, s.start(), check, progress)
 	}
-	if err == nil && check.rebuilt.size == s.size && check.rebuilt.digest != s.digest {
-		if !s.digest.known {
-			l.damage.adoptDigest(s, check.rebuilt.digest)
+	if err == nil && check.rebuilt.size == s.size {
+		if !s.digest.known || check.rebuilt.digest == s.digest {
+			l.damage.adoptDigest(s, check.rebuilt.digest, check.rebuilt.parts)
 		} else if err = l.damage.checkDigest(s, file); s.mismatch.Length > 0 {
 			return 0, err // the repair rebuilds the indexes
 		}
@@ -157,7 +157,12 @@ func (l *Log) Verify(from int64, maxBytes int) error {
 		return err
 	}
 	defer s.file.release()
-	err = l.damage.verifySegment(s, s.file, l.intactBoundary(s, from), nil, func(next int64, bytes int) error {
+	at := l.intactBoundary(s, from)
+	if err := l.damage.checkDigestBetween(s, at.position, at.position+min(int64(maxBytes), s.size)); err != nil {
+		return err
+	}
+	s.digestUnchecked = false // the other parts are left to their readers
+	err = l.damage.verifySegment(s, s.file, at, nil, func(next int64, bytes int) error {
 		if next > from {
 			if maxBytes -= bytes; maxBytes < 0 {
 				return errVerified

@@ -46,6 +46,7 @@ type segment struct {
 	verifiedAt time.Time
 	inherited  inheritance
 	digest     digest
+	parts      digestParts
 	// digestUnchecked means that digest was loaded, and not compared with the file yet.
 	digestUnchecked bool
 	// notedCRC is the CRC that the first batch must have, or 0 if that is unknown.
@@ -76,7 +77,7 @@ func (d *directory) newSegment(base int64, file env.File, nowMs int64) *segment 
 func (s *segment) reset() {
 	s.size, s.nextOffset = 0, s.base
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.maxTimestampUnknown = record.NoTimestamp, record.NoTimestamp, -1, false
-	s.index, s.aborted, s.digest = &index{}, abortedSummary{}, digest{known: true}
+	s.index, s.aborted, s.digest, s.parts = &index{}, abortedSummary{}, digest{known: true}, nil
 }
 
 func (d *directory) createSegment(base int64) (*segment, error) {
@@ -122,6 +123,7 @@ func (s *segment) observe(batch record.Batch, indexInterval int64) {
 	}
 	s.index.observe(s.base, batch, s.size, indexInterval, s.maxTimestamp, s.maxTimestampOffset)
 	s.digest.add(batch)
+	s.parts = s.parts.add(batch, s.size)
 	s.size += int64(batch.Size())
 	s.nextOffset = batch.NextOffset()
 }

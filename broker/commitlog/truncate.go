@@ -194,6 +194,7 @@ func (s *segment) reactivate(kept *segment) {
 	s.sealed, s.unsettled, s.allocated, s.snapshot = false, false, false, nil // its file is truncated next
 	s.inherited.exclude(extent{s.end(), boundary{noOffset, math.MaxInt64}})
 	s.inherited.stable, s.digest, s.digestUnchecked, s.fresh = 0, digest{known: s.size == 0}, false, freshness{}
+	s.parts = nil
 	if s.mismatch.end() > s.size {
 		s.mismatch = Damage{}
 	}
