@@ -36,7 +36,7 @@ func (s *segment) needsAbortedChecksum() bool {
 // appends none if the log lacks segments or has had damage since Open, because that may have
 // affected the aborted transactions of any later segment. The caller holds mu.
 func (t *damageTracker) appendAbortedChecksums(out []byte, segments []*segment, end int64) []byte {
-	if t.everDamaged || t.missingStart < t.missingEnd {
+	if !t.trustsAborted() {
 		return out
 	}
 	for _, s := range segments {
@@ -46,6 +46,8 @@ func (t *damageTracker) appendAbortedChecksums(out []byte, segments []*segment, 
 	}
 	return out
 }
+
+func (t *damageTracker) trustsAborted() bool { return !t.everDamaged && t.missingStart >= t.missingEnd }
 
 // matchAbortedChecksums marks the segments whose aborted transactions match their stored lines.
 func (o *opener) matchAbortedChecksums(trusted []*segment) {

@@ -127,7 +127,7 @@ func TestAbortedChecksumParsesAsDigestOfNoSegment(t *testing.T) {
 	must(t, l.Close())
 	content, err := env.ReadFile(disk, l.path(DigestFile), 1<<10)
 	must(t, err)
-	if digests, err := decodeDigests(content); err != nil || len(digests) != 1 || !digests[span{0, -1}].known {
-		t.Errorf("%q decodes to %v with error %v, want one entry that ends at -1", content, digests, err)
+	if digests, err := decodeDigests(content); err != nil || len(digests) != 2 || !digests[span{0, -1}].known || !digests[span{0, -3}].known {
+		t.Errorf("%q decodes to %v with error %v, want the checksum and the mark, which end at -1 and -3", content, digests, err)
 	}
 }

@@ -268,6 +268,7 @@ func (l *Log) write(set appendSet, cfg *Config, nowMs int64) error {
 	if l.publish(s, set, cfg, nowMs); before.position == 0 {
 		l.noteFirstBatch(set.batches)
 	}
+	l.reportTail()
 	return l.audit.checkAppended(set, before, cfg)
 }
 

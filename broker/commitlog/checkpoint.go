@@ -132,6 +132,7 @@ func (sy *syncer) writeRecoveryPoint(r recoveryPoint) error {
 	err := env.WriteFileAtomic(sy.disk, sy.path(recoveryFile), content)
 	if err == nil {
 		sy.recovery, sy.hasRecoveryFile = r, true
+		sy.dropOldMarks()
 		return nil
 	}
 	if there, ok, readErr := sy.readCheckpoint(recoveryFile); readErr != nil || ok && bytes.Equal(there, content) {

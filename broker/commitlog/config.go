@@ -120,6 +120,9 @@ type Options struct {
 	Owner string
 	// Files limits the open files of all logs that share it. Nil gives the log its own limit.
 	Files *Files
+	// Checkpointer is shared by the logs on a disk. If it is nil, the recovery point enters the active
+	// segment only when the log is opened or closed.
+	Checkpointer *Checkpointer
 	// SyncParent makes the directory entry of the log's directory durable. Nil syncs the parent
 	// directory. A caller that opens many logs in one directory can use it to share one sync among
 	// them.

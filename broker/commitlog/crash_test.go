@@ -357,6 +357,31 @@ func (u *crashModel) sync(*rapid.T) {
 	}
 }
 
+// checkpoint makes a checkpoint, with another operation between its steps.
+func (u *crashModel) checkpoint(t *rapid.T) {
+	l, c := u.log, u.log.beginCheckpoint()
+	if c == nil {
+		return
+	}
+	others := []func(*rapid.T){func(*rapid.T) {}, u.append, u.marker, u.truncate, u.dropHead}
+	interleave := func() (sameLog bool) {
+		others[rapid.IntRange(0, len(others)-1).Draw(t, "meanwhile")](t)
+		return u.log == l
+	}
+	var stored bool
+	store := func() (err error) {
+		stored, err = l.syncer.storeCheckpoint(c)
+		return err
+	}
+	if !interleave() || !u.do("checkpoint", crashOutcomes{cut: -1}, store) || !stored {
+		return
+	}
+	u.synced = max(u.synced, c.mark.point.offset)
+	if interleave() {
+		l.finishCheckpoint(c)
+	}
+}
+
 func (u *crashModel) reopen(*rapid.T) {
 	if !u.do("close", crashOutcomes{cut: -1}, func() error { return u.log.Close() }) {
 		return
@@ -385,6 +410,7 @@ func TestLogSurvivesCrashes(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"append": u.append, "append again": u.append, "append more": u.append, "marker": u.marker,
 			"truncate": u.truncate, "restart": u.restart, "advance": u.advance, "drop head": u.dropHead, "sync": u.sync, "reopen": u.reopen,
+			"checkpoint": u.checkpoint, "checkpoint again": u.checkpoint,
 			"": func(*rapid.T) { u.check() },
 			"crash": func(*rapid.T) {
 				u.countdown = 1

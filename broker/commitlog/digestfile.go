@@ -12,8 +12,8 @@ import (
 
 // DigestFile stores the digests of the segments that have gaps. Its lines are the version, one line
 // "base next batches records crcs offsets weighted" per segment with its parts (digestparts.go), the
-// checksums of the transaction indexes (abortedchecksum.go), and the CRC-32C of those.
-// A log without the file is accepted as it is.
+// checksums of the transaction indexes (abortedchecksum.go), the marks of checkpoints (indexmark.go),
+// and the CRC-32C of those. A log without the file is accepted as it is.
 const DigestFile = "segment-digest-checkpoint"
 
 const (
@@ -27,7 +27,7 @@ type span struct{ base, next int64 }
 // encodeDigests returns the file for the segments that end at or before offset end. The caller
 // holds mu.
 func (sy *syncer) encodeDigests(segments []*segment, end int64) []byte {
-	out := fmt.Appendf(nil, "%d\n", digestFileVersion)
+	out := sy.appendMarks(fmt.Appendf(nil, "%d\n", digestFileVersion))
 	for _, s := range segments {
 		if s.nextOffset <= end {
 			out = s.appendDigest(out)
@@ -116,7 +116,7 @@ func (o *opener) reconcileRecoveryPoint(digests map[span]digest, sizes []int64) 
 func (sy *syncer) writeDigests(end int64, changed ...*segment) error {
 	sy.mu.RLock()
 	content := sy.storedDigests
-	needed := sy.hasDigestFile || sy.config.Load().Compacted || slices.ContainsFunc(changed, (*segment).needsDigest)
+	needed := sy.hasDigestFile || len(sy.marks) > 0 || sy.config.Load().Compacted || slices.ContainsFunc(changed, (*segment).needsDigest)
 	if needed || slices.ContainsFunc(sy.segments, (*segment).needsAbortedChecksum) {
 		segments := slices.Clone(sy.segments)
 		for _, s := range changed {

@@ -43,6 +43,11 @@ func (d *directory) writeSynced(name string, content []byte) error {
 	return err
 }
 
+// writeAtomic replaces a file atomically and durably.
+func (d *directory) writeAtomic(name string, content []byte) error {
+	return env.WriteFileAtomic(d.disk, d.path(name), content)
+}
+
 // createEmpty creates a file whose name is its only content. Its directory entry is not durable.
 func (d *directory) createEmpty(name string) error {
 	f, err := d.disk.Open(d.path(name), os.O_CREATE)

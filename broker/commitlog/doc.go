@@ -19,7 +19,8 @@
 //	leader-epoch-checkpoint.*.crc   empty; its name has the partition and that file's CRC-32C (epochchecksum.go)
 //	leader-epoch-7-from-42          empty; the epoch of the last batches, while the log is open (epochnote.go)
 //	segment-digest-checkpoint       text: sums of the batch headers of compacted segments (digestfile.go),
-//	                                  and checksums of the transaction indexes (abortedchecksum.go)
+//	                                  checksums of the transaction indexes (abortedchecksum.go),
+//	                                  and the valid part of the active segment's indexes (indexmark.go)
 //	gap-checkpoint                  text: version 1, segment, CRC-32C; see gaps.go
 //	purged-offset-checkpoint        text: version 1, offset, CRC-32C; see Log.PurgedOffset
 //	purged-before-42                empty; that offset again, which exposes an older copy of the file (purged.go)
@@ -32,10 +33,10 @@
 // after file.delete.delay.ms. Compaction leaves gaps between the offsets of batches, but never
 // between segments: each segment begins where the previous one ends.
 //
-// The index files of the active segment are written when it is sealed or the log is closed. Until
-// then its index is in memory only: about 20 bytes for every index.interval.bytes (4 KiB), and 20
-// MB at most. The indexes of sealed segments are searched in their files (indexsearch.go). Of their
-// aborted transactions, memory holds a summary of 24 bytes per 64 transactions.
+// The index files of the active segment are extended at each checkpoint, and when it is sealed or
+// the log is closed. Only the entries since then are in memory: about 20 bytes for every
+// index.interval.bytes (4 KiB). The others are searched in their files (indexsearch.go). Of a sealed
+// segment's aborted transactions, memory holds a summary of 24 bytes per 64 transactions.
 //
 // The active segment's file is always open, so that an fsync reports every write that failed. The
 // files of sealed segments are closed when they are not being read and the node has more than
@@ -52,6 +53,8 @@
 // far behind does a roll wait (seal.go). A truncation first moves the point back and then changes
 // the files. Close moves it to the end of the log, which marks a clean stop: Open then reads no
 // records.
+//
+// In between, a [Checkpointer] moves the point along within the active segment (activecheckpoint.go).
 //
 // After an unclean stop, Open reads from the recovery point, batch by batch, for as long as CRC,
 // offsets and leader epochs continue the log. It truncates the file there, deletes later segments,
@@ -119,9 +122,9 @@
 // # Producer snapshots
 //
 // Producer state is recovered from the newest snapshot and the batches after it. A snapshot is
-// written at a clean stop and at a segment's end. With more than about 100 producers, a segment
-// gets one only once the log has grown by 151 bytes per producer, so that snapshots are never much
-// larger than the log.
+// written at a clean stop, at a checkpoint and at a segment's end. With more than about 100 producers,
+// the last two get one only once the log has grown by 151 bytes per producer, so that snapshots are
+// never much larger than the log.
 //
 // Compaction first writes the snapshot at the end of the segments that it rewrites, so a replay
 // never crosses compacted records. Retention first writes one for the new first segment, while

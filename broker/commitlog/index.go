@@ -25,14 +25,17 @@ type timeEntry struct {
 	offset    int32
 }
 
-// index is a segment's sparse index. It is in memory while the segment is written, and takes 20
-// bytes per index.interval.bytes and 32 per aborted transaction. A sealed segment's index is
-// searched in its files.
+// index is a segment's sparse index. While the segment is written, the entries since its last
+// checkpoint are in memory. They take 20 bytes per index.interval.bytes, and each aborted transaction
+// takes 32. Earlier entries and the index of a sealed segment are searched in the files.
 //
 // Invariant: offsets and times are strictly increasing in every field.
 type index struct {
 	offsets []indexEntry
 	times   []timeEntry
+	// unloaded counts the entries before those, which are only in the files. Invariant: the last entry
+	// of each index is in memory.
+	unloaded entryCounts
 	// aborted lists the aborted transactions whose markers are in the segment, by increasing last
 	// offset.
 	aborted []AbortedTxn
@@ -78,6 +81,11 @@ func (x *index) floorOffset(relative int64) int64 {
 func (x *index) floorBoundary(position, relative int64) int64 {
 	e, _ := lastEntry(x.offsets, func(e indexEntry) bool { return int64(e.position) <= position && int64(e.offset) < relative })
 	return int64(e.position)
+}
+
+// inMemory reports whether floorBoundary has the best entry for these arguments.
+func (x *index) inMemory(position, relative int64) bool {
+	return x != nil && (x.unloaded.offsets == 0 || int64(x.offsets[0].position) <= position && int64(x.offsets[0].offset) < relative)
 }
 
 func (x *index) encodeOffsets() []byte {

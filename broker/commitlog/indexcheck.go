@@ -41,8 +41,7 @@ func (l *Log) newIndexCheck(s *pinnedSegment) (*indexCheck, error) {
 	c.rebuilt.base = s.base
 	c.rebuilt.reset()
 	if s.unwritten != nil {
-		c.stored = *s.unwritten
-		return c, nil
+		return c, c.loadUnwritten(s.unwritten)
 	}
 	offsets, offsetsErr := env.ReadFile(l.disk, l.path(segmentName(s.base, indexSuffix)), indexBytesMax(cfg))
 	times, timesErr := env.ReadFile(l.disk, l.path(segmentName(s.base, timeIndexSuffix)), 2*indexBytesMax(cfg))
@@ -59,6 +58,18 @@ func (l *Log) newIndexCheck(s *pinnedSegment) (*indexCheck, error) {
 	c.wrong[txnIndexSuffix] = abortedErr != nil
 	c.stored = index{offsets: byOffset.offsets, times: byTime.times, aborted: aborted}
 	return c, nil
+}
+
+// loadUnwritten joins the entries of x with the earlier ones, which checkpoints have moved to the files.
+func (c *indexCheck) loadUnwritten(x *index) error {
+	offsets, offsetsErr := offsetFile.read(&c.log.directory, c.segment.base, 0, x.unloaded.offsets)
+	times, timesErr := timeFile.read(&c.log.directory, c.segment.base, 0, x.unloaded.times)
+	if err := errors.Join(offsetsErr, timesErr); env.Passes(err) {
+		return err
+	}
+	c.wrong[indexSuffix], c.wrong[timeIndexSuffix] = offsetsErr != nil, timesErr != nil
+	c.stored = index{offsets: append(offsets, x.offsets...), times: append(times, x.times...), aborted: x.aborted}
+	return nil
 }
 
 // observe processes the segment's next batch.

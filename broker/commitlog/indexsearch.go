@@ -6,8 +6,9 @@ import (
 	"math"
 )
 
-// The indexes of settled segments are searched in their files. A lookup needs a logarithmic number
-// of small reads and keeps nothing in memory, however many readers and segments there are.
+// The indexes of settled segments, and of the active one up to its last checkpoint, are searched in
+// their files. A lookup needs a logarithmic number of small reads and keeps nothing in memory,
+// however many readers and segments there are.
 //
 // The index files have no checksums, and compaction or a truncation may replace them during a
 // search. So an entry is used only if it matches the header of the batch that it points to.
@@ -20,33 +21,54 @@ const (
 	unindexedBytesMax = 8 * lookupWindow
 )
 
-// searchIndexFile binary-searches an index file and returns the last entry for which before is
-// true. before must be true for a prefix of the entries and false for the rest.
-func searchIndexFile[E any](l *segmentList, name string, entrySize int64, decode func([]byte) E, before func(E) bool) (last E, found bool, err error) {
-	f, err := l.disk.Open(l.path(name), 0)
+// indexOnDisk stands for the index of a settled segment.
+var indexOnDisk = index{unloaded: entryCounts{math.MaxInt64, math.MaxInt64}}
+
+// currentIndex returns a copy of the segment's index, which stays valid because entries are only
+// appended. The caller holds mu.
+func (s *segment) currentIndex() index {
+	if s.index == nil {
+		return indexOnDisk
+	}
+	return *s.index
+}
+
+// search returns the last entry for which before is true, and the number of such entries. before must
+// be true for a prefix of the entries and false for the rest. The index consists of the first unloaded
+// entries of the file, and of inMemory.
+func (k indexFile[E]) search(d *directory, base, unloaded int64, inMemory []E, before func(E) bool) (last E, found int64, err error) {
+	if i := floor(len(inMemory), func(i int) bool { return before(inMemory[i]) }); i >= 0 {
+		return inMemory[i], unloaded + int64(i) + 1, nil
+	}
+	if unloaded == 0 {
+		return last, 0, nil
+	}
+	entrySize := k.entrySize
+	f, err := d.disk.Open(d.path(segmentName(base, k.suffix)), 0)
 	if err != nil {
-		return last, false, err
+		return last, 0, err
 	}
 	defer f.Close()
 	size, err := f.Size()
 	if err != nil {
-		return last, false, err
+		return last, 0, err
 	}
 	window := lookupWindows.Get().(*[]byte)
 	defer lookupWindows.Put(window)
-	for low, high := int64(0), size/entrySize; low < high; {
+	for low, high := int64(0), min(size/entrySize, unloaded); low < high; {
 		first, count := low, high-low
 		if count*entrySize > indexBlockSize {
 			first, count = low+count/2, 1
 		}
 		block := (*window)[:count*entrySize]
 		if err := readFull(f, block, first*entrySize); err != nil {
-			return last, false, err
+			return last, 0, err
 		}
-		entry := func(i int) E { return decode(block[int64(i)*entrySize:]) }
+		entry := func(i int) E { return k.decode(block[int64(i)*entrySize:]) }
 		i := floor(int(count), func(i int) bool { return before(entry(i)) })
 		if i >= 0 {
-			last, found, low = entry(i), true, first+int64(i)+1
+			last, found = entry(i), first+int64(i)+1
+			low = found
 		}
 		if i < int(count)-1 {
 			high = first + int64(i) + 1
@@ -84,23 +106,12 @@ func (v *view) unchanged() bool {
 func (v *view) indexedBatch(end, most int64) (at boundary, ok bool) {
 	l, start, relative := v.log, boundary{v.base, 0}, end-v.base
 	before := func(e indexEntry) bool { return int64(e.offset) < relative && int64(e.position) <= most }
-	var e indexEntry
-	var found bool
 	l.mu.RLock()
-	x := v.segment.index
-	if x != nil {
-		e, found = lastEntry(x.offsets, before)
-	}
+	x := v.segment.currentIndex()
 	l.mu.RUnlock()
-	if x == nil {
-		var err error
-		e, found, err = searchIndexFile(l, segmentName(v.base, indexSuffix), indexEntrySize, decodeIndexEntry, before)
-		if err != nil {
-			return start, false
-		}
-	}
-	if !found || e.position < 0 {
-		return start, !found
+	e, count, err := offsetFile.search(&l.directory, v.base, x.unloaded.offsets, x.offsets, before)
+	if err != nil || count == 0 || e.position < 0 {
+		return start, err == nil && count == 0
 	}
 	scan := lookupScanner(v.file, int64(e.position), v.size)
 	defer scan.release()
@@ -118,24 +129,24 @@ func (v *view) indexedBatch(end, most int64) (at boundary, ok bool) {
 func (v *view) timeIndexedBatch(ts, end int64) boundary {
 	l, start, relative := v.log, boundary{v.base, 0}, end-v.base
 	before := func(e timeEntry) bool { return e.timestamp <= ts && int64(e.offset) < relative }
-	var e timeEntry
-	var found bool
 	l.mu.RLock()
-	x := v.segment.index
-	if x != nil {
-		e, found = lastEntry(x.times, before)
-	}
+	x := v.segment.currentIndex()
 	l.mu.RUnlock()
-	if x == nil {
-		// The error can be ignored: an entry found before it is still a valid starting point.
-		e, found, _ = searchIndexFile(l, segmentName(v.base, timeIndexSuffix), timeIndexEntrySize, decodeTimeEntry, before)
-	}
+	e, count, _ := timeFile.search(&l.directory, v.base, x.unloaded.times, x.times, before) // 0 after an error
 	l.mu.RLock()
-	found = found && v.unchanged() // the index of a compacted segment ignores the records that were removed
+	found := count > 0 && v.unchanged() // the index of a compacted segment ignores the records that were removed
 	l.mu.RUnlock()
 	if !found {
 		return start
 	}
+	at, _ := v.batchOfTime(e)
+	return at
+}
+
+// batchOfTime returns the start of a time entry's batch. If the entry does not match it, the result is
+// the start of the segment and false.
+func (v *view) batchOfTime(e timeEntry) (boundary, bool) {
+	start := boundary{v.base, 0}
 	offset := v.base + int64(e.offset)
 	at, _ := v.indexedBatch(offset+1, math.MaxInt64)
 	scan := lookupScanner(v.file, at.position, v.size)
@@ -145,10 +156,10 @@ func (v *view) timeIndexedBatch(ts, end int64) boundary {
 		scan.skip(batch)
 	}
 	if err != nil || batch.LastOffset() != offset {
-		return start
+		return start, false
 	}
 	if latest, _ := batch.LatestTimestamp(); latest != e.timestamp {
-		return start
+		return start, false
 	}
-	return boundary{batch.BaseOffset(), scan.pos}
+	return boundary{batch.BaseOffset(), scan.pos}, true
 }

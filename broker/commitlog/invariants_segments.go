@@ -223,6 +223,13 @@ func (au *audit) checkIndexFiles(s *segment) error {
 // readBackIndex loads a segment's index files. If the segment is stored without offset and time
 // index files, those entries are taken from x.
 func (au *audit) readBackIndex(s *segment, x *index) (index, error) {
+	if !s.omitsIndexFiles(s.size) && x.unloaded != (entryCounts{}) {
+		// The earlier entries were not written now, and may have been damaged since.
+		offsets, offsetsErr := offsetFile.read(&au.directory, s.base, x.unloaded.offsets, x.counts().offsets)
+		times, timesErr := timeFile.read(&au.directory, s.base, x.unloaded.times, x.counts().times)
+		aborted, err := loadAborted(au.disk, au.dir, s.base, s.nextOffset-s.base, abortedBytesMax)
+		return index{offsets: offsets, times: times, aborted: aborted}, errors.Join(offsetsErr, timesErr, err)
+	}
 	if !s.omitsIndexFiles(s.size) {
 		return loadIndex(au.disk, au.dir, s.base, s.size, s.nextOffset-s.base, math.MaxInt32)
 	}

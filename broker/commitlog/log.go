@@ -35,6 +35,8 @@ type Log struct {
 	writer       sync.Mutex
 	firstBatches firstBatchNotes // guarded by writer
 	onReadError  func(*Log, error)
+	checkpointer *Checkpointer
+	reportedTail int64 // guarded by writer
 
 	unknownSegments []*segment // guarded by mu; see foreignsegment.go
 }
@@ -157,6 +159,7 @@ func (l *Log) Close() error {
 		}
 	}
 	l.releaseFiles()
+	l.reportTail()
 	if err != nil {
 		return err
 	}
@@ -187,6 +190,7 @@ func (l *Log) Discard() (discarded string, err error) {
 	l.syncer.lock()
 	defer l.syncer.unlock()
 	l.releaseFiles()
+	l.reportTail()
 	if discarded, err = SetAside(l.disk, l.dir, DirDeleted); err != nil {
 		return "", err
 	}

@@ -159,7 +159,7 @@ func (l *segmentList) viewLocked(from, bound int64) (view, *segment, error) {
 	if s.index == nil && s.size <= unindexedBytesMax {
 		return v, nil, nil
 	}
-	if s.index == nil || v.doubtsIndex {
+	if !s.index.inMemory(math.MaxInt64, from-s.base+1) || v.doubtsIndex {
 		return v, s, nil
 	}
 	v.start = s.index.floorOffset(from - s.base)
@@ -258,7 +258,7 @@ func (l *segmentList) endHint(v *view, most int64) (b boundary, exact, onDisk bo
 			return b, true, false
 		}
 	}
-	if v.segment.index == nil || v.doubtsIndex {
+	if !v.segment.index.inMemory(most, v.bound-v.base) || v.doubtsIndex {
 		return boundary{}, false, true
 	}
 	return boundary{position: v.segment.index.floorBoundary(most, v.bound-v.base)}, false, false

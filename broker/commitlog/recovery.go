@@ -63,7 +63,7 @@ func Open(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
 }
 
 func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
-	l := &Log{onReadError: opts.OnReadError}
+	l := &Log{onReadError: opts.OnReadError, checkpointer: opts.Checkpointer}
 	l.directory = directory{disk: disk, dir: dir, logger: opts.Logger, files: opts.Files}
 	l.damage = damageTracker{segmentList: &l.segmentList, onDamage: opts.OnDamage}
 	l.producers = producerStore{segmentList: &l.segmentList, damage: &l.damage, audit: &l.audit, producerState: newProducerState(), recreated: opts.Recreated}
@@ -76,6 +76,7 @@ func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log,
 	l.SetConfig(cfg)
 	err := o.open(opts)
 	if err == nil {
+		o.unloadActiveIndex()
 		err = l.producers.pruneSnapshots(l.syncer.recovery.offset)
 	}
 	if err == nil {
@@ -369,6 +370,9 @@ func (o *opener) loadSegments(bases []int64, names []string) (clean bool, err er
 		o.damage.inherit(s)
 	}
 	o.matchAbortedChecksums(o.segments[:trusted])
+	if trusted > 0 && o.segments[trusted-1].checkpointedSize > 0 {
+		o.syncer.addMark(o.segments[trusted-1].mark())
+	}
 	if err := o.checkFirstBatches(sizes); err != nil {
 		return false, err
 	}
@@ -507,16 +511,22 @@ func (o *opener) loadTrusted(i int, fileSize int64) error {
 			return nil
 		}
 	}
+	if last && (!s.sealed || size < fileSize) && o.loadMarked(s) {
+		return nil
+	}
 	var aborted []AbortedTxn
 	timeless := false // its time index says that it has no timestamps
 	// A segment that continues after the recovery point was still being written, so its index files
-	// are out of date.
+	// are unusable without a mark.
 	if (!last || size == fileSize) && !s.omitsIndexFiles(size) {
 		x, err := loadIndex(o.disk, o.dir, s.base, size, next-s.base, indexBytesMax(cfg))
 		if err == nil {
 			err = s.useIndex(x, size, next)
 		}
 		if err == nil {
+			if o.syncer.recovery.clean && s.isLarge() {
+				s.index.unload(s.index.counts())
+			}
 			o.unloadIndex(s)
 			return nil
 		}

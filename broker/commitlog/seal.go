@@ -156,20 +156,18 @@ func (sy *syncer) writeIndexesAndSnapshot(s *segment, snapshot []byte) (entries 
 		s.hasIndexFiles = len(s.index.aborted) > 0
 	} else if s.index != nil {
 		s.hasIndexFiles, entries = true, true
-		if err := sy.writeSynced(segmentName(s.base, indexSuffix), s.index.encodeOffsets()); err != nil {
-			return true, err
-		}
-		if err := sy.writeSynced(segmentName(s.base, timeIndexSuffix), s.index.encodeTimes()); err != nil {
-			return true, err
-		}
-		if err := sy.writeAborted(segmentName(s.base, txnIndexSuffix), s.index.aborted); err != nil {
+		if err := sy.writeIndex(s.base, s.index); err != nil {
 			return true, err
 		}
 	}
 	if snapshot == nil {
 		return entries, nil
 	}
-	return true, sy.producers.writeSnapshot(s.nextOffset, snapshot, sy.writeSynced)
+	write := sy.writeSynced
+	if sy.recovery.offset == s.nextOffset {
+		write = sy.writeAtomic // the recovery point may depend on the snapshot that is there
+	}
+	return true, sy.producers.writeSnapshot(s.nextOffset, snapshot, write)
 }
 
 // advanceRecovery moves the recovery point to r, after the segments before it have been synced with
@@ -196,6 +194,9 @@ func (sy *syncer) advanceRecovery(segments []*segment, r recoveryPoint, entries 
 	}
 	if err := sy.writeRecoveryPoint(r); err != nil {
 		return sy.failUnlessFull("recovery point", err)
+	}
+	if !r.clean {
+		sy.marks = nil // their segment is settled
 	}
 	sy.mu.Lock()
 	for _, s := range segments {
@@ -239,7 +240,9 @@ func (sy *syncer) checkpointEnd() error {
 	if err := sy.trimAndSync(s); err != nil {
 		return err
 	}
+	sy.mu.Lock()
 	s.completeTimeIndex()
+	sy.mu.Unlock()
 	var snapshot []byte
 	if !noProducers && !sy.producers.damaged {
 		snapshot, sy.producers.replayBytes = sy.producers.snapshot(s.nextOffset), 0
@@ -248,6 +251,11 @@ func (sy *syncer) checkpointEnd() error {
 	if err != nil {
 		return sy.failUnlessFull("checkpoint", err)
 	}
+	sy.mu.RLock()
+	if s.isLarge() {
+		sy.addMark(s.mark())
+	}
+	sy.mu.RUnlock()
 	return sy.advanceRecovery([]*segment{s}, end, entries || !s.entrySynced)
 }
 

@@ -36,6 +36,10 @@ type segment struct {
 	index   *index         // nil when it is only on the disk; see indexsearch.go
 	aborted abortedSummary // of the aborted transactions whose markers are here
 
+	// checkpointedSize is the size at the last checkpoint that Open could use, or 0. It is changed under
+	// Log.writer as well.
+	checkpointedSize int64
+
 	catalog *catalog // nil unless the expensive assertions know the batches
 
 	// damage lists the known damaged ranges by position. The slice is replaced, never modified.
@@ -148,7 +152,7 @@ func (s *segment) shouldRoll(n int, lastOffset, timestamp, nowMs int64, cfg *Con
 		waited = timestamp - s.firstTimestamp
 	}
 	jitter := int64(s.jitter * float64(min(cfg.SegmentJitterMs, cfg.SegmentMs)))
-	return aging.SegmentRoll.ReachedIf(waited > cfg.SegmentMs-jitter) || int64(len(s.index.offsets)+1)*indexEntrySize > cfg.IndexBytesMax
+	return aging.SegmentRoll.ReachedIf(waited > cfg.SegmentMs-jitter) || (s.index.counts().offsets+1)*indexEntrySize > cfg.IndexBytesMax
 }
 
 // rescan rebuilds the segment's state from the complete batches up to end, whose offset is -1 if it
@@ -170,8 +174,13 @@ func (s *segment) end() boundary { return boundary{s.nextOffset, s.size} }
 // true offset. So is a damaged batch whose header is usable. Other damage is an error, unless skip is
 // set: it is then called with the end of each damaged range before limit.
 func (s *segment) eachBefore(end boundary, limit int64, visit func(record.Batch), skip func(boundary)) error {
-	scan := longScanner(s.file, 0, end.position)
-	scan.next = s.base
+	return s.eachBetween(boundary{s.base, 0}, end, limit, visit, skip)
+}
+
+// eachBetween is like eachBefore, but starts at a boundary.
+func (s *segment) eachBetween(start, end boundary, limit int64, visit func(record.Batch), skip func(boundary)) error {
+	scan := longScanner(s.file, start.position, end.position)
+	scan.next = start.offset
 	defer scan.release()
 	for {
 		batch, err := scan.verified()

@@ -168,19 +168,25 @@ func (ps *producerStore) ensureSnapshot(end int64) error {
 // writer and syncLock.
 func (ps *producerStore) saveSnapshot(offset int64, state producerState) error {
 	ps.expireReplayed(&state)
-	return ps.writeSnapshot(offset, state.snapshot(offset), func(name string, content []byte) error {
-		return env.WriteFileAtomic(ps.disk, ps.path(name), content)
-	})
+	return ps.writeSnapshot(offset, state.snapshot(offset), ps.writeAtomic)
 }
 
-// pruneSnapshots removes the snapshots that are not at a segment boundary, except the newest one up
-// to the recovery point. Clean shutdowns and merged segments leave such snapshots behind. The
-// caller holds syncLock, or is opening the log.
+// checkpointSnapshotsKept is the number of snapshots that are kept within a large active segment. A
+// truncation needs one before its offset. The last checkpoint may have included uncommitted records,
+// and a restart adds another snapshot.
+const checkpointSnapshotsKept = 3
+
+// pruneSnapshots removes the snapshots that are not at a segment boundary, except the newest ones up
+// to the recovery point. Checkpoints, clean shutdowns and merged segments leave such snapshots behind.
+// The caller holds syncLock, or is opening the log.
 func (ps *producerStore) pruneSnapshots(recoveryOffset int64) error {
 	n := ps.snapshotsUpTo(recoveryOffset)
 	return ps.removeSnapshotsIf(func(offset int64) bool {
 		ps.mu.RLock()
 		defer ps.mu.RUnlock()
+		if s := ps.active(); n > 0 && s.isLarge() && offset > s.base && offset >= ps.snapshots[max(n-checkpointSnapshotsKept, 0)] {
+			return false
+		}
 		return n > 0 && offset < ps.snapshots[n-1] && ps.segments[ps.segmentAt(offset)].base != offset
 	})
 }

@@ -32,6 +32,7 @@ type syncer struct {
 	sealPending     atomic.Bool     // sealing failed and must be retried
 	hasDigestFile   bool            // DigestFile may exist
 	storedDigests   []byte          // its content, or nil if that is unknown
+	marks           []indexMark     // for the recovery point, and for the next one while that is written
 
 	notes epochNotes
 

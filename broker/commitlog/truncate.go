@@ -9,7 +9,6 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/env/sometimes"
-	"odradek/broker/record"
 )
 
 // TruncateTo durably removes every batch that contains offset or a later one, so that the log ends
@@ -76,6 +75,8 @@ func (l *Log) truncate(offset int64, apply func(offset int64) error) error {
 	former := l.segments
 	err := apply(offset)
 	if err == nil {
+		l.syncer.dropOldMarks()
+		l.reportTail()
 		return l.audit.checkTruncated(offset, former)
 	}
 	if !errors.Is(err, errNothingDone) {
@@ -128,7 +129,7 @@ func (l *Log) truncateWithin(offset int64) error {
 	if err := s.file.keepOpen(); err != nil {
 		return err
 	}
-	kept, err := s.prefix(offset, l.config.Load().IndexIntervalBytes)
+	kept, err := l.prefix(s, offset)
 	if err != nil {
 		return err
 	}
@@ -179,22 +180,18 @@ func (l *Log) truncateWithin(offset int64) error {
 	return l.restoreProducers(end)
 }
 
-// prefix returns the state of the segment with only the batches before offset.
-func (s *segment) prefix(offset, indexInterval int64) (*segment, error) {
-	kept := &segment{base: s.base, file: s.file}
-	kept.reset()
-	return kept, s.eachBefore(s.end(), offset, func(batch record.Batch) { kept.observe(batch, indexInterval) }, kept.skipTo)
-}
-
 // reactivate makes the segment active again, with the state that prefix returned. The caller holds
 // mu.
 func (s *segment) reactivate(kept *segment) {
 	s.size, s.nextOffset, s.index, s.aborted, s.catalog = kept.size, kept.nextOffset, kept.index, kept.aborted, kept.catalog
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.maxTimestampUnknown = kept.firstTimestamp, kept.maxTimestamp, kept.maxTimestampOffset, kept.maxTimestampUnknown
-	s.sealed, s.unsettled, s.allocated, s.snapshot = false, false, false, nil // its file is truncated next
 	s.inherited.exclude(extent{s.end(), boundary{noOffset, math.MaxInt64}})
 	s.inherited.stable, s.digest, s.digestUnchecked, s.fresh = 0, digest{known: s.size == 0}, false, freshness{}
 	s.parts = nil
+	if s.sealed || s.checkpointedSize > s.size {
+		s.checkpointedSize = 0
+	}
+	s.sealed, s.unsettled, s.allocated, s.snapshot = false, false, false, nil // its file is truncated next
 	if s.mismatch.end() > s.size {
 		s.mismatch = Damage{}
 	}

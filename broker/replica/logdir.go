@@ -48,6 +48,8 @@ type logDir struct {
 	checkpoint *checkpointer
 	closedEnds map[partitionName]int64 // see closedEndsFile; read-only after startup
 	scrubber   *scrubber
+	// logCheckpoints bounds what a recovery of the directory's logs reads.
+	logCheckpoints *commitlog.Checkpointer
 	// jobs opens, deletes and closes the directory's logs, num.recovery.threads.per.data.dir at a
 	// time.
 	jobs *jobs
@@ -71,6 +73,7 @@ func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
 	d.checkpoint = &checkpointer{dataDir: d, writing: make(chan struct{}, 1), stored: map[partitionName]int64{}}
 	d.scrubber = &scrubber{dataDir: d, checkpoint: scrubCheckpoint{dataDir: d}}
 	d.jobs = &jobs{limit: int(m.cfg.RecoveryThreads), spawn: m.spawn}
+	d.logCheckpoints = commitlog.NewCheckpointer()
 	d.root = dirSyncer{disk: m.cfg.Disk, dir: d.path}
 	err := cfg.Err
 	if err == nil {

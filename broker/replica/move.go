@@ -208,7 +208,8 @@ func (mv *mover) openFuture(f *future) error {
 			return err
 		}
 	}
-	log, err := commitlog.Open(disk, f.dir, settings.Log, commitlog.Options{Owner: LogOwner(mv.topicID, mv.index), Logger: mv.manager.cfg.Logger, Files: mv.manager.cfg.OpenFiles})
+	log, err := commitlog.Open(disk, f.dir, settings.Log, commitlog.Options{Owner: LogOwner(mv.topicID, mv.index), Logger: mv.manager.cfg.Logger, Files: mv.manager.cfg.OpenFiles,
+		Checkpointer: f.dataDir.logCheckpoints})
 	if err != nil {
 		return err
 	}

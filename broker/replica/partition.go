@@ -134,7 +134,8 @@ func (p *Partition) start(recovered bool) {
 // logOptions connects a log to this replica.
 func (p *Partition) logOptions() commitlog.Options {
 	m := p.manager
-	return commitlog.Options{Owner: LogOwner(p.topicID, p.index), Logger: m.cfg.Logger, OnReadError: p.onReadError, OnDamage: p.repairer.onDamage, Files: m.cfg.OpenFiles, Recreated: p.recreated}
+	return commitlog.Options{Owner: LogOwner(p.topicID, p.index), Logger: m.cfg.Logger, OnReadError: p.onReadError, OnDamage: p.repairer.onDamage, Files: m.cfg.OpenFiles, Recreated: p.recreated,
+		Checkpointer: p.dataDir.logCheckpoints}
 }
 
 // onReadError is the log's callback for a slice that can't be read. It handles the error in the
