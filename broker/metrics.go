@@ -81,7 +81,7 @@ func (b *Broker) Unready() error {
 	select {
 	case <-b.ready:
 	default:
-		return errNotReady
+		return b.notReady()
 	}
 	self := b.controller.Current().Brokers[b.node.ID]
 	switch {
@@ -91,6 +91,16 @@ func (b *Broker) Unready() error {
 		return errFenced
 	}
 	return b.unhealthy()
+}
+
+// notReady returns errNotReady, with the progress of a recovery.
+func (b *Broker) notReady() error {
+	if b.replicas != nil {
+		if done, total := b.replicas.StartupProgress(); done < total {
+			return fmt.Errorf("%w: %d of %d logs are open", errNotReady, done, total)
+		}
+	}
+	return errNotReady
 }
 
 func (b *Broker) measure(m *metrics.Measures) {

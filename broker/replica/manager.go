@@ -167,6 +167,8 @@ type Manager struct {
 	// ready is closed when the logs of all partitions in the first complete image (see
 	// ManagerConfig.Complete) are open.
 	ready chan struct{}
+	// starting holds those partitions while their logs are opened.
+	starting atomic.Pointer[[]*Partition]
 
 	asideReader commitlog.ClosedReader // reads the replaced logs for repairs
 
