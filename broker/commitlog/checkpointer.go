@@ -1,10 +1,10 @@
 package commitlog
 
 import (
-	"math/rand/v2"
-	"runtime"
 	"sync"
 	"time"
+
+	"odradek/internal/base/aging"
 )
 
 // checkpointLimits decide when a log gets a checkpoint. A log's tail is the part of its active segment
@@ -33,11 +33,8 @@ type Checkpointer struct {
 
 // NewCheckpointer returns a Checkpointer for Options.Checkpointer.
 func NewCheckpointer() *Checkpointer {
-	limits := checkpointLimits{tailMin: 1 << 20, tailMax: 64 << 20, totalMax: 256 << 20}
-	if runtime.GOOS == "wasip1" && rand.IntN(2) == 0 {
-		// Simulated logs never reach those sizes. The other disks keep their records unsynced for long.
-		limits = checkpointLimits{tailMin: 1 << 10, tailMax: 6 << 10, totalMax: 16 << 10}
-	}
+	tailMax := int64(aging.UncheckpointedBytesMax.Value())
+	limits := checkpointLimits{tailMin: tailMax / 64, tailMax: tailMax, totalMax: 4 * tailMax}
 	return &Checkpointer{limits: limits, tails: map[*Log]int64{}}
 }
 
@@ -81,6 +78,7 @@ func (c *Checkpointer) run() {
 	if l == nil {
 		return
 	}
+	aging.UncheckpointedBytesMax.Reached()
 	if err := l.checkpointActive(); err != nil {
 		l.logger.Warn("writing a checkpoint of the active segment failed", "dir", l.dir, "error", err)
 	}

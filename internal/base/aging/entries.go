@@ -92,6 +92,8 @@ var (
 	// MergedSegmentsMax limits how many segments compaction merges into one, because all their files
 	// are open during the merge. Later rounds merge the results further.
 	MergedSegmentsMax = limit("merged-segments", 256, 4)
+	// UncheckpointedBytesMax is how much a log may append to its active segment before a checkpoint is due.
+	UncheckpointedBytesMax = limit("active-segment-checkpoint", 64<<20, 3<<10)
 )
 
 // The counters. A broker chooses the first three. Offsets and sequence numbers start where the
