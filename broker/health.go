@@ -26,6 +26,7 @@ func (b *Broker) openVitals() {
 	b.vitals = vitals.New(vitals.Config{
 		NodeID: b.node.ID, Controller: b.controller, Net: b.nodesNet, Disk: b.options.Env.Disk, Dirs: b.reserves.byDir,
 		MetadataDir: b.node.MetadataDir, Session: b.node.Control.SessionTimeout, Logger: b.loggers.Logger("controller"),
+		AwaitsDisk: func(dir string) bool { return b.replicas != nil && b.replicas.AwaitsDisk(dir) },
 	})
 }
 
@@ -62,7 +63,7 @@ func (b *Broker) unhealthy() error {
 	switch s := b.vitals.State(); {
 	case s.Verdict.Demoted:
 		return fmt.Errorf("demoted: %s", s.Verdict.Detail)
-	case s.StalledDir != "":
+	case s.DiskHangs():
 		return fmt.Errorf("stalled: the disk of %s does not respond", s.StalledDir)
 	case s.Verdict.Reason != "" && !b.mostAreUnhealthy():
 		return fmt.Errorf("unhealthy: %s", s.Verdict.Detail)

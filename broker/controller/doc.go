@@ -58,7 +58,8 @@
 //
 // Heartbeats also report stalled disks, and unreachable or slow peers (health.go). decide.Diagnosis
 // turns them into demotions, which move leaderships and ISR memberships by the ordinary rules
-// (demotion.go). An active controller that can't write, or that no heartbeat reaches, steps down.
+// (demotion.go). An active controller that no heartbeat reaches steps down. So does one that can't
+// write, if the other voters can (slowdisk.go).
 //
 // # Clean and unclean shutdowns
 //

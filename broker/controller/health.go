@@ -25,10 +25,14 @@ type ownHealth struct {
 	changed broadcast.Signal // of report
 	// yieldedAt is when yieldIfUnreachable last gave up the leadership, in Unix nanoseconds.
 	yieldedAt atomic.Int64
+	// diskProbes counts the probes of this node's disk that are in progress for other nodes.
+	diskProbes atomic.Int32
 
 	mu       sync.Mutex
 	report   health.Report
 	standing Standing
+	// diskSlow is the value from SetDiskSlow, and probing is set while the other voters' disks are probed.
+	diskSlow, probing bool
 }
 
 // Standing returns the result of this node's last accepted heartbeat.
@@ -38,13 +42,8 @@ func (c *Controller) Standing() Standing {
 	return c.health.standing
 }
 
-// ReportHealth sets the report in this node's heartbeats, and sends one if it has changed. While the
-// metadata directory is stalled, the node leaves the leadership of the quorum to the other voters.
+// ReportHealth sets the report in this node's heartbeats, and sends one if it has changed.
 func (c *Controller) ReportHealth(report health.Report) {
-	stalled := report.StalledDir == c.cfg.Dir && c.Dispensable() && c.mayDemote()
-	if c.raft.SetStalled(stalled) {
-		c.leaderChanged.Send()
-	}
 	c.health.mu.Lock()
 	defer c.health.mu.Unlock()
 	if !report.Equal(c.health.report) {

@@ -78,6 +78,10 @@ func (c *Controller) serveOne(s *serverConn, f requestFrame) error {
 	if f.key == mutationKey {
 		return c.handleMutation(s, f)
 	}
+	if f.key == diskProbeKey {
+		go c.handleDiskProbe(s, f)
+		return nil
+	}
 	if f.key == kmsg.DescribeLogDirs.Int16() {
 		go c.handleLogDirs(s, f)
 		return nil

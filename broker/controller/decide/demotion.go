@@ -42,14 +42,19 @@ func (p *Plan) Demote(d Diagnosis) health.Verdicts {
 }
 
 // demotion returns the change of a partition whose ISR has a demoted node, or nil if it needs the node.
+//
+// A role is taken only if healthy nodes can take it over, or if the partition is stuck anyway. They
+// can't while the node is needed for min.insync.replicas, or is the only one that could replace the
+// leader. Such a follower is removed once, to release the writes that wait for it, and may then rejoin.
 func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, partition *metadata.Partition) *partitionChange {
-	healthy, leads := nodeSet(d.healthy), partition.Leader == v.Node
+	healthy, leads, isNew := nodeSet(d.healthy), partition.Leader == v.Node, slices.Contains(d.newlyDemoted, v.Node)
 	settings := p.topicConfig(topic.Name)
 	needed, others := min(int(settings.MinInsyncReplicas), len(partition.Replicas)), nodeSet(partition.ISR).where(healthy.has)
 	// A leader that no follower reaches may already have evicted them all. They are still eligible.
-	evicted := len(partition.ISR) == 1 && slices.Contains(d.newlyDemoted, v.Node) && p.hasEligible(topic, partition, healthy.has)
-	// Without metadata, the node would not follow its successor, which needs it.
-	if len(others) < needed && (!leads || v.Reason == health.StaleMetadata || len(others) == 0 && !evicted) {
+	evicted := len(partition.ISR) == 1 && isNew && p.hasEligible(topic, partition, healthy.has)
+	replaceable := len(others) >= needed && (len(others) > 1 || leads || isNew)
+	stuck := leads && slices.Contains(d.unfit, v.Node) && (len(others) > 0 || evicted)
+	if !replaceable && !stuck {
 		return nil
 	}
 	c := p.change(topic, partition)
@@ -58,7 +63,7 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, p
 		c.targetISR, c.acceptable = nil, func(node int32) bool { return node != v.Node && p.image().Active(node) }
 	case leads && len(others.where(c.full)) == len(others):
 		return nil
-	case len(others) >= needed:
+	case replaceable:
 		leader := p.image().Brokers[partition.Leader]
 		c.targetISR, c.endsEpoch = without(partition.ISR, []int32{v.Node}), leader != nil && leader.Is(metadata.RedirectsReads)
 	}

@@ -151,3 +151,27 @@ func TestDemotionTakesOnlyWhatAPartitionCanSpare(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderThatOnlySyncsSlowlyKeepsThePartitionsThatNeedIt(t *testing.T) {
+	w := newReviewedWorld(t, 3)
+	w.createOn(t, "pair", 1, 2)
+	w.createOn(t, "triple", 1, 2, 3)
+	w.review(t, 4, healthReports{1: {StalledDir: "/data", SyncOnly: true}})
+	if pair, triple := w.image.Topic("pair").Partition(0), w.image.Topic("triple").Partition(0); pair.Leader != 1 || triple.Leader != 2 {
+		t.Errorf("got %s and %s, want the leaders 1 and 2", describe(pair), describe(triple))
+	}
+}
+
+func TestDemotedFollowerEndsTheEpochOnlyIfConsumersMayReadFromIt(t *testing.T) {
+	for _, redirects := range []bool{false, true} {
+		w := newReviewedWorld(t, 3)
+		w.createOn(t, "t", 1, 2, 3)
+		if leader := w.image.Brokers[1]; redirects {
+			leader.Features = append(leader.Features, metadata.FeatureRange{Name: metadata.RedirectsReads})
+		}
+		w.review(t, 4, healthReports{3: stalledDisk})
+		if got := w.image.Topic("t").Partition(0); len(got.ISR) != 2 || (got.LeaderEpoch > 0) != redirects {
+			t.Errorf("got %s, want two in-sync replicas, and a new leader epoch: %t", describe(got), redirects)
+		}
+	}
+}

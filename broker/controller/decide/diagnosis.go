@@ -42,6 +42,8 @@ type Diagnosis struct {
 	sickSince, wellSince map[int32]time.Time
 	// healthy lists the brokers that can take over, and newlyDemoted those that the last step demoted.
 	healthy, newlyDemoted []int32
+	// unfit lists the nodes whose current symptom holds up every partition that they lead.
+	unfit []int32
 }
 
 // Next decides which nodes are demoted. These are all of the rules:
@@ -110,6 +112,9 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		if v.Reason != "" || v.Demotions > 0 {
 			next.Verdicts = append(next.Verdicts, v)
 		}
+		if s.holdsUpAll {
+			next.unfit = append(next.unfit, node)
+		}
 		if brokers.has(node) && s.reason == "" && !v.Demoted && e.heardRecently(node) {
 			next.healthy = append(next.healthy, node)
 		}
@@ -120,12 +125,14 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 type symptom struct {
 	reason health.Reason // empty for none
 	detail string
+	// holdsUpAll is false if the node may still serve some of its partitions as well as ever.
+	holdsUpAll bool
 }
 
 func (e Evidence) symptomOf(node int32, brokers nodeSet) symptom {
 	own := e.Heartbeats[node]
 	if own.StalledDir != "" {
-		return symptom{health.DiskStalled, fmt.Sprintf("the disk of %s does not respond", own.StalledDir)}
+		return symptom{health.DiskStalled, fmt.Sprintf("the disk of %s does not respond", own.StalledDir), own.DiskHangs()}
 	}
 	if !brokers.has(node) {
 		return symptom{}
@@ -137,15 +144,15 @@ func (e Evidence) symptomOf(node int32, brokers nodeSet) symptom {
 	case areMost(cut):
 		return cutFrom(cut)
 	case areMost(impaired):
-		return symptom{health.Slow, fmt.Sprintf("it keeps responding late or not at all to nodes %v", impaired)}
+		return symptom{health.Slow, fmt.Sprintf("it keeps responding late or not at all to nodes %v", impaired), true}
 	case own.StaleMetadata:
-		return symptom{health.StaleMetadata, "it receives no metadata changes from the active controller"}
+		return symptom{health.StaleMetadata, "it receives no metadata changes from the active controller", false}
 	}
 	return symptom{}
 }
 
 func cutFrom(peers nodeSet) symptom {
-	return symptom{health.Unreachable, fmt.Sprintf("inter-broker connections between it and nodes %v fail", peers)}
+	return symptom{health.Unreachable, fmt.Sprintf("inter-broker connections between it and nodes %v fail", peers), true}
 }
 
 func (e Evidence) heardRecently(node int32) bool {

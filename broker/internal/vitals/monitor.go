@@ -45,6 +45,8 @@ type Config struct {
 	MetadataDir string
 	Session     time.Duration
 	Logger      *slog.Logger
+	// AwaitsDisk reports whether a replica in a directory is waiting for an fsync. It may block instead.
+	AwaitsDisk func(dir string) bool
 }
 
 // State is the result of a tick.
@@ -52,6 +54,8 @@ type State struct {
 	health.Report
 	// DiskBusy means that a disk call has been in progress for a complete tick.
 	DiskBusy bool
+	// SlowDir is the first directory whose disk can't sync one byte in time, even if no work waits for that.
+	SlowDir string
 	// AloneFor is how long the node has reached neither a controller nor any broker, if they could
 	// continue without it.
 	AloneFor time.Duration
@@ -115,6 +119,7 @@ func (m *Monitor) Run(ctx context.Context, onTick func(before, now *State)) {
 		before := m.state.Swap(now)
 		m.logChanges(before, now)
 		m.cfg.Controller.ReportHealth(now.Report)
+		m.cfg.Controller.SetDiskSlow(now.SlowDir == m.cfg.MetadataDir)
 		onTick(before, now)
 	}
 	m.pings.Wait()
@@ -127,12 +132,7 @@ func (m *Monitor) tick(ctx context.Context) *State {
 	m.ticks++
 	standing, image := m.cfg.Controller.Standing(), m.cfg.Controller.Current()
 	s := &State{Demoted: standing.Verdicts.Demoted()}
-	for _, d := range m.disks {
-		busy, stalled := d.tick(m.cfg.Disk)
-		if s.DiskBusy = s.DiskBusy || busy; stalled {
-			s.StalledDir = cmp.Or(s.StalledDir, d.dir)
-		}
-	}
+	m.tickDisks(s)
 	self := image.Brokers[m.cfg.NodeID]
 	if self == nil || self.Epoch != m.cfg.Controller.BrokerEpoch() || standing.At.IsZero() || m.cfg.Net == nil {
 		return s // the image may be that of a copy's original
@@ -144,9 +144,25 @@ func (m *Monitor) tick(ctx context.Context) *State {
 		m.behindTicks, m.version = 0, image.Version
 	}
 	s.StaleMetadata = m.behindTicks >= staleTicks
-	s.Outdated = s.Verdict.Demoted && (s.StalledDir != "" || m.behindTicks >= quietTicks)
+	s.Outdated = s.Verdict.Demoted && (s.DiskHangs() || m.behindTicks >= quietTicks)
 	m.tickPeers(ctx, s, image, time.Since(standing.At) > m.cfg.Session)
 	return s
+}
+
+// tickDisks adds the condition of the disks to s.
+func (m *Monitor) tickDisks(s *State) {
+	worst := diskResponds
+	for _, d := range m.disks {
+		state := d.tick(&m.cfg)
+		if state >= diskSyncsSlowly {
+			s.SlowDir = cmp.Or(s.SlowDir, d.dir)
+		}
+		if state >= diskDelaysWork && state > worst {
+			s.StalledDir = d.dir
+		}
+		worst = max(worst, state)
+	}
+	s.DiskBusy, s.SyncOnly = worst >= diskBusy, worst == diskDelaysWork
 }
 
 // tickPeers adds what the other brokers' responses show to s, and sends the pings that are due.
@@ -220,6 +236,8 @@ func (m *Monitor) logChanges(before, now *State) {
 		logger.Warn("disk does not respond", "dir", now.StalledDir)
 	} else if now.StalledDir != before.StalledDir {
 		logger.Info("disk responds again", "dir", before.StalledDir)
+	} else if now.SlowDir != "" && before.SlowDir == "" {
+		logger.Warn("fsync is slow", "dir", now.SlowDir, "exceeds", m.patience)
 	}
 	if now.Verdict.Demoted && !before.Verdict.Demoted {
 		logger.Warn("the active controller has demoted this node", "reason", now.Verdict.Detail)

@@ -60,7 +60,8 @@ func TestLongSyncIsNoStallWhileTheDiskCompletesOthers(t *testing.T) {
 				}
 				return nil
 			})
-			stalled := func() bool { synctest.Wait(); _, is := d.tick(files); return is }
+			cfg := &Config{Disk: files, AwaitsDisk: func(string) bool { return true }}
+			stalled := func() bool { synctest.Wait(); return d.tick(cfg) >= diskDelaysWork }
 			stalled()
 			go segment.Sync()
 			ticks := 1

@@ -19,6 +19,8 @@ func Patience(session time.Duration) time.Duration { return max(session/2, 3*tim
 type Report struct {
 	// StalledDir is a directory whose disk does not respond, if any.
 	StalledDir string `json:"stalled_dir,omitempty"`
+	// SyncOnly means that this disk still accepts writes, so only the work that needs an fsync is stuck.
+	SyncOnly bool `json:"sync_only,omitempty"`
 	// StaleMetadata means that the node has stopped receiving metadata changes.
 	StaleMetadata bool `json:"stale_metadata,omitempty"`
 	// Unreachable and Slow list other brokers, in ascending order.
@@ -28,8 +30,12 @@ type Report struct {
 
 // Equal reports whether two reports are the same.
 func (r Report) Equal(o Report) bool {
-	return r.StalledDir == o.StalledDir && r.StaleMetadata == o.StaleMetadata && slices.Equal(r.Unreachable, o.Unreachable) && slices.Equal(r.Slow, o.Slow)
+	return r.StalledDir == o.StalledDir && r.SyncOnly == o.SyncOnly && r.StaleMetadata == o.StaleMetadata &&
+		slices.Equal(r.Unreachable, o.Unreachable) && slices.Equal(r.Slow, o.Slow)
 }
+
+// DiskHangs reports whether a disk holds up even the work that needs no fsync.
+func (r Report) DiskHangs() bool { return r.StalledDir != "" && !r.SyncOnly }
 
 // Reason is why a node is unhealthy. Its value is a metric label, so it must not change.
 type Reason string

@@ -1,0 +1,125 @@
+package broker
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/config"
+	"odradek/broker/env/memenv"
+)
+
+// inBubble runs a test on three nodes with the same settings, in the simulated time of synctest.
+func inBubble(t *testing.T, settings []config.Property, test func(t *testing.T, c *firewalledCluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // for Raft's goroutines that are backing off
+		test(t, startFirewalled(t, settings, settings, settings))
+	})
+}
+
+// activeController returns 0 if there is none.
+func (c *firewalledCluster) activeController() int {
+	for id, b := range c.brokers {
+		if _, active := b.controller.Reign(); active {
+			return id
+		}
+	}
+	return 0
+}
+
+// mustWrite requires that a record is committed to the first partition of a topic in time.
+func mustWrite(t *testing.T, client *kgo.Client, topic string, within time.Duration) {
+	t.Helper()
+	done := make(chan error, 1)
+	client.Produce(context.Background(), &kgo.Record{Topic: topic}, func(_ *kgo.Record, err error) { done <- err })
+	select {
+	case err := <-done:
+		if err != nil {
+			t.Fatalf("writing to %s: %v", topic, err)
+		}
+	case <-time.After(within):
+		t.Fatalf("a write to %s was not acknowledged within %v", topic, within)
+	}
+}
+
+// slowDownSyncs delays a node's syncs, other than those of the metadata log: Raft waits for a mutex
+// during those, which would stop the bubble's clock.
+func (c *firewalledCluster) slowDownSyncs(node int) {
+	c.disks[node].SetHook(func(op memenv.Op) error {
+		if op.Kind == memenv.OpSync && (strings.Count(op.Name, "/") == 1 || strings.HasPrefix(op.Name, "data/t-0/") && strings.HasSuffix(op.Name, ".log")) {
+			select {
+			case <-time.After(12 * time.Second):
+			case <-c.t.Context().Done():
+			}
+		}
+		return nil
+	})
+}
+
+func TestSlowSyncTakesRolesOnlyIfThatHelps(t *testing.T) {
+	for name, test := range map[string]struct{ allSlow, maintenance, handsOver bool }{
+		"one node": {handsOver: true}, "all nodes": {allSlow: true}, "during maintenance": {maintenance: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, []config.Property{{Key: "min.insync.replicas", Value: "2"}}, func(t *testing.T, c *firewalledCluster) {
+				slow, client := c.activeController(), c.client()
+				second, third := slow%3+1, (slow+1)%3+1
+				create(t.Context(), t, client, "t", []int32{int32(slow), int32(second), int32(third)})
+				if test.maintenance {
+					c.brokers[third].Close()
+				}
+				time.Sleep(10 * time.Second)
+				mustWrite(t, client, "t", time.Minute)
+				for id := range c.disks {
+					if id == slow || test.allSlow {
+						c.slowDownSyncs(id)
+					}
+				}
+				for range 30 {
+					time.Sleep(time.Second)
+					mustWrite(t, client, "t", time.Second)
+					if active := c.activeController(); active != slow && !test.handsOver {
+						t.Fatalf("the active controller is %d, want %d", active, slow)
+					}
+					if err := c.brokers[slow].Unready(); err != nil {
+						t.Fatalf("a node that serves all of its clients is not ready: %v", err)
+					}
+				}
+				if active := c.activeController(); test.handsOver && active != second && active != third {
+					t.Errorf("the active controller is %d, want one with a fast disk", active)
+				}
+			})
+		})
+	}
+}
+
+func TestSlowSyncDemotesANodeIfWritesWaitForIt(t *testing.T) {
+	inBubble(t, []config.Property{{Key: "log.flush.interval.messages", Value: "1"}}, func(t *testing.T, c *firewalledCluster) {
+		client := c.client()
+		create(t.Context(), t, client, "t", []int32{1, 2, 3})
+		mustWrite(t, client, "t", time.Minute)
+		c.slowDownSyncs(3)
+		mustWrite(t, client, "t", 11*time.Second)
+	})
+}
+
+func TestDemotedNodeStaysInSyncWhereOnlyItCanReplaceTheLeader(t *testing.T) {
+	inBubble(t, []config.Property{{Key: "min.insync.replicas", Value: "1"}}, func(t *testing.T, c *firewalledCluster) {
+		client := c.client()
+		create(t.Context(), t, client, "pair", []int32{1, 3})
+		create(t.Context(), t, client, "triple", []int32{1, 2, 3})
+		c.block(syscall.ECONNREFUSED, func(_ int, to string) bool { return to == "node3:9092" })
+		time.Sleep(30 * time.Second)
+		image := c.brokers[1].controller.Current()
+		pair, triple := image.Topic("pair").Partition(0), image.Topic("triple").Partition(0)
+		if !slices.Contains(pair.ISR, 3) || pair.PartitionEpoch > 2 || slices.Contains(triple.ISR, 3) {
+			t.Errorf("got %+v and %+v, want node 3 to have rejoined only the first ISR, once", pair, triple)
+		}
+	})
+}
