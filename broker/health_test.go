@@ -44,6 +44,7 @@ type forgettableConn struct {
 	net.Conn
 	node      int
 	forgotten atomic.Bool
+	delay     atomic.Int64 // of the next write, in nanoseconds
 	closed    context.Context
 	cancel    context.CancelFunc
 }
@@ -62,6 +63,7 @@ func (c *forgettableConn) Read(p []byte) (int, error) {
 }
 
 func (c *forgettableConn) Write(p []byte) (int, error) {
+	time.Sleep(time.Duration(c.delay.Swap(0)))
 	if c.forgotten.Load() {
 		return len(p), nil
 	}

@@ -16,6 +16,7 @@ import (
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
 	"odradek/broker/server"
+	"odradek/internal/protocol/private"
 )
 
 // openNetworks creates the networks on which this node connects to other nodes, with the encryption
@@ -42,7 +43,7 @@ func (b *Broker) withLogin(network env.Net, l config.Listener) env.Net {
 	if l.Login == nil {
 		return network
 	}
-	return secure.WithLogin(network, *l.Login, fmt.Sprintf("node-%d", b.node.ID))
+	return secure.WithLogin(network, *l.Login, private.Login.ClientID(b.node.ID))
 }
 
 // openQuorumNet creates the network of the controller port. A connection to that port has full

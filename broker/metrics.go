@@ -21,6 +21,7 @@ import (
 	"odradek/broker/share/state"
 	"odradek/internal/base/invariant"
 	"odradek/internal/protocol/backlog"
+	"odradek/internal/protocol/private"
 	"odradek/internal/protocol/problem"
 )
 
@@ -207,7 +208,7 @@ func (b *Broker) measureProblems(m *metrics.Measures) {
 // openLag creates the meter for consumer group lag.
 func (b *Broker) openLag() {
 	b.metrics.lag = lag.New(lag.Config{
-		NodeID: b.node.ID, Net: b.nodesNet, ClientID: fmt.Sprintf("node-%d-lag", b.node.ID), Image: b.controller.Current,
+		NodeID: b.node.ID, Net: b.nodesNet, ClientID: private.Lag.ClientID(b.node.ID), Image: b.controller.Current,
 		Committed: func(visit func(lag.Committed) bool) {
 			more := true
 			b.groups.View(func(m *group.Machine) {

@@ -3,8 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"net"
-	"strconv"
 	"sync"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 	"odradek/broker/replica"
 	"odradek/broker/share/state"
 	"odradek/broker/wire"
+	"odradek/internal/protocol/link"
 )
 
 // persister implements share.Persister over the network. It sends each request to the share
@@ -255,7 +254,7 @@ func addressOf(img *metadata.Image, leader int32) string {
 	if !img.Alive(leader) {
 		return ""
 	}
-	return net.JoinHostPort(img.Brokers[leader].Host, strconv.Itoa(int(img.Brokers[leader].Port)))
+	return link.Address(img.Brokers[leader])
 }
 
 func (p *persister) acquire(ctx context.Context, address string) (*wire.Conn, error) {

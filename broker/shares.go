@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"odradek/broker/share/state"
 	"odradek/broker/wire"
 	"odradek/internal/protocol/kept"
+	"odradek/internal/protocol/private"
 )
 
 // shares holds this node's components for share groups:
@@ -41,7 +41,7 @@ func (b *Broker) openShares() {
 		Logger: b.loggers.Logger("shares"),
 	})}
 	b.shares.persister = &persister{
-		network: b.nodesNet, clientID: fmt.Sprintf("broker-%d", b.node.ID), image: b.controller.Current,
+		network: b.nodesNet, clientID: private.ShareState.ClientID(b.node.ID), image: b.controller.Current,
 		create: func() { b.handler.EnsureTopic(api.ShareTopic) }, idle: map[string][]*wire.Conn{},
 	}
 	b.shares.letters = &persister{network: b.nodesNet, clientID: "dead-letters", idle: map[string][]*wire.Conn{}}

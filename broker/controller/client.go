@@ -19,12 +19,14 @@ const (
 	dialTimeout = 5 * time.Second
 	// silenceMin is the shortest silence after which a connection counts as dead.
 	silenceMin = time.Second
+	// irreplaceableSilenceMax is how long a silent connection is kept while no new one works.
+	irreplaceableSilenceMax = 30 * time.Second
 )
 
 // peer is a connection to another node's controller. It multiplexes concurrent requests.
 //
 // A response may take long, because it waits for a commit. Meanwhile the peer is sent hello requests,
-// which it serves immediately, so silence means that the connection is dead.
+// which it serves immediately, so silence means that the connection is dead or the peer is paused.
 type peer struct {
 	conn    *silence.Conn
 	broken  func() // called when the connection fails; may be nil
@@ -219,7 +221,22 @@ func (ps *peers) get(ctx context.Context, address string) (*peer, error) {
 		return other, nil
 	}
 	ps.all[address], p.silenceMax = p, ps.silenceMax
+	p.conn.IsDead = func(silence time.Duration) bool { return silence >= irreplaceableSilenceMax || ps.canReplace(address) }
 	return p, nil
+}
+
+// canReplace reports whether a node responds on a new connection. If not, it may only be paused, and
+// the existing connection may be the last that it accepts, for example because a certificate has expired.
+func (ps *peers) canReplace(address string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), ps.silenceMax)
+	defer cancel()
+	p, err := dialPeer(ctx, ps.net, address, nil)
+	if err != nil {
+		return false
+	}
+	defer p.fail(context.Canceled)
+	_, err = p.hello(ctx)
+	return err == nil
 }
 
 // keepOnly closes all connections except the one to address. An empty address closes them all.

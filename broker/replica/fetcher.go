@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/broker/wire"
 	"odradek/internal/base/aging"
+	"odradek/internal/protocol/link"
+	"odradek/internal/protocol/private"
 )
 
 const (
@@ -59,12 +58,12 @@ type fetcher struct {
 
 	// The following fields are used only by the goroutine in run.
 
-	conn    *wire.Conn
-	address string
+	link *link.Link
 	// backoff is the last delay after a failed fetch request, or 0 after a successful one.
-	backoff  time.Duration
-	warnAt   time.Time // zero unless the last request failed
-	limit    pollLimit
+	backoff time.Duration
+	warnAt  time.Time // zero unless the last request failed
+	// overdue is set if the last poll failed after SilenceMax. The leader may only be slow.
+	overdue  bool
 	session  session
 	idleness idleTracker
 	audit    fetcherAudit
@@ -72,7 +71,12 @@ type fetcher struct {
 }
 
 func newFetcher(m *Manager, source int32) *fetcher {
-	f := &fetcher{manager: m, source: source, inbox: newInbox(), session: newSession(source)}
+	f := &fetcher{manager: m, source: source, session: newSession(source)}
+	f.link = &link.Link{
+		Net: m.cfg.Net, ClientID: private.Replication.ClientID(m.cfg.NodeID), DialTimeout: connectTimeout,
+		OnStuck: func(err error) { m.cfg.OnFetch(source, 0, err) },
+	}
+	f.inbox = newInbox(f.link.Interrupt)
 	f.jobs = jobs{limit: closersMax, spawn: m.spawn}
 	f.idleness.highWatermarks = make(map[partitionKey]int64)
 	f.ctx, f.cancel = context.WithCancel(m.ctx)
@@ -81,7 +85,7 @@ func newFetcher(m *Manager, source int32) *fetcher {
 
 func (f *fetcher) run() {
 	defer f.cancel()
-	defer f.disconnect()
+	defer f.link.Close()
 	for f.ctx.Err() == nil {
 		f.awaitNewJobs()
 		for p, fetch := range f.inbox.take() {
@@ -100,12 +104,12 @@ func (f *fetcher) run() {
 			f.backoff, f.warnAt = 0, time.Time{}
 			continue
 		}
-		f.disconnect()
 		f.session.reset()
 		f.idleness.lastEmpty = false
-		if errors.Is(err, errInterrupted) {
+		if errors.Is(err, link.ErrReplaced) {
 			continue
 		}
+		f.link.Close()
 		f.backoff = nextBackoff(f.backoff, f.manager.cfg.ReplicaFetchBackoff)
 		f.reportFailure(now, err)
 		f.sleep(f.backoff)
@@ -176,7 +180,7 @@ func (f *fetcher) round() error {
 		}
 	}
 	sentAt := time.Now()
-	resp, err := f.poll(req)
+	resp, err := f.poll(req, sentAt)
 	if err != nil {
 		return err
 	}
@@ -188,34 +192,20 @@ func (f *fetcher) round() error {
 }
 
 // poll sends a fetch request, which a newly assigned partition may interrupt.
-func (f *fetcher) poll(req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
-	f.limit.renew(f.ctx)
-	if !f.inbox.startPoll(f.limit.cancel) {
+func (f *fetcher) poll(req *kmsg.FetchRequest, now time.Time) (*kmsg.FetchResponse, error) {
+	if !f.inbox.startPoll() {
 		req.MaxWaitMillis = 0
 	}
 	defer f.inbox.finishPoll()
 	cfg := &f.manager.cfg
-	silenceMax := cfg.ReplicaSocketTimeout
-	if f.backoff == 0 && cfg.SilenceMax > 0 {
-		silenceMax = min(silenceMax, cfg.SilenceMax)
+	patience := cfg.ReplicaSocketTimeout
+	if !f.overdue && cfg.SilenceMax > 0 {
+		patience = cfg.SilenceMax
 	}
-	f.conn.LimitSilence(time.Duration(req.MaxWaitMillis)*time.Millisecond + silenceMax)
-	resp := kmsg.NewPtrFetchResponse()
-	return resp, f.conn.DoInto(f.limit.ctx, req, resp)
-}
-
-// pollLimit is the context of a poll. Polls share it until one is cancelled,
-// because a small record needs a poll of its own.
-type pollLimit struct {
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-}
-
-// renew replaces a context that is missing or done.
-func (l *pollLimit) renew(parent context.Context) {
-	if l.ctx == nil || l.ctx.Err() != nil {
-		l.ctx, l.cancel = context.WithCancelCause(parent)
-	}
+	wait, resp := time.Duration(req.MaxWaitMillis)*time.Millisecond, kmsg.NewPtrFetchResponse()
+	err := f.link.Await(f.ctx, req, resp, wait+patience, wait+cfg.ReplicaSocketTimeout)
+	f.overdue = err != nil && time.Since(now) >= wait+cfg.SilenceMax
+	return resp, err
 }
 
 // apply passes each partition its part of the response. Partitions that fail are retried after a
@@ -301,8 +291,8 @@ func (f *fetcher) listOffsets(partitions []*sessionPartition, timestamp int64) (
 		topic.Partitions = append(topic.Partitions, partition)
 		req.Topics = append(req.Topics, topic)
 	}
-	f.conn.LimitSilence(f.manager.cfg.ReplicaSocketTimeout)
-	response, err := f.conn.Do(f.ctx, req)
+	f.link.Conn().LimitSilence(f.manager.cfg.ReplicaSocketTimeout)
+	response, err := f.link.Conn().Do(f.ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -323,25 +313,9 @@ func (f *fetcher) connect() error {
 	if broker == nil {
 		return fmt.Errorf("%w: %d", errUnknownBroker, f.source)
 	}
-	address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
-	if f.conn != nil && f.address == address {
-		return nil
+	reused, err := f.link.Connect(f.ctx, link.Address(broker))
+	if !reused {
+		f.session.reset()
 	}
-	f.disconnect()
-	f.session.reset()
-	ctx, cancel := context.WithTimeout(f.ctx, connectTimeout)
-	defer cancel()
-	conn, err := wire.Dial(ctx, f.manager.cfg.Net, address, "replica-"+strconv.Itoa(int(f.manager.cfg.NodeID)))
-	if err != nil {
-		return err
-	}
-	f.conn, f.address = conn, address
-	return nil
-}
-
-func (f *fetcher) disconnect() {
-	if f.conn != nil {
-		f.conn.Close() // the connection is discarded even if Close fails
-		f.conn = nil
-	}
+	return err
 }

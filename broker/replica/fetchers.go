@@ -40,7 +40,7 @@ func (s *fetchers) assign(p *Partition, source int32) {
 	f.inbox.put(p, true)
 }
 
-// interrupt makes p's fetcher, if it has one, repeat its fetch on a new connection. p.mu is held.
+// interrupt makes p's fetcher, if it has one, repeat its fetch if a new connection works. p.mu is held.
 func (s *fetchers) interrupt(p *Partition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,14 +1,9 @@
 package replica
 
 import (
-	"context"
-	"errors"
 	"sync"
 	"time"
 )
-
-// errInterrupted ends a long poll early, because the fetcher has a new partition.
-var errInterrupted = errors.New("interrupted by a change of partitions")
 
 // interruptSpacing is the minimum time between two interruptions, so that a burst of new partitions
 // causes only one.
@@ -25,16 +20,17 @@ type inbox struct {
 	urgent bool
 	// signal holds a value while there are changes.
 	signal chan struct{}
-	// interrupt cancels the poll in flight. It is nil if there is none.
-	interrupt context.CancelCauseFunc
+	// interrupt ends the poll in flight early. polling is set if there is one that it has not been called for.
+	interrupt func()
+	polling   bool
 	// interruptedAt is when a poll was last interrupted.
 	interruptedAt time.Time
 	// timer is set while an interruption is delayed by interruptSpacing.
 	timer *time.Timer
 }
 
-func newInbox() *inbox {
-	return &inbox{signal: make(chan struct{}, 1)}
+func newInbox(interrupt func()) *inbox {
+	return &inbox{signal: make(chan struct{}, 1), interrupt: interrupt}
 }
 
 func (b *inbox) put(p *Partition, fetch bool) {
@@ -57,7 +53,7 @@ func (b *inbox) put(p *Partition, fetch bool) {
 // interruptSoon interrupts the poll in flight, after a delay if the last interruption was too
 // recent. b.mu is held.
 func (b *inbox) interruptSoon() {
-	if !b.urgent || b.interrupt == nil || b.timer != nil {
+	if !b.urgent || !b.polling || b.timer != nil {
 		return
 	}
 	if wait := interruptSpacing - time.Since(b.interruptedAt); wait > 0 {
@@ -70,8 +66,8 @@ func (b *inbox) interruptSoon() {
 		return
 	}
 	b.interruptedAt = time.Now()
-	b.interrupt(errInterrupted)
-	b.interrupt = nil
+	b.interrupt()
+	b.polling = false
 }
 
 // take returns the changes since the last call.
@@ -88,15 +84,15 @@ func (b *inbox) take() map[*Partition]bool {
 	return changes
 }
 
-// startPoll registers the function that interrupts a poll. It returns false if a new partition is
+// startPoll records that a poll can be interrupted. It returns false if a new partition is
 // already waiting.
-func (b *inbox) startPoll(interrupt context.CancelCauseFunc) bool {
+func (b *inbox) startPoll() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.urgent {
 		return false
 	}
-	b.interrupt = interrupt
+	b.polling = true
 	return true
 }
 
@@ -104,5 +100,5 @@ func (b *inbox) startPoll(interrupt context.CancelCauseFunc) bool {
 func (b *inbox) finishPoll() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.interrupt = nil
+	b.polling = false
 }

@@ -74,7 +74,7 @@ type ManagerConfig struct {
 	OnStorageFailure func(err error)
 	// OnFetch, if set, is called with the outcome of each fetch from a leader.
 	OnFetch func(leader int32, took time.Duration, err error)
-	// SilenceMax, if set, is how long a fetch may be overdue before its connection counts as dead. The
+	// SilenceMax, if set, is how long a fetch may be overdue before its connection may be replaced. The
 	// retry gets ReplicaSocketTimeout, in case the leader is only slow.
 	SilenceMax time.Duration
 

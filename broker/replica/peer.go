@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,6 +13,8 @@ import (
 
 	"odradek/broker/record"
 	"odradek/broker/wire"
+	"odradek/internal/protocol/link"
+	"odradek/internal/protocol/private"
 )
 
 // peerTimeout bounds the silence in a repair's fetch. Repairs run one at a time, so a node that hangs must
@@ -142,7 +142,7 @@ func (s *peer) connect(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	s.conn, err = wire.Dial(ctx, m.cfg.Net, net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))), fmt.Sprintf("node-%d-repair", m.cfg.NodeID))
+	s.conn, err = wire.Dial(ctx, m.cfg.Net, link.Address(broker), private.Repair.ClientID(m.cfg.NodeID))
 	return err
 }
 

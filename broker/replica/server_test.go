@@ -106,6 +106,8 @@ func (s *fetchServer) serve(conn net.Conn) {
 		switch req := req.(type) {
 		case *kmsg.FetchRequest:
 			resp = wire.EncodeFetch(h, s.fetch(req))
+		case *kmsg.ApiVersionsRequest:
+			resp = wire.EncodeResponse(h, req.ResponseKind())
 		case *kmsg.ListOffsetsRequest:
 			resp = wire.EncodeResponse(h, s.listOffsets(req))
 		}

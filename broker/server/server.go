@@ -31,6 +31,8 @@ type Config struct {
 	Requests     *metrics.Requests // request metrics; nil disables them
 	Clients      *clientload.Table // the load by client; nil disables it
 	State        *budget.Table     // admits connections; nil admits all
+	// ClientsOnly means that nodes use another listener, so no client ID is exempt from State.
+	ClientsOnly bool
 
 	// Authentication configures SASL; nil disables it. SetAuthentication changes it.
 	Authentication *Authentication

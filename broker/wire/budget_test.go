@@ -152,7 +152,7 @@ func TestNodeRequestsUseSeparateBudget(t *testing.T) {
 	pool.Budget.Add(200_000)
 	done := make(chan struct{})
 	close(done)
-	for id, served := range map[string]bool{"replica-3": true, "node-3-transactions": true, "broker-3": true, "odradek-node-3": true, "someone": false, "": false} {
+	for id, served := range map[string]bool{"replica-3": true, "node-3-transactions": true, "broker-3": true, "odradek-node-3": true, "someone": false, "node-shop": false, "broker-3-audit": false, "replica-": false, "": false} {
 		req := kmsg.NewPtrProduceRequest()
 		req.SetVersion(9)
 		id2 := string(make([]byte, 30_000))

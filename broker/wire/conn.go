@@ -56,6 +56,10 @@ func NewConn(conn net.Conn, clientID string) *Conn {
 // LimitSilence makes later requests fail if no data moves for d, however long they take in total.
 func (c *Conn) LimitSilence(d time.Duration) { c.silenceMax = d }
 
+// ConfirmSilence lets isDead decide whether a request fails when the limit of LimitSilence expires.
+// Otherwise the limit starts again. Call it before the first request.
+func (c *Conn) ConfirmSilence(isDead func(silence time.Duration) bool) { c.conn.IsDead = isDead }
+
 // Detach returns the underlying connection and makes the Conn unusable. No request may be in
 // flight.
 func (c *Conn) Detach() net.Conn {

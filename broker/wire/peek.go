@@ -1,9 +1,9 @@
 package wire
 
 import (
-	"bytes"
 	"encoding/binary"
-	"slices"
+
+	"odradek/internal/protocol/private"
 )
 
 // IsPlainProduce reports whether a frame's first bytes are those of a non-transactional produce
@@ -31,10 +31,6 @@ func IsPlainProduce(frame []byte) bool {
 	}
 }
 
-// nodeClientIDs are the client ID prefixes of requests between nodes: from followers, transaction
-// coordinators, leaders that persist share group state, and health checks.
-var nodeClientIDs = [][]byte{[]byte("replica-"), []byte("node-"), []byte("broker-"), []byte("odradek-node-")}
-
 // IsFromNode reports whether a frame's client ID is that of another node. Any client can use such
 // an ID.
 func IsFromNode(frame []byte) bool {
@@ -45,5 +41,5 @@ func IsFromNode(frame []byte) bool {
 	if n <= 0 || n > len(frame)-10 {
 		return false
 	}
-	return slices.ContainsFunc(nodeClientIDs, func(prefix []byte) bool { return bytes.HasPrefix(frame[10:10+n], prefix) })
+	return private.IsNode(frame[10 : 10+n])
 }

@@ -77,8 +77,14 @@ var allowed = map[string][]string{
 	"broker/internal/history": {"broker/metadata", "internal/protocol/kept", "internal/base/pause", "internal/protocol/backuprpc", "internal/protocol/changes", "internal/protocol/problem"},
 }
 
-// Every broker package may import the package for assertions, and the list of long timers.
-const assertions, longTimers = "internal/base/invariant", "internal/base/aging"
+// Every broker package may import the package for assertions, and the list of the private protocol.
+const assertions, privateProtocol = "internal/base/invariant", "internal/protocol/private"
+
+// Every broker package that may open connections with package wire may do so through links.
+const links = "internal/protocol/link"
+
+// Every broker package may import the list of long timers.
+const longTimers = "internal/base/aging"
 
 // The harness packages use the broker only through its protocol and its binary, and must not import
 // it.
@@ -100,7 +106,8 @@ func TestImportsFollowLayers(t *testing.T) {
 			}
 			switch {
 			case within(s.pkg, "broker"):
-				if !contains(permitted, target) && target != assertions && target != longTimers {
+				implied := target == assertions || target == longTimers || target == privateProtocol || target == links && contains(permitted, "broker/wire")
+				if !contains(permitted, target) && !implied {
 					t.Errorf("%s: %s may not import %s", s.path, s.pkg, target)
 				}
 			case within(s.pkg, "sim/app") && within(target, "broker/env"):

@@ -19,8 +19,8 @@ const (
 	periods, periodTicks, lateTicks = 4, 10, 3
 )
 
-// link is the history of this node's requests to one process of another broker. It does no I/O.
-type link struct {
+// history records this node's requests to one process of another broker. It does no I/O.
+type history struct {
 	// fastest is the shortest round trip in the current tick, or 0 without a response.
 	fastest time.Duration
 	// roundTrip is that of the last successful ping.
@@ -31,14 +31,14 @@ type link struct {
 	slow      bool
 }
 
-func (l *link) responded(took time.Duration) {
+func (l *history) responded(took time.Duration) {
 	if took = max(took, 1); l.fastest == 0 || took < l.fastest {
 		l.fastest = took
 	}
 }
 
 // tick ends an interval. usual is the round trip to the fastest other peer, or 0 if none responds.
-func (l *link) tick(usual time.Duration) {
+func (l *history) tick(usual time.Duration) {
 	l.late <<= 1
 	if l.pinged && usual > 0 && (l.fastest == 0 || l.fastest > max(lateMin, lateFactor*usual)) {
 		l.late |= 1
@@ -54,15 +54,17 @@ func (l *link) tick(usual time.Duration) {
 }
 
 // lateIn returns the number of late ticks in a period. Period 0 is the latest.
-func (l *link) lateIn(period int) int {
+func (l *history) lateIn(period int) int {
 	return bits.OnesCount64(l.late >> (period * periodTicks) & (1<<periodTicks - 1))
 }
 
-func (l *link) suspect() bool { return l.silent >= quietTicks || l.lateIn(0) > 0 || l.roundTrip == 0 }
+func (l *history) suspect() bool {
+	return l.silent >= quietTicks || l.lateIn(0) > 0 || l.roundTrip == 0
+}
 
-func (l *link) unreachable() bool { return l.silent >= unreachableTicks }
+func (l *history) unreachable() bool { return l.silent >= unreachableTicks }
 
-func (l *link) keepsBeingLate() bool {
+func (l *history) keepsBeingLate() bool {
 	for period := range periods {
 		if l.lateIn(period) < lateTicks {
 			return false

@@ -12,9 +12,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -26,6 +24,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/internal/base/pause"
 	"odradek/internal/protocol/health"
+	"odradek/internal/protocol/link"
 )
 
 const (
@@ -107,6 +106,7 @@ func (m *Monitor) Fetched(leader int32, took time.Duration, err error) {
 	defer m.mu.Unlock()
 	if p := m.peers[leader]; p != nil && err == nil && p.err != errMisaddressed {
 		p.responded(took)
+		p.redial = false
 	} else if p != nil {
 		p.redial = true
 	}
@@ -213,7 +213,7 @@ func (m *Monitor) updatePeers(image *metadata.Image) (active []int32) {
 			continue
 		}
 		if active = append(active, id); m.peers[id] == nil {
-			m.peers[id] = &peer{id: id, epoch: b.Epoch, address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
+			m.peers[id] = &peer{id: id, epoch: b.Epoch, address: link.Address(b)}
 		}
 	}
 	slices.Sort(active)

@@ -3,7 +3,6 @@ package vitals
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,19 +10,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/wire"
+	"odradek/internal/protocol/link"
+	"odradek/internal/protocol/private"
 )
+
+// provenPatiences is for how many times health.Patience a connection that has worked may be silent,
+// while no new one works.
+const provenPatiences = 6
 
 var errMisaddressed = errors.New("another node responds at its address: correct its advertised.listeners")
 
 // peer is one process of another broker. Monitor.mu guards its fields.
 type peer struct {
-	link
+	history
 	id      int32
 	epoch   int64
 	address string
-	conn    *wire.Conn // nil while a ping uses it
+	link    *link.Link // nil before the first response, and while a ping uses it
 	pinging bool
-	// redial makes the next ping use a new connection, as a fetcher that has failed must.
+	// redial makes pings use new connections until one works, as a fetcher that has failed must.
 	redial bool
 	// identifies is set once the peer has shown that it checks a request's node ID (KIP-1242). Only
 	// the running ping uses it.
@@ -41,37 +46,43 @@ type pong struct {
 }
 
 func (p *peer) disconnect() {
-	if p.conn != nil {
-		go p.conn.Close() // with TLS, it writes
-		p.conn = nil
+	if p.link != nil {
+		go p.link.Close() // with TLS, it writes
+		p.link = nil
 	}
 }
 
-// startPing sends ApiVersions in the background, which every release serves without a permission or its
-// disk. m.mu is held.
+// startPing pings a peer in the background. m.mu is held.
 func (m *Monitor) startPing(ctx context.Context, p *peer, checkFenced bool) {
-	if p.redial || time.Now().Before(p.throttledUntil) {
-		p.disconnect()
+	l := p.link
+	if l == nil || p.redial || time.Now().Before(p.throttledUntil) {
+		l = m.newLink(p)
+	} else {
+		p.link = nil
 	}
-	conn := p.conn
-	p.conn, p.pinging, p.redial = nil, true, false
+	p.pinging = true
 	m.pings.Go(func() {
 		var result pong
-		if conn != nil {
-			conn.LimitSilence(m.patience / 3)
-			result = m.ping(ctx, p, conn, checkFenced)
-		}
-		if conn == nil || result.err != nil {
-			ctx, cancel := context.WithTimeout(ctx, m.patience*7/8) // just before a tick, which retries
-			defer cancel()
-			if conn, result.err = wire.Dial(ctx, m.cfg.Net, p.address, fmt.Sprintf("odradek-node-%d", m.cfg.NodeID)); result.err == nil {
-				result = m.ping(ctx, p, conn, checkFenced)
-			}
+		proven := l.Conn()
+		err := l.Use(ctx, p.address, func(conn *wire.Conn) error {
+			result = m.ping(p, checkFenced, func(req kmsg.Request, resp kmsg.Response) error {
+				if conn == proven {
+					return l.Await(ctx, req, resp, m.patience/3, provenPatiences*m.patience)
+				}
+				return l.Await(ctx, req, resp, l.DialTimeout, l.DialTimeout)
+			})
+			return result.err
+		})
+		if err != nil {
+			l.Close()
+			result = pong{err: err}
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if p.pong, p.pinging = result, false; result.err == nil {
-			p.conn = conn
+		p.pong, p.pinging = result, false
+		if err == nil {
+			p.disconnect()
+			p.link, p.redial = l, p.redial && l.Conn() == proven
 		}
 		if m.peers[p.id] != p {
 			p.disconnect()
@@ -79,19 +90,24 @@ func (m *Monitor) startPing(ctx context.Context, p *peer, checkFenced bool) {
 	})
 }
 
-// ping closes the connection if it fails.
-func (m *Monitor) ping(ctx context.Context, p *peer, conn *wire.Conn, checkFenced bool) (result pong) {
-	defer func() {
-		if result.err != nil {
-			conn.Close()
-		}
-	}()
-	req, resp, sentAt := kmsg.NewPtrApiVersionsRequest(), kmsg.NewPtrApiVersionsResponse(), time.Now()
-	req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = 3, "odradek", "node"
+func (m *Monitor) newLink(p *peer) *link.Link {
+	return &link.Link{
+		Net: m.cfg.Net, ClientID: private.Ping.ClientID(m.cfg.NodeID),
+		DialTimeout: m.patience * 7 / 8, // just before a tick, which retries
+		OnStuck: func(err error) {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			p.pong = pong{err: err}
+		},
+	}
+}
+
+func (m *Monitor) ping(p *peer, checkFenced bool, send func(kmsg.Request, kmsg.Response) error) (result pong) {
+	req, resp, sentAt := link.Ping(), kmsg.NewPtrApiVersionsResponse(), time.Now()
 	if p.identifies {
 		req.Version, req.ClusterID, req.NodeID = 5, &m.cfg.Controller.Current().ClusterID, p.id
 	}
-	if err := conn.DoInto(ctx, req, resp); err != nil {
+	if err := send(req, resp); err != nil {
 		return pong{err: err}
 	}
 	if resp.ErrorCode == kerr.RebootstrapRequired.Code {
@@ -111,7 +127,7 @@ func (m *Monitor) ping(ctx context.Context, p *peer, conn *wire.Conn, checkFence
 	query, listed := kmsg.NewPtrMetadataRequest(), kmsg.NewPtrMetadataResponse()
 	query.Version, query.Topics = 9, []kmsg.MetadataRequestTopic{}
 	isSelf := func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == m.cfg.NodeID }
-	if result.err = conn.DoInto(ctx, query, listed); result.err == nil && listed.ClusterID != nil && *listed.ClusterID == image.ClusterID &&
+	if result.err = send(query, listed); result.err == nil && listed.ClusterID != nil && *listed.ClusterID == image.ClusterID &&
 		!slices.ContainsFunc(listed.Brokers, isSelf) {
 		result.fencedIn = uint64(version)
 	}

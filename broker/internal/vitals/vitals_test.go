@@ -31,7 +31,7 @@ func TestOnlyLastingDelaysMakeAPeerSlow(t *testing.T) {
 		"after an outage":     {strings.Repeat("x", 50) + ".", ms, false, false},
 		"recovered":           {strings.Repeat("s", 40) + ".........", ms, false, false},
 	} {
-		var l link
+		var l history
 		for _, tick := range c.ticks {
 			if l.pinged = true; tick != 'x' {
 				l.responded(roundTrips[tick])

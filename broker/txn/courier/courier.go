@@ -5,14 +5,13 @@ package courier
 
 import (
 	"context"
-	"net"
-	"strconv"
 	"sync"
 	"time"
 
 	"odradek/broker/env"
 	"odradek/broker/metadata"
 	"odradek/broker/wire"
+	"odradek/internal/protocol/link"
 )
 
 // Config configures a Courier. T is the type of the items that are batched into a request.
@@ -45,11 +44,10 @@ type Courier[T any] struct {
 // route is the queue and connection for one node. While busy is set, the connection belongs to the
 // route's goroutine.
 type route[T any] struct {
-	address     string
-	items       []T
-	busy        bool
-	conn        *wire.Conn
-	connAddress string // the address that conn is connected to
+	address string
+	items   []T
+	busy    bool
+	link    *link.Link
 }
 
 // New returns a Courier.
@@ -68,10 +66,10 @@ func (c *Courier[T]) Post(to *metadata.Broker, item T) {
 	}
 	r := c.routes[to.ID]
 	if r == nil {
-		r = &route[T]{}
+		r = &route[T]{link: &link.Link{Net: c.cfg.Net, ClientID: c.cfg.ClientID, DialTimeout: c.cfg.Timeout}}
 		c.routes[to.ID] = r
 	}
-	r.address = net.JoinHostPort(to.Host, strconv.Itoa(int(to.Port)))
+	r.address = link.Address(to)
 	r.items = append(r.items, item)
 	if !r.busy {
 		r.busy = true
@@ -87,7 +85,7 @@ func (c *Courier[T]) Close() {
 	c.cancel()
 	c.background.Wait()
 	for _, r := range c.routes {
-		r.closeConn()
+		r.link.Close()
 	}
 }
 
@@ -120,30 +118,5 @@ func (c *Courier[T]) nextBatch(r *route[T]) (items []T, address string) {
 func (c *Courier[T]) send(r *route[T], address string, items []T) error {
 	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Timeout)
 	defer cancel()
-	for {
-		reused := r.conn != nil && r.connAddress == address
-		if !reused {
-			r.closeConn()
-			conn, err := wire.Dial(ctx, c.cfg.Net, address, c.cfg.ClientID)
-			if err != nil {
-				return err
-			}
-			r.conn, r.connAddress = conn, address
-		}
-		err := c.cfg.Carry(ctx, r.conn, items)
-		if err == nil {
-			return nil
-		}
-		r.closeConn()
-		if !reused || ctx.Err() != nil {
-			return err
-		}
-	}
-}
-
-func (r *route[T]) closeConn() {
-	if r.conn != nil {
-		_ = r.conn.Close() // the connection is being discarded
-		r.conn = nil
-	}
+	return r.link.Use(ctx, address, func(conn *wire.Conn) error { return c.cfg.Carry(ctx, conn, items) })
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/protocol/clientload"
+	"odradek/internal/protocol/private"
 )
 
 // ClientLoad is the recent traffic of a client on one broker.
@@ -22,15 +22,12 @@ type ClientLoad struct {
 	clientload.Load
 }
 
-// nodeClientID matches the client IDs of requests between nodes. Any client can use such an ID, so
-// these rows are moved, but never hidden.
-var nodeClientID = regexp.MustCompile(`^(replica|repair|node|odradek-node|broker)-\d+(-|$)`)
-
 // ApplicationsFirst moves the rows of the cluster's own nodes to the end, and otherwise keeps the order.
+// Any client can use a node's client ID, so these rows are never hidden.
 func ApplicationsFirst(loads []ClientLoad) []ClientLoad {
 	var applications, nodes []ClientLoad
 	for _, l := range loads {
-		if nodeClientID.MatchString(l.ClientID) {
+		if private.IsNode([]byte(l.ClientID)) {
 			nodes = append(nodes, l)
 		} else {
 			applications = append(applications, l)

@@ -33,6 +33,10 @@ type Cache struct {
 	Lookup  func(ctx context.Context, host string) ([]string, error)
 	Connect func(ctx context.Context, address string) (net.Conn, error) // dials an IP address and port
 	Logger  *slog.Logger
+	// Process, if set, identifies the process that is known to run on a host, or returns 0. While that
+	// stays the same, the host keeps its addresses even if its name seems to be deleted. A failure in a
+	// search domain looks like that, and so does a fallback name server that lacks the zone.
+	Process func(host string) int64
 
 	mu    sync.Mutex
 	hosts map[string]*entry
@@ -40,6 +44,7 @@ type Cache struct {
 
 type entry struct {
 	addresses []string
+	process   int64         // when the addresses were found
 	err       error         // of the last lookup
 	done      chan struct{} // closed when the lookup in flight finishes; nil without one
 	startedAt time.Time
@@ -117,13 +122,18 @@ func (c *Cache) lookUp(host string, e *entry) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	addresses, err := c.Lookup(ctx, host)
+	var process int64
+	if c.Process != nil {
+		process = c.Process(host)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// The address of a deleted name is forgotten, because another machine may get it.
 	dnsErr, ok := errors.AsType[*net.DNSError](err)
-	failed := err != nil && !(ok && dnsErr.IsNotFound)
+	deleted := ok && dnsErr.IsNotFound && (process == 0 || process != e.process || len(e.addresses) == 0)
+	failed := err != nil && !deleted
 	if !failed {
-		e.addresses = addresses
+		e.addresses, e.process = addresses, process
 	}
 	if took := time.Since(e.startedAt); (failed || took >= slowLookup) && time.Since(e.warnedAt) >= warningInterval {
 		e.warnedAt = time.Now()

@@ -66,3 +66,19 @@ func TestKnownAddressesOutliveTheNameServer(t *testing.T) {
 		}
 	})
 }
+
+func TestMissingNameKeepsItsAddressWhileTheSameProcessRuns(t *testing.T) {
+	for later, kept := range map[int64]bool{7: true, 8: false, 0: false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &Cache{Connect: connect, Logger: slog.New(slog.DiscardHandler), Process: func(string) int64 { return 7 }}
+			c.Lookup = func(context.Context, string) ([]string, error) { return []string{"a"}, nil }
+			c.Prefetch("node")
+			synctest.Wait()
+			c.Process = func(string) int64 { return later }
+			c.Lookup = func(context.Context, string) ([]string, error) { return nil, &net.DNSError{IsNotFound: true} }
+			if _, err := c.Dial(t.Context(), "node:1"); (err == nil) != kept {
+				t.Errorf("process 7 became %d: got the error %v, want a connection: %t", later, err, kept)
+			}
+		})
+	}
+}

@@ -19,11 +19,17 @@ const pieceBytes = 64 << 10
 // expected. The error then wraps os.ErrDeadlineExceeded. Its methods are safe for concurrent use.
 type Conn struct {
 	net.Conn
+	// IsDead, if set, is called each time that the limit expires, with the duration of the silence. If
+	// it returns false, the limit starts again. It may block, and must be set before the first Expect.
+	IsDead func(silence time.Duration) bool
 
 	mu    sync.Mutex
 	limit time.Duration // 0 while no response is expected
 	timer *time.Timer
 	err   error
+	// since is when the current silence started, and restarts counts the silences.
+	since    time.Time
+	restarts uint64
 }
 
 // Expect starts limiting the silence, unless that is in progress or limit is not positive.
@@ -33,10 +39,18 @@ func (c *Conn) Expect(limit time.Duration) {
 	if c.limit > 0 || limit <= 0 {
 		return
 	}
-	if c.limit = limit; c.timer == nil {
-		c.timer = time.AfterFunc(limit, c.expire)
+	c.limit = limit
+	c.restart()
+}
+
+// restart starts a new silence. c.mu is held.
+func (c *Conn) restart() {
+	c.since = time.Now()
+	c.restarts++
+	if c.timer == nil {
+		c.timer = time.AfterFunc(c.limit, c.expire)
 	} else {
-		c.timer.Reset(limit)
+		c.timer.Reset(c.limit)
 	}
 }
 
@@ -52,10 +66,18 @@ func (c *Conn) Idle() {
 
 func (c *Conn) expire() {
 	c.mu.Lock()
+	restarts, silence, expected := c.restarts, time.Since(c.since), c.limit > 0
+	c.mu.Unlock()
+	dead := expected && (c.IsDead == nil || c.IsDead(silence))
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.limit > 0 {
-		c.err = fmt.Errorf("no response for %v: %w", c.limit, os.ErrDeadlineExceeded)
+	switch {
+	case c.limit == 0 || c.restarts != restarts: // data has moved in the meantime
+	case dead:
+		c.err = fmt.Errorf("no response for %v: %w", silence.Round(time.Millisecond), os.ErrDeadlineExceeded)
 		c.SetDeadline(time.Unix(1, 0))
+	default:
+		c.timer.Reset(c.limit)
 	}
 }
 
@@ -86,7 +108,7 @@ func (c *Conn) record(progress bool, err error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if progress && c.limit > 0 {
-		c.timer.Reset(c.limit)
+		c.restart()
 	}
 	if err != nil && c.err != nil {
 		return c.err

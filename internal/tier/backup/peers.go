@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -18,6 +16,8 @@ import (
 	"odradek/broker/wire"
 	"odradek/internal/base/pause"
 	"odradek/internal/protocol/backuprpc"
+	"odradek/internal/protocol/link"
+	"odradek/internal/protocol/private"
 )
 
 const (
@@ -156,7 +156,7 @@ func (s *Service) withConn(ctx context.Context, node int32, use func(context.Con
 			}
 		}
 	})
-	conn, err := wire.Dial(ctx, s.cfg.Net, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), fmt.Sprintf("node-%d-backup", s.cfg.NodeID))
+	conn, err := wire.Dial(ctx, s.cfg.Net, link.Address(b), private.Backup.ClientID(s.cfg.NodeID))
 	if err != nil {
 		return err
 	}
