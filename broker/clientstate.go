@@ -43,7 +43,7 @@ func (b *Broker) setStateLimits(c config.Budgets) {
 		limits.MemoryBytes = machine.MemoryMax() / 100 * statePercent
 	}
 	if machine, known := b.options.Env.Disk.(env.FileLimiter); known {
-		limits.Partitions = budget.Within(replicasWithin(machine.FilesMax()))
+		limits.Descriptors = sharedDescriptors(machine.FilesMax())
 		limits.Connections = budget.Within(b.descriptors.connections)
 	}
 	if c.StateBytesMax > 0 {
@@ -142,6 +142,37 @@ func replicaCount(img *metadata.Image, node int32) int {
 		}
 	}
 	return max(own, all/max(img.BrokerCount(), 1))
+}
+
+// releaseReplicas returns a metadata subscriber that frees the budget of deleted and moved replicas.
+// Clients don't retry a rejected topic, so this can't wait for the next measurement.
+func (b *Broker) releaseReplicas() func(*metadata.Image, *metadata.Delta) {
+	before := metadata.NewIndexedImage()
+	hosts := func(p *metadata.Partition) bool { return p != nil && slices.Contains(p.Replicas, b.node.ID) }
+	return func(img *metadata.Image, delta *metadata.Delta) {
+		own, all := 0, 0
+		for _, changed := range delta.Topics {
+			old := before.TopicByID(changed.ID)
+			for _, index := range changed.Partitions {
+				if hosts(old.Partition(index)) && !hosts(img.TopicByID(changed.ID).Partition(index)) {
+					own++
+				}
+			}
+			if !changed.Deleted || old == nil {
+				continue
+			}
+			for _, p := range old.Partitions {
+				all += len(p.Replicas)
+				if hosts(p) {
+					own++
+				}
+			}
+		}
+		if own+all > 0 {
+			b.state.Release(budget.Partitions, max(own, all/max(img.BrokerCount(), 1)))
+		}
+		before = img
+	}
 }
 
 func (b *Broker) measureState(m *metrics.Measures) {

@@ -43,12 +43,9 @@ func divideLimit(limit int, node *config.Node) descriptors {
 	}
 }
 
-// replicasWithin returns how many replicas fit in the descriptors that are not meant for connections.
-// Active segments displace idle files.
-func replicasWithin(limit int) int {
-	rest := limit - reservedDescriptors
-	return max(rest-rest/clientsShare, limit/4)
-}
+// sharedDescriptors returns how many descriptors replicas and connections can use together. Both
+// displace idle files.
+func sharedDescriptors(limit int) int { return max(limit-reservedDescriptors, limit/2) }
 
 // descriptorsNeeded returns the limit at which a node can keep open.files.max idle files open.
 func descriptorsNeeded(node *config.Node) int {

@@ -9,10 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
+	"odradek/internal/base/testutil"
 )
 
 // inBubble runs a test on three nodes with the same settings, in the simulated time of synctest.
@@ -120,6 +123,22 @@ func TestDemotedNodeStaysInSyncWhereOnlyItCanReplaceTheLeader(t *testing.T) {
 		pair, triple := image.Topic("pair").Partition(0), image.Topic("triple").Partition(0)
 		if !slices.Contains(pair.ISR, 3) || pair.PartitionEpoch > 2 || slices.Contains(triple.ISR, 3) {
 			t.Errorf("got %+v and %+v, want node 3 to have rejoined only the first ISR, once", pair, triple)
+		}
+	})
+}
+
+func TestDeletionFreesThePartitionBudgetImmediately(t *testing.T) {
+	inBubble(t, []config.Property{{Key: "max.broker.partitions", Value: "20"}}, func(t *testing.T, c *firewalledCluster) {
+		client := c.client()
+		for _, topic := range []string{"a", "b", "c"} {
+			creation := &kmsg.CreateTopicsRequest{TimeoutMillis: 5000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 15, ReplicationFactor: 3}}}
+			created, err := creation.RequestWith(t.Context(), client.Broker(1))
+			testutil.Must(t, err)
+			testutil.Must(t, kerr.ErrorForCode(created.Topics[0].ErrorCode))
+			time.Sleep(5 * time.Second)
+			deletion := &kmsg.DeleteTopicsRequest{TimeoutMillis: 5000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: &topic}}}
+			_, err = deletion.RequestWith(t.Context(), client.Broker(1))
+			testutil.Must(t, err)
 		}
 	})
 }

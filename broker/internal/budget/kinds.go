@@ -60,13 +60,35 @@ func (k Kind) bytes(a Amount) int64 { return int64(a.Count)*kinds[k].itemBytes +
 type Usage [kindCount]Amount
 
 // Limits are the sizes of the budgets. Zero means no limit.
-type Limits struct{ MemoryBytes, Partitions, Connections int64 }
+type Limits struct {
+	MemoryBytes, Partitions, Connections int64
+	// Descriptors is the number of file descriptors that partitions and connections share. It lowers
+	// Connections to what the partitions leave, and is the source of the default for Partitions.
+	Descriptors int
+}
+
+// Partitions leave 1/spareShare of the descriptors to further connections and to reads of old segments.
+const spareShare = 16
+
+func (l Limits) partitions(u *Usage) int64 {
+	if l.Partitions > 0 || l.Descriptors == 0 {
+		return l.Partitions
+	}
+	return Within(max(l.Descriptors-l.Descriptors/spareShare-u[Connections].Count, l.Descriptors/2))
+}
+
+func (l Limits) connections(u *Usage) int64 {
+	if l.Descriptors == 0 {
+		return l.Connections
+	}
+	return min(l.Connections, Within(max(l.Descriptors-u[Partitions].Count, l.Descriptors/spareShare)))
+}
 
 // budget is one of the Limits.
 type budget struct {
 	name    string
 	setting string // what raises the limit
-	limit   func(Limits) int64
+	limit   func(Limits, *Usage) int64
 	// only is the kind whose items the budget counts, or allKinds if it counts bytes.
 	only Kind
 	// The reserve is 1/reserveShare of the limit.
@@ -76,9 +98,9 @@ type budget struct {
 const allKinds Kind = -1
 
 var budgets = []budget{
-	{clientload.MemoryBudget, "client.state.max.bytes", func(l Limits) int64 { return l.MemoryBytes }, allKinds, 4},
-	{"partitions", "the limit of open files (ulimit -n) or max.broker.partitions", func(l Limits) int64 { return l.Partitions }, Partitions, descriptorsReserveShare},
-	{"connections", "the limit of open files (ulimit -n)", func(l Limits) int64 { return l.Connections }, Connections, descriptorsReserveShare},
+	{clientload.MemoryBudget, "client.state.max.bytes", func(l Limits, _ *Usage) int64 { return l.MemoryBytes }, allKinds, 4},
+	{"partitions", "the limit of open files (ulimit -n) or max.broker.partitions", Limits.partitions, Partitions, descriptorsReserveShare},
+	{"connections", "the limit of open files (ulimit -n)", Limits.connections, Connections, descriptorsReserveShare},
 }
 
 const descriptorsReserveShare = 7
@@ -113,7 +135,7 @@ const reserveItemsMin = 64
 // the limit. File descriptors run out at the end of the reserve. Memory does not, so a node that has
 // inherited too much state still lets applications start.
 func (b *budget) excess(limits Limits, u *Usage, kind Kind, a Amount) float64 {
-	limit, used, cost := b.limit(limits), b.used(u), b.cost(kind, a)
+	limit, used, cost := b.limit(limits, u), b.used(u), b.cost(kind, a)
 	beyond, reserve := min(cost, used+cost-limit), limit/b.reserveShare
 	left := reserve - max(used-limit, 0)
 	switch {

@@ -86,7 +86,7 @@ func (t *Table) Admit(kind Kind, client Client, amount Amount, now time.Time) (C
 			a.rejectedAt = now
 			t.rejections[kind]++
 			return Charge{}, fmt.Errorf("the node's %s budget has no capacity for more %s of this client (%d of %d in use, %d requested): run odradek doctor, or raise %s",
-				tightest.name, kind, tightest.used(&t.usage), tightest.limit(t.limits), tightest.cost(kind, amount), tightest.setting)
+				tightest.name, kind, tightest.used(&t.usage), tightest.limit(t.limits, &t.usage), tightest.cost(kind, amount), tightest.setting)
 		}
 	}
 	for scope, a := range c.accounts {
@@ -99,6 +99,14 @@ func (t *Table) Admit(kind Kind, client Client, amount Amount, now time.Time) (C
 	t.usage[kind].Add(amount.Count, amount.DataBytes)
 	t.recent[kind].Add(amount.Count, amount.DataBytes)
 	return c, nil
+}
+
+// Release subtracts items that are gone, so that their capacity is available before the next Update.
+func (t *Table) Release(kind Kind, count int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.usage[kind].Count = max(t.usage[kind].Count-count, 0)
+	t.notify()
 }
 
 // Charge is the result of an admission. The zero value is an empty charge.
@@ -150,7 +158,7 @@ func (t *Table) Report(now time.Time) (r clientload.Report) {
 		r.States = append(r.States, clientload.State{Kind: kind.String(), Items: int64(a.Count), Bytes: kind.bytes(a), Rejections: t.rejections[kind]})
 	}
 	for _, b := range budgets {
-		described := clientload.Budget{Name: b.name, Setting: b.setting, Used: b.used(&t.usage), Limit: b.limit(t.limits)}
+		described := clientload.Budget{Name: b.name, Setting: b.setting, Used: b.used(&t.usage), Limit: b.limit(t.limits, &t.usage)}
 		if described.Limit == 0 {
 			continue
 		}

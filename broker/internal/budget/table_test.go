@@ -121,3 +121,20 @@ func TestRefundedStateCostsNoAllowance(t *testing.T) {
 		charge.Refund()
 	}
 }
+
+func TestPartitionsAndConnectionsShareTheDescriptors(t *testing.T) {
+	for _, c := range []struct {
+		partitions, connections int
+		kind                    Kind
+		admitted                bool
+	}{
+		{15_000, 10, Partitions, true}, {18_500, 10, Partitions, false}, {11_000, 8000, Partitions, false},
+		{100, 7000, Connections, true}, {15_000, 4800, Connections, false}, {19_000, 10, Connections, true},
+	} {
+		usage := Usage{Partitions: {Count: c.partitions}, Connections: {Count: c.connections}}
+		table := tableWith(Limits{Descriptors: 20_000, Connections: Within(10_000)}, usage)
+		if _, err := table.Admit(c.kind, Client{}, Amount{Count: 500}, time.Now()); (err == nil) != c.admitted {
+			t.Errorf("%+v: got the error %v for 500 more", c, err)
+		}
+	}
+}
