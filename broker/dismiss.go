@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -34,4 +36,25 @@ func isForCoordinator(c *server.Call) bool {
 		return c.Header.Version < 4 // Only brokers send later versions.
 	}
 	return false
+}
+
+// startingHold is how long a node that is not registered yet lets clients wait, if they have an alternative.
+const startingHold = 500 * time.Millisecond
+
+// turnClientsAwayWhileStarting makes clients use other nodes until this one is registered. A node without
+// metadata may be forming a new cluster, in which no other could serve them, so it waits for longer.
+func (b *Broker) turnClientsAwayWhileStarting() {
+	for start, due := time.Now(), false; !due; {
+		select {
+		case <-b.ready:
+			return
+		case <-b.closing:
+			return
+		case <-time.After(startingHold):
+		}
+		due = b.controller.JoinsOthers() || !b.controller.IsOnlyVoter() && time.Since(start) >= b.node.Control.SessionTimeout
+	}
+	for _, s := range b.servers {
+		s.TurnAway()
+	}
 }

@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/broker/env/memenv"
 	"odradek/broker/wire"
 	"odradek/internal/base/testutil"
 )
@@ -58,4 +61,35 @@ func TestUnreachableNodeIsUnreadyWithoutDemotionUnlessMostAre(t *testing.T) {
 			}
 		})
 	}
+}
+
+// restart starts a closed node again, on the given disk.
+func (c *firewalledCluster) restart(node int, disk *memenv.Disk) {
+	options := c.brokers[node].options
+	options.Env.Disk, c.disks[node] = disk, disk
+	b, err := Start(options)
+	testutil.Must(c.t, err)
+	c.t.Cleanup(func() { b.Close() })
+	c.brokers[node] = b
+}
+
+func TestNodeThatCannotRegisterTurnsClientsAway(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, c *firewalledCluster) {
+		c.brokers[3].Close()
+		c.block(syscall.EHOSTUNREACH, func(from int, _ string) bool { return from == 3 })
+		c.restart(3, c.disks[3])
+		conn, err := wire.Dial(t.Context(), c.network, "node3:9092", "app")
+		testutil.Must(t, err)
+		defer conn.Close()
+		conn.LimitSilence(time.Second)
+		_, err = conn.Do(t.Context(), kmsg.NewPtrApiVersionsRequest())
+		testutil.Must(t, err)
+		if _, err := conn.Do(t.Context(), kmsg.NewPtrMetadataRequest()); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("got the error %v for a Metadata request, want a closed connection", err)
+		}
+		c.block(nil, nil)
+		if c.waitReady(); !c.servesMetadata(3, "app") {
+			t.Error("the node does not serve after it has registered")
+		}
+	})
 }

@@ -43,6 +43,7 @@ type Controller struct {
 	// startedEmpty is set if the node had no metadata when this process started.
 	startedEmpty bool
 	droppedBatch atomic.Bool // see DroppedBatch
+	rejected     atomic.Bool // an active controller has rejected a registration
 	// unverified is the current value of datadir.State.Unverified.
 	unverified  atomic.Bool
 	incarnation metadata.UUID
@@ -206,6 +207,17 @@ func (c *Controller) catchUp(ctx context.Context, sentAt time.Time, version uint
 // MetadataReplaced reports whether this process has started without metadata, or has given up metadata
 // that the quorum lacks. The result is final once the image has the node's registration.
 func (c *Controller) MetadataReplaced() bool { return c.startedEmpty || c.rejoin.gaveUp.Load() }
+
+// JoinsOthers reports whether there is evidence of a cluster that can run without this node: it has the
+// metadata of one and is not configured as its only voter, or an active controller has made it wait.
+func (c *Controller) JoinsOthers() bool {
+	return c.rejected.Load() || !c.startedEmpty && !c.IsOnlyVoter()
+}
+
+// IsOnlyVoter reports whether the configuration names no other controller.
+func (c *Controller) IsOnlyVoter() bool {
+	return c.hasControllerRole() && len(c.cfg.Controllers)+len(c.cfg.Bootstrap) <= 1
+}
 
 // Incarnation returns the random ID of this process.
 func (c *Controller) Incarnation() metadata.UUID { return c.incarnation }

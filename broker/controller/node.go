@@ -91,6 +91,7 @@ func (c *Controller) register(ctx context.Context) bool {
 			if c.stopIfTaken(&conflict, registered) {
 				return false
 			}
+			c.rejected.Store(true)
 			if err == kerr.UnsupportedVersion {
 				err = fmt.Errorf("the cluster has finalized features that this release does not know: start the node with the release that the other nodes run: %w", err)
 			}

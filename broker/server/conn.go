@@ -36,6 +36,7 @@ type conn struct {
 	auth         *sasl.Authenticator       // nil on a listener without SASL; owned by the reader
 	failureDelay time.Duration             // delay after a failed authentication
 	login        loginState
+	early        bool // accepted before Server.Start
 
 	flushing []*Call // reusable buffer for the calls whose responses the reader sends
 

@@ -115,6 +115,11 @@ func (c *conn) awaitQueueCapacity(frame wire.Frame) bool {
 // dispatch takes ownership of the frame and handles its request. After an error, nothing more can
 // be read from the stream.
 func (c *conn) dispatch(frame wire.Frame) error {
+	if c.turnsAway(frame.Bytes) {
+		frame.Release()
+		reset(c.net)
+		return errNotStarted
+	}
 	if c.auth != nil {
 		if taken, err := c.authenticate(frame); taken || err != nil {
 			return err
@@ -136,6 +141,8 @@ func (c *conn) dispatch(frame wire.Frame) error {
 	call := c.enqueue(header, request, frame)
 	if unsupportedVersion {
 		call.Reply(c.server.config.Versions.UnsupportedApiVersions(header))
+	} else if c.early {
+		c.replyEarly(call)
 	} else if err := c.handle(call); err != nil {
 		return err
 	}

@@ -106,9 +106,11 @@ type Server struct {
 	conns  map[*conn]struct{}
 	nextID uint64
 	closed bool
+	// accepting is set by TurnAway or Start, and started only by Start.
+	accepting, started bool
 }
 
-// Open binds the address. Connections wait in the kernel's queue until Start.
+// Open binds the address. Connections wait in the kernel's queue until Start or TurnAway.
 func Open(config Config) (*Server, error) {
 	listener, err := config.Net.Listen(config.Address)
 	if err != nil {
@@ -154,9 +156,8 @@ func (s *Server) Refused() uint64 { return s.refused.Load() }
 func (s *Server) Start() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.closed {
-		s.running.Go(s.accept)
-	}
+	s.started = true
+	s.startAccepting()
 }
 
 // Close stops accepting connections and requests, cancels the handlers' contexts, waits up to
@@ -272,6 +273,7 @@ func (s *Server) admit(nc net.Conn) {
 	}
 	s.nextID++
 	c := newConn(s, nc, s.nextID)
+	c.early = !s.started
 	c.startLogin()
 	s.conns[c] = struct{}{}
 	s.running.Add(1)

@@ -224,3 +224,11 @@ func (c *conn) Write(p []byte) (int, error) {
 	defer c.out.expected.Store(0) // an error leaves it nonzero
 	return c.Conn.Write(p)
 }
+
+// NetConn returns the connection of the inner network.
+func (c *conn) NetConn() net.Conn {
+	if c.limiter != nil {
+		return c.limiter.Conn
+	}
+	return c.out.Conn
+}

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -236,6 +237,7 @@ func (r *Cluster) Options() []kgo.Opt {
 
 // Connect creates a client and checks that a broker responds.
 func (r *Cluster) Connect(command *cobra.Command, options ...kgo.Opt) (*kgo.Client, error) {
+	r.skipSilentServers(command.Context())
 	own := append(r.Options(), kgo.MaxVersions(requestVersions()), kgo.WithHooks(&dnsWarner{out: command.ErrOrStderr()}))
 	client, err := kgo.NewClient(append(own, options...)...)
 	if err != nil {
@@ -269,6 +271,31 @@ func (r *Cluster) ConnectForDiagnosis(command *cobra.Command) (*kgo.Client, erro
 		}
 	}
 	return r.Connect(command)
+}
+
+// skipSilentServers puts the bootstrap servers that serve requests first, and removes those that hang,
+// for which a client would wait in turn. It changes nothing unless one serves within QuietPeriod.
+func (r *Cluster) skipSilentServers(ctx context.Context) {
+	if len(r.Servers) < 2 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, QuietPeriod)
+	defer cancel()
+	serving, failing := make([]string, len(r.Servers)), make([]string, len(r.Servers))
+	var pings sync.WaitGroup
+	for i, server := range r.Servers {
+		options := append(r.Options(), kgo.SeedBrokers(server))
+		pings.Go(func() {
+			serving[i] = pingServer(ctx, server, options)
+			if serving[i] == "" && ctx.Err() == nil {
+				failing[i] = server
+			}
+		})
+	}
+	pings.Wait()
+	if slices.Max(serving) != "" {
+		r.Servers = slices.DeleteFunc(append(serving, failing...), func(server string) bool { return server == "" })
+	}
 }
 
 // pingServer returns server if a client with the given options can reach it, and "" otherwise.

@@ -6,12 +6,16 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/wire"
 )
 
 // BootstrapFlags adds the flags that every client command has: --bootstrap-server and
@@ -40,8 +44,11 @@ func Connect(command *cobra.Command, seeds []string, options ...kgo.Opt) (*kgo.C
 // script names in the development image set it, because init containers start with the broker.
 const connectWaitVariable = "ODRADEK_CONNECT_WAIT"
 
-// awaitBroker checks that a broker responds. With connectWaitVariable, it retries while no name
-// resolves or no connection is accepted. An explicit --wait overrides the variable's duration.
+var errStarting = errors.New("a node is starting, and serves only once it has reached an active controller; see its log")
+
+// awaitBroker checks that a broker responds, and waits for one that is starting. With connectWaitVariable,
+// it also retries while no name resolves or no connection is accepted.
+// An explicit --wait overrides the variable's duration.
 func (r *Cluster) awaitBroker(command *cobra.Command, client *kgo.Client) (err error) {
 	p, wait := RetrierOf(command), os.Getenv(connectWaitVariable)
 	if wait != "" && !command.Flags().Changed("wait") {
@@ -51,7 +58,7 @@ func (r *Cluster) awaitBroker(command *cobra.Command, client *kgo.Client) (err e
 	}
 	retriable := func(err error) bool {
 		failed, ok := errors.AsType[*net.OpError](err)
-		return wait != "" && ok && failed.Op == "dial"
+		return errors.Is(err, errStarting) || wait != "" && ok && failed.Op == "dial"
 	}
 	return p.While(command.Context(), retriable, func() error { return r.ping(command, client, p) })
 }
@@ -88,8 +95,28 @@ func (r *Cluster) ping(command *cobra.Command, client *kgo.Client, p Retrier) er
 			return cause
 		}
 		return fmt.Errorf("no broker responds at %s within %v (a node that has just started responds only once most voters of the metadata quorum run; see its log)", servers, p.Timeout)
+	case slices.ContainsFunc(r.Servers, func(server string) bool { return r.isStarting(ctx, server) }):
+		return fmt.Errorf("no broker responds at %s: %w", servers, errStarting)
+	case errors.Is(err, syscall.ECONNRESET) && client.Ping(ctx) == nil: // it has just finished starting
+		return nil
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("no broker responds at %s: %w (is one running? start one with: odradek serve --data DIR)", servers, err)
 	}
 	return fmt.Errorf("no broker responds at %s: %w", servers, err)
+}
+
+// isStarting reports whether a server is a node that turns clients away until it has registered. Such a
+// node offers DescribeQuorum, unlike a Kafka broker with ZooKeeper, but knows no features yet.
+func (r *Cluster) isStarting(ctx context.Context, server string) bool {
+	ctx, cancel := context.WithTimeout(ctx, QuietPeriod)
+	defer cancel()
+	conn, err := wire.Dial(ctx, r.network, server, r.clientID())
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	req := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "odradek", ClientSoftwareVersion: "cli"}
+	resp := kmsg.NewPtrApiVersionsResponse()
+	return conn.DoInto(ctx, req, resp) == nil && resp.FinalizedFeaturesEpoch < 0 &&
+		slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.DescribeQuorum.Int16() })
 }

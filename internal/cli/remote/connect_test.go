@@ -5,14 +5,17 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/brokertest"
+	"odradek/broker/env"
 )
 
 func TestConnectWaitsForALateBroker(t *testing.T) {
@@ -40,4 +43,31 @@ func TestConnectWaitsForALateBroker(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestBootstrapServerThatHangsIsSkipped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.Start(t, brokertest.InMemory(), brokertest.Nodes(5))
+		addresses := c.Bootstrap()
+		c.Node(1).Isolate()
+		c.Node(2).Kill()
+		r, err := Open("", addresses[:3], io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.network = clusterNet{cluster: c}
+		r.skipSilentServers(t.Context())
+		if want := []string{addresses[2], addresses[1]}; !slices.Equal(r.Servers, want) {
+			t.Errorf("got the servers %v, want %v", r.Servers, want)
+		}
+	})
+}
+
+type clusterNet struct {
+	env.Net
+	cluster *brokertest.Cluster
+}
+
+func (n clusterNet) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return n.cluster.Dial(ctx, "tcp", address)
 }

@@ -13,7 +13,6 @@ const (
 	NotYetTiered       Excuse = "not-yet-tiered"
 	TooFewReplicas     Excuse = "too-few-replicas"
 	AwaitsLogReport    Excuse = "awaits-log-report"
-	PreviousSession    Excuse = "previous-session"
 	NoController       Excuse = "no-controller"
 	NoLeader           Excuse = "no-leader"
 	InjectedError      Excuse = "injected-error"
@@ -39,7 +38,6 @@ func Excuses() map[Excuse]string {
 		NotYetTiered:       "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
 		TooFewReplicas:     "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
 		AwaitsLogReport:    "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
-		PreviousSession:    "The node restarted after a crash, and can't register until the session of its previous process expires.",
 		NoController:       "The absent node is the only voter, or a restored voter needs its vote.",
 		NoLeader:           "The partition has no leader, so a replica can't advance its high watermark to the end of the tiered records.",
 		InjectedError:      "An enabled buggify point fails requests.",

@@ -48,14 +48,6 @@ func (a *Answers) outageExcuse(p history.Partition) oracle.Excuse {
 	return ""
 }
 
-// sessionExcuse returns the excuse for a request to a node that can't register yet, or "".
-func (a *Answers) sessionExcuse(node string, now clock.Time) oracle.Excuse {
-	if since, ok := a.View.Restarting(node); ok && now.Sub(since) < a.Plan.Cluster.SessionTimeout()+responseMargin {
-		return oracle.PreviousSession
-	}
-	return ""
-}
-
 // smallCacheChunks is the number of chunks up to which one download can block a node's cache.
 const smallCacheChunks = 4
 

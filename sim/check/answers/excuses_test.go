@@ -79,26 +79,3 @@ func TestDeletedTransactionExcusesOnlyTheStableOffset(t *testing.T) {
 		c.expect(want...)
 	}
 }
-
-func TestRestartedNodeMayAwaitItsPreviousSession(t *testing.T) {
-	for name, test := range map[string]struct {
-		events []string
-		until  time.Duration
-		want   []string
-	}{
-		"restarted":       {[]string{"serving", "serving"}, 9 * time.Second, nil},
-		"session expired": {[]string{"serving", "serving"}, 11 * time.Second, []string{"unanswered"}},
-		"ready":           {[]string{"serving", "serving", "ready"}, 9 * time.Second, []string{"unanswered"}},
-		"first start":     {[]string{"serving"}, 9 * time.Second, []string{"unanswered"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t)
-			for _, event := range test.events {
-				c.View.Take("node-2", 1, []byte(`{"event":"`+event+`","leader":-1}`))
-			}
-			c.ask(2, 6, &kmsg.ApiVersionsRequest{})
-			c.Ended(clock.Time(test.until))
-			c.expect(test.want...)
-		})
-	}
-}

@@ -120,7 +120,7 @@ func (w *timeouts) poll(now clock.Time) {
 			if !w.Connected(one.Client, one.Server) || w.reported[one.Key] {
 				continue
 			}
-			excuse := cmp.Or(w.injectedExcuse(now, excess), w.outageExcuse(history.Partition{}), w.sessionExcuse(one.Server.Host, now))
+			excuse := cmp.Or(w.injectedExcuse(now, excess), w.outageExcuse(history.Partition{}))
 			if excuse == "" {
 				w.reported[one.Key] = true
 				w.violate("unanswered", int64(now), "%s has not responded to the %s request that %s sent at %v with a timeout of %v",
