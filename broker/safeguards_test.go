@@ -142,3 +142,37 @@ func TestDeletionFreesThePartitionBudgetImmediately(t *testing.T) {
 		}
 	})
 }
+
+func TestMissingLogIsALossOnlyIfItMayHaveExisted(t *testing.T) {
+	for _, existed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Cleanup(func() { time.Sleep(time.Minute) })
+			voter, broker := []config.Property{{Key: "min.insync.replicas", Value: "2"}}, []config.Property{{Key: "process.roles", Value: "broker"}}
+			c := startFirewalled(t, voter, voter, voter, broker, broker)
+			if !existed {
+				c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from == 5 || to == "node5:9093" })
+			}
+			client := c.client(kgo.SeedBrokers("node1:9092"))
+			create(t.Context(), t, client, "t", []int32{4, 5})
+			if existed {
+				mustWrite(t, client, "t", time.Minute)
+			}
+			client.Close()
+			for _, node := range []int{5, 4} {
+				time.Sleep(3 * time.Second)
+				c.brokers[node].Close()
+				time.Sleep(10 * time.Second)
+			}
+			if existed {
+				testutil.Must(t, c.disks[5].Rename("data/t-0", "elsewhere"))
+			}
+			c.block(nil, nil)
+			c.restart(5, c.disks[5])
+			c.restart(4, memenv.NewDisk())
+			time.Sleep(40 * time.Second)
+			if p := c.brokers[1].controller.Current().Topic("t").Partition(0); (p.Leader < 0) != existed {
+				t.Errorf("the log existed: %t; got %+v, want a leader only if no record was lost", existed, p)
+			}
+		})
+	}
+}

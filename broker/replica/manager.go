@@ -54,6 +54,9 @@ type ManagerConfig struct {
 	Intact bool
 	// StoppedCleanly is set if the controller also relies on all logs having been closed.
 	StoppedCleanly bool
+	// KnownPartitions, if set, holds the number of partitions of each topic that the previous process
+	// had stored in its metadata log. It can't have created the logs of any others.
+	KnownPartitions map[metadata.UUID]int32
 	// MetadataReplaced, if set, reports whether the node no longer has the metadata under which its logs
 	// were written. The quorum may have lost that metadata too (reused.go).
 	MetadataReplaced func() bool

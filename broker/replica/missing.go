@@ -57,6 +57,20 @@ func (l *location) checkComplete(log *commitlog.Log, opts commitlog.Options) err
 	return err
 }
 
+// wasNeverCreated reports whether a log is missing because the previous process stopped before it learned
+// of the partition. Such a replica has acknowledged nothing, so it has lost nothing, and stays eligible.
+// In case the metadata log is what has lost data, no data directory may be absent or have a trace of records.
+func (l *location) wasNeverCreated() bool {
+	cfg := &l.manager.cfg
+	if cfg.KnownPartitions == nil || l.index < cfg.KnownPartitions[l.topicID] || l.restored || l.strayDir != "" {
+		return false
+	}
+	if len(cfg.Missing) > 0 || slices.ContainsFunc(cfg.Dirs, func(d LogDir) bool { return d.Replaced || d.Returned }) {
+		return false
+	}
+	return !slices.ContainsFunc(l.manager.dirs, func(d *logDir) bool { return d.failed() != nil || d.checkpoint.peek(l.name()) > 0 })
+}
+
 // findDeletedLogs takes a replica offline if its directory was deleted while the node is running.
 // Otherwise appends to the open segment would succeed, and be lost at the next restart.
 func (d *logDir) findDeletedLogs() {

@@ -10,7 +10,6 @@ import (
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
-	"odradek/sim/result"
 )
 
 // reportPending reports the items that a scan finds as violations.
@@ -70,21 +69,6 @@ func TestOutageIsPermittedOnlyIfEveryLastReplicaWasHit(t *testing.T) {
 		c.View.Take("node-1", 3, []byte(said(0, 1, -1, 1)))
 		if got := c.PermittedOutage(t0); got != test.want {
 			t.Errorf("%s: got the excuse %q, want %q", name, got, test.want)
-		}
-	}
-}
-
-func TestRestartPermitsAnOutageOnlyBeforeTheLogIsCreated(t *testing.T) {
-	for restarted, want := range map[int]oracle.Excuse{1: "", 3: oracle.UncreatedLog} { // Only node 1 knows the partition.
-		disk := diskWith(t, "/data/t0-0", nil)
-		c, _ := clusterWith(t, onePlan(), disk, disk, disk)
-		c.View.Plan = c.Plan
-		c.Took(2, step(0, chaos.WipeDisk, false, 2))
-		c.Took(2, step(1, chaos.WipeDisk, false, 4-restarted))
-		c.View.Take(result.NodeName(restarted), 2, []byte(`{"event":"serving"}`))
-		c.View.Take("node-1", 3, []byte(said(0, 1, -1, 1)))
-		if got := c.PermittedOutage(t0); got != want {
-			t.Errorf("node %d restarts: got the excuse %q, want %q", restarted, got, want)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
-	"odradek/sim/result"
 )
 
 // A loss is the start or end of a fault that may have cost a node data.
@@ -36,37 +35,21 @@ func (c *Cluster) PermittedOutage(p history.Partition) oracle.Excuse {
 		return ""
 	case c.View.awaitsDownNode(p, c.Plan.Left()):
 		return oracle.AwaitsDownNode
-	case c.Plan.ElectsUncleanly(p.Topic):
-		return ""
-	case c.lostLastReplicas(p, c.losses):
+	case !c.Plan.ElectsUncleanly(p.Topic) && c.lostLastReplicas(p):
 		return oracle.LostLastReplicas
-	case c.lostLastReplicas(p, slices.Concat(c.losses, c.View.uncreated[p])):
-		return oracle.UncreatedLog
 	}
 	return ""
 }
 
-// noteUncreatedLogs records the replicas that a starting node has never learned of. It can't tell their
-// missing logs from lost ones.
-func (v *View) noteUncreatedLogs(node string, at clock.Time) {
-	for _, p := range v.order {
-		for _, id := range v.partitions[p].line.Replicas {
-			if _, known := v.last[nodeKey{p, node}]; !known && result.NodeName(int(id)) == node {
-				v.uncreated[p] = append(v.uncreated[p], loss{node: id, at: at})
-			}
-		}
-	}
-}
-
-func (c *Cluster) lostLastReplicas(p history.Partition, losses []loss) bool {
+func (c *Cluster) lostLastReplicas(p history.Partition) bool {
 	nodes, since := c.View.lastInSync(p)
 	lostLog := false
 	for _, node := range nodes {
 		struck := func(l loss) bool { return l.node == node && l.at >= since }
-		if !slices.ContainsFunc(losses, struck) {
+		if !slices.ContainsFunc(c.losses, struck) {
 			return false
 		}
-		lostLog = lostLog || slices.ContainsFunc(losses, func(l loss) bool { return struck(l) && l.synced })
+		lostLog = lostLog || slices.ContainsFunc(c.losses, func(l loss) bool { return struck(l) && l.synced })
 	}
 	return lostLog || c.logsConflict(p)
 }

@@ -37,7 +37,6 @@ type View struct {
 	skipped    map[nodeKey]int32        // the partition epoch at which a node last skipped a leader epoch
 	reporters  []string                 // the nodes that have reported a partition, in the order of their first report
 	vanished   []vanishedLog
-	uncreated  map[history.Partition][]loss
 	controller int
 	incarnations
 	eligible
@@ -90,7 +89,6 @@ func NewView(nodes int, report Reporter) *View {
 		partitions: map[history.Partition]nodeReport{}, byEpoch: map[epochKey]nodeReport{}, leaders: map[epochKey]nodeReport{},
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		rollback:  rollback{current: map[string]*nodeState{}},
-		uncreated: map[history.Partition][]loss{},
 		restarted: map[string]clock.Time{},
 		skipped:   map[nodeKey]int32{},
 		Buggified: map[string]int{}, Reached: map[string]int{}, Changed: map[string]bool{},
@@ -125,7 +123,6 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 			v.restarted[node] = at
 		}
 		v.processes[node]++
-		v.noteUncreatedLogs(node, at)
 		delete(v.cleanlyStopped, node)
 	case guest.EventReady:
 		delete(v.restarted, node)

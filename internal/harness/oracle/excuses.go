@@ -8,7 +8,6 @@ type Excuse string
 const (
 	AwaitsDownNode     Excuse = "awaits-down-node"
 	LostLastReplicas   Excuse = "lost-last-replicas"
-	UncreatedLog       Excuse = "uncreated-log"
 	BlockedByOutage    Excuse = "blocked-by-outage"
 	NotYetTiered       Excuse = "not-yet-tiered"
 	TooFewReplicas     Excuse = "too-few-replicas"
@@ -33,8 +32,7 @@ func Excuses() map[Excuse]string {
 	return map[Excuse]string{
 		AwaitsDownNode:     "The partition needs the log of one of its last in-sync replicas, whose node stays down. The run requests an unclean election, and requires recovery.",
 		LostLastReplicas:   "Each of the partition's last in-sync replicas may have lost data, and one has lost its log or their logs conflict. The run requests an unclean election, and requires recovery.",
-		UncreatedLog:       "Like lost-last-replicas, but one of them restarted before it had learned of the new partition, so its log seems to be lost.",
-		BlockedByOutage:    "A client, group or transaction waited while a partition was offline for a reason that needs an unclean election.",
+		BlockedByOutage:    "A client, group or transaction waited while a partition was offline for one of the two reasons that need an unclean election.",
 		NotYetTiered:       "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
 		TooFewReplicas:     "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
 		AwaitsLogReport:    "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
