@@ -91,6 +91,9 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 		if k == HungDisk || k == BlockPort || k == Reject || k == NameServer {
 			continue // see TestSeedsHaveEveryLastingFault
 		}
+		if k == SlowSync {
+			continue // see TestSafeguardsCostNoAvailability in package sim
+		}
 		if k == LateRequests {
 			continue // see TestGeneratedPlansFitDriverWithoutFeatures in package proc
 		}

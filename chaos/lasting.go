@@ -16,12 +16,15 @@ import (
 // The faults that leave a node running.
 const (
 	HungDisk   Kind = "hung-disk"
+	SlowSync   Kind = "slow-sync"
 	BlockPort  Kind = "block-port"
 	Reject     Kind = "reject"
 	NameServer Kind = "name-server"
 )
 
 type (
+	// SyncDelays delays the syncs of nodes.
+	SyncDelays interface{ SetSyncDelays(Act) error }
 	// Firewalls drops the traffic to one port of a node.
 	Firewalls interface{ SetBlockedPorts(Act) error }
 	// Rejections resets the connections of a fault's links, and refuses new ones.
@@ -41,6 +44,12 @@ func lastingKinds() []kindSpec {
 			kind: HungDisk, on: onDisk,
 			doc:   "block writes and syncs until the fault ends, while the rest of the process keeps running; on real processes, the same as stall-disk",
 			apply: actionOf(DiskSpeed.SetDiskSpeed), undo: actionOf(DiskSpeed.SetDiskSpeed),
+		},
+		{
+			kind: SlowSync, on: onDisk,
+			doc:    "add the mean of delay to every sync, while reads and writes of the page cache stay fast",
+			params: []param{{name: "delay", need: required, validate: delays(time.Minute)}},
+			apply:  actionOf(SyncDelays.SetSyncDelays), undo: actionOf(SyncDelays.SetSyncDelays),
 		},
 		{
 			kind: BlockPort, on: onLinks, minNodes: 2,

@@ -10,6 +10,9 @@ regressions: bin/go.work ## replay the plans of bugs that simulations have found
 regression-pairs: bin/go.work ## verify that each stored plan fails with the mutant that restores its bug: ONLY=name,…
 	$(GO_TEST) -count=1 -v -run 'ExposeTheirMutants$$' ./sim/mutants -pairs $(or $(ONLY),all)
 
+safeguards: bin/go.work ## compare availability with demotion on and off: SEED=1, or NEW=5 for that many seeds from a random start
+	$(GO_TEST) -count=1 -v -run '^TestSafeguardsCostNoAvailability$$' ./sim -safeguards-seed $(if $(NEW),0,$(SEED)) -safeguards-rounds $(or $(NEW),1)
+
 found: regressions ## deprecated name of make regressions
 
 mutants: build ## inject known bugs into the broker and report which seeds find them: ONLY=name,… SEEDS=1..300 PUBLISH=file.md RESULTS=file; or random bugs: SAMPLE=60 SEED=1 CLASSES=file

@@ -36,6 +36,8 @@ type Faults struct {
 	// Hung makes the host return EAGAIN for writes and syncs. The guest repeats them, so that they block
 	// only the calling goroutine.
 	Hung bool
+	// SyncDelay is added to every sync.
+	SyncDelay time.Duration
 }
 
 // Clogged is a directory in which syncs block until a given time.

@@ -43,6 +43,9 @@ func (t *Target) SetDisks(chaos.Act) error {
 // SetDiskSpeed implements chaos.DiskSpeed.
 func (t *Target) SetDiskSpeed(act chaos.Act) error { return t.SetDisks(act) }
 
+// SetSyncDelays implements chaos.SyncDelays.
+func (t *Target) SetSyncDelays(act chaos.Act) error { return t.SetDisks(act) }
+
 // FillDisks implements chaos.Disks.
 func (t *Target) FillDisks(act chaos.Act) error {
 	t.watchFull(act)
@@ -64,6 +67,8 @@ func (t *Target) diskFaults(number int) disksim.Faults {
 			faults.Slow = max(faults.Slow, int(p.Factor))
 		case chaos.StallDisk:
 			faults.StallUntil, faults.StallAll = max(faults.StallUntil, clock.Time(f.End())), true
+		case chaos.SlowSync:
+			faults.SyncDelay = max(faults.SyncDelay, p.Delay.Mean.D())
 		case chaos.HungDisk:
 			faults.Hung = true
 		case chaos.DiskError:

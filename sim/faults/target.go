@@ -70,6 +70,7 @@ var _ interface {
 	chaos.Sockets
 	chaos.Firewalls
 	chaos.Rejections
+	chaos.SyncDelays
 	chaos.NameServers
 	chaos.Machines
 	chaos.Disks

@@ -132,6 +132,7 @@ func TestEveryDiskFaultHasAnEffect(t *testing.T) {
 		}
 		target := diskTarget(t)
 		act := chaos.Act{Nodes: []int{1}, Fault: chaos.Fault{Kind: kind, For: chaos.Duration(time.Second), Params: chaos.Params{Factor: 2, Op: "read", Share: 1, Dir: 1}}}
+		act.Fault.Params.Delay = &chaos.Delay{Mean: act.Fault.For}
 		if err := target.Apply(act); err != nil || reflect.DeepEqual(target.diskFaults(1), healthy) {
 			t.Errorf("%s: Apply left the disk unchanged or failed (error %v)", kind, err)
 		}
