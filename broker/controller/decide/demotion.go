@@ -46,14 +46,16 @@ func (p *Plan) Demote(d Diagnosis) health.Verdicts {
 // A role is taken only if healthy nodes can take it over, or if the partition is stuck anyway. They
 // can't while the node is needed for min.insync.replicas, or is the only one that could replace the
 // leader. Such a follower is removed once, to release the writes that wait for it, and may then rejoin.
+// Nor can they if one of them syncs slowly, because the partition would stop until that has the change.
 func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, partition *metadata.Partition) *partitionChange {
 	healthy, leads, isNew := nodeSet(d.healthy), partition.Leader == v.Node, slices.Contains(d.newlyDemoted, v.Node)
 	settings := p.topicConfig(topic.Name)
 	needed, others := min(int(settings.MinInsyncReplicas), len(partition.Replicas)), nodeSet(partition.ISR).where(healthy.has)
 	// A leader that no follower reaches may already have evicted them all. They are still eligible.
 	evicted := len(partition.ISR) == 1 && isNew && p.hasEligible(topic, partition, healthy.has)
-	replaceable := len(others) >= needed && (len(others) > 1 || leads || isNew)
-	stuck := leads && slices.Contains(d.unfit, v.Node) && (len(others) > 0 || evicted)
+	unfit := slices.Contains(d.unfit, v.Node)
+	replaceable := len(others) >= needed && (len(others) > 1 || leads || isNew) && (unfit || !overlaps(others, d.slowSync))
+	stuck := leads && unfit && (len(others) > 0 || evicted)
 	if !replaceable && !stuck {
 		return nil
 	}

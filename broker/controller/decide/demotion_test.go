@@ -175,3 +175,16 @@ func TestDemotedFollowerEndsTheEpochOnlyIfConsumersMayReadFromIt(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeThatSyncsSlowlyTakesOverOnlyFromOneThatIsStuck(t *testing.T) {
+	for wantLeader, report := range map[int32]health.Report{1: {Slow: []int32{1}}, 2: misses(1)} {
+		w := newReviewedWorld(t, 3)
+		w.createOn(t, "t", 1, 2, 3)
+		busy := report
+		busy.SlowSync = true
+		w.review(t, 4, healthReports{2: report, 3: busy})
+		if got := w.image.Topic("t").Partition(0); got.Leader != wantLeader {
+			t.Errorf("after the reports %+v: got %s, want leader %d", report, describe(got), wantLeader)
+		}
+	}
+}

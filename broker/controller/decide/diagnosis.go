@@ -44,6 +44,8 @@ type Diagnosis struct {
 	healthy, newlyDemoted []int32
 	// unfit lists the nodes whose current symptom holds up every partition that they lead.
 	unfit []int32
+	// slowSync lists the nodes that need long to apply a change of a partition.
+	slowSync []int32
 }
 
 // Next decides which nodes are demoted. These are all of the rules:
@@ -112,6 +114,9 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		if v.Reason != "" || v.Demotions > 0 {
 			next.Verdicts = append(next.Verdicts, v)
 		}
+		if e.Heartbeats[node].SlowSync {
+			next.slowSync = append(next.slowSync, node)
+		}
 		if s.holdsUpAll {
 			next.unfit = append(next.unfit, node)
 		}
@@ -125,7 +130,7 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 type symptom struct {
 	reason health.Reason // empty for none
 	detail string
-	// holdsUpAll is false if the node may still serve some of its partitions as well as ever.
+	// holdsUpAll is false if the node may still serve some of its partitions.
 	holdsUpAll bool
 }
 
@@ -144,7 +149,7 @@ func (e Evidence) symptomOf(node int32, brokers nodeSet) symptom {
 	case areMost(cut):
 		return cutFrom(cut)
 	case areMost(impaired):
-		return symptom{health.Slow, fmt.Sprintf("it keeps responding late or not at all to nodes %v", impaired), true}
+		return symptom{health.Slow, fmt.Sprintf("it keeps responding late or not at all to nodes %v", impaired), false}
 	case own.StaleMetadata:
 		return symptom{health.StaleMetadata, "it receives no metadata changes from the active controller", false}
 	}

@@ -32,6 +32,8 @@ const (
 	patienceTicks = 4
 	// staleTicks is how long a node may lack a metadata change without applying any.
 	staleTicks = 4 * patienceTicks
+	// slowSyncTicks is how long a slow fsync is remembered, which bridges the time to the next one.
+	slowSyncTicks = 6 * patienceTicks
 )
 
 // Config configures a Monitor.
@@ -79,6 +81,7 @@ type Monitor struct {
 	ticks       int
 	version     uint64 // of the metadata at the last tick
 	behindTicks int
+	slowUntil   int  // the tick at which Report.SlowSync ends
 	detached    bool // the node had no session at the last tick
 
 	mu    sync.Mutex
@@ -155,14 +158,14 @@ func (m *Monitor) tickDisks(s *State) {
 	for _, d := range m.disks {
 		state := d.tick(&m.cfg)
 		if state >= diskSyncsSlowly {
-			s.SlowDir = cmp.Or(s.SlowDir, d.dir)
+			s.SlowDir, m.slowUntil = cmp.Or(s.SlowDir, d.dir), m.ticks+slowSyncTicks
 		}
 		if state >= diskDelaysWork && state > worst {
 			s.StalledDir = d.dir
 		}
 		worst = max(worst, state)
 	}
-	s.DiskBusy, s.SyncOnly = worst >= diskBusy, worst == diskDelaysWork
+	s.DiskBusy, s.SyncOnly, s.SlowSync = worst >= diskBusy, worst == diskDelaysWork, m.ticks < m.slowUntil
 }
 
 // tickPeers adds what the other brokers' responses show to s, and sends the pings that are due.
@@ -236,7 +239,7 @@ func (m *Monitor) logChanges(before, now *State) {
 		logger.Warn("disk does not respond", "dir", now.StalledDir)
 	} else if now.StalledDir != before.StalledDir {
 		logger.Info("disk responds again", "dir", before.StalledDir)
-	} else if now.SlowDir != "" && before.SlowDir == "" {
+	} else if now.SlowSync && !before.SlowSync {
 		logger.Warn("fsync is slow", "dir", now.SlowDir, "exceeds", m.patience)
 	}
 	if now.Verdict.Demoted && !before.Verdict.Demoted {

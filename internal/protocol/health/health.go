@@ -21,6 +21,9 @@ type Report struct {
 	StalledDir string `json:"stalled_dir,omitempty"`
 	// SyncOnly means that this disk still accepts writes, so only the work that needs an fsync is stuck.
 	SyncOnly bool `json:"sync_only,omitempty"`
+	// SlowSync means that an fsync has recently been slow. That is no reason for a demotion, but the node
+	// would be late in following a new leader.
+	SlowSync bool `json:"slow_sync,omitempty"`
 	// StaleMetadata means that the node has stopped receiving metadata changes.
 	StaleMetadata bool `json:"stale_metadata,omitempty"`
 	// Unreachable and Slow list other brokers, in ascending order.
@@ -30,7 +33,7 @@ type Report struct {
 
 // Equal reports whether two reports are the same.
 func (r Report) Equal(o Report) bool {
-	return r.StalledDir == o.StalledDir && r.SyncOnly == o.SyncOnly && r.StaleMetadata == o.StaleMetadata &&
+	return r.StalledDir == o.StalledDir && r.SyncOnly == o.SyncOnly && r.SlowSync == o.SlowSync && r.StaleMetadata == o.StaleMetadata &&
 		slices.Equal(r.Unreachable, o.Unreachable) && slices.Equal(r.Slow, o.Slow)
 }
 
