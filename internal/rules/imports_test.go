@@ -77,7 +77,7 @@ var allowed = map[string][]string{
 	"broker/internal/history": {"broker/metadata", "internal/protocol/kept", "internal/base/pause", "internal/protocol/backuprpc", "internal/protocol/changes", "internal/protocol/problem"},
 }
 
-// Every broker package may import the package for assertions, and the list of the private protocol.
+// Every broker package may import the package for assertions, and the nodes' client IDs.
 const assertions, privateProtocol = "internal/base/invariant", "internal/protocol/private"
 
 // Every broker package that may open connections with package wire may do so through links.

@@ -1,4 +1,5 @@
-// Package private lists what nodes and tools add to Kafka's protocol.
+// Package private defines the client IDs of nodes. docs/private-protocol.md lists the other additions
+// to Kafka's protocol.
 package private
 
 import (
