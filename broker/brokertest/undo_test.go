@@ -301,3 +301,15 @@ admin configure cluster : plugin.login: (none) -> [hidden]`
 		}
 	})
 }
+
+func TestProtectionSurvivesUnlessARequestNamesIt(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := &undoCluster{t: t, Cluster: start(t, brokertest.Topic("t", 1, "deletion.protection.enable=true"))}
+		c.must(c.admin().AlterTopicConfigsState(t.Context(), nil, "t"))
+		if _, err := c.admin().DeleteTopic(t.Context(), "t"); !errors.Is(err, kerr.PolicyViolation) {
+			t.Fatalf("deleting the topic after its settings were replaced: got %v, want POLICY_VIOLATION", err)
+		}
+		c.must(c.admin().AlterTopicConfigsState(t.Context(), []kadm.AlterConfig{{Name: "deletion.protection.enable", Value: new("false")}}, "t"))
+		c.delete()
+	})
+}

@@ -56,10 +56,9 @@ func (p *Plan) AlterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsRes
 		result.ResourceType, result.ResourceName = rr.ResourceType, rr.ResourceName
 		f := p.checkResource(resource, seen[resource], i)
 		next := map[string]string{}
-		// Keep the internal keys: clients can't see them, and so can't send them back.
-		for _, note := range config.Notes {
-			if value, set := p.image().Config(resource)[note]; set {
-				next[note] = value
+		for key, value := range p.image().Config(resource) {
+			if survivesOmission(key, value) {
+				next[key] = value
 			}
 		}
 		for _, c := range rr.Configs {

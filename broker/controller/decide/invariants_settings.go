@@ -129,7 +129,7 @@ func (e effect) configReplacements(req *kmsg.AlterConfigsRequest, resp *kmsg.Alt
 		resource, want := metadata.ConfigResource{Type: int8(requested.ResourceType), Name: requested.ResourceName}, map[string]string{}
 		maps.Copy(want, e.before.Config(resource))
 		if resp.Resources[i].ErrorCode == 0 && !req.ValidateOnly {
-			maps.DeleteFunc(want, func(key, _ string) bool { return !slices.Contains(config.Notes, key) })
+			maps.DeleteFunc(want, func(key, value string) bool { return !survivesOmission(key, value) })
 			for _, c := range requested.Configs {
 				want[c.Name] = *c.Value
 			}

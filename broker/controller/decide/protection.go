@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/config"
@@ -8,7 +10,7 @@ import (
 )
 
 func protectedAgainst(topic, what string) *failure {
-	return failf(kerr.PolicyViolation, "Topic %s is protected against %s by %s=true. Remove that setting first, in a separate request.",
+	return failf(kerr.PolicyViolation, "Topic %s is protected against %s by %s=true. Set it to false first, in a separate request.",
 		topic, what, config.DeletionProtection)
 }
 
@@ -43,4 +45,10 @@ func (p *Plan) checkProtection(resource metadata.ConfigResource, next map[string
 		}
 	}
 	return nil
+}
+
+// survivesOmission reports whether a setting stays if AlterConfigs omits it. Clients can't see the
+// internal keys, and a tool that doesn't know of the protection must not remove it.
+func survivesOmission(key, value string) bool {
+	return slices.Contains(config.Notes, key) || key == config.DeletionProtection && config.IsProtected(map[string]string{key: value})
 }
