@@ -73,7 +73,8 @@ func (p *Partition) load() {
 	ctx, cancel := context.WithTimeout(p.manager.ctx, p.manager.cfg.Timeout)
 	defer cancel()
 	stored, err := p.manager.cfg.Persister.Read(ctx, p.key, p.leaderEpoch)
-	if err == nil && stored.StartOffset < 0 {
+	persisted := stored.StartOffset
+	if err == nil && persisted < 0 {
 		stored.StartOffset, err = p.origin()
 	}
 	if err != nil {
@@ -82,9 +83,14 @@ func (p *Partition) load() {
 	}
 	p.mu.Lock()
 	if p.status == loading {
-		p.status, p.stateEpoch, p.persisted = ready, stored.StateEpoch, stored.StartOffset
+		p.status, p.stateEpoch, p.persisted = ready, stored.StateEpoch, persisted
 		p.window = NewWindow(stored.StartOffset, stored.Batches, p.manager.cfg.Limits(p.key.Group))
 		p.startLetters(stored.Batches)
+		if persisted < 0 {
+			// Kafka stores a new start offset only with the first acknowledgement. Until then, each load
+			// chooses it again, and skips the records that have arrived since the last one.
+			p.queueWrite(nil, nil)
+		}
 	}
 	p.wake()
 	p.mu.Unlock()

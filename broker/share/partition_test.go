@@ -256,3 +256,24 @@ func TestChangedSettingsReachLoadedPartitions(t *testing.T) {
 		}
 	})
 }
+
+// startPersister stores only the start offset.
+type startPersister struct{ fakePersister }
+
+func (r *startPersister) Write(_ context.Context, _ state.Key, s state.State) error {
+	r.start = s.StartOffset
+	return nil
+}
+
+func TestStartOffsetIsStoredWithoutAnyRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stored := &startPersister{fakePersister{start: -1}}
+		m := newManagerOf(stored)
+		defer m.Close()
+		_, err := m.Enter(state.Key{Group: "g"}, 1, func() (int64, error) { return 7, nil }, make(chan struct{}, 1))
+		synctest.Wait()
+		if err != nil || stored.start != 7 {
+			t.Errorf("the stored start offset is %d, error %v; want 7", stored.start, err)
+		}
+	})
+}
