@@ -1,7 +1,9 @@
 package desired
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -22,7 +24,7 @@ func ReadFiles(paths ...string) (*State, error) {
 	for _, path := range paths {
 		found, err := yamlFiles(path)
 		if err != nil || len(found) == 0 {
-			return nil, cmp.Or(err, fmt.Errorf("directory %s has no .yaml or .yml file", path))
+			return nil, cmp.Or(err, fmt.Errorf("directory %s has no .yaml or .yml file, and no .json file with a section", path))
 		}
 		names = append(names, found...)
 	}
@@ -65,8 +67,22 @@ func yamlFiles(path string) (names []string, err error) {
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
 		extension := strings.ToLower(filepath.Ext(name))
-		return extension != ".yaml" && extension != ".yml"
+		return extension != ".yaml" && extension != ".yml" && (extension != ".json" || isOtherJSON(name))
 	}), err
+}
+
+// isOtherJSON reports whether a file is known to declare nothing, such as a schema. One that is
+// unreadable or malformed may be meant to, so it is left for the parser to report.
+func isOtherJSON(name string) bool {
+	text, err := yamlfile.ReadFile(name, fileBytesMax)
+	if err != nil {
+		return false
+	}
+	var fields map[string]json.RawMessage
+	malformed := json.Unmarshal(text, &fields) != nil && !json.Valid(text)
+	return !slices.ContainsFunc(Sections, func(section string) bool {
+		return fields[section] != nil || malformed && bytes.Contains(text, []byte(section))
+	})
 }
 
 // union may modify a. It is nil only if both maps are.

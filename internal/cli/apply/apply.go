@@ -20,7 +20,7 @@ import (
 	"odradek/internal/cli/remote"
 )
 
-const help = `Compares a cluster with YAML files, or those in and below a directory, and prints the changes that make it match. With --execute, it makes them.
+const help = `Compares a cluster with YAML or JSON files, or those in and below a directory, and prints the changes that make it match. With --execute, it makes them.
 Exit code: 0 if the cluster matches, 1 if changes are pending, 2 if the file cannot be applied.
 
     topics:
