@@ -1,8 +1,16 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/brokertest"
+	"odradek/internal/admin/groups"
+	"odradek/internal/base/testutil"
 )
 
 func TestSpellingsAreEquivalent(t *testing.T) {
@@ -56,6 +64,53 @@ func TestHelpGroupsEveryCommandByTask(t *testing.T) {
 	for _, c := range root().Commands() {
 		if c.IsAvailableCommand() && !strings.Contains(tasks, " "+c.Name()+",") && !strings.Contains(tasks, " "+c.Name()+"\n") {
 			t.Errorf("%s needs a task in internal/cli/tasks.go", c.CommandPath())
+		}
+	}
+}
+
+func TestDestructiveSpellingsHaveExactEffects(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, superUser, brokertest.Topic("a", 1), brokertest.Topic("b", 1))
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.cluster.Bootstrap()...))
+	testutil.Must(t, err)
+	defer client.Close()
+	// Each object has a command that lists it, and the text by which it appears there.
+	objects := map[string][2]string{
+		"topic": {"topic list", "spare"}, "group": {"group list", "readers"}, "share": {"group list", "workers"},
+		"offset": {"group describe --all-groups", "readers  b "}, "acl": {"acl list", "User:ann"},
+	}
+	create := func() {
+		s.expect("topic create spare --if-not-exists", 0, "")
+		s.expect("group reset offsets readers -t a -t b --to-earliest --yes", 0, "")
+		s.expect("acl add --allow-principal User:ann --operation read -t a", 0, "")
+		testutil.Retry(t, "the share group", func() error {
+			return groups.Commit(t.Context(), client, groups.Group{Group: "workers", Type: groups.Share}, kadm.Offsets{"a": {0: {Topic: "a"}}})
+		})
+	}
+	create()
+	for _, c := range []struct {
+		line    string
+		code    int
+		removes string
+	}{
+		{"topic delete spare --execute=false", 0, ""}, {"rm topic spare --yes=0 --dry-run=false", 0, ""}, {"topic --delete=false -t spare", 2, ""},
+		{"topic --describe=false -t spare", 2, ""}, {"topic delete records spare", 2, ""}, {"topics rm spare --execute=true", 0, "topic"},
+		{"group delete readers --execute=false", 0, ""}, {"group delete-offsets readers -t b --yes=false", 0, ""},
+		{"group delete offsets readers", 2, ""}, {"group --delete offsets readers", 2, ""}, {"group remove members readers", 2, ""},
+		{"group rm offsets readers -t b", 0, "offset"}, {"share-group delete readers", 2, ""}, {"consumer-group delete workers", 2, ""},
+		{"share-group delete-offsets readers -t b", 2, ""}, {"share-group reset readers -t b --to-latest --yes", 2, ""},
+		{"delete share-groups --all-groups", 0, "share"}, {"consumer-groups --delete --all-groups", 0, "group offset"},
+		{"group delete --all-groups", 0, "group offset share"},
+		{"acl rm --allow-principal User:ann --operation read -t a --execute=false", 0, ""}, {"acls delete -t a --execute", 0, "acl"},
+	} {
+		s.expect(c.line, c.code, "")
+		for name, o := range objects {
+			testutil.Eventually(t, fmt.Sprintf("%q to remove exactly %q, as seen for the %s", c.line, c.removes, name), func() bool {
+				return strings.Contains(s.expect(o[0], 0, ""), o[1]) != strings.Contains(c.removes, name)
+			})
+		}
+		if c.removes != "" {
+			create()
 		}
 	}
 }

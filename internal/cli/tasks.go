@@ -40,7 +40,7 @@ const grammarHelp = `Commands have the form NOUN VERB [NAME], and also accept th
 // phrases maps what users of other tools type to the command that does the job here.
 var phrases = map[string]string{
 	"version": "--version", "status": "cluster status", "start": "serve", "dlq": "dead-letters", "quota": "config",
-	"consumer-group": "group", "share-group": "group", "share-group list": "group list --type=share",
+	"consumer-group": "group --noun=consumer", "share-group": "group --noun=share", "share-group list": "group list --type=share",
 	"topic produce": "produce", "topic consume": "consume", "topic offsets": "offsets", "topic delete-records": "delete-records",
 	"group lag": "group describe", "group skip": "group reset-offsets --skip-record",
 	"broker": "cluster", "broker list": "cluster status", "node": "cluster", "node list": "cluster status", "cluster health": "doctor",

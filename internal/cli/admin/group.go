@@ -26,7 +26,7 @@ type groupOptions struct {
 	members, offsets, verbose                    bool
 	allGroups                                    bool
 	groups                                       []string
-	sort                                         string
+	sort, noun                                   string
 	states, types                                enumListFlag
 	output                                       cmdutil.Format
 	target                                       resetOptions
@@ -102,6 +102,8 @@ func groupCommand() *cobra.Command {
 	flags.VarPF(&o.states, "state", "", "with --list: show states, or only groups in the given states (stable,empty); with --describe: show the group's state and coordinator").NoOptDefVal = ","
 	flags.VarPF(&o.types, "type", "", "with --list: show types, or only groups of the given types (classic,consumer,share,streams)").NoOptDefVal = ","
 	flags.StringVar(&o.sort, "sort", "", "with --list and --describe: sort by lag (records) or time-lag (age of the next record), the largest first; --list then shows both")
+	flags.StringVar(&o.noun, "noun", "", "consumer or share, if the command was spelled consumer-group or share-group")
+	flags.Lookup("noun").Hidden = true
 	cmdutil.OutputFlag(flags, &o.output)
 	cmdutil.TimeoutFlag(flags)
 	o.target.flags(flags)
@@ -152,6 +154,8 @@ func (o *groupOptions) check(command *cobra.Command) error {
 	switch {
 	case o.describe && o.members && o.states.isSet || o.describe && o.offsets && (o.members || o.states.isSet):
 		return errors.New("only one of --members, --offsets and --state is allowed")
+	case o.noun != "" && o.noun != "consumer" && o.noun != "share":
+		return fmt.Errorf("--noun must be consumer or share, got %q", o.noun)
 	case o.describe && len(o.states.selected) > 0:
 		return errors.New("--state takes a value only with --list")
 	case command.Flags().Changed("sort") && lagMeasures[o.sort] == nil:
@@ -181,6 +185,7 @@ func (o groupOptions) run(ctx context.Context, client *kgo.Client, out io.Writer
 		if listed, err = groups.List(ctx, client); err != nil {
 			return err
 		}
+		listed = slices.DeleteFunc(listed, func(g groups.Listed) bool { return !o.nounCovers(g.Type) })
 		if o.list {
 			return o.showList(ctx, client, out, listed)
 		}
@@ -188,6 +193,8 @@ func (o groupOptions) run(ctx context.Context, client *kgo.Client, out io.Writer
 		for _, g := range listed {
 			o.groups = append(o.groups, g.Group)
 		}
+	} else if err := o.checkNoun(ctx, client); err != nil {
+		return err
 	}
 	switch {
 	case o.remove && o.target.dryRun.Enabled:
@@ -200,6 +207,29 @@ func (o groupOptions) run(ctx context.Context, client *kgo.Client, out io.Writer
 		return o.resetOffsets(ctx, client, out)
 	}
 	return o.show(ctx, client, out)
+}
+
+// nounCovers reports whether the command's spelling includes a type of group.
+func (o groupOptions) nounCovers(kind string) bool {
+	return o.noun == "" || (o.noun == "share") == (kind == groups.Share)
+}
+
+// checkNoun rejects a change of a named group that the command's spelling excludes. A reset would
+// create a missing group as a consumer group.
+func (o groupOptions) checkNoun(ctx context.Context, client *kgo.Client) error {
+	if o.noun == "" || o.describe {
+		return nil
+	}
+	for _, id := range o.groups {
+		g, err := groups.Describe(ctx, client, id)
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return err
+		}
+		if !o.nounCovers(g.Type) {
+			return fmt.Errorf("there is no %s group %s; odradek group list --type shows all groups", o.noun, quote.Line(id))
+		}
+	}
+	return nil
 }
 
 func (o groupOptions) previewDeletion(ctx context.Context, client *kgo.Client, out io.Writer) error {

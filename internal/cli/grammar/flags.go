@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -60,4 +62,23 @@ func deriveConfirmation(c *cobra.Command) *pflag.Flag {
 		c.MarkFlagsMutuallyExclusive("dry-run", "execute")
 	}
 	return confirm
+}
+
+// resolveRefusal replaces --execute=false with --dry-run, because a command that needs no
+// confirmation would ignore it. --yes=false means the same, unless it asks for a prompt.
+func resolveRefusal(c *cobra.Command, words []string) []string {
+	if c.Flags().Lookup("dry-run") == nil || slices.Contains(Verbs(c), "execute") {
+		return words
+	}
+	end := slices.Index(append(slices.Clip(words), "--"), "--")
+	others := slices.DeleteFunc(slices.Clone(words[:end]), func(word string) bool {
+		name, value, _ := strings.Cut(word, "=")
+		confirmed, err := strconv.ParseBool(value)
+		yes := c.Flags().Lookup("yes")
+		return err == nil && !confirmed && (name == "--execute" || name == "--yes" && (yes.Hidden || yes.Name != "yes"))
+	})
+	if len(others) == end {
+		return words
+	}
+	return slices.Concat(others, []string{"--dry-run"}, words[end:])
 }

@@ -30,6 +30,9 @@ func Resolve(root *cobra.Command, phrases map[string]string, words []string) ([]
 			return nil, err
 		}
 	}
+	if leaf, _, err := c.Find(rest); err == nil {
+		rest = resolveRefusal(leaf, rest)
+	}
 	return slices.Concat(strings.Fields(c.CommandPath())[1:], words[:at], rest), nil
 }
 

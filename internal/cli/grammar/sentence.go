@@ -35,7 +35,7 @@ func (s sentence) install() {
 
 func (s sentence) parse(c *cobra.Command, words []string) error {
 	words, err := s.parseVerb(words)
-	if err != nil || s.rest(c, words) == nil {
+	if err = cmp.Or(err, s.checkIntent(words)); err != nil || s.rest(c, words) == nil {
 		return err
 	}
 	// A word after a flag that is already set may be a part of its value, such as an unquoted secret.
@@ -69,6 +69,8 @@ func (s sentence) parseVerb(words []string) ([]string, error) {
 		first = words[0]
 	}
 	switch verb := match(s.verbs, first); {
+	case len(words) > 1 && s.isTwoWordVerb(verb, words):
+		return words[2:], c.Flags().Set(strings.TrimSuffix(verb, "-"+words[1])+"-"+words[1], "true")
 	case verb != "":
 		return words[1:], c.Flags().Set(verb, "true")
 	case s.onlyLists() && match([]string{"list", "describe"}, first) != "":
@@ -79,6 +81,33 @@ func (s sentence) parseVerb(words []string) ([]string, error) {
 		return words, c.Flags().Set(c.Annotations[cmdutil.DefaultVerb], "true")
 	}
 	return nil, errNoVerb(c, s.verbs)
+}
+
+// isTwoWordVerb reports whether the words start like "delete offsets NAME". Without another name, the
+// second word is the name.
+func (s sentence) isTwoWordVerb(verb string, words []string) bool {
+	hasName := len(words) > 2 || s.name != nil && s.name.Changed
+	return hasName && (slices.Contains(s.verbs, verb+"-"+words[1]) || strings.HasSuffix(verb, "-"+words[1]))
+}
+
+// checkIntent rejects a negated verb, and a deletion such as "group remove members G", in which one of
+// several names more likely stands for a part of the others.
+func (s sentence) checkIntent(names []string) error {
+	flags := s.command.Flags()
+	for _, verb := range s.verbs {
+		if f := flags.Lookup(verb); f.Changed && f.Value.String() == "false" {
+			return errNoVerb(s.command, s.verbs)
+		}
+	}
+	if len(names) < 2 || s.name == nil || !flags.Changed("delete") {
+		return nil
+	}
+	for _, name := range names {
+		if slices.Contains([]string{"offset", "member", "topic"}, strings.TrimSuffix(name, "s")) {
+			return fmt.Errorf("%q is ambiguous here; if it is a name, pass each name with --%s (see %s --help)", name, s.name.Name, s.command.CommandPath())
+		}
+	}
+	return nil
 }
 
 // onlyLists reports whether the command is a plural noun, such as clients, that changes nothing.
