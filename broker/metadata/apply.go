@@ -189,7 +189,7 @@ func (r *TopicRecord) apply(b *Builder) error {
 	t := &Topic{ID: r.ID, Name: r.Name}
 	b.index.setTopic(t)
 	b.ownTopics[r.ID] = true
-	b.delta.topic(t).Created = true
+	b.delta.create(t)
 	return nil
 }
 

@@ -39,8 +39,7 @@ type Delta struct {
 }
 
 // TopicDelta lists the changes to one topic. A topic that was deleted and recreated appears twice,
-// with different IDs, the deleted one first. So does, with one ID, a topic that was restored under
-// another name within the versions that a full delta skips.
+// with different IDs, the deleted one first. So does, with one ID, a topic whose name has changed.
 type TopicDelta struct {
 	ID      UUID
 	Name    string
@@ -169,6 +168,15 @@ func (d *deltaBuilder) topic(t *Topic) *topicDelta {
 		d.topics[t.ID] = td
 	}
 	return td
+}
+
+// create notes a new topic, which the batch may have deleted under another name.
+func (d *deltaBuilder) create(t *Topic) {
+	if old := d.topics[t.ID]; old != nil && !old.Created {
+		d.renamed = append(d.renamed, old.TopicDelta)
+	}
+	delete(d.topics, t.ID)
+	d.topic(t).Created = true
 }
 
 func (d *deltaBuilder) partition(t *Topic, index int32) { d.topic(t).partitions[index] = struct{}{} }

@@ -30,8 +30,11 @@ const (
 	Level44 int16 = 31
 	// Level45 adds the history of changes, keeps deleted topics, and enforces deletion protection.
 	Level45 int16 = 32
+	// Level46 renames topics within a batch, keeps the deleted topics of the group and share
+	// coordinators, and adds skipped records to the history.
+	Level46 int16 = 33
 
-	levelNewest = Level45
+	levelNewest = Level46
 )
 
 // levels lists all known levels of MetadataVersion. Each has the name of the Kafka version with the
@@ -44,6 +47,7 @@ var levels = []struct {
 	{Level43, "4.3", "ACLs, mirrors, and voters that change by request"},
 	{Level44, "4.4", "tiered storage"},
 	{Level45, "4.5", "the history of changes, deletion protection, and undo, for which deleted topics stay on disk for an hour"},
+	{Level46, "4.6", "undo --replace, and undo for the topics that hold the groups' offsets"},
 }
 
 // LevelName returns the name of a level, such as "4.3", or its number if the level is unknown.

@@ -21,7 +21,7 @@ func TestFinalizeUpgrade(t *testing.T) {
 		t.Errorf("a dead-letter queue before the upgrade is finalized: got %+v, want a failure that names share.version", r)
 	}
 	for _, c := range []struct{ arguments, want string }{
-		{"finalize --dry-run", "can be raised to 4.5"}, {"status --output json", `"level":29,"newest":32`}, {"finalize", "is now 4.5"}, {"finalize", "already 4.5"},
+		{"finalize --dry-run", "can be raised to 4.6"}, {"status --output json", `"level":29,"newest":33`}, {"finalize", "is now 4.6"}, {"finalize", "already 4.6"},
 	} {
 		if r := mustRun(t, "", append(strings.Fields("cluster upgrade "+c.arguments), at...)...); !strings.Contains(r.stdout, c.want) {
 			t.Errorf("%s: got %+v, want %q", c.arguments, r, c.want)
