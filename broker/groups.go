@@ -81,7 +81,7 @@ func (g *groups) Apply(img *metadata.Image, delta *metadata.Delta) {
 	g.Runtime.Apply(img, delta)
 	var deleted, changed []string
 	for _, topic := range delta.Topics {
-		if g.updateSize(topic.ID, img) {
+		if g.updateSize(topic.ID, img) || topic.Created || topic.Deleted {
 			changed = append(changed, topic.Name)
 		}
 		if topic.Deleted && img.Topic(topic.Name) == nil {

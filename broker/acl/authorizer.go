@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/kept"
 )
 
 // levelTrace is below debug, as in package loggers.
@@ -23,7 +25,9 @@ var anonymous = Principal{"User", "ANONYMOUS"}
 type Authorizer struct {
 	log   *slog.Logger
 	table atomic.Pointer[Table]
-	// version is incremented after each change of table.
+	// formerNames maps each displaced topic to the name whose ACLs apply to it.
+	formerNames atomic.Pointer[map[string]string]
+	// version is incremented after each change of table or formerNames.
 	version atomic.Uint64
 	// imageVersion is the version of the last image passed to Apply.
 	imageVersion uint64
@@ -47,6 +51,7 @@ func NewAuthorizer(options Options, log *slog.Logger) *Authorizer {
 func (a *Authorizer) Apply(image *metadata.Image, delta *metadata.Delta) {
 	consecutive := image.Version == a.imageVersion+1 && !delta.Full
 	a.imageVersion = image.Version
+	a.followDisplaced(image, delta)
 	if !delta.ACLs {
 		return
 	}
@@ -54,6 +59,28 @@ func (a *Authorizer) Apply(image *metadata.Image, delta *metadata.Delta) {
 		a.table.Store(table.withChanges(image, delta.ChangedACLs))
 	} else {
 		a.table.Store(table.With(slices.Collect(image.AllACLs())))
+	}
+	a.version.Add(1)
+}
+
+// followDisplaced updates formerNames. Under its new name, a displaced topic could match another
+// tenant's prefix, escape a denial, or have no ACL at all.
+func (a *Authorizer) followDisplaced(image *metadata.Image, delta *metadata.Delta) {
+	displaced := func(id metadata.UUID) bool { return kept.Find(image, id).DisplacedFrom() != "" }
+	changed := kept.Changed(delta)
+	if len(changed) == 0 || a.formerNames.Load() == nil && !slices.ContainsFunc(changed, displaced) {
+		return
+	}
+	names := map[string]string{}
+	for t := range kept.All(image) {
+		if from := t.DisplacedFrom(); from != "" {
+			names[kept.DisplacedName(from, t.ID)] = from
+		}
+	}
+	if len(names) == 0 {
+		a.formerNames.Store(nil)
+	} else {
+		a.formerNames.Store(&names)
 	}
 	a.version.Add(1)
 }
@@ -99,6 +126,9 @@ const (
 
 // Allows reports whether an action is allowed, and writes the decision to the audit log.
 func (a *Authorizer) Allows(action Action, request Request) bool {
+	if names := a.formerNames.Load(); names != nil && action.Resource == kmsg.ACLResourceTypeTopic {
+		action.Name = cmp.Or((*names)[action.Name], action.Name)
+	}
 	decision := a.table.Load().Decide(&action)
 	a.audit(&action, request, decision)
 	return decision.Allowed

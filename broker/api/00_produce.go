@@ -13,6 +13,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/broker/replica"
+	"odradek/internal/protocol/kept"
 )
 
 // Produce, key 0, versions 3 to 13 (advertised from 0).
@@ -73,6 +74,12 @@ func (p *pendingProduce) collectParts(ctx context.Context, parts []producedPart)
 			// Only coordinators may write to internal topics, because their state machines must see
 			// every record.
 			topicErr = kerr.InvalidTopicException
+		}
+		if topicErr == nil && kept.IsDisplaced(img, topic) {
+			topicErr = kerr.InvalidTopicException
+			if c.Version >= 13 {
+				topicErr = kerr.UnknownTopicID // the producer looks up the name again
+			}
 		}
 		for i := range req.Topics[t].Partitions {
 			at := p.next

@@ -26,10 +26,11 @@ func callErrorf(code *kerr.Error, format string, args ...any) error {
 // changesCall executes a call of package changes.
 func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operation, body []byte) *kmsg.AlterReplicaLogDirsResponse {
 	var (
-		query  changes.Query
-		target changes.Target
-		result any
-		err    error
+		query   changes.Query
+		target  changes.Target
+		listing changes.KeptQuery
+		result  any
+		err     error
 	)
 	switch img := h.Controller.Image(); {
 	case img.Level() < metadata.Level45:
@@ -40,10 +41,12 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 		h.historyReads.Lock()
 		defer h.historyReads.Unlock()
 		result = history.Select(img, query, func(change *changes.Change) bool { return h.filterChange(c, change) })
-	case op == changes.OpKept:
-		result = h.keptTopics(c, img)
-	case (op == changes.OpRestore || op == changes.OpErase) && json.Unmarshal(body, &target) == nil:
-		err = h.changeKept(ctx, c, op == changes.OpErase, target)
+	case op == changes.OpKept && (len(body) == 0 || json.Unmarshal(body, &listing) == nil):
+		result = h.keptTopics(c, img, listing)
+	case op == changes.OpReplace && img.Level() < metadata.Level46:
+		err = callErrorf(kerr.UnsupportedVersion, "a topic can be replaced once the upgrade is finalized (odradek cluster upgrade finalize)")
+	case (op == changes.OpRestore || op == changes.OpErase || op == changes.OpReplace) && json.Unmarshal(body, &target) == nil:
+		err = h.changeKept(ctx, c, op, target)
 	default:
 		err = callErrorf(kerr.InvalidRequest, "call %d is unknown or malformed", op)
 	}
@@ -86,14 +89,21 @@ func (h *Handler) filterChange(c call, change *changes.Change) bool {
 }
 
 // keptTopics describes the deleted topics that the client may see.
-func (h *Handler) keptTopics(c call, img *metadata.Image) (topics []changes.KeptTopic) {
+func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (topics []changes.KeptTopic) {
 	for t := range kept.All(img) {
-		if !t.IsKept() || !h.canDescribe(c, ResourceTopic, t.Name()) {
+		live := img.TopicByID(t.ID)
+		listed := live == nil || q.Live && (t.DisplacedFrom() != "" || !t.IsRenamed() && live.Name != t.Name()) && h.canDescribe(c, ResourceTopic, live.Name)
+		if !listed || !h.canDescribe(c, ResourceTopic, t.Name()) {
 			continue
 		}
 		topic := changes.KeptTopic{
 			ID: metadata.FormatID(t.ID), Name: t.Name(), DeletedMs: t.DeletedMs(), ExpiresMs: t.ExpiresMs(),
-			Tiered: img.DeletedTopic(t.ID) != nil, Mirror: t.Configs()[config.MirrorSource] != "",
+			Tiered: img.DeletedTopic(t.ID) != nil, Mirror: t.Configs()[config.MirrorSource] != "", DisplacedFrom: t.DisplacedFrom(),
+		}
+		if live != nil {
+			topic.LiveAs = live.Name
+			topics = append(topics, topic)
+			continue
 		}
 		for index := range t.Partitions() {
 			p := t.Partition(index)
@@ -108,14 +118,15 @@ func (h *Handler) keptTopics(c call, img *metadata.Image) (topics []changes.Kept
 }
 
 // changeKept restores or erases a deleted topic. A restore could put its records under a name with
-// other readers, so it needs Read on the old name.
-func (h *Handler) changeKept(ctx context.Context, c call, erase bool, target changes.Target) error {
+// other readers, so it needs Read on the old name. Renaming a topic needs Delete on it.
+func (h *Handler) changeKept(ctx context.Context, c call, op backuprpc.Operation, target changes.Target) error {
 	id, _ := metadata.ParseID(target.TopicID)
-	t := kept.Find(h.Controller.Image(), id)
+	img, erase, replace := h.Controller.Image(), op == changes.OpErase, op == changes.OpReplace
+	t, live := kept.Find(img, id), img.TopicByID(id)
 	may := func(operation Operation, topic string) bool {
 		return h.authorize(c, operation, ResourceCluster, clusterName, acl.Tried) || h.authorizeTopic(c, operation, topic)
 	}
-	req := &history.Request{TopicID: id, Erase: erase, ValidateOnly: target.ValidateOnly, Origin: &changes.Origin{Actor: c.actor(), Action: changes.Erase}}
+	req := &history.Request{TopicID: id, Erase: erase, Replace: replace, ValidateOnly: target.ValidateOnly, Origin: &changes.Origin{Actor: c.actor(), Action: changes.Erase}}
 	switch {
 	case !t.Exists() || !h.authorizeTopic(c, OpDescribe, t.Name()):
 		return callErrorf(kerr.UnknownTopicID, "the deleted topic is not kept, or you may not see it")
@@ -123,6 +134,10 @@ func (h *Handler) changeKept(ctx context.Context, c call, erase bool, target cha
 		return callErrorf(kerr.TopicAuthorizationFailed, "erasing needs the permission Delete on topic %s", t.Name())
 	case !erase && (!h.authorizeTopic(c, OpRead, t.Name()) || !may(OpCreate, target.Name)):
 		return callErrorf(kerr.TopicAuthorizationFailed, "restoring needs the permissions Read on topic %s and Create on topic %s", t.Name(), target.Name)
+	case replace && !may(OpDelete, target.Name):
+		return callErrorf(kerr.TopicAuthorizationFailed, "replacing needs the permission Delete on topic %s", target.Name)
+	case replace && live != nil && (!h.authorizeTopic(c, OpRead, live.Name) || !may(OpDelete, live.Name)):
+		return callErrorf(kerr.TopicAuthorizationFailed, "the topic was restored under another name, on which renaming it needs the permissions Read and Delete")
 	case !erase:
 		req.RestoreAs, req.Origin.Action = target.Name, changes.Restore
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -15,8 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"odradek/broker/brokertest"
+	"odradek/broker/metadata"
 	_ "odradek/internal/base/invariant/strict" // a failover would hide a violation
 	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/kept"
 )
 
 // undoCluster has three nodes and the topic t, which a test deletes and restores.
@@ -211,6 +214,9 @@ func TestUndoRestoresTieredAndLocalRecords(t *testing.T) {
 		c.must(nil, c.restore("old"))
 		time.Sleep(10 * time.Minute) // the objects must not be purged
 		c.expect("old", "0:tiered 1:local")
+		c.must(nil, c.replace("t"))
+		time.Sleep(2 * time.Minute)
+		c.expect("t", "0:tiered 1:local")
 	})
 }
 
@@ -311,5 +317,79 @@ func TestProtectionSurvivesUnlessARequestNamesIt(t *testing.T) {
 		}
 		c.must(c.admin().AlterTopicConfigsState(t.Context(), []kadm.AlterConfig{{Name: "deletion.protection.enable", Value: new("false")}}, "t"))
 		c.delete()
+	})
+}
+
+func (c *undoCluster) replace(name string) error {
+	_, err := changes.CallAny[any](c.t.Context(), c.client(), changes.OpReplace, changes.Target{TopicID: c.id, Name: name})
+	time.Sleep(15 * time.Second)
+	return err
+}
+
+// recreate deletes t and creates it again. It returns the name that the newer topic would be given.
+func (c *undoCluster) recreate() string {
+	c.delete()
+	newer, err := c.admin().CreateTopic(c.t.Context(), 1, 3, nil, "t")
+	c.must(nil, err)
+	return kept.DisplacedName("t", metadata.UUID(newer.ID))
+}
+
+func (c *undoCluster) expectOffsets(want map[string]int64) {
+	c.t.Helper()
+	offsets, err := c.admin().FetchOffsets(c.t.Context(), "g")
+	got := map[string]int64{}
+	offsets.Each(func(o kadm.OffsetResponse) { got[o.Topic] = o.At })
+	if err != nil || !maps.Equal(got, want) {
+		c.t.Errorf("the group has the offsets %v, error %v; want %v", got, err, want)
+	}
+}
+
+func TestReplaceKeepsTheRecordsAndOffsetsOfBothTopics(t *testing.T) {
+	for _, restoredFirst := range []bool{false, true} {
+		inBubble(t, func(t *testing.T) {
+			c := startUndo(t)
+			produce(t, c.client(), "a", "b")
+			c.must(nil, c.admin().CommitAllOffsets(t.Context(), "g", offsetAt("t", 1)))
+			displaced, producer := c.recreate(), c.client()
+			produce(t, producer, "x", "y")
+			c.must(nil, c.admin().CommitAllOffsets(t.Context(), "g", offsetAt("t", 2)))
+			if restoredFirst {
+				c.must(nil, c.restore("old"))
+			}
+			coordinator := int(c.admin().FindGroupCoordinators(t.Context(), "g")["g"].NodeID)
+			c.Node(coordinator).Kill()
+			for c.replace("t") != nil { // the node may have been the controller
+			}
+			c.must(nil, c.replace("t")) // a retry must not swap them again
+			c.startNodes(coordinator)
+			if err := producer.ProduceSync(t.Context(), kgo.StringRecord("late")).FirstErr(); !errors.Is(err, kerr.UnknownTopicID) {
+				t.Errorf("writing to the displaced topic's ID: got %v, want UNKNOWN_TOPIC_ID", err)
+			}
+			for id := 1; id <= 3; id++ {
+				c.expect("t", "0:a 1:b")
+				c.expect(displaced, "0:x 1:y")
+				c.expectOffsets(map[string]int64{"t": 1, displaced: 2})
+				c.must(nil, c.Node(id).Shutdown())
+				c.startNodes(id)
+			}
+		})
+	}
+}
+
+func TestReplaceMakesConsumersFetchTheRestoredOffsets(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t)
+		produce(t, c.client(), "a", "b", "c")
+		c.must(nil, c.admin().CommitAllOffsets(t.Context(), "g", offsetAt("t", 1)))
+		displaced := c.recreate()
+		produce(t, c.client(), "x", "y")
+		consumer := c.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+		c.must(nil, consumer.CommitRecords(t.Context(), consumer.PollFetches(t.Context()).Records()...))
+		before, _ := consumer.GroupMetadata()
+		c.must(nil, c.replace("t"))
+		if after, _ := consumer.GroupMetadata(); after == before {
+			t.Error("the member has stayed in the group, with its position in the displaced topic")
+		}
+		c.expectOffsets(map[string]int64{"t": 1, displaced: 2})
 	})
 }

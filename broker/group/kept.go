@@ -55,6 +55,7 @@ func (m *Machine) replayKept(r coord.Record) error {
 // called when a deleted topic is restored or no longer kept.
 func (m *Machine) KeepOffsets(deleted []string, now time.Time) coord.Effects {
 	img := m.cfg.Image()
+	m.noteRenames(img, now, false)
 	deleted = slices.DeleteFunc(slices.Clone(deleted), func(name string) bool {
 		topic := img.Topic(name)
 		return topic != nil && kept.Find(img, topic.ID).IsRestored() // it is already back
@@ -92,7 +93,7 @@ func (m *Machine) copyOffsets(img *metadata.Image, deleted []string) (copies []c
 			for _, index := range slices.Sorted(maps.Keys(offsets)) {
 				o := offsets[index]
 				at := slices.IndexFunc(topics, func(t kept.Topic) bool { return o.committedMs <= t.DeletedMs() })
-				if last := len(topics) - 1; at < 0 && isDeleted && topics[last].IsKept() {
+				if last := len(topics) - 1; at < 0 && isDeleted && (topics[last].IsKept() || topics[last].IsRenamed()) {
 					at = last
 				} else if at < 0 {
 					continue
@@ -109,8 +110,8 @@ func (m *Machine) copyOffsets(img *metadata.Image, deleted []string) (copies []c
 
 // settleKept deletes the copies of topics that are no longer kept. Those of a restored topic become
 // committed offsets, unless the group has committed since.
-func (m *Machine) settleKept(now time.Time) (all []coord.Effects) {
-	img, byGroup := m.cfg.Image(), map[string][]coord.Record{}
+func (m *Machine) settleKept(img *metadata.Image, now time.Time) (all []coord.Effects) {
+	byGroup := map[string][]coord.Record{}
 	for id, offsets := range m.kept {
 		deletion, topic := kept.Find(img, id), img.TopicByID(id)
 		if deletion.IsKept() {
@@ -118,7 +119,9 @@ func (m *Machine) settleKept(now time.Time) (all []coord.Effects) {
 		}
 		for at, o := range offsets {
 			if topic != nil && m.acceptsRestored(groupPartition{at.group, topic.Name, at.partition}, deletion.RestoredMs()) {
-				o.committedMs = now.UnixMilli() // the group may have expired, and must not do so again
+				// The group may have expired, and must not do so again. Nor may a slow clock attribute
+				// the offset to a topic that had the name before.
+				o.committedMs = max(now.UnixMilli(), deletion.RestoredMs()+1)
 				byGroup[at.group] = append(byGroup[at.group], offsetRecord(at.group, topic.Name, at.partition, o))
 				m.expiry = cmp.Or(m.expiry, now.Add(m.cfg.ExpiryInterval))
 			}
@@ -128,12 +131,14 @@ func (m *Machine) settleKept(now time.Time) (all []coord.Effects) {
 	m.keptDue = time.Time{}
 	for _, group := range sortedKeys(byGroup) {
 		slices.SortFunc(byGroup[group], func(a, b coord.Record) int { return slices.Compare(a.Key, b.Key) })
-		all = append(all, coord.Effects{Records: byGroup[group], Refused: func(_ *kerr.Error, now time.Time) coord.Effects {
-			m.keptDue = now.Add(keptRetry)
-			return coord.Effects{}
-		}})
+		all = append(all, coord.Effects{Records: byGroup[group], Refused: m.retryKept})
 	}
 	return all
+}
+
+func (m *Machine) retryKept(_ *kerr.Error, now time.Time) coord.Effects {
+	m.keptDue = now.Add(keptRetry)
+	return coord.Effects{}
 }
 
 func (m *Machine) acceptsRestored(at groupPartition, restoredMs int64) bool {

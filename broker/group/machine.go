@@ -69,6 +69,8 @@ type Machine struct {
 	// kept holds the offsets of deleted topics. keptDue is when settleKept must run, or zero.
 	kept    map[metadata.UUID]map[groupPartition]offset
 	keptDue time.Time
+	// renames holds the last rename of each topic that the machine has seen.
+	renames map[metadata.UUID]*rename
 
 	violation error // the first violated invariant
 	audit     *audit
@@ -106,6 +108,7 @@ func (m *Machine) dropIfUnused(g *group) {
 // Loaded implements coord.Machine. Each stored member gets a full session timeout to send a
 // heartbeat.
 func (m *Machine) Loaded(now time.Time) []coord.Effects {
+	m.noteRenames(m.cfg.Image(), now, true)
 	all := []coord.Effects{m.KeepOffsets(m.deletedTopics(), now)}
 	for _, id := range m.ids() {
 		g := m.groups[id]
@@ -137,7 +140,11 @@ func (m *Machine) Next() time.Time {
 // Tick implements coord.Machine.
 func (m *Machine) Tick(now time.Time) []coord.Effects {
 	if !m.keptDue.IsZero() && !m.keptDue.After(now) {
-		return m.settleKept(now) // the other timers must see its result, so they get the next tick
+		img := m.cfg.Image()
+		if all := m.vacateNames(img, now); len(all) > 0 {
+			return all
+		}
+		return m.settleKept(img, now) // the other timers must see its result, so they get the next tick
 	}
 	var all []coord.Effects
 	for ticksMax := m.timers.Len() + ticksPerGroupMax*len(m.groups); ; {

@@ -81,3 +81,23 @@ func TestProtectionAndWarningsOfLoss(t *testing.T) {
 	expect("group g has missed up to 3 records of t-0", "doctor")
 	runSteps(t, c, []step{{line: "config --alter --entity-type brokers --entity-default --add-config log.retention.bytes=0", want: "up to 7 of the 7 records of topic t"}})
 }
+
+func TestUndoGivesTheNameBack(t *testing.T) {
+	t.Parallel()
+	runSteps(t, brokertest.Start(t, brokertest.Topic("t", 2), brokertest.Topic("idle", 1)), []step{
+		{line: "produce t --partition 0", input: "old\n"},
+		{line: "topic delete t|idle"},
+		{line: "topic create t -p 1"},
+		{line: "topic create idle"},
+		{line: "produce t", input: "new\nnewer\n"},
+		{line: "undo --topic t --execute", want: "as t-restored … --replace … !delete it"},
+		{line: "undo --topic .* --replace", want: "Rename topic t-restored to t … which has 2 records … --topic t --append … Nothing was changed"},
+		{line: "undo --topic .* --replace --execute", want: "Done … has the 2 records"},
+		{line: "topic --list", want: "t-replaced- … !idle-replaced- … !t-restored"},
+		{line: "undo --topic .* --replace --execute", want: "no deleted topic", fails: true},
+		{line: "undo --topic t --append", want: "Append the 2 records … Nothing was changed"},
+		{line: "undo --topic t --append --execute", want: "Done"},
+		{line: "undo --topic t --append --execute", want: "nothing to append", fails: true},
+		{line: "consume t --until end", want: "old\nnew\nnewer\n … !newer\nnew"},
+	})
+}

@@ -24,7 +24,7 @@ var allowed = map[string][]string{
 	"broker/balance":              {},
 	"broker/config":               {"broker/sasl", "internal/base/clamp", "internal/base/textfile"},
 	"broker/metadata":             {"internal/base/persistent"},
-	"broker/acl":                  {"internal/base/persistent", "broker/loggers", "broker/metadata"},
+	"broker/acl":                  {"internal/base/persistent", "internal/protocol/kept", "broker/loggers", "broker/metadata"},
 	"broker/wire":                 {"internal/base/silence", "broker/env", "broker/env/sometimes"},
 	"broker/sasl":                 {},
 	"broker/secure":               {"broker/config", "broker/env", "broker/loggers", "broker/sasl", "broker/wire", "internal/base/logins"},

@@ -50,7 +50,7 @@ func (p *Plan) DeleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRes
 		resp.Topics = append(resp.Topics, result)
 	}
 	for _, id := range found {
-		p.removeTopic(p.image().TopicByID(id))
+		p.removeTopic(p.image().TopicByID(id), false)
 	}
 	return resp
 }

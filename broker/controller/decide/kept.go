@@ -39,14 +39,17 @@ func isCoordinatorTopic(name string) bool {
 }
 
 // keepTopic stores the state of a topic that is about to be deleted, as if all of its nodes had been
-// fenced together. It does not outlast the topic's objects.
-func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects bool) {
-	p.addAll(kept.Find(p.image(), topic.ID).ForgetRecords())
+// fenced together. It does not outlast the topic's objects. A topic that is being renamed is always
+// kept.
+func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects, renaming bool) {
+	previous := kept.Find(p.image(), topic.ID)
+	displacedFrom := previous.DisplacedFrom()
+	p.addAll(previous.ForgetRecords())
 	window := p.keepWindow(topic)
 	if hasObjects {
 		window = min(window, p.layers().DeletedObjectsRetention())
 	}
-	if window <= 0 {
+	if window <= 0 && !renaming {
 		return
 	}
 	partitions := make([]kept.Partition, len(topic.Partitions))
@@ -61,6 +64,7 @@ func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects bool) {
 	}
 	now := p.settings.Now
 	p.addAll(kept.KeepRecords(topic, p.image().TopicConfig(topic.Name), partitions, now.UnixMilli(), now.Add(window).UnixMilli()))
+	p.addAll(previous.DisplacedRecords(displacedFrom))
 }
 
 func (p *Plan) addAll(records []metadata.Record) {
@@ -138,6 +142,8 @@ func (p *Plan) handleHistory(req *history.Request) *history.Response {
 		if record := t.OutcomeRecord(*req.Outcome); record != nil {
 			p.add(record)
 		}
+	case req.Replace:
+		f = p.replaceWithKept(t, req.RestoreAs, req.ValidateOnly)
 	case t.IsRestored():
 		if name := p.image().TopicByID(t.ID).Name; name != req.RestoreAs { // otherwise this is a retry
 			f = failf(kerr.TopicAlreadyExists, "The topic has been restored as %s.", name)
@@ -154,11 +160,17 @@ func (p *Plan) handleHistory(req *history.Request) *history.Response {
 	return &history.Response{}
 }
 
-// restoreKept adds a deleted topic again, with leaderless partitions.
 func (p *Plan) restoreKept(t kept.Topic, name string, validateOnly bool) *failure {
 	if f := p.checkRestorable(t, name); f != nil || validateOnly {
 		return f
 	}
+	p.addKept(t, name, 0)
+	return nil
+}
+
+// addKept adds a deleted topic again, with leaderless partitions whose leader epochs are at least
+// epochMin.
+func (p *Plan) addKept(t kept.Topic, name string, epochMin int32) {
 	tombstone, configs := p.image().DeletedTopic(t.ID), t.Configs()
 	if tombstone != nil {
 		p.add(&metadata.ForgetTopicRecord{ID: t.ID})
@@ -167,6 +179,7 @@ func (p *Plan) restoreKept(t kept.Topic, name string, validateOnly bool) *failur
 	p.add(&metadata.TopicRecord{ID: t.ID, Name: name})
 	if name != t.Name() {
 		p.trace.addTopic(topic, changes.Item{Key: "name", Old: new(t.Name()), New: &name})
+		p.addAll(t.DisplacedRecords(""))
 		// A mirror copies only to the topic with its source's name.
 		delete(configs, config.MirrorSource)
 		delete(configs, config.MirrorPaused)
@@ -179,26 +192,33 @@ func (p *Plan) restoreKept(t kept.Topic, name string, validateOnly bool) *failur
 		p.setPartition(topic, index, &metadata.Partition{
 			Replicas: last.Replicas, Adding: last.Adding, Removing: last.Removing, ELR: last.ELR,
 			Leader: metadata.NoLeader, LastKnownLeader: last.LastKnownLeader,
-			LeaderEpoch: max(last.LeaderEpoch, p.image().LeaderEpochFloor(metadata.AllNodes)), PartitionEpoch: last.PartitionEpoch + 1,
+			LeaderEpoch: max(last.LeaderEpoch, epochMin, p.image().LeaderEpochFloor(metadata.AllNodes)), PartitionEpoch: last.PartitionEpoch + 1,
 		}, last.LastInSync)
 		if tombstone != nil && tombstone.Tiers[index] != (metadata.Tier{}) {
 			p.add(&metadata.TierRecord{TopicID: t.ID, Index: index, Tier: tombstone.Tiers[index]})
 		}
 	}
 	p.addAll(t.RestoreRecords(p.settings.Now.UnixMilli()))
+}
+
+func (p *Plan) checkKept(t kept.Topic) *failure {
+	switch {
+	case !t.IsKept() || p.base.TopicByID(t.ID) != nil: // replicas would miss a deletion in this batch
+		return failf(kerr.UnknownTopicID, "The deleted topic %s is not kept.", metadata.FormatID(t.ID))
+	case p.layers().Topic(t.Configs()).Tiered && p.image().DeletedTopic(t.ID) == nil:
+		return failf(kerr.UnknownTopicID, "This cluster no longer has the tiered records of %s.", t.Name())
+	}
 	return nil
 }
 
 func (p *Plan) checkRestorable(t kept.Topic, name string) *failure {
-	switch {
-	case !t.IsKept() || p.base.TopicByID(t.ID) != nil: // a delta can't show a deletion and a restore
-		return failf(kerr.UnknownTopicID, "The deleted topic %s is not kept.", metadata.FormatID(t.ID))
+	switch f := p.checkKept(t); {
+	case f != nil:
+		return f
 	case p.image().Topic(name) != nil:
 		return failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	case name != t.Name() && isInternalTopic(name):
 		return failf(kerr.InvalidTopicException, "%s is the name of an internal topic.", name)
-	case p.layers().Topic(t.Configs()).Tiered && p.image().DeletedTopic(t.ID) == nil:
-		return failf(kerr.UnknownTopicID, "This cluster no longer has the tiered records of %s.", t.Name())
 	}
 	return cmp.Or(checkTopicName(name), p.checkCollision(name))
 }

@@ -185,7 +185,7 @@ func TestEmptyReplicaLeadsOnlyIfAllAreEmpty(t *testing.T) {
 func TestStaleReplicasAreRemovedFromTheMetadata(t *testing.T) {
 	for name, event := range map[string]func(*outage, *Plan){
 		"the ISR can commit":   func(o *outage, p *Plan) { p.AlterPartition(o.alter(1, "t", 1, 2)) },
-		"the topic is deleted": func(o *outage, p *Plan) { p.removeTopic(o.topic()) },
+		"the topic is deleted": func(o *outage, p *Plan) { p.removeTopic(o.topic(), false) },
 	} {
 		o := newOutage(t, "2")
 		o.restart(clean, 2)

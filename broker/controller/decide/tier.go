@@ -175,7 +175,7 @@ func (p *Plan) deactivateTiers(topic *metadata.Topic) {
 // removeTopic deletes a topic. If the topic may have objects, it leaves a tombstone, so that they
 // are purged later. That includes a tiered topic without any manifest, and one that is no longer
 // tiered but whose leaders may not have deleted its objects yet.
-func (p *Plan) removeTopic(topic *metadata.Topic) {
+func (p *Plan) removeTopic(topic *metadata.Topic, renaming bool) {
 	tombstone := metadata.DeletedTopic{
 		ID: topic.ID, Name: topic.Name, DeletedAtMs: p.settings.Now.UnixMilli(), Configs: maps.Clone(p.image().TopicConfig(topic.Name)),
 	}
@@ -186,7 +186,7 @@ func (p *Plan) removeTopic(topic *metadata.Topic) {
 		tombstone.Tiers = append(tombstone.Tiers, tier)
 		tombstone.ReplicationFactor = max(tombstone.ReplicationFactor, int16(len(partition.Replicas)-len(partition.Removing)))
 	}
-	p.keepTopic(topic, hasObjects)
+	p.keepTopic(topic, hasObjects, renaming)
 	for _, record := range p.image().RemoveStaleReplicas(topic.ID) {
 		p.add(record)
 	}

@@ -25,6 +25,9 @@ type Request struct {
 	RestoreAs string `json:",omitempty"`
 	Erase     bool   `json:",omitempty"`
 
+	// Replace lets a restore displace the topic that has the name.
+	Replace bool `json:",omitempty"`
+
 	TopicID      metadata.UUID   `json:",omitzero"`
 	Origin       *changes.Origin `json:",omitempty"`
 	ValidateOnly bool            `json:",omitempty"`

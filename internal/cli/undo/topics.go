@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,8 +30,8 @@ type keptTopic struct {
 	Missing []int32 `json:"missing"`
 }
 
-func (u *undoer) keptTopics(ctx context.Context) ([]*keptTopic, error) {
-	byNode, err := changes.CallAll[[]changes.KeptTopic](ctx, u.client, changes.OpKept, nil)
+func (u *undoer) keptTopics(ctx context.Context, q changes.KeptQuery) ([]*keptTopic, error) {
+	byNode, err := changes.CallAll[[]changes.KeptTopic](ctx, u.client, changes.OpKept, q)
 	byID := map[string]*keptTopic{}
 	for node, topics := range byNode {
 		for _, t := range topics {
@@ -51,7 +52,7 @@ func (u *undoer) keptTopics(ctx context.Context) ([]*keptTopic, error) {
 }
 
 func (u *undoer) listKept(ctx context.Context, out io.Writer) error {
-	topics, err := u.keptTopics(ctx)
+	topics, err := u.keptTopics(ctx, changes.KeptQuery{})
 	if err != nil {
 		return err
 	}
@@ -72,17 +73,21 @@ func printKept(out io.Writer, topics []*keptTopic) error {
 // selectKept returns the topics with an ID or a name or, if there are none, those that match it as a
 // regular expression.
 func (u *undoer) selectKept(ctx context.Context, selector string) ([]*keptTopic, error) {
-	topics, err := u.keptTopics(ctx)
+	topics, err := u.keptTopics(ctx, changes.KeptQuery{Live: u.replace})
 	if err != nil {
 		return nil, err
 	}
+	// A topic that has long been in use under another name is only renamed if its ID is given.
+	topics = slices.DeleteFunc(topics, func(t *keptTopic) bool {
+		return t.LiveAs != "" && (t.DisplacedFrom != "" || t.ID != selector && t.ExpiresMs < time.Now().UnixMilli())
+	})
 	matches := func(t *keptTopic) bool { return t.ID == selector || t.Name == selector }
 	if !slices.ContainsFunc(topics, matches) {
 		pattern, err := cmdutil.TopicPattern("topic", selector)
 		if err != nil {
 			return nil, err
 		}
-		matches = func(t *keptTopic) bool { return pattern.MatchString(t.Name) }
+		matches = func(t *keptTopic) bool { return pattern.MatchString(t.Name) && (u.erase || t.DisplacedFrom == "") }
 	}
 	if topics = slices.DeleteFunc(topics, func(t *keptTopic) bool { return !matches(t) }); len(topics) == 0 {
 		return nil, fmt.Errorf("no deleted topic %s is kept: it has expired, was erased or restored, or you may not see it. "+
@@ -96,6 +101,10 @@ func (u *undoer) planTopics(ctx context.Context, selector string) error {
 	if err != nil {
 		return err
 	}
+	return u.planKept(ctx, topics)
+}
+
+func (u *undoer) planKept(ctx context.Context, topics []*keptTopic) error {
 	planOne, names := u.planErase, map[string]bool{}
 	if !u.erase {
 		for _, t := range topics {
@@ -108,6 +117,9 @@ func (u *undoer) planTopics(ctx context.Context, selector string) error {
 		}
 		planOne = u.planRestore
 		u.findOpenTransactions(ctx, topics)
+	}
+	if u.replace {
+		return u.planReplace(ctx, topics)
 	}
 	for _, t := range topics {
 		if err := planOne(ctx, t); err != nil {
@@ -160,14 +172,19 @@ func (u *undoer) planRestore(ctx context.Context, t *keptTopic) error {
 		}
 	}
 	if name != t.Name && u.as == "" {
-		addf(&u.Notes, "Another topic is named %s now. To get that name back, stop its clients, delete it and %s, and run: odradek undo --topic %s --as %[1]s", t.Name, name, t.ID)
+		addf(&u.Notes, "Another topic is named %s now. To get that name back and keep the records of both, run this instead or afterwards: odradek undo --topic %s --replace", t.Name, t.ID)
 	}
+	u.expectOnline(t, name)
+	return nil
+}
+
+// expectOnline makes the plan wait for the partitions of a restored topic.
+func (u *undoer) expectOnline(t *keptTopic, name string) {
 	if len(t.Missing) > 0 {
 		addf(&u.Conflicts, "No running node is known to have all records of %s in partitions %s: their nodes are down, or have erased them for disk space. "+
 			"These partitions would stay offline until such a node returns, or you elect a leader uncleanly.", t.Name, cmdutil.JoinIDs(t.Missing))
 	}
 	u.checks = append(u.checks, func(ctx context.Context) error { return u.checkOnline(ctx, name) })
-	return nil
 }
 
 // checkOnline returns a transient error until all partitions of a restored topic can be read.
@@ -198,7 +215,7 @@ func (u *undoer) findOpenTransactions(ctx context.Context, topics []*keptTopic) 
 		txn, err := remote.DescribeTransaction(ctx, u.client, each.TxnID)
 		failure = cmp.Or(failure, err)
 		for _, t := range topics {
-			if len(txn.Topics[t.Name]) > 0 && txn.StartTimestamp <= t.DeletedMs {
+			if t.LiveAs == "" && len(txn.Topics[t.Name]) > 0 && txn.StartTimestamp <= t.DeletedMs {
 				addf(&u.Conflicts, "Transaction %s is still open, until %s at the latest. Wait for it, or its records in %s are aborted even if it commits.",
 					changes.Printable(each.TxnID), formatTime(txn.StartTimestamp+int64(txn.TimeoutMillis)), t.Name)
 			}

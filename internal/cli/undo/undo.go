@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,7 +26,9 @@ type plan struct {
 	Notes []string `json:"notes"`
 	// Conflicts prevent the execution, unless it is forced.
 	Conflicts []string `json:"conflicts"`
-	Done      bool     `json:"done"`
+	// Next lists what remains to be done after the execution.
+	Next []string `json:"next,omitempty"`
+	Done bool     `json:"done"`
 	// actions make the changes, and checks then wait for their effect. Each may be repeated.
 	actions, checks []func(context.Context) error
 }
@@ -39,10 +42,13 @@ type undoer struct {
 	id                    int64
 	topic, group, as      string
 	erase, execute, force bool
+	replace, appends      bool
 	output                cmdutil.Format
 
 	client  *kgo.Client
 	retrier remote.Retrier
+	// batchLimits maps the topics that --append writes to their max.message.bytes.
+	batchLimits sync.Map
 	plan
 }
 
@@ -56,33 +62,39 @@ func undoCommand() *cobra.Command {
 			"A topic returns with its records, its settings and its groups' offsets. That needs Read on its old name and Create on its new one. " +
 			"A transaction that was open at the deletion is aborted, unless it is known to have committed since. " +
 			"A mirror topic that returns under another name becomes an ordinary topic.\n" +
+			"If a newer topic has the name, --replace renames that one to NAME-replaced-ID, which needs Delete. It keeps the ACLs of NAME, and accepts no records. " +
+			"--append then copies its records to the restored topic.\n" +
 			"Offsets and settings need the same permissions as any change of them. A share group gets back its start offsets, but not the state of later records.\n" +
 			"Records that retention, compaction or DeleteRecords have removed do not return.",
-		Example: "  odradek undo --topic orders --execute\n  odradek undo --group billing\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",
+		Example: "  odradek undo --topic orders --replace --execute\n  odradek undo --topic orders --append --execute\n  odradek undo --group billing\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	seeds, flags := remote.BootstrapFlags(command), command.Flags()
 	flags.StringVar(&u.topic, "topic", "", "restore the deleted topics with this name, topic ID or regular expression")
 	flags.StringVar(&u.group, "group", "", "revert the last reset or deletion of this group's offsets")
 	flags.StringVar(&u.as, "as", "", "restore a topic under this name; by default its own or, if that is taken, NAME-restored")
+	flags.BoolVar(&u.replace, "replace", false, "give each topic its own name, also if a newer topic has it, or if it was restored under another")
+	flags.BoolVar(&u.appends, "append", false, "append the records of the topics that --replace has renamed to the restored ones, and then delete the renamed ones")
 	flags.BoolVar(&u.erase, "erase", false, "erase the deleted topics from the nodes' disks instead of restoring them; needs Delete")
 	flags.BoolVar(&u.execute, "execute", false, "execute the plan")
 	flags.BoolVar(&u.force, "force", false, "execute it despite conflicts, such as a later change")
 	cmdutil.OutputFlag(flags, &u.output)
 	command.MarkFlagsMutuallyExclusive("topic", "group")
-	command.MarkFlagsMutuallyExclusive("as", "erase")
+	command.MarkFlagsMutuallyExclusive("as", "erase", "replace", "append")
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		u.id, err = parseID(arguments)
 		lists := u.id == 0 && u.topic+u.group == ""
 		switch {
 		case err != nil:
 			return err
-		case u.id != 0 && u.topic+u.group != "", lists && (u.execute || u.erase || u.force || u.as != ""):
+		case u.id != 0 && u.topic+u.group != "", lists && (u.execute || u.erase || u.force || u.replace || u.as != ""):
 			return errors.New("name exactly one of a change's ID, --topic and --group")
+		case u.appends && u.topic == "":
+			return errors.New("--append needs --topic")
 		case !u.execute:
 			remote.MarkDryRun(command)
 		}
-		if u.client, err = remote.Connect(command, *seeds); err != nil {
+		if u.client, err = remote.Connect(command, *seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytesFn(u.batchBytesMax)); err != nil {
 			return err
 		}
 		defer u.client.Close()
@@ -130,11 +142,17 @@ func (u *undoer) executePlan(ctx context.Context, out io.Writer) (err error) {
 	}
 	u.Done = true
 	fmt.Fprintln(out, "Done.")
+	for _, line := range u.Next {
+		fmt.Fprintln(out, line)
+	}
 	return nil
 }
 
 func (u *undoer) makePlan(ctx context.Context) error {
 	u.plan = plan{Steps: []string{}, Notes: []string{}, Conflicts: []string{}}
+	if u.appends {
+		return u.planAppend(ctx)
+	}
 	if u.topic != "" {
 		return u.planTopics(ctx, u.topic)
 	}
@@ -146,8 +164,8 @@ func (u *undoer) makePlan(ctx context.Context) error {
 	switch {
 	case c.Kind == changes.Topic && c.Action == changes.Delete:
 		return u.planTopics(ctx, c.TopicID)
-	case u.erase || u.as != "":
-		return errors.New("--as and --erase apply only to a deleted topic")
+	case u.erase || u.replace || u.as != "":
+		return errors.New("--as, --replace and --erase apply only to a deleted topic")
 	case c.Omitted > 0:
 		addf(&u.Conflicts, "%d values can't be restored: they were too many to store, or you may not see them.", c.Omitted)
 	}

@@ -11,9 +11,11 @@ import (
 // the resources concerned, and none on the cluster.
 const (
 	OpHistory backuprpc.Operation = 16 // Query returns History
-	OpKept    backuprpc.Operation = 17 // returns []KeptTopic
+	OpKept    backuprpc.Operation = 17 // KeptQuery returns []KeptTopic
 	OpRestore backuprpc.Operation = 18 // Target
 	OpErase   backuprpc.Operation = 19 // Target
+	// OpReplace is like OpRestore under the topic's own name, and displaces a topic that has it.
+	OpReplace backuprpc.Operation = 20
 )
 
 // Query selects changes. A zero field matches all.
@@ -42,6 +44,12 @@ type History struct {
 	More bool `json:"more"`
 }
 
+// KeptQuery extends the list of the deleted topics.
+type KeptQuery struct {
+	// Live adds the topics that were restored under another name, or were displaced.
+	Live bool
+}
+
 // KeptTopic is a deleted topic that can be restored.
 type KeptTopic struct {
 	ID         string          `json:"topicId"`
@@ -51,6 +59,10 @@ type KeptTopic struct {
 	Tiered     bool            `json:"tiered"`
 	Mirror     bool            `json:"mirror"`
 	Partitions []KeptPartition `json:"partitions"`
+	// LiveAs is the current name of a topic that exists. Partitions is then empty.
+	LiveAs string `json:"liveAs,omitempty"`
+	// DisplacedFrom is the name that the topic has ceded to a restored one.
+	DisplacedFrom string `json:"displacedFrom,omitempty"`
 }
 
 // KeptPartition is a partition of a KeptTopic.
@@ -72,5 +84,5 @@ type Target struct {
 // IsReadOnly reports whether a call is one of this package's and changes nothing.
 func IsReadOnly(op backuprpc.Operation, body []byte) bool {
 	var target Target
-	return op == OpHistory || op == OpKept || (op == OpRestore || op == OpErase) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
+	return op == OpHistory || op == OpKept || (op == OpRestore || op == OpErase || op == OpReplace) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
 }

@@ -93,6 +93,7 @@ const (
 	Alter          Action = "alter"
 	Delete         Action = "delete"
 	Restore        Action = "restore"
+	Rename         Action = "rename"
 	Erase          Action = "erase"
 	Configure      Action = "configure"
 	SetLogLevel    Action = "set-log-level"

@@ -15,6 +15,8 @@
 //	config/KEY      a setting
 //	txn/ID/EPOCH    "commit" or "abort": the outcome of a transaction that ended after the deletion
 //	restored.ms     set once the topic exists again
+//	renamed         set if one batch has deleted and restored it; see rename.go
+//	displaced.from  the name that it has ceded to a restored topic
 //
 // A restored topic retains its resource, without the settings, for the leaders and coordinators
 // that have yet to act on it.

@@ -1,0 +1,34 @@
+package acl
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/kept"
+)
+
+func TestDisplacedTopicKeepsTheACLsOfItsFormerName(t *testing.T) {
+	grant := func(user string, pattern kmsg.ACLResourcePatternType, name string) metadata.Record {
+		return &metadata.ACLRecord{ACL: metadata.ACL{
+			ResourceType: kmsg.ACLResourceTypeTopic, PatternType: pattern, ResourceName: name,
+			Permission: kmsg.ACLPermissionTypeAllow, Principal: "User:" + user, Host: "*", Operation: kmsg.ACLOperationRead,
+		}}
+	}
+	topic := kept.Topic{ID: metadata.UUID{1}}
+	image, delta, err := new(metadata.Image).Apply(metadata.Batch{Records: append(topic.DisplacedRecords("pay"),
+		grant("owner", kmsg.ACLResourcePatternTypeLiteral, "pay"), grant("neighbour", kmsg.ACLResourcePatternTypePrefixed, "pay-"))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := NewAuthorizer(Options{}, slog.New(slog.DiscardHandler))
+	a.Apply(image, delta)
+	for user, want := range map[string]bool{"owner": true, "neighbour": false} {
+		read := Action{Principal: Principal{"User", user}, Operation: kmsg.ACLOperationRead, Resource: kmsg.ACLResourceTypeTopic, Name: kept.DisplacedName("pay", topic.ID)}
+		if got := a.Allows(read, Request{}); got != want {
+			t.Errorf("the %s may read the displaced topic: got %t, want %t", user, got, want)
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/broker/metadata"
+	"odradek/internal/base/quote"
+	"odradek/internal/cli/remote"
+	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/kept"
+)
+
+// transactionQuiet is how long after its last write a transactional producer counts as running.
+const transactionQuiet = 10 * time.Second
+
+func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
+	var appendable []string
+	for _, t := range topics {
+		records, err := u.planOneReplace(ctx, t)
+		if err != nil {
+			return fmt.Errorf("topic %s: %w", t.Name, err)
+		}
+		if records > 0 && acceptsAppend(t) {
+			appendable = append(appendable, t.Name)
+		}
+	}
+	if len(appendable) > 0 {
+		addf(&u.Notes, "%s", appendAdvice(appendable))
+	}
+	u.checks = append(u.checks, func(ctx context.Context) error { return u.reviewDisplaced(ctx, topics) })
+	return nil
+}
+
+// planOneReplace returns the number of records in the topic that would be displaced.
+func (u *undoer) planOneReplace(ctx context.Context, t *keptTopic) (records int64, err error) {
+	if err := u.addCall(ctx, changes.OpReplace, changes.Target{TopicID: t.ID, Name: t.Name}); err != nil {
+		return 0, err
+	}
+	u.expectOnline(t, t.Name)
+	if t.LiveAs == "" {
+		addf(&u.Steps, "Restore topic %s, deleted at %s, with its records, its settings and its groups' offsets.", t.Name, formatTime(t.DeletedMs))
+	} else {
+		addf(&u.Steps, "Rename topic %s to %s, with its records, its settings and its groups' offsets.", t.LiveAs, t.Name)
+		u.findTransactionalProducers(ctx, t.LiveAs)
+	}
+	resp, err := remote.Metadata(ctx, u.client, t.Name)
+	if err != nil || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
+		return 0, err
+	}
+	displaced := kept.DisplacedName(t.Name, metadata.UUID(resp.Topics[0].TopicID))
+	records, err = u.countRecords(ctx, t.Name)
+	if err != nil {
+		addf(&u.Conflicts, "The newer topic %s would be renamed to %s, but its records can't be counted: %v", t.Name, displaced, err)
+		return 0, nil
+	}
+	addf(&u.Steps, "Rename the newer topic %s, which has %d records, to %s, or delete it if it is empty by then. Its consumer groups rejoin at their restored offsets.", t.Name, records, displaced)
+	u.findTransactionalProducers(ctx, t.Name)
+	return records, nil
+}
+
+// countRecords counts offsets, which include transaction markers and compacted records.
+func (u *undoer) countRecords(ctx context.Context, topic string) (records int64, err error) {
+	starts, ends, err := u.bounds(ctx, topic)
+	for index, end := range ends {
+		records += end.Offset - starts[index].Offset
+	}
+	return records, err
+}
+
+func (u *undoer) bounds(ctx context.Context, topic string) (starts, ends map[int32]kadm.ListedOffset, err error) {
+	admin := kadm.NewClient(u.client)
+	first, err := admin.ListStartOffsets(ctx, topic)
+	if err = cmp.Or(err, first.Error()); err != nil {
+		return nil, nil, err
+	}
+	last, err := admin.ListEndOffsets(ctx, topic)
+	if err == nil && len(last[topic]) == 0 {
+		err = kerr.UnknownTopicOrPartition
+	}
+	return first[topic], last[topic], cmp.Or(err, last.Error())
+}
+
+// findTransactionalProducers adds a conflict if a rename could abort a part of a transaction.
+func (u *undoer) findTransactionalProducers(ctx context.Context, topic string) {
+	ctx, cancel := context.WithTimeout(ctx, remote.QueryTimeout)
+	defer cancel()
+	described, err := kadm.NewClient(u.client).DescribeProducers(ctx, kadm.TopicsSet{topic: nil})
+	described.EachPartition(func(p kadm.DescribedProducersPartition) { err = cmp.Or(err, p.Err) })
+	running := func(p kadm.DescribedProducer) bool {
+		return p.CurrentTxnStartOffset >= 0 || p.CoordinatorEpoch >= 0 && time.Since(time.UnixMilli(p.LastTimestamp)) < transactionQuiet
+	}
+	const risk = "The records of a transaction that is open during the rename are aborted there, even if it commits."
+	if slices.ContainsFunc(described.SortedProducers(), running) {
+		addf(&u.Conflicts, "Transactional producers write to %s. Stop them, and wait %s. %s", topic, transactionQuiet, risk)
+	} else if err != nil {
+		addf(&u.Conflicts, "Listing the producers of %s failed: %v. %s", topic, err, risk)
+	}
+}
+
+// reviewDisplaced deletes the displaced topics that are empty, and reports the others. Their sizes are
+// final only now.
+func (u *undoer) reviewDisplaced(ctx context.Context, restored []*keptTopic) error {
+	all, err := u.keptTopics(ctx, changes.KeptQuery{Live: true})
+	if err != nil {
+		return err
+	}
+	u.Next = nil
+	var appendable []string
+	for _, t := range all {
+		at := slices.IndexFunc(restored, func(r *keptTopic) bool { return r.Name == t.DisplacedFrom })
+		if at < 0 || t.LiveAs == "" {
+			continue
+		}
+		if err := u.checkOnline(ctx, t.LiveAs); err != nil {
+			return err
+		}
+		records, err := u.countRecords(ctx, t.LiveAs)
+		if err == nil && records == 0 {
+			err = u.deleteDisplaced(ctx, t)
+		}
+		if err != nil {
+			return fmt.Errorf("topic %s is restored, but checking %s failed: %w", t.DisplacedFrom, t.LiveAs, err)
+		}
+		if records > 0 {
+			addf(&u.Next, "Topic %s has the %d records that were written to %s since its deletion.", t.LiveAs, records, t.DisplacedFrom)
+		}
+		if records > 0 && acceptsAppend(restored[at]) {
+			appendable = append(appendable, t.DisplacedFrom)
+		}
+	}
+	if len(appendable) > 0 {
+		addf(&u.Next, "%s", appendAdvice(appendable))
+	}
+	return nil
+}
+
+func (u *undoer) deleteDisplaced(ctx context.Context, t *keptTopic) error {
+	_, err := kadm.NewClient(u.client).DeleteTopic(ctx, t.LiveAs)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil // a retry
+	}
+	return err
+}
+
+func acceptsAppend(t *keptTopic) bool { return !t.Mirror && !isInternal(t.Name) }
+
+func isInternal(topic string) bool {
+	return metadata.HoldsGroupState(topic) || topic == metadata.TransactionTopic || topic == metadata.SchemasTopic
+}
+
+func appendAdvice(topics []string) string {
+	patterns := make([]string, len(topics))
+	for i, name := range topics {
+		patterns[i] = regexp.QuoteMeta(name)
+	}
+	return fmt.Sprintf("The newer records can be appended to the restored ones. %s To do that, run: odradek undo --topic %s --append", appendEffects, quote.Shell(strings.Join(patterns, "|")))
+}
