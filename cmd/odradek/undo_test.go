@@ -101,3 +101,17 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 		{line: "consume t --until end", want: "old\nnew\nnewer\n … !newer\nnew"},
 	})
 }
+
+func TestUndoRestoresTheOffsetsTopic(t *testing.T) {
+	t.Parallel()
+	runSteps(t, brokertest.Start(t, brokertest.Topic("t", 1)), []step{
+		{line: "produce t", input: numberedLines(0, 5)},
+		{line: "group reset g -t t --to-offset 3 --execute"},
+		{line: "topic delete __consumer_offsets"},
+		{line: "group reset other -t t --to-offset 1 --execute"},
+		{line: "topic delete t"},
+		{line: "undo --topic .* --execute", want: "without the groups' offsets … --replace", fails: true},
+		{line: "undo --topic .* --replace --execute", want: "lose their offsets … Done … !--append"},
+		{line: "group --describe --group g", want: "t      0          3 "},
+	})
+}

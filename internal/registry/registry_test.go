@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 
 	"odradek/broker/brokertest"
 	"odradek/internal/base/testutil"
+	"odradek/internal/protocol/changes"
 	"odradek/internal/registry/store"
 )
 
@@ -145,6 +147,13 @@ func TestRegistryIsEmptyAfterItsTopicIsDeleted(t *testing.T) {
 		})
 		return err == nil && subjects == 0
 	})
+	if id, err := register(ctx, r, "s", enum(2)); err == nil || !strings.Contains(err.Error(), "--replace") {
+		t.Fatalf("while the deleted topic is kept: got ID %d and error %v, want the advice to restore it", id, err)
+	}
+	kept, err := changes.CallAny[[]changes.KeptTopic](ctx, client, changes.OpKept, nil)
+	testutil.Must(t, err)
+	_, err = changes.CallAny[any](ctx, client, changes.OpErase, changes.Target{TopicID: kept[0].ID})
+	testutil.Must(t, err)
 	if id, err := register(ctx, r, "s", enum(2)); err != nil || id != 1 {
 		t.Errorf("got ID %d and error %v, want ID 1", id, err)
 	}

@@ -3,9 +3,11 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +16,8 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/internal/base/pause"
+	"odradek/internal/protocol/changes"
+	"odradek/internal/registry/store"
 )
 
 // Topic is the name of the topic that stores the schemas.
@@ -94,4 +98,28 @@ func isMirror(ctx context.Context, admin *kadm.Client) (bool, error) {
 	return slices.ContainsFunc(topic.Configs, func(c kadm.Config) bool {
 		return c.Key == config.MirrorSource && c.MaybeValue() != ""
 	}), errors.Join(err, topic.Err)
+}
+
+// checkNoPredecessor rejects a change of an empty registry while its deleted topic can return. New
+// schemas would get the IDs that existing records have for others. A mirror topic does not count,
+// because a mirror deletes the unused topic in order to replace it.
+func (j *journal) checkNoPredecessor(ctx context.Context, state *store.State) error {
+	if len(state.Subjects(":*:", store.WithDeleted)) > 0 {
+		return nil
+	}
+	leader, err := j.leader(ctx) // it knows of the deletion, since it has the newer topic
+	if err != nil {
+		return err
+	}
+	topics, err := changes.Call[[]changes.KeptTopic](ctx, j.client.Broker(int(leader)), changes.OpKept, changes.KeptQuery{Live: true})
+	if err != nil && !changes.IsUnsupported(err) {
+		return storeError(err)
+	}
+	for _, t := range topics {
+		if t.Name == Topic && !t.Mirror && t.DisplacedFrom == "" && (t.LiveAs == "" || time.Now().UnixMilli() < t.ExpiresMs) {
+			return &store.Error{Code: store.CodeNotPermitted, Text: fmt.Sprintf("The registry is in read-only mode until %s, because its topic was deleted, and new schemas would reuse IDs. "+
+				"Restore it with `odradek undo --topic %s --replace`, or start again without it with `odradek undo --topic %[2]s --erase`", time.UnixMilli(t.ExpiresMs).UTC().Format(time.RFC3339), Topic)}
+		}
+	}
+	return nil
 }

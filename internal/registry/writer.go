@@ -98,6 +98,9 @@ func (j *journal) attempt(ctx context.Context, decide func(*store.State) ([]stor
 		if time.Since(j.anchor.writtenAt) <= anchorAgeMax {
 			return j.write(ctx, records, addSequence(j.anchor.sequence, count-j.anchor.count+1))
 		}
+		if err := j.checkNoPredecessor(ctx, state); err != nil {
+			return err
+		}
 		// Synchronize only after decide, so that a request that changes nothing writes nothing.
 		if err := j.synchronize(ctx); err != nil {
 			return err

@@ -21,7 +21,9 @@ import (
 
 // keepWindow returns for how long a topic that is deleted now is kept.
 func (p *Plan) keepWindow(topic *metadata.Topic) time.Duration {
-	if p.image().Level() < metadata.Level45 || isCoordinatorTopic(topic.Name) {
+	// An earlier state of the transaction coordinator would end transactions a second time.
+	level := p.image().Level()
+	if level < metadata.Level45 || topic.Name == metadata.TransactionTopic || level < metadata.Level46 && metadata.HoldsGroupState(topic.Name) {
 		return 0
 	}
 	window, delayMs := aging.KeepWindow.Value(), p.layers().DeleteDelayMs()
@@ -32,10 +34,6 @@ func (p *Plan) keepWindow(topic *metadata.Topic) time.Duration {
 		window = clamp.Duration(*delayMs, time.Millisecond)
 	}
 	return window
-}
-
-func isCoordinatorTopic(name string) bool {
-	return isInternalTopic(name) && name != metadata.SchemasTopic
 }
 
 // keepTopic stores the state of a topic that is about to be deleted, as if all of its nodes had been
@@ -217,6 +215,8 @@ func (p *Plan) checkRestorable(t kept.Topic, name string) *failure {
 		return f
 	case p.image().Topic(name) != nil:
 		return failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
+	case name != t.Name() && metadata.HoldsGroupState(t.Name()):
+		return failf(kerr.InvalidTopicException, "%s can only be restored under its own name.", t.Name())
 	case name != t.Name() && isInternalTopic(name):
 		return failf(kerr.InvalidTopicException, "%s is the name of an internal topic.", name)
 	}

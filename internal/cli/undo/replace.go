@@ -65,6 +65,9 @@ func (u *undoer) planOneReplace(ctx context.Context, t *keptTopic) (records int6
 	}
 	addf(&u.Steps, "Rename the newer topic %s, which has %d records, to %s, or delete it if it is empty by then. Its consumer groups rejoin at their restored offsets.", t.Name, records, displaced)
 	u.findTransactionalProducers(ctx, t.Name)
+	if records > 0 {
+		u.explainDisplacedState(t.Name)
+	}
 	return records, nil
 }
 
@@ -153,10 +156,6 @@ func (u *undoer) deleteDisplaced(ctx context.Context, t *keptTopic) error {
 }
 
 func acceptsAppend(t *keptTopic) bool { return !t.Mirror && !isInternal(t.Name) }
-
-func isInternal(topic string) bool {
-	return metadata.HoldsGroupState(topic) || topic == metadata.TransactionTopic || topic == metadata.SchemasTopic
-}
 
 func appendAdvice(topics []string) string {
 	patterns := make([]string, len(topics))

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/metadata"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/protocol/backuprpc"
@@ -101,6 +102,11 @@ func (u *undoer) planTopics(ctx context.Context, selector string) error {
 	if err != nil {
 		return err
 	}
+	if !u.erase {
+		if err := u.findInternalDeletions(ctx, selector, topics); err != nil {
+			return err
+		}
+	}
 	return u.planKept(ctx, topics)
 }
 
@@ -160,6 +166,9 @@ func (u *undoer) planRestore(ctx context.Context, t *keptTopic) error {
 			break
 		} else if u.as != "" || n == namesMax || !errors.Is(err, kerr.TopicAlreadyExists) {
 			return err
+		} else if metadata.HoldsGroupState(t.Name) {
+			addf(&u.Unreverted, "The cluster has created %s again, without the groups' offsets. To restore them, run: odradek undo --topic %s --replace", t.Name, t.ID)
+			return nil
 		}
 		suffix := strings.TrimSuffix(fmt.Sprint("-restored-", n), "-1")
 		name = t.Name[:min(len(t.Name), topicname.BytesMax-len(suffix))] + suffix

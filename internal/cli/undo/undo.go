@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -26,6 +27,9 @@ type plan struct {
 	Notes []string `json:"notes"`
 	// Conflicts prevent the execution, unless it is forced.
 	Conflicts []string `json:"conflicts"`
+	// Unreverted lists the selected changes that the plan leaves in place. The undo then fails, after it
+	// has reverted the others.
+	Unreverted []string `json:"unreverted,omitempty"`
 	// Next lists what remains to be done after the execution.
 	Next []string `json:"next,omitempty"`
 	Done bool     `json:"done"`
@@ -114,9 +118,9 @@ func (u *undoer) run(ctx context.Context, out io.Writer) error {
 		err := u.executePlan(ctx, io.Discard)
 		return errors.Join(err, json.NewEncoder(out).Encode(u.plan))
 	}
-	for i, lines := range [][]string{u.Steps, u.Notes, u.Conflicts} {
+	for i, lines := range [][]string{u.Steps, u.Notes, u.Conflicts, u.Unreverted} {
 		for _, line := range lines {
-			fmt.Fprintln(out, []string{"", "Note: ", "Conflict: "}[i]+line)
+			fmt.Fprintln(out, []string{"", "Note: ", "Conflict: ", "Not reverted: "}[i]+line)
 		}
 	}
 	return u.executePlan(ctx, out)
@@ -124,7 +128,7 @@ func (u *undoer) run(ctx context.Context, out io.Writer) error {
 
 func (u *undoer) executePlan(ctx context.Context, out io.Writer) (err error) {
 	switch {
-	case len(u.actions) == 0 && len(u.Conflicts) > 0:
+	case len(u.actions) == 0 && len(u.Conflicts)+len(u.Unreverted) > 0:
 		return errors.New("nothing can be restored")
 	case len(u.Conflicts) > 0 && !u.force:
 		return errors.New("nothing was changed because of the conflicts; to proceed anyway, add --force --execute")
@@ -140,12 +144,16 @@ func (u *undoer) executePlan(ctx context.Context, out io.Writer) (err error) {
 			return err
 		}
 	}
-	u.Done = true
-	fmt.Fprintln(out, "Done.")
+	u.Done = len(u.Unreverted) == 0
+	if u.Done {
+		fmt.Fprintln(out, "Done.")
+	} else {
+		err = fmt.Errorf("the plan was executed, but these changes remain:\n%s", strings.Join(u.Unreverted, "\n"))
+	}
 	for _, line := range u.Next {
 		fmt.Fprintln(out, line)
 	}
-	return nil
+	return err
 }
 
 func (u *undoer) makePlan(ctx context.Context) error {

@@ -20,7 +20,13 @@ const callTimeout = 5 * time.Second
 
 var errUnsupported = errors.New("the broker keeps no history of changes: it is Kafka, or an older release of odradek")
 
-func call[Result any](ctx context.Context, broker *kgo.Broker, op backuprpc.Operation, body any) (result Result, err error) {
+// IsUnsupported reports whether a call has failed because the cluster keeps no history or topics.
+func IsUnsupported(err error) bool {
+	return errors.Is(err, errUnsupported) || errors.Is(err, kerr.UnsupportedVersion)
+}
+
+// Call sends a call to one broker.
+func Call[Result any](ctx context.Context, broker *kgo.Broker, op backuprpc.Operation, body any) (result Result, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	resp, err := backuprpc.Request(op, Encode(body)).RequestWith(ctx, broker)
@@ -48,7 +54,7 @@ func listBrokers(ctx context.Context, client *kgo.Client) ([]kmsg.MetadataRespon
 func CallAny[Result any](ctx context.Context, client *kgo.Client, op backuprpc.Operation, body any) (result Result, err error) {
 	brokers, err := listBrokers(ctx, client)
 	for _, b := range brokers {
-		result, err = call[Result](ctx, client.Broker(int(b.NodeID)), op, body)
+		result, err = Call[Result](ctx, client.Broker(int(b.NodeID)), op, body)
 		if err == nil || errors.As(err, new(*kerr.Error)) && !kerr.IsRetriable(err) {
 			break
 		}
@@ -63,7 +69,7 @@ func CallAll[Result any](ctx context.Context, client *kgo.Client, op backuprpc.O
 	results, errs := make([]Result, len(brokers)), make([]error, len(brokers))
 	var calls sync.WaitGroup
 	for i, b := range brokers {
-		calls.Go(func() { results[i], errs[i] = call[Result](ctx, client.Broker(int(b.NodeID)), op, body) })
+		calls.Go(func() { results[i], errs[i] = Call[Result](ctx, client.Broker(int(b.NodeID)), op, body) })
 	}
 	calls.Wait()
 	byNode := map[int32]Result{}
