@@ -276,6 +276,9 @@ type Renewer struct {
 	// RestoresAfter, if set, is the mean time after which it restores the deleted topic, instead of
 	// creating another.
 	RestoresAfter Duration `json:"restores_after,omitzero"`
+	// Replaces makes it create and use a newer topic after the first deletion, which the restored one
+	// then replaces. It needs RestoresAfter.
+	Replaces bool `json:"replaces,omitempty"`
 }
 
 // RenewalsMax is the maximum number of times that a renewer creates its topic.
@@ -291,6 +294,8 @@ func (r *Renewer) check(c *Cluster) error {
 		return fmt.Errorf("lasts must be greater than 0 and at most 1h, got %s", r.Lasts)
 	case r.RestoresAfter < 0 || r.RestoresAfter.D() > time.Minute:
 		return fmt.Errorf("restores_after must be between 0 and 1m, got %s", r.RestoresAfter)
+	case r.Replaces && r.RestoresAfter == 0:
+		return fmt.Errorf("replaces needs restores_after, got %s", r.RestoresAfter)
 	case c.topic(r.Topic.Name) != nil:
 		return fmt.Errorf("topic %q already exists in cluster.topics", r.Topic.Name)
 	case r.Topic.FirstOffset != 0:

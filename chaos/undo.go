@@ -33,6 +33,7 @@ func generateUndo(p *Plan) {
 	candidate := p.clone()
 	candidate.Side.Renewers = append(candidate.Side.Renewers, Renewer{
 		Topic: p.Cluster.similarTopic(undoTopic, between(r, 1, 3)), Lasts: millis(between(r, 1000, 6000)), RestoresAfter: millis(between(r, 50, 5000)),
+		Replaces: r.IntN(2) == 0,
 	})
 	p.adopt(candidate)
 }

@@ -25,17 +25,20 @@ func (r *renewer) undo(ctx context.Context) error {
 	after := func(mean chaos.Duration) time.Duration {
 		return min(time.Duration((0.5+r.random.Float64())*float64(mean)), time.Until(r.until)-renewMargin)
 	}
-	for time.Until(r.until) > renewMargin {
-		for end := time.Now().Add(after(r.plan.Lasts)); time.Now().Before(end) && pause.For(ctx, renewPause); {
-			if err := r.send(ctx, each); err != nil {
-				return err
-			}
+	newer, displaced := r.incarnation(2), r.plan.Topic
+	if r.plan.Replaces { // before any other restore, a delayed copy of which could take the name first
+		err := r.writeAndRemove(ctx, each, after(chaos.Duration(time.Until(r.until)/4)))
+		if err == nil {
+			displaced.Name, err = r.replaceNewer(ctx, newer, after(r.plan.Lasts))
 		}
-		// The last records race with the deletion.
-		if err := errors.Join(r.remove(ctx), r.replaceProducer()); err != nil {
+		if err != nil {
 			return err
 		}
-		r.replaced.Store(false)
+	}
+	for time.Until(r.until) > renewMargin {
+		if err := r.writeAndRemove(ctx, each, after(r.plan.Lasts)); err != nil {
+			return err
+		}
 		if pause.For(ctx, after(r.plan.RestoresAfter)); r.random.IntN(3) == 0 {
 			if err := r.restore(ctx, name+"-restored"); err != nil {
 				return err
@@ -52,17 +55,45 @@ func (r *renewer) undo(ctx context.Context) error {
 		for pause.For(reading, time.Second) && r.restore(reading, name) == nil {
 		}
 	}()
+	if r.plan.Replaces {
+		if err := FinalRead(ctx, newer, chaos.Cluster{Topics: []chaos.Topic{displaced}}, nil, nil); err != nil {
+			return err
+		}
+	}
 	return FinalRead(ctx, each, chaos.Cluster{Topics: []chaos.Topic{r.plan.Topic}}, nil, nil)
 }
 
-// restore restores the topic under a name. If it exists under another one, it is deleted first.
+// write sends records for a duration, or until ctx is done.
+func (r *renewer) write(ctx context.Context, as *Process, duration time.Duration) error {
+	for end := time.Now().Add(duration); time.Now().Before(end) && pause.For(ctx, renewPause); {
+		if err := r.send(ctx, as); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeAndRemove writes records, the last of which race with the deletion.
+func (r *renewer) writeAndRemove(ctx context.Context, as *Process, duration time.Duration) error {
+	if err := r.write(ctx, as, duration); err != nil {
+		return err
+	}
+	defer r.replaced.Store(false)
+	return errors.Join(r.remove(ctx), r.replaceProducer())
+}
+
+// restore restores the topic under a name. If it exists under another one, it is renamed or else
+// deleted first.
 func (r *renewer) restore(ctx context.Context, name string) error {
 	target := changes.Target{TopicID: base64.RawURLEncoding.EncodeToString(r.id[:]), Name: name}
 	for {
 		_, err := changes.CallAny[any](ctx, r.client, changes.OpRestore, target)
+		if r.plan.Replaces && errors.Is(err, kerr.TopicAlreadyExists) {
+			_, err = changes.CallAny[any](ctx, r.client, changes.OpReplace, target)
+		}
 		if err == nil {
 			return nil
-		} else if errors.Is(err, kerr.TopicAlreadyExists) {
+		} else if errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(err, kerr.InvalidRequest) {
 			err = errors.Join(err, r.remove(ctx))
 		}
 		if !pause.For(ctx, retryBackoffMin) {

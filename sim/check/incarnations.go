@@ -6,29 +6,39 @@ import (
 
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
+	"odradek/sim/guest"
 )
 
 // incarnations distinguishes a topic from earlier topics with the same name.
 type incarnations struct {
-	ids     map[string]string // the latest reported ID of each topic
-	retired map[string]bool   // IDs of topics that were re-created
+	ids map[string]string // the latest reported ID of each topic
+	// epochs holds the highest partition epoch that was reported for each partition, whose topic is
+	// the name followed by the ID.
+	epochs  map[history.Partition]int32
+	retired map[string]bool // the names, followed by the IDs, of topics that have lost their names
 	// deletedAt holds the latest deletion of each topic ID. The topic's last state stays in the view.
 	deletedAt map[string]clock.Time
 }
 
 // outdated reports whether the topic ID belongs to a deleted topic that has since been re-created
 // under the same name. When it first sees the ID of a re-created topic, it removes the old topic's
-// state from the view. It returns false for an empty ID, which older builds report.
-func (v *View) outdated(topic, id string) bool {
-	known := v.ids[topic]
-	if id == "" || id == known || v.retired[id] {
-		return v.retired[id]
+// state from the view. It returns false for an empty ID, which older builds report. A topic that
+// gets its name back returns with a new state that has no leader.
+func (v *View) outdated(line guest.Line) bool {
+	topic, id, known := line.Topic, line.TopicID, v.ids[line.Topic]
+	key := history.Partition{Topic: topic + id, Index: line.Partition}
+	if line.PartitionEpoch > v.epochs[key] && line.Leader < 0 {
+		delete(v.retired, key.Topic)
+	}
+	v.epochs[key] = max(v.epochs[key], line.PartitionEpoch)
+	if id == "" || id == known || v.retired[key.Topic] {
+		return v.retired[key.Topic]
 	}
 	v.ids[topic] = id
 	if known == "" {
 		return false
 	}
-	v.retired[known] = true
+	v.retired[topic+known] = true
 	maps.DeleteFunc(v.partitions, func(p history.Partition, _ nodeReport) bool { return p.Topic == topic })
 	v.order = slices.DeleteFunc(v.order, func(p history.Partition) bool { return p.Topic == topic }) // it may have fewer partitions now
 	maps.DeleteFunc(v.byEpoch, func(key epochKey, _ nodeReport) bool { return key.Topic == topic })
@@ -37,6 +47,9 @@ func (v *View) outdated(topic, id string) bool {
 	maps.DeleteFunc(v.learned, func(key nodeKey, _ nodeReport) bool { return key.Topic == topic })
 	return false
 }
+
+// TopicID returns the latest reported ID of a topic.
+func (v *View) TopicID(topic string) string { return v.ids[topic] }
 
 // isDeleted reports whether a partition's topic was deleted, and has not returned under that name.
 func (v *View) isDeleted(p history.Partition) bool {

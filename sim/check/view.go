@@ -85,7 +85,7 @@ type nodeReport struct {
 // NewView returns the view of a cluster with the given number of nodes.
 func NewView(nodes int, report Reporter) *View {
 	return &View{
-		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, retired: map[string]bool{}, deletedAt: map[string]clock.Time{}}, eligible: eligible{lost: map[string]int{}, cleanlyStopped: map[string]bool{}},
+		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, epochs: map[history.Partition]int32{}, retired: map[string]bool{}, deletedAt: map[string]clock.Time{}}, eligible: eligible{lost: map[string]int{}, cleanlyStopped: map[string]bool{}},
 		partitions: map[history.Partition]nodeReport{}, byEpoch: map[epochKey]nodeReport{}, leaders: map[epochKey]nodeReport{},
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		rollback:  rollback{current: map[string]*nodeState{}},
@@ -188,7 +188,7 @@ func (v *View) checkTerm(a nodeReport) {
 func (v *View) checkPartition(a nodeReport) {
 	line := a.line
 	p := history.Partition{Topic: line.Topic, Index: line.Partition}
-	if v.outdated(line.Topic, line.TopicID) {
+	if v.outdated(line) {
 		return
 	}
 	key := epochKey{p, line.PartitionEpoch}

@@ -21,6 +21,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
@@ -256,6 +257,8 @@ func (a *Answers) learnTopicIDs(e *requests.Exchange, resp *kmsg.MetadataRespons
 		a.resolvedIDs[nodeTopic{e.Server.Host, *t.Topic}] = t.TopicID
 		if _, known := a.names[t.TopicID]; !known { // a node may still return a topic that has been re-created
 			a.ids[*t.Topic], a.names[t.TopicID] = t.TopicID, *t.Topic
+		} else if a.ids[*t.Topic] != t.TopicID && a.names[t.TopicID] == *t.Topic && a.View.TopicID(*t.Topic) == uuid.UUID(t.TopicID).String() {
+			a.ids[*t.Topic] = t.TopicID // it has got its name back
 		}
 	}
 }

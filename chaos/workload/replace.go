@@ -1,0 +1,94 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/base/pause"
+	"odradek/internal/protocol/kept"
+	"odradek/linearizability/history"
+)
+
+// replaceNewer creates the deleted topic again, and after a delay gives the name back to the deleted
+// one. A producer writes to the newer topic throughout. It returns that topic's new name.
+func (r *renewer) replaceNewer(ctx context.Context, as *Process, delay time.Duration) (displaced string, err error) {
+	name, original := r.plan.Topic.Name, r.id
+	if err := r.create(ctx); err != nil {
+		return "", err
+	}
+	newer := r.id
+	r.id = original
+	client, err := r.Process.client(kgo.MaxVersions(kversion.V4_3_0())) // Produce has topic IDs since 4.1
+	if err != nil {
+		return "", err
+	}
+	defer client.Close()
+	var producer sync.WaitGroup
+	defer producer.Wait()
+	writing, stop := context.WithCancel(ctx)
+	defer stop()
+	producer.Go(func() {
+		for n := 0; pause.For(writing, renewPause/4); n++ {
+			r.sendByID(writing, client, as, newer, n)
+		}
+	})
+	pause.For(ctx, delay)
+	// The next producer must not find the newer topic on a lagging node. Meanwhile, a delayed request
+	// may delete the restored one again.
+	for known := false; !known && err == nil; {
+		err = r.restore(ctx, name)
+		limited, cancel := context.WithTimeout(ctx, time.Minute/2)
+		err = errors.Join(err, r.awaitMetadata(limited))
+		known = limited.Err() == nil
+		cancel()
+	}
+	return kept.DisplacedName(name, [16]byte(newer)), errors.Join(err, r.replaceProducer())
+}
+
+// sendByID makes one attempt to write the nth record. A producer that looked up the topic by name
+// would leave it unknown which of the two topics must have the record.
+func (r *renewer) sendByID(ctx context.Context, client *kgo.Client, as *Process, topicID [16]byte, n int) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	described, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{TopicID: topicID}}}).RequestWith(ctx, client)
+	if err != nil || len(described.Topics) != 1 || len(described.Topics[0].Partitions) == 0 {
+		return
+	}
+	partition := described.Topics[0].Partitions[n%len(described.Topics[0].Partitions)]
+	if partition.Leader < 0 {
+		return
+	}
+	value := as.Name + "-" + strconv.Itoa(n)
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks, req.Topics = -1, []kmsg.ProduceRequestTopic{{TopicID: topicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition.Partition, Records: singleBatch(padded(value, renewValue))}}}}
+	id := as.invoke(history.Event{Op: history.Send, Topic: r.plan.Topic.Name, Partition: -1, Value: value, Acks: history.AcksAll})
+	sent := &kgo.Record{Partition: partition.Partition}
+	resp, err := req.RequestWith(ctx, client.Broker(int(partition.Leader)))
+	if err == nil {
+		result := resp.Topics[0].Partitions[0]
+		sent.Offset, err = result.BaseOffset, kerr.ErrorForCode(result.ErrorCode)
+	}
+	as.delivered(id, sent, err)
+}
+
+// singleBatch encodes a value as a batch without a producer ID.
+func singleBatch(value []byte) []byte {
+	record, nowMs := kmsg.Record{Value: value}, time.Now().UnixMilli()
+	record.Length = int32(len(record.AppendTo(nil)) - 1) // a length of 0 takes one byte
+	batch := kmsg.RecordBatch{
+		PartitionLeaderEpoch: -1, Magic: 2, NumRecords: 1, Records: record.AppendTo(nil),
+		FirstTimestamp: nowMs, MaxTimestamp: nowMs, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+	}
+	batch.Length = int32(recordsAt - leaderEpochAt + len(batch.Records))
+	encoded := batch.AppendTo(nil)
+	updateCRC(encoded)
+	return encoded
+}
