@@ -129,6 +129,7 @@ func (b *Broker) measureStorage(m *metrics.Measures) {
 	b.measureTiers(m)
 	b.measureState(m)
 	b.measureLag(m)
+	b.handler.MeasureSkips(m)
 	b.measureLetters(m)
 }
 

@@ -2,13 +2,21 @@ package broker
 
 import (
 	"log/slog"
+	"strconv"
 	"time"
 
+	"odradek/broker/coord"
+	"odradek/broker/group"
+	"odradek/broker/internal/history"
 	"odradek/broker/lag"
 	"odradek/broker/loggers"
+	"odradek/broker/metadata"
 	"odradek/internal/base/aging"
 	"odradek/internal/protocol/backlog"
+	"odradek/internal/protocol/changes"
 )
+
+const missedMessage = "records were deleted before a group read them"
 
 // retentionUsed returns a function for the age of a group's next record as a share of retention.ms.
 // It returns 0 if that is unknown or unlimited.
@@ -46,7 +54,7 @@ func (b *Broker) warnOfUnread() {
 		used, current := b.retentionUsed(), map[lag.Committed]string{}
 		for _, l := range b.metrics.lag.Lags() {
 			if l.Missed > 0 {
-				current[l.Committed] = "records were deleted before a group read them"
+				current[l.Committed] = missedMessage
 			} else if used(l) > backlog.RiskRatio {
 				current[l.Committed] = "retention will soon delete records that a group has not read"
 			}
@@ -55,5 +63,31 @@ func (b *Broker) warnOfUnread() {
 			}
 		}
 		warned = current
+	}
+}
+
+// warnOfSkips returns a metadata subscriber that logs the groups whose offsets a leader has just
+// found to be deleted. A running group would commit again before warnOfUnread sees that.
+func (b *Broker) warnOfSkips() func(*metadata.Image, *metadata.Delta) {
+	var limiter loggers.Limiter
+	warn := func(item changes.Item) {
+		topic, index := item.Partition()
+		fetched, _ := strconv.ParseInt(changes.Shown(item.Old), 10, 64)
+		start, _ := strconv.ParseInt(changes.Shown(item.New), 10, 64)
+		b.groups.Background(func(m *group.Machine, _ time.Time) coord.Effects {
+			m.EachCommittedIn(topic, index, func(id string, offset int64) {
+				if 0 <= offset && offset <= fetched {
+					limiter.Log(b.loggers.Logger("groups"), slog.LevelWarn, missedMessage, "group", id, "topic", topic, "partition", index, "offset", offset, "missed", start-offset)
+				}
+			})
+			return coord.Effects{}
+		})
+	}
+	return func(img *metadata.Image, delta *metadata.Delta) {
+		for _, c := range history.Skips(img, delta) {
+			if len(c.Items) > 0 && time.Since(time.UnixMilli(c.TimeMs)) < time.Minute {
+				warn(c.Items[0])
+			}
+		}
 	}
 }

@@ -72,6 +72,9 @@ func (r *fetchRun) partitionResponse(entry *fetchEntry, i int) wire.FetchPartiti
 	part := wire.NewFetchPartition(entry.partition)
 	part.ErrorCode = codeFor(r.call, result.Err)
 	r.countError(part.ErrorCode)
+	if part.ErrorCode == kerr.OffsetOutOfRange.Code {
+		r.noteSkip(entry, r.partitions[i])
+	}
 	part.HighWatermark, part.LastStableOffset, part.LogStartOffset = result.HighWatermark, result.LastStableOffset, result.LogStartOffset
 	part.DivergingEpoch, part.PurgedOffset, part.ReplacedLogs = result.DivergingEpoch, result.PurgedOffset, result.ReplacedLogs
 	part.PreferredReadReplica = result.PreferredReadReplica

@@ -142,6 +142,7 @@ type Handler struct {
 	appends       appendSpans
 	recorder      *history.Recorder
 	commitHints   commitHints
+	skips         skips
 	// historyReads serializes queries of the history, each of which may decode all of it.
 	historyReads sync.Mutex
 	// pendingReplicas is the sum of all unsettled partitionCharges.

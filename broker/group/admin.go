@@ -73,6 +73,15 @@ func (m *Machine) EachCommitted(visit func(group, topic string, partition int32,
 	}
 }
 
+// EachCommittedIn is like EachCommitted for one partition.
+func (m *Machine) EachCommittedIn(topic string, partition int32, visit func(group string, offset int64)) {
+	for _, id := range sortedKeys(m.committers[topic]) {
+		if o, ok := m.groups[id].offsets[topic][partition]; ok {
+			visit(id, o.offset)
+		}
+	}
+}
+
 // Delete handles DeleteGroups for one group, and also deletes its offsets. The response is a
 // kmsg.DeleteGroupsResponseGroup.
 func (m *Machine) Delete(to coord.Caller, id string) coord.Effects {

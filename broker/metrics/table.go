@@ -142,6 +142,8 @@ var (
 		Help: "Age of the oldest unread record in a group's partitions; 0 if the group is caught up."})
 	GroupMissed = define(Metric{Name: "odradek_group_missed_records", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true,
 		Help: "Offsets that were deleted before a group read them, until it commits again. A single one in a partition does not count, because it may be a transaction marker."})
+	ConsumerMissed = define(Metric{Name: "odradek_consumer_missed_records_total", Kind: Counter, Part: "Consumer groups", Labels: []string{topicLabel},
+		Help: "Offsets that were already deleted when a consumer fetched them from this leader. The nodes' logs name the client and the group."})
 	GroupRetentionUsed = define(Metric{Name: "odradek_group_retention_used_ratio", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true, Greatest: true,
 		Help: "Age of a group's oldest unread record divided by retention.ms. From 1, that record can be deleted."})
 	ConsumerGroupLag = define(Metric{Name: "kafka_consumergroup_lag", Part: "Consumer groups", Labels: []string{"consumergroup", topicLabel}, ByPartition: true,

@@ -36,6 +36,17 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: []}
 
+  - name: a consumer misses records once
+    interval: 1m
+    input_series:
+      - {series: 'odradek_consumer_missed_records_total{cluster="main", topic="t"}', values: _x10 500x90}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", topic="t"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="OdradekConsumerMissedRecords"}', value: 1}
+      - {expr: 'ALERTS{topic="t"}', eval_time: 90m, exp_samples: []}
+
   - name: a runaway application
     interval: 1m
     input_series:

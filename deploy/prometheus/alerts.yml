@@ -248,6 +248,18 @@ groups:
           summary: 'Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}'
           description: Its members are too slow, or none of them runs. `odradek group --describe` shows them.
 
+      - alert: OdradekConsumerMissedRecords
+        # A series starts with its first loss, which increase() does not see.
+        expr: |
+          sum by (cluster, topic) (
+            (odradek_consumer_missed_records_total unless last_over_time(odradek_consumer_missed_records_total[1h] offset 1h))
+            or increase(odradek_consumer_missed_records_total[1h])
+          ) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Records of {{ $labels.topic }} were deleted before a consumer read them'
+          description: The logs name the client and the group. `odradek changes` shows who has shortened the retention or deleted records.
+
       - alert: OdradekMirrorLag
         expr: max by (cluster, mirror) (odradek_mirror_lag_seconds) > 300
         for: 1m

@@ -26,6 +26,7 @@ const (
 	typeGeneral int8 = 73
 	typeOffsets int8 = 74
 	typeRecords int8 = 75
+	typeSkips   int8 = 76
 	changeKey        = "change"
 )
 
@@ -37,6 +38,8 @@ func typeOf(c changes.Change) int8 {
 		return typeRecords
 	case changes.ResetOffsets:
 		return typeOffsets
+	case changes.SkipRecords:
+		return typeSkips
 	}
 	return typeGeneral
 }
@@ -72,6 +75,19 @@ func ReceiptRecord(img *metadata.Image, r *Report) metadata.Record {
 		return nil
 	}
 	return &metadata.ConfigRecord{Resource: header, Key: key, Value: r.ID}
+}
+
+// Skips returns the changes.SkipRecords entries that a delta adds.
+func Skips(img *metadata.Image, delta *metadata.Delta) (skips []changes.Change) {
+	for _, resource := range delta.Configs {
+		if resource.Type != typeSkips {
+			continue
+		}
+		if c, err := changes.Decode(img.Config(resource)[changeKey]); err == nil {
+			skips = append(skips, c)
+		}
+	}
+	return skips
 }
 
 // Select runs a query. visible removes from a change what the reader may not see, and reports

@@ -45,12 +45,16 @@ type Recorder struct {
 
 // Record logs a change that has just taken effect, and queues it for the history.
 func (r *Recorder) Record(c changes.Change) {
-	c.TimeMs = time.Now().UnixMilli()
 	c = c.Bounded()
 	c.Log(r.Logger)
-	if r.Image().Level() < metadata.Level45 {
-		return
+	if r.Image().Level() >= metadata.Level45 {
+		r.Queue(c)
 	}
+}
+
+// Queue is like Record for a bounded change that the caller has logged.
+func (r *Recorder) Queue(c changes.Change) {
+	c.TimeMs = time.Now().UnixMilli()
 	size := len(changes.Encode(c))
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -106,6 +106,8 @@ const (
 	ResetOffsets   Action = "reset-offsets"
 	DeleteOffsets  Action = "delete-offsets"
 	RemoveMembers  Action = "remove-members"
+	// SkipRecords is a consumer's fetch from a deleted offset. Only coordinators read these entries.
+	SkipRecords Action = "skip-records"
 )
 
 // The limits of a change, most of whose text comes from a client.
