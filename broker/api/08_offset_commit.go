@@ -44,7 +44,7 @@ func (h *Handler) offsetCommit(_ context.Context, c call, req *kmsg.OffsetCommit
 			return coord.Effects{}
 		}
 		e := m.Commit(to, &known, now)
-		if h.isReset(to.call, m, &known, e) {
+		if len(e.Records) > 0 && h.isReset(to.call, m, &known, now) {
 			return h.recordOffsets(to.call, m, known.Group, e)
 		}
 		return e

@@ -16,7 +16,7 @@ import (
 //	v3  authorized operations (KIP-430)
 //	v6  an unknown group gets GROUP_ID_NOT_FOUND instead of the state Dead
 func (h *Handler) describeGroups(_ context.Context, c call, req *kmsg.DescribeGroupsRequest) {
-	h.commitHints.swap(c, describedGroup)
+	h.commitHints.noteDescription(c)
 	parts := newGather(len(req.Groups), func(i int, err *kerr.Error) kmsg.DescribeGroupsResponseGroup {
 		failed := kmsg.NewDescribeGroupsResponseGroup()
 		failed.Group, failed.ErrorCode = req.Groups[i], err.Code

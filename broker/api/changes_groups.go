@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,26 +19,25 @@ import (
 	"odradek/internal/protocol/changes"
 )
 
-// In the protocol, an offset reset is the same as a commit by a consumer that assigns its own
-// partitions. A commit without membership counts as a reset in these cases:
+// In the protocol, an offset reset is a commit like any other. It counts as a reset in these cases:
 //
-//   - The client ID contains "admin", as that of Kafka's admin client does by default.
-//   - The client is the console.
-//   - Since its last such commit, the connection has described a group. Tools do that to check that
-//     the group is empty, and consumers never do.
-//   - It is the connection's first such commit, and it moves an offset back or the group has had
-//     members.
+//   - It moves an offset back. Some tools join the group for that.
+//   - It comes from outside a group that has had members, and replaces an offset that the connection
+//     has not just committed itself, as a consumer that assigns its own partitions would have.
+//   - It comes from outside the group, and from the console or a connection that has just described a
+//     group. Tools do that to check that the group is empty, and consumers never do.
 //
 // Mirrors copy offsets continuously, which is not recorded.
 
-// commitHint is the last of the relevant requests on a connection.
-type commitHint int8
+// commitHint describes the recent requests of a connection.
+type commitHint struct {
+	described bool
+	// firstMs and lastMs are the times of its current series of commits without membership.
+	firstMs, lastMs int64
+}
 
-const (
-	noHint commitHint = iota
-	describedGroup
-	committedOffsets
-)
+// seriesPauseMs is the pause that ends a series of commits.
+const seriesPauseMs = 5 * 60_000
 
 // commitHintsMax is the number of connections in one generation of commitHints.
 const commitHintsMax = 1 << 15
@@ -48,33 +48,43 @@ type commitHints struct {
 	newer, older map[uint64]commitHint
 }
 
-func (s *commitHints) swap(c call, next commitHint) commitHint {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	id := c.peer.ConnectionID
-	last := cmp.Or(s.newer[id], s.older[id])
+// store sets a connection's hint. s.mu is held.
+func (s *commitHints) store(c call, hint commitHint) {
 	if s.newer == nil || len(s.newer) == commitHintsMax {
 		s.newer, s.older = map[uint64]commitHint{}, s.newer
 	}
-	s.newer[id] = next
-	return last
+	s.newer[c.peer.ConnectionID] = hint
 }
 
-// isReset applies the rules above to a commit with the effects e.
-func (h *Handler) isReset(c call, m *group.Machine, req *kmsg.OffsetCommitRequest, e coord.Effects) bool {
-	if req.Generation >= 0 || req.MemberID != "" || len(e.Records) == 0 || c.peer.SoftwareName == changes.MirrorSoftware {
+func (s *commitHints) noteDescription(c call) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.store(c, commitHint{described: true})
+}
+
+// noteCommit returns the hint that applies to a commit without membership.
+func (s *commitHints) noteCommit(c call, nowMs int64) commitHint {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hint := cmp.Or(s.newer[c.peer.ConnectionID], s.older[c.peer.ConnectionID])
+	if nowMs-hint.lastMs > seriesPauseMs {
+		hint.firstMs = nowMs
+	}
+	s.store(c, commitHint{firstMs: hint.firstMs, lastMs: nowMs})
+	return hint
+}
+
+// isReset applies the rules above to an accepted commit that has not been applied yet.
+func (h *Handler) isReset(c call, m *group.Machine, req *kmsg.OffsetCommitRequest, now time.Time) bool {
+	if c.peer.SoftwareName == changes.MirrorSoftware {
 		return false
 	}
-	switch hint := h.commitHints.swap(c, committedOffsets); {
-	case hint == describedGroup, c.peer.SoftwareName == changes.ConsoleSoftware,
-		strings.Contains(c.ClientID, "admin") && !strings.HasPrefix(c.ClientID, "consumer-"):
-		return true
-	case hint == committedOffsets:
-		return false
+	movesBack, oldestMs := m.CompareCommit(req)
+	if req.Generation >= 0 || req.MemberID != "" {
+		return movesBack
 	}
-	movesBack := false
-	m.EachOffsetChange(e.Records, func(_ string, _ int32, old, next int64, _ string) { movesBack = movesBack || next < old })
-	return movesBack || m.HadMembers(req.Group)
+	hint := h.commitHints.noteCommit(c, now.UnixMilli())
+	return movesBack || m.HadMembers(req.Group) && oldestMs < hint.firstMs || hint.described || c.peer.SoftwareName == changes.ConsoleSoftware
 }
 
 // observer is a coord.Caller that sees a successful response before its caller does.

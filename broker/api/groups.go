@@ -111,7 +111,7 @@ func (h *Handler) protocolDisabled(feature string) bool {
 // describeEach asks the group coordinator to describe each group in ids. callers[i] receives the
 // result for ids[i]. feature names the cluster feature that must be enabled for this type of group.
 func (h *Handler) describeEach(c call, feature string, ids []string, callers []coord.Caller, describe func(m *group.Machine, to coord.Caller, id string) coord.Effects) {
-	h.commitHints.swap(c, describedGroup)
+	h.commitHints.noteDescription(c)
 	for i, to := range callers {
 		switch id := ids[i]; {
 		case h.protocolDisabled(feature):

@@ -264,7 +264,7 @@ func TestDeletedTopicExpires(t *testing.T) {
 func TestHistoryHasEachChangeOnceAndNoOrdinaryCommit(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := startUndo(t)
-		admin, consumer := kadm.NewClient(c.client(kgo.ClientID("admin"))), kadm.NewClient(c.client(kgo.ClientID("app")))
+		admin, consumer := kadm.NewClient(c.client(kgo.ClientID("admin"))), kadm.NewClient(c.client(kgo.ClientID("admin-portal")))
 		produce(t, c.client(), "a", "b")
 		for offset := range int64(3) {
 			c.must(nil, consumer.CommitAllOffsets(t.Context(), "g", offsetAt("t", offset)))
@@ -391,5 +391,25 @@ func TestReplaceMakesConsumersFetchTheRestoredOffsets(t *testing.T) {
 			t.Error("the member has stayed in the group, with its position in the displaced topic")
 		}
 		c.expectOffsets(map[string]int64{"t": 1, displaced: 2})
+	})
+}
+
+func TestHistoryHasABurstOfResetsAsOneChange(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t, brokertest.Topic("u", 1))
+		script := c.admin()
+		for _, offsets := range []kadm.Offsets{offsetAt("t", 5), offsetAt("u", 6), offsetAt("t", 1), offsetAt("u", 2), offsetAt("t", 0)} {
+			c.must(nil, script.CommitAllOffsets(t.Context(), "g", offsets))
+			time.Sleep(time.Second)
+		}
+		history, err := changes.Read(t.Context(), c.client(), changes.Query{Name: "g"})
+		c.must(nil, err)
+		got := ""
+		for _, each := range history.Changes {
+			got += "[" + each.Summary(9) + "]"
+		}
+		if want := "[t-0: 1 -> 0][t-0: 5 -> 1, u-0: 6 -> 2]"; got != want {
+			t.Errorf("the history is %s, want %s", got, want)
+		}
 	})
 }

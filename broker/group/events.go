@@ -2,6 +2,9 @@ package group
 
 import (
 	"cmp"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
 )
@@ -47,6 +50,24 @@ func (b *baseBeat) reportEpoch(member string, exists, changed bool) {
 func (m *Machine) HadMembers(id string) bool {
 	g := m.groups[id]
 	return g != nil && (g.isHeartbeatGroup() || g.protocolType != "")
+}
+
+// CompareCommit reports whether a request moves an offset back, and returns when the oldest offset
+// that it replaces was committed. That time is 0 if it adds one.
+func (m *Machine) CompareCommit(req *kmsg.OffsetCommitRequest) (movesBack bool, oldestMs int64) {
+	g := m.groups[req.Group]
+	if g == nil {
+		return false, 0
+	}
+	oldestMs = math.MaxInt64
+	for _, topic := range req.Topics {
+		offsets := g.offsets[topic.Topic]
+		for _, p := range topic.Partitions {
+			old, exists := offsets[p.Partition]
+			movesBack, oldestMs = movesBack || exists && p.Offset < old.offset, min(oldestMs, old.committedMs)
+		}
+	}
+	return movesBack, oldestMs
 }
 
 // EachOffsetChange visits the committed offsets that records, which have not been applied yet, set

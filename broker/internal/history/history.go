@@ -51,21 +51,58 @@ func AppendRecords(img *metadata.Image, c changes.Change) (records []metadata.Re
 	last, _ := strconv.ParseInt(img.Config(header)["last"], 10, 64)
 	size, _ := strconv.Atoi(img.Config(header)[bytesKey])
 	c.ID = last + 1
+	merged, isBurst := extendBurst(img, c)
+	if isBurst {
+		c = merged
+		size -= len(img.Config(resourceOf(part, c.ID))[changeKey])
+	}
 	text := string(changes.Encode(c.Bounded()))
 	size += len(text)
 	for resource, keys := range img.ConfigsOfType(part) {
 		if !aging.HistoryBytesMax.ExceededBy(size) {
 			break
 		}
-		if resource != header {
+		if resource != header && resource != resourceOf(part, c.ID) {
 			size -= len(keys[changeKey])
 			records = append(records, &metadata.ConfigRecord{Resource: resource, Key: changeKey, Remove: true})
 		}
 	}
 	return append(records,
-		&metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: part, Name: fmt.Sprintf("%012d", c.ID)}, Key: changeKey, Value: text},
-		&metadata.ConfigRecord{Resource: header, Key: "last", Value: fmt.Sprint(c.ID)},
+		&metadata.ConfigRecord{Resource: resourceOf(part, c.ID), Key: changeKey, Value: text},
+		&metadata.ConfigRecord{Resource: header, Key: "last", Value: fmt.Sprint(max(last, c.ID))},
 		&metadata.ConfigRecord{Resource: header, Key: bytesKey, Value: fmt.Sprint(size)})
+}
+
+func resourceOf(part int8, id int64) metadata.ConfigResource {
+	return metadata.ConfigResource{Type: part, Name: fmt.Sprintf("%012d", id)}
+}
+
+const (
+	// burstPauseMs is the pause that ends a burst of resets, such as a script's for one topic after another.
+	burstPauseMs = 10_000
+	// burstDistanceMax is how many earlier changes are searched for the start of a burst.
+	burstDistanceMax = 16
+)
+
+// extendBurst adds a reset to the group's previous one, if the same client has just made that for
+// other partitions.
+func extendBurst(img *metadata.Image, c changes.Change) (merged changes.Change, ok bool) {
+	for id := c.ID - 1; c.Action == changes.ResetOffsets && id >= c.ID-burstDistanceMax; id-- {
+		text := cmp.Or(img.Config(resourceOf(typeOffsets, id))[changeKey], img.Config(resourceOf(typeGeneral, id))[changeKey])
+		earlier, err := changes.Decode(text)
+		if err != nil || earlier.Kind != c.Kind || earlier.Name != c.Name {
+			continue
+		}
+		merged = c
+		merged.ID, merged.Items = id, slices.Concat(earlier.Items, c.Items)
+		keys := map[string]bool{}
+		for _, item := range merged.Items {
+			keys[item.Key] = true
+		}
+		return merged, earlier.Action == c.Action && earlier.Actor == c.Actor && c.TimeMs-earlier.TimeMs <= burstPauseMs &&
+			len(keys) == len(merged.Items) && earlier.Omitted+merged.Bounded().Omitted == 0
+	}
+	return merged, false
 }
 
 // ReceiptRecord returns the record that marks a report as added, or nil if it already is.
