@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
 	"odradek/broker/config"
+	"odradek/broker/coord"
+	"odradek/broker/group"
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
 	"odradek/internal/protocol/backuprpc"
@@ -41,6 +44,8 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 		h.historyReads.Lock()
 		defer h.historyReads.Unlock()
 		result = history.Select(img, query, func(change *changes.Change) bool { return h.filterChange(c, change) })
+	case op == changes.OpPastOffsets && json.Unmarshal(body, &query) == nil:
+		result, err = h.pastOffsets(ctx, c, query.Name, query.UntilMs)
 	case op == changes.OpKept && (len(body) == 0 || json.Unmarshal(body, &listing) == nil):
 		result = h.keptTopics(c, img, listing)
 	case op == changes.OpReplace && img.Level() < metadata.Level46:
@@ -145,4 +150,39 @@ func (h *Handler) changeKept(ctx context.Context, c call, op backuprpc.Operation
 	defer cancel()
 	defer meterOf(ctx).pause()()
 	return req.Send(ctx, h.Controller)
+}
+
+// groupLogs is the optional interface of Groups that reads the offsets topic; see coord.Runtime.
+type groupLogs interface {
+	ReplayUntil(ctx context.Context, group string, untilMs int64, into coord.Machine) (complete bool, err error)
+}
+
+// pastOffsets returns a group's offsets at an earlier time. A node reads one log at a time for that.
+func (h *Handler) pastOffsets(ctx context.Context, c call, id string, untilMs int64) (result changes.PastOffsets, err error) {
+	logs, ok := h.Groups.(groupLogs)
+	switch {
+	case !h.authorize(c, OpRead, ResourceGroup, id, acl.Needed):
+		return result, callErrorf(kerr.GroupAuthorizationFailed, "restoring offsets needs the permission Read on the group")
+	case !ok:
+		return result, callErrorf(kerr.UnsupportedVersion, "this coordinator keeps no earlier offsets")
+	case !h.pastReads.TryLock():
+		return result, callErrorf(kerr.CoordinatorLoadInProgress, "the coordinator is reading the earlier offsets of another group")
+	}
+	defer h.pastReads.Unlock()
+	past := group.NewPast(id)
+	complete, err := logs.ReplayUntil(ctx, id, min(untilMs, time.Now().UnixMilli()), past)
+	if err != nil {
+		return result, callErrorf(kerr.NotCoordinator, "reading the group's earlier offsets failed: %v", err)
+	}
+	result.Compacted = !complete
+	past.Each(func(topic string, index int32, offset int64, text string) {
+		if !h.canDescribe(c, ResourceTopic, topic) {
+			result.Omitted++
+			return
+		}
+		item := h.offsetItem(topic, index, offset, -1)
+		item.Metadata = text
+		result.Items = append(result.Items, item)
+	})
+	return result, nil
 }

@@ -141,6 +141,7 @@ type Handler struct {
 	markerOrder   markerConnections
 	appends       appendSpans
 	recorder      *history.Recorder
+	pastReads     sync.Mutex
 	commitHints   commitHints
 	skips         skips
 	// historyReads serializes queries of the history, each of which may decode all of it.

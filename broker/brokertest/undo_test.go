@@ -413,3 +413,30 @@ func TestHistoryHasABurstOfResetsAsOneChange(t *testing.T) {
 		}
 	})
 }
+
+func TestPastOffsetsOutlastARollAndThenAreReportedAsCompacted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs a node for two simulated hours")
+	}
+	inBubble(t, func(t *testing.T) {
+		c := &undoCluster{t: t, Cluster: start(t, brokertest.Topic("t", 1), brokertest.Set("offsets.topic.num.partitions", "1"), brokertest.Set("log.roll.ms", "3600000"))}
+		commit := func(offset int64, pause time.Duration) {
+			c.must(nil, c.admin().CommitAllOffsets(t.Context(), "g", offsetAt("t", offset)))
+			time.Sleep(pause)
+		}
+		commit(1, 58*time.Minute)
+		query := changes.Query{Name: "g", UntilMs: time.Now().UnixMilli() - 1}
+		commit(2, 3*time.Minute)
+		expect := func(want string) {
+			t.Helper()
+			past, err := changes.CallAny[changes.PastOffsets](t.Context(), c.client(), changes.OpPastOffsets, query)
+			if got := fmt.Sprint(past.Items, past.Compacted); err != nil || got != want {
+				t.Errorf("the earlier offsets are %s, error %v; want %s", got, err, want)
+			}
+		}
+		commit(3, 2*time.Minute)
+		expect("[t-0: 1 -> (none)] false")
+		time.Sleep(57 * time.Minute)
+		expect("[] true")
+	})
+}

@@ -64,7 +64,7 @@ func (s *shard[M]) tryLoad() bool {
 		return true
 	}
 	machine, shadow := s.runtime.cfg.New(), s.newShadow()
-	end, records, err := s.replayLog(partition, machine, shadow)
+	end, records, err := s.replayLog(partition, machine, shadow, nil)
 	// Release the load slot, because the remaining steps may be slow but need no memory.
 	<-s.runtime.loading
 	if err != nil {
@@ -84,8 +84,9 @@ func (s *shard[M]) tryLoad() bool {
 }
 
 // replayLog applies every record of the log to the machine. The log cannot grow in the meantime,
-// because the shard is the only writer in this epoch.
-func (s *shard[M]) replayLog(partition Partition, machine M, shadow *shadow) (end int64, records int, err error) {
+// because the shard is the only writer in this epoch. If stopsAt is set, the replay ends before the
+// first batch for which it returns true.
+func (s *shard[M]) replayLog(partition Partition, machine Machine, shadow *shadow, stopsAt func(record.Batch) bool) (end int64, records int, err error) {
 	var buf []byte
 	offset := int64(-1)
 	for {
@@ -119,6 +120,9 @@ func (s *shard[M]) replayLog(partition Partition, machine M, shadow *shadow) (en
 			if batch, rest, err = record.Split(rest); err != nil {
 				return 0, 0, unreadable(partition, offset, err)
 			}
+			if stopsAt != nil && stopsAt(batch) {
+				return offset, records, nil
+			}
 			n, err := s.replayBatch(batch, machine)
 			if err != nil {
 				return 0, 0, unreadable(partition, offset, err)
@@ -145,7 +149,7 @@ func unreadable(partition Partition, offset int64, err error) error {
 	return fmt.Errorf("at offset %d: %w", offset, err)
 }
 
-func (s *shard[M]) replayBatch(batch record.Batch, machine M) (records int, err error) {
+func (s *shard[M]) replayBatch(batch record.Batch, machine Machine) (records int, err error) {
 	if err := batch.Verify(); err != nil {
 		return 0, err
 	}

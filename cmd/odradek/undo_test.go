@@ -1,9 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"odradek/broker/brokertest"
 	"odradek/internal/base/testutil"
@@ -113,5 +115,66 @@ func TestUndoRestoresTheOffsetsTopic(t *testing.T) {
 		{line: "undo --topic .* --execute", want: "without the groups' offsets … --replace", fails: true},
 		{line: "undo --topic .* --replace --execute", want: "lose their offsets … Done … !--append"},
 		{line: "group --describe --group g", want: "t      0          3 "},
+	})
+}
+
+// nextMillisecond returns a time that is after all earlier changes, and before all later ones.
+func nextMillisecond() string {
+	time.Sleep(2 * time.Millisecond)
+	defer time.Sleep(2 * time.Millisecond)
+	return fmt.Sprint(time.Now().UnixMilli())
+}
+
+func TestUndoRevertsAnIncident(t *testing.T) {
+	t.Parallel()
+	c := newSite(t, superUser, brokertest.Topic("t", 1), brokertest.Topic("u", 1)).cluster
+	runSteps(t, c, []step{
+		{line: "produce t", input: numberedLines(0, 10)},
+		{line: "consume t --group g --from-beginning --max-messages 3"},
+		{line: "acl add --allow-principal User:ann --operation read -t t"},
+	})
+	undo := "undo --since " + nextMillisecond()
+	runSteps(t, c, []step{
+		{line: "consume t --group g --max-messages 4"},
+		{line: undo + " --group g --execute", want: "Set t-0: 7 -> 3 … Done"},
+		{line: "undo --since -1h --group g --execute", want: "had no offsets", fails: true},
+	})
+	undo = "undo --since " + nextMillisecond()
+	runSteps(t, c, []step{
+		{line: "group reset g -t t --to-latest --execute"},
+		{line: "changes --group g", want: "t-0: 3 -> 10"},
+		{line: "config alter topic u segment.ms=9000000"},
+		{line: "config alter topic u segment.ms=8000000"},
+		{line: "config alter topic t segment.ms=7000000"},
+		{line: "acl remove -t t --yes"},
+		{line: "acl add --allow-principal User:eve --operation all -t t"},
+		{line: "topic delete t"},
+		{line: "topic create t"},
+		{line: undo + " --user bob", want: "no such changes", fails: true},
+		{line: undo, want: "Not reverted … add --replace … Nothing was changed"},
+		{line: undo + " --replace --execute", want: "topic u: Set segment.ms: 8000000 -> (none) … Done"},
+		{line: "acl --list", want: "User:ann … !User:eve"},
+		{line: "config --describe --topic t", want: "!7000000"},
+		{line: "group --describe --group g", want: "t      0          3 "},
+		{line: undo + " --replace --execute", want: "already apply"},
+		{line: "topic alter u -p 2"},
+		{line: "topic delete t"},
+		{line: undo + " --execute", want: "these changes remain … add-partitions topic u", fails: true},
+		{line: "topic --describe --topic t"},
+	})
+}
+
+func TestUndoNeedsPermissionsOnWhatItReplaces(t *testing.T) {
+	t.Parallel()
+	runSteps(t, newSite(t, brokertest.Topic("t", 1)).cluster, []step{
+		{line: "group reset g -t t --to-earliest --execute"},
+		{line: "topic delete t"},
+		{line: "topic create t deletion.protection.enable=true"},
+		{line: "undo --topic t --replace --execute", want: "protected against replacement", fails: true},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation read --operation create -t t"},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation describe -g g"},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation describe --cluster"},
+		{line: "undo --topic t --replace --execute", want: "permission Delete", fails: true},
+		{line: "undo --group g --since now", want: "permission Read", fails: true},
 	})
 }

@@ -6,6 +6,7 @@
 //
 //	last      the ID of the latest change
 //	bytes/T   the size of the changes with resource type T
+//	dropped   the time of the latest change that was removed
 //	node/N    the ID of the last request in which node N has sent changes, to recognize a retry
 package history
 
@@ -58,19 +59,29 @@ func AppendRecords(img *metadata.Image, c changes.Change) (records []metadata.Re
 	}
 	text := string(changes.Encode(c.Bounded()))
 	size += len(text)
+	newestDropped := ""
 	for resource, keys := range img.ConfigsOfType(part) {
 		if !aging.HistoryBytesMax.ExceededBy(size) {
 			break
 		}
 		if resource != header && resource != resourceOf(part, c.ID) {
-			size -= len(keys[changeKey])
+			newestDropped = keys[changeKey]
+			size -= len(newestDropped)
 			records = append(records, &metadata.ConfigRecord{Resource: resource, Key: changeKey, Remove: true})
 		}
+	}
+	if dropped, err := changes.Decode(newestDropped); err == nil && part != typeSkips && dropped.TimeMs > droppedMs(img) {
+		records = append(records, &metadata.ConfigRecord{Resource: header, Key: "dropped", Value: fmt.Sprint(dropped.TimeMs)})
 	}
 	return append(records,
 		&metadata.ConfigRecord{Resource: resourceOf(part, c.ID), Key: changeKey, Value: text},
 		&metadata.ConfigRecord{Resource: header, Key: "last", Value: fmt.Sprint(max(last, c.ID))},
 		&metadata.ConfigRecord{Resource: header, Key: bytesKey, Value: fmt.Sprint(size)})
+}
+
+func droppedMs(img *metadata.Image) int64 {
+	ms, _ := strconv.ParseInt(img.Config(header)["dropped"], 10, 64)
+	return ms
 }
 
 func resourceOf(part int8, id int64) metadata.ConfigResource {
@@ -138,7 +149,7 @@ func Select(img *metadata.Image, q changes.Query, visible func(*changes.Change) 
 		}
 	}
 	slices.SortFunc(all, func(a, b entry) int { return cmp.Compare(b.name, a.name) })
-	h := changes.History{Changes: []changes.Change{}}
+	h := changes.History{Changes: []changes.Change{}, DroppedMs: droppedMs(img)}
 	for _, e := range all {
 		c, err := changes.Decode(e.text)
 		if err != nil || !q.Matches(c) || !visible(&c) {

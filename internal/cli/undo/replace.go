@@ -27,8 +27,8 @@ func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
 	var appendable []string
 	for _, t := range topics {
 		records, err := u.planOneReplace(ctx, t)
-		if err != nil {
-			return fmt.Errorf("topic %s: %w", t.Name, err)
+		if err := u.topicError(t, err); err != nil {
+			return err
 		}
 		if records > 0 && acceptsAppend(t) {
 			appendable = append(appendable, t.Name)

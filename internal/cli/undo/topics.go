@@ -128,9 +128,22 @@ func (u *undoer) planKept(ctx context.Context, topics []*keptTopic) error {
 		return u.planReplace(ctx, topics)
 	}
 	for _, t := range topics {
-		if err := planOne(ctx, t); err != nil {
-			return fmt.Errorf("topic %s: %w", t.Name, err)
+		if err := u.topicError(t, planOne(ctx, t)); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// topicError returns the error, if any, with which a topic fails the whole plan. An incident
+// continues without a topic that the cluster has rejected.
+func (u *undoer) topicError(t *keptTopic, err error) error {
+	switch {
+	case err == nil:
+	case u.since != "" && errors.As(err, new(*kerr.Error)) && !kerr.IsRetriable(err):
+		addf(&u.Unreverted, "%s: %v", t.Name, err)
+	default:
+		return fmt.Errorf("topic %s: %w", t.Name, err)
 	}
 	return nil
 }

@@ -46,6 +46,8 @@ type undoer struct {
 	id                    int64
 	topic, group, as      string
 	erase, execute, force bool
+	since, user           string
+	sinceMs               int64
 	replace, appends      bool
 	output                cmdutil.Format
 
@@ -60,8 +62,9 @@ func undoCommand() *cobra.Command {
 	var u undoer
 	command := &cobra.Command{
 		Use:   "undo [ID]",
-		Short: "Restore a deleted topic, a group's offsets or a setting",
-		Long: "Reverts a change that odradek changes lists: the deletion of a topic, a reset or deletion of a group's offsets, or a change of settings. " +
+		Short: "Restore a deleted topic, a group's offsets, a setting or ACLs",
+		Long: "Reverts a change that odradek changes lists: the deletion of a topic, a reset or deletion of a group's offsets, or a change of settings or ACLs. " +
+			"--since reverts all of them since a time, and fails after that if any other change remains. " +
 			"It shows a plan, and changes nothing without --execute. Without arguments, it lists the deleted topics that are kept.\n" +
 			"A topic returns with its records, its settings and its groups' offsets. That needs Read on its old name and Create on its new one. " +
 			"A transaction that was open at the deletion is aborted, unless it is known to have committed since. " +
@@ -70,12 +73,14 @@ func undoCommand() *cobra.Command {
 			"--append then copies its records to the restored topic.\n" +
 			"Offsets and settings need the same permissions as any change of them. A share group gets back its start offsets, but not the state of later records.\n" +
 			"Records that retention, compaction or DeleteRecords have removed do not return.",
-		Example: "  odradek undo --topic orders --replace --execute\n  odradek undo --topic orders --append --execute\n  odradek undo --group billing\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",
+		Example: "  odradek undo --topic orders --replace --execute\n  odradek undo --topic orders --append --execute\n  odradek undo --group billing\n  odradek undo --group billing --since -30m\n  odradek undo --since -10m --user alice --replace\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	seeds, flags := remote.BootstrapFlags(command), command.Flags()
 	flags.StringVar(&u.topic, "topic", "", "restore the deleted topics with this name, topic ID or regular expression")
 	flags.StringVar(&u.group, "group", "", "revert the last reset or deletion of this group's offsets")
+	flags.StringVar(&u.since, "since", "", "revert all changes since this time or, with --group, restore its offsets as they were then: "+cmdutil.TimeForms)
+	flags.StringVar(&u.user, "user", "", "with --since: revert only this user's changes")
 	flags.StringVar(&u.as, "as", "", "restore a topic under this name; by default its own or, if that is taken, NAME-restored")
 	flags.BoolVar(&u.replace, "replace", false, "give each topic its own name, also if a newer topic has it, or if it was restored under another")
 	flags.BoolVar(&u.appends, "append", false, "append the records of the topics that --replace has renamed to the restored ones, and then delete the renamed ones")
@@ -83,16 +88,25 @@ func undoCommand() *cobra.Command {
 	flags.BoolVar(&u.execute, "execute", false, "execute the plan")
 	flags.BoolVar(&u.force, "force", false, "execute it despite conflicts, such as a later change")
 	cmdutil.OutputFlag(flags, &u.output)
-	command.MarkFlagsMutuallyExclusive("topic", "group")
+	command.MarkFlagsMutuallyExclusive("topic", "group", "user")
+	for _, other := range []string{"topic", "as", "erase"} {
+		command.MarkFlagsMutuallyExclusive("since", other)
+	}
+	command.MarkFlagsMutuallyExclusive("group", "replace")
 	command.MarkFlagsMutuallyExclusive("as", "erase", "replace", "append")
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		u.id, err = parseID(arguments)
-		lists := u.id == 0 && u.topic+u.group == ""
+		err = cmp.Or(err, parseMs("since", u.since, &u.sinceMs))
+		lists := u.id == 0 && u.topic+u.group+u.since == ""
 		switch {
 		case err != nil:
 			return err
-		case u.id != 0 && u.topic+u.group != "", lists && (u.execute || u.erase || u.force || u.replace || u.as != ""):
-			return errors.New("name exactly one of a change's ID, --topic and --group")
+		case u.id != 0 && u.topic+u.group+u.since != "", lists && (u.execute || u.erase || u.force || u.replace || u.as != ""):
+			return errors.New("name exactly one of a change's ID, --topic, --group and --since")
+		case command.Flags().Changed("user") && (u.user == "" || u.since == ""):
+			return errors.New("--user needs a name, and --since")
+		case u.since != "" && u.group == "" && command.Flags().Changed("group"):
+			return errors.New("--group must not be empty")
 		case u.appends && u.topic == "":
 			return errors.New("--append needs --topic")
 		case !u.execute:
@@ -139,10 +153,8 @@ func (u *undoer) executePlan(ctx context.Context, out io.Writer) (err error) {
 		fmt.Fprintln(out, "Nothing was changed. To execute this plan, add --execute.")
 		return nil
 	}
-	for _, action := range slices.Concat(u.actions, u.checks) {
-		if err := u.retrier.Do(ctx, u.client, nil, func() error { return action(ctx) }); err != nil {
-			return err
-		}
+	if err := u.runActions(ctx); err != nil {
+		return err
 	}
 	u.Done = len(u.Unreverted) == 0
 	if u.Done {
@@ -156,12 +168,25 @@ func (u *undoer) executePlan(ctx context.Context, out io.Writer) (err error) {
 	return err
 }
 
+func (u *undoer) runActions(ctx context.Context) error {
+	for _, action := range slices.Concat(u.actions, u.checks) {
+		if err := u.retrier.Do(ctx, u.client, nil, func() error { return action(ctx) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (u *undoer) makePlan(ctx context.Context) error {
 	u.plan = plan{Steps: []string{}, Notes: []string{}, Conflicts: []string{}}
-	if u.appends {
+	switch {
+	case u.appends:
 		return u.planAppend(ctx)
-	}
-	if u.topic != "" {
+	case u.since != "" && u.group != "":
+		return u.planPastOffsets(ctx)
+	case u.since != "":
+		return u.planIncident(ctx)
+	case u.topic != "":
 		return u.planTopics(ctx, u.topic)
 	}
 	c, err := u.findChange(ctx)
@@ -174,14 +199,22 @@ func (u *undoer) makePlan(ctx context.Context) error {
 		return u.planTopics(ctx, c.TopicID)
 	case u.erase || u.replace || u.as != "":
 		return errors.New("--as, --replace and --erase apply only to a deleted topic")
-	case c.Omitted > 0:
-		addf(&u.Conflicts, "%d values can't be restored: they were too many to store, or you may not see them.", c.Omitted)
+	}
+	return u.planValues(ctx, c)
+}
+
+// planValues plans reverting any change but the deletion of a topic.
+func (u *undoer) planValues(ctx context.Context, c changes.Change) error {
+	if c.Omitted > 0 {
+		u.cannotRestore("%d values can't be restored: they were too many to store, or you may not see them.", c.Omitted)
 	}
 	switch {
 	case c.HasOffsets():
 		return u.planOffsets(ctx, c)
 	case c.Action == changes.Configure:
 		return u.planSettings(ctx, c)
+	case c.Kind == changes.ACL:
+		return u.planACLs(ctx, c)
 	case c.Action == changes.DeleteRecords:
 		return fmt.Errorf("change %d can't be undone: deleted records are not kept", c.ID)
 	}
@@ -192,7 +225,7 @@ func (u *undoer) findChange(ctx context.Context) (changes.Change, error) {
 	history, err := readHistory(ctx, u.client, changes.Query{ID: u.id, Name: u.group})
 	found := slices.DeleteFunc(history.Changes, func(c changes.Change) bool { return u.id == 0 && !c.HasOffsets() })
 	if len(found) == 0 {
-		return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see", u.group))
+		return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see; --since TIME restores them as they were then", u.group))
 	}
 	if isUndo(found) {
 		addf(&u.Conflicts, "Change %d has reverted an earlier change, which this would apply again.", found[0].ID)
@@ -213,6 +246,15 @@ func isUndo(history []changes.Change) bool {
 	}
 	items := history[0].Items
 	return len(items) > 0 && !slices.ContainsFunc(items, func(item changes.Item) bool { return !undone[item.Key] })
+}
+
+// cannotRestore reports a value that stays. For a single change, --force accepts that.
+func (u *undoer) cannotRestore(format string, args ...any) {
+	if u.since == "" {
+		addf(&u.Conflicts, format, args...)
+	} else {
+		addf(&u.Unreverted, format, args...)
+	}
 }
 
 // revert adds the step that sets a value back, and reports whether one is needed.

@@ -38,11 +38,11 @@ func (u *undoer) planOffsets(ctx context.Context, c changes.Change) error {
 		_, index := item.Partition()
 		topic, exists := names[item.TopicID]
 		if !exists {
-			addf(&u.Conflicts, "%s can't be restored: its topic has been deleted since.", item.Key)
+			u.cannotRestore("%s can't be restored: its topic has been deleted since.", item.Key)
 			continue
 		}
 		var now *string
-		if o, ok := current.Lookup(topic, index); ok {
+		if o, ok := current.Lookup(topic, index); ok && o.At >= 0 {
 			now = changes.Text(o.At)
 		}
 		switch item.Key = changes.PartitionKey(topic, index); {
@@ -123,9 +123,9 @@ func (u *undoer) planSettings(ctx context.Context, c changes.Change) error {
 		affectsRecords = affectsRecords || retention.Affects(item.Key)
 		switch {
 		case item.Redacted:
-			addf(&u.Conflicts, "%s can't be restored: its value is secret or too long, and was not stored.", changes.Printable(item.Key))
+			u.cannotRestore("%s can't be restored: its value is secret or too long, and was not stored.", changes.Printable(item.Key))
 		case item.Key == config.MirrorSource:
-			addf(&u.Conflicts, "%s can't be restored: the topic may have diverged from its source. Use odradek mirror.", item.Key)
+			u.cannotRestore("%s can't be restored: the topic may have diverged from its source. Use odradek mirror.", item.Key)
 		case strings.HasPrefix(item.Key, "internal.") && !slices.Contains(config.Notes, item.Key): // the broker maintains it
 		case u.revert(item, current[item.Key]):
 			values[item.Key] = item.Old

@@ -16,6 +16,8 @@ const (
 	OpErase   backuprpc.Operation = 19 // Target
 	// OpReplace is like OpRestore under the topic's own name, and displaces a topic that has it.
 	OpReplace backuprpc.Operation = 20
+	// OpPastOffsets goes to a group's coordinator. A Query with Name and UntilMs returns PastOffsets.
+	OpPastOffsets backuprpc.Operation = 21
 )
 
 // Query selects changes. A zero field matches all.
@@ -42,6 +44,17 @@ type History struct {
 	Changes []Change `json:"changes"` // a broker returns the latest first
 	// More is set if earlier changes match too.
 	More bool `json:"more"`
+	// DroppedMs is the time of the latest change that was removed to make space.
+	DroppedMs int64 `json:"droppedMs,omitempty"`
+}
+
+// PastOffsets holds a group's committed offsets at an earlier time, in Item.Old.
+type PastOffsets struct {
+	Items []Item
+	// Omitted counts the offsets that the client may not see.
+	Omitted int
+	// Compacted is set if an offset may be missing because a later commit has replaced it.
+	Compacted bool
 }
 
 // KeptQuery extends the list of the deleted topics.
@@ -84,5 +97,5 @@ type Target struct {
 // IsReadOnly reports whether a call is one of this package's and changes nothing.
 func IsReadOnly(op backuprpc.Operation, body []byte) bool {
 	var target Target
-	return op == OpHistory || op == OpKept || (op == OpRestore || op == OpErase || op == OpReplace) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
+	return op == OpHistory || op == OpKept || op == OpPastOffsets || (op == OpRestore || op == OpErase || op == OpReplace) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
 }

@@ -14,6 +14,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -205,6 +206,11 @@ func (c Change) Bounded() Change {
 	}
 	c.Omitted += len(items) - len(c.Items)
 	return c
+}
+
+// IsShortened reports whether Bounded may have shortened a name.
+func IsShortened(name string) bool {
+	return len(name) > nameBytesMax-utf8.UTFMax && strings.HasSuffix(name, "...")
 }
 
 func shorten(text string) string {

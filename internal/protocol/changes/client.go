@@ -27,7 +27,11 @@ func IsUnsupported(err error) bool {
 
 // Call sends a call to one broker.
 func Call[Result any](ctx context.Context, broker *kgo.Broker, op backuprpc.Operation, body any) (result Result, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	timeout := callTimeout
+	if op == OpPastOffsets {
+		timeout = time.Minute // it reads a log
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := backuprpc.Request(op, Encode(body)).RequestWith(ctx, broker)
 	if err != nil {
