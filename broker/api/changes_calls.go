@@ -111,6 +111,9 @@ func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (
 			continue
 		}
 		for index := range t.Partitions() {
+			if q.Sizes && h.KeptBytes != nil {
+				topic.Bytes += h.KeptBytes(t.ID, index)
+			}
 			p := t.Partition(index)
 			if len(p.ELR) == 0 && p.LastKnownLeader != metadata.NoLeader {
 				p.ELR = []int32{p.LastKnownLeader}

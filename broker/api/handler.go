@@ -112,6 +112,8 @@ type Config struct {
 	Backups func(ctx context.Context, op backuprpc.Operation, body []byte) ([]byte, error)
 	// Keeps reports whether the node has a log of a deleted topic's partition; nil reports none.
 	Keeps func(topicID metadata.UUID, index int32) bool
+	// KeptBytes returns the size of that log. It may be nil.
+	KeptBytes func(topicID metadata.UUID, index int32) int64
 	// CheckListeners validates the node's listeners as they would be with the given settings; nil
 	// allows all changes.
 	CheckListeners func(set map[string]string) error

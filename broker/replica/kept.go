@@ -79,6 +79,18 @@ func (m *Manager) Keeps(topicID metadata.UUID, index int32) bool {
 	return d != nil && d.failed() == nil
 }
 
+// KeptBytes returns the size of a kept log, or 0 if there is none or it can't be read.
+func (m *Manager) KeptBytes(topicID metadata.UUID, index int32) int64 {
+	m.kept.mu.Lock()
+	log, ok := m.kept.logs[partitionKey{topicID, index}]
+	m.kept.mu.Unlock()
+	if !ok {
+		return 0
+	}
+	found, _ := commitlog.LookInto(m.cfg.Disk, log.dir)
+	return found.Bytes
+}
+
 // addKept adds a log to the set. If the partition has another one, from a directory that was missing
 // for a while, it is unknown which is newer, and both become strays.
 func (m *Manager) addKept(key partitionKey, log asideLog) {

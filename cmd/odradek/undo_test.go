@@ -92,6 +92,7 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 		{line: "topic create t -p 1"},
 		{line: "topic create idle"},
 		{line: "produce t", input: "new\nnewer\n"},
+		{line: "doctor", want: "idle (since created again … MiB of disk space … odradek undo --topic 'idle|t' --replace"},
 		{line: "undo --topic t --execute", want: "as t-restored … --replace … !delete it"},
 		{line: "undo --topic .* --replace", want: "Rename topic t-restored to t … which has 2 records … --topic t --append … Nothing was changed"},
 		{line: "undo --topic .* --replace --execute", want: "Done … has the 2 records"},

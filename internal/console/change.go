@@ -20,8 +20,10 @@ type change struct {
 	Effects  []effect `json:"effects"`
 	Warnings []string `json:"warnings,omitempty"`
 	Confirm  string   `json:"confirm"` // label of the confirmation button
-	// Destroys reports whether the change causes irreversible data loss.
-	Destroys bool `json:"destroys,omitempty"`
+	// Destroys reports whether the change deletes data. That is irreversible unless Undo explains how
+	// to revert it.
+	Destroys bool   `json:"destroys,omitempty"`
+	Undo     string `json:"undo,omitempty"`
 
 	createdAt time.Time
 	bytes     int // size of the request or record that apply may retain

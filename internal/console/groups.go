@@ -14,6 +14,7 @@ import (
 
 	"odradek/internal/admin/groups"
 	"odradek/internal/admin/skip"
+	"odradek/internal/base/quote"
 )
 
 // groupRow is a group in the list.
@@ -293,6 +294,7 @@ func deleteGroup(c *call) (*change, error) {
 		return nil, err
 	}
 	planned := &change{Title: "Delete group " + g.Group, Confirm: "Delete", Destroys: true, Warnings: []string{"If its consumers return, they start according to auto.offset.reset."}}
+	planned.Undo = undoHint(c, "This restores its offsets: odradek undo --group "+quote.Shell(g.Group))
 	for _, o := range committed.Sorted() {
 		planned.Effects = append(planned.Effects, effect{What: fmt.Sprintf("%s, partition %d", o.Topic, o.Partition), Before: fmt.Sprintf("offset %d", o.At)})
 	}

@@ -26,3 +26,11 @@ func listHistory(c *call) (any, error) {
 	}
 	return paginate(c, rows, nil), nil
 }
+
+// undoHint returns hint, or "" if the cluster does not support undo.
+func undoHint(c *call, hint string) string {
+	if _, err := changelog.Read(c.Context(), c.client, changelog.Query{Limit: 1}); changelog.IsUnsupported(err) {
+		return ""
+	}
+	return hint
+}

@@ -96,6 +96,7 @@ func deleteTopic(c *call) (*change, error) {
 	}
 	return &change{
 		Title: "Delete topic " + t.Topic, Confirm: "Delete", Destroys: true,
+		Undo:    undoHint(c, "While the cluster keeps the topic, by default for an hour, this restores it: odradek undo --replace --topic "+t.Topic),
 		Effects: []effect{{What: "Partitions", Before: countOf(int64(len(t.Partitions)), "partition")}, {What: "Records", Before: countOf(max(rows[0].Records, 0), "record")}},
 		apply: func(c *call) error {
 			responses, err := c.admin.DeleteTopics(c.Context(), t.Topic)

@@ -50,7 +50,7 @@ var allowed = map[string][]string{
 	"broker/quota":                {"broker/config", "broker/metadata"},
 	"broker/lag":                  {"broker/env", "broker/metadata", "broker/replica", "broker/txn/courier", "broker/wire", "internal/protocol/backlog"},
 	"broker/internal/budget":      {"internal/protocol/clientload"},
-	"broker/internal/deadletter":  {"broker/acl", "broker/commitlog", "broker/config", "broker/metadata", "broker/record", "broker/replica", "broker/share/state", "internal/protocol/topicname"},
+	"broker/internal/deadletter":  {"internal/protocol/kept", "broker/acl", "broker/commitlog", "broker/config", "broker/metadata", "broker/record", "broker/replica", "broker/share/state", "internal/protocol/topicname"},
 	"broker/share":                {"broker/internal/deadletter", "internal/base/pause", "broker/config", "broker/metadata", "broker/share/state", "broker/env/sometimes", "internal/base/multimap"},
 	"broker/share/state":          {"broker/internal/budget", "internal/protocol/kept", "broker/coord", "broker/metadata", "internal/base/multimap"},
 	"broker/inspect":              {"broker/commitlog", "broker/controller/raftstore", "broker/env", "broker/metadata", "broker/record", "broker/replica"},

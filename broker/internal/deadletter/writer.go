@@ -16,6 +16,7 @@ import (
 	"odradek/broker/record"
 	"odradek/broker/replica"
 	"odradek/broker/share/state"
+	"odradek/internal/protocol/kept"
 	"odradek/internal/protocol/topicname"
 )
 
@@ -119,7 +120,7 @@ func (w *Writer) destination(img *metadata.Image, queue config.DeadLetters, key 
 	case !strings.HasPrefix(queue.Topic, queue.Prefix):
 		return nil, failf(misconfigured, "topic %s does not start with errors.deadletterqueue.topic.name.prefix, which is %q", queue.Topic, queue.Prefix)
 	case topic == nil:
-		return nil, w.create(queue)
+		return nil, w.create(img, queue)
 	case !settings.AcceptsDeadLetters:
 		return nil, failf(misconfigured, "topic %s lacks %s=true", queue.Topic, config.AcceptsDeadLetters)
 	}
@@ -132,8 +133,13 @@ func (w *Writer) destination(img *metadata.Image, queue config.DeadLetters, key 
 }
 
 // create starts creating a missing topic if that is allowed, and returns why letters have to wait.
-func (w *Writer) create(queue config.DeadLetters) *Failure {
+func (w *Writer) create(img *metadata.Image, queue config.DeadLetters) *Failure {
 	if !queue.AutoCreate {
+		for t := range kept.All(img) {
+			if t.IsKept() && t.Name() == queue.Topic {
+				return failf(missing, "topic %s does not exist, because it was deleted: restore it and its letters with odradek undo --topic %[1]s", queue.Topic)
+			}
+		}
 		return failf(missing, "topic %s does not exist: create it with %s=true", queue.Topic, config.AcceptsDeadLetters)
 	}
 	if f := w.authorize(queue.Owner, kmsg.ACLOperationCreate, queue.Topic); f != nil {

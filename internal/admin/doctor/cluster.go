@@ -26,6 +26,7 @@ type Cluster struct {
 	ControllerAhead time.Duration
 	Groups          []Group
 	Unread          []Unread
+	Deleted         []Deleted
 	Mirrors         []Mirror
 	Transactions    []Transaction
 	Throttles       []Throttle
@@ -159,7 +160,7 @@ var clusterChecks = []func(*Cluster) []Finding{
 	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
 	failedDirs, fullDirs, scarceBudgets, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
-	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors,
+	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors, deletedTopics,
 }
 
 // ExamineCluster returns the findings for a cluster, the most urgent first.

@@ -93,6 +93,7 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 		{"replication throttles", cluster.Controller < 0, e.throttles},
 		{"unfinished restores", false, e.restore},
 		{"the topics on full disks", false, e.diskUsage},
+		{"deleted topics", false, e.deletedTopics},
 		{"consumer groups", unreachable, e.groups},
 		{"mirrors", unreachable && e.hasMirrors(), e.mirrors},
 		{"open transactions", unreachable, e.transactions},

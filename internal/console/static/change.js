@@ -30,7 +30,7 @@ export function change({title, fields, request, done, again = false}) {
       if (again) form();
       else close();
       done?.();
-    })}, h("h2", plan.title), problem, effectsTable(plan.effects), plan.warnings?.map(text => h("p.warning", text)), plan.destroys && h("p.warning", "This can't be undone."),
+    })}, h("h2", plan.title), problem, effectsTable(plan.effects), plan.warnings?.map(text => h("p.warning", text)), plan.destroys && h("p.warning", plan.undo ?? "This can't be undone."),
     h("div.buttons", h("button", {type: "button", onclick: close}, "Cancel"), fields && h("button", {type: "button", onclick: form}, "Back"), confirm)));
     confirm.focus();
   }

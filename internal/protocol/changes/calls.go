@@ -61,6 +61,8 @@ type PastOffsets struct {
 type KeptQuery struct {
 	// Live adds the topics that were restored under another name, or were displaced.
 	Live bool
+	// Sizes sets KeptTopic.Bytes, for which the broker reads directories.
+	Sizes bool
 }
 
 // KeptTopic is a deleted topic that can be restored.
@@ -72,6 +74,8 @@ type KeptTopic struct {
 	Tiered     bool            `json:"tiered"`
 	Mirror     bool            `json:"mirror"`
 	Partitions []KeptPartition `json:"partitions"`
+	// Bytes is the size of the logs on the responding node.
+	Bytes int64 `json:"bytes,omitempty"`
 	// LiveAs is the current name of a topic that exists. Partitions is then empty.
 	LiveAs string `json:"liveAs,omitempty"`
 	// DisplacedFrom is the name that the topic has ceded to a restored one.

@@ -1,0 +1,51 @@
+package doctor
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"odradek/broker/metadata"
+	"odradek/internal/base/quote"
+)
+
+// Deleted is a deleted topic that can be restored.
+type Deleted struct {
+	Name    string
+	Expires time.Time
+	Bytes   int64 // on all nodes
+}
+
+// deletedTopics leads to undo. Most deletions are intended, so only that of an internal topic is a
+// warning.
+func deletedTopics(c *Cluster) []Finding {
+	if len(c.Deleted) == 0 {
+		return nil
+	}
+	exists := map[string]bool{}
+	for _, t := range c.Topics {
+		exists[t.Name] = true
+	}
+	var names, patterns []string
+	urgency, bytes := Advice, int64(0)
+	for _, t := range c.Deleted {
+		name := t.Name
+		if exists[name] {
+			name += " (since created again, without its records)"
+		}
+		if metadata.HoldsGroupState(t.Name) || t.Name == metadata.SchemasTopic {
+			urgency = Warning
+		}
+		names, patterns, bytes = append(names, name), append(patterns, regexp.QuoteMeta(t.Name)), bytes+t.Bytes
+	}
+	if len(patterns) > namesMax {
+		patterns = []string{".*"}
+	}
+	first := slices.MinFunc(c.Deleted, func(a, b Deleted) int { return a.Expires.Compare(b.Expires) })
+	return []Finding{{urgency,
+		fmt.Sprintf("%s %s can be restored until %s, and %s %.1f MiB of disk space", plural(len(names), "the deleted topic", "the deleted topics"), list(names),
+			first.Expires.UTC().Format(time.RFC3339), plural(len(names), "uses", "use"), float64(bytes)/(1<<20)),
+		"odradek changes shows who deleted what, and odradek undo --erase frees the space. If it was a mistake, run: odradek undo --topic " + quote.Shell(strings.Join(patterns, "|")) + " --replace"}}
+}
