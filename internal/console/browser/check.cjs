@@ -262,6 +262,10 @@ async function useLetters(page) {
 // useHistory finds the changes of useChanges, and filters them.
 async function useHistory(page) {
   await go(page, "#/changes", "delete topic made-here");
+  await page.getByText("delete topic made-here").click();
+  await page.locator("dialog").getByText("partitions: ").waitFor();
+  await page.locator("dialog").getByRole("button", {name: "Close"}).click();
+  await page.locator("dialog").waitFor({state: "detached"});
   await page.getByLabel("Kind").selectOption("group");
   await page.getByText("delete topic made-here").waitFor({state: "detached"});
   await page.locator("tbody tr", {hasText: "odradek-console"}).getByText("reset-offsets group <img src=x onerror=alert(3)>").waitFor();

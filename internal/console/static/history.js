@@ -7,7 +7,19 @@ import {table} from "./table.js";
 
 const kinds = ["topic", "group", "share-group", "broker", "cluster", "client-metrics", "acl", "user", "quota", "token", "subject"];
 
-const textOf = text => h("bdi", {title: text}, text || "–");
+const textOf = text => h("bdi.lines", {title: text}, text || "–");
+
+// showChange shows a change whose row may be too small for it.
+function showChange(c) {
+  const dialog = h("dialog", {onclose: () => dialog.remove()},
+    h("h2", `Change ${c.id}: ${c.action} ${c.kind} `, h("bdi", c.name)),
+    h("p.whole", time(c.timeMs), " by ", h("bdi", [c.principal, c.address, c.clientId].filter(Boolean).join(" "))),
+    h("p.whole", h("bdi", c.values)),
+    h("p.note", h("code", `odradek changes ${c.id}`), " lists all values."),
+    h("div.buttons", h("button", {type: "button", onclick: () => dialog.close()}, "Close")));
+  document.body.append(dialog);
+  dialog.showModal();
+}
 
 export function showHistory(place, _, signal) {
   const reload = () => list.reload();
@@ -17,7 +29,7 @@ export function showHistory(place, _, signal) {
   const [since, until] = [0, 1].map(() => h("input", {type: "datetime-local", onchange: reload}));
   const msOf = input => input.value ? fromInput(input) : "";
   const list = table({
-    signal, key: c => String(c.id), empty: "No matching changes.",
+    signal, key: c => String(c.id), open: showChange, empty: "No matching changes.",
     load: part => get("history", {...part, name: name.value, kind: kind.value, user: user.value, since: msOf(since), until: msOf(until)}, signal),
     columns: [
       {name: "ID", kind: "number.short", cell: c => String(c.id)},
@@ -29,7 +41,7 @@ export function showHistory(place, _, signal) {
     ],
   });
   fill(place, h("h1", "Changes"),
-    h("p.note", "The latest changes first. To restore a deleted topic, a group's offsets or a setting, run ", h("code", "odradek undo ID"), "."),
+    h("p.note", "The latest changes first; select one to see it in full. To restore a deleted topic, a group's offsets, a setting or ACLs, run ", h("code", "odradek undo ID"), "."),
     h("form.bar", {onsubmit: event => event.preventDefault()}, field("Resource", name), field("Kind", kind), field("User", user), field("From", since), field("To", until)),
     list.element);
   reload();
