@@ -85,6 +85,12 @@ func (u *undoer) checkTarget(ctx context.Context, topic string) {
 	}
 }
 
+// producerOptions disables compression, because a topic's consumers may lack a codec that its own
+// producers don't use.
+func (u *undoer) producerOptions() []kgo.Opt {
+	return []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytesFn(u.batchBytesMax), kgo.ProducerBatchCompression(kgo.NoCompression())}
+}
+
 func (u *undoer) batchBytesMax(topic string) int32 {
 	if limit, known := u.batchLimits.Load(topic); known {
 		return limit.(int32)

@@ -112,7 +112,7 @@ func undoCommand() *cobra.Command {
 		case !u.execute:
 			remote.MarkDryRun(command)
 		}
-		if u.client, err = remote.Connect(command, *seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytesFn(u.batchBytesMax)); err != nil {
+		if u.client, err = remote.Connect(command, *seeds, u.producerOptions()...); err != nil {
 			return err
 		}
 		defer u.client.Close()
