@@ -13,6 +13,11 @@ func TestSeedsHaveAgedClustersAndRestores(t *testing.T) {
 		if err := p.Validate(); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
+		if _, longLived := generateLongLived(seed, RunDefault); longLived && focusOf(seed) != nil {
+			if promises := p.Promises(); len(promises.MayLoseAcksAll) > 0 || !promises.Progress && p.Restore == nil {
+				t.Errorf("seed %d promises %+v, want progress and no loss", seed, promises)
+			}
+		}
 		aged := p.Cluster.Age != nil
 		for feature, has := range map[string]bool{
 			"age": aged, "expiry": len(p.Side.Idlers) > 0, "a restore": p.Restore != nil, "an aged tier": aged && p.Cluster.ObjectStore,

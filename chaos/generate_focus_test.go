@@ -19,6 +19,9 @@ func TestFocusedPlansAreValid(t *testing.T) {
 			if err := p.Validate(); err != nil || p.Phases.End().D() != total {
 				t.Fatalf("seed %d for %s lasts %s (error %v), want a valid plan of that length", seed, total, p.Phases.End(), err)
 			}
+			if _, replaced := generateLongLived(seed, total); replaced {
+				continue
+			}
 			if promises := p.Promises(); !promises.Progress || len(promises.MayLoseAcksAll) > 0 {
 				t.Errorf("seed %d for %s promises %+v, want progress and no loss", seed, total, promises)
 			}
@@ -50,6 +53,9 @@ func TestEachFocusExercisesItsSubsystem(t *testing.T) {
 		seen, kinds := map[string]bool{}, map[Kind]int{}
 		for turn := range turns {
 			seed := uint64(focusEvery * (i + turn*len(all)))
+			if _, replaced := generateLongLived(seed, RunDefault); replaced {
+				continue
+			}
 			p := Draw(seed)
 			if focusOf(seed).name != f.name || !about[f.name](&p) {
 				t.Fatalf("seed %d does not focus on %s:\n%s", seed, f.name, text(t, p))
