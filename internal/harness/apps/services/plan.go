@@ -36,6 +36,9 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 	if base.Migration != nil {
 		return base, errors.New("a user's program cannot be combined with a migration, which needs the built-in clients")
 	}
+	if base.Restore != nil {
+		return base, errors.New("a user's program cannot be combined with a restore, which needs the built-in clients")
+	}
 	if base.App == nil {
 		// WithAppOf would add a topic for every end of a pipeline, even for a sink.
 		app := f.override(f.App, o)
