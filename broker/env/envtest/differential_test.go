@@ -76,7 +76,7 @@ func draw(t *rapid.T, open int) (what string, run step) {
 	case "stat":
 		return "stat " + name, func(s *side) string {
 			info, err := s.disk.Stat(s.root + name)
-			return fmt.Sprint(info, errorClass(err))
+			return fmt.Sprint(info.Size, info.IsDir, errorClass(err)) // the times of two writes differ
 		}
 	case "syncdir":
 		return "syncdir " + name, func(s *side) string { return errorClass(s.disk.SyncDir(s.root + name)) }

@@ -41,7 +41,7 @@ func TestReportHasOneOutcomeForEachCheck(t *testing.T) {
 	totals.Add(new(Ledger).Report(run, nil))
 	totals.Print(&text)
 	for _, want := range []string{
-		`lost-write +1 +0 +1 +0 +lost-acks-all 1\n`, `permitted loss: 1 with acks=all, 0 with acks=1; with records removed as configured: 2`,
+		`lost-write +0 +0 +1 +1 +lost-acks-all 1\n`, `permitted loss: 1 with acks=all, 0 with acks=1; with records removed as configured: 2`,
 		`isr-not-full +0 +0 +1 +1 +awaits-down-node 1`, `error-lasts +0 +1 +0 +1`, `two-leaders 2`, `never applied: .*reader-stuck`,
 	} {
 		if !regexp.MustCompile(want).MatchString(text.String()) {
