@@ -98,9 +98,11 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 		{line: "undo --topic .* --replace --execute", want: "Done … has the 2 records"},
 		{line: "topic --list", want: "t-replaced- … !idle-replaced- … !t-restored"},
 		{line: "undo --topic .* --replace --execute", want: "no deleted topic", fails: true},
+		{line: "doctor", want: "are only in topic t-replaced- … --append", fails: true},
 		{line: "undo --topic t --append", want: "Append the 2 records … Nothing was changed"},
 		{line: "undo --topic t --append --execute", want: "Done"},
 		{line: "undo --topic t --append --execute", want: "nothing to append", fails: true},
+		{line: "doctor", want: "!--append"},
 		{line: "consume t --until end", want: "old\nnew\nnewer\n … !newer\nnew"},
 	})
 }

@@ -27,6 +27,7 @@ type Cluster struct {
 	Groups          []Group
 	Unread          []Unread
 	Deleted         []Deleted
+	Displaced       []Displaced
 	Mirrors         []Mirror
 	Transactions    []Transaction
 	Throttles       []Throttle
@@ -160,7 +161,7 @@ var clusterChecks = []func(*Cluster) []Finding{
 	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
 	failedDirs, fullDirs, scarceBudgets, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
-	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors, deletedTopics,
+	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors, deletedTopics, displacedTopics,
 }
 
 // ExamineCluster returns the findings for a cluster, the most urgent first.

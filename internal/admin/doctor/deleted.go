@@ -49,3 +49,18 @@ func deletedTopics(c *Cluster) []Finding {
 			first.Expires.UTC().Format(time.RFC3339), plural(len(names), "uses", "use"), float64(bytes)/(1<<20)),
 		"odradek changes shows who deleted what, and odradek undo --erase frees the space. If it was a mistake, run: odradek undo --topic " + quote.Shell(strings.Join(patterns, "|")) + " --replace"}}
 }
+
+// Displaced is a topic that undo has renamed, so that a restored one could take its name.
+type Displaced struct {
+	Name, FormerName string
+}
+
+// displacedTopics reports the second half of an undo as pending.
+func displacedTopics(c *Cluster) (findings []Finding) {
+	for _, t := range c.Displaced {
+		findings = append(findings, Finding{Warning,
+			fmt.Sprintf("the records that were written to %s while it was deleted are only in topic %s", t.FormerName, t.Name),
+			"Append them, unless no consumer needs them: odradek undo --topic " + quote.Shell(t.Name) + " --append"})
+	}
+	return findings
+}

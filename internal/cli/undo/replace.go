@@ -35,6 +35,7 @@ func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
 		}
 	}
 	if len(appendable) > 0 {
+		addf(&u.Notes, "Where a group had committed no offset, auto.offset.reset applies when it rejoins, and latest skips records. Append only after the groups have rejoined.")
 		addf(&u.Notes, "%s", appendAdvice(appendable))
 	}
 	u.checks = append(u.checks, func(ctx context.Context) error { return u.reviewDisplaced(ctx, topics) })
