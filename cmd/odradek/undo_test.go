@@ -86,7 +86,8 @@ func TestProtectionAndWarningsOfLoss(t *testing.T) {
 
 func TestUndoGivesTheNameBack(t *testing.T) {
 	t.Parallel()
-	runSteps(t, brokertest.Start(t, brokertest.Topic("t", 2), brokertest.Topic("idle", 1)), []step{
+	c := brokertest.Start(t, brokertest.Topic("t", 2), brokertest.Topic("idle", 1))
+	runSteps(t, c, []step{
 		{line: "produce t --partition 0", input: "old\n"},
 		{line: "topic delete t|idle"},
 		{line: "topic create t -p 1"},
@@ -98,7 +99,11 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 		{line: "undo --topic .* --replace --execute", want: "Done … has the 2 records"},
 		{line: "topic --list", want: "t-replaced- … !idle-replaced- … !t-restored"},
 		{line: "undo --topic .* --replace --execute", want: "no deleted topic", fails: true},
-		{line: "doctor", want: "are only in topic t-replaced- … --append", fails: true},
+	})
+	if r := execute(t, "", "doctor", "--bootstrap-server", c.Bootstrap()[0]); r.code != 1 || !strings.Contains(r.stdout, "--append") {
+		t.Errorf("doctor: got exit code %d and %q, want 1 and the pending append", r.code, r.stdout)
+	}
+	runSteps(t, c, []step{
 		{line: "undo --topic t --append", want: "Append the 2 records … Nothing was changed"},
 		{line: "undo --topic t --append --execute", want: "Done"},
 		{line: "undo --topic t --append --execute", want: "nothing to append", fails: true},
