@@ -232,3 +232,19 @@ func FuzzFindMark(f *testing.F) {
 		}
 	})
 }
+
+// After a restart, a checkpoint needs no fsync of the records. An append can follow that decision.
+func TestAppendDuringTheFirstCheckpointAfterARestart(t *testing.T) {
+	l, disk := newLog(t, func(c *Config) { c.ProducerIDExpirationMs = 1 << 60 })
+	appendRounds(t, l, 8, 2000)
+	must(t, l.Close())
+	l = openLog(t, disk, l.configuration())
+	durable := l.active().size
+	appendRounds(t, l, 1, 2000)
+	must(t, l.audit.checkSynced(l.active(), durable))
+
+	strict.Expect(t, "commitlog/synced-is-durable")
+	if l.audit.checkSynced(l.active(), durable+1) == nil {
+		t.Error("appended bytes count as durable without an fsync")
+	}
+}

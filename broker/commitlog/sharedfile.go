@@ -20,7 +20,8 @@ type sharedFile struct {
 	files *Files
 	users atomic.Int32 // Invariant: > 0 while the file may be used
 	// written is the file position at which the last write ended. flushed is the value that written
-	// had when the last successful fsync started. Only assertions read them.
+	// had when the last successful fsync started, or else the start of the first write, because Open
+	// has synced what precedes it. Only assertions read them.
 	written, flushed atomic.Int64
 
 	mu       sync.Mutex // held while the file is opened, so that all borrowers wait for that
@@ -171,6 +172,9 @@ func (s *sharedFile) WriteAt(p []byte, offset int64) (int, error) {
 	defer s.giveBack()
 	n, err := f.WriteAt(p, offset)
 	if err == nil {
+		if s.written.Load() == 0 {
+			s.flushed.Store(offset)
+		}
 		s.written.Store(offset + int64(n))
 	}
 	return n, err
@@ -206,6 +210,8 @@ func (s *sharedFile) Sync() error {
 	if err := f.Sync(); err != nil {
 		return err
 	}
-	s.flushed.Store(written)
+	if written > 0 {
+		s.flushed.Store(written)
+	}
 	return nil
 }
