@@ -21,7 +21,7 @@ const (
 	agedSeeds = 0.35
 )
 
-// generateLongLived generates the plans of the seeds that are about a cluster's later life.
+// generateLongLived generates the plans of the seeds that are about expiry, churn or a restore.
 func generateLongLived(seed uint64, total time.Duration) (p Plan, ok bool) {
 	switch u := Stream(seed, "long-lived").Float64(); {
 	case seed < agedFrom:
@@ -37,10 +37,15 @@ func generateLongLived(seed uint64, total time.Duration) (p Plan, ok bool) {
 	return p, false
 }
 
+// longLivedFamilies returns the node faults of the plans of generateLongLived.
+func longLivedFamilies() []family {
+	return []family{{kind: HandOver, probability: 0.4}, {kind: Crash, probability: 0.5, serial: true}}
+}
+
 // generateAged generates a focused plan for an aged cluster. Unlike other foci, it restarts nodes,
 // which must neither reset a timer nor bring back what has expired.
 func generateAged(f focus, seed uint64, total time.Duration) Plan {
-	f.families = []family{{kind: HandOver, probability: 0.4}, {kind: Crash, probability: 0.5, serial: true}}
+	f.families = longLivedFamilies()
 	p := f.generate(seed, total)
 	raiseFirstOffsets(Stream(seed, "first-offsets"), &p)
 	return p

@@ -9,7 +9,7 @@ import (
 func generateRestore(seed uint64, total time.Duration) Plan {
 	f := focus{
 		name: "restore", add: focusRestore, points: tierBuggifyPoints, probes: []string{"manifest-saved", "manifest-committed"},
-		families: []family{{kind: HandOver, probability: 0.4}, {kind: Crash, probability: 0.5, serial: true}},
+		families: longLivedFamilies(),
 	}
 	p, r := f.generate(seed, total), Stream(seed, "restore")
 	p.generateStoreFaults()

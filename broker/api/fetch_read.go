@@ -136,7 +136,7 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 }
 
 // hasMore reports whether readable records follow those of a consumer's result. The partition then
-// counts with its whole size limit, because waiting would add nothing. Kafka fills that limit with a
+// counts with its full size limit, because waiting would add nothing. Kafka fills that limit with a
 // partial batch, and does not wait at the end of a segment either.
 func (r *fetchRun) hasMore(result *replica.FetchResult) bool {
 	end := result.HighWatermark

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/private"
 )
 
 var errMarkersSuperseded = errors.New("the coordinator has since sent transaction markers on a newer connection")
@@ -57,4 +58,4 @@ func electedSince(topic *metadata.Topic, index int32, leaderEpoch int64) bool {
 
 // CoordinatorClientID is the format of the client ID with which a node sends transaction markers.
 // Its argument is the node's ID.
-const CoordinatorClientID = "node-%d-transactions"
+const CoordinatorClientID = private.TransactionsFormat

@@ -31,7 +31,7 @@ type checkpoint struct {
 // checkpointActive makes a checkpoint at the log's end. It does nothing if the log is rolled, truncated
 // or closed first.
 func (l *Log) checkpointActive() error {
-	c := l.beginCheckpoint()
+	c := l.startCheckpoint()
 	if c == nil {
 		return nil
 	}
@@ -42,8 +42,8 @@ func (l *Log) checkpointActive() error {
 	return err
 }
 
-// beginCheckpoint returns nil if the log needs no checkpoint, or can't have one.
-func (l *Log) beginCheckpoint() *checkpoint {
+// startCheckpoint returns nil if the log needs no checkpoint, or can't have one.
+func (l *Log) startCheckpoint() *checkpoint {
 	l.writer.Lock()
 	defer l.writer.Unlock()
 	s := l.active()

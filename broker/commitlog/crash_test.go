@@ -359,7 +359,7 @@ func (u *crashModel) sync(*rapid.T) {
 
 // checkpoint makes a checkpoint, with another operation between its steps.
 func (u *crashModel) checkpoint(t *rapid.T) {
-	l, c := u.log, u.log.beginCheckpoint()
+	l, c := u.log, u.log.startCheckpoint()
 	if c == nil {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 
 // Comparing a segment with its digest reads all of it, which a fetch must not wait for. So the digest
 // is also kept for consecutive parts of the segment, and a first read compares only those that it
-// touches. A part that differs proves nothing by itself: the comparison with the whole digest then
+// touches. A part that differs proves nothing by itself: the comparison with the segment's digest then
 // decides. DigestFile has a line for each part:
 //
 //	base -2 next start end sum 0

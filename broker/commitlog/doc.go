@@ -107,7 +107,7 @@
 //     that of a neighbouring batch, except in the last batch (epochnote.go).
 //   - A compacted segment of release 0.3.0 or earlier has no digest (digest.go) until it is
 //     scrubbed or compacted again. Until then, the first read of one of release 0.6.0 or earlier
-//     compares the whole segment.
+//     compares the entire segment.
 //   - Another log's segment file is recognized by its first batch (foreignsegment.go). That is not
 //     possible if it replaces a file of release 0.3.0 or earlier, and not certain if the batch was
 //     compacted.

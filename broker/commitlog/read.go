@@ -80,7 +80,7 @@ type view struct {
 	batches     []batchInfo // of the segment's catalog, if it has one
 
 	digest          digest // not known unless the segment needs one
-	digestUnchecked bool   // and it has no parts, so that the whole segment must be compared first
+	digestUnchecked bool   // and it has no parts, so that the entire segment must be compared first
 	notedCRC        uint32
 	fresh           freshness
 	sparse          bool // compaction may have removed records

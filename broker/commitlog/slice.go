@@ -66,7 +66,7 @@ func (s Slice) EachHeader(visit func(header record.Batch)) error {
 }
 
 // Part returns the bytes [from, to) of a slice that is not empty. The part must be released
-// separately, and has the NextOffset of the whole slice.
+// separately, and has the NextOffset of the original slice.
 func (s Slice) Part(from, to int) Slice {
 	s.file.pin()
 	_, _ = s.file.borrow() // This can't fail, because s keeps the file open.

@@ -107,8 +107,9 @@ func (c *compactor) consider(now time.Time) (plan cleaner.Plan, due bool) {
 		return plan, false
 	}
 	policy := c.settings.Retention.Compaction
-	policy.LagMsMin = max(policy.LagMsMin, c.commitsLagMs(now))
-	plan = cleaner.Consider(c.log.Segments(), c.firstDirty, c.log.StartOffset(), c.tiering.cleanableEnd(), policy, now.UnixMilli())
+	segments := c.log.Segments()
+	policy.LagMsMin = max(policy.LagMsMin, c.commitsLagMs(segments, now))
+	plan = cleaner.Consider(segments, c.firstDirty, c.log.StartOffset(), c.tiering.cleanableEnd(), policy, now.UnixMilli())
 	plan.KeepDeletes, plan.KeepDeletesFrom = true, c.purgeableEnd(plan.FirstDirty, now)
 	due = plan.Due(policy) && c.require(c.verifyCleanable(plan.End))
 	if !due {

@@ -97,16 +97,16 @@ func (f *emptyBatchFilter) closeRange() {
 	}
 }
 
-// apply replaces whole with its remaining parts, after all of its batches have been added.
-func (f *emptyBatchFilter) apply(whole wire.Slice, part func(from, to int) wire.Slice) wire.Slice {
+// apply replaces original with its remaining parts, after all of its batches have been added.
+func (f *emptyBatchFilter) apply(original wire.Slice, part func(from, to int) wire.Slice) wire.Slice {
 	if f.straddling > 0 && endsBefore(part(0, f.straddling), f.start) {
-		whole.Release()
+		original.Release()
 		return nil
 	}
 	if f.from == 0 {
-		return whole
+		return original
 	}
-	defer whole.Release()
+	defer original.Release()
 	f.closeRange()
 	if len(f.ranges) == 0 {
 		return nil

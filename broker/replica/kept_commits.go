@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 )
 
@@ -17,11 +18,10 @@ const (
 // while undo may need it. A fixed lag would let the time to load a coordinator grow with the rate of
 // commits, instead of by one segment. An operator who has reduced the segments wants prompt
 // compaction. c.mu is held.
-func (c *compactor) commitsLagMs(now time.Time) int64 {
+func (c *compactor) commitsLagMs(segments []commitlog.SegmentInfo, now time.Time) int64 {
 	if c.topic != metadata.GroupTopic || c.settings.Log.SegmentBytes < commitsSegmentBytes || c.settings.Log.SegmentMs < commitsKeptMs {
 		return 0
 	}
-	segments := c.log.Segments()
 	if len(segments) < 2 {
 		return 0
 	}

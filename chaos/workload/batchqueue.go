@@ -110,10 +110,16 @@ func (q *batchQueue) start(b *queuedBatch, producerID int64, compressor kgo.Comp
 			batch.Records, batch.Attributes = compressed, int16(codec)
 		}
 	}
-	batch.Length = int32(recordsAt - leaderEpochAt + len(batch.Records))
-	b.encoded = batch.AppendTo(nil)
-	updateCRC(b.encoded)
+	b.encoded = encodeBatch(&batch)
 	return b.encoded
+}
+
+// encodeBatch encodes a batch with its length and CRC.
+func encodeBatch(batch *kmsg.RecordBatch) []byte {
+	batch.Length = int32(recordsAt - leaderEpochAt + len(batch.Records))
+	encoded := batch.AppendTo(nil)
+	updateCRC(encoded)
+	return encoded
 }
 
 // resultIn returns the partition's base offset or error in a response.

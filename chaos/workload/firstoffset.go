@@ -50,7 +50,7 @@ func createAtFirstOffset(ctx context.Context, client *kgo.Client, topic chaos.To
 	return startPartitions(ctx, client, topic, kerr.InvalidRequest)
 }
 
-// startPartitions asks each leader to start its empty log at the first offset, until it responds
+// startPartitions requests that each leader start its empty log at the first offset, until it responds
 // with the given error.
 func startPartitions(ctx context.Context, client *kgo.Client, topic chaos.Topic, until *kerr.Error) error {
 	for index := range int32(topic.Partitions) {

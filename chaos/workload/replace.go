@@ -87,8 +87,5 @@ func singleBatch(value []byte) []byte {
 		PartitionLeaderEpoch: -1, Magic: 2, NumRecords: 1, Records: record.AppendTo(nil),
 		FirstTimestamp: nowMs, MaxTimestamp: nowMs, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
 	}
-	batch.Length = int32(recordsAt - leaderEpochAt + len(batch.Records))
-	encoded := batch.AppendTo(nil)
-	updateCRC(encoded)
-	return encoded
+	return encodeBatch(&batch)
 }

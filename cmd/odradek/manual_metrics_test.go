@@ -22,7 +22,7 @@ The key §metrics.listen§ in the properties file does the same. The node then s
 |---|---|
 | §/metrics§ | the metrics below, and those of the process (§process_§) and the Go runtime (§go_§) |
 | §/healthz§ | 200 while the process is running |
-| §/readyz§ | 200 while the node can lead partitions, otherwise 503 and a line with the reason; during a start, it says how many logs are open |
+| §/readyz§ | 200 while the node can lead partitions, otherwise 503 and a line with the reason; during a start, it reports how many logs are open |
 | §/readyz?in-sync=true§ | the same, but also 503 until each of the node's replicas has joined its ISR once since the node started; partitions without a leader don't count. Wait for it before you restart the next node |
 
 With §metrics.listen=https://0.0.0.0:9404§ the port uses TLS, with the certificate of the §ssl.*§ keys ([Security](security.md#certificates)), or a separate one in §listener.name.http.ssl.keystore.location§.

@@ -64,9 +64,9 @@ func deriveConfirmation(c *cobra.Command) *pflag.Flag {
 	return confirm
 }
 
-// resolveRefusal replaces --execute=false with --dry-run, because a command that needs no
-// confirmation would ignore it. --yes=false means the same, unless it asks for a prompt.
-func resolveRefusal(c *cobra.Command, words []string) []string {
+// resolveNegatedConfirmation replaces --execute=false with --dry-run, because a command that needs no
+// confirmation would ignore it. --yes=false means the same, unless it requests a prompt.
+func resolveNegatedConfirmation(c *cobra.Command, words []string) []string {
 	if c.Flags().Lookup("dry-run") == nil || slices.Contains(Verbs(c), "execute") {
 		return words
 	}

@@ -31,7 +31,7 @@ func Resolve(root *cobra.Command, phrases map[string]string, words []string) ([]
 		}
 	}
 	if leaf, _, err := c.Find(rest); err == nil {
-		rest = resolveRefusal(leaf, rest)
+		rest = resolveNegatedConfirmation(leaf, rest)
 	}
 	return slices.Concat(strings.Fields(c.CommandPath())[1:], words[:at], rest), nil
 }

@@ -11,7 +11,7 @@ import (
 	"odradek/internal/protocol/changes"
 )
 
-// planPastOffsets sets a group's offsets to those at u.sinceMs, whoever has committed since.
+// planPastOffsets sets a group's offsets to those at u.sinceMs, regardless of later commits.
 func (u *undoer) planPastOffsets(ctx context.Context) error {
 	c := changes.Change{Kind: changes.Group, Name: u.group}
 	g, current, err := u.idleGroup(ctx, c)

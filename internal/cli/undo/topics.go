@@ -135,7 +135,7 @@ func (u *undoer) planKept(ctx context.Context, topics []*keptTopic) error {
 	return nil
 }
 
-// topicError returns the error, if any, with which a topic fails the whole plan. An incident
+// topicError returns the error, if any, with which a topic fails the entire plan. An incident
 // continues without a topic that the cluster has rejected.
 func (u *undoer) topicError(t *keptTopic, err error) error {
 	switch {

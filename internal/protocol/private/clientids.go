@@ -12,12 +12,15 @@ import (
 // connection's client ID, whose argument is the node's ID. Other releases rely on these values.
 type Purpose string
 
+// TransactionsFormat is untyped, because package api exports it as such.
+const TransactionsFormat = "node-%d-transactions"
+
 // The purposes.
 const (
 	Login        Purpose = "node-%d"
 	Replication  Purpose = "replica-%d"
 	Ping         Purpose = "odradek-node-%d"
-	Transactions Purpose = "node-%d-transactions"
+	Transactions Purpose = TransactionsFormat
 	ShareState   Purpose = "broker-%d"
 	Lag          Purpose = "node-%d-lag"
 	Repair       Purpose = "node-%d-repair"
