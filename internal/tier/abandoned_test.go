@@ -292,7 +292,7 @@ func TestTruncatedSegmentOfAnUncommittedManifestDoesNotBlockSweeps(t *testing.T)
 
 // A batch's CRC does not cover its offset.
 func TestDamagedOffsetInAnUncommittedSegmentIsNoOtherHistory(t *testing.T) {
-	for _, indexed := range []bool{true, false} {
+	for _, c := range []struct{ indexed, truncated bool }{{true, false}, {false, false}, {true, true}} {
 		for _, bit := range []int{1, 3, 40} {
 			withFixture(t, nil, func(t *testing.T, f *fixture) {
 				f.fill(20)
@@ -301,18 +301,23 @@ func TestDamagedOffsetInAnUncommittedSegmentIsNoOtherHistory(t *testing.T) {
 				content, err := store.GetBytes(t.Context(), &f.Memory, segment, 1<<20)
 				testutil.Must(t, err)
 				stem := partition.Prefix() + format.NewStem(0, f.epoch)
-				if indexed {
-					index := strings.TrimSuffix(segment, format.LogSuffix) + format.IndexSuffix
-					testutil.Must(t, f.Copy(t.Context(), index, stem+format.IndexSuffix))
+				if c.indexed {
+					index, err := format.LoadAnyIndex(t.Context(), &f.Memory, partition, strings.TrimSuffix(path.Base(segment), format.LogSuffix))
+					testutil.Must(t, err)
+					testutil.Must(t, format.SaveIndex(t.Context(), &f.Memory, partition, format.Segment{Stem: path.Base(stem)}, index))
 				}
-				second := format.BatchesFrom(content, 1)[0]
-				second.SetBaseOffset(second.BaseOffset() ^ 1<<bit)
+				damaged := format.BatchesFrom(content, 1)[0]
+				if c.truncated { // after the first batch of the second chunk
+					damaged = format.BatchesFrom(content, 2)[0]
+					content = content[:3*len(damaged)]
+				}
+				damaged.SetBaseOffset(damaged.BaseOffset() ^ 1<<bit)
 				testutil.Must(t, store.PutBytes(t.Context(), &f.Memory, stem+format.LogSuffix, content))
 				f.elect()
 				pass(2)
 				f.flush()
 				if stored, used := f.objects(); stored != used {
-					t.Errorf("with bit %d flipped, the store has %v, want only the %d committed objects", bit, f.keys(""), used)
+					t.Errorf("%+v: with bit %d flipped, the store has %v, want only the %d committed objects", c, bit, f.keys(""), used)
 				}
 			})
 		}

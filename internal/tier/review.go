@@ -289,7 +289,7 @@ func (r *reviewer) lacksRecordsOf(s format.Segment, checkGaps bool) (lacks, inta
 }
 
 // firstDamagedChunk returns the position of the first chunk of a segment that does not match its index, or
-// math.MaxInt64. indexed is false if the index can't be used.
+// math.MaxInt64. indexed is false if the index can't decide that, because it is lost or a chunk is truncated.
 func (r *reviewer) firstDamagedChunk(s format.Segment) (position int64, indexed bool, err error) {
 	x, err := format.UnlessDamaged(func() (*format.Index, error) { return format.LoadAnyIndex(r.ctx, r.node.store, r.partition, s.Stem) })
 	if x == nil {
@@ -305,7 +305,7 @@ func (r *reviewer) firstDamagedChunk(s format.Segment) (position int64, indexed 
 		}
 	}
 	if intact == complete {
-		return math.MaxInt64, true, nil
+		return math.MaxInt64, complete == len(x.Chunks), nil
 	}
 	return x.Chunks[intact].Position, true, nil
 }
