@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
@@ -35,6 +36,8 @@ type keptLogs struct {
 	// closing holds the last removed replica of each partition, until its log is in logs.
 	closing  map[partitionKey]*location
 	watching bool
+	// neverKept is the result of findNeverKept. It does not change after the first image.
+	neverKept map[partitionKey]bool
 }
 
 // take removes a log from the set. Only its taker may rename or erase it.
@@ -185,6 +188,7 @@ func (m *Manager) keepFound(img *metadata.Image) {
 	if len(slices.Collect(kept.All(img)))+len(m.kept.snapshot()) == 0 {
 		return
 	}
+	m.kept.neverKept = m.findNeverKept(img)
 	for _, name := range slices.Sorted(maps.Keys(m.found)) {
 		_, topic, index := commitlog.ParseDirName(name)
 		var current metadata.UUID
@@ -213,6 +217,26 @@ func (m *Manager) keepFound(img *metadata.Image) {
 		m.found[name] = remaining
 		m.mu.Unlock()
 	}
+}
+
+// findNeverKept returns the partitions without local records that were deleted and restored while the
+// node was down. Their logs were not erased, so a missing one means the same as for any other topic:
+// usually, it was empty and had not been synced.
+func (m *Manager) findNeverKept(img *metadata.Image) map[partitionKey]bool {
+	never := map[partitionKey]bool{}
+	for t := range kept.All(img) {
+		if !t.IsRestored() || m.cfg.KnownDeletions == nil || m.cfg.KnownDeletions[t.ID] {
+			continue
+		}
+		for index := range t.Partitions() {
+			name := fmt.Sprintf("%s-%d", t.Name(), index)
+			never[partitionKey{t.ID, index}] = !slices.ContainsFunc(m.found[name], func(log foundLog) bool {
+				contents, err := commitlog.LookInto(m.cfg.Disk, log.dataDir.path+"/"+name)
+				return err != nil || contents.Used
+			})
+		}
+	}
+	return never
 }
 
 // reclaimKept gives the partition's kept log, if there is one, the partition's name, which is free.

@@ -57,6 +57,9 @@ type ManagerConfig struct {
 	// KnownPartitions, if set, holds the number of partitions of each topic that the previous process
 	// had stored in its metadata log. It can't have created the logs of any others.
 	KnownPartitions map[metadata.UUID]int32
+	// KnownDeletions, if set, holds the kept and restored topics in that metadata log. The previous
+	// process can't have kept, and then erased, the logs of any others.
+	KnownDeletions map[metadata.UUID]bool
 	// MetadataReplaced, if set, reports whether the node no longer has the metadata under which its logs
 	// were written. The quorum may have lost that metadata too (reused.go).
 	MetadataReplaced func() bool
