@@ -20,6 +20,8 @@ type groups struct {
 	*coord.Runtime[*group.Machine]
 	// sizes holds the partition count of each topic as of the last image.
 	sizes map[metadata.UUID]int
+	// offsetsMissing wakes resolveMissingOffsets.
+	offsetsMissing chan struct{}
 }
 
 // updateSize records a topic's partition count, and reports whether it has changed.
@@ -41,7 +43,14 @@ func (b *Broker) openGroups() {
 	cfg.Share = group.ShareConfig{SizeMax: int(b.node.Shares.GroupSizeMax), Times: b.shareTimes}
 	cfg.Streams = group.StreamsConfig{SizeMax: int(b.node.StreamsSizeMax), Times: b.streamsTimes}
 	cfg.Report = groupReporter(b.loggers.Logger("groups"))
-	b.groups = &groups{sizes: map[metadata.UUID]int{}, Runtime: coord.New(coord.Config[*group.Machine]{
+	offsetsMissing := make(chan struct{}, 1)
+	cfg.OffsetsMissing = func() {
+		select {
+		case offsetsMissing <- struct{}{}:
+		default:
+		}
+	}
+	b.groups = &groups{sizes: map[metadata.UUID]int{}, offsetsMissing: offsetsMissing, Runtime: coord.New(coord.Config[*group.Machine]{
 		NodeID: b.node.ID, Topic: api.GroupTopic,
 		Partition: func(topicID metadata.UUID, index int32) (coord.Partition, error) {
 			return b.replicas.Partition(topicID, index)

@@ -198,6 +198,22 @@ func TestUndoRestoresAnEmptyPartitionAfterAPowerLoss(t *testing.T) {
 	})
 }
 
+func TestUndoRestoresAnEmptyPartitionWhoseNodeMissedTheDeletion(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3))}
+		c.must(c.admin().CreateTopic(t.Context(), 1, 1, nil, "t"))
+		time.Sleep(time.Second)
+		node := c.Leader("t", 0)
+		node.PowerLoss() // An empty log is not synced.
+		time.Sleep(15 * time.Second)
+		c.delete()
+		c.must(nil, c.restore("t"))
+		if c.startNodes(int(node.ID)); c.Leader("t", 0) == nil {
+			t.Error("the restored partition has no leader")
+		}
+	})
+}
+
 func TestUndoRestoresTieredAndLocalRecords(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3), brokertest.TieredStorage(), brokertest.Set("log.retention.check.interval.ms", "1000"),
@@ -392,6 +408,66 @@ func TestReplaceMakesConsumersFetchTheRestoredOffsets(t *testing.T) {
 		}
 		c.expectOffsets(map[string]int64{"t": 1, displaced: 2})
 	})
+}
+
+func TestReplaceStartsAPartitionWithoutACommitAtItsFirstRecord(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3), brokertest.Topic("t", 2))}
+		produce(t, c.client(kgo.RecordPartitioner(kgo.ManualPartitioner())), "a", "b", "c")
+		c.must(c.admin().DeleteRecords(t.Context(), offsetAt("t", 2)))
+		var other kadm.Offsets
+		other.AddOffset("t", 1, 0, -1)
+		c.must(nil, c.admin().CommitAllOffsets(t.Context(), "g", other))
+		c.recreate()
+		for _, group := range []string{"g", "new"} {
+			c.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+		}
+		time.Sleep(10 * time.Second)
+		c.must(nil, c.replace("t"))
+		for group, want := range map[string]map[int32]int64{"g": {0: 2, 1: 0}, "new": {}} {
+			offsets, err := c.admin().FetchOffsets(t.Context(), group)
+			got := map[int32]int64{}
+			offsets.Each(func(o kadm.OffsetResponse) { got[o.Partition] = o.At })
+			if err != nil || !maps.Equal(got, want) {
+				t.Errorf("group %s has the offsets %v, error %v; want %v", group, got, err, want)
+			}
+		}
+	})
+}
+
+func TestReplaceRestoresAnOffsetThatWasCommittedDuringTheDeletion(t *testing.T) {
+	for _, order := range [][]string{{"t", metadata.GroupTopic}, {metadata.GroupTopic, "t"}} {
+		inBubble(t, func(t *testing.T) {
+			c := startUndo(t, brokertest.Set("offsets.topic.num.partitions", "1"))
+			admin := c.admin()
+			c.must(nil, admin.CommitAllOffsets(t.Context(), "g", offsetAt("t", 1)))
+			for id := 1; id <= 3; id++ {
+				c.Node(id).SlowNetwork(10 * time.Millisecond) // The deletion takes effect well after its timestamp.
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			for range 5 {
+				committer := c.admin()
+				go func() {
+					for committer.CommitAllOffsets(ctx, "g", offsetAt("t", 1)) == nil {
+						time.Sleep(time.Millisecond)
+					}
+				}()
+			}
+			c.must(admin.DeleteTopics(t.Context(), order...))
+			cancel()
+			time.Sleep(time.Second)
+			c.must(admin.CreateTopic(t.Context(), 1, 3, nil, "t"))
+			ids := map[string]string{}
+			for _, topic := range c.kept() {
+				ids[topic.Name] = topic.ID
+			}
+			for _, name := range order {
+				c.id = ids[name]
+				c.must(nil, c.replace(name))
+			}
+			c.expectOffsets(map[string]int64{"t": 1})
+		})
+	}
 }
 
 func TestHistoryHasABurstOfResetsAsOneChange(t *testing.T) {

@@ -92,7 +92,7 @@ func (m *Machine) copyOffsets(img *metadata.Image, deleted []string) (copies []c
 			offsets := m.groups[group].offsets[name]
 			for _, index := range slices.Sorted(maps.Keys(offsets)) {
 				o := offsets[index]
-				at := slices.IndexFunc(topics, func(t kept.Topic) bool { return o.committedMs <= t.DeletedMs() })
+				at := slices.IndexFunc(topics, func(t kept.Topic) bool { return o.precedesDeletion(img, t) })
 				if last := len(topics) - 1; at < 0 && isDeleted && (topics[last].IsKept() || topics[last].IsRenamed()) {
 					at = last
 				} else if at < 0 {
@@ -108,9 +108,29 @@ func (m *Machine) copyOffsets(img *metadata.Image, deleted []string) (copies []c
 	return copies
 }
 
+// commitRaceMs bounds how long after a topic's deletion a coordinator may not have applied it.
+const commitRaceMs = 1000
+
+// precedesDeletion reports whether an offset was committed before a topic's deletion took effect. A
+// commit can have a later timestamp than that deletion. The coordinator then copies the offset when it
+// applies the deletion, unless the offsets topic is deleted too. All commits that returned with the
+// offsets topic are older in that case.
+func (o offset) precedesDeletion(img *metadata.Image, t kept.Topic) bool {
+	if o.committedMs <= t.DeletedMs() {
+		return true
+	}
+	topic := img.Topic(metadata.GroupTopic)
+	if topic == nil {
+		return false
+	}
+	offsets := kept.Find(img, topic.ID)
+	return o.committedMs < offsets.RestoredMs() && offsets.DeletedMs() <= t.DeletedMs()+commitRaceMs
+}
+
 // settleKept deletes the copies of topics that are no longer kept. Those of a restored topic become
 // committed offsets, unless the group has committed since.
 func (m *Machine) settleKept(img *metadata.Image, now time.Time) (all []coord.Effects) {
+	m.findMissingOffsets(img)
 	byGroup := map[string][]coord.Record{}
 	for id, offsets := range m.kept {
 		deletion, topic := kept.Find(img, id), img.TopicByID(id)

@@ -33,6 +33,9 @@ type Config struct {
 	// Report, if set, receives what operators need to explain a rebalance or a missing offset, with
 	// attributes as for slog.
 	Report func(group, message string, args ...any)
+	// OffsetsMissing, if set, is called when [Machine.EachMissingOffset] has new partitions. It must not
+	// block.
+	OffsetsMissing func()
 }
 
 // ConfigOf returns a Config for a node's group settings. The caller must set the function fields.
@@ -71,6 +74,10 @@ type Machine struct {
 	keptDue time.Time
 	// renames holds the last rename of each topic that the machine has seen.
 	renames map[metadata.UUID]*rename
+	// rejoining holds the groups whose members a rename has removed, until their offsets are restored.
+	// missing holds their partitions that had none (missing.go).
+	rejoining []groupTopic
+	missing   []missingOffsets
 
 	violation error // the first violated invariant
 	audit     *audit

@@ -61,11 +61,12 @@ func (m *Machine) vacateNames(img *metadata.Image, now time.Time) (all []coord.E
 		}
 		for _, group := range m.ids() {
 			g := m.groups[group]
-			records := m.vacateOffsets(g, r, kept.Find(img, successor.ID))
+			records := m.vacateOffsets(img, g, r, kept.Find(img, successor.ID))
 			if len(records) > 0 {
 				all = append(all, coord.Effects{Records: records, Refused: retry})
 			}
 			if (len(records) > 0 || !r.beforeLoad) && g.consumes(img, successor.Name) {
+				m.rejoining = append(m.rejoining, groupTopic{group, successor.ID})
 				all = append(all, m.removeAllMembers(g, "topic "+successor.Name+" was replaced", now))
 			}
 		}
@@ -77,7 +78,7 @@ func (m *Machine) vacateNames(img *metadata.Image, now time.Time) (all []coord.E
 }
 
 // vacateOffsets returns the records that turn a group's offsets under a former name into copies.
-func (m *Machine) vacateOffsets(g *group, r *rename, successor kept.Topic) (records []coord.Record) {
+func (m *Machine) vacateOffsets(img *metadata.Image, g *group, r *rename, successor kept.Topic) (records []coord.Record) {
 	name, renamedMs := r.topic.Name(), r.topic.DeletedMs()
 	for _, index := range slices.Sorted(maps.Keys(g.offsets[name])) {
 		o, owner := g.offsets[name][index], r.topic.ID
@@ -85,7 +86,7 @@ func (m *Machine) vacateOffsets(g *group, r *rename, successor kept.Topic) (reco
 		if r.beforeLoad && o.committedMs > renamedMs && (!waits || successor.RestoredMs() != renamedMs) {
 			continue
 		}
-		if successor.Name() == name && o.committedMs <= successor.DeletedMs() && (!waits || o.order < waiting.order) {
+		if successor.Name() == name && o.precedesDeletion(img, successor) && (!waits || o.order < waiting.order) {
 			owner = successor.ID // no coordinator has seen the name without a topic
 		}
 		records = append(records, keptRecord(offsetRecord(g.id, metadata.FormatID(owner), index, o)), offsetTombstone(g.id, name, index))

@@ -8,6 +8,7 @@ package lag
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -130,7 +131,7 @@ func (m *Meter) Lags() []Lag {
 		return m.lags
 	}
 	committed := m.committed()
-	m.queryLeaders(buildQueries(committed))
+	m.known = m.queryLeaders(m.cfg.Image(), buildQueries(committed), m.known)
 	m.lags = make([]Lag, 0, len(committed))
 	for _, c := range committed {
 		if known, ok := m.known[topicPartition{c.Topic, c.Partition}]; ok {
@@ -139,6 +140,28 @@ func (m *Meter) Lags() []Lag {
 	}
 	m.measured = now
 	return m.lags
+}
+
+// LogStarts queries the leaders of partitions, and returns a function that looks up the log start
+// offsets of those that have responded.
+func (m *Meter) LogStarts(partitions map[metadata.UUID][]int32) func(topic metadata.UUID, index int32) (int64, bool) {
+	img, names := m.cfg.Image(), map[metadata.UUID]string{}
+	var queries []*partitionQuery
+	for id, indexes := range partitions {
+		topic := img.TopicByID(id)
+		if topic == nil {
+			continue
+		}
+		names[id] = topic.Name
+		for _, index := range slices.Compact(slices.Sorted(slices.Values(indexes))) {
+			queries = append(queries, &partitionQuery{topicPartition: topicPartition{topic.Name, index}})
+		}
+	}
+	known := m.queryLeaders(img, queries, nil)
+	return func(topic metadata.UUID, index int32) (int64, bool) {
+		result, ok := known[topicPartition{names[topic], index}]
+		return result.Start, ok
+	}
 }
 
 func (m *Meter) committed() (all []Committed) {
@@ -184,14 +207,14 @@ func buildQueries(committed []Committed) []*partitionQuery {
 	return all
 }
 
-// queryLeaders runs the queries on the partitions' leaders, and stores the results in m.known.
-func (m *Meter) queryLeaders(queries []*partitionQuery) {
-	img := m.cfg.Image()
+// queryLeaders runs the queries on the partitions' leaders, and returns the results. A query that
+// fails keeps its previous result.
+func (m *Meter) queryLeaders(img *metadata.Image, queries []*partitionQuery, previous map[topicPartition]backlog.Partition) map[topicPartition]backlog.Partition {
 	done := make(chan *partitionQuery, len(queries)) // buffered, so that late results never block
 	known := make(map[topicPartition]backlog.Partition, len(queries))
 	waiting := 0
 	for _, q := range queries {
-		if before, ok := m.known[q.topicPartition]; ok {
+		if before, ok := previous[q.topicPartition]; ok {
 			known[q.topicPartition] = before
 		}
 		q.done = done
@@ -221,7 +244,7 @@ func (m *Meter) queryLeaders(queries []*partitionQuery) {
 			waiting = 1
 		}
 	}
-	m.known = known
+	return known
 }
 
 // runLocal runs the query on a partition of this node, and reports whether it succeeded.

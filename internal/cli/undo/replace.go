@@ -35,7 +35,8 @@ func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
 		}
 	}
 	if len(appendable) > 0 {
-		addf(&u.Notes, "Where a group had committed no offset, auto.offset.reset applies when it rejoins, and latest skips records. Append only after the groups have rejoined.")
+		addf(&u.Notes, "A running group reads a partition for which it had no offset from the start. "+
+			"If it had no offset in the entire topic, auto.offset.reset applies, so append only after such a group has rejoined.")
 		addf(&u.Notes, "%s", appendAdvice(appendable))
 	}
 	u.checks = append(u.checks, func(ctx context.Context) error { return u.reviewDisplaced(ctx, topics) })
