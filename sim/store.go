@@ -68,4 +68,5 @@ func (r *run) tierReported(n *host.Node, at clock.Time, line guest.Line) {
 	if err := r.checks.TierReported(at, line); err != nil {
 		r.fail(err)
 	}
+	r.checks.TierKnownTo(n.Name(), line)
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
@@ -36,6 +37,10 @@ func (s *storageScan) scanCompaction(node string, p history.Partition, segments 
 			s.View.Ledger.Excuse("not-compacted", oracle.NotYetTiered, p.String())
 			break
 		}
+		if s.keepsCommits(p) && newestRecord(segment.content) >= newestRecord(segments[len(segments)-2].content) {
+			s.View.Ledger.Excuse("not-compacted", oracle.KeptForUndo, p.String())
+			break
+		}
 		s.View.Ledger.Examined("not-compacted")
 		in, err := readContents(segment.content)
 		if err != nil {
@@ -56,6 +61,12 @@ func (s *storageScan) scanCompaction(node string, p history.Partition, segments 
 		s.add(oracle.Item{Check: "not-compacted", Partition: p, Subject: node, Progress: int64(size), Wait: policy.Backoff, Backlog: true},
 			"%s has not compacted %s: %s; %d of %d bytes are dirty, and min.cleanable.dirty.ratio is %d/1000", node, p, first, dirty, size, policy.Dirty)
 	}
+}
+
+// keepsCommits reports whether undo may need the newest closed segment of a partition.
+func (s *storageScan) keepsCommits(p history.Partition) bool {
+	size, err := strconv.Atoi(s.Plan.Cluster.Config["offsets.topic.segment.bytes"])
+	return p.Topic == "__consumer_offsets" && (err != nil || size >= 100<<20)
 }
 
 // cleanableEnd returns the offset before which a log may be compacted. A tiered partition compacts only

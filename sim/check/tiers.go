@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"odradek/chaos"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 	"odradek/linearizability/history"
@@ -47,6 +48,7 @@ type tieredPartition struct {
 	location format.Partition
 	version  uint64 // metadata version of the latest state
 	states   []tierState
+	knownTo  []string         // the nodes that have reported any state
 	manifest *format.Manifest // empty if the state has none
 	log      []byte           // the batches of the manifest's segments
 }
@@ -267,6 +269,23 @@ func (c *Cluster) manifestProblem(t *tieredPartition) string {
 		return fmt.Sprintf("the first batch has offset %d, but the log starts at %d", base, state.Start)
 	}
 	return cmp.Or(orderProblem(kept, c.allowsGaps(t.Topic)), orderProblem(t.log, true))
+}
+
+// TierKnownTo records which node has sent a line that was passed to TierReported.
+func (c *Cluster) TierKnownTo(node string, line guest.Line) {
+	id, _ := uuid.Parse(line.TopicID)
+	if t := c.tierByID(id, line.Partition); t != nil && !slices.Contains(t.knownTo, node) {
+		t.knownTo = append(t.knownTo, node)
+	}
+}
+
+// UnawareOfTier reports whether a partition was created without tiering, and a node has yet to report
+// its tier.
+func (c *Cluster) UnawareOfTier(node string, topic [16]byte, index int32) bool {
+	t := c.tierByID(topic, index)
+	return t != nil && !slices.Contains(t.knownTo, node) && slices.ContainsFunc(c.Plan.Cluster.Topics, func(created chaos.Topic) bool {
+		return created.Name == t.Topic && created.Config["remote.storage.enable"] != "true"
+	})
 }
 
 // TieredRange returns the offsets that were readable from a partition's tier during the whole time

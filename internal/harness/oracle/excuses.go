@@ -10,6 +10,8 @@ const (
 	LostLastReplicas   Excuse = "lost-last-replicas"
 	BlockedByOutage    Excuse = "blocked-by-outage"
 	NotYetTiered       Excuse = "not-yet-tiered"
+	KeptForUndo        Excuse = "kept-for-undo"
+	EnabledLate        Excuse = "enabled-late"
 	TooFewReplicas     Excuse = "too-few-replicas"
 	AwaitsLogReport    Excuse = "awaits-log-report"
 	NoController       Excuse = "no-controller"
@@ -34,6 +36,8 @@ func Excuses() map[Excuse]string {
 		LostLastReplicas:   "Each of the partition's last in-sync replicas may have lost data, and one has lost its log or their logs conflict. The run requests an unclean election, and requires recovery.",
 		BlockedByOutage:    "A client, group or transaction waited while a partition was offline for one of the two reasons that need an unclean election.",
 		NotYetTiered:       "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
+		KeptForUndo:        "With the default segment size, compaction spares the newest closed segment of the offsets topic for an hour.",
+		EnabledLate:        "Tiering was enabled during the run, and a follower had not learned of it yet. The consumer then returns to the leader, as on Kafka.",
 		TooFewReplicas:     "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
 		AwaitsLogReport:    "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
 		NoController:       "The absent node is the only voter, or a restored voter needs its vote.",

@@ -50,6 +50,8 @@ type Config struct {
 	PermittedOutage func(history.Partition) oracle.Excuse
 	// TieredRange is check.Cluster.TieredRange. It is needed in plans with an object store.
 	TieredRange func(topic [16]byte, index int32, from, to clock.Time) (start, end int64)
+	// UnawareOfTier, if set, is check.Cluster.UnawareOfTier.
+	UnawareOfTier func(node string, topic [16]byte, index int32) bool
 }
 
 // Answers checks the responses of a run's brokers. Create one with [New].

@@ -83,7 +83,7 @@ func (t *tieredReads) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResp
 		for i := range topic.Partitions {
 			part, at := &topic.Partitions[i], partitionID{id, topic.Partitions[i].Partition}
 			if position, known := fetch.positions[at]; known && part.ErrorCode == kerr.OffsetOutOfRange.Code {
-				t.outOfRange = append(t.outOfRange, tieredFetch{e, at, position.offset})
+				t.recordOutOfRange(tieredFetch{e, at, position.offset}, part.LogStartOffset)
 			}
 			served[at] = len(part.RecordBatches) > 0 || part.ErrorCode != 0 || part.PreferredReadReplica >= 0
 			bytesBefore[at] = total
@@ -105,6 +105,16 @@ func (t *tieredReads) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResp
 			t.checkStall(key, f, used > 0 && used+t.batchSizes[batchStart{at, f.offset}] > fetch.maxBytes)
 		}
 	}
+}
+
+// recordOutOfRange keeps a rejected fetch for the end of the run. Only a follower returns its log start
+// offset with that error.
+func (t *tieredReads) recordOutOfRange(f tieredFetch, logStart int64) {
+	if f.offset < logStart && t.UnawareOfTier != nil && t.UnawareOfTier(f.Server.Host, f.topic, f.index) {
+		t.View.Ledger.Excuse("tiered-out-of-range", oracle.EnabledLate, f.Client.Host)
+		return
+	}
+	t.outOfRange = append(t.outOfRange, f)
 }
 
 // abandonedAt returns when a reader last left a server's download unread. That download may block a
