@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/broker/env"
 	"odradek/broker/record"
 )
 
@@ -18,6 +17,7 @@ const DigestFile = "segment-digest-checkpoint"
 
 const (
 	digestFileVersion = 3
+	checksumLineSize  = 9
 	digestFormat      = "%d %d %d %d %d %d %d"
 )
 
@@ -46,7 +46,6 @@ func (s *segment) appendDigest(out []byte) []byte {
 }
 
 func decodeDigests(content []byte) (digests map[span]digest, err error) {
-	const checksumLineSize = 9
 	text := content[:max(len(content)-checksumLineSize, 0)]
 	if !bytes.Equal(appendChecksum(slices.Clip(text)), content) {
 		return nil, fmt.Errorf("%w: %s: CRC mismatch", errCheckpointDamaged, DigestFile)
@@ -114,6 +113,24 @@ func (o *opener) reconcileRecoveryPoint(digests map[span]digest, sizes []int64) 
 // A compacted log has the file even if it lists nothing, so that a backup that is copied over the
 // log replaces it along with the segments. The caller holds syncLock.
 func (sy *syncer) writeDigests(end int64, changed ...*segment) error {
+	return sy.writeDigestsWith(sy.writeAtomic, end, changed)
+}
+
+// writeFinalDigests is writeDigests for a log that is closed without new records. It does not rewrite
+// the file merely to drop the mark of the previous recovery point, which precedes the current one.
+func (sy *syncer) writeFinalDigests(end int64) error {
+	stored := sy.storedDigests
+	return sy.writeDigestsWith(func(name string, content []byte) error {
+		lines := content[bytes.IndexByte(content, '\n') : len(content)-checksumLineSize]
+		if _, err := decodeDigests(stored); err == nil && len(sy.marks) > 0 && bytes.HasSuffix(stored[:len(stored)-checksumLineSize], lines) {
+			return nil
+		}
+		return sy.writeAtomic(name, content)
+	}, end, nil)
+}
+
+// writeDigestsWith is like writeDigests, but calls write to replace the file.
+func (sy *syncer) writeDigestsWith(write func(name string, content []byte) error, end int64, changed []*segment) error {
 	sy.mu.RLock()
 	content := sy.storedDigests
 	needed := sy.hasDigestFile || len(sy.marks) > 0 || sy.config.Load().Compacted || slices.ContainsFunc(changed, (*segment).needsDigest)
@@ -129,7 +146,7 @@ func (sy *syncer) writeDigests(end int64, changed ...*segment) error {
 		return nil
 	}
 	sy.hasDigestFile, sy.storedDigests = true, nil
-	err := env.WriteFileAtomic(sy.disk, sy.path(DigestFile), content)
+	err := write(DigestFile, content)
 	if err == nil {
 		sy.storedDigests = content
 	}

@@ -48,6 +48,14 @@ func (d *directory) writeAtomic(name string, content []byte) error {
 	return env.WriteFileAtomic(d.disk, d.path(name), content)
 }
 
+// replaceFile replaces a file atomically. The change is durable once the directory is synced.
+func (d *directory) replaceFile(name string, content []byte) error {
+	if err := d.writeSynced(name+temporarySuffix, content); err != nil {
+		return err
+	}
+	return d.disk.Rename(d.path(name+temporarySuffix), d.path(name))
+}
+
 // createEmpty creates a file whose name is its only content. Its directory entry is not durable.
 func (d *directory) createEmpty(name string) error {
 	f, err := d.disk.Open(d.path(name), os.O_CREATE)

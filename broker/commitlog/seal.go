@@ -174,12 +174,17 @@ func (sy *syncer) writeIndexesAndSnapshot(s *segment, snapshot []byte) (entries 
 // all their files. entries means that the directory has entries that are not durable yet. The
 // caller holds syncLock.
 func (sy *syncer) advanceRecovery(segments []*segment, r recoveryPoint, entries bool) error {
+	replace := func(name string, content []byte) error {
+		entries = true // one sync of the directory serves all files
+		return sy.replaceFile(name, content)
+	}
+	if err := sy.writeDigestsWith(replace, r.offset, segments); err != nil {
+		return sy.failUnlessFull("digests", err)
+	}
 	written, err := sy.writeEpochs() // this also syncs the directory
 	if err != nil {
+		sy.storedDigests = nil // they may not be durable
 		return sy.failUnlessFull("epochs", err)
-	}
-	if err := sy.writeDigests(r.offset, segments...); err != nil {
-		return sy.failUnlessFull("digests", err)
 	}
 	if entries && !written {
 		err = sy.syncEntries()
@@ -232,7 +237,7 @@ func (sy *syncer) checkpointEnd() error {
 		if _, err := sy.writeEpochs(); err != nil {
 			return sy.failUnlessFull("epochs", err)
 		}
-		if err := sy.writeDigests(end.offset); err != nil {
+		if err := sy.writeFinalDigests(end.offset); err != nil {
 			return sy.failUnlessFull("digests", err)
 		}
 		return nil

@@ -109,6 +109,14 @@ type ManagerConfig struct {
 // They mostly wait for fsyncs, which a journaling file system commits together.
 const closersMax = 32
 
+// closersAtStop returns how many logs a stopping node closes concurrently. With thousands of logs,
+// more of them must share each commit of the journal. Each closer needs a thread and a file descriptor,
+// so their number stays a small fraction of the files that are already open.
+func closersAtStop(logs, dirs int) int {
+	const logsPerCloser, most = 16, 256
+	return max(closersMax*dirs, min(logs/logsPerCloser, most))
+}
+
 func (c ManagerConfig) withDefaults() ManagerConfig {
 	if c.Replicas == (config.Replicas{}) {
 		c.Replicas = config.Defaults().Replicas
@@ -389,7 +397,7 @@ func (m *Manager) Close() error {
 		errs = append(errs, err)
 	}
 	var mu sync.Mutex
-	closing := jobs{limit: closersMax * len(m.dirs), spawn: func(f func()) bool { m.background.Go(f); return true }}
+	closing := jobs{limit: closersAtStop(len(partitions), len(m.dirs)), spawn: func(f func()) bool { m.background.Go(f); return true }}
 	for _, p := range partitions {
 		closing.add(func() {
 			err := p.opener.closeLog()
