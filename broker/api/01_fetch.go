@@ -12,6 +12,7 @@ import (
 	"odradek/broker/metrics"
 	"odradek/broker/replica"
 	"odradek/broker/wire"
+	"odradek/internal/protocol/private"
 )
 
 // Fetch, key 1, versions 4 to 18, returns records to consumers and to followers, which identify
@@ -57,6 +58,7 @@ func (h *Handler) fetch(ctx context.Context, c call, req *kmsg.FetchRequest) {
 		return
 	}
 	run.readable = session.len() - len(session.active)
+	run.allowPrefetch = run.isFollower() && session.len() > 1 && private.IsNode([]byte(c.Header.ClientID))
 	run.resolve()
 	run.readUntilEnough(ctx)
 	c.Reply(run.respond(session))
@@ -100,6 +102,9 @@ type fetchRun struct {
 	repair       bool  // the sender is repairing its own replica
 	unauthorized bool  // the sender claims to be a node but lacks the permission
 	session      *fetchSession
+	// allowPrefetch is set for the fetchers of this cluster's nodes if they have several partitions.
+	// Tools that pose as followers may expect all records in the first response, as from Kafka.
+	allowPrefetch bool
 
 	// entries, partitions and results have one element for each of the session's active partitions,
 	// in the order of session.active.

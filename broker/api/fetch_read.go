@@ -111,7 +111,7 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 			LogStartOffset: entry.logStartOffset, MaxBytes: max(min(int(entry.bytesMax), left), 0), AtLeastOne: bytes == 0,
 			Isolation: r.isolation, ReplicaID: r.replicaID, ReplicaEpoch: r.epoch, AllowFollower: r.call.Version >= 11, Rack: r.req.Rack,
 			Again: again, Repair: r.repair, Subscription: r.session.subscriptionOf(entry), NotifyHighWatermark: r.notifyHighWatermark[i],
-			OmitEmpty: !r.isNode(),
+			OmitEmpty: !r.isNode(), AllowPrefetch: r.allowPrefetch,
 		}
 		if r.repair {
 			request.ReplacedLog = wire.RepairSourceOf(r.req)
@@ -191,6 +191,11 @@ func (r *fetchRun) watch() {
 			r.watches = append(r.watches, partitionWatch{watchDownload(download, r.waiter.C), i})
 			continue
 		}
+		if prefetch := r.results[i].Prefetch; prefetch != nil {
+			wake := r.waiter.C
+			r.watches = append(r.watches, partitionWatch{downloadWatch(context.AfterFunc(prefetch, func() { wakeUp(wake) })), i})
+			continue
+		}
 		if r.results[i].Parked {
 			continue // its subscription wakes the waiter
 		}
@@ -208,8 +213,8 @@ func (r *fetchRun) watch() {
 	}
 }
 
-// downloadWatch is a Watch for a download from the object store. The function cancels it, and
-// reports whether it had not fired yet.
+// downloadWatch is a Watch for a download from the object store, or for a prefetch. The function
+// cancels it, and reports whether it had not fired yet.
 type downloadWatch func() bool
 
 // watchDownload signals wake when a download has finished, also if it already has.

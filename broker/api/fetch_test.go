@@ -425,3 +425,22 @@ func TestRepairFetchNeedsFollowerPermissions(t *testing.T) {
 		}
 	}
 }
+
+func TestFetchContinuesAfterAPrefetch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newFixture(t)
+		prefetch, finish := context.WithCancel(t.Context())
+		h.a[0].fetchResult, h.a[1].fetchResult = read(0), read(0)
+		h.a[0].fetchResult.Prefetch = prefetch
+		time.AfterFunc(300*time.Millisecond, func() {
+			h.a[0].set(read(5))
+			finish()
+		})
+		req, start := fetchOf(2, "a", 0, 1), time.Now()
+		req.Topics[0].Partitions[0].LogStartOffset, req.Topics[0].Partitions[1].LogStartOffset = 3, 3
+		part := do[*kmsg.FetchResponse](h, 12, req).Topics[0].Partitions[0]
+		if took := time.Since(start); took != 300*time.Millisecond || len(part.RecordBatches) != 5 {
+			t.Errorf("got %d bytes after %v, want 5 after 300ms", len(part.RecordBatches), took)
+		}
+	})
+}

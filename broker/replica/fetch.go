@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -55,6 +56,8 @@ type FetchRequest struct {
 	// NotifyHighWatermark makes a parked Subscription wake the waiting request even if only the
 	// high watermark has moved.
 	NotifyHighWatermark bool
+	// AllowPrefetch lets a follower's fetch of old records return FetchResult.Prefetch instead.
+	AllowPrefetch bool
 }
 
 // FetchResult is the result of a Fetch. Offsets are -1 if there is an error.
@@ -69,6 +72,9 @@ type FetchResult struct {
 	// Download is set if there are no records because they are being downloaded from the object
 	// store. The reader repeats the fetch when that has finished; a Watch does not wait for it.
 	Download *tier.Pending
+	// Prefetch is like Download, for records that are being read from the disk. It is done when the
+	// read has finished.
+	Prefetch context.Context
 	// NextOffset is the offset after the last record in Slice. It is valid only if Slice is set.
 	NextOffset       int64
 	HighWatermark    int64
@@ -163,6 +169,9 @@ func (p *Partition) planRead(req *FetchRequest, plan *readPlan) {
 	served := err == nil && result.PreferredReadReplica < 0 && result.DivergingEpoch == nil
 	switch {
 	case served && req.Offset < plan.end:
+		if p.awaitsPrefetch(req, result) {
+			break
+		}
 		plan.log, plan.leads, plan.countsAgainstQuota = p.log, p.lead != nil, p.quotas.leaderThrottled && req.fromFollower()
 		if !req.fromFollower() {
 			plan.tier = p.tiering.view()

@@ -151,6 +151,7 @@ type Manager struct {
 	dirs       []*logDir
 	moves      *jobs
 	trims      *jobs // local retention of tiered partitions
+	prefetches *jobs
 	throttles  throttles
 	lag        *lagChecker
 	alter      *alterSender
@@ -271,6 +272,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 	m.cleaner.logs = make(map[*compactor]struct{})
 	m.cleaner.throttle.bytesPerSecond = m.cfg.Compaction.BytesPerSecondMax
 	m.trims = &jobs{limit: 1, spawn: m.spawn}
+	m.prefetches = &jobs{limit: prefetchesMax, spawn: m.spawn}
 	m.scrub.set(*m.cfg.Scrub)
 	m.lastCopies = &jobs{limit: 1, spawn: m.spawn}
 	m.repairs, m.damageFound = &jobs{limit: 1, spawn: m.spawn}, make(chan struct{}, 1)

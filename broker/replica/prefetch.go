@@ -1,0 +1,61 @@
+package replica
+
+import (
+	"context"
+
+	"odradek/broker/commitlog"
+)
+
+// A follower fetches all partitions of a leader in one request. If it is catching up in one of them,
+// reading those old records from the disk would delay the others, whose producers wait for it. So the
+// leader first reads them in the background, and returns them once they are in the page cache. The
+// fetch then reads and verifies them as usual: its result does not depend on the prefetch.
+
+// prefetchesMax limits a node's concurrent prefetches, which compete with its writes for the disk.
+const prefetchesMax = 8
+
+// prefetch is a background read for a follower.
+type prefetch struct {
+	readRange
+	done context.Context
+}
+
+// awaitsPrefetch reports whether a fetch must return no records yet, and starts the prefetch if
+// necessary. Otherwise it limits req to what was prefetched. p.mu is held.
+func (p *Partition) awaitsPrefetch(req *FetchRequest, result *FetchResult) bool {
+	if !req.AllowPrefetch || req.Offset >= p.highWatermark {
+		return false
+	}
+	if req.MaxBytes <= 0 && !req.AtLeastOne {
+		return true // the response is full
+	}
+	last, exists := p.prefetches[req.ReplicaID]
+	switch {
+	case exists && last.done.Err() == nil:
+		result.Prefetch = last.done
+	case exists && last.offset == req.Offset:
+		req.MaxBytes = min(req.MaxBytes, last.maxBytes)
+		return false
+	default:
+		result.Prefetch = p.startPrefetch(req.ReplicaID, readRange{req.Offset, max(req.MaxBytes, 1)})
+	}
+	return true
+}
+
+func (p *Partition) startPrefetch(follower int32, r readRange) context.Context {
+	done, finish := context.WithCancel(p.manager.ctx)
+	if p.prefetches == nil {
+		p.prefetches = map[int32]prefetch{}
+	}
+	p.prefetches[follower] = prefetch{r, done}
+	log := p.log
+	p.manager.prefetches.add(func() {
+		defer finish()
+		// The fetch repeats both steps, and handles their errors.
+		if done.Err() == nil && log.Verify(r.offset, r.maxBytes) == nil {
+			slice, _ := log.Read(r.offset, commitlog.ReadLimits{MaxBytes: r.maxBytes, EndOffset: log.EndOffset(), AtLeastOne: true})
+			slice.Release()
+		}
+	})
+	return done
+}
