@@ -84,6 +84,7 @@ func TestPowerLossAtEachStepOfACheckpoint(t *testing.T) {
 		"then seal":         {func(l *Log) error { return errors.Join(l.checkpointActive(), l.sealUpTo(0)) }, 20},
 		"then close":        {func(l *Log) error { return errors.Join(l.checkpointActive(), l.Close()) }, 20},
 		"truncation after":  {func(l *Log) error { return errors.Join(l.TruncateTo(23), l.checkpointActive()) }, 20},
+		"prepared copy":     {func(l *Log) error { return truncateWhileRead(l, 17) }, 17},
 		"truncation before": {func(l *Log) error { return errors.Join(l.TruncateTo(17), l.checkpointActive()) }, 17},
 	} {
 		for step, interrupted := 0, true; interrupted; step++ {

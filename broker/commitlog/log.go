@@ -38,6 +38,8 @@ type Log struct {
 	checkpointer *Checkpointer
 	reportedTail int64 // guarded by writer
 
+	preparingStart, preparingCopy sync.Mutex // never waited for; see prepare.go
+
 	unknownSegments []*segment // guarded by mu; see foreignsegment.go
 }
 

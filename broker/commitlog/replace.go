@@ -206,8 +206,7 @@ func (r *Replacement) Commit() error {
 		return err
 	}
 	l := r.log
-	l.writer.Lock()
-	l.syncer.lock()
+	l.lockForMaintenance()
 	defer l.syncer.unlock()
 	err := l.usable()
 	if err == nil && !r.current() {

@@ -79,7 +79,11 @@ func (l *Log) DropHead() (dropped int, err error) {
 		l.writer.Unlock()
 		return 0, nil
 	}
-	l.syncer.lock()
+	l.writer.Unlock()
+	if err := l.syncer.prepareDetach(); err != nil {
+		return 0, l.failUnlessFull("drop head", err)
+	}
+	l.lockForMaintenance()
 	defer l.syncer.unlock()
 	head, err := l.detachHead()
 	var reloadErr error
@@ -96,22 +100,45 @@ func (l *Log) DropHead() (dropped int, err error) {
 	return len(head), errors.Join(reloadErr, l.audit.checkDirectory(head))
 }
 
+// deletableHead returns the settled segments before the start offset. The caller holds syncLock.
+func (l *segmentList) deletableHead() []*segment {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	n := 0
+	for n < len(l.segments)-1 && l.segments[n].nextOffset <= l.startOffset && l.segments[n].durable() {
+		n++
+	}
+	return l.segments[:n]
+}
+
+// prepareDetach moves the recovery point for detachHead while appends continue, unless a snapshot must
+// be written first.
+func (sy *syncer) prepareDetach() error {
+	sy.lock()
+	defer sy.unlock()
+	head := sy.deletableHead()
+	if !sy.isUsable() || len(head) == 0 || !sy.producers.hasSnapshot(head[len(head)-1].nextOffset) {
+		return nil
+	}
+	return sy.moveRecoveryPointPast(head[len(head)-1].nextOffset)
+}
+
 // detachHead removes the settled segments before the start offset from the segment list, and
 // returns them. If a full disk has kept segments from being settled, it retries that first. Before
 // it removes the segments, it moves the recovery point past them, so that the producer information
 // in the recovery point stays valid. The caller holds writer and syncLock.
 func (l *Log) detachHead() ([]*segment, error) {
+	if err := l.usable(); err != nil {
+		return nil, err
+	}
 	if l.syncer.sealPending.Load() {
 		if err := l.syncer.seal(); err != nil {
 			return nil, err
 		}
 		l.syncer.sealPending.Store(false)
 	}
-	n := 0
-	for n < len(l.segments)-1 && l.segments[n].nextOffset <= l.startOffset && l.segments[n].durable() {
-		n++
-	}
-	head := l.segments[:n]
+	head := l.deletableHead()
+	n := len(head)
 	if n == 0 {
 		return nil, nil
 	}

@@ -54,6 +54,7 @@ func startNotesAmong(names []string) (notes []startNote) {
 
 // writeStart makes the start offset durable. The caller holds syncLock.
 func (sy *syncer) writeStart(offset int64) error {
+	sy.revokePrepared()
 	if !sy.parentSynced {
 		if err := sy.syncEntries(); err != nil {
 			return err
@@ -66,6 +67,7 @@ func (sy *syncer) writeStart(offset int64) error {
 	if err := env.WriteFileAtomic(sy.disk, sy.path(startFile), encodeStart(offset)); err != nil {
 		return err
 	}
+	sy.setPrepared(preparedStart{})
 	sy.startNotes = slices.DeleteFunc(sy.startNotes, func(old startNote) bool {
 		return old != n && old != startNote{offset, lostOwner} && sy.remove(old.name()) == nil
 	})

@@ -33,8 +33,10 @@ type syncer struct {
 	hasDigestFile   bool            // DigestFile may exist
 	storedDigests   []byte          // its content, or nil if that is unknown
 	marks           []indexMark     // for the recovery point, and for the next one while that is written
+	spare           *segmentCopy    // for the next truncation, or nil
 
-	notes epochNotes
+	prepared preparedStart // guarded by mu
+	notes    epochNotes
 
 	syncFailed atomic.Bool // an fsync has failed
 	sealing    sync.WaitGroup

@@ -34,3 +34,27 @@ func (t *syncLock) unlock() {
 	t.locked = false
 	t.freed.Broadcast()
 }
+
+func (t *syncLock) tryLock() bool { return t.lockUnless(func() bool { return t.locked }) }
+
+// lockAttemptsMax keeps continuous appends and fsyncs from starving lockForMaintenance.
+const lockAttemptsMax = 16
+
+// lockForMaintenance acquires writer and syncLock. It avoids holding writer while it waits for an
+// fsync, because appends would wait too.
+func (l *Log) lockForMaintenance() {
+	for range lockAttemptsMax {
+		l.writer.Lock()
+		if l.syncer.tryLock() {
+			return
+		}
+		l.writer.Unlock()
+		l.syncer.lock()
+		if l.writer.TryLock() {
+			return
+		}
+		l.syncer.unlock()
+	}
+	l.writer.Lock()
+	l.syncer.lock()
+}

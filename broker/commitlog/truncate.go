@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 
 	"odradek/broker/env"
@@ -105,18 +104,25 @@ func (l *Log) advance(offset int64) error {
 	if end := l.active().nextOffset; offset > end {
 		return fmt.Errorf("%w: start at %d, end at %d", ErrOffsetOutOfRange, offset, end)
 	}
-	l.syncer.lock()
-	err := l.syncer.writeStart(offset)
-	l.syncer.unlock()
-	if err != nil {
+	if prepared, err := l.syncer.usePrepared(offset); prepared {
 		return err
 	}
-	sometimes.Reached(sometimes.LogStartMoved)
+	l.syncer.lock()
+	defer l.syncer.unlock()
+	if err := l.syncer.writeStart(offset); err != nil {
+		return err
+	}
 	l.mu.Lock()
-	l.startOffset = offset
-	l.epochs.truncateFromStart(offset)
+	l.setStart(offset)
 	l.mu.Unlock()
 	return l.audit.checkStartStored()
+}
+
+// setStart publishes a start offset that is durable. The caller holds writer and mu.
+func (l *segmentList) setStart(offset int64) {
+	sometimes.Reached(sometimes.LogStartMoved)
+	l.startOffset = offset
+	l.epochs.truncateFromStart(offset)
 }
 
 // truncateWithin is TruncateTo for an offset inside the log. It lowers the recovery point, then
@@ -146,8 +152,8 @@ func (l *Log) truncateWithin(offset int64) error {
 		return nothingDone(err)
 	}
 	sometimes.Reached(sometimes.TruncationBegun)
-	if l.startOffset > end {
-		if err := l.syncer.writeStart(end); err != nil {
+	if max(l.startOffset, l.syncer.revokePrepared()) > end {
+		if err := l.syncer.writeStart(min(l.startOffset, end)); err != nil {
 			return err
 		}
 	}
@@ -232,25 +238,20 @@ func (sy *syncer) truncateFile(s *segment) error {
 		}
 		return sy.syncFile(s)
 	}
-	name := sy.path(segmentName(s.base, logSuffix))
-	f, err := env.OpenRecords(sy.disk, name+temporarySuffix, os.O_CREATE|os.O_TRUNC)
+	c, err := sy.takeCopy(s)
 	if err != nil {
 		return err
 	}
-	err = copyBatches(f, s.file, 0, s.size)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err == nil {
-		err = sy.disk.Rename(name+temporarySuffix, name)
+	if err = c.extend(s.size); err == nil {
+		err = sy.disk.Rename(sy.path(c.name), sy.path(segmentName(s.base, logSuffix)))
 	}
 	if err != nil {
-		_ = f.Close() // the earlier error is the one to report
+		_ = c.file.Close() // the earlier error is the one to report
 		return err
 	}
 	old := s.file
 	sy.mu.Lock()
-	s.file = sy.share(f, s.base)
+	s.file = sy.share(c.file, s.base)
 	sy.mu.Unlock()
 	old.release()
 	return nil

@@ -27,25 +27,45 @@ const DeleteToHighWatermark = -1
 func (p *Partition) DeleteRecords(offset int64, done func(DeleteResult)) *PendingAppend {
 	// A deletion is queued like an append, but waits for the low watermark.
 	report := func(r AppendResult) { done(DeleteResult{LowWatermark: r.LogStartOffset, Err: r.Err}) }
-	return p.runAppend(report, func(a *PendingAppend) (*kerr.Error, bool) {
-		a.result.LogStartOffset = -1
-		err := p.deleteRecords(a, offset)
-		return err, err == nil
+	var plan startPlan
+	p.update(func() {
+		if end, err := p.deletionEnd(offset); err == nil && !p.isTiered() {
+			offset = end // the high watermark may advance meanwhile
+			plan = p.planStart(end)
+		}
 	})
+	var pending *PendingAppend
+	plan.prepare(func() {
+		pending = p.runAppend(report, func(a *PendingAppend) (*kerr.Error, bool) {
+			a.result.LogStartOffset = -1
+			err := p.deleteRecords(a, offset)
+			return err, err == nil
+		})
+	})
+	return pending
 }
 
-func (p *Partition) deleteRecords(a *PendingAppend, offset int64) *kerr.Error {
+// deletionEnd validates a deletion, and resolves DeleteToHighWatermark. p.mu is held.
+func (p *Partition) deletionEnd(offset int64) (int64, *kerr.Error) {
 	if err := p.checkReadable(-1, true); err != nil {
-		return err
+		return 0, err
 	}
 	if !p.settings.Retention.Delete {
-		return kerr.PolicyViolation
+		return 0, kerr.PolicyViolation
 	}
 	if offset == DeleteToHighWatermark {
 		offset = p.highWatermark
 	}
 	if offset < 0 || offset > p.highWatermark {
-		return kerr.OffsetOutOfRange
+		return 0, kerr.OffsetOutOfRange
+	}
+	return offset, nil
+}
+
+func (p *Partition) deleteRecords(a *PendingAppend, requested int64) *kerr.Error {
+	offset, err := p.deletionEnd(requested)
+	if err != nil {
+		return err
 	}
 	if start := p.logStart(); offset > start {
 		if err := p.requestStart(offset); err != nil {

@@ -32,7 +32,14 @@ func (f *fetcher) replicate(fe *sessionPartition, part *kmsg.FetchResponseTopicP
 	}
 	fe.leaderStart = part.LogStartOffset
 	detached := detachResponse(part)
-	f.startJob(fe, func(p *Partition, at position) error { return p.replicate(f.source, at, detached) })
+	f.startJob(fe, func(p *Partition, at position) (err error) {
+		d := detached.DivergingEpoch
+		if d.EndOffset < 0 {
+			return p.replicate(f.source, at, detached)
+		}
+		p.withPreparedTruncation(f.source, at, d.Epoch, d.EndOffset, func() { err = p.replicate(f.source, at, detached) })
+		return err
+	})
 }
 
 // detachResponse returns a copy that stays valid when the connection reuses its buffer.

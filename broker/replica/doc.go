@@ -203,7 +203,9 @@
 //
 // Locks are acquired in this order: Partition.mu, then the locks of the shared components
 // (fetchers, alterSender, lagChecker, inbox), then Manager.mu. None is held during network I/O.
-// During an fsync, only the partition's own lock is held, and only while its log is truncated or
-// its start offset moves. Fetchers leave both to background jobs (diskwait.go). Callbacks run
-// without any lock.
+// During an fsync, only the partition's own lock is held, mainly while a follower truncates its log
+// or adopts the leader's start offset. Fetchers leave both to background jobs (diskwait.go).
+// Retention and DeleteRecords store the start offset before they acquire the lock (prepare.go), and a
+// leader reads old records for its followers in the background (prefetch.go). Callbacks run without
+// any of these locks.
 package replica

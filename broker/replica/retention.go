@@ -74,29 +74,26 @@ func byName(a, b *Partition) int { return a.compare(&b.identity) }
 func (p *Partition) applyRetention(now time.Time) error {
 	var log *commitlog.Log
 	var err error
+	var plan startPlan
 	p.update(func() {
-		if !p.life.Online() {
-			return
+		if p.life.Online() {
+			plan = p.planStart(p.retainedStart(now))
 		}
-		if p.lead != nil && p.isTiered() {
-			err = p.trimLocal(now)
-		} else if p.lead == nil {
-			err = p.trimFollower()
-		} else if p.settings.Retention.Delete {
-			start := p.settings.Retention.Limits.NewStart(p.log.Segments(), p.log.StartOffset(), p.highWatermark, now.UnixMilli())
-			if start > p.log.StartOffset() {
-				limiter := &p.manager.retentionLogs[int(p.topicID[0])%len(p.manager.retentionLogs)]
-				limiter.Log(p.manager.cfg.Logger, slog.LevelInfo, "deleting records by retention", "partition", p.String(), "from", p.log.StartOffset(), "to", start)
-				if err = p.advanceStart(start); err != nil {
-					p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the log start offset to %d: %w", start, err))
-				}
+	})
+	plan.prepare(func() {
+		p.update(func() {
+			if !p.life.Online() {
+				return
 			}
-		}
-		p.tiering.putBackLeftover()
-		// Call this for its side effect: it makes the log forget transactions that are fully
-		// replicated. On a follower, no fetch triggers that.
-		p.lastStableOffset()
-		log = p.log
+			if plan.log != nil {
+				err = p.trimTo(min(plan.offset, p.retainedStart(now)))
+			}
+			p.tiering.putBackLeftover()
+			// Call this for its side effect: it makes the log forget transactions that are fully
+			// replicated. On a follower, no fetch triggers that.
+			p.lastStableOffset()
+			log = p.log
+		})
 	})
 	if log == nil || err != nil {
 		return err
@@ -114,6 +111,41 @@ func (p *Partition) applyRetention(now time.Time) error {
 		}
 		return nil
 	})
+}
+
+// retainedStart returns the offset before which retention deletes the local records. p.mu is held.
+func (p *Partition) retainedStart(now time.Time) int64 {
+	switch {
+	case p.lead == nil:
+		return p.confirmedFollowerStart()
+	case p.isTiered():
+		return p.retainedLocalStart(now)
+	case p.settings.Retention.Delete:
+		return p.settings.Retention.Limits.NewStart(p.log.Segments(), p.log.StartOffset(), p.highWatermark, now.UnixMilli())
+	}
+	return 0
+}
+
+// trimTo advances the log start offset on behalf of retention. p.mu is held.
+func (p *Partition) trimTo(start int64) error {
+	before, kind := p.log.StartOffset(), "log"
+	switch {
+	case start <= before:
+		return nil
+	case p.lead == nil:
+		return p.trimFollower(start)
+	case p.isTiered():
+		kind = "local"
+		p.manager.cfg.Logger.Debug("deleting local records", "partition", p.String(), "from", before, "to", start)
+	default:
+		limiter := &p.manager.retentionLogs[int(p.topicID[0])%len(p.manager.retentionLogs)]
+		limiter.Log(p.manager.cfg.Logger, slog.LevelInfo, "deleting records by retention", "partition", p.String(), "from", before, "to", start)
+	}
+	err := p.advanceStart(start)
+	if err != nil {
+		p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the %s start offset to %d: %w", kind, start, err))
+	}
+	return err
 }
 
 // advanceStart durably advances the leader's log start offset, and wakes the followers' waiting

@@ -108,19 +108,21 @@ func (tr *tiering) keepsUnconfirmed() bool {
 	return tr.lead == nil && tr.log.StartOffset() < start && start <= tr.highWatermark
 }
 
-// trimFollower deletes those of such records that have been confirmed or deleted since the leader's
-// last response. p.mu is held.
-func (p *Partition) trimFollower() error {
+// confirmedFollowerStart returns the end of those of such records that have been confirmed or deleted
+// since the leader's last response, or 0. p.mu is held.
+func (p *Partition) confirmedFollowerStart() int64 {
 	if !p.tiering.keepsUnconfirmed() {
-		return nil
+		return 0
 	}
 	start := p.tiering.confirmation.leaderStart
 	if p.isTiered() {
 		start = p.tiering.confirmedStart(start)
 	}
-	if start <= p.log.StartOffset() {
-		return nil
-	}
+	return start
+}
+
+// trimFollower advances a follower's log start offset between two responses. p.mu is held.
+func (p *Partition) trimFollower(start int64) error {
 	if err := p.log.AdvanceStart(start); err != nil {
 		return p.storageError(err)
 	}

@@ -29,7 +29,7 @@ func (s *tierSource) read(ctx context.Context, offset int64) (batches []byte, re
 }
 
 // addTier makes the object store the last source if it has offsets from start on, and reports whether
-// it did so now. Only a discard needs that: otherwise, trimLocal deletes the damaged local copy.
+// it did so now. Only a discard needs that: otherwise, retention deletes the damaged local copy.
 func (r *repair) addTier(start int64) (added bool) {
 	p := r.repairer
 	img := p.manager.image.Load()

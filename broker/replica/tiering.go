@@ -10,7 +10,6 @@ import (
 
 	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/problem"
 	"odradek/internal/tier"
 	"odradek/internal/tier/format"
 )
@@ -327,11 +326,10 @@ func (tr *tiering) scheduleTrim() {
 	})
 }
 
-// trimLocal advances the local start of a tiered partition. p.mu is held and this node is the
-// leader.
-func (p *Partition) trimLocal(now time.Time) error {
-	before := p.log.StartOffset()
-	start := max(before, p.tier.Start)
+// retainedLocalStart returns the local start that a tiered partition may advance to. p.mu is held and
+// this node is the leader.
+func (p *Partition) retainedLocalStart(now time.Time) int64 {
+	start := max(p.log.StartOffset(), p.tier.Start)
 	if !p.tiering.awaitsCompactedUpload() {
 		start = p.settings.Tiering.Local.NewStart(p.log.SegmentsByArrival(), start, p.tier.Next(), now.UnixMilli())
 	}
@@ -341,12 +339,5 @@ func (p *Partition) trimLocal(now time.Time) error {
 			start = max(start, d.EndOffset)
 		}
 	}
-	var err error
-	if start = p.tiering.confirmedStart(start); start > before {
-		p.manager.cfg.Logger.Debug("deleting local records", "partition", p.String(), "from", before, "to", start)
-		if err = p.advanceStart(start); err != nil {
-			p.recordOutcome(problem.RetentionFailed, fmt.Errorf("advance the local start offset to %d: %w", start, err))
-		}
-	}
-	return err
+	return p.tiering.confirmedStart(start)
 }

@@ -135,10 +135,16 @@ type truncationBackup struct {
 // setAsideBefore must be called before the log is truncated to the offset to. It is like setAside
 // for the records that may be committed. b.mu is held.
 func (b *truncationBackup) setAsideBefore(to int64) error {
-	if to = max(to, b.log.StartOffset()); to >= b.highWatermark && !b.mayBeOnlyCopy(to) {
+	if !b.isNeededBefore(to) {
 		return nil
 	}
 	return b.setAside(to, b.log.EndOffset())
+}
+
+// isNeededBefore reports whether a truncation to an offset may remove committed records. b.mu is held.
+func (b *truncationBackup) isNeededBefore(to int64) bool {
+	to = max(to, b.log.StartOffset())
+	return to < b.highWatermark || b.mayBeOnlyCopy(to)
 }
 
 // mayBeOnlyCopy reports whether the record at offset may have been committed although the leader never
