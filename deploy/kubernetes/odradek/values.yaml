@@ -94,4 +94,5 @@ tolerations: []
 # If empty, nodes are spread over the available machines and zones.
 topologySpreadConstraints: []
 priorityClassName: ""
-terminationGracePeriodSeconds: 60
+# A clean stop of 4,000 busy partitions can take a minute on a volume with 3,000 IOPS.
+terminationGracePeriodSeconds: 120
