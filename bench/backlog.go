@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"odradek/bench/internal/pagecache"
 )
 
 // catchUp measures how long consumers that start late take to catch up with the producers.
@@ -51,7 +53,7 @@ func evictTopics(dirs, topics []string) error {
 		err := filepath.WalkDir(dir+string(filepath.Separator), func(path string, _ fs.DirEntry, err error) error {
 			inTopic := func(topic string) bool { return strings.Contains(path, topic) }
 			if err == nil && filepath.Ext(path) == ".log" && slices.ContainsFunc(topics, inTopic) {
-				found, err = true, evictFile(path)
+				found, err = true, pagecache.Evict(path)
 			}
 			if errors.Is(err, fs.ErrNotExist) { // The broker deletes files meanwhile.
 				return nil

@@ -39,6 +39,9 @@ bench-traffic: bin/traffic $(if $(PROGRAM),,bin/odradek) ## compare everyday tra
 bench-soak: bin/traffic $(if $(PROGRAM),,bin/odradek) ## check that memory, goroutines, descriptors and latency stay level under mixed load: FOR=1h PUBLISH=file.md
 	@$(call TRAFFIC,FOR) soak
 
+bench-volume: bin/traffic $(if $(PROGRAM),,bin/odradek) ## as root, compare restarts and elections with Kafka, with up to 20 GB on slow volumes: SIDES=odradek AGAIN=odradek BASELINE=binary SCALE=0.1 KEEP=directory PUBLISH=file.md
+	@$(call TRAFFIC,SIDES SCALE) -baseline "$(BASELINE)" volume
+
 bench-chaos: bin/odradek ## compare latency and interruptions under faults with Kafka (40 minutes): PEER=directory, ROWS="chaos_leader-kill_rf3 …" ROUNDS=3 PUBLISH=file.md
 	@COMMAND="make bench-chaos" ROWS="$(or $(ROWS),chaos_leader-kill_rf3 chaos_rolling-restart_rf3 chaos_reassignment_rf3 chaos_slow-disk_rf3 chaos_rebalance_rf3)" ROUNDS=$(or $(ROUNDS),3) \
 	  $(if $(KEEP),KEEP=$(KEEP)) $(if $(PUBLISH),PUBLISH=$(PUBLISH)) bench/turns ours=bin/odradek peer=$(PEER)/kafka-cluster

@@ -124,9 +124,13 @@ func (c *cluster) writeKeystore(name string) error {
 	return os.WriteFile(name, []byte(node.KeyPEM()+node.CertificatePEM()), 0o600)
 }
 
+func (c *cluster) control() bench.Control {
+	return bench.Control(nodesScript + " " + c.program + " " + c.dir)
+}
+
 // target returns the options that run a workload on the cluster. It fails if a node is down.
 func (c *cluster) target(ctx context.Context, encrypted bool) (bench.Options, error) {
-	control := bench.Control(nodesScript + " " + c.program + " " + c.dir)
+	control := c.control()
 	pids, err := control.PIDs(ctx)
 	if err == nil && len(pids) < 3 {
 		err = fmt.Errorf("only %d of 3 nodes are running", len(pids))

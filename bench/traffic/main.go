@@ -8,6 +8,9 @@
 //
 // "traffic soak" (make bench-soak) checks that odradek's resource usage and latency stay level while
 // clients and topics come and go.
+//
+// "traffic volume" (make bench-volume) measures restarts, elections and cold reads with large logs on
+// slow volumes. It needs root, cgroup v1, strace and 42 GB of disk space.
 package main
 
 import (
@@ -53,7 +56,7 @@ func main() {
 	flag.IntVar(&o.port, "port", 0, "use 40 ports per side after this multiple of 10 (default 24600, and 24720 for soak)")
 	flag.IntVar(&o.rounds, "rounds", 3, "measure each row this many times on each side")
 	flag.IntVar(&o.tries, "tries", 3, "try a round at most this many times while other load disturbs it, or the first while Kafka's CPU use has not settled")
-	flag.Float64Var(&o.scale, "scale", 1, "multiply all rates and durations of the comparison by this factor")
+	flag.Float64Var(&o.scale, "scale", 1, "multiply all rates and durations of the comparison, or the data of volume, by this factor")
 	flag.Float64Var(&o.warmupSeconds, "warmup", 180, "warm up Kafka for this many seconds")
 	flag.DurationVar(&o.soakTime, "for", time.Hour, "soak for this long")
 	flag.Parse()
@@ -79,8 +82,8 @@ func namesFlag(list *[]string, name, usage string, valid []string) {
 
 func (o *options) run(ctx context.Context, mode string) error {
 	switch {
-	case mode != "compare" && mode != "soak":
-		return fmt.Errorf("the argument after the flags must be compare or soak, got %q", mode)
+	case mode != "compare" && mode != "soak" && mode != "volume":
+		return fmt.Errorf("the argument after the flags must be compare, soak or volume, got %q", mode)
 	case o.port%10 != 0:
 		return fmt.Errorf("-port must be a multiple of 10, got %d", o.port)
 	case !(o.scale > 0 && o.warmupSeconds > 0 && o.rounds > 0 && o.tries > 0 && o.soakTime > 0):
@@ -97,5 +100,8 @@ func (o *options) run(ctx context.Context, mode string) error {
 		return o.soak(ctx)
 	}
 	o.port = cmp.Or(o.port, 24600)
+	if mode == "volume" {
+		return o.compareVolumes(ctx)
+	}
 	return o.compare(ctx)
 }

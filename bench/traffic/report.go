@@ -30,7 +30,10 @@ func (o *options) writeReport(summary reports.Measurement, details []reports.Sec
 
 func markdown(m reports.Measurement, curvesFile string) string {
 	blocks := append([]string{"# " + m.Title}, m.Words...)
-	blocks = append(blocks, "    "+strings.Join(m.Commands, "\n    "), fmt.Sprintf("[%s](%[1]s) has the curves; download it and open it in a browser.", curvesFile))
+	blocks = append(blocks, "    "+strings.Join(m.Commands, "\n    "))
+	if curvesFile != "" {
+		blocks = append(blocks, fmt.Sprintf("[%s](%[1]s) has the curves; download it and open it in a browser.", curvesFile))
+	}
 	for _, section := range m.Sections {
 		blocks = append(append(blocks, "## "+section.Name), section.Words...)
 		for _, t := range section.Tables {

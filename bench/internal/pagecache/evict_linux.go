@@ -1,4 +1,4 @@
-package bench
+package pagecache
 
 import (
 	"os"
@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// evictFile removes a file from the page cache. It syncs first, because dirty pages would stay.
-func evictFile(name string) error {
+// Evict removes a file from the page cache. It syncs first, because dirty pages would stay.
+func Evict(name string) error {
 	file, err := os.Open(name)
 	if err != nil {
 		return err
