@@ -105,6 +105,9 @@ func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (
 			ID: metadata.FormatID(t.ID), Name: t.Name(), DeletedMs: t.DeletedMs(), ExpiresMs: t.ExpiresMs(),
 			Tiered: img.DeletedTopic(t.ID) != nil, Mirror: t.Configs()[config.MirrorSource] != "", DisplacedFrom: t.DisplacedFrom(),
 		}
+		if holder := img.Topic(t.Name()); holder != nil && kept.Find(img, holder.ID).RestoredMs() >= t.DeletedMs() {
+			topic.HolderDeletedMs = kept.Find(img, holder.ID).DeletedMs()
+		}
 		if live != nil {
 			topic.LiveAs = live.Name
 			topics = append(topics, topic)
@@ -134,14 +137,18 @@ func (h *Handler) changeKept(ctx context.Context, c call, op backuprpc.Operation
 	may := func(operation Operation, topic string) bool {
 		return h.authorize(c, operation, ResourceCluster, clusterName, acl.Tried) || h.authorizeTopic(c, operation, topic)
 	}
+	aclName := target.Name
+	if t.WouldBeDisplaced(img, target.Name) {
+		aclName = t.Name()
+	}
 	req := &history.Request{TopicID: id, Erase: erase, Replace: replace, ValidateOnly: target.ValidateOnly, Origin: &changes.Origin{Actor: c.actor(), Action: changes.Erase}}
 	switch {
 	case !t.Exists() || !h.authorizeTopic(c, OpDescribe, t.Name()):
 		return callErrorf(kerr.UnknownTopicID, "the deleted topic is not kept, or you may not see it")
 	case erase && !may(OpDelete, t.Name()):
 		return callErrorf(kerr.TopicAuthorizationFailed, "erasing needs the permission Delete on topic %s", t.Name())
-	case !erase && (!h.authorizeTopic(c, OpRead, t.Name()) || !may(OpCreate, target.Name)):
-		return callErrorf(kerr.TopicAuthorizationFailed, "restoring needs the permissions Read on topic %s and Create on topic %s", t.Name(), target.Name)
+	case !erase && (!h.authorizeTopic(c, OpRead, t.Name()) || !may(OpCreate, aclName)):
+		return callErrorf(kerr.TopicAuthorizationFailed, "restoring needs the permissions Read on topic %s and Create on topic %s", t.Name(), aclName)
 	case replace && !may(OpDelete, target.Name):
 		return callErrorf(kerr.TopicAuthorizationFailed, "replacing needs the permission Delete on topic %s", target.Name)
 	case replace && live != nil && (!h.authorizeTopic(c, OpRead, live.Name) || !may(OpDelete, live.Name)):

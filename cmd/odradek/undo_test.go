@@ -112,6 +112,64 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 	})
 }
 
+func TestUndoKeepsTheOriginalOfATopicThatWasDeletedTwice(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Topic("t", 1, "retention.ms=-1"), brokertest.Topic("u", 1, "retention.ms=-1"))
+	deleteTwice := func(topic string) {
+		runSteps(t, c, []step{{line: "produce " + topic, input: "a\n"}})
+		for _, value := range []string{"b\n", "c\n"} {
+			runSteps(t, c, []step{{line: "topic delete " + topic}, {line: "topic create " + topic}, {line: "produce " + topic, input: value}})
+		}
+	}
+	deleteTwice("t")
+	since := nextMillisecond()
+	deleteTwice("u")
+	runSteps(t, c, []step{
+		{line: "undo --replace --execute --since " + since, want: "undo --topic u --replace", fails: true},
+		{line: "undo --topic u --replace --execute", want: "as u-replaced- … Done"},
+		{line: "undo --topic t --replace --execute", want: "--force", fails: true},
+		{line: "undo --topic t --replace --execute --force", want: "deleted more than once … Done … --topic t --append"},
+		{line: "undo --topic t|u --append --execute"},
+	})
+	for _, topic := range []string{"t", "u"} {
+		runSteps(t, c, []step{
+			{line: "consume --until end " + topic, want: "a\nb\nc\n"},
+			{line: "config --describe --topic " + topic, want: "retention.ms=-1"},
+		})
+	}
+}
+
+func TestAppendStartsOnlyIfItCanFinish(t *testing.T) {
+	t.Parallel()
+	const appendAll = "undo --topic t --append --execute --force"
+	runSteps(t, newSite(t, brokertest.Topic("t", 1, "max.message.bytes=1000", "cleanup.policy=compact")).cluster, []step{
+		{line: "topic delete t"},
+		{line: "topic create t"},
+		{line: "produce t", input: "small\n" + strings.Repeat("x", 2000) + "\n"},
+		{line: "undo --topic t --replace --execute"},
+		{line: appendAll, want: "max.message.bytes=", fails: true},
+		{line: "config alter topic t max.message.bytes=3000"},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation read --operation write -t t"},
+		{line: appendAll, want: "permission Delete", fails: true},
+		{line: "consume t --until end", want: "!small"},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation all -t t"},
+		{line: appendAll, want: "without a key … Done"},
+		{line: "consume t --until end", want: "small\nxxx"},
+	})
+}
+
+func TestUndoRewindsAPartitionThatHadNoOffset(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Topic("t", 2))
+	runSteps(t, c, []step{{line: "group reset g -t t:0 --to-earliest --execute"}})
+	since := nextMillisecond()
+	runSteps(t, c, []step{
+		{line: "produce t --partition 1", input: numberedLines(0, 3)},
+		{line: "group reset g -t t --to-latest --execute"},
+		{line: "undo --group g --execute --since " + since, want: "Set t-1: 3 -> 0 … Done"},
+	})
+}
+
 func TestUndoRestoresTheOffsetsTopic(t *testing.T) {
 	t.Parallel()
 	runSteps(t, brokertest.Start(t, brokertest.Topic("t", 1)), []step{

@@ -162,7 +162,11 @@ func (p *Plan) restoreKept(t kept.Topic, name string, validateOnly bool) *failur
 	if f := p.checkRestorable(t, name); f != nil || validateOnly {
 		return f
 	}
+	displaced := t.WouldBeDisplaced(p.image(), name)
 	p.addKept(t, name, 0)
+	if displaced {
+		p.addAll(t.DisplacedRecords(t.Name()))
+	}
 	return nil
 }
 

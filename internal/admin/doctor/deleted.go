@@ -40,6 +40,7 @@ func deletedTopics(c *Cluster) []Finding {
 		}
 		names, patterns, bytes = append(names, name), append(patterns, regexp.QuoteMeta(t.Name)), bytes+t.Bytes
 	}
+	patterns = slices.Compact(patterns)
 	if len(patterns) > namesMax {
 		patterns = []string{".*"}
 	}

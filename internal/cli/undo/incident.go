@@ -89,6 +89,9 @@ func (in *incident) add(c changes.Change, replace bool) (reason string) {
 	case t != nil && t.DisplacedFrom != "":
 	case in.created[c.TopicID]:
 		if c.Action == changes.Delete && t != nil && t.LiveAs == "" {
+			if in.restoresName(t.Name) || t.isInterim() {
+				return "an earlier topic gets its name; to get its records too, run afterwards: odradek undo --topic " + t.Name + " --replace"
+			}
 			return "the topic did not exist at that time; to restore it anyway, run: odradek undo --topic " + t.ID
 		}
 	case c.Kind == changes.ACL:

@@ -61,7 +61,30 @@ func (u *undoer) planPastOffsets(ctx context.Context) error {
 			c.Items = append(c.Items, item)
 		}
 	}
+	if err := u.rewindUncommitted(ctx, c.Items); err != nil {
+		return err
+	}
 	return u.planOffsets(ctx, c)
+}
+
+// rewindUncommitted gives the log start offset to the partitions that had no offset. Without one, a
+// consumer with auto.offset.reset=latest would skip the records that it is meant to read again.
+func (u *undoer) rewindUncommitted(ctx context.Context, items []changes.Item) (err error) {
+	starts := map[string]map[int32]kadm.ListedOffset{}
+	for i, item := range items {
+		if item.Old != nil {
+			continue
+		}
+		topic, index := item.Partition()
+		if starts[topic] == nil {
+			if starts[topic], _, err = u.bounds(ctx, topic); err != nil {
+				return err
+			}
+		}
+		items[i].Old = changes.Text(starts[topic][index].Offset)
+		addf(&u.Notes, "%s had no offset at that time, so the group will read it from the start.", item.Key)
+	}
+	return nil
 }
 
 func (u *undoer) pastOffsets(ctx context.Context) (changes.PastOffsets, error) {

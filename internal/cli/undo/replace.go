@@ -25,7 +25,19 @@ const transactionQuiet = 10 * time.Second
 
 func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
 	var appendable []string
-	for _, t := range topics {
+	named := map[string]bool{}
+	for _, t := range topics { // the oldest first
+		if named[t.Name] && !t.isInterim() {
+			addf(&u.Conflicts, "%s was deleted more than once, and the topic that was deleted first would get the name. "+
+				"To give it to the one that was deleted at %s, use --topic=%s instead.", t.Name, formatTime(t.DeletedMs), t.ID)
+		}
+		if named[t.Name] || t.isInterim() && u.topic != t.ID {
+			if err := u.topicError(t, u.planInterim(ctx, t)); err != nil {
+				return err
+			}
+			continue
+		}
+		named[t.Name] = true
 		records, err := u.planOneReplace(ctx, t)
 		if err := u.topicError(t, err); err != nil {
 			return err
@@ -43,12 +55,39 @@ func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
 	return nil
 }
 
+// isInterim reports whether a topic had its name only while the topic that has it now was deleted.
+func (t *keptTopic) isInterim() bool {
+	return 0 < t.HolderDeletedMs && t.HolderDeletedMs <= t.DeletedMs
+}
+
+// planInterim restores a topic as a displaced one, because an older topic gets or has its name.
+func (u *undoer) planInterim(ctx context.Context, t *keptTopic) error {
+	if t.LiveAs != "" || !acceptsAppend(t) {
+		addf(&u.Unreverted, "The topic %s that was deleted at %s (%s) is newer than the one that gets the name, and can't be appended to it.", t.Name, formatTime(t.DeletedMs), t.ID)
+		return nil
+	}
+	id, err := metadata.ParseID(t.ID)
+	if err != nil {
+		return err
+	}
+	name := kept.DisplacedName(t.Name, id)
+	if err := u.addCall(ctx, changes.OpRestore, changes.Target{TopicID: t.ID, Name: name}); err != nil {
+		return err
+	}
+	u.expectOnline(t, name)
+	addf(&u.Steps, "Restore the newer topic %s, deleted at %s, as %s, so that its records can be appended.", t.Name, formatTime(t.DeletedMs), name)
+	return nil
+}
+
 // planOneReplace returns the number of records in the topic that would be displaced.
 func (u *undoer) planOneReplace(ctx context.Context, t *keptTopic) (records int64, err error) {
 	if err := u.addCall(ctx, changes.OpReplace, changes.Target{TopicID: t.ID, Name: t.Name}); err != nil {
 		return 0, err
 	}
 	u.expectOnline(t, t.Name)
+	if t.HolderDeletedMs > 0 {
+		addf(&u.Conflicts, "An earlier undo has restored the topic that is named %s now. It would lose that name, with its partitions, settings and offsets.", t.Name)
+	}
 	if t.LiveAs == "" {
 		addf(&u.Steps, "Restore topic %s, deleted at %s, with its records, its settings and its groups' offsets.", t.Name, formatTime(t.DeletedMs))
 	} else {
@@ -164,5 +203,7 @@ func appendAdvice(topics []string) string {
 	for i, name := range topics {
 		patterns[i] = regexp.QuoteMeta(name)
 	}
+	slices.Sort(patterns)
+	patterns = slices.Compact(patterns)
 	return fmt.Sprintf("The newer records can be appended to the restored ones. %s To do that, run: odradek undo --topic %s --append", appendEffects, quote.Shell(strings.Join(patterns, "|")))
 }

@@ -116,7 +116,7 @@ func (u *undoer) planKept(ctx context.Context, topics []*keptTopic) error {
 		for _, t := range topics {
 			names[t.Name] = true
 		}
-		if len(names) < len(topics) || u.as != "" && len(topics) > 1 {
+		if len(names) < len(topics) && !u.replace || u.as != "" && len(topics) > 1 {
 			var table strings.Builder
 			_ = printKept(&table, topics) // a Builder does not fail
 			return fmt.Errorf("several deleted topics match; choose one with --topic TOPIC-ID:\n%s", strings.TrimSpace(table.String()))

@@ -80,6 +80,9 @@ type KeptTopic struct {
 	LiveAs string `json:"liveAs,omitempty"`
 	// DisplacedFrom is the name that the topic has ceded to a restored one.
 	DisplacedFrom string `json:"displacedFrom,omitempty"`
+	// HolderDeletedMs is set if a restored topic has taken the name since. It is the time of that topic's
+	// deletion or last rename.
+	HolderDeletedMs int64 `json:"holderDeletedMs,omitempty"`
 }
 
 // KeptPartition is a partition of a KeptTopic.

@@ -28,6 +28,12 @@ func IsDisplaced(img *metadata.Image, topic *metadata.Topic) bool {
 	return strings.Contains(topic.Name, displacedInfix) && Find(img, topic.ID).DisplacedFrom() != ""
 }
 
+// WouldBeDisplaced reports whether a kept topic is displaced if it is restored under a name. That is
+// for a topic that had its name only between two deletions.
+func (t Topic) WouldBeDisplaced(img *metadata.Image, name string) bool {
+	return img.Level() >= metadata.Level46 && t.DisplacedFrom() == "" && name == DisplacedName(t.Name(), t.ID)
+}
+
 // DisplacedFrom returns the name that the topic has ceded, or "".
 func (t Topic) DisplacedFrom() string { return t.keys["displaced.from"] }
 
