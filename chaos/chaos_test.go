@@ -94,6 +94,9 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 		if k == SlowSync {
 			continue // see TestSafeguardsCostNoAvailability in package sim
 		}
+		if k == SlowTopic {
+			continue // see TestSeedsHaveEveryDiskPlan
+		}
 		if k == LateRequests {
 			continue // see TestGeneratedPlansFitDriverWithoutFeatures in package proc
 		}

@@ -41,6 +41,8 @@ type Cluster struct {
 	Buggify *Buggify `json:"buggify,omitempty"`
 	// Age, if set, scales the brokers' long timers, limits and counters. It exists only in simulations.
 	Age *Age `json:"age,omitempty"`
+	// Disk, if set, limits the brokers' page caches. It exists only in simulations.
+	Disk *Disk `json:"disk,omitempty"`
 }
 
 // Buggify selects the enabled buggify points: places in the broker's code that can choose a legal

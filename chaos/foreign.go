@@ -55,7 +55,7 @@ func (p Plan) OnForeign(f Foreign) Plan {
 		topics[i].FirstOffset = 0
 		rename(&topics[i].Name)
 	}
-	p.Cluster = Cluster{Nodes: f.Nodes, Topics: topics}
+	p.Cluster, p.DiskBounds = Cluster{Nodes: f.Nodes, Topics: topics}, DiskBounds{}
 	p.Producers, p.Consumers, p.Deleters = slices.Clone(p.Producers), slices.Clone(p.Consumers), slices.Clone(p.Deleters)
 	for i := range p.Producers {
 		renameAll(&p.Producers[i].Topics)

@@ -34,7 +34,7 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // (generate_corpus.go). Most plans also have extreme settings (generate_settings.go).
 // One in 30 has a single fault that lasts (generate_lasting.go).
 // About a quarter have an aged cluster (generate_age.go), and one in 20 ends with a restore
-// (generate_restore.go).
+// (generate_restore.go). One in 16 is about checkpoints or data outside the cache (generate_disk.go).
 // A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
 // requests (conformance.go), and half have client profiles (generate_profiles.go). At least a quarter
 // have the default timeouts (generate_defaults.go), some with only planned maintenance (planned.go).
@@ -45,6 +45,10 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 		return p
 	}
 	p := generateBySeed(seed, total)
+	if p.BoundsDisk() {
+		generateConformance(&p)
+		return p
+	}
 	generateTiering(&p)
 	generateConformance(&p)
 	generateUncleanRecovery(&p)
@@ -52,6 +56,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	generateProfiles(&p)
 	generateDeadLetters(&p)
 	generateAge(&p)
+	generateSmallCache(&p)
 	generateUndo(&p)
 	return p
 }

@@ -17,11 +17,15 @@ const (
 	// The fractions of the focused and mixed plans that are replaced by a plan for expiry, for churn,
 	// or with a restore.
 	expirySeeds, churnSeeds, restoreSeeds = 0.14, 0.09, 0.08
+	// The same for a plan with power losses in checkpoints, and for each of the two with DiskBounds. They
+	// replace no plan that has the default timeouts.
+	checkpointSeeds, diskBoundsSeeds = 0.12, 0.06
 	// agedSeeds is the fraction of the other plans with short timeouts whose cluster is aged.
 	agedSeeds = 0.35
 )
 
-// generateLongLived generates the plans of the seeds that are about expiry, churn or a restore.
+// generateLongLived generates the plans of the seeds that are about expiry, churn, a restore or
+// large logs.
 func generateLongLived(seed uint64, total time.Duration) (p Plan, ok bool) {
 	switch u := Stream(seed, "long-lived").Float64(); {
 	case seed < agedFrom:
@@ -33,6 +37,14 @@ func generateLongLived(seed uint64, total time.Duration) (p Plan, ok bool) {
 		return generateAged(focus{name: "churn", add: focusChurn, points: []string{"late-metadata"}, probes: probes}, seed, total), true
 	case u < expirySeeds+churnSeeds+restoreSeeds:
 		return generateRestore(seed, total), true
+	case hasDefaults(seed):
+	case u >= 1-checkpointSeeds:
+		return generateCheckpoints(seed, total), true
+	case total < RunDefault:
+	case u >= 1-checkpointSeeds-diskBoundsSeeds:
+		return generateBoundedReads(seed, total), true
+	case u >= 1-checkpointSeeds-2*diskBoundsSeeds:
+		return generateSlowTopic(seed, total), true
 	}
 	return p, false
 }

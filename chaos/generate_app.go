@@ -54,9 +54,9 @@ func WithAppOf(p Plan, app App) Plan {
 	p.Side, p.Migration, p.Succession = SideClients{}, nil, false
 	p.Extremes = slices.DeleteFunc(slices.Clone(p.Extremes), func(e Extreme) bool { return e.Topic+e.Group != "" })
 	p.Tenant, p.Conformance, p.ValidRequests = nil, 0, false
-	p.Cluster.Age, p.Restore = nil, nil
+	p.Cluster.Age, p.Cluster.Disk, p.Restore, p.DiskBounds = nil, nil, nil, DiskBounds{}
 	app.AddImpliedTopics()
-	p.Schedule = retargetLeaders(&p, app.Topics)
+	p.Schedule = slices.DeleteFunc(retargetLeaders(&p, app.Topics), func(f Fault) bool { return f.Kind == SlowTopic })
 	p.Cluster = p.Cluster.ForApp()
 	p.Cluster.Topics, p.Cluster.GroupConfig = nil, nil
 	app.Kills, app.NetworkFaults = generateKills(&p, &app), generateNetworkFaults(&p, &app)

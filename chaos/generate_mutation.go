@@ -43,7 +43,7 @@ func Mutate(seed uint64, plan, mate Plan) Plan {
 	r, mateCopy := Stream(seed, "mutation"), mate.clone()
 	for range mutationsMax {
 		m := mutation{r: r, plan: plan.clone(), mate: &mateCopy}
-		m.plan.ResumeWithin = 0 // it holds only for a single fault
+		m.plan.ResumeWithin, m.plan.DiskBounds = 0, DiskBounds{} // they hold only for the original faults
 		m.spliceSchedule()
 		for r.Float64() < anotherChange {
 			weighted(r, changes)(&m)

@@ -17,7 +17,7 @@ const recopyIntervalKey = "remote.log.compacted.copy.interval.ms"
 // have any, an unfocused one replaces it.
 func DrawTiered(seed uint64, total time.Duration) Plan {
 	p := generateBySeed(seed, total)
-	if !p.mayTier() {
+	if !p.mayTier() || p.BoundsDisk() {
 		p = DrawUnfocused(seed, total)
 	}
 	addTiering(&p)

@@ -52,6 +52,12 @@ func lastingKinds() []kindSpec {
 			apply:  actionOf(SyncDelays.SetSyncDelays), undo: actionOf(SyncDelays.SetSyncDelays),
 		},
 		{
+			kind: SlowTopic, on: onDisk,
+			doc:    "add the mean of delay to every sync of a topic's files, and to every read of them that misses the cache of cluster.disk",
+			params: []param{{name: "topic", need: required, validate: clusterTopic}, {name: "delay", need: required, validate: delays(time.Minute)}},
+			apply:  actionOf(TopicDelays.SetTopicDelays), undo: actionOf(TopicDelays.SetTopicDelays),
+		},
+		{
 			kind: BlockPort, on: onLinks, minNodes: 2,
 			doc:   "drop the traffic of other nodes to the targets' inter-broker port; clients and the controller port are not affected",
 			apply: actionOf(Firewalls.SetBlockedPorts), undo: actionOf(Firewalls.SetBlockedPorts),

@@ -45,6 +45,7 @@ type Params struct {
 
 	Settings string `json:"settings,omitempty"` // see BrokerSettings
 	Status   int    `json:"status,omitempty"`   // HTTP status of the object store
+	Topic    string `json:"topic,omitempty"`    // whose files are slow
 
 	// WithoutMetadata restores a backup without the metadata log and the node's identity.
 	WithoutMetadata bool `json:"without_metadata,omitempty"`
@@ -116,6 +117,10 @@ func directories(from int) validator {
 		most := max(c.Dirs, 1)
 		return mustBe(value.(int) >= from && value.(int) <= most, "between %d and %d, the number of log directories", from, most)
 	}
+}
+
+func clusterTopic(value any, c *Cluster) error {
+	return mustBe(c.HasTopic(value.(string)), "one of the cluster's topics")
 }
 
 func delays(most time.Duration) validator {

@@ -29,6 +29,8 @@ type Plan struct {
 	// ResumeWithin, if set, requires service between that long after the first fault and the end of the
 	// fault phase (see lasting.go).
 	ResumeWithin Duration `json:"resume_within,omitzero"`
+	// DiskBounds, if set, limit what stored data may cost.
+	DiskBounds DiskBounds `json:"disk_bounds,omitzero"`
 	// Reassignments and ReplicaMoves are operator requests that run alongside the faults.
 	Reassignments []Reassignment `json:"reassignments,omitempty"`
 	ReplicaMoves  []ReplicaMove  `json:"replica_moves,omitempty"`
@@ -170,7 +172,7 @@ func (p *Plan) Validate() error {
 	if err := p.Schedule.check(&cluster, p.Phases); err != nil {
 		return err
 	}
-	return cmp.Or(p.checkOperatorFaults(), p.checkLasting(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.checkAge(), p.Branch.check())
+	return cmp.Or(p.checkOperatorFaults(), p.checkLasting(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.checkAge(), p.checkDisk(), p.Branch.check())
 }
 
 // checkEach validates each client in a list. name is the list's JSON name.

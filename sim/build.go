@@ -11,6 +11,7 @@ import (
 	"odradek/sim/check"
 	"odradek/sim/check/answers"
 	"odradek/sim/clock"
+	"odradek/sim/disksim"
 	"odradek/sim/faults"
 	"odradek/sim/guest"
 	"odradek/sim/host"
@@ -41,6 +42,11 @@ func (r *run) build() error {
 		}
 		if r.options.Older != nil && r.plan.Schedule.BeginsOlder(number) {
 			n.SetProgram(r.options.Older)
+		}
+		if d := r.plan.Cluster.Disk; d != nil {
+			params := n.Disk().Params()
+			params.Cache = disksim.Cache{Bytes: d.CacheBytes, Latency: d.ReadLatency.D(), BytesPerSecond: d.ReadBytesPerSecond}
+			n.Disk().SetParams(params)
 		}
 		r.brokers = append(r.brokers, n)
 	}
@@ -141,6 +147,11 @@ func (r *run) sent(at clock.Time, from, to netsim.End, data []byte) {
 	}
 	r.answers.Sent(at, from, to, data)
 	r.traffic.sent(at, from, to, data)
+	if r.plan.DiskBounds.ReadBytes > 0 {
+		if n := r.simulation.Node(from.Host); r.target.IsBroker(n) {
+			r.view.CheckReads(at, n.Name(), n.Disk().Misses(), len(data))
+		}
+	}
 	if r.requests != nil {
 		r.requests.Sent(int64(at), from, to, data)
 	}

@@ -410,6 +410,7 @@ func (r *run) checkResult() error {
 	r.view.CheckAvailable(r.simulation.Now())
 	r.view.CheckLasting(table, r.result.Faults)
 	r.view.CheckWritable(r.simulation.Now(), table)
+	r.view.CheckWriteLatency(r.simulation.Now(), table)
 	if promises.Progress {
 		r.reportOverdue(oracle.Overdue(&r.plan, table))
 		for _, detail := range workload.Undone(&r.plan, table) { // A succession must not set a group back.

@@ -69,7 +69,7 @@ func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 	task := guest.Task{
 		Role: role, Name: result.NodeName(number), Settings: settings,
 		Seed: t.plan.Seed<<8 + uint64(number), Cluster: chaos.Cluster{Buggify: t.plan.Cluster.Buggify, Age: t.plan.Cluster.Age}, Decisions: len(t.plan.VoterChanges) > 0,
-		Probes: t.plan.Schedule.Watched(), LogLevel: slog.LevelDebug,
+		Probes: t.plan.Schedule.Watched(), LogLevel: slog.LevelDebug, CheapAssertions: t.plan.BoundsDisk(),
 	}
 	t.useStore(&task)
 	return task

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"odradek/broker/record"
+	"odradek/internal/base/aging"
 )
 
 // Comparing a segment with its digest reads all of it, which a fetch must not wait for. So the digest
@@ -20,9 +21,9 @@ import (
 const digestPartFormat = "%d -2 %d %d %d %d 0"
 
 const (
-	// Parts grow from the first of these sizes in bytes to the second, so that segments of any size
+	// Parts grow from this size in bytes to aging.DigestPartBytesMax, so that segments of any size
 	// have several.
-	digestPartBytesMin, digestPartBytesMax = 2 << 10, 8 << 20
+	digestPartBytesMin = 2 << 10
 	// digestPartLinesBytesMax is the size of DigestFile from which parts are omitted, which keeps it
 	// below checkpointSizeMax. It is reached with about a terabyte of compacted records in one log.
 	digestPartLinesBytesMax = 8 << 20
@@ -40,6 +41,11 @@ func (p *digestPart) add(header record.Batch) {
 		p.sum = (p.sum ^ field) * fnvPrime
 	}
 	p.end += int64(header.Size())
+}
+
+func (p digestPart) isFull() bool {
+	size := p.end - p.start
+	return size >= max(3*p.start, digestPartBytesMin) || aging.DigestPartBytesMax.ReachedBy(int(size))
 }
 
 // matches reports whether the part can be read from file, and is unchanged.
@@ -64,7 +70,7 @@ func (parts digestParts) add(header record.Batch, position int64) digestParts {
 	if position != parts.end() {
 		return nil
 	}
-	if n := len(parts); n == 0 || position-parts[n-1].start >= min(max(3*parts[n-1].start, digestPartBytesMin), digestPartBytesMax) {
+	if n := len(parts); n == 0 || parts[n-1].isFull() {
 		parts = append(parts, digestPart{start: position, end: position})
 	}
 	parts[len(parts)-1].add(header)

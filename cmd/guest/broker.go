@@ -70,7 +70,7 @@ func serve(task guest.Task, world env.Env) error {
 		})
 	}
 	startProbes(task.Probes)
-	startAssertions()
+	startAssertions(!task.CheapAssertions)
 	options := broker.Options{Env: world, Static: static, Logger: logger, PanicIsFatal: true, OnFailure: onFailure}
 	objects := &reportingStore{Store: storeClient(task, world)}
 	if task.Store != "" {
@@ -137,10 +137,10 @@ func startProbes(names []string) {
 	})
 }
 
-// startAssertions enables all assertions. A violation is reported, with its stack in the log, and
+// startAssertions enables the assertions. A violation is reported, with its stack in the log, and
 // the broker then continues as it would in production.
-func startAssertions() {
-	invariant.SetExpensive(true)
+func startAssertions(expensive bool) {
+	invariant.SetExpensive(expensive)
 	invariant.SetHandler(func(v *invariant.Violation) {
 		emit(guest.Line{Event: guest.EventAssertion, Point: v.Error(), Leader: -1})
 		debug.PrintStack()

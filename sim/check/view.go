@@ -37,6 +37,7 @@ type View struct {
 	skipped    map[nodeKey]int32        // the partition epoch at which a node last skipped a leader epoch
 	reporters  []string                 // the nodes that have reported a partition, in the order of their first report
 	vanished   []vanishedLog
+	reads      map[string]readBalance
 	controller int
 	incarnations
 	eligible
@@ -91,6 +92,7 @@ func NewView(nodes int, report Reporter) *View {
 		rollback:  rollback{current: map[string]*nodeState{}},
 		restarted: map[string]clock.Time{},
 		skipped:   map[nodeKey]int32{},
+		reads:     map[string]readBalance{},
 		Buggified: map[string]int{}, Reached: map[string]int{}, Changed: map[string]bool{},
 	}
 }

@@ -49,6 +49,7 @@ type Params struct {
 	// SyncPath makes the sync of a file or directory also cover its current name and those of its
 	// ancestors, as on ext4 with a journal. POSIX does not promise that.
 	SyncPath bool
+	Cache    Cache
 }
 
 // Disk is a tree of files. Not safe for concurrent use.
@@ -69,6 +70,9 @@ type Disk struct {
 	used     int64             // bytes in allocated blocks
 	journal  []change
 	open     []*File
+
+	admissions uint32 // of pages to the cache
+	misses     Misses
 }
 
 // New returns an empty disk. The generator decides what a power loss destroys, and how long calls

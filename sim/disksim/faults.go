@@ -38,6 +38,21 @@ type Faults struct {
 	Hung bool
 	// SyncDelay is added to every sync.
 	SyncDelay time.Duration
+	// TopicDelays are added to the syncs and cache misses in the partition directories of some topics.
+	TopicDelays map[string]time.Duration
+}
+
+// topicDelay returns the delay for a path that includes a directory named TOPIC-PARTITION.
+func (f *Faults) topicDelay(name string) (delay time.Duration) {
+	if len(f.TopicDelays) == 0 {
+		return 0
+	}
+	for _, part := range split(name) {
+		if topic, ok := strings.CutSuffix(strings.TrimRight(part, "0123456789"), "-"); ok {
+			delay = max(delay, f.TopicDelays[topic])
+		}
+	}
+	return delay
 }
 
 // Clogged is a directory in which syncs block until a given time.

@@ -68,6 +68,7 @@ func (f *File) WriteAt(p []byte, off int64) (int, error) {
 		return 0, ErrNoSpace
 	}
 	f.node.writeAt(f.disk, p[:fits], off)
+	f.disk.cacheRange(f.node, off, fits)
 	return int(fits), nil
 }
 

@@ -15,6 +15,8 @@ type block = [BlockSize]byte
 type page struct {
 	data   *block
 	shared bool
+	// admission is Disk.admissions as of when the page last entered a limited cache, or 0.
+	admission uint32
 }
 
 // inode is a file or directory. It holds two states: the current one, which the running machine

@@ -38,7 +38,7 @@ func (f *File) BeginSync(now clock.Time) *Sync {
 	if rate := d.params.BytesPerSecond; rate > 0 {
 		took += time.Duration(dirty * BlockSize * int64(time.Second) / rate)
 	}
-	s.Took = d.delayed(now, took, false) + d.faults.SyncDelay
+	s.Took = d.delayed(now, took, false) + d.faults.SyncDelay + d.faults.topicDelay(f.name)
 	if dirty > 0 {
 		s.Took += d.clogged(now, f.name)
 	}

@@ -3,6 +3,7 @@ package faults
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"odradek/chaos"
 	"odradek/sim/clock"
@@ -46,6 +47,9 @@ func (t *Target) SetDiskSpeed(act chaos.Act) error { return t.SetDisks(act) }
 // SetSyncDelays implements chaos.SyncDelays.
 func (t *Target) SetSyncDelays(act chaos.Act) error { return t.SetDisks(act) }
 
+// SetTopicDelays implements chaos.TopicDelays.
+func (t *Target) SetTopicDelays(act chaos.Act) error { return t.SetDisks(act) }
+
 // FillDisks implements chaos.Disks.
 func (t *Target) FillDisks(act chaos.Act) error {
 	t.watchFull(act)
@@ -69,6 +73,11 @@ func (t *Target) diskFaults(number int) disksim.Faults {
 			faults.StallUntil, faults.StallAll = max(faults.StallUntil, clock.Time(f.End())), true
 		case chaos.SlowSync:
 			faults.SyncDelay = max(faults.SyncDelay, p.Delay.Mean.D())
+		case chaos.SlowTopic:
+			if faults.TopicDelays == nil {
+				faults.TopicDelays = map[string]time.Duration{}
+			}
+			faults.TopicDelays[p.Topic] = max(faults.TopicDelays[p.Topic], p.Delay.Mean.D())
 		case chaos.HungDisk:
 			faults.Hung = true
 		case chaos.DiskError:

@@ -71,6 +71,7 @@ var _ interface {
 	chaos.Firewalls
 	chaos.Rejections
 	chaos.SyncDelays
+	chaos.TopicDelays
 	chaos.NameServers
 	chaos.Machines
 	chaos.Disks

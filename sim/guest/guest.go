@@ -82,6 +82,8 @@ type Task struct {
 	Store string `json:"store,omitempty"`
 	// Decisions makes a broker report EventDecision.
 	Decisions bool `json:"decisions,omitempty"`
+	// CheapAssertions turns off a broker's expensive assertions.
+	CheapAssertions bool `json:"cheap_assertions,omitempty"`
 	// Probes lists the probes for which a broker reports EventProbeAgain.
 	Probes []string `json:"probes,omitempty"`
 	// LogLevel is the lowest level that a broker logs.

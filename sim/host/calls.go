@@ -75,6 +75,7 @@ var calls = []call{
 	{extensionModule, "runtime_value", "iiiii", nil, runtimeValue},
 	{extensionModule, "set_runtime_value", "iiii", nil, setRuntimeValue},
 	{extensionModule, "name_server", "i", nil, nameServer},
+	{extensionModule, "read_at", "iiiIii", always(Reads), readAt},
 }
 
 func opNames() []string {

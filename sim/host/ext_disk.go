@@ -1,6 +1,11 @@
 package host
 
-import "odradek/sim/clock"
+import (
+	"io"
+
+	"odradek/sim/clock"
+	"odradek/sim/trace"
+)
 
 // Disk calls that WASI lacks.
 
@@ -42,6 +47,26 @@ func lock(p *process, s []uint64) errno {
 		return e
 	}
 	return toErrno(d.file.Lock())
+}
+
+// readAt(fd, buffer, size, offset, &length, &waitNs) is like fd_pread, but leaves the wait for a cache
+// miss to the guest, so that its other goroutines can run meanwhile.
+func readAt(p *process, s []uint64) errno {
+	d, e := p.regular(s[0])
+	if e != errOK {
+		return e
+	}
+	buffer, ok := p.bytes(s[1], s[2])
+	if !ok {
+		return errFault
+	}
+	n, err := d.file.ReadAt(buffer, int64(s[3]))
+	p.args.c = trace.Sum(buffer[:n])
+	e = p.put64(s[5], uint64(d.file.Load(int64(s[3]), n)))
+	if err != nil && err != io.EOF {
+		e = toErrno(err)
+	}
+	return p.transfer(s[0], s[4], n, e, true)
 }
 
 // syncStart(fd, &op) starts a sync that, unlike fd_sync, does not block the guest's other

@@ -155,6 +155,7 @@ func fdPread(p *process, s []uint64) errno {
 		at += int64(n)
 		return n, err
 	})
+	p.spend(d.file.Load(int64(s[3]), n))
 	return p.transfer(s[0], s[4], n, e, true)
 }
 
@@ -206,6 +207,7 @@ func fdRead(p *process, s []uint64) errno {
 			d.pos += int64(n)
 			return n, err
 		})
+		p.spend(d.file.Load(d.pos-int64(n), n))
 		return p.transfer(s[0], s[3], n, e, true)
 	case kindConn:
 		n, e := p.vectors(s[1], s[2], d.conn.Read)

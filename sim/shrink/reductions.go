@@ -53,6 +53,7 @@ var reductions = []reduction{
 	withoutConformance,
 	withoutBuggify,
 	withoutAge,
+	withoutCacheLimit,
 	withoutClientListener,
 	withoutAuthentication,
 	withoutQuorum,
@@ -231,6 +232,14 @@ func withoutAge(plan chaos.Plan) []chaos.Plan {
 		return nil
 	}
 	plan.Cluster.Age = nil
+	return []chaos.Plan{plan}
+}
+
+func withoutCacheLimit(plan chaos.Plan) []chaos.Plan {
+	if plan.Cluster.Disk == nil {
+		return nil
+	}
+	plan.Cluster.Disk = nil
 	return []chaos.Plan{plan}
 }
 

@@ -29,7 +29,7 @@ func (f *file) descriptor(op string) (int, error) {
 	return f.fd, nil
 }
 
-// ReadAt implements env.File.
+// ReadAt implements env.File. Other goroutines run during a cache miss.
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	total := 0
 	for total < len(p) {
@@ -37,14 +37,16 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 		if err != nil {
 			return total, err
 		}
-		n, err := syscall.Pread(fd, p[total:], off+int64(total))
-		if err != nil {
+		var n uint32
+		var waitNs int64
+		if err := failure(hostReadAt(int32(fd), &p[total], uint32(len(p)-total), off+int64(total), &n, &waitNs)); err != nil {
 			return total, pathError("read", f.name, err)
 		}
 		if n == 0 {
 			return total, io.EOF
 		}
-		total += n
+		time.Sleep(time.Duration(waitNs))
+		total += int(n)
 	}
 	return total, nil
 }

@@ -41,6 +41,10 @@ func hostMountID(buffer *byte, size uint32, length *uint32) syscall.Errno
 //go:wasmimport odradek lock
 func hostLock(fd int32) syscall.Errno
 
+//go:wasmimport odradek read_at
+//go:noescape
+func hostReadAt(fd int32, buffer *byte, size uint32, offset int64, length *uint32, waitNs *int64) syscall.Errno
+
 //go:wasmimport odradek sync_start
 //go:noescape
 func hostSyncStart(fd int32, op *int32) syscall.Errno

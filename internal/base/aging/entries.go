@@ -94,6 +94,8 @@ var (
 	MergedSegmentsMax = limit("merged-segments", 256, 4)
 	// UncheckpointedBytesMax is how much a log may append to its active segment before a checkpoint is due.
 	UncheckpointedBytesMax = limit("active-segment-checkpoint", 64<<20, 3<<10)
+	// DigestPartBytesMax is the most of a compacted segment that is compared with one sum.
+	DigestPartBytesMax = limit("digest-part-full", 8<<20, 128<<10)
 )
 
 // The counters. A broker chooses the first three. Offsets and sequence numbers start where the

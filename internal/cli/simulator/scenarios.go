@@ -43,6 +43,8 @@ func checkNotSimulatedOnly(plan chaos.Plan) error {
 		return errors.New("a migration between two clusters runs only in simulations: use odradek sim")
 	case plan.Cluster.Age != nil || slices.ContainsFunc(plan.Cluster.Topics, func(t chaos.Topic) bool { return t.FirstOffset > 0 }):
 		return errors.New("a plan with age or first_offset runs only in simulations: use odradek sim")
+	case plan.Cluster.Disk != nil:
+		return errors.New("a plan with cluster.disk runs only in simulations: use odradek sim")
 	case plan.Cluster.ObjectStore:
 		return errors.New("a plan with an object store runs only in simulations: use odradek sim")
 	}
