@@ -38,7 +38,9 @@ type Log struct {
 	checkpointer *Checkpointer
 	reportedTail int64 // guarded by writer
 
-	preparingStart, preparingCopy sync.Mutex // never waited for; see prepare.go
+	// These serialize the preparations in prepare.go, and are acquired before any other lock.
+	preparingStart syncLock
+	preparingCopy  sync.Mutex
 
 	unknownSegments []*segment // guarded by mu; see foreignsegment.go
 }

@@ -24,8 +24,9 @@ type preparedStart struct {
 //
 // truncations is the result of Truncations when offset was chosen. apply is always called.
 func (l *Log) PrepareStart(offset, truncations int64, apply func()) {
-	if offset > l.StartOffset() && l.preparingStart.TryLock() {
-		defer l.preparingStart.Unlock()
+	if offset > l.StartOffset() {
+		l.preparingStart.lock()
+		defer l.preparingStart.unlock()
 		l.syncer.prepareStart(offset, truncations)
 		defer l.syncer.withdrawStart()
 	}
