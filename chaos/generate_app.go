@@ -54,6 +54,9 @@ func WithAppOf(p Plan, app App) Plan {
 	p.Side, p.Migration, p.Succession = SideClients{}, nil, false
 	p.Extremes = slices.DeleteFunc(slices.Clone(p.Extremes), func(e Extreme) bool { return e.Topic+e.Group != "" })
 	p.Tenant, p.Conformance, p.ValidRequests = nil, 0, false
+	if p.Restore != nil && p.Phases.Read == 0 { // The restore has taken the place of the final read.
+		p.Phases.Heal, p.Phases.Read = p.Phases.Heal/2, p.Phases.Heal/2
+	}
 	p.Cluster.Age, p.Cluster.Disk, p.Restore, p.DiskBounds = nil, nil, nil, DiskBounds{}
 	app.AddImpliedTopics()
 	p.Schedule = slices.DeleteFunc(retargetLeaders(&p, app.Topics), func(f Fault) bool { return f.Kind == SlowTopic })
