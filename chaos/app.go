@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // An App is a user's program that replaces the plan's clients. It consists of one or more services.
@@ -42,6 +43,22 @@ type Incident struct {
 	Backlog bool `json:"backlog,omitempty"`
 	// FlakyEndpoints lets calls to HTTP sinks fail in the fault phase, as they do without an incident.
 	FlakyEndpoints bool `json:"flaky_endpoints,omitempty"`
+	// Deadline is how long after the faults every instance may take to accept new work, and how long
+	// after the last input its outputs may take. 0 selects the default.
+	Deadline Duration `json:"deadline,omitempty"`
+	// Poison, if not nil, is a record among the inputs that cannot be processed, and needs no output.
+	Poison *InputRecord `json:"poison,omitempty"`
+	// RepeatsInputs is set if equal inputs are copies of one event, and so need one output together.
+	RepeatsInputs bool `json:"repeats_inputs,omitempty"`
+}
+
+// Validate checks the deadline. The incident may be nil.
+func (in *Incident) Validate() error {
+	const shortest, longest = Duration(30 * time.Second), Duration(time.Hour)
+	if in != nil && in.Deadline != 0 && (in.Deadline < shortest || in.Deadline > longest) {
+		return fmt.Errorf("deadline must be between %s and %s, got %s", shortest, longest, in.Deadline)
+	}
+	return nil
 }
 
 // StartsWithBacklog reports whether the instances wait for the inputs.
@@ -168,7 +185,7 @@ func (a *App) Validate() error {
 		}
 		cluster.Topics = append(cluster.Topics, t.On(cluster))
 	}
-	return cmp.Or(a.checkInputs(cluster), checkPipelines(a.Pipelines))
+	return cmp.Or(a.checkInputs(cluster), checkPipelines(a.Pipelines), a.Incident.Validate())
 }
 
 func (a *App) check(c *Cluster, phases Phases) error {

@@ -21,6 +21,9 @@ type AimedFault struct {
 	// restarts an instance during that outage, which then does not end early.
 	Peer      string `json:"peer,omitempty"`
 	Rebalance bool   `json:"rebalance,omitempty"`
+	// RefuseFallbacks fails the first sends to each retry or dead-letter topic during that outage, as
+	// AimedRefusal does.
+	RefuseFallbacks bool `json:"refuse_fallbacks,omitempty"`
 }
 
 // A Moment is a point in the work of a service that its requests reveal.
@@ -63,8 +66,8 @@ const (
 	// AimedOutage refuses the connections of all instances to a peer. It ends early if the program gives up.
 	AimedOutage AimedKind = "outage"
 	// AimedRefusal fails the service's requests with an error that is not retriable. Produce requests get
-	// TOPIC_AUTHORIZATION_FAILED until the program gives up, unless they write to a pipeline's alternative.
-	// Commits get the error for a wrong generation.
+	// TOPIC_AUTHORIZATION_FAILED until the program gives up. Outside an incident, those to a pipeline's
+	// alternative pass. Commits get the error for a wrong generation.
 	AimedRefusal AimedKind = "refuse"
 )
 
@@ -110,8 +113,8 @@ func (f AimedFault) checkTargets(a *App) error {
 		return fmt.Errorf("service %q does not exist", f.Service)
 	case f.Instance != 0 && (f.Moment != WhileWorking || !a.hasInstance(InstanceName(f.Service, f.Instance))):
 		return fmt.Errorf("instance must be one of the service, and needs the moment %s, got %d and %s", WhileWorking, f.Instance, f.Moment)
-	case f.Kind != AimedOutage && (f.Peer != "" || f.Rebalance):
-		return fmt.Errorf("peer and rebalance need the kind %s, got %s", AimedOutage, f.Kind)
+	case f.Kind != AimedOutage && (f.Peer != "" || f.Rebalance || f.RefuseFallbacks):
+		return fmt.Errorf("peer, rebalance and refuse_fallbacks need the kind %s, got %s", AimedOutage, f.Kind)
 	case f.Kind == AimedOutage && f.Peer != PeerBrokers && !slices.Contains(a.Peers, f.Peer) && (len(a.Services) < 2 || !a.hasService(f.Peer)):
 		return fmt.Errorf("peer must be %s, a dependency, an HTTP sink or one of several services, got %q", PeerBrokers, f.Peer)
 	}

@@ -13,7 +13,7 @@ import (
 // startDirector starts releasing the inputs and playing the aimed faults.
 func (r *run) startDirector() {
 	director := r.apps.traffic.director
-	director.Start(r.traffic.now(), aimTarget{r}, r.options.External.LongestRequests())
+	director.Start(r.traffic.now(), aimTarget{r}, r.options.External.Config)
 	var tick func()
 	tick = func() {
 		if director.Tick(r.traffic.now()); !director.Done() {
@@ -27,7 +27,8 @@ func (r *run) startDirector() {
 func (r *run) awaitDirector() error {
 	director := r.apps.traffic.director
 	return r.runWhile(func(now clock.Time) bool {
-		return r.progress.topicsCreated && (!r.apps.launched || !director.Done() || now < clock.Time(director.Phases().End()))
+		healing := r.plan.App.Incident == nil && now < clock.Time(director.Phases().End()) // an incident has its deadline
+		return r.progress.topicsCreated && (!r.apps.launched || !director.Done() || healing)
 	})
 }
 

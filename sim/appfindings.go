@@ -9,6 +9,19 @@ import (
 	"odradek/sim/clock"
 )
 
+// appContinues reports whether the app gets more time after its faults and inputs.
+func (r *run) appContinues(now, recovering clock.Time) bool {
+	a, log := &r.apps, r.traffic.observer.Log()
+	if log.Ending == nil {
+		return !r.appSettled(now) && r.appNeedsTime(now, recovering)
+	}
+	if now >= a.nextSettledCheck {
+		left := findings.IncidentWait(r.decodeRecords(log), r.plan.App.Pipelines, a.traffic.recoveryTime(), now.Sub(0))
+		a.nextSettledCheck = now.Add(min(left, findings.QuietTime))
+	}
+	return now < a.nextSettledCheck
+}
+
 // appSettled reports whether the run need not wait for the app's timeouts, because its pipelines are
 // complete and its Eventually assertions are true. An app with neither gives no such sign.
 func (r *run) appSettled(now clock.Time) bool {

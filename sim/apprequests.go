@@ -10,7 +10,6 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/traffic"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 )
@@ -23,7 +22,6 @@ type requestSender struct {
 	external.Requests
 	run      *run
 	machine  *host.Node
-	calls    []traffic.Call
 	from     clock.Time // when the instances are expected to listen
 	released int
 	pending  int // requests without an outcome, whether sent or not
@@ -74,7 +72,8 @@ func (s *requestSender) send(i int) error {
 		if call.Answered, call.Status = r.traffic.now(), status; err != nil {
 			call.Error = err.Error()
 		}
-		s.record(call)
+		s.Record(r.traffic.observer, call)
+		s.pending--
 	}
 	timeout = r.simulation.After(external.RequestTimeout, func() { finish(0, context.DeadlineExceeded) })
 	connection = newSocket(r.simulation, conn, func(c *socket) {
@@ -101,14 +100,6 @@ func parseStatus(c *socket, request *http.Request) (int, error) {
 			return response.StatusCode, nil
 		}
 		c.received = rest
-	}
-}
-
-func (s *requestSender) record(call traffic.Call) {
-	observer := s.run.traffic.observer
-	observer.AddCall(&s.calls, call)
-	if s.pending--; s.pending == 0 {
-		observer.Log().Sources = append(observer.Log().Sources, s.Source(s.calls))
 	}
 }
 

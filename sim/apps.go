@@ -21,7 +21,7 @@ import (
 
 // apps tracks the instances of the plan's app, their assertions and their requests.
 type apps struct {
-	nextSettledCheck clock.Time // when appSettled next examines the traffic
+	nextSettledCheck clock.Time // when appContinues next examines the traffic
 	extendedDeadline clock.Time // when appNeedsTime next examines it
 
 	instances  []*instance
@@ -250,7 +250,7 @@ func (r *run) finishApp() error {
 			r.readSinks(func() {})
 		}
 		active := slices.ContainsFunc(r.apps.instances, func(in *instance) bool { return !in.supervisor.Finished() })
-		return active && r.apps.launched && !r.appSettled(now) && r.appNeedsTime(now, recovering)
+		return active && r.apps.launched && r.appContinues(now, recovering)
 	})
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 func (a *appRun) direct(ctx context.Context) error {
 	director := a.tap.director
 	a.tap.with(func(_ *traffic.Observer, now time.Duration) {
-		director.Start(now, aimTarget{a}, a.external.LongestRequests())
+		director.Start(now, aimTarget{a}, a.external)
 	})
 	for done := false; !done && ctx.Err() == nil; pause.For(ctx, aim.TickInterval) {
 		a.tap.with(func(_ *traffic.Observer, now time.Duration) {

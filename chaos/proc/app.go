@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -70,8 +71,9 @@ type appRun struct {
 	pace         workload.Pace // of the inputs and requests
 	instances    []*instance
 	dependencies []*dependency
-	hasRegistry  bool     // the nodes serve a schema registry
-	relays       []*relay // except those of the nodes' listeners
+	serving      atomic.Bool // the cluster has created the topics
+	hasRegistry  bool        // the nodes serve a schema registry
+	relays       []*relay    // except those of the nodes' listeners
 	security     *security
 	launcher     []string // precedes the command of each instance; see clusterHosts
 	// By name, backends holds where dependencies and endpoints listen, and addresses the values of
@@ -86,8 +88,9 @@ type appRun struct {
 	output  sync.Mutex // serializes the callbacks, and guards outcome
 	outcome result.Result
 
-	inputErr    error // why the cluster did not accept all input records
-	unavailable bool  // see endsUnavailable
+	inputErr    error            // why the cluster did not accept all input records
+	unavailable bool             // see endsUnavailable
+	load        supervision.Load // measured only in an incident
 }
 
 // RunApp runs a user's programs against a real cluster, injects the plan's faults into both, and
@@ -108,7 +111,7 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 		backends: map[string]string{}, addresses: map[string]string{}, dialed: map[[2]int]string{},
 		fixedAddresses: options.fixedAddresses(),
 	}
-	a.run = &run{plan: plan, app: a, options: Options{Plan: plan, Program: options.Broker, Dir: dir}}
+	a.run = &run{plan: plan, app: a, options: Options{Plan: plan, Program: options.Broker, Dir: dir, Dial: a.dialAs("")}}
 	if a.external.Login != nil {
 		a.options.ClientOptions = workload.Login(external.OwnMechanism)
 	}
@@ -120,10 +123,12 @@ func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 		options.OnFault(step)
 	}
 	began := time.Now()
-	if err := a.execute(ctx); err != nil {
+	if err = a.execute(ctx); err == nil {
+		a.check()
+	}
+	if err := a.excuseOverload(err); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
-	a.check()
 	a.outcome.Wall = time.Since(began)
 	return &a.outcome, nil
 }
@@ -156,6 +161,9 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, a.cluster.children.killAll(), a.engine.Close())
 	}()
+	if a.plan.App.Incident != nil {
+		a.watch.interval = incidentWatchEvery
+	}
 	go a.watch.run(ctx)
 	go a.tap.followLeaders(ctx, a.watch)
 	if err := errors.Join(a.addMachines(), a.addSinks(ctx)); err != nil {
@@ -173,11 +181,18 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 	if err := a.cluster.start(); err != nil {
 		return err
 	}
+	if a.plan.App.Incident != nil {
+		defer a.measureLoad(ctx, cancel)()
+	}
 	if err := runUntil(ctx, time.Now().Add(Patience), func(ctx context.Context) error {
 		return workload.Setup(ctx, a.process("setup"), a.plan.ClusterWithAppTopics())
 	}); err != nil {
+		if a.plan.App.Incident != nil && errors.Is(err, context.DeadlineExceeded) && !slices.ContainsFunc(a.cluster.children.all, func(n *node) bool { return n.pid() == 0 }) {
+			return fmt.Errorf("%w: the cluster did not start within %v", supervision.ErrOverloaded, Patience)
+		}
 		return fmt.Errorf("the topics were not created: %w", err)
 	}
+	a.serving.Store(true)
 	if err := a.cluster.awaitRegistry(ctx); err != nil {
 		return err
 	}
@@ -268,32 +283,52 @@ func (a *appRun) copyFiles() error {
 	return nil
 }
 
-// owner returns the name of the client that has a socket open, or "" for the run's own requests.
-func (a *appRun) owner(inode string, local, remote int) string {
+// owner is cluster.owner for a run with an app, whose own requests count as chaos.Clients.
+func (a *appRun) owner(c *cluster, nodes []socketOwner, local, remote int) int {
+	open, inode := time.Now(), inodeOf(local, remote)
+	if inode != "" {
+		if machine, found := c.sockets.guess(inode, append(a.socketOwners(c, (*tree).knownMembers), nodes...)); found {
+			return machine
+		}
+	}
 	a.registry.Lock()
-	client := a.dialed[[2]int{local, remote}]
+	client, dialed := a.dialed[[2]int{local, remote}]
 	delete(a.dialed, [2]int{local, remote})
 	a.registry.Unlock()
 	switch {
 	case client != "":
-		return client
-	case owns(os.Getpid(), inode):
-		return ""
+		return c.links.number(client)
+	case dialed || inode == "": // without an inode, its owner has already closed it
+		return chaos.Clients
 	}
 	for _, members := range []func(*tree) []int{(*tree).knownMembers, (*tree).members} {
-		for _, in := range a.instances {
-			if process := in.process.Load(); process != nil && slices.ContainsFunc(members(process), func(pid int) bool { return owns(pid, inode) }) {
-				return in.Name
-			}
+		if machine, found := c.sockets.scan(inode, open, slices.Concat(nodes, a.socketOwners(c, members))); found {
+			return machine
 		}
 		if inodeOf(local, remote) == "" { // it has been closed in the meantime
-			return ""
+			return chaos.Clients
 		}
 	}
-	return unidentified
+	return c.links.number(unidentified)
 }
 
-// dialAs returns the function with which this process connects on behalf of a client.
+// socketOwners returns the processes of the instances.
+func (a *appRun) socketOwners(c *cluster, members func(*tree) []int) (owners []socketOwner) {
+	if !a.serving.Load() { // a.instances may be incomplete, and none has started
+		return nil
+	}
+	for _, in := range a.instances {
+		if process := in.process.Load(); process != nil {
+			for _, pid := range members(process) {
+				owners = append(owners, socketOwner{pid, c.links.number(in.Name)})
+			}
+		}
+	}
+	return owners
+}
+
+// dialAs returns the function with which this process connects on behalf of a client, or for
+// the run itself if that is "". Its descriptors are too many to scan: two for each relayed connection.
 func (a *appRun) dialAs(client string) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		a.registry.Lock()
@@ -348,7 +383,11 @@ func (a *appRun) runInstances(ctx context.Context, runner *chaos.Runner) error {
 			a.pollSinks(finish)
 			return nil
 		})
-		a.awaitRecovery(finish)
+		if a.plan.App.Incident != nil {
+			a.awaitDeadline(finish)
+		} else {
+			a.awaitRecovery(finish)
+		}
 		a.tap.with(func(o *traffic.Observer, now time.Duration) { o.Log().Stopped = now })
 		stop()
 		return nil
@@ -442,6 +481,26 @@ func (a *appRun) awaitRecovery(ctx context.Context) {
 		}
 		if !announced && a.tap.now() >= planned {
 			a.notifyAt(fmt.Sprintf("waiting up to %v for the clients' timeouts, mainly %s", left.Round(time.Second), cause))
+			announced = true
+		}
+	}
+}
+
+// awaitDeadline is awaitRecovery for an incident.
+func (a *appRun) awaitDeadline(ctx context.Context) {
+	active := func(in *instance) bool { return !in.supervisor.Finished() }
+	announceAt := a.tap.now() + findings.IdleTime + findings.QuietTime
+	for announced := false; ctx.Err() == nil; pause.For(ctx, recoveryPoll) {
+		a.decodeRecords(ctx, registryTimeout)
+		var left time.Duration
+		a.tap.with(func(o *traffic.Observer, now time.Duration) {
+			left = findings.IncidentWait(o.Log(), a.plan.App.Pipelines, o.RecoveryTime(), now)
+		})
+		if left == 0 || !slices.ContainsFunc(a.instances, active) {
+			return
+		}
+		if !announced && a.tap.now() >= announceAt {
+			a.notifyAt(fmt.Sprintf("waiting up to %v for the program to complete its work (checklist.deadline)", left.Round(time.Second)))
 			announced = true
 		}
 	}

@@ -39,6 +39,7 @@ type cluster struct {
 	Processes
 	children  *children
 	links     *links
+	sockets   socketIndex
 	hosts     *hosts // nil if the nodes have no network namespaces
 	watch     *watch
 	ports     ports.Lease // for all listeners that are bound later, or again after a restart
@@ -215,18 +216,18 @@ func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string) []string {
 // owner returns the machine that owns the connection with the given ports, or chaos.Clients.
 func (c *cluster) owner(local, remote int) int {
 	c.preparing.Wait()
-	inode := inodeOf(local, remote)
-	if inode == "" { // its owner has already closed it
-		return chaos.Clients
-	}
+	var nodes []socketOwner
 	for _, n := range c.children.all {
-		if pid := n.pid(); pid != 0 && owns(pid, inode) {
-			return n.number
+		if pid := n.pid(); pid != 0 {
+			nodes = append(nodes, socketOwner{pid, n.number})
 		}
 	}
 	if c.app != nil {
-		if name := c.app.owner(inode, local, remote); name != "" {
-			return c.links.number(name)
+		return c.app.owner(c, nodes, local, remote)
+	}
+	if inode := inodeOf(local, remote); inode != "" { // otherwise its owner has already closed it
+		if machine, found := c.sockets.scan(inode, time.Now(), nodes); found {
+			return machine
 		}
 	}
 	return chaos.Clients

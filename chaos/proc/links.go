@@ -4,10 +4,12 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/apps/external"
 	"odradek/sim/result"
 )
 
@@ -214,10 +216,11 @@ func (l *links) remove(c *relayed) {
 
 // clientAt returns the name of the client for which a relay has opened a connection from an address.
 func (l *links) clientAt(address string) string {
+	port, _ := strconv.Atoi(external.Port(address))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.conns {
-		if c.far.LocalAddr().String() == address && c.from != chaos.Clients {
+		if local := c.far.LocalAddr().(*net.TCPAddr); local.Port == port && local.String() == address && c.from != chaos.Clients {
 			return l.name(c.from)
 		}
 	}

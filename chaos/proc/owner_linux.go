@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"os"
-	"path/filepath"
+	"strconv"
 	"strings"
 )
 
@@ -44,17 +44,24 @@ func findInode(table string, local, remote int) string {
 	return ""
 }
 
-// owns reports whether a process has a socket open.
-func owns(pid int, inode string) bool {
-	dir := fmt.Sprintf("/proc/%d/fd", pid)
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return false
+// socketAt returns the inode of the socket that a descriptor of a process refers to, or "".
+func socketAt(pid, fd int) string {
+	target, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", pid, fd)) // fails if it is not open
+	if inode, ok := strings.CutPrefix(target, "socket:["); ok {
+		return strings.TrimSuffix(inode, "]")
 	}
+	return ""
+}
+
+// socketsOf maps the inode of each socket that a process has open to its descriptor.
+func socketsOf(pid int) map[string]int {
+	sockets := map[string]int{}
+	entries, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid)) // fails if the process has exited
 	for _, entry := range entries {
-		if target, err := os.Readlink(filepath.Join(dir, entry.Name())); err == nil && target == "socket:["+inode+"]" {
-			return true
+		if fd, err := strconv.Atoi(entry.Name()); err == nil {
+			sockets[socketAt(pid, fd)] = fd
 		}
 	}
-	return false
+	delete(sockets, "")
+	return sockets
 }

@@ -8,4 +8,6 @@ const canIdentifyOwners = false
 
 func inodeOf(int, int) string { return "" }
 
-func owns(int, string) bool { return false }
+func socketAt(int, int) string { return "" }
+
+func socketsOf(int) map[string]int { return nil }

@@ -19,14 +19,8 @@ func (a *appRun) sendRequests(ctx context.Context, spec external.Requests) error
 	// The transport uses no proxy, follows no redirect, and never repeats a request on a new connection.
 	transport := &http.Transport{DisableKeepAlives: true}
 	route := a.balance(spec.Service)
-	var calls []traffic.Call // guarded by the tap
 	var inFlight sync.WaitGroup
-	defer func() {
-		inFlight.Wait()
-		a.tap.with(func(o *traffic.Observer, _ time.Duration) {
-			o.Log().Sources = append(o.Log().Sources, spec.Source(calls))
-		})
-	}()
+	defer inFlight.Wait()
 	for i := 0; i < spec.Templates.Len() && a.pace.Await(ctx, spec.Position(i)) > spec.Position(i); i++ {
 		machine, address := route()
 		request, call, err := spec.New(i, a.cluster.links.name(machine), address)
@@ -38,7 +32,7 @@ func (a *appRun) sendRequests(ctx context.Context, spec external.Requests) error
 			call.Status, call.Error = roundTrip(ctx, transport, request)
 			a.tap.with(func(o *traffic.Observer, now time.Duration) {
 				call.Answered = now
-				o.AddCall(&calls, call)
+				spec.Record(o, call)
 			})
 		})
 	}

@@ -199,7 +199,11 @@ func (r *run) prepare() (runner *chaos.Runner, err error) {
 			r.options.Dial, r.options.ClientOptions = dialNamedNode, append(slices.Clip(r.options.ClientOptions), kgo.Dialer(dialNamedNode))
 		}
 	}
-	if r.watch, err = newWatch(r.seeds, r.options.ClientOptions); err != nil {
+	options := r.options.ClientOptions
+	if r.app != nil {
+		options = append(slices.Clip(options), kgo.Dialer(r.options.Dial))
+	}
+	if r.watch, err = newWatch(r.seeds, options); err != nil {
 		return nil, err
 	}
 	if r.cluster != nil {

@@ -155,7 +155,7 @@ func (c *tappedConn) response(data []byte) (forward bool) {
 
 // followLeaders records the topics and leaders that the watch sees, until ctx is done.
 func (t *tap) followLeaders(ctx context.Context, w *watch) {
-	for ; ctx.Err() == nil; pause.For(ctx, watchEvery) {
+	for ; ctx.Err() == nil; pause.For(ctx, w.interval) {
 		metadata, _ := w.last()
 		t.with(func(o *traffic.Observer, now time.Duration) {
 			for name, topic := range metadata.Topics {

@@ -17,13 +17,17 @@ import (
 // use information that is this old.
 const watchEvery = 100 * time.Millisecond
 
+// incidentWatchEvery saves CPU in an incident, whose faults target no leader.
+const incidentWatchEvery = 500 * time.Millisecond
+
 // watch tracks the leaders by polling the cluster's metadata, like any client.
 type watch struct {
-	client *kgo.Client
+	client   *kgo.Client
+	interval time.Duration
 
 	mu       sync.Mutex
 	metadata kadm.Metadata
-	known    bool
+	received time.Time // zero until the first response
 }
 
 func newWatch(seeds []string, options []kgo.Opt) (*watch, error) {
@@ -32,7 +36,7 @@ func newWatch(seeds []string, options []kgo.Opt) (*watch, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &watch{client: client}, nil
+	return &watch{client: client, interval: watchEvery}, nil
 }
 
 // run polls until ctx is done.
@@ -41,7 +45,7 @@ func (w *watch) run(ctx context.Context) {
 	defer w.client.Close()
 	for ctx.Err() == nil {
 		w.refresh(ctx, admin)
-		pause.For(ctx, watchEvery)
+		pause.For(ctx, w.interval)
 	}
 }
 
@@ -53,7 +57,7 @@ func (w *watch) refresh(ctx context.Context, admin *kadm.Client, topics ...strin
 	if err == nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.metadata, w.known = metadata, true
+		w.metadata, w.received = metadata, time.Now()
 	}
 }
 
@@ -61,7 +65,14 @@ func (w *watch) refresh(ctx context.Context, admin *kadm.Client, topics ...strin
 func (w *watch) last() (kadm.Metadata, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.metadata, w.known
+	return w.metadata, !w.received.IsZero()
+}
+
+// lastResponse returns when the most recent metadata arrived.
+func (w *watch) lastResponse() time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.received
 }
 
 func (w *watch) leader(topic string, partition int) (int, bool) {

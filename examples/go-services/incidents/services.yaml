@@ -13,3 +13,5 @@ inputs:
 pipelines:
   - {from: orders, to: provider, guarantees: [exactly-once]}
   - {from: orders, to: receipts, guarantees: [at-least-once]}
+checklist:
+  deadline: 1m # it has short timeouts, and neither leases nor batches

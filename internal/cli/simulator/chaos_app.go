@@ -96,7 +96,9 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 		return err
 	}
 	options := proc.AppOptions{Port: o.app.port, Serde: o.app.external.Serde}
-	if options.Plan, err = o.appPlan(); err != nil {
+	if options.Plan, err = o.appPlan(); isOutcome(err) {
+		return o.runSingle(command.OutOrStdout(), &options.Plan, func(io.Writer) (*sim.Result, error) { return nil, err })
+	} else if err != nil {
 		return err
 	}
 	if options.Broker, err = os.Executable(); err != nil {
@@ -186,7 +188,7 @@ func (o *chaosOptions) printAppResult(out io.Writer, r *sim.Result) {
 		fmt.Fprintln(out, result.ProcessChecks(r.Plan.App.Pipelines))
 	}
 	r.Explain(out)
-	printIncident(out, r)
+	o.app.printIncident(out, r)
 	o.app.follow.print(out, r.Traffic)
 	if r.Verdict != verdict.Pass {
 		fmt.Fprintf(out, "play the same faults again: %s\n", o.repeatCommand(r.Seed))

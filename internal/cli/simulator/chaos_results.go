@@ -111,10 +111,7 @@ func (o *chaosOptions) runSingle(out io.Writer, plan *chaos.Plan, run func(io.Wr
 		return err
 	}
 	r, err := o.results.record(out, plan.Seed, o.repeatCommand(plan.Seed), run)
-	if err != nil {
-		return err
-	}
-	return verdictError(r.Verdict)
+	return o.app.exitStatus(out, &o.results.junit, plan.Seed, r, err)
 }
 
 // name returns the services file or the command, or "" for the built-in clients.

@@ -6,20 +6,24 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos/proc"
-	"odradek/internal/harness/apps/findings"
 	"odradek/internal/harness/apps/incidents"
+	"odradek/internal/harness/apps/supervision"
+	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/host"
+	"odradek/sim/page"
 	"odradek/sim/result"
 )
 
@@ -42,6 +46,7 @@ func (a *appOptions) registerIncidents(command *cobra.Command) {
 // A checklistRun runs all incidents, in simulations or on real processes.
 type checklistRun struct {
 	subject, checks string // see [incidents.Checklist.WritePage]
+	settings        incidents.Settings
 	jobs            int
 	junit           *junitReport
 	reportFile      string
@@ -49,42 +54,68 @@ type checklistRun struct {
 	play func(incident string) (r *sim.Result, command string, err error)
 }
 
-func (c checklistRun) run(command *cobra.Command) error {
+func (c checklistRun) run(command *cobra.Command) (err error) {
 	if err := writeOptional(c.reportFile, nil); err != nil {
 		return err
 	}
 	ctx, out, began := command.Context(), command.OutOrStdout(), time.Now()
-	fmt.Fprintf(out, "running %d incidents, %d at a time\n", len(incidents.All), min(c.jobs, len(incidents.All)))
-	list := make(incidents.Checklist, len(incidents.All))
+	var list incidents.Checklist
+	for _, incident := range c.settings.List() {
+		list = append(list, incidents.Outcome{Incident: incident})
+	}
+	jobs := min(c.jobs, len(list))
+	fmt.Fprintf(out, "running %d incidents, %d at a time\n", len(list), jobs)
+	for ctx.Err() == nil {
+		overloaded, playErr := c.playRemaining(command, list, jobs)
+		if err = cmp.Or(err, playErr); !overloaded {
+			break
+		}
+		jobs /= 2
+		fmt.Fprintf(out, "the machine is overloaded: running the remaining incidents %d at a time\n", jobs)
+	}
+	if ctx.Err() != nil {
+		return errInterrupted
+	}
+	c.print(out, list, time.Since(began))
+	var report bytes.Buffer
+	return cmp.Or(list.WritePage(&report, c.subject, c.checks), writeOptional(c.reportFile, report.Bytes()), err, verdictError(list.Verdict()))
+}
+
+// playRemaining runs the incidents that have no status yet. If one of several jobs finds the machine
+// overloaded, its incident gets none, and no further one starts.
+func (c checklistRun) playRemaining(command *cobra.Command, list incidents.Checklist, jobs int) (bool, error) {
+	var overloaded atomic.Bool
 	var finishing sync.Mutex
 	var runs errgroup.Group
-	runs.SetLimit(c.jobs)
-	for i, incident := range incidents.All {
+	runs.SetLimit(jobs)
+	for i := range list {
 		runs.Go(func() error {
-			if ctx.Err() != nil {
-				return errInterrupted
+			o := &list[i]
+			if o.Status != "" || overloaded.Load() || command.Context().Err() != nil {
+				return nil
 			}
 			started := time.Now()
-			r, alone, err := c.play(incident.Name)
+			r, alone, err := c.play(o.Name)
+			if jobs > 1 && errors.Is(err, supervision.ErrOverloaded) {
+				overloaded.Store(true)
+				return nil
+			}
 			finishing.Lock()
 			defer finishing.Unlock()
-			list[i] = incident.Judge(r, err)
-			list[i].Command = alone
-			fmt.Fprintf(command.ErrOrStderr(), "%s: %s after %v\n", incident.Name, list[i].Status, time.Since(started).Round(time.Second))
-			c.junit.addIncident(i, list[i], time.Since(started))
-			if errors.Is(err, incidents.ErrNotApplicable) {
+			*o = o.Judge(r, err, c.settings)
+			o.Command = alone
+			fmt.Fprintf(command.ErrOrStderr(), "%s: %s after %v\n", o.Name, o.Status, time.Since(started).Round(time.Second))
+			c.junit.addIncident(uint64(i), *o, time.Since(started))
+			if isOutcome(err) {
 				err = nil
+			} else if err == nil && r.Verdict == verdict.Fail && r.Traffic != nil && c.reportFile != "" {
+				err = o.SetTimeline(page.OfProcesses(r, alone))
 			}
 			return cmp.Or(err, c.junit.write(errUnfinished))
 		})
 	}
 	err := runs.Wait()
-	if ctx.Err() != nil {
-		return errInterrupted
-	}
-	c.print(out, list, time.Since(began))
-	var page bytes.Buffer
-	return cmp.Or(list.WritePage(&page, c.subject, c.checks), writeOptional(c.reportFile, page.Bytes()), err, verdictError(list.Verdict()))
+	return overloaded.Load(), err
 }
 
 func (c checklistRun) print(out io.Writer, list incidents.Checklist, wall time.Duration) {
@@ -100,18 +131,6 @@ func (c checklistRun) print(out io.Writer, list incidents.Checklist, wall time.D
 	fmt.Fprintf(out, "\n%s %s\n%s wall=%.1fs\n", c.subject, list.Summary(), list.Line(), wall.Seconds())
 }
 
-// printIncident prints the outcome of a single run, if its plan is that of an incident.
-func printIncident(out io.Writer, r *sim.Result) {
-	if r.Plan.App == nil || r.Plan.App.Incident == nil {
-		return
-	}
-	if incident, err := incidents.Find(r.Plan.App.Incident.Name); err == nil { // A saved plan may have any name.
-		o := incident.Judge(r, nil)
-		findings.PrintWrapped(out, "usual remedy:", o.Advice)
-		fmt.Fprintf(out, "incident %s: %s\n", o.Name, o.Status)
-	}
-}
-
 func (o *simOptions) runChecklist(command *cobra.Command, program *host.Program) error {
 	if !o.app.file.App.AllUnmodified() {
 		return incidents.ErrAssertions
@@ -119,6 +138,7 @@ func (o *simOptions) runChecklist(command *cobra.Command, program *host.Program)
 	base := *o // o.junit changes during the runs
 	return checklistRun{
 		subject: o.app.source, checks: result.AppChecks(o.pipelines()), jobs: max(1, o.jobs), junit: &o.junit, reportFile: o.reportFile,
+		settings: o.app.file.Checklist,
 		play: func(incident string) (r *sim.Result, _ string, _ error) {
 			one := base
 			one.app.incident = incident
@@ -146,11 +166,15 @@ func (o *chaosOptions) runChecklist(command *cobra.Command, options proc.AppOpti
 	}
 	return checklistRun{
 		subject: o.app.name(), checks: result.ProcessChecks(options.Plan.App.Pipelines), jobs: jobs, junit: &o.results.junit, reportFile: o.app.reportFile,
+		settings: o.app.file.Checklist,
 		play: func(incident string) (*sim.Result, string, error) {
 			one := *o
 			one.app.incident, one.app.reportFile = incident, ""
 			if o.dir != "" {
 				one.dir = filepath.Join(o.dir, incident)
+				if err := os.RemoveAll(one.dir); err != nil { // An overloaded attempt may have left it.
+					return nil, "", err
+				}
 			}
 			r, err := one.runAppOnce(command.Context(), io.Discard, options)
 			if err == nil && one.keptDir != "" {

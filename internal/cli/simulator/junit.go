@@ -97,16 +97,22 @@ func (j *junitReport) addRun(seed uint64, r *sim.Result, err error, replay, outp
 }
 
 // addIncident adds the outcome of an incident at its position in the checklist.
-func (j *junitReport) addIncident(position int, o incidents.Outcome, wall time.Duration) {
+func (j *junitReport) addIncident(position uint64, o incidents.Outcome, wall time.Duration) {
 	if j.file == "" {
 		return
 	}
 	c := newCase(o.Name, o.Status.Verdict(), o.Reason, o.Explanation())
-	if o.Status == incidents.NotApplicable {
+	switch o.Status {
+	case incidents.NotApplicable, incidents.Skipped:
 		c = junit.Case{Name: o.Name, Skipped: &junit.Skip{Message: o.Reason}}
+	case incidents.Accepted:
+		c = junit.Case{Name: o.Name, Skipped: &junit.Skip{Message: "accepted failure: " + o.Reason}, Output: o.Details}
+	}
+	for _, warning := range o.Warnings {
+		c.Output += "warning: " + warning + "\n"
 	}
 	c.Seconds = float64(wall.Milliseconds()) / 1000
-	j.seeds[uint64(position)] = c
+	j.seeds[position] = c
 }
 
 // addToJUnit adds a simulation to the report.

@@ -185,7 +185,10 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 		}
 		if o.planFile != "" || o.app.source != "" { // Fail early, because loading the guest is slow.
 			if _, err := o.plan(); err != nil {
-				return err
+				if o.at.format == "json" {
+					command.SetOut(command.ErrOrStderr())
+				}
+				return o.app.exitStatus(command.OutOrStdout(), &o.junit, o.seed, nil, err)
 			}
 		}
 		if o.coverageDir != "" && o.guestFile == "" {
@@ -423,7 +426,7 @@ func (o *simOptions) report(command *cobra.Command, result *sim.Result, shrunk *
 		fmt.Fprintln(out, a)
 	}
 	result.Explain(out)
-	printIncident(out, result)
+	o.app.printIncident(out, result)
 	o.follow.print(out, result.Traffic)
 	if result.Verdict != verdict.Pass {
 		fmt.Fprintf(out, "replay with: %s\n", o.replayCommand(result))
@@ -445,7 +448,7 @@ func (o *simOptions) report(command *cobra.Command, result *sim.Result, shrunk *
 		fmt.Fprintln(out, o.notShrunkReason(result.Verdict))
 	}
 	fmt.Fprintln(out, result.Line())
-	return verdictError(result.Verdict)
+	return o.app.exitStatus(out, &o.junit, result.Seed, result, nil)
 }
 
 // printActivity prints what the brokers and the built-in clients did.

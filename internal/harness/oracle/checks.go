@@ -388,6 +388,8 @@ func appChecks() []Check {
 			"One of its groups has stopped fetching or committing a partition with more records."},
 		{"consumer-dead", all(hasApp, responded(kmsg.OffsetFetch)),
 			"An instance that consumed before the faults still runs, but has not rejoined its group."},
+		{"instance-dead", hasApp,
+			"After an incident, an instance accepted no HTTP request within the deadline."},
 		{"pipeline-missing", pipeline(chaos.AtLeastOnce, chaos.ExactlyOnce),
 			"An input of a pipeline has no output."},
 		{"pipeline-duplicate", pipeline(chaos.ExactlyOnce),

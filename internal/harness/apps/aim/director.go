@@ -8,6 +8,8 @@
 //  1. It waits until the service owns all of its partitions and has handled a new record.
 //  2. It releases a burst of inputs, and waits for the request that shows its moment.
 //  3. It hits the instance that sent this request.
+//
+// An incident holds back further inputs until its faults are over; see [recovery].
 package aim
 
 import (
@@ -16,6 +18,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/apps/external"
 	"odradek/internal/harness/apps/traffic"
 )
 
@@ -45,7 +48,7 @@ func Extension(app *chaos.App) (longest time.Duration) {
 		longest = max(longest, startLimit(app)+cycleTime+pauseMax+f.For.D())
 	}
 	if app.Incident != nil {
-		longest += progressWait
+		longest += progressWait + 2*traffic.Deadline(app.Incident) // see recovery
 	}
 	return longest
 }
@@ -56,7 +59,7 @@ func startLimit(app *chaos.App) time.Duration {
 	for _, f := range app.AimedFaults {
 		switch {
 		case app.Incident != nil:
-			limit += extensionMax + f.For.D()
+			limit += extensionMax + f.For.D() + 2*traffic.Deadline(app.Incident) // see waitFor
 		case isOutage(f):
 			limit += f.For.D()
 		case f.Kind == chaos.AimedPause:
@@ -96,7 +99,10 @@ type Director struct {
 	absent      []chaos.Moment // those that have been reported as missing from the requests
 
 	started         time.Duration
-	awaitsConsumers bool // an incident has not released its first input yet
+	shareUnready    time.Duration // when a share group last had a partition that it had not fetched
+	awaitsConsumers bool          // an incident has not released its first input yet
+	provokedSends   bool          // an outage has led the program to its retry or dead-letter topics
+	recovery        recovery
 
 	pending []chaos.AimedFault // those after the current one
 	current *attempt           // nil before Start, and after the last fault
@@ -132,14 +138,15 @@ func NewDirector(plan *chaos.Plan, observer *traffic.Observer) *Director {
 	return d
 }
 
-// Start must precede the first Tick. requests is the length of the longest series of HTTP requests.
-func (d *Director) Start(now time.Duration, target Target, requests int) {
-	total := requests
+// Start must precede the first Tick.
+func (d *Director) Start(now time.Duration, target Target, config external.Config) {
+	total := config.LongestRequests()
 	for _, input := range d.plan.App.Inputs {
 		total = max(total, input.Len())
 	}
 	d.target, d.inputs = target, inputs{total: total, reserve: total}
 	if d.started, d.awaitsConsumers = now, d.isIncident(); d.awaitsConsumers {
+		d.holdFreshInputs(config.Requests)
 		return
 	}
 	if len(d.pending) > 0 {
@@ -150,7 +157,7 @@ func (d *Director) Start(now time.Duration, target Target, requests int) {
 
 // Done reports whether all faults are over, and all inputs have been released.
 func (d *Director) Done() bool {
-	return !d.awaitsConsumers && d.current == nil && d.released == d.inputs.total
+	return !d.awaitsConsumers && d.current == nil && d.released == d.inputs.total && (!d.isIncident() || d.observer.Log().Ending != nil)
 }
 
 // Phases returns the plan's phases, with a fault phase that includes the aimed faults so far.
@@ -195,6 +202,9 @@ func (d *Director) Tick(now time.Duration) {
 			d.skip(now, "its moment did not come", false)
 		}
 	}
+	if d.isIncident() && !d.awaitsConsumers && d.current == nil {
+		d.releaseFreshInputs(now)
+	}
 	if due := d.inputs.due(now); due > d.released {
 		d.released = due
 		d.target.Release(float64(due) / float64(d.inputs.total))
@@ -212,6 +222,9 @@ func (d *Director) branched(now time.Duration) bool {
 func (d *Director) patience(now time.Duration) time.Duration {
 	running := slices.ContainsFunc(d.observer.Log().Processes, func(p traffic.Process) bool { return p.To == 0 || p.To > now-cycleTime })
 	recovering := func(s *service) bool { return s.rebalanced > now-momentWait || s.blocked() }
+	if running && d.awaitsBatch() {
+		return progressWait + 2*d.observer.SessionTimeout() + d.waitFor()
+	}
 	if !running || d.inputs.reserve == 0 && d.firstWork() > 0 && !slices.ContainsFunc(d.services, recovering) {
 		return momentWait + cycleTime
 	}
@@ -232,6 +245,7 @@ func (d *Director) advance(now time.Duration) {
 		end := d.faultsEnd()
 		if d.current = nil; d.isIncident() {
 			end = max(end, now+flowTime)
+			d.recovery.since = end
 		}
 		d.inputs.schedule(d.inputs.reserve, now, end)
 		return
@@ -280,6 +294,8 @@ func (d *Director) awaitProgress(now time.Duration) {
 	case a.Kind == chaos.AimedStall && d.expectsMember(s, now): // a rebalance suspends automatic commits
 	case isOutage(a.AimedFault) && d.expectsMember(s, now): // a second owner would repeat a dropped record
 	case d.isIncident() && slices.ContainsFunc(d.services, func(s *service) bool { return d.expectsMember(s, now) }):
+	case a.RefuseFallbacks && s != nil && len(d.fallbackTopics()) == 0:
+		d.skip(now, "the program has no retry or dead-letter topic", true)
 	case s == nil || s.lastWork <= max(a.since, s.rebalanced):
 		d.probe(now)
 	case a.Kind == chaos.AimedStall && !s.seen[traffic.Producing] && len(d.peersOf(s)) == 0:
@@ -371,6 +387,8 @@ func (d *Director) observe(e traffic.Event) {
 	d.reviseSkips()
 	switch {
 	case a == nil || a.service == nil || e.At < a.armed:
+	case a.RefuseFallbacks && a.strike != nil:
+		d.refuseFallback(e)
 	case a.Instance != 0 && a.expected != in, a.Instance == 0 && a.service != in.service:
 	case a.Kind == chaos.AimedRefusal && (e.Kind != moments[a.Moment].event || !d.canRefuse(e)):
 	case a.strike != nil:

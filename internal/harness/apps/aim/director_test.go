@@ -9,6 +9,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/testutil"
+	"odradek/internal/harness/apps/external"
 	"odradek/internal/harness/apps/traffic"
 )
 
@@ -23,6 +24,7 @@ type model struct {
 	*Director
 	handling, commitInterval, session time.Duration
 	onlyConsumes                      bool
+	config                            external.Config
 	onTick                            func()
 
 	now, joins, nextCommit, busyUntil time.Duration
@@ -94,7 +96,7 @@ func (m *model) send(kind traffic.EventKind) {
 func (m *model) run(t *testing.T) []traffic.Fault {
 	t.Helper()
 	m.observer.Started(0, chaos.AppService, modelName)
-	for m.Start(0, m, 0); !m.Done(); m.now += TickInterval {
+	for m.Start(0, m, m.config); !m.Done(); m.now += TickInterval {
 		m.onTick()
 		switch m.Tick(m.now); {
 		case m.now > m.faultsEnd()+Extension(m.plan.App):

@@ -41,7 +41,8 @@ func (d *Director) ProvokesExit(now time.Duration) bool {
 // startOutage separates all instances from the peer of the current fault.
 func (d *Director) startOutage(now time.Duration) {
 	a, s := d.current, d.current.strike
-	s.hit, s.until = true, now+a.For.D()
+	s.hit, s.until, s.refusedSince = true, now+a.For.D(), map[string]time.Duration{}
+	d.provokedSends = d.provokedSends || a.RefuseFallbacks
 	entry := traffic.Fault{
 		From: now, To: s.until, Kind: string(a.Kind), Text: "refuse all connections to " + a.Peer, Aimed: true, BeyondCluster: a.Peer != chaos.PeerBrokers,
 	}
@@ -62,6 +63,11 @@ func (d *Director) watchOutage(now time.Duration) {
 	a, s := d.current, d.current.strike
 	switch {
 	case now < s.nextCheck || now >= s.until:
+	case a.RefuseFallbacks:
+		s.nextCheck = now + time.Second
+		if len(d.unrefusedFallbacks(now-fallbackRefusalTime)) == 0 {
+			s.until, d.entry().To = now, now
+		}
 	case !a.Rebalance:
 		s.nextCheck = now + time.Second
 		if reason := d.findSurrender(now); reason != "" {
@@ -127,17 +133,22 @@ func (d *Director) findSurrender(now time.Duration) string {
 	return "the program has committed records that arrived during it"
 }
 
-// canRefuse reports whether the request of an event may be refused. One with a dead letter may not.
+// canRefuse reports whether the request of an event may be refused. In a seed, one with a dead letter
+// may not.
 func (d *Director) canRefuse(e traffic.Event) bool {
+	isAlternative := func(topic string) bool { return slices.Contains(d.alternativeTopics(), topic) }
+	return e.Refuse != nil && (d.isIncident() || !slices.ContainsFunc(d.producedTopics(e), isAlternative))
+}
+
+// producedTopics returns the topics to which the request of the current event writes.
+func (d *Director) producedTopics(e traffic.Event) (topics []string) {
 	for _, p := range slices.Backward(d.observer.Log().Produces) {
 		if p.Sent < e.At || e.Kind != traffic.Producing {
 			break
 		}
-		for _, pipeline := range d.plan.App.Pipelines {
-			if p.Client == e.Instance && slices.ContainsFunc(pipeline.Or, func(end chaos.End) bool { return end.Topic == p.Partition.Topic }) {
-				return false
-			}
+		if p.Client == e.Instance {
+			topics = append(topics, p.Partition.Topic)
 		}
 	}
-	return e.Refuse != nil
+	return topics
 }

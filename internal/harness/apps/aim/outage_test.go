@@ -63,8 +63,9 @@ func TestLateMomentIsNotInapplicable(t *testing.T) {
 	}
 }
 
-func TestDeadLettersAreNotRefused(t *testing.T) {
+func TestSeedDoesNotRefuseDeadLetters(t *testing.T) {
 	m := newModel(newPlan(1))
+	m.plan.App.Topics = []chaos.AppTopic{{Name: "rejected"}}
 	m.plan.App.Pipelines = []chaos.Pipeline{{From: "orders", To: "payments", Or: []chaos.End{{Topic: "rejected"}}}}
 	for topic, want := range map[string]bool{"payments": true, "rejected": false} {
 		m.observer.Log().Produces = []traffic.Produce{{Client: modelName, Sent: 1, Partition: traffic.Partition{Topic: topic}}}
@@ -79,5 +80,28 @@ func TestPureConsumerIsHitInTheFaultPhase(t *testing.T) {
 	m.onlyConsumes = true
 	if first := m.run(t)[0]; first.From >= m.faultsEnd() {
 		t.Errorf("the first fault is %q, want one before %v", first, m.faultsEnd())
+	}
+}
+
+func TestEachFallbackIsRefusedInTurn(t *testing.T) {
+	m := newIncident(chaos.AimedFault{Moment: chaos.WhileWorking, Kind: chaos.AimedOutage, Peer: "db", For: chaos.Duration(time.Hour), RefuseFallbacks: true})
+	m.plan.App.Pipelines = []chaos.Pipeline{{From: "orders", To: "payments", Or: []chaos.End{{Topic: "retry"}, {Topic: "dead"}}}}
+	m.plan.App.AddImpliedTopics()
+	refused := map[string]time.Duration{}
+	passes := func(topic string) bool {
+		before := refused[topic]
+		m.observer.Log().Produces = []traffic.Produce{{Client: modelName, Sent: m.now, Partition: traffic.Partition{Topic: topic}}}
+		m.observe(traffic.Event{At: m.now, Kind: traffic.Producing, Instance: modelName, Link: m, Refuse: func() { refused[topic] += TickInterval }})
+		m.observer.Log().Produces = nil
+		return refused[topic] == before
+	}
+	m.onTick = func() {
+		if m.dropping && passes("payments") && passes("retry") {
+			passes("dead")
+		}
+	}
+	outage := m.run(t)[0]
+	if refused["retry"] != fallbackRefusalTime || refused["dead"] != fallbackRefusalTime || outage.To-outage.From > time.Minute {
+		t.Errorf("got the refusals %v in the outage %q, want %v for each fallback, and then its end", refused, outage, fallbackRefusalTime)
 	}
 }

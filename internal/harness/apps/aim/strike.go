@@ -58,6 +58,8 @@ type strike struct {
 
 	cuts      []chaos.NetworkFault // those of an outage
 	nextCheck time.Duration        // when watchOutage next acts
+	// refusedSince holds when each retry or dead-letter topic was first refused.
+	refusedSince map[string]time.Duration
 }
 
 func (d *Director) entry() *traffic.Fault { return &d.observer.Log().Faults[d.current.strike.entry] }
@@ -216,6 +218,9 @@ func (d *Director) continueStrike(now time.Duration) {
 		}
 		for _, cut := range s.cuts {
 			d.target.SetCut(cut, false)
+		}
+		if d.current.RefuseFallbacks {
+			d.noteUnrefusedFallbacks()
 		}
 		d.advance(now)
 	}

@@ -2,7 +2,6 @@ package external
 
 import (
 	"bytes"
-	"cmp"
 	"net/http"
 	"slices"
 	"time"
@@ -54,11 +53,17 @@ func (r Requests) New(i int, instance, address string) (*http.Request, traffic.C
 	return request, NewCall(instance, request, body), nil
 }
 
-// Source returns the entry for a log, given the calls in the order of their responses.
-func (r Requests) Source(calls []traffic.Call) traffic.Source {
-	for i := range calls {
-		calls[i].Effective = calls[i].Status/100 == 2
+// Record adds a call that has its outcome to the log, whose calls stay in the order of their requests.
+func (r Requests) Record(o *traffic.Observer, call traffic.Call) {
+	log := o.Log()
+	i := slices.IndexFunc(log.Sources, func(s traffic.Source) bool { return s.Name == r.Name })
+	if i < 0 {
+		i, log.Sources = len(log.Sources), append(log.Sources, traffic.Source{Name: r.Name})
 	}
-	slices.SortStableFunc(calls, func(a, b traffic.Call) int { return cmp.Compare(a.Sent, b.Sent) })
-	return traffic.Source{Name: r.Name, Calls: calls}
+	call.Effective = call.Status/100 == 2
+	o.AddCall(&log.Sources[i].Calls, call)
+	calls := log.Sources[i].Calls
+	for j := len(calls) - 1; j > 0 && calls[j-1].Sent > calls[j].Sent; j-- {
+		calls[j-1], calls[j] = calls[j], calls[j-1]
+	}
 }

@@ -251,6 +251,9 @@ func describeCounts(f *flow, it *item) string {
 
 // explainDuplicate describes an ID with too many outputs, and diagnoses the cause.
 func (x *index) explainDuplicate(f *flow, it *item) traffic.Finding {
+	if it.repeated {
+		return x.explainRepeat(f, it)
+	}
 	finding := traffic.Finding{At: it.outputs[len(it.inputs)].producedAt(), Text: describeCounts(f, it)}
 	sends := x.sendsOf(f, it)
 	if r, client := x.abortedInput(it); r != nil {

@@ -21,6 +21,7 @@ const (
 	CommitSkipped     = "commit-skipped"
 	ConsumerStuck     = "consumer-stuck"
 	ConsumerDead      = "consumer-dead"
+	InstanceDead      = "instance-dead"
 	PipelineMissing   = "pipeline-missing"
 	PipelineDuplicate = "pipeline-duplicate"
 	PipelineReordered = "pipeline-reordered"
@@ -33,6 +34,7 @@ const (
 	AbortedRead    = "aborted-read"
 	ClusterLost    = "cluster-lost"
 	NotChecked     = "not-checked"
+	WeakPass       = "weak-pass"
 )
 
 // An Outcome is the result of all checks of a run.
@@ -72,6 +74,9 @@ func check(log *traffic.Log, pipelines []chaos.Pipeline, backlogs bool) (o Outco
 		x.checkBacklogs(pipelines, &o)
 		o.Findings = append(o.Findings, x.checkMembers()...)
 	}
+	if log.Ending != nil {
+		x.checkEnding(pipelines, &o)
+	}
 	for i, f := range o.Findings {
 		if f.Kind == PipelineDuplicate && f.At > 0 && !slices.ContainsFunc(log.Sinks, func(s traffic.Sink) bool { return !s.Endpoint }) { // rows have no exact time
 			o.Findings[i].Story = withoutFaultsAfter(f.Story, f.At)
@@ -98,7 +103,7 @@ func CheckPlan(log *traffic.Log, plan *chaos.Plan, asserts bool) Outcome {
 		o.Unknown = append(o.Unknown, "the program has no assertions, and its records could not be checked: "+reason)
 	}
 	for i, f := range o.Findings {
-		if slices.Contains([]string{ConsumerStuck, ConsumerDead, PipelineMissing, PipelineDuplicate, PipelineReordered}, f.Kind) && plan.ExcusesPipelines() {
+		if slices.Contains([]string{ConsumerStuck, ConsumerDead, InstanceDead, PipelineMissing, PipelineDuplicate, PipelineReordered}, f.Kind) && plan.ExcusesPipelines() {
 			o.Findings[i].Warning = true
 			o.Unknown = append(o.Unknown, fmt.Sprintf("%s may not be the program's fault: the plan can destroy committed data, or does not let the cluster recover", f.Kind))
 		}

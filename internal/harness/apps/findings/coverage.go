@@ -28,6 +28,9 @@ func (c Coverage) String() string {
 	return text
 }
 
+// Weak reports whether most records have missed the faults or were not accepted.
+func (c Coverage) Weak() bool { return 2*max(c.Late, c.Unaccepted) > c.Total }
+
 func pipelineCoverage(p chaos.Pipeline, judged, total int) Coverage {
 	return Coverage{Subject: "inputs of pipeline " + p.String(), Judged: judged, Total: total}
 }

@@ -143,17 +143,31 @@ func (f *flow) unaccepted(it *item) int {
 // completeExternally reports whether a pipeline with a sink or an HTTP source has had an output for
 // every input since a time. Nothing fences a stalled instance there, so exactly-once never is.
 func completeExternally(log *traffic.Log, p chaos.Pipeline, since time.Duration) bool {
-	var inputs []traffic.Record
+	inputs, delivered := observeEnds(log, p, since, func(produce *traffic.Produce) bool {
+		return produce.Partition.Topic == p.From || !produce.Transactional
+	})
+	return !p.Has(chaos.ExactlyOnce) && len(inputs) > 0 && !slices.ContainsFunc(inputs, func(r traffic.Record) bool {
+		id, _ := identify(p.Source(), r)
+		return id != "" && !delivered[id]
+	})
+}
+
+// observeEnds returns a pipeline's inputs, and for each ID of its outputs whether one had arrived by a
+// time. It does not need log.Final, and uses only the batches that count.
+func observeEnds(log *traffic.Log, p chaos.Pipeline, by time.Duration, counts func(*traffic.Produce) bool) (inputs []traffic.Record, _ map[string]bool) {
 	delivered, targets := map[string]bool{}, p.Targets()
 	deliver := func(end string, r traffic.Record, at time.Duration) {
 		for _, id := range outputIDs(targets, end, r) {
-			delivered[id] = delivered[id] || at <= since
+			delivered[id] = delivered[id] || at <= by
 		}
 	}
 	for _, produce := range log.Produces {
+		if !counts(&produce) {
+			continue
+		}
 		if produce.Partition.Topic == p.From {
 			inputs = append(inputs, produce.Records...)
-		} else if (&send{Produce: &produce}).accepted() && !produce.Transactional && sinkNamed(log, produce.Partition.Topic) == nil {
+		} else if (&send{Produce: &produce}).accepted() && sinkNamed(log, produce.Partition.Topic) == nil {
 			for _, r := range produce.Records {
 				deliver(produce.Partition.Topic, r, produce.Sent)
 			}
@@ -177,10 +191,7 @@ func completeExternally(log *traffic.Log, p chaos.Pipeline, since time.Duration)
 			}
 		}
 	}
-	return !p.Has(chaos.ExactlyOnce) && len(inputs) > 0 && !slices.ContainsFunc(inputs, func(r traffic.Record) bool {
-		id, _ := identify(p.Source(), r)
-		return id != "" && !delivered[id]
-	})
+	return inputs, delivered
 }
 
 // externalSteps returns what happened to the selected records of the sources and sinks.

@@ -39,12 +39,14 @@ type item struct {
 	inputs, outputs []*stored // committed records
 	abortedInputs   []*stored
 	tombstones      int  // those that the source's consumers have written, which are not inputs
+	repeated        bool // the incident has sent its input twice
 	missing         bool // checkDelivery has reported one of the inputs
 }
 
 func byTime(a, b *stored) int { return cmp.Compare(a.producedAt(), b.producedAt()) }
 
-// records returns the topic's committed or aborted records in time order.
+// records returns the topic's committed or aborted records in time order. No pipeline covers a
+// poison record, so it is left out.
 func (t *topic) records(aborted bool) (records []*stored) {
 	for _, p := range t.partitions {
 		if aborted {
@@ -53,6 +55,7 @@ func (t *topic) records(aborted bool) (records []*stored) {
 			records = append(records, p.committed...)
 		}
 	}
+	records = slices.DeleteFunc(records, func(r *stored) bool { return r.content.poison })
 	slices.SortStableFunc(records, byTime)
 	return records
 }
@@ -94,6 +97,10 @@ func (f *flow) addInputs(x *index) (excluded map[string]bool) {
 			if it := f.byID[id]; it != nil && !r.aborted {
 				it.tombstones++
 			}
+			continue
+		}
+		if it := f.byID[id]; x.isRepeat(it, r) {
+			it.repeated = true
 			continue
 		}
 		if !selected {
@@ -156,6 +163,9 @@ func (f *flow) addOutputs(x *index, excluded map[string]bool) {
 					it.outputs, f.itemsIn[r] = append(it.outputs, r), append(f.itemsIn[r], it)
 				}
 			}
+		}
+		if hasPoison(x.log) && len(f.targets) > 1 && !t.matched { // Its dead letter may have any form.
+			t.topic, t.records = &topic{name: end.Topic}, nil
 		}
 	}
 	for _, it := range f.items {

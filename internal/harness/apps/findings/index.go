@@ -62,6 +62,7 @@ type content struct {
 	// deliberate is set if the program sends this content repeatedly without a reason such as an error
 	// or a restart. Its equal records are then different records, like heartbeats.
 	deliberate bool
+	poison     bool // see isPoison
 }
 
 // A send is one attempt to produce one record.
@@ -148,7 +149,7 @@ func (x *index) content(t *topic, r traffic.Record) *content {
 	x.scratch = append(append(binary.AppendUvarint(x.scratch[:0], uint64(len(r.Key))), r.Key...), r.Value...)
 	c := t.contents[string(x.scratch)]
 	if c == nil {
-		c = &content{key: r.Key, value: r.Value}
+		c = &content{key: r.Key, value: r.Value, poison: isPoison(x.log, r)}
 		t.contents[string(x.scratch)] = c
 	}
 	return c

@@ -106,6 +106,7 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 		for i, r := range expected[:min(len(expected), len(it.outputs))] {
 			arrived++
 			switch at := it.outputs[i].producedAt(); {
+			case x.expired() && !beforeStop(x.log, at): // A flush at SIGTERM is no sign of a backlog.
 			case at > cutoff:
 				busy = busy || at-r.producedAt() > backlogLatency
 			case r.call == nil: // HTTP requests have no order
@@ -136,8 +137,12 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 		finding.Advice += describeOtherCause(missing)
 		return &finding, ""
 	case pending > 0:
+		advice := "use less input or a longer run"
+		if x.expired() {
+			advice = "use less input. " + x.describeWait()
+		}
 		return nil, fmt.Sprintf("the program had not caught up when the run ended, with %d of the records of %s still to do; %s",
-			pending, f.From, cmp.Or(x.describeDead(f.from), "use less input or a longer run"))
+			pending, f.From, cmp.Or(x.describeDead(f.from), advice))
 	case arrived == 0:
 		return nil, fmt.Sprintf("no input reached %s, and the records of %s were produced less than %v before the end", f.To, f.From, graceTime)
 	}

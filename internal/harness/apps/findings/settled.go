@@ -162,6 +162,14 @@ func (x *index) groupsCaughtUp() bool {
 		}
 	}
 	for name, g := range groups {
+		if slices.ContainsFunc(x.log.Acknowledgements, func(a traffic.Acknowledgement) bool { return a.Group == name }) {
+			for id := range g.partitions {
+				if !x.isAcknowledged(name, id, ends[id]) {
+					return false
+				}
+			}
+			continue
+		}
 		owned, owners, idle := 0, 0, false
 		for client, partitions := range g.members {
 			if owned += len(partitions); len(partitions) > 0 {
@@ -181,4 +189,28 @@ func (x *index) groupsCaughtUp() bool {
 		}
 	}
 	return true
+}
+
+// isAcknowledged reports whether a share group has finished the last record before an offset, and
+// each that was delivered.
+func (x *index) isAcknowledged(group string, id traffic.Partition, end int64) bool {
+	open := map[int64]bool{}
+	if end > 0 {
+		open[end-1] = true
+	}
+	for _, f := range x.partition(id).fetches {
+		if f.Share {
+			for _, r := range f.Records {
+				open[r.Offset] = true
+			}
+		}
+	}
+	for _, a := range x.log.Acknowledgements {
+		if a.Group == group && a.Partition == id {
+			for offset := max(a.First, 0); offset <= min(a.Last, end); offset++ {
+				delete(open, offset)
+			}
+		}
+	}
+	return len(open) == 0
 }

@@ -17,7 +17,7 @@ func (o *Outcome) addUnserved(log *traffic.Log) {
 			continue
 		}
 		for i, f := range o.Findings {
-			if slices.Contains([]string{ConsumerStuck, ConsumerDead, PipelineMissing, PipelineDuplicate, PipelineReordered}, f.Kind) {
+			if slices.Contains([]string{ConsumerStuck, ConsumerDead, InstanceDead, PipelineMissing, PipelineDuplicate, PipelineReordered}, f.Kind) {
 				o.Findings[i].Warning, o.Findings[i].Advice = true, "First fix the version of "+u.Key.Name()+", which can be the cause."
 			}
 		}

@@ -31,11 +31,11 @@ func TestEveryIncidentIsValidAndDocumented(t *testing.T) {
 		t.Fatalf("got the callees %v, want stock", callees)
 	}
 	for _, in := range All {
-		plan, err := in.Plan(1, app, callees)
+		plan, err := in.Plan(1, app, callees, Settings{Poison: &chaos.InputRecord{}, PoisonTopic: "orders", Duplicates: []string{"orders"}})
 		if err = errors.Join(err, plan.Validate()); err != nil || plan.ExcusesPipelines() {
 			t.Errorf("%s: got the error %v, want a valid plan that excuses no loss", in.Name, err)
 		}
-		_, err = in.Plan(1, chaos.App{Instances: 1, Unmodified: true}, nil)
+		_, err = in.Plan(1, chaos.App{Instances: 1, Unmodified: true}, nil, Settings{})
 		if errors.Is(err, ErrNotApplicable) != (in.needs != 0) {
 			t.Errorf("%s: got the error %v for a service without inputs and dependencies", in.Name, err)
 		}
@@ -79,7 +79,7 @@ func TestOnlyAnIncidentThatOccurredIsSurvived(t *testing.T) {
 		}
 		r.RequireHits()
 		r.Verdict = r.Report.Verdict()
-		if o := All[0].Judge(r, nil); o.Status != c.want || (Checklist{o}).Verdict() != c.overall {
+		if o := All[0].Judge(r, nil, Settings{}); o.Status != c.want || (Checklist{o}).Verdict() != c.overall {
 			t.Errorf("%d hits and the skips %v: got %q, want %s and %s", c.hits, c.skips, Checklist{o}.Line(), c.want, c.overall)
 		}
 	}

@@ -50,8 +50,8 @@ var All = []Incident{
 	{
 		Name:   "send-refused",
 		Event:  "sends fail with TOPIC_AUTHORIZATION_FAILED, which clients do not retry, until the service gives up",
-		Remedy: "Check the result of every send before the commit or the response. A flush does not report failed sends.",
-		add:    func(b *builder) { b.aimAtEachService(chaos.WhileProducing, chaos.AimedRefusal, outageTime) },
+		Remedy: "Check the result of every send, also of a retry or dead letter, before the commit or the response. A flush does not report failed sends.",
+		add:    (*builder).refuseSends,
 	},
 	{
 		Name:   "kill-after-commit",
@@ -126,6 +126,20 @@ var All = []Incident{
 		Remedy: "Start a new group at the earliest offset, and stop fetching instead of dropping records when a queue is full.",
 		needs:  inputs,
 		add:    func(b *builder) { b.App.Incident.Backlog = true },
+	},
+	{
+		Name:   "poison-record",
+		Event:  "a record that cannot be processed arrives among the others",
+		Remedy: "Catch the error for each record, also that of the deserializer. Skip the record or write a dead letter, and continue with the rest of its batch.",
+		needs:  poison,
+		add:    (*builder).addPoison,
+	},
+	{
+		Name:   "duplicate-input",
+		Event:  "the same input arrives twice, as after a restart of its producer",
+		Remedy: "Make the effect idempotent by the ID in the record, also within one batch.",
+		needs:  duplicates,
+		add:    (*builder).repeatInputs,
 	},
 }
 

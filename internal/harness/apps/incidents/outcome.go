@@ -21,6 +21,8 @@ const (
 	Failed        Status = "failed"
 	NotApplicable Status = "not applicable"
 	NotReached    Status = "not reached"
+	Skipped       Status = "skipped"  // by the services file
+	Accepted      Status = "accepted" // a failure that the services file accepts
 )
 
 // Verdict returns the verdict that a status contributes to a checklist, or "" for none.
@@ -36,16 +38,37 @@ type Outcome struct {
 	Details string // the stories and warnings
 	Advice  string // the remedy, if the incident may have caused the failure
 	Command string // runs the incident alone
+	// Warnings lists, in one line each, what a reader should know although the services have survived.
+	Warnings []string
+	Timeline string // the HTML page of a failed run; may be empty
 }
 
+// StaleAcceptance is the warning for an accepted failure that did not occur.
+const StaleAcceptance = "the accepted failure did not occur; if it is fixed, remove the incident from checklist.accept"
+
 // Judge returns the outcome of a run, or of the error that left the incident without one.
-func (in Incident) Judge(r *result.Result, err error) Outcome {
+func (in Incident) Judge(r *result.Result, err error, s Settings) Outcome {
+	o := in.judge(r, err)
+	switch reason := s.Accept[in.Name]; {
+	case reason == "":
+	case o.Status == Failed:
+		o.Status, o.Reason = Accepted, fmt.Sprintf("%s (%s)", reason, o.Reason)
+	case o.Status == Survived:
+		o.Warnings = append(o.Warnings, StaleAcceptance)
+	}
+	return o
+}
+
+func (in Incident) judge(r *result.Result, err error) Outcome {
 	o := Outcome{Incident: in, Status: NotReached}
 	if err != nil {
-		if o.Details = err.Error() + "\n"; errors.Is(err, ErrNotApplicable) {
-			o.Status = NotApplicable
+		o.Details = err.Error() + "\n"
+		o.Reason, _, _ = strings.Cut(o.Details, "\n")
+		for cause, status := range map[error]Status{ErrNotApplicable: NotApplicable, ErrSkipped: Skipped} {
+			if errors.Is(err, cause) {
+				o.Status, o.Reason = status, strings.TrimPrefix(o.Reason, cause.Error()+": ")
+			}
 		}
-		o.Reason, _, _ = strings.Cut(strings.TrimPrefix(o.Details, ErrNotApplicable.Error()+": "), "\n")
 		return o
 	}
 	o.Details = explain(*r)
@@ -57,11 +80,23 @@ func (in Incident) Judge(r *result.Result, err error) Outcome {
 	case IsInapplicable(r):
 		o.Status, o.Reason = NotApplicable, r.Traffic.Skips[0].Reason
 	case r.Verdict == verdict.Pass:
-		o.Status = Survived
+		o.Status, o.Warnings = Survived, warningsOf(r)
 	default:
 		o.Reason, _, _ = strings.Cut(strings.Join(r.Report.Unknown, "\n"), "\n")
 	}
 	return o
+}
+
+func warningsOf(r *result.Result) (warnings []string) {
+	for _, f := range r.Findings {
+		warnings = append(warnings, f.Kind+": "+findings.Summary(f))
+	}
+	for _, c := range r.Coverage {
+		if c.Weak() {
+			warnings = append(warnings, c.String())
+		}
+	}
+	return warnings
 }
 
 // explain returns the findings of a run. Only the first failure has its story, because the others
@@ -87,9 +122,13 @@ func IsInapplicable(r *result.Result) bool {
 		!slices.ContainsFunc(log.Skips, func(s traffic.Skip) bool { return !s.Inapplicable })
 }
 
-// Row returns the outcome's line in the table.
+// Ran reports whether the outcome has details that are worth showing.
+func (o Outcome) Ran() bool { return o.Status != NotApplicable && o.Status != Skipped }
+
+// Row returns the outcome's line in the table, and a further line for each warning.
 func (o Outcome) Row() string {
-	return strings.TrimSpace(fmt.Sprintf("%-20s %-15s %s", o.Name, o.Status, o.Reason))
+	row := strings.TrimSpace(fmt.Sprintf("%-20s %-15s %s", o.Name, o.Status, o.Reason))
+	return strings.Join(append([]string{row}, o.Warnings...), "\n    warning: ")
 }
 
 // Explanation returns what happened, the stories, the remedy and the command.
@@ -113,12 +152,12 @@ func (c Checklist) count(s Status) (n int) {
 	return n
 }
 
-// Verdict passes only if every applicable incident was survived, and there was one.
+// Verdict passes only if every incident that ran was survived or accepted, and there was one.
 func (c Checklist) Verdict() verdict.Verdict {
 	switch {
 	case c.count(Failed) > 0:
 		return verdict.Fail
-	case c.count(NotReached) > 0 || c.count(Survived) == 0:
+	case c.count(NotReached) > 0 || c.count(Survived)+c.count(Accepted) == 0:
 		return verdict.Unknown
 	}
 	return verdict.Pass
@@ -126,11 +165,21 @@ func (c Checklist) Verdict() verdict.Verdict {
 
 // Summary returns the result for people.
 func (c Checklist) Summary() string {
-	return fmt.Sprintf("survives %d of %d applicable incidents", c.count(Survived), len(c)-c.count(NotApplicable))
+	return fmt.Sprintf("survives %d of %d applicable incidents", c.count(Survived), len(c)-c.count(NotApplicable)) + c.exceptions(", %[2]d %[1]s")
 }
 
 // Line returns the result for scripts.
 func (c Checklist) Line() string {
 	return fmt.Sprintf("incidents=%d verdict=%s survived=%d failed=%d not_applicable=%d not_reached=%d",
-		len(c), c.Verdict(), c.count(Survived), c.count(Failed), c.count(NotApplicable), c.count(NotReached))
+		len(c), c.Verdict(), c.count(Survived), c.count(Failed), c.count(NotApplicable), c.count(NotReached)) + c.exceptions(" %s=%d")
+}
+
+// exceptions formats the name and the count of each status that the services file has caused.
+func (c Checklist) exceptions(format string) (text string) {
+	for _, s := range []Status{Skipped, Accepted} {
+		if n := c.count(s); n > 0 {
+			text += fmt.Sprintf(format, s, n)
+		}
+	}
+	return text
 }

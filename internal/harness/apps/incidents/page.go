@@ -4,12 +4,23 @@ import (
 	_ "embed"
 	"html/template"
 	"io"
+	"strings"
 
 	"odradek/reports"
 )
 
 //go:embed page.html
 var pageText string
+
+// SetTimeline adds the page of the incident's run, which WritePage embeds.
+func (o *Outcome) SetTimeline(run reports.Run) error {
+	var page strings.Builder
+	run.Title = "Incident " + o.Name
+	err := reports.Write(&page, run)
+	// Without a base, the links within an embedded page would load the enclosing one.
+	o.Timeline = strings.Replace(page.String(), "<head>", `<head><base href="about:srcdoc">`, 1)
+	return err
+}
 
 // WritePage writes the checklist as an HTML page. subject names the services, and checks states what
 // a verdict means.

@@ -12,6 +12,9 @@ import (
 // ErrNotApplicable is wrapped by the error for services that lack what an incident needs.
 var ErrNotApplicable = errors.New("the incident is not applicable")
 
+// ErrSkipped is wrapped by the error for an incident that the services file skips.
+var ErrSkipped = errors.New("the incident is skipped")
+
 // ErrAssertions rejects a program that is promised that no fault follows the fault phase.
 var ErrAssertions = errors.New("a program that uses package sim/app cannot run incidents, because they outlast the fault phase: use --seeds")
 
@@ -22,18 +25,21 @@ type requirement int
 const (
 	dependency requirement = iota + 1
 	inputs
+	poison
+	duplicates
 )
 
 // A builder adds faults to a plan.
 type builder struct {
 	*chaos.Plan
-	callees []external.Callee
+	callees  []external.Callee
+	settings Settings
 }
 
 // Plan returns the plan that runs an app, which has no faults yet, through the incident and nothing
 // else.
-func (in Incident) Plan(seed uint64, app chaos.App, callees []external.Callee) (chaos.Plan, error) {
-	app.Incident = &chaos.Incident{Name: in.Name}
+func (in Incident) Plan(seed uint64, app chaos.App, callees []external.Callee, s Settings) (chaos.Plan, error) {
+	app.Incident = &chaos.Incident{Name: in.Name, Deadline: s.Deadline}
 	plan := chaos.Plan{
 		Version: chaos.PlanVersion, Seed: seed, App: &app, Cluster: chaos.Cluster{Nodes: 3}.ForApp(),
 		Phases: chaos.Phases{Calm: 8 * second, Heal: 12 * second, Read: 12 * second},
@@ -41,12 +47,19 @@ func (in Incident) Plan(seed uint64, app chaos.App, callees []external.Callee) (
 	switch {
 	case !app.AllUnmodified():
 		return plan, ErrAssertions
+	case s.Skip[in.Name] != "":
+		return plan, fmt.Errorf("%w: %s", ErrSkipped, s.Skip[in.Name])
+	case s.missingKey(in) != "":
+		return plan, fmt.Errorf("%w: no services file declares checklist.%s", ErrNotApplicable, s.missingKey(in))
 	case in.needs == dependency && len(callees) == 0:
 		return plan, fmt.Errorf("%w: no service has the address of a dependency, an HTTP sink or another service", ErrNotApplicable)
 	case in.needs == inputs && len(app.Inputs) == 0:
 		return plan, fmt.Errorf("%w: no topic has inputs", ErrNotApplicable)
 	}
-	in.add(&builder{&plan, callees})
+	if err := app.Validate(); err != nil { // The inputs must be valid before they are changed.
+		return plan, err
+	}
+	in.add(&builder{&plan, callees, s})
 	return plan, nil
 }
 
@@ -63,7 +76,7 @@ func AddToSeed(plan *chaos.Plan, callees []external.Callee) {
 	incident, _ := Find(inSeeds[plan.Seed%turns]) // A test runs every turn.
 	scratch := *plan.App
 	scratch.AimedFaults = nil
-	incident.add(&builder{&chaos.Plan{App: &scratch}, callees})
+	incident.add(&builder{Plan: &chaos.Plan{App: &scratch}, callees: callees})
 	before := slices.IndexFunc(plan.App.AimedFaults, func(f chaos.AimedFault) bool { return f.Kind == chaos.AimedStall })
 	if before < 0 || len(scratch.AimedFaults) == 0 {
 		return
@@ -86,6 +99,18 @@ func (b *builder) aimAtEachService(moment chaos.Moment, kind chaos.AimedKind, le
 func (b *builder) cutEachDependency(length chaos.Duration, rebalance bool) {
 	for _, c := range b.callees {
 		b.aim(chaos.AimedFault{Moment: chaos.WhileWorking, Kind: chaos.AimedOutage, For: length, Peer: c.Name, Rebalance: rebalance})
+	}
+}
+
+// refuseSends refuses the usual sends, and then those that only a failed dependency causes. A seed has
+// no time for the latter.
+func (b *builder) refuseSends() {
+	b.aimAtEachService(chaos.WhileProducing, chaos.AimedRefusal, outageTime)
+	if b.App.Incident == nil {
+		return
+	}
+	for _, c := range b.callees {
+		b.aim(chaos.AimedFault{Moment: chaos.WhileWorking, Kind: chaos.AimedOutage, For: outageTime, Peer: c.Name, RefuseFallbacks: true})
 	}
 }
 

@@ -75,7 +75,7 @@ func (f *File) IncidentPlan(name string, seed uint64, o Overrides) (chaos.Plan, 
 	}
 	app := f.override(f.App, o)
 	app.Peers = f.External.Listeners()
-	plan, err := incident.Plan(seed, app, f.External.Callees(&app, f.command))
+	plan, err := incident.Plan(seed, app, f.External.Callees(&app, f.command), f.Checklist)
 	return plan, cmp.Or(err, f.validate(&plan))
 }
 

@@ -70,7 +70,7 @@ func read(name string, open opener) (*File, error) {
 	root := r.Parse(text)
 	r.rejectMarks(root)
 	r.rejectCompose(root)
-	sections := r.Fields(root, "the file", "services", "topics", "inputs", "pipelines", "dependencies", "sinks", "requests", "cluster")
+	sections := r.Fields(root, "the file", "services", "topics", "inputs", "pipelines", "dependencies", "sinks", "requests", "cluster", "checklist")
 	for _, e := range r.Entries(sections["services"], "services") {
 		r.addService(e)
 	}
@@ -96,7 +96,8 @@ func read(name string, open opener) (*File, error) {
 	for _, n := range r.List(sections["pipelines"], "pipelines") {
 		r.addPipeline(n)
 	}
-	if r.validate(); r.Err != nil {
+	r.validate()
+	if r.readChecklist(sections["checklist"]); r.Err != nil {
 		return nil, r.Err
 	}
 	return &r.file, nil

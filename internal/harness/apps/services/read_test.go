@@ -168,6 +168,7 @@ func TestErrorsNameTheFileAndLine(t *testing.T) {
 // Every file is either rejected, or gives a valid plan.
 func FuzzRead(f *testing.F) {
 	f.Add(example, exampleRecords)
+	f.Add(example+checklistExample, exampleRecords)
 	f.Add(withExternals, "")
 	f.Add(identified, identifiedRecords)
 	f.Add("services: {a: &a {<<: [*a]}}", "")

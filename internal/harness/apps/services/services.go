@@ -15,6 +15,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/incidents"
 )
 
 // A File describes a user's services.
@@ -25,7 +26,8 @@ type File struct {
 	// Sources holds the program of each service, by the service's name.
 	Sources map[string]Source
 	// External holds the other sections of the file, which plans do not store either.
-	External external.Config
+	External  external.Config
+	Checklist incidents.Settings
 	// Checksum identifies the builds of all programs. Load sets it.
 	Checksum string
 

@@ -15,8 +15,17 @@ type transactionKey struct {
 	epoch      int16
 }
 
-// A transaction holds the indexes in Log.Commits of the offsets that were sent in it.
-type transaction struct{ commits []int }
+// A transaction holds the indexes in Log.Commits of the offsets that were sent in it, and those in
+// Log.Produces of its batches.
+type transaction struct{ commits, produces []int }
+
+// transaction returns the current transaction of a producer.
+func (p *process) transaction(key transactionKey) *transaction {
+	if p.transactions[key] == nil {
+		p.transactions[key] = &transaction{}
+	}
+	return p.transactions[key]
+}
 
 // recordCommit completes an event, and reports whether it was recorded.
 func (c *Conn) recordCommit(event Commit, w wirePartition, sent sentCommits) bool {
@@ -62,11 +71,7 @@ func (c *Conn) onTxnOffsetCommit(at time.Duration, req *kmsg.TxnOffsetCommitRequ
 			if !c.recordCommit(Commit{Group: req.Group, Sent: at, Offset: part.Offset, Transactional: true, Aborted: true}, w, sent) {
 				continue
 			}
-			txn := c.process.transactions[key]
-			if txn == nil {
-				txn = &transaction{}
-				c.process.transactions[key] = txn
-			}
+			txn := c.process.transaction(key)
 			txn.commits = append(txn.commits, sent[w])
 		}
 	}
@@ -98,6 +103,9 @@ func (c *Conn) onEndTxn(req *kmsg.EndTxnRequest) responseHandler {
 		delete(c.process.transactions, key)
 		for _, i := range txn.commits {
 			log.Commits[i].Aborted, log.Commits[i].InDoubt = !commit, false
+		}
+		for _, i := range txn.produces {
+			log.Produces[i].Committed = commit
 		}
 	})
 }

@@ -113,7 +113,7 @@ func (c *Conn) abandon(reason string) {
 var (
 	// essentialKeys are the APIs that affect records, offsets or topics. The checks need all their requests.
 	essentialKeys = []kmsg.Key{
-		kmsg.Produce, kmsg.Fetch, kmsg.ShareFetch, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn,
+		kmsg.Produce, kmsg.Fetch, kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn,
 		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
 	}
 	// observedKeys adds those that show groups, leaders or timeouts, or identify a client.
@@ -191,7 +191,9 @@ func (c *Conn) dispatch(at time.Duration, clientID string, req kmsg.Request) res
 	case *kmsg.FetchRequest:
 		return c.onFetch(at, req)
 	case *kmsg.ShareFetchRequest:
-		return c.onShareFetch(at)
+		return c.onShareFetch(at, req)
+	case *kmsg.ShareAcknowledgeRequest:
+		return c.onShareAcknowledge(acknowledgementsOf(req))
 	case *kmsg.OffsetCommitRequest:
 		return c.onOffsetCommit(at, req)
 	case *kmsg.TxnOffsetCommitRequest:

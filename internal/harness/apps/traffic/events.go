@@ -29,7 +29,7 @@ type EventKind int
 const (
 	Fetched        EventKind = iota // a response with records
 	Producing                       // a produce request
-	Committing                      // a request to commit offsets or a transaction
+	Committing                      // a request to commit offsets or a transaction, or to acknowledge records
 	Rebalancing                     // a request for the member's new assignment
 	Resuming                        // a request for committed offsets
 	SendingOffsets                  // a member's request with offsets; outside a transaction, it is also Committing
@@ -62,6 +62,8 @@ func eventOf(req kmsg.Request) (kind EventKind, ok bool) {
 		return Committing, len(req.Topics) > 0
 	case *kmsg.EndTxnRequest:
 		return Committing, req.Commit
+	case *kmsg.ShareFetchRequest, *kmsg.ShareAcknowledgeRequest:
+		return Committing, len(acknowledgementsOf(req)) > 0
 	case *kmsg.OffsetFetchRequest:
 		return Resuming, true
 	case *kmsg.SyncGroupRequest:

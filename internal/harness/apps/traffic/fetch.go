@@ -101,18 +101,26 @@ func (c *Conn) detectTruncations(at time.Duration, req *kmsg.FetchRequest) {
 	}
 }
 
-func (c *Conn) onShareFetch(sent time.Duration) responseHandler {
+func (c *Conn) onShareFetch(sent time.Duration, req *kmsg.ShareFetchRequest) responseHandler {
+	acknowledgements := acknowledgementsOf(req)
 	return handle(func(at time.Duration, resp *kmsg.ShareFetchResponse) {
-		if c.Orphaned() || resp.ErrorCode != 0 {
+		if resp.ErrorCode != 0 {
 			return
+		}
+		for _, topic := range req.Topics {
+			for _, part := range topic.Partitions {
+				c.observer.addSharePartition(at, c.observer.shareFetched, wirePartition{id: topic.TopicID, index: part.Partition})
+			}
 		}
 		event := Fetch{Client: c.client, Broker: c.broker, Share: true, Sent: sent, Answered: at, Offset: -1, HighWatermark: -1}
 		for _, topic := range resp.Topics {
 			for _, part := range topic.Partitions {
-				if part.ErrorCode != 0 || len(part.Records) == 0 {
+				w := wirePartition{id: topic.TopicID, index: part.Partition}
+				c.onAcknowledged(at, acknowledgements, w, part.AcknowledgeErrorCode)
+				if c.Orphaned() || part.ErrorCode != 0 || len(part.Records) == 0 {
 					continue
 				}
-				c.recordFetch(event, wirePartition{id: topic.TopicID, index: part.Partition}, part.Records, nil, func(offset int64) bool {
+				c.recordFetch(event, w, part.Records, nil, func(offset int64) bool {
 					return slices.ContainsFunc(part.AcquiredRecords, func(r kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) bool {
 						return r.FirstOffset <= offset && offset <= r.LastOffset
 					})

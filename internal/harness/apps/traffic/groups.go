@@ -165,6 +165,9 @@ func (c *Conn) onShareHeartbeat(at time.Duration, req *kmsg.ShareGroupHeartbeatR
 		}
 		var partitions []Partition
 		for _, topic := range resp.Assignment.TopicPartitions {
+			for _, index := range topic.Partitions {
+				c.observer.addSharePartition(at, c.observer.shareAssigned, wirePartition{id: topic.TopicID, index: index})
+			}
 			partitions = c.appendPartitions(partitions, "", topic.TopicID, topic.Partitions)
 		}
 		c.updateGroup(at, group, func(members map[string]member) { members[id] = member{partitions: partitions} })

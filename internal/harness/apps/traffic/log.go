@@ -13,14 +13,15 @@ import (
 // A Log is the timeline of a run. Times count from the start of the run, and each list is in time
 // order. Machines have the names that the user sees, such as "billing-2" for an instance.
 type Log struct {
-	Produces    []Produce
-	Fetches     []Fetch
-	Truncations []Truncation
-	Commits     []Commit
-	Assignments []Assignment
-	Leaders     []Leader
-	Processes   []Process
-	Faults      []Fault
+	Produces         []Produce
+	Fetches          []Fetch
+	Truncations      []Truncation
+	Commits          []Commit
+	Acknowledgements []Acknowledgement
+	Assignments      []Assignment
+	Leaders          []Leader
+	Processes        []Process
+	Faults           []Fault
 	// Sinks and Sources are the ends of pipelines that are not topics.
 	Sinks   []Sink
 	Sources []Source
@@ -42,6 +43,10 @@ type Log struct {
 	// Polls holds the last fetch, join or heartbeat of each instance before Stopped.
 	Polls map[string]Poll
 	Skips []Skip
+	// Ending is nil unless the faults of an incident are over.
+	Ending *Ending
+	// Weaknesses lists what the harness has noticed that makes a pass of an incident weak.
+	Weaknesses []string
 }
 
 // A Poll is a request of a consumer. Session is the longest session timeout that was known by then.
@@ -89,6 +94,7 @@ type Produce struct {
 	ProducerEpoch  int16
 	BaseSequence   int32
 	Transactional  bool
+	Committed      bool // a broker has confirmed the commit of its transaction
 	Records        []Record
 	Error          int16 // Kafka's error code; valid if Answered is set
 	BaseOffset     int64 // -1 unless the response has one

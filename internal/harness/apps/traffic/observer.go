@@ -52,6 +52,8 @@ type Observer struct {
 	timeouts  timeouts
 	onEvent   func(Event)
 	scheduled map[int]int // maps an index in the plan's schedule to one in Log.Faults
+
+	shareAssigned, shareFetched map[wirePartition]bool
 }
 
 // A process holds the state that ends with a machine's process.
@@ -72,7 +74,7 @@ func NewObserver(config Config) *Observer {
 		config: config, log: Log{Software: map[string]string{}, Polls: map[string]Poll{}},
 		events: budget{config.BytesMax}, final: budget{config.BytesMax}, output: budget{outputBytesMax},
 		decoded: map[batchDigest][]Record{}, processes: map[string]*process{}, topics: newTopics(), logEnds: map[replica]int64{},
-		scheduled: map[int]int{},
+		scheduled: map[int]int{}, shareAssigned: map[wirePartition]bool{}, shareFetched: map[wirePartition]bool{},
 	}
 }
 

@@ -62,6 +62,10 @@ func (c *Conn) recordProduce(event Produce, b *batch) int {
 	for i := range event.Records {
 		event.Records[i].Offset = -1
 	}
+	if event.Transactional {
+		txn := c.process.transaction(transactionKey{event.ProducerID, event.ProducerEpoch})
+		txn.produces = append(txn.produces, len(o.log.Produces))
+	}
 	o.log.Produces = append(o.log.Produces, event)
 	return len(o.log.Produces) - 1
 }

@@ -1,0 +1,55 @@
+package aim
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"odradek/chaos"
+	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/traffic"
+)
+
+var killBeforeCommit = chaos.AimedFault{Moment: chaos.BeforeCommit, Kind: chaos.AimedKill, For: 1, Service: chaos.AppService}
+
+func TestIncidentWaitsForARareCommit(t *testing.T) {
+	m := newIncident(killBeforeCommit)
+	m.commitInterval = 5 * time.Minute
+	if faults := m.run(t); len(faults) != 1 || faults[0].From < m.commitInterval {
+		t.Errorf("got the faults %v, want one kill at a commit", faults)
+	}
+}
+
+func TestFreshInputsWaitForTheRestartedMember(t *testing.T) {
+	m, before := newIncident(killBeforeCommit), 0
+	m.session = 20 * time.Second
+	m.onTick = func() {
+		if m.now <= m.joins {
+			before = m.available
+		}
+	}
+	if m.run(t); before != modelRecords-freshPercent {
+		t.Errorf("%d records were released before the member had rejoined, want %d", before, modelRecords-freshPercent)
+	}
+}
+
+func TestRequestsContinueUntilOneIsAcceptedOrTheDeadline(t *testing.T) {
+	for outage, want := range map[time.Duration]time.Duration{0: 0, time.Minute: 90 * time.Second, time.Hour: 6 * time.Minute} {
+		m, sent := newIncident(killBeforeCommit), 0
+		log, requests := m.observer.Log(), external.Requests{Service: chaos.AppService, Templates: chaos.Input{Count: modelRecords}}
+		m.config.Requests = []external.Requests{requests}
+		m.onTick = func() {
+			for ; sent < m.available; sent++ {
+				call := traffic.Call{Instance: modelName, Sent: m.now, Status: http.StatusOK}
+				if log.Ending != nil && m.now < log.Ending.From+outage {
+					call.Status = http.StatusServiceUnavailable
+				}
+				requests.Record(m.observer, call)
+			}
+		}
+		m.run(t)
+		if got := m.now - log.Ending.From; got < want || got > want+2*time.Second {
+			t.Errorf("with rejections for %v, the last request was sent after %v, want %v", outage, got, want)
+		}
+	}
+}
