@@ -37,6 +37,9 @@ examples-test: build ## run the examples of docs/stream-and-batch.md and docs/te
 	@examples/check-services
 	@examples/go-services/check
 
+service-kinds-test: build ## check the checklist's verdicts for a correct and a faulty service of each kind; needs what examples-test installs: KINDS="api outbox" JOBS=4
+	@JOBS=$(JOBS) examples/service-kinds/check $(KINDS)
+
 report-test: build ## test HTML reports in a browser; installs chromium (Debian) if missing, and playwright-core
 	@command -v chromium >/dev/null || apt-get install -y --no-install-recommends chromium
 	@dir=$$(mktemp -d); trap 'rm -rf '$$dir EXIT; mkdir -p $(SHOTS); \
