@@ -22,7 +22,7 @@ func (d *Director) isIncident() bool { return d.plan.App.Incident != nil }
 
 // awaitConsumers starts the inputs and faults of an incident once the groups are stable.
 func (d *Director) awaitConsumers(now time.Duration) {
-	if d.observer.AwaitsShareFetch() {
+	if slices.ContainsFunc(d.plan.App.Topics, d.observer.AwaitsShareFetch) {
 		d.shareUnready = now
 	}
 	unstable := func(s *service) bool {

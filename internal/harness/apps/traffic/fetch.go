@@ -107,11 +107,7 @@ func (c *Conn) onShareFetch(sent time.Duration, req *kmsg.ShareFetchRequest) res
 		if resp.ErrorCode != 0 {
 			return
 		}
-		for _, topic := range req.Topics {
-			for _, part := range topic.Partitions {
-				c.observer.addSharePartition(at, c.observer.shareFetched, wirePartition{id: topic.TopicID, index: part.Partition})
-			}
-		}
+		c.observer.onShareFetched(at, req)
 		event := Fetch{Client: c.client, Broker: c.broker, Share: true, Sent: sent, Answered: at, Offset: -1, HighWatermark: -1}
 		for _, topic := range resp.Topics {
 			for _, part := range topic.Partitions {

@@ -155,6 +155,7 @@ func (c *Conn) onConsumerHeartbeat(at time.Duration, req *kmsg.ConsumerGroupHear
 }
 
 func (c *Conn) onShareHeartbeat(at time.Duration, req *kmsg.ShareGroupHeartbeatRequest) responseHandler {
+	c.observer.onShareSubscription(at, req.SubscribedTopicNames)
 	group, id := req.GroupID, req.MemberID
 	if !c.staysMember(at, group, id, req.MemberEpoch) {
 		return nil
@@ -165,9 +166,6 @@ func (c *Conn) onShareHeartbeat(at time.Duration, req *kmsg.ShareGroupHeartbeatR
 		}
 		var partitions []Partition
 		for _, topic := range resp.Assignment.TopicPartitions {
-			for _, index := range topic.Partitions {
-				c.observer.addSharePartition(at, c.observer.shareAssigned, wirePartition{id: topic.TopicID, index: index})
-			}
 			partitions = c.appendPartitions(partitions, "", topic.TopicID, topic.Partitions)
 		}
 		c.updateGroup(at, group, func(members map[string]member) { members[id] = member{partitions: partitions} })

@@ -53,7 +53,7 @@ type Observer struct {
 	onEvent   func(Event)
 	scheduled map[int]int // maps an index in the plan's schedule to one in Log.Faults
 
-	shareAssigned, shareFetched map[wirePartition]bool
+	shareFetched map[string]map[int32]bool // the fetched partitions of each topic of a share group
 }
 
 // A process holds the state that ends with a machine's process.
@@ -74,7 +74,7 @@ func NewObserver(config Config) *Observer {
 		config: config, log: Log{Software: map[string]string{}, Polls: map[string]Poll{}},
 		events: budget{config.BytesMax}, final: budget{config.BytesMax}, output: budget{outputBytesMax},
 		decoded: map[batchDigest][]Record{}, processes: map[string]*process{}, topics: newTopics(), logEnds: map[replica]int64{},
-		scheduled: map[int]int{}, shareAssigned: map[wirePartition]bool{}, shareFetched: map[wirePartition]bool{},
+		scheduled: map[int]int{}, shareFetched: map[string]map[int32]bool{},
 	}
 }
 

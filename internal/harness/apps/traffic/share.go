@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/chaos"
 )
 
 // An Acknowledgement is a range of records that a share group has finished, as a broker has confirmed.
@@ -78,20 +80,28 @@ func (c *Conn) onShareAcknowledge(sent sentAcknowledgements) responseHandler {
 	})
 }
 
-// AwaitsShareFetch reports whether a share group has a partition that no member has fetched yet. By
-// default, the group skips the records that precede that fetch.
-func (o *Observer) AwaitsShareFetch() bool {
-	for w := range o.shareAssigned {
-		if !o.shareFetched[w] {
-			return true
-		}
-	}
-	return false
+// AwaitsShareFetch reports whether a share group has subscribed to a topic, but not yet fetched all of
+// its partitions. By default, the group skips the records that precede that fetch.
+func (o *Observer) AwaitsShareFetch(t chaos.AppTopic) bool {
+	fetched, subscribed := o.shareFetched[t.Name]
+	return subscribed && len(fetched) < t.Partitions
 }
 
-// addSharePartition adds a partition to one of the sets behind AwaitsShareFetch.
-func (o *Observer) addSharePartition(at time.Duration, set map[wirePartition]bool, w wirePartition) {
-	if !set[w] && o.reserve(at, recordBytes) {
-		set[w] = true
+func (o *Observer) onShareSubscription(at time.Duration, topics []string) {
+	for _, topic := range topics {
+		if o.shareFetched[topic] == nil && o.reserve(at, eventBytes+len(topic)) {
+			o.shareFetched[topic] = map[int32]bool{}
+		}
+	}
+}
+
+func (o *Observer) onShareFetched(at time.Duration, req *kmsg.ShareFetchRequest) {
+	for _, topic := range req.Topics {
+		fetched := o.shareFetched[o.topics.names[topic.TopicID]]
+		for _, part := range topic.Partitions {
+			if fetched != nil && !fetched[part.Partition] && o.reserve(at, recordBytes) {
+				fetched[part.Partition] = true
+			}
+		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/chaos"
 )
 
 func TestAcknowledgementsCountAsCommits(t *testing.T) {
@@ -31,13 +33,12 @@ func TestAcknowledgementsCountAsCommits(t *testing.T) {
 func TestSharePartitionIsReadyAfterItsFirstFetch(t *testing.T) {
 	s := newScript(Config{})
 	c := s.Connect("app-1", "node-1")
-	s.request(c, &kmsg.ShareGroupHeartbeatRequest{Version: 1})(&kmsg.ShareGroupHeartbeatResponse{Assignment: &kmsg.ShareGroupHeartbeatResponseAssignment{
-		TopicPartitions: []kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{{TopicID: ordersID, Partitions: []int32{0}}},
-	}})
+	topic := chaos.AppTopic{Name: orders.Topic, Partitions: 1}
+	s.request(c, &kmsg.ShareGroupHeartbeatRequest{Version: 1, SubscribedTopicNames: []string{topic.Name}})
 	respond := s.request(c, &kmsg.ShareFetchRequest{Version: 1, Topics: []kmsg.ShareFetchRequestTopic{
 		{TopicID: ordersID, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)},
 	}})
-	expect(t, "waiting before the response", s.AwaitsShareFetch(), true)
+	expect(t, "waiting before the response", s.AwaitsShareFetch(topic), true)
 	respond(&kmsg.ShareFetchResponse{})
-	expect(t, "waiting after it", s.AwaitsShareFetch(), false)
+	expect(t, "waiting after it", s.AwaitsShareFetch(topic), false)
 }
