@@ -35,7 +35,10 @@ func (t *tap) phases() chaos.Phases {
 // aimTarget implements aim.Target.
 type aimTarget struct{ run *appRun }
 
-func (t aimTarget) Release(share float64) { t.run.pace.Release(share) }
+func (t aimTarget) Release(share float64) {
+	t.run.watch.slow.Store(t.run.plan.App.Incident != nil)
+	t.run.pace.Release(share)
+}
 
 func (t aimTarget) Notify(text string) { t.run.notify(text) }
 

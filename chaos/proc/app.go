@@ -161,9 +161,6 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, a.cluster.children.killAll(), a.engine.Close())
 	}()
-	if a.plan.App.Incident != nil {
-		a.watch.interval = incidentWatchEvery
-	}
 	go a.watch.run(ctx)
 	go a.tap.followLeaders(ctx, a.watch)
 	if err := errors.Join(a.addMachines(), a.addSinks(ctx)); err != nil {
@@ -193,6 +190,9 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 		return fmt.Errorf("the topics were not created: %w", err)
 	}
 	a.serving.Store(true)
+	if err := a.tap.awaitTopics(ctx, a.watch, a.plan.App.Topics); err != nil {
+		return err
+	}
 	if err := a.cluster.awaitRegistry(ctx); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package proc
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -153,9 +154,25 @@ func (c *tappedConn) response(data []byte) (forward bool) {
 	return c == nil || !c.dropsResponses.Load()
 }
 
+// awaitTopics waits until the observer knows the IDs of some topics. A heartbeat can assign them by ID
+// before the client has requested any metadata.
+func (t *tap) awaitTopics(ctx context.Context, w *watch, topics []chaos.AppTopic) error {
+	return awaitSuccess(ctx, func() error {
+		metadata, _ := w.last()
+		for _, topic := range topics {
+			detail, known := metadata.Topics[topic.Name]
+			if !known {
+				return fmt.Errorf("the cluster does not list the topic %s", topic.Name)
+			}
+			t.with(func(o *traffic.Observer, now time.Duration) { o.NameTopic(now, topic.Name, detail.ID) })
+		}
+		return nil
+	})
+}
+
 // followLeaders records the topics and leaders that the watch sees, until ctx is done.
 func (t *tap) followLeaders(ctx context.Context, w *watch) {
-	for ; ctx.Err() == nil; pause.For(ctx, w.interval) {
+	for ; ctx.Err() == nil; pause.For(ctx, w.interval()) {
 		metadata, _ := w.last()
 		t.with(func(o *traffic.Observer, now time.Duration) {
 			for name, topic := range metadata.Topics {

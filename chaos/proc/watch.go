@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,13 +18,14 @@ import (
 // use information that is this old.
 const watchEvery = 100 * time.Millisecond
 
-// incidentWatchEvery saves CPU in an incident, whose faults target no leader.
-const incidentWatchEvery = 500 * time.Millisecond
+// slowWatchEvery saves CPU in an incident, whose faults target no leader. It applies from the first
+// input on, because services create their topics when they start, and the tap must know their IDs.
+const slowWatchEvery = 500 * time.Millisecond
 
 // watch tracks the leaders by polling the cluster's metadata, like any client.
 type watch struct {
-	client   *kgo.Client
-	interval time.Duration
+	client *kgo.Client
+	slow   atomic.Bool // selects slowWatchEvery
 
 	mu       sync.Mutex
 	metadata kadm.Metadata
@@ -36,7 +38,14 @@ func newWatch(seeds []string, options []kgo.Opt) (*watch, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &watch{client: client, interval: watchEvery}, nil
+	return &watch{client: client}, nil
+}
+
+func (w *watch) interval() time.Duration {
+	if w.slow.Load() {
+		return slowWatchEvery
+	}
+	return watchEvery
 }
 
 // run polls until ctx is done.
@@ -45,7 +54,7 @@ func (w *watch) run(ctx context.Context) {
 	defer w.client.Close()
 	for ctx.Err() == nil {
 		w.refresh(ctx, admin)
-		pause.For(ctx, w.interval)
+		pause.For(ctx, w.interval())
 	}
 }
 
