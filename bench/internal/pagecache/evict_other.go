@@ -4,4 +4,5 @@ package pagecache
 
 import "errors"
 
-func Evict(string) error { return errors.New("cold_backlog requires Linux") }
+// Evict fails, because only Linux can evict a single file.
+func Evict(string) error { return errors.New("reading cold data (cold_backlog) requires Linux") }
