@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
 	"odradek/linearizability/history"
@@ -243,6 +244,10 @@ func (c *Cluster) manifestProblem(t *tieredPartition) string {
 	compacted := c.Plan.Compacts(t.Topic)
 	rest, end, epoch := t.log, int64(-1), int32(-1)
 	for _, s := range m.Segments {
+		if !compacted && s.Size == 0 && s.Next <= state.Start {
+			c.View.Ledger.Excuse("tier-disorder", oracle.EmptiedUpload, t.Partition.String())
+			continue
+		}
 		size := int64(0)
 		for base, batch := range batches(rest[:min(s.Size, int64(len(rest)))]) {
 			end, epoch = lastOffset(base, batch)+1, int32(binary.BigEndian.Uint32(batch[epochAt:]))
