@@ -79,11 +79,43 @@ func (x *index) weaknesses(pipelines []chaos.Pipeline) []string {
 		all = append(all, strings.Join(idle, ", ")+" got no work after the incident; use more inputs or partitions")
 	}
 	for _, p := range pipelines {
+		if diverted, total := x.countDiverted(p); diverted > 0 {
+			all = append(all, fmt.Sprintf("%d of the %d inputs of %s that no fault affected reached only an alternative, and not %s; unless they are invalid, the service rejects work that it could do",
+				diverted, total, p.From, p.To))
+		}
 		if x.expired() && awaitsOutput(x.log, p, x.log.Stopped) {
 			all = append(all, fmt.Sprintf("some outputs were seen in %s only after the final SIGTERM. %s", p.To, x.describeWait()))
 		}
 	}
 	return all
+}
+
+// countDiverted counts the inputs after the faults, and those of them that have an output only in an
+// alternative, such as a dead-letter topic. A poison record should affect no other, so all count then.
+func (x *index) countDiverted(p chaos.Pipeline) (diverted, total int) {
+	if len(p.Or) == 0 {
+		return 0, 0
+	}
+	f, reason := x.newFlow(p)
+	if reason != "" {
+		return 0, 0
+	}
+	delivered := map[*item]bool{}
+	for _, r := range f.targets[0].records {
+		for _, it := range f.itemsIn[r] {
+			delivered[it] = true
+		}
+	}
+	for _, it := range f.items {
+		if len(it.inputs) == 0 || it.inputs[0].producedAt() < x.log.Ending.From && !hasPoison(x.log) {
+			continue
+		}
+		total++
+		if len(it.outputs) > 0 && !delivered[it] {
+			diverted++
+		}
+	}
+	return diverted, total
 }
 
 // idleInstances returns those that have handled no fresh input, although their service handles inputs.

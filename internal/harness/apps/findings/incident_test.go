@@ -119,3 +119,12 @@ func TestRepeatedInputNeedsOneOutput(t *testing.T) {
 	r.output("app-1", "a")
 	r.wantReport(t, pipelines, `pipeline-duplicate: key "a" was repeated in orders, and is twice in payments`)
 }
+
+func TestDeadLettersAfterTheIncidentWeakenAPass(t *testing.T) {
+	r, pipelines := newIncidentRun(chaos.Incident{}, "a", "b", "c"), incidentPipelines(chaos.AtLeastOnce)
+	pipelines[0].Or = []chaos.End{{Topic: "invoices"}}
+	r.output("app-1", "a")
+	r.produce("app-1", invoices0, "b")
+	r.produce("app-1", invoices0, "c")
+	r.wantReport(t, pipelines, "weak-pass: 2 of the 3 inputs")
+}

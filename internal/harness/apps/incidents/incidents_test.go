@@ -84,3 +84,13 @@ func TestOnlyAnIncidentThatOccurredIsSurvived(t *testing.T) {
 		}
 	}
 }
+
+func TestAcceptanceExcludesAFailureWithoutAFault(t *testing.T) {
+	for want, faults := range map[Status][]traffic.Fault{Failed: nil, Accepted: {{}}} {
+		r := &result.Result{Verdict: verdict.Fail, Traffic: &traffic.Log{Faults: faults}}
+		r.Plan.App = &chaos.App{}
+		if o := (Incident{Name: "i"}).Judge(r, nil, Settings{Accept: map[string]string{"i": "known"}}); o.Status != want {
+			t.Errorf("with %d faults, the incident is %s, want %s", len(faults), o.Status, want)
+		}
+	}
+}

@@ -51,7 +51,7 @@ func (in Incident) Judge(r *result.Result, err error, s Settings) Outcome {
 	o := in.judge(r, err)
 	switch reason := s.Accept[in.Name]; {
 	case reason == "":
-	case o.Status == Failed:
+	case o.Status == Failed && !hadNoFault(r):
 		o.Status, o.Reason = Accepted, fmt.Sprintf("%s (%s)", reason, o.Reason)
 	case o.Status == Survived:
 		o.Warnings = append(o.Warnings, StaleAcceptance)
@@ -73,7 +73,7 @@ func (in Incident) judge(r *result.Result, err error) Outcome {
 	}
 	o.Details = explain(*r)
 	switch {
-	case r.Verdict == verdict.Fail && r.Traffic != nil && len(r.Traffic.Faults) == 0 && !r.Plan.App.StartsWithBacklog():
+	case r.Verdict == verdict.Fail && hadNoFault(r):
 		o.Status, o.Reason = Failed, strings.Join(r.Kinds(), ", ")+", without any fault"
 	case r.Verdict == verdict.Fail:
 		o.Status, o.Reason, o.Advice = Failed, strings.Join(r.Kinds(), ", "), in.Remedy
@@ -85,6 +85,11 @@ func (in Incident) judge(r *result.Result, err error) Outcome {
 		o.Reason, _, _ = strings.Cut(strings.Join(r.Report.Unknown, "\n"), "\n")
 	}
 	return o
+}
+
+// hadNoFault reports whether a run ended before its incident, which then did not cause a failure.
+func hadNoFault(r *result.Result) bool {
+	return r.Traffic != nil && len(r.Traffic.Faults) == 0 && !r.Plan.App.StartsWithBacklog()
 }
 
 func warningsOf(r *result.Result) (warnings []string) {
