@@ -10,6 +10,7 @@ import (
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
+	"odradek/sim/guest"
 )
 
 // reportPending reports the items that a scan finds as violations.
@@ -69,6 +70,24 @@ func TestOutageIsPermittedOnlyIfEveryLastReplicaWasHit(t *testing.T) {
 		c.View.Take("node-1", 3, []byte(said(0, 1, -1, 1)))
 		if got := c.PermittedOutage(t0); got != test.want {
 			t.Errorf("%s: got the excuse %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestOutageIsPermittedIfTheOnlyReplicaThatWasEverInSyncIsLost(t *testing.T) {
+	for want, isr := range map[oracle.Excuse][]int32{oracle.LostLastReplicas: {1}, "": {1, 2}} {
+		disk := diskWith(t, "/data/t0-0", nil)
+		c, _ := clusterWith(t, onePlan(), disk, disk, disk)
+		c.View.Plan = c.Plan
+		report := func(at clock.Time, line guest.Line) {
+			line.TopicID, line.Replicas = "id", []int32{1, 2, 3}
+			c.View.checkPartition(nodeReport{"node-2", at, line})
+		}
+		report(1, guest.Line{Topic: "former-name", Leader: 1, ISR: isr})
+		c.Took(2, step(0, chaos.WipeDisk, false, 1))
+		report(3, guest.Line{Topic: "t0", PartitionEpoch: 1, Leader: -1, LeaderEpoch: 1})
+		if got := c.PermittedOutage(t0); got != want {
+			t.Errorf("created with the ISR %v: got the excuse %q, want %q", isr, got, want)
 		}
 	}
 }

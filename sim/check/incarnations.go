@@ -16,7 +16,8 @@ type incarnations struct {
 	// the name followed by the ID.
 	epochs  map[history.Partition]int32
 	retired map[string]bool // the names, followed by the IDs, of topics that have lost their names
-	// deletedAt holds the latest deletion of each topic ID. The topic's last state stays in the view.
+	// deletedAt holds the latest deletion of each topic ID, and of each name followed by the ID, because
+	// a rename deletes only the former name. The topic's last state stays in the view.
 	deletedAt map[string]clock.Time
 }
 
@@ -54,7 +55,7 @@ func (v *View) TopicID(topic string) string { return v.ids[topic] }
 // isDeleted reports whether a partition's topic was deleted, and has not returned under that name.
 func (v *View) isDeleted(p history.Partition) bool {
 	newest := v.partitions[p]
-	at, deleted := v.deletedAt[newest.line.TopicID]
+	at, deleted := v.deletedAt[p.Topic+newest.line.TopicID]
 	return deleted && at >= newest.at
 }
 

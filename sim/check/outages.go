@@ -8,6 +8,7 @@ import (
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
+	"odradek/sim/guest"
 )
 
 // A loss is the start or end of a fault that may have cost a node data.
@@ -43,6 +44,9 @@ func (c *Cluster) PermittedOutage(p history.Partition) oracle.Excuse {
 
 func (c *Cluster) lostLastReplicas(p history.Partition) bool {
 	nodes, since := c.View.lastInSync(p)
+	if ever, known := c.View.everInSync[history.Partition{Topic: c.View.TopicID(p.Topic), Index: p.Index}]; known {
+		nodes = slices.DeleteFunc(slices.Clone(nodes), func(node int32) bool { return !slices.Contains(ever, node) })
+	}
 	lostLog := false
 	for _, node := range nodes {
 		struck := func(l loss) bool { return l.node == node && l.at >= since }
@@ -52,6 +56,15 @@ func (c *Cluster) lostLastReplicas(p history.Partition) bool {
 		lostLog = lostLog || slices.ContainsFunc(c.losses, func(l loss) bool { return struck(l) && l.synced })
 	}
 	return lostLog || c.logsConflict(p)
+}
+
+// noteInSync updates everInSync. As in Kafka, a replica whose node is fenced at the creation of a
+// partition is not eligible until it has joined the ISR.
+func (v *View) noteInSync(line guest.Line) {
+	key := history.Partition{Topic: line.TopicID, Index: line.Partition}
+	if ever, known := v.everInSync[key]; known || line.PartitionEpoch == 0 && line.TopicID != "" {
+		v.everInSync[key] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(ever, line.ISR, line.ELR))))
+	}
 }
 
 // logsConflict reports whether two replicas have batches of different leader epochs at one offset.

@@ -58,6 +58,8 @@ type View struct {
 	// Changed holds the names of the mutants (deliberately injected bugs) whose modified functions
 	// have run.
 	Changed map[string]bool
+	// everInSync holds, by topic ID, the members of all ISRs of the partitions whose creation was reported.
+	everInSync map[history.Partition][]int32
 }
 
 type epochKey struct {
@@ -89,11 +91,12 @@ func NewView(nodes int, report Reporter) *View {
 		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, epochs: map[history.Partition]int32{}, retired: map[string]bool{}, deletedAt: map[string]clock.Time{}}, eligible: eligible{lost: map[string]int{}, cleanlyStopped: map[string]bool{}},
 		partitions: map[history.Partition]nodeReport{}, byEpoch: map[epochKey]nodeReport{}, leaders: map[epochKey]nodeReport{},
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
-		rollback:  rollback{current: map[string]*nodeState{}},
-		restarted: map[string]clock.Time{},
-		skipped:   map[nodeKey]int32{},
-		reads:     map[string]readBalance{},
-		Buggified: map[string]int{}, Reached: map[string]int{}, Changed: map[string]bool{},
+		everInSync: map[history.Partition][]int32{},
+		rollback:   rollback{current: map[string]*nodeState{}},
+		restarted:  map[string]clock.Time{},
+		skipped:    map[nodeKey]int32{},
+		reads:      map[string]readBalance{},
+		Buggified:  map[string]int{}, Reached: map[string]int{}, Changed: map[string]bool{},
 	}
 }
 
@@ -154,7 +157,7 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 	case guest.EventChanged:
 		v.Changed[line.Point] = true
 	case guest.EventDeleted:
-		v.deletedAt[line.TopicID] = at
+		v.deletedAt[line.TopicID], v.deletedAt[line.Topic+line.TopicID] = at, at
 	case guest.EventOrphan:
 		if v.rollingBack {
 			break // a quorum recovery unregisters the lost voters
@@ -190,6 +193,7 @@ func (v *View) checkTerm(a nodeReport) {
 func (v *View) checkPartition(a nodeReport) {
 	line := a.line
 	p := history.Partition{Topic: line.Topic, Index: line.Partition}
+	v.noteInSync(line)
 	if v.outdated(line) {
 		return
 	}
