@@ -127,10 +127,20 @@ func (t *retriableErrors) onResponse(e *requests.Exchange, resp kmsg.Response) {
 		}
 	case *kmsg.InitProducerIDResponse:
 		if id := e.Kept.(*kmsg.InitProducerIDRequest).TransactionalID; id != nil {
+			t.forgetAbandonedInit(e, "transactional id "+*id)
 			t.observe(e, "transactional id "+*id, resp.ErrorCode)
 		}
 	case *kmsg.EndTxnResponse:
 		t.observe(e, "transactional id "+e.Kept.(*kmsg.EndTxnRequest).TransactionalID, resp.ErrorCode)
+	}
+}
+
+// forgetAbandonedInit ends a series of failed InitProducerID requests if none was sent for longer than
+// errorMax, while the coordinator has ended a transaction of that ID. A new error then has a new cause.
+func (t *retriableErrors) forgetAbandonedInit(e *requests.Exchange, about string) {
+	key, ended := subject{key: e.Key, name: about}, t.ended[subject{key: int16(kmsg.EndTxn), name: about}]
+	if s := t.since[key]; s != nil && clock.Time(e.Sent).Sub(s.last) > errorMax && clock.Time(ended) > s.last {
+		delete(t.since, key)
 	}
 }
 
