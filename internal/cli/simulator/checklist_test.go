@@ -74,6 +74,7 @@ func TestChecklistPassesWithSkippedAndAcceptedIncidents(t *testing.T) {
 		switch name {
 		case "send-refused":
 			r.Verdict, r.Violations = verdict.Fail, []sim.Violation{{Kind: "lost"}}
+			r.Traffic.Faults = []traffic.Fault{{}}
 		case "leader-change":
 			r.Findings = []traffic.Finding{{Kind: "weak-pass", Warning: true, Text: "idle"}}
 		}
