@@ -50,7 +50,7 @@ func TestAbsentNodeMayStayInTheISROfADeletedTopic(t *testing.T) {
 		v := NewView(3, &found)
 		a := NewAbsent(onePlan(), v, &found)
 		v.Take("node-2", 1, []byte(said(0, 0, 2, 0, 1, 2, 3)))
-		v.Take("node-2", 2, []byte(`{"event":"`+guest.EventDeleted+`","leader":-1}`))
+		v.Take("node-2", 2, []byte(`{"event":"`+guest.EventDeleted+`","topic":"t0","leader":-1}`))
 		if restored {
 			v.Take("node-2", 3, []byte(said(0, 2, 2, 2, 1, 2, 3)))
 		}
