@@ -33,6 +33,7 @@ type Table struct {
 	Txns       []TxnOp     // in order of first appearance
 	Views      []ViewStep  // the Reads with read_committed
 	Viewed     bool        // a final read_committed read has completed
+	ViewedAt   int64       // when the last one has
 	// DeadLetters holds the last successful read of each share group's dead letters.
 	DeadLetters map[string][]Run
 	// Began holds the time of each process's first operation.
@@ -537,7 +538,9 @@ func (c *collector) done(invocation, e *Event) {
 				First: i == 0, Final: invocation.Final, Partition: Partition{p.Topic, p.Partition}, Offset: p.Offset, Since: p.Since, After: p.Offset})
 		}
 	case Poll, View:
-		t.Viewed = t.Viewed || invocation.Final
+		if invocation.Final {
+			t.Viewed, t.ViewedAt = true, e.Time
+		}
 		for _, r := range e.Runs {
 			step := ReadStep{Process: e.Process, ID: e.ID, Invoked: invocation.Time, Done: e.Time, Committed: e.Op == View, Final: invocation.Final,
 				Partition: Partition{r.Topic, r.Partition}, Offset: r.Offset, Values: c.valuesOf(r), After: r.After(), HighWatermark: r.HighWatermark, LogStart: r.LogStart}

@@ -18,13 +18,13 @@ type viewed struct {
 // of their transactions. It also checks the output of exactly-once copiers, which consume from one
 // partition and produce in transactions.
 func (c *checker) checkTransactions() {
-	final, done := map[history.ValueID]viewed{}, int64(0)
+	final := map[history.ValueID]viewed{}
 	for i := range c.table.Views {
 		v := &c.table.Views[i]
 		for k, value := range v.Values {
 			at := viewed{i, v.Offset + int64(k)}
 			if v.Final {
-				final[value], done = at, v.Done
+				final[value] = at
 			}
 			c.checkCommitted(c.log(v.Partition), at.offset, value, v, v.Done)
 		}
@@ -33,7 +33,7 @@ func (c *checker) checkTransactions() {
 		return
 	}
 	for i := range c.table.Txns {
-		c.checkAtomic(&c.table.Txns[i], final, done)
+		c.checkAtomic(&c.table.Txns[i], final, c.table.ViewedAt)
 	}
 	c.checkCopies(final)
 }

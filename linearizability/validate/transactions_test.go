@@ -77,6 +77,12 @@ func afterStrayOffsets(firstCommits bool, sources ...string) func(*historytest.S
 }
 
 var transactionCases = []testCase{
+	{name: "retention empties the final view", promises: history.Promises{Vanishing: []history.Vanishing{{Topic: "u", Head: true, HeadAfter: soon}}}, play: func(s *historytest.Script) {
+		copied(s, "x0", "", "1", 0)
+		ended(s, "1", true, history.OK)
+		s.End("f", s.Begin("f", history.Event{Op: history.Offsets, Topic: "u"}), history.OK, history.Event{Op: history.Offsets, Start: 2, End: 2})
+		viewedRuns(s, true)
+	}, allowed: []string{validate.Retained}},
 	{name: "stray offsets rewind a copier", play: afterStrayOffsets(true, "a", "b", "c", "b", "c"), allowed: []string{validate.StrayOffsets}},
 	{name: "stray offsets rewind no further", play: afterStrayOffsets(true, "a", "b", "a"), want: []verdict.Kind{verdict.CopiedTwice}},
 	{name: "stray offsets rewind no less", play: afterStrayOffsets(true, "a", "b", "c", "c"), want: []verdict.Kind{verdict.CopiedTwice}},
