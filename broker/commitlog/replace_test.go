@@ -29,3 +29,26 @@ func TestCompactionKeepsTheAgeOfSegments(t *testing.T) {
 		}
 	})
 }
+
+// The file's modification time is that of the compaction, and would delay the later segments too.
+func TestEmptiedSegmentKeepsItsAgeAcrossARestart(t *testing.T) {
+	l, disk := newLog(t, func(cfg *Config) { cfg.SegmentBytes = 100 })
+	written := time.Now().Add(-time.Hour).UnixMilli()
+	for range 2 {
+		_, err := l.AppendLeader(batchAt(t, 1, written, nil), 0)
+		must(t, err)
+	}
+	must(t, l.sealUpTo(1))
+	r, err := l.Replace(0, 1, 0)
+	must(t, err)
+	must(t, r.Each(func(batch record.Batch) error {
+		emptied, err := batch.Compacted(nil, record.NoDeleteHorizon)
+		must(t, err)
+		return r.Append(emptied)
+	}))
+	must(t, r.Commit())
+	must(t, l.Close())
+	if got := openLog(t, disk, l.configuration()).Segments()[0].NewestMs; got != written {
+		t.Errorf("the emptied segment has the time %d, want %d, as its records had", got, written)
+	}
+}

@@ -52,6 +52,9 @@ func (l *segmentList) describeSegments(byArrival bool) []SegmentInfo {
 		if s.maxTimestamp < 0 || byArrival && s.maxTimestamp > s.appendedMs {
 			infos[i].NewestMs = s.appendedMs
 		}
+		if s.emptied.size == s.size && s.emptied.newestMs > 0 { // its file has the time of the compaction
+			infos[i].NewestMs = min(s.emptied.newestMs, s.appendedMs)
+		}
 	}
 	return infos
 }

@@ -32,6 +32,7 @@ type segment struct {
 	createdMs           int64
 	appendedMs          int64   // when it was last appended to; after Open, when its file was modified
 	jitter              float64 // fraction of segment.jitter.ms subtracted from segment.ms, in [0, 1)
+	emptied             emptiedBatches
 
 	index   *index         // nil when it is only on the disk; see indexsearch.go
 	aborted abortedSummary // of the aborted transactions whose markers are here
@@ -71,6 +72,12 @@ type segment struct {
 	hasIndexFiles bool   // index files may exist
 }
 
+// emptiedBatches describes the observed batches from which compaction has removed every record.
+type emptiedBatches struct {
+	size     int64
+	newestMs int64 // the greatest timestamp in their headers, or 0
+}
+
 func (d *directory) newSegment(base int64, file env.File, nowMs int64) *segment {
 	s := &segment{base: base, file: d.share(file, base), createdMs: nowMs, appendedMs: nowMs, jitter: rand.Float64()}
 	s.reset()
@@ -82,6 +89,7 @@ func (s *segment) reset() {
 	s.size, s.nextOffset = 0, s.base
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.maxTimestampUnknown = record.NoTimestamp, record.NoTimestamp, -1, false
 	s.index, s.aborted, s.digest, s.parts = &index{}, abortedSummary{}, digest{known: true}, nil
+	s.emptied = emptiedBatches{}
 }
 
 func (d *directory) createSegment(base int64) (*segment, error) {
@@ -122,7 +130,9 @@ func (s *segment) observe(batch record.Batch, indexInterval int64) {
 		s.firstTimestamp, s.firstCRC = timestamp, batch.CRC()
 	}
 	s.maxTimestampUnknown = s.maxTimestampUnknown || !known
-	if timestamp > s.maxTimestamp && batch.NumRecords() > 0 { // compaction leaves empty batches
+	if batch.NumRecords() <= 0 {
+		s.emptied = emptiedBatches{s.emptied.size + int64(len(batch)), max(s.emptied.newestMs, timestamp)}
+	} else if timestamp > s.maxTimestamp {
 		s.maxTimestamp, s.maxTimestampOffset = timestamp, batch.LastOffset()
 	}
 	s.index.observe(s.base, batch, s.size, indexInterval, s.maxTimestamp, s.maxTimestampOffset)
