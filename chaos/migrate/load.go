@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/chaos"
+	"odradek/internal/admin/groups"
 	"odradek/internal/base/pause"
 )
 
@@ -226,7 +227,7 @@ func (o *operator) moveGroup(ctx context.Context, r *rand.Rand, topic string, in
 func (o *operator) deletePosition(ctx context.Context, group, topic string, index int32) error {
 	o.logf("delete the position of %s in %s-%d at %s", group, topic, index, o.source.name)
 	return persist(ctx, func(ctx context.Context) error {
-		responses, err := o.source.admin.DeleteOffsets(ctx, group, kadm.TopicsSet{topic: {index: {}}})
+		responses, err := groups.DeleteOffsets(ctx, o.source.client, groups.Group{Group: group}, kadm.TopicsSet{topic: {index: {}}})
 		if err = errors.Join(err, responses.Error()); errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.GroupIDNotFound) {
 			return nil
 		}

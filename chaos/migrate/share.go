@@ -30,8 +30,8 @@ func (o *operator) moveShareGroup(ctx context.Context, to kadm.Offset, deletes b
 	o.logf("move %s to %+v at %s; delete: %t", shareGroup.Group, to, o.source.name, deletes)
 	return persist(ctx, func(ctx context.Context) (err error) {
 		if deletes {
-			responses, failure := o.source.admin.DeleteShareGroupOffsets(ctx, shareGroup.Group, to.Topic)
-			err = errors.Join(failure, responses[to.Topic])
+			responses, failure := groups.DeleteOffsets(ctx, o.source.client, shareGroup, kadm.TopicsSet{to.Topic: {to.Partition: {}}})
+			err = errors.Join(failure, responses.Error())
 		} else {
 			err = groups.Commit(ctx, o.source.client, shareGroup, kadm.OffsetsList{to}.Offsets())
 		}

@@ -165,3 +165,25 @@ func TestAnOfflinePartitionHidesOnlyItsOwnLag(t *testing.T) {
 		}
 	})
 }
+
+func TestShareGroupOffsetsFollowTheCoordinator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.Start(t, brokertest.InMemory(), brokertest.Nodes(3), brokertest.Topic("t", 1), brokertest.Set("offsets.topic.num.partitions", "1"))
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial))
+		testutil.Must(t, err)
+		defer client.Close()
+		g := Group{Group: "g", Type: Share}
+		commit := func() error { return Commit(t.Context(), client, g, kadm.OffsetsList{{Topic: "t"}}.Offsets()) }
+		remove := func() error {
+			_, err := DeleteOffsets(t.Context(), client, g, kadm.TopicsSet{"t": {0: {}}})
+			return err
+		}
+		for _, change := range []func() error{commit, commit, remove} {
+			testutil.Must(t, passing.Retry(t.Context(), 20*time.Second, change))
+			coordinator := c.Leader("__consumer_offsets", 0)
+			testutil.Must(t, coordinator.Shutdown())
+			testutil.Must(t, coordinator.Start())
+			time.Sleep(10 * time.Second)
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -76,9 +77,12 @@ func ClearOffsets(ctx context.Context, client *kgo.Client, g Group, wanted kadm.
 func DeleteOffsets(ctx context.Context, client *kgo.Client, g Group, wanted kadm.TopicsSet) (kadm.DeleteOffsetsResponses, error) {
 	admin := kadm.NewClient(client)
 	if g.Type != Share {
-		return admin.DeleteOffsets(ctx, g.Group, wanted)
+		deleted, err := admin.DeleteOffsets(ctx, g.Group, wanted)
+		refreshCoordinator(ctx, client, g.Group, err)
+		return deleted, err
 	}
 	responses, err := admin.DeleteShareGroupOffsets(ctx, g.Group, wanted.Topics()...)
+	refreshCoordinator(ctx, client, g.Group, err)
 	deleted := kadm.DeleteOffsetsResponses{}
 	for topic, partitions := range wanted {
 		deleted[topic] = map[int32]error{}
@@ -87,6 +91,15 @@ func DeleteOffsets(ctx context.Context, client *kgo.Client, g Group, wanted kadm
 		}
 	}
 	return deleted, err
+}
+
+// refreshCoordinator makes the client look up a group's coordinator again if err shows that it has moved.
+// franz-go 1.22.2 does not do so after OffsetDelete and the requests that change a share group's offsets,
+// so that their retries would all go to the former coordinator.
+func refreshCoordinator(ctx context.Context, client *kgo.Client, group string, err error) {
+	if errors.Is(err, kerr.NotCoordinator) {
+		_, _ = kadm.NewClient(client).DescribeGroups(ctx, group) // only its effect on the cache matters
+	}
 }
 
 // Place describes a partition whose offset is being reset.

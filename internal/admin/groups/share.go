@@ -104,6 +104,7 @@ func commitShare(ctx context.Context, client *kgo.Client, id string, positions k
 			err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
 		}
 	}
+	refreshCoordinator(ctx, client, id, err)
 	return err
 }
 
