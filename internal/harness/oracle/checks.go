@@ -389,7 +389,7 @@ func appChecks() []Check {
 		{"consumer-dead", all(hasApp, responded(kmsg.OffsetFetch)),
 			"An instance that consumed before the faults still runs, but has not rejoined its group."},
 		{"instance-dead", hasApp,
-			"After an incident, an instance accepted no HTTP request within the deadline."},
+			"After an incident, an instance accepted no HTTP request, or wrote only dead letters, until the deadline."},
 		{"pipeline-missing", pipeline(chaos.AtLeastOnce, chaos.ExactlyOnce),
 			"An input of a pipeline has no output."},
 		{"pipeline-duplicate", pipeline(chaos.ExactlyOnce),

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"odradek/chaos"
 	"odradek/internal/harness/apps/external"
+	"odradek/internal/harness/apps/findings"
 	"odradek/internal/harness/apps/traffic"
 )
 
@@ -12,12 +14,14 @@ import (
 // to settle, so that the instance that was hit has its partitions again.
 //
 // A record waits for its consumer, but a rejected HTTP request is used up. So requests are sent in
-// rounds, at doubling intervals up to the deadline, until each instance has accepted one.
+// rounds, at doubling intervals up to the deadline, until each instance has accepted one. So is an input
+// that becomes a dead letter: if that is possible, half of them wait until each instance has delivered one.
 type recovery struct {
-	since     time.Duration // when the faults and the other inputs were over
-	held      int           // the inputs that have not been scheduled
-	roundSize int           // enough of them for a request to each instance
-	nextCheck time.Duration
+	since      time.Duration // when the faults and the other inputs were over
+	held       int           // the inputs that have not been scheduled
+	roundSize  int           // enough of them for a request to each instance
+	secondHalf int           // the inputs that wait while dead letters are in doubt
+	nextCheck  time.Duration
 }
 
 const (
@@ -38,6 +42,7 @@ func (d *Director) holdFreshInputs(requests []external.Requests) {
 		}
 	}
 	r.held = min(r.roundSize*roundsMax, total/3)
+	r.secondHalf = r.held / 2 / r.roundSize * r.roundSize
 	d.inputs.reserve -= r.held
 }
 
@@ -64,10 +69,15 @@ func (d *Director) releaseFreshInputs(now time.Duration) {
 	}
 	switch laterRounds := r.held/r.roundSize - 1; {
 	case r.held == 0:
-	case d.acceptsRequests(now):
+	case !d.acceptsRequests(now):
+		if now >= log.Ending.From+traffic.Deadline(incident)>>laterRounds {
+			release(r.roundSize)
+		}
+	case r.held > r.secondHalf && slices.ContainsFunc(d.plan.App.Pipelines, func(p chaos.Pipeline) bool { return len(p.Or) > 0 }):
+		release(r.held - r.secondHalf)
+	case now >= log.Ending.From+traffic.Deadline(incident),
+		!slices.ContainsFunc(d.plan.App.Pipelines, func(p chaos.Pipeline) bool { return findings.MayDivertFreshWork(log, p) }):
 		release(r.held)
-	case now >= log.Ending.From+traffic.Deadline(incident)>>laterRounds:
-		release(r.roundSize)
 	}
 }
 

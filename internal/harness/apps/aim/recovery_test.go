@@ -1,6 +1,7 @@
 package aim
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -50,6 +51,29 @@ func TestRequestsContinueUntilOneIsAcceptedOrTheDeadline(t *testing.T) {
 		m.run(t)
 		if got := m.now - log.Ending.From; got < want || got > want+2*time.Second {
 			t.Errorf("with rejections for %v, the last request was sent after %v, want %v", outage, got, want)
+		}
+	}
+}
+
+func TestDeadLettersHoldBackFreshInputsUntilTheDeadline(t *testing.T) {
+	for target, want := range map[string]time.Duration{"payments": 0, "dead": 6 * time.Minute} {
+		m, sent := newIncident(killBeforeCommit), 0
+		m.plan.App.Pipelines = []chaos.Pipeline{{From: "orders", To: "payments", Or: []chaos.End{{Topic: "dead"}}}}
+		log := m.observer.Log()
+		m.onTick = func() {
+			for ; sent < m.available; sent++ {
+				records, orders := []traffic.Record{{Key: fmt.Append(nil, sent)}}, traffic.Partition{Topic: "orders"}
+				output := traffic.Produce{Client: modelName, Sent: m.now, Answered: m.now, Partition: traffic.Partition{Topic: "payments"}, Records: records}
+				if log.Ending != nil {
+					output.Partition.Topic = target
+				}
+				log.Produces = append(log.Produces, traffic.Produce{Client: traffic.InputClient, Sent: m.now, Partition: orders, Records: records}, output)
+				log.Fetches = append(log.Fetches, traffic.Fetch{Client: modelName, Answered: m.now, Partition: orders, Records: records})
+			}
+		}
+		m.run(t)
+		if got := m.now - log.Ending.From; got < want || got > want+3*time.Second {
+			t.Errorf("with outputs in %s, the last input was sent after %v, want %v", target, got, want)
 		}
 	}
 }

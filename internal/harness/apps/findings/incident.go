@@ -24,6 +24,9 @@ func (x *index) checkEnding(pipelines []chaos.Pipeline, o *Outcome) {
 	for _, source := range x.log.Sources {
 		x.checkFreshRequests(source, o)
 	}
+	for _, p := range pipelines {
+		x.checkDivertedWork(p, o)
+	}
 	if len(o.Unknown) > 0 || slices.ContainsFunc(o.Findings, func(f traffic.Finding) bool { return !f.Warning }) {
 		return
 	}
@@ -51,12 +54,7 @@ func (x *index) checkFreshRequests(source traffic.Source, o *Outcome) {
 			o.Unknown = append(o.Unknown, fmt.Sprintf("%s, but status %d suggests that they are invalid", text, last.Status))
 			continue
 		}
-		var story []traffic.Step
-		for _, f := range x.log.Faults {
-			if slices.Contains(f.Machines, name) && len(story) < briefFaultsMax {
-				story = append(story, faultStep(f))
-			}
-		}
+		story := x.faultsOf(name)
 		for _, c := range []traffic.Call{first, last} {
 			story = append(story, traffic.Step{At: c.Answered, Machine: name, Text: fmt.Sprintf("gets %s %s, and %s", c.Method, printable(c.Path), describeResponse(&c))})
 		}
@@ -67,6 +65,16 @@ func (x *index) checkFreshRequests(source traffic.Source, o *Outcome) {
 		})
 		return
 	}
+}
+
+// faultsOf returns the first faults that affected an instance.
+func (x *index) faultsOf(instance string) (story []traffic.Step) {
+	for _, f := range x.log.Faults {
+		if slices.Contains(f.Machines, instance) && len(story) < briefFaultsMax {
+			story = append(story, faultStep(f))
+		}
+	}
+	return story
 }
 
 // weaknesses returns the reasons why a pass proves less than it seems to.
@@ -88,34 +96,6 @@ func (x *index) weaknesses(pipelines []chaos.Pipeline) []string {
 		}
 	}
 	return all
-}
-
-// countDiverted counts the inputs after the faults, and those of them that have an output only in an
-// alternative, such as a dead-letter topic. A poison record should affect no other, so all count then.
-func (x *index) countDiverted(p chaos.Pipeline) (diverted, total int) {
-	if len(p.Or) == 0 {
-		return 0, 0
-	}
-	f, reason := x.newFlow(p)
-	if reason != "" {
-		return 0, 0
-	}
-	delivered := map[*item]bool{}
-	for _, r := range f.targets[0].records {
-		for _, it := range f.itemsIn[r] {
-			delivered[it] = true
-		}
-	}
-	for _, it := range f.items {
-		if len(it.inputs) == 0 || it.inputs[0].producedAt() < x.log.Ending.From && !hasPoison(x.log) {
-			continue
-		}
-		total++
-		if len(it.outputs) > 0 && !delivered[it] {
-			diverted++
-		}
-	}
-	return diverted, total
 }
 
 // idleInstances returns those that have handled no fresh input, although their service handles inputs.

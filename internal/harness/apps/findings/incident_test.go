@@ -128,3 +128,32 @@ func TestDeadLettersAfterTheIncidentWeakenAPass(t *testing.T) {
 	r.produce("app-1", invoices0, "c")
 	r.wantReport(t, pipelines, "weak-pass: 2 of the 3 inputs")
 }
+
+func TestInstanceThatOnlyWritesDeadLettersUntilTheDeadlineFails(t *testing.T) {
+	for name, c := range map[string]struct {
+		peer, last traffic.Partition
+		wait       time.Duration
+		want       string
+	}{
+		"it never recovers":        {payments0, invoices0, time.Hour, "instance-dead: app-1"},
+		"it recovers":              {payments0, payments0, time.Hour, "weak-pass"},
+		"the deadline is not over": {payments0, invoices0, 0, "weak-pass"},
+		"some inputs are invalid":  {invoices0, invoices0, time.Hour, "weak-pass"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, pipelines := newIncidentRun(chaos.Incident{}, "a", "b"), incidentPipelines(chaos.AtLeastOnce)
+			pipelines[0].Or = []chaos.End{{Topic: "invoices"}}
+			r.produce("app-1", invoices0, "a")
+			r.produce("app-1", invoices0, "b")
+			r.now += c.wait
+			r.input("c", "d", "e")
+			r.fetch("app-1", orders0, 2, 3)
+			r.produce("app-1", c.last, "c")
+			r.fetch("app-2", orders0, 3, 5)
+			r.output("app-2", "d")
+			r.produce("app-2", c.peer, "e")
+			r.commit("app-2", orders0, 5)
+			r.wantReport(t, pipelines, c.want)
+		})
+	}
+}
