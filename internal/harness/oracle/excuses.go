@@ -20,6 +20,7 @@ const (
 	InjectedError      Excuse = "injected-error"
 	InjectedDelay      Excuse = "injected-delay"
 	RetriesExhausted   Excuse = "retries-exhausted"
+	AbandonedInit      Excuse = "abandoned-init"
 	Throttled          Excuse = "throttled"
 	DownloadQueue      Excuse = "download-queue"
 	AbandonedDownload  Excuse = "abandoned-download"
@@ -47,6 +48,7 @@ func Excuses() map[Excuse]string {
 		InjectedError:      "An enabled buggify point fails requests.",
 		InjectedDelay:      "An enabled buggify point delays requests, and the limit was exceeded by less than six seconds.",
 		RetriesExhausted:   "A producer with few retries stopped sending between two errors.",
+		AbandonedInit:      "No producer repeated InitProducerID between two errors, and a transaction of that ID ended successfully meanwhile.",
 		Throttled:          "A quota delayed the client between two errors, so it could not react to the first.",
 		DownloadQueue:      "The store is slow, and the node has at most two reader threads or a small cache.",
 		AbandonedDownload:  "The node has a small cache, and another reader has just left a download unread.",

@@ -42,6 +42,8 @@ type series struct {
 	// excuse explains the errors up to excusedUntil.
 	excuse       oracle.Excuse
 	excusedUntil clock.Time
+	// transactionEnded is when an EndTxn request last succeeded during a series of InitProducerID errors.
+	transactionEnded clock.Time
 }
 
 // errorMax is how long requests may keep failing with retriable errors. Requests of a rebalance get
@@ -127,20 +129,14 @@ func (t *retriableErrors) onResponse(e *requests.Exchange, resp kmsg.Response) {
 		}
 	case *kmsg.InitProducerIDResponse:
 		if id := e.Kept.(*kmsg.InitProducerIDRequest).TransactionalID; id != nil {
-			t.forgetAbandonedInit(e, "transactional id "+*id)
 			t.observe(e, "transactional id "+*id, resp.ErrorCode)
 		}
 	case *kmsg.EndTxnResponse:
-		t.observe(e, "transactional id "+e.Kept.(*kmsg.EndTxnRequest).TransactionalID, resp.ErrorCode)
-	}
-}
-
-// forgetAbandonedInit ends a series of failed InitProducerID requests if none was sent for longer than
-// errorMax, while the coordinator has ended a transaction of that ID. A new error then has a new cause.
-func (t *retriableErrors) forgetAbandonedInit(e *requests.Exchange, about string) {
-	key, ended := subject{key: e.Key, name: about}, t.ended[subject{key: int16(kmsg.EndTxn), name: about}]
-	if s := t.since[key]; s != nil && clock.Time(e.Sent).Sub(s.last) > errorMax && clock.Time(ended) > s.last {
-		delete(t.since, key)
+		id := "transactional id " + e.Kept.(*kmsg.EndTxnRequest).TransactionalID
+		if s := t.since[subject{key: int16(kmsg.InitProducerID), name: id}]; s != nil && resp.ErrorCode == 0 {
+			s.transactionEnded = clock.Time(e.Answered)
+		}
+		t.observe(e, id, resp.ErrorCode)
 	}
 }
 
@@ -223,6 +219,8 @@ func (t *retriableErrors) excuse(e *requests.Exchange, key subject, silence time
 		return oracle.AwaitsLogReport
 	case key.key == int16(kmsg.Produce) && silence > errorMax && slices.ContainsFunc(t.Plan.Producers, func(p chaos.Producer) bool { return p.Profile == chaos.SaramaProfile }):
 		return oracle.RetriesExhausted
+	case silence > errorMax && clock.Time(e.Answered).Sub(t.since[key].transactionEnded) < silence:
+		return oracle.AbandonedInit
 	case t.timeouts.muted[e.Client] >= e.Answered-int64(silence)+throttleMin:
 		return oracle.Throttled
 	}

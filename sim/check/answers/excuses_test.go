@@ -79,3 +79,14 @@ func TestDeletedTransactionExcusesOnlyTheStableOffset(t *testing.T) {
 		c.expect(want...)
 	}
 }
+
+func TestOnlyAnEndedTransactionExcusesAnAbandonedInit(t *testing.T) {
+	for code, want := range map[int16][]string{0: nil, kerr.ProducerFenced.Code: {"error-lasts"}} {
+		c := newCluster(t)
+		req := &kmsg.InitProducerIDRequest{TransactionalID: new("x")}
+		c.exchange(1, 7, req, &kmsg.InitProducerIDResponse{ErrorCode: kerr.NotCoordinator.Code})
+		c.exchange(1, 9, &kmsg.EndTxnRequest{TransactionalID: "x"}, &kmsg.EndTxnResponse{ErrorCode: code})
+		c.exchange(1, 12.5, req, &kmsg.InitProducerIDResponse{ErrorCode: kerr.ConcurrentTransactions.Code})
+		c.expect(want...)
+	}
+}
