@@ -200,14 +200,16 @@ func (v *volume) retention(ctx context.Context) error {
 
 // compact leaves one compacted replica of the large topic, on a node that was restarted since.
 func (v *volume) compact(ctx context.Context) error {
-	err := cmp.Or(v.removeLimits(), v.reassign(ctx, 1), v.configure(ctx, largeTopic, "segment.ms", "1800000"))
-	pause.For(ctx, time.Second)
-	// A record with a late timestamp closes the active segment.
-	err = cmp.Or(err, v.fill(ctx, largeTopic, v.size.partitions, 0, 45*time.Minute), v.configure(ctx, largeTopic, "cleanup.policy", "compact"))
+	err := cmp.Or(v.removeLimits(), v.reassign(ctx, 1), v.configure(ctx, largeTopic, "segment.ms", "1800000"), v.configure(ctx, largeTopic, "cleanup.policy", "compact"))
 	if err != nil {
 		return err
 	}
-	if err := poll(ctx, "compaction", func() bool { return v.compactedPartitions() == int(v.size.partitions) }); err != nil {
+	// A record with a late timestamp closes the active segment, but only once the leader has applied segment.ms.
+	var failed error
+	stop := every(15*time.Second, func(int32) { failed = cmp.Or(failed, v.fill(ctx, largeTopic, v.size.partitions, 0, 45*time.Minute)) })
+	err = poll(ctx, "compaction", func() bool { return v.compactedPartitions() == int(v.size.partitions) })
+	stop()
+	if err := cmp.Or(err, failed); err != nil {
 		return err
 	}
 	return v.restart(ctx, syscall.SIGTERM, "run", "start after a clean stop")
