@@ -18,15 +18,11 @@ import (
 // The offsets of a deleted topic are deleted, as in Kafka. While the topic is kept, so is a copy of
 // them. If the topic is restored, they are committed again under its name at that time.
 
-// keyKeptOffset is the record type of such a copy, far above Kafka's types. The key and the value
-// are those of an offset commit, with the formatted topic ID in place of the name.
-const keyKeptOffset int16 = 16001
-
 // keptRetry is the delay after a failed attempt to restore or delete the copies.
 const keptRetry = time.Second
 
 func keptRecord(r coord.Record) coord.Record {
-	binary.BigEndian.PutUint16(r.Key, uint16(keyKeptOffset))
+	binary.BigEndian.PutUint16(r.Key, uint16(kept.OffsetKeyType))
 	return r
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
+	"odradek/internal/protocol/kept"
 )
 
 // The key versions, which serve as record types. An offset commit may have version 0 or 1.
@@ -106,7 +107,7 @@ func (m *Machine) Replay(r coord.Record) error {
 		return fmt.Errorf("%w: key is too short (%d bytes)", errMalformed, len(r.Key))
 	case keyOffsetCommitOld, keyOffsetCommit:
 		return m.replayOffset(r)
-	case keyKeptOffset:
+	case kept.OffsetKeyType:
 		return m.replayKept(r)
 	case keyGroupMetadata:
 		return m.replayGroup(r)

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/protocol/kept"
 )
 
 // Decoder decodes a record of an internal topic into JSON, in the format of kafka-dump-log.
@@ -65,7 +67,7 @@ func valueText(b []byte, data any, err error) string {
 // DecodeOffsets reads records of __consumer_offsets: committed offsets and classic groups.
 func DecodeOffsets(key, value []byte) (string, string) {
 	switch versionOf(key) {
-	case 0, 1:
+	case 0, 1, kept.OffsetKeyType:
 		return decodeOffsetCommit(key, value)
 	case 2:
 		return decodeGroup(key, value)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
@@ -401,4 +403,12 @@ func FuzzDecoders(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestKeptOffsetIsDecoded(t *testing.T) {
+	key := kmsg.OffsetCommitKey{Version: 16001, Group: "billing", Topic: "id"}
+	keyText, valueText := DecodeOffsets(key.AppendTo(nil), (&kmsg.OffsetCommitValue{Version: 3, Offset: 7}).AppendTo(nil))
+	if !strings.Contains(keyText, `"group":"billing"`) || !strings.Contains(valueText, `"offset":7`) {
+		t.Errorf("got %s and %s, want offset 7 of group billing", keyText, valueText)
+	}
 }

@@ -53,7 +53,7 @@ var allowed = map[string][]string{
 	"broker/internal/deadletter":  {"internal/protocol/kept", "broker/acl", "broker/commitlog", "broker/config", "broker/metadata", "broker/record", "broker/replica", "broker/share/state", "internal/protocol/topicname"},
 	"broker/share":                {"broker/internal/deadletter", "internal/base/pause", "broker/config", "broker/metadata", "broker/share/state", "broker/env/sometimes", "internal/base/multimap"},
 	"broker/share/state":          {"broker/internal/budget", "internal/protocol/kept", "broker/coord", "broker/metadata", "internal/base/multimap"},
-	"broker/inspect":              {"broker/commitlog", "broker/controller/raftstore", "broker/env", "broker/metadata", "broker/record", "broker/replica"},
+	"broker/inspect":              {"internal/protocol/kept", "broker/commitlog", "broker/controller/raftstore", "broker/env", "broker/metadata", "broker/record", "broker/replica"},
 	"broker/txn":                  {"broker/internal/budget", "broker/config", "broker/coord", "broker/env/sometimes"},
 	"broker/txn/courier":          {"broker/env", "broker/metadata", "broker/wire"},
 	"broker/txn/enlist":           {"broker/coord", "broker/env", "broker/env/buggify", "broker/metadata", "broker/txn", "broker/txn/courier", "broker/wire"},
