@@ -195,6 +195,9 @@ func (s *Switch) stop(ctx context.Context) error {
 	if err := s.timeout.retry(ctx, s.verifyNoGaps); err != nil {
 		return err
 	}
+	if err := s.timeout.retry(ctx, s.verifySettings); err != nil {
+		return err
+	}
 	if err := s.log.create(ctx); err != nil {
 		return fmt.Errorf("source: %w", err)
 	}

@@ -130,7 +130,7 @@ func (s *Switch) plan(ctx context.Context) (err error) {
 		}
 		missing, err := s.missingPermissions(ctx)
 		s.Problems = append(s.Problems, missing...)
-		return errors.Join(err, s.planDenials(ctx, v.opposite), s.planGaps(ctx))
+		return errors.Join(err, s.planDenials(ctx, v.opposite), s.planGaps(ctx), s.planObstacles(ctx, &v))
 	})
 }
 

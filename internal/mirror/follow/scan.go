@@ -70,3 +70,10 @@ func scanAt(ctx context.Context, client *kgo.Client, p Partition, from int64, si
 	result, err := find(results, p.Topic, id, p.Index)
 	return result.batches, cmp.Or(err, result.err)
 }
+
+// HasOldFormat reports whether the record at an offset is known to be in the format of Kafka 0.10 or earlier.
+func HasOldFormat(ctx context.Context, client *kgo.Client, p Partition, offset int64) bool {
+	fetched, _ := scanAt(ctx, client, p, offset, record.HeaderSize) // The copy reports other failures.
+	_, err := record.PeekSize(fetched)
+	return errors.Is(err, record.ErrUnsupportedMagic)
+}
