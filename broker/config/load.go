@@ -34,6 +34,10 @@ func Load(settings []Property) (static *Static, warnings []string, err error) {
 			order = append(order, p.Key)
 		}
 		odd.check(before, p)
+		if isZooKeeperAuthorizer(p) {
+			p.Value = standardAuthorizer
+			odd.values = append(odd.values, p.Origin+": "+p.Key+" enables ACLs, but those in ZooKeeper are not read: odradek mirror copies them")
+		}
 		origin[p.Key] = p
 	}
 	static = &Static{values: make(map[string]string, len(order)), resolved: map[string]bool{}}

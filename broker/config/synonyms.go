@@ -28,3 +28,10 @@ func withNodeID(settings []Property) ([]Property, error) {
 	settings[old].Key = current
 	return slices.DeleteFunc(settings, func(p Property) bool { return p.Key == legacy }), nil
 }
+
+// isZooKeeperAuthorizer reports whether p selects a predecessor of standardAuthorizer, which has the same
+// ACLs and settings.
+func isZooKeeperAuthorizer(p Property) bool {
+	class := strings.TrimSpace(p.Value)
+	return p.Key == "authorizer.class.name" && (class == "kafka.security.authorizer.AclAuthorizer" || class == "kafka.security.auth.SimpleAclAuthorizer")
+}

@@ -219,6 +219,8 @@ func (o *serveOptions) load(command *cobra.Command) (*config.Static, []string, e
 	var alone []string
 	if err == nil && o.fromEnv {
 		alone, err = environment.CheckZooKeeper(properties, static.Node())
+	} else if err == nil {
+		alone, err = kafkaenv.CheckZooKeeperFile(properties, static.Node())
 	}
 	return static, slices.Concat(environment.Warnings, alone, providerWarnings, warnings), err
 }

@@ -78,7 +78,6 @@ func Read(environ []string, root string) (Settings, error) {
 		}
 	}
 	t.deriveListeners()
-	t.replaceAuthorizer()
 	t.bitnamiClientAuth()
 	if err := errors.Join(err, t.apacheStores(), t.bitnamiStores(), t.checkJavaTLS(), t.jaasFile(), t.bitnamiUsers()); err != nil {
 		return Settings{}, err
@@ -178,17 +177,6 @@ var listenerHost = regexp.MustCompile(`://[^,]*:`)
 func (t *translation) deriveListeners() {
 	if advertised, ok := t.properties["advertised.listeners"]; ok {
 		t.derive("listeners", listenerHost.ReplaceAllString(advertised.Value, "://:"), strings.TrimPrefix(advertised.Origin, origin("")))
-	}
-}
-
-// replaceAuthorizer replaces Kafka's authorizers for ZooKeeper by their successor, which has the same
-// ACLs and settings.
-func (t *translation) replaceAuthorizer() {
-	const key = "authorizer.class.name"
-	if class := t.value(key); class == "kafka.security.authorizer.AclAuthorizer" || class == "kafka.security.auth.SimpleAclAuthorizer" {
-		property := t.properties[key]
-		property.Value = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-		t.properties[key] = property
 	}
 }
 

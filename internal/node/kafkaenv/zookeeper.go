@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"odradek/broker/config"
 )
 
@@ -17,6 +19,8 @@ const (
 	aloneMessage = "ZooKeeper is not used, so this node is a cluster of its own"
 	joinAdvice   = "To form one cluster, give each broker its own KAFKA_BROKER_ID, an empty volume, and this line with the IDs and service names of all: " +
 		"KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka1:9190,2@kafka2:9190,3@kafka3:9190"
+	joinByFileAdvice = "To form one cluster, give each broker its own broker.id, an empty data directory, and this line with the IDs and hosts of three of them: " +
+		"controller.quorum.voters=1@host1:9190,2@host2:9190,3@host3:9190"
 )
 
 // replicaKeys are the keys whose values a single broker can't satisfy if they exceed 1.
@@ -28,26 +32,41 @@ var replicaKeys = []string{"default.replication.factor", "offsets.topic.replicat
 //
 // The node's ID is no evidence, because single brokers have IDs such as 2 and 1001 too.
 func (s Settings) CheckZooKeeper(properties []config.Property, node config.Node) (warnings []string, err error) {
-	if valueOf(properties, "zookeeper.connect") == "" || len(node.Voters)+len(node.Bootstrap) > 0 {
-		return nil, nil
+	evidence := replicatedKeys(properties)
+	if slices.ContainsFunc(s.Topics, func(t kmsg.CreateTopicsRequestTopic) bool { return t.ReplicationFactor > 1 }) {
+		evidence = append(evidence, TopicsVariable)
 	}
-	var evidence []string
+	return checkAlone(properties, node, evidence, "set their number of replicas to 1", joinAdvice)
+}
+
+// CheckZooKeeperFile is like CheckZooKeeper for a node that is configured by files. Several ZooKeeper servers
+// are evidence too, because many clusters set the number of replicas only on their topics.
+func CheckZooKeeperFile(properties []config.Property, node config.Node) (warnings []string, err error) {
+	evidence := replicatedKeys(properties)
+	if strings.Contains(strings.Trim(valueOf(properties, "zookeeper.connect"), ", "), ",") {
+		evidence = append(evidence, "zookeeper.connect with several servers")
+	}
+	return checkAlone(properties, node, evidence, "remove zookeeper.connect", joinByFileAdvice)
+}
+
+func replicatedKeys(properties []config.Property) (keys []string) {
 	for _, key := range replicaKeys {
-		if replicas, _ := strconv.Atoi(valueOf(properties, key)); replicas > 1 {
-			evidence = append(evidence, key)
+		if replicas, _ := strconv.Atoi(strings.TrimSpace(valueOf(properties, key))); replicas > 1 {
+			keys = append(keys, key)
 		}
 	}
-	for _, topic := range s.Topics {
-		if topic.ReplicationFactor > 1 {
-			evidence = append(evidence, TopicsVariable)
-			break
-		}
+	return keys
+}
+
+func checkAlone(properties []config.Property, node config.Node, evidence []string, singleAdvice, clusterAdvice string) (warnings []string, err error) {
+	switch {
+	case valueOf(properties, "zookeeper.connect") == "" || len(node.Voters)+len(node.Bootstrap) > 0:
+		return nil, nil
+	case len(evidence) == 0 || hasData(node.MetadataDir):
+		return []string{aloneMessage + ", and shares no records with other brokers. " + clusterAdvice}, nil
 	}
-	if len(evidence) == 0 || hasData(node.MetadataDir) {
-		return []string{aloneMessage + ", and shares no records with other brokers. " + joinAdvice}, nil
-	}
-	return nil, fmt.Errorf("%s, but these settings need several brokers: %s\nFor a single broker, set their number of replicas to 1.\n%s",
-		aloneMessage, strings.Join(evidence, ", "), joinAdvice)
+	return nil, fmt.Errorf("%s, but these settings need several brokers: %s\nFor a single broker, %s.\n%s",
+		aloneMessage, strings.Join(evidence, ", "), singleAdvice, clusterAdvice)
 }
 
 func hasData(dir string) bool { return exists(filepath.Join(dir, "meta.properties")) }

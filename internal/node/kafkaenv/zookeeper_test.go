@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"odradek/broker/config"
 )
 
 func TestZooKeeperBrokerThatExpectsOthersIsRejected(t *testing.T) {
@@ -49,6 +51,20 @@ func TestOldAddressBecomesAListener(t *testing.T) {
 		properties := ReplaceOldAddress(s.Properties)
 		if got := valueOf(properties, "listeners") + " " + valueOf(properties, "advertised.listeners"); err != nil || got != want {
 			t.Errorf("%s: got %q and error %v, want %q", variables, got, err, want)
+		}
+	}
+}
+
+func TestZooKeeperFileOfAClusterIsRejected(t *testing.T) {
+	empty, used := t.TempDir(), rootWith(t, map[string]string{"meta.properties": ""})
+	for _, c := range []struct {
+		servers, replicas, dir string
+		fails                  bool
+	}{{"a:1,b:1/kafka", "1", empty, true}, {"a:1", "3", empty, true}, {"a:1", "1", empty, false}, {"a:1,b:1", "3", used, false}} {
+		properties := []config.Property{{Key: "zookeeper.connect", Value: c.servers}, {Key: "default.replication.factor", Value: c.replicas}}
+		warnings, err := CheckZooKeeperFile(properties, config.Node{MetadataDir: c.dir})
+		if (err != nil) != c.fails || !strings.Contains(fmt.Sprint(warnings, err), "controller.quorum.voters=") {
+			t.Errorf("%+v: got the warnings %q and error %v", c, warnings, err)
 		}
 	}
 }
