@@ -21,6 +21,7 @@ import (
 	"odradek/broker/share/state"
 	"odradek/internal/base/invariant"
 	"odradek/internal/protocol/backlog"
+	"odradek/internal/protocol/clientload"
 	"odradek/internal/protocol/private"
 	"odradek/internal/protocol/problem"
 )
@@ -259,6 +260,7 @@ func (b *Broker) measureQuorum(m *metrics.Measures) {
 	image := b.controller.Current()
 	_, active := b.controller.Reign()
 	m.Add(metrics.ControllerActive, boolValue(active))
+	m.Add(metrics.UncleanElections, float64(b.controller.UncleanElections()))
 	leaderless, alive, fenced := 0, 0, 0
 	if active {
 		for topic := range image.AllTopics() {
@@ -312,6 +314,9 @@ func (b *Broker) measureConnections(m *metrics.Measures) {
 		m.Add(metrics.Connections, float64(s.Connections()), name)
 		m.Add(metrics.ConnectionsAccepted, float64(s.Accepted()), name)
 		m.Add(metrics.AuthenticationFailures, float64(s.Refused()), name)
+	}
+	for _, reason := range clientload.Reasons {
+		m.Add(metrics.ConnectionsRejected, float64(b.clients.Rejections.Total(reason)), string(reason))
 	}
 	if b.node.Controller != nil {
 		m.Add(metrics.AuthenticationFailures, float64(b.metrics.nodesRejected.Load()), b.node.Controller.Name)

@@ -39,6 +39,9 @@ func (h *Handler) describeClientQuotas(_ context.Context, c call, req *kmsg.Desc
 	if h.StateReport != nil && clientload.AreBudgetsRequested(req) {
 		clientload.AttachBudgets(resp, h.StateReport().Budgets)
 	}
+	if h.Clients != nil && clientload.AreBudgetsRequested(req) {
+		clientload.AttachRejections(resp, h.Clients.Rejections.Latest(time.Now()))
+	}
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // not null, which the Java client cannot handle
 	for entity, limits := range h.Controller.Image().AllQuotas() {
 		if filterMatches(req, entity) {

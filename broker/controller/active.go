@@ -232,6 +232,7 @@ func (a *active) processBatch(batch []*pending) {
 		for _, change := range plan.Changes() {
 			change.Log(a.c.cfg.Logger)
 		}
+		a.c.reportUnclean(plan.UncleanElections())
 		if distrusted {
 			a.probation = probation{}
 			a.c.voteGuard.rollbackHandled()

@@ -44,6 +44,8 @@ type Controller struct {
 	startedEmpty bool
 	droppedBatch atomic.Bool // see DroppedBatch
 	rejected     atomic.Bool // an active controller has rejected a registration
+
+	uncleanElections atomic.Uint64
 	// unverified is the current value of datadir.State.Unverified.
 	unverified  atomic.Bool
 	incarnation metadata.UUID

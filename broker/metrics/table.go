@@ -16,6 +16,8 @@ var (
 		Help: "Partitions of the cluster that have no leader. The active controller counts them; the other nodes report 0."})
 	ReplicasOutOfSync = define(Metric{Name: "odradek_replicas_out_of_sync", Part: "Partitions", Labels: []string{topicLabel}, ByPartition: true,
 		Help: "Out-of-sync replicas of the partitions that this node leads. Topics without any have no series."})
+	UncleanElections = define(Metric{Name: "odradek_unclean_leader_elections_total", Kind: Counter, Part: "Partitions",
+		Help: "Leaders that this node elected, as the active controller, although they may lack acknowledged records."})
 	ISRShrinks = define(Metric{Name: "odradek_isr_shrinks_total", Kind: Counter, Part: "Partitions",
 		Help: "Times that a replica left the in-sync replicas of a partition that this node leads."})
 	ISRExpansions = define(Metric{Name: "odradek_isr_expansions_total", Kind: Counter, Part: "Partitions",
@@ -130,6 +132,8 @@ var (
 		Help: "Connections that were accepted."})
 	AuthenticationFailures = define(Metric{Name: "odradek_authentication_failures_total", Kind: Counter, Part: "Connections", Labels: []string{"listener"},
 		Help: "Connections that were closed because the client or node did not authenticate."})
+	ConnectionsRejected = define(Metric{Name: "odradek_connections_rejected_total", Kind: Counter, Part: "Connections", Labels: []string{"reason"},
+		Help: "Connections that were closed without a response: unsupported_version, unknown_api, malformed_request, request_size, unexpected_tls or connections_per_ip."})
 	CertificateExpiry = define(Metric{Name: "odradek_certificate_expiry_timestamp_seconds", Part: "Connections", Labels: []string{"listener"},
 		Help: "When the node's certificate or one of its intermediate CAs expires, in seconds since 1970."})
 )

@@ -68,6 +68,7 @@ func (c *conn) authenticate(frame wire.Frame) (taken bool, err error) {
 	header, request, err := c.parseLogin(&frame)
 	if err != nil {
 		frame.Release()
+		c.server.reportClosing(c.peer.ClientAddr, header, err)
 		return true, err
 	}
 	call := c.enqueue(header, request, frame)

@@ -59,6 +59,7 @@ func (c *conn) readCalls() error {
 	for {
 		frame, err := c.reader.Next()
 		if err != nil {
+			c.server.reportClosing(c.peer.ClientAddr, wire.Header{}, err)
 			return err
 		}
 		if !c.awaitQueueCapacity(frame) {
@@ -129,6 +130,7 @@ func (c *conn) dispatch(frame wire.Frame) error {
 	unsupportedVersion := errors.Is(err, wire.ErrUnsupportedVersion) && header.Key == apiVersionsKey
 	if err != nil && !unsupportedVersion {
 		frame.Release()
+		c.server.reportClosing(c.peer.ClientAddr, header, err)
 		return err
 	}
 	if err := c.chargeConnection(header, frame.Bytes); err != nil {

@@ -93,6 +93,7 @@ type Server struct {
 	logins       logins.Table // connections that have not authenticated yet
 	loginPool    *wire.Pool   // buffers for the connections in logins
 	rejectionLog loggers.Limiter
+	closingLog   loggers.Limiter
 	// authentication applies to new connections. It is nil without SASL.
 	authentication atomic.Pointer[Authentication]
 	ctx            context.Context // done when Close is called
@@ -250,7 +251,7 @@ func (s *Server) pace() {
 func (s *Server) admit(nc net.Conn) {
 	addr := nc.RemoteAddr()
 	if !s.admission.enter(addr) {
-		s.config.Logger.Debug("connection refused: too many connections from this address", "client", addr)
+		s.reportClosing(addr, wire.Header{}, errConnectionsPerIP)
 		nc.Close()
 		return
 	}

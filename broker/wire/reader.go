@@ -12,6 +12,12 @@ import (
 // protocol, or the stream is out of sync. Nothing after it can be read.
 var ErrFrameSize = errors.New("invalid frame size")
 
+// ErrUnexpectedTLS is an ErrFrameSize whose bytes are the start of a TLS handshake.
+var ErrUnexpectedTLS = fmt.Errorf("%w: the peer uses TLS", ErrFrameSize)
+
+// tlsHandshakeStart holds the record type and the major version with which a TLS connection starts.
+const tlsHandshakeStart = 0x1603
+
 const sizeBytes = 4
 
 // FrameReader splits a stream into frames. Small frames share a read buffer, called a block: one
@@ -150,6 +156,8 @@ func (r *FrameReader) nextBuffered() (frame Frame, ok bool, err error) {
 	content := r.start + sizeBytes
 	size := int(int32(binary.BigEndian.Uint32(r.block.data[r.start:])))
 	switch {
+	case size > r.max && size>>16 == tlsHandshakeStart:
+		return Frame{}, false, ErrUnexpectedTLS
 	case size < 0 || size > r.max:
 		return Frame{}, false, fmt.Errorf("%w: %d bytes, limit is %d", ErrFrameSize, size, r.max)
 	case content+size <= r.end:

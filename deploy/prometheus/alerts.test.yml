@@ -47,6 +47,19 @@ tests:
           - {labels: '{alertname="OdradekConsumerMissedRecords"}', value: 1}
       - {expr: 'ALERTS{topic="t"}', eval_time: 90m, exp_samples: []}
 
+  - name: an unclean election
+    interval: 1m
+    input_series:
+      - {series: 'odradek_unclean_leader_elections_total{instance="a"}', values: 0x70 1x90}
+      - {series: 'odradek_unclean_leader_elections_total{instance="b"}', values: _x70 1x90}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 60m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 75m
+        exp_samples:
+          - {labels: '{alertname="OdradekUncleanElection"}', value: 2}
+      - {expr: ALERTS, eval_time: 150m, exp_samples: []}
+
   - name: a runaway application
     interval: 1m
     input_series:

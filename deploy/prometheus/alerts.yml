@@ -27,6 +27,16 @@ groups:
           summary: '{{ $value }} partitions led by {{ $labels.instance }} reject producers with acks=all'
           description: Fewer replicas are in sync than min.insync.replicas. Check for nodes that are down, slow or out of disk space.
 
+      - alert: OdradekUncleanElection
+        # A controller that has just started may elect before its first scrape, which increase() does not see.
+        expr: |
+          (odradek_unclean_leader_elections_total > 0 unless last_over_time(odradek_unclean_leader_elections_total[1h] offset 1h))
+            or increase(odradek_unclean_leader_elections_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} elected leaders that may lack acknowledged records'
+          description: Search its log for "unclean leader election", which names the partitions. Keep the disks of their other replicas.
+
       - alert: OdradekDiskFull
         expr: odradek_disk_full == 1
         labels: {severity: critical}

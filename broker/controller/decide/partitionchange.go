@@ -111,6 +111,8 @@ type partitionChange struct {
 	// abandonsAbsent is set by build if an unclean election has given up the records of the absent
 	// replicas, so that later elections don't wait for them.
 	abandonsAbsent bool
+	// risksLoss is set by build if the new leader may lack acknowledged records.
+	risksLoss bool
 }
 
 // build returns the next state, and reports whether it differs from the current one.
@@ -124,6 +126,7 @@ func (c *partitionChange) build() (metadata.Partition, bool) {
 	}
 
 	leader, unclean := c.elect(next.LastKnownLeader)
+	c.risksLoss = c.mayLackRecords(leader, next.LastKnownLeader, unclean)
 	switch {
 	case unclean:
 		c.isr, c.elr = []int32{leader}, nil
@@ -347,6 +350,9 @@ func (p *Plan) commit(topic *metadata.Topic, index int32, c *partitionChange) (*
 		lastInSync = slices.DeleteFunc(lastInSync, func(node int32) bool { return !c.acceptable(node) })
 	}
 	p.setPartition(topic, index, &next, lastInSync)
+	if c.risksLoss {
+		p.unclean = append(p.unclean, UncleanElection{topic.Name, index, next.Leader, next.LeaderEpoch})
+	}
 	if c.recovery != nil && len(next.Replicas) > 1 {
 		p.noteElected(c.recovery.logs[next.Leader])
 	}

@@ -81,6 +81,7 @@ type Plan struct {
 	// trace describes the current request, and changes holds the results for the earlier ones.
 	trace   *trace
 	changes []changes.Change
+	unclean []UncleanElection // includes those that a violation has removed
 }
 
 // NewPlan returns a plan that starts from base, which should be the latest image. random generates

@@ -32,6 +32,7 @@ type Cluster struct {
 	Transactions    []Transaction
 	Throttles       []Throttle
 	Restore         Restore
+	ACLs            []ACL
 	// Level is the cluster's metadata.version, and Newest is the highest version that all nodes
 	// support.
 	Level, Newest int16
@@ -61,6 +62,7 @@ type Node struct {
 	NoBroker, InQuorum bool
 	Dirs               []Dir
 	Budgets            []clientload.Budget
+	Rejections         []clientload.Rejection
 	// Settings are the node's configuration by key.
 	Settings map[string]string
 	// Ignored holds the values in the node's configuration file that a cluster-wide value
@@ -159,7 +161,7 @@ type Transaction struct {
 // clusterChecks are all checks of a live cluster.
 var clusterChecks = []func(*Cluster) []Finding{
 	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
-	failedDirs, fullDirs, scarceBudgets, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
+	failedDirs, fullDirs, scarceBudgets, rejectedClients, ineffectiveACLs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
 	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors, deletedTopics, displacedTopics,
 }

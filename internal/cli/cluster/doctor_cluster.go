@@ -50,12 +50,17 @@ func examineCluster(command *cobra.Command, seeds []string) ([]doctor.Finding, e
 	if err != nil {
 		return nil, err
 	}
+	split := make(chan []doctor.Finding, 1)
+	go func(servers []string, options []kgo.Opt) {
+		split <- compareServers(command.Context(), servers, options)
+	}(slices.Clone(r.Servers), r.Options())
 	client, err := r.ConnectForDiagnosis(command)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	return examineWithin(command.Context(), client, r.Config.TLS != nil, remote.RetrierOf(command).Timeout)
+	findings, err := examineWithin(command.Context(), client, r.Config.TLS != nil, remote.RetrierOf(command).Timeout)
+	return slices.Insert(findings, 0, <-split...), err
 }
 
 // Examine runs the checks of `odradek doctor` on a cluster and returns the findings. The console
@@ -94,6 +99,7 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 		{"unfinished restores", false, e.restore},
 		{"the topics on full disks", false, e.diskUsage},
 		{"deleted topics", false, e.deletedTopics},
+		{"ACLs", false, e.acls},
 		{"consumer groups", unreachable, e.groups},
 		{"mirrors", unreachable && e.hasMirrors(), e.mirrors},
 		{"open transactions", unreachable, e.transactions},
@@ -196,6 +202,9 @@ func (e *examination) budgets(ctx context.Context, node *doctor.Node) error {
 	resp, err := clientload.BudgetsRequest().RequestWith(ctx, e.client.Broker(int(node.ID)))
 	if err == nil {
 		node.Budgets, err = clientload.Budgets(resp)
+	}
+	if err == nil {
+		node.Rejections, err = clientload.AttachedRejections(resp)
 	}
 	return err
 }

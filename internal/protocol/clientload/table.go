@@ -56,6 +56,8 @@ func (c *Counters) Throttle(delay time.Duration, now time.Time) {
 // Each period starts a new generation, so nothing has to be evicted: idle clients disappear, and
 // busy ones are the first to get an entry again.
 type Table struct {
+	Rejections Rejections // they outlast the periods
+
 	created time.Time
 
 	mu                sync.Mutex
