@@ -198,6 +198,8 @@ func (d *Director) Tick(now time.Duration) {
 			d.startStrike(traffic.Event{At: now, Instance: a.expected.Name})
 		case a.service.blocked():
 			a.deadline = max(a.deadline, now+momentWait)
+		case now > a.deadline && d.awaitsDeadLetter():
+			d.skipForLackOfDeadLetters(now)
 		case now > a.deadline:
 			d.skip(now, "its moment did not come", false)
 		}

@@ -81,3 +81,16 @@ func (d *Director) noteUnrefusedFallbacks() {
 		log.Weaknesses = append(log.Weaknesses, fmt.Sprintf("nothing was sent to %s while %s was down, so no such send was refused", strings.Join(topics, " or "), d.current.Peer))
 	}
 }
+
+// awaitsDeadLetter reports whether the current fault of an incident needs a send, although the program
+// sends only for inputs that it can't process.
+func (d *Director) awaitsDeadLetter() bool {
+	return d.isIncident() && d.current.Moment == chaos.WhileProducing && !d.endsInTopic() && len(d.alternativeTopics()) > 0
+}
+
+func (d *Director) skipForLackOfDeadLetters(now time.Duration) {
+	const reason = "the program sends only dead letters, and had none at the time"
+	log := d.observer.Log()
+	log.Weaknesses = append(log.Weaknesses, fmt.Sprintf("the fault %q was skipped, because %s", d.current.AimedFault, reason))
+	d.skip(now, reason, true)
+}

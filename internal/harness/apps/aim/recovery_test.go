@@ -77,3 +77,14 @@ func TestDeadLettersHoldBackFreshInputsUntilTheDeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestFaultOfASendDoesNotApplyWithoutADeadLetter(t *testing.T) {
+	m := newIncident(chaos.AimedFault{Moment: chaos.WhileProducing, Kind: chaos.AimedRejection, For: 1, Service: chaos.AppService})
+	m.plan.App.Topics = append(m.plan.App.Topics, chaos.AppTopic{Name: "dead"})
+	m.plan.App.Pipelines = []chaos.Pipeline{{From: "orders", To: "provider", Or: []chaos.End{{Topic: "dead"}}}}
+	m.onTick = func() { m.onlyConsumes = m.fetched > 0 }
+	m.run(t)
+	if log := m.observer.Log(); len(log.Skips) != 1 || !log.Skips[0].Inapplicable || len(log.Weaknesses) != 1 {
+		t.Errorf("got the skips %v and the weaknesses %q, want one inapplicable fault and its weakness", log.Skips, log.Weaknesses)
+	}
+}

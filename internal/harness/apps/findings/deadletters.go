@@ -3,21 +3,28 @@ package findings
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"odradek/chaos"
 	"odradek/internal/harness/apps/traffic"
 )
 
-// divertedMin is how many inputs an instance must divert before that is unlikely to be their own fault.
-const divertedMin = 3
+// coincidenceMax is the probability below which a series of dead letters is not put down to invalid inputs.
+const coincidenceMax = 1e-4
 
-// freshWork counts the outcomes of the inputs that an instance received after an incident. An input is
-// diverted if it has an output only in an alternative, such as a dead-letter topic.
-type freshWork struct {
-	delivered, diverted, pending int
-	lastDiverted                 time.Duration // when that input was sent
+// outcomes counts inputs by their outputs. An input is diverted if it has an output only in an alternative,
+// such as a dead-letter topic.
+type outcomes struct {
+	delivered, diverted int
+	lastDiverted        time.Duration // when that input was sent
+}
+
+// divertedShare estimates the probability that another such input is diverted (Laplace's rule of succession).
+func (o outcomes) divertedShare() float64 {
+	return float64(o.diverted+1) / float64(o.diverted+o.delivered+2)
 }
 
 // A receipt is when an input was first sent, and which instance received it last.
@@ -60,73 +67,94 @@ func receiptsOf(log *traffic.Log, p chaos.Pipeline) map[string]*receipt {
 	return receipts
 }
 
-// countFreshWork returns the fresh work by instance; "" has the inputs that none has received. usual reports
-// whether the pipeline diverts inputs regardless of the incident: before its faults, on an instance that
-// delivers others, or always.
-func countFreshWork(log *traffic.Log, p chaos.Pipeline) (work map[string]freshWork, usual bool) {
+// healthyUntil returns the time of the first fault, or of the first failed call of a sink.
+func healthyUntil(log *traffic.Log) time.Duration {
+	until := log.Ending.From
+	for _, f := range log.Faults {
+		until = min(until, f.From)
+	}
+	for _, sink := range log.Sinks {
+		if i := slices.IndexFunc(sink.Calls, func(c traffic.Call) bool { return c.Status/100 != 2 }); i >= 0 {
+			until = min(until, sink.Calls[i].Sent)
+		}
+	}
+	return until
+}
+
+// countFreshWork returns the outcomes of the fresh inputs of each instance that has delivered none; "" has
+// the inputs that no instance has received. healthy counts those of the other instances, and the inputs that
+// were finished before the incident. It shows how many are invalid.
+func countFreshWork(log *traffic.Log, p chaos.Pipeline) (suspects map[string]outcomes, healthy outcomes) {
 	counts := func(produce *traffic.Produce) bool { return produce.Committed == produce.Transactional }
-	var firstFault time.Duration
-	if len(log.Faults) > 0 {
-		firstFault = log.Faults[0].From
-	}
-	_, outputs := observeEnds(log, p, firstFault, counts)
+	_, outputs := observeEnds(log, p, healthyUntil(log), counts)
 	p.Or = nil
-	_, deliveries := observeEnds(log, p, firstFault, counts)
-	work, usual = map[string]freshWork{}, len(outputs) > 0 && len(deliveries) == 0
+	_, deliveries := observeEnds(log, p, 0, counts)
+	suspects = map[string]outcomes{}
 	for id, r := range receiptsOf(log, p) {
-		beforeFaults, hasOutput := outputs[id]
-		_, delivered := deliveries[id]
-		if r.sent < log.Ending.From {
-			usual = usual || beforeFaults && !delivered
-			continue
+		early, hasOutput := outputs[id]
+		add := func(o outcomes) outcomes {
+			switch _, delivered := deliveries[id]; {
+			case delivered:
+				o.delivered++
+			case hasOutput:
+				o.diverted, o.lastDiverted = o.diverted+1, max(o.lastDiverted, r.sent)
+			}
+			return o
 		}
-		w := work[r.instance]
-		switch {
-		case delivered:
-			w.delivered++
-		case hasOutput:
-			w.diverted, w.lastDiverted = w.diverted+1, max(w.lastDiverted, r.sent)
-		default:
-			w.pending++
+		if r.sent >= log.Ending.From {
+			suspects[r.instance] = add(suspects[r.instance])
+		} else if early {
+			healthy = add(healthy)
 		}
-		work[r.instance], usual = w, usual || w.delivered > 0 && w.diverted > 0
 	}
-	return work, usual
+	for name, o := range suspects {
+		if o.delivered > 0 {
+			healthy.delivered, healthy.diverted = healthy.delivered+o.delivered, healthy.diverted+o.diverted
+			delete(suspects, name)
+		}
+	}
+	return suspects, healthy
 }
 
 // MayDivertFreshWork reports whether a pipeline has an alternative, and an instance has yet to show that
-// it does not send all inputs there since the incident.
+// it does not send all inputs there since the incident. That is no sign of a failure if most go there anyway.
 func MayDivertFreshWork(log *traffic.Log, p chaos.Pipeline) bool {
 	if len(p.Or) == 0 {
 		return false
 	}
-	work, usual := countFreshWork(log, p)
-	undecided := len(work) == 0
-	for _, w := range work {
-		undecided = undecided || w.delivered == 0
-	}
-	return undecided && !usual
+	suspects, healthy := countFreshWork(log, p)
+	return len(suspects) > 0 && healthy.diverted <= healthy.delivered
 }
 
-// checkDivertedWork finds the first instance that has diverted all of its fresh inputs, also at the deadline.
+// checkDivertedWork finds the instances that have diverted all of their fresh inputs. They fail if that
+// has lasted until the deadline, and invalid inputs are too rare to explain it.
 func (x *index) checkDivertedWork(p chaos.Pipeline, o *Outcome) {
 	if len(p.Or) == 0 {
 		return
 	}
-	work, usual := countFreshWork(x.log, p)
+	suspects, healthy := countFreshWork(x.log, p)
+	var names []string
+	var total outcomes
 	for _, name := range slices.Sorted(maps.Keys(x.processes)) {
-		w := work[name]
-		waited := (w.lastDiverted - x.log.Ending.From).Round(time.Second)
-		if usual || w.diverted < divertedMin || waited < traffic.Deadline(x.log.Ending.Incident) {
-			continue
+		if s := suspects[name]; s.diverted > 0 {
+			names, total.diverted, total.lastDiverted = append(names, name), total.diverted+s.diverted, max(total.lastDiverted, s.lastDiverted)
 		}
-		o.Findings = append(o.Findings, traffic.Finding{
-			Kind: InstanceDead, At: w.lastDiverted, Client: name, Story: x.faultsOf(name),
-			Text: fmt.Sprintf("%s got %d inputs of %s in the %v after the incident, and none reached %s: %d went to a dead-letter topic or another alternative",
-				name, w.diverted+w.pending, p.From, waited, p.To, w.diverted),
-			Advice: "Look in its log for a connection, client or circuit breaker that has failed permanently. Replace it, or exit. " + adviseOnDeadline(waited),
-		})
+	}
+	if len(names) == 0 {
 		return
+	}
+	waited := (total.lastDiverted - x.log.Ending.From).Round(time.Second)
+	text := fmt.Sprintf("%s delivered no input of %s to %s in the %v after the incident, and sent %d to a dead-letter topic or another alternative",
+		strings.Join(names, ", "), p.From, p.To, waited, total.diverted)
+	switch {
+	case waited >= traffic.Deadline(x.log.Ending.Incident) && math.Pow(healthy.divertedShare(), float64(total.diverted)) < coincidenceMax:
+		o.Findings = append(o.Findings, traffic.Finding{
+			Kind: InstanceDead, At: total.lastDiverted, Client: names[0], Text: text, Story: x.faultsOf(names[0]),
+			Advice: "Look in its log for a connection, client or circuit breaker that has failed permanently. Replace it, or exit. " +
+				"If the last inputs are invalid, spread them over the file. " + adviseOnDeadline(waited),
+		})
+	case healthy.diverted <= healthy.delivered:
+		o.Unknown = append(o.Unknown, text+"; these are too few to tell a failure from invalid inputs, so add valid ones at the end")
 	}
 }
 

@@ -131,28 +131,37 @@ func TestDeadLettersAfterTheIncidentWeakenAPass(t *testing.T) {
 
 func TestInstanceThatOnlyWritesDeadLettersUntilTheDeadlineFails(t *testing.T) {
 	for name, c := range map[string]struct {
-		peer, last traffic.Partition
-		wait       time.Duration
-		want       string
+		invalid, diverted, delivered int // invalid is of the 20 inputs before the incident
+		wait                         time.Duration
+		want                         string
 	}{
-		"it never recovers":        {payments0, invoices0, time.Hour, "instance-dead: app-1"},
-		"it recovers":              {payments0, payments0, time.Hour, "weak-pass"},
-		"the deadline is not over": {payments0, invoices0, 0, "weak-pass"},
-		"some inputs are invalid":  {invoices0, invoices0, time.Hour, "weak-pass"},
+		"it never recovers":               {0, 3, 0, time.Hour, "instance-dead: app-1"},
+		"few inputs are invalid":          {2, 8, 0, time.Hour, "instance-dead: app-1"},
+		"most inputs are invalid":         {15, 8, 0, time.Hour, "weak-pass"},
+		"it recovers":                     {0, 8, 1, time.Hour, "weak-pass"},
+		"it has too few inputs":           {0, 2, 0, time.Hour, "unknown: [app-1"},
+		"it has no input at the deadline": {0, 8, 0, 0, "unknown: [app-1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, pipelines := newIncidentRun(chaos.Incident{}, "a", "b"), incidentPipelines(chaos.AtLeastOnce)
+			r, pipelines, offset := newRun(), incidentPipelines(chaos.AtLeastOnce), int64(0)
 			pipelines[0].Or = []chaos.End{{Topic: "invoices"}}
-			r.produce("app-1", invoices0, "a")
-			r.produce("app-1", invoices0, "b")
+			handle := func(count int, to traffic.Partition) {
+				for range count {
+					r.input(fmt.Sprint(offset))
+					r.fetch("app-1", orders0, offset, offset+1)
+					r.produce("app-1", to, fmt.Sprint(offset))
+					offset++
+					r.commit("app-1", orders0, offset)
+				}
+			}
+			r.assign("app-1", orders0)
+			handle(c.invalid, invoices0)
+			handle(20-c.invalid, payments0)
+			r.Faults = append(r.Faults, traffic.Fault{From: r.tick()})
+			r.Ending = &traffic.Ending{Incident: &chaos.Incident{}, From: r.tick()}
 			r.now += c.wait
-			r.input("c", "d", "e")
-			r.fetch("app-1", orders0, 2, 3)
-			r.produce("app-1", c.last, "c")
-			r.fetch("app-2", orders0, 3, 5)
-			r.output("app-2", "d")
-			r.produce("app-2", c.peer, "e")
-			r.commit("app-2", orders0, 5)
+			handle(c.diverted, invoices0)
+			handle(c.delivered, payments0)
 			r.wantReport(t, pipelines, c.want)
 		})
 	}
