@@ -21,6 +21,8 @@
 //   - deposed: a share group's record was delivered by a leader that did not yet know that it had
 //     been replaced, and was settled with the new leader.
 //   - given-up: the record may have reached share.delivery.count.limit.
+//   - missed-rebalance: a static member that has missed a rebalance may commit an older offset for a
+//     partition that it has lost.
 //   - stray-end: an earlier EndTxn request of the same process, with transaction version 1, got no
 //     response. It may commit or abort the first part of one later transaction. This exception
 //     applies to all violations of transactions.

@@ -183,11 +183,35 @@ func (c *checker) checkCommitsIncrease(t *track) {
 			c.report.Except(verdict.CommitWentBack, Forgotten) // a member that starts over commits a lower offset
 			continue
 		}
+		if c.keptLostPartition(t, highest, o) {
+			c.report.Except(verdict.CommitWentBack, missedRebalance)
+			highest = nil // the next owner starts at the lower offset
+			continue
+		}
 		c.violate(verdict.CommitWentBack, c.log(t.partition), fmt.Sprintf("group %s: %s had committed offset %d, and %s committed %d later",
 			t.group, highest.Process, highest.Offset(t.partition), o.Process, o.Offset(t.partition)),
 			append(highest.Events(t.partition), o.Events(t.partition)...)...)
 		return
 	}
+}
+
+// missedRebalance is the exception for keptLostPartition.
+const missedRebalance = "missed-rebalance"
+
+// keptLostPartition reports whether a static member of a classic group has committed, in a current generation,
+// a partition that it had lost to the member of highest. As in Kafka, such a member stays in the group when it
+// misses a rebalance, and only a commit's generation is validated. franz-go then rejoins with its old partitions.
+func (c *checker) keptLostPartition(t *track, highest, commit *history.CommitOp) bool {
+	if !slices.Contains(c.promises.Static, t.group) || slices.Contains(c.promises.HandedOver, t.group) ||
+		c.member(t.group, commit.Process) == c.member(t.group, highest.Process) || commit.Generation < highest.Generation {
+		return false
+	}
+	for _, o := range slices.Backward(c.table.Owns) {
+		if o.Group == t.group && o.Process == commit.Process && o.Partition == t.partition && o.Invoked < commit.Invoked {
+			return o.Generation < highest.Generation
+		}
+	}
+	return false
 }
 
 // checkLostCommits finds a fetched offset that is older than a commit accepted before the fetch, or

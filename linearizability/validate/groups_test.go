@@ -157,6 +157,9 @@ var groupCases = []testCase{
 		s.Final("f")
 		committed(s, "f", 0)
 	}, want: []verdict.Kind{verdict.StaleCommit}, words: "after m2 had received generation 4"},
+	{name: "a static member misses a rebalance", promises: history.Promises{Static: []string{"g"}}, play: afterMissedRebalance(false), allowed: []string{"missed-rebalance"}},
+	{name: "a static member gets its partition again", promises: history.Promises{Static: []string{"g"}}, play: afterMissedRebalance(true), want: []verdict.Kind{verdict.CommitWentBack}},
+	{name: "a dynamic member misses a rebalance", play: afterMissedRebalance(false), want: []verdict.Kind{verdict.CommitWentBack}},
 	{name: "commit-went-back", play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 1)
@@ -260,5 +263,18 @@ func TestGroupEventsRoundTrip(t *testing.T) {
 	}
 	if table := s.Table(t); len(table.Owns) != 2 || len(table.Commits) != 3 || len(table.Committed) != 1 || table.Commits[1].Outcome != history.Fail {
 		t.Errorf("want 2 assignments, 3 commits (the second failed) and 1 fetch, got %+v, %+v, %+v", table.Owns, table.Commits, table.Committed)
+	}
+}
+
+// afterMissedRebalance returns a history in which m1 skips generation 2, and then commits its old position.
+func afterMissedRebalance(assignedAgain bool) func(*historytest.Script) {
+	return func(s *historytest.Script) {
+		own(s, "m1", 1)
+		own(s, "m2", 2)
+		commit(s, "m2", 2, 2, history.OK)
+		if assignedAgain {
+			own(s, "m1", 3)
+		}
+		commit(s, "m1", 3, 1, history.OK)
 	}
 }
