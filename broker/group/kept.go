@@ -152,6 +152,22 @@ func (m *Machine) settleKept(img *metadata.Image, now time.Time) (all []coord.Ef
 	return all
 }
 
+// checkRestored returns a retriable error while a topic is back, and settleKept has yet to commit the
+// group's offsets for it. Clients can learn of the topic before the coordinator does.
+func (m *Machine) checkRestored(group string) *kerr.Error {
+	for id, offsets := range m.kept {
+		if img := m.cfg.Image(); img.TopicByID(id) == nil || kept.Find(img, id).IsKept() {
+			continue
+		}
+		for at := range offsets {
+			if at.group == group {
+				return kerr.CoordinatorLoadInProgress
+			}
+		}
+	}
+	return nil
+}
+
 func (m *Machine) retryKept(_ *kerr.Error, now time.Time) coord.Effects {
 	m.keptDue = now.Add(keptRetry)
 	return coord.Effects{}

@@ -3,9 +3,14 @@ package group
 import (
 	"encoding/hex"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
+	"odradek/internal/base/testutil"
 )
 
 func keptExample() coord.Record {
@@ -27,4 +32,25 @@ func FuzzKeptOffset(f *testing.F) {
 			t.Errorf("after its tombstone, the record leaves %v and the groups %v", m.kept, m.ids())
 		}
 	})
+}
+
+// A consumer would otherwise find no offset, and start at its auto.offset.reset.
+func TestFetchWaitsForTheOffsetsOfARestoredTopic(t *testing.T) {
+	img, topic := metadata.NewImage(), &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{{}}}
+	img.Topics[topic.Name], img.TopicsByID[topic.ID] = topic, topic
+	m := loaded(&Config{Image: func() *metadata.Image { return img }}, nil)
+	fetch := func(group string) kmsg.OffsetFetchResponseGroup {
+		e := m.Fetch(noCaller{}, kmsg.OffsetFetchRequestGroup{Group: group, MemberEpoch: -1})
+		return append(e.Prompt, e.Replies...)[0].Response.(kmsg.OffsetFetchResponseGroup)
+	}
+	testutil.Must(t, m.Replay(keptRecord(offsetRecord("g", metadata.FormatID(topic.ID), 0, offset{offset: 3, expiresMs: -1}))))
+	if own, other := fetch("g").ErrorCode, fetch("other").ErrorCode; own != kerr.CoordinatorLoadInProgress.Code || other != 0 {
+		t.Errorf("got the error %d for the group and %d for another, want COORDINATOR_LOAD_IN_PROGRESS and none", own, other)
+	}
+	for _, r := range m.settleKept(img, time.Now())[0].Records {
+		testutil.Must(t, m.Replay(r))
+	}
+	if got := fetch("g"); len(got.Topics) != 1 || got.Topics[0].Partitions[0].Offset != 3 {
+		t.Errorf("got %+v, want offset 3", got)
+	}
 }

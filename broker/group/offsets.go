@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -118,7 +119,7 @@ func (m *Machine) Fetch(to coord.Caller, req kmsg.OffsetFetchRequestGroup) coord
 	resp := kmsg.NewOffsetFetchResponseGroup()
 	resp.Group = req.Group
 	g := m.groups[req.Group]
-	if err := g.checkFetch(req); err != nil {
+	if err := cmp.Or(g.checkFetch(req), m.checkRestored(req.Group)); err != nil {
 		resp.ErrorCode = err.Code
 		return coord.Effects{Prompt: []coord.Reply{{To: to, Response: resp}}}
 	}
