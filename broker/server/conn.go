@@ -130,7 +130,8 @@ func (c *conn) close(reason error) {
 	for _, response := range unsent {
 		response.Release()
 	}
-	if reason != io.EOF && reason != errDrained {
+	// The reader has already logged a rejection, with its request.
+	if reason != io.EOF && reason != errDrained && rejectionReason(reason) == "" {
 		c.logger().Debug("connection ended", "reason", reason)
 	}
 	c.cancel()

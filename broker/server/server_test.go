@@ -288,7 +288,7 @@ func TestPanicIsFatal(t *testing.T) {
 	(&conn{server: s}).handle(&Call{})
 }
 
-// Each connection that is closed for invalid input logs one line, at debug level.
+// Each connection that is closed for invalid input logs one line, which an operator sees by default.
 func TestMalformedInputLogsOneLine(t *testing.T) {
 	log := new(logBuffer)
 	_, network := start(t, Config{Logger: debugLogger(log), Handler: echo})
@@ -298,8 +298,8 @@ func TestMalformedInputLogsOneLine(t *testing.T) {
 		c.expectClosed()
 	}
 	text := log.String()
-	if lines := strings.Count(text, "\n"); lines != 4 || strings.Count(text, "level=DEBUG") != 4 {
-		t.Errorf("logged %d lines, want 4 at DEBUG level:\n%s", lines, text)
+	if lines := strings.Count(text, "\n"); lines != 4 || strings.Count(text, `level=INFO msg="connection rejected"`) != 4 {
+		t.Errorf("logged %d lines, want 4 rejections at INFO level:\n%s", lines, text)
 	}
 }
 
