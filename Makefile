@@ -20,6 +20,8 @@ GO_TEST_SHORT := $(GO_TEST) -short -timeout 15m
 # Reports every few seconds which package `go build -v` is compiling, and prints all other lines.
 PROGRESS = n=0 next=0; while IFS= read -r line; do \
   if [[ $$line == *[\ :]* ]]; then echo "$$line"; elif ((++n, SECONDS >= next)); then echo "$@: compiling package $$n, $$line"; next=$$((SECONDS + 10)); fi; done
+# The summary is for people, also when the output goes to a CI log.
+SIM := bin/odradek sim --view summary
 SEED ?= 1
 SEEDS ?= 1..200
 
@@ -42,16 +44,16 @@ bin/go.work: go.mod $(wildcard sim/engine/*.go sim/engine/patches/* sim/edits/*.
 SIMULATOR = $(or $(wildcard bin/odradek),bin/odradek-sim)
 sim: ## run one simulation: SEED=1 FOR=60s PLAN=file TRACE=file HISTORY=file REPORT=file.html
 	@$(MAKE) --no-print-directory -j2 $(SIMULATOR) bin/odradek.wasm
-	@$(SIMULATOR) sim $(if $(PLAN),--plan $(PLAN),--seed $(SEED) $(if $(FOR),--for $(FOR))) $(if $(TRACE),--trace $(TRACE)) $(if $(HISTORY),--history $(HISTORY)) $(if $(REPORT),--report $(REPORT))
+	@$(SIMULATOR) sim --view summary $(if $(PLAN),--plan $(PLAN),--seed $(SEED) $(if $(FOR),--for $(FOR))) $(if $(TRACE),--trace $(TRACE)) $(if $(HISTORY),--history $(HISTORY)) $(if $(REPORT),--report $(REPORT))
 
 sims: build ## run a campaign of simulations on all cores: SEEDS=1..200, or NEW=300 for that many seeds from a random start
 ifdef NEW
 	@[[ "$(NEW)" =~ ^[1-9][0-9]{0,8}$$ ]] || { echo "NEW must be a number of seeds from 1 to 999999999, got $(NEW)" >&2; exit 2; }
 	@[ "$(origin SEEDS)" = file ] || { echo "set either NEW or SEEDS" >&2; exit 2; }
 	@first=$$((1000000 + $$(od -An -N4 -tu4 /dev/urandom))); seeds=$$first..$$((first + $(NEW) - 1)); \
-	  echo "new seeds; repeat them with: make sims SEEDS=$$seeds"; bin/odradek sim --seeds $$seeds
+	  echo "new seeds; repeat them with: make sims SEEDS=$$seeds"; $(SIM) --seeds $$seeds
 else
-	@bin/odradek sim --seeds $(SEEDS)
+	@$(SIM) --seeds $(SEEDS)
 endif
 
 cluster: build ## run three brokers on this machine until Ctrl-C: SECURE=1
@@ -67,14 +69,14 @@ CHECK_FORMAT = files=$$(gofmt -l $$(git ls-files --cached --others --exclude-sta
 check: build ## run what every commit has to pass: format, rules, the short tests of changed packages and their importers, two simulations
 	@$(CHECK_FORMAT)
 	@$(GO_TEST_SHORT) ./internal/rules ./compat/released/goapi $$(.ci/changed-packages)
-	bin/odradek sim --seeds 1..2
+	$(SIM) --seeds 1..2
 
 # The first simulation compiles the guest to machine code, which the tests then share.
 test: build ## run unit and property tests, a real cluster, the data of releases, and simulations of each kind; needs only Go
-	bin/odradek sim --seeds 1..6
-	bin/odradek sim --tiered --seeds 7..8
-	bin/odradek sim --migration --seeds 1..2
-	bin/odradek sim --scenario restore-cluster | tail -n 1
+	$(SIM) --seeds 1..6
+	$(SIM) --tiered --seeds 7..8
+	$(SIM) --migration --seeds 1..2
+	$(SIM) --scenario restore-cluster | tail -n 1
 	$(GO_TEST_SHORT) ./...
 
 lint: bin/go.work ## check the format, and run vet and staticcheck

@@ -18,6 +18,8 @@ type Served struct {
 	Sends  int // sends that were acknowledged in this phase
 	Failed int // sends that finished in this phase without an acknowledgement
 	Read   int // records returned by polls that finished in this phase
+	// Unconfirmed counts the sends in Failed that completed with acks=0, which requests no acknowledgement.
+	Unconfirmed int
 	// Latency holds the latencies of acknowledged sends, in microseconds, to three significant
 	// digits.
 	Latency *hdrhistogram.Histogram
@@ -61,7 +63,11 @@ func ServedBy(phases chaos.Phases, table *history.Table) []Served {
 			s.Sends++
 			_ = s.Latency.RecordValue(max(1, (send.Done-send.Invoked)/1000)) // within latencyMax
 		case send.Ended:
-			of(send.Done).Failed++
+			s := of(send.Done)
+			s.Failed++
+			if send.Outcome == history.OK {
+				s.Unconfirmed++
+			}
 		}
 	}
 	for i := range table.Reads {

@@ -104,18 +104,15 @@ func printSimulation(out io.Writer, seed uint64, r *sim.Result, err error) {
 // summarize prints a campaign's summary and returns its exit status. If inconclusive is set, a
 // campaign without failures exits with "unknown" instead of "pass".
 func (o *simOptions) summarize(out io.Writer, tally *sim.Tally, inconclusive bool) error {
-	if o.app.source == "" && !o.mergesApp {
-		tally.Checks.Print(out)
-	}
-	o.printFailures(out, tally)
-	if o.app.programs != nil && o.app.file.App.AllUnmodified() {
-		fmt.Fprintln(out, result.AppChecks(o.pipelines()))
-	}
 	// Scenarios and migrations target specific states, and an app uses only a part of the broker, so
 	// they need not reach every probe.
 	generated := o.scenario == "" && !o.migration && !o.tiered && o.app.source == "" && !o.mergesApp && !o.mergesChaos
+	if o.summarizes(out) {
+		o.printCampaignSummary(out, tally, generated)
+	} else {
+		o.printCampaignLines(out, tally, generated)
+	}
 	if generated {
-		tally.PrintProbes(out)
 		for _, name := range tally.Missed() {
 			o.junit.addProblem("probe "+name, verdict.Fail, "required and never reached")
 		}
@@ -134,14 +131,29 @@ func (o *simOptions) summarize(out io.Writer, tally *sim.Tally, inconclusive boo
 	return nil
 }
 
-// printFailures groups the failing seeds by what they violate.
-func (o *simOptions) printFailures(out io.Writer, tally *sim.Tally) {
+// printCampaignLines prints the outcome of each check, the failing seeds by what they violate and, for
+// generated plans, the probes.
+func (o *simOptions) printCampaignLines(out io.Writer, tally *sim.Tally, generated bool) {
+	if o.app.source == "" && !o.mergesApp {
+		tally.Checks.Print(out)
+	}
+	for _, kind := range tally.Kinds() {
+		seeds := tally.ByKind[kind]
+		fmt.Fprintf(out, "%s: %s; replay the first: %s\n", kind, plural(len(seeds), "seed"), o.seedCommand(seeds[0]))
+	}
+	if o.app.programs != nil && o.app.file.App.AllUnmodified() {
+		fmt.Fprintln(out, result.AppChecks(o.pipelines()))
+	}
+	if generated {
+		tally.PrintProbes(out)
+	}
+}
+
+// seedCommand returns the command line that repeats one seed of a campaign.
+func (o *simOptions) seedCommand(seed uint64) string {
 	command := "sim"
 	if o.mergesChaos {
 		command = "chaos"
 	}
-	for _, kind := range tally.Kinds() {
-		seeds := tally.ByKind[kind]
-		fmt.Fprintf(out, "%s: %s; replay the first: %s %s %s\n", kind, plural(len(seeds), "seed"), programPath(), command, o.selectionFlags(seeds[0])+o.guestFlag()+o.app.flags())
-	}
+	return fmt.Sprintf("%s %s %s", programPath(), command, o.selectionFlags(seed)+o.guestFlag()+o.app.flags())
 }

@@ -169,6 +169,9 @@ func (o *simOptions) merge(command *cobra.Command) error {
 		all = append(all, records...)
 	}
 	o.mergesApp, o.mergesChaos = first.App != "", first.Guest == noGuest
+	if o.view == summaryView && o.mergesApp {
+		return errAppSummary
+	}
 	if o.mergesChaos { // Real runs of a seed may differ. The first record counts, so it must be the worst.
 		rank := map[verdict.Verdict]int{verdict.Fail: -1, verdict.Pass: 1}
 		slices.SortStableFunc(all, func(a, b sim.Record) int { return rank[a.Verdict] - rank[b.Verdict] })

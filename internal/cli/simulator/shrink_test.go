@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	"odradek/chaos"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
@@ -16,9 +14,7 @@ import (
 func TestShrinkExplainsPassingRun(t *testing.T) {
 	for _, o := range []simOptions{{shrink: true}, {shrink: true, writePlan: "least.json"}, {}} {
 		var out bytes.Buffer
-		var command cobra.Command
-		command.SetOut(&out)
-		if err := o.report(&command, &sim.Result{Seed: 3, Verdict: verdict.Pass}, nil); err != nil {
+		if err := o.conclude(&out, &sim.Result{Seed: 3, Verdict: verdict.Pass}, nil); err != nil {
 			t.Error(err)
 		}
 		text := out.String()

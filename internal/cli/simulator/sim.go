@@ -48,6 +48,7 @@ type simOptions struct {
 	rerun                          float64
 	app                            appOptions
 	at                             atOptions
+	view                           viewFlag
 	follow                         followFlag
 	shard, resultsFile             string
 	junit                          junitReport
@@ -147,6 +148,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 		command.MarkFlagsMutuallyExclusive("coverage", other)
 	}
 	o.at.register(command)
+	o.view.register(command)
 	command.RunE = func(command *cobra.Command, _ []string) (err error) {
 		if *list {
 			return listScenarios(command.OutOrStdout(), o.at.format)
@@ -179,6 +181,9 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 		}
 		if err := o.app.parse(flags); err != nil {
 			return err
+		}
+		if o.view == summaryView && o.app.source != "" {
+			return errAppSummary
 		}
 		if o.mergeFiles != nil {
 			return o.merge(command)
@@ -353,13 +358,16 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 		record = command.OutOrStdout()
 		command.SetOut(command.ErrOrStderr())
 	}
-	if report != nil || o.why.enabled {
+	summarizes := o.summarizes(command.OutOrStdout())
+	if report != nil || o.why.enabled || summarizes {
 		options.Recording = &sim.Recording{}
 	}
 	if o.scenario != "" {
 		fmt.Fprintf(command.OutOrStdout(), "scenario %s: %s\n", o.scenario, o.scenarioPlan.Title)
 	}
-	describePlan(command.OutOrStdout(), &plan)
+	if !summarizes {
+		describePlan(command.OutOrStdout(), &plan)
+	}
 	result, err := runInterruptibly(command.Context(), options)
 	o.addToJUnit(plan.Seed, result, err)
 	if err != nil {
@@ -383,7 +391,12 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 			return err
 		}
 	}
-	return o.report(command, result, shrunk)
+	if summarizes {
+		o.printSummary(command.OutOrStdout(), result, options.Recording)
+	} else {
+		o.printLines(command.OutOrStdout(), result)
+	}
+	return o.conclude(command.OutOrStdout(), result, shrunk)
 }
 
 // runInterruptibly calls sim.Run, but returns early when ctx is done. The simulation is then
@@ -411,9 +424,8 @@ func interruptibly[T any](ctx context.Context, run func() (*T, error)) (*T, erro
 	}
 }
 
-// report prints a simulation's result and, unless it passed, how to replay it.
-func (o *simOptions) report(command *cobra.Command, result *sim.Result, shrunk *shrink.Outcome) error {
-	out := command.OutOrStdout()
+// printLines prints a simulation's result and, unless it passed, how to replay it.
+func (o *simOptions) printLines(out io.Writer, result *sim.Result) {
 	for _, fault := range result.Faults {
 		printFault(out, fault)
 	}
@@ -437,6 +449,10 @@ func (o *simOptions) report(command *cobra.Command, result *sim.Result, shrunk *
 	if slices.Contains(result.Kinds(), string(verdict.NotLinearizable)) {
 		fmt.Fprintln(out, "then view the non-linearizable operations: "+programPath()+" check --porcupine porcupine.html run.history")
 	}
+}
+
+// conclude prints the results of --why and --shrink and the last line, and returns the exit status.
+func (o *simOptions) conclude(out io.Writer, result *sim.Result, shrunk *shrink.Outcome) error {
 	o.printWhy(out, result)
 	switch {
 	case shrunk != nil:

@@ -58,6 +58,27 @@ func (t *Totals) of(check string) *total {
 	return t.byCheck[check]
 }
 
+// Counts condenses Totals to a few numbers.
+type Counts struct {
+	Runs                          int
+	Applied, Failed, NeverApplied int // checks; Applied includes Failed
+	LostAcksOne, LostAcksAll      int // runs with a permitted loss
+}
+
+// Counts returns the numbers for a summary.
+func (t *Totals) Counts() Counts {
+	counts := Counts{Runs: t.runs, LostAcksOne: t.lostAcksOne, LostAcksAll: t.lostAcksAll}
+	for _, c := range Checks() {
+		if n := t.byCheck[c.Name]; n == nil {
+			counts.NeverApplied++
+		} else {
+			counts.Applied++
+			counts.Failed += min(n.failed, 1)
+		}
+	}
+	return counts
+}
+
 // Print writes a row for each check that failed or was excused, the number of runs that passed each
 // other check, and the checks that never applied.
 func (t *Totals) Print(w io.Writer) {

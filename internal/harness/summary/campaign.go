@@ -1,0 +1,59 @@
+package summary
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"odradek/internal/base/aging"
+	"odradek/linearizability/verdict"
+	"odradek/sim"
+	"odradek/sim/result"
+)
+
+// namesMax is the longest list of unreached states that is worth reading. A short campaign misses most.
+const namesMax = 20
+
+// Campaign explains the result of many simulations. replay returns the command for one seed.
+func Campaign(w io.Writer, t *sim.Tally, replay func(seed uint64) string) {
+	inconclusive := t.Unknown + t.Broken
+	fmt.Fprintf(w, "%s of %s passed, and %s failed%s.\n", number(t.Passed), count(t.Seeds(), "seed"), number(t.Failed), ifAny(inconclusive, "; %s proved nothing", number(inconclusive)))
+	for _, kind := range t.Kinds() {
+		Item(w, "FAILED", fmt.Sprintf("%s, in %s.", kind, count(len(t.ByKind[kind]), "seed")), failureOf(kind))
+		Row(w, "", replay(t.ByKind[kind][0]))
+	}
+	c := t.Checks.Counts()
+	if c.Runs == 0 {
+		return
+	}
+	Item(w, "Durability", fmt.Sprintf("%s lost a record against the guarantees.", count(len(t.ByKind[string(verdict.LostWrite)]), "seed")),
+		ifAny(c.LostAcksOne, "%s lost records with acks=1, which permits that.", count(c.LostAcksOne, "seed")),
+		ifAny(c.LostAcksAll, "%s lost records to faults or settings that the guarantees exclude.", count(c.LostAcksAll, "seed")))
+	Item(w, "Checks", fmt.Sprintf("%d never failed, and %d did.", c.Applied-c.Failed, c.Failed),
+		ifAny(c.NeverApplied, "Another %d cover features that no seed used.", c.NeverApplied))
+}
+
+// RareStates reports how many of the broker's rare states and aged limits a campaign has reached.
+func RareStates(w io.Writer, t *sim.Tally) {
+	var probes []string
+	for _, p := range result.Probes {
+		probes = append(probes, p.Name)
+	}
+	writeReached(w, t, "Rare states", probes)
+	if aged := aging.Names(); slices.ContainsFunc(aged, func(name string) bool { return t.Reached[name] > 0 }) {
+		writeReached(w, t, "Aged limits", aged)
+	}
+	if missed := t.Missed(); len(missed) > 0 {
+		Item(w, "FAILED", "A campaign of this size must reach these rare states:", strings.Join(missed, ", ")+".")
+	}
+}
+
+func writeReached(w io.Writer, t *sim.Tally, label string, names []string) {
+	never := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return t.Reached[name] > 0 })
+	list := ""
+	if len(never) <= namesMax {
+		list = ifAny(len(never), "Never: %s.", strings.Join(never, ", "))
+	}
+	Item(w, label, fmt.Sprintf("The seeds reached %d of %d.", len(names)-len(never), len(names)), list)
+}
