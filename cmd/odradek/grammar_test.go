@@ -40,12 +40,15 @@ func TestSpellingsAreEquivalent(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		"topic destroy list":                                           "verbs alter, create, delete",
-		"cluster destroy":                                              "verbs balance,",
-		"topic delete list other":                                      "takes one topic",
-		"topic delete other -t list":                                   "unexpected argument",
-		"topic delete --create -t x":                                   "none of the others",
-		"dead-letters resend list --dry-run --yes":                     "none of the others",
+		"topic destroy list":                       "verbs alter, create, delete",
+		"topic restore list":                       "did you mean `odradek undo --topic NAME --replace`",
+		"topic reassign":                           "did you mean `odradek reassign`",
+		"cluster rebalance":                        "did you mean `odradek cluster balance`",
+		"cluster destroy":                          "verbs balance,",
+		"topic delete list other":                  "takes one topic",
+		"topic delete other -t list":               "unexpected argument",
+		"topic delete --create -t x":               "none of the others",
+		"dead-letters resend list --dry-run --yes": "none of the others",
 		"user add ann --add-config SCRAM-SHA-256=[password=a hunter2]": "!hunter2",
 	} {
 		s.expect(line, 2, want)

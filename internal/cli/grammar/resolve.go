@@ -74,7 +74,7 @@ func resolveSubcommand(c *cobra.Command, words []string) ([]string, error) {
 		}
 	}
 	if len(words) > 0 && !c.Runnable() && words[0] != "help" && !slices.Contains(words, "--help") && !slices.Contains(words, "-h") {
-		return nil, errNoVerb(c, verbs)
+		return nil, errUnknownVerb(c, verbs, words[0])
 	}
 	return words, nil
 }

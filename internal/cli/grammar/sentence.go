@@ -80,7 +80,7 @@ func (s sentence) parseVerb(words []string) ([]string, error) {
 	case c.Annotations[cmdutil.DefaultVerb] != "":
 		return words, c.Flags().Set(c.Annotations[cmdutil.DefaultVerb], "true")
 	}
-	return nil, errNoVerb(c, s.verbs)
+	return nil, errUnknownVerb(c, s.verbs, first)
 }
 
 // isTwoWordVerb reports whether the words start like "delete offsets NAME". Without another name, the

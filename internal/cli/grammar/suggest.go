@@ -1,0 +1,48 @@
+package grammar
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// suggestions lists the verbs that users guess for a noun, and the command that does that job. They
+// are only suggested, because their arguments differ or their effect may surprise.
+var suggestions = []struct{ noun, verbs, command string }{
+	{"topic", "restore undelete recover undo", "undo --topic NAME --replace"},
+	{"topic", "purge truncate trim clear empty", "delete-records"},
+	{"topic", "add-partitions resize scale", "topic alter NAME --partitions N"},
+	{"topic", "config configs configure", "config describe --topic NAME"},
+	{"topic", "read tail cat search", "consume NAME"},
+	{"topic", "write send publish", "produce NAME"},
+	{"topic", "move", "reassign"},
+	{"group", "restore undelete recover undo", "undo --group NAME"},
+	{"group", "rewind commit", "group reset-offsets NAME"},
+	{"group", "offsets", "group describe NAME"},
+	{"group", "members", "group describe NAME --members"},
+	{"user", "passwd password", "user add NAME"},
+	{"acl", "grant allow", "acl add --allow-principal User:NAME"},
+	{"acl", "deny", "acl add --deny-principal User:NAME"},
+	{"acl", "revoke", "acl remove"},
+	{"cluster", "rebalance", "cluster balance"},
+	{"cluster", "remove remove-node", "cluster decommission NODE"},
+}
+
+// errUnknownVerb reports that a word is no verb of c, and suggests the command that was probably meant.
+func errUnknownVerb(c *cobra.Command, verbs []string, word string) error {
+	suggestion := ""
+	if slices.Contains(subcommands(c.Root()), word) && word != "help" {
+		suggestion = word
+	}
+	for _, s := range suggestions {
+		if s.noun == c.Name() && slices.Contains(strings.Fields(s.verbs), word) {
+			suggestion = s.command
+		}
+	}
+	if suggestion == "" {
+		return errNoVerb(c, verbs)
+	}
+	return fmt.Errorf("%s has no verb %s; did you mean `%s %s`? Its verbs are %s", c.CommandPath(), word, c.Root().Name(), suggestion, strings.Join(verbs, ", "))
+}
