@@ -69,6 +69,7 @@ var disasters = map[string]func(*drill){
 		d.up(1)
 		d.symptom("were truncated and set aside", d.doctor)
 		d.runBlock()
+		d.runBlock()
 		if output := d.output.String(); !strings.Contains(output, "line 100") || !strings.Contains(output, "line 199") || strings.Contains(output, "line 99") {
 			d.t.Errorf("the dump does not have exactly the truncated records:\n%s", output)
 		}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -25,6 +26,8 @@ type drill struct {
 	blocks [][]string
 	output strings.Builder // the combined output of all commands
 }
+
+var indentedLineBreak = regexp.MustCompile(`\n +`)
 
 type process struct {
 	command *exec.Cmd
@@ -62,7 +65,7 @@ func newDrill(t *testing.T, section string) *drill {
 	d := &drill{t: t, dir: t.TempDir(), port: ports.Block(t), running: map[int]*process{}, section: section}
 	for _, paragraph := range strings.Split(section, "\n\n") {
 		if strings.HasPrefix(paragraph, "    ") {
-			d.blocks = append(d.blocks, strings.Split(strings.ReplaceAll(strings.TrimSpace(paragraph), "\n    ", "\n"), "\n"))
+			d.blocks = append(d.blocks, indentedLineBreak.Split(strings.TrimSpace(paragraph), -1))
 		}
 	}
 	d.shell("mkdir bin && ln -s " + os.Args[0] + " bin/odradek")

@@ -42,6 +42,24 @@ func TestLinksResolve(t *testing.T) {
 	}
 }
 
+// TestAlertsLinkToProcedures checks that each alert names its own section of docs/alerts.md.
+func TestAlertsLinkToProcedures(t *testing.T) {
+	rules, err := os.ReadFile("../../deploy/prometheus/alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, alerts := pages(t)["../../docs/alerts.md"], strings.Split(string(rules), "- alert: ")[1:]
+	for _, alert := range alerts {
+		anchor := strings.ToLower(strings.Fields(alert)[0])
+		if !strings.Contains(alert, "runbook: docs/alerts.md#"+anchor+"\n") || !hasHeading(page, anchor) {
+			t.Errorf("alert %s needs a section in docs/alerts.md, and the annotation runbook with its link", anchor)
+		}
+	}
+	if sections := strings.Count(page, "\n### "); sections != len(alerts) {
+		t.Errorf("docs/alerts.md has %d procedures, want one for each of the %d alerts", sections, len(alerts))
+	}
+}
+
 // TestMakeTargetsExist checks that each `make TARGET` in the documentation is a Makefile target.
 func TestMakeTargetsExist(t *testing.T) {
 	included, err := filepath.Glob("../../*/targets.mk")
