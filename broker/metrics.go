@@ -31,6 +31,9 @@ type nodeMetrics struct {
 	collector *metrics.Collector
 	requests  *metrics.Requests
 	traffic   *metrics.Traffic
+	software  metrics.SoftwareSlots // used only while collector measures
+	// byPartition is metrics.partitions.enable.
+	byPartition bool
 	// shrinks and expansions count the ISR changes of partitions that this node leads.
 	shrinks, expansions atomic.Uint64
 	// nodesRejected counts the authentication failures on the controller listener.
@@ -47,6 +50,7 @@ func newNodeMetrics(c config.Metrics) *nodeMetrics {
 	return &nodeMetrics{
 		collector: metrics.NewCollector(int(c.SeriesMax), c.Partitions), requests: &metrics.Requests{}, traffic: metrics.NewTraffic(int(c.SeriesMax)),
 		certificates: map[string]secure.Expirer{}, storageCollector: metrics.NewCollector(int(c.SeriesMax), c.Partitions),
+		byPartition: c.Partitions,
 	}
 }
 
@@ -116,6 +120,7 @@ func (b *Broker) measure(m *metrics.Measures) {
 	}
 	b.metrics.requests.Measure(m)
 	b.metrics.traffic.Measure(m)
+	b.measureLoad(m)
 }
 
 // measureStorage adds the metrics that need a disk, or a lock that is held during disk I/O.
@@ -125,11 +130,14 @@ func (b *Broker) measureStorage(m *metrics.Measures) {
 		return
 	}
 	b.measurePartitions(m)
+	b.measureFollowers(m)
 	b.measureProblems(m)
 	b.measureScrub(m)
 	b.measureTiers(m)
 	b.measureState(m)
+	b.measureGroups(m)
 	b.measureLag(m)
+	b.handler.MeasureSessions(m)
 	b.handler.MeasureSkips(m)
 	b.measureLetters(m)
 }
@@ -150,7 +158,7 @@ func boolValue(condition bool) float64 {
 }
 
 func (b *Broker) measurePartitions(m *metrics.Measures) {
-	var replicas, offline, led, underReplicated, underMinISR float64
+	var replicas, offline, led, underReplicated, underMinISR, atMinISR, lagMax float64
 	b.replicas.EachStatus(func(s replica.Status) {
 		replicas++
 		index := strconv.Itoa(int(s.Index))
@@ -159,7 +167,16 @@ func (b *Broker) measurePartitions(m *metrics.Measures) {
 		} else {
 			m.Add(metrics.LogSize, float64(s.Bytes), s.Topic, index)
 		}
-		led += boolValue(s.Leads)
+		if b.metrics.byPartition && s.EndOffset >= 0 { // a sum of offsets would mean nothing
+			m.Add(metrics.LogStartOffset, float64(s.StartOffset), s.Topic, index)
+			m.Add(metrics.LogEndOffset, float64(s.EndOffset), s.Topic, index)
+		}
+		if s.Leads {
+			led++
+			m.Add(metrics.ReplicasAssigned, float64(s.Replicas), s.Topic, index)
+		}
+		lagMax = max(lagMax, float64(s.Lag))
+		atMinISR += boolValue(s.AtMinISR)
 		underMinISR += boolValue(s.UnderMinISR)
 		if s.OutOfSync > 0 {
 			underReplicated++
@@ -171,8 +188,26 @@ func (b *Broker) measurePartitions(m *metrics.Measures) {
 	m.Add(metrics.PartitionsLed, led)
 	m.Add(metrics.PartitionsUnderReplicated, underReplicated)
 	m.Add(metrics.PartitionsUnderMinISR, underMinISR)
+	m.Add(metrics.PartitionsAtMinISR, atMinISR)
+	m.Add(metrics.ReplicaLagMax, lagMax)
+	m.Add(metrics.DisksFailed, float64(b.replicas.FailedDirs()))
 	m.Add(metrics.ISRShrinks, float64(b.metrics.shrinks.Load()))
 	m.Add(metrics.ISRExpansions, float64(b.metrics.expansions.Load()))
+}
+
+func (b *Broker) measureFollowers(m *metrics.Measures) {
+	lags := b.replicas.FollowerLags()
+	for _, id := range slices.Sorted(maps.Keys(lags)) {
+		m.Add(metrics.FollowerLag, float64(lags[id]), strconv.Itoa(int(id)))
+	}
+}
+
+func (b *Broker) measureGroups(m *metrics.Measures) {
+	census := group.NewCensus()
+	b.groups.View(func(machine *group.Machine) { machine.AddCensus(census) })
+	for key, count := range census {
+		m.Add(metrics.Groups, float64(count), key.Type, string(key.State))
+	}
 }
 
 func (b *Broker) measureScrub(m *metrics.Measures) {
@@ -248,52 +283,6 @@ func (b *Broker) measureLag(m *metrics.Measures) {
 		m.Add(metrics.GroupRetentionUsed, used(l), l.Group, l.Topic, index)
 		if l.Behind >= 0 {
 			m.Add(metrics.GroupLagSeconds, l.Behind.Seconds(), l.Group, l.Topic, index)
-		}
-	}
-}
-
-// quorumStateTimeout limits how long collecting metrics waits for the quorum's state. The active
-// controller can't report that state while it is committing a metadata change.
-const quorumStateTimeout = time.Second
-
-func (b *Broker) measureQuorum(m *metrics.Measures) {
-	image := b.controller.Current()
-	_, active := b.controller.Reign()
-	m.Add(metrics.ControllerActive, boolValue(active))
-	m.Add(metrics.UncleanElections, float64(b.controller.UncleanElections()))
-	leaderless, alive, fenced := 0, 0, 0
-	if active {
-		for topic := range image.AllTopics() {
-			for _, partition := range topic.Partitions {
-				if partition.Leader == metadata.NoLeader {
-					leaderless++
-				}
-			}
-		}
-		for _, node := range image.Brokers {
-			if node.Serves() && node.Fenced {
-				fenced++
-			} else if node.Serves() {
-				alive++
-			}
-		}
-		m.Add(metrics.Nodes, float64(alive), "alive")
-		m.Add(metrics.Nodes, float64(fenced), "fenced")
-	}
-	m.Add(metrics.PartitionsOffline, float64(leaderless))
-	quorum, ok := b.metrics.quorum.get(quorumStateTimeout, b.controller.Quorum)
-	if !ok {
-		return
-	}
-	m.Add(metrics.QuorumLeader, float64(quorum.LeaderID))
-	m.Add(metrics.QuorumTerm, float64(quorum.Term))
-	m.Add(metrics.QuorumCommitted, float64(quorum.CommitIndex))
-	m.Add(metrics.QuorumApplied, float64(quorum.AppliedIndex))
-	now := time.Now()
-	for _, member := range quorum.Members {
-		if node := strconv.Itoa(int(member.NodeID)); active && member.NodeID >= 0 && !member.CaughtUpAt.IsZero() {
-			m.Add(metrics.QuorumBehind, max(float64(quorum.MetadataVersion-member.MetadataVersion), 0), node)
-			m.Add(metrics.QuorumLag, max(now.Sub(member.CaughtUpAt).Seconds(), 0), node)
 		}
 	}
 }

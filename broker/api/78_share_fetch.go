@@ -177,6 +177,7 @@ func (r *shareFetchRun) fetch(ctx context.Context, parts []sharePart) {
 			found = found || fetched.err != nil || len(fetched.acquired) > 0 || fetched.attempted && r.req.MinBytes <= 0
 		}
 		if !found {
+			waiting := r.c.waits.StartRemote()
 			select {
 			case <-wake:
 			case <-deadline.C:
@@ -184,6 +185,7 @@ func (r *shareFetchRun) fetch(ctx context.Context, parts []sharePart) {
 			case <-ctx.Done():
 				found = true
 			}
+			waiting.Stop()
 		}
 		for _, w := range watches {
 			w.Unwatch()

@@ -34,7 +34,7 @@ func (r *fetchRun) readUntilEnough(ctx context.Context) {
 		}
 		r.watch()
 		ended := false
-		resume := r.call.meter.pause()
+		resume, waiting := r.call.meter.pause(), r.call.waits.StartRemote()
 		select {
 		case <-r.waiter.C:
 			if r.isFollower() {
@@ -47,6 +47,7 @@ func (r *fetchRun) readUntilEnough(ctx context.Context) {
 		case <-ctx.Done():
 			ended = true
 		}
+		waiting.Stop()
 		resume()
 		r.unwatch(ended)
 		r.addMarked()

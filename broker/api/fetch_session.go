@@ -14,6 +14,7 @@ import (
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
+	"odradek/broker/metrics"
 	"odradek/broker/replica"
 	"odradek/broker/server"
 	"odradek/internal/base/aging"
@@ -223,6 +224,8 @@ type sessionCache struct {
 	dropped []*fetchSession
 	// expiredAt is when abandoned sessions were last removed.
 	expiredAt time.Time
+	// evictions counts the sessions that evict has removed.
+	evictions uint64
 }
 
 func newSessionCache(slots int) *sessionCache {
@@ -425,8 +428,17 @@ func (c *sessionCache) evict(newcomer *fetchSession, now time.Time) bool {
 		return false
 	}
 	sometimes.Reached(sometimes.SessionEvicted)
+	c.evictions++
 	c.drop(victim.id)
 	return true
+}
+
+// MeasureSessions adds the metrics of the fetch session cache.
+func (h *Handler) MeasureSessions(m *metrics.Measures) {
+	h.sessions.mu.Lock()
+	defer h.sessions.unlock()
+	m.Add(metrics.FetchSessions, float64(len(h.sessions.sessions)))
+	m.Add(metrics.FetchSessionEvictions, float64(h.sessions.evictions))
 }
 
 // evictsBefore reports whether s should be evicted before other.

@@ -147,6 +147,9 @@ func TestSessionEvictionFollowsPriority(t *testing.T) {
 		if err != nil || (second.id != noSession) != test.admitted || len(c.sessions) != 1 {
 			t.Errorf("%s: got session ID %d, error %v and %d sessions; want admitted = %t and 1 session", test.name, second.id, err, len(c.sessions), test.admitted)
 		}
+		if evicted := c.evictions == 1; evicted != test.admitted {
+			t.Errorf("%s: %d evictions were counted, want one only if the session is admitted", test.name, c.evictions)
+		}
 	}
 	none := newSessionCache(0)
 	if s, err := enter(t, none, 12, sessionRequest(0, 0, 0), start); err != nil || s.id != noSession || s.len() != 1 {

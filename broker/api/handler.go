@@ -228,7 +228,7 @@ func (h *Handler) Handle(ctx context.Context, c *server.Call) {
 }
 
 func (h *Handler) callOf(c *server.Call) call {
-	return call{Header: c.Header, peer: c.Peer, requests: h.Requests, denials: &c.Denials, replier: c}
+	return call{Header: c.Header, peer: c.Peer, requests: h.Requests, denials: &c.Denials, waits: &c.Waits, replier: c}
 }
 
 func (h *Handler) handle(ctx context.Context, c call, req kmsg.Request) {
@@ -257,7 +257,8 @@ type call struct {
 	peer     *server.Peer
 	requests *metrics.Requests
 	denials  *atomic.Int32 // see acl.Request
-	meter    *meter        // nil without quotas
+	waits    *server.Waits
+	meter    *meter // nil without quotas
 	replier
 }
 

@@ -39,7 +39,9 @@ func newListingSlots() (slots listingSlots) {
 // replication, so the slot is held until the call is complete. OffsetFetch is the exception, because
 // one stalled shard would keep the user's consumers of all other shards from starting.
 func (h *Handler) runListing(ctx context.Context, c call, req kmsg.Request, slots *fair.Semaphore) {
+	waiting := c.waits.StartQueue()
 	release, ok := slots.Acquire(ctx, c.principal().Name, 1)
+	waiting.Stop()
 	if !ok {
 		c.Disconnect(ctx.Err())
 		return

@@ -374,11 +374,13 @@ func (a *active) propose(image *metadata.Image, batch metadata.Batch) (uint64, e
 		a.c.cfg.Logger.Error("metadata change refused: no node could read it", "error", err)
 		return 0, err
 	}
+	start := time.Now()
 	future := a.c.raft.ApplyLog(newEntry(image, entry), 0)
 	if err := a.c.raft.Await(future); err != nil {
 		a.c.cfg.Logger.Info("metadata change failed", "error", err)
 		return 0, err
 	}
+	a.c.commitDurations.Observe(time.Since(start))
 	switch result := future.Response().(type) {
 	case uint64:
 		a.announce(future.Index())

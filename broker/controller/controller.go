@@ -14,6 +14,7 @@ import (
 	"odradek/broker/controller/internal/datadir"
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/metadata"
+	"odradek/broker/metrics"
 	"odradek/internal/base/broadcast"
 )
 
@@ -46,6 +47,7 @@ type Controller struct {
 	rejected     atomic.Bool // an active controller has rejected a registration
 
 	uncleanElections atomic.Uint64
+	commitDurations  metrics.Histogram
 	// unverified is the current value of datadir.State.Unverified.
 	unverified  atomic.Bool
 	incarnation metadata.UUID

@@ -7,6 +7,7 @@ import (
 
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/metadata"
+	"odradek/broker/metrics"
 )
 
 // Quorum is this node's view of the metadata quorum, for DescribeQuorum.
@@ -38,6 +39,9 @@ type QuorumMember struct {
 
 // Quorum describes the metadata quorum as this node knows it.
 func (c *Controller) Quorum() Quorum { return c.quorum(c.sessionSnapshot(), time.Now()) }
+
+// CommitDurations returns the times that this process took to commit batches of metadata changes.
+func (c *Controller) CommitDurations() *metrics.Histogram { return &c.commitDurations }
 
 // quorum describes the quorum, with the members' progress taken from the given sessions.
 func (c *Controller) quorum(sessions map[int32]*session, now time.Time) Quorum {

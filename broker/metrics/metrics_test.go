@@ -3,6 +3,7 @@ package metrics
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +82,7 @@ func TestRequestsAreCountedByKey(t *testing.T) {
 	}
 	r.Failed(0, codesMax)
 	series := NewCollector(1, false).Collect(r.Measure)
+	series = slices.DeleteFunc(series, func(s Series) bool { return s.Metric == RequestPhase })
 	expect(t, series,
 		"odradek_request_duration_seconds api=Produce count=2 sum=60.002",
 		"odradek_requests_throttled_total api=Produce 0", "odradek_request_throttle_seconds_total api=Produce 0",
@@ -98,7 +100,8 @@ func TestRequestsAreCountedByKey(t *testing.T) {
 	(*Requests)(nil).Answered(0, 0)
 }
 
-// A topic keeps its counters, and a topic in the shared counter stays there.
+// A topic keeps its counters, a topic in the shared counter stays there, and the node's totals
+// include deleted topics.
 func TestTrafficCountersNeverDecrease(t *testing.T) {
 	traffic := NewTraffic(1)
 	a, b := traffic.Of("a"), traffic.Of("b")
@@ -110,12 +113,22 @@ func TestTrafficCountersNeverDecrease(t *testing.T) {
 	traffic.Forget("a")
 	traffic.Of("c").Sent(1, false)
 	b.Received(10, 1)
+	b.CountAppend(false)
+	b.CountAppend(true)
+	traffic.Of("c").CountRead(true)
 	expect(t, NewCollector(1, false).Collect(traffic.Measure),
 		"odradek_topic_received_bytes_total topic=c 0", "odradek_topic_received_records_total topic=c 0", "odradek_topic_sent_bytes_total topic=c 1",
+		"odradek_topic_appends_total topic=c 0", "odradek_topic_failed_appends_total topic=c 0",
+		"odradek_topic_reads_total topic=c 1", "odradek_topic_failed_reads_total topic=c 1",
 		"odradek_topic_received_bytes_total topic=(other) 20", "odradek_topic_received_records_total topic=(other) 2", "odradek_topic_sent_bytes_total topic=(other) 7",
+		"odradek_topic_appends_total topic=(other) 2", "odradek_topic_failed_appends_total topic=(other) 1",
+		"odradek_topic_reads_total topic=(other) 0", "odradek_topic_failed_reads_total topic=(other) 0",
+		"odradek_received_bytes_total 120", "odradek_received_records_total 5", "odradek_sent_bytes_total 8",
 		"odradek_replication_received_bytes_total 9", "odradek_replication_sent_bytes_total 5")
 	var none *Traffic
 	none.Of("a").Received(1, 1)
 	none.Of("a").Sent(1, true)
 	none.Of("a").Copied(1)
+	none.Of("a").CountAppend(true)
+	none.Of("a").CountRead(true)
 }

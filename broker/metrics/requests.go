@@ -31,13 +31,18 @@ type request struct {
 	throttled atomic.Uint64
 	waited    atomic.Int64 // in nanoseconds
 	errors    [codesMax]atomic.Uint64
+	phases    *phaseHistograms // nil unless hasPhases
 }
 
 func (r *Requests) of(key int16) *request {
 	if found := r.keys[key].Load(); found != nil {
 		return found
 	}
-	r.keys[key].CompareAndSwap(nil, new(request))
+	created := new(request)
+	if hasPhases(key) {
+		created.phases = new(phaseHistograms)
+	}
+	r.keys[key].CompareAndSwap(nil, created)
 	return r.keys[key].Load()
 }
 
@@ -76,6 +81,9 @@ func (r *Requests) Measure(to *Measures) {
 			api = "FetchFollower"
 		}
 		to.AddDurations(RequestDuration, &measured.took, api)
+		if measured.phases != nil {
+			measured.phases.measure(to, api)
+		}
 		to.Add(RequestsThrottled, float64(measured.throttled.Load()), api)
 		to.Add(RequestThrottle, time.Duration(measured.waited.Load()).Seconds(), api)
 		for i := range measured.errors {

@@ -12,10 +12,24 @@ var (
 		Help: "Partitions that this node leads and that have an out-of-sync replica."})
 	PartitionsUnderMinISR = define(Metric{Name: "odradek_partitions_under_min_isr", Part: "Partitions",
 		Help: "Partitions that this node leads with fewer in-sync replicas than min.insync.replicas. They reject produce requests with acks=all."})
+	PartitionsAtMinISR = define(Metric{Name: "odradek_partitions_at_min_isr", Part: "Partitions",
+		Help: "Partitions that this node leads with exactly min.insync.replicas in-sync replicas. If one more replica fails, they stop accepting produce requests with acks=all."})
 	PartitionsOffline = define(Metric{Name: "odradek_partitions_offline", Part: "Partitions",
 		Help: "Partitions of the cluster that have no leader. The active controller counts them; the other nodes report 0."})
+	PartitionsNotPreferred = define(Metric{Name: "odradek_partitions_without_preferred_leader", Part: "Partitions",
+		Help: "Partitions of the cluster that their first replica does not lead, which unbalances the load. The active controller counts them; the other nodes report 0."})
+	ClusterTopics = define(Metric{Name: "odradek_cluster_topics", Part: "Partitions",
+		Help: "Topics of the cluster, including internal ones. Only the active controller reports them."})
+	ClusterPartitions = define(Metric{Name: "odradek_cluster_partitions", Part: "Partitions",
+		Help: "Partitions of the cluster. Only the active controller reports them."})
+	ReplicasAssigned = define(Metric{Name: "odradek_replicas_assigned", Part: "Partitions", Labels: []string{topicLabel}, ByPartition: true,
+		Help: "Replicas, on any node, of the partitions that this node leads."})
 	ReplicasOutOfSync = define(Metric{Name: "odradek_replicas_out_of_sync", Part: "Partitions", Labels: []string{topicLabel}, ByPartition: true,
 		Help: "Out-of-sync replicas of the partitions that this node leads. Topics without any have no series."})
+	FollowerLag = define(Metric{Name: "odradek_follower_lag_records", Part: "Partitions", Labels: []string{"follower"},
+		Help: "Offsets that a follower node has yet to fetch, summed over the partitions that this node leads. Until the follower's first fetch from this leader, only the records since the election count."})
+	ReplicaLagMax = define(Metric{Name: "odradek_replica_lag_max_records", Part: "Partitions",
+		Help: "Largest number of offsets by which a follower replica on this node is behind the high watermark that its leader last sent. It is 0 while all are in sync."})
 	UncleanElections = define(Metric{Name: "odradek_unclean_leader_elections_total", Kind: Counter, Part: "Partitions",
 		Help: "Leaders that this node elected, as the active controller, although they may lack acknowledged records."})
 	ISRShrinks = define(Metric{Name: "odradek_isr_shrinks_total", Kind: Counter, Part: "Partitions",
@@ -42,6 +56,12 @@ var (
 		Help: "ID of the metadata quorum's leader, as known to this node; -1 if there is none."})
 	QuorumTerm = define(Metric{Name: "odradek_quorum_term", Part: "Nodes and the metadata quorum",
 		Help: "Term of the metadata quorum. It increases with each election."})
+	QuorumRole = define(Metric{Name: "odradek_quorum_role", Part: "Nodes and the metadata quorum", Labels: []string{"role"},
+		Help: "1 for this node's role in the metadata quorum: leader, follower, observer (not a voter) or unattached (a voter that knows no leader)."})
+	QuorumCommitDuration = define(Metric{Name: "odradek_quorum_commit_duration_seconds", Kind: Distribution, Part: "Nodes and the metadata quorum",
+		Help: "Time that this node, as the active controller, took to commit a batch of metadata changes."})
+	QuorumLast = define(Metric{Name: "odradek_quorum_last_index", Part: "Nodes and the metadata quorum",
+		Help: "Last entry of the quorum's log on this node."})
 	QuorumCommitted = define(Metric{Name: "odradek_quorum_committed_index", Part: "Nodes and the metadata quorum",
 		Help: "Last entry of the quorum's log that this node knows to be committed."})
 	QuorumApplied = define(Metric{Name: "odradek_quorum_applied_index", Part: "Nodes and the metadata quorum",
@@ -56,6 +76,16 @@ var (
 var (
 	RequestDuration = define(Metric{Name: "odradek_request_duration_seconds", Kind: Distribution, Part: "Requests", Labels: []string{"api"},
 		Help: "Time from a request's arrival to its response, by API key. Fetch includes the time spent waiting for records; FetchFollower covers fetches by other nodes."})
+	RequestPhase = define(Metric{Name: "odradek_request_phase_seconds", Kind: Distribution, Part: "Requests", Labels: []string{"api", "phase"},
+		Help: "Time that requests spent in each phase: queue, local, remote, response_queue, response_send, their total, and throttle. It covers Produce, Fetch, FetchFollower, ShareFetch, Metadata and OffsetCommit."})
+	RequestsInFlight = define(Metric{Name: "odradek_requests_in_flight", Part: "Requests", Labels: []string{"listener", "state"},
+		Help: "Current requests by state: queued (waiting for memory or for the connection's earlier requests), handling (including fetches that wait for records) or responding (the response is not written yet)."})
+	RequestMemoryUsed = define(Metric{Name: "odradek_request_memory_used_ratio", Part: "Requests", Labels: []string{"pool"},
+		Help: "Used fraction of the memory for requests (queued.max.request.bytes), for the pools of clients and of nodes. Above 0.5, each connection has only one request in flight; at 1, requests wait."})
+	FetchSessions = define(Metric{Name: "odradek_fetch_sessions", Part: "Requests",
+		Help: "Incremental fetch sessions; max.incremental.fetch.session.cache.slots limits them. A client without a session lists all its partitions in every fetch."})
+	FetchSessionEvictions = define(Metric{Name: "odradek_fetch_session_evictions_total", Kind: Counter, Part: "Requests",
+		Help: "Fetch sessions that were evicted from the full cache."})
 	RequestErrors = define(Metric{Name: "odradek_request_errors_total", Kind: Counter, Part: "Requests", Labels: []string{"api", "error"},
 		Help: "Errors in responses, by API key and Kafka's name of the error. A response can have several, such as one for each partition."})
 	RequestsThrottled = define(Metric{Name: "odradek_requests_throttled_total", Kind: Counter, Part: "Requests", Labels: []string{"api"},
@@ -72,6 +102,20 @@ var (
 		Help: "Records that were appended to partitions which this node leads."})
 	TopicSent = define(Metric{Name: "odradek_topic_sent_bytes_total", Kind: Counter, Part: "Traffic", Labels: []string{topicLabel},
 		Help: "Bytes of records that consumers fetched from this node."})
+	TopicAppends = define(Metric{Name: "odradek_topic_appends_total", Kind: Counter, Part: "Traffic", Labels: []string{topicLabel},
+		Help: "Attempts to append to a partition that this node leads. A produce request counts once for each partition."})
+	TopicAppendsFailed = define(Metric{Name: "odradek_topic_failed_appends_total", Kind: Counter, Part: "Traffic", Labels: []string{topicLabel},
+		Help: "Appends that the leader rejected, for example for lack of in-sync replicas or disk space. Timeouts of replication are in odradek_request_errors_total."})
+	TopicReads = define(Metric{Name: "odradek_topic_reads_total", Kind: Counter, Part: "Traffic", Labels: []string{topicLabel},
+		Help: "Reads of a partition, including those for followers. A fetch that waits reads again when records arrive, and a fetch session skips idle partitions."})
+	TopicReadsFailed = define(Metric{Name: "odradek_topic_failed_reads_total", Kind: Counter, Part: "Traffic", Labels: []string{topicLabel},
+		Help: "Reads that failed with a storage error."})
+	NodeReceived = define(Metric{Name: "odradek_received_bytes_total", Kind: Counter, Part: "Traffic",
+		Help: "odradek_topic_received_bytes_total for all topics, including deleted ones."})
+	NodeRecords = define(Metric{Name: "odradek_received_records_total", Kind: Counter, Part: "Traffic",
+		Help: "odradek_topic_received_records_total for all topics, including deleted ones."})
+	NodeSent = define(Metric{Name: "odradek_sent_bytes_total", Kind: Counter, Part: "Traffic",
+		Help: "odradek_topic_sent_bytes_total for all topics, including deleted ones."})
 	ReplicationReceived = define(Metric{Name: "odradek_replication_received_bytes_total", Kind: Counter, Part: "Traffic",
 		Help: "Bytes of records that this node fetched from leaders on other nodes."})
 	ReplicationSent = define(Metric{Name: "odradek_replication_sent_bytes_total", Kind: Counter, Part: "Traffic",
@@ -82,12 +126,18 @@ var (
 var (
 	LogSize = define(Metric{Name: "odradek_log_size_bytes", Part: "Storage", Labels: []string{topicLabel}, ByPartition: true,
 		Help: "Size of the logs on this node."})
+	LogStartOffset = define(Metric{Name: "odradek_log_start_offset", Part: "Storage", Labels: []string{topicLabel}, ByPartition: true,
+		Help: "Log start offset of a replica on this node. It has series only with metrics.partitions.enable."})
+	LogEndOffset = define(Metric{Name: "odradek_log_end_offset", Part: "Storage", Labels: []string{topicLabel}, ByPartition: true,
+		Help: "Log end offset of a replica on this node. It has series only with metrics.partitions.enable."})
 	DiskSize = define(Metric{Name: "odradek_disk_size_bytes", Part: "Storage", Labels: []string{"dir"},
 		Help: "Size of the file system that a data directory is on."})
 	DiskFree = define(Metric{Name: "odradek_disk_free_bytes", Part: "Storage", Labels: []string{"dir"},
 		Help: "Free space available to the node on a data directory's file system."})
 	DiskFull = define(Metric{Name: "odradek_disk_full", Part: "Storage", Labels: []string{"dir"},
 		Help: "1 while records are rejected because a data directory is full."})
+	DisksFailed = define(Metric{Name: "odradek_disks_failed", Part: "Storage",
+		Help: "Data directories that are offline after an I/O error."})
 	ScrubBytes = define(Metric{Name: "odradek_scrub_bytes_total", Kind: Counter, Part: "Storage",
 		Help: "Bytes of segments that the scrub has verified."})
 	ScrubPasses = define(Metric{Name: "odradek_scrub_passes_total", Kind: Counter, Part: "Storage",
@@ -130,6 +180,10 @@ var (
 		Help: "Open connections."})
 	ConnectionsAccepted = define(Metric{Name: "odradek_connections_accepted_total", Kind: Counter, Part: "Connections", Labels: []string{"listener"},
 		Help: "Connections that were accepted."})
+	ConnectionsThrottled = define(Metric{Name: "odradek_connections_throttled", Part: "Connections", Labels: []string{"listener"},
+		Help: "Connections whose next request is delayed by a quota."})
+	ClientSoftware = define(Metric{Name: "odradek_client_software_connections", Part: "Connections", Labels: []string{"listener", "software_name", "software_version"},
+		Help: "Open connections by the client library that they report, or unknown. A connection counts from its first request after the login."})
 	AuthenticationFailures = define(Metric{Name: "odradek_authentication_failures_total", Kind: Counter, Part: "Connections", Labels: []string{"listener"},
 		Help: "Connections that were closed because the client or node did not authenticate."})
 	ConnectionsRejected = define(Metric{Name: "odradek_connections_rejected_total", Kind: Counter, Part: "Connections", Labels: []string{"reason"},
@@ -140,6 +194,8 @@ var (
 
 // Metrics of consumer groups.
 var (
+	Groups = define(Metric{Name: "odradek_groups", Part: "Consumer groups", Labels: []string{"type", "state"},
+		Help: "Groups that this node coordinates, by type (classic, consumer, share or streams) and state, such as Stable or PreparingRebalance."})
 	GroupLag = define(Metric{Name: "odradek_group_lag_records", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true,
 		Help: "Records that a group has not read yet, without transaction markers and aborted or deleted records. The node that coordinates the group reports it, and recomputes it at most every 10 seconds. For a share group it is the number of unfinished offsets, as in Kafka, and each share coordinator reports its part, so sum over the nodes."})
 	GroupLagSeconds = define(Metric{Name: "odradek_group_lag_seconds", Part: "Consumer groups", Labels: []string{"group", topicLabel}, ByPartition: true, Greatest: true,

@@ -126,6 +126,9 @@ func (p *Partition) runAppend(done func(AppendResult), f func(a *PendingAppend) 
 // later.
 func (p *Partition) append(a *PendingAppend, batches []byte, acks int16, write appendFunc) (kafkaErr *kerr.Error, waiting bool) {
 	if kafkaErr := p.checkAppend(acks); kafkaErr != nil {
+		if kafkaErr != kerr.NotLeaderForPartition {
+			p.traffic.CountAppend(true)
+		}
 		return kafkaErr, false
 	}
 	var info commitlog.AppendInfo
@@ -135,6 +138,7 @@ func (p *Partition) append(a *PendingAppend, batches []byte, acks int16, write a
 	}
 	p.dataDir.recordWrite(err)
 	if err != nil {
+		p.traffic.CountAppend(true)
 		return p.appendError(a, err), false
 	}
 	p.countReceived(batches, info)
@@ -143,6 +147,7 @@ func (p *Partition) append(a *PendingAppend, batches []byte, acks int16, write a
 
 // countReceived adds appended batches to the traffic metrics.
 func (p *Partition) countReceived(batches []byte, info commitlog.AppendInfo) {
+	p.traffic.CountAppend(false)
 	if !info.Duplicate {
 		p.traffic.Received(len(batches), info.LastOffset-info.FirstOffset+1)
 	}

@@ -132,6 +132,7 @@ func (p *Partition) Fetch(req FetchRequest) FetchResult {
 		}
 		var plan readPlan
 		if !p.update(func() { p.planRead(&req, &plan) }) {
+			p.traffic.CountRead(true)
 			return failedFetch(kerr.KafkaStorageError)
 		}
 		done := true
@@ -143,6 +144,7 @@ func (p *Partition) Fetch(req FetchRequest) FetchResult {
 			done = p.read(req, &plan)
 		}
 		if done {
+			p.traffic.CountRead(plan.result.Err == error(kerr.KafkaStorageError))
 			return plan.result
 		}
 	}

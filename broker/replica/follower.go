@@ -108,7 +108,7 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 		}
 		return err
 	}
-	p.audit.confirmed = resp.HighWatermark
+	p.audit.confirmed, p.leaderHighWatermark = resp.HighWatermark, resp.HighWatermark
 	p.quotas.recordFetched(len(resp.RecordBatches))
 	if err := p.tiering.checkContinuesTier(resp.LogStartOffset); err != nil {
 		return err

@@ -146,6 +146,9 @@ func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.settle()
 		c.wantLayout(1, "a: t0 | b failed | c: t2")
+		if got := c.nodes[1].manager.FailedDirs(); got != 1 {
+			t.Errorf("%d directories have failed, want 1", got)
+		}
 		for topic, leader := range []int32{1, 2, 1} {
 			reg := c.image.Topics[fmt.Sprintf("t%d", topic)].Partitions[0]
 			if reg.Leader != leader || len(reg.ISR) != map[int32]int{1: 2, 2: 1}[leader] {

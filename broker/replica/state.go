@@ -37,6 +37,9 @@ type replicaState struct {
 	// untieredStart is the log start offset at the time when tiering was enabled.
 	untieredStart int64
 
+	// leaderHighWatermark is the high watermark in the last response from a leader, for metrics.
+	leaderHighWatermark int64
+
 	// failures holds the error of each background task whose last run failed: see problems.go.
 	failures map[problem.Kind]error
 	audit    audit

@@ -68,11 +68,13 @@ type Call struct {
 	*Peer
 	// Denials lets the handler count how often the request was not authorized.
 	Denials atomic.Int32
+	// Waits lets the handler report the time for which it blocks.
+	Waits Waits
 
-	conn      *conn
-	frame     wire.Frame
-	next      *Call         // in the queue
-	startedAt time.Duration // as returned by clock
+	conn  *conn
+	frame wire.Frame
+	next  *Call // in the queue
+	callTimes
 
 	// Guarded by conn.mu.
 	frameHeld bool // frame is not released
@@ -104,6 +106,7 @@ func (c *Call) ConnectionAge() time.Duration { return c.startedAt - c.conn.opene
 // requests without a response. For other requests, set wire.Response.Mute.
 func (c *Call) Mute(d time.Duration) {
 	c.conn.server.config.Requests.Throttled(c.metricKey(), d)
+	c.throttled.Store(int64(d))
 	c.conn.mute(d)
 }
 

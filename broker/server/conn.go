@@ -36,7 +36,8 @@ type conn struct {
 	auth         *sasl.Authenticator       // nil on a listener without SASL; owned by the reader
 	failureDelay time.Duration             // delay after a failed authentication
 	login        loginState
-	early        bool // accepted before Server.Start
+	early        bool          // accepted before Server.Start
+	queued       time.Duration // how long the next call waited for capacity in queue; owned by the reader
 
 	flushing []*Call // reusable buffer for the calls whose responses the reader sends
 
@@ -56,6 +57,7 @@ type conn struct {
 	// handling is the first call of the running handler. Its response is sent when the handler
 	// returns.
 	handling  *Call
+	lastPeer  *Peer    // of the latest call; nil before the first
 	writing   bool     // a network write is in progress, or unsent is not empty
 	unsent    []byte   // remainder of the reader's non-blocking write, which the writer sends first
 	progress  uint64   // incremented for each frame read and each piece written
@@ -181,18 +183,22 @@ func (c *conn) mute(d time.Duration) {
 // complete completes a call with a response, with no response, or by closing the connection.
 func (c *conn) complete(call *Call, response wire.Response, closeErr error) {
 	var mutedUntil time.Time
+	key := call.metricKey()
 	if response.Mute > 0 {
 		mutedUntil = time.Now().Add(response.Mute)
-		c.server.config.Requests.Throttled(call.metricKey(), response.Mute)
+		c.server.config.Requests.Throttled(key, response.Mute)
 	}
 	now := clock()
-	c.server.config.Requests.Answered(call.metricKey(), now-call.startedAt)
+	c.server.config.Requests.Answered(key, now-call.startedAt)
 	c.mu.Lock()
 	if call.completed {
 		c.mu.Unlock()
 		panic("server: call completed twice")
 	}
-	call.completed = true
+	call.completed, call.completedAt, call.key = true, now, key
+	if !call.returned || call.returnedAt > now {
+		call.returnedAt = now
+	}
 	c.countLoad(call, response, now)
 	held := c.takeFrame(call)
 	ended := c.closed

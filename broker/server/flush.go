@@ -18,13 +18,13 @@ func (c *conn) afterHandler() {
 	next := c.reader.Peek()
 	if c.tryWrite != nil && next != nil && wire.IsPlainProduce(next) {
 		c.mu.Lock()
-		c.handling = nil
+		c.handlerReturned()
 		c.mu.Unlock()
 		return
 	}
 	more := c.tryWrite == nil || next != nil
 	c.mu.Lock()
-	c.handling = nil
+	c.handlerReturned()
 	if !c.queue.ready() || c.writing || c.closed { // a write in progress checks the queue afterwards
 		c.mu.Unlock()
 		return
@@ -44,11 +44,13 @@ func (c *conn) afterHandler() {
 func (c *conn) flush(batch []*Call) {
 	scratch := scratches.Get().(*[scratchBytes]byte)
 	defer scratches.Put(scratch)
+	start := clock()
 	out, err := encode(scratch[:0], batch)
 	sent := 0
 	if err == nil && len(out) > 0 {
 		sent, err = c.tryWrite(out)
 	}
+	c.countPhases(batch, start) // without the writer's wait for the rest of a partial write
 	c.mu.Lock()
 	if err == nil && sent < len(out) {
 		c.unsent = bytes.Clone(out[sent:])

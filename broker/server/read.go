@@ -104,11 +104,15 @@ func (c *conn) awaitQueueCapacity(frame wire.Frame) bool {
 			return c.ctx.Err() == nil
 		}
 		signal(c.wake) // the reader may have deferred some responses
+		start := clock()
 		select {
 		case <-c.capacityFreed:
 		case <-unmuted:
 		case <-c.ctx.Done():
 			return false
+		}
+		if unmuted == nil { // otherwise the wait is the throttle time of an earlier request
+			c.queued += clock() - start
 		}
 	}
 }
@@ -154,8 +158,10 @@ func (c *conn) dispatch(frame wire.Frame) error {
 
 // enqueue queues a request that the reader is about to handle.
 func (c *conn) enqueue(header wire.Header, request kmsg.Request, frame wire.Frame) *Call {
-	call := &Call{Header: header, Request: request, Peer: c.peer, conn: c, frame: frame, frameHeld: true, startedAt: clock()}
+	call := &Call{Header: header, Request: request, Peer: c.peer, conn: c, frame: frame, frameHeld: true}
+	call.startedAt, call.queued, c.queued = clock(), c.queued, 0
 	c.mu.Lock()
+	c.lastPeer = c.peer
 	c.progress++
 	c.frames++
 	c.queue.push(call)

@@ -36,7 +36,9 @@ func (c *conn) write() {
 		case unsent != nil:
 			_, err = c.net.Write(unsent)
 		case len(batch) > 0:
+			start := clock()
 			err = g.send(batch)
+			c.countPhases(batch, start)
 		default:
 			select {
 			case <-c.wake:

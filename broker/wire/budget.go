@@ -46,6 +46,9 @@ var errEnded = errors.New("connection closed while a request waited for memory")
 // NewBudget returns a Budget of max bytes.
 func NewBudget(max int64) *Budget { return &Budget{max: max} }
 
+// Max returns the size of the budget in bytes.
+func (b *Budget) Max() int64 { return b.max }
+
 // Used returns how many bytes are held.
 func (b *Budget) Used() int64 { return b.used.Load() }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"regexp"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -17,6 +18,10 @@ import (
 
 // scrapesMax limits concurrent scrapes. Further ones get status 503.
 const scrapesMax = 4
+
+// schedulerLatency selects go_sched_latencies_seconds, the time for which goroutines wait for a CPU.
+// A node has no pool of request handlers, so this is where a lack of CPU shows.
+var schedulerLatency = collectors.GoRuntimeMetricsRule{Matcher: regexp.MustCompile(`^/sched/latencies:seconds$`)}
 
 // Node is the source of metrics and readiness. *broker.Broker implements it.
 type Node interface {
@@ -35,7 +40,8 @@ type Follower interface {
 // Handler returns the HTTP handler for a node.
 func Handler(node Node, logger *slog.Logger) http.Handler {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collector{node}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(collector{node}, diskCollector{"/proc/self/io"}, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		collectors.NewGoCollector(collectors.WithGoCollectorRuntimeMetrics(schedulerLatency)))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelWarn), ErrorHandling: promhttp.ContinueOnError, MaxRequestsInFlight: scrapesMax,

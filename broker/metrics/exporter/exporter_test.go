@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -44,7 +45,7 @@ func (n *testNode) Metrics() []metrics.Series {
 			if metric.Kind == metrics.Distribution {
 				var h metrics.Histogram
 				h.Observe(3 * time.Millisecond)
-				m.AddDurations(metric, &h, "Fetch")
+				m.AddDurations(metric, &h, slices.Repeat([]string{"Fetch"}, len(labels))...)
 				continue
 			}
 			if metric.Kind == metrics.Counter {
@@ -91,6 +92,7 @@ func TestMetricsAreWellFormed(t *testing.T) {
 	}
 	for _, want := range []string{
 		`odradek_log_size_bytes{partition="0",topic="\"a \\\"b\\\"\\n\\xff\""} 1`, `odradek_request_duration_seconds_bucket{api="Fetch",le="0.005"} 1`, "process_open_fds",
+		"go_sched_latencies_seconds_bucket",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %s", want)
