@@ -29,7 +29,9 @@ const deployDir = "../deploy/"
 // deploy/. Every metric must be scraped, every rule and dashboard query must evaluate, and a node
 // failure must raise an alert.
 func TestPrometheus(t *testing.T) {
-	for _, arguments := range [][]string{{"check", "rules", "alerts.yml"}, {"check", "config", "prometheus.yml"}, {"test", "rules", "alerts.test.yml"}} {
+	for _, arguments := range [][]string{
+		{"check", "rules", "alerts.yml", "kafka-names.yml"}, {"check", "config", "prometheus.yml"}, {"test", "rules", "alerts.test.yml", "kafka-names.test.yml"},
+	} {
 		command := exec.Command("promtool", arguments...)
 		command.Dir = deployDir + "prometheus"
 		if out, err := command.CombinedOutput(); err != nil {
@@ -65,6 +67,9 @@ func TestPrometheus(t *testing.T) {
 		if metric == metrics.InvariantViolations {
 			continue // it has series only after a bug
 		}
+		if metric == metrics.LogStartOffset || metric == metrics.LogEndOffset {
+			continue // they have series only with metrics.partitions.enable
+		}
 		if metric.Part == metrics.MirrorGaps.Part {
 			continue // this cluster mirrors nothing
 		}
@@ -79,6 +84,15 @@ func TestPrometheus(t *testing.T) {
 	}
 	p.await(t, "the lag", `odradek_group_lag_records{group="g",topic="watched"} == 7 and on() kafka_consumergroup_lag{consumergroup="g",topic="watched"} == 7`)
 	p.await(t, "the alert", `ALERTS{alertname="OdradekNodeDown"}`)
+	for _, query := range []string{
+		`sum by (cluster) (kafka_server_replicamanager_underreplicatedpartitions) > 0`,
+		`sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount) == 1`,
+		`kafka_network_requestmetrics_totaltimems_count{request="Produce"} and kafka_network_requestmetrics_requests_total`,
+		`kafka_network_requestmetrics_remotetimems{request="FetchFollower",quantile="0.99"} > 0`,
+		`kafka_server_socketservermetrics_connections{client_software_name!=""}`,
+	} {
+		p.await(t, query, query)
+	}
 	for _, query := range dashboardQueries(t) {
 		if _, err := p.query(query); err != nil {
 			t.Errorf("query %s failed: %v", query, err)
@@ -92,9 +106,11 @@ func TestPrometheus(t *testing.T) {
 	if err := p.get("rules", nil, &rules); err != nil || len(rules.Groups) == 0 {
 		t.Fatalf("got rules %v and error %v, want at least one rule group", rules, err)
 	}
-	for _, rule := range rules.Groups[0].Rules {
-		if rule.Health == "err" {
-			t.Errorf("evaluating rule %s failed: %s", rule.Name, rule.LastError)
+	for _, group := range rules.Groups {
+		for _, rule := range group.Rules {
+			if rule.Health == "err" {
+				t.Errorf("evaluating rule %s failed: %s", rule.Name, rule.LastError)
+			}
 		}
 	}
 }
@@ -169,7 +185,7 @@ type prometheus struct{ api string }
 func startPrometheus(t *testing.T, targets []string) *prometheus {
 	t.Helper()
 	dir := t.TempDir()
-	for _, name := range []string{"prometheus.yml", "alerts.yml"} {
+	for _, name := range []string{"prometheus.yml", "alerts.yml", "kafka-names.yml"} {
 		text, err := os.ReadFile(deployDir + "prometheus/" + name)
 		if err != nil {
 			t.Fatal(err)

@@ -5,6 +5,7 @@ global:
 
 rule_files:
   - alerts.yml
+  - kafka-names.yml # only needed for dashboards and alerts that were written for Kafka
 
 scrape_configs:
   - job_name: odradek
