@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"testing"
 
 	"odradek/broker/metrics"
 )
@@ -32,6 +33,7 @@ There is no authentication, and the metrics name topics and consumer groups. Wit
 ## Prometheus and Grafana
 - [prometheus.yml](../deploy/prometheus/prometheus.yml) scrapes the nodes of a cluster.
 - [alerts.yml](../deploy/prometheus/alerts.yml) has alert rules, and [alerts.test.yml](../deploy/prometheus/alerts.test.yml) their tests.
+- [kafka-names.yml](../deploy/prometheus/kafka-names.yml) has recording rules for [dashboards and alerts written for Kafka](#dashboards-and-alerts-written-for-kafka), and [kafka-names.test.yml](../deploy/prometheus/kafka-names.test.yml) their tests.
 - [odradek.json](../deploy/grafana/odradek.json) is a dashboard for Grafana: import it, and choose the data source.
 
 §make metrics-test§ tests them on a cluster with a real Prometheus.
@@ -40,6 +42,27 @@ There is no authentication, and the metrics name topics and consumer groups. Wit
 A metric with topics or groups as labels has at most §metrics.series.max§ series (1000) on each node. Further series are aggregated under the label §(other)§, as a sum or, for times, a maximum. A topic keeps its series until it is deleted.
 
 With §metrics.partitions.enable=true§, metrics marked *by partition* have the label §partition§ as well, and each partition counts against the limit.
+
+Clients choose the software name and version that they report. A node has series for at most 100 combinations of listener, name and version, and keeps each slot for an hour after its last connection. Further combinations, and names or versions of more than 64 bytes, are counted under §(other)§.
+
+## Find out why requests are slow
+§odradek_request_phase_seconds§ splits a request's time into phases. This query shows the 99th percentile of each phase of produce requests:
+
+    histogram_quantile(0.99, sum by (instance, phase, le) (rate(odradek_request_phase_seconds_bucket{api="Produce"}[5m])))
+
+| phase | time spent | if it is high, check |
+|---|---|---|
+| §queue§ | waiting because the connection has too many requests or bytes in flight; for Metadata, also waiting for the user's other Metadata requests | §odradek_requests_in_flight§ and §odradek_request_memory_used_ratio§ |
+| §local§ | in the handler: validation, locks, and reading or writing the log | the disk: §process_disk_read_bytes_total§ grows when consumers miss the page cache. The CPU: §go_sched_latencies_seconds§ is the time for which goroutines wait for one |
+| §remote§ | Produce: waiting for the in-sync replicas, or for a flush that §flush.messages§ requires. OffsetCommit: waiting for the replicas of the offsets topic. Fetches: waiting for records, from producers or from the object store | §odradek_follower_lag_records§, which names the slow follower. For a consumer that is caught up, a time close to its §fetch.max.wait.ms§ is normal |
+| §response_queue§ | waiting for the responses to the connection's earlier requests | the §remote§ and §response_send§ phases |
+| §response_send§ | writing to the socket, which includes reading large batches from the disk | the network, the disk, and clients that read slowly |
+| §total§ | the sum of the phases above | |
+| §throttle§ | the delay that a quota imposes on the client's next request; as in Kafka, it is not part of §total§ | §odradek_connections_throttled§ and the client's quotas |
+
+A request's time starts when the node has read it. While it waits in the socket, for memory or behind a fetch on the same connection, it is in no phase. §odradek_request_duration_seconds§ covers every API, from the start of the handler until the response is ready.
+
+The §process_disk_§ metrics exist only on Linux.
 
 ## Consumer lag
 The metrics, §odradek group --describe§, §odradek doctor§ and the console compute lag in the same way. It is the number of records between a group's committed offset and the high watermark:
@@ -62,7 +85,7 @@ A node measures at most 200,000 offsets of groups. For 10,000 of them it examine
     odradek config --describe --entity-type broker-loggers --entity-name 1
 `
 
-func metricsPage() string {
+func metricsPage(t *testing.T) string {
 	var page strings.Builder
 	page.WriteString(strings.ReplaceAll(metricsIntroduction, "§", "`"))
 	part := ""
@@ -77,5 +100,7 @@ func metricsPage() string {
 		}
 		fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", m.Name, m.Kind, labels, cell(m.Help))
 	}
+	page.WriteString(strings.ReplaceAll(kafkaNamesIntroduction, "§", "`"))
+	page.WriteString(kafkaNamesTable(t))
 	return page.String()
 }

@@ -35,7 +35,7 @@ func TestGeneratedPages(t *testing.T) {
 		"command-line.md":  commandLinePage(root()),
 		"compatibility.md": compatibilityPage(t),
 		"configuration.md": configurationPage(),
-		"metrics.md":       metricsPage(),
+		"metrics.md":       metricsPage(t),
 		"scenarios.md":     scenariosPage(),
 	} {
 		path := filepath.Join(docs, name)
