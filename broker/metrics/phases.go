@@ -1,6 +1,9 @@
 package metrics
 
 import (
+	"math"
+	"math/bits"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -63,6 +66,7 @@ func (r *Requests) Sent(key int16, phases *Phases) {
 	}
 }
 
+// observe is on the path of every produce and fetch request, so it is unrolled.
 func (h *phaseHistograms) observe(p *Phases) {
 	total := p.Queue + p.Local + p.Remote + p.ResponseQueue + p.ResponseSend
 	skipped := h.add(0, p.Queue) | h.add(1, p.Local) | h.add(2, p.Remote) | h.add(3, p.ResponseQueue) |
@@ -71,18 +75,35 @@ func (h *phaseHistograms) observe(p *Phases) {
 }
 
 // add counts a positive duration. Otherwise it returns the phase's bit for h.skipped.
-func (h *phaseHistograms) add(phase int, d time.Duration) (skipped int) {
+func (h *phaseHistograms) add(phase int, d time.Duration) (skipped uint8) {
 	if d <= 0 {
 		return 1 << phase
 	}
-	i := 1
-	for i < len(phaseBounds) && d > phaseBounds[i] {
+	first := &firstBuckets[bits.Len64(uint64(d))]
+	i := first.index
+	if d > first.upTo {
 		i++
 	}
-	h.buckets[phase][i-1].Add(1)
+	h.buckets[phase][i].Add(1)
 	h.sums[phase].Add(int64(d))
 	return 0
 }
+
+// firstBuckets holds, by the bit length of a duration, the first bucket that it can fall into. Each
+// bound is at least twice the previous one, so the only other candidate is the next bucket.
+var firstBuckets = func() (table [65]struct {
+	index int
+	upTo  time.Duration
+}) {
+	for length := 1; length < 64; length++ {
+		bound, _ := slices.BinarySearch(phaseBounds[:], 1<<(length-1))
+		table[length].index, table[length].upTo = bound-1, math.MaxInt64
+		if bound < len(phaseBounds) {
+			table[length].upTo = phaseBounds[bound]
+		}
+	}
+	return table
+}()
 
 func (h *phaseHistograms) measure(to *Measures, api string) {
 	for phase, name := range phaseNames {

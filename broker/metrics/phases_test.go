@@ -32,3 +32,14 @@ func TestPhasesAreCountedInTheirBuckets(t *testing.T) {
 		t.Errorf("%v allocations per request, want 0", allocated)
 	}
 }
+
+func TestPhaseBoundsAreInclusive(t *testing.T) {
+	for i, bound := range phaseBounds {
+		var h phaseHistograms
+		h.add(0, bound+1)
+		h.add(1, bound)
+		if h.buckets[0][i].Load() != 1 || i > 0 && h.buckets[1][i-1].Load() != 1 {
+			t.Errorf("%v and the next longer duration are not on either side of their bound", bound)
+		}
+	}
+}

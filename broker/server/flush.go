@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"time"
 
 	"odradek/broker/wire"
 )
@@ -36,15 +37,20 @@ func (c *conn) afterHandler() {
 	}
 	batch := c.queue.take(c.flushing[:0])
 	c.writing = true
+	immediate := c.queue.count == 1 && !batch[0].returned
 	c.mu.Unlock()
-	c.flush(batch)
+	start := batch[0].completedAt // the handler has just completed it; this saves reading the clock
+	if !immediate {
+		start = clock()
+	}
+	c.flush(batch, start)
 }
 
-// flush sends a batch of responses from the reader goroutine, without blocking.
-func (c *conn) flush(batch []*Call) {
+// flush sends a batch of responses from the reader goroutine, without blocking. start is the
+// current time, as returned by clock.
+func (c *conn) flush(batch []*Call, start time.Duration) {
 	scratch := scratches.Get().(*[scratchBytes]byte)
 	defer scratches.Put(scratch)
-	start := clock()
 	out, err := encode(scratch[:0], batch)
 	sent := 0
 	if err == nil && len(out) > 0 {

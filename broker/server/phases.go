@@ -13,9 +13,8 @@ import (
 //	    queue       local and Waits       remote        response queue   response send
 //	read ─── startedAt ─────── returnedAt ─────── completedAt ─── write starts ─── write ends
 //
-// A call that is complete when its handler returns has returnedAt equal to completedAt. Such a call
-// costs two more readings of the clock than its duration alone, which it shares with the other
-// calls of the same write.
+// A call that is complete when its handler returns has returnedAt equal to completedAt. The calls of
+// one write share the readings of the clock at its start and end.
 type callTimes struct {
 	startedAt time.Duration
 
