@@ -66,7 +66,11 @@ func Describe(ctx context.Context, client *kgo.Client, id string) (Group, error)
 func describeConsumers(ctx context.Context, client *kgo.Client, id string) (Group, error) {
 	found, err := kadm.NewClient(client).DescribeConsumerGroups(ctx, id)
 	d := found[id]
-	if err = cmp.Or(err, d.Err); err != nil {
+	err = cmp.Or(err, d.Err)
+	if isUnsupported(err) {
+		return Group{}, kerr.GroupIDNotFound // Such a broker has only classic groups.
+	}
+	if err != nil {
 		return Group{}, err
 	}
 	g := Group{Type: "Consumer", State: d.State, Coordinator: coordinatorText(d.Coordinator), Assignor: d.AssignorName, Epoch: d.Epoch, AssignmentEpoch: d.AssignmentEpoch}

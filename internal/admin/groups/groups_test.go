@@ -187,3 +187,24 @@ func TestShareGroupOffsetsFollowTheCoordinator(t *testing.T) {
 		}
 	})
 }
+
+// Kafka 3.9 with ZooKeeper advertises ConsumerGroupDescribe, and rejects it.
+func TestDescribeFindsClassicGroupWithoutConsumerProtocol(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.Start(t, brokertest.InMemory(), brokertest.Topic("t", 1))
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial))
+		testutil.Must(t, err)
+		defer client.Close()
+		offsets := kadm.Offsets{}
+		offsets.AddOffset("t", 0, 0, -1)
+		testutil.Must(t, passing.Retry(t.Context(), time.Minute, func() error { return kadm.NewClient(client).CommitAllOffsets(t.Context(), "g", offsets) }))
+		c.Inject(brokertest.Fault{Key: kmsg.ConsumerGroupDescribe, Respond: func(r kmsg.Request) kmsg.Response {
+			resp := r.ResponseKind().(*kmsg.ConsumerGroupDescribeResponse)
+			resp.Groups = []kmsg.ConsumerGroupDescribeResponseGroup{{Group: "g", ErrorCode: kerr.UnsupportedVersion.Code}}
+			return resp
+		}})
+		if g, err := Describe(t.Context(), client, "g"); err != nil || g.Type != "Classic" {
+			t.Errorf("got %+v and error %v, want a classic group", g, err)
+		}
+	})
+}
