@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	aloneMessage = "ZooKeeper is not used, so this node is a cluster of its own"
-	joinAdvice   = "To form one cluster, give each broker its own KAFKA_BROKER_ID, an empty volume, and this line with the IDs and service names of all: " +
+	aloneMessage         = "ZooKeeper is not used, so this node is a cluster of its own"
+	joinByVariableAdvice = "To form one cluster, give each broker its own KAFKA_BROKER_ID, an empty volume, and this line with the IDs and service names of all: " +
 		"KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka1:9190,2@kafka2:9190,3@kafka3:9190"
-	joinByFileAdvice = "To form one cluster, give each broker its own broker.id, an empty data directory, and this line with the IDs and hosts of three of them: " +
-		"controller.quorum.voters=1@host1:9190,2@host2:9190,3@host3:9190"
+	// JoinAdvice introduces JoinLines.
+	JoinAdvice = "To form one cluster, give each broker its own broker.id, an empty data directory, and these lines, with the IDs and hosts of three of them"
 )
 
 // replicaKeys are the keys whose values a single broker can't satisfy if they exceed 1.
@@ -36,17 +36,30 @@ func (s Settings) CheckZooKeeper(properties []config.Property, node config.Node)
 	if slices.ContainsFunc(s.Topics, func(t kmsg.CreateTopicsRequestTopic) bool { return t.ReplicationFactor > 1 }) {
 		evidence = append(evidence, TopicsVariable)
 	}
-	return checkAlone(properties, node, evidence, "set their number of replicas to 1", joinAdvice)
+	return checkAlone(properties, node, evidence, "set their number of replicas to 1", joinByVariableAdvice)
 }
 
-// CheckZooKeeperFile is like CheckZooKeeper for a node that is configured by files. Several ZooKeeper servers
-// are evidence too, because many clusters set the number of replicas only on their topics.
+// CheckZooKeeperFile is like CheckZooKeeper for a node that is configured by files.
 func CheckZooKeeperFile(properties []config.Property, node config.Node) (warnings []string, err error) {
+	advice := JoinAdvice + ":\n" + strings.Join(JoinLines(properties, node), "\n")
+	return checkAlone(properties, node, ClusterEvidence(properties), "remove zookeeper.connect", advice)
+}
+
+// ReliesOnZooKeeper reports whether a configuration names ZooKeeper and no controllers, so that its
+// node would not find the others.
+func ReliesOnZooKeeper(properties []config.Property) bool {
+	return valueOf(properties, "zookeeper.connect") != "" &&
+		valueOf(properties, "controller.quorum.voters")+valueOf(properties, "controller.quorum.bootstrap.servers") == ""
+}
+
+// ClusterEvidence returns the settings which show that a file is that of one broker among several.
+// Several ZooKeeper servers count, because many clusters set the number of replicas only on their topics.
+func ClusterEvidence(properties []config.Property) []string {
 	evidence := replicatedKeys(properties)
 	if strings.Contains(strings.Trim(valueOf(properties, "zookeeper.connect"), ", "), ",") {
 		evidence = append(evidence, "zookeeper.connect with several servers")
 	}
-	return checkAlone(properties, node, evidence, "remove zookeeper.connect", joinByFileAdvice)
+	return evidence
 }
 
 func replicatedKeys(properties []config.Property) (keys []string) {
@@ -60,10 +73,10 @@ func replicatedKeys(properties []config.Property) (keys []string) {
 
 func checkAlone(properties []config.Property, node config.Node, evidence []string, singleAdvice, clusterAdvice string) (warnings []string, err error) {
 	switch {
-	case valueOf(properties, "zookeeper.connect") == "" || len(node.Voters)+len(node.Bootstrap) > 0:
+	case !ReliesOnZooKeeper(properties):
 		return nil, nil
 	case len(evidence) == 0 || hasData(node.MetadataDir):
-		return []string{aloneMessage + ", and shares no records with other brokers. " + clusterAdvice}, nil
+		return []string{aloneMessage + ", and shares no records with other brokers. " + strings.ReplaceAll(clusterAdvice, "\n", " ")}, nil
 	}
 	return nil, fmt.Errorf("%s, but these settings need several brokers: %s\nFor a single broker, %s.\n%s",
 		aloneMessage, strings.Join(evidence, ", "), singleAdvice, clusterAdvice)

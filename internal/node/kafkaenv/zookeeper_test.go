@@ -29,7 +29,7 @@ func TestZooKeeperBrokerThatExpectsOthersIsRejected(t *testing.T) {
 		}
 		static, s, _ := load(t, "", "KAFKA_BROKER_ID=2\nKAFKA_LOG_DIRS="+dir+"\n"+c.variables)
 		warnings, err := s.CheckZooKeeper(s.Properties, static.Node())
-		if strings.Contains(fmt.Sprint(warnings), joinAdvice) != c.warns || strings.Contains(fmt.Sprint(err), joinAdvice) != c.fails {
+		if strings.Contains(fmt.Sprint(warnings), joinByVariableAdvice) != c.warns || strings.Contains(fmt.Sprint(err), joinByVariableAdvice) != c.fails {
 			t.Errorf("%+v: got the warnings %q and error %v", c, warnings, err)
 		}
 	}
