@@ -237,20 +237,9 @@ func deleteRules(ctx context.Context, client kmsg.Requestor, batch []rule) error
 // as literal ACLs for the mirrored resources.
 func describeUncopied(state aclState, plan aclPlan) (lines []string) {
 	for _, r := range sortedRules(state.source) {
-		var reason string
-		switch {
-		case r.isLiteral() && (plan.narrowed[r] || state.copied[r]):
+		reason := uncopiedReason(r, state, plan)
+		if reason == "" {
 			continue
-		case plan.narrowed[r]:
-			reason = "it is copied as a literal ACL for each mirrored resource that it matches"
-		case r.resource == kmsg.ACLResourceTypeTopic:
-			reason = "it applies to no mirrored topic"
-		case r.resource == kmsg.ACLResourceTypeGroup:
-			reason = "it applies to no group that is mirrored and not also used for the target's own topics"
-		case r.resource == kmsg.ACLResourceTypeTransactionalId:
-			reason = "transactional IDs are not mirrored; add it on the target before its producers move"
-		default:
-			reason = "it applies to the source cluster itself"
 		}
 		verb := "not copied"
 		if plan.narrowed[r] {
@@ -264,6 +253,23 @@ func describeUncopied(state aclState, plan aclPlan) (lines []string) {
 		lines = append(lines, fmt.Sprintf("an ACL is %s: %s: %s", verb, r, reason))
 	}
 	return lines
+}
+
+// uncopiedReason returns why the target does not get an ACL of the source as it is, or "" if it does.
+func uncopiedReason(r rule, state aclState, plan aclPlan) string {
+	switch {
+	case r.isLiteral() && (plan.narrowed[r] || state.copied[r]):
+		return ""
+	case plan.narrowed[r]:
+		return "it is copied as a literal ACL for each mirrored resource that it matches"
+	case r.resource == kmsg.ACLResourceTypeTopic:
+		return "it applies to no mirrored topic"
+	case r.resource == kmsg.ACLResourceTypeGroup:
+		return "it applies to no group that is mirrored and not also used for the target's own topics"
+	case r.resource == kmsg.ACLResourceTypeTransactionalId:
+		return "transactional IDs are not mirrored; add it on the target before its producers move"
+	}
+	return "it applies to the source cluster itself"
 }
 
 func (l *Link) reportACLs(lines []string) {

@@ -216,11 +216,14 @@ func (l *Link) rulesWithoutFence(ctx context.Context) (map[rule]bool, error) {
 			delete(all, allowAll(r.name))
 		}
 		if l.options.Selection.Topic(r.name) {
-			l.notify("an ACL is not copied: %s: a switch may have added it; if it is yours, add it at the target after the switch", r)
+			l.notify("an ACL is not copied: %s: %s", r, fenceLikeReason)
 		}
 	}
 	return all, nil
 }
+
+// fenceLikeReason is why an ACL for which isFenceDenial is true is not copied.
+const fenceLikeReason = "a switch may have added it; if it is yours, add it at the target after the switch"
 
 // isFenceDenial reports whether an ACL has the form of the one with which a switch stops producers.
 func (r rule) isFenceDenial() bool { return r.name != "*" && r == denyWrites(r.name) }

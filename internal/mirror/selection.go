@@ -97,8 +97,8 @@ func (s Selection) Unmatched(selected []string) (entries []string) {
 	return entries
 }
 
-// checkSource returns an error if some entries are [Selection.Unmatched] among the source's selected topics.
-func (s Selection) checkSource(selected []string) error {
+// CheckSource returns an error if some entries are [Selection.Unmatched] among the source's selected topics.
+func (s Selection) CheckSource(selected []string) error {
 	if entries := s.Unmatched(selected); len(entries) > 0 {
 		return permanentf("the source has no topic to mirror for %q: it does not exist, is internal or excluded, or the user may not describe it", strings.Join(entries, ","))
 	}

@@ -21,8 +21,8 @@ func TestUnmatchedEntries(t *testing.T) {
 			t.Errorf("%+v: got %q and the error %v", test, got, err)
 		}
 	}
-	if s, err := NewSelection("", "", ""); err != nil || s.checkSource(nil) == nil {
-		t.Errorf("got the error %v, want an empty list to be reported by checkSource", err)
+	if s, err := NewSelection("", "", ""); err != nil || s.CheckSource(nil) == nil {
+		t.Errorf("got the error %v, want an empty list to be reported by CheckSource", err)
 	}
 }
 

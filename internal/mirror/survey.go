@@ -66,7 +66,7 @@ func Survey(ctx context.Context, source, target []kgo.Opt, s Selection, name str
 		return nil, fmt.Errorf("source: %w", err)
 	}
 	selected := slices.DeleteFunc(topics.Names(), func(name string) bool { return !s.Topic(name) })
-	if err := s.checkSource(selected); err != nil {
+	if err := s.CheckSource(selected); err != nil {
 		return nil, err
 	}
 	offsets, err := l.readOffsets(ctx, selected)

@@ -195,7 +195,7 @@ func (s *Switch) stop(ctx context.Context) error {
 	if err := s.timeout.retry(ctx, s.verifyNoGaps); err != nil {
 		return err
 	}
-	if err := s.timeout.retry(ctx, s.verifySettings); err != nil {
+	if err := s.timeout.retry(ctx, s.verifyNoObstacles); err != nil {
 		return err
 	}
 	if err := s.log.create(ctx); err != nil {

@@ -217,7 +217,7 @@ func (s *Switch) planInterrupted(v *survey) {
 // planTopics classifies every selected topic: it will be switched, it was switched earlier, or it
 // has a problem that blocks the switch.
 func (s *Switch) planTopics(ctx context.Context, v *survey) error {
-	if err := s.link.options.Selection.checkSource(v.source.names()); err != nil {
+	if err := s.link.options.Selection.CheckSource(v.source.names()); err != nil {
 		s.problemf("%v", err)
 	}
 	mirrored := false

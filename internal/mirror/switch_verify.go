@@ -257,8 +257,7 @@ func (s *Switch) verifyOffsets(ctx context.Context, source sourceState, target t
 		case bounds[lastStable][p] != end:
 			return pendingf("%s ends at offset %d, but the target has committed only up to %d", p, end, bounds[lastStable][p])
 		case bounds[logStart][p] > starts[p]:
-			return pendingf("%s starts at offset %d at the source and at %d at the target: delete the records between them at the source too, or delete the mirror so that it is copied again",
-				p, starts[p], bounds[logStart][p])
+			return pendingf("%s", describeLaterStart(p, starts[p], bounds[logStart][p]))
 		}
 	}
 	return nil

@@ -80,7 +80,7 @@ func (l *Link) syncTopics(ctx context.Context) (round topicRound, err error) {
 		return round, fmt.Errorf("topics of the source: %w", err)
 	}
 	maps.DeleteFunc(source, func(name string, _ kadm.TopicDetail) bool { return !l.options.Selection.Topic(name) })
-	if err := l.options.Selection.checkSource(source.Names()); err != nil {
+	if err := l.options.Selection.CheckSource(source.Names()); err != nil {
 		round.failed = append(round.failed, err)
 	}
 	if len(source) == 0 {

@@ -71,9 +71,9 @@ func scanAt(ctx context.Context, client *kgo.Client, p Partition, from int64, si
 	return result.batches, cmp.Or(err, result.err)
 }
 
-// HasOldFormat reports whether the record at an offset is known to be in the format of Kafka 0.10 or earlier.
-func HasOldFormat(ctx context.Context, client *kgo.Client, p Partition, offset int64) bool {
-	fetched, _ := scanAt(ctx, client, p, offset, record.HeaderSize) // The copy reports other failures.
-	_, err := record.PeekSize(fetched)
-	return errors.Is(err, record.ErrUnsupportedMagic)
+// HasOldFormat reports whether the record at an offset is in the format of Kafka 0.10 or earlier.
+func HasOldFormat(ctx context.Context, client *kgo.Client, p Partition, offset int64) (bool, error) {
+	fetched, err := scanAt(ctx, client, p, offset, record.HeaderSize)
+	_, formatErr := record.PeekSize(fetched)
+	return errors.Is(formatErr, record.ErrUnsupportedMagic), err
 }
