@@ -12,11 +12,13 @@ type ACL struct {
 	Denies    bool
 }
 
-// ineffectiveACLs reports the principals that no client can have. On Kafka, a plug-in can provide them.
-func ineffectiveACLs(c *Cluster) []Finding {
+func ineffectiveACLs(c *Cluster) []Finding { return ExamineACLs(c.ACLs) }
+
+// ExamineACLs reports the principals that no client can have. On Kafka, a plug-in can provide them.
+func ExamineACLs(acls []ACL) []Finding {
 	urgency, consequence := Advice, ""
 	var principals []string
-	for _, acl := range c.ACLs {
+	for _, acl := range acls {
 		if strings.HasPrefix(acl.Principal, "User:") {
 			continue
 		}

@@ -39,12 +39,23 @@ type mirrorOptions struct {
 func (o *mirrorOptions) addFlags(command *cobra.Command, source bool) {
 	flags := command.Flags()
 	if source {
-		flags.StringSliceVar(&o.from, "from", nil, "brokers of the source, HOST:PORT,…; overrides bootstrap.servers of --from-config")
-		flags.StringVar(&o.fromConfig, "from-config", "", "properties file with Kafka's client keys for the source")
+		o.addSourceFlags(command)
 		flags.StringVar(&o.name, "name", "", "name of this mirror, if several copy from one source to the same Apache Kafka (default: the source's cluster ID)")
 	}
 	flags.StringSliceVar(&o.to, "to", nil, "brokers of the target, HOST:PORT,…; overrides bootstrap.servers of --to-config")
 	flags.StringVar(&o.toConfig, "to-config", "", "properties file with Kafka's client keys for the target")
+	o.addCommonFlags(command)
+}
+
+func (o *mirrorOptions) addSourceFlags(command *cobra.Command) {
+	flags := command.Flags()
+	flags.StringSliceVar(&o.from, "from", nil, "brokers of the source, HOST:PORT,…; overrides bootstrap.servers of --from-config")
+	flags.StringVar(&o.fromConfig, "from-config", "", "properties file with Kafka's client keys for the source")
+}
+
+// addCommonFlags adds the flags that belong to neither cluster.
+func (o *mirrorOptions) addCommonFlags(command *cobra.Command) {
+	flags := command.Flags()
 	flags.StringArrayVar(&o.topics, "topics", []string{".*"}, "topics, as regular expressions for whole names, separated by commas; may be repeated")
 	flags.StringArrayVar(&o.exclude, "exclude", nil, "topics to leave out, in the same form")
 	flags.Duration("wait", remote.DefaultWait, "how long to retry while a cluster is not ready")
@@ -133,7 +144,7 @@ func Command() *cobra.Command {
 		defer link.Close()
 		return cmdutil.WithCPUProfile(cpuProfile, func() error { return runMirror(command, link, once, o.output) })
 	}
-	command.AddCommand(mirrorStatusCommand(), mirrorPauseCommand(true), mirrorPauseCommand(false), mirrorPromoteCommand(), mirrorSwitchCommand())
+	command.AddCommand(mirrorCheckCommand(), mirrorStatusCommand(), mirrorPauseCommand(true), mirrorPauseCommand(false), mirrorPromoteCommand(), mirrorSwitchCommand())
 	return command
 }
 
