@@ -12,6 +12,9 @@ compat-nojava: build ## run kcat, Python, JavaScript and Go clients on odradek: 
 compat-mirror: build ## move topics, settings, ACLs and schemas from Kafka to odradek and back, and compare them: PEER=directory of Kafka's scripts RECORDS=200000
 	@$(foreach v,PEER RECORDS,$(if $($(v)),$(v)="$($(v))")) compat/mirror
 
+migration-test: bin/odradek ## follow docs/coming-from-kafka.md from a secured Kafka with ZooKeeper to odradek and back: KAFKA=3.9.1 PORT=19800
+	@$(foreach v,KAFKA PORT,$(if $($(v)),$(v)="$($(v))")) compat/coming-from-kafka
+
 compat-tiering: bin/odradek ## compare what clients see of tiered storage on odradek and on Kafka: PEER=directory of Kafka's scripts RUN=pattern RECORD=1
 	@$(foreach v,PEER RUN RECORD SIDES,$(if $($(v)),$(v)="$($(v))")) compat/tiering/run
 
