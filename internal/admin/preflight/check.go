@@ -96,7 +96,7 @@ func (c *checker) addUnseen() {
 		"On Kafka 3.7 or later, watch the JMX metric kafka.network:type=RequestMetrics,name=DeprecatedRequestsPerSec on each broker. "+
 			"On earlier releases, compare the version tags of name=RequestsPerSec with the APIs in docs/compatibility.md")
 	c.add(Unseen, "dashboards, alerts and tools that use JMX, ZooKeeper or Kafka's data directories",
-		"List ZooKeeper's clients with its command cons, and see docs/metrics.md for the metrics")
+		"List ZooKeeper's clients with its four-letter command cons, and see docs/metrics.md for the metrics")
 	switch {
 	case c.Client == nil:
 		c.add(Unseen, "topics, records, ACLs, users, quotas and dynamic settings", "Add --from to check the running cluster")

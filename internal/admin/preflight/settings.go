@@ -89,10 +89,10 @@ func (c *checker) checkIgnoredFeatures(settings []config.Property) {
 func (c *checker) checkQuorum(settings []config.Property, l loading) {
 	c.add(Task, "odradek can't use Kafka's data directories or controllers",
 		"Give each new node an empty data directory and its own addresses, and name only new nodes as controllers")
-	if !kafkaenv.ReliesOnZooKeeper(settings) {
+	if kafkaenv.NamesControllers(settings) {
 		return
 	}
-	f := Finding{Kind: Task, What: "ZooKeeper is not used, so each new node would be a cluster of its own",
+	f := Finding{Kind: Task, What: "ZooKeeper is not used and no controllers are named, so each new node would be a cluster of its own",
 		Subjects: kafkaenv.ClusterEvidence(settings), Remedy: kafkaenv.JoinAdvice, Lines: kafkaenv.JoinLines(l.settings, l.node)}
 	if len(c.brokers) > 1 {
 		f.Subjects = append(f.Subjects, fmt.Sprintf("the cluster has %d brokers", len(c.brokers)))
@@ -100,7 +100,9 @@ func (c *checker) checkQuorum(settings []config.Property, l loading) {
 	if len(f.Subjects) > 0 {
 		f.Kind = Obstacle
 	}
-	c.Findings = append(c.Findings, f)
+	if f.Kind == Obstacle || kafkaenv.UsesZooKeeper(settings) {
+		c.Findings = append(c.Findings, f)
+	}
 }
 
 // checkTLS loads the key stores, trust stores and mapping rules of the listeners.

@@ -42,6 +42,7 @@ func TestAllObstaclesOfAFileAreListedAtOnce(t *testing.T) {
 			file:      []string{"broker.id=1", "zookeeper.connect=a:2181,b:2181", "log.dirs=" + dir},
 			obstacles: []string{"controller.quorum.voters="},
 		},
+		"cluster whose ZooKeeper was only removed": {file: []string{"broker.id=1", "default.replication.factor=3"}, obstacles: []string{"controller.quorum.voters="}},
 		"errors in every stage of loading": {
 			file: []string{"broker.id=-1", "log.segment.bytes=1000", "authorizer.class.name=org.example.Ranger", "create.topic.policy.class.name=org.example.Policy",
 				"listeners=SASL_PLAINTEXT://:9092", "sasl.enabled.mechanisms=GSSAPI,PLAIN,AWS_MSK_IAM,OAUTHBEARER", "principal.builder.class=org.example.Builder",

@@ -45,11 +45,14 @@ func CheckZooKeeperFile(properties []config.Property, node config.Node) (warning
 	return checkAlone(properties, node, ClusterEvidence(properties), "remove zookeeper.connect", advice)
 }
 
-// ReliesOnZooKeeper reports whether a configuration names ZooKeeper and no controllers, so that its
-// node would not find the others.
-func ReliesOnZooKeeper(properties []config.Property) bool {
-	return valueOf(properties, "zookeeper.connect") != "" &&
-		valueOf(properties, "controller.quorum.voters")+valueOf(properties, "controller.quorum.bootstrap.servers") == ""
+// UsesZooKeeper reports whether a configuration names a ZooKeeper server.
+func UsesZooKeeper(properties []config.Property) bool {
+	return valueOf(properties, "zookeeper.connect") != ""
+}
+
+// NamesControllers reports whether a configuration tells its node where to find the others.
+func NamesControllers(properties []config.Property) bool {
+	return valueOf(properties, "controller.quorum.voters")+valueOf(properties, "controller.quorum.bootstrap.servers") != ""
 }
 
 // ClusterEvidence returns the settings which show that a file is that of one broker among several.
@@ -73,7 +76,7 @@ func replicatedKeys(properties []config.Property) (keys []string) {
 
 func checkAlone(properties []config.Property, node config.Node, evidence []string, singleAdvice, clusterAdvice string) (warnings []string, err error) {
 	switch {
-	case !ReliesOnZooKeeper(properties):
+	case !UsesZooKeeper(properties) || len(node.Voters)+len(node.Bootstrap) > 0:
 		return nil, nil
 	case len(evidence) == 0 || hasData(node.MetadataDir):
 		return []string{aloneMessage + ", and shares no records with other brokers. " + strings.ReplaceAll(clusterAdvice, "\n", " ")}, nil
