@@ -37,6 +37,11 @@ func (h *Handler) describeGroups(_ context.Context, c call, req *kmsg.DescribeGr
 			to.Refuse(kerr.GroupAuthorizationFailed)
 			continue
 		}
-		h.Groups.Do(id, to, func(m *group.Machine, _ time.Time) coord.Effects { return m.Describe(to, id, c.Version) })
+		h.Groups.Do(id, to, func(m *group.Machine, now time.Time) coord.Effects {
+			if len(req.Groups) == 1 && m.IsIdle(id) {
+				h.commitHints.noteEmptyGroup(c, id, now.UnixMilli())
+			}
+			return m.Describe(to, id, c.Version)
+		})
 	}
 }

@@ -103,7 +103,8 @@ func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (
 		}
 		topic := changes.KeptTopic{
 			ID: metadata.FormatID(t.ID), Name: t.Name(), DeletedMs: t.DeletedMs(), ExpiresMs: t.ExpiresMs(),
-			Tiered: img.DeletedTopic(t.ID) != nil, Mirror: t.Configs()[config.MirrorSource] != "", DisplacedFrom: t.DisplacedFrom(),
+			Tiered: img.DeletedTopic(t.ID) != nil, DisplacedFrom: t.DisplacedFrom(),
+			Mirror: t.Configs()[config.MirrorSource] != "" || t.DisplacedFrom() != "" && t.WasMirror(),
 		}
 		if holder := img.Topic(t.Name()); holder != nil && kept.Find(img, holder.ID).RestoredMs() >= t.DeletedMs() {
 			topic.HolderDeletedMs = kept.Find(img, holder.ID).DeletedMs()

@@ -26,6 +26,8 @@ import (
 //     has not just committed itself, as a consumer that assigns its own partitions would have.
 //   - It comes from outside the group, and from the console or a connection that has just described a
 //     group. Tools do that to check that the group is empty, and consumers never do.
+//   - It is a member's first commit of a partition, soon after its connection has found the group
+//     empty. That is how KafkaJS's admin client resets offsets.
 //
 // Mirrors copy offsets continuously, which is not recorded.
 
@@ -34,7 +36,13 @@ type commitHint struct {
 	described bool
 	// firstMs and lastMs are the times of its current series of commits without membership.
 	firstMs, lastMs int64
+	// emptyGroup is the group that it has just described, if that had no members at emptyMs.
+	emptyGroup string
+	emptyMs    int64
 }
+
+// joinMsMax is how long a tool may take from describing a group to its commit as a member.
+const joinMsMax = 30_000
 
 // seriesPauseMs is the pause that ends a series of commits.
 const seriesPauseMs = 5 * 60_000
@@ -62,6 +70,19 @@ func (s *commitHints) noteDescription(c call) {
 	s.store(c, commitHint{described: true})
 }
 
+func (s *commitHints) noteEmptyGroup(c call, id string, nowMs int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.store(c, commitHint{described: true, emptyGroup: id, emptyMs: nowMs})
+}
+
+// of returns a connection's hint.
+func (s *commitHints) of(c call) commitHint {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.newer[c.peer.ConnectionID], s.older[c.peer.ConnectionID])
+}
+
 // noteCommit returns the hint that applies to a commit without membership.
 func (s *commitHints) noteCommit(c call, nowMs int64) commitHint {
 	s.mu.Lock()
@@ -81,7 +102,8 @@ func (h *Handler) isReset(c call, m *group.Machine, req *kmsg.OffsetCommitReques
 	}
 	movesBack, oldestMs := m.CompareCommit(req)
 	if req.Generation >= 0 || req.MemberID != "" {
-		return movesBack
+		hint := h.commitHints.of(c)
+		return movesBack || hint.emptyGroup == req.Group && oldestMs <= hint.emptyMs && now.UnixMilli()-hint.emptyMs <= joinMsMax
 	}
 	hint := h.commitHints.noteCommit(c, now.UnixMilli())
 	return movesBack || m.HadMembers(req.Group) && oldestMs < hint.firstMs || hint.described || c.peer.SoftwareName == changes.ConsoleSoftware

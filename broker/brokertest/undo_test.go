@@ -410,27 +410,100 @@ func TestReplaceMakesConsumersFetchTheRestoredOffsets(t *testing.T) {
 	})
 }
 
+// startQuiet starts a cluster whose topic t has the offsets 2 to 3 in partition 0, and none in partition 1.
+func startQuiet(t *testing.T, options ...brokertest.Option) *undoCluster {
+	c := &undoCluster{t: t, Cluster: start(t, append(options, brokertest.Nodes(3), brokertest.Topic("t", 2))...)}
+	produce(t, c.client(kgo.RecordPartitioner(kgo.ManualPartitioner())), "a", "b", "c")
+	c.must(c.admin().DeleteRecords(t.Context(), offsetAt("t", 2)))
+	return c
+}
+
+// join starts a member that reads t, and commits offset 0 for each of the partitions.
+func (c *undoCluster) join(group string, partitions ...int32) *kgo.Client {
+	member := c.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+	time.Sleep(10 * time.Second)
+	for _, index := range partitions {
+		c.must(nil, member.CommitRecords(c.t.Context(), &kgo.Record{Topic: "t", Partition: index, Offset: -1, LeaderEpoch: -1}))
+	}
+	return member
+}
+
+func (c *undoCluster) expectPositions(group string, want map[int32]int64) {
+	c.t.Helper()
+	offsets, err := c.admin().FetchOffsets(c.t.Context(), group)
+	got := map[int32]int64{}
+	for index, o := range offsets["t"] {
+		got[index] = o.At
+	}
+	if err != nil || !maps.Equal(got, want) {
+		c.t.Errorf("group %s has the offsets %v in t, error %v; want %v", group, got, err, want)
+	}
+}
+
 func TestReplaceStartsAPartitionWithoutACommitAtItsFirstRecord(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3), brokertest.Topic("t", 2))}
-		produce(t, c.client(kgo.RecordPartitioner(kgo.ManualPartitioner())), "a", "b", "c")
-		c.must(c.admin().DeleteRecords(t.Context(), offsetAt("t", 2)))
+		c := startQuiet(t)
 		var other kadm.Offsets
 		other.AddOffset("t", 1, 0, -1)
-		c.must(nil, c.admin().CommitAllOffsets(t.Context(), "g", other))
-		c.recreate()
-		for _, group := range []string{"g", "new"} {
-			c.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+		for _, group := range []string{"g", "manual"} {
+			c.must(nil, c.admin().CommitAllOffsets(t.Context(), group, other))
 		}
-		time.Sleep(10 * time.Second)
+		c.join("stopped", 1).Close()
+		c.recreate()
+		c.join("g")
+		c.join("new")
+		c.join("reads-newer", 0)
 		c.must(nil, c.replace("t"))
-		for group, want := range map[string]map[int32]int64{"g": {0: 2, 1: 0}, "new": {}} {
-			offsets, err := c.admin().FetchOffsets(t.Context(), group)
-			got := map[int32]int64{}
-			offsets.Each(func(o kadm.OffsetResponse) { got[o.Partition] = o.At })
-			if err != nil || !maps.Equal(got, want) {
-				t.Errorf("group %s has the offsets %v, error %v; want %v", group, got, err, want)
-			}
+		for _, group := range []string{"g", "stopped", "reads-newer"} {
+			c.expectPositions(group, map[int32]int64{0: 2, 1: 0})
+		}
+		c.expectPositions("manual", map[int32]int64{1: 0})
+		c.expectPositions("new", nil)
+	})
+}
+
+func TestRestoredOffsetsTopicHasNoStaleMembersAndNoGaps(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startQuiet(t, brokertest.Set("offsets.topic.num.partitions", "1"))
+		member := c.join("g", 1)
+		c.must(c.admin().DeleteTopic(t.Context(), metadata.GroupTopic))
+		time.Sleep(10 * time.Second)
+		member.Close() // only the newer topic records that it has left
+		c.id = c.kept()[0].ID
+		c.must(nil, c.replace(metadata.GroupTopic))
+		c.expectPositions("g", map[int32]int64{0: 2, 1: 0})
+		if described, err := c.admin().DescribeGroups(t.Context(), "g"); err != nil || described["g"].State != "Empty" {
+			t.Errorf("got the group %+v, error %v; want no members", described["g"], err)
+		}
+
+		// A later coordinator keeps the members that have joined since.
+		member = c.join("g")
+		before, _ := member.GroupMetadata()
+		c.Node(int(c.admin().FindGroupCoordinators(t.Context(), "g")["g"].NodeID)).Kill()
+		time.Sleep(30 * time.Second)
+		if after, _ := member.GroupMetadata(); after != before {
+			t.Errorf("the member's ID changed from %s to %s in a failover", before, after)
+		}
+	})
+}
+
+// KafkaJS resets offsets by checking that the group is empty, joining it, and committing.
+func TestHistoryHasAResetByAMemberThatFoundItsGroupEmpty(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t)
+		c.join("g", 0).Close()
+		member := c.client(kgo.ConsumerGroup("g"), kgo.DisableAutoCommit()) // It joins when it has a topic.
+		for offset := range int64(3) {
+			// The later descriptions are the health checks of a running consumer.
+			c.must(kadm.NewClient(member).DescribeGroups(t.Context(), "g"))
+			member.AddConsumeTopics("t")
+			time.Sleep(10 * time.Second)
+			c.must(nil, member.CommitRecords(t.Context(), &kgo.Record{Topic: "t", Offset: 9 + offset}))
+		}
+		time.Sleep(15 * time.Second)
+		history, err := changes.Read(t.Context(), c.client(), changes.Query{Name: "g"})
+		if c.must(nil, err); len(history.Changes) != 1 || history.Changes[0].Summary(9) != "t-0: 0 -> 10" {
+			t.Errorf("the history is %+v, want only the reset from 0 to 10", history.Changes)
 		}
 	})
 }

@@ -52,6 +52,12 @@ func (m *Machine) HadMembers(id string) bool {
 	return g != nil && (g.isHeartbeatGroup() || g.protocolType != "")
 }
 
+// IsIdle reports whether a group has no members.
+func (m *Machine) IsIdle(id string) bool {
+	g := m.groups[id]
+	return g == nil || g.empty()
+}
+
 // CompareCommit reports whether a request moves an offset back, and returns when the oldest offset
 // that it replaces was committed. That time is 0 if it adds one.
 func (m *Machine) CompareCommit(req *kmsg.OffsetCommitRequest) (movesBack bool, oldestMs int64) {

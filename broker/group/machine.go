@@ -74,7 +74,7 @@ type Machine struct {
 	keptDue time.Time
 	// renames holds the last rename of each topic that the machine has seen.
 	renames map[metadata.UUID]*rename
-	// rejoining holds the groups whose members a rename has removed, until their offsets are restored.
+	// rejoining holds the groups that must resume in a restored topic, until their offsets are restored.
 	// missing holds their partitions that had none (missing.go).
 	rejoining []groupTopic
 	missing   []missingOffsets
@@ -131,6 +131,7 @@ func (m *Machine) Loaded(now time.Time) []coord.Effects {
 			m.prepareRebalance(g, &e, now, "it has more members than group.max.size")
 		}
 		all = append(all, m.reschedule(g, e, now))
+		all = append(all, m.removeRestoredMembers(m.cfg.Image(), g, now)...)
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,12 +10,13 @@ import (
 )
 
 // librdkafka and KafkaJS commit no offset for a partition until they get a record from it, and by
-// default start at its end. After a rename has removed their members (renamed.go), they would skip
-// whatever is written to such a partition until they have rejoined. The coordinator therefore commits
-// its log start offset, which is the only one that is certain to skip nothing.
+// default start at its end. After an undo has removed their members or their latest commits
+// (renamed.go), they would skip whatever is written to such a partition until they have rejoined. The
+// coordinator therefore commits its log start offset, which is the only one that is certain to skip
+// nothing.
 //
-// A group without any offset in the restored topic keeps its auto.offset.reset. It is probably newer
-// than the deletion, and would otherwise read the entire topic.
+// That is done for running and stopped groups with an offset in the restored or the displaced topic.
+// Others keep their auto.offset.reset, and consumers that assign partitions keep their selection.
 
 type groupTopic struct {
 	group string
@@ -40,7 +42,7 @@ func (m *Machine) findMissingOffsets(img *metadata.Image) {
 				partitions = append(partitions, index)
 			}
 		}
-		if len(partitions) > 0 && len(partitions) < len(topic.Partitions) {
+		if len(partitions) > 0 {
 			m.missing = append(m.missing, missingOffsets{at, partitions})
 			m.cfg.OffsetsMissing()
 		}
@@ -63,7 +65,7 @@ func (m *Machine) CommitMissingOffsets(logStart func(topic metadata.UUID, index 
 	var remaining []missingOffsets
 	for _, each := range m.missing {
 		g, topic := m.groups[each.group], img.TopicByID(each.topic)
-		if g == nil || topic == nil || len(g.offsets[topic.Name]) == 0 {
+		if g == nil || g.share != nil || topic == nil {
 			continue
 		}
 		each.partitions = slices.DeleteFunc(each.partitions, func(index int32) bool {
@@ -71,6 +73,7 @@ func (m *Machine) CommitMissingOffsets(logStart func(topic metadata.UUID, index 
 			start, known := logStart(topic.ID, index)
 			if known && !committed {
 				e.Records = append(e.Records, offsetRecord(g.id, topic.Name, index, offset{offset: start, leaderEpoch: -1, committedMs: now.UnixMilli(), expiresMs: -1}))
+				m.expiry = cmp.Or(m.expiry, now.Add(m.cfg.ExpiryInterval))
 			}
 			return known || committed
 		})

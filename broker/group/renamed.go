@@ -59,14 +59,23 @@ func (m *Machine) vacateNames(img *metadata.Image, now time.Time) (all []coord.E
 			r.done = false
 			return m.retryKept(err, now)
 		}
+		hasCopies := map[string]bool{}
+		for at := range m.kept[successor.ID] {
+			hasCopies[at.group] = true
+		}
 		for _, group := range m.ids() {
 			g := m.groups[group]
 			records := m.vacateOffsets(img, g, r, kept.Find(img, successor.ID))
 			if len(records) > 0 {
 				all = append(all, coord.Effects{Records: records, Refused: retry})
 			}
-			if (len(records) > 0 || !r.beforeLoad) && g.consumes(img, successor.Name) {
+			if len(records) == 0 && r.beforeLoad {
+				continue
+			}
+			if (len(records) > 0 || hasCopies[group]) && m.HadMembers(group) {
 				m.rejoining = append(m.rejoining, groupTopic{group, successor.ID})
+			}
+			if g.consumes(img, successor.Name) {
 				all = append(all, m.removeAllMembers(g, "topic "+successor.Name+" was replaced", now))
 			}
 		}
@@ -92,6 +101,25 @@ func (m *Machine) vacateOffsets(img *metadata.Image, g *group, r *rename, succes
 		records = append(records, keptRecord(offsetRecord(g.id, metadata.FormatID(owner), index, o)), offsetTombstone(g.id, name, index))
 	}
 	return records
+}
+
+// removeRestoredMembers handles a classic group that has returned with the offsets topic. Its stored
+// members may have left or rejoined since, and a rebalance would wait for their sessions to expire.
+// The commits since the deletion are gone, including the first ones of quiet partitions.
+func (m *Machine) removeRestoredMembers(img *metadata.Image, g *group, now time.Time) []coord.Effects {
+	offsetsTopic := img.Topic(metadata.GroupTopic)
+	if offsetsTopic == nil || len(g.members) == 0 {
+		return nil
+	}
+	if restored := kept.Find(img, offsetsTopic.ID); !restored.IsRestored() || g.stateSinceMs >= restored.RestoredMs() {
+		return nil
+	}
+	for _, name := range sortedKeys(g.offsets) {
+		if topic := img.Topic(name); topic != nil && g.consumes(img, name) {
+			m.rejoining, m.keptDue = append(m.rejoining, groupTopic{g.id, topic.ID}), now
+		}
+	}
+	return []coord.Effects{m.removeAllMembers(g, "the offsets topic was restored", now)}
 }
 
 // consumes reports whether a member of a classic or consumer group may have a position in a topic.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/broker/brokertest"
+	"odradek/broker/config"
 	"odradek/internal/base/testutil"
 )
 
@@ -167,6 +168,34 @@ func TestUndoRewindsAPartitionThatHadNoOffset(t *testing.T) {
 		{line: "produce t --partition 1", input: numberedLines(0, 3)},
 		{line: "group reset g -t t --to-latest --execute"},
 		{line: "undo --group g --execute --since " + since, want: "Set t-1: 3 -> 0 … Done"},
+	})
+}
+
+func TestUndoNamesEarlierResetsThatRemain(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Topic("a", 1), brokertest.Topic("b", 1))
+	runSteps(t, c, []step{
+		{line: "produce a", input: numberedLines(0, 5)},
+		{line: "produce b", input: numberedLines(0, 5)},
+		{line: "group reset g -t a -t b --to-offset 1 --execute"},
+		{line: "group reset g -t a --to-offset 4 --execute"},
+		{line: "group reset g -t b --to-offset 2 --execute"},
+		{line: "group reset g -t b --to-offset 3 --execute"},
+		{line: "changes --group g", want: "b-0: 2 -> 3"},
+		{line: "undo --group g --execute", want: "these changes remain … An earlier reset remains … a-0: 1 -> 4", fails: true},
+	})
+}
+
+func TestUndoAppendsNoCopyThatAMirrorHasMade(t *testing.T) {
+	t.Parallel()
+	runSteps(t, brokertest.Start(t, brokertest.Topic("t", 1)), []step{
+		{line: "topic delete t"},
+		{line: "topic create t"},
+		{line: "produce t", input: "copied again\n"},
+		{line: "config alter --topic t --add-config " + config.MirrorSource + "=source/"},
+		{line: "undo --topic t --replace --execute", want: "Done … is a mirror's copy"},
+		{line: "doctor", want: "!--append"},
+		{line: "undo --topic t --append --execute", want: "is a mirror's copy", fails: true},
 	})
 }
 

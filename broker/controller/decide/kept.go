@@ -183,6 +183,9 @@ func (p *Plan) addKept(t kept.Topic, name string, epochMin int32) {
 		p.trace.addTopic(topic, changes.Item{Key: "name", Old: new(t.Name()), New: &name})
 		p.addAll(t.DisplacedRecords(""))
 		// A mirror copies only to the topic with its source's name.
+		if configs[config.MirrorSource] != "" {
+			p.add(t.FormerMirrorRecord())
+		}
 		delete(configs, config.MirrorSource)
 		delete(configs, config.MirrorPaused)
 	}

@@ -39,6 +39,9 @@ func (u *undoer) planAppend(ctx context.Context) error {
 		if !selected || t.LiveAs == "" || t.DisplacedFrom == "" || isInternal(t.DisplacedFrom) {
 			continue
 		}
+		if t.Mirror {
+			return errors.New(mirrorCopyAdvice(t))
+		}
 		if err := u.planOneAppend(ctx, t); err != nil {
 			return fmt.Errorf("append %s to %s: %w", t.LiveAs, t.DisplacedFrom, err)
 		}

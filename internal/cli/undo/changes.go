@@ -40,7 +40,7 @@ func changesCommand() *cobra.Command {
 			"You see the resources that you may describe, and settings only with DescribeConfigs. " +
 			"The history has 2 MiB, or about 8,000 entries, each for offset resets, for deleted records and for all other changes.\n" +
 			"The protocol does not distinguish an offset reset from the commit of a consumer that assigns its own partitions. " +
-			"A commit counts as a reset if it moves an offset back, if it overrides the members' offsets from outside the group, or if the client has just described a group. " +
+			"A commit counts as a reset if it moves an offset back, if it overrides the members' offsets from outside the group, or if the client has just described a group and is not a member, or found this one empty and then joined it. " +
 			"One client's resets of different partitions within 10 seconds of each other are one change.",
 		Example: "  odradek changes --topic orders\n  odradek changes --user alice --since -2h\n  odradek changes 42",
 		Args:    cobra.MaximumNArgs(1),

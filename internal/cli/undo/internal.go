@@ -68,7 +68,7 @@ func (u *undoer) explainDisplacedState(topic string) {
 	case topic == metadata.SchemasTopic:
 		addf(&u.Conflicts, "The newer %s is not empty. Its schemas would be unregistered, and their IDs may mean other schemas afterwards.", topic)
 	case metadata.HoldsGroupState(topic):
-		addf(&u.Notes, "All groups return to their state at the deletion of %s. They read later records again, and groups that are new since then lose their offsets. "+
+		addf(&u.Notes, "All groups return to their state at the deletion of %s. Their members rejoin, and read later records again. Groups that are new since then lose their offsets. "+
 			"Restart the Java consumers with group.protocol=consumer, which have stopped.", topic)
 	}
 }

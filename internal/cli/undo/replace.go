@@ -47,8 +47,8 @@ func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
 		}
 	}
 	if len(appendable) > 0 {
-		addf(&u.Notes, "A running group reads a partition for which it had no offset from the start. "+
-			"If it had no offset in the entire topic, auto.offset.reset applies, so append only after such a group has rejoined.")
+		addf(&u.Notes, "Where a group has no offset in a restored partition, it reads that partition from the start. "+
+			"A group that has committed in neither topic follows its auto.offset.reset, so append only after it has rejoined.")
 		addf(&u.Notes, "%s", appendAdvice(appendable))
 	}
 	u.checks = append(u.checks, func(ctx context.Context) error { return u.reviewDisplaced(ctx, topics) })
@@ -175,10 +175,15 @@ func (u *undoer) reviewDisplaced(ctx context.Context, restored []*keptTopic) err
 		if err != nil {
 			return fmt.Errorf("topic %s is restored, but checking %s failed: %w", t.DisplacedFrom, t.LiveAs, err)
 		}
-		if records > 0 {
-			addf(&u.Next, "Topic %s has the %d records that were written to %s since its deletion.", t.LiveAs, records, t.DisplacedFrom)
+		switch {
+		case records == 0:
+			continue
+		case t.Mirror:
+			addf(&u.Next, "%s", mirrorCopyAdvice(t))
+			continue
 		}
-		if records > 0 && acceptsAppend(restored[at]) {
+		addf(&u.Next, "Topic %s has the %d records that were written to %s since its deletion.", t.LiveAs, records, t.DisplacedFrom)
+		if acceptsAppend(restored[at]) {
 			appendable = append(appendable, t.DisplacedFrom)
 		}
 	}
@@ -197,6 +202,11 @@ func (u *undoer) deleteDisplaced(ctx context.Context, t *keptTopic) error {
 }
 
 func acceptsAppend(t *keptTopic) bool { return !t.Mirror && !isInternal(t.Name) }
+
+func mirrorCopyAdvice(t *keptTopic) string {
+	return fmt.Sprintf("Topic %s is a mirror's copy of the source's %s, so appending it would duplicate records. "+
+		"Delete it once odradek mirror status shows that %[2]s has caught up without gaps.", t.LiveAs, t.DisplacedFrom)
+}
 
 func appendAdvice(topics []string) string {
 	patterns := make([]string, len(topics))

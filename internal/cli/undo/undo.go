@@ -227,15 +227,17 @@ func (u *undoer) findChange(ctx context.Context) (changes.Change, error) {
 	if len(found) == 0 {
 		return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see; --since TIME restores them as they were then", u.group))
 	}
-	if isUndo(found) {
-		addf(&u.Conflicts, "Change %d has reverted an earlier change, which this would apply again.", found[0].ID)
+	undone := undoneOffsets(found)
+	if last := found[0]; len(last.Items) > 0 && !slices.ContainsFunc(last.Items, func(item changes.Item) bool { return !undone[item.Key] }) {
+		addf(&u.Conflicts, "Change %d has reverted an earlier change, which this would apply again.", last.ID)
 	}
+	u.findEarlierResets(found, undone)
 	return found[0], nil
 }
 
-// isUndo reports whether the newest change of a group's offsets restored every offset that its
-// previous change had replaced, unless that change was itself an undo.
-func isUndo(history []changes.Change) bool {
+// undoneOffsets reports, for each partition, whether the newest change of a group's offset restored the
+// value that the previous change had replaced, unless that change was itself an undo.
+func undoneOffsets(history []changes.Change) map[string]bool {
 	previous, undone := map[string]changes.Item{}, map[string]bool{}
 	for _, c := range slices.Backward(history) {
 		for _, item := range c.Items {
@@ -244,8 +246,27 @@ func isUndo(history []changes.Change) bool {
 			previous[item.Key] = item
 		}
 	}
-	items := history[0].Items
-	return len(items) > 0 && !slices.ContainsFunc(items, func(item changes.Item) bool { return !undone[item.Key] })
+	return undone
+}
+
+// relatedResetsMs is how long before a group's last reset another one may belong to the same mistake.
+const relatedResetsMs = 3_600_000
+
+// findEarlierResets reports the recent resets of other partitions than those of the newest change. An
+// operator who resets one topic after another makes a change for each.
+func (u *undoer) findEarlierResets(history []changes.Change, undone map[string]bool) {
+	superseded := map[string]bool{}
+	for i, c := range history {
+		remains := slices.ContainsFunc(c.Items, func(item changes.Item) bool {
+			return item.Old != nil && !superseded[item.Key] && !undone[item.Key]
+		})
+		if i > 0 && remains && history[0].TimeMs-c.TimeMs <= relatedResetsMs {
+			addf(&u.Unreverted, "An earlier reset remains: change %d at %s, %s. To revert it too, run: odradek undo %[1]d", c.ID, formatTime(c.TimeMs), c.Summary(3))
+		}
+		for _, item := range c.Items {
+			superseded[item.Key] = true
+		}
+	}
 }
 
 // cannotRestore reports a value that stays. For a single change, --force accepts that.

@@ -50,3 +50,9 @@ func (t Topic) IsRenamed() bool { return t.keys["renamed"] != "" }
 
 // RenamedRecord returns the record that sets IsRenamed.
 func (t Topic) RenamedRecord() metadata.Record { return t.set("renamed", true) }
+
+// WasMirror reports whether the topic stopped being a mirror topic when it got another name.
+func (t Topic) WasMirror() bool { return t.keys["former.mirror"] != "" }
+
+// FormerMirrorRecord returns the record that sets WasMirror.
+func (t Topic) FormerMirrorRecord() metadata.Record { return t.set("former.mirror", true) }
