@@ -12,6 +12,7 @@ const (
 	NotYetTiered       Excuse = "not-yet-tiered"
 	KeptForUndo        Excuse = "kept-for-undo"
 	EnabledLate        Excuse = "enabled-late"
+	RepairFetch        Excuse = "repair-fetch"
 	EmptiedUpload      Excuse = "emptied-upload"
 	TooFewReplicas     Excuse = "too-few-replicas"
 	AwaitsLogReport    Excuse = "awaits-log-report"
@@ -40,6 +41,7 @@ func Excuses() map[Excuse]string {
 		NotYetTiered:       "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
 		KeptForUndo:        "With the default segment size, compaction spares the newest closed segment of the offsets topic for an hour.",
 		EnabledLate:        "Tiering was enabled during the run, and a follower had not learned of it yet. The consumer then returns to the leader, as on Kafka.",
+		RepairFetch:        "A node that repairs its log asked for an offset before another replica's local log. Such a fetch never reads from the object store.",
 		EmptiedUpload:      "Retention deleted all records of an upload while it waited, so its segment is empty and before the log start offset.",
 		TooFewReplicas:     "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
 		AwaitsLogReport:    "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",

@@ -12,6 +12,7 @@ import (
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/requests"
+	"odradek/sim/result"
 )
 
 // latest is the ListOffsets timestamp that requests the latest offset.
@@ -42,6 +43,7 @@ type sessionKey struct {
 // fetchState is what a fetcher has requested, in its session or in a single request.
 type fetchState struct {
 	replica   bool
+	repair    bool // from a node, with the private tag that restricts it to the local log
 	maxBytes  int
 	positions map[partitionID]fetchPosition
 }
@@ -118,6 +120,7 @@ func (o *offsets) onFetchRequest(e *requests.Exchange, req *kmsg.FetchRequest) {
 		requested = &fetchState{positions: map[partitionID]fetchPosition{}}
 	}
 	requested.replica = req.ReplicaID >= 0 || req.ReplicaState.ID >= 0
+	requested.repair = result.IsNode(e.Client.Host) && req.UnknownTags.Len() > 0
 	requested.maxBytes = int(req.MaxBytes)
 	for i := range req.Topics {
 		t := &req.Topics[i]

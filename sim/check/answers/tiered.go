@@ -107,9 +107,13 @@ func (t *tieredReads) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResp
 	}
 }
 
-// recordOutOfRange keeps a rejected fetch for the end of the run. Only a follower returns its log start
-// offset with that error.
+// recordOutOfRange keeps a rejected fetch for the end of the run. Only a follower, or the response to
+// a repair, has the log start offset with that error.
 func (t *tieredReads) recordOutOfRange(f tieredFetch, logStart int64) {
+	if f.offset < logStart && f.Kept.(*fetchState).repair {
+		t.View.Ledger.Excuse("tiered-out-of-range", oracle.RepairFetch, f.Client.Host)
+		return
+	}
 	if f.offset < logStart && t.UnawareOfTier != nil && t.UnawareOfTier(f.Server.Host, f.topic, f.index) {
 		t.View.Ledger.Excuse("tiered-out-of-range", oracle.EnabledLate, f.Client.Host)
 		return

@@ -3,12 +3,15 @@ package answers
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/record"
+	"odradek/broker/wire"
 	"odradek/chaos"
 	"odradek/internal/base/testutil"
 	"odradek/sim/clock"
+	"odradek/sim/netsim"
 	"odradek/sim/requests"
 )
 
@@ -46,5 +49,27 @@ func TestTieredReadStallsOnlyIfBatchFits(t *testing.T) {
 			}
 			c.expect(test.want...)
 		})
+	}
+}
+
+func TestOnlyARepairMayFindATieredOffsetOutOfRange(t *testing.T) {
+	for _, test := range []struct {
+		client       string
+		tagged, kept bool
+	}{{"node-2", true, false}, {"node-2", false, true}, {"consumer-1", true, true}} {
+		c := newCluster(t, func(p *chaos.Plan) { p.Cluster.ObjectStore = true })
+		id, _ := c.topic("", topicID{1})
+		req := kmsg.NewPtrFetchRequest()
+		req.Topics = []kmsg.FetchRequestTopic{{TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: 3}}}}
+		if test.tagged {
+			wire.MarkRepairFrom(req, "")
+		}
+		e := &requests.Exchange{Client: netsim.End{Host: test.client}}
+		c.offsets.onFetchRequest(e, req)
+		part := kmsg.FetchResponseTopicPartition{ErrorCode: kerr.OffsetOutOfRange.Code, LogStartOffset: 5}
+		c.tieredReads.onFetchResponse(e, &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{TopicID: id, Partitions: []kmsg.FetchResponseTopicPartition{part}}}})
+		if kept := len(c.tieredReads.outOfRange) > 0; kept != test.kept {
+			t.Errorf("%+v: the rejection is kept for the check: %t", test, kept)
+		}
 	}
 }
