@@ -87,7 +87,7 @@ func TestPrometheus(t *testing.T) {
 	for _, query := range []string{
 		`sum by (cluster) (kafka_server_replicamanager_underreplicatedpartitions) > 0`,
 		`sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount) == 1`,
-		`kafka_network_requestmetrics_totaltimems_count{request="Produce"} and kafka_network_requestmetrics_requests_total`,
+		`kafka_network_requestmetrics_totaltimems_count{request="FetchFollower"} and kafka_network_requestmetrics_requests_total`,
 		`kafka_network_requestmetrics_remotetimems{request="FetchFollower",quantile="0.99"} > 0`,
 		`kafka_server_socketservermetrics_connections{client_software_name!=""}`,
 	} {
