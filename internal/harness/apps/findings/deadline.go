@@ -85,5 +85,5 @@ func (x *index) describeWait() string {
 }
 
 func adviseOnDeadline(waited time.Duration) string {
-	return fmt.Sprintf("If the service may take longer, add `checklist: {deadline: %dm}` to its services file.", min(2*waited.Round(time.Minute), time.Hour)/time.Minute)
+	return fmt.Sprintf("If the service may take longer, set `checklist: {deadline: %dm}` in its services file.", min(2*max(waited.Round(time.Minute), time.Minute), time.Hour)/time.Minute)
 }

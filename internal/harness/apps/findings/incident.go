@@ -30,6 +30,10 @@ func (x *index) checkEnding(pipelines []chaos.Pipeline, o *Outcome) {
 	if len(o.Unknown) > 0 || slices.ContainsFunc(o.Findings, func(f traffic.Finding) bool { return !f.Warning }) {
 		return
 	}
+	if x.log.Ending.RepeatsInputs && !slices.ContainsFunc(pipelines, x.judgesRepeat) {
+		o.Unknown = append(o.Unknown, "no exactly-once pipeline has a repeated input; check that `duplicates` names a topic that feeds one")
+		return
+	}
 	for _, text := range x.weaknesses(pipelines) {
 		o.Findings = append(o.Findings, traffic.Finding{Kind: WeakPass, Warning: true, Text: text})
 	}
@@ -129,6 +133,12 @@ func isPoison(log *traffic.Log, r traffic.Record) bool {
 func (x *index) isRepeat(it *item, r *stored) bool {
 	return x.log.Ending != nil && x.log.Ending.RepeatsInputs && it != nil && !r.aborted &&
 		slices.ContainsFunc(it.inputs, func(first *stored) bool { return first.content == r.content || !r.isGiven() })
+}
+
+// judgesRepeat reports whether a pipeline would fail if one of the repeated inputs had two outputs.
+func (x *index) judgesRepeat(p chaos.Pipeline) bool {
+	f, _ := x.newFlow(p)
+	return p.Has(chaos.ExactlyOnce) && slices.ContainsFunc(f.items, func(it *item) bool { return it.repeated })
 }
 
 // explainRepeat describes an input that was sent twice, and has two outputs.

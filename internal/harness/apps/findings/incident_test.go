@@ -120,6 +120,14 @@ func TestRepeatedInputNeedsOneOutput(t *testing.T) {
 	r.wantReport(t, pipelines, `pipeline-duplicate: key "a" was repeated in orders, and is twice in payments`)
 }
 
+func TestRepeatedInputsProveNothingUnlessAPipelineJudgesThem(t *testing.T) {
+	for guarantee, inputs := range map[chaos.Guarantee][]string{chaos.ExactlyOnce: {"a", "b"}, chaos.AtLeastOnce: {"a", "a", "b"}} {
+		r := newIncidentRun(chaos.Incident{RepeatsInputs: true}, inputs...)
+		r.output("app-1", "a", "b")
+		r.wantReport(t, incidentPipelines(guarantee), "unknown: [no exactly-once pipeline has a repeated input")
+	}
+}
+
 func TestDeadLettersAfterTheIncidentWeakenAPass(t *testing.T) {
 	r, pipelines := newIncidentRun(chaos.Incident{}, "a", "b", "c"), incidentPipelines(chaos.AtLeastOnce)
 	pipelines[0].Or = []chaos.End{{Topic: "invoices"}}

@@ -8,8 +8,9 @@ import (
 	"odradek/chaos"
 )
 
-// repeatsMax is how many inputs of a topic are repeated immediately. As many are repeated at the end.
-const repeatsMax = 5
+// repeatsMax is how many inputs of a topic are repeated. They are spread over all of them, because a
+// pipeline's filter may select only a few.
+const repeatsMax = 200
 
 // addPoison puts the poison record after the first third of its topic's inputs.
 func (b *builder) addPoison() {
@@ -25,11 +26,13 @@ func (b *builder) repeatInputs() {
 	for _, topic := range b.settings.Duplicates {
 		b.changeInput(topic, func(records []chaos.InputRecord) (all []chaos.InputRecord) {
 			var late []chaos.InputRecord
+			stride := (len(records) + repeatsMax - 1) / repeatsMax
 			for i, r := range records {
 				all = append(all, r)
-				if i < repeatsMax {
+				switch i % (2 * stride) {
+				case 0:
 					late = append(late, r)
-				} else if i < 2*repeatsMax {
+				case stride:
 					all = append(all, r)
 				}
 			}
