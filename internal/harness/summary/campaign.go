@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -15,6 +16,8 @@ import (
 // namesMax is the longest list of unreached states that is worth reading. A short campaign misses most.
 const namesMax = 20
 
+const lostWrite = string(verdict.LostWrite)
+
 // Campaign explains the result of many simulations. replay returns the command for one seed.
 func Campaign(w io.Writer, t *sim.Tally, replay func(seed uint64) string) {
 	inconclusive := t.Unknown + t.Broken
@@ -27,10 +30,11 @@ func Campaign(w io.Writer, t *sim.Tally, replay func(seed uint64) string) {
 	if c.Runs == 0 {
 		return
 	}
-	Item(w, "Durability", fmt.Sprintf("%s lost a record against the guarantees.", count(len(t.ByKind[string(verdict.LostWrite)]), "seed")),
+	losing := cmp.Or(ifAny(len(t.ByKind[lostWrite]), "%s", count(len(t.ByKind[lostWrite]), "seed")), "No seed")
+	Item(w, "Durability", losing+" lost a record that the cluster had to keep.",
 		ifAny(c.LostAcksOne, "%s lost records with acks=1, which permits that.", count(c.LostAcksOne, "seed")),
 		ifAny(c.LostAcksAll, "%s lost records to faults or settings that the guarantees exclude.", count(c.LostAcksAll, "seed")))
-	Item(w, "Checks", fmt.Sprintf("%d never failed, and %d did.", c.Applied-c.Failed, c.Failed),
+	Item(w, "Checks", fmt.Sprintf("%d passed in every seed that used them, and %d failed.", c.Applied-c.Failed, c.Failed),
 		ifAny(c.NeverApplied, "Another %d cover features that no seed used.", c.NeverApplied))
 }
 

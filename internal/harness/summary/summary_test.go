@@ -144,10 +144,10 @@ func TestCampaignNamesFailuresAndCountsTheRest(t *testing.T) {
 	want := fmt.Sprintf(`1 of 3 seeds passed, and 1 failed; 1 proved nothing.
 FAILED      two-leaders, in 1 seed. A leader epoch has two leaders.
             replay 2
-Durability  0 seeds lost a record against the guarantees. 1 seed lost records
-            with acks=1, which permits that.
-Checks      1 never failed, and 1 did. Another %d cover features that no seed
-            used.
+Durability  No seed lost a record that the cluster had to keep. 1 seed lost
+            records with acks=1, which permits that.
+Checks      1 passed in every seed that used them, and 1 failed. Another %d
+            cover features that no seed used.
 `, len(oracle.Checks())-2)
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &out, want)
