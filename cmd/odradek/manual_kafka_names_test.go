@@ -31,11 +31,13 @@ The usual configurations of the JMX exporter spell some names differently. The f
 | §odradek-kafka-names-persec§ | Confluent's | §kafka_server_brokertopicmetrics_bytesinpersec§ |
 
 ### Differences from Kafka's values
-- Names that end in §persec§ are counters, as in Confluent's configuration. An alert that compares one with 0, without §rate§, keeps firing until the node restarts. If your alerts accept both spellings, delete the §persec§ group.
+- Names that end in §persec§ are counters, as in Confluent's configuration. An alert that compares one with 0, without §rate§, keeps firing until the node restarts. Remove that spelling from such an alert, or delete the §persec§ group if no dashboard uses it.
 - §kafka_cluster_partition_underreplicated§, §_underminisr§ and §_atminisr§ have one series for each node, without §topic§ and §partition§. Their sums are the same as Kafka's.
 - Request times exist for Produce, the fetches, Metadata and OffsetCommit. Their quantiles are interpolated from the histogram buckets of the last five minutes, and end at 30 seconds. A request type without traffic in that time has no series.
 - Request counts have no §version§ label, and error counts have no series for §NONE§.
-- §totalfetchrequests§ is lower than Kafka's if partitions are idle, because a fetch session does not read those. The produce and fetch request counts have no series without §topic§.
+- §totalfetchrequests§ counts reads of a partition. It is lower than Kafka's if partitions are idle, and about twice as high for a consumer that waits for new records. The produce and fetch request counts have no series without §topic§.
+- §failedproducerequests§ includes batches that are too large, which Kafka counts as §bytesrejected§.
+- The quorum's commit latency has a series only while the metadata has changed recently.
 - §brokerstate§ is 3 (running) while the node is ready, and otherwise 127 (unknown).
 - Raft offsets and rates count entries of the quorum's log. One entry can hold several metadata records.
 - Connections have no label for a network processor, and don't include those of the controller listener.

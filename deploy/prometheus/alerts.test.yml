@@ -36,6 +36,18 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: []}
 
+  - name: a node is scraped under another job name
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kafka", instance="a"}', values: 1x5 0x30}
+      - {series: 'odradek_ready{job="kafka", instance="a"}', values: 1x5 stale}
+      - {series: 'up{job="kafka", instance="not odradek"}', values: 0x35}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="OdradekNodeDown", instance="a"}', value: 1}
+
   - name: a consumer misses records once
     interval: 1m
     input_series:

@@ -59,7 +59,8 @@ groups:
           runbook: docs/alerts.md#odradekinvariantviolated
 
       - alert: OdradekNodeDown
-        expr: up{job="odradek"} == 0
+        # After a migration, the nodes may be scraped under Kafka's job name.
+        expr: up{job="odradek"} == 0 or (up == 0 and on (job, instance) last_over_time(odradek_ready[1d]))
         for: 2m
         labels: {severity: warning}
         annotations:
