@@ -168,6 +168,7 @@ tests:
             exp_annotations:
               summary: a found an internal error in controller
               description: This is a bug in odradek. Search the node's log for "is violated", keep the log for a bug report, and restart the node.
+              runbook: docs/alerts.md#odradekinvariantviolated
       - alertname: OdradekConsumerLag
         eval_time: 25m
         exp_alerts:
@@ -175,6 +176,7 @@ tests:
             exp_annotations:
               summary: Group g is 20m 0s behind in t
               description: Its members are too slow, or none of them runs. `odradek group --describe` shows them.
+              runbook: docs/alerts.md#odradekconsumerlag
 
   - name: an unhealthy node, across a change of the active controller
     interval: 1m
@@ -190,4 +192,5 @@ tests:
             exp_annotations:
               summary: 'Node 3 runs but makes no progress: disk_stalled'
               description: Run odradek doctor, and repair the node's disk or network.
+              runbook: docs/alerts.md#odradeknodeunhealthy
       - {alertname: OdradekNodeUnhealthy, eval_time: 3m, exp_alerts: []}
