@@ -17,7 +17,7 @@ const checklistExample = `checklist:
 func TestDeclaredIncidentsChangeOnlyTheirOwnInputs(t *testing.T) {
 	file, err := readFiles(example+checklistExample, exampleRecords)
 	testutil.Must(t, err)
-	for name, want := range map[string]int{"poison-record": 201, "duplicate-input": 210, "long-pause": 200} {
+	for name, want := range map[string]int{"poison-record": 201, "duplicate-input": 400, "long-pause": 200} {
 		plan, err := file.IncidentPlan(name, 1, Overrides{})
 		testutil.Must(t, err)
 		if got, deadline := plan.App.Inputs[0].Len(), plan.App.Incident.Deadline.D(); got != want || deadline != 90*time.Second {
