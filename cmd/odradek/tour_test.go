@@ -32,7 +32,9 @@ func TestTour(t *testing.T) {
 	dir, port := filepath.Join(t.TempDir(), "tour"), strconv.Itoa(ports.Block(t))
 	t.Cleanup(func() { odradek(t, "", "cluster", "down", "--dir", dir) }) // in case a step fails
 	run := startShell(t, remote.ConfigVariable+"="+writeTemp(t, "bootstrap.servers=127.0.0.1:"+port))
-	steps := tourStep.FindAllStringSubmatch(strings.NewReplacer("/tmp/tour", dir, "9092", port).Replace(string(page)), -1)
+	run("make bin/odradek.wasm\n") // The test binary has no guest next to it.
+	places := strings.NewReplacer("/tmp/tour", dir, "9092", port, "odradek sim ", "odradek sim --guest bin/odradek.wasm ")
+	steps := tourStep.FindAllStringSubmatch(places.Replace(string(page)), -1)
 	if len(steps) == 0 {
 		t.Fatal("the page has no commands")
 	}
