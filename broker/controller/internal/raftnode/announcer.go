@@ -15,7 +15,7 @@ import (
 //
 // The announcement is an ordinary AppendEntries request without entries. It carries only the
 // committed entry's index and term, and the commit index. A follower ignores the announcement if it
-// lacks that entry or knows a newer term.
+// knows a newer term. If it lacks the entry, see knownCommit.
 type Announcer struct {
 	transport *transport
 	self      raft.RPCHeader
@@ -65,5 +65,28 @@ func (a *Announcer) send(member raft.Server, index uint64) {
 	var resp raft.AppendEntriesResponse
 	if err := a.transport.appendNow(member.ID, member.Address, req, &resp); err == nil {
 		a.transport.release(member.ID)
+	}
+}
+
+// knownCommit is the highest commit index that a follower has received from the newest leader.
+//
+// An announcement has its own connection, so it can overtake its entry on the way to a member that
+// the commit did not wait for. Raft rejects it, and the member would apply the entry up to twice
+// commitTimeout later than the others.
+type knownCommit struct{ term, index uint64 }
+
+// update records a request's commit index, and raises it to the highest one of the same term. The
+// raised index never exceeds the request's last entry: the follower's log may differ from the
+// leader's after it.
+func (k *knownCommit) update(req *raft.AppendEntriesRequest) {
+	if req.Term > k.term {
+		*k = knownCommit{term: req.Term}
+	}
+	if req.Term < k.term {
+		return
+	}
+	k.index = max(k.index, req.LeaderCommitIndex)
+	if n := len(req.Entries); n > 0 {
+		req.LeaderCommitIndex = max(req.LeaderCommitIndex, min(k.index, req.Entries[n-1].Index))
 	}
 }

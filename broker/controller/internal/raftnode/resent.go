@@ -26,6 +26,7 @@ var ErrRedundantSnapshot = errors.New("controller: the metadata log already exte
 func (n *Node) adaptCall(call raft.RPC) {
 	n.judgeByLog(call)
 	if req, ok := call.Command.(*raft.AppendEntriesRequest); ok {
+		n.commit.update(req)
 		n.matchSnapshot(req)
 	}
 }
