@@ -315,10 +315,11 @@ func addUncleanElections(r *rand.Rand, p *Plan) {
 	p.Schedule = append(p.Schedule, p.generator(r).events(behind, p.Phases.Calm, 4*time.Second, time.Second)...)
 }
 
-// addWipe replaces a node's disk once the tier has records, and lets the node lead afterwards.
+// addWipe replaces a node's disk once the tier has records, and lets the node lead afterwards. For
+// Quorum.Alone, see generateQuorum.
 func addWipe(r *rand.Rand, p *Plan) {
 	if len(p.Left())+len(p.Operations)+len(p.VoterChanges) > 0 || p.hasLongFullDisk() || p.Cluster.Quorum.Single || p.Schedule.has(MissingDir) ||
-		slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.has(byOperator) }) {
+		p.Cluster.Quorum.Alone > 0 || slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.has(byOperator) }) {
 		return
 	}
 	at := p.Phases.Calm + p.Phases.Faults/100*Duration(between(r, 25, 75))

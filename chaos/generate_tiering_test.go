@@ -86,3 +86,11 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 		t.Errorf("the seeds %v of 30 are tiered, want about a third", tiered)
 	}
 }
+
+// A node that is alone in its bootstrap list can't know of its cluster after it has lost its disk.
+func TestWipeIsNotAddedToAPlanWithALoneBootstrapNode(t *testing.T) {
+	p := DrawFor(4098654632, RunDefault)
+	if alone := p.Cluster.Quorum.Alone; alone == 0 || p.Schedule.has(WipeDisk) {
+		t.Errorf("want a plan with a node that is alone in its list, and without a wiped disk, got:\n%s", text(t, p))
+	}
+}
