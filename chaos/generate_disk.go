@@ -62,9 +62,8 @@ func lightProducer(topic string, recordsPerSecond float64) Producer {
 }
 
 // generateBoundedReads generates a plan with a full active segment and a full compacted one. All nodes
-// restart while a consumer reads the second, and elections then truncate a few records of the first.
-// None of this needs an entire segment. The first has no consumer, because a truncation copies a
-// segment that a response still refers to.
+// restart while consumers read both, and elections then truncate a few records of the first. None of
+// this needs an entire segment.
 func generateBoundedReads(seed uint64, total time.Duration) Plan {
 	const active, compacted = "t0", "t1"
 	r := Stream(seed, "bounded-reads")
@@ -73,7 +72,7 @@ func generateBoundedReads(seed uint64, total time.Duration) Plan {
 	p.Cluster.Config["log.cleaner.backoff.ms"] = "500"
 	maps.Copy(p.Cluster.topic(compacted).Config, map[string]string{"cleanup.policy": "compact", "segment.bytes": strconv.Itoa(fullSegmentBytes)})
 	p.Producers = []Producer{bulkProducer(active, 0), bulkProducer(compacted, 1000), lightProducer(active, 12)}
-	p.Consumers = []Consumer{laggingConsumer(compacted)}
+	p.Consumers = []Consumer{laggingConsumer(compacted), laggingConsumer(active)}
 
 	restart := Fault{At: p.Phases.Calm + millis(between(r, 0, 2000)), For: millis(between(r, 100, 1000)), Kind: Crash, Target: Everyone}
 	if r.IntN(2) == 0 {

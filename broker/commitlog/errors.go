@@ -36,6 +36,8 @@ var (
 	// ErrChanged means that the segments to be replaced have changed, because the log was truncated
 	// in the meantime.
 	ErrChanged = errors.New("segments have changed")
+	// ErrTruncating means that a scrub has stopped, so that a truncation need not copy its segment.
+	ErrTruncating = errors.New("segment is being truncated")
 	// ErrTorn means that recovery would have to truncate an incomplete, corrupt or non-contiguous
 	// end of the log, or drop a damaged start or purged offset, and that Options.Whole forbids this.
 	ErrTorn = errors.New("log is torn")

@@ -2,6 +2,9 @@ package commitlog
 
 import (
 	"cmp"
+	"errors"
+	"io"
+	"math"
 	"os"
 
 	"odradek/broker/env"
@@ -108,45 +111,77 @@ func (d *directory) createCopy(source *sharedFile, name string) (*segmentCopy, e
 	return &segmentCopy{source: source, name: name, file: f}, nil
 }
 
-// extend durably copies the batches up to position size. After an error, the copy is unusable.
-func (c *segmentCopy) extend(size int64) error {
-	if err := copyBatches(c.file, c.source, c.size, size); err != nil {
+// extend durably copies the batches up to position size from a reader of the source. After an error,
+// the copy is unusable.
+func (c *segmentCopy) extend(source io.ReaderAt, size int64) error {
+	if err := copyBatches(c.file, source, c.size, size); err != nil {
 		return err
 	}
 	c.size = size
 	return c.file.Sync()
 }
 
-// PrepareTruncation calls apply, which is expected to call TruncateTo(offset). If readers use the segment
-// at offset, the truncation must leave their file unchanged and continue in a copy. PrepareTruncation
-// then makes most of that copy first, while the log stays usable.
-func (l *Log) PrepareTruncation(offset int64, apply func()) {
-	s, _ := l.pinFirst(offset, func(s *segment) bool { return s.base < offset && s.file.pinned() }) // nil if closed
-	if s != nil {
-		defer s.file.release() // until then, the copied bytes can't change
+// errCopyUnneeded means that the readers for which a copy was started have finished.
+var errCopyUnneeded = errors.New("no reader uses the truncated batches")
+
+// copySource reads a pinned segment for as long as a truncation to offset needs a copy of it.
+type copySource struct {
+	*pinnedSegment
+	offset int64
+}
+
+func (c copySource) needed() bool {
+	return c.file.hasReadersAfter(boundary{c.offset, math.MaxInt64}, 1)
+}
+
+func (c copySource) ReadAt(p []byte, position int64) (int, error) {
+	if !c.needed() {
+		return 0, errCopyUnneeded
 	}
-	if s != nil && l.preparingCopy.TryLock() {
+	return c.file.ReadAt(p, position)
+}
+
+// PrepareTruncation calls apply, which is expected to call TruncateTo(offset). If readers use the batches
+// that this removes, the truncation must leave their file unchanged and continue in a copy.
+// PrepareTruncation then makes most of that copy first, while the log stays usable. It interrupts the
+// scrub of that segment, and abandons the copy as soon as the last such reader has finished.
+func (l *Log) PrepareTruncation(offset int64, apply func()) {
+	s, _ := l.pinFirst(offset, func(s *segment) bool { return s.base < offset }) // nil if closed
+	if s == nil {
+		apply()
+		return
+	}
+	s.file.truncating.Add(1)
+	defer s.file.truncating.Add(-1)
+	if source := (copySource{s, offset}); source.needed() && l.preparingCopy.TryLock() {
 		defer l.preparingCopy.Unlock()
-		if err := l.syncer.prepareCopy(s, l.intactBoundary(s, offset).position); err != nil {
+		err := l.syncer.prepareCopy(source, l.intactBoundary(s, offset).position)
+		if err == nil {
+			defer s.file.release() // until then, the copied bytes can't change
+			defer l.syncer.discardSpare()
+			apply()
+			return
+		}
+		if !errors.Is(err, errCopyUnneeded) {
 			l.logger.Warn("copying a segment before its truncation failed", "dir", l.dir, "segment", s.base, "error", err)
 		}
-		defer l.syncer.discardSpare()
 	}
+	s.file.release()
 	apply()
 }
 
-// prepareCopy sets spare to a copy of the first size bytes of s.
-func (sy *syncer) prepareCopy(s *pinnedSegment, size int64) (err error) {
+// prepareCopy sets spare to a copy of the first size bytes of source.
+func (sy *syncer) prepareCopy(source copySource, size int64) (err error) {
 	var c *segmentCopy
 	sy.lock()
 	if size > 0 && sy.isUsable() {
-		c, err = sy.createCopy(s.file, segmentName(s.base, logSuffix)+cleanedSuffix+temporarySuffix)
+		c, err = sy.createCopy(source.file, segmentName(source.base, logSuffix)+cleanedSuffix+temporarySuffix)
 	}
 	sy.unlock()
 	if c == nil {
 		return err
 	}
-	err = c.extend(size)
+	err = c.extend(source, size)
 	sy.lock()
 	defer sy.unlock()
 	if err != nil {

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"odradek/broker/env/memenv"
 	"odradek/internal/base/invariant/strict"
@@ -123,4 +125,70 @@ func truncateWhileRead(l *Log, to int64) error {
 	defer slice.Release()
 	l.PrepareTruncation(to, func() { err = errors.Join(err, l.TruncateTo(to)) })
 	return err
+}
+
+func TestTruncationAfterAReadersBatchesCopiesNothing(t *testing.T) {
+	strict.Disable(t) // the assertions read the log
+	for _, c := range []struct {
+		sliceEnd int64
+		copies   bool
+	}{{100, false}, {505, false}, {506, true}} {
+		l, disk := checkpointedLog(t, 250, 8000)
+		written := readAll(t, l, 0, 1<<20)
+		whole, err := l.Read(0, ReadLimits{MaxBytes: len(written), EndOffset: c.sliceEnd})
+		must(t, err)
+		slice := whole.Part(0, whole.Len())
+		whole.Release()
+		n := bytesRead(disk, func() { l.PrepareTruncation(505, func() { must(t, l.TruncateTo(505)) }) })
+		if copied := n > len(written)/3; copied != c.copies {
+			t.Errorf("with a slice up to %d, the truncation read %d of %d bytes; want a copy: %t", c.sliceEnd, n, len(written), c.copies)
+		}
+		got := make([]byte, slice.Len())
+		must(t, slice.ReadInto(got))
+		slice.Release()
+		if !bytes.HasPrefix(written, got) {
+			t.Errorf("the truncation has changed the bytes of a slice up to %d", c.sliceEnd)
+		}
+	}
+}
+
+func TestTruncationInterruptsTheScrubInsteadOfCopying(t *testing.T) {
+	strict.Disable(t) // the assertions read the log
+	synctest.Test(t, func(t *testing.T) {
+		l, disk := checkpointedLog(t, 250, 8000)
+		size, to := len(readAll(t, l, 0, 1<<30)), l.EndOffset()-3
+		scrub := func() error {
+			_, _, err := l.Scrub(0, func(int64, int) error {
+				time.Sleep(time.Millisecond)
+				return nil
+			})
+			return err
+		}
+		scrubbed := make(chan error, 1)
+		go func() { scrubbed <- scrub() }()
+		synctest.Wait()
+		writes := 0
+		disk.SetHook(func(op memenv.Op) error {
+			if op.Kind == memenv.OpWrite && strings.HasSuffix(op.Name, cleanedSuffix+temporarySuffix) {
+				writes++
+				time.Sleep(10 * time.Millisecond)
+			}
+			return nil
+		})
+		file := l.active().file
+		l.PrepareTruncation(to, func() {
+			if _, _, err := l.Scrub(0, func(int64, int) error { return errVerified }); !errors.Is(err, ErrTruncating) {
+				t.Errorf("a scrub that starts during the truncation returned %v, want ErrTruncating", err)
+			}
+			must(t, l.TruncateTo(to))
+		})
+		if writes > 2 || l.active().file != file {
+			t.Errorf("the truncation of %d bytes made %d writes to a copy, want it to abandon the copy", size, writes)
+		}
+		wantErr(t, <-scrubbed, ErrTruncating)
+		must(t, scrub())
+		if files := names(t, disk); slices.ContainsFunc(files, isLeftover) {
+			t.Errorf("the truncation has left a temporary file among %v", files)
+		}
+	})
 }

@@ -55,6 +55,7 @@ func (l *Log) read(from int64, limits ReadLimits, verified bool) (Slice, error) 
 		return Slice{next: from}, err
 	}
 	slice.log, slice.sparse = l, view.sparse
+	view.file.addSlice(slice.end())
 	l.hints.remember(view.generation, view.base, slice.next, slice.position+int64(slice.length))
 	return slice, nil
 }

@@ -61,7 +61,7 @@ func (t *damageTracker) verifySegment(s *pinnedSegment, file io.ReaderAt, from b
 // the first segment that has records at or after offset from, and starts near that offset. Damage
 // is recorded (see [Log.Damage]) and is not returned as an error. Scrub calls progress with the
 // offset that it has reached and the bytes read since the last call; an error from progress stops
-// it.
+// it. So does PrepareTruncation for that segment, with ErrTruncating.
 //
 // If Scrub has read the whole segment and found it intact, it rebuilds the index files that don't
 // match the batches. rebuilt is their number.
@@ -73,10 +73,19 @@ func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (nex
 		return from, 0, err
 	}
 	defer s.file.release()
-	if from > s.base {
-		return s.next, 0, l.damage.verifySegment(s, uncached{s.file}, l.intactBoundary(s, from), nil, progress)
+	if s.file.truncating.Load() > 0 {
+		return s.next, 0, ErrTruncating
 	}
-	rebuilt, err = l.verifyWithIndexes(s, true, progress)
+	step := func(next int64, bytes int) error {
+		if s.file.truncating.Load() > 0 {
+			return ErrTruncating
+		}
+		return progress(next, bytes)
+	}
+	if from > s.base {
+		return s.next, 0, l.damage.verifySegment(s, uncached{s.file}, l.intactBoundary(s, from), nil, step)
+	}
+	rebuilt, err = l.verifyWithIndexes(s, true, step)
 	return s.next, rebuilt, err
 }
 

@@ -2,6 +2,7 @@ package commitlog
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -19,6 +20,8 @@ type sharedFile struct {
 	name  string
 	files *Files
 	users atomic.Int32 // Invariant: > 0 while the file may be used
+	// truncating counts the truncations that are being prepared. The scrub yields to them.
+	truncating atomic.Int32
 	// written is the file position at which the last write ended. flushed is the value that written
 	// had when the last successful fsync started, or else the start of the first write, because Open
 	// has synced what precedes it. Only assertions read them.
@@ -28,6 +31,8 @@ type sharedFile struct {
 	file     env.File   // nil while closed: only if closable, or without users
 	borrowed int        // number of callers that currently need it open
 	closable bool
+	// sliceEnds has the end of each Slice. Invariant: each entry belongs to a different user.
+	sliceEnds []boundary
 }
 
 // share wraps the file of the segment at base. If f is nil, the file is opened on first use.
@@ -46,6 +51,35 @@ func (s *sharedFile) pin() *sharedFile {
 
 // pinned reports whether the file has users other than its segment.
 func (s *sharedFile) pinned() bool { return s.users.Load() > 1 }
+
+// hasReadersAfter reports whether a user may read anything after b. That is assumed of every user
+// that is not a Slice, apart from the segment and the caller's own pins.
+func (s *sharedFile) hasReadersAfter(b boundary, ownPins int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int(s.users.Load()) > 1+ownPins+len(s.sliceEnds) ||
+		slices.ContainsFunc(s.sliceEnds, func(end boundary) bool { return end.offset > b.offset || end.position > b.position })
+}
+
+// addSlice declares that one of the users reads only up to end.
+func (s *sharedFile) addSlice(end boundary) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sliceEnds = append(s.sliceEnds, end)
+}
+
+// removeSlice undoes addSlice. It must be called before that user's release.
+func (s *sharedFile) removeSlice(end boundary) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := slices.Index(s.sliceEnds, end)
+	if i < 0 {
+		panic("commitlog: a slice was released twice")
+	}
+	last := len(s.sliceEnds) - 1
+	s.sliceEnds[i] = s.sliceEnds[last]
+	s.sliceEnds = s.sliceEnds[:last]
+}
 
 func (s *sharedFile) release() {
 	switch users := s.users.Add(-1); {

@@ -71,8 +71,11 @@ func (s Slice) Part(from, to int) Slice {
 	s.file.pin()
 	_, _ = s.file.borrow() // This can't fail, because s keeps the file open.
 	s.position, s.length = s.position+int64(from), to-from
+	s.file.addSlice(s.end())
 	return s
 }
+
+func (s Slice) end() boundary { return boundary{s.next, s.position + int64(s.length)} }
 
 // verifyPiece is the read size of Verify, in bytes.
 const verifyPiece = 64 << 10
@@ -108,6 +111,7 @@ func (s Slice) Position() int64 { return s.position }
 // Release lets the log close the file. Don't use the slice or its File afterwards.
 func (s Slice) Release() {
 	if s.file != nil {
+		s.file.removeSlice(s.end())
 		s.file.giveBack()
 		s.file.release()
 	}

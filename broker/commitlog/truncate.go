@@ -229,10 +229,10 @@ func (sy *syncer) lowerRecoveryPoint(r recoveryPoint) error {
 	return sy.disk.SyncDir(sy.dir)
 }
 
-// truncateFile durably truncates the segment's file to the segment's size. If slices of it are in
-// use, they keep the old file, and the segment continues in a copy.
+// truncateFile durably truncates the segment's file to the segment's size. If readers use the
+// removed part, they keep the old file, and the segment continues in a copy.
 func (sy *syncer) truncateFile(s *segment) error {
-	if !s.file.pinned() {
+	if !s.file.hasReadersAfter(boundary{math.MaxInt64, s.size}, 0) {
 		if err := s.file.Truncate(s.size); err != nil {
 			return err
 		}
@@ -242,7 +242,7 @@ func (sy *syncer) truncateFile(s *segment) error {
 	if err != nil {
 		return err
 	}
-	if err = c.extend(s.size); err == nil {
+	if err = c.extend(s.file, s.size); err == nil {
 		err = sy.disk.Rename(sy.path(c.name), sy.path(segmentName(s.base, logSuffix)))
 	}
 	if err != nil {

@@ -181,6 +181,10 @@ func (s *scrubber) scrubPartition(p *Partition, from int64) {
 		if p.failOnViolation(log, err) || errors.Is(err, commitlog.ErrClosed) || m.ctx.Err() != nil {
 			return
 		}
+		if errors.Is(err, commitlog.ErrTruncating) {
+			s.pause(scrubRetryPause)
+			continue
+		}
 		if err != nil && !errors.Is(err, errScrubDisabled) && attempt == scrubAttempts {
 			m.cfg.Logger.Error("scrubbing a segment failed", "partition", p.String(), "error", err)
 			failure, err = err, nil
