@@ -793,4 +793,11 @@ var found = []Bug{
 		Fixed: "tier: limit the rate at which damaged manifests are replaced",
 		test:  "internal/tier.TestManifestsThatStayCorruptAreReplacedAtALimitedRate",
 	},
+	{
+		Name:  "log-after-retention-conflicts",
+		Seen:  "all nodes lose power and return, and a partition never gets a leader",
+		Cause: "retention had made one log start exactly at the end of the candidate's, so the two had no record in common and seemed to conflict",
+		Fixed: "controller: elect a log that starts at the end of the candidate's",
+		test:  "internal/protocol/logreport.TestSupersedes",
+	},
 }

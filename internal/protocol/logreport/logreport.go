@@ -123,10 +123,19 @@ func (r *Report) MayHaveReplaced(other *Report) bool {
 	return last >= 0 && other.epochAt(other.HighWatermark-1) <= last && other.epochAt(min(r.HighWatermark, other.EndOffset)-1) > last
 }
 
-// extends reports whether r has the last record of other, and more after it.
+// extends reports whether r has the last record of other, and more after it. So does a complete log
+// that starts exactly at the other's end, as after retention on an idle partition: all offsets of
+// other were committed and then deleted.
 func (r *Report) extends(other *Report) bool {
 	last := other.LastEpoch()
-	return last >= 0 && r.EndOffset > other.EndOffset && r.epochAt(other.EndOffset-1) == last
+	if last < 0 || r.EndOffset <= other.EndOffset {
+		return false
+	}
+	epoch := r.epochAt(other.EndOffset - 1)
+	if epoch < 0 && r.StartOffset == other.EndOffset && !r.Partial {
+		return r.epochAt(r.StartOffset) >= last
+	}
+	return epoch == last
 }
 
 // tag identifies the tagged field of BrokerHeartbeat that holds the reports. Its content is a

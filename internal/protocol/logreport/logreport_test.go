@@ -24,6 +24,9 @@ func TestSupersedes(t *testing.T) {
 	partial := func(r Report) Report { r.Partial = true; return r }
 	repairable := func(r Report) Report { r.Repairable = true; return partial(r) }
 	trimmed := func(r Report) Report { r.StartOffset = 1; return r }
+	startsAt2 := func(epoch int32) Report {
+		return Report{StartOffset: 2, HighWatermark: 2, EndOffset: 4, Epochs: []Epoch{{epoch, 2}}}
+	}
 	for _, c := range []struct {
 		name     string
 		log      Report
@@ -42,6 +45,9 @@ func TestSupersedes(t *testing.T) {
 		{"committed before an unclean election", logOf(3, 1, 1, 1), logOf(1, 1, 2), false, false},
 		{"longer, with records that the other deleted", logOf(2, 1, 1, 1), trimmed(logOf(2, 1, 1)), true, false},
 		{"longer than a log whose records are all deleted", logOf(1, 1, 1), trimmed(Report{HighWatermark: 1, EndOffset: 1}), false, false},
+		{"starts at the other's end", startsAt2(3), logOf(2, 1, 1), true, false},
+		{"starts at the other's end, in an earlier epoch", startsAt2(0), logOf(2, 1, 1), false, false},
+		{"starts at the other's end, because segments are missing", repairable(startsAt2(3)), logOf(2, 1, 1), false, true},
 		{"complete up to the high watermark", logOf(1, 1, 1), partial(logOf(2, 1, 1, 1)), true, false},
 		{"complete and equally long", logOf(2, 1, 1), partial(logOf(2, 1, 1)), true, false},
 		{"complete but without a committed record", logOf(1, 1), partial(logOf(2, 1, 1)), false, true},
