@@ -1,9 +1,9 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,7 +11,6 @@ import (
 
 	"odradek/broker/api"
 	"odradek/broker/coord"
-	"odradek/broker/env"
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
 	"odradek/broker/share/state"
@@ -23,17 +22,10 @@ import (
 // coordinator of the share-partition, which may be this node, and retries while the state partition
 // has no leader or is being loaded.
 type persister struct {
-	network  env.Net
-	clientID string
-	image    func() *metadata.Image
+	links *link.Pool
+	image func() *metadata.Image
 	// create triggers the creation of the share state topic.
 	create func()
-
-	mu sync.Mutex
-	// idle holds the idle connections by address. A request dials a new connection only if none is
-	// idle. So the number of connections is bounded by the number of concurrent requests, and thus
-	// by the number of share-partitions on this node.
-	idle map[string][]*wire.Conn
 }
 
 // persisterBackoff is the delay before a request to an unavailable coordinator is retried.
@@ -223,19 +215,15 @@ func (p *persister) send(ctx context.Context, address string, req kmsg.Request, 
 	if address == "" {
 		return errNoCoordinator
 	}
-	conn, err := p.acquire(ctx, address)
-	if err != nil {
+	var code int16
+	err := p.links.Use(ctx, address, func(conn *wire.Conn) error {
+		resp, err := conn.Do(ctx, req)
+		if err == nil {
+			code = parse(resp)
+		}
 		return err
-	}
-	resp, err := conn.Do(ctx, req)
-	if err != nil {
-		conn.Close()
-		p.drop(address)
-		return err
-	}
-	code := parse(resp)
-	p.release(address, conn)
-	return kerr.ErrorForCode(code)
+	})
+	return cmp.Or(err, kerr.ErrorForCode(code))
 }
 
 // coordinator returns the address of a share-partition's coordinator, or "" if there is none.
@@ -257,51 +245,5 @@ func addressOf(img *metadata.Image, leader int32) string {
 	return link.Address(img.Brokers[leader])
 }
 
-func (p *persister) acquire(ctx context.Context, address string) (*wire.Conn, error) {
-	p.mu.Lock()
-	if idle := p.idle[address]; len(idle) > 0 {
-		conn := idle[len(idle)-1]
-		p.idle[address] = idle[:len(idle)-1]
-		p.mu.Unlock()
-		return conn, nil
-	}
-	p.mu.Unlock()
-	return wire.Dial(ctx, p.network, address, p.clientID)
-}
-
-func (p *persister) release(address string, conn *wire.Conn) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.idle == nil {
-		conn.Close()
-		return
-	}
-	p.idle[address] = append(p.idle[address], conn)
-}
-
-// drop closes the idle connections to an address. One connection to it has failed, so the others
-// are probably broken too.
-func (p *persister) drop(address string) {
-	p.mu.Lock()
-	idle := p.idle[address]
-	if p.idle != nil {
-		delete(p.idle, address)
-	}
-	p.mu.Unlock()
-	for _, conn := range idle {
-		conn.Close()
-	}
-}
-
 // Close closes the idle connections. Requests in flight stop when their contexts are done.
-func (p *persister) Close() {
-	p.mu.Lock()
-	all := p.idle
-	p.idle = nil
-	p.mu.Unlock()
-	for _, idle := range all {
-		for _, conn := range idle {
-			conn.Close()
-		}
-	}
-}
+func (p *persister) Close() { p.links.Close() }

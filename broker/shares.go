@@ -12,8 +12,8 @@ import (
 	"odradek/broker/record"
 	"odradek/broker/share"
 	"odradek/broker/share/state"
-	"odradek/broker/wire"
 	"odradek/internal/protocol/kept"
+	"odradek/internal/protocol/link"
 	"odradek/internal/protocol/private"
 )
 
@@ -41,10 +41,10 @@ func (b *Broker) openShares() {
 		Logger: b.loggers.Logger("shares"),
 	})}
 	b.shares.persister = &persister{
-		network: b.nodesNet, clientID: private.ShareState.ClientID(b.node.ID), image: b.controller.Current,
-		create: func() { b.handler.EnsureTopic(api.ShareTopic) }, idle: map[string][]*wire.Conn{},
+		links: &link.Pool{Net: b.nodesNet, ClientID: private.ShareState.ClientID(b.node.ID), DialTimeout: c.WriteTimeout},
+		image: b.controller.Current, create: func() { b.handler.EnsureTopic(api.ShareTopic) },
 	}
-	b.shares.letters = &persister{network: b.nodesNet, clientID: "dead-letters", idle: map[string][]*wire.Conn{}}
+	b.shares.letters = &persister{links: &link.Pool{Net: b.nodesNet, ClientID: "dead-letters", DialTimeout: c.WriteTimeout}}
 	b.shares.partitions = share.NewManager(share.Config{
 		NodeID: b.node.ID, Persister: b.shares.persister, Limits: b.shareLimits, Timeout: c.WriteTimeout, Logger: b.loggers.Logger("shares"),
 		WriteLetters: b.newLetterWriter().Write,

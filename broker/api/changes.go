@@ -5,13 +5,13 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
 	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/private"
 	"odradek/internal/protocol/problem"
 )
 
@@ -115,7 +115,7 @@ func (h *Handler) newRecorder() *history.Recorder {
 
 // recordMarkers records the markers that an operator has written to end a hanging transaction.
 func (h *Handler) recordMarkers(c call, req *kmsg.WriteTxnMarkersRequest, resp *kmsg.WriteTxnMarkersResponse) {
-	if prefix, _, _ := strings.Cut(CoordinatorClientID, "%"); strings.HasPrefix(c.ClientID, prefix) {
+	if private.IsNode([]byte(c.ClientID)) {
 		return
 	}
 	for i, marker := range resp.Markers {

@@ -34,7 +34,7 @@ type peer struct {
 	onReplacedLog func(id int32, name string)
 	start         int64      // the log's start offset at the last read
 	empty         bool       // the node's current log has no committed record from the last offset that was read
-	conn          *wire.Conn // nil until the first read
+	link          *link.Link // nil until the first read
 	failure       error      // connection error; no reconnect is tried during this repair attempt
 }
 
@@ -123,16 +123,16 @@ func (s *peer) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponse, er
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.MaxBytes, req.SessionEpoch, req.Topics = fetchVersion, maxBytes, -1, []kmsg.FetchRequestTopic{topic}
 	wire.MarkRepairFrom(req, s.replacedLog)
-	s.conn.LimitSilence(peerTimeout)
-	resp, err := s.conn.Do(ctx, req)
+	s.link.Conn().LimitSilence(peerTimeout)
+	resp, err := s.link.Conn().Do(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	return resp.(*kmsg.FetchResponse), nil
 }
 
-func (s *peer) connect(ctx context.Context) (err error) {
-	if s.conn != nil {
+func (s *peer) connect(ctx context.Context) error {
+	if s.link != nil {
 		return nil
 	}
 	m := s.partition.manager
@@ -140,14 +140,13 @@ func (s *peer) connect(ctx context.Context) (err error) {
 	if broker == nil {
 		return errUnknownBroker
 	}
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	s.conn, err = wire.Dial(ctx, m.cfg.Net, link.Address(broker), private.Repair.ClientID(m.cfg.NodeID))
+	s.link = &link.Link{Net: m.cfg.Net, ClientID: private.Repair.ClientID(m.cfg.NodeID), DialTimeout: connectTimeout}
+	_, err := s.link.Connect(ctx, link.Address(broker))
 	return err
 }
 
 func (s *peer) close() {
-	if s.conn != nil {
-		s.conn.Close() // nothing is in flight
+	if s.link != nil {
+		s.link.Close() // nothing is in flight
 	}
 }

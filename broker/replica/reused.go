@@ -72,7 +72,7 @@ func (f *fetcher) compareDue() error {
 			f.session.hold(fe, deadline)
 			continue
 		}
-		leader := &peer{partition: &fe.partition.identity, id: f.source, leaderEpoch: c.at.leaderEpoch, conn: f.link.Conn()}
+		leader := &peer{partition: &fe.partition.identity, id: f.source, leaderEpoch: c.at.leaderEpoch, link: f.link}
 		err := c.run(f.ctx, leader)
 		if leader.failure != nil {
 			return leader.failure

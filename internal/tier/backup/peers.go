@@ -156,10 +156,7 @@ func (s *Service) withConn(ctx context.Context, node int32, use func(context.Con
 			}
 		}
 	})
-	conn, err := wire.Dial(ctx, s.cfg.Net, link.Address(b), private.Backup.ClientID(s.cfg.NodeID))
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	return use(ctx, conn)
+	l := link.Link{Net: s.cfg.Net, ClientID: private.Backup.ClientID(s.cfg.NodeID), DialTimeout: patience}
+	defer l.Close()
+	return l.Use(ctx, link.Address(b), func(conn *wire.Conn) error { return use(ctx, conn) })
 }
