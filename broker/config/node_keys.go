@@ -45,7 +45,7 @@ var nodeKeys = table(func(n *Node) []Key {
 		{Name: "connections.max.idle.ms", Field: &n.ConnectionIdle, Never: true, Type: Long, Default: "600000", Importance: Medium, Agreement: Own,
 			Doc: "Idle connections are closed after this time."},
 		{Name: "max.connections", Type: Int, Default: "2147483647", Rule: atLeast(0), Importance: Medium, Agreement: Own, Dynamic: true,
-			Doc: "Largest number of open connections."},
+			Doc: "Largest number of open connections on each listener. Other nodes and odradek's commands may exceed it by a quarter, and by at most 64."},
 		{Name: "max.connection.creation.rate", Type: Int, Default: "2147483647", Rule: atLeast(0), Importance: Medium, Agreement: Own, Dynamic: true,
 			Doc: "New connections accepted per second on all listeners together; further ones wait in the kernel's backlog. If nodes have a separate listener, their connections count but are not delayed."},
 		{Name: "max.connections.per.ip", Type: Int, Default: "2147483647", Rule: atLeast(0), Importance: Medium, Agreement: Own, Dynamic: true,

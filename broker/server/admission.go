@@ -19,10 +19,10 @@ func newAdmission(max, perIPMax int) *admission {
 	return &admission{max: max, perIPMax: perIPMax, perIP: make(map[string]int), freed: make(chan struct{}, 1)}
 }
 
-// await blocks until another connection is allowed. As in Kafka, connections beyond max.connections
+// await blocks until another connection is allowed. Connections beyond max.connections and its reserve
 // stay in the kernel's backlog. It returns false if done is closed first.
 func (a *admission) await(done <-chan struct{}) bool {
-	for a.isFull() {
+	for a.isReserveFull() {
 		select {
 		case <-a.freed:
 		case <-done:
@@ -36,6 +36,18 @@ func (a *admission) isFull() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.count >= a.max
+}
+
+func (a *admission) exceedsLimit() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.count > a.max
+}
+
+func (a *admission) isReserveFull() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.count-a.max >= min(a.max/reserveShare, reserveMax)
 }
 
 // setLimits changes the limits. Existing connections stay open.

@@ -16,7 +16,7 @@ func (c *conn) chargeConnection(header wire.Header, frame []byte) (err error) {
 	}
 	peer := *c.peer
 	peer.Admission = new(budget.Connection)
-	if c.server.config.ClientsOnly || !wire.IsFromNode(frame) {
+	if !c.isFromNode(frame) {
 		client := budget.Client{User: peer.Principal.Name, ID: header.ClientID, Host: peer.Host}
 		if peer.Admission.Charge, err = table.Admit(budget.Connections, client, budget.Amount{Count: 1}, time.Now()); err != nil {
 			return err

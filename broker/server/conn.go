@@ -37,6 +37,7 @@ type conn struct {
 	failureDelay time.Duration             // delay after a failed authentication
 	login        loginState
 	early        bool          // accepted before Server.Start
+	inReserve    *time.Timer   // set until the first request, if accepted beyond the limit; owned by the reader
 	queued       time.Duration // how long the next call waited for capacity in queue; owned by the reader
 
 	flushing []*Call // reusable buffer for the calls whose responses the reader sends

@@ -125,6 +125,10 @@ func (c *conn) dispatch(frame wire.Frame) error {
 		reset(c.net)
 		return errNotStarted
 	}
+	if err := c.claimReserve(&frame); err != nil {
+		frame.Release()
+		return err
+	}
 	if c.auth != nil {
 		if taken, err := c.authenticate(frame); taken || err != nil {
 			return err

@@ -36,6 +36,8 @@ func rejectionReason(err error) clientload.Reason {
 		return clientload.RequestSize
 	case errors.Is(err, errConnectionsPerIP):
 		return clientload.ConnectionsPerIP
+	case errors.Is(err, errConnectionsMax):
+		return clientload.ConnectionsMax
 	}
 	return ""
 }

@@ -276,6 +276,7 @@ func (s *Server) admit(nc net.Conn) {
 	c := newConn(s, nc, s.nextID)
 	c.early = !s.started
 	c.startLogin()
+	c.enterReserve()
 	s.conns[c] = struct{}{}
 	s.running.Add(1)
 	s.mu.Unlock()

@@ -33,13 +33,16 @@ func IsPlainProduce(frame []byte) bool {
 
 // IsFromNode reports whether a frame's client ID is that of another node. Any client can use such
 // an ID.
-func IsFromNode(frame []byte) bool {
+func IsFromNode(frame []byte) bool { return private.IsNode(ClientIDOf(frame)) }
+
+// ClientIDOf returns the part of a frame that holds its client ID, or nil if it has none.
+func ClientIDOf(frame []byte) []byte {
 	if len(frame) < 10 {
-		return false
+		return nil
 	}
 	n := int(int16(binary.BigEndian.Uint16(frame[8:])))
 	if n <= 0 || n > len(frame)-10 {
-		return false
+		return nil
 	}
-	return private.IsNode(frame[10 : 10+n])
+	return frame[10 : 10+n]
 }

@@ -33,7 +33,7 @@ var allowed = map[string][]string{
 	"broker/secure/oauth":         {"broker/config", "broker/sasl", "broker/secure", "broker/secure/tlsnet", "internal/base/textfile"},
 	"broker/metrics":              {},
 	"broker/metrics/exporter":     {"broker/metrics"},
-	"broker/server":               {"broker/internal/budget", "broker/env", "broker/loggers", "broker/metrics", "broker/sasl", "broker/wire", "internal/base/logins", "internal/base/unread", "internal/protocol/clientload"},
+	"broker/server":               {"broker/internal/budget", "broker/env", "broker/loggers", "broker/metrics", "broker/sasl", "broker/wire", "internal/base/logins", "internal/base/pause", "internal/base/unread", "internal/protocol/clientload"},
 	"broker/server/hostile":       {},
 	"broker/wire/genschema":       {},
 	"broker/commitlog":            {"broker/config", "broker/env", "broker/env/buggify", "broker/record", "broker/env/sometimes", "internal/base/clamp"},

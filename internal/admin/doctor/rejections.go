@@ -20,6 +20,7 @@ var rejectionFindings = map[clientload.Reason]Finding{
 	clientload.RequestSize:      {Advice, "send requests that are too large, or use another protocol", "Check their port, and socket.request.max.bytes"},
 	clientload.UnexpectedTLS:    {Advice, "use TLS on a listener without it", "Correct their port or security.protocol"},
 	clientload.ConnectionsPerIP: {Warning, "exceed max.connections.per.ip", "Close unused clients on these hosts, or raise the limit"},
+	clientload.ConnectionsMax:   {Warning, "connect to a listener that is full", "Find the clients with the most connections with odradek clients, or raise max.connections or the limit of open files"},
 }
 
 // rejectedClients reports the clients whose connections were closed without a response.

@@ -31,6 +31,7 @@ import (
 	"odradek/internal/admin/readonly"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/node/providers"
+	"odradek/internal/protocol/private"
 )
 
 // ConfigVariable is the environment variable that names the default for --command-config. If it is
@@ -211,7 +212,7 @@ func (r *Cluster) clientID() string {
 	if r.Config.ID != "" {
 		return r.Config.ID
 	}
-	return "odradek-cli"
+	return private.Commands
 }
 
 // requestVersions returns franz-go's stable request versions plus StreamsGroupDescribe, which is

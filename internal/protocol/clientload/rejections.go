@@ -21,10 +21,11 @@ const (
 	RequestSize        Reason = "request_size"
 	UnexpectedTLS      Reason = "unexpected_tls"
 	ConnectionsPerIP   Reason = "connections_per_ip"
+	ConnectionsMax     Reason = "connections_max"
 )
 
 // Reasons lists all reasons.
-var Reasons = []Reason{UnsupportedVersion, UnknownAPI, MalformedRequest, RequestSize, UnexpectedTLS, ConnectionsPerIP}
+var Reasons = []Reason{UnsupportedVersion, UnknownAPI, MalformedRequest, RequestSize, UnexpectedTLS, ConnectionsPerIP, ConnectionsMax}
 
 // Rejection describes the connections of one client that were closed for one reason.
 type Rejection struct {

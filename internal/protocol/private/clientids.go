@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// Commands is the default client ID of odradek's commands.
+const Commands = "odradek-cli"
+
 // Purpose is what a node uses a connection to another broker for. Its value is the format of the
 // connection's client ID, whose argument is the node's ID. Other releases rely on these values.
 type Purpose string
