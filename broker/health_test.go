@@ -146,6 +146,11 @@ func startFirewalled(t *testing.T, settings ...[]config.Property) *firewalledClu
 		b, err := Start(Options{
 			Env: env.Env{Net: firewalledNet{c.network, c, id}, Disk: c.disks[id]}, Static: static, Logger: slog.New(slog.DiscardHandler),
 			Intercept: func(h server.Handler) server.Handler { return pingFilter{h, c, id} },
+			OnFailure: func(err error) {
+				if !errors.Is(err, memenv.ErrDead) {
+					t.Errorf("node %d has failed: %v", id, err)
+				}
+			},
 		})
 		testutil.Must(t, err)
 		t.Cleanup(func() { b.Close() })

@@ -102,6 +102,27 @@ func TestSlowSyncTakesRolesOnlyIfThatHelps(t *testing.T) {
 	}
 }
 
+func TestControllerStaysWhenACommonSlowdownEnds(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, c *firewalledCluster) {
+		active, client := c.activeController(), c.client()
+		create(t.Context(), t, client, "t", []int32{1, 2, 3})
+		for id := range c.disks {
+			c.slowDownSyncs(id)
+		}
+		mustWrite(t, client, "t", time.Minute)
+		time.Sleep(12 * time.Second) // The checkpoint's fsync has made each node probe its disk.
+		for _, disk := range c.disks {
+			disk.SetHook(nil)
+		}
+		for range 40 {
+			time.Sleep(100 * time.Millisecond)
+			if now := c.activeController(); now != active {
+				t.Fatalf("the active controller is %d, want %d while no node's slow fsync has returned", now, active)
+			}
+		}
+	})
+}
+
 func TestSlowSyncDemotesANodeIfWritesWaitForIt(t *testing.T) {
 	inBubble(t, []config.Property{{Key: "log.flush.interval.messages", Value: "1"}}, func(t *testing.T, c *firewalledCluster) {
 		client := c.client()
@@ -172,6 +193,43 @@ func TestMissingLogIsALossOnlyIfItMayHaveExisted(t *testing.T) {
 			time.Sleep(40 * time.Second)
 			if p := c.brokers[1].controller.Current().Topic("t").Partition(0); (p.Leader < 0) != existed {
 				t.Errorf("the log existed: %t; got %+v, want a leader only if no record was lost", existed, p)
+			}
+		})
+	}
+}
+
+func TestCrashWhileLogsAreCreatedLosesNoReplica(t *testing.T) {
+	for _, created := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Cleanup(func() { time.Sleep(time.Minute) })
+			voter, broker := []config.Property{{Key: "min.insync.replicas", Value: "2"}}, []config.Property{{Key: "process.roles", Value: "broker"}}
+			c := startFirewalled(t, voter, voter, voter, broker, broker)
+			crashed := make(chan struct{})
+			c.disks[5].SetHook(func(op memenv.Op) error {
+				if !created && strings.HasPrefix(op.Name, "data/t-0") {
+					<-crashed
+					return memenv.ErrDead
+				}
+				return nil
+			})
+			create(t.Context(), t, c.client(kgo.SeedBrokers("node1:9092")), "t", []int32{4, 5})
+			time.Sleep(time.Second)
+			c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from == 5 || to == "node5:9093" })
+			disk := c.disks[5].Kill()
+			close(crashed)
+			for _, node := range []int{5, 4} {
+				c.brokers[node].Close()
+				time.Sleep(10 * time.Second)
+			}
+			if created {
+				testutil.Must(t, disk.Rename("data/t-0", "elsewhere"))
+			}
+			c.block(nil, nil)
+			c.restart(5, disk)
+			c.restart(4, memenv.NewDisk())
+			time.Sleep(40 * time.Second)
+			if p := c.brokers[1].controller.Current().Topic("t").Partition(0); (p.Leader < 0) != created {
+				t.Errorf("the logs were created: %t; got %+v, want a leader only if no log was lost", created, p)
 			}
 		})
 	}

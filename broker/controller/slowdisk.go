@@ -84,10 +84,15 @@ func (c *Controller) othersCanCommit() bool {
 	return missing == 0
 }
 
+// handleDiskProbe does not respond while this node's own disk counts as slow, even if a new fsync would be
+// fast. Otherwise all voters could leave the leadership to each other when a common slowdown ends.
 func (c *Controller) handleDiskProbe(s *serverConn, f requestFrame) {
 	inProgress := c.health.diskProbes.Add(1)
 	defer c.health.diskProbes.Add(-1)
-	if inProgress > diskProbesMax {
+	c.health.mu.Lock()
+	slow := c.health.diskSlow
+	c.health.mu.Unlock()
+	if slow || inProgress > diskProbesMax {
 		s.close()
 		return
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -32,11 +33,15 @@ type storedLog struct {
 // modifies no files. If it fails, it also returns the state that it had reached before the error.
 func readLog(disk env.Disk, dir string) (*storedLog, error) {
 	l := &storedLog{image: metadata.NewIndexedImage()}
-	err := raftstore.Replay(disk, path.Join(dir, snapshotsDir), path.Join(dir, logDir), l.restore, l.apply)
+	return l, l.replay(disk, dir, l.apply)
+}
+
+func (l *storedLog) replay(disk env.Disk, dir string, apply func(*raft.Log) error) error {
+	err := raftstore.Replay(disk, path.Join(dir, snapshotsDir), path.Join(dir, logDir), l.restore, apply)
 	if errors.Is(err, errForeignEntry) {
-		return l, nil
+		return nil
 	}
-	return l, err
+	return err
 }
 
 // StoredMetadata reads the metadata log in a node's metadata directory, without opening the
@@ -46,6 +51,19 @@ func readLog(disk env.Disk, dir string) (*storedLog, error) {
 func StoredMetadata(disk env.Disk, dir string) (image *metadata.Image, members int, err error) {
 	l, err := readLog(disk, path.Join(dir, quorumDir))
 	return l.image, len(l.members.Servers), err
+}
+
+// StoredMetadataAt is like StoredMetadata, but also returns the image with an earlier version. If the
+// log does not cover that version, it returns the nearest image.
+func StoredMetadataAt(disk env.Disk, dir string, version uint64) (at, last *metadata.Image, err error) {
+	l := &storedLog{image: metadata.NewIndexedImage()}
+	err = l.replay(disk, path.Join(dir, quorumDir), func(entry *raft.Log) error {
+		if at == nil && l.image.Version >= version {
+			at = l.image
+		}
+		return l.apply(entry)
+	})
+	return cmp.Or(at, l.image), l.image, err
 }
 
 // errForeignEntry stops the replay of a stored log at the first entry from a different metadata

@@ -54,10 +54,10 @@ type ManagerConfig struct {
 	Intact bool
 	// StoppedCleanly is set if the controller also relies on all logs having been closed.
 	StoppedCleanly bool
-	// KnownPartitions, if set, holds the number of partitions of each topic that the previous process
-	// had stored in its metadata log. It can't have created the logs of any others.
+	// KnownPartitions, if set, holds the number of partitions of each topic in the previous process's
+	// metadata log, as of the version from CreatedThrough. The logs of other partitions need not exist.
 	KnownPartitions map[metadata.UUID]int32
-	// KnownDeletions, if set, holds the kept and restored topics in that metadata log. The previous
+	// KnownDeletions, if set, holds the kept and restored topics at the end of that log. The previous
 	// process can't have kept, and then erased, the logs of any others.
 	KnownDeletions map[metadata.UUID]bool
 	// MetadataReplaced, if set, reports whether the node no longer has the metadata under which its logs
@@ -152,6 +152,7 @@ type Manager struct {
 	moves      *jobs
 	trims      *jobs // local retention of tiered partitions
 	prefetches *jobs
+	creations  *jobs // see created.go
 	throttles  throttles
 	lag        *lagChecker
 	alter      *alterSender
@@ -272,6 +273,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 	m.cleaner.logs = make(map[*compactor]struct{})
 	m.cleaner.throttle.bytesPerSecond = m.cfg.Compaction.BytesPerSecondMax
 	m.trims = &jobs{limit: 1, spawn: m.spawn}
+	m.creations = &jobs{limit: 1, spawn: m.spawn}
 	m.prefetches = &jobs{limit: prefetchesMax, spawn: m.spawn}
 	m.scrub.set(*m.cfg.Scrub)
 	m.lastCopies = &jobs{limit: 1, spawn: m.spawn}

@@ -57,8 +57,8 @@ func (l *location) checkComplete(log *commitlog.Log, opts commitlog.Options) err
 	return err
 }
 
-// wasNeverCreated reports whether a log is missing because the previous process stopped before it learned
-// of the partition. Such a replica has acknowledged nothing, so it has lost nothing, and stays eligible.
+// wasNeverCreated reports whether a log is missing because the previous process stopped before it created
+// that log (created.go). Such a replica has acknowledged nothing, so it has lost nothing, and stays eligible.
 // In case the metadata log is what has lost data, no data directory may be absent or have a trace of records.
 func (l *location) wasNeverCreated() bool {
 	cfg := &l.manager.cfg
