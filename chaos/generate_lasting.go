@@ -82,15 +82,16 @@ func generateLasting(seed uint64, total time.Duration) Plan {
 // lastingCluster generates a cluster in which every node leads a partition and can be spared.
 func lastingCluster(r *rand.Rand, f Fault) Cluster {
 	c := Cluster{Nodes: weighted(r, []option[int]{{3, 70}, {4, 15}, {5, 15}}), ClientListener: r.IntN(2) == 0}
-	session := between(r, 6000, 9000)
 	c.Config = map[string]string{
-		"broker.session.timeout.ms":            strconv.Itoa(session),
-		"broker.heartbeat.interval.ms":         strconv.Itoa(session * 2 / 9),
 		"auto.create.topics.enable":            "false",
 		"min.insync.replicas":                  "2",
 		"offsets.topic.num.partitions":         "2",
 		"transaction.state.log.num.partitions": "2",
 		"group.initial.rebalance.delay.ms":     "0",
+	}
+	if session := between(r, 6000, 9000); session < 7500 { // The other half has the default timeouts.
+		c.Config["broker.session.timeout.ms"] = strconv.Itoa(session)
+		c.Config["broker.heartbeat.interval.ms"] = strconv.Itoa(session * 2 / 9)
 	}
 	if f.Kind == Bridge { // Among three nodes, it cuts one link.
 		c.Nodes = 3

@@ -57,7 +57,15 @@ func strainedPlans(seed uint64) map[string]chaos.Plan {
 	maintenance, lateStop := lastingFault(0, chaos.Stop, other, 0), lastingFault(55, chaos.Stop, other, 0)
 	recovers := slowSync
 	recovers.For = seconds(48 - syncTime)
+	pause := func(target chaos.Selector) chaos.Fault {
+		return chaos.Fault{At: seconds(steadyFrom + 30), For: seconds(3 + 3*r.Float64()), Kind: chaos.Pause, Target: target}
+	}
 	return map[string]chaos.Plan{
+		"pause with two replicas":       steadyPlan(seed, 2, 2, pause(other)),
+		"pause with one replica":        steadyPlan(seed, 1, 1, pause(other)),
+		"pause of the controller":       steadyPlan(seed, 2, 2, pause("controller")),
+		"pause and slow sync":           steadyPlan(seed, 3, 2, slowSync, pause(other)),
+		"pause and a far site":          steadyPlan(seed, 3, 2, farSite, pause(other)),
 		"slow sync in maintenance":      steadyPlan(seed, 3, 2, maintenance, slowSync),
 		"slow sync with two replicas":   steadyPlan(seed, 2, 2, slowSync),
 		"slow sync with durable writes": durable(steadyPlan(seed, 2, 2, slowSync)),
@@ -147,6 +155,9 @@ func TestWritesContinueWhileOnlyNewConnectionsFail(t *testing.T) {
 	for index := range 3 {
 		plan.Reassignments = append(plan.Reassignments, chaos.Reassignment{At: seconds(30), Topic: "t1", Partition: index, Replicas: []int{1, 2, 3}})
 	}
+	for index := range 3 {
+		plan.Schedule = append(plan.Schedule, chaos.Fault{At: seconds(45), Kind: chaos.HandOver, Target: chaos.LeaderOf("t1", index)})
+	}
 	o := observe(t, plan)
 	o.at(steadyUntil-1, func() {
 		for index, want := range []int{3, 3, 3, 2, 2, 2} {
@@ -158,5 +169,29 @@ func TestWritesContinueWhileOnlyNewConnectionsFail(t *testing.T) {
 	o.pass()
 	if gaps := o.writeGaps(); slices.Max(gaps) > clearlyLonger {
 		t.Errorf("got gaps of %v between writes, want at most %v", gaps, clearlyLonger)
+	}
+}
+
+func TestVanishedMachineLeavesTheISRsBeforeItsSessionExpires(t *testing.T) {
+	const at = 10
+	for _, target := range []chaos.Selector{chaos.Node(3), "controller"} {
+		t.Run(string(target), func(t *testing.T) {
+			t.Parallel()
+			plan := steadyPlan(1, 3, 2, chaos.Fault{At: seconds(at), For: seconds(8), Kind: chaos.Isolate, Target: target, Params: chaos.Params{Clients: true}})
+			plan.Phases.Faults, plan.Phases.Heal = seconds(12), seconds(15)
+			within := 4.0
+			if target == "controller" {
+				within = 6
+			}
+			o := observe(t, plan)
+			o.at(at+within, func() {
+				for index := range plan.Cluster.Topics[0].Partitions {
+					if line, _ := o.view.Partition("t0", index); len(line.ISR) != 2 || line.Leader < 0 {
+						t.Errorf("after %v s, t0-%d has leader %d and the ISR %v, want two replicas", within, index, line.Leader, line.ISR)
+					}
+				}
+			})
+			o.pass()
+		})
 	}
 }

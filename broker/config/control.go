@@ -29,9 +29,10 @@ var controlKeys = table(func(c *Control) []Key {
 		{Name: "delegation.token.expiry.check.interval.ms", Field: &c.TokenCheckInterval, Type: Long, Default: "3600000", Rule: atLeast(1), Importance: Low, Agreement: Own,
 			Doc: "Time between checks for expired delegation tokens."},
 		{Name: "broker.session.timeout.ms", Field: &c.SessionTimeout, Type: Int, Default: "9000", Importance: Medium, Agreement: OfLeader,
-			Doc: "The controller fences a node that has sent no heartbeat for this long."},
+			Doc: "The controller fences a node that has sent no heartbeat for this long. " +
+				"If neither this key nor broker.heartbeat.interval.ms is set, a node that responds to no voter is fenced after about 3.5 seconds."},
 		{Name: "broker.heartbeat.interval.ms", Field: &c.HeartbeatInterval, Type: Int, Default: "2000", Importance: Medium, Agreement: Own,
-			Doc: "Time between a node's heartbeats to the controller."},
+			Doc: "Time between a node's heartbeats to the controller. If neither this key nor broker.session.timeout.ms is set, they are sent twice as often."},
 		{Name: "controller.quorum.fetch.timeout.ms", Field: &c.QuorumFetchTimeout, Type: Int, Default: "2000", Rule: atLeast(0), Importance: High, Agreement: Own,
 			Doc: "Minimum time without contact with the quorum's leader before a voter starts an election."},
 		{Name: "controller.quorum.election.timeout.ms", Field: &c.QuorumElectionTimeout, Type: Int, Default: "1000", Rule: atLeast(0), Importance: High, Agreement: Own,

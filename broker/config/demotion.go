@@ -6,7 +6,7 @@ var demotionKeys = table(func(d *demotion) []Key {
 	return []Key{
 		{Name: "broker.demotion.enable", Field: &d.Enabled, Type: Boolean, Default: "true", Importance: Medium, Agreement: OfLeader, Dynamic: true, WhenSet: true,
 			Doc: "Moves leaderships and ISR memberships away from a running node whose disk hangs, or which most other brokers reach slowly or not at all. " +
-				"Also lets an active controller with such a problem step down. Not one of Kafka's keys."},
+				"Also lets an active controller with such a problem step down, and a node that responds to no voter be fenced before its session expires. Not one of Kafka's keys."},
 	}
 })
 

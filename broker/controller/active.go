@@ -429,9 +429,7 @@ func (a *active) decideFences(plan *decide.Plan, now time.Time) {
 	for _, id := range slices.Concat(a.pendingFences, expired, a.unfencedAtFormerAddresses(plan.Image())) {
 		a.guard(plan, func() { plan.Fence(id) })
 	}
-	if !a.rebalanceAt.IsZero() && (next.IsZero() || a.rebalanceAt.Before(next)) {
-		next = a.rebalanceAt
-	}
+	next = earliest(earliest(next, a.rebalanceAt), a.fenceVanished(plan, now))
 	if next.IsZero() {
 		a.timer.Stop()
 	} else {

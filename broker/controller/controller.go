@@ -73,12 +73,14 @@ type Controller struct {
 	leadership    *leadership
 	leaderChanged broadcast.Signal
 	succession    *succession
-	failure       atomic.Pointer[error]
-	notices       notices
-	audit         imageAudit
-	voteGuard     voteGuard
-	memberHistory memberHistory
-	health        *ownHealth
+	// defaultSession is the result of Config.hasDefaultSession.
+	defaultSession bool
+	failure        atomic.Pointer[error]
+	notices        notices
+	audit          imageAudit
+	voteGuard      voteGuard
+	memberHistory  memberHistory
+	health         *ownHealth
 
 	closing          chan struct{}
 	closeOnce        sync.Once

@@ -51,8 +51,10 @@
 //
 // Followers detect the exit of the quorum's leader in the same way, and one of them starts an
 // election immediately (succession.go). A new active controller first probes every unfenced node.
-// The session and election timeouts matter only for a node that does not respond at all, because of
-// a network or machine failure.
+//
+// A node whose machine or network has failed does not respond at all. If the session's timing is not
+// configured, and most voters confirm that silence, the node is fenced early too (silence.go). The
+// session timeout decides the remaining cases.
 //
 // # Nodes that run but make no progress
 //
@@ -126,5 +128,5 @@
 //
 // With the default settings, the quorum's leader sends a heartbeat to each voter every 0.2 to 0.4
 // seconds, and to each other node every 0.6 to 0.8 seconds. It sends the commit index about every 2
-// seconds, and immediately after a change. Each node sends a broker heartbeat every 2 seconds.
+// seconds, and immediately after a change. Each node sends a broker heartbeat every second.
 package controller

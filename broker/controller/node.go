@@ -186,6 +186,9 @@ func (c *Controller) marks() (marks []string) {
 	if c.cfg.RedirectsReads {
 		marks = append(marks, metadata.RedirectsReads)
 	}
+	if c.defaultSession {
+		marks = append(marks, metadata.ShortLease)
+	}
 	if c.unverified.Load() {
 		marks = append(marks, metadata.UnverifiedLogs)
 	}
@@ -261,6 +264,10 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 		c.health.record(resp, version)
 		c.catchUp(ctx, sentAt, version)
 		session := sessionTimeoutOf(resp, c.cfg.SessionTimeout)
+		pause := min(c.cfg.HeartbeatInterval, session/2)
+		if c.defaultSession {
+			session, pause = min(session, shortLease), min(pause, shortLease/3)
+		}
 		if resp.IsFenced {
 			c.session.Store(0)
 		} else {
@@ -269,7 +276,6 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 		if logsOpen {
 			ready = nil // this heartbeat reported that the logs are open
 		}
-		pause := min(c.cfg.HeartbeatInterval, session/2)
 		if c.health.hasProblem() {
 			pause = min(pause, reviewInterval) // The verdict arrives in a response.
 		}

@@ -15,8 +15,7 @@ const (
 	// probeTries limits the retries when a node accepts a connection and then drops it. An exiting
 	// process does that, because its sockets are closed one at a time.
 	probeTries = 6
-	// probeTimeout limits one attempt. A dial to a partitioned node hangs, and such a node is
-	// fenced only when its session expires.
+	// probeTimeout limits one attempt. A dial to a partitioned node hangs.
 	probeTimeout = 500 * time.Millisecond
 	// heartbeatGrace is how long the controller waits for a heartbeat on a new connection before it
 	// considers a node that refuses connections dead. It waits only if the evidence is weak: no
@@ -32,10 +31,11 @@ const (
 type probeResult uint8
 
 const (
-	probeInconclusive probeResult = iota // a timeout, an unreachable network or a dropped connection
+	probeInconclusive probeResult = iota // a dropped connection, a failed login, or no response from a witness
 	probeAlive                           // the registered process responds
 	probeRefused                         // connection refused: no listener, or a firewall rejects this node
 	probeReplaced                        // another process responds
+	probeSilent                          // a timeout or an unreachable host; release 0.6.0 and earlier report probeInconclusive
 )
 
 // isDead reports whether there is proof that a node's registered process has exited. A response
@@ -72,8 +72,7 @@ func (c *Controller) isDead(ctx context.Context, broker *metadata.Broker, reset 
 // probeWithRetries probes a node until the result is conclusive or the attempts are used up.
 func probeWithRetries(ctx context.Context, network env.Net, broker *metadata.Broker) probeResult {
 	for try := range probeTries {
-		result, again := probe(ctx, network, broker)
-		if result != probeInconclusive || !again {
+		if result := probe(ctx, network, broker); result != probeInconclusive {
 			return result
 		}
 		select {
@@ -85,25 +84,27 @@ func probeWithRetries(ctx context.Context, network env.Net, broker *metadata.Bro
 	return probeInconclusive
 }
 
-func probe(ctx context.Context, network env.Net, broker *metadata.Broker) (result probeResult, again bool) {
+func probe(ctx context.Context, network env.Net, broker *metadata.Broker) probeResult {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	var remote hello
 	p, err := dialPeer(ctx, network, broker.ControllerAddress, nil)
-	if err != nil {
-		if refused(err) {
-			return probeRefused, false
-		}
-		return probeInconclusive, ctx.Err() == nil
+	if err == nil {
+		defer p.fail(context.Canceled)
+		remote, err = p.hello(ctx)
 	}
-	defer p.fail(context.Canceled)
-	remote, err := p.hello(ctx)
-	if err != nil {
-		return probeInconclusive, ctx.Err() == nil
+	deadline, _ := ctx.Deadline() // a dial can time out just before its context does
+	switch {
+	case err == nil && remote.incarnation == broker.IncarnationID:
+		return probeAlive
+	case err == nil:
+		return probeReplaced
+	case refused(err):
+		return probeRefused
+	case time.Until(deadline) <= 0, errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+		return probeSilent
 	}
-	if remote.incarnation != broker.IncarnationID {
-		return probeReplaced, false
-	}
-	return probeAlive, false
+	return probeInconclusive
 }
 
 // refused reports whether a dial failed with "connection refused".

@@ -12,7 +12,7 @@ import (
 // A node registers once per process and receives a broker epoch. Each heartbeat with that epoch
 // extends its session by the timeout. When the session of an unfenced node expires, the node is
 // fenced and its partitions get new leaders. A process that has exited is usually fenced much
-// sooner (see active.probe).
+// sooner (see active.probe), and so is one whose machine has vanished (silence.go).
 //
 // Invariants:
 //
@@ -46,6 +46,9 @@ type session struct {
 	// heardAt is the time of the last heartbeat. caughtUpAt is when the node last had the latest
 	// metadata. Each is zero if the event has not occurred.
 	heardAt, caughtUpAt time.Time
+	// fencedEarlyAt is when active.fenceVanished last fenced this process.
+	fencedEarlyAt time.Time
+	check         silenceCheck
 }
 
 func newSessions(timeout time.Duration, image *metadata.Image, now time.Time) *sessions {
@@ -65,6 +68,9 @@ func (s *sessions) touch(id int32, epoch, version, newest int64, conn *serverCon
 	if known := s.nodes[id]; known != nil {
 		next.caughtUpAt = known.caughtUpAt
 		caughtUp = caughtUp && (known.epoch != epoch || known.version < epoch)
+		if known.epoch == epoch {
+			next.fencedEarlyAt = known.fencedEarlyAt
+		}
 	}
 	if version >= newest {
 		next.caughtUpAt = now
@@ -79,6 +85,11 @@ func (s *sessions) responded(id int32, epoch int64, now time.Time) {
 	if known := s.nodes[id]; known != nil && known.epoch == epoch {
 		known.deadline = now.Add(s.timeout)
 	}
+}
+
+// silence returns the time since a session was last extended.
+func (s *sessions) silence(known *session, now time.Time) time.Duration {
+	return s.timeout - known.deadline.Sub(now)
 }
 
 // snapshot returns a deep copy of the sessions, which another goroutine may read.

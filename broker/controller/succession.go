@@ -30,6 +30,9 @@ const (
 // successionStep apart. A voter with a more complete log rejects a candidate that lacks entries.
 // The rejecting voter then forgets its old leader, and starts an election in its own turn.
 //
+// The same order applies if the leader's machine has vanished (silence.go). The elections then start
+// at controller.quorum.fetch.timeout.ms, whereas Raft's own timers take up to three times as long.
+//
 // Safety does not depend on any of this: Raft is correct no matter which voter starts an election,
 // or when. Raft's randomized timeouts only avoid split votes, and the fixed order has the same
 // purpose.
@@ -66,16 +69,24 @@ func (s *succession) setLeader(address raft.ServerAddress, id raft.ServerID) {
 
 func (s *succession) run() {
 	for {
+		var silent <-chan time.Time
+		if s.c.defaultSession {
+			silent = time.After(s.untilSilenceCheck())
+		}
 		select {
 		case <-s.check:
-			s.checkLeader()
+			s.replaceLeaderIf(s.hasExited, "leader of the metadata quorum has ended")
+		case <-silent:
+			s.replaceLeaderIf(s.hasVanished, "leader of the metadata quorum responds to no voter")
 		case <-s.c.closing:
 			return
 		}
 	}
 }
 
-func (s *succession) checkLeader() {
+// replaceLeaderIf starts an election in this voter's turn, if the last leader is gone and has no
+// successor by then.
+func (s *succession) replaceLeaderIf(isGone func(raft.Server) bool, message string) {
 	s.mu.Lock()
 	last := s.last
 	s.mu.Unlock()
@@ -84,18 +95,47 @@ func (s *succession) checkLeader() {
 		return
 	}
 	term := s.c.raft.CurrentTerm()
-	if !s.vacant(last, term) || !s.c.refuses(string(last.Address)) || s.isSeenByWitness(last.ID) {
+	if !s.vacant(last, term) || !isGone(last) {
 		return
 	}
-	s.c.cfg.Logger.Info("leader of the metadata quorum has ended", "leader", last.Address, "turn", rank)
-	select {
-	case <-time.After(time.Duration(rank) * successionStep):
-	case <-s.c.closing:
-		return
-	}
-	if s.vacant(last, term) {
+	s.c.cfg.Logger.Info(message, "leader", last.Address, "turn", rank)
+	if s.wait(time.Duration(rank)*successionStep) && s.vacant(last, term) {
 		s.c.raft.Campaign()
 	}
+}
+
+// wait returns false if the controller closes first.
+func (s *succession) wait(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-s.c.closing:
+		return false
+	}
+}
+
+func (s *succession) hasExited(leader raft.Server) bool {
+	return s.c.refuses(string(leader.Address)) && !s.isSeenByWitness(leader.ID)
+}
+
+// suspectAfter returns the silence at which the leader is probed. With the default timeout, the probes
+// finish when an election is allowed.
+func (s *succession) suspectAfter() time.Duration { return s.c.cfg.QuorumFetchTimeout * 3 / 4 }
+
+func (s *succession) untilSilenceCheck() time.Duration {
+	if left := s.suspectAfter() - time.Since(s.c.raft.LastContact()); left > 0 {
+		return left
+	}
+	return max(s.suspectAfter(), reprobeInterval) // this node leads, or has already checked
+}
+
+func (s *succession) hasVanished(leader raft.Server) bool {
+	image, contact := s.c.Current(), s.c.raft.LastContact()
+	broker := image.Brokers[nodeOf(image, leader.ID)]
+	if time.Since(contact) < s.suspectAfter() || !s.c.watchesSilenceOf(broker) || !s.c.hasVanished(context.Background(), broker) {
+		return false
+	}
+	return s.wait(s.c.cfg.QuorumFetchTimeout-time.Since(contact)) && s.c.raft.LastContact().Equal(contact)
 }
 
 // isSeenByWitness is called when the leader refuses this node's connections. It reports whether

@@ -83,6 +83,9 @@ func (c *Controller) witness(node int32, incarnation metadata.UUID) probeResult 
 	if broker == nil || broker.IncarnationID != incarnation {
 		return probeInconclusive
 	}
-	result, _ := probe(context.Background(), c.cfg.Net, broker)
+	result := probe(context.Background(), c.cfg.Net, broker)
+	if result == probeSilent && c.raft.LeaderAddress() == broker.ControllerAddress && time.Since(c.raft.LastContact()) < probeTimeout {
+		return probeInconclusive // only new connections are slow, or fail
+	}
 	return result
 }

@@ -55,6 +55,8 @@ const (
 	VerifiesLastCopy = "node/verifies-last-copy"
 	// RedirectsReads marks a broker that sends consumers to followers in their racks (KIP-392).
 	RedirectsReads = "node/redirects-reads"
+	// ShortLease marks a node that may be fenced before its session expires, if no voter reaches it.
+	ShortLease = "node/short-lease"
 	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be
 	// distinguished from a backup that was taken while it ran.
 	UnverifiedLogs = "node/unverified-logs"
