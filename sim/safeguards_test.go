@@ -155,9 +155,6 @@ func TestWritesContinueWhileOnlyNewConnectionsFail(t *testing.T) {
 	for index := range 3 {
 		plan.Reassignments = append(plan.Reassignments, chaos.Reassignment{At: seconds(30), Topic: "t1", Partition: index, Replicas: []int{1, 2, 3}})
 	}
-	for index := range 3 {
-		plan.Schedule = append(plan.Schedule, chaos.Fault{At: seconds(45), Kind: chaos.HandOver, Target: chaos.LeaderOf("t1", index)})
-	}
 	o := observe(t, plan)
 	o.at(steadyUntil-1, func() {
 		for index, want := range []int{3, 3, 3, 2, 2, 2} {
@@ -169,6 +166,24 @@ func TestWritesContinueWhileOnlyNewConnectionsFail(t *testing.T) {
 	o.pass()
 	if gaps := o.writeGaps(); slices.Max(gaps) > clearlyLonger {
 		t.Errorf("got gaps of %v between writes, want at most %v", gaps, clearlyLonger)
+	}
+}
+
+// Followers disconnect from a node that leads nothing, so only a demotion helps if it leads again.
+func TestWritesResumeAfterElectionsWhileNewConnectionsFail(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates two minutes")
+	}
+	plan := steadyPlan(1, 3, 2, lastingFault(5, chaos.NoConnects, chaos.Node(2), 0))
+	plan.Schedule[0].Params.Refuse = true
+	for i, node := range []int{2, 1, 3} {
+		plan.Schedule = append(plan.Schedule, chaos.Fault{At: seconds(float64(20 + 2*i)), Kind: chaos.HandOver, Target: chaos.Node(node)})
+	}
+	o := observe(t, plan)
+	o.pass()
+	gaps, limit := o.writeGaps(), 10*time.Second+clearlyLonger
+	if slices.Max(gaps) > limit {
+		t.Errorf("got gaps of %v between writes, want at most %v", gaps, limit)
 	}
 }
 
