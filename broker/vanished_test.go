@@ -45,13 +45,14 @@ func (c *firewalledCluster) isFencedWithin(node, observer int, limit time.Durati
 
 func TestSilentNodeIsFencedEarlyOnlyIfThatHelps(t *testing.T) {
 	for name, test := range map[string]struct {
-		settings                          []config.Property
-		oneLink, again, lastInSync, early bool
+		settings                                      []config.Property
+		oneLink, again, lastInSync, undialable, early bool
 	}{
 		"default settings":     {early: true},
 		"configured session":   {settings: []config.Property{{Key: "broker.session.timeout.ms", Value: "9000"}}},
 		"safeguards off":       {settings: []config.Property{{Key: "broker.demotion.enable", Value: "false"}}},
 		"a witness reaches it": {oneLink: true},
+		"new connections fail": {undialable: true},
 		"after a false alarm":  {again: true},
 		"last in-sync replica": {lastInSync: true, settings: []config.Property{{Key: "min.insync.replicas", Value: "1"}}},
 	} {
@@ -65,6 +66,10 @@ func TestSilentNodeIsFencedEarlyOnlyIfThatHelps(t *testing.T) {
 				}
 				create(t.Context(), t, c.client(), "t", []int32{int32(silent), int32(witness)})
 				time.Sleep(time.Minute)
+				if test.undialable {
+					c.rejectDials(fmt.Sprintf("node%d:9092", silent))
+					time.Sleep(20 * time.Second)
+				}
 				peers := []int{active, witness}
 				if test.oneLink {
 					peers = peers[:1]
@@ -95,4 +100,16 @@ func (c *firewalledCluster) failLog(node int, partition string) {
 		}
 		return nil
 	})
+}
+
+// rejectDials makes new connections to an address fail, and leaves the open ones.
+func (c *firewalledCluster) rejectDials(address string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.rule = func(_ int, to string) error {
+		if to == address {
+			return syscall.ECONNRESET
+		}
+		return nil
+	}
 }

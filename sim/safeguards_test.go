@@ -65,6 +65,7 @@ func strainedPlans(seed uint64) map[string]chaos.Plan {
 		"pause with one replica":        steadyPlan(seed, 1, 1, pause(other)),
 		"pause of the controller":       steadyPlan(seed, 2, 2, pause("controller")),
 		"pause and slow sync":           steadyPlan(seed, 3, 2, slowSync, pause(other)),
+		"pause without new connections": steadyPlan(seed, 2, 2, lastingFault(5, chaos.NoConnects, other, 0), pause(other)),
 		"pause and a far site":          steadyPlan(seed, 3, 2, farSite, pause(other)),
 		"slow sync in maintenance":      steadyPlan(seed, 3, 2, maintenance, slowSync),
 		"slow sync with two replicas":   steadyPlan(seed, 2, 2, slowSync),

@@ -47,6 +47,7 @@ func (p *Plan) Demote(d Diagnosis) health.Verdicts {
 // can't while the node is needed for min.insync.replicas, or is the only one that could replace the
 // leader. Such a follower is removed once, to release the writes that wait for it, and may then rejoin.
 // Nor can they if one of them syncs slowly, because the partition would stop until that has the change.
+// If new connections to one of them fail, it is no better a leader than a node with impaired links.
 func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, partition *metadata.Partition) *partitionChange {
 	healthy, leads, isNew := nodeSet(d.healthy), partition.Leader == v.Node, slices.Contains(d.newlyDemoted, v.Node)
 	settings := p.topicConfig(topic.Name)
@@ -57,6 +58,9 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, p
 	replaceable := len(others) >= needed && (len(others) > 1 || leads || isNew) && (unfit || !overlaps(others, d.slowSync))
 	stuck := leads && unfit && (len(others) > 0 || evicted)
 	if !replaceable && !stuck {
+		return nil
+	}
+	if leads && v.Reason != health.DiskStalled && overlaps(others, d.undialable) {
 		return nil
 	}
 	c := p.change(topic, partition)

@@ -188,3 +188,17 @@ func TestNodeThatSyncsSlowlyTakesOverOnlyFromOneThatIsStuck(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeWithoutNewConnectionsTakesOverOnlyFromAHungDisk(t *testing.T) {
+	for wantLeader, reports := range map[int32]healthReports{
+		3: {2: {Unreachable: []int32{3}, Undialable: []int32{1}}},
+		1: {2: {Undialable: []int32{1}}, 3: stalledDisk},
+	} {
+		w := newReviewedWorld(t, 3)
+		w.createOn(t, "t", 3, 1)
+		demoted := w.review(t, 6, reports)
+		if got := w.image.Topic("t").Partition(0); got.Leader != wantLeader || !slices.Equal(demoted, []int32{3}) {
+			t.Errorf("after the reports %+v: got %s with %v demoted, want leader %d with node 3 demoted", reports, describe(got), demoted, wantLeader)
+		}
+	}
+}

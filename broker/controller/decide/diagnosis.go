@@ -46,6 +46,8 @@ type Diagnosis struct {
 	unfit []int32
 	// slowSync lists the nodes that need long to apply a change of a partition.
 	slowSync []int32
+	// undialable lists the nodes to which a node without a symptom can't open a connection.
+	undialable []int32
 }
 
 // Next decides which nodes are demoted. These are all of the rules:
@@ -116,6 +118,9 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		}
 		if e.Heartbeats[node].SlowSync {
 			next.slowSync = append(next.slowSync, node)
+		}
+		if s.reason == "" {
+			next.undialable = append(next.undialable, e.Heartbeats[node].Undialable...)
 		}
 		if s.holdsUpAll {
 			next.unfit = append(next.unfit, node)

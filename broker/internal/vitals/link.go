@@ -29,9 +29,18 @@ type history struct {
 	silent    int    // ticks since the last response
 	late      uint64 // a bit for each tick, the latest lowest
 	slow      bool
+	// dialErr is the result of the last trial connection. undialable is set if the peer has responded
+	// since that failed, which shows that it runs.
+	dialErr    error
+	undialable bool
+}
+
+func (l *history) dialed(err error) {
+	l.dialErr, l.undialable = err, l.undialable && err != nil
 }
 
 func (l *history) responded(took time.Duration) {
+	l.undialable = l.dialErr != nil
 	if took = max(took, 1); l.fastest == 0 || took < l.fastest {
 		l.fastest = took
 	}

@@ -184,6 +184,9 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 		} else if p.slow {
 			s.Slow = append(s.Slow, id)
 		}
+		if p.undialable {
+			s.Undialable = append(s.Undialable, id)
+		}
 		alone, refused = alone && p.unreachable(), refused || errors.Is(p.err, syscall.ECONNREFUSED)
 		s.Outdated = s.Outdated || detached && p.fencedIn > image.Version
 		// A peer at its connection limit fails pings, but is not slow while fetches from it succeed.
@@ -192,6 +195,9 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 			m.startPing(ctx, p, detached)
 		}
 		p.pinged = p.pinging && !onlyPingsFail
+	}
+	if m.ticks%dialTicks == 0 {
+		m.startDial(ctx, active)
 	}
 	if alone {
 		s.AloneFor, s.Isolated = m.State().AloneFor+m.patience/patienceTicks, !refused
@@ -209,6 +215,7 @@ func (m *Monitor) updatePeers(image *metadata.Image) (active []int32) {
 		} else if !image.Active(id) {
 			p.disconnect()
 			p.silent, p.pinged = 0, false
+			p.dialed(nil)
 		}
 	}
 	for id, b := range image.Brokers {
@@ -250,6 +257,9 @@ func (m *Monitor) logChanges(before, now *State) {
 	for id, p := range m.peers {
 		if slices.Contains(now.Unreachable, id) && !slices.Contains(before.Unreachable, id) {
 			logger.Warn("broker is unreachable", "node", id, "address", p.address, "error", cmp.Or(p.err, context.DeadlineExceeded))
+		}
+		if slices.Contains(now.Undialable, id) && !slices.Contains(before.Undialable, id) {
+			logger.Warn("a new connection to a running broker has failed", "node", id, "address", p.address, "error", p.dialErr)
 		}
 		if slices.Contains(now.Slow, id) && !slices.Contains(before.Slow, id) {
 			logger.Warn("broker keeps responding late or not at all", "node", id, "address", p.address, "roundTrip", p.roundTrip)

@@ -28,6 +28,7 @@ type peer struct {
 	address string
 	link    *link.Link // nil before the first response, and while a ping uses it
 	pinging bool
+	dialing bool // see startDial
 	// redial makes pings use new connections until one works, as a fetcher that has failed must.
 	redial bool
 	// identifies is set once the peer has shown that it checks a request's node ID (KIP-1242). Only

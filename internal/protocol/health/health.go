@@ -29,12 +29,15 @@ type Report struct {
 	// Unreachable and Slow list other brokers, in ascending order.
 	Unreachable []int32 `json:"unreachable,omitempty"`
 	Slow        []int32 `json:"slow,omitempty"`
+	// Undialable lists the brokers that respond, but not on new connections. That is no reason for a
+	// demotion, but the node might be unable to follow them.
+	Undialable []int32 `json:"undialable,omitempty"`
 }
 
 // Equal reports whether two reports are the same.
 func (r Report) Equal(o Report) bool {
 	return r.StalledDir == o.StalledDir && r.SyncOnly == o.SyncOnly && r.SlowSync == o.SlowSync && r.StaleMetadata == o.StaleMetadata &&
-		slices.Equal(r.Unreachable, o.Unreachable) && slices.Equal(r.Slow, o.Slow)
+		slices.Equal(r.Unreachable, o.Unreachable) && slices.Equal(r.Slow, o.Slow) && slices.Equal(r.Undialable, o.Undialable)
 }
 
 // DiskHangs reports whether a disk holds up even the work that needs no fsync.
