@@ -67,7 +67,7 @@ func showRecovery(out io.Writer, r *controller.Recovery) {
 	var lost []int32
 	for _, voter := range r.LostVoters {
 		lost = append(lost, voter.NodeID)
-		fmt.Fprintf(out, "Removed from the voters: %s\n", describeVoter(voter))
+		fmt.Fprintf(out, "Voter to remove: %s\n", describeVoter(voter))
 	}
 	fmt.Fprintln(out, "May be lost:")
 	if r.Damage != nil {
