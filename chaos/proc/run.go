@@ -322,6 +322,9 @@ func (r *run) checkHistory() error {
 	if len(outages) > 0 {
 		r.result.Report.Notes = append(r.result.Report.Notes, "longest gaps: "+outage.Summary(outages))
 	}
+	if gap, ok := outage.ShortestWriteGap(outages); ok {
+		r.result.Report.Notes = append(r.result.Report.Notes, fmt.Sprintf("least affected partition: writes=%.1fs", gap.Seconds()))
+	}
 	if latencies := outage.ResumedLatencies(&r.plan, table); len(latencies) > 0 {
 		r.result.Report.Notes = append(r.result.Report.Notes, fmt.Sprintf("write latency after %v: median=%dms max=%dms",
 			r.plan.ResumeWithin, latencies[len(latencies)/2].Milliseconds(), slices.Max(latencies).Milliseconds()))

@@ -79,6 +79,17 @@ func Summary(all []Outage) string {
 	return strings.Join(parts, " ")
 }
 
+// ShortestWriteGap returns the outage of the least affected partition, unless none has resumed. If the
+// fault has spared its leader, that is the cluster's own delay, without the timeouts of clients.
+func ShortestWriteGap(all []Outage) (gap time.Duration, ok bool) {
+	for _, o := range all {
+		if o.Activity == Writes && o.Resumed && (!ok || o.Longest < gap) {
+			gap, ok = o.Longest, true
+		}
+	}
+	return gap, ok
+}
+
 // successes returns the times at which operations succeeded, by activity and subject.
 func successes(plan *chaos.Plan, table *history.Table) map[Activity]map[string][]int64 {
 	streams := map[Activity]map[string][]int64{Writes: {}, Reads: {}, Commits: {}, Transactions: {}}

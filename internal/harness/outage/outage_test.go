@@ -25,3 +25,10 @@ func TestOnlySuccessesDuringTheFaultEndAnOutage(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestShortestWriteGapIsThatOfAPartitionThatResumed(t *testing.T) {
+	all := []Outage{{Commits, "g", 1, true}, {Writes, "a", 2, false}, {Writes, "b", 9, true}, {Writes, "c", 3, true}}
+	if got, ok := ShortestWriteGap(all); got != 3 || !ok {
+		t.Errorf("got %v and %t, want 3ns and true", got, ok)
+	}
+}
