@@ -47,7 +47,7 @@ func (m *Manager) newFuture(dataDir *logDir, dir string) *future {
 }
 
 // MoveReplica starts moving a replica to another data directory of this node, and returns
-// immediately. Dirs reports the progress. Any move of the replica to a different directory is
+// before any record is copied. Dirs reports the progress. Any move of the replica to another directory is
 // cancelled, and a replica that is already in the directory stays there.
 //
 // If the node doesn't have the replica yet, it will be created in that directory, and the error is
@@ -108,7 +108,8 @@ type mover struct {
 func (mv *mover) isMoving() bool { return mv.future != nil }
 
 func (mv *mover) moveTo(to *logDir) error {
-	return mv.updateErr(func() error {
+	var f *future
+	err := mv.updateErr(func() error {
 		switch {
 		case mv.life.Offline():
 			return kerr.KafkaStorageError
@@ -122,15 +123,40 @@ func (mv *mover) moveTo(to *logDir) error {
 		if mv.dataDir == to {
 			return nil
 		}
-		mv.start(mv.manager.newFuture(to, to.path+"/"+commitlog.DirName(commitlog.DirFuture, mv.topic, mv.index)))
+		f = mv.manager.newFuture(to, to.path+"/"+commitlog.DirName(commitlog.DirFuture, mv.topic, mv.index))
+		mv.future = f
 		return nil
+	})
+	if f == nil {
+		return err
+	}
+	defer mv.enqueue(f)
+	// The directory makes the move survive a restart while it waits for earlier ones.
+	if err := mv.createFutureDir(f); err != nil {
+		mv.abandon(f, err)
+		to.probe(err)
+		return kerr.KafkaStorageError
+	}
+	return nil
+}
+
+// enqueue schedules a move. If it is cancelled before its turn, its directory is removed immediately,
+// so that a restart does not resume it.
+func (mv *mover) enqueue(f *future) {
+	m := mv.manager
+	claim := context.AfterFunc(f.ctx, func() { m.spawn(func() { m.removeFuture(f.dir) }) })
+	m.moves.add(func() {
+		if claim() {
+			mv.copyTo(f)
+		}
 	})
 }
 
-// start starts or resumes a move. mv.mu is held.
-func (mv *mover) start(f *future) {
-	mv.future = f
-	mv.manager.moves.add(func() { mv.copyTo(f) })
+func (mv *mover) createFutureDir(f *future) error {
+	if err := createLogDir(mv.manager.cfg.Disk, f.dir, mv.topicID); err != nil {
+		return err
+	}
+	return f.dataDir.root.sync()
 }
 
 // cancel cancels the move in progress, if any. mv.mu is held.
@@ -168,14 +194,7 @@ func (mv *mover) copyTo(f *future) {
 			return
 		}
 	}
-	mv.update(func() {
-		if mv.future == f {
-			mv.future = nil
-			if !errors.Is(err, errMoveCancelled) && f.ctx.Err() == nil {
-				mv.recordOutcome(problem.MoveFailed, fmt.Errorf("to %s: %w", f.dataDir.path, err))
-			}
-		}
-	})
+	mv.abandon(f, err)
 	if f.log != nil {
 		if closeErr := f.log.Close(); closeErr != nil {
 			logger.Warn("closing a future log failed", "dir", f.dir, "error", closeErr)
@@ -191,6 +210,19 @@ func (mv *mover) copyTo(f *future) {
 	mv.manager.removeFuture(f.dir)
 }
 
+// abandon cancels a move after an error, which it records unless the move was already cancelled.
+func (mv *mover) abandon(f *future, err error) {
+	mv.update(func() {
+		if mv.future != f {
+			return
+		}
+		if !errors.Is(err, errMoveCancelled) && f.ctx.Err() == nil {
+			mv.recordOutcome(problem.MoveFailed, fmt.Errorf("to %s: %w", f.dataDir.path, err))
+		}
+		mv.cancel()
+	})
+}
+
 // openFuture opens the future log. An existing one is resumed if it is a prefix of the current log,
 // and is reset otherwise. Earlier releases could leave a future log without its first segments.
 func (mv *mover) openFuture(f *future) error {
@@ -201,10 +233,7 @@ func (mv *mover) openFuture(f *future) error {
 	}
 	// A future log with a bad topic ID can safely be recreated, because the current log is open.
 	if owner, _, err := readOwner(disk, f.dir, mv.topicID); err != nil || owner != mv.topicID {
-		if err := createLogDir(disk, f.dir, mv.topicID); err != nil {
-			return err
-		}
-		if err := f.dataDir.root.sync(); err != nil {
+		if err := mv.createFutureDir(f); err != nil {
 			return err
 		}
 	}
@@ -365,7 +394,8 @@ func (mv *mover) resumeMove() {
 	for _, log := range started {
 		if mv.future == nil && log.dataDir != mv.dataDir && log.dataDir.failed() == nil {
 			sometimes.Reached(sometimes.MoveResumed)
-			mv.start(m.newFuture(log.dataDir, log.dir))
+			mv.future = m.newFuture(log.dataDir, log.dir)
+			mv.enqueue(mv.future)
 			continue
 		}
 		log.dataDir.jobs.add(func() { m.removeFuture(log.dir) })

@@ -226,7 +226,7 @@ func TestMoveIsRejectedOrCancelled(t *testing.T) {
 		c.writeTo(1, 0, -1, "x", 3).want(t, nil)
 		block := make(chan struct{})
 		c.nodes[1].disk.SetHook(func(op memenv.Op) error {
-			if strings.HasPrefix(op.Name, "b/t0") && op.Kind == memenv.OpWrite {
+			if strings.HasPrefix(op.Name, "b/t0") && strings.HasSuffix(op.Name, ".log") && op.Kind == memenv.OpWrite {
 				<-block
 			}
 			return nil
@@ -250,8 +250,8 @@ func TestTargetDirectoryFailureCancelsMove(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
 		c.withTopics(1)
 		c.nodes[1].breakDir("b")
-		if err := c.nodes[1].move(0, "b"); err != nil {
-			t.Fatal(err)
+		if err := c.nodes[1].move(0, "b"); !errors.Is(err, kerr.KafkaStorageError) {
+			t.Errorf("move to a broken directory: got %v, want KAFKA_STORAGE_ERROR", err)
 		}
 		c.settle()
 		c.wantLayout(1, "a: t0 | b failed | c:")
@@ -389,7 +389,7 @@ func (c *cluster) crashInAMove(nth int, power bool, loss memenv.Loss) (finished 
 		}
 		return nil
 	})
-	if err := n.move(0, "b"); err != nil {
+	if err := n.move(0, "b"); err != nil && operations.Load() < int64(nth) {
 		t.Fatal(err)
 	}
 	c.settle()
@@ -469,5 +469,21 @@ func TestNegativeMoveThreadsMeanOnePerDirectory(t *testing.T) {
 		}
 		c.settle()
 		c.wantLayout(1, "a: | b: | c: t0")
+	})
+}
+
+func TestQueuedMoveSurvivesARestartUnlessCancelled(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		c.withDirs(threeDirs...)
+		c.topics(1)
+		c.topics(1)
+		n := c.nodes[1]
+		n.manager.moves.limit = 0 // as if earlier moves used all threads
+		testutil.Must(t, errors.Join(n.move(0, "c"), n.move(1, "c"), n.move(1, "b")))
+		c.settle()
+		n.crashLosing(false, memenv.Loss{})
+		n.start()
+		c.settle()
+		c.wantLayout(1, "a: | b: t1 | c: t0")
 	})
 }
