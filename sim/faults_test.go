@@ -306,7 +306,8 @@ func TestResetForcesReconnects(t *testing.T) {
 			after++
 		}
 	}
-	if before > 2 || after < 8 {
+	const trials = 3 // Each node tries one new connection every few seconds.
+	if before > 2+trials || after < 8+trials {
 		t.Errorf("%d connections were made in the second before, %d in the second after", before, after)
 	}
 }
