@@ -26,8 +26,19 @@ func (b *Broker) openVitals() {
 	b.vitals = vitals.New(vitals.Config{
 		NodeID: b.node.ID, Controller: b.controller, Net: b.nodesNet, Disk: b.options.Env.Disk, Dirs: b.reserves.byDir,
 		MetadataDir: b.node.MetadataDir, Session: b.node.Control.SessionTimeout, Logger: b.loggers.Logger("controller"),
-		AwaitsDisk: func(dir string) bool { return b.replicas != nil && b.replicas.AwaitsDisk(dir) },
+		AwaitsDisk:     func(dir string) bool { return b.replicas != nil && b.replicas.AwaitsDisk(dir) },
+		RejectsClients: b.rejectsClients,
 	})
+}
+
+// rejectsClients reports whether a listener is full, or has an expired certificate.
+func (b *Broker) rejectsClients() bool {
+	for _, certificate := range b.metrics.certificates {
+		if at, ok := certificate.Expires(); ok && time.Now().After(at) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(b.servers, (*server.Server).IsFull)
 }
 
 // watchVitals acts on the node's health until the node closes.

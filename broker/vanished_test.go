@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
+	"odradek/internal/base/testutil"
 )
 
 // silence cuts the links between a node and its peers without closing a connection.
@@ -45,14 +46,15 @@ func (c *firewalledCluster) isFencedWithin(node, observer int, limit time.Durati
 
 func TestSilentNodeIsFencedEarlyOnlyIfThatHelps(t *testing.T) {
 	for name, test := range map[string]struct {
-		settings                                      []config.Property
-		oneLink, again, lastInSync, undialable, early bool
+		settings                                            []config.Property
+		oneLink, again, lastInSync, undialable, full, early bool
 	}{
 		"default settings":     {early: true},
 		"configured session":   {settings: []config.Property{{Key: "broker.session.timeout.ms", Value: "9000"}}},
 		"safeguards off":       {settings: []config.Property{{Key: "broker.demotion.enable", Value: "false"}}},
 		"a witness reaches it": {oneLink: true},
 		"new connections fail": {undialable: true},
+		"a listener is full":   {full: true, settings: []config.Property{{Key: "max.connections", Value: "40"}}},
 		"after a false alarm":  {again: true},
 		"last in-sync replica": {lastInSync: true, settings: []config.Property{{Key: "min.insync.replicas", Value: "1"}}},
 	} {
@@ -69,6 +71,15 @@ func TestSilentNodeIsFencedEarlyOnlyIfThatHelps(t *testing.T) {
 				if test.undialable {
 					c.rejectDials(fmt.Sprintf("node%d:9092", silent))
 					time.Sleep(20 * time.Second)
+				}
+				if test.full {
+					for range 40 {
+						conn, err := c.network.Dial(t.Context(), fmt.Sprintf("node%d:9092", witness))
+						testutil.Must(t, err)
+						defer conn.Close()
+						time.Sleep(time.Second)
+					}
+					time.Sleep(10 * time.Second)
 				}
 				peers := []int{active, witness}
 				if test.oneLink {

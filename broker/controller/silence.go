@@ -116,8 +116,8 @@ func (a *active) fenceVanished(plan *decide.Plan, now time.Time) (next time.Time
 
 // canReplace reports whether other nodes can take over from a silent one, at little cost if it was only
 // paused. They can't if most brokers are silent, if a slow fsync would delay the change, or if followers
-// might be unable to connect to new leaders. Nor may the node be the last in-sync replica among several,
-// because an unclean election could follow.
+// or clients might be unable to connect to new leaders. Nor may the node be the last in-sync replica among
+// several, because an unclean election could follow.
 func (s *sessions) canReplace(image *metadata.Image, node int32, now time.Time) bool {
 	brokers, silent := 0, 0
 	for id, known := range s.nodes {

@@ -147,6 +147,9 @@ func (s *Server) Connections() int {
 	return len(s.conns)
 }
 
+// IsFull reports whether the listener has reached its limit of connections.
+func (s *Server) IsFull() bool { return s.admission.isFull() }
+
 // Accepted returns how many connections were accepted so far.
 func (s *Server) Accepted() uint64 { return s.accepted.Load() }
 

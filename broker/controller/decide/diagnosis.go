@@ -46,7 +46,7 @@ type Diagnosis struct {
 	unfit []int32
 	// slowSync lists the nodes that need long to apply a change of a partition.
 	slowSync []int32
-	// undialable lists the nodes to which a node without a symptom can't open a connection.
+	// undialable lists the nodes whose new connections fail, according to any node without a symptom.
 	undialable []int32
 }
 

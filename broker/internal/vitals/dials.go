@@ -41,3 +41,14 @@ func (m *Monitor) startDial(ctx context.Context, active []int32) {
 		})
 	}
 }
+
+// checkListeners updates m.rejectsClients in the background.
+func (m *Monitor) checkListeners() {
+	if m.checkingListeners.Swap(true) {
+		return
+	}
+	go func() {
+		defer m.checkingListeners.Store(false)
+		m.rejectsClients.Store(m.cfg.RejectsClients())
+	}()
+}

@@ -48,6 +48,8 @@ type Config struct {
 	Logger      *slog.Logger
 	// AwaitsDisk reports whether a replica in a directory is waiting for an fsync. It may block instead.
 	AwaitsDisk func(dir string) bool
+	// RejectsClients reports whether the new connections of clients fail on any listener. It may block.
+	RejectsClients func() bool
 }
 
 // State is the result of a tick.
@@ -77,6 +79,8 @@ type Monitor struct {
 	disks    []*disk // the metadata directory is first
 	state    atomic.Pointer[State]
 	pings    sync.WaitGroup
+
+	checkingListeners, rejectsClients atomic.Bool
 
 	ticks       int
 	version     uint64 // of the metadata at the last tick
@@ -198,6 +202,10 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 	}
 	if m.ticks%dialTicks == 0 {
 		m.startDial(ctx, active)
+		m.checkListeners()
+	}
+	if len(active) > 0 && m.rejectsClients.Load() {
+		s.Undialable = append(s.Undialable, m.cfg.NodeID)
 	}
 	if alone {
 		s.AloneFor, s.Isolated = m.State().AloneFor+m.patience/patienceTicks, !refused

@@ -29,8 +29,8 @@ type Report struct {
 	// Unreachable and Slow list other brokers, in ascending order.
 	Unreachable []int32 `json:"unreachable,omitempty"`
 	Slow        []int32 `json:"slow,omitempty"`
-	// Undialable lists the brokers that respond, but not on new connections. That is no reason for a
-	// demotion, but the node might be unable to follow them.
+	// Undialable lists the brokers that respond, but not on new connections, and the node itself if its
+	// clients can't connect. That is no reason for a demotion, but they would be of no use as new leaders.
 	Undialable []int32 `json:"undialable,omitempty"`
 }
 
