@@ -3,6 +3,7 @@ package check
 import (
 	"slices"
 
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
@@ -45,11 +46,35 @@ func (v *View) checkEligible(node string, at clock.Time) {
 	}
 	for _, p := range v.order {
 		line := v.partitions[p].line
-		if !v.isDeleted(p) && slices.ContainsFunc(line.ELR, func(id int32) bool { return result.NodeName(int(id)) == node }) {
+		switch {
+		case v.isDeleted(p) || !includesNode(line.ELR, node):
+		case v.wasIneligibleSinceRestart(node, p):
+			v.Ledger.Excuse("eligible-after-loss", oracle.EligibleAgain, p.String())
+		default:
 			v.violate("eligible-after-loss", at, "%s may have lost records of %s, but rejoined as an eligible leader replica (partition epoch %d, ISR %v, ELR %v)",
 				node, p, line.PartitionEpoch, line.ISR, line.ELR)
 		}
 	}
+}
+
+// wasIneligibleSinceRestart reports whether a node has been in neither the ISR nor the ELR since its last
+// unclean start.
+func (v *View) wasIneligibleSinceRestart(node string, p history.Partition) bool {
+	since, restarted := v.restarted[node]
+	for epoch := v.partitions[p].line.PartitionEpoch; restarted && epoch >= 0; epoch-- {
+		report, known := v.byEpoch[epochKey{p, epoch}]
+		if known && report.at < since {
+			break
+		}
+		if known && !includesNode(slices.Concat(report.line.ISR, report.line.ELR), node) {
+			return true
+		}
+	}
+	return false
+}
+
+func includesNode(ids []int32, node string) bool {
+	return slices.ContainsFunc(ids, func(id int32) bool { return result.NodeName(int(id)) == node })
 }
 
 // AwaitsDownNode reports whether a partition has to wait for one of the nodes in left, which stay

@@ -47,7 +47,8 @@ func (s *storageScan) scanLog(number int32, dir string) error {
 	n := s.Brokers[number-1]
 	if strings.HasSuffix(dir, futureSuffix) {
 		copied, _ := readSegments(n.Disk(), dir) // An unreadable copy makes no progress.
-		s.add(oracle.Item{Check: "move-not-ended", Subject: n.Name() + dir, Progress: logEnd(copied)}, "%s still has %s", n.Name(), dir)
+		_, throttled := s.Plan.Cluster.Config["replica.alter.log.dirs.io.max.bytes.per.second"]
+		s.add(oracle.Item{Check: "move-not-ended", Subject: n.Name() + dir, Progress: logEnd(copied), Backlog: throttled}, "%s still has %s", n.Name(), dir)
 		return nil
 	}
 	p, deleting, ok := partitionOf(path.Base(dir))

@@ -130,8 +130,8 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 		v.processes[node]++
 		delete(v.cleanlyStopped, node)
 	case guest.EventReady:
-		delete(v.restarted, node)
 		v.checkEligible(node, at)
+		delete(v.restarted, node)
 	case guest.EventController:
 		if line.Leader >= 0 {
 			v.controller = int(line.Leader)

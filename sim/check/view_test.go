@@ -114,6 +114,8 @@ func TestNodeThatLostRecordsMustNotBeEligible(t *testing.T) {
 		{"it is not eligible", []string{serving, line(2, 2), line(3), ready}, false},
 		{"it is", []string{serving, line(2, 2), ready}, true},
 		{"it lost nothing since", []string{serving, line(2), ready, line(3, 2), ready}, false},
+		{"it became eligible again", []string{serving, line(2), line(4, 2), ready}, false},
+		{"it was ineligible only before the restart", []string{line(2), serving, line(4, 2), ready}, true},
 		{"it was ready before", []string{line(2, 2), ready}, false},
 	} {
 		var found reported

@@ -123,8 +123,8 @@ func (t *Target) killAgain(act chaos.Act, n *host.Node) {
 	if !t.active.Has(act.Index) {
 		return
 	}
-	n.Crash()
-	if !t.heldDown(n, act.Index) {
+	n.Crash() // This starts a node that was stopping for a restart.
+	if !n.Running() && !t.heldDown(n, act.Index) {
 		if err := n.Start(); err != nil {
 			t.Fail(err)
 			return

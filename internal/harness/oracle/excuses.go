@@ -30,6 +30,7 @@ const (
 	LastCopyKept       Excuse = "last-copy-kept"
 	UnverifiableCopy   Excuse = "unverifiable-copy"
 	DisabledLate       Excuse = "disabled-late"
+	EligibleAgain      Excuse = "eligible-again"
 )
 
 // Excuses returns the condition of each excuse.
@@ -59,5 +60,6 @@ func Excuses() map[Excuse]string {
 		LastCopyKept:       "The partition's objects may be the last copy of records that an unclean election discarded.",
 		UnverifiableCopy:   "Faults damaged an unused segment of a compacted partition and also its index, so the leader can't tell it from the last copy of other records.",
 		DisabledLate:       "A request that disables tiering timed out, and took effect after its retry and the request that enables it again.",
+		EligibleAgain:      "The restarted node lost its eligibility as required, and regained it through the ISR before it reported that it was ready.",
 	}
 }
