@@ -216,21 +216,27 @@ func (c *cluster) arguments(plan *chaos.Plan, n *node, dir string) []string {
 // owner returns the machine that owns the connection with the given ports, or chaos.Clients.
 func (c *cluster) owner(local, remote int) int {
 	c.preparing.Wait()
-	var nodes []socketOwner
-	for _, n := range c.children.all {
-		if pid := n.pid(); pid != 0 {
-			nodes = append(nodes, socketOwner{pid, n.number})
-		}
-	}
 	if c.app != nil {
-		return c.app.owner(c, nodes, local, remote)
+		return c.app.owner(c, slices.Collect(c.runningNodes), local, remote)
 	}
-	if inode := inodeOf(local, remote); inode != "" { // otherwise its owner has already closed it
-		if machine, found := c.sockets.scan(inode, time.Now(), nodes); found {
-			return machine
+	if inode, open := inodeOf(local, remote), time.Now(); inode != "" { // otherwise its owner has already closed it
+		for n := range c.runningNodes {
+			if machine, found := c.sockets.scan(inode, open, []socketOwner{n}); found {
+				return machine
+			}
 		}
 	}
 	return chaos.Clients
+}
+
+// runningNodes yields the nodes' processes in order, and waits for each one that is being launched. A
+// driver may delay that until earlier nodes have connected to each other.
+func (c *cluster) runningNodes(yield func(socketOwner) bool) {
+	for _, n := range c.children.all {
+		if pid := n.pid(); pid != 0 && !yield(socketOwner{pid, n.number}) {
+			return
+		}
+	}
 }
 
 // observe returns the observer of a new connection to a broker, or nil if it is of no interest.

@@ -28,3 +28,13 @@ func TestSocketIndexAvoidsScans(t *testing.T) {
 		t.Errorf("guessed machine %d for the next descriptor, want 2", machine)
 	}
 }
+
+func TestConnectionOfANodeDoesNotWaitForTheLaunchOfALaterOne(t *testing.T) {
+	conn, launching := newRelayFixture(t).dial(), &node{number: 2}
+	launching.mu.Lock()
+	defer launching.mu.Unlock()
+	c := &cluster{children: &children{all: []*node{{number: 1, process: &os.Process{Pid: os.Getpid()}}, launching}}}
+	if got := c.owner(conn.LocalAddr().(*net.TCPAddr).Port, conn.RemoteAddr().(*net.TCPAddr).Port); got != 1 {
+		t.Errorf("the connection belongs to machine %d, want 1", got)
+	}
+}
