@@ -20,9 +20,19 @@ import (
 
 // inBubble runs a test on three nodes with the same settings, in the simulated time of synctest.
 func inBubble(t *testing.T, settings []config.Property, test func(t *testing.T, c *firewalledCluster)) {
+	runInBubble(t, test, settings, settings, settings)
+}
+
+// withTwoBrokers is like inBubble, with min.insync.replicas=2 and nodes 4 and 5 that are not voters.
+func withTwoBrokers(t *testing.T, test func(t *testing.T, c *firewalledCluster)) {
+	voter, broker := []config.Property{{Key: "min.insync.replicas", Value: "2"}}, []config.Property{{Key: "process.roles", Value: "broker"}}
+	runInBubble(t, test, voter, voter, voter, broker, broker)
+}
+
+func runInBubble(t *testing.T, test func(t *testing.T, c *firewalledCluster), nodes ...[]config.Property) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // for Raft's goroutines that are backing off
-		test(t, startFirewalled(t, settings, settings, settings))
+		test(t, startFirewalled(t, nodes...))
 	})
 }
 
@@ -166,10 +176,7 @@ func TestDeletionFreesThePartitionBudgetImmediately(t *testing.T) {
 
 func TestMissingLogIsALossOnlyIfItMayHaveExisted(t *testing.T) {
 	for _, existed := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			t.Cleanup(func() { time.Sleep(time.Minute) })
-			voter, broker := []config.Property{{Key: "min.insync.replicas", Value: "2"}}, []config.Property{{Key: "process.roles", Value: "broker"}}
-			c := startFirewalled(t, voter, voter, voter, broker, broker)
+		withTwoBrokers(t, func(t *testing.T, c *firewalledCluster) {
 			if !existed {
 				c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from == 5 || to == "node5:9093" })
 			}
@@ -200,10 +207,7 @@ func TestMissingLogIsALossOnlyIfItMayHaveExisted(t *testing.T) {
 
 func TestCrashWhileLogsAreCreatedLosesNoReplica(t *testing.T) {
 	for _, created := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			t.Cleanup(func() { time.Sleep(time.Minute) })
-			voter, broker := []config.Property{{Key: "min.insync.replicas", Value: "2"}}, []config.Property{{Key: "process.roles", Value: "broker"}}
-			c := startFirewalled(t, voter, voter, voter, broker, broker)
+		withTwoBrokers(t, func(t *testing.T, c *firewalledCluster) {
 			crashed := make(chan struct{})
 			c.disks[5].SetHook(func(op memenv.Op) error {
 				if !created && strings.HasPrefix(op.Name, "data/t-0") {
