@@ -25,9 +25,9 @@ import (
 //
 // A body is the Kafka message for that key and version, without Kafka's header. Negative keys are
 // this package's own: helloKey (-1), votersKey (-2), witnessKey (-3), bootstrapKey (-4),
-// mutationKey (-5), surveyKey (-6), decide.TierKey (-7) and history.Key (-12).
-// The status reports whether the node
-// responded as the active controller, because Kafka's responses have no common field for that.
+// mutationKey (-5), surveyKey (-6), decide.TierKey (-7), diskProbeKey (-9) and history.Key (-12).
+// The status reports whether the node responded as the active controller, because Kafka's responses
+// have no common field for that.
 const (
 	requestHeader  = 4 + 2 + 2
 	responseHeader = 4 + 1 + 8 + 2
