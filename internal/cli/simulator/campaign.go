@@ -68,7 +68,9 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	if err := o.writeCoverage(out); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "run twice: %d, with different hashes: %d\n", tally.Reran, len(tally.Differ))
+	if !o.summarizes(out) {
+		fmt.Fprintf(out, "run twice: %d, with different hashes: %d\n", tally.Reran, len(tally.Differ))
+	}
 	return o.summarize(out, tally, len(tally.Differ) > 0 || command.Context().Err() != nil)
 }
 

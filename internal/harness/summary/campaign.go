@@ -13,9 +13,6 @@ import (
 	"odradek/sim/result"
 )
 
-// namesMax is the longest list of unreached states that is worth reading. A short campaign misses most.
-const namesMax = 20
-
 const lostWrite = string(verdict.LostWrite)
 
 // Campaign explains the result of many simulations. replay returns the command for one seed.
@@ -25,6 +22,11 @@ func Campaign(w io.Writer, t *sim.Tally, replay func(seed uint64) string) {
 	for _, kind := range t.Kinds() {
 		Item(w, "FAILED", fmt.Sprintf("%s, in %s.", kind, count(len(t.ByKind[kind]), "seed")), failureOf(kind))
 		Row(w, "", replay(t.ByKind[kind][0]))
+	}
+	if len(t.Differ) > 0 {
+		Item(w, "FAILED", fmt.Sprintf("A replay must be identical, but it differed for %d of the %s that ran twice.", len(t.Differ), count(t.Reran, "seed")))
+	} else if t.Reran > 0 {
+		Item(w, "Replay", count(t.Reran, "seed")+" ran twice, with identical results.")
 	}
 	c := t.Checks.Counts()
 	if c.Runs == 0 {
@@ -44,20 +46,21 @@ func RareStates(w io.Writer, t *sim.Tally) {
 	for _, p := range result.Probes {
 		probes = append(probes, p.Name)
 	}
-	writeReached(w, t, "Rare states", probes)
+	writeReached(w, t, "Rare states", "unusual states that are marked in the broker's code", probes)
 	if aged := aging.Names(); slices.ContainsFunc(aged, func(name string) bool { return t.Reached[name] > 0 }) {
-		writeReached(w, t, "Aged limits", aged)
+		writeReached(w, t, "Aged limits", "timers, limits and counters that only an old cluster reaches", aged)
 	}
 	if missed := t.Missed(); len(missed) > 0 {
 		Item(w, "FAILED", "A campaign of this size must reach these rare states:", strings.Join(missed, ", ")+".")
 	}
 }
 
-func writeReached(w io.Writer, t *sim.Tally, label string, names []string) {
+// writeReached names the unreached states only for a long campaign, because a short one misses many by chance.
+func writeReached(w io.Writer, t *sim.Tally, label, meaning string, names []string) {
 	never := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return t.Reached[name] > 0 })
 	list := ""
-	if len(never) <= namesMax {
-		list = ifAny(len(never), "Never: %s.", strings.Join(never, ", "))
+	if t.Seeds() >= result.RequiredSeeds {
+		list = ifAny(len(never), "Not reached: %s.", strings.Join(never, ", "))
 	}
-	Item(w, label, fmt.Sprintf("The seeds reached %d of %d.", len(names)-len(never), len(names)), list)
+	Item(w, label, fmt.Sprintf("The seeds covered %d of the %d %s.", len(names)-len(never), len(names), meaning), list)
 }

@@ -153,3 +153,28 @@ Checks      1 passed in every seed that used them, and 1 failed. Another %d
 		t.Errorf("got\n%s\nwant\n%s", &out, want)
 	}
 }
+
+func TestCampaignReportsItsReplays(t *testing.T) {
+	for want, tally := range map[string]*sim.Tally{
+		"": {Passed: 3},
+		"Replay 2 seeds ran twice, with identical results.":                                       {Passed: 3, Reran: 2},
+		"FAILED A replay must be identical, but it differed for 1 of the 2 seeds that ran twice.": {Passed: 3, Reran: 2, Differ: []*sim.Difference{{Seed: 1}}},
+	} {
+		var out strings.Builder
+		Campaign(&out, tally, nil)
+		_, rest, _ := strings.Cut(out.String(), "\n")
+		if got := strings.Join(strings.Fields(rest), " "); got != want {
+			t.Errorf("got %q after the first line, want %q", got, want)
+		}
+	}
+}
+
+func TestOnlyLongCampaignsNameUnreachedStates(t *testing.T) {
+	for seeds, want := range map[int]bool{sim.RequiredSeeds - 1: false, sim.RequiredSeeds: true} {
+		var out strings.Builder
+		RareStates(&out, &sim.Tally{Passed: seeds})
+		if got := strings.Contains(strings.Join(strings.Fields(out.String()), " "), "Not reached:"); got != want {
+			t.Errorf("%d seeds: lists the unreached states: %t, want %t, in:\n%s", seeds, got, want, &out)
+		}
+	}
+}
