@@ -20,6 +20,10 @@ GO_TEST_SHORT := $(GO_TEST) -short -timeout 15m
 # Reports every few seconds which package `go build -v` is compiling, and prints all other lines.
 PROGRESS = n=0 next=0; while IFS= read -r line; do \
   if [[ $$line == *[\ :]* ]]; then echo "$$line"; elif ((++n, SECONDS >= next)); then echo "$@: compiling package $$n, $$line"; next=$$((SECONDS + 10)); fi; done
+# Counts the packages that pass in the output of `go test`, and prints all other lines.
+TEST_PROGRESS = n=0 next=60; while IFS= read -r line; do case $$line in \
+  ok[[:blank:]]*) if ((++n, SECONDS >= next)); then echo "$$n packages have passed so far"; next=$$((SECONDS + 60)); fi ;; \
+  *'[no test files]') ;; *) echo "$$line" ;; esac; done; echo "$$n packages passed."
 # The summary is for people, also when the output goes to a CI log.
 SIM := bin/odradek sim --view summary
 SEED ?= 1
@@ -73,11 +77,12 @@ check: build ## run what every commit has to pass: format, rules, the short test
 
 # The first simulation compiles the guest to machine code, which the tests then share.
 test: build ## run unit and property tests, a real cluster, the data of releases, and simulations of each kind; needs only Go
-	$(SIM) --seeds 1..6
-	$(SIM) --tiered --seeds 7..8
-	$(SIM) --migration --seeds 1..2
-	$(SIM) --scenario restore-cluster | tail -n 1
-	$(GO_TEST_SHORT) ./...
+	@echo "== Simulations with crashes, network faults and disk faults"; $(SIM) --seeds 1..6
+	@echo "== Simulations with an object store"; $(SIM) --tiered --seeds 7..8
+	@echo "== Simulations of a move between two clusters"; $(SIM) --migration --seeds 1..2
+	@echo "== Simulation of a restore from a backup"; $(SIM) --scenario restore-cluster | tail -n 1
+	@echo "== Go tests, which take several minutes"; $(GO_TEST_SHORT) ./... | { $(TEST_PROGRESS); }
+	@echo "All simulations and tests passed."
 
 lint: bin/go.work ## check the format, and run vet and staticcheck
 	@$(CHECK_FORMAT)
