@@ -72,8 +72,9 @@ func apiVersionsTable(t *testing.T) string {
 
 func rejectedKeys() string {
 	var page strings.Builder
-	page.WriteString("\n### Rejected keys\nJava plug-ins cannot be loaded. A node does not start if one of these keys, for all listeners or for one, names a class that would control access. " +
-		"An empty value is always accepted. Classes are in packages below `org.apache.kafka.common.security`.\n\n" +
+	page.WriteString("\n### Rejected keys\nodradek can't load Java plug-ins. Ignoring a plug-in that controls access would leave the cluster less secure than you intended. " +
+		"A node therefore does not start if one of the following keys has a value that the table does not accept. This also applies if the key is set for only one listener.\n\n" +
+		"An empty value is always accepted. The table omits the prefix `org.apache.kafka.common.security.` from class names.\n\n" +
 		"| key | checked for | accepted values | alternative |\n|---|---|---|---|\n")
 	for _, p := range config.Plugins() {
 		if p.Client {
@@ -88,7 +89,8 @@ func rejectedKeys() string {
 			fmt.Fprintf(&page, "| `%s` | %s |\n", key.Name, cell(strings.Replace(key.Rule.Text, "[, ", "[empty, ", 1)))
 		}
 	}
-	fmt.Fprintf(&page, "\nA misspelling of one of the following keys, or of the listener in its prefix, is rejected if the correct key is not set and would have an effect: %s.\n",
+	fmt.Fprintf(&page, "\nA node also rejects a misspelled key that was meant to restrict access, such as `ssl.client.auht=required`. The same applies to a misspelled listener name in such a key's prefix. "+
+		"The misspelling is an error only if the correct key is not set, and setting it would change the node's security. These keys are checked: %s.\n",
 		codeList(config.RestrictingKeys()))
 	return page.String()
 }
@@ -105,8 +107,9 @@ func ignoredKeys() string {
 		topics = "Topics accept these keys without effect: " + codeList(topicKeys) + ".\n\n"
 	}
 	return "\n### Ignored keys\nA node accepts these keys, and names them in a warning:\n\n" + codeList(config.IgnoredKeys()) + "\n\n" +
-		"The same applies to unknown keys that begin with `ssl.`, `sasl.`, `rsm.config.`, `rlmm.config.` or `metrics.jmx.`, and to all keys with the prefix `listener.name.NAME.` except those of TLS and SASL. " +
-		"In particular, `max.connections` and `max.connection.creation.rate` apply only to a whole node.\n\n" +
+		"A node also ignores, with a warning, unknown keys that begin with `ssl.`, `sasl.`, `rsm.config.`, `rlmm.config.` or `metrics.jmx.`.\n\n" +
+		"Only the keys of TLS and SASL can be set for a single listener. Any other key with the prefix `listener.name.NAME.` is ignored with a warning. " +
+		"For example, `max.connections` and `max.connection.creation.rate` can be set only for a whole node.\n\n" +
 		topics +
 		"Client and mirror files accept these keys. They do not affect connections; `odradek produce` and `odradek consume` use some of them:\n\n" +
 		codeList(config.IgnoredClientKeys()) + "\n\n"

@@ -28,7 +28,7 @@ The key §metrics.listen§ in the properties file does the same. The node then s
 
 With §metrics.listen=https://0.0.0.0:9404§ the port uses TLS, with the certificate of the §ssl.*§ keys ([Security](security.md#certificates)), or a separate one in §listener.name.http.ssl.keystore.location§.
 
-There is no authentication, and the metrics name topics and consumer groups. Without a host, as in §:9404§, the port is reachable only from the same machine.
+The port requires no authentication, so any client that reaches it can read the names of your topics and consumer groups. If the address has no host, as in §:9404§, the port is reachable only from the same machine.
 
 ## Prometheus and Grafana
 - [prometheus.yml](../deploy/prometheus/prometheus.yml) scrapes the nodes of a cluster.
@@ -39,11 +39,11 @@ There is no authentication, and the metrics name topics and consumer groups. Wit
 §make metrics-test§ tests them on a cluster with a real Prometheus.
 
 ## Number of series
-A metric with topics or groups as labels has at most §metrics.series.max§ series (1000) on each node. Further series are aggregated under the label §(other)§, as a sum or, for times, a maximum. A topic keeps its series until it is deleted.
+A node limits how many series it exports, so that a large cluster does not overload Prometheus. A metric that has a label for the topic or the group gets at most §metrics.series.max§ series, by default 1000. All further topics or groups share one series with the label value §(other)§. That series is their sum, or their maximum if the metric is a time. A topic that has its own series keeps it until the topic is deleted.
 
 With §metrics.partitions.enable=true§, metrics marked *by partition* have the label §partition§ as well, and each partition counts against the limit.
 
-Clients choose the software name and version that they report. A node has series for at most 100 combinations of listener, name and version, and keeps each slot for an hour after its last connection. Further combinations, and names or versions of more than 64 bytes, are counted under §(other)§.
+A node also counts connections by the name and version of the client's software. Clients can report any text there, so the node exports at most 100 combinations of listener, name and version. A combination is removed an hour after its last connection. Further combinations, and names or versions of more than 64 bytes, are counted under §(other)§.
 
 ## Find out why requests are slow
 §odradek_request_phase_seconds§ splits a request's time into phases. This query shows the 99th percentile of each phase of produce requests:
@@ -60,7 +60,9 @@ Clients choose the software name and version that they report. A node has series
 | §total§ | the sum of the phases above | |
 | §throttle§ | the delay that a quota imposes on the client's next request; as in Kafka, it is not part of §total§ | §odradek_connections_throttled§ and the client's quotas |
 
-A request's time starts when the node has read it. While it waits in the socket, for memory or behind a fetch on the same connection, it is in no phase. §odradek_request_duration_seconds§ covers every API, from the start of the handler until the response is ready.
+The phases start once the node has read a request from its socket. They don't include the time for which the request waits to be read. Such a wait occurs if the node is short of memory for requests, or is still handling a fetch on the same connection.
+
+A second metric, §odradek_request_duration_seconds§, exists for every API. It measures only the time from the start of the handler until the response is ready.
 
 The §process_disk_§ metrics exist only on Linux.
 
@@ -74,9 +76,9 @@ The metrics, §odradek group --describe§, §odradek doctor§ and the console co
 | transaction markers and aborted records | don't count |
 | records of open transactions | count |
 
-The leader examines up to 128 KiB of batches from the next unread record on, and counts each later offset as one record. A large lag in a transactional or compacted topic can therefore be too high, but never too low. Kafka's tools subtract the offsets, and may show a higher lag.
+In a transactional or compacted topic, not every offset holds a record that a consumer receives. To count the records, the leader reads the next 128 KiB of unread batches. Beyond that, it assumes one record per offset. A large lag in such a topic can therefore be too high, but never too low. Kafka's tools assume one record for every offset, so they may show a higher lag.
 
-A node measures at most 200,000 offsets of groups. For 10,000 of them it examines the log, which also yields the lag in seconds.
+To limit the cost, a node reports the lag for at most 200,000 committed offsets, each of which belongs to one group and one partition. It reads the log for only 10,000 of them, so only those also have a lag in seconds.
 
 ## Logs
 §odradek serve --log-format json§ writes one JSON object per line. Each component has its own log level, which can be changed at run time and is reset by a restart:
