@@ -22,7 +22,6 @@
 package cli
 
 import (
-	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -60,9 +59,7 @@ func Root(release, build string) *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	command.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		return fmt.Errorf("%w (see %s --help)", err, c.CommandPath())
-	})
+	command.SetFlagErrorFunc(grammar.ExplainFlagError)
 	command.AddCommand(server.Command(server.Program{Version: release, Examine: cluster.Examine}))
 	command.AddCommand(admin.Commands()...)
 	command.AddCommand(records.Commands()...)

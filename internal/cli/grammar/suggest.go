@@ -1,11 +1,13 @@
 package grammar
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // suggestions lists the verbs that users guess for a noun, and the command that does that job. They
@@ -45,4 +47,22 @@ func errUnknownVerb(c *cobra.Command, verbs []string, word string) error {
 		return errNoVerb(c, verbs)
 	}
 	return fmt.Errorf("%s has no verb %s; did you mean `%s %s`? Its verbs are %s", c.CommandPath(), word, c.Root().Name(), suggestion, strings.Join(verbs, ", "))
+}
+
+// flagSuggestions maps a noun and a flag that users know from rpk to the flags that do that job.
+var flagSuggestions = map[[2]string]string{
+	{"topic", "set"}:          "`--config KEY=VALUE`",
+	{"topic", "topic-config"}: "`--config KEY=VALUE`",
+	{"group", "to"}:           "`--to-earliest`, `--to-latest` or `--to-datetime TIME`",
+	{"group", "topics"}:       "`--topic NAME`",
+}
+
+// ExplainFlagError adds the next step to an error in the flags of c.
+func ExplainFlagError(c *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		if meant := flagSuggestions[[2]string{c.Name(), unknown.GetSpecifiedName()}]; meant != "" {
+			return fmt.Errorf("%w; did you mean %s? (see %s --help)", err, meant, c.CommandPath())
+		}
+	}
+	return fmt.Errorf("%w (see %s --help)", err, c.CommandPath())
 }
