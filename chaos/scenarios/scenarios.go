@@ -141,7 +141,8 @@ var All = []Scenario{
 	},
 	{
 		Name: "restored-node", Title: "one node restored from a backup",
-		Happens: "All nodes crash. One is restored from a copy that was taken while it ran, on the same machine, and starts before the last of the others.",
+		Happens: "A node's disk is copied while the node runs. Later, all nodes crash, and that node's disk is replaced with the copy. " +
+			"The restored node starts on the same machine, while one of the others is still down.",
 		Expected: "The controller compares the logs of the replicas before it elects a leader. The restored node fetches what it lacks, and no " +
 			"acknowledged record is lost.",
 		Source: Source{"KIP-966: Eligible Leader Replicas", kip966,
@@ -165,8 +166,9 @@ var All = []Scenario{
 	},
 	{
 		Name: "migration", Title: "a migration from Kafka and back, with killed commands",
-		Happens: "Topics are mirrored from a second cluster that stands in for Kafka with ACLs, switched, and switched back. The switch is killed " +
-			"before and after its commit, and a broker crashes, while topics are created, re-created, compacted and trimmed, and groups are rewound.",
+		Happens: "A second cluster with ACLs stands in for Kafka. Its topics are mirrored and switched to the first cluster, and then back. " +
+			"The switch command is killed both before and after it becomes final, and a broker crashes. Meanwhile, clients create, " +
+			"re-create, compact and trim topics, and rewind groups.",
 		Expected: "After a successful switch, the target has every topic, record, setting and group position. After a failure or an undo, the " +
 			"source is writable.",
 		Source: Source{"Translating offsets between clusters (Red Hat)",
@@ -183,19 +185,21 @@ var All = []Scenario{
 	},
 	{
 		Name: "store-outage", Title: "an object store that fails in every way",
-		Happens: "The store of tiered topics is slower than a fetch may wait, unreachable, hangs, rejects requests, applies them late and " +
-			"corrupts downloads. Meanwhile leaders change, a node is wiped, and a consumer keeps re-reading old records.",
-		Expected: "Producers continue, and the consumer advances whenever the store responds. Nothing is deleted before it is uploaded or " +
-			"beyond retention. Afterwards uploads catch up, and no unused object remains.",
+		Happens: "The object store of tiered topics fails in several ways. It responds after a fetch has timed out, becomes unreachable, " +
+			"hangs, rejects requests, applies them late, and corrupts downloads. " +
+			"Meanwhile leaders change, a node is wiped, and a consumer keeps re-reading old records.",
+		Expected: "Producers continue, and the consumer advances whenever the store responds. A record leaves the local disks only " +
+			"after its upload, or when retention expires it. Afterwards uploads catch up, and no unused object remains.",
 		Source: Source{"KAFKA-17062: avoid deleting segments early when copy operation is failing", "https://github.com/apache/kafka/pull/16681",
 			"Segments whose upload had failed counted toward a partition's size, so retention deleted records too early."},
 	},
 	{
 		Name: "restore-cluster", Title: "all nodes lost, and a restore from the object store",
 		Happens: "A backup is taken under load while the store is unreliable. Seconds later, with transactions open, every node is wiped. " +
-			"The store loses some objects of one topic. A new cluster is restored from it, with three interruptions.",
-		Expected: "Every record that the store still has is restored at its old offset. Unless its records were lost, no transaction is partly " +
-			"visible in a partition. Groups resume within the restored records, and the new cluster accepts writes.",
+			"The store loses some objects of one topic. A new cluster is then restored from the store, with three interruptions.",
+		Expected: "Every record that the store still has is restored at its old offset. Within a partition, a transaction is " +
+			"visible completely or not at all, except where the store has lost its records. " +
+			"Groups resume within the restored records, and the new cluster accepts writes.",
 		Source: Source{"Disaster recovery (etcd)", "https://etcd.io/docs/current/op-guide/recovery/",
 			"A cluster that has permanently lost its quorum is recreated from a snapshot, which may lack the latest writes."},
 	},

@@ -22,7 +22,7 @@ Dashboards and alerts for Kafka use the names that the JMX exporter gives to Kaf
 4. Reload Prometheus and wait for a minute. The query §sum(kafka_controller_kafkacontroller_activecontrollercount)§ must return 1 for each cluster.
 5. Check each of your alerts against the [list of names](#recorded-names). An alert on any other broker metric stays silent: replace it with one from [alerts.yml](../deploy/prometheus/alerts.yml).
 
-The usual configurations of the JMX exporter spell some names differently. The file has a group of rules for each spelling, and you can delete the one that you don't use. The rules read only odradek's series, so they don't affect a Kafka cluster in the same Prometheus.
+Two configurations of the JMX exporter are common, and they give some of Kafka's metrics different names. §kafka-names.yml§ has a group of rules for each, and you can delete the group that you don't use. The rules read only odradek's series, so they don't affect a Kafka cluster in the same Prometheus.
 
 | group | configuration | example |
 |---|---|---|

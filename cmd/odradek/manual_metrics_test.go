@@ -28,7 +28,7 @@ The key §metrics.listen§ in the properties file does the same. The node then s
 
 With §metrics.listen=https://0.0.0.0:9404§ the port uses TLS, with the certificate of the §ssl.*§ keys ([Security](security.md#certificates)), or a separate one in §listener.name.http.ssl.keystore.location§.
 
-The port requires no authentication, so any client that reaches it can read the names of your topics and consumer groups. If the address has no host, as in §:9404§, the port is reachable only from the same machine.
+The port requires no authentication, so any client that reaches it can read the names of your topics and consumer groups. Unlike a Kafka listener, it is therefore bound to loopback if its address has no host, as in §:9404§.
 
 ## Prometheus and Grafana
 - [prometheus.yml](../deploy/prometheus/prometheus.yml) scrapes the nodes of a cluster.

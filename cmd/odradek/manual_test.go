@@ -114,7 +114,7 @@ func writeCommand(page *strings.Builder, c *cobra.Command) {
 func configurationPage() string {
 	var page strings.Builder
 	page.WriteString("# Configuration\n\nThis page is generated from the key definitions by `make docs`. The keys have Kafka's names and, unless stated otherwise, Kafka's meanings and defaults.\n\n" +
-		"A node reads them from a properties file (`odradek serve --config FILE`) and from `--set KEY=VALUE`. Keys marked *dynamic* can be changed while nodes run, with `odradek config` or any Kafka tool. " +
+		"A node reads its configuration from a properties file (`odradek serve --config FILE`) and from `--set KEY=VALUE`. Keys marked *dynamic* can be changed while nodes run, with `odradek config` or any Kafka tool. " +
 		"Keys marked *no effect* are accepted so that existing files load. Keys that start with `internal.` are for tests and for the broker's own state, and are not listed.\n")
 	for _, s := range []struct {
 		title string
