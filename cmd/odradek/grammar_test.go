@@ -47,6 +47,7 @@ func TestSpellingsAreEquivalent(t *testing.T) {
 		"topic alter-config list --set a=b":        "did you mean `--config KEY=VALUE`",
 		"group seek g --to=start":                  "did you mean `--to-earliest`,",
 		"group seek g --set":                       "unknown flag: --set (see odradek group --help)",
+		"topic add-partitions list --num 1":        "did you mean `odradek topic alter NAME --partitions N`",
 		"cluster destroy":                          "verbs balance,",
 		"topic delete list other":                  "takes one topic",
 		"topic delete other -t list":               "unexpected argument",

@@ -32,16 +32,21 @@ var suggestions = []struct{ noun, verbs, command string }{
 	{"cluster", "remove remove-node", "cluster decommission NODE"},
 }
 
-// errUnknownVerb reports that a word is no verb of c, and suggests the command that was probably meant.
-func errUnknownVerb(c *cobra.Command, verbs []string, word string) error {
-	suggestion := ""
-	if slices.Contains(subcommands(c.Root()), word) && word != "help" {
-		suggestion = word
-	}
+// suggestedCommand returns the command that suggestions lists for a guessed verb of c, or "".
+func suggestedCommand(c *cobra.Command, word string) string {
 	for _, s := range suggestions {
 		if s.noun == c.Name() && slices.Contains(strings.Fields(s.verbs), word) {
-			suggestion = s.command
+			return s.command
 		}
+	}
+	return ""
+}
+
+// errUnknownVerb reports that a word is no verb of c, and suggests the command that was probably meant.
+func errUnknownVerb(c *cobra.Command, verbs []string, word string) error {
+	suggestion := suggestedCommand(c, word)
+	if suggestion == "" && word != "help" && slices.Contains(subcommands(c.Root()), word) {
+		suggestion = word
 	}
 	if suggestion == "" {
 		return errNoVerb(c, verbs)
@@ -60,7 +65,11 @@ var flagSuggestions = map[[2]string]string{
 // ExplainFlagError adds the next step to an error in the flags of c.
 func ExplainFlagError(c *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
-		if meant := flagSuggestions[[2]string{c.Name(), unknown.GetSpecifiedName()}]; meant != "" {
+		meant := flagSuggestions[[2]string{c.Name(), unknown.GetSpecifiedName()}]
+		if command := suggestedCommand(c, c.Flags().Arg(0)); command != "" { // the flag belongs to a guessed verb
+			meant = fmt.Sprintf("`%s %s`", c.Root().Name(), command)
+		}
+		if meant != "" {
 			return fmt.Errorf("%w; did you mean %s? (see %s --help)", err, meant, c.CommandPath())
 		}
 	}

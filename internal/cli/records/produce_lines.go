@@ -303,7 +303,7 @@ func (p *lineProducer) stallCause(ctx context.Context) error {
 	if p.lastSize > requestDefault {
 		return fmt.Errorf("the broker does not acknowledge a record of %d bytes; check its socket.request.max.bytes, which is %d by default", p.lastSize, requestDefault)
 	}
-	return errors.New("the brokers do not acknowledge the records")
+	return errors.New("the brokers do not acknowledge the records; odradek doctor finds causes such as a full disk")
 }
 
 // minInsyncReplicas returns the topic's min.insync.replicas, or 0 if it is unknown.
