@@ -133,6 +133,27 @@ func TestOnlyReplicaWithUnknownTopicIsKeptOffline(t *testing.T) {
 	})
 }
 
+// A log that stays under its partition's name is not reported to the operator, and takes disk space.
+func TestRemovedReplicaWithUnknownTopicIsSetAside(t *testing.T) {
+	for what, content := range map[string][]byte{"missing": nil, "empty": {}} {
+		t.Run(what, func(t *testing.T) {
+			testCluster(t, 1, func(c *cluster) {
+				c.create(topicID, 1)
+				c.produce(1, -1, "a", 5).want(t, nil)
+				c.nodes[1].stop()
+				c.nodes[1].setOwner(content)
+				c.nodes[1].removeEpochChecksums()
+				c.nodes[1].start()
+				time.Sleep(time.Minute)
+				c.nodes[1].wantEntries("data/t-0", "data")
+				c.delete(topicID)
+				c.settle()
+				c.nodes[1].wantEntries("data/t-0.ID-stray", "data")
+			})
+		})
+	}
+}
+
 // If other replicas are in sync, one of them becomes the leader before the unidentified log is
 // recreated.
 func TestLogWithUnknownTopicIsFetchedAgain(t *testing.T) {

@@ -800,4 +800,11 @@ var found = []Bug{
 		Fixed: "controller: elect a log that starts at the end of the candidate's",
 		test:  "internal/protocol/logreport.TestSupersedes",
 	},
+	{
+		Name:  "unidentified-log-outlives-replica",
+		Seen:  "a node keeps the log of a replica that was reassigned to other nodes",
+		Cause: "a power loss had emptied the log's partition.metadata, and the replica was removed before the node had replaced that log",
+		Fixed: "replica: set aside the unidentified log of a removed replica",
+		test:  "broker/replica.TestRemovedReplicaWithUnknownTopicIsSetAside",
+	},
 }
