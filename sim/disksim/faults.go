@@ -139,9 +139,10 @@ func (d *Disk) rot(f *File, p []byte, off int64) {
 	}
 	first := off / sectorSize
 	sector := first + d.rng.Int64N((off+int64(len(p))-1)/sectorSize-first+1)
-	from, to := max(sector*sectorSize, off), min((sector+1)*sectorSize, off+int64(len(p)))
-	if from == off && to-from <= unprotected {
-		return // no reader could detect the corruption
+	end := off + int64(len(p))
+	from, to := max(sector*sectorSize, off), min((sector+1)*sectorSize, end)
+	if from == off && to-from <= unprotected { // no reader could detect that, so garble the next sector, if any
+		from, to = to, min(to+sectorSize, end)
 	}
 	for at := from; at < to; at++ {
 		p[at-off] ^= byte(1 + d.rng.IntN(255))

@@ -159,6 +159,24 @@ func TestRotGarblesASectorOnce(t *testing.T) {
 	}
 }
 
+// Otherwise a verification that starts just before a sector's end could succeed, while every read of a
+// later batch fails.
+func TestRotOfEveryReadSparesNoReadThatStartsNearASectorEnd(t *testing.T) {
+	d := newDisk(1, disksim.Params{})
+	f, good := create(t, d, "a.log"), fill('x', 1)
+	write(t, f, good, 0)
+	d.SetFaults(disksim.Faults{RotPPM: always, RotSuffixes: []string{".log"}})
+	for range 50 {
+		got := make([]byte, 100)
+		if _, err := f.ReadAt(got, 502); err != nil {
+			t.Fatal(err)
+		}
+		if !bytes.Equal(got[:10], good[:10]) || bytes.Equal(got[10:], good[10:100]) {
+			t.Fatalf("got %q, want 10 intact bytes and a garbled second sector", got)
+		}
+	}
+}
+
 func TestMisdirectedWriteHitsAnotherBlock(t *testing.T) {
 	for seed := range uint64(50) {
 		d := newDisk(seed, disksim.Params{})
