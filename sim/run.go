@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/chaos/workload"
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
@@ -413,8 +412,10 @@ func (r *run) checkResult() error {
 	r.view.CheckWriteLatency(r.simulation.Now(), table)
 	if promises.Progress {
 		r.reportOverdue(oracle.Overdue(&r.plan, table))
-		for _, detail := range workload.Undone(&r.plan, table) { // A succession must not set a group back.
-			r.violate("group-stuck", detail)
+		final := oracle.FinalReading(&r.plan, table)
+		final.Outages, final.Ledger = r.settling.outages, &r.view.Ledger
+		for _, item := range final.UnfinishedGroups() { // A succession must not set a group back.
+			r.violate(item.Check, item.Detail)
 		}
 		if err := r.checks.Settled(r.simulation.Now()); err != nil {
 			return err

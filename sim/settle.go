@@ -101,7 +101,7 @@ func (r *run) awaitReaders() {
 	r.await(func() []oracle.Item {
 		reading := oracle.Reading{
 			Plan: &r.options.Plan, History: r.collect(&r.history), Offsets: r.collect(&r.settling.offsets),
-			Before: math.MaxInt64, TransactionMax: r.transactionWait(), Ledger: &r.view.Ledger,
+			Before: math.MaxInt64, TransactionMax: r.transactionWait(), Outages: r.settling.outages, Ledger: &r.view.Ledger,
 		}
 		items := slices.Concat(reading.PendingConsumers(), reading.PendingGroups())
 		if len(items) > 0 && !observed {

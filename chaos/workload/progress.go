@@ -2,7 +2,6 @@ package workload
 
 import (
 	"slices"
-	"time"
 
 	"odradek/chaos"
 	"odradek/internal/harness/oracle"
@@ -14,25 +13,16 @@ import (
 // MemberMargin is how long group members are planned to run after the producers have stopped.
 const MemberMargin = chaos.Duration(3e9)
 
-// readLag exempts the records that were acknowledged shortly before the producers stopped.
-const readLag = 2 * time.Second
-
-func reading(plan *chaos.Plan, table *history.Table) oracle.Reading {
-	return oracle.Reading{Plan: plan, History: table, Offsets: table, Before: plan.Phases.HealEnd().D() - readLag}
-}
-
 // Undone returns one description for each partition in which a group has not caught up, according to
 // the last lookup of its offsets.
 func Undone(plan *chaos.Plan, table *history.Table) []string {
-	return oracle.Details(slices.DeleteFunc(reading(plan, table).PendingGroups(), func(item oracle.Item) bool {
-		return !slices.ContainsFunc(table.Committed, func(lookup history.CommitOp) bool { return lookup.Group == item.Subject })
-	}))
+	return oracle.Details(oracle.FinalReading(plan, table).UnfinishedGroups())
 }
 
 // Starved returns one description for each partition in which a consumer has not caught up, and has
 // read nothing since the faults ended.
 func Starved(plan *chaos.Plan, table *history.Table) []string {
-	return oracle.Details(slices.DeleteFunc(reading(plan, table).PendingConsumers(), func(item oracle.Item) bool {
+	return oracle.Details(slices.DeleteFunc(oracle.FinalReading(plan, table).PendingConsumers(), func(item oracle.Item) bool {
 		return slices.ContainsFunc(table.Reads, func(s history.ReadStep) bool {
 			return s.Process == item.Subject && s.Partition == item.Partition && !s.Assign && s.After > s.Offset && s.Done > int64(plan.Phases.FaultsEnd())
 		})

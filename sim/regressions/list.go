@@ -807,4 +807,11 @@ var found = []Bug{
 		Fixed: "replica: set aside the unidentified log of a removed replica",
 		test:  "broker/replica.TestRemovedReplicaWithUnknownTopicIsSetAside",
 	},
+	{
+		Name:  "groups-after-unclean-election",
+		Seen:  "groups seem to be stuck after an unclean election of the offsets topic",
+		Cause: "the check did not wait for the sessions of the reloaded members, and expected static members to rebalance",
+		Fixed: "oracle: allow for a coordinator that needed an unclean election",
+		test:  "internal/harness/oracle.TestGroupsAfterAnOutageOfTheirCoordinator",
+	},
 }

@@ -92,7 +92,7 @@ func wrote(r *Run) bool        { return acked(func(history.SendOp) bool { return
 func idempotent(r *Run) bool   { return acked(func(s history.SendOp) bool { return s.Idempotent })(r) }
 func copied(r *Run) bool       { return acked(func(s history.SendOp) bool { return s.Copies >= 0 })(r) }
 func tiered(r *Run) bool       { return someTopic((*chaos.Plan).Tiers)(r) }
-func keepsOffsets(r *Run) bool { return !r.History.Header.Promises.MayForget("__consumer_offsets") }
+func keepsOffsets(r *Run) bool { return !r.History.Header.Promises.MayForget(offsetsTopic) }
 func committed(r *Run) bool    { return len(r.History.Commits) > 0 && keepsOffsets(r) }
 
 func read(r *Run) bool {

@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -115,6 +116,42 @@ func TestReadersMustReachTheLastRecordThatRemains(t *testing.T) {
 		reading := Reading{Plan: plan, History: table, Offsets: table, Before: time.Second}
 		expect(t, name+", consumer", reading.PendingConsumers(), test.want)
 		expect(t, name+", group", reading.PendingGroups(), test.want)
+	}
+}
+
+func TestGroupsAfterAnOutageOfTheirCoordinator(t *testing.T) {
+	const session = 7 * time.Second
+	added, offsets := history.Partition{Topic: "t", Index: 1}, []history.Partition{{Topic: offsetsTopic}}
+	for name, test := range map[string]struct {
+		group     chaos.Group
+		outages   []history.Partition
+		partition history.Partition
+		committed []history.Position
+		want      []time.Duration // the Wait of each item
+	}{
+		"no outage":         {chaos.Group{Static: true}, nil, added, nil, []time.Duration{0}},
+		"another outage":    {chaos.Group{Static: true}, []history.Partition{t0}, added, nil, []time.Duration{0}},
+		"dynamic members":   {chaos.Group{}, offsets, added, nil, []time.Duration{session}},
+		"consumer protocol": {chaos.Group{Static: true, Protocol: chaos.ConsumerProtocol}, offsets, added, nil, []time.Duration{session}},
+		"initial partition": {chaos.Group{Static: true}, offsets, t0, nil, []time.Duration{session}},
+		"once assigned":     {chaos.Group{Static: true}, offsets, added, []history.Position{{Topic: "t", Partition: 1, Offset: 2}}, []time.Duration{session}},
+		"never assigned":    {chaos.Group{Static: true}, offsets, added, nil, nil},
+	} {
+		plan, g := smallPlan(), test.group
+		g.Name, g.Topics, g.Session = "g", []string{"t"}, chaos.Duration(session)
+		plan.Groups = []chaos.Group{g}
+		table := &history.Table{
+			Sends:     []history.SendOp{{Asked: test.partition, Partition: test.partition.Index, Acks: history.AcksAll, Outcome: history.OK, Offset: 4, Txn: -1}},
+			Committed: []history.CommitOp{{Group: "g", Positions: test.committed}},
+		}
+		reading := Reading{Plan: plan, History: table, Offsets: table, Before: time.Second, Outages: test.outages, Ledger: &Ledger{}}
+		var got []time.Duration
+		for _, item := range reading.PendingGroups() {
+			got = append(got, item.Wait)
+		}
+		if excused := reading.Ledger.Excused("group-stuck", "g"); !slices.Equal(got, test.want) || excused != (test.want == nil) {
+			t.Errorf("%s: got items that may wait for %v, excused: %t, want %v", name, got, excused, test.want)
+		}
 	}
 }
 

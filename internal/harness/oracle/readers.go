@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"odradek/chaos"
@@ -24,8 +25,20 @@ type Reading struct {
 	Before time.Duration
 	// TransactionMax is how long an open transaction may block a read_committed consumer.
 	TransactionMax time.Duration
-	Ledger         *Ledger // may be nil
+	// Outages lists the partitions that needed an unclean election.
+	Outages []history.Partition
+	Ledger  *Ledger // may be nil if there are no Outages
 }
+
+// readLag exempts the records that were acknowledged shortly before the producers stopped.
+const readLag = 2 * time.Second
+
+// FinalReading returns the Reading of a complete history whose clients stopped at the planned times.
+func FinalReading(plan *chaos.Plan, table *history.Table) Reading {
+	return Reading{Plan: plan, History: table, Offsets: table, Before: plan.Phases.HealEnd().D() - readLag}
+}
+
+const offsetsTopic = "__consumer_offsets"
 
 // waiterPrefix starts the name of every process of a [chaos.Waiter].
 const waiterPrefix = "waiter-"
@@ -75,7 +88,13 @@ func (r Reading) PendingConsumers() (items []Item) {
 // group's position is its committed offset, and a share group's its start offset.
 func (r Reading) PendingGroups() (items []Item) {
 	last := r.lastRecords()
-	require := func(group string, topics []string, wait time.Duration) {
+	// The heal phase did not cover the sessions of a coordinator that returned only after an unclean election.
+	reloaded := slices.ContainsFunc(r.Outages, func(p history.Partition) bool { return p.Topic == offsetsTopic })
+	require := func(g chaos.Group, wait time.Duration) {
+		group := g.Name
+		if reloaded {
+			wait += g.Session.D()
+		}
 		var latest history.CommitOp
 		for _, lookup := range r.Offsets.Committed {
 			if lookup.Group == group {
@@ -83,11 +102,14 @@ func (r Reading) PendingGroups() (items []Item) {
 			}
 		}
 		for _, p := range sortedPartitions(last) {
-			if !slices.Contains(topics, p.Topic) {
+			if !slices.Contains(g.Topics, p.Topic) {
 				continue
 			}
 			r.Ledger.Examined("group-stuck")
-			if done := latest.Offset(p); done <= last[p] {
+			switch done := latest.Offset(p); {
+			case done < 0 && reloaded && g.Static && g.Protocol == "" && r.Plan.Added(p):
+				r.Ledger.Excuse("group-stuck", StaticRejoin, group)
+			case done <= last[p]:
 				items = append(items, Item{
 					Check: "group-stuck", Partition: p, Subject: group, Progress: done, Wait: wait,
 					Detail: fmt.Sprintf("group %s has processed up to offset %d of %s; offset %d was acknowledged", group, done, p, last[p]),
@@ -96,12 +118,24 @@ func (r Reading) PendingGroups() (items []Item) {
 		}
 	}
 	for _, g := range r.Plan.Groups {
-		require(g.Name, g.Topics, 0)
+		require(g, 0)
 	}
 	for _, g := range r.Plan.Shares {
-		require(g.Name, g.Topics, r.transactionWait(g.Committed))
+		require(chaos.Group{Name: g.Name, Topics: g.Topics, Session: r.shareSession()}, r.transactionWait(g.Committed))
 	}
 	return items
+}
+
+// UnfinishedGroups is like PendingGroups, but omits the groups whose offsets were never looked up.
+func (r Reading) UnfinishedGroups() []Item {
+	return slices.DeleteFunc(r.PendingGroups(), func(item Item) bool {
+		return !slices.ContainsFunc(r.Offsets.Committed, func(lookup history.CommitOp) bool { return lookup.Group == item.Subject })
+	})
+}
+
+func (r Reading) shareSession() chaos.Duration {
+	ms, _ := strconv.Atoi(cmp.Or(r.Plan.Cluster.Config["group.share.session.timeout.ms"], "45000")) // the brokers have accepted it
+	return chaos.Duration(time.Duration(ms) * time.Millisecond)
 }
 
 func (r Reading) transactionWait(readCommitted bool) time.Duration {
