@@ -66,7 +66,7 @@ var All = []Scenario{
 		Expected: "Each transaction is visible completely or not at all, matching the result that its client received.",
 		Source: Source{"Jepsen: Bufstream 0.1.0", "https://jepsen.io/analyses/bufstream-0.1.0",
 			"Kafka's transaction protocol did not order its messages, so that a late commit or abort could end the next transaction: writes were lost, aborted " +
-				"ones read, and transactions torn. The analysis concerns Kafka as well."},
+				"writes were read, and transactions were committed in part. The analysis applies to Apache Kafka too."},
 		Processes: true,
 	},
 	{
@@ -103,7 +103,7 @@ var All = []Scenario{
 	{
 		Name: "last-replica", Title: "the last replica standing",
 		Happens: "Two of three replicas are isolated one after the other and leave the ISR. Then the last one loses power, and with it its unsynced records.",
-		Expected: "The last replica must not lead before it has caught up. The partition waits for a replica that has all acknowledged records, and nothing is " +
+		Expected: "The replica that lost records must not lead before it has caught up. The partition waits for a replica that has all acknowledged records, and nothing is " +
 			"lost.",
 		Source: Source{"KIP-966: Eligible Leader Replicas", kip966,
 			"The last member of the ISR was re-elected after an unclean shutdown, and the other replicas then truncated records that only they still had."},
@@ -151,8 +151,8 @@ var All = []Scenario{
 	{
 		Name: "restored-quorum", Title: "all controllers restored from a backup",
 		Happens: "The three voters are restored from backups while two brokers, which have applied newer metadata, keep running.",
-		Expected: "The brokers detect that the quorum's log went backwards and stop. After a restart they follow the quorum. " +
-			"The records that they have survive.",
+		Expected: "The brokers stop when they detect that the quorum has lost entries of its log. " +
+			"After a restart, they follow the quorum again, and keep their records.",
 		Source: Source{"Disaster recovery (etcd)", "https://etcd.io/docs/current/op-guide/recovery/",
 			"A cluster that has permanently lost its quorum is recreated from a snapshot, which may lack the latest writes."},
 	},
@@ -166,8 +166,8 @@ var All = []Scenario{
 	},
 	{
 		Name: "migration", Title: "a migration from Kafka and back, with killed commands",
-		Happens: "A second cluster with ACLs stands in for Kafka. Its topics are mirrored and switched to the first cluster, and then back. " +
-			"The switch command is killed both before and after it becomes final, and a broker crashes. Meanwhile, clients create, " +
+		Happens: "A second cluster with ACLs stands in for Kafka. Its topics are mirrored and switched to the main cluster, and then back. " +
+			"The switch command is killed both before and after the switch becomes final, and a broker crashes. Meanwhile, clients create, " +
 			"re-create, compact and trim topics, and rewind groups.",
 		Expected: "After a successful switch, the target has every topic, record, setting and group position. After a failure or an undo, the " +
 			"source is writable.",

@@ -61,7 +61,7 @@ The rules record nothing for these, because any value would be invented. Their p
 §process_cpu_seconds_total§, §process_open_fds§ and the other §process_§ metrics have the same names as in the JMX exporter, and need no rule.
 
 ### kafka_exporter and kafka_consumergroup_lag
-kafka_exporter is a Kafka client, so it needs no rules: point it at the new cluster. It exports §kafka_consumergroup_lag§, and so does every node. If Prometheus scrapes both, a query such as §sum by (consumergroup) (kafka_consumergroup_lag)§ returns **about twice the lag**. Keep one source:
+kafka_exporter is a Kafka client, so it works with odradek as it is: point it at the new cluster. It exports §kafka_consumergroup_lag§, and so does every node. If Prometheus scrapes both, a query such as §sum by (consumergroup) (kafka_consumergroup_lag)§ returns **about twice the lag**. Keep one source:
 
 - If you use kafka_exporter only for that metric, stop it. The nodes' series has a §partition§ label only with §metrics.partitions.enable=true§, and [excludes transaction markers](#consumer-lag), so it can be lower.
 - If you need its other metrics, such as §kafka_topic_partition_current_offset§, drop the nodes' series in their scrape job. §odradek_group_lag_records§ has the same values.

@@ -111,7 +111,7 @@ func ignoredKeys() string {
 		"Only the keys of TLS and SASL can be set for a single listener. Any other key with the prefix `listener.name.NAME.` is ignored with a warning. " +
 		"For example, `max.connections` and `max.connection.creation.rate` can be set only for a whole node.\n\n" +
 		topics +
-		"The following list applies only to the configuration files of clients and mirrors, and not to those of nodes. Such files may contain these keys, but the keys do not affect connections. `odradek produce` and `odradek consume` use some of them:\n\n" +
+		"The configuration file of a client or a mirror may contain the keys below, which have no effect on its connections. `odradek produce` and `odradek consume` use some of them for other purposes. The list does not apply to the configuration of a node:\n\n" +
 		codeList(config.IgnoredClientKeys()) + "\n\n"
 }
 

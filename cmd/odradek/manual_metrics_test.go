@@ -28,7 +28,7 @@ The key §metrics.listen§ in the properties file does the same. The node then s
 
 With §metrics.listen=https://0.0.0.0:9404§ the port uses TLS, with the certificate of the §ssl.*§ keys ([Security](security.md#certificates)), or a separate one in §listener.name.http.ssl.keystore.location§.
 
-The port requires no authentication, so any client that reaches it can read the names of your topics and consumer groups. Unlike a Kafka listener, it is therefore bound to loopback if its address has no host, as in §:9404§.
+The metrics require no authentication, so any client that reaches their port can read the names of your topics and consumer groups. Unlike a Kafka listener, it is therefore bound to loopback if its address has no host, as in §:9404§.
 
 ## Prometheus and Grafana
 - [prometheus.yml](../deploy/prometheus/prometheus.yml) scrapes the nodes of a cluster.
@@ -60,7 +60,7 @@ A node also counts connections by the name and version of the client's software.
 | §total§ | the sum of the phases above | |
 | §throttle§ | the delay that a quota imposes on the client's next request; as in Kafka, it is not part of §total§ | §odradek_connections_throttled§ and the client's quotas |
 
-The phases start once the node has read a request from its socket. They don't include the time for which the request waits to be read. Such a wait occurs if the node is short of memory for requests, or is still handling a fetch on the same connection.
+The times in this table are measured from the moment at which the node has read a request from its socket. They don't include the time for which the request waits to be read. Such a wait occurs if the node is short of memory for requests, or is still handling a fetch on the same connection.
 
 A second metric, §odradek_request_duration_seconds§, exists for every API. It measures only the time from the start of the handler until the response is ready.
 
@@ -76,9 +76,9 @@ The metrics, §odradek group --describe§, §odradek doctor§ and the console co
 | transaction markers and aborted records | don't count |
 | records of open transactions | count |
 
-In a transactional or compacted topic, not every offset holds a record that a consumer receives. To count the records, the leader reads the next 128 KiB of unread batches. Beyond that, it assumes one record per offset. A large lag in such a topic can therefore be too high, but never too low. Kafka's tools assume one record for every offset, so they may show a higher lag.
+In a transactional or compacted topic, not every offset holds a record that a consumer receives. To count the records, the leader reads 128 KiB of batches, starting at the committed offset. Beyond that, it assumes one record per offset. For a consumer that is far behind, the reported lag can therefore be too high, but never too low. Kafka's tools assume one record for every offset, so they may show a higher lag.
 
-To limit the cost, a node reports the lag for at most 200,000 committed offsets, each of which belongs to one group and one partition. It reads the log for only 10,000 of them, so only those also have a lag in seconds.
+To limit the cost, a node reports the lag for at most 200,000 committed offsets, each of which belongs to one group and one partition. Only 10,000 of them also get a lag in seconds, because the node has to read a timestamp from the log for each.
 
 ## Logs
 §odradek serve --log-format json§ writes one JSON object per line. Each component has its own log level, which can be changed at run time and is reset by a restart:
