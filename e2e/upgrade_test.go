@@ -31,7 +31,7 @@ import (
 // The commits of the releases from which clusters are upgraded.
 const (
 	oldestRelease = "061cb47" // supports only metadata.version 4.2
-	latestRelease = "f35f1b53"
+	latestRelease = "e7b7b3a2"
 )
 
 var allReleases = flag.Bool("all-releases", false, "upgrade from every release, not only from the latest")
@@ -44,7 +44,7 @@ const loadTopic = "load"
 func TestRollingUpgrade(t *testing.T) {
 	releases := []string{latestRelease}
 	if *allReleases {
-		releases = append(releases, "d28ddae3", "302f8e01", "2eaa27a2", "bb256b8", oldestRelease)
+		releases = append(releases, "f35f1b53", "d28ddae3", "302f8e01", "2eaa27a2", "bb256b8", oldestRelease)
 	}
 	for _, release := range releases {
 		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })

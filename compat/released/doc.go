@@ -9,6 +9,7 @@
 //	302f8e01  4       the same, with checksums in checkpoints, digests of segments, and the marks of a clean stop
 //	d28ddae3  5       the same, and a share group whose rejected records wait for their dead-letter topic
 //	f35f1b53  6       the same, and the history of changes, a protected topic, and a deleted topic that is kept
+//	e7b7b3a2  7       the same, and a checkpoint within an active segment, and a topic that `undo --replace` has renamed
 //
 // Each release has a directory in testdata: clean.tar.zst has the files of a node that was stopped, killed.tar.zst of one that was
 // killed, and expected.zst has a line for everything that a client could read from them ([Print]). These files never change.
