@@ -149,6 +149,10 @@ func isCrossOrigin(r *http.Request) bool {
 func (g *Gate) authenticate(r *http.Request, peer *Peer) (identity broker.Identity, err error) {
 	started, credentials := time.Now(), peer.Credentials
 	authorization := r.Header.Get("Authorization")
+	// Some registry clients send an empty name and password if their URL has none.
+	if user, password, ok := r.BasicAuth(); ok && user == "" && password == "" {
+		authorization = ""
+	}
 	scheme, token, _ := strings.Cut(authorization, " ")
 	if strings.EqualFold(scheme, "Bearer") {
 		credentials.Token = strings.TrimSpace(token)

@@ -97,6 +97,8 @@ func TestGateAdmitsOrRejectsRequests(t *testing.T) {
 		{"token", "POST /client/x", []string{"Authorization: bearer t"}, 200, "ann writes=true"},
 		{"unknown scheme", "POST /client/x", []string{"Authorization: Digest x"}, 401, "Unauthorized"},
 		{"no credentials", "POST /client/x", nil, 200, "ANONYMOUS writes=false"},
+		{"empty name and password", "POST /client/x", []string{"Authorization: Basic Og=="}, 200, "ANONYMOUS writes=false"},
+		{"password without a name", "POST /client/x", []string{"Authorization: Basic OnNlc2FtZQ=="}, 401, "Unauthorized"},
 		{"unknown path", "GET /client", nil, 404, ""},
 		{"wrong method", "POST /public", nil, 405, ""},
 		{"page of another site", "POST /client/x", []string{password, "Origin: https://other.example"}, 403, "other sites"},
