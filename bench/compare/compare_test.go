@@ -118,9 +118,10 @@ func TestPage(t *testing.T) {
 	at := 0
 	for _, want := range []string{
 		"# odradek compared with Apache Kafka", "at commit abc; 2 cores", "\n    make bench-peer\n",
-		"\n| produce against limit | MiB/s | 70.0 | 100 | 0.700 | – | 1.00 | 1.00 | 1.000 | client | client | 1 |\n",
 		"\n| produce 1KB rf1 | MiB/s | 300 | 100 | 3.000 | 0.00 | 1.00 | 4.00 | 0.250 | client | client | 3 |\n",
 		"\n| start rf1 | ms | 25.0 | 3000 | 0.008 | 0.33 |  |  |  |  |  | 2 |\n",
+		"\n## Compared with a bare process\n", "\n| row | unit | ours | bare process | ratio |",
+		"\n| produce against limit | MiB/s | 70.0 | 100 | 0.700 | – | 1.00 | 1.00 | 1.000 | client | client | 1 |\n",
 	} {
 		i := strings.Index(text[at:], want)
 		if i < 0 {

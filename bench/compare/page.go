@@ -18,8 +18,14 @@ type Page struct {
 	Curves   string // file name of the page with the curves, for a link; empty if there is none
 }
 
+// bareProcess is how a page names limitSide.
+const bareProcess = "bare process"
+
 // Title returns a title that names both sides.
 func (p Page) Title() string {
+	if p.Sides[1] == bareProcess {
+		return "Compared with a bare process"
+	}
 	if p.Sides[1] == "peer" {
 		return "odradek compared with Apache Kafka"
 	}
@@ -28,6 +34,9 @@ func (p Page) Title() string {
 
 // How returns paragraphs that explain the figures.
 func (p Page) How() []string {
+	if p.Sides[1] == bareProcess {
+		return []string{"The bare process is no broker. It only moves the same bytes, in batches of the same size, from a connection to a file and back."}
+	}
 	sides := ""
 	if p.Sides[1] == "peer" {
 		sides = `"ours" is odradek, "peer" is Apache Kafka. `
@@ -48,8 +57,7 @@ func (p Page) How() []string {
 				"page cache. Start rows measure from the start of the process to its responses to ApiVersions and Metadata.",
 			"An acknowledged record is in the page cache of every in-sync replica, the default of both sides; in durable rows it is fsynced (flush.messages=1 on both sides). "+
 				"Java rows use Kafka's own producer and consumer with their defaults, each in a new JVM. Topics have three partitions unless the row names a number. "+
-				"In tls rows, clients use TLS 1.3 with the same certificate and cipher on both sides. "+
-				"Rows against limit compare with a bare process that moves the same bytes, in batches of the same size, from a connection to a file and back.")
+				"In tls rows, clients use TLS 1.3 with the same certificate and cipher on both sides.")
 	}
 	if slices.ContainsFunc(p.Groups, func(g Group) bool { return strings.HasPrefix(g.Name, "chaos_") }) {
 		how = append(how, "Rows under faults show what clients waited for before the first fault, during the faults, and after the last fault was undone. A wait counts for the phase in which most of "+
@@ -81,6 +89,21 @@ func (p Page) Rows() (all []Row) {
 	return all
 }
 
+// SplitBaseline separates the groups whose second side is the bare process, and not the page's
+// second side. Their figures must not appear under that side's name.
+func (p Page) SplitBaseline() (compared, baseline Page) {
+	compared, baseline = p, p
+	compared.Groups, baseline.Groups, baseline.Sides[1] = nil, nil, bareProcess
+	for _, g := range p.Groups {
+		if g.Sides[1] == limitSide {
+			baseline.Groups = append(baseline.Groups, g)
+		} else {
+			compared.Groups = append(compared.Groups, g)
+		}
+	}
+	return compared, baseline
+}
+
 // Heads returns the column headings for Row.Cells.
 func (p Page) Heads() []string {
 	return []string{"row", "unit", p.Sides[0], p.Sides[1], "ratio", "spread", "broker CPU s/GiB, " + p.Sides[0], p.Sides[1], "ratio", "limit, " + p.Sides[0], p.Sides[1], "rounds"}
@@ -109,9 +132,18 @@ func (p Page) Markdown() string {
 	if p.Curves != "" {
 		fmt.Fprintf(&b, "[%s](%s) has the curves and costs of every row; download it and open it in a browser.\n\n", p.Curves, p.Curves)
 	}
-	fmt.Fprintf(&b, "| %s |\n|---|---|---:|---:|---:|---:|---:|---:|---:|---|---|---:|\n", strings.Join(p.Heads(), " | "))
-	for _, row := range p.Rows() {
-		fmt.Fprintf(&b, "| %s |\n", strings.Join(row.Cells(), " | "))
+	compared, baseline := p.SplitBaseline()
+	compared.writeTable(&b)
+	if len(baseline.Groups) > 0 {
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", baseline.Title(), baseline.How()[0])
+		baseline.writeTable(&b)
 	}
 	return b.String()
+}
+
+func (p Page) writeTable(b *strings.Builder) {
+	fmt.Fprintf(b, "| %s |\n|---|---|---:|---:|---:|---:|---:|---:|---:|---|---|---:|\n", strings.Join(p.Heads(), " | "))
+	for _, row := range p.Rows() {
+		fmt.Fprintf(b, "| %s |\n", strings.Join(row.Cells(), " | "))
+	}
 }

@@ -12,11 +12,15 @@ import (
 // Comparison builds the page that compares two sides: their ratios, a table of all rows, and the
 // charts and resource usage of each benchmark.
 func Comparison(p compare.Page) reports.Measurement {
+	compared, baseline := p.SplitBaseline()
 	m := reports.Measurement{
 		Title: p.Title(), Sides: p.Sides[:], Commands: p.Commands, Words: p.How(),
-		Sections: append(ratioSections(p), reports.Section{Name: "Figures", Tables: []reports.Table{figureTable(p)}}),
+		Sections: append(ratioSections(compared), reports.Section{Name: "Figures", Tables: []reports.Table{figureTable(compared)}}),
 		Facts:    []reports.Fact{{Name: "Commit", Words: []string{p.Commit}}, {Name: "Date", Words: []string{p.Date}}, {Name: "Machine", Words: []string{p.Machine}}},
 		Notes:    notes,
+	}
+	if len(baseline.Groups) > 0 {
+		m.Sections = append(m.Sections, reports.Section{Name: baseline.Title(), Words: baseline.How(), Tables: []reports.Table{figureTable(baseline)}})
 	}
 	for _, g := range p.Groups {
 		if len(g.Results[0]) == 0 {
