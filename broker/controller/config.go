@@ -93,6 +93,9 @@ type Config struct {
 	// Logs describes the node's replicas of leaderless partitions. It is used after Start, and is
 	// nil on nodes without replicas.
 	Logs LogReporter
+	// Recovered, if set, reports whether this process has opened all logs that earlier ones left in a
+	// data directory. It must not wait for a disk.
+	Recovered func(dir metadata.UUID) bool
 
 	Logger *slog.Logger
 	// OnFailure is called once if the quorum's storage fails or the metadata log can't be decoded.

@@ -276,7 +276,7 @@ func (c *Controller) Close(clean bool) error {
 		c.peers.keepOnly("")
 		close(c.raftDown)
 		c.dispatch.close()
-		if clean && err == nil {
+		if clean && err == nil && c.earlierWritesSynced() {
 			c.updateUnverified()
 			c.state.Unverified = c.unverified.Load()
 			err = c.state.StoppedCleanly()

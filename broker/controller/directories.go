@@ -90,6 +90,20 @@ func (c *Controller) Returned() []metadata.UUID { return c.state.Returned() }
 // were closed cleanly, or the machine has not rebooted.
 func (c *Controller) Intact() bool { return c.state.Intact() }
 
+// Torn reports whether a data directory has logs that were not recovered after a power loss. They may
+// have holes even if Intact is true, because the start after the power loss may have been interrupted.
+func (c *Controller) Torn(d DataDir) bool { return c.state.Torn(d.ID) }
+
+func (c *Controller) isRecovered(dir metadata.UUID) bool {
+	return c.cfg.Recovered == nil || c.cfg.Recovered(dir)
+}
+
+// earlierWritesSynced reports whether the logs that this process has not opened are durable too.
+// Otherwise its stop must not count as clean, or a later power loss would go unnoticed.
+func (c *Controller) earlierWritesSynced() bool {
+	return c.state.WasClean() || !slices.ContainsFunc(c.usableDirs(), func(d DataDir) bool { return !c.isRecovered(d.ID) })
+}
+
 // StoppedCleanly reports whether the node's previous process closed all logs, so that the node
 // registers without metadata.UnverifiedLogs.
 func (c *Controller) StoppedCleanly() bool { return c.state.WasClean() && !c.unverified.Load() }

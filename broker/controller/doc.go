@@ -73,6 +73,9 @@
 // current, so logs are compared before such a node is elected (logreports.go). A node that did not
 // stop cleanly may run on a backup, so it waits for that comparison (decide/recovery.go).
 //
+// A start may be interrupted before it has opened the logs. So broker.state remembers a power loss
+// until they are recovered (Controller.Torn), and a stop before then does not count as clean.
+//
 // # Elections without an ISR
 //
 // The last in-sync replicas are the latest ISR that had min.insync.replicas members, and any replica

@@ -232,6 +232,12 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 			}
 		}
 		logsOpen := c.isReady()
+		if logsOpen {
+			if err := c.state.NoteRecovered(c.isRecovered); err != nil {
+				c.fail(fmt.Errorf("%s: %w", datadir.StateName, err))
+				return true
+			}
+		}
 		wantFence := !logsOpen || !c.isRegisteredIn(image)
 		sentAt := time.Now()
 		resp, version, err := c.heartbeat(ctx, image, wantFence, false)

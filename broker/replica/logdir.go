@@ -26,6 +26,9 @@ type LogDir struct {
 	Returned bool
 	// Replaced is set if the directory is new, and another one had its path before.
 	Replaced bool
+	// Torn is set if the directory has logs that were not recovered after a power loss. They may have
+	// holes even if ManagerConfig.Intact is set.
+	Torn bool
 	// Reserve is the directory's reserved disk space, which also reports when the disk is full. If
 	// it is nil, the directory is never considered full.
 	Reserve *room.Reserve
@@ -44,12 +47,16 @@ type logDir struct {
 	vital      bool
 	returned   bool
 	replaced   bool
+	writesKept bool // no power loss can have left holes in its logs
+	scanned    bool // its logs were listed at startup
 	root       dirSyncer
 	checkpoint *checkpointer
 	closedEnds map[partitionName]int64 // see closedEndsFile; read-only after startup
 	scrubber   *scrubber
 	// logCheckpoints bounds what a recovery of the directory's logs reads.
 	logCheckpoints *commitlog.Checkpointer
+	// unrecovered counts the logs of earlier processes that this one has not opened or deleted yet.
+	unrecovered atomic.Int32
 	// jobs opens, deletes and closes the directory's logs, num.recovery.threads.per.data.dir at a
 	// time.
 	jobs *jobs
@@ -70,6 +77,7 @@ type logDir struct {
 
 func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
 	d := &logDir{manager: m, path: cfg.Path, absolute: env.AbsolutePath(m.cfg.Disk, cfg.Path), id: cfg.ID, vital: cfg.Vital, returned: cfg.Returned, replaced: cfg.Replaced, reserve: cfg.Reserve}
+	d.writesKept = m.cfg.Intact && !cfg.Torn
 	d.checkpoint = &checkpointer{dataDir: d, writing: make(chan struct{}, 1), stored: map[partitionName]int64{}}
 	d.scrubber = &scrubber{dataDir: d, checkpoint: scrubCheckpoint{dataDir: d}}
 	d.jobs = &jobs{limit: int(m.cfg.RecoveryThreads), spawn: m.spawn}
@@ -130,6 +138,7 @@ func (d *logDir) prepare() error {
 	}
 	m.findAside(d, names)
 	d.findTruncated(names)
+	d.scanned = true
 	return nil
 }
 

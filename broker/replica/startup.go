@@ -1,6 +1,11 @@
 package replica
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"odradek/broker/metadata"
+)
 
 // startupReportInterval is how often a node logs its progress while it opens its logs.
 const startupReportInterval = 5 * time.Second
@@ -23,6 +28,26 @@ func (m *Manager) awaitLogs(partitions []*Partition) {
 		}
 	}
 	close(m.ready)
+}
+
+// Recovered reports whether the logs that earlier processes left in a data directory have all been
+// opened, and so are durable and free of torn writes. That may be later than Ready, because an attempt
+// to open a log can fail. It does not wait for a disk.
+func (m *Manager) Recovered(dir metadata.UUID) bool {
+	select {
+	case <-m.ready:
+		return slices.ContainsFunc(m.dirs, func(d *logDir) bool { return d.id == dir && d.scanned && d.unrecovered.Load() == 0 })
+	default:
+		return false
+	}
+}
+
+// noteRecovered is called when the log has been opened or deleted.
+func (l *location) noteRecovered() {
+	if l.unrecovered {
+		l.unrecovered = false
+		l.dataDir.unrecovered.Add(-1)
+	}
 }
 
 // StartupProgress returns how many of the logs that Ready waits for are open or offline. total is 0

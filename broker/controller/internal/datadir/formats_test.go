@@ -87,7 +87,7 @@ func TestBrokerStateGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(s.Registered(12), s.StoppedCleanly()); err != nil {
+	if err := errors.Join(s.Registered(12), s.NoteRecovered(func(metadata.UUID) bool { return true }), s.StoppedCleanly()); err != nil {
 		t.Fatal(err)
 	}
 	text := golden(t, disk, StateName, "broker.state_v1_gaps")

@@ -17,6 +17,10 @@ type seenDirectory struct {
 	// Away is set when the node starts without this directory. It is cleared when the node next
 	// registers with the directory present.
 	Away bool `json:"away,omitempty"`
+	// Torn is set when the directory may have lost unsynced writes, and is cleared when all of its
+	// logs have been recovered. The boot ID and Mount can't show that, because every start replaces
+	// them. Earlier releases drop it.
+	Torn bool `json:"torn,omitempty"`
 }
 
 // seenMax limits State.Seen. It is many times the number of directories that a node has.
@@ -54,6 +58,7 @@ func (s *State) updateSeen(dirs []Dir, mounts map[metadata.UUID]string) {
 		}
 	}
 	for i := range s.Seen {
+		s.Seen[i].Torn = s.Seen[i].Torn || !s.intact
 		if !slices.Contains(s.available, s.Seen[i].ID) {
 			s.Seen[i].Away = true
 		} else if s.Seen[i].Away {
@@ -63,6 +68,26 @@ func (s *State) updateSeen(dirs []Dir, mounts map[metadata.UUID]string) {
 	if extra := len(s.Seen) - seenMax; extra > 0 {
 		s.Seen = s.Seen[extra:]
 	}
+}
+
+// Torn reports whether a directory's logs may have holes from a power loss, which need not be recent.
+func (s *State) Torn(id metadata.UUID) bool {
+	seen := s.seen(id)
+	return seen != nil && seen.Torn
+}
+
+// NoteRecovered clears Torn for the usable directories for which recovered returns true.
+func (s *State) NoteRecovered(recovered func(metadata.UUID) bool) error {
+	changed := false
+	for _, id := range s.available {
+		if s.Torn(id) && recovered(id) {
+			s.seen(id).Torn, changed = false, true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	return s.Save()
 }
 
 // replacementID stands in State.Seen for a directory that took the place of this one.
