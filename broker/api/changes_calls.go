@@ -50,7 +50,7 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 		result = h.keptTopics(c, img, listing)
 	case op == changes.OpReplace && img.Level() < metadata.Level46:
 		err = callErrorf(kerr.UnsupportedVersion, "a topic can be replaced once the upgrade is finalized (odradek cluster upgrade finalize)")
-	case (op == changes.OpRestore || op == changes.OpErase || op == changes.OpReplace) && json.Unmarshal(body, &target) == nil:
+	case slices.Contains([]backuprpc.Operation{changes.OpRestore, changes.OpErase, changes.OpReplace, changes.OpAppended}, op) && json.Unmarshal(body, &target) == nil:
 		err = h.changeKept(ctx, c, op, target)
 	default:
 		err = callErrorf(kerr.InvalidRequest, "call %d is unknown or malformed", op)
@@ -103,8 +103,11 @@ func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (
 		}
 		topic := changes.KeptTopic{
 			ID: metadata.FormatID(t.ID), Name: t.Name(), DeletedMs: t.DeletedMs(), ExpiresMs: t.ExpiresMs(),
-			Tiered: img.DeletedTopic(t.ID) != nil, DisplacedFrom: t.DisplacedFrom(),
+			Tiered: img.DeletedTopic(t.ID) != nil, DisplacedFrom: t.DisplacedFrom(), Appended: t.IsAppended(),
 			Mirror: t.Configs()[config.MirrorSource] != "" || t.DisplacedFrom() != "" && t.WasMirror(),
+		}
+		if topic.DisplacedFrom != "" {
+			topic.DisplacedMs = t.DisplacedMs()
 		}
 		if holder := img.Topic(t.Name()); holder != nil && kept.Find(img, holder.ID).RestoredMs() >= t.DeletedMs() {
 			topic.HolderDeletedMs = kept.Find(img, holder.ID).DeletedMs()
@@ -129,8 +132,9 @@ func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (
 	return topics
 }
 
-// changeKept restores or erases a deleted topic. A restore could put its records under a name with
-// other readers, so it needs Read on the old name. Renaming a topic needs Delete on it.
+// changeKept restores or erases a deleted topic, or marks it as appended. A restore could put its
+// records under a name with other readers, so it needs Read on the old name. Renaming a topic needs
+// Delete on it, and so does the mark, after which nothing warns of its deletion.
 func (h *Handler) changeKept(ctx context.Context, c call, op backuprpc.Operation, target changes.Target) error {
 	id, _ := metadata.ParseID(target.TopicID)
 	img, erase, replace := h.Controller.Image(), op == changes.OpErase, op == changes.OpReplace
@@ -146,6 +150,10 @@ func (h *Handler) changeKept(ctx context.Context, c call, op backuprpc.Operation
 	switch {
 	case !t.Exists() || !h.authorizeTopic(c, OpDescribe, t.Name()):
 		return callErrorf(kerr.UnknownTopicID, "the deleted topic is not kept, or you may not see it")
+	case op == changes.OpAppended && !may(OpDelete, t.Name()):
+		return callErrorf(kerr.TopicAuthorizationFailed, "appending needs the permission Delete on topic %s", t.DisplacedFrom())
+	case op == changes.OpAppended:
+		req.Appended = true
 	case erase && !may(OpDelete, t.Name()):
 		return callErrorf(kerr.TopicAuthorizationFailed, "erasing needs the permission Delete on topic %s", t.Name())
 	case !erase && (!h.authorizeTopic(c, OpRead, t.Name()) || !may(OpCreate, aclName)):

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"log/slog"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -152,10 +153,60 @@ func TestAppendStartsOnlyIfItCanFinish(t *testing.T) {
 		{line: "config alter topic t max.message.bytes=3000"},
 		{line: "acl add --allow-principal User:ANONYMOUS --operation read --operation write -t t"},
 		{line: appendAll, want: "permission Delete", fails: true},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation delete -t t"},
+		{line: "undo --topic t --append --execute", want: "permission DescribeConfigs", fails: true},
 		{line: "consume t --until end", want: "!small"},
 		{line: "acl add --allow-principal User:ANONYMOUS --operation all -t t"},
 		{line: appendAll, want: "without a key … Done"},
 		{line: "consume t --until end", want: "small\nxxx"},
+	})
+}
+
+func TestUndoSurvivesToolsThatDeleteUnknownTopics(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Topic("t", 1))
+	prune := "apply --prune topics --execute " + writeTemp(t, "topics: {t: {}}")
+	runSteps(t, c, []step{
+		{line: "produce t", input: "a\n"},
+		{line: "topic delete t"},
+		{line: prune, want: "create topic t"},
+		{line: "produce t", input: "b\n"},
+		{line: "undo --topic t --execute"},
+		{line: prune, want: "t-restored: not deleted … No changes"},
+		{line: "undo --topic t --replace --execute"},
+		{line: prune, want: "has yet to append its records to t … No changes"},
+		{line: "topic delete t"},
+		{line: prune, want: "create topic t"},
+		{line: "produce t", input: "c\n"},
+		{line: "undo --topic t --replace --execute"},
+	})
+	// The older of the two renamed topics is deleted, but its records must still come first.
+	first := regexp.MustCompile(`\S+-replaced-[0-9a-f]+`).FindString(step{line: "undo --topic t --append"}.run(t, c).stdout)
+	runSteps(t, c, []step{{line: "topic delete " + first}})
+	if r := execute(t, "", "doctor", "--bootstrap-server", c.Bootstrap()[0]); r.code != 1 || !strings.Contains(r.stdout, "only in the deleted topic "+first) {
+		t.Errorf("doctor: got exit code %d and %q, want 1 and the deleted topic %s", r.code, r.stdout, first)
+	}
+	runSteps(t, c, []step{
+		{line: "undo --topic t --append", want: "Restore topic " + first + " … Nothing was changed"},
+		{line: "undo --topic t --append --execute", want: "Done"},
+		{line: "undo --topic t --append --execute", want: "nothing to append", fails: true},
+		{line: "doctor", want: "!--append"},
+		{line: "topic --list", want: "!-replaced-"},
+		{line: "consume t --until end", want: "a\nb\nc\n … !c\nb … !c\nc"},
+	})
+}
+
+func TestAppendIsNotRepeatedIfOnlyTheDeletionFailed(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Topic("t", 1))
+	runSteps(t, c, []step{{line: "topic delete t"}, {line: "topic create t"}, {line: "produce t", input: "a\n"}, {line: "undo --topic t --replace --execute"}})
+	renamed := strings.TrimSpace(regexp.MustCompile(`\S+-replaced-\S+`).FindString(step{line: "topic --list", want: "-replaced-"}.run(t, c).stdout))
+	runSteps(t, c, []step{
+		{line: "config alter topic " + renamed + " deletion.protection.enable=true"},
+		{line: "undo --topic t --append --execute", fails: true},
+		{line: "config alter topic " + renamed + " deletion.protection.enable=false"},
+		{line: "undo --topic t --append --execute", want: "whose records have been appended … Done"},
+		{line: "consume t --until end", want: "a\n … !a\na"},
 	})
 }
 
@@ -196,6 +247,8 @@ func TestUndoAppendsNoCopyThatAMirrorHasMade(t *testing.T) {
 		{line: "undo --topic t --replace --execute", want: "Done … is a mirror's copy"},
 		{line: "doctor", want: "!--append"},
 		{line: "undo --topic t --append --execute", want: "is a mirror's copy", fails: true},
+		{line: "topic delete .*-replaced-.*"},
+		{line: "doctor", want: "!--append"},
 	})
 }
 

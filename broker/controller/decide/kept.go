@@ -41,7 +41,7 @@ func (p *Plan) keepWindow(topic *metadata.Topic) time.Duration {
 // kept.
 func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects, renaming bool) {
 	previous := kept.Find(p.image(), topic.ID)
-	displacedFrom := previous.DisplacedFrom()
+	carriedOver := previous.CarryOverRecords()
 	p.addAll(previous.ForgetRecords())
 	window := p.keepWindow(topic)
 	if hasObjects {
@@ -62,7 +62,7 @@ func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects, renaming bool) {
 	}
 	now := p.settings.Now
 	p.addAll(kept.KeepRecords(topic, p.image().TopicConfig(topic.Name), partitions, now.UnixMilli(), now.Add(window).UnixMilli()))
-	p.addAll(previous.DisplacedRecords(displacedFrom))
+	p.addAll(carriedOver)
 }
 
 func (p *Plan) addAll(records []metadata.Record) {
@@ -139,6 +139,10 @@ func (p *Plan) handleHistory(req *history.Request) *history.Response {
 	case req.Outcome != nil:
 		if record := t.OutcomeRecord(*req.Outcome); record != nil {
 			p.add(record)
+		}
+	case req.Appended:
+		if t.DisplacedFrom() != "" && !t.IsAppended() && !req.ValidateOnly {
+			p.add(t.AppendedRecord())
 		}
 	case req.Replace:
 		f = p.replaceWithKept(t, req.RestoreAs, req.ValidateOnly)

@@ -27,6 +27,9 @@ type Request struct {
 
 	// Replace lets a restore displace the topic that has the name.
 	Replace bool `json:",omitempty"`
+	// Appended records that a displaced topic's records have been appended. Release 0.7.0 rejects it
+	// as a restore without a name.
+	Appended bool `json:",omitempty"`
 
 	TopicID      metadata.UUID   `json:",omitzero"`
 	Origin       *changes.Origin `json:",omitempty"`

@@ -48,6 +48,8 @@ type Options struct {
 	DryRun bool
 	// Wait is how long each request is retried while the cluster is not ready.
 	Wait time.Duration
+	// Spared, if set, returns the topics that must not be pruned, each with the reason.
+	Spared func(context.Context) (map[string]string, error)
 }
 
 // planner holds the inputs of a plan while it is built.

@@ -154,9 +154,18 @@ func (p *planner) planTopics(ctx context.Context) error {
 			p.createTopic(object{"topic", name}, p.want.topics[name])
 		}
 	}
+	// This follows the listing, so that it covers a topic that got its name just before that.
+	var spared map[string]string
+	if p.Spared != nil && slices.ContainsFunc(sortedKeys(have), func(name string) bool { return !isListed(name) }) {
+		if spared, err = p.Spared(ctx); err != nil {
+			return err
+		}
+	}
 	for _, name := range sortedKeys(have) {
 		switch o := (object{"topic", name}); {
 		case isListed(name):
+		case spared[name] != "":
+			p.note(o, "not deleted, because %s", spared[name])
 		case have[name].denied != nil:
 			p.note(o, "not deleted, because this user may not read its settings")
 		case have[name].isMirror:

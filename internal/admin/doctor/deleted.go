@@ -54,14 +54,21 @@ func deletedTopics(c *Cluster) []Finding {
 // Displaced is a topic that undo has renamed, so that a restored one could take its name.
 type Displaced struct {
 	Name, FormerName string
+	// Expires is set if the topic has been deleted.
+	Expires time.Time
 }
 
 // displacedTopics reports the second half of an undo as pending.
 func displacedTopics(c *Cluster) (findings []Finding) {
 	for _, t := range c.Displaced {
-		findings = append(findings, Finding{Warning,
-			fmt.Sprintf("the records that were written to %s while it was deleted are only in topic %s", t.FormerName, t.Name),
-			"Append them, unless no consumer needs them: odradek undo --topic " + quote.Shell(t.Name) + " --append"})
+		urgency, where, unless := Warning, "topic "+t.Name, "unless no consumer needs them"
+		if !t.Expires.IsZero() {
+			urgency, unless = Critical, "or discard them with --erase instead of --append"
+			where = fmt.Sprintf("the deleted topic %s, which is erased at %s", t.Name, t.Expires.UTC().Format(time.RFC3339))
+		}
+		findings = append(findings, Finding{urgency,
+			fmt.Sprintf("the records that were written to %s while it was deleted are only in %s", t.FormerName, where),
+			"Append them, " + unless + ": odradek undo --topic " + quote.Shell(t.Name) + " --append"})
 	}
 	return findings
 }

@@ -3,6 +3,7 @@ package topicinfo
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/internal/admin/acls"
 	"odradek/internal/mirror/transact"
 )
 
@@ -45,6 +47,24 @@ func SameValue(a, b string) bool {
 		return slices.Sorted(strings.SplitSeq(strings.ToLower(strings.ReplaceAll(list, " ", "")), ","))
 	}
 	return a == b || slices.Equal(items(a), items(b))
+}
+
+// Require returns an error that names the operations on a topic which the user may not perform.
+func Require(ctx context.Context, client *kgo.Client, name string, operations ...kmsg.ACLOperation) error {
+	t, err := Authorized(ctx, client, name, kmsg.ACLOperationDescribe)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return err
+	}
+	var missing []string
+	for _, operation := range operations {
+		if err != nil || len(t.AuthorizedOperations) > 0 && !slices.Contains(t.AuthorizedOperations, operation) {
+			missing = append(missing, acls.OperationName(operation))
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return acls.Denied(kerr.TopicAuthorizationFailed, strings.Join(missing, " and "), "topic "+name)
 }
 
 // Authorized describes a topic. It also returns an error if the cluster reports that the user may

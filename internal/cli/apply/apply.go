@@ -48,7 +48,7 @@ Exit code: 0 if the cluster matches, 1 if changes are pending, 2 if the file can
         references:              # without a version: the subject's schema in this file, or its latest
           - {name: Money, subject: money, version: 1}
 
-Each section is optional. Nothing is deleted or reset without --prune, and internal topics, mirror topics and the receipts of dead letters are never deleted.
+Each section is optional. Nothing is deleted or reset without --prune, and internal topics, mirror topics, the receipts of dead letters and the topics of an unfinished undo are never deleted.
 New and changed topics, groups, quotas and schemas are validated first, and nothing is changed if one is rejected. If a change still fails, earlier ones remain.`
 
 type options struct {
@@ -115,6 +115,7 @@ func (o *options) run(command *cobra.Command, arguments []string) error {
 	}
 	ctx, retrier := command.Context(), remote.RetrierOf(command)
 	settings := desired.Options{Prune: o.prune, DryRun: !o.execute, Wait: retrier.Timeout}
+	settings.Spared = func(ctx context.Context) (map[string]string, error) { return unfinishedUndos(ctx, client) }
 	var plan *desired.Plan
 	if err := retrier.While(ctx, isRetriable, func() (err error) {
 		plan, err = cluster.Plan(ctx, want, settings)

@@ -87,6 +87,9 @@ func (in *incident) add(c changes.Change, replace bool) (reason string) {
 	t := findKept(in.kept, c.TopicID)
 	switch {
 	case t != nil && t.DisplacedFrom != "":
+		if c.Action == changes.Delete && c.Name == t.Name && t.LiveAs == "" && t.AwaitsAppend() {
+			return "its records have not been appended; to do that, run: odradek undo --topic " + t.ID + " --append"
+		}
 	case in.created[c.TopicID]:
 		if c.Action == changes.Delete && t != nil && t.LiveAs == "" {
 			if in.restoresName(t.Name) || t.isInterim() {

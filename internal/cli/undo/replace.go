@@ -3,7 +3,6 @@ package undo
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -162,15 +161,21 @@ func (u *undoer) reviewDisplaced(ctx context.Context, restored []*keptTopic) err
 	var appendable []string
 	for _, t := range all {
 		at := slices.IndexFunc(restored, func(r *keptTopic) bool { return r.Name == t.DisplacedFrom })
-		if at < 0 || t.LiveAs == "" {
+		if at >= 0 && t.LiveAs == "" && t.AwaitsAppend() {
+			addf(&u.Next, "Topic %s may have records that were written to %s since its deletion. It has been deleted too, and is kept until %s.", t.Name, t.DisplacedFrom, formatTime(t.ExpiresMs))
+			appendable = append(appendable, t.DisplacedFrom)
+		}
+		if at < 0 || t.LiveAs == "" || t.Appended {
 			continue
 		}
 		if err := u.checkOnline(ctx, t.LiveAs); err != nil {
 			return err
 		}
 		records, err := u.countRecords(ctx, t.LiveAs)
-		if err == nil && records == 0 {
-			err = u.deleteDisplaced(ctx, t)
+		if isUnknownTopic(err) { // a tool has just deleted it
+			return remote.Reword(remote.ErrNoLeader, "topic "+t.LiveAs+" is being deleted")
+		} else if err == nil && records == 0 {
+			err = u.retireDisplaced(ctx, t)
 		}
 		if err != nil {
 			return fmt.Errorf("topic %s is restored, but checking %s failed: %w", t.DisplacedFrom, t.LiveAs, err)
@@ -191,14 +196,6 @@ func (u *undoer) reviewDisplaced(ctx context.Context, restored []*keptTopic) err
 		addf(&u.Next, "%s", appendAdvice(appendable))
 	}
 	return nil
-}
-
-func (u *undoer) deleteDisplaced(ctx context.Context, t *keptTopic) error {
-	_, err := kadm.NewClient(u.client).DeleteTopic(ctx, t.LiveAs)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return nil // a retry
-	}
-	return err
 }
 
 func acceptsAppend(t *keptTopic) bool { return !t.Mirror && !isInternal(t.Name) }

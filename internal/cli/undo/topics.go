@@ -42,6 +42,7 @@ func (u *undoer) keptTopics(ctx context.Context, q changes.KeptQuery) ([]*keptTo
 					byID[t.ID].Missing = append(byID[t.ID].Missing, int32(index))
 				}
 			}
+			byID[t.ID].Appended = byID[t.ID].Appended || t.Appended // a broker may lag, or run 0.7.0
 			byID[t.ID].Missing = slices.DeleteFunc(byID[t.ID].Missing, func(index int32) bool {
 				return int(index) < len(t.Partitions) && t.Partitions[index].Local && slices.Contains(t.Partitions[index].Candidates, node)
 			})
@@ -80,7 +81,7 @@ func (u *undoer) selectKept(ctx context.Context, selector string) ([]*keptTopic,
 	}
 	// A topic that has long been in use under another name is only renamed if its ID is given.
 	topics = slices.DeleteFunc(topics, func(t *keptTopic) bool {
-		return t.LiveAs != "" && (t.DisplacedFrom != "" || t.ID != selector && t.ExpiresMs < time.Now().UnixMilli())
+		return t.LiveAs != "" && (t.DisplacedFrom != "" || t.ID != selector && !t.AwaitsReplace(time.Now()))
 	})
 	matches := func(t *keptTopic) bool { return t.ID == selector || t.Name == selector }
 	if !slices.ContainsFunc(topics, matches) {
@@ -202,11 +203,15 @@ func (u *undoer) planRestore(ctx context.Context, t *keptTopic) error {
 
 // expectOnline makes the plan wait for the partitions of a restored topic.
 func (u *undoer) expectOnline(t *keptTopic, name string) {
+	u.findMissingLogs(t)
+	u.checks = append(u.checks, func(ctx context.Context) error { return u.checkOnline(ctx, name) })
+}
+
+func (u *undoer) findMissingLogs(t *keptTopic) {
 	if len(t.Missing) > 0 {
 		addf(&u.Conflicts, "No running node is known to have all records of %s in partitions %s: their nodes are down, or have erased them for disk space. "+
 			"These partitions would stay offline until such a node returns, or you elect a leader uncleanly.", t.Name, cmdutil.JoinIDs(t.Missing))
 	}
-	u.checks = append(u.checks, func(ctx context.Context) error { return u.checkOnline(ctx, name) })
 }
 
 // checkOnline returns a transient error until all partitions of a restored topic can be read.

@@ -70,7 +70,7 @@ func undoCommand() *cobra.Command {
 			"A transaction that was open at the deletion is aborted, unless it is known to have committed since. " +
 			"A mirror topic that returns under another name becomes an ordinary topic.\n" +
 			"If a newer topic has the name, --replace renames that one to NAME-replaced-ID, which needs Delete. It keeps the ACLs of NAME, and accepts no records. " +
-			"--append then copies its records to the restored topic.\n" +
+			"--append then copies its records to the restored topic, even if it has been deleted since. That needs Read, Write, Delete and DescribeConfigs.\n" +
 			"Offsets and settings need the same permissions as any change of them. A share group gets back its start offsets, but not the state of later records.\n" +
 			"Records that retention, compaction or DeleteRecords have removed do not return.",
 		Example: "  odradek undo --topic orders --replace --execute\n  odradek undo --topic orders --append --execute\n  odradek undo --group billing\n  odradek undo --group billing --since -30m\n  odradek undo --since -10m --user alice --replace\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",

@@ -3,7 +3,9 @@ package changes
 import (
 	"encoding/json"
 	"slices"
+	"time"
 
+	"odradek/broker/metadata"
 	"odradek/internal/protocol/backuprpc"
 )
 
@@ -18,6 +20,8 @@ const (
 	OpReplace backuprpc.Operation = 20
 	// OpPastOffsets goes to a group's coordinator. A Query with Name and UntilMs returns PastOffsets.
 	OpPastOffsets backuprpc.Operation = 21
+	// OpAppended records that the records of a displaced topic, the Target, have been appended.
+	OpAppended backuprpc.Operation = 22
 )
 
 // Query selects changes. A zero field matches all.
@@ -80,9 +84,26 @@ type KeptTopic struct {
 	LiveAs string `json:"liveAs,omitempty"`
 	// DisplacedFrom is the name that the topic has ceded to a restored one.
 	DisplacedFrom string `json:"displacedFrom,omitempty"`
+	// DisplacedMs is the time at which it did so. Release 0.7.0 does not report it.
+	DisplacedMs int64 `json:"displacedMs,omitempty"`
+	// Appended is set once its records have been appended to that topic.
+	Appended bool `json:"appended,omitempty"`
 	// HolderDeletedMs is set if a restored topic has taken the name since. It is the time of that topic's
 	// deletion or last rename.
 	HolderDeletedMs int64 `json:"holderDeletedMs,omitempty"`
+}
+
+// AwaitsAppend reports whether the topic is displaced, and may have the only copy of an application's
+// records. It may have been deleted since.
+func (t KeptTopic) AwaitsAppend() bool {
+	internal := metadata.HoldsGroupState(t.DisplacedFrom) || t.DisplacedFrom == metadata.SchemasTopic
+	return t.DisplacedFrom != "" && !internal && !t.Mirror && !t.Appended
+}
+
+// AwaitsReplace reports whether the topic has recently been restored under another name. One that has
+// long been in use under that name is no longer part of an undo.
+func (t KeptTopic) AwaitsReplace(now time.Time) bool {
+	return t.LiveAs != "" && t.DisplacedFrom == "" && now.UnixMilli() <= t.ExpiresMs
 }
 
 // KeptPartition is a partition of a KeptTopic.

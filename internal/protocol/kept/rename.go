@@ -1,6 +1,7 @@
 package kept
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -14,6 +15,8 @@ import (
 //   - Its name is the result of DisplacedName.
 //   - The ACLs of its former name still apply to it, also while it is kept after a deletion.
 //   - It accepts no records, because producers that address it by ID would never leave it.
+//   - Its records are pending until a client reports that it has appended them. A deletion does not
+//     imply that, because tools delete the topics that they don't know.
 
 const displacedInfix = "-replaced-"
 
@@ -40,9 +43,33 @@ func (t Topic) DisplacedFrom() string { return t.keys["displaced.from"] }
 // DisplacedRecords returns the records that set DisplacedFrom.
 func (t Topic) DisplacedRecords(from string) []metadata.Record {
 	if from == "" {
-		return t.remove("displaced.from")
+		return t.remove("displaced.")
 	}
 	return []metadata.Record{t.set("displaced.from", from)}
+}
+
+// DisplacedMs returns the time at which a displaced topic ceded its name.
+func (t Topic) DisplacedMs() int64 { return cmp.Or(t.number("displaced.ms"), t.DeletedMs()) }
+
+// IsAppended reports whether a displaced topic's records have been appended.
+func (t Topic) IsAppended() bool { return t.DisplacedFrom() != "" && t.keys["displaced.done"] != "" }
+
+// AppendedRecord returns the record that sets IsAppended.
+func (t Topic) AppendedRecord() metadata.Record { return t.set("displaced.done", true) }
+
+// CarryOverRecords returns the records that preserve a displaced topic's state when it is deleted.
+func (t Topic) CarryOverRecords() []metadata.Record {
+	if t.DisplacedFrom() == "" {
+		return nil
+	}
+	records := append(t.DisplacedRecords(t.DisplacedFrom()), t.set("displaced.ms", t.DisplacedMs()))
+	if t.IsAppended() {
+		records = append(records, t.AppendedRecord())
+	}
+	if t.WasMirror() {
+		records = append(records, t.FormerMirrorRecord())
+	}
+	return records
 }
 
 // IsRenamed reports whether the deletion was only a change of the topic's name.

@@ -1,0 +1,40 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/protocol/changes"
+)
+
+// unfinishedUndos returns the topics to which `odradek undo` has given a temporary name, each with an
+// explanation. No file lists such a name.
+func unfinishedUndos(ctx context.Context, client *kgo.Client) (map[string]string, error) {
+	// Some brokers other than odradek and Kafka lack the request that carries the call.
+	isCarrier := func(api kmsg.ApiVersionsResponseApiKey) bool { return api.ApiKey == kmsg.AlterReplicaLogDirs.Int16() }
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "odradek", "apply"
+	if versions, err := req.RequestWith(ctx, client); err != nil || versions.ErrorCode == 0 && !slices.ContainsFunc(versions.ApiKeys, isCarrier) {
+		return nil, err
+	}
+	byNode, err := changes.CallAll[[]changes.KeptTopic](ctx, client, changes.OpKept, changes.KeptQuery{Live: true})
+	if err != nil && !changes.IsUnsupported(err) {
+		return nil, fmt.Errorf("list the topics that undo has renamed: %w", err)
+	}
+	reasons := map[string]string{}
+	for _, topics := range byNode {
+		for _, t := range topics {
+			if t.LiveAs != "" && t.AwaitsAppend() {
+				reasons[t.LiveAs] = "odradek undo --append has yet to append its records to " + t.DisplacedFrom
+			} else if t.AwaitsReplace(time.Now()) {
+				reasons[t.LiveAs] = fmt.Sprintf("odradek undo has recently restored it from %s; to keep it after %s, add it to the file", t.Name, time.UnixMilli(t.ExpiresMs).UTC().Format(time.RFC3339))
+			}
+		}
+	}
+	return reasons, nil
+}
