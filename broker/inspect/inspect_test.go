@@ -412,3 +412,26 @@ func TestKeptOffsetIsDecoded(t *testing.T) {
 		t.Errorf("got %s and %s, want offset 7 of group billing", keyText, valueText)
 	}
 }
+
+func TestEmptiedMarkerStartsNoTransaction(t *testing.T) {
+	disk := memenv.NewDisk()
+	l, err := commitlog.Open(disk, testDir, smallSegments(), commitlog.Options{Go: func(f func()) { f() }})
+	testutil.Must(t, err)
+	marker, err := record.MarkerBatch(record.Marker{Type: record.ControlCommit}, 9, 0, 1)
+	testutil.Must(t, err)
+	emptied, err := marker.CompactedSeq(func(func(record.Record) bool) {}, 0)
+	testutil.Must(t, err)
+	put(t, l, emptied, 0)
+	b := record.NewBuilder()
+	b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.Transactional = 9, 0, 0, true
+	b.Append(record.Record{Timestamp: 2, Key: []byte("key")})
+	batch, err := b.Build()
+	testutil.Must(t, err)
+	put(t, l, batch, 0)
+	mark(t, l, record.ControlAbort, 9, 3)
+	testutil.Must(t, l.Close())
+	testutil.Must(t, env.WriteFileAtomic(disk, path.Join(testDir, commitlog.OwnerFile), []byte("version: 0\ntopic_id: AAECAwQFBgcICQoLDA0O_w\n")))
+	if report := verify(t, disk, testDir); len(report.Problems) > 0 || report.Batches != 3 {
+		t.Errorf("got %+v, want 3 batches and no problem", report)
+	}
+}

@@ -20,6 +20,7 @@ type batchInfo struct {
 
 	producer      int64
 	transactional bool
+	control       bool
 	marker        *record.Marker // set if the batch ends a transaction
 }
 
@@ -32,6 +33,7 @@ func batchInfoOf(p chunk) batchInfo {
 	return batchInfo{
 		number: p.number, position: p.position, base: b.BaseOffset(), delta: b.LastOffsetDelta(), records: b.NumRecords(),
 		epoch: b.PartitionLeaderEpoch(), maxTimestamp: latest, estimated: latest != b.MaxTimestamp(), producer: b.ProducerID(), transactional: b.IsTransactional(),
+		control: b.IsControl(),
 	}
 }
 

@@ -42,7 +42,7 @@ func (x *txnCheck) batch(l batchInfo) {
 		if l.marker.Type == record.ControlAbort {
 			x.aborted(l, first, begun)
 		}
-	case l.transactional:
+	case l.transactional && !l.control: // a marker that compaction has emptied starts nothing
 		if _, begun := x.open[l.producer]; !begun {
 			x.open[l.producer] = l.base
 		}
