@@ -154,8 +154,8 @@ func TestCleanerWritesOneCheckpointForManyLogs(t *testing.T) {
 		if got := writes.Load(); got != 1 {
 			t.Errorf("the cleaner checkpoint was written %d times for %d logs, want once", got, partitions)
 		}
-		if offsets, err := readCheckpoint(n.disk, "data/"+cleanerFile); err != nil || len(offsets) != partitions {
-			t.Errorf("the checkpoint has %d entries (error: %v), want %d", len(offsets), err, partitions)
+		if offsets, err := readCheckpoint(n.disk, "data/"+cleanerFile); err != nil || len(offsets) != 2*partitions {
+			t.Errorf("the checkpoint has %d entries (error: %v), want two for each of %d logs", len(offsets), err, partitions)
 		}
 	})
 }

@@ -8,35 +8,24 @@ import (
 	"time"
 
 	"odradek/broker/config"
-	"odradek/broker/env"
 )
-
-// cleanerFile stores, in Kafka's format, the offset up to which each log is compacted.
-const cleanerFile = "cleaner-offset-checkpoint"
 
 // cleanBackoffMin is the shortest delay before compaction is retried after it could
 // not read a log. The delay doubles with each consecutive failure.
 const cleanBackoffMin = 100 * time.Millisecond
 
-// cleanerSaveInterval is how long the checkpoint may stay outdated while logs are being cleaned. After
-// a crash, the work since the last checkpoint is repeated.
-const cleanerSaveInterval = 5 * time.Second
-
 // cleanerManager compacts the logs of compacted topics, the dirtiest first. Every replica cleans
 // its own log. No timer runs while there is no compacted topic.
 //
 // A scan of the compacted logs queues all that are due for compaction, and the next scan starts
-// when the queue is empty. The checkpoint is written whenever the queue becomes empty, and every
-// cleanerSaveInterval until then. The cost of cleaning one log therefore does not depend on the
-// number of logs.
+// when the queue is empty. The cost of cleaning one log therefore does not depend on the number of
+// logs.
 type cleanerManager struct {
 	manager  *Manager
 	throttle throttle
 
-	mu  sync.Mutex
-	cfg config.Cleaner
-	// loaded holds the stored offsets of partitions that are not open yet.
-	loaded  map[partitionName]int64
+	mu      sync.Mutex
+	cfg     config.Cleaner
 	timer   *time.Timer // nil unless a scan is scheduled
 	workers int
 	stopped bool
@@ -45,83 +34,6 @@ type cleanerManager struct {
 	logs map[*compactor]struct{}
 	// queue holds the logs that were due at the last scan and were not taken yet, the dirtiest first.
 	queue []*compactor
-	// unsaved holds the data directories whose cleaner checkpoint is outdated. unsavedAt is when
-	// the first of them became outdated.
-	unsaved   []*logDir
-	unsavedAt time.Time
-
-	writing sync.Mutex // serializes writes of the files
-}
-
-// load reads a directory's checkpoint.
-func (c *cleanerManager) load(d *logDir) error {
-	loaded, err := readCheckpoint(c.manager.cfg.Disk, d.path+"/"+cleanerFile)
-	if c.loaded == nil {
-		c.loaded = make(map[partitionName]int64)
-	}
-	maps.Copy(c.loaded, loaded)
-	return err
-}
-
-// take returns and removes a log's stored offset. From then on the partition tracks it itself.
-func (c *cleanerManager) take(name partitionName) int64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	offset := c.loaded[name]
-	delete(c.loaded, name)
-	return offset
-}
-
-// write writes a directory's checkpoint.
-func (c *cleanerManager) write(d *logDir) error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
-	c.mu.Lock()
-	offsets := maps.Clone(c.loaded) // partitions that are not open yet may belong to this directory
-	c.mu.Unlock()
-	for _, p := range c.manager.Partitions() {
-		p.mu.Lock()
-		if p.log != nil && p.dataDir == d && p.compactor.firstDirty > 0 {
-			offsets[p.name()] = p.compactor.firstDirty
-		}
-		p.mu.Unlock()
-	}
-	return env.WriteFileAtomic(c.manager.cfg.Disk, d.path+"/"+cleanerFile, formatCheckpoint(offsets))
-}
-
-// save is like write, but only logs an error.
-func (c *cleanerManager) save(d *logDir) {
-	if err := c.write(d); err != nil {
-		c.manager.cfg.Logger.Warn("writing the cleaner checkpoint failed", "error", err)
-	}
-}
-
-// progressed records that compaction of a log in d has advanced, so that d's checkpoint is
-// outdated. It writes the checkpoints if cleanerSaveInterval has passed.
-func (c *cleanerManager) progressed(d *logDir) {
-	c.mu.Lock()
-	if len(c.unsaved) == 0 {
-		c.unsavedAt = time.Now()
-	}
-	if !slices.Contains(c.unsaved, d) {
-		c.unsaved = append(c.unsaved, d)
-	}
-	due := time.Since(c.unsavedAt) >= cleanerSaveInterval
-	c.mu.Unlock()
-	if due {
-		c.flush()
-	}
-}
-
-// flush writes the checkpoints that are outdated.
-func (c *cleanerManager) flush() {
-	c.mu.Lock()
-	dirs := c.unsaved
-	c.unsaved = nil
-	c.mu.Unlock()
-	for _, d := range dirs {
-		c.save(d)
-	}
 }
 
 // add includes a log in the scans. p.mu is held.
@@ -208,7 +120,6 @@ func (c *cleanerManager) work() {
 	for c.manager.ctx.Err() == nil {
 		p := c.next()
 		if p == nil {
-			c.flush()
 			if !c.scan() {
 				break
 			}
@@ -219,7 +130,6 @@ func (c *cleanerManager) work() {
 			p.clean(plan)
 		}
 	}
-	c.flush()
 	c.mu.Lock()
 	c.workers--
 	c.mu.Unlock()

@@ -28,7 +28,9 @@ type compactor struct {
 	mover interface{ isMoving() bool }
 
 	firstDirty int64 // the first offset that has not been compacted
-	running    bool  // a worker has taken the log
+	// assumedClean is how far an earlier release may have compacted a log that has no purged offset.
+	assumedClean int64
+	running      bool // a worker has taken the log
 	// retryAt is the earliest time for a round after a failed one. backoff is the last delay after
 	// a read error, and 0 after a success.
 	retryAt time.Time
@@ -37,12 +39,6 @@ type compactor struct {
 	// the partition's lock. cancel stops the rewrite; it is nil before the first.
 	rewriting sync.Mutex
 	cancel    func()
-}
-
-// restore loads the checkpoint of a log that has just been opened. c.mu is held.
-func (c *compactor) restore() {
-	c.firstDirty = min(max(c.manager.cleaner.take(c.name()), c.firstDirty), c.log.EndOffset())
-	c.log.AssumePurgedOffset(c.firstDirty)
 }
 
 // dependsOnRecordsFrom reports whether compaction may have removed values before offset because of
@@ -59,17 +55,12 @@ func (c *compactor) dependsOnRecordsFrom(offset int64) bool {
 	return offset < c.firstDirty || c.settings.Log.Compacted && sealed && mayBeCommitted
 }
 
-// truncated records that the log was truncated to end. c.mu is held.
-func (c *compactor) truncated(end int64) { c.firstDirty = min(c.firstDirty, end) }
-
 // repaired compacts a segment again, because its copy may come from a less compacted replica. It
 // also forgets the last failure, which the damage may have caused. c.mu is held.
 func (c *compactor) repaired(base int64) {
-	c.firstDirty, c.retryAt, c.backoff = min(c.firstDirty, base), time.Time{}, 0
+	c.truncated(base)
+	c.retryAt, c.backoff = time.Time{}, 0
 	c.recordOutcome(problem.CleanerFailed, nil)
-	if dataDir := c.dataDir; c.settings.Log.Compacted {
-		c.manager.spawn(func() { c.manager.cleaner.save(dataDir) })
-	}
 }
 
 // interrupt cancels the rewrite in progress. c.mu is held.
@@ -159,9 +150,6 @@ func (c *compactor) clean(plan cleaner.Plan) {
 		})
 	}
 	c.update(func() { c.finish(log, plan, result, err, cfg.Backoff) })
-	if err == nil && result.NextDirty > plan.FirstDirty {
-		shared.progressed(c.currentDataDir())
-	}
 }
 
 // finish records the outcome of a round. After a failure, the next round waits for at least
@@ -175,6 +163,7 @@ func (c *compactor) finish(log *commitlog.Log, plan cleaner.Plan, result cleaner
 	case err == nil:
 		// The log may have been truncated during the round.
 		c.firstDirty, c.backoff = min(result.NextDirty, c.log.EndOffset()), 0
+		c.dataDir.cleanerCheckpoint.markDirty()
 		c.recordOutcome(problem.CleanerFailed, nil)
 		logger.Info("log compacted", "partition", c.String(), "to", c.firstDirty, "keys", result.Keys, "recordsGone", result.RecordsGone,
 			"bytesBefore", result.BytesBefore, "bytesAfter", result.BytesAfter, "mapExhausted", result.MapExhausted)

@@ -91,8 +91,8 @@
 // fetch. DeleteRecords completes when all live replicas have moved theirs.
 //
 // Each replica compacts on its own, except while it moves between directories. The cleaner scans
-// the logs once, cleans all that are due, the dirtiest first, and scans again. Meanwhile it writes
-// its checkpoint at most every 5 seconds. If a round can't read a log, it backs off for up to an
+// the logs once, cleans all that are due, the dirtiest first, and scans again. Its checkpoint is
+// written as often as that of the high watermarks. If a round can't read a log, it backs off for up to an
 // hour. purge.go explains why deleted keys stay deleted. It can't detect tombstones that an earlier
 // release removed, old segments that were copied over a newer directory, or a purged offset that was
 // restored from a backup together with the segment digests, but without the segments.

@@ -117,11 +117,6 @@ func (m *Manager) strayKept(log asideLog) {
 	}
 }
 
-// keptName is the name under which the checkpoint holds the high watermark of a kept log.
-func keptName(key partitionKey) partitionName {
-	return partitionName{"#" + metadata.FormatID(key.topicID), key.index}
-}
-
 // keepLog closes and renames the log of a deleted topic. If the log was never opened, the directory
 // may be another topic's.
 func (o *opener) keepLog() error {
@@ -147,7 +142,7 @@ func (o *opener) keepLog() error {
 		o.mu.Lock()
 		mark := o.highWatermark
 		o.mu.Unlock()
-		o.dataDir.checkpoint.put(keptName(o.key()), mark)
+		o.dataDir.checkpoint.put(idName(o.key()), mark)
 		return m.keepDir(o.key(), o.dataDir, o.dir)
 	})
 }
@@ -248,8 +243,7 @@ func (l *location) reclaimKept() (reclaimed bool, err error) {
 		return false, nil
 	}
 	l.reclaimed = true
-	m.cleaner.take(l.name())
-	if err = checkpoint.discard(l.name()); err == nil {
+	if err = l.dataDir.discardCheckpoints(&l.identity); err == nil {
 		err = m.cfg.Disk.Rename(log.dir, l.dir)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
@@ -258,7 +252,7 @@ func (l *location) reclaimKept() (reclaimed bool, err error) {
 		m.addKept(l.key(), log)
 		return false, err
 	}
-	checkpoint.put(l.name(), checkpoint.take(keptName(l.key())))
+	checkpoint.put(l.name(), checkpoint.take(idName(l.key())))
 	m.cfg.Logger.Info("restored a deleted topic's log", "was", log.dir, "dir", l.dir)
 	return true, l.dataDir.root.sync()
 }
@@ -289,7 +283,7 @@ func (m *Manager) eraseKept() {
 	}
 	erase := func(key partitionKey, reason string) {
 		if log, ok := m.kept.take(key); ok {
-			log.dataDir.checkpoint.take(keptName(key))
+			log.dataDir.checkpoint.take(idName(key))
 			if err := commitlog.RemoveDir(m.cfg.Disk, log.dir); err != nil {
 				m.cfg.Logger.Warn("erasing a deleted topic's log failed", "dir", log.dir, "error", err)
 				return

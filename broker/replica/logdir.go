@@ -50,9 +50,10 @@ type logDir struct {
 	writesKept bool // no power loss can have left holes in its logs
 	scanned    bool // its logs were listed at startup
 	root       dirSyncer
-	checkpoint *checkpointer
 	closedEnds map[partitionName]int64 // see closedEndsFile; read-only after startup
 	scrubber   *scrubber
+	// checkpoint stores the high watermarks, and cleanerCheckpoint how far the logs are compacted.
+	checkpoint, cleanerCheckpoint *checkpointer
 	// logCheckpoints bounds what a recovery of the directory's logs reads.
 	logCheckpoints *commitlog.Checkpointer
 	// unrecovered counts the logs of earlier processes that this one has not opened or deleted yet.
@@ -78,7 +79,8 @@ type logDir struct {
 func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
 	d := &logDir{manager: m, path: cfg.Path, absolute: env.AbsolutePath(m.cfg.Disk, cfg.Path), id: cfg.ID, vital: cfg.Vital, returned: cfg.Returned, replaced: cfg.Replaced, reserve: cfg.Reserve}
 	d.writesKept = m.cfg.Intact && !cfg.Torn
-	d.checkpoint = &checkpointer{dataDir: d, writing: make(chan struct{}, 1), stored: map[partitionName]int64{}}
+	d.checkpoint = newCheckpointer(d, checkpointFile, appendHighWatermark)
+	d.cleanerCheckpoint = newCheckpointer(d, cleanerFile, appendCleanOffsets)
 	d.scrubber = &scrubber{dataDir: d, checkpoint: scrubCheckpoint{dataDir: d}}
 	d.jobs = &jobs{limit: int(m.cfg.RecoveryThreads), spawn: m.spawn}
 	d.logCheckpoints = commitlog.NewCheckpointer()
@@ -127,7 +129,7 @@ func (d *logDir) prepare() error {
 	if err := d.loadClosedEnds(names); err != nil {
 		m.cfg.Logger.Warn("checkpoint of the log ends unusable", "dir", d.path, "error", err)
 	}
-	if err := m.cleaner.load(d); err != nil {
+	if _, err := d.cleanerCheckpoint.load(); err != nil {
 		// Without the file every compacted log is cleaned from its start.
 		m.cfg.Logger.Warn("cleaner checkpoint unusable", "dir", d.path, "error", err)
 	}

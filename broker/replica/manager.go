@@ -390,6 +390,9 @@ func (m *Manager) Close() error {
 	m.background.Wait()
 	var errs []error
 	for _, d := range m.dirs {
+		if err := d.cleanerCheckpoint.write(true); err != nil {
+			m.cfg.Logger.Warn("writing the cleaner checkpoint failed", "dir", d.path, "error", err)
+		}
 		err := d.checkpoint.write(true)
 		if d.failed() == nil {
 			err = errors.Join(err, d.writeClosedEnds())

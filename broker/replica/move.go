@@ -153,6 +153,9 @@ func (mv *mover) enqueue(f *future) {
 }
 
 func (mv *mover) createFutureDir(f *future) error {
+	if err := f.dataDir.discardCheckpoints(&mv.identity); err != nil {
+		return err
+	}
 	if err := createLogDir(mv.manager.cfg.Disk, f.dir, mv.topicID); err != nil {
 		return err
 	}

@@ -243,9 +243,9 @@ func TestRetentionDeletesOldSegmentsOnAllReplicas(t *testing.T) {
 	})
 }
 
-// write appends a batch of one record and waits until it is committed.
-func (c *cluster) write(key, value string) {
-	c.t.Helper()
+// keyedBatch returns a batch of one record, which is a tombstone if value is empty.
+func keyedBatch(t testing.TB, key, value string) []byte {
+	t.Helper()
 	b := record.NewBuilder()
 	r := record.Record{Timestamp: time.Now().UnixMilli(), Key: []byte(key)}
 	if value != "" {
@@ -254,10 +254,16 @@ func (c *cluster) write(key, value string) {
 	b.Append(r)
 	built, err := b.Build()
 	if err != nil {
-		c.t.Fatal(err)
+		t.Fatal(err)
 	}
+	return built
+}
+
+// write appends a batch of one record and waits until it is committed.
+func (c *cluster) write(key, value string) {
+	c.t.Helper()
 	done := make(chan AppendResult, 1)
-	c.partition(1).Append(built, -1, func(r AppendResult) { done <- r })
+	c.partition(1).Append(keyedBatch(c.t, key, value), -1, func(r AppendResult) { done <- r })
 	if r := <-done; r.Err != nil {
 		c.t.Fatal(r.Err)
 	}

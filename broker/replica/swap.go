@@ -165,6 +165,7 @@ func (p *Partition) openMoved() error {
 		}
 	}
 	p.readers.wakeAll()
+	p.dataDir.cleanerCheckpoint.markDirty()
 	m.losses.report(p, false) // report the new directory
 	return nil
 }
