@@ -88,10 +88,13 @@ func (b *Broker) streamsTimes(id string) group.StreamsTimes {
 // offsets of deleted topics, and notifies groups of changed topics and ACLs.
 func (g *groups) Apply(img *metadata.Image, delta *metadata.Delta) {
 	g.Runtime.Apply(img, delta)
-	var deleted, changed []string
+	var created, deleted, changed []string
 	for _, topic := range delta.Topics {
 		if g.updateSize(topic.ID, img) || topic.Created || topic.Deleted {
 			changed = append(changed, topic.Name)
+		}
+		if topic.Created {
+			created = append(created, topic.Name)
 		}
 		if topic.Deleted && img.Topic(topic.Name) == nil {
 			deleted = append(deleted, topic.Name)
@@ -99,6 +102,9 @@ func (g *groups) Apply(img *metadata.Image, delta *metadata.Delta) {
 	}
 	if len(deleted)+len(kept.Changed(delta)) > 0 {
 		g.Background(func(m *group.Machine, now time.Time) coord.Effects { return m.KeepOffsets(deleted, now) })
+	}
+	if len(created) > 0 {
+		g.Background(func(m *group.Machine, now time.Time) coord.Effects { return m.TopicsCreated(created, now) })
 	}
 	switch {
 	case delta.Full:

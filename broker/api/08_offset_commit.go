@@ -52,8 +52,8 @@ func (h *Handler) offsetCommit(_ context.Context, c call, req *kmsg.OffsetCommit
 }
 
 var offsetCommitTopics = offsetTopics[kmsg.OffsetCommitRequestTopic, kmsg.OffsetCommitRequestTopicPartition, kmsg.OffsetCommitResponseTopic, kmsg.OffsetCommitResponseTopicPartition]{
-	requestFields: func(t *kmsg.OffsetCommitRequestTopic) (metadata.UUID, *string, *[]kmsg.OffsetCommitRequestTopicPartition) {
-		return t.TopicID, &t.Topic, &t.Partitions
+	requestFields: func(t *kmsg.OffsetCommitRequestTopic) (*metadata.UUID, *string, *[]kmsg.OffsetCommitRequestTopicPartition) {
+		return (*metadata.UUID)(&t.TopicID), &t.Topic, &t.Partitions
 	},
 	index: func(p *kmsg.OffsetCommitRequestTopicPartition) int32 { return p.Partition },
 	newResponse: func(id metadata.UUID, name string) kmsg.OffsetCommitResponseTopic {

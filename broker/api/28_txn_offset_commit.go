@@ -112,8 +112,8 @@ func toCoordinatorError(err *kerr.Error) *kerr.Error {
 }
 
 var txnOffsetCommitTopics = offsetTopics[kmsg.TxnOffsetCommitRequestTopic, kmsg.TxnOffsetCommitRequestTopicPartition, kmsg.TxnOffsetCommitResponseTopic, kmsg.TxnOffsetCommitResponseTopicPartition]{
-	requestFields: func(t *kmsg.TxnOffsetCommitRequestTopic) (metadata.UUID, *string, *[]kmsg.TxnOffsetCommitRequestTopicPartition) {
-		return t.TopicID, &t.Topic, &t.Partitions
+	requestFields: func(t *kmsg.TxnOffsetCommitRequestTopic) (*metadata.UUID, *string, *[]kmsg.TxnOffsetCommitRequestTopicPartition) {
+		return (*metadata.UUID)(&t.TopicID), &t.Topic, &t.Partitions
 	},
 	index: func(p *kmsg.TxnOffsetCommitRequestTopicPartition) int32 { return p.Partition },
 	newResponse: func(id metadata.UUID, name string) kmsg.TxnOffsetCommitResponseTopic {

@@ -38,8 +38,8 @@ func (h *Handler) offsetDelete(_ context.Context, c call, req *kmsg.OffsetDelete
 }
 
 var offsetDeleteTopics = offsetTopics[kmsg.OffsetDeleteRequestTopic, kmsg.OffsetDeleteRequestTopicPartition, kmsg.OffsetDeleteResponseTopic, kmsg.OffsetDeleteResponseTopicPartition]{
-	requestFields: func(t *kmsg.OffsetDeleteRequestTopic) (metadata.UUID, *string, *[]kmsg.OffsetDeleteRequestTopicPartition) {
-		return metadata.UUID{}, &t.Topic, &t.Partitions
+	requestFields: func(t *kmsg.OffsetDeleteRequestTopic) (*metadata.UUID, *string, *[]kmsg.OffsetDeleteRequestTopicPartition) {
+		return new(metadata.UUID), &t.Topic, &t.Partitions
 	},
 	index: func(p *kmsg.OffsetDeleteRequestTopicPartition) int32 { return p.Partition },
 	newResponse: func(_ metadata.UUID, name string) kmsg.OffsetDeleteResponseTopic {

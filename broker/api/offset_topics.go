@@ -11,7 +11,7 @@ import (
 // only in their generated types: Topic and Partition belong to the request, RespTopic and
 // RespPartition to the response.
 type offsetTopics[Topic, Partition, RespTopic, RespPartition any] struct {
-	requestFields   func(*Topic) (id metadata.UUID, name *string, partitions *[]Partition)
+	requestFields   func(*Topic) (id *metadata.UUID, name *string, partitions *[]Partition)
 	index           func(*Partition) int32
 	newResponse     func(id metadata.UUID, name string) RespTopic
 	responseFields  func(*RespTopic) (id metadata.UUID, name string, partitions *[]RespPartition)
@@ -19,17 +19,17 @@ type offsetTopics[Topic, Partition, RespTopic, RespPartition any] struct {
 }
 
 // separate splits a request's topics. known holds the partitions to pass to the coordinator, with
-// their topic names resolved. rejected holds error responses for the partitions that do not exist
-// or that the client may not read.
+// their topic names and IDs resolved. rejected holds error responses for the partitions that do not
+// exist or that the client may not read.
 func (o offsetTopics[Topic, Partition, RespTopic, RespPartition]) separate(h *Handler, c call, byID bool, topics []Topic) (known []Topic, rejected []RespTopic) {
 	img := h.Controller.Image()
 	for _, requested := range topics {
 		id, name, partitions := o.requestFields(&requested)
-		topic, err := h.topicFor(c, OpRead, img, byID, id, *name)
+		topic, err := h.topicFor(c, OpRead, img, byID, *id, *name)
 		if err == nil {
-			*name = topic.Name
+			*id, *name = topic.ID, topic.Name
 		}
-		respTopic := o.newResponse(id, *name)
+		respTopic := o.newResponse(*id, *name)
 		_, _, respPartitions := o.responseFields(&respTopic)
 		var kept []Partition
 		for _, part := range *partitions {

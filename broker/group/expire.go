@@ -1,8 +1,6 @@
 package group
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"odradek/broker/coord"
@@ -88,27 +86,4 @@ func (g *group) expired(topic string, o offset, retention time.Duration, now tim
 		return false
 	}
 	return now.UnixMilli()-since >= retention.Milliseconds()
-}
-
-// deletedTopics lists the topics that have committed offsets but no longer exist. These were
-// deleted while their groups had no coordinator.
-//
-// A topic cannot be missing merely because this node's metadata is stale: the metadata that made
-// this node the coordinator is newer than every commit that the previous coordinator accepted.
-func (m *Machine) deletedTopics() []string {
-	img := m.cfg.Image()
-	return slices.DeleteFunc(sortedKeys(m.committers), func(topic string) bool { return img.Topic(topic) != nil })
-}
-
-// TopicsDeleted removes the committed offsets of deleted topics.
-func (m *Machine) TopicsDeleted(names []string) coord.Effects {
-	e := coord.Effects{Postcondition: m.expectTopicsDeleted(names)}
-	for _, topic := range names {
-		for _, id := range sortedKeys(m.committers[topic]) {
-			for _, index := range slices.Sorted(maps.Keys(m.groups[id].offsets[topic])) {
-				e.Records = append(e.Records, offsetTombstone(id, topic, index))
-			}
-		}
-	}
-	return e
 }

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/coord/golden"
+	"odradek/broker/metadata"
 )
 
 var (
@@ -99,8 +100,8 @@ func TestGoldenRecords(t *testing.T) {
 }
 
 // TestGoldenOffsets decodes an offset commit in each value version. This coordinator writes version
-// 3, or version 1 if the offset has its own expiry. Kafka 4.3.1 writes version 4, whose topic ID is
-// read but not kept.
+// 4 like Kafka 4.3.1, version 3 if the topic ID is unknown, and version 1 if the offset has its own
+// expiry.
 func TestGoldenOffsets(t *testing.T) {
 	records := golden.Parse(t, offsetVersions)
 	for i, want := range []offset{
@@ -108,7 +109,7 @@ func TestGoldenOffsets(t *testing.T) {
 		{offset: 11, leaderEpoch: -1, metadata: "m", committedMs: 1795522962172, expiresMs: 1795522962173},
 		{offset: 11, leaderEpoch: -1, metadata: "m", committedMs: 1795522962172, expiresMs: -1},
 		{offset: 11, leaderEpoch: 0, metadata: "m", committedMs: 1795522962172, expiresMs: -1},
-		{offset: 11, leaderEpoch: 0, committedMs: 1795522962172, expiresMs: -1},
+		{topicID: metadata.UUID{213, 135, 30, 52, 56, 27, 70, 146, 184, 13, 250, 46, 249, 95, 39, 180}, offset: 11, leaderEpoch: 0, committedMs: 1795522962172, expiresMs: -1},
 	} {
 		m := New(&newWorld().cfg)
 		at, got, err := m.readOffset(records[i].Record)
@@ -120,7 +121,7 @@ func TestGoldenOffsets(t *testing.T) {
 		if *got != want || at != (groupPartition{"classic", "t", 0}) {
 			t.Errorf("%s decodes as %+v for %v, want %+v", records[i].Name, *got, at, want)
 		}
-		if written := records[i].Name == "v1" || records[i].Name == "v3"; written {
+		if written := records[i].Name != "v0" && records[i].Name != "v2"; written {
 			if again := offsetRecord(at.group, at.topic, at.partition, *got); !bytes.Equal(again.Value, records[i].Value) || !bytes.Equal(again.Key, records[i].Key) {
 				t.Errorf("%s encodes as %x %x, want %x %x", records[i].Name, again.Key, again.Value, records[i].Key, records[i].Value)
 			}

@@ -87,7 +87,7 @@ func (m *Machine) expectCommitted(req *kmsg.OffsetCommitRequest, now time.Time) 
 	c := &commit{req.Group, req.MemberID, req.InstanceID, req.Generation, map[groupPartition]offset{}, 0}
 	for _, topic := range req.Topics {
 		for _, part := range topic.Partitions {
-			o := offset{offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli()}
+			o := offset{topicID: topic.TopicID, offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli()}
 			m.addOffset(c, topic.Topic, part.Partition, o, part.Metadata)
 		}
 	}
@@ -112,7 +112,7 @@ func (m *Machine) expectPending(req *kmsg.TxnOffsetCommitRequest, producer int64
 	c := &commit{req.Group, req.MemberID, req.InstanceID, req.Generation, map[groupPartition]offset{}, 0}
 	for _, topic := range req.Topics {
 		for _, part := range topic.Partitions {
-			o := offset{offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli()}
+			o := offset{topicID: topic.TopicID, offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli()}
 			m.addOffset(c, topic.Topic, part.Partition, o, part.Metadata)
 		}
 	}
@@ -130,8 +130,8 @@ func (m *Machine) expectOffsets(c *commit, stored func(groupPartition) offset) f
 		}
 		for at, want := range c.offsets {
 			got := stored(at)
-			if got.expiresMs >= 0 { // this version of the record has no leader epoch
-				want.leaderEpoch = got.leaderEpoch
+			if got.expiresMs >= 0 { // this version of the record has no leader epoch and no topic ID
+				want.leaderEpoch, want.topicID = got.leaderEpoch, got.topicID
 			}
 			if want.expiresMs, want.order = got.expiresMs, got.order; got != want || got.order <= order {
 				m.violate("group/offset-stored", "%+v was committed for %v, but %+v is stored", want, at, got)

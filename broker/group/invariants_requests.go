@@ -197,11 +197,6 @@ func (m *Machine) expectOffsetsDeleted(deletes func(groupPartition) bool) func()
 	})
 }
 
-// expectTopicsDeleted returns the postcondition of TopicsDeleted.
-func (m *Machine) expectTopicsDeleted(names []string) func() error {
-	return m.expectOffsetsDeleted(func(at groupPartition) bool { return slices.Contains(names, at.topic) })
-}
-
 // expectAsReported returns the postcondition of OffsetDelete: exactly the offsets that its response
 // reports as deleted are gone.
 func (m *Machine) expectAsReported(group string, resp *kmsg.OffsetDeleteResponse) func() error {

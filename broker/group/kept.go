@@ -50,17 +50,26 @@ func (m *Machine) replayKept(r coord.Record) error {
 // KeepOffsets is like TopicsDeleted, and first copies the offsets of kept topics. It must also be
 // called when a deleted topic is restored or no longer kept.
 func (m *Machine) KeepOffsets(deleted []string, now time.Time) coord.Effects {
+	return m.removeOrphans(deleted, deleted, now)
+}
+
+// removeOrphans deletes the orphans under names, and first copies those of kept topics. deleted is as
+// for findOrphans.
+func (m *Machine) removeOrphans(names, deleted []string, now time.Time) coord.Effects {
 	img := m.cfg.Image()
 	m.noteRenames(img, now, false)
 	deleted = slices.DeleteFunc(slices.Clone(deleted), func(name string) bool {
 		topic := img.Topic(name)
 		return topic != nil && kept.Find(img, topic.ID).IsRestored() // it is already back
 	})
-	e := m.TopicsDeleted(deleted)
-	copies := m.copyOffsets(img, deleted)
+	orphans := m.findOrphans(img, names, deleted)
+	e := m.deleteOffsets(orphans)
+	copies := append(m.copyOffsets(img, deleted), m.copyOrphans(img, orphans)...)
 	if len(copies) > 0 {
 		e.Records = append(copies, e.Records...)
-		e.Refused = func(*kerr.Error, time.Time) coord.Effects { return m.TopicsDeleted(deleted) }
+		e.Refused = func(*kerr.Error, time.Time) coord.Effects {
+			return m.deleteOffsets(m.findOrphans(m.cfg.Image(), names, deleted))
+		}
 	}
 	if len(copies)+len(m.kept) > 0 {
 		m.keptDue = now
@@ -68,9 +77,21 @@ func (m *Machine) KeepOffsets(deleted []string, now time.Time) coord.Effects {
 	return e
 }
 
-// copyOffsets returns the copies that are missing. The coordinator may have missed several topics
-// with one name, so an offset belongs to the first that was deleted after its commit. If the name is
-// in deleted, later commits belong to the last of them.
+// copyOrphans returns the missing copies of the committed offsets that have a topic ID.
+func (m *Machine) copyOrphans(img *metadata.Image, orphans []groupPartition) (copies []coord.Record) {
+	for _, at := range orphans {
+		o, _ := m.committed(at)
+		key := groupPartition{at.group, metadata.FormatID(o.topicID), at.partition}
+		if o.hasTopicID() && kept.Find(img, o.topicID).Exists() && m.kept[o.topicID][key].order < o.order {
+			copies = append(copies, keptRecord(offsetRecord(key.group, key.topic, key.partition, o)))
+		}
+	}
+	return copies
+}
+
+// copyOffsets returns the missing copies of offsets without a topic ID. The coordinator may have missed
+// several topics with one name, so such an offset belongs to the first that was deleted after its commit.
+// If the name is in deleted, later commits belong to the last of them.
 func (m *Machine) copyOffsets(img *metadata.Image, deleted []string) (copies []coord.Record) {
 	if len(m.committers) == 0 {
 		return nil
@@ -88,6 +109,9 @@ func (m *Machine) copyOffsets(img *metadata.Image, deleted []string) (copies []c
 			offsets := m.groups[group].offsets[name]
 			for _, index := range slices.Sorted(maps.Keys(offsets)) {
 				o := offsets[index]
+				if o.hasTopicID() {
+					continue
+				}
 				at := slices.IndexFunc(topics, func(t kept.Topic) bool { return o.precedesDeletion(img, t) })
 				if last := len(topics) - 1; at < 0 && isDeleted && (topics[last].IsKept() || topics[last].IsRenamed()) {
 					at = last
@@ -137,7 +161,7 @@ func (m *Machine) settleKept(img *metadata.Image, now time.Time) (all []coord.Ef
 			if topic != nil && m.acceptsRestored(groupPartition{at.group, topic.Name, at.partition}, deletion.RestoredMs()) {
 				// The group may have expired, and must not do so again. Nor may a slow clock attribute
 				// the offset to a topic that had the name before.
-				o.committedMs = max(now.UnixMilli(), deletion.RestoredMs()+1)
+				o.topicID, o.committedMs = id, max(now.UnixMilli(), deletion.RestoredMs()+1)
 				byGroup[at.group] = append(byGroup[at.group], offsetRecord(at.group, topic.Name, at.partition, o))
 				m.expiry = cmp.Or(m.expiry, now.Add(m.cfg.ExpiryInterval))
 			}

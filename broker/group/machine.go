@@ -116,7 +116,7 @@ func (m *Machine) dropIfUnused(g *group) {
 // heartbeat.
 func (m *Machine) Loaded(now time.Time) []coord.Effects {
 	m.noteRenames(m.cfg.Image(), now, true)
-	all := []coord.Effects{m.KeepOffsets(m.deletedTopics(), now)}
+	all := []coord.Effects{m.removeOrphans(m.offsetTopics(), m.deletedTopics(), now)}
 	for _, id := range m.ids() {
 		g := m.groups[id]
 		m.noteLoaded(g)

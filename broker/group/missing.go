@@ -72,7 +72,7 @@ func (m *Machine) CommitMissingOffsets(logStart func(topic metadata.UUID, index 
 			_, committed := g.offsets[topic.Name][index]
 			start, known := logStart(topic.ID, index)
 			if known && !committed {
-				e.Records = append(e.Records, offsetRecord(g.id, topic.Name, index, offset{offset: start, leaderEpoch: -1, committedMs: now.UnixMilli(), expiresMs: -1}))
+				e.Records = append(e.Records, offsetRecord(g.id, topic.Name, index, offset{topicID: topic.ID, offset: start, leaderEpoch: -1, committedMs: now.UnixMilli(), expiresMs: -1}))
 				m.expiry = cmp.Or(m.expiry, now.Add(m.cfg.ExpiryInterval))
 			}
 			return known || committed

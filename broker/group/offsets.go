@@ -16,8 +16,8 @@ import (
 // unknown group.
 const versionGroupIDNotFound = 9
 
-// Commit handles OffsetCommit. req must identify topics by name, and contain only topics to which
-// the client may commit. The response is a *kmsg.OffsetCommitResponse.
+// Commit handles OffsetCommit. req must have the names and should have the IDs of its topics, and
+// contain only topics to which the client may commit. The response is a *kmsg.OffsetCommitResponse.
 func (m *Machine) Commit(to coord.Caller, req *kmsg.OffsetCommitRequest, now time.Time) coord.Effects {
 	g, err := m.checkCommit(req, now)
 	if err != nil {
@@ -36,7 +36,7 @@ func (m *Machine) Commit(to coord.Caller, req *kmsg.OffsetCommitRequest, now tim
 		for _, part := range topic.Partitions {
 			one := kmsg.NewOffsetCommitResponseTopicPartition()
 			one.Partition = part.Partition
-			o := offset{offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli(), expiresMs: expires}
+			o := offset{topicID: topic.TopicID, offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli(), expiresMs: expires}
 			if part.Metadata != nil {
 				o.metadata = *part.Metadata
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
+	"odradek/broker/metadata"
 	"odradek/internal/protocol/kept"
 )
 
@@ -21,9 +22,10 @@ const (
 
 // The versions in which record values are written. Each is the newest version whose fields are all
 // used. The exception is an offset commit with its own expiry time (OffsetCommit v2 to v4), which
-// is written in the only version that has an expiry field.
+// is written in the only version that has an expiry field, and loses its topic ID.
 const (
 	valueOffsetCommit        int16 = 3
+	valueOffsetCommitTopicID int16 = 4
 	valueOffsetCommitExpires int16 = 1
 	valueGroupMetadata       int16 = 3
 	// valueNewest is the newest version that can be read, for both record types.
@@ -34,6 +36,8 @@ var errMalformed = errors.New("group: malformed record")
 
 // offset is a committed offset.
 type offset struct {
+	// topicID is zero if the record has none, as those of release 0.7.0 and earlier.
+	topicID     metadata.UUID
 	offset      int64
 	leaderEpoch int32 // -1 if the client did not send one
 	metadata    string
@@ -41,6 +45,8 @@ type offset struct {
 	expiresMs   int64 // -1 to use the broker's retention
 	order       int64 // not stored; greater for later commits
 }
+
+func (o offset) hasTopicID() bool { return o.topicID != metadata.UUID{} }
 
 func offsetKey(group, topic string, partition int32) []byte {
 	key := kmsg.OffsetCommitKey{Version: keyOffsetCommit, Group: group, Topic: topic, Partition: partition}
@@ -50,10 +56,12 @@ func offsetKey(group, topic string, partition int32) []byte {
 func offsetRecord(group, topic string, partition int32, o offset) coord.Record {
 	value := kmsg.OffsetCommitValue{
 		Version: valueOffsetCommit, Offset: o.offset, LeaderEpoch: o.leaderEpoch, Metadata: o.metadata,
-		CommitTimestamp: o.committedMs, ExpireTimestamp: o.expiresMs,
+		CommitTimestamp: o.committedMs, ExpireTimestamp: o.expiresMs, TopicID: o.topicID,
 	}
 	if o.expiresMs >= 0 {
 		value.Version = valueOffsetCommitExpires
+	} else if o.hasTopicID() {
+		value.Version = valueOffsetCommitTopicID
 	}
 	return coord.Record{Key: offsetKey(group, topic, partition), Value: value.AppendTo(nil)}
 }
@@ -176,7 +184,7 @@ func (m *Machine) readOffset(r coord.Record) (groupPartition, *offset, error) {
 	}
 	m.order++
 	return at, &offset{
-		offset: value.Offset, leaderEpoch: value.LeaderEpoch, metadata: value.Metadata,
+		topicID: value.TopicID, offset: value.Offset, leaderEpoch: value.LeaderEpoch, metadata: value.Metadata,
 		committedMs: value.CommitTimestamp, expiresMs: value.ExpireTimestamp, order: m.order,
 	}, nil
 }

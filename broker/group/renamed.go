@@ -92,10 +92,10 @@ func (m *Machine) vacateOffsets(img *metadata.Image, g *group, r *rename, succes
 	for _, index := range slices.Sorted(maps.Keys(g.offsets[name])) {
 		o, owner := g.offsets[name][index], r.topic.ID
 		waiting, waits := m.kept[successor.ID][groupPartition{g.id, metadata.FormatID(successor.ID), index}]
-		if r.beforeLoad && o.committedMs > renamedMs && (!waits || successor.RestoredMs() != renamedMs) {
+		if r.beforeLoad && o.topicID != owner && o.committedMs > renamedMs && (!waits || successor.RestoredMs() != renamedMs) {
 			continue
 		}
-		if successor.Name() == name && o.precedesDeletion(img, successor) && (!waits || o.order < waiting.order) {
+		if successor.Name() == name && o.topicID != owner && o.precedesDeletion(img, successor) && (!waits || o.order < waiting.order) {
 			owner = successor.ID // no coordinator has seen the name without a topic
 		}
 		records = append(records, keptRecord(offsetRecord(g.id, metadata.FormatID(owner), index, o)), offsetTombstone(g.id, name, index))

@@ -127,7 +127,7 @@ func (m *Machine) CommitInTransaction(to coord.Caller, req *kmsg.TxnOffsetCommit
 		for _, part := range topic.Partitions {
 			one := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			one.Partition = part.Partition
-			o := offset{offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli(), expiresMs: -1}
+			o := offset{topicID: topic.TopicID, offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli(), expiresMs: -1}
 			if part.Metadata != nil {
 				o.metadata = *part.Metadata
 			}

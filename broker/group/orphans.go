@@ -1,0 +1,109 @@
+package group
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"odradek/broker/coord"
+	"odradek/broker/metadata"
+	"odradek/internal/protocol/kept"
+)
+
+// Offsets are stored under their topic's name, but belong to its ID. An offset is an orphan if its
+// topic no longer has that name. The ID shows that even if no coordinator has seen the name without a
+// topic. An offset without an ID is an orphan only if a coordinator has.
+//
+// A topic cannot be missing merely because this node's metadata is stale: the metadata that made
+// this node the coordinator is newer than every commit that the previous coordinator accepted.
+
+// TopicsDeleted removes the committed offsets of deleted topics.
+func (m *Machine) TopicsDeleted(names []string) coord.Effects {
+	return m.deleteOffsets(m.findOrphans(m.cfg.Image(), names, names))
+}
+
+// TopicsCreated removes the offsets that new topics would inherit from earlier ones with their names.
+func (m *Machine) TopicsCreated(names []string, now time.Time) coord.Effects {
+	if len(m.findOrphans(m.cfg.Image(), names, nil)) == 0 {
+		return coord.Effects{}
+	}
+	return m.removeOrphans(names, nil, now)
+}
+
+// offsetTopics lists the topics that have committed or pending offsets.
+func (m *Machine) offsetTopics() []string {
+	names := sortedKeys(m.committers)
+	for at := range m.pending.open {
+		names = append(names, at.topic)
+	}
+	return names
+}
+
+// deletedTopics lists the topics that have committed offsets but no longer exist. These were
+// deleted while their groups had no coordinator.
+func (m *Machine) deletedTopics() []string {
+	img := m.cfg.Image()
+	return slices.DeleteFunc(sortedKeys(m.committers), func(topic string) bool { return img.Topic(topic) != nil })
+}
+
+// findOrphans returns the orphans under names, in a fixed order. deleted lists the names that this
+// coordinator has seen without a topic.
+//
+// A pending offset stays until another topic has its name, because its own may be restored.
+func (m *Machine) findOrphans(img *metadata.Image, names, deleted []string) (orphans []groupPartition) {
+	selected := map[string]bool{}
+	for _, name := range names {
+		selected[name] = true
+	}
+	for name := range selected {
+		topic, wasDeleted := img.Topic(name), slices.Contains(deleted, name)
+		for id := range m.committers[name] {
+			for index, o := range m.groups[id].offsets[name] {
+				orphan := wasDeleted
+				if o.hasTopicID() {
+					orphan = topic == nil || topic.ID != o.topicID && !awaitsRename(img, o.topicID, name)
+				}
+				if orphan {
+					orphans = append(orphans, groupPartition{id, name, index})
+				}
+			}
+		}
+	}
+	for _, offsets := range m.pending.byProducer {
+		for at, o := range offsets {
+			if !selected[at.topic] || !o.hasTopicID() {
+				continue
+			}
+			// A tombstone deletes the committed offset too, so that one decides if it exists.
+			_, committed := m.committed(at)
+			if topic := img.Topic(at.topic); topic != nil && topic.ID != o.topicID && !committed {
+				orphans = append(orphans, at)
+			}
+		}
+	}
+	slices.SortFunc(orphans, func(a, b groupPartition) int {
+		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.group, b.group), cmp.Compare(a.partition, b.partition))
+	})
+	return slices.Compact(orphans)
+}
+
+// awaitsRename reports whether a topic has ceded name in a rename, whose offsets vacateNames moves.
+func awaitsRename(img *metadata.Image, id metadata.UUID, name string) bool {
+	t := kept.Find(img, id)
+	return t.IsRenamed() && t.Name() == name
+}
+
+func (m *Machine) committed(at groupPartition) (o offset, ok bool) {
+	if g := m.groups[at.group]; g != nil {
+		o, ok = g.offsets[at.topic][at.partition]
+	}
+	return o, ok
+}
+
+func (m *Machine) deleteOffsets(partitions []groupPartition) coord.Effects {
+	e := coord.Effects{Postcondition: m.expectOffsetsDeleted(func(at groupPartition) bool { return slices.Contains(partitions, at) })}
+	for _, at := range partitions {
+		e.Records = append(e.Records, offsetTombstone(at.group, at.topic, at.partition))
+	}
+	return e
+}

@@ -1,0 +1,56 @@
+package group
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/coord"
+	"odradek/broker/metadata"
+	"odradek/internal/base/testutil"
+	"odradek/internal/protocol/kept"
+)
+
+func TestNewTopicInheritsNoOffsets(t *testing.T) {
+	const producer = 7
+	first, second := metadata.UUID{1}, metadata.UUID{2}
+	img := metadata.NewImage()
+	img.Topics["t"] = &metadata.Topic{ID: second, Name: "t", Partitions: []*metadata.Partition{{}}}
+	img.TopicsByID[second] = img.Topics["t"]
+	deletion := map[string]string{}
+	for _, r := range kept.KeepRecords(&metadata.Topic{ID: first, Name: "t"}, nil, nil, 0, math.MaxInt64) {
+		config := r.(*metadata.ConfigRecord)
+		deletion[config.Key], img.Configs[config.Resource] = config.Value, deletion
+	}
+	for name, event := range map[string]func(*Machine) coord.Effects{
+		"load":          func(m *Machine) coord.Effects { return m.Loaded(time.Now())[0] },
+		"creation":      func(m *Machine) coord.Effects { return m.TopicsCreated([]string{"t"}, time.Now()) },
+		"late deletion": func(m *Machine) coord.Effects { return m.KeepOffsets([]string{"t"}, time.Now()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := New(&Config{Image: func() *metadata.Image { return img }})
+			commit := func(group string, id metadata.UUID) coord.Record {
+				topic := kmsg.OffsetCommitRequestTopic{Topic: "t", TopicID: id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 60}}}
+				req := &kmsg.OffsetCommitRequest{Version: 9, Group: group, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{topic}}
+				return m.Commit(noCaller{}, req, time.Now()).Records[0]
+			}
+			testutil.Must(t, m.Replay(commit("old", first)))
+			testutil.Must(t, m.Replay(commit("new", second)))
+			testutil.Must(t, m.ReplayPending(producer, commit("pending", first)))
+			for _, r := range event(m).Records {
+				testutil.Must(t, m.Replay(r))
+			}
+			m.ReplayEnd(producer, true)
+			var groups []string
+			m.EachCommitted(func(group, _ string, _ int32, _ int64) { groups = append(groups, group) })
+			if len(groups) != 1 || groups[0] != "new" {
+				t.Errorf("the groups %v have an offset, want only the one that committed to the new topic", groups)
+			}
+			if copies := m.kept[first]; len(copies) != 1 || copies[groupPartition{"old", metadata.FormatID(first), 0}].offset != 60 {
+				t.Errorf("the deleted topic keeps %v, want the offset of the group old", copies)
+			}
+		})
+	}
+}
