@@ -21,7 +21,6 @@ require (
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0 // latency histograms of the benchmarks
 	github.com/MicahParks/jwkset v0.11.4 // parses single keys of identity providers
-	github.com/MicahParks/keyfunc/v3 v3.9.2 // keys of identity providers
 	github.com/anishathalye/porcupine v1.3.1 // linearizability of a partition's log
 	github.com/bluekeyes/go-gitdiff v0.9.0 // applies the patches in sim/engine at build time
 	github.com/bufbuild/protocompile v0.14.1 // parses Protobuf schemas

@@ -67,7 +67,7 @@ func (b *Broker) admit(c Credentials, usable func(config.Listener) bool) (admiss
 			if err == nil {
 				return admission{security: g, listener: l, identity: identity, mechanism: mechanism}, nil
 			}
-			if rejected == nil || rejected == ErrUnauthenticated { // keep the more specific error
+			if rejected == nil || rejected == ErrUnauthenticated || err == sasl.ErrUnverifiable { // keep the more specific error
 				rejected = err
 			}
 		case user != nil:

@@ -31,14 +31,14 @@ func (b *Broker) openVitals() {
 	})
 }
 
-// rejectsClients reports whether a listener is full, or has an expired certificate.
+// rejectsClients reports whether a listener is full, has an expired certificate, or lacks token keys.
 func (b *Broker) rejectsClients() bool {
 	for _, certificate := range b.metrics.certificates {
 		if at, ok := certificate.Expires(); ok && time.Now().After(at) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(b.servers, (*server.Server).IsFull)
+	return slices.ContainsFunc(b.servers, (*server.Server).IsFull) || b.missingTokenKeys() != nil
 }
 
 // watchVitals acts on the node's health until the node closes.

@@ -78,7 +78,7 @@ func (b *Broker) clientListeners(yield func(*listenerSecurity, config.Listener) 
 
 // authenticateAt verifies a password or token against a listener, and returns the identity and the
 // mechanism. If no mechanism accepts the credentials, the error matches ErrUnauthenticated, and
-// includes the reason if a token was rejected.
+// includes the reason if a token was rejected. Other errors mean that they can't be verified now.
 func (b *Broker) authenticateAt(g *listenerSecurity, l config.Listener, c Credentials) (who sasl.Identity, mechanism string, err error) {
 	if c.Token != "" {
 		_, tokens := g.current()
@@ -86,6 +86,9 @@ func (b *Broker) authenticateAt(g *listenerSecurity, l config.Listener, c Creden
 			return who, "", ErrUnauthenticated
 		}
 		identity, err := tokens.Check(c.Token)
+		if errors.Is(err, sasl.ErrUnverifiable) {
+			return who, "", sasl.ErrUnverifiable
+		}
 		if err != nil {
 			return who, "", fmt.Errorf("%w: %w", ErrUnauthenticated, err)
 		}

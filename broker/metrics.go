@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -96,7 +97,7 @@ func (b *Broker) Unready() error {
 	case b.node.Broker && (self == nil || self.Fenced):
 		return errFenced
 	}
-	return b.unhealthy()
+	return cmp.Or(b.unhealthy(), b.missingTokenKeys())
 }
 
 // notReady returns errNotReady, with the progress of a recovery.
@@ -221,7 +222,7 @@ func (b *Broker) measureScrub(m *metrics.Measures) {
 
 // nodeProblems returns the problems that belong to no data directory.
 func (b *Broker) nodeProblems() []problem.Problem {
-	return slices.Concat(b.tierProblems(), b.letterProblems(), b.handler.HistoryProblems())
+	return slices.Concat(b.tierProblems(), b.letterProblems(), b.tokenProblems(), b.handler.HistoryProblems())
 }
 
 // lostRangesMax limits the number of series of metrics.OffsetsLost.

@@ -17,6 +17,7 @@ import (
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
 	"odradek/broker/server"
+	"odradek/internal/protocol/problem"
 )
 
 // listenerSecurity holds a listener's security settings, which can change while the node runs.
@@ -49,12 +50,54 @@ func (b *Broker) trackSecurity(l config.Listener, s *server.Server, encrypted se
 
 // setTokenChecker replaces the token checker. tokens may be nil.
 func (g *listenerSecurity) setTokenChecker(tokens secure.TokenChecker) {
-	if tokens != nil && tokens != g.tokens {
-		tokens.Start(g.tokens)
+	_, old := g.current()
+	if tokens == old {
+		return
 	}
+	if tokens != nil {
+		tokens.Start(old)
+	}
+	g.stopLoadingKeys()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.tokens = tokens
+}
+
+func (g *listenerSecurity) stopLoadingKeys() {
+	_, tokens := g.current()
+	if loader, ok := tokens.(secure.KeyLoader); ok {
+		loader.Stop()
+	}
+}
+
+// checkToken uses the current token checker, also if a connection that is older re-authenticates. The
+// keys of a replaced checker are no longer reloaded.
+func (g *listenerSecurity) checkToken(token string) (*sasl.Identity, error) {
+	_, tokens := g.current()
+	if tokens == nil {
+		return nil, errors.New("the listener accepts no tokens")
+	}
+	return tokens.Check(token)
+}
+
+// missingTokenKeys returns why a listener can't verify any token, or nil.
+func (b *Broker) missingTokenKeys() error {
+	for _, g := range b.security {
+		l, tokens := g.current()
+		if loader, ok := tokens.(secure.KeyLoader); ok {
+			if err := loader.MissingKeys(); err != nil {
+				return fmt.Errorf("listener %s has no token signing keys: %s", l.Name, strings.ReplaceAll(err.Error(), "\n", "; "))
+			}
+		}
+	}
+	return nil
+}
+
+func (b *Broker) tokenProblems() []problem.Problem {
+	if err := b.missingTokenKeys(); err != nil {
+		return []problem.Problem{{Kind: problem.TokenKeysMissing, Detail: err.Error()}}
+	}
+	return nil
 }
 
 var (
@@ -110,7 +153,7 @@ func (b *Broker) updateSecurity(g *listenerSecurity, updated config.Listener) er
 	}
 	g.setTokenChecker(tokens)
 	if g.server != nil {
-		g.server.SetAuthentication(b.authentication(updated, tokens))
+		g.server.SetAuthentication(b.authentication(updated, g))
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -167,9 +210,9 @@ func (b *Broker) checkListeners(set map[string]string) error {
 	return nil
 }
 
-// authentication returns a listener's SASL configuration, or nil if it does not use SASL. tokens
+// authentication returns a listener's SASL configuration, or nil if it does not use SASL. g
 // validates OAUTHBEARER tokens.
-func (b *Broker) authentication(listener config.Listener, tokens secure.TokenChecker) *server.Authentication {
+func (b *Broker) authentication(listener config.Listener, g *listenerSecurity) *server.Authentication {
 	if listener.SASL == nil {
 		return nil
 	}
@@ -177,7 +220,7 @@ func (b *Broker) authentication(listener config.Listener, tokens secure.TokenChe
 	for _, m := range listener.SASL.Mechanisms {
 		newExchange := exchangeFactory(m, b.users.accounts)
 		if m.Name == sasl.OAuthBearer {
-			newExchange = func() sasl.Exchange { return sasl.NewOAuthBearer(tokens.Check) }
+			newExchange = func() sasl.Exchange { return sasl.NewOAuthBearer(g.checkToken) }
 		}
 		a.Mechanisms = append(a.Mechanisms, sasl.Mechanism{Name: m.Name, SessionMax: m.SessionMax, Begin: newExchange})
 	}

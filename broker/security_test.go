@@ -191,7 +191,7 @@ func TestPasswordChangeDoesNotRefetchTokenKeys(t *testing.T) {
 	asked := make(chan struct{}, 2)
 	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		asked <- struct{}{}
-		fmt.Fprint(w, `{"keys":[]}`)
+		fmt.Fprint(w, issuerKeys())
 	}))
 	defer issuer.Close()
 	c := startWithUsers(t, "user_ann=old",

@@ -91,8 +91,8 @@ func errDuringExchange(key int16) error {
 	return fmt.Errorf("%w: API key %d during a SASL exchange", ErrUnauthenticated, key)
 }
 
-// Answer handles a request for which Takes returned true. After an error, the caller must send the
-// response and close the connection.
+// Answer handles a request for which Takes returned true. After an error, the caller must close the
+// connection. It sends the response first, unless the error is ErrUnverifiable.
 func (a *Authenticator) Answer(req kmsg.Request, now time.Time) (kmsg.Response, error) {
 	switch req := req.(type) {
 	case *kmsg.ApiVersionsRequest:

@@ -6,6 +6,10 @@ import (
 	"strings"
 )
 
+// ErrUnverifiable means that a node can't tell whether a token is valid. Clients treat a rejection as
+// final, so the connection is closed without a response, and they try again or use another node.
+var ErrUnverifiable = errors.New("the node can't load the token signing keys")
+
 // bearer implements OAUTHBEARER (RFC 7628), in which the client sends one message with a token:
 //
 //	n,[a=authzid],^Aauth=Bearer TOKEN^A[KEY=VALUE^A]…^A
@@ -39,6 +43,9 @@ func (b *bearer) Next(message []byte) ([]byte, error) {
 		return nil, err
 	}
 	identity, err := b.check(token)
+	if errors.Is(err, ErrUnverifiable) {
+		return nil, err
+	}
 	if err != nil {
 		b.tokenErr = err
 		return []byte(invalidToken), nil

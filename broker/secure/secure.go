@@ -57,6 +57,14 @@ type TokenChecker interface {
 	Start(before TokenChecker)
 }
 
+// KeyLoader is an optional interface of a TokenChecker that keeps reloading the issuer's keys.
+type KeyLoader interface {
+	// MissingKeys returns why the checker has no keys and so can't verify any token, or nil.
+	MissingKeys() error
+	// Stop stops the reloading.
+	Stop()
+}
+
 // OAuth is a function that creates a TokenChecker. Package oauth provides the implementation.
 // Simulations do not support OAuth.
 type OAuth func(settings config.OAuth, logger *slog.Logger) (TokenChecker, error)

@@ -74,7 +74,11 @@ func (c *conn) authenticate(frame wire.Frame) (taken bool, err error) {
 	call := c.enqueue(header, request, frame)
 	resp, err := c.auth.Answer(request, time.Now())
 	c.finishSASLStep(err)
-	call.Reply(wire.EncodeResponse(header, resp))
+	if errors.Is(err, sasl.ErrUnverifiable) {
+		call.Disconnect(err)
+	} else {
+		call.Reply(wire.EncodeResponse(header, resp))
+	}
 	c.afterHandler()
 	return true, err
 }

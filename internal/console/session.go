@@ -189,7 +189,10 @@ func (s *session) checkLogin(credentials broker.Credentials) error {
 		credentials.Token = token.AccessToken
 	}
 	now, err := s.owner.Cluster.Entrance(credentials)
-	// Treat every error as a rejection, even broker.ErrTooManyLogins. The broker caches verified
+	if err != nil && s.tokens != nil && !errors.Is(err, broker.ErrUnauthenticated) {
+		return httpError(http.StatusServiceUnavailable, "The node can't check the login now: "+err.Error())
+	}
+	// Treat every other error as a rejection, even broker.ErrTooManyLogins. The broker caches verified
 	// passwords, which bypass its login queue, so that error means that the user's credential has
 	// changed.
 	if err != nil || now.User != s.User || now.Mechanism != s.entrance.Mechanism || now.Address != s.entrance.Address {

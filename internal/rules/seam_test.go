@@ -50,7 +50,7 @@ func TestGuestCodeDoesIOOnlyThroughEnv(t *testing.T) {
 // nativeOnly lists packages that would make every simulation larger and slower.
 var nativeOnly = []string{
 	"crypto/tls", "crypto/x509", "github.com/pavlo-v-chernykh/keystore-go", "github.com/youmark/pkcs8", "software.sslmate.com/src/go-pkcs12",
-	"net/http", "github.com/golang-jwt/jwt", "github.com/MicahParks/keyfunc", "github.com/coreos/go-oidc", "golang.org/x/oauth2", "odradek/broker/secure/tlsnet", "odradek/broker/secure/oauth",
+	"net/http", "github.com/golang-jwt/jwt", "github.com/MicahParks/jwkset", "github.com/coreos/go-oidc", "golang.org/x/oauth2", "odradek/broker/secure/tlsnet", "odradek/broker/secure/oauth",
 	"github.com/prometheus", "odradek/broker/metrics/exporter", "odradek/internal/node/web", "odradek/internal/registry", "odradek/internal/console",
 	"github.com/minio", "odradek/internal/tier/store/open", "odradek/internal/tier/store/s3store", "odradek/internal/tier/store/dirstore",
 }

@@ -1,21 +1,31 @@
 package oauth
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
-	"os"
 	"slices"
 
 	"github.com/MicahParks/jwkset"
-	"github.com/MicahParks/keyfunc/v3"
+	"github.com/golang-jwt/jwt/v5"
 
 	"odradek/internal/base/textfile"
 )
+
+// keySet holds an identity provider's public keys. Several may have the same ID, for example one for
+// each algorithm (RFC 7517, section 4.5).
+type keySet []jwkset.JWK
+
+// candidates returns the keys that match a token's algorithm, and its key ID if it has one.
+func (s keySet) candidates(token *jwt.Token) (found []jwt.VerificationKey) {
+	id, hasID := token.Header[jwkset.HeaderKID]
+	for _, key := range s {
+		if k := key.Marshal(); (!hasID || id == k.KID) && (k.ALG == "" || k.ALG.String() == token.Method.Alg()) {
+			found = append(found, key.Key())
+		}
+	}
+	return found
+}
 
 // skippedKeysShown limits how many skipped keys a message describes.
 const skippedKeysShown = 5
@@ -24,7 +34,7 @@ const skippedKeysShown = 5
 // that are not for verifying signatures (RFC 7517, section 5). The result skipped describes the
 // first few of them. A set without any usable key is an error, so that it does not replace the keys
 // already loaded.
-func parseKeys(content []byte) (keys keyfunc.Keyfunc, skipped error, err error) {
+func parseKeys(content []byte) (keys keySet, skipped error, err error) {
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
@@ -34,24 +44,19 @@ func parseKeys(content []byte) (keys keyfunc.Keyfunc, skipped error, err error) 
 	if err != nil {
 		return nil, nil, fmt.Errorf("not a JSON Web Key Set: %w", err)
 	}
-	storage, usable := jwkset.NewMemoryStorage(), 0
 	var reasons []error
 	for i, raw := range set.Keys {
 		key, err := parseKey(raw)
 		if err == nil {
-			err = storage.KeyWrite(context.Background(), key)
-		}
-		if err == nil {
-			usable++
+			keys = append(keys, key)
 		} else if len(reasons) < skippedKeysShown {
 			reasons = append(reasons, fmt.Errorf("key %d: %.200s", i+1, err))
 		}
 	}
-	if usable == 0 {
+	if len(keys) == 0 {
 		return nil, nil, errors.Join(append([]error{errors.New("it has no key that verifies signatures")}, reasons...)...)
 	}
-	keys, err = keyfunc.New(keyfunc.Options{Storage: storage})
-	return keys, errors.Join(reasons...), err
+	return keys, errors.Join(reasons...), nil
 }
 
 // parseKey parses a public key for signatures.
@@ -70,28 +75,4 @@ func parseKey(raw json.RawMessage) (jwkset.JWK, error) {
 	// invalidate the key.
 	public := jwkset.JWKMarshal{KTY: k.KTY, KID: k.KID, ALG: k.ALG, CRV: k.CRV, X: k.X, Y: k.Y, N: k.N, E: k.E}
 	return jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
-}
-
-// fetch returns the content of the key set's file or URL.
-func (c *checker) fetch() ([]byte, error) {
-	source, err := url.Parse(c.settings.KeysURL)
-	if err != nil {
-		return nil, err
-	}
-	if source.Scheme == "file" {
-		return os.ReadFile(source.Path)
-	}
-	resp, err := c.client.Get(c.settings.KeysURL)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, errors.New(resp.Status)
-	}
-	content, err := io.ReadAll(io.LimitReader(resp.Body, keysBytesMax+1))
-	if len(content) > keysBytesMax {
-		return nil, fmt.Errorf("the response is larger than %d bytes", keysBytesMax)
-	}
-	return content, err
 }

@@ -117,3 +117,22 @@ func TestErrorsDoNotQuoteCredentialsInTheURL(t *testing.T) {
 		t.Errorf("got %s, want an error with the URL and without its credentials", text)
 	}
 }
+
+func TestKeyIDMayBeRepeated(t *testing.T) {
+	first, second := newSigner(t, "same"), newSigner(t, "same")
+	otherAlgorithm := func(keys string, n int) string { return strings.Replace(keys, `"use"`, `"alg":"ES384","use"`, n) }
+	for name, test := range map[string]struct {
+		keys     string
+		accepted bool
+	}{
+		"two keys":                   {set(second, first), true},
+		"one key for two algorithms": {otherAlgorithm(set(first, first), 1), true},
+		"only for other algorithms":  {otherAlgorithm(set(first, first), 2), false},
+	} {
+		c := open(t, "http://localhost/keys", slog.New(slog.DiscardHandler))
+		c.client.Transport = &memoryProvider{keys: test.keys}
+		if _, err := c.Check(first.token(nil)); (err == nil) != test.accepted {
+			t.Errorf("%s: got error %v, want token accepted: %t", name, err, test.accepted)
+		}
+	}
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"odradek/broker/config"
+	"odradek/internal/base/testutil"
 )
 
 // signer is an identity provider's key.
@@ -129,7 +130,7 @@ func TestUnknownKeyTriggersRefresh(t *testing.T) {
 	}))
 	defer provider.Close()
 	c := open(t, provider.URL, slog.New(slog.DiscardHandler))
-	forget := func() { c.requestedAt = time.Time{} }
+	forget := func() { c.refreshedAt = time.Time{} }
 	for _, step := range []struct {
 		keys   string
 		signer signer
@@ -153,6 +154,7 @@ func open(t *testing.T, url string, logger *slog.Logger) *checker {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(opened.(*checker).Stop)
 	return opened.(*checker)
 }
 
@@ -210,9 +212,6 @@ func TestKeysAreLoadedInBackground(t *testing.T) {
 	if !accepts(c, first) {
 		t.Error("the earlier keys are not used after the issuer failed")
 	}
-	c.mu.Lock()
-	c.requestedAt = time.Time{}
-	c.mu.Unlock()
 	done := make(chan struct{})
 	defer close(done)
 	go func() {
@@ -224,7 +223,8 @@ func TestKeysAreLoadedInBackground(t *testing.T) {
 			}
 		}
 	}()
-	if !accepts(c, second) || accepts(c, first) {
+	testutil.Eventually(t, "the new keys are used", func() bool { return accepts(c, second) })
+	if accepts(c, first) {
 		t.Error("the new keys did not replace the earlier ones")
 	}
 }

@@ -80,6 +80,8 @@ var problemTexts = map[problem.Kind]problemText{
 			"odradek config --alter --entity-type groups --entity-name GROUP --delete-config errors.deadletterqueue.topic.name"},
 	problem.HistoryFailed: {Warning, "administrative changes are missing from the history, and can't be undone",
 		"Check that the quorum has an active controller. The node's log has each of them as \"administrative change\""},
+	problem.TokenKeysMissing: {Critical, "the node can't verify tokens, so it is not ready and closes the connections of OAUTHBEARER clients",
+		"Make the identity provider reachable from the node, which retries every 5 seconds. Until then, restart no other node: it would lose its keys too"},
 	problem.StoreMismatch: {Warning, "the node does not use the cluster's object store, so it can't upload or read tiered records",
 		"Set the same remote.log.storage.url on all brokers, and restart those that you have changed"},
 }

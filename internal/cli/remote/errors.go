@@ -86,7 +86,10 @@ func (r *Cluster) describeMismatch(at, file string) string {
 		return text
 	}
 	for _, address := range r.Servers {
-		if found, _ := probe(address); found != "" && found != r.Config.Protocol {
+		switch found, _ := probe(address); {
+		case found == r.Config.Protocol && r.Config.Token != nil:
+			return fmt.Sprintf("%s closed the connection, as a node does that can't load the signing keys of its identity provider: see its /readyz and its log", address)
+		case found != "" && found != r.Config.Protocol:
 			return fmt.Sprintf("%s requires %s, not %s: set security.protocol=%s in %s", address, protocolDescriptions[found], r.Config.Protocol, found, file)
 		}
 	}

@@ -81,6 +81,8 @@ const (
 	DeadLettersFailed Kind = "dead_letters_failed"
 	// HistoryFailed means that administrative changes are in a node's log, but not in the history.
 	HistoryFailed Kind = "history_failed"
+	// TokenKeysMissing means that a listener has never loaded the keys of its identity provider.
+	TokenKeysMissing Kind = "token_keys_missing"
 )
 
 // Kinds lists the kinds that this release reports.
@@ -112,6 +114,7 @@ var Kinds = []Kind{
 	ReplicaFailed,
 	DeadLettersFailed,
 	HistoryFailed,
+	TokenKeysMissing,
 }
 
 // Problem is a problem of one replica, or of a whole data directory if Topic is empty. Problems
