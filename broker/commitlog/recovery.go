@@ -102,6 +102,7 @@ type opener struct {
 	anyGap           bool  // see Options.AnyGap
 	anyEpoch         bool  // see Options.AnyEpoch
 	committed        int64 // see Options.Committed
+	expectedEnd      int64 // Options.Committed, also where that is otherwise ignored
 	writesKept       bool  // see Options.WritesKept
 	closedAt         int64 // the end of the log when it was last closed; math.MaxInt64 if that is unreadable
 	thorough         bool  // remove obsolete segments first: see errMayOverlap
@@ -139,6 +140,7 @@ func (o *opener) open(opts Options) error {
 		return err
 	}
 	o.truncateUnsynced = syncFailed && opts.Cut
+	o.expectedEnd = opts.Committed
 	if !syncFailed && !opts.Whole {
 		o.committed, o.writesKept = opts.Committed, opts.WritesKept
 	}

@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -46,7 +47,7 @@ func (o *opener) verifySegments(first int, sizes []int64) error {
 			if s.sealed && !o.thorough {
 				return errMayOverlap
 			}
-			if err := o.checkTruncatable(s); err != nil {
+			if err := o.checkTruncatable(s, sizes[i]); err != nil {
 				return err
 			}
 			o.logger.Warn("truncating damaged or incomplete end of log", "dir", o.dir, "offset", s.nextOffset, "segment", s.base, "bytes", sizes[i]-s.size)
@@ -69,21 +70,41 @@ func (o *opener) verifySegments(first int, sizes []int64) error {
 
 // checkTruncatable returns ErrTorn if Options.Whole forbids truncating the file after the last
 // valid batch of s. Unused preallocated space may always be truncated.
-func (o *opener) checkTruncatable(s *segment) error {
+func (o *opener) checkTruncatable(s *segment, fileSize int64) error {
 	if !o.rejectTorn {
 		return nil
 	}
-	var head [record.HeaderSize]byte
-	n, err := s.file.ReadAt(head[:], s.size)
-	if err != nil && err != io.EOF {
+	if unused, err := o.restIsUnused(s, fileSize); err != nil || unused {
 		return err
 	}
-	for _, b := range head[:n] {
-		if b != 0 {
-			return fmt.Errorf("%w: segment %d at offset %d", ErrTorn, s.base, s.nextOffset)
+	return fmt.Errorf("%w: segment %d at offset %d", ErrTorn, s.base, s.nextOffset)
+}
+
+// preallocatedProbe is how many zeros show that the rest of a preallocated file is unused, unless
+// records are known to be missing. Reading it all would cost segment.bytes for every log.
+const preallocatedProbe = 1 << 20
+
+// restIsUnused reports whether the file has only unused space after the last valid batch of s. Zeros
+// in place of the next batch don't prove that: a block that missed its last write has them too.
+func (o *opener) restIsUnused(s *segment, fileSize int64) (bool, error) {
+	end := fileSize
+	switch {
+	case s.sealed && o.segments[o.segmentAt(s.base)+1].base > s.nextOffset:
+		return false, nil
+	case s.sealed || o.config.Load().Preallocate && s.nextOffset >= o.expectedEnd:
+		end = min(end, s.size+preallocatedProbe)
+	}
+	window := make([]byte, min(end-s.size, scanWindow))
+	for at := s.size; at < end; at += int64(len(window)) {
+		n, err := s.file.ReadAt(window, at)
+		if err != nil && err != io.EOF {
+			return false, err
+		}
+		if bytes.Count(window[:n], []byte{0}) < n {
+			return false, nil
 		}
 	}
-	return nil
+	return true, nil
 }
 
 // dropTo removes the segments before the i-th.

@@ -1,7 +1,6 @@
 package commitlog
 
 import (
-	"bytes"
 	"encoding/binary"
 	"io"
 	"math"
@@ -52,12 +51,12 @@ func (o *opener) skipDamage(s *segment, fileSize int64) (bool, error) {
 	if mayBeLast && !o.writesKept || s.sealed && !o.thorough {
 		return false, nil
 	}
+	if unused, err := o.restIsUnused(s, fileSize); err != nil || unused {
+		return false, err
+	}
 	first, next := make(record.Batch, record.HeaderSize), make(record.Batch, record.HeaderSize)
 	if _, err := s.file.ReadAt(first, at.position); err != nil && err != io.EOF {
 		return false, err
-	}
-	if mayBeLast && bytes.Count(first, []byte{0}) == len(first) {
-		return false, nil // preallocated space
 	}
 	after, found, err := o.resumption(s, first, fileSize)
 	if err != nil || !found || after.offset <= at.offset {
@@ -77,6 +76,13 @@ func (o *opener) skipDamage(s *segment, fileSize int64) (bool, error) {
 		}
 	}
 	// If the damaged batch began an epoch, the history must have that epoch for its copy to be valid.
+	// The header may be lost, so a note is the better evidence.
+	for _, n := range o.syncer.notes.files {
+		if at.offset <= n.start && n.start < after.offset && n.epoch > o.epochs.last() && n.epoch == next.PartitionLeaderEpoch() {
+			o.epochs.assign(n.epoch, n.start)
+			o.epochs.markUsed()
+		}
+	}
 	if epoch := min(first.PartitionLeaderEpoch(), next.PartitionLeaderEpoch()); epoch > o.epochs.last() {
 		o.epochs.assign(epoch, at.offset)
 		o.epochs.markUsed()

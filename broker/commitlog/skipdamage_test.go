@@ -71,3 +71,65 @@ func TestBatchInTheValueOfATornWriteIsNotRecovered(t *testing.T) {
 		t.Errorf("the log ends at %d, want 2", l.EndOffset())
 	}
 }
+
+// A block that misses its last write ends with zeros, which look like preallocated space.
+func TestZerosBeforeIntactBatchesAreDamage(t *testing.T) {
+	for name, c := range map[string]struct {
+		script      string
+		preallocate bool
+		opts        Options
+	}{
+		"committed":             {script: ". . . . . .", opts: Options{Committed: 6}},
+		"not checkpointed":      {script: ". . . . . .", opts: Options{WritesKept: true}},
+		"preallocated":          {script: ". . . . . .", opts: Options{WritesKept: true}, preallocate: true},
+		"before a next segment": {script: ". . . . | . .", opts: Options{WritesKept: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, disk := txnLog(t, c.script)
+			size, cfg := int64(len(batchAt(t, 1, 1000, nil))), l.configuration()
+			disk = crashCopy(t, disk)
+			must(t, (&directory{disk: disk, dir: testDir}).remove(recoveryFile))
+			f, err := disk.Open(l.path(segmentName(0, logSuffix)), 0)
+			must(t, err)
+			_, err = f.WriteAt(make([]byte, 2*size), 2*size)
+			if cfg.Preallocate = c.preallocate; c.preallocate {
+				must(t, f.Truncate(2*preallocatedProbe))
+			}
+			must(t, errors.Join(err, f.Close()))
+
+			_, err = Open(disk, testDir, cfg, Options{Whole: true, Committed: c.opts.Committed})
+			wantErr(t, err, ErrTorn)
+			l, err = Open(disk, testDir, cfg, c.opts)
+			must(t, err)
+			defer l.Close()
+			if end := l.EndOffset(); end != 6 {
+				t.Fatalf("the log ends at %d, want 6", end)
+			}
+			var after int
+			must(t, l.EachBatch(4, func(record.Batch) bool { after++; return true }))
+			if after != 2 {
+				t.Errorf("got %d batches after the zeros, want 2", after)
+			}
+		})
+	}
+}
+
+// A repair accepts only copies with the epochs of the log's history.
+func TestEpochThatStartsInZeroedBatchesIsKept(t *testing.T) {
+	l, disk := newLog(t, nil)
+	for _, epoch := range []int32{1, 3, 3, 3} {
+		appendBatch(t, l, 1, epoch)
+	}
+	size := l.active().size / 4
+	disk = crashCopy(t, disk)
+	f, err := disk.Open(l.path(segmentName(0, logSuffix)), 0)
+	must(t, err)
+	_, err = f.WriteAt(make([]byte, size), size)
+	must(t, errors.Join(err, f.Close()))
+	l, err = Open(disk, testDir, l.configuration(), Options{WritesKept: true})
+	must(t, err)
+	defer l.Close()
+	if end, epoch := l.EndOffset(), l.EpochAt(1); end != 4 || epoch != 3 {
+		t.Errorf("the log ends at %d, and offset 1 has epoch %d; want 4 and 3", end, epoch)
+	}
+}
