@@ -129,6 +129,11 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 			bytes += max(request.MaxBytes-size, 0)
 		}
 		left -= size
+		if !request.AtLeastOne && r.nothingFit(entry.offset, &result) {
+			// Kafka fills the limit with a partial batch. Otherwise the response would never be full,
+			// and every further partition would be read in vain.
+			left -= request.MaxBytes
+		}
 		if r.results[i].Tiered && r.call.isBacklogged() {
 			left = 0 // Unlike local records, these stay in memory until the client has read them.
 		}
@@ -140,11 +145,21 @@ func (r *fetchRun) read(again bool) (bytes int, urgent bool) {
 // counts with its full size limit, because waiting would add nothing. Kafka fills that limit with a
 // partial batch, and does not wait at the end of a segment either.
 func (r *fetchRun) hasMore(result *replica.FetchResult) bool {
-	end := result.HighWatermark
+	return result.Slice != nil && result.NextOffset < r.consumableEnd(result)
+}
+
+// nothingFit reports whether a read at offset has no records only because of its size limit.
+func (r *fetchRun) nothingFit(offset int64, result *replica.FetchResult) bool {
+	withheld := result.Throttled || result.Download != nil || result.Prefetch != nil || result.DivergingEpoch != nil || result.PreferredReadReplica >= 0
+	return result.Slice == nil && !withheld && offset < r.consumableEnd(result)
+}
+
+// consumableEnd returns the offset up to which consumers may read. It is -1 after an error.
+func (r *fetchRun) consumableEnd(result *replica.FetchResult) int64 {
 	if r.isolation == replica.Committed {
-		end = result.LastStableOffset
+		return result.LastStableOffset
 	}
-	return result.Slice != nil && result.NextOffset < end
+	return result.HighWatermark
 }
 
 // isUrgent reports whether the result for partition i must be sent without waiting for min_bytes.

@@ -12,6 +12,7 @@ import (
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/record"
 	"odradek/broker/wire"
 	"odradek/internal/tier"
 )
@@ -223,6 +224,9 @@ func (p *Partition) read(req FetchRequest, plan *readPlan) (done bool) {
 
 // readLog returns result with the log's records from req.Offset up to end.
 func (p *Partition) readLog(log *commitlog.Log, req *FetchRequest, end int64, result FetchResult) FetchResult {
+	if req.MaxBytes < record.HeaderSize && !req.AtLeastOne {
+		return result // no batch fits, and finding the first one may read the disk
+	}
 	if req.fromFollower() && req.Offset < result.HighWatermark && req.MaxBytes > 0 {
 		// Old records may have decayed, and a follower can't tell a wrong offset from a gap.
 		if err := log.Verify(req.Offset, req.MaxBytes); err != nil {
