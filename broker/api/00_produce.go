@@ -19,9 +19,9 @@ import (
 // Produce, key 0, versions 3 to 13 (advertised from 0).
 //
 // With acks=0 there is no response, and an error closes the connection, because the producer has no
-// other way to learn of it. With acks=1 the response is sent once the leader has the records. With
-// acks=-1 it is sent once every in-sync replica has them, or after timeout_ms with
-// REQUEST_TIMED_OUT, in which case the records may still be committed later.
+// other way to learn of it. With acks=1 the response is sent once the leader has the records, unless
+// it may have been replaced. Then, and with acks=-1, it is sent once every in-sync replica has them,
+// or after timeout_ms with REQUEST_TIMED_OUT, in which case the records may still be committed later.
 //
 // Further produce requests that have already arrived on the connection are handled in the same
 // call, so that small batches for one partition share a write. Requests from a mirror

@@ -31,9 +31,10 @@ type AppendResult struct {
 // batches in place.
 //
 // done is called exactly once, from any goroutine and without a lock held, and must not block. For
-// errors, acks=0 and acks=1, it is called before Append returns. For acks=-1, and for acks=1 if
-// flush.messages requires every message to be flushed, it is called when the records are as durable
-// as requested or the append has failed. For acks=-1, the calls are in offset order.
+// errors and acks=0, it is called before Append returns. So it is for acks=1, unless flush.messages
+// requires every message to be flushed, or the node's session is in doubt (unconfirmed.go). Otherwise
+// it is called when the records are as durable as requested or the append has failed. For acks=-1,
+// the calls are in offset order.
 //
 // [PendingAppend.Expire] ends the wait early.
 func (p *Partition) Append(batches []byte, acks int16, done func(AppendResult)) *PendingAppend {
@@ -218,7 +219,7 @@ func (p *Partition) afterAppend(a *PendingAppend, acks int16, info commitlog.App
 		p.unsynced.add(a)
 		return true
 	}
-	return false
+	return acks == 1 && p.awaitConfirmation(a)
 }
 
 // onLogGrowth wakes readers, schedules syncing and the lag check, and advances the high watermark

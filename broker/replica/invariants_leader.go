@@ -275,7 +275,7 @@ func (p *Partition) verifyDeletion(a *PendingAppend) error {
 
 // scanLeader runs the leader's expensive assertions.
 func (p *Partition) scanLeader() error {
-	for _, q := range [...]*pendingQueue{&p.uncommitted, &p.unsynced, &p.deletions} {
+	for _, q := range [...]*pendingQueue{&p.uncommitted, &p.unsynced, &p.unconfirmed, &p.deletions} {
 		for i, a := range q.waiting {
 			if a.queue != q || a.done == nil || i > 0 && a.required < q.waiting[i-1].required || q != &p.deletions && a.required != a.result.LastOffset+1 {
 				return invariant.Violated("replica/queue-is-ordered", "%s: request %d of %d waits for offset %d; last offset %d, in this queue: %t",

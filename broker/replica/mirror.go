@@ -89,7 +89,7 @@ func (p *Partition) followSourceStart(m Mirrored, end int64) error {
 	if err := p.log.AssignEpoch(p.lead.epoch, at); err != nil {
 		return p.storageError(err)
 	}
-	p.uncommitted.release(at, p.succeed)
+	p.releaseCommitted(at)
 	p.watchLag()
 	p.releaseDeletions()
 	return nil

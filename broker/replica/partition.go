@@ -98,7 +98,7 @@ func (p *Partition) advanceHighWatermark(now time.Time) {
 		return
 	}
 	p.setHighWatermark(mark)
-	p.uncommitted.release(mark, p.succeed)
+	p.releaseCommitted(mark)
 	p.readers.wake()
 }
 

@@ -42,7 +42,11 @@ type replication struct {
 
 	// The requests that wait for the high watermark, for an fsync only, and for the low watermark.
 	uncommitted, unsynced, deletions pendingQueue
-	completions                      completions
+	// unconfirmed holds the appends with acks=1 that wait for the high watermark or for the node's
+	// session. sessionWatched is set while a check of the session is scheduled.
+	unconfirmed    pendingQueue
+	sessionWatched bool
+	completions    completions
 	// onAck lets the assertions check each request that succeeds.
 	onAck func(*PendingAppend)
 }
@@ -101,7 +105,7 @@ func (r *replication) stepDown(err *kerr.Error) {
 
 // pendingRequests returns the number of waiting appends and deletions.
 func (r *replication) pendingRequests() int {
-	return len(r.uncommitted.waiting) + len(r.unsynced.waiting) + len(r.deletions.waiting)
+	return len(r.uncommitted.waiting) + len(r.unsynced.waiting) + len(r.unconfirmed.waiting) + len(r.deletions.waiting)
 }
 
 // resign prevents the replica from leading in any epoch known so far. The controller does the same
@@ -144,11 +148,18 @@ func (r *replication) complete(a *PendingAppend, err *kerr.Error) {
 // succeed completes an append without an error.
 func (r *replication) succeed(a *PendingAppend) { r.complete(a, nil) }
 
+// releaseCommitted completes the appends that wait for the high watermark, which has reached mark.
+func (r *replication) releaseCommitted(mark int64) {
+	r.uncommitted.release(mark, r.succeed)
+	r.unconfirmed.release(mark, r.succeed)
+}
+
 // failPending fails every waiting append and deletion with err.
 func (r *replication) failPending(err *kerr.Error) {
 	fail := func(a *PendingAppend) { r.complete(a, err) }
 	r.uncommitted.releaseAll(fail)
 	r.unsynced.releaseAll(fail)
+	r.unconfirmed.releaseAll(fail)
 	r.deletions.releaseAll(fail)
 }
 

@@ -150,7 +150,11 @@ func (s *syncer) afterSync(log *commitlog.Log, err error) {
 	if s.log != log {
 		return
 	}
-	s.unsynced.release(s.log.SyncedOffset(), s.succeed)
+	s.unsynced.release(s.log.SyncedOffset(), func(a *PendingAppend) {
+		if !s.awaitConfirmation(a) {
+			s.succeed(a)
+		}
+	})
 	if s.lead != nil {
 		s.host.advanceHighWatermark(time.Now())
 	}

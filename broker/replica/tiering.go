@@ -188,7 +188,7 @@ func (p *Partition) skipToTier() error {
 			return err
 		}
 	}
-	p.uncommitted.release(next, p.succeed)
+	p.releaseCommitted(next)
 	p.watchLag()
 	return nil
 }
