@@ -246,6 +246,10 @@ func (a *active) processBatch(batch []*pending) {
 		for i, p := range batch {
 			if req, ok := p.req.(*kmsg.BrokerHeartbeatRequest); ok {
 				a.sessions.responded(req.BrokerID, req.BrokerEpoch, time.Now())
+				if !changes && !a.c.raft.HasLease() { // a successor may have fenced the node
+					p.done(nil, 0, errNotActive)
+					continue
+				}
 			}
 			if responses[i] == nil {
 				p.done(nil, 0, errRejectedDecision)

@@ -20,6 +20,7 @@ import (
 //   - A node measures the timeout from when it sent a heartbeat (see Controller.InSession). The
 //     controller measures it from when it processed that heartbeat. So a session never expires on
 //     the controller before it does on the node.
+//   - A controller that may have a successor extends no session on a node (raftnode.Node.HasLease).
 //   - Sessions are not persisted. A new active controller gives every node a full timeout, so a
 //     controller election never expires a session.
 //
