@@ -75,6 +75,7 @@ func (a *Authorizer) followDisplaced(image *metadata.Image, delta *metadata.Delt
 	for t := range kept.All(image) {
 		if from := t.DisplacedFrom(); from != "" {
 			names[kept.DisplacedName(from, t.ID)] = from
+			names[kept.DisplacedName(kept.NeutralBase, t.ID)] = from
 		}
 	}
 	if len(names) == 0 {

@@ -26,9 +26,11 @@ func TestDisplacedTopicKeepsTheACLsOfItsFormerName(t *testing.T) {
 	a := NewAuthorizer(Options{}, slog.New(slog.DiscardHandler))
 	a.Apply(image, delta)
 	for user, want := range map[string]bool{"owner": true, "neighbour": false} {
-		read := Action{Principal: Principal{"User", user}, Operation: kmsg.ACLOperationRead, Resource: kmsg.ACLResourceTypeTopic, Name: kept.DisplacedName("pay", topic.ID)}
-		if got := a.Allows(read, Request{}); got != want {
-			t.Errorf("the %s may read the displaced topic: got %t, want %t", user, got, want)
+		for _, base := range []string{"pay", kept.NeutralBase} {
+			read := Action{Principal: Principal{"User", user}, Operation: kmsg.ACLOperationRead, Resource: kmsg.ACLResourceTypeTopic, Name: kept.DisplacedName(base, topic.ID)}
+			if got := a.Allows(read, Request{}); got != want {
+				t.Errorf("the %s may read the displaced topic %s: got %t, want %t", user, read.Name, got, want)
+			}
 		}
 	}
 }

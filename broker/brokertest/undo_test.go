@@ -347,7 +347,7 @@ func (c *undoCluster) recreate() string {
 	c.delete()
 	newer, err := c.admin().CreateTopic(c.t.Context(), 1, 3, nil, "t")
 	c.must(nil, err)
-	return kept.DisplacedName("t", metadata.UUID(newer.ID))
+	return kept.DisplacedName(kept.NeutralBase, metadata.UUID(newer.ID))
 }
 
 func (c *undoCluster) expectOffsets(want map[string]int64) {

@@ -165,6 +165,7 @@ func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 
 // marks returns the flags with which the node registers.
 func (c *Controller) marks() (marks []string) {
+	marks = append(marks, metadata.KnowsNeutralBase)
 	if c.cfg.DialsOut {
 		marks = append(marks, metadata.DialsOut)
 	}

@@ -55,6 +55,9 @@ const (
 	VerifiesLastCopy = "node/verifies-last-copy"
 	// RedirectsReads marks a broker that sends consumers to followers in their racks (KIP-392).
 	RedirectsReads = "node/redirects-reads"
+	// KnowsNeutralBase marks a node that applies the former name's ACLs to a topic that undo has renamed,
+	// also if the new name does not start with the former one.
+	KnowsNeutralBase = "node/neutral-base"
 	// ShortLease marks a node that may be fenced before its session expires, if no voter reaches it.
 	ShortLease = "node/short-lease"
 	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be

@@ -1,8 +1,10 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"sync"
 	"time"
@@ -13,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"odradek/internal/base/pause"
-	"odradek/internal/protocol/kept"
 	"odradek/linearizability/history"
 )
 
@@ -50,7 +51,23 @@ func (r *renewer) replaceNewer(ctx context.Context, as *Process, delay time.Dura
 		known = limited.Err() == nil
 		cancel()
 	}
-	return kept.DisplacedName(name, [16]byte(newer)), errors.Join(err, r.replaceProducer())
+	if err = errors.Join(err, r.replaceProducer()); err != nil {
+		return "", err
+	}
+	return nameOtherThan(ctx, client, newer, name)
+}
+
+// nameOtherThan waits until a node reports a topic's new name, which depends on the nodes' releases.
+func nameOtherThan(ctx context.Context, client *kgo.Client, topicID [16]byte, former string) (string, error) {
+	for {
+		resp, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{TopicID: topicID}}}).RequestWith(ctx, client)
+		if err == nil && len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) > 0 && resp.Topics[0].Topic != nil && *resp.Topics[0].Topic != former {
+			return *resp.Topics[0].Topic, nil
+		}
+		if !pause.For(ctx, retryBackoffMin) {
+			return "", fmt.Errorf("find the new name of the replaced topic %s: %w", former, cmp.Or(err, ctx.Err()))
+		}
+	}
 }
 
 // sendByID makes one attempt to write the nth record. A producer that looked up the topic by name

@@ -99,7 +99,7 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 		{line: "undo --topic t --execute", want: "as t-restored … --replace … !delete it"},
 		{line: "undo --topic .* --replace", want: "Rename topic t-restored to t … which has 2 records … --topic t --append … Nothing was changed"},
 		{line: "undo --topic .* --replace --execute", want: "Done … has the 2 records"},
-		{line: "topic --list", want: "t-replaced- … !idle-replaced- … !t-restored"},
+		{line: "topic --list", want: "_odradek-replaced- … !t-replaced- … !t-restored"},
 		{line: "undo --topic .* --replace --execute", want: "no deleted topic", fails: true},
 	})
 	if r := execute(t, "", "doctor", "--bootstrap-server", c.Bootstrap()[0]); r.code != 1 || !strings.Contains(r.stdout, "--append") {
@@ -110,6 +110,7 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 		{line: "undo --topic t --append --execute", want: "Done"},
 		{line: "undo --topic t --append --execute", want: "nothing to append", fails: true},
 		{line: "doctor", want: "!--append"},
+		{line: "topic --list", want: "!-replaced-"},
 		{line: "consume t --until end", want: "old\nnew\nnewer\n … !newer\nnew"},
 	})
 }
@@ -128,7 +129,7 @@ func TestUndoKeepsTheOriginalOfATopicThatWasDeletedTwice(t *testing.T) {
 	deleteTwice("u")
 	runSteps(t, c, []step{
 		{line: "undo --replace --execute --since " + since, want: "undo --topic u --replace", fails: true},
-		{line: "undo --topic u --replace --execute", want: "as u-replaced- … Done"},
+		{line: "undo --topic u --replace --execute", want: "as _odradek-replaced- … Done"},
 		{line: "undo --topic t --replace --execute", want: "--force", fails: true},
 		{line: "undo --topic t --replace --execute --force", want: "deleted more than once … Done … --topic t --append"},
 		{line: "undo --topic t|u --append --execute"},

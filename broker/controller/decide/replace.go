@@ -27,7 +27,7 @@ func (p *Plan) replaceWithKept(t kept.Topic, name string, validateOnly bool) *fa
 		for _, partition := range newer.Partitions {
 			epochMin = max(epochMin, partition.LeaderEpoch+1)
 		}
-		p.renameTopic(newer, kept.DisplacedName(name, newer.ID), 0)
+		p.renameTopic(newer, p.displacedName(newer), 0)
 		p.addAll(kept.Find(p.image(), newer.ID).DisplacedRecords(name))
 	}
 	if live != nil {
@@ -55,11 +55,15 @@ func (p *Plan) checkReplaceable(t kept.Topic, name string, live, newer *metadata
 	case config.IsProtected(p.image().TopicConfig(name)):
 		return protectedAgainst(name, "replacement")
 	}
-	displaced := kept.DisplacedName(name, newer.ID)
+	displaced := p.displacedName(newer)
 	if p.image().Topic(displaced) != nil {
 		return failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", displaced)
 	}
 	return p.checkCollision(displaced)
+}
+
+func (p *Plan) displacedName(topic *metadata.Topic) string {
+	return kept.DisplacedName(kept.DisplacedBase(p.image(), topic.Name), topic.ID)
 }
 
 // isNamedInBatch reports whether a topic, which may be nil, got its name in this batch. Its replicas

@@ -59,6 +59,11 @@ func (t *keptTopic) isInterim() bool {
 	return 0 < t.HolderDeletedMs && t.HolderDeletedMs <= t.DeletedMs
 }
 
+// displacedName returns the name under which a topic makes way for t, or for an older one of its name.
+func (t *keptTopic) displacedName(id metadata.UUID) string {
+	return kept.DisplacedName(cmp.Or(t.DisplacedBase, t.Name), id)
+}
+
 // planInterim restores a topic as a displaced one, because an older topic gets or has its name.
 func (u *undoer) planInterim(ctx context.Context, t *keptTopic) error {
 	if t.LiveAs != "" || !acceptsAppend(t) {
@@ -69,7 +74,7 @@ func (u *undoer) planInterim(ctx context.Context, t *keptTopic) error {
 	if err != nil {
 		return err
 	}
-	name := kept.DisplacedName(t.Name, id)
+	name := t.displacedName(id)
 	if err := u.addCall(ctx, changes.OpRestore, changes.Target{TopicID: t.ID, Name: name}); err != nil {
 		return err
 	}
@@ -97,7 +102,7 @@ func (u *undoer) planOneReplace(ctx context.Context, t *keptTopic) (records int6
 	if err != nil || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
 		return 0, err
 	}
-	displaced := kept.DisplacedName(t.Name, metadata.UUID(resp.Topics[0].TopicID))
+	displaced := t.displacedName(metadata.UUID(resp.Topics[0].TopicID))
 	records, err = u.countRecords(ctx, t.Name)
 	if err != nil {
 		addf(&u.Conflicts, "The newer topic %s would be renamed to %s, but its records can't be counted: %v", t.Name, displaced, err)

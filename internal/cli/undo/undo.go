@@ -69,7 +69,7 @@ func undoCommand() *cobra.Command {
 			"A topic returns with its records, its settings and its groups' offsets. That needs Read on its old name and Create on its new one. " +
 			"A transaction that was open at the deletion is aborted, unless it is known to have committed since. " +
 			"A mirror topic that returns under another name becomes an ordinary topic.\n" +
-			"If a newer topic has the name, --replace renames that one to NAME-replaced-ID, which needs Delete. It keeps the ACLs of NAME, and accepts no records. " +
+			"If a newer topic has the name, --replace renames that one to _odradek-replaced-ID, which needs Delete. It keeps the ACLs of NAME, and accepts no records. " +
 			"--append then copies its records to the restored topic, even if it has been deleted since. That needs Read, Write, Delete and DescribeConfigs.\n" +
 			"Offsets and settings need the same permissions as any change of them. A share group gets back its start offsets, but not the state of later records.\n" +
 			"Records that retention, compaction or DeleteRecords have removed do not return.",

@@ -84,7 +84,10 @@ type KeptTopic struct {
 	LiveAs string `json:"liveAs,omitempty"`
 	// DisplacedFrom is the name that the topic has ceded to a restored one.
 	DisplacedFrom string `json:"displacedFrom,omitempty"`
-	// DisplacedMs is the time at which it did so. Release 0.7.0 does not report it.
+	// DisplacedBase starts the name that a topic with the name Name would get if it were displaced now.
+	// Release 0.7.0 does not report it, and uses Name.
+	DisplacedBase string `json:"displacedBase,omitempty"`
+	// DisplacedMs is the time at which it ceded DisplacedFrom. Release 0.7.0 does not report it.
 	DisplacedMs int64 `json:"displacedMs,omitempty"`
 	// Appended is set once its records have been appended to that topic.
 	Appended bool `json:"appended,omitempty"`

@@ -20,10 +20,28 @@ import (
 
 const displacedInfix = "-replaced-"
 
-// DisplacedName returns the name that a topic gets when it cedes its name.
-func DisplacedName(name string, id metadata.UUID) string {
+// NeutralBase starts the name of a displaced topic. A consumer that subscribes to orders.* would also
+// read orders-replaced-ID, and Java's stalls for minutes when such a topic is deleted.
+const NeutralBase = "_odradek"
+
+// DisplacedBase returns the start of the name that a topic gets when it cedes its name. An internal
+// topic keeps its name there, by which tools know to ignore it.
+func DisplacedBase(img *metadata.Image, name string) string {
+	if metadata.HoldsGroupState(name) || name == metadata.SchemasTopic {
+		return name
+	}
+	for _, node := range img.Brokers {
+		if !node.Is(metadata.KnowsNeutralBase) {
+			return name
+		}
+	}
+	return NeutralBase
+}
+
+// DisplacedName returns the name of a displaced topic, given the result of DisplacedBase.
+func DisplacedName(base string, id metadata.UUID) string {
 	suffix := fmt.Sprintf("%s%x", displacedInfix, id[:4])
-	return name[:min(len(name), topicname.BytesMax-len(suffix))] + suffix
+	return base[:min(len(base), topicname.BytesMax-len(suffix))] + suffix
 }
 
 // IsDisplaced reports whether an existing topic is displaced. It allocates nothing for ordinary names.
@@ -34,7 +52,8 @@ func IsDisplaced(img *metadata.Image, topic *metadata.Topic) bool {
 // WouldBeDisplaced reports whether a kept topic is displaced if it is restored under a name. That is
 // for a topic that had its name only between two deletions.
 func (t Topic) WouldBeDisplaced(img *metadata.Image, name string) bool {
-	return img.Level() >= metadata.Level46 && t.DisplacedFrom() == "" && name == DisplacedName(t.Name(), t.ID)
+	matches := name == DisplacedName(t.Name(), t.ID) || name == DisplacedName(DisplacedBase(img, t.Name()), t.ID)
+	return img.Level() >= metadata.Level46 && t.DisplacedFrom() == "" && matches
 }
 
 // DisplacedFrom returns the name that the topic has ceded, or "".
