@@ -2,11 +2,15 @@ package main
 
 import (
 	"fmt"
+	"hash/crc32"
+	"hash/fnv"
 	"log/slog"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/brokertest"
 	"odradek/broker/config"
@@ -209,6 +213,52 @@ func TestAppendIsNotRepeatedIfOnlyTheDeletionFailed(t *testing.T) {
 		{line: "undo --topic t --append --execute", want: "whose records have been appended … Done"},
 		{line: "consume t --until end", want: "a\n … !a\na"},
 	})
+}
+
+func TestAppendKeepsEachKeyInItsPartition(t *testing.T) {
+	t.Parallel()
+	const partitions = 5
+	c := brokertest.Start(t)
+	write := func(topic string, partitioner kgo.Partitioner) {
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordPartitioner(partitioner), kgo.ProducerLinger(0))
+		testutil.Must(t, err)
+		defer client.Close()
+		var records []*kgo.Record
+		for i := range 30 {
+			records = append(records, &kgo.Record{Topic: topic, Key: fmt.Append(nil, "key", i), Value: []byte("v"), Timestamp: time.Now().Add(-time.Second)})
+		}
+		testutil.Must(t, client.ProduceSync(t.Context(), records...).FirstErr())
+	}
+	crc := kgo.StickyKeyPartitioner(kgo.SaramaHasher(crc32.ChecksumIEEE))
+	sarama := kgo.StickyKeyPartitioner(kgo.SaramaCompatHasher(func(key []byte) uint32 {
+		hash := fnv.New32a()
+		hash.Write(key)
+		return hash.Sum32()
+	}))
+	for topic, partitioner := range map[string]kgo.Partitioner{"java": kgo.StickyKeyPartitioner(nil), "librdkafka": crc, "sarama": sarama, "empty": crc} {
+		appendAll := "undo --append --execute --topic " + topic
+		testutil.Must(t, c.CreateTopic(topic, partitions))
+		if topic != "empty" {
+			write(topic, partitioner)
+		}
+		runSteps(t, c, []step{{line: "topic delete " + topic}, {line: "topic create -p 1 " + topic}})
+		write(topic, partitioner)
+		runSteps(t, c, []step{{line: "undo --replace --execute --topic " + topic}})
+		if topic == "empty" {
+			runSteps(t, c, []step{{line: appendAll, want: "Choose it with --partitioner", fails: true}})
+			appendAll += " --partitioner crc32"
+			write(topic, partitioner)
+		}
+		runSteps(t, c, []step{{line: appendAll, want: "Done"}})
+		for index := range partitions {
+			out := step{line: fmt.Sprintf("consume %s --until end --print-key --partition %d", topic, index)}.run(t, c).stdout
+			for line := range strings.Lines(out) {
+				if n := strings.Count(out, line); n != 2 {
+					t.Fatalf("%s-%d has %q %d times, want both records of the key", topic, index, line, n)
+				}
+			}
+		}
+	}
 }
 
 func TestUndoRewindsAPartitionThatHadNoOffset(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -134,12 +135,16 @@ func (a *appender) inspectSource(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var keys *keyPlacer
+	if a.partitioner != "" || a.partitions != len(ends) && a.partitions > 1 {
+		keys = &keyPlacer{appender: a}
+	}
 	var copiers []*copier
 	var records int64
 	for index := range int32(len(ends)) {
 		c := &copier{
 			client: a.client, from: from, to: to, index: index, next: starts[index].Offset, end: ends[index].Offset,
-			partitions: a.partitions, byKey: a.partitions != len(ends), needsKeys: a.compacted,
+			partitions: a.partitions, keys: keys, needsKeys: a.compacted,
 		}
 		count, err := c.inspect(ctx, int(a.batchBytesMax(to)))
 		if err != nil {
@@ -147,8 +152,8 @@ func (a *appender) inspectSource(ctx context.Context) error {
 		}
 		records, copiers = records+count, append(copiers, c)
 	}
-	if a.partitions != len(ends) {
-		addf(&a.Notes, "%s has %d partitions instead of %d. Keys are assigned to them as by Kafka's Java producer (murmur2), which is not librdkafka's default.", to, a.partitions, len(ends))
+	if keys != nil && keys.evidence != "" {
+		addf(&a.Notes, "Keys are assigned to the %d partitions of %s by %s: %s.", a.partitions, to, strings.Join(keys.candidates, " or "), keys.evidence)
 	}
 	a.copiers, a.records = copiers, records
 	return nil

@@ -27,12 +27,13 @@ type copier struct {
 	next       int64 // the records before it are acknowledged, so a retry continues there
 	end        int64
 	partitions int // of to
-	byKey      bool
-	needsKeys  bool
+	// keys is nil if a key keeps its partition number.
+	keys      *keyPlacer
+	needsKeys bool
 }
 
 // inspect counts the records before end, without advancing the caller's copier. It fails if one is
-// too large, because an append that stops halfway leads to duplicates.
+// too large or has no partition, because an append that stops halfway leads to duplicates.
 func (c copier) inspect(ctx context.Context, batchBytesMax int) (count int64, err error) {
 	for c.next < c.end {
 		records, next, err := c.readChunk(ctx)
@@ -44,10 +45,20 @@ func (c copier) inspect(ctx context.Context, batchBytesMax int) (count int64, er
 				return 0, fmt.Errorf("the record at offset %d of partition %d is too large without compression; first run: odradek config alter --topic %s --add-config max.message.bytes=%d",
 					r.Offset, c.index, c.to, 2*size)
 			}
+			if _, err := c.partitionOf(ctx, r); err != nil {
+				return 0, err
+			}
 		}
 		count, c.next = count+int64(len(records)), next
 	}
 	return count, nil
+}
+
+func (c *copier) partitionOf(ctx context.Context, r *kgo.Record) (int32, error) {
+	if c.keys == nil || r.Key == nil {
+		return c.index % int32(c.partitions), nil
+	}
+	return c.keys.place(ctx, r.Key)
 }
 
 // batchBytes returns an upper bound for the size of a batch with only this record.
@@ -77,14 +88,14 @@ func (c *copier) copyChunk(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	partitioner := kgo.StickyKeyPartitioner(nil).ForTopic(c.to)
 	for i, r := range records {
-		records[i] = &kgo.Record{Topic: c.to, Partition: c.index % int32(c.partitions), Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
+		index, err := c.partitionOf(ctx, r)
+		if err != nil {
+			return err
+		}
+		records[i] = &kgo.Record{Topic: c.to, Partition: index, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
 		if c.needsKeys && r.Key == nil {
 			records[i].Key = []byte{}
-		}
-		if c.byKey && r.Key != nil {
-			records[i].Partition = int32(partitioner.Partition(r, c.partitions))
 		}
 	}
 	if err := c.client.ProduceSync(ctx, records...).FirstErr(); err != nil {
