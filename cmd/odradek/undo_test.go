@@ -261,6 +261,20 @@ func TestAppendKeepsEachKeyInItsPartition(t *testing.T) {
 	}
 }
 
+func TestUndoNamesWhoGainsAccessUnderAnotherName(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, superUser, brokertest.Topic("t", 1))
+	runSteps(t, s.cluster, []step{
+		{line: "acl add --allow-principal User:ann --operation read -t t"},
+		{line: "acl add --allow-principal User:bob --operation read -t t- --resource-pattern-type prefixed"},
+		{line: "topic delete t"},
+		{line: "topic create t"},
+	})
+	s.expect("undo --topic t --execute", 2, "gain access to the records of t: User:bob (Read). … --force")
+	s.expect("undo --topic t --as without-acls --execute", 2, "User:* (Read, Write")
+	s.expect("undo --topic t --execute --force", 0, "Done")
+}
+
 func TestUndoRewindsAPartitionThatHadNoOffset(t *testing.T) {
 	t.Parallel()
 	c := brokertest.Start(t, brokertest.Topic("t", 2))

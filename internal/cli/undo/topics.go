@@ -190,6 +190,9 @@ func (u *undoer) planRestore(ctx context.Context, t *keptTopic) error {
 	addf(&u.Steps, "Restore topic %s, deleted at %s, as %s with its records, its settings and its groups' offsets.", t.Name, formatTime(t.DeletedMs), name)
 	if name != t.Name {
 		addf(&u.Notes, "The ACLs and schema subjects of the name %s will apply to it.", name)
+		if err := u.findNewAccess(ctx, cmp.Or(t.DisplacedFrom, t.Name), name); err != nil {
+			return err
+		}
 		if t.Mirror {
 			addf(&u.Notes, "%s will not be a mirror topic.", name)
 		}
