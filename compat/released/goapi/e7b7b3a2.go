@@ -668,7 +668,7 @@ func _(x *server.Activity) {
 	_ = server.Activity{Queued: is[int](x.Queued), Handling: is[int](x.Handling), Responding: is[int](x.Responding), Throttled: is[int](x.Throttled), Software: is[map[metrics.Software]int](x.Software)}
 }
 func _(x *server.Call) {
-	_ = server.Call{Header: is[wire.Header](x.Header), Request: is[kmsg.Request](x.Request), Peer: is[*server.Peer](x.Peer), Denials: atomic.Int32{}, Waits: is[server.Waits](x.Waits)}
+	_ = server.Call{Header: is[wire.Header](x.Header), Request: is[kmsg.Request](x.Request), Peer: is[*server.Peer](x.Peer), Denials: atomic.Int32{}, Waits: server.Waits{}}
 }
 
 var _ func(*server.Call) bool = (*server.Call).Backlogged

@@ -246,7 +246,7 @@ func (w *writer) useStruct(t *types.Struct, params, name string) {
 			continue
 		}
 		value := "x." + f.Name()
-		if text := w.typeOf(f.Type()); strings.HasPrefix(text, "atomic.") {
+		if text := w.typeOf(f.Type()); text != "" && hasAtomic(f.Type()) {
 			value = text + "{}" // must not be copied
 		} else if text != "" {
 			value = "is[" + text + "](" + value + ")"
@@ -254,6 +254,15 @@ func (w *writer) useStruct(t *types.Struct, params, name string) {
 		fields = append(fields, f.Name()+": "+value)
 	}
 	w.printf("func _%s(x *%s) { _ = %s{%s} }", params, name, name, strings.Join(fields, ", "))
+}
+
+// hasAtomic reports whether a type is of package sync/atomic, or has a field that is.
+func hasAtomic(t types.Type) bool {
+	if strings.HasPrefix(t.String(), "sync/atomic.") {
+		return true
+	}
+	s, ok := t.Underlying().(*types.Struct)
+	return ok && slices.ContainsFunc(slices.Collect(s.Fields()), func(f *types.Var) bool { return hasAtomic(f.Type()) })
 }
 
 // useInterface writes conversions between the interface and its method set, so that adding or
