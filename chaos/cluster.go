@@ -25,23 +25,20 @@ type Cluster struct {
 	// Dirs is the number of log directories per node; 0 means one.
 	Dirs int `json:"dirs,omitempty"`
 	// ClientListener gives each node a client listener in addition to the inter-broker one.
-	// Non-voters then have no controller listener. Real processes (package proc) use one listener
-	// for both.
+	// Non-voters then have no controller listener.
 	ClientListener bool `json:"client_listener,omitempty"`
 	// Mechanism is the SASL mechanism that clients and nodes use on every listener; "" for none.
-	// Real processes (package proc) do not require authentication.
 	Mechanism string `json:"mechanism,omitempty"`
 	Quorum    Quorum `json:"quorum,omitzero"`
-	// ObjectStore adds an object store for tiered topics, and sets remote.log.storage.url. It exists
-	// only in simulations.
+	// ObjectStore adds an object store for tiered topics, and sets remote.log.storage.url.
 	ObjectStore bool `json:"object_store,omitempty"`
 	// Quotas are set once the topics exist.
 	Quotas []Quota `json:"quotas,omitempty"`
 	// Buggify enables points at which brokers choose a legal but rare behaviour.
 	Buggify *Buggify `json:"buggify,omitempty"`
-	// Age, if set, scales the brokers' long timers, limits and counters. It exists only in simulations.
+	// Age, if set, scales the brokers' long timers, limits and counters.
 	Age *Age `json:"age,omitempty"`
-	// Disk, if set, limits the brokers' page caches. It exists only in simulations.
+	// Disk, if set, limits the brokers' page caches.
 	Disk *Disk `json:"disk,omitempty"`
 }
 
@@ -68,7 +65,7 @@ type Topic struct {
 	Partitions        int               `json:"partitions"`
 	ReplicationFactor int               `json:"replication_factor"`
 	Config            map[string]string `json:"config,omitempty"` // Kafka's topic keys
-	// FirstOffset is the offset at which its partitions start. It exists only in simulations.
+	// FirstOffset is the offset at which its partitions start.
 	FirstOffset int64 `json:"first_offset,omitempty"`
 }
 

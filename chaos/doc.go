@@ -4,7 +4,8 @@
 //
 // The package depends on neither the simulator nor the broker. The simulator and the harness for
 // real processes (package proc) implement [Target], and a [Runner] executes the schedule on them.
-// The table in kinds.go defines all kinds of fault.
+// The table in kinds.go defines all kinds of fault. The one in parts.go lists the parts of a plan, and
+// what each needs from a runner. The one in mix.go decides which kind of plan a seed generates.
 //
 // The generators are in the files named generate*.go, one per subsystem. All other files define the
 // plan model, its validation and the runner, and do not depend on the generators. keys.json lists

@@ -108,7 +108,7 @@ func TestMaintenancePlansHaveEveryEvent(t *testing.T) {
 	missing := slices.Concat(maintenanceDamage, maintenanceEvents, []Kind{CopyCluster})
 	for turn := range uint64(200) {
 		for _, total := range []time.Duration{RunMin, RunDefault} {
-			p := generateMaintenance(turn*maintenanceEvery+maintenanceRemainder, total)
+			p := generateMaintenance(turn*27+23, turn, total)
 			if err := p.Validate(); err != nil || !p.isMaintenance() || len(lossyTopics(p)) > 0 {
 				t.Fatalf("want a valid plan that requires leaders and all records, got error %v for\n%s", err, text(t, p))
 			}

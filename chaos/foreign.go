@@ -34,14 +34,21 @@ var foreignDefaults = []struct{ key, brokerKey, otherwise string }{
 // segmentBytesMin is the smallest segment.bytes that Kafka accepts.
 const segmentBytesMin = 1 << 20
 
+// Offer states what a run on the external cluster can do.
+func (f Foreign) Offer() Offer {
+	offer := Offer{Runner: "a run on an external cluster", Has: CanRunClients, Replaces: CanConfigure | CanInject}
+	if f.ShareGroups {
+		offer.Has |= CanShare
+	}
+	return offer
+}
+
 // OnForeign adapts the plan to an external cluster. It keeps the clients, and drops the faults and
 // partition moves. Topic and group names get f.Prefix, and replication factors are limited to the
 // number of nodes. Producers use acks=all, because the cluster's operator may inject faults that
 // lose other records. Group members always leave explicitly, because the time to detect a vanished
 // member depends on that cluster's settings.
 func (p Plan) OnForeign(f Foreign) Plan {
-	p.Schedule, p.Reassignments, p.ReplicaMoves, p.Operations, p.Rights, p.VoterChanges, p.Mirrors, p.App = nil, nil, nil, nil, nil, nil, nil, nil
-	p.Migration, p.Restore, p.Tenant, p.Extremes, p.Conformance = nil, nil, nil, nil, 0
 	rename := func(name *string) { *name = f.Prefix + *name }
 	renameAll := func(names *[]string) {
 		*names = slices.Clone(*names)
@@ -52,10 +59,10 @@ func (p Plan) OnForeign(f Foreign) Plan {
 	topics := slices.Clone(p.Cluster.Topics)
 	for i := range topics {
 		topics[i] = p.Cluster.foreignTopic(topics[i], f.Nodes)
-		topics[i].FirstOffset = 0
 		rename(&topics[i].Name)
 	}
-	p.Cluster, p.DiskBounds = Cluster{Nodes: f.Nodes, Topics: topics}, DiskBounds{}
+	p.Cluster.Nodes, p.Cluster.Topics = f.Nodes, topics
+	p = f.Offer().Fit(p)
 	p.Producers, p.Consumers, p.Deleters = slices.Clone(p.Producers), slices.Clone(p.Consumers), slices.Clone(p.Deleters)
 	for i := range p.Producers {
 		renameAll(&p.Producers[i].Topics)
@@ -84,9 +91,6 @@ func (p Plan) OnForeign(f Foreign) Plan {
 	}
 	p.Side = p.Side.foreign(f.Prefix)
 	p.Shares = slices.Clone(p.Shares)
-	if !f.ShareGroups {
-		p.Shares = nil
-	}
 	for i := range p.Shares {
 		s := &p.Shares[i]
 		rename(&s.Name)

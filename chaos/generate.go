@@ -25,27 +25,11 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // families are sequences of related faults. The plan stays within the durability limits: records
 // acknowledged with acks=all must not be lost, except in a topic that allows unclean elections.
 //
-// Every third seed instead focuses on one subsystem of the broker, with the relevant clients and
-// faults (generate_focus.go). The remaining multiples of ten test recovery from operator faults
-// (generate_recovery.go), and one seed in 24 migrates topics between two clusters
-// (generate_migration.go). One seed in ten has many elections, a lasting one-way partition or slow
-// replicas (generate_histories.go), and one in 27 has faults while a node is down
-// (generate_maintenance.go). One in seven varies a small stored plan that sets up a rare situation
-// (generate_corpus.go). Most plans also have extreme settings (generate_settings.go).
-// One in 30 has a single fault that lasts (generate_lasting.go).
-// About a quarter have an aged cluster (generate_age.go), and one in 20 ends with a restore
-// (generate_restore.go). One in 16 is about checkpoints or data outside the cache (generate_disk.go).
-// A third also have tiered topics (generate_tiering.go). Every plan has a part of the scripted
-// requests (conformance.go), and half have client profiles (generate_profiles.go). At least a quarter
-// have the default timeouts (generate_defaults.go), some with only planned maintenance (planned.go).
+// That describes a mixed plan. [PlanKinds] lists the other kinds of plan, and their seeds. Some plans
+// of most kinds also have tiered topics, client profiles, an aged cluster or a small page cache.
 func DrawFor(seed uint64, total time.Duration) Plan {
-	if hasLasting(seed, total) {
-		p := generateLasting(seed, total)
-		generateConformance(&p)
-		return p
-	}
-	p := generateBySeed(seed, total)
-	if p.BoundsDisk() {
+	p := generateBySeed(PlanKinds(), seed, total)
+	if p.ResumeWithin > 0 || p.BoundsDisk() {
 		generateConformance(&p)
 		return p
 	}
@@ -61,42 +45,12 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	return p
 }
 
-func generateBySeed(seed uint64, total time.Duration) Plan {
-	var p Plan
-	switch {
-	case focusOf(seed) != nil:
-		if p, ok := generateLongLived(seed, total); ok {
-			return p
-		}
-		p = focusOf(seed).generate(seed, total)
-	case disasterOf(seed) != nil:
-		p = disasterOf(seed).plan(seed, total)
-	case hasMigration(seed, total):
-		return DrawMigration(seed, total)
-	case seed%stoppedEvery == stoppedRemainder:
-		return generateStopped(seed, total)
-	case seed > maintenanceEvery && seed%maintenanceEvery == maintenanceRemainder:
-		return generateMaintenance(seed, total)
-	case seed%plannedEvery == plannedRemainder:
-		return generatePlanned(seed, total)
-	case replicationFocusOf(seed) != nil:
-		p = replicationFocusOf(seed).generate(seed, total)
-	case storedPlanOf(seed) != nil:
-		p = vary(storedPlanOf(seed), seed, phasesOf(max(total, RunMin)))
-	default:
-		if p, ok := generateLongLived(seed, total); ok {
-			return p
-		}
-		p = generatePlan(seed, total, true, hasDefaults(seed))
-		generateMixedDisaster(&p)
-		generateTenant(&p)
-		generateExtremes(&p)
-		generateMisconfigurations(&p)
-		generateStaticThreads(&p)
-		return p
-	}
+func generateMixed(seed uint64, total time.Duration) Plan {
+	p := generatePlan(seed, total, true, hasDefaults(seed))
+	generateMixedDisaster(&p)
 	generateTenant(&p)
 	generateExtremes(&p)
+	generateMisconfigurations(&p)
 	generateStaticThreads(&p)
 	return p
 }

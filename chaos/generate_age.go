@@ -10,46 +10,21 @@ import (
 	"odradek/internal/base/aging"
 )
 
-const (
-	// agedFrom is the first seed that can have an aged cluster or a restore. The manual and the tests
-	// name some earlier ones.
-	agedFrom = 60
-	// The fractions of the focused and mixed plans that are replaced by a plan for expiry, for churn,
-	// or with a restore.
-	expirySeeds, churnSeeds, restoreSeeds = 0.14, 0.09, 0.08
-	// The same for a plan with power losses in checkpoints, and for each of the two with DiskBounds. They
-	// replace no plan that has the default timeouts.
-	checkpointSeeds, diskBoundsSeeds = 0.12, 0.06
-	// agedSeeds is the fraction of the other plans with short timeouts whose cluster is aged.
-	agedSeeds = 0.35
-)
+// agedSeeds is the fraction of the plans with short timeouts whose cluster is aged.
+const agedSeeds = 0.35
 
-// generateLongLived generates the plans of the seeds that are about expiry, churn, a restore or
-// large logs.
-func generateLongLived(seed uint64, total time.Duration) (p Plan, ok bool) {
-	switch u := Stream(seed, "long-lived").Float64(); {
-	case seed < agedFrom:
-	case u < expirySeeds:
-		probes := []string{string(aging.OffsetsExpiry), string(aging.TransactionalIDExpiry.Probe), string(aging.ProducerEpoch.Probe), string(aging.Sequence.Probe)}
-		return generateAged(focus{name: "expiry", add: focusExpiry, points: []string{"late-markers"}, probes: probes}, seed, total), true
-	case u < expirySeeds+churnSeeds:
-		probes := []string{"group-rebalancing", "static-member-replaced", "replica-half-deleted", "snapshot-restored"}
-		return generateAged(focus{name: "churn", add: focusChurn, points: []string{"late-metadata"}, probes: probes}, seed, total), true
-	case u < expirySeeds+churnSeeds+restoreSeeds:
-		return generateRestore(seed, total), true
-	case hasDefaults(seed):
-	case u >= 1-checkpointSeeds:
-		return generateCheckpoints(seed, total), true
-	case total < RunDefault:
-	case u >= 1-checkpointSeeds-diskBoundsSeeds:
-		return generateBoundedReads(seed, total), true
-	case u >= 1-checkpointSeeds-2*diskBoundsSeeds:
-		return generateSlowTopic(seed, total), true
-	}
-	return p, false
+func generateExpiry(seed uint64, total time.Duration) Plan {
+	probes := []string{string(aging.OffsetsExpiry), string(aging.TransactionalIDExpiry.Probe), string(aging.ProducerEpoch.Probe), string(aging.Sequence.Probe)}
+	return generateAged(focus{name: "expiry", add: focusExpiry, points: []string{"late-markers"}, probes: probes}, seed, total)
 }
 
-// longLivedFamilies returns the node faults of the plans of generateLongLived.
+func generateChurn(seed uint64, total time.Duration) Plan {
+	probes := []string{"group-rebalancing", "static-member-replaced", "replica-half-deleted", "snapshot-restored"}
+	return generateAged(focus{name: "churn", add: focusChurn, points: []string{"late-metadata"}, probes: probes}, seed, total)
+}
+
+// longLivedFamilies returns the node faults of the plans that are about expiry, churn, a restore or large
+// logs.
 func longLivedFamilies() []family {
 	return []family{{kind: HandOver, probability: 0.4}, {kind: Crash, probability: 0.5, serial: true}}
 }

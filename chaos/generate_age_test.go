@@ -13,7 +13,7 @@ func TestSeedsHaveAgedClustersAndRestores(t *testing.T) {
 		if err := p.Validate(); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		if _, longLived := generateLongLived(seed, RunDefault); longLived && focusOf(seed) != nil {
+		if seed%focusEvery == 0 && kindOf(seed) != "focus" {
 			if promises := p.Promises(); len(promises.MayLoseAcksAll) > 0 || !promises.Progress && p.Restore == nil {
 				t.Errorf("seed %d promises %+v, want progress and no loss", seed, promises)
 			}

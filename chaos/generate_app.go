@@ -39,6 +39,11 @@ func DrawForApp(seed uint64, total time.Duration) Plan {
 	return p
 }
 
+// AppOffer states what remains of a plan when a user's program replaces its clients.
+func AppOffer() Offer {
+	return Offer{Runner: "a run of a user's program", Has: AllCapabilities &^ (CanRunClients | CanAddCluster), Replaces: CanRunClients}
+}
+
 // WithApp is WithAppOf for a program that uses package sim/app.
 func WithApp(p Plan, instances int, args []string) Plan {
 	return WithAppOf(p, App{Instances: instances, Args: args})
@@ -49,15 +54,11 @@ func WithApp(p Plan, instances int, args []string) Plan {
 // topics are as durable as the cluster allows: records are synced before they are acknowledged, and
 // stored on two replicas if there are two nodes.
 func WithAppOf(p Plan, app App) Plan {
-	p.Producers, p.Consumers, p.Deleters, p.Copiers, p.Groups, p.Shares = nil, nil, nil, nil, nil, nil
-	p.Reassignments, p.ReplicaMoves, p.Rights, p.Operations, p.VoterChanges, p.Mirrors = nil, nil, nil, nil, nil, nil
-	p.Side, p.Migration, p.Succession = SideClients{}, nil, false
 	p.Extremes = slices.DeleteFunc(slices.Clone(p.Extremes), func(e Extreme) bool { return e.Topic+e.Group != "" })
-	p.Tenant, p.Conformance, p.ValidRequests = nil, 0, false
 	if p.Restore != nil && p.Phases.Read == 0 { // The restore has taken the place of the final read.
 		p.Phases.Heal, p.Phases.Read = p.Phases.Heal/2, p.Phases.Heal/2
 	}
-	p.Cluster.Age, p.Cluster.Disk, p.Restore, p.DiskBounds = nil, nil, nil, DiskBounds{}
+	p = AppOffer().Fit(p)
 	app.AddImpliedTopics()
 	p.Schedule = slices.DeleteFunc(retargetLeaders(&p, app.Topics), func(f Fault) bool { return f.Kind == SlowTopic })
 	p.Cluster = p.Cluster.ForApp()

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"slices"
 	"sync"
+	"time"
 )
 
 // corpusFiles holds small plans that each set up one rare situation. A plan is named after the known
@@ -31,21 +31,9 @@ var corpus = sync.OnceValue(func() (all []Plan) {
 	return all
 })
 
-// A seed varies a stored plan if its remainder is one of corpusRemainders, unless it has another
-// purpose. The first seeds keep their mixed plans, because short campaigns have few of those.
-const corpusFrom, corpusEvery = 30, 18
-
-var corpusRemainders = []uint64{7, 11, 16}
-
-// storedPlanOf returns the plan that a seed varies, or nil. The plans rotate, so that a short campaign
-// covers all of them.
-func storedPlanOf(seed uint64) *Plan {
-	i := slices.Index(corpusRemainders, seed%corpusEvery)
-	if seed < corpusFrom || i < 0 {
-		return nil
-	}
-	all, turn := corpus(), seed/corpusEvery*uint64(len(corpusRemainders))+uint64(i)
-	return &all[turn%uint64(len(all))]
+// generateFromCorpus varies the stored plan whose turn it is.
+func generateFromCorpus(seed, turn uint64, total time.Duration) Plan {
+	return vary(variant(corpus(), turn), seed, phasesOf(max(total, RunMin)))
 }
 
 // variations lists the changes to a stored plan. share is the fraction of seeds that try each one.

@@ -35,16 +35,13 @@ func TestVariationsStayWithinTheFaultModel(t *testing.T) {
 func TestSeedsVaryEveryStoredPlan(t *testing.T) {
 	t.Parallel()
 	varied := map[*Plan]bool{}
-	for seed := range uint64(300) {
-		stored := storedPlanOf(seed)
-		if stored == nil {
-			continue
-		}
+	for seed, turn := range seedsOf("corpus", 300) {
+		stored := variant(corpus(), turn)
 		p := Draw(seed)
 		if err := p.Validate(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
-		if slices.EqualFunc(generateBySeed(seed, RunDefault).Schedule, vary(stored, seed, phasesOf(RunDefault)).Schedule, func(a, b Fault) bool { return a.At == b.At }) {
+		if slices.EqualFunc(generateBySeed(PlanKinds(), seed, RunDefault).Schedule, vary(stored, seed, phasesOf(RunDefault)).Schedule, func(a, b Fault) bool { return a.At == b.At }) {
 			varied[stored] = true
 		}
 	}

@@ -33,6 +33,7 @@ func (p Plan) OnDriven(f Foreign, kinds []Kind) Plan {
 		// Kafka's smallest segments would rarely fill, so nothing would be cleaned.
 		t.Config["segment.ms"] = cmp.Or(t.Config["segment.ms"], "3000")
 	}
+	driven.Succession = p.Succession
 	driven.Reassignments = slices.DeleteFunc(slices.Clone(p.Reassignments), func(r Reassignment) bool { return !c.HasTopic(r.Topic) })
 	generateProfiles(&driven)
 	for attempt := 0; attempt < drivenAttemptsMax && len(driven.Schedule) < drivenFaultsMin; attempt++ {

@@ -12,7 +12,7 @@ func TestGatherAddsEveryFeature(t *testing.T) {
 	had, has := make([]int, len(features)), make([]int, len(features))
 	plans := 0
 	for seed := range uint64(seeds) {
-		generated := generateBySeed(seed, RunDefault) // the faults of tiered plans rule out node operations
+		generated := generateBySeed(PlanKinds(), seed, RunDefault) // the faults of tiered plans rule out node operations
 		if generated.Migration == nil {
 			plans++
 		}

@@ -22,9 +22,6 @@ type focus struct {
 }
 
 const (
-	// One in focusEvery seeds has a focus. The foci rotate, so that a short campaign covers all of
-	// them.
-	focusEvery = 3
 	// focusRate scales the record rate of a focused plan. Its cluster is healthy most of the time,
 	// and all runs should cost about the same.
 	focusRate = 0.5
@@ -41,13 +38,9 @@ var disturbances = []family{
 	{kind: Isolate, probability: 0.2}, {kind: OneWay, probability: 0.1}, {kind: Reset, probability: 0.2}, {kind: SlowLink, probability: 0.1}, {kind: Pause, probability: 0.2}, {kind: SlowDisk, probability: 0.1},
 }
 
-// focusOf returns the focus of a seed, or nil.
-func focusOf(seed uint64) *focus {
-	if seed%focusEvery != 0 {
-		return nil
-	}
-	all := foci()
-	return &all[seed/focusEvery%uint64(len(all))]
+// generateFocused generates a plan with the focus whose turn it is.
+func generateFocused(seed, turn uint64, total time.Duration) Plan {
+	return variant(foci(), turn).generate(seed, total)
 }
 
 // generate returns the plan for a seed with this focus.

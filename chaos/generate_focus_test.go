@@ -19,7 +19,7 @@ func TestFocusedPlansAreValid(t *testing.T) {
 			if err := p.Validate(); err != nil || p.Phases.End().D() != total {
 				t.Fatalf("seed %d for %s lasts %s (error %v), want a valid plan of that length", seed, total, p.Phases.End(), err)
 			}
-			if _, replaced := generateLongLived(seed, total); replaced {
+			if PlanKindOf(seed, total).Name != "focus" {
 				continue
 			}
 			if promises := p.Promises(); !promises.Progress || len(promises.MayLoseAcksAll) > 0 {
@@ -53,11 +53,11 @@ func TestEachFocusExercisesItsSubsystem(t *testing.T) {
 		seen, kinds := map[string]bool{}, map[Kind]int{}
 		for turn := range turns {
 			seed := uint64(focusEvery * (i + turn*len(all)))
-			if _, replaced := generateLongLived(seed, RunDefault); replaced {
+			if kindOf(seed) != "focus" {
 				continue
 			}
 			p := Draw(seed)
-			if focusOf(seed).name != f.name || !about[f.name](&p) {
+			if !about[f.name](&p) {
 				t.Fatalf("seed %d does not focus on %s:\n%s", seed, f.name, text(t, p))
 			}
 			for _, fault := range p.Schedule {

@@ -6,19 +6,16 @@ import (
 	"time"
 )
 
-// A seed focuses on replication if seed % replicationEvery == replicationRemainder, unless it has
-// another focus or a migration. No such seed is a multiple of focusEvery.
-const replicationEvery, replicationRemainder = 9, 4
+// generateReplicationFocus generates a plan with the replication focus whose turn it is.
+func generateReplicationFocus(seed, turn uint64, total time.Duration) Plan {
+	return variant(replicationFoci(), turn).generate(seed, total)
+}
 
-// replicationFocusOf returns the replication focus of a seed, or nil. These foci create
-// long-running conditions that short, independent faults do not: dozens of elections, a lasting
-// one-way partition, or slow replicas.
-func replicationFocusOf(seed uint64) *focus {
-	if seed%replicationEvery != replicationRemainder {
-		return nil
-	}
+// replicationFoci returns the foci that create long-running conditions that short, independent faults
+// do not: dozens of elections, a lasting one-way partition, or slow replicas.
+func replicationFoci() []focus {
 	handOver := family{kind: HandOver, probability: 0.9}
-	all := []focus{
+	return []focus{
 		{
 			name: "elections", add: focusElections, points: []string{"late-metadata", "sip-fetched"},
 			probes: []string{"leader-began", "truncation-begun", "truncated"},
@@ -32,7 +29,6 @@ func replicationFocusOf(seed uint64) *focus {
 			probes: []string{"isr-change-sent", "append-outlived-isr", "isr-of-one"},
 		},
 	}
-	return &all[seed/replicationEvery%uint64(len(all))]
 }
 
 // addLogUsers adds features that derive state from a log. Half of the plans get retention or

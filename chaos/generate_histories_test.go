@@ -9,11 +9,8 @@ import (
 func TestReplicationFociHaveTheirFaults(t *testing.T) {
 	t.Parallel()
 	early := map[string]bool{}
-	for seed := uint64(replicationRemainder); seed < 300; seed += replicationEvery {
-		if disasterOf(seed) != nil || hasMigration(seed, RunDefault) {
-			continue
-		}
-		name := replicationFocusOf(seed).name
+	for seed, turn := range seedsOf("replication", 300) {
+		name := variant(replicationFoci(), turn).name
 		if seed <= 30 {
 			early[name] = true
 		}

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// One seed in lastingEvery has a lasting fault (see lasting.go), unless it is among the first.
-const lastingEvery, lastingRemainder = 27, 17
-
 // resumeTime covers the detection of a fault, and the timeouts of the requests that it has caught.
 const resumeTime = Duration(25 * time.Second)
 
@@ -50,16 +47,10 @@ func lastingFaults() []Fault {
 	}
 }
 
-func hasLasting(seed uint64, total time.Duration) bool {
-	return seed > lastingEvery && seed%lastingEvery == lastingRemainder && total >= RunDefault &&
-		disasterOf(seed) == nil && !hasMigration(seed, total) && seed%stoppedEvery != stoppedRemainder
-}
-
 // generateLasting generates a plan with one fault that lasts for the whole fault phase. Its clients
 // keep writing, reading, committing offsets and committing transactions.
-func generateLasting(seed uint64, total time.Duration) Plan {
-	r, faults, topics := Stream(seed, "lasting"), lastingFaults(), []string{"t0"}
-	f := faults[seed/lastingEvery%uint64(len(faults))]
+func generateLasting(seed, turn uint64, total time.Duration) Plan {
+	r, f, topics := Stream(seed, "lasting"), *variant(lastingFaults(), turn), []string{"t0"}
 	p := Plan{Version: PlanVersion, Seed: seed, Phases: phasesOf(total), ResumeWithin: resumeTime, Cluster: lastingCluster(r, f)}
 	p.Producers = []Producer{{Topics: topics, Acks: "all", Idempotent: true, BatchBytes: 1 << 10, RecordsPerSecond: 5, ValueBytes: 100, MaxInFlight: 5}}
 	p.Consumers = []Consumer{{Topics: topics, MaxBytes: 1 << 20, MaxWait: millis(500), KeepsMetadata: true}}

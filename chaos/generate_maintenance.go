@@ -8,10 +8,6 @@ import (
 	"time"
 )
 
-// One seed in maintenanceEvery takes a node down for maintenance (see downnodes.go). The first
-// seeds are exempt, because short campaigns have few mixed plans.
-const maintenanceEvery, maintenanceRemainder = 27, 23
-
 // An event of a maintenance plan lasts at most eventTime, and the next one starts after eventInterval.
 const eventTime, eventInterval = Duration(4 * time.Second), Duration(6 * time.Second)
 
@@ -37,10 +33,10 @@ type maintenance struct {
 
 // generateMaintenance generates a plan in which one node stays down from the start of the faults.
 // The others go through events that a cluster must survive without an operator.
-func generateMaintenance(seed uint64, total time.Duration) Plan {
+func generateMaintenance(seed, turn uint64, total time.Duration) Plan {
 	p := Plan{Version: PlanVersion, Seed: seed, Phases: phasesOf(max(total, RunMin))}
 	r := Stream(seed, "maintenance")
-	damage := maintenanceDamage[seed/maintenanceEvery%uint64(len(maintenanceDamage))]
+	damage := *variant(maintenanceDamage, turn)
 	p.Cluster = maintenanceCluster(r, damage)
 	generateClients(r, &p)
 	addCanary(r, &p)

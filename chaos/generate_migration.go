@@ -6,20 +6,10 @@ import (
 	"time"
 )
 
-const (
-	// One in migrationEvery seeds has a migration, unless it has a focus. migrationRemainder is
-	// odd, so that these seeds never coincide with the multiples of recoveryEvery.
-	migrationEvery, migrationRemainder = 16, 15
-	// migrationHeal is the length of the heal phase, in which the switch of clients to the other
-	// cluster must succeed. The switch may first wait for producers to go idle, fail once, and be
-	// retried.
-	migrationHeal = 30 * time.Second
-)
-
-// hasMigration reports whether a seed has a migration, provided that it has no focus.
-func hasMigration(seed uint64, total time.Duration) bool {
-	return seed%migrationEvery == migrationRemainder && total >= RunDefault
-}
+// migrationHeal is the length of the heal phase, in which the switch of clients to the other
+// cluster must succeed. The switch may first wait for producers to go idle, fail once, and be
+// retried.
+const migrationHeal = 30 * time.Second
 
 // DrawMigration generates a plan with a [Migration] that lasts for at least RunDefault. The plan's
 // own clients do little, which keeps the run cheap.

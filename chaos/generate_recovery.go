@@ -9,10 +9,6 @@ import (
 )
 
 const (
-	// A seed tests recovery from operator faults if it is a multiple of recoveryEvery and has no
-	// other focus. Recovery gets its own seeds instead of a turn among the other foci, because
-	// there are many disasters to cover.
-	recoveryEvery = 10
 	// mixedDisasterSeeds is the fraction of unfocused plans that try to add a disaster.
 	mixedDisasterSeeds = 0.15
 	// disasterTime is the maximum duration of a disaster.
@@ -42,14 +38,10 @@ var disasters = []disaster{
 	{nodes: 3, minInsync: 2, singleVoter: true, generate: (*generator).restoreBeforePeerReturns},
 }
 
-// disasterOf returns the disaster of a seed with the recovery focus, or nil for any other seed.
-func disasterOf(seed uint64) *disaster {
-	if seed%recoveryEvery != 0 || seed%focusEvery == 0 {
-		return nil
-	}
-	multiple := seed / recoveryEvery
-	turn := multiple - multiple/focusEvery - 1
-	return &disasters[turn%uint64(len(disasters))]
+// generateRecovery generates a plan with the disaster whose turn it is. The turns of the seeds that
+// have a focus do not count.
+func generateRecovery(seed, turn uint64, total time.Duration) Plan {
+	return variant(disasters, turn-turn/focusEvery-1).plan(seed, total)
 }
 
 // plan generates the plan for a seed with the recovery focus.

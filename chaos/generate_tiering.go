@@ -16,7 +16,7 @@ const recopyIntervalKey = "remote.log.compacted.copy.interval.ms"
 // DrawTiered is like DrawFor, but the plan always has tiered topics. If the seed's own plan cannot
 // have any, an unfocused one replaces it.
 func DrawTiered(seed uint64, total time.Duration) Plan {
-	p := generateBySeed(seed, total)
+	p := generateBySeed(slices.DeleteFunc(PlanKinds(), func(k PlanKind) bool { return k.Name == "lasting" }), seed, total)
 	if !p.mayTier() || p.BoundsDisk() {
 		p = DrawUnfocused(seed, total)
 	}
@@ -293,7 +293,7 @@ func addTierTriggers(r *rand.Rand, p *Plan) {
 // mayRestart reports whether faults that stop a process may be added to a plan. They would hide
 // stuck state in a plan that has a focus, or has no such fault yet.
 func (p *Plan) mayRestart() bool {
-	return focusOf(p.Seed) == nil && slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.TakesProcess() })
+	return p.Seed%focusEvery != 0 && slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.TakesProcess() })
 }
 
 // addUncleanElections adds faults that elect a replica whose log lacks records that are already

@@ -67,7 +67,7 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 			tiered = append(tiered, seed)
 			continue
 		}
-		want := generateBySeed(seed, RunDefault)
+		want := generateBySeed(PlanKinds(), seed, RunDefault)
 		generateConformance(&want)
 		generateUncleanRecovery(&want)
 		generateCommittedConsumer(&want)

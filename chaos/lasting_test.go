@@ -4,14 +4,11 @@ import "testing"
 
 func TestSeedsHaveEveryLastingFault(t *testing.T) {
 	seen := map[Kind]bool{}
-	for seed := uint64(lastingRemainder); seed < 4000; seed += lastingEvery {
+	for seed := range seedsOf("lasting", 4000) {
 		p := Draw(seed)
 		from, ok := p.LastingFrom()
-		if !ok {
-			continue
-		}
 		f := p.Schedule[0]
-		if err := p.Validate(); err != nil || f.End() != p.Phases.FaultsEnd() || from+p.ResumeWithin >= f.End() {
+		if err := p.Validate(); err != nil || !ok || f.End() != p.Phases.FaultsEnd() || from+p.ResumeWithin >= f.End() {
 			t.Errorf("seed %d: got %s and error %v, want a valid fault that outlasts resume_within", seed, f, err)
 		}
 		seen[f.Kind] = true

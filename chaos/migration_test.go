@@ -16,7 +16,7 @@ func TestMigrationsAreValidAndLoseNothing(t *testing.T) {
 			t.Errorf("seed %d promises %+v, want progress and no loss", seed, promises)
 		}
 		kinds[p.Migration.Peer.Kind] = true
-		if hasMigration(seed, RunDefault) && Draw(seed).Migration != nil {
+		if kindOf(seed) == "migration" && Draw(seed).Migration != nil {
 			ordinary++
 		}
 	}

@@ -26,9 +26,6 @@ func (p *Plan) OnlyMaintains() bool {
 	return true
 }
 
-// One seed in plannedEvery has only planned maintenance.
-const plannedEvery, plannedRemainder = 54, 41
-
 // generatePlanned generates a rolling restart of a cluster with the default settings, followed by
 // commands that balance it, or drain, replace or remove a node.
 func generatePlanned(seed uint64, total time.Duration) Plan {

@@ -6,7 +6,7 @@ import (
 )
 
 // A Quorum specifies how the nodes' configuration identifies the controllers, which are the first
-// three nodes. Real processes (package proc) always use controller.quorum.voters.
+// three nodes.
 type Quorum struct {
 	// Bootstrap uses controller.quorum.bootstrap.servers, which only lists addresses, instead of
 	// controller.quorum.voters. It is meant for plans without voter changes.
@@ -15,9 +15,9 @@ type Quorum struct {
 	// This is how an operator sets up a first node that the others join later. It requires
 	// Bootstrap.
 	Alone int `json:"alone,omitempty"`
-	// Single makes node 1 the only controller. Real processes ignore it.
+	// Single makes node 1 the only controller.
 	Single bool `json:"single,omitempty"`
-	// Five makes the first five nodes controllers. Real processes ignore it.
+	// Five makes the first five nodes controllers.
 	Five bool `json:"five,omitempty"`
 }
 

@@ -117,7 +117,7 @@ func TestSeedsIncludeEveryOperatorFault(t *testing.T) {
 		for _, r := range operatorKinds() {
 			switch {
 			case !p.Schedule.has(r.kind):
-			case disasterOf(seed) != nil:
+			case kindOf(seed) == "recovery":
 				focused[r.kind]++
 			default:
 				mixed++

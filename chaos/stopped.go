@@ -19,11 +19,9 @@ type StoppedNodes interface {
 	DecayActive(Act) error
 }
 
-// One seed in stoppedEvery has these faults. Few ordinary plans would allow DecayActive.
-const stoppedEvery, stoppedRemainder = 27, 8
-
 // generateStopped generates a plan with CopyTwice and DecayActive faults, transactions and
-// compaction. The faults hit all nodes, so that every leader is an affected replica.
+// compaction. The faults hit all nodes, so that every leader is an affected replica. Few ordinary
+// plans would allow DecayActive.
 func generateStopped(seed uint64, total time.Duration) Plan {
 	f := focus{name: "stopped", probes: []string{"segments-half-replaced", "segment-rolled"}, add: func(r *rand.Rand, p *Plan) {
 		gatherCompaction(r, p)
