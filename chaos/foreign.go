@@ -36,7 +36,7 @@ const segmentBytesMin = 1 << 20
 
 // Offer states what a run on the external cluster can do.
 func (f Foreign) Offer() Offer {
-	offer := Offer{Runner: "a run on an external cluster", Has: CanRunClients, Replaces: CanConfigure | CanInject}
+	offer := Offer{Runner: "a run on an external cluster", Has: CanRunClients, Replaces: CanConfigure | CanInject | CanOperate}
 	if f.ShareGroups {
 		offer.Has |= CanShare
 	}

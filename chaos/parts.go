@@ -20,6 +20,8 @@ const (
 	CanConfigure
 	// CanInject means that it injects faults. [Target.Supports] reports which kinds.
 	CanInject
+	// CanTimeFaults means that it knows when each fault starts and ends.
+	CanTimeFaults
 	// CanOperate means that clients may move replicas, change nodes and disrupt groups and topics.
 	CanOperate
 	// CanShare means that the cluster supports share groups.
@@ -88,7 +90,7 @@ func Parts() []Part {
 		{"replica_moves", CanRunClients | CanOperate},
 		{"operations", CanRunClients | CanOperate},
 		{"succession", CanRunClients | CanOperate},
-		{"resume_within", CanOperate},
+		{"resume_within", CanTimeFaults},
 		{"voter_changes", simulatedClient},
 		{"rights", simulatedClient},
 		{"tenant", simulatedClient},

@@ -15,5 +15,5 @@ help: ## list the targets
 	    if ($$1 ~ "^(" part[2] ")$$") { text[i] = text[i] sprintf("  make %-17s %s\n", $$1, $$2); break } } } \
 	  END { for (i = 1; i <= n; i++) if (text[i]) printf "%s%s:\n%s", (i > 1 ? "\n" : ""), title[i], text[i] }' $(MAKEFILE_LIST)
 
-docs: bin/go.work ## update the generated pages of docs/: checks.md, command-line.md, configuration.md, the key lists of compatibility.md, metrics.md and scenarios.md
+docs: bin/go.work ## update the generated pages of docs/: checks.md, command-line.md, configuration.md, the key lists of compatibility.md, metrics.md, plans.md and scenarios.md
 	$(GO_TEST) ./cmd/odradek -count=1 -run '^TestGeneratedPages$$' -args -rewrite

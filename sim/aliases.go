@@ -2,6 +2,7 @@ package sim
 
 import (
 	"odradek/sim/campaign"
+	"odradek/sim/internal/parts/app"
 	"odradek/sim/result"
 )
 
@@ -18,6 +19,14 @@ type (
 	ResultsHeader = campaign.ResultsHeader
 	Shard         = campaign.Shard
 )
+
+// External holds the parts of a services file that plans do not store: an embedded Config, a
+// NewRegistry and a Serde.
+type External = app.External
+
+// A RegistryFactory returns the schema registry of a run, which must be deterministic and must not
+// block.
+type RegistryFactory = app.RegistryFactory
 
 // Aliases of constants in packages result and campaign.
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
-	"odradek/internal/harness/appbuild"
+	"odradek/internal/simtools/appbuild"
 	"odradek/linearizability/verdict"
 	"odradek/sim/host"
 )

@@ -22,7 +22,7 @@ func (r *run) scheduleBranch() {
 func (r *run) startBranch() {
 	name := r.plan.Branch.String()
 	r.simulation.Reseed(name)
-	r.log("fault", r.simulation.Now(), "branch "+name+" starts: other randomness, and no further faults")
+	r.Log("fault", r.simulation.Now(), "branch "+name+" starts: other randomness, and no further faults")
 	if r.plan.Branch.At > r.plan.Phases.FaultsEnd() {
 		return
 	}
@@ -38,6 +38,6 @@ func (r *run) startBranch() {
 func (r *run) detected(v Violation) {
 	r.options.Recording.recordDetection(v.Kind, r.simulation.Now())
 	if v.Kind == r.options.StopOn {
-		r.fail(errStopped)
+		r.Fail(errStopped)
 	}
 }

@@ -56,7 +56,7 @@ func TestBranchesDifferInTimingOnlyAfterTheyStart(t *testing.T) {
 	trace := func(number int) (before, after []byte) {
 		var text bytes.Buffer
 		o := observeTraced(t, branchPlan(number), &text)
-		o.at(4.9, func() { o.fail(errStopped) })
+		o.at(4.9, func() { o.Fail(errStopped) })
 		o.execute()
 		before, after, _ = bytes.Cut(text.Bytes(), []byte("\n4.5"))
 		_, after, _ = bytes.Cut(after, []byte("\n4.6"))

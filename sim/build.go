@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -11,10 +9,10 @@ import (
 	"odradek/sim/check"
 	"odradek/sim/check/answers"
 	"odradek/sim/clock"
-	"odradek/sim/disksim"
 	"odradek/sim/faults"
 	"odradek/sim/guest"
 	"odradek/sim/host"
+	"odradek/sim/internal/parts"
 	"odradek/sim/netsim"
 	"odradek/sim/requests"
 )
@@ -26,27 +24,25 @@ func (r *run) build() error {
 	}
 	r.simulation = host.New(r.hostConfig())
 	r.answers = answers.New(answers.Config{
-		Ports: []uint16{brokerPort, internalPort}, Plan: &r.plan, View: r.view, Calm: r.calm, Report: r, Connected: r.simulation.Network().Connected,
+		Ports: []uint16{parts.BrokerPort, parts.InternalPort}, Plan: &r.plan, View: r.view, Calm: r.calm, Report: r, Connected: r.simulation.Network().Connected,
 		Stored: r.stored,
 	})
 	r.target = faults.New(faults.Config{
-		Simulation: r.simulation, View: r.view, Dirs: r.plan.AllLogDirs(guest.DataDir), Newer: r.options.Program, Older: r.options.Older, Fail: r.fail,
+		Simulation: r.simulation, View: r.view, Dirs: r.plan.AllLogDirs(guest.DataDir), Newer: r.options.Program, Older: r.options.Older, Fail: r.Fail,
 		Task: r.brokerTask, Env: guestEnv, Duplicates: r.duplicates, Copies: r.copies,
 	})
 	r.simulation.Network().OnDial = func(from string, to netsim.End) { r.copies.Dialed(r.simulation.Now(), from, to) }
 	r.tasks.layout = r.target.Layout()
+	context := &parts.Context{
+		Run: r, Plan: &r.plan, Tasks: r.tasks.clients(), Simulation: r.simulation, Faults: r.target, View: r.view, Calm: r.calm,
+		Answers: r.answers, Progress: &r.progress.Progress, Result: &r.result,
+	}
+	r.parts = r.newParts(context)
+	r.tasks.parts = r.parts
 	for number := 1; number <= r.plan.Cluster.Nodes; number++ {
-		n, err := r.add(r.tasks.layout.Address(number), r.tasks.broker(number, 0))
+		n, err := r.addBroker(number)
 		if err != nil {
 			return err
-		}
-		if r.options.Older != nil && r.plan.Schedule.BeginsOlder(number) {
-			n.SetProgram(r.options.Older)
-		}
-		if d := r.plan.Cluster.Disk; d != nil {
-			params := n.Disk().Params()
-			params.Cache = disksim.Cache{Bytes: d.CacheBytes, Latency: d.ReadLatency.D(), BytesPerSecond: d.ReadBytesPerSecond}
-			n.Disk().SetParams(params)
 		}
 		r.brokers = append(r.brokers, n)
 	}
@@ -61,7 +57,7 @@ func (r *run) build() error {
 		TransactionTimeouts: r.answers.TransactionTimeouts(),
 	})
 	r.target.Checks, r.answers.TieredRange, r.answers.PermittedOutage = r.checks, r.checks.TieredRange, r.checks.PermittedOutage
-	r.answers.UnawareOfTier = r.checks.UnawareOfTier
+	r.answers.UnawareOfTier, context.Checks = r.checks.UnawareOfTier, r.checks
 	r.view.Plan = &r.plan
 	r.view.Decided, r.view.Mixed = r.checks.Decided, r.options.Older != nil
 	r.view.Damaged = func(node string, at clock.Time, problem string) {
@@ -78,11 +74,10 @@ func (r *run) build() error {
 			r.simulation.At(clock.Time(own.From), func() { r.brokers[own.Node-1].SetArgs(r.tasks.broker(own.Node, own.From).Args()) })
 		}
 	}
-	if err := errors.Join(r.addClients(), r.addPeer()); err != nil {
+	if err := r.addClients(); err != nil {
 		return err
 	}
-	r.traffic = newTrafficTap(r)
-	if err := r.addExternal(); err != nil {
+	if err := r.eachPart(func(p parts.Part) func() error { return p.Build }); err != nil {
 		return err
 	}
 	var err error
@@ -93,7 +88,7 @@ func (r *run) build() error {
 // brokerTask returns a broker's task for a start at the current time.
 func (r *run) brokerTask(number int, layout faults.Layout) guest.Task {
 	now := chaos.Duration(r.simulation.Now())
-	task := tasks{&r.plan, layout, r.tasks.login}.broker(number, now)
+	task := tasks{&r.plan, layout, r.tasks.login, r.parts}.broker(number, now)
 	if now >= r.plan.Phases.FaultsEnd() {
 		task.Cluster.Buggify = nil
 	}
@@ -106,28 +101,19 @@ func (r *run) hostConfig() host.Config {
 	if r.plan.ResumeWithin > 0 {
 		config.TCP.UserTimeout = 15 * time.Minute // as on Linux, so that a node must detect a dead connection itself
 	}
-	config.OnStdout, config.OnStderr, config.OnExit = r.stdout, r.stderr, r.exited
-	config.OnStart = func(n *host.Node) {
-		r.options.Recording.started(n, r.simulation.Now())
-		r.traffic.started(n)
-		r.target.Started(n)
-		r.answers.Started(n.Name())
-		if r.versions != nil {
-			r.versions.Started(n.Name())
-		}
-	}
+	config.OnStart, config.OnStdout, config.OnStderr, config.OnExit = r.started, r.stdout, r.stderr, r.exited
 	if r.options.Coverage != nil {
 		r.covered = r.options.Coverage.Begin()
 		config.OnFree = r.collectCoverage
 	}
 	if r.options.Requests != nil {
-		r.requests = requests.New(r.options.Requests, brokerPort)
+		r.requests = requests.New(r.options.Requests, parts.BrokerPort)
 	}
 	if r.plan.Cluster.ClientListener {
-		r.listeners = check.NewListeners(brokerPort, internalPort, r)
+		r.listeners = check.NewListeners(parts.BrokerPort, parts.InternalPort, r)
 	}
 	if r.options.Older != nil {
-		r.versions = check.NewVersions(brokerPort, r)
+		r.versions = check.NewVersions(parts.BrokerPort, r)
 	}
 	config.OnSend = r.sent
 	return config
@@ -136,7 +122,7 @@ func (r *run) hostConfig() host.Config {
 // stored is called when a broker acknowledges a batch with acks=all.
 func (r *run) stored(at clock.Time, node string, p history.Partition, offset int64) {
 	if err := r.checks.Stored(at, node, p, offset); err != nil {
-		r.fail(err)
+		r.Fail(err)
 	}
 }
 
@@ -146,7 +132,11 @@ func (r *run) sent(at clock.Time, from, to netsim.End, data []byte) {
 		return // A copy has its own offsets and epochs.
 	}
 	r.answers.Sent(at, from, to, data)
-	r.traffic.sent(at, from, to, data)
+	for _, part := range r.parts {
+		if part.Sent != nil {
+			part.Sent(at, from, to, data)
+		}
+	}
 	if r.plan.DiskBounds.ReadBytes > 0 {
 		if n := r.simulation.Node(from.Host); r.target.IsBroker(n) {
 			r.view.CheckReads(at, n.Name(), n.Disk().Misses(), len(data))
@@ -161,46 +151,4 @@ func (r *run) sent(at clock.Time, from, to netsim.End, data []byte) {
 	if r.versions != nil {
 		r.versions.Sent(at, from, to, data)
 	}
-}
-
-// guestEnv holds the environment variables of every simulated process except apps.
-var guestEnv = []string{"GOGC=200"}
-
-func (r *run) add(ip string, task guest.Task) (*host.Node, error) {
-	return r.simulation.AddNode(host.NodeConfig{Name: task.Name, IP: ip, Args: task.Args(), Env: guestEnv})
-}
-
-// addClients adds the machines of the clients, and those of the plan's app.
-func (r *run) addClients() (err error) {
-	if r.setup, err = r.add("10.0.1.250", r.tasks.setup()); err != nil {
-		return err
-	}
-	settles := r.plan.Promises().Progress
-	for i, task := range r.tasks.clients() {
-		if settles && (reads(task) || finishesWork(task)) {
-			task.GraceNs = int64(clientGrace)
-		}
-		n, err := r.add(fmt.Sprintf("10.0.1.%d", i+1), task)
-		if err != nil {
-			return err
-		}
-		r.clients = append(r.clients, n)
-		if reads(task) {
-			r.readers = append(r.readers, n)
-		}
-		if len(task.Side.Monitors) > 0 {
-			r.elections.monitors = append(r.elections.monitors, n)
-		}
-	}
-	return r.addApp()
-}
-
-// addLate adds the machine of a client that starts after the others have finished. Permanent faults
-// also apply to its links.
-func (r *run) addLate(ip string, task guest.Task) (*host.Node, error) {
-	n, err := r.add(ip, task)
-	if err == nil && len(r.plan.Left()) > 0 {
-		err = r.target.SetLinks(chaos.Act{})
-	}
-	return n, err
 }

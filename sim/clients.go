@@ -5,65 +5,104 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"odradek/chaos"
+	"odradek/internal/harness/clients"
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/guest"
 	"odradek/sim/host"
+	"odradek/sim/internal/parts"
 )
 
 // progress tracks which stage the clients have reached.
 type progress struct {
-	topicsCreated bool
-	late          string // the last output of the latest client that missed its deadline
+	parts.Progress
 	// missed holds the clients that have missed their deadline.
 	missed []oracle.Item
 }
 
-// clientGrace is how long a client may run past its planned end. The run stops it much earlier.
-const clientGrace = time.Hour
-
-// reads reports whether a client continues after the heal phase until it has caught up.
-func reads(task guest.Task) bool {
-	return len(task.Side.Waiters) > 0 || slices.Contains([]string{guest.RoleConsumer, guest.RoleMember, guest.RoleSharer, guest.RoleMirror}, task.Role)
+// addClients adds the machines of the clients, including those of the parts.
+func (r *run) addClients() (err error) {
+	if r.setup, err = r.Add("10.0.1.250", r.tasks.clients().Setup(), parts.Handlers{Succeeded: r.startClients}); err != nil {
+		return err
+	}
+	var more []guest.Task
+	handlers := map[string]parts.Handlers{}
+	for _, part := range r.parts {
+		for _, client := range part.Clients {
+			more, handlers[client.Task.Name] = append(more, client.Task), client.Handlers
+		}
+	}
+	settles := r.plan.Promises().Progress
+	for i, task := range r.tasks.clients().All(more...) {
+		if settles && (clients.Reads(task) || clients.FinishesWork(task)) {
+			task.GraceNs = int64(clients.Grace)
+		}
+		n, err := r.Add(fmt.Sprintf("10.0.1.%d", i+1), task, handlers[task.Name])
+		if err != nil {
+			return err
+		}
+		r.clients = append(r.clients, n)
+		if clients.Reads(task) {
+			r.readers = append(r.readers, n)
+		}
+		if len(task.Side.Monitors) > 0 {
+			r.elections.monitors = append(r.elections.monitors, n)
+		}
+	}
+	return nil
 }
 
-// finishesWork reports whether a client exits only when the cluster has accepted its requests.
-func finishesWork(task guest.Task) bool {
-	return len(task.Side.Renewers) > 0 || slices.Contains([]string{guest.RoleProducer, guest.RoleOperator, guest.RoleNodes, guest.RoleElector}, task.Role)
+// addLate adds the machine of a client that starts after the others have finished. Permanent faults
+// also apply to its links.
+func (r *run) addLate(ip string, task guest.Task, handlers parts.Handlers) (*host.Node, error) {
+	n, err := r.Add(ip, task, handlers)
+	if err == nil && len(r.plan.Left()) > 0 {
+		err = r.target.SetLinks(chaos.Act{})
+	}
+	return n, err
+}
+
+// startClients is called once the topics exist.
+func (r *run) startClients() {
+	r.progress.TopicsCreated = true
+	for _, client := range r.clients {
+		r.start(client, nil)
+	}
+	for _, part := range r.parts {
+		if part.TopicsCreated != nil {
+			part.TopicsCreated()
+		}
+	}
+}
+
+// CrashClients implements parts.Run.
+func (r *run) CrashClients() {
+	for _, n := range r.clients {
+		n.Crash()
+	}
 }
 
 // clientEnded handles the exit of a client. A missed deadline is a failure of the cluster; any
 // other failure is an error of the harness.
-func (r *run) clientEnded(n *host.Node, exit host.Exit) {
+func (r *run) clientEnded(n *host.Node, exit host.Exit, handlers parts.Handlers) {
 	late := exit.Reason == host.Exited && exit.Code == guest.ExitNoProgress
-	if n.Name() == migratorName { // it logs everything that it does
+	if handlers.Verbose {
 		exit.Stderr = exit.Stderr[max(len(exit.Stderr)-3, 0):]
 	}
 	switch {
 	case late:
-		r.progress.late = fmt.Sprintf("%s: %s", n.Name(), strings.Join(exit.Stderr, "; "))
-		if n != r.setup && n != r.apps.input { // they have their own messages
-			r.progress.missed = append(r.progress.missed, oracle.Item{Check: "no-progress", Subject: n.Name(), Detail: r.progress.late})
+		r.progress.Late = fmt.Sprintf("%s: %s", n.Name(), strings.Join(exit.Stderr, "; "))
+		if handlers.Succeeded == nil { // the others have their own messages
+			r.progress.missed = append(r.progress.missed, oracle.Item{Check: "no-progress", Subject: n.Name(), Detail: r.progress.Late})
 		}
 	case exit.Reason == host.Exited && exit.Code == guest.ExitOverBudget:
 		r.violate("over-budget", strings.Join(exit.Stderr, "; "))
 	case exit.Own():
-		r.fail(fmt.Errorf("client %s %s: %s", n.Name(), exit, strings.Join(exit.Stderr, "\n")))
-	case n == r.setup:
-		r.progress.topicsCreated = true
-		for _, client := range r.clients {
-			r.start(client, nil)
-		}
-		if r.plan.App != nil {
-			r.startDependencies(r.apps.dependencies)
-		}
-		if r.apps.input != nil {
-			r.start(r.apps.input, nil)
-		}
-	case n == r.apps.input:
-		r.apps.inputDone = true
+		r.Fail(fmt.Errorf("client %s %s: %s", n.Name(), exit, strings.Join(exit.Stderr, "\n")))
+	case handlers.Succeeded != nil:
+		handlers.Succeeded()
 	}
 }
 
@@ -73,13 +112,13 @@ func (r *run) start(n *host.Node, err error) {
 		err = n.Start()
 	}
 	if err != nil {
-		r.fail(err)
+		r.Fail(err)
 	}
 }
 
 // setupFailure describes why the topics do not exist.
 func (p *progress) setupFailure() string {
-	return strings.TrimSuffix("the topics were not created: "+p.late, ": ")
+	return strings.TrimSuffix("the topics were not created: "+p.Late, ": ")
 }
 
 // runningClients lists the given clients that have not exited. Any acknowledgement or change of a
@@ -109,7 +148,7 @@ func (r *run) runningClients(clients []*host.Node) (items []oracle.Item) {
 func (r *run) collect(lines *bytes.Buffer) *history.Table {
 	table, err := oracle.Collect(&r.plan, lines.Bytes())
 	if err != nil {
-		r.fail(err)
+		r.Fail(err)
 		return &history.Table{}
 	}
 	return table

@@ -8,6 +8,7 @@
 //	check          checks of metadata, logs, disks and processes
 //	check/answers  checks of every broker response
 //	faults         fault injection into the simulated cluster
+//	internal/parts the parts of a plan that have machines or checks of their own, such as an app
 //	campaign       runs many seeds; distributed does so on several machines
 //	host           the simulated kernel, with netsim, disksim, clock and trace
 //	guest          the interface between the simulation and its guests

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/clients"
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim/guest"
+	"odradek/sim/internal/parts"
 )
 
 // doomed is a small, short plan. Tests break it from outside the schedule, because no scheduled
@@ -78,7 +80,7 @@ func TestUnfinishedReadersFailTheRun(t *testing.T) {
 		}
 	})
 	result := o.demand("no-progress")
-	if !slices.ContainsFunc(result.Violations, func(v Violation) bool { return strings.HasPrefix(v.Words, finalReaderName) }) {
+	if !slices.ContainsFunc(result.Violations, func(v Violation) bool { return strings.HasPrefix(v.Words, clients.FinalReaderName) }) {
 		t.Errorf("got %v, want a violation that names the final reader", result.Violations)
 	}
 	first := slices.IndexFunc(result.Violations, func(v Violation) bool { return v.Kind == "no-progress" })
@@ -175,7 +177,7 @@ func TestIdleRunDoesNotPass(t *testing.T) {
 		plan := doomed()
 		plan.Phases.Read = 0
 		plan.Producers[0].Acks = c.acks
-		r := &run{plan: plan, result: Result{Acked: c.acked}, progress: progress{topicsCreated: c.made}}
+		r := &run{plan: plan, result: Result{Acked: c.acked}, progress: progress{Progress: parts.Progress{TopicsCreated: c.made}}}
 		if got := r.inconclusive(&c.table); !slices.Equal(got, c.words) {
 			t.Errorf("%s: got the unexpected reasons %q", c.name, got)
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
+	"odradek/internal/harness/clients"
 )
 
 // A simulator runs a plan in which every service is testdata/service, and returns the run's log.
@@ -55,7 +56,7 @@ func servicesReachEachOtherUnlessTheNetworkFails(t *testing.T, simulate simulato
 			t.Errorf("the calls in second %d gave %v, want %s", second, got, want)
 		}
 	}
-	if len(result.Violations) > 0 || !strings.Contains(log, "input exited with code 0") || strings.Contains(log, finalReaderName) {
+	if len(result.Violations) > 0 || !strings.Contains(log, "input exited with code 0") || strings.Contains(log, clients.FinalReaderName) {
 		t.Errorf("got the violations %v, want none, a finished input client and no final reader", result.Violations)
 	}
 	if t.Failed() {

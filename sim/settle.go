@@ -15,6 +15,7 @@ import (
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"
+	"odradek/sim/internal/parts"
 )
 
 // After the heal phase, a run waits for pending work in stages. Each stage depends only on earlier
@@ -26,8 +27,6 @@ type settling struct {
 	offsets bytes.Buffer // the observer's history
 	// horizon is the time at which the last client finished.
 	horizon time.Duration
-	// outages lists the partitions that needed an unclean election.
-	outages []history.Partition
 }
 
 // finalClientTime is how long the succession and the final read may each take in a tight plan, unless
@@ -40,8 +39,8 @@ func (r *run) finishClients() {
 		r.attemptFinalRead()
 		return
 	}
-	if !r.progress.topicsCreated {
-		r.advanceTo(r.simulation.Now().Add(finalMargin.D())) // The client reports its last error.
+	if !r.progress.TopicsCreated {
+		r.advanceTo(r.simulation.Now().Add(parts.FinalMargin.D())) // The client reports its last error.
 		r.violate("no-progress", r.progress.setupFailure())
 		return
 	}
@@ -66,10 +65,10 @@ func (r *run) finishClients() {
 
 // attemptFinalRead reads what it can until the planned end, in a plan that promises no progress.
 func (r *run) attemptFinalRead() {
-	deadline := r.plan.Phases.End() - finalMargin
+	deadline := r.plan.Phases.End() - parts.FinalMargin
 	inTime := func() bool { return r.simulation.Now() < clock.Time(deadline) }
 	r.advanceWhile(func() bool { return inTime() && slices.ContainsFunc(r.clients, (*host.Node).Running) })
-	if inTime() && r.progress.topicsCreated {
+	if inTime() && r.progress.TopicsCreated {
 		r.readFinally(func() chaos.Duration { return deadline })
 	}
 }
@@ -80,18 +79,20 @@ func (r *run) readFinally(deadline func() chaos.Duration) {
 		return // there are no topics other than the app's
 	}
 	if r.plan.Succession {
-		r.runClient("10.0.1.252", r.tasks.succession(deadline()))
+		r.runClient("10.0.1.252", r.tasks.clients().Succession(deadline()))
 	}
-	r.runClient("10.0.1.251", r.tasks.finalReader(deadline()))
+	r.runClient("10.0.1.251", r.tasks.clients().FinalReader(deadline()))
 }
 
 // runClient runs one more client until it exits or has missed its deadline.
 func (r *run) runClient(ip string, task guest.Task) {
-	n, err := r.addLate(ip, task)
+	n, err := r.addLate(ip, task, parts.Handlers{})
 	if r.start(n, err); err != nil {
 		return
 	}
-	r.advanceWhile(func() bool { return n.Running() && r.simulation.Now() < clock.Time(task.UntilNs).Add(finalMargin.D()) })
+	r.advanceWhile(func() bool {
+		return n.Running() && r.simulation.Now() < clock.Time(task.UntilNs).Add(parts.FinalMargin.D())
+	})
 	r.progress.missed = append(r.progress.missed, r.runningClients([]*host.Node{n})...)
 }
 
@@ -101,12 +102,14 @@ func (r *run) awaitReaders() {
 	r.await(func() []oracle.Item {
 		reading := oracle.Reading{
 			Plan: &r.options.Plan, History: r.collect(&r.history), Offsets: r.collect(&r.settling.offsets),
-			Before: math.MaxInt64, TransactionMax: r.transactionWait(), Outages: r.settling.outages, Ledger: &r.view.Ledger,
+			Before: math.MaxInt64, TransactionMax: r.transactionWait(), Outages: r.progress.Outages, Ledger: &r.view.Ledger,
 		}
 		items := slices.Concat(reading.PendingConsumers(), reading.PendingGroups())
 		if len(items) > 0 && !observed {
 			observed = true
-			observer, err := r.addLate("10.0.1.248", r.tasks.observer())
+			observer, err := r.addLate("10.0.1.248", r.tasks.clients().Observer(), parts.Handlers{
+				Stdout: func(_ clock.Time, line []byte) { writeLine(&r.settling.offsets, line) },
+			})
 			if r.start(observer, err); err == nil {
 				r.readers = append(r.readers, observer)
 			}
@@ -140,7 +143,7 @@ func (r *run) awaitStorage() {
 	r.await(func() []oracle.Item {
 		items, err := r.checks.PendingStorage(r.simulation.Now(), r.settling.horizon, table)
 		if err != nil {
-			r.fail(err)
+			r.Fail(err)
 		}
 		return append(items, r.checks.PendingMetadata()...)
 	})
@@ -151,19 +154,19 @@ func (r *run) awaitStorage() {
 func (r *run) await(pending func() []oracle.Item) {
 	r.advanceWhile(func() bool {
 		stalled, settled := r.settling.tracker.Observe(r.simulation.Now().Sub(0), pending())
-		known := len(r.settling.outages)
+		known := len(r.progress.Outages)
 		for _, item := range stalled {
 			excuse := r.checks.PermittedOutage(item.Partition)
-			if excuse == "" || slices.Contains(r.settling.outages[:known], item.Partition) {
+			if excuse == "" || slices.Contains(r.progress.Outages[:known], item.Partition) {
 				r.violate(item.Check, item.Detail)
 				continue
 			}
 			r.view.Ledger.Excuse(item.Check, excuse, item.Partition.String())
 			r.settling.tracker.Resume(item)
-			r.settling.outages, settled = append(r.settling.outages, item.Partition), false
+			r.progress.Outages, settled = append(r.progress.Outages, item.Partition), false
 		}
-		if len(r.settling.outages) > known {
-			r.electUncleanly(r.settling.outages[known:])
+		if len(r.progress.Outages) > known {
+			r.electUncleanly(r.progress.Outages[known:])
 		}
 		return !settled
 	})
@@ -172,11 +175,11 @@ func (r *run) await(pending func() []oracle.Item) {
 // electUncleanly starts the command that docs/recovery.md gives for a partition without a leader.
 func (r *run) electUncleanly(partitions []history.Partition) {
 	now, number := r.simulation.Now(), len(r.simulation.Nodes())
-	r.log("operator", now, fmt.Sprint("requests an unclean election of ", partitions))
+	r.Log("operator", now, fmt.Sprint("requests an unclean election of ", partitions))
 	r.calm.Disturbed(now.Add(r.plan.Cluster.LeaderRecoveryTimeout()))
-	task := r.tasks.client(guest.RoleElect, fmt.Sprint("elect-leaders-", number), chaos.Duration(now.Add(oracle.PendingMax)))
+	task := r.tasks.clients().Client(guest.RoleElect, fmt.Sprint("elect-leaders-", number), chaos.Duration(now.Add(oracle.PendingMax)))
 	task.Leaderless = partitions
-	r.start(r.addLate(fmt.Sprint("10.0.250.", number), task))
+	r.start(r.addLate(fmt.Sprint("10.0.250.", number), task, parts.Handlers{}))
 }
 
 // reportMissed reports the clients that have missed their deadlines so far.
@@ -189,7 +192,7 @@ func (r *run) reportMissed() {
 // operator has delayed it. A producer's topics share its buffer, so one partition can block them all.
 func (r *run) reportOverdue(items []oracle.Item) {
 	for _, item := range items {
-		if slices.ContainsFunc(r.settling.outages, func(p history.Partition) bool { return item.Partition.Topic == "" || item.Partition == p }) {
+		if slices.ContainsFunc(r.progress.Outages, func(p history.Partition) bool { return item.Partition.Topic == "" || item.Partition == p }) {
 			r.view.Ledger.Excuse(item.Check, oracle.BlockedByOutage, item.Subject)
 		} else {
 			r.violate(item.Check, item.Detail)

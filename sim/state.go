@@ -11,6 +11,7 @@ import (
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"
+	"odradek/sim/internal/readstate"
 )
 
 // StateAt runs a simulation up to a simulated time, exactly as Run would, and returns its state.
@@ -50,7 +51,7 @@ func StateAt(options Options, at time.Duration, withStacks func(machine string) 
 
 // state collects the state of the simulation.
 func (r *run) state(at time.Duration, withStacks func(machine string) bool) *simstate.State {
-	state := simstate.Read(simstate.Cluster{
+	state := readstate.Read(readstate.Cluster{
 		Now: r.simulation.Now(), Brokers: r.brokers, LogDirs: r.plan.AllLogDirs(guest.DataDir),
 		Reports: r.view.Reports(), HighWatermark: r.answers.HighWatermark,
 	})
@@ -63,7 +64,7 @@ func (r *run) state(at time.Duration, withStacks func(machine string) bool) *sim
 		state.Violations = append(state.Violations, v.String())
 	}
 	for _, n := range r.simulation.Nodes() {
-		state.Machines = append(state.Machines, simstate.ReadMachine(n, withStacks(n.Name())))
+		state.Machines = append(state.Machines, readstate.ReadMachine(n, withStacks(n.Name())))
 	}
 	return state
 }
@@ -82,23 +83,9 @@ func (r *run) activeFaults(now chaos.Duration) []simstate.Fault {
 		}
 		active = append(active, fault)
 	}
-	if r.plan.App != nil {
-		for _, k := range r.plan.App.Kills {
-			if k.At <= now && now < k.End() {
-				active = append(active, simstate.Fault{
-					Kind: "app-kill", Since: k.At, Description: k.String(), Machines: []string{k.Target()},
-				})
-			}
-		}
-		for _, f := range r.traffic.observer.Log().AimedFaults() {
-			if now.D() < f.To {
-				active = append(active, simstate.Fault{Kind: "app-" + f.Kind, Since: chaos.Duration(f.From), Description: f.String(), Machines: f.Machines})
-			}
-		}
-		for _, f := range r.plan.App.NetworkFaults {
-			if f.At <= now && now < f.End() {
-				active = append(active, simstate.Fault{Kind: "app-" + string(f.Kind), Since: f.At, Description: f.String(), Machines: f.Machines(r.plan.App)})
-			}
+	for _, part := range r.parts {
+		if part.ActiveFaults != nil {
+			active = append(active, part.ActiveFaults(now)...)
 		}
 	}
 	return active

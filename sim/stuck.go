@@ -6,6 +6,7 @@ import (
 
 	"odradek/internal/harness/goroutines"
 	"odradek/sim/host"
+	"odradek/sim/internal/parts"
 )
 
 // stuckKinds are the kinds of violation in which a process does not finish something.
@@ -44,7 +45,7 @@ func (r *run) stuckMachines(v Violation) []*host.Node {
 	}
 	subject, _, _ := strings.Cut(v.Words, " ")
 	if v.Kind == "switch-stuck" {
-		subject = migratorName
+		subject = parts.MigratorName
 	}
 	if n := r.simulation.Node(strings.TrimRight(subject, ",:")); n != nil {
 		return []*host.Node{n}

@@ -5,6 +5,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/chaos"
+	"odradek/sim/internal/parts"
 )
 
 // Brokers accept the listener settings of each node.
@@ -36,6 +37,7 @@ func TestListenersOfNodes(t *testing.T) {
 func TestAuthenticationOfNodes(t *testing.T) {
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256"} {
 		plan := tasks{plan: &chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, ClientListener: true, Mechanism: mechanism}}}
+		plan.parts = []parts.Part{parts.Authentication(&parts.Context{Plan: plan.plan}, nil)}
 		for number := 1; number <= 4; number++ {
 			var settings []config.Property
 			for key, value := range plan.broker(number, 0).Settings {

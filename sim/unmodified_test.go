@@ -15,7 +15,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/testutil"
-	"odradek/internal/harness/appbuild"
+	"odradek/internal/simtools/appbuild"
 	"odradek/linearizability/verdict"
 	"odradek/sim/clock"
 )

@@ -10,11 +10,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos"
@@ -26,8 +26,8 @@ import (
 	"odradek/internal/harness/apps/findings"
 	"odradek/internal/harness/apps/supervision"
 	"odradek/internal/harness/apps/traffic"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
-	"odradek/linearizability/verdict"
 	"odradek/sim/result"
 )
 
@@ -98,7 +98,7 @@ type appRun struct {
 // or when this process dies. Errors wrap ErrHarness.
 func RunApp(ctx context.Context, options AppOptions) (*result.Result, error) {
 	plan := options.Plan
-	if err := errors.Join(checkPlan(&plan), options.Check()); err != nil {
+	if err := errors.Join(Offer(true).Check(plan), plan.Validate(), options.Check()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
 	dir, err := filepath.Abs(options.Dir)
@@ -181,9 +181,7 @@ func (a *appRun) execute(ctx context.Context) (err error) {
 	if a.plan.App.Incident != nil {
 		defer a.measureLoad(ctx, cancel)()
 	}
-	if err := runUntil(ctx, time.Now().Add(Patience), func(ctx context.Context) error {
-		return workload.Setup(ctx, a.process("setup"), a.plan.ClusterWithAppTopics())
-	}); err != nil {
+	if err := a.runClients(ctx, time.Now().Add(Patience), a.tasks().Setup()); err != nil {
 		if a.plan.App.Incident != nil && errors.Is(err, context.DeadlineExceeded) && !slices.ContainsFunc(a.cluster.children.all, func(n *node) bool { return n.pid() == 0 }) {
 			return fmt.Errorf("%w: the cluster did not start within %v", supervision.ErrOverloaded, Patience)
 		}
@@ -527,12 +525,7 @@ func (a *appRun) violate(kind, text string) {
 func (a *appRun) check() {
 	r, log := &a.outcome, a.tap.close()
 	r.Seed, r.Plan, r.Faults, r.Traffic, r.App = a.plan.Seed, a.plan, a.result.Faults, log, &a.tap.activity
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, text := range a.result.Violations { // those of the brokers
-		kind, words, _ := strings.Cut(text, ": ")
-		r.Violations = append(r.Violations, result.Violation{Kind: kind, Words: words})
-	}
+	r.Violations = append(r.Violations, a.violations()...)                                                             // those of the brokers
 	isOutsider := func(client string, sent time.Duration) bool { return client == unidentified && sent > beforeStart } // a setup may prepare topics
 	if slices.ContainsFunc(log.Produces, func(p traffic.Produce) bool { return isOutsider(p.Client, p.Sent) }) ||
 		slices.ContainsFunc(log.Commits, func(c traffic.Commit) bool { return isOutsider(c.Client, c.Sent) }) {
@@ -556,7 +549,8 @@ func (a *appRun) check() {
 	}
 	r.App.Hits = findings.CountHits(log)
 	r.RequireHits()
-	if r.Verdict = r.Report.Verdict(); len(r.Violations) > 0 {
-		r.Verdict = verdict.Fail
-	}
+	facts := oracle.Run{Plan: &a.plan, History: &history.Table{}, RealProcesses: true, Responses: map[kmsg.Key]bool{
+		kmsg.Produce: len(log.Produces) > 0, kmsg.OffsetCommit: len(log.Commits) > 0, kmsg.OffsetFetch: len(log.Assignments) > 0,
+	}}
+	r.Verdict, r.Checks = a.ledger.Conclude(facts, &r.Report, r.Kinds())
 }

@@ -14,6 +14,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
+	"odradek/internal/harness/clients"
 	"odradek/linearizability/history"
 )
 
@@ -36,15 +37,15 @@ func (b *buffer) bytes() []byte {
 	return slices.Clone(b.text.Bytes())
 }
 
-// clients tracks a set of running clients.
-type clients struct {
+// clientSet tracks a set of running clients.
+type clientSet struct {
 	all     sync.WaitGroup
 	mu      sync.Mutex
 	running map[string]bool
 	errs    []error
 }
 
-func (c *clients) start(name string, do func() error) {
+func (c *clientSet) start(name string, do func() error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.running == nil {
@@ -88,104 +89,46 @@ func (r *run) reportTimeout(ctx context.Context, what string, err error) error {
 	return nil
 }
 
-// startClients starts the plan's clients that run until the end of the heal phase.
-func (r *run) startClients(ctx context.Context) *clients {
-	all := &clients{}
-	start := func(name string, do func(ctx context.Context, p *workload.Process) error) {
-		all.start(name, func() error {
-			return runUntil(ctx, r.started.Add(r.plan.Phases.HealEnd().D()), func(ctx context.Context) error { return do(ctx, r.process(name)) })
-		})
-	}
-	for i, producer := range r.plan.Producers {
-		start(fmt.Sprintf("producer-%d", i+1), func(ctx context.Context, p *workload.Process) error {
-			p.Grace = max(0, time.Until(r.limit)-r.plan.Phases.HealEnd().D())
-			return workload.Produce(ctx, p, producer, r.plan.Seed)
-		})
-	}
-	for i, copier := range r.plan.Copiers {
-		start(fmt.Sprintf("copier-%d", i+1), func(ctx context.Context, p *workload.Process) error {
-			return workload.Copy(ctx, p, copier, r.plan.Seed+uint64(i))
-		})
-	}
-	for i, deleter := range r.plan.Deleters {
-		start(fmt.Sprintf("deleter-%d", i+1), func(ctx context.Context, p *workload.Process) error {
-			return workload.DeleteRecords(ctx, p, deleter, r.plan.Cluster, r.plan.Seed)
-		})
-	}
-	for _, one := range r.plan.Side.Each() {
-		if len(one.Plan.Waiters) > 0 {
-			continue // see startReaders
+// tasks returns the list of the plan's clients.
+func (r *run) tasks() clients.List { return clients.List{Plan: &r.plan, Prefix: r.options.Prefix} }
+
+// startClients starts the plan's clients. The readers run until reading is done, and the others until the
+// end of the heal phase, or until they have finished their work.
+func (r *run) startClients(ctx, reading context.Context) (others, readers *clientSet) {
+	others, readers = &clientSet{}, &clientSet{}
+	for _, task := range r.tasks().All() {
+		set, parent, p, until := others, ctx, r.process(task.Name), r.started.Add(time.Duration(task.UntilNs))
+		if clients.Reads(task) {
+			set, parent, p.Grace = readers, reading, clients.Grace
+		} else if clients.FinishesWork(task) {
+			p.Grace = max(0, r.limit.Sub(until))
 		}
-		start(one.Name, func(limited context.Context, p *workload.Process) error {
-			err := workload.Side(limited, p, one.Plan, r.plan.Cluster, r.plan.Seed)
-			if err != nil && limited.Err() != nil {
-				return r.reportTimeout(ctx, one.Name, err)
+		set.start(task.Name, func() error {
+			err := runUntil(parent, until.Add(p.Grace), func(ctx context.Context) error { return clients.Run(ctx, p, task, r.started) })
+			if errors.Is(err, clients.ErrNoProgress) {
+				return r.reportTimeout(ctx, task.Name, err)
 			}
 			return err
 		})
 	}
-	if len(r.plan.Reassignments)+len(r.plan.ReplicaMoves) > 0 {
-		start("operator", func(ctx context.Context, p *workload.Process) error {
-			return workload.Operate(ctx, p, r.plan.Wishes(), r.plan.ReplicaMoves, r.started)
-		})
-	}
-	if len(r.plan.Operations) > 0 {
-		start("nodes-operator", func(ctx context.Context, p *workload.Process) error {
-			return workload.OperateNodes(ctx, p, r.plan.Operations, r.started)
-		})
-	}
-	return all
+	return others, readers
 }
 
-// readerGrace is how long a reader may run past its planned end. The run stops it earlier.
-const readerGrace = time.Hour
-
-// startReaders starts the consumers and group members, which run until ctx is done.
-func (r *run) startReaders(ctx context.Context) *clients {
-	all := &clients{}
-	limit := r.started.Add((r.plan.Phases.HealEnd() + workload.MemberMargin).D() + readerGrace)
-	start := func(name string, do func(ctx context.Context, p *workload.Process) error) {
-		all.start(name, func() error {
-			p := r.process(name)
-			p.Grace = readerGrace
-			return runUntil(ctx, limit, func(ctx context.Context) error { return do(ctx, p) })
-		})
-	}
-	for i, consumer := range r.plan.Consumers {
-		start(fmt.Sprintf("consumer-%d", i+1), func(ctx context.Context, p *workload.Process) error {
-			return workload.Consume(ctx, p, consumer, r.plan.Cluster)
-		})
-	}
-	for _, one := range r.plan.Side.Each() {
-		if len(one.Plan.Waiters) > 0 {
-			start(one.Name, func(ctx context.Context, p *workload.Process) error {
-				return workload.Side(ctx, p, one.Plan, r.plan.Cluster, r.plan.Seed)
-			})
+// runClients runs clients one after another until a deadline, which replaces their own.
+func (r *run) runClients(ctx context.Context, limit time.Time, tasks ...clients.Task) error {
+	return runUntil(ctx, limit, func(ctx context.Context) error {
+		for _, task := range tasks {
+			if err := clients.Run(ctx, r.process(task.Name), task, r.started); err != nil {
+				return err
+			}
 		}
-	}
-	memberName := func(group string, number int) string {
-		return fmt.Sprintf("%s-member-%d", strings.TrimPrefix(group, r.options.Prefix), number)
-	}
-	for _, g := range r.plan.Groups {
-		for number := 1; number <= g.Members; number++ {
-			start(memberName(g.Name, number), func(ctx context.Context, p *workload.Process) error {
-				return workload.Member(ctx, p, g.Member(number), r.plan.Seed+uint64(number))
-			})
-		}
-	}
-	for _, g := range r.plan.Shares {
-		for number := 1; number <= g.Members; number++ {
-			start(memberName(g.Name, number), func(ctx context.Context, p *workload.Process) error {
-				return workload.ShareMember(ctx, p, g, r.plan.Seed+uint64(number))
-			})
-		}
-	}
-	return all
+		return nil
+	})
 }
 
 // wait waits for clients to exit, and returns their errors, which are harness errors. A client that
 // does not exit is a violation: its library is waiting for an unresponsive cluster.
-func (r *run) wait(c *clients, limit time.Time) error {
+func (r *run) wait(c *clientSet, limit time.Time) error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

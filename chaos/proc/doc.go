@@ -1,6 +1,7 @@
 // Package proc runs a [chaos.Plan] on real processes. It injects the plan's faults in real time
-// into a cluster of brokers on this machine, and the simulator's checks determine the verdict. This
-// shows whether production behaves like the simulation.
+// into a cluster of brokers on this machine, and those of the simulator's checks that need only the
+// clients' view determine the verdict. This shows whether production behaves like the simulation.
+// [Offer] states which parts of a plan it runs; a plan with any other part is rejected.
 //
 // Process faults are signals. Every connection passes through a relay (relay.go), which identifies
 // its owner and cuts, slows or resets it. Alternatively, each node has its own network namespace,

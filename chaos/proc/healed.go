@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"odradek/chaos/workload"
 	"odradek/internal/base/pause"
+	"odradek/internal/harness/clients"
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 )
@@ -39,16 +39,14 @@ func (r *run) await(ctx context.Context, pending func() ([]oracle.Item, error)) 
 
 // awaitReaders waits until the consumers and groups have processed everything that was written.
 func (r *run) awaitReaders(ctx context.Context) error {
-	plan, observer := r.checkablePlan(), r.process("observer")
+	plan, observer := r.checkablePlan(), r.process(clients.ObserverName)
 	var offsets buffer
 	observer.History = history.NewRecorder(history.NewLineWriter(&offsets), observer.Name, func() int64 { return 0 })
 	observing, stop := context.WithCancel(ctx)
 	observed := make(chan error, 1)
-	go func() {
-		observed <- workload.Observe(observing, observer, plan.AtEnd(), plan.GroupNames(), plan.ShareNames())
-	}()
+	go func() { observed <- clients.Run(observing, observer, clients.List{Plan: &plan}.Observer(), r.started) }()
 	err := r.await(ctx, func() (_ []oracle.Item, err error) {
-		reading := oracle.Reading{Plan: &plan, Before: math.MaxInt64}
+		reading := oracle.Reading{Plan: &plan, Before: math.MaxInt64, Ledger: &r.ledger}
 		if reading.History, err = oracle.Collect(&plan, r.text.bytes()); err != nil {
 			return nil, err
 		}
@@ -68,6 +66,7 @@ func (r *run) awaitPartitions(ctx context.Context) error {
 		topics = append(topics, topic.Name)
 	}
 	admin := kadm.NewClient(r.watch.client)
+	r.ledger.Examined("isr-not-full")
 	return r.await(ctx, func() ([]oracle.Item, error) {
 		r.watch.refresh(ctx, admin, topics...)
 		metadata, _ := r.watch.last()

@@ -49,7 +49,7 @@ func TestClusterNamesResolveOnlyToLoopback(t *testing.T) {
 
 func TestAppRejectsABranch(t *testing.T) {
 	plan := chaos.Plan{App: &chaos.App{Instances: 1}, Branch: &chaos.Branch{Number: 1}}
-	if _, err := RunApp(t.Context(), AppOptions{Plan: plan}); err == nil || !strings.Contains(err.Error(), "only a simulation can run") {
+	if _, err := RunApp(t.Context(), AppOptions{Plan: plan}); err == nil || !strings.Contains(err.Error(), "parts of the plan: branch") {
 		t.Errorf("got the error %v, want one that rejects the branch", err)
 	}
 }

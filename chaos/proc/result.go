@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/linearizability"
 	"odradek/linearizability/verdict"
 )
@@ -18,6 +19,7 @@ type Result struct {
 	Faults     []chaos.Outcome
 	Violations []string // found by the harness, each as "kind: description"
 	Report     linearizability.Report
+	Checks     *oracle.Report // the outcome of every check
 	// Left describes what could not be deleted on an external cluster, and why; nil if nothing is
 	// left.
 	Left error

@@ -1,13 +1,14 @@
 package proc
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,16 +16,18 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/workload"
+	"odradek/internal/harness/clients"
 	"odradek/internal/harness/driver"
+	"odradek/internal/harness/oracle"
 	"odradek/internal/harness/outage"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
-	"odradek/linearizability/verdict"
+	"odradek/sim/result"
 )
 
 // Options configure a run.
 type Options struct {
-	Plan    chaos.Plan // Run rejects kinds that are not in [Kinds]; see [Playable]
+	Plan    chaos.Plan // Run rejects parts outside its [Offer], and kinds that are not in [Kinds]; see [Playable]
 	Program string     // the broker's program, run as `PROGRAM serve …`
 	Dir     string     // for the nodes' data and logs
 	// Driver, if not nil, starts the nodes in place of Program. See [CheckForDriver].
@@ -45,11 +48,20 @@ type Options struct {
 	Told func(chaos.Outcome)
 }
 
-// Playable returns the plan with only those faults that real processes support, and the number of
-// faults removed. Triggered faults are removed too, because only simulated brokers report their
-// states.
+// Offer states what a run on real processes can do, with the built-in clients or with a user's programs.
+func Offer(withApp bool) chaos.Offer {
+	const nodes = chaos.CanConfigure | chaos.CanInject | chaos.CanTimeFaults | chaos.CanOperate | chaos.CanShare
+	if withApp {
+		return chaos.Offer{Runner: "a run of a user's program on real processes", Has: nodes | chaos.CanRunApp}
+	}
+	return chaos.Offer{Runner: "a run on real processes", Has: nodes | chaos.CanRunClients}
+}
+
+// Playable returns the plan with only those parts and faults that real processes support, and the
+// number of faults removed. Triggered faults are removed too, because only simulated brokers report
+// their states.
 func Playable(plan chaos.Plan, onHosts bool) (playable chaos.Plan, leftOut int) {
-	playable = plan
+	playable = Offer(plan.App != nil).Fit(plan)
 	playable.Schedule = nil
 	kinds := Kinds(onHosts)
 	for _, f := range plan.Schedule {
@@ -84,6 +96,7 @@ type run struct {
 	text    buffer          // the history
 	writer  *history.Writer // writes to text
 	result  Result
+	ledger  oracle.Ledger
 
 	mu sync.Mutex // guards result.Violations
 }
@@ -93,7 +106,11 @@ type run struct {
 func Run(ctx context.Context, options Options) (*Result, error) {
 	r := &run{options: options, plan: options.Plan}
 	r.result = Result{Seed: r.plan.Seed}
-	if err := checkPlan(&r.plan); err != nil {
+	offer := Offer(false)
+	if len(options.Target) > 0 {
+		offer = chaos.Foreign{ShareGroups: true}.Offer()
+	}
+	if err := cmp.Or(offer.Check(r.plan), r.plan.Validate()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
 	r.writer = history.NewLineWriter(&r.text)
@@ -140,16 +157,14 @@ func (r *run) runPhases(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := runUntil(ctx, r.limit, func(ctx context.Context) error {
-		return workload.Setup(ctx, r.process("setup"), r.plan.Cluster)
-	}); err != nil {
+	if err := r.runClients(ctx, r.limit, r.tasks().Setup()); err != nil {
 		return r.reportTimeout(ctx, "the topics were not created", err)
 	}
 	r.started = time.Now()
 	reading, stopReaders := context.WithCancel(ctx)
 	defer stopReaders()
-	clients, readers := r.startClients(ctx), r.startReaders(reading)
-	err = errors.Join(r.runFaults(ctx, runner), r.wait(clients, r.limit))
+	others, readers := r.startClients(ctx, reading)
+	err = errors.Join(r.runFaults(ctx, runner), r.wait(others, r.limit))
 	if err == nil && r.plan.Promises().Progress {
 		err = r.awaitReaders(ctx)
 	}
@@ -158,29 +173,14 @@ func (r *run) runPhases(ctx context.Context) error {
 	if err := errors.Join(err, r.wait(readers, limit)); err != nil {
 		return err
 	}
-	if err := runUntil(ctx, limit, r.readAll); err != nil {
+	final := []clients.Task{r.tasks().FinalReader(0)}
+	if r.plan.Succession {
+		final = slices.Insert(final, 0, r.tasks().Succession(0))
+	}
+	if err := r.runClients(ctx, limit, final...); err != nil {
 		return r.reportTimeout(ctx, "the final read did not finish", err)
 	}
 	return r.awaitPartitions(ctx)
-}
-
-// readAll reads everything once more, after the clients have stopped. On the run's own cluster, it
-// first replaces all leaders if the plan has a succession.
-func (r *run) readAll(ctx context.Context) error {
-	reader, cluster := r.process("final-reader"), r.plan.AtEnd()
-	if r.plan.Succession && r.cluster != nil {
-		if err := workload.Succeed(ctx, r.process("succession"), r.plan.Successors(), r.plan.GroupNames(), r.plan.ShareNames()); err != nil {
-			return err
-		}
-	}
-	err := workload.FinalRead(ctx, reader, cluster, r.plan.GroupNames(), r.plan.ShareNames())
-	if err == nil && r.plan.Transacts() {
-		err = workload.FinalView(ctx, reader, cluster)
-	}
-	if err == nil {
-		err = workload.ReadDeadLetters(ctx, reader, r.plan.DeadLetterGroups())
-	}
-	return err
 }
 
 // prepare sets up the cluster, unless it is external, the metadata watch, and the fault runner.
@@ -193,6 +193,10 @@ func (r *run) prepare() (runner *chaos.Runner, err error) {
 			func(description string) { r.violate("stop-hangs", description) })
 		if err != nil {
 			return nil, err
+		}
+		r.ledger.Examined("broker-died")
+		if r.options.Driver == nil && slices.ContainsFunc(r.plan.Schedule, func(f chaos.Fault) bool { return f.Kind == chaos.Stop }) {
+			r.ledger.Examined("stop-hangs")
 		}
 		r.seeds, target = r.cluster.bootstrap, r.cluster
 		if r.cluster.usesNames {
@@ -282,6 +286,17 @@ func (r *run) violate(kind, description string) {
 	r.result.Violations = append(r.result.Violations, fmt.Sprintf("%s: %s", kind, description))
 }
 
+// violations returns those that the harness has found so far.
+func (r *run) violations() (all []result.Violation) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, text := range r.result.Violations {
+		kind, words, _ := strings.Cut(text, ": ")
+		all = append(all, result.Violation{Kind: kind, Words: words})
+	}
+	return all
+}
+
 // mayBeKafka reports whether the brokers may be of another implementation.
 func (r *run) mayBeKafka() bool { return r.cluster == nil || r.options.Driver != nil }
 
@@ -289,21 +304,13 @@ func (r *run) mayBeKafka() bool { return r.cluster == nil || r.options.Driver !=
 func (r *run) checkHistory() error {
 	promises := r.plan.Promises()
 	promises.StaleWatermarks = r.mayBeKafka()
-	header, err := history.AppendHeader(nil, history.Header{Run: fmt.Sprintf("chaos seed %d", r.plan.Seed), Promises: promises})
-	if err != nil {
-		return err
-	}
-	text := append(header, r.text.bytes()...)
-	if r.options.History != nil {
-		if _, err := r.options.History.Write(text); err != nil {
-			return fmt.Errorf("write the history: %w", err)
-		}
-	}
-	table, err := history.Collect(bytes.NewReader(text))
+	header := history.Header{Run: fmt.Sprintf("chaos seed %d", r.plan.Seed), Promises: promises}
+	_, table, err := oracle.CompleteHistory(header, r.text.bytes(), r.options.History)
 	if err != nil {
 		return err
 	}
 	if promises.Progress {
+		r.ledger.Examined("no-progress")
 		for _, description := range workload.Unwritten(&r.plan, table) {
 			r.violate("no-progress", description)
 		}
@@ -314,6 +321,7 @@ func (r *run) checkHistory() error {
 	}
 	outages := outage.Measure(&r.plan, table)
 	for _, o := range outages {
+		r.ledger.Examined("needless-outage")
 		if !o.Resumed {
 			r.violate("needless-outage", o.String())
 		}
@@ -329,20 +337,8 @@ func (r *run) checkHistory() error {
 		r.result.Report.Notes = append(r.result.Report.Notes, fmt.Sprintf("write latency after %v: median=%dms max=%dms",
 			r.plan.ResumeWithin, latencies[len(latencies)/2].Milliseconds(), slices.Max(latencies).Milliseconds()))
 	}
-	if r.result.Report.Acknowledged == 0 && len(r.plan.Producers) > 0 {
-		r.result.Report.Unknown = append(r.result.Report.Unknown, "nothing was acknowledged")
-	}
-	r.result.Verdict = r.result.Report.Report.Verdict()
-	if len(r.result.Violations) > 0 {
-		r.result.Verdict = verdict.Fail
-	}
+	r.result.Report.Unknown = append(r.result.Report.Unknown, oracle.Inconclusive(&r.plan, table, r.result.Report.Acknowledged)...)
+	all := result.Result{Violations: r.violations(), Report: r.result.Report.Report}
+	r.result.Verdict, r.result.Checks = r.ledger.Conclude(oracle.Run{Plan: &r.plan, History: table, RealProcesses: true}, &all.Report, all.Kinds())
 	return nil
-}
-
-// checkPlan returns an error if a plan is invalid, or if only a simulation can run it.
-func checkPlan(plan *chaos.Plan) error {
-	if plan.Branch != nil {
-		return fmt.Errorf("the plan is the branch %s, which only a simulation can run", plan.Branch)
-	}
-	return plan.Validate()
 }

@@ -20,6 +20,7 @@ import (
 	"odradek/broker/env/guestenv"
 	"odradek/chaos/migrate"
 	"odradek/chaos/workload"
+	"odradek/internal/harness/clients"
 	"odradek/internal/harness/extreme"
 	"odradek/linearizability/history"
 	"odradek/sim/guest"
@@ -39,7 +40,7 @@ func main() {
 func exit(err error) {
 	fmt.Fprintln(os.Stderr, err)
 	switch {
-	case errors.Is(err, errNoProgress):
+	case errors.Is(err, clients.ErrNoProgress):
 		os.Exit(guest.ExitNoProgress)
 	case errors.Is(err, extreme.ErrOverBudget):
 		os.Exit(guest.ExitOverBudget)
@@ -50,9 +51,6 @@ func exit(err error) {
 	}
 	os.Exit(1)
 }
-
-// errNoProgress wraps the error of a client that did not finish its work before its deadline.
-var errNoProgress = errors.New("time is up")
 
 func run(task guest.Task, world env.Env) error {
 	switch task.Role {
@@ -82,65 +80,31 @@ func run(task guest.Task, world env.Env) error {
 		Dial: dialer(world), Options: workload.Login(task.Cluster.Mechanism),
 		History: history.NewRecorder(history.NewLineWriter(os.Stdout), task.Name, func() int64 { return int64(time.Since(start)) }),
 	}
+	if len(task.Side.Monitors) > 0 {
+		process.Elections = notifyOnLine(os.Stdin)
+	}
 	switch task.Role {
-	case guest.RoleSetup:
-		return markTimeout(ctx, workload.Setup(ctx, process, task.Cluster))
-	case guest.RoleProducer:
-		sending, stop := context.WithDeadline(ctx, start.Add(time.Duration(task.UntilNs)))
-		defer stop()
-		return workload.Produce(sending, process, *task.Producer, task.Seed)
 	case guest.RoleInput:
-		return markTimeout(ctx, workload.ProducePacedInputs(ctx, process, task.Inputs, task.InputTopics, readPace(os.Stdin).Await))
-	case guest.RoleConsumer:
-		return workload.Consume(ctx, process, *task.Consumer, task.Cluster)
-	case guest.RoleDeleter:
-		return workload.DeleteRecords(ctx, process, *task.Deleter, task.Cluster, task.Seed)
-	case guest.RoleMember:
-		return workload.Member(ctx, process, *task.Group, task.Seed+uint64(task.Number))
-	case guest.RoleSharer:
-		return workload.ShareMember(ctx, process, *task.Share, task.Seed+uint64(task.Number))
-	case guest.RoleCopier:
-		return workload.Copy(ctx, process, *task.Copier, task.Seed)
-	case guest.RoleSide:
-		if len(task.Side.Monitors) > 0 {
-			process.Elections = notifyOnLine(os.Stdin)
-		}
-		return markTimeout(ctx, workload.Side(ctx, process, task.Side, task.Cluster, task.Seed))
-	case guest.RoleOperator:
-		return markTimeout(ctx, workload.Operate(ctx, process, task.Moves, task.ReplicaMoves, start))
-	case guest.RoleNodes:
-		return markTimeout(ctx, workload.OperateNodes(ctx, process, task.Operations, start))
-	case guest.RoleElector:
-		return markTimeout(ctx, workload.ChangeVoters(ctx, process, task.Voters, start))
+		return clients.MarkTimeout(ctx, workload.ProducePacedInputs(ctx, process, task.Inputs, task.InputTopics, readPace(os.Stdin).Await))
 	case guest.RoleHandOver:
 		return workload.HandOver(ctx, process, os.Stdin)
-	case guest.RoleMirror:
-		return markTimeout(ctx, workload.Mirror(ctx, process, *task.Mirror, task.Cluster, task.Seed+uint64(task.Number)))
 	case guest.RoleMigrator:
-		return markTimeout(ctx, migrate.Run(ctx, migrate.Config{
+		return clients.MarkTimeout(ctx, migrate.Run(ctx, migrate.Config{
 			Plan: *task.Migration, Seeds: task.Seeds, PeerSeeds: task.PeerSeeds, Dial: process.Dial, Seed: task.Seed,
 			FaultsEnd: start.Add(time.Duration(task.HealedNs)), Reports: os.Stdout, Log: os.Stderr,
 		}))
 	case guest.RoleBackup:
-		return markTimeout(ctx, backUp(ctx, process, start.Add(time.Duration(task.BackupNs))))
+		return clients.MarkTimeout(ctx, backUp(ctx, process, start.Add(time.Duration(task.BackupNs))))
 	case guest.RoleRestore:
-		return markTimeout(ctx, restoreAndRead(ctx, process, task, storeClient(task, world)))
+		return clients.MarkTimeout(ctx, restoreAndRead(ctx, process, task, storeClient(task, world)))
 	case guest.RoleGuard:
 		process.Options = nil // It authenticates as its own users.
 		return guard(ctx, process, task, start)
 	case guest.RoleTenant:
 		process.Options = nil
 		return workload.Tenant(ctx, process, *task.Tenant, task.Cluster, task.Seed)
-	case guest.RoleSuccession:
-		return markTimeout(ctx, workload.Succeed(ctx, process, task.Cluster, task.Groups, task.Shares))
-	case guest.RoleObserver:
-		return workload.Observe(ctx, process, task.Cluster, task.Groups, task.Shares)
-	case guest.RoleElect:
-		return markTimeout(ctx, workload.ElectUnclean(ctx, process, task.Leaderless))
-	case guest.RoleFinalRead:
-		return markTimeout(ctx, readAll(ctx, process, task))
 	}
-	return fmt.Errorf("unknown role %q", task.Role)
+	return clients.Run(ctx, process, task, start)
 }
 
 // guard tests the enforcement of ACLs, also for dead-letter queues if the plan has one.
@@ -152,18 +116,6 @@ func guard(ctx context.Context, process *workload.Process, task guest.Task, star
 		letters <- nil
 	}
 	return errors.Join(workload.Guard(ctx, process, task.Rights, task.Cluster.Topics[0].Name, start, os.Stdout), <-letters)
-}
-
-// readAll makes the final reads.
-func readAll(ctx context.Context, process *workload.Process, task guest.Task) error {
-	err := workload.FinalRead(ctx, process, task.Cluster, task.Groups, task.Shares)
-	if err == nil && task.Committed {
-		err = workload.FinalView(ctx, process, task.Cluster)
-	}
-	if err == nil {
-		err = workload.ReadDeadLetters(ctx, process, task.DeadLetters)
-	}
-	return err
 }
 
 // notifyOnLine signals the returned channel for each line of input. Signals that have not been
@@ -194,13 +146,4 @@ func readPace(from io.Reader) *workload.Pace {
 		}
 	}()
 	return pace
-}
-
-// markTimeout wraps err in errNoProgress if ctx has expired. The simulator treats a timeout as a
-// failure of the cluster, and any other error as a failure of the client.
-func markTimeout(ctx context.Context, err error) error {
-	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w: %w", errNoProgress, err)
-	}
-	return err
 }

@@ -36,6 +36,7 @@ func TestGeneratedPages(t *testing.T) {
 		"compatibility.md": compatibilityPage(t),
 		"configuration.md": configurationPage(),
 		"metrics.md":       metricsPage(t),
+		"plans.md":         plansPage(),
 		"scenarios.md":     scenariosPage(),
 	} {
 		path := filepath.Join(docs, name)

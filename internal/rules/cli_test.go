@@ -49,7 +49,7 @@ func mayImportCLI(s source, target string) bool {
 
 // compose-go must stay out of the guest and of odradek-sim, so each of these has a single importer.
 func TestOnlyTheImportCommandDependsOnCompose(t *testing.T) {
-	importers := map[string]string{"github.com/compose-spec": "internal/harness/apps/compose", "odradek/internal/harness/apps/compose": "internal/cli/containers"}
+	importers := map[string]string{"github.com/compose-spec": "internal/simtools/compose", "odradek/internal/simtools/compose": "internal/cli/containers"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
 			for target, importer := range importers {

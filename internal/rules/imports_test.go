@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -90,6 +91,14 @@ const longTimers = "internal/base/aging"
 // it.
 var harness = []string{"chaos", "linearizability", "sim", "bench", "reports"}
 
+// harnessLayers lists what the simulator builds on, the simulator, and what builds on the simulator.
+var harnessLayers = []string{"internal/harness", "sim", "internal/simtools"}
+
+// harnessLayer returns the index of a package in harnessLayers, or -1.
+func harnessLayer(pkg string) int {
+	return slices.IndexFunc(harnessLayers, func(dir string) bool { return within(pkg, dir) })
+}
+
 func TestImportsFollowLayers(t *testing.T) {
 	for _, s := range sources(t) {
 		if s.isTest {
@@ -110,6 +119,8 @@ func TestImportsFollowLayers(t *testing.T) {
 				if !contains(permitted, target) && !implied {
 					t.Errorf("%s: %s may not import %s", s.path, s.pkg, target)
 				}
+			case harnessLayer(s.pkg) >= 0 && harnessLayer(target) > harnessLayer(s.pkg):
+				t.Errorf("%s: %s may not import %s, which builds on it", s.path, s.pkg, target)
 			case within(s.pkg, "sim/app") && within(target, "broker/env"):
 				// sim/app runs inside a guest, like cmd/guest
 			case within(target, "broker") && isHarness(s.pkg):

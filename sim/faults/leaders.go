@@ -5,12 +5,13 @@ import (
 	"fmt"
 
 	"odradek/chaos"
+	"odradek/internal/harness/clients"
 	"odradek/sim/host"
 )
 
 // HandOverClient is the name of the client that requests leader changes. Plans with hand-over
 // faults need it.
-const HandOverClient = "hand-over"
+const HandOverClient = clients.HandOverName
 
 var errNoHandOverClient = errors.New("the simulation has no client named " + HandOverClient)
 

@@ -7,42 +7,44 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 
-	"odradek/chaos"
-	"odradek/linearizability/history"
+	"odradek/internal/harness/clients"
 )
 
-// The roles that a guest can have.
+// The roles that only a guest can have.
 const (
-	RoleBroker     = "broker"
-	RoleRecover    = "recover"    // recovers the metadata quorum on a stopped broker's disk, and exits
-	RoleSetup      = "setup"      // creates the topics and exits
-	RoleProducer   = "producer"   // produces until its deadline
-	RoleConsumer   = "consumer"   // consumes until its deadline
-	RoleDeleter    = "deleter"    // deletes records until its deadline
-	RoleCopier     = "copier"     // copies records in transactions until its deadline
-	RoleMember     = "member"     // joins and leaves a group until its deadline
-	RoleSuccession = "succession" // makes each replica lead in turn, and exits
-	RoleFinalRead  = "final-read" // reads everything once and exits
-	RoleObserver   = "observer"   // looks up the offsets of groups and partitions until its deadline
-	RoleElect      = "elect"      // requests unclean elections and exits
-	RoleSharer     = "sharer"     // a member of a share group
-	RoleOperator   = "operator"   // reassigns partitions and exits
-	RoleNodes      = "nodes"      // drains, replaces and removes nodes, and exits
-	RoleGuard      = "guard"      // changes ACLs and tests what they allow
-	RoleTenant     = "tenant"     // sends extreme requests as another user
-	RoleMirror     = "mirror"     // copies a topic to a mirror until its deadline
-	RoleMigrator   = "migrator"   // mirrors and switches topics between two clusters, and exits
-	RoleElector    = "elector"    // adds and removes voters of the metadata quorum, and exits
-	RoleHandOver   = "hand-over"  // moves leaderships away from each node named on its stdin
-	RoleSide       = "side"       // one of the plan's side clients
-	RoleStore      = "store"      // the object store; reads its faults from stdin, and writes its journal
-	RoleBackup     = "backup"     // requests a backup, writes its []Coverage as JSON, and exits
-	RoleRestore    = "restore"    // restores a new cluster, uses and reads it, and exits
-	RoleEnvTest    = "envtest"    // runs the suite of broker/env/envtest
-	RoleInput      = "input"      // produces the input records of an app, and exits
-	RoleApp        = "app"        // an instance of a user's program (package sim/app)
+	RoleBroker   = "broker"
+	RoleRecover  = "recover"  // recovers the metadata quorum on a stopped broker's disk, and exits
+	RoleGuard    = "guard"    // changes ACLs and tests what they allow
+	RoleTenant   = "tenant"   // sends extreme requests as another user
+	RoleMigrator = "migrator" // mirrors and switches topics between two clusters, and exits
+	RoleStore    = "store"    // the object store; reads its faults from stdin, and writes its journal
+	RoleBackup   = "backup"   // requests a backup, writes its []Coverage as JSON, and exits
+	RoleRestore  = "restore"  // restores a new cluster, uses and reads it, and exits
+	RoleEnvTest  = "envtest"  // runs the suite of broker/env/envtest
+	RoleInput    = "input"    // produces the input records of an app, and exits
+	RoleApp      = "app"      // an instance of a user's program (package sim/app)
+)
+
+// The roles of the clients that real processes have too.
+const (
+	RoleSetup      = clients.RoleSetup
+	RoleProducer   = clients.RoleProducer
+	RoleConsumer   = clients.RoleConsumer
+	RoleDeleter    = clients.RoleDeleter
+	RoleCopier     = clients.RoleCopier
+	RoleMember     = clients.RoleMember
+	RoleSuccession = clients.RoleSuccession
+	RoleFinalRead  = clients.RoleFinalRead
+	RoleObserver   = clients.RoleObserver
+	RoleElect      = clients.RoleElect
+	RoleSharer     = clients.RoleSharer
+	RoleOperator   = clients.RoleOperator
+	RoleNodes      = clients.RoleNodes
+	RoleMirror     = clients.RoleMirror
+	RoleElector    = clients.RoleElector
+	RoleHandOver   = clients.RoleHandOver
+	RoleSide       = clients.RoleSide
 )
 
 // The roles for scripted requests (chaos.Plan.Conformance). Task.Number selects the part to run.
@@ -73,74 +75,7 @@ const (
 const DataDir = "/data"
 
 // Task tells a guest what to run. It is passed as the only argument, encoded as JSON.
-type Task struct {
-	Role string `json:"role"`
-	Name string `json:"name"` // the machine's name
-	// Settings are a broker's properties, under Kafka's names.
-	Settings map[string]string `json:"settings,omitempty"`
-	// Store is the address of the object store (package internal/harness/simstore), or empty.
-	Store string `json:"store,omitempty"`
-	// Decisions makes a broker report EventDecision.
-	Decisions bool `json:"decisions,omitempty"`
-	// CheapAssertions turns off a broker's expensive assertions.
-	CheapAssertions bool `json:"cheap_assertions,omitempty"`
-	// Probes lists the probes for which a broker reports EventProbeAgain.
-	Probes []string `json:"probes,omitempty"`
-	// LogLevel is the lowest level that a broker logs.
-	LogLevel slog.Level `json:"log_level,omitempty"`
-	// The following fields are for clients. StartNs is the wall-clock time at the start of the
-	// simulation, in nanoseconds since 1970. UntilNs is the client's deadline, relative to it.
-	Seeds    []string        `json:"seeds,omitempty"`
-	StartNs  int64           `json:"start_ns,omitempty"`
-	UntilNs  int64           `json:"until_ns,omitempty"`
-	Seed     uint64          `json:"seed,omitempty"`
-	Number   int             `json:"number,omitempty"` // number of a group member or app instance
-	Cluster  chaos.Cluster   `json:"cluster,omitzero"`
-	Producer *chaos.Producer `json:"producer,omitempty"`
-	Consumer *chaos.Consumer `json:"consumer,omitempty"`
-	// GraceNs is how long a client may continue after its deadline to finish its work. Closing its
-	// standard input ends that period.
-	GraceNs    int64               `json:"grace_ns,omitempty"`
-	Leaderless []history.Partition `json:"leaderless,omitempty"` // for RoleElect
-	// Moves and ReplicaMoves are for RoleOperator.
-	Moves        []chaos.Reassignment  `json:"moves,omitempty"`
-	ReplicaMoves []chaos.ReplicaMove   `json:"replica_moves,omitempty"`
-	Operations   []chaos.NodeOperation `json:"operations,omitempty"` // for RoleNodes
-	Rights       []chaos.RightsChange  `json:"rights,omitempty"`     // for RoleGuard
-	Tenant       *chaos.Tenant         `json:"tenant,omitempty"`     // for RoleTenant
-	Voters       []chaos.VoterChange   `json:"voters,omitempty"`     // for RoleElector
-	Mirror       *chaos.Mirror         `json:"mirror,omitempty"`
-	Deleter      *chaos.Deleter        `json:"deleter,omitempty"`
-	Copier       *chaos.Copier         `json:"copier,omitempty"`
-	Side         chaos.SideClients     `json:"side,omitzero"` // contains exactly one client
-	// Committed makes the final reader also read with read_committed isolation.
-	Committed bool              `json:"committed,omitempty"`
-	Group     *chaos.Group      `json:"group,omitempty"`    // for RoleMember
-	Groups    []string          `json:"groups,omitempty"`   // groups whose offsets the final reader fetches
-	Share     *chaos.ShareGroup `json:"share,omitempty"`    // for RoleSharer
-	Shares    []string          `json:"shares,omitempty"`   // share groups whose start offsets it fetches
-	Timeless  []string          `json:"timeless,omitempty"` // topics that may have records without a timestamp
-	// DeadLetters lists the share groups with a dead-letter topic, for RoleFinalRead and RoleGuard.
-	DeadLetters []chaos.ShareGroup `json:"dead_letters,omitempty"`
-	// BackupNs is when RoleBackup acts, relative to the start of the simulation.
-	BackupNs int64 `json:"backup_ns,omitempty"`
-	// RoleRestore first deletes the LostObjects from the store, and then interrupts its restore
-	// Interruptions times.
-	LostObjects   []string `json:"lost_objects,omitempty"`
-	Interruptions int      `json:"interruptions,omitempty"`
-	// Migration is for RoleMigrator, and PeerSeeds are the brokers of the second cluster.
-	Migration *chaos.Migration `json:"migration,omitempty"`
-	PeerSeeds []string         `json:"peer_seeds,omitempty"`
-	// The following fields are for apps. HealedNs is when the last fault ends, relative to the
-	// start of the simulation.
-	Instances int      `json:"instances,omitempty"`
-	AppArgs   []string `json:"app_args,omitempty"`
-	HealedNs  int64    `json:"healed_ns,omitempty"`
-	// Inputs and InputTopics are for RoleInput, which reads from its standard input what share of
-	// the records it may send.
-	Inputs      []chaos.Input    `json:"inputs,omitempty"`
-	InputTopics []chaos.AppTopic `json:"input_topics,omitempty"`
-}
+type Task = clients.Task
 
 // FaultsOver is written to a broker's standard input when the fault phase ends. The broker then
 // stops injecting rare behaviour at its buggify points (see chaos.Buggify).
@@ -153,15 +88,6 @@ const (
 	AskCoverage  = "coverage"
 	CoverageLine = 48 << 10
 )
-
-// Args returns the command line that starts a guest with the task.
-func (t Task) Args() []string {
-	text, err := json.Marshal(t)
-	if err != nil {
-		panic("guest: cannot encode a task as JSON: " + err.Error()) // it consists only of strings and numbers
-	}
-	return []string{"odradek-guest", string(text)}
-}
 
 // ParseArgs parses a command line that Args returned.
 func ParseArgs(args []string) (Task, error) {

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/internal/base/quote"
-	"odradek/internal/harness/apps/compose"
 	"odradek/internal/harness/apps/container"
-	"odradek/internal/harness/apps/services"
+	"odradek/internal/simtools/compose"
+	"odradek/internal/simtools/services"
 )
 
 // Commands returns both commands.

@@ -13,10 +13,10 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/quote"
-	"odradek/internal/harness/appbuild"
 	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/incidents"
-	"odradek/internal/harness/apps/services"
+	"odradek/internal/simtools/appbuild"
+	"odradek/internal/simtools/incidents"
+	"odradek/internal/simtools/services"
 	"odradek/sim"
 	"odradek/sim/result"
 )

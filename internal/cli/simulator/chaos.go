@@ -28,7 +28,8 @@ type chaosOptions struct {
 	scenario    string
 	historyFile string
 	dir         string
-	keptDir     string // set if the run's directory was not removed
+	keptDir     string   // set if the run's directory was not removed
+	dropped     []string // the parts that were dropped from the plan
 	jobs        int
 	results     *chaosResults
 	hosts       bool
@@ -42,7 +43,7 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 	o.app.external.Serde = serde
 	command := &cobra.Command{
 		Use:   "chaos",
-		Short: "Run a seed's faults against real broker processes and check the result as in a simulation",
+		Short: "Run a seed's faults against real broker processes and check what the clients saw",
 		Example: "  odradek chaos --nodes 3 --for 60s --seed 1\n" +
 			"  odradek chaos --plan plan.json --history /tmp/chaos.history\n" +
 			"  odradek chaos --seed 1 --hosts\n" +
@@ -102,14 +103,23 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 	return command
 }
 
+// offer states what the run can do. An external cluster may turn out to offer less.
+func (o *chaosOptions) offer(plan chaos.Plan) chaos.Offer {
+	if o.target != nil {
+		return chaos.Foreign{ShareGroups: true}.Offer()
+	}
+	return proc.Offer(plan.App != nil)
+}
+
 // seedSearchMax bounds the search for a seed whose plan has the requested number of nodes.
 const seedSearchMax = 10_000
 
 func (o *chaosOptions) plan() (chaos.Plan, error) {
 	if o.planFile != "" {
-		plan, err := (&simOptions{planFile: o.planFile, app: o.app.appOptions}).plan()
-		if err == nil {
-			err = checkNotSimulatedOnly(plan)
+		file := simOptions{planFile: o.planFile, app: o.app.appOptions}
+		plan, err := file.plan()
+		if o.dropped = file.dropped; err == nil {
+			err = o.offer(plan).Check(plan)
 		}
 		return plan, err
 	}
@@ -137,13 +147,13 @@ func (o *chaosOptions) plan() (chaos.Plan, error) {
 }
 
 func (o *chaosOptions) run(command *cobra.Command) (err error) {
-	plan, err := o.plan()
+	planned, err := o.plan()
 	if err != nil {
 		return err
 	}
-	plan, skipped := proc.Playable(plan, o.hosts)
-	if plan.ResumeWithin > 0 && (skipped > 0 || o.target != nil) {
-		return fmt.Errorf("a plan with resume_within needs all its faults, but this run can only inject %v, without triggers or --target", proc.Kinds(o.hosts))
+	plan, skipped := proc.Playable(planned, o.hosts)
+	if plan.ResumeWithin > 0 && skipped > 0 {
+		return fmt.Errorf("a plan with resume_within needs all its faults, but this run can only inject %v, without triggers", proc.Kinds(o.hosts))
 	}
 	options := proc.Options{Dir: o.dir, Hosts: o.hosts, Target: o.target}
 	if o.target != nil {
@@ -156,9 +166,12 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 		if err != nil {
 			return cluster.Explain(err)
 		}
+		if err := foreign.Offer().Check(planned); err != nil && o.planFile != "" {
+			return err
+		}
 		skipped, plan, options.Prefix = 0, plan.OnForeign(foreign), foreign.Prefix
 	}
-	options.Plan = plan
+	options.Plan, o.dropped = plan, chaos.DroppedParts(planned, plan)
 	if options.Program, err = os.Executable(); err != nil {
 		return err
 	}
@@ -185,6 +198,7 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 // runClients runs a plan with the built-in clients, and prints its result.
 func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options proc.Options, skipped int, explain func(*proc.Result) error) (*sim.Result, error) {
 	describePlan(out, &options.Plan)
+	printDropped(out, o.dropped)
 	if skipped > 0 {
 		fmt.Fprintf(out, "%d faults of the plan are skipped: they can't be applied to real processes here\n", skipped)
 	}
@@ -198,6 +212,7 @@ func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options pr
 	if err != nil {
 		return nil, err
 	}
+	result.Checks.Print(out)
 	err = errors.Join(explain(result), o.releaseDir(out, options.Dir, result.Verdict))
 	fmt.Fprintln(out, result.Line())
 	return resultOfClients(result), err

@@ -17,9 +17,9 @@ import (
 	"odradek/chaos/proc"
 	"odradek/internal/base/quote"
 	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/incidents"
 	"odradek/internal/harness/apps/report"
-	"odradek/internal/harness/apps/services"
+	"odradek/internal/simtools/incidents"
+	"odradek/internal/simtools/services"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim"
@@ -152,10 +152,12 @@ func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options pr
 		return nil, err
 	}
 
-	var notes []string
-	options.Plan, notes = options.Playable()
+	playable, notes := options.Playable()
+	dropped := slices.Concat(o.dropped, chaos.DroppedParts(options.Plan, playable))
+	options.Plan = playable
 	notes = append(notes, notDeterministic)
 	describePlan(out, &options.Plan)
+	printDropped(out, dropped)
 	fmt.Fprintln(out, strings.Join(notes, "\n"))
 	options.OnFault, options.OnEvent = faultPrinter(out), func(text string) { fmt.Fprintln(out, text) }
 	r, err := proc.RunApp(ctx, options)

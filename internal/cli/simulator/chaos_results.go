@@ -119,7 +119,7 @@ func (a *chaosAppOptions) name() string { return cmp.Or(a.servicesFile, strings.
 
 // resultOfClients converts the result of the built-in clients to the type that all other runs have.
 func resultOfClients(r *proc.Result) *sim.Result {
-	converted := &sim.Result{Seed: r.Seed, Verdict: r.Verdict, Wall: r.Wall, Report: r.Report.Report}
+	converted := &sim.Result{Seed: r.Seed, Verdict: r.Verdict, Wall: r.Wall, Report: r.Report.Report, Checks: r.Checks}
 	for _, text := range r.Violations {
 		kind, words, _ := strings.Cut(text, ": ")
 		converted.Violations = append(converted.Violations, sim.Violation{Kind: kind, Words: words})

@@ -56,7 +56,8 @@ func (o *chaosOptions) runDrivenOnce(ctx context.Context, out io.Writer, d *driv
 		}
 	}
 	if o.planFile == "" && o.scenario == "" {
-		plan = proc.ForDriver(plan, d)
+		driven := proc.ForDriver(plan, d)
+		plan, o.dropped = driven, chaos.DroppedParts(plan, driven)
 	}
 	// The files are emptied first, so that a wrong path does not cost a run.
 	if err := errors.Join(proc.CheckForDriver(plan, d), writeOptional(o.historyFile, nil), writeOptional(o.app.reportFile, nil)); err != nil {

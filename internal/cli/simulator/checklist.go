@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos/proc"
-	"odradek/internal/harness/apps/incidents"
 	"odradek/internal/harness/apps/supervision"
+	"odradek/internal/simtools/incidents"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/host"

@@ -12,9 +12,9 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/testutil"
-	"odradek/internal/harness/apps/incidents"
 	"odradek/internal/harness/apps/supervision"
 	"odradek/internal/harness/apps/traffic"
+	"odradek/internal/simtools/incidents"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )

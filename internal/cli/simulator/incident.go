@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/incidents"
 	"odradek/internal/harness/apps/supervision"
+	"odradek/internal/simtools/incidents"
 	"odradek/sim"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"odradek/internal/base/junit"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/harness/apps/incidents"
+	"odradek/internal/simtools/incidents"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )

@@ -61,6 +61,13 @@ func describePlan(out io.Writer, plan *chaos.Plan) {
 	}
 }
 
+// printDropped names the parts that were dropped when a plan was adapted to its runner.
+func printDropped(out io.Writer, parts []string) {
+	if len(parts) > 0 {
+		fmt.Fprintf(out, "parts of the plan that this run omits: %s\n", strings.Join(parts, ", "))
+	}
+}
+
 func plural(n int, word string) string {
 	if n != 1 {
 		word += "s"

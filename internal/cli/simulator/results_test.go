@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"odradek/internal/base/testutil"
-	"odradek/internal/harness/apps/services"
+	"odradek/internal/simtools/services"
 	"odradek/sim"
 )
 

@@ -36,24 +36,9 @@ func listScenarios(out io.Writer, format cmdutil.Format) error {
 	return nil
 }
 
-// checkNotSimulatedOnly rejects a plan with machines that exist only in simulations.
-func checkNotSimulatedOnly(plan chaos.Plan) error {
-	switch {
-	case plan.Migration != nil:
-		return errors.New("a migration between two clusters runs only in simulations: use odradek sim")
-	case plan.Cluster.Age != nil || slices.ContainsFunc(plan.Cluster.Topics, func(t chaos.Topic) bool { return t.FirstOffset > 0 }):
-		return errors.New("a plan with age or first_offset runs only in simulations: use odradek sim")
-	case plan.Cluster.Disk != nil:
-		return errors.New("a plan with cluster.disk runs only in simulations: use odradek sim")
-	case plan.Cluster.ObjectStore:
-		return errors.New("a plan with an object store runs only in simulations: use odradek sim")
-	}
-	return nil
-}
-
-// checkPlayable rejects a plan with faults that cannot be injected into real processes.
+// checkPlayable rejects a plan with parts or faults that real processes do not support.
 func checkPlayable(plan chaos.Plan, onHosts bool) error {
-	if err := checkNotSimulatedOnly(plan); err != nil {
+	if err := proc.Offer(false).Check(plan); err != nil {
 		return err
 	}
 	can := proc.Kinds(onHosts)

@@ -62,7 +62,8 @@ type simOptions struct {
 	shrink                         bool
 	shrinkRuns                     int
 	why                            whyOptions
-	shrunkPlanFile                 string // set once the minimized plan is written
+	dropped                        []string // the parts of a plan file or scenario that the app replaces
+	shrunkPlanFile                 string   // set once the minimized plan is written
 	coverageDir                    string
 	coverage                       *coverage.Campaign // nil without --coverage
 }
@@ -274,6 +275,16 @@ func (o *simOptions) generatePlan(seed uint64, total time.Duration) chaos.Plan {
 	return chaos.DrawFor(seed, total)
 }
 
+// planKind names and describes the kind of the plan that generatePlan returns for --seed. It returns ""
+// if the flags choose the plan, or if it is that of a user's program.
+func (o *simOptions) planKind() string {
+	if o.planFile != "" || o.scenario != "" || o.migration || o.tiered || o.standard || o.oldGuest != nil || o.app.source != "" {
+		return ""
+	}
+	kind := chaos.PlanKindOf(o.seed, o.length)
+	return kind.Name + ": " + kind.Description
+}
+
 // plan reads the plan from --plan, or generates it from --seed, and adds the app.
 func (o *simOptions) plan() (chaos.Plan, error) {
 	plan, err := o.basePlan()
@@ -286,7 +297,11 @@ func (o *simOptions) plan() (chaos.Plan, error) {
 	case o.app.source == "" && plan.App != nil:
 		return plan, fmt.Errorf("%s is the plan of a user's program: pass the program with --app or --services", o.planFile)
 	}
-	return o.app.apply(plan)
+	withApp, err := o.app.apply(plan)
+	if o.planFile != "" || o.scenario != "" {
+		o.dropped = chaos.DroppedParts(plan, withApp)
+	}
+	return withApp, err
 }
 
 // basePlan returns the plan before --app is applied.
@@ -367,6 +382,10 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 	}
 	if !summarizes {
 		describePlan(command.OutOrStdout(), &plan)
+		if kind := o.planKind(); kind != "" {
+			fmt.Fprintln(command.OutOrStdout(), "kind of plan", kind)
+		}
+		printDropped(command.OutOrStdout(), o.dropped)
 	}
 	result, err := runInterruptibly(command.Context(), options)
 	o.addToJUnit(plan.Seed, result, err)

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/harness/summary"
+	"odradek/internal/simtools/summary"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )
@@ -55,7 +55,7 @@ func (o *simOptions) summarizes(out io.Writer) bool {
 
 func (o *simOptions) printSummary(out io.Writer, result *sim.Result, seen *sim.Recording) {
 	out = cmdutil.Escaped(out)
-	summary.Run(out, result, seen)
+	summary.Run(out, result, seen, o.planKind())
 	o.follow.print(out, result.Traffic)
 	command := o.runCommand(result)
 	fmt.Fprintln(out)

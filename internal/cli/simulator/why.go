@@ -10,8 +10,8 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/cli/cmdutil"
-	"odradek/internal/harness/why"
-	"odradek/internal/harness/why/explain"
+	"odradek/internal/simtools/why"
+	"odradek/internal/simtools/why/explain"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim"

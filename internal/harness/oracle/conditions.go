@@ -10,7 +10,7 @@ import (
 	"odradek/linearizability/verdict"
 )
 
-// Run holds the facts about a complete simulation that decide which checks applied.
+// Run holds the facts about a complete run that decide which checks applied.
 type Run struct {
 	Plan    *chaos.Plan
 	History *history.Table
@@ -22,6 +22,9 @@ type Run struct {
 	Reached    []string // probes
 	Assertions []string // the kinds of an app's assertions
 	Mixed      bool     // some nodes ran an earlier build
+	// RealProcesses means that nothing inspected the brokers. Apart from the checks of the history and of
+	// an app, only those then apply for which the runner has called [Ledger.Examined].
+	RealProcesses bool
 }
 
 // A condition reports whether a check could have failed in a run.

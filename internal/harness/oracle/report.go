@@ -61,7 +61,9 @@ type Report struct {
 // Report returns the outcome of every check in a complete run. failed lists the kinds of violation.
 func (l *Ledger) Report(run *Run, failed []string) *Report {
 	report := &Report{Failed: failed, Excused: map[string]map[Excuse]int{}, CleanedUp: map[Excuse]int{}}
+	ofClients := slices.Concat(historyChecks(), appChecks())
 	for _, c := range Checks() {
+		evaluated := !run.RealProcesses || slices.ContainsFunc(ofClients, func(o Check) bool { return o.Name == c.Name })
 		excuses := map[Excuse]int{}
 		for name, count := range run.Exceptions[verdict.Kind(c.Name)] {
 			if !slices.Contains([]string{validate.Deleted, validate.Retained, validate.Compacted}, name) {
@@ -79,7 +81,7 @@ func (l *Ledger) Report(run *Run, failed []string) *Report {
 		case slices.Contains(failed, c.Name):
 		case len(excuses) > 0:
 			report.Excused[c.Name] = excuses
-		case l.examined[c.Name] || c.applies != nil && c.applies(run):
+		case l.examined[c.Name] || evaluated && c.applies != nil && c.applies(run):
 			report.Passed = append(report.Passed, c.Name)
 		default:
 			report.NotApplicable = append(report.NotApplicable, c.Name)
@@ -101,8 +103,16 @@ func (r *Report) Outcome(check string) string {
 	return "did not apply"
 }
 
-// Print writes the excuses, and the number of checks with each outcome.
+// Print writes the checks with each outcome, and their numbers.
 func (r *Report) Print(w io.Writer) {
+	list := func(outcome string, checks []string) {
+		if len(checks) > 0 {
+			fmt.Fprintf(w, "checks that %s: %s\n", outcome, strings.Join(checks, ", "))
+		}
+	}
+	list("did not apply", r.NotApplicable)
+	list("passed", r.Passed)
+	list("failed", r.Failed)
 	for _, check := range slices.Sorted(maps.Keys(r.Excused)) {
 		fmt.Fprintln(w, "check", check, r.Outcome(check))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/chaos"
 	"odradek/internal/base/testutil"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
@@ -71,5 +72,17 @@ func TestEveryKindOfViolationHasARow(t *testing.T) {
 	}
 	if found < len(checks) {
 		t.Errorf("found only %d violations in the source, want at least %d", found, len(checks))
+	}
+}
+
+func TestRealProcessesPassOnlyTheChecksThatTheyEvaluate(t *testing.T) {
+	var ledger Ledger
+	ledger.Examined("broker-died")
+	table := &history.Table{Reads: []history.ReadStep{{Values: []history.ValueID{0}}}}
+	v, report := ledger.Conclude(Run{Plan: &chaos.Plan{Cluster: chaos.Cluster{Nodes: 3}}, History: table, RealProcesses: true}, &verdict.Report{}, nil)
+	for check, want := range map[string]string{"phantom": "passed", "broker-died": "passed", "two-leaders": "did not apply", "assertion": "did not apply"} {
+		if got := report.Outcome(check); got != want || v != verdict.Pass {
+			t.Errorf("%s: got the outcome %q and the verdict %s, want %q and pass", check, got, v, want)
+		}
 	}
 }

@@ -1,9 +1,5 @@
 // Package simstate describes a simulation at one moment, for `odradek sim --at`.
-//
-// It sends no requests, so it also works for brokers that are stopped, stuck or cut off. Leaders
-// and ISRs come from what the brokers have reported, and offsets, groups and transactions from the
-// logs on their disks, including unsynced data. Like the rest of the harness, the package shares no
-// code with the broker. Values that are unknown are nil.
+// Values that are unknown are nil.
 package simstate
 
 import (

@@ -13,9 +13,9 @@ import (
 	"odradek/internal/base/testutil"
 	"odradek/internal/harness/apps/external"
 	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/services"
 	"odradek/internal/harness/apps/simregistry"
 	"odradek/internal/harness/apps/traffic"
+	"odradek/internal/simtools/services"
 )
 
 // load reads and encodes a services file with the given inputs.
