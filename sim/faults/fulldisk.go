@@ -1,10 +1,12 @@
 package faults
 
 import (
+	"slices"
 	"time"
 
 	"odradek/chaos"
 	"odradek/sim/clock"
+	"odradek/sim/guest"
 	"odradek/sim/host"
 )
 
@@ -41,7 +43,17 @@ func (t *Target) checkFullDisk(act chaos.Act, refused []uint64, end clock.Time) 
 	}
 }
 
-// emptyAndFull reports whether a node's disk was full before the node could write its identity.
-func emptyAndFull(n *host.Node) bool {
-	return n.Disk().Full() > 0 && !hasIdentity(n)
+// emptyAndFull reports whether a node's disk was full before the node could write its identity. A node
+// without a metadata log needs one in the first of its directories, even if that was added later.
+func (t *Target) emptyAndFull(n *host.Node) bool {
+	if n.Disk().Full() == 0 {
+		return false
+	}
+	dirs := t.layout.LogDirs(t.number(n), []string{guest.DataDir})
+	_, err := n.Disk().Stat(dirs[0] + "/meta.properties")
+	return !hasIdentity(n) || err != nil && !slices.ContainsFunc(dirs, func(dir string) bool {
+		log, _ := n.Disk().List(dir + "/__cluster_metadata/log")
+		snapshots, _ := n.Disk().List(dir + "/__cluster_metadata/snapshots")
+		return len(log)+len(snapshots) > 0
+	})
 }

@@ -74,7 +74,7 @@ func resourceFailures(n *host.Node) uint64 {
 // Excused reports whether a process had cause to exit: its disk failed or belongs to another node,
 // or it ran out of memory.
 func (t *Target) Excused(n *host.Node) bool {
-	return t.disks.foreign[n] || resourceFailures(n) > t.disks.failuresAtStart[n] || emptyAndFull(n)
+	return t.disks.foreign[n] || resourceFailures(n) > t.disks.failuresAtStart[n] || t.emptyAndFull(n)
 }
 
 // superviseAfter is the delay before a process that exited because of a fault is restarted, as

@@ -101,6 +101,29 @@ func TestOnlyADirectoryAddedToAFullDiskNeedsARestart(t *testing.T) {
 	}
 }
 
+func TestNodeWithoutMetadataMayExitIfItsNewFirstDirectoryIsFull(t *testing.T) {
+	for _, hasLog := range []bool{false, true} {
+		target := diskTarget(t)
+		n := target.node(1)
+		write := func(name string) error {
+			return target.writeSynced(n.Disk(), name, disksim.OpenFlags{Create: true}, "content")
+		}
+		err := errors.Join(n.Disk().Mkdir("/data"), n.Disk().Mkdir("/data/__cluster_metadata"), n.Disk().Mkdir("/data/__cluster_metadata/log"), write("/data/meta.properties"))
+		if hasLog {
+			err = errors.Join(err, write("/data/__cluster_metadata/log/segment"))
+		}
+		testutil.Must(t, err)
+		target.layout.logDirs[1] = []string{"/data-0", "/data"}
+		n.Disk().SetFaults(disksim.Faults{Capacity: 1})
+		if write("/data-0") == nil {
+			t.Fatal("the disk is not full")
+		}
+		if got := target.Excused(n); got == hasLog {
+			t.Errorf("with a metadata log: %t; got an excuse: %t, want the opposite", hasLog, got)
+		}
+	}
+}
+
 func TestRollBackCancelsAPendingRestart(t *testing.T) {
 	target := diskTarget(t)
 	n, act := target.node(1), chaos.Act{Nodes: []int{1}, Fault: chaos.Fault{Kind: chaos.Crash, For: 1}}
