@@ -3,13 +3,19 @@ package workload_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker"
 	"odradek/broker/config"
@@ -17,6 +23,7 @@ import (
 	"odradek/broker/env/memenv"
 	"odradek/chaos"
 	"odradek/chaos/workload"
+	"odradek/internal/base/testutil"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 )
@@ -43,13 +50,13 @@ func newFixture(t *testing.T) *fixture {
 }
 
 // serve starts the broker.
-func (w *fixture) serve() {
+func (w *fixture) serve(settings ...config.Property) {
 	w.t.Helper()
-	static, _, err := config.Load([]config.Property{
+	static, _, err := config.Load(append([]config.Property{
 		{Key: "node.id", Value: "1"}, {Key: "log.dirs", Value: "data"},
 		{Key: "listeners", Value: "PLAINTEXT://" + address + ",CONTROLLER://node1:9093"},
 		{Key: "controller.quorum.voters", Value: "1@node1:9093"},
-	})
+	}, settings...))
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -230,4 +237,47 @@ func setupFailsForAnInvalidTopic(t *testing.T) {
 	if err == nil || ctx.Err() != nil || !strings.Contains(err.Error(), "create topic t") {
 		t.Errorf("got error %v, want an immediate failure to create topic t", err)
 	}
+}
+
+func TestQueriesFitIntoTheRequestLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const key, limit = "socket.request.max.bytes", "2048"
+		w := newFixture(t)
+		w.serve(config.Property{Key: key, Value: limit})
+		p := w.process("succession")
+		dial := p.Dial
+		client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.Dialer(dial))
+		testutil.Must(t, err)
+		defer client.Close()
+		for i := range 40 {
+			req := kmsg.NewPtrInitProducerIDRequest()
+			req.TransactionalID, req.TransactionTimeoutMillis = new(fmt.Sprintf("%0100d", i)), 1000
+			resp, err := req.RequestWith(t.Context(), client)
+			testutil.Must(t, err)
+			testutil.Must(t, kerr.ErrorForCode(resp.ErrorCode))
+		}
+		var largest atomic.Int64
+		p.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
+			return measuredConn{conn, &largest}, err
+		}
+		cluster := chaos.Cluster{Nodes: 1, Config: map[string]string{key: limit}, Topics: []chaos.Topic{{Name: "t", ReplicationFactor: 1}}}
+		testutil.Must(t, workload.Succeed(t.Context(), p, cluster, nil, nil))
+		if got := largest.Load(); got < 1024 || got > 2048 {
+			t.Errorf("the largest request has %d bytes, want 1024 to %s", got, limit)
+		}
+	})
+}
+
+// measuredConn records the size of the largest write.
+type measuredConn struct {
+	net.Conn
+	largest *atomic.Int64
+}
+
+func (c measuredConn) Write(p []byte) (int, error) {
+	if size := int64(len(p)); size > c.largest.Load() {
+		c.largest.Store(size)
+	}
+	return c.Conn.Write(p)
 }

@@ -3,7 +3,6 @@ package workload
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -38,7 +37,7 @@ func monitor(ctx context.Context, p *Process, plan chaos.Monitor, seed uint64) e
 		defer cancel()
 		query(limited, admin)
 	}
-	choices := append(slices.Clone(queries), func(ctx context.Context, admin *kadm.Client) {
+	choices := append(queries(0), func(ctx context.Context, admin *kadm.Client) {
 		searchCommitted(ctx, client, admin, time.Now().Add(-time.Duration(random.Int64N(int64(searchAgeMax)))))
 		queryStableOffsets(ctx, admin)
 	})
@@ -49,7 +48,7 @@ func monitor(ctx context.Context, p *Process, plan chaos.Monitor, seed uint64) e
 		case <-p.Elections:
 			for range electionQueries {
 				query(queryStableOffsets)
-				query(queryGroups)
+				query(requestLimit(0).queryGroups)
 				query(queryEndOffsets)
 				pause.For(ctx, electionPause)
 			}
@@ -59,13 +58,46 @@ func monitor(ctx context.Context, p *Process, plan chaos.Monitor, seed uint64) e
 	}
 }
 
-// queries are the requests that a monitor chooses from.
-var queries = []func(context.Context, *kadm.Client){
-	queryEndOffsets,
-	queryStableOffsets,
-	func(ctx context.Context, admin *kadm.Client) { _, _ = admin.ListStartOffsets(ctx) },
-	queryGroups,
-	func(ctx context.Context, admin *kadm.Client) { _, _ = admin.DescribeTransactions(ctx) },
+// queries returns the requests that a monitor chooses from.
+func queries(limit requestLimit) []func(context.Context, *kadm.Client) {
+	return []func(context.Context, *kadm.Client){
+		queryEndOffsets,
+		queryStableOffsets,
+		func(ctx context.Context, admin *kadm.Client) { _, _ = admin.ListStartOffsets(ctx) },
+		limit.queryGroups,
+		limit.queryTransactions,
+	}
+}
+
+// requestLimit is the cluster's socket.request.max.bytes, or 0 if no request can exceed it. A broker
+// closes the connection after a larger request, which a client then repeats until it times out.
+type requestLimit int
+
+// The upper bounds of what a request needs in addition to the IDs that it names.
+const headerBytes, bytesPerID = 256, 16
+
+// batches splits IDs so that each batch fits into a request. It omits those that fit into none, which a
+// tenant has registered while a fault had raised the limit.
+func (limit requestLimit) batches(ids []string) (batches [][]string) {
+	space := 0
+	for _, id := range ids {
+		size := len(id) + bytesPerID
+		if limit > 0 && headerBytes+size > int(limit) {
+			continue
+		}
+		if batches == nil || limit > 0 && size > space {
+			batches, space = append(batches, nil), int(limit)-headerBytes
+		}
+		batches[len(batches)-1], space = append(batches[len(batches)-1], id), space-size
+	}
+	return batches
+}
+
+func (limit requestLimit) queryTransactions(ctx context.Context, admin *kadm.Client) {
+	listed, _ := admin.ListTransactions(ctx, nil, nil) // it has those of the brokers that responded
+	for _, ids := range limit.batches(listed.TransactionalIDs()) {
+		_, _ = admin.DescribeTransactions(ctx, ids...)
+	}
 }
 
 func queryEndOffsets(ctx context.Context, admin *kadm.Client) { _, _ = admin.ListEndOffsets(ctx) }
@@ -95,12 +127,14 @@ func searchCommitted(ctx context.Context, client *kgo.Client, admin *kadm.Client
 
 // queryGroups describes all groups and fetches their committed offsets, both with and without
 // RequireStable, which exactly-once applications use.
-func queryGroups(ctx context.Context, admin *kadm.Client) {
+func (limit requestLimit) queryGroups(ctx context.Context, admin *kadm.Client) {
 	groups, err := admin.ListGroups(ctx)
 	if err != nil {
 		return
 	}
-	admin.FetchManyOffsets(kadm.RequireStable(ctx), groups.Groups()...)
-	_, _ = admin.DescribeGroups(ctx, groups.Groups()...)
-	admin.FetchManyOffsets(ctx, groups.Groups()...)
+	for _, ids := range limit.batches(groups.Groups()) {
+		admin.FetchManyOffsets(kadm.RequireStable(ctx), ids...)
+		_, _ = admin.DescribeGroups(ctx, ids...)
+		admin.FetchManyOffsets(ctx, ids...)
+	}
 }

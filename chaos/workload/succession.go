@@ -86,7 +86,7 @@ func (s *succession) rotate(ctx context.Context) {
 
 // exercise sends requests to every leader and coordinator.
 func (s *succession) exercise(ctx context.Context) error {
-	for _, query := range queries {
+	for _, query := range queries(s.limit()) {
 		query(ctx, s.admin)
 	}
 	if err := s.reinitProducers(ctx); err != nil {
@@ -101,6 +101,11 @@ func (s *succession) exercise(ctx context.Context) error {
 		return fmt.Errorf("%d records are not acknowledged: %w", s.client.BufferedProduceRecords(), err)
 	}
 	return AskDone(ctx, s.Process, s.groups, s.shares)
+}
+
+func (s *succession) limit() requestLimit {
+	limit, _ := strconv.Atoi(s.cluster.Config["socket.request.max.bytes"])
+	return requestLimit(limit)
 }
 
 func (s *succession) send(topic string, index int32) {
@@ -119,11 +124,7 @@ func (s *succession) reinitProducers(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list transactions: %w", err)
 	}
-	requestMax, _ := strconv.Atoi(s.cluster.Config["socket.request.max.bytes"])
-	for _, id := range listed.TransactionalIDs() {
-		if requestMax > 0 && len(id) >= requestMax {
-			continue // The tenant registered it while a fault had raised the limit.
-		}
+	for _, id := range slices.Concat(s.limit().batches(listed.TransactionalIDs())...) {
 		if err := passing.Repeat(ctx, retryBackoffMin, func() error { return initProducer(ctx, s.client, id, -1, -1) }); err != nil {
 			return fmt.Errorf("cannot reinitialize transactional ID %s: %w", id, errors.Join(err, ctx.Err()))
 		}

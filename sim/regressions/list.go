@@ -814,4 +814,18 @@ var found = []Bug{
 		Fixed: "oracle: allow for a coordinator that needed an unclean election",
 		test:  "internal/harness/oracle.TestGroupsAfterAnOutageOfTheirCoordinator",
 	},
+	{
+		Name:  "new-first-directory-is-full",
+		Seen:  "a broker that has lost its disk exits because it can't write meta.properties",
+		Cause: "it had no metadata yet, and its new first directory was full; the check looked for its identity in the former one",
+		Fixed: "faults: look for a node's identity in its first directory",
+		test:  "sim/faults.TestNodeWithoutMetadataMayExitIfItsNewFirstDirectoryIsFull",
+	},
+	{
+		Name:  "queries-exceed-request-limit",
+		Seen:  "the final exercise of the coordinators runs out of time",
+		Cause: "it described all of a tenant's transactions in one request above socket.request.max.bytes, and repeated that for 30 s",
+		Fixed: "workload: split queries that exceed the request limit",
+		test:  "chaos/workload.TestQueriesFitIntoTheRequestLimit",
+	},
 }
