@@ -179,7 +179,7 @@ func (l *location) setAsideSegments(files []string, start, end int64) error {
 	if err := l.dataDir.root.sync(); err != nil {
 		return err
 	}
-	if err := l.dataDir.keepTruncated(dir, truncation{Topic: l.topic, Partition: l.index, StartOffset: start, EndOffset: end}); err != nil {
+	if err := l.dataDir.keepTruncated(dir, l.truncation(start, end)); err != nil {
 		return err
 	}
 	for _, file := range files {

@@ -22,7 +22,7 @@ type asideCheck struct {
 // tierOf returns the tier of records that are set aside. tiered is false if it has none of them.
 func (m *Manager) tierOf(kept truncation) (p format.Partition, t metadata.Tier, tiered bool) {
 	img := m.image.Load()
-	topic := img.Topic(kept.Topic)
+	topic := kept.topicIn(img)
 	if topic == nil {
 		return p, t, false
 	}
@@ -72,7 +72,8 @@ func (d *logDir) putBackAside() {
 		defer d.truncations.puttingBack.Store(false)
 		d.truncations.each(func(dir string, kept truncation) {
 			p, t, tiered := m.tierOf(kept)
-			if !tiered || !m.cfg.TopicSettings(m.image.Load(), kept.Topic).Tiering.uploads() {
+			img := m.image.Load()
+			if topic := kept.topicIn(img); !tiered || topic == nil || !m.cfg.TopicSettings(img, topic.Name).Tiering.uploads() {
 				return
 			}
 			local := &tier.LocalCopy{

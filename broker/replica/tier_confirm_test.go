@@ -191,6 +191,27 @@ func TestRestartPutsBackOrSetsAsideRecordsThatTheStoreHasLost(t *testing.T) {
 	}
 }
 
+// They would otherwise be offered as a copy of the new topic's objects, and be kept for its sake.
+func TestSetAsideRecordsDoNotBelongToANewTopic(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.offloadPastFollower()
+		c.disableCopy(true)
+		testutil.Must(c.t, c.store.Delete(c.t.Context(), c.segmentObject(1).Key))
+		c.nodes[2].start()
+		time.Sleep(10 * time.Second)
+		c.wantOffsetsSetAside(2, 1, 3)
+		c.delete(topicID)
+		c.create(metadata.UUID{0xee}, 1, 2)
+		m := c.nodes[2].manager
+		m.dirs[0].truncations.each(func(dir string, kept truncation) {
+			tierPartition, _, _ := m.tierOf(kept)
+			if _, reg, _ := m.replicaOf(kept); reg != nil || tierPartition.TopicID != (metadata.UUID{}) {
+				t.Errorf("%s belongs to the partition %+v and the tier %+v, want none", dir, reg, tierPartition)
+			}
+		})
+	})
+}
+
 func TestSetAsideRecordsExpireOnlyIfTheStoreHasThem(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
 		c.offloadPastFollower()

@@ -44,6 +44,7 @@ var errSettingAside = errors.New("records are being set aside before they are tr
 // truncation describes the records in a "-truncated" directory. It is stored in truncationFile.
 type truncation struct {
 	Topic     string `json:"topic"`
+	TopicID   string `json:"topic_id,omitempty"` // release 0.7.0 and earlier omit it
 	Partition int32  `json:"partition"`
 	// EndOffset is exclusive. The records before HighWatermark were certainly committed.
 	StartOffset   int64 `json:"start_offset"`
@@ -57,6 +58,18 @@ type truncation struct {
 	// or may follow dropped metadata.
 	Unconfirmed bool      `json:"unconfirmed,omitempty"`
 	Time        time.Time `json:"time"`
+}
+
+func (p *identity) truncation(start, end int64) truncation {
+	return truncation{Topic: p.topic, TopicID: metadata.FormatID(p.topicID), Partition: p.index, StartOffset: start, EndOffset: end}
+}
+
+// topicIn returns the topic of the records, or nil if it has been deleted.
+func (t truncation) topicIn(img *metadata.Image) *metadata.Topic {
+	if id, err := metadata.ParseID(t.TopicID); err == nil {
+		return img.TopicByID(id)
+	}
+	return img.Topic(t.Topic)
 }
 
 // truncations are the "-truncated" directories of a data directory, by path.
@@ -164,7 +177,8 @@ func (p *replicaState) mayFollowDroppedMetadata() bool {
 // to a "-truncated" directory, it returns errSettingAside, and the caller retries later. The copy
 // runs in the background, because there may be many records. b.mu is held.
 func (b *truncationBackup) setAside(from, end int64) error {
-	kept := truncation{Topic: b.topic, Partition: b.index, StartOffset: max(from, b.log.StartOffset()), EndOffset: end, HighWatermark: b.highWatermark}
+	kept := b.truncation(max(from, b.log.StartOffset()), end)
+	kept.HighWatermark = b.highWatermark
 	switch {
 	case kept.StartOffset >= end || b.manager.cfg.TruncatedRetention == 0:
 		return nil
@@ -317,7 +331,7 @@ func (d *logDir) expireTruncated(now time.Time, needsSpace bool) {
 // replicaOf returns the partition of records that are set aside, or nil if it no longer exists.
 // refetching is set for a replaced log whose replica is not in sync.
 func (m *Manager) replicaOf(kept truncation) (topicID metadata.UUID, reg *metadata.Partition, refetching bool) {
-	if topic := m.image.Load().Topic(kept.Topic); topic != nil {
+	if topic := kept.topicIn(m.image.Load()); topic != nil {
 		topicID, reg = topic.ID, topic.Partition(kept.Partition)
 	}
 	return topicID, reg, kept.Refetched && m.hosts(reg) && !slices.Contains(reg.ISR, m.cfg.NodeID)
