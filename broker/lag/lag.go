@@ -88,7 +88,13 @@ type Meter struct {
 	measured time.Time
 	lags     []Lag
 	// known holds the last result for each partition.
-	known map[topicPartition]backlog.Partition
+	known map[topicPartition]measurement
+}
+
+// measurement is the result of a query, and the ID of the topic that had the name then.
+type measurement struct {
+	backlog.Partition
+	topicID metadata.UUID
 }
 
 type topicPartition struct {
@@ -135,7 +141,7 @@ func (m *Meter) Lags() []Lag {
 	m.lags = make([]Lag, 0, len(committed))
 	for _, c := range committed {
 		if known, ok := m.known[topicPartition{c.Topic, c.Partition}]; ok {
-			m.lags = append(m.lags, lagOf(c, known, now))
+			m.lags = append(m.lags, lagOf(c, known.Partition, now))
 		}
 	}
 	m.measured = now
@@ -209,23 +215,24 @@ func buildQueries(committed []Committed) []*partitionQuery {
 
 // queryLeaders runs the queries on the partitions' leaders, and returns the results. A query that
 // fails keeps its previous result.
-func (m *Meter) queryLeaders(img *metadata.Image, queries []*partitionQuery, previous map[topicPartition]backlog.Partition) map[topicPartition]backlog.Partition {
+func (m *Meter) queryLeaders(img *metadata.Image, queries []*partitionQuery, previous map[topicPartition]measurement) map[topicPartition]measurement {
 	done := make(chan *partitionQuery, len(queries)) // buffered, so that late results never block
-	known := make(map[topicPartition]backlog.Partition, len(queries))
+	known := make(map[topicPartition]measurement, len(queries))
 	waiting := 0
 	for _, q := range queries {
-		if before, ok := previous[q.topicPartition]; ok {
-			known[q.topicPartition] = before
-		}
 		q.done = done
 		topic := img.Topic(q.topic)
 		partition := topic.Partition(q.index)
+		if partition == nil {
+			continue
+		}
+		if before, ok := previous[q.topicPartition]; ok && before.topicID == topic.ID {
+			known[q.topicPartition] = before
+		}
 		switch {
-		case partition == nil:
-			delete(known, q.topicPartition)
 		case partition.Leader == m.cfg.NodeID:
 			if q.runLocal(m.cfg.Local(topic.ID, q.index)) {
-				known[q.topicPartition] = q.result
+				known[q.topicPartition] = measurement{q.result, topic.ID}
 			}
 		case img.Alive(partition.Leader):
 			waiting++
@@ -238,7 +245,7 @@ func (m *Meter) queryLeaders(img *metadata.Image, queries []*partitionQuery, pre
 		select {
 		case q := <-done:
 			if q.ok {
-				known[q.topicPartition] = q.result
+				known[q.topicPartition] = measurement{q.result, img.Topic(q.topic).ID}
 			}
 		case <-timeout.C:
 			waiting = 1

@@ -76,5 +76,8 @@ func TestLagsAreCachedAndSurviveLeaderFailure(t *testing.T) {
 		time.Sleep(Interval)
 		down, committed = true, 6
 		expect(fmt.Sprintf("g/t-0 3 -1ns; h/t-0 2 %v; ", now+2*Interval-7*time.Minute))
+		time.Sleep(Interval)
+		topic.ID = metadata.UUID{2} // a new topic has no previous result
+		expect("")
 	})
 }
