@@ -23,6 +23,8 @@ const (
 		"If they are lost, stop the node with the newest metadata and run `odradek quorum recover --data DIR` on it"
 	relocatedNodeWaits = "this node was moved or copied, and dials only the voters in its configuration: list all of them in " +
 		"controller.quorum.voters or controller.quorum.bootstrap.servers, and start them. For a copy of only some voters, run `odradek quorum recover --data DIR` on one"
+	noMajorityReached = "the metadata quorum has no majority that this node can reach: start the missing voters, or restore the network to them. " +
+		"They may be working without this node, so check on their machines before you follow docs/recovery.md"
 	recoverAdvice = "if most voters have lost their disks, stop a surviving node and run `odradek quorum recover --data DIR` on it"
 )
 

@@ -86,6 +86,32 @@ func TestNodeLogsWhyItIsNotReady(t *testing.T) {
 	}
 }
 
+func TestRecoveryIsAdvisedOnlyIfMostVotersHaveOtherDisks(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c, logged := newCluster(t, 1, 2, 3), &logBuffer{}
+			defer c.close()
+			c.start(1, nil, func(cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(logged, nil)) })
+			c.start(2, nil)
+			c.start(3, nil)
+			c.waitAlive(time.Minute)
+			c.kill(2)
+			c.kill(3)
+			if replaced {
+				c.start(2, nil)
+				c.start(3, nil)
+			}
+			time.Sleep(5 * time.Minute)
+			if len(logged.with("has no majority")) == 0 {
+				t.Error("the node does not log that it lacks a majority")
+			}
+			if advice := logged.with("quorum recover"); len(advice) > 0 != replaced {
+				t.Errorf("with replaced disks: %t; got the advice %q", replaced, advice)
+			}
+		})
+	}
+}
+
 func TestHealthyNodeLogsNoReadinessWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, 2, 3)

@@ -264,7 +264,7 @@ func (c *Controller) detectCluster(req kmsg.Request) {
 // explainNoLeader logs the missing voters if the voters that responded to a survey are not a
 // majority, or if this voter was restored. The message is repeated at growing intervals.
 func (c *Controller) explainNoLeader(peers []peerState) {
-	voters := 0
+	voters, replaced := 0, 0
 	var missing []string
 	for _, s := range c.raft.Voters() {
 		voters++
@@ -274,6 +274,7 @@ func (c *Controller) explainNoLeader(peers []peerState) {
 		case slices.ContainsFunc(peers, func(p peerState) bool { return raftnode.ServerID(p.directoryID) == s.ID }):
 		case slices.ContainsFunc(peers, func(p peerState) bool { return p.address == address }):
 			missing = append(missing, address+" (has another disk)")
+			replaced++
 		case c.addresses.rejects(address):
 			missing = append(missing, address+" (its former address; not found at the configured ones)")
 		default:
@@ -286,6 +287,10 @@ func (c *Controller) explainNoLeader(peers []peerState) {
 	if voters == 0 || voters-len(missing) > voters/2 || !c.notices.due("no quorum", time.Now()) {
 		return
 	}
-	c.cfg.Logger.Error("the metadata quorum has no majority: start the missing voters; "+recoverAdvice,
-		"voters", voters, "missing", missing, "dir", c.cfg.Dir)
+	// Voters that do not respond may have a leader among them. A recovery would then split the cluster.
+	message := noMajorityReached
+	if voters-replaced <= voters/2 {
+		message = "the metadata quorum has no majority: start the missing voters with their volumes; " + recoverAdvice
+	}
+	c.cfg.Logger.Error(message, "voters", voters, "missing", missing, "dir", c.cfg.Dir)
 }

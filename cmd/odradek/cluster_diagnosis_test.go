@@ -41,7 +41,7 @@ func TestDiagnosisWithoutQuorum(t *testing.T) {
 	controller := c.Controller()
 	c.Node(controller.ID%3 + 1).Kill()
 	controller.Kill()
-	awaitOutput(t, c, "doctor", "critical: the metadata quorum has lost its majority, as 2 of 3 voters are unreachable (node … Start these voters … odradek quorum recover --data DIR … "+
+	awaitOutput(t, c, "doctor", "critical: the metadata quorum has no majority that can be reached from here, as 2 of 3 voters are unreachable (node … Start these voters … odradek quorum recover --data DIR … "+
 		"an unreachable leader … !not checked … !decommission … !remove-controller")
 	awaitOutput(t, c, "cluster status", "3 nodes, 3 partitions, no active controller … unreachable  voter … 2 of 3 voters are unreachable … has an unreachable leader … !All partitions")
 }
@@ -51,7 +51,7 @@ func TestDiagnosisWaitsForElection(t *testing.T) {
 	c := brokertest.Start(t, brokertest.Nodes(3))
 	c.Controller().Kill()
 	r := execute(t, "", "doctor", "--wait", commandTimeout.String(), "--bootstrap-server", strings.Join(c.Bootstrap(), ","))
-	if problem := (step{want: "is a voter of the metadata quorum and is unavailable … !no active controller … !lost its majority"}).mismatch(result{stdout: r.stdout}); problem != "" {
+	if problem := (step{want: "is a voter of the metadata quorum and is unavailable … !no active controller … !has no majority"}).mismatch(result{stdout: r.stdout}); problem != "" {
 		t.Errorf("got %q, want %q", problem, "")
 	}
 }

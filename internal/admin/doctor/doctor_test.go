@@ -67,7 +67,7 @@ func TestClusterFindings(t *testing.T) {
 			c.NoController, c.Voters[1], c.Voters[2] = true, Voter{ID: 2, Address: "b:9093", Probed: true}, Voter{ID: 9, Probed: true}
 			c.Nodes[1] = Node{ID: 2, Address: "b:9092", Down: true, Unreachable: true}
 		}, []string{
-			"critical: the metadata quorum has lost its majority, as 2 of 3 voters are unreachable (node 2 at b:9093, node 9)",
+			"critical: the metadata quorum has no majority that can be reached from here, as 2 of 3 voters are unreachable (node 2 at b:9093, node 9)",
 			"critical: 1 partition has an unreachable leader (orders-1)", "critical: 1 partition can't acknowledge records with acks=all",
 			"warning: node 2 is registered as running, but does not respond at b:9092",
 		}},

@@ -27,9 +27,9 @@ func noController(c *Cluster) []Finding {
 			"Check that a majority of its voters run and can reach each other's controller listeners, and read their logs: a voter that was declared restored waits for all others"}}
 	}
 	return []Finding{{Critical,
-		fmt.Sprintf("the metadata quorum has lost its majority, as %d of %d voters %s unreachable (%s): %s", len(missing), len(c.Voters), plural(len(missing), "is", "are"), list(missing), effect),
-		"Start these voters with their volumes mounted, or restore the network to them. Only if their disks are lost permanently, follow docs/recovery.md on a surviving node: " +
-			"odradek quorum recover --data DIR"}}
+		fmt.Sprintf("the metadata quorum has no majority that can be reached from here, as %d of %d voters %s unreachable (%s): %s", len(missing), len(c.Voters), plural(len(missing), "is", "are"), list(missing), effect),
+		"Start these voters with their volumes mounted, or restore the network to them. They may be working without the nodes that respond here, " +
+			"so run doctor on their machines too. Only if their disks are lost permanently, follow docs/recovery.md on a surviving node: odradek quorum recover --data DIR"}}
 }
 
 func (v Voter) name() string {
