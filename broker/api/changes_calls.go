@@ -20,6 +20,7 @@ import (
 	"odradek/internal/protocol/backuprpc"
 	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/kept"
+	"odradek/internal/protocol/permission"
 )
 
 func callErrorf(code *kerr.Error, format string, args ...any) error {
@@ -32,10 +33,13 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 		query   changes.Query
 		target  changes.Target
 		listing changes.KeptQuery
+		needs   []permission.Need
 		result  any
 		err     error
 	)
 	switch img := h.Controller.Image(); {
+	case op == changes.OpDenied && len(body) <= callBytesMax && json.Unmarshal(body, &needs) == nil:
+		result = h.deniedNeeds(c, img, needs)
 	case img.Level() < metadata.Level45:
 		err = callErrorf(kerr.UnsupportedVersion, "the history and undo start when the upgrade is finalized (odradek cluster upgrade finalize); until then, changes are only in the nodes' logs")
 	case len(body) > callBytesMax:

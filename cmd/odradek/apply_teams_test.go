@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/brokertest"
 	"odradek/internal/base/testutil"
+	"odradek/internal/mirror"
 )
 
 func TestApplyPrunesOnlyATeamsPrefix(t *testing.T) {
@@ -41,6 +42,16 @@ func TestExportOmitsWhatATenantMayNotRead(t *testing.T) {
 	s.expect("acl add --allow-principal User:ANONYMOUS --operation read -t foreign", 0, "")
 	s.write("file", s.expect("export", 0, "own: … !foreign: … omits topic foreign"))
 	s.expect("apply @file --prune topics", 0, "topic foreign: not deleted")
+}
+
+func TestApplyKeepsAFenceIfItCannotSeeTheJournal(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("none", "acls: []")
+	s.expect("acl add --deny-principal User:* --operation write -t moved", 0, "")
+	s.expect("apply @none --prune acls", 1, "delete acl topic moved")
+	s.expect("acl add --allow-principal User:mirror --operation all -t "+mirror.JournalTopic, 0, "")
+	s.expect("apply @none --prune acls", 1, "!delete acl topic moved … mirror switch may have added it")
 }
 
 func TestApplyRetriesTemporaryFailures(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"odradek/internal/admin/acls"
 	"odradek/internal/admin/groups"
 	"odradek/internal/mirror"
+	"odradek/internal/protocol/permission"
 )
 
 // aclBatchMax keeps a request well below the 10,000 records that Kafka's controller writes at once.
@@ -29,7 +30,7 @@ var resourceKeys = map[kmsg.ACLResourceType]string{
 func (c Cluster) readACLs(ctx context.Context) (map[acls.Binding]bool, error) {
 	found, err := acls.Describe(ctx, c.Brokers, acls.MatchAll())
 	if err != nil {
-		return nil, err
+		return nil, permission.Explain(err, permission.Describe)
 	}
 	set := map[acls.Binding]bool{}
 	for _, b := range found {
@@ -89,25 +90,33 @@ func (c Cluster) coversACL(b acls.Binding) bool {
 }
 
 // withoutFences leaves out the ACLs with which `odradek mirror switch` may have stopped the producers
-// of topics that have moved away from this cluster.
+// of topics that have moved away from this cluster. It may have if its journal exists, or if the user
+// may not know whether it does.
 func (p *planner) withoutFences(ctx context.Context, unlisted []acls.Binding) ([]acls.Binding, error) {
-	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, p.Brokers)
-	if err != nil || !slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic != nil && *t.Topic == mirror.JournalTopic }) {
+	if !slices.ContainsFunc(unlisted, mayBeFence) {
+		return unlisted, nil
+	}
+	resp, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(mirror.JournalTopic)}}}).RequestWith(ctx, p.Brokers)
+	if err != nil || len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
 		return unlisted, err
 	}
 	return slices.DeleteFunc(unlisted, func(b acls.Binding) bool {
-		isFence := b.ResourceType == kmsg.ACLResourceTypeTopic && b.PatternType == kmsg.ACLResourcePatternTypeLiteral && b.Principal == "User:*" && b.Host == "*" &&
-			b.Operation == kmsg.ACLOperationWrite && b.Permission == kmsg.ACLPermissionTypeDeny
-		if isFence {
+		if mayBeFence(b) {
 			p.note(object{"acl", b.String()}, "not deleted, because odradek mirror switch may have added it")
 		}
-		return isFence
+		return mayBeFence(b)
 	}), nil
+}
+
+func mayBeFence(b acls.Binding) bool {
+	return b.ResourceType == kmsg.ACLResourceTypeTopic && b.PatternType == kmsg.ACLResourcePatternTypeLiteral && b.Principal == "User:*" && b.Host == "*" &&
+		b.Operation == kmsg.ACLOperationWrite && b.Permission == kmsg.ACLPermissionTypeDeny
 }
 
 // addACLs adds changes in batches, because a single one could revoke the permission to make the next.
 func (p *planner) addACLs(action string, all []acls.Binding, send func(context.Context, []acls.Binding) error) {
 	for batch := range slices.Chunk(all, aclBatchMax) {
+		p.need(permission.OnCluster(permission.Alter))
 		for _, b := range batch {
 			p.plan.Changes = append(p.plan.Changes, Change{Action: action, Kind: "acl", Name: b.String()})
 		}

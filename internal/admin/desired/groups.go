@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/admin/groups"
+	"odradek/internal/protocol/permission"
 )
 
 // readGroups returns the settings of the named groups and, if all is set, of the others that the
@@ -52,6 +53,8 @@ func (p *planner) planGroups(ctx context.Context) error {
 		switch want, isListed := p.want.groups[name]; {
 		case !isListed && isDenied(old.Err):
 			p.note(o, "not pruned, because this user may not read its settings")
+		case isDenied(old.Err):
+			return permission.Missing(permission.OnGroup(name, permission.DescribeConfigs))
 		case old.Err != nil:
 			return fmt.Errorf("%s: %w", o, old.Err)
 		case isListed:
@@ -68,6 +71,7 @@ func (p *planner) planGroups(ctx context.Context) error {
 }
 
 func (p *planner) configureGroup(o object, changes map[string]*string, details []string) {
+	p.need(permission.OnGroup(o.name, permission.AlterConfigs))
 	p.addValidated("update", o, details, func(ctx context.Context, validateOnly bool) error {
 		return groups.AlterSettings(ctx, p.Brokers, o.name, changes, validateOnly)
 	})

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/admin/topicinfo"
+	"odradek/internal/protocol/permission"
 )
 
 // Change is one difference between a file and a cluster.
@@ -59,6 +61,8 @@ type planner struct {
 	want        *State
 	plan        Plan
 	validations []validation
+	// needs holds the permissions for the changes of the plan.
+	needs []permission.Need
 }
 
 // A request makes a change or, with validateOnly, has the cluster check it.
@@ -77,6 +81,9 @@ func (c Cluster) Plan(ctx context.Context, want *State, o Options) (*Plan, error
 	if err := p.compare(ctx, Schemas, Topics, Groups, Quotas, ACLs); err != nil {
 		return nil, err
 	}
+	if err := p.checkPermissions(ctx); err != nil {
+		return nil, err
+	}
 	for _, v := range p.validations {
 		switch err := p.retry(ctx, func(ctx context.Context) error { return v.send(ctx, true) }); {
 		case err == nil:
@@ -90,6 +97,26 @@ func (c Cluster) Plan(ctx context.Context, want *State, o Options) (*Plan, error
 	}
 	return &p.plan, nil
 }
+
+// checkPermissions also covers the changes that a cluster can't validate: deletions of topics, and ACLs.
+func (p *planner) checkPermissions(ctx context.Context) error {
+	client, ok := p.Brokers.(*kgo.Client)
+	if !ok {
+		return nil
+	}
+	err := permission.Require(ctx, client, p.needs...)
+	switch {
+	case !errors.As(err, new(permission.Missing)):
+		return err
+	case p.DryRun:
+		p.plan.Notes = append(p.plan.Notes, "for --execute, "+err.Error())
+	default:
+		p.plan.Problems = append(p.plan.Problems, err.Error())
+	}
+	return nil
+}
+
+func (p *planner) need(needs []permission.Need) { p.needs = append(p.needs, needs...) }
 
 // Matches reports whether everything but the schemas needs no change. c may have a single broker.
 func (s *State) Matches(ctx context.Context, c Cluster, o Options) (bool, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/protocol/errorcode"
+	"odradek/internal/protocol/permission"
 )
 
 // entityTypes lists the components of a quota's entity, which a file names as the protocol does.
@@ -42,7 +43,7 @@ func (c Cluster) readQuotas(ctx context.Context) (map[string]quota, error) {
 		return nil, err
 	}
 	if err := errorcode.Err(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, err
+		return nil, permission.Explain(err, permission.DescribeConfigs)
 	}
 	quotas := map[string]quota{}
 	for _, entry := range resp.Entries {
@@ -89,7 +90,8 @@ func (p *planner) planQuotas(ctx context.Context) error {
 	return nil
 }
 
-func (c Cluster) alterQuota(q quota, changes map[string]*string) request {
+func (p *planner) alterQuota(q quota, changes map[string]*string) request {
+	p.need(permission.OnCluster(permission.AlterConfigs))
 	var entry kmsg.AlterClientQuotasRequestEntry
 	for _, kind := range sortedKeys(q.entity) {
 		part := kmsg.AlterClientQuotasRequestEntryEntity{Type: kind}
@@ -108,7 +110,7 @@ func (c Cluster) alterQuota(q quota, changes map[string]*string) request {
 	return func(ctx context.Context, validateOnly bool) error {
 		req := kmsg.NewPtrAlterClientQuotasRequest()
 		req.Entries, req.ValidateOnly = append(req.Entries, entry), validateOnly
-		resp, err := req.RequestWith(ctx, c.Brokers)
+		resp, err := req.RequestWith(ctx, p.Brokers)
 		if err != nil || len(resp.Entries) == 0 {
 			return cmp.Or(err, errNoResult)
 		}

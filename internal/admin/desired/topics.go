@@ -19,6 +19,7 @@ import (
 	"odradek/internal/protocol/configrpc"
 	"odradek/internal/protocol/errorcode"
 	"odradek/internal/protocol/paging"
+	"odradek/internal/protocol/permission"
 )
 
 type topic struct {
@@ -74,9 +75,10 @@ func (c Cluster) readConfigs(ctx context.Context, req *kmsg.DescribeConfigsReque
 	for _, r := range resp.Resources {
 		t := topics[r.ResourceName]
 		if err := errorcode.Err(r.ErrorCode, r.ErrorMessage); err != nil {
-			if t.denied = fmt.Errorf("configuration of topic %s: %w", r.ResourceName, err); !isDenied(err) {
-				return t.denied
+			if !isDenied(err) {
+				return fmt.Errorf("configuration of topic %s: %w", r.ResourceName, err)
 			}
+			t.denied = permission.Missing(permission.OnTopic(r.ResourceName, permission.DescribeConfigs))
 		}
 		t.config = map[string]string{}
 		for _, key := range r.Configs {
@@ -167,7 +169,7 @@ func (p *planner) planTopics(ctx context.Context) error {
 		case spared[name] != "":
 			p.note(o, "not deleted, because %s", spared[name])
 		case have[name].denied != nil:
-			p.note(o, "not deleted, because this user may not read its settings")
+			p.note(o, "not deleted, because this user may not read its settings, which needs DescribeConfigs")
 		case have[name].isMirror:
 			p.note(o, "not deleted, because it is a mirror topic")
 		case config.IsProtected(have[name].config):
@@ -180,6 +182,8 @@ func (p *planner) planTopics(ctx context.Context) error {
 }
 
 func (p *planner) createTopic(o object, want topic) {
+	// A topic that the user may not describe only seems to be missing.
+	p.need(permission.OnTopic(o.name, permission.Create, permission.Describe))
 	t := kmsg.CreateTopicsRequestTopic{Topic: o.name, NumPartitions: -1, ReplicationFactor: -1}
 	var details []string
 	if want.partitions > 0 {
@@ -232,12 +236,14 @@ func (p *planner) updateTopic(o object, have, want topic, preview func(map[strin
 }
 
 func (p *planner) configureTopic(o object, changes map[string]*string, details []string) {
+	p.need(permission.OnTopic(o.name, permission.AlterConfigs))
 	p.addValidated("update", o, details, func(ctx context.Context, validateOnly bool) error {
 		return configrpc.Alter(ctx, p.Brokers, kmsg.ConfigResourceTypeTopic, o.name, changes, validateOnly)
 	})
 }
 
 func (p *planner) addPartitions(o object, from, to int) {
+	p.need(permission.OnTopic(o.name, permission.Alter))
 	detail := fmt.Sprintf("partitions: %d -> %d (keys will map to other partitions)", from, to)
 	p.addValidated("update", o, []string{detail}, func(ctx context.Context, validateOnly bool) error {
 		req := kmsg.NewPtrCreatePartitionsRequest()
@@ -251,6 +257,7 @@ func (p *planner) addPartitions(o object, from, to int) {
 }
 
 func (p *planner) deleteTopic(o object) {
+	p.need(permission.OnTopic(o.name, permission.Delete))
 	p.add("delete", o, []string{"all its records are deleted"}, func(ctx context.Context) error {
 		req := kmsg.NewPtrDeleteTopicsRequest()
 		req.TopicNames, req.Topics = []string{o.name}, []kmsg.DeleteTopicsRequestTopic{{Topic: &o.name}}

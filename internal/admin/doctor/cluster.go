@@ -187,7 +187,7 @@ func (c *Cluster) node(id int32) Node {
 // healthy.
 func uncheckedParts(c *Cluster) (found []Finding) {
 	for _, what := range c.Unknown {
-		found = append(found, Finding{Warning, fmt.Sprintf("not checked: %s", what), "Run this command again as a user that may describe the cluster, or when its nodes respond"})
+		found = append(found, Finding{Warning, fmt.Sprintf("not checked: %s", what), "Run this command again when all nodes respond, as a user with Describe and DescribeConfigs on the cluster, Read and DescribeConfigs on all topics, and Describe on all groups"})
 	}
 	if len(c.Skipped) > 0 {
 		found = append(found, Finding{Advice, "skipped while nodes are missing: " + list(c.Skipped), "Run this command again when they are back"})

@@ -62,7 +62,7 @@ func (c configs) own(r resource, key string) *string {
 
 // describeConfigs returns the given configuration keys of each resource. It omits deleted topics.
 // It also omits resources that the user may not describe, because the user may not alter those
-// either.
+// either; see Plan.NeedsToPlan.
 func describeConfigs(ctx context.Context, node kmsg.Requestor, resources []resource, keys ...string) (map[resource]configs, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for _, r := range resources {

@@ -26,6 +26,7 @@ import (
 	"odradek/broker/balance"
 	"odradek/broker/metadata"
 	"odradek/internal/protocol/health"
+	"odradek/internal/protocol/permission"
 )
 
 // Cluster is a cluster as its nodes describe it.
@@ -331,7 +332,7 @@ func reassignments(ctx context.Context, client kmsg.Requestor) (moveSet, error) 
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return nil, err
+		return nil, permission.Explain(err, permission.Describe)
 	}
 	moving := moveSet{}
 	for _, topic := range resp.Topics {
@@ -373,7 +374,7 @@ func requestQuorum(ctx context.Context, client kmsg.Requestor, probe bool) (*kms
 	req.Topics = append(req.Topics, topic)
 	resp, err := req.RequestWith(ctx, client)
 	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
+		err = permission.Explain(kerr.ErrorForCode(resp.ErrorCode), permission.Describe)
 	}
 	if err != nil {
 		return nil, err

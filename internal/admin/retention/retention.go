@@ -5,6 +5,7 @@ package retention
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,7 +45,9 @@ func Preview(ctx context.Context, brokers kmsg.Requestor, kind kmsg.ConfigResour
 	}
 	for _, r := range described {
 		old, next := resolve(r, kind, name, values)
-		if key := next.Shortens(old); key != "" && r.ErrorCode == 0 {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			warnings = append(warnings, fmt.Sprintf("This change may delete records of topic %s. Reading its settings failed: %v", r.ResourceName, err))
+		} else if key := next.Shortens(old); key != "" && err == nil {
 			warnings = append(warnings, topic{brokers, r.ResourceName, partitions[r.ResourceName]}.explain(ctx, key, old, next))
 		}
 	}

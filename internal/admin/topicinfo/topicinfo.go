@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/admin/acls"
 	"odradek/internal/mirror/transact"
+	"odradek/internal/protocol/permission"
 )
 
 // ReceiptsSuffix turns the name of a dead-letter topic into that of the topic which records the letters
@@ -49,22 +49,22 @@ func SameValue(a, b string) bool {
 	return a == b || slices.Equal(items(a), items(b))
 }
 
-// Require returns an error that names the operations on a topic which the user may not perform.
+// Require is like permission.Require for an existing topic, and also works with earlier releases.
 func Require(ctx context.Context, client *kgo.Client, name string, operations ...kmsg.ACLOperation) error {
 	t, err := Authorized(ctx, client, name, kmsg.ACLOperationDescribe)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return err
 	}
-	var missing []string
+	var missing permission.Missing
 	for _, operation := range operations {
 		if err != nil || len(t.AuthorizedOperations) > 0 && !slices.Contains(t.AuthorizedOperations, operation) {
-			missing = append(missing, acls.OperationName(operation))
+			missing = append(missing, permission.OnTopic(name, operation)...)
 		}
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	return acls.Denied(kerr.TopicAuthorizationFailed, strings.Join(missing, " and "), "topic "+name)
+	return missing
 }
 
 // Authorized describes a topic. It also returns an error if the cluster reports that the user may

@@ -3,11 +3,9 @@ package apply
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/protocol/changes"
 )
@@ -15,11 +13,7 @@ import (
 // unfinishedUndos returns the topics to which `odradek undo` has given a temporary name, each with an
 // explanation. No file lists such a name.
 func unfinishedUndos(ctx context.Context, client *kgo.Client) (map[string]string, error) {
-	// Some brokers other than odradek and Kafka lack the request that carries the call.
-	isCarrier := func(api kmsg.ApiVersionsResponseApiKey) bool { return api.ApiKey == kmsg.AlterReplicaLogDirs.Int16() }
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "odradek", "apply"
-	if versions, err := req.RequestWith(ctx, client); err != nil || versions.ErrorCode == 0 && !slices.ContainsFunc(versions.ApiKeys, isCarrier) {
+	if can, err := changes.CanCall(ctx, client); !can {
 		return nil, err
 	}
 	byNode, err := changes.CallAll[[]changes.KeptTopic](ctx, client, changes.OpKept, changes.KeptQuery{Live: true})

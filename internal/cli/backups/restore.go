@@ -39,7 +39,7 @@ func RestoreCommand() *cobra.Command {
 		Short: "Restore a cluster, or single topics, from an object store",
 		Long: "Fills a new, empty cluster with the topics, records, group offsets, schemas, settings, users, quotas and ACLs in an object store. Records keep their offsets.\n" +
 			"With --topic, it restores only those topics, into any cluster. A deleted topic can be restored until its objects are purged.\n" +
-			"Without --execute, it only shows the plan. If the command was interrupted, repeat it. Needs a super user's permissions, and write access to the target cluster's store.\n" +
+			"Without --execute, it only shows the plan. If the command was interrupted, repeat it. Needs Alter on the cluster, the permissions to create what it restores, and write access to the target cluster's store.\n" +
 			"That store is reached with the --store-* flags, unless a --to-store-* flag is given.",
 		Example: "  odradek restore --from file:///var/lib/odradek-store\n  odradek restore --from s3://backups/prod --store-config server.properties --execute\n" +
 			"  odradek restore --from s3://backups/prod --topic orders --as orders-restored --execute",

@@ -7,7 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/admin/doctor"
+	"odradek/internal/protocol/permission"
 )
+
+// permissions fails if the snapshot is incomplete for lack of a permission. No other query would fail
+// for a topic that the user may not describe, because the cluster omits it.
+func (e *examination) permissions(ctx context.Context) error {
+	needs := append(permission.OnCluster(permission.DescribeConfigs), permission.OnTopic(permission.AllTopics, permission.Describe, permission.DescribeConfigs)...)
+	return permission.RequireAt(ctx, e.cluster.Source(), needs...)
+}
 
 func (e *examination) acls(ctx context.Context) error {
 	req := kmsg.NewPtrDescribeACLsRequest()

@@ -94,6 +94,7 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 		skip   bool
 		gather func(context.Context) error
 	}{
+		{"some topics or settings", false, e.permissions},
 		{"the settings of topics", false, e.topicSettings},
 		{"replication throttles", cluster.Controller < 0, e.throttles},
 		{"unfinished restores", false, e.restore},

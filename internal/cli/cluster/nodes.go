@@ -15,11 +15,13 @@ import (
 
 	humanize "github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/balance"
 	"odradek/internal/admin/operate"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
+	"odradek/internal/protocol/permission"
 )
 
 // nodeOptions holds the flags shared by the commands that move replicas.
@@ -46,7 +48,7 @@ func moveCommand(command *cobra.Command, do func(ctx context.Context, o *operate
 			return err
 		}
 		progress := newMoveProgress(command.ErrOrStderr())
-		operation := &operate.Operation{Approve: o.approve(command), Report: progress.update}
+		operation := &operate.Operation{Report: progress.update}
 		if o.throttle != "" {
 			rate, err := humanize.ParseBytes(o.throttle)
 			if err != nil || rate == 0 || rate > math.MaxInt64 {
@@ -60,6 +62,12 @@ func moveCommand(command *cobra.Command, do func(ctx context.Context, o *operate
 		}
 		defer client.Close()
 		operation.Client = client
+		operation.Approve = func(plan *operate.Plan) error {
+			if err := o.checkPermissions(command, client, plan); err != nil {
+				return fmt.Errorf("nothing was changed: %w", err)
+			}
+			return o.approve(command)(plan)
+		}
 		last, err := do(command.Context(), operation, nodes)
 		progress.clear()
 		switch {
@@ -156,6 +164,15 @@ func describeResult(moved operate.Result) string {
 		return "nothing had to be moved"
 	}
 	return fmt.Sprintf("%d partitions changed, %s copied", moved.Partitions, formatBytes(moved.Bytes))
+}
+
+// checkPermissions fails if the plan may be incomplete, or if the user could execute only a part of it.
+func (o *nodeOptions) checkPermissions(command *cobra.Command, client *kgo.Client, plan *operate.Plan) error {
+	ctx, needs := command.Context(), plan.NeedsToPlan()
+	if !o.dryRun {
+		needs = append(needs, plan.NeedsToExecute(o.throttle != "")...)
+	}
+	return remote.RetrierOf(command).Do(ctx, client, nil, func() error { return permission.Require(ctx, client, needs...) })
 }
 
 // approve returns a function that shows a plan and asks for confirmation.

@@ -14,6 +14,7 @@ import (
 	"odradek/internal/admin/operate"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
+	"odradek/internal/protocol/permission"
 )
 
 // QuorumCommand returns `odradek quorum`.
@@ -124,7 +125,7 @@ func quorumUnregisterCommand() *cobra.Command {
 			return err
 		}
 		if err := remote.WithMessage(kerr.ErrorForCode(resp.ErrorCode), cmdutil.Deref(resp.ErrorMessage)); err != nil {
-			return fmt.Errorf("node %d: %w", id, err)
+			return fmt.Errorf("node %d: %w", id, permission.Explain(err, permission.Alter))
 		}
 		fmt.Fprintf(command.OutOrStdout(), "node %d is unregistered\n", id)
 		return nil

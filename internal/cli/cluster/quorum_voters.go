@@ -15,6 +15,7 @@ import (
 	"odradek/internal/admin/operate"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
+	"odradek/internal/protocol/permission"
 )
 
 type (
@@ -84,7 +85,7 @@ func votersCommand(command *cobra.Command, change func(voterEditor) (outcome str
 		}
 		outcome, err := change(v)
 		if err != nil {
-			return err
+			return permission.Explain(err, permission.Alter)
 		}
 		if dryRun.Enabled {
 			return dryRun.Print(command.OutOrStdout(), *v.planned...)

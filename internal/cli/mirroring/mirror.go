@@ -142,6 +142,7 @@ func Command() *cobra.Command {
 			return err
 		}
 		defer link.Close()
+		link.ReportMissingPermissions(command.Context())
 		return cmdutil.WithCPUProfile(cpuProfile, func() error { return runMirror(command, link, once, o.output) })
 	}
 	command.AddCommand(mirrorCheckCommand(), mirrorStatusCommand(), mirrorPauseCommand(true), mirrorPauseCommand(false), mirrorPromoteCommand(), mirrorSwitchCommand())

@@ -17,6 +17,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/internal/admin/acls"
 	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/permission"
 )
 
 const (
@@ -106,7 +107,7 @@ func newAccess(bindings []acls.Binding, allowUnlisted bool, old, name string) (g
 					return table.Decide(&acl.Action{Principal: principal, Host: host, Operation: operation, Resource: kmsg.ACLResourceTypeTopic, Name: topic}).Allowed
 				}
 				if allows(name) && !allows(old) {
-					operations = append(operations, acls.OperationName(operation))
+					operations = append(operations, permission.OperationName(operation))
 					break
 				}
 			}

@@ -12,13 +12,14 @@ import (
 	"odradek/internal/admin/acls"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/permission"
 )
 
 // planACLs reverts changes of ACLs, the oldest of which is first.
 func (u *undoer) planACLs(ctx context.Context, list ...changes.Change) error {
 	current, err := acls.Describe(ctx, u.client, acls.MatchAll())
 	if err != nil {
-		return err
+		return permission.Explain(err, permission.Alter)
 	}
 	var create, remove []acls.Binding
 	seen := map[acls.Binding]bool{}
@@ -52,7 +53,10 @@ func (u *undoer) planACLs(ctx context.Context, list ...changes.Change) error {
 			return err
 		})
 	}
-	return nil
+	if len(create)+len(remove) == 0 {
+		return nil
+	}
+	return u.require(ctx, permission.OnCluster(permission.Alter)...)
 }
 
 // bindingOf parses an item whose value is like "ALLOW READ from * on LITERAL TOPIC".

@@ -119,7 +119,7 @@ func parseID(arguments []string) (int64, error) {
 func readHistory(ctx context.Context, client *kgo.Client, q changes.Query) (changes.History, error) {
 	history, err := changes.Read(ctx, client, q)
 	if err == nil && q.ID != 0 && len(history.Changes) == 0 {
-		err = fmt.Errorf("change %d is not in the history, or you may not see it", q.ID)
+		err = fmt.Errorf("change %d is not in the history, or you lack Describe on its topic, its group or the cluster", q.ID)
 	}
 	return history, err
 }

@@ -173,7 +173,7 @@ func (in *incident) awaitsRestore(c changes.Change) bool {
 
 // planPart returns a separate plan, which is empty if planning has failed.
 func (u *undoer) planPart(ctx context.Context, subject string, makePlan func(*undoer) error) *undoer {
-	part := &undoer{client: u.client, retrier: u.retrier, since: u.since, replace: u.replace}
+	part := &undoer{client: u.client, retrier: u.retrier, since: u.since, replace: u.replace, execute: u.execute}
 	err := u.retrier.Do(ctx, u.client, nil, func() error {
 		part.plan = plan{}
 		return makePlan(part)

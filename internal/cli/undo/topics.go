@@ -21,6 +21,7 @@ import (
 	"odradek/internal/cli/remote"
 	"odradek/internal/protocol/backuprpc"
 	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/permission"
 	"odradek/internal/protocol/topicname"
 )
 
@@ -92,7 +93,7 @@ func (u *undoer) selectKept(ctx context.Context, selector string) ([]*keptTopic,
 		matches = func(t *keptTopic) bool { return pattern.MatchString(t.Name) && (u.erase || t.DisplacedFrom == "") }
 	}
 	if topics = slices.DeleteFunc(topics, func(t *keptTopic) bool { return !matches(t) }); len(topics) == 0 {
-		return nil, fmt.Errorf("no deleted topic %s is kept: it has expired, was erased or restored, or you may not see it. "+
+		return nil, fmt.Errorf("no deleted topic %s is kept: it has expired, was erased or restored, or you lack Describe on it. "+
 			"odradek restore reads a tiered topic from the object store. To revert a setting, pass its ID from odradek changes", selector)
 	}
 	return topics, nil
@@ -190,6 +191,9 @@ func (u *undoer) planRestore(ctx context.Context, t *keptTopic) error {
 	addf(&u.Steps, "Restore topic %s, deleted at %s, as %s with its records, its settings and its groups' offsets.", t.Name, formatTime(t.DeletedMs), name)
 	if name != t.Name {
 		addf(&u.Notes, "The ACLs and schema subjects of the name %s will apply to it.", name)
+		if err := u.require(ctx, permission.OnTopic(name, permission.Describe)...); err != nil { // to wait for it
+			return err
+		}
 		if err := u.findNewAccess(ctx, cmp.Or(t.DisplacedFrom, t.Name), name); err != nil {
 			return err
 		}
@@ -252,6 +256,6 @@ func (u *undoer) findOpenTransactions(ctx context.Context, topics []*keptTopic) 
 		}
 	}
 	if failure != nil {
-		addf(&u.Notes, "The records of transactions that are still open will be aborted. Listing them failed: %v", failure)
+		addf(&u.Conflicts, "The records of transactions that are still open would be aborted. Listing them failed: %v", failure)
 	}
 }

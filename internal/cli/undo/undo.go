@@ -19,6 +19,7 @@ import (
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/protocol/changes"
+	"odradek/internal/protocol/permission"
 )
 
 // plan is what an undo would do.
@@ -210,7 +211,7 @@ func (u *undoer) makePlan(ctx context.Context) error {
 // planValues plans reverting any change but the deletion of a topic.
 func (u *undoer) planValues(ctx context.Context, c changes.Change) error {
 	if c.Omitted > 0 {
-		u.cannotRestore("%d values can't be restored: they were too many to store, or you may not see them.", c.Omitted)
+		u.cannotRestore("%d values can't be restored: they were too many to store, or you may not see them. Settings need DescribeConfigs, and offsets Describe on their topic.", c.Omitted)
 	}
 	switch {
 	case c.HasOffsets():
@@ -229,7 +230,7 @@ func (u *undoer) findChange(ctx context.Context) (changes.Change, error) {
 	history, err := readHistory(ctx, u.client, changes.Query{ID: u.id, Name: u.group})
 	found := slices.DeleteFunc(history.Changes, func(c changes.Change) bool { return u.id == 0 && !c.HasOffsets() })
 	if len(found) == 0 {
-		return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see; --since TIME restores them as they were then", u.group))
+		return changes.Change{}, cmp.Or(err, fmt.Errorf("the history has no reset or deletion of the offsets of group %s that you may see, which needs Read on the group; --since TIME restores them as they were then", u.group))
 	}
 	undone := undoneOffsets(found)
 	if last := found[0]; len(last.Items) > 0 && !slices.ContainsFunc(last.Items, func(item changes.Item) bool { return !undone[item.Key] }) {
@@ -271,6 +272,16 @@ func (u *undoer) findEarlierResets(history []changes.Change, undone map[string]b
 			superseded[item.Key] = true
 		}
 	}
+}
+
+// require fails unless the user has the permissions for the plan. A dry run only notes that.
+func (u *undoer) require(ctx context.Context, needs ...permission.Need) error {
+	err := permission.Require(ctx, u.client, needs...)
+	if !u.execute && errors.As(err, new(permission.Missing)) {
+		addf(&u.Notes, "This plan can't be executed, because %v.", err)
+		return nil
+	}
+	return err
 }
 
 // cannotRestore reports a value that stays. For a single change, --force accepts that.

@@ -19,6 +19,7 @@ import (
 	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/configrpc"
 	"odradek/internal/protocol/errorcode"
+	"odradek/internal/protocol/permission"
 )
 
 // Offsets and settings are set back with Kafka's requests, so the usual permissions and checks apply,
@@ -38,7 +39,7 @@ func (u *undoer) planOffsets(ctx context.Context, c changes.Change) error {
 		_, index := item.Partition()
 		topic, exists := names[item.TopicID]
 		if !exists {
-			u.cannotRestore("%s can't be restored: its topic has been deleted since.", item.Key)
+			u.cannotRestore("%s can't be restored: its topic has been deleted since, or you lack Read on it.", item.Key)
 			continue
 		}
 		var now *string
@@ -55,6 +56,9 @@ func (u *undoer) planOffsets(ctx context.Context, c changes.Change) error {
 		default:
 			remove.Add(topic, index)
 		}
+	}
+	if err := u.require(ctx, offsetNeeds(c.Name, commit.TopicsSet(), remove)...); err != nil {
+		return err
 	}
 	if len(remove) > 0 {
 		u.actions = append(u.actions, func(ctx context.Context) error {
@@ -73,6 +77,20 @@ func (u *undoer) planOffsets(ctx context.Context, c changes.Change) error {
 		}
 	}
 	return err
+}
+
+// offsetNeeds returns the permissions for committing and for deleting a group's offsets in topics.
+func offsetNeeds(group string, commit, remove kadm.TopicsSet) (needs []permission.Need) {
+	if len(commit) > 0 {
+		needs = permission.OnGroup(group, permission.Read)
+	}
+	if len(remove) > 0 {
+		needs = append(needs, permission.OnGroup(group, permission.Delete)...)
+	}
+	for _, topic := range slices.Sorted(slices.Values(append(commit.Topics(), remove.Topics()...))) {
+		needs = append(needs, permission.OnTopic(topic, permission.Read)...)
+	}
+	return needs
 }
 
 // idleGroup returns the group of a change, which must have no members, and its offsets.
@@ -112,6 +130,16 @@ func (u *undoer) planSettings(ctx context.Context, c changes.Change) error {
 			return cmp.Or(err, fmt.Errorf("topic %s has been deleted since change %d", c.Name, c.ID))
 		}
 		c.Name = names[c.TopicID]
+	}
+	needs := permission.OnCluster(permission.AlterConfigs)
+	switch c.Kind {
+	case changes.Topic:
+		needs = permission.OnTopic(c.Name, permission.AlterConfigs)
+	case changes.Group:
+		needs = permission.OnGroup(c.Name, permission.AlterConfigs)
+	}
+	if err := u.require(ctx, needs...); err != nil {
+		return err
 	}
 	current, err := u.ownSettings(ctx, c)
 	if err != nil {

@@ -22,6 +22,8 @@ const (
 	OpPastOffsets backuprpc.Operation = 21
 	// OpAppended records that the records of a displaced topic, the Target, have been appended.
 	OpAppended backuprpc.Operation = 22
+	// OpDenied takes a list of permission.Need, and returns the indexes of those that are denied.
+	OpDenied backuprpc.Operation = 23
 )
 
 // Query selects changes. A zero field matches all.
@@ -128,5 +130,5 @@ type Target struct {
 // IsReadOnly reports whether a call is one of this package's and changes nothing.
 func IsReadOnly(op backuprpc.Operation, body []byte) bool {
 	var target Target
-	return op == OpHistory || op == OpKept || op == OpPastOffsets || (op == OpRestore || op == OpErase || op == OpReplace) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
+	return op == OpHistory || op == OpKept || op == OpPastOffsets || op == OpDenied || (op == OpRestore || op == OpErase || op == OpReplace) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
 }

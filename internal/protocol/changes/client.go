@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,7 +27,7 @@ func IsUnsupported(err error) bool {
 }
 
 // Call sends a call to one broker.
-func Call[Result any](ctx context.Context, broker *kgo.Broker, op backuprpc.Operation, body any) (result Result, err error) {
+func Call[Result any](ctx context.Context, broker kmsg.Requestor, op backuprpc.Operation, body any) (result Result, err error) {
 	timeout := callTimeout
 	if op == OpPastOffsets {
 		timeout = time.Minute // it reads a log
@@ -44,6 +45,16 @@ func Call[Result any](ctx context.Context, broker *kgo.Broker, op backuprpc.Oper
 		err = json.Unmarshal(content, &result)
 	}
 	return result, err
+}
+
+// CanCall reports whether a cluster has the request that carries the calls. Some implementations of
+// Kafka's protocol don't.
+func CanCall(ctx context.Context, client *kgo.Client) (bool, error) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "odradek", "tools"
+	versions, err := req.RequestWith(ctx, client)
+	isCarrier := func(api kmsg.ApiVersionsResponseApiKey) bool { return api.ApiKey == kmsg.AlterReplicaLogDirs.Int16() }
+	return err == nil && (versions.ErrorCode != 0 || slices.ContainsFunc(versions.ApiKeys, isCarrier)), err
 }
 
 func listBrokers(ctx context.Context, client *kgo.Client) ([]kmsg.MetadataResponseBroker, error) {

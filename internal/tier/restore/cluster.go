@@ -15,6 +15,7 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/internal/base/passing"
+	"odradek/internal/protocol/permission"
 	"odradek/internal/tier/backup"
 )
 
@@ -99,7 +100,7 @@ func (p *planner) planSettings(ctx context.Context) error {
 			s.Values, err = p.acceptedSettings(ctx, s)
 		}
 		if err != nil {
-			return err
+			return permission.Explain(err, permission.AlterConfigs)
 		}
 		if len(s.Values) > 0 {
 			p.content.Settings = append(p.content.Settings, s)

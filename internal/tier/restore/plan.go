@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/permission"
 	"odradek/internal/tier/backup"
 	"odradek/internal/tier/format"
 	"odradek/internal/tier/store"
@@ -148,7 +149,7 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 	p.recordsProgress = p.wholeCluster()
 	var err error
 	if p.Target, err = backup.Describe(ctx, client); err != nil {
-		return nil, fmt.Errorf("describe the target cluster: %w", err)
+		return nil, fmt.Errorf("describe the target cluster: %w", permission.Explain(err, permission.Alter))
 	}
 	if p.cluster, err = describeTarget(ctx, client); err != nil {
 		return nil, fmt.Errorf("describe the target cluster: %w", err)
@@ -190,6 +191,9 @@ func NewPlan(ctx context.Context, from store.Store, client *kgo.Client, o Option
 		if gap.Topic == "" || gap.Topic == metadata.SchemasTopic && p.includes("schemas") && p.wholeCluster() || gap.Topic != metadata.SchemasTopic && p.includesOffsets() {
 			p.missf("The backup is incomplete: %s.", gap)
 		}
+	}
+	if err := p.checkPermissions(ctx); err != nil {
+		return nil, err
 	}
 	p.summarize()
 	return p.Plan, nil
