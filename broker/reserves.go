@@ -3,6 +3,7 @@ package broker
 import (
 	"log/slog"
 	"path"
+	"slices"
 	"sync"
 
 	"odradek/broker/commitlog"
@@ -33,6 +34,12 @@ func openReserves(disk env.Disk, dirs []string, bytes int64) (*reserves, *room.D
 	reserved.LendTo(func(name string) bool {
 		kind, topic, _ := commitlog.ParseDirName(path.Base(path.Dir(name)))
 		return kind == commitlog.DirCurrent && metadata.HoldsGroupState(topic)
+	})
+	reserved.Limit(func(name string) bool {
+		dir := path.Dir(name)
+		kind, _, _ := commitlog.ParseDirName(path.Base(dir))
+		// A data directory may have a name like a partition's.
+		return kind != commitlog.DirOther && !slices.ContainsFunc(dirs, func(d string) bool { return path.Clean(d) == dir })
 	})
 	return r, reserved
 }

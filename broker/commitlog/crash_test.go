@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
 	_ "odradek/internal/base/steady"
@@ -46,14 +47,27 @@ type crashOutcomes struct {
 	restart  bool         // the records may be in any state
 }
 
+// seeminglyFull is a disk that reports being full while full is set, but accepts all writes.
+type seeminglyFull struct {
+	*memenv.Disk
+	full *bool
+}
+
+func (d seeminglyFull) Full(string) bool { return *d.full }
+
+func (d seeminglyFull) OpenRecords(name string, flag int) (env.File, error) {
+	return d.Open(name, flag)
+}
+
 func (u *crashModel) open() {
 	u.scheduleCrash()
 	u.running = true
 	defer func() { u.running = false }()
+	full := rapid.Bool().Draw(u.t, "full disk")
 	for {
-		l, err := Open(u.disk, testDir, u.cfg, inline)
+		l, err := Open(seeminglyFull{u.disk, &full}, testDir, u.cfg, inline)
 		if err == nil && u.next == nil { // an assertion ignores a crash during its reads
-			u.log = l
+			u.log, full = l, false
 			u.scheduleCrash()
 			return
 		}
@@ -382,8 +396,9 @@ func (u *crashModel) checkpoint(t *rapid.T) {
 	}
 }
 
-func (u *crashModel) reopen(*rapid.T) {
-	if !u.do("close", crashOutcomes{cut: -1}, func() error { return u.log.Close() }) {
+func (u *crashModel) reopen(t *rapid.T) {
+	checkpoint := rapid.Bool().Draw(t, "with a checkpoint")
+	if !u.do("close", crashOutcomes{cut: -1}, func() error { return u.log.close(checkpoint) }) {
 		return
 	}
 	u.synced = u.end

@@ -107,10 +107,10 @@ func (au *audit) checkOpened() error {
 
 // checkClosed checks that Close has left the log unusable and, unless it has failed, durable. The
 // caller holds writer and syncLock.
-func (au *audit) checkClosed() error {
+func (au *audit) checkClosed(checkpoint bool) error {
 	end := au.active().nextOffset
-	checkpointed := au.syncer.recovery.clean && au.syncer.recovery.offset == end && au.syncer.synced.Load() == end
-	if !errors.Is(au.usable(), ErrClosed) || au.failed() == nil && end > 0 && !checkpointed {
+	durable := au.syncer.synced.Load() == end && (!checkpoint || au.syncer.recovery.clean && au.syncer.recovery.offset == end)
+	if !errors.Is(au.usable(), ErrClosed) || au.failed() == nil && end > 0 && !durable {
 		return au.violated("commitlog/closed", "log (closed %t) ends at %d with recovery point %+v and synced offset %d", au.closed, end, au.syncer.recovery, au.syncer.synced.Load())
 	}
 	return nil

@@ -71,7 +71,7 @@ func TestAssertionsFindWrongState(t *testing.T) {
 		{"epoch-file", func(l *Log) { l.epochs.entries[0].epoch = 1 }, roll},
 		{"index-files", func(l *Log) { must(t, l.writeSynced(segmentName(4, indexSuffix), nil)) }, (*Log).Close},
 		{"recovery-point", func(l *Log) { l.audit.promised = &recoveryPoint{offset: 4} }, func(l *Log) error { return l.audit.checkOpened() }},
-		{"closed", func(*Log) {}, func(l *Log) error { return l.audit.checkClosed() }},
+		{"closed", func(*Log) {}, func(l *Log) error { return l.audit.checkClosed(true) }},
 		{"truncation-bounds", func(*Log) {}, func(l *Log) error { return l.audit.checkTruncated(11, nil) }},
 		{"directory", func(l *Log) { must(t, l.writeSynced(segmentName(2, indexSuffix), nil)) }, func(l *Log) error { return l.audit.checkDirectory(nil) }},
 		{"directory", func(l *Log) { must(t, l.writeSynced(segmentName(11, snapshotSuffix), nil)) }, func(l *Log) error { return l.TruncateTo(10) }},

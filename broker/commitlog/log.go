@@ -146,7 +146,13 @@ func (l *Log) LastStableOffset(highWatermark int64) int64 {
 // Close makes everything durable and moves the recovery point to the end of the log, so that the
 // next Open has nothing to check. It closes the files that no slice uses. A failed log is only
 // closed.
-func (l *Log) Close() error {
+func (l *Log) Close() error { return l.close(true) }
+
+// CloseWithoutCheckpoint is like Close, but needs no disk space. It makes the records durable, and the
+// next Open recovers them as after a crash.
+func (l *Log) CloseWithoutCheckpoint() error { return l.close(false) }
+
+func (l *Log) close(checkpoint bool) error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
 	if l.closed {
@@ -156,18 +162,22 @@ func (l *Log) Close() error {
 	l.syncer.lock()
 	defer l.syncer.unlock()
 	var err error
-	if l.failed() == nil {
+	switch {
+	case l.failed() != nil:
+	case checkpoint:
 		if err = l.syncer.checkpointEnd(); err == nil {
 			l.syncer.notes.current = false
 			l.syncer.removeOldEpochNotes()
 		}
+	default:
+		err = l.syncer.syncSegments()
 	}
 	l.releaseFiles()
 	l.reportTail()
 	if err != nil {
 		return err
 	}
-	return l.audit.checkClosed()
+	return l.audit.checkClosed(checkpoint)
 }
 
 // Delete closes the log and deletes its directory (see RemoveDir). Slices that are in use stay

@@ -30,7 +30,8 @@ import (
 //  5. Verify the batches after the recovery point, and truncate the log before the first one whose
 //     CRC, offset or leader epoch does not continue it (verifySegments). After a clean shutdown
 //     there are none.
-//  6. Sync what was recovered, and move the recovery point to the end (syncRecovered).
+//  6. Sync what was recovered, and move the recovery point to the end (syncRecovered). On a full disk,
+//     the recovery point stays where it is, if that is safe.
 //
 // If a segment does not end where the next one starts, Open starts again, and removes obsolete
 // segments after step 2 (obsolete.go).
@@ -75,8 +76,10 @@ func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log,
 	l.producers.purgedMs = time.Now().UnixMilli()
 	l.SetConfig(cfg)
 	err := o.open(opts)
-	if err == nil {
+	if err == nil && l.syncer.recovery.offset == l.active().nextOffset {
 		o.unloadActiveIndex()
+	}
+	if err == nil {
 		err = l.producers.pruneSnapshots(l.syncer.recovery.offset)
 	}
 	if err == nil {
@@ -105,9 +108,11 @@ type opener struct {
 	expectedEnd      int64 // Options.Committed, also where that is otherwise ignored
 	writesKept       bool  // see Options.WritesKept
 	closedAt         int64 // the end of the log when it was last closed; math.MaxInt64 if that is unreadable
+	shortened        bool  // bytes were truncated, which may have confirmed the batch before them
 	thorough         bool  // remove obsolete segments first: see errMayOverlap
 	outdatedEpochs   bool  // rebuild the epoch history: see errOutdatedEpochs
 
+	stored   recoveryPoint                                // as it was read; the zero value if its file is damaged
 	setAside func(files []string, start, end int64) error // see Options.SetAside
 }
 
@@ -206,6 +211,12 @@ func (o *opener) open(opts Options) error {
 // syncRecovered makes the recovered log durable. Callers will rely on its content, so a later power
 // loss must not remove any of it.
 func (o *opener) syncRecovered(syncFailed bool) error {
+	if !syncFailed && o.isRepeatable() && env.IsFull(o.disk, o.dir) {
+		// A checkpoint creates about five files. With thousands of logs, they would use up the reserve.
+		n := len(o.segments)
+		o.syncer.sealPending.Store(n > 1 && !o.segments[n-2].durable())
+		return o.syncer.syncSegments()
+	}
 	o.syncer.recovery = nothingTrusted
 	if err := o.syncer.checkpointEnd(); err != nil {
 		return err
@@ -214,6 +225,12 @@ func (o *opener) syncRecovered(syncFailed bool) error {
 		return nil
 	}
 	return o.remove(failedSyncFile)
+}
+
+// isRepeatable reports whether the next Open, with any options, would recover the same records from the
+// stored recovery point. The log is then like one that has not had a checkpoint since.
+func (o *opener) isRepeatable() bool {
+	return o.syncer.recovery == o.stored && !o.shortened && !o.thorough && !o.anyGap && !o.producers.damaged
 }
 
 // rewrite writes everything after the recovery point to the files again. After a failed fsync,
@@ -281,13 +298,16 @@ func (o *opener) readCheckpoints(names []string) (hasStart bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	o.syncer.hasRecoveryFile = ok
+	o.syncer.hasRecoveryFile, o.stored = ok, nothingTrusted
 	if ok {
 		if o.syncer.recovery, err = decodeRecoveryPoint(content); err != nil {
 			o.logger.Warn("recovery point checkpoint unusable", "dir", o.dir, "error", err)
-			o.closedAt = math.MaxInt64
-		} else if o.syncer.recovery.clean {
-			o.closedAt = o.syncer.recovery.offset
+			o.closedAt, o.stored = math.MaxInt64, recoveryPoint{}
+		} else {
+			o.stored = o.syncer.recovery
+		}
+		if o.stored.clean {
+			o.closedAt = o.stored.offset
 		}
 	}
 	content, ok, err = o.readListed(epochFile, names)

@@ -71,11 +71,13 @@ func (o *opener) verifySegments(first int, sizes []int64) error {
 // checkTruncatable returns ErrTorn if Options.Whole forbids truncating the file after the last
 // valid batch of s. Unused preallocated space may always be truncated.
 func (o *opener) checkTruncatable(s *segment, fileSize int64) error {
-	if !o.rejectTorn {
-		return nil
-	}
-	if unused, err := o.restIsUnused(s, fileSize); err != nil || unused {
+	unused, err := o.restIsUnused(s, fileSize)
+	if err != nil || unused {
 		return err
+	}
+	if !o.rejectTorn {
+		o.shortened = true
+		return nil
 	}
 	return fmt.Errorf("%w: segment %d at offset %d", ErrTorn, s.base, s.nextOffset)
 }

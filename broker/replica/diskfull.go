@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,7 +29,8 @@ var errFull = fmt.Errorf("the data directory is full: %w", env.ErrNoSpace)
 //   - Records from producers and from leaders are rejected. Reads continue, and the node still
 //     writes its own files.
 //   - Retention is checked frequently, to free space as soon as possible.
-//   - No log is created in the directory.
+//   - No log is created in the directory. Logs are opened without a checkpoint, and closed without one
+//     unless the reserve is large enough for those of all logs.
 //   - The topics that hold the state of groups are exempt while the reserve can lend them space.
 //   - The node reports the replicas that it leads to the controller, so that leadership moves to
 //     in-sync replicas with free space. It also reports its followers that could not append or have
@@ -49,6 +51,21 @@ func (d *logDir) checkSpaceFor(topic string) error {
 		return nil
 	}
 	return err
+}
+
+// checkpointBytes is about the disk space that the first checkpoint of a small log takes.
+const checkpointBytes = 32 << 10
+
+// closeWithinReserve closes the log. If the reserve can't spare the space for the checkpoints of all
+// logs, it only syncs the log and returns errFull.
+func (o *opener) closeWithinReserve() error {
+	o.manager.mu.RLock()
+	logs := len(o.manager.dirOwners) // unlike hosted, this includes those of deleted topics
+	o.manager.mu.RUnlock()
+	if o.dataDir.reserve.CanSpare(int64(logs) * checkpointBytes) {
+		return o.log.Close()
+	}
+	return cmp.Or(o.log.CloseWithoutCheckpoint(), errFull)
 }
 
 // recordWrite records the result of an append to a log in the directory, to detect a full disk.

@@ -130,7 +130,7 @@ func (o *opener) keepLog() error {
 	}
 	return o.dataDir.jobs.runBlocking(func() error {
 		empty := o.log.EndOffset() == 0
-		err := o.log.Close()
+		err := o.closeWithinReserve()
 		if err == nil && empty { // Close has not synced its topic ID, without which it counts as lost.
 			err = syncFiles(m.cfg.Disk, o.dir)
 		}

@@ -7,7 +7,8 @@
 // writes fails for lack of space, the reserve is shortened and the write is retried. Client records
 // never use this space. They are rejected ([Reserve.Full]) until the reserve has its full length
 // again and a little more space is free. The logs that consumers need in order to read may borrow
-// half of the reserve ([Disk.LendTo]).
+// half of the reserve ([Disk.LendTo]). The other files of partitions leave its last eighth to the
+// metadata ([Disk.Limit]), so that an operator can always delete a topic.
 //
 // The reserve is a file rather than a limit on the node's disk usage, because other programs fill
 // disks too. Only a file protects space from them, and it works on every file system and under any
@@ -39,6 +40,7 @@ type Disk struct {
 	env.Disk
 	reserves    []*Reserve
 	borrows     func(name string) bool // see LendTo; may be nil
+	limited     func(name string) bool // see Limit; may be nil
 	evictor     atomic.Pointer[fileEvictor]
 	lastWarning atomic.Int64 // in Unix nanoseconds
 }
@@ -55,6 +57,17 @@ func NewDisk(disk env.Disk, reserves ...*Reserve) *Disk { return &Disk{Disk: dis
 // LendTo lets the record files for which borrows returns true use half of a reserve. It must be
 // called before any of them is opened.
 func (d *Disk) LendTo(borrows func(name string) bool) { d.borrows = borrows }
+
+// Limit keeps the files for which limited returns true from using the last eighth of a reserve. It
+// must be called before any of them is opened.
+func (d *Disk) Limit(limited func(name string) bool) { d.limited = limited }
+
+func (d *Disk) shareOf(name string) share {
+	if d.limited != nil && d.limited(name) {
+		return logShare
+	}
+	return ownShare
+}
 
 // reserveFor returns the reserve of the innermost data directory that contains name, or nil.
 func (d *Disk) reserveFor(name string) (found *Reserve) {
@@ -91,19 +104,22 @@ func (d *Disk) Full(name string) bool { return d.reserveFor(name).Full() }
 
 // retry calls f. If f fails for lack of disk space or file descriptors, retry frees some and calls
 // f again, for as long as more can be freed.
-func (d *Disk) retry(name string, f func() error) error {
+func (d *Disk) retry(name string, f func() error) error { return d.retryWithin(ownShare, name, f) }
+
+func (d *Disk) retryWithin(s share, name string, f func() error) error {
 	defer d.reserveFor(name).startCall().finish()
-	return d.withDescriptor(func() error { return d.reserveFor(name).retry(0, f) })
+	return d.withDescriptor(func() error { return d.reserveFor(name).retry(0, s, f) })
 }
 
 // Open implements env.Disk.
 func (d *Disk) Open(name string, flag int) (f env.File, err error) {
-	err = d.retry(name, func() error { f, err = d.Disk.Open(name, flag); return err })
+	s := d.shareOf(name)
+	err = d.retryWithin(s, name, func() error { f, err = d.Disk.Open(name, flag); return err })
 	r := d.reserveFor(name)
 	if err != nil || r == nil {
 		return f, err
 	}
-	return &file{f, r}, nil
+	return &file{f, r, s}, nil
 }
 
 // OpenRecords implements env.RecordDisk. The file can still be truncated when the disk is full.
@@ -162,19 +178,20 @@ func (d *Disk) Space(dir string) (total, usable int64, err error) {
 type file struct {
 	env.File
 	reserve *Reserve
+	share   share
 }
 
 var _ env.Sender = (*file)(nil)
 
 func (f *file) WriteAt(p []byte, off int64) (n int, err error) {
 	defer f.reserve.startCall().finish()
-	err = f.reserve.retry(int64(len(p)), func() error { n, err = f.File.WriteAt(p, off); return err })
+	err = f.reserve.retry(int64(len(p)), f.share, func() error { n, err = f.File.WriteAt(p, off); return err })
 	return n, err
 }
 
 func (f *file) Truncate(size int64) error {
 	defer f.reserve.startCall().finish()
-	return f.reserve.retry(0, func() error { return f.File.Truncate(size) })
+	return f.reserve.retry(0, ownShare, func() error { return f.File.Truncate(size) })
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
@@ -209,6 +226,6 @@ func (f *recordFile) WriteAt(p []byte, off int64) (n int, err error) {
 	if !f.borrows {
 		return f.File.WriteAt(p, off)
 	}
-	err = f.reserve.retryWith(int64(len(p)), true, func() error { n, err = f.File.WriteAt(p, off); return err })
+	err = f.reserve.retry(int64(len(p)), borrowedShare, func() error { n, err = f.File.WriteAt(p, off); return err })
 	return n, err
 }

@@ -100,15 +100,21 @@ func (r *Reserve) markFull() {
 	}
 }
 
+// share is how much of a reserve a file may use, as the number of steps that it must leave.
+type share int64
+
+const (
+	ownShare      share = 0         // the metadata log and the other files of a whole directory
+	logShare      share = steps / 8 // the indexes and checkpoints of a partition
+	borrowedShare share = steps / 2 // see Disk.LendTo
+)
+
 // retry calls f, and retries while it fails for lack of space and the reserve has space to release.
 // need is the number of bytes that f writes.
-func (r *Reserve) retry(need int64, f func() error) error { return r.retryWith(need, false, f) }
-
-// retryWith is retry for a write that, if borrows is set, must leave half of the reserve.
-func (r *Reserve) retryWith(need int64, borrows bool, f func() error) error {
+func (r *Reserve) retry(need int64, s share, f func() error) error {
 	for {
 		err := f()
-		if r == nil || !errors.Is(err, env.ErrNoSpace) || !r.release(need, borrows) {
+		if r == nil || !errors.Is(err, env.ErrNoSpace) || !r.release(need, s) {
 			return err
 		}
 	}
@@ -116,20 +122,22 @@ func (r *Reserve) retryWith(need int64, borrows bool, f func() error) error {
 
 // release shrinks the reserve file by need bytes, or by one step if that is more. It reports
 // whether any space was released.
-func (r *Reserve) release(need int64, borrows bool) bool {
+func (r *Reserve) release(need int64, s share) bool {
 	// Mark the disk as full first, so that client records cannot take the released space.
 	r.markFull()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.held <= 0 {
-		return false
-	}
 	left := r.leftAfter(need)
-	if borrows && left < r.size/2 || r.file.Truncate(left) != nil {
+	if !r.canRelease(need, s) || r.file.Truncate(left) != nil {
 		return false
 	}
 	r.held = left
 	return true
+}
+
+// canRelease reports whether a release for need bytes stays within a share. r.mu is held.
+func (r *Reserve) canRelease(need int64, s share) bool {
+	return r.held > 0 && r.leftAfter(need) >= r.size/steps*int64(s)
 }
 
 // leftAfter returns the size of the reserve after a release for need bytes. r.mu is held.
@@ -141,7 +149,18 @@ func (r *Reserve) leftAfter(need int64) int64 {
 func (r *Reserve) CanLend() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.held > 0 && r.leftAfter(0) >= r.size/2
+	return r.canRelease(0, borrowedShare)
+}
+
+// CanSpare reports whether writes of the given size may be made although they could be omitted. On a
+// full disk, they may use half of what is left of the reserve.
+func (r *Reserve) CanSpare(bytes int64) bool {
+	if !r.Full() {
+		return true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return bytes <= r.held/2
 }
 
 // Run keeps the reserve filled until stop is closed. It calls report once for the first error other
