@@ -437,3 +437,23 @@ func TestLogSurvivesCrashes(t *testing.T) {
 		})
 	})
 }
+
+func TestOpenCompletesTheTruncationOfAllRecords(t *testing.T) {
+	l, disk := newLog(t, nil)
+	appendBatch(t, l, 1, 0)
+	must(t, l.Sync(1))
+	var killed *memenv.Disk
+	disk.SetHook(func(op memenv.Op) error {
+		if op.Kind == memenv.OpSync && killed == nil {
+			killed = disk.AfterKill()
+		}
+		return nil
+	})
+	must(t, l.TruncateTo(0))
+	for _, when := range []string{"a kill", "a later power loss"} {
+		if end := openLog(t, killed, l.configuration()).EndOffset(); end != 0 {
+			t.Errorf("after %s, the log ends at %d, want 0", when, end)
+		}
+		killed = killed.PowerLoss(memenv.Loss{})
+	}
+}

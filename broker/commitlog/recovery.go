@@ -217,6 +217,12 @@ func (o *opener) syncRecovered(syncFailed bool) error {
 		o.syncer.sealPending.Store(n > 1 && !o.segments[n-2].durable())
 		return o.syncer.syncSegments()
 	}
+	if o.active().nextOffset == 0 && len(o.syncer.notes.files) > 0 {
+		// checkpointEnd skips an empty log, but this one had records, and their truncation may not be durable.
+		if err := o.syncer.syncSegments(); err != nil {
+			return err
+		}
+	}
 	o.syncer.recovery = nothingTrusted
 	if err := o.syncer.checkpointEnd(); err != nil {
 		return err
