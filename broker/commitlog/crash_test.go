@@ -457,3 +457,24 @@ func TestOpenCompletesTheTruncationOfAllRecords(t *testing.T) {
 		killed = killed.PowerLoss(memenv.Loss{})
 	}
 }
+
+// Only the snapshot at the start of the log has the producers whose records were deleted.
+func TestInterruptedOpenKeepsTheSnapshotOfTheRecoveryPoint(t *testing.T) {
+	l, disk := txnLog(t, "1 1c |")
+	must(t, l.AdvanceStart(2))
+	_, err := l.DropHead()
+	must(t, err)
+	disk = disk.AfterKill()
+	var killed []*memenv.Disk
+	disk.SetHook(func(memenv.Op) error {
+		killed = append(killed, disk.AfterKill())
+		return nil
+	})
+	openLog(t, disk, l.configuration())
+	disk.SetHook(nil)
+	for step, disk := range killed {
+		if n := len(openLog(t, disk, l.configuration()).producers.producers); n != 1 {
+			t.Errorf("after a kill at step %d of Open, the log has %d producers, want 1", step, n)
+		}
+	}
+}

@@ -164,7 +164,7 @@ func (sy *syncer) writeIndexesAndSnapshot(s *segment, snapshot []byte) (entries 
 		return entries, nil
 	}
 	write := sy.writeSynced
-	if sy.recovery.offset == s.nextOffset {
+	if sy.producers.hasSnapshot(s.nextOffset) {
 		write = sy.writeAtomic // the recovery point may depend on the snapshot that is there
 	}
 	return true, sy.producers.writeSnapshot(s.nextOffset, snapshot, write)
