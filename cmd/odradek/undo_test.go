@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
 	"odradek/broker/config"
@@ -213,6 +215,28 @@ func TestAppendIsNotRepeatedIfOnlyTheDeletionFailed(t *testing.T) {
 		{line: "undo --topic t --append --execute", want: "whose records have been appended … Done"},
 		{line: "consume t --until end", want: "a\n … !a\na"},
 	})
+}
+
+func TestAppendContinuesIfItsSourceIsDeletedHalfway(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Topic("t", 2))
+	runSteps(t, c, []step{
+		{line: "topic delete t"},
+		{line: "topic create t -p 2"},
+		{line: "produce t --partition 0", input: "a\n"},
+		{line: "produce t --partition 1", input: "b\n"},
+		{line: "undo --topic t --replace --execute"},
+	})
+	deletion := c.Inject(brokertest.Fault{Key: kmsg.Produce, Times: 1, Respond: func(req kmsg.Request) kmsg.Response {
+		if r := execute(t, "", "topic", "delete", ".*-replaced-.*", "--bootstrap-server", c.Bootstrap()[0]); r.code != 0 {
+			t.Errorf("deleting the renamed topic: got %+v, want success", r)
+		}
+		return brokertest.ErrorResponse(req, kerr.RequestTimedOut)
+	}})
+	runSteps(t, c, []step{{line: "undo --topic t --append --execute", want: "Done"}})
+	if got := (step{line: "consume t --until end"}).run(t, c).stdout; deletion.Hits() != 1 || got != "a\nb\n" && got != "b\na\n" {
+		t.Errorf("after %d deletions: got %q, want one deletion, and each record once", deletion.Hits(), got)
+	}
 }
 
 func TestAppendKeepsEachKeyInItsPartition(t *testing.T) {
