@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,9 +13,14 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"odradek/broker/brokertest"
+	"odradek/broker/config"
 	"odradek/internal/base/testutil"
 	"odradek/internal/cli"
+	"odradek/internal/mirror"
+	"odradek/internal/protocol/permission"
 	"odradek/internal/tier/store/dirstore"
 )
 
@@ -298,18 +304,49 @@ func TestMirrorNamesEachMissingPermission(t *testing.T) {
 	for _, line := range []string{"topic create t -p 1", "produce t", "group reset g -t t --to-latest --execute"} {
 		s.admin("source " + line)
 	}
-	mirror := func(user int) []string {
+	mirrorAs := func(user int) []string {
 		name := fmt.Sprint("user", user)
 		return []string{"mirror", "--once", "--topics", "t", "--from-config", s.config("source", name), "--to-config", s.config("", name)}
 	}
 	for i, g := range all {
 		cluster := map[bool][]grant{true: source, false: target}[i < len(source)]
-		if first := firstNotice(t, mirror(i)); !names(first, g, cluster) {
+		if first := firstNotice(t, mirrorAs(i)); !names(first, g, cluster) {
 			t.Errorf("without %v: got %q, want the permission's name first", g, first)
 		}
 	}
-	if r := execute(t, "", mirror(len(all))...); r.code != 0 || strings.Contains(r.stderr, "permission") || !strings.Contains(r.stdout, "1 records copied") {
+	if r := execute(t, "", mirrorAs(len(all))...); r.code != 0 || strings.Contains(r.stderr, "permission") || !strings.Contains(r.stdout, "1 records copied") {
 		t.Fatalf("with the listed permissions: got %+v, want a complete copy", r)
+	}
+}
+
+func TestPromoteStopsIfItMayNotCheckTheSource(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, brokertest.Topic("t", 1, config.MirrorSource+"=source/"))
+	s.expect("acl add --allow-principal User:mirror --operation all -t "+mirror.HealthTopic, 0, "")
+	promote := []string{"mirror", "promote", "--to", s.cluster.Bootstrap()[0]}
+	if r := execute(t, "", promote...); r.code != 2 || !strings.Contains(r.stderr, "Read on topic "+mirror.HealthTopic) {
+		t.Errorf("got %+v, want a failure that names the permission", r)
+	}
+	if r := execute(t, "", append(promote, "--topics", "t")...); r.code != 0 {
+		t.Errorf("with --topics: got %+v, want success", r)
+	}
+}
+
+func TestOnlyWhoMayDescribeTheClusterLearnsOfHiddenTopics(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, brokertest.Topic("hidden", 1))
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.cluster.Bootstrap()...))
+	testutil.Must(t, err)
+	defer client.Close()
+	for _, test := range []struct {
+		resource string
+		learns   bool
+	}{{"-t hidden", true}, {"--cluster", false}} {
+		s.expect("acl add --allow-principal User:other --operation all "+test.resource, 0, "")
+		err := permission.Require(t.Context(), client, permission.OnTopic(permission.AllTopics, permission.Describe)...)
+		if errors.As(err, new(permission.Missing)) != test.learns {
+			t.Errorf("without access to %s: got %v, want a missing permission: %t", test.resource, err, test.learns)
+		}
 	}
 }
 

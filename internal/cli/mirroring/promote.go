@@ -1,6 +1,7 @@
 package mirroring
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/mirror"
+	"odradek/internal/protocol/permission"
 )
 
 func mirrorPromoteCommand() *cobra.Command {
@@ -31,6 +33,11 @@ func mirrorPromoteCommand() *cobra.Command {
 		return o.withMirrors(command, "promoted", func(client *kgo.Client, sources map[string]string) error {
 			var ahead map[string]int64
 			if !command.Flags().Changed("topics") {
+				// Any other failure must not hold up a failover. It leads to checkAhead's warning.
+				err := permission.Require(command.Context(), client, permission.OnTopic(mirror.HealthTopic, permission.Read)...)
+				if errors.As(err, new(permission.Missing)) {
+					return fmt.Errorf("nothing was promoted, because the source can't be checked: %w; to skip the check, select the topics, as with --topics '.*'", err)
+				}
 				fmt.Fprintln(command.ErrOrStderr(), "odradek: checking whether the source is running and ahead")
 				ahead = mirror.SourcesAhead(command.Context(), client, sources, remote.IsSecured)
 			}
