@@ -241,7 +241,7 @@ func TestOpenIDLoginAcceptsOnlyValidResponses(t *testing.T) {
 		"provider unavailable":        {status: 503, want: 502, text: "can't be reached"},
 		"no JWT":                      {spoil: func(access, _ claims) { clear(access) }, want: 401, text: "no valid token"},
 		"for another cluster":         {spoil: func(access, _ claims) { access["aud"] = "x" }, want: 401, text: "another audience"},
-		"provider's clock is ahead":   {spoil: func(access, _ claims) { access["iat"] = time.Now().Add(time.Hour).Unix() }, want: 401, text: "clocks"},
+		"provider's clock is ahead":   {spoil: func(access, _ claims) { access["nbf"] = time.Now().Add(time.Hour).Unix() }, want: 401, text: "clocks"},
 		"provider's clock is behind":  {spoil: func(_, id claims) { id["exp"] = time.Now().Add(-time.Hour).Unix() }, want: 401, text: "clocks"},
 		"ID token for another client": {spoil: func(_, id claims) { id["aud"] = "x" }, want: 401, text: "no valid token"},
 		"ID token with a wrong nonce": {spoil: func(_, id claims) { id["nonce"] = "x" }, want: 401, text: "no valid token"},

@@ -66,7 +66,7 @@ func explainToken(err error) error {
 	switch {
 	case isProviderDown(err):
 		return httpError(http.StatusBadGateway, "The identity provider can't be reached.")
-	case errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenUsedBeforeIssued), errors.Is(err, jwt.ErrTokenNotValidYet), errors.As(err, new(*oidc.TokenExpiredError)):
+	case errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenNotValidYet), errors.As(err, new(*oidc.TokenExpiredError)):
 		return httpError(http.StatusUnauthorized, "The token has expired, or the clocks of the node and the identity provider differ.")
 	case errors.Is(err, jwt.ErrTokenInvalidAudience):
 		return httpError(http.StatusUnauthorized, "The token was issued for another audience than this cluster.")

@@ -34,7 +34,7 @@ var _ secure.KeyLoader = (*checker)(nil)
 // Open returns a token checker for a listener's settings. Errors name the invalid setting. Keys in
 // a file are loaded immediately; keys at any other URL are loaded by Start.
 func Open(settings config.OAuth, logger *slog.Logger) (secure.TokenChecker, error) {
-	options := []jwt.ParserOption{jwt.WithValidMethods(algorithms), jwt.WithExpirationRequired(), jwt.WithIssuedAt(), jwt.WithLeeway(settings.ClockSkew)}
+	options := []jwt.ParserOption{jwt.WithValidMethods(algorithms), jwt.WithExpirationRequired(), jwt.WithLeeway(settings.ClockSkew)}
 	if settings.Issuer != "" {
 		options = append(options, jwt.WithIssuer(settings.Issuer))
 	}
@@ -79,10 +79,11 @@ func (c *checker) Check(token string) (*sasl.Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range []string{"nbf", "iat"} {
-		if seconds, _ := claims[name].(float64); seconds > secondsMax {
-			return nil, jwt.ErrTokenNotValidYet
-		}
+	if seconds, _ := claims["nbf"].(float64); seconds > secondsMax {
+		return nil, jwt.ErrTokenNotValidYet
+	}
+	if _, critical := parsed.Header["crit"]; critical { // RFC 7515, section 4.1.11
+		return nil, errors.New("the token has critical headers, of which none is supported")
 	}
 	user, _ := claims[c.settings.UserClaim].(string)
 	expires, err := parsed.Claims.GetExpirationTime()

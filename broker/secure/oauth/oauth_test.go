@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -52,7 +53,9 @@ func set(signers ...signer) string {
 }
 
 // token signs the claims of a valid token, with changes applied.
-func (s signer) token(changes jwt.MapClaims) string {
+func (s signer) token(changes jwt.MapClaims) string { return s.tokenWithHeader(nil, changes) }
+
+func (s signer) tokenWithHeader(header map[string]any, changes jwt.MapClaims) string {
 	s.t.Helper()
 	claims := jwt.MapClaims{"sub": "ann", "iss": "idp", "aud": "kafka", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()}
 	for name, value := range changes {
@@ -63,6 +66,7 @@ func (s signer) token(changes jwt.MapClaims) string {
 	}
 	token := jwt.NewWithClaims(jwt.SigningMethodES256, claims)
 	token.Header["kid"] = s.id
+	maps.Copy(token.Header, header)
 	text, err := token.SignedString(s.key)
 	if err != nil {
 		s.t.Fatal(err)
@@ -98,7 +102,9 @@ func TestCheckValidatesTokens(t *testing.T) {
 		"several audiences":             {token: idp.token(jwt.MapClaims{"aud": []string{"x", "other"}})},
 		"expired":                       {idp.token(jwt.MapClaims{"exp": ago(time.Minute)}), "expired"},
 		"for ever":                      {idp.token(jwt.MapClaims{"exp": nil}), "exp"},
-		"of tomorrow":                   {idp.token(jwt.MapClaims{"iat": ago(-time.Minute)}), "before issued"},
+		"issued by a faster clock":      {token: idp.token(jwt.MapClaims{"iat": ago(-time.Minute)})},
+		"not valid yet":                 {idp.token(jwt.MapClaims{"nbf": ago(-time.Minute)}), "not valid yet"},
+		"critical header":               {idp.tokenWithHeader(map[string]any{"crit": []string{"x"}, "x": 1}, nil), "critical"},
 		"valid after an overflow":       {idp.token(jwt.MapClaims{"nbf": 1e30}), "not valid yet"},
 		"another audience":              {idp.token(jwt.MapClaims{"aud": "x"}), "audience"},
 		"another issuer":                {idp.token(jwt.MapClaims{"iss": "x"}), "issuer"},
