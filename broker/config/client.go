@@ -21,6 +21,9 @@ type Client struct {
 	TLS      *TLS         // nil when the protocol has no encryption
 	Login    *Login       // name and password; nil without SASL, and with OAUTHBEARER
 	Token    *TokenSource // nil unless the client authenticates with OAUTHBEARER
+	// Extensions are sent with an OAUTHBEARER token (KIP-342). They come from the extension_* options
+	// in sasl.jaas.config.
+	Extensions map[string]string
 }
 
 // TokenSource is where a client gets its OAUTHBEARER token.
@@ -30,6 +33,8 @@ type TokenSource struct {
 	// TLS holds the settings for connecting to the token endpoint, from the ssl.* options in
 	// sasl.jaas.config. nil means the system's trusted CAs and no client certificate.
 	TLS *TLS
+	// URLEncode states whether the client ID and secret are URL-encoded. It is nil if the key is unset.
+	URLEncode *bool
 }
 
 // tokenSourceKeys are a client's OAUTHBEARER keys.
@@ -46,6 +51,7 @@ const (
 	clientMechanism = "sasl.mechanism"
 	clientJAAS      = "sasl.jaas.config"
 	tokenURL        = "sasl.oauthbearer.token.endpoint.url"
+	encodeSecret    = "sasl.oauthbearer.header.urlencode"
 )
 
 // clientKeys are the client keys that have an effect, in addition to sslKeys and tokenSourceKeys.
@@ -56,6 +62,7 @@ var clientKeys = table(func(c *Client) []Key {
 		{Name: "security.protocol", Field: &c.Protocol, Type: String, Default: string(Plaintext), Rule: oneOf(protocols...)},
 		{Name: clientMechanism, Type: String, Default: "GSSAPI"},
 		{Name: clientJAAS, Type: Password, Null: true},
+		{Name: encodeSecret, Type: Boolean, Null: true},
 	}
 })
 
@@ -143,7 +150,9 @@ func readClient(r reader) (*Client, error) {
 	mechanism := r.string(clientMechanism)
 	if mechanism == sasl.OAuthBearer {
 		var err error
-		c.Token, err = readToken(r)
+		if c.Token, err = readToken(r); err == nil {
+			c.Extensions, err = readExtensions(r.string(clientJAAS))
+		}
 		return c, err
 	}
 	if modules[mechanism] == "" {
@@ -166,6 +175,9 @@ func readClient(r reader) (*Client, error) {
 func readToken(r reader) (*TokenSource, error) {
 	t := &TokenSource{}
 	fill(t, tokenSourceKeys, r.ofKey)
+	if encode, set := r.value(encodeSecret).(bool); set {
+		t.URLEncode = &encode
+	}
 	if text := r.string(clientJAAS); text != "" {
 		jaas, err := parseJAAS(text)
 		if err != nil {
@@ -186,4 +198,29 @@ func readToken(r reader) (*TokenSource, error) {
 		return nil, invalid("sasl.oauthbearer.client.credentials.client.id", "%s requires a client ID and secret: set both", RedactURL(t.URL))
 	}
 	return t, nil
+}
+
+// readExtensions returns the SASL extensions in a JAAS configuration, with the syntax of RFC 7628.
+func readExtensions(text string) (extensions map[string]string, err error) {
+	if text == "" {
+		return nil, nil
+	}
+	jaas, err := parseJAAS(text)
+	if err != nil {
+		return nil, invalid(clientJAAS, "%v", err)
+	}
+	notLetter := func(r rune) bool { return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') }
+	notPrintable := func(r rune) bool { return (r < ' ' || r > '~') && !strings.ContainsRune("\t\r\n", r) }
+	extensions = map[string]string{}
+	for option, value := range jaas.options {
+		name, ok := strings.CutPrefix(option, "extension_")
+		if !ok {
+			continue
+		}
+		if name == "" || name == "auth" || strings.ContainsFunc(name, notLetter) || value == "" || strings.ContainsFunc(value, notPrintable) {
+			return nil, invalid(clientJAAS, "%s: an extension needs a name of letters other than auth, and a value of printable ASCII characters", option)
+		}
+		extensions[name] = value
+	}
+	return extensions, nil
 }

@@ -91,3 +91,17 @@ func TestLoadClientReadsTokenSource(t *testing.T) {
 		t.Errorf("without client credentials: got error %v, want one that asks to set both", err)
 	}
 }
+
+func TestLoadClientReadsExtensionsAndEncoding(t *testing.T) {
+	const file = "security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n" + tokenURL + "=file:///token\n" + encodeSecret + "=false\n" +
+		"sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required "
+	c, _, err := loadClient(t, file+`scope="kafka" extension_logicalCluster="lkc-1";`)
+	if err != nil || !reflect.DeepEqual(c.Extensions, map[string]string{"logicalCluster": "lkc-1"}) || !reflect.DeepEqual(c.Token.URLEncode, new(false)) {
+		t.Errorf("got %+v, %v; want one extension and no encoding", c, err)
+	}
+	for _, option := range []string{`extension_auth="x"`, `extension_a1="x"`, `extension_a="é"`} {
+		if _, _, err := loadClient(t, file+option+";"); err == nil || !strings.Contains(err.Error(), "an extension needs") {
+			t.Errorf("%s: got error %v, want one about the extension", option, err)
+		}
+	}
+}

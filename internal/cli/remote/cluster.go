@@ -22,7 +22,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"odradek/broker/config"
 	"odradek/broker/env"
@@ -178,10 +177,7 @@ func Open(file string, servers []string, warnings io.Writer, extra ...config.Pro
 	case client.Login != nil:
 		r.mechanism = secure.Mechanism(*client.Login)
 	case client.Token != nil:
-		r.mechanism = oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
-			token, err := ObtainToken(ctx, client.Token)
-			return oauth.Auth{Token: token}, err
-		})
+		r.mechanism = bearerMechanism{newTokens(client.Token), client.Extensions}
 	}
 	if client.TLS != nil {
 		if r.network, err = tlsnet.Open(r.network, *client.TLS, slog.New(slog.DiscardHandler)); err != nil {

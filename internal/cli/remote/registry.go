@@ -180,7 +180,7 @@ func (c *RegistryClient) configureBearer(settings map[string]string, r *Cluster)
 	default:
 		return fmt.Errorf("%s must be STATIC_TOKEN, OAUTHBEARER or SASL_OAUTHBEARER_INHERIT, got %q", key, settings[key])
 	}
-	c.token = func(ctx context.Context) (string, error) { return ObtainToken(ctx, issuer) }
+	c.token = newTokens(issuer).get
 	return nil
 }
 
