@@ -1,7 +1,6 @@
 package s3store
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -21,7 +21,6 @@ import (
 )
 
 const (
-	amazonEndpoint = "https://s3.amazonaws.com"
 	// connectTimeout is below the default of remote.log.storage.timeout.ms, so that an unreachable
 	// endpoint is reported as such.
 	connectTimeout = 10 * time.Second
@@ -47,7 +46,10 @@ func lookup(value, key string, variables ...string) setting {
 // New returns the store at a location. It sends no request, and fails only if a setting is invalid.
 func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*Store, error) {
 	endpoint := lookup(settings.Endpoint, config.S3EndpointKey, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-	endpoint.value = cmp.Or(endpoint.value, amazonEndpoint)
+	region := lookup(settings.Region, config.S3RegionKey, "AWS_REGION", "AWS_DEFAULT_REGION").value
+	if endpoint.value == "" || strings.TrimSuffix(endpoint.value, "/") == "https://"+globalS3Host {
+		endpoint.value = amazonEndpoint("s3", region)
+	}
 	address, err := config.ParseEndpoint(endpoint.value)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", endpoint.name, err)
@@ -63,7 +65,6 @@ func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*St
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", config.S3EncryptionKey, err)
 	}
-	region := lookup(settings.Region, config.S3RegionKey, "AWS_REGION", "AWS_DEFAULT_REGION").value
 	keys := newKeyring(chooseSource(settings, region), transport)
 	client, err := minio.NewCore(address.Host, &minio.Options{
 		Creds:        keys.signer,
@@ -73,11 +74,12 @@ func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*St
 		BucketLookup: map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}[settings.Addressing],
 		MaxRetries:   1, // the number of attempts
 	})
+	if err == nil {
+		err = keepHost(client.Client, address, location.Bucket, region)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", endpoint.name, err)
 	}
-	// Use the same host names as AWS's tools, for which firewalls and VPC endpoints are set up.
-	client.SetS3EnableDualstack(false)
 	s := &Store{
 		client: client, keys: keys, bucket: location.Bucket, prefix: location.Prefix, endpoint: endpoint,
 		encryption: encryption, storageClass: settings.StorageClass, logger: logger, probing: make(chan struct{}, 1),

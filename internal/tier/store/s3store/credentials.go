@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -31,9 +32,8 @@ func chooseSource(settings config.S3, region string) source {
 	case settings.Profile != "":
 		return profile(setting{settings.Profile, config.S3ProfileKey})
 	case settings.InstanceRole:
-		// This is the only provider that contacts the metadata service. A proxy can't reach it.
-		role := &credentials.IAM{Region: region, Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
-		return source{"the instance role (" + config.S3InstanceRoleKey + ")", role.RetrieveWithCredContext}
+		// A proxy can't reach the metadata service.
+		return instanceRole(region, &http.Transport{DisableKeepAlives: true})
 	case os.Getenv("AWS_ACCESS_KEY_ID") != "" || os.Getenv("AWS_SECRET_ACCESS_KEY") != "":
 		return static("$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY", os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SESSION_TOKEN"))
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
@@ -51,6 +51,19 @@ func chooseSource(settings config.S3, region string) source {
 	}}
 }
 
+// instanceRole is the only source that contacts the metadata service.
+func instanceRole(region string, transport http.RoundTripper) source {
+	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
+		return webIdentity(region) // the provider would do the same, but always ask Amazon's STS
+	}
+	role := &credentials.IAM{Region: region, Client: &http.Client{Transport: transport}}
+	// The provider would also use this endpoint in place of a container's.
+	if os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") == "" {
+		role.Endpoint = strings.TrimSuffix(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/")
+	}
+	return source{"the instance role (" + config.S3InstanceRoleKey + ")", role.RetrieveWithCredContext}
+}
+
 func static(name, accessKey, secretKey, token string) source {
 	return source{name, func(*credentials.CredContext) (credentials.Value, error) {
 		return credentials.Value{AccessKeyID: strings.TrimSpace(accessKey), SecretAccessKey: strings.TrimSpace(secretKey), SessionToken: strings.TrimSpace(token)}, nil
@@ -60,7 +73,12 @@ func static(name, accessKey, secretKey, token string) source {
 // profile reads a profile of AWS's shared configuration files.
 func profile(name setting) source {
 	return source{fmt.Sprintf("the AWS profile %q (%s)", name.value, name.name), func(c *credentials.CredContext) (credentials.Value, error) {
-		if command := credentialProcess(name.value); command != "" {
+		settings := profileSettings(name.value)
+		if settings["role_arn"] != "" {
+			// Its other credentials would be those of another identity.
+			return credentials.Value{}, errors.New("profiles with a role_arn are not supported: assume the role in a credential_process, or use web identity")
+		}
+		if command := credentialProcess(settings); command != "" {
 			return runProcess(c.Context, command)
 		}
 		value, err := (&credentials.FileAWSCredentials{Profile: name.value}).RetrieveWithCredContext(c)
@@ -98,6 +116,11 @@ func webIdentity(region string) source {
 		exchange := &credentials.STSWebIdentity{STSEndpoint: endpoint, RoleARN: role, GetWebIDTokenExpiry: func() (*credentials.WebIdentityToken, error) {
 			return &credentials.WebIdentityToken{Token: token}, nil
 		}}
+		if session := os.Getenv("AWS_ROLE_SESSION_NAME"); session != "" {
+			client := *c.Client
+			client.Transport = sessionNamer{client.Transport, session}
+			exchange.Client = &client
+		}
 		value, err := exchange.RetrieveWithCredContext(c)
 		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			err = errors.New(redact(config.WithoutURL(err).Error(), token))
@@ -106,12 +129,24 @@ func webIdentity(region string) source {
 	}}
 }
 
-func stsEndpoint(region string) string {
-	amazon := "https://sts.amazonaws.com"
-	if strings.HasPrefix(region, "cn-") {
-		amazon = "https://sts." + region + ".amazonaws.com.cn"
-	} else if region != "" {
-		amazon = "https://sts." + region + ".amazonaws.com"
+// sessionNamer sets the session's name in requests to STS, for which the provider has no option.
+type sessionNamer struct {
+	next http.RoundTripper
+	name string
+}
+
+func (n sessionNamer) RoundTrip(r *http.Request) (*http.Response, error) {
+	defer r.Body.Close()
+	named := r.Clone(r.Context())
+	if err := named.ParseForm(); err != nil {
+		return nil, err
 	}
-	return cmp.Or(os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL"), amazon)
+	named.PostForm.Set("RoleSessionName", n.name)
+	body := named.PostForm.Encode()
+	named.Body, named.ContentLength, named.GetBody = io.NopCloser(strings.NewReader(body)), int64(len(body)), nil
+	return n.next.RoundTrip(named)
+}
+
+func stsEndpoint(region string) string {
+	return cmp.Or(os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL"), amazonEndpoint("sts", region))
 }

@@ -21,7 +21,8 @@ import (
 	"odradek/internal/tier/store/s3store/s3test"
 )
 
-// No test may set InstanceRole, which would contact the cloud's metadata address.
+// No test may set InstanceRole, which would contact the cloud's metadata address. Tests call instanceRole
+// with the transport onlyHost instead.
 
 // setFile makes an environment variable name a new file.
 func setFile(t *testing.T, variable, content string) {
@@ -37,6 +38,9 @@ func setWebIdentity(t *testing.T, token string) {
 			respond(400, `<ErrorResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><Error><Code>InvalidIdentityToken</Code>`+
 				`<Message>rejected `+got+`</Message></Error></ErrorResponse>`)(w, r)
 			return
+		}
+		if want := os.Getenv("AWS_ROLE_SESSION_NAME"); want != "" && r.PostFormValue("RoleSessionName") != want {
+			t.Errorf("the session is named %q, want %q", r.PostFormValue("RoleSessionName"), want)
 		}
 		fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>`+
 			`<AccessKeyId>from-sts</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>token-from-sts</SessionToken><Expiration>%s</Expiration>`+
@@ -93,7 +97,10 @@ func TestFailingSourceOfCredentialsIsNotReplaced(t *testing.T) {
 		"half of a key":   {func(t *testing.T) { t.Setenv("AWS_ACCESS_KEY_ID", "id") }, "$AWS_SECRET_ACCESS_KEY"},
 		"unknown profile": {func(t *testing.T) { t.Setenv("AWS_PROFILE", "other") }, `"other" ($AWS_PROFILE): there is no such profile`},
 		"malformed file":  {func(t *testing.T) { setFile(t, "AWS_SHARED_CREDENTIALS_FILE", "[default]\n"+secretKey+"\n") }, "delimiter not found"},
-		"rejected token":  {func(t *testing.T) { setWebIdentity(t, sessionToken) }, "rejected [hidden]"},
+		"profile with a role": {func(t *testing.T) {
+			setFile(t, "AWS_CONFIG_FILE", "[default]\nrole_arn = other\nsource_profile = default\n")
+		}, "role_arn"},
+		"rejected token": {func(t *testing.T) { setWebIdentity(t, sessionToken) }, "rejected [hidden]"},
 		"missing token": {func(t *testing.T) {
 			setWebIdentity(t, "valid")
 			testutil.Must(t, os.Remove(os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")))
@@ -110,6 +117,36 @@ func TestFailingSourceOfCredentialsIsNotReplaced(t *testing.T) {
 				t.Errorf("the store received %d requests, want none without credentials", got)
 			}
 		})
+	}
+}
+
+func TestWebIdentityUsesTheSessionName(t *testing.T) {
+	setWebIdentity(t, "valid")
+	t.Setenv("AWS_ROLE_SESSION_NAME", "kafka-1")
+	testutil.Must(t, newKeyring(webIdentity(""), &http.Transport{DisableKeepAlives: true}).ensure(t.Context()))
+}
+
+// onlyHost is a transport that fails without opening a connection unless a request is for this host.
+type onlyHost string
+
+func (host onlyHost) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Host != string(host) {
+		return nil, errors.New("the request is not for the mock")
+	}
+	return (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
+}
+
+func TestInstanceRoleUsesTheConfiguredMetadataService(t *testing.T) {
+	routes := http.NewServeMux()
+	routes.Handle("PUT /latest/api/token", respond(200, "token"))
+	routes.Handle("GET /latest/meta-data/iam/security-credentials/{$}", respond(200, "role"))
+	routes.Handle("GET /latest/meta-data/iam/security-credentials/role", respond(200, `{"Code":"Success","AccessKeyId":"from-mock","SecretAccessKey":"s"}`))
+	mock := serve(t, routes)
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", mock.URL+"/")
+	transport := onlyHost(mock.Listener.Addr().String())
+	keys := newKeyring(instanceRole("", transport), transport)
+	if err := keys.ensure(t.Context()); err != nil || keys.current.Load().AccessKeyID != "from-mock" {
+		t.Errorf("got the key %q and error %v, want that of the mock", keys.current.Load().AccessKeyID, err)
 	}
 }
 

@@ -17,11 +17,9 @@ import (
 	"gopkg.in/ini.v1"
 )
 
-// credentialProcess returns the credential_process of a profile. minio-go can't run a command that
-// has quotes or no arguments, so this package runs it instead. The result is empty if the profile
-// has none, or has keys or SSO settings, which take precedence. It is also empty if a file is
-// unreadable, which minio-go then reports.
-func credentialProcess(profile string) string {
+// profileSettings returns the non-empty settings of a profile. It returns none if a file is unreadable,
+// which minio-go then reports.
+func profileSettings(profile string) map[string]string {
 	home, _ := os.UserHomeDir()
 	path := func(variable, name string) string {
 		if home == "" {
@@ -33,22 +31,31 @@ func credentialProcess(profile string) string {
 	config, configErr := ini.LoadSources(options, path("AWS_CONFIG_FILE", "config"))
 	keys, keysErr := ini.LoadSources(options, path("AWS_SHARED_CREDENTIALS_FILE", "credentials"))
 	if configErr != nil || keysErr != nil {
-		return ""
+		return nil
 	}
 	section := "profile " + profile
 	if profile == "default" && !config.HasSection(section) {
 		section = profile
 	}
-	command := ""
+	settings := map[string]string{}
 	for _, key := range append(config.Section(section).Keys(), keys.Section(profile).Keys()...) {
-		switch name := key.Name(); {
-		case name == "credential_process":
-			command = key.Value()
-		case key.Value() != "" && (name == "aws_access_key_id" || name == "aws_secret_access_key" || strings.HasPrefix(name, "sso_")):
+		if key.Value() != "" {
+			settings[key.Name()] = key.Value()
+		}
+	}
+	return settings
+}
+
+// credentialProcess returns the credential_process of a profile. minio-go can't run a command that
+// has quotes or no arguments, so this package runs it instead. The result is empty if the profile
+// has none, or has keys or SSO settings, which take precedence.
+func credentialProcess(settings map[string]string) string {
+	for name := range settings {
+		if name == "aws_access_key_id" || name == "aws_secret_access_key" || strings.HasPrefix(name, "sso_") {
 			return ""
 		}
 	}
-	return command
+	return settings["credential_process"]
 }
 
 // runProcess runs a credential_process without a shell. Its errors include neither the arguments

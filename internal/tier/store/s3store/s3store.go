@@ -201,6 +201,8 @@ func (s *Store) list(ctx context.Context, prefix string, recursive bool) iter.Se
 			// Callers delete what is listed, so a key outside the prefix must never reach them.
 			if err = s.explain(ctx, entry.Err); err == nil && !strings.HasPrefix(entry.Key, options.Prefix) {
 				err = s.notS3("a listing has a key outside the requested prefix")
+			} else if errors.Is(err, store.ErrNotFound) {
+				err = s.notS3("a listing was taken for the name of an object, as happens if the address includes the bucket")
 			}
 			if err != nil {
 				break
