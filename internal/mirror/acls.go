@@ -64,11 +64,15 @@ func (l *Link) syncACLs(ctx context.Context, topics []string, rejected rejectedR
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil
 	}
+	if passing.IsUnsupported(err) {
+		l.reportACLs([]string{"permissions are not copied: the source does not offer Kafka's ACL requests"})
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("ACLs of the source: %w", err)
 	}
 	ours, err := describeACLs(ctx, l.targetClient)
-	if errors.Is(err, kerr.SecurityDisabled) {
+	if errors.Is(err, kerr.SecurityDisabled) || passing.IsUnsupported(err) {
 		if len(theirs) > 0 {
 			l.reportACLs([]string{"ACLs are not copied: the target has no authorizer"})
 		}

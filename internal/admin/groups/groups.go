@@ -67,7 +67,7 @@ func describeConsumers(ctx context.Context, client *kgo.Client, id string) (Grou
 	found, err := kadm.NewClient(client).DescribeConsumerGroups(ctx, id)
 	d := found[id]
 	err = cmp.Or(err, d.Err)
-	if isUnsupported(err) {
+	if passing.IsUnsupported(err) {
 		return Group{}, kerr.GroupIDNotFound // Such a broker has only classic groups.
 	}
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/internal/base/passing"
 	"odradek/internal/base/quote"
 	"odradek/internal/protocol/configrpc"
 	"odradek/internal/protocol/errorcode"
@@ -51,7 +52,7 @@ func Configurable(ctx context.Context, client *kgo.Client) (ids []string, err er
 	req := kmsg.NewPtrListConfigResourcesRequest()
 	req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}
 	resp, err := req.RequestWith(ctx, client)
-	if err != nil && !isUnsupported(err) {
+	if err != nil && !passing.IsUnsupported(err) {
 		return nil, err
 	}
 	if err == nil && resp.Version >= 1 && resp.ErrorCode == 0 {

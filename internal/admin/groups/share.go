@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/base/passing"
 	"odradek/internal/protocol/finished"
 	"odradek/internal/protocol/problem"
 )
@@ -50,7 +51,7 @@ func fetchShare(ctx context.Context, client *kgo.Client, id string, withFinished
 		finished.Ranges{}.Attach(&req.Groups[0].UnknownTags)
 	}
 	resp, err := req.RequestWith(ctx, client)
-	if isUnsupported(err) {
+	if passing.IsUnsupported(err) {
 		err = fmt.Errorf("the cluster has no share groups: %w", kerr.UnsupportedVersion)
 	}
 	if err != nil || len(resp.Groups) != 1 {
@@ -70,11 +71,6 @@ func fetchShare(ctx context.Context, client *kgo.Client, id string, withFinished
 }
 
 var errNoResult = errors.New("the broker's response omits the group")
-
-// isUnsupported reports whether a broker lacks an API. franz-go does not export that error.
-func isUnsupported(err error) bool {
-	return errors.Is(err, kerr.UnsupportedVersion) || err != nil && strings.Contains(err.Error(), "broker is too old")
-}
 
 func commitShare(ctx context.Context, client *kgo.Client, id string, positions kadm.Offsets) error {
 	if len(positions) == 0 {

@@ -12,6 +12,7 @@ import (
 
 	"odradek/internal/admin/acls"
 	"odradek/internal/admin/doctor"
+	"odradek/internal/base/passing"
 	"odradek/internal/mirror"
 )
 
@@ -27,6 +28,9 @@ func (c *checker) checkACLs(ctx context.Context) {
 	})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		c.add(Task, "the cluster has no authorizer, so a switch can't stop its producers", "Stop them yourself when the switch asks for it")
+	} else if passing.IsUnsupported(err) {
+		c.add(Task, "the cluster does not offer Kafka's ACL requests, so its permissions are not copied, and a switch can't stop its producers",
+			"Add ACLs on odradek, and stop the producers yourself when the switch asks for it")
 	} else if err != nil {
 		c.addUnchecked("the ACLs", "Describe on the cluster", err)
 	}

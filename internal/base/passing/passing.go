@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,11 +26,16 @@ func Is(err error) bool {
 	return slices.ContainsFunc(transientErrors, func(each error) bool { return errors.Is(err, each) })
 }
 
-// IsPermanent reports whether err is a Kafka error that is not retriable. An idempotent request may
-// be repeated after any other error, including a timeout or a broken connection.
+// IsPermanent reports whether err is a Kafka error that is not retriable, or a missing API. An
+// idempotent request may be repeated after any other error, including a timeout or a broken connection.
 func IsPermanent(err error) bool {
 	code, ok := errors.AsType[*kerr.Error](err)
-	return ok && !code.Retriable
+	return ok && !code.Retriable || IsUnsupported(err)
+}
+
+// IsUnsupported reports whether a broker lacks an API. franz-go does not export that error.
+func IsUnsupported(err error) bool {
+	return errors.Is(err, kerr.UnsupportedVersion) || err != nil && strings.Contains(err.Error(), "broker is too old")
 }
 
 // IsRejection reports whether a cluster has permanently rejected one item, such as a topic or a
