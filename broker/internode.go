@@ -20,8 +20,15 @@ import (
 )
 
 // openNetworks creates the networks on which this node connects to other nodes, with the encryption
-// and authentication that their listeners require.
+// and authentication that their listeners require. It fails if other nodes would reject this one.
 func (b *Broker) openNetworks() error {
+	if err := b.openNodeNetworks(); err != nil {
+		return err
+	}
+	return b.checkOwnCertificates()
+}
+
+func (b *Broker) openNodeNetworks() error {
 	var err error
 	if b.users, err = newUsers(b.options.Static.InitialUsers(), b.node.Tokens.Secret); err != nil {
 		return err

@@ -18,8 +18,9 @@ type loading struct {
 	settings []config.Property // the repaired copy
 	errs     []error
 	warnings []string
+	static   *config.Static
 	node     config.Node
-	complete bool // all stages have run, and node is valid
+	complete bool // all stages have run, and static and node are valid
 }
 
 // attemptsMax bounds the repairs, in case two of them undo each other.
@@ -31,7 +32,7 @@ func load(settings []config.Property) loading {
 		static, warnings, err := config.Load(l.settings)
 		l.warnings = warnings
 		if err == nil {
-			l.node, l.complete = static.Node(), true
+			l.static, l.node, l.complete = static, static.Node(), true
 			break
 		}
 		before := slices.Clone(l.settings)

@@ -8,7 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/broker"
 	"odradek/broker/config"
+	"odradek/broker/env"
+	"odradek/broker/env/memenv"
+	"odradek/broker/secure"
 	"odradek/broker/secure/tlsnet"
 	"odradek/internal/node/kafkaenv"
 	"odradek/internal/node/providers"
@@ -24,6 +28,9 @@ func (c *checker) checkFile() {
 	c.checkIgnoredFeatures(c.File)
 	c.checkQuorum(c.File, l)
 	c.checkTLS(l.node)
+	if l.complete {
+		c.checkNodeLogins(l.static)
+	}
 }
 
 // addErrors reports the errors of loading the settings.
@@ -119,3 +126,24 @@ func (c *checker) checkTLS(node config.Node) {
 		}
 	}
 }
+
+// checkNodeLogins runs the part of a node's start that sets up its connections to other nodes.
+func (c *checker) checkNodeLogins(static *config.Static) {
+	err := broker.CheckSecurity(broker.Options{
+		Env: env.Env{Net: memenv.NewNet(), Disk: memenv.NewDisk()}, Static: static, Logger: slog.New(slog.DiscardHandler),
+		TLS: func(inner env.Net, settings config.TLS, logger *slog.Logger) (secure.TLSNet, error) {
+			if network, err := tlsnet.Open(inner, settings, logger); err == nil {
+				return network, nil
+			}
+			return unloadedTLS{inner}, nil
+		},
+	})
+	if err != nil {
+		c.add(Obstacle, err.Error(), remedyFor(""))
+	}
+}
+
+// unloadedTLS stands in for a network whose key stores checkTLS reports, so that they hide no other error.
+type unloadedTLS struct{ env.Net }
+
+func (unloadedTLS) Set(config.TLS) error { return errors.ErrUnsupported }

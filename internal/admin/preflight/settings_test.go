@@ -42,6 +42,10 @@ func TestAllObstaclesOfAFileAreListedAtOnce(t *testing.T) {
 			file:      []string{"broker.id=1", "zookeeper.connect=a:2181,b:2181", "log.dirs=" + dir},
 			obstacles: []string{"controller.quorum.voters="},
 		},
+		"cluster whose nodes are no super users": {
+			file:      []string{"broker.id=1", "controller.quorum.voters=1@a:9093,2@b:9093", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found=true"},
+			obstacles: []string{"super.users"},
+		},
 		"cluster whose ZooKeeper was only removed": {file: []string{"broker.id=1", "default.replication.factor=3"}, obstacles: []string{"controller.quorum.voters="}},
 		"errors in every stage of loading": {
 			file: []string{"broker.id=-1", "log.segment.bytes=1000", "authorizer.class.name=org.example.Ranger", "create.topic.policy.class.name=org.example.Policy",
