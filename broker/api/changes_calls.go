@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -54,7 +55,7 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 		result = h.keptTopics(c, img, listing)
 	case op == changes.OpReplace && img.Level() < metadata.Level46:
 		err = callErrorf(kerr.UnsupportedVersion, "a topic can be replaced once the upgrade is finalized (odradek cluster upgrade finalize)")
-	case slices.Contains([]backuprpc.Operation{changes.OpRestore, changes.OpErase, changes.OpReplace, changes.OpAppended}, op) && json.Unmarshal(body, &target) == nil:
+	case slices.Contains([]backuprpc.Operation{changes.OpRestore, changes.OpErase, changes.OpReplace, changes.OpAppended, changes.OpClaim}, op) && json.Unmarshal(body, &target) == nil:
 		err = h.changeKept(ctx, c, op, target)
 	default:
 		err = callErrorf(kerr.InvalidRequest, "call %d is unknown or malformed", op)
@@ -64,6 +65,9 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 
 // callBytesMax limits the body of a call, which has a few names.
 const callBytesMax = 16 << 10
+
+// claimOwnerBytesMax limits what a client can store in the metadata with a claim.
+const claimOwnerBytesMax = 64
 
 // filterChange reports whether the client may see a change, and removes the items that it may not
 // see. The permissions are those for describing the resource's current state.
@@ -111,7 +115,7 @@ func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (
 			Mirror: t.Configs()[config.MirrorSource] != "" || t.DisplacedFrom() != "" && t.WasMirror(),
 		}
 		if topic.DisplacedFrom != "" {
-			topic.DisplacedMs = t.DisplacedMs()
+			topic.DisplacedMs, topic.DisplacedBy, topic.Claim = t.DisplacedMs(), t.DisplacedBy(), t.Claim()
 		}
 		if holder := img.Topic(t.Name()); holder != nil && kept.Find(img, holder.ID).RestoredMs() >= t.DeletedMs() {
 			topic.HolderDeletedMs = kept.Find(img, holder.ID).DeletedMs()
@@ -136,9 +140,9 @@ func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (
 	return topics
 }
 
-// changeKept restores or erases a deleted topic, or marks it as appended. A restore could put its
+// changeKept restores or erases a deleted topic, or records the progress of its append. A restore could put its
 // records under a name with other readers, so it needs Read on the old name. Renaming a topic needs
-// Delete on it, and so does the mark, after which nothing warns of its deletion.
+// Delete on it, and so does the progress, because nothing appends or warns of the records before it.
 func (h *Handler) changeKept(ctx context.Context, c call, op backuprpc.Operation, target changes.Target) error {
 	id, _ := metadata.ParseID(target.TopicID)
 	img, erase, replace := h.Controller.Image(), op == changes.OpErase, op == changes.OpReplace
@@ -150,18 +154,26 @@ func (h *Handler) changeKept(ctx context.Context, c call, op backuprpc.Operation
 	if t.WouldBeDisplaced(img, target.Name) {
 		aclName = t.Name()
 	}
+	oldACLName := cmp.Or(t.DisplacedFrom(), t.Name())
+	if aclName == t.Name() {
+		aclName = oldACLName
+	}
 	req := &history.Request{TopicID: id, Erase: erase, Replace: replace, ValidateOnly: target.ValidateOnly, Origin: &changes.Origin{Actor: c.actor(), Action: changes.Erase}}
 	switch {
 	case !t.Exists() || !h.authorizeTopic(c, OpDescribe, t.Name()):
 		return callErrorf(kerr.UnknownTopicID, "the deleted topic is not kept, or you may not see it")
-	case op == changes.OpAppended && !may(OpDelete, t.Name()):
+	case (op == changes.OpAppended || op == changes.OpClaim) && !may(OpDelete, t.Name()):
 		return callErrorf(kerr.TopicAuthorizationFailed, "appending needs the permission Delete on topic %s", t.DisplacedFrom())
 	case op == changes.OpAppended:
 		req.Appended = true
+	case op == changes.OpClaim && (target.Claim == nil || target.Claim.Owner == "" || len(target.Claim.Owner) > claimOwnerBytesMax):
+		return callErrorf(kerr.InvalidRequest, "a claim needs an owner of at most %d bytes", claimOwnerBytesMax)
+	case op == changes.OpClaim:
+		req.Claim = target.Claim
 	case erase && !may(OpDelete, t.Name()):
-		return callErrorf(kerr.TopicAuthorizationFailed, "erasing needs the permission Delete on topic %s", t.Name())
+		return callErrorf(kerr.TopicAuthorizationFailed, "erasing needs the permission Delete on topic %s", oldACLName)
 	case !erase && (!h.authorizeTopic(c, OpRead, t.Name()) || !may(OpCreate, aclName)):
-		return callErrorf(kerr.TopicAuthorizationFailed, "restoring needs the permissions Read on topic %s and Create on topic %s", t.Name(), aclName)
+		return callErrorf(kerr.TopicAuthorizationFailed, "restoring needs the permissions Read on topic %s and Create on topic %s", oldACLName, aclName)
 	case replace && !may(OpDelete, target.Name):
 		return callErrorf(kerr.TopicAuthorizationFailed, "replacing needs the permission Delete on topic %s", target.Name)
 	case replace && live != nil && (!h.authorizeTopic(c, OpRead, live.Name) || !may(OpDelete, live.Name)):

@@ -140,6 +140,8 @@ func (p *Plan) handleHistory(req *history.Request) *history.Response {
 		if record := t.OutcomeRecord(*req.Outcome); record != nil {
 			p.add(record)
 		}
+	case req.Claim != nil:
+		f = p.claimAppend(t, *req.Claim, req.ValidateOnly)
 	case req.Appended:
 		if t.DisplacedFrom() != "" && !t.IsAppended() && !req.ValidateOnly {
 			p.add(t.AppendedRecord())
@@ -170,6 +172,9 @@ func (p *Plan) restoreKept(t kept.Topic, name string, validateOnly bool) *failur
 	p.addKept(t, name, 0)
 	if displaced {
 		p.addAll(t.DisplacedRecords(t.Name()))
+		if holder := p.image().Topic(t.Name()); holder != nil {
+			p.add(t.DisplacedByRecord(holder.ID))
+		}
 	}
 	return nil
 }

@@ -28,7 +28,8 @@ func (p *Plan) replaceWithKept(t kept.Topic, name string, validateOnly bool) *fa
 			epochMin = max(epochMin, partition.LeaderEpoch+1)
 		}
 		p.renameTopic(newer, p.displacedName(newer), 0)
-		p.addAll(kept.Find(p.image(), newer.ID).DisplacedRecords(name))
+		displaced := kept.Find(p.image(), newer.ID)
+		p.addAll(append(displaced.DisplacedRecords(name), displaced.DisplacedByRecord(t.ID)))
 	}
 	if live != nil {
 		p.renameTopic(live, name, epochMin)

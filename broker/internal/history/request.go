@@ -30,6 +30,8 @@ type Request struct {
 	// Appended records that a displaced topic's records have been appended. Release 0.7.0 rejects it
 	// as a restore without a name.
 	Appended bool `json:",omitempty"`
+	// Claim starts, renews or ends an append. Release 0.7.0 rejects it likewise.
+	Claim *changes.Claim `json:",omitempty"`
 
 	TopicID      metadata.UUID   `json:",omitzero"`
 	Origin       *changes.Origin `json:",omitempty"`

@@ -6,16 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/metadata"
 	"odradek/internal/admin/topicinfo"
-	"odradek/internal/base/passing"
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/cli/remote"
 	"odradek/internal/protocol/changes"
@@ -39,7 +37,7 @@ func (u *undoer) planAppend(ctx context.Context) error {
 		switch {
 		case !selected:
 		case t.AwaitsAppend():
-			if err := u.planOneAppend(ctx, t); err != nil {
+			if err := u.planOneAppend(ctx, t, topics); err != nil {
 				return fmt.Errorf("append %s to %s: %w", t.currentName(), t.DisplacedFrom, err)
 			}
 		case t.LiveAs == "" || t.DisplacedFrom == "":
@@ -54,7 +52,7 @@ func (u *undoer) planAppend(ctx context.Context) error {
 		return fmt.Errorf("there is nothing to append to %s: no topic that --replace has renamed still awaits that, or you may not see it. "+
 			"If such a topic was deleted without an append, and has expired since, its records are lost; odradek changes shows its deletion", u.topic)
 	}
-	addf(&u.Notes, "The records keep their keys, headers and timestamps. %s If this command is interrupted, repeating it appends records twice.", appendEffects)
+	addf(&u.Notes, "The records keep their keys, headers and timestamps. %s If this command is interrupted, repeating it continues, and may append the last MiB twice.", appendEffects)
 	return nil
 }
 
@@ -68,20 +66,21 @@ type appender struct {
 	*undoer
 	source     *keptTopic
 	partitions int // of the target
-	compacted  bool
+	rules      targetRules
+	// claim is the last one that the controller has accepted or, before that, where the append starts.
+	claim changes.Claim
 	// copiers has one element for each partition of the source, once that has been inspected.
 	copiers []*copier
 	records int64
 }
 
-func (u *undoer) planOneAppend(ctx context.Context, t *keptTopic) error {
-	// The source has the target's ACLs. If it could not be deleted, the command would fail at its end.
-	err := topicinfo.Require(ctx, u.client, t.DisplacedFrom, kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDelete, kmsg.ACLOperationDescribeConfigs)
-	if err != nil {
-		return err
-	}
+func (u *undoer) planOneAppend(ctx context.Context, t *keptTopic, all []*keptTopic) error {
 	a := &appender{undoer: u, source: t}
-	if err := a.checkTarget(ctx); err != nil {
+	err := a.checkTarget(ctx, all)
+	if err == nil {
+		err = a.planClaim(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	if t.LiveAs == "" {
@@ -98,32 +97,71 @@ func (u *undoer) planOneAppend(ctx context.Context, t *keptTopic) error {
 func (a *appender) planRestoreSource(ctx context.Context) error {
 	t := a.source
 	addf(&a.Steps, "Restore topic %s, which was deleted at %s without a recorded append. Append its records to %s, and delete it again.", t.Name, formatTime(t.DeletedMs), t.DisplacedFrom)
+	if t.DisplacedBy == "" && t.Claim == nil {
+		addf(&a.Conflicts, "Release 0.7.0 has renamed or deleted %s, and does not record an append. If %s has its records already, this would duplicate them. "+
+			"In that case, run this instead: odradek undo --topic %s --erase", t.Name, t.DisplacedFrom, t.Name)
+	}
 	a.findMissingLogs(t)
 	return a.addCall(ctx, changes.OpRestore, changes.Target{TopicID: t.ID, Name: t.Name})
 }
 
-// checkTarget reads the partitions and the settings of the topic that is appended to.
-func (a *appender) checkTarget(ctx context.Context) error {
-	topic := a.source.DisplacedFrom
-	_, ends, err := a.bounds(ctx, topic)
-	if err != nil {
+// checkTarget identifies the topic that is appended to, and reads its partitions and its settings.
+func (a *appender) checkTarget(ctx context.Context, all []*keptTopic) error {
+	name := a.source.DisplacedFrom
+	resp, err := remote.Metadata(ctx, a.client, name)
+	if err != nil || len(resp.Topics) != 1 {
+		return cmp.Or[error](err, kerr.UnknownTopicOrPartition)
+	}
+	holder := resp.Topics[0]
+	a.claim = changes.Claim{Owner: a.owner, TargetID: metadata.FormatID(holder.TopicID)}
+	if holder.ErrorCode == 0 || holder.ErrorCode == kerr.UnknownTopicOrPartition.Code {
+		if err := a.checkIdentity(all); err != nil {
+			return err
+		}
+	}
+	// The source has the target's ACLs. If it could not be deleted, the command would fail at its end.
+	err = topicinfo.Require(ctx, a.client, name, kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDelete, kmsg.ACLOperationDescribeConfigs)
+	if err := cmp.Or(err, kerr.ErrorForCode(holder.ErrorCode)); err != nil {
 		return err
 	}
-	a.partitions = len(ends)
-	described, err := kadm.NewClient(a.client).DescribeTopicConfigs(ctx, topic)
-	settings, missing := described.On(topic, nil)
-	if err := cmp.Or(err, missing, settings.Err); err != nil {
-		return fmt.Errorf("read the settings of %s: %w", topic, err)
+	a.partitions = len(holder.Partitions)
+	if err := remote.CheckLeaders(name, holder.Partitions, -1); err != nil {
+		return err
 	}
-	for _, c := range settings.Configs {
-		if limit, err := strconv.ParseInt(c.MaybeValue(), 10, 32); err == nil && c.Key == "max.message.bytes" {
-			a.batchLimits.Store(topic, int32(limit))
+	return a.readRules(ctx, holder.Partitions)
+}
+
+// checkIdentity checks that the name still belongs to the topic to which the source has ceded it, or to
+// one that has displaced that topic in turn. all holds the kept and the renamed topics.
+func (a *appender) checkIdentity(all []*keptTopic) error {
+	name, id := a.source.DisplacedFrom, a.source.DisplacedBy
+	var lost *keptTopic
+	for range all {
+		at := slices.IndexFunc(all, func(t *keptTopic) bool {
+			if id == "" { // release 0.7.0 does not record it
+				return t.Name == name && t.DisplacedFrom == "" && t.DeletedMs > a.source.displacedMs()
+			}
+			return t.ID == id
+		})
+		if at < 0 {
+			break
+		} else if all[at].DisplacedFrom == "" {
+			lost = all[at]
+			break
 		}
-		if c.Key == "cleanup.policy" && c.MaybeValue() != "delete" {
-			addf(&a.Conflicts, "%s is compacted. If a key was written after the replacement, compaction deletes that value in favour of the appended, older one. "+
-				"Records without a key get an empty one, so only the last of them remains.", topic)
-			a.compacted = true
+		id = all[at].DisplacedBy
+	}
+	switch {
+	case id == a.claim.TargetID:
+	case lost != nil:
+		selector := lost.Name
+		if lost.LiveAs != "" {
+			selector = lost.ID
 		}
+		return fmt.Errorf("the restored topic %s (%s) was deleted again at %s. First run odradek undo --topic=%s --replace, and then repeat this command, which appends the newer topics in their order",
+			name, lost.ID, formatTime(lost.DeletedMs), selector)
+	case id != "":
+		addf(&a.Conflicts, "The restored topic %s (%s) was deleted again, and is no longer kept. The records would go to another topic of that name, after its newer ones.", name, id)
 	}
 	return nil
 }
@@ -135,40 +173,52 @@ func (a *appender) inspectSource(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var keys *keyPlacer
-	if a.partitioner != "" || a.partitions != len(ends) && a.partitions > 1 {
-		keys = &keyPlacer{appender: a}
-	}
+	keys := &keyPlacer{appender: a}
 	var copiers []*copier
 	var records int64
 	for index := range int32(len(ends)) {
-		c := &copier{
-			client: a.client, from: from, to: to, index: index, next: starts[index].Offset, end: ends[index].Offset,
-			partitions: a.partitions, keys: keys, needsKeys: a.compacted,
+		c := &copier{client: a.client, from: from, to: to, index: index, next: starts[index].Offset, end: ends[index].Offset, keys: keys, rules: &a.rules}
+		if index < a.claim.Partition {
+			continue
+		} else if index == a.claim.Partition {
+			c.next = max(c.next, a.claim.Offset)
 		}
-		count, err := c.inspect(ctx, int(a.batchBytesMax(to)))
+		count, err := c.inspect(ctx)
 		if err != nil {
 			return err
 		}
 		records, copiers = records+count, append(copiers, c)
 	}
-	if keys != nil && keys.evidence != "" {
-		addf(&a.Notes, "Keys are assigned to the %d partitions of %s by %s: %s.", a.partitions, to, strings.Join(keys.candidates, " or "), keys.evidence)
+	if err := keys.decide(len(ends)); err != nil {
+		return err
 	}
 	a.copiers, a.records = copiers, records
 	return nil
 }
 
-func (a *appender) copyAll(ctx context.Context) error {
+func (a *appender) copyAll(ctx context.Context) (err error) {
 	if a.copiers == nil {
 		if err := a.retry(ctx, a.inspectSource); err != nil {
 			return err
 		}
 	}
-	for _, c := range a.copiers {
-		for c.next < c.end {
-			if err := a.retry(ctx, c.copyChunk); err != nil {
-				return fmt.Errorf("append %s-%d from offset %d (repeating the command appends the earlier records again): %w", c.from, c.index, c.next, err)
+	defer func() {
+		if err != nil {
+			a.releaseClaim(ctx)
+		}
+	}()
+	for i, c := range a.copiers {
+		step := func(ctx context.Context) error {
+			if err := a.renewClaim(ctx, c); err != nil || c.next >= c.end {
+				return err
+			}
+			return c.copyChunk(ctx)
+		}
+		// The last step only renews the claim, which shows that no other append or target has interfered.
+		for last := false; !last && (c.next < c.end || i == len(a.copiers)-1); {
+			last = c.next >= c.end
+			if err := a.retry(ctx, step); err != nil {
+				return fmt.Errorf("append %s-%d from offset %d: %w", c.from, c.index, c.next, err)
 			}
 		}
 	}
@@ -176,7 +226,7 @@ func (a *appender) copyAll(ctx context.Context) error {
 }
 
 // retry runs a step that reads the source, and restores the source whenever it is missing. A tool may
-// also delete it halfway, and repeating the command would then append the earlier records again.
+// also delete it halfway.
 func (a *appender) retry(ctx context.Context, step func(context.Context) error) error {
 	restore := changes.Target{TopicID: a.source.ID, Name: a.source.currentName()}
 	return a.retrier.Do(ctx, a.client, nil, func() error {
@@ -200,7 +250,7 @@ func isUnknownTopic(err error) bool {
 func (u *undoer) retireDisplaced(ctx context.Context, t *keptTopic) error {
 	target := changes.Target{TopicID: t.ID}
 	_, err := changes.CallAny[any](ctx, u.client, changes.OpAppended, target)
-	unsupported := passing.IsRejection(err) && !errors.Is(err, kerr.TopicAuthorizationFailed)
+	unsupported := isUnknownCall(err)
 	if err != nil && !unsupported && !isUnknownTopic(err) {
 		return err
 	}

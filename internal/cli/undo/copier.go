@@ -21,54 +21,36 @@ const (
 
 // copier appends the committed records of a partition to another topic.
 type copier struct {
-	client     *kgo.Client
-	from, to   string
-	index      int32
-	next       int64 // the records before it are acknowledged, so a retry continues there
-	end        int64
-	partitions int // of to
-	// keys is nil if a key keeps its partition number.
-	keys      *keyPlacer
-	needsKeys bool
+	client   *kgo.Client
+	from, to string
+	index    int32
+	next     int64 // the records before it are acknowledged, so a retry continues there
+	end      int64
+	keys     *keyPlacer
+	rules    *targetRules
 }
 
-// inspect counts the records before end, without advancing the caller's copier. It fails if one is
-// too large or has no partition, because an append that stops halfway leads to duplicates.
-func (c copier) inspect(ctx context.Context, batchBytesMax int) (count int64, err error) {
+// inspect counts the records before end and shows their keys to c.keys, without advancing the caller's
+// copier. It fails if the target would reject one.
+func (c copier) inspect(ctx context.Context) (count int64, err error) {
 	for c.next < c.end {
 		records, next, err := c.readChunk(ctx)
 		if err != nil {
 			return 0, err
 		}
+		now := time.Now()
 		for _, r := range records {
-			if size := batchBytes(r); size > batchBytesMax {
-				return 0, fmt.Errorf("the record at offset %d of partition %d is too large without compression; first run: odradek config alter --topic %s --add-config max.message.bytes=%d",
-					r.Offset, c.index, c.to, 2*size)
+			if problem, setting := c.rules.check(r, now); problem != "" {
+				return 0, fmt.Errorf("the record at offset %d of partition %d is %s; first run: odradek config alter --topic %s --add-config %s",
+					r.Offset, c.index, problem, c.to, setting)
 			}
-			if _, err := c.partitionOf(ctx, r); err != nil {
+			if err := c.keys.observe(ctx, r.Key, c.index); err != nil {
 				return 0, err
 			}
 		}
 		count, c.next = count+int64(len(records)), next
 	}
 	return count, nil
-}
-
-func (c *copier) partitionOf(ctx context.Context, r *kgo.Record) (int32, error) {
-	if c.keys == nil || r.Key == nil {
-		return c.index % int32(c.partitions), nil
-	}
-	return c.keys.place(ctx, r.Key)
-}
-
-// batchBytes returns an upper bound for the size of a batch with only this record.
-func batchBytes(r *kgo.Record) int {
-	const batchOverhead, headerOverhead = 100, 10
-	size := batchOverhead + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += headerOverhead + len(h.Key) + len(h.Value)
-	}
-	return size
 }
 
 func (c *copier) readChunk(ctx context.Context) ([]*kgo.Record, int64, error) {
@@ -89,12 +71,8 @@ func (c *copier) copyChunk(ctx context.Context) error {
 		return err
 	}
 	for i, r := range records {
-		index, err := c.partitionOf(ctx, r)
-		if err != nil {
-			return err
-		}
-		records[i] = &kgo.Record{Topic: c.to, Partition: index, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
-		if c.needsKeys && r.Key == nil {
+		records[i] = &kgo.Record{Topic: c.to, Partition: c.keys.place(r.Key, c.index), Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
+		if c.rules.needsKeys && r.Key == nil {
 			records[i].Key = []byte{}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"hash/fnv"
+	"hash/maphash"
 	"maps"
 	"slices"
 	"strings"
@@ -31,7 +32,10 @@ var partitioners = map[string]partitioner{
 	},
 }
 
-const partitionerChoices = "murmur2 (Java, franz-go, KafkaJS), crc32 (librdkafka) or fnv1a (sarama)"
+// keepNumbers is the value of --partitioner with which each record keeps its partition number.
+const keepNumbers = "keep"
+
+const partitionerChoices = "murmur2 (Java, franz-go, KafkaJS), crc32 (librdkafka), fnv1a (sarama) or keep (the same partition numbers)"
 
 const (
 	// sampleOffsets is how many offsets of each partition are read to find the partitioner.
@@ -39,6 +43,10 @@ const (
 	// fitMin is the share of the sampled keys that a partitioner must explain. It allows for a few
 	// records from other producers, such as an operator's tool.
 	fitMin = 0.9
+	// convincingKeys is the size of a sample that no partitioner fits by chance.
+	convincingKeys = 20
+	// trackedKeysMax limits how many keys of the source are compared with its other records.
+	trackedKeysMax = 100_000
 )
 
 // placement is a key in a partition.
@@ -49,11 +57,7 @@ type placement struct {
 
 // findPartitioners returns the names of the partitioners that may have placed the keys of the target,
 // and a description of the evidence. It returns all of them if the target has no keys.
-func (a *appender) findPartitioners(ctx context.Context) (names []string, evidence string, err error) {
-	sample, err := a.sampleKeys(ctx)
-	if err != nil {
-		return nil, "", fmt.Errorf("read the keys of %s: %w", a.source.DisplacedFrom, err)
-	}
+func (a *appender) findPartitioners(sample map[placement]bool) (names []string, evidence string) {
 	var counts []string
 	for _, name := range slices.Sorted(maps.Keys(partitioners)) {
 		fits := 0
@@ -67,7 +71,7 @@ func (a *appender) findPartitioners(ctx context.Context) (names []string, eviden
 		}
 		counts = append(counts, fmt.Sprintf("%s fits %d", name, fits))
 	}
-	return names, fmt.Sprintf("of %d keys in %s, %s", len(sample), a.source.DisplacedFrom, strings.Join(counts, ", ")), nil
+	return names, fmt.Sprintf("of %d keys in %s, %s", len(sample), a.source.DisplacedFrom, strings.Join(counts, ", "))
 }
 
 // sampleKeys reads the last keys that the target got before the replacement. Older ones may precede an
@@ -104,31 +108,87 @@ func (a *appender) sampleKeys(ctx context.Context) (map[placement]bool, error) {
 	return sample, nil
 }
 
-// keyPlacer finds the target's partition for each key of the source. It needs a partitioner only once
-// it gets a key, and accepts several as long as they agree.
+// keyPlacer finds the target's partition for each key of the source. It observes all keys before it
+// decides. Equal numbers of partitions prove nothing, because the source may have had fewer at first.
 type keyPlacer struct {
 	*appender
+	// sample is nil until the source has shown a key.
+	sample     map[placement]bool
 	candidates []string
-	// evidence is empty until the candidates are known.
-	evidence string
+	evidence   string
+	// misfits holds the candidates that put a key of the source into another partition than it is in.
+	misfits map[string]bool
+	// seen maps the hashes of keys, of the sample and of the source, to a partition that has them.
+	seen map[uint64]int32
+	seed maphash.Seed
+	// shared is set if a key has the same partition in both topics, and split if a key has several.
+	shared, split bool
+	// ambiguous is set if the candidates disagree about a key.
+	ambiguous bool
+	// chosen is nil if the records keep their partition numbers.
+	chosen partitioner
 }
 
-func (p *keyPlacer) place(ctx context.Context, key []byte) (index int32, err error) {
-	if p.evidence == "" {
-		if p.candidates, p.evidence, err = p.findPartitioners(ctx); err != nil {
-			return 0, err
+// observe takes note of a key in a partition of the source.
+func (p *keyPlacer) observe(ctx context.Context, key []byte, index int32) (err error) {
+	if key == nil || p.partitions == 1 || p.partitioner != "" {
+		return nil
+	}
+	if p.sample == nil {
+		if p.sample, err = p.sampleKeys(ctx); err != nil {
+			return fmt.Errorf("read the keys of %s: %w", p.source.DisplacedFrom, err)
 		}
-		if p.partitioner != "" {
-			p.candidates = []string{p.partitioner}
+		p.candidates, p.evidence = p.findPartitioners(p.sample)
+		p.misfits, p.seen, p.seed = map[string]bool{}, map[uint64]int32{}, maphash.MakeSeed()
+		for each := range p.sample {
+			p.seen[maphash.String(p.seed, each.key)] = each.index
 		}
 	}
-	ambiguous := len(p.candidates) == 0
+	var previous int32
 	for i, name := range p.candidates {
 		chosen := partitioners[name](key, p.partitions)
-		ambiguous, index = ambiguous || i > 0 && chosen != index, chosen
+		p.ambiguous, previous = p.ambiguous || i > 0 && chosen != previous, chosen
+		if chosen != index && len(key) > 0 { // librdkafka spreads empty keys
+			p.misfits[name] = true
+		}
 	}
-	if ambiguous {
-		return 0, fmt.Errorf("the topics have different numbers of partitions, and the producers' partitioner is unknown: %s. Choose it with --partitioner: %s", p.evidence, partitionerChoices)
+	hash := maphash.Bytes(p.seed, key)
+	switch other, known := p.seen[hash]; {
+	case len(key) == 0:
+	case p.sample[placement{string(key), index}]:
+		p.shared = true
+	case known:
+		p.split = p.split || other != index
+	case len(p.seen) < len(p.sample)+trackedKeysMax:
+		p.seen[hash] = index
 	}
-	return index, nil
+	return nil
+}
+
+// decide chooses how to place the keys of a source with the given number of partitions.
+func (p *keyPlacer) decide(sourcePartitions int) error {
+	equal, to := sourcePartitions == p.partitions, p.source.DisplacedFrom
+	switch {
+	case p.partitioner == keepNumbers && sourcePartitions > p.partitions:
+		return fmt.Errorf("the records can't keep their partition numbers, because %s has only %d of the %d partitions", to, p.partitions, sourcePartitions)
+	case p.partitioner != "":
+		p.chosen = partitioners[p.partitioner]
+	case p.sample == nil:
+	case equal && len(p.misfits) < len(p.candidates), equal && len(p.candidates) == 0 && p.shared && !p.split:
+		addf(&p.Notes, "The records keep their partition numbers, which agree with the keys of %s.", to)
+	case len(p.candidates) > 0 && !p.ambiguous && (!equal || p.split || len(p.sample) >= convincingKeys):
+		p.chosen = partitioners[p.candidates[0]]
+		addf(&p.Notes, "Keys are assigned to the %d partitions of %s by %s: %s.", p.partitions, to, strings.Join(p.candidates, " or "), p.evidence)
+	default:
+		return fmt.Errorf("the keys show neither that the records can keep their partition numbers, nor the producers' partitioner: %s. Choose it with --partitioner: %s", p.evidence, partitionerChoices)
+	}
+	return nil
+}
+
+// place returns the target's partition for a key in a partition of the source.
+func (p *keyPlacer) place(key []byte, index int32) int32 {
+	if p.chosen == nil || key == nil {
+		return index % int32(p.partitions)
+	}
+	return p.chosen(key, p.partitions)
 }

@@ -44,6 +44,10 @@ func (u *undoer) keptTopics(ctx context.Context, q changes.KeptQuery) ([]*keptTo
 				}
 			}
 			byID[t.ID].Appended = byID[t.ID].Appended || t.Appended // a broker may lag, or run 0.7.0
+			byID[t.ID].DisplacedBy = cmp.Or(byID[t.ID].DisplacedBy, t.DisplacedBy)
+			if known := byID[t.ID].Claim; known == nil || t.Claim != nil && t.Claim.RenewedMs > known.RenewedMs {
+				byID[t.ID].Claim = t.Claim
+			}
 			byID[t.ID].Missing = slices.DeleteFunc(byID[t.ID].Missing, func(index int32) bool {
 				return int(index) < len(t.Partitions) && t.Partitions[index].Local && slices.Contains(t.Partitions[index].Candidates, node)
 			})

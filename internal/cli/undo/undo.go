@@ -3,6 +3,7 @@ package undo
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,11 +58,13 @@ type undoer struct {
 	retrier remote.Retrier
 	// batchLimits maps the topics that --append writes to their max.message.bytes.
 	batchLimits sync.Map
+	// owner identifies this command in its claims to append.
+	owner string
 	plan
 }
 
 func undoCommand() *cobra.Command {
-	var u undoer
+	u := undoer{owner: rand.Text()}
 	command := &cobra.Command{
 		Use:   "undo [ID]",
 		Short: "Restore a deleted topic, a group's offsets, a setting or ACLs",
@@ -112,7 +115,7 @@ func undoCommand() *cobra.Command {
 			return errors.New("--group must not be empty")
 		case u.appends && u.topic == "":
 			return errors.New("--append needs --topic")
-		case flags.Changed("partitioner") && (!u.appends || partitioners[u.partitioner] == nil):
+		case flags.Changed("partitioner") && (!u.appends || partitioners[u.partitioner] == nil && u.partitioner != keepNumbers):
 			return fmt.Errorf("--partitioner needs --append, and must be %s", partitionerChoices)
 		case !u.execute:
 			remote.MarkDryRun(command)

@@ -24,6 +24,8 @@ const (
 	OpAppended backuprpc.Operation = 22
 	// OpDenied takes a list of permission.Need, and returns the indexes of those that are denied.
 	OpDenied backuprpc.Operation = 23
+	// OpClaim stores Target.Claim for a displaced topic. It fails with PRODUCER_FENCED if that append must stop.
+	OpClaim backuprpc.Operation = 24
 )
 
 // Query selects changes. A zero field matches all.
@@ -91,6 +93,10 @@ type KeptTopic struct {
 	DisplacedBase string `json:"displacedBase,omitempty"`
 	// DisplacedMs is the time at which it ceded DisplacedFrom. Release 0.7.0 does not report it.
 	DisplacedMs int64 `json:"displacedMs,omitempty"`
+	// DisplacedBy is the ID of the topic that got that name. Release 0.7.0 does not record it.
+	DisplacedBy string `json:"displacedBy,omitempty"`
+	// Claim is that of the last append, if one has started.
+	Claim *Claim `json:"claim,omitempty"`
 	// Appended is set once its records have been appended to that topic.
 	Appended bool `json:"appended,omitempty"`
 	// HolderDeletedMs is set if a restored topic has taken the name since. It is the time of that topic's
@@ -125,10 +131,27 @@ type Target struct {
 	// Name is the name under which the topic is restored.
 	Name         string
 	ValidateOnly bool
+	Claim        *Claim `json:",omitempty"`
+}
+
+// ClaimDuration is how long a claim excludes other appends after its last renewal.
+const ClaimDuration = 90 * time.Second
+
+// Claim is the exclusive right of one command to append a displaced topic, and its progress.
+type Claim struct {
+	Owner    string `json:"owner"`
+	TargetID string `json:"targetId"`
+	// The target has the records of all earlier partitions, and those before Offset in Partition.
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+	// Released is set if the owner has stopped.
+	Released bool `json:"released,omitempty"`
+	// RenewedMs is set by the controller.
+	RenewedMs int64 `json:"renewedMs,omitempty"`
 }
 
 // IsReadOnly reports whether a call is one of this package's and changes nothing.
 func IsReadOnly(op backuprpc.Operation, body []byte) bool {
 	var target Target
-	return op == OpHistory || op == OpKept || op == OpPastOffsets || op == OpDenied || (op == OpRestore || op == OpErase || op == OpReplace) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
+	return op == OpHistory || op == OpKept || op == OpPastOffsets || op == OpDenied || (op == OpRestore || op == OpErase || op == OpReplace || op == OpClaim) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
 }

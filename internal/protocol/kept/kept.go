@@ -17,6 +17,8 @@
 //	restored.ms     set once the topic exists again
 //	renamed         set if one batch has deleted and restored it; see rename.go
 //	displaced.from  the name that it has ceded to a restored topic
+//	displaced.by    the ID of that topic
+//	displaced.claim the changes.Claim of the last append, as JSON
 //	displaced.ms    when it ceded that name, if it has been deleted since
 //	displaced.done  set once its records have been appended to the restored topic
 //	former.mirror   set if it was a mirror topic until it was restored under another name

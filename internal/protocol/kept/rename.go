@@ -2,10 +2,12 @@ package kept
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"strings"
 
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/topicname"
 )
 
@@ -67,6 +69,27 @@ func (t Topic) DisplacedRecords(from string) []metadata.Record {
 	return []metadata.Record{t.set("displaced.from", from)}
 }
 
+// DisplacedBy returns the ID of the topic that got the name, or "" if that is unknown.
+func (t Topic) DisplacedBy() string { return t.keys["displaced.by"] }
+
+// DisplacedByRecord returns the record that sets DisplacedBy.
+func (t Topic) DisplacedByRecord(id metadata.UUID) metadata.Record {
+	return t.set("displaced.by", metadata.FormatID(id))
+}
+
+// Claim returns the claim of the last append, or nil.
+func (t Topic) Claim() (claim *changes.Claim) {
+	if json.Unmarshal([]byte(t.keys["displaced.claim"]), &claim) != nil {
+		return nil
+	}
+	return claim
+}
+
+// ClaimRecord returns the record that sets Claim.
+func (t Topic) ClaimRecord(claim changes.Claim) metadata.Record {
+	return t.set("displaced.claim", string(changes.Encode(claim)))
+}
+
 // DisplacedMs returns the time at which a displaced topic ceded its name.
 func (t Topic) DisplacedMs() int64 { return cmp.Or(t.number("displaced.ms"), t.DeletedMs()) }
 
@@ -82,8 +105,10 @@ func (t Topic) CarryOverRecords() []metadata.Record {
 		return nil
 	}
 	records := append(t.DisplacedRecords(t.DisplacedFrom()), t.set("displaced.ms", t.DisplacedMs()))
-	if t.IsAppended() {
-		records = append(records, t.AppendedRecord())
+	for _, key := range []string{"displaced.by", "displaced.claim", "displaced.done"} {
+		if value := t.keys[key]; value != "" {
+			records = append(records, t.set(key, value))
+		}
 	}
 	if t.WasMirror() {
 		records = append(records, t.FormerMirrorRecord())

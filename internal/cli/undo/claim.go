@@ -1,0 +1,53 @@
+package undo
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/internal/base/passing"
+	"odradek/internal/protocol/changes"
+)
+
+// planClaim fails if another append runs, and makes this one continue where an earlier one has stopped.
+func (a *appender) planClaim(ctx context.Context) error {
+	if last := a.source.Claim; last != nil && last.TargetID == a.claim.TargetID {
+		a.claim.Partition, a.claim.Offset = last.Partition, last.Offset
+		addf(&a.Notes, "An earlier append of %s has stopped at offset %d of partition %d, and this one continues there.", a.source.currentName(), last.Offset, last.Partition)
+	}
+	err := a.sendClaim(ctx, a.claim, true)
+	if isUnknownCall(err) {
+		addf(&a.Notes, "A node runs release 0.7.0, so nothing prevents a second append at the same time, and repeating an interrupted one starts from the beginning.")
+		return nil
+	}
+	return err
+}
+
+// renewClaim records the progress, and excludes other appends for longer than a chunk may take.
+func (a *appender) renewClaim(ctx context.Context, c *copier) error {
+	claim := a.claim
+	claim.Partition, claim.Offset = c.index, c.next
+	if err := a.sendClaim(ctx, claim, false); err != nil && !isUnknownCall(err) {
+		return err
+	}
+	a.claim = claim
+	return nil
+}
+
+// releaseClaim lets the next append start at once.
+func (a *appender) releaseClaim(ctx context.Context) {
+	claim := a.claim
+	claim.Released = true
+	_ = a.sendClaim(context.WithoutCancel(ctx), claim, false) // otherwise it expires
+}
+
+func (a *appender) sendClaim(ctx context.Context, claim changes.Claim, validateOnly bool) error {
+	_, err := changes.CallAny[any](ctx, a.client, changes.OpClaim, changes.Target{TopicID: a.source.ID, Claim: &claim, ValidateOnly: validateOnly})
+	return err
+}
+
+// isUnknownCall reports whether a broker or a controller of release 0.7.0 has rejected a call about an append.
+func isUnknownCall(err error) bool {
+	return passing.IsRejection(err) && !errors.Is(err, kerr.TopicAuthorizationFailed) && !errors.Is(err, kerr.ProducerFenced)
+}
