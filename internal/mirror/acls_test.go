@@ -151,6 +151,24 @@ func TestMirrorWithoutAccessToStateTopic(t *testing.T) {
 	})
 }
 
+func TestCatchUpFailsIfTheTargetKeepsDenyingWrites(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source := startSide(t, brokertest.Topic("t", 1))
+		target := startSide(t, brokertest.Set("allow.everyone.if.no.acl.found", "true"),
+			brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
+		target.grant(kadm.NewACLs().Allow("User:*").AllowHosts("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternPrefixed).Topics("t"))
+		target.grant(kadm.NewACLs().Deny("User:*").DenyHosts("*").Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternPrefixed).Topics("t"))
+		source.appendValues("t", "v", 5)
+		link, _ := run(t, source, target, "t")
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		if err := link.CatchUp(ctx); ctx.Err() != nil || !errors.Is(err, kerr.TopicAuthorizationFailed) {
+			t.Errorf("got %v, want an authorization error before the timeout", err)
+		}
+	})
+}
+
 // Managed services such as Event Hubs offer only a part of Kafka's protocol.
 func TestMirrorCatchesUpWithASourceWithoutACLRequests(t *testing.T) {
 	t.Parallel()

@@ -92,8 +92,16 @@ func (l *Link) catchUp(ctx context.Context) error {
 			}
 		}
 	}
+	deniedSince := map[follow.Partition]time.Time{}
 	for len(ends) > 0 {
 		for _, s := range l.Status() {
+			if since, known := deniedSince[s.Partition]; !isDenial(s.Err) {
+				delete(deniedSince, s.Partition)
+			} else if !known {
+				deniedSince[s.Partition] = time.Now()
+			} else if time.Since(since) >= denialGrace {
+				s.Stopped = true
+			}
 			end, waiting := ends[s.Partition]
 			if waiting && s.End < end && s.Stopped {
 				failures = append(failures, fmt.Errorf("%s: %w", s.Partition, s.Err))
@@ -123,6 +131,16 @@ func (l *Link) catchUp(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return errors.Join(append(failures, l.failedACLs)...)
+}
+
+// denialGrace is how long a partition may lack a permission before waiting for it fails. A new ACL takes
+// a moment to reach all nodes, and the copier to try again.
+const denialGrace = 15 * time.Second
+
+func isDenial(err error) bool {
+	return slices.ContainsFunc([]error{
+		kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed, kerr.ClusterAuthorizationFailed,
+	}, func(denial error) bool { return errors.Is(err, denial) })
 }
 
 // stillFollows reports whether all of these topics are still copied.
