@@ -415,3 +415,19 @@ func TestUndoNeedsPermissionsOnWhatItReplaces(t *testing.T) {
 		{line: "undo --group g --since now", want: "permission Read", fails: true},
 	})
 }
+
+func TestUndoUnderAnotherNameNeedsCreateOnlyOnThatName(t *testing.T) {
+	t.Parallel()
+	runSteps(t, newSite(t, brokertest.Topic("t", 1)).cluster, []step{
+		{line: "topic delete t"},
+		{line: "topic create t"},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation read -t t"},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation describe -t t-restored"},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation describe --operation alter --cluster"},
+		{line: "undo --topic t --execute", want: "Create on topic t-restored", fails: true},
+		{line: "acl add --allow-principal User:ANONYMOUS --operation create -t t-restored"},
+		{line: "undo --topic t --execute --force", want: "as t-restored … Done"},
+		{line: "acl remove --allow-principal User:ANONYMOUS --operation describe -t t-restored --yes"},
+		{line: "undo --topic t --replace", want: "Read and Delete on that name", fails: true},
+	})
+}

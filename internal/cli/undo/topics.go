@@ -98,6 +98,7 @@ func (u *undoer) selectKept(ctx context.Context, selector string) ([]*keptTopic,
 	}
 	if topics = slices.DeleteFunc(topics, func(t *keptTopic) bool { return !matches(t) }); len(topics) == 0 {
 		return nil, fmt.Errorf("no deleted topic %s is kept: it has expired, was erased or restored, or you lack Describe on it. "+
+			"If it was restored under another name, --replace needs Read and Delete on that name. "+
 			"odradek restore reads a tiered topic from the object store. To revert a setting, pass its ID from odradek changes", selector)
 	}
 	return topics, nil
@@ -181,6 +182,9 @@ func (u *undoer) planRestore(ctx context.Context, t *keptTopic) error {
 	name := cmp.Or(u.as, t.Name)
 	for n := 1; ; n++ {
 		err := u.addCall(ctx, changes.OpRestore, changes.Target{TopicID: t.ID, Name: name})
+		if n == 1 && u.as == "" && errors.Is(err, kerr.TopicAuthorizationFailed) && u.exists(ctx, name) {
+			err = kerr.TopicAlreadyExists // a name that is taken needs no permission Create
+		}
 		if err == nil {
 			break
 		} else if u.as != "" || n == namesMax || !errors.Is(err, kerr.TopicAlreadyExists) {
@@ -210,6 +214,11 @@ func (u *undoer) planRestore(ctx context.Context, t *keptTopic) error {
 	}
 	u.expectOnline(t, name)
 	return nil
+}
+
+func (u *undoer) exists(ctx context.Context, topic string) bool {
+	resp, err := remote.Metadata(ctx, u.client, topic)
+	return err == nil && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == 0
 }
 
 // expectOnline makes the plan wait for the partitions of a restored topic.
