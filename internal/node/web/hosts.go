@@ -14,13 +14,20 @@ import (
 // credentials. It does not apply to clients other than browsers, which may use any name for the
 // node.
 
-// browserHeaders are headers that identify a request from a browser. A script can't suppress all of
-// them: it can change Accept-Language but can't remove it (Fetch standard, section "Fetching"), and
-// every request other than GET or HEAD has an Origin.
-var browserHeaders = []string{"Accept-Language", "Origin", "Referer", "Sec-Fetch-Site"}
+// browserHeaders are headers that identify a request from a browser. Every request of a browser other
+// than GET or HEAD has an Origin.
+var browserHeaders = []string{"Origin", "Referer", "Sec-Fetch-Site"}
 
+// isFromBrowser also recognizes a GET request whose script has suppressed all that it can. A script
+// can change Accept-Language but can't remove it (Fetch standard, section "Fetching").
+//
+// The fetch of Node.js sends Accept-Language too. It differs in sending Sec-Fetch-Mode without
+// Sec-Fetch-Site: a browser sends both or neither, and lets no script set or remove them.
 func isFromBrowser(r *http.Request) bool {
-	return hasAny(r, browserHeaders) || strings.HasPrefix(r.UserAgent(), "Mozilla/")
+	if hasAny(r, browserHeaders) || strings.HasPrefix(r.UserAgent(), "Mozilla/") {
+		return true
+	}
+	return hasAny(r, []string{"Accept-Language"}) && r.Header.Get("Sec-Fetch-Mode") == ""
 }
 
 // foreignName returns a host name in the request that is not one of the node's, or "".
