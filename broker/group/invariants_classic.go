@@ -111,9 +111,9 @@ func (g *group) checkGeneration() error {
 		if i := slices.IndexFunc(each.protocols, func(p protocol) bool { return g.supporters[p.name] == len(g.members) }); i >= 0 {
 			votes[each.protocols[i].name]++
 		}
-		var subscription kmsg.ConsumerMemberMetadata
-		known = known && subscription.ReadFrom(each.subscription(g.protocol)) == nil
-		for _, topic := range subscription.Topics {
+		names, ok := subscribedTopics(each.subscription(g.protocol))
+		known = known && ok
+		for _, topic := range names {
 			topics[topic] = true
 		}
 	}

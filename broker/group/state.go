@@ -311,15 +311,27 @@ func (g *group) readSubscriptions() {
 	}
 	topics := map[string]bool{}
 	for _, m := range g.members {
-		var subscription kmsg.ConsumerMemberMetadata
-		if err := subscription.ReadFrom(m.subscription(g.protocol)); err != nil {
+		names, ok := subscribedTopics(m.subscription(g.protocol))
+		if !ok {
 			return
 		}
-		for _, topic := range subscription.Topics {
+		for _, topic := range names {
 			topics[topic] = true
 		}
 	}
 	g.subscribed = topics
+}
+
+// subscribedTopics decodes a subscription as version 0, which is a prefix of all versions. Kafka does
+// the same, and some clients, such as kafka-go, omit the later fields of the version that they state.
+func subscribedTopics(metadata []byte) (topics []string, ok bool) {
+	const versionBytes = 2
+	if len(metadata) < versionBytes {
+		return nil, false
+	}
+	var s kmsg.ConsumerMemberMetadata
+	err := s.ReadFrom(slices.Concat(make([]byte, versionBytes), metadata[versionBytes:]))
+	return s.Topics, err == nil
 }
 
 // subscription returns the member's metadata for a protocol.
