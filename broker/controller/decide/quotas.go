@@ -53,6 +53,8 @@ func (p *Plan) AlterClientQuotas(req *kmsg.AlterClientQuotasRequest) *kmsg.Alter
 			one.Type, one.Name = part.Type, part.Name
 			result.Entity = append(result.Entity, one)
 		}
+		// Kafka lists the client ID before the user, whatever the request's order.
+		slices.SortFunc(result.Entity, func(a, b kmsg.AlterClientQuotasResponseEntryEntity) int { return strings.Compare(a.Type, b.Type) })
 		resp.Entries = append(resp.Entries, result)
 	}
 	return resp
