@@ -11,13 +11,13 @@ import "fmt"
 // (`odradek cluster upgrade finalize`, or UpdateFeatures). It can never be lowered. A new cluster
 // starts at the latest level.
 //
-// To add a kind of record, give it a level in recordLevels, and reject the request that produces it
-// below that level (decide.Plan.requireLevel). Check Image.Level before writing a new layout of a
-// record, a file or an internal topic's record.
+// It gets no further levels. Tools read the number as Kafka's, and would assume features that the
+// node lacks. Gate a new kind or layout of record by a feature with a name of our own instead; see
+// "A new on-disk format" in docs/extending.md.
 const MetadataVersion = "metadata.version"
 
-// The levels of MetadataVersion. The numbers are Kafka's, and its tools print them as the version
-// in each name.
+// The levels of MetadataVersion. The numbers are in Kafka's range, but what they add is our own.
+// So are the names after 4.4: for Kafka's tools, level 33 is 4.4-IV2.
 const (
 	// Level42 covers everything that release 0.1.0 can read. It is never stored as a
 	// FeatureRecord. That release doesn't list MetadataVersion among its features, and rejects
@@ -37,8 +37,8 @@ const (
 	levelNewest = Level46
 )
 
-// levels lists all known levels of MetadataVersion. Each has the name of the Kafka version with the
-// same level number, and a description of what the level adds.
+// levels lists all known levels of MetadataVersion. Each has the name that odradek's commands and
+// settings use for it, and a description of what the level adds.
 var levels = []struct {
 	level        int16
 	name, brings string

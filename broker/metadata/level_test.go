@@ -52,6 +52,12 @@ func TestSnapshotUsesOnlyRecordsOfClusterLevel(t *testing.T) {
 	})
 }
 
+func TestMetadataVersionGetsNoFurtherLevel(t *testing.T) {
+	if NewestLevel() != 33 {
+		t.Errorf("the newest level is %d, want 33: Kafka's tools give higher levels their own meaning, so add a feature of our own", NewestLevel())
+	}
+}
+
 func TestLevelNamesAndDefaults(t *testing.T) {
 	for level := Level42; level <= levelNewest; level++ {
 		if LevelNamed(LevelName(level)) != level {

@@ -64,7 +64,7 @@ func upgradeStatusCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "status",
 		Short: "Show which release each node runs, and whether the upgrade is finalized",
-		Long: "Shows which release each node runs, and whether the upgrade is finalized. A release is identified by the metadata.version that it supports, named as in Kafka's tools.\n" +
+		Long: "Shows which release each node runs, and whether the upgrade is finalized. A release is identified by the metadata.version that it supports.\n" +
 			"Until the upgrade is finalized, nodes write nothing that the previous release can't read, so they can be downgraded.",
 		Example: "  odradek cluster upgrade status", Args: cmdutil.NoArgs,
 	}
