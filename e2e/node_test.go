@@ -32,7 +32,8 @@ type node struct {
 func startNode(t *testing.T, settings ...string) *node {
 	t.Helper()
 	address := ports.Address(t)
-	arguments := []string{"serve", "--data", filepath.Join(t.TempDir(), "data"), "--listen", address}
+	// With a configuration file, a single node has Kafka's defaults.
+	arguments := []string{"serve", "--config", os.DevNull, "--data", filepath.Join(t.TempDir(), "data"), "--listen", address}
 	for _, each := range settings {
 		arguments = append(arguments, "--set", each)
 	}

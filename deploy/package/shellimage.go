@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"odradek/internal/node/kafkaenv"
 )
 
 // shellModule is the directory of the shell's source, relative to the root.
@@ -50,7 +52,8 @@ func (r *release) shellImage(t *target, base layer) error {
 	}
 	config := r.containerConfig()
 	config.Entrypoint, config.Cmd = nil, slices.Concat(config.Entrypoint, config.Cmd)
-	added, err := r.newLayer(slices.Concat(shell, tools, startScripts(strings.Join(config.Cmd, " "))))
+	defaults := file{name: kafkaenv.DevelopmentFile[1:], content: []byte(strings.Join(kafkaenv.RebalanceDelayKeys, "=0\n") + "=0\n"), mode: 0o644}
+	added, err := r.newLayer(slices.Concat(shell, tools, []file{defaults}, startScripts(strings.Join(config.Cmd, " "))))
 	if err != nil {
 		return err
 	}

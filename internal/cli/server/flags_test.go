@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -98,6 +99,37 @@ func TestEnvironmentOverridesFilesButNotFlags(t *testing.T) {
 		text := strings.Join(warnings, "\n")
 		if named := strings.Contains(text, "KAFKA_CFG_LISTENERS, KAFKA_LOG_DIRS, KAFKA_NODE_ID"); named == o.fromEnv || strings.Contains(text, "env:2") {
 			t.Errorf("%s: got the warnings %q, want the names of the variables only if they are ignored", arguments, warnings)
+		}
+	}
+}
+
+func TestSingleNodeWithoutFileHasNoRebalanceDelay(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "server.properties")
+	if err := os.WriteFile(file, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for arguments, want := range map[string]string{
+		"":                 "0 0",
+		"--image-defaults": "0 0",
+		"--set group.initial.rebalance.delay.ms=7": "7 0",
+		"--config " + file:                         "3000 3000",
+		"--controllers 1@a:1,2@b:1":                "3000 3000",
+		"--set controller.quorum.bootstrap.servers=a:1 --set process.roles=broker": "3000 3000",
+	} {
+		var o serveOptions
+		command := &cobra.Command{}
+		o.addFlags(command)
+		if err := command.ParseFlags(strings.Fields("--data /d " + arguments)); err != nil {
+			t.Fatal(err)
+		}
+		static, _, err := o.load(command)
+		if err != nil {
+			t.Errorf("%q: %v", arguments, err)
+			continue
+		}
+		values := static.Values()
+		if got := cmp.Or(values["group.initial.rebalance.delay.ms"], "3000") + " " + cmp.Or(values["group.streams.initial.rebalance.delay.ms"], "3000"); got != want {
+			t.Errorf("%q: got the delays %s for classic and streams groups, want %s", arguments, got, want)
 		}
 	}
 }

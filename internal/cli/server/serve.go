@@ -209,6 +209,9 @@ func (o *serveOptions) load(command *cobra.Command) (*config.Static, []string, e
 		}
 		properties = append(properties, defaults...)
 	}
+	if len(o.configFiles) == 0 {
+		properties = append(properties, singleNodeDefaults(properties)...)
+	}
 	if valueOf(properties, "log.dirs", "log.dir") == "" {
 		return nil, nil, errors.New("no data directory: use --data DIR, or set log.dirs in the --config file or by --set")
 	}
@@ -223,6 +226,20 @@ func (o *serveOptions) load(command *cobra.Command) (*config.Static, []string, e
 		alone, err = kafkaenv.CheckZooKeeperFile(properties, static.Node())
 	}
 	return static, slices.Concat(environment.Warnings, alone, providerWarnings, warnings), err
+}
+
+// singleNodeDefaults returns the settings that a node without a configuration file gets if it forms a
+// cluster alone. Such a node usually serves tests, which would wait for each new group.
+func singleNodeDefaults(properties []config.Property) (defaults []config.Property) {
+	if valueOf(properties, "controller.quorum.voters")+valueOf(properties, "controller.quorum.bootstrap.servers") != "" {
+		return nil
+	}
+	for _, key := range kafkaenv.RebalanceDelayKeys {
+		if !slices.ContainsFunc(properties, func(p config.Property) bool { return p.Key == key }) {
+			defaults = append(defaults, config.Property{Key: key, Value: "0", Origin: "the default of a single node"})
+		}
+	}
+	return defaults
 }
 
 // environment returns the settings from environment variables such as KAFKA_*. Without --from-env,

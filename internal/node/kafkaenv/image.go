@@ -13,6 +13,12 @@ import (
 // DataDir is the data directory of the container image.
 const DataDir = "/var/lib/odradek"
 
+// DevelopmentFile holds the defaults of the development image. The standard image lacks it.
+const DevelopmentFile = "/usr/share/odradek/development.properties"
+
+// RebalanceDelayKeys are the keys by which a new group waits for more members.
+var RebalanceDelayKeys = []string{"group.initial.rebalance.delay.ms", "group.streams.initial.rebalance.delay.ms"}
+
 const emptyElectionKey = "empty.leader.election.enable"
 
 // Volume is a location where Compose files for other Kafka images mount the data volume.
@@ -39,10 +45,10 @@ type Image struct {
 	Root string
 }
 
-// ConfigFiles returns the server.properties files that exist at the paths where Apache's and
-// Bitnami's images look for a mounted configuration.
+// ConfigFiles returns the files that exist of DevelopmentFile, and of the paths where Apache's and
+// Bitnami's images look for a mounted configuration. Later files override earlier ones.
 func (i Image) ConfigFiles() []string {
-	return slices.DeleteFunc([]string{i.path("/mnt/shared/config/server.properties"), i.path("/bitnami/kafka/config/server.properties")},
+	return slices.DeleteFunc([]string{i.path(DevelopmentFile), i.path("/mnt/shared/config/server.properties"), i.path("/bitnami/kafka/config/server.properties")},
 		func(name string) bool { return !exists(name) })
 }
 

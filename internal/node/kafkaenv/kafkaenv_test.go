@@ -292,8 +292,8 @@ func TestImageDefaults(t *testing.T) {
 		}
 	}
 	const file = "/mnt/shared/config/server.properties"
-	root := rootWith(t, map[string]string{file: ""})
-	if got, want := (Image{Root: root}).ConfigFiles(), []string{root + file}; !slices.Equal(got, want) {
+	root := rootWith(t, map[string]string{file: "", DevelopmentFile: ""})
+	if got, want := (Image{Root: root}).ConfigFiles(), []string{root + DevelopmentFile, root + file}; !slices.Equal(got, want) {
 		t.Errorf("got the files %q, want %q", got, want)
 	}
 }
