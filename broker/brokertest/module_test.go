@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// otherModuleTest is a test in another module, as shown in docs/testing-a-service.md.
+// otherModuleTest is a test in another module, as shown in docs/tests.md.
 const otherModuleTest = `package shop
 
 import (
