@@ -88,7 +88,9 @@ func (m *Machine) Delete(to coord.Caller, id string) coord.Effects {
 	resp := kmsg.NewDeleteGroupsResponseGroup()
 	resp.Group = id
 	var e coord.Effects
-	switch g := m.groups[id]; {
+	switch g, pending := m.groups[id], m.checkRestored(id); {
+	case pending != nil:
+		resp.ErrorCode = pending.Code
 	case g == nil:
 		resp.ErrorCode = kerr.GroupIDNotFound.Code
 	case !g.empty():
@@ -109,10 +111,13 @@ func (m *Machine) Delete(to coord.Caller, id string) coord.Effects {
 func (m *Machine) DeleteOffsets(to coord.Caller, req *kmsg.OffsetDeleteRequest, _ time.Time) coord.Effects {
 	resp := kmsg.NewPtrOffsetDeleteResponse()
 	e := coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}}
-	g := m.groups[req.Group]
+	g, pending := m.groups[req.Group], m.checkRestored(req.Group)
 	switch {
 	case req.Group == "":
 		resp.ErrorCode = kerr.InvalidGroupID.Code
+		return e
+	case pending != nil:
+		resp.ErrorCode = pending.Code
 		return e
 	case g == nil:
 		resp.ErrorCode = kerr.GroupIDNotFound.Code

@@ -65,11 +65,13 @@ func (m *Machine) removeOrphans(names, deleted []string, now time.Time) coord.Ef
 	orphans := m.findOrphans(img, names, deleted)
 	e := m.deleteOffsets(orphans)
 	copies := append(m.copyOffsets(img, deleted), m.copyOrphans(img, orphans)...)
-	if len(copies) > 0 {
-		e.Records = append(copies, e.Records...)
-		e.Refused = func(*kerr.Error, time.Time) coord.Effects {
+	e.Records = append(copies, e.Records...)
+	e.Refused = func(err *kerr.Error, now time.Time) coord.Effects {
+		if err == kerr.InvalidCommitOffsetSize { // The copies will never fit.
 			return m.deleteOffsets(m.findOrphans(m.cfg.Image(), names, deleted))
 		}
+		m.orphansLeft = true
+		return m.retryKept(err, now)
 	}
 	if len(copies)+len(m.kept) > 0 {
 		m.keptDue = now

@@ -72,6 +72,8 @@ type Machine struct {
 	// kept holds the offsets of deleted topics. keptDue is when settleKept must run, or zero.
 	kept    map[metadata.UUID]map[groupPartition]offset
 	keptDue time.Time
+	// orphansLeft means that an attempt to remove orphans has failed, and is repeated at keptDue.
+	orphansLeft bool
 	// renames holds the last rename of each topic that the machine has seen.
 	renames map[metadata.UUID]*rename
 	// rejoining holds the groups that must resume in a restored topic, until their offsets are restored.
@@ -148,6 +150,10 @@ func (m *Machine) Next() time.Time {
 // Tick implements coord.Machine.
 func (m *Machine) Tick(now time.Time) []coord.Effects {
 	if !m.keptDue.IsZero() && !m.keptDue.After(now) {
+		if m.orphansLeft {
+			m.orphansLeft = false
+			return []coord.Effects{m.removeOrphans(m.offsetTopics(), m.deletedTopics(), now)}
+		}
 		img := m.cfg.Image()
 		if all := m.vacateNames(img, now); len(all) > 0 {
 			return all

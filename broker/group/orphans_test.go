@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/coord"
@@ -28,6 +29,12 @@ func TestNewTopicInheritsNoOffsets(t *testing.T) {
 		"load":          func(m *Machine) coord.Effects { return m.Loaded(time.Now())[0] },
 		"creation":      func(m *Machine) coord.Effects { return m.TopicsCreated([]string{"t"}, time.Now()) },
 		"late deletion": func(m *Machine) coord.Effects { return m.KeepOffsets([]string{"t"}, time.Now()) },
+		"rejected append": func(m *Machine) coord.Effects {
+			if e := m.KeepOffsets([]string{"t"}, time.Now()).Refused(kerr.CoordinatorNotAvailable, time.Now()); len(e.Records) > 0 {
+				return e
+			}
+			return m.Tick(time.Now().Add(keptRetry))[0]
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := New(&Config{Image: func() *metadata.Image { return img }})
