@@ -36,6 +36,8 @@ type keptLogs struct {
 	// closing holds the last removed replica of each partition, until its log is in logs.
 	closing  map[partitionKey]*location
 	watching bool
+	// hosted holds the partitions of deleted topics for which this process has had a replica or a log.
+	hosted map[partitionKey]bool
 	// neverKept is the result of findNeverKept. It does not change after the first image.
 	neverKept map[partitionKey]bool
 }
@@ -64,6 +66,30 @@ func (k *keptLogs) locate(key partitionKey) (*logDir, *location) {
 		return l.dataDir, l
 	}
 	return k.logs[key].dataDir, nil
+}
+
+func (k *keptLogs) setHosted(key partitionKey) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.hosted == nil {
+		k.hosted = map[partitionKey]bool{}
+	}
+	k.hosted[key] = true
+}
+
+// forgetHosted removes a partition whose topic can't be restored any more.
+func (k *keptLogs) forgetHosted(img *metadata.Image, key partitionKey) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if img.TopicByID(key.topicID) == nil {
+		delete(k.hosted, key)
+	}
+}
+
+func (k *keptLogs) hasHosted(key partitionKey) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.hosted[key]
 }
 
 func (k *keptLogs) setClosing(l *location, closing bool) {
@@ -97,6 +123,7 @@ func (m *Manager) KeptBytes(topicID metadata.UUID, index int32) int64 {
 // addKept adds a log to the set. If the partition has another one, from a directory that was missing
 // for a while, it is unknown which is newer, and both become strays.
 func (m *Manager) addKept(key partitionKey, log asideLog) {
+	m.kept.setHosted(key)
 	if other, ok := m.kept.take(key); ok {
 		m.strayKept(other)
 		m.strayKept(log)
@@ -297,6 +324,7 @@ func (m *Manager) eraseKept() {
 			byDir[log.dataDir] = append(byDir[log.dataDir], key)
 		} else if m.ctx.Err() == nil && !m.hosts(img.TopicByID(key.topicID).Partition(key.index)) {
 			erase(key, "it is no longer kept")
+			m.kept.forgetHosted(img, key)
 		}
 	}
 	for d, keys := range byDir {

@@ -10,15 +10,22 @@ import (
 
 // deleteAndKeep deletes a topic with one partition so that it can be restored.
 func (c *cluster) deleteAndKeep(id metadata.UUID) {
+	var topic *metadata.Topic
+	c.change(func(img *metadata.Image) { topic = img.TopicsByID[id] })
+	c.keep(topic)
+	c.delete(id)
+}
+
+// keep adds the records of a kept topic to the metadata.
+func (c *cluster) keep(topic *metadata.Topic) {
 	c.change(func(img *metadata.Image) {
 		img.Configs = copyMap(img.Configs)
-		for _, record := range kept.KeepRecords(img.TopicsByID[id], nil, make([]kept.Partition, 1), 0, math.MaxInt64) {
+		for _, record := range kept.KeepRecords(topic, nil, make([]kept.Partition, 1), 0, math.MaxInt64) {
 			config := record.(*metadata.ConfigRecord)
 			img.Configs[config.Resource] = copyMap(img.Configs[config.Resource])
 			img.Configs[config.Resource][config.Key] = config.Value
 		}
 	})
-	c.delete(id)
 }
 
 // On a slow disk, the deletion of a new topic can arrive while its logs still wait to be created.
@@ -39,5 +46,34 @@ func TestLogIsKeptIfItsTopicIsDeletedBeforeItIsCreated(t *testing.T) {
 		c.create(topicID, 1)
 		n.wantEntries("data/t-0", "data")
 		c.produce(1, -1, "a", 1).want(t, nil)
+	})
+}
+
+// A node that was away while a topic was created and deleted has erased nothing. If its log counted as
+// erased, a partition that it was to lead could stay offline.
+func TestLogThatTheNodeNeverHadDoesNotCountAsErased(t *testing.T) {
+	for _, stored := range []int32{0, 1} {
+		testCluster(t, 1, func(c *cluster) {
+			n := c.nodes[1]
+			n.manager.cfg.StoredPartitions = map[metadata.UUID]int32{topicID: stored}
+			c.keep(&metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}})
+			c.create(topicID, 1)
+			if p := n.manager.hosted(topicID, 0); p.restored != (stored > 0) {
+				t.Errorf("an earlier process knew %d partitions, and the log counts as restored: %t", stored, p.restored)
+			}
+		})
+	}
+}
+
+func TestNewLogOfARestoredTopicSurvivesAPowerLoss(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		n := c.nodes[1]
+		n.manager.cfg.StoredPartitions = map[metadata.UUID]int32{}
+		c.keep(&metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}})
+		c.create(topicID, 1)
+		n.crash(true)
+		if owner, _, err := readOwner(n.disk, "data/t-0", metadata.UUID{}); err != nil || owner != topicID {
+			t.Errorf("the log belongs to topic %v: %v", owner, err)
+		}
 	})
 }

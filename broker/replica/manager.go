@@ -60,6 +60,9 @@ type ManagerConfig struct {
 	// KnownDeletions, if set, holds the kept and restored topics at the end of that log. The previous
 	// process can't have kept, and then erased, the logs of any others.
 	KnownDeletions map[metadata.UUID]bool
+	// StoredPartitions, if set, holds the number of partitions of each existing or deleted topic at the end of
+	// that log. No earlier process has had a log of any other partition.
+	StoredPartitions map[metadata.UUID]int32
 	// MetadataReplaced, if set, reports whether the node no longer has the metadata under which its logs
 	// were written. The quorum may have lost that metadata too (reused.go).
 	MetadataReplaced func() bool

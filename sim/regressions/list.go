@@ -828,4 +828,32 @@ var found = []Bug{
 		Fixed: "workload: split queries that exceed the request limit",
 		test:  "chaos/workload.TestQueriesFitIntoTheRequestLimit",
 	},
+	{
+		Name:  "group-deleted-before-offsets-return",
+		Seen:  "the offsets of a deleted group return",
+		Cause: "its topic had just been restored, and the coordinator committed the kept offsets after the deletion",
+		Fixed: "group: keep offsets consistent while a topic is deleted or restored",
+		test:  "broker/group.TestDeletionsWaitForTheOffsetsOfARestoredTopic",
+	},
+	{
+		Name:  "rejected-append-drops-kept-offsets",
+		Seen:  "a restored topic lacks a group's offsets",
+		Cause: "one append was rejected as the topic was deleted, and the coordinator then deleted the offsets without copies",
+		Fixed: "group: keep offsets consistent while a topic is deleted or restored",
+		test:  "broker/group.TestNewTopicInheritsNoOffsets",
+	},
+	{
+		Name:  "absent-log-counts-as-erased",
+		Seen:  "a restored partition has no leader",
+		Cause: "its last leader had been away from its creation until its deletion, and reported the missing log as erased",
+		Fixed: "replica: don't count a log that a node never had as erased",
+		test:  "broker/replica.TestLogThatTheNodeNeverHadDoesNotCountAsErased",
+	},
+	{
+		Name:  "restored-log-not-synced",
+		Seen:  "a renamed partition has no leader after a power loss",
+		Cause: "a replica's new, empty log had not been synced, and the election waited for it as for a replaced volume",
+		Fixed: "replica: don't count a log that a node never had as erased",
+		test:  "broker/replica.TestNewLogOfARestoredTopicSurvivesAPowerLoss",
+	},
 }
