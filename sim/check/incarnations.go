@@ -71,3 +71,10 @@ func (v *View) RestoredSince(p history.Partition, since clock.Time) bool {
 	}
 	return false
 }
+
+// MayLack reports whether a node may have regarded a partition's topic as deleted or replaced at some
+// time since the given one.
+func (v *View) MayLack(node string, p history.Partition, id string, since clock.Time) bool {
+	deleted, learned := v.deletedAt[id], v.learned[nodeKey{p, node}]
+	return v.ids[p.Topic] != id && v.ids[p.Topic] != "" || deleted > 0 && (learned.at <= deleted || learned.at >= since)
+}

@@ -142,6 +142,11 @@ func (a *Answers) onRequest(e *requests.Exchange, rest []byte) {
 		a.commits.onDeleteRequest(e, req)
 	case *kmsg.DeleteGroupsRequest:
 		a.commits.onDeleteGroupsRequest(e, req)
+		a.epochs.onReplaceRequest(e, req.Groups...)
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		if req.MemberEpoch == 0 {
+			a.epochs.onReplaceRequest(e, req.Group)
+		}
 	case *kmsg.JoinGroupRequest:
 		a.timeouts.onJoinRequest(req)
 	case *kmsg.SyncGroupRequest:
@@ -186,6 +191,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 		a.commits.deleted(e, resp)
 	case *kmsg.DeleteGroupsResponse:
 		a.commits.onDeleteGroupsResponse(e, resp)
+		a.epochs.onDeleteGroupsResponse(e, resp)
 	case *kmsg.OffsetFetchResponse:
 		a.commits.onOffsetFetchResponse(e, resp)
 	case *kmsg.LeaveGroupResponse:
@@ -272,6 +278,11 @@ func (a *Answers) topic(name string, id topicID) (topicID, bool) {
 	}
 	id, known := a.ids[name]
 	return id, known
+}
+
+// mayLack reports whether the node that handled a request may have regarded the partition's topic as deleted.
+func (a *Answers) mayLack(e *requests.Exchange, p partitionID) bool {
+	return a.View.MayLack(e.Server.Host, history.Partition{Topic: a.names[p.topic], Index: p.index}, uuid.UUID(p.topic).String(), clock.Time(e.Sent))
 }
 
 func (a *Answers) String(p partitionID) string {

@@ -260,6 +260,17 @@ func TestCommittedOffsetsMustPersist(t *testing.T) {
 	c.expect("committed-went-back")
 }
 
+func TestCommitResponseMayReorderPartitions(t *testing.T) {
+	c := newCluster(t)
+	c.metadata(1, 1, 0, 0)
+	req, resp := committing(5), committed(kerr.UnknownTopicOrPartition.Code)
+	req.Topics[0].Partitions = slices.Insert(req.Topics[0].Partitions, 0, kmsg.OffsetCommitRequestTopicPartition{Partition: 1})
+	resp.Topics[0].Partitions = append(resp.Topics[0].Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: 1})
+	c.exchange(1, 2, req, resp)
+	c.committedIs(1, 3, -1)
+	c.expect()
+}
+
 func TestDeletedOffsetsStayDeleted(t *testing.T) {
 	c := newCluster(t)
 	c.metadata(1, 1, 0, 0)
@@ -329,6 +340,18 @@ func TestGenerationsMustNotDecrease(t *testing.T) {
 	join(2, 5, 2) // is no coordinator
 	c.expect()
 	join(1, 6, 2)
+	c.expect("generation-went-back")
+	remove := func(at float64, code int16) {
+		c.exchange(1, at, &kmsg.DeleteGroupsRequest{Groups: []string{"g"}}, &kmsg.DeleteGroupsResponse{Groups: []kmsg.DeleteGroupsResponseGroup{{Group: "g", ErrorCode: code}}})
+	}
+	remove(7, kerr.NonEmptyGroup.Code)
+	join(1, 8, 1)
+	c.expect("generation-went-back")
+	remove(9, 0)
+	join(1, 10, 1)
+	c.expect()
+	c.exchange(1, 11, &kmsg.SyncGroupRequest{Version: 5, Group: "g", Generation: 2}, &kmsg.SyncGroupResponse{})
+	join(1, 12, 1) // The deletion is over.
 	c.expect("generation-went-back")
 }
 

@@ -20,6 +20,9 @@ const offsetsTopic = "__consumer_offsets"
 // the offsets partition. A request for stable offsets must see it as soon as the commit is decided
 // (KIP-447).
 //
+// The offsets of a deleted topic are absent, and deleting the group does not affect them. They return
+// if the topic is restored.
+//
 // A former coordinator may not know that it has been replaced, and may return stale offsets. Its
 // responses are not checked.
 type commits struct {
@@ -78,18 +81,27 @@ func (c *commits) begin(e *requests.Exchange, group, topic string, id topicID, i
 	return one
 }
 
-// keptCommit is the state kept for an OffsetCommit request: its commits, in request order.
+// requestedCommits holds the commits of one request. A response may list the partitions in another order.
+type requestedCommits map[requestedPartition]*commit
+
+// requestedPartition is a partition as a request and its response name it.
+type requestedPartition struct {
+	topic string
+	id    topicID
+	index int32
+}
+
+// keptCommit is the state kept for an OffsetCommit request.
 type keptCommit struct {
 	group string
-	all   []*commit
+	all   requestedCommits
 }
 
 func (c *commits) onCommitRequest(e *requests.Exchange, req *kmsg.OffsetCommitRequest) {
-	kept := keptCommit{group: req.Group}
-	for i := range req.Topics {
-		t := &req.Topics[i]
-		for j := range t.Partitions {
-			kept.all = append(kept.all, c.begin(e, req.Group, t.Topic, t.TopicID, t.Partitions[j].Partition, t.Partitions[j].Offset))
+	kept := keptCommit{req.Group, requestedCommits{}}
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			kept.all[requestedPartition{t.Topic, t.TopicID, p.Partition}] = c.begin(e, req.Group, t.Topic, t.TopicID, p.Partition, p.Offset)
 		}
 	}
 	e.Kept = kept
@@ -98,16 +110,15 @@ func (c *commits) onCommitRequest(e *requests.Exchange, req *kmsg.OffsetCommitRe
 // keptInTransaction is the state kept for a TxnOffsetCommit request.
 type keptInTransaction struct {
 	*kmsg.TxnOffsetCommitRequest
-	all []*commit // in request order
+	all requestedCommits
 }
 
 // onTxnCommitRequest records offsets that take effect once their transaction is committed.
 func (c *commits) onTxnCommitRequest(e *requests.Exchange, req *kmsg.TxnOffsetCommitRequest) {
-	kept := keptInTransaction{TxnOffsetCommitRequest: req}
-	for i := range req.Topics {
-		t := &req.Topics[i]
-		for j := range t.Partitions {
-			kept.all = append(kept.all, c.begin(e, req.Group, t.Topic, t.TopicID, t.Partitions[j].Partition, t.Partitions[j].Offset))
+	kept := keptInTransaction{req, requestedCommits{}}
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			kept.all[requestedPartition{t.Topic, t.TopicID, p.Partition}] = c.begin(e, req.Group, t.Topic, t.TopicID, p.Partition, p.Offset)
 		}
 	}
 	e.Kept = kept
@@ -115,15 +126,11 @@ func (c *commits) onTxnCommitRequest(e *requests.Exchange, req *kmsg.TxnOffsetCo
 
 func (c *commits) onTxnCommitPartitions(e *requests.Exchange, resp *kmsg.TxnOffsetCommitResponse) {
 	kept := e.Kept.(keptInTransaction)
-	for i := range resp.Topics {
-		for j := range resp.Topics[i].Partitions {
-			if len(kept.all) == 0 {
-				return
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if one := kept.all[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 {
+				c.open[kept.TransactionalID] = append(c.open[kept.TransactionalID], one)
 			}
-			if resp.Topics[i].Partitions[j].ErrorCode == 0 {
-				c.open[kept.TransactionalID] = append(c.open[kept.TransactionalID], kept.all[0])
-			}
-			kept.all = kept.all[1:]
 		}
 	}
 }
@@ -140,15 +147,11 @@ func (c *commits) ended(e *requests.Exchange, id string, committed bool) {
 
 func (c *commits) committed(e *requests.Exchange, resp *kmsg.OffsetCommitResponse) {
 	kept := e.Kept.(keptCommit).all
-	for i := range resp.Topics {
-		for j := range resp.Topics[i].Partitions {
-			if len(kept) == 0 {
-				return
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if one := kept[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 {
+				one.done = e.Answered
 			}
-			if resp.Topics[i].Partitions[j].ErrorCode == 0 {
-				kept[0].done = e.Answered
-			}
-			kept = kept[1:]
 		}
 	}
 }
@@ -176,8 +179,8 @@ func (c *commits) deleted(e *requests.Exchange, resp *kmsg.OffsetDeleteResponse)
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
-			one := kept.all[position{kept.group, partitionID{c.ids[t.Topic], t.Partitions[j].Partition}}]
-			if one != nil && resp.ErrorCode == 0 && t.Partitions[j].ErrorCode == 0 {
+			p := partitionID{c.ids[t.Topic], t.Partitions[j].Partition}
+			if one := kept.all[position{kept.group, p}]; one != nil && resp.ErrorCode == 0 && t.Partitions[j].ErrorCode == 0 && !c.mayLack(e, p) {
 				one.done = e.Answered
 			}
 		}
@@ -186,12 +189,12 @@ func (c *commits) deleted(e *requests.Exchange, resp *kmsg.OffsetDeleteResponse)
 
 // onDeleteGroupsRequest treats the deletion of a group as a deletion of each of its offsets.
 func (c *commits) onDeleteGroupsRequest(e *requests.Exchange, req *kmsg.DeleteGroupsRequest) {
-	kept := map[string][]*commit{}
+	kept := map[position]*commit{}
 	for at := range c.of {
 		if slices.Contains(req.Groups, at.group) {
 			one := &commit{offset: deletedOffset, sent: e.Sent}
 			c.of[at] = append(c.of[at], one)
-			kept[at.group] = append(kept[at.group], one)
+			kept[at] = one
 		}
 	}
 	e.Kept = kept
@@ -200,8 +203,10 @@ func (c *commits) onDeleteGroupsRequest(e *requests.Exchange, req *kmsg.DeleteGr
 func (c *commits) onDeleteGroupsResponse(e *requests.Exchange, resp *kmsg.DeleteGroupsResponse) {
 	for i := range resp.Groups {
 		if g := &resp.Groups[i]; g.ErrorCode == 0 {
-			for _, one := range e.Kept.(map[string][]*commit)[g.Group] {
-				one.done = e.Answered
+			for at, one := range e.Kept.(map[position]*commit) {
+				if at.group == g.Group && !c.mayLack(e, at.partitionID) {
+					one.done = e.Answered
+				}
 			}
 		}
 	}
@@ -248,7 +253,7 @@ func (c *commits) compare(e *requests.Exchange, at position, offset int64, stabl
 		c.expiry.offsetFound(e, at)
 	}
 	switch {
-	case len(possible) == 0 && last == nil:
+	case len(possible) == 0 && (last == nil || offset == deletedOffset && c.mayLack(e, at.partitionID)):
 		return
 	case len(possible) == 0 && offset == deletedOffset && c.Plan.Cluster.OffsetsRetention() > 0:
 		c.expiry.offsetVanished(e, at, last)

@@ -1,8 +1,11 @@
 package answers
 
 import (
+	"math"
+	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/sim/requests"
@@ -17,12 +20,22 @@ func sinceStart(at int64) time.Duration { return time.Duration(at) }
 //
 // A classic group's generation is stored when its leader has sent the assignment, before the
 // members get their SyncGroup responses. After that, no member may join an earlier generation. A
-// generation that was not stored may be used twice.
+// generation that was not stored may be used twice. A group starts over when it is deleted, and has no
+// generations while it is converted to the protocol of KIP-848.
 type epochs struct {
 	*Answers
 	leaders     map[processPartition]*maxHistory
 	sizes       map[processPartition]*maxHistory // partition counts of topics; the key's index is 0
 	generations map[string]*maxHistory           // by group
+	// replacements holds, by group, the requests that may have deleted or converted it.
+	replacements map[string][]*replacement
+}
+
+// A replacement is a request that may start a group over until the given time. Without a response, it may
+// do so at any time.
+type replacement struct {
+	by    *requests.Exchange
+	until int64
 }
 
 // processPartition is a partition as one process sees it.
@@ -33,7 +46,7 @@ type processPartition struct {
 }
 
 func newEpochs(a *Answers) epochs {
-	return epochs{Answers: a, leaders: map[processPartition]*maxHistory{}, sizes: map[processPartition]*maxHistory{}, generations: map[string]*maxHistory{}}
+	return epochs{Answers: a, leaders: map[processPartition]*maxHistory{}, sizes: map[processPartition]*maxHistory{}, generations: map[string]*maxHistory{}, replacements: map[string][]*replacement{}}
 }
 
 // entry returns the entry for a key, and creates it if necessary.
@@ -81,7 +94,33 @@ func (p *epochs) joined(e *requests.Exchange, resp *kmsg.JoinGroupResponse) {
 		return
 	}
 	if was, ok := entry(p.generations, req.Group).before(e.Sent); ok && int64(resp.Generation) < was.value {
+		if slices.ContainsFunc(p.replacements[req.Group], func(r *replacement) bool { return r.until >= was.at }) {
+			delete(p.generations, req.Group)
+			return
+		}
 		p.violate("generation-went-back", e.Answered, "%s let %s join generation %d of group %s, which had generation %d at %v",
 			e.Server.Host, e.Client.Host, resp.Generation, req.Group, was.value, sinceStart(was.at))
+	}
+}
+
+// onReplaceRequest records a request that deletes groups, or with which a member of KIP-848 joins one.
+func (p *epochs) onReplaceRequest(e *requests.Exchange, groups ...string) {
+	for _, group := range groups {
+		p.replacements[group] = append(p.replacements[group], &replacement{e, math.MaxInt64})
+	}
+}
+
+// onDeleteGroupsResponse limits when a deletion has taken effect. One that found members has not.
+func (p *epochs) onDeleteGroupsResponse(e *requests.Exchange, resp *kmsg.DeleteGroupsResponse) {
+	for _, g := range resp.Groups {
+		for _, r := range p.replacements[g.Group] {
+			switch {
+			case r.by != e:
+			case g.ErrorCode == 0:
+				r.until = e.Answered
+			case g.ErrorCode == kerr.NonEmptyGroup.Code || g.ErrorCode == kerr.GroupIDNotFound.Code:
+				r.until = 0
+			}
+		}
 	}
 }

@@ -69,7 +69,7 @@ func (m *moves) poll() {
 			return false
 		}
 		replicas, since := m.View.Replicas(m.names[one.topic], one.index)
-		if one.process == m.processes[node] && since < clock.Time(one.by.Sent) && !slices.Equal(replicas, slices.Sorted(slices.Values(one.replicas))) {
+		if one.process == m.processes[node] && !m.mayLack(one.by, one.partitionID) && since < clock.Time(one.by.Sent) && !slices.Equal(replicas, slices.Sorted(slices.Values(one.replicas))) {
 			m.violate("agreed-not-recorded", int64(now), "%s accepted at %v the reassignment of %s to %v, but the replicas have been %v since %v",
 				node, sinceStart(one.by.Answered), m.String(one.partitionID), one.replicas, replicas, since.Sub(0))
 		}

@@ -49,19 +49,14 @@ func (u *unstable) onTxnCommitResponse(e *requests.Exchange, resp *kmsg.TxnOffse
 	if ownership == nil || ownership.producer != req.ProducerID || ownership.epoch != req.ProducerEpoch || len(ownership.claims) > 0 {
 		return // the transaction may have been ended meanwhile
 	}
-	all := req.all
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		id, known := u.topic(t.Topic, t.TopicID)
 		for _, part := range t.Partitions {
-			if len(all) == 0 {
-				return
-			}
-			if part.ErrorCode == 0 && known {
+			if one := req.all[requestedPartition{t.Topic, t.TopicID, part.Partition}]; one != nil && part.ErrorCode == 0 && known {
 				ownership.begun = true
-				u.open[position{req.Group, partitionID{id, part.Partition}}] = pendingOffset{transactional: req.TransactionalID, at: e.Answered, commit: all[0]}
+				u.open[position{req.Group, partitionID{id, part.Partition}}] = pendingOffset{transactional: req.TransactionalID, at: e.Answered, commit: one}
 			}
-			all = all[1:]
 		}
 	}
 }
