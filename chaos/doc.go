@@ -29,6 +29,10 @@
 //	                 "records_per_second": 20, "value_bytes": 100, "keys": 0, "max_in_flight": 5}],
 //	  "consumers": [{"topics": ["t0"], "max_bytes": 65536, "max_wait": "500ms"}],
 //	  "side": {"waiters": [{"topic": "t0", "wait": "5s"}]},
+//	  "activity": {"topics": [{"name": "m0", "partitions": 1, "replication_factor": 3}], "steps": [
+//	    {"at": "6s", "for": "9s", "do": "produce", "topics": ["m0"], "pause": "100ms"},
+//	    {"at": "8s", "for": "1s", "do": "recreate", "topics": ["m0"]}
+//	  ]},
 //	  "schedule": [
 //	    {"at": "7.5s", "for": "3s", "kind": "isolate", "target": "leader/t0/1", "params": {"clients": true}},
 //	    {"at": "12s", "for": "2s", "kind": "crash", "target": "node/2"},

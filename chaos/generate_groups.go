@@ -202,6 +202,11 @@ func addShares(r *rand.Rand, p *Plan) {
 		g.Topics = append(g.Topics, t.Name)
 	}
 	p.Shares = append(p.Shares, g)
+	p.configureShareGroups(r)
+}
+
+// configureShareGroups chooses the broker settings for share groups and for their topic.
+func (p *Plan) configureShareGroups(r *rand.Rand) {
 	p.Cluster.configureInternalTopics()
 	config, first := p.Cluster.Config, p.Cluster.Topics[0]
 	config["offsets.topic.replication.factor"] = strconv.Itoa(first.ReplicationFactor)

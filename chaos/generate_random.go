@@ -34,6 +34,9 @@ func weighted[T any](r *rand.Rand, choices []option[T]) T {
 	panic("chaos: weights do not add up")
 }
 
+// pick returns one of the values at random.
+func pick[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }
+
 // between returns a random integer in [low, high].
 func between(r *rand.Rand, low, high int) int { return low + r.IntN(high-low+1) }
 

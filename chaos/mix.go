@@ -92,6 +92,10 @@ func PlanKinds() []PlanKind {
 			band: [2]float64{0.23, 0.31}, from: agedFrom, generate: withoutVariants(generateRestore),
 		},
 		{
+			Name: "activity", Description: "random operations of clients and operators on a few shared names",
+			band: [2]float64{0.31, 0.46}, from: agedFrom, long: true, generate: withoutVariants(generateActivity),
+		},
+		{
 			Name: "slow-topic", Description: "one topic's slow files must not hold up other writes",
 			band: [2]float64{0.76, 0.82}, from: agedFrom, long: true, shortTimeouts: true, generate: withoutVariants(generateSlowTopic),
 		},

@@ -86,6 +86,7 @@ func Parts() []Part {
 		{"side.renewers", CanRunClients | CanOperate},
 		{"side.topic_changes", CanRunClients | CanOperate},
 		{"side.idlers", simulatedClient},
+		{"activity", CanRunClients | CanOperate | CanShare},
 		{"reassignments", CanRunClients | CanOperate},
 		{"replica_moves", CanRunClients | CanOperate},
 		{"operations", CanRunClients | CanOperate},

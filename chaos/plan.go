@@ -24,6 +24,7 @@ type Plan struct {
 	Groups    []Group      `json:"groups,omitempty"`
 	Shares    []ShareGroup `json:"shares,omitempty"`
 	Side      SideClients  `json:"side,omitzero"`
+	Activity  *Activity    `json:"activity,omitempty"`
 	App       *App         `json:"app,omitempty"`
 	Schedule  Schedule     `json:"schedule"`
 	// ResumeWithin, if set, requires service between that long after the first fault and the end of the
@@ -145,7 +146,7 @@ func (p *Plan) Validate() error {
 			return fmt.Errorf("app: %w", err)
 		}
 	}
-	if err := p.checkRights(); err != nil {
+	if err := cmp.Or(p.Activity.check(p), p.checkRights()); err != nil {
 		return err
 	}
 	if err := p.checkVoters(); err != nil {

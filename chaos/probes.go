@@ -76,14 +76,16 @@ var Probes = []Probe{
 
 // reachable returns the names of all probes, except those of features that the plan does not use.
 func (p *Plan) reachable() []string {
-	moves, transactions := len(p.Reassignments)+len(p.Operations) > 0, len(p.Copiers)+len(p.Side.Transactors) > 0
+	moves, transactions := len(p.Reassignments)+len(p.Operations) > 0 || p.Activity.Has(ActReassign), p.Transacts() || p.Activity.Has(ActTransact)
+	groups, shares := len(p.Groups) > 0 || p.Activity.Has(ActJoin), len(p.Shares) > 0 || p.Activity.Has(ActShare)
+	replicaMoves := len(p.ReplicaMoves) > 0 || p.Activity.Has(ActMove)
 	unused := map[string]bool{
 		"transaction-timed-out": !transactions, "producer-fenced": !transactions, "markers-sent-again": !transactions,
 		"transaction-decided": !transactions, "markers-half-written": !transactions, "transaction-unrecorded": !transactions,
-		"member-timed-out": len(p.Groups) == 0, "static-member-replaced": len(p.Groups) == 0, "group-rebalancing": len(p.Groups) == 0,
-		"group-awaits-assignment": len(p.Groups) == 0, "partitions-revoked": len(p.Groups) == 0, "share-lock-ended": len(p.Shares) == 0,
+		"member-timed-out": !groups, "static-member-replaced": !groups, "group-rebalancing": !groups,
+		"group-awaits-assignment": !groups, "partitions-revoked": !groups, "share-lock-ended": !shares,
 		"reassignment-under-way": !moves, "reassignment-decided": !moves, "replica-half-deleted": !moves,
-		"replica-moved": len(p.ReplicaMoves) == 0, "replica-half-moved": len(p.ReplicaMoves) == 0, "move-resumed": len(p.ReplicaMoves) == 0,
+		"replica-moved": !replicaMoves, "replica-half-moved": !replicaMoves, "move-resumed": !replicaMoves,
 		"directory-failed": p.Cluster.Dirs < 2, "mirror-elsewhere": len(p.Mirrors) == 0, "read-at-follower": p.Cluster.Racks == 0,
 		"manifest-saved": !p.Cluster.ObjectStore, "manifest-committed": !p.Cluster.ObjectStore,
 	}

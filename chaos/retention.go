@@ -84,7 +84,7 @@ func (p *Plan) Revives(topic string) bool {
 func (p *Plan) Trims(topic string) bool {
 	t := p.Cluster.topic(topic)
 	if t == nil {
-		return false
+		return p.Activity.topic(topic) != nil
 	}
 	if t.FirstOffset > 0 {
 		return true

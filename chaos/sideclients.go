@@ -309,7 +309,7 @@ func (r *Renewer) check(c *Cluster) error {
 // allTopics returns the topics of the cluster and the app, and every incarnation of the renewers'
 // topics.
 func (p *Plan) allTopics() []Topic {
-	all := slices.Clip(p.ClusterWithAppTopics().Topics)
+	all := slices.Concat(p.ClusterWithAppTopics().Topics, p.Activity.incarnations())
 	for _, r := range p.Side.Renewers {
 		for nth := range RenewalsMax {
 			t := r.Topic

@@ -10,7 +10,7 @@ const undoTopic = "d0"
 
 // checkUndo rejects plans in which a deleted topic may legitimately be gone before it is restored.
 func (p *Plan) checkUndo() error {
-	if !slices.ContainsFunc(p.Side.Renewers, func(r Renewer) bool { return r.RestoresAfter != 0 }) {
+	if !slices.ContainsFunc(p.Side.Renewers, func(r Renewer) bool { return r.RestoresAfter != 0 }) && !p.Activity.Has(ActUndo) {
 		return nil
 	}
 	limitsUndo := func(config map[string]string) bool {
@@ -18,7 +18,7 @@ func (p *Plan) checkUndo() error {
 	}
 	if limitsUndo(p.Cluster.Config) || slices.ContainsFunc(p.Cluster.Own, func(o OwnSettings) bool { return limitsUndo(o.Config) }) || len(p.Operations) > 0 || p.Cluster.Age != nil ||
 		slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind == FullDisk || f.Kind == ClockStep || f.Kind == OldVersion }) {
-		return errors.New("side.renewers: restores_after cannot be combined with full disks, clock steps, old versions, node operations, " +
+		return errors.New("side.renewers.restores_after and the step undo cannot be combined with full disks, clock steps, old versions, node operations, " +
 			"cluster.age, log.segment.delete.delay.ms or initial.metadata.version")
 	}
 	return nil

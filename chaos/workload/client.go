@@ -40,6 +40,8 @@ type Process struct {
 	// ends holds the offset after the last acknowledged record, for each partition of the process's
 	// only topic.
 	ends map[int32]int64
+	// bindings, if set, ties the process to incarnations of an activity's topics.
+	bindings *bindings
 }
 
 // until returns the planned end of a group member: the deadline of ctx without the grace period.
@@ -122,7 +124,13 @@ func backoff(failures int) time.Duration {
 
 // invoke records the start of an operation and returns its ID.
 func (p *Process) invoke(e history.Event) int64 {
-	id, err := p.History.Invoke(p.renamed(e))
+	var id int64
+	var err error
+	if p.bindings != nil {
+		id, err = p.bindings.invoke(p.History, e)
+	} else {
+		id, err = p.History.Invoke(p.renamed(e))
+	}
 	if err != nil {
 		panic(err) // a run without a complete history proves nothing
 	}
@@ -132,7 +140,13 @@ func (p *Process) invoke(e history.Event) int64 {
 // end records the outcome of an operation.
 func (p *Process) end(id int64, op history.Op, typ history.Type, e history.Event) {
 	e.Op, e.Type = op, typ
-	if err := p.History.Done(id, p.renamed(e)); err != nil {
+	var err error
+	if p.bindings != nil {
+		err = p.bindings.done(p.History, id, e)
+	} else {
+		err = p.History.Done(id, p.renamed(e))
+	}
+	if err != nil {
 		panic(err)
 	}
 }

@@ -33,7 +33,8 @@ func DeleteRecords(ctx context.Context, p *Process, plan chaos.Deleter, cluster 
 	return nil
 }
 
-func (p *Process) deleteBefore(ctx context.Context, admin *kadm.Client, at topicPartition, offset int64) {
+// deleteBefore deletes the records before an offset, and reports whether the cluster confirmed that.
+func (p *Process) deleteBefore(ctx context.Context, admin *kadm.Client, at topicPartition, offset int64) bool {
 	id := p.invoke(history.Event{Op: history.Delete, Topic: at.topic, Partition: at.partition, Offset: offset})
 	var requested kadm.Offsets
 	requested.AddOffset(at.topic, at.partition, offset, -1)
@@ -47,7 +48,8 @@ func (p *Process) deleteBefore(ctx context.Context, admin *kadm.Client, at topic
 	}
 	if err != nil {
 		p.end(id, history.Delete, history.Info, history.Event{Error: err.Error()})
-		return
+		return false
 	}
 	p.end(id, history.Delete, history.OK, history.Event{Start: response.LowWatermark})
+	return true
 }

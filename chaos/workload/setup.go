@@ -148,7 +148,7 @@ func allHaveLeaders(ctx context.Context, admin *kadm.Client, topics []chaos.Topi
 	}
 	for _, topic := range topics {
 		partitions := metadata.Topics[topic.Name].Partitions
-		if len(partitions) != topic.Partitions {
+		if len(partitions) < topic.Partitions {
 			return false
 		}
 		for _, partition := range partitions {

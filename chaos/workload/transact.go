@@ -112,14 +112,46 @@ func (t *transactor) transaction(ctx context.Context) bool {
 	}
 	commit = commit && !late && failed.Err() == nil
 	t.delayer.armed.Store(t.plan.LateEnds > 0 && t.random.Float64() < t.plan.LateEnds && time.Until(t.until(ctx)) > memberSettles)
-	id := t.invoke(history.Event{Op: history.EndTxn, Txn: name, Commit: commit})
-	if err := t.client.EndTransaction(limited, kgo.TransactionEndTry(commit)); err != nil {
-		t.end(id, history.EndTxn, history.Info, history.Event{Error: err.Error()})
+	if t.endTransaction(limited, name, commit) != nil {
 		return false
 	}
-	t.end(id, history.EndTxn, history.OK, history.Event{})
 	t.strays.record(t.Process, t.plan.Profile, name, commit)
 	return !t.strays.needsNewEpoch(t.plan.Profile, failed.Err())
+}
+
+// commitToEachTopic commits one transaction with a record for each topic.
+func (t *transactor) commitToEachTopic(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, copyEndTimeout)
+	defer cancel()
+	if t.client, err = t.Process.client(kgo.TransactionalID(t.id), kgo.TransactionTimeout(copyTxnTimeout), kgo.WithContext(ctx)); err != nil {
+		return err
+	}
+	defer t.client.Close()
+	if err := t.client.BeginTransaction(); err != nil {
+		return err
+	}
+	var failed kgo.FirstErrPromise
+	for range t.plan.Topics {
+		t.send(t.Name, &failed)
+	}
+	if err := t.client.Flush(ctx); err != nil {
+		return err
+	}
+	if err := failed.Err(); err != nil {
+		return err
+	}
+	return t.endTransaction(ctx, t.Name, true)
+}
+
+func (t *transactor) endTransaction(ctx context.Context, name string, commit bool) error {
+	id := t.invoke(history.Event{Op: history.EndTxn, Txn: name, Commit: commit})
+	err := t.client.EndTransaction(ctx, kgo.TransactionEndTry(commit))
+	if err != nil {
+		t.end(id, history.EndTxn, history.Info, history.Event{Error: err.Error()})
+	} else {
+		t.end(id, history.EndTxn, history.OK, history.Event{})
+	}
+	return err
 }
 
 // abortEarly aborts the transaction without waiting for its records, like a client whose delivery
@@ -159,7 +191,8 @@ func (t *transactor) send(txn string, failed *kgo.FirstErrPromise) {
 	t.sent++
 	record := &kgo.Record{Topic: event.Topic, Value: []byte(value)}
 	if t.plan.Keys > 0 {
-		event.Key, record.Key = t.randomKey()
+		name, key := t.randomKey()
+		event.Key, record.Key = t.bindings.scopedKey(event.Topic, name, key)
 	}
 	if t.random.Float64() < t.plan.Tombstones {
 		event.Tombstone = true

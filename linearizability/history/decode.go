@@ -300,6 +300,8 @@ func (e *Event) check() error {
 		if e.Start < 0 || e.End < e.Start || e.End > offsetMax {
 			return fmt.Errorf("start and end must satisfy 0 <= start <= end, got %d and %d", e.Start, e.End)
 		}
+	case e.Op == DeleteTopic && e.Type == Invoke:
+		return checkName("topic", e.Topic)
 	case e.Op == Delete && e.Type == Invoke:
 		return errors.Join(checkName("topic", e.Topic), checkPartitionOffset(e.Partition, 0, e.Offset, 0))
 	case e.Op == Delete && e.Type == OK:

@@ -30,8 +30,10 @@ const (
 	Poll    Op = "poll"    // one poll of a consumer
 	Offsets Op = "offsets" // ListOffsets: the start and end of a partition
 	Delete  Op = "delete"  // DeleteRecords: deletes a partition's records before an offset
-	EndTxn  Op = "end"     // commits or aborts a transaction
-	View    Op = "view"    // one poll with read_committed
+	// DeleteTopic deletes a topic permanently. A later topic with its name has another name in the history.
+	DeleteTopic Op = "delete-topic"
+	EndTxn      Op = "end"  // commits or aborts a transaction
+	View        Op = "view" // one poll with read_committed
 	// Own spans a group member's ownership of a partition, from its assignment to its revocation.
 	Own       Op = "own"
 	Commit    Op = "commit"    // a member commits offsets
@@ -89,6 +91,7 @@ type Header struct {
 //	           ok      Start, End: the first offset, and the one after the last readable record
 //	delete     invoke  Topic, Partition, Offset: the first offset to keep
 //	           ok      Start: the low watermark in the response
+//	delete-topic       invoke has Topic. No final read is expected then, whatever the outcome
 //	end        invoke  Txn, Commit: true to commit, false to abort
 //	           ok      no fields: the transaction ended as requested
 //	           fail    the transaction was aborted
@@ -259,6 +262,8 @@ func shapeOf(op Op, typ Type) (s shape, err error) {
 	case Delete:
 		begin = shape{fTopic | fPartition | fOffset, 0}
 		done = shape{fStart, 0}
+	case DeleteTopic:
+		begin = shape{fTopic, 0}
 	case EndTxn, Stray:
 		begin = shape{fTxn | fCommit, 0}
 	case StrayOffsets:
@@ -270,7 +275,7 @@ func shapeOf(op Op, typ Type) (s shape, err error) {
 		if slices.Contains(reserved, string(op)) {
 			return shape{}, fmt.Errorf("op %q is reserved, version %d has no such operation", string(op), Version)
 		}
-		return shape{}, fmt.Errorf("op must be one of send, assign, poll, offsets, delete, end, view, own, commit, committed, take, settle, stray, stray-offsets, dead-letters, got %q", string(op))
+		return shape{}, fmt.Errorf("op must be one of send, assign, poll, offsets, delete, delete-topic, end, view, own, commit, committed, take, settle, stray, stray-offsets, dead-letters, got %q", string(op))
 	}
 	switch typ {
 	case Invoke:

@@ -34,6 +34,8 @@ type Table struct {
 	Views      []ViewStep  // the Reads with read_committed
 	Viewed     bool        // a final read_committed read has completed
 	ViewedAt   int64       // when the last one has
+	// DeletedTopics lists the topics whose deletion was invoked.
+	DeletedTopics []string
 	// DeadLetters holds the last successful read of each share group's dead letters.
 	DeadLetters map[string][]Run
 	// Began holds the time of each process's first operation.
@@ -442,6 +444,8 @@ func (c *collector) add(e *Event) error {
 		case Settle:
 			c.settles[key] = len(c.table.Settles)
 			c.table.Settles = append(c.table.Settles, SettleOp{Process: e.Process, ID: e.ID, Group: e.Group, Positions: e.Positions, Invoked: e.Time, Outcome: Info})
+		case DeleteTopic:
+			c.table.DeletedTopics = append(c.table.DeletedTopics, e.Topic)
 		case Stray:
 			x := c.txn(e.Txn, e.Process)
 			x.Strays = append(x.Strays, e.Commit)

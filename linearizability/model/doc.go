@@ -31,8 +31,8 @@
 //   - Beyond the last offset that was read, a send with an unknown outcome makes the search branch,
 //     and is called a fork. It either took one of the offsets without an acknowledged record, or
 //     was not appended. These offsets are not checked if producers may have duplicated records, if
-//     acks=1 records may be lost, or if there are more than Limits.MaybesMax forks. The report then
-//     has a note.
+//     acks=1 records may be lost, if the topic was deleted, or if there are more than
+//     Limits.MaybesMax forks. The report then has a note.
 //
 // # Windows and cost
 //

@@ -47,7 +47,7 @@ type partitionLog struct {
 	reads   []op  // sorted by offset after link
 	maybes  []int // sends with an unknown outcome that no reader saw
 	// loose is set if offsets beyond the frontier may hold records that can't be identified, such
-	// as duplicates from retries, or transaction markers.
+	// as duplicates from retries, transaction markers, or records for another topic with the same name.
 	loose bool
 	// unexplained counts the offsets beyond the frontier that precede a known append but have no
 	// known record.
@@ -57,6 +57,7 @@ type partitionLog struct {
 // build constructs the log of one partition from the history.
 func build(t *history.Table, p history.Promises, name history.Partition, start int64, ops *partitionOps, seen []bool) *partitionLog {
 	l := &partitionLog{name: name, start: start, agreed: map[int64]uint64{}, offsetsByValue: map[history.ValueID][]int64{}}
+	l.loose = slices.Contains(t.DeletedTopics, name.Topic)
 	for _, r := range ops.reads {
 		l.addRead(t, &t.Reads[r])
 	}

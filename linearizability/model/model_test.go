@@ -25,6 +25,11 @@ func formatReport(r verdict.Report) string {
 	return strings.Join(append(append(out, r.Unknown...), r.Notes...), "\n")
 }
 
+func gapOfTwo(s *historytest.Script) {
+	s.Lost("q", s.Send("q", 0, "x", all, true), history.Info)
+	s.Put("p", "a", 2)
+}
+
 func TestHandWrittenHistories(t *testing.T) {
 	mayLose := history.Promises{MayLoseAcksOne: []string{"t"}}
 	for _, c := range []struct {
@@ -135,6 +140,11 @@ func TestHandWrittenHistories(t *testing.T) {
 			s.Lost("q", s.Send("q", 0, "b", all, true), history.Info)
 			s.Put("p", "c", 3)
 		}, want: verdict.Fail},
+		{name: "too few sends for a gap", play: gapOfTwo, want: verdict.Fail},
+		{name: "a deleted topic may have its predecessor's records", play: func(s *historytest.Script) {
+			gapOfTwo(s)
+			s.Begin("o", history.Event{Op: history.DeleteTopic, Topic: "t"})
+		}, want: verdict.Pass},
 		{name: "forks in an order that time allows", play: func(s *historytest.Script) {
 			s.Lost("q", s.Send("q", 0, "x", all, true), history.Info)
 			s.Put("p", "a", 1)

@@ -1,6 +1,10 @@
 package validate
 
-import "odradek/linearizability/history"
+import (
+	"slices"
+
+	"odradek/linearizability/history"
+)
 
 // aborted reports whether a record's transaction is known to be aborted. Compaction removes such a
 // record, and does not treat it as replacing earlier records with its key.
@@ -22,5 +26,8 @@ func (c *checker) valueMayBeAborted(v history.ValueID) bool {
 // read, which completed at time done. If so, name is the exception that applies.
 func (c *checker) goneFromView(s *history.SendOp, done int64) (name string, ok bool) {
 	p, _ := s.Place()
+	if slices.Contains(c.table.DeletedTopics, p.Topic) {
+		return Deleted, true
+	}
 	return c.vanished(c.log(p), s.Value, max(s.Offset, 0), done)
 }

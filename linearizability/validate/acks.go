@@ -2,6 +2,7 @@ package validate
 
 import (
 	"fmt"
+	"slices"
 
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
@@ -229,14 +230,14 @@ func (c *checker) checkRemoved(l *log, offset int64, v history.ValueID, read del
 }
 
 // checkProgress checks that a final read reached the end of each partition. It ignores a partition
-// that has no acknowledged records and was not assigned to a final reader.
+// that has no acknowledged records and was not assigned to a final reader, and one whose topic was deleted.
 func (c *checker) checkProgress() {
 	if !c.promises.Progress {
 		return
 	}
 	for _, name := range c.names {
 		l := c.logs[name]
-		if l.end != nil || (l.lastAcked < 0 && !l.finalAssigned) {
+		if l.end != nil || (l.lastAcked < 0 && !l.finalAssigned) || slices.Contains(c.table.DeletedTopics, name.Topic) {
 			continue
 		}
 		var message string

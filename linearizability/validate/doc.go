@@ -11,7 +11,7 @@
 //   - lost-acks-one, lost-acks-all: the run's promises allow the loss of the record.
 //   - forgotten: the promises allow the loss of acks=all records in the topic, or in the internal
 //     topic that holds the state in question.
-//   - deleted: DeleteRecords requested the record's removal.
+//   - deleted: DeleteRecords requested the record's removal, or its topic was deleted.
 //   - retained: the topic has retention, the log is known to start after the record, and the record
 //     was old enough (Promises.Vanishing).
 //   - compacted: compaction may have removed the record. Either its transaction may have been

@@ -180,6 +180,14 @@ var cases = []testCase{
 	{name: "unseen: no final read", promises: history.Promises{Progress: true}, play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 	}, want: []verdict.Kind{verdict.Unseen}, words: `no final read of the partition was started; "a" was acknowledged`},
+	{name: "a deleted topic needs no final read", promises: history.Promises{Progress: true}, play: func(s *historytest.Script) {
+		s.Put("p", "a", 0)
+		s.Begin("o", history.Event{Op: history.DeleteTopic, Topic: "t"})
+	}},
+	{name: "unseen: another topic is deleted", promises: history.Promises{Progress: true}, play: func(s *historytest.Script) {
+		s.Put("p", "a", 0)
+		s.Begin("o", history.Event{Op: history.DeleteTopic, Topic: "u"})
+	}, want: []verdict.Kind{verdict.Unseen}},
 	{name: "duplicate", play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Final("f", "a", "a")

@@ -19,6 +19,7 @@ type Offices struct {
 	from    clock.Time // the cluster has formed by this time
 	until   clock.Time // from this time on, leaders are replaced on purpose
 	report  Reporter
+	steps   *chaos.Activity
 	terms   int32 // the latest term of the quorum
 	leaders map[history.Partition]guest.Line
 	deleted map[string]bool // topic IDs
@@ -34,7 +35,7 @@ const unreachableTime = chaos.Duration(3 * time.Second)
 
 // NewOffices returns the check for a plan.
 func NewOffices(plan *chaos.Plan, report Reporter) *Offices {
-	return &Offices{from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, leaders: map[history.Partition]guest.Line{}, refused: map[int]bool{}, closed: map[int]period{}, deleted: map[string]bool{}, over: !plan.Gentle()}
+	return &Offices{from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, steps: plan.Activity, leaders: map[history.Partition]guest.Line{}, refused: map[int]bool{}, closed: map[int]period{}, deleted: map[string]bool{}, over: !plan.Gentle()}
 }
 
 // Began records the start of a fault. It turns the check off in three cases in which a leader change
@@ -83,11 +84,18 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 		}
 		restored := o.deleted[line.TopicID] && min(line.Leader, before.Leader) < 0                                 // it returns without a leader
 		moved := slices.Contains(before.Replicas, before.Leader) && !slices.Contains(line.Replicas, before.Leader) // by the balancer
-		if known && line.Leader != before.Leader && !restored && !moved && at > o.from {
+		if known && line.Leader != before.Leader && !restored && !moved && !o.elected(at, line) && at > o.from {
 			o.lost(at, "%s: %d replaced leader %d, which was running and reachable", p, line.Leader, before.Leader)
 		}
 		o.leaders[key] = line
 	}
+}
+
+// elected reports whether a partition's leader is the preferred one, and an operator has asked for that.
+func (o *Offices) elected(at clock.Time, line guest.Line) bool {
+	return slices.Index(line.Replicas, line.Leader) == 0 && slices.ContainsFunc(o.steps.StepsOn(chaos.ActElect, line.Topic), func(s chaos.ActivityStep) bool {
+		return s.Partition == int(line.Partition) && clock.Time(s.At) <= at
+	})
 }
 
 // lost reports only the first change of leader, since later ones follow from it.

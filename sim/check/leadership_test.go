@@ -71,3 +71,26 @@ func TestMovedReplicaMayLoseItsLeadership(t *testing.T) {
 		}
 	}
 }
+
+func TestOperatorMayElectThePreferredLeader(t *testing.T) {
+	for name, test := range map[string]struct {
+		step   chaos.ActivityStep
+		leader int32
+		found  int
+	}{
+		"the preferred leader": {chaos.ActivityStep{At: 20}, 1, 0},
+		"another leader":       {chaos.ActivityStep{At: 20}, 2, 1},
+		"before the step":      {chaos.ActivityStep{At: 21}, 1, 1},
+		"another partition":    {chaos.ActivityStep{At: 20, Partition: 1}, 1, 1},
+	} {
+		var found reported
+		test.step.Do, test.step.Topics = chaos.ActElect, []string{"t"}
+		o := NewOffices(&chaos.Plan{Phases: chaos.Phases{Calm: 10, Heal: 20}, Activity: &chaos.Activity{Steps: []chaos.ActivityStep{test.step}}}, &found)
+		for epoch, leader := range []int32{3, test.leader} {
+			o.Take("node-1", 20, guest.Line{Event: guest.EventPartition, Topic: "t", PartitionEpoch: int32(epoch), Leader: leader, Replicas: []int32{1, 2, 3}})
+		}
+		if len(found) != test.found {
+			t.Errorf("%s: got the violations %v, want %d", name, found, test.found)
+		}
+	}
+}

@@ -17,6 +17,7 @@ type reduction func(chaos.Plan) []chaos.Plan
 var reductions = []reduction{
 	dropEntries(func(p *chaos.Plan) *chaos.Schedule { return &p.Schedule }),
 	shorterFaultPhase,
+	fewerSteps,
 	fewerExtremes,
 	fewerMisconfiguredKeys,
 	dropEntries(func(p *chaos.Plan) *[]chaos.Reassignment { return &p.Reassignments }),
@@ -89,6 +90,11 @@ func shorterFaultPhase(plan chaos.Plan) (all []chaos.Plan) {
 	last := plan.Phases.Calm
 	for _, f := range plan.Schedule {
 		last = max(last, f.End())
+	}
+	if plan.Activity != nil {
+		for _, s := range plan.Activity.Steps {
+			last = max(last, s.At+s.For)
+		}
 	}
 	for _, r := range plan.Reassignments {
 		last = max(last, r.At)
@@ -361,4 +367,18 @@ func smallerMigration(plan chaos.Plan) []chaos.Plan {
 		all = append(all, dropEntries(func(p *chaos.Plan) *[]chaos.Interruption { return &own(p).Moves[i].Interruptions })(plan)...)
 	}
 	return all
+}
+
+// fewerSteps removes the activity, or some of its steps.
+func fewerSteps(plan chaos.Plan) (candidates []chaos.Plan) {
+	if plan.Activity == nil {
+		return nil
+	}
+	without := plan
+	without.Activity = nil
+	return append([]chaos.Plan{without}, dropEntries(func(p *chaos.Plan) *[]chaos.ActivityStep {
+		copied := *p.Activity
+		p.Activity = &copied
+		return &copied.Steps
+	})(plan)...)
 }

@@ -39,7 +39,7 @@ func has(p chaos.Plan, kind chaos.Kind) bool {
 
 // bigPlan returns a large generated plan.
 func bigPlan(t *testing.T) chaos.Plan {
-	for seed := range uint64(1000) {
+	for seed := uint64(1000); seed < 5000; seed++ {
 		p := chaos.Draw(seed)
 		if len(p.Schedule) > 20 && len(p.Producers) > 1 && p.Cluster.Nodes == 5 && has(p, chaos.Crash) && has(p, chaos.Pause) && len(p.Groups) > 0 {
 			return p
@@ -159,5 +159,17 @@ func TestShrinkKeepsAnAppsClusterUsable(t *testing.T) {
 	p := search(t, w, chaos.WithApp(chaos.Standard(1, chaos.RunDefault), 3, nil), 1).Plan
 	if replicas := p.Cluster.Config["default.replication.factor"]; len(p.App.Kills) != 1 || p.Cluster.Nodes != 1 || replicas != "1" {
 		t.Errorf("got %d kills, %d nodes and %s replicas, want 1 of each", len(p.App.Kills), p.Cluster.Nodes, replicas)
+	}
+}
+
+func TestShrinkKeepsOnlyNecessarySteps(t *testing.T) {
+	var plan chaos.Plan
+	for seed := uint64(0); !plan.Activity.Has(chaos.ActRecreate); seed++ {
+		plan = chaos.Draw(seed)
+	}
+	steps := len(plan.Activity.Steps)
+	found := search(t, &world{breaks: func(p chaos.Plan) bool { return p.Activity.Has(chaos.ActRecreate) }}, plan, 1)
+	if left := found.Plan.Activity.Steps; len(left) != 1 || len(plan.Activity.Steps) != steps {
+		t.Errorf("%d steps remain, want 1; the original plan has %d of %d", len(left), len(plan.Activity.Steps), steps)
 	}
 }

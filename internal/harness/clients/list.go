@@ -81,6 +81,11 @@ func (l List) All(more ...Task) (all []Task) {
 	if slices.ContainsFunc(l.Plan.Schedule, func(f chaos.Fault) bool { return f.Kind == chaos.HandOver }) {
 		all = append(all, l.Client(RoleHandOver, HandOverName, l.Plan.Phases.HealEnd()))
 	}
+	if l.Plan.Activity != nil {
+		task := l.Client(RoleActivity, RoleActivity, l.Plan.Phases.HealEnd())
+		task.Activity = l.Plan.Activity
+		all = append(all, task)
+	}
 	all = append(all, more...)
 	if len(l.Plan.VoterChanges) > 0 {
 		task := l.Client(RoleElector, "elector", l.Plan.Phases.HealEnd())

@@ -33,6 +33,8 @@ func Run(ctx context.Context, process *workload.Process, task Task, start time.T
 		return workload.Copy(ctx, process, *task.Copier, task.Seed)
 	case RoleSide:
 		return MarkTimeout(ctx, workload.Side(ctx, process, task.Side, task.Cluster, task.Seed))
+	case RoleActivity:
+		return MarkTimeout(ctx, workload.RunActivity(ctx, process, *task.Activity, task.Seed, start))
 	case RoleOperator:
 		return MarkTimeout(ctx, workload.Operate(ctx, process, task.Moves, task.ReplicaMoves, start))
 	case RoleNodes:

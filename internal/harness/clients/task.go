@@ -29,6 +29,7 @@ const (
 	RoleMirror     = "mirror"     // copies a topic to a mirror until its deadline
 	RoleElector    = "elector"    // adds and removes voters of the metadata quorum, and exits
 	RoleHandOver   = "hand-over"  // moves leaderships away from each node named on its stdin
+	RoleActivity   = "activity"   // performs the steps of an activity, and exits
 	RoleSide       = "side"       // one of the plan's side clients
 )
 
@@ -69,6 +70,7 @@ type Task struct {
 	Rights       []chaos.RightsChange  `json:"rights,omitempty"`     // for RoleGuard
 	Tenant       *chaos.Tenant         `json:"tenant,omitempty"`     // for RoleTenant
 	Voters       []chaos.VoterChange   `json:"voters,omitempty"`     // for RoleElector
+	Activity     *chaos.Activity       `json:"activity,omitempty"`
 	Mirror       *chaos.Mirror         `json:"mirror,omitempty"`
 	Deleter      *chaos.Deleter        `json:"deleter,omitempty"`
 	Copier       *chaos.Copier         `json:"copier,omitempty"`
@@ -118,5 +120,5 @@ func Reads(task Task) bool {
 
 // FinishesWork reports whether a client exits only when the cluster has accepted its requests.
 func FinishesWork(task Task) bool {
-	return len(task.Side.Renewers) > 0 || slices.Contains([]string{RoleProducer, RoleOperator, RoleNodes, RoleElector}, task.Role)
+	return len(task.Side.Renewers) > 0 || slices.Contains([]string{RoleProducer, RoleOperator, RoleNodes, RoleElector, RoleActivity}, task.Role)
 }

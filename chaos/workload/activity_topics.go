@@ -1,0 +1,169 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/chaos"
+	"odradek/internal/base/pause"
+	"odradek/linearizability/history"
+)
+
+// A sharedTopic is a topic of an activity, which steps delete, create again and restore.
+type sharedTopic struct {
+	lineage
+	name string
+
+	replacing sync.Mutex // held while the topic is deleted; guards the following
+	renewer   *renewer
+	nth       int  // the current incarnation
+	restored  bool // it has been restored
+
+	deleting sync.Mutex // guards deletions
+	// deletions holds the DeleteRecords requests without a response, which may reach any later incarnation.
+	deletions []*history.Event
+}
+
+func newSharedTopic(a *activity, topic chaos.Topic) *sharedTopic {
+	// With Replaces, a restore succeeds even if a delayed request has created the topic again.
+	plan := chaos.Renewer{Topic: topic, Replaces: true}
+	return &sharedTopic{name: topic.Name, renewer: &renewer{Process: a.Process, plan: plan, client: a.client, admin: a.admin, former: map[kadm.TopicID]bool{}}}
+}
+
+// create creates the first incarnation. No node knows an earlier one, so it is settled immediately.
+func (t *sharedTopic) create(ctx context.Context) error {
+	t.nth = 1
+	t.settle(0, 1)
+	return t.renewer.create(ctx)
+}
+
+// replace deletes the topic, and creates or restores it after the step's duration. It does nothing while an
+// earlier step is doing that.
+func (t *sharedTopic) replace(ctx context.Context, s chaos.ActivityStep) error {
+	if !t.replacing.TryLock() {
+		return nil
+	}
+	defer t.replacing.Unlock()
+	r, changes := t.renewer, t.unsettle()
+	if err := r.remove(ctx); err != nil {
+		return err
+	}
+	pause.For(ctx, s.For.D())
+	if t.restored = s.Do == chaos.ActUndo; t.restored {
+		if err := r.restore(ctx, t.name); err != nil {
+			return err
+		}
+	} else {
+		r.invoke(history.Event{Op: history.DeleteTopic, Topic: chaos.Renewed(t.name, t.nth)})
+		t.nth++
+		r.plan.Topic.Config = maps.Clone(r.plan.Topic.Config)
+		maps.Copy(r.plan.Topic.Config, s.Config)
+		if err := r.create(ctx); err != nil {
+			return err
+		}
+		t.inheritDeletions()
+	}
+	go t.settleOnceKnown(ctx, changes, t.nth, r.id)
+	return nil
+}
+
+// settleOnceKnown settles an incarnation when every node reports it, which a node that is down delays.
+func (t *sharedTopic) settleOnceKnown(ctx context.Context, changes, nth int, id kadm.TopicID) {
+	for _, node := range t.renewer.client.SeedBrokers() {
+		for !reportsTopic(ctx, node, t.name, id) {
+			if !pause.For(ctx, retryBackoffMax/2) || t.bind(t.name).changed != changes {
+				return
+			}
+		}
+	}
+	t.settle(changes, nth)
+}
+
+func reportsTopic(ctx context.Context, node *kgo.Broker, name string, id kadm.TopicID) bool {
+	topic, err := describeTopic(ctx, node, name)
+	return err == nil && topic.TopicID == id
+}
+
+// describeTopic returns one node's metadata of a topic.
+func describeTopic(ctx context.Context, node *kgo.Broker, name string) (kmsg.MetadataResponseTopic, error) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	topic, req := kmsg.NewMetadataRequestTopic(), kmsg.NewPtrMetadataRequest()
+	topic.Topic = &name
+	req.Topics = append(req.Topics, topic)
+	resp, err := req.RequestWith(ctx, node)
+	if err != nil || len(resp.Topics) != 1 {
+		return kmsg.MetadataResponseTopic{}, cmp.Or(err, error(kerr.UnknownTopicOrPartition))
+	}
+	return resp.Topics[0], nil
+}
+
+// awaitSettled waits until the last incarnation is settled, and returns it with its current partitions.
+func (t *sharedTopic) awaitSettled(ctx context.Context) (chaos.Topic, error) {
+	r := t.renewer
+	for {
+		if t.restored { // A delayed request may have deleted it once more.
+			if err := r.restore(ctx, t.name); err != nil {
+				return chaos.Topic{}, err
+			}
+		}
+		partitions := 0
+		for _, node := range r.client.SeedBrokers() { // A node may not know the latest partitions yet.
+			if resp, err := describeTopic(ctx, node, t.name); err == nil {
+				partitions = max(partitions, len(resp.Partitions))
+			}
+		}
+		if partitions > 0 && t.bind(t.name).valid() {
+			return chaos.Topic{Name: t.name, Partitions: partitions}, nil
+		}
+		if !pause.For(ctx, retryBackoffMax/2) {
+			return chaos.Topic{}, fmt.Errorf("not every node reports topic %s: %w", t.name, ctx.Err())
+		}
+	}
+}
+
+// deleteRecords makes one attempt to delete all but the last records of a partition.
+func (t *sharedTopic) deleteRecords(ctx context.Context, p *Process, s chaos.ActivityStep) error {
+	client, err := p.client(kgo.RequestRetries(0))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	defer cancel()
+	admin, at := newAdmin(client), topicPartition{t.name, int32(s.Partition)}
+	_, end, err := offsets(ctx, admin, at)
+	deletion := &history.Event{Op: history.Delete, Partition: at.partition, Offset: max(end-int64(s.Count), 0)}
+	t.deleting.Lock()
+	proceed := err == nil && p.bindings.topics[t.name].valid()
+	if proceed {
+		t.deletions = append(t.deletions, deletion)
+	}
+	t.deleting.Unlock()
+	if proceed && p.deleteBefore(ctx, admin, at, deletion.Offset) && p.bindings.topics[t.name].valid() {
+		t.deleting.Lock()
+		defer t.deleting.Unlock()
+		t.deletions = slices.DeleteFunc(t.deletions, func(e *history.Event) bool { return e == deletion })
+	}
+	return nil
+}
+
+// inheritDeletions records the pending deletions of records as operations on the current incarnation.
+func (t *sharedTopic) inheritDeletions() {
+	t.deleting.Lock()
+	defer t.deleting.Unlock()
+	for _, deletion := range t.deletions {
+		e := *deletion
+		e.Topic = chaos.Renewed(t.name, t.nth)
+		t.renewer.invoke(e)
+	}
+}
