@@ -275,7 +275,7 @@ func TestQuorumRecoversAfterLosingMajority(t *testing.T) {
 					m.close()
 					m.disk = memenv.NewDisk()
 				}
-				s.await("the survivor names the command", func() bool { return strings.Contains(b.logged(), "odradek quorum recover") })
+				s.await("the survivor names the procedure", func() bool { return strings.Contains(b.logged(), "docs/recovery.md") })
 				b.close()
 
 				b.recoverQuorum()
