@@ -134,7 +134,7 @@ func (h dismissingHandler) Handle(ctx context.Context, c *server.Call) {
 const reconnectMin, reconnectMax = time.Second, 15 * time.Second
 
 // mustReconnect reports whether a node that is alone, but not isolated, closes a request's connection.
-// It may be the last node that runs, so it keeps serving. But it may also be behind a firewall, and only
+// Its zone may be the last that runs, so it keeps serving. But it may also be cut off, and only
 // clients can find that out: they refresh their metadata when they lose a connection. They may request
 // it from this node, so this is repeated at growing intervals.
 func mustReconnect(aloneFor time.Duration, c *server.Call) bool {

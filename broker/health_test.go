@@ -364,3 +364,42 @@ func TestMetricsDoNotWaitForAHungDisk(t *testing.T) {
 		t.Error("the metrics lack odradek_ready")
 	}
 }
+
+func TestControllerYieldsForBrokersWithoutAReachableAddress(t *testing.T) {
+	broker := func(id int) []config.Property {
+		return []config.Property{{Key: "process.roles", Value: "broker"}, {Key: "listeners", Value: fmt.Sprintf("PLAINTEXT://node%d:9092", id)}}
+	}
+	runInBubble(t, func(t *testing.T, c *firewalledCluster) {
+		leader := c.activeController()
+		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool {
+			behindFirewall := to >= "node4" && !strings.HasSuffix(to, ":9092")
+			return behindFirewall || from > 3 && to == fmt.Sprintf("node%d:9093", leader)
+		})
+		for second := range 30 {
+			time.Sleep(time.Second)
+			if image := c.brokers[leader].controller.Current(); !image.Alive(4) || !image.Alive(5) || !image.Alive(6) {
+				t.Fatalf("a broker is fenced after %d s", second)
+			}
+		}
+	}, nil, nil, nil, broker(4), broker(5), broker(6))
+}
+
+func TestZoneThatIsCutOffMakesItsClientsReconnect(t *testing.T) {
+	withTwoBrokers(t, func(t *testing.T, c *firewalledCluster) {
+		defer c.block(nil, nil)
+		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from > 3 != (to >= "node4") })
+		time.Sleep(30 * time.Second)
+		for node, wantClosed := range map[int]bool{1: false, 4: true} {
+			conn, err := wire.Dial(t.Context(), c.network, fmt.Sprintf("node%d:9092", node), "app")
+			testutil.Must(t, err)
+			defer conn.Close()
+			fetch := kmsg.NewPtrFetchRequest()
+			fetch.Version = 11
+			_, first := conn.Do(t.Context(), fetch)
+			time.Sleep(reconnectMax + time.Second)
+			if _, second := conn.Do(t.Context(), fetch); first != nil || (second != nil) != wantClosed {
+				t.Errorf("node %d: got the errors %v and %v, want the later fetch to fail: %t", node, first, second, wantClosed)
+			}
+		}
+	})
+}

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -101,6 +102,28 @@ func TestSilentNodeIsFencedEarlyOnlyIfThatHelps(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLargerSiteThatVanishesIsFencedEarly(t *testing.T) {
+	withTwoBrokers(t, func(t *testing.T, c *firewalledCluster) {
+		defer c.block(nil, nil)
+		active := c.activeController()
+		site := []int{active%3 + 1, 4, 5}
+		create(t.Context(), t, c.client(), "t", []int32{4, 5, int32(active)})
+		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool {
+			return slices.ContainsFunc(site, func(node int) bool { return from == node || strings.HasPrefix(to, fmt.Sprint("node", node)) })
+		})
+		time.Sleep(5 * time.Second)
+		for _, node := range site {
+			if c.brokers[active].controller.Current().Alive(int32(node)) {
+				t.Errorf("node %d is not fenced after 5 s", node)
+			}
+		}
+		time.Sleep(30 * time.Second)
+		if now, verdicts := c.activeController(), c.brokers[active].controller.Standing().Verdicts; now != active || len(verdicts) > 0 {
+			t.Errorf("got the controller %d and the verdicts %+v, want %d and none", now, verdicts, active)
+		}
+	})
 }
 
 // failLog keeps a node from creating or opening a log.

@@ -124,7 +124,7 @@ func (a *active) run() {
 	a.c.logViolation(a.c.audit.check(image))
 	a.sessions = newSessions(a.c.cfg.SessionTimeout, image, time.Now())
 	a.balancer = newBalancer(a, image)
-	a.demotions.Verdicts = a.c.Standing().Verdicts
+	a.demotions.Verdicts, a.demotions.reviewedAt = a.c.Standing().Verdicts, time.Now() // The reports arrive first.
 	sometimes.Reached(sometimes.ControllerBegan)
 	go a.members.run(a.ctx)
 	go a.watchDiskSpace()
@@ -293,9 +293,7 @@ func (a *active) decideBeforeRequests(plan *decide.Plan, batch []*pending, now t
 // balancing, and token expiry. It also tries to elect a leader for each partition in leaderless. It
 // reports whether the leader balance was checked.
 func (a *active) decideAfterRequests(plan *decide.Plan, leaderless []partitionKey, now time.Time) (balanced bool) {
-	a.yieldIfUnreachable(plan, now)
-	a.decideFences(plan, now)
-	a.decideDemotions(plan, now)
+	a.decideFailover(plan, now)
 	for _, key := range leaderless {
 		a.guard(plan, func() { plan.Recover(key.topic, key.index) })
 	}
@@ -433,7 +431,7 @@ func (a *active) decideFences(plan *decide.Plan, now time.Time) {
 	for _, id := range slices.Concat(a.pendingFences, expired, a.unfencedAtFormerAddresses(plan.Image())) {
 		a.guard(plan, func() { plan.Fence(id) })
 	}
-	next = earliest(earliest(next, a.rebalanceAt), a.fenceVanished(plan, now))
+	next = earliest(earliest(next, a.rebalanceAt), a.pollOverdue(plan.Image(), now))
 	if next.IsZero() {
 		a.timer.Stop()
 	} else {

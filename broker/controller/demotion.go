@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/controller/decide"
@@ -15,29 +14,79 @@ import (
 // reviewInterval is the time between two reviews while any node reports a problem or is demoted.
 const reviewInterval = 500 * time.Millisecond
 
-// yieldIntervalSessions is longer, in session timeouts, than it takes all voters to yield in turn.
-const yieldIntervalSessions = 10
-
 // demotions is the active controller's state for nodes that run but make no progress.
 type demotions struct {
 	decide.Diagnosis
 	reviewedAt time.Time
 	troubled   bool // the last review saw a problem
-	yielded    bool // see yieldIfUnreachable
 }
 
-// decideDemotions evaluates the nodes' reports if that is due, and adds the resulting changes to the plan.
-func (a *active) decideDemotions(plan *decide.Plan, now time.Time) {
-	d := &a.demotions
+// evidence returns the input of the failover rules.
+func (a *active) evidence(image *metadata.Image, now time.Time) decide.Evidence {
+	e := decide.Evidence{
+		Image: image, Heartbeats: map[int32]decide.HealthReport{}, Witnesses: map[int32]int32{}, Now: now,
+		Confirmation: health.Patience(a.c.cfg.SessionTimeout) / 2, MayDemote: a.c.mayDemote(),
+	}
+	for id, s := range a.sessions.nodes {
+		broker := image.Brokers[id]
+		if broker == nil || broker.Epoch != s.epoch {
+			continue
+		}
+		if s.poll.reached {
+			e.Witnesses[id] = s.poll.witness
+		}
+		if !s.deadline.After(now) {
+			continue
+		}
+		e.Heartbeats[id] = decide.HealthReport{Report: s.health, At: s.heardAt}
+		if s.poll.silent && a.mayFenceEarly(broker, s, now) && a.sessions.silence(s, now) >= shortLease {
+			e.Silent = append(e.Silent, id)
+		}
+	}
+	slices.Sort(e.Silent)
+	return e
+}
+
+// decideFailover applies the rules of decide.Evidence, and adds the resulting changes to the plan.
+func (a *active) decideFailover(plan *decide.Plan, now time.Time) {
+	e := a.evidence(plan.Image(), now)
+	if a.c.raft.Stalled() { // It rejects all heartbeats, and is yielding already.
+		a.sessions.renew(e.Image, now)
+	} else if voter, ok := e.Successor(a.c.cfg.NodeID, time.Unix(0, a.c.health.yieldedAt.Load())); ok && a.c.Dispensable() {
+		a.yield(e.Image, voter, now)
+	} else {
+		for _, id := range e.Vanished() {
+			a.c.cfg.Logger.Warn("node fenced: it responds to no voter", "node", id)
+			a.sessions.nodes[id].fencedEarlyAt = now
+			a.guard(plan, func() { plan.Fence(id) })
+		}
+	}
+	a.decideFences(plan, now)
+	e.Image = plan.Image()
+	a.decideDemotions(plan, e)
+}
+
+// yield transfers the leadership to a voter. If the transfer fails, the sessions expire one timeout later.
+func (a *active) yield(image *metadata.Image, voter int32, now time.Time) {
+	for _, to := range a.c.raft.OtherVoters() {
+		if nodeOf(image, to.ID) == voter {
+			a.c.health.yieldedAt.Store(now.UnixNano())
+			a.sessions.renew(image, now)
+			a.c.cfg.Logger.Warn("most nodes' heartbeats do not arrive: handing over leadership of the metadata quorum", "successor", voter)
+			a.c.raft.LeadershipTransferToServer(to.ID, to.Address)
+		}
+	}
+}
+
+// decideDemotions evaluates the nodes' reports if that is due.
+func (a *active) decideDemotions(plan *decide.Plan, e decide.Evidence) {
+	d, now := &a.demotions, e.Now
 	if now.Sub(d.reviewedAt) < reviewInterval {
 		return
 	}
-	image, reports, troubled := plan.Image(), map[int32]decide.HealthReport{}, len(d.Verdicts.Demoted()) > 0
-	for id, s := range a.sessions.nodes {
-		if broker := image.Brokers[id]; broker != nil && broker.Epoch == s.epoch && s.deadline.After(now) {
-			reports[id] = decide.HealthReport{Report: s.health, At: s.heardAt}
-			troubled = troubled || !s.health.Equal(health.Report{})
-		}
+	troubled := len(d.Verdicts.Demoted()) > 0
+	for _, report := range e.Heartbeats {
+		troubled = troubled || !report.Equal(health.Report{})
 	}
 	if !troubled && !d.troubled && len(d.Verdicts) == 0 {
 		return
@@ -46,9 +95,7 @@ func (a *active) decideDemotions(plan *decide.Plan, now time.Time) {
 		time.AfterFunc(reviewInterval, a.queue.signal)
 	}
 	before := d.Verdicts
-	d.Diagnosis = d.Next(decide.Evidence{
-		Image: image, Heartbeats: reports, Now: now, Confirmation: health.Patience(a.c.cfg.SessionTimeout) / 2, MayDemote: a.c.mayDemote(),
-	})
+	d.Diagnosis = d.Next(e)
 	a.guard(plan, func() { d.Verdicts = plan.Demote(d.Diagnosis) })
 	for _, v := range d.Verdicts {
 		switch old := before.Of(v.Node); {
@@ -73,65 +120,4 @@ func (a *active) attachVerdicts(resp kmsg.Response) {
 			a.demotions.Verdicts.Attach(&resp.Topics[0].Partitions[0].UnknownTags)
 		}
 	}
-}
-
-// yieldIfUnreachable transfers the leadership when a session expires and all others, or those of most
-// brokers, are about to. A majority still responds to Raft, whose connections this node opens, so it is
-// probably this node that can't be reached. If the transfer fails, the sessions expire one timeout later.
-func (a *active) yieldIfUnreachable(plan *decide.Plan, now time.Time) {
-	self, timeout := a.c.cfg.NodeID, a.sessions.timeout
-	renew := func() {
-		for id, s := range a.sessions.nodes {
-			if plan.Image().Alive(id) {
-				s.deadline = now.Add(timeout)
-			}
-		}
-	}
-	if a.c.raft.Stalled() { // It rejects all heartbeats, and is yielding already.
-		renew()
-		return
-	}
-	image, anyHeard := plan.Image(), false
-	var brokers, silent int
-	for id, s := range a.sessions.nodes {
-		heard := s.deadline.Sub(now) > timeout/2
-		if id != self && heard {
-			anyHeard = true
-			a.demotions.yielded = a.demotions.yielded && now.Sub(s.heardAt) > timeout/2
-		}
-		if image.Active(id) && image.Brokers[id].Serves() {
-			if brokers++; id != self && !heard {
-				silent++
-			}
-		}
-	}
-	// Most brokers may really be down, so each voter yields for them only once in a while.
-	mostSilent := silent >= 2 && 2*silent > brokers && now.Sub(time.Unix(0, a.c.health.yieldedAt.Load())) > yieldIntervalSessions*timeout
-	if !mostSilent && (anyHeard || a.demotions.yielded) {
-		return
-	}
-	expired, _ := a.sessions.expired(image, now)
-	if !slices.ContainsFunc(expired, func(id int32) bool { return id != self }) || !a.c.Dispensable() || !a.c.mayDemote() {
-		return
-	}
-	a.demotions.yielded = true
-	a.c.health.yieldedAt.Store(now.UnixNano())
-	renew()
-	a.c.cfg.Logger.Warn("most nodes' heartbeats do not arrive: handing over leadership of the metadata quorum")
-	if to, ok := a.lastHeardVoter(image); ok {
-		a.c.raft.LeadershipTransferToServer(to.ID, to.Address)
-	} else {
-		a.c.raft.LeadershipTransfer()
-	}
-}
-
-// lastHeardVoter returns the other voter with the latest heartbeat. Raft's own choice may be down.
-func (a *active) lastHeardVoter(image *metadata.Image) (last raft.Server, ok bool) {
-	var at time.Time
-	for _, voter := range a.c.raft.OtherVoters() {
-		if s := a.sessions.nodes[nodeOf(image, voter.ID)]; s != nil && s.heardAt.After(at) {
-			last, at, ok = voter, s.heardAt, true
-		}
-	}
-	return last, ok
 }

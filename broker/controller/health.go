@@ -23,7 +23,7 @@ type Standing struct {
 // ownHealth is the state that this node exchanges with the active controller (see demotion.go).
 type ownHealth struct {
 	changed broadcast.Signal // of report
-	// yieldedAt is when yieldIfUnreachable last gave up the leadership, in Unix nanoseconds.
+	// yieldedAt is when active.yield last gave up the leadership, in Unix nanoseconds.
 	yieldedAt atomic.Int64
 	// diskProbes counts the probes of this node's disk that are in progress for other nodes.
 	diskProbes atomic.Int32

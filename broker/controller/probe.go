@@ -72,7 +72,7 @@ func (c *Controller) isDead(ctx context.Context, broker *metadata.Broker, reset 
 // probeWithRetries probes a node until the result is conclusive or the attempts are used up.
 func probeWithRetries(ctx context.Context, network env.Net, broker *metadata.Broker) probeResult {
 	for try := range probeTries {
-		if result := probe(ctx, network, broker); result != probeInconclusive {
+		if result := probe(ctx, network, broker, probeTimeout); result != probeInconclusive {
 			return result
 		}
 		select {
@@ -84,8 +84,8 @@ func probeWithRetries(ctx context.Context, network env.Net, broker *metadata.Bro
 	return probeInconclusive
 }
 
-func probe(ctx context.Context, network env.Net, broker *metadata.Broker) probeResult {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+func probe(ctx context.Context, network env.Net, broker *metadata.Broker, timeout time.Duration) probeResult {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var remote hello
 	p, err := dialPeer(ctx, network, broker.ControllerAddress, nil)

@@ -47,9 +47,12 @@ type session struct {
 	// heardAt is the time of the last heartbeat. caughtUpAt is when the node last had the latest
 	// metadata. Each is zero if the event has not occurred.
 	heardAt, caughtUpAt time.Time
-	// fencedEarlyAt is when active.fenceVanished last fenced this process.
+	// fencedEarlyAt is when this process was last fenced before its session had expired.
 	fencedEarlyAt time.Time
-	check         silenceCheck
+	// poll is the result of the last poll of the voters since the last heartbeat, which finished at polledAt.
+	poll     pollResult
+	polledAt time.Time
+	polling  bool
 }
 
 func newSessions(timeout time.Duration, image *metadata.Image, now time.Time) *sessions {
@@ -85,6 +88,15 @@ func (s *sessions) touch(id int32, epoch, version, newest int64, conn *serverCon
 func (s *sessions) responded(id int32, epoch int64, now time.Time) {
 	if known := s.nodes[id]; known != nil && known.epoch == epoch {
 		known.deadline = now.Add(s.timeout)
+	}
+}
+
+// renew restarts the timeout of every unfenced node.
+func (s *sessions) renew(image *metadata.Image, now time.Time) {
+	for id, known := range s.nodes {
+		if image.Alive(id) {
+			known.deadline, known.poll = now.Add(s.timeout), pollResult{}
+		}
 	}
 }
 

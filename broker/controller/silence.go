@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"odradek/broker/config"
-	"odradek/broker/controller/decide"
 	"odradek/broker/metadata"
 )
 
@@ -20,8 +19,8 @@ const (
 	// shortLease is how long after a heartbeat a node with the mark metadata.ShortLease is certain not to
 	// be fenced for its silence.
 	shortLease = 3 * time.Second
-	// silenceCheckTimeout leaves a witness the time for a complete probe.
-	silenceCheckTimeout = 2 * probeTimeout
+	// pollTimeout leaves the time to connect to a witness, and for its probe.
+	pollTimeout = 2 * witnessProbeTimeout
 	// falseAlarmSessions is for how many session timeouts a process that was fenced early, and has
 	// returned, gets its full session. A node that keeps pausing is then demoted, instead of repeatedly
 	// leaving and joining the ISRs.
@@ -40,105 +39,88 @@ func (c *Controller) watchesSilenceOf(broker *metadata.Broker) bool {
 	return c.defaultSession && broker != nil && broker.ID != c.cfg.NodeID && broker.Is(metadata.ShortLease)
 }
 
-// hasVanished has all voters probe a node. It reports whether none reaches it, and at least two, which
-// form a majority, get no response at all.
-func (c *Controller) hasVanished(ctx context.Context, broker *metadata.Broker) bool {
-	if !c.mayDemote() {
-		return false
+// mayFenceEarly reports whether a node's lease is shorter than its session.
+func (a *active) mayFenceEarly(broker *metadata.Broker, s *session, now time.Time) bool {
+	return a.c.watchesSilenceOf(broker) && !broker.Fenced && now.Sub(s.fencedEarlyAt) >= falseAlarmSessions*a.sessions.timeout
+}
+
+// pollResult is what the voters report about a node. The zero value is inconclusive.
+type pollResult struct {
+	// silent means that at least two voters, which form a majority, get no response at all.
+	silent bool
+	// reached means that witness, which is another voter, gets one.
+	reached bool
+	witness int32
+}
+
+// pollVoters has all voters probe a node, and returns as soon as the result is conclusive.
+func (c *Controller) pollVoters(ctx context.Context, broker *metadata.Broker) pollResult {
+	if !c.mayDemote() || c.raft.IsOnlyVoter() {
+		return pollResult{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, silenceCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
+	type report struct {
+		voter  int32
+		result probeResult
+	}
 	started, image, voters := time.Now(), c.Current(), c.raft.Voters()
-	results := make(chan probeResult, len(voters))
+	reports := make(chan report, len(voters))
 	for _, voter := range voters {
 		go func() {
 			switch witness := image.Brokers[nodeOf(image, voter.ID)]; {
-			case witness == nil || witness.ID == broker.ID:
-				results <- probeInconclusive
+			case witness == nil:
+				reports <- report{}
 			case witness.ID == c.cfg.NodeID:
-				results <- c.witness(broker.ID, broker.IncarnationID)
+				reports <- report{witness.ID, c.witness(broker.ID, broker.IncarnationID)}
 			default:
-				results <- c.queryWitness(ctx, witness, broker)
+				reports <- report{witness.ID, c.queryWitness(ctx, witness, broker)}
 			}
 		}()
 	}
-	silent := 0
+	silent, responds := 0, false
 	for range voters {
-		switch <-results {
-		case probeAlive:
-			return false
-		case probeSilent:
+		switch r := <-reports; {
+		case r.result == probeAlive && r.voter != c.cfg.NodeID:
+			return pollResult{reached: true, witness: r.voter}
+		case r.result == probeAlive:
+			responds = true
+		case r.result == probeSilent:
 			silent++
 		}
+		if !responds && silent >= 2 && 2*silent > len(voters) {
+			return pollResult{silent: time.Since(started) <= pollTimeout} // Otherwise this process was paused.
+		}
 	}
-	ranLate := time.Since(started) > silenceCheckTimeout+probeTimeout
-	return silent >= 2 && 2*silent > len(voters) && !ranLate
+	return pollResult{}
 }
 
-// silenceCheck is the state of the checks since a session's last heartbeat.
-type silenceCheck struct {
-	running, confirmed bool
-	finishedAt         time.Time
-}
-
-// fenceVanished fences the nodes whose silence the voters have confirmed, and starts the checks that
-// are due. It returns when the next one is, or the zero time.
-func (a *active) fenceVanished(plan *decide.Plan, now time.Time) (next time.Time) {
-	for _, id := range slices.Sorted(maps.Keys(a.sessions.nodes)) {
-		broker := plan.Image().Brokers[id]
-		if !a.c.watchesSilenceOf(broker) || broker.Fenced {
+// pollOverdue starts the polls of the nodes whose heartbeats are overdue. It returns when the next one is
+// due, or the zero time.
+func (a *active) pollOverdue(image *metadata.Image, now time.Time) (next time.Time) {
+	for _, id := range slices.Sorted(maps.Keys(image.Brokers)) {
+		broker := image.Brokers[id]
+		if broker.Fenced || id == a.c.cfg.NodeID {
 			continue
 		}
-		s := a.sessions.live(broker, now)
-		if s.check.running || now.Sub(s.fencedEarlyAt) < falseAlarmSessions*a.sessions.timeout {
-			continue
+		s, overdue := a.sessions.live(broker, now), a.sessions.timeout*2/3
+		if a.mayFenceEarly(broker, s, now) {
+			overdue = shortLease - probeTimeout
 		}
-		leaseLeft, confirmed := shortLease-a.sessions.silence(s, now), s.check.confirmed
-		s.check.confirmed = false
-		switch wait := max(leaseLeft, reprobeInterval-now.Sub(s.check.finishedAt)); {
-		case confirmed && leaseLeft <= 0 && a.sessions.canReplace(plan.Image(), id, now):
-			a.c.cfg.Logger.Warn("node fenced: it responds to no voter", "node", id)
-			s.fencedEarlyAt = now
-			a.guard(plan, func() { plan.Fence(id) })
+		switch wait := max(overdue-a.sessions.silence(s, now), reprobeInterval-now.Sub(s.polledAt)); {
+		case s.polling:
 		case wait > 0:
 			next = earliest(next, now.Add(wait))
 		default:
-			s.check.running = true
+			s.polling = true
 			go func() {
-				vanished := a.c.hasVanished(a.ctx, broker)
+				result := a.c.pollVoters(a.ctx, broker)
 				// A heartbeat replaces the session, and so discards this result.
-				a.post(func() { s.check = silenceCheck{confirmed: vanished, finishedAt: time.Now()} })
+				a.post(func() { s.poll, s.polledAt, s.polling = result, time.Now(), false })
 			}()
 		}
 	}
 	return next
-}
-
-// canReplace reports whether other nodes can take over from a silent one, at little cost if it was only
-// paused. They can't if most brokers are silent, if a slow fsync would delay the change, or if followers
-// or clients might be unable to connect to new leaders. Nor may the node be the last in-sync replica among
-// several, because an unclean election could follow.
-func (s *sessions) canReplace(image *metadata.Image, node int32, now time.Time) bool {
-	brokers, silent := 0, 0
-	for id, known := range s.nodes {
-		if image.Alive(id) && (id != node && known.health.SlowSync || len(known.health.Undialable) > 0) {
-			return false
-		}
-		if image.Active(id) {
-			brokers++
-			if s.silence(known, now) > shortLease/2 {
-				silent++
-			}
-		}
-	}
-	for topic := range image.AllTopics() {
-		for _, p := range topic.Partitions {
-			if p.Leader == node && len(p.ISR) == 1 && len(p.Replicas) > 1 {
-				return false
-			}
-		}
-	}
-	return 2*silent <= brokers
 }
 
 // earliest returns the earlier of two times, where zero means never.

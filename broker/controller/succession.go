@@ -120,7 +120,7 @@ func (s *succession) hasExited(leader raft.Server) bool {
 
 // suspectAfter returns the silence at which the leader is probed. With the default timeout, the probes
 // finish when an election is allowed.
-func (s *succession) suspectAfter() time.Duration { return s.c.cfg.QuorumFetchTimeout * 3 / 4 }
+func (s *succession) suspectAfter() time.Duration { return s.c.cfg.QuorumFetchTimeout / 2 }
 
 func (s *succession) untilSilenceCheck() time.Duration {
 	if left := s.suspectAfter() - time.Since(s.c.raft.LastContact()); left > 0 {
@@ -132,7 +132,7 @@ func (s *succession) untilSilenceCheck() time.Duration {
 func (s *succession) hasVanished(leader raft.Server) bool {
 	image, contact := s.c.Current(), s.c.raft.LastContact()
 	broker := image.Brokers[nodeOf(image, leader.ID)]
-	if time.Since(contact) < s.suspectAfter() || !s.c.watchesSilenceOf(broker) || !s.c.hasVanished(context.Background(), broker) {
+	if time.Since(contact) < s.suspectAfter() || !s.c.watchesSilenceOf(broker) || !s.c.pollVoters(context.Background(), broker).silent {
 		return false
 	}
 	return s.wait(s.c.cfg.QuorumFetchTimeout-time.Since(contact)) && s.c.raft.LastContact().Equal(contact)

@@ -25,6 +25,9 @@ const (
 	// of a crash by hanging.
 	witnessesMax   = 4
 	witnessTimeout = 100 * time.Millisecond
+	// witnessProbeTimeout limits a witness's probe. It covers the round trips of TLS and SASL between
+	// regions, and is shorter than the second for which a controller of release 0.7.0 waits.
+	witnessProbeTimeout = 900 * time.Millisecond
 )
 
 func appendWitness(b []byte, node int32, incarnation metadata.UUID) []byte {
@@ -83,7 +86,13 @@ func (c *Controller) witness(node int32, incarnation metadata.UUID) probeResult 
 	if broker == nil || broker.IncarnationID != incarnation {
 		return probeInconclusive
 	}
-	result := probe(context.Background(), c.cfg.Net, broker)
+	ctx, cancel := context.WithTimeout(context.Background(), witnessProbeTimeout)
+	defer cancel()
+	renewed := c.listener.RenewOffer(broker.DirectoryID) // for a node without a reachable address
+	result := probe(ctx, c.cfg.Net, broker, witnessProbeTimeout)
+	if (result == probeSilent || result == probeRefused) && renewed(ctx) {
+		return probeAlive
+	}
 	if result == probeSilent && c.raft.LeaderAddress() == broker.ControllerAddress && time.Since(c.raft.LastContact()) < probeTimeout {
 		return probeInconclusive // only new connections are slow, or fail
 	}

@@ -856,4 +856,17 @@ var found = []Bug{
 		Fixed: "replica: don't count a log that a node never had as erased",
 		test:  "broker/replica.TestNewLogOfARestoredTopicSurvivesAPowerLoss",
 	},
+	{
+		Name:  "lost-site-fenced-late",
+		Seen:  "writes stop for half a minute after the larger of two sites has vanished",
+		Cause: "the vanished brokers still counted, so each voter yielded in turn, and the survivors were demoted",
+		Fixed: "controller: decide failover from one view of who reaches whom",
+		test:  "broker.TestLargerSiteThatVanishesIsFencedEarly",
+	},
+	{
+		Name:  "cut-between-zones-demotes-none",
+		Seen:  "writes stop until the ISRs shrink after the link between two zones has failed",
+		Cause: "only a broker that was cut from most others, or the common end of all cut links, was demoted",
+		Fixed: "controller: decide failover from one view of who reaches whom",
+	},
 }

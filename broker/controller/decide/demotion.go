@@ -63,7 +63,18 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, p
 	if leads && v.Reason != health.DiskStalled && overlaps(others, d.undialable) {
 		return nil
 	}
+	canCommit := func(leader int32) bool {
+		return len(nodeSet(partition.ISR).where(d.living.has).minus(d.cuts[leader])) >= needed
+	}
+	if v.Reason == health.Unreachable && len(others) > 0 && canCommit(v.Node) && !slices.ContainsFunc(others, canCommit) {
+		return nil // Enough replicas are only on its side of the cut.
+	}
 	c := p.change(topic, partition)
+	// A replica across the cut lacks the records that the leader has acknowledged on its own since then.
+	upToDate := slices.DeleteFunc(others.minus(d.cuts[v.Node]), c.full)
+	if leads && len(upToDate) > 0 {
+		c.acceptable = upToDate.has
+	}
 	switch {
 	case evicted:
 		c.targetISR, c.acceptable = nil, func(node int32) bool { return node != v.Node && p.image().Active(node) }

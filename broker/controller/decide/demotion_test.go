@@ -22,6 +22,8 @@ type reviewedWorld struct {
 	now      time.Time
 	silent   int32
 	disabled bool
+	// heardAt holds the last heartbeats of the nodes that have vanished.
+	heardAt map[int32]time.Time
 }
 
 func newReviewedWorld(t *testing.T, nodes int32) *reviewedWorld {
@@ -40,6 +42,9 @@ func (w *reviewedWorld) review(t *testing.T, seconds int, reports healthReports)
 		for id := range w.image.Brokers {
 			if id != w.silent {
 				e.Heartbeats[id] = HealthReport{reports[id], w.now}
+			}
+			if at, vanished := w.heardAt[id]; vanished {
+				e.Heartbeats[id] = HealthReport{At: at}
 			}
 		}
 		w.Diagnosis = w.Next(e)
@@ -61,7 +66,8 @@ func TestOnlyAMinorityWithClearEvidenceIsDemoted(t *testing.T) {
 		"slow":               {nodes: 3, reports: healthReports{1: {Slow: []int32{3}}, 2: misses(3)}, want: []int32{3}},
 		"a rack":             {nodes: 5, reports: healthReports{1: misses(3, 4, 5), 2: misses(3, 4, 5)}, want: []int32{1, 2}},
 		"two brokers":        {nodes: 2, reports: healthReports{1: misses(2)}},
-		"equal halves":       {nodes: 4, reports: healthReports{1: misses(3, 4), 2: misses(3, 4)}},
+		"equal halves":       {nodes: 4, reports: healthReports{1: misses(3, 4), 2: misses(3, 4)}, want: []int32{3, 4}},
+		"every link":         {nodes: 3, reports: healthReports{1: misses(2, 3), 2: misses(3)}},
 		"most disks":         {nodes: 3, reports: healthReports{1: stalledDisk, 2: stalledDisk}},
 		"about to be fenced": {nodes: 3, silent: 3, reports: healthReports{1: misses(3), 2: misses(3)}},
 		"disabled":           {nodes: 3, disabled: true, reports: healthReports{2: stalledDisk}},
@@ -82,15 +88,16 @@ func TestOneEndOfACutLinkIsDemoted(t *testing.T) {
 		before, reports healthReports
 		early, want     []int32
 	}{
-		"both directions": {nodes: 3, reports: link, want: []int32{2}},
-		"one direction":   {nodes: 3, reports: healthReports{2: misses(1)}, want: []int32{1}},
-		"common end":      {nodes: 5, reports: healthReports{1: misses(2, 3)}, want: []int32{1}},
-		"demoted end":     {nodes: 3, before: healthReports{2: misses(1)}, reports: link, early: []int32{1}, want: []int32{1}},
-		"sick node":       {nodes: 3, reports: healthReports{1: misses(2), 3: stalledDisk}, early: []int32{3}, want: []int32{3}},
-		"separate links":  {nodes: 5, reports: healthReports{1: misses(2), 3: misses(4)}},
-		"silent end":      {nodes: 4, silent: 1, reports: link},
-		"two brokers":     {nodes: 2, reports: link},
-		"disabled":        {nodes: 3, disabled: true, reports: link},
+		"both directions":    {nodes: 3, reports: link, want: []int32{2}},
+		"one direction":      {nodes: 3, reports: healthReports{2: misses(1)}, want: []int32{1}},
+		"common end":         {nodes: 5, reports: healthReports{1: misses(2, 3)}, want: []int32{1}},
+		"demoted end":        {nodes: 3, before: healthReports{2: misses(1)}, reports: link, early: []int32{1}, want: []int32{1}},
+		"sick node":          {nodes: 3, reports: healthReports{1: misses(2), 3: stalledDisk}, early: []int32{3}, want: []int32{3}},
+		"separate links":     {nodes: 5, reports: healthReports{1: misses(2), 3: misses(4)}, want: []int32{2, 4}},
+		"two of three zones": {nodes: 6, reports: healthReports{1: misses(3, 4), 2: misses(3, 4), 3: misses(1, 2), 4: misses(1, 2)}, want: []int32{3, 4}},
+		"silent end":         {nodes: 4, silent: 1, reports: link},
+		"two brokers":        {nodes: 2, reports: link},
+		"disabled":           {nodes: 3, disabled: true, reports: link},
 	} {
 		w := newReviewedWorld(t, c.nodes)
 		w.silent, w.disabled = c.silent, c.disabled
@@ -199,6 +206,29 @@ func TestNodeWithoutNewConnectionsTakesOverOnlyFromAHungDisk(t *testing.T) {
 		demoted := w.review(t, 6, reports)
 		if got := w.image.Topic("t").Partition(0); got.Leader != wantLeader || !slices.Equal(demoted, []int32{3}) {
 			t.Errorf("after the reports %+v: got %s with %v demoted, want leader %d with node 3 demoted", reports, describe(got), demoted, wantLeader)
+		}
+	}
+}
+
+func TestVanishedBrokersAreNoEvidenceAgainstTheSurvivors(t *testing.T) {
+	w := newReviewedWorld(t, 5)
+	w.heardAt = map[int32]time.Time{3: w.now, 4: w.now, 5: w.now}
+	for second := range 9 {
+		if w.review(t, 1, healthReports{1: misses(3, 4, 5), 2: misses(3, 4, 5)}); w.Verdicts != nil {
+			t.Fatalf("got the verdicts %+v after %d s, want none", w.Verdicts, second+1)
+		}
+	}
+}
+
+func TestLeaderAtACutIsReplacedByAReplicaThatHasItsRecordsAndCanCommit(t *testing.T) {
+	w := newReviewedWorld(t, 5)
+	w.createOn(t, "stays", 4, 5, 1)
+	w.createOn(t, "bridged", 4, 5, 3)
+	w.createOn(t, "spread", 4, 1, 3)
+	w.review(t, 6, healthReports{1: misses(4, 5), 2: misses(4, 5)})
+	for topic, want := range map[string]int32{"stays": 4, "bridged": 3, "spread": 3} {
+		if got := w.image.Topic(topic).Partition(0); got.Leader != want {
+			t.Errorf("%s: got %s, want leader %d", topic, describe(got), want)
 		}
 	}
 }

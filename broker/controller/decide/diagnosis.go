@@ -2,37 +2,15 @@ package decide
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
-	"odradek/broker/metadata"
 	"odradek/internal/base/aging"
 	"odradek/internal/protocol/health"
 )
 
-const (
-	// doublingsMax limits how often the recovery time doubles: to about ten minutes by default.
-	doublingsMax = 8
-)
-
-// Evidence is the input of [Diagnosis.Next].
-type Evidence struct {
-	Image *metadata.Image
-	// Heartbeats holds the last heartbeat of each registered process that has a session.
-	Heartbeats map[int32]HealthReport
-	Now        time.Time
-	// Confirmation is how long a symptom must last. It lets the reports of all nodes arrive, so that
-	// the first node to notice a common problem is not taken for its cause.
-	Confirmation time.Duration
-	MayDemote    bool
-}
-
-// HealthReport is a node's report and the time of its arrival.
-type HealthReport struct {
-	health.Report
-	At time.Time
-}
+// doublingsMax limits how often the recovery time doubles: to about ten minutes by default.
+const doublingsMax = 8
 
 // Diagnosis is the active controller's view of the nodes that run, but make no progress. It is soft
 // state: every node receives the verdicts, and a new controller starts from its copy.
@@ -48,55 +26,49 @@ type Diagnosis struct {
 	slowSync []int32
 	// undialable lists the nodes whose new connections fail, according to any node without a symptom.
 	undialable []int32
+	// living lists the brokers that count, and cuts holds the failed links between them.
+	living nodeSet
+	cuts   cuts
 }
 
-// Next decides which nodes are demoted. These are all of the rules:
+// Next decides which brokers are demoted:
 //
-//   - A node is sick if it reports so itself, or if its links to most other brokers fail.
-//   - If no broker is sick, one end of a cut link counts as sick, with twice the Confirmation.
-//     Otherwise a coordinator at one end could never finish a transaction with a leader at the other.
-//   - A sick broker is demoted after Confirmation, if it still sends heartbeats. A silent one is
-//     fenced instead.
-//   - At most half of the brokers are demoted. If more are sick, the cause is probably a common one,
-//     and no further node is demoted.
+//   - The largest set of living brokers that can do the work and all reach each other is kept.
+//   - Any other is demoted once its symptom has lasted for Confirmation, and every living broker has
+//     reported since it started. Brokers that have vanished together therefore can't outvote the rest.
+//   - At least half of the living brokers are kept. Otherwise the cause is probably a common one, and no
+//     further node is demoted for it.
 //   - A demotion ends once the node has been well for Confirmation, doubled for each recent demotion
 //     before. A restart ends it immediately.
 func (d Diagnosis) Next(e Evidence) Diagnosis {
-	next := Diagnosis{sickSince: map[int32]time.Time{}, wellSince: map[int32]time.Time{}}
-	nodes := nodeSet(slices.Sorted(maps.Keys(e.Image.Brokers)))
-	brokers, symptoms := nodes.where(e.Image.Active), map[int32]symptom{}
-	for _, node := range nodes {
-		symptoms[node] = e.symptomOf(node, brokers)
-	}
-	sick := brokers.where(func(node int32) bool { return symptoms[node].reason != "" })
-	confirmation := e.Confirmation
-	if len(sick) == 0 {
-		if node, peers := e.endOfCutLinks(brokers, d.Verdicts); len(peers) > 0 {
-			sick, symptoms[node], confirmation = nodeSet{node}, cutFrom(peers), 2*e.Confirmation
-		}
-	}
-	recovering := nodeSet(d.Verdicts.Demoted()).where(brokers.has).minus(sick)
-	widespread, crowded := 2*len(sick) > len(brokers), 2*(len(sick)+len(recovering)) > len(brokers)
+	living := e.living()
+	next := Diagnosis{sickSince: map[int32]time.Time{}, wellSince: map[int32]time.Time{}, living: living, cuts: e.cutsAmong(living)}
+	symptoms, demoted := e.symptoms(living, next.cuts, d.Verdicts), nodeSet(d.Verdicts.Demoted())
+	crowded := most(living.where(func(node int32) bool { return symptoms[node].reason != "" || demoted.has(node) }), living)
 	since := func(times map[int32]time.Time, node int32) time.Time {
 		if at, ok := times[node]; ok {
 			return at
 		}
 		return e.Now
 	}
-	for _, node := range nodes {
+	for _, node := range e.nodes() {
 		v, s, heardAt := d.Verdicts.Of(node), symptoms[node], e.Heartbeats[node].At
 		if epoch := e.Image.Brokers[node].Epoch; v.Epoch != epoch {
 			v = health.Verdict{Node: node, Epoch: epoch}
 		}
-		demotable := e.MayDemote && brokers.has(node)
+		demotable := e.MayDemote && e.Image.Active(node)
 		v.Demoted = v.Demoted && demotable
 		switch {
-		case s.reason != "" && widespread:
+		case s.common:
 			v.Reason, v.Detail = s.reason, s.detail
 		case s.reason != "":
 			from := since(d.sickSince, node)
 			next.sickSince[node] = from
-			if e.Now.Sub(from) < confirmation || heardAt.Before(from) {
+			confirmation := e.Confirmation
+			if s.partial {
+				confirmation *= 2
+			}
+			if e.Now.Sub(from) < confirmation || heardAt.Before(from) || len(e.heardSince(from)) < len(living) {
 				break
 			}
 			if v.Reason, v.Detail = s.reason, s.detail; demotable && !v.Demoted {
@@ -125,7 +97,7 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		if s.holdsUpAll {
 			next.unfit = append(next.unfit, node)
 		}
-		if brokers.has(node) && s.reason == "" && !v.Demoted && e.heardRecently(node) {
+		if living.has(node) && (s.reason == "" || s.common && s.reason == health.Unreachable) && !v.Demoted {
 			next.healthy = append(next.healthy, node)
 		}
 	}
@@ -137,66 +109,59 @@ type symptom struct {
 	detail string
 	// holdsUpAll is false if the node may still serve some of its partitions.
 	holdsUpAll bool
+	// partial means that the node reaches at least half of its peers. It may only be the first to report
+	// the fault of another.
+	partial bool
+	// common means that too few brokers would remain without those that have such a symptom.
+	common bool
 }
 
-func (e Evidence) symptomOf(node int32, brokers nodeSet) symptom {
-	own := e.Heartbeats[node]
-	if own.StalledDir != "" {
-		return symptom{health.DiskStalled, fmt.Sprintf("the disk of %s does not respond", own.StalledDir), own.DiskHangs()}
+// symptoms returns why each node is outside the set of brokers that is kept.
+func (e Evidence) symptoms(living nodeSet, cut cuts, verdicts health.Verdicts) map[int32]symptom {
+	symptoms := map[int32]symptom{}
+	for _, node := range e.nodes() {
+		if s := e.ownSymptom(node, living, cut[node]); s.reason != "" {
+			symptoms[node] = s
+		}
 	}
-	if !brokers.has(node) {
-		return symptom{}
+	able := living.where(func(node int32) bool { return symptoms[node].reason == "" })
+	for node, s := range symptoms {
+		s.common = most(living.minus(able), living)
+		symptoms[node] = s
 	}
-	cut := e.cutPeers(node, brokers)
-	impaired := brokers.where(func(peer int32) bool { return cut.has(peer) || slices.Contains(e.Heartbeats[peer].Slow, node) })
-	areMost := func(peers nodeSet) bool { return len(peers) >= 2 && 2*len(peers) > len(brokers)-1 }
+	// A demotion stays where it is. Otherwise the end of a link that can't be reached is left out, since
+	// it can still follow the other end.
+	kept := cut.largestConnected(able, func(set nodeSet) (cost int) {
+		cost = len(set.where(nodeSet(verdicts.Demoted()).has)) * len(living) * len(living)
+		for _, peer := range able.minus(set) {
+			cost += len(set.where(nodeSet(e.Heartbeats[peer].Unreachable).has))
+		}
+		return cost
+	})
+	common := len(kept) < 2 || most(living.minus(kept), living) // A single broker reaches no other.
+	for _, node := range able {
+		if peers := cut[node].where(able.has); len(peers) > 0 && (common || !kept.has(node)) {
+			symptoms[node] = symptom{
+				reason: health.Unreachable, detail: fmt.Sprintf("inter-broker connections between it and nodes %v fail", cut[node]),
+				holdsUpAll: !common, partial: !most(cut[node], living.minus(nodeSet{node})), common: common,
+			}
+		}
+	}
+	return symptoms
+}
+
+// ownSymptom returns why a node can't do the work even with the peers that it reaches.
+func (e Evidence) ownSymptom(node int32, living, cut nodeSet) symptom {
+	own, peers := e.Heartbeats[node], living.minus(nodeSet{node})
+	impaired := peers.where(func(peer int32) bool { return cut.has(peer) || slices.Contains(e.Heartbeats[peer].Slow, node) })
 	switch {
-	case areMost(cut):
-		return cutFrom(cut)
-	case areMost(impaired):
-		return symptom{health.Slow, fmt.Sprintf("it keeps responding late or not at all to nodes %v", impaired), false}
+	case own.StalledDir != "":
+		return symptom{reason: health.DiskStalled, detail: fmt.Sprintf("the disk of %s does not respond", own.StalledDir), holdsUpAll: own.DiskHangs()}
+	case !living.has(node) || most(cut, peers): // Its links explain any other symptom.
+	case len(impaired) >= 2 && most(impaired, peers):
+		return symptom{reason: health.Slow, detail: fmt.Sprintf("it keeps responding late or not at all to nodes %v", impaired)}
 	case own.StaleMetadata:
-		return symptom{health.StaleMetadata, "it receives no metadata changes from the active controller", false}
+		return symptom{reason: health.StaleMetadata, detail: "it receives no metadata changes from the active controller"}
 	}
 	return symptom{}
-}
-
-func cutFrom(peers nodeSet) symptom {
-	return symptom{health.Unreachable, fmt.Sprintf("inter-broker connections between it and nodes %v fail", peers), true}
-}
-
-func (e Evidence) heardRecently(node int32) bool {
-	return e.Now.Sub(e.Heartbeats[node].At) <= 2*e.Confirmation
-}
-
-// cutPeers returns the brokers whose link with a node fails in either direction.
-func (e Evidence) cutPeers(node int32, brokers nodeSet) nodeSet {
-	return brokers.where(func(peer int32) bool {
-		return slices.Contains(e.Heartbeats[peer].Unreachable, node) || slices.Contains(e.Heartbeats[node].Unreachable, peer)
-	})
-}
-
-// endOfCutLinks returns the broker that all cut links have in common, and their other ends. It returns
-// no peers without such a broker, or with fewer than three that send heartbeats. Of a single link's
-// ends, it prefers one that is demoted, then one that can't be reached, then the higher ID.
-func (e Evidence) endOfCutLinks(brokers nodeSet, verdicts health.Verdicts) (end int32, peers nodeSet) {
-	if brokers = brokers.where(e.heardRecently); len(brokers) < 3 {
-		return 0, nil
-	}
-	ends := 0
-	for _, node := range brokers {
-		cut := e.cutPeers(node, brokers)
-		if ends += len(cut); len(cut) >= len(peers) {
-			end, peers = node, cut
-		}
-	}
-	if ends != 2*len(peers) {
-		return 0, nil
-	}
-	if len(peers) == 1 && !verdicts.Of(end).Demoted {
-		if other := peers[0]; verdicts.Of(other).Demoted || !slices.Contains(e.Heartbeats[other].Unreachable, end) {
-			return other, nodeSet{end}
-		}
-	}
-	return end, peers
 }

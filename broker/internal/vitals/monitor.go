@@ -59,11 +59,11 @@ type State struct {
 	DiskBusy bool
 	// SlowDir is the first directory whose disk can't sync one byte in time, even if no work waits for that.
 	SlowDir string
-	// AloneFor is how long the node has reached neither a controller nor any broker, if they could
-	// continue without it.
+	// AloneFor is how long the node has reached neither a controller nor most other brokers, if they
+	// could continue without it.
 	AloneFor time.Duration
-	// Isolated means that it is alone, and that no broker refuses its connections. One that does is
-	// probably down, although a firewall can refuse them too.
+	// Isolated means that it is alone, and that no broker responds or refuses its connections. One that
+	// refuses them is probably down, although a firewall can refuse them too.
 	Isolated bool
 	// Outdated means that the node was fenced or demoted, and can't apply the metadata that records it.
 	Outdated bool
@@ -177,7 +177,7 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	active := m.updatePeers(image)
-	alone, refused := detached && len(active) > 0 && m.cfg.Controller.Dispensable(), false
+	refused := false
 	for _, id := range active {
 		p := m.peers[id]
 		if m.detached && !detached {
@@ -191,7 +191,7 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 		if p.undialable {
 			s.Undialable = append(s.Undialable, id)
 		}
-		alone, refused = alone && p.unreachable(), refused || errors.Is(p.err, syscall.ECONNREFUSED)
+		refused = refused || errors.Is(p.err, syscall.ECONNREFUSED)
 		s.Outdated = s.Outdated || detached && p.fencedIn > image.Version
 		// A peer at its connection limit fails pings, but is not slow while fetches from it succeed.
 		onlyPingsFail := p.err != nil && !p.redial && p.silent <= quietTicks
@@ -207,8 +207,8 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 	if len(active) > 0 && m.rejectsClients.Load() {
 		s.Undialable = append(s.Undialable, m.cfg.NodeID)
 	}
-	if alone {
-		s.AloneFor, s.Isolated = m.State().AloneFor+m.patience/patienceTicks, !refused
+	if alone := detached && 2*len(s.Unreachable) > len(active) && m.cfg.Controller.Dispensable(); alone {
+		s.AloneFor, s.Isolated = m.State().AloneFor+m.patience/patienceTicks, len(s.Unreachable) == len(active) && !refused
 	}
 	m.detached = detached
 }

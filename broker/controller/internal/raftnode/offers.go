@@ -127,20 +127,37 @@ func (o *offers) take(member uuid.UUID, limit time.Duration, closed <-chan struc
 // AwaitOffer waits up to limit for an idle reverse connection from a member, and reports whether
 // there is one.
 func (l *Listener) AwaitOffer(ctx context.Context, member uuid.UUID, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return l.offers.await(ctx, member, nil)
+}
+
+// RenewOffer closes one idle reverse connection from a member, which replaces it if it runs and reaches
+// this node. The returned function waits for that until ctx is done, and reports whether it has happened.
+// It returns false immediately if there was no such connection.
+func (l *Listener) RenewOffer(member uuid.UUID) (renewed func(ctx context.Context) bool) {
 	o := l.offers
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	old := slices.Clone(o.idle[member])
+	if len(old) > 0 {
+		o.idle[member] = slices.Delete(o.idle[member], 0, 1)
+		go l.untrack(old[0].Conn) // with TLS, it writes
+	}
+	return func(ctx context.Context) bool { return len(old) > 0 && o.await(ctx, member, old) }
+}
+
+// await reports whether a member has an idle reverse connection other than old before ctx is done.
+func (o *offers) await(ctx context.Context, member uuid.UUID, old []*offer) bool {
 	for {
 		o.mu.Lock()
-		available, added := len(o.idle[member]) > 0, o.added
+		available, added := slices.ContainsFunc(o.idle[member], func(entry *offer) bool { return !slices.Contains(old, entry) }), o.added
 		o.mu.Unlock()
 		if available {
 			return true
 		}
 		select {
 		case <-added:
-		case <-timer.C:
-			return false
 		case <-ctx.Done():
 			return false
 		}
