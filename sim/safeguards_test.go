@@ -14,6 +14,7 @@ import (
 	"odradek/internal/base/testutil"
 	"odradek/internal/harness/outage"
 	"odradek/linearizability/history"
+	"odradek/linearizability/verdict"
 )
 
 var (
@@ -48,6 +49,27 @@ func lastingFault(at float64, kind chaos.Kind, target chaos.Selector, delay floa
 	return f
 }
 
+// withAcks1 adds a producer whose records the leader may acknowledge on its own.
+func withAcks1(p chaos.Plan) chaos.Plan {
+	p.Producers = append(p.Producers, chaos.Producer{Topics: []string{"t0"}, Acks: "1", BatchBytes: 1 << 14, RecordsPerSecond: 10, ValueBytes: 20, MaxInFlight: 5})
+	return p
+}
+
+// zoned has three zones. Each has one voter, and one other node whose number is greater by three.
+func zoned(p chaos.Plan) chaos.Plan {
+	p.Cluster.Nodes, p.Cluster.Racks, p.Cluster.Topics[0].Partitions = 6, 3, 6
+	return p
+}
+
+// placed has five nodes, and gives each partition one of the lists of replicas.
+func placed(p chaos.Plan, replicas ...[]int) chaos.Plan {
+	p.Cluster.Nodes, p.Cluster.Topics[0].Partitions = 5, len(replicas)
+	for index, list := range replicas {
+		p.Reassignments = append(p.Reassignments, chaos.Reassignment{At: seconds(steadyFrom), Topic: "t0", Partition: index, Replicas: list})
+	}
+	return p
+}
+
 // strainedPlans returns situations in which a node looks unhealthy, but may be needed.
 func strainedPlans(seed uint64) map[string]chaos.Plan {
 	r := chaos.Stream(seed, "safeguards")
@@ -58,9 +80,25 @@ func strainedPlans(seed uint64) map[string]chaos.Plan {
 	recovers := slowSync
 	recovers.For = seconds(48 - syncTime)
 	pause := func(target chaos.Selector) chaos.Fault {
-		return chaos.Fault{At: seconds(steadyFrom + 30), For: seconds(3 + 3*r.Float64()), Kind: chaos.Pause, Target: target}
+		return chaos.Fault{At: seconds(steadyFrom + 30), For: seconds(2 + 8*r.Float64()), Kind: chaos.Pause, Target: target}
+	}
+	var pauses []chaos.Fault // of 2 to 4, 4 to 7 and 7 to 10 s
+	for i, node := range nodes {
+		pauses = append(pauses, chaos.Fault{At: seconds(float64(steadyFrom + 5 + 20*i)), For: seconds(max(2, float64(1+3*i)+3*r.Float64())), Kind: chaos.Pause, Target: chaos.Node(node + 1)})
+	}
+	// The active controller's zone reaches two others, which have two nodes each.
+	cutZones := steadyPlan(seed, 5, 2, lastingFault(10, chaos.Bridge, chaos.ActiveController, 0))
+	cutZones.Cluster.Nodes, cutZones.Cluster.Topics[0].Partitions = 5, 5
+	vanishes := func(site chaos.Selector) chaos.Fault {
+		f := lastingFault(10, chaos.Isolate, site, 0)
+		f.Params.Clients = true
+		return f
 	}
 	return map[string]chaos.Plan{
+		"pauses with acks=1":            withAcks1(steadyPlan(seed, 3, 2, pauses...)),
+		"lost zone":                     zoned(steadyPlan(seed, 3, 2, vanishes(chaos.Nodes(nodes[0]+1, nodes[0]+4)))),
+		"cut link between zones":        cutZones,
+		"lost larger site":              placed(steadyPlan(seed, 4, 2, vanishes(chaos.Nodes(3, 4, 5))), []int{1, 2, 3, 4}, []int{4, 5, 1, 2}, []int{5, 3, 2, 1}),
 		"pause with two replicas":       steadyPlan(seed, 2, 2, pause(other)),
 		"pause with one replica":        steadyPlan(seed, 1, 1, pause(other)),
 		"pause of the controller":       steadyPlan(seed, 2, 2, pause("controller")),
@@ -77,6 +115,9 @@ func strainedPlans(seed uint64) map[string]chaos.Plan {
 		"blocked port in maintenance":   steadyPlan(seed, 3, 2, maintenance, lastingFault(5, chaos.BlockPort, sick, 0)),
 	}
 }
+
+// resumeLimits holds the situations in which the safeguards must end an outage, and by when.
+var resumeLimits = map[string]time.Duration{"cut link between zones": 25 * time.Second, "lost larger site": 20 * time.Second}
 
 // writeGaps returns each partition's longest time without a write, in ascending order. Two runs may
 // place their partitions differently.
@@ -125,15 +166,27 @@ func TestSafeguardsCostNoAvailability(t *testing.T) {
 		for name := range strainedPlans(seed) {
 			t.Run(fmt.Sprint(name, " ", seed), func(t *testing.T) {
 				t.Parallel()
-				measure := func(enabled string) []time.Duration {
+				measure := func(enabled string) (outages []time.Duration, lost int) {
 					plan := strainedPlans(seed)[name]
 					plan.Cluster.Config["broker.demotion.enable"] = enabled
 					o := observe(t, plan)
-					o.pass()
-					return append(o.writeGaps(), o.vacancy())
+					for _, n := range o.pass().Report.Exceptions[verdict.LostWrite] {
+						lost += n
+					}
+					return append(o.writeGaps(), o.vacancy()), lost
 				}
-				on, off := measure("true"), measure("false")
+				on, lostOn := measure("true")
+				off, lostOff := measure("false")
+				// Any change of a distant leader loses the acks=1 records that are on their way to its followers.
+				isDistant := slices.ContainsFunc(strainedPlans(seed)[name].Schedule, func(f chaos.Fault) bool { return f.Kind == chaos.SlowLink })
+				if lostOn > lostOff && !isDistant {
+					t.Errorf("%d acknowledged records are lost with the safeguards, and %d without", lostOn, lostOff)
+				}
 				t.Logf("outages of the partitions and the quorum: %v with the safeguards, %v without", on, off)
+				limit, isLimited := resumeLimits[name]
+				if longest := slices.Max(on); isLimited && longest > limit {
+					t.Errorf("got an outage of %v, want at most %v", longest, limit)
+				}
 				for i := range on {
 					if on[i] > off[i]+clearlyLonger {
 						t.Errorf("the safeguards lengthen an outage from %v to %v", off[i], on[i])
@@ -210,4 +263,19 @@ func TestVanishedMachineLeavesTheISRsBeforeItsSessionExpires(t *testing.T) {
 			o.pass()
 		})
 	}
+}
+
+// Each probe needs a new connection, and a witness's needs two in a row.
+func TestVanishedMachineIsFencedEarlyAlthoughLoginsTakeLong(t *testing.T) {
+	const at = 10
+	plan := steadyPlan(1, 3, 2, lastingFault(0, chaos.SlowLink, chaos.Everyone, 0.07), chaos.Fault{At: seconds(at), For: seconds(8), Kind: chaos.Isolate, Target: chaos.Node(3), Params: chaos.Params{Clients: true}})
+	plan.Cluster.Mechanism, plan.Phases.Faults, plan.Phases.Heal = "SCRAM-SHA-256", seconds(12), seconds(15)
+	plan.Schedule[0].For = plan.Phases.Faults
+	o := observe(t, plan)
+	o.at(at+6, func() {
+		if line, _ := o.view.Partition("t0", 0); len(line.ISR) != 2 {
+			t.Errorf("after 6 s, t0-0 has the ISR %v, want two replicas", line.ISR)
+		}
+	})
+	o.pass()
 }
