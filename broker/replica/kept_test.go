@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math"
+	"slices"
 	"testing"
 
 	"odradek/broker/metadata"
@@ -75,5 +76,21 @@ func TestNewLogOfARestoredTopicSurvivesAPowerLoss(t *testing.T) {
 		if owner, _, err := readOwner(n.disk, "data/t-0", metadata.UUID{}); err != nil || owner != topicID {
 			t.Errorf("the log belongs to topic %v: %v", owner, err)
 		}
+	})
+}
+
+// A substitute in another directory would make the kept log count as one too, when its directory returns.
+func TestRestoredReplicaWaitsForAFailedDirectory(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		dirs := slices.Clone(threeDirs)
+		dirs[1].Err = errIO
+		c.withDirs(dirs...)
+		topic := &metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}, Leader: metadata.NoLeader, LastKnownLeader: 1}}}
+		c.keep(topic)
+		c.change(func(img *metadata.Image) {
+			img.Topics, img.TopicsByID = map[string]*metadata.Topic{"t": topic}, map[metadata.UUID]*metadata.Topic{topicID: topic}
+		})
+		c.settle()
+		c.wantLayout(1, "a: | b failed | c:")
 	})
 }

@@ -198,8 +198,8 @@ func (l *location) setAsideDuplicates() error {
 // chooseDataDir returns the data directory for a partition's log. In order of preference, that is:
 //  1. the directory that has the log, under its own name or as a future or stray log;
 //  2. the directory that was requested with MoveReplica;
-//  3. a failed directory, if the partition was assigned to this node at startup and its log was not
-//     found;
+//  3. a failed directory, if the partition was assigned to this node at startup or has just been
+//     restored, and its log was not found;
 //  4. the directory with the fewest partitions, and a cordoned one only if there is no other.
 //
 // m.mu is held.
@@ -239,7 +239,7 @@ func (m *Manager) chooseDataDir(l *location) *logDir {
 		delete(m.preferred, name)
 		return d
 	}
-	if failed != nil && !m.startupDone {
+	if failed != nil && (!m.startupDone || l.restored && m.image.Load().TopicByID(l.topicID).Partition(l.index).Leader == metadata.NoLeader) {
 		return failed
 	}
 	return best

@@ -869,4 +869,11 @@ var found = []Bug{
 		Cause: "only a broker that was cut from most others, or the common end of all cut links, was demoted",
 		Fixed: "controller: decide failover from one view of who reaches whom",
 	},
+	{
+		Name:  "restored-beside-failed-directory",
+		Seen:  "a restored partition has no leader, although every replica has its log",
+		Cause: "a node created a substitute while the directory with the kept log had failed, and the substitute's mark later applied to that log",
+		Fixed: "replica: let a restored replica wait for a failed directory",
+		test:  "broker/replica.TestRestoredReplicaWaitsForAFailedDirectory",
+	},
 }
