@@ -239,6 +239,7 @@ func (a *appRun) clientNames() []string {
 func (a *appRun) addMachines() error {
 	for _, spec := range a.plan.App.AllInstances() {
 		in := &instance{Instance: spec, run: a, supervisor: supervision.Supervisor{Name: spec.Name}}
+		in.supervisor.Always = slices.Contains(a.external.RestartAlways, spec.Service.Name)
 		in.aimedKills = make(chan chaos.Kill, len(a.plan.App.AimedFaults))
 		if err := a.prepareMachine(&in.machine, spec.Name, spec.Service.Name); err != nil {
 			return err

@@ -171,14 +171,18 @@ func (in *instance) onExit(requested bool) supervision.Action {
 	}
 	in.run.tap.with(func(_ *traffic.Observer, now time.Duration) { exit.Provoked = in.run.tap.director.ProvokesExit(now) })
 	in.reap(exit.Description)
-	action, text := in.supervisor.Decide(exit, lastOutput(in.logName, in.logStart))
+	output := lastOutput(in.logName, in.logStart)
+	action, text := in.supervisor.Decide(exit, output)
 	switch action {
 	case supervision.Finish:
+		in.run.tap.with(func(o *traffic.Observer, _ time.Duration) { o.Finished(in.Name, output.LastError()) })
 		in.run.notifyAt(text)
 	case supervision.Restart:
-		in.run.tap.with(func(*traffic.Observer, time.Duration) { in.run.tap.activity.ErrorExits++ })
 		in.run.notifyAt(text)
-		in.failures.Add(1)
+		if exit.Code != 0 {
+			in.run.tap.with(func(*traffic.Observer, time.Duration) { in.run.tap.activity.ErrorExits++ })
+			in.failures.Add(1)
+		}
 	case supervision.Fail:
 		in.run.violate(supervision.Died, text)
 	}

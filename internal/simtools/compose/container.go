@@ -33,6 +33,9 @@ func (c *converter) container(e *entry) *yaml.Node {
 	if e.role == service && e.GetScale() > 1 {
 		put(n, "instances", number(e.GetScale()))
 	}
+	if e.role == service && (e.Restart == "always" || e.Restart == "unless-stopped") {
+		put(n, "restart", scalar("always"))
+	}
 	if e.port != 0 {
 		put(n, "port", number(e.port))
 	} else if e.role == dependency {

@@ -14,7 +14,7 @@ import (
 // The keys that reveal a Compose file, at its top level and in a service.
 var (
 	composeSections    = []string{"version", "networks", "volumes", "secrets", "configs", "include"}
-	composeServiceKeys = []string{"build", "ports", "depends_on", "container_name", "healthcheck", "restart"}
+	composeServiceKeys = []string{"build", "ports", "depends_on", "container_name", "healthcheck"}
 )
 
 // rejectCompose explains the difference if the document is a Compose file, which looks similar.

@@ -142,7 +142,7 @@ func resolvePath(dir, name string) string {
 var programKeys = []string{"command", "image", "environment", "env_file"}
 
 func (r *reader) addService(e yamlfile.Entry) {
-	fields := r.Fields(e.Value, "service "+e.Name, slices.Concat([]string{"package", "instances", "args", "files", "working_dir"}, programKeys, containerKeys)...)
+	fields := r.Fields(e.Value, "service "+e.Name, slices.Concat([]string{"package", "instances", "args", "files", "working_dir", "restart"}, programKeys, containerKeys)...)
 	source := Source{Command: r.Texts(fields["command"], "command"), Dir: filepath.Dir(r.Name), position: r.Position(e.Key)}
 	if name := r.Text(fields["package"], "package"); name != "" {
 		source.Package = r.path(name)
@@ -153,6 +153,13 @@ func (r *reader) addService(e yamlfile.Entry) {
 	}
 	if (source.Package != "") == (len(source.Command) > 0 || isImage) {
 		r.Fail(e.Key, "service %s must have either a package or a command, or an image", e.Name)
+	}
+	switch policy := r.Text(fields["restart"], "restart"); policy {
+	case "", "on-failure":
+	case "always":
+		r.file.External.RestartAlways = append(r.file.External.RestartAlways, e.Name)
+	default:
+		r.Fail(fields["restart"], "restart must be on-failure or always, got %q", policy)
 	}
 	app := &r.file.App
 	app.Services = append(app.Services, chaos.Service{

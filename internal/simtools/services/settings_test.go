@@ -3,6 +3,7 @@ package services
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,6 +27,17 @@ func TestEnvironmentOverridesEnvFile(t *testing.T) {
 		if got := file.App.Services[0].Env; !maps.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", value, got, want)
 		}
+	}
+}
+
+func TestRestartPolicy(t *testing.T) {
+	file, err := readFiles("services: {a: {package: ., restart: always}, b: {package: ., restart: on-failure}, c: {package: .}}", "")
+	testutil.Must(t, err)
+	if got := file.External.RestartAlways; !slices.Equal(got, []string{"a"}) {
+		t.Errorf("%q are always restarted, want only a", got)
+	}
+	if _, err := readFiles("services: {a: {package: ., restart: never}}", ""); err == nil || !strings.Contains(err.Error(), "on-failure or always") {
+		t.Errorf("got the error %v, want one that lists the policies", err)
 	}
 }
 

@@ -27,6 +27,8 @@ type Config struct {
 	Schemas []Schema `json:",omitempty"`
 	// WorkingDirs holds, by service, "{dir}" or a path that is absolute or relative to the services file.
 	WorkingDirs map[string]string `json:",omitempty"`
+	// RestartAlways lists the services whose instances are also restarted after an exit with code 0.
+	RestartAlways []string `json:",omitempty"`
 	// Containers holds the services and dependencies that are images, by name.
 	Containers map[string]*Container `json:",omitempty"`
 }

@@ -4,6 +4,8 @@ package supervision
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -46,7 +48,9 @@ const panicCode = 2
 type Supervisor struct {
 	Name string
 	// Strict makes every exit with an error a violation, as package sim/app promises.
-	Strict     bool
+	Strict bool
+	// Always also restarts a program that exits with code 0.
+	Always     bool
 	lateErrors int // exits with an error after the heal phase
 	finished   atomic.Bool
 }
@@ -77,6 +81,8 @@ func (s *Supervisor) classify(exit Exit, output Output) (Action, string) {
 		return Fail, output.Quote(text)
 	case exit.Requested:
 		return None, text
+	case exit.Code == 0 && s.Always:
+		return Restart, output.Quote(text + ", and is restarted")
 	case exit.Code == 0:
 		return Finish, text + ", and is not restarted"
 	case s.Strict:
@@ -125,6 +131,18 @@ func (o *Output) Add(line string) {
 		o.Lines = o.Lines[max(0, len(o.Lines)-linesMax):]
 	}
 	o.inTrace = isFrame
+}
+
+var errorWord = regexp.MustCompile(`(?i)error|exception|fatal|panic|fail`)
+
+// LastError returns the last of the lines that looks like an error message, or "".
+func (o Output) LastError() string {
+	for _, line := range slices.Backward(o.Lines) {
+		if errorWord.MatchString(line) && !strings.HasPrefix(line, "\tat ") {
+			return strings.TrimSpace(line)
+		}
+	}
+	return ""
 }
 
 // Quote returns text, followed by the lines, indented.

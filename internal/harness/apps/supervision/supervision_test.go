@@ -61,3 +61,26 @@ func TestProgramMayGiveUpInAnyWayButACrash(t *testing.T) {
 		}
 	}
 }
+
+func TestAlwaysRestartsACleanExit(t *testing.T) {
+	s := Supervisor{Always: true}
+	for range 5 {
+		if got, text := s.Decide(Exit{Healed: true}, Output{}); got != Restart {
+			t.Fatalf("got action %d (%s), want Restart", got, text)
+		}
+	}
+	if got, _ := s.Decide(Exit{Requested: true}, Output{}); got != None {
+		t.Errorf("got action %d for a requested exit, want None", got)
+	}
+}
+
+func TestLastErrorSkipsLaterLines(t *testing.T) {
+	for output, want := range map[string]string{
+		"error: a\nSQLException: b\n\tat Pool.fail\nbye": "SQLException: b",
+		"done": "",
+	} {
+		if got := outputOf(output).LastError(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -162,6 +162,10 @@ type Process struct {
 	Service, Instance string
 	From, To          time.Duration // To is 0 while the process runs
 	End               string        // for example "killed", "lost power" or "exited with code 1"
+	// Finished is set if the process exited with code 0 by itself, and so was not restarted. LastError
+	// is then the last line of its output that looks like an error, if there is one.
+	Finished  bool
+	LastError string
 }
 
 // LostPower is the End of a process whose machine lost its unsynced writes.

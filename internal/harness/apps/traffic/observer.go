@@ -116,6 +116,16 @@ func (o *Observer) Ended(at time.Duration, machine, how string) {
 	}
 }
 
+// Finished records that the latest process of an instance, which has ended, is not restarted.
+func (o *Observer) Finished(instance, lastError string) {
+	for i := len(o.log.Processes) - 1; i >= 0; i-- {
+		if p := &o.log.Processes[i]; p.Instance == instance {
+			p.Finished, p.LastError = true, lastError
+			return
+		}
+	}
+}
+
 // Logged records a line of an instance's output.
 func (o *Observer) Logged(at time.Duration, instance string, line []byte) {
 	if line = line[:min(len(line), lineBytesMax)]; o.output.spend(recordBytes + len(line)) {

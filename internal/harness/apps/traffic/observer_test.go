@@ -412,7 +412,7 @@ func TestEndedProcessReceivesNothing(t *testing.T) {
 	s.Ended(s.now, "app-1", "killed")
 	produced(produceResponse(0, 0))
 	fetched(fetchResponse(plainBatch(0, "a")))
-	expect(t, "processes", s.log.Processes, []Process{{"app", "app-1", 0, 2 * time.Second, "killed"}})
+	expect(t, "processes", s.log.Processes, []Process{{Service: "app", Instance: "app-1", From: 0, To: 2 * time.Second, End: "killed"}})
 	expect(t, "offset of the produced batch", s.log.Produces[0].BaseOffset, int64(0))
 	expect(t, "fetches", s.fetched(), []string(nil))
 }

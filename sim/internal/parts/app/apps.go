@@ -160,6 +160,7 @@ func (a *apps) addInstance(spec chaos.Instance) error {
 	n.SetProgram(program)
 	n.SetArgs(args)
 	in := &instance{Node: n, service: spec.Service, supervisor: supervision.Supervisor{Name: spec.Name, Strict: !spec.Service.Unmodified}}
+	in.supervisor.Always = slices.Contains(a.options.External.RestartAlways, spec.Service.Name)
 	a.Handle(n, parts.Handlers{
 		Started: func() { a.tap.observer.Started(a.tap.now(), spec.Service.Name, spec.Name) },
 		Stdout:  func(at clock.Time, line []byte) { a.appStdout(in, at, line) },
@@ -272,8 +273,12 @@ func (a *apps) appEnded(in *instance, exit host.Exit) {
 		Healed: a.Simulation.Now() >= clock.Time(a.traffic.director.Phases().HealEnd()), Provoked: a.traffic.director.ProvokesExit(a.tap.now()),
 	}, in.output)
 	switch action {
+	case supervision.Finish:
+		a.tap.observer.Finished(in.supervisor.Name, in.output.LastError())
 	case supervision.Restart:
-		a.restarts++
+		if exit.Code != 0 {
+			a.restarts++
+		}
 		a.Simulation.After(chaos.AppRestartDelay, func() { a.startApp(in) })
 	case supervision.Fail:
 		a.Report(supervision.Died, text)
