@@ -56,6 +56,8 @@ func (a *appRun) addRelays() error {
 			r.route = func() (int, string) { return a.cluster.links.number(name), backend }
 			if slices.ContainsFunc(a.external.Sinks, func(s external.Sink) bool { return s.Name == name }) {
 				r.security, r.address = a.security, "127.0.0.1:"+strconv.Itoa(a.external.FixedPort(name))
+			} else {
+				r.filter = a.followExchange
 			}
 		case name == external.Brokers:
 			r = toBrokers("")

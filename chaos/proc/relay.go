@@ -27,6 +27,8 @@ type relay struct {
 	owner func(local, remote int) int
 	// observe, if not nil, returns the observer of a new connection, or nil.
 	observe func(from, to int) *tappedConn
+	// filter, if not nil, replaces observe. It returns the functions that pump calls for each direction.
+	filter func(*relayed) (request, response func([]byte) bool)
 	// security, if not nil, lets a user's programs use TLS. Their protocol must start with a request.
 	security *security
 
@@ -108,9 +110,13 @@ func (r *relay) serve(near net.Conn) {
 			return
 		}
 	}
+	request, response := tapped.request, tapped.response
+	if r.filter != nil {
+		request, response = r.filter(c)
+	}
 	var both sync.WaitGroup
-	both.Go(func() { r.pump(c, from, to, near, far, true, tapped.request) })
-	both.Go(func() { r.pump(c, to, from, far, near, false, tapped.response) })
+	both.Go(func() { r.pump(c, from, to, near, far, true, request) })
+	both.Go(func() { r.pump(c, to, from, far, near, false, response) })
 	both.Wait()
 	near.Close()
 	far.Close()

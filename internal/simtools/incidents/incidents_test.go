@@ -45,6 +45,25 @@ func TestEveryIncidentIsValidAndDocumented(t *testing.T) {
 	}
 }
 
+func TestFlakyDependencyDisturbsEachCallingService(t *testing.T) {
+	app, _ := shop()
+	app.Peers = []string{"db"}
+	flaky, err := Find("dependency-flaky")
+	testutil.Must(t, err)
+	for seed := range uint64(20) {
+		plan, err := flaky.Plan(seed, app, []external.Callee{{Name: "db", Callers: []string{"shop-1", "shop-2", "stock-1"}}}, Settings{})
+		testutil.Must(t, errors.Join(err, plan.Validate()))
+		faults := map[string]int{}
+		for _, f := range plan.App.NetworkFaults {
+			service, _, _ := strings.Cut(f.Instance, "-")
+			faults[service]++
+		}
+		if faults["shop"] == 0 || faults["stock"] == 0 {
+			t.Errorf("seed %d: got the faults %v, want some for each service", seed, faults)
+		}
+	}
+}
+
 func TestEverySeedGetsAnIncident(t *testing.T) {
 	for seed := range uint64(len(inSeeds)) {
 		app, callees := shop()

@@ -120,7 +120,16 @@ const startTime = 20 * second
 func (b *builder) disturbDependencies() {
 	b.Phases.Calm, b.Phases.Faults, b.App.Incident.FlakyEndpoints = startTime, 20*second, true
 	for _, c := range b.callees {
-		b.App.NetworkFaults = append(b.App.NetworkFaults, external.LinkFaults(b.Plan, c.Name, c.Callers)...)
+		// Each service gets all faults, which are too few to share.
+		for _, s := range b.App.AllServices() {
+			var callers []string
+			for _, in := range b.App.AllInstances() {
+				if in.Service.Name == s.Name && slices.Contains(c.Callers, in.Name) {
+					callers = append(callers, in.Name)
+				}
+			}
+			b.App.NetworkFaults = append(b.App.NetworkFaults, external.LinkFaults(b.Plan, c.Name, callers)...)
+		}
 	}
 }
 

@@ -103,6 +103,7 @@ type Director struct {
 	awaitsConsumers bool          // an incident has not released its first input yet
 	provokedSends   bool          // an outage has led the program to its retry or dead-letter topics
 	recovery        recovery
+	callers         []*caller // see NewExchange
 
 	pending []chaos.AimedFault // those after the current one
 	current *attempt           // nil before Start, and after the last fault
