@@ -75,6 +75,9 @@ func describeClients(p *chaos.Plan) string {
 	} {
 		parts = append(parts, ifAny(kind.n, "%s", count(kind.n, kind.noun)))
 	}
+	if a := p.Activity; a != nil {
+		parts = append(parts, fmt.Sprintf("an activity of %s on %s", count(len(a.Steps), "step"), count(len(a.Topics), "more topic")))
+	}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 	if len(parts) == 0 {
 		return "none"
