@@ -264,8 +264,8 @@ func TestCommandsNeedExactlyTheirListedPermissions(t *testing.T) {
 				s.admin(line)
 			}
 			line := test.line
-			if strings.Contains(line, "LAST") {
-				line = strings.Replace(line, "LAST", changeID.FindString(s.admin("changes --limit 1").stdout), 1)
+			if before, after, found := strings.Cut(line, "LAST"); found {
+				line = before + changeID.FindString(s.admin("changes --limit 1").stdout) + after
 			}
 			var denied sync.WaitGroup
 			for i, g := range grants {
