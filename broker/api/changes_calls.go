@@ -38,13 +38,17 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 		result  any
 		err     error
 	)
+	bytesMax := callBytesMax
+	if op == changes.OpClaim {
+		bytesMax = claimBytesMax
+	}
 	switch img := h.Controller.Image(); {
 	case op == changes.OpDenied && len(body) <= callBytesMax && json.Unmarshal(body, &needs) == nil:
 		result = h.deniedNeeds(c, img, needs)
 	case img.Level() < metadata.Level45:
 		err = callErrorf(kerr.UnsupportedVersion, "the history and undo start when the upgrade is finalized (odradek cluster upgrade finalize); until then, changes are only in the nodes' logs")
-	case len(body) > callBytesMax:
-		err = callErrorf(kerr.InvalidRequest, "a call may have at most %d bytes", callBytesMax)
+	case len(body) > bytesMax:
+		err = callErrorf(kerr.InvalidRequest, "a call may have at most %d bytes", bytesMax)
 	case op == changes.OpHistory && json.Unmarshal(body, &query) == nil:
 		h.historyReads.Lock()
 		defer h.historyReads.Unlock()
@@ -66,8 +70,12 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 // callBytesMax limits the body of a call, which has a few names.
 const callBytesMax = 16 << 10
 
-// claimOwnerBytesMax limits what a client can store in the metadata with a claim.
-const claimOwnerBytesMax = 64
+// These limit what a client can store in the metadata with a claim, which has an offset for each of up
+// to 10,000 partitions.
+const (
+	claimBytesMax      = 256 << 10
+	claimOwnerBytesMax = 64
+)
 
 // filterChange reports whether the client may see a change, and removes the items that it may not
 // see. The permissions are those for describing the resource's current state.

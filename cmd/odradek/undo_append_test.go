@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,7 +41,7 @@ func TestAppendKeepsPartitionNumbersOnlyIfTheKeysAgree(t *testing.T) {
 		old, newer    int32
 		want          string
 	}{
-		{"grown", "key", 0, 1, "by murmur2"},
+		{"grown", "key", 0, 1, "30 keys go to the partition in which grown has them"},
 		{"grown-other-keys", "other", 0, 1, "by murmur2"},
 		{"custom", "key", partitions, partitions, "keep their partition numbers"},
 		{"custom-other-keys", "other", partitions, partitions, ""},
@@ -136,7 +137,7 @@ func TestRepeatedAppendContinuesWhereItFailed(t *testing.T) {
 	t.Parallel()
 	c := displaceTwoRecords(t, "")
 	c.Inject(brokertest.Fault{Key: kmsg.Produce, Times: 1, Error: kerr.InvalidRecord, Match: func(req kmsg.Request) bool {
-		return req.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Partition == 1
+		return slices.ContainsFunc(req.(*kmsg.ProduceRequest).Topics[0].Partitions, func(p kmsg.ProduceRequestTopicPartition) bool { return p.Partition == 1 })
 	}})
 	runSteps(t, c, []step{{line: appendToT, fails: true}, {line: appendToT, want: "Done"}})
 	expectBothRecordsOnce(t, c)

@@ -17,7 +17,10 @@ func (p *Plan) claimAppend(t kept.Topic, claim changes.Claim, validateOnly bool)
 	last, holder := cmp.Or(t.Claim(), new(changes.Claim)), p.image().Topic(t.DisplacedFrom())
 	expiry := time.UnixMilli(last.RenewedMs).Add(changes.ClaimDuration)
 	foreign := last.Owner != claim.Owner
-	behind := last.TargetID == claim.TargetID && cmp.Or(cmp.Compare(claim.Partition, last.Partition), cmp.Compare(claim.Offset, last.Offset)) < 0
+	behind := false
+	for partition, offset := range last.Offsets {
+		behind = behind || last.TargetID == claim.TargetID && claim.Offset(partition) < offset
+	}
 	switch {
 	case t.DisplacedFrom() == "" || t.IsAppended():
 		return failf(kerr.ProducerFenced, "Another command has appended or removed these records.")

@@ -69,8 +69,8 @@ type appender struct {
 	rules      targetRules
 	// claim is the last one that the controller has accepted or, before that, where the append starts.
 	claim changes.Claim
-	// copiers has one element for each partition of the source, once that has been inspected.
-	copiers []*copier
+	// copier is set once the source has been inspected.
+	copier  *copier
 	records int64
 }
 
@@ -166,60 +166,70 @@ func (a *appender) checkIdentity(all []*keptTopic) error {
 	return nil
 }
 
-// inspectSource checks that all records can be appended, and sets a.copiers and a.records.
+// inspectSource checks that all records can be appended, and sets a.copier and a.records. It also reads
+// those that an earlier append has copied, so that both place the keys alike.
 func (a *appender) inspectSource(ctx context.Context) error {
 	from, to := a.source.currentName(), a.source.DisplacedFrom
 	starts, ends, err := a.bounds(ctx, from)
 	if err != nil {
 		return err
 	}
-	keys := &keyPlacer{appender: a}
-	var copiers []*copier
-	var records int64
+	keys := &keyPlacer{appender: a, sourcePartitions: len(ends), keys: map[string]*keyState{}}
+	c := &copier{client: a.client, to: to, keys: keys, rules: &a.rules}
+	var all, remaining []*reader
 	for index := range int32(len(ends)) {
-		c := &copier{client: a.client, from: from, to: to, index: index, next: starts[index].Offset, end: ends[index].Offset, keys: keys, rules: &a.rules}
-		if index < a.claim.Partition {
-			continue
-		} else if index == a.claim.Partition {
-			c.next = max(c.next, a.claim.Offset)
-		}
-		count, err := c.inspect(ctx)
-		if err != nil {
-			return err
-		}
-		records, copiers = records+count, append(copiers, c)
+		whole := reader{client: a.client, topic: from, index: index, next: starts[index].Offset, end: ends[index].Offset, fetchBytes: mergeFetchBytes(len(ends))}
+		rest := whole
+		rest.next = max(rest.next, a.claim.Offset(int(index)))
+		all, remaining, c.acknowledged = append(all, &whole), append(remaining, &rest), append(c.acknowledged, rest.next)
 	}
-	if err := keys.decide(len(ends)); err != nil {
+	c.source = &merger{unread: remaining}
+	records, err := c.inspect(ctx, &merger{unread: all})
+	if err == nil {
+		err = keys.decide(ctx)
+	}
+	if err == nil {
+		a.copier, a.records = c, records
+	}
+	return err
+}
+
+// inspectRestoredSource inspects a source that could not be read for the plan.
+func (a *appender) inspectRestoredSource(ctx context.Context) error {
+	planned := len(a.Conflicts)
+	if err := a.retry(ctx, a.inspectSource); err != nil {
 		return err
 	}
-	a.copiers, a.records = copiers, records
+	for _, conflict := range a.Conflicts[planned:] {
+		if !a.force {
+			return fmt.Errorf("nothing of %s was appended because of a conflict: %s To proceed anyway, add --force", a.source.currentName(), conflict)
+		}
+		addf(&a.Next, "Conflict: %s", conflict)
+	}
 	return nil
 }
 
-func (a *appender) copyAll(ctx context.Context) (err error) {
-	if a.copiers == nil {
-		if err := a.retry(ctx, a.inspectSource); err != nil {
+func (a *appender) copyAll(ctx context.Context) error {
+	if a.copier == nil {
+		if err := a.inspectRestoredSource(ctx); err != nil {
 			return err
 		}
 	}
-	defer func() {
-		if err != nil {
-			a.releaseClaim(ctx)
-		}
-	}()
-	for i, c := range a.copiers {
-		step := func(ctx context.Context) error {
-			if err := a.renewClaim(ctx, c); err != nil || c.next >= c.end {
+	// The last step only renews the claim, which shows that no other append or target has interfered.
+	for done := false; !done; {
+		err := a.retry(ctx, func(ctx context.Context) error {
+			err := a.copier.fill(ctx)
+			if err == nil {
+				err = a.renewClaim(ctx)
+			}
+			if done = len(a.copier.chunk) == 0; err != nil || done {
 				return err
 			}
-			return c.copyChunk(ctx)
-		}
-		// The last step only renews the claim, which shows that no other append or target has interfered.
-		for last := false; !last && (c.next < c.end || i == len(a.copiers)-1); {
-			last = c.next >= c.end
-			if err := a.retry(ctx, step); err != nil {
-				return fmt.Errorf("append %s-%d from offset %d: %w", c.from, c.index, c.next, err)
-			}
+			return a.copier.write(ctx)
+		})
+		if err != nil {
+			a.releaseClaim(ctx)
+			return fmt.Errorf("append %s: %w", a.source.currentName(), err)
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package undo
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -13,8 +14,8 @@ import (
 // planClaim fails if another append runs, and makes this one continue where an earlier one has stopped.
 func (a *appender) planClaim(ctx context.Context) error {
 	if last := a.source.Claim; last != nil && last.TargetID == a.claim.TargetID {
-		a.claim.Partition, a.claim.Offset = last.Partition, last.Offset
-		addf(&a.Notes, "An earlier append of %s has stopped at offset %d of partition %d, and this one continues there.", a.source.currentName(), last.Offset, last.Partition)
+		a.claim.Offsets = last.Offsets
+		addf(&a.Notes, "An earlier append of %s has stopped, and this one continues there.", a.source.currentName())
 	}
 	err := a.sendClaim(ctx, a.claim, true)
 	if isUnknownCall(err) {
@@ -25,9 +26,9 @@ func (a *appender) planClaim(ctx context.Context) error {
 }
 
 // renewClaim records the progress, and excludes other appends for longer than a chunk may take.
-func (a *appender) renewClaim(ctx context.Context, c *copier) error {
+func (a *appender) renewClaim(ctx context.Context) error {
 	claim := a.claim
-	claim.Partition, claim.Offset = c.index, c.next
+	claim.Offsets = slices.Clone(a.copier.acknowledged)
 	if err := a.sendClaim(ctx, claim, false); err != nil && !isUnknownCall(err) {
 		return err
 	}
@@ -35,11 +36,13 @@ func (a *appender) renewClaim(ctx context.Context, c *copier) error {
 	return nil
 }
 
-// releaseClaim lets the next append start at once.
+// releaseClaim records the progress, and lets the next append start at once.
 func (a *appender) releaseClaim(ctx context.Context) {
+	ctx = context.WithoutCancel(ctx)
+	_ = a.renewClaim(ctx) // otherwise the next append repeats the last chunk
 	claim := a.claim
 	claim.Released = true
-	_ = a.sendClaim(context.WithoutCancel(ctx), claim, false) // otherwise it expires
+	_ = a.sendClaim(ctx, claim, false) // otherwise it expires
 }
 
 func (a *appender) sendClaim(ctx context.Context, claim changes.Claim, validateOnly bool) error {

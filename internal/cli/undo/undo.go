@@ -89,7 +89,7 @@ func undoCommand() *cobra.Command {
 	flags.StringVar(&u.as, "as", "", "restore a topic under this name; by default its own or, if that is taken, NAME-restored")
 	flags.BoolVar(&u.replace, "replace", false, "give each topic its own name, also if a newer topic has it, or if it was restored under another")
 	flags.BoolVar(&u.appends, "append", false, "append the records of the topics that --replace has renamed to the restored ones, and then delete the renamed ones")
-	flags.StringVar(&u.partitioner, "partitioner", "", "with --append: assign keys to partitions by "+partitionerChoices+"; by default as in the restored topic")
+	flags.StringVar(&u.partitioner, "partitioner", "", "with --append: place the keys that the restored topic lacks by "+partitionerChoices+"; by default as in the restored topic")
 	flags.BoolVar(&u.erase, "erase", false, "erase the deleted topics from the nodes' disks instead of restoring them; needs Delete")
 	flags.BoolVar(&u.execute, "execute", false, "execute the plan")
 	flags.BoolVar(&u.force, "force", false, "execute it despite conflicts, such as a later change")

@@ -141,13 +141,20 @@ const ClaimDuration = 90 * time.Second
 type Claim struct {
 	Owner    string `json:"owner"`
 	TargetID string `json:"targetId"`
-	// The target has the records of all earlier partitions, and those before Offset in Partition.
-	Partition int32 `json:"partition"`
-	Offset    int64 `json:"offset"`
+	// Offsets holds, for each partition of the source, the offset before which the target has its records.
+	Offsets []int64 `json:"offsets,omitempty"`
 	// Released is set if the owner has stopped.
 	Released bool `json:"released,omitempty"`
 	// RenewedMs is set by the controller.
 	RenewedMs int64 `json:"renewedMs,omitempty"`
+}
+
+// Offset returns the progress in a partition of the source.
+func (c *Claim) Offset(partition int) int64 {
+	if partition >= len(c.Offsets) {
+		return 0
+	}
+	return c.Offsets[partition]
 }
 
 // IsReadOnly reports whether a call is one of this package's and changes nothing.
