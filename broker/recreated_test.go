@@ -18,6 +18,7 @@ func TestTopicRecreatedWithoutCoordinatorHasNoOffsets(t *testing.T) {
 		client := c.client(kgo.MaxVersions(kversion.V3_9_0())) // it commits by name
 		admin := kadm.NewClient(client)
 		create(ctx, t, client, "t", []int32{int32(active)})
+		time.Sleep(time.Second) // every node learns of the topic
 		var offsets kadm.Offsets
 		offsets.Add(kadm.Offset{Topic: "t", At: 60, LeaderEpoch: -1})
 		group, coordinator := "", active
