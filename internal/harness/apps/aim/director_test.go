@@ -33,7 +33,8 @@ type model struct {
 	dropping                          bool
 	kills                             []modelKill
 	cuts                              []chaos.NetworkFault
-	failed                            []time.Duration // when it sent the batches that failed after their append
+	activeCuts                        []chaos.NetworkFaultKind // those of SetCut
+	failed                            []time.Duration          // when it sent the batches that failed after their append
 	notes                             []string
 }
 

@@ -46,9 +46,15 @@ func (d *Director) startOutage(now time.Duration) {
 	entry := traffic.Fault{
 		From: now, To: s.until, Kind: string(a.Kind), Text: "refuse all connections to " + a.Peer, Aimed: true, BeyondCluster: a.Peer != chaos.PeerBrokers,
 	}
+	kind := chaos.NetworkRefuse
+	if a.Peer == chaos.PeerBrokers {
+		// A reset would discard the fetch response that has started the outage, and leave the program
+		// idle. So at first only its requests are lost, and it holds records that it can't finish.
+		kind = chaos.NetworkCutOut
+	}
 	for _, in := range d.plan.App.AllInstances() {
 		if in.Service.Name != a.Peer {
-			cut := chaos.NetworkFault{At: chaos.Duration(now), For: a.For, Kind: chaos.NetworkRefuse, Instance: in.Name, Peer: a.Peer}
+			cut := chaos.NetworkFault{At: chaos.Duration(now), For: a.For, Kind: kind, Instance: in.Name, Peer: a.Peer}
 			s.cuts, entry.Machines = append(s.cuts, cut), append(entry.Machines, in.Name)
 			d.target.SetCut(cut, true)
 		}
@@ -57,10 +63,25 @@ func (d *Director) startOutage(now time.Duration) {
 	d.target.Notify("fault " + entry.String())
 }
 
+// completeOutage refuses the connections that have so far only lost their requests.
+func (d *Director) completeOutage() {
+	cuts := d.current.strike.cuts
+	for i, before := range cuts {
+		if before.Kind == chaos.NetworkCutOut {
+			cuts[i].Kind = chaos.NetworkRefuse
+			d.target.SetCut(cuts[i], true)
+			d.target.SetCut(before, false)
+		}
+	}
+}
+
 // watchOutage causes the rebalance of an outage that has one, and ends any other once the program has
 // given up.
 func (d *Director) watchOutage(now time.Duration) {
 	a, s := d.current, d.current.strike
+	if now >= d.entry().From+drainTime {
+		d.completeOutage()
+	}
 	switch {
 	case now < s.nextCheck || now >= s.until:
 	case a.RefuseFallbacks:

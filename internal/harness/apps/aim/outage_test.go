@@ -1,6 +1,7 @@
 package aim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -8,8 +9,14 @@ import (
 	"odradek/internal/harness/apps/traffic"
 )
 
-func (m *model) SetCut(_ chaos.NetworkFault, active bool) { m.dropping = active }
-func (m *model) Pause(_ string, length time.Duration)     { m.leave(m.now + length) }
+func (m *model) SetCut(f chaos.NetworkFault, active bool) {
+	if m.activeCuts = slices.DeleteFunc(m.activeCuts, func(k chaos.NetworkFaultKind) bool { return k == f.Kind }); active {
+		m.activeCuts = append(m.activeCuts, f.Kind)
+	}
+	m.dropping = len(m.activeCuts) > 0
+}
+
+func (m *model) Pause(_ string, length time.Duration) { m.leave(m.now + length) }
 
 func newIncident(f chaos.AimedFault) *model {
 	plan := newPlan(1)
@@ -48,6 +55,16 @@ func TestOutageLastsUntilTheProgramGivesUp(t *testing.T) {
 		if faults := m.run(t); len(faults) != 1 || (faults[0].To-faults[0].From-c.want).Abs() > time.Second {
 			t.Errorf("%s: got the faults %v, want an outage of %v", name, faults, c.want)
 		}
+	}
+}
+
+func TestBrokerOutageDeliversItsFetchResponse(t *testing.T) {
+	m := newIncident(chaos.AimedFault{Moment: chaos.WhileWorking, Kind: chaos.AimedOutage, Peer: chaos.PeerBrokers, For: chaos.Duration(time.Minute)})
+	var stages []chaos.NetworkFaultKind
+	m.onTick = func() { stages = slices.Compact(append(stages, m.activeCuts...)) }
+	m.run(t)
+	if want := []chaos.NetworkFaultKind{chaos.NetworkCutOut, chaos.NetworkRefuse}; !slices.Equal(stages, want) || len(m.activeCuts) > 0 {
+		t.Errorf("got the cuts %v, of which %v remain; want %v, and then none", stages, m.activeCuts, want)
 	}
 }
 

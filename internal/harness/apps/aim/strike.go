@@ -39,6 +39,7 @@ var actions = map[chaos.AimedKind]string{
 
 const (
 	// drainTime is how long an instance is suspended before its kill, so that its last request arrives.
+	// An outage of the brokers gives its last response the same time.
 	drainTime = 200 * time.Millisecond
 	// retryTime covers the usual backoff of a producer, during which a new record can overtake a retry.
 	retryTime = 150 * time.Millisecond
