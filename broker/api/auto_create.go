@@ -27,8 +27,9 @@ const autoCreationsMax = 1000
 
 // creations tracks the automatic topic creations in progress.
 type creations struct {
-	mu    sync.Mutex
-	names map[string]bool
+	mu sync.Mutex
+	// names holds a channel for each topic, which is closed when its creation has ended.
+	names map[string]chan struct{}
 	// failures holds the error of each topic's last failed attempt.
 	failures map[string]string
 	// warnings limits the log, because a small streams heartbeat can repeat a thousand creations.
@@ -41,19 +42,20 @@ type creations struct {
 func (c *creations) begin(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.names[name] || len(c.names) >= autoCreationsMax {
+	if c.names[name] != nil || len(c.names) >= autoCreationsMax {
 		return false
 	}
 	if c.names == nil {
-		c.names = make(map[string]bool)
+		c.names = make(map[string]chan struct{})
 	}
-	c.names[name] = true
+	c.names[name] = make(chan struct{})
 	return true
 }
 
 func (c *creations) end(name string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	close(c.names[name])
 	delete(c.names, name)
 	delete(c.failures, name)
 	if err == nil || len(c.failures) >= autoCreationsMax {
@@ -63,6 +65,19 @@ func (c *creations) end(name string, err error) {
 		c.failures = make(map[string]string)
 	}
 	c.failures[name] = err.Error()
+}
+
+// await waits until a topic is not being created, or until ctx is done.
+func (c *creations) await(ctx context.Context, name string) {
+	c.mu.Lock()
+	ended := c.names[name]
+	c.mu.Unlock()
+	if ended != nil {
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // failure returns the error of the last attempt to create a topic, or "" if it did not fail.

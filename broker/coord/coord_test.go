@@ -317,6 +317,29 @@ func newLoadingNode(t *testing.T) *testNode {
 	return h
 }
 
+func TestRequestWaitsForTopicAndFirstLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestNode(t, 1)
+		early := make(chan *testCaller, 1)
+		go func() { early <- h.count("a") }()
+		synctest.Wait()
+		h.lead(1, 0, 1)
+		h.want(<-early, 1, nil)
+	})
+}
+
+func TestOnlyOneRequestWaitsForMissingTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, began := newTestNode(t, 1), time.Now()
+		for range 3 {
+			h.want(h.read("a"), nil, kerr.NotCoordinator)
+		}
+		if waited := time.Since(began); waited != time.Second {
+			t.Errorf("three requests waited for %v in total, want 1s", waited)
+		}
+	})
+}
+
 func TestBackgroundWaitsForLoading(t *testing.T) { synctest.Test(t, backgroundWaitsForLoading) }
 
 // A background operation that arrives during loading must run afterwards.

@@ -17,8 +17,9 @@
 //
 // When this node is elected leader, it replays the partition's log in chunks of bounded size and
 // waits until the whole log is committed. Until then, requests fail with
-// COORDINATOR_LOAD_IN_PROGRESS. When the node loses leadership, the machine is discarded and
-// pending requests fail with NOT_COORDINATOR.
+// COORDINATOR_LOAD_IN_PROGRESS, except that they wait briefly for a node's first load (start.go).
+// When the node loses leadership, the machine is discarded and pending requests fail with
+// NOT_COORDINATOR.
 //
 // # Violated invariants
 //

@@ -25,6 +25,7 @@ const recordsBytesMax = 64 << 20
 // load replays the log into a new machine and activates the shard. It retries until it succeeds or
 // the shard is closed, because no other node can serve this partition.
 func (s *shard[M]) load() {
+	defer close(s.loadEnded)
 	s.mu.Lock()
 	offline := s.offline
 	s.mu.Unlock()

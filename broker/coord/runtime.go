@@ -54,6 +54,9 @@ type Runtime[M Machine] struct {
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 	loading    chan struct{} // semaphore with one slot per loading shard
+	// starting is done once requests no longer wait for the first load. See awaitStart.
+	starting context.Context
+	endStart context.CancelFunc
 
 	mu             sync.RWMutex
 	closed         bool
@@ -66,6 +69,7 @@ type Runtime[M Machine] struct {
 func New[M Machine](cfg Config[M]) *Runtime[M] {
 	r := &Runtime[M]{cfg: cfg, loading: make(chan struct{}, loadParallelism), shards: make(map[int32]*shard[M])}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.starting, r.endStart = context.WithCancel(r.ctx)
 	return r
 }
 
@@ -103,6 +107,7 @@ func (r *Runtime[M]) Apply(img *metadata.Image, delta *metadata.Delta) {
 		for _, index := range changed.Partitions {
 			r.updateShard(topic, index)
 		}
+		r.endStartAfterLoads()
 	}
 }
 
@@ -183,7 +188,9 @@ func (r *Runtime[M]) spawn(f func()) {
 // Do calls decide with the machine of the shard that owns key. If that shard is not on this node or
 // is not loaded, the request fails with NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or
 // COORDINATOR_NOT_AVAILABLE. decide must ensure that caller gets a response, immediately or later.
+// Until the first load has finished, Do may block for up to a second.
 func (r *Runtime[M]) Do(key string, caller Caller, decide func(m M, now time.Time) Effects) {
+	r.awaitStart()
 	r.mu.RLock()
 	closed, count := r.closed, r.partitionCount
 	var s *shard[M]

@@ -24,6 +24,8 @@ type shard[M Machine] struct {
 	index   int32
 	// commits holds the pending replies. It outlives the machine.
 	commits commits
+	// loadEnded is closed when the shard has been activated, or its load has been abandoned.
+	loadEnded chan struct{}
 
 	mu        sync.Mutex
 	epoch     int32 // the leader epoch in which records are appended
@@ -62,7 +64,7 @@ const (
 )
 
 func newShard[M Machine](r *Runtime[M], topicID metadata.UUID, index, epoch int32) *shard[M] {
-	return &shard[M]{runtime: r, topicID: topicID, index: index, epoch: epoch, commits: commits{timeout: r.cfg.CommitTimeout}}
+	return &shard[M]{runtime: r, topicID: topicID, index: index, epoch: epoch, loadEnded: make(chan struct{}), commits: commits{timeout: r.cfg.CommitTimeout}}
 }
 
 // advanceEpoch moves the shard to the next epoch of the same leader. It returns false if the shard

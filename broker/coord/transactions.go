@@ -72,6 +72,7 @@ func (r *Runtime[M]) EndTransaction(index int32, marker Marker, caller Caller) {
 // partition that owns key. needed is false if the records need no verification. The error is a
 // coordinator error of type *kerr.Error.
 func (r *Runtime[M]) BeginVerification(key string, producerID int64, epoch int16) (index int32, guard commitlog.Guard, needed bool, err error) {
+	r.awaitStart()
 	r.mu.RLock()
 	var s *shard[M]
 	if r.partitionCount > 0 {
