@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"odradek/internal/base/pause"
@@ -87,14 +88,23 @@ func (a *appRun) readCPUTimes() map[int]cpuTimes {
 }
 
 // excuseOverload returns the error of a finished run, which is err unless the machine was overloaded.
-// Such a run can only pass, with a warning, or show that a broker has died.
+// Such a run can only pass, with a warning, or show that a broker has died. Its other failures are
+// listed in the error, as unconfirmed.
 func (a *appRun) excuseOverload(err error) error {
 	switch reason := a.load.Overload(); {
 	case reason == "" || slices.Contains(a.outcome.Kinds(), "broker-died"):
 		return err
 	case a.outcome.Verdict == verdict.Pass:
-		a.outcome.Findings = append(a.outcome.Findings, traffic.Finding{Kind: findings.WeakPass, Warning: true, Text: reason + ", so faults may have missed their moments"})
+		a.outcome.Overloaded = true
+		a.outcome.Findings = append(a.outcome.Findings, traffic.Finding{Kind: findings.WeakPass, Warning: true, Text: "the machine was overloaded: " + reason + ", so faults may have missed their moments"})
 		return nil
+	case a.outcome.Verdict == verdict.Fail:
+		var explanation strings.Builder
+		a.outcome.Explain(&explanation)
+		// The indentation keeps scripts from taking these lines for confirmed findings.
+		indented := strings.ReplaceAll(strings.TrimSpace(explanation.String()), "\n", "\n    ")
+		return fmt.Errorf("%w: %s; unconfirmed: %s\n    %s\nto confirm these findings, repeat the incident on an idle machine",
+			supervision.ErrOverloaded, reason, strings.Join(a.outcome.Kinds(), ", "), indented)
 	default:
 		return fmt.Errorf("%w: %s", supervision.ErrOverloaded, reason)
 	}

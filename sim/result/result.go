@@ -72,6 +72,8 @@ type Result struct {
 	Findings []traffic.Finding
 	// Coverage reports, for each pipeline and group, how many of an app's records could be checked.
 	Coverage []findings.Coverage
+	// Overloaded is set if an incident on real processes has passed on an overloaded machine.
+	Overloaded bool `json:",omitempty"`
 }
 
 // FaultCount returns the number of faults in a simulation, including those of the app's instances.

@@ -43,7 +43,7 @@ func TestChecklistReportsEachIncident(t *testing.T) {
 		case "long-pause":
 			return &sim.Result{Verdict: verdict.Unknown}, "", nil
 		case "send-refused":
-			return &sim.Result{Verdict: verdict.Fail, Violations: []sim.Violation{{Kind: "lost", Words: "<key>"}}}, "again", nil
+			return &sim.Result{Verdict: verdict.Fail, Violations: []sim.Violation{{Kind: "acknowledged-lost", Words: "<key>"}}}, "again", nil
 		}
 		return &sim.Result{Verdict: verdict.Pass}, "", nil
 	}}

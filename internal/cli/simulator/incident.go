@@ -53,7 +53,11 @@ func (a *appOptions) exitStatus(out io.Writer, report *junitReport, seed uint64,
 	}
 	o := incident.Judge(r, err, a.file.Checklist)
 	if err != nil {
-		fmt.Fprintf(out, "%s\nincident %s: %s\n", o.Reason, o.Name, o.Status)
+		text := o.Reason + "\n"
+		if o.Ran() {
+			text = o.Details
+		}
+		fmt.Fprintf(out, "%sincident %s: %s\n", text, o.Name, o.Status)
 	}
 	if o.Status == incidents.Failed || o.Status == incidents.NotReached {
 		return verdictError(o.Status.Verdict())

@@ -34,7 +34,7 @@ func (s Status) Verdict() verdict.Verdict {
 type Outcome struct {
 	Incident
 	Status  Status
-	Reason  string // one line; empty if the services have survived
+	Reason  string // one line; empty if the services have survived without a qualification
 	Details string // the stories and warnings
 	Advice  string // the remedy, if the incident may have caused the failure
 	Command string // runs the incident alone
@@ -45,6 +45,9 @@ type Outcome struct {
 
 // StaleAcceptance is the warning for an accepted failure that did not occur.
 const StaleAcceptance = "the accepted failure did not occur; if it is fixed, remove the incident from checklist.accept"
+
+// unconfirmedPass is the reason of an incident that was survived although its faults may have missed.
+const unconfirmedPass = "unconfirmed, because the machine was overloaded"
 
 // Judge returns the outcome of a run, or of the error that left the incident without one.
 func (in Incident) Judge(r *result.Result, err error, s Settings) Outcome {
@@ -76,11 +79,14 @@ func (in Incident) judge(r *result.Result, err error) Outcome {
 	case r.Verdict == verdict.Fail && hadNoFault(r):
 		o.Status, o.Reason = Failed, strings.Join(r.Kinds(), ", ")+", without any fault"
 	case r.Verdict == verdict.Fail:
-		o.Status, o.Reason, o.Advice = Failed, strings.Join(r.Kinds(), ", "), in.Remedy
+		o.Status, o.Reason, o.Advice = Failed, strings.Join(r.Kinds(), ", "), in.remedies.forRun(r)
 	case IsInapplicable(r):
 		o.Status, o.Reason = NotApplicable, r.Traffic.Skips[0].Reason
 	case r.Verdict == verdict.Pass:
 		o.Status, o.Warnings = Survived, warningsOf(r)
+		if r.Overloaded {
+			o.Reason = unconfirmedPass
+		}
 	default:
 		o.Reason, _, _ = strings.Cut(strings.Join(r.Report.Unknown, "\n"), "\n")
 	}
@@ -170,7 +176,12 @@ func (c Checklist) Verdict() verdict.Verdict {
 
 // Summary returns the result for people.
 func (c Checklist) Summary() string {
-	return fmt.Sprintf("survives %d of %d applicable incidents", c.count(Survived), len(c)-c.count(NotApplicable)) + c.exceptions(", %[2]d %[1]s")
+	text := fmt.Sprintf("survives %d of %d applicable incidents", c.count(Survived), len(c)-c.count(NotApplicable))
+	unconfirmed := slices.DeleteFunc(slices.Clone(c), func(o Outcome) bool { return o.Reason != unconfirmedPass })
+	if len(unconfirmed) > 0 {
+		text += fmt.Sprintf(" (%d %s)", len(unconfirmed), unconfirmedPass)
+	}
+	return text + c.exceptions(", %[2]d %[1]s")
 }
 
 // Line returns the result for scripts.

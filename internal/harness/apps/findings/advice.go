@@ -1,6 +1,11 @@
 package findings
 
-import "strings"
+import (
+	"slices"
+	"strings"
+
+	"odradek/internal/harness/apps/traffic"
+)
 
 // A library is a Kafka client library with setting names of its own. The Java client has none,
 // because its names are Kafka's.
@@ -43,6 +48,19 @@ type remedy struct {
 
 // library returns the library of a client, or "".
 func (x *index) library(client string) library { return libraryOf(x.log.Software[client]) }
+
+// usesShareGroup reports whether a client has fetched as a member of a share group.
+func (x *index) usesShareGroup(client string) bool {
+	return slices.ContainsFunc(x.log.Fetches, func(f traffic.Fetch) bool { return f.Share && f.Client == client })
+}
+
+// The remedies for share groups, which commit no offsets and have no transactions.
+const (
+	acknowledgeAfterEffect = "Use share.acknowledgement.mode=explicit, accept a record only after its output is safe, and release it after a failure. " +
+		"In the implicit mode, the next poll accepts every record."
+	expectRedelivery = "A share group delivers a record again if its acknowledgement is missing or late, and no transaction covers that. " +
+		"Make the effect idempotent by the record's ID, or expect only at-least-once."
+)
 
 // advise returns a remedy in the terms of a client's library, as far as that is known.
 func (x *index) advise(client string, r remedy) string {

@@ -147,6 +147,9 @@ func (x *index) diagnoseMissing(f *flow, it *item, r *stored, attempt *send) (cl
 			return s.Client, fmt.Sprintf("%s gave up on its output after %s. %s", s.Client, errorName(s.Error), x.advise(s.Client, handleProduceErrors)), nil
 		}
 	}
+	if client, advice := x.diagnoseMissingInShareGroup(r); advice != "" {
+		return client, advice, nil
+	}
 	switch later := r.fetchPast(); {
 	case len(r.fetches) > 0 && commit != nil && attempt == nil && f.targets[0].topic.sink != nil:
 		return commit.Client, x.diagnoseUnwritten(f, it, r, commit), nil
@@ -167,6 +170,26 @@ func (x *index) diagnoseMissing(f *flow, it *item, r *stored, attempt *send) (cl
 			[]traffic.Step{{At: later.Answered, Machine: later.Client, Text: fmt.Sprintf("fetches %s from %s", start, later.Broker)}}
 	}
 	return "", fmt.Sprintf("No consumer fetched %s. %s", r, stall.advice()), stall.steps
+}
+
+// diagnoseMissingInShareGroup returns the instance and the advice for a record that a share group has
+// acknowledged or skipped. Otherwise advice is "".
+func (x *index) diagnoseMissingInShareGroup(r *stored) (client, advice string) {
+	if len(r.fetches) == 0 {
+		i := slices.IndexFunc(r.partition.fetches, func(f *traffic.Fetch) bool { return f.Share && len(f.Records) > 0 })
+		if i < 0 || r.partition.fetches[i].Records[0].Offset < r.offset {
+			return "", ""
+		}
+		return r.partition.fetches[i].Client, fmt.Sprintf("The share group started after %s. Set share.auto.offset.reset=earliest in the group's "+
+			"configuration before its first member joins.", r)
+	}
+	last := r.fetches[len(r.fetches)-1]
+	if !last.Share || !slices.ContainsFunc(x.log.Acknowledgements, func(a traffic.Acknowledgement) bool {
+		return a.Partition == last.Partition && a.First <= r.offset && r.offset <= a.Last
+	}) {
+		return "", ""
+	}
+	return last.Client, fmt.Sprintf("%s accepted or rejected %s, which has no output. %s", last.Client, r, acknowledgeAfterEffect)
 }
 
 // firstOfProcess returns the first attempt of s's process to produce the same content.
@@ -358,6 +381,9 @@ func (x *index) diagnoseDuplicate(input *stored, first, second *send) string {
 	}
 	if first.Transactional && input.commitPast(func(c *traffic.Commit) bool { return c.Transactional }) != nil {
 		return cause + " Each transaction must commit the offsets of all its inputs, with the group's member ID and generation, so that a former owner is fenced."
+	}
+	if x.usesShareGroup(client) {
+		return cause + " " + expectRedelivery
 	}
 	return cause + " " + x.advise(client, useTransactions)
 }

@@ -176,7 +176,11 @@ func (x *index) explainExternalDuplicate(f *flow, it *item) traffic.Finding {
 			"Let consumers discard duplicates by their ID, and expect only at-least-once."
 	case !sink.Endpoint:
 		finding.Client, finding.Advice = x.diagnoseRewrite(consumed)
-		finding.Advice = likelyCause + finding.Advice + " " + writeIdempotently
+		fix := writeIdempotently
+		if x.usesShareGroup(finding.Client) {
+			fix = expectRedelivery
+		}
+		finding.Advice = likelyCause + finding.Advice + " " + fix
 		if last != nil { // the time of a row is only that of the read that showed it
 			finding.At = last.fetches[len(last.fetches)-1].Answered
 		}
@@ -207,6 +211,8 @@ func (x *index) diagnoseRewrite(consumed []*stored) (client, cause string) {
 	process := x.processAt(first.Client, first.Sent)
 	for _, again := range r.fetches[1:] {
 		switch {
+		case again.Share:
+			return first.Client, fmt.Sprintf("The share group delivered %s to %s, and again to %s.", r, first.Client, again.Client)
 		case process != nil && process.To > 0 && process.To <= again.Answered:
 			return first.Client, fmt.Sprintf("The process of %s ended (%s) before it had committed %s, and %s fetched it again.", first.Client, process.End, r, again.Client)
 		case again.Client != first.Client && x.rebalanced(again.Client, first.Answered, again.Answered), x.rebalanced(first.Client, first.Answered, again.Answered):
