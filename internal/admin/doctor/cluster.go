@@ -17,6 +17,9 @@ type Cluster struct {
 	Nodes  []Node
 	Topics []Topic
 	Voters []Voter // of the metadata quorum
+	// Prober is the node that has probed the voters, or -1 if it is unknown. ProbeTime is how long that took.
+	Prober    int32
+	ProbeTime time.Duration
 	// Verdicts describes the nodes that run but make no progress.
 	Verdicts health.Verdicts
 	// NoController is set if the quorum has no active controller. The rest of the snapshot may then
@@ -161,7 +164,7 @@ type Transaction struct {
 // clusterChecks are all checks of a live cluster.
 var clusterChecks = []func(*Cluster) []Finding{
 	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
-	failedDirs, fullDirs, scarceBudgets, rejectedClients, ineffectiveACLs, lostVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
+	failedDirs, fullDirs, scarceBudgets, rejectedClients, ineffectiveACLs, lostVoters, cutVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
 	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors, deletedTopics, displacedTopics,
 }

@@ -63,6 +63,12 @@ func TestClusterFindings(t *testing.T) {
 			[]string{"warning: a voter of the metadata quorum has never registered; the quorum survives 1 more failure."}},
 		{"a voter that a new controller has not heard from", func(c *Cluster) { c.Voters[2] = Voter{ID: 9, Silent: -1, Probed: true, Reachable: true} }, nil},
 		{"a voter that has just stopped", func(c *Cluster) { c.Voters[2].Probed = true }, []string{"warning: node 3 is a voter of the metadata quorum and is unavailable"}},
+		{"a voter behind a cut", func(c *Cluster) {
+			c.Prober, c.ProbeTime, c.Voters[2] = 1, 1500*time.Millisecond, Voter{ID: 3, Address: "c:9093", Silent: time.Second, Probed: true}
+		}, []string{"warning: the link from node 1 to node 3 at c:9093 is cut"}},
+		{"a voter that has just vanished", func(c *Cluster) {
+			c.ProbeTime, c.Voters[2] = 1500*time.Millisecond, Voter{ID: 3, Silent: 2 * time.Second, Probed: true}
+		}, []string{"warning: node 3 is a voter of the metadata quorum and is unavailable"}},
 		{"no majority", func(c *Cluster) {
 			c.NoController, c.Voters[1], c.Voters[2] = true, Voter{ID: 2, Address: "b:9093", Probed: true}, Voter{ID: 9, Probed: true}
 			c.Nodes[1] = Node{ID: 2, Address: "b:9092", Down: true, Unreachable: true}

@@ -48,9 +48,29 @@ func (v Voter) name() string {
 // yet.
 func (c *Cluster) isLost(v Voter) bool {
 	if v.Probed {
-		return !v.Reachable || v.Silent > voterSilence || v.ID < 0
+		return !v.Reachable && !c.isBehindCut(v) || v.Silent > voterSilence || v.ID < 0
 	}
 	return v.Silent > voterSilence || v.Silent < 0 && !c.isUp(v.ID)
+}
+
+// isBehindCut reports whether the active controller has heard from a voter while its probe was failing.
+func (c *Cluster) isBehindCut(v Voter) bool {
+	return v.Probed && !v.Reachable && v.Silent >= 0 && v.Silent < c.ProbeTime
+}
+
+func cutVoters(c *Cluster) (found []Finding) {
+	prober := "a broker"
+	if c.Prober >= 0 {
+		prober = fmt.Sprintf("node %d", c.Prober)
+	}
+	for _, v := range c.Voters {
+		if c.isBehindCut(v) {
+			found = append(found, Finding{Warning,
+				fmt.Sprintf("the link from %s to %s is cut: that voter runs, and reaches the active controller", prober, v.name()),
+				"Check the routes and firewalls between their machines or zones"})
+		}
+	}
+	return found
 }
 
 func lostVoters(c *Cluster) (found []Finding) {

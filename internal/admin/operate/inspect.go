@@ -123,12 +123,13 @@ func probeNodes(ctx context.Context, client *kgo.Client) (*Cluster, error) {
 		probes.Go(func() { views[i] = viewOf(probeCtx, nodeOf(client, b.NodeID)) })
 	}
 	probes.Wait()
+	prober := int32(-1)
 	for i, v := range views {
-		if v.err == nil && (v.ControllerID == brokers[i].NodeID || v.ControllerID >= 0 && best.ControllerID < 0) {
-			best = v
+		if v.err == nil && (v.ControllerID == brokers[i].NodeID || v.ControllerID >= 0 && (best.ControllerID < 0 || prober < 0 && v.ControllerID == best.ControllerID)) {
+			best, prober = v, brokers[i].NodeID
 		}
 	}
-	c := &Cluster{source: best.node}
+	c := &Cluster{source: best.node, Prober: prober}
 	c.setNodes(best.DescribeClusterResponse)
 	for i, v := range views {
 		if n := c.Node(brokers[i].NodeID); n != nil && n.Up && v.err != nil {
@@ -153,6 +154,7 @@ func (c *Cluster) probeQuorum(ctx context.Context, client *kgo.Client) {
 			node = firstView(ctx, separate).node
 		}
 	}
+	c.ProbedAt = time.Now()
 	resp, err := requestQuorum(ctx, node, true)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.RequestTimedOut):

@@ -42,8 +42,10 @@ type Cluster struct {
 	PinnedTopics []string `json:"pinned_topics,omitempty"`
 	// Quorum is the active controller's description of the metadata quorum, or nil.
 	Quorum *QuorumState `json:"-"`
-	// QuorumAt is when Inspect received Quorum.
-	QuorumAt time.Time `json:"-"`
+	// ProbedAt is when Inspect requested the probes of the voters, and QuorumAt when it received Quorum.
+	ProbedAt, QuorumAt time.Time `json:"-"`
+	// Prober is the node that has probed the voters, if Inspect has found an active controller. It is -1 if unknown.
+	Prober int32 `json:"-"`
 	// QuorumErr and MovesErr are the errors of Inspect's queries for the quorum and for the
 	// reassignments. The absence of an active controller is not reported here.
 	QuorumErr, MovesErr error `json:"-"`

@@ -355,6 +355,7 @@ func (e *examination) quorum() {
 		voter := &e.snapshot.Voters[at]
 		voter.Address, voter.Probed, voter.Reachable = probed.Address, true, probed.Reachable
 	}
+	e.snapshot.Prober, e.snapshot.ProbeTime = e.cluster.Prober, e.cluster.QuorumAt.Sub(e.cluster.ProbedAt)
 }
 
 // heartbeats adds the quorum's voters to the snapshot, each with the time since the active
