@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 	"odradek/internal/base/testutil"
@@ -49,6 +51,7 @@ func TestSilentNodeIsFencedEarlyOnlyIfThatHelps(t *testing.T) {
 	for name, test := range map[string]struct {
 		settings                                            []config.Property
 		oneLink, again, lastInSync, undialable, full, early bool
+		acksOneAgo                                          time.Duration
 	}{
 		"default settings":     {early: true},
 		"configured session":   {settings: []config.Property{{Key: "broker.session.timeout.ms", Value: "9000"}}},
@@ -56,6 +59,8 @@ func TestSilentNodeIsFencedEarlyOnlyIfThatHelps(t *testing.T) {
 		"a witness reaches it": {oneLink: true},
 		"new connections fail": {undialable: true},
 		"a listener is full":   {full: true, settings: []config.Property{{Key: "max.connections", Value: "40"}}},
+		"holds a lease":        {acksOneAgo: 10 * time.Second},
+		"has given it up":      {acksOneAgo: 70 * time.Second, early: true},
 		"after a false alarm":  {again: true},
 		"last in-sync replica": {lastInSync: true, settings: []config.Property{{Key: "min.insync.replicas", Value: "1"}}},
 	} {
@@ -69,6 +74,11 @@ func TestSilentNodeIsFencedEarlyOnlyIfThatHelps(t *testing.T) {
 				}
 				create(t.Context(), t, c.client(), "t", []int32{int32(silent), int32(witness)})
 				time.Sleep(time.Minute)
+				if test.acksOneAgo > 0 {
+					producer := c.client(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+					testutil.Must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+					time.Sleep(test.acksOneAgo)
+				}
 				if test.undialable {
 					c.rejectDials(fmt.Sprintf("node%d:9092", silent))
 					time.Sleep(20 * time.Second)

@@ -85,6 +85,8 @@ type Monitor struct {
 type Canary struct {
 	Topics []string `json:"topics"`
 	Every  Duration `json:"every"` // time from an acknowledgement to the partition's next record
+	// OnlyAcksAll omits the writes with acks=1, which keep a leader from being fenced before its session expires.
+	OnlyAcksAll bool `json:"only_acks_all,omitempty"`
 }
 
 // A SideClient is a single side client with its name.

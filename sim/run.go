@@ -376,6 +376,7 @@ func (r *run) checkResult() error {
 	}
 	r.view.CheckAvailable(r.simulation.Now())
 	r.view.CheckLasting(table, r.result.Faults)
+	r.view.CheckAcksOne(table)
 	r.view.CheckWritable(r.simulation.Now(), table)
 	r.view.CheckWriteLatency(r.simulation.Now(), table)
 	if promises.Progress {

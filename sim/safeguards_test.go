@@ -55,6 +55,12 @@ func withAcks1(p chaos.Plan) chaos.Plan {
 	return p
 }
 
+// withoutAcks1 leaves the nodes without leases, so that they can be fenced early.
+func withoutAcks1(p chaos.Plan) chaos.Plan {
+	p.Side.Canaries[0].OnlyAcksAll = true
+	return p
+}
+
 // zoned has three zones. Each has one voter, and one other node whose number is greater by three.
 func zoned(p chaos.Plan) chaos.Plan {
 	p.Cluster.Nodes, p.Cluster.Racks, p.Cluster.Topics[0].Partitions = 6, 3, 6
@@ -96,15 +102,17 @@ func strainedPlans(seed uint64) map[string]chaos.Plan {
 	}
 	return map[string]chaos.Plan{
 		"pauses with acks=1":            withAcks1(steadyPlan(seed, 3, 2, pauses...)),
-		"lost zone":                     zoned(steadyPlan(seed, 3, 2, vanishes(chaos.Nodes(nodes[0]+1, nodes[0]+4)))),
+		"short isolation with acks=1":   withAcks1(steadyPlan(seed, 3, 2, chaos.Fault{At: seconds(steadyFrom + 30), For: seconds(4 + 3*r.Float64()), Kind: chaos.Isolate, Target: other})),
+		"far site with acks=1":          withAcks1(steadyPlan(seed, 3, 2, farSite)),
+		"lost zone":                     withoutAcks1(zoned(steadyPlan(seed, 3, 2, vanishes(chaos.Nodes(nodes[0]+1, nodes[0]+4))))),
 		"cut link between zones":        cutZones,
-		"lost larger site":              placed(steadyPlan(seed, 4, 2, vanishes(chaos.Nodes(3, 4, 5))), []int{1, 2, 3, 4}, []int{4, 5, 1, 2}, []int{5, 3, 2, 1}),
-		"pause with two replicas":       steadyPlan(seed, 2, 2, pause(other)),
-		"pause with one replica":        steadyPlan(seed, 1, 1, pause(other)),
-		"pause of the controller":       steadyPlan(seed, 2, 2, pause("controller")),
-		"pause and slow sync":           steadyPlan(seed, 3, 2, slowSync, pause(other)),
-		"pause without new connections": steadyPlan(seed, 2, 2, lastingFault(5, chaos.NoConnects, other, 0), pause(other)),
-		"pause and a far site":          steadyPlan(seed, 3, 2, farSite, pause(other)),
+		"lost larger site":              withoutAcks1(placed(steadyPlan(seed, 4, 2, vanishes(chaos.Nodes(3, 4, 5))), []int{1, 2, 3, 4}, []int{4, 5, 1, 2}, []int{5, 3, 2, 1})),
+		"pause with two replicas":       withoutAcks1(steadyPlan(seed, 2, 2, pause(other))),
+		"pause with one replica":        withoutAcks1(steadyPlan(seed, 1, 1, pause(other))),
+		"pause of the controller":       withoutAcks1(steadyPlan(seed, 2, 2, pause("controller"))),
+		"pause and slow sync":           withoutAcks1(steadyPlan(seed, 3, 2, slowSync, pause(other))),
+		"pause without new connections": withoutAcks1(steadyPlan(seed, 2, 2, lastingFault(5, chaos.NoConnects, other, 0), pause(other))),
+		"pause and a far site":          withoutAcks1(steadyPlan(seed, 3, 2, farSite, pause(other))),
 		"slow sync in maintenance":      steadyPlan(seed, 3, 2, maintenance, slowSync),
 		"slow sync with two replicas":   steadyPlan(seed, 2, 2, slowSync),
 		"slow sync with durable writes": durable(steadyPlan(seed, 2, 2, slowSync)),
@@ -177,9 +185,7 @@ func TestSafeguardsCostNoAvailability(t *testing.T) {
 				}
 				on, lostOn := measure("true")
 				off, lostOff := measure("false")
-				// Any change of a distant leader loses the acks=1 records that are on their way to its followers.
-				isDistant := slices.ContainsFunc(strainedPlans(seed)[name].Schedule, func(f chaos.Fault) bool { return f.Kind == chaos.SlowLink })
-				if lostOn > lostOff && !isDistant {
+				if lostOn > lostOff {
 					t.Errorf("%d acknowledged records are lost with the safeguards, and %d without", lostOn, lostOff)
 				}
 				t.Logf("outages of the partitions and the quorum: %v with the safeguards, %v without", on, off)
@@ -252,7 +258,7 @@ func TestVanishedMachineLeavesTheISRsBeforeItsSessionExpires(t *testing.T) {
 			if target == "controller" {
 				within = 6
 			}
-			o := observe(t, plan)
+			o := observe(t, withoutAcks1(plan))
 			o.at(at+within, func() {
 				for index := range plan.Cluster.Topics[0].Partitions {
 					if line, _ := o.view.Partition("t0", index); len(line.ISR) != 2 || line.Leader < 0 {
@@ -271,7 +277,7 @@ func TestVanishedMachineIsFencedEarlyAlthoughLoginsTakeLong(t *testing.T) {
 	plan := steadyPlan(1, 3, 2, lastingFault(0, chaos.SlowLink, chaos.Everyone, 0.07), chaos.Fault{At: seconds(at), For: seconds(8), Kind: chaos.Isolate, Target: chaos.Node(3), Params: chaos.Params{Clients: true}})
 	plan.Cluster.Mechanism, plan.Phases.Faults, plan.Phases.Heal = "SCRAM-SHA-256", seconds(12), seconds(15)
 	plan.Schedule[0].For = plan.Phases.Faults
-	o := observe(t, plan)
+	o := observe(t, withoutAcks1(plan))
 	o.at(at+6, func() {
 		if line, _ := o.view.Partition("t0", 0); len(line.ISR) != 2 {
 			t.Errorf("after 6 s, t0-0 has the ISR %v, want two replicas", line.ISR)

@@ -10,6 +10,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/health"
 )
 
 // Config configures a node's controller.
@@ -93,6 +94,9 @@ type Config struct {
 	// Logs describes the node's replicas of leaderless partitions. It is used after Start, and is
 	// nil on nodes without replicas.
 	Logs LogReporter
+	// Tails lists the records that the node has acknowledged above the high watermarks. It must not wait
+	// for the disk, and is only used after a call of Controller.Lease.
+	Tails func() []health.Tail
 	// Recovered, if set, reports whether this process has opened all logs that earlier ones left in a
 	// data directory. It must not wait for a disk.
 	Recovered func(dir metadata.UUID) bool

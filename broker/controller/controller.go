@@ -81,6 +81,7 @@ type Controller struct {
 	voteGuard      voteGuard
 	memberHistory  memberHistory
 	health         *ownHealth
+	lease          lease
 
 	closing          chan struct{}
 	closeOnce        sync.Once

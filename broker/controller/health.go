@@ -67,10 +67,12 @@ func (c *Controller) serving() *active {
 	return c.active.Load()
 }
 
-func (h *ownHealth) attach(req *kmsg.BrokerHeartbeatRequest) {
+func (h *ownHealth) attach(req *kmsg.BrokerHeartbeatRequest, handover *health.Handover) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.report.Attach(&req.UnknownTags)
+	report := h.report
+	report.Handover = handover
+	report.Attach(&req.UnknownTags)
 }
 
 func (h *ownHealth) record(resp *kmsg.BrokerHeartbeatResponse, version uint64) {

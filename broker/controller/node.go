@@ -19,6 +19,7 @@ import (
 	"odradek/broker/controller/internal/datadir"
 	"odradek/broker/env/buggify"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/health"
 	"odradek/internal/protocol/logreport"
 )
 
@@ -188,7 +189,7 @@ func (c *Controller) marks() (marks []string) {
 		marks = append(marks, metadata.RedirectsReads)
 	}
 	if c.defaultSession {
-		marks = append(marks, metadata.ShortLease)
+		marks = append(marks, metadata.ShortSession)
 	}
 	if c.unverified.Load() {
 		marks = append(marks, metadata.UnverifiedLogs)
@@ -283,7 +284,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 		if logsOpen {
 			ready = nil // this heartbeat reported that the logs are open
 		}
-		if c.health.hasProblem() {
+		if c.health.hasProblem() || c.lease.is(health.Ending) {
 			pause = min(pause, reviewInterval) // The verdict arrives in a response.
 		}
 		interval := time.NewTimer(pause)
@@ -391,7 +392,11 @@ func (c *Controller) heartbeat(ctx context.Context, image *metadata.Image, wantF
 	if c.cfg.Logs != nil && !wantFence {
 		logreport.Attach(req, c.cfg.Logs.LogReports())
 	}
-	c.health.attach(req)
+	leased, handover := c.claimLease()
+	if leased {
+		req.UnknownTags.Set(decide.AcksAloneTag, nil)
+	}
+	c.health.attach(req, handover)
 	history := c.historyReport()
 	history.attach(&req.UnknownTags)
 	reply, version, err := c.send(ctx, req)
@@ -399,6 +404,9 @@ func (c *Controller) heartbeat(ctx context.Context, image *metadata.Image, wantF
 		return nil, 0, err
 	}
 	resp := reply.(*kmsg.BrokerHeartbeatResponse)
+	if resp.ErrorCode == 0 && leased {
+		c.leaseGranted(resp)
+	}
 	if resp.ErrorCode == 0 && c.isRegisteredIn(image) {
 		c.rejoin.finish(history.floor)
 	}

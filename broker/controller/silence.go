@@ -16,7 +16,7 @@ import (
 // voters get no response either.
 
 const (
-	// shortLease is how long after a heartbeat a node with the mark metadata.ShortLease is certain not to
+	// shortLease is how long after a heartbeat a node with the mark metadata.ShortSession is certain not to
 	// be fenced for its silence.
 	shortLease = 3 * time.Second
 	// pollTimeout leaves the time to connect to a witness, and for its probe.
@@ -36,7 +36,7 @@ func (c *Config) hasDefaultSession() bool {
 
 // watchesSilenceOf reports whether this node may act on another's silence before the usual timeouts.
 func (c *Controller) watchesSilenceOf(broker *metadata.Broker) bool {
-	return c.defaultSession && broker != nil && broker.ID != c.cfg.NodeID && broker.Is(metadata.ShortLease)
+	return c.defaultSession && broker != nil && broker.ID != c.cfg.NodeID && broker.Is(metadata.ShortSession)
 }
 
 // mayFenceEarly reports whether a node's lease is shorter than its session.

@@ -58,13 +58,19 @@ const (
 	// KnowsNeutralBase marks a node that applies the former name's ACLs to a topic that undo has renamed,
 	// also if the new name does not start with the former one.
 	KnowsNeutralBase = "node/neutral-base"
-	// ShortLease marks a node that may be fenced before its session expires, if no voter reaches it.
+	// ShortLease marks a node of release 0.7.0, whose controllers may fence it before its session expires.
 	ShortLease = "node/short-lease"
+	// ShortSession marks a node that may be fenced before its session expires, if no voter reaches it and
+	// it lacks the mark AcksAlone.
+	ShortSession = "node/short-session"
+	// AcksAlone marks a broker that may have acknowledged records which no other replica has. The controller
+	// adds and removes it as the broker's heartbeats request.
+	AcksAlone = "node/acks-alone"
 	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be
 	// distinguished from a backup that was taken while it ran.
 	UnverifiedLogs = "node/unverified-logs"
 	// ReplacedDisk marks a broker whose disk has taken the place of another that was still registered.
-	// Unlike the other marks, the controller adds it.
+	// The controller adds it.
 	ReplacedDisk = "node/replaced-disk"
 )
 

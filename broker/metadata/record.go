@@ -21,8 +21,8 @@ type ClusterRecord struct {
 	ClusterID string
 }
 
-// BrokerRecord registers a node, replacing any previous registration. Broker.Cordoned is not
-// encoded: see CordonRecord.
+// BrokerRecord registers a node, replacing any previous registration. With the same epoch, it only
+// changes the mark AcksAlone. Broker.Cordoned is not encoded: see CordonRecord.
 type BrokerRecord struct {
 	Broker Broker
 }

@@ -32,7 +32,7 @@ type AppendResult struct {
 //
 // done is called exactly once, from any goroutine and without a lock held, and must not block. For
 // errors and acks=0, it is called before Append returns. So it is for acks=1, unless flush.messages
-// requires every message to be flushed, or the node's session is in doubt (unconfirmed.go). Otherwise
+// requires every message to be flushed, or the node lacks its lease (unconfirmed.go). Otherwise
 // it is called when the records are as durable as requested or the append has failed. For acks=-1,
 // the calls are in offset order.
 //

@@ -31,7 +31,7 @@
 //     start of the leader's epoch.
 //   - The high watermark does not advance while the ISR is smaller than min.insync.replicas
 //     (KIP-966), and never decreases while a node leads.
-//   - A leader that may have been fenced acknowledges no record that only it has (unconfirmed.go).
+//   - A leader without a lease acknowledges no record that only it has (unconfirmed.go).
 //   - A replica that may have lost records reports that to the controller before it truncates or
 //     recreates its log, so that it can't be elected as an in-sync replica (losses.go).
 //   - A follower never skips a tombstone for a value that it has (purge.go).

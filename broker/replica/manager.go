@@ -21,6 +21,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
 	"odradek/broker/replica/internal/lifecycle"
+	"odradek/internal/protocol/health"
 	"odradek/internal/tier"
 )
 
@@ -43,6 +44,8 @@ type ManagerConfig struct {
 	Net        env.Net
 	Logger     *slog.Logger
 	Controller Controller
+	// Lease is controller.Controller.Lease. If it is nil, the node holds the lease whenever it is in session.
+	Lease func() health.Lease
 	// TopicSettings derives a topic's settings from the image's configs.
 	TopicSettings func(img *metadata.Image, topic string) TopicSettings
 	// Complete reports whether img contains everything that was committed before this process

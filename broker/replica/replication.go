@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,10 +44,13 @@ type replication struct {
 	// The requests that wait for the high watermark, for an fsync only, and for the low watermark.
 	uncommitted, unsynced, deletions pendingQueue
 	// unconfirmed holds the appends with acks=1 that wait for the high watermark or for the node's
-	// session. sessionWatched is set while a check of the session is scheduled.
-	unconfirmed    pendingQueue
-	sessionWatched bool
-	completions    completions
+	// lease. leaseWatched is set while a check of the lease is scheduled.
+	unconfirmed  pendingQueue
+	leaseWatched bool
+	// tailEnd is the end of the records that this leader has acknowledged above the high watermark, or 0.
+	// It may be read without the lock.
+	tailEnd     atomic.Int64
+	completions completions
 	// onAck lets the assertions check each request that succeeds.
 	onAck func(*PendingAppend)
 }
@@ -100,6 +104,7 @@ func (r *replication) follow(leader, epoch int32) {
 // stepDown ends any leadership, and fails the waiting requests with err.
 func (r *replication) stepDown(err *kerr.Error) {
 	r.lead = nil
+	r.tailEnd.Store(0)
 	r.failPending(err)
 }
 
@@ -152,6 +157,9 @@ func (r *replication) succeed(a *PendingAppend) { r.complete(a, nil) }
 func (r *replication) releaseCommitted(mark int64) {
 	r.uncommitted.release(mark, r.succeed)
 	r.unconfirmed.release(mark, r.succeed)
+	if end := r.tailEnd.Load(); end != 0 && end <= mark {
+		r.tailEnd.Store(0)
+	}
 }
 
 // failPending fails every waiting append and deletion with err.

@@ -1,42 +1,91 @@
 package replica
 
-import "time"
+import (
+	"time"
 
-// A leader acknowledges an append with acks=1 on its own only while the node's session shows that it
-// can't have been replaced. After a pause, or while it is cut off, it might otherwise acknowledge records
-// that it has to truncate as soon as it learns of its successor.
+	"odradek/internal/protocol/health"
+)
+
+// A leader acknowledges an append with acks=1 on its own only while the node has a lease, which shows that
+// it can't have been replaced, and won't be any sooner than in Kafka. After a pause, or while it is cut off
+// or demoted, it might otherwise acknowledge records that it has to truncate when it learns of its successor.
 //
-// Without a session, the append completes when the high watermark passes it, so writes continue while
-// the metadata quorum is unavailable. It also completes when the session resumes: the metadata is
+// Without the lease, the append completes when the high watermark passes it, so writes continue while
+// the metadata quorum is unavailable. It also completes when the lease is granted: the metadata is
 // current then, and the append would have failed if the replica had stopped leading.
 
-// sessionCheckInterval is how often a partition with unconfirmed appends checks the session.
-const sessionCheckInterval = 50 * time.Millisecond
+// leaseCheckInterval is how often a partition with unconfirmed appends checks the lease.
+const leaseCheckInterval = 50 * time.Millisecond
 
 // awaitConfirmation queues an append with acks=1, unless it may be acknowledged now. It reports whether
 // the append waits. p.mu is held and this node is the leader.
 func (p *replicaState) awaitConfirmation(a *PendingAppend) bool {
-	if a.required <= p.highWatermark || p.manager.cfg.Controller.InSession() {
+	if a.required <= p.highWatermark || p.extendTail(a.required) {
 		return false
 	}
 	p.unconfirmed.add(a)
-	p.watchSession()
+	p.watchLease()
 	return true
 }
 
-// watchSession schedules checks of the session for as long as appends wait for it. p.mu is held.
-func (p *replicaState) watchSession() {
-	if p.sessionWatched || len(p.unconfirmed.waiting) == 0 {
+// watchLease schedules checks of the lease for as long as appends wait for it. p.mu is held.
+func (p *replicaState) watchLease() {
+	if p.leaseWatched || len(p.unconfirmed.waiting) == 0 {
 		return
 	}
-	p.sessionWatched = true
-	time.AfterFunc(sessionCheckInterval, func() {
+	p.leaseWatched = true
+	time.AfterFunc(leaseCheckInterval, func() {
 		p.update(func() {
-			p.sessionWatched = false
-			if p.manager.cfg.Controller.InSession() {
+			p.leaseWatched = false
+			if waiting := p.unconfirmed.waiting; len(waiting) > 0 && p.extendTail(waiting[len(waiting)-1].required) {
 				p.unconfirmed.releaseAll(p.succeed)
 			}
-			p.watchSession()
+			p.watchLease()
 		})
 	})
+}
+
+// extendTail reports whether the leader may acknowledge the records before end on its own. While the lease
+// is ending, it may only if the high watermark can't advance. p.mu is held.
+func (p *replicaState) extendTail(end int64) bool {
+	before := p.tailEnd.Load()
+	p.tailEnd.Store(max(before, end)) // first, so that Tails can't miss it if the lease is just ending
+	if lease := p.manager.lease(); lease == health.Held || lease == health.Ending && p.lead.underMinISR() {
+		return true
+	}
+	p.tailEnd.Store(before)
+	return false
+}
+
+func (m *Manager) lease() health.Lease {
+	switch {
+	case m.cfg.Lease != nil:
+		return m.cfg.Lease()
+	case m.cfg.Controller.InSession():
+		return health.Held
+	}
+	return health.NoLease
+}
+
+// Tails lists the partitions in which this node has acknowledged records above the high watermark. It does
+// not wait for the disk: no follower counts as having copied the tail of a partition that is locked.
+func (m *Manager) Tails() (tails []health.Tail) {
+	for _, p := range m.sortedPartitions() {
+		if p.tailEnd.Load() == 0 {
+			continue
+		}
+		tail := health.Tail{Topic: p.topic, Index: p.index}
+		if p.mu.TryLock() {
+			if p.lead != nil {
+				for _, f := range p.lead.followers {
+					if f.logEndOffset >= p.tailEnd.Load() {
+						tail.CopiedBy = append(tail.CopiedBy, f.id)
+					}
+				}
+			}
+			p.mu.Unlock()
+		}
+		tails = append(tails, tail)
+	}
+	return tails
 }

@@ -20,6 +20,9 @@ func runCanary(ctx context.Context, p *Process, plan chaos.Canary, cluster chaos
 		name string
 		acks kgo.Acks
 	}{{"1", kgo.LeaderAck()}, {"all", kgo.AllISRAcks()}} {
+		if plan.OnlyAcksAll && level.name == "1" {
+			continue
+		}
 		client, err := p.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RequiredAcks(level.acks), kgo.DisableIdempotentWrite())
 		if err != nil {
 			return err

@@ -15,11 +15,11 @@ const slowNodeTime = time.Minute
 
 // CheckLasting checks a plan with a lasting fault (chaos.Plan.ResumeWithin). Service must resume while
 // the fault lasts, and no healthy node may lose a leadership. With several sick nodes, only safety is
-// promised.
+// promised, unless they are one site that is cut off.
 func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 	from, ok := v.Plan.LastingFrom()
 	sick := sickNodes(faults)
-	if !ok || v.Mixed || len(sick) > 1 {
+	if !ok || v.Mixed || len(sick) > 1 && !v.isLostSite(sick) {
 		return
 	}
 	suspects := slices.Concat(sick, v.endsOfCutLinks(faults))
@@ -48,6 +48,13 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 			v.violate("needless-outage", end, "%s: writes still wait for node %d, whose links have been impaired since %v (ISR %v)", p, sick[0], from, last.ISR)
 		}
 	}
+}
+
+// isLostSite reports whether the plan's only fault isolates the given nodes, and leaves most voters.
+func (v *View) isLostSite(nodes []int) bool {
+	voters := v.Plan.Voters()
+	left := slices.DeleteFunc(slices.Clone(voters), func(voter int) bool { return slices.Contains(nodes, voter) })
+	return len(v.Plan.Schedule) == 1 && v.Plan.Schedule[0].Kind == chaos.Isolate && 2*len(left) > len(voters)
 }
 
 // sickNodes returns the nodes that have had a fault which they cannot work around.

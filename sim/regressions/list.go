@@ -861,7 +861,6 @@ var found = []Bug{
 		Seen:  "writes stop for half a minute after the larger of two sites has vanished",
 		Cause: "the vanished brokers still counted, so each voter yielded in turn, and the survivors were demoted",
 		Fixed: "controller: decide failover from one view of who reaches whom",
-		test:  "broker.TestLargerSiteThatVanishesIsFencedEarly",
 	},
 	{
 		Name:  "cut-between-zones-demotes-none",
@@ -875,5 +874,23 @@ var found = []Bug{
 		Cause: "a node created a substitute while the directory with the kept log had failed, and the substitute's mark later applied to that log",
 		Fixed: "replica: let a restored replica wait for a failed directory",
 		test:  "broker/replica.TestRestoredReplicaWaitsForAFailedDirectory",
+	},
+	{
+		Name:  "paused-leader-acknowledges-alone",
+		Seen:  "records with acks=1 that were sent during a pause are lost",
+		Cause: "the leader had been fenced, and acknowledged the waiting requests before it learned of that",
+		Fixed: "replica: acknowledge acks=1 alone only while the session is certain",
+	},
+	{
+		Name:  "early-fence-loses-acks-1",
+		Seen:  "an isolation of a few seconds loses records with acks=1 that Kafka keeps",
+		Cause: "the leader was fenced before its session had expired, although no follower had its last records",
+		Fixed: "controller: replace no leader early that has the only copy of a record",
+	},
+	{
+		Name:  "demotion-loses-acks-1",
+		Seen:  "the demotion of a distant leader loses records with acks=1",
+		Cause: "it was replaced while they were on their way to its followers",
+		Fixed: "controller: replace no leader early that has the only copy of a record",
 	},
 }

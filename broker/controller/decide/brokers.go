@@ -235,6 +235,7 @@ func (p *Plan) Heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeat
 	}
 	offset := req.CurrentMetadataOffset
 	resp.IsCaughtUp = offset >= broker.Epoch || offset >= int64(p.base.Version)
+	broker = p.markAcksAlone(broker, hasTag(&req.UnknownTags, AcksAloneTag))
 	p.cordon(broker, len(req.CordonedLogDirs) > 0)
 	switch {
 	case req.WantShutdown && (broker.Fenced || broker.ShuttingDown):

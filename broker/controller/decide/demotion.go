@@ -31,7 +31,7 @@ func (p *Plan) Demote(d Diagnosis) health.Verdicts {
 				if !slices.Contains(partition.ISR, v.Node) {
 					continue
 				}
-				if c := p.demotion(d, v, topic, partition); c != nil {
+				if c := p.demotion(d, v, topic, int32(index)); c != nil {
 					p.commitOrSkip(topic, int32(index), c)
 				}
 				v.Leads = v.Leads || p.image().TopicByID(topic.ID).Partition(int32(index)).Leader == v.Node
@@ -48,7 +48,8 @@ func (p *Plan) Demote(d Diagnosis) health.Verdicts {
 // leader. Such a follower is removed once, to release the writes that wait for it, and may then rejoin.
 // Nor can they if one of them syncs slowly, because the partition would stop until that has the change.
 // If new connections to one of them fail, it is no better a leader than a node with impaired links.
-func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, partition *metadata.Partition) *partitionChange {
+func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, index int32) *partitionChange {
+	partition := topic.Partition(index)
 	healthy, leads, isNew := nodeSet(d.healthy), partition.Leader == v.Node, slices.Contains(d.newlyDemoted, v.Node)
 	settings := p.topicConfig(topic.Name)
 	needed, others := min(int(settings.MinInsyncReplicas), len(partition.Replicas)), nodeSet(partition.ISR).where(healthy.has)
@@ -70,15 +71,20 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, p
 		return nil // Enough replicas are only on its side of the cut.
 	}
 	c := p.change(topic, partition)
-	// A replica across the cut lacks the records that the leader has acknowledged on its own since then.
-	upToDate := slices.DeleteFunc(others.minus(d.cuts[v.Node]), c.full)
-	if leads && len(upToDate) > 0 {
-		c.acceptable = upToDate.has
+	successors := slices.DeleteFunc(slices.Clone(others), c.full)
+	if leads && p.image().Brokers[v.Node].Is(metadata.AcksAlone) {
+		successors = d.heirs(v.Node, tailKey{topic.Name, index}, successors)
+	}
+	if near := successors.minus(d.cuts[v.Node]); len(near) > 0 {
+		successors = near // They lack the fewest records, and can still be followed by this node.
+	}
+	if leads {
+		c.acceptable = successors.has
 	}
 	switch {
 	case evicted:
 		c.targetISR, c.acceptable = nil, func(node int32) bool { return node != v.Node && p.image().Active(node) }
-	case leads && len(others.where(c.full)) == len(others):
+	case leads && len(successors) == 0:
 		return nil
 	case replaceable:
 		leader := p.image().Brokers[partition.Leader]
@@ -92,14 +98,15 @@ func (p *Plan) hasEligible(topic *metadata.Topic, partition *metadata.Partition,
 	return slices.ContainsFunc(partition.ELR, selected) && !p.topicConfig(topic.Name).UncleanLeaderElection
 }
 
-// Avoid makes the plan's elections choose the given nodes only as a last resort.
+// Avoid makes the plan's elections choose the given nodes only as a last resort. It replaces no leader,
+// because only Demote knows whether that is safe.
 func (p *Plan) Avoid(demoted []int32) {
 	if len(demoted) == 0 {
 		return
 	}
 	full, logs := p.settings.Full, p.settings.Logs
 	p.settings.Full = func(node int32, topic metadata.UUID, index int32) bool {
-		return slices.Contains(demoted, node) || full != nil && full(node, topic, index)
+		return slices.Contains(demoted, node) && !p.isLeader(node, topic, index) || full != nil && full(node, topic, index)
 	}
 	if logs == nil {
 		return
@@ -113,4 +120,9 @@ func (p *Plan) Avoid(demoted []int32) {
 		}
 		return log
 	}
+}
+
+func (p *Plan) isLeader(node int32, id metadata.UUID, index int32) bool {
+	partition := p.image().TopicByID(id).Partition(index)
+	return partition != nil && partition.Leader == node
 }

@@ -29,6 +29,8 @@ type Diagnosis struct {
 	// living lists the brokers that count, and cuts holds the failed links between them.
 	living nodeSet
 	cuts   cuts
+	// handovers holds the tails of the brokers whose lease is ending.
+	handovers map[int32]tails
 }
 
 // Next decides which brokers are demoted:
@@ -42,7 +44,7 @@ type Diagnosis struct {
 //     before. A restart ends it immediately.
 func (d Diagnosis) Next(e Evidence) Diagnosis {
 	living := e.living()
-	next := Diagnosis{sickSince: map[int32]time.Time{}, wellSince: map[int32]time.Time{}, living: living, cuts: e.cutsAmong(living)}
+	next := Diagnosis{sickSince: map[int32]time.Time{}, wellSince: map[int32]time.Time{}, handovers: map[int32]tails{}, living: living, cuts: e.cutsAmong(living)}
 	symptoms, demoted := e.symptoms(living, next.cuts, d.Verdicts), nodeSet(d.Verdicts.Demoted())
 	crowded := most(living.where(func(node int32) bool { return symptoms[node].reason != "" || demoted.has(node) }), living)
 	since := func(times map[int32]time.Time, node int32) time.Time {
@@ -87,6 +89,9 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		}
 		if v.Reason != "" || v.Demotions > 0 {
 			next.Verdicts = append(next.Verdicts, v)
+		}
+		if handover := e.Heartbeats[node].Handover; handover != nil {
+			next.handovers[node] = tailsOf(handover)
 		}
 		if e.Heartbeats[node].SlowSync {
 			next.slowSync = append(next.slowSync, node)

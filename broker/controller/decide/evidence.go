@@ -62,9 +62,11 @@ func (e Evidence) heardSince(at time.Time) nodeSet {
 func most(part, all nodeSet) bool { return 2*len(part) > len(all) }
 
 // Vanished returns the silent nodes to fence before their sessions expire. A silent node may only be
-// paused, so it must be cheap to replace.
+// paused, so it must be cheap to replace, and must not have the only copy of an acknowledged record.
 func (e Evidence) Vanished() []int32 {
-	return nodeSet(e.Silent).where(func(node int32) bool { return e.MayDemote && e.canReplace(node) })
+	return nodeSet(e.Silent).where(func(node int32) bool {
+		return e.MayDemote && !e.Image.Brokers[node].Is(metadata.AcksAlone) && e.canReplace(node)
+	})
 }
 
 // canReplace reports whether each replicated partition has another in-sync replica that has outlived a

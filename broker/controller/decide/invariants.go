@@ -75,6 +75,7 @@ func (p *Plan) registrationDefect(next *metadata.Broker) string {
 		}
 	}
 	switch old := p.image().Brokers[next.ID]; {
+	case changesOnlyLease(old, next):
 	case !next.Fenced || next.ShuttingDown:
 		return "the process does not start fenced"
 	case next.Epoch <= int64(p.base.Version) || old != nil && next.Epoch <= old.Epoch:
@@ -228,7 +229,9 @@ func (p *Plan) checkDecision(records []metadata.Record) error {
 		var err error
 		switch r := record.(type) {
 		case *metadata.BrokerRecord:
-			err = p.checkLeftISRs(r.Broker.ID)
+			if old := p.base.Brokers[r.Broker.ID]; old == nil || old.Epoch != r.Broker.Epoch { // not just its lease
+				err = p.checkLeftISRs(r.Broker.ID)
+			}
 		case *metadata.RemoveBrokerRecord:
 			err = p.checkLeftISRs(r.ID)
 		case *metadata.BrokerStateRecord:

@@ -32,11 +32,38 @@ type Report struct {
 	// Undialable lists the brokers that respond, but not on new connections, and the node itself if its
 	// clients can't connect. That is no reason for a demotion, but they would be of no use as new leaders.
 	Undialable []int32 `json:"undialable,omitempty"`
+	// Handover is set once the node's lease is Ending.
+	Handover *Handover `json:"handover,omitempty"`
+}
+
+// Lease is a broker's right to acknowledge records with acks=1 that no other replica has.
+type Lease int32
+
+// The states of a lease.
+const (
+	NoLease Lease = iota
+	Held
+	// Ending means that the broker is demoted. It uses the lease only in partitions that it can't hand over.
+	Ending
+)
+
+// Handover lists a demoted broker's tails. Every in-sync replica of its other partitions has all records
+// that the broker has acknowledged, or will acknowledge.
+type Handover struct {
+	Tails []Tail `json:"tails,omitempty"`
+}
+
+// Tail describes the records that a leader has acknowledged above the high watermark.
+type Tail struct {
+	Topic string `json:"topic"`
+	Index int32  `json:"index"`
+	// CopiedBy lists the followers that have them all.
+	CopiedBy []int32 `json:"copied_by,omitempty"`
 }
 
 // Equal reports whether two reports are the same.
 func (r Report) Equal(o Report) bool {
-	return r.StalledDir == o.StalledDir && r.SyncOnly == o.SyncOnly && r.SlowSync == o.SlowSync && r.StaleMetadata == o.StaleMetadata &&
+	return r.Handover == o.Handover && r.StalledDir == o.StalledDir && r.SyncOnly == o.SyncOnly && r.SlowSync == o.SlowSync && r.StaleMetadata == o.StaleMetadata &&
 		slices.Equal(r.Unreachable, o.Unreachable) && slices.Equal(r.Slow, o.Slow) && slices.Equal(r.Undialable, o.Undialable)
 }
 
