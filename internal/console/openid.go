@@ -199,6 +199,7 @@ func (c *call) providerLogout() (destination, error) {
 	query.Set("id_token_hint", c.idToken)
 	query.Set("client_id", client.ClientID)
 	query.Set("post_logout_redirect_uri", client.RedirectURL)
+	query.Set("logout_uri", client.RedirectURL) // Amazon Cognito requires it in place of the standard parameter
 	address.RawQuery = query.Encode()
 	return destination{address.String()}, nil
 }

@@ -300,7 +300,7 @@ func TestProviderBehindProxy(t *testing.T) {
 	}
 	logout := destinationOf("api/logout", `{"path":"/kafka/console/"}`, "Origin: http://proxy.example", "Sec-Fetch-Site: same-origin")
 	query := logout.Query()
-	if logout.Path != "/logout" || query.Get("realm") != "a" || query.Get("post_logout_redirect_uri") != page || strings.Count(query.Get("id_token_hint"), ".") != 2 {
+	if logout.Path != "/logout" || query.Get("realm") != "a" || query.Get("post_logout_redirect_uri") != page || query.Get("logout_uri") != page || strings.Count(query.Get("id_token_hint"), ".") != 2 {
 		t.Errorf("logout goes to %s, want the end_session_endpoint with an ID token and the page's address", logout)
 	}
 	if status, _ := ann.do("GET", "api/topics", ""); status != http.StatusUnauthorized {
