@@ -10,6 +10,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
+	"odradek/internal/base/strset"
 )
 
 // Entrance describes how a Kafka client in the node's own process connects to the cluster on behalf
@@ -23,6 +24,8 @@ type Entrance struct {
 	User      string // the name that appears in ACL principals
 	// Expires is when the user's credentials expire. The zero time means never.
 	Expires time.Time
+	// Groups are the groups in the user's OAuth token.
+	Groups strset.Set
 }
 
 // Entrance authenticates a user like [Broker.Identify], and returns how an in-process Kafka client
@@ -34,7 +37,7 @@ func (b *Broker) Entrance(c Credentials) (Entrance, error) {
 	if err != nil {
 		return Entrance{}, err
 	}
-	e := Entrance{Net: b.options.Env.Net, Mechanism: admitted.mechanism, User: admitted.identity.User, Expires: admitted.identity.Expires}
+	e := Entrance{Net: b.options.Env.Net, Mechanism: admitted.mechanism, User: admitted.identity.User, Expires: admitted.identity.Expires, Groups: admitted.identity.Groups}
 	if encrypted := admitted.security.tls; encrypted != nil {
 		e.Net, e.IsEncrypted = encrypted, true
 		// Present the node's certificate only if the listener requires one, in which case admit has
@@ -65,10 +68,15 @@ func isEntrance(l config.Listener) bool { return l.SASL != nil || !asksForCertif
 // An in-process Kafka client that acts for a user must check this, because brokers see the node's
 // address instead of the user's.
 func (b *Broker) HostRuleBypassed(user acl.Principal, client, via netip.Addr) *metadata.ACL {
+	return b.HostRuleBypassedBy(acl.Action{Principal: user, Host: client}, via)
+}
+
+// HostRuleBypassedBy is like [Broker.HostRuleBypassed] for the client of an action, including its groups.
+func (b *Broker) HostRuleBypassedBy(client acl.Action, via netip.Addr) *metadata.ACL {
 	if b.acls == nil {
 		return nil
 	}
-	return b.acls.HostRuleBypassed(user, client, via)
+	return b.acls.HostRuleBypassedBy(client, via)
 }
 
 // Logins lists the kinds of credentials that the client listeners accept.

@@ -12,6 +12,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/sasl"
 	"odradek/broker/server"
+	"odradek/internal/base/strset"
 )
 
 // Credentials are what a client presents over a protocol other than Kafka's, such as HTTP. Fields
@@ -40,6 +41,14 @@ type Identity struct {
 	// LegacyName is the user name that earlier releases derived from the client's certificate; see
 	// [env.CertificateUser].
 	LegacyName string
+	// Groups are the groups in the client's OAuth token.
+	Groups strset.Set
+}
+
+// Action returns an action of this client from an address, which is the zero Addr if it is unknown.
+// The caller adds the operation and the resource.
+func (i Identity) Action(host netip.Addr) acl.Action {
+	return acl.Action{Principal: i.Principal, LegacyName: i.LegacyName, Groups: i.Groups, Host: host, HostHidden: !host.IsValid()}
 }
 
 // Identify authenticates a client that uses a non-Kafka protocol, such as HTTP. It returns the
@@ -52,13 +61,13 @@ type Identity struct {
 func (b *Broker) Identify(c Credentials) (Identity, error) {
 	hasCertificate := c.Certified != "" || c.Certificates != ""
 	if hasCertificate && !b.needsSASL(c) && !b.anyClientListener(asksForCertificate) && !b.isBlocked(c.Host) {
-		return Identity{acl.Principal{Type: server.Anonymous.Type, Name: c.Certified}, c.CertifiedLegacy}, nil
+		return Identity{Principal: acl.Principal{Type: server.Anonymous.Type, Name: c.Certified}, LegacyName: c.CertifiedLegacy}, nil
 	}
 	admitted, err := b.admit(c, func(config.Listener) bool { return true })
 	if err != nil {
 		return Identity{}, err
 	}
-	return Identity{acl.Principal{Type: server.Anonymous.Type, Name: admitted.identity.User}, admitted.legacyName}, nil
+	return Identity{acl.Principal{Type: server.Anonymous.Type, Name: admitted.identity.User}, admitted.legacyName, admitted.identity.Groups}, nil
 }
 
 // Authenticate is like [Broker.Identify], but returns only the principal.

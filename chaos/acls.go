@@ -25,6 +25,17 @@ type ACL struct {
 	// Topic is a topic name, "*" for all topics, or a prefix if Prefixed is set.
 	Topic    string `json:"topic"`
 	Prefixed bool   `json:"prefixed,omitempty"`
+	// Group is one of GuestGroups if the ACL names that group instead of the guest user.
+	Group string `json:"group,omitempty"`
+}
+
+// GuestGroups are the groups that the guest user's tokens may contain.
+var GuestGroups = []string{"red", "blue"}
+
+// NamesGroups reports whether any of the changes is to the ACL of a group. The guest user then also
+// logs in with tokens, whose groups keep changing.
+func NamesGroups(changes []RightsChange) bool {
+	return slices.ContainsFunc(changes, func(c RightsChange) bool { return c.ACL.Group != "" })
 }
 
 // Covers reports whether the ACL applies to an operation on a topic. Allowing read implies allowing
@@ -52,6 +63,8 @@ func (c *RightsChange) check(phases Phases) error {
 		return fmt.Errorf("operation must be read, describe or all, got %q", c.ACL.Operation)
 	case c.ACL.Topic == "":
 		return fmt.Errorf("an ACL needs a topic")
+	case c.ACL.Group != "" && !slices.Contains(GuestGroups, c.ACL.Group):
+		return fmt.Errorf("group must be %s, got %q", strings.Join(GuestGroups, " or "), c.ACL.Group)
 	}
 	return nil
 }

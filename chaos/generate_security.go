@@ -54,6 +54,11 @@ func addACLChanges(r *rand.Rand, p *Plan) {
 		{Operation: "read", Topic: topic}, {Operation: "all", Topic: "*"}, {Operation: "describe", Topic: topic[:1], Prefixed: true},
 		{Deny: true, Operation: "read", Topic: topic}, {Deny: true, Operation: "all", Topic: topic[:1], Prefixed: true},
 	}
+	if groups := Stream(p.Seed, "groups"); groups.IntN(2) == 0 {
+		for i := 1; i < len(choices); i++ {
+			choices[i].Group = GuestGroups[groups.IntN(len(GuestGroups))]
+		}
+	}
 	present := make([]bool, len(choices))
 	change := func(at Duration, i int) {
 		p.Rights = append(p.Rights, RightsChange{At: at, Remove: present[i], ACL: choices[i]})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"odradek/broker/metadata"
 	_ "odradek/internal/base/steady"
+	"odradek/internal/base/strset"
 )
 
 // names share prefixes, and one of them is the wildcard.
@@ -25,7 +27,7 @@ func genACL(t *rapid.T) metadata.ACL {
 		PatternType:  kmsg.ACLResourcePatternType(rapid.Int8Range(3, 4).Draw(t, "pattern")),
 		ResourceName: rapid.SampledFrom(names).Draw(t, "name"),
 		Permission:   kmsg.ACLPermissionType(rapid.Int8Range(2, 3).Draw(t, "permission")),
-		Principal:    rapid.SampledFrom([]string{"User:alice", "User:bob", "User:*", "Group:alice", "nobody"}).Draw(t, "principal"),
+		Principal:    rapid.SampledFrom([]string{"User:alice", "User:bob", "User:*", "Group:alice", "Group:bob", "Group:*", "nobody"}).Draw(t, "principal"),
 		Host:         rapid.SampledFrom([]string{"*", "*", "10.0.0.1", "10.0.0.0/24", "::1", "host"}).Draw(t, "host"),
 		Operation:    kmsg.ACLOperation(rapid.Int8Range(2, 12).Draw(t, "operation")),
 	}
@@ -34,6 +36,7 @@ func genACL(t *rapid.T) metadata.ACL {
 func genAction(t *rapid.T) *Action {
 	return &Action{
 		Principal: rapid.SampledFrom([]Principal{{"User", "alice"}, {"User", "bob"}, {"Group", "alice"}, {"User", "*"}}).Draw(t, "who"),
+		Groups:    strset.Of(rapid.SliceOfN(rapid.SampledFrom([]string{"alice", "bob", "other"}), 0, 3).Draw(t, "groups")...),
 		Host:      netip.MustParseAddr(rapid.SampledFrom([]string{"10.0.0.1", "10.0.0.7", "10.0.1.1", "::1"}).Draw(t, "from")),
 		Operation: kmsg.ACLOperation(rapid.Int8Range(3, 12).Draw(t, "does")),
 		Resource:  kmsg.ACLResourceType(rapid.Int8Range(2, 3).Draw(t, "what")),
@@ -72,8 +75,13 @@ func (p naiveAuthorizer) coversResource(acl *metadata.ACL, a *Action) bool {
 	return acl.ResourceName == a.Name || acl.ResourceName == "*"
 }
 
+func (p naiveAuthorizer) isClient(principal string, a *Action) bool {
+	group, isGroup := strings.CutPrefix(principal, "Group:")
+	return principal == a.Principal.String() || isGroup && slices.Contains(slices.Collect(a.Groups.All), group)
+}
+
 func (p naiveAuthorizer) matchesAction(acl *metadata.ACL, a *Action) bool {
-	if acl.Principal != a.Principal.Type+":"+a.Principal.Name && acl.Principal != "User:*" {
+	if !p.isClient(acl.Principal, a) && acl.Principal != "User:*" {
 		return false
 	}
 	if inside, err := netip.ParsePrefix(acl.Host); err == nil {
@@ -84,7 +92,7 @@ func (p naiveAuthorizer) matchesAction(acl *metadata.ACL, a *Action) bool {
 
 func (p naiveAuthorizer) allowed(a *Action) bool {
 	for _, super := range p.options.SuperUsers {
-		if super == a.Principal {
+		if p.isClient(super.String(), a) {
 			return true
 		}
 	}
@@ -161,7 +169,7 @@ func TestTableMatchesNaiveAuthorizer(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		options := Options{AllowUnlisted: rapid.Bool().Draw(t, "allow unlisted")}
 		if rapid.IntRange(0, 4).Draw(t, "super") == 0 {
-			options.SuperUsers = []Principal{{"User", "bob"}}
+			options.SuperUsers = []Principal{rapid.SampledFrom([]Principal{{"User", "bob"}, {"Group", "bob"}, {"User", "*"}}).Draw(t, "super user")}
 		}
 		drawn := rapid.SliceOfN(rapid.Custom(genACL), 0, 12).Draw(t, "ACLs")
 		table := Compile(options, imageOf(t, drawn).ACLs)
@@ -299,8 +307,10 @@ var someAction = Action{Principal: Principal{"User", "service-500"}, Host: netip
 func TestDecideDoesNotAllocate(t *testing.T) {
 	a := NewAuthorizer(Options{AllowUnlisted: true}, slog.New(slog.DiscardHandler))
 	a.table.Store(a.table.Load().With(manyACLs(t)))
+	groups := strset.Of("red", "blue")
 	if n := testing.AllocsPerRun(100, func() {
 		action := someAction
+		action.Groups = groups
 		if !a.Allows(action, Request{}) {
 			t.Fatal("the action was denied, want it allowed")
 		}

@@ -93,13 +93,16 @@ func (a *Authorizer) Version() uint64 { return a.version.Load() }
 
 // Stale reports whether the ACLs may be too old to authorize a principal's requests. It is always
 // false for super users, who need no ACLs.
-func (a *Authorizer) Stale(who Principal) bool {
+func (a *Authorizer) Stale(who Principal) bool { return a.StaleFor(Action{Principal: who}) }
+
+// StaleFor is like Stale for the client of an action, which may be a super user through its legacy
+// name or a group.
+func (a *Authorizer) StaleFor(action Action) bool {
 	table := a.table.Load()
 	if table.options.UpToDate == nil || time.Since(table.options.UpToDate()) <= table.options.StaleMax {
 		return false
 	}
-	own := table.subjects.Get(who)
-	return own == nil || !own.super
+	return !table.isSuper(&action)
 }
 
 // Request identifies, for the audit log, the request that an action belongs to.
@@ -175,6 +178,9 @@ func (a *Authorizer) audit(action *Action, request Request, decision Decision) {
 		slog.String("principal", action.Principal.String()), slog.String("operation", action.Operation.String()),
 		slog.String("resource", action.Resource.String()), slog.String("name", action.Name), slog.String("host", action.Host.String()),
 		slog.String("request", name), slog.String("reason", decision.explain()),
+	}
+	if !action.Groups.IsEmpty() {
+		attrs = append(attrs, slog.String("groups", formatGroups(action.Groups)))
 	}
 	if denials == denialsLoggedMax {
 		attrs = append(attrs, slog.String("note", "further denials of this request are logged at DEBUG"))

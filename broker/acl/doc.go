@@ -8,7 +8,8 @@
 //  5. Everything else is denied.
 //
 // The ACLs of a resource are those for its name, for the name "*", and for prefixes of its name. An
-// ACL applies to a client if it names the client's principal or User:*, and matches its address.
+// ACL applies to a client if it names the client's principal, one of its groups or User:*, and
+// matches its address. A client is a super user if super.users names it or one of its groups.
 //
 // A [Table] is an immutable index of the ACLs in the metadata. A decision takes no lock and
 // allocates nothing. Both making a decision and adding an ACL take time logarithmic in the number

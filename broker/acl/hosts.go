@@ -11,15 +11,16 @@ import (
 // via, or that allows via but not client. It returns nil if there is no such ACL. If client is
 // unknown, every deny rule matches it.
 func (a *Authorizer) HostRuleBypassed(who Principal, client, via netip.Addr) *metadata.ACL {
-	table := a.table.Load()
-	own := table.subjects.Get(who)
-	if client == via || own != nil && own.super {
+	return a.HostRuleBypassedBy(Action{Principal: who, Host: client}, via)
+}
+
+// HostRuleBypassedBy is like HostRuleBypassed for the client of an action, including its groups.
+func (a *Authorizer) HostRuleBypassedBy(action Action, via netip.Addr) *metadata.ACL {
+	table, client := a.table.Load(), action.Host
+	if client == via || table.isSuper(&action) {
 		return nil
 	}
-	for _, s := range [...]*subject{own, table.everyone} {
-		if s == nil {
-			continue
-		}
+	for s := range table.subjectsOf(&action) {
 		for resource := range s.rules {
 			for r := range s.rules[resource].byHost.Values() {
 				direct, indirect := r.from.Contains(client) || r.denies && !client.IsValid(), r.from.Contains(via)

@@ -24,13 +24,6 @@ func (t *Table) legacySubject(a *Action) *subject {
 // Mentions reports whether an ACL or super.users names a principal.
 func (a *Authorizer) Mentions(who Principal) bool { return a.table.Load().subjects.Get(who) != nil }
 
-// StaleFor is like Stale for the principal of an action. It also returns false if the action's
-// LegacyName is a super user.
-func (a *Authorizer) StaleFor(action Action) bool {
-	legacy := a.table.Load().legacySubject(&action)
-	return a.Stale(action.Principal) && (legacy == nil || !legacy.super)
-}
-
 // warnLegacyName logs a warning if ACLs or super.users refer to the action's principal by its
 // legacy name (see Action.LegacyName). It warns once per name.
 func (a *Authorizer) warnLegacyName(action *Action) {

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/internal/base/persistent"
+	"odradek/internal/base/strset"
 )
 
 // Principal is the identity of a client, such as type User with name alice.
@@ -60,6 +61,9 @@ type Action struct {
 	// (env.CertificateUser). ACLs for that name apply to the principal too. It is empty for most
 	// principals.
 	LegacyName string
+	// Groups are the groups in the client's OAuth token. ACLs and super.users for Group:NAME apply to
+	// the client too.
+	Groups strset.Set
 }
 
 // Reason identifies the authorization rule that produced a decision.
@@ -94,9 +98,10 @@ const resourceTypesMax = 8
 
 // subject holds the rules of one principal. It is immutable.
 type subject struct {
-	super bool
-	count int // the number of rules
-	rules [resourceTypesMax]patterns
+	super   bool
+	count   int // the number of rules
+	denials int // the number of deny rules
+	rules   [resourceTypesMax]patterns
 }
 
 // Compile builds a table from ACLs, which must be sorted by metadata.CompareACLs. An ACL whose
@@ -154,10 +159,13 @@ func (t *Table) set(acl metadata.ACL, exists bool) {
 		s = *old
 	}
 	s.rules[acl.ResourceType].set(compiled, exists)
+	change := -1
 	if exists {
-		s.count++
-	} else {
-		s.count--
+		change = 1
+	}
+	s.count += change
+	if compiled.denies {
+		s.denials += change
 	}
 	t.setSubject(who, &s)
 }
@@ -168,7 +176,12 @@ func (t *Table) setSubject(who Principal, s *subject) {
 	} else {
 		t.subjects = t.subjects.Without(who)
 	}
-	t.everyone = t.subjects.Get(everyone)
+	if who == everyone {
+		t.everyone = nil
+		if s.count > 0 {
+			t.everyone = &subject{rules: s.rules} // as in Kafka, User:* in super.users is no wildcard
+		}
+	}
 }
 
 func knownResourceType(resource kmsg.ACLResourceType) bool {
@@ -177,29 +190,22 @@ func knownResourceType(resource kmsg.ACLResourceType) bool {
 
 // Decide returns whether an action is allowed, and why. It takes no lock and does not allocate.
 func (t *Table) Decide(a *Action) Decision {
-	own, legacy := t.subjects.Get(a.Principal), t.legacySubject(a)
-	switch {
-	case own != nil && own.super, legacy != nil && legacy.super:
-		return Decision{Allowed: true, Reason: SuperUser}
-	case !knownResourceType(a.Resource):
-		return Decision{Reason: NoACL}
-	}
 	var found verdict
-	if own != nil {
-		own.rules[a.Resource].evaluate(a, &found)
-	}
-	if legacy != nil {
-		legacy.rules[a.Resource].evaluate(a, &found)
-	}
-	if t.everyone != nil && found.denies == nil {
-		t.everyone.rules[a.Resource].evaluate(a, &found)
+	known := knownResourceType(a.Resource)
+	for s := range t.subjectsOf(a) {
+		if s.super {
+			return Decision{Allowed: true, Reason: SuperUser}
+		}
+		if known && found.denies == nil {
+			s.rules[a.Resource].evaluate(a, &found)
+		}
 	}
 	switch {
 	case found.denies != nil:
 		return Decision{Reason: ByACL, ACL: found.denies}
 	case found.allows != nil:
 		return Decision{Allowed: true, Reason: ByACL, ACL: found.allows}
-	case t.options.AllowUnlisted && !hasACLs(t.acls, a.Resource, a.Name):
+	case known && t.options.AllowUnlisted && !hasACLs(t.acls, a.Resource, a.Name):
 		return Decision{Allowed: true, Reason: DefaultAllow}
 	}
 	return Decision{Reason: NoACL}
@@ -220,10 +226,7 @@ func (t *Table) DecideAny(a *Action) bool {
 	if !knownResourceType(a.Resource) {
 		return false
 	}
-	for _, who := range [...]*subject{t.subjects.Get(a.Principal), t.legacySubject(a), t.everyone} {
-		if who == nil {
-			continue
-		}
+	for who := range t.subjectsOf(a) {
 		rules := &who.rules[a.Resource]
 		if allows(rules.all, a) && !t.deniesPrefix(a, "") {
 			return true
@@ -246,10 +249,8 @@ func (t *Table) DecideAny(a *Action) bool {
 // deniesPrefix reports whether an action is denied for all names that start with prefix.
 func (t *Table) deniesPrefix(a *Action, prefix string) bool {
 	var found verdict
-	for _, who := range [...]*subject{t.subjects.Get(a.Principal), t.legacySubject(a), t.everyone} {
-		if who != nil {
-			who.rules[a.Resource].evaluatePrefix(a, prefix, &found)
-		}
+	for who := range t.subjectsOf(a) {
+		who.rules[a.Resource].evaluatePrefix(a, prefix, &found)
 	}
 	return found.denies != nil
 }

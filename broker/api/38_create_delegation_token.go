@@ -57,6 +57,9 @@ func (h *Handler) checkNewToken(c call, req *kmsg.CreateDelegationTokenRequest, 
 	if _, ambiguous := h.tokenPrincipal(c); ambiguous && c.isPrincipal(t.Owner) {
 		return kerr.DelegationTokenAuthorizationFailed
 	}
+	if _, restricted := h.restrictingGroup(c); restricted && c.isPrincipal(t.Owner) {
+		return kerr.DelegationTokenAuthorizationFailed
+	}
 	if t.Owner != t.Requester && !h.authorize(c, kmsg.ACLOperationCreateTokens, kmsg.ACLResourceTypeUser, t.Owner, acl.Needed) {
 		return kerr.DelegationTokenAuthorizationFailed
 	}

@@ -11,6 +11,7 @@ import (
 	"odradek/broker/acl"
 	"odradek/broker/metadata"
 	"odradek/broker/server"
+	"odradek/internal/base/strset"
 )
 
 // Operation is an action on a resource, numbered as in Kafka's AclOperation.
@@ -84,9 +85,28 @@ func (c call) principal() acl.Principal {
 
 func (c call) action(operation Operation, resource ResourceType, name string) acl.Action {
 	return acl.Action{
-		Principal: c.principal(), LegacyName: c.peer.LegacyName, Host: c.peer.Host,
+		Principal: c.principal(), LegacyName: c.peer.LegacyName, Groups: c.peer.Groups, Host: c.peer.Host,
 		Operation: operation, Resource: resource, Name: name,
 	}
+}
+
+// identity returns an action that only identifies the client.
+func (c call) identity() acl.Action { return c.action(0, 0, "") }
+
+// withoutGroups returns the call as it is authorized once the client's groups are no longer known.
+func (c call) withoutGroups() call {
+	peer := *c.peer
+	peer.Groups = strset.Set{}
+	c.peer = &peer
+	return c
+}
+
+// restrictingGroup returns a group of the client whose deny rules it would escape without its groups.
+func (h *Handler) restrictingGroup(c call) (group acl.Principal, found bool) {
+	if h.ACLs == nil {
+		return group, false
+	}
+	return h.ACLs.RestrictingGroup(c.identity())
 }
 
 func (h *Handler) authorizeTopic(c call, operation Operation, topic string) bool {

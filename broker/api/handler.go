@@ -232,7 +232,7 @@ func (h *Handler) callOf(c *server.Call) call {
 }
 
 func (h *Handler) handle(ctx context.Context, c call, req kmsg.Request) {
-	if h.ACLs != nil && h.ACLs.StaleFor(acl.Action{Principal: c.principal(), LegacyName: c.peer.LegacyName}) {
+	if h.ACLs != nil && h.ACLs.StaleFor(c.identity()) {
 		c.Disconnect(errStaleACLs)
 		return
 	}

@@ -37,9 +37,14 @@ func (h *Handler) authorizeDeadLetters(c call, kind kmsg.ConfigResourceType, cha
 		}
 		sets = sets || isSet && strings.HasPrefix(change.Name, "errors.deadletterqueue.")
 	}
+	group, restricted := h.restrictingGroup(c)
 	switch {
 	case topic != "" && !h.authorizeTopic(c, OpWrite, topic):
 		return nil, configErrorf(kerr.TopicAuthorizationFailed, "Setting %s requires the permission Write on that topic.", config.DeadLetterTopic)
+	case topic != "" && !c.peer.Groups.IsEmpty() && !h.authorizeTopic(c.withoutGroups(), OpWrite, topic):
+		return nil, configErrorf(kerr.TopicAuthorizationFailed, "Dead letters are written without the user's groups, so %s itself needs the permission Write on topic %s.", c.principal(), topic)
+	case sets && restricted:
+		return nil, configErrorf(kerr.GroupAuthorizationFailed, "Dead letters are written without the user's groups, and would escape the DENY rules for %s. Configure the queue as another user.", group)
 	case sets && h.ACLs != nil:
 		return &configChange{Name: config.DeadLetterOwner, Value: new(deadletter.FormatOwner(c.action(OpWrite, ResourceTopic, topic)))}, nil
 	case removes:

@@ -65,11 +65,17 @@ type OAuth struct {
 	// Issuer.
 	AllowUnverifiedAudience, AllowUnverifiedIssuer bool
 	UserClaim                                      string
+	// FallbackUserClaim names the user in a token without UserClaim. GroupsClaim is the path of the
+	// claim with the user's groups. Each may be empty.
+	FallbackUserClaim, GroupsClaim string
 	// TLS holds the settings for connecting to the identity provider, from the ssl.* options of the
 	// listener's OAUTHBEARER login module. nil means the system's trusted CAs and no client
 	// certificate.
 	TLS *TLS
 }
+
+// GroupsClaim is the key that enables authorization by group.
+const GroupsClaim = "sasl.oauthbearer.groups.claim.name"
 
 // oauthKeys are the OAUTHBEARER keys. Each can be set per listener (see listenerKey).
 var oauthKeys = table(func(o *OAuth) []Key {
@@ -90,6 +96,10 @@ var oauthKeys = table(func(o *OAuth) []Key {
 			Doc: "Allows an empty sasl.oauthbearer.expected.issuer. Tokens of any issuer that uses the same keys can then log in."},
 		{Name: "sasl.oauthbearer.sub.claim.name", Field: &o.UserClaim, Type: String, Default: "sub", Importance: Low, Agreement: Own,
 			Doc: "The token claim that holds the user name."},
+		{Name: "sasl.oauthbearer.sub.claim.fallback.name", Field: &o.FallbackUserClaim, Type: String, Default: "", Importance: Low, Agreement: Own, WhenSet: true,
+			Doc: "The token claim that holds the user name if a token lacks sasl.oauthbearer.sub.claim.name, such as client_id for a service."},
+		{Name: GroupsClaim, Field: &o.GroupsClaim, Type: String, Default: "", Importance: Medium, Agreement: Own, WhenSet: true,
+			Doc: "The token claim that holds the user's groups or roles, such as groups or realm_access.roles. They match Group: principals in ACLs and super.users. If it is empty, no client has groups."},
 	}
 })
 

@@ -3,6 +3,8 @@ package sasl
 import (
 	"errors"
 	"time"
+
+	"odradek/internal/base/strset"
 )
 
 // The names of the mechanisms in SaslHandshake.
@@ -40,6 +42,8 @@ type Identity struct {
 	ByToken bool
 	// Expires is when the client's credential expires, or zero if it never does.
 	Expires time.Time
+	// Groups are the user's groups according to an OAuth token. Other mechanisms have none.
+	Groups strset.Set
 }
 
 // Refusal is an error whose text may be sent to the client. It does not reveal whether a user

@@ -66,7 +66,7 @@ type KeyLoader interface {
 }
 
 // OAuth is a function that creates a TokenChecker. Package oauth provides the implementation.
-// Simulations do not support OAuth.
+// Simulations use unsigned tokens instead.
 type OAuth func(settings config.OAuth, logger *slog.Logger) (TokenChecker, error)
 
 // TLS is a function that creates a TLSNet over another network. Package tlsnet provides the

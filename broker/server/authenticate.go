@@ -42,7 +42,7 @@ func (c *conn) identify() error {
 func (c *conn) setPrincipal(user *sasl.Identity) {
 	peer := *c.peer
 	peer.Principal, peer.ByToken = Principal{Type: "User", Name: user.User}, user.ByToken
-	peer.LoginPending = false
+	peer.Groups, peer.LoginPending = user.Groups, false
 	c.peer = &peer
 }
 
@@ -113,7 +113,7 @@ func (c *conn) finishSASLStep(err error) {
 	c.completeLogin()
 	c.reader.SetPool(c.server.pool)
 	c.reader.SetMax(c.server.config.FrameBytesMax)
-	if c.peer.LoginPending || identity.User != c.peer.Principal.Name || identity.ByToken != c.peer.ByToken {
+	if c.peer.LoginPending || identity.User != c.peer.Principal.Name || identity.ByToken != c.peer.ByToken || identity.Groups != c.peer.Groups {
 		c.setPrincipal(identity)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/internal/budget"
 	"odradek/broker/wire"
+	"odradek/internal/base/strset"
 )
 
 // Handler handles requests.
@@ -46,6 +47,8 @@ type Peer struct {
 	// LegacyName is the user name that earlier releases derived from the client's certificate, if
 	// it differs from the current one (see env.CertificateUser).
 	LegacyName string
+	// Groups are the groups in the OAuth token of the latest authentication.
+	Groups strset.Set
 	// LoginPending reports that the listener uses SASL and the client has not authenticated yet.
 	LoginPending bool
 	// Admission is nil before the login and without Config.State. Only Handler.Handle may use it.

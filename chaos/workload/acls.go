@@ -33,6 +33,8 @@ type RightsEvent struct {
 	Node      int    `json:"node,omitempty"`
 	Operation string `json:"operation,omitempty"`
 	Allowed   bool   `json:"allowed,omitempty"`
+	// Groups lists the groups with which the guest user was logged in, separated by commas.
+	Groups string `json:"groups,omitempty"`
 	// Finalizes marks a request to finalize the cluster's upgrade. A cluster that starts with an
 	// old metadata.version does not support ACLs until then.
 	Finalizes bool `json:"finalizes,omitempty"`
@@ -75,6 +77,11 @@ func Guard(ctx context.Context, p *Process, changes []chaos.RightsChange, topic 
 		nodes.Go(func() {
 			for pause.For(ctx, impostorPause) {
 				g.impersonateRoot(ctx, i)
+			}
+		})
+		nodes.Go(func() {
+			for chaos.NamesGroups(changes) && pause.For(ctx, rightsPause) {
+				g.changeGroups(ctx, i)
 			}
 		})
 		nodes.Go(func() {
@@ -228,6 +235,9 @@ func makeChange(ctx context.Context, root *kgo.Client, c chaos.RightsChange) err
 		acl.ResourcePatternType = kmsg.ACLResourcePatternTypePrefixed
 	}
 	acl.Principal, acl.Host, acl.PermissionType = "User:"+RightsGuest, "*", kmsg.ACLPermissionTypeAllow
+	if c.ACL.Group != "" {
+		acl.Principal = "Group:" + c.ACL.Group
+	}
 	if c.ACL.Deny {
 		acl.PermissionType = kmsg.ACLPermissionTypeDeny
 	}

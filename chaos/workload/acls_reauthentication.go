@@ -27,13 +27,19 @@ func (g *guard) impersonateRoot(ctx context.Context, seed int) {
 	if c.authenticate(RightsGuest) != nil || c.authenticate(RightsRoot) != nil {
 		return
 	}
+	g.probeConnection(c, seed+1, "")
+}
+
+// probeConnection tests the describe permission for the topic on a connection of the guest user.
+func (g *guard) probeConnection(c *rawConn, node int, groups string) {
 	from := g.now()
 	describe := kmsg.NewPtrListOffsetsRequest()
 	describe.Version, describe.ReplicaID = rawVersion, -1
 	describe.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: g.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -1}}}}
 	resp := kmsg.NewPtrListOffsetsResponse()
 	if err := c.request(describe, resp); err == nil && len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
-		g.recordResponse(from, seed+1, "describe", resp.Topics[0].Partitions[0].ErrorCode)
+		allowed := resp.Topics[0].Partitions[0].ErrorCode != kerr.TopicAuthorizationFailed.Code
+		g.record(RightsEvent{From: from, To: g.now(), Node: node, Operation: "describe", Allowed: allowed, Groups: groups})
 	}
 }
 
@@ -48,14 +54,19 @@ type rawConn struct {
 }
 
 func (c *rawConn) authenticate(user string) error {
+	return c.logIn("PLAIN", "\x00"+user+"\x00"+user)
+}
+
+// logIn authenticates with a mechanism that needs one message.
+func (c *rawConn) logIn(mechanism, message string) error {
 	handshake := kmsg.NewPtrSASLHandshakeRequest()
-	handshake.Version, handshake.Mechanism = 1, "PLAIN"
+	handshake.Version, handshake.Mechanism = 1, mechanism
 	agreed := kmsg.NewPtrSASLHandshakeResponse()
 	if err := c.request(handshake, agreed); err != nil {
 		return err
 	}
 	proof := kmsg.NewPtrSASLAuthenticateRequest()
-	proof.Version, proof.SASLAuthBytes = 1, []byte("\x00"+user+"\x00"+user)
+	proof.Version, proof.SASLAuthBytes = 1, []byte(message)
 	response := kmsg.NewPtrSASLAuthenticateResponse()
 	if err := c.request(proof, response); err != nil {
 		return err

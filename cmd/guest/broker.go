@@ -71,7 +71,7 @@ func serve(task guest.Task, world env.Env) error {
 	}
 	startProbes(task.Probes)
 	startAssertions(!task.CheapAssertions)
-	options := broker.Options{Env: world, Static: static, Logger: logger, PanicIsFatal: true, OnFailure: onFailure}
+	options := broker.Options{Env: world, Static: static, Logger: logger, PanicIsFatal: true, OnFailure: onFailure, OAuth: openUnsignedTokens}
 	objects := &reportingStore{Store: storeClient(task, world)}
 	if task.Store != "" {
 		options.Store = objects

@@ -53,10 +53,9 @@ type Cluster interface {
 	Entrance(broker.Credentials) (broker.Entrance, error)
 	// Logins returns the login methods that are available to a client at the given address.
 	Logins(broker.Credentials) broker.Logins
-	// HostRuleBypassed returns a host-specific ACL that the user would bypass if brokers saw
-	// connections from the address via instead of the user's own address, client. It returns nil if
-	// there is none.
-	HostRuleBypassed(user acl.Principal, client, via netip.Addr) *metadata.ACL
+	// HostRuleBypassedBy returns a host-specific ACL that the client would bypass if brokers saw
+	// connections from the address via instead of its own. It returns nil if there is none.
+	HostRuleBypassedBy(client acl.Action, via netip.Addr) *metadata.ACL
 }
 
 // Options configures a Console.

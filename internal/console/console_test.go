@@ -46,7 +46,7 @@ func (e fakeCluster) Logins(broker.Credentials) broker.Logins {
 	return broker.Logins{Password: !e.isOpen, None: e.isOpen}
 }
 
-func (fakeCluster) HostRuleBypassed(acl.Principal, netip.Addr, netip.Addr) *metadata.ACL { return nil }
+func (fakeCluster) HostRuleBypassedBy(acl.Action, netip.Addr) *metadata.ACL { return nil }
 
 // startSecured starts a cluster with the users of fakeCluster. bob has no permissions.
 func startSecured(t *testing.T, more ...brokertest.Option) *brokertest.Cluster {

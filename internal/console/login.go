@@ -30,7 +30,7 @@ func describeSession(c *call) (any, error) {
 		d.Provider = issuer.Host
 	}
 	if _, user, err := c.console.resume(c.Request); err == nil {
-		d.User = user.Name
+		d.User = user.Principal.Name
 	}
 	return d, nil
 }

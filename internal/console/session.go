@@ -22,6 +22,7 @@ import (
 	"odradek/broker/secure"
 	"odradek/internal/admin/readonly"
 	"odradek/internal/base/pause"
+	"odradek/internal/base/strset"
 	"odradek/internal/node/web"
 	changelog "odradek/internal/protocol/changes"
 )
@@ -55,6 +56,7 @@ type session struct {
 	// credentials holds the user name and password from the login, and the client address and
 	// certificate from the latest request.
 	credentials broker.Credentials
+	groups      strset.Set   // of the latest token
 	sources     []netip.Addr // the local addresses of the clients' connections
 
 	// These fields are set by sessions.add. The field used is guarded by sessions.mu.
@@ -75,7 +77,7 @@ var errNoSession = httpError(http.StatusUnauthorized, "You are not logged in, or
 
 // open creates a session and checks that its clients can reach the cluster.
 func (c *Console) open(ctx context.Context, e broker.Entrance, credentials broker.Credentials, granted grant) (*session, error) {
-	s := &session{User: e.User, isEncrypted: e.IsEncrypted, idToken: granted.idToken, owner: c, entrance: e, credentials: credentials}
+	s := &session{User: e.User, isEncrypted: e.IsEncrypted, idToken: granted.idToken, owner: c, entrance: e, credentials: credentials, groups: e.Groups}
 	options := append(web.Reach(e.Address, sessionNet{e.Net, s}),
 		kgo.ClientID("odradek-console"), kgo.MetadataMinAge(metadataAge), kgo.RequestTimeoutOverhead(requestTimeout), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if credentials.Host.IsValid() {
@@ -110,7 +112,11 @@ func (c *Console) open(ctx context.Context, e broker.Entrance, credentials broke
 	return s, nil
 }
 
-func (s *session) principal() acl.Principal { return acl.Principal{Type: "User", Name: s.User} }
+func (s *session) identity() broker.Identity {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return broker.Identity{Principal: acl.Principal{Type: "User", Name: s.User}, Groups: s.groups}
+}
 
 type sessionContextKey struct{}
 
@@ -119,7 +125,7 @@ func sessionOf(ctx context.Context) *session { return ctx.Value(sessionContextKe
 
 // resume implements web.Route.Resume. It finds the session that the request's cookie names, checks
 // that its login is still valid, and returns the request with the session in its context.
-func (c *Console) resume(r *http.Request) (*http.Request, acl.Principal, error) {
+func (c *Console) resume(r *http.Request) (*http.Request, broker.Identity, error) {
 	s, err := c.sessions.of(r), errNoSession
 	if s != nil {
 		credentials := web.PeerOf(r.Context()).Credentials
@@ -131,9 +137,9 @@ func (c *Console) resume(r *http.Request) (*http.Request, acl.Principal, error) 
 	}
 	if err != nil {
 		p := explain(err)
-		return nil, acl.Principal{}, &web.Error{Status: p.status, Reason: p.Text}
+		return nil, broker.Identity{}, &web.Error{Status: p.status, Reason: p.Text}
 	}
-	return r.WithContext(context.WithValue(r.Context(), sessionContextKey{}, s)), s.principal(), nil
+	return r.WithContext(context.WithValue(r.Context(), sessionContextKey{}, s)), s.identity(), nil
 }
 
 // startRequest returns a context that is also canceled when the session ends, and a function to call
@@ -198,6 +204,9 @@ func (s *session) checkLogin(credentials broker.Credentials) error {
 	if err != nil || now.User != s.User || now.Mechanism != s.entrance.Mechanism || now.Address != s.entrance.Address {
 		return httpError(http.StatusUnauthorized, "Your session has ended, because the cluster no longer accepts its login.")
 	}
+	s.mu.Lock()
+	s.groups = now.Groups
+	s.mu.Unlock()
 	return s.checkHostRules(credentials.Host)
 }
 
@@ -209,7 +218,7 @@ func (s *session) checkHostRules(client netip.Addr) error {
 	sources := s.sources // only appended to
 	s.mu.Unlock()
 	for _, source := range sources {
-		if rule := s.owner.Cluster.HostRuleBypassed(s.principal(), client, source); rule != nil {
+		if rule := s.owner.Cluster.HostRuleBypassedBy(s.identity().Action(client), source); rule != nil {
 			return httpError(http.StatusForbidden, fmt.Sprintf("An ACL for %s depends on the client's address (%s). The console connects from %s and would bypass it. "+
 				"Use the command line.", rule.Principal, rule.Host, source))
 		}

@@ -58,7 +58,7 @@ func (r *revocable) Entrance(c broker.Credentials) (broker.Entrance, error) {
 	return r.fakeCluster.Entrance(c)
 }
 
-func (r *revocable) HostRuleBypassed(acl.Principal, netip.Addr, netip.Addr) *metadata.ACL {
+func (r *revocable) HostRuleBypassedBy(acl.Action, netip.Addr) *metadata.ACL {
 	if r.hostRule.Load() {
 		return &metadata.ACL{Principal: "User:admin", Host: "10.0.0.1"}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"odradek/chaos"
@@ -123,10 +124,10 @@ func (r *Rights) epochs() []epoch {
 }
 
 // could reports whether an operation could be allowed, or denied, under the epoch's ACLs.
-func (e *epoch) could(allow bool, operation, topic string) bool {
+func (e *epoch) could(allow bool, operation, topic string, groups ...string) bool {
 	mayAllow, mustAllow, mayDeny, mustDeny := false, false, false, false
 	for _, acl := range e.acls {
-		if acl.presence == absent || !acl.Covers(operation, topic) {
+		if acl.presence == absent || !acl.Covers(operation, topic) || acl.Group != "" && !slices.Contains(groups, acl.Group) {
 			continue
 		}
 		if acl.Deny {
@@ -186,7 +187,7 @@ func (r *Rights) Judge(to Reporter) {
 	reported := map[int]bool{}
 	for _, a := range r.decisions {
 		explained := slices.ContainsFunc(epochs, func(e epoch) bool {
-			return e.from <= a.To && a.From <= e.to && e.could(a.Allowed, a.Operation, topic)
+			return e.from <= a.To && a.From <= e.to && e.could(a.Allowed, a.Operation, topic, strings.Split(a.Groups, ",")...)
 		})
 		if explained || reported[a.Node] {
 			continue
@@ -196,7 +197,11 @@ func (r *Rights) Judge(to Reporter) {
 		if a.Allowed {
 			kind, verb = "forbidden-passed", "allowed"
 		}
-		to.Violate(result.Violation{Kind: kind, At: time.Duration(a.To), Words: fmt.Sprintf("node %d %s the unprivileged user to %s %s, which contradicts all ACLs of the last %v",
-			a.Node, verb, a.Operation, topic, r.plan.Cluster.RightsBound())})
+		user := "the unprivileged user"
+		if a.Groups != "" {
+			user += " with the groups " + a.Groups
+		}
+		to.Violate(result.Violation{Kind: kind, At: time.Duration(a.To), Words: fmt.Sprintf("node %d %s %s to %s %s, which contradicts all ACLs of the last %v",
+			a.Node, verb, user, a.Operation, topic, r.plan.Cluster.RightsBound())})
 	}
 }

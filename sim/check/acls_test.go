@@ -124,3 +124,12 @@ func TestListingClientsWithoutPermissionIsAViolation(t *testing.T) {
 		t.Errorf("got violations %v, want one forbidden-passed", found)
 	}
 }
+
+func TestACLsOfGroupsApplyOnlyToMembers(t *testing.T) {
+	e := epoch{acls: []knownACL{
+		{chaos.ACL{Operation: "all", Topic: "*", Group: "red"}, present}, {chaos.ACL{Deny: true, Operation: "all", Topic: "*", Group: "blue"}, present},
+	}}
+	if e.could(true, "read", "t0") || e.could(false, "read", "t0", "red") || e.could(true, "read", "t0", "red", "blue") {
+		t.Error("want access for a member of red only, unless it is also a member of blue")
+	}
+}

@@ -86,11 +86,18 @@ func (c *checker) Check(token string) (*sasl.Identity, error) {
 		return nil, errors.New("the token has critical headers, of which none is supported")
 	}
 	user, _ := claims[c.settings.UserClaim].(string)
+	if user == "" && c.settings.FallbackUserClaim != "" {
+		user, _ = claims[c.settings.FallbackUserClaim].(string)
+	}
 	expires, err := parsed.Claims.GetExpirationTime()
 	if err != nil || user == "" {
 		return nil, fmt.Errorf("the token has no %s claim to identify the user", c.settings.UserClaim)
 	}
-	return &sasl.Identity{User: user, Expires: expires.Time}, nil
+	groups, err := groupsOf(claims, c.settings.GroupsClaim)
+	if err != nil {
+		return nil, err
+	}
+	return &sasl.Identity{User: user, Expires: expires.Time, Groups: groups}, nil
 }
 
 // key returns the keys that may have signed a token, and reloads the key set if it has none. While the

@@ -38,7 +38,11 @@ func (c *checker) checkACLs(ctx context.Context) {
 	for _, b := range bindings {
 		examined = append(examined, doctor.ACL{Principal: b.Principal, Denies: b.Permission == kmsg.ACLPermissionTypeDeny})
 	}
-	for _, f := range doctor.ExamineACLs(examined) {
+	settings := map[string]string{}
+	for _, p := range c.File {
+		settings[p.Key] = p.Value
+	}
+	for _, f := range doctor.ExamineACLs(examined, doctor.ReadsGroups(settings)) {
 		kind := Obstacle
 		if f.Urgency == doctor.Advice {
 			kind = Task

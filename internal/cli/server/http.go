@@ -122,9 +122,9 @@ func (p *httpPort) Logins(from broker.Credentials) broker.Logins {
 	return broker.Logins{}
 }
 
-// HostRuleBypassed implements console.Cluster.
-func (p *httpPort) HostRuleBypassed(user acl.Principal, client, via netip.Addr) *metadata.ACL {
-	return p.broker.Load().HostRuleBypassed(user, client, via) // Entrance has succeeded, so the node has started
+// HostRuleBypassedBy implements console.Cluster.
+func (p *httpPort) HostRuleBypassedBy(client acl.Action, via netip.Addr) *metadata.ACL {
+	return p.broker.Load().HostRuleBypassedBy(client, via) // Entrance has succeeded, so the node has started
 }
 
 const (

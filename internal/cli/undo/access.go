@@ -16,6 +16,7 @@ import (
 	"odradek/broker/acl"
 	"odradek/broker/metadata"
 	"odradek/internal/admin/acls"
+	"odradek/internal/base/strset"
 	"odradek/internal/protocol/changes"
 	"odradek/internal/protocol/permission"
 )
@@ -79,7 +80,7 @@ func (u *undoer) allowsUnlisted(ctx context.Context) (allowed bool, err error) {
 // the topic old. It asks the broker's own authorizer, once for each address that an ACL names.
 func newAccess(bindings []acls.Binding, allowUnlisted bool, old, name string) (gains []string) {
 	var relevant []metadata.ACL
-	principals, hosts := map[string]bool{everyone: true}, map[netip.Addr]bool{{}: true}
+	principals, denied, hosts := map[string]bool{everyone: true}, map[string]bool{}, map[netip.Addr]bool{{}: true}
 	for _, b := range bindings {
 		covers := func(topic string) bool {
 			return b.ResourceName == "*" || b.ResourceName == topic || b.PatternType == kmsg.ACLResourcePatternTypePrefixed && strings.HasPrefix(topic, b.ResourceName)
@@ -90,33 +91,70 @@ func newAccess(bindings []acls.Binding, allowUnlisted bool, old, name string) (g
 		relevant, principals[b.Principal] = append(relevant, metadata.ACL{
 			ResourceType: b.ResourceType, PatternType: b.PatternType, ResourceName: b.ResourceName, Permission: b.Permission, Principal: b.Principal, Host: b.Host, Operation: b.Operation,
 		}), true
+		if b.Permission == kmsg.ACLPermissionTypeDeny {
+			denied[b.Principal] = true
+		}
 		for _, host := range boundaries(b.Host) {
 			hosts[host] = true
 		}
 	}
 	slices.SortFunc(relevant, metadata.CompareACLs)
 	table := acl.Compile(acl.Options{AllowUnlisted: allowUnlisted}, relevant)
-	for _, text := range slices.Sorted(maps.Keys(principals)) {
-		principal, _ := acl.ParsePrincipal(text) // the ACL of a malformed one applies to no client
-		var operations []string
-		for _, operation := range []kmsg.ACLOperation{
-			kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDelete, kmsg.ACLOperationAlter, kmsg.ACLOperationAlterConfigs,
-		} {
-			for host := range hosts {
+	gained := func(names ...string) (operations []string) {
+		action, possible := clientWith(names)
+		if !possible {
+			return nil
+		}
+		for _, action.Operation = range recordOperations {
+			for action.Host = range hosts {
 				allows := func(topic string) bool {
-					return table.Decide(&acl.Action{Principal: principal, Host: host, Operation: operation, Resource: kmsg.ACLResourceTypeTopic, Name: topic}).Allowed
+					action.Resource, action.Name = kmsg.ACLResourceTypeTopic, topic
+					return table.Decide(&action).Allowed
 				}
 				if allows(name) && !allows(old) {
-					operations = append(operations, permission.OperationName(operation))
+					operations = append(operations, permission.OperationName(action.Operation))
 					break
 				}
 			}
 		}
+		return operations
+	}
+	report := func(who string, operations []string) {
 		if len(operations) > 0 {
-			gains = append(gains, fmt.Sprintf("%s (%s)", text, strings.Join(operations, ", ")))
+			gains = append(gains, fmt.Sprintf("%s (%s)", who, strings.Join(operations, ", ")))
+		}
+	}
+	for _, principal := range slices.Sorted(maps.Keys(principals)) {
+		alone := gained(principal)
+		report(principal, alone)
+		// With groups, one principal can allow a client what another denies it only under the old name.
+		for _, other := range slices.Sorted(maps.Keys(denied)) {
+			known := append(gained(other), alone...)
+			report(principal+" with "+other, slices.DeleteFunc(gained(principal, other), func(o string) bool { return slices.Contains(known, o) }))
 		}
 	}
 	return gains
+}
+
+// recordOperations are the operations with which a client can read or change a topic's records.
+var recordOperations = []kmsg.ACLOperation{
+	kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDelete, kmsg.ACLOperationAlter, kmsg.ACLOperationAlterConfigs,
+}
+
+// clientWith returns an action of a client that has all the principals. That is possible if at most one
+// of them is not a group.
+func clientWith(principals []string) (action acl.Action, possible bool) {
+	var groups []string
+	for _, text := range principals {
+		principal, _ := acl.ParsePrincipal(text) // the ACL of a malformed one applies to no client
+		if principal.Type == acl.GroupType {
+			groups = append(groups, principal.Name)
+		} else {
+			action.Principal = principal
+		}
+	}
+	action.Groups = strset.Of(groups...)
+	return action, len(principals) <= len(groups)+1
 }
 
 // boundaries returns the first address of an ACL's host, and the first one after it. A decision can

@@ -119,7 +119,7 @@ func (g *Gate) admit(route *Route, r *http.Request) (*http.Request, error) {
 	case Client:
 		identity, err = g.authenticate(r, peer)
 	case Session:
-		r, identity.Principal, err = route.Resume(r)
+		r, identity, err = route.Resume(r)
 	}
 	if err == nil && identity.Principal == anonymous && isFromBrowser(r) {
 		err = peer.CheckName()

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"odradek/broker/acl"
+	"odradek/broker"
 )
 
 // Access is what a client needs to use a route. The zero value is invalid, so that every route has
@@ -40,7 +40,7 @@ type Route struct {
 	Handler http.Handler
 	// Resume, which Session routes need, validates the request's session. It returns the session's
 	// user and the request to pass to the handler.
-	Resume func(*http.Request) (*http.Request, acl.Principal, error)
+	Resume func(*http.Request) (*http.Request, broker.Identity, error)
 	// Reject writes an error in the format that the route's clients expect. nil means plain text.
 	Reject func(w http.ResponseWriter, r *http.Request, status int, reason string)
 }

@@ -36,9 +36,7 @@ func WithVisitor(r *http.Request, v *Visitor) *http.Request {
 // May reports whether the ACLs allow the visitor to perform an operation on a resource. purpose
 // determines the log level at which the decision is written to the audit log.
 func (v *Visitor) May(operation kmsg.ACLOperation, resource kmsg.ACLResourceType, name string, purpose acl.Purpose) bool {
-	action := acl.Action{
-		Principal: v.Principal, LegacyName: v.LegacyName, Host: v.Host, HostHidden: !v.Host.IsValid(),
-		Operation: operation, Resource: resource, Name: name,
-	}
+	action := v.Action(v.Host)
+	action.Operation, action.Resource, action.Name = operation, resource, name
 	return v.cluster.Authorize(action, acl.Request{Name: v.request, Purpose: purpose})
 }

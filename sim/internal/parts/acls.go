@@ -2,6 +2,7 @@ package parts
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	"odradek/chaos"
@@ -62,6 +63,16 @@ func guard(settings map[string]string, plan *chaos.Plan, address string) {
 		"org.apache.kafka.common.security.plain.PlainLoginModule required user_%[1]s=%[1]q user_%[2]s=%[2]q user_%[3]s=%[3]q;",
 		workload.RightsRoot, workload.RightsGuest, workload.TenantUser)
 	settings["listener.name.guests.plain.connections.max.reauth.ms"] = fmt.Sprint(reauthenticationMs)
+	if chaos.NamesGroups(plan.Rights) {
+		maps.Copy(settings, map[string]string{
+			"listener.name.guests.sasl.enabled.mechanisms":               "PLAIN,OAUTHBEARER",
+			"listener.name.guests.oauthbearer.connections.max.reauth.ms": "60000",
+			// A node requires these, although the tokens of a simulation have no signature or claims.
+			"sasl.oauthbearer.jwks.endpoint.url": "file:///unused",
+			"sasl.oauthbearer.expected.issuer":   "unused",
+			"sasl.oauthbearer.expected.audience": "unused",
+		})
+	}
 	settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	settings["super.users"] = "User:ANONYMOUS;User:" + nodeUser + ";User:" + workload.User + ";User:" + workload.RightsRoot
 	settings["acl.stale.max.ms"] = fmt.Sprint(plan.Cluster.ACLsStaleMax().Milliseconds())
