@@ -19,12 +19,25 @@ type Client struct {
 	ID       string   // client.id
 	Protocol Protocol
 	TLS      *TLS         // nil when the protocol has no encryption
-	Login    *Login       // name and password; nil without SASL, and with OAUTHBEARER
+	Login    *Login       // name and password; nil without SASL, and with OAUTHBEARER or AWS_MSK_IAM
 	Token    *TokenSource // nil unless the client authenticates with OAUTHBEARER
 	// Extensions are sent with an OAUTHBEARER token (KIP-342). They come from the extension_* options
 	// in sasl.jaas.config.
 	Extensions map[string]string
+	IAM        *IAM // nil unless the client authenticates with AWS_MSK_IAM
 }
+
+// MSKIAM is the SASL mechanism with which a client logs in to Amazon MSK with AWS credentials.
+const MSKIAM = "AWS_MSK_IAM"
+
+// IAM selects a client's AWS credentials. By default, they come from the environment.
+type IAM struct {
+	Profile      string // from the option awsProfileName in sasl.jaas.config
+	InstanceRole bool
+}
+
+// IAMInstanceRoleKey is the client key that lets a client contact the cloud's metadata service.
+const IAMInstanceRoleKey = "sasl.aws.instance.role.enable"
 
 // TokenSource is where a client gets its OAUTHBEARER token.
 type TokenSource struct {
@@ -63,6 +76,7 @@ var clientKeys = table(func(c *Client) []Key {
 		{Name: clientMechanism, Type: String, Default: "GSSAPI"},
 		{Name: clientJAAS, Type: Password, Null: true},
 		{Name: encodeSecret, Type: Boolean, Null: true},
+		{Name: IAMInstanceRoleKey, Type: Boolean, Default: "false"},
 	}
 })
 
@@ -155,8 +169,13 @@ func readClient(r reader) (*Client, error) {
 		}
 		return c, err
 	}
+	if mechanism == MSKIAM {
+		var err error
+		c.IAM, err = readIAM(r)
+		return c, err
+	}
 	if modules[mechanism] == "" {
-		return nil, invalid(clientMechanism, "%s; allowed: %s", mechanism, strings.Join(mechanisms, ", "))
+		return nil, invalid(clientMechanism, "%s; allowed: %s, %s", mechanism, strings.Join(mechanisms, ", "), MSKIAM)
 	}
 	const example = `username="USER" password="PASSWORD"`
 	options, err := jaasOptions(clientJAAS, r.string(clientJAAS), string(c.Protocol), mechanism, example)
@@ -198,6 +217,30 @@ func readToken(r reader) (*TokenSource, error) {
 		return nil, invalid("sasl.oauthbearer.client.credentials.client.id", "%s requires a client ID and secret: set both", RedactURL(t.URL))
 	}
 	return t, nil
+}
+
+// readIAM reads the options of Amazon's login module. Most of them select another identity, so an
+// option that is not supported is an error.
+func readIAM(r reader) (*IAM, error) {
+	iam := &IAM{InstanceRole: r.value(IAMInstanceRoleKey).(bool)}
+	text := r.string(clientJAAS)
+	if text == "" {
+		return iam, nil
+	}
+	jaas, err := parseJAAS(text)
+	if err != nil {
+		return nil, invalid(clientJAAS, "%v", err)
+	}
+	for _, option := range slices.Sorted(maps.Keys(jaas.options)) {
+		if option != "awsProfileName" {
+			return nil, invalid(clientJAAS, "the option %s is not supported: %s has only awsProfileName. To assume a role, name a profile with a credential_process, or use web identity", option, MSKIAM)
+		}
+		iam.Profile = jaas.options[option]
+	}
+	if iam.Profile != "" && iam.InstanceRole {
+		return nil, invalid(IAMInstanceRoleKey, "it can't be combined with awsProfileName in %s", clientJAAS)
+	}
+	return iam, nil
 }
 
 // readExtensions returns the SASL extensions in a JAAS configuration, with the syntax of RFC 7628.

@@ -105,3 +105,17 @@ func TestLoadClientReadsExtensionsAndEncoding(t *testing.T) {
 		}
 	}
 }
+
+func TestIAMOptionsAreHonouredOrRejected(t *testing.T) {
+	const start = "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\nsasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMClientCallbackHandler\n" +
+		"sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required "
+	for rest, want := range map[string]*IAM{
+		";": {}, `awsProfileName="msk";`: {Profile: "msk"}, ";\n" + IAMInstanceRoleKey + "=true": {InstanceRole: true},
+		`awsRoleArn="arn";`: nil, "awsProfileName=msk;\n" + IAMInstanceRoleKey + "=true": nil,
+	} {
+		c, _, err := loadClient(t, start+rest)
+		if (err != nil) != (want == nil) || err == nil && *c.IAM != *want {
+			t.Errorf("%q: got %+v and error %v, want %+v", rest, c, err, want)
+		}
+	}
+}

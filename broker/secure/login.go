@@ -54,7 +54,7 @@ func (l *loginNet) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &loginConn{Conn: conn, login: l}
+	c := &loginConn{Conn: conn, login: l, address: address}
 	if err := c.authenticate(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("authentication at %s: %w", address, err), conn.Close())
 	}
@@ -65,6 +65,7 @@ func (l *loginNet) Dial(ctx context.Context, address string) (net.Conn, error) {
 type loginConn struct {
 	net.Conn
 	login    *loginNet
+	address  string    // as dialed, because a mechanism may sign the host name
 	reauthAt time.Time // zero if the session never expires
 }
 
@@ -91,7 +92,7 @@ func (m *loginConn) authenticate(ctx context.Context) error {
 	if err := kerr.ErrorForCode(resp.(*kmsg.SASLHandshakeResponse).ErrorCode); err != nil {
 		return err
 	}
-	session, message, err := m.login.mechanism.Authenticate(ctx, m.RemoteAddr().String())
+	session, message, err := m.login.mechanism.Authenticate(ctx, m.address)
 	for done := false; !done && err == nil; {
 		var authResp *kmsg.SASLAuthenticateResponse
 		if authResp, err = saslAuthenticate(ctx, conn, message); err != nil {

@@ -31,6 +31,7 @@ import (
 	"odradek/internal/cli/cmdutil"
 	"odradek/internal/node/providers"
 	"odradek/internal/protocol/private"
+	"odradek/internal/tier/store/amazon"
 )
 
 // ConfigVariable is the environment variable that names the default for --command-config. If it is
@@ -178,6 +179,10 @@ func Open(file string, servers []string, warnings io.Writer, extra ...config.Pro
 		r.mechanism = secure.Mechanism(*client.Login)
 	case client.Token != nil:
 		r.mechanism = bearerMechanism{newTokens(client.Token), client.Extensions}
+	case client.IAM != nil:
+		if r.mechanism, err = amazon.MSKMechanism(*client.IAM); err != nil {
+			return nil, err
+		}
 	}
 	if client.TLS != nil {
 		if r.network, err = tlsnet.Open(r.network, *client.TLS, slog.New(slog.DiscardHandler)); err != nil {

@@ -58,6 +58,8 @@ func (r *Cluster) diagnose(err error, at, file string) string {
 	case r.Config.Token != nil && (errors.Is(err, kerr.SaslAuthenticationFailed) || strings.Contains(err.Error(), "oauth response")):
 		// franz-go reports a rejected token as an unexpected "oauth response".
 		return fmt.Sprintf("%s rejected the token from %s: it may have expired, or have the wrong issuer or audience; see the node's log", at, r.Config.Token.URL)
+	case r.Config.IAM != nil && errors.Is(err, kerr.SaslAuthenticationFailed):
+		return fmt.Sprintf("%s rejected the AWS credentials (%v): check this machine's clock, and that their IAM policy allows kafka-cluster:Connect", at, err)
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return fmt.Sprintf("%s rejected user %s: wrong name or password in %s (sasl.jaas.config)", at, r.Config.Login.User, file)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):

@@ -15,27 +15,6 @@ import (
 // globalS3Host serves buckets whose region is not known yet.
 const globalS3Host = "s3.amazonaws.com"
 
-// partitionDomains has the domains of Amazon's partitions other than the commercial one, by the prefix
-// of their regions (partitions.json in AWS's SDKs).
-var partitionDomains = map[string]string{
-	"cn-": "amazonaws.com.cn", "eusc-": "amazonaws.eu", "eu-isoe-": "cloud.adc-e.uk",
-	"us-iso-": "c2s.ic.gov", "us-isob-": "sc2s.sgov.gov", "us-isof-": "csp.hci.ic.gov",
-}
-
-// amazonEndpoint returns the address of one of Amazon's services in a region, which may be empty.
-func amazonEndpoint(service, region string) string {
-	if region == "" {
-		return "https://" + service + ".amazonaws.com"
-	}
-	domain := "amazonaws.com"
-	for prefix, other := range partitionDomains {
-		if strings.HasPrefix(region, prefix) {
-			domain = other
-		}
-	}
-	return "https://" + service + "." + region + "." + domain
-}
-
 // keepHost makes a client send its requests to address. The client replaces any of Amazon's hosts with
 // the one that its own table has for the region, and with Virginia's for a region that it doesn't know.
 func keepHost(client *minio.Client, address *url.URL, bucket, region string) error {

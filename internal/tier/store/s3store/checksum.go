@@ -138,7 +138,7 @@ func (s *Store) verifyETag(ctx context.Context, key, etag string, md5Sum []byte)
 	// ETags also stop being MD5s when a bucket's default encryption changes to SSE-KMS.
 	s.check.Store(checkUnknown)
 	return s.discard(ctx, key, fmt.Errorf("the upload to %s may have been corrupted in transit: its MD5 is %x, but its ETag is %.64q; "+
-		"if this recurs with every large object, the service's ETags can't be used: set %s=none", s.endpoint.value, md5Sum, etag, config.S3ChecksumKey))
+		"if this recurs with every large object, the service's ETags can't be used: set %s=none", s.endpoint.Value, md5Sum, etag, config.S3ChecksumKey))
 }
 
 // verifySize checks an upload whose checksum the service has not confirmed. A service that does not

@@ -1,63 +1,32 @@
 package s3store
 
 import (
-	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/http"
-	"os"
 	"strings"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"odradek/broker/config"
-	"odradek/internal/base/names"
-	"odradek/internal/base/textfile"
+	"odradek/internal/tier/store/amazon"
 )
-
-const (
-	// connectTimeout is below the default of remote.log.storage.timeout.ms, so that an unreachable
-	// endpoint is reported as such.
-	connectTimeout = 10 * time.Second
-	// idleTimeout is below the 20 seconds after which Amazon S3 closes a connection. An upload that
-	// is sent on a closing connection fails.
-	idleTimeout        = 15 * time.Second
-	idleConnectionsMax = 64
-)
-
-// setting is a value, and the configuration key or environment variable that it came from.
-type setting struct{ value, name string }
-
-// lookup returns the value of a key, or else of the first variable that is set.
-func lookup(value, key string, variables ...string) setting {
-	for _, name := range variables {
-		if value == "" && os.Getenv(name) != "" {
-			return setting{os.Getenv(name), "$" + name}
-		}
-	}
-	return setting{value, key}
-}
 
 // New returns the store at a location. It sends no request, and fails only if a setting is invalid.
 func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*Store, error) {
-	endpoint := lookup(settings.Endpoint, config.S3EndpointKey, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-	region := lookup(settings.Region, config.S3RegionKey, "AWS_REGION", "AWS_DEFAULT_REGION").value
-	if endpoint.value == "" || strings.TrimSuffix(endpoint.value, "/") == "https://"+globalS3Host {
-		endpoint.value = amazonEndpoint("s3", region)
+	endpoint := amazon.Lookup(settings.Endpoint, config.S3EndpointKey, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
+	region := amazon.Lookup(settings.Region, config.S3RegionKey, "AWS_REGION", "AWS_DEFAULT_REGION").Value
+	if endpoint.Value == "" || strings.TrimSuffix(endpoint.Value, "/") == "https://"+globalS3Host {
+		endpoint.Value = amazon.Endpoint("s3", region)
 	}
-	address, err := config.ParseEndpoint(endpoint.value)
+	address, err := config.ParseEndpoint(endpoint.Value)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", endpoint.name, err)
+		return nil, fmt.Errorf("%s: %w", endpoint.Name, err)
 	}
 	if err := s3utils.CheckValidBucketName(location.Bucket); err != nil {
 		return nil, fmt.Errorf("the store's URL has an invalid bucket name: %w", err)
 	}
-	transport, err := newTransport(lookup(settings.CAFile, config.S3CAFileKey, "AWS_CA_BUNDLE"), logger)
+	transport, err := amazon.NewTransport(amazon.Lookup(settings.CAFile, config.S3CAFileKey, "AWS_CA_BUNDLE"), logger)
 	if err != nil {
 		return nil, err
 	}
@@ -65,9 +34,9 @@ func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*St
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", config.S3EncryptionKey, err)
 	}
-	keys := newKeyring(chooseSource(settings, region), transport)
+	keys := amazon.StoreKeyring(settings, region, transport)
 	client, err := minio.NewCore(address.Host, &minio.Options{
-		Creds:        keys.signer,
+		Creds:        keys.Signer(),
 		Secure:       address.Scheme == "https",
 		Transport:    confirmingTransport{transport},
 		Region:       region,
@@ -78,7 +47,7 @@ func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*St
 		err = keepHost(client.Client, address, location.Bucket, region)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", endpoint.name, err)
+		return nil, fmt.Errorf("%s: %w", endpoint.Name, err)
 	}
 	s := &Store{
 		client: client, keys: keys, bucket: location.Bucket, prefix: location.Prefix, endpoint: endpoint,
@@ -86,39 +55,4 @@ func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*St
 	}
 	s.check.Store(configuredCheck(settings.Checksum, s3utils.IsAmazonEndpoint(*address)))
 	return s, nil
-}
-
-// newTransport returns an HTTP/1.1 transport, with which concurrent transfers have separate
-// connections and don't delay each other.
-func newTransport(caFile setting, logger *slog.Logger) (*http.Transport, error) {
-	addresses := &names.Cache{Lookup: net.DefaultResolver.LookupHost, Logger: logger, Connect: func(ctx context.Context, address string) (net.Conn, error) {
-		return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", address)
-	}}
-	transport := &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return addresses.Dial(ctx, address) },
-		TLSHandshakeTimeout: connectTimeout,
-		IdleConnTimeout:     idleTimeout,
-		MaxIdleConnsPerHost: idleConnectionsMax,
-		DisableCompression:  true,
-	}
-	if caFile.value == "" {
-		return transport, nil
-	}
-	content, err := os.ReadFile(caFile.value)
-	if err == nil {
-		content, err = textfile.Decode(content)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", caFile.name, err)
-	}
-	trusted, err := x509.SystemCertPool()
-	if err != nil {
-		trusted = x509.NewCertPool()
-	}
-	if !trusted.AppendCertsFromPEM(content) {
-		return nil, fmt.Errorf("%s: %s has no certificate in PEM format", caFile.name, caFile.value)
-	}
-	transport.TLSClientConfig = &tls.Config{RootCAs: trusted}
-	return transport, nil
 }

@@ -1,19 +1,13 @@
 package s3store
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
-
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"odradek/broker/config"
 	"odradek/internal/base/testutil"
@@ -21,8 +15,7 @@ import (
 	"odradek/internal/tier/store/s3store/s3test"
 )
 
-// No test may set InstanceRole, which would contact the cloud's metadata address. Tests call instanceRole
-// with the transport onlyHost instead.
+// No test may set InstanceRole, which would contact the cloud's metadata address.
 
 // setFile makes an environment variable name a new file.
 func setFile(t *testing.T, variable, content string) {
@@ -38,9 +31,6 @@ func setWebIdentity(t *testing.T, token string) {
 			respond(400, `<ErrorResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><Error><Code>InvalidIdentityToken</Code>`+
 				`<Message>rejected `+got+`</Message></Error></ErrorResponse>`)(w, r)
 			return
-		}
-		if want := os.Getenv("AWS_ROLE_SESSION_NAME"); want != "" && r.PostFormValue("RoleSessionName") != want {
-			t.Errorf("the session is named %q, want %q", r.PostFormValue("RoleSessionName"), want)
 		}
 		fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>`+
 			`<AccessKeyId>from-sts</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>token-from-sts</SessionToken><Expiration>%s</Expiration>`+
@@ -118,89 +108,4 @@ func TestFailingSourceOfCredentialsIsNotReplaced(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestWebIdentityUsesTheSessionName(t *testing.T) {
-	setWebIdentity(t, "valid")
-	t.Setenv("AWS_ROLE_SESSION_NAME", "kafka-1")
-	testutil.Must(t, newKeyring(webIdentity(""), &http.Transport{DisableKeepAlives: true}).ensure(t.Context()))
-}
-
-// onlyHost is a transport that fails without opening a connection unless a request is for this host.
-type onlyHost string
-
-func (host onlyHost) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Host != string(host) {
-		return nil, errors.New("the request is not for the mock")
-	}
-	return (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
-}
-
-func TestInstanceRoleUsesTheConfiguredMetadataService(t *testing.T) {
-	routes := http.NewServeMux()
-	routes.Handle("PUT /latest/api/token", respond(200, "token"))
-	routes.Handle("GET /latest/meta-data/iam/security-credentials/{$}", respond(200, "role"))
-	routes.Handle("GET /latest/meta-data/iam/security-credentials/role", respond(200, `{"Code":"Success","AccessKeyId":"from-mock","SecretAccessKey":"s"}`))
-	mock := serve(t, routes)
-	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", mock.URL+"/")
-	transport := onlyHost(mock.Listener.Addr().String())
-	keys := newKeyring(instanceRole("", transport), transport)
-	if err := keys.ensure(t.Context()); err != nil || keys.current.Load().AccessKeyID != "from-mock" {
-		t.Errorf("got the key %q and error %v, want that of the mock", keys.current.Load().AccessKeyID, err)
-	}
-}
-
-func TestCredentialsAreRenewedWithoutDelayingRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var issued atomic.Int32
-		var hangs atomic.Bool
-		keys := newKeyring(source{"a test", func(c *credentials.CredContext) (credentials.Value, error) {
-			if hangs.Load() {
-				<-c.Context.Done()
-				return credentials.Value{}, c.Context.Err()
-			}
-			return credentials.Value{AccessKeyID: fmt.Sprint(issued.Add(1)), SecretAccessKey: "s", Expiration: time.Now().Add(time.Hour)}, nil
-		}}, nil)
-		expectKey := func(after time.Duration, want string) {
-			t.Helper()
-			time.Sleep(after)
-			start := time.Now()
-			testutil.Must(t, keys.ensure(t.Context()))
-			synctest.Wait()
-			if got, _ := keys.signer.GetWithContext(nil); got.AccessKeyID != want || time.Since(start) > 0 {
-				t.Fatalf("got key %q after %v, want %q immediately", got.AccessKeyID, time.Since(start), want)
-			}
-		}
-		expectKey(0, "1")
-		expectKey(29*time.Minute, "1")
-		expectKey(2*time.Minute, "2")
-		hangs.Store(true)
-		expectKey(40*time.Minute, "2")
-		expectKey(time.Minute, "2")
-
-		time.Sleep(20 * time.Minute)
-		ctx, cancel := context.WithCancel(t.Context())
-		time.AfterFunc(time.Second, cancel)
-		if err := keys.ensure(ctx); !errors.Is(err, context.Canceled) {
-			t.Errorf("with expired credentials and a hanging source, got error %v, want context.Canceled", err)
-		}
-		hangs.Store(false)
-		expectKey(renewTimeout, "3")
-	})
-}
-
-func TestRenewalAbandonsSourceThatHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var calls atomic.Int32
-		k := newKeyring(source{"a process", func(*credentials.CredContext) (credentials.Value, error) {
-			if calls.Add(1) == 1 {
-				<-t.Context().Done()
-			}
-			return credentials.Value{AccessKeyID: "key", SecretAccessKey: "secret"}, nil
-		}}, nil)
-		if err := k.ensure(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("the first renewal returned %v, want a timeout", err)
-		}
-		testutil.Must(t, k.ensure(t.Context()))
-	})
 }

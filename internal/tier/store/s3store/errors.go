@@ -33,22 +33,21 @@ func (s *Store) explain(ctx context.Context, err error) error {
 	case ok && response.Code == minio.NoSuchKey:
 		return store.ErrNotFound
 	case ok:
-		keys := s.keys.current.Load()
-		message := redact(strings.TrimSuffix(response.Message, "."), keys.SecretAccessKey, keys.SessionToken)
-		return markThrottled(response, fmt.Errorf("bucket %s at %s: %s (%s)%s", s.bucket, s.endpoint.value, response.Code, message, s.advice(response)))
+		message := s.keys.Redact(strings.TrimSuffix(response.Message, "."))
+		return markThrottled(response, fmt.Errorf("bucket %s at %s: %s (%s)%s", s.bucket, s.endpoint.Value, response.Code, message, s.advice(response)))
 	case errors.Is(err, errNotEncrypted):
-		return fmt.Errorf("%s: %w", s.endpoint.value, errNotEncrypted)
+		return fmt.Errorf("%s: %w", s.endpoint.Value, errNotEncrypted)
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case response.StatusCode >= http.StatusInternalServerError, response.StatusCode == http.StatusTooManyRequests:
-		return markThrottled(response, fmt.Errorf("%s is unavailable: HTTP status %d", s.endpoint.value, response.StatusCode))
+		return markThrottled(response, fmt.Errorf("%s is unavailable: HTTP status %d", s.endpoint.Value, response.StatusCode))
 	case response.StatusCode != 0:
 		// The body is not quoted, because an error page may repeat the request's headers.
 		return s.notS3(fmt.Sprintf("HTTP status %d without an S3 error", response.StatusCode))
 	case errors.As(err, &untrusted):
-		return fmt.Errorf("%s: %w: check %s and %s", s.endpoint.value, untrusted, config.S3CAFileKey, s.endpoint.name)
+		return fmt.Errorf("%s: %w: check %s and %s", s.endpoint.Value, untrusted, config.S3CAFileKey, s.endpoint.Name)
 	case errors.As(err, &unreachable):
-		return fmt.Errorf("request to %s failed: %w: check that the service is running, and %s", s.endpoint.value, unreachable.Err, s.endpoint.name)
+		return fmt.Errorf("request to %s failed: %w: check that the service is running, and %s", s.endpoint.Value, unreachable.Err, s.endpoint.Name)
 	}
 	return s.notS3(err.Error())
 }
@@ -60,9 +59,9 @@ func (s *Store) advice(response minio.ErrorResponse) string {
 	case minio.NoSuchBucket, minio.InvalidBucketName:
 		return ": create the bucket, or check its name in " + config.StoreURLKey
 	case minio.InvalidAccessKeyID, minio.SignatureDoesNotMatch, "InvalidToken", "ExpiredToken":
-		return ": check " + s.keys.source.name
+		return ": check " + s.keys.Origin()
 	case minio.AccessDenied:
-		return ": check " + s.keys.source.name + ", and the permissions to list the bucket and to get, put and delete its objects" +
+		return ": check " + s.keys.Origin() + ", and the permissions to list the bucket and to get, put and delete its objects" +
 			"; if its policy requires encryption, check " + config.S3EncryptionKey
 	case "InvalidStorageClass":
 		return ": check " + config.S3StorageClassKey
@@ -90,15 +89,5 @@ func (s *Store) advice(response minio.ErrorResponse) string {
 // notS3 returns the error for a response that no S3 service would send.
 func (s *Store) notS3(what string) error {
 	return fmt.Errorf("unexpected response from %s: %s: check that %s is the address of an S3 API, and %s",
-		s.endpoint.value, what, s.endpoint.name, config.S3AddressingKey)
-}
-
-// redact removes secrets from a text that a server has sent.
-func redact(text string, secrets ...string) string {
-	for _, secret := range secrets {
-		if secret != "" {
-			text = strings.ReplaceAll(text, secret, "[hidden]")
-		}
-	}
-	return text
+		s.endpoint.Value, what, s.endpoint.Name, config.S3AddressingKey)
 }

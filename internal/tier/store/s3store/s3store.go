@@ -24,14 +24,15 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"odradek/internal/tier/store"
+	"odradek/internal/tier/store/amazon"
 )
 
 // Store is a store.Store below a prefix of a bucket.
 type Store struct {
 	client         *minio.Core
-	keys           *keyring
+	keys           *amazon.Keyring
 	bucket, prefix string
-	endpoint       setting
+	endpoint       amazon.Setting
 	encryption     encrypt.ServerSide // nil for the bucket's default
 	storageClass   string             // empty for the bucket's default
 	logger         *slog.Logger
@@ -42,7 +43,7 @@ type Store struct {
 
 // Put implements store.Store.
 func (s *Store) Put(ctx context.Context, key string, source io.Reader, size int64) error {
-	if err := s.keys.ensure(ctx); err != nil {
+	if err := s.keys.Ensure(ctx); err != nil {
 		return err
 	}
 	check, err := s.currentCheck(ctx)
@@ -91,7 +92,7 @@ func (s *Store) Get(ctx context.Context, key string, offset, length int64) (io.R
 }
 
 func (s *Store) get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
-	if err := s.keys.ensure(ctx); err != nil {
+	if err := s.keys.Ensure(ctx); err != nil {
 		return nil, err
 	}
 	var options minio.GetObjectOptions
@@ -124,7 +125,7 @@ func (s *Store) get(ctx context.Context, key string, offset, length int64) (io.R
 
 // Copy implements store.Store. Amazon S3 copies up to 5 GiB in one request.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
-	if err := s.keys.ensure(ctx); err != nil {
+	if err := s.keys.Ensure(ctx); err != nil {
 		return err
 	}
 	// A copy inherits neither the encryption nor the storage class of its source.
@@ -142,7 +143,7 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 
 // Delete implements store.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	if err := s.keys.ensure(ctx); err != nil {
+	if err := s.keys.Ensure(ctx); err != nil {
 		return err
 	}
 	err := s.explain(ctx, s.client.RemoveObject(ctx, s.bucket, s.prefix+key, minio.RemoveObjectOptions{}))
@@ -154,7 +155,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 
 // Versioned implements store.Bucket. Suspending versioning does not remove the existing versions.
 func (s *Store) Versioned(ctx context.Context) (bool, error) {
-	if err := s.keys.ensure(ctx); err != nil {
+	if err := s.keys.Ensure(ctx); err != nil {
 		return false, err
 	}
 	versioning, err := s.client.GetBucketVersioning(ctx, s.bucket)
@@ -191,7 +192,7 @@ func (s *Store) Prefixes(ctx context.Context, prefix string) (names []string, er
 // list yields the entries below prefix. Unless recursive is set, each common prefix is one entry.
 func (s *Store) list(ctx context.Context, prefix string, recursive bool) iter.Seq2[store.Object, error] {
 	return func(yield func(store.Object, error) bool) {
-		err := s.keys.ensure(ctx)
+		err := s.keys.Ensure(ctx)
 		if err != nil {
 			yield(store.Object{}, err)
 			return

@@ -20,6 +20,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"odradek/broker/config"
 	"odradek/internal/base/testutil"
@@ -327,9 +328,9 @@ func TestAddressingStyleSelectsHostOrPath(t *testing.T) {
 		settings.Addressing = style
 		s, err := New(config.StoreURL{Bucket: s3test.Bucket}, settings, nil)
 		testutil.Must(t, err)
-		testutil.Must(t, s.keys.ensure(t.Context()))
+		testutil.Must(t, s.keys.Ensure(t.Context()))
 		// With a region set, presigning builds the request's URL without sending anything.
-		address, err := s.client.PresignedGetObject(t.Context(), s3test.Bucket, "key", renewTimeout, nil)
+		address, err := s.client.PresignedGetObject(t.Context(), s3test.Bucket, "key", time.Minute, nil)
 		testutil.Must(t, err)
 		if got := address.Host + address.Path; got != want {
 			t.Errorf("style %s addresses %s, want %s", style, got, want)

@@ -1,10 +1,11 @@
-package s3store
+package amazon
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -21,10 +22,10 @@ const (
 	renewTimeout = 20 * time.Second
 )
 
-// keyring caches credentials, and renews them in the background when half of their lifetime has
+// Keyring caches credentials, and renews them in the background when half of their lifetime has
 // passed. The client's own cache renews under a lock and without a deadline, so a hanging token
 // service would block all requests regardless of their contexts.
-type keyring struct {
+type Keyring struct {
 	source  source
 	client  *http.Client
 	signer  *credentials.Credentials // the client's view of current
@@ -42,35 +43,42 @@ func (l *lease) isValid() bool {
 	return l.AccessKeyID != "" && (l.Expiration.IsZero() || time.Now().Before(l.Expiration))
 }
 
-func newKeyring(source source, transport http.RoundTripper) *keyring {
+func newKeyring(source source, transport http.RoundTripper) *Keyring {
 	// Following a redirect would send the identity token to another address.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	k := &keyring{source: source, client: &http.Client{Transport: transport, CheckRedirect: stay}}
+	k := &Keyring{source: source, client: &http.Client{Transport: transport, CheckRedirect: stay}}
 	k.current.Store(&lease{})
 	k.signer = credentials.New(k)
 	return k
 }
 
-// ensure returns when there are valid credentials. It must precede every request, which would
+// Ensure returns when there are valid credentials. It must precede every request, which would
 // otherwise be anonymous.
-func (k *keyring) ensure(ctx context.Context) error {
+func (k *Keyring) Ensure(ctx context.Context) error { return k.ensureFresh(ctx, 0) }
+
+// ensureFresh is like Ensure, but waits up to patience for the renewal of credentials that are still valid.
+func (k *Keyring) ensureFresh(ctx context.Context, patience time.Duration) error {
 	current := k.current.Load()
 	if current.isValid() && time.Now().Before(current.renewAt) {
 		return ctx.Err()
 	}
 	renewed := k.renewal.DoChan("", func() (any, error) { return nil, k.renew() })
+	var impatient <-chan time.Time
 	if current.isValid() {
-		return ctx.Err()
+		impatient = time.After(patience)
 	}
 	select {
 	case result := <-renewed:
-		return result.Err
+		if !current.isValid() {
+			return result.Err
+		}
+	case <-impatient:
 	case <-ctx.Done():
-		return ctx.Err()
 	}
+	return ctx.Err()
 }
 
-func (k *keyring) renew() error {
+func (k *Keyring) renew() error {
 	value, err := k.retrieve()
 	if err == nil && (value.AccessKeyID == "" || value.SecretAccessKey == "") {
 		err = errors.New("the access key or the secret key is empty")
@@ -90,7 +98,7 @@ func (k *keyring) renew() error {
 
 // retrieve gets credentials from the source. It abandons a source that outlasts the deadline, as a
 // credential_process does if its children keep running, so that the next renewal can try again.
-func (k *keyring) retrieve() (credentials.Value, error) {
+func (k *Keyring) retrieve() (credentials.Value, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), renewTimeout)
 	defer cancel()
 	var value credentials.Value
@@ -109,12 +117,34 @@ func (k *keyring) retrieve() (credentials.Value, error) {
 }
 
 // Retrieve implements credentials.Provider.
-func (k *keyring) Retrieve() (credentials.Value, error) { return k.current.Load().Value, nil }
+func (k *Keyring) Retrieve() (credentials.Value, error) { return k.current.Load().Value, nil }
 
 // RetrieveWithCredContext implements credentials.Provider.
-func (k *keyring) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+func (k *Keyring) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
 	return k.Retrieve()
 }
 
 // IsExpired implements credentials.Provider. It makes the client call Retrieve for every request.
-func (k *keyring) IsExpired() bool { return true }
+func (k *Keyring) IsExpired() bool { return true }
+
+// Signer returns the credentials for a client of minio-go.
+func (k *Keyring) Signer() *credentials.Credentials { return k.signer }
+
+// Origin names where the credentials come from.
+func (k *Keyring) Origin() string { return k.source.name }
+
+// Redact removes the current credentials from a text that a server has sent.
+func (k *Keyring) Redact(text string) string {
+	keys := k.current.Load()
+	return redact(text, keys.SecretAccessKey, keys.SessionToken)
+}
+
+// redact removes secrets from a text that a server has sent.
+func redact(text string, secrets ...string) string {
+	for _, secret := range secrets {
+		if secret != "" {
+			text = strings.ReplaceAll(text, secret, "[hidden]")
+		}
+	}
+	return text
+}

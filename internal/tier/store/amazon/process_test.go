@@ -1,6 +1,6 @@
 //go:build unix
 
-package s3store
+package amazon
 
 import (
 	"os"
@@ -26,14 +26,14 @@ func TestCredentialProcess(t *testing.T) {
 		{command: `"DIR/get keys"`, wantKey: "[]"},
 		{command: `"DIR/get keys"  a "b c" --d='e f' "" g&h`, wantKey: "[a,b c,--d=e f,,g&h]"},
 		{command: `DIR/keys a`, credentialsFile: "[tier]\ncredential_process = DIR/keys b", wantKey: "[b]"},
-		{command: `DIR/keys a`, credentialsFile: profileText("tier"), wantKey: "from-tier"},
+		{command: `DIR/keys a`, credentialsFile: "[tier]\naws_access_key_id = from-tier\naws_secret_access_key = s", wantKey: "from-tier"},
 		{command: `DIR/keys "secret`, wantErr: "unclosed quote"},
 		{command: `DIR/keys fail secret`, wantErr: "exit status 3"},
 		{command: `DIR/keys text`, wantErr: "not a JSON object"},
 	} {
 		setFile(t, "AWS_CONFIG_FILE", "[profile tier]\r\ncredential_process = "+strings.ReplaceAll(test.command, "DIR", dir)+"\r\n")
 		setFile(t, "AWS_SHARED_CREDENTIALS_FILE", strings.ReplaceAll(test.credentialsFile, "DIR", dir))
-		got, err := profile(setting{"tier", "a test"}).retrieve(&credentials.CredContext{Context: t.Context()})
+		got, err := profile(Setting{"tier", "a test"}).retrieve(&credentials.CredContext{Context: t.Context()})
 		if got.AccessKeyID != test.wantKey || (err != nil) != (test.wantErr != "") {
 			t.Errorf("%s: got key %q and error %v, want %q and %q", test.command, got.AccessKeyID, err, test.wantKey, test.wantErr)
 		} else if err != nil && (!strings.Contains(err.Error(), test.wantErr) || strings.Contains(err.Error(), "secret")) {
