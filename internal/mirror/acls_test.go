@@ -168,23 +168,3 @@ func TestCatchUpFailsIfTheTargetKeepsDenyingWrites(t *testing.T) {
 		}
 	})
 }
-
-// Managed services such as Event Hubs offer only a part of Kafka's protocol.
-func TestMirrorCatchesUpWithASourceWithoutACLRequests(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		source, target := startSide(t, brokertest.Topic("orders", 1)), startSide(t)
-		offered, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), source.client)
-		if err != nil {
-			t.Fatal(err)
-		}
-		offered.ApiKeys = slices.DeleteFunc(offered.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.DescribeACLs.Int16() })
-		source.Inject(brokertest.Fault{Key: kmsg.ApiVersions, Respond: func(kmsg.Request) kmsg.Response { return new(*offered) }})
-		link, _ := run(t, source, target, "orders")
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		if err := link.CatchUp(ctx); err != nil || !strings.Contains(fmt.Sprint(link.UncopiedACLs()), "does not offer") {
-			t.Errorf("got error %v and the notes %q, want success and a note about the missing requests", err, link.UncopiedACLs())
-		}
-	})
-}

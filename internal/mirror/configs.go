@@ -16,6 +16,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/internal/admin/topicinfo"
+	"odradek/internal/base/passing"
 	"odradek/internal/mirror/stall"
 	"odradek/internal/protocol/paging"
 )
@@ -43,6 +44,12 @@ var inherited = []string{
 // assigns its own offsets. Without them, the target could replace the timestamps of copied records,
 // or reject the records as too old.
 var relaxed = map[string]string{timestampTypeKey: "CreateTime", timestampBeforeKey: unlimited}
+
+// assumedSettings stand for those of a cluster that lacks DescribeConfigs. The target's default retention
+// could delete records that the source keeps. assumedKey marks them.
+var assumedSettings = []kadm.Config{{Key: assumedKey, Value: new("true")}, {Key: "retention.ms", Value: new("-1")}, {Key: "retention.bytes", Value: new("-1")}}
+
+const assumedKey = "(assumed)"
 
 // isMirrorKey reports whether a key configures mirroring itself.
 func isMirrorKey(key string) bool { return key == config.MirrorSource || key == config.MirrorPaused }
@@ -80,6 +87,9 @@ type topicSettings struct {
 // setting of the source that is not copied.
 func (s topicSettings) wanted() (want map[string]string, remarks []string) {
 	want = map[string]string{}
+	if valueOf(s.source, assumedKey) != "" {
+		remarks = append(remarks, "the source does not offer Kafka's request for settings, so the copy has unlimited retention: set its retention and cleanup.policy after the switch")
+	}
 	for _, c := range s.source {
 		own := c.Source == kmsg.ConfigSourceDynamicTopicConfig
 		if c.Value == nil || c.Sensitive || isMirrorKey(c.Key) || c.Key == timestampDifferenceKey || !own && !slices.Contains(inherited, c.Key) {
@@ -186,10 +196,15 @@ func describeSettings(ctx context.Context, client kmsg.Requestor, topics []strin
 	}
 	response, err := paging.DescribeConfigs(ctx, client, request)
 	stall.Progress(ctx)
-	if err != nil {
+	byName := describedSettings{}
+	if passing.IsUnsupported(err) {
+		for _, name := range topics {
+			byName[name] = kadm.ResourceConfig{Name: name, Configs: assumedSettings}
+		}
+		return byName, nil
+	} else if err != nil {
 		return nil, err
 	}
-	byName := describedSettings{}
 	for _, resource := range response.Resources {
 		topic := kadm.ResourceConfig{Name: resource.ResourceName, Err: kerr.ErrorForCode(resource.ErrorCode)}
 		for _, c := range resource.Configs {

@@ -61,10 +61,30 @@ func (l *Link) chooseFence(ctx context.Context, topics []string) (fence, error) 
 			return readOnly, err
 		}
 	}
+	if usesIAM(l.sourceClient) {
+		return manual, nil
+	}
 	if _, err := describeACLs(ctx, l.sourceClient); !isPermanent(err) {
 		return byACL, err
 	}
 	return manual, nil
+}
+
+// planFence chooses how the switch stops the producers, and how it notices that they have stopped.
+func (s *Switch) planFence(ctx context.Context, history *switchHistory) (err error) {
+	if s.entry.Fence, err = s.link.chooseFence(ctx, s.Topics); err != nil {
+		return err
+	}
+	service, err := DetectService(ctx, s.link.sourceClient)
+	s.quietTime = s.entry.Fence.quietTime()
+	if service == MSK && s.entry.Fence != readOnly { // its producers may use IAM even if this client does not
+		s.quietTime = manual.quietTime()
+		s.notef("%s: %s", IAMProducersProblem, StopIAMProducersRemedy)
+	}
+	if err == nil && s.entry.Fence == byACL {
+		err = s.planRules(ctx, history)
+	}
+	return err
 }
 
 // validateReadOnly asks whether the fence readOnly can be set on the topics, and changes nothing.

@@ -104,7 +104,9 @@ func describeTopics(ctx context.Context, broker kmsg.Requestor, filter func(stri
 		})
 	}
 	response, err := paging.DescribeConfigs(ctx, broker, request)
-	if err != nil {
+	if passing.IsUnsupported(err) {
+		return topics, nil
+	} else if err != nil {
 		return nil, err
 	}
 	stall.Progress(ctx)

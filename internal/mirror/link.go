@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/config"
+	"odradek/internal/base/passing"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/store"
 	"odradek/internal/mirror/transact"
@@ -80,7 +81,7 @@ type Link struct {
 	skipped      map[string]error
 	uncopiedACLs []string
 	reports      []Report
-	denied       error // why the last round failed, if a permission is missing
+	denied       error // why the last round failed, if a permission or an API is missing
 	synced       int   // number of successful rounds
 	// failedItems names the missing topics, settings and groups that the last successful round could not copy, and
 	// failedACLs the ACLs.
@@ -225,7 +226,7 @@ func (l *Link) Run(ctx context.Context) error {
 		}
 		if err != nil && ctx.Err() == nil {
 			l.notify("%v", err)
-			if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			if errors.Is(err, kerr.ClusterAuthorizationFailed) || passing.IsUnsupported(err) {
 				l.mu.Lock()
 				l.denied = err
 				l.mu.Unlock()

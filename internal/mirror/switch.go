@@ -241,7 +241,7 @@ func (s *Switch) drain(ctx context.Context) error {
 				s.stallLimit(), summarize(state.unsettled))
 		case !settled || !maps.Equal(previous, state.ends):
 			previous, caughtUp = state.ends, false
-			if !pause.For(ctx, s.entry.Fence.quietTime()) {
+			if !pause.For(ctx, s.quietTime) {
 				return ctx.Err()
 			}
 		case caughtUp:

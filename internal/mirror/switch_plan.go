@@ -25,6 +25,8 @@ type SwitchOptions struct {
 	AcceptGaps bool
 	// AllowEveryone is the source's allow.everyone.if.no.acl.found. If nil, it is detected.
 	AllowEveryone *bool
+	// SourceHasRegistry reports that the source's clients use a schema registry.
+	SourceHasRegistry bool
 	// Wait is how long an operation is retried while a cluster is not ready.
 	Wait time.Duration
 	// Progress, if set, is called periodically while records are compared, with the number of
@@ -55,10 +57,11 @@ type Switch struct {
 	interrupted []*switchEntry          // earlier switches of the selected topics that are still open
 	selected    map[string]kadm.TopicID // the source's topics when the switch was planned
 	entry       switchEntry
-	fenced      bool         // the fence was requested, so it may be in place
-	ends        offsetSet    // end offsets of the source, once it is drained
-	undeleted   []string     // notes on deleted records that the target still has
-	compared    atomic.Int64 // partitions that the check has finished
+	quietTime   time.Duration // how long the source must be unchanged before it counts as drained
+	fenced      bool          // the fence was requested, so it may be in place
+	ends        offsetSet     // end offsets of the source, once it is drained
+	undeleted   []string      // notes on deleted records that the target still has
+	compared    atomic.Int64  // partitions that the check has finished
 	result      SwitchResult
 }
 
@@ -116,10 +119,7 @@ func (s *Switch) plan(ctx context.Context) (err error) {
 		if err := s.planSelectedGroups(ctx); err != nil || len(s.Topics) == 0 {
 			return err
 		}
-		if s.entry.Fence, err = s.link.chooseFence(ctx, s.Topics); err == nil && s.entry.Fence == byACL {
-			err = s.planRules(ctx, v.history)
-		}
-		if err != nil {
+		if err := s.planFence(ctx, v.history); err != nil {
 			return fmt.Errorf("source: %w", err)
 		}
 		if err := s.planGroups(ctx, &v); err != nil {
@@ -178,9 +178,11 @@ func (s *Switch) inspect(ctx context.Context, v *survey) (err error) {
 	if v.source, err = describeTopics(ctx, l.sourceClient, l.options.Selection.Topic, config.MirrorSource); err != nil {
 		return fmt.Errorf("source: %w", err)
 	}
-	if !l.options.Selection.Topic(schemasTopic) {
+	if _, selected := v.source[schemasTopic]; !selected {
 		if schemas, err := listTopics(ctx, l.sourceClient, nameFilter(schemasTopic)); err == nil && len(schemas) > 0 {
 			s.notef("topic %s is not selected: the source's schemas are not switched", schemasTopic)
+		} else if s.options.SourceHasRegistry {
+			s.notef("the source's schemas are not switched, because it shows no topic %s: run odradek mirror schemas after the switch, before you start the clients", schemasTopic)
 		}
 	}
 	v.target, err = describeTopics(ctx, l.targetClient, nameFilter(v.source.names()...), config.MirrorSource, config.MirrorPaused)

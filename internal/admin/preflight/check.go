@@ -24,6 +24,8 @@ type Options struct {
 	// Client is connected to the Kafka cluster.
 	Client    *kgo.Client
 	Selection mirror.Selection
+	// HasRegistry reports that the client's configuration names a schema registry.
+	HasRegistry bool
 	// Wait is how long a request is retried while the cluster is not ready.
 	Wait time.Duration
 }
@@ -32,9 +34,10 @@ type Options struct {
 type checker struct {
 	Options
 	Report
-	admin   *kadm.Client
-	brokers []int32
-	topics  []string // the selected ones
+	admin           *kadm.Client
+	brokers         []int32
+	topics          []string // the selected ones
+	hasSchemasTopic bool
 	// ignoresFormatVersion is set if the brokers write the current record format to all topics.
 	ignoresFormatVersion bool
 }
@@ -53,6 +56,7 @@ func Check(ctx context.Context, o Options) (*Report, error) {
 		c.checkFile()
 	}
 	if c.Client != nil {
+		c.checkService(ctx)
 		c.checkBrokers(ctx)
 		c.checkVisibility(ctx)
 		c.checkTopicSettings(ctx)
@@ -79,7 +83,9 @@ func (c *checker) retry(ctx context.Context, fn func(context.Context) error) err
 
 // addUnchecked reports that something could not be read. permission is the one that reading it needs.
 func (c *checker) addUnchecked(what, permission string, err error, subjects ...string) {
-	if isDenied(err) {
+	if passing.IsUnsupported(err) {
+		c.add(Task, "the cluster does not offer Kafka's request for "+what, "Look them up with its own tools, and set on odradek what you need", subjects...)
+	} else if isDenied(err) {
 		c.add(Unchecked, "the user may not read "+what, "Grant it "+permission+", and repeat the check", subjects...)
 	} else {
 		c.add(Unchecked, fmt.Sprintf("%s could not be read: %v", what, err), "Repeat the check when the cluster is healthy, or raise --wait", subjects...)

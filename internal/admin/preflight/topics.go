@@ -29,6 +29,7 @@ func (c *checker) listTopics(ctx context.Context) error {
 	}
 	var reserved []string
 	for _, topic := range metadata.Topics {
+		c.hasSchemasTopic = c.hasSchemasTopic || topic.Topic != nil && *topic.Topic == "_schemas"
 		switch {
 		case topic.Topic == nil || topic.IsInternal:
 		case c.Selection.Topic(*topic.Topic):

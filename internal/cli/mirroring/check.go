@@ -75,6 +75,7 @@ func (o *mirrorOptions) check(command *cobra.Command, file string) (*preflight.R
 			return nil, fmt.Errorf("--from: %w", err)
 		}
 		defer options.Client.Close()
+		options.HasRegistry = source.HasRegistry()
 	}
 	return preflight.Check(command.Context(), options)
 }

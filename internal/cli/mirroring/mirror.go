@@ -33,6 +33,7 @@ type mirrorOptions struct {
 	topics, exclude, groups []string
 	name                    string
 	output                  cmdutil.Format
+	sourceHasRegistry       bool // set by openClusters
 }
 
 // addFlags adds the flags for the target cluster and, if source is set, for the source.
@@ -83,6 +84,7 @@ func (o *mirrorOptions) openClusters(command *cobra.Command) (selection mirror.S
 	if source, err = openCluster(command, "from", o.from, o.fromConfig); err != nil {
 		return selection, nil, nil, err
 	}
+	o.sourceHasRegistry = source.HasRegistry()
 	target, err = openCluster(command, "to", o.to, o.toConfig)
 	return selection, source, target, err
 }
@@ -145,7 +147,7 @@ func Command() *cobra.Command {
 		link.ReportMissingPermissions(command.Context())
 		return cmdutil.WithCPUProfile(cpuProfile, func() error { return runMirror(command, link, once, o.output) })
 	}
-	command.AddCommand(mirrorCheckCommand(), mirrorStatusCommand(), mirrorPauseCommand(true), mirrorPauseCommand(false), mirrorPromoteCommand(), mirrorSwitchCommand())
+	command.AddCommand(mirrorCheckCommand(), mirrorStatusCommand(), mirrorPauseCommand(true), mirrorPauseCommand(false), mirrorPromoteCommand(), mirrorSchemasCommand(), mirrorSwitchCommand())
 	return command
 }
 

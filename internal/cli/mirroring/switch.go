@@ -61,6 +61,7 @@ func mirrorSwitchCommand() *cobra.Command {
 			return err
 		}
 		defer link.Close()
+		o.SourceHasRegistry = o.sourceHasRegistry
 		o.Progress = func(done, total int) {
 			fmt.Fprintf(command.ErrOrStderr(), "   %d of %d partitions compared\n", done, total)
 		}

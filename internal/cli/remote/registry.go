@@ -53,6 +53,11 @@ type RegistryClient struct {
 	wait  time.Duration // how long to retry while no server is ready
 }
 
+// HasRegistry reports whether the client configuration names a schema registry.
+func (r *Cluster) HasRegistry() bool {
+	return strings.TrimSpace(r.Settings[RegistryPrefix+"url"]) != ""
+}
+
 // Registry creates a client from Confluent's schema registry settings. urls overrides properties,
 // which in turn override the client configuration.
 func (r *Cluster) Registry(command *cobra.Command, urls string, properties map[string]string) (*RegistryClient, error) {

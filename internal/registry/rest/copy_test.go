@@ -1,0 +1,85 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"odradek/internal/admin/serde"
+	"odradek/internal/base/testutil"
+)
+
+// subjects returns a client whose requests fail after it has sent writesMax changes, unless that is negative.
+func (f *fixture) subjects(writesMax int) *serde.Subjects {
+	return serde.NewSubjects(func(_ context.Context, method, path, body string) (int, string, error) {
+		if method != http.MethodGet && writesMax == 0 {
+			return 0, "", errors.New("interrupted")
+		} else if method != http.MethodGet {
+			writesMax--
+		}
+		status, response := send(f.t, f.url, method+" root "+path, body)
+		return status, response, nil
+	})
+}
+
+func TestCopyKeepsIDsAndCanBeRepeated(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	const user = `{"id":3,"version":2,"schema":"[\"null\",\"M\"]","references":[{"name":"M","subject":"z/money","version":1}],"metadata":{"properties":{"owner":"ann"}}}`
+	source.run(
+		step{"PUT root /mode", `{"mode":"IMPORT"}`, 200, ""},
+		step{"POST root /subjects/z%2Fmoney/versions", `{"id":100001,"version":1,"schema":"{\"type\":\"fixed\",\"name\":\"M\",\"size\":8}"}`, 200, ""},
+		step{"POST root /subjects/a/versions", `{"id":7,"version":1,"schema":"\"null\""}`, 200, ""},
+		step{"POST root /subjects/a/versions", user, 200, ""},
+		step{"PUT root /mode/:.other:a", `{"mode":"IMPORT"}`, 200, ""},
+		step{"POST root /subjects/:.other:a/versions", `{"id":7,"version":5,"schemaType":"JSON","schema":"{}"}`, 200, ""},
+		step{"POST root /subjects/gone/versions", `{"id":9,"version":1,"schema":"\"int\""}`, 200, ""},
+		step{"PUT root /mode", `{"mode":"READWRITE"}`, 200, ""},
+		step{"DELETE root /subjects/gone", "", 200, ""},
+		step{"PUT root /config/a", `{"compatibility":"NONE"}`, 200, ""},
+		step{"PUT root /config", `{"compatibility":"FULL"}`, 200, ""},
+	)
+	copyWith := func(writesMax int, dryRun bool) (serde.CopyResult, error) {
+		return serde.Copy(t.Context(), source.subjects(0), target.subjects(writesMax), dryRun)
+	}
+	if plan, err := copyWith(0, true); err != nil || len(plan.Changes) != 8 || plan.Versions != 5 {
+		t.Fatalf("the dry run returned %+v and error %v, want five imports, a deletion and two configurations", plan, err)
+	}
+	for writesMax := 1; ; writesMax++ {
+		result, err := copyWith(writesMax, false)
+		if err == nil && len(result.Problems) == 0 {
+			break
+		} else if writesMax == 20 {
+			t.Fatalf("the copy returned %+v and error %v, want it complete", result, err)
+		}
+	}
+	target.run(
+		step{"GET root /subjects/a/versions/2", "", 200, `"id":3`},
+		step{"GET root /subjects/a/versions/latest", "", 200, `"owner":"ann"`},
+		step{"GET root /subjects/:.other:a/versions/5", "", 200, `"id":7`},
+		step{"GET root /schemas/ids/9", "", 200, "int"},
+		step{"GET root /subjects/gone/versions", "", 404, ""},
+		step{"GET root /config", "", 200, "FULL"},
+		step{"POST root /subjects/a/versions", `{"schema":"\"long\""}`, 200, "100002"},
+	)
+	if again, err := copyWith(0, false); err != nil || len(again.Changes)+len(again.Problems) > 0 {
+		t.Errorf("a repeated copy returned %+v and error %v, want nothing to do", again, err)
+	}
+}
+
+func TestCopyReplacesNoSchemaOfTheTarget(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	register := func(subject, kind string) step {
+		return step{"POST root /subjects/" + subject + "/versions", fmt.Sprintf(`{"schema":"\"%s\""}`, kind), 200, ""}
+	}
+	source.run(register("a", "int"), register("b", "long"), register("c", "null"))
+	target.run(register("a", "string"), register("own", "bytes"))
+	result, err := serde.Copy(t.Context(), source.subjects(0), target.subjects(-1), false)
+	testutil.Must(t, err)
+	if p := result.Problems; len(p) != 2 || !strings.Contains(p[0], "of a (ID 1)") || !strings.Contains(p[1], "of b (ID 2)") {
+		t.Errorf("got the problems %q, want the conflicts of a and b", p)
+	}
+	target.run(step{"GET root /schemas/ids/1", "", 200, "string"}, step{"GET root /schemas/ids/2", "", 200, "bytes"}, step{"GET root /schemas/ids/3", "", 200, "null"}, register("b", "long"))
+}
