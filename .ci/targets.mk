@@ -7,7 +7,7 @@ FUZZTIME ?= 10s
 # The targets after --waiting mostly wait for timers and other programs, so they run alongside the rest.
 CI_TARGETS := lint race test-long
 CI_WAITING := --waiting kafka-tests-ci compat-nojava e2e
-RELEASE_TARGETS := counts regression-pairs upgrade-test migration-test tiering-test examples-test metrics-test console-test package-test container-test arm64-test vulncheck
+RELEASE_TARGETS := counts regression-pairs upgrade-test migration-test tiering-test examples-test metrics-test console-test keycloak-test package-test container-test arm64-test vulncheck
 
 test-ci: build ## run what CI runs after make test, and list the results; installs the Debian packages that it needs
 	@.ci/targets $(CI_TARGETS) $(CI_WAITING)
