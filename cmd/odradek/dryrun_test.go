@@ -9,6 +9,8 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,6 +57,7 @@ var dryRuns = []struct {
 	{line: "dead-letters --topic t --source-topic t --bootstrap-server MAIN", want: "Nothing was changed"},
 	{line: "group --reset-offsets --group g --topic t --to-latest --dry-run --bootstrap-server MAIN", want: "NEW-OFFSET"},
 	{line: "group --reset-offsets --group g --topic t --to-latest --bootstrap-server MAIN", want: "NEW-OFFSET"},
+	{line: "mirror schemas --from-config STRICT --to-config LENIENT", want: `configure the registry with {"compatibility":"FULL"}`},
 	{line: "mirror switch --from OLD --to MAIN", want: "Nothing was changed"},
 	{line: "quorum mark-copy --data DATA --cluster-id staging", want: "Nothing was changed"},
 	{line: "quorum mark-restored --data DATA", want: "Nothing was changed"},
@@ -116,6 +119,7 @@ func TestDryRunsChangeNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := strings.NewReplacer("DATA", data, "STORE", store, "MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "DESIRED", writeTemp(t, "topics: {new: {}}"),
+		"STRICT", readOnlyRegistry(t, "FULL"), "LENIENT", readOnlyRegistry(t, "NONE"),
 		"SECURED", startWithAccessState(t), "OFFSETS", writeTemp(t, `{"partitions": [{"topic": "t", "partition": 0, "offset": -1}]}`),
 		"MOVES", writeTemp(t, `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [4]}]}`),
 		"TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
@@ -163,6 +167,18 @@ func TestDryRunsChangeNothing(t *testing.T) {
 			t.Fatalf("%s: changed the state from\n%s\nto\n%s", row.line, before, after)
 		}
 	}
+}
+
+// readOnlyRegistry returns the client file of a schema registry without subjects, which fails the test at any change.
+func readOnlyRegistry(t *testing.T, level string) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			t.Errorf("a dry run sent %s %s", r.Method, r.URL)
+		}
+		_, _ = io.WriteString(w, map[string]string{"/subjects": "[]", "/config": `{"compatibilityLevel":"` + level + `"}`}[r.URL.Path])
+	}))
+	t.Cleanup(server.Close)
+	return writeTemp(t, "schema.registry.url="+server.URL)
 }
 
 // startWithAccessState returns the address of a cluster with an ACL, a user and a transactional ID.

@@ -113,8 +113,13 @@ func TestSwitchWaitsForProducersWithIAMIdentities(t *testing.T) {
 			}
 		}()
 		_, err = s.Execute(t.Context(), func(int, string) {})
-		<-stopped
-		testutil.Must(t, err)
+		select {
+		case <-stopped:
+			testutil.Must(t, err)
+		default:
+			<-stopped
+			t.Fatalf("the switch returned error %v while a producer was still writing", err)
+		}
 		wantSame(t, m.source, m.target, "orders", 1)
 		m.source.expectACLs()
 	})

@@ -36,6 +36,9 @@ func mirrorSchemasCommand() *cobra.Command {
 	cmdutil.OutputFlag(flags, &output)
 	cmdutil.Require(command, "from-config", "to-config")
 	command.RunE = func(command *cobra.Command, _ []string) error {
+		if !execute {
+			remote.MarkDryRun(command)
+		}
 		source, err := openRegistry(command, "--from-config", fromConfig)
 		if err != nil {
 			return err
