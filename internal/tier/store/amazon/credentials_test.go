@@ -84,7 +84,7 @@ func TestInstanceRoleUsesTheConfiguredMetadataService(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", mock.URL+"/")
 	transport := onlyHost(mock.Listener.Addr().String())
 	keys := newKeyring(instanceRole(config.S3InstanceRoleKey, "", transport), transport)
-	if err := keys.Ensure(t.Context()); err != nil || keys.current.Load().AccessKeyID != "from-mock" {
+	if err := keys.Ensure(t.Context(), 0); err != nil || keys.current.Load().AccessKeyID != "from-mock" {
 		t.Errorf("got the key %q and error %v, want that of the mock", keys.current.Load().AccessKeyID, err)
 	}
 }
@@ -104,7 +104,7 @@ func TestCredentialsAreRenewedWithoutDelayingRequests(t *testing.T) {
 			t.Helper()
 			time.Sleep(after)
 			start := time.Now()
-			testutil.Must(t, keys.Ensure(t.Context()))
+			testutil.Must(t, keys.Ensure(t.Context(), 0))
 			synctest.Wait()
 			if got, _ := keys.signer.GetWithContext(nil); got.AccessKeyID != want || time.Since(start) > 0 {
 				t.Fatalf("got key %q after %v, want %q immediately", got.AccessKeyID, time.Since(start), want)
@@ -120,7 +120,7 @@ func TestCredentialsAreRenewedWithoutDelayingRequests(t *testing.T) {
 		time.Sleep(20 * time.Minute)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
-		if err := keys.Ensure(ctx); !errors.Is(err, context.Canceled) {
+		if err := keys.Ensure(ctx, 0); !errors.Is(err, context.Canceled) {
 			t.Errorf("with expired credentials and a hanging source, got error %v, want context.Canceled", err)
 		}
 		hangs.Store(false)
@@ -137,9 +137,9 @@ func TestRenewalAbandonsSourceThatHangs(t *testing.T) {
 			}
 			return credentials.Value{AccessKeyID: "key", SecretAccessKey: "secret"}, nil
 		}}, nil)
-		if err := k.Ensure(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
+		if err := k.Ensure(t.Context(), 0); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("the first renewal returned %v, want a timeout", err)
 		}
-		testutil.Must(t, k.Ensure(t.Context()))
+		testutil.Must(t, k.Ensure(t.Context(), 0))
 	})
 }

@@ -53,11 +53,8 @@ func newKeyring(source source, transport http.RoundTripper) *Keyring {
 }
 
 // Ensure returns when there are valid credentials. It must precede every request, which would
-// otherwise be anonymous.
-func (k *Keyring) Ensure(ctx context.Context) error { return k.ensureFresh(ctx, 0) }
-
-// ensureFresh is like Ensure, but waits up to patience for the renewal of credentials that are still valid.
-func (k *Keyring) ensureFresh(ctx context.Context, patience time.Duration) error {
+// otherwise be anonymous. It waits up to patience for the renewal of credentials that are still valid.
+func (k *Keyring) Ensure(ctx context.Context, patience time.Duration) error {
 	current := k.current.Load()
 	if current.isValid() && time.Now().Before(current.renewAt) {
 		return ctx.Err()

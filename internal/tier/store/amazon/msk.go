@@ -34,7 +34,7 @@ func MSKMechanism(settings config.IAM) (sasl.Mechanism, error) {
 
 func (k *Keyring) mechanism() sasl.Mechanism {
 	return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
-		err := k.ensureFresh(ctx, loginPatience)
+		err := k.Ensure(ctx, loginPatience)
 		keys := k.current.Load()
 		return aws.Auth{AccessKey: keys.AccessKeyID, SecretKey: keys.SecretAccessKey, SessionToken: keys.SessionToken, UserAgent: "odradek"}, err
 	})

@@ -34,7 +34,7 @@ func TestRequestsGoToTheConfiguredHost(t *testing.T) {
 			continue
 		}
 		testutil.Must(t, err)
-		testutil.Must(t, s.keys.Ensure(t.Context()))
+		testutil.Must(t, s.keys.ensure(t.Context()))
 		signed, err := s.client.PresignedGetObject(t.Context(), c.bucket, "object", time.Minute, nil)
 		testutil.Must(t, err)
 		if signed.Host != c.want {

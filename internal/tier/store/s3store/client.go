@@ -34,7 +34,7 @@ func New(location config.StoreURL, settings config.S3, logger *slog.Logger) (*St
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", config.S3EncryptionKey, err)
 	}
-	keys := amazon.StoreKeyring(settings, region, transport)
+	keys := keyring{amazon.StoreKeyring(settings, region, transport)}
 	client, err := minio.NewCore(address.Host, &minio.Options{
 		Creds:        keys.Signer(),
 		Secure:       address.Scheme == "https",

@@ -27,10 +27,16 @@ import (
 	"odradek/internal/tier/store/amazon"
 )
 
+// keyring holds a store's credentials.
+type keyring struct{ *amazon.Keyring }
+
+// ensure returns when there are valid credentials. A request never waits for an early renewal.
+func (k keyring) ensure(ctx context.Context) error { return k.Ensure(ctx, 0) }
+
 // Store is a store.Store below a prefix of a bucket.
 type Store struct {
 	client         *minio.Core
-	keys           *amazon.Keyring
+	keys           keyring
 	bucket, prefix string
 	endpoint       amazon.Setting
 	encryption     encrypt.ServerSide // nil for the bucket's default
@@ -43,7 +49,7 @@ type Store struct {
 
 // Put implements store.Store.
 func (s *Store) Put(ctx context.Context, key string, source io.Reader, size int64) error {
-	if err := s.keys.Ensure(ctx); err != nil {
+	if err := s.keys.ensure(ctx); err != nil {
 		return err
 	}
 	check, err := s.currentCheck(ctx)
@@ -92,7 +98,7 @@ func (s *Store) Get(ctx context.Context, key string, offset, length int64) (io.R
 }
 
 func (s *Store) get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
-	if err := s.keys.Ensure(ctx); err != nil {
+	if err := s.keys.ensure(ctx); err != nil {
 		return nil, err
 	}
 	var options minio.GetObjectOptions
@@ -125,7 +131,7 @@ func (s *Store) get(ctx context.Context, key string, offset, length int64) (io.R
 
 // Copy implements store.Store. Amazon S3 copies up to 5 GiB in one request.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
-	if err := s.keys.Ensure(ctx); err != nil {
+	if err := s.keys.ensure(ctx); err != nil {
 		return err
 	}
 	// A copy inherits neither the encryption nor the storage class of its source.
@@ -143,7 +149,7 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 
 // Delete implements store.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	if err := s.keys.Ensure(ctx); err != nil {
+	if err := s.keys.ensure(ctx); err != nil {
 		return err
 	}
 	err := s.explain(ctx, s.client.RemoveObject(ctx, s.bucket, s.prefix+key, minio.RemoveObjectOptions{}))
@@ -155,7 +161,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 
 // Versioned implements store.Bucket. Suspending versioning does not remove the existing versions.
 func (s *Store) Versioned(ctx context.Context) (bool, error) {
-	if err := s.keys.Ensure(ctx); err != nil {
+	if err := s.keys.ensure(ctx); err != nil {
 		return false, err
 	}
 	versioning, err := s.client.GetBucketVersioning(ctx, s.bucket)
@@ -192,7 +198,7 @@ func (s *Store) Prefixes(ctx context.Context, prefix string) (names []string, er
 // list yields the entries below prefix. Unless recursive is set, each common prefix is one entry.
 func (s *Store) list(ctx context.Context, prefix string, recursive bool) iter.Seq2[store.Object, error] {
 	return func(yield func(store.Object, error) bool) {
-		err := s.keys.Ensure(ctx)
+		err := s.keys.ensure(ctx)
 		if err != nil {
 			yield(store.Object{}, err)
 			return

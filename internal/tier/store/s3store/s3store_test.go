@@ -328,7 +328,7 @@ func TestAddressingStyleSelectsHostOrPath(t *testing.T) {
 		settings.Addressing = style
 		s, err := New(config.StoreURL{Bucket: s3test.Bucket}, settings, nil)
 		testutil.Must(t, err)
-		testutil.Must(t, s.keys.Ensure(t.Context()))
+		testutil.Must(t, s.keys.ensure(t.Context()))
 		// With a region set, presigning builds the request's URL without sending anything.
 		address, err := s.client.PresignedGetObject(t.Context(), s3test.Bucket, "key", time.Minute, nil)
 		testutil.Must(t, err)
