@@ -67,6 +67,7 @@ func generateLasting(seed, turn uint64, total time.Duration) Plan {
 	if (f.Kind == BlockPort || f.Kind == Bridge) && r.IntN(2) == 0 { // The leader evicts its followers before it is demoted.
 		p.Cluster.Config["replica.lag.time.max.ms"] = "2000"
 	}
+	p.Side.Canaries[0].OnlyAcksAll = r.IntN(2) == 0 // Writes with acks=1 hold back early fencing and demotion.
 	return p
 }
 

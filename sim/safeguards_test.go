@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -76,7 +77,8 @@ func placed(p chaos.Plan, replicas ...[]int) chaos.Plan {
 	return p
 }
 
-// strainedPlans returns situations in which a node looks unhealthy, but may be needed.
+// strainedPlans returns situations in which a node looks unhealthy, but may be needed. Each that
+// has no writes with acks=1 also has a twin with them.
 func strainedPlans(seed uint64) map[string]chaos.Plan {
 	r := chaos.Stream(seed, "safeguards")
 	nodes, syncTime := r.Perm(3), float64(8+r.IntN(5))
@@ -100,7 +102,7 @@ func strainedPlans(seed uint64) map[string]chaos.Plan {
 		f.Params.Clients = true
 		return f
 	}
-	return map[string]chaos.Plan{
+	plans := map[string]chaos.Plan{
 		"pauses with acks=1":            withAcks1(steadyPlan(seed, 3, 2, pauses...)),
 		"short isolation with acks=1":   withAcks1(steadyPlan(seed, 3, 2, chaos.Fault{At: seconds(steadyFrom + 30), For: seconds(4 + 3*r.Float64()), Kind: chaos.Isolate, Target: other})),
 		"far site with acks=1":          withAcks1(steadyPlan(seed, 3, 2, farSite)),
@@ -121,11 +123,23 @@ func strainedPlans(seed uint64) map[string]chaos.Plan {
 		"slow sync and a far site":      steadyPlan(seed, 3, 2, farSite, lastingFault(5, chaos.SlowSync, other, syncTime)),
 		"far site and then a stop":      steadyPlan(seed, 2, 1, farSite, lateStop),
 		"blocked port in maintenance":   steadyPlan(seed, 3, 2, maintenance, lastingFault(5, chaos.BlockPort, sick, 0)),
+		"blocked port":                  withoutAcks1(steadyPlan(seed, 3, 2, lastingFault(5, chaos.BlockPort, sick, 0))),
+		"hung disk":                     withoutAcks1(steadyPlan(seed, 3, 2, lastingFault(5, chaos.HungDisk, sick, 0))),
 	}
+	for name, p := range maps.Clone(plans) {
+		if canary := p.Side.Canaries[0]; canary.OnlyAcksAll {
+			canary.OnlyAcksAll = false
+			p.Side.Canaries = []chaos.Canary{canary}
+			plans[name+" with acks=1"] = withAcks1(p)
+		}
+	}
+	return plans
 }
 
 // resumeLimits holds the situations in which the safeguards must end an outage, and by when.
-var resumeLimits = map[string]time.Duration{"cut link between zones": 25 * time.Second, "lost larger site": 20 * time.Second}
+var resumeLimits = map[string]time.Duration{
+	"cut link between zones": 25 * time.Second, "lost larger site": 20 * time.Second, "blocked port": 25 * time.Second, "hung disk": 25 * time.Second,
+}
 
 // writeGaps returns each partition's longest time without a write, in ascending order. Two runs may
 // place their partitions differently.

@@ -322,7 +322,11 @@ func (r *run) checkHistory() error {
 	outages := outage.Measure(&r.plan, table)
 	for _, o := range outages {
 		r.ledger.Examined("needless-outage")
-		if !o.Resumed {
+		switch {
+		case o.Resumed:
+		case o.Tail != nil:
+			r.ledger.Excuse("needless-outage", oracle.UncopiedTail, o.Tail.String())
+		default:
 			r.violate("needless-outage", o.String())
 		}
 	}

@@ -28,6 +28,7 @@ func (v *View) CheckAcksOne(table *history.Table) {
 	var expiry int64 // records that were acknowledged before it may be lost
 	switch {
 	case f.Kind == chaos.SlowLink && f.Params.BytesPerSecond == 0 && f.Params.Delay != nil && f.Params.Delay.Mean.D() < deliveryTime/2:
+	case f.Kind == chaos.BlockPort, f.Kind == chaos.HungDisk:
 	case f.Kind == chaos.Pause, f.Kind == chaos.Isolate && !f.Params.Clients:
 		if f.For.D() >= session-kafkaHeartbeatInterval {
 			expiry = int64(f.At.D() + session + deliveryTime)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/internal/harness/outage"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
@@ -26,11 +27,7 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 	v.Ledger.Examined("needless-outage")
 	v.Ledger.Examined("leadership-taken")
 	end := clock.Time(v.Plan.Phases.FaultsEnd())
-	for _, o := range outage.Measure(v.Plan, table) {
-		if !o.Resumed {
-			v.violate("needless-outage", end, "%s", o)
-		}
-	}
+	ledBySuspect := map[history.Partition]bool{}
 	for _, p := range v.order {
 		last := v.byEpoch[epochKey{p, 0}].line
 		for epoch := range v.partitions[p].line.PartitionEpoch + 1 {
@@ -43,9 +40,19 @@ func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 			}
 			last = next.line
 		}
+		ledBySuspect[p] = slices.Contains(suspects, int(last.Leader))
 		slowLinks := !slices.ContainsFunc(faults, func(o chaos.Outcome) bool { return !o.Fault.Kind.OnLinks() })
 		if slowLinks && v.Plan.ResumeWithin.D() >= slowNodeTime && includesAny(last.ISR, sick) {
 			v.violate("needless-outage", end, "%s: writes still wait for node %d, whose links have been impaired since %v (ISR %v)", p, sick[0], from, last.ISR)
+		}
+	}
+	for _, o := range outage.Measure(v.Plan, table) {
+		switch {
+		case o.Resumed:
+		case o.Tail != nil && ledBySuspect[*o.Tail]:
+			v.Ledger.Excuse("needless-outage", oracle.UncopiedTail, o.Tail.String())
+		default:
+			v.violate("needless-outage", end, "%s", o)
 		}
 	}
 }

@@ -893,4 +893,10 @@ var found = []Bug{
 		Cause: "it was replaced while they were on their way to its followers",
 		Fixed: "controller: replace no leader early that has the only copy of a record",
 	},
+	{
+		Name:  "unreachable-leader-loses-acks-1",
+		Seen:  "a blocked port loses records with acks=1 that Kafka keeps",
+		Cause: "the demoted leader was replaced although it kept its session, and no follower had its last records",
+		Fixed: "controller: keep a demoted leader whose tail no follower has",
+	},
 }

@@ -13,7 +13,7 @@ import (
 const reportHeadStart = 2 * time.Second
 
 // Demote takes from the demoted nodes every leadership and ISR membership that a partition can do
-// without. It returns the verdicts with Leads updated.
+// without. It returns the verdicts with Leads and Uncopied updated.
 //
 // It must be repeated while nodes are demoted, because new topics and leaders that don't know of a
 // demotion add them again. Rejecting such an ISR change would be unsafe: a rejection promises that no
@@ -23,7 +23,7 @@ func (p *Plan) Demote(d Diagnosis) health.Verdicts {
 	verdicts := slices.Clone(d.Verdicts)
 	for i := range verdicts {
 		v := &verdicts[i]
-		if v.Leads = false; !v.Demoted {
+		if v.Leads, v.Uncopied = false, 0; !v.Demoted {
 			continue
 		}
 		for topic := range p.image().AllTopics() {
@@ -34,7 +34,11 @@ func (p *Plan) Demote(d Diagnosis) health.Verdicts {
 				if c := p.demotion(d, v, topic, int32(index)); c != nil {
 					p.commitOrSkip(topic, int32(index), c)
 				}
-				v.Leads = v.Leads || p.image().TopicByID(topic.ID).Partition(int32(index)).Leader == v.Node
+				if p.isLeader(v.Node, topic.ID, int32(index)) {
+					if v.Leads = true; d.isUncopied(v.Node, tailKey{topic.Name, int32(index)}) {
+						v.Uncopied++
+					}
+				}
 			}
 		}
 	}
@@ -53,8 +57,12 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, i
 	healthy, leads, isNew := nodeSet(d.healthy), partition.Leader == v.Node, slices.Contains(d.newlyDemoted, v.Node)
 	settings := p.topicConfig(topic.Name)
 	needed, others := min(int(settings.MinInsyncReplicas), len(partition.Replicas)), nodeSet(partition.ISR).where(healthy.has)
+	heirs := healthy
+	if leads && p.image().Brokers[v.Node].Is(metadata.AcksAlone) {
+		heirs, isNew = d.heirs(v.Node, tailKey{topic.Name, index}, healthy), slices.Contains(d.newHandovers, v.Node)
+	}
 	// A leader that no follower reaches may already have evicted them all. They are still eligible.
-	evicted := len(partition.ISR) == 1 && isNew && p.hasEligible(topic, partition, healthy.has)
+	evicted := len(partition.ISR) == 1 && isNew && p.hasEligible(topic, partition, heirs.has)
 	unfit := slices.Contains(d.unfit, v.Node)
 	replaceable := len(others) >= needed && (len(others) > 1 || leads || isNew) && (unfit || !overlaps(others, d.slowSync))
 	stuck := leads && unfit && (len(others) > 0 || evicted)
@@ -71,10 +79,7 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, i
 		return nil // Enough replicas are only on its side of the cut.
 	}
 	c := p.change(topic, partition)
-	successors := slices.DeleteFunc(slices.Clone(others), c.full)
-	if leads && p.image().Brokers[v.Node].Is(metadata.AcksAlone) {
-		successors = d.heirs(v.Node, tailKey{topic.Name, index}, successors)
-	}
+	successors := slices.DeleteFunc(slices.Clone(others.where(heirs.has)), c.full)
 	if near := successors.minus(d.cuts[v.Node]); len(near) > 0 {
 		successors = near // They lack the fewest records, and can still be followed by this node.
 	}

@@ -29,8 +29,10 @@ type Diagnosis struct {
 	// living lists the brokers that count, and cuts holds the failed links between them.
 	living nodeSet
 	cuts   cuts
-	// handovers holds the tails of the brokers whose lease is ending.
-	handovers map[int32]tails
+	// handovers holds the tails of the brokers whose lease is ending, and newHandovers lists those that
+	// reported them for the first time in the last step.
+	handovers    map[int32]tails
+	newHandovers []int32
 }
 
 // Next decides which brokers are demoted:
@@ -92,6 +94,9 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		}
 		if handover := e.Heartbeats[node].Handover; handover != nil {
 			next.handovers[node] = tailsOf(handover)
+			if d.handovers[node] == nil {
+				next.newHandovers = append(next.newHandovers, node)
+			}
 		}
 		if e.Heartbeats[node].SlowSync {
 			next.slowSync = append(next.slowSync, node)

@@ -57,16 +57,20 @@ func tailsOf(handover *health.Handover) tails {
 }
 
 // heirs returns the candidates that may replace a demoted leader with a lease. Those have every record that
-// it has acknowledged. If none has, and its fault keeps them from ever getting the records, all may:
-// a partition must not stay unavailable for as long as the fault lasts.
+// it has acknowledged. If none has, the partition waits as in Kafka, even for as long as the fault lasts.
 func (d Diagnosis) heirs(leader int32, key tailKey, candidates nodeSet) nodeSet {
 	reported, handsOver := d.handovers[leader]
 	if !handsOver {
 		return nil
 	}
-	copiedBy, hasTail := reported[key]
-	if complete := candidates.where(copiedBy.has); hasTail && (len(complete) > 0 || !slices.Contains(d.unfit, leader)) {
-		return complete
+	if copiedBy, hasTail := reported[key]; hasTail {
+		return candidates.where(copiedBy.has)
 	}
 	return candidates
+}
+
+// isUncopied reports whether a demoted leader has reported a tail that no healthy follower has.
+func (d Diagnosis) isUncopied(leader int32, key tailKey) bool {
+	copiedBy, hasTail := d.handovers[leader][key]
+	return hasTail && !overlaps(copiedBy, d.healthy)
 }

@@ -50,7 +50,7 @@ func TestLeaderWithALeaseIsReplacedByAFollowerThatHasItsTail(t *testing.T) {
 		"tail on its way":          {handover: handover(), wantLeader: 1},
 		"tail has arrived":         {handover: handover(3), wantLeader: 3},
 		"hangs, but has arrived":   {handover: handover(3), hangs: true, wantLeader: 3},
-		"tail can't arrive":        {handover: handover(), hangs: true, wantLeader: 2},
+		"tail can't arrive":        {handover: handover(), hangs: true, wantLeader: 1},
 	} {
 		w := newReviewedWorld(t, 3)
 		w.createOn(t, "t", 1, 2, 3)
@@ -58,6 +58,25 @@ func TestLeaderWithALeaseIsReplacedByAFollowerThatHasItsTail(t *testing.T) {
 		w.review(t, 5, healthReports{1: {StalledDir: "/data", SyncOnly: !c.hangs, Handover: c.handover}})
 		if got := w.image.Topic("t").Partition(0); got.Leader != c.wantLeader {
 			t.Errorf("%s: got %s, want leader %d", name, describe(got), c.wantLeader)
+		}
+	}
+}
+
+func TestUnreachableLeaderKeepsOnlyThePartitionsWithAnUncopiedTail(t *testing.T) {
+	for _, isr := range [][]int32{{1, 2, 3}, {1}} {
+		w := newReviewedWorld(t, 3)
+		for _, topic := range []string{"tail", "none"} {
+			w.createOn(t, topic, 1, 2, 3)
+			w.decide(t, func(p *Plan) { p.AlterPartition(w.alter(1, topic, isr...)) })
+		}
+		w.claim(t, 1, true)
+		reports := healthReports{2: misses(1), 3: misses(1)}
+		w.review(t, 5, reports)
+		reports[1] = health.Report{Handover: &health.Handover{Tails: []health.Tail{{Topic: "tail"}}}}
+		w.review(t, 5, reports)
+		kept, moved := w.image.Topic("tail").Partition(0), w.image.Topic("none").Partition(0)
+		if uncopied := w.Verdicts.Of(1).Uncopied; kept.Leader != 1 || moved.Leader != 2 || uncopied != 1 {
+			t.Errorf("ISR %v: got %s and %s with %d uncopied tails, want leaders 1 and 2 with one", isr, describe(kept), describe(moved), uncopied)
 		}
 	}
 }

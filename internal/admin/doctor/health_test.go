@@ -17,6 +17,16 @@ func TestDemotedNodeIsNamedWithItsReason(t *testing.T) {
 	}
 }
 
+func TestWaitForAnUncopiedTailIsExplained(t *testing.T) {
+	c := &Cluster{Nodes: []Node{{ID: 2}}, Verdicts: health.Verdicts{{Node: 2, Reason: health.Unreachable, Demoted: true, Leads: true, Uncopied: 3}}}
+	got := fmt.Sprint(unhealthyNodes(c))
+	for _, want := range []string{"3 of its partitions", "acks=1", "To lose the records", "stop node 2"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
+		}
+	}
+}
+
 func TestNodeThatMayBeRunningIsNotCalledDown(t *testing.T) {
 	for want, test := range map[string]struct {
 		node   Node

@@ -250,7 +250,7 @@ func limitChecks() []Check {
 		{"needless-outage", planned((*chaos.Plan).ElectsWithoutDownNode),
 			"While one node stays down, a partition has no leader although its last in-sync replicas run, or does not accept a canary's writes although its settings allow them. Or service does not resume during a lasting fault."},
 		{"needless-loss", nil,
-			"A record with acks=1 is lost although its leader's session did not expire, or was acknowledged after that. This is checked in plans with resume_within and one pause, isolation or slow link."},
+			"A record with acks=1 is lost although its leader's session did not expire, or was acknowledged after that. This is checked in plans with resume_within and one pause, isolation, slow link, blocked port or hung disk."},
 		{"reads-unbounded", func(r *Run) bool { return r.Plan.DiskBounds.ReadBytes > 0 },
 			"A start, a truncation or a fetch read more from outside the page cache than the plan's `disk_bounds` allow."},
 		{"writes-held-up", nil,

@@ -33,6 +33,8 @@ type Outage struct {
 	Subject  string        // the partition or client
 	Longest  time.Duration // without a success
 	Resumed  bool          // it had a success after the plan's resume_within
+	// Tail is the stream's partition if that may wait for its leader (see [tails]), and otherwise nil.
+	Tail *history.Partition
 }
 
 // String describes an outage that has not ended.
@@ -49,7 +51,8 @@ func Measure(plan *chaos.Plan, table *history.Table) (all []Outage) {
 	if !ok || due >= end {
 		return nil
 	}
-	streams := successes(plan, table)
+	streams, partitions := successes(plan, table)
+	waiting := tails(plan, table)
 	for _, activity := range activities {
 		for _, subject := range slices.Sorted(maps.Keys(streams[activity])) {
 			last, longest := int64(from), int64(0)
@@ -58,7 +61,11 @@ func Measure(plan *chaos.Plan, table *history.Table) (all []Outage) {
 					last, longest = at, max(longest, at-last)
 				}
 			}
-			all = append(all, Outage{activity, subject, time.Duration(max(longest, end-last)), last >= due})
+			o := Outage{Activity: activity, Subject: subject, Longest: time.Duration(max(longest, end-last)), Resumed: last >= due}
+			if p, ok := partitions[subject]; ok && waiting[p] {
+				o.Tail = &p
+			}
+			all = append(all, o)
 		}
 	}
 	return all
@@ -90,23 +97,29 @@ func ShortestWriteGap(all []Outage) (gap time.Duration, ok bool) {
 	return gap, ok
 }
 
-// successes returns the times at which operations succeeded, by activity and subject.
-func successes(plan *chaos.Plan, table *history.Table) map[Activity]map[string][]int64 {
+// successes returns the times at which operations succeeded, by activity and subject, and the partition
+// of each subject that has one.
+func successes(plan *chaos.Plan, table *history.Table) (map[Activity]map[string][]int64, map[string]history.Partition) {
 	streams := map[Activity]map[string][]int64{Writes: {}, Reads: {}, Commits: {}, Transactions: {}}
+	partitions := map[string]history.Partition{}
 	add := func(a Activity, subject string, at int64) { streams[a][subject] = append(streams[a][subject], at) }
 	hasCanary := func(p history.Partition) bool {
 		return slices.ContainsFunc(plan.Side.Canaries, func(c chaos.Canary) bool { return slices.Contains(c.Topics, p.Topic) })
 	}
 	for _, s := range table.Sends {
 		if p, _ := s.Place(); s.Acknowledged() && s.Acks == history.AcksAll && hasCanary(p) {
-			add(Writes, "to "+p.String(), s.Done)
+			subject := "to " + p.String()
+			partitions[subject] = p
+			add(Writes, subject, s.Done)
 		}
 	}
 	for i := range plan.Consumers {
 		name := fmt.Sprint("consumer-", i+1)
 		for _, r := range table.Reads {
 			if r.Process == name && len(r.Values) > 0 && hasCanary(r.Partition) {
-				add(Reads, fmt.Sprintf("of %s by %s", r.Partition, name), r.Done)
+				subject := fmt.Sprintf("of %s by %s", r.Partition, name)
+				partitions[subject] = r.Partition
+				add(Reads, subject, r.Done)
 			}
 		}
 	}
@@ -121,5 +134,5 @@ func successes(plan *chaos.Plan, table *history.Table) map[Activity]map[string][
 			add(Transactions, "of "+client, x.Done)
 		}
 	}
-	return streams
+	return streams, partitions
 }

@@ -92,6 +92,8 @@ type Verdict struct {
 	// if it still leads any.
 	Demoted bool `json:"demoted,omitempty"`
 	Leads   bool `json:"leads,omitempty"`
+	// Uncopied counts the partitions that it leads in which no healthy follower has its Tail.
+	Uncopied int `json:"uncopied,omitempty"`
 	// Demotions counts its recent demotions.
 	Demotions uint8 `json:"demotions,omitempty"`
 }
