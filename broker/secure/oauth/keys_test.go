@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,10 +32,11 @@ var unusableKeys = []string{
 func TestUnusableKeysAreSkipped(t *testing.T) {
 	first, second := newSigner(t, "1"), newSigner(t, "2")
 	unusable := strings.Join(unusableKeys, ",")
-	responses := make(chan string, 1)
-	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, <-responses) }))
+	var response atomic.Value
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, response.Load()) }))
 	defer provider.Close()
 	c := open(t, provider.URL, slog.New(slog.DiscardHandler))
+	c.pause = 0
 	for _, step := range []struct {
 		response string
 		replaces bool
@@ -49,7 +51,7 @@ func TestUnusableKeysAreSkipped(t *testing.T) {
 		{set(second) + strings.Repeat(" ", keysBytesMax), false, first},
 		{"\ufeff" + strings.Replace(set(second), `"use"`, `"x5c":["broken"],"use"`, 1), true, second},
 	} {
-		responses <- step.response
+		response.Store(step.response)
 		if _, err := c.refresh(); (err == nil) != step.replaces {
 			t.Errorf("response %.200s: got error %v, want keys replaced: %t", step.response, err, step.replaces)
 		}

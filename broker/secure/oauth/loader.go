@@ -23,8 +23,8 @@ const (
 	// keysTimeout limits a request for the key set.
 	keysTimeout = 10 * time.Second
 	// unknownKeyPause is the minimum time between two requests for the key set when tokens signed
-	// with unknown keys trigger them.
-	unknownKeyPause = 10 * time.Second
+	// with unknown keys trigger them. Their logins wait for it, so it is well below clients' timeouts.
+	unknownKeyPause = 2 * time.Second
 	// After a failure, the pause before the next request doubles from retryMin to retryMax.
 	retryMin, retryMax = 250 * time.Millisecond, 5 * time.Second
 	// failureLogPause limits how often repeated failures are logged.
@@ -39,6 +39,7 @@ type loader struct {
 	settings config.OAuth
 	client   *http.Client
 	logger   *slog.Logger
+	pause    time.Duration // unknownKeyPause, or 0 for a file
 
 	refreshes singleflight.Group
 
@@ -46,6 +47,7 @@ type loader struct {
 	keys        keySet        // nil until the first keys are loaded or inherited
 	failure     error         // of the last refresh
 	refreshedAt time.Time     // when the last refresh completed
+	completed   int           // the number of completed refreshes
 	refreshing  bool          // a refresh is in progress
 	timer       *time.Timer   // starts the next refresh; nil before start and after Stop
 	backoff     time.Duration // 0 unless the last refresh failed
@@ -78,22 +80,45 @@ func (l *loader) Stop() {
 
 // MissingKeys implements secure.KeyLoader.
 func (l *loader) MissingKeys() error {
-	keys, _, failure := l.state()
+	keys, failure := l.state()
 	if keys != nil {
 		return nil
 	}
 	return cmp.Or(failure, errNotLoaded)
 }
 
-// state returns the current keys and the error of the last refresh. mayRefresh reports whether a token
-// with an unknown key may wait for a refresh. It never waits for the retry of one that has failed.
-func (l *loader) state() (keys keySet, mayRefresh bool, failure error) {
+// state returns the current keys and the error of the last refresh.
+func (l *loader) state() (keys keySet, failure error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.refreshing {
-		return l.keys, l.failure == nil, l.failure
+	return l.keys, l.failure
+}
+
+// await returns once the keys satisfy suffice, or have been loaded by a request that began after the
+// call. Only such a request shows that the provider lacks a key. Concurrent callers share it. await
+// never waits for the retry of a failed request, and returns its error instead.
+func (l *loader) await(suffice func(keySet) bool) error {
+	for needed := 0; ; {
+		l.mu.Lock()
+		keys, failure, completed, refreshing := l.keys, l.failure, l.completed, l.refreshing
+		pause := l.pause - time.Since(l.refreshedAt)
+		l.mu.Unlock()
+		if needed == 0 {
+			if needed = completed + 1; refreshing {
+				needed++
+			}
+		}
+		switch {
+		case suffice(keys):
+			return nil
+		case completed >= needed, failure != nil && (refreshing || pause > 0):
+			return failure
+		case pause > 0 && !refreshing:
+			time.Sleep(pause)
+		default:
+			_, _ = l.refresh() // the next round reads the result
+		}
 	}
-	return l.keys, time.Since(l.refreshedAt) > unknownKeyPause, l.failure
 }
 
 // refresh reloads the keys. Concurrent callers share one request. After an error, the old keys
@@ -123,6 +148,7 @@ func (l *loader) finishRefresh(keys keySet, skipped, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.refreshing, l.refreshedAt, l.failure = false, time.Now(), err
+	l.completed++
 	next := l.interval()
 	if err == nil {
 		l.keys, l.backoff, l.warnedAt = keys, 0, time.Time{}

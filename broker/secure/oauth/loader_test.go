@@ -90,3 +90,30 @@ func TestTokensAreNotCalledInvalidWhileTheProviderIsDown(t *testing.T) {
 		}
 	})
 }
+
+func TestUnknownKeysWaitForTheNextPermittedReload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		known, published, unknown := newSigner(t, "1"), newSigner(t, "2"), newSigner(t, "3")
+		c, provider := startWithProvider(t)
+		provider.serve(set(known), retryMin)
+		provider.serve(set(known, published), 0)
+		var logins sync.WaitGroup
+		for range 20 {
+			valid, invalid := published.token(nil), unknown.token(nil)
+			logins.Go(func() {
+				if _, err := c.Check(valid); err != nil {
+					t.Errorf("a token of a newly published key got error %v", err)
+				}
+			})
+			logins.Go(func() {
+				if _, err := c.Check(invalid); err == nil || errors.Is(err, sasl.ErrUnverifiable) {
+					t.Errorf("a token of an unknown key got error %v, want a rejection", err)
+				}
+			})
+		}
+		logins.Wait()
+		if provider.requests != 1 {
+			t.Errorf("the provider got %d requests, want 1", provider.requests)
+		}
+	})
+}

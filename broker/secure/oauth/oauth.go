@@ -26,7 +26,8 @@ var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", 
 // checker implements secure.TokenChecker and secure.KeyLoader.
 type checker struct {
 	loader
-	parser *jwt.Parser
+	parser    *jwt.Parser
+	validator *jwt.Validator
 }
 
 var _ secure.KeyLoader = (*checker)(nil)
@@ -46,7 +47,7 @@ func Open(settings config.OAuth, logger *slog.Logger) (secure.TokenChecker, erro
 		return nil, fmt.Errorf("sasl.jaas.config of OAUTHBEARER: %w", err)
 	}
 	client := &http.Client{Transport: transport, Timeout: keysTimeout}
-	c := &checker{loader: loader{settings: settings, client: client, logger: logger}, parser: jwt.NewParser(options...)}
+	c := &checker{loader: loader{settings: settings, client: client, logger: logger}, parser: jwt.NewParser(options...), validator: jwt.NewValidator(options...)}
 	source, err := url.Parse(settings.KeysURL)
 	if err != nil || source.Scheme != "file" && source.Scheme != "https" && source.Scheme != "http" {
 		return nil, errors.New("sasl.oauthbearer.jwks.endpoint.url must start with https:// or file://")
@@ -55,6 +56,8 @@ func Open(settings config.OAuth, logger *slog.Logger) (secure.TokenChecker, erro
 		if _, err := c.refresh(); err != nil {
 			return nil, err
 		}
+	} else {
+		c.pause = unknownKeyPause
 	}
 	return c, nil
 }
@@ -63,7 +66,7 @@ func Open(settings config.OAuth, logger *slog.Logger) (secure.TokenChecker, erro
 func (c *checker) Start(before secure.TokenChecker) {
 	var inherited keySet
 	if old, ok := before.(*checker); ok {
-		inherited, _, _ = old.state()
+		inherited, _ = old.state()
 	}
 	c.start(inherited)
 }
@@ -103,12 +106,13 @@ func (c *checker) Check(token string) (*sasl.Identity, error) {
 // key returns the keys that may have signed a token, and reloads the key set if it has none. While the
 // key set can't be loaded, an unknown key may be a new one, so its token does not count as invalid.
 func (c *checker) key(token *jwt.Token) (any, error) {
-	keys, mayRefresh, failure := c.state()
-	found := keys.candidates(token)
-	if len(found) == 0 && mayRefresh {
-		keys, failure = c.refresh()
+	// A token that no key can make valid, such as one for another listener's provider, waits for none.
+	invalid := c.validator.Validate(token.Claims)
+	var found []jwt.VerificationKey
+	failure := c.await(func(keys keySet) bool {
 		found = keys.candidates(token)
-	}
+		return len(found) > 0 || invalid != nil
+	})
 	switch {
 	case len(found) > 0:
 		return jwt.VerificationKeySet{Keys: found}, nil
