@@ -9,7 +9,7 @@ import (
 const (
 	// NameBytesMax is the length of the longest string in Kafka's protocol. A longer name could be
 	// authorized as one name, and then be truncated to another. Names in paths and queries are
-	// shorter because of headerBytesMax.
+	// shorter because of urlBytesMax.
 	NameBytesMax = math.MaxInt16
 	// elementsMax limits the array elements and object members of a body, in total. An element of
 	// three bytes can decode to a struct of hundreds.

@@ -21,7 +21,8 @@ import (
 // the port can connect. A handler that needs longer for a response extends its deadline with
 // http.ResponseController.
 const (
-	headerBytesMax = 16 << 10
+	headerBytesMax = 64 << 10 // enough for a token with 500 groups
+	urlBytesMax    = 16 << 10
 	readTimeout    = 10 * time.Second
 	writeTimeout   = time.Minute
 	idleTimeout    = 2 * time.Minute
@@ -43,12 +44,22 @@ type Server struct {
 func Serve(listener net.Listener, handler http.Handler, connectionsMax int, logger *slog.Logger) *Server {
 	s := &Server{done: make(chan error, 1)}
 	s.http = http.Server{
-		Handler: handler, ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
+		Handler: limitURL(handler), ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerBytesMax,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 	}
 	go func() { s.done <- s.http.Serve(limit(listener, connectionsMax)) }()
 	return s
+}
+
+func limitURL(handler http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if len(r.RequestURI) > urlBytesMax {
+			http.Error(w, "The URL is too long.", http.StatusRequestURITooLong)
+			return
+		}
+		handler.ServeHTTP(w, r)
+	}
 }
 
 // Close closes the listener and all connections.
