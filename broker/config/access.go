@@ -18,13 +18,13 @@ const standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthori
 
 var accessKeys = table(func(a *Access) []Key {
 	return []Key{
-		{Name: "authorizer.class.name", Field: &a.Authorizer, Type: String, Default: "", Rule: oneOf("", standardAuthorizer), Importance: Low, Agreement: Own,
+		{Name: "authorizer.class.name", Field: &a.Authorizer, Type: String, Default: "", Rule: oneOf("", standardAuthorizer), Importance: Low, Agreement: OfAccess,
 			Doc: "Set to Kafka's StandardAuthorizer class name to enable ACLs. If it is empty, every client that can connect may do everything."},
-		{Name: "super.users", Field: &a.SuperUsers, Type: String, Default: "", Rule: principals, Importance: Medium, Agreement: Own, WhenSet: true,
+		{Name: "super.users", Field: &a.SuperUsers, Type: String, Default: "", Rule: principals, Importance: Medium, Agreement: OfAccess, WhenSet: true,
 			Doc: "Principals that are allowed every operation, separated by semicolons. The nodes' own principal must be one of them."},
-		{Name: "allow.everyone.if.no.acl.found", Field: &a.AllowUnlisted, Type: Boolean, Default: "false", Importance: Medium, Agreement: Own, WhenSet: true,
+		{Name: "allow.everyone.if.no.acl.found", Field: &a.AllowUnlisted, Type: Boolean, Default: "false", Importance: Medium, Agreement: OfAccess, WhenSet: true,
 			Doc: "Allows every user all operations on resources that have no ACLs."},
-		{Name: "acl.stale.max.ms", Field: &a.StaleMax, Never: true, Type: Long, Default: "-1", Importance: Low, Agreement: Own, WhenSet: true,
+		{Name: "acl.stale.max.ms", Field: &a.StaleMax, Never: true, Type: Long, Default: "-1", Importance: Low, Agreement: OfAccess, WhenSet: true,
 			Doc: "How long a node that cannot reach the active controller keeps using its current ACLs. After that, it closes the connections of all but super users. A negative value means no limit, as in Kafka."},
 	}
 })

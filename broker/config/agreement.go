@@ -20,6 +20,9 @@ const (
 	// metadata when the cluster is bootstrapped. After that, only a request can change it, and the
 	// nodes' properties files have no effect on it.
 	OneValue
+	// OfAccess marks a key that decides who a user is or what they may do. Each node applies its own
+	// value, so a client can choose the node that permits the most.
+	OfAccess
 )
 
 // minInsync is the OneValue key that every cluster's metadata has.

@@ -24,7 +24,7 @@ type SASL struct {
 // saslKeys are the authentication keys. Each can be set per listener (see listenerKey).
 var saslKeys = table(func(s *SASL) []Key {
 	return []Key{
-		{Name: enabledMechanisms, Field: &s.Enabled, Type: List, Default: "GSSAPI", Importance: Medium, Agreement: Own, Dynamic: true, OneNode: true,
+		{Name: enabledMechanisms, Field: &s.Enabled, Type: List, Default: "GSSAPI", Importance: Medium, Agreement: OfAccess, Dynamic: true, OneNode: true,
 			Doc: "SASL mechanisms that clients can use: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. Kafka's default, GSSAPI, is not supported, so a SASL listener requires this key."},
 		{Name: "sasl.server.max.receive.size", Field: &s.RequestBytesMax, Type: Int, Default: "524288", Rule: atLeast(1), Importance: Medium, Agreement: Own,
 			Doc: "Largest request accepted from a client that has not authenticated yet."},
@@ -47,7 +47,7 @@ type Mechanism struct {
 // mechanismKeys can be set per listener and mechanism.
 var mechanismKeys = table(func(m *Mechanism) []Key {
 	return []Key{
-		{Name: "connections.max.reauth.ms", Field: &m.SessionMax, Type: Long, Default: "0", Importance: Medium, Agreement: Own,
+		{Name: "connections.max.reauth.ms", Field: &m.SessionMax, Type: Long, Default: "0", Importance: Medium, Agreement: OfAccess,
 			Doc: "Time after which a client must re-authenticate; 0 means no limit."},
 		{Name: "sasl.jaas.config", Type: Password, Null: true, Importance: Medium, Agreement: Own, Dynamic: true, OneNode: true,
 			Doc: "Users and passwords of a mechanism, in JAAS syntax. Set it as listener.name.NAME.MECHANISM.sasl.jaas.config, with both names in lower case."},
@@ -80,25 +80,25 @@ const GroupsClaim = "sasl.oauthbearer.groups.claim.name"
 // oauthKeys are the OAUTHBEARER keys. Each can be set per listener (see listenerKey).
 var oauthKeys = table(func(o *OAuth) []Key {
 	return []Key{
-		{Name: "sasl.oauthbearer.jwks.endpoint.url", Field: &o.KeysURL, Type: String, Null: true, Importance: Medium, Agreement: Own,
+		{Name: "sasl.oauthbearer.jwks.endpoint.url", Field: &o.KeysURL, Type: String, Null: true, Importance: Medium, Agreement: OfAccess,
 			Doc: "URL of the JSON Web Key Set with the keys that sign OAUTHBEARER tokens: https://… or file:///…"},
 		{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Field: &o.KeysRefresh, Type: Long, Default: "3600000", Rule: atLeast(1), Importance: Low, Agreement: Own,
 			Doc: "Interval at which the keys are reloaded. A token with an unknown key triggers an earlier reload."},
-		{Name: "sasl.oauthbearer.clock.skew.seconds", Field: &o.ClockSkew, Type: Int, Default: "30", Rule: atLeast(0), Importance: Low, Agreement: Own,
+		{Name: "sasl.oauthbearer.clock.skew.seconds", Field: &o.ClockSkew, Type: Int, Default: "30", Rule: atLeast(0), Importance: Low, Agreement: OfAccess,
 			Doc: "Allowed clock skew between this node and the token issuer."},
-		{Name: "sasl.oauthbearer.expected.audience", Field: &o.Audience, Type: List, Default: "", Importance: Low, Agreement: Own,
+		{Name: "sasl.oauthbearer.expected.audience", Field: &o.Audience, Type: List, Default: "", Importance: Low, Agreement: OfAccess,
 			Doc: "Audiences of which a token must have at least one. Required, unless sasl.oauthbearer.allow.unverified.audience is true."},
-		{Name: "sasl.oauthbearer.allow.unverified.audience", Field: &o.AllowUnverifiedAudience, Type: Boolean, Default: "false", Importance: Medium, Agreement: Own, WhenSet: true,
+		{Name: "sasl.oauthbearer.allow.unverified.audience", Field: &o.AllowUnverifiedAudience, Type: Boolean, Default: "false", Importance: Medium, Agreement: OfAccess, WhenSet: true,
 			Doc: "Allows an empty sasl.oauthbearer.expected.audience. Tokens that were issued for other services can then log in."},
-		{Name: "sasl.oauthbearer.expected.issuer", Field: &o.Issuer, Type: String, Null: true, Importance: Low, Agreement: Own,
+		{Name: "sasl.oauthbearer.expected.issuer", Field: &o.Issuer, Type: String, Null: true, Importance: Low, Agreement: OfAccess,
 			Doc: "Issuer that a token must have. Required, unless sasl.oauthbearer.allow.unverified.issuer is true."},
-		{Name: "sasl.oauthbearer.allow.unverified.issuer", Field: &o.AllowUnverifiedIssuer, Type: Boolean, Default: "false", Importance: Medium, Agreement: Own, WhenSet: true,
+		{Name: "sasl.oauthbearer.allow.unverified.issuer", Field: &o.AllowUnverifiedIssuer, Type: Boolean, Default: "false", Importance: Medium, Agreement: OfAccess, WhenSet: true,
 			Doc: "Allows an empty sasl.oauthbearer.expected.issuer. Tokens of any issuer that uses the same keys can then log in."},
-		{Name: "sasl.oauthbearer.sub.claim.name", Field: &o.UserClaim, Type: String, Default: "sub", Importance: Low, Agreement: Own,
+		{Name: "sasl.oauthbearer.sub.claim.name", Field: &o.UserClaim, Type: String, Default: "sub", Importance: Low, Agreement: OfAccess,
 			Doc: "The token claim that holds the user name."},
-		{Name: "sasl.oauthbearer.sub.claim.fallback.name", Field: &o.FallbackUserClaim, Type: String, Default: "", Importance: Low, Agreement: Own, WhenSet: true,
+		{Name: "sasl.oauthbearer.sub.claim.fallback.name", Field: &o.FallbackUserClaim, Type: String, Default: "", Importance: Low, Agreement: OfAccess, WhenSet: true,
 			Doc: "The token claim that holds the user name if a token lacks sasl.oauthbearer.sub.claim.name, such as client_id for a service."},
-		{Name: GroupsClaim, Field: &o.GroupsClaim, Type: String, Default: "", Importance: Medium, Agreement: Own, WhenSet: true,
+		{Name: GroupsClaim, Field: &o.GroupsClaim, Type: String, Default: "", Importance: Medium, Agreement: OfAccess, WhenSet: true,
 			Doc: "The token claim that holds the user's groups or roles, such as groups or realm_access.roles. They match Group: principals in ACLs and super.users. If it is empty, no client has groups."},
 	}
 })

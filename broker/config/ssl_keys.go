@@ -44,7 +44,7 @@ var sslKeys = table(func(t *TLS) []Key {
 			Doc: "The trusted certificates themselves, in PEM, instead of ssl.truststore.location."},
 		{Name: "ssl.truststore.type", Type: String, Default: "JKS", Rule: storeTypes, Importance: Medium, Agreement: Own, Dynamic: true, OneNode: true,
 			Doc: "No effect: the type is detected from the file's content."},
-		{Name: "ssl.client.auth", Field: &t.ClientAuth, Type: String, Default: "none", Rule: anyCaseOf("", "required", "requested", "none"), Importance: Medium, Agreement: Own, Dynamic: true, OneNode: true,
+		{Name: "ssl.client.auth", Field: &t.ClientAuth, Type: String, Default: "none", Rule: anyCaseOf("", "required", "requested", "none"), Importance: Medium, Agreement: OfAccess, Dynamic: true, OneNode: true,
 			Doc: "Whether clients must present a certificate. For a SASL_SSL listener, it applies only if it is set for that listener."},
 		{Name: "ssl.enabled.protocols", Field: &t.Protocols, Type: List, Default: "TLSv1.2,TLSv1.3", Rule: anyOf("TLSv1.2", "TLSv1.3", "TLSv1.1", "TLSv1", "SSLv3", "SSLv2Hello"), Importance: Medium, Agreement: Own, Dynamic: true, OneNode: true,
 			Doc: "TLS versions that are enabled. Versions before TLSv1.2 can be listed but stay disabled, as in Java 17."},
@@ -52,9 +52,9 @@ var sslKeys = table(func(t *TLS) []Key {
 			Doc: "Allowed cipher suites, by their standard names; all secure suites when empty. The TLSv1.3 suites can only be enabled or disabled together. Suites that only Java implements are skipped with a warning."},
 		{Name: "ssl.endpoint.identification.algorithm", Field: &t.EndpointIdentification, Type: String, Default: "https", Importance: Low, Agreement: Own, Dynamic: true, OneNode: true,
 			Doc: "With https, another node's certificate must match the host that is dialed. If empty, any trusted certificate is accepted."},
-		{Name: "ssl.principal.mapping.rules", Field: &t.PrincipalRules, Type: String, Default: "DEFAULT", Importance: Low, Agreement: Own,
+		{Name: "ssl.principal.mapping.rules", Field: &t.PrincipalRules, Type: String, Default: "DEFAULT", Importance: Low, Agreement: OfAccess,
 			Doc: "Rules that map the subject of a client certificate to a user name: RULE:PATTERN/REPLACEMENT/[LU], or DEFAULT for the unchanged subject. The first matching rule applies."},
-		{Name: "ssl.principal.legacy.names.enable", Field: &t.LegacyNames, Type: Boolean, Default: "true", Importance: Low, Agreement: Own, WhenSet: true,
+		{Name: "ssl.principal.legacy.names.enable", Field: &t.LegacyNames, Type: Boolean, Default: "true", Importance: Low, Agreement: OfAccess, WhenSet: true,
 			Doc: "Earlier releases spelled some certificate subjects differently from Java. If true, ACLs, super.users, quotas and mapping rules in that spelling apply too. Not one of Kafka's keys."},
 	}
 })

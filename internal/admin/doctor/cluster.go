@@ -57,6 +57,8 @@ type Node struct {
 	// Unreachable is set if the node is registered as running but does not respond. Down is set
 	// too.
 	Unreachable bool
+	// Hidden lists the keys whose values the node does not show.
+	Hidden []string
 	// Responds is set if the node is fenced but responds at its address, and Silent if that request
 	// timed out. Down is set too.
 	Responds, Silent bool

@@ -18,6 +18,9 @@ func downNodes(c *Cluster) (found []Finding) {
 	for _, n := range c.Nodes {
 		switch {
 		case !n.Down || n.NoBroker || c.Verdicts.Of(n.ID).Reason != "":
+		case n.Unreachable && n.Responds:
+			found = append(found, Finding{Warning, fmt.Sprintf("node %d responds at %s, but not to a request that needs a login", n.ID, n.Address),
+				"Read its /readyz and its log. A node closes logins with a token while it can't load the identity provider's signing keys"})
 		case n.Unreachable:
 			found = append(found, Finding{Warning, fmt.Sprintf("node %d is registered as running, but does not respond at %s", n.ID, n.Address),
 				"Check its process and log, the network, and its advertised.listeners"})
@@ -144,17 +147,28 @@ func certificates(c *Cluster) (found []Finding) {
 	return found
 }
 
-// inconsistentSettings reports broker settings that differ between nodes. It only checks keys for
-// which the partition leader's value applies, because clients then see different behaviour after
-// each leader change.
+// inconsistentSettings reports broker settings that differ between nodes. It checks the keys for which
+// the partition leader's value applies, because clients then see different behaviour after each
+// leader change, and those that decide about access.
 func inconsistentSettings(c *Cluster) (found []Finding) {
-	for _, k := range config.Keys(config.ScopeBroker) {
-		if k.Agreement != config.OfLeader || k.Type == config.Password {
+	names := map[string]bool{}
+	for _, n := range c.Nodes {
+		for name := range n.Settings {
+			names[name] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		k := config.Lookup(config.ScopeBroker, name)
+		if k == nil || k.Agreement != config.OfLeader && k.Agreement != config.OfAccess || k.Type == config.Password {
 			continue
 		}
 		byValue := map[string][]int32{}
 		for _, n := range c.Nodes {
-			if value, found := n.Settings[k.Name]; found {
+			value, known := n.Settings[name]
+			if k.Agreement == config.OfAccess {
+				value, known = n.accessSetting(name)
+			}
+			if known {
 				byValue[value] = append(byValue[value], n.ID)
 			}
 		}
@@ -166,7 +180,7 @@ func inconsistentSettings(c *Cluster) (found []Finding) {
 			each = append(each, fmt.Sprintf("%q on %s", value, nodes(byValue[value])))
 		}
 		remedy := "Set the same value in all configuration files, and restart the nodes that you change"
-		if k.Dynamic {
+		if k.Dynamic && !k.OneNode {
 			remedy = fmt.Sprintf("Set it for all nodes: odradek config --alter --entity-type brokers --entity-default --add-config %s=VALUE", k.Name)
 		}
 		found = append(found, Finding{Warning, fmt.Sprintf("nodes have different values of %s: %s", k.Name, strings.Join(each, ", ")), remedy})

@@ -243,6 +243,9 @@ func (e *examination) settings(ctx context.Context, node *doctor.Node) error {
 	node.Settings, node.Ignored = map[string]string{}, map[string]string{}
 	for _, r := range resources {
 		for _, c := range r.Configs {
+			if c.IsSensitive {
+				node.Hidden = append(node.Hidden, c.Name)
+			}
 			if c.Value == nil {
 				continue
 			}

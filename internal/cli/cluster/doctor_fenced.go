@@ -15,14 +15,14 @@ import (
 // fencedProbeTimeout is how long a fenced node may take to respond.
 const fencedProbeTimeout = 2 * time.Second
 
-// probeFenced finds out which fenced nodes are running. The metadata does not show that.
+// probeFenced finds out which fenced or unreachable nodes are running. The metadata does not show that.
 func (e *examination) probeFenced(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, fencedProbeTimeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
 	var probes sync.WaitGroup
 	for i := range e.snapshot.Nodes {
-		if n := &e.snapshot.Nodes[i]; n.Down && !n.Unreachable && !n.NoBroker {
+		if n := &e.snapshot.Nodes[i]; n.Down && !n.NoBroker {
 			probes.Go(func() {
 				n.Responds = e.responds(ctx, n.Address)
 				n.Silent = !n.Responds && !time.Now().Before(deadline)
