@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/internal/base/passing"
 	"odradek/internal/mirror/stall"
 )
@@ -95,7 +97,7 @@ func (l *Link) syncACLs(ctx context.Context, topics []string, rejected rejectedR
 		state.lock = (targetOpen || !known) && !sourceOpen
 		plan = planACLs(state)
 	}
-	l.reportACLs(describeUncopied(state, plan))
+	l.reportACLs(append(describeUncopied(state, plan), l.describeInertDenials(ctx, plan)...))
 	return l.applyACLs(ctx, state, plan, rejected)
 }
 
@@ -255,6 +257,25 @@ func describeUncopied(state aclState, plan aclPlan) (lines []string) {
 			reason += " (the target has the same ACL: remove it there if an earlier release of the mirror copied it and it is not wanted)"
 		}
 		lines = append(lines, fmt.Sprintf("an ACL is %s: %s: %s", verb, r, reason))
+	}
+	return lines
+}
+
+// describeInertDenials returns a message for each copied DENY for a group that may restrict no client
+// of the target.
+func (l *Link) describeInertDenials(ctx context.Context, plan aclPlan) (lines []string) {
+	denials := slices.DeleteFunc(sortedRules(plan.managed), func(r rule) bool { return !r.denies() || !strings.HasPrefix(r.principal, "Group:") })
+	if len(denials) == 0 {
+		return nil
+	}
+	settings, _ := brokerSettings(ctx, l.target) // the message also holds if they can't be read
+	for _, c := range settings {
+		if strings.HasSuffix(c.Key, config.GroupsClaim) && (c.Sensitive || strings.TrimSpace(c.MaybeValue()) != "") {
+			return nil
+		}
+	}
+	for _, r := range denials {
+		lines = append(lines, fmt.Sprintf("a copied ACL restricts no client unless the target sets %s: %s", config.GroupsClaim, r))
 	}
 	return lines
 }

@@ -168,3 +168,17 @@ func TestCatchUpFailsIfTheTargetKeepsDenyingWrites(t *testing.T) {
 		}
 	})
 }
+
+func TestGroupDenialIsReportedIfTheTargetReadsNoGroups(t *testing.T) {
+	t.Parallel()
+	for claim, want := range map[string]bool{"": true, "groups": false} {
+		synctest.Test(t, func(t *testing.T) {
+			source := startAuthorizing(t, brokertest.Topic("orders", 1))
+			target := startAuthorizing(t, brokertest.Set("sasl.oauthbearer.groups.claim.name", claim))
+			source.grant(kadm.NewACLs().Deny("Group:guests").DenyHosts("*").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral).Topics("orders"))
+			if notes := mirrorOnce(t, source, target, "orders"); strings.Contains(notes, "Group:guests") != want {
+				t.Errorf("with the claim %q: got the notes %q, want a warning: %t", claim, notes, want)
+			}
+		})
+	}
+}

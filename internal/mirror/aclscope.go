@@ -121,15 +121,21 @@ func (l *Link) groupUsage(ctx context.Context, client *kgo.Client, mirrored map[
 // the key only if it is set, and hides its value, so a hidden value counts as true. known is false
 // if the broker configuration can't be read.
 func allowsUnlisted(ctx context.Context, admin *kadm.Client) (allows, known bool) {
+	settings, known := brokerSettings(ctx, admin)
+	return slices.ContainsFunc(settings, func(c kadm.Config) bool {
+		return c.Key == "allow.everyone.if.no.acl.found" && !strings.EqualFold(c.MaybeValue(), "false")
+	}), known
+}
+
+// brokerSettings returns the settings of one of a cluster's brokers, if they can be read.
+func brokerSettings(ctx context.Context, admin *kadm.Client) (settings []kadm.Config, known bool) {
 	brokers, err := admin.ListBrokers(ctx)
 	if err != nil || len(brokers) == 0 {
-		return false, false
+		return nil, false
 	}
 	described, err := admin.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
 	if err != nil || len(described) == 0 || described[0].Err != nil {
-		return false, false
+		return nil, false
 	}
-	return slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool {
-		return c.Key == "allow.everyone.if.no.acl.found" && !strings.EqualFold(c.MaybeValue(), "false")
-	}), true
+	return described[0].Configs, true
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,7 +97,13 @@ func TestSwitchWaitsForProducersWithIAMIdentities(t *testing.T) {
 			return &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte("{}")}
 		}})
 		iam := kgo.SASL(aws.Auth{AccessKey: "a", SecretKey: "s"}.AsManagedStreamingIAMMechanism())
-		link, err := mirror.Open(t.Context(), mirror.Options{Source: m.source.options(iam), Target: m.target.options(), Selection: selection(t, ".*")})
+		var named atomic.Bool
+		tell := func(text string) {
+			if strings.Contains(text, "still writing to orders") {
+				named.Store(true)
+			}
+		}
+		link, err := mirror.Open(t.Context(), mirror.Options{Source: m.source.options(iam), Target: m.target.options(), Selection: selection(t, ".*"), Tell: tell})
 		testutil.Must(t, err)
 		defer link.Close()
 		s, err := link.PlanSwitch(t.Context(), mirror.SwitchOptions{Wait: time.Second})
@@ -122,6 +129,9 @@ func TestSwitchWaitsForProducersWithIAMIdentities(t *testing.T) {
 		}
 		wantSame(t, m.source, m.target, "orders", 1)
 		m.source.expectACLs()
+		if !named.Load() {
+			t.Error("the switch did not name the topic for which it waited")
+		}
 	})
 }
 

@@ -240,6 +240,7 @@ func (s *Switch) drain(ctx context.Context) error {
 			return fmt.Errorf("after %v, the source still has open transactions or unreplicated records in %s (use --wait to wait longer)",
 				s.stallLimit(), summarize(state.unsettled))
 		case !settled || !maps.Equal(previous, state.ends):
+			s.reportWrites(previous, state)
 			previous, caughtUp = state.ends, false
 			if !pause.For(ctx, s.quietTime) {
 				return ctx.Err()
@@ -253,6 +254,17 @@ func (s *Switch) drain(ctx context.Context) error {
 			}
 			caughtUp, settledAt = true, time.Now()
 		}
+	}
+}
+
+// reportWrites names what keeps a drain waiting, because only the operator may be able to stop it.
+func (s *Switch) reportWrites(previous offsetSet, state sourceState) {
+	before, now := previous.sums(), state.ends.sums()
+	maps.DeleteFunc(now, func(topic string, sum int64) bool { return previous == nil || before[topic] == sum })
+	if len(now) > 0 {
+		s.link.notify("the switch is waiting: producers are still writing to %s at the source", summarize(slices.Sorted(maps.Keys(now))))
+	} else if previous != nil {
+		s.link.notify("the switch is waiting: the source has open transactions or unreplicated records in %s", summarize(state.unsettled))
 	}
 }
 
