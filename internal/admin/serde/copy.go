@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -22,8 +21,8 @@ type CopyResult struct {
 	Versions int `json:"versions"`
 }
 
-// Copy copies all subjects from one registry to another, with their version numbers, schema IDs and
-// configuration. It includes soft-deleted versions, because records may still refer to them. It
+// Copy copies all subjects from one registry to another, with their version numbers, schema IDs,
+// configuration and modes. It includes soft-deleted versions, because records may still refer to them. It
 // replaces no version at the target, and can be repeated after any failure.
 func Copy(ctx context.Context, source, target *Subjects, dryRun bool) (CopyResult, error) {
 	c := &copier{source: source, target: target, dryRun: dryRun, modes: map[string]string{}, CopyResult: CopyResult{Changes: []string{}, Problems: []string{}}}
@@ -33,20 +32,8 @@ func Copy(ctx context.Context, source, target *Subjects, dryRun bool) (CopyResul
 	}
 	c.Versions = len(theirs)
 	err = c.copyVersions(ctx, theirs)
-	subjects := map[string]bool{}
-	for _, v := range theirs {
-		subjects[v.Subject] = true
-	}
-	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
-		if err == nil {
-			err = c.tolerate("the mode of "+subject, c.endImport(ctx, subject))
-		}
-		if err == nil {
-			err = c.tolerate("the configuration of "+subject, c.copyConfig(ctx, subject))
-		}
-	}
 	if err == nil {
-		err = c.tolerate("the global configuration", c.copyConfig(ctx, ""))
+		err = c.copySettings(ctx, theirs)
 	}
 	return c.CopyResult, err
 }
@@ -54,6 +41,7 @@ func Copy(ctx context.Context, source, target *Subjects, dryRun bool) (CopyResul
 // storedVersion is a version of a subject, which may be soft-deleted.
 type storedVersion struct {
 	Registered
+	GUID    string `json:"guid"` // empty if the registry shows none
 	deleted bool
 }
 
@@ -61,7 +49,20 @@ func (v storedVersion) String() string {
 	return fmt.Sprintf("version %d of %s (ID %d)", v.Version, v.Subject, v.ID)
 }
 
-func (v storedVersion) path() string { return fmt.Sprintf("%s/%d", versionsPath(v.Subject), v.Version) }
+func (v storedVersion) path() string { return versionPath(v.Subject, v.Version) }
+
+func versionPath(subject string, number int) string {
+	return fmt.Sprintf("%s/%d", versionsPath(subject), number)
+}
+
+// qualifiedID returns the ID with its context, because each context has its own IDs.
+func (v storedVersion) qualifiedID() string { return fmt.Sprint(contextOf(v.Subject), v.ID) }
+
+func (s *Subjects) stored(ctx context.Context, subject string, number int) (v storedVersion, err error) {
+	err = s.call(ctx, http.MethodGet, versionPath(subject, number)+withDeleted, "", &v)
+	v.Subject, v.Type = subject, cmp.Or(v.Type, "AVRO")
+	return v, err
+}
 
 const withDeleted = "?deleted=true"
 
@@ -82,11 +83,11 @@ func (s *Subjects) allVersions(ctx context.Context) (all []storedVersion, err er
 			return nil, fmt.Errorf("subject %s: %w", name, err)
 		}
 		for _, number := range numbers {
-			v := storedVersion{Registered{Subject: name, Version: number}, !slices.Contains(active, number)}
-			if v.Registered, err = s.fetch(ctx, http.MethodGet, v.path()+withDeleted, ""); err != nil {
+			v, err := s.stored(ctx, name, number)
+			if err != nil {
 				return nil, fmt.Errorf("version %d of %s: %w", number, name, err)
 			}
-			v.Subject = name
+			v.deleted = !slices.Contains(active, number)
 			all = append(all, v)
 		}
 	}
@@ -134,31 +135,53 @@ func (c *copier) copyVersions(ctx context.Context, theirs []storedVersion) error
 	if err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
-	existing := map[string]storedVersion{}
+	existing, byID := map[string]storedVersion{}, map[string]storedVersion{}
 	for _, v := range ours {
-		existing[v.path()] = v
+		existing[v.path()], byID[v.qualifiedID()] = v, v
 	}
 	var missing, stale []storedVersion
+	different := map[string]bool{} // by path
 	for _, v := range theirs {
 		own, exists := existing[v.path()]
 		if !exists {
-			missing = append(missing, v)
-			continue
+			var taken bool
+			if own, taken = byID[v.qualifiedID()]; !taken {
+				missing = append(missing, v)
+				continue
+			}
 		}
 		switch same, err := c.isSame(ctx, v, own); {
 		case err != nil:
 			return fmt.Errorf("target: %v: %w", v, err)
 		case !same:
-			c.Problems = append(c.Problems, fmt.Sprintf("%v: the target has another schema or ID (%d) as this version", v, own.ID))
+			different[v.path()] = true
+			c.Problems = append(c.Problems, fmt.Sprintf("%v: the target has another schema or ID as %v", v, own))
+		case !exists:
+			missing = append(missing, v)
 		case own.deleted && !v.deleted:
 			c.Problems = append(c.Problems, fmt.Sprintf("%v: it is deleted at the target", v))
 		case v.deleted && !own.deleted:
 			stale = append(stale, v)
 		}
+		if exists && !different[v.path()] {
+			c.compareGUIDs(v, own)
+		}
 	}
+	c.addReferrers(different, theirs)
+	missing = slices.DeleteFunc(missing, func(v storedVersion) bool { return different[v.path()] })
 	imported, err := c.applyAll(missing, func(v storedVersion) error { return c.importVersion(ctx, v) })
 	if err != nil {
 		return err
+	}
+	for _, v := range imported {
+		if c.dryRun {
+			break
+		}
+		own, err := c.target.stored(ctx, v.Subject, v.Version)
+		if err := c.tolerate(v, err); err != nil {
+			return fmt.Errorf("target: %v: %w", v, err)
+		}
+		c.compareGUIDs(v, own)
 	}
 	stale = append(stale, slices.DeleteFunc(imported, func(v storedVersion) bool { return !v.deleted })...)
 	_, err = c.applyAll(stale, func(v storedVersion) error {
@@ -167,14 +190,37 @@ func (c *copier) copyVersions(ctx context.Context, theirs []storedVersion) error
 	return err
 }
 
+// compareGUIDs reports a copy that has another GUID, because records may name their schema by it.
+func (c *copier) compareGUIDs(theirs, ours storedVersion) {
+	if theirs.GUID != "" && ours.GUID != "" && theirs.GUID != ours.GUID {
+		c.Problems = append(c.Problems, fmt.Sprintf("%v: its GUID is %s at the source, but %s at the target", theirs, theirs.GUID, ours.GUID))
+	}
+}
+
+// addReferrers adds to different, and reports, the versions that refer to one in it, directly or not.
+// They would have another meaning at the target.
+func (c *copier) addReferrers(different map[string]bool, all []storedVersion) {
+	for known := 0; known < len(different); {
+		known = len(different)
+		for _, v := range all {
+			for _, r := range v.References {
+				if subject := r.SubjectFrom(v.Subject); different[versionPath(subject, r.Version)] && !different[v.path()] {
+					different[v.path()] = true
+					c.Problems = append(c.Problems, fmt.Sprintf("%v: it refers to version %d of %s, which differs at the target", v, r.Version, subject))
+				}
+			}
+		}
+	}
+}
+
 // isSame reports whether the target's version has the source's ID and schema. Registries format
 // schemas differently, so the target decides about texts that differ.
 func (c *copier) isSame(ctx context.Context, theirs, ours storedVersion) (bool, error) {
-	if theirs.ID != ours.ID || reflect.DeepEqual(theirs.Definition, ours.Definition) {
+	query := Registered{Definition: theirs.Definition, Metadata: theirs.Metadata, RuleSet: theirs.RuleSet}
+	if theirs.ID != ours.ID || reflect.DeepEqual(query, Registered{Definition: ours.Definition, Metadata: ours.Metadata, RuleSet: ours.RuleSet}) {
 		return theirs.ID == ours.ID, nil
 	}
-	query := Registered{Definition: theirs.Definition, Metadata: theirs.Metadata, RuleSet: theirs.RuleSet}
-	found, err := c.target.fetch(ctx, http.MethodPost, "/subjects/"+url.PathEscape(theirs.Subject)+withDeleted, requestBody(query))
+	found, err := c.target.fetch(ctx, http.MethodPost, "/subjects/"+url.PathEscape(ours.Subject)+withDeleted, requestBody(query))
 	if errors.As(err, new(*RegistryError)) {
 		return false, nil
 	}
@@ -204,30 +250,9 @@ func (c *copier) applyAll(pending []storedVersion, apply func(storedVersion) err
 	}
 }
 
-const importMode = "IMPORT"
-
-func modePath(subject string) string { return "/mode/" + url.PathEscape(subject) }
-
-// mode returns a subject's own mode, or "" if it inherits one.
-func (s *Subjects) mode(ctx context.Context, subject string) (string, error) {
-	var own struct{ Mode string }
-	if err := s.call(ctx, http.MethodGet, modePath(subject), "", &own); !IsNotFound(err) {
-		return own.Mode, err
-	}
-	return "", nil
-}
-
-func (c *copier) setMode(ctx context.Context, subject, mode string) error {
-	if mode == "" {
-		return c.send(ctx, http.MethodDelete, modePath(subject), "")
-	}
-	// Without force, IMPORT needs an empty subject, and erases its soft-deleted versions.
-	return c.send(ctx, http.MethodPut, modePath(subject)+"?force=true", requestBody(map[string]string{"mode": mode}))
-}
-
 func (c *copier) importVersion(ctx context.Context, v storedVersion) error {
 	if _, started := c.modes[v.Subject]; !started {
-		earlier, err := c.target.mode(ctx, v.Subject)
+		earlier, err := c.target.mode(ctx, settingPath("mode", v.Subject))
 		if err == nil {
 			err = c.setMode(ctx, v.Subject, importMode)
 		}
@@ -239,35 +264,4 @@ func (c *copier) importVersion(ctx context.Context, v storedVersion) error {
 	body := v.Registered
 	body.Subject = ""
 	return c.change(ctx, fmt.Sprint("import ", v), http.MethodPost, versionsPath(v.Subject), requestBody(body))
-}
-
-// endImport lets a subject accept new schemas again, also after an earlier copy was interrupted.
-func (c *copier) endImport(ctx context.Context, subject string) error {
-	if mode, err := c.target.mode(ctx, subject); mode != importMode {
-		return err
-	}
-	return c.setMode(ctx, subject, c.modes[subject])
-}
-
-// copyConfig sets the keys of a subject's configuration that differ at the target. The empty subject
-// stands for the global configuration.
-func (c *copier) copyConfig(ctx context.Context, subject string) error {
-	path := strings.TrimSuffix("/config/"+url.PathEscape(subject), "/")
-	var theirs, ours map[string]any
-	if err := c.source.call(ctx, http.MethodGet, path, "", &theirs); err != nil && !IsNotFound(err) {
-		return fmt.Errorf("source: %w", err)
-	}
-	if err := c.target.call(ctx, http.MethodGet, path, "", &ours); err != nil && !IsNotFound(err) {
-		return fmt.Errorf("target: %w", err)
-	}
-	maps.DeleteFunc(theirs, func(key string, value any) bool { return reflect.DeepEqual(ours[key], value) })
-	if len(theirs) == 0 {
-		return nil
-	}
-	if level, found := theirs["compatibilityLevel"]; found { // requests name it differently
-		delete(theirs, "compatibilityLevel")
-		theirs["compatibility"] = level
-	}
-	body := requestBody(theirs)
-	return c.change(ctx, fmt.Sprintf("configure %s with %s", cmp.Or(subject, "the registry"), body), http.MethodPut, path, body)
 }

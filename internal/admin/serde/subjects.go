@@ -23,8 +23,8 @@ type Registered struct {
 	Version int    `json:"version,omitempty"`
 	ID      int    `json:"id"`
 	Definition
-	Metadata map[string]any `json:"metadata,omitempty"`
-	RuleSet  map[string]any `json:"ruleSet,omitempty"`
+	Metadata map[string]any `json:"metadata,omitzero"`
+	RuleSet  map[string]any `json:"ruleSet,omitzero"`
 }
 
 // Latest is the version number that selects a subject's latest version.

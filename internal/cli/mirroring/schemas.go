@@ -49,7 +49,7 @@ func mirrorSchemasCommand() *cobra.Command {
 		}
 		result, err := serde.Copy(command.Context(), source, target, !execute)
 		if err == nil && len(result.Problems) > 0 {
-			err = fmt.Errorf("the target differs from the source in %d places", len(result.Problems))
+			err = cmdutil.ExitError{Code: 1, Message: fmt.Sprintf("the target differs from the source in %d places", len(result.Problems))}
 		}
 		if output == "json" {
 			return cmp.Or(err, json.NewEncoder(command.OutOrStdout()).Encode(result))
@@ -80,9 +80,12 @@ func openRegistry(command *cobra.Command, flag, file string) (*serde.Subjects, e
 	}), nil
 }
 
+const unlistedSettingsNote = "a registry can't list subjects and contexts that never had a version, so their configuration and modes are not copied: set them at the target"
+
 func printSchemaCopy(out io.Writer, result serde.CopyResult, executed, complete bool) (err error) {
 	printLabeled(out, "Change", result.Changes)
 	printLabeled(out, "Problem", result.Problems)
+	printLabeled(out, "Note", []string{unlistedSettingsNote})
 	switch {
 	case !complete:
 	case executed || len(result.Changes) == 0:

@@ -44,8 +44,8 @@ func TestCopyKeepsIDsAndCanBeRepeated(t *testing.T) {
 	copyWith := func(writesMax int, dryRun bool) (serde.CopyResult, error) {
 		return serde.Copy(t.Context(), source.subjects(0), target.subjects(writesMax), dryRun)
 	}
-	if plan, err := copyWith(0, true); err != nil || len(plan.Changes) != 8 || plan.Versions != 5 {
-		t.Fatalf("the dry run returned %+v and error %v, want five imports, a deletion and two configurations", plan, err)
+	if plan, err := copyWith(0, true); err != nil || len(plan.Changes) != 9 || plan.Versions != 5 {
+		t.Fatalf("the dry run returned %+v and error %v, want five imports, a deletion, two configurations and a mode", plan, err)
 	}
 	for writesMax := 1; ; writesMax++ {
 		result, err := copyWith(writesMax, false)
@@ -82,4 +82,57 @@ func TestCopyReplacesNoSchemaOfTheTarget(t *testing.T) {
 		t.Errorf("got the problems %q, want the conflicts of a and b", p)
 	}
 	target.run(step{"GET root /schemas/ids/1", "", 200, "string"}, step{"GET root /schemas/ids/2", "", 200, "bytes"}, step{"GET root /schemas/ids/3", "", 200, "null"}, register("b", "long"))
+}
+
+func TestCopyIncludesTheSettingsOfAllScopes(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	source.run(
+		step{"POST root /subjects/a/versions", `{"schema":"\"int\""}`, 200, ""},
+		step{"POST root /subjects/:.ctx:b/versions", `{"schema":"\"int\""}`, 200, ""},
+		step{"PUT root /config/:.__GLOBAL:", `{"compatibility":"FULL"}`, 200, ""},
+		step{"PUT root /config", `{"compatibility":"BACKWARD"}`, 200, ""},
+		step{"PUT root /config/:.ctx:", `{"compatibility":"NONE"}`, 200, ""},
+		step{"PUT root /config/nickname", `{"alias":"a"}`, 200, ""},
+		step{"PUT root /mode/:.ctx:", `{"mode":"READONLY"}`, 200, ""},
+	)
+	if result, err := serde.Copy(t.Context(), source.subjects(0), target.subjects(-1), false); err != nil || len(result.Problems) > 0 {
+		t.Fatalf("the copy returned %+v and error %v, want it complete", result, err)
+	}
+	target.run(
+		step{"GET root /config/:.__GLOBAL:", "", 200, "FULL"},
+		step{"GET root /config/a?defaultToGlobal=true", "", 200, "BACKWARD"},
+		step{"GET root /config/:.ctx:b?defaultToGlobal=true", "", 200, "NONE"},
+		step{"GET root /config/nickname", "", 200, `"alias":"a"`},
+		step{"GET root /mode/:.ctx:b?defaultToGlobal=true", "", 200, "READONLY"},
+		step{"PUT root /config/a", `{"compatibility":"FORWARD"}`, 200, ""},
+	)
+	for _, dryRun := range []bool{true, false} {
+		if result, err := serde.Copy(t.Context(), source.subjects(0), target.subjects(0), dryRun); err != nil || !strings.Contains(fmt.Sprint(result.Problems), "FORWARD") {
+			t.Errorf("the copy returned %+v and error %v, want a problem with the target's own level", result, err)
+		}
+	}
+}
+
+func TestCopyPlansNoImportThatConflicts(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	source.run(
+		step{"POST root /subjects/taken/versions", `{"schema":"\"int\""}`, 200, ""},
+		step{"POST root /subjects/lib/versions", `{"schema":"{\"type\":\"fixed\",\"name\":\"M\",\"size\":8}"}`, 200, ""},
+		step{"POST root /subjects/user/versions", `{"schema":"[\"null\",\"M\"]","references":[{"name":"M","subject":"lib","version":1}]}`, 200, ""},
+	)
+	target.run(step{"POST root /subjects/lib/versions", `{"schema":"{\"type\":\"fixed\",\"name\":\"M\",\"size\":4}"}`, 200, ""})
+	for _, dryRun := range []bool{true, false} {
+		if result, err := serde.Copy(t.Context(), source.subjects(0), target.subjects(-1), dryRun); err != nil || len(result.Changes) > 0 || len(result.Problems) != 3 {
+			t.Errorf("the copy returned %+v and error %v, want no change and a problem for each subject", result, err)
+		}
+	}
+}
+
+func TestCopyKeepsEmptyRulesAndMetadata(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	source.run(step{"POST root /subjects/a/versions", `{"schema":"\"int\"","ruleSet":{},"metadata":{}}`, 200, ""})
+	if result, err := serde.Copy(t.Context(), source.subjects(0), target.subjects(-1), false); err != nil || len(result.Problems) > 0 {
+		t.Fatalf("the copy returned %+v and error %v, want it complete", result, err)
+	}
+	target.run(step{"GET root /subjects/a/versions/1", "", 200, `"metadata":{},"ruleSet":{}`})
 }
